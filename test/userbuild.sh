@@ -32,7 +32,14 @@ trap cleanup EXIT
 # compiled again.
 modules=$(go env GOMODCACHE)/cache/download
 mkdir -p "$home/modules" "$home/work" "$home/run"
-[ ! -d "$(go env GOCACHE)" ] || cp -r --reflink=auto "$(go env GOCACHE)" "$home/gocache"
+mkdir "$home/gocache"
+CGO_ENABLED=0 go list -deps -export -f '{{if .Standard}}{{.Export}}{{end}}' . | sed -n 's#.*/\(../.*-d\)$#\1#p' >"$home/compiled"
+sed 's#^../##; s#-d$##' "$home/compiled" >"$home/hashes"
+(
+  cd "$(go env GOCACHE)" # it may have many gigabytes, so only these packages and the entries that name them are copied
+  find . -name '*-a' -exec grep -lFf "$home/hashes" {} + >"$home/entries" || true
+  cat "$home/compiled" "$home/entries" | xargs cp --parents -t "$home/gocache"
+)
 [ ! -d "$modules" ] || cp -r "$modules/." "$home/modules"
 rm -rf "$home/modules/$module"
 git clone -q --no-hardlinks . "$home/scagent"
