@@ -94,7 +94,7 @@ func awaitWorkers(stop *interrupter, note func(string), req *api.SubmitRequest, 
 		}
 		wait = time.Duration(min(*s, maxWaitSeconds) * float64(time.Second))
 	}
-	if wait == tasks.DetachedWait { // the agent waits; only a target such as -all needs workers now
+	if wait == tasks.DetachedWait { // the agent waits; only -on and -expect need workers now
 		wait = tasks.DefaultOptions().WaitWorkers
 	}
 	start := time.Now()

@@ -101,8 +101,8 @@ type Options struct {
 	// Durable has the agent keep the tasks of a batch on disk, as it keeps those of a submission. If the batch is also
 	// Detached, its tasks start when it is sealed, and continue after a restart of the agent.
 	Durable bool
-	// Unmatched accepts a task for any worker, or for N workers, while none matches. The task is queued, and fails if none
-	// has matched after WaitWorkers.
+	// Unmatched accepts a submission while no worker matches, unless it names or expects workers. The run waits, and
+	// fails if none has matched after WaitWorkers.
 	Unmatched bool
 }
 

@@ -207,7 +207,11 @@ func (rs *restore) restoreRun(id tasks.ID, b []byte) error {
 		if w := rec.Tasks[i].Worker; w != "" {
 			t.Bound = &m.restoredWorkerLocked(w, rec.Tasks[i].Name).Worker
 		}
-		rs.restoreTask(t)
+		if rec.Pending {
+			r.beginPendingLocked(s)
+		} else {
+			rs.restoreTask(t)
+		}
 	}
 	m.addRun(r)
 	return nil

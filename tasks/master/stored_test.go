@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -250,6 +251,51 @@ func TestDetachedTasksWaitForFirstWorker(t *testing.T) {
 		if _, err := b.m.OpenBatch(tasks.On("nobody"), durableOptions(true), 0); !errors.Is(err, tasks.ErrNoMatch) {
 			t.Errorf("a batch for an unknown worker: %v", err)
 		}
+	})
+}
+
+func TestDetachedRunForAllWaitsForWorkers(t *testing.T) {
+	withJournals(t, 0, numberRunner, func(t *testing.T, b *cluster) {
+		unmatched := func(o *tasks.Options) { o.Detached, o.Unmatched, o.WaitWorkers = true, true, 2*time.Hour }
+		all, never := b.submit(cmd("x", tasks.All(), unmatched)).ID(), b.submit(cmd("x", tasks.Where("data.x == 1"), unmatched)).ID()
+		cancelled := b.submit(cmd("x", tasks.All(), unmatched))
+		if r := cancelled.Tasks()[0]; !strings.Contains(r.Waits, "no workers") {
+			t.Errorf("it waits for %q", r.Waits)
+		}
+		cancelled.Cancel(tasks.StopCancel)
+		time.Sleep(time.Hour)
+		b.killMaster()
+		b.restartMaster()
+		f, err := b.m.Follow(all)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		b.add("w1", numberRunner)
+		time.Sleep(time.Second)
+		b.add("w2", numberRunner)
+		var workers []string
+		for e, err := f.Next(t.Context()); err == nil; e, err = f.Next(t.Context()) {
+			if e.Type == EventResult && e.Result.State == tasks.StateDone {
+				workers = append(workers, e.Worker)
+			}
+		}
+		if slices.Sort(workers); !slices.Equal(workers, []string{"w1", "w2"}) {
+			t.Errorf("it was done on %v, want w1 and w2", workers)
+		}
+		b.killMaster()
+		b.restartMaster()
+		check := func(id tasks.ID, want Counts) {
+			t.Helper()
+			if s, _, err := b.m.Overview(id); err != nil || s.Counts != want {
+				t.Errorf("run %s has %+v, %v; want %+v", id, s.Counts, err, want)
+			}
+		}
+		check(all, Counts{Done: 2})
+		check(cancelled.ID(), Counts{Cancelled: 1})
+		check(never, Counts{Queued: 1})
+		time.Sleep(2 * time.Hour)
+		check(never, Counts{Lost: 1})
 	})
 }
 

@@ -146,12 +146,12 @@ func (s *Summary) addTasks(r *Run) {
 // summarize returns the summary of a run in memory.
 func (r *Run) summarize() Summary {
 	r.m.mu.Lock()
-	s := r.summaryLocked()
+	s, ts := r.summaryLocked(), r.tasks
 	r.m.mu.Unlock()
 	if r.batch == nil {
-		first := r.m.snapshots(r.tasks[:1], nil)[0].Result
+		first := r.m.snapshots(ts[:1], nil)[0].Result
 		s.Line = first.Line
-		if len(r.tasks) == 1 {
+		if len(ts) == 1 {
 			trimForList(&first)
 			s.Only = &first
 		}
