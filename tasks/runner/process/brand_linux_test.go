@@ -23,6 +23,7 @@ func TestBrandsAreUnique(t *testing.T) {
 
 func TestGroupTableReusesNumbers(t *testing.T) {
 	n := Nets{brood: Brood{Dir: t.TempDir()}}
+	n.startReaper()
 	if err := n.openGroups(); err != nil {
 		t.Fatal(err)
 	}

@@ -43,17 +43,14 @@ func (memory) peak(reported int64) int64 {
 	return reported << 10
 }
 
-// startLimited starts a program. This system cannot limit another process.
-func startLimited(path string, argv []string, attr *syscall.ProcAttr, l *Limits, _ brand) (pid int, err error) {
+// startMain starts a program. This system cannot limit another process.
+func startMain(path string, argv []string, attr *syscall.ProcAttr, l *Limits, _ brand) (pid int, err error) {
 	if !l.none() {
 		return 0, errors.New("limits of processes need linux")
 	}
 	pid, _, err = syscall.StartProcess(path, argv, attr)
 	return pid, err
 }
-
-// LimitedMain does nothing: only linux has limits.
-func LimitedMain() int { return 126 }
 
 // Unbrand does nothing: only linux has brands.
 func Unbrand() {}
@@ -84,16 +81,11 @@ func openBrand(string, *User) (brand, error) {
 func (b brand) of(int) brand             { return b }
 func (b brand) use(*syscall.SysProcAttr) {}
 
-type orphans struct{}
+func reapOrphans(context.Context, func(pid int) bool) {}
 
-// ReapOrphans does nothing: only linux gives orphans to an agent.
-func ReapOrphans(context.Context) {}
+func forgetMain(int) {}
 
-func openOrphans(func(pid int) bool) *orphans                       { return nil }
-func (o *orphans) start(f func() (pid int, err error)) (int, error) { return f() }
-func (o *orphans) reaped(int)                                       {}
-func (o *orphans) close()                                           {}
-func (n *Nets) contains(int) bool                                   { return false }
+func (n *Nets) contains(int) bool { return false }
 
 type (
 	filter struct{}

@@ -36,15 +36,14 @@ func OpenWay(way, dir string, u *User) (*Nets, error) {
 	if err == nil && way != "cgroups" {
 		err = n.openGroups()
 	}
-	if err == nil {
-		n.orphans = openOrphans(n.contains)
-	}
+	n.startReaper()
 	return n, err
 }
 
 // OpenAny opens the nets that agents have where there are no cgroups.
 func OpenAny(b Brood, u *User) (*Nets, error) {
 	n := &Nets{brood: b}
+	n.startReaper()
 	return n, n.openBrands(u, log.New(io.Discard, "", 0))
 }
 

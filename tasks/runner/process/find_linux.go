@@ -114,49 +114,41 @@ var searches searchQueue
 
 // searchQueue runs one search after the other.
 type searchQueue struct {
-	turn sync.Mutex // held by the search that runs
-
-	mu   sync.Mutex // guards next and its queries
-	next *search    // has not begun yet; nil: there is none
-}
-
-// search looks at all processes once, for several filters.
-type search struct {
-	queries []*query
-	done    chan struct{}
+	turn    sync.Mutex // held by the search that runs; guards the results of all queries
+	mu      sync.Mutex // guards waiting
+	waiting []*query   // for the next search
 }
 
 type query struct {
 	filter *filter
 	found  []int
+	done   bool
 }
 
-// find returns what the next search finds for f. The first call that waits for a search
-// runs it.
+// find returns what the next search finds for f. The first waiting call that gets its turn runs
+// that search.
 func (s *searchQueue) find(f *filter) []int {
 	q := &query{filter: f}
 	s.mu.Lock()
-	first := s.next == nil
-	if first {
-		s.next = &search{done: make(chan struct{})}
-	}
-	next := s.next
-	next.queries = append(next.queries, q)
+	s.waiting = append(s.waiting, q)
 	s.mu.Unlock()
-	if first {
-		s.turn.Lock()
+
+	s.turn.Lock()
+	defer s.turn.Unlock()
+	if !q.done {
 		s.mu.Lock()
-		s.next = nil
+		queries := s.waiting
+		s.waiting = nil
 		s.mu.Unlock()
-		next.run(processes)
-		s.turn.Unlock()
-		close(next.done)
+		search(queries).run(processes)
 	}
-	<-next.done
 	return q.found
 }
 
-func (s *search) run(list func() []int) {
+// search looks at all processes once, for several filters.
+type search []*query
+
+func (s search) run(list func() []int) {
 	before, ok := lastPid()
 	for _, pid := range list() {
 		s.visit(pid)
@@ -166,11 +158,14 @@ func (s *search) run(list func() []int) {
 	if ok {
 		visitNewer(before, lastPid, s.visit) // false: too many, which the next search has to find
 	}
+	for _, q := range s {
+		q.done = true
+	}
 }
 
-func (s *search) visit(pid int) {
+func (s search) visit(pid int) {
 	p := newSubject(pid)
-	for _, q := range s.queries {
+	for _, q := range s {
 		if q.filter.matches(p) {
 			q.found = append(q.found, pid)
 		}
@@ -178,11 +173,15 @@ func (s *search) visit(pid int) {
 }
 
 // procDir stays open, so that processes are also found when no more files can be opened, for
-// example because there are too many processes. searches.turn guards its position.
+// example because there are too many processes. procPosition guards its position.
 var procDir = openOnce(func() (*os.File, error) { return os.Open("/proc") })
 
-// processes returns the ids of all processes. The caller must hold searches.turn.
+var procPosition sync.Mutex
+
+// processes returns the ids of all processes.
 func processes() (pids []int) {
+	procPosition.Lock()
+	defer procPosition.Unlock()
 	proc, err := procDir()
 	if err != nil {
 		return nil

@@ -84,10 +84,7 @@ func TestConcurrentFindsShareOneSearch(t *testing.T) {
 	waiting := func() int {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.next == nil {
-			return 0
-		}
-		return len(s.next.queries)
+		return len(s.waiting)
 	}
 	for waiting() < len(pids) {
 		runtime.Gosched()
@@ -104,8 +101,7 @@ func TestSearchFindsProcessesStartedMeanwhile(t *testing.T) {
 	cmd := exec.Command("/bin/sleep", "300")
 	cmd.Env = []string{mark}
 	q := &query{filter: newFilter([]string{mark}, brand{})}
-	s := &search{queries: []*query{q}}
-	s.run(func() []int { // the list is read before the process starts
+	search{q}.run(func() []int { // the list is read before the process starts
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}

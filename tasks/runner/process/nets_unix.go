@@ -3,8 +3,10 @@
 package process
 
 import (
+	"context"
 	"errors"
 	"log"
+	"sync"
 	"sync/atomic"
 	"syscall"
 )
@@ -17,7 +19,9 @@ type Nets struct {
 	cgroups *cgroups    // nil: none
 	brand   brand       // the part that the brands of all programs share; zero: no brands
 	groups  *groupTable // nil: there are cgroups
-	orphans *orphans    // nil: another process reaps them
+
+	stopReaper context.CancelFunc
+	reaper     sync.WaitGroup // the goroutine of reapOrphans
 
 	used, closed atomic.Bool
 }
@@ -35,8 +39,15 @@ func OpenNets(b Brood, u *User, logger *log.Logger) (*Nets, error) {
 			return nil, err
 		}
 	}
-	n.orphans = openOrphans(n.contains)
+	n.startReaper()
 	return n, nil
+}
+
+// startReaper reaps orphans until Close.
+func (n *Nets) startReaper() {
+	ctx, stop := context.WithCancel(context.Background())
+	n.stopReaper = stop
+	n.reaper.Go(func() { reapOrphans(ctx, n.contains) })
 }
 
 // openBrands prepares brands and the groupTable, for an agent without cgroups.
@@ -60,7 +71,8 @@ func (n *Nets) Close() error {
 	if n.used.Load() {
 		n.brood.filter().kill(findAll)
 	}
-	n.orphans.close()
+	n.stopReaper()
+	n.reaper.Wait()
 	if n.groups != nil {
 		err = errors.Join(err, n.groups.file.Close())
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 	"unsafe"
 
@@ -19,15 +20,6 @@ import (
 // that one search finds several.
 const orphanWait = 250 * time.Millisecond
 
-// orphans reaps dead processes whose parents have died. The kernel gives them to process 1, which
-// in a container may be the agent, or to a child subreaper. Child processes that the program itself
-// has started are left alone, since something else waits for them. A nil *orphans reaps nothing.
-type orphans struct {
-	ofTask func(pid int) bool
-	stop   context.CancelFunc
-	done   chan struct{} // closed when run has returned
-}
-
 // mains are the main processes of tasks, of all agents in this process.
 var mains struct {
 	starting sync.RWMutex // read-locked while one starts, until its id is in started
@@ -35,54 +27,43 @@ var mains struct {
 }
 
 // ReapOrphans reaps orphans until ctx ends, for an agent without Nets.
-func ReapOrphans(ctx context.Context) {
-	if o := openOrphans(func(int) bool { return false }); o != nil {
-		<-ctx.Done()
-		o.close()
-	}
-}
+func ReapOrphans(ctx context.Context) { reapOrphans(ctx, func(int) bool { return false }) }
 
-// openOrphans returns nil if another process gets the orphans. ofTask reports whether a process,
-// which may be dead, belongs to a task. Where the program's own children cannot be told from
-// orphans, see awaited, only those of tasks are reaped.
-func openOrphans(ofTask func(pid int) bool) *orphans {
+// getsOrphans reports whether the kernel gives this process those whose parents have died. It gives
+// them to process 1, which in a container may be the agent, or to a child subreaper.
+func getsOrphans() bool {
 	var subreaper int32
-	if os.Getpid() != 1 && (unix.Prctl(unix.PR_GET_CHILD_SUBREAPER, uintptr(unsafe.Pointer(&subreaper)), 0, 0, 0) != nil || subreaper == 0) {
-		return nil
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	o := &orphans{ofTask: ofTask, stop: stop, done: make(chan struct{})}
-	go o.run(ctx)
-	return o
+	return os.Getpid() == 1 || unix.Prctl(unix.PR_GET_CHILD_SUBREAPER, uintptr(unsafe.Pointer(&subreaper)), 0, 0, 0) == nil && subreaper != 0
 }
 
-// run reaps until ctx ends.
-func (o *orphans) run(ctx context.Context) {
-	defer close(o.done)
+// reapOrphans reaps dead orphans until ctx ends, and then a last time. It returns at once if another
+// process gets the orphans. Child processes that the program itself has started are left alone, since
+// something else waits for them. Where they cannot be told from orphans, see awaited, only those of
+// tasks are reaped. ofTask reports whether a process, which may be dead, belongs to a task.
+func reapOrphans(ctx context.Context, ofTask func(pid int) bool) {
+	if !getsOrphans() {
+		return
+	}
 	died := make(chan os.Signal, 1)
 	signal.Notify(died, unix.SIGCHLD)
 	defer signal.Stop(died)
-	for {
+	for last := false; !last; {
 		select {
 		case <-ctx.Done():
-			return
 		case <-died:
 		}
 		select {
 		case <-ctx.Done():
-			return
+			last = true
 		case <-time.After(orphanWait):
 		}
-		o.reap()
+		reapDead(ofTask)
 	}
 }
 
-func (o *orphans) reap() {
-	searches.turn.Lock()
-	all := processes()
-	searches.turn.Unlock()
+func reapDead(ofTask func(pid int) bool) {
 	self := strconv.Itoa(os.Getpid())
-	dead := slices.DeleteFunc(all, func(pid int) bool {
+	dead := slices.DeleteFunc(processes(), func(pid int) bool {
 		f := statOf(pid)
 		return f[statState] != "Z" || f[statParent] != self
 	})
@@ -94,7 +75,7 @@ func (o *orphans) reap() {
 	}
 	own, known := awaited() // after the search, for the same reason
 	for _, pid := range dead {
-		if !own[pid] && (known || o.ofTask(pid)) {
+		if !own[pid] && (known || ofTask(pid)) {
 			unix.Wait4(pid, nil, unix.WNOHANG, nil)
 		}
 	}
@@ -120,28 +101,19 @@ func awaited() (pids map[int]bool, known bool) {
 	return pids, pids[self]
 }
 
-// start calls f, which starts the main process of a task.
-func (*orphans) start(f func() (pid int, err error)) (int, error) {
+// startMain starts the main process of a task, which reapOrphans leaves alone until forgetMain.
+func startMain(path string, argv []string, attr *syscall.ProcAttr, l *Limits, b brand) (int, error) {
 	mains.starting.RLock()
 	defer mains.starting.RUnlock()
-	pid, err := f()
+	pid, err := startLimited(path, argv, attr, l, b)
 	if err == nil {
 		mains.started.Store(pid, true)
 	}
 	return pid, err
 }
 
-// reaped removes a main process that was reaped.
-func (*orphans) reaped(pid int) { mains.started.Delete(pid) }
-
-// close stops the reaping, after reaping what has died by now.
-func (o *orphans) close() {
-	if o != nil {
-		o.stop()
-		<-o.done
-		o.reap()
-	}
-}
+// forgetMain removes a main process that was reaped.
+func forgetMain(pid int) { mains.started.Delete(pid) }
 
 // contains reports whether a process, which may be dead, is in a cgroup of the nets or has one of
 // their brands.

@@ -11,11 +11,8 @@ import (
 // finds, by the value of an environment variable of their processes. A process without this variable has the
 // value of its parent, since sudo clears the environment.
 func Owners(variable string, programs []string) map[string][]string {
-	searches.turn.Lock()
-	all := processes()
-	searches.turn.Unlock()
 	owners := map[string][]string{}
-	for _, pid := range all {
+	for _, pid := range processes() {
 		if name := programOf(pid); slices.Contains(programs, name) {
 			if v := inheritedValue(pid, []byte("\x00"+variable+"=")); v != "" {
 				owners[v] = append(owners[v], name)

@@ -151,7 +151,7 @@ var hasTerminal = sync.OnceValue(func() bool {
 // process that another goroutine is starting, until that child executes its program.
 func (p *proc) launch(path string, attr *syscall.ProcAttr) (pid int, err error) {
 	for wait := time.Millisecond; ; wait *= 2 {
-		pid, err = p.tracking.nets.orphans.start(func() (int, error) { return startLimited(path, p.s.Argv, attr, &p.s.Limits, p.tracking.brand) })
+		pid, err = startMain(path, p.s.Argv, attr, &p.s.Limits, p.tracking.brand)
 		if !errors.Is(err, unix.ETXTBSY) || wait > busyWait {
 			return pid, err
 		}
@@ -256,7 +256,7 @@ func (p *proc) reap() {
 	p.tracking.record(0)
 	var ru syscall.Rusage
 	ws := reapChild(p.pid, &ru)
-	p.tracking.nets.orphans.reaped(p.pid)
+	forgetMain(p.pid)
 	p.ex.Signal, p.ex.Status = SignalOf(ws), max(0, ws.ExitStatus())
 	p.ex.User, p.ex.System = time.Duration(ru.Utime.Nano()), time.Duration(ru.Stime.Nano())
 	p.ex.MaxRSS = p.memory.peak(int64(ru.Maxrss))

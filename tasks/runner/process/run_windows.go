@@ -77,14 +77,8 @@ func lookup(s *Spec) (string, error) {
 	return "", &Error{Code: tasks.NotFound, Err: err, Text: name + ": no such program in the PATH of the task"}
 }
 
-// LimitedMain does nothing: only linux has limits.
-func LimitedMain() int { return 126 }
-
 // MayPass returns true: windows has no numeric user ids, so there is no User.
 func (u *User) MayPass(fs.FileInfo) bool { return true }
-
-// ReapOrphans does nothing: only linux gives orphans to an agent.
-func ReapOrphans(context.Context) {}
 
 // Nets keep track of nothing here: Run kills the main process itself.
 type Nets struct{ brood Brood }
