@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/tasks/journal"
@@ -60,9 +61,7 @@ type Supervisor struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // the goroutine that removes dead agents' directories, and the one that runs keepRunning
 
-	mu     sync.Mutex // guards the fields below
-	child  *child     // nil: none runs
-	closed bool
+	closed atomic.Bool
 }
 
 // Open kills the processes that dead agents have left, begins to remove their directories, and
@@ -183,7 +182,6 @@ func (s *Supervisor) startFirst() error {
 	case err != nil:
 		return fmt.Errorf("start the supervisor process: %w", err)
 	}
-	s.child = c
 	s.wg.Go(func() { s.keepRunning(c) })
 	return nil
 }
@@ -192,13 +190,8 @@ func (s *Supervisor) startFirst() error {
 func (s *Supervisor) keepRunning(c *child) {
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
 		if c != nil {
-			err := c.cmd.Wait()
-			c.pipe.Close()
-			s.mu.Lock()
-			s.child = nil
-			closed := s.closed
-			s.mu.Unlock()
-			if closed {
+			err := c.wait(s.ctx)
+			if s.closed.Load() {
 				return
 			}
 			s.cfg.Logger.Printf("[WARN] supervisor: the supervisor process has ended and is started again: in=%s err=%q", pause, fmt.Sprint(err))
@@ -212,12 +205,6 @@ func (s *Supervisor) keepRunning(c *child) {
 		if c, err = s.startChild(); err != nil {
 			s.cfg.Logger.Printf("[WARN] supervisor: the supervisor process cannot be started: err=%q", err)
 		}
-		s.mu.Lock()
-		s.child = c
-		if s.closed && c != nil {
-			c.cmd.Process.Kill()
-		}
-		s.mu.Unlock()
 	}
 }
 
@@ -225,24 +212,15 @@ func (s *Supervisor) keepRunning(c *child) {
 // and ends the supervisor process. The caller must wait until every process.Run has returned.
 // Close may be called twice.
 func (s *Supervisor) Close() error {
-	s.mu.Lock()
-	if s.closed {
-		s.mu.Unlock()
+	if s.closed.Swap(true) {
 		return nil
 	}
-	s.closed = true
-	s.mu.Unlock()
-	s.cancel()
 	err := s.nets.Close()
 	var left error
 	if s.dir != "" {
 		left = workdir.RemoveRoot(context.Background(), s.dir)
 	}
-	s.mu.Lock()
-	if s.child != nil {
-		s.child.cmd.Process.Kill() // it would kill and remove the same
-	}
-	s.mu.Unlock()
+	s.cancel() // kills the supervisor process, which would kill and remove the same
 	s.wg.Wait()
 	if left != nil { // NFS and libfuse do not remove files that the supervisor process had open
 		left = workdir.RemoveRoot(context.Background(), s.dir)
@@ -255,4 +233,11 @@ func (s *Supervisor) Close() error {
 type child struct {
 	cmd  *exec.Cmd // keepRunning waits for it
 	pipe *os.File  // ends when the agent does
+}
+
+// wait waits for the end of the process, and kills it when ctx ends.
+func (c *child) wait(ctx context.Context) error {
+	defer c.pipe.Close()
+	defer context.AfterFunc(ctx, func() { c.cmd.Process.Kill() })()
+	return c.cmd.Wait()
 }
