@@ -42,9 +42,7 @@ type attempt struct {
 
 // forgetLocked removes an attempt that does not run.
 func (w *Worker) forgetLocked(a *attempt) {
-	if a.expire != nil {
-		a.expire.Stop()
-	}
+	a.stopExpiry()
 	for i := range a.files {
 		w.cfg.Release(&a.files[i])
 	}
@@ -119,9 +117,7 @@ func (w *Worker) patience(a *attempt) time.Duration {
 
 // expireLocked starts the timer that drops a, unless its master connects again in time.
 func (w *Worker) expireLocked(a *attempt) {
-	if a.expire != nil {
-		a.expire.Stop()
-	}
+	a.stopExpiry()
 	var timer *time.Timer
 	timer = time.AfterFunc(w.patience(a), func() {
 		w.mu.Lock()
@@ -133,6 +129,13 @@ func (w *Worker) expireLocked(a *attempt) {
 		}
 	})
 	a.expire = timer
+}
+
+// stopExpiry stops the timer of expireLocked.
+func (a *attempt) stopExpiry() {
+	if a.expire != nil {
+		a.expire.Stop()
+	}
 }
 
 // dropLocked removes an attempt that its master does not want, or stops it if it runs.

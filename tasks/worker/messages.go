@@ -159,7 +159,7 @@ func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 		l.SendState([]wire.AttemptState{{Key: k, State: wire.Unknown}})
 	case a.phase == wire.Queued, a.phase == wire.AwaitingGrant:
 		w.dropLocked(a)
-		r, _ := wire.NewResult(k, &tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"}) // it slotsFree
+		r, _ := wire.NewResult(k, &tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"}) // it fits
 		l.SendResult(r)
 	default:
 		a.stopLocked(r)
@@ -205,9 +205,7 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 // resumeLocked continues an attempt on a new link. h says how much output the master has.
 func (w *Worker) resumeLocked(a *attempt, l *wire.Link, h wire.Held) {
 	a.link = l
-	if a.expire != nil {
-		a.expire.Stop()
-	}
+	a.stopExpiry()
 	a.out.resume(l, h.Received, h.Taken)
 	w.replyLocked(a, l)
 }

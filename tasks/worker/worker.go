@@ -18,6 +18,7 @@ import (
 )
 
 // Runner runs the attempts of one kind. Run returns when nothing of the attempt runs any more.
+// The worker sets Started and Finished of the outcome, unless Run has set more exact times.
 type Runner interface {
 	Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome
 }
@@ -226,9 +227,7 @@ func (w *Worker) Close(ctx context.Context) error {
 	w.started.Stop()
 	w.closed, w.draining = true, true
 	for _, a := range w.attempts {
-		if a.expire != nil {
-			a.expire.Stop()
-		}
+		a.stopExpiry()
 		if a.phase == wire.Running && a.stopReason == 0 {
 			a.stopped.Store(true) // the master gets this outcome if there is still a link
 		}

@@ -188,6 +188,23 @@ func TestReattachStopsUnnamedAttempts(t *testing.T) {
 	})
 }
 
+// Runners need not measure the time of an attempt.
+func TestOutcomeHasTimeOfRunner(t *testing.T) {
+	inRig(t, 1, func(c *Config) {
+		c.Runners[tasks.Command] = runFunc(func(context.Context, *tasks.Attempt) tasks.Outcome {
+			time.Sleep(3 * time.Second) // of the bubble
+			return tasks.Outcome{}
+		})
+	}, func(t *testing.T, r *rig) {
+		l, _ := r.link("a")
+		offer(l, "a", 1)
+		time.Sleep(time.Minute) // of the bubble
+		if ran := r.w.Stats().Ran[Ending{tasks.Command, tasks.OK}]; ran.Count() != 1 || ran.Seconds() != 3 {
+			t.Errorf("%d outcomes with %v s from Started to Finished, want one with 3 s", ran.Count(), ran.Seconds())
+		}
+	})
+}
+
 func TestTimeoutStopsAttempt(t *testing.T) {
 	inRig(t, 1, func(c *Config) {
 		c.Runners[tasks.Command] = runFunc(func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {

@@ -17,10 +17,6 @@ func New(cfg workdir.Config) *Runner { return &Runner{cfg: cfg} }
 // Run runs the attempt and returns when none of its processes runs any more.
 func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	return workdir.Run(ctx, &r.cfg, a, func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
-		s.Argv = a.Task.Argv
-		if line := a.Task.Shell; line != "" {
-			s.Argv = process.Shell(line)
-		}
 		ex, err := process.Run(ctx, s)
 		if err != nil {
 			return process.Failure(ctx, err)

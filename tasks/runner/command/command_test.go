@@ -127,9 +127,6 @@ func TestOutcomes(t *testing.T) {
 			if f.out.String() != c.out || got.StdoutBytes != int64(len(c.out)) {
 				t.Errorf("output %q (%d bytes), want %q; stderr %q", f.out.String(), got.StdoutBytes, c.out, f.errs.String())
 			}
-			if got.Started.IsZero() || got.Finished.Before(got.Started) {
-				t.Errorf("started %v, finished %v", got.Started, got.Finished)
-			}
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,7 +33,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		err = errors.New("the task has no file: its content is missing")
 	}
 	if err != nil {
-		return workdir.Failed(ctx, &process.Error{Code: tasks.BadInput, Text: err.Error()})
+		return process.Failure(ctx, process.BadInput("%v", err))
 	}
 	t.Inputs = append(slices.Clip(t.Inputs), tasks.Input{Name: name, Mode: 0o700, Content: *t.Content})
 	at := *a
@@ -77,10 +78,7 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 // baseName returns the name that the file gets in the work directory. name may be a path of
 // windows or unix, whatever this system is.
 func baseName(name string) string {
-	if name == "" {
-		return "file"
-	}
-	return path.Base(strings.ReplaceAll(name, `\`, "/"))
+	return path.Base(strings.ReplaceAll(cmp.Or(name, "file"), `\`, "/"))
 }
 
 // localName returns the name of a program on this system: windows has no /bin/sh.

@@ -57,7 +57,7 @@ func run(t *testing.T, ctx context.Context, task tasks.Task, stdin string) resul
 	if left, err := os.ReadDir(root); err == nil && len(left) > 0 {
 		t.Errorf("work directories are left: %v", left)
 	}
-	if o.Started.IsZero() || o.Finished.Before(o.Started) || strings.ContainsAny(o.Text, "\n\x1b\x00") {
+	if strings.ContainsAny(o.Text, "\n\x1b\x00") {
 		t.Errorf("outcome %+v", o)
 	}
 	return result{o, out.String(), errs.String()}

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/process"
@@ -69,9 +68,7 @@ func (r *Registry) Names() (names []string) {
 
 // Run calls the function that the task names. It returns when the function has returned.
 func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
-	started := time.Now()
 	out := r.run(ctx, a)
-	out.Started, out.Finished = started, time.Now()
 	out.Text = tasks.OneLine(out.Text, MaxTextBytes)
 	return out
 }

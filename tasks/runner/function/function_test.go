@@ -103,9 +103,6 @@ func TestRunOutcome(t *testing.T) {
 			if panicked := strings.Contains(stderr.String(), "function_test.go"); panicked != (c.code == tasks.Panic) {
 				t.Errorf("standard error: %q", stderr.String())
 			}
-			if out.Started.IsZero() || out.Finished.Before(out.Started) {
-				t.Errorf("started %v, finished %v", out.Started, out.Finished)
-			}
 		})
 	}
 }
@@ -150,7 +147,7 @@ func TestStoppedFunctionHoldsSlotUntilItReturns(t *testing.T) {
 				begin := time.Now()
 				time.AfterFunc(time.Second, func() { cancel(c.cause) })
 				out := r.Run(ctx, &tasks.Attempt{Task: &tasks.Task{Name: "wait"}})
-				if took := time.Since(begin); took != time.Minute+time.Second || out.Finished.Sub(out.Started) != took {
+				if took := time.Since(begin); took != time.Minute+time.Second {
 					t.Errorf("Run took %v", took)
 				}
 				if out.Code != c.code || out.Text != c.text || out.Value != nil {

@@ -19,11 +19,11 @@ func (j *job) commit(m *mirror, ref string) (string, error) {
 		return id, err
 	}
 	asked := time.Now()
-	unlock, err := j.lock(m)
+	lock, err := j.lock(m)
 	if err != nil {
 		return "", err
 	}
-	defer unlock()
+	defer lock.Unlock()
 	if id, err := j.withoutFetch(m, ref); id != "" || err != nil { // another attempt has fetched it
 		return id, err
 	}

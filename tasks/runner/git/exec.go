@@ -99,12 +99,12 @@ func (j *job) git(scheme, stdin string, args ...string) (string, error) {
 			env = append(env, name+"="+v)
 		}
 	}
-	var stdout head
+	var stdout strings.Builder
 	var stderr tail
 	s := &process.Spec{
 		Argv: append([]string{cfg.Git}, args...), Env: append(env, workdir.Marks(j.a)...), Dir: j.dir.Home(),
 		Stdout: &stdout, Stderr: &stderr, Marks: workdir.Marks(j.a), Kill: j.a.Kill,
-		Grace: cfg.Grace, Nets: cfg.Nets, User: cfg.User,
+		Grace: cfg.Grace, Nets: cfg.Nets, User: cfg.User, Limits: process.Limits{Output: maxOutputBytes},
 	}
 	if stdin != "" {
 		s.Stdin = strings.NewReader(stdin)
@@ -120,35 +120,22 @@ func (j *job) git(scheme, stdin string, args ...string) (string, error) {
 		err = &stopped
 	case ex.Status != 0 || ex.Signal != "":
 		err = &gitError{verb: verb(args), text: string(stderr), exit: ex.Status, signal: ex.Signal}
-	case len(stdout) > maxOutputBytes:
+	case ex.StdoutBytes > maxOutputBytes:
 		err = process.BadInput("git %s: the repository has too many files", verb(args))
 	}
-	return string(stdout), err
+	return stdout.String(), err
 }
 
 // verb returns the subcommand of git: the first argument after the options of git itself.
 func verb(args []string) string {
-	for i := 0; i < len(args); i++ {
-		if args[i] == "-C" || args[i] == "-c" {
-			i++
-		} else {
-			return args[i]
-		}
+	for args[0] == "-C" || args[0] == "-c" {
+		args = args[2:]
 	}
-	return ""
+	return args[0]
 }
 
-// head keeps the beginning of the data written to it. It stops after maxOutputBytes.
-type head []byte
-
+// maxOutputBytes bounds the standard output of the runner's git.
 const maxOutputBytes = 64 << 20
-
-func (h *head) Write(b []byte) (int, error) {
-	if len(*h) <= maxOutputBytes {
-		*h = append(*h, b...)
-	}
-	return len(b), nil
-}
 
 // tail keeps the last tailBytes of the data written to it.
 type tail []byte

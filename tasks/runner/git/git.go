@@ -51,7 +51,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	t := a.Task
 	url, err := r.check(t)
 	if err != nil {
-		return workdir.Failed(ctx, err)
+		return process.Failure(ctx, err)
 	}
 	at := *a
 	if t.Dir == "" { // the inputs go into the work tree, and the outputs come from there
@@ -76,9 +76,7 @@ func (r *Runner) check(t *tasks.Task) (string, error) {
 	if err == nil {
 		err = checkRef(t.Ref)
 	}
-	switch {
-	case err != nil:
-	case slices.ContainsFunc(slices.Concat(t.Pre, t.Post), func(argv []string) bool { return len(argv) == 0 || argv[0] == "" }):
+	if err == nil && slices.ContainsFunc(slices.Concat(t.Pre, t.Post), func(argv []string) bool { return len(argv) == 0 || argv[0] == "" }) {
 		err = errors.New("a command of pre or post is empty; want the program to run")
 	}
 	if err != nil {
@@ -149,19 +147,11 @@ func (j *job) run(url string, s *process.Spec) (out tasks.Outcome, err error) {
 
 // place puts the inputs into the work tree. They must not replace files of the repository.
 func (j *job) place(tree *workdir.Dir) error {
-	t := j.a.Task
-	for i := range t.Inputs {
-		in := &t.Inputs[i]
+	for _, in := range j.a.Task.Inputs {
 		st, err := os.Lstat(filepath.Join(tree.Path(), filepath.FromSlash(in.Name)))
 		if err == nil && !(st.IsDir() && fs.FileMode(in.Mode).IsDir()) {
 			return process.BadInput("input %.80q: the repository has something of this name; choose another", in.Name)
 		}
 	}
-	if err := tree.Place(j.ctx, j.a); err != nil {
-		return err
-	}
-	if u := j.r.cfg.User; u != nil && (len(t.Inputs) > 0 || t.Tree != nil) {
-		return tree.Give(int(u.UID), int(u.GID))
-	}
-	return nil
+	return tree.Place(j.ctx, j.a)
 }

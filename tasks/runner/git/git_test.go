@@ -139,7 +139,7 @@ func (w *worker) run(ctx context.Context, task tasks.Task) result {
 	w.t.Helper()
 	var out, errs buffer
 	o := w.Run(ctx, attempt(&task, &out, &errs))
-	if o.Started.IsZero() || o.Finished.Before(o.Started) || strings.ContainsAny(o.Text, "\n\x1b\x00") || len(o.Text) > 1000 {
+	if strings.ContainsAny(o.Text, "\n\x1b\x00") || len(o.Text) > 1000 {
 		w.t.Errorf("outcome %+v", o)
 	}
 	return result{o, out.String(), errs.String()}

@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
+
+	"github.com/gofrs/flock"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/process"
@@ -15,37 +18,29 @@ import (
 // poll, because a blocking file lock cannot be cancelled.
 const lockPoll = 50 * time.Millisecond
 
-// lock waits until no other attempt, of this agent or another, updates the mirror.
-func (j *job) lock(m *mirror) (unlock func(), err error) {
-	path := j.r.lockPath(filepath.Base(m.dir))
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-	for err == nil {
-		locked, lockErr := tryLock(f)
-		switch {
-		case lockErr != nil:
-			err = &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("lock %s: %v", path, lockErr)}
-		case locked:
-			return func() {
-				unlockFile(f) // Close is not enough: a process that is being started may have f open too
-				f.Close()
-			}, nil
-		default:
-			err = j.wait(lockPoll)
-		}
-	}
-	f.Close()
-	return nil, err
+// lockOf returns the lock of the mirror whose directory has the given name. Its file is opened for
+// writing, because NFS locks no other.
+func (r *Runner) lockOf(name string) *flock.Flock {
+	return flock.New(filepath.Join(r.cfg.MirrorRoot, strings.TrimSuffix(name, ".git")+".lock"), flock.SetFlag(os.O_RDWR|os.O_CREATE))
 }
 
-// wait waits for d, or until the attempt is stopped.
-func (j *job) wait(d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-j.ctx.Done():
-		return context.Cause(j.ctx)
-	case <-j.a.Kill:
-		return errKilled
+// lock waits until no other attempt, of this agent or another, updates the mirror.
+func (j *job) lock(m *mirror) (*flock.Flock, error) {
+	lock := j.r.lockOf(filepath.Base(m.dir))
+	for {
+		switch locked, err := lock.TryLock(); {
+		case err != nil:
+			return nil, &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("lock %s: %v", lock.Path(), err)}
+		case locked:
+			return lock, nil
+		}
+		select {
+		case <-time.After(lockPoll):
+		case <-j.ctx.Done():
+			return nil, context.Cause(j.ctx)
+		case <-j.a.Kill:
+			return nil, errKilled
+		}
 	}
 }
 

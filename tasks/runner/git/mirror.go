@@ -56,11 +56,6 @@ func (r *Runner) repositories() string {
 	return filepath.Join(r.cfg.MirrorRoot, "own")
 }
 
-// lockPath returns the path of the lock file for the mirror whose directory has the given name.
-func (r *Runner) lockPath(name string) string {
-	return filepath.Join(r.cfg.MirrorRoot, strings.TrimSuffix(name, ".git")+".lock")
-}
-
 // mirror returns the mirror of a URL, which need not be on disk yet.
 func (r *Runner) mirror(url string) (*mirror, error) {
 	if err := r.makeDirs(); err != nil {
@@ -157,19 +152,15 @@ func (r *Runner) Clear() {
 		if _, err := root.Lstat(filepath.Join(name, fetching)); !fresh && err != nil {
 			continue
 		}
-		lock, err := os.OpenFile(r.lockPath(name), os.O_RDWR|os.O_CREATE, 0o600)
-		if err != nil {
-			continue
-		}
-		if locked, err := tryLock(lock); err == nil && locked {
+		lock := r.lockOf(name)
+		if locked, _ := lock.TryLock(); locked {
 			if fresh {
 				root.RemoveAll(e.Name())
 			} else {
 				clean(root, name)
 			}
-			unlockFile(lock)
+			lock.Unlock()
 		}
-		lock.Close()
 	}
 }
 

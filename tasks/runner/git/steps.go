@@ -28,11 +28,7 @@ func (j *job) commands(s *process.Spec) tasks.Outcome {
 			return merge(out, &sum)
 		}
 	}
-	argv := t.Argv
-	if t.Shell != "" {
-		argv = process.Shell(t.Shell)
-	}
-	out := j.step(&sum, s, stageCmd, argv)
+	out := j.step(&sum, s, stageCmd, s.Argv)
 	for _, argv := range t.Post {
 		if j.ctx.Err() != nil {
 			break

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
@@ -19,7 +18,10 @@ const (
 )
 
 // submodule is a submodule of a work tree.
-type submodule struct{ name, path, url, commit string }
+type submodule struct {
+	section           string // of its settings: submodule.NAME
+	path, url, commit string
+}
 
 // submodules checks out the submodules of a work tree, and their submodules, each from a
 // mirror of its own. It returns an error if the configuration does not allow one of the URLs.
@@ -48,9 +50,9 @@ func (j *job) submodule(url, tree string, s *submodule, depth int) error {
 		return err
 	}
 	// The task's commands may call git submodule, which reads these settings.
-	_, err := j.gitIn(tree, "config", "submodule."+s.name+".active", "true")
+	_, err := j.gitIn(tree, "config", s.section+".active", "true")
 	if err == nil {
-		_, err = j.gitIn(tree, "config", "submodule."+s.name+".url", url)
+		_, err = j.gitIn(tree, "config", s.section+".url", url)
 	}
 	return err
 }
@@ -71,7 +73,7 @@ func submoduleError(path string, err error) error {
 	return &out
 }
 
-// listSubmodules returns the submodules of the commit of a work tree, sorted by path.
+// listSubmodules returns the submodules of the commit of a work tree, sorted by path as in the index.
 func (j *job) listSubmodules(tree string) ([]submodule, error) {
 	out, err := j.gitIn(tree, "ls-tree", "-z", "HEAD", "--", ".gitmodules")
 	if err != nil || out == "" {
@@ -80,16 +82,10 @@ func (j *job) listSubmodules(tree string) ([]submodule, error) {
 	if out, err = j.gitIn(tree, "config", "--blob", "HEAD:.gitmodules", "-z", "--list"); err != nil {
 		return nil, err
 	}
-	settings := map[string]map[string]string{} // by name of the submodule
+	settings := map[string]string{}
 	for entry := range strings.SplitSeq(out, "\x00") {
-		key, value, _ := strings.Cut(entry, "\n")
-		key, ok := strings.CutPrefix(key, "submodule.")
-		if dot := strings.LastIndexByte(key, '.'); ok && dot >= 0 {
-			name := key[:dot]
-			if settings[name] == nil {
-				settings[name] = map[string]string{}
-			}
-			settings[name][key[dot+1:]] = value
+		if key, value, _ := strings.Cut(entry, "\n"); strings.HasPrefix(key, "submodule.") {
+			settings[key] = value
 		}
 	}
 	if out, err = j.gitIn(tree, "ls-files", "-s", "-z"); err != nil {
@@ -102,14 +98,14 @@ func (j *job) listSubmodules(tree string) ([]submodule, error) {
 		if len(f) != 3 || f[0] != "160000" || tasks.CheckPath(at) != nil {
 			continue
 		}
-		for name, s := range settings {
-			if path.Clean(s["path"]) == at && s["url"] != "" && s["update"] != "none" {
-				subs = append(subs, submodule{name, at, s["url"], f[1]})
+		for key, value := range settings {
+			section, isPath := strings.CutSuffix(key, ".path")
+			if isPath && section != "submodule" && path.Clean(value) == at && settings[section+".url"] != "" && settings[section+".update"] != "none" {
+				subs = append(subs, submodule{section, at, settings[section+".url"], f[1]})
 				break
 			}
 		}
 	}
-	slices.SortFunc(subs, func(a, b submodule) int { return strings.Compare(a.path, b.path) })
 	return subs, nil
 }
 

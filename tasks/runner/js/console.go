@@ -3,6 +3,7 @@ package js
 import (
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/dop251/goja"
@@ -79,21 +80,16 @@ func (e *evaluation) print(w io.Writer, before string, args []goja.Value) {
 // format returns the arguments as Node's console prints them: it replaces the directives in
 // the first string, and appends the other arguments after spaces.
 func (e *evaluation) format(args []goja.Value) string {
-	if len(args) == 0 {
-		return ""
-	}
-	var b strings.Builder
+	var words []string
 	if len(args) > 1 && goja.IsString(args[0]) {
-		args = e.directives(&b, args[0].String(), args[1:])
-	} else {
-		b.WriteString(e.text(args[0]))
-		args = args[1:]
+		var first string
+		first, args = e.directives(args[0].String(), args[1:])
+		words = append(words, first)
 	}
 	for _, v := range args {
-		b.WriteByte(' ')
-		b.WriteString(e.text(v))
+		words = append(words, e.text(v))
 	}
-	return b.String()
+	return strings.Join(words, " ")
 }
 
 // text returns v as it is printed. A string is not quoted.
@@ -104,30 +100,23 @@ func (e *evaluation) text(v goja.Value) string {
 	return primitive(v)
 }
 
-// directives writes the format with its directives replaced, and returns the arguments
-// that are left.
-func (e *evaluation) directives(b *strings.Builder, format string, args []goja.Value) []goja.Value {
-	for {
-		i := strings.IndexByte(format, '%')
-		if i < 0 || i+1 == len(format) {
-			b.WriteString(format)
-			return args
-		}
-		b.WriteString(format[:i])
-		directive := format[i+1]
+// directive matches the directives of a format that Node knows.
+var directive = regexp.MustCompile(`%[%sdifjoOc]`)
+
+// directives returns the format with its directives replaced, and the arguments that are left.
+func (e *evaluation) directives(format string, args []goja.Value) (string, []goja.Value) {
+	text := directive.ReplaceAllStringFunc(format, func(d string) string {
 		switch {
-		case directive == '%':
-			b.WriteByte('%')
-		case len(args) == 0 || strings.IndexByte("sdifjoOc", directive) < 0:
-			b.WriteByte('%')
-			format = format[i+1:]
-			continue
-		default:
-			b.WriteString(e.directive(directive, args[0]))
-			args = args[1:]
+		case d == "%%":
+			return "%"
+		case len(args) == 0:
+			return d
 		}
-		format = format[i+2:]
-	}
+		v := args[0]
+		args = args[1:]
+		return e.directive(d[1], v)
+	})
+	return text, args
 }
 
 func (e *evaluation) directive(d byte, v goja.Value) string {

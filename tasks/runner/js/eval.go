@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"runtime/debug"
@@ -37,17 +38,10 @@ func eval(ctx context.Context, p *Program, s *child.Script, stdout, stderr io.Wr
 		return stopped(ctx)
 	}
 	e := newEvaluation(p, s.Seed, stdout, stderr)
-	interrupted := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
-		defer close(interrupted)
-		e.rt.Interrupt(context.Cause(ctx))
-	})
+	defer context.AfterFunc(ctx, func() { e.rt.Interrupt(context.Cause(ctx)) })() // a late interrupt does no harm: no other script uses rt
 	defer func() {
 		if p := recover(); p != nil { // a panic in the engine or in a writer
 			out = panicked(p, e.stderr)
-		}
-		if !stop() {
-			<-interrupted
 		}
 	}()
 	value, err := e.run(p, s.Args)
@@ -191,15 +185,10 @@ func (e *evaluation) track(p *goja.Promise, op goja.PromiseRejectionOperation) {
 
 // unhandled returns an error for the first rejection without a handler.
 func (e *evaluation) unhandled() error {
-	var first *goja.Promise
-	for p, n := range e.rejected {
-		if first == nil || n < e.rejected[first] {
-			first = p
-		}
-	}
-	if first == nil {
+	if len(e.rejected) == 0 {
 		return nil
 	}
+	first := slices.MinFunc(slices.Collect(maps.Keys(e.rejected)), func(p, q *goja.Promise) int { return e.rejected[p] - e.rejected[q] })
 	return &rejection{reason: first.Result(), unhandled: true}
 }
 

@@ -243,11 +243,12 @@ func TestTimeoutWithSlowReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
+		begin := time.Now()
 		out := inProcess.Run(ctx, &tasks.Attempt{
 			Task:   &tasks.Task{Source: "()=>{ while(1) console.log() }"},
 			Stdout: onWrite(func() { time.Sleep(time.Second) }), // a slow reader
 		})
-		if took := out.Finished.Sub(out.Started); out.Code != tasks.Timeout || took < time.Minute || took > time.Minute+time.Second {
+		if took := time.Since(begin); out.Code != tasks.Timeout || took < time.Minute || took > time.Minute+time.Second {
 			t.Errorf("%v %q after %v", out.Code, out.Text, took)
 		}
 	})

@@ -56,9 +56,6 @@ func runOn(t *testing.T, r *js.Runner, source string, args ...json.RawMessage) (
 	if strings.ContainsAny(out.Text, "\n\x1b") {
 		t.Errorf("text of several lines: %q", out.Text)
 	}
-	if out.Started.IsZero() || out.Finished.Before(out.Started) {
-		t.Errorf("started %v, finished %v", out.Started, out.Finished)
-	}
 	return out, o.String(), e.String()
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/js/child"
@@ -32,14 +31,7 @@ func New(cfg Config) *Runner {
 }
 
 // Run runs the attempt. It returns when nothing of the attempt runs any more.
-func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
-	started := time.Now()
-	out := r.run(ctx, a)
-	out.Started, out.Finished = started, time.Now()
-	return out
-}
-
-func (r *Runner) run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
+func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
 	if ctx.Err() != nil {
 		return stopped(ctx)
 	}

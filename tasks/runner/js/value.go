@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -76,8 +77,8 @@ func show(e *evaluation, v goja.Value) []byte {
 // put appends v. It leaves out a value that JSON does not have, and returns false for present. With
 // e.show it appends such values too.
 func (e *encoder) put(key string, v goja.Value) (present bool, err error) {
-	if len(e.buf) > tasks.MaxValueBytes {
-		return false, errTooLarge
+	if err := e.bounded(); err != nil {
+		return false, err
 	}
 	o, isObject := v.(*goja.Object)
 	if isObject && e.show != nil && e.special(o) {
@@ -139,16 +140,12 @@ func (e *encoder) object(key string, o *goja.Object) (present bool, err error) {
 	if _, ok := goja.AssertFunction(o); ok {
 		return false, nil // with e.show, special has appended it
 	}
-	for i := range e.path {
-		if e.path[i].of == o {
-			if e.show == nil {
-				return false, e.unfit(key, errCircular)
-			}
-			e.buf = append(e.buf, "[Circular]"...)
-			return true, nil
-		}
-	}
-	switch {
+	switch circular := slices.ContainsFunc(e.path, func(l level) bool { return l.of == o }); {
+	case circular && e.show == nil:
+		return false, e.unfit(key, errCircular)
+	case circular:
+		e.buf = append(e.buf, "[Circular]"...)
+		return true, nil
 	case e.show == nil && len(e.path) == MaxDepth:
 		return false, errTooDeep
 	case e.show != nil && len(e.path) == maxShownDepth:

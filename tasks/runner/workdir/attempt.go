@@ -34,14 +34,9 @@ type Config struct {
 }
 
 // Run makes the work directory of an attempt with its inputs, calls do, adds the
-// outputs to the outcome of do, and removes the directory. do must set Argv in the
-// spec that it gets. The spec's Dir is Task.Dir or else the work directory.
+// outputs to the outcome of do, and removes the directory. do gets a spec with the task's
+// command, if it has one. The spec's Dir is Task.Dir or else the work directory.
 func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
-	started := time.Now()
-	defer func() {
-		out.Started = cmp.Or(out.Started, started)
-		out.Finished = cmp.Or(out.Finished, time.Now())
-	}()
 	if a.Task.Dir != "" {
 		if err := CheckDir(a.Task.Dir); err != nil {
 			out := process.Failure(ctx, err)
@@ -51,7 +46,7 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 	}
 	var d *Dir
 	var err error
-	if s := cfg.Spares; s != nil && len(a.Task.Inputs) == 0 && a.Task.Tree == nil {
+	if s := cfg.Spares; s != nil && !hasInputs(a.Task) {
 		d = s.lend()
 		defer s.done()
 	}
@@ -132,16 +127,7 @@ func unready(ctx context.Context, err error) tasks.Outcome {
 	return out
 }
 
-// Failed returns the outcome of an attempt that ended with err before Run was called.
-func Failed(ctx context.Context, err error) tasks.Outcome {
-	out := unready(ctx, err)
-	out.Started = time.Now()
-	out.Finished = out.Started
-	return out
-}
-
-// fill puts the inputs into the directory and returns the spec of a process in it,
-// without Argv.
+// fill puts the inputs into the directory and returns the spec of a process in it.
 func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.Spec, error) {
 	env, err := d.Env(a)
 	if err != nil {
@@ -150,17 +136,16 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 	if err := d.Place(ctx, a); err != nil {
 		return nil, err
 	}
-	if c.User != nil && d.user == nil {
-		if err := d.Give(int(c.User.UID), int(c.User.GID)); err != nil {
-			return nil, err
-		}
-	}
 	stdin, err := Stdin(ctx, a)
 	if err != nil {
 		return nil, err
 	}
+	argv := a.Task.Argv
+	if line := a.Task.Shell; line != "" {
+		argv = process.Shell(line)
+	}
 	return &process.Spec{
-		Env: env, Dir: cmp.Or(a.Task.Dir, d.Path()), Stdin: stdin, Stdout: a.Stdout, Stderr: a.Stderr,
+		Argv: argv, Env: env, Dir: cmp.Or(a.Task.Dir, d.Path()), Stdin: stdin, Stdout: a.Stdout, Stderr: a.Stderr,
 		Marks: Marks(a), Kill: a.Kill, Grace: c.Grace, Nets: c.Nets, User: c.User, Limits: c.Limits,
 	}, nil
 }

@@ -80,9 +80,6 @@ func (c *Collected) Text() string {
 // The error is an *process.Error, or the cause of ctx if that has ended. Collect returns the files
 // that it has collected before the error, too.
 func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) {
-	if len(a.Task.Outputs) == 0 {
-		return Collected{}, nil
-	}
 	root, err := d.open()
 	if err != nil {
 		return Collected{}, err

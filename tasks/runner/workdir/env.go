@@ -41,11 +41,10 @@ var ownAccount = sync.OnceValue(func() string {
 
 // account returns the name of the user that runs the task.
 func (d *Dir) account() string {
-	if d.cfg == nil || d.cfg.User == nil {
-		return ownAccount()
+	if u := d.cfg.User; u != nil {
+		return cmp.Or(u.Name, strconv.FormatUint(uint64(u.UID), 10))
 	}
-	u := d.cfg.User
-	return cmp.Or(u.Name, strconv.FormatUint(uint64(u.UID), 10))
+	return ownAccount()
 }
 
 // Env returns the environment for an attempt:

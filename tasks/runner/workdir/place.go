@@ -23,7 +23,8 @@ import (
 const defaultMode = 0o644
 
 // Place puts the task's tree and then its inputs into the directory, each with
-// exactly its bytes and mode. The inputs may be in any order.
+// exactly its bytes and mode. The inputs may be in any order. Then it gives the directory
+// to Config.User.
 //
 // Place makes the directories above a file, with mode 0755. It sets the modes of input
 // directories last, so that it can fill read-only ones. It makes symbolic links after the
@@ -72,8 +73,16 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	if err := putLinks(root, links); err != nil {
 		return err
 	}
-	return treeError(u.Finish())
+	if err := u.Finish(); err != nil {
+		return treeError(err)
+	}
+	if to := d.cfg.User; to != nil && (d.user == nil || hasInputs(a.Task)) { // an unchanged directory is given only once
+		return d.Give(int(to.UID), int(to.GID))
+	}
+	return nil
 }
+
+func hasInputs(t *tasks.Task) bool { return len(t.Inputs) > 0 || t.Tree != nil }
 
 // unpack unpacks the task's tree.
 func unpack(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker) error {
@@ -113,13 +122,10 @@ func openContent(ctx context.Context, a *tasks.Attempt, c *tasks.Content, what s
 		return io.NopCloser(bytes.NewReader(c.Inline)), nil
 	}
 	r, err := a.Open(ctx, c)
-	switch {
-	case err == nil:
-		return r, nil
-	case ctx.Err() != nil:
-		return nil, context.Cause(ctx)
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), internal("fetch "+what, err))
 	}
-	return nil, internal("fetch "+what, err)
+	return r, nil
 }
 
 // Stdin returns the standard input of the attempt: a.Stdin or, if that is nil, the

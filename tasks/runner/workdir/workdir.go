@@ -23,7 +23,7 @@ type Dir struct {
 	root *os.Root      // of path; opened on first use, by Sub at once
 	user *int          // the user that Give gave it to; nil: the agent's own
 	ran  *process.Spec // the program that Run has run, or nil
-	cfg  *Config       // of Run; nil: Env names the agent's own user
+	cfg  *Config       // of Run
 	link string        // of Shortcut to base; empty: none
 
 	spare        *spare // nil: the directory was made for this attempt
@@ -39,7 +39,7 @@ func Create(root string, a *tasks.Attempt) (*Dir, error) {
 		return nil, internal("work directory", err)
 	}
 	path := filepath.Join(root, fmt.Sprintf("%s-%d", a.ID, a.N))
-	d := &Dir{path: path, base: path}
+	d := &Dir{path: path, base: path, cfg: &Config{}}
 	err = d.make()
 	if errors.Is(err, fs.ErrNotExist) {
 		if err = MakeRoot(root); err == nil {

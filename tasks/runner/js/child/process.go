@@ -126,14 +126,7 @@ func (c *proc) kill() {
 }
 
 // alive reports whether the child can be called.
-func (c *proc) alive() bool {
-	select {
-	case <-c.exited:
-		return false
-	default:
-		return !c.killed.Load()
-	}
-}
+func (c *proc) alive() bool { return !closed(c.exited) && !c.killed.Load() }
 
 // close closes the pipes of a child that is no longer used.
 func (c *proc) close() {
