@@ -74,16 +74,10 @@ func (b *bulkBody) canMove() bool {
 
 // moveTo moves n bytes of the body to the end of f. It may only be called if canMove returns true.
 func (b *bulkBody) moveTo(f *os.File, n int64) (int64, error) {
-	done := int64(0)
-	if have := int64(b.r.Buffered()); have > 0 {
-		var err error
-		if done, err = io.CopyN(f, b.r, min(have, n)); err != nil {
-			return done, err
-		}
+	buffered, err := io.CopyN(f, b.r, min(int64(b.r.Buffered()), n))
+	if err != nil {
+		return buffered, err
 	}
-	if done == n {
-		return done, nil
-	}
-	m, err := io.CopyN(f, b.conn, n-done)
-	return done + m, err
+	moved, err := io.CopyN(f, b.conn, n-buffered)
+	return buffered + moved, err
 }

@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -236,7 +237,7 @@ func (in *inbound) receive(ctx context.Context, client *http.Client, from, name 
 	}
 	resp, err := client.Do(req)
 	if err != nil {
-		return causeOr(ctx, err)
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	defer resp.Body.Close()
 	switch {
@@ -277,7 +278,7 @@ func (in *inbound) receive(ctx context.Context, client *http.Client, from, name 
 	case in.size == size: // a later error does not matter
 		return nil
 	case err != nil:
-		return causeOr(ctx, err)
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	return fmt.Errorf("%w: want %d bytes, got %d", ErrCorrupt, size, in.size)
 }
@@ -339,14 +340,6 @@ func (in *inbound) restart() error {
 		return in.s.writeError(err)
 	}
 	return nil
-}
-
-// causeOr returns the cause of ctx if that has ended, and err otherwise.
-func causeOr(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return err
 }
 
 // idleReader restarts a timer for each Read, and stops it after that.

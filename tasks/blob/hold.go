@@ -137,13 +137,11 @@ func (s *Store) scheduleSweepLocked(first time.Time) {
 		return
 	}
 	wait := max(s.grace-time.Since(first), s.grace/20) // with a minimum, so that a sweep removes several blobs
-	s.wg.Add(1)
 	s.sweeper = time.AfterFunc(wait, s.sweep)
 }
 
 // sweep removes the expired blobs.
 func (s *Store) sweep() {
-	defer s.wg.Done()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed() {

@@ -55,7 +55,6 @@ type Store struct {
 	// mu guards the fields below. It is not held over I/O.
 	mu       sync.Mutex
 	blobs    map[string]*entry
-	bytes    int64                    // total size of the blobs
 	lastN    uint64                   // the highest N in the name of a file, see the package comment
 	sweeper  *time.Timer              // nil if no blob will expire
 	fetched  int                      // downloads
@@ -67,7 +66,7 @@ type Store struct {
 
 	ctx     context.Context // ends with Close, under mu
 	stop    context.CancelFunc
-	wg      sync.WaitGroup // sweeps and background hashing
+	wg      sync.WaitGroup // background hashing
 	filling sync.Mutex     // held while a cache copy is made, so that there is one at a time
 }
 
@@ -166,10 +165,9 @@ func (s *Store) loadFile(f fs.DirEntry) error {
 // Close stops the background work and waits for it. The store accepts no more blobs. Its files stay.
 func (s *Store) Close() error {
 	s.mu.Lock()
-	if s.sweeper != nil && s.sweeper.Stop() {
-		s.wg.Done()
+	if s.sweeper != nil {
+		s.sweeper.Stop() // a sweep that has begun finds the store closed
 	}
-	s.sweeper = nil
 	s.stop()
 	s.mu.Unlock()
 	s.wg.Wait()
@@ -275,7 +273,6 @@ func (s *Store) drop(hash string, e *entry) bool {
 
 func (s *Store) addLocked(hash string, e *entry) {
 	s.blobs[hash] = e
-	s.bytes += e.size
 	if e.cached {
 		s.cached += e.size
 	}
@@ -285,7 +282,6 @@ func (s *Store) addLocked(hash string, e *entry) {
 func (s *Store) dropLocked(hash string, e *entry) {
 	s.uncacheLocked(e)
 	delete(s.blobs, hash)
-	s.bytes -= e.size
 }
 
 // Stats counts the blobs of a Store.
@@ -300,8 +296,9 @@ type Stats struct {
 func (s *Store) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st := Stats{Blobs: len(s.blobs), Bytes: s.bytes, Fetched: s.fetched}
+	st := Stats{Blobs: len(s.blobs), Fetched: s.fetched}
 	for _, e := range s.blobs {
+		st.Bytes += e.size
 		if e.holds > 0 {
 			st.Held++
 		}

@@ -105,7 +105,7 @@ func (b *builder) flush() error {
 type tally struct {
 	head
 	counts [256]int    // by kind
-	files  map[sum]int // how many records name each value file; may be nil
+	files  map[sum]int // how many records name each value file
 }
 
 // add counts a record n times.
@@ -114,9 +114,6 @@ func (t *tally) add(k key, r *record, n int) {
 	t.sums += uint64(n) * uint64(r.sum)
 	t.counts[k[0]] += n
 	if r.form == formFile {
-		if t.files == nil {
-			t.files = make(map[sum]int)
-		}
 		f, _ := r.file()
 		t.files[f] += n
 	}
@@ -133,7 +130,7 @@ func writePairs(tx *bbolt.Tx, h head, pairs []pair) (*tally, error) {
 		return nil, err
 	}
 	records.FillPercent = 0.9 // dense pages, because most new ids are higher than all others
-	t := &tally{head: h}
+	t := &tally{head: h, files: make(map[sum]int)}
 	for i := range pairs {
 		k, value := pairs[i].key, pairs[i].record
 		if old := records.Get(k[:]); old != nil {

@@ -220,7 +220,5 @@ func (j *Journal) Close() error {
 	j.mu.Unlock()
 	j.signal()
 	<-j.ended
-	j.mu.Lock()
-	defer j.mu.Unlock()
 	return j.writer.closeErr
 }

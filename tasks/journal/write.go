@@ -72,7 +72,7 @@ type writer struct {
 	nextCheck time.Time // when to check the space again
 	shrunk    time.Time // when shrink last ran
 
-	closeErr error // result of Close; guarded by mu
+	closeErr error // result of Close, which reads it after ended is closed
 }
 
 // run is the writer goroutine.
@@ -138,8 +138,8 @@ func (w *writer) end() {
 		err = fmt.Errorf("%w before these records were stored: %w", ErrClosed, w.full)
 		w.reject(err, true)
 	}
-	w.mu.Lock()
 	w.closeErr = cmp.Or(err, w.failed)
+	w.mu.Lock()
 	w.err = ErrClosed
 	w.mu.Unlock()
 	w.view.Lock()

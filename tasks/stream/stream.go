@@ -39,14 +39,13 @@ type Store struct {
 
 // stream is one stream of a Store.
 type stream struct {
-	changed *sync.Cond  // on Store.mu; wakes the writer and the readers
-	file    *os.File    // nil until the writer begins
-	size    int64       // bytes written; only the writer changes it
-	read    int64       // position of the foremost reader
-	ended   bool        // nothing more is written
-	err     error       // why the writer did not finish
-	tasks   int         // tasks that may read the stream
-	expiry  *time.Timer // drops the stream; nil once a task has named it
+	changed *sync.Cond // on Store.mu; wakes the writer and the readers
+	file    *os.File   // nil until the writer begins
+	size    int64      // bytes written; only the writer changes it
+	read    int64      // position of the foremost reader
+	ended   bool       // nothing more is written
+	err     error      // why the writer did not finish
+	tasks   int        // tasks that may read the stream
 }
 
 // Open returns a Store in a directory of its own, which it removes first. Write makes the directory, so
@@ -82,7 +81,7 @@ func (s *Store) getLocked(name string) (*stream, error) {
 
 // expireLocked drops a stream that no task names in time.
 func (s *Store) expireLocked(name string, st *stream) {
-	st.expiry = time.AfterFunc(startTimeout, func() {
+	time.AfterFunc(startTimeout, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		switch {
@@ -98,9 +97,6 @@ func (s *Store) expireLocked(name string, st *stream) {
 func (s *Store) dropLocked(name string) {
 	st := s.streams[name]
 	delete(s.streams, name)
-	if st.expiry != nil {
-		st.expiry.Stop()
-	}
 	if !st.ended {
 		st.ended, st.err = true, ErrBroken
 	}
@@ -122,13 +118,8 @@ func (s *Store) wake(st *stream) {
 func (s *Store) Hold(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st, err := s.getLocked(name)
-	if err != nil {
-		return // the agent is closing
-	}
-	if st.tasks++; st.expiry != nil {
-		st.expiry.Stop()
-		st.expiry = nil
+	if st, err := s.getLocked(name); err == nil { // otherwise the agent is closing
+		st.tasks++
 	}
 }
 
