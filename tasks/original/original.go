@@ -17,6 +17,7 @@ package original
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -101,10 +102,7 @@ func task(b []byte, open func(string) (tasks.Content, error)) (t tasks.Task, err
 		if o.User == "" || o.Repo == "" {
 			return t, errors.New("a task of type github needs user and repo")
 		}
-		base := GitHub
-		if o.GitBase != "" {
-			base = strings.TrimSuffix(o.GitBase, "/") + "/"
-		}
+		base := strings.TrimSuffix(cmp.Or(o.GitBase, GitHub), "/") + "/"
 		t.Kind, t.URL, t.Dir = tasks.Git, base+o.User+"/"+o.Repo, o.Dir
 		if t.Argv, err = o.Cmds.Cmd.argv(); err != nil {
 			return t, fmt.Errorf("cmds.cmd: %w", err)

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/expr-lang/expr/ast"
@@ -123,11 +124,7 @@ func (e *env) in(n *ast.BinaryNode, a, b any) any {
 		_, is := b[key]
 		return is
 	case []any:
-		is := false
-		for i := 0; !is && i < len(b) && e.steps >= 0; i++ {
-			is = e.equal(a, b[i])
-		}
-		return e.result(is, n)
+		return e.result(slices.ContainsFunc(b, func(item any) bool { return e.steps < 0 || e.equal(a, item) }), n)
 	}
 	return &unknown{cause: mismatch, node: n.Right, got: kindOf(b), want: isList}
 }

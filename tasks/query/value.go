@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"maps"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -173,20 +175,9 @@ func (e *env) equal(x, y any) bool {
 	case int64, float64:
 		return compare(a, b) == 0
 	case []any:
-		list := b.([]any)
-		same := len(a) == len(list)
-		for i := 0; same && i < len(a); i++ {
-			same = e.equal(a[i], list[i])
-		}
-		return same
+		return slices.EqualFunc(a, b.([]any), e.equal)
 	case map[string]any:
-		object := b.(map[string]any)
-		for key, v := range a {
-			if w, ok := object[key]; !ok || !e.equal(v, w) {
-				return false
-			}
-		}
-		return len(a) == len(object)
+		return maps.EqualFunc(a, b.(map[string]any), e.equal)
 	}
 	return a == b
 }

@@ -47,12 +47,7 @@ func (w Word) Fill(in *Input, quote func(string) string) string {
 			b.WriteString(p.Text)
 			continue
 		}
-		for i, v := range p.Of(in) {
-			if i > 0 {
-				b.WriteByte(' ')
-			}
-			b.WriteString(quote(v))
-		}
+		b.WriteString(strings.Join(mapValues(p.Of(in), quote), " "))
 	}
 	return b.String()
 }

@@ -158,14 +158,9 @@ func (u *Unpacker) write(e *Entry, fill func(*os.File) error) error {
 	if err != nil {
 		return err
 	}
-	return d.write(e, u.Replace, fill)
-}
-
-// write makes a file in the directory.
-func (d *directory) write(e *Entry, replace bool, fill func(*os.File) error) error {
 	name := path.Base(e.Name)
 	as := name
-	if replace {
+	if u.Replace {
 		as = ".scagent-" + rand.Text()
 	}
 	f, err := d.root.OpenFile(as, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -176,7 +171,7 @@ func (d *directory) write(e *Entry, replace bool, fill func(*os.File) error) err
 	if err == nil {
 		err = f.Chmod(e.Mode) // exactly, whatever the umask
 	}
-	if err = cmp.Or(err, f.Close()); err == nil && replace {
+	if err = cmp.Or(err, f.Close()); err == nil && u.Replace {
 		err = d.root.Rename(as, name)
 	}
 	if err != nil {

@@ -66,11 +66,7 @@ func (w *Writer) head(h *head) error {
 	if err != nil {
 		return err
 	}
-	var n [binary.MaxVarintLen64]byte
-	if _, err := w.w.Write(n[:binary.PutUvarint(n[:], uint64(len(b)))]); err != nil {
-		return err
-	}
-	_, err = w.w.Write(b)
+	_, err = w.w.Write(append(binary.AppendUvarint(w.buf[:0], uint64(len(b))), b...))
 	return err
 }
 

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -78,21 +79,12 @@ type PeerError struct {
 
 // Error returns one line with the text of the other node.
 func (e *PeerError) Error() string {
-	text := e.Text
-	if text == "" {
-		text = fmt.Sprint(e.Unwrap())
-	}
-	return "the other node closed the link: " + text
+	return "the other node closed the link: " + cmp.Or(e.Text, e.Unwrap().Error())
 }
 
 // Unwrap returns the error for the code (ErrOtherCluster, ErrVersion, ...), or ErrPeerClosed for
 // an unknown code.
-func (e *PeerError) Unwrap() error {
-	if err := closeCodes[closeCode(e.Code)]; err != nil {
-		return err
-	}
-	return ErrPeerClosed
-}
+func (e *PeerError) Unwrap() error { return cmp.Or(closeCodes[closeCode(e.Code)], ErrPeerClosed) }
 
 func appendClose(b []byte, err error) []byte {
 	b, at := begin(b, typeClose)

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,24 +118,16 @@ type counters struct{ framesIn, bytesIn, framesOut, bytesOut atomic.Uint64 }
 
 // NewHub checks cfg and returns a hub, which does nothing before Start.
 func NewHub(cfg Config) (*Hub, error) {
-	if cfg.KeepAlive == 0 {
-		cfg.KeepAlive = time.Second
-	}
-	if cfg.Lease == 0 {
-		cfg.Lease = max(3*time.Second, 3*cfg.KeepAlive)
-	}
-	if cfg.MaxLinks == 0 {
-		cfg.MaxLinks = 4096
-	}
+	cfg.KeepAlive = cmp.Or(cfg.KeepAlive, time.Second)
+	cfg.Lease = cmp.Or(cfg.Lease, max(3*time.Second, 3*cfg.KeepAlive))
+	cfg.MaxLinks = cmp.Or(cfg.MaxLinks, 4096)
 	if cfg.Events == nil {
 		cfg.Events = NoEvents{}
 	}
 	if cfg.Load == nil {
 		cfg.Load = func() Load { return Load{} }
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = log.New(io.Discard, "", 0)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, log.New(io.Discard, "", 0))
 	if err := cfg.Self.validate(); err != nil {
 		return nil, fmt.Errorf("config: Self: %w", err)
 	}

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -127,9 +128,7 @@ func (l *Link) LastHeard() time.Time { return l.hub.epoch.Add(time.Duration(l.he
 // written, for at most a second, and after them the text of err, which the other node receives as a
 // *PeerError. A nil err stands for ErrClosed.
 func (l *Link) Close(err error) {
-	if err == nil {
-		err = ErrClosed
-	}
+	err = cmp.Or(err, ErrClosed)
 	l.mu.Lock()
 	if l.err == nil {
 		l.err, l.closing = err, err

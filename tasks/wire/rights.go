@@ -2,7 +2,9 @@ package wire
 
 import (
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 )
 
 // Rights is a set of bits that says which frames the other node of a link may send. Config.Check
@@ -71,14 +73,12 @@ func (h *Hub) check(conn net.Conn, peer *hello) error {
 // which it grants other rights than before.
 func (h *Hub) Recheck() {
 	h.mu.Lock()
-	var links []*Link
-	for node, l := range h.links {
-		if node != h.cfg.Self.Node && l.Err() == nil {
-			links = append(links, l)
-		}
-	}
+	links := slices.Collect(maps.Values(h.links))
 	h.mu.Unlock()
 	for _, l := range links {
+		if l.peer.Node == h.cfg.Self.Node || l.Err() != nil {
+			continue
+		}
 		if r, err := h.cfg.Check(l.conn, l.peer.Hello); err != nil || r|Member != l.peer.rights {
 			l.fail(fmt.Errorf("%w: the node is no longer accepted, or has other rights now", ErrForbidden))
 		}
