@@ -113,12 +113,12 @@ type Config struct {
 
 	// OnEvent receives membership changes in order, from one goroutine. While a call
 	// runs, further changes to the same member are merged. The first events are about
-	// this node itself.
+	// this node itself. Default: events are ignored.
 	OnEvent func(Event)
 	// OnMessage receives messages of Send and Broadcast, from one goroutine of its own.
 	// While a call runs, up to 1024 messages are queued; further messages are dropped
 	// and counted. from is the sender's node id as claimed by the message, not
-	// authenticated.
+	// authenticated. Default: messages are ignored.
 	OnMessage func(from string, msg []byte)
 
 	// Profile is one of the Profile constants. Default: ProfileLAN.
@@ -153,6 +153,8 @@ func DefaultConfig() Config {
 		FailedTTL: time.Hour,
 		RejoinTTL: 72 * time.Hour,
 		WriteFile: os.WriteFile,
+		OnEvent:   func(Event) {},
+		OnMessage: func(string, []byte) {},
 	}
 }
 
@@ -161,12 +163,7 @@ func (c Config) complete() (Config, error) {
 	d := DefaultConfig()
 	c.Cluster, c.Profile, c.Resolver = cmp.Or(c.Cluster, d.Cluster), cmp.Or(c.Profile, d.Profile), cmp.Or(c.Resolver, d.Resolver)
 	c.LeftTTL, c.FailedTTL, c.RejoinTTL = cmp.Or(c.LeftTTL, d.LeftTTL), cmp.Or(c.FailedTTL, d.FailedTTL), cmp.Or(c.RejoinTTL, d.RejoinTTL)
-	if c.Logger == nil {
-		c.Logger = log.New(io.Discard, "", 0)
-	}
-	if c.Relays == nil {
-		c.Relays = noRelays{}
-	}
+	c.Logger, c.Relays = cmp.Or(c.Logger, log.New(io.Discard, "", 0)), cmp.Or[Relays](c.Relays, noRelays{})
 	c.Roles = slices.Clone(c.Roles)
 	c.Seeds = slices.Clone(c.Seeds)
 	if len(c.Endpoints) == 0 {
@@ -198,10 +195,8 @@ func (c *Config) Validate() error {
 	if _, err := c.Document.encode(); err != nil {
 		return fmt.Errorf("config: Document: %w", err)
 	}
-	for _, s := range c.Seeds {
-		if _, err := parseSeed(s); err != nil {
-			return err
-		}
+	if _, err := parseSeeds(c.Seeds); err != nil {
+		return err
 	}
 	_, err := c.memberlist()
 	return err

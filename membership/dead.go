@@ -77,7 +77,8 @@ func (p *Pool) probeOthers() {
 			wg.Go(func() {
 				if name := gossipName(m.ID, m.Boot); p.isDead(name, GossipAddr(m.ID)) {
 					dead.Add(1)
-					p.reportDead(name, p.incarnationOf(name))
+					proc, _ := p.processOf(name)
+					p.reportDead(name, proc.aliveIncarnation)
 				}
 			})
 		}
@@ -100,16 +101,6 @@ func (p *Pool) isDead(name string, at netip.AddrPort) bool {
 		c.Close()
 	}
 	return errors.Is(err, syscall.ECONNREFUSED)
-}
-
-// incarnationOf returns the highest incarnation in which a process was seen alive.
-func (p *Pool) incarnationOf(name string) uint32 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if proc := p.roster.find(name); proc != nil {
-		return proc.aliveIncarnation
-	}
-	return 0
 }
 
 // deadMessage returns a packet in which one process declares another one dead.

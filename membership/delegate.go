@@ -13,13 +13,6 @@ import (
 // hold Pool.mu only briefly, do not block and do not call memberlist.
 type delegate struct{ pool *Pool }
 
-var (
-	_ memberlist.Delegate         = (*delegate)(nil)
-	_ memberlist.EventDelegate    = (*delegate)(nil)
-	_ memberlist.AliveDelegate    = (*delegate)(nil)
-	_ memberlist.ConflictDelegate = (*delegate)(nil)
-)
-
 // NodeMeta returns this node's metadata.
 func (d *delegate) NodeMeta(int) []byte { return d.pool.local.about.Load().encode() }
 
@@ -122,7 +115,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 	}
 	d.pool.changeRoster(func(r *roster) {
 		if old := r.find(n.Name); old != nil && !slices.Equal(old.meta.endpoints, m.endpoints) {
-			d.pool.transport.sources.forget(tagOfAddr(GossipAddr(n.Name[:idChars])))
+			d.pool.transport.sources.forget(TagOf(n.Name[:idChars]))
 		}
 		r.update(n.Name, m)
 	})
@@ -132,7 +125,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 func (d *delegate) NotifyLeave(n *memberlist.Node) {
 	d.pool.changeRoster(func(r *roster) { r.markDead(n.Name, time.Now()) })
 	if d.pool.numAlive() == 0 {
-		d.pool.lastMemberGone.Send()
+		d.pool.trySeeds.Send()
 	}
 }
 

@@ -76,28 +76,22 @@ func deflate(b []byte) []byte {
 	return out.Bytes()
 }
 
-// inflate is the reverse of deflate. The output is limited to MaxDocumentBytes, because the input
-// may be a decompression bomb.
-func inflate(b []byte) ([]byte, error) {
-	r := flate.NewReaderDict(bytes.NewReader(b), []byte(dictionary))
-	defer r.Close()
-	out, err := io.ReadAll(io.LimitReader(r, MaxDocumentBytes+1))
-	if err != nil {
-		return nil, fmt.Errorf("inflate document: %w", err)
-	}
-	if len(out) > MaxDocumentBytes {
-		return nil, fmt.Errorf("inflate document: %w: more than %d bytes", ErrDocumentTooLarge, MaxDocumentBytes)
-	}
-	return out, nil
-}
+// inflater returns the reverse of deflate.
+func inflater(b []byte) io.Reader { return flate.NewReaderDict(bytes.NewReader(b), []byte(dictionary)) }
 
-// encodedDocument returns the document that the metadata contains.
-func (m *meta) encodedDocument() ([]byte, error) {
-	b, err := inflate(m.packed)
-	if err == nil && digestOf(b) != m.digest {
-		return nil, errors.New("the document in the metadata does not match its digest")
+// readDocument reads the encoded document with a digest. It stops after MaxDocumentBytes, because the
+// input may be a decompression bomb.
+func readDocument(r io.Reader, key digest) ([]byte, error) {
+	b, err := io.ReadAll(io.LimitReader(r, MaxDocumentBytes+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(b) > MaxDocumentBytes:
+		return nil, fmt.Errorf("%w: more than %d bytes", ErrDocumentTooLarge, MaxDocumentBytes)
+	case digestOf(b) != key:
+		return nil, errors.New("the document does not match its digest")
 	}
-	return b, err
+	return b, nil
 }
 
 // DocumentHandler serves this node's document at /scagent/v1/document/{digest}. The caller mounts it

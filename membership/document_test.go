@@ -220,8 +220,8 @@ func TestDecompressionBombInMetadataIsRejected(t *testing.T) {
 		t.Fatalf("the bomb is %d bytes, too large for metadata", packed.Len())
 	}
 	m := meta{packed: packed.Bytes()}
-	if _, err := m.encodedDocument(); !errors.Is(err, ErrDocumentTooLarge) {
-		t.Errorf("encodedDocument = %v, want ErrDocumentTooLarge", err)
+	if _, err := readDocument(inflater(m.packed), m.digest); !errors.Is(err, ErrDocumentTooLarge) {
+		t.Errorf("readDocument = %v, want ErrDocumentTooLarge", err)
 	}
 }
 
@@ -265,7 +265,7 @@ func TestMetadataGolden(t *testing.T) {
 			t.Errorf("%s: decoded %+v, want %+v", name, got, m)
 		}
 		if m.packed != nil {
-			if doc, err := got.encodedDocument(); err != nil || string(doc) != goldenDocument {
+			if doc, err := readDocument(inflater(got.packed), got.digest); err != nil || string(doc) != goldenDocument {
 				t.Errorf("%s: document %q, %v", name, doc, err)
 			}
 			m.packed = got.packed // another deflate encoder may compress differently
@@ -312,8 +312,8 @@ func TestTypicalDocumentCompressesWell(t *testing.T) {
 func TestDocumentWithWrongDigestIsIgnored(t *testing.T) {
 	m := goldenMetas()["packed.hex"]
 	m.packed = deflate([]byte(`{"data":"other"}`))
-	if doc, err := m.encodedDocument(); err == nil {
-		t.Errorf("encodedDocument = %q, want an error", doc)
+	if doc, err := readDocument(inflater(m.packed), m.digest); err == nil {
+		t.Errorf("readDocument = %q, want an error", doc)
 	}
 }
 
@@ -393,7 +393,7 @@ func FuzzMeta(f *testing.F) {
 			t.Fatalf("%+v changed to %+v", m, again)
 		}
 		if m.packed != nil {
-			if doc, err := m.encodedDocument(); err == nil && len(doc) > MaxDocumentBytes {
+			if doc, err := readDocument(inflater(m.packed), m.digest); err == nil && len(doc) > MaxDocumentBytes {
 				t.Fatalf("inflated to %d bytes", len(doc))
 			}
 		}

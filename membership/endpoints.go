@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -23,12 +22,7 @@ const MaxEndpoints = 4
 var gossipPrefix = [16]byte{0xfd, 0x5c, 0xa6, 0}
 
 // GossipAddr returns the address of a node in gossip. It is only an identifier, not reachable.
-func GossipAddr(id string) netip.AddrPort {
-	sum := sha256.Sum256([]byte(id))
-	ip := gossipPrefix
-	copy(ip[8:], sum[:8])
-	return netip.AddrPortFrom(netip.AddrFrom16(ip), DefaultPort)
-}
+func GossipAddr(id string) netip.AddrPort { return addrOfTag(TagOf(id)) }
 
 // isGossipAddr reports whether a is the result of GossipAddr.
 func isGossipAddr(a netip.AddrPort) bool {
@@ -90,7 +84,7 @@ func (p *Pool) SetEndpoints(list []netip.AddrPort) error {
 	if err := checkEndpoints(list); err != nil {
 		return fmt.Errorf("membership: %w", err)
 	}
-	if !p.local.update(func(m *meta) { m.endpoints = list }) {
+	if !p.changeMeta(func(m *meta) { m.endpoints = list }) {
 		return nil
 	}
 	p.log.Printf("[INFO] membership: addresses of this node changed: addrs=%v", list)
@@ -99,19 +93,12 @@ func (p *Pool) SetEndpoints(list []netip.AddrPort) error {
 			r.dirty[id] = struct{}{}
 		}
 	})
-	p.announce()
 	return nil
 }
 
 // SetClosed announces whether this node is closed, which means that others cannot connect to it. It
 // returns whether that changed.
-func (p *Pool) SetClosed(closed bool) bool {
-	changed := p.local.update(func(m *meta) { m.closed = closed })
-	if changed {
-		p.announce()
-	}
-	return changed
-}
+func (p *Pool) SetClosed(closed bool) bool { return p.changeMeta(func(m *meta) { m.closed = closed }) }
 
 // Endpoints returns the addresses at which this node tries to reach a member, the best first.
 func (p *Pool) Endpoints(id string) ([]netip.AddrPort, error) {
@@ -129,10 +116,15 @@ func (p *Pool) Endpoints(id string) ([]netip.AddrPort, error) {
 	return list, err
 }
 
+// normalize returns an address in the form that can be compared with ==.
+func normalize(a netip.AddrPort) netip.AddrPort {
+	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())
+}
+
 func normalizeEndpoints(list []netip.AddrPort) []netip.AddrPort {
 	normal := make([]netip.AddrPort, len(list))
 	for i, e := range list {
-		normal[i] = netip.AddrPortFrom(e.Addr().Unmap().WithZone(""), e.Port())
+		normal[i] = normalize(e)
 	}
 	return normal
 }
@@ -172,31 +164,30 @@ func (p *Pool) usableEndpoints(endpoints []netip.AddrPort) ([]netip.AddrPort, er
 	return list, nil
 }
 
+// processOf returns a copy of the process with a name in gossip, or an empty one if it is unknown.
+func (p *Pool) processOf(name string) (process, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if proc := p.roster.find(name); proc != nil {
+		return *proc, true
+	}
+	return process{meta: &meta{}}, false
+}
+
 // addrOf returns the preferred endpoint of a process.
 func (p *Pool) addrOf(name string) (netip.AddrPort, bool) {
-	p.mu.Lock()
-	proc := p.roster.find(name)
-	var about *meta
-	if proc != nil {
-		about = proc.meta
+	if proc, ok := p.processOf(name); ok {
+		return p.bestEndpoint(proc.meta), true
 	}
-	p.mu.Unlock()
-	if about == nil {
-		return netip.AddrPort{}, false
-	}
-	return p.bestEndpoint(about), true
+	return netip.AddrPort{}, false
 }
 
 // endpointsOf returns the usable endpoints of a process, the best first. The endpoints from its
 // first announcement follow, because any member can forge a later announcement. The last ones are
 // those at which it answered when this node joined.
 func (p *Pool) endpointsOf(name string) []netip.AddrPort {
-	p.mu.Lock()
-	var now, first []netip.AddrPort
-	if proc := p.roster.find(name); proc != nil {
-		now, first = proc.meta.endpoints, proc.firstEndpoints
-	}
-	p.mu.Unlock()
+	proc, _ := p.processOf(name)
+	now, first := proc.meta.endpoints, proc.firstEndpoints
 	list, _ := p.usableEndpoints(now)
 	var more []netip.AddrPort
 	if !slices.Equal(now, first) {

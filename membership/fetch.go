@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -79,28 +78,28 @@ func (d *documents) get(m *meta) *Document {
 	if ok || m.packed == nil {
 		return have.document
 	}
-	encoded, err := m.encodedDocument()
-	if err != nil {
-		return nil
-	}
-	doc, err := decodeDocument(encoded)
-	if err != nil || d.store(m.digest, doc, len(encoded)) != nil {
-		return nil
-	}
+	doc, _ := d.load(m.digest, inflater(m.packed)) // after an error it is fetched
 	return doc
 }
 
-func (d *documents) store(key digest, doc *Document, bytes int) error {
+// load reads the document with a digest into the cache.
+func (d *documents) load(key digest, r io.Reader) (*Document, error) {
+	encoded, err := readDocument(r, key)
+	if err != nil {
+		return nil, err
+	}
+	doc, err := decodeDocument(encoded)
+	if err != nil {
+		return nil, err
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.bytes+bytes > maxCacheBytes {
-		return fmt.Errorf("documents of all members exceed %d bytes", maxCacheBytes)
+	if d.bytes+len(encoded) > maxCacheBytes {
+		return nil, fmt.Errorf("documents of all members exceed %d bytes", maxCacheBytes)
 	}
-	if _, ok := d.cached[key]; !ok {
-		d.cached[key] = cachedDocument{doc, bytes}
-		d.bytes += bytes
-	}
-	return nil
+	d.bytes += len(encoded) - d.cached[key].bytes
+	d.cached[key] = cachedDocument{doc, len(encoded)}
+	return doc, nil
 }
 
 // request fetches a document from the member with the given id, or from any other that announces it. It
@@ -108,15 +107,11 @@ func (d *documents) store(key digest, doc *Document, bytes int) error {
 func (d *documents) request(key digest, id string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	ids, running := d.requested[key]
-	if !running {
-		ids = make(map[string]struct{})
-		d.requested[key] = ids
-	}
-	ids[id] = struct{}{}
-	if !running {
+	if d.requested[key] == nil {
+		d.requested[key] = make(map[string]struct{})
 		d.pool.wg.Go(func() { d.fetchLoop(key) }) // viewLoop still runs, so Close waits for this too
 	}
+	d.requested[key][id] = struct{}{}
 }
 
 func (d *documents) fetchLoop(key digest) {
@@ -125,15 +120,9 @@ func (d *documents) fetchLoop(key digest) {
 	// time that grows with the pool.
 	spread := min(50*time.Millisecond+time.Duration(p.numAlive())*2*time.Millisecond, 1500*time.Millisecond)
 	wait := rand.N(spread)
-	for backoff := minFetchBackoff; ; backoff = min(2*backoff, maxFetchBackoff) {
-		if !p.sleep(wait) {
-			return
-		}
+	for backoff := minFetchBackoff; p.sleep(wait); backoff = min(2*backoff, maxFetchBackoff) {
 		owner, ok := d.owner(key)
-		if !ok {
-			return
-		}
-		if !wake.Put(p.ctx, d.slots, struct{}{}) {
+		if !ok || !wake.Put(p.ctx, d.slots, struct{}{}) {
 			return
 		}
 		err := d.fetch(key, owner)
@@ -156,21 +145,13 @@ func (d *documents) owner(key digest) (string, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for id := range d.requested[key] { // the random order spreads retries over the members
-		if d.pool.announces(id, key) {
+		if proc, _ := d.pool.currentProcess(id); proc.alive && proc.meta.digest == key {
 			return id, true
 		}
 		delete(d.requested[key], id)
 	}
 	delete(d.requested, key)
 	return "", false
-}
-
-// announces reports whether a member is present and its metadata names the document.
-func (p *Pool) announces(id string, key digest) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	proc := p.roster.current(id, time.Now())
-	return proc != nil && proc.alive && proc.meta.digest == key
 }
 
 // finish ends a successful fetch: it updates all members that announce the document.
@@ -197,21 +178,8 @@ func (d *documents) fetch(key digest, owner string) error {
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("status %d", resp.StatusCode)
 	}
-	b, err := io.ReadAll(io.LimitReader(resp.Body, MaxDocumentBytes+1))
-	if err != nil {
-		return err
-	}
-	if len(b) > MaxDocumentBytes {
-		return fmt.Errorf("%w: more than %d bytes", ErrDocumentTooLarge, MaxDocumentBytes)
-	}
-	if digestOf(b) != key {
-		return errors.New("the document does not match its digest")
-	}
-	doc, err := decodeDocument(b)
-	if err != nil {
-		return err
-	}
-	return d.store(key, doc, len(b))
+	_, err = d.load(key, resp.Body)
+	return err
 }
 
 // trim removes documents that no process announces, at most once per trimInterval.

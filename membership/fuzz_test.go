@@ -3,7 +3,7 @@ package membership
 import (
 	"bytes"
 	"encoding/json"
-	"net/netip"
+	"io"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -61,8 +61,8 @@ func FuzzDocument(f *testing.F) {
 		defer bounds.Check(t)()
 		encoded := b
 		if deflated {
-			var err error
-			if encoded, err = inflate(b); err != nil {
+			encoded, _ = io.ReadAll(io.LimitReader(inflater(b), 2*MaxDocumentBytes))
+			if _, err := readDocument(inflater(b), digestOf(encoded)); err != nil {
 				return
 			}
 			if len(encoded) > MaxDocumentBytes {
@@ -130,7 +130,7 @@ func FuzzPeersFile(f *testing.F) {
 				t.Errorf("peer %q: %+v", id, p)
 			}
 		}
-		addrs := ps.nextTargets(1000, map[netip.AddrPort]struct{}{}, time.Now())
+		addrs := ps.nextTargets(1000, nil, time.Now())
 		if len(addrs) > MaxEndpoints*len(ps.byID) {
 			t.Errorf("%d addresses of %d peers", len(addrs), len(ps.byID))
 		}

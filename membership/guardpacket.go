@@ -70,23 +70,24 @@ func (g *guard) checkPacket(b []byte, from netip.AddrPort) ([]byte, error) {
 		n := copy(body, body[5:])
 		body = body[:n]
 	}
-	var err error
-	if len(body) > 0 && messageType(body[0]) == msgCompound {
-		var rejected error
-		err = compoundParts(body[1:], func(part []byte) error {
-			rejected = g.checkMessage(part, from)
-			return rejected
-		})
-		if err != nil && rejected == nil {
-			err = reasonForm
-		}
-	} else {
-		err = g.checkMessage(body, from)
-	}
-	if err != nil {
+	if err := eachMessage(body, func(m []byte) error { return g.checkMessage(m, from) }); err != nil {
 		return nil, err
 	}
 	return b[:len(g.label)+len(body)], nil
+}
+
+// eachMessage calls each for the parts of a compound message, or else for the message itself.
+func eachMessage(b []byte, each func([]byte) error) error {
+	if len(b) > 0 && messageType(b[0]) == msgCompound {
+		return compoundParts(b[1:], each)
+	}
+	return each(b)
+}
+
+// packetFields has the fields of the messages that packets may contain, except user messages.
+var packetFields = map[messageType]fieldTypes{
+	msgPing: pingFields, msgIndirectPing: indirectPingFields, msgAck: ackFields, msgNack: nackFields,
+	msgSuspect: accusationFields, msgDead: accusationFields, msgAlive: aliveFields,
 }
 
 // checkMessage checks a message that is not a compound message.
@@ -94,55 +95,40 @@ func (g *guard) checkMessage(b []byte, from netip.AddrPort) error {
 	if len(b) == 0 {
 		return reasonForm
 	}
-	switch body := b[1:]; messageType(b[0]) {
+	k := messageType(b[0])
+	if k == msgUser {
+		return nil // checked by decodeUserMessage
+	}
+	if packetFields[k] == nil {
+		return reasonType
+	}
+	m, err := parseAll(b[1:], packetFields[k])
+	if err != nil {
+		return err
+	}
+	switch node := m["Node"].bytes; k {
 	case msgPing:
-		m, err := parseAll(body, pingFields)
-		if err != nil {
-			return err
-		}
 		return g.checkPing(m, from)
 	case msgIndirectPing:
-		m, err := parseAll(body, indirectPingFields)
-		if err != nil {
-			return err
-		}
 		// The target must be a member, so that a node cannot be made to ping third parties.
-		if !validGossipName(m["Node"].bytes) || !g.isMember(string(m["Node"].bytes)) || addrPort(m["Target"].bytes, m["Port"].number) != GossipAddr(string(m["Node"].bytes[:idChars])) {
+		if !validGossipName(node) || !g.isMember(string(node)) || addrPort(m["Target"].bytes, m["Port"].number) != GossipAddr(string(node[:idChars])) {
 			return reasonTarget
 		}
 		return g.checkPing(m, from)
-	case msgAck:
-		_, err := parseAll(body, ackFields)
-		return err
-	case msgNack:
-		_, err := parseAll(body, nackFields)
-		return err
 	case msgSuspect, msgDead:
-		m, err := parseAll(body, accusationFields)
-		if err != nil {
-			return err
-		}
 		if m["Incarnation"].number > maxAccusedIncarnation {
 			return reasonIncarnation
 		}
-		if !validGossipName(m["Node"].bytes) || !validGossipName(m["From"].bytes) {
+		if !validGossipName(node) || !validGossipName(m["From"].bytes) {
 			return reasonName
 		}
-		if messageType(b[0]) == msgDead && bytes.Equal(m["Node"].bytes, m["From"].bytes) {
+		if k == msgDead && bytes.Equal(node, m["From"].bytes) {
 			replaceSender(m["From"].bytes)
 		}
-		return nil
 	case msgAlive:
-		m, err := parseAll(body, aliveFields)
-		if err != nil {
-			return err
-		}
-		return g.acceptAlive(m["Node"].bytes, m)
-	case msgUser:
-		return nil // checked by decodeUserMessage
-	default:
-		return reasonType
+		return g.acceptAlive(node, m)
 	}
+	return nil
 }
 
 // checkPing ensures that the ack goes to the sender's address in gossip.
@@ -216,17 +202,12 @@ func (g *guard) reportSuspicions(b []byte) {
 	if len(body) >= 5 && messageType(body[0]) == msgCRC {
 		body = body[5:]
 	}
-	report := func(part []byte) error {
+	eachMessage(body, func(part []byte) error { // never fails for memberlist's own packets
 		if len(part) > 0 && messageType(part[0]) == msgSuspect {
 			if m, err := parseAll(part[1:], accusationFields); err == nil {
 				g.onState(msgSuspect, m["Node"].bytes, m["From"].bytes, uint32(m["Incarnation"].number))
 			}
 		}
 		return nil
-	}
-	if len(body) > 0 && messageType(body[0]) == msgCompound {
-		compoundParts(body[1:], report) // never fails for memberlist's own packets
-		return
-	}
-	report(body)
+	})
 }

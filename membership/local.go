@@ -91,17 +91,11 @@ func (p *Pool) SetAvailable(available bool, reason string) {
 	if !validReason(reason) {
 		reason = ""
 	}
-	if p.local.update(func(m *meta) { m.available, m.reason = available, reason }) {
-		p.announce()
-	}
+	p.changeMeta(func(m *meta) { m.available, m.reason = available, reason })
 }
 
 // SetLoad sets the load of the host. Each change is gossiped, so callers should omit small ones.
-func (p *Pool) SetLoad(l Load) {
-	if p.local.update(func(m *meta) { m.load = l }) {
-		p.announce()
-	}
-}
+func (p *Pool) SetLoad(l Load) { p.changeMeta(func(m *meta) { m.load = l }) }
 
 // SetBusy sets how many of this node's slots are in use. It may be called for every change: others
 // see only values that last half a second, at most about once a second.
@@ -117,10 +111,17 @@ func (p *Pool) SetSlots(slots int) error {
 	if slots < 0 || slots > maxSlots {
 		return fmt.Errorf("slots is %d; want 0 to %d", slots, maxSlots)
 	}
-	if p.local.update(func(m *meta) { m.slots = slots }) {
+	p.changeMeta(func(m *meta) { m.slots = slots })
+	return nil
+}
+
+// changeMeta edits the metadata. It announces a change, and reports whether there is one.
+func (p *Pool) changeMeta(edit func(*meta)) bool {
+	changed := p.local.update(edit)
+	if changed {
 		p.announce()
 	}
-	return nil
+	return changed
 }
 
 // announce publishes changed metadata, on this node at once and on others soon.
@@ -146,10 +147,7 @@ func (p *Pool) announceLoop() {
 			if !p.sleep(busyDelay) {
 				return
 			}
-			select {
-			case <-p.local.busyChanged: // changed again during the delay
-			default:
-			}
+			p.local.busyChanged.Take() // it may have changed again during the delay
 			if p.local.about.Load().busy == announced {
 				continue
 			}

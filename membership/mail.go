@@ -129,9 +129,6 @@ func (m *mail) receive(b []byte) {
 		})
 		return
 	}
-	if p.config.OnMessage == nil {
-		return
-	}
 	select {
 	case m.inbox <- msg:
 	default:
@@ -225,10 +222,9 @@ func (p *Pool) sendLeave() error {
 	if err := p.list.Leave(leaveTimeout); err != nil {
 		return fmt.Errorf("membership: leave: %w", err)
 	}
-	if len(others) == 0 {
-		return nil
+	if len(others) > 0 {
+		wake.Wait(ctx, sent) // after the timeout, several members have still received it directly
 	}
-	wake.Wait(ctx, sent) // otherwise several members received it directly
 	return nil
 }
 

@@ -13,8 +13,6 @@ const (
 	maxBootChars = 10
 	maxNameBytes = 64 // of Config.Name
 
-	// maxGossipNameBytes is the longest name of a memberlist node.
-	maxGossipNameBytes = idChars + 1 + maxBootChars
 )
 
 // A name in gossip is "<id>.<boot>", so every start of a node has its own name. Restarts,
@@ -33,9 +31,6 @@ func splitGossipName(name string) (id, boot string, ok bool) {
 }
 
 func validGossipName(name []byte) bool {
-	if len(name) > maxGossipNameBytes {
-		return false
-	}
 	_, _, ok := splitGossipName(string(name))
 	return ok
 }

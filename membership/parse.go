@@ -132,12 +132,13 @@ func parseValue(b []byte) (v value, rest []byte, err error) {
 	if len(b) == 0 {
 		return v, nil, errShort
 	}
-	width, bytesLen := 0, -1 // size of the big-endian number after the type byte; length of the bytes value
+	width := 0   // size of the big-endian number after the type byte
+	var n uint64 // the value of a number, or the length of bytes
 	switch c := b[0]; {
 	case c <= 0x7f:
-		v.kind, v.number = isNumber, uint64(c)
+		v.kind, n = isNumber, uint64(c)
 	case c&0xe0 == 0xa0:
-		v.kind, bytesLen = isBytes, int(c&0x1f)
+		v.kind, n = isBytes, uint64(c&0x1f)
 	case c == 0xc0:
 		v.kind = isNil
 	case c == 0xc2, c == 0xc3:
@@ -153,32 +154,24 @@ func parseValue(b []byte) (v value, rest []byte, err error) {
 	default:
 		return v, nil, errForm
 	}
-	rest = b[1:]
-	if width > 0 {
-		if len(rest) < width {
-			return v, nil, errShort
-		}
-		var wide [8]byte
-		copy(wide[8-width:], rest)
-		n := binary.BigEndian.Uint64(wide[:])
-		rest = rest[width:]
-		if signed := b[0] >= 0xd0 && b[0] <= 0xd3; signed && n>>(8*width-1) != 0 {
-			return v, nil, errForm // negative
-		}
-		if v.kind == isBytes {
-			if n > maxValueBytes {
-				return v, nil, errForm
-			}
-			bytesLen = int(n)
-		} else {
-			v.number = n
-		}
+	if len(b) <= width {
+		return v, nil, errShort
 	}
-	if bytesLen >= 0 {
-		if len(rest) < bytesLen {
-			return v, nil, errShort
-		}
-		v.bytes, rest = rest[:bytesLen:bytesLen], rest[bytesLen:]
+	if signed := b[0] >= 0xd0 && b[0] <= 0xd3; signed && b[1] >= 0x80 {
+		return v, nil, errForm // negative
+	}
+	for _, c := range b[1 : 1+width] {
+		n = n<<8 | uint64(c)
+	}
+	switch rest = b[1+width:]; {
+	case v.kind != isBytes:
+		v.number = n
+	case n > maxValueBytes:
+		return v, nil, errForm
+	case n > uint64(len(rest)):
+		return v, nil, errShort
+	default:
+		v.bytes, rest = rest[:n:n], rest[n:]
 	}
 	v.raw = b[:len(b)-len(rest)]
 	return v, rest, nil
@@ -199,14 +192,14 @@ const (
 // lengths and the parts themselves, and nothing else.
 func compoundParts(b []byte, each func(part []byte) error) error {
 	if len(b) < 1 || len(b) < 1+2*int(b[0]) {
-		return errShort
+		return reasonForm
 	}
 	n := int(b[0])
 	lengths, parts := b[1:1+2*n], b[1+2*n:]
 	for i := range n {
 		size := int(binary.BigEndian.Uint16(lengths[2*i:]))
 		if size > len(parts) {
-			return errShort
+			return reasonForm
 		}
 		if err := each(parts[:size:size]); err != nil {
 			return err
@@ -214,7 +207,7 @@ func compoundParts(b []byte, each func(part []byte) error) error {
 		parts = parts[size:]
 	}
 	if n == 0 || len(parts) > 0 {
-		return errForm
+		return reasonForm
 	}
 	return nil
 }

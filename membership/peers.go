@@ -86,7 +86,7 @@ func (ps *peers) update(m *Member, now time.Time) {
 // fewer than n are due, it adds a random one. It skips peers whose addresses are in present, the
 // addresses of present members. It also forgets the peers that have been absent for longer than
 // forgetTTL, and the longest absent ones beyond maxAbsent.
-func (ps *peers) nextTargets(n int, present map[netip.AddrPort]struct{}, now time.Time) []netip.AddrPort {
+func (ps *peers) nextTargets(n int, present map[netip.AddrPort]bool, now time.Time) []netip.AddrPort {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	seen := make(map[string]time.Time)
@@ -108,7 +108,7 @@ func (ps *peers) nextTargets(n int, present map[netip.AddrPort]struct{}, now tim
 	var away []*peer
 	for id := range seen {
 		pr := ps.byID[id]
-		if !slices.ContainsFunc(pr.addrs, func(a netip.AddrPort) bool { _, ok := present[a]; return ok }) {
+		if !slices.ContainsFunc(pr.addrs, func(a netip.AddrPort) bool { return present[a] }) {
 			away = append(away, pr)
 		}
 	}
@@ -153,11 +153,8 @@ type savedPeer struct {
 // peer is the time between its entry and the newest entry. The time since the newest entry does not
 // count, because this node may have been off since then.
 func (ps *peers) load() error {
-	if ps.file == "" {
-		return nil
-	}
 	b, err := os.ReadFile(ps.file)
-	if errors.Is(err, fs.ErrNotExist) {
+	if ps.file == "" || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
@@ -207,12 +204,16 @@ func (ps *peers) save() error {
 	slices.SortFunc(content.Peers, func(a, b savedPeer) int { return cmp.Compare(a.ID, b.ID) })
 	b, err := json.MarshalIndent(content, "", " ")
 	if err != nil {
-		return fmt.Errorf("save peers: %w", err)
+		return err
 	}
-	if err := ps.write(ps.file, append(b, '\n'), 0o600); err != nil {
-		return fmt.Errorf("save peers: %w", err)
+	return ps.write(ps.file, append(b, '\n'), 0o600)
+}
+
+// savePeers saves the peers. It only logs an error, because the seeds and the beacon can still find the pool.
+func (p *Pool) savePeers() {
+	if err := p.peers.save(); err != nil {
+		p.log.Printf("[WARN] membership: %s", quote("save peers: "+err.Error()))
 	}
-	return nil
 }
 
 // rejoinLoop tries to reach absent peers, and saves the peers when they change.
@@ -234,9 +235,7 @@ func (p *Pool) rejoinLoop() {
 			}
 		case <-save:
 			save = nil
-			if err := p.peers.save(); err != nil {
-				p.log.Printf("[WARN] membership: %s", quote(err.Error()))
-			}
+			p.savePeers()
 		}
 	}
 }
@@ -244,9 +243,6 @@ func (p *Pool) rejoinLoop() {
 // rejoin tries up to n absent peers.
 func (p *Pool) rejoin(n int) {
 	targets := p.peers.nextTargets(n, p.presentAddrs(), time.Now())
-	if len(targets) == 0 {
-		return
-	}
 	if found, _ := p.join(p.ctx, targets); found > 0 { // failures are expected
 		p.log.Printf("[INFO] membership: found absent members: answered=%d members=%d", found, p.numAlive()+1)
 	}

@@ -35,11 +35,11 @@ type Pool struct {
 	log       *log.Logger
 	local     *local
 	view      *view
-	notifier  *notifier // nil without OnEvent
+	notifier  *notifier
 	docs      *documents
 	mail      *mail
 	peers     *peers
-	seeds     []seed // of Config; constant
+	seeds     atomic.Pointer[[]seed] // see SetSeeds
 	transport *transport
 	counters  counters
 
@@ -53,9 +53,9 @@ type Pool struct {
 	answers recent[netip.AddrPort, [8]byte]
 	probing atomic.Bool // probeOthers is running
 
-	rosterChanged  wake.Signal // the roster has dirty ids
-	memberJoined   wake.Signal // a member joined
-	lastMemberGone wake.Signal // no other member is alive
+	rosterChanged wake.Signal // the roster has dirty ids
+	memberJoined  wake.Signal // a member joined
+	trySeeds      wake.Signal // the seeds have changed, or no other member is alive
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -71,7 +71,6 @@ type Pool struct {
 	roster *roster
 	phase  phase // changes only while lifecycle is held
 
-	stopSeeds context.CancelFunc // stops the current seedLoop
 }
 
 // New checks c and returns a Pool. The Pool is inactive until Start.
@@ -83,17 +82,14 @@ func New(c Config) (*Pool, error) {
 	self := gossipName(c.ID, c.Boot)
 	p := &Pool{
 		config: c, log: c.Logger, view: newView(), roster: newRoster(self),
-		rosterChanged: wake.New(), memberJoined: wake.New(), lastMemberGone: wake.New(),
+		rosterChanged: wake.New(), memberJoined: wake.New(), trySeeds: wake.New(),
 	}
 	if p.local, err = newLocal(&p.config); err != nil {
 		return nil, fmt.Errorf("membership: %w", err)
 	}
-	if p.seeds, err = parseSeeds(c.Seeds); err != nil {
-		return nil, fmt.Errorf("membership: %w", err)
-	}
-	if p.gossip, err = c.memberlist(); err != nil {
-		return nil, fmt.Errorf("membership: %w", err)
-	}
+	seeds, _ := parseSeeds(c.Seeds) // complete has checked the seeds and the profile
+	p.seeds.Store(&seeds)
+	p.gossip, _ = c.memberlist()
 	g := newGuard(p.gossip, p.isAlive, p.observe)
 	g.oldLabel, g.onOldVersion = oldLabel(c.Cluster), p.noteOldVersion
 	g.oldVersionReply = fmt.Sprintf("%q runs scagent %s, which is incompatible with this version; install it here too", c.Name, c.Version)
@@ -107,9 +103,7 @@ func New(c Config) (*Pool, error) {
 	p.docs = newDocuments(p)
 	p.mail = newMail(p)
 	p.peers = newPeers(&p.config)
-	if c.OnEvent != nil {
-		p.notifier = newNotifier(p.view, c.OnEvent)
-	}
+	p.notifier = newNotifier(p.view, c.OnEvent)
 	p.refresh(c.ID)
 	return p, nil
 }
@@ -141,15 +135,10 @@ func (p *Pool) Start(ctx context.Context) error {
 	p.wg.Go(p.viewLoop)
 	p.wg.Go(p.announceLoop)
 	p.wg.Go(p.syncLoop)
-	p.startSeedLoop(p.seeds)
+	p.wg.Go(p.seedLoop)
 	p.wg.Go(p.rejoinLoop)
-	if p.notifier != nil {
-		p.notifier.changed(p.config.ID)
-		p.wg.Go(func() { p.notifier.run(p.ctx) })
-	}
-	if p.config.OnMessage != nil {
-		p.wg.Go(p.mail.deliver)
-	}
+	p.wg.Go(func() { p.notifier.run(p.ctx) })
+	p.wg.Go(p.mail.deliver)
 	p.setPhase(phaseRunning)
 	p.log.Printf("[INFO] membership: started: id=%s boot=%s name=%s addr=%s cluster=%s",
 		p.config.ID, p.config.Boot, quote(p.config.Name), p.config.Endpoints[0], quote(p.config.Cluster))
@@ -222,10 +211,8 @@ func (p *Pool) Close() error {
 	}
 	err := p.list.Shutdown()
 	p.wg.Wait()
-	p.gossip.Logger.SetOutput(io.Discard)          // memberlist's probes run a little longer and cannot be waited for
-	if saveErr := p.peers.save(); saveErr != nil { // the next start may need another way into the pool
-		p.log.Printf("[WARN] membership: %s", quote(saveErr.Error()))
-	}
+	p.gossip.Logger.SetOutput(io.Discard) // memberlist's probes run a little longer and cannot be waited for
+	p.savePeers()
 	p.log.Printf("[INFO] membership: stopped: id=%s", p.config.ID)
 	return err
 }
@@ -243,10 +230,8 @@ func shuffle[T any](s []T) {
 
 // isAlive reports whether name is the name in gossip of this process or of another live one.
 func (p *Pool) isAlive(name string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	proc := p.roster.find(name)
-	return name == p.roster.self || proc != nil && proc.alive
+	proc, _ := p.processOf(name)
+	return name == p.roster.self || proc.alive
 }
 
 // changeRoster changes the roster, and publishes the members that it marks as dirty.

@@ -2,9 +2,11 @@ package membership
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/membership/seal"
@@ -35,7 +37,10 @@ func (noRelays) Deliver([8]byte, []byte) bool { return false }
 func (noRelays) Send([8]byte, []byte) bool    { return false }
 
 // TagOf returns the tag of a node: the first 8 bytes of the SHA-256 of its id.
-func TagOf(id string) [8]byte { return tagOfAddr(GossipAddr(id)) }
+func TagOf(id string) [8]byte {
+	sum := sha256.Sum256([]byte(id))
+	return [8]byte(sum[:])
+}
 
 // addrOfTag returns the GossipAddr of the node with a tag.
 func addrOfTag(tag [8]byte) netip.AddrPort {
@@ -50,9 +55,7 @@ func (p *Pool) SetRelays(nodes []string) {
 	for _, id := range nodes[:min(len(nodes), MaxRelays)] {
 		tags = append(tags, TagOf(id))
 	}
-	if p.local.update(func(m *meta) { m.relays = tags }) {
-		p.announce()
-	}
+	p.changeMeta(func(m *meta) { m.relays = tags })
 }
 
 // NodeOf returns the id of the node with a tag.
@@ -95,27 +98,18 @@ func (p *Pool) relay(to [8]byte, packet []byte) {
 // sendToRelays sends a packet to the given relays of its receiver.
 func (p *Pool) sendToRelays(relays [][8]byte, to [8]byte, packet []byte) {
 	for _, r := range relays {
-		id, known := p.NodeOf(r)
-		if !known {
-			continue
-		}
-		if at, ok := p.packetAddr(id); ok {
-			b := append(append(make([]byte, 0, relayHeaderBytes+len(packet)), packetForClient), to[:]...)
-			p.transport.write(append(b, packet...), at)
-		}
+		p.sendPacket(r, slices.Concat([]byte{packetForClient}, to[:], packet))
 	}
 }
 
-// packetAddr returns the destination of packets for a node.
-func (p *Pool) packetAddr(id string) (netip.AddrPort, bool) {
-	p.mu.Lock()
-	proc := p.roster.current(id, time.Now())
-	p.mu.Unlock()
-	if proc == nil {
-		return netip.AddrPort{}, false
+// sendPacket sends a datagram unchanged to the node with a tag, if there is a destination for it.
+func (p *Pool) sendPacket(to [8]byte, packet []byte) {
+	id, _ := p.NodeOf(to)
+	if proc, ok := p.currentProcess(id); ok {
+		if at, _, ok := p.transport.route(gossipName(id, proc.boot), addrOfTag(to)); ok {
+			p.transport.write(packet, at)
+		}
 	}
-	at, _, ok := p.transport.route(gossipName(id, proc.boot), GossipAddr(id))
-	return at, ok
 }
 
 // PassOn forwards a packet from a node that uses this one as a relay.
@@ -131,11 +125,7 @@ func (p *Pool) PassOn(to [8]byte, packet []byte) {
 		p.sendToRelays(relays, to, packet)
 		return
 	}
-	if id, known := p.NodeOf(to); known {
-		if at, ok := p.packetAddr(id); ok {
-			p.transport.write(append([]byte{packetForwarded}, packet...), at)
-		}
-	}
+	p.sendPacket(to, append([]byte{packetForwarded}, packet...))
 }
 
 // TakeRelayed handles a packet that arrived over the connection to a relay.

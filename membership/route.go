@@ -34,11 +34,9 @@ func (t *transport) recordSource(tag [8]byte, from netip.AddrPort) {
 // Answered records that a node, which has proved its id, answered at an address. The address counts for
 // no other node from now on.
 func (p *Pool) Answered(node string, at netip.AddrPort) {
-	at = netip.AddrPortFrom(at.Addr().Unmap().WithZone(""), at.Port())
-	if at.Addr().IsLoopback() {
-		return // on another host it would lead to that host
+	if at = normalize(at); !at.Addr().IsLoopback() { // on another host, loopback would lead to that host
+		p.answers.put(at, TagOf(node))
 	}
-	p.answers.put(at, TagOf(node))
 }
 
 // AnsweredAt returns the addresses at which a node answered when this node joined.

@@ -328,7 +328,7 @@ func TestAbsentPeers(t *testing.T) {
 	if len(tries) != 5 {
 		t.Errorf("targets %v, want all five", tries)
 	}
-	here := map[netip.AddrPort]struct{}{netip.MustParseAddrPort("10.0.0.1:1"): {}}
+	here := map[netip.AddrPort]bool{netip.MustParseAddrPort("10.0.0.1:1"): true}
 	for range 100 {
 		for _, a := range ps.nextTargets(5, here, now.Add(71*time.Hour)) {
 			if a.String() == "10.0.0.1:1" {

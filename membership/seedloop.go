@@ -25,39 +25,23 @@ func (p *Pool) SetSeeds(addrs []string) error {
 	if err != nil {
 		return fmt.Errorf("membership: %w", err)
 	}
-	if !p.startSeedLoop(seeds) {
+	if p.running() == nil {
 		return fmt.Errorf("membership: seeds: %w", ErrNotRunning)
 	}
+	p.seeds.Store(&seeds)
+	p.trySeeds.Send()
 	return nil
 }
 
-// startSeedLoop starts a seedLoop for seeds and stops the previous one. It returns false if the Pool
-// is not open.
-func (p *Pool) startSeedLoop(seeds []seed) bool {
-	ctx, cancel := context.WithCancel(p.ctx)
-	if !p.spawn(func() { p.seedLoop(ctx, seeds) }) {
-		cancel()
-		return false
-	}
-	p.mu.Lock()
-	stop := p.stopSeeds
-	p.stopSeeds = cancel
-	p.mu.Unlock()
-	if stop != nil {
-		stop()
-	}
-	return true
-}
-
-// seedLoop joins the seeds until ctx ends. When no other member is alive any more, it begins again.
-func (p *Pool) seedLoop(ctx context.Context, seeds []seed) {
-	for ctx.Err() == nil {
-		round, cancel := context.WithCancel(ctx)
+// seedLoop joins the seeds. It begins again when they change, and when no other member is alive any more.
+func (p *Pool) seedLoop() {
+	for p.ctx.Err() == nil {
+		round, cancel := context.WithCancel(p.ctx)
 		var wg sync.WaitGroup
-		for _, sd := range seeds {
+		for _, sd := range *p.seeds.Load() {
 			wg.Go(func() { p.followSeed(round, sd) })
 		}
-		wake.Wait(ctx, p.lastMemberGone)
+		wake.Wait(p.ctx, p.trySeeds)
 		cancel()
 		wg.Wait()
 	}
@@ -95,24 +79,18 @@ func (p *Pool) followSeed(ctx context.Context, sd seed) {
 func (p *Pool) trySeed(ctx context.Context, sd seed) (answered bool, err error) {
 	addrs, err := p.resolve(ctx, sd)
 	present := p.presentAddrs()
-	others := slices.DeleteFunc(slices.Clone(addrs), func(a netip.AddrPort) bool {
-		_, ok := present[a]
-		return ok
-	})
+	others := slices.DeleteFunc(slices.Clone(addrs), func(a netip.AddrPort) bool { return present[a] })
 	shuffle(others)
 	n, joinErr := p.join(ctx, others[:min(len(others), maxSeedAddrs)])
 	return n > 0 || len(others) < len(addrs), errors.Join(err, joinErr)
 }
 
 // presentAddrs returns the endpoints of all other present members.
-func (p *Pool) presentAddrs() map[netip.AddrPort]struct{} {
-	all := p.view.members()
-	addrs := make(map[netip.AddrPort]struct{}, len(all))
-	for _, m := range all {
-		if m.Status.Present() && !m.Self {
-			for _, e := range m.Endpoints {
-				addrs[e] = struct{}{}
-			}
+func (p *Pool) presentAddrs() map[netip.AddrPort]bool {
+	addrs := make(map[netip.AddrPort]bool)
+	for _, m := range p.Others() {
+		for _, e := range m.Endpoints {
+			addrs[e] = true
 		}
 	}
 	return addrs

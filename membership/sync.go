@@ -55,10 +55,8 @@ func growth(n int) int {
 
 // syncOnce performs a push/pull with one random member.
 func (p *Pool) syncOnce() {
-	others := p.Others()
-	if len(others) == 0 {
-		return
+	if others := p.Others(); len(others) > 0 {
+		m := others[0]
+		p.pushPull(gossipName(m.ID, m.Boot), GossipAddr(m.ID)) // failures are counted; the next push/pull makes up for them
 	}
-	m := others[0]
-	p.pushPull(gossipName(m.ID, m.Boot), GossipAddr(m.ID)) // failures are counted; the next push/pull makes up for them
 }

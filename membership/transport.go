@@ -21,13 +21,11 @@ import (
 
 // transport is the memberlist.Transport of a Pool. The guard checks everything that it receives.
 type transport struct {
-	pool     *Pool
-	listener net.Listener
-	packets  net.PacketConn
-	sources  sources
-	self     netip.AddrPort // GossipAddr of this node
-	timeout  time.Duration  // for a whole stream
-	guard    *guard
+	pool    *Pool
+	sources sources
+	self    netip.AddrPort // GossipAddr of this node
+	timeout time.Duration  // for a whole stream
+	guard   *guard
 
 	sealer *seal.Sealer // nil: packets are not sealed
 	limits *limiter     // of received packets
@@ -51,7 +49,7 @@ var _ memberlist.NodeAwareTransport = (*transport)(nil)
 func newTransport(p *Pool, timeout time.Duration, g *guard) *transport {
 	c := &p.config
 	t := &transport{
-		pool: p, listener: c.Listener, packets: c.Packets, self: GossipAddr(c.ID), timeout: timeout, guard: g,
+		pool: p, self: GossipAddr(c.ID), timeout: timeout, guard: g,
 		packetCh: make(chan *memberlist.Packet), streamCh: make(chan net.Conn), streams: newStreamLimiter(),
 		limits: newLimiter(), forwardLimits: newLimiter(),
 	}
@@ -101,7 +99,7 @@ func (t *transport) start() {
 func (t *transport) readPackets() {
 	buf := make([]byte, maxPacketBytes+1) // the extra byte reveals packets that are too long
 	for {
-		n, from, err := t.packets.ReadFrom(buf)
+		n, from, err := t.pool.config.Packets.ReadFrom(buf)
 		if err != nil {
 			if !t.pause(err) {
 				return
@@ -157,7 +155,7 @@ func (t *transport) receive(packet []byte, source netip.AddrPort) {
 
 func (t *transport) accept() {
 	for t.streams.wait(t.pool.ctx) {
-		c, err := t.listener.Accept()
+		c, err := t.pool.config.Listener.Accept()
 		if err != nil {
 			t.streams.release()
 			if !t.pause(err) {
@@ -235,7 +233,7 @@ func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 
 // write sends a datagram unchanged.
 func (t *transport) write(b []byte, at netip.AddrPort) error {
-	_, err := t.packets.WriteTo(b, net.UDPAddrFromAddrPort(at))
+	_, err := t.pool.config.Packets.WriteTo(b, net.UDPAddrFromAddrPort(at))
 	if err != nil && t.pool.ctx.Err() != nil {
 		return nil
 	}
@@ -278,7 +276,7 @@ func (t *transport) DialAddressTimeout(addr memberlist.Address, timeout time.Dur
 // Shutdown closes the sockets and all streams, and waits for the transport's goroutines. The context of the Pool
 // must have ended.
 func (t *transport) Shutdown() error {
-	err := errors.Join(t.listener.Close(), t.packets.Close())
+	err := errors.Join(t.pool.config.Listener.Close(), t.pool.config.Packets.Close())
 	t.streams.closeAll()
 	t.wg.Wait()
 	if errors.Is(err, net.ErrClosed) {
@@ -287,19 +285,10 @@ func (t *transport) Shutdown() error {
 	return err
 }
 
-// sourceOf returns the normalized form of a, which can be compared with ==. It is invalid if a is not an IP address.
+// sourceOf returns the normalized form of a. It is invalid if a is not the address of a TCP or UDP socket.
 func sourceOf(a net.Addr) netip.AddrPort {
-	var ap netip.AddrPort
-	switch a := a.(type) {
-	case *net.UDPAddr:
-		ap = a.AddrPort()
-	case *net.TCPAddr:
-		ap = a.AddrPort()
-	default:
-		if a == nil {
-			return ap
-		}
-		ap, _ = netip.ParseAddrPort(a.String())
+	if a, ok := a.(interface{ AddrPort() netip.AddrPort }); ok {
+		return normalize(a.AddrPort())
 	}
-	return netip.AddrPortFrom(ap.Addr().Unmap().WithZone(""), ap.Port())
+	return netip.AddrPort{}
 }

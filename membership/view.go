@@ -115,7 +115,7 @@ func (p *Pool) refresh(id string) {
 			p.peers.update(m, time.Now())
 		}
 	}
-	if changed && p.notifier != nil {
+	if changed {
 		p.notifier.changed(id)
 	}
 }
@@ -139,19 +139,25 @@ func (p *Pool) currentMember(id string) *Member {
 	if id == p.config.ID {
 		return p.selfMember()
 	}
-	p.mu.Lock()
-	current := p.roster.current(id, time.Now())
-	if current == nil {
-		p.mu.Unlock()
+	proc, ok := p.currentProcess(id)
+	if !ok {
 		return nil
 	}
-	proc := *current
-	p.mu.Unlock()
 	m := p.memberOf(id, &proc)
 	if !m.DocumentKnown && m.Status.Present() {
 		p.docs.request(m.digest, id)
 	}
 	return m
+}
+
+// currentProcess returns a copy of the process that represents a node.
+func (p *Pool) currentProcess(id string) (process, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if proc := p.roster.current(id, time.Now()); proc != nil {
+		return *proc, true
+	}
+	return process{}, false
 }
 
 // memberOf returns a process as a Member. It must be a copy, because Pool.mu is not held.

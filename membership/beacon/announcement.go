@@ -185,14 +185,15 @@ func (c *codec) decode(b []byte) (announcement, error) {
 	if (flags&flagSealed != 0) != c.sealed() {
 		return a, errWrongKey
 	}
-	if c.sealed() {
-		var ok bool
-		b, ok = c.open(b)
-		if !ok {
-			return a, errWrongKey
+	if !c.sealed() {
+		return parse(b)
+	}
+	for _, k := range c.keys() {
+		if plain, ok := newSealKeys(k).open(b); ok {
+			return parse(plain)
 		}
 	}
-	return parse(b)
+	return a, errWrongKey
 }
 
 // parse parses an announcement that is not sealed, or has been opened.
@@ -211,16 +212,6 @@ func parse(b []byte) (announcement, error) {
 		return announcement{}, errMalformed
 	}
 	return a, nil
-}
-
-// open returns the unsealed form of b if one of the keys opens it.
-func (c *codec) open(b []byte) ([]byte, bool) {
-	for _, k := range c.keys() {
-		if plain, ok := newSealKeys(k).open(b); ok {
-			return plain, true
-		}
-	}
-	return nil, false
 }
 
 // sealKeys are derived from one key of the cluster.

@@ -1,6 +1,7 @@
 package beacon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -121,15 +122,9 @@ type Beacon struct {
 
 // New checks cfg and returns a Beacon, which is inactive until Start.
 func New(cfg Config) (*Beacon, error) {
-	if cfg.Interval == 0 {
-		cfg.Interval = DefaultInterval
-	}
-	if cfg.Logger == nil {
-		cfg.Logger = log.New(io.Discard, "", 0)
-	}
-	if cfg.Network == nil {
-		cfg.Network = Multicast()
-	}
+	cfg.Interval = cmp.Or(cfg.Interval, DefaultInterval)
+	cfg.Logger = cmp.Or(cfg.Logger, log.New(io.Discard, "", 0))
+	cfg.Network = cmp.Or(cfg.Network, Multicast())
 	if cfg.Members == nil {
 		cfg.Members = func() int { return 0 }
 	}
@@ -259,8 +254,6 @@ func (b *Beacon) run(conn Conn) {
 		maps     = time.NewTimer(0)
 		mapUntil = time.Now().Add(mapsAtStart)
 	)
-	defer announce.Stop()
-	defer maps.Stop()
 	for {
 		select {
 		case <-b.ctx.Done():

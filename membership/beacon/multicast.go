@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -46,10 +45,10 @@ func (m multicast) Open(o Options) (Conn, error) {
 		options: o,
 		in:      make(chan Packet, 64),
 		warned:  make(map[string]bool),
-		sockets: make(map[socketKey]*socket),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.view.Store(&view{})
+	c.sockets.Store(&map[socketKey]*socket{})
 	c.rescan()
 	c.wg.Go(c.rescanLoop)
 	return c, nil
@@ -66,9 +65,7 @@ type multicastConn struct {
 	view    atomic.Pointer[view]
 	warned  map[string]bool // warnings already logged; used by Open, then only by rescanLoop
 
-	// mu guards sockets, which only setSockets changes. It is not held over I/O.
-	mu      sync.Mutex
-	sockets map[socketKey]*socket
+	sockets atomic.Pointer[map[socketKey]*socket] // only setSockets replaces them
 }
 
 // socketKey identifies a socket. If an interface's properties change, its socket is replaced.
@@ -104,11 +101,8 @@ func (c *multicastConn) Close() error {
 
 // Send implements Conn.
 func (c *multicastConn) Send(b []byte) error {
-	c.mu.Lock()
-	all := slices.Collect(maps.Values(c.sockets))
-	c.mu.Unlock()
 	sent, err := false, errors.New("no interface can multicast")
-	for _, s := range all {
+	for _, s := range *c.sockets.Load() {
 		if e := s.send(b); e == nil {
 			sent = true
 		} else {
@@ -176,13 +170,7 @@ func (o *Options) choose(want []socketKey) []socketKey {
 func prefixesOf(addrs []net.Addr) []netip.Prefix {
 	var all []netip.Prefix
 	for _, a := range addrs {
-		n, ok := a.(*net.IPNet)
-		if !ok {
-			continue
-		}
-		ip, ok := netip.AddrFromSlice(n.IP)
-		ones, _ := n.Mask.Size()
-		if p := netip.PrefixFrom(ip.Unmap(), ones); ok && ones > 0 && p.IsValid() {
+		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Bits() > 0 {
 			all = append(all, p)
 		}
 	}
@@ -198,11 +186,8 @@ func socketsOf(ifi *net.Interface, prefixes []netip.Prefix) []socketKey {
 	}
 	var keys []socketKey
 	add := func(usable func(netip.Addr) bool) {
-		for _, p := range prefixes {
-			if usable(p.Addr()) {
-				keys = append(keys, socketKey{index: ifi.Index, name: ifi.Name, src: p.Addr()})
-				return
-			}
+		if i := slices.IndexFunc(prefixes, func(p netip.Prefix) bool { return usable(p.Addr()) }); i >= 0 {
+			keys = append(keys, socketKey{index: ifi.Index, name: ifi.Name, src: prefixes[i].Addr()})
 		}
 	}
 	add(netip.Addr.Is4)
@@ -214,9 +199,9 @@ func socketsOf(ifi *net.Interface, prefixes []netip.Prefix) []socketKey {
 
 // setSockets opens missing sockets, reopens broken ones and closes those that are not in want.
 func (c *multicastConn) setSockets(want []socketKey) {
-	next := make(map[socketKey]*socket, len(want))
+	old, next := *c.sockets.Load(), make(map[socketKey]*socket, len(want))
 	for _, k := range want {
-		if s := c.sockets[k]; s != nil && !s.broken.Load() {
+		if s := old[k]; s != nil && !s.broken.Load() {
 			next[k] = s
 			continue
 		}
@@ -228,10 +213,7 @@ func (c *multicastConn) setSockets(want []socketKey) {
 		next[k] = s
 		c.wg.Go(func() { c.read(s) })
 	}
-	c.mu.Lock()
-	old := c.sockets
-	c.sockets = next
-	c.mu.Unlock()
+	c.sockets.Store(&next)
 	for k, s := range old {
 		if next[k] != s {
 			s.conn.Close()

@@ -59,9 +59,7 @@ const patience = time.Minute
 
 // inUse returns the current sockets, which rescan may replace.
 func (c *multicastConn) inUse() map[socketKey]*socket {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.sockets
+	return *c.sockets.Load()
 }
 
 // mustReceive returns the next datagram with the given text.
@@ -187,22 +185,22 @@ func TestSocketsFollowInterfaceChanges(t *testing.T) {
 	if len(c.inUse()) == 0 {
 		t.Skipf("the kernel does not multicast on %s: %s", lo, text)
 	}
-	if err := c.Close(); err != nil || len(c.sockets) != 0 {
-		t.Fatalf("Close = %v with %d sockets left, want none", err, len(c.sockets))
+	if err := c.Close(); err != nil || len(*c.sockets.Load()) != 0 {
+		t.Fatalf("Close = %v with %d sockets left, want none", err, len(*c.sockets.Load()))
 	}
 	c.ctx, c.cancel = context.WithCancel(t.Context()) // reopened for rescan
 	c.rescan()
-	before := c.sockets
+	before := *c.sockets.Load()
 	c.rescan()
 	for k, s := range before {
-		if c.sockets[k] != s {
+		if (*c.sockets.Load())[k] != s {
 			t.Errorf("socket of %v was replaced although nothing changed", k)
 		}
 		s.broken.Store(true)
 	}
 	c.rescan()
 	for k, s := range before {
-		if c.sockets[k] == nil || c.sockets[k] == s {
+		if (*c.sockets.Load())[k] == nil || (*c.sockets.Load())[k] == s {
 			t.Errorf("socket of %v was not replaced although it is broken", k)
 		}
 		if err := s.send([]byte("x")); err == nil {

@@ -1,7 +1,6 @@
 package beacon
 
 import (
-	"errors"
 	"math/rand/v2"
 	"net/netip"
 	"time"
@@ -74,17 +73,7 @@ func (r *receiver) receive(p Packet) outcome {
 	}
 	a, err := b.codec.decode(p.Data)
 	if err != nil {
-		b.addSighting(b.codec.sightingOf(p, err))
-	}
-	switch {
-	case errors.Is(err, errMalformed):
-		return b.drop(&b.stats.Malformed)
-	case errors.Is(err, errVersion):
-		return b.drop(&b.stats.Version)
-	case errors.Is(err, errOtherCluster):
-		return b.drop(&b.stats.Foreign)
-	case err != nil:
-		return b.drop(&b.stats.Unsigned)
+		return b.reject(p, err)
 	}
 	if a.node == b.cfg.Node {
 		r.receiveOwnID(&a, p.From)
@@ -202,10 +191,7 @@ func (r *receiver) joinAddr(addr netip.AddrPort, p Packet, trusted bool) (netip.
 // reportDelay returns the random delay described at Config.Members.
 func (r *receiver) reportDelay() time.Duration {
 	longest := min(delayPerMember*time.Duration(min(r.b.cfg.Members()-1, 1000)), maxDelay)
-	if longest <= 0 {
-		return 0
-	}
-	return rand.N(longest)
+	return rand.N(max(longest, 1))
 }
 
 // reportLater reports h after a delay, unless it has joined meanwhile.

@@ -47,12 +47,9 @@ func (b *Beacon) Sightings() []Sighting {
 	return list
 }
 
-// addSighting records a sighting, unless it is empty. It replaces that of the same node or, if there are too many, the
+// addSighting records a sighting. It replaces that of the same node or, if there are too many, the
 // oldest one.
 func (b *Beacon) addSighting(s Sighting) {
-	if s.Kind == 0 {
-		return
-	}
 	s.At = time.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -65,29 +62,28 @@ func (b *Beacon) addSighting(s Sighting) {
 	b.sightings = append(b.sightings, s)
 }
 
-// sightingOf returns the sighting for a datagram that decode rejected with err. It is empty if the datagram is not an
-// announcement.
-func (c *codec) sightingOf(p Packet, err error) Sighting {
-	s := Sighting{From: p.From}
+// reject counts a datagram that decode rejected with err. If it is an announcement, reject records a sighting.
+func (b *Beacon) reject(p Packet, err error) outcome {
+	if errors.Is(err, errMalformed) {
+		return b.drop(&b.stats.Malformed)
+	}
+	s, counter, sealed := Sighting{From: p.From}, &b.stats.Unsigned, p.Data[5]&flagSealed != 0
 	switch {
 	case errors.Is(err, errVersion):
-		s.Kind = OtherVersion
-		return s
+		s.Kind, counter = OtherVersion, &b.stats.Version
 	case errors.Is(err, errOtherCluster):
-		s.Kind = OtherCluster
-	case !errors.Is(err, errWrongKey):
-		return Sighting{}
-	case !c.sealed():
+		s.Kind, counter = OtherCluster, &b.stats.Foreign
+	case !b.codec.sealed():
 		s.Kind = SecretThere
-	case p.Data[5]&flagSealed == 0:
+	case !sealed:
 		s.Kind = SecretHere
 	default:
 		s.Kind = OtherSecret
 	}
-	if p.Data[5]&flagSealed == 0 {
-		if a, err := parse(p.Data); err == nil {
-			s.Node, s.Name, s.Addr = a.node, a.name, a.addr
-		}
+	if s.Kind != OtherVersion && !sealed {
+		a, _ := parse(p.Data) // empty after an error
+		s.Node, s.Name, s.Addr = a.node, a.name, a.addr
 	}
-	return s
+	b.addSighting(s)
+	return b.drop(counter)
 }

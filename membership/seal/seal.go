@@ -37,6 +37,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -179,16 +180,12 @@ func (s *Sealer) Open(dst, sealed []byte, at netip.AddrPort) ([]byte, error) {
 		return dst, ErrMalformed
 	}
 	header := sealed[:headerBytes]
-	var key *Key
 	keys := s.keys()
-	for i := range keys {
-		if keys[i].Tag == [4]byte(header[1:5]) {
-			key = &keys[i]
-		}
-	}
-	if key == nil {
+	i := slices.IndexFunc(keys, func(k Key) bool { return k.Tag == [4]byte(header[1:5]) })
+	if i < 0 {
 		return dst, ErrUnknownKey
 	}
+	key := &keys[i]
 	id := [8]byte(header[5:13])
 	session, counter := binary.BigEndian.Uint64(header[13:]), binary.BigEndian.Uint64(header[21:])
 

@@ -2,6 +2,7 @@ package tracker
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -63,10 +64,7 @@ func roundTrip(ctx context.Context, client *http.Client, method, target string, 
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	if client == nil {
-		client = http.DefaultClient
-	}
-	c := *client
+	c := *cmp.Or(client, http.DefaultClient)
 	c.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	resp, err := c.Do(req)
 	if err != nil {

@@ -3,6 +3,7 @@ package tracker
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -48,9 +49,7 @@ func NewHandler(cfg Config) *Handler {
 	if cfg.Members == nil {
 		cfg.Members = func() []Host { return nil }
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = log.New(io.Discard, "", 0)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, log.New(io.Discard, "", 0))
 	return &Handler{
 		cfg: cfg, origin: http.NewCrossOriginProtection(), full: rate.Sometimes{Interval: time.Minute}, listed: make(map[string]*lastSeen),
 	}
@@ -171,10 +170,7 @@ func (h *Handler) put(w http.ResponseWriter, all ...*entry) bool {
 
 // sourceOf returns the source address of a request. It is invalid if the request has none.
 func sourceOf(r *http.Request) netip.AddrPort {
-	ap, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return netip.AddrPort{}
-	}
+	ap, _ := netip.ParseAddrPort(r.RemoteAddr)
 	return netip.AddrPortFrom(ap.Addr().Unmap().WithZone(""), ap.Port())
 }
 
@@ -267,7 +263,8 @@ func (h *Handler) services() []service {
 func (h *Handler) listServices(w http.ResponseWriter) {
 	all := h.services()
 	out := answer(w)
-	sep := "{"
+	out.WriteString("{")
+	sep := ""
 	for i := range all {
 		s := &all[i]
 		if len(s.Data) == 0 {
@@ -275,15 +272,9 @@ func (h *Handler) listServices(w http.ResponseWriter) {
 		}
 		id, _ := marshal(s.ID) // a string: never fails
 		if b, err := marshal(s); err == nil {
-			out.WriteString(sep)
-			out.Write(id)
-			out.WriteString(":")
-			out.Write(b)
+			fmt.Fprintf(out, "%s%s:%s", sep, id, b)
 			sep = ","
 		}
-	}
-	if sep == "{" {
-		out.WriteString(sep)
 	}
 	out.WriteString("}\n")
 	out.Flush() // fails only if the client is gone

@@ -1,6 +1,7 @@
 package tracker
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -64,8 +65,7 @@ func (h *Host) Validate() error {
 		return fmt.Errorf("data takes %d bytes, at most %d", len(h.Data), MaxDataBytes)
 	case h.Slots < 0 || h.Slots > maxSlots:
 		return fmt.Errorf("slots is %d; want 0 to %d", h.Slots, maxSlots)
-	}
-	if len(h.Roles) > 3 {
+	case len(h.Roles) > 3:
 		return fmt.Errorf("roles has %d entries; want at most 3", len(h.Roles))
 	}
 	for _, r := range h.Roles {
@@ -73,10 +73,7 @@ func (h *Host) Validate() error {
 			return fmt.Errorf("role is %.40q; want worker, master or tracker", r)
 		}
 	}
-	if err := checkText("name", h.Name); err != nil {
-		return err
-	}
-	return checkText("id", h.ID)
+	return cmp.Or(checkText("name", h.Name), checkText("id", h.ID))
 }
 
 // is reports whether h has the role.

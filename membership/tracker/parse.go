@@ -46,7 +46,7 @@ func parseHost(body []byte, source string) (Host, error) {
 	if err := decodeObject(body, &a); err != nil {
 		return Host{}, err
 	}
-	h := Host{Addr: source, ID: a.ID, Name: a.Name, Roles: a.Roles, Available: true, Slots: a.Slots}
+	h := Host{Addr: source, ID: a.ID, Name: a.Name, Roles: a.Roles, Available: a.Available == nil || *a.Available, Slots: a.Slots, Data: compactData(a.Data)}
 	if a.Role != "" {
 		h.Roles = append(h.Roles, a.Role)
 	}
@@ -62,14 +62,6 @@ func parseHost(body []byte, source string) (Host, error) {
 		return Host{}, errors.New("port is missing; want 1 to 65535")
 	}
 	h.Port = *a.Port
-	if a.Available != nil {
-		h.Available = *a.Available
-	}
-	data, err := compactData(a.Data)
-	if err != nil {
-		return Host{}, err
-	}
-	h.Data = data
 	if err := h.Validate(); err != nil {
 		return Host{}, err
 	}
@@ -79,16 +71,13 @@ func parseHost(body []byte, source string) (Host, error) {
 	return h, nil
 }
 
-// compactData returns data without whitespace, or {} if there is none.
-func compactData(data json.RawMessage) (json.RawMessage, error) {
-	if len(data) == 0 {
-		return json.RawMessage("{}"), nil
-	}
+// compactData returns data from decodeObject without whitespace, or {} if there is none.
+func compactData(data json.RawMessage) json.RawMessage {
 	var b bytes.Buffer
-	if err := json.Compact(&b, data); err != nil {
-		return nil, fmt.Errorf("%w: data: %w", errNotJSON, err)
+	if json.Compact(&b, data) != nil { // decodeObject has checked the syntax, so data is empty
+		return json.RawMessage("{}")
 	}
-	return b.Bytes(), nil
+	return b.Bytes()
 }
 
 // canonical returns a unique spelling of an address or host name.

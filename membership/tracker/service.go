@@ -1,6 +1,7 @@
 package tracker
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -43,10 +44,7 @@ func newRinfo(addr string, port int) rinfo {
 
 // services returns a service for each role of the host. Package beacon uses the same ids.
 func (h *Host) services() []service {
-	id := h.ID
-	if id == "" {
-		id = h.HostPort()
-	}
+	id := cmp.Or(h.ID, h.HostPort())
 	all := make([]service, len(h.Roles))
 	for i, role := range h.Roles {
 		all[i] = service{ID: role + ":" + id, Name: role, Data: h.Data, Available: h.Available, Rinfo: newRinfo(h.Addr, h.Port)}
@@ -105,11 +103,7 @@ func (s *announcedService) entry(id string, source netip.AddrPort) (*entry, erro
 	case id == "" || objectProperties[id]:
 		return nil, errors.New("the id is empty or a property of every JavaScript object; want another id")
 	}
-	data, err := compactData(s.Data)
-	if err != nil {
-		return nil, err
-	}
-	h := Host{Addr: source.Addr().String(), Port: int(source.Port()), ID: id, Name: s.Name, Data: data, Available: s.Available, External: true}
+	h := Host{Addr: source.Addr().String(), Port: int(source.Port()), ID: id, Name: s.Name, Data: compactData(s.Data), Available: s.Available, External: true}
 	if slices.Contains([]string{Master, Worker, Tracker}, s.Name) {
 		h.Roles = []string{s.Name}
 	}

@@ -14,3 +14,13 @@ func (s Signal) Send() {
 	default:
 	}
 }
+
+// Take reports whether the Signal was sent, and resets it. It does not block.
+func (s Signal) Take() bool {
+	select {
+	case <-s:
+		return true
+	default:
+		return false
+	}
+}
