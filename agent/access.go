@@ -10,12 +10,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/runner/process"
 )
 
@@ -46,11 +44,7 @@ func (a *Agent) openAccess(context.Context) (err error) {
 	if err := a.access.CheckSeeds(a.cfg.Join); err != nil {
 		return err
 	}
-	a.invitations = invitations{
-		cfg: &a.cfg, node: doctor.Process{ID: a.id.id, Boot: a.id.boot, Name: a.name}, keys: a.access.Keys, settings: a.settings,
-		refused: &a.public.Refused, secured: wake.New(),
-	}
-	if err := a.invitations.open(a.id.key); err != nil {
+	if err := a.openInvitations(); err != nil {
 		return err
 	}
 	if a.cfg.has(membership.RoleWorker) {

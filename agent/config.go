@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/hook"
+	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -307,7 +308,7 @@ func (a *Agent) SetJoin(addrs []string) error {
 	if err := a.access.CheckSeeds(addrs); err != nil {
 		return err
 	}
-	return a.pool.SetSeeds(a.cfg.seeds(addrs))
+	return a.pool.SetSeeds(invite.Seeds(addrs, a.cfg.SecretFile))
 }
 
 // SetSlots changes Config.Slots. Running tasks continue, even if there are more of them

@@ -68,7 +68,7 @@ func (a *Agent) trust() string {
 		who = "no secret: every host on " + a.access.LAN.Networks()
 	}
 	next := ""
-	if !a.access.Secured() && a.invitations.list != nil {
+	if !a.access.Secured() && a.invitations.keys != nil {
 		next = "; to admit only hosts that you invite: scagent invite"
 	}
 	if a.worker == nil {

@@ -1,18 +1,15 @@
 package agent
 
 import (
-	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
@@ -21,14 +18,11 @@ import (
 )
 
 // invitations let hosts into the pool, see package invite. The first guest changes an open pool into a secured
-// one. The first fields are constant from the start on.
+// one.
 type invitations struct {
-	list     *invite.List // nil if this agent cannot be in a secured pool
-	cfg      *Config
-	node     doctor.Process
-	keys     *secret.Keyring // of the pool; in an open one, with the secret that its first guest gets
-	settings *keptSettings
-	refused  *atomic.Uint64 // counts wrong invitations
+	// keys are those of the pool; in an open one, with the secret that its first guest gets. They are constant
+	// from the start on, and nil if this agent can neither invite nor be invited.
+	keys *secret.Keyring
 
 	// The state of an open agent that changes, see Agent.secure.
 	secured    wake.Signal  // it has got the secret
@@ -37,50 +31,48 @@ type invitations struct {
 	ready      atomic.Bool  // it ends, and starts again with the secret
 }
 
-// open restores the invitations of earlier starts.
-func (i *invitations) open(key ed25519.PrivateKey) (err error) {
-	if i.settings.path == "" || i.cfg.PKI != nil || i.cfg.Insecure || i.keys == nil && i.cfg.NewSecretFile == "" {
-		return nil
+// openInvitations sets the keys of the invitations, if the configuration allows any.
+func (a *Agent) openInvitations() (err error) {
+	a.invitations.secured = wake.New()
+	switch {
+	case a.settings.path == "" || a.cfg.PKI != nil || a.cfg.Insecure:
+	case a.access.Secured():
+		a.invitations.keys = a.access.Keys
+	case a.cfg.NewSecretFile != "":
+		a.invitations.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: a.id.key})
 	}
-	if i.keys == nil {
-		i.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: key})
-	}
-	i.list = invite.NewList(i.settings.Invitations, func(all []invite.Invitation) error {
-		return i.settings.change(func(s *settings) error {
-			s.Invitations = all
-			return nil
-		})
-	})
 	return err
 }
 
-// seeds adds the addresses of the node that has invited this one to Config.Join.
-func (c *Config) seeds(join []string) []string {
-	return append(slices.Clip(join), invite.SeedsOf(c.SecretFile)...)
+// awaitsGuests reports whether a host may still come with an invitation.
+func (k *keptSettings) awaitsGuests() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.List.Any()
 }
 
-// check returns the reason why this node cannot invite hosts, or cannot be invited.
-func (i *invitations) check() error {
+// checkInvitations returns the reason why this node cannot invite hosts, or cannot be invited.
+func (a *Agent) checkInvitations() error {
 	switch {
-	case i.cfg.PKI != nil:
+	case a.cfg.PKI != nil:
 		return errors.New("this pool has its own authority, and scagent cannot issue its certificates; make one for the new host, and copy the secret")
-	case i.cfg.Insecure:
+	case a.cfg.Insecure:
 		return errors.New("this agent accepts everybody; start it again without -insecure")
-	case i.list == nil:
+	case a.invitations.keys == nil:
 		return errors.New("a Go program runs this agent; its owner must start it again with a secret, see Config.SecretFile and: scagent secret new")
-	case i.cfg.SecretFile != "":
+	case a.cfg.SecretFile != "":
 		return nil
 	}
 	for _, other := range home.Running() {
-		if other.ID != i.node.ID && other.SecretFile == i.cfg.NewSecretFile {
+		if other.ID != a.id.id && other.SecretFile == a.cfg.NewSecretFile {
 			return fmt.Errorf("the agent %q on this host reads %s too; stop it first, or start it with -secret-file and another file", other.Name, other.SecretFile)
 		}
 	}
 	return nil
 }
 
-// serve gives the secret to an invited host.
-func (i *invitations) serve(w http.ResponseWriter, r *http.Request) {
+// serveInvitation gives the secret to an invited host.
+func (a *Agent) serveInvitation(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 4<<10)
 	name, key := r.PostFormValue("name"), r.PostFormValue("key")
 	if r.TLS == nil {
@@ -88,42 +80,46 @@ func (i *invitations) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
-	worker, err := i.list.Admit(r.PostFormValue("id"), []byte(key), from)
+	var worker bool
 	var chain secret.Chain
+	err := a.settings.change(func(s *settings) (err error) {
+		worker, err = s.Admit(r.PostFormValue("id"), []byte(key), from)
+		return err
+	})
 	if err == nil {
-		chain, err = i.secret()
+		chain, err = a.poolSecret()
 	}
 	if err != nil {
-		i.refused.Add(1)
-		i.cfg.Logger.Printf("[DEBUG] agent: an invitation was rejected: name=%q from=%s err=%q", name, from, err)
+		a.public.Refused.Add(1)
+		a.cfg.Logger.Printf("[DEBUG] agent: an invitation was rejected: name=%q from=%s err=%q", name, from, err)
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
 	}
 	if worker {
 		chain = chain.Tokens()
 	}
-	i.cfg.Logger.Printf("[INFO] agent: an invited host gets the secret: name=%q from=%s worker=%t", name, from, worker)
-	w.Header().Set(invite.NameHeader, i.node.Name)
-	if _, err = w.Write(chain.Text()); err == nil && i.cfg.SecretFile == "" {
-		i.secure(false)
+	a.cfg.Logger.Printf("[INFO] agent: an invited host gets the secret: name=%q from=%s worker=%t", name, from, worker)
+	w.Header().Set(invite.NameHeader, a.name)
+	if _, err = w.Write(chain.Text()); err == nil && a.cfg.SecretFile == "" {
+		a.invitations.secure(false)
 	}
 }
 
-// secret returns the secret of the pool. An open node stores it for its next start.
-func (i *invitations) secret() (secret.Chain, error) {
-	chain := i.keys.Chain()
-	if i.cfg.SecretFile != "" {
+// poolSecret returns the secret of the pool. An open node stores it for its next start.
+func (a *Agent) poolSecret() (secret.Chain, error) {
+	chain := a.invitations.keys.Chain()
+	if a.cfg.SecretFile != "" {
 		return chain, nil
 	}
-	if _, err := os.Lstat(i.cfg.NewSecretFile); err == nil {
-		return secret.Load(i.cfg.NewSecretFile)
+	if _, err := os.Lstat(a.cfg.NewSecretFile); err == nil {
+		return secret.Load(a.cfg.NewSecretFile)
 	}
-	return chain, chain.Save(i.cfg.NewSecretFile)
+	return chain, chain.Save(a.cfg.NewSecretFile)
 }
 
 // Invite makes an invitation to this node's pool, see client.Client.Invite.
 func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
-	err := a.invitations.check()
+	err := a.checkInvitations()
 	if err == nil && !a.access.Submits() && !r.Worker {
 		err = errors.New("this node has a worker token, and can only invite with -worker")
 	}
@@ -131,8 +127,11 @@ func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
 		return api.Invitation{}, err
 	}
 	until := time.Now().Add(time.Duration(r.Seconds) * time.Second)
-	key, err := a.invitations.list.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker})
-	c := invite.Code{Node: a.id.id, Key: key, Worker: r.Worker, Cluster: a.cfg.Cluster}
+	c := invite.Code{Node: a.id.id, Worker: r.Worker, Cluster: a.cfg.Cluster}
+	err = a.settings.change(func(s *settings) error {
+		c.Key = s.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker})
+		return nil
+	})
 	for _, at := range a.pool.Self().Endpoints {
 		c.Addrs = append(c.Addrs, at.String())
 	}
@@ -150,7 +149,7 @@ func (a *Agent) JoinInvited(text string, now bool) (pool string, err error) {
 		a.invitations.secure(now) // the user may no longer want to wait
 		return m.Name, nil
 	}
-	switch err := a.invitations.check(); {
+	switch err := a.checkInvitations(); {
 	case code.Node == a.id.id:
 		return "", errors.New("this host has made the invitation itself; run the line on the other host")
 	case a.access.Secured():

@@ -25,8 +25,8 @@ func (a *Agent) publicServer() *http.Server {
 	owned := a.owners.Handler(a).ServeHTTP
 	s.Handle(api.OwnedTasks, reach.Submitters, owned)
 	s.Handle(api.OwnedRuns, reach.Submitters, owned)
-	if a.invitations.list != nil {
-		s.Handle("POST "+invite.Path, reach.Invited, a.invitations.serve)
+	if a.invitations.keys != nil {
+		s.Handle("POST "+invite.Path, reach.Invited, a.serveInvitation)
 	}
 	if a.access.Secured() {
 		s.Handle("GET "+secretPath, reach.Members, a.rotation.serve)

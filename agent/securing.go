@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/master"
 )
 
 const (
@@ -20,9 +18,7 @@ const (
 
 // secure begins the change to the secured pool. With now it interrupts running tasks.
 func (i *invitations) secure(now bool) {
-	if now {
-		i.interrupts.Store(true)
-	}
+	i.interrupts.CompareAndSwap(false, now)
 	i.secured.Send()
 }
 
@@ -31,11 +27,9 @@ func (i *invitations) secure(now bool) {
 // in the secured pool, with the same identity and queue.
 func (a *Agent) secure() {
 	i, held := &a.invitations, false
-	if !wake.Wait(a.ctx, i.secured) {
-		return
-	}
+	wake.Wait(a.ctx, i.secured)
 	for a.ctx.Err() == nil {
-		waits, lost := unsettled(a.master, a.health)
+		waits, lost := a.unsettled()
 		if before, _ := i.waits.Swap(waits).(string); before == "" && waits != "" {
 			a.cfg.Logger.Printf("[INFO] agent: this host joins the secured pool when these have ended: %s", waits)
 		}
@@ -61,15 +55,15 @@ func (a *Agent) secure() {
 
 // unsettled lists what the end of this agent would interrupt; "" if there is nothing. lost reports that a
 // part is only in memory, and must therefore go on.
-func unsettled(m *master.Master, h *doctor.Health) (waits string, lost bool) {
+func (a *Agent) unsettled() (waits string, lost bool) {
 	here := 0
-	if h.Worker != nil {
-		here = int(h.Worker.Load().Busy) + h.Worker.OutcomesFor(func(node string) bool {
-			m, ok := h.Pool.Member(node)
+	if a.worker != nil {
+		here = int(a.worker.Load().Busy) + a.worker.OutcomesFor(func(node string) bool {
+			m, ok := a.pool.Member(node)
 			return ok && m.Status != membership.Left
 		})
 	}
-	sent, memory := m.Unsettled()
+	sent, memory := a.master.Unsettled()
 	if here+sent+memory == 0 {
 		return "", false
 	}

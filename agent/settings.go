@@ -29,8 +29,8 @@ type settings struct {
 	// are newer than Data.
 	Given json.RawMessage `json:"given,omitempty"`
 
-	Invitations []invite.Invitation `json:"invitations,omitempty"`
-	OpenPool    *openPool           `json:"open_pool,omitempty"` // nil: this node was never in one, or still is
+	invite.List
+	OpenPool *openPool `json:"open_pool,omitempty"` // nil: this node was never in one, or still is
 }
 
 // keptSettings are the settings together with their file.

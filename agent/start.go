@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/metrics"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/reach"
@@ -130,8 +131,8 @@ func (a *Agent) openPort(ctx context.Context) error {
 		cfg.Strict, cfg.Patience = true, time.Minute
 	}
 	a.access.ConfigurePort(&cfg)
-	if !a.access.Secured() && a.invitations.list != nil { // invited hosts need TLS
-		cfg.OptionalTLS, cfg.TLS = a.invitations.list.Any, a.invitations.keys.Server(port.SortHTTP.ALPN())
+	if !a.access.Secured() && a.invitations.keys != nil { // invited hosts need TLS
+		cfg.OptionalTLS, cfg.TLS = a.settings.awaitsGuests, a.invitations.keys.Server(port.SortHTTP.ALPN())
 	}
 	if a.port, err = port.Open(ctx, cfg); err != nil {
 		return err
@@ -316,7 +317,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 		a.document.Interpreters = facts.Interpreters()
 	}
 	pc := a.cfg.poolConfig()
-	pc.Seeds = a.cfg.seeds(pc.Seeds)
+	pc.Seeds = invite.Seeds(pc.Seeds, a.cfg.SecretFile)
 	pc.ID, pc.Boot, pc.Name = a.id.id, a.id.boot, a.name
 	pc.Document = a.document
 	pc.Available, _ = a.health.Wanted()

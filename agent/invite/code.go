@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +23,15 @@ const (
 	nodeChars  = 26      // of a node's id
 	keyBytes   = 16
 	checkChars = 7
+
+	// Path is the route of the inviting node that redeems a code.
+	Path = "/scagent/v1/invitation"
+	// NameHeader of its answer is the name of the node.
+	NameHeader = "Scagent-Name"
+
+	joinTimeout = 10 * time.Second // for each address
+	maxAnswer   = 32 << 10
+	seedsSuffix = ".join" // ends the name of the file with the addresses of the inviting node
 )
 
 // Code is what the user of a node gives to a host that shall join the pool.
@@ -67,22 +77,10 @@ func Parse(text string) (*Code, error) {
 	return c, nil
 }
 
-// Path is the route of the inviting node that redeems a code.
-const Path = "/scagent/v1/invitation"
-
-// NameHeader of its answer is the name of the node.
-const NameHeader = "Scagent-Name"
-
-const (
-	joinTimeout = 10 * time.Second // for each address
-	maxAnswer   = 32 << 10
-	seedsSuffix = ".join" // ends the name of the file with the addresses of the inviting node
-)
-
 var errOtherKey = errors.New("another key")
 
 // Join gets the secret from the inviting node, and writes it to a file. The guest has the same id at each
-// attempt. Join returns the name of the inviting node, and keeps its addresses for SeedsOf.
+// attempt. Join returns the name of the inviting node, and keeps its addresses for Seeds.
 func (c *Code) Join(id, name, file string, dial func(ctx context.Context, addr string) (net.Conn, error)) (pool string, err error) {
 	if _, err := os.Lstat(file); err == nil {
 		return "", fmt.Errorf("there is a secret in %s already; if it is of no use, move it away", file)
@@ -92,8 +90,9 @@ func (c *Code) Join(id, name, file string, dial func(ctx context.Context, addr s
 	}
 	err = fmt.Errorf("the inviting host does not answer at %s; invite from a host that this one can reach, or open its port for TCP", strings.Join(c.Addrs, " or "))
 	client := http.Client{Timeout: joinTimeout, Transport: &http.Transport{
-		DisableKeepAlives: true, TLSClientConfig: c.tls(),
-		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, addr) },
+		DisableKeepAlives: true,
+		TLSClientConfig:   &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, VerifyConnection: c.checkKey},
+		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, addr) },
 	}}
 	for _, at := range c.Addrs {
 		res, failed := client.PostForm("https://"+at+Path, url.Values{"id": {id}, "name": {name}, "key": {string(c.Key[:])}})
@@ -119,25 +118,19 @@ func (c *Code) Join(id, name, file string, dial func(ctx context.Context, addr s
 	return "", err
 }
 
-// tls returns the configuration of a client that talks only to the inviting node.
-func (c *Code) tls() *tls.Config {
-	return &tls.Config{
-		MinVersion:         tls.VersionTLS13,
-		InsecureSkipVerify: true, // VerifyConnection checks the key
-		VerifyConnection: func(cs tls.ConnectionState) error {
-			if id, err := secret.NodeID(cs.PeerCertificates[0].PublicKey); err != nil || id != c.Node {
-				return errOtherKey
-			}
-			return nil
-		},
+// checkKey replaces the standard verification of TLS: it accepts only the key of the inviting node.
+func (c *Code) checkKey(cs tls.ConnectionState) error {
+	if id, err := secret.NodeID(cs.PeerCertificates[0].PublicKey); err != nil || id != c.Node {
+		return errOtherKey
 	}
+	return nil
 }
 
-// SeedsOf returns the addresses of the node that has sent the secret in a file.
-func SeedsOf(file string) []string {
+// Seeds returns join, followed by the addresses of the node that has sent the secret in a file.
+func Seeds(join []string, file string) []string {
 	if file == "" {
-		return nil
+		return join
 	}
 	b, _ := os.ReadFile(file + seedsSuffix) // other secrets have none
-	return strings.Fields(string(b))
+	return slices.Concat(join, strings.Fields(string(b)))
 }

@@ -1,8 +1,8 @@
 package invite
 
 import (
+	"encoding/json"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -44,22 +44,15 @@ func TestNoSecretHasNoSeeds(t *testing.T) {
 	if err := os.WriteFile(seedsSuffix, []byte("10.0.0.1:44201\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if seeds := SeedsOf(""); len(seeds) != 0 {
+	if seeds := Seeds(nil, ""); len(seeds) != 0 {
 		t.Errorf("seeds without a secret: %q, want none", seeds)
 	}
 }
 
-func newList(t *testing.T, i Invitation) (l *List, key []byte, stored *[]Invitation) {
-	stored = new([]Invitation)
-	l = NewList(nil, func(all []Invitation) error {
-		*stored = slices.Clone(all)
-		return nil
-	})
-	k, err := l.Add(i)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l, k[:], stored
+func newList(i Invitation) (l *List, key []byte) {
+	l = &List{}
+	k := l.Add(i)
+	return l, k[:]
 }
 
 func wantRejected(t *testing.T, l *List, guest string, key []byte, source, why string) {
@@ -71,19 +64,23 @@ func wantRejected(t *testing.T, l *List, guest string, key []byte, source, why s
 
 // The second host is rejected, but the first one may ask again, also after a restart of the inviting agent.
 func TestInvitationAdmitsOneHost(t *testing.T) {
-	l, key, stored := newList(t, Invitation{Until: time.Now().Add(time.Minute), Uses: 1, Worker: true})
+	l, key := newList(Invitation{Until: time.Now().Add(time.Minute), Uses: 1, Worker: true})
 	for range 2 {
 		if worker, err := l.Admit("n2", key, "10.0.0.2"); err != nil || !worker {
 			t.Errorf("n2: worker %t, %v; want a worker", worker, err)
 		}
-		l = NewList(*stored, l.save)
+		stored, _ := json.Marshal(l)
+		l = &List{}
+		if err := json.Unmarshal(stored, l); err != nil {
+			t.Fatal(err)
+		}
 	}
 	wantRejected(t, l, "n3", key, "10.0.0.3", "another host has used")
 }
 
 func TestInvitationExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, key, _ := newList(t, Invitation{Until: time.Now().Add(time.Minute), Uses: 1})
+		l, key := newList(Invitation{Until: time.Now().Add(time.Minute), Uses: 1})
 		time.Sleep(time.Minute + time.Second)
 		wantRejected(t, l, "n2", key, "10.0.0.2", "expired")
 	})
@@ -92,7 +89,7 @@ func TestInvitationExpires(t *testing.T) {
 // Guesses are limited for their source alone, and for a minute.
 func TestWrongKeysAreLimitedBySource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, key, _ := newList(t, Invitation{Until: time.Now().Add(time.Hour), Uses: 2})
+		l, key := newList(Invitation{Until: time.Now().Add(time.Hour), Uses: 2})
 		for range maxWrong {
 			wantRejected(t, l, "guesser", nil, "10.0.0.3", "not known")
 		}

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -27,43 +26,31 @@ type Invitation struct {
 	Worker bool              `json:"worker"` // they get a worker token
 }
 
-// List has the invitations of a node. Its methods may be called from any goroutine.
+// List has the invitations of a node. The caller serializes calls, and stores the List when Add or Admit
+// has succeeded.
 type List struct {
-	save func([]Invitation) error // constant
+	Invitations []Invitation `json:"invitations,omitempty"`
 
-	mu     sync.Mutex // guards the fields below, and serializes save
-	all    []Invitation
 	wrong  map[string]int // wrong keys of each source in the current minute
 	minute time.Time
 }
 
-// NewList returns a list with the invitations of earlier starts. It calls save with each change.
-func NewList(all []Invitation, save func([]Invitation) error) *List {
-	return &List{all: all, save: save}
-}
-
 // Any reports whether a host may still come with an invitation, even with one that has expired.
 func (l *List) Any() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.ContainsFunc(l.all, func(i Invitation) bool { return time.Since(i.Until) <= keepFor })
+	return slices.ContainsFunc(l.Invitations, func(i Invitation) bool { return time.Since(i.Until) <= keepFor })
 }
 
 // Add makes an invitation, and returns its key.
-func (l *List) Add(i Invitation) (key [keyBytes]byte, err error) {
+func (l *List) Add(i Invitation) (key [keyBytes]byte) {
 	rand.Read(key[:])
 	i.Hash = sha256.Sum256(key[:])
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.all = slices.DeleteFunc(l.all, func(i Invitation) bool { return time.Since(i.Until) > keepFor })
-	l.all = append(l.all, i)
-	return key, l.save(l.all)
+	l.Invitations = slices.DeleteFunc(l.Invitations, func(i Invitation) bool { return time.Since(i.Until) > keepFor })
+	l.Invitations = append(l.Invitations, i)
+	return key
 }
 
 // Admit uses an invitation for a guest that comes from source. A guest that was admitted may ask again.
 func (l *List) Admit(guest string, key []byte, source string) (worker bool, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	if time.Since(l.minute) >= time.Minute {
 		l.minute, l.wrong = time.Now(), map[string]int{}
 	}
@@ -71,20 +58,20 @@ func (l *List) Admit(guest string, key []byte, source string) (worker bool, err 
 		return false, errors.New("too many wrong invitations came from this address; try again in a minute")
 	}
 	hash := sha256.Sum256(key)
-	n := slices.IndexFunc(l.all, func(i Invitation) bool { return i.Hash == hash })
+	n := slices.IndexFunc(l.Invitations, func(i Invitation) bool { return i.Hash == hash })
 	if n < 0 {
 		l.wrong[source]++
 		return false, errors.New("the invitation is not known here, or was made more than a day ago; invite again: scagent invite")
 	}
-	i := &l.all[n]
+	i := &l.Invitations[n]
 	switch {
 	case time.Now().After(i.Until):
 		return false, fmt.Errorf("the invitation has expired at %s; invite again: scagent invite", i.Until.Format(time.DateTime))
 	case slices.Contains(i.Guests, guest):
-		return i.Worker, nil
 	case len(i.Guests) >= i.Uses:
 		return false, errors.New("another host has used the invitation; invite again: scagent invite, with -uses N for several hosts")
+	default:
+		i.Guests = append(i.Guests, guest)
 	}
-	i.Guests = append(i.Guests, guest)
-	return i.Worker, l.save(l.all)
+	return i.Worker, nil
 }
