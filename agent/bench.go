@@ -60,12 +60,8 @@ func (a *Agent) Bench(ctx context.Context, r api.BenchRequest, report func(api.F
 	if len(r.Only) == 0 {
 		r.Only = api.BenchGroups
 	}
-	if r.Inflight == 0 {
-		r.Inflight = api.DefaultBenchInflight
-	}
-	if r.Size == 0 {
-		r.Size = api.DefaultBenchSizeBytes
-	}
+	r.Inflight = cmp.Or(r.Inflight, api.DefaultBenchInflight)
+	r.Size = cmp.Or(r.Size, api.DefaultBenchSizeBytes)
 	b := &bench{a: a, r: r, report: report, others: map[tasks.Kind]bool{}}
 	groups := slices.DeleteFunc([]benchGroup{
 		{api.BenchLatency, noop, b.latency},
@@ -173,18 +169,27 @@ func (b *bench) figure(metric string, value float64, unit string, n int) error {
 	return b.report(api.Figure{Metric: metric, Value: math.Round(value*1000) / 1000, Unit: unit, N: n})
 }
 
+// call measures a task on one worker, and drops the files that it returns. If outputBytes is above 0, the
+// task must return one file of at least that size.
+func (b *bench) call(ctx context.Context, t *tasks.Task, outputBytes int64) (time.Duration, error) {
+	target, start := b.one(t.Kind), time.Now()
+	res, err := b.a.Call(ctx, *t, target)
+	took := time.Since(start)
+	if err != nil {
+		return 0, err
+	}
+	for _, o := range res.Outputs {
+		b.a.contents.Blobs.Expire(o.Blob)
+	}
+	if res.Err() == nil && outputBytes > 0 && (len(res.Outputs) != 1 || res.Outputs[0].Len() < outputBytes) {
+		return 0, fmt.Errorf("%q did not return a file of %d bytes", t.Shell, outputBytes)
+	}
+	return took, res.Err()
+}
+
 // latency measures single tasks, one after the other.
 func (b *bench) latency(ctx context.Context) error {
-	target := b.one(tasks.Function)
-	call := func() (time.Duration, error) {
-		start := time.Now()
-		res, err := b.a.Call(ctx, *noop, target)
-		took := time.Since(start)
-		if err == nil {
-			err = res.Err()
-		}
-		return took, err
-	}
+	call := func() (time.Duration, error) { return b.call(ctx, noop, 0) }
 	if _, err := sample(0, maxBenchCalls, benchWarmUp, call); err != nil {
 		return err
 	}
@@ -299,20 +304,17 @@ func (b *bench) fanout(ctx context.Context) error {
 
 // payload measures the transfer of large files to and from one worker.
 func (b *bench) payload(ctx context.Context) error {
-	for _, way := range []struct {
-		metric   string
-		transfer func(context.Context) (time.Duration, error)
-	}{{"payload_in", b.payloadIn}, {"payload_out", b.payloadOut}} {
-		all, err := sample(0, maxBenchPayload, benchRoundTime, func() (time.Duration, error) { return way.transfer(ctx) })
+	measure := func(metric string, transfer func(context.Context) (time.Duration, error)) error {
+		all, err := sample(0, maxBenchPayload, benchRoundTime, func() (time.Duration, error) { return transfer(ctx) })
 		if err != nil {
 			return err
 		}
-		mb := float64(b.r.Size) / 1e6
-		if err := b.figure(way.metric, mb/percentile(all, 50).Seconds(), "MB/s", len(all)); err != nil {
-			return err
-		}
+		return b.figure(metric, float64(b.r.Size)/1e6/percentile(all, 50).Seconds(), "MB/s", len(all))
 	}
-	return nil
+	if err := measure("payload_in", b.payloadIn); err != nil {
+		return err
+	}
+	return measure("payload_out", b.payloadOut)
 }
 
 // payloadIn sends a file to a worker. The content is random, so that no worker has it in
@@ -327,12 +329,7 @@ func (b *bench) payloadIn(ctx context.Context) (time.Duration, error) {
 	defer b.a.contents.Blobs.Expire(hash)
 	t := *nothing
 	t.Inputs = []tasks.Input{{Name: benchPayload, Content: tasks.Content{Blob: hash, Size: size}}}
-	start := time.Now()
-	res, err := b.a.Call(ctx, t, b.one(tasks.Command))
-	if err != nil {
-		return 0, err
-	}
-	return time.Since(start), res.Err()
+	return b.call(ctx, &t, 0)
 }
 
 // payloadOut measures a task that writes a file, and the transfer of the file. The file begins
@@ -341,20 +338,5 @@ func (b *bench) payloadIn(ctx context.Context) (time.Duration, error) {
 func (b *bench) payloadOut(ctx context.Context) (time.Duration, error) {
 	t := tasks.Task{Kind: tasks.Command, Outputs: []string{benchPayload},
 		Shell: fmt.Sprintf("{ echo %s; head -c %d /dev/zero; } >%s", crand.Text(), b.r.Size, benchPayload)}
-	start := time.Now()
-	res, err := b.a.Call(ctx, t, b.one(tasks.Command))
-	took := time.Since(start)
-	if err != nil {
-		return 0, err
-	}
-	for _, o := range res.Outputs {
-		defer b.a.contents.Blobs.Expire(o.Blob)
-	}
-	if err := res.Err(); err != nil {
-		return 0, err
-	}
-	if len(res.Outputs) != 1 || res.Outputs[0].Len() < b.r.Size {
-		return 0, fmt.Errorf("%q did not return a file of %d bytes", t.Shell, b.r.Size)
-	}
-	return took, nil
+	return b.call(ctx, &t, b.r.Size)
 }

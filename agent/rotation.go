@@ -100,12 +100,7 @@ func (r *rotation) watch() {
 	}
 	for wake.Wait(r.conns.Context, r.conns.Beat(secretInterval)) {
 		r.renewCertificates()
-		due := false
-		select {
-		case <-r.announced: // handled once per tick, however many messages arrive
-			due = true
-		default:
-		}
+		due := r.announced.Take() // once per tick, however many messages arrive
 		if m := secret.Modified(r.file); m != r.read {
 			r.read = m
 			if c, err := secret.Load(r.file); err != nil {
@@ -172,14 +167,11 @@ func (r *rotation) keep() {
 // ask fetches the secrets of a random member that may submit. It asks masters first, because other
 // members may have worker tokens.
 func (r *rotation) ask() (chain secret.Chain, from string, err error) {
-	members := r.conns.Pool.Others()
-	rank := func(m *membership.Member) int {
-		if m.Has(membership.RoleMaster) {
-			return 0
-		}
-		return 1
+	byMaster := map[bool][]*membership.Member{}
+	for _, m := range r.conns.Pool.Others() {
+		byMaster[m.Has(membership.RoleMaster)] = append(byMaster[m.Has(membership.RoleMaster)], m)
 	}
-	slices.SortStableFunc(members, func(x, y *membership.Member) int { return rank(x) - rank(y) })
+	members := slices.Concat(byMaster[true], byMaster[false])
 	err = errors.New("there is no other member")
 	for _, m := range members[:min(len(members), 3)] {
 		if chain, err = r.fetch(m.ID); err == nil {

@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"log"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -55,22 +56,18 @@ type Cluster struct {
 // function with the signature of one. The agents are closed when the test ends.
 func New(t testing.TB, n int, opts ...any) *Cluster {
 	t.Helper()
-	c := &Cluster{Net: memnet.New()}
-	c.start(t, n, opts)
-	return c
+	return start(t, memnet.New(), n, opts)
 }
 
 // Loopback is New on free ports of 127.0.0.1.
 func Loopback(t testing.TB, n int, opts ...any) *Cluster {
 	t.Helper()
-	c := &Cluster{}
-	c.start(t, n, opts)
-	return c
+	return start(t, nil, n, opts)
 }
 
-func (c *Cluster) start(t testing.TB, n int, opts []any) {
+func start(t testing.TB, network *memnet.Network, n int, opts []any) *Cluster {
 	t.Helper()
-	c.name = "test-" + rand.Text()[:12]
+	c := &Cluster{Net: network, name: "test-" + rand.Text()[:12]}
 	for _, o := range opts {
 		switch o := o.(type) {
 		case Option:
@@ -89,6 +86,7 @@ func (c *Cluster) start(t testing.TB, n int, opts []any) {
 	for range n {
 		c.Add(t)
 	}
+	return c
 }
 
 // Host returns the address of the i-th agent's host.
@@ -124,8 +122,8 @@ func (c *Cluster) Restart(t testing.TB, i int) {
 		cfg.Bind = c.Host(i) + ":44201"
 		cfg.Network = c.Net.Host(c.Host(i))
 	}
-	if seed := c.seed(i); seed != "" {
-		cfg.Join = []string{seed}
+	if others := slices.DeleteFunc(c.running(), func(a *agent.Agent) bool { return a == c.Agent(i) }); len(others) > 0 {
+		cfg.Join = []string{others[0].Self().AddrPort.String()}
 	}
 	for _, f := range c.options {
 		f(i, &cfg)
@@ -145,14 +143,11 @@ func (c *Cluster) Restart(t testing.TB, i int) {
 	c.mu.Unlock()
 }
 
-// seed returns the address of a running agent other than the i-th, or "" if there is none.
-func (c *Cluster) seed(i int) string {
-	for j := 1; j <= c.Len(); j++ {
-		if a := c.Agent(j); j != i && a != nil {
-			return a.Self().AddrPort.String()
-		}
-	}
-	return ""
+// running returns the agents that were not killed.
+func (c *Cluster) running() []*agent.Agent {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(c.agents), func(a *agent.Agent) bool { return a == nil })
 }
 
 // Len returns the number of agents, including killed ones.
@@ -200,12 +195,7 @@ func (c *Cluster) Delay(d time.Duration) { c.Net.SetDelay(d) }
 // documents. It fails the test after a minute.
 func (c *Cluster) WaitMembers(t testing.TB) {
 	t.Helper()
-	want := 0
-	for i := 1; i <= c.Len(); i++ {
-		if c.Agent(i) != nil {
-			want++
-		}
-	}
+	want := len(c.running())
 	deadline := time.Now().Add(time.Minute)
 	for i := 1; i <= c.Len(); i++ {
 		for a := c.Agent(i); a != nil; {
@@ -228,10 +218,8 @@ func (c *Cluster) WaitMembers(t testing.TB) {
 
 func (c *Cluster) close() {
 	var wg sync.WaitGroup
-	for i := 1; i <= c.Len(); i++ {
-		if a := c.Agent(i); a != nil {
-			wg.Go(func() { a.Close() })
-		}
+	for _, a := range c.running() {
+		wg.Go(func() { a.Close() })
 	}
 	wg.Wait()
 	if inBubble() {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"sync"
@@ -174,7 +173,7 @@ func (b *Bus) postOne(ctx context.Context, p Peer, body []byte, request bool) (D
 	var err error
 	for broken := 0; broken < 2 && present.Err() == nil; {
 		var d Data
-		if d, err = b.postOnce(present, p, body); err == nil || !errors.Is(err, errBroken) {
+		if d, err = b.postOnce(present, p, body); !errors.Is(err, errBroken) {
 			return d, err
 		}
 		if !errors.Is(err, context.DeadlineExceeded) {
@@ -213,21 +212,24 @@ func (e *lateError) Unwrap() error { return e.cause }
 // errBroken means that a connection failed before the whole answer arrived.
 var errBroken = errors.New("not reached")
 
-func (b *Bus) postOnce(ctx context.Context, p Peer, body []byte) (Data, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+p.ID+Path+"event", bytes.NewReader(body))
+// exchange sends a request to another node, and reads up to limit bytes of the answer.
+func (b *Bus) exchange(ctx context.Context, method, target string, body []byte, limit int64) (*http.Response, []byte, error) {
+	req, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
 	if err != nil {
-		return Data{}, err
+		return nil, nil, err
 	}
 	req.Header.Set("Content-Type", contentType)
 	res, err := b.cfg.Client.Do(req)
 	if err != nil {
-		if u := (*url.Error)(nil); errors.As(err, &u) {
-			err = u.Err // without the URL, which has no information for people
-		}
-		return Data{}, fmt.Errorf("%w: %w", errBroken, err)
+		return nil, nil, errors.Unwrap(err) // a *url.Error, whose URL has no information for people
 	}
 	defer res.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(res.Body, maxDirectBytes))
+	answer, err := io.ReadAll(io.LimitReader(res.Body, limit))
+	return res, answer, err
+}
+
+func (b *Bus) postOnce(ctx context.Context, p Peer, body []byte) (Data, error) {
+	res, answer, err := b.exchange(ctx, http.MethodPost, "http://"+p.ID+Path+"event", body, maxDirectBytes)
 	if err != nil {
 		return Data{}, fmt.Errorf("%w: %w", errBroken, err)
 	}

@@ -98,11 +98,7 @@ func (b *Bus) announce() {
 		if early := headInterval - time.Since(sent); early > 0 && !wake.Wait(b.ctx, time.After(early)) {
 			return
 		}
-		select {
-		case <-b.news: // the next head includes it
-			grown = true
-		default:
-		}
+		grown = b.news.Take() || grown // the next head includes it
 		sent = time.Now()
 		if grown {
 			repeats, pending = headAgain, inOrder(b.cfg.Peers(), pending)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -183,16 +182,7 @@ func (b *Bus) pullOnce(ctx context.Context, s *stream) error {
 		}
 		url += fmt.Sprintf("&age=%d", b.maxAge(p).Milliseconds())
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return err
-	}
-	res, err := b.cfg.Client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer res.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(res.Body, 2*MaxDataBytes))
+	res, body, err := b.exchange(ctx, http.MethodGet, url, nil, 2*MaxDataBytes)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -89,10 +90,7 @@ func NewDial(addr string, dial func(ctx context.Context) (net.Conn, error)) *Cli
 // Find returns the client of the address, or of SCAGENT_ADDR if the address is empty. If both are
 // empty, it returns the client of the agent that home.Find selects, or the error of home.Find.
 func Find(addr string) (*Client, error) {
-	if addr == "" {
-		addr = os.Getenv("SCAGENT_ADDR")
-	}
-	if addr != "" {
+	if addr = cmp.Or(addr, os.Getenv("SCAGENT_ADDR")); addr != "" {
 		return New(addr)
 	}
 	a, err := home.Find()

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -83,10 +84,7 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 func (d *Doctor) examineHere(ctx context.Context) *Here {
 	h, self := d.Here, d.Pool.Self()
 	h.PKI, h.Loopback, h.Closed = d.PKI != nil, self.AddrPort.Addr().IsLoopback(), self.Closed
-	for range d.Pool.Present() {
-		h.Others++
-	}
-	h.Others-- // this node
+	h.Others = len(d.Pool.Others())
 	if d.PKI != nil {
 		if end, warn := d.PKI.Ends(); time.Now().After(warn) {
 			h.CertificateEnd = end
@@ -128,22 +126,13 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 			if peers[i].Heard = max(peers[i].Heard, p.Heard); p.Member { // the announcement is older
 				peers[i].Member, peers[i].Heard, peers[i].Reason = true, 0, p.Reason
 			}
-			if peers[i].Name == "" {
-				peers[i].Name = p.Name
-			}
+			peers[i].Name = cmp.Or(peers[i].Name, p.Name)
 			return
 		}
 		peers = append(peers, p)
 	}
 	members := d.Pool.Members()
 	rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
-	memberAt := func(at netip.AddrPort) *membership.Member {
-		i := slices.IndexFunc(members, func(m membership.Member) bool { return !m.Self && slices.Contains(m.Endpoints, at) })
-		if i < 0 {
-			return nil
-		}
-		return &members[i]
-	}
 	asked := len(addrs)
 	if alone {
 		addrs = slices.Concat(addrs, d.Join)
@@ -154,11 +143,11 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 			unresolved = append(unresolved, api.Finding{Cause: api.CauseName, Text: fmt.Sprintf("%s leads to no address: %v", s, err), Remedy: "correct the name, or give an address"})
 		}
 		for _, at := range found[:min(len(found), maxExamined)] {
-			p := Peer{At: at, Asked: i < asked}
-			if m := memberAt(at); m != nil {
-				p = suspectOf(m)
-				p.At, p.Asked = at, i < asked
+			var p Peer
+			if n := slices.IndexFunc(members, func(m membership.Member) bool { return !m.Self && slices.Contains(m.Endpoints, at) }); n >= 0 {
+				p = suspectOf(&members[n])
 			}
+			p.At, p.Asked = at, i < asked
 			add(p)
 		}
 	}
@@ -214,9 +203,7 @@ func (d *Doctor) examine(ctx context.Context, p *Peer) {
 	if p.Answer.What != Node {
 		return
 	}
-	if p.Name == "" {
-		p.Name = p.Answer.Name
-	}
+	p.Name = cmp.Or(p.Name, p.Answer.Name)
 	p.Heard = min(p.Heard, beacon.Stranger) // it may have restarted since
 	if p.MTU == 0 && !d.Asker.Large(ctx, p.At) && ctx.Err() == nil {
 		p.MTU = minMTU

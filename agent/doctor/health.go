@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
@@ -188,11 +189,7 @@ func (h *Health) WatchFitness(ctx context.Context, beat Beat, shrink func(bytes 
 		if ctx.Err() != nil {
 			return
 		}
-		if room != fitness.Fit {
-			h.SetUnfit(room)
-		} else {
-			h.SetUnfit(tried)
-		}
+		h.SetUnfit(cmp.Or(room, tried))
 		select {
 		case <-beat(roomEvery):
 		case <-h.unable:

@@ -6,16 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"iter"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 )
-
-// maxAnnouncement limits how much of an N.json is read.
-const maxAnnouncement = 64 << 10
 
 // Agent is a running agent of this host.
 type Agent struct {
@@ -77,7 +73,7 @@ func (e *Env) Find() (*Agent, error) {
 	}
 	var others []Agent
 	var denied *NoAccessError
-	for a := range e.agents() {
+	for _, a := range e.agents() {
 		switch {
 		case a.Up && a.NetNS != ns, !a.Up && missing(a.Socket):
 			others = append(others, a)
@@ -101,7 +97,7 @@ func (e *Env) Find() (*Agent, error) {
 }
 
 // Running returns the agents of this user and of root on this host.
-func Running() []Agent { return slices.Collect(OSEnv().agents()) }
+func Running() []Agent { return OSEnv().agents() }
 
 // FindHTTP returns the agent that serves its API over TCP at one of the URLs, of which earlier
 // ones take precedence. It considers only agents of this user and of root, in this network
@@ -115,7 +111,7 @@ func (e *Env) FindHTTP(urls ...string) (*Agent, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := slices.Collect(e.agents())
+	all := e.agents()
 	for _, u := range urls {
 		i := slices.IndexFunc(all, func(a Agent) bool { return a.Up && a.NetNS == ns && a.HTTP == u })
 		if i >= 0 {
@@ -133,22 +129,17 @@ func (e *Env) users() []int {
 	return []int{e.UID}
 }
 
-// agents yields the running agents of these users. For each user, the lowest number is first.
-func (e *Env) agents() iter.Seq[Agent] {
-	return func(yield func(Agent) bool) {
-		for _, uid := range e.users() {
-			var found []Agent
-			for _, dir := range e.searchedDirs(uid) {
-				found = append(found, agentsIn(dir, uid, e.systemDir())...)
-			}
-			slices.SortStableFunc(found, func(a, b Agent) int { return cmp.Compare(a.N, b.N) })
-			for _, a := range found {
-				if !yield(a) {
-					return
-				}
-			}
+// agents returns the running agents of these users. For each user, the lowest number is first.
+func (e *Env) agents() (all []Agent) {
+	for _, uid := range e.users() {
+		var found []Agent
+		for _, dir := range e.searchedDirs(uid) {
+			found = append(found, agentsIn(dir, uid, e.systemDir())...)
 		}
+		slices.SortStableFunc(found, func(a, b Agent) int { return cmp.Compare(a.N, b.N) })
+		all = append(all, found...)
 	}
+	return all
 }
 
 // agentsIn returns the running agents of a directory. It ignores a directory that others can write
@@ -158,10 +149,7 @@ func agentsIn(dir string, uid int, system string) []Agent {
 	if checkDir(dir, uid) != nil && (dir != system || checkDir(dir, anyUser) != nil) {
 		return nil
 	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil
-	}
+	entries, _ := os.ReadDir(dir) // a directory that cannot be read has no agents for this user
 	var live []Agent
 	for _, e := range entries {
 		number, ok := strings.CutSuffix(e.Name(), ".lock")
@@ -170,7 +158,7 @@ func agentsIn(dir string, uid int, system string) []Agent {
 			continue
 		}
 		a := Agent{N: n, UID: uid, Socket: filepath.Join(dir, number+".sock")}
-		a.Announcement, a.Up = readAnnouncement(filepath.Join(dir, number+".json"))
+		a.Up = readJSON(filepath.Join(dir, number+".json"), &a.Announcement)
 		held, err := locked(filepath.Join(dir, e.Name()))
 		if errors.Is(err, fs.ErrPermission) { // another user's
 			held = a.Up && running(a.Pid)
@@ -182,8 +170,8 @@ func agentsIn(dir string, uid int, system string) []Agent {
 	return live
 }
 
-func readAnnouncement(path string) (a Announcement, ok bool) {
-	b, _, err := ReadFile(path, maxAnnouncement)
-	ok = err == nil && json.Unmarshal(b, &a) == nil
-	return a, ok
+// readJSON decodes a small file into v, and reports whether that succeeded.
+func readJSON(path string, v any) bool {
+	b, _, err := ReadFile(path, 64<<10)
+	return err == nil && json.Unmarshal(b, v) == nil
 }

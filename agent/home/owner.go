@@ -29,8 +29,7 @@ type Owner struct {
 // ReadOwner returns the agent that a state directory belongs to. ok is false if the directory does
 // not name one, as with those of earlier versions.
 func ReadOwner(stateDir string) (o Owner, ok bool) {
-	b, _, err := ReadFile(filepath.Join(stateDir, ownerName), 64<<10)
-	if err != nil || json.Unmarshal(b, &o) != nil || o.Cluster == "" {
+	if !readJSON(filepath.Join(stateDir, ownerName), &o) || o.Cluster == "" {
 		return Owner{}, false
 	}
 	return o, true
@@ -57,10 +56,7 @@ func ownedBy(base string, o *Options) (numbers []int) {
 	if o.Owner == nil {
 		return nil
 	}
-	entries, err := os.ReadDir(base)
-	if err != nil {
-		return nil // base does not exist yet, or its first use by Claim fails
-	}
+	entries, _ := os.ReadDir(base) // after an error, base does not exist yet, or its first use by Claim fails
 	for _, e := range entries {
 		n, err := strconv.Atoi(e.Name())
 		if err != nil || n < 1 || n > maxN || strconv.Itoa(n) != e.Name() {

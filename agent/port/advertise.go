@@ -100,14 +100,13 @@ func chooseAddr(bound netip.Addr, name string, interfaces []iface, routes []rout
 		}
 		routes, want = nil, netip.Addr.IsGlobalUnicast
 	}
-	routes = slices.Clone(routes)
 	preference := func(r route) uint64 {
 		if r.ipv6 {
 			return 1<<32 + r.metric
 		}
 		return r.metric
 	}
-	slices.SortStableFunc(routes, func(a, b route) int { return cmp.Compare(preference(a), preference(b)) })
+	routes = slices.SortedStableFunc(slices.Values(routes), func(a, b route) int { return cmp.Compare(preference(a), preference(b)) })
 	for _, group := range [][]iface{lan, others} {
 		for _, r := range routes {
 			through := slices.DeleteFunc(slices.Clone(group), func(i iface) bool { return i.name != r.iface })

@@ -107,7 +107,7 @@ func listenUDP(ctx context.Context, ap netip.AddrPort) (net.PacketConn, error) {
 
 func (machine) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	dialer := net.Dialer{
-		Control:         control(dialOptions),
+		Control:         control(setHops),
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true},
 	}
 	dialer.SetMultipathTCP(false)
@@ -123,6 +123,15 @@ func family(proto string, addr netip.Addr) string {
 		return proto
 	}
 	return proto + "6"
+}
+
+func listenOptions(fd uintptr, ipv6 bool) error {
+	saveSYN(int(fd))
+	return setHops(fd, ipv6)
+}
+
+func packetOptions(fd uintptr, ipv6 bool) error {
+	return cmp.Or(ownGroupsOnly(int(fd), ipv6), tellHops(int(fd), ipv6), setHops(fd, ipv6))
 }
 
 // control adapts a function that sets socket options to package net. ipv6 is the family of the

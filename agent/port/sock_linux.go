@@ -113,7 +113,7 @@ func getsockopt(c syscall.Conn, level, option int, into []byte) (n int, err erro
 		_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, fd, uintptr(level), uintptr(option),
 			uintptr(unsafe.Pointer(&into[0])), uintptr(unsafe.Pointer(&size)), 0)
 		if errno != 0 {
-			n, size = 0, 0
+			size = 0
 		}
 	})
 	return int(size), err

@@ -14,23 +14,6 @@ import (
 // same UDP port only if both have SO_REUSEADDR.
 const wildcardSharesPort = true
 
-func dialOptions(fd uintptr, ipv6 bool) error { return setHops(int(fd), ipv6) }
-
-func listenOptions(fd uintptr, ipv6 bool) error {
-	saveSYN(int(fd))
-	return setHops(int(fd), ipv6)
-}
-
-func packetOptions(fd uintptr, ipv6 bool) error {
-	if err := ownGroupsOnly(int(fd), ipv6); err != nil {
-		return err
-	}
-	if err := tellHops(int(fd), ipv6); err != nil {
-		return err
-	}
-	return setHops(int(fd), ipv6)
-}
-
 func sharedPacketOptions(fd uintptr, ipv6 bool) error {
 	if err := unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
 		return os.NewSyscallError("setsockopt SO_REUSEADDR", err)
@@ -39,10 +22,10 @@ func sharedPacketOptions(fd uintptr, ipv6 bool) error {
 }
 
 // setHops makes the socket, and connections that it accepts, send with the full TTL.
-func setHops(fd int, ipv6 bool) error {
-	err := unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TTL, fullHops)
+func setHops(fd uintptr, ipv6 bool) error {
+	err := unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_TTL, fullHops)
 	if ipv6 { // the TTL above is for IPv4 on an IPv6 socket, which not every system supports
-		err = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_UNICAST_HOPS, fullHops)
+		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IPV6, unix.IPV6_UNICAST_HOPS, fullHops)
 	}
 	return os.NewSyscallError("setsockopt TTL", err)
 }

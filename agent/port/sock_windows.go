@@ -11,9 +11,6 @@ import (
 // wildcardSharesPort is false, because SO_REUSEADDR would let any program take the port here.
 const wildcardSharesPort = false
 
-func dialOptions(fd uintptr, ipv6 bool) error         { return setHops(fd, ipv6) }
-func listenOptions(fd uintptr, ipv6 bool) error       { return setHops(fd, ipv6) }
-func packetOptions(fd uintptr, ipv6 bool) error       { return setHops(fd, ipv6) }
 func sharedPacketOptions(fd uintptr, ipv6 bool) error { return setHops(fd, ipv6) }
 
 // setHops makes the socket send with the full TTL.

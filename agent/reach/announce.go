@@ -39,25 +39,22 @@ func (c *Connector) Announce(run [16]byte, nodes []string) bool {
 	if time.Since(c.started) < announceAge {
 		return false
 	}
-	head := slices.Concat([]byte{MessageAnnounce}, run[:], nodeBytes(c.ID, 16))
-	send, size := c.Pool.Send, 1
-	if len(nodes) > announceDirect {
-		send, size = func(_ string, msg []byte) error { return c.Pool.Broadcast(msg) }, announceNodes
+	send := func(msg []byte, _ []string) error { return c.Pool.Broadcast(msg) }
+	parts := slices.Chunk(nodes, announceNodes)
+	switch {
+	case len(nodes) <= announceDirect:
+		send = func(msg []byte, to []string) error { return c.Pool.Send(to[0], msg) }
+		parts = slices.Chunk(nodes, 1)
+	case len(nodes) > 4*announceNodes: // some needless dials cost less than many broadcasts
+		parts = slices.Values([][]string{nil})
 	}
-	for part := range slices.Chunk(nodes, size) {
-		msg := slices.Clone(head)
+	for part := range parts {
+		msg := slices.Concat([]byte{MessageAnnounce}, run[:], nodeBytes(c.ID, 16))
 		for _, n := range part {
 			msg = append(msg, nodeBytes(n, 5)...)
 		}
-		all := len(nodes) > 4*announceNodes // some needless dials cost less than many broadcasts
-		if all {
-			msg = head
-		}
-		if err := send(part[0], msg); err != nil {
+		if err := send(msg, part); err != nil {
 			c.Logger.Printf("[DEBUG] agent: announcement not sent: err=%q", err)
-		}
-		if all {
-			break
 		}
 	}
 	return true

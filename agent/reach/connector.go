@@ -14,13 +14,14 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/blob"
-	"golang.org/x/time/rate"
 )
 
 // ConnectorConfig configures a Connector.
@@ -70,10 +71,7 @@ type Connector struct {
 func NewConnector(cfg ConnectorConfig) *Connector {
 	c := &Connector{ConnectorConfig: cfg, started: time.Now(), dials: make(chan struct{}, maxDials), notJoined: rate.Sometimes{First: 10, Interval: 10 * time.Second}}
 	dc := Config{
-		Dial: c.dialDirect, Expect: cfg.Port.Expect, Ask: c.ask, Answer: c.answer, Spawn: c.spawn, Closed: c.isClosed, Logger: cfg.Logger,
-		Secure: func(ctx context.Context, sort port.Sort, node string, conn net.Conn) (net.Conn, error) {
-			return cfg.Port.Secure(ctx, sort, conn, c.TLS(sort, node))
-		},
+		Dial: c.dialDirect, Secure: c.secure, Expect: cfg.Port.Expect, Ask: c.ask, Answer: c.answer, Spawn: c.spawn, Closed: c.isClosed, Logger: cfg.Logger,
 	}
 	if cfg.Keys != nil {
 		dc.Meet, dc.Relayed = c.meet, func(node string) bool { return len(c.relaysFor(node)) > 0 }
@@ -127,6 +125,11 @@ func (c *Connector) DialAt(ctx context.Context, sort port.Sort, node, addr strin
 		return nil, err
 	}
 	return c.Port.DialAs(ctx, sort, addr, c.TLS(sort, node))
+}
+
+// secure performs the TLS handshake with a node, if the pool has a secret. An empty id accepts any node.
+func (c *Connector) secure(ctx context.Context, sort port.Sort, node string, conn net.Conn) (net.Conn, error) {
+	return c.Port.Secure(ctx, sort, conn, c.TLS(sort, node))
 }
 
 // dialDirect opens a connection of a sort to one of the endpoints of a member.
@@ -204,7 +207,7 @@ func (c *Connector) newTrackerClient() *http.Client {
 			if err != nil {
 				return nil, err
 			}
-			if conn, err = c.Port.Secure(ctx, port.SortHTTP, conn, c.TLS(port.SortHTTP, "")); err != nil {
+			if conn, err = c.secure(ctx, port.SortHTTP, "", conn); err != nil {
 				return nil, fmt.Errorf("%s: %w; does it have the same secret?", addr, err)
 			}
 			return conn, nil
@@ -259,33 +262,37 @@ const presenceInterval = time.Second
 // that only after many minutes.
 func (c *Connector) WhilePresent(ctx context.Context, node string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var wg sync.WaitGroup
+	wg.Go(func() {
 		defer cancel()
 		defer context.AfterFunc(c.Context, cancel)()
 		for present := true; present && wake.Wait(ctx, time.After(presenceInterval)); {
 			m, _ := c.Pool.Member(node)
 			present = m.Status.Present()
 		}
-	}()
-	return ctx, func() { cancel(); <-done }
+	})
+	return ctx, func() { cancel(); wg.Wait() }
 }
 
 // answer opens the connection that a node has requested.
 func (c *Connector) answer(ctx context.Context, node string, t port.Token) error {
-	at, err := c.Pool.Endpoints(node) // never an address from the call itself
+	conn, err := c.dialToken(ctx, node, t)
 	if err != nil {
 		return err
 	}
-	conn, err := membership.DialAny(ctx, at, func(ctx context.Context, addr string) (net.Conn, error) {
+	return c.Port.Admit(conn)
+}
+
+// dialToken opens a connection that a member expects with a token.
+func (c *Connector) dialToken(ctx context.Context, node string, t port.Token) (net.Conn, error) {
+	at, err := c.Pool.Endpoints(node) // never an address from the call itself
+	if err != nil {
+		return nil, err
+	}
+	return membership.DialAny(ctx, at, func(ctx context.Context, addr string) (net.Conn, error) {
 		if err := c.MayDial(addr); err != nil {
 			return nil, err
 		}
 		return c.Port.DialToken(ctx, addr, t)
 	})
-	if err != nil {
-		return err
-	}
-	return c.Port.Admit(conn)
 }

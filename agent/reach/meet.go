@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -93,19 +94,17 @@ func (c *Connector) connectRelay(ctx context.Context, node string) (net.Conn, *b
 	return conn, in, nil
 }
 
+// upgradeHeaders end the request for RelayPath and its answer.
+const upgradeHeaders = "Connection: Upgrade\r\nUpgrade: " + relayProtocol + "\r\n\r\n"
+
 // upgrade makes a connection for HTTP one of a client of the relay. The reader reads from it.
 func upgrade(conn net.Conn, node string) (*bufio.Reader, error) {
-	req, err := http.NewRequest(http.MethodPost, "http://"+node+RelayPath, nil)
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("Connection", "Upgrade")
-	req.Header.Set("Upgrade", relayProtocol)
-	if err := req.Write(conn); err != nil {
+	const request = "POST " + RelayPath + " HTTP/1.1\r\nHost: %s\r\nContent-Length: 0\r\n" + upgradeHeaders
+	if _, err := fmt.Fprintf(conn, request, node); err != nil {
 		return nil, err
 	}
 	in := bufio.NewReader(conn)
-	res, err := http.ReadResponse(in, req)
+	res, err := http.ReadResponse(in, nil)
 	if err == nil && res.StatusCode != http.StatusSwitchingProtocols {
 		err = fmt.Errorf("it answers %s", res.Status)
 	}
@@ -129,7 +128,7 @@ func (c *Connector) ServeRelay(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	conn.SetDeadline(time.Now().Add(time.Second))
-	if _, err := fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", relayProtocol); err != nil {
+	if _, err := io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\n"+upgradeHeaders); err != nil {
 		conn.Close()
 		return
 	}
@@ -208,13 +207,9 @@ func (c *Connector) meetAt(ctx context.Context, sort port.Sort, node, relay stri
 	for i := range 2 {
 		defer time.AfterFunc(time.Duration(i+1)*300*time.Millisecond, ask).Stop()
 	}
-	at, err := c.Pool.Endpoints(relay)
+	conn, err := c.dialToken(ctx, relay, t)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := membership.DialAny(ctx, at, func(ctx context.Context, addr string) (net.Conn, error) { return c.Port.DialToken(ctx, addr, t) })
-	if err != nil {
-		return nil, err
-	}
-	return c.Port.Secure(ctx, sort, conn, c.TLS(sort, node))
+	return c.secure(ctx, sort, node, conn)
 }

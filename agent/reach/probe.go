@@ -83,7 +83,7 @@ func (c *Connector) Asker(node string) *doctor.Asker {
 	a := &doctor.Asker{May: c.MayDial, Dial: c.Port.Dial}
 	if c.Keys != nil {
 		a.Secure = func(ctx context.Context, conn net.Conn) (net.Conn, error) {
-			return c.Port.Secure(ctx, port.SortHTTP, conn, c.TLS(port.SortHTTP, node))
+			return c.secure(ctx, port.SortHTTP, node, conn)
 		}
 	}
 	return a
@@ -110,24 +110,20 @@ func (c *Connector) ServeProbe(w http.ResponseWriter, r *http.Request) {
 	slices.SortFunc(list, netip.AddrPort.Compare)
 	own := c.Pool.Self().Endpoints
 	list = slices.DeleteFunc(slices.Compact(list), func(at netip.AddrPort) bool { return !mayProbe(at.Addr()) || slices.Contains(own, at) })
-	answers := make([]bool, len(list))
 	var wg sync.WaitGroup
 	for i, at := range list {
 		wg.Go(func() {
 			ctx, cancel := context.WithTimeout(r.Context(), probeTimeout)
 			defer cancel()
-			_, answers[i] = c.Identify(ctx, m.ID, at)
+			if _, ok := c.Identify(ctx, m.ID, at); !ok {
+				list[i] = netip.AddrPort{}
+			}
 		})
 	}
 	wg.Wait()
-	answer := probeAnswer{Open: []netip.AddrPort{}}
-	for i, at := range list {
-		if answers[i] {
-			answer.Open = append(answer.Open, at)
-		}
-	}
+	open := slices.DeleteFunc(list, func(at netip.AddrPort) bool { return !at.IsValid() })
 	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(answer)
+	json.NewEncoder(w).Encode(probeAnswer{Open: open})
 }
 
 // metadata6 is the IPv6 address at which a cloud gives its hosts their credentials. The

@@ -129,8 +129,6 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 		failed   error            // the error to return: that of the direct dial or, if it has none yet, of the relay
 		giveUp   <-chan time.Time // when the other ways have had enough time
 	)
-	defer ask.Stop()
-	defer meet.Stop()
 	if last == byCall || last == byRelay {
 		ask.Reset(0)
 	}
