@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"context"
+	"slices"
 	"errors"
 	"fmt"
 	"net"
@@ -20,9 +22,9 @@ import (
 // invitations let hosts into the pool, see package invite. The first guest changes an open pool into a secured
 // one.
 type invitations struct {
-	// keys are those of the pool; in an open one, with the secret that its first guest gets. They are constant
-	// from the start on, and nil if this agent can neither invite nor be invited.
-	keys *secret.Keyring
+	// One of these two is set. They are constant from the start on.
+keys *secret.Keyring // of the pool; in an open one, with the secret that its first guest gets
+unable error // why this agent can neither invite nor be invited
 
 	// The state of an open agent that changes, see Agent.secure.
 	secured    wake.Signal  // it has got the secret
@@ -31,15 +33,20 @@ type invitations struct {
 	ready      atomic.Bool  // it ends, and starts again with the secret
 }
 
-// openInvitations sets the keys of the invitations, if the configuration allows any.
+// openInvitations sets the keys of the invitations, or the reason why there can be none.
 func (a *Agent) openInvitations() (err error) {
 	a.invitations.secured = wake.New()
-	switch {
-	case a.settings.path == "" || a.cfg.PKI != nil || a.cfg.Insecure:
+	switch i := &a.invitations; {
+	case a.cfg.PKI != nil:
+		i.unable = errors.New("this pool has its own authority, and scagent cannot issue its certificates; make one for the new host, and copy the secret")
+	case a.cfg.Insecure:
+		i.unable = errors.New("this agent accepts everybody; start it again without -insecure")
+	case a.settings.path == "" || !a.access.Secured() && a.cfg.NewSecretFile == "":
+		i.unable = errors.New("a Go program runs this agent; its owner must start it again with a secret, see Config.SecretFile and: scagent secret new")
 	case a.access.Secured():
-		a.invitations.keys = a.access.Keys
-	case a.cfg.NewSecretFile != "":
-		a.invitations.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: a.id.key})
+		i.keys = a.access.Keys
+	default:
+		i.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: a.id.key})
 	}
 	return err
 }
@@ -53,16 +60,9 @@ func (k *keptSettings) awaitsGuests() bool {
 
 // checkInvitations returns the reason why this node cannot invite hosts, or cannot be invited.
 func (a *Agent) checkInvitations() error {
-	switch {
-	case a.cfg.PKI != nil:
-		return errors.New("this pool has its own authority, and scagent cannot issue its certificates; make one for the new host, and copy the secret")
-	case a.cfg.Insecure:
-		return errors.New("this agent accepts everybody; start it again without -insecure")
-	case a.invitations.keys == nil:
-		return errors.New("a Go program runs this agent; its owner must start it again with a secret, see Config.SecretFile and: scagent secret new")
-	case a.cfg.SecretFile != "":
-		return nil
-	}
+if a.invitations.unable != nil || a.access.Secured() {
+return a.invitations.unable
+}
 	for _, other := range home.Running() {
 		if other.ID != a.id.id && other.SecretFile == a.cfg.NewSecretFile {
 			return fmt.Errorf("the agent %q on this host reads %s too; stop it first, or start it with -secret-file and another file", other.Name, other.SecretFile)
@@ -108,7 +108,7 @@ func (a *Agent) serveInvitation(w http.ResponseWriter, r *http.Request) {
 // poolSecret returns the secret of the pool. An open node stores it for its next start.
 func (a *Agent) poolSecret() (secret.Chain, error) {
 	chain := a.invitations.keys.Chain()
-	if a.cfg.SecretFile != "" {
+if a.access.Secured() {
 		return chain, nil
 	}
 	if _, err := os.Lstat(a.cfg.NewSecretFile); err == nil {
@@ -119,17 +119,16 @@ func (a *Agent) poolSecret() (secret.Chain, error) {
 
 // Invite makes an invitation to this node's pool, see client.Client.Invite.
 func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
-	err := a.checkInvitations()
-	if err == nil && !a.access.Submits() && !r.Worker {
-		err = errors.New("this node has a worker token, and can only invite with -worker")
-	}
-	if err != nil {
-		return api.Invitation{}, err
-	}
+	if err := a.checkInvitations(); err != nil {
+return api.Invitation{}, err
+}
+if !a.access.Submits() && !r.Worker {
+return api.Invitation{}, errors.New("this node has a worker token, and can only invite with -worker")
+}
 	until := time.Now().Add(time.Duration(r.Seconds) * time.Second)
 	c := invite.Code{Node: a.id.id, Worker: r.Worker, Cluster: a.cfg.Cluster}
-	err = a.settings.change(func(s *settings) error {
-		c.Key = s.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker})
+	err := a.settings.change(func(s *settings) error {
+c.Key = s.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker})
 		return nil
 	})
 	for _, at := range a.pool.Self().Endpoints {
@@ -166,3 +165,109 @@ func (a *Agent) JoinInvited(text string, now bool) (pool string, err error) {
 	}
 	return pool, err
 }
+
+const (
+	secureInterval = 250 * time.Millisecond
+	keepUninvited  = 7 * 24 * time.Hour // how long members of the open pool are listed
+)
+
+// secure begins the change to the secured pool. With now it interrupts running tasks.
+func (i *invitations) secure(now bool) {
+	i.interrupts.CompareAndSwap(false, now)
+	i.secured.Send()
+}
+
+// secure changes an open agent that has got a secret. It waits until none of the agent's tasks would be
+// interrupted, and starts and sends no others meanwhile. Then it ends the agent, and the program starts it again
+// in the secured pool, with the same identity and queue.
+func (a *Agent) secure() {
+	i, held := &a.invitations, false
+	wake.Wait(a.ctx, i.secured)
+	for a.ctx.Err() == nil {
+		waits, lost := a.unsettled()
+		if before, _ := i.waits.Swap(waits).(string); before == "" && waits != "" {
+			a.cfg.Logger.Printf("[INFO] agent: this host joins the secured pool when these have ended: %s", waits)
+		}
+		if i.interrupts.Load() || held && waits == "" { // otherwise a task could still start
+			i.ready.Store(true)
+			a.leaveOpenPool()
+			return
+		}
+		ctx, cancel := context.WithTimeout(a.ctx, secureInterval)
+		if !lost {
+			a.master.Hold("this host joins a secured pool first")
+			a.health.Drain(ctx)
+		} else if held {
+			a.master.Hold("")
+			available, _ := a.health.Wanted()
+			a.health.SetAvailable(available)
+		}
+		held = !lost
+		<-ctx.Done()
+		cancel()
+	}
+}
+
+// unsettled lists what the end of this agent would interrupt; "" if there is nothing. lost reports that a
+// part is only in memory, and must therefore go on.
+func (a *Agent) unsettled() (waits string, lost bool) {
+	here := 0
+	if a.worker != nil {
+		here = int(a.worker.Load().Busy) + a.worker.OutcomesFor(func(node string) bool {
+			m, ok := a.pool.Member(node)
+			return ok && m.Status != membership.Left
+		})
+	}
+	sent, memory := a.master.Unsettled()
+	if here+sent+memory == 0 {
+		return "", false
+	}
+	return fmt.Sprintf("tasks that run here (%d), tasks of this host (%d), runs of scagent map (%d)", here, sent, memory), memory > 0
+}
+
+// openPool is what a secured node keeps of the open pool that it was in.
+type openPool struct {
+	RunAs   string       `json:"run_as,omitempty"` // the user of its tasks, unless the policy names one
+	Members []api.Member `json:"members"`
+	Left    time.Time    `json:"left"` // when this node left that pool
+}
+
+// uninvited returns the members of the open pool that have not joined the secured one.
+func (p *openPool) uninvited(pool *membership.Pool) []api.Member {
+	if p == nil || time.Since(p.Left) > keepUninvited {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.Members), func(m api.Member) bool {
+		_, joined := pool.Member(m.ID)
+		return joined
+	})
+}
+
+// leaveOpenPool keeps the openPool for the next start, and ends the agent.
+func (a *Agent) leaveOpenPool() {
+	p := &openPool{Left: time.Now()}
+	if a.runAs != nil {
+		p.RunAs = a.runAs.Name
+	}
+	for m := range a.pool.Present() { // uninvited excludes this node
+		am := a.directory.Member(m)
+		am.Status, am.Available = string(membership.Left), false
+		am.Reason = "it was in the open pool, and is not invited yet; run there what this prints: scagent invite"
+		p.Members = append(p.Members, am)
+	}
+	err := a.settings.change(func(s *settings) error {
+		s.OpenPool = p
+		return nil
+	})
+	if err != nil {
+		a.cfg.Logger.Printf("[WARN] agent: the user of the tasks and the members of the open pool are not kept: err=%q", err)
+	}
+	ctx, cancel := context.WithTimeout(a.ctx, stopTimeout)
+	defer cancel()
+	a.Interrupt(ctx)
+	a.end()
+}
+
+// StartsAgain reports whether the program must create the agent again after Close, because of a copied state
+// directory or a new secret. See Copied and Config.NewSecretFile.
+func (a *Agent) StartsAgain() bool { return a.invitations.ready.Load() || a.Copied() }

@@ -167,11 +167,9 @@ func (r *rotation) keep() {
 // ask fetches the secrets of a random member that may submit. It asks masters first, because other
 // members may have worker tokens.
 func (r *rotation) ask() (chain secret.Chain, from string, err error) {
-	byMaster := map[bool][]*membership.Member{}
-	for _, m := range r.conns.Pool.Others() {
-		byMaster[m.Has(membership.RoleMaster)] = append(byMaster[m.Has(membership.RoleMaster)], m)
-	}
-	members := slices.Concat(byMaster[true], byMaster[false])
+	others := r.conns.Pool.Others()
+masters := slices.DeleteFunc(slices.Clone(others), func(m *membership.Member) bool { return !m.Has(membership.RoleMaster) })
+members := append(masters, slices.DeleteFunc(others, func(m *membership.Member) bool { return m.Has(membership.RoleMaster) })...)
 	err = errors.New("there is no other member")
 	for _, m := range members[:min(len(members), 3)] {
 		if chain, err = r.fetch(m.ID); err == nil {

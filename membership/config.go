@@ -163,7 +163,8 @@ func (c Config) complete() (Config, error) {
 	d := DefaultConfig()
 	c.Cluster, c.Profile, c.Resolver = cmp.Or(c.Cluster, d.Cluster), cmp.Or(c.Profile, d.Profile), cmp.Or(c.Resolver, d.Resolver)
 	c.LeftTTL, c.FailedTTL, c.RejoinTTL = cmp.Or(c.LeftTTL, d.LeftTTL), cmp.Or(c.FailedTTL, d.FailedTTL), cmp.Or(c.RejoinTTL, d.RejoinTTL)
-	c.Logger, c.Relays = cmp.Or(c.Logger, log.New(io.Discard, "", 0)), cmp.Or[Relays](c.Relays, noRelays{})
+	c.Logger = cmp.Or(c.Logger, log.New(io.Discard, "", 0))
+	c.Relays = cmp.Or[Relays](c.Relays, noRelays{})
 	c.Roles = slices.Clone(c.Roles)
 	c.Seeds = slices.Clone(c.Seeds)
 	if len(c.Endpoints) == 0 {

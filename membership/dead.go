@@ -105,7 +105,7 @@ func (p *Pool) isDead(name string, at netip.AddrPort) bool {
 
 // deadMessage returns a packet in which one process declares another one dead.
 func (g *guard) deadMessage(name, from string, incarnation uint32) []byte {
-	b := append(append([]byte{}, g.label...), byte(msgDead), 0x80|3)
+	b := append(slices.Clone(g.label), byte(msgDead), 0x80|3)
 	b = append(appendText(b, "Incarnation"), 0xce)
 	b = binary.BigEndian.AppendUint32(b, incarnation)
 	b = appendText(appendText(b, "Node"), name)

@@ -22,13 +22,12 @@ func (p *Pool) Ping(node string) error {
 	if m == nil {
 		return fmt.Errorf("ping %q: %w", node, ErrUnknownMember)
 	}
-	list := p.running()
-	if list == nil {
+	if !p.running() {
 		return fmt.Errorf("ping %q: %w", node, ErrNotRunning)
 	}
 	var err error
 	for range 2 {
-		if _, err = list.Ping(gossipName(m.ID, m.Boot), net.UDPAddrFromAddrPort(GossipAddr(m.ID))); err == nil {
+		if _, err = p.list.Ping(gossipName(m.ID, m.Boot), net.UDPAddrFromAddrPort(GossipAddr(m.ID))); err == nil {
 			return nil
 		}
 	}

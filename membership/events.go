@@ -88,8 +88,7 @@ func (n *notifier) compare(id string) []Event {
 	}
 	if now == nil {
 		delete(n.reported, id)
-		gone := was.afterEnd()
-		return roleChanges(was, &gone)
+		return roleChanges(was, was.afterEnd())
 	}
 	n.reported[id] = now
 	if was == nil {
@@ -99,8 +98,7 @@ func (n *notifier) compare(id string) []Event {
 		return []Event{{MemberUpdate, *now}}
 	}
 	if was.Boot != now.Boot { // a restarted node first loses the roles of its old process
-		gone := was.afterEnd()
-		return append(roleChanges(was, &gone), roleChanges(&gone, now)...)
+		return append(roleChanges(was, was.afterEnd()), roleChanges(was.afterEnd(), now)...)
 	}
 	events := roleChanges(was, now)
 	if len(events) == 0 && was != now && (!now.removed || was.Status != now.Status) {
@@ -110,11 +108,11 @@ func (n *notifier) compare(id string) []Event {
 }
 
 // afterEnd returns the member without its process.
-func (m Member) afterEnd() Member {
+func (m Member) afterEnd() *Member {
 	if m.Status.Present() {
 		m.Status = Failed
 	}
-	return m
+	return &m
 }
 
 // roleChanges returns an event for each role that became available or unavailable.

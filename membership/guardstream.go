@@ -119,14 +119,9 @@ func (s *stream) Read(b []byte) (int, error) {
 
 // readState reads the user state of a push/pull, whose length has been checked.
 func (s *stream) readState(b []byte) (int, error) {
-	if uint64(len(b)) > s.state {
-		b = b[:s.state]
-	}
-	n, err := s.in.Read(b)
+	n, err := s.in.Read(b[:min(uint64(len(b)), s.state)])
 	s.state -= uint64(n)
-	if s.state == 0 {
-		s.stage = stageEnd
-	}
+	s.advanceStage()
 	return n, err
 }
 
@@ -279,11 +274,8 @@ func (s *stream) pass(n int) error {
 	if s.total > maxStreamBytes {
 		return reasonStreamLimits
 	}
-	b, err := s.in.Peek(n)
-	if err != nil {
-		return err
-	}
+	b, _ := s.in.Peek(n) // the caller has peeked at them
 	s.checked.Write(b)
-	_, err = s.in.Discard(n)
-	return err
+	s.in.Discard(n)
+	return nil
 }

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,18 +21,16 @@ const maxJoins = 8
 // nodes that answered, or an error if there were none. Joining a node of another pool with the same
 // cluster name merges the two pools.
 func (p *Pool) Join(ctx context.Context, addrs ...string) (int, error) {
-	if p.running() == nil {
+	if !p.running() {
 		return 0, fmt.Errorf("join: %w", ErrNotRunning)
 	}
-	var (
-		targets []netip.AddrPort
-		errs    error
-	)
-	for _, a := range addrs {
-		sd, err := parseSeed(a)
-		if err != nil {
-			return 0, fmt.Errorf("join: %w", err)
-		}
+	seeds, err := parseSeeds(addrs)
+	if err != nil {
+		return 0, fmt.Errorf("join: %w", err)
+	}
+	var targets []netip.AddrPort
+	var errs error
+	for _, sd := range seeds {
 		found, err := p.resolve(ctx, sd)
 		errs = errors.Join(errs, err)
 		targets = append(targets, found...)
@@ -40,11 +39,7 @@ func (p *Pool) Join(ctx context.Context, addrs ...string) (int, error) {
 	if n > 0 {
 		return n, nil
 	}
-	errs = errors.Join(errs, err)
-	if errs == nil {
-		errs = errors.New("no address to join")
-	}
-	return 0, fmt.Errorf("join: %w", errs)
+	return 0, fmt.Errorf("join: %w", cmp.Or(errors.Join(errs, err), errors.New("no address to join")))
 }
 
 // join contacts addresses concurrently and returns how many answered before ctx ended. It skips this

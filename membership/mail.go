@@ -129,9 +129,7 @@ func (m *mail) receive(b []byte) {
 		})
 		return
 	}
-	select {
-	case m.inbox <- msg:
-	default:
+	if !wake.TryPut(m.inbox, msg) {
 		p.counters.add(reasonMessageQueue)
 	}
 }
@@ -168,24 +166,23 @@ func (p *Pool) Send(node string, msg []byte) error {
 	if m == nil {
 		return fmt.Errorf("send to %q: %w", node, ErrUnknownMember)
 	}
+	if !p.running() {
+		return fmt.Errorf("send to %s: %w", m.ID, ErrNotRunning)
+	}
 	return p.sendMessage(m, p.newMessage(mailDirect, msg))
 }
 
 func (p *Pool) sendMessage(m *Member, msg *userMessage) error {
-	list := p.list // also set during Leave, when running returns nil
-	if p.running() == nil && msg.typ != mailLeave {
-		return fmt.Errorf("send to %s: %w", m.ID, ErrNotRunning)
-	}
 	at := GossipAddr(m.ID)
 	to := &memberlist.Node{
 		Name: gossipName(m.ID, m.Boot), Addr: at.Addr().AsSlice(), Port: at.Port(),
 		PMax: memberlist.ProtocolVersionMax, // makes memberlist add a checksum
 	}
 	if series, _ := p.tcpOnly.get(to.Name, forever); series.blocked {
-		p.sendOverTCP(list, to, msg.encode())
+		p.sendOverTCP(to, msg.encode())
 		return nil
 	}
-	return list.SendBestEffort(to, msg.encode())
+	return p.list.SendBestEffort(to, msg.encode())
 }
 
 // Broadcast sends msg, at most MaxBroadcastBytes, to all members by gossip. A member receives it at
@@ -203,7 +200,7 @@ func (p *Pool) checkBroadcast(msg []byte) error {
 	if len(msg) > MaxBroadcastBytes {
 		return fmt.Errorf("%w: %d bytes, at most %d", ErrMessageTooLarge, len(msg), MaxBroadcastBytes)
 	}
-	if p.running() == nil {
+	if !p.running() {
 		return fmt.Errorf("broadcast: %w", ErrNotRunning)
 	}
 	return nil

@@ -182,7 +182,7 @@ func TestEventsAreMergedForSlowConsumer(t *testing.T) {
 	ended := make(chan struct{})
 	go func() { defer close(ended); a.run(ctx) }()
 	set := func(id string, s Status, busy int) {
-		v.set(&Member{ID: id, Boot: "1", Name: id, Roles: []Role{RoleMaster}, Status: s, Busy: busy})
+		v.set(id, &Member{ID: id, Boot: "1", Name: id, Roles: []Role{RoleMaster}, Status: s, Busy: busy})
 		a.changed(id)
 	}
 	set("a", Alive, 0)

@@ -89,7 +89,11 @@ func (m *meta) encode() []byte {
 	b = binary.AppendUvarint(b, uint64(m.busy))
 	b = fields.AppendText(fields.AppendText(b, m.name), m.version)
 	b = append(append(b, documentByDigest), m.digest[:]...)
-	b = append(appendEndpoints(append(b, m.encodeHost()...), m.endpoints), byte(len(m.relays)))
+	b = fields.AppendText(b, m.reason)
+	b = binary.AppendUvarint(b, hundredths(m.load.Average))
+	b = binary.AppendUvarint(b, min(m.load.FreeMemory>>20, maxLoadValue))
+	b = binary.AppendUvarint(b, hundredths(m.load.Others))
+	b = append(appendEndpoints(b, m.endpoints), byte(len(m.relays)))
 	for _, tag := range m.relays {
 		b = append(b, tag[:]...)
 	}
@@ -99,27 +103,10 @@ func (m *meta) encode() []byte {
 	return b
 }
 
-// encodeHost encodes the reason and the load.
-func (m *meta) encodeHost() []byte {
-	b := fields.AppendText(nil, m.reason)
-	b = binary.AppendUvarint(b, hundredths(m.load.Average))
-	b = binary.AppendUvarint(b, min(m.load.FreeMemory>>20, maxLoadValue))
-	return binary.AppendUvarint(b, hundredths(m.load.Others))
-}
-
 // maxLoadValue bounds each encoded load value.
 const maxLoadValue = 1 << 40
 
 func hundredths(v float64) uint64 { return uint64(max(0, min(math.Round(v*100), maxLoadValue))) }
-
-// decodeHost is the reverse of encodeHost.
-func (m *meta) decodeHost(r *fields.Reader) {
-	m.reason = r.Text()
-	m.load = Load{Average: float64(r.Number(maxLoadValue)) / 100, FreeMemory: r.Number(maxLoadValue) << 20, Others: float64(r.Number(maxLoadValue)) / 100}
-	if !validReason(m.reason) {
-		m.reason = ""
-	}
-}
 
 // validReason reports whether s is empty or one word of lower-case letters and hyphens.
 func validReason(s string) bool {
@@ -145,7 +132,10 @@ func decodeMeta(b []byte) (*meta, error) {
 		r.Fail()
 	}
 	copy(m.digest[:], r.Bytes(uint64(len(m.digest))))
-	m.decodeHost(r)
+	if reason := r.Text(); validReason(reason) {
+		m.reason = reason
+	}
+	m.load = Load{Average: float64(r.Number(maxLoadValue)) / 100, FreeMemory: r.Number(maxLoadValue) << 20, Others: float64(r.Number(maxLoadValue)) / 100}
 	m.endpoints = readEndpoints(r)
 	m.relays = readRelays(r)
 	if len(r.Rest) > 0 { // otherwise the document did not fit

@@ -220,7 +220,6 @@ func (p *Pool) savePeers() {
 func (p *Pool) rejoinLoop() {
 	p.rejoin(startPeers)
 	again := time.NewTimer(jitter(rejoinInterval))
-	defer again.Stop()
 	var save <-chan time.Time // nil unless a change must be saved
 	for {
 		select {

@@ -70,7 +70,6 @@ type Pool struct {
 	mu     sync.Mutex
 	roster *roster
 	phase  phase // changes only while lifecycle is held
-
 }
 
 // New checks c and returns a Pool. The Pool is inactive until Start.
@@ -145,14 +144,11 @@ func (p *Pool) Start(ctx context.Context) error {
 	return nil
 }
 
-// running returns memberlist while this node is in the pool, otherwise nil.
-func (p *Pool) running() *memberlist.Memberlist {
+// running reports whether this node is in the pool. If it is, Pool.list is set.
+func (p *Pool) running() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.phase != phaseRunning {
-		return nil
-	}
-	return p.list
+	return p.phase == phaseRunning
 }
 
 // Leave announces that this node leaves, so that others list it as left rather than failed.

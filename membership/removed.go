@@ -93,7 +93,7 @@ var ErrAmbiguous = errors.New("several failed members have that name")
 // it. It returns the member's last state. node is an id, or the name of exactly one failed member. A
 // member that comes back is listed again.
 func (p *Pool) ForceLeave(node string) (Member, error) {
-	if p.running() == nil {
+	if !p.running() {
 		return Member{}, fmt.Errorf("force %q to leave: %w", node, ErrNotRunning)
 	}
 	m, err := p.findAbsent(node)

@@ -212,9 +212,9 @@ func TestViewIsSorted(t *testing.T) {
 	go func() {
 		defer close(done)
 		for i := range 3000 {
-			v.set(&Member{ID: testID(i % 100), Name: fmt.Sprint(i % 7), Busy: i})
+			v.set(testID(i%100), &Member{ID: testID(i % 100), Name: fmt.Sprint(i % 7), Busy: i})
 			if i%10 == 0 {
-				v.drop(testID(i % 37))
+				v.set(testID(i%37), nil)
 			}
 		}
 	}()
@@ -237,7 +237,7 @@ func BenchmarkMembers(b *testing.B) {
 	for _, count := range []int{100, 10000} {
 		p := &Pool{view: newView()}
 		for i := range count {
-			p.view.set(&Member{ID: testID(i), Name: fmt.Sprintf("n%05d", i), Roles: roleLists[3]})
+			p.view.set(testID(i), &Member{ID: testID(i), Name: fmt.Sprintf("n%05d", i), Roles: roleLists[3]})
 		}
 		b.Run(fmt.Sprintf("members=%d/unchanged", count), func(b *testing.B) {
 			b.ReportAllocs()
@@ -248,7 +248,7 @@ func BenchmarkMembers(b *testing.B) {
 		b.Run(fmt.Sprintf("members=%d/one changed", count), func(b *testing.B) {
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				p.view.set(&Member{ID: testID(1), Name: "n00001", Roles: roleLists[3], Busy: i + 1})
+				p.view.set(testID(1), &Member{ID: testID(1), Name: "n00001", Roles: roleLists[3], Busy: i + 1})
 				p.Members()
 			}
 		})

@@ -25,7 +25,7 @@ func (p *Pool) SetSeeds(addrs []string) error {
 	if err != nil {
 		return fmt.Errorf("membership: %w", err)
 	}
-	if p.running() == nil {
+	if !p.running() {
 		return fmt.Errorf("membership: seeds: %w", ErrNotRunning)
 	}
 	p.seeds.Store(&seeds)

@@ -105,8 +105,8 @@ func (p *Pool) Stats() Stats {
 	p.counters.mu.Lock()
 	maps.Copy(s.Refused, p.counters.by)
 	p.counters.mu.Unlock()
-	if ml := p.running(); ml != nil {
-		s.HealthScore = ml.GetHealthScore()
+	if p.running() {
+		s.HealthScore = p.list.GetHealthScore()
 	}
 	return s
 }

@@ -101,7 +101,7 @@ func (t *transport) readPackets() {
 	for {
 		n, from, err := t.pool.config.Packets.ReadFrom(buf)
 		if err != nil {
-			if !t.pause(err) {
+			if !t.pause() {
 				return
 			}
 			continue
@@ -158,7 +158,7 @@ func (t *transport) accept() {
 		c, err := t.pool.config.Listener.Accept()
 		if err != nil {
 			t.streams.release()
-			if !t.pause(err) {
+			if !t.pause() {
 				return
 			}
 			continue
@@ -183,12 +183,7 @@ func (t *transport) accept() {
 
 // pause waits briefly after a socket error, such as too many open files. It returns false if the
 // transport is shut down.
-func (t *transport) pause(err error) bool {
-	if errors.Is(err, net.ErrClosed) && t.pool.ctx.Err() != nil {
-		return false
-	}
-	return wake.Wait(t.pool.ctx, time.After(50*time.Millisecond))
-}
+func (t *transport) pause() bool { return t.pool.sleep(50 * time.Millisecond) }
 
 // FinalAdvertiseAddr implements memberlist.Transport.
 func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/scagent/scagent/membership/wake"
 )
 
 // If a firewall drops UDP, memberlist probes a node over TCP instead. Gossip then reaches the node only
@@ -54,14 +55,12 @@ func (p *Pool) answeredOverTCP(name string) {
 }
 
 // sendOverTCP sends a message in the background.
-func (p *Pool) sendOverTCP(list *memberlist.Memberlist, to *memberlist.Node, b []byte) {
-	select {
-	case p.tcpSlots <- struct{}{}:
-	default:
+func (p *Pool) sendOverTCP(to *memberlist.Node, b []byte) {
+	if !wake.TryPut(p.tcpSlots, struct{}{}) {
 		return
 	}
 	sending := p.spawn(func() {
-		list.SendReliable(to, b) // like a packet, the message may be lost
+		p.list.SendReliable(to, b) // like a packet, the message may be lost
 		<-p.tcpSlots
 	})
 	if !sending {

@@ -31,27 +31,20 @@ func (v *view) get(id string) *Member {
 	return nil
 }
 
-// set replaces the member with m's id and reports whether a visible field changed.
-func (v *view) set(m *Member) bool {
+// set replaces a member, or drops it if m is nil. It reports whether a visible field changed.
+func (v *view) set(id string, m *Member) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	old := v.byID[m.ID]
-	if old != nil && equalMembers(old, m) {
+	if old := v.byID[id]; old == m || old != nil && m != nil && equalMembers(old, m) {
 		return false
 	}
-	v.byID[m.ID] = m
+	if m == nil {
+		delete(v.byID, id)
+	} else {
+		v.byID[id] = m
+	}
 	v.sorted = nil
 	return true
-}
-
-// drop removes a member and reports whether it existed.
-func (v *view) drop(id string) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	_, had := v.byID[id]
-	delete(v.byID, id)
-	v.sorted = nil
-	return had
 }
 
 // members returns the members, sorted. The slice is shared and must only be read.
@@ -83,14 +76,13 @@ const expireInterval = time.Second
 
 // viewLoop applies changes of the roster to the view. Nothing else changes the view.
 func (p *Pool) viewLoop() {
-	tick := time.NewTicker(expireInterval)
-	defer tick.Stop()
+	tick := time.Tick(expireInterval)
 	for {
 		select {
 		case <-p.ctx.Done():
 			return
 		case <-p.rosterChanged:
-		case <-tick.C:
+		case <-tick:
 			p.expire()
 		}
 		p.mu.Lock()
@@ -106,16 +98,10 @@ func (p *Pool) viewLoop() {
 // refresh updates one member in the view.
 func (p *Pool) refresh(id string) {
 	m := p.currentMember(id)
-	changed := false
-	if m == nil {
-		changed = p.view.drop(id)
-	} else {
-		changed = p.view.set(m)
-		if !m.Self {
-			p.peers.update(m, time.Now())
-		}
+	if m != nil && !m.Self {
+		p.peers.update(m, time.Now())
 	}
-	if changed {
+	if p.view.set(id, m) {
 		p.notifier.changed(id)
 	}
 }
@@ -163,7 +149,7 @@ func (p *Pool) currentProcess(id string) (process, bool) {
 // memberOf returns a process as a Member. It must be a copy, because Pool.mu is not held.
 func (p *Pool) memberOf(id string, proc *process) *Member {
 	m := &Member{ID: id, Boot: proc.boot, Status: proc.status(), Since: proc.since, removed: !proc.listed()}
-	m.AddrPort, m.Endpoints = p.bestEndpoint(proc.meta), proc.meta.endpoints
+	m.AddrPort = p.bestEndpoint(proc.meta)
 	m.setMeta(proc.meta)
 	if d := p.docs.get(proc.meta); d != nil {
 		m.Document, m.DocumentKnown = *d, true
@@ -183,8 +169,7 @@ func (p *Pool) selfMember() *Member {
 	p.mu.Unlock()
 	about := p.local.about.Load()
 	m.setMeta(&about.meta)
-	m.AddrPort, m.Endpoints = about.endpoints[0], about.endpoints
-	m.Document = about.document
+	m.AddrPort, m.Document = about.endpoints[0], about.document
 	return m
 }
 
@@ -193,7 +178,7 @@ func (m *Member) setMeta(about *meta) {
 	m.Name, m.Version, m.Roles = about.name, about.version, roleLists[about.roles]
 	m.Available, m.Slots, m.Busy = about.available, about.slots, about.busy
 	m.Reason, m.Load, m.Closed, m.Relayed = about.reason, about.load, about.closed, len(about.relays) > 0
-	m.digest = about.digest
+	m.Endpoints, m.digest = about.endpoints, about.digest
 }
 
 // Members returns all members, this node included, sorted by name and then id.

@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/scagent/scagent/membership/wake"
 )
 
 const (
@@ -170,9 +172,7 @@ func (b *Bus) deliver(e *direct, event Event) error {
 // answer calls Config.Answer, and waits for it until ctx ends. A call that ignores ctx counts
 // towards maxAnswers until it returns.
 func (b *Bus) answer(ctx context.Context, e Event) (Data, error) {
-	select {
-	case b.answers <- struct{}{}:
-	default:
+	if !wake.TryPut(b.answers, struct{}{}) {
 		return Data{}, ErrBusy
 	}
 	done := make(chan Result, 1)

@@ -209,13 +209,11 @@ func (h *Hooks) Answer(ctx context.Context, e api.Event) (bus.Data, bool, error)
 	h.wg.Add(1)
 	h.mu.Unlock()
 	defer h.wg.Done()
-	select {
-	case h.requests <- struct{}{}:
-		defer func() { <-h.requests }()
-	default:
+	if !wake.TryPut(h.requests, struct{}{}) {
 		h.busy.Add(1)
 		return bus.Data{}, true, bus.ErrBusy
 	}
+	defer func() { <-h.requests }()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(h.ctx, func() { cancel(ErrClosed) })()

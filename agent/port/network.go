@@ -50,10 +50,9 @@ func (machine) Listen(ctx context.Context, addr string) (net.Listener, net.Packe
 			ap = netip.AddrPortFrom(netip.IPv4Unspecified(), ap.Port())
 			tcp, packets, err = listenPair(ctx, ap)
 		}
-		if err != nil && ap.Port() == 0 && isTaken(err) && try < freeTries {
-			continue
-		}
-		return tcp, packets, err
+		if ap.Port() != 0 || !isTaken(err) || try == freeTries {
+return tcp, packets, err
+}
 	}
 }
 

@@ -111,7 +111,7 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 		return nil, err
 	}
 	tcp, packets, err := config.listen(ctx, bind)
-	if err != nil && isTaken(err) && !config.Strict && bind.Port() != 0 {
+	if isTaken(err) && !config.Strict && bind.Port() != 0 {
 		free := netip.AddrPortFrom(bind.Addr(), 0)
 		tcp, packets, err = config.Network.Listen(ctx, free.String())
 		if err == nil {
@@ -145,7 +145,7 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 func (c *Config) listen(ctx context.Context, bind netip.AddrPort) (net.Listener, net.PacketConn, error) {
 	for until := time.Now().Add(c.Patience); ; {
 		tcp, packets, err := c.Network.Listen(ctx, bind.String())
-		if err == nil || !c.Strict || !isTaken(err) || time.Now().After(until) || c.isServed(ctx, bind) {
+		if !c.Strict || !isTaken(err) || time.Now().After(until) || c.isServed(ctx, bind) {
 			return tcp, packets, err
 		}
 		c.Logger.Printf("[WARN] port: taken by a connection of another program; trying again: addr=%s until=%s", bind, until.Format(time.TimeOnly))

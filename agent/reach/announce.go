@@ -76,9 +76,7 @@ func (c *Connector) onAnnouncement(msg []byte) {
 
 // spawn calls f in a goroutine, unless too many dials are running. See Config.Spawn.
 func (c *Connector) spawn(f func(context.Context)) bool {
-	select {
-	case c.dials <- struct{}{}:
-	default:
+	if !wake.TryPut(c.dials, struct{}{}) {
 		return false
 	}
 	c.wg.Go(func() {

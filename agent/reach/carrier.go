@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/scagent/scagent/membership/wake"
 )
 
 // A node and its relay send each other gossip packets over a connection, in frames:
@@ -49,12 +51,7 @@ func (c *carrier) send(to [8]byte, packet []byte) {
 	f := make([]byte, 2, frameHead+tagBytes+len(packet))
 	binary.BigEndian.PutUint16(f, uint16(1+tagBytes+len(packet)))
 	f = append(append(append(f, framePacket), to[:]...), packet...)
-	for {
-		select {
-		case c.queue <- f:
-			return
-		default:
-		}
+	for !wake.TryPut(c.queue, f) {
 		select {
 		case <-c.queue:
 			c.dropped.Add(1)

@@ -14,14 +14,13 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/blob"
+	"golang.org/x/time/rate"
 )
 
 // ConnectorConfig configures a Connector.

@@ -56,10 +56,9 @@ func (t *Tether) keep() {
 		if !wanted {
 			return
 		}
-		if node != "" && t.serve(node) {
-			continue
+		if node == "" || !t.serve(node) {
+			wake.Wait(t.conns.Context, time.After(relayCheck))
 		}
-		wake.Wait(t.conns.Context, time.After(relayCheck))
 	}
 }
 

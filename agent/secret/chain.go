@@ -243,10 +243,7 @@ func (c Chain) Save(path string) error {
 // If a named file is missing, or it is unknown whether DefaultPath exists, Find returns the path
 // anyway: Load then fails, and the agent does not run without a secret by accident.
 func Find(flag string, getenv func(string) string) string {
-	if flag != "" {
-		return flag
-	}
-	if path := getenv("SCAGENT_SECRET_FILE"); path != "" {
+	if path := cmp.Or(flag, getenv("SCAGENT_SECRET_FILE")); path != "" {
 		return path
 	}
 	path := DefaultPath(getenv)

@@ -58,13 +58,10 @@ func NewKeyring(c Config) (*Keyring, error) {
 	}
 	k := &Keyring{key: c.Key, pki: c.PKI, hosts: c.Hosts, now: time.Now}
 	if k.pki != nil {
-		k.node = k.pki.own.Load().node
-	} else {
-		var err error
-		if k.node, err = NodeID(c.Key.Public()); err != nil {
-			return nil, err
-		}
-	}
+k.node = k.pki.own.Load().node
+} else {
+k.node, _ = NodeID(c.Key.Public()) // never fails for Ed25519
+}
 	return k, k.set(c.Chain, c.Chain.Current(), time.Time{})
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/golang-lru/simplelru"
+	"github.com/scagent/scagent/membership/wake"
 	"golang.org/x/time/rate"
 )
 
@@ -209,10 +210,9 @@ func (r *receiver) reportLater(h Heard, delay time.Duration) {
 
 // report queues h for OnStranger.
 func (r *receiver) report(h Heard) {
-	select {
-	case r.b.reports <- h:
+	if wake.TryPut(r.b.reports, h) {
 		r.b.count(&r.b.stats.Strangers)
-	default:
+	} else {
 		r.b.count(&r.b.stats.Limited)
 	}
 }

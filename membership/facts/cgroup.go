@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"cmp"
 	"math"
 	"os"
 	"path/filepath"
@@ -27,22 +28,18 @@ func readLimits(root string) (l limits) {
 		controllers := strings.Split(f[1], ",")
 		v2 := f[1] == ""
 		if v2 || slices.Contains(controllers, "cpu") {
-			eachCgroup(root, "cpu", f[2], v2, func(dir string) { l.lower(cpusOf(root, dir), 0) })
+			eachCgroup(root, "cpu", f[2], v2, func(dir string) { l.cpus = lower(l.cpus, cpusOf(root, dir)) })
 		}
 		if v2 || slices.Contains(controllers, "memory") {
-			eachCgroup(root, "memory", f[2], v2, func(dir string) { l.lower(0, memoryOf(root, dir)) })
+			eachCgroup(root, "memory", f[2], v2, func(dir string) { l.memory = lower(l.memory, memoryOf(root, dir)) })
 		}
 	}
 	return l
 }
 
-func (l *limits) lower(cpus float64, memory uint64) {
-	if cpus > 0 && (l.cpus == 0 || cpus < l.cpus) {
-		l.cpus = cpus
-	}
-	if memory > 0 && (l.memory == 0 || memory < l.memory) {
-		l.memory = memory
-	}
+// lower returns the lower of two limits, of which 0 is none.
+func lower[T int | uint64 | float64](a, b T) T {
+	return cmp.Or(min(a, b), max(a, b))
 }
 
 // eachCgroup calls f with the directory of a cgroup and of each of its visible ancestors.
@@ -80,10 +77,7 @@ func cpusOf(root, dir string) float64 {
 }
 
 func memoryOf(root, dir string) uint64 {
-	text := read(root, dir+"/memory.max")
-	if text == "" {
-		text = read(root, dir+"/memory.limit_in_bytes")
-	}
+	text := cmp.Or(read(root, dir+"/memory.max"), read(root, dir+"/memory.limit_in_bytes"))
 	n, _ := strconv.ParseUint(text, 10, 64) // fails for "max"
 	return n
 }

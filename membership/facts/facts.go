@@ -46,10 +46,7 @@ func Collect(ctx context.Context) Facts {
 // lower, the CPU quota of its cgroup.
 func CPUs() int {
 	l := readLimits("/")
-	if n := l.wholeCPUs(); n > 0 {
-		return min(runtime.NumCPU(), n)
-	}
-	return runtime.NumCPU()
+	return lower(runtime.NumCPU(), l.wholeCPUs())
 }
 
 // clean makes s safe for gossip and terminals: valid UTF-8 without control characters, at most maxTextBytes.

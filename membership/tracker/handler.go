@@ -70,51 +70,41 @@ func (h *Handler) Announced() []Host {
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path == ServicesPath && r.Method == http.MethodPost:
-		h.announceServices(w, r)
+		h.announce(w, r, parseServices, "bad_service", h.listServices)
 	case r.URL.Path != Path:
 		fail(w, http.StatusNotFound, "not_found", "unknown path; want "+Path+", or POST "+ServicesPath)
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
 		h.list(w)
 	case r.Method == http.MethodPost:
-		h.announce(w, r)
+		h.announce(w, r, parseHostEntry, "bad_host", h.list)
 	default:
 		w.Header().Set("Allow", "GET, HEAD, POST")
 		fail(w, http.StatusMethodNotAllowed, "method_not_allowed", fmt.Sprintf("method %.20q is not supported; want GET or POST", r.Method))
 	}
 }
 
-func (h *Handler) announce(w http.ResponseWriter, r *http.Request) {
+// announce adds the entries that parse finds in a request, and answers with list. code is that of the error for
+// invalid fields.
+func (h *Handler) announce(w http.ResponseWriter, r *http.Request, parse func([]byte, netip.AddrPort) ([]*entry, error), code string, list func(http.ResponseWriter)) {
 	body, ok := h.read(w, r)
 	if !ok {
 		return
 	}
-	source := ""
-	if from := sourceOf(r); from.IsValid() {
-		source = from.Addr().String()
-	}
-	host, err := parseHost(body, source)
-	if err != nil {
-		refuse(w, "bad_host", err)
-		return
-	}
-	if h.put(w, hostEntry(host)) {
-		h.list(w)
+	switch entries, err := parse(body, sourceOf(r)); {
+	case errors.Is(err, errNotJSON):
+		fail(w, http.StatusBadRequest, "bad_json", err.Error())
+	case err != nil:
+		fail(w, http.StatusBadRequest, code, err.Error())
+	case h.put(w, entries...):
+		list(w)
 	}
 }
 
-func (h *Handler) announceServices(w http.ResponseWriter, r *http.Request) {
-	body, ok := h.read(w, r)
-	if !ok {
-		return
-	}
-	services, err := parseServices(body, sourceOf(r))
-	if err != nil {
-		refuse(w, "bad_service", err)
-		return
-	}
-	if h.put(w, services...) {
-		h.listServices(w)
-	}
+// parseHostEntry parses the announcement of a host that came from source.
+func parseHostEntry(body []byte, source netip.AddrPort) ([]*entry, error) {
+	addr, _ := source.Addr().MarshalText() // empty if it is invalid
+	host, err := parseHost(body, string(addr))
+	return []*entry{hostEntry(host)}, err
 }
 
 // read returns the body of a request. If it returns false, it has sent an error response.
@@ -136,14 +126,6 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request) (body []byte, ok 
 		return nil, false
 	}
 	return body, true
-}
-
-// refuse sends the error for an invalid body.
-func refuse(w http.ResponseWriter, code string, err error) {
-	if errors.Is(err, errNotJSON) {
-		code = "bad_json"
-	}
-	fail(w, http.StatusBadRequest, code, err.Error())
 }
 
 // put adds or renews entries. If the table is full, it adds those that fit, sends an error response and returns

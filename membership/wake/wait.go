@@ -21,3 +21,13 @@ func Put[T any](ctx context.Context, c chan<- T, v T) bool {
 		return false
 	}
 }
+
+// TryPut sends v to a channel. It returns false if that would block.
+func TryPut[T any](c chan<- T, v T) bool {
+	select {
+	case c <- v:
+		return true
+	default:
+		return false
+	}
+}

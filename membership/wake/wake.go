@@ -8,12 +8,7 @@ type Signal chan struct{}
 func New() Signal { return make(Signal, 1) }
 
 // Send wakes the receiver. It does not block.
-func (s Signal) Send() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
-}
+func (s Signal) Send() { TryPut(s, struct{}{}) }
 
 // Take reports whether the Signal was sent, and resets it. It does not block.
 func (s Signal) Take() bool {
