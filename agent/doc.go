@@ -23,8 +23,8 @@
 //
 // Some methods of Agent belong to embedded types: queue has the tasks that were submitted
 // here (tasks.go), and events those of the pool (events.go). Other types watch over a part:
-// the secret (rotation.go), copies of the state directory (copied.go), and the change of an
-// open pool into a secured one (securing.go).
+// the secret (rotation.go), and copies of the state directory (copied.go). invitation.go lets
+// hosts in, and changes an open pool into a secured one.
 //
 // # The local API
 //

@@ -2,12 +2,12 @@ package agent
 
 import (
 	"context"
-	"slices"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -23,8 +23,8 @@ import (
 // one.
 type invitations struct {
 	// One of these two is set. They are constant from the start on.
-keys *secret.Keyring // of the pool; in an open one, with the secret that its first guest gets
-unable error // why this agent can neither invite nor be invited
+	keys   *secret.Keyring // of the pool; in an open one, with the secret that its first guest gets
+	unable error           // why this agent can neither invite nor be invited
 
 	// The state of an open agent that changes, see Agent.secure.
 	secured    wake.Signal  // it has got the secret
@@ -60,9 +60,9 @@ func (k *keptSettings) awaitsGuests() bool {
 
 // checkInvitations returns the reason why this node cannot invite hosts, or cannot be invited.
 func (a *Agent) checkInvitations() error {
-if a.invitations.unable != nil || a.access.Secured() {
-return a.invitations.unable
-}
+	if a.invitations.unable != nil || a.access.Secured() {
+		return a.invitations.unable
+	}
 	for _, other := range home.Running() {
 		if other.ID != a.id.id && other.SecretFile == a.cfg.NewSecretFile {
 			return fmt.Errorf("the agent %q on this host reads %s too; stop it first, or start it with -secret-file and another file", other.Name, other.SecretFile)
@@ -108,7 +108,7 @@ func (a *Agent) serveInvitation(w http.ResponseWriter, r *http.Request) {
 // poolSecret returns the secret of the pool. An open node stores it for its next start.
 func (a *Agent) poolSecret() (secret.Chain, error) {
 	chain := a.invitations.keys.Chain()
-if a.access.Secured() {
+	if a.access.Secured() {
 		return chain, nil
 	}
 	if _, err := os.Lstat(a.cfg.NewSecretFile); err == nil {
@@ -120,15 +120,15 @@ if a.access.Secured() {
 // Invite makes an invitation to this node's pool, see client.Client.Invite.
 func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
 	if err := a.checkInvitations(); err != nil {
-return api.Invitation{}, err
-}
-if !a.access.Submits() && !r.Worker {
-return api.Invitation{}, errors.New("this node has a worker token, and can only invite with -worker")
-}
+		return api.Invitation{}, err
+	}
+	if !a.access.Submits() && !r.Worker {
+		return api.Invitation{}, errors.New("this node has a worker token, and can only invite with -worker")
+	}
 	until := time.Now().Add(time.Duration(r.Seconds) * time.Second)
 	c := invite.Code{Node: a.id.id, Worker: r.Worker, Cluster: a.cfg.Cluster}
 	err := a.settings.change(func(s *settings) error {
-c.Key = s.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker})
+		c.Key = s.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker})
 		return nil
 	})
 	for _, at := range a.pool.Self().Endpoints {

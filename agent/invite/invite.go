@@ -4,9 +4,9 @@
 package invite
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -66,19 +66,14 @@ func (c *Code) Text() string {
 // IsCode reports whether a text is meant as a code. The code may have an error.
 func IsCode(text string) bool { return strings.HasPrefix(strings.ToLower(text), prefix) }
 
-var errMistyped = errors.New("the invitation is cut off or has a typing error; copy the whole line of scagent invite again")
-
 // Parse reads the result of Text. Its errors do not quote the text.
 func Parse(text string) (*Code, error) {
 	head, at, _ := strings.Cut(strings.ToLower(strings.TrimSpace(text)), "@")
 	body, ok := strings.CutPrefix(head, prefix)
-	end := len(body) - checkChars
-	if !ok || end < nodeChars || secret.Checksum([]byte(body[:end]+at)) != body[end:] {
-		return nil, errMistyped
-	}
-	rest, err := secret.Base32.DecodeString(body[nodeChars:end])
-	if err != nil || len(rest) <= keyBytes {
-		return nil, errMistyped
+	end := max(len(body)-checkChars, 0)
+	rest, err := secret.Base32.DecodeString(body[min(nodeChars, end):end])
+	if !ok || err != nil || len(rest) <= keyBytes || secret.Checksum([]byte(body[:end]+at)) != body[end:] {
+		return nil, errors.New("the invitation is cut off or has a typing error; copy the whole line of scagent invite again")
 	}
 	return &Code{Node: body[:nodeChars], Key: [keyBytes]byte(rest), Worker: rest[keyBytes] == 1, Cluster: string(rest[keyBytes+1:]), Addrs: strings.Split(at, ",")}, nil
 }
@@ -140,7 +135,6 @@ func Seeds(join []string, file string) []string {
 	b, _ := os.ReadFile(file + seedsSuffix) // other secrets have none
 	return slices.Concat(join, strings.Fields(string(b)))
 }
-
 
 // Invitation is stored without its key.
 type Invitation struct {
