@@ -167,9 +167,14 @@ func (r *rotation) keep() {
 // ask fetches the secrets of a random member that may submit. It asks masters first, because other
 // members may have worker tokens.
 func (r *rotation) ask() (chain secret.Chain, from string, err error) {
-	others := r.conns.Pool.Others()
-masters := slices.DeleteFunc(slices.Clone(others), func(m *membership.Member) bool { return !m.Has(membership.RoleMaster) })
-members := append(masters, slices.DeleteFunc(others, func(m *membership.Member) bool { return m.Has(membership.RoleMaster) })...)
+	var members []*membership.Member
+	for _, m := range r.conns.Pool.Others() {
+		if m.Has(membership.RoleMaster) {
+			members = slices.Insert(members, 0, m)
+		} else {
+			members = append(members, m)
+		}
+	}
 	err = errors.New("there is no other member")
 	for _, m := range members[:min(len(members), 3)] {
 		if chain, err = r.fetch(m.ID); err == nil {

@@ -113,7 +113,7 @@ func (l *lines) add(v any) error {
 		return ErrBatchEnded
 	}
 	l.buf.Write(line)
-l.buf.WriteByte('\n')
+	l.buf.WriteByte('\n')
 	l.changed.Broadcast()
 	return nil
 }

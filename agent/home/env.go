@@ -91,11 +91,11 @@ func isDir(path string) bool {
 // names none.
 func (e *Env) stateBase() string {
 	if runtime.GOOS == "windows" {
-if d := e.Getenv("LOCALAPPDATA"); d != "" {
-return filepath.Join(d, "scagent", "state")
-}
-return ""
-}
+		if d := e.Getenv("LOCALAPPDATA"); d != "" {
+			return filepath.Join(d, "scagent", "state")
+		}
+		return ""
+	}
 	if e.UID == 0 {
 		return e.Root + "/var/lib/scagent"
 	}

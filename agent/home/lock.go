@@ -54,8 +54,8 @@ func tryLock(path string) (*lock, error) {
 		return nil, err
 	}
 	err = lockFile(f)
-if err == nil {
-fmt.Fprintf(f, "%-10d %s\n", os.Getpid(), pidScope()) // of constant length, so that it fits on a full disk
+	if err == nil {
+		fmt.Fprintf(f, "%-10d %s\n", os.Getpid(), pidScope()) // of constant length, so that it fits on a full disk
 		return &lock{f}, nil
 	}
 	f.Close()

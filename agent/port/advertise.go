@@ -67,12 +67,12 @@ func ownAddrs(bound netip.Addr, name string, max int, interfaces []iface, routes
 		list, last = append(list, last...), nil
 	}
 	var unique []netip.Addr
-for _, a := range list {
-if !slices.Contains(unique, a) {
-unique = append(unique, a)
-}
-}
-return unique[:min(len(unique), max)], nil
+	for _, a := range list {
+		if !slices.Contains(unique, a) {
+			unique = append(unique, a)
+		}
+	}
+	return unique[:min(len(unique), max)], nil
 }
 
 // families returns the address families that bound permits, IPv4 first. An element is true for

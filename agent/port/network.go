@@ -51,8 +51,8 @@ func (machine) Listen(ctx context.Context, addr string) (net.Listener, net.Packe
 			tcp, packets, err = listenPair(ctx, ap)
 		}
 		if ap.Port() != 0 || !isTaken(err) || try == freeTries {
-return tcp, packets, err
-}
+			return tcp, packets, err
+		}
 	}
 }
 

@@ -104,7 +104,7 @@ func (s *Secret) Root() ([]byte, error) {
 func (s *Secret) certificate(key ed25519.PrivateKey, hosts []string) (*tls.Certificate, error) {
 	pub := key.Public().(ed25519.PublicKey)
 	node, _ := NodeID(pub) // never fails for Ed25519
-a, issuer := s.issuer()
+	a, issuer := s.issuer()
 	serial := sha256.Sum256(append(pub, s.cluster[:]...))
 	t := &x509.Certificate{
 		SerialNumber: new(big.Int).SetBytes(serial[:16]),

@@ -58,10 +58,10 @@ func NewKeyring(c Config) (*Keyring, error) {
 	}
 	k := &Keyring{key: c.Key, pki: c.PKI, hosts: c.Hosts, now: time.Now}
 	if k.pki != nil {
-k.node = k.pki.own.Load().node
-} else {
-k.node, _ = NodeID(c.Key.Public()) // never fails for Ed25519
-}
+		k.node = k.pki.own.Load().node
+	} else {
+		k.node, _ = NodeID(c.Key.Public()) // never fails for Ed25519
+	}
 	return k, k.set(c.Chain, c.Chain.Current(), time.Time{})
 }
 

@@ -54,12 +54,12 @@ func fromSeed(seed []byte) *Secret {
 	s := &Secret{seed: seed}
 	s.authorities = sync.OnceValue(s.makeAuthorities)
 	derive := func(to []byte, info string) {
-key, err := hkdf.Key(sha256.New, seed, []byte("scagent/v1"), info, len(to))
-if err != nil {
-panic(err) // only for hashes that FIPS forbids, and keys of more than 255 hashes
-}
-copy(to, key)
-}
+		key, err := hkdf.Key(sha256.New, seed, []byte("scagent/v1"), info, len(to))
+		if err != nil {
+			panic(err) // only for hashes that FIPS forbids, and keys of more than 255 hashes
+		}
+		copy(to, key)
+	}
 	derive(s.cluster[:], "cluster-id")
 	derive(s.gossip[:], "gossip")
 	derive(s.tag[:], "gossip-tag")
