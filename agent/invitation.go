@@ -1,7 +1,7 @@
 package agent
 
 import (
-	"crypto/ed25519"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
@@ -21,14 +20,11 @@ import (
 )
 
 // invitations let hosts into the pool, see package invite. The first guest changes an open pool into a secured
-// one. The first fields are constant from the start on.
+// one.
 type invitations struct {
-	list     *invite.List // nil if this agent cannot be in a secured pool
-	cfg      *Config
-	node     doctor.Process
-	keys     *secret.Keyring // of the pool; in an open one, with the secret that its first guest gets
-	settings *keptSettings
-	refused  *atomic.Uint64 // counts wrong invitations
+	// One of these two is set. They are constant from the start on.
+	keys   *secret.Keyring // of the pool; in an open one, with the secret that its first guest gets
+	unable error           // why this agent can neither invite nor be invited
 
 	// The state of an open agent that changes, see Agent.secure.
 	secured    wake.Signal  // it has got the secret
@@ -37,50 +33,46 @@ type invitations struct {
 	ready      atomic.Bool  // it ends, and starts again with the secret
 }
 
-// open restores the invitations of earlier starts.
-func (i *invitations) open(key ed25519.PrivateKey) (err error) {
-	if i.settings.path == "" || i.cfg.PKI != nil || i.cfg.Insecure || i.keys == nil && i.cfg.NewSecretFile == "" {
-		return nil
+// openInvitations sets the keys of the invitations, or the reason why there can be none.
+func (a *Agent) openInvitations() (err error) {
+	a.invitations.secured = wake.New()
+	switch i := &a.invitations; {
+	case a.cfg.PKI != nil:
+		i.unable = errors.New("this pool has its own authority, and scagent cannot issue its certificates; make one for the new host, and copy the secret")
+	case a.cfg.Insecure:
+		i.unable = errors.New("this agent accepts everybody; start it again without -insecure")
+	case a.settings.path == "" || !a.access.Secured() && a.cfg.NewSecretFile == "":
+		i.unable = errors.New("a Go program runs this agent; its owner must start it again with a secret, see Config.SecretFile and: scagent secret new")
+	case a.access.Secured():
+		i.keys = a.access.Keys
+	default:
+		i.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: a.id.key})
 	}
-	if i.keys == nil {
-		i.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: key})
-	}
-	i.list = invite.NewList(i.settings.Invitations, func(all []invite.Invitation) error {
-		return i.settings.change(func(s *settings) error {
-			s.Invitations = all
-			return nil
-		})
-	})
 	return err
 }
 
-// seeds adds the addresses of the node that has invited this one to Config.Join.
-func (c *Config) seeds(join []string) []string {
-	return append(slices.Clip(join), invite.SeedsOf(c.SecretFile)...)
+// awaitsGuests reports whether a host may still come with an invitation.
+func (k *keptSettings) awaitsGuests() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.List.Any()
 }
 
-// check returns the reason why this node cannot invite hosts, or cannot be invited.
-func (i *invitations) check() error {
-	switch {
-	case i.cfg.PKI != nil:
-		return errors.New("this pool has its own authority, and scagent cannot issue its certificates; make one for the new host, and copy the secret")
-	case i.cfg.Insecure:
-		return errors.New("this agent accepts everybody; start it again without -insecure")
-	case i.list == nil:
-		return errors.New("a Go program runs this agent; its owner must start it again with a secret, see Config.SecretFile and: scagent secret new")
-	case i.cfg.SecretFile != "":
-		return nil
+// checkInvitations returns the reason why this node cannot invite hosts, or cannot be invited.
+func (a *Agent) checkInvitations() error {
+	if a.invitations.unable != nil || a.access.Secured() {
+		return a.invitations.unable
 	}
 	for _, other := range home.Running() {
-		if other.ID != i.node.ID && other.SecretFile == i.cfg.NewSecretFile {
+		if other.ID != a.id.id && other.SecretFile == a.cfg.NewSecretFile {
 			return fmt.Errorf("the agent %q on this host reads %s too; stop it first, or start it with -secret-file and another file", other.Name, other.SecretFile)
 		}
 	}
 	return nil
 }
 
-// serve gives the secret to an invited host.
-func (i *invitations) serve(w http.ResponseWriter, r *http.Request) {
+// serveInvitation gives the secret to an invited host.
+func (a *Agent) serveInvitation(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 4<<10)
 	name, key := r.PostFormValue("name"), r.PostFormValue("key")
 	if r.TLS == nil {
@@ -88,51 +80,57 @@ func (i *invitations) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
-	worker, err := i.list.Admit(r.PostFormValue("id"), []byte(key), from)
+	var worker bool
 	var chain secret.Chain
+	err := a.settings.change(func(s *settings) (err error) {
+		worker, err = s.Admit(r.PostFormValue("id"), []byte(key), from)
+		return err
+	})
 	if err == nil {
-		chain, err = i.secret()
+		chain, err = a.poolSecret()
 	}
 	if err != nil {
-		i.refused.Add(1)
-		i.cfg.Logger.Printf("[DEBUG] agent: an invitation was rejected: name=%q from=%s err=%q", name, from, err)
+		a.public.Refused.Add(1)
+		a.cfg.Logger.Printf("[DEBUG] agent: an invitation was rejected: name=%q from=%s err=%q", name, from, err)
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
 	}
 	if worker {
 		chain = chain.Tokens()
 	}
-	i.cfg.Logger.Printf("[INFO] agent: an invited host gets the secret: name=%q from=%s worker=%t", name, from, worker)
-	w.Header().Set(invite.NameHeader, i.node.Name)
-	if _, err = w.Write(chain.Text()); err == nil && i.cfg.SecretFile == "" {
-		i.secure(false)
+	a.cfg.Logger.Printf("[INFO] agent: an invited host gets the secret: name=%q from=%s worker=%t", name, from, worker)
+	w.Header().Set(invite.NameHeader, a.name)
+	if _, err = w.Write(chain.Text()); err == nil && a.cfg.SecretFile == "" {
+		a.invitations.secure(false)
 	}
 }
 
-// secret returns the secret of the pool. An open node stores it for its next start.
-func (i *invitations) secret() (secret.Chain, error) {
-	chain := i.keys.Chain()
-	if i.cfg.SecretFile != "" {
+// poolSecret returns the secret of the pool. An open node stores it for its next start.
+func (a *Agent) poolSecret() (secret.Chain, error) {
+	chain := a.invitations.keys.Chain()
+	if a.access.Secured() {
 		return chain, nil
 	}
-	if _, err := os.Lstat(i.cfg.NewSecretFile); err == nil {
-		return secret.Load(i.cfg.NewSecretFile)
+	if _, err := os.Lstat(a.cfg.NewSecretFile); err == nil {
+		return secret.Load(a.cfg.NewSecretFile)
 	}
-	return chain, chain.Save(i.cfg.NewSecretFile)
+	return chain, chain.Save(a.cfg.NewSecretFile)
 }
 
 // Invite makes an invitation to this node's pool, see client.Client.Invite.
 func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
-	err := a.invitations.check()
-	if err == nil && !a.access.Submits() && !r.Worker {
-		err = errors.New("this node has a worker token, and can only invite with -worker")
-	}
-	if err != nil {
+	if err := a.checkInvitations(); err != nil {
 		return api.Invitation{}, err
 	}
+	if !a.access.Submits() && !r.Worker {
+		return api.Invitation{}, errors.New("this node has a worker token, and can only invite with -worker")
+	}
 	until := time.Now().Add(time.Duration(r.Seconds) * time.Second)
-	key, err := a.invitations.list.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker})
-	c := invite.Code{Node: a.id.id, Key: key, Worker: r.Worker, Cluster: a.cfg.Cluster}
+	c := invite.Code{Node: a.id.id, Worker: r.Worker, Cluster: a.cfg.Cluster}
+	err := a.settings.change(func(s *settings) error {
+		c.Key = s.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker})
+		return nil
+	})
 	for _, at := range a.pool.Self().Endpoints {
 		c.Addrs = append(c.Addrs, at.String())
 	}
@@ -150,7 +148,7 @@ func (a *Agent) JoinInvited(text string, now bool) (pool string, err error) {
 		a.invitations.secure(now) // the user may no longer want to wait
 		return m.Name, nil
 	}
-	switch err := a.invitations.check(); {
+	switch err := a.checkInvitations(); {
 	case code.Node == a.id.id:
 		return "", errors.New("this host has made the invitation itself; run the line on the other host")
 	case a.access.Secured():
@@ -167,3 +165,109 @@ func (a *Agent) JoinInvited(text string, now bool) (pool string, err error) {
 	}
 	return pool, err
 }
+
+const (
+	secureInterval = 250 * time.Millisecond
+	keepUninvited  = 7 * 24 * time.Hour // how long members of the open pool are listed
+)
+
+// secure begins the change to the secured pool. With now it interrupts running tasks.
+func (i *invitations) secure(now bool) {
+	i.interrupts.CompareAndSwap(false, now)
+	i.secured.Send()
+}
+
+// secure changes an open agent that has got a secret. It waits until none of the agent's tasks would be
+// interrupted, and starts and sends no others meanwhile. Then it ends the agent, and the program starts it again
+// in the secured pool, with the same identity and queue.
+func (a *Agent) secure() {
+	i, held := &a.invitations, false
+	wake.Wait(a.ctx, i.secured)
+	for a.ctx.Err() == nil {
+		waits, lost := a.unsettled()
+		if before, _ := i.waits.Swap(waits).(string); before == "" && waits != "" {
+			a.cfg.Logger.Printf("[INFO] agent: this host joins the secured pool when these have ended: %s", waits)
+		}
+		if i.interrupts.Load() || held && waits == "" { // otherwise a task could still start
+			i.ready.Store(true)
+			a.leaveOpenPool()
+			return
+		}
+		ctx, cancel := context.WithTimeout(a.ctx, secureInterval)
+		if !lost {
+			a.master.Hold("this host joins a secured pool first")
+			a.health.Drain(ctx)
+		} else if held {
+			a.master.Hold("")
+			available, _ := a.health.Wanted()
+			a.health.SetAvailable(available)
+		}
+		held = !lost
+		<-ctx.Done()
+		cancel()
+	}
+}
+
+// unsettled lists what the end of this agent would interrupt; "" if there is nothing. lost reports that a
+// part is only in memory, and must therefore go on.
+func (a *Agent) unsettled() (waits string, lost bool) {
+	here := 0
+	if a.worker != nil {
+		here = int(a.worker.Load().Busy) + a.worker.OutcomesFor(func(node string) bool {
+			m, ok := a.pool.Member(node)
+			return ok && m.Status != membership.Left
+		})
+	}
+	sent, memory := a.master.Unsettled()
+	if here+sent+memory == 0 {
+		return "", false
+	}
+	return fmt.Sprintf("tasks that run here (%d), tasks of this host (%d), runs of scagent map (%d)", here, sent, memory), memory > 0
+}
+
+// openPool is what a secured node keeps of the open pool that it was in.
+type openPool struct {
+	RunAs   string       `json:"run_as,omitempty"` // the user of its tasks, unless the policy names one
+	Members []api.Member `json:"members"`
+	Left    time.Time    `json:"left"` // when this node left that pool
+}
+
+// uninvited returns the members of the open pool that have not joined the secured one.
+func (p *openPool) uninvited(pool *membership.Pool) []api.Member {
+	if p == nil || time.Since(p.Left) > keepUninvited {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.Members), func(m api.Member) bool {
+		_, joined := pool.Member(m.ID)
+		return joined
+	})
+}
+
+// leaveOpenPool keeps the openPool for the next start, and ends the agent.
+func (a *Agent) leaveOpenPool() {
+	p := &openPool{Left: time.Now()}
+	if a.runAs != nil {
+		p.RunAs = a.runAs.Name
+	}
+	for m := range a.pool.Present() { // uninvited excludes this node
+		am := a.directory.Member(m)
+		am.Status, am.Available = string(membership.Left), false
+		am.Reason = "it was in the open pool, and is not invited yet; run there what this prints: scagent invite"
+		p.Members = append(p.Members, am)
+	}
+	err := a.settings.change(func(s *settings) error {
+		s.OpenPool = p
+		return nil
+	})
+	if err != nil {
+		a.cfg.Logger.Printf("[WARN] agent: the user of the tasks and the members of the open pool are not kept: err=%q", err)
+	}
+	ctx, cancel := context.WithTimeout(a.ctx, stopTimeout)
+	defer cancel()
+	a.Interrupt(ctx)
+	a.end()
+}
+
+// StartsAgain reports whether the program must create the agent again after Close, because of a copied state
+// directory or a new secret. See Copied and Config.NewSecretFile.
+func (a *Agent) StartsAgain() bool { return a.invitations.ready.Load() || a.Copied() }

@@ -100,12 +100,7 @@ func (r *rotation) watch() {
 	}
 	for wake.Wait(r.conns.Context, r.conns.Beat(secretInterval)) {
 		r.renewCertificates()
-		due := false
-		select {
-		case <-r.announced: // handled once per tick, however many messages arrive
-			due = true
-		default:
-		}
+		due := r.announced.Take() // once per tick, however many messages arrive
 		if m := secret.Modified(r.file); m != r.read {
 			r.read = m
 			if c, err := secret.Load(r.file); err != nil {
@@ -172,14 +167,14 @@ func (r *rotation) keep() {
 // ask fetches the secrets of a random member that may submit. It asks masters first, because other
 // members may have worker tokens.
 func (r *rotation) ask() (chain secret.Chain, from string, err error) {
-	members := r.conns.Pool.Others()
-	rank := func(m *membership.Member) int {
+	var members []*membership.Member
+	for _, m := range r.conns.Pool.Others() {
 		if m.Has(membership.RoleMaster) {
-			return 0
+			members = slices.Insert(members, 0, m)
+		} else {
+			members = append(members, m)
 		}
-		return 1
 	}
-	slices.SortStableFunc(members, func(x, y *membership.Member) int { return rank(x) - rank(y) })
 	err = errors.New("there is no other member")
 	for _, m := range members[:min(len(members), 3)] {
 		if chain, err = r.fetch(m.ID); err == nil {

@@ -50,10 +50,9 @@ func (machine) Listen(ctx context.Context, addr string) (net.Listener, net.Packe
 			ap = netip.AddrPortFrom(netip.IPv4Unspecified(), ap.Port())
 			tcp, packets, err = listenPair(ctx, ap)
 		}
-		if err != nil && ap.Port() == 0 && isTaken(err) && try < freeTries {
-			continue
+		if ap.Port() != 0 || !isTaken(err) || try == freeTries {
+			return tcp, packets, err
 		}
-		return tcp, packets, err
 	}
 }
 
@@ -107,7 +106,7 @@ func listenUDP(ctx context.Context, ap netip.AddrPort) (net.PacketConn, error) {
 
 func (machine) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	dialer := net.Dialer{
-		Control:         control(dialOptions),
+		Control:         control(setHops),
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true},
 	}
 	dialer.SetMultipathTCP(false)
@@ -123,6 +122,15 @@ func family(proto string, addr netip.Addr) string {
 		return proto
 	}
 	return proto + "6"
+}
+
+func listenOptions(fd uintptr, ipv6 bool) error {
+	saveSYN(int(fd))
+	return setHops(fd, ipv6)
+}
+
+func packetOptions(fd uintptr, ipv6 bool) error {
+	return cmp.Or(ownGroupsOnly(int(fd), ipv6), tellHops(int(fd), ipv6), setHops(fd, ipv6))
 }
 
 // control adapts a function that sets socket options to package net. ipv6 is the family of the

@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/shirou/gopsutil/v4/host"
 	"github.com/shirou/gopsutil/v4/mem"
@@ -47,10 +46,7 @@ func Collect(ctx context.Context) Facts {
 // lower, the CPU quota of its cgroup.
 func CPUs() int {
 	l := readLimits("/")
-	if n := l.wholeCPUs(); n > 0 {
-		return min(runtime.NumCPU(), n)
-	}
-	return runtime.NumCPU()
+	return lower(runtime.NumCPU(), l.wholeCPUs())
 }
 
 // clean makes s safe for gossip and terminals: valid UTF-8 without control characters, at most maxTextBytes.
@@ -61,9 +57,5 @@ func clean(s string) string {
 		}
 		return r
 	}, strings.ToValidUTF8(s, ""))
-	for len(s) > maxTextBytes {
-		_, n := utf8.DecodeLastRuneInString(s)
-		s = s[:len(s)-n]
-	}
-	return s
+	return strings.ToValidUTF8(s[:min(len(s), maxTextBytes)], "") // the cut may split a character
 }
