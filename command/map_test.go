@@ -265,8 +265,13 @@ func TestMapInterrupt(t *testing.T) {
 		}
 		con.signals <- os.Interrupt
 	}()
-	con.want(t, []string{"map", "-addr", addr, "-joblog", os.DevNull, "x"}, 130, "up\nup\nup\nup\n", "scagent: stopping the tasks; ^C once more to kill them\n"+
-		"scagent: 0 done, 0 failed, 4 cancelled, 1 never started, the rest was not read; the same command with -resume continues\n")
+	status := Run(&con.Env, []string{"map", "-addr", addr, "-joblog", os.DevNull, "x"})
+	want := "scagent: stopping the tasks; ^C once more to kill them\n" +
+		"scagent: 0 done, 0 failed, 4 cancelled, 1 never started, the rest was not read; scagent retry " + b.Tasks(tasks.ID{}, nil, 1)[0].Run.String() +
+		" repeats the submitted tasks that did not succeed; the same command with -resume continues\n"
+	if status != 130 || con.out.String() != "up\nup\nup\nup\n" || con.err.String() != want {
+		t.Errorf("map = %d, %q, stderr %q; want 130, four lines, stderr %q", status, con.out.String(), con.err.String(), want)
+	}
 	for _, r := range b.Tasks(tasks.ID{}, nil, 100) {
 		if r.State != tasks.StateCancelled {
 			t.Errorf("task %d is %s", r.Index, r.State)

@@ -304,6 +304,9 @@ func (m *mapper) stopped() string {
 	}
 	text := fmt.Sprintf("%d done, %d failed, %d cancelled, %d never started%s", m.ended-m.tally.bad, m.tally.bad-m.tally.cancelled,
 		m.tally.cancelled-m.neverStarted+len(m.openJobs), never, rest)
+	if m.stop.signalled() && m.sent > 0 && m.client.Addr() != client.ThisProcess { // else no agent keeps the run
+		text += fmt.Sprintf("; scagent retry %s repeats the submitted tasks that did not succeed", m.batch.Submitted().Run)
+	}
 	if m.o.joblog == "" {
 		return text + "; with -joblog FILE, another run can continue with -resume"
 	}
