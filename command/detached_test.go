@@ -165,3 +165,35 @@ func TestFetchUsesDirectoryOfMap(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestFetchContinuesAfterPathThatCannotBeWritten(t *testing.T) {
+	addr := serve(t, api.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) (o tasks.Outcome) {
+		for _, name := range a.Task.Outputs {
+			o.Outputs = append(o.Outputs, tasks.OutputFile{Name: name, Mode: 0o644, Content: tasks.Content{Inline: []byte("x")}})
+		}
+		return o
+	}), api.Options{}))
+	t.Chdir(t.TempDir())
+	c := newConsole("")
+	Run(&c.Env, []string{"map", "-addr", addr, "-detach", "-out", "{}.1:{}/1", "-out", "{}.2:rest/{}", "x", ":::", "a", "b", "c"})
+	id := strings.TrimSpace(c.out.String())
+	newConsole("").want(t, []string{"wait", "-addr", addr, id}, 0, "", "")
+	fetch := func(want int, message string, files ...string) {
+		t.Helper()
+		c := newConsole("")
+		if status := Run(&c.Env, []string{"fetch", "-addr", addr, id}); status != want || !strings.Contains(c.err.String(), message) {
+			t.Errorf("fetch = %d, %q; want %d, %q", status, c.err.String(), want, message)
+		}
+		for _, name := range files {
+			if _, err := os.Stat(name); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	if err := os.WriteFile("b", nil, 0o644); err != nil { // in place of a directory
+		t.Fatal(err)
+	}
+	fetch(1, "mkdir b", "a/1", "c/1", "rest/a", "rest/b", "rest/c")
+	os.Remove("b")
+	fetch(0, "fetched 6 files of 3 tasks", "b/1")
+}

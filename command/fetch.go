@@ -58,6 +58,7 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	s := stream.Submitted()
 	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0, here: strings.HasPrefix(info.ID, id.Owner())}
 	f.to = resultWriter{fileWriter: fileWriter{client: cl, dir: o.outDir, elsewhere: true}, only: operands[1:], swept: map[string]bool{}}
+	status := exitOK
 	for {
 		event, err := stream.Next()
 		if errors.Is(err, io.EOF) {
@@ -70,13 +71,13 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 			continue
 		}
 		if err := f.fetch(ctx, e, &event); err != nil {
-			return 0, err
+			status = e.fail(err)
 		}
 	}
-	if f.to.moved == 0 {
+	if f.to.moved == 0 && status == exitOK {
 		return 0, fmt.Errorf("%s has no files to fetch; submit and map keep those that match -out", id.Short())
 	}
-	if len(f.to.only) == 0 { // after an error, because the run has not ended, the files stay
+	if len(f.to.only) == 0 && status == exitOK { // after an error, because the run has not ended, the files stay
 		cl.DropOutputs(ctx, id)
 	}
 	if !o.quiet {
@@ -85,7 +86,7 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	if run, err := cl.Run(ctx, id); err == nil && run.FinishedAt == nil {
 		e.note("%d of its tasks have not ended yet; fetch their files later", run.Queued+run.Running)
 	}
-	return exitOK, nil
+	return status, nil
 }
 
 // fetcher writes the files of tasks.
@@ -128,11 +129,14 @@ func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) err
 		sub = f.labels.directory(event)
 	}
 	f.to.outputs = origin.Outputs
+	before := f.to.moved
 	notes, err := f.to.writePlaces(ctx, t, places, sub, origin.Outputs)
 	for _, n := range notes {
 		e.note("%s", clean(n))
 	}
-	f.tasks++
+	if err == nil || f.to.moved > before {
+		f.tasks++
+	}
 	return err
 }
 

@@ -40,7 +40,8 @@ func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus
 }
 
 // writePlaces writes the files of a task to their places, and those without a place to the subdirectory sub. outputs are
-// the patterns of all -out.
+// the patterns of all -out. A file that cannot be written does not stop the others: the first such error is returned, and
+// later ones are notes.
 func (w *resultWriter) writePlaces(ctx context.Context, t *api.TaskStatus, places []place, sub string, outputs []string) (notes []string, err error) {
 	if len(t.Outputs) == 0 {
 		return nil, nil
@@ -53,6 +54,9 @@ func (w *resultWriter) writePlaces(ctx context.Context, t *api.TaskStatus, place
 		base = filepath.Dir(sub)
 	}
 	stage, err := w.stage(base)
+	if err != nil { // the other files may have a place that can be written
+		stage, err = w.stage(w.dir)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -65,13 +69,22 @@ func (w *resultWriter) writePlaces(ctx context.Context, t *api.TaskStatus, place
 	if exitStatus(t) != exitOK {
 		m.suffix, m.outputs = failedSuffix, outputs
 	}
-	if err := filepath.WalkDir(stage, m.move); err != nil {
-		return notes, fmt.Errorf("write %w", err)
-	}
+	filepath.WalkDir(stage, func(at string, e fs.DirEntry, failed error) error {
+		if failed == nil && at != stage {
+			failed = m.move(at, e)
+		}
+		switch {
+		case failed != nil && err == nil:
+			err = fmt.Errorf("write %w", failed)
+		case failed != nil:
+			notes = append(notes, "write "+failed.Error())
+		}
+		return nil
+	})
 	if m.suffix != "" && m.last != "" {
 		notes = append(notes, failedNote(m.last))
 	}
-	return notes, nil
+	return notes, err
 }
 
 // mover moves the results of a task to their places.
@@ -110,10 +123,7 @@ func (m *mover) wants(name string) bool {
 	})
 }
 
-func (m *mover) move(at string, e fs.DirEntry, err error) error {
-	if err != nil || at == m.stage {
-		return err
-	}
+func (m *mover) move(at string, e fs.DirEntry) error {
 	name, err := filepath.Rel(m.stage, at)
 	if err != nil {
 		return err
@@ -134,9 +144,12 @@ func (m *mover) move(at string, e fs.DirEntry, err error) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o777); err != nil {
 		return err
 	}
+	if err := moveFile(at, to); err != nil {
+		return err
+	}
 	m.moved++
 	m.last = to
-	return moveFile(at, to)
+	return nil
 }
 
 // moveFile renames a file, or copies it to another file system.
