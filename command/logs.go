@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -57,6 +58,12 @@ func runLogs(ctx context.Context, e *Env, cl *client.Client, o *logsOptions, ope
 	l := &logs{o: o, labels: newLabels(&s), out: newStreams(e, o.quiet), tasks: map[int]*logged{}}
 	like := &submitOptions{common: o.common, jsonStream: o.json, noPrefix: o.noPrefix}
 	l.printer = newPrinter(like, s.Several && id == s.Run, e.color(), l.out)
+	if s.Several && len(s.Tasks) == 0 && !o.json && !o.noPrefix { // a run of map
+		l.inputOf = func(task tasks.ID) string {
+			t, _ := cl.Task(ctx, task) // without an answer the label is the worker
+			return t.Input
+		}
+	}
 	next := stream.Next
 	if o.follow {
 		r := &runStream{Stream: stream, env: e, open: open, id: id}
@@ -80,11 +87,13 @@ type logs struct {
 	labels  *labels
 	out     *streams
 	printer printer
-	tasks   map[int]*logged // by index
+	tasks   map[int]*logged       // by index
+	inputOf func(tasks.ID) string // nil: lines are labelled with the worker
 }
 
 // logged is what was printed of a task.
 type logged struct {
+	input   string // of map; empty: not known
 	attempt uint32
 	started bool
 	ended   bool
@@ -100,7 +109,7 @@ func (l *logs) event(e *api.StreamEvent) {
 		}
 		return
 	}
-	label, t := l.labels.forEvent(e), l.tasks[e.Index]
+	t := l.tasks[e.Index]
 	if t == nil {
 		t = &logged{attempt: e.Attempt, printed: map[string]int64{}, arrived: map[string]int64{}}
 		l.tasks[e.Index] = t
@@ -108,6 +117,7 @@ func (l *logs) event(e *api.StreamEvent) {
 	if t.ended {
 		return // after a restart of the agent, the results come again
 	}
+	label := l.label(t, e)
 	if e.Type == api.StreamAgain || e.Attempt != t.attempt && len(t.printed) > 0 {
 		l.out.noteAgain(label, e.Attempt)
 		*t = logged{attempt: e.Attempt, printed: map[string]int64{}, arrived: map[string]int64{}}
@@ -145,6 +155,19 @@ func (l *logs) event(e *api.StreamEvent) {
 		}
 	}
 	l.printer.event(label, e)
+}
+
+// label returns the input of a task of map, and the worker of other tasks. Only results have the input, so for
+// output that comes earlier the agent is asked.
+func (l *logs) label(t *logged, e *api.StreamEvent) string {
+	switch {
+	case l.inputOf == nil || t.input != "":
+	case e.Result != nil:
+		t.input = e.Result.Input
+	case e.Type != api.StreamStarted && !t.output:
+		t.input = l.inputOf(e.Task)
+	}
+	return cmp.Or(clean(t.input), l.labels.forEvent(e))
 }
 
 // wants reports whether -stream selects the stream.

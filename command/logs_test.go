@@ -160,3 +160,22 @@ func TestLogsEndOnClosedStdoutWithoutCancelling(t *testing.T) {
 	}
 	newConsole("").want(t, []string{"cancel", "-q", "-addr", addr, id}, 0, "", "")
 }
+
+func TestLogsOfMapAreLabelledWithInputs(t *testing.T) {
+	b := apitest.NewDurable(t, script)
+	addr := serve(t, api.NewHandler(b, api.Options{}))
+	for _, detach := range []string{"-detach", "-detach=false"} {
+		Run(&newConsole("").Env, []string{"map", "-addr", addr, detach, "echo", "out", ":::", "a", "b"})
+		c := newConsole("")
+		Run(&c.Env, []string{"tasks", "-addr", addr})
+		lines := strings.Split(strings.TrimSpace(c.out.String()), "\n")
+		id := strings.Fields(lines[len(lines)-1])[0]
+		for _, follow := range []string{"-f", "-f=false"} {
+			c := newConsole("")
+			status := Run(&c.Env, []string{"logs", follow, "-addr", addr, id})
+			if got := c.out.String(); status != 0 || got != "a: out\nb: out\n" && got != "b: out\na: out\n" {
+				t.Errorf("logs %s of map %s = %d, %q, stderr %q; want a line for each input", follow, detach, status, got, c.err.String())
+			}
+		}
+	}
+}
