@@ -39,14 +39,12 @@ type agentOptions struct {
 var roleNames = []string{"worker", "master", "tracker"}
 
 // agentFlags defines the flags.
-func agentFlags(o *agentOptions) *flagSet {
+func agentFlags(o *agentOptions, f *flagSet) {
 	o.Config = agent.DefaultConfig()
 	o.relay, o.logLevel, o.logFormat, o.drainTimeout = "on", "INFO", "text", 7*time.Second
-	f := newFlags(true)
 	o.flags = f
-	f.group("Options")
 	f.str(&o.Name, "name", "`NAME` of this node (default: the host's name)")
-	f.choices(&o.roles, "role", "`ROLE,…` of worker, master and tracker (default: worker,master)", roleNames...)
+	f.words(&o.roles, "role", "`ROLE,…` of worker, master and tracker (default: worker,master)", roleNames...)
 	f.str(&o.Cluster, "cluster", "`NAME` of the cluster; nodes of other clusters are ignored")
 	f.add(&o.data, "data", "`KEY=VALUE | JSON | @FILE`: data about this node (repeatable)")
 	f.integer(&o.Slots, "slots", "run `N` tasks at once (default: the number of CPUs)")
@@ -69,7 +67,7 @@ func agentFlags(o *agentOptions) *flagSet {
 	f.str(&o.tlsCA, "tls-ca", "`FILE` with the authorities to trust, in place of the secret's (PEM)")
 	f.str(&o.tlsCert, "tls-cert", "`FILE` with this node's certificate (PEM)")
 	f.str(&o.tlsKey, "tls-key", "`FILE` with the key of that certificate (PEM)")
-	f.choices(&o.allow, "allow", "run only tasks of the kinds `KIND,…`: command, file, git, js, function", "command", "file", "git", "js", "function")
+	f.words(&o.allow, "allow", "run only tasks of the kinds `KIND,…`: command, file, git, js, function", "command", "file", "git", "js", "function")
 	f.str(&o.runAs, "run-as", "run tasks as `USER` (default for root without a secret: nobody)")
 	f.str(&o.policyFile, "policy", "`FILE` with the limits for tasks on this node, see: scagent help policy")
 	f.str(&o.APIGroup, "api-group", "let the members of `GROUP` use the API's socket, and thus run tasks as this agent")
@@ -86,7 +84,6 @@ func agentFlags(o *agentOptions) *flagSet {
 	f.integer(&o.RetainTasks, "retain-tasks", "keep records of at most `N` ended tasks")
 	f.add((*sizeValue)(&o.RetainBytes), "retain-bytes", "keep at most `SIZE` of these records, with the files that the tasks made, such as 500MiB (default: a tenth of the free disk space, at most 10GiB)")
 	f.str(&o.History, "history", "append the events of tasks to `FILE`, for checking; it grows without bound")
-	return f
 }
 
 // check validates the options that depend on each other, and copies them to o.Config.

@@ -22,12 +22,10 @@ type benchOptions struct {
 	local   localOptions
 }
 
-func benchFlags(o *benchOptions) *flagSet {
+func benchFlags(o *benchOptions, f *flagSet) {
 	r := &o.request
 	r.Inflight, r.Size = api.DefaultBenchInflight, api.DefaultBenchSizeBytes
-	f := newFlags(true)
-	f.group("Options")
-	f.choices(&r.Only, "only", "measure only `GROUP,…` of "+strings.Join(api.BenchGroups, ", "), api.BenchGroups...)
+	f.words(&r.Only, "only", "measure only `GROUP,…` of "+strings.Join(api.BenchGroups, ", "), api.BenchGroups...)
 	f.integer(&r.N, "n", "measure each figure with `N` tasks, and fanout with N runs; not for payloads (default: as many as fit into one or two seconds)")
 	f.integer(&r.Inflight, "inflight", "run `N` tasks at once for throughput and command")
 	f.add((*sizeValue)(&r.Size), "size", "`BYTES` of a payload, such as 1000000, 64KiB, 64MiB or 1GiB")
@@ -37,7 +35,6 @@ func benchFlags(o *benchOptions) *flagSet {
 	f.finish = func(operands []string) error {
 		return cmp.Or(r.Check(), noOperands(operands))
 	}
-	return f
 }
 
 // runBench measures the pool.

@@ -21,9 +21,7 @@ type cancelOptions struct {
 	all bool
 }
 
-func cancelFlags(o *cancelOptions) *flagSet {
-	f := newFlags(true)
-	f.group("Options")
+func cancelFlags(o *cancelOptions, f *flagSet) {
 	f.boolean(&o.all, "all", "cancel everything that was submitted to this agent, on a terminal after a question")
 	o.common.define(f)
 	f.finish = func(operands []string) error {
@@ -32,7 +30,6 @@ func cancelFlags(o *cancelOptions) *flagSet {
 		}
 		return noOperands(operands)
 	}
-	return f
 }
 
 // runCancel stops tasks.

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/mitchellh/cli"
+
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks/nearest"
 )
@@ -51,14 +52,14 @@ func commands() []subcommand {
 		{"info", "show this agent: version, addresses, posture, limits, counters", withAgent(onlyCommon(noOperands), runInfo)},
 		{"doctor", "find out why nodes do not see each other or get no work", withOptions(onlyCommon(checkAddrs), runDoctor)},
 		{"install", "install and start agents over ssh", withOptions(installFlags, runInstall)},
-		{"config", "check or show the configuration of an agent", withOwnParser(onlyOperands(anyOperands), runConfig)},
+		{"config", "check or show the configuration of an agent", withOwnParser(noFlags, runConfig)},
 		{"bench", "measure this cluster", withOptions(benchFlags, runBench)},
-		{"journal", "check or repair an agent's tasks on disk", withOptions(onlyOperands(checkJournalOperands), runJournal)},
+		{"journal", "check or repair an agent's tasks on disk", withOptions(journalFlags, runJournal)},
 		{"demo", "a small cluster inside this process, running a task of every kind", withOptions(demoFlags, runDemo)},
-		{"completion", "print the completion script of a shell", withOwnParser(onlyOperands(anyOperands), runCompletion)},
+		{"completion", "print the completion script of a shell", withOwnParser(noFlags, runCompletion)},
 		{"man", "print the manual page, or the same as Markdown", withOptions(onlySwitch("markdown", "print Markdown instead"), runMan)},
 		{"version", "print the version", withOptions(onlySwitch("json", "print JSON"), runVersion)},
-		{"help", "help on a command or a topic", withOptions(onlyOperands(anyOperands), runHelp)},
+		{"help", "help on a command or a topic", withOptions(noFlags, runHelp)},
 	}
 }
 
@@ -145,7 +146,8 @@ func Run(env *Env, args []string) int {
 	if strings.HasPrefix(name, "-") {
 		args = nil
 	}
-	c.env = env
+	own := *env // the command may change it
+	c.env = &own
 	factory := func() (cli.Command, error) { return &c, nil }
 	// mitchellh/cli parses its own flags up to a "--". The "--" after the command's name makes
 	// it pass all further arguments to the command.
@@ -178,19 +180,22 @@ type action struct {
 	env   *Env // set by function Run
 }
 
-// withOwnParser returns the action of a command that parses its arguments itself. define returns its flags.
-func withOwnParser[O any](define func(*O) *flagSet, run func(e *Env, args []string) (int, error)) action {
-	return action{flags: func() *flagSet { return define(new(O)) }, run: run}
+// withOwnParser returns the action of a command that parses its arguments itself. define adds its flags.
+func withOwnParser[O any](define func(*O, *flagSet), run func(e *Env, args []string) (int, error)) action {
+	return action{flags: func() *flagSet { return newFlags(define, new(O)) }, run: run}
 }
 
-// withOptions returns the action of a command whose options have the type O. define returns the flags
+// withOptions returns the action of a command whose options have the type O. define adds the flags
 // that set them.
-func withOptions[O any](define func(*O) *flagSet, run func(e *Env, o *O, operands []string) (int, error)) action {
+func withOptions[O any](define func(*O, *flagSet), run func(e *Env, o *O, operands []string) (int, error)) action {
 	return withOwnParser(define, func(e *Env, args []string) (int, error) {
 		o := new(O)
-		operands, err := define(o).parse(args)
+		operands, err := newFlags(define, o).parse(args)
 		if err != nil {
 			return 0, usageError{err}
+		}
+		if o, ok := any(o).(interface{ shared() *common }); ok {
+			e.quiet = o.shared().quiet
 		}
 		return run(e, o, operands)
 	})
@@ -200,7 +205,7 @@ func withOptions[O any](define func(*O) *flagSet, run func(e *Env, o *O, operand
 func withAgent[O any, P interface {
 	*O
 	shared() *common
-}](define func(*O) *flagSet, run func(ctx context.Context, e *Env, cl *client.Client, o *O, operands []string) (int, error)) action {
+}](define func(*O, *flagSet), run func(ctx context.Context, e *Env, cl *client.Client, o *O, operands []string) (int, error)) action {
 	return withOptions(define, func(e *Env, o *O, operands []string) (int, error) {
 		cl, err := e.connect(P(o).shared())
 		if err != nil {
@@ -212,32 +217,20 @@ func withAgent[O any, P interface {
 }
 
 // onlyCommon returns a function that defines the common flags alone. check validates the operands.
-func onlyCommon(check func(operands []string) error) func(*common) *flagSet {
-	return func(o *common) *flagSet {
-		f := newFlags(true)
+func onlyCommon(check func(operands []string) error) func(*common, *flagSet) {
+	return func(o *common, f *flagSet) {
 		f.finish = check
 		o.define(f)
-		return f
 	}
 }
 
 // noOptions are the options of a command that has none.
 type noOptions struct{}
 
-// onlyOperands returns a function that defines no flags. check validates the operands.
-func onlyOperands(check func(operands []string) error) func(*noOptions) *flagSet {
-	return func(*noOptions) *flagSet {
-		f := newFlags(true)
-		f.finish = check
-		return f
-	}
-}
+// noFlags defines no flags, and allows any operands.
+func noFlags(_ *noOptions, f *flagSet) { f.finish = func([]string) error { return nil } }
 
 // onlySwitch returns a function that defines a single switch.
-func onlySwitch(name, usage string) func(*bool) *flagSet {
-	return func(value *bool) *flagSet {
-		f := newFlags(true)
-		f.boolean(value, name, usage)
-		return f
-	}
+func onlySwitch(name, usage string) func(*bool, *flagSet) {
+	return func(value *bool, f *flagSet) { f.boolean(value, name, usage) }
 }

@@ -3,6 +3,8 @@ package command
 import (
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/agent"
 )
 
 func TestEveryCommandHasHelp(t *testing.T) {
@@ -90,7 +92,7 @@ func TestHelpTopics(t *testing.T) {
 func TestVersionIsPrinted(t *testing.T) {
 	for _, arg := range []string{"version", "-version", "--version", "-v"} {
 		c := newConsole("")
-		if status := Run(&c.Env, []string{arg}); status != 0 || !strings.HasPrefix(c.out.String(), "scagent "+agentVersion()+" (go") {
+		if status := Run(&c.Env, []string{arg}); status != 0 || !strings.HasPrefix(c.out.String(), "scagent "+agent.Version()+" (go") {
 			t.Errorf("scagent %s = %d, %q", arg, status, c.out.String())
 		}
 	}

@@ -37,7 +37,7 @@ func runCompletion(e *Env, args []string) (int, error) {
 	if len(args) > 1 && args[0] == "words" {
 		return exitOK, e.write(e.completeFor(args[1], args[2:]))
 	}
-	operands, err := onlyOperands(anyOperands)(nil).parse(args)
+	operands, err := newFlags(noFlags, nil).parse(args)
 	if err != nil {
 		return 0, usageError{err}
 	}

@@ -68,7 +68,7 @@ func parseAgent(args []string, getenv func(string) string) (*agentOptions, error
 // parseGiven reads arguments and environment.
 func parseGiven(args []string, getenv func(string) string) (*agentOptions, error) {
 	o := &agentOptions{from: map[string]string{}}
-	f := agentFlags(o)
+	f := newFlags(agentFlags, o)
 	if _, err := f.parse(args); err != nil {
 		return nil, err
 	}
@@ -270,7 +270,7 @@ func runConfig(e *Env, args []string) (int, error) {
 	if len(args) > 0 {
 		switch args[0] {
 		case "check":
-			paths, err := onlyOperands(anyOperands)(nil).parse(args[1:])
+			paths, err := newFlags(noFlags, nil).parse(args[1:])
 			if err != nil {
 				return 0, usageError{err}
 			}
@@ -290,7 +290,7 @@ func runConfig(e *Env, args []string) (int, error) {
 
 // checkConfig prints every mistake in the configuration, each with its file, line and key.
 func checkConfig(e *Env, paths []string) (int, error) {
-	getenv, names := e.Getenv, agentFlags(&agentOptions{}).names()
+	getenv, names := e.Getenv, newFlags(agentFlags, &agentOptions{}).names()
 	if len(paths) > 0 {
 		getenv = func(name string) string { // without the variables of flags, which would override the files
 			if slices.ContainsFunc(names, func(flag string) bool { return envName(flag) == name }) {

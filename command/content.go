@@ -2,16 +2,18 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"regexp"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/client"
@@ -30,16 +32,10 @@ type packer struct {
 	uploaded   []string     // hashes of the uploaded contents
 	size       int64        // their total size
 	stdin      *liveInput   // nil: no input is sent while the task runs
-	note       func(string) // receives messages about changed content; may be nil
+	note       func(string) // receives messages about changed content
 }
 
 func newPacker(note func(string)) *packer { return &packer{inlineLeft: maxInlineTotal, note: note} }
-
-func (p *packer) say(text string) {
-	if p.note != nil {
-		p.note(text)
-	}
-}
 
 // upload is content that the agent must have before the task is submitted.
 type upload struct {
@@ -168,7 +164,7 @@ func (p *packer) packScript(file string, c *tasks.Content) error {
 		_, err := p.packFile(file, c)
 		return err
 	}
-	p.say(file + ": left out " + removed + ", which its interpreter does not accept")
+	p.note(file + ": left out " + removed + ", which its interpreter does not accept")
 	return p.packReader(file, bytes.NewReader(text), c)
 }
 
@@ -213,41 +209,47 @@ func fromWindows(file string) (text []byte, removed string, err error) {
 // inside the task, which workers of all versions support.
 const inputGrace = 200 * time.Millisecond
 
-// liveInput is standard input that is sent while the task runs. A nil liveInput sends nothing.
+// liveInput is standard input that is sent while the task runs. A nil liveInput sends nothing. The input comes through
+// a pipe, because a Read of a terminal can block forever, and has no deadline.
 type liveInput struct {
 	name string
 	head []byte
-	rest *chunks
+	pipe net.Conn
+	err  error // of standard input; read it after the pipe has ended
 }
 
 // packStdin packs standard input that may not have ended.
-func (p *packer) packStdin(in *os.File, t *tasks.Task) error {
-	chunks := readChunks(in)
-	late := time.After(inputGrace)
-	var head []byte
-	for len(head) <= tasks.MaxInlineBytes {
-		select {
-		case c, more := <-chunks.c:
-			if more {
-				head = append(head, c...)
-				continue
-			}
-			if chunks.err != io.EOF {
-				return fmt.Errorf("read standard input: %w", chunks.err)
-			}
-			if p.reserveInline(int64(len(head))) {
-				t.Stdin = &tasks.Content{Inline: head}
-				return nil
-			}
-		case <-late:
-		}
-		break
+func (p *packer) packStdin(in *os.File, t *tasks.Task) (err error) {
+	r, w := net.Pipe()
+	l := &liveInput{pipe: r}
+	go func() {
+		defer w.Close()
+		_, l.err = io.Copy(w, struct{ io.Reader }{in}) // File.WriteTo would wrap errors
+	}()
+	r.SetReadDeadline(time.Now().Add(inputGrace))
+	l.head, err = io.ReadAll(io.LimitReader(l, tasks.MaxInlineBytes+1))
+	switch {
+	case err == nil && p.reserveInline(int64(len(l.head))):
+		t.Stdin = &tasks.Content{Inline: l.head}
+		return nil
+	case err != nil && !errors.Is(err, os.ErrDeadlineExceeded):
+		return fmt.Errorf("read standard input: %w", err)
 	}
+	r.SetReadDeadline(time.Time{})
 	name := make([]byte, 32)
 	rand.Read(name)
-	p.stdin = &liveInput{hex.EncodeToString(name), head, chunks}
-	t.StdinStream = p.stdin.name
+	l.name = hex.EncodeToString(name)
+	p.stdin, t.StdinStream = l, l.name
 	return nil
+}
+
+// Read reads the input that follows head.
+func (l *liveInput) Read(p []byte) (int, error) {
+	n, err := l.pipe.Read(p)
+	if err == io.EOF {
+		err = cmp.Or(l.err, err)
+	}
+	return n, err
 }
 
 // sendRest sends the input until the returned function is called. The task reports errors of the transfer.
@@ -255,51 +257,8 @@ func (l *liveInput) sendRest(ctx context.Context, c *client.Client) (end func())
 	if l == nil {
 		return func() {}
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	var sending sync.WaitGroup
-	sending.Go(func() { c.PutStream(ctx, l.name, io.MultiReader(bytes.NewReader(l.head), l.rest)) })
-	return func() {
-		close(l.rest.quit) // net/http waits for a Read that has begun
-		cancel()
-		sending.Wait()
-	}
-}
-
-// chunks is input that a separate goroutine reads, because a Read of a terminal or a pipe can block
-// forever.
-type chunks struct {
-	c    chan []byte   // closed at the end
-	quit chan struct{} // closed when no more input is needed
-	err  error         // why reading ended, such as io.EOF; read it after c is closed
-	rest []byte
-}
-
-func readChunks(f *os.File) *chunks {
-	c := &chunks{c: make(chan []byte), quit: make(chan struct{})}
-	go func() {
-		defer close(c.c)
-		c.err = pump(func() ([]byte, error) {
-			b := make([]byte, 64<<10)
-			n, err := f.Read(b) // a file returns an error only without data
-			return b[:n], err
-		}, c.c, c.quit)
-	}()
-	return c
-}
-
-func (c *chunks) Read(p []byte) (int, error) {
-	if len(c.rest) == 0 {
-		select {
-		case b, more := <-c.c:
-			if !more {
-				return 0, c.err
-			}
-			c.rest = b
-		case <-c.quit:
-			return 0, os.ErrClosed
-		}
-	}
-	n := copy(p, c.rest)
-	c.rest = c.rest[n:]
-	return n, nil
+	return background(ctx, func(ctx context.Context) {
+		context.AfterFunc(ctx, func() { l.pipe.Close() }) // net/http waits for a Read that has begun
+		c.PutStream(ctx, l.name, io.MultiReader(bytes.NewReader(l.head), l))
+	})
 }

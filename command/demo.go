@@ -39,13 +39,10 @@ type demoOptions struct {
 	logLevel string
 }
 
-func demoFlags(o *demoOptions) *flagSet {
+func demoFlags(o *demoOptions, f *flagSet) {
 	o.logLevel = "WARN"
-	f := newFlags(true)
-	f.group("Options")
 	f.boolean(&o.keep, "keep", "keep the cluster running until ^C, and print how to use it")
 	f.choice(&o.logLevel, "log-level", "log `TRACE|DEBUG|INFO|WARN|ERR` and above to standard error")
-	return f
 }
 
 // demo is a cluster inside this process, on real sockets of 127.0.0.1: a tracker, three workers

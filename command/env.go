@@ -45,6 +45,7 @@ type Env struct {
 	// Exit ends the process when a command is blocked. nil: the command stays blocked.
 	Exit func(status int)
 
+	quiet      bool          // -q was given
 	patience   time.Duration // overrides restartPatience unless 0
 	termAnswer time.Duration // overrides termAnswer unless 0
 }
@@ -70,15 +71,15 @@ func (e *Env) note(format string, a ...any) {
 	fmt.Fprintf(e.Stderr, "scagent: "+format+"\n", a...)
 }
 
-// noteUnless returns a function that writes a text as a message unless quiet is set. The
-// text may come from another node.
-func (e *Env) noteUnless(quiet bool) func(string) {
-	return func(text string) {
-		if !quiet {
-			e.note("%s", clean(text))
-		}
+// inform is note, but writes nothing with -q.
+func (e *Env) inform(format string, a ...any) {
+	if !e.quiet {
+		e.note(format, a...)
 	}
 }
+
+// informOf is inform for a text that may come from another node.
+func (e *Env) informOf(text string) { e.inform("%s", clean(text)) }
 
 // errClosed is returned by write when the reader has closed standard output.
 var errClosed = errors.New("standard output is closed")
@@ -142,22 +143,36 @@ func (e *Env) onSignal(f func(os.Signal)) (end func()) {
 
 // onEach calls f with each signal, until end is called.
 func onEach(signals <-chan os.Signal, f func(os.Signal)) (end func()) {
-	quit := make(chan struct{})
-	var wg sync.WaitGroup
-	wg.Go(func() {
+	return background(context.Background(), func(ctx context.Context) {
 		for {
 			select {
 			case s := <-signals:
 				f(s)
-			case <-quit:
+			case <-ctx.Done():
 				return
 			}
 		}
 	})
+}
+
+// background calls f in a goroutine. end cancels the context of f, and waits until f has returned.
+func background(ctx context.Context, f func(context.Context)) (end func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { f(ctx) })
 	return func() {
-		close(quit)
+		cancel()
 		wg.Wait()
 	}
+}
+
+// sleep waits for d. If ctx ends earlier, it returns the cause.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return context.Cause(ctx)
 }
 
 // connect finds the agent that a command uses.

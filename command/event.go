@@ -30,9 +30,8 @@ type eventOptions struct {
 	send    api.SendRequest
 }
 
-func eventFlags(o *eventOptions) *flagSet {
+func eventFlags(o *eventOptions, f *flagSet) {
 	o.timeout = api.DefaultReplySeconds * time.Second
-	f := newFlags(true)
 	f.group("Receivers")
 	f.boolean(&o.target.All, "all", "all members, which is the default")
 	f.words(&o.target.On, "on", "the members `NAME,…`, by name or id (repeatable)")
@@ -60,7 +59,6 @@ func eventFlags(o *eventOptions) *flagSet {
 		}
 		return cmp.Or(checkWhere(f, o.target.Where), bus.Check(operands[0], o.target))
 	}
-	return f
 }
 
 // eventData returns the data of an operand: JSON or text, @FILE, or - for standard input.
@@ -131,7 +129,7 @@ func sendEvent(ctx context.Context, e *Env, cl *client.Client, o *eventOptions) 
 
 // requestEvent prints the replies on arrival, and lists the members that did not reply.
 func requestEvent(ctx context.Context, e *Env, cl *client.Client, o *eventOptions) (int, error) {
-	out, labels := newStreams(e, o.quiet), newLabels(&api.Submitted{})
+	out, labels := newStreams(e), newLabels(&api.Submitted{})
 	lines := &linePrinter{s: out, prefix: o.target.Several(), color: e.color()}
 	status, n := exitOK, 0
 	for r, err := range cl.RequestEvent(ctx, o.send) {

@@ -20,10 +20,8 @@ type fetchOptions struct {
 	outDir string
 }
 
-func fetchFlags(o *fetchOptions) *flagSet {
+func fetchFlags(o *fetchOptions, f *flagSet) {
 	o.outDir = "."
-	f := newFlags(true)
-	f.group("Options")
 	f.str(&o.outDir, "out-dir", "write the files below `DIR`")
 	o.common.define(f)
 	f.finish = func(operands []string) error {
@@ -37,7 +35,6 @@ func fetchFlags(o *fetchOptions) *flagSet {
 		}
 		return nil
 	}
-	return f
 }
 
 // runFetch brings back the files that the tasks of a run or a task have made.
@@ -80,9 +77,7 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	if len(f.to.only) == 0 && status == exitOK { // after an error, because the run has not ended, the files stay
 		cl.DropOutputs(ctx, id)
 	}
-	if !o.quiet {
-		e.note("fetched %d %s of %d %s", f.to.moved, plural(f.to.moved, "file", "files"), f.tasks, plural(f.tasks, "task", "tasks"))
-	}
+	e.inform("fetched %d %s of %d %s", f.to.moved, plural(f.to.moved, "file", "files"), f.tasks, plural(f.tasks, "task", "tasks"))
 	if run, err := cl.Run(ctx, id); err == nil && run.FinishedAt == nil {
 		e.note("%d of its tasks have not ended yet; fetch their files later", run.Queued+run.Running)
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,6 +21,7 @@ var errHelp = errors.New("help was asked for")
 type flagSet struct {
 	fs     *flag.FlagSet
 	Groups []flagGroup
+	seen   map[string]bool // the flags that were given
 	// mixed allows flags after operands. It is false where the operands are the
 	// command line of another program.
 	mixed bool
@@ -38,9 +38,10 @@ type flagGroup struct {
 	Flags []*flag.Flag
 }
 
-func newFlags(mixed bool) *flagSet {
-	f := &flagSet{fs: flag.NewFlagSet("", flag.ContinueOnError), mixed: mixed, finish: noOperands}
-	f.fs.SetOutput(io.Discard)
+// newFlags returns the flags that define adds for the options o.
+func newFlags[O any](define func(*O, *flagSet), o *O) *flagSet {
+	f := &flagSet{fs: flag.NewFlagSet("", flag.ContinueOnError), seen: map[string]bool{}, mixed: true, finish: noOperands}
+	define(o, f)
 	return f
 }
 
@@ -57,44 +58,36 @@ func (f *flagSet) add(v flag.Value, name, usage string) {
 	g.Flags = append(g.Flags, f.fs.Lookup(name))
 }
 
-func (f *flagSet) str(p *string, name, usage string)   { f.add((*stringValue)(p), name, usage) }
 func (f *flagSet) boolean(p *bool, name, usage string) { f.add((*boolValue)(p), name, usage) }
 func (f *flagSet) integer(p *int, name, usage string)  { f.add((*intValue)(p), name, usage) }
 func (f *flagSet) duration(p *time.Duration, name, usage string) {
 	f.add((*durationValue)(p), name, usage)
 }
 
+func (f *flagSet) str(p *string, name, usage string) { f.add(&textValue{p: p}, name, usage) }
+
 // list defines a flag that can be repeated.
 func (f *flagSet) list(p *[]string, name, usage string) { f.add(&listValue{p: p}, name, usage) }
 
-// words defines a flag that can be repeated and whose values are separated by commas.
-func (f *flagSet) words(p *[]string, name, usage string) { f.choices(p, name, usage) }
-
-// choices is like words, but the flag accepts only the allowed values. If allowed is empty, it accepts all.
-func (f *flagSet) choices(p *[]string, name, usage string, allowed ...string) {
+// words defines a flag that can be repeated and whose values are separated by commas. If allowed is not empty, the flag
+// accepts only these values.
+func (f *flagSet) words(p *[]string, name, usage string, allowed ...string) {
 	f.add(&listValue{p, true, allowed}, name, usage)
 }
 
 // choice defines a flag that allows only the words that usage lists, as in `on|off`.
 func (f *flagSet) choice(p *string, name, usage string) {
 	words, _ := flag.UnquoteUsage(&flag.Flag{Usage: usage})
-	f.add(&choiceValue{p, strings.Split(words, "|")}, name, usage)
+	f.add(&textValue{p, strings.Split(words, "|")}, name, usage)
 }
 
 // isSet reports whether the flag was given.
-func (f *flagSet) isSet(name string) bool { return len(f.given(name)) > 0 }
+func (f *flagSet) isSet(name string) bool { return f.seen[name] }
 
 // given returns which of names were given, with their dashes.
 func (f *flagSet) given(names ...string) []string {
-	var list []string
-	for _, n := range names {
-		f.fs.Visit(func(fl *flag.Flag) {
-			if fl.Name == n {
-				list = append(list, "-"+n)
-			}
-		})
-	}
-	return list
+	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !f.isSet(n) })
+	return each(names, func(n string) string { return "-" + n })
 }
 
 // names returns the names of all flags.
@@ -125,8 +118,6 @@ func noOperands(operands []string) error {
 	}
 	return nil
 }
-
-func anyOperands([]string) error { return nil }
 
 // noValueError is the error for a flag whose value is missing at the end.
 type noValueError struct{ *flag.Flag }
@@ -203,6 +194,7 @@ func (f *flagSet) set(where, name, value string) error {
 	if err := f.fs.Set(name, value); err != nil {
 		return fmt.Errorf("%s is %q; %w", where, shorten(value, 80), err)
 	}
+	f.seen[name] = true
 	return nil
 }
 
@@ -246,11 +238,6 @@ func (o *common) defineAddr(f *flagSet) {
 
 // The types below implement flag.Value. An error of Set does not contain the name and the value of the flag,
 // because flagSet.set writes them before it.
-
-type stringValue string
-
-func (v *stringValue) String() string     { return string(*v) }
-func (v *stringValue) Set(s string) error { *v = stringValue(s); return nil }
 
 type boolValue bool
 
@@ -345,19 +332,21 @@ func (v *sizeValue) Set(s string) error {
 	return errors.New("want bytes, such as 1000000, 64KiB, 64MiB or 1GiB")
 }
 
-// choiceValue is one of several words. Case does not matter.
-type choiceValue struct {
+// textValue is any text or, if allowed is not nil, one of these words, whose case does not matter.
+type textValue struct {
 	p       *string
 	allowed []string
 }
 
-func (v *choiceValue) String() string { return *v.p }
-func (v *choiceValue) Set(s string) error {
+func (v *textValue) String() string { return *v.p }
+func (v *textValue) Set(s string) error {
 	i := slices.IndexFunc(v.allowed, func(w string) bool { return strings.EqualFold(w, s) })
-	if i < 0 {
+	if i >= 0 {
+		s = v.allowed[i]
+	} else if v.allowed != nil {
 		return wantOneOf(v.allowed)
 	}
-	*v.p = v.allowed[i]
+	*v.p = s
 	return nil
 }
 

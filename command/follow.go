@@ -13,36 +13,20 @@ import (
 // follower prints the events of a run that submit has started, and writes the files that its
 // tasks return.
 type follower struct {
+	*sender
 	o       *submitOptions
-	client  *client.Client
-	stop    *interrupter
-	stream  *client.Stream
 	labels  *labels
-	out     *streams
 	printer printer
-	files   *fileWriter // nil without -out
 
 	ended   int // tasks
 	endings endings
-	hint    *hinter
 	failed  error // why files could not be written
 }
 
-func newFollower(e *Env, o *submitOptions, c *client.Client, stop *interrupter, stream *client.Stream) *follower {
-	s := stream.Submitted()
-	f := &follower{o: o, client: c, stop: stop, stream: stream, labels: newLabels(&s), out: newStreams(e, o.quiet),
-		endings: endings{several: s.Several}, hint: &hinter{said: o.quiet}}
-	f.printer = newPrinter(o, s.Several, e.color(), f.out)
-	if len(o.outputs) > 0 {
-		f.files = &fileWriter{client: c, dir: o.outDir, outputs: o.outputs}
-	}
-	return f
-}
-
 // run returns the exit status, or an error of scagent's own.
-func (f *follower) run(ctx context.Context) (int, error) {
-	s := f.stream.Submitted()
-	a := startReading(f.stream.Next, f.stream.Close)
+func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) {
+	s := stream.Submitted()
+	a := startReading(stream.Next, stream.Close)
 	defer a.close()
 	if err := a.printAll(func(e *api.StreamEvent) { f.event(ctx, e) }, f.printer, f.out); err != nil {
 		if f.ended < len(s.Tasks) {
@@ -90,12 +74,13 @@ func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
 func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent) {
 	var notes []string
 	var err error
-	if f.files != nil {
+	if len(f.o.outputs) > 0 {
 		sub := ""
 		if f.endings.several {
 			sub = f.labels.directory(e)
 		}
-		notes, err = writeResults(ctx, f.client, e.Result, func() ([]string, error) { return f.files.write(ctx, sub, e.Result) })
+		files := fileWriter{client: f.client, dir: f.o.outDir, outputs: f.o.outputs}
+		notes, err = writeResults(ctx, f.client, e.Result, func() ([]string, error) { return files.write(ctx, sub, e.Result) })
 		f.failed = cmp.Or(err, f.failed)
 	}
 	f.printer.event(label, e)

@@ -181,7 +181,7 @@ func FuzzSubmitFlags(f *testing.F) {
 				t.Errorf("%q: input %+v, %v", args, in, err)
 			}
 		}
-		p := &packer{}
+		p := &packer{note: func(string) {}}
 		r, err := o.request(strings.NewReader("{}"), p)
 		if err != nil {
 			checkMessage(t, args, err)
@@ -264,7 +264,7 @@ func FuzzTaskFile(f *testing.F) {
 		}
 		defer bounds.Check(t)()
 		var r api.SubmitRequest
-		if err := readTaskFile(file, nil, &packer{}, &r); err != nil {
+		if err := readTaskFile(file, nil, &packer{note: func(string) {}}, &r); err != nil {
 			checkMessage(t, string(b), err)
 		} else if text, _ := textfile.Decode(b); !json.Valid(text) {
 			t.Errorf("%q was accepted", b)

@@ -65,7 +65,7 @@ func optionOf(fl *flag.Flag) option {
 	switch v := fl.Value.(type) {
 	case *listValue:
 		o.allowed = v.allowed
-	case *choiceValue:
+	case *textValue:
 		o.allowed = v.allowed
 	}
 	return o

@@ -115,8 +115,8 @@ func waitRunning(t *testing.T, b *apitest.Backend, id string) {
 }
 
 // parsed returns the options that arguments set.
-func parsed[O any](define func(*O) *flagSet, args []string) (*O, error) {
+func parsed[O any](define func(*O, *flagSet), args []string) (*O, error) {
 	o := new(O)
-	_, err := define(o).parse(args)
+	_, err := newFlags(define, o).parse(args)
 	return o, err
 }

@@ -206,7 +206,7 @@ func (p *packer) packTree(t *tasks.Task, add func(*tree.Packer) error) error {
 	}
 	return p.pack(upload{what: "the directories of -in", open: open, to: t.Tree, sent: func() {
 		for _, n := range last.notes {
-			p.say(n)
+			p.note(n)
 		}
 		for _, f := range last.apart {
 			p.uploads = append(p.uploads, upload{what: f.path, open: openFile(f.path), to: &f.Content, sent: func() { t.Inputs = append(t.Inputs, f.Input) }})

@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/secret"
 )
@@ -36,11 +37,9 @@ type installOptions struct {
 	dryRun     bool
 }
 
-func installFlags(o *installOptions) *flagSet {
+func installFlags(o *installOptions, f *flagSet) {
 	o.parallel, o.ssh, o.prefix = 8, "ssh", "/usr/local"
-	f := newFlags(true)
 	f.rest, f.finish = &o.agent, o.check
-	f.group("Options")
 	f.boolean(&o.dryRun, "dry-run", "print the commands for each host, without connecting to it")
 	f.integer(&o.parallel, "j", "install on `N` hosts at once")
 	f.list(&o.binaries, "binary", "install `FILE` on hosts with the system and processor that it was built for (repeatable)")
@@ -49,7 +48,6 @@ func installFlags(o *installOptions) *flagSet {
 	f.boolean(&o.noSecret, "no-secret", "install no secret; an existing one stays")
 	f.str(&o.ssh, "ssh", "connect with `COMMAND`, such as 'ssh -F FILE'")
 	o.common.define(f)
-	return f
 }
 
 func (o *installOptions) check(hosts []string) error {
@@ -88,7 +86,7 @@ func checkAgentOptions(args []string) error {
 		}
 	}
 	o := &agentOptions{}
-	f := agentFlags(o)
+	f := newFlags(agentFlags, o)
 	f.finish = func(rest []string) error { return cmp.Or(noOperands(rest), o.check()) }
 	f.fs.Lookup("data").Value = funcValue(func(s string) error {
 		if strings.HasPrefix(s, "@") {
@@ -115,9 +113,7 @@ func runInstall(e *Env, o *installOptions, _ []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if !o.quiet {
-		e.note("the agent is up on %d of %d %s", up, len(o.hosts), plural(len(o.hosts), "host", "hosts"))
-	}
+	e.inform("the agent is up on %d of %d %s", up, len(o.hosts), plural(len(o.hosts), "host", "hosts"))
 	if up < len(o.hosts) {
 		return exitFailed, nil
 	}
@@ -226,7 +222,7 @@ func ownProgram() (*program, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the file of this program: %w", err)
 	}
-	return &program{path, runtime.GOOS + "/" + runtime.GOARCH, agentVersion()}, nil
+	return &program{path, runtime.GOOS + "/" + runtime.GOARCH, agent.Version()}, nil
 }
 
 // readProgram reads the platform and the version of a file. Another program than scagent is an error.

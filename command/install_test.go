@@ -260,7 +260,7 @@ func TestInstallUsageErrors(t *testing.T) {
 		}
 	}
 	o := &installOptions{}
-	_, err := installFlags(o).parse([]string{"web1", "-j2", "web2", "web1", "--", "-data", "@/etc/on-the-host.json", "-config", "/etc/there"})
+	_, err := newFlags(installFlags, o).parse([]string{"web1", "-j2", "web2", "web1", "--", "-data", "@/etc/on-the-host.json", "-config", "/etc/there"})
 	if err != nil || !slices.Equal(o.hosts, []string{"web1", "web2"}) || len(o.agent) != 4 {
 		t.Errorf("hosts that are given twice, and files of the hosts: %+v, %v", o, err)
 	}

@@ -39,7 +39,6 @@ const (
 // aborts it if the agent does not answer within termAnswer.
 type interrupter struct {
 	env   *Env
-	quiet bool
 	abort context.CancelCauseFunc // ends the context that submit works with
 	wg    sync.WaitGroup          // requests to cancel
 	over  context.Context         // ends with the command
@@ -54,12 +53,12 @@ type interrupter struct {
 
 // interruptibly calls f with an interrupter. If f returns an error after a signal, the exit
 // status is exitCancelled.
-func interruptibly(e *Env, quiet bool, f func(ctx context.Context, stop *interrupter) (int, error)) (int, error) {
+func interruptibly(e *Env, f func(ctx context.Context, stop *interrupter) (int, error)) (int, error) {
 	ctx, abort := context.WithCancelCause(context.Background())
 	defer abort(nil)
 	over, end := context.WithCancel(context.Background())
 	defer end()
-	i := &interrupter{env: e, quiet: quiet, abort: abort, over: over}
+	i := &interrupter{env: e, abort: abort, over: over}
 	defer i.wg.Wait()
 	defer e.onSignal(i.signal)()
 	status, err := f(ctx, i)
@@ -174,9 +173,7 @@ func (i *interrupter) requestStop() {
 		<-said
 		i.sayNotStopped(err)
 	})
-	if !i.quiet {
-		i.env.note("stopping the tasks; ^C once more to kill them")
-	}
+	i.env.inform("stopping the tasks; ^C once more to kill them")
 	close(said)
 }
 

@@ -31,10 +31,8 @@ type inviteOptions struct {
 	uses   int
 }
 
-func inviteFlags(o *inviteOptions) *flagSet {
+func inviteFlags(o *inviteOptions, f *flagSet) {
 	o.valid, o.uses = 10*time.Minute, 1
-	f := newFlags(true)
-	f.group("Options")
 	f.boolean(&o.worker, "worker", "the other host may run tasks, but not submit any")
 	f.duration(&o.valid, "for", "how long the invitation is valid, a `DURATION`")
 	f.integer(&o.uses, "uses", "how many hosts may use it, a `NUMBER`")
@@ -45,7 +43,6 @@ func inviteFlags(o *inviteOptions) *flagSet {
 		}
 		return noOperands(operands)
 	}
-	return f
 }
 
 // runInvite makes an invitation.

@@ -57,7 +57,7 @@ func openJoblog(o *mapOptions, t *taskTemplate, note func(string)) (*joblog, err
 		f.Close()
 		return nil, fmt.Errorf("-joblog %s: %w", o.joblog, err)
 	}
-	if l.done.edited != nil && note != nil {
+	if l.done.edited != nil {
 		note("-joblog " + o.joblog + ": " + l.done.edited.text())
 	}
 	return l, nil

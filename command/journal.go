@@ -11,6 +11,8 @@ import (
 
 var journalVerbs = map[string]func(string) (journal.Report, error){"check": journal.Check, "salvage": journal.Salvage}
 
+func journalFlags(_ *noOptions, f *flagSet) { f.finish = checkJournalOperands }
+
 func checkJournalOperands(operands []string) error {
 	switch {
 	case len(operands) != 2:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/logutils"
+
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/secret"
@@ -27,9 +28,6 @@ const (
 	// reasonTimeout bounds the search for the reason why no member answered.
 	reasonTimeout = time.Second
 )
-
-// agentVersion is the version of this program.
-func agentVersion() string { return agent.Version() }
 
 // localStart configures the agent that a command starts for itself.
 type localStart struct {

@@ -21,10 +21,8 @@ type logsOptions struct {
 	noPrefix bool
 }
 
-func logsFlags(o *logsOptions) *flagSet {
+func logsFlags(o *logsOptions, f *flagSet) {
 	o.stream = "both"
-	f := newFlags(true)
-	f.group("Options")
 	f.boolean(&o.follow, "f", "continue with new output until the tasks end")
 	f.choice(&o.stream, "stream", "print only one stream, or both: `stdout|stderr|both`")
 	f.boolean(&o.noPrefix, "no-prefix", "print no names before the lines of several tasks")
@@ -35,7 +33,6 @@ func logsFlags(o *logsOptions) *flagSet {
 		}
 		return checkIDs(operands)
 	}
-	return f
 }
 
 // runLogs prints the output of a task or a run until the stream ends, or with -f until the tasks end.
@@ -55,7 +52,7 @@ func runLogs(ctx context.Context, e *Env, cl *client.Client, o *logsOptions, ope
 		return 0, err
 	}
 	s := stream.Submitted()
-	l := &logs{o: o, labels: newLabels(&s), out: newStreams(e, o.quiet), tasks: map[int]*logged{}}
+	l := &logs{o: o, labels: newLabels(&s), out: newStreams(e), tasks: map[int]*logged{}}
 	like := &submitOptions{common: o.common, jsonStream: o.json, noPrefix: o.noPrefix}
 	l.printer = newPrinter(like, s.Several && id == s.Run, e.color(), l.out)
 	if s.Several && len(s.Tasks) == 0 && !o.json && !o.noPrefix { // a run of map

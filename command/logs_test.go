@@ -136,7 +136,7 @@ func TestLogsOfRunningTask(t *testing.T) {
 func TestLogsFromStoredOutput(t *testing.T) {
 	text := "kept"
 	c := newConsole("")
-	s := newStreams(&c.Env, false)
+	s := newStreams(&c.Env)
 	l := &logs{o: &logsOptions{stream: "both"}, labels: newLabels(&api.Submitted{}), out: s, printer: &rawPrinter{s}, tasks: map[int]*logged{}}
 	l.event(&api.StreamEvent{Type: api.StreamResult, Worker: "w1", Result: &api.TaskStatus{Stdout: &text, StdoutCutBytes: 7, StderrBase64: []byte{0xff}}})
 	s.flush()

@@ -33,7 +33,7 @@ func TestManualListsEveryCommandFlagAndTopic(t *testing.T) {
 				t.Errorf("%v has nothing on %s", args, e.name)
 			}
 		}
-		for _, name := range agentFlags(&agentOptions{}).names() {
+		for _, name := range newFlags(agentFlags, &agentOptions{}).names() {
 			if !strings.Contains(text, "-"+name) {
 				t.Errorf("%v has nothing on -%s", args, name)
 			}

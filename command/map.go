@@ -3,17 +3,15 @@ package command
 import (
 	"context"
 	"slices"
-
-	"github.com/scagent/scagent/tasks"
 )
 
 // runMap runs a task for each input.
 func runMap(e *Env, o *mapOptions, _ []string) (int, error) {
-	p := newPacker(e.noteUnless(o.quiet))
+	p := newPacker(e.informOf)
 	if e.InTerminal && o.array == nil && slices.ContainsFunc(o.sources, source.isStdin) {
-		p.say("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
+		p.note("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
 	}
-	if err := o.openSources(e.Stdin, p.say); err != nil {
+	if err := o.openSources(e.Stdin, p.note); err != nil {
 		return 0, err
 	}
 	common, err := o.commonTask(p)
@@ -23,44 +21,31 @@ func runMap(e *Env, o *mapOptions, _ []string) (int, error) {
 	if o.dryRun {
 		return printLines(e, o, newTemplate(o, common))
 	}
-	return interruptibly(e, o.quiet, func(ctx context.Context, stop *interrupter) (int, error) {
-		return sendInputs(ctx, e, o, stop, p, common)
+	return withSender(e, &o.submitOptions, p, func(ctx context.Context, s *sender) (int, error) {
+		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
+		if err := o.countSlots(ctx, s.client, m.template.task(sampleInput(o.width(), 1, 1))); err != nil {
+			return 0, err
+		}
+		if o.detach {
+			return exitOK, m.handOver(ctx)
+		}
+		return m.sendInputs(ctx)
 	})
 }
 
-// sendInputs runs a task for each input. common is the part that all tasks share.
-func sendInputs(ctx context.Context, e *Env, o *mapOptions, stop *interrupter, p *packer, common *tasks.Task) (int, error) {
-	c, leave, err := submitter(ctx, e, &o.submitOptions)
-	if err != nil {
+// sendInputs runs a task for each input, and follows the run.
+func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
+	if m.log, err = openJoblog(m.o, m.template, m.env.informOf); err != nil {
 		return 0, err
 	}
-	defer leave()
-	defer p.dropUploads(c)
-	if err := p.sendUploads(ctx, c); err != nil {
-		return 0, err
-	}
-	template := newTemplate(o, common)
-	if err := o.countSlots(ctx, c, template.task(sampleInput(o.width(), 1, 1))); err != nil {
-		return 0, err
-	}
-	if o.detach {
-		return handOver(ctx, e, o, c, p.inlineLeft, template)
-	}
-	log, err := openJoblog(o, template, e.noteUnless(o.quiet))
-	if err != nil {
-		return 0, err
-	}
-	defer log.file.Close() // mapper.run flushes it
-	if !stop.submitting(c) {
+	defer m.log.file.Close() // run flushes it
+	if !m.stop.submitting(m.client) {
 		return 0, errInterrupted
 	}
-	b, err := c.OpenBatch(ctx, o.batch())
-	if err != nil {
+	if m.batch, err = m.client.OpenBatch(ctx, m.o.batch()); err != nil {
 		return 0, err
 	}
-	defer b.Close()
-	stop.submitted(b.Submitted().Run)
-	m := newMapper(e, o, c, stop, b, log)
-	m.inlineLeft, m.template = p.inlineLeft, template
+	defer m.batch.Close()
+	m.stop.submitted(m.batch.Submitted().Run)
 	return m.run(ctx)
 }

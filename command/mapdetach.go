@@ -7,16 +7,13 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/client"
 )
 
 // handOver submits a detached run with a task for each input, and prints its id.
-func handOver(ctx context.Context, e *Env, o *mapOptions, c *client.Client, inlineLeft int64, template *taskTemplate) (int, error) {
-	m := newFeeder(e, o, c)
-	m.inlineLeft, m.template = inlineLeft, template
+func (m *mapper) handOver(ctx context.Context) error {
+	e, o := m.env, m.o
 	sent, said := 0, time.Now()
-	run, err := c.HandOver(ctx, o.batch(), func(send func(any) error) error {
-		o.table.note = m.noteAtOnce
+	run, err := m.client.HandOver(ctx, o.batch(), func(send func(any) error) error {
 		for in, err := range o.table.inputs {
 			if err != nil {
 				return err
@@ -41,9 +38,9 @@ func handOver(ctx context.Context, e *Env, o *mapOptions, c *client.Client, inli
 	}
 	switch {
 	case err != nil:
-		return 0, err
+		return err
 	case sent == 0 && !o.noEmpty:
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
 	}
-	return exitOK, printSubmitted(e, &o.submitOptions, &run)
+	return printSubmitted(e, &o.submitOptions, &run)
 }

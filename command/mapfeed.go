@@ -21,7 +21,6 @@ const maxWaitingFiles = 1 << 30
 // feed sends a task for each input, until all inputs were read or no more are needed.
 func (m *mapper) feed(ctx context.Context) {
 	defer m.batch.Seal()
-	m.o.table.note = m.noteAtOnce
 	found := false // an input
 	for in, err := range m.o.table.inputs {
 		found = true
@@ -69,8 +68,7 @@ func (m *mapper) sendInput(ctx context.Context, in mapInput) (more bool, err err
 	case errors.As(err, new(flagError)):
 		return false, fmt.Errorf("input %d: %w", in.Seq, err)
 	case err != nil:
-		cause := err
-		return m.tell(func() { m.countUnsent(&in, cause) }), nil
+		return m.tell(func() { m.countUnsent(&in, err) }), nil
 	}
 	if !m.batch.Submitted().TakesInputText {
 		t.InputText, t.Origin = "", nil
@@ -107,12 +105,9 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
 	in := &job.mapInput
 	t.InputText = tasks.Line(in.Text)
-	origin := &tasks.Origin{Places: map[string]string{}, Separate: !m.o.appends()}
+	origin := &tasks.Origin{Places: map[string]string{}, Names: m.o.table.names, Separate: !m.o.appends()}
 	if in.Values != nil || t.InputText != in.Text {
 		origin.Values = allValues(in)
-	}
-	if m.o.table != nil {
-		origin.Names = m.o.table.names
 	}
 	if in.Seq != int(in.Index)+1 {
 		origin.Seq = in.Seq
@@ -133,7 +128,7 @@ func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
 // packInput sets the part of a task that differs between inputs, and uploads the files that do not travel
 // inside the task.
 func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) error {
-	p := &packer{inlineLeft: m.inlineLeft, note: m.noteAtOnce}
+	p := &packer{inlineLeft: m.packer.inlineLeft, note: m.noteAtOnce}
 	err := m.o.each.fillTask(t, &job.mapInput, m.o, p)
 	if err == nil {
 		err = m.firstResult(job)
@@ -178,7 +173,5 @@ func (m *mapper) countUnsent(in *mapInput, err error) {
 	m.ended++
 	m.tally.bad++
 	m.summary.add(failedInput(in), "", clean(err.Error()))
-	if !m.halted && m.o.halt.isReached(m.tally.bad, m.ended) {
-		m.halt()
-	}
+	m.haltIfReached()
 }

@@ -49,10 +49,10 @@ var parallelFlags = map[string]string{
 // notOfMap are the flags of submit that map rejects.
 var notOfMap = []string{"all", "one", "n", "expect", "fold", "no-prefix", "file", "git", "task"}
 
-func mapFlags(o *mapOptions) *flagSet {
+func mapFlags(o *mapOptions, f *flagSet) {
 	o.submitOptions.defaults()
 	o.each.env = map[string]word{}
-	f := newFlags(false)
+	f.mixed = false
 	f.others, f.finish = parallelFlags, o.check
 
 	f.group("What to run, instead of a command")
@@ -113,7 +113,6 @@ func mapFlags(o *mapOptions) *flagSet {
 	for _, n := range notOfMap {
 		f.fs.BoolFunc(n, "", func(string) error { return nil })
 	}
-	return f
 }
 
 // followingFlags are flags of map for a command that follows its run.

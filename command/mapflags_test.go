@@ -185,7 +185,7 @@ func TestJoblogLines(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l, err := openJoblog(o, newTemplate(o, &tasks.Task{}), nil)
+		l, err := openJoblog(o, newTemplate(o, &tasks.Task{}), func(string) {})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -236,7 +236,7 @@ func TestJoblogLines(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openJoblog(o, newTemplate(o, &tasks.Task{}), nil); err == nil || !strings.Contains(err.Error(), "line 1 is \"something else\"; want the columns") {
+	if _, err := openJoblog(o, newTemplate(o, &tasks.Task{}), func(string) {}); err == nil || !strings.Contains(err.Error(), "line 1 is \"something else\"; want the columns") {
 		t.Errorf("a file that is no log: %v", err)
 	}
 	if b, _ := os.ReadFile(file); string(b) != "something else\n" {
@@ -281,7 +281,7 @@ func TestBarLines(t *testing.T) {
 func TestWholePrinterKeepsOrder(t *testing.T) {
 	for keep, want := range map[bool]string{false: "c2a3b2", true: "a3b2c2"} {
 		con := newConsole("")
-		s := newStreams(&con.Env, false)
+		s := newStreams(&con.Env)
 		p := newWholePrinter(&rawPrinter{s}, keep)
 		out := func(index int, text string) {
 			p.event("w", &api.StreamEvent{Type: api.StreamOutput, Index: index, Stream: stdout, DataBase64: []byte(text)})

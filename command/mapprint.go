@@ -86,12 +86,12 @@ func barLine(ended, failed, total int, known bool, since time.Duration) string {
 
 // printLines prints the command line of each task, for -dry-run.
 func printLines(e *Env, o *mapOptions, template *taskTemplate) (int, error) {
-	log, err := openJoblog(o, template, e.noteUnless(o.quiet))
+	log, err := openJoblog(o, template, e.informOf)
 	if err != nil {
 		return 0, err
 	}
 	defer log.file.Close()
-	out := newStreams(e, o.quiet)
+	out := newStreams(e)
 	for in, readErr := range o.table.inputs {
 		if err = readErr; err != nil {
 			break

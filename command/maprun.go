@@ -19,22 +19,16 @@ import (
 // mapper runs a task for each input. One goroutine reads the inputs and sends the tasks (feed),
 // another one handles all events and prints (run).
 type mapper struct {
-	env        *Env
-	o          *mapOptions
-	client     *client.Client
-	stop       *interrupter
-	batch      *client.Batch
-	template   *taskTemplate
-	log        *joblog
-	labels     *labels
-	out        *streams
-	printer    printer
-	bar        *bar
-	files      *resultWriter  // nil without -out
-	wg         sync.WaitGroup // requests of -halt
-	inlineLeft int64          // bytes that may travel inside the task of an input
-	hint       *hinter
-	events     *readAhead
+	*sender
+	o        *mapOptions
+	batch    *client.Batch
+	template *taskTemplate
+	log      *joblog
+	labels   *labels
+	printer  printer
+	bar      *bar
+	files    resultWriter
+	wg       sync.WaitGroup // requests of -halt
 
 	feeding     context.Context // ends when no more inputs are needed
 	stopFeeding context.CancelFunc
@@ -73,27 +67,20 @@ type openJob struct {
 	places   []place  // of its results
 }
 
-// newFeeder returns a mapper that can only make the tasks of inputs.
-func newFeeder(e *Env, o *mapOptions, c *client.Client) *mapper {
-	return &mapper{env: e, o: o, client: c, bar: newBar(e, o), results: map[uint64]int32{}, seed: maphash.MakeSeed()}
-}
-
-func newMapper(e *Env, o *mapOptions, c *client.Client, stop *interrupter, b *client.Batch, log *joblog) *mapper {
-	s := b.Submitted()
-	m := newFeeder(e, o, c)
-	m.stop, m.batch, m.log, m.labels, m.out = stop, b, log, newLabels(&s), newStreams(e, o.quiet)
-	m.hint, m.openJobs, m.progress.L = &hinter{said: o.quiet}, map[int]*openJob{}, &m.mu
-	m.feeding, m.stopFeeding = context.WithCancel(context.Background())
-	m.printer = newMapPrinter(o, m.out)
-	if len(o.outputs)+len(o.each.results) > 0 {
-		m.files = &resultWriter{fileWriter: fileWriter{client: c, dir: o.outDir, outputs: o.outputs}, swept: map[string]bool{}}
+func newMapper(s *sender, o *mapOptions, template *taskTemplate) *mapper {
+	m := &mapper{
+		sender: s, o: o, template: template, labels: newLabels(&api.Submitted{}), printer: newMapPrinter(o, s.out), bar: newBar(s.env, o),
+		files:    resultWriter{fileWriter: fileWriter{client: s.client, dir: o.outDir, outputs: o.outputs}, swept: map[string]bool{}},
+		openJobs: map[int]*openJob{}, results: map[uint64]int32{}, seed: maphash.MakeSeed(),
 	}
+	m.progress.L, o.table.note = &m.mu, m.noteAtOnce
 	return m
 }
 
 // run returns the exit status, or an error of scagent's own.
 func (m *mapper) run(ctx context.Context) (int, error) {
-	m.events = startReading(func() (api.StreamEvent, error) {
+	m.feeding, m.stopFeeding = context.WithCancel(context.Background())
+	a := startReading(func() (api.StreamEvent, error) {
 		e, err := m.batch.Next()
 		if e.Error != nil { // it is about one task, and event handles it
 			err = nil
@@ -107,7 +94,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		m.stopFeeding()
 		m.mu.Unlock()
 		m.progress.Broadcast()
-		m.events.close()
+		a.close()
 		m.wg.Wait()
 	}()
 
@@ -118,7 +105,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	for more := true; more; {
 		var e api.StreamEvent
 		select {
-		case e, more = <-m.events.events:
+		case e, more = <-a.events:
 		case <-tick:
 			m.mu.Lock()
 			m.draw()
@@ -132,18 +119,18 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		} else {
 			m.printer.end()
 		}
-		if len(m.events.events) == 0 { // else the output is written together with the next one
+		if len(a.events) == 0 { // else the output is written together with the next one
 			err = m.flush()
 		}
 		m.mu.Unlock()
 		m.progress.Broadcast()
 		if err != nil {
 			m.stopFeeding()
-			m.events.cancelRun(m.client, m.batch.Submitted().Run)
+			a.cancelRun(m.client, m.batch.Submitted().Run)
 			return 0, err
 		}
 	}
-	return m.close(m.events.broken)
+	return m.close(a.broken)
 }
 
 // isFull reports whether feed has to wait until tasks with files have started or, with -k, until an earlier task has
@@ -233,7 +220,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 	t := e.Result
 	var notes []string
 	var err error
-	if m.files != nil && !cancelled(t) {
+	if len(m.o.outputs)+len(m.o.each.results) > 0 && !cancelled(t) {
 		m.mu.Unlock() // large files take long, and feed goes on meanwhile
 		notes, err = writeResults(ctx, m.client, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
 		m.mu.Lock()
@@ -269,13 +256,14 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 	if exitStatus(t) != exitOK {
 		m.summary.add(failedInput(&job.mapInput), label, causeOf(t))
 	}
-	if !m.halted && m.o.halt.isReached(m.tally.bad, m.ended) {
-		m.halt()
-	}
+	m.haltIfReached()
 }
 
-// halt stops the tasks: all of them, or those that have not started.
-func (m *mapper) halt() {
+// haltIfReached stops the tasks when the condition of -halt has become true: all of them, or those that have not started.
+func (m *mapper) haltIfReached() {
+	if m.halted || !m.o.halt.isReached(m.tally.bad, m.ended) {
+		return
+	}
 	m.halted = true
 	m.stopFeeding()
 	m.wg.Go(func() {
@@ -325,24 +313,21 @@ func (m *mapper) close(broken error) (int, error) {
 	for _, l := range m.summary.lines() {
 		m.out.note("%s", l)
 	}
-	if m.stop.signalled() || broken != nil && !errors.Is(broken, io.EOF) {
+	if errors.Is(broken, io.EOF) {
+		broken = nil
+	}
+	if m.stop.signalled() || broken != nil {
 		m.out.note("%s", m.stopped())
 	}
 	if m.halted {
 		m.out.note("%s", m.o.halt.explanation(m.tally.bad, m.ended))
 	}
 	m.out.flush() // standard error; a failure cannot be reported anywhere
-	switch {
+	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
 	case m.stop.signalled():
 		return exitCancelled, nil
-	case broken != nil && !errors.Is(broken, io.EOF):
-		return 0, broken
-	case m.refused != nil:
-		return 0, m.refused
-	case m.inputErr != nil:
-		return 0, m.inputErr
-	case m.failed != nil:
-		return 0, m.failed
+	case err != nil:
+		return 0, err
 	case len(m.openJobs) > 0 && !m.halted && m.tally.cancelled == 0:
 		return 0, errors.New("the agent hung up; the running tasks are cancelled")
 	case m.halted && m.o.halt.what == "success":

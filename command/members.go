@@ -32,18 +32,15 @@ type membersOptions struct {
 	local    localOptions
 }
 
-func membersFlags(o *membersOptions) *flagSet {
+func membersFlags(o *membersOptions, f *flagSet) {
 	o.wait = 3 * time.Second
-	f := newFlags(true)
-	f.group("Options")
 	f.add(funcValue(func(s string) (err error) { o.where, err = query.Compile(s); return err }), "where", "only members that match `EXPR`, see: scagent help query")
-	f.choices(&o.roles, "role", "only members with one of the roles `ROLE,…`", roleNames...)
-	f.choices(&o.statuses, "status", "only members with one of the statuses `STATUS,…`", "alive", "suspect", "failed", "left", "external")
+	f.words(&o.roles, "role", "only members with one of the roles `ROLE,…`", roleNames...)
+	f.words(&o.statuses, "status", "only members with one of the statuses `STATUS,…`", "alive", "suspect", "failed", "left", "external")
 	f.boolean(&o.watch, "watch", "print the list again when it changes, until ^C")
 	o.common.define(f)
 	o.local.define(f)
 	f.duration(&o.wait, "wait", "look for other members for up to `DURATION`")
-	return f
 }
 
 // runMembers lists the members of the pool.
@@ -65,10 +62,9 @@ func listMembers(ctx context.Context, e *Env, o *membersOptions) error {
 	}
 	defer leave()
 	temporary := cl.Addr() == client.ThisProcess // the agent ends with this command, so it is not listed
-	if temporary && !o.quiet {
-		e.note("no agent runs here; this command joined the pool for a moment")
+	if temporary {
+		e.inform("no agent runs here; this command joined the pool for a moment")
 	}
-	tick := time.Tick(watchEvery)
 	for last := ""; ; {
 		members, err := cl.Members(ctx)
 		if err != nil {
@@ -94,10 +90,8 @@ func listMembers(ctx context.Context, e *Env, o *membersOptions) error {
 		if !o.watch {
 			return nil
 		}
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := sleep(ctx, watchEvery); err != nil {
+			return err
 		}
 	}
 }

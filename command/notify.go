@@ -7,7 +7,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -121,15 +120,11 @@ func (p *agentProcess) notifyUp(ctx context.Context, joins bool) {
 func (p *agentProcess) awaitJoin(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, joinPatience)
 	defer cancel()
-	tick := time.Tick(joinPoll)
 	for ctx.Err() == nil {
 		if c := p.agent.Info().Counters; c["gossip_joins"]+c["gossip_join_errors"] > 0 {
 			return
 		}
-		select {
-		case <-tick:
-		case <-ctx.Done():
-		}
+		sleep(ctx, joinPoll)
 	}
 }
 
@@ -138,14 +133,8 @@ func (p *agentProcess) startNotifying() (stop func()) {
 	if p.manager == nil {
 		return func() {}
 	}
-	ctx, cancel := context.WithCancel(context.Background())
 	joins := len(p.options.Join) > 0 // read here, because a reload changes the options
-	var wg sync.WaitGroup
-	wg.Go(func() { p.notifyUp(ctx, joins) })
-	return func() {
-		cancel()
-		wg.Wait()
-	}
+	return background(context.Background(), func(ctx context.Context) { p.notifyUp(ctx, joins) })
 }
 
 // notifyStopping reports to the manager that the agent ends, and how long that may last.

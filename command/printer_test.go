@@ -23,7 +23,7 @@ func play(t *testing.T, args string, several, color bool, events ...string) (std
 		t.Fatal(err)
 	}
 	c := newConsole("")
-	s := newStreams(&c.Env, false)
+	s := newStreams(&c.Env)
 	p := newPrinter(o, several, color, s)
 	for _, line := range events {
 		var label, kind string
@@ -162,7 +162,7 @@ func (o order) Write(p []byte) (int, error) {
 
 func TestStreamsKeepTheirOrder(t *testing.T) {
 	var log []string
-	s := newStreams(&Env{Stdout: order{&log, "1", nil}, Stderr: order{&log, "2", nil}}, false)
+	s := newStreams(&Env{Stdout: order{&log, "1", nil}, Stderr: order{&log, "2", nil}})
 	s.writerOf(stdout).WriteString("a")
 	s.writerOf(stdout).WriteString("b")
 	s.writerOf(stderr).WriteString("c")
@@ -174,7 +174,7 @@ func TestStreamsKeepTheirOrder(t *testing.T) {
 
 func TestStreamsReturnEarlierWriteError(t *testing.T) {
 	var log []string
-	s := newStreams(&Env{Stdout: order{&log, "1", syscall.EPIPE}, Stderr: order{&log, "2", syscall.EPIPE}}, false)
+	s := newStreams(&Env{Stdout: order{&log, "1", syscall.EPIPE}, Stderr: order{&log, "2", syscall.EPIPE}})
 	s.writerOf(stderr).WriteString("a")
 	if err := s.flush(); err != nil {
 		t.Errorf("flush with a closed stderr = %v, want nil", err)
@@ -214,7 +214,7 @@ func TestNamesAfterCarriageReturns(t *testing.T) {
 		"a\n": "n: a\n", "\r50%\n": "\rn: 50%\n", "1%\r2%\r\n": "n: 1%\rn: 2%\r\n", "\r\n": "n: \r\n", "dos\r\n": "n: dos\r\n",
 	} {
 		con := newConsole("")
-		s := newStreams(&con.Env, false)
+		s := newStreams(&con.Env)
 		p := &linePrinter{s: s, prefix: true, tasks: map[int]*partials{}}
 		p.printOutput("n", 0, stdout, []byte(line))
 		s.flush()

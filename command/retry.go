@@ -8,9 +8,8 @@ import (
 )
 
 // retryFlags defines the flags of submit that retry has too. The operands in o are the new command.
-func retryFlags(o *submitOptions) *flagSet {
+func retryFlags(o *submitOptions, f *flagSet) {
 	o.defaults()
-	f := newFlags(true)
 	f.rest = &o.operands
 	f.group("Options that replace those of the run")
 	o.howFlags(f)
@@ -21,7 +20,6 @@ func retryFlags(o *submitOptions) *flagSet {
 		}
 		return o.options.Validate()
 	}
-	return f
 }
 
 // runRetry runs the tasks of runs that did not succeed once more.

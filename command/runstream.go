@@ -28,34 +28,24 @@ const (
 type readAhead struct {
 	stop   func() error         // ends the stream
 	events chan api.StreamEvent // closed after the last event
-	quit   chan struct{}        // closed by close
 	broken error                // of next; read it after events is closed
 }
 
 // startReading reads events with next until that fails. stop must make next fail.
 func startReading(next func() (api.StreamEvent, error), stop func() error) *readAhead {
-	a := &readAhead{stop: stop, events: make(chan api.StreamEvent, maxWaitingEvents), quit: make(chan struct{})}
+	a := &readAhead{stop: stop, events: make(chan api.StreamEvent, maxWaitingEvents)}
 	go func() {
 		defer close(a.events)
-		a.broken = pump(next, a.events, a.quit)
+		for {
+			e, err := next()
+			if err != nil {
+				a.broken = err
+				return
+			}
+			a.events <- e
+		}
 	}()
 	return a
-}
-
-// pump sends the values of next to a channel until next fails, and returns its error. It returns nil when quit
-// is closed.
-func pump[T any](next func() (T, error), to chan<- T, quit <-chan struct{}) error {
-	for {
-		v, err := next()
-		if err != nil {
-			return err
-		}
-		select {
-		case to <- v:
-		case <-quit:
-			return nil
-		}
-	}
 }
 
 // printAll calls event with every event. Output of events that arrive together is written
@@ -89,7 +79,6 @@ func (a *readAhead) cancelRun(c *client.Client, run tasks.ID) {
 
 // close ends the stream and waits for the reader.
 func (a *readAhead) close() {
-	close(a.quit)
 	a.stop()
 	for range a.events {
 	}
@@ -150,10 +139,8 @@ func (r *runStream) reopen(ctx context.Context, broken error) error {
 		r.since = time.Now()
 	}
 	for {
-		select {
-		case <-time.After(r.pause):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := sleep(ctx, r.pause); err != nil {
+			return err
 		}
 		r.pause = min(max(2*r.pause, 50*time.Millisecond), time.Second)
 		s, err := r.open(ctx, r.id)

@@ -23,13 +23,10 @@ type secretOptions struct {
 	now  bool
 }
 
-func secretFlags(o *secretOptions) *flagSet {
-	f := newFlags(true)
-	f.group("Options")
+func secretFlags(o *secretOptions, f *flagSet) {
 	f.boolean(&o.now, "now", "with rotate: reject the old secret at once; then you must copy the new one to all nodes")
 	f.str(&o.file, "secret-file", "`FILE` with the secret (default: $SCAGENT_SECRET_FILE, else "+secret.DefaultPath(os.Getenv)+")")
 	f.finish = func(operands []string) error { return checkSecretOperands(operands, o.now) }
-	return f
 }
 
 // checkSecretOperands validates the operands of secret.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/invite"
@@ -21,9 +22,7 @@ func (o *common) report(e *Env, v any, format string, a ...any) error {
 	if o.json {
 		return e.writeJSON(v)
 	}
-	if !o.quiet {
-		e.note(format, a...)
-	}
+	e.inform(format, a...)
 	return nil
 }
 
@@ -51,9 +50,7 @@ type joinPoolOptions struct {
 	invited bool // the operand is an invitation, or - for one on standard input
 }
 
-func joinFlags(o *joinPoolOptions) *flagSet {
-	f := newFlags(true)
-	f.group("Options")
+func joinFlags(o *joinPoolOptions, f *flagSet) {
 	f.boolean(&o.now, "now", "with a CODE: interrupt running tasks, which otherwise end first")
 	o.common.define(f)
 	f.finish = func(operands []string) error {
@@ -68,7 +65,6 @@ func joinFlags(o *joinPoolOptions) *flagSet {
 		}
 		return nil
 	}
-	return f
 }
 
 // runJoin makes the agent join a pool.
@@ -227,6 +223,6 @@ func runVersion(e *Env, asJSON *bool, _ []string) (int, error) {
 		Go      string `json:"go"`
 		OS      string `json:"os"`
 		Arch    string `json:"arch"`
-	}{agentVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH}
+	}{agent.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH}
 	return exitOK, e.print(*asJSON, v, fmt.Sprintf("scagent %s (%s, %s/%s)\n", v.Version, v.Go, v.OS, v.Arch))
 }

@@ -22,7 +22,7 @@ func livePipe(t *testing.T, ended bool) (p *packer, task *tasks.Task, w *os.File
 	if ended {
 		w.Close()
 	}
-	p, task = newPacker(nil), &tasks.Task{}
+	p, task = newPacker(func(string) {}), &tasks.Task{}
 	if err := p.packStdin(r, task); err != nil {
 		t.Fatal(err)
 	}

@@ -31,8 +31,8 @@ type streams struct {
 	killed bool
 }
 
-func newStreams(e *Env, quiet bool) *streams {
-	s := &streams{quiet: quiet}
+func newStreams(e *Env) *streams {
+	s := &streams{quiet: e.quiet}
 	s.out = bufio.NewWriterSize(&shown{e.Stdout, &s.open, e.Terminal}, 64<<10)
 	s.err = bufio.NewWriterSize(&shown{e.Stderr, &s.open, e.ErrTerminal}, 16<<10)
 	s.last = s.out

@@ -12,66 +12,91 @@ import (
 
 // runSubmit runs a task on workers and waits for it.
 func runSubmit(e *Env, o *submitOptions, _ []string) (int, error) {
-	p := newPacker(e.noteUnless(o.quiet))
+	p := newPacker(e.informOf)
 	req, err := o.request(e.Stdin, p)
 	if err != nil {
 		return 0, err
 	}
-	return interruptibly(e, o.quiet, func(ctx context.Context, stop *interrupter) (int, error) {
-		return sendRequest(ctx, e, o, stop, p, req)
+	return withSender(e, o, p, func(ctx context.Context, s *sender) (int, error) {
+		if o.dryRun {
+			return exitOK, dryRun(ctx, e, o, s.client, req)
+		}
+		return s.sendRequest(ctx, o, req)
+	})
+}
+
+// sender is what submit and map need to submit a run and to print its events.
+type sender struct {
+	env    *Env
+	client *client.Client
+	stop   *interrupter
+	packer *packer // has the contents that all tasks share
+	out    *streams
+	hint   hinter
+}
+
+// withSender calls send with a sender that uses this host's agent or, where none runs, an agent that it
+// starts for that time. Unless this is a dry run, the agent has the contents of p by then.
+func withSender(e *Env, o *submitOptions, p *packer, send func(context.Context, *sender) (int, error)) (int, error) {
+	l := localStart{localOptions: o.local, wait: o.options.WaitWorkers}
+	if o.target.Several() || o.atOnceShare > 0 {
+		l.settle = settleTime // half a list of members would miss workers and their slots
+	}
+	if o.detach {
+		l.refuse = errors.New("-detach needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
+	}
+	return interruptibly(e, func(ctx context.Context, stop *interrupter) (int, error) {
+		c, leave, err := connectOrStart(ctx, e, &o.common, &l)
+		if err != nil {
+			return 0, err
+		}
+		defer leave()
+		c.Notify()
+		defer p.dropUploads(c)
+		if !o.dryRun {
+			if err := p.sendUploads(ctx, c); err != nil {
+				return 0, err
+			}
+		}
+		return send(ctx, &sender{e, c, stop, p, newStreams(e), hinter{said: e.quiet}})
 	})
 }
 
 // sendRequest submits the task, and follows it unless it is detached.
-func sendRequest(ctx context.Context, e *Env, o *submitOptions, stop *interrupter, p *packer, req *api.SubmitRequest) (int, error) {
-	c, leave, err := submitter(ctx, e, o)
-	if err != nil {
-		return 0, err
-	}
-	defer leave()
-	if o.dryRun {
-		return dryRun(ctx, e, o, c, req)
-	}
-	defer p.dropUploads(c)
-	if err := p.sendUploads(ctx, c); err != nil {
-		return 0, err
-	}
-	if !stop.submitting(c) {
+func (s *sender) sendRequest(ctx context.Context, o *submitOptions, req *api.SubmitRequest) (int, error) {
+	if !s.stop.submitting(s.client) {
 		return 0, errInterrupted
 	}
-	defer p.stdin.sendRest(ctx, c)()
-	note := e.noteUnless(o.quiet)
-	if o.detach {
-		req.Unmatched = true
-	}
+	defer s.packer.stdin.sendRest(ctx, s.client)()
+	req.Unmatched = req.Unmatched || o.detach
+	var run api.Submitted
 	var stream *client.Stream // nil with -detach
-	s, err := awaitWorkers(stop, note, req, func(r api.SubmitRequest) (s api.Submitted, err error) {
+	err := s.awaitWorkers(req, func(r api.SubmitRequest) (err error) {
 		if o.detach {
-			return c.Submit(ctx, r)
+			run, err = s.client.Submit(ctx, r)
+		} else if stream, err = s.client.SubmitFollow(ctx, r); err == nil {
+			run = stream.Submitted()
 		}
-		if stream, err = c.SubmitFollow(ctx, r); err == nil {
-			s = stream.Submitted()
-		}
-		return s, err
+		return err
 	})
-	if err != nil {
-		return 0, err
-	}
 	switch {
+	case err != nil:
+		return 0, err
 	case !o.detach:
-		stop.submitted(s.Run)
-		p.dropUploads(c)
-	case stop.signalled():
-		stop.submitted(s.Run)
+		s.stop.submitted(run.Run)
+		s.packer.dropUploads(s.client)
+	case s.stop.signalled():
+		s.stop.submitted(run.Run)
 		return exitCancelled, nil
 	}
-	for _, w := range s.Missing { // they would be targets if they had not failed or left
-		note(w.Text)
+	for _, w := range run.Missing { // they would be targets if they had not failed or left
+		s.env.informOf(w.Text)
 	}
 	if o.detach {
-		return exitOK, printSubmitted(e, o, &s)
+		return exitOK, printSubmitted(s.env, o, &run)
 	}
-	return newFollower(e, o, c, stop, stream).run(ctx)
+	f := &follower{sender: s, o: o, labels: newLabels(&run), printer: newPrinter(o, run.Several, s.env.color(), s.out), endings: endings{several: run.Several}}
+	return f.run(ctx, stream)
 }
 
 const (
@@ -85,14 +110,14 @@ const (
 
 // awaitWorkers calls submit until there are workers, or the wait for them is over. The requests are short,
 // because a signal ends the wait only between two of them: after an aborted request, the caller could not know
-// whether a run was submitted. note receives, once, the reason why the command waits.
-func awaitWorkers(stop *interrupter, note func(string), req *api.SubmitRequest, submit func(api.SubmitRequest) (api.Submitted, error)) (api.Submitted, error) {
+// whether a run was submitted. A message says once why the command waits.
+func (s *sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequest) error) error {
 	wait := tasks.DefaultOptions().WaitWorkers
-	if s := req.Options.WaitWorkersSeconds; s != nil {
-		if *s < 0 {
+	if seconds := req.Options.WaitWorkersSeconds; seconds != nil {
+		if *seconds < 0 {
 			return submit(*req) // the agent rejects it
 		}
-		wait = time.Duration(min(*s, maxWaitSeconds) * float64(time.Second))
+		wait = time.Duration(min(*seconds, maxWaitSeconds) * float64(time.Second))
 	}
 	if wait == tasks.DetachedWait { // the agent waits; only a target such as -all needs workers now
 		wait = tasks.DefaultOptions().WaitWorkers
@@ -102,60 +127,38 @@ func awaitWorkers(stop *interrupter, note func(string), req *api.SubmitRequest, 
 		left := wait - time.Since(start)
 		r := *req
 		r.Wait = max(1, min(left, waitSlice))
-		s, err := submit(r)
-		if err == nil || left <= waitSlice || !hasCode(err, api.CodeNoMatch) || stop.signalled() {
-			return s, err
+		err := submit(r)
+		if err == nil || left <= waitSlice || !hasCode(err, api.CodeNoMatch) || s.stop.signalled() {
+			return err
 		}
 		if !said && time.Since(start) >= waitUnsaid {
 			said = true
-			note("waiting: " + err.Error())
+			s.env.informOf("waiting: " + err.Error())
 		}
 	}
-}
-
-// submitter returns the client of this host's agent or, where none runs, of an agent that it
-// starts. leave ends that agent.
-func submitter(ctx context.Context, e *Env, o *submitOptions) (c *client.Client, leave func(), err error) {
-	l := localStart{localOptions: o.local, wait: o.options.WaitWorkers}
-	if o.target.Several() || o.atOnceShare > 0 {
-		l.settle = settleTime // half a list of members would miss workers and their slots
-	}
-	if o.detach {
-		l.refuse = errors.New("-detach needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
-	}
-	if c, leave, err = connectOrStart(ctx, e, &o.common, &l); err == nil {
-		c.Notify()
-	}
-	return c, leave, err
 }
 
 func printSubmitted(e *Env, o *submitOptions, s *api.Submitted) error {
-	if o.json {
-		return e.writeJSON(s)
-	}
+	id := s.Run
 	if !s.Several && len(s.Tasks) == 1 {
-		return e.write(s.Tasks[0].ID.String() + "\n")
+		id = s.Tasks[0].ID
 	}
-	return e.write(s.Run.String() + "\n")
+	return e.print(o.json, s, id.String()+"\n")
 }
 
 // dryRun prints which workers would get the task.
-func dryRun(ctx context.Context, e *Env, o *submitOptions, c *client.Client, req *api.SubmitRequest) (int, error) {
+func dryRun(ctx context.Context, e *Env, o *submitOptions, c *client.Client, req *api.SubmitRequest) error {
 	d, err := c.DryRun(ctx, *req)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	if o.json || o.jsonStream {
-		e.writeJSON(d)
-	} else {
-		t := table{{"NAME", "TAKES", "WHY"}}
-		for _, w := range d.Workers {
-			t = append(t, []string{w.Name, yesNo(w.Takes), w.Why})
-		}
-		e.write(t.String())
+	t := table{{"NAME", "TAKES", "WHY"}}
+	for _, w := range d.Workers {
+		t = append(t, []string{w.Name, yesNo(w.Takes), w.Why})
 	}
+	e.print(o.json || o.jsonStream, d, t.String())
 	if d.Error != nil {
-		return 0, d.Error
+		return d.Error
 	}
-	return exitOK, nil
+	return nil
 }

@@ -71,9 +71,9 @@ func (o *submitOptions) defaults() {
 	o.links, o.outDir, o.env = "keep", ".", map[string]string{}
 }
 
-func submitFlags(o *submitOptions) *flagSet {
+func submitFlags(o *submitOptions, f *flagSet) {
 	o.defaults()
-	f := newFlags(false)
+	f.mixed = false
 
 	f.group("What to run, instead of a command")
 	f.str(&o.shell, "shell", "run `LINE` with the worker's shell")
@@ -127,7 +127,6 @@ func submitFlags(o *submitOptions) *flagSet {
 		o.operands = operands
 		return cmp.Or(o.checkKind(), o.checkRest())
 	}
-	return f
 }
 
 // detachFlag defines -detach.

@@ -25,7 +25,7 @@ func requestOf(t *testing.T, stdin string, args ...string) (*api.SubmitRequest, 
 	if err != nil {
 		return nil, nil, err
 	}
-	p := newPacker(nil)
+	p := newPacker(func(string) {})
 	r, err := o.request(strings.NewReader(stdin), p)
 	return r, p, err
 }

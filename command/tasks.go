@@ -23,11 +23,9 @@ type tasksOptions struct {
 	after  string // an id, or the end of one; empty: list the newest tasks
 }
 
-func tasksFlags(o *tasksOptions) *flagSet {
+func tasksFlags(o *tasksOptions, f *flagSet) {
 	o.limit = 50
-	f := newFlags(true)
-	f.group("Options")
-	f.choices(&o.states, "state", "list only tasks in one of the states `STATE,…`: queued, running, done, failed, cancelled, lost", convert[string](states)...)
+	f.words(&o.states, "state", "list only tasks in one of the states `STATE,…`: queued, running, done, failed, cancelled, lost", convert[string](states)...)
 	f.integer(&o.limit, "limit", "list at most `N` tasks or runs: the newest, or with -after the first")
 	f.add(funcValue(func(s string) error {
 		o.after = s
@@ -40,11 +38,13 @@ func tasksFlags(o *tasksOptions) *flagSet {
 		}
 		return noOperands(operands)
 	}
-	return f
 }
 
 // states are in the order in which a task goes through them.
 var states = []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
+
+// listCut says that a list is not complete.
+const listCut = "there are more than these %d %s; -limit shows more"
 
 // runTasks lists runs or tasks.
 func runTasks(ctx context.Context, e *Env, cl *client.Client, o *tasksOptions, _ []string) (int, error) {
@@ -53,7 +53,7 @@ func runTasks(ctx context.Context, e *Env, cl *client.Client, o *tasksOptions, _
 	if len(runs) > o.limit {
 		ended := slices.IndexFunc(runs, func(r api.RunSummary) bool { return r.FinishedAt != nil })
 		runs = slices.Delete(runs, max(0, ended), max(0, ended)+1)
-		o.noteCut(e, "run", "runs")
+		e.inform(listCut, o.limit, plural(o.limit, "run", "runs"))
 	}
 	if err == nil && !known {
 		list, err = o.selectTasks(ctx, cl)
@@ -64,7 +64,7 @@ func runTasks(ctx context.Context, e *Env, cl *client.Client, o *tasksOptions, _
 			last = max(0, slices.IndexFunc(list, func(t api.TaskStatus) bool { return t.State.Final() }))
 		}
 		list = slices.Delete(list, last, last+1)
-		o.noteCut(e, "task", "tasks")
+		e.inform(listCut, o.limit, plural(o.limit, "task", "tasks"))
 	}
 	switch {
 	case err != nil:
@@ -87,13 +87,6 @@ func runTasks(ctx context.Context, e *Env, cl *client.Client, o *tasksOptions, _
 
 // request returns how many tasks or runs the agent is asked for. One more than the limit shows that the list is cut.
 func (o *tasksOptions) request() int { return min(o.limit+1, maxListed) }
-
-// noteCut says that the list is not complete.
-func (o *tasksOptions) noteCut(e *Env, one, several string) {
-	if !o.quiet {
-		e.note("there are more than these %d %s; -limit shows more", o.limit, plural(o.limit, one, several))
-	}
-}
 
 // explainTasks prints messages: that the list is empty, and that the agent has queued tasks on disk that it
 // does not run, and thus does not list.

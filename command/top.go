@@ -8,11 +8,9 @@ import (
 	"github.com/scagent/scagent/command/top"
 )
 
-func topFlags(o *common) *flagSet {
-	f := newFlags(true)
+func topFlags(o *common, f *flagSet) {
 	f.others = map[string]string{"json": "scagent members -json or scagent tasks -json"}
 	o.defineAddr(f)
-	return f
 }
 
 // runTop shows the pool in the terminal.

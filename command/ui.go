@@ -24,14 +24,11 @@ type uiOptions struct {
 	http   string
 }
 
-func uiFlags(o *uiOptions) *flagSet {
+func uiFlags(o *uiOptions, f *flagSet) {
 	o.http = "127.0.0.1:0"
-	f := newFlags(true)
-	f.group("Options")
 	f.boolean(&o.noOpen, "no-open", "print the address without opening it")
 	f.str(&o.http, "http", "serve the page at `ADDRESS`, 127.0.0.1:PORT; port 0 means any free port")
 	o.common.define(f)
-	return f
 }
 
 // runUI prints the address of the agent's web page, and serves the page if the agent does not.
@@ -79,8 +76,8 @@ func showPage(e *Env, o *uiOptions, address newAddress) error {
 	if err := e.write(url + "\n"); err != nil || o.noOpen {
 		return err
 	}
-	if err := openPage(e, address); err != nil && !o.quiet {
-		e.note("%v; open the address in a browser of this host within a minute", err)
+	if err := openPage(e, address); err != nil {
+		e.inform("%v; open the address in a browser of this host within a minute", err)
 	}
 	return nil
 }
@@ -127,9 +124,7 @@ func servePage(ctx context.Context, e *Env, o *uiOptions, cl *client.Client) err
 	if err := showPage(e, o, s.address); err != nil {
 		return err
 	}
-	if !o.quiet {
-		e.note("serving the page until ^C")
-	}
+	e.inform("serving the page until ^C")
 	<-ctx.Done()
 	return nil
 }

@@ -24,13 +24,10 @@ type waitOptions struct {
 	timeout time.Duration // 0: none
 }
 
-func waitFlags(o *waitOptions) *flagSet {
-	f := newFlags(true)
-	f.group("Options")
+func waitFlags(o *waitOptions, f *flagSet) {
 	f.duration(&o.timeout, "timeout", "wait at most `DURATION` (default: no limit)")
 	o.common.define(f)
 	f.finish = checkIDs
-	return f
 }
 
 // runWait waits for tasks.
@@ -39,7 +36,7 @@ func runWait(ctx context.Context, e *Env, cl *client.Client, o *waitOptions, ope
 	if err != nil {
 		return 0, err
 	}
-	w := &waiter{env: e, o: o, client: cl, out: newStreams(e, o.quiet), endings: endings{several: len(ids) > 1}, ended: map[tasks.ID]bool{}}
+	w := &waiter{env: e, o: o, client: cl, out: newStreams(e), endings: endings{several: len(ids) > 1}, ended: map[tasks.ID]bool{}}
 	if o.json {
 		w.printer = &jsonPrinter{json.NewEncoder(w.out.out), false}
 	}
