@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/logutils"
+
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/doctor"
@@ -46,10 +48,6 @@ func runAgent(e *Env, args []string) (int, error) {
 	defer output.close()
 	e.Stderr = output
 	logger, filter := newAgentLogger(output, o)
-	cfg, err := agentConfig(o, logger, e.Getenv)
-	if err != nil {
-		return e.fail(err), nil // printed here, because output is closed on return
-	}
 	agent.TuneHeap()
 	p := &agentProcess{env: e, logger: logger, filter: filter, options: o,
 		terminal:    e.HangsUp != nil && e.HangsUp(),
@@ -57,18 +55,12 @@ func runAgent(e *Env, args []string) (int, error) {
 		manager: newServiceManager(e.Getenv, func(err error) {
 			logger.Printf("[WARN] agent: cannot notify the service manager: err=%q", err)
 		})}
-	for {
-		again, err := p.run(cfg, signals)
-		if again && err == nil {
-			cfg, err = agentConfig(p.options, logger, e.Getenv) // it finds the new secret
-		}
-		if err != nil {
-			return e.fail(err), nil
-		}
-		if !again {
-			return exitOK, nil
+	for again := true; again; {
+		if again, err = p.run(signals); err != nil {
+			return e.fail(err), nil // printed here, because output is closed on return
 		}
 	}
+	return exitOK, nil
 }
 
 // runningAgent is the part of agent.Agent that an agentProcess uses.
@@ -105,7 +97,11 @@ type agentProcess struct {
 
 // run runs an agent until a signal or a client stops it. again reports that the agent must
 // start again, with another identity or a new secret.
-func (p *agentProcess) run(cfg agent.Config, signals <-chan os.Signal) (again bool, err error) {
+func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
+	cfg, err := agentConfig(p.options, p.logger, p.env.Getenv) // it finds a new secret
+	if err != nil {
+		return false, err
+	}
 	a, err := agent.New(cfg)
 	if err != nil {
 		return false, err
@@ -291,10 +287,7 @@ func (p *agentProcess) reloadConfig() {
 		p.logger.Printf("[ERR] agent: configuration not read again, the old one stays: err=%q", err)
 		return
 	}
-	if len(changed) == 0 {
-		changed = []string{"nothing"}
-	}
-	p.logger.Printf("[INFO] agent: configuration read again: changed=%s", strings.Join(changed, ","))
+	p.logger.Printf("[INFO] agent: configuration read again: changed=%s", cmp.Or(strings.Join(changed, ","), "nothing"))
 	if len(waiting) > 0 {
 		p.logger.Printf("[WARN] agent: the configuration has changes that need a restart of the agent: keys=%s", strings.Join(waiting, ","))
 	}
@@ -303,10 +296,8 @@ func (p *agentProcess) reloadConfig() {
 // applyChanges applies the differences between o and the options in force. It returns the keys that
 // changed, and those that need a restart.
 func (p *agentProcess) applyChanges(o *agentOptions) (changed, waiting []string, err error) {
-	was, now := maps.Clone(p.options.inForce), o.values()
-	if was == nil {
-		was = p.options.values()
-	}
+	was, now := p.options.values(), o.values()
+	maps.Copy(was, p.options.inForce)
 	differs := func(key string) bool { return was[key] != now[key] }
 	var applied []tunable
 	for _, t := range tunables {
@@ -320,8 +311,6 @@ func (p *agentProcess) applyChanges(o *agentOptions) (changed, waiting []string,
 			return nil, nil, err
 		}
 		applied = append(applied, t)
-	}
-	for _, t := range applied {
 		for _, key := range t.keys {
 			if differs(key) {
 				changed = append(changed, key)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log"
@@ -127,9 +128,7 @@ func agentConfig(o *agentOptions, logger *log.Logger, getenv func(string) string
 	if len(o.allow) > 0 {
 		o.Policy.Kinds = convert[tasks.Kind](o.allow)
 	}
-	if o.runAs != "" {
-		o.Policy.RunAs = o.runAs
-	}
+	o.Policy.RunAs = cmp.Or(o.runAs, o.Policy.RunAs)
 	if o.tlsCA+o.tlsCert+o.tlsKey != "" {
 		if o.PKI, err = secret.LoadPKI(o.tlsCA, o.tlsCert, o.tlsKey); err != nil {
 			return cfg, err

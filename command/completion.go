@@ -134,23 +134,27 @@ func (e *Env) complete(words []string) []candidate {
 		}
 		return nil
 	})
+	runs := strings.Contains(page.Usage, "COMMAND [ARG") // the operands are another command line
+	dashes := slices.Contains(before, "--")
 	var open noValueError
 	switch {
 	case errors.As(err, &open): // the last word is its value
 		return ask.completeValue(name, optionOf(open.Flag), "", last)
-	case runsCommand(&page) && len(operands) > 0 || slices.Contains(before, "--"):
-		return completeCommand(&page, len(operands))
+	case runs && len(operands) == 0 && (dashes || !strings.HasPrefix(last, "-")):
+		return shellCommands
+	case runs && len(operands) > 0 || dashes:
+		return shellFiles
+	case !strings.HasPrefix(last, "-"):
+		return ask.completeOperand(name, &page, len(operands), last)
 	}
-	if len(last) > 0 && last[0] == '-' {
-		if head, value, ok := strings.Cut(last, "="); ok {
-			if o, known := page.option(strings.TrimLeft(head, "-")); known {
-				return ask.completeValue(name, o, head+"=", value)
-			}
-			return nil
-		}
+	head, value, joined := strings.Cut(last, "=")
+	if !joined {
 		return options(&page, last)
 	}
-	return ask.completeOperand(name, &page, len(operands), last)
+	if fl := page.Flags.fs.Lookup(strings.TrimLeft(head, "-")); fl != nil {
+		return ask.completeValue(name, optionOf(fl), head+"=", value)
+	}
+	return nil
 }
 
 func commandCandidates() []candidate {
@@ -170,19 +174,6 @@ func options(m *manual, last string) []candidate {
 		}
 	}
 	return list
-}
-
-// runsCommand reports whether the operands of a command are another command line.
-func runsCommand(m *manual) bool {
-	return strings.Contains(m.Usage, "COMMAND [ARG")
-}
-
-// completeCommand completes a word of the command for the worker, after n other words.
-func completeCommand(m *manual, n int) []candidate {
-	if n == 0 && runsCommand(m) {
-		return shellCommands
-	}
-	return shellFiles
 }
 
 // completionTimeout bounds the answer of the agent, for which the user waits.
@@ -265,8 +256,6 @@ func (a *agentValues) completeOperand(name string, m *manual, n int, last string
 		return list
 	case name == "data":
 		return a.dataKeys(true, "", "=")
-	case runsCommand(m):
-		return completeCommand(m, n)
 	case n == 0 && len(m.words()) > 0:
 		return candidatesOf(m.words()...)
 	case slices.ContainsFunc(strings.Fields(m.Usage), func(w string) bool { return w == "ID" || w == "ID…" }):

@@ -53,16 +53,7 @@ func parseAgent(args []string, getenv func(string) string) (*agentOptions, error
 	if err != nil {
 		return nil, fmt.Errorf("-config: %w", err)
 	}
-	try := func(files settings) error {
-		if o, err = parseGiven(args, getenv); err != nil {
-			return err
-		}
-		return o.apply(files)
-	}
-	if err := try(files); err != nil {
-		return nil, files.findCause(err, try)
-	}
-	return o, nil
+	return files.explained(func(files settings) (*agentOptions, error) { return files.options(args, getenv) })
 }
 
 // parseGiven reads arguments and environment.
@@ -91,40 +82,44 @@ func envName(flag string) string {
 	return "SCAGENT_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// apply adds the settings of files to the options, and checks the result.
-func (o *agentOptions) apply(files settings) error {
-	for _, name := range slices.Sorted(maps.Keys(files)) {
+// options returns the checked options from arguments, environment and these settings.
+func (all settings) options(args []string, getenv func(string) string) (*agentOptions, error) {
+	o, err := parseGiven(args, getenv)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if o.from[name] != "" {
 			continue
 		}
-		o.from[name] = "file " + files[name].file
-		if err := o.flags.setJSON(name, files[name]); err != nil {
-			return &settingError{name, err.Error()}
+		o.from[name] = "file " + all[name].file
+		if err := o.flags.setJSON(name, all[name]); err != nil {
+			return nil, &settingError{name, err.Error()}
 		}
 	}
-	return o.check()
+	return o, o.check()
 }
 
-// findCause finds the setting that causes err, and returns an error that names its file and line. try must
-// return err with all settings. The cause is the setting without which try no longer returns err. If there
-// is none, findCause returns err.
-func (all settings) findCause(err error, try func(settings) error) error {
-	if errors.As(err, new(*settingError)) {
-		return err
+// explained returns the result of try for all settings. If that is an error, explained adds the file and the line of its
+// cause: the setting without which try no longer returns this error, if there is one.
+func (all settings) explained(try func(settings) (*agentOptions, error)) (*agentOptions, error) {
+	o, err := try(all)
+	if err == nil || errors.As(err, new(*settingError)) {
+		return o, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		rest := maps.Clone(all)
 		delete(rest, name)
-		if other := try(rest); other != nil && other.Error() == err.Error() {
+		if _, other := try(rest); other != nil && other.Error() == err.Error() {
 			continue
 		}
 		where := all[name].position()
 		if text := strings.TrimPrefix(err.Error(), "-"); strings.HasPrefix(text, name+" ") || strings.HasPrefix(text, name+":") {
 			where = all[name].file
 		}
-		return &settingError{name, where + ": " + err.Error()}
+		return nil, &settingError{name, where + ": " + err.Error()}
 	}
-	return err
+	return nil, err
 }
 
 // defaultConfigPath returns the file that an agent reads without -config:
@@ -192,9 +187,7 @@ func configFiles(path string) ([]string, error) {
 // that begin with _ are comments.
 func (all settings) read(file string, b []byte, names []string) error {
 	dec := json.NewDecoder(bytes.NewReader(b))
-	at := func() string {
-		return fmt.Sprintf("%s:%d", file, 1+bytes.Count(b[:dec.InputOffset()], []byte("\n")))
-	}
+	at := func() string { return fmt.Sprintf("%s:%d", file, textfile.Line(b, int(dec.InputOffset()))) }
 	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
 		return fmt.Errorf("%s: want a JSON object", at())
 	}
@@ -242,17 +235,13 @@ func (f *flagSet) setJSON(name string, s setting) error {
 	value := f.fs.Lookup(name).Value
 	_, isData := value.(*dataValue)
 	_, isList := value.(*listValue)
-	switch first := text[0]; {
+	switch first := text[0]; { // settings.read has checked that the value is JSON
 	case first == '"':
-		if err := json.Unmarshal(s.value, &text); err != nil {
-			return fmt.Errorf("%s: %w", s.position(), err)
-		}
+		json.Unmarshal(s.value, &text)
 	case isData: // any JSON
 	case first == '[' && isList:
 		var list []json.RawMessage
-		if err := json.Unmarshal(s.value, &list); err != nil {
-			return fmt.Errorf("%s: %w", s.position(), err)
-		}
+		json.Unmarshal(s.value, &list)
 		for _, v := range list {
 			if err := f.setJSON(name, setting{s.file, s.key, v}); err != nil {
 				return err
@@ -308,19 +297,15 @@ func checkConfig(e *Env, paths []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	try := func(files settings) error {
-		o, err := parseGiven(nil, getenv)
-		if err == nil {
-			err = o.apply(files)
-		}
+	try := func(files settings) (*agentOptions, error) {
+		o, err := files.options(nil, getenv)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		return o.checkHost(log.New(io.Discard, "", 0), getenv)
+		return o, o.checkHost(log.New(io.Discard, "", 0), getenv)
 	}
 	status := exitOK
-	for err := try(files); err != nil; err = try(files) {
-		err = files.findCause(err, try)
+	for _, err := files.explained(try); err != nil; _, err = files.explained(try) {
 		status = e.fail(err)
 		var fault *settingError
 		if !errors.As(err, &fault) {

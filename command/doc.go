@@ -32,7 +32,7 @@
 // # Submit
 //
 // submitflags.go has the flags of submit. taskspec.go and content.go make the task with its files,
-// and submit.go sends it. runstream.go reads the events of a run, and follow.go handles them for submit. A
+// and the sender of submit.go, which map uses too, sends it. runstream.go reads the events of a run, and follow.go handles them for submit. A
 // printer formats the output (printer.go). outputs.go writes the files that come back, and interrupt.go
 // handles ^C.
 //

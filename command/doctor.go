@@ -70,12 +70,7 @@ func formatDiagnosis(d *api.Diagnosis) string {
 }
 
 // remedy returns the remedy for a finding, with its command.
-func remedy(f *api.Finding) string {
-	if f.Command == "" {
-		return f.Remedy
-	}
-	return f.Remedy + ": " + f.Command
-}
+func remedy(f *api.Finding) string { return joinNonEmpty(": ", f.Remedy, f.Command) }
 
 // lookFor is how long diagnoseAlone waits for another member. A pool sends an announcement about every 3 s.
 const lookFor = 5 * time.Second

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"sync"
 	"syscall"
 	"time"
 
@@ -153,26 +152,6 @@ func onEach(signals <-chan os.Signal, f func(os.Signal)) (end func()) {
 			}
 		}
 	})
-}
-
-// background calls f in a goroutine. end cancels the context of f, and waits until f has returned.
-func background(ctx context.Context, f func(context.Context)) (end func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	wg.Go(func() { f(ctx) })
-	return func() {
-		cancel()
-		wg.Wait()
-	}
-}
-
-// sleep waits for d. If ctx ends earlier, it returns the cause.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return context.Cause(ctx)
 }
 
 // connect finds the agent that a command uses.

@@ -152,7 +152,7 @@ func requestEvent(ctx context.Context, e *Env, cl *client.Client, o *eventOption
 			out.say("%s: %s", label, clean(r.Error))
 		}
 		if err := out.flush(); err != nil {
-			return 0, notWritten(err)
+			return 0, err
 		}
 		n++
 	}
@@ -190,11 +190,10 @@ func printEvents(ctx context.Context, e *Env, cl *client.Client, asJSON bool, pa
 		seen := last
 		for err == nil {
 			var ev api.Event
-			if ev, err = stream.Next(); err != nil {
-				break
+			if ev, err = stream.Next(); err == nil {
+				last = ev.Seq
+				err = e.print(asJSON, ev, formatEvent(&ev)+"\n")
 			}
-			last = ev.Seq
-			err = e.print(asJSON, ev, formatEvent(&ev)+"\n")
 		}
 		stream.Close()
 		switch {

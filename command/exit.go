@@ -98,12 +98,10 @@ func failureText(t *api.TaskStatus) string {
 		return "exit " + strconv.Itoa(t.ExitCode)
 	case t.Reason == tasks.Signalled:
 		return "signal " + clean(t.Signal)
-	case t.Error == "":
-		return words
 	case strings.HasPrefix(t.Error, words):
 		return clean(t.Error)
 	}
-	return words + ": " + clean(t.Error)
+	return joinNonEmpty(": ", words, clean(t.Error))
 }
 
 // signalNames are sorted by their numbers on Linux, from 1.

@@ -1,10 +1,9 @@
 package command
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"path"
 	"path/filepath"
 	"strings"
@@ -56,20 +55,13 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0, here: strings.HasPrefix(info.ID, id.Owner())}
 	f.to = resultWriter{fileWriter: fileWriter{client: cl, dir: o.outDir, elsewhere: true}, only: operands[1:], swept: map[string]bool{}}
 	status := exitOK
-	for {
-		event, err := stream.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return 0, err
-		}
-		if event.Type != api.StreamResult || event.Result == nil {
-			continue
-		}
-		if err := f.fetch(ctx, e, &event); err != nil {
+	err = eachResult(stream.Next, func(event *api.StreamEvent) {
+		if err := f.fetch(ctx, e, event); err != nil {
 			status = e.fail(err)
 		}
+	})
+	if err != nil {
+		return 0, err
 	}
 	if f.to.moved == 0 && status == exitOK {
 		return 0, fmt.Errorf("%s has no files to fetch; submit and map keep those that match -out", id.Short())
@@ -100,18 +92,13 @@ func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) err
 	if len(t.Outputs) == 0 {
 		return nil
 	}
-	origin := t.Origin
-	if origin == nil { // from an older agent
-		origin = &tasks.Origin{}
-	}
+	origin := cmp.Or(t.Origin, &tasks.Origin{}) // an older agent sends none
 	var places []place
 	sub := "" // for files without a place
 	for name, at := range origin.Places {
-		at, err := f.allowed(at)
-		if err != nil {
+		switch at, err := f.allowed(at); {
+		case err != nil:
 			return err
-		}
-		switch {
 		case name == "":
 			sub = at
 		case filepath.IsAbs(at):
@@ -123,7 +110,6 @@ func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) err
 	if f.several && sub == "" {
 		sub = f.labels.directory(event)
 	}
-	f.to.outputs = origin.Outputs
 	before := f.to.moved
 	notes, err := f.to.writePlaces(ctx, t, places, sub, origin.Outputs)
 	for _, n := range notes {

@@ -28,7 +28,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	s := stream.Submitted()
 	a := startReading(stream.Next, stream.Close)
 	defer a.close()
-	if err := a.printAll(func(e *api.StreamEvent) { f.event(ctx, e) }, f.printer, f.out); err != nil {
+	if err := a.printAll(func(e *api.StreamEvent) { f.event(ctx, e) }, f.printer.end, f.out.flush); err != nil {
 		if f.ended < len(s.Tasks) {
 			a.cancelRun(f.client, s.Run)
 		}

@@ -71,14 +71,6 @@ func optionOf(fl *flag.Flag) option {
 	return o
 }
 
-// option returns the option with the name.
-func (m *manual) option(name string) (option, bool) {
-	if fl := m.Flags.fs.Lookup(name); fl != nil {
-		return optionOf(fl), true
-	}
-	return option{}, false
-}
-
 // firstWords matches a form of a command line whose first operand is one of several words.
 var firstWords = regexp.MustCompile(`(?m)^scagent \S+ ([a-z][a-z|-]*)( |$)`)
 
@@ -145,31 +137,23 @@ Commands:
 
 // runHelp prints help on a command or a topic.
 func runHelp(e *Env, _ *noOptions, words []string) (int, error) {
-	switch len(words) {
-	case 0:
+	switch {
+	case len(words) == 0:
 		return exitOK, e.write(overview())
-	case 1:
-		text, err := helpOn(words[0])
-		if err != nil {
-			return 0, usageError{err}
-		}
+	case len(words) > 1:
+		return 0, usageError{errors.New("too many arguments; want one command or topic")}
+	}
+	if text, ok := topic(words[0]); ok {
 		return exitOK, e.write(text)
 	}
-	return 0, usageError{errors.New("too many arguments; want one command or topic")}
-}
-
-func helpOn(word string) (string, error) {
-	if text, ok := topic(word); ok {
-		return text, nil
-	}
-	if c, ok := findCommand(word); ok {
-		return c.manual().String(), nil
+	if c, ok := findCommand(words[0]); ok {
+		return exitOK, e.write(c.Help())
 	}
 	hint := "topics are " + strings.Join(topicNames(), ", ")
-	if near := nearest.To(word, append(commandNames(), topicNames()...)); near != "" {
+	if near := nearest.To(words[0], append(commandNames(), topicNames()...)); near != "" {
 		hint = "did you mean " + near + "?"
 	}
-	return "", fmt.Errorf("no help on %q; %s", shorten(word, 40), hint)
+	return 0, usageError{fmt.Errorf("no help on %q; %s", shorten(words[0], 40), hint)}
 }
 
 //go:embed topics/*.txt

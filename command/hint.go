@@ -33,9 +33,6 @@ func (h *hinter) event(e *api.StreamEvent) {
 	}
 	switch {
 	case e.Type == api.StreamOutput && e.Stream == stderr:
-		if h.tails == nil {
-			h.tails = map[int][]byte{}
-		}
 		tail := append(h.tails[e.Index], e.DataBase64...)
 		h.tails[e.Index] = tail[max(0, len(tail)-maxTail):]
 	case e.Type == api.StreamAgain:

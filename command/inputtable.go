@@ -29,14 +29,14 @@ type inputTable struct {
 	ragged bool           // the message about rows longer than the first was printed
 }
 
-// newTable opens the sources, and reads what must be known before the first task.
+// newTable opens the sources, and reads what must be known before the first task. After an error the caller
+// must close the table.
 func newTable(o *mapOptions, stdin io.Reader, note func(string)) (*inputTable, error) {
 	t := &inputTable{o: o, note: note}
 	for _, s := range o.sources {
 		l, err := o.openSource(&s, stdin, func(text string) { t.note(text) })
 		if err != nil {
-			t.close()
-			return nil, err
+			return t, err
 		}
 		if !s.linked {
 			t.groups = append(t.groups, nil)
@@ -48,8 +48,7 @@ func newTable(o *mapOptions, stdin io.Reader, note func(string)) (*inputTable, e
 	for i, group := range t.groups {
 		for _, l := range group {
 			if err := t.readColumns(l, i > 0); err != nil {
-				t.close()
-				return nil, err
+				return t, err
 			}
 		}
 	}
@@ -140,18 +139,14 @@ func (t *inputTable) inputs(yield func(mapInput, error) bool) {
 		in, rows, seq = mapInput{}, 0, seq+1
 		return yield(done, nil)
 	}
-	for row, err := range t.rows {
-		if err != nil {
-			yield(mapInput{}, err)
-			return
-		}
+	_, err := t.combine(t.groups, make([][]string, 0, len(t.lists)), func(row [][]string) bool {
 		t.addRow(&in, row)
 		rows++
-		if rows >= t.o.perTask && !give() {
-			return
-		}
-	}
-	if rows > 0 {
+		return rows < t.o.perTask || give()
+	})
+	if err != nil {
+		yield(mapInput{}, err)
+	} else if rows > 0 {
 		give()
 	}
 }
@@ -176,16 +171,11 @@ func (t *inputTable) addRow(in *mapInput, row [][]string) {
 	}
 }
 
-// rows yields every combination of the groups: the columns of a value of each list. The last group
-// varies fastest. A row is valid until the next one.
-func (t *inputTable) rows(yield func([][]string, error) bool) {
-	t.combine(t.groups, make([][]string, 0, len(t.lists)), yield)
-}
-
-// combine yields the rows that begin with row. It returns false if yield did or after an error.
-func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([][]string, error) bool) bool {
+// combine yields row followed by every combination of the groups: the columns of a value of each list. The last group
+// varies fastest. A row is valid until the next one. more is false if no further rows are wanted or possible.
+func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([][]string) bool) (more bool, err error) {
 	if len(groups) == 0 {
-		return yield(row, nil)
+		return yield(row), nil
 	}
 	for _, l := range groups[0] {
 		l.at = 0
@@ -194,20 +184,16 @@ func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([
 		longer := row
 		for _, l := range groups[0] { // the shortest list ends the group
 			value, ok, err := l.next()
-			switch {
-			case err != nil:
-				yield(nil, err)
-				return false
-			case !ok && !begun && len(t.lists) > 1:
+			if err == nil && !ok && !begun && len(t.lists) > 1 {
 				t.note(l.name + " has no inputs, so there is nothing to combine")
-				return false
-			case !ok:
-				return true
+			}
+			if !ok {
+				return begun && err == nil, err
 			}
 			longer = append(longer, t.splitColumns(value))
 		}
-		if !t.combine(groups[1:], longer, yield) {
-			return false
+		if more, err := t.combine(groups[1:], longer, yield); !more {
+			return false, err
 		}
 	}
 }
@@ -312,6 +298,7 @@ func (o *mapOptions) checkShape() error {
 // word can be called.
 func (o *mapOptions) openSources(stdin io.Reader, note func(string)) (err error) {
 	if o.table, err = newTable(o, stdin, note); err != nil {
+		o.table.close()
 		return err
 	}
 	o.halt = o.halt.withTotal(o.table.total)

@@ -109,9 +109,19 @@ func runInstall(e *Env, o *installOptions, _ []string) (int, error) {
 	if o.dryRun {
 		return exitOK, e.write(in.dryRun(o.hosts))
 	}
-	up, err := installAll(ctx, e, in, o)
-	if err != nil {
-		return 0, err
+	var mu sync.Mutex // guards up and standard output
+	up := 0
+	unwritten := inParallel(len(o.hosts), o.parallel, func(i int) error {
+		r := in.install(ctx, o.hosts[i])
+		mu.Lock()
+		defer mu.Unlock()
+		if r.Up {
+			up++
+		}
+		return e.print(o.json, r, r.String())
+	})
+	if len(unwritten) > 0 {
+		return 0, unwritten[0]
 	}
 	e.inform("the agent is up on %d of %d %s", up, len(o.hosts), plural(len(o.hosts), "host", "hosts"))
 	if up < len(o.hosts) {
@@ -130,11 +140,11 @@ func newInstaller(ctx context.Context, e *Env, o *installOptions) (*installer, e
 		}
 		in.programs = append(in.programs, p)
 	}
-	own, err := ownProgram()
+	own, err := os.Executable()
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("find the file of this program: %w", err)
 	}
-	in.programs = append(in.programs, own)
+	in.programs = append(in.programs, &program{own, runtime.GOOS + "/" + runtime.GOARCH, agent.Version()})
 	if path := secret.Find(o.secretFile, e.Getenv); path != "" && !o.noSecret {
 		chain, err := secret.Load(path)
 		if err != nil {
@@ -183,29 +193,6 @@ func joinOptions(info *api.Info, secured bool) []string {
 	return options
 }
 
-// installAll installs on all hosts, and prints the result of each when it is done. It returns the
-// number of hosts on which the agent is up.
-func installAll(ctx context.Context, e *Env, in *installer, o *installOptions) (up int, err error) {
-	var wg sync.WaitGroup
-	var mu sync.Mutex // guards up, err and standard output
-	room := make(chan struct{}, o.parallel)
-	for _, host := range o.hosts {
-		wg.Go(func() {
-			room <- struct{}{}
-			r := in.install(ctx, host)
-			<-room
-			mu.Lock()
-			defer mu.Unlock()
-			if r.Up {
-				up++
-			}
-			err = errors.Join(err, e.print(o.json, r, r.String()))
-		})
-	}
-	wg.Wait()
-	return up, err
-}
-
 // mainPath is the import path of scagent.
 const mainPath = "github.com/scagent/scagent"
 
@@ -214,15 +201,6 @@ type program struct {
 	path     string
 	platform string // GOOS/GOARCH
 	version  string
-}
-
-// ownProgram returns the file of this process.
-func ownProgram() (*program, error) {
-	path, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("find the file of this program: %w", err)
-	}
-	return &program{path, runtime.GOOS + "/" + runtime.GOARCH, agent.Version()}, nil
 }
 
 // readProgram reads the platform and the version of a file. Another program than scagent is an error.
@@ -238,10 +216,7 @@ func readProgram(path string) (*program, error) {
 	for _, s := range info.Settings {
 		settings[s.Key] = s.Value
 	}
-	version := info.Main.Version
-	if version == "" || version == "(devel)" {
-		version = "devel"
-	}
+	version := cmp.Or(strings.Trim(info.Main.Version, "()"), "devel") // Go writes (devel)
 	return &program{path, settings["GOOS"] + "/" + settings["GOARCH"], version}, nil
 }
 

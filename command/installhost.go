@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
-	"maps"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -66,10 +64,7 @@ func (r *installed) String() string {
 		if len(r.Changed) > 0 {
 			news = "new: " + strings.Join(r.Changed, ", ")
 		}
-		text = fmt.Sprintf("%s: agent %q is up at %s, version %s; %s", r.Host, r.Name, r.Addr, r.Version, news)
-		if r.Note != "" {
-			text += "; " + r.Note
-		}
+		text = fmt.Sprintf("%s: agent %q is up at %s, version %s; %s", r.Host, r.Name, r.Addr, r.Version, joinNonEmpty("; ", news, r.Note))
 	}
 	if len(r.Log) > 0 {
 		text += ":"
@@ -141,8 +136,8 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 
 // readOutput reads the output of a plan's script, which has the output of scagent info.
 func (r *installed) readOutput(out string) {
-	for key, value := range reported(out) {
-		switch key {
+	for _, line := range reported.FindAllStringSubmatch(out, -1) {
+		switch key, value := line[1], line[2]; key {
 		case "new":
 			r.Changed = append(r.Changed, value)
 		case "note":
@@ -322,23 +317,16 @@ type hostFacts struct {
 	version  string // of the installed program; empty: none
 }
 
-// reported yields the lines that a script of install has printed for this command, as a word and the rest. Login
+// reported matches the lines that a script of install has printed for this command, as a word and the rest. Login
 // shells may print other lines.
-func reported(out string) iter.Seq2[string, string] {
-	return func(yield func(key, value string) bool) {
-		for line := range strings.Lines(out) {
-			if rest, ok := strings.CutPrefix(line, "scagent-install "); ok {
-				if key, value, _ := strings.Cut(strings.TrimSpace(rest), " "); !yield(key, value) {
-					return
-				}
-			}
-		}
-	}
-}
+var reported = regexp.MustCompile(`(?m)^scagent-install +(\S+) ?(.*?)[ \t\r]*$`)
 
 // parseFacts reads the output of lookScript.
 func parseFacts(out string) hostFacts {
-	facts := maps.Collect(reported(out))
+	facts := map[string]string{}
+	for _, line := range reported.FindAllStringSubmatch(out, -1) {
+		facts[line[1]] = line[2]
+	}
 	version, _, _ := strings.Cut(strings.TrimPrefix(facts["version"], "scagent "), " ") // scagent VERSION (…)
 	_, packaged := facts["packaged"]
 	return hostFacts{facts["system"], facts["as"], facts["manager"], packaged, version}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/logutils"
+
 	"github.com/scagent/scagent/agent/logline"
 )
 
@@ -54,18 +55,16 @@ func (f formatter) Write(p []byte) (int, error) {
 func jsonLine(line string) []byte {
 	level, text := logline.CutLevel(line)
 	pkg, event, fields := logline.Parse(text)
-	b, seen := []byte{'{'}, map[string]bool{}
+	var pairs []string
+	seen := map[string]bool{}
 	add := func(key, value string) {
 		for seen[key] {
 			key += "_"
 		}
 		seen[key] = true
-		if len(b) > 1 {
-			b = append(b, ',')
-		}
 		k, _ := json.Marshal(key) // a string never fails
 		v, _ := json.Marshal(value)
-		b = append(append(append(b, k...), ':'), v...)
+		pairs = append(pairs, string(k)+":"+string(v))
 	}
 	add("time", time.Now().UTC().Format("2006-01-02T15:04:05.000Z"))
 	add("level", cmp.Or(level, "INFO"))
@@ -74,7 +73,7 @@ func jsonLine(line string) []byte {
 	for _, f := range fields {
 		add(f.Key, f.Value.String())
 	}
-	return append(b, '}')
+	return []byte("{" + strings.Join(pairs, ",") + "}")
 }
 
 // priorities are the numbers of syslog, see sd-daemon(3).

@@ -68,7 +68,7 @@ func runLogs(ctx context.Context, e *Env, cl *client.Client, o *logsOptions, ope
 	}
 	a := startReading(next, func() error { cancel(); return nil })
 	defer a.close()
-	err = a.printAll(l.event, l.printer, l.out)
+	err = a.printAll(l.event, l.printer.end, l.out.flush)
 	switch {
 	case err != nil || errors.Is(a.broken, io.EOF):
 		return exitOK, err

@@ -103,7 +103,7 @@ func printLines(e *Env, o *mapOptions, template *taskTemplate) (int, error) {
 			break // flush returns the same error
 		}
 	}
-	return exitOK, cmp.Or(notWritten(out.flush()), err)
+	return exitOK, cmp.Or(out.flush(), err)
 }
 
 // oneLine returns the command of an input's task, without line breaks.

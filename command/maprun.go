@@ -8,7 +8,6 @@ import (
 	"hash/maphash"
 	"io"
 	"sync"
-	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -17,7 +16,7 @@ import (
 )
 
 // mapper runs a task for each input. One goroutine reads the inputs and sends the tasks (feed),
-// another one handles all events and prints (run).
+// another one handles all events and prints (run), and a third one draws the bar.
 type mapper struct {
 	*sender
 	o        *mapOptions
@@ -89,48 +88,32 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	}, m.batch.Close)
 	// Nothing waits for feed: it can block on standard input after the last task has ended.
 	go m.feed(ctx)
-	defer func() {
-		m.mu.Lock()
-		m.stopFeeding()
-		m.mu.Unlock()
-		m.progress.Broadcast()
-		a.close()
-		m.wg.Wait()
-	}()
+	defer m.wg.Wait()
+	defer a.close()
+	defer m.locked(m.stopFeeding)
 
-	var tick <-chan time.Time
-	if m.bar != nil {
-		tick = time.Tick(barEvery)
-	}
-	for more := true; more; {
-		var e api.StreamEvent
-		select {
-		case e, more = <-a.events:
-		case <-tick:
-			m.mu.Lock()
-			m.draw()
-			m.mu.Unlock()
-			continue
+	endBar := background(ctx, func(ctx context.Context) {
+		for m.bar != nil && sleep(ctx, barEvery) == nil {
+			m.locked(m.draw)
 		}
-		var err error
-		m.mu.Lock()
-		if more {
-			m.event(ctx, &e)
-		} else {
-			m.printer.end()
-		}
-		if len(a.events) == 0 { // else the output is written together with the next one
-			err = m.flush()
-		}
-		m.mu.Unlock()
-		m.progress.Broadcast()
-		if err != nil {
-			m.stopFeeding()
-			a.cancelRun(m.client, m.batch.Submitted().Run)
-			return 0, err
-		}
+	})
+	event := func(e *api.StreamEvent) { m.locked(func() { m.event(ctx, e) }) }
+	err := a.printAll(event, func() { m.locked(m.printer.end) }, m.flush)
+	endBar()
+	if err != nil {
+		m.stopFeeding()
+		a.cancelRun(m.client, m.batch.Submitted().Run)
+		return 0, err
 	}
 	return m.close(a.broken)
+}
+
+// locked calls f with mu held, and then wakes feed.
+func (m *mapper) locked(f func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f()
+	m.progress.Broadcast()
 }
 
 // isFull reports whether feed has to wait until tasks with files have started or, with -k, until an earlier task has
@@ -144,10 +127,12 @@ func (m *mapper) isFull() bool {
 
 // flush writes the buffered text.
 func (m *mapper) flush() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if m.out.out.Buffered()+m.out.err.Buffered() > 0 {
 		m.bar.clear()
 	}
-	return cmp.Or(m.log.flush(), notWritten(m.out.flush()))
+	return cmp.Or(m.log.flush(), m.out.flush())
 }
 
 func (m *mapper) draw() {

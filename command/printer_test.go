@@ -181,8 +181,8 @@ func TestStreamsReturnEarlierWriteError(t *testing.T) {
 	}
 	s.writerOf(stdout).WriteString("b")
 	s.writerOf(stderr).WriteString("c") // writes b
-	if err := s.flush(); !errors.Is(err, syscall.EPIPE) {
-		t.Errorf("flush = %v, want EPIPE", err)
+	if err := s.flush(); !errors.Is(err, errClosed) {
+		t.Errorf("flush = %v, want errClosed", err)
 	}
 }
 

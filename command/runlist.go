@@ -118,19 +118,12 @@ func (t table) shortenTo(characters int, least map[int]int) {
 func details(k *api.TaskStatus) string {
 	text := k.Waits
 	if k.State.Final() && exitStatus(k) != exitOK && !cancelled(k) { // else the state says it
-		text = causeOf(k)
-		if k.LastLine != "" {
-			text += ": " + k.LastLine
-		}
+		text = causeAndLine(k)
 	}
 	if k.State == tasks.StateQueued || k.Attempt < 2 {
 		return text
 	}
-	again := fmt.Sprintf("attempt %d", k.Attempt)
-	if text != "" {
-		again += ": " + text
-	}
-	return again
+	return joinNonEmpty(": ", fmt.Sprint("attempt ", k.Attempt), text)
 }
 
 // taskTotals returns how many tasks of a run are in which state, and an estimate of the time left.

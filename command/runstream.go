@@ -48,20 +48,34 @@ func startReading(next func() (api.StreamEvent, error), stop func() error) *read
 	return a
 }
 
-// printAll calls event with every event. Output of events that arrive together is written
-// together. It returns an error if standard output cannot be written.
-func (a *readAhead) printAll(event func(*api.StreamEvent), p printer, out *streams) error {
+// printAll calls event with every event, and end after the last. Output of events that arrive together is written
+// together, by flush, whose error ends the printing.
+func (a *readAhead) printAll(event func(*api.StreamEvent), end func(), flush func() error) error {
 	for e := range a.events {
 		event(&e)
 		if len(a.events) > 0 {
 			continue
 		}
-		if err := out.flush(); err != nil {
-			return notWritten(err)
+		if err := flush(); err != nil {
+			return err
 		}
 	}
-	p.end()
-	return notWritten(out.flush())
+	end()
+	return flush()
+}
+
+// eachResult calls f with the result of each task, until next returns io.EOF or another error.
+func eachResult(next func() (api.StreamEvent, error), f func(*api.StreamEvent)) error {
+	for {
+		switch e, err := next(); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case e.Type == api.StreamResult && e.Result != nil:
+			f(&e)
+		}
+	}
 }
 
 // cancelRun cancels the tasks of a run whose output cannot be written, and waits for their

@@ -347,10 +347,6 @@ func (l *inputList) summary() {
 		parts = append(parts, fmt.Sprintf("%d empty %s at the end", l.empty, plural(l.empty, "line", "lines")))
 	}
 	if n := len(parts); n > 0 {
-		text := strings.Join(parts[:n-1], ", ")
-		if n > 1 {
-			text += " and "
-		}
-		l.note(l.name + ": left out " + text + parts[n-1])
+		l.note(l.name + ": left out " + joinNonEmpty(" and ", strings.Join(parts[:n-1], ", "), parts[n-1]))
 	}
 }

@@ -3,7 +3,6 @@ package command
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -18,35 +17,30 @@ import (
 
 // runStatus shows tasks and runs.
 func runStatus(ctx context.Context, e *Env, cl *client.Client, o *common, ids []string) (int, error) {
-	show, separator := statusText, ""
-	if o.json {
-		show = statusJSON
-	}
+	separator := ""
 	return eachID(ctx, e, cl, ids, func(id tasks.ID) error {
-		text, err := show(ctx, cl, id, e.columns())
+		if o.json {
+			return printStatusJSON(ctx, e, cl, id)
+		}
+		text, err := statusText(ctx, cl, id, e.columns())
 		if err != nil {
 			return err
 		}
-		text = separator + text
-		if !o.json {
-			separator = "\n"
-		}
+		text, separator = separator+text, "\n"
 		return e.write(text)
 	})
 }
 
-// statusJSON returns all fields of a task, or of the tasks of a run.
-func statusJSON(ctx context.Context, cl *client.Client, id tasks.ID, _ int) (string, error) {
+// printStatusJSON prints all fields of a task, or of the tasks of a run.
+func printStatusJSON(ctx context.Context, e *Env, cl *client.Client, id tasks.ID) error {
 	run, err := cl.RunTasks(ctx, id)
-	if err != nil {
-		return "", err
+	switch {
+	case err != nil:
+		return err
+	case isTask(id, &run):
+		return e.writeJSON(&run.Tasks[0])
 	}
-	var v any = run
-	if isTask(id, &run) {
-		v = &run.Tasks[0]
-	}
-	b, _ := json.Marshal(v) // cannot fail: it came as JSON
-	return string(b) + "\n", nil
+	return e.writeJSON(run)
 }
 
 // isTask reports whether the id is the id of a task. Then run has only this task.

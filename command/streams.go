@@ -70,7 +70,13 @@ func (s *streams) writerOf(stream string) *bufio.Writer {
 // standard error cannot be reported.
 func (s *streams) flush() error {
 	s.err.Flush()
-	return s.out.Flush()
+	switch err := s.out.Flush(); {
+	case errors.Is(err, syscall.EPIPE):
+		return errClosed
+	case err != nil:
+		return fmt.Errorf("write standard output: %w", err)
+	}
+	return nil
 }
 
 // say writes a message to standard error, in its place among the output of tasks.
@@ -99,17 +105,6 @@ func (s *streams) remark(label, text string) {
 // noteAgain reports a new attempt at a task whose earlier output was printed.
 func (s *streams) noteAgain(label string, attempt uint32) {
 	s.note("%s: starts again, attempt %d; what it printed before is void", label, attempt)
-}
-
-// notWritten returns what a command reports for an error of flush; nil for nil.
-func notWritten(err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, syscall.EPIPE):
-		return errClosed
-	}
-	return fmt.Errorf("write standard output: %w", err)
 }
 
 // labels has the names under which the workers of a run are printed. If two of them have the same name,

@@ -294,33 +294,27 @@ func (o *submitOptions) addInput(s string) error {
 	}
 	if _, err := os.Lstat(in.path); err != nil && tree.IsPattern(filepath.ToSlash(in.path)) {
 		in.pattern = filepath.ToSlash(in.path)
-		if path.Clean(in.name) == "." {
-			in.name = "."
-		} else if err := tasks.CheckPath(in.name); err != nil {
-			return err
-		}
-		o.inputs = append(o.inputs, in)
-		return nil
+	} else {
+		in.name = path.Clean(filepath.ToSlash(cmp.Or(in.name, ownName(in.path))))
 	}
-	if in.name == "" {
-		in.name = filepath.Base(in.path)
-		if in.name == ".." {
-			if abs, err := filepath.Abs(in.path); err == nil {
-				in.name = filepath.Base(abs)
-			}
-		}
+	if path.Clean(in.name) == "." {
+		in.name = "."
+	} else if err := tasks.CheckPath(in.name); err != nil {
+		return err
 	}
-	in.name = path.Clean(filepath.ToSlash(in.name))
-	if in.name != "." {
-		if err := tasks.CheckPath(in.name); err != nil {
-			return err
-		}
-	}
-	if slices.ContainsFunc(o.inputs, func(other inputFile) bool { return other.name == in.name }) {
+	if in.pattern == "" && slices.ContainsFunc(o.inputs, func(other inputFile) bool { return other.name == in.name }) {
 		return fmt.Errorf("the name %q occurs twice; give one file another name with FILE:NAME", in.name)
 	}
 	o.inputs = append(o.inputs, in)
 	return nil
+}
+
+// ownName returns the last element of a path, and for .. the name of that directory.
+func ownName(file string) string {
+	if abs, err := filepath.Abs(file); err == nil && filepath.Base(file) == ".." {
+		file = abs
+	}
+	return filepath.Base(file)
 }
 
 func (o *submitOptions) addOutput(pattern string) error {

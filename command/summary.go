@@ -50,8 +50,7 @@ func failedTask(t *api.TaskStatus) failure {
 type cause struct {
 	text    string
 	count   int
-	workers []string  // the first few
-	others  bool      // there were more workers
+	workers []string  // the first few; one more than maxCauseWorkers is shown as "and others"
 	failed  []failure // the first few
 }
 
@@ -71,12 +70,7 @@ func causeOf(t *api.TaskStatus) string {
 var numbers = regexp.MustCompile(`[0-9]+`)
 
 // causeAndLine returns the cause with the last line that the program wrote to standard error.
-func causeAndLine(t *api.TaskStatus) string {
-	if t.LastLine == "" {
-		return causeOf(t)
-	}
-	return causeOf(t) + ": " + clean(t.LastLine)
-}
+func causeAndLine(t *api.TaskStatus) string { return joinNonEmpty(": ", causeOf(t), clean(t.LastLine)) }
 
 func (s *summary) add(f failure, worker, why string) {
 	alike := numbers.ReplaceAllString(why, "0")
@@ -93,12 +87,8 @@ func (s *summary) add(f failure, worker, why string) {
 	}
 	c := s.causes[i]
 	c.count++
-	if worker != "" && !slices.Contains(c.workers, worker) {
-		if len(c.workers) < maxCauseWorkers {
-			c.workers = append(c.workers, worker)
-		} else {
-			c.others = true
-		}
+	if worker != "" && len(c.workers) <= maxCauseWorkers && !slices.Contains(c.workers, worker) {
+		c.workers = append(c.workers, worker)
 	}
 	at, _ := slices.BinarySearchFunc(c.failed, f.seq, func(f failure, seq int) int { return f.seq - seq })
 	c.failed = slices.Insert(c.failed, at, f)
@@ -111,20 +101,16 @@ func (s *summary) lines() []string {
 	var lines []string
 	for _, c := range s.causes {
 		on := ""
-		if len(c.workers) > 0 {
+		if len(c.workers) > maxCauseWorkers {
+			on = ", on " + strings.Join(c.workers[:maxCauseWorkers], ", ") + " and others"
+		} else if len(c.workers) > 0 {
 			on = ", on " + strings.Join(c.workers, ", ")
-		}
-		if c.others {
-			on += " and others"
 		}
 		if c.count == 1 {
 			lines = append(lines, fmt.Sprintf("%s %s%s: %s", of, c.failed[0].name, on, c.text))
 			continue
 		}
-		names := of + " " + c.failed[0].name
-		for _, f := range c.failed[1:] {
-			names += "; " + f.name
-		}
+		names := of + " " + strings.Join(each(c.failed, func(f failure) string { return f.name }), "; ")
 		if more := c.count - len(c.failed); more > 0 {
 			names += fmt.Sprintf("; and %d more", more)
 		}

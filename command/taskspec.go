@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -77,9 +78,7 @@ func (o *submitOptions) setExtras(t *tasks.Task, stdin io.Reader, p *packer) err
 	if len(o.env) > 0 {
 		t.Env = withEnv(t.Env, o.env)
 	}
-	if o.dir != "" {
-		t.Dir = o.dir
-	}
+	t.Dir = cmp.Or(o.dir, t.Dir)
 	t.Outputs = append(t.Outputs, o.outputs...)
 	t.PackOutputs = t.PackOutputs || len(o.outputs) > 0
 	var err error

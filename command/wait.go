@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 	"time"
 
@@ -36,56 +35,43 @@ func runWait(ctx context.Context, e *Env, cl *client.Client, o *waitOptions, ope
 	if err != nil {
 		return 0, err
 	}
-	w := &waiter{env: e, o: o, client: cl, out: newStreams(e), endings: endings{several: len(ids) > 1}, ended: map[tasks.ID]bool{}}
-	if o.json {
-		w.printer = &jsonPrinter{json.NewEncoder(w.out.out), false}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	ctx, stop := e.interruptible(ctx)
+	defer stop()
+	if o.timeout > 0 {
+		late := fmt.Errorf("not all tasks have ended after %s; they go on", shortDuration(o.timeout))
+		defer time.AfterFunc(o.timeout, func() { cancel(late) }).Stop()
 	}
-	return w.run(ids)
+	w := &waiter{env: e, json: o.json, client: cl, cancel: cancel, out: newStreams(e), endings: endings{several: len(ids) > 1}, ended: map[tasks.ID]bool{}}
+	failed := inParallel(len(ids), maxWaits, func(i int) error { return w.awaitRun(ctx, ids, i) })
+	switch cause := context.Cause(ctx); {
+	case errors.Is(cause, errInterrupted):
+		return exitCancelled, nil
+	case cause != nil:
+		return 0, cause
+	}
+	w.endings.report(o.quiet, e.note)
+	status := w.endings.exitStatus()
+	for _, err := range failed {
+		e.fail(err)
+		status = exitOwn
+	}
+	return status, nil
 }
 
 // waiter waits for runs.
 type waiter struct {
 	env    *Env
-	o      *waitOptions
+	json   bool
 	client *client.Client
 	cancel context.CancelCauseFunc // ends all waiting
 
 	// mu guards the fields below. It is held over writing to standard output.
 	mu      sync.Mutex
 	out     *streams
-	printer printer // nil without -json
 	ended   map[tasks.ID]bool
 	endings endings
-	failed  []error // scagent's own
-}
-
-// run returns the exit status, or an error of scagent's own.
-func (w *waiter) run(ids []tasks.ID) (int, error) {
-	ctx, cancel := context.WithCancelCause(context.Background())
-	defer cancel(nil)
-	w.cancel = cancel
-	ctx, stop := w.env.interruptible(ctx)
-	defer stop()
-	if w.o.timeout > 0 {
-		late := fmt.Errorf("not all tasks have ended after %s; they go on", shortDuration(w.o.timeout))
-		defer time.AfterFunc(w.o.timeout, func() { cancel(late) }).Stop()
-	}
-
-	free := make(chan struct{}, maxWaits)
-	var wg sync.WaitGroup
-	for i := range ids {
-		free <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-free }()
-			if err := w.awaitRun(ctx, ids, i); err != nil && ctx.Err() == nil {
-				w.mu.Lock()
-				w.failed = append(w.failed, err)
-				w.mu.Unlock()
-			}
-		})
-	}
-	wg.Wait()
-	return w.exit(context.Cause(ctx))
 }
 
 // awaitRun waits for ids[i], a run or a task.
@@ -106,59 +92,29 @@ func (w *waiter) awaitRun(ctx context.Context, ids []tasks.ID, i int) error {
 		w.mu.Unlock()
 	}
 	labels := newLabels(&s)
-	for {
-		e, err := r.next(ctx)
-		switch {
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
-			return err
-		case e.Type != api.StreamResult || e.Result == nil:
-			continue
-		}
-		label, order := e.Result.ID.String(), i
+	return eachResult(func() (api.StreamEvent, error) { return r.next(ctx) }, func(e *api.StreamEvent) {
 		if len(ids) == 1 {
-			label, order = labels.forEvent(&e), e.Index
+			w.countResult(labels.forEvent(e), e.Index, e.Result)
+		} else {
+			w.countResult(e.Result.ID.String(), i, e.Result)
 		}
-		w.countResult(label, order, &e)
-	}
+	})
 }
 
 // countResult counts the result of a task, once. order is the position of its message among those about
 // failed tasks.
-func (w *waiter) countResult(label string, order int, e *api.StreamEvent) {
+func (w *waiter) countResult(label string, order int, t *api.TaskStatus) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	t := e.Result
 	if w.ended[t.ID] {
 		return
 	}
 	w.ended[t.ID] = true
 	w.endings.add(order, label, t, nil)
-	if w.printer == nil {
-		return
+	if w.json {
+		json.NewEncoder(w.out.out).Encode(withoutFiles(t)) // flush returns write errors
 	}
-	w.printer.event(label, e)
 	if err := w.out.flush(); err != nil {
-		w.cancel(notWritten(err))
+		w.cancel(err)
 	}
-}
-
-// exit reports the failed tasks and returns the exit status. cause is why the waiting ended
-// early; nil if it did not.
-func (w *waiter) exit(cause error) (int, error) {
-	switch {
-	case errors.Is(cause, errInterrupted):
-		return exitCancelled, nil
-	case cause != nil:
-		return 0, cause
-	}
-	w.endings.report(w.o.quiet, w.env.note)
-	for _, err := range w.failed {
-		w.env.fail(err)
-	}
-	if len(w.failed) > 0 {
-		return exitOwn, nil
-	}
-	return w.endings.exitStatus(), nil
 }

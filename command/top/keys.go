@@ -7,7 +7,6 @@ import (
 
 	"github.com/gdamore/tcell/v3"
 
-	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -164,7 +163,7 @@ func (m *model) askCancel() {
 		if t.State == tasks.StateRunning {
 			text = fmt.Sprintf("Cancel %s (%s), which runs on %s?", what, t.label(), t.Worker)
 		}
-		m.ask = &question{text, wish{id: t.ID, what: what}}
+		m.ask = &wish{text, t.ID, what, false}
 	}
 }
 
@@ -175,12 +174,12 @@ func (m *model) askRetry() {
 	case m.output == nil && m.focus == paneRuns && r != nil:
 		if n := r.Failed + r.Lost + r.Cancelled; n > 0 {
 			text := fmt.Sprintf("Run %d %s of %s (%s) once more?", n, tasks.Plural(n, "task", "tasks"), "run "+r.Run.Short(), r.label())
-			m.ask = &question{text, wish{r.Run, "run " + r.Run.Short(), true}}
+			m.ask = &wish{text, r.Run, "run " + r.Run.Short(), true}
 			return
 		}
 		m.notice = "no task of run " + r.Run.Short() + " has failed"
 	case m.focus != paneMembers && t != nil && t.State.Final():
-		m.ask = &question{fmt.Sprintf("Run task %s (%s) once more?", t.ID.Short(), t.label()), wish{t.ID, "task " + t.ID.Short(), true}}
+		m.ask = &wish{fmt.Sprintf("Run task %s (%s) once more?", t.ID.Short(), t.label()), t.ID, "task " + t.ID.Short(), true}
 	default:
 		m.notice = "r runs once more what has failed: choose a run, or a task that has ended"
 	}
@@ -197,7 +196,7 @@ func (m *model) askCancelRun(r *run) {
 	if r.Growing {
 		text += ", and those still to come"
 	}
-	m.ask = &question{text + "?", wish{id: r.Run, what: what}}
+	m.ask = &wish{text + "?", r.Run, what, false}
 }
 
 func (m *model) answerQuestion(k string) {
@@ -213,30 +212,13 @@ func (m *model) answerQuestion(k string) {
 		m.notice = "nothing was cancelled"
 	}
 	if yes {
-		m.wishes = append(m.wishes, m.ask.wish)
+		m.wishes = append(m.wishes, *m.ask)
 	}
 	m.ask = nil
 }
 
-// submitted stores the outcome of a retry.
-func (m *model) submitted(r wish, s *api.Submitted, err error, now time.Time) {
-	m.noticeAt, m.notice = now, r.what+" runs again as run "+s.Run.Short()
-	if err != nil {
-		m.notice = fmt.Sprintf("%s does not run again: %v", r.what, err)
-	}
-	m.answered[paneRuns], m.answered[paneTasks] = lastAnswer{}, lastAnswer{}
-}
-
-// cancelled stores the outcome of a cancellation.
-func (m *model) cancelled(c wish, stopped int, err error, now time.Time) {
-	m.noticeAt = now
-	switch {
-	case err != nil:
-		m.notice = fmt.Sprintf("%s is not cancelled: %v", c.what, err)
-	case stopped == 0:
-		m.notice = c.what + " had ended: nothing was cancelled"
-	default:
-		m.notice = fmt.Sprintf("%s: cancelled %d %s", c.what, stopped, tasks.Plural(stopped, "task", "tasks"))
-	}
+// fulfilled stores the outcome of a wish.
+func (m *model) fulfilled(notice string, now time.Time) {
+	m.notice, m.noticeAt = notice, now
 	m.answered[paneRuns], m.answered[paneTasks] = lastAnswer{}, lastAnswer{}
 }

@@ -32,7 +32,7 @@ type model struct {
 	output *output // nil: the panes are visible
 	help   bool
 	typing bool // the filter of the focused pane
-	ask    *question
+	ask    *wish
 	quit   bool
 	wishes []wish // that Watch has not started yet
 
@@ -49,14 +49,9 @@ type lastAnswer struct {
 	cost time.Duration // time that the agent and this process took
 }
 
-// question asks the user to confirm a wish.
-type question struct {
-	text string
-	wish
-}
-
 // wish names a task or a run to be cancelled or, with again set, to be run once more.
 type wish struct {
+	text  string // the question with which the user confirms it
 	id    tasks.ID
 	what  string
 	again bool

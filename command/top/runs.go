@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gdamore/tcell/v3"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
@@ -122,10 +123,7 @@ func (r *run) durationCell(now time.Time) string {
 	if from == nil {
 		return "-"
 	}
-	if r.FinishedAt != nil {
-		now = r.FinishedAt.Time
-	}
-	return durationText(now.Sub(from.Time))
+	return durationText(elapsed(from, r.FinishedAt, now))
 }
 
 func (r *run) detail(now time.Time) string {

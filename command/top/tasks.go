@@ -112,14 +112,14 @@ func (t *task) rank() int {
 }
 
 // ran is how long a task ran, or has run by now.
-func (t *task) ran(now time.Time) time.Duration {
-	switch {
-	case t.StartedAt == nil:
+func (t *task) ran(now time.Time) time.Duration { return elapsed(t.StartedAt, t.FinishedAt, now) }
+
+// elapsed returns the time between two others; 0 without from. Without to, it lasts until now.
+func elapsed(from, to *api.Time, now time.Time) time.Duration {
+	if from == nil {
 		return 0
-	case t.FinishedAt != nil:
-		now = t.FinishedAt.Time
 	}
-	return now.Sub(t.StartedAt.Time)
+	return cmp.Or(to, &api.Time{Time: now}).Sub(from.Time)
 }
 
 // name distinguishes the tasks of a run.

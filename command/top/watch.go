@@ -140,18 +140,13 @@ func (w *watcher) startRequests(ctx context.Context) {
 			}
 		})
 	}
-	wishes := w.model.wishes
-	w.model.wishes = nil
-	for _, k := range wishes {
+	for _, k := range w.model.wishes {
 		w.start(ctx, func() func() {
-			if k.again {
-				s, err := c.Retry(ctx, k.id, api.RetryRequest{})
-				return func() { w.model.submitted(k, &s, err, time.Now()) }
-			}
-			n, err := c.Cancel(ctx, k.id, tasks.StopCancel)
-			return func() { w.model.cancelled(k, n, err, time.Now()) }
+			notice := k.fulfil(ctx, c)
+			return func() { w.model.fulfilled(notice, time.Now()) }
 		})
 	}
+	w.model.wishes = nil
 	o := w.model.output
 	if o == w.followed {
 		return
@@ -167,6 +162,25 @@ func (w *watcher) startRequests(ctx context.Context) {
 			return func() {}
 		})
 	}
+}
+
+// fulfil sends the wish to the agent, and returns a notice about the outcome.
+func (k wish) fulfil(ctx context.Context, c *client.Client) string {
+	if k.again {
+		s, err := c.Retry(ctx, k.id, api.RetryRequest{})
+		if err != nil {
+			return fmt.Sprintf("%s does not run again: %v", k.what, err)
+		}
+		return k.what + " runs again as run " + s.Run.Short()
+	}
+	stopped, err := c.Cancel(ctx, k.id, tasks.StopCancel)
+	switch {
+	case err != nil:
+		return fmt.Sprintf("%s is not cancelled: %v", k.what, err)
+	case stopped == 0:
+		return k.what + " had ended: nothing was cancelled"
+	}
+	return fmt.Sprintf("%s: cancelled %d %s", k.what, stopped, tasks.Plural(stopped, "task", "tasks"))
 }
 
 // start calls f in a goroutine, and the function that f returns in the loop. If f panics, the
