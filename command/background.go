@@ -1,10 +1,10 @@
 package command
 
 import (
-"context"
-"slices"
-"sync"
-"time"
+	"context"
+	"slices"
+	"sync"
+	"time"
 )
 
 // background calls f in a goroutine. end cancels the context of f, and waits until f has returned.

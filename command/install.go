@@ -15,7 +15,6 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/secret"
 )
@@ -144,7 +143,7 @@ func newInstaller(ctx context.Context, e *Env, o *installOptions) (*installer, e
 	if err != nil {
 		return nil, fmt.Errorf("find the file of this program: %w", err)
 	}
-	in.programs = append(in.programs, &program{own, runtime.GOOS + "/" + runtime.GOARCH, agent.Version()})
+	in.programs = append(in.programs, &program{own, runtime.GOOS + "/" + runtime.GOARCH, agentVersion()})
 	if path := secret.Find(o.secretFile, e.Getenv); path != "" && !o.noSecret {
 		chain, err := secret.Load(path)
 		if err != nil {

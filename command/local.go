@@ -29,6 +29,9 @@ const (
 	reasonTimeout = time.Second
 )
 
+// agentVersion is the version of this program, for files that may not import package agent.
+func agentVersion() string { return agent.Version() }
+
 // localStart configures the agent that a command starts for itself.
 type localStart struct {
 	localOptions

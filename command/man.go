@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"text/template"
-
-	"github.com/scagent/scagent/agent"
 )
 
 // The templates of the manual, for the macros of man(7) and for Markdown.
@@ -30,7 +28,7 @@ func runMan(e *Env, asMarkdown *bool, _ []string) (int, error) {
 	manuals := each(commands(), func(c subcommand) manual { return c.manual() })
 	var b strings.Builder
 	err := template.Must(t.ParseFS(manFiles, "man/"+name)).Execute(&b, map[string]any{
-		"Version": agent.Version(), "Intro": intro, "Commands": manuals, "Topics": topics(),
+		"Version": agentVersion(), "Intro": intro, "Commands": manuals, "Topics": topics(),
 	})
 	if err != nil {
 		return 0, err

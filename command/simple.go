@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/invite"
@@ -223,6 +222,6 @@ func runVersion(e *Env, asJSON *bool, _ []string) (int, error) {
 		Go      string `json:"go"`
 		OS      string `json:"os"`
 		Arch    string `json:"arch"`
-	}{agent.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH}
+	}{agentVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH}
 	return exitOK, e.print(*asJSON, v, fmt.Sprintf("scagent %s (%s, %s/%s)\n", v.Version, v.Go, v.OS, v.Arch))
 }
