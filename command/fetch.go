@@ -1,10 +1,9 @@
 package command
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"path"
 	"path/filepath"
 	"strings"
@@ -20,10 +19,8 @@ type fetchOptions struct {
 	outDir string
 }
 
-func fetchFlags(o *fetchOptions) *flagSet {
+func fetchFlags(o *fetchOptions, f *flagSet) {
 	o.outDir = "."
-	f := newFlags(true)
-	f.group("Options")
 	f.str(&o.outDir, "out-dir", "write the files below `DIR`")
 	o.common.define(f)
 	f.finish = func(operands []string) error {
@@ -37,7 +34,6 @@ func fetchFlags(o *fetchOptions) *flagSet {
 		}
 		return nil
 	}
-	return f
 }
 
 // runFetch brings back the files that the tasks of a run or a task have made.
@@ -58,34 +54,26 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	s := stream.Submitted()
 	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0, here: strings.HasPrefix(info.ID, id.Owner())}
 	f.to = resultWriter{fileWriter: fileWriter{client: cl, dir: o.outDir, elsewhere: true}, only: operands[1:], swept: map[string]bool{}}
-	for {
-		event, err := stream.Next()
-		if errors.Is(err, io.EOF) {
-			break
+	status := exitOK
+	err = eachResult(stream.Next, func(event *api.StreamEvent) {
+		if err := f.fetch(ctx, e, event); err != nil {
+			status = e.fail(err)
 		}
-		if err != nil {
-			return 0, err
-		}
-		if event.Type != api.StreamResult || event.Result == nil {
-			continue
-		}
-		if err := f.fetch(ctx, e, &event); err != nil {
-			return 0, err
-		}
+	})
+	if err != nil {
+		return 0, err
 	}
-	if f.to.moved == 0 {
+	if f.to.moved == 0 && status == exitOK {
 		return 0, fmt.Errorf("%s has no files to fetch; submit and map keep those that match -out", id.Short())
 	}
-	if len(f.to.only) == 0 { // after an error, because the run has not ended, the files stay
+	if len(f.to.only) == 0 && status == exitOK { // after an error, because the run has not ended, the files stay
 		cl.DropOutputs(ctx, id)
 	}
-	if !o.quiet {
-		e.note("fetched %d %s of %d %s", f.to.moved, plural(f.to.moved, "file", "files"), f.tasks, plural(f.tasks, "task", "tasks"))
-	}
+	e.inform("fetched %d %s of %d %s", f.to.moved, plural(f.to.moved, "file", "files"), f.tasks, plural(f.tasks, "task", "tasks"))
 	if run, err := cl.Run(ctx, id); err == nil && run.FinishedAt == nil {
 		e.note("%d of its tasks have not ended yet; fetch their files later", run.Queued+run.Running)
 	}
-	return exitOK, nil
+	return status, nil
 }
 
 // fetcher writes the files of tasks.
@@ -104,18 +92,13 @@ func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) err
 	if len(t.Outputs) == 0 {
 		return nil
 	}
-	origin := t.Origin
-	if origin == nil { // from an older agent
-		origin = &tasks.Origin{}
-	}
+	origin := cmp.Or(t.Origin, &tasks.Origin{}) // an older agent sends none
 	var places []place
 	sub := "" // for files without a place
 	for name, at := range origin.Places {
-		at, err := f.allowed(at)
-		if err != nil {
+		switch at, err := f.allowed(at); {
+		case err != nil:
 			return err
-		}
-		switch {
 		case name == "":
 			sub = at
 		case filepath.IsAbs(at):
@@ -127,12 +110,14 @@ func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) err
 	if f.several && sub == "" {
 		sub = f.labels.directory(event)
 	}
-	f.to.outputs = origin.Outputs
+	before := f.to.moved
 	notes, err := f.to.writePlaces(ctx, t, places, sub, origin.Outputs)
 	for _, n := range notes {
 		e.note("%s", clean(n))
 	}
-	f.tasks++
+	if err == nil || f.to.moved > before {
+		f.tasks++
+	}
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/logutils"
+
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/secret"
@@ -28,7 +29,7 @@ const (
 	reasonTimeout = time.Second
 )
 
-// agentVersion is the version of this program.
+// agentVersion is the version of this program, for files that may not import package agent.
 func agentVersion() string { return agent.Version() }
 
 // localStart configures the agent that a command starts for itself.

@@ -8,7 +8,6 @@ import (
 	"hash/maphash"
 	"io"
 	"sync"
-	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -17,24 +16,18 @@ import (
 )
 
 // mapper runs a task for each input. One goroutine reads the inputs and sends the tasks (feed),
-// another one handles all events and prints (run).
+// another one handles all events and prints (run), and a third one draws the bar.
 type mapper struct {
-	env        *Env
-	o          *mapOptions
-	client     *client.Client
-	stop       *interrupter
-	batch      *client.Batch
-	template   *taskTemplate
-	log        *joblog
-	labels     *labels
-	out        *streams
-	printer    printer
-	bar        *bar
-	files      *resultWriter  // nil without -out
-	wg         sync.WaitGroup // requests of -halt
-	inlineLeft int64          // bytes that may travel inside the task of an input
-	hint       *hinter
-	events     *readAhead
+	*sender
+	o        *mapOptions
+	batch    *client.Batch
+	template *taskTemplate
+	log      *joblog
+	labels   *labels
+	printer  printer
+	bar      *bar
+	files    resultWriter
+	wg       sync.WaitGroup // requests of -halt
 
 	feeding     context.Context // ends when no more inputs are needed
 	stopFeeding context.CancelFunc
@@ -73,27 +66,20 @@ type openJob struct {
 	places   []place  // of its results
 }
 
-// newFeeder returns a mapper that can only make the tasks of inputs.
-func newFeeder(e *Env, o *mapOptions, c *client.Client) *mapper {
-	return &mapper{env: e, o: o, client: c, bar: newBar(e, o), results: map[uint64]int32{}, seed: maphash.MakeSeed()}
-}
-
-func newMapper(e *Env, o *mapOptions, c *client.Client, stop *interrupter, b *client.Batch, log *joblog) *mapper {
-	s := b.Submitted()
-	m := newFeeder(e, o, c)
-	m.stop, m.batch, m.log, m.labels, m.out = stop, b, log, newLabels(&s), newStreams(e, o.quiet)
-	m.hint, m.openJobs, m.progress.L = &hinter{said: o.quiet}, map[int]*openJob{}, &m.mu
-	m.feeding, m.stopFeeding = context.WithCancel(context.Background())
-	m.printer = newMapPrinter(o, m.out)
-	if len(o.outputs)+len(o.each.results) > 0 {
-		m.files = &resultWriter{fileWriter: fileWriter{client: c, dir: o.outDir, outputs: o.outputs}, swept: map[string]bool{}}
+func newMapper(s *sender, o *mapOptions, template *taskTemplate) *mapper {
+	m := &mapper{
+		sender: s, o: o, template: template, labels: newLabels(&api.Submitted{}), printer: newMapPrinter(o, s.out), bar: newBar(s.env, o),
+		files:    resultWriter{fileWriter: fileWriter{client: s.client, dir: o.outDir, outputs: o.outputs}, swept: map[string]bool{}},
+		openJobs: map[int]*openJob{}, results: map[uint64]int32{}, seed: maphash.MakeSeed(),
 	}
+	m.progress.L, o.table.note = &m.mu, m.noteAtOnce
 	return m
 }
 
 // run returns the exit status, or an error of scagent's own.
 func (m *mapper) run(ctx context.Context) (int, error) {
-	m.events = startReading(func() (api.StreamEvent, error) {
+	m.feeding, m.stopFeeding = context.WithCancel(context.Background())
+	a := startReading(func() (api.StreamEvent, error) {
 		e, err := m.batch.Next()
 		if e.Error != nil { // it is about one task, and event handles it
 			err = nil
@@ -102,48 +88,32 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	}, m.batch.Close)
 	// Nothing waits for feed: it can block on standard input after the last task has ended.
 	go m.feed(ctx)
-	defer func() {
-		m.mu.Lock()
-		m.stopFeeding()
-		m.mu.Unlock()
-		m.progress.Broadcast()
-		m.events.close()
-		m.wg.Wait()
-	}()
+	defer m.wg.Wait()
+	defer a.close()
+	defer m.locked(m.stopFeeding)
 
-	var tick <-chan time.Time
-	if m.bar != nil {
-		tick = time.Tick(barEvery)
+	endBar := background(ctx, func(ctx context.Context) {
+		for m.bar != nil && sleep(ctx, barEvery) == nil {
+			m.locked(m.draw)
+		}
+	})
+	event := func(e *api.StreamEvent) { m.locked(func() { m.event(ctx, e) }) }
+	err := a.printAll(event, func() { m.locked(m.printer.end) }, m.flush)
+	endBar()
+	if err != nil {
+		m.stopFeeding()
+		a.cancelRun(m.client, m.batch.Submitted().Run)
+		return 0, err
 	}
-	for more := true; more; {
-		var e api.StreamEvent
-		select {
-		case e, more = <-m.events.events:
-		case <-tick:
-			m.mu.Lock()
-			m.draw()
-			m.mu.Unlock()
-			continue
-		}
-		var err error
-		m.mu.Lock()
-		if more {
-			m.event(ctx, &e)
-		} else {
-			m.printer.end()
-		}
-		if len(m.events.events) == 0 { // else the output is written together with the next one
-			err = m.flush()
-		}
-		m.mu.Unlock()
-		m.progress.Broadcast()
-		if err != nil {
-			m.stopFeeding()
-			m.events.cancelRun(m.client, m.batch.Submitted().Run)
-			return 0, err
-		}
-	}
-	return m.close(m.events.broken)
+	return m.close(a.broken)
+}
+
+// locked calls f with mu held, and then wakes feed.
+func (m *mapper) locked(f func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f()
+	m.progress.Broadcast()
 }
 
 // isFull reports whether feed has to wait until tasks with files have started or, with -k, until an earlier task has
@@ -157,10 +127,12 @@ func (m *mapper) isFull() bool {
 
 // flush writes the buffered text.
 func (m *mapper) flush() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if m.out.out.Buffered()+m.out.err.Buffered() > 0 {
 		m.bar.clear()
 	}
-	return cmp.Or(m.log.flush(), notWritten(m.out.flush()))
+	return cmp.Or(m.log.flush(), m.out.flush())
 }
 
 func (m *mapper) draw() {
@@ -233,7 +205,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 	t := e.Result
 	var notes []string
 	var err error
-	if m.files != nil && !cancelled(t) {
+	if len(m.o.outputs)+len(m.o.each.results) > 0 && !cancelled(t) {
 		m.mu.Unlock() // large files take long, and feed goes on meanwhile
 		notes, err = writeResults(ctx, m.client, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
 		m.mu.Lock()
@@ -269,13 +241,14 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 	if exitStatus(t) != exitOK {
 		m.summary.add(failedInput(&job.mapInput), label, causeOf(t))
 	}
-	if !m.halted && m.o.halt.isReached(m.tally.bad, m.ended) {
-		m.halt()
-	}
+	m.haltIfReached()
 }
 
-// halt stops the tasks: all of them, or those that have not started.
-func (m *mapper) halt() {
+// haltIfReached stops the tasks when the condition of -halt has become true: all of them, or those that have not started.
+func (m *mapper) haltIfReached() {
+	if m.halted || !m.o.halt.isReached(m.tally.bad, m.ended) {
+		return
+	}
 	m.halted = true
 	m.stopFeeding()
 	m.wg.Go(func() {
@@ -304,6 +277,9 @@ func (m *mapper) stopped() string {
 	}
 	text := fmt.Sprintf("%d done, %d failed, %d cancelled, %d never started%s", m.ended-m.tally.bad, m.tally.bad-m.tally.cancelled,
 		m.tally.cancelled-m.neverStarted+len(m.openJobs), never, rest)
+	if m.stop.signalled() && m.sent > 0 && m.client.Addr() != client.ThisProcess { // else no agent keeps the run
+		text += fmt.Sprintf("; scagent retry %s repeats the submitted tasks that did not succeed", m.batch.Submitted().Run)
+	}
 	if m.o.joblog == "" {
 		return text + "; with -joblog FILE, another run can continue with -resume"
 	}
@@ -322,24 +298,21 @@ func (m *mapper) close(broken error) (int, error) {
 	for _, l := range m.summary.lines() {
 		m.out.note("%s", l)
 	}
-	if m.stop.signalled() || broken != nil && !errors.Is(broken, io.EOF) {
+	if errors.Is(broken, io.EOF) {
+		broken = nil
+	}
+	if m.stop.signalled() || broken != nil {
 		m.out.note("%s", m.stopped())
 	}
 	if m.halted {
 		m.out.note("%s", m.o.halt.explanation(m.tally.bad, m.ended))
 	}
 	m.out.flush() // standard error; a failure cannot be reported anywhere
-	switch {
+	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
 	case m.stop.signalled():
 		return exitCancelled, nil
-	case broken != nil && !errors.Is(broken, io.EOF):
-		return 0, broken
-	case m.refused != nil:
-		return 0, m.refused
-	case m.inputErr != nil:
-		return 0, m.inputErr
-	case m.failed != nil:
-		return 0, m.failed
+	case err != nil:
+		return 0, err
 	case len(m.openJobs) > 0 && !m.halted && m.tally.cancelled == 0:
 		return 0, errors.New("the agent hung up; the running tasks are cancelled")
 	case m.halted && m.o.halt.what == "success":

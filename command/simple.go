@@ -21,9 +21,7 @@ func (o *common) report(e *Env, v any, format string, a ...any) error {
 	if o.json {
 		return e.writeJSON(v)
 	}
-	if !o.quiet {
-		e.note(format, a...)
-	}
+	e.inform(format, a...)
 	return nil
 }
 
@@ -51,9 +49,7 @@ type joinPoolOptions struct {
 	invited bool // the operand is an invitation, or - for one on standard input
 }
 
-func joinFlags(o *joinPoolOptions) *flagSet {
-	f := newFlags(true)
-	f.group("Options")
+func joinFlags(o *joinPoolOptions, f *flagSet) {
 	f.boolean(&o.now, "now", "with a CODE: interrupt running tasks, which otherwise end first")
 	o.common.define(f)
 	f.finish = func(operands []string) error {
@@ -68,7 +64,6 @@ func joinFlags(o *joinPoolOptions) *flagSet {
 		}
 		return nil
 	}
-	return f
 }
 
 // runJoin makes the agent join a pool.
