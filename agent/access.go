@@ -57,6 +57,9 @@ func (a *Agent) openAccess(context.Context) (err error) {
 // certificate. With a worker token it removes the role master.
 func (a *Agent) openSecret() error {
 	a.rotation.file, a.rotation.kept = a.cfg.SecretFile, a.home.Path("secret")
+	if a.host != nil {
+		a.rotation.kept = a.host.rotation.kept
+	}
 	chain, err := a.rotation.load()
 	if err != nil {
 		return err

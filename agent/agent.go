@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/keeper"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/membership"
@@ -49,6 +50,11 @@ type Agent struct {
 	journal *journal.Journal // nil in an agent that keeps no tasks
 	clock   *uptime.Clock    // measures the age of journal records; nil without a journal
 	owners  *api.Owners      // of tasks of other nodes
+
+	keeper *keeper.Keeper // nil in a pool that cannot have keepers, and in the member pool
+	fence  fence
+	term   *keeper.Term // not nil in the member pool, see runPool
+	host   *Agent       // that runs the member pool
 
 	access      reach.Access // who may connect to this node
 	rotation    rotation     // of the secret
@@ -282,6 +288,9 @@ func (a *Agent) Close() error {
 
 	a.history.Add(history.Event{Name: history.Stopping})
 	a.cancel()
+	if a.keeper != nil {
+		a.keeper.Close()
+	}
 	a.feed.Close() // ends the event streams, which would delay the shutdown of the servers
 	if a.bus != nil {
 		a.bus.Close()

@@ -154,7 +154,7 @@ func (c *copies) move() error {
 	if o, ok := home.ReadOwner(c.home.StateDir); ok && err == nil {
 		err = home.WriteOwner(dir, o) // the cluster of the queue
 	}
-	for _, name := range []string{"host", "journal", "blobs", "boot", "node.key"} { // the key last: the rest is useless without it
+	for _, name := range []string{"host", "journal", "blobs", keeperDir, "boot", "node.key"} { // the key last: the rest is useless without it
 		if err == nil {
 			err = os.Rename(c.home.Path(name), filepath.Join(dir, name))
 		}
@@ -171,7 +171,7 @@ func (c *copies) move() error {
 // checkPeer rejects the link of a node that has the identity of a live node on another host.
 func (c *copies) checkPeer(conn net.Conn, peer wire.Hello) error {
 	m, ok := c.conns.Pool.Member(peer.Node)
-	if !ok || !m.Status.Present() || !membership.OlderBoot(m.Boot, peer.Boot) {
+	if !ok || !m.Status.Present() || m.Traits.Has(membership.Replicated) || !membership.OlderBoot(m.Boot, peer.Boot) {
 		return nil
 	}
 	from, err := netip.ParseAddrPort(conn.RemoteAddr().String())
@@ -197,12 +197,21 @@ func (c *copies) members(d *api.Directory) (list []api.Member) {
 func (a *Agent) openQueue(ctx context.Context) error {
 	if a.cfg.Temporary {
 		a.hub.Start()
+		if a.term != nil { // a submission for all workers needs the whole list
+			a.pool.Join(ctx, a.cfg.Join...) // the pool tries again
+		}
 		a.master.Resume()
 		return nil
 	}
 	run := func() {
 		a.copies.confirm()
 		a.master.Resume()
+		if a.keeper == nil {
+			return
+		}
+		if err := a.keeper.Start(); err != nil {
+			a.cfg.Logger.Printf("[ERR] agent: this host cannot keep the jobs of the pool: err=%q", err)
+		}
 	}
 	moved := a.copies.moved()
 	if moved {

@@ -190,7 +190,8 @@ func (s *events) prepare(to tasks.Target, event string, data any) (peers []bus.P
 	if err := bus.Check(event, to); err != nil {
 		return nil, d, err
 	}
-	peers, err = bus.Select(slices.Collect(s.pool.Present()), to)
+	hosts := slices.DeleteFunc(slices.Collect(s.pool.Present()), func(m *membership.Member) bool { return m.Traits.Has(membership.Replicated) })
+	peers, err = bus.Select(hosts, to)
 	return peers, d, err
 }
 

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"io"
 	"net"
 	"net/http"
 	"time"
@@ -93,3 +94,9 @@ func (a *Agent) Relays() []string { return a.pool.RelaysOf(a.id.id) }
 // WatchReach starts the test whether others can connect to the agent, which agents on a
 // test network do not run.
 func (a *Agent) WatchReach() { a.wg.Go(a.conns.Watch) }
+
+// PoolBlob fetches a content from the member pool, as a worker does.
+func (a *Agent) PoolBlob(ctx context.Context, hash string) (io.ReadCloser, error) {
+	pool, _ := api.PoolOf(a.Members())
+	return a.fetchContent(ctx, pool.ID, hash)
+}

@@ -72,7 +72,12 @@ func (a *Agent) openAPI(context.Context) (err error) {
 
 // apiOptions returns the options of the API on the agent's socket.
 func (a *Agent) apiOptions() api.Options {
-	return api.Options{Ready: a.Ready, Metrics: a.metricsHandler(), Elsewhere: a.elsewhere, Refused: func() { a.apiRefusals.Add(1) }}
+	return api.Options{Ready: a.Ready, Metrics: a.metricsHandler(), Elsewhere: a.elsewhere, Keeping: a, Owners: func() *api.Owners {
+		if a.running() != nil {
+			return nil
+		}
+		return a.owners
+	}, Refused: func() { a.apiRefusals.Add(1) }}
 }
 
 // APIHandler returns the local API, for programs that serve it elsewhere than on the

@@ -71,6 +71,10 @@ func (a *Agent) onEvent(e membership.Event) {
 	if !m.Status.Present() {
 		a.conns.Forget(m.ID)
 	}
+	if m.Traits.Has(membership.Replicated) { // it may have moved to another host
+		a.conns.Forget(m.ID)
+		a.conns.CloseIdle()
+	}
 	if what, ok := changeOf(m); ok {
 		a.history.Add(what)
 	}

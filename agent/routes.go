@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/invite"
+	"github.com/scagent/scagent/agent/keeper"
 	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
@@ -22,9 +23,16 @@ func (a *Agent) publicServer() *http.Server {
 	s.Handle("POST "+reach.ProbePath, reach.Members, a.conns.ServeProbe)
 	s.Handle("/scagent/v1/document/", reach.Members, a.pool.DocumentHandler().ServeHTTP)
 	s.Handle(bus.Path, reach.Members, a.bus.Handler(a.conns.Proven).ServeHTTP)
-	owned := a.owners.Handler(a).ServeHTTP
-	s.Handle(api.OwnedTasks, reach.Submitters, owned)
-	s.Handle(api.OwnedRuns, reach.Submitters, owned)
+	if a.term != nil {
+		s.Handle(api.PoolPrefix, reach.Submitters, a.owners.PoolHandler(a, a.Ready, a.fetchContent).ServeHTTP)
+	} else {
+		owned := a.owners.Handler(a).ServeHTTP
+		s.Handle(api.OwnedTasks, reach.Submitters, owned)
+		s.Handle(api.OwnedRuns, reach.Submitters, owned)
+	}
+	if a.keeper != nil {
+		s.Handle(keeper.Path, reach.Submitters, a.keeper.Handler().ServeHTTP)
+	}
 	if a.invitations.keys != nil {
 		s.Handle("POST "+invite.Path, reach.Invited, a.serveInvitation)
 	}

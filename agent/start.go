@@ -53,16 +53,19 @@ func (a *Agent) open(ctx context.Context) error {
 	if a.cfg.Network == port.Machine && a.cfg.Advertise == "" && a.port.Addr().Addr().IsUnspecified() {
 		a.wg.Go(func() { a.conns.Follow(a.beacon) })
 	}
-	if a.cfg.Network == port.Machine && !a.cfg.Temporary {
+	if a.cfg.Network == port.Machine && (!a.cfg.Temporary || a.term != nil) {
 		a.wg.Go(a.conns.Watch)
 	}
 	return a.setHooks(a.cfg.Hooks, a.cfg.HookTimeout, 0) // last, because hooks can use the API
 }
 
 func (a *Agent) openHome(context.Context) (err error) {
-	if a.cfg.Temporary {
+	switch {
+	case a.term != nil:
+		a.home, err = home.TemporaryIn(a.term.TempDir())
+	case a.cfg.Temporary:
 		a.home, err = home.Temporary()
-	} else {
+	default:
 		a.home, err = home.Claim(home.Options{
 			StateDir: a.cfg.StateDir, Group: a.cfg.APIGroup,
 			Owner: &home.Owner{Cluster: a.cfg.Cluster, Name: a.cfg.Name}, Distance: distance, Queued: queued,
@@ -71,7 +74,9 @@ func (a *Agent) openHome(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if a.id, err = loadIdentity(a.home.StateDir); err != nil {
+	if a.term != nil {
+		a.id = poolIdentity(a.term)
+	} else if a.id, err = loadIdentity(a.home.StateDir); err != nil {
 		return err
 	}
 	a.name = cmp.Or(a.cfg.Name, hostName(a.home.N))
@@ -127,7 +132,7 @@ func (a *Agent) openPort(ctx context.Context) error {
 		return err
 	}
 	cfg := port.Config{Bind: bind.String(), Network: a.cfg.Network, Logger: a.cfg.Logger}
-	if cfg.Strict = written; a.cfg.has(membership.RoleTracker) { // others expect it there
+	if cfg.Strict = written && a.term == nil; a.cfg.has(membership.RoleTracker) { // others expect it there
 		cfg.Strict, cfg.Patience = true, time.Minute
 	}
 	a.access.ConfigurePort(&cfg)
@@ -165,7 +170,11 @@ func (a *Agent) openPort(ctx context.Context) error {
 // openStores opens the files and the journal of tasks.
 func (a *Agent) openStores(context.Context) (err error) {
 	a.contents = &content.Store{Node: a.id.id, Client: a.conns.Client, Bulk: a.conns.Bulk, Logger: a.cfg.Logger}
-	if err := a.contents.Open(a.home.StateDir, a.cfg.CacheBytes); err != nil || a.cfg.Temporary {
+	if a.term != nil {
+		a.contents.Blobs = a.term.Blobs()
+		a.clock, err = uptime.Open(a.term)
+	}
+	if err := cmp.Or(err, a.contents.Open(a.home.StateDir, a.cfg.CacheBytes)); err != nil || a.cfg.Temporary {
 		return err
 	}
 	jc := journal.DefaultConfig()
@@ -228,14 +237,22 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	if a.journal != nil && a.cfg.has(membership.RoleMaster) {
 		mc.Journal, mc.Retain, mc.MaxRetained = a.journal, a.cfg.Retain, a.cfg.RetainTasks
 	}
+	if a.term != nil {
+		mc.Journal, mc.Retain, mc.MaxRetained = a.term, a.cfg.Retain, a.cfg.RetainTasks
+		mc.Sync = func(c *tasks.Content) error { return a.term.Sync(c.Blob) }
+	} else {
+		blobs.SetRoom(func(n int64) bool { return a.master.MakeRoom(n) })
+	}
 	if a.master, err = master.New(mc); err != nil {
 		return err
 	}
 	a.master.SetRetain(mc.Retain, mc.MaxRetained, retainBytes(a.cfg.RetainBytes, a.master, a.home))
-	blobs.SetRoom(a.master.MakeRoom)
 	a.owners = &api.Owners{
 		Self: a.id.id, Master: a.master, Members: a.Members, Transport: a.conns.Submitters.Transport, WhilePresent: a.conns.WhilePresent, Sender: a.conns.Sender,
-		MayAsk: a.access.CheckSubmit,
+		MayAsk: a.access.CheckSubmit, PoolTransport: a.conns.Keepers,
+	}
+	if a.access.Secured() && a.access.Submits() && a.cfg.PKI == nil && a.term == nil {
+		a.keeper, a.owners.Keeping = a.newKeeper(), a
 	}
 	if a.journal == nil {
 		return nil
@@ -257,10 +274,12 @@ func (a *Agent) openHub(context.Context) (err error) {
 	hc.Self = wire.Hello{Node: a.id.id, Boot: a.id.boot, Cluster: a.cfg.Cluster, Name: a.name}
 	hc.Listener = a.port.Links()
 	hc.Check = func(c net.Conn, peer wire.Hello) (wire.Rights, error) {
-		if err := a.copies.checkPeer(c, peer); err != nil {
+		rights, err := a.access.LinkRights(c, peer.Node)
+		if err != nil {
 			return 0, err
 		}
-		return a.access.LinkRights(c, peer.Node)
+		m, _ := a.pool.Member(peer.Node)
+		return rights, cmp.Or(a.copies.checkPeer(c, peer), a.fence.check(peer, &m))
 	}
 	hc.Dial = func(ctx context.Context, node string) (net.Conn, error) {
 		return a.conns.Dial(ctx, port.SortLink, node)
@@ -319,7 +338,10 @@ func (a *Agent) openPool(ctx context.Context) error {
 	pc := a.cfg.poolConfig()
 	pc.Seeds = invite.Seeds(pc.Seeds, a.cfg.SecretFile)
 	pc.ID, pc.Boot, pc.Name = a.id.id, a.id.boot, a.name
-	pc.Document = a.document
+	pc.Document, pc.Traits = a.document, membership.KnowsKeepers
+	if a.term != nil {
+		pc.Traits |= membership.Replicated
+	}
 	pc.Available, _ = a.health.Wanted()
 	pc.Listener, pc.Packets, pc.Advertise, pc.Endpoints = a.port.Gossip(), a.port.Packets(), addrs[0], addrs
 	pc.Dial = func(ctx context.Context, node, addr string) (net.Conn, error) {

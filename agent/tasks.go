@@ -341,7 +341,7 @@ func list(q *queue, of func(*master.Master, tasks.ID, []tasks.State, int) []task
 	if q.up() != nil {
 		return nil
 	}
-	return of(q.master, id, states, limit)
+	return of(q.master, id.OwnedBy(q.contents.Node), states, limit) // a list with jobs of the keepers may end with one of them
 }
 
 // Tasks lists tasks that were submitted here, see master.Master.List.

@@ -60,6 +60,7 @@ type Config struct {
 	Roles     []Role   // at least one
 	Slots     int      // at most about a million; 0 for a node that runs no tasks
 	Version   string   // of scagent, at most MaxVersionBytes
+	Traits    Traits   // see Pool.SetTrait
 	Available bool     // whether a worker accepts tasks
 	Document  Document // see SetDocument
 

@@ -31,7 +31,7 @@ func (p *Pool) Copies() []Member {
 			endpoints = p.roster.current(id, now).meta.endpoints
 		}
 		for _, proc := range list {
-			if proc.alive && !proc.suspect && !slices.Equal(proc.meta.endpoints, endpoints) && (own || now.Sub(proc.since) >= copyAge) {
+			if proc.alive && !proc.suspect && !proc.meta.traits.Has(Replicated) && !slices.Equal(proc.meta.endpoints, endpoints) && (own || now.Sub(proc.since) >= copyAge) {
 				found = append(found, copied{id, *proc})
 			}
 		}

@@ -38,7 +38,7 @@ type localMeta struct {
 func newLocal(c *Config) (*local, error) {
 	l := &local{changed: wake.New(), busyChanged: wake.New()}
 	l.about.Store(&localMeta{meta: meta{
-		available: c.Available, roles: roleBits(c.Roles), slots: c.Slots,
+		available: c.Available, traits: c.Traits, roles: roleBits(c.Roles), slots: c.Slots,
 		name: c.Name, version: c.Version, endpoints: c.Endpoints,
 	}})
 	return l, l.setDocument(c.Document)
@@ -72,7 +72,7 @@ func (l *local) update(edit func(*meta)) bool {
 	edit(&m.meta)
 	l.about.Store(&m)
 	return m.available != was.available || m.busy != was.busy || m.slots != was.slots || m.reason != was.reason ||
-		m.load != was.load || m.closed != was.closed || !slices.Equal(m.relays, was.relays) || !slices.Equal(m.endpoints, was.endpoints)
+		m.load != was.load || m.closed != was.closed || m.traits != was.traits || !slices.Equal(m.relays, was.relays) || !slices.Equal(m.endpoints, was.endpoints)
 }
 
 // SetDocument replaces this node's document. Other members see it within about two seconds. It

@@ -51,6 +51,7 @@ type Member struct {
 	Closed    bool   // the node has found that others cannot connect to it
 	Relayed   bool   // others reach it through relays; see Pool.RelaysOf
 	Roles     []Role // in the order worker, master, tracker
+	Traits    Traits
 	Status    Status
 	Since     time.Time // when the member became present, failed or left
 

@@ -18,7 +18,7 @@ import (
 //
 //	size     field
 //	1        format, now 2; a reader rejects other formats
-//	1        flags: 1 available, 2 others cannot connect to the node
+//	1        flags: 1 available, 2 others cannot connect to the node; 4 to 16: see Traits
 //	1        roles: 1 worker, 2 master, 4 tracker
 //	varint   slots
 //	varint   busy slots
@@ -57,6 +57,7 @@ var errBadMeta = errors.New("bad metadata")
 type meta struct {
 	available bool
 	closed    bool // see Member.Closed
+	traits    Traits
 	roles     byte // bit i stands for roles[i]
 	slots     int
 	busy      int
@@ -77,7 +78,7 @@ type meta struct {
 // The caller has checked name and version.
 func (m *meta) encode() []byte {
 	b := make([]byte, 0, memberlist.MetaMaxSize)
-	var flags byte
+	flags := byte(m.traits)
 	if m.available {
 		flags |= metaAvailable
 	}
@@ -124,7 +125,7 @@ func decodeMeta(b []byte) (*meta, error) {
 	if b[0] != metaFormat {
 		return nil, fmt.Errorf("%w: format %d; this version of scagent knows %d", errBadMeta, b[0], metaFormat)
 	}
-	m := &meta{available: b[1]&metaAvailable != 0, closed: b[1]&metaClosed != 0, roles: b[2] & (1<<len(roles) - 1)}
+	m := &meta{available: b[1]&metaAvailable != 0, closed: b[1]&metaClosed != 0, traits: Traits(b[1]) & allTraits, roles: b[2] & (1<<len(roles) - 1)}
 	r := &fields.Reader{Rest: b[3:]}
 	m.slots, m.busy = int(r.Number(maxSlots)), int(r.Number(maxSlots))
 	m.name, m.version = r.Text(), r.Text()

@@ -225,6 +225,9 @@ func (r *roster) current(id string, now time.Time) *process {
 		return nil
 	}
 	newest := list[len(list)-1]
+	if newest.meta.traits.Has(Replicated) {
+		return newest
+	}
 	for _, p := range list[:len(list)-1] {
 		if p.alive && !p.suspect && !p.meta.isOnHostOf(newest.meta) {
 			return p

@@ -66,7 +66,7 @@ func (v *view) members() []*Member {
 func equalMembers(a, b *Member) bool {
 	return a.Boot == b.Boot && a.Name == b.Name && a.AddrPort == b.AddrPort && slices.Equal(a.Endpoints, b.Endpoints) &&
 		a.Status == b.Status && a.Available == b.Available && a.Closed == b.Closed && a.Relayed == b.Relayed &&
-		a.Reason == b.Reason && a.Load == b.Load && a.Slots == b.Slots && a.Busy == b.Busy && a.Version == b.Version &&
+		a.Reason == b.Reason && a.Traits == b.Traits && a.Load == b.Load && a.Slots == b.Slots && a.Busy == b.Busy && a.Version == b.Version &&
 		a.DocumentKnown == b.DocumentKnown && a.digest == b.digest && a.removed == b.removed &&
 		slices.Equal(a.Roles, b.Roles)
 }
@@ -177,6 +177,7 @@ func (p *Pool) selfMember() *Member {
 func (m *Member) setMeta(about *meta) {
 	m.Name, m.Version, m.Roles = about.name, about.version, roleLists[about.roles]
 	m.Available, m.Slots, m.Busy = about.available, about.slots, about.busy
+	m.Traits = about.traits
 	m.Reason, m.Load, m.Closed, m.Relayed = about.reason, about.load, about.closed, len(about.relays) > 0
 	m.Endpoints, m.digest = about.endpoints, about.digest
 }

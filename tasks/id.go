@@ -26,6 +26,7 @@ type ID [16]byte
 const (
 	idChars    = 26
 	ownerChars = 8 // of an ID's text, at its start
+	ownerBytes = 5
 	shortChars = 8 // of ID.Short
 
 	maxTail = 1<<40 - 1 // of the last five bytes
@@ -57,6 +58,17 @@ func (id ID) Short() string { return id.String()[idChars-shortChars:] }
 
 // Compare orders IDs by their bytes, which is the order of their submission.
 func (id ID) Compare(other ID) int { return bytes.Compare(id[:], other[:]) }
+
+// CompareAge is Compare for IDs of several nodes: it orders them by time.
+func (id ID) CompareAge(other ID) int { return bytes.Compare(id[ownerBytes:], other[ownerBytes:]) }
+
+// OwnedBy returns the ID of another node that has the same age. The zero ID stays as it is.
+func (id ID) OwnedBy(node string) ID {
+	if !id.IsZero() && len(node) >= ownerChars {
+		idEncoding.Decode(id[:ownerBytes], []byte(node[:ownerChars])) // the ids of nodes are valid
+	}
+	return id
+}
 
 // ParseID reads the text of an ID.
 func ParseID(s string) (ID, error) {

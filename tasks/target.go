@@ -104,6 +104,8 @@ type Options struct {
 	// Unmatched accepts a submission while no worker matches, unless it names or expects workers. The run waits, and
 	// fails if none has matched after WaitWorkers.
 	Unmatched bool
+	// From is the id of the node that has handed the job to the keepers. Agents set it.
+	From string `codec:",omitempty"`
 }
 
 // DetachedWait is how long detached tasks of scagent submit and map wait for a first worker.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -28,18 +29,25 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	// If the body is not read completely, net/http may read the rest after this
 	// function has returned, and panics when it waits for the next request.
 	w.Header().Set("Connection", "close")
-	in := &batchInput{lines: bufio.NewScanner(r.Body), b: h.b}
-	in.lines.Buffer(nil, maxTaskBody)
-	req, options, err := in.head()
+	var begin bytes.Buffer
+	req, options, err := newBatchInput(io.TeeReader(r.Body, &begin), h.b).head(r.Context())
 	if err != nil {
 		return err
 	}
+	body := io.MultiReader(&begin, r.Body)
+	if req.Detached && !options.Ephemeral {
+		if forwarded, err := h.o.Owners().submitToPool(w, r, req.Options.Keep, func() io.Reader { return body }); forwarded {
+			return err
+		}
+	}
+	in := newBatchInput(body, h.b)
+	in.next() // the head once more
 	options.Durable, options.Detached, options.Unmatched = !options.Ephemeral, req.Detached, req.Detached
 	b, f, err := h.b.APIBatch(req.Target, options, req.Limit)
 	if err != nil {
 		return err
 	}
-	first := Submitted{Run: b.ID(), Several: true, Tasks: []SubmittedTask{}, TakesInputText: true}
+	first := Submitted{Run: b.ID(), From: options.From, Several: true, Tasks: []SubmittedTask{}, TakesInputText: true}
 	if f == nil {
 		return answer(w, first, handOver(b, in.add(r.Context(), b)))
 	}
@@ -99,6 +107,12 @@ type batchInput struct {
 	index uint32 // of the next task; other goroutines read it after add has returned
 }
 
+func newBatchInput(body io.Reader, b Backend) *batchInput {
+	in := &batchInput{lines: bufio.NewScanner(body), b: b}
+	in.lines.Buffer(nil, maxTaskBody)
+	return in
+}
+
 // next returns the next line of the body.
 func (in *batchInput) next() ([]byte, error) {
 	if in.lines.Scan() {
@@ -116,7 +130,7 @@ func (in *batchInput) next() ([]byte, error) {
 }
 
 // head parses the first line.
-func (in *batchInput) head() (req BatchRequest, options tasks.Options, err error) {
+func (in *batchInput) head(ctx context.Context) (req BatchRequest, options tasks.Options, err error) {
 	line, err := in.next()
 	if err != nil && err != io.EOF {
 		return req, options, err
@@ -124,7 +138,7 @@ func (in *batchInput) head() (req BatchRequest, options tasks.Options, err error
 	if err := unmarshalBody(line, &req); err != nil {
 		return req, options, err
 	}
-	options, err = req.Options.options()
+	options, err = req.Options.options(ctx)
 	return req, options, err
 }
 

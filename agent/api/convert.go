@@ -27,22 +27,26 @@ const (
 
 // parseSubmission parses the body of POST /v1/tasks. Contents too large to travel inside
 // the task become blobs of the backend.
-func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submission, err error) {
-	req, is, err := originalRequest(body)
-	if !is && err == nil {
+func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submission, options OptionsSpec, err error) {
+	var req SubmitRequest
+	isOriginal := false
+	if senderOf(ctx) == nil { // another node must not name files of this host
+		req, isOriginal, err = originalRequest(body)
+	}
+	if !isOriginal && err == nil {
 		req, err = ParseRequest(body)
 	}
-	if err != nil {
-		return s, err
+	if err == nil {
+		s.Task, s.Target = req.Task.Task, req.Target
+		s.Options, err = req.Options.options(ctx)
 	}
-	s.Task, s.Target = req.Task.Task, req.Target
-	if s.Options, err = req.Options.options(); err != nil {
-		return s, err
+	if err == nil {
+		err = (&converter{ctx: ctx, b: b}).settle(&s.Task)
 	}
-	if err := (&converter{ctx: ctx, b: b}).settle(&s.Task); err != nil {
-		return s, err
+	if err == nil {
+		err = s.Validate()
 	}
-	return s, s.Validate()
+	return s, req.Options, err
 }
 
 // ParseRequest parses the body of POST /v1/tasks strictly: unknown and duplicate fields are
@@ -62,8 +66,17 @@ func badTask(format string, a ...any) error {
 }
 
 // options returns the options with defaults for absent fields. tasks.Options.Validate
-// checks the ranges.
-func (o *OptionsSpec) options() (tasks.Options, error) { return o.change(tasks.DefaultOptions()) }
+// checks the ranges. ctx is that of the request.
+func (o *OptionsSpec) options(ctx context.Context) (tasks.Options, error) {
+	opt := tasks.DefaultOptions()
+	if s := senderOf(ctx); s != nil {
+		opt.From = s.node
+	}
+	if o.Keep != "" && o.Keep != KeepHere {
+		return opt, fmt.Errorf("%w: options.keep is %.40q; want %s, or nothing", tasks.ErrBadOptions, o.Keep, KeepHere)
+	}
+	return o.change(opt)
+}
 
 // change returns opt with the options that are set in o.
 func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
@@ -169,6 +182,11 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 		return badTask("%s is %.80q; want the 64 hexadecimal digits that PUT /v1/blobs answered", field, to.Blob)
 	}
 	f, size, err := c.b.OpenBlob(to.Blob)
+	if s := senderOf(c.ctx); s != nil && errors.Is(err, blob.ErrNotFound) {
+		if err = s.copyBlob(c.ctx, c.b, to.Blob); err == nil {
+			f, size, err = c.b.OpenBlob(to.Blob)
+		}
+	}
 	if errors.Is(err, blob.ErrNotFound) {
 		return &Error{CodeUnknownBlob, fmt.Sprintf("%s is %s, which this agent does not have (any more); send it with PUT /v1/blobs first", field, to.Blob), http.StatusBadRequest}
 	}

@@ -30,7 +30,7 @@ func (d *Directory) Member(m *membership.Member) Member {
 	out := Member{
 		ID: m.ID, Name: m.Name, Addr: m.AddrPort.Addr().String(), Port: int(m.AddrPort.Port()), Status: string(m.Status),
 		Available: m.Available, Slots: m.Slots, Busy: m.Busy, Data: object(m.Document.Data), Facts: object(FactsOf(m)), Reason: m.Reason,
-		Version: m.Version, Self: m.Self, Closed: m.Closed, Roles: rolesOf(m),
+		Version: m.Version, Self: m.Self, Closed: m.Closed, Keeper: m.Traits.Has(membership.Keeper), Roles: rolesOf(m),
 	}
 	if relays := d.Pool.RelaysOf(m.ID); m.Relayed && len(relays) > 0 {
 		relay, _ := d.Pool.Member(relays[0])

@@ -30,6 +30,10 @@ type Options struct {
 	// agent, and reports whether it did. If it returns an error, it has written nothing.
 	// Default: the API serves only tasks of this agent.
 	Elsewhere func(w http.ResponseWriter, r *http.Request, id tasks.ID) (answered bool, err error)
+	// Keeping serves /v1/keepers. Default: the route is not found.
+	Keeping Keeping
+	// Owners returns what forwards detached jobs to the keepers, or nil. Default: all jobs stay with this agent.
+	Owners func() *Owners
 	// Metrics serves /metrics. Default: no metrics.
 	Metrics http.Handler
 	// Page serves the files of the web page, which need no token. Default: no page.
@@ -64,15 +68,11 @@ type route struct {
 
 // routes returns all routes. GET and HEAD change nothing.
 func (h *handler) routes() []route {
-	return append(append(h.owned(), h.pageRoutes()...), []route{
+	return slices.Concat(h.owned(), h.jobRoutes(), h.pageRoutes(), []route{
 		{"GET", "/v1/info", h.info, nil},
 		{"GET", "/v1/members", h.members, nil},
-		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before"}},
-		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run"}},
-		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
-		{"POST", "/v1/batches", h.batch, nil},
-		{"GET", "/v1/runs", h.runs, []string{"limit"}},
-		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
+		{"GET", "/v1/keepers", h.keepers, nil},
+		{"PUT", "/v1/keepers", withBody(h, h.keep), nil},
 		{"GET", "/v1/events", h.events, []string{"after", "event"}},
 		{"POST", "/v1/events", h.sendEvent, nil},
 		{"PUT", "/v1/available", withBody(h, h.setAvailable), nil},
@@ -94,7 +94,19 @@ func (h *handler) routes() []route {
 		{"HEAD", healthz, h.healthz, nil},
 		{"GET", readyz, h.readyz, nil},
 		{"HEAD", readyz, h.readyz, nil},
-	}...)
+	})
+}
+
+// jobRoutes returns the routes that submit and list jobs. The member pool has them too.
+func (h *handler) jobRoutes() []route {
+	return []route{
+		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before"}},
+		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run"}},
+		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
+		{"POST", "/v1/batches", h.batch, nil},
+		{"GET", "/v1/runs", h.runs, []string{"limit"}},
+		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
+	}
 }
 
 // owned returns the routes about one task or run. The agent to which it was submitted answers them.
@@ -140,6 +152,9 @@ func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.H
 	h := &handler{b: b, o: o, watchers: make(chan struct{}, maxWatchers)}
 	if h.o.Refused == nil {
 		h.o.Refused = func() {}
+	}
+	if h.o.Owners == nil {
+		h.o.Owners = func() *Owners { return nil }
 	}
 	if h.o.Codes == nil {
 		h.o.Codes = &Codes{}
@@ -267,10 +282,12 @@ func (h *handler) healthz(w http.ResponseWriter, r *http.Request) error { return
 
 func (h *handler) readyz(w http.ResponseWriter, r *http.Request) error {
 	if h.o.Ready != nil && !h.o.Ready() {
-		return &Error{CodeStarting, "the agent is not up: it is starting, or shutting down", http.StatusServiceUnavailable}
+		return errNotUp
 	}
 	return plain(w)
 }
+
+var errNotUp = &Error{CodeStarting, "the agent is not up: it is starting, or shutting down", http.StatusServiceUnavailable}
 
 func plain(w http.ResponseWriter) error {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")

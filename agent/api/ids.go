@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -9,7 +10,7 @@ import (
 )
 
 // parseID parses an id. It also accepts the last letters of an id that the agent knows.
-func (h *handler) parseID(s string) (tasks.ID, error) {
+func (h *handler) parseID(ctx context.Context, s string) (tasks.ID, error) {
 	if id, err := tasks.ParseID(s); err == nil {
 		return id, nil
 	}
@@ -18,6 +19,9 @@ func (h *handler) parseID(s string) (tasks.ID, error) {
 		return tasks.ID{}, err
 	}
 	ids, err := h.b.FindID(e)
+	if kept, ok := askPool[FoundID](ctx, h.o.Owners(), "/v1/ids/"+e.String()); ok {
+		ids = append(ids, kept.ID)
+	}
 	switch {
 	case err != nil:
 		return tasks.ID{}, err
@@ -33,7 +37,7 @@ func (h *handler) parseID(s string) (tasks.ID, error) {
 func (h *handler) withID(f func(w http.ResponseWriter, r *http.Request, id tasks.ID) error) call {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		s := r.PathValue("id")
-		id, err := h.parseID(s[:min(len(s), 80)])
+		id, err := h.parseID(r.Context(), s[:min(len(s), 80)])
 		if err != nil {
 			return err
 		}

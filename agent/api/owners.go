@@ -3,9 +3,11 @@ package api
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -44,6 +46,10 @@ type Owners struct {
 	Transport http.RoundTripper // to nodes that may submit; the hosts of URLs are node ids
 	MayAsk    func() error      // returns why this node must not ask others
 
+	Keeping Keeping // nil in a pool that cannot have keepers
+	// PoolTransport is Transport for the member pool, which answers a submission only when it has the files.
+	PoolTransport http.RoundTripper
+
 	// WhilePresent returns a context that also ends when a node leaves the pool.
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 	// Sender returns the member that sends a request.
@@ -52,6 +58,11 @@ type Owners struct {
 
 // Elsewhere is the value for Options.Elsewhere.
 func (o *Owners) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (answered bool, err error) {
+	if o.poolOwns(id) {
+		if _, err := o.awaitPool(r.Context()); err != nil {
+			return true, &Error{CodeOwnerAway, fmt.Sprintf("task %s is with the keepers: %v", id, err), http.StatusServiceUnavailable}
+		}
+	}
 	owners, known := OwnersOf(o.Members(), id)
 	if strings.HasPrefix(o.Self, id.Owner()) && (len(owners) == 0 || o.knows(id)) {
 		return false, nil
@@ -117,44 +128,53 @@ func (o *Owners) Ask(w http.ResponseWriter, r *http.Request, owners []string, id
 	}
 	for i, node := range owners {
 		var done bool
-		if done, err = o.ask(w, r, body, node, id, i == len(owners)-1); done {
+		if done, err = o.ask(w, r, o.Transport, bytes.NewReader(body), node, i == len(owners)-1); done {
 			return nil
 		}
+	}
+	if e := (*Error)(nil); errors.As(err, &e) {
+		return o.away(id, e.Status, e.Message)
 	}
 	return err
 }
 
 // ask forwards a request to one node and copies its answer. It copies "not found" only from the
-// last candidate. If done is false, it has written nothing to w.
-func (o *Owners) ask(w http.ResponseWriter, r *http.Request, body []byte, node string, id tasks.ID, last bool) (done bool, err error) {
+// last candidate. If done is false, it has written nothing to w. The message of an *Error continues a sentence about
+// the node.
+func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripper, body io.Reader, node string, last bool) (done bool, err error) {
 	ctx, cancel := o.WhilePresent(r.Context(), node)
 	defer cancel()
-	url := "http://" + node + ownedPrefix + r.URL.EscapedPath()
+	target := "http://" + node + ownedPrefix + r.URL.EscapedPath()
 	if r.URL.RawQuery != "" {
-		url += "?" + r.URL.RawQuery
+		target += "?" + r.URL.RawQuery
 	}
-	req, err := http.NewRequestWithContext(ctx, r.Method, url, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, r.Method, target, body)
 	if err != nil {
 		return false, err
 	}
 	// No other header is forwarded, above all not the client's token.
 	req.Header.Set(AskerHeader, o.Self)
-	if t := r.Header.Get("Content-Type"); t != "" && len(body) > 0 {
-		req.Header.Set("Content-Type", t)
+	for _, name := range []string{"Content-Type", WaitHeader, UnmatchedHeader} {
+		if v := r.Header.Get(name); v != "" && req.Body != http.NoBody {
+			req.Header.Set(name, v)
+		}
 	}
-	res, err := o.Transport.RoundTrip(req)
+	if r.Method == http.MethodPost {
+		req.Header.Set(userHeader, url.QueryEscape(userOf(r.Context())))
+	}
+	res, err := via.RoundTrip(req)
 	if err != nil && ctx.Err() != nil && r.Context().Err() == nil {
-		return false, o.away(id, http.StatusServiceUnavailable, notInPool)
+		return false, &Error{CodeOwnerAway, notInPool, http.StatusServiceUnavailable}
 	}
 	if err != nil {
-		return false, o.away(id, http.StatusServiceUnavailable, fmt.Sprintf("does not answer: %v", err))
+		return false, &Error{CodeOwnerAway, fmt.Sprintf("does not answer: %v", err), http.StatusServiceUnavailable}
 	}
 	defer res.Body.Close()
 	switch {
 	case res.StatusCode == http.StatusNotFound && !last:
 		return false, nil
 	case res.StatusCode >= 300 && res.Header.Get("Content-Type") != "application/json":
-		return false, o.away(id, http.StatusBadGateway, fmt.Sprintf("answers %s; is its scagent older than this one?", res.Status))
+		return false, &Error{CodeOwnerAway, fmt.Sprintf("answers %s; is its scagent older than this one?", res.Status), http.StatusBadGateway}
 	}
 	for _, name := range forwardedHeaders {
 		if v := res.Header.Get(name); v != "" {
@@ -167,8 +187,11 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, body []byte, node s
 }
 
 // Handler serves requests of other nodes about tasks that were submitted here.
-func (o *Owners) Handler(b Backend) http.Handler {
-	h := http.StripPrefix(ownedPrefix, NewTaskHandler(b))
+func (o *Owners) Handler(b Backend) http.Handler { return o.serve(NewTaskHandler(b)) }
+
+// serve returns a handler of the API for requests of other nodes.
+func (o *Owners) serve(routes http.Handler) http.Handler {
+	h := http.StripPrefix(ownedPrefix, routes)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet && r.ContentLength != 0 { // an unread body would hide that the client is gone
 			http.Error(w, "there is a body; want none", http.StatusBadRequest)

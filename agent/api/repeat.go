@@ -17,6 +17,10 @@ const CodeNotRepeatable = "not_repeatable"
 
 // retry submits a task again or, for a run, its tasks that are not done.
 func (h *handler) retry(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	if o := h.o.Owners(); o != nil && o.poolOwns(id) {
+		_, err := o.Elsewhere(w, r, id)
+		return err
+	}
 	dry := isOn(r.URL.Query(), "dry_run", false)
 	var req RetryRequest
 	if err := h.decodeOptional(w, r, &req); err != nil {
@@ -92,7 +96,7 @@ func (h *handler) retryBatch(w http.ResponseWriter, r *http.Request, again *mast
 			break
 		}
 	}
-	return answer(w, Submitted{Run: b.ID(), Several: true, Tasks: []SubmittedTask{}}, handOver(b, err))
+	return answer(w, Submitted{Run: b.ID(), From: s.Options.From, Several: true, Tasks: []SubmittedTask{}}, handOver(b, err))
 }
 
 // replaceCommand gives the task of an input another command, in which replacement strings stand for the input.

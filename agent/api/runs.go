@@ -3,6 +3,7 @@ package api
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"github.com/scagent/scagent/tasks"
@@ -27,7 +28,17 @@ func (h *handler) runs(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return answer(w, each(h.b.Runs(limit), summaryOf), nil)
+	kept, _ := askPool[[]RunSummary](r.Context(), h.o.Owners(), "/v1/runs?limit="+strconv.Itoa(limit))
+	all := byAge(append(each(h.b.Runs(limit), summaryOf), kept...), func(s *RunSummary) tasks.ID { return s.Run })
+	excess := len(all) - limit
+	all = slices.DeleteFunc(all, func(s RunSummary) bool { // ended runs make room first
+		if s.FinishedAt == nil || excess <= 0 {
+			return false
+		}
+		excess--
+		return true
+	})
+	return answer(w, all[max(0, len(all)-limit):], nil)
 }
 
 func (h *handler) run(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
@@ -40,7 +51,7 @@ func (h *handler) run(w http.ResponseWriter, r *http.Request, id tasks.ID) error
 
 func summaryOf(s master.Summary) RunSummary {
 	out := RunSummary{
-		Run: s.Run, Name: s.Name, Command: s.Line, Several: s.Several, Growing: s.Growing, Interrupted: s.Interrupted, Count: s.Tasks(),
+		Run: s.Run, From: s.From, Name: s.Name, Command: s.Line, Several: s.Several, Growing: s.Growing, Interrupted: s.Interrupted, Count: s.Tasks(),
 		Queued: s.Queued, Running: s.Running, Done: s.Done, Failed: s.Failed, Cancelled: s.Cancelled, Lost: s.Lost,
 		Waits: s.Waits, QueuedAt: timeOf(s.QueuedAt), StartedAt: timeOf(s.StartedAt), FinishedAt: timeOf(s.FinishedAt),
 	}

@@ -42,7 +42,7 @@ func FuzzSubmission(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		bounds.Input(t, body)
 		defer bounds.Check(t)()
-		s, err := parseSubmission(t.Context(), noBlobs{}, body)
+		s, _, err := parseSubmission(t.Context(), noBlobs{}, body)
 		if err != nil {
 			e := ErrorOf(err)
 			if e.Code == "" || e.Status < 400 || e.Status >= http.StatusInternalServerError || e.Message == "" || e.Message != tasks.Clean(e.Message) || len(e.Message) > 8<<10 {

@@ -30,9 +30,15 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	s, err := parseSubmission(r.Context(), h.b, body)
+	s, options, err := parseSubmission(r.Context(), h.b, body)
 	if err != nil {
 		return err
+	}
+	if !follow && !dry && !s.Options.Ephemeral && s.Task.StdinStream == "" {
+		forwarded, err := h.o.Owners().submitToPool(w, r, options.Keep, jsonBody(submitBody{bodyOf(&s.Task), s.Target, options}))
+		if forwarded {
+			return err
+		}
 	}
 	if v := r.Header.Get(WaitHeader); v != "" {
 		if s.WaitAtMost, err = time.ParseDuration(v); err != nil || s.WaitAtMost <= 0 {
@@ -73,7 +79,7 @@ func submitted(run *master.Run) Submitted {
 	if !run.FromInputs() { // these can be millions
 		rs = run.Tasks()
 	}
-	s := Submitted{Run: run.ID(), Several: run.Several(), Tasks: make([]SubmittedTask, len(rs))}
+	s := Submitted{Run: run.ID(), Several: run.Several(), From: run.Options.From, Tasks: make([]SubmittedTask, len(rs))}
 	for i := range rs {
 		s.Tasks[i] = SubmittedTask{ID: rs[i].ID, Worker: rs[i].Worker}
 	}
@@ -119,7 +125,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	}
 	var after tasks.ID
 	if v := q.Get("after"); v != "" {
-		if after, err = h.parseID(v); err != nil {
+		if after, err = h.parseID(r.Context(), v); err != nil {
 			return err
 		}
 	}
@@ -131,12 +137,22 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 		if !last || q.Has("after") {
 			return badRequest("before goes with newest=1, and not with after")
 		}
-		if after, err = h.parseID(v); err != nil {
+		if after, err = h.parseID(r.Context(), v); err != nil {
 			return err
 		}
 		list = h.b.TasksBefore
 	}
-	return answer(w, each(list(after, states, limit), briefOf), nil)
+	for _, name := range []string{"after", "before"} {
+		if q.Get(name) != "" {
+			q.Set(name, after.String())
+		}
+	}
+	kept, _ := askPool[[]TaskStatus](r.Context(), h.o.Owners(), "/v1/tasks?"+q.Encode())
+	all := byAge(append(each(list(after, states, limit), briefOf), kept...), func(t *TaskStatus) tasks.ID { return t.ID })
+	if last {
+		return answer(w, all[max(0, len(all)-limit):], nil)
+	}
+	return answer(w, all[:min(len(all), limit)], nil)
 }
 
 func (h *handler) task(w http.ResponseWriter, r *http.Request, id tasks.ID) error {

@@ -61,6 +61,7 @@ type Member struct {
 	Version   string          `json:"version"`
 	Self      bool            `json:"self"`
 	Relay     string          `json:"relay"`            // name of the member that relays connections to it; empty: none needed
+	Keeper    bool            `json:"keeper,omitempty"` // it keeps the detached jobs of the pool
 	Closed    bool            `json:"closed,omitempty"` // it accepts no connections, and connects to others on request
 	Reason    string          `json:"reason,omitempty"` // why it gets no tasks: a word such as disk-full, or a sentence; empty if it was set unavailable
 }
@@ -118,6 +119,7 @@ type OptionsSpec struct {
 	ExpectAll          bool     `json:"expect_all,omitempty"`
 	Ephemeral          bool     `json:"ephemeral,omitempty"`
 	Name               string   `json:"name,omitempty"` // name of the run in lists
+	Keep               string   `json:"keep,omitempty"` // KeepHere, or empty: a detached job goes to the keepers if there are any
 }
 
 // RetryRequest is the optional body of POST /v1/tasks/{id}/retry. The options that are set replace those of the run.
@@ -134,6 +136,8 @@ type Submitted struct {
 	Tasks   []SubmittedTask `json:"tasks"`
 	// Missing lists workers that would match the target, but have failed or left lately.
 	Missing []MissingWorker `json:"missing,omitempty"`
+	// From is the id of the node that has handed the job to the keepers. It is empty for other jobs.
+	From string `json:"from,omitempty"`
 	// TakesInputText says that the tasks of a batch may have input_text, which older agents reject.
 	TakesInputText bool `json:"takes_input_text,omitempty"`
 }
@@ -342,7 +346,8 @@ type RunSummary struct {
 	Name    string   `json:"name,omitempty"`
 	Command string   `json:"command"` // as in TaskStatus; {} stands for the input of map
 	Several bool     `json:"several"`
-	Growing bool     `json:"growing"` // more tasks may be added
+	Growing bool     `json:"growing"`        // more tasks may be added
+	From    string   `json:"from,omitempty"` // as in Submitted, while the run has not ended
 	// Interrupted: the client of the run was gone before its end, so tasks are missing or were cancelled.
 	Interrupted bool `json:"interrupted,omitempty"`
 

@@ -11,6 +11,17 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
+// Keepers returns the hosts that keep the detached jobs of the pool. The code of the error is not_found if the agent is
+// too old for this request.
+func (c *Client) Keepers(ctx context.Context) (api.Keepers, error) {
+	return ask[api.Keepers](ctx, c, http.MethodGet, "/v1/keepers", nil, nil)
+}
+
+// Keep changes the keepers. New ones get their copies after it has returned.
+func (c *Client) Keep(ctx context.Context, r api.KeepRequest) (api.Keepers, error) {
+	return ask[api.Keepers](ctx, c, http.MethodPut, "/v1/keepers", nil, r)
+}
+
 // Info returns the description of the agent.
 func (c *Client) Info(ctx context.Context) (api.Info, error) {
 	return ask[api.Info](ctx, c, http.MethodGet, "/v1/info", nil, nil)

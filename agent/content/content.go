@@ -37,11 +37,14 @@ type Store struct {
 	Client  *http.Client  // to nodes, by id
 	Bulk    *http.Client  // the same, for large contents
 	Logger  *log.Logger
+
+	borrowed bool // Blobs was set before Open, and stays open
 }
 
-// Open opens the stores of a state directory.
+// Open opens the stores of a state directory, except Blobs if that is set.
 func (s *Store) Open(stateDir string, cacheBytes int64) (err error) {
-	if s.Streams, err = stream.Open(filepath.Join(stateDir, "streams")); err == nil {
+	s.borrowed = s.Blobs != nil
+	if s.Streams, err = stream.Open(filepath.Join(stateDir, "streams")); err == nil && !s.borrowed {
 		s.Blobs, err = blob.Open(filepath.Join(stateDir, "blobs"), cacheBytes)
 	}
 	return err
@@ -53,7 +56,7 @@ func (s *Store) Close() error {
 	if s.Streams != nil {
 		errs = append(errs, s.Streams.Close())
 	}
-	if s.Blobs != nil {
+	if s.Blobs != nil && !s.borrowed {
 		errs = append(errs, s.Blobs.Close())
 	}
 	return errors.Join(errs...)

@@ -177,8 +177,11 @@ func (e *Env) stateMode() fs.FileMode {
 
 // Temporary returns a home without number and socket. Its state directory is new, and Release
 // removes it.
-func Temporary() (*Home, error) {
-	dir, err := os.MkdirTemp("", "scagent-")
+func Temporary() (*Home, error) { return TemporaryIn("") }
+
+// TemporaryIn is Temporary below a directory.
+func TemporaryIn(parent string) (*Home, error) {
+	dir, err := os.MkdirTemp(parent, "scagent-")
 	if err != nil {
 		return nil, fmt.Errorf("no place for a temporary state directory: %w; set TMPDIR to a writable directory", err)
 	}

@@ -54,9 +54,10 @@ type Connector struct {
 	Relay   *Relay           // nil: this node does not relay for others
 	tether  *Tether          // nil without a secret
 
-	Client, Bulk *http.Client // to members, whose ids are the hosts of the URLs; Bulk for large contents
-	Submitters   *http.Client // to members that prove that they may submit
-	Trackers     *http.Client // to trackers, by URL
+	Client, Bulk *http.Client    // to members, whose ids are the hosts of the URLs; Bulk for large contents
+	Submitters   *http.Client    // to members that prove that they may submit
+	Keepers      *http.Transport // the same, without a limit for the time until the answer
+	Trackers     *http.Client    // to trackers, by URL
 
 	started   time.Time
 	dials     chan struct{}  // has a token for each dial that another node has caused
@@ -85,6 +86,7 @@ func NewConnector(cfg ConnectorConfig) *Connector {
 	c.Submitters = &http.Client{Transport: &http.Transport{
 		DialContext: c.dialSubmitter, ResponseHeaderTimeout: submitterTimeout, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: time.Minute, DisableCompression: true,
 	}}
+	c.Keepers = &http.Transport{DialContext: c.dialSubmitter, MaxIdleConnsPerHost: 32, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: time.Minute, DisableCompression: true}
 	c.Trackers = c.newTrackerClient()
 	return c
 }
@@ -112,9 +114,15 @@ func (c *Connector) Close() {
 	if c.Relay != nil {
 		c.Relay.Close()
 	}
+	c.CloseIdle()
+	c.wg.Wait()
+}
+
+// CloseIdle closes the HTTP connections that are not in use.
+func (c *Connector) CloseIdle() {
 	c.Client.CloseIdleConnections()
 	c.Submitters.CloseIdleConnections()
-	c.wg.Wait()
+	c.Keepers.CloseIdleConnections()
 }
 
 // DialAt opens a connection of a sort to an address. The node there must have the given id, unless that
@@ -257,17 +265,18 @@ func (c *Connector) Sender(r *http.Request) (m membership.Member, ok bool) {
 // presenceInterval is how often WhilePresent checks the member list.
 const presenceInterval = time.Second
 
-// WhilePresent returns a context that also ends when a node is no longer in the pool. TCP would notice
-// that only after many minutes.
+// WhilePresent returns a context that also ends when a node is no longer in the pool, or has moved to another
+// host. TCP would notice that only after many minutes.
 func (c *Connector) WhilePresent(ctx context.Context, node string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
+	first, _ := c.Pool.Member(node)
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer cancel()
 		defer context.AfterFunc(c.Context, cancel)()
 		for present := true; present && wake.Wait(ctx, time.After(presenceInterval)); {
 			m, _ := c.Pool.Member(node)
-			present = m.Status.Present()
+			present = m.Status.Present() && (m.Boot == first.Boot || !first.Traits.Has(membership.Replicated))
 		}
 	})
 	return ctx, func() { cancel(); wg.Wait() }

@@ -51,6 +51,24 @@ func (s *Store) Release(hash string) {
 	}
 }
 
+// Has reports whether the store has a blob.
+func (s *Store) Has(hash string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.blobs[hash] != nil
+}
+
+// ForgetHolds undoes all holds, as a restart does. Callers must hold their blobs again within Grace.
+func (s *Store) ForgetHolds() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for hash, e := range s.blobs {
+		s.holdLocked(hash, e, -e.holds)
+		e.since = time.Now()
+	}
+	s.scheduleSweepLocked(time.Now())
+}
+
 // Expire removes a blob as soon as nobody holds it, without waiting for Grace, unless it is stored
 // again.
 func (s *Store) Expire(hash string) {

@@ -103,16 +103,13 @@ func place(tmp, path string) error {
 	return nil
 }
 
-// freeBytes returns the free space of a directory's file system.
-func freeBytes(dir string) (int64, error) {
+// FreeBytes returns the free space of a directory's file system, or the largest number if that is unknown.
+func FreeBytes(dir string) int64 {
 	u, err := disk.Usage(dir)
-	if err != nil {
-		return 0, err
+	if err != nil || u.Total == 0 { // some virtual file systems do not report their size
+		return math.MaxInt64
 	}
-	if u.Total == 0 { // some virtual file systems do not report their size
-		return math.MaxInt64, nil
-	}
-	return int64(u.Free), nil
+	return int64(u.Free)
 }
 
 // syncError is a failed sync. Linux reports the error only once and then drops the unwritten

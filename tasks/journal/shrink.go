@@ -21,7 +21,7 @@ func (w *writer) shrink() {
 		return
 	}
 	w.shrunk = time.Now()
-	if free, err := freeBytes(w.cfg.Dir); err != nil || free < w.bytes-w.spare+w.cfg.MinFree {
+	if FreeBytes(w.cfg.Dir) < w.bytes-w.spare+w.cfg.MinFree {
 		return
 	}
 	path := filepath.Join(w.cfg.Dir, dbFile)

@@ -196,11 +196,7 @@ func (w *writer) space() (records, files int64) {
 	if w.low != nil && time.Now().Before(w.nextCheck) {
 		return 0, 0
 	}
-	free, err := freeBytes(w.cfg.Dir)
-	if err != nil {
-		free = math.MaxInt64 // unknown: the write fails if the disk is full
-	}
-	files = min(free, math.MaxInt64-w.spare) - w.cfg.MinFree
+	files = min(FreeBytes(w.cfg.Dir), math.MaxInt64-w.spare) - w.cfg.MinFree
 	records = files + w.spare
 	w.setLow(records < 0, files)
 	return max(records, 0), files

@@ -12,6 +12,18 @@ func (m *Master) Hold(why string) {
 	}
 }
 
+// Keeps returns how many tasks have not ended, and how many runs have files that no client has fetched.
+func (m *Master) Keeps() (open, unfetched int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, e := range m.retention.byID {
+		if e.unfetched {
+			unfetched++
+		}
+	}
+	return m.figures.open() + m.waiting, unfetched
+}
+
 // Unsettled returns how many tasks workers have, and how many open runs are only in memory, so that a restart
 // would lose them.
 func (m *Master) Unsettled() (sent, memory int) {

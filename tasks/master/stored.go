@@ -1,10 +1,13 @@
 package master
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/journal"
@@ -205,11 +208,15 @@ func (b *Batch) addDetachedLocked(index int64, t *tasks.Task, spec []byte, needs
 // them is left.
 func (b *Batch) Commit() error {
 	m := b.m
+	err := b.syncInputs()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	defer m.schedule()
 	if b.uncommitted() {
-		if err := m.tryLocked(append(b.stored.unwritten(), b.runRecord())...); err != nil {
+		if err == nil {
+			err = m.tryLocked(append(b.stored.unwritten(), b.runRecord())...)
+		}
+		if err != nil {
 			b.discardLocked()
 			return fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
 		}
@@ -223,6 +230,31 @@ func (b *Batch) Commit() error {
 	b.sealLocked()
 	b.loadNext()
 	return nil
+}
+
+// maxSyncs is how many inputs of a batch are synced at once.
+const maxSyncs = 16
+
+// syncInputs has the disk store the contents of a batch that is not committed yet.
+func (b *Batch) syncInputs() error {
+	inputs := map[string]*tasks.Content{}
+	b.m.mu.Lock()
+	if b.uncommitted() {
+		for _, block := range b.stored.item.blocks {
+			for i := range block.inputs {
+				inputs[block.inputs[i].Blob] = &block.inputs[i]
+			}
+		}
+	}
+	b.m.mu.Unlock()
+	g, ctx := errgroup.WithContext(b.m.ctx)
+	g.SetLimit(maxSyncs)
+	for _, c := range inputs {
+		if ctx.Err() == nil {
+			g.Go(func() error { return b.m.cfg.Sync(c) })
+		}
+	}
+	return cmp.Or(g.Wait(), b.m.ctx.Err())
 }
 
 // uncommitted reports whether b is detached, and can still be discarded.

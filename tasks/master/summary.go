@@ -45,8 +45,9 @@ type Summary struct {
 	// Name is the name of the submission, and Line its command, see tasks.Task.Line. In the Line of a
 	// batch, {} stands for the input, which differs from task to task.
 	Name, Line string
-	Several    bool // see Run.Several
-	Growing    bool // tasks can still be added
+	From       string // see tasks.Options; empty if the run has left memory
+	Several    bool   // see Run.Several
+	Growing    bool   // tasks can still be added
 	// Interrupted: the client was gone before the end, so some tasks were never sent or were cancelled.
 	Interrupted bool
 	Counts
@@ -109,7 +110,7 @@ func withoutInput(line, input string) string {
 
 // summaryLocked returns the summary of a run. It lacks the Line if no task has ended.
 func (r *Run) summaryLocked() Summary {
-	s := Summary{Run: r.id, Name: r.Options.Name, Several: r.several, Growing: !r.sealed, QueuedAt: r.id.Time()}
+	s := Summary{Run: r.id, Name: r.Options.Name, From: r.Options.From, Several: r.several, Growing: !r.sealed, QueuedAt: r.id.Time()}
 	if b := r.batch; b != nil {
 		s.Counts, s.Line, s.StartedAt, s.FinishedAt, s.Interrupted = b.counts, b.line, b.firstStart.Time(), b.lastEnd.Time(), b.interrupted
 	} else {

@@ -1,0 +1,29 @@
+// Package keeper replicates the jobs of a pool on one or three hosts, the keepers.
+//
+// The keepers run one more member together, named pool. It is an ordinary agent with the role master, whose journal
+// is replicated by Raft (go.etcd.io/raft). The leader runs it, see Config.Lead. When the leader is lost, the next one
+// starts the same agent from its own copy, as a restarted agent does. The master does not know of the keepers: a Term
+// is its journal.
+//
+// # Records
+//
+// Each keeper has one journal.Journal with the records of the master, and with the part of the log of Raft that is not
+// applied yet (storage.go). An entry of the log is a list of records. A keeper that is too far behind gets a copy of all
+// records (copy.go).
+//
+// # Files
+//
+// A majority has a file on disk before a record names it (Term.Sync). A replicated list names all files, and each
+// keeper fetches those that it lacks (files.go). The leader removes a file from the list when the master has dropped it.
+//
+// # Changes
+//
+// Users name the wanted keepers (manage.go), and the leader works towards that list (reconcile.go). A host begins as
+// an empty learner with a new id of Raft. It becomes a voter when it has all records and files, in the same step in
+// which others leave. The same happens to a keeper that has lost its disk, or was restored from a backup.
+//
+// # Trust
+//
+// Keepers talk over HTTP on the port of the agent (transport.go). The caller lets only nodes through that may submit.
+// Requests that read or change the replica must also prove that the sender has the key of the member pool.
+package keeper

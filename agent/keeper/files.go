@@ -1,0 +1,333 @@
+package keeper
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/singleflight"
+
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+const (
+	// fetchInterval is the time between two tries to fetch a file.
+	fetchInterval = 500 * time.Millisecond
+	// maxSyncTries is how often Term.Sync asks the keepers for one file.
+	maxSyncTries = 20
+	// maxFetches is how many missing files are fetched at once.
+	maxFetches = 8
+)
+
+// files has the files of a replica. A record of kindFile lists each of them; its value is the hash.
+type files struct {
+	store    *blob.Store
+	fetching singleflight.Group // by hash
+
+	// mu guards the fields below.
+	mu      sync.Mutex
+	listed  map[tasks.ID]string // hashes by the ID of their record
+	missing map[string]bool     // listed, and not here
+	held    map[string]bool     // listed, and held for the replica
+	master  Master              // not nil while the member pool runs here; it holds what it needs itself
+}
+
+func fileID(hash string) (id tasks.ID) {
+	b, _ := hex.DecodeString(hash) // the store has checked it
+	copy(id[:], b)
+	return id
+}
+
+func openFiles(dir string, j journal.Reader) (f *files, err error) {
+	f = &files{listed: map[tasks.ID]string{}, missing: map[string]bool{}, held: map[string]bool{}}
+	if f.store, err = blob.Open(filepath.Join(dir, "blobs"), 0); err != nil {
+		return nil, err
+	}
+	f.store.SetRoom(func(n int64) bool {
+		f.mu.Lock()
+		m := f.master
+		f.mu.Unlock()
+		return m != nil && m.MakeRoom(n)
+	})
+	if err := f.reload(j); err != nil {
+		f.store.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+// reload reads the list from the journal.
+func (f *files) reload(j journal.Reader) error {
+	records := map[tasks.ID]journal.Record{}
+	f.mu.Lock()
+	for id := range f.listed {
+		records[id] = journal.Record{Kind: kindFile, ID: id}
+	}
+	f.mu.Unlock()
+	err := j.Scan(kindFile, tasks.ID{}, func(id tasks.ID, hash []byte) error {
+		records[id] = journal.Record{Kind: kindFile, ID: id, Value: hash}
+		return nil
+	})
+	if err == nil {
+		f.apply(slices.Collect(maps.Values(records)))
+	}
+	return err
+}
+
+// apply changes the list by the records of kindFile.
+func (f *files) apply(rs []journal.Record) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, r := range rs {
+		switch {
+		case r.Kind != kindFile:
+		case r.Value != nil:
+			f.listed[r.ID] = string(r.Value)
+			if f.master == nil {
+				f.holdLocked(string(r.Value))
+			}
+		default:
+			hash := f.listed[r.ID]
+			if f.held[hash] {
+				f.store.Release(hash)
+				f.store.Expire(hash)
+			}
+			delete(f.listed, r.ID)
+			delete(f.missing, hash)
+			delete(f.held, hash)
+		}
+	}
+}
+
+// holdLocked holds a listed file, or notes that it is missing.
+func (f *files) holdLocked(hash string) {
+	if f.held[hash] || f.store.Hold(hash) == nil {
+		f.held[hash] = true
+		delete(f.missing, hash)
+	} else {
+		f.missing[hash] = true
+	}
+}
+
+// lead leaves the files to the master, so that the store has only those that it needs.
+func (f *files) lead(m Master) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.master = m
+	for hash := range f.held {
+		f.store.Release(hash)
+	}
+	clear(f.held)
+}
+
+// follow is the reverse of lead. The master is closed, and has not released its files.
+func (f *files) follow() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.master = nil
+	f.store.ForgetHolds()
+	clear(f.held)
+	for _, hash := range f.listed {
+		f.holdLocked(hash)
+	}
+}
+
+// lacking returns the hashes of the missing files.
+func (f *files) lacking() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Collect(maps.Keys(f.missing))
+}
+
+// sweep removes from the list what the master has dropped.
+func (t *Term) sweep() {
+	f := t.r.files
+	f.mu.Lock()
+	defer f.mu.Unlock() // a file that comes back meanwhile is listed after this write
+	var rs []journal.Record
+	for id, hash := range f.listed {
+		if f.master != nil && !f.missing[hash] && !f.store.Has(hash) {
+			rs = append(rs, journal.Record{Kind: kindFile, ID: id})
+		}
+	}
+	if len(rs) > 0 {
+		t.Write(func(error) {}, rs...)
+	}
+}
+
+// fetch copies a file from another keeper to the disk.
+func (r *replica) fetch(node, hash string) error {
+	_, err, _ := r.files.fetching.Do(hash, func() (any, error) {
+		if !r.files.store.Has(hash) {
+			if err := r.download(node, hash); err != nil {
+				return nil, err
+			}
+		}
+		return nil, r.files.store.Sync(hash)
+	})
+	r.files.mu.Lock()
+	defer r.files.mu.Unlock()
+	if err == nil && r.files.missing[hash] {
+		r.files.holdLocked(hash)
+	}
+	return err
+}
+
+func (r *replica) download(node, hash string) error {
+	ctx, cancel := r.cfg.WhilePresent(r.ctx, node)
+	defer cancel()
+	res, err := r.request(ctx, r.proof(), http.MethodGet, node, "files/"+hash, nil)
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	got, _, err := r.files.store.Put(ctx, res.Body, 1<<62)
+	if err == nil && got != hash {
+		err = blob.ErrCorrupt
+	}
+	return err
+}
+
+// fetchMissing fetches the missing files until the replica is closed.
+func (r *replica) fetchMissing() {
+	for wake.Wait(r.ctx, time.After(fetchInterval)) {
+		r.fetchAll(r.ctx)
+	}
+}
+
+// fetchAll asks the other keepers once for each missing file. The leader removes a file from the list if all of them
+// have answered that they lack it too.
+func (r *replica) fetchAll(ctx context.Context) {
+	var g errgroup.Group
+	g.SetLimit(maxFetches)
+	defer g.Wait()
+	var silent sync.Map // nodes that are not asked again
+	for _, hash := range r.files.lacking() {
+		g.Go(func() error {
+			lost := true
+			for _, h := range r.others() {
+				if _, skip := silent.Load(h.Node); skip || ctx.Err() != nil {
+					lost = false
+					continue
+				}
+				err := r.fetch(h.Node, hash)
+				if err == nil {
+					return nil
+				}
+				if !errors.Is(err, blob.ErrNotFound) {
+					lost = false
+					silent.Store(h.Node, true)
+				}
+			}
+			if t := r.term.Load(); t != nil && lost && !r.files.store.Has(hash) {
+				r.logf("WARN", "no keeper has a file of a job: blob=%s", hash)
+				t.Write(func(error) {}, journal.Record{Kind: kindFile, ID: fileID(hash)})
+			}
+			return nil
+		})
+	}
+}
+
+// others returns the other hosts that may have files: the members, the leader first, and former keepers that have not
+// removed their copy yet.
+func (r *replica) others() (hosts []Host) {
+	for _, m := range r.current().Members {
+		if m.ID == r.leader.Load() {
+			hosts = slices.Insert(hosts, 0, m.Host)
+		} else {
+			hosts = append(hosts, m.Host)
+		}
+	}
+	return slices.DeleteFunc(uniqueHosts(hosts, r.cfg.Announced()), func(h Host) bool { return h.Node == r.cfg.Self.Node })
+}
+
+// uniqueHosts returns each node of the lists once.
+func uniqueHosts(lists ...[]Host) (hosts []Host) {
+	for _, h := range slices.Concat(lists...) {
+		if !hasNode(hosts, h.Node) {
+			hosts = append(hosts, h)
+		}
+	}
+	return hosts
+}
+
+func hasNode(hosts []Host, node string) bool {
+	return slices.ContainsFunc(hosts, func(h Host) bool { return h.Node == node })
+}
+
+// Sync returns when a majority has a file on disk. The master calls it before it writes a record that names the file.
+// The error wraps blob.ErrFull if disks are full.
+func (t *Term) Sync(hash string) (err error) {
+	for range maxSyncTries {
+		if err = t.spread(hash); err == nil {
+			t.r.files.mu.Lock()
+			defer t.r.files.mu.Unlock() // see sweep
+			t.Write(func(error) {}, journal.Record{Kind: kindFile, ID: fileID(hash), Value: []byte(hash)})
+			return nil
+		}
+		if errors.Is(err, blob.ErrFull) || !wake.Wait(t.ctx, time.After(fetchInterval)) {
+			break
+		}
+	}
+	return fmt.Errorf("a majority of the keepers cannot store a file: %w", err)
+}
+
+// spread has all keepers fetch a file from this one, and returns when a majority has it.
+func (t *Term) spread(hash string) (err error) {
+	type answer struct {
+		id  uint64
+		err error
+	}
+	st := t.r.current()
+	answers := make(chan answer, len(st.Members))
+	for _, m := range st.Members {
+		t.r.wg.Go(func() { answers <- answer{m.ID, t.r.store(m, hash)} })
+	}
+	has := map[uint64]bool{}
+	for range st.Members {
+		a := <-answers
+		has[a.id] = a.err == nil
+		if err == nil || errors.Is(a.err, blob.ErrFull) {
+			err = a.err
+		}
+		if has[t.r.ID] && st.majority(func(id uint64) bool { return has[id] }) {
+			return nil
+		}
+	}
+	return err
+}
+
+// store returns when a member has a file of this host on its disk.
+func (r *replica) store(m member, hash string) error {
+	if m.Node == r.cfg.Self.Node {
+		return r.files.store.Sync(hash)
+	}
+	ctx, cancel := r.cfg.WhilePresent(r.ctx, m.Node)
+	defer cancel()
+	if err := r.call(ctx, r.proof(), m.Node, "files/"+hash, nil, nil); err != nil {
+		return fmt.Errorf("%s: %w", m.Name, err)
+	}
+	return nil
+}
+
+// majority reports whether something holds for most voters. During a change it must hold for the old and the new ones.
+func (p *position) majority(holds func(id uint64) bool) bool {
+	for _, voters := range [][]uint64{p.Conf.Voters, p.Conf.VotersOutgoing} {
+		against := slices.DeleteFunc(slices.Clone(voters), holds)
+		if len(voters) > 0 && 2*len(against) >= len(voters) {
+			return false
+		}
+	}
+	return true
+}

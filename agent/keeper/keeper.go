@@ -1,0 +1,158 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+)
+
+// Name is the name of the member that the keepers run.
+const Name = "pool"
+
+// Host is a node of the pool.
+type Host struct {
+	Node string `json:"node"` // its id
+	Name string `json:"name"`
+}
+
+// Config configures a Keeper. All fields are required.
+type Config struct {
+	Dir  string // has the replica while this host is a keeper
+	Self Host
+
+	// Transport sends requests to nodes that may submit. The hosts of URLs are node ids.
+	Transport http.RoundTripper
+	// Sender returns the id of the node that has sent a request.
+	Sender func(*http.Request) string
+	// WhilePresent returns a context that also ends when a node leaves the pool.
+	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
+
+	// Announce tells the pool whether this host is a keeper, and Announced returns the members that say so, also failed ones.
+	Announce  func(keeps bool)
+	Announced func() []Host
+
+	// Lead runs the member pool until ctx ends. It is called again if it returns while this host still leads.
+	Lead func(ctx context.Context, t *Term) error
+
+	// FreeBytes returns the free space on the disk of a directory.
+	FreeBytes func(dir string) int64
+
+	Logger *log.Logger
+}
+
+// Keeper is the part of an agent that can be a keeper. It has neither files nor goroutines until the host becomes one.
+type Keeper struct {
+	cfg     Config
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	replica atomic.Pointer[replica] // nil: this host is no keeper
+
+	changing sync.Mutex     // is held while the replica is opened, closed or removed
+	wg       sync.WaitGroup // goroutines that remove the replica
+}
+
+// New returns a Keeper that has opened nothing.
+func New(cfg Config) *Keeper {
+	k := &Keeper{cfg: cfg}
+	k.ctx, k.cancel = context.WithCancel(context.Background())
+	return k
+}
+
+// Start opens the replica if this host has one.
+func (k *Keeper) Start() error {
+	k.changing.Lock()
+	defer k.changing.Unlock()
+	if err := os.RemoveAll(k.cfg.Dir + removedSuffix); err != nil {
+		return err
+	}
+	if _, err := os.Stat(k.cfg.Dir); errors.Is(err, fs.ErrNotExist) || k.replica.Load() != nil {
+		return nil
+	}
+	err := k.open(nil)
+	if errors.Is(err, errNoState) { // the host was stopped while it became a keeper
+		return k.remove()
+	}
+	if err != nil {
+		return fmt.Errorf("keeper: %w; if other keepers have a majority, remove %s, and they send a new copy", err, k.cfg.Dir)
+	}
+	return nil
+}
+
+// Close stops the keeper. The member pool ends as if it had crashed, and another keeper continues it.
+func (k *Keeper) Close() {
+	k.cancel()
+	k.changing.Lock()
+	k.closeReplica()
+	k.changing.Unlock()
+	k.wg.Wait()
+}
+
+// open opens and starts the replica. prepare may change its storage before. The caller holds k.changing.
+func (k *Keeper) open(prepare func(*storage) error) error {
+	if err := k.ctx.Err(); err != nil {
+		return err
+	}
+	r, err := openReplica(k, prepare)
+	if err != nil {
+		return err
+	}
+	k.replica.Store(r)
+	k.cfg.Announce(true)
+	return nil
+}
+
+func (k *Keeper) closeReplica() {
+	if r := k.replica.Swap(nil); r != nil {
+		r.close()
+	}
+}
+
+// removedSuffix marks a directory that is being removed, so that a crash never leaves half a replica.
+const removedSuffix = ".removed"
+
+// remove closes and deletes the replica. The caller holds k.changing.
+func (k *Keeper) remove() error {
+	k.closeReplica()
+	k.cfg.Announce(false)
+	if err := os.Rename(k.cfg.Dir, k.cfg.Dir+removedSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return os.RemoveAll(k.cfg.Dir + removedSuffix)
+}
+
+// create replaces the replica by an empty one. The caller holds k.changing.
+func (k *Keeper) create(s state) error {
+	if err := k.remove(); err != nil {
+		return err
+	}
+	return k.open(func(st *storage) error { return st.setState(s) })
+}
+
+// retire removes r in the background, unless another replica has taken its place.
+func (k *Keeper) retire(r *replica, why string) {
+	k.wg.Go(func() {
+		k.changing.Lock()
+		defer k.changing.Unlock()
+		if k.replica.Load() != r {
+			return
+		}
+		k.logf("INFO", "this host removes its copy of the jobs, because %s", why)
+		if err := k.remove(); err != nil {
+			k.logf("ERR", "the copy cannot be removed: err=%q", err)
+		}
+	})
+}
+
+// JournalDir returns the directory of the journal in Config.Dir.
+func JournalDir(dir string) string { return filepath.Join(dir, "journal", Name) }
+
+func (k *Keeper) logf(level, format string, a ...any) {
+	k.cfg.Logger.Printf("["+level+"] keeper: "+format, a...)
+}

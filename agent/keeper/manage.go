@@ -1,0 +1,191 @@
+package keeper
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+// CheckCount returns an error unless a pool may have n keepers.
+func CheckCount(n int) error {
+	switch {
+	case n == 2:
+		return errors.New("two keepers would stop when either is lost, because a majority of two is two; name one or three")
+	case n < 1 || n > 3:
+		return fmt.Errorf("%d keepers were named; name one or three: each job waits for a majority of them, and three survive the loss of any host", n)
+	}
+	return nil
+}
+
+// changeRequest is the body of the route change.
+type changeRequest struct {
+	Settings      // without Boot
+	First    bool // the pool has no keepers yet
+}
+
+// Set names the keepers in s.Wanted, or ends them if there are none. It returns when that is on disk; the leader then
+// makes the changes. Any host may call it. RetainBytes is that of the smallest disk unless it is set.
+func (k *Keeper) Set(ctx context.Context, s Settings) error {
+	report, leader := k.findLeader(ctx)
+	req := changeRequest{Settings: s, First: len(report.Keepers) == 0}
+	switch {
+	case req.First && len(s.Wanted) == 0:
+		return nil
+	case req.First:
+		leader = s.Wanted[0].Node
+	case leader == "":
+		return errors.New(report.Problem)
+	}
+	_, err := askHost(ctx, k, leader, "change", req, k.serveChange)
+	return err
+}
+
+func (k *Keeper) serveChange(ctx context.Context, req changeRequest) (none struct{}, err error) {
+	if len(req.Wanted) > 0 {
+		if err := k.checkHosts(ctx, &req.Settings); err != nil {
+			return none, err
+		}
+	}
+	if req.First {
+		return none, k.begin(req.Settings)
+	}
+	t := k.leading()
+	if t == nil {
+		return none, errNotLeader
+	}
+	if len(req.Wanted) == 0 {
+		t.set(&t.ending, errors.New("the keepers are ending; try again"))
+		if err := t.checkEnd(ctx); err != nil {
+			t.set(&t.ending, nil)
+			return none, err
+		}
+	}
+	err = t.changeSettings(func(s *Settings) {
+		req.Boot = s.Boot
+		*s = req.Settings
+	})
+	if err == nil && t.Ended() {
+		t.stopPool()
+	} else if m := t.master.Load(); err == nil && m != nil {
+		(*m).SetRetain(req.Retain, req.RetainTasks, req.RetainBytes)
+	}
+	return none, err
+}
+
+// checkHosts returns an error if a wanted host cannot become a keeper. It completes the limits of s.
+func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
+	if err := CheckCount(len(s.Wanted)); err != nil {
+		return err
+	}
+	own, statuses := k.status(), k.statusesOf(ctx, s.Wanted)
+	var limits []int64
+	for _, h := range s.Wanted {
+		st, need := statuses[h.Node], 2*minFreeBytes+own.FileBytes
+		switch {
+		case st.err != nil && hasNode(own.Wanted, h.Node): // it stays, and may come back
+			continue
+		case st.err != nil:
+			return fmt.Errorf("%s cannot become a keeper: %w", h.Name, st.err)
+		case st.Pool != "" && st.Pool != own.Pool:
+			return fmt.Errorf("%s cannot become a keeper: %w", h.Name, errOtherPool)
+		case st.Pool == "" && st.FreeBytes < need:
+			return fmt.Errorf("%s cannot become a keeper: %d MiB are free on its disk, and it needs %d; free some space there", h.Name, st.FreeBytes>>20, need>>20)
+		}
+		limits = append(limits, st.RetainBytes)
+	}
+	if len(limits) == 0 {
+		return errors.New("none of these hosts answers; name one that is in the pool")
+	}
+	if s.RetainBytes == 0 {
+		s.RetainBytes = max(slices.Min(limits), own.FileBytes)
+	}
+	return nil
+}
+
+// begin makes this host the first keeper.
+func (k *Keeper) begin(s Settings) error {
+	k.changing.Lock()
+	defer k.changing.Unlock()
+	if k.replica.Load() != nil || len(s.Wanted) == 0 {
+		return errors.New("the pool has got keepers meanwhile; try again")
+	}
+	key := make([]byte, ed25519.SeedSize)
+	rand.Read(key) // never fails, see crypto/rand
+	first := member{ID: 1, Host: k.cfg.Self}
+	return k.create(state{
+		identity: identity{ID: first.ID, Key: key},
+		position: position{Index: 1, Term: 1, Conf: raftpb.ConfState{Voters: []uint64{first.ID}}, Members: []member{first}, Settings: s},
+	})
+}
+
+// checkEnd returns an error if the end of the keepers would lose something, or leave one of them behind.
+func (t *Term) checkEnd(ctx context.Context) error {
+	m := t.master.Load()
+	if m == nil {
+		return errNotLeader
+	}
+	switch open, unfetched := (*m).Keeps(); {
+	case open > 0:
+		return fmt.Errorf("the keepers have %d %s that %s not ended; wait, or cancel %s: scagent tasks",
+			open, tasks.Plural(open, "task", "tasks"), tasks.Plural(open, "has", "have"), tasks.Plural(open, "it", "them"))
+	case unfetched > 0:
+		return fmt.Errorf("the keepers have the files of %d %s; get them with: scagent fetch ID", unfetched, tasks.Plural(unfetched, "run", "runs"))
+	}
+	v := t.look(ctx)
+	for _, m := range v.Members {
+		if v.statuses[m.Node].err != nil {
+			return fmt.Errorf("the keeper %s is away, and would not learn of the end; start its agent, or first run: scagent keep %s", m.Name, t.r.cfg.Self.Name)
+		}
+	}
+	return nil
+}
+
+// recoveredBoot is added to the boot by Recover, so that it is larger than any that lost keepers may still give.
+const recoveredBoot = 1 << 41
+
+// Recover makes this host the only keeper, after the majority was lost for good. Jobs that only the others had are lost.
+func (k *Keeper) Recover(ctx context.Context) error {
+	if _, leader := k.findLeader(ctx); leader != "" {
+		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all that shall keep: scagent keep HOST HOST HOST")
+	}
+	k.changing.Lock()
+	defer k.changing.Unlock()
+	r := k.replica.Load()
+	if r == nil {
+		return errors.New("this host is no keeper; run this on one that is left, see: scagent keep")
+	}
+	if last, _ := r.LastIndex(); last == 0 || last < r.current().Whole {
+		return errors.New("this host has only a part of the jobs, because it was still receiving them; run this on another keeper")
+	}
+	k.closeReplica()
+	return k.open(func(s *storage) error { return s.recover(k.cfg.Self) })
+}
+
+// recover applies all entries, which may have been committed, and makes the host the only member.
+func (s *storage) recover(self Host) error {
+	entries, err := s.storedEntries()
+	st := s.current()
+	for _, e := range entries {
+		rs := []journal.Record{{Kind: kindEntry, ID: entryID(e.Index)}}
+		if err == nil && e.Type == raftpb.EntryNormal {
+			rs, err = st.applyRecords(rs, e.Data)
+		}
+		if st.Index, st.Term = e.Index, e.Term; err == nil {
+			err = s.setState(st, rs...)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	st.Epoch, st.Boot = st.Epoch+1, st.Boot+recoveredBoot
+	st.Conf, st.Members, st.Wanted = raftpb.ConfState{Voters: []uint64{st.ID}}, []member{{st.ID, self}}, []Host{self}
+	return s.setState(st)
+}

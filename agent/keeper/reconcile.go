@@ -1,0 +1,190 @@
+package keeper
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+const (
+	// reconcileInterval is the time between two looks of the leader at the keepers.
+	reconcileInterval = 500 * time.Millisecond
+	// sweepRounds is after how many of these it looks for files that are not needed.
+	sweepRounds = 10
+	// minFreeBytes is the space that a keeper needs for new jobs. Those that run may use it.
+	minFreeBytes = 32 << 20
+)
+
+// reconcile changes the members until they are the wanted hosts.
+func (t *Term) reconcile() {
+	for round := 0; !t.Ended(); round++ {
+		v := t.look(t.ctx)
+		t.checkSpace(v)
+		if err := t.takeStep(v); err != nil {
+			t.r.logf("DEBUG", "the keepers were not changed: err=%q", err)
+		}
+		if round%sweepRounds == 0 {
+			t.sweep()
+		}
+		if !wake.Wait(t.ctx, time.After(reconcileInterval)) {
+			return
+		}
+	}
+}
+
+// checkSpace lets Try fail while a majority lacks disk space.
+func (t *Term) checkSpace(v *view) {
+	var err error
+	hasSpace := func(id uint64) bool {
+		m, _ := v.member(id)
+		s := v.statuses[m.Node]
+		if s.err == nil && s.FreeBytes < minFreeBytes {
+			err = fmt.Errorf("%w: the keeper %s has only %d bytes free; free some space there", journal.ErrFull, m.Name, s.FreeBytes)
+		}
+		return s.err == nil && s.FreeBytes >= minFreeBytes
+	}
+	if v.majority(hasSpace) {
+		err = nil
+	}
+	t.set(&t.full, err)
+}
+
+// takeStep makes the next change, if there is one.
+func (t *Term) takeStep(v *view) error {
+	if len(v.Conf.VotersOutgoing) > 0 { // Raft completes the last change
+		return nil
+	}
+	var target []uint64
+	var errs error
+	for _, h := range v.Wanted {
+		m, known := v.newest(h.Node)
+		s := v.statuses[h.Node]
+		switch {
+		case s.err == nil && (!known || s.ID != m.ID):
+			err := t.adopt(v, h)
+			if err == nil {
+				return nil
+			}
+			errs = errors.Join(errs, err)
+		case known:
+			target = append(target, m.ID)
+		}
+	}
+	if len(target) < len(v.Wanted) {
+		return errs
+	}
+	if changes := v.changesTo(target); len(changes) > 0 {
+		return t.change(raftpb.ConfChangeV2{Changes: changes})
+	}
+	return t.dismiss(v)
+}
+
+// adopt gives a host an empty replica, and makes it a learner.
+func (t *Term) adopt(v *view, h Host) error {
+	m := member{ID: 2 + rand.Uint64N(1<<62), Host: h} // the first keeper has 1
+	if err := t.assign(v, h.Node, m.ID); err != nil {
+		return errors.Join(err, t.commit()) // the host may have got it, and accepts another only from a later index
+	}
+	t.r.logf("INFO", "a host becomes a keeper: name=%q", h.Name)
+	b, _ := json.Marshal(m) // cannot fail for these fields
+	return t.change(raftpb.ConfChangeV2{Context: b, Changes: []raftpb.ConfChangeSingle{{Type: raftpb.ConfChangeAddLearnerNode, NodeID: m.ID}}})
+}
+
+// changesTo returns the changes that make the target the only members, and all of them voters. It returns none until
+// the new voters and a majority of the target lack nothing.
+func (v *view) changesTo(target []uint64) (changes []raftpb.ConfChangeSingle) {
+	complete := func(id uint64) bool {
+		m, _ := v.member(id)
+		return v.lacks(m.Host) == ""
+	}
+	for _, m := range v.Members {
+		switch {
+		case !slices.Contains(target, m.ID):
+			changes = append(changes, raftpb.ConfChangeSingle{Type: raftpb.ConfChangeRemoveNode, NodeID: m.ID})
+		case slices.Contains(v.Conf.Voters, m.ID):
+		case !complete(m.ID):
+			return nil
+		default:
+			changes = append(changes, raftpb.ConfChangeSingle{Type: raftpb.ConfChangeAddNode, NodeID: m.ID})
+		}
+	}
+	if next := (position{Conf: raftpb.ConfState{Voters: target}}); !next.majority(complete) {
+		return nil
+	}
+	return changes
+}
+
+// change proposes a change of the members, and returns when it is applied or dropped.
+func (t *Term) change(c raftpb.ConfChangeV2) error {
+	err := t.r.do(func() error {
+		if t.r.term.Load() != t {
+			return ErrDeposed
+		}
+		return t.r.node.ProposeConfChange(c)
+	})
+	if err != nil {
+		return err
+	}
+	return t.commit()
+}
+
+// dismiss tells former keepers to remove their copies, once no keeper needs a file of theirs.
+func (t *Term) dismiss(v *view) (err error) {
+	needed := slices.ContainsFunc(v.Wanted, func(h Host) bool { return v.statuses[h.Node].MissingFiles > 0 })
+	for node, s := range v.statuses {
+		if _, known := v.newest(node); !known && s.Pool == t.r.pool && (!needed || s.Epoch < v.Epoch) {
+			err = errors.Join(err, t.assign(v, node, 0))
+		}
+	}
+	return err
+}
+
+// assign gives a node an empty replica with an ID, or none for 0.
+func (t *Term) assign(v *view, node string, id uint64) error {
+	ctx, cancel := context.WithTimeout(t.ctx, 5*sendTimeout)
+	defer cancel()
+	return t.r.call(ctx, "", node, "assign", identity{ID: id, Key: v.Key, Epoch: v.Epoch, Since: v.Index}, nil)
+}
+
+// serveAssign replaces the replica as the leader demands. A deposed leader must not remove what a later one has made.
+func (k *Keeper) serveAssign(_ context.Context, id identity) (none struct{}, err error) {
+	k.changing.Lock()
+	defer k.changing.Unlock()
+	switch r := k.replica.Load(); {
+	case r != nil && !bytes.Equal(r.Key, id.Key):
+		return none, errOtherPool
+	case r != nil && (id.Epoch < r.Epoch || id.Epoch == r.Epoch && id.Since <= r.Since):
+		return none, errors.New("the sender no longer leads")
+	case id.ID == 0:
+		k.logf("INFO", "this host removes its copy of the jobs, because it is no keeper any more")
+		return none, k.remove()
+	}
+	return none, k.create(state{identity: id})
+}
+
+var errOtherPool = errors.New("it keeps the jobs of other keepers, which were named while these were away; end them there with: scagent keep -none")
+
+// handOver lets the voter with the longest log lead.
+func (r *replica) handOver() {
+	best, match := raft.None, uint64(0)
+	r.node.WithProgress(func(id uint64, typ raft.ProgressType, p tracker.Progress) {
+		if id != r.ID && typ == raft.ProgressTypePeer && p.Match > match {
+			best, match = id, p.Match
+		}
+	})
+	if best != raft.None {
+		r.node.TransferLeader(best)
+	}
+}

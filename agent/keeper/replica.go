@@ -1,0 +1,345 @@
+package keeper
+
+import (
+	"context"
+	"crypto/ed25519"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+const (
+	tickInterval = 100 * time.Millisecond
+	// electionTicks is how long a keeper waits for the leader, at least. It waits up to twice as long.
+	electionTicks = 10
+	// maxEntryBytes bounds an entry and a message, unless one write of the master is larger.
+	maxEntryBytes = 1 << 20
+	// stallLimit is how long the leader waits for its disk before it ends the member pool. The others have elected another
+	// leader by then.
+	stallLimit = 5 * time.Second
+	// endDelay is how long a keeper stays after the end of the keepers, so that the others learn of it.
+	endDelay = 2 * time.Second
+)
+
+// replica is this host's member of Raft.
+type replica struct {
+	*Keeper
+	*storage
+	identity        // constant
+	pool     string // the node id of the member pool; constant
+	files    *files
+	ctx      context.Context // ends with close, or with a failure, which is the cause
+	fail     context.CancelCauseFunc
+	wg       sync.WaitGroup
+	work     chan func() // for the goroutine run
+
+	leader atomic.Uint64        // the ID of the leader; 0: unknown
+	term   atomic.Pointer[Term] // nil unless this host leads
+
+	// Only the goroutine run uses the fields below.
+	node    *raft.RawNode
+	senders map[uint64]string // nodes by ID, of leaders that this replica does not know yet
+	peers   map[string]chan raftpb.Message
+	ended   chan struct{} // closed when the last Term has closed the member pool
+}
+
+func openReplica(k *Keeper, prepare func(*storage) error) (r *replica, err error) {
+	jc := journal.DefaultConfig()
+	jc.Dir, jc.Node, jc.Logger = JournalDir(k.cfg.Dir), Name, k.cfg.Logger
+	jc.FileBytes = 2 * maxEntryBytes // a file of its own would cost each large entry two more syncs
+	j, err := journal.Open(jc)
+	if err != nil {
+		return nil, err
+	}
+	r = &replica{Keeper: k, work: make(chan func(), 1024), senders: map[uint64]string{}, peers: map[string]chan raftpb.Message{}, ended: make(chan struct{})}
+	close(r.ended)
+	r.ctx, r.fail = context.WithCancelCause(k.ctx)
+	if err := r.open(j, prepare); err != nil {
+		r.fail(err)
+		j.Close()
+		return nil, err
+	}
+	r.wg.Go(r.run)
+	r.wg.Go(r.fetchMissing)
+	return r, nil
+}
+
+func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err error) {
+	if r.storage, err = newStorage(j); err != nil {
+		return err
+	}
+	if prepare != nil {
+		if err := prepare(r.storage); err != nil {
+			return err
+		}
+	}
+	if err := r.load(); err != nil {
+		return err
+	}
+	st := r.current()
+	r.identity = st.identity
+	if len(r.Key) != ed25519.SeedSize {
+		return errors.New("the key of the member pool is damaged")
+	}
+	if r.pool, err = secret.NodeID(ed25519.NewKeyFromSeed(r.Key).Public()); err != nil {
+		return err
+	}
+	r.node, err = raft.NewRawNode(&raft.Config{
+		ID: r.ID, Storage: r.storage, Applied: st.Index, ElectionTick: electionTicks, HeartbeatTick: 1,
+		MaxSizePerMsg: maxEntryBytes, MaxInflightMsgs: 256, MaxInflightBytes: 4 * maxEntryBytes,
+		CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
+		Logger: &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
+	})
+	if err != nil {
+		return err
+	}
+	if slices.Equal(st.Conf.Voters, []uint64{r.ID}) {
+		r.node.Campaign() // the only voter need not wait
+	}
+	r.files, err = openFiles(r.cfg.Dir, j)
+	return err
+}
+
+func (r *replica) close() {
+	r.fail(context.Canceled)
+	r.journal.Close() // first, because others may wait for it while the disk is full; the log has what is lost
+	r.wg.Wait()
+	r.files.store.Close()
+}
+
+// do runs f in the goroutine run, and waits for it.
+func (r *replica) do(f func() error) error {
+	result := make(chan error, 1)
+	r.post(func() { result <- f() })
+	select {
+	case err := <-result:
+		return err
+	case <-r.ctx.Done():
+		return context.Cause(r.ctx)
+	}
+}
+
+// post is do that does not wait.
+func (r *replica) post(f func()) {
+	select {
+	case r.work <- f:
+	case <-r.ctx.Done():
+	}
+}
+
+// run drives Raft.
+func (r *replica) run() {
+	tick := time.NewTicker(tickInterval)
+	defer tick.Stop()
+	defer r.stepDown()
+	r.endIfUnwanted()
+	for r.ctx.Err() == nil {
+		if err := r.advance(); err != nil {
+			if r.ctx.Err() == nil {
+				r.logf("ERR", "this keeper has stopped: err=%q", err)
+			}
+			r.fail(err)
+			return
+		}
+		var queued wake.Signal
+		if t := r.term.Load(); t != nil {
+			queued = t.queued
+		}
+		select {
+		case <-r.ctx.Done():
+		case <-tick.C:
+			r.node.Tick()
+		case <-queued:
+		case f := <-r.work:
+			f()
+			for range len(r.work) { // they share one write
+				(<-r.work)()
+			}
+		}
+	}
+}
+
+// advance proposes what the master has written, and carries out what Raft has decided.
+func (r *replica) advance() error {
+	r.followRole()
+	if t := r.term.Load(); t != nil {
+		t.propose()
+	}
+	if !r.node.HasReady() {
+		return nil
+	}
+	rd := r.node.Ready()
+	isAppend := func(m raftpb.Message) bool { return m.Type == raftpb.MsgApp }
+	for _, m := range rd.Messages {
+		if isAppend(m) { // the others write while the leader does (Ongaro, "Consensus", 2014, section 10.2.1)
+			r.send(m)
+		}
+	}
+	if err := r.saveWatched(&rd); err != nil {
+		return err
+	}
+	for _, m := range rd.Messages {
+		if !isAppend(m) {
+			r.send(m)
+		}
+	}
+	if !raft.IsEmptySnap(rd.Snapshot) {
+		if err := r.files.reload(r.journal); err != nil {
+			return err
+		}
+	}
+	if err := r.apply(rd.CommittedEntries); err != nil {
+		return err
+	}
+	r.node.Advance(rd)
+	select {
+	case r.work <- func() {}: // there may be more, and ticks get their turn
+	default:
+	}
+	return nil
+}
+
+// saveWatched is save that ends the Term if the disk stalls or is full.
+func (r *replica) saveWatched(rd *raft.Ready) error {
+	if t := r.term.Load(); t != nil && rd.MustSync && len(r.current().Conf.Voters) > 1 {
+		defer time.AfterFunc(stallLimit, t.end).Stop()
+	}
+	return r.save(r.ctx, rd)
+}
+
+// followRole begins and ends the Term.
+func (r *replica) followRole() {
+	s := r.node.BasicStatus()
+	r.leader.Store(s.Lead)
+	leads := s.RaftState == raft.StateLeader
+	t := r.term.Load()
+	if t != nil && (!leads || t.number != s.Term || t.ctx.Err() != nil) {
+		r.logf("INFO", "this keeper no longer leads")
+		r.stepDown()
+		t = nil
+	}
+	if t == nil && leads {
+		r.logf("INFO", "this keeper leads: term=%d", s.Term)
+		t = newTerm(r, s.Term)
+		r.term.Store(t)
+		before, ended := r.ended, make(chan struct{})
+		r.ended = ended
+		r.wg.Go(func() {
+			defer close(ended)
+			<-before
+			t.lead()
+		})
+	}
+}
+
+func (r *replica) stepDown() {
+	if t := r.term.Swap(nil); t != nil {
+		t.abort()
+	}
+}
+
+// apply hands committed entries to the journal.
+func (r *replica) apply(entries []raftpb.Entry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	st := r.current()
+	rs := removeEntries(nil, st.Index, entries[len(entries)-1].Index)
+	wanted := len(st.Wanted)
+	for _, e := range entries {
+		var err error
+		if e.Type == raftpb.EntryConfChangeV2 {
+			err = r.applyConf(&st.position, e.Data)
+		} else {
+			rs, err = st.applyRecords(rs, e.Data)
+		}
+		if err != nil {
+			return fmt.Errorf("entry %d: %w", e.Index, err)
+		}
+		st.Index, st.Term = e.Index, e.Term
+		r.tailBytes += len(e.Data)
+	}
+	r.files.apply(rs)
+	r.beginState(st, rs) // after an error, the next write of the log fails too
+	r.compact(st.Index)
+	if t := r.term.Load(); t != nil {
+		t.committed(entries)
+	}
+	if wanted > 0 {
+		r.endIfUnwanted()
+	}
+	return nil
+}
+
+// applyRecords appends the records of an entry to rs, except the settings, which it changes.
+func (p *position) applyRecords(rs []journal.Record, data []byte) ([]journal.Record, error) {
+	records, err := decodeRecords(data)
+	for _, record := range records {
+		if record.Kind != kindSettings {
+			rs = append(rs, record)
+			continue
+		}
+		p.Settings = Settings{}
+		err = errors.Join(err, json.Unmarshal(record.Value, &p.Settings))
+	}
+	return rs, err
+}
+
+// applyConf changes the members. The context of a change has the member that it adds.
+func (r *replica) applyConf(p *position, data []byte) error {
+	var change raftpb.ConfChangeV2
+	if err := change.Unmarshal(data); err != nil {
+		return err
+	}
+	members := slices.Clone(p.Members)
+	if len(change.Context) > 0 {
+		members = append(members, member{})
+		if err := json.Unmarshal(change.Context, &members[len(members)-1]); err != nil {
+			return err
+		}
+	}
+	p.Conf = *r.node.ApplyConfChange(change)
+	ids := slices.Concat(p.Conf.Voters, p.Conf.VotersOutgoing, p.Conf.Learners)
+	p.Members = slices.DeleteFunc(members, func(m member) bool { return !slices.Contains(ids, m.ID) })
+	return nil
+}
+
+// endIfUnwanted removes the replica if the user has ended the keepers.
+func (r *replica) endIfUnwanted() {
+	if st := r.current(); st.Index > 0 && len(st.Wanted) == 0 {
+		r.wg.Go(func() {
+			if wake.Wait(r.ctx, time.After(endDelay)) {
+				r.retire(r, "the pool has no keepers any more")
+			}
+		})
+	}
+}
+
+// step hands a message of a node to Raft.
+func (r *replica) step(node string, m raftpb.Message) {
+	if m.To != r.ID || r.ctx.Err() != nil {
+		return
+	}
+	// The leader commits only what this replica has confirmed in its term. A replica that has forgotten
+	// that could also vote twice.
+	if last, _ := r.LastIndex(); m.Type == raftpb.MsgHeartbeat && m.Commit > 0 && (m.Commit > last || m.Term > r.vote.Term) {
+		r.fail(errors.New("its copy is older than it was; was it restored from a backup?"))
+		r.retire(r, "it is older than it was, as after a restore from a backup; the leader sends a new one")
+		return
+	}
+	r.senders[m.From] = node
+	r.node.Step(m) // an error means that the sender is no member, or that the message is for the leader
+}

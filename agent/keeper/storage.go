@@ -1,0 +1,271 @@
+package keeper
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+// Kinds of records beside those of the master. The kinds below kindState are replicated.
+const (
+	kindFile     journal.Kind = 48 // by the first half of a hash: a file that all keepers keep, see files.go
+	kindSettings journal.Kind = 49 // only in entries of the log: new Settings
+	kindState    journal.Kind = 64 // by the zero ID: see state
+	kindVote     journal.Kind = 65 // by the zero ID: the hard state of Raft
+	kindEntry    journal.Kind = 66 // by its index: an entry that is not applied yet
+)
+
+// The applied entries stay in memory for keepers that are behind, within these limits.
+const (
+	maxTailEntries = 20_000
+	maxTailBytes   = 32 << 20
+)
+
+var errNoState = errors.New("the replica has no state")
+
+// Settings are replicated.
+type Settings struct {
+	Wanted []Host // the keepers that the user has named; none: the keepers end
+	Boot   int64  // of the last start of the member pool
+
+	// The limits for ended jobs, as in master.Config. They do not depend on the leader, or another one would remove files.
+	Retain      time.Duration
+	RetainTasks int
+	RetainBytes int64
+}
+
+// member is a voter or a learner of Raft. A host gets a new ID whenever it begins with an empty replica.
+type member struct {
+	ID uint64
+	Host
+}
+
+// position describes the replica after an entry of the log. It is the data of a snapshot of Raft.
+type position struct {
+	Index, Term uint64
+	Conf        raftpb.ConfState
+	Members     []member // those of Conf, the newest last
+	Settings
+}
+
+// member returns the member with an ID.
+func (p *position) member(id uint64) (member, bool) {
+	i := slices.IndexFunc(p.Members, func(m member) bool { return m.ID == id })
+	if i < 0 {
+		return member{}, false
+	}
+	return p.Members[i], true
+}
+
+// identity is what a host gets when it becomes a keeper.
+type identity struct {
+	ID    uint64
+	Key   []byte // the seed of the key of the member pool
+	Epoch uint64 // how often the keepers were recovered
+	Since uint64 // the index that the leader had applied; older leaders know nothing of this ID
+}
+
+// state is the record of kindState.
+type state struct {
+	identity
+	position
+	// Whole is the index from which the records are consistent, see copy.go.
+	Whole uint64
+}
+
+// storage is the raft.Storage of a replica. Only the goroutine of the replica changes it.
+type storage struct {
+	*raft.MemoryStorage
+	journal   *journal.Journal
+	vote      raftpb.HardState
+	tailBytes int // of the applied entries in memory
+
+	mu      sync.Mutex // guards the fields below
+	state   state
+	applied chan struct{} // closed when the journal has the records of state.Index
+}
+
+func newStorage(j *journal.Journal) (*storage, error) {
+	s := &storage{MemoryStorage: raft.NewMemoryStorage(), journal: j, applied: make(chan struct{})}
+	close(s.applied)
+	b, err := j.Get(kindState, tasks.ID{})
+	if err == nil {
+		err = json.Unmarshal(b, &s.state)
+	}
+	if err == nil {
+		b, err = j.Get(kindVote, tasks.ID{})
+	}
+	if err == nil {
+		err = s.vote.Unmarshal(b)
+	}
+	if errors.Is(err, journal.ErrNone) {
+		err = nil
+	}
+	return s, err
+}
+
+// current returns the state.
+func (s *storage) current() state {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state
+}
+
+// awaitApplied returns when reads of the journal see all entries that were applied.
+func (s *storage) awaitApplied() {
+	s.mu.Lock()
+	applied := s.applied
+	s.mu.Unlock()
+	<-applied
+}
+
+// setState replaces the state, and writes it together with records.
+func (s *storage) setState(st state, rs ...journal.Record) error {
+	return <-s.beginState(st, rs)
+}
+
+// beginState is setState that does not wait for the disk.
+func (s *storage) beginState(st state, rs []journal.Record) <-chan error {
+	b, _ := json.Marshal(&st) // cannot fail for these fields
+	applied, result := make(chan struct{}), make(chan error, 1)
+	s.mu.Lock()
+	s.state, s.applied = st, applied
+	s.mu.Unlock()
+	s.journal.Write(func(err error) {
+		result <- err
+		close(applied)
+	}, append(rs, journal.Record{Kind: kindState, Value: b})...)
+	return result
+}
+
+// write returns when records are on disk. While the disk is full, it waits until ctx ends.
+func (s *storage) write(ctx context.Context, rs []journal.Record) error {
+	result := make(chan error, 1)
+	s.journal.Write(func(err error) { result <- err }, rs...)
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// storedEntries returns the entries in the journal.
+func (s *storage) storedEntries() (entries []raftpb.Entry, err error) {
+	err = s.journal.Scan(kindEntry, tasks.ID{}, func(_ tasks.ID, b []byte) error {
+		var e raftpb.Entry
+		err := e.Unmarshal(b)
+		entries = append(entries, e)
+		return err
+	})
+	return entries, err
+}
+
+// load fills the memory from the journal.
+func (s *storage) load() error {
+	st := s.current()
+	if st.ID == 0 {
+		return errNoState
+	}
+	if st.Index > 0 {
+		s.ApplySnapshot(st.snapshot()) // fails only for an older one
+	}
+	entries, err := s.storedEntries()
+	if err != nil {
+		return err
+	}
+	s.vote.Term, s.vote.Commit = max(s.vote.Term, st.Term), max(s.vote.Commit, st.Index)
+	return errors.Join(s.Append(entries), s.SetHardState(s.vote))
+}
+
+// Snapshot implements raft.Storage. The records follow when the message is sent.
+func (s *storage) Snapshot() (raftpb.Snapshot, error) {
+	st := s.current()
+	return st.snapshot(), nil
+}
+
+func (p *position) snapshot() raftpb.Snapshot {
+	b, _ := json.Marshal(p) // cannot fail for these fields
+	return raftpb.Snapshot{Data: b, Metadata: raftpb.SnapshotMetadata{Index: p.Index, Term: p.Term, ConfState: p.Conf}}
+}
+
+// entryID returns the ID of the record of an entry.
+func entryID(index uint64) (id tasks.ID) {
+	binary.BigEndian.PutUint64(id[8:], index)
+	return id
+}
+
+// removeEntries appends records that remove the entries after an index, up to another.
+func removeEntries(rs []journal.Record, after, last uint64) []journal.Record {
+	for i := after + 1; i <= last; i++ {
+		rs = append(rs, journal.Record{Kind: kindEntry, ID: entryID(i)})
+	}
+	return rs
+}
+
+// save stores what Raft needs on disk before it answers.
+func (s *storage) save(ctx context.Context, rd *raft.Ready) error {
+	if !raft.IsEmptyHardState(rd.HardState) {
+		s.vote = rd.HardState
+	}
+	if !raft.IsEmptySnap(rd.Snapshot) {
+		if err := s.saveSnapshot(rd.Snapshot); err != nil {
+			return err
+		}
+	}
+	if !rd.MustSync {
+		return nil
+	}
+	vote, _ := s.vote.Marshal() // messages of Raft always marshal
+	rs := []journal.Record{{Kind: kindVote, Value: vote}}
+	for i := range rd.Entries {
+		b, _ := rd.Entries[i].Marshal()
+		rs = append(rs, journal.Record{Kind: kindEntry, ID: entryID(rd.Entries[i].Index), Value: b})
+	}
+	if n := len(rd.Entries); n > 0 { // they may replace a longer log
+		last, _ := s.LastIndex()
+		rs = removeEntries(rs, rd.Entries[n-1].Index, last)
+	}
+	if err := s.write(ctx, rs); err != nil {
+		return err
+	}
+	return s.Append(rd.Entries)
+}
+
+// saveSnapshot replaces the log by a snapshot whose records have arrived.
+func (s *storage) saveSnapshot(snap raftpb.Snapshot) error {
+	st := s.current()
+	last, _ := s.LastIndex()
+	rs := removeEntries(nil, st.Index, last)
+	st.position = position{}
+	if err := json.Unmarshal(snap.Data, &st.position); err != nil {
+		return fmt.Errorf("snapshot: %w", err)
+	}
+	s.tailBytes = 0
+	return errors.Join(s.setState(st, rs...), s.ApplySnapshot(snap))
+}
+
+// compact drops the older half of the applied entries from memory if they are too many.
+func (s *storage) compact(applied uint64) {
+	first, _ := s.FirstIndex()
+	if applied < first+maxTailEntries && s.tailBytes < maxTailBytes {
+		return
+	}
+	middle := (first + applied) / 2
+	dropped, _ := s.Entries(first, middle+1, 1<<62)
+	for i := range dropped {
+		s.tailBytes -= len(dropped[i].Data)
+	}
+	s.Compact(middle) // fails only if it is done already
+}

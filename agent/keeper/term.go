@@ -1,0 +1,267 @@
+package keeper
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+// ErrDeposed is the error of writes when this host no longer leads. The next leader may have their records.
+var ErrDeposed = errors.New("the keepers have lost their leader meanwhile, and the next one may have it all the same; see: scagent tasks")
+
+// leadRetry is the time between two starts of the member pool on one host.
+const leadRetry = 2 * time.Second
+
+// Term is the time in which this host leads. It implements master.Journal.
+type Term struct {
+	r        *replica
+	number   uint64 // of Raft
+	after    uint64 // entries up to this index are not of this Term
+	ctx      context.Context
+	end      context.CancelFunc
+	poolCtx  context.Context // also ends with the keepers
+	stopPool context.CancelFunc
+	queued   wake.Signal
+	master   atomic.Pointer[Master]
+
+	changing sync.Mutex // is held while the settings change
+
+	// mu guards the fields below.
+	mu           sync.Mutex
+	queue        []write
+	proposed     [][]write     // for each entry that is not committed yet
+	reported     chan struct{} // closed when all results so far were reported
+	aborted      bool
+	full, ending error                // why Try fails at the moment
+	lacking      map[string]time.Time // by node: since when a keeper lacks something
+	problem      error                // why the member pool does not run
+}
+
+// Master is what the keepers need of the master of the member pool.
+type Master interface {
+	MakeRoom(bytes int64) bool
+	SetRetain(age time.Duration, tasks int, bytes int64)
+	// Keeps returns how many tasks have not ended, and how many runs have files that nobody has fetched.
+	Keeps() (open, unfetched int)
+}
+
+// write is one call of Write.
+type write struct {
+	done    func(error)
+	records []journal.Record
+}
+
+func newTerm(r *replica, number uint64) *Term {
+	t := &Term{r: r, number: number, queued: wake.New(), reported: make(chan struct{}), lacking: map[string]time.Time{}}
+	close(t.reported)
+	t.after, _ = r.LastIndex()
+	t.ctx, t.end = context.WithCancel(r.ctx)
+	t.poolCtx, t.stopPool = context.WithCancel(t.ctx)
+	return t
+}
+
+// lead runs the member pool until the Term ends.
+func (t *Term) lead() {
+	if t.commit() != nil { // all earlier entries are applied when this one is
+		return
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(t.reconcile)
+	for t.ctx.Err() == nil && !t.Ended() {
+		err := t.runPool()
+		if err != nil && t.ctx.Err() == nil {
+			t.r.logf("ERR", "the member pool does not start: err=%q", err)
+			t.set(&t.problem, err)
+			t.r.post(t.r.handOver)
+			wake.Wait(t.ctx, time.After(leadRetry))
+		}
+	}
+}
+
+// runPool starts the member pool with a new boot, and returns when it has ended.
+func (t *Term) runPool() error {
+	t.r.fetchAll(t.ctx)
+	err := t.changeSettings(func(s *Settings) { s.Boot = max(s.Boot+1, time.Now().UnixMilli()) })
+	if err := cmp.Or(err, os.RemoveAll(t.TempDir()), os.Mkdir(t.TempDir(), 0o700)); err != nil {
+		return err
+	}
+	defer t.r.files.follow()
+	defer t.master.Store(nil)
+	return t.r.cfg.Lead(t.poolCtx, t)
+}
+
+// Started tells the keeper that the master has read the journal, and holds the files that it needs.
+func (t *Term) Started(m Master) {
+	t.master.Store(&m)
+	t.r.files.lead(m)
+	t.set(&t.problem, nil)
+}
+
+// set sets a field that t.mu guards.
+func (t *Term) set(field *error, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	*field = err
+}
+
+// Key returns the seed of the key of the member pool.
+func (t *Term) Key() []byte { return t.r.Key }
+
+// Node returns the id of the member pool.
+func (t *Term) Node() string { return t.r.pool }
+
+// TempDir returns a directory for other files of the member pool, which is empty at each start.
+func (t *Term) TempDir() string { return filepath.Join(t.r.cfg.Dir, "tmp") }
+
+// Boot returns the boot of the member pool, which is larger than all before.
+func (t *Term) Boot() string { return strconv.FormatInt(t.Settings().Boot, 36) }
+
+// Settings returns the replicated settings.
+func (t *Term) Settings() Settings { return t.r.current().Settings }
+
+// Ended reports whether the user has ended the keepers. The member pool then leaves.
+func (t *Term) Ended() bool { return len(t.Settings().Wanted) == 0 }
+
+// Blobs returns the store for the files of the member pool, which must not close it.
+func (t *Term) Blobs() *blob.Store { return t.r.files.store }
+
+func (t *Term) changeSettings(change func(*Settings)) error {
+	t.changing.Lock()
+	defer t.changing.Unlock()
+	s := t.Settings()
+	change(&s)
+	b, _ := json.Marshal(&s) // cannot fail for these fields
+	return t.commit(journal.Record{Kind: kindSettings, Value: b})
+}
+
+// commit is Write that waits.
+func (t *Term) commit(rs ...journal.Record) error {
+	result := make(chan error, 1)
+	t.Write(func(err error) { result <- err }, rs...)
+	return <-result
+}
+
+// Write is journal.Journal.Write. It calls done when a majority has the records on disk.
+func (t *Term) Write(done func(error), rs ...journal.Record) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.writeLocked(write{done, rs})
+}
+
+func (t *Term) writeLocked(w write) {
+	if t.aborted {
+		t.reportLocked(ErrDeposed, w)
+		return
+	}
+	t.queue = append(t.queue, w)
+	t.queued.Send()
+}
+
+// Try is journal.Journal.Try. A committed entry cannot be rejected, so Try goes by the space that the keepers have
+// reported.
+func (t *Term) Try(done func(error), rs ...journal.Record) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err := cmp.Or(t.ending, t.full); err != nil && len(rs) > 0 {
+		t.reportLocked(err, write{done: done})
+		return
+	}
+	t.writeLocked(write{done, rs})
+}
+
+// reportLocked calls the functions of writes, after those of earlier calls. Raft does not wait for them, because they
+// take the lock of the master.
+func (t *Term) reportLocked(err error, writes ...write) {
+	before, reported := t.reported, make(chan struct{})
+	t.reported = reported
+	go func() {
+		defer close(reported)
+		<-before
+		for _, w := range writes {
+			w.done(err)
+		}
+	}()
+}
+
+// propose makes entries of the queue. The goroutine of the replica calls it, as it does committed and abort.
+func (t *Term) propose() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for len(t.queue) > 0 {
+		data, n := []byte{format}, 0
+		for ; n < len(t.queue) && len(data) < maxEntryBytes; n++ {
+			for _, r := range t.queue[n].records {
+				data = appendRecord(data, r)
+			}
+		}
+		if t.r.node.Propose(data) != nil { // this host is handing over; the writes wait for the outcome
+			return
+		}
+		t.proposed = append(t.proposed, t.queue[:n:n])
+		t.queue = t.queue[n:]
+	}
+}
+
+// committed reports the writes of entries that were applied.
+func (t *Term) committed(entries []raftpb.Entry) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, e := range entries {
+		if e.Term == t.number && e.Index > t.after && e.Type == raftpb.EntryNormal && len(e.Data) > 0 {
+			t.reportLocked(nil, t.proposed[0]...)
+			t.proposed[0] = nil
+			t.proposed = t.proposed[1:]
+		}
+	}
+}
+
+// abort ends the Term, and fails its writes.
+func (t *Term) abort() {
+	t.end()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.aborted = true
+	for _, writes := range append(t.proposed, t.queue) {
+		t.reportLocked(ErrDeposed, writes...)
+	}
+	t.proposed, t.queue = nil, nil
+}
+
+// reader returns the journal when it has all records whose writes were reported.
+func (t *Term) reader() journal.Reader {
+	t.r.awaitApplied()
+	return t.r.journal
+}
+
+// Get is journal.Journal.Get.
+func (t *Term) Get(k journal.Kind, id tasks.ID) ([]byte, error) { return t.reader().Get(k, id) }
+
+// Scan is journal.Journal.Scan.
+func (t *Term) Scan(k journal.Kind, after tasks.ID, each func(tasks.ID, []byte) error) error {
+	return t.reader().Scan(k, after, each)
+}
+
+// IDs is journal.Journal.IDs.
+func (t *Term) IDs(k journal.Kind, after tasks.ID, each func(tasks.ID) error) error {
+	return t.reader().IDs(k, after, each)
+}
+
+// IDsBefore is journal.Journal.IDsBefore.
+func (t *Term) IDsBefore(k journal.Kind, before tasks.ID, each func(tasks.ID) error) error {
+	return t.reader().IDsBefore(k, before, each)
+}

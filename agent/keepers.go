@@ -1,0 +1,213 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/content"
+	"github.com/scagent/scagent/agent/keeper"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// keeperDir is the directory of the replica in the state directory.
+const keeperDir = "pool"
+
+// newKeeper returns the part of the agent that can be a keeper, and asks the keepers.
+func (a *Agent) newKeeper() *keeper.Keeper {
+	return keeper.New(keeper.Config{
+		Dir: a.home.Path(keeperDir), Self: keeper.Host{Node: a.id.id, Name: a.name}, Logger: a.cfg.Logger,
+		Transport: a.conns.Keepers, Sender: a.conns.Proven, WhilePresent: a.conns.WhilePresent, FreeBytes: journal.FreeBytes,
+		Announce: func(keeps bool) { a.pool.SetTrait(membership.Keeper, keeps) },
+		Announced: func() (hosts []keeper.Host) {
+			members := a.pool.Members()
+			_, kept := api.PoolOf(members)
+			for _, m := range members {
+				if kept && m.Traits.Has(membership.Keeper) {
+					hosts = append(hosts, keeper.Host{Node: m.ID, Name: m.Name})
+				}
+			}
+			return hosts
+		},
+		Lead: a.runPool,
+	})
+}
+
+// Keepers describes the hosts that keep the detached jobs of the pool. It asks them, which takes some seconds if one
+// does not answer.
+func (a *Agent) Keepers(ctx context.Context) api.Keepers {
+	if a.running() != nil || a.keeper == nil {
+		return api.Keepers{Keepers: []api.Keeper{}}
+	}
+	return a.keeper.Report(ctx)
+}
+
+// Keep names the keepers, ends them, or lets this host go on alone. It returns when the keepers have the request on
+// disk. New keepers then get their copies, see Keepers.
+func (a *Agent) Keep(ctx context.Context, r api.KeepRequest) error {
+	if err := cmp.Or(a.running(), a.access.CheckSubmit()); err != nil {
+		return err
+	}
+	if err := a.keep(ctx, r); err != nil {
+		return &api.Error{Code: api.CodeCannotKeep, Message: tasks.Clean(err.Error()), Status: http.StatusConflict}
+	}
+	return nil
+}
+
+func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
+	s := keeper.Settings{Retain: a.cfg.Retain, RetainTasks: a.cfg.RetainTasks, RetainBytes: a.cfg.RetainBytes}
+	switch {
+	case !a.access.Secured():
+		return errors.New("keepers need a secured pool, because every host of this one could change their jobs; secure it with: scagent invite")
+	case a.cfg.PKI != nil:
+		return errors.New("keepers run a member of their own, and this pool takes only certificates of your authority; keepers need a pool with a secret alone")
+	case r.Recover:
+		return a.keeper.Recover(ctx)
+	case !r.None:
+		if s.Wanted, err = keeperHosts(a.pool.Members(), r.Hosts); err != nil {
+			return err
+		}
+	}
+	if err := a.keeper.Set(ctx, s); err != nil || !r.None {
+		return err
+	}
+	for range 100 { // the next job shall stay here
+		if _, kept := api.PoolOf(a.pool.Members()); !kept || !wake.Wait(ctx, time.After(2*membersInterval)) {
+			break
+		}
+	}
+	return nil
+}
+
+// keeperHosts returns the members with some names or ids, if the pool may have them as keepers.
+func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Host, err error) {
+	if err := keeper.CheckCount(len(names)); err != nil {
+		return nil, err
+	}
+	var old []string
+	for _, m := range members {
+		switch {
+		case !m.Status.Present() || m.Traits.Has(membership.Replicated):
+		case m.Name == keeper.Name:
+			return nil, fmt.Errorf("the host at %s is named %s, and the keepers need that name; start its agent with another -name", m.AddrPort.Addr(), keeper.Name)
+		case !m.Traits.Has(membership.KnowsKeepers):
+			old = append(old, m.Name)
+		}
+	}
+	if len(old) > 0 {
+		return nil, fmt.Errorf("keepers need this version of scagent on all members; upgrade %s", strings.Join(old, ", "))
+	}
+	for _, name := range names {
+		found := slices.DeleteFunc(slices.Clone(members), func(m membership.Member) bool {
+			return m.ID != name && m.Name != name || m.Traits.Has(membership.Replicated) || !m.Status.Present() && !m.Traits.Has(membership.Keeper)
+		})
+		if len(found) > 1 { // a host that was installed again, or two with one name
+			found = slices.DeleteFunc(found, func(m membership.Member) bool { return m.Status != membership.Alive })
+		}
+		switch {
+		case len(found) == 0:
+			return nil, fmt.Errorf("no host in the pool is named %q; see: scagent members", name)
+		case len(found) > 1:
+			return nil, fmt.Errorf("several hosts are named %q; use one of their ids, such as %s", name, found[0].ID)
+		case slices.ContainsFunc(hosts, func(h keeper.Host) bool { return h.Node == found[0].ID }):
+			return nil, fmt.Errorf("%s is named twice; name one or three different hosts", name)
+		}
+		hosts = append(hosts, keeper.Host{Node: found[0].ID, Name: found[0].Name})
+	}
+	return hosts, nil
+}
+
+// runPool runs the member pool while this host leads the keepers.
+func (a *Agent) runPool(ctx context.Context, t *keeper.Term) error {
+	p, err := New(a.poolAgentConfig(t.Settings()))
+	if err != nil {
+		return err
+	}
+	p.term, p.host = t, a
+	if err := p.Start(ctx); err != nil {
+		return err
+	}
+	t.Started(p.master)
+	a.cfg.Logger.Printf("[INFO] agent: this host runs the member pool: addr=%s", p.port.Addr())
+	<-ctx.Done()
+	if t.Ended() {
+		bye, cancel := context.WithTimeout(context.Background(), stopTimeout)
+		defer cancel()
+		p.Leave(bye) // members that miss the announcement list it as failed
+	}
+	return p.Close()
+}
+
+// poolAgentConfig returns the configuration of the member pool. It has the port after that of this agent.
+func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
+	c := DefaultConfig()
+	c.Name, c.Roles, c.Temporary, c.Multicast, c.NoRelay = keeper.Name, []membership.Role{membership.RoleMaster}, true, false, true
+	c.Cluster, c.Version, c.Profile, c.Lease, c.SecretFile = a.cfg.Cluster, a.cfg.Version, a.cfg.Profile, a.cfg.Lease, a.cfg.SecretFile
+	c.Network, c.Iface, c.Logger = a.cfg.Network, a.cfg.Iface, a.cfg.Logger
+	c.Retain, c.RetainTasks, c.RetainBytes = s.Retain, s.RetainTasks, s.RetainBytes
+	own := a.port.Addr()
+	c.Bind = netip.AddrPortFrom(own.Addr(), own.Port()+1).String()
+	if at, _ := a.cfg.advertise(own); a.cfg.Advertise != "" { // New has checked it
+		c.Advertise = at.Addr().String()
+		if at.Port() != own.Port() { // a router forwards other numbers
+			c.Advertise = netip.AddrPortFrom(at.Addr(), at.Port()+1).String()
+		}
+	}
+	c.Join = []string{own.String()}
+	if own.Addr().IsUnspecified() {
+		c.Join = []string{netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), own.Port()).String()}
+	}
+	return c
+}
+
+// poolIdentity returns the identity of the member pool.
+func poolIdentity(t *keeper.Term) identity {
+	return identity{key: ed25519.NewKeyFromSeed(t.Key()), id: t.Node(), boot: t.Boot()}
+}
+
+// fetchContent returns a content of another node, for the member pool.
+func (a *Agent) fetchContent(ctx context.Context, node, hash string) (io.ReadCloser, error) {
+	res, err := a.conns.Request(ctx, a.conns.Client, http.MethodGet, node, content.Path+hash)
+	if err != nil {
+		return nil, err
+	}
+	return res.Body, nil
+}
+
+// fence rejects links of a member pool that a later one has replaced. A leader that was paused could otherwise still
+// cancel and recall attempts.
+type fence struct {
+	mu    sync.Mutex
+	boots map[string]string // the newest, by node
+}
+
+// check returns an error if a newer boot of the peer is known. m is the peer as a member, if it is one.
+func (f *fence) check(peer wire.Hello, m *membership.Member) error {
+	if peer.Name != keeper.Name || m.ID != "" && !m.Traits.Has(membership.Replicated) {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if membership.OlderBoot(peer.Boot, m.Boot) || membership.OlderBoot(peer.Boot, f.boots[peer.Node]) {
+		return errors.New("another keeper leads now")
+	}
+	if f.boots == nil {
+		f.boots = map[string]string{}
+	}
+	f.boots[peer.Node] = peer.Boot
+	return nil
+}

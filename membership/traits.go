@@ -1,0 +1,31 @@
+package membership
+
+// Traits are flags that a node announces in its metadata.
+type Traits byte
+
+// The traits are the bits of the flags in the metadata.
+const (
+	// Replicated marks a node that moves between hosts with its state. Its newest boot represents it, and older ones
+	// are no copies.
+	Replicated   Traits = 1 << 2
+	Keeper       Traits = 1 << 3 // the host has a replica of such a node
+	KnowsKeepers Traits = 1 << 4 // its version knows these traits
+
+	allTraits = Replicated | Keeper | KnowsKeepers
+)
+
+// Has reports whether t includes a trait.
+func (t Traits) Has(trait Traits) bool { return t&trait != 0 }
+
+// SetTrait adds or removes a trait of this node.
+func (p *Pool) SetTrait(trait Traits, has bool) {
+	changed := p.local.update(func(m *meta) {
+		m.traits &^= trait
+		if has {
+			m.traits |= trait
+		}
+	})
+	if changed {
+		p.announce()
+	}
+}
