@@ -34,12 +34,16 @@ func withoutOutput(r *tasks.Result) *tasks.Result {
 	return &c
 }
 
-// loadOutput reads a result with its output from the journal. It returns r and false if the journal
-// no longer has the result. The caller does not hold the lock.
-func (m *Master) loadOutput(r *tasks.Result) (*tasks.Result, bool) {
-	full, err := m.loadTask(r.ID)
-	if err != nil { // it was removed from the disk
-		return r, false
+// answer returns the result in a snapshot for a client. If its output is on disk, it reads the result from there. The
+// caller does not hold the lock.
+func (m *Master) answer(a snapshot) *tasks.Result {
+	if a.outputOnDisk {
+		full, err := m.loadTask(a.ID)
+		if err != nil { // it was removed from the disk
+			return a.Result
+		}
+		a.Result = full
 	}
-	return full, true
+	m.historyAnswered(a.Result)
+	return a.Result
 }

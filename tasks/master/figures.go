@@ -30,37 +30,19 @@ type Ended struct {
 
 // figures collects the Figures. Master.mu guards it.
 type figures struct {
-	queued, running int
-	ended           map[Ending]*Ended
-	last            Ending // the Ending of the last task
-	lastEnded       *Ended // ended[last]; saves most lookups, because tasks usually end like the one before
+	Counts    // of tasks that are or were in memory
+	ended     map[Ending]*Ended
+	last      Ending // the Ending of the last task
+	lastEnded *Ended // ended[last]; saves most lookups, because tasks usually end like the one before
 }
 
 // open returns the number of tasks that have not ended.
-func (c *figures) open() int { return c.queued + c.running }
-
-// moved counts a task that goes from one state to another; "" is no state.
-func (c *figures) moved(was, is tasks.State) {
-	c.add(was, -1)
-	c.add(is, 1)
-}
-
-func (c *figures) add(s tasks.State, n int) {
-	switch s {
-	case tasks.StateQueued:
-		c.queued += n
-	case tasks.StateRunning:
-		c.running += n
-	}
-}
+func (c *figures) open() int { return c.Queued + c.Running }
 
 // end counts a task that has ended.
 func (c *figures) end(r *tasks.Result) {
 	if e := (Ending{r.Kind, r.State, r.Code}); c.lastEnded == nil || e != c.last {
 		if c.ended[e] == nil {
-			if c.ended == nil {
-				c.ended = map[Ending]*Ended{}
-			}
 			c.ended[e] = new(Ended)
 		}
 		c.last, c.lastEnded = e, c.ended[e]
@@ -80,7 +62,7 @@ func (c *figures) end(r *tasks.Result) {
 func (m *Master) Figures() Figures {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	c := Figures{Queued: m.figures.queued + m.waiting, Running: m.figures.running, Ended: make(map[Ending]Ended, len(m.figures.ended))}
+	c := Figures{Queued: m.figures.Queued + m.waiting, Running: m.figures.Running, Ended: make(map[Ending]Ended, len(m.figures.ended))}
 	for e, n := range m.figures.ended {
 		c.Ended[e] = *n
 	}

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
@@ -26,15 +27,12 @@ func (m *Master) FindID(e tasks.Ending) ([]tasks.ID, error) {
 			return true
 		})
 	}
+	s := scanner{Reader: m.cfg.Journal}
 	for _, k := range []journal.Kind{kindEnd, kindRun} {
-		if err := m.cfg.Journal.IDs(k, tasks.ID{}, func(id tasks.ID) error { check(id); return nil }); err != nil {
-			return nil, err
+		for id := range s.ids(k, tasks.ID{}) {
+			check(id)
 		}
 	}
-	ids := make([]tasks.ID, 0, len(found))
-	for id := range found {
-		ids = append(ids, id)
-	}
-	slices.SortFunc(ids, tasks.ID.Compare)
-	return ids[:min(len(ids), maxFound)], nil
+	ids := slices.SortedFunc(maps.Keys(found), tasks.ID.Compare)
+	return ids[:min(len(ids), maxFound)], s.err
 }

@@ -2,7 +2,6 @@ package master
 
 import (
 	"context"
-	"errors"
 	"io"
 	"time"
 
@@ -40,17 +39,16 @@ type Event struct {
 // order. While Next is not called, tasks that write more than wire.Window bytes have to wait. Only
 // one goroutine at a time may use a Follower, which must be closed.
 type Follower struct {
-	m     *Master       // constant
-	run   *Run          // constant
-	ready chan struct{} // has a token when queue may not be empty
-	all   bool          // constant: it follows all tasks of the run, including tasks that are added later
+	m   *Master // constant
+	run *Run    // constant
+	all bool    // constant: it follows all tasks of the run, including tasks that are added later
 
 	// guarded by Master.mu
-	queue       []*cursor // of tasks with new events
-	notices     []string  // notices that Next has not returned yet
-	left        int       // number of tasks whose result Next has not returned yet
-	muted       bool      // Mute was called
-	closed      bool
+	queue       []*cursor   // of tasks with new events
+	notices     []string    // notices that Next has not returned yet
+	left        int         // number of tasks whose result Next has not returned yet
+	muted       bool        // Mute was called
+	changed     bell        // rings for Next
 	noticeTimer *time.Timer // see Notify; nil: it wants no notices
 	cursors     map[*task]*cursor
 	past        pastTasks
@@ -117,7 +115,7 @@ func (fs followers) read(t *task) uint64 {
 // the first and the last part. With all, it also follows tasks that are added later; ts are then all
 // present tasks.
 func (r *Run) followLocked(ts []*task, all bool) *Follower {
-	f := &Follower{m: r.m, run: r, all: all, ready: make(chan struct{}, 1), left: len(ts), cursors: make(map[*task]*cursor, len(ts))}
+	f := &Follower{m: r.m, run: r, all: all, left: len(ts), cursors: make(map[*task]*cursor, len(ts))}
 	b := r.batch
 	past := all && b != nil && b.stored != nil // the journal has the tasks that have ended
 	for _, t := range ts {
@@ -158,16 +156,14 @@ func (f *Follower) watchLocked(t *task) {
 	}
 }
 
-// loadPast reads results from the journal.
-func (f *Follower) loadPast() {
-	m := f.m
+// loadPastLocked reads results from the journal. It releases the lock meanwhile.
+func (f *Follower) loadPastLocked() {
+	m, block, n := f.m, f.past.blocks[0], f.past.next
+	m.mu.Unlock()
 	if !f.past.synced {
 		m.syncJournal()
 		f.past.synced = true
 	}
-	m.mu.Lock()
-	block, n := f.past.blocks[0], f.past.next
-	m.mu.Unlock()
 	var ended []*task
 	size := int64(0)
 	n, err := m.pastResults(&block, n, f.past.known, func(r *tasks.Result) bool {
@@ -180,7 +176,6 @@ func (f *Follower) loadPast() {
 		n = block.n
 	}
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	if f.past.next = n; n == block.n {
 		f.past.blocks, f.past.next = f.past.blocks[1:], 0
 	}
@@ -204,35 +199,25 @@ func (m *Master) pastResults(block *taskBlock, n int, known uint32, each func(*t
 		}
 		return block.n, err
 	}
-	err = m.cfg.Journal.Scan(kindEnd, block.first.Plus(n-1), func(id tasks.ID, value []byte) error {
+	s := scanner{Reader: m.cfg.Journal}
+	for id, value := range s.records(kindEnd, block.first.Plus(n-1)) {
 		at, ok := block.has(id)
 		if !ok {
-			return errStop
+			break
 		}
-		n = at + 1
 		r, number, err := m.decodeStored(id, value)
-		if err != nil || number >= known || each(r) {
-			return err
+		if err != nil || number < known && !each(r) {
+			return at + 1, err
 		}
-		return errFull
-	})
-	if errors.Is(err, errFull) {
-		return n, nil
 	}
-	if errors.Is(err, errStop) {
-		err = nil
-	}
-	return block.n, err
+	return block.n, s.err
 }
-
-// errFull ends a scan that is continued later.
-var errFull = errors.New("enough for now")
 
 // loadOutputLocked reads the result of a task whose output is on disk. It releases the lock
 // meanwhile.
 func (f *Follower) loadOutputLocked(c *cursor) {
 	f.m.mu.Unlock()
-	r, _ := f.m.loadOutput(c.t.result)
+	r := f.m.answer(snapshot{c.t.result, true})
 	f.m.mu.Lock()
 	c.loaded = r
 	if c.backlogOnDisk && !f.muted {
@@ -258,15 +243,7 @@ func (f *Follower) wakeLocked(c *cursor) {
 		c.queued = true
 		f.queue = append(f.queue, c)
 	}
-	f.signal()
-}
-
-// signal wakes the caller of Next.
-func (f *Follower) signal() {
-	select {
-	case f.ready <- struct{}{}:
-	default:
-	}
+	f.changed.ring()
 }
 
 // noticeLocked sends a line to the followers of r that want notices. It does nothing if the run
@@ -284,19 +261,19 @@ func (r *Run) noticeLocked(key, text string) {
 		}
 		r.extra.noticed[key] = true
 		f.notices = append(f.notices, text)
-		f.signal()
+		f.changed.ring()
 	}
 }
 
 // Next waits for the next event. It returns io.EOF after the result of the last task, and
 // ErrClosed if the agent is closed before.
 func (f *Follower) Next(ctx context.Context) (Event, error) {
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
 	for {
-		f.m.mu.Lock()
 		if len(f.notices) > 0 {
 			e := Event{Type: EventNotice, Text: f.notices[0]}
 			f.notices = f.notices[1:]
-			f.m.mu.Unlock()
 			return e, nil
 		}
 		for len(f.queue) > 0 {
@@ -309,28 +286,17 @@ func (f *Follower) Next(ctx context.Context) (Event, error) {
 				if c.loaded == nil || c.done {
 					f.queue = append(f.queue[1:], c)
 				}
-				f.m.mu.Unlock()
 				return e, nil
 			}
 			c.queued = false
 			f.queue = f.queue[1:]
 		}
-		ended, closed, past := f.left == 0 && (!f.all || f.run.sealed), f.m.closed, len(f.past.blocks) > 0
-		f.m.mu.Unlock()
-		switch {
-		case past && !closed:
-			f.loadPast()
-			continue
-		case ended:
+		if len(f.past.blocks) > 0 && !f.m.closed {
+			f.loadPastLocked()
+		} else if f.left == 0 && (!f.all || f.run.sealed) {
 			return Event{}, io.EOF
-		case closed: // nothing is queued after Close
-			return Event{}, ErrClosed
-		}
-		select {
-		case <-f.ready:
-		case <-f.m.ctx.Done():
-		case <-ctx.Done():
-			return Event{}, context.Cause(ctx)
+		} else if err := f.m.waitLocked(ctx, &f.changed, forever); err != nil {
+			return Event{}, err
 		}
 	}
 }
@@ -396,8 +362,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	e.Type, e.Result = EventResult, t.result
 	if c.loaded != nil {
 		e.Result, c.loaded = c.loaded, nil
-	}
-	if !t.outputOnDisk || e.Result != t.result {
+	} else {
 		f.m.historyAnswered(e.Result)
 	}
 	return e, true
@@ -441,10 +406,9 @@ func (c *cursor) nextOfPrevious() chunk {
 func (f *Follower) Close() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if f.closed {
+	if _, open := f.run.followers[f]; !open {
 		return
 	}
-	f.closed = true
 	if f.noticeTimer != nil {
 		f.noticeTimer.Stop()
 	}

@@ -16,7 +16,7 @@ const pageTasks = 256
 // tasks are in no list.
 func (t *task) moveState(was, is tasks.State) {
 	m := t.run.m
-	m.figures.moved(was, is)
+	m.figures.move(was, is)
 	if t.run.Options.Ephemeral {
 		return
 	}
@@ -62,6 +62,11 @@ func (l *listing) wants(s tasks.State) bool {
 	return len(l.states) == 0 || slices.Contains(l.states, s)
 }
 
+// includes reports whether id is in the range of the listing.
+func (l *listing) includes(id tasks.ID) bool {
+	return id.Compare(l.after) > 0 && (l.before.IsZero() || id.Compare(l.before) < 0)
+}
+
 // from returns the id after which the listing starts.
 func (l *listing) from() tasks.ID {
 	if l.newest {
@@ -70,14 +75,16 @@ func (l *listing) from() tasks.ID {
 	return l.after
 }
 
-// sortAndLimit sorts items in the direction of the listing, and returns the first ones.
-func sortAndLimit[T any](l *listing, list []T, id func(*T) tasks.ID) []T {
+// sortAndLimit sorts items in the direction of the listing, and returns the first ones. Of items with the same id, it
+// keeps the first.
+func sortAndLimit[T any](l *listing, list []T, id func(T) tasks.ID) []T {
 	slices.SortStableFunc(list, func(a, b T) int {
 		if l.newest {
 			a, b = b, a
 		}
-		return id(&a).Compare(id(&b))
+		return id(a).Compare(id(b))
 	})
+	list = slices.CompactFunc(list, func(a, b T) bool { return id(a) == id(b) })
 	return list[:min(len(list), l.limit)]
 }
 
@@ -88,25 +95,14 @@ func (m *Master) list(l *listing) []tasks.Result {
 	// This order misses no task: one that ends after the first list was made is in the second.
 	waiting := m.listWaiting(l)
 	open := m.listInMemory(l)
-	rs := m.listEnded(l)
-	seen := make(map[tasks.ID]bool, len(rs))
-	for _, r := range rs {
-		seen[r.ID] = true
-	}
-	for _, r := range append(open, waiting...) {
-		if !seen[r.ID] {
-			seen[r.ID] = true
-			rs = append(rs, r)
-		}
-	}
-	rs = sortAndLimit(l, rs, func(r **tasks.Result) tasks.ID { return (*r).ID })
+	ended := m.listEnded(l)
+	rs := sortAndLimit(l, slices.Concat(ended, open, waiting), func(r *tasks.Result) tasks.ID { return r.ID })
 	if l.newest {
 		slices.Reverse(rs)
 	}
 	list := make([]tasks.Result, len(rs))
 	for i, r := range rs {
-		list[i] = *r
-		trimForList(&list[i])
+		list[i] = *trimForList(r)
 	}
 	return list
 }
@@ -140,7 +136,7 @@ func (m *Master) listInMemory(l *listing) (rs []*tasks.Result) {
 		}
 		from = ts[len(ts)-1].ID
 		for _, a := range m.snapshots(ts, waits) {
-			rs = append(rs, &a.Result)
+			rs = append(rs, a.Result)
 		}
 	}
 	return rs
@@ -152,7 +148,7 @@ func (m *Master) nextLocked(from tasks.ID, l *listing, n int) []*task {
 	for i := range m.lists {
 		had := len(ts)
 		m.lists[i].walk(from, l.newest, func(t *task) bool {
-			if l.newest && t.ID.Compare(l.after) <= 0 {
+			if !l.includes(t.ID) {
 				return false
 			}
 			if !l.wants(t.state()) {
@@ -165,38 +161,36 @@ func (m *Master) nextLocked(from tasks.ID, l *listing, n int) []*task {
 		})
 	}
 	next := listing{newest: l.newest, limit: n}
-	return sortAndLimit(&next, ts, func(t **task) tasks.ID { return (*t).ID })
+	return sortAndLimit(&next, ts, func(t *task) tasks.ID { return t.ID })
 }
 
 // listEnded lists ended tasks in the journal.
 func (m *Master) listEnded(l *listing) (rs []*tasks.Result) {
-	ids, err := endedIDs(m.cfg.Journal, l)
-	for _, id := range ids {
-		r, getErr := m.loadTask(id)
-		switch {
-		case getErr == nil:
-			trimForList(r)
-			rs = append(rs, r)
-		case errors.Is(getErr, tasks.ErrUnknown), errors.Is(getErr, errRecord): // removed meanwhile, or from another version
-		case err == nil:
-			err = getErr
+	s := scanner{Reader: m.cfg.Journal}
+	for _, id := range endedIDs(&s, l) {
+		r, err := m.loadTask(id)
+		if err == nil {
+			rs = append(rs, trimForList(r))
+		} else if !errors.Is(err, tasks.ErrUnknown) && !errors.Is(err, errRecord) { // otherwise removed meanwhile, or from another version
+			s.note(err)
 		}
 	}
-	if err != nil {
-		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", err)
+	if s.err != nil {
+		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", s.err)
 	}
 	return rs
 }
 
-// trimForList removes the parts of a result that lists do not show.
-func trimForList(r *tasks.Result) {
+// trimForList removes the parts of a result that lists do not show, and returns r.
+func trimForList(r *tasks.Result) *tasks.Result {
 	r.LastLine = r.Said()
 	r.Stdout, r.Stderr, r.Order, r.Value, r.Load, r.Outputs, r.Steps, r.Past, r.Origin = nil, nil, nil, nil, nil, nil, nil, nil, nil
+	return r
 }
 
 // snapshot is the state of a task at some time.
 type snapshot struct {
-	tasks.Result
+	*tasks.Result
 	outputOnDisk bool // the result lacks the output, which is in the journal
 }
 
@@ -205,7 +199,8 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]string) []snaps
 	all, specs := make([]snapshot, len(ts)), make([][]byte, len(ts))
 	m.mu.Lock()
 	for i, t := range ts {
-		all[i] = snapshot{t.resultSoFar(), t.outputOnDisk}
+		r := t.resultSoFar()
+		all[i] = snapshot{&r, t.outputOnDisk}
 		if t.result == nil {
 			all[i].Name, all[i].Past, specs[i] = t.run.Options.Name, t.past(), t.Spec
 			all[i].Waits = t.waitReason(waits)

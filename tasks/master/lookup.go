@@ -20,8 +20,7 @@ func (m *Master) Task(id tasks.ID) (tasks.Result, error) {
 	if t != nil {
 		a := m.snapshots([]*task{t}, nil)[0]
 		if !a.outputOnDisk {
-			m.historyAnswered(&a.Result)
-			return a.Result, nil
+			return *m.answer(a), nil
 		}
 	}
 	r, err := m.loadTask(id)
@@ -52,6 +51,20 @@ func (m *Master) Run(id tasks.ID) (*Run, error) {
 	return m.loadRun(id)
 }
 
+// runOf returns the run with the id or, if there is none, the task with the id and its run. It also returns the task
+// if its run is unknown.
+func (m *Master) runOf(id tasks.ID) (r *Run, only *tasks.Result, err error) {
+	if r, err = m.Run(id); !errors.Is(err, tasks.ErrUnknown) {
+		return r, nil, err
+	}
+	t, err := m.Task(id)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, err = m.Run(t.Run)
+	return r, &t, err
+}
+
 // Follow attaches a follower to the run or the task with the id.
 func (m *Master) Follow(id tasks.ID) (*Follower, error) {
 	m.mu.Lock()
@@ -63,34 +76,17 @@ func (m *Master) Follow(id tasks.ID) (*Follower, error) {
 		return t.run.followLocked([]*task{t}, false), nil
 	}
 	m.mu.Unlock()
-	f, err := m.followEnded(id)
+	r, only, err := m.runOf(id) // it has left memory
 	m.mu.Lock()
-	return f, err
-}
-
-// followEnded attaches a follower to a run or task that has left memory.
-func (m *Master) followEnded(id tasks.ID) (*Follower, error) {
-	r, err := m.loadRun(id)
-	ts := []*task(nil)
-	if err == nil {
-		ts = r.tasks
-	} else {
-		res, err := m.loadTask(id)
-		if err != nil {
-			return nil, err
-		}
-		if r, err = m.Run(res.Run); err != nil {
-			return nil, err
-		}
-		if r.batch != nil {
-			ts = []*task{r.endedTask(res)}
-		} else {
-			ts = r.tasks[res.Index : res.Index+1]
-		}
+	switch {
+	case err != nil:
+		return nil, err
+	case only == nil:
+		return r.followLocked(r.tasksLocked(), true), nil
+	case r.batch != nil:
+		return r.followLocked([]*task{r.endedTask(only)}, false), nil
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return r.followLocked(ts, r.id == id), nil
+	return r.followLocked(r.tasks[only.Index:only.Index+1], false), nil
 }
 
 // loadTask reads the result of an ended task from the journal.
@@ -124,18 +120,16 @@ func (m *Master) decodeStored(id tasks.ID, b []byte) (r *tasks.Result, number ui
 
 // loadRun reads an ended run from the journal.
 func (m *Master) loadRun(id tasks.ID) (*Run, error) {
-	b, err := m.cfg.Journal.Get(kindRun, id)
-	if err != nil {
+	rec, err := readRecord[runRecord](m.cfg.Journal, kindRun, id)
+	if errors.Is(err, errRecord) {
+		return nil, fmt.Errorf("run %s: %w", id, err)
+	} else if err != nil {
 		return nil, unknown(err)
 	}
-	var rec runRecord
-	if err := decodeRecord(b, &rec); err != nil {
-		return nil, fmt.Errorf("run %s: %w", id, err)
-	}
 	if rec.Stored {
-		return m.endedBatch(id, &rec)
+		return m.endedBatch(id, rec)
 	}
-	r, _, err := m.rebuildRun(id, &rec, func(tasks.ID) bool { return true })
+	r, _, err := m.rebuildRun(id, rec, func(tasks.ID) bool { return true })
 	if err != nil {
 		return nil, err
 	}

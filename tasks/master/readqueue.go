@@ -19,7 +19,7 @@ type KeptQueue struct {
 
 // Has reports whether the task or run with the id is in the queue.
 func (q *KeptQueue) Has(id tasks.ID) bool {
-	return q.ids[id] || slices.ContainsFunc(q.blocks, func(b taskBlock) bool { _, ok := b.has(id); return ok })
+	return q.ids[id] || slices.ContainsFunc(q.blocks, func(b taskBlock) bool { return b.compare(id) == 0 })
 }
 
 // ReadQueue reads the tasks that have not ended from a journal that no Master uses. It does not

@@ -18,31 +18,23 @@ var ErrNoSubmission = errors.New("its submission is not in the journal")
 // Repeat returns a submission for the tasks of a run that ended without success or, if there are none,
 // for all its tasks. The id of a task selects that task alone. Bound tasks stay bound to their workers.
 func (m *Master) Repeat(id tasks.ID) (s tasks.Submission, err error) {
-	run, only := id, tasks.ID{}
-	if _, err := m.Run(id); errors.Is(err, tasks.ErrUnknown) {
-		r, err := m.Task(id)
-		if err != nil {
-			return s, err
-		}
-		run, only = r.Run, id
+	r, only, err := m.runOf(id)
+	if only != nil && errors.Is(err, tasks.ErrUnknown) { // the task is ephemeral
+		return s, ErrNoSubmission
 	} else if err != nil {
 		return s, err
 	}
-	b, err := m.cfg.Journal.Get(kindRun, run)
+	rec, err := readRecord[runRecord](m.cfg.Journal, kindRun, r.id)
 	if errors.Is(err, journal.ErrNone) {
 		return s, ErrNoSubmission
-	}
-	var rec runRecord
-	if err == nil {
-		err = decodeRecord(b, &rec)
 	}
 	if err == nil {
 		s, err = rec.submission()
 	}
 	if err != nil {
-		return s, fmt.Errorf("run %s: %w", run, err)
+		return s, fmt.Errorf("run %s: %w", r.id, err)
 	}
-	again, err := m.tasksToRepeat(rec.Tasks, only)
+	again, err := m.tasksToRepeat(rec.Tasks, id)
 	if err != nil {
 		return s, err
 	}
@@ -91,15 +83,9 @@ type Repetition struct {
 // Unfinished returns the tasks of a durable batch that have ended without success or never started. If all were
 // successful, it returns all. For the id of a task it returns that task. For other runs the error is ErrNoSubmission.
 func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
-	r, err := m.Run(id)
-	only := tasks.ID{}
-	if errors.Is(err, tasks.ErrUnknown) {
-		t, unknown := m.Task(id)
-		if unknown != nil {
-			return nil, ErrNoSubmission
-		}
-		r, err = m.Run(t.Run)
-		only = id
+	r, only, err := m.runOf(id)
+	if only == nil && errors.Is(err, tasks.ErrUnknown) {
+		return nil, ErrNoSubmission
 	}
 	if err != nil {
 		return nil, err
@@ -109,17 +95,17 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	}
 	m.mu.Lock()
 	blocks, all := slices.Clone(r.batch.stored.item.blocks), r.batch.counts.Done == int(r.count)
-	if !all && r.batch.counts.Done == int(r.ended) && only.IsZero() {
+	if !all && r.batch.counts.Done == int(r.ended) && only == nil {
 		err = fmt.Errorf("%w: no task of run %s has ended without success yet", tasks.ErrBadOptions, id)
 	}
 	m.mu.Unlock()
 	return &Repetition{r.batch.common, r.batch.limit, func(yield func(uint32, tasks.Task) bool) {
 		for id := range eachID(blocks) {
-			if !only.IsZero() && id != only {
+			if only != nil && id != only.ID {
 				continue
 			}
 			res, err := m.Task(id)
-			if err != nil || only.IsZero() && !all && (res.State == tasks.StateDone || !res.State.Final()) {
+			if err != nil || only == nil && !all && (res.State == tasks.StateDone || !res.State.Final()) {
 				continue
 			}
 			rec, n, err := m.blockOf(id)

@@ -16,12 +16,12 @@ import (
 
 // restore is the state while New, which holds the lock, reads the journal.
 type restore struct {
+	scanner
 	m          *Master
 	ends       map[tasks.ID]bool // ended tasks; the value is true until their run is found
 	fetched    map[tasks.ID]bool // tasks whose files were fetched, until their run is found
 	attempts   map[tasks.ID]attemptRecord
 	stops      map[tasks.ID]tasks.StopReason
-	newest     tasks.ID                   // the highest id of a task or run
 	states     map[tasks.State][]tasks.ID // for the history, by final state; "": not ended
 	unreadable map[tasks.ID]bool          // tasks and runs with a record that cannot be read
 	blocks     []*restoredBlock           // in the order of their ids
@@ -42,42 +42,20 @@ func (rs *restore) logRecovered() {
 // restoreLocked restores the tasks of earlier starts. It assigns tasks with an attempt to the worker
 // that had it, which Resume dials. It queues the other tasks that have not ended.
 func (m *Master) restoreLocked() error {
-	rs := restore{m: m, states: map[tasks.State][]tasks.ID{}, unreadable: map[tasks.ID]bool{}}
-	err := rs.readBlocks()
-	if err == nil {
-		err = rs.readEnds()
+	rs := restore{scanner: scanner{Reader: m.cfg.Journal}, m: m, states: map[tasks.State][]tasks.ID{}, unreadable: map[tasks.ID]bool{}, fetched: map[tasks.ID]bool{}}
+	rs.readBlocks()
+	rs.readEnds()
+	for id := range rs.ids(kindFetched, tasks.ID{}) {
+		rs.fetched[id] = true
 	}
-	if err == nil {
-		rs.fetched, err = idSet(m.cfg.Journal, kindFetched)
-	}
-	if err == nil {
-		rs.attempts, err = readAll[attemptRecord](&rs, kindAttempt)
-	}
-	if err == nil {
-		rs.stops, err = readAll[tasks.StopReason](&rs, kindCancel)
-	}
-	rs.markActive()
-	if err == nil {
-		err = m.cfg.Journal.Scan(kindRun, tasks.ID{}, func(id tasks.ID, b []byte) error {
-			err := rs.restoreRun(id, b)
-			if errors.Is(err, errRecord) {
-				rs.unreadable[id] = true
-				m.cfg.Logger.Printf("[WARN] tasks: a run stays on disk and is ignored, since another version of scagent wrote it: run=%s", id)
-				return nil
-			}
-			if err != nil {
-				return fmt.Errorf("run %s: %w", id, err)
-			}
-			return nil
-		})
-	}
-	if err != nil {
+	rs.attempts = readOpen[attemptRecord](&rs, kindAttempt)
+	rs.stops = readOpen[tasks.StopReason](&rs, kindCancel)
+	if err := rs.restoreRuns(); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
 	if len(rs.unreadable) == 0 {
 		rs.removeOrphans()
 	}
-	m.ids.Past(rs.newest)
 	for _, q := range []*retainedQueue{&m.retention.good, &m.retention.failed} {
 		slices.SortFunc(q.items, func(a, b *retainedItem) int { return cmp.Compare(a.endedAt, b.endedAt) })
 	}
@@ -96,7 +74,7 @@ func (rs *restore) removeOrphans() {
 	var orphans []journal.Record
 	for id, orphan := range rs.ends {
 		if orphan {
-			orphans = append(orphans, journal.Record{Kind: kindEnd, ID: id})
+			orphans = appendEndRemoval(orphans, id)
 		}
 	}
 	for id := range rs.fetched {
@@ -114,27 +92,37 @@ func (rs *restore) removeOrphans() {
 	rs.m.removeBlocks(blocks)
 }
 
-// readAll decodes all records of a kind.
-func readAll[T any](rs *restore, k journal.Kind) (map[tasks.ID]T, error) {
+// readOpen decodes all records of a kind that only tasks without an end have, and marks their blocks as active.
+func readOpen[T any](rs *restore, k journal.Kind) map[tasks.ID]T {
 	all := map[tasks.ID]T{}
-	return all, rs.m.cfg.Journal.Scan(k, tasks.ID{}, func(id tasks.ID, b []byte) error {
+	for id, b := range rs.records(k, tasks.ID{}) {
 		var v T
 		if err := decodeRecord(b, &v); err != nil {
 			rs.unreadable[id] = true // whether the task runs is unknown
-			return nil
+			continue
 		}
 		all[id] = v
-		return nil
-	})
+		if block := rs.blockOf(id); block != nil {
+			block.active = true
+		}
+	}
+	return all
 }
 
-// idSet returns the ids of all records of a kind.
-func idSet(j Journal, k journal.Kind) (map[tasks.ID]bool, error) {
-	ids := map[tasks.ID]bool{}
-	return ids, j.IDs(k, tasks.ID{}, func(id tasks.ID) error {
-		ids[id] = true
-		return nil
-	})
+// restoreRuns restores all runs, unless the other records could not be read.
+func (rs *restore) restoreRuns() error {
+	for id, b := range rs.records(kindRun, tasks.ID{}) {
+		if rs.err != nil {
+			break
+		}
+		if err := rs.restoreRun(id, b); errors.Is(err, errRecord) {
+			rs.unreadable[id] = true
+			rs.m.cfg.Logger.Printf("[WARN] tasks: a run stays on disk and is ignored, since another version of scagent wrote it: run=%s", id)
+		} else if err != nil {
+			return fmt.Errorf("run %s: %w", id, err)
+		}
+	}
+	return rs.err
 }
 
 // restoreRun restores a run. If it has ended, it only adds the run to the retention.
@@ -146,7 +134,7 @@ func (rs *restore) restoreRun(id tasks.ID, b []byte) error {
 	}
 	open := 0
 	for _, tr := range rec.Tasks {
-		rs.newest = later(rs.newest, tr.ID)
+		m.ids.Past(tr.ID)
 		if rs.unreadable[tr.ID] {
 			return errRecord
 		}
@@ -154,7 +142,7 @@ func (rs *restore) restoreRun(id tasks.ID, b []byte) error {
 			open++
 		}
 	}
-	rs.newest = later(rs.newest, id)
+	m.ids.Past(id)
 	if rec.Stored {
 		return rs.restoreBatch(id, &rec, len(b))
 	}
@@ -293,14 +281,12 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *runRecord, size int) error {
 
 // endedFromTotals makes the item of an ended run from its totals, or returns nil if there are none.
 func (rs *restore) endedFromTotals(id tasks.ID, rec *runRecord) *retainedItem {
-	var t totalsRecord
-	b, err := rs.m.cfg.Journal.Get(kindTotals, id)
-	if err != nil || decodeRecord(b, &t) != nil || t.Clock == 0 {
+	t, err := readRecord[totalsRecord](rs.Reader, kindTotals, id)
+	if err != nil || t.Clock == 0 {
 		return nil
 	}
-	rs.m.cfg.Clock.Advance(t.Clock)
-	e := &retainedItem{id: id, durable: true, tasks: make([]tasks.ID, len(rec.Tasks)), endedAt: t.Clock, bytes: t.Bytes, unfetched: t.Unfetched && !rs.fetched[id], hasFailed: t.Failed+t.Cancelled+t.Lost > 0}
-	delete(rs.fetched, id)
+	e := &retainedItem{id: id, durable: true, tasks: make([]tasks.ID, len(rec.Tasks))}
+	rs.applyTotals(e, t)
 	for i, tr := range rec.Tasks {
 		e.tasks[i] = tr.ID
 	}
@@ -319,6 +305,15 @@ func (rs *restore) endedFromTotals(id tasks.ID, rec *runRecord) *retainedItem {
 		delete(rs.fetched, id)
 	}
 	return e
+}
+
+// applyTotals sets what the totals of an ended run say about its item.
+func (rs *restore) applyTotals(e *retainedItem, t *totalsRecord) {
+	rs.m.cfg.Clock.Advance(t.Clock)
+	e.endedAt, e.bytes = t.Clock, t.Bytes
+	e.hasFailed = t.Failed+t.Cancelled+t.Lost > 0
+	e.unfetched = t.Unfetched && !rs.fetched[e.id]
+	delete(rs.fetched, e.id)
 }
 
 // restoreAttempt assigns t to the worker of its newest attempt, unless that is over.
@@ -361,14 +356,6 @@ func (m *Master) restoredWorkerLocked(node, name string) *worker {
 		w.Info.Name = name
 	}
 	return w
-}
-
-// later returns the higher of two ids.
-func later(a, b tasks.ID) tasks.ID {
-	if a.Compare(b) < 0 {
-		return b
-	}
-	return a
 }
 
 // submission returns the recorded submission.

@@ -22,85 +22,53 @@ type restoredBlock struct {
 }
 
 // readBlocks reads the blocks.
-func (rs *restore) readBlocks() error {
-	err := rs.m.cfg.Journal.Scan(kindBlock, tasks.ID{}, func(id tasks.ID, b []byte) error {
+func (rs *restore) readBlocks() {
+	for id, b := range rs.records(kindBlock, tasks.ID{}) {
 		var rec blockRecord
 		if err := decodeRecord(b, &rec); err != nil {
-			return fmt.Errorf("tasks from %s on: %w", id, err)
+			rs.note(fmt.Errorf("tasks from %s on: %w", id, err))
+			return
 		}
 		block := &restoredBlock{taskBlock: taskBlock{first: id, n: len(rec.Specs), inputs: rec.Inputs}, run: rec.Run}
 		block.line = withoutInput(wire.DecodeLine(rec.Specs[0]))
 		rs.blocks = append(rs.blocks, block)
-		rs.newest = later(rs.newest, id.Plus(blockTasks))
-		return nil
-	})
-	if err != nil {
-		return err
+		rs.m.ids.Past(id.Plus(blockTasks))
 	}
-	return rs.m.cfg.Journal.Scan(kindFiles, tasks.ID{}, func(id tasks.ID, b []byte) error {
+	for id, b := range rs.records(kindFiles, tasks.ID{}) {
 		var files []fileRecord
-		block := rs.blockOf(id)
-		if err := decodeRecord(b, &files); err != nil || block == nil {
-			return err
+		rs.note(decodeRecord(b, &files))
+		if block := rs.blockOf(id); block != nil {
+			for _, f := range files {
+				block.files = append(block.files, taskFile{id, f.Input, tasks.Content{Blob: f.Blob, Size: f.Size}})
+			}
 		}
-		for _, f := range files {
-			block.files = append(block.files, taskFile{id, f.Input, tasks.Content{Blob: f.Blob, Size: f.Size}})
-		}
-		return nil
-	})
+	}
 }
 
 // blockOf returns the block that has the task, or nil.
 func (rs *restore) blockOf(id tasks.ID) *restoredBlock {
-	i, there := slices.BinarySearchFunc(rs.blocks, id, func(b *restoredBlock, id tasks.ID) int { return b.first.Compare(id) })
-	if !there {
-		i--
-	}
-	if i < 0 {
-		return nil
-	}
-	if _, ok := rs.blocks[i].has(id); !ok {
+	i, found := slices.BinarySearchFunc(rs.blocks, id, func(b *restoredBlock, id tasks.ID) int { return b.compare(id) })
+	if !found {
 		return nil
 	}
 	return rs.blocks[i]
 }
 
 // readEnds counts the ends of the tasks in blocks, and notes those of other tasks in rs.ends.
-func (rs *restore) readEnds() error {
+func (rs *restore) readEnds() {
 	rs.ends = map[tasks.ID]bool{}
-	err := rs.m.cfg.Journal.IDs(kindEnd, tasks.ID{}, func(id tasks.ID) error {
+	for id := range rs.ids(kindEnd, tasks.ID{}) {
 		if b := rs.blockOf(id); b != nil {
 			b.ended.Done++
 		} else {
 			rs.ends[id] = true
 		}
-		return nil
-	})
+	}
 	for state, kind := range stateKinds {
-		if err != nil {
-			return err
-		}
-		err = rs.m.cfg.Journal.IDs(kind, tasks.ID{}, func(id tasks.ID) error {
+		for id := range rs.ids(kind, tasks.ID{}) {
 			if b := rs.blockOf(id); b != nil {
-				b.ended.Done--
-				*b.ended.of(state)++
+				b.ended.move(tasks.StateDone, state)
 			}
-			return nil
-		})
-	}
-	return err
-}
-
-// markActive marks the blocks that have tasks with an attempt, or tasks that are to be stopped.
-func (rs *restore) markActive() {
-	for id := range rs.attempts {
-		if b := rs.blockOf(id); b != nil {
-			b.active = true
-		}
-	}
-	for id := range rs.stops {
-		if b := rs.blockOf(id); b != nil {
-			b.active = true
 		}
 	}
 }
@@ -119,14 +87,10 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
 		}
 	}
 	s.known = s.ends
-	var totals totalsRecord
-	value, err := m.cfg.Journal.Get(kindTotals, id)
-	if err == nil {
-		err = decodeRecord(value, &totals)
-	}
+	totals, err := readRecord[totalsRecord](rs.Reader, kindTotals, id)
 	if err == nil {
 		rs.addRecovered(b, true)
-		rs.retainBatch(s.item, rec, &totals)
+		rs.retainBatch(s.item, totals)
 		return nil
 	}
 	if !errors.Is(err, journal.ErrNone) {
@@ -186,31 +150,21 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	b.count += uint32(r.n)
 	b.ended += uint32(n)
 	s.ends += uint32(n)
-	b.counts.Done += r.ended.Done
-	b.counts.Failed += r.ended.Failed
-	b.counts.Cancelled += r.ended.Cancelled
-	b.counts.Lost += r.ended.Lost
+	for _, state := range finalStates {
+		*b.counts.of(state) += *r.ended.of(state)
+	}
 	if b.line == "" {
 		b.line = r.line
 	}
 }
 
 // retainBatch hands a batch that has ended to the retention.
-func (rs *restore) retainBatch(e *retainedItem, rec *runRecord, totals *totalsRecord) {
-	for i := range e.blocks { // those with inputs have cancelled tasks
-		for _, c := range e.blocks[i].inputs {
-			e.addFile(taskFile{e.blocks[i].first, true, c})
-		}
-		e.blocks[i].inputs = nil
-	}
-	e.bytes = totals.Bytes
+func (rs *restore) retainBatch(e *retainedItem, totals *totalsRecord) {
+	e.keepInputs()
+	rs.applyTotals(e, totals)
 	for _, f := range e.files {
 		e.bytes += f.Size
 	}
-	e.hasFailed = totals.Failed+totals.Cancelled+totals.Lost > 0
-	e.endedAt, e.unfetched = totals.Clock, totals.Unfetched && !rs.fetched[e.id]
-	delete(rs.fetched, e.id)
-	rs.m.cfg.Clock.Advance(totals.Clock)
 	e.protectedUntil = e.protection(e.endedAt)
 	rs.m.retention.restore(e)
 }

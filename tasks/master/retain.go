@@ -88,6 +88,16 @@ func (e *retainedItem) addFile(f taskFile) {
 	e.bytes += f.Size
 }
 
+// keepInputs adds the inputs of blocks that were not loaded to the files, so that their cancelled tasks can be run again.
+func (e *retainedItem) keepInputs() {
+	for i, block := range e.blocks {
+		for _, c := range block.inputs {
+			e.addFile(taskFile{block.first, true, c})
+		}
+		e.blocks[i].inputs = nil
+	}
+}
+
 // newRetainedItem returns the item for r, whose last task ended at a time of Config.Clock.
 func newRetainedItem(r *Run, at time.Duration) *retainedItem {
 	e := &retainedItem{id: r.id, durable: true, tasks: make([]tasks.ID, 0, len(r.tasks)), endedAt: at, bytes: int64(r.blocks) * blockBytes}
@@ -290,19 +300,15 @@ func (s *retention) remove(e *retainedItem) {
 	if s.cfg.History.On() {
 		s.cfg.History.Add(history.Event{Name: history.Forgotten, Tasks: e.forgotten()})
 	}
-	if e.blocks != nil {
-		s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindRun, ID: e.id}, journal.Record{Kind: kindFetched, ID: e.id})
-		s.m.removeBlocks(e.blocks)
-		return
-	}
-	gone := []journal.Record{{Kind: kindRun, ID: e.id}, {Kind: kindFetched, ID: e.id}}
+	gone := []journal.Record{{Kind: kindRun, ID: e.id}, {Kind: kindTotals, ID: e.id}, {Kind: kindFetched, ID: e.id}}
 	for _, id := range e.tasks {
-		gone = append(gone, journal.Record{Kind: kindEnd, ID: id})
+		gone = appendEndRemoval(gone, id)
 		if e.hadFiles {
 			gone = append(gone, journal.Record{Kind: kindFetched, ID: id})
 		}
 	}
 	s.cfg.Journal.Write(func(error) {}, gone...) // after an error the next start finds and removes them
+	s.m.removeBlocks(e.blocks)
 }
 
 // removeFiles removes the files of one task of an item. It does nothing if there are none.

@@ -28,25 +28,12 @@ func endRecords(r *tasks.Result, end []byte, resumes bool) []journal.Record {
 	return rs
 }
 
-// indexedJournal is a Journal that also removes the index record when an end is removed, and the
-// totals when a run is removed.
-type indexedJournal struct{ Journal }
-
-// Write writes the records, and removes those that depend on removed ones.
-func (j indexedJournal) Write(done func(error), rs ...journal.Record) {
-	rs = slices.Clip(rs) // appending must not change the caller's slice
-	for _, r := range rs {
-		switch {
-		case r.Value != nil:
-		case r.Kind == kindEnd:
-			for _, k := range stateKinds {
-				rs = append(rs, journal.Record{Kind: k, ID: r.ID})
-			}
-		case r.Kind == kindRun:
-			rs = append(rs, journal.Record{Kind: kindTotals, ID: r.ID})
-		}
+// appendEndRemoval appends the records that remove the end of a task, and its entry in the index.
+func appendEndRemoval(rs []journal.Record, id tasks.ID) []journal.Record {
+	for _, k := range []journal.Kind{kindEnd, kindFailed, kindCancelled, kindLost} {
+		rs = append(rs, journal.Record{Kind: k, ID: id})
 	}
-	j.Journal.Write(done, rs...)
+	return rs
 }
 
 // indexEnds builds the index in a journal from a version without one.
@@ -54,112 +41,69 @@ func indexEnds(j Journal) error {
 	if _, err := j.Get(kindIndexed, tasks.ID{}); !errors.Is(err, journal.ErrNone) {
 		return err
 	}
-	write := func(rs []journal.Record) { j.Write(func(error) {}, rs...) } // after an error, the next start builds it again
 	var index []journal.Record
-	err := j.Scan(kindEnd, tasks.ID{}, func(id tasks.ID, b []byte) error {
+	s := scanner{Reader: j}
+	for id, b := range s.records(kindEnd, tasks.ID{}) {
 		r, _, err := decodeEnd(id, b) // a journal without an index has no blocks
-		if errors.Is(err, errRecord) {
-			return nil
+		if err == nil && r.State != tasks.StateDone {
+			index = append(index, journal.Record{Kind: stateKinds[r.State], ID: id, Value: []byte{}})
 		}
-		if err != nil {
-			return err
-		}
-		if k, ok := stateKinds[r.State]; ok {
-			index = append(index, journal.Record{Kind: k, ID: id, Value: []byte{}})
-		}
-		if len(index) == 1000 {
-			write(index)
-			index = nil
-		}
-		return nil
-	})
-	if err != nil {
-		return err
 	}
-	write(append(index, journal.Record{Kind: kindIndexed, Value: []byte{}}))
+	if s.err != nil {
+		return s.err
+	}
+	index = append(index, journal.Record{Kind: kindIndexed, Value: []byte{}})
+	for part := range slices.Chunk(index, 1000) {
+		j.Write(func(error) {}, part...) // after an error, the next start builds it again
+	}
 	return nil
 }
 
-var errStop = errors.New("enough")
-
 // idsOf returns the next n ids of a kind after the id from, in the order of the listing.
-func (l *listing) idsOf(j Journal, k journal.Kind, from tasks.ID, n int) (ids []tasks.ID, err error) {
-	walk := j.IDs
+func (l *listing) idsOf(s *scanner, k journal.Kind, from tasks.ID, n int) (ids []tasks.ID) {
+	walk := s.ids
 	if l.newest {
-		walk = j.IDsBefore
+		walk = s.idsBefore
 	}
-	err = walk(k, from, func(id tasks.ID) error {
-		if l.newest && id.Compare(l.after) <= 0 {
-			return errStop
+	for id := range walk(k, from) {
+		if len(ids) == n || !l.includes(id) {
+			break
 		}
 		ids = append(ids, id)
-		if len(ids) == n {
-			return errStop
-		}
-		return nil
-	})
-	if errors.Is(err, errStop) {
-		err = nil
 	}
-	return ids, err
+	return ids
 }
 
 // endedIDs returns the ids of ended tasks for a listing.
-func endedIDs(j Journal, l *listing) (ids []tasks.ID, err error) {
-	done, others := l.wants(tasks.StateDone), 0
-	for state := range stateKinds {
-		if l.wants(state) {
-			others++
-		}
+func endedIDs(s *scanner, l *listing) (ids []tasks.ID) {
+	if l.wants(tasks.StateDone) {
+		ids = unmarkedIDs(s, l)
+	} else {
+		ids = l.indexed(s, true, l.from(), l.limit)
 	}
-	if done && others == len(stateKinds) {
-		return l.idsOf(j, kindEnd, l.from(), l.limit)
-	}
-	if done {
-		if ids, err = doneIDs(j, l); err != nil {
-			return nil, err
-		}
-	}
-	for state, k := range stateKinds {
-		if !l.wants(state) {
-			continue
-		}
-		more, err := l.idsOf(j, k, l.from(), l.limit)
-		if err != nil {
-			return nil, err
-		}
-		ids = append(ids, more...)
-	}
-	return sortAndLimit(l, ids, func(id *tasks.ID) tasks.ID { return *id }), nil
+	return sortAndLimit(l, ids, func(id tasks.ID) tasks.ID { return id })
 }
 
-// doneIDs returns the ids of successful tasks, which are the ended tasks without an index record.
-func doneIDs(j Journal, l *listing) (ids []tasks.ID, err error) {
-	const batch = 1024
-	for from := l.from(); ; {
-		ended, err := l.idsOf(j, kindEnd, from, batch)
-		if err != nil || len(ended) == 0 {
-			return ids, err
+// indexed returns the next n ids after from in the index of each state that l wants or, with wanted unset, does not want.
+func (l *listing) indexed(s *scanner, wanted bool, from tasks.ID, n int) (ids []tasks.ID) {
+	for state, k := range stateKinds {
+		if l.wants(state) == wanted {
+			ids = append(ids, l.idsOf(s, k, from, n)...)
 		}
-		last, index := ended[len(ended)-1], map[tasks.ID]bool{}
-		for _, k := range stateKinds {
-			found, err := l.idsOf(j, k, from, batch) // these cover all of ended, because the index has no other tasks in its range
-			if err != nil {
-				return nil, err
-			}
-			for _, id := range found {
-				index[id] = true
-			}
-		}
-		for _, id := range ended {
-			if index[id] {
-				continue
-			}
-			ids = append(ids, id)
-			if len(ids) == l.limit {
-				return ids, nil
-			}
-		}
-		from = last
 	}
+	return ids
+}
+
+// unmarkedIDs returns the ids of ended tasks, except those in the index of a state that l does not want.
+func unmarkedIDs(s *scanner, l *listing) (ids []tasks.ID) {
+	for from := l.from(); len(ids) < l.limit; {
+		ended := l.idsOf(s, kindEnd, from, pageTasks)
+		unwanted := l.indexed(s, false, from, pageTasks) // these cover all of ended, because the index has no other tasks in its range
+		if s.err != nil || len(ended) == 0 {
+			break
+		}
+		from = ended[len(ended)-1]
+		ids = append(ids, slices.DeleteFunc(ended, func(id tasks.ID) bool { return slices.Contains(unwanted, id) })...)
+	}
+	return ids
 }

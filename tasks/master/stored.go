@@ -32,9 +32,17 @@ type taskBlock struct {
 	inputs []tasks.Content // held until it is loaded
 }
 
+// compare returns -1 if the block is before the task with the id, 0 if it has the task, and 1 if it is behind it.
+func (b *taskBlock) compare(id tasks.ID) int {
+	if id.Compare(b.first.Plus(b.n)) >= 0 {
+		return -1
+	}
+	return max(0, b.first.Compare(id))
+}
+
 // has reports whether the block has the task with the id, and at which position.
 func (b *taskBlock) has(id tasks.ID) (position int, ok bool) {
-	if id.Compare(b.first) < 0 || id.Compare(b.first.Plus(b.n)) >= 0 {
+	if b.compare(id) != 0 {
 		return 0, false
 	}
 	return int(binary.BigEndian.Uint64(id[8:]) - binary.BigEndian.Uint64(b.first[8:])), true
@@ -262,7 +270,8 @@ func (m *Master) removeBlocks(blocks []taskBlock) {
 		for _, b := range blocks {
 			gone := []journal.Record{{Kind: kindBlock, ID: b.first}}
 			for n := range b.n {
-				gone = append(gone, journal.Record{Kind: kindEnd, ID: b.first.Plus(n)}, journal.Record{Kind: kindFiles, ID: b.first.Plus(n)})
+				gone = appendEndRemoval(gone, b.first.Plus(n))
+				gone = append(gone, journal.Record{Kind: kindFiles, ID: b.first.Plus(n)})
 			}
 			done := make(chan struct{})
 			m.cfg.Journal.Write(func(error) { close(done) }, gone...)

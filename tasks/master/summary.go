@@ -34,6 +34,16 @@ func (c *Counts) of(s tasks.State) *int {
 	return &c.Lost
 }
 
+// move counts a task that goes from one state to another; "" is no state.
+func (c *Counts) move(was, is tasks.State) {
+	if was != "" {
+		*c.of(was)--
+	}
+	if is != "" {
+		*c.of(is)++
+	}
+}
+
 // Tasks returns the number of all tasks.
 func (c *Counts) Tasks() int {
 	return c.Queued + c.Running + c.Done + c.Failed + c.Cancelled + c.Lost
@@ -74,12 +84,7 @@ func (b *progress) moved(t *task, was, is tasks.State) {
 	if was == "" && b.line == "" {
 		b.line = withoutInput(wire.DecodeLine(t.Spec))
 	}
-	if was != "" {
-		*b.counts.of(was)--
-	}
-	if is != "" {
-		*b.counts.of(is)++
-	}
+	b.counts.move(was, is)
 	if is != tasks.StateQueued && b.firstStart == 0 {
 		b.firstStart = t.StartedAt
 	}
@@ -152,8 +157,7 @@ func (r *Run) summarize() Summary {
 		first := r.m.snapshots(ts[:1], nil)[0].Result
 		s.Line = first.Line
 		if len(ts) == 1 {
-			trimForList(&first)
-			s.Only = &first
+			s.Only = trimForList(first)
 		}
 	}
 	return s
@@ -163,7 +167,7 @@ func (r *Run) summarize() Summary {
 // ended and, if these are fewer, the newest that have.
 func (m *Master) Runs(limit int) []Summary {
 	l := &listing{limit: limit, newest: true}
-	id := func(s *Summary) tasks.ID { return s.Run }
+	id := func(s Summary) tasks.ID { return s.Run }
 	var open, ended []Summary
 	seen := map[tasks.ID]bool{}
 	for _, r := range m.recentRuns(l) {
@@ -177,7 +181,7 @@ func (m *Master) Runs(limit int) []Summary {
 	}
 	open = sortAndLimit(l, open, id)
 	l.limit -= len(open)
-	ended = sortAndLimit(l, append(ended, m.endedRuns(l, seen)...), id)
+	ended = sortAndLimit(l, append(ended, m.endedRuns(l.limit, seen)...), id)
 	l.limit += len(open)
 	all := sortAndLimit(l, append(open, ended...), id)
 	slices.Reverse(all)
@@ -200,28 +204,24 @@ func (m *Master) recentRuns(l *listing) (runs []*Run) {
 	return slices.Compact(runs)
 }
 
-// endedRuns returns ended runs from the journal, except those in seen.
-func (m *Master) endedRuns(l *listing, seen map[tasks.ID]bool) (list []Summary) {
-	for from := l.from(); len(list) < l.limit; {
-		ids, err := l.idsOf(m.cfg.Journal, kindRun, from, pageTasks)
-		for _, id := range ids {
-			if seen[id] || len(list) == l.limit {
-				continue
-			}
-			s, loadErr := m.loadSummary(id)
-			if loadErr == nil {
-				list = append(list, s)
-			} else if !errors.Is(loadErr, tasks.ErrUnknown) { // otherwise it was removed, or has not ended
-				err = loadErr
-			}
-		}
-		if err != nil {
-			m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", err)
-		}
-		if len(ids) < pageTasks {
+// endedRuns returns the newest ended runs from the journal, except those in seen.
+func (m *Master) endedRuns(limit int, seen map[tasks.ID]bool) (list []Summary) {
+	scan := scanner{Reader: m.cfg.Journal}
+	for id := range scan.idsBefore(kindRun, tasks.ID{}) {
+		if len(list) >= limit {
 			break
 		}
-		from = ids[len(ids)-1]
+		if seen[id] {
+			continue
+		}
+		if s, err := m.loadSummary(id); err == nil {
+			list = append(list, s)
+		} else if !errors.Is(err, tasks.ErrUnknown) { // otherwise it was removed, or has not ended
+			scan.note(err)
+		}
+	}
+	if scan.err != nil {
+		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", scan.err)
 	}
 	return list
 }
@@ -252,11 +252,7 @@ func (s Summary) record(e *retainedItem) journal.Record {
 
 // loadSummary reads the summary of an ended run.
 func (m *Master) loadSummary(id tasks.ID) (Summary, error) {
-	var rec totalsRecord
-	b, err := m.cfg.Journal.Get(kindTotals, id)
-	if err == nil {
-		err = decodeRecord(b, &rec)
-	}
+	rec, err := readRecord[totalsRecord](m.cfg.Journal, kindTotals, id)
 	switch {
 	case errors.Is(err, journal.ErrNone), err == nil && !rec.Stored && rec.Done+rec.Failed+rec.Cancelled+rec.Lost == 1: // Summary.Only needs the result of a single task
 		r, err := m.loadRun(id)
@@ -295,9 +291,20 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 		}
 		m.mu.Unlock()
 	}
-	all := s.Tasks() <= maxNotable
-	if r.batch != nil && r.batch.stored != nil && !all {
-		return s, r.batch.notable(), nil
+	return s, r.overviewTasks(s.Tasks() <= maxNotable), nil
+}
+
+// overviewTasks returns the tasks of r for Overview: all, or only the notable ones.
+func (r *Run) overviewTasks(all bool) (rs []tasks.Result) {
+	m := r.m
+	if r.durable && r.batch != nil {
+		if !all {
+			return r.batch.notable()
+		}
+		for res := range r.Each() {
+			rs = append(rs, *trimForList(&res))
+		}
+		return rs
 	}
 	m.mu.Lock()
 	var ts []*task
@@ -307,21 +314,12 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 		ts = tasksIn(m.lists[1:], r)
 	}
 	m.mu.Unlock()
-	var rs []tasks.Result
-	if r.batch != nil && r.batch.stored != nil {
-		for res := range r.Each() {
-			trimForList(&res)
-			rs = append(rs, res)
-		}
-		return s, rs, nil
-	}
 	for _, a := range m.snapshots(ts, map[*schedule.Class]string{}) {
 		if len(rs) < maxNotable && (all || a.State != tasks.StateQueued && a.State != tasks.StateDone) {
-			trimForList(&a.Result)
-			rs = append(rs, a.Result)
+			rs = append(rs, *trimForList(a.Result))
 		}
 	}
-	return s, rs, nil
+	return rs
 }
 
 func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {

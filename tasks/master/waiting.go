@@ -3,7 +3,6 @@ package master
 import (
 	"cmp"
 	"context"
-	"errors"
 	"iter"
 	"slices"
 	"time"
@@ -30,11 +29,15 @@ func (b *Batch) loadNext() {
 	}
 	s.loading = true
 	i := slices.IndexFunc(s.item.blocks, func(t taskBlock) bool { return !t.loaded })
+	first := s.item.blocks[i].first
 	b.m.wg.Go(func() {
-		err := b.loadBlock(i)
+		rec, ended, err := b.m.readBlock(first)
 		b.m.mu.Lock()
 		defer b.m.mu.Unlock()
 		defer b.m.schedule()
+		if err == nil {
+			err = b.enterBlockLocked(i, rec, ended, b.start)
+		}
 		s.loading = false
 		if err != nil {
 			b.m.cfg.Logger.Printf("[ERR] tasks: waiting tasks cannot be read, and are tried again: run=%s err=%q", b.id, err)
@@ -45,28 +48,9 @@ func (b *Batch) loadNext() {
 	})
 }
 
-// loadBlock brings a block into memory.
-func (b *Batch) loadBlock(i int) error {
-	b.m.mu.Lock()
-	first := b.stored.item.blocks[i].first
-	b.m.mu.Unlock()
-	rec, ended, err := b.m.readBlock(first)
-	if err != nil {
-		return err
-	}
-	b.m.mu.Lock()
-	defer b.m.mu.Unlock()
-	return b.enterBlockLocked(i, rec, ended, b.start)
-}
-
 // readBlock reads a block from the journal, and finds out which of its tasks have ended.
 func (m *Master) readBlock(first tasks.ID) (rec *blockRecord, ended map[tasks.ID]bool, err error) {
-	value, err := m.cfg.Journal.Get(kindBlock, first)
-	if err != nil {
-		return nil, nil, err
-	}
-	rec = &blockRecord{}
-	if err := decodeRecord(value, rec); err != nil {
+	if rec, err = readRecord[blockRecord](m.cfg.Journal, kindBlock, first); err != nil {
 		return nil, nil, err
 	}
 	ended, err = endedInBlock(m.cfg.Journal, first, len(rec.Specs))
@@ -75,18 +59,11 @@ func (m *Master) readBlock(first tasks.ID) (rec *blockRecord, ended map[tasks.ID
 
 // endedInBlock returns which of n tasks have ended.
 func endedInBlock(j journal.Reader, first tasks.ID, n int) (map[tasks.ID]bool, error) {
-	ended, behind := map[tasks.ID]bool{}, first.Plus(n)
-	err := j.IDs(kindEnd, first.Plus(-1), func(id tasks.ID) error {
-		if id.Compare(behind) >= 0 {
-			return errStop
-		}
+	ended, s := map[tasks.ID]bool{}, scanner{Reader: j}
+	for id := range s.marked(kindEnd, []taskBlock{{first: first, n: n}}) {
 		ended[id] = true
-		return nil
-	})
-	if errors.Is(err, errStop) {
-		err = nil
 	}
-	return ended, err
+	return ended, s.err
 }
 
 // enterBlockLocked makes tasks of a block. start queues a task, or continues it.
@@ -171,18 +148,11 @@ func (b *Batch) stopWaitingLocked() int {
 	b.ended += uint32(n)
 	never := s.notLoaded()
 	b.addStopped(never)
-	for i := range s.item.blocks {
-		if block := &s.item.blocks[i]; !block.loaded {
-			for _, c := range block.inputs {
-				s.item.addFile(taskFile{block.first, true, c})
-			}
-			block.inputs = nil
-		}
-	}
+	s.item.keepInputs()
 	b.m.cfg.Journal.Write(func(error) {}, b.runRecord())
 	for f := range b.followers {
 		f.past.blocks = append(f.past.blocks, never...)
-		f.signal()
+		f.changed.ring()
 	}
 	b.taskEnded.ring()
 	b.retainIfEnded()
@@ -196,32 +166,19 @@ func (m *Master) blockOf(id tasks.ID) (rec *blockRecord, position int, err error
 			return last.rec, n, nil
 		}
 	}
-	var first tasks.ID
-	err = m.cfg.Journal.IDsBefore(kindBlock, id.Plus(1), func(id tasks.ID) error {
-		first = id
-		return errStop
-	})
-	if !errors.Is(err, errStop) {
-		if err == nil {
-			err = tasks.ErrUnknown
+	s := scanner{Reader: m.cfg.Journal}
+	for first := range s.idsBefore(kindBlock, id.Plus(1)) {
+		if rec, err = readRecord[blockRecord](s.Reader, kindBlock, first); err != nil {
+			return nil, 0, unknown(err)
 		}
-		return nil, 0, err
+		read := &cachedBlock{taskBlock{first: first, n: len(rec.Specs)}, rec}
+		if n, ok := read.has(id); ok {
+			m.lastRead.Store(read)
+			return rec, n, nil
+		}
+		break // earlier blocks cannot have it
 	}
-	value, err := m.cfg.Journal.Get(kindBlock, first)
-	if err != nil {
-		return nil, 0, unknown(err)
-	}
-	rec = &blockRecord{}
-	if err := decodeRecord(value, rec); err != nil {
-		return nil, 0, err
-	}
-	read := &cachedBlock{taskBlock{first: first, n: len(rec.Specs)}, rec}
-	position, ok := read.has(id)
-	if !ok {
-		return nil, 0, tasks.ErrUnknown
-	}
-	m.lastRead.Store(read)
-	return rec, position, nil
+	return nil, 0, cmp.Or(s.err, tasks.ErrUnknown)
 }
 
 // cachedBlock is the block that was read last. Lists read several of its tasks in a row.
@@ -279,15 +236,13 @@ func (m *Master) listWaiting(l *listing) (rs []*tasks.Result) {
 	if l.newest {
 		slices.Reverse(blocks)
 	}
-	from := l.from()
 	for _, block := range blocks {
 		for n := range block.n {
 			if l.newest {
 				n = block.n - 1 - n
 			}
 			id := block.first.Plus(n)
-			behind := from.IsZero() || l.newest && id.Compare(from) < 0 || !l.newest && id.Compare(from) > 0
-			if !behind || l.newest && id.Compare(l.after) <= 0 {
+			if !l.includes(id) {
 				continue
 			}
 			r, err := m.waitingResult(id)
@@ -356,39 +311,33 @@ func (b *Batch) notable() (rs []tasks.Result) {
 	running, blocks := tasksIn(m.lists[1:2], b.Run), slices.Clone(b.stored.item.blocks)
 	m.mu.Unlock()
 	for _, a := range m.snapshots(running[:min(len(running), maxNotable)], nil) {
-		rs = append(rs, a.Result)
+		rs = append(rs, *trimForList(a.Result))
 	}
+	s := scanner{Reader: m.cfg.Journal} // after an error, the list is short
 	for _, kind := range stateKinds {
-		for id := range m.marked(kind, blocks) {
+		for id := range s.marked(kind, blocks) {
 			if len(rs) == maxNotable {
 				break
 			}
 			if r, err := m.loadTask(id); err == nil {
-				rs = append(rs, *r)
+				rs = append(rs, *trimForList(r))
 			}
 		}
-	}
-	for i := range rs {
-		trimForList(&rs[i])
 	}
 	slices.SortFunc(rs, func(a, b tasks.Result) int { return cmp.Compare(a.Index, b.Index) })
 	return rs
 }
 
 // marked yields the tasks in blocks that have a record of a kind.
-func (m *Master) marked(kind journal.Kind, blocks []taskBlock) iter.Seq[tasks.ID] {
+func (s *scanner) marked(kind journal.Kind, blocks []taskBlock) iter.Seq[tasks.ID] {
 	return func(yield func(tasks.ID) bool) {
-		m.cfg.Journal.IDs(kind, blocks[0].first.Plus(-1), func(id tasks.ID) error { // after an error, the list is short
-			for len(blocks) > 0 && id.Compare(blocks[0].first.Plus(blocks[0].n)) >= 0 {
+		for id := range s.ids(kind, blocks[0].first.Plus(-1)) {
+			for len(blocks) > 0 && blocks[0].compare(id) < 0 {
 				blocks = blocks[1:]
 			}
-			if len(blocks) == 0 {
-				return errStop
+			if len(blocks) == 0 || blocks[0].compare(id) == 0 && !yield(id) {
+				return
 			}
-			if _, ok := blocks[0].has(id); ok && !yield(id) {
-				return errStop
-			}
-			return nil
-		})
+		}
 	}
 }
