@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -156,7 +157,7 @@ func TestKilledSupervisorIsReplaced(t *testing.T) {
 }
 
 // NFS does not remove a directory with a file that the supervisor process has open. A mounted directory stands
-// for it here.
+// for it here, and the test unmounts it between the end of that process and the moment when the agent learns of it.
 func TestCloseRemovesWhatSupervisorHeld(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("only root can mount a directory")
@@ -169,17 +170,29 @@ func TestCloseRemovesWhatSupervisorHeld(t *testing.T) {
 	if err := unix.Mount("held", held, "tmpfs", 0, ""); err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { unix.Unmount(held, unix.MNT_DETACH) }) // after a failure
+
+	// A parent learns of the end of a traced process only after the tracer has waited for it.
+	runtime.LockOSThread() // the tracer is a thread
+	defer runtime.UnlockOSThread()
 	pid := f.supervisor()
-	kill(pid, syscall.SIGSTOP)
+	if err := unix.PtraceSeize(pid); err != nil {
+		t.Skipf("the supervisor process cannot be traced: %v", err)
+	}
 	f.stdin.Close()
-	f.await("the other files are gone", func() bool {
-		left, _ := os.ReadDir(filepath.Dir(held))
-		return len(left) == 1
+	f.await("the supervisor process is killed", func() bool {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+		return bytes.Contains(stat, []byte(") Z "))
 	})
+	if left, _ := os.ReadDir(filepath.Dir(held)); len(left) != 1 {
+		t.Errorf("when the supervisor process ends, the directory has %v; want only the mounted one", left)
+	}
 	if err := unix.Unmount(held, 0); err != nil {
 		t.Error(err)
 	}
-	kill(pid, syscall.SIGCONT)
+	if _, err := unix.Wait4(pid, nil, 0, nil); err != nil {
+		t.Error(err)
+	}
 	text, _ := io.ReadAll(f.out)
 	if err := f.cmd.Wait(); err != nil || len(f.dirs()) > 0 {
 		t.Errorf("the agent ended with %v, wrote %q, and left %v", err, text, f.dirs())
