@@ -254,9 +254,7 @@ func hostName(n int) string {
 	if err != nil || h == "" {
 		h = "node"
 	}
-	if len(h) > 56 {
-		h = h[:56]
-	}
+	h = h[:min(len(h), 56)]
 	if n > 1 {
 		return fmt.Sprintf("%s-%d", h, n)
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -113,10 +114,7 @@ func explain(err error, body []byte) error {
 	case errors.As(err, &syntax):
 		return badRequest("the body is not JSON: %v, at byte %d", syntax, syntax.Offset)
 	case errors.As(err, &kind):
-		field := embedded.ReplaceAllString(kind.Field, "")
-		if field == "" {
-			field = "the body"
-		}
+		field := cmp.Or(embedded.ReplaceAllString(kind.Field, ""), "the body")
 		return badRequest("%s is %s; want %s", field, found(kind.Value), wanted(kind.Type))
 	case errors.As(err, &corrupt):
 		w := walker{d: json.NewDecoder(bytes.NewReader(body)), base64: true}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,10 +33,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	last := r.Header.Get("Last-Event-ID")
-	if last == "" {
-		last = q.Get("after")
-	}
+	last := cmp.Or(r.Header.Get("Last-Event-ID"), q.Get("after"))
 	feed := h.b.Feed()
 	after := feed.Last()
 	if last != "" {

@@ -92,11 +92,12 @@ func (m *Master) abandon(ctx context.Context, r *Run) (tasks.Result, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	defer m.schedule()
-	if t := r.tasks[0]; t.state().Final() {
+	t := r.tasks[0]
+	if t.state().Final() {
 		return callResult(ctx, t.result)
 	}
 	cause := contextError(ctx)
-	t, code, reason := r.tasks[0], tasks.Cancelled, tasks.StopCancel
+	code, reason := tasks.Cancelled, tasks.StopCancel
 	if errors.Is(cause, context.DeadlineExceeded) {
 		code, reason = tasks.Timeout, tasks.StopTimeout
 	}

@@ -128,14 +128,14 @@ func BenchmarkEndRunWithFullRetention(b *testing.B) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	ended := func() *Run {
-		r := &Run{m: m, id: m.ids.Next(), durable: true, count: 1, ended: 1}
+		r := &Run{m: m, id: m.ids.Next(), durable: true, sealed: true, count: 1, ended: 1, Group: schedule.Group{Options: &tasks.Options{}}}
 		r.tasks = []*task{{Task: schedule.Task{ID: m.ids.Next()}, run: r, result: &tasks.Result{ID: m.ids.Next(), Run: r.id, FinishedAt: time.Now()}}}
 		return r
 	}
 	for range m.cfg.MaxRetained {
-		ended().retainLocked()
+		ended().retainIfEnded()
 	}
 	for b.Loop() {
-		ended().retainLocked()
+		ended().retainIfEnded()
 	}
 }

@@ -42,16 +42,12 @@ func (m *Master) DropFiles(id tasks.ID) error {
 		return fmt.Errorf("%w: task %s has not ended; its files can be removed when it has", tasks.ErrBadOptions, id)
 	case !t.durable():
 		m.retention.removeFiles(id, id)
-	case t.run.batch != nil:
+	case t.run.batch != nil, t.run.ended == t.run.count:
 		m.retention.removeFiles(t.run.id, id)
-	case t.run.ended == t.run.count:
-		m.retention.removeFiles(t.run.id, id)
-	case !t.filesGone(): // other tasks of the run go on, so the retention does not have it yet
-		if hasFiles(&t.result.Outcome) {
-			eachFile(t.result.Outputs, m.cfg.Discard)
-			t.allocExtra().filesFetched = true
-			m.retention.recordFetched(id)
-		}
+	case !t.filesGone() && hasFiles(&t.result.Outcome): // other tasks of the run go on, so the retention does not have it yet
+		eachFile(t.result.Outputs, m.cfg.Discard)
+		t.allocExtra().filesFetched = true
+		m.retention.recordFetched(id)
 	}
 	return nil
 }

@@ -130,30 +130,31 @@ func (e *retainedItem) protection(delivered time.Duration) time.Duration {
 	return 0
 }
 
-// retainLocked hands r, which is in the journal and has ended, to the retention.
-func (r *Run) retainLocked() {
-	e := newRetainedItem(r, max(1, r.m.cfg.Clock.Now()))
-	if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // lists would have to read several results or a large one
-		r.m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e)) // after an error, lists read the results
-	}
-	switch {
-	case r.accepting, len(r.followers) > 0: // the record of the run may not be written yet, and followers may read from disk
-		e.protectedUntil = forever
-	default:
-		e.protectedUntil = e.protection(e.endedAt)
-	}
-	r.m.retention.add(e)
-}
-
-// retainIfEnded hands r to the retention if it is durable and has ended.
+// retainIfEnded hands r to the retention if it is durable and has ended, unless the retention has it.
 func (r *Run) retainIfEnded() {
-	switch {
-	case !r.durable || !r.sealed || r.ended < r.count:
-	case r.batch == nil:
-		r.retainLocked()
-	case r.batch.stored.item.endedAt == 0: // otherwise the retention has it
-		r.batch.retainStored()
+	m, b := r.m, r.batch
+	if !r.durable || !r.sealed || r.ended < r.count || b != nil && b.stored.item.endedAt != 0 {
+		return
 	}
+	var e *retainedItem
+	now := max(1, m.cfg.Clock.Now())
+	if b != nil {
+		b.flush()
+		e = b.stored.item
+		e.endedAt, e.hasFailed = now, b.counts.Done < int(b.count)
+		e.bytes += int64(b.blocks) * blockBytes
+		m.cfg.Journal.Write(func(error) {}, b.runRecord(), r.summaryLocked().record(e))
+	} else {
+		e = newRetainedItem(r, now)
+		if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // lists would have to read several results or a large one
+			m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e)) // after an error, lists read the results
+		}
+	}
+	e.protectedUntil = e.protection(now)
+	if r.accepting || len(r.followers) > 0 { // the record of the run may not be written yet, and followers may read from disk
+		e.protectedUntil = forever
+	}
+	m.retention.add(e)
 }
 
 // keepFiles keeps the files that t, which has ended, has made, and those that it needs when it is run again.

@@ -63,7 +63,7 @@ func (t *task) requeueAfter(d time.Duration) {
 func (t *task) requeue() {
 	t.run.m.sched.Release(&t.Task)
 	if t.Stop != 0 {
-		t.end(tasks.StateCancelled, &tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"})
+		t.end(tasks.StateCancelled, &neverStarted)
 		return
 	}
 	t.setState(tasks.StateQueued)

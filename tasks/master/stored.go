@@ -162,20 +162,6 @@ func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
 	return rs
 }
 
-// retainStored hands the batch, which has ended, to the retention.
-func (b *Batch) retainStored() {
-	e := b.stored.item
-	b.flush()
-	e.endedAt = max(1, b.m.cfg.Clock.Now())
-	e.bytes += int64(b.blocks) * blockBytes
-	e.hasFailed = b.counts.Done < int(b.count)
-	b.m.cfg.Journal.Write(func(error) {}, b.runRecord(), b.summaryLocked().record(e))
-	if len(b.followers) == 0 {
-		e.protectedUntil = e.protection(e.endedAt)
-	}
-	b.m.retention.add(e)
-}
-
 // runRecord returns the record of a durable batch.
 func (b *Batch) runRecord() journal.Record {
 	return journal.Record{Kind: kindRun, ID: b.id, Value: encodeVersion(storedVersion, &runRecord{

@@ -25,7 +25,7 @@ func (b *Batch) addCommitted() {
 	}
 }
 
-// neverStarted is the outcome of waiting tasks that were cancelled.
+// neverStarted is the outcome of tasks that were cancelled before they started.
 var neverStarted = tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"}
 
 // addStopped adds to the history that waiting tasks were cancelled.

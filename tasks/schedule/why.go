@@ -85,7 +85,7 @@ func (s *Scheduler) Explain(c *Class) string {
 	}
 	var parts []string
 	for why, k := range lacking {
-		parts = append(parts, fmt.Sprintf("%d %s %s", k, Plural(k, "is", "are"), why))
+		parts = append(parts, fmt.Sprintf("%d %s %s", k, tasks.Plural(k, "is", "are"), why))
 	}
 	sort.Strings(parts)
 	if len(asked) > 0 && c.where != nil {
@@ -131,9 +131,9 @@ func (s *Scheduler) why(t *Task) string {
 	case n+avoided == 0:
 		return s.Explain(c)
 	case n == 0:
-		return fmt.Sprintf("%d %s, %s", avoided, Plural(avoided, "worker matches", "workers match"), failed)
+		return fmt.Sprintf("%d %s, %s", avoided, tasks.Plural(avoided, "worker matches", "workers match"), failed)
 	}
-	text := fmt.Sprintf("%d %s, ", n, Plural(n, "worker matches", "workers match"))
+	text := fmt.Sprintf("%d %s, ", n, tasks.Plural(n, "worker matches", "workers match"))
 	if needs := c.key.needs[0]; needs > 1 {
 		text += fmt.Sprintf("none has %d free slots", needs)
 	} else {
@@ -143,12 +143,4 @@ func (s *Scheduler) why(t *Task) string {
 		text += fmt.Sprintf("; %d more, %s", avoided, failed)
 	}
 	return text
-}
-
-// Plural returns one or many, as n demands.
-func Plural(n int, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
 }

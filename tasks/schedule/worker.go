@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"bytes"
+	"cmp"
 	"iter"
 	"reflect"
 	"slices"
@@ -112,9 +113,6 @@ func (w *Worker) Named(list []string) bool {
 // SortWorkers sorts workers by name.
 func SortWorkers(ws []*Worker) {
 	slices.SortFunc(ws, func(a, b *Worker) int {
-		if c := strings.Compare(a.Info.Name, b.Info.Name); c != 0 {
-			return c
-		}
-		return strings.Compare(a.ID, b.ID)
+		return cmp.Or(strings.Compare(a.Info.Name, b.Info.Name), strings.Compare(a.ID, b.ID))
 	})
 }
