@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"log"
-	"time"
 )
 
 // Ways are the kinds of nets that tests choose from. All but "groups" are for programs that
@@ -49,11 +48,3 @@ func OpenAny(b Brood, u *User) (*Nets, error) {
 
 // OpenProc opens the file that stays open once all processes have been searched.
 func OpenProc() { procDir() }
-
-// SetFinishTime changes how long the other processes of a task may run on after its main process. The
-// result changes it back.
-func SetFinishTime(d time.Duration) (restore func()) {
-	before := finishTime
-	finishTime = d
-	return func() { finishTime = before }
-}

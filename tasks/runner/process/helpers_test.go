@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // Tests wait for a grace or linger that is short. If one waits for a long one, it fails.
@@ -125,5 +126,12 @@ func mustBeGone(t *testing.T, text string) {
 	}
 	if n == 0 {
 		t.Errorf("no process ids in %q", text)
+	}
+}
+
+// finishSoon shortens the wait for the other processes of a task in the fast run.
+func finishSoon(t *testing.T) {
+	if !suite.All() {
+		t.Cleanup(process.SetFinishTime(short / 2))
 	}
 }

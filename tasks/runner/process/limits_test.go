@@ -275,7 +275,7 @@ func TestStopDuringStartLeavesNoProcess(t *testing.T) {
 			var wg sync.WaitGroup
 			for range 4 {
 				wg.Go(func() {
-					for range 40 {
+					for range suite.Size(15, 40) {
 						ctx, cancel := context.WithCancelCause(t.Context())
 						stop := time.AfterFunc(time.Duration(rand.IntN(2000))*time.Microsecond, func() {
 							cancel(&tasks.StopError{Reason: tasks.StopKill})

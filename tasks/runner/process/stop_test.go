@@ -131,6 +131,7 @@ func TestDeadlineOfPlainContextIsTimeout(t *testing.T) {
 }
 
 func TestRestOfGroupIsKilledAtEnd(t *testing.T) {
+	finishSoon(t)
 	within(t, func() {
 		var out bytes.Buffer
 		s := shell(t, `sleep 300 & echo $!; sh -c 'trap "" TERM HUP; exec sleep 300' & echo $!; exit 5`)
@@ -143,6 +144,7 @@ func TestRestOfGroupIsKilledAtEnd(t *testing.T) {
 }
 
 func TestOutputHeldOpenOutsideGroup(t *testing.T) {
+	finishSoon(t)
 	eachWay(t, func(t *testing.T, nets *process.Nets) {
 		t.Run("that ends is read to its end", func(t *testing.T) {
 			within(t, func() {

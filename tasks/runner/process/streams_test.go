@@ -18,6 +18,7 @@ import (
 )
 
 func TestStdin(t *testing.T) {
+	finishSoon(t)
 	big := strings.Repeat("0123456789abcdef", 1<<17) // 2 MiB
 	file := filepath.Join(t.TempDir(), "in")
 	if err := os.WriteFile(file, []byte(big), 0o600); err != nil {

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -123,6 +124,7 @@ func open(t *testing.T) string {
 
 // Each task tries all escapes at once.
 func TestNoProcessSurvivesItsTask(t *testing.T) {
+	finishSoon(t)
 	eachNet(t, func(t *testing.T, nets *process.Nets, u *process.User) {
 		for _, end := range []string{"ends", "fails", "cancel", "timeout", "kill"} {
 			t.Run(end, func(t *testing.T) {
@@ -409,6 +411,8 @@ func TestForkBombIsKilled(t *testing.T) {
 // The user learns that a daemon was killed when its task ended.
 func TestProgramsLeftRunningAreNamed(t *testing.T) {
 	eachNet(t, func(t *testing.T, nets *process.Nets, u *process.User) {
+		var wg sync.WaitGroup // most cases wait for a second
+		defer wg.Wait()
 		for line, want := range map[string]string{
 			`setsid /bin/sleep 1000 >/dev/null 2>&1 &`:      "[sleep]",
 			`nohup /bin/sleep 1000 >/dev/null 2>&1 &`:       "[sleep]",
@@ -418,9 +422,11 @@ func TestProgramsLeftRunningAreNamed(t *testing.T) {
 		} {
 			s := shell(t, line)
 			s.Nets, s.User, s.Dir, s.Stdout, s.Linger = nets, u, "/", io.Discard, short
-			if ex := mustRun(t, t.Context(), s); fmt.Sprint(ex.Left) != want {
-				t.Errorf("%s\nleft %v; want %s", line, ex.Left, want)
-			}
+			wg.Go(func() {
+				if ex, err := process.Run(t.Context(), s); err != nil || fmt.Sprint(ex.Left) != want {
+					t.Errorf("%s\nleft %v, %v; want %s", line, ex.Left, err, want)
+				}
+			})
 		}
 	})
 }
@@ -448,6 +454,7 @@ func TestStopEndsWaitForOthers(t *testing.T) {
 // With pam_systemd, su and sudo move themselves into the cgroup of a new session. sudo also gives its
 // command another environment.
 func TestProcessesThatLeftTheirCgroupAreKilled(t *testing.T) {
+	finishSoon(t)
 	nets, err := process.OpenWay("cgroups", t.TempDir(), nil)
 	if err != nil {
 		t.Skip(err)
