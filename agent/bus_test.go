@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // heard has the events that each agent of a cluster has received.
@@ -70,7 +71,7 @@ func upTo(n int) (ns []int) {
 // within a second."
 func TestEventReaches64NodesWithinASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const nodes, events = 64, 100
+		nodes, events := suite.Size(24, 64), suite.Size(10, 100)
 		h := &heard{}
 		c := agenttest.New(t, nodes, listen(h, "tick"))
 		c.Delay(200 * time.Microsecond)
@@ -106,7 +107,7 @@ func TestEventReaches64NodesWithinASecond(t *testing.T) {
 // docs/events.md: "Packet loss delays an event and does not lose it."
 func TestEventsToAllSurviveLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const nodes, events = 64, 1000
+		nodes, events := suite.Size(16, 64), suite.Size(300, 1000)
 		h := &heard{}
 		c := agenttest.New(t, nodes, listen(h, "tick"))
 		c.Delay(200 * time.Microsecond)
@@ -383,7 +384,7 @@ func TestTaskEvents(t *testing.T) {
 func TestEventLoopDoesNotDelayPool(t *testing.T) {
 	took := func(loop bool) (d time.Duration) {
 		synctest.Test(t, func(t *testing.T) {
-			c := agenttest.New(t, 16)
+			c := agenttest.New(t, suite.Size(8, 16))
 			c.WaitMembers(t)
 			ctx, stop := context.WithCancel(t.Context())
 			var wg sync.WaitGroup
@@ -397,7 +398,7 @@ func TestEventLoopDoesNotDelayPool(t *testing.T) {
 					}
 				})
 			}
-			time.Sleep(5 * time.Second)
+			time.Sleep(time.Duration(suite.Size(2, 5)) * time.Second)
 			began := time.Now()
 			c.Add(t)
 			c.WaitMembers(t)

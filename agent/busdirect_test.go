@@ -22,6 +22,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // docs/events.md: "A request ends when each receiver has replied or has a reason for not replying".
@@ -36,12 +37,12 @@ func TestRequestReportsDeadNodes(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				const nodes = 64
+				nodes := suite.Size(12, 64)
 				cl := agenttest.New(t, nodes, agenttest.Setup(func(i int, a *agent.Agent) {
 					a.Answer("who", func(context.Context, agent.Event) (any, error) { return i, nil })
 				}))
 				cl.WaitMembers(t)
-				dead := []int{7, 21, 40}
+				dead := []int{4, 7, 11}
 				for _, i := range dead {
 					cl.Net.Host(cl.Host(i)).Vanish() // power loss: connections get no answer at all
 				}
@@ -66,7 +67,7 @@ func TestRequestReportsDeadNodes(t *testing.T) {
 					}
 				}
 				slices.Sort(failed)
-				if len(got) != nodes-len(dead) || !slices.Equal(failed, []string{"n21", "n40", "n7"}) {
+				if len(got) != nodes-len(dead) || !slices.Equal(failed, []string{"n11", "n4", "n7"}) {
 					t.Errorf("%d nodes replied, and %v failed; want %d, and the three dead nodes", len(got), failed, nodes-len(dead))
 				}
 				t.Logf("ended after %v", time.Since(began))

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // invitable starts agents that can change from an open to a secured pool.
@@ -175,7 +176,7 @@ func TestGuessesDoNotEndInvitation(t *testing.T) {
 	guesses, dir := make(chan error), t.TempDir()
 	go func() {
 		defer close(guesses)
-		for i := range 1000 {
+		for i := range suite.Size(150, 1000) {
 			guess := *code
 			guess.Key = [16]byte{byte(i), byte(i >> 8)}
 			dial := func(ctx context.Context, addr string) (net.Conn, error) { return from.Dial(ctx, addr) }
