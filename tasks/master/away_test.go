@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // printing returns a runner that writes a line every second for the given time.
@@ -277,7 +278,7 @@ func TestRollingRestartLosesNoTask(t *testing.T) {
 	}
 	withJournals(t, 4, work, func(t *testing.T, b *cluster) {
 		var runs []*Run
-		for i := range 200 {
+		for i := range suite.Size(80, 200) {
 			target := tasks.Any()
 			if i%5 == 0 {
 				target = tasks.On(fmt.Sprintf("w%d", 1+i/5%4))

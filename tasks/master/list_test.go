@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // byName ends a task as its command says: "fail" fails, "wait" runs until it is stopped, others succeed.
@@ -109,7 +110,7 @@ func TestListFiltersStatesInOrder(t *testing.T) {
 func TestListReadsOnlyWhatItReturns(t *testing.T) {
 	withJournals(t, 1, byName, func(t *testing.T, b *cluster) {
 		failed := b.submit(cmd("fail", tasks.Any())).Tasks()[0].ID
-		ids := append([]tasks.ID{failed}, b.submitMany(2000, tasks.Any())...)
+		ids := append([]tasks.ID{failed}, b.submitMany(suite.Size(pageTasks+50, 2000), tasks.Any())...)
 		b.awaitFinal(ids)
 		c := &readCounter{Journal: b.journal}
 		b.m.cfg.Journal = c

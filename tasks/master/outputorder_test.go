@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/wire"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // written is what a test writes to one stream.
@@ -66,7 +67,7 @@ func TestStoredOutputKeepsItsOrder(t *testing.T) {
 
 // Whatever is cut, each stream keeps its bytes, and the order takes little memory.
 func TestOrderOfLongOutputIsBounded(t *testing.T) {
-	for seed := range uint64(4) {
+	for _, seed := range []uint64{0, 3, 1, 2}[:suite.Size(2, 4)] {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var o attemptOutput
 		for i := range 300_000 {

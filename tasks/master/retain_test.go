@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // smallJournal is a journal in memory with little space. Removed records free theirs at once. Write waits
@@ -324,7 +325,7 @@ func TestUnfetchedFilesStay(t *testing.T) {
 		for range 100 {
 			add(t, batch, "x")
 		}
-		time.Sleep(24 * time.Hour)
+		time.Sleep(time.Duration(suite.Size(1, 24)) * time.Hour)
 		if n := len(c.held); n != 3 {
 			t.Errorf("%d files are kept, want 3", n)
 		}
@@ -392,7 +393,12 @@ func TestDetachedRunStaysAfterFetch(t *testing.T) {
 			}
 			f.Close()
 		}
-		time.Sleep(3 * 24 * time.Hour)
+		sleep := func(d time.Duration) { // without the worker, since days of pings would take seconds
+			b.end("w1")
+			time.Sleep(d)
+			b.add("w1", small)
+		}
+		sleep(3 * 24 * time.Hour)
 		known("after three days", true)
 		for _, id := range []tasks.ID{single, batch.ID()} {
 			if err := b.m.DropFiles(id); err != nil {
@@ -400,7 +406,7 @@ func TestDetachedRunStaysAfterFetch(t *testing.T) {
 			}
 		}
 		known("after the fetch", true)
-		time.Sleep(2 * 24 * time.Hour)
+		sleep(2 * 24 * time.Hour)
 		known("two days after the fetch", false)
 	}, func(c *Config) { c.Retain = 24 * time.Hour })
 }

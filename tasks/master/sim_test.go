@@ -32,9 +32,9 @@ var (
 func TestWorlds(t *testing.T) {
 	n := *simSeeds
 	if n == 0 {
-		n = suite.Size(100, 3000)
+		n = suite.Size(40, 3000)
 		if raced || testing.Short() {
-			n = 20
+			n = suite.Size(10, 20)
 		}
 	}
 	began, faults := time.Now(), 0

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // numberRunner ends a task with the number that is its argument as output. Each tenth task fails.
@@ -66,7 +67,8 @@ func checkNumbers(t *testing.T, r *Run, n int) {
 
 func TestDetachedBatchContinuesAfterRestarts(t *testing.T) {
 	withJournals(t, 4, numberRunner, func(t *testing.T, b *cluster) {
-		const n = 5*blockTasks + 17
+		blocks := suite.Size(2, 5)
+		n := blocks*blockTasks + 17
 		batch := openNumbers(t, b.m, durableOptions(true), n)
 		if runs := b.m.Runs(10); len(runs) != 0 {
 			t.Errorf("before Commit there are %d runs", len(runs))
@@ -75,7 +77,7 @@ func TestDetachedBatchContinuesAfterRestarts(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 3 {
-			time.Sleep(20 * time.Second)
+			time.Sleep(time.Duration(blocks) * 4 * time.Second)
 			s := b.m.Runs(10)
 			if len(s) != 1 || s[0].Tasks() != n || s[0].Line != "echo {}" {
 				t.Fatalf("summaries are %+v, want one of %d tasks", s, n)
@@ -240,6 +242,7 @@ func TestDetachedTasksWaitForFirstWorker(t *testing.T) {
 		if r := b.wait(one)[0]; r.State != tasks.StateDone {
 			t.Errorf("it is %s: %s", r.State, r.Text)
 		}
+		b.end("w1") // it stays listed; days of pings would take seconds
 		time.Sleep(5 * 24 * time.Hour)
 		if r := never.Tasks()[0]; r.State != tasks.StateQueued || !strings.Contains(r.Waits, "data.x") {
 			t.Errorf("after 6 days it is %s, and waits for %q", r.State, r.Waits)
@@ -305,7 +308,7 @@ func TestQueueOfDetachedBatchIsRead(t *testing.T) {
 		if err := batch.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(10 * time.Second)
+		time.Sleep(time.Second)
 		q, err := ReadQueue(b.journal)
 		if last := batch.stored.lastBlock(); err != nil || q.Tasks < blockTasks || q.Tasks >= 2*blockTasks || !q.Has(batch.ID()) || !q.Has(last.first) {
 			t.Errorf("the queue has %d tasks, %v", q.Tasks, err)
