@@ -270,6 +270,7 @@ func TestSetDataChangesQueriesOnOtherNodes(t *testing.T) {
 }
 
 func TestCommandSurvivesConnectionReset(t *testing.T) {
+	t.Parallel()
 	c := agenttest.New(t, 2)
 	c.WaitMembers(t)
 	task := tasks.Task{Kind: tasks.Command, Shell: `i=0; while [ $i -lt 50 ]; do i=$((i+1)); echo line $i; sleep 0.02; done`}

@@ -169,6 +169,7 @@ func TestMovedQueueWaitsForSearch(t *testing.T) {
 
 // A copy that has started before it met the original ends as soon as it does.
 func TestRunningCopyAsksForRestart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c := agenttest.New(t, 3, agenttest.Option(func(i int, cfg *agent.Config) {
 		if i == 1 {

@@ -24,7 +24,6 @@ func TestStartOnFullDisk(t *testing.T) {
 	}
 	for reason, option := range map[string]string{"disk-full": "size=20m", "inodes-full": "nr_inodes=1000"} {
 		t.Run(reason, func(t *testing.T) {
-			t.Parallel()
 			disk := t.TempDir()
 			if err := unix.Mount("agent-test", disk, "tmpfs", 0, option); err != nil {
 				t.Fatalf("mount a tmpfs: %v", err)

@@ -44,6 +44,7 @@ func main() {
 
 // A helper is a second process of the same program, and must not run its main.
 func TestHelperDoesNotRunProgramAgain(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	source, program, mail := filepath.Join(dir, "main.go"), filepath.Join(dir, "program"), filepath.Join(dir, "mail")
 	if err := os.WriteFile(source, []byte(lateProgram), 0o600); err != nil {

@@ -53,6 +53,7 @@ func TestSetHooks(t *testing.T) {
 }
 
 func TestSetSlotsAndSetJoin(t *testing.T) {
+	t.Parallel()
 	c := agenttest.Loopback(t, 2, agenttest.Option(func(_ int, cfg *agent.Config) { cfg.Slots = 1 }))
 	c.WaitMembers(t)
 	n1, n2 := c.Agent(1), c.Agent(2)

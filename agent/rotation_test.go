@@ -20,6 +20,7 @@ import (
 
 // A link ends when its secret expires, even if another link replaces it at the same time.
 func TestLinkEndsWhenSecretExpires(t *testing.T) {
+	t.Parallel()
 	first, second := secret.New(), secret.New()
 	until := time.Now().Add(time.Hour)
 	h := secured(t, secret.Chain{{Secret: second}, {Secret: first, Until: until}})
