@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // runBatch runs n tasks of a program as a batch. It returns how many were done, and the notices that the
@@ -54,7 +55,7 @@ func slowly(f *faulty, d time.Duration) runner {
 
 // The worker is limited even if tasks take long on the other workers, and none has ended there yet.
 func TestBreakerLimitsFailingWorker(t *testing.T) {
-	for _, long := range []time.Duration{20 * time.Millisecond, time.Minute} {
+	for _, long := range []time.Duration{20 * time.Millisecond, time.Duration(suite.Size(10, 60)) * time.Second} {
 		t.Run(long.String(), func(t *testing.T) {
 			inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
 				bad := &faulty{outcome: tasks.Outcome{Code: tasks.Exit, Exit: 3}}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/wire"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // Ten tasks of ten seconds and ten thousand of ten milliseconds on eight slots take 25 s if no slot is ever
@@ -58,6 +59,7 @@ func TestLongAndShortTasksKeepAllSlotsBusy(t *testing.T) {
 // Two masters have far more tasks than two workers can run. Each gets half of the slots, whether or not
 // tasks are sent ahead.
 func TestTwoMastersShareWorkers(t *testing.T) {
+	n := suite.Size(2_400, 8_000)
 	for _, length := range []time.Duration{200 * time.Microsecond, 50 * time.Millisecond} {
 		t.Run(length.String(), func(t *testing.T) {
 			var mu sync.Mutex
@@ -77,18 +79,18 @@ func TestTwoMastersShareWorkers(t *testing.T) {
 						t.Fatal(err)
 					}
 					opened = append(opened, batch)
-					for range 8_000 {
+					for range n {
 						if _, err := batch.Add(t.Context(), &tasks.Task{Kind: tasks.Command, Argv: []string{name}}); err != nil {
 							t.Fatal(err)
 						}
 					}
 				}
-				time.Sleep(length * 1500) // long before the end
+				time.Sleep(length * time.Duration(n*3/16)) // long before the end
 				mu.Lock()
 				first, other := ran["first"], ran["second"]
 				mu.Unlock()
 				t.Logf("%d and %d tasks ran", first, other)
-				if all := first + other; all < 4_000 || max(first, other)*100 > all*55 {
+				if all := first + other; all < n/2 || max(first, other)*100 > all*55 {
 					t.Errorf("%d tasks of one master ran and %d of the other; want half each, within 10 %%", first, other)
 				}
 				for _, batch := range opened {
