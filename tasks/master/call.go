@@ -43,7 +43,7 @@ func (m *Master) Call(ctx context.Context, s *tasks.Submission) (tasks.Result, e
 			if err != nil {
 				return tasks.Result{}, err
 			}
-			return *rs[0], nil
+			return *m.answer(rs[0]), nil
 		case <-check:
 			check = m.checkCall(r, &matched)
 		case <-m.ctx.Done():
@@ -92,11 +92,12 @@ func (m *Master) abandon(ctx context.Context, r *Run) (tasks.Result, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	defer m.schedule()
-	if t := r.tasks[0]; t.state().Final() {
+	t := r.tasks[0]
+	if t.state().Final() {
 		return callResult(ctx, t.result)
 	}
 	cause := contextError(ctx)
-	t, code, reason := r.tasks[0], tasks.Cancelled, tasks.StopCancel
+	code, reason := tasks.Cancelled, tasks.StopCancel
 	if errors.Is(cause, context.DeadlineExceeded) {
 		code, reason = tasks.Timeout, tasks.StopTimeout
 	}

@@ -88,6 +88,16 @@ func (e *retainedItem) addFile(f taskFile) {
 	e.bytes += f.Size
 }
 
+// keepInputs adds the inputs of blocks that were not loaded to the files, so that their cancelled tasks can be run again.
+func (e *retainedItem) keepInputs() {
+	for i, block := range e.blocks {
+		for _, c := range block.inputs {
+			e.addFile(taskFile{block.first, true, c})
+		}
+		e.blocks[i].inputs = nil
+	}
+}
+
 // newRetainedItem returns the item for r, whose last task ended at a time of Config.Clock.
 func newRetainedItem(r *Run, at time.Duration) *retainedItem {
 	e := &retainedItem{id: r.id, durable: true, tasks: make([]tasks.ID, 0, len(r.tasks)), endedAt: at, bytes: int64(r.blocks) * blockBytes}
@@ -120,30 +130,31 @@ func (e *retainedItem) protection(delivered time.Duration) time.Duration {
 	return 0
 }
 
-// retainLocked hands r, which is in the journal and has ended, to the retention.
-func (r *Run) retainLocked() {
-	e := newRetainedItem(r, max(1, r.m.cfg.Clock.Now()))
-	if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // lists would have to read several results or a large one
-		r.m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e)) // after an error, lists read the results
-	}
-	switch {
-	case r.accepting, len(r.followers) > 0: // the record of the run may not be written yet, and followers may read from disk
-		e.protectedUntil = forever
-	default:
-		e.protectedUntil = e.protection(e.endedAt)
-	}
-	r.m.retention.add(e)
-}
-
-// retainIfEnded hands r to the retention if it is durable and has ended.
+// retainIfEnded hands r to the retention if it is durable and has ended, unless the retention has it.
 func (r *Run) retainIfEnded() {
-	switch {
-	case !r.durable || !r.sealed || r.ended < r.count:
-	case r.batch == nil:
-		r.retainLocked()
-	case r.batch.stored.item.endedAt == 0: // otherwise the retention has it
-		r.batch.retainStored()
+	m, b := r.m, r.batch
+	if !r.durable || !r.sealed || r.ended < r.count || b != nil && b.stored.item.endedAt != 0 {
+		return
 	}
+	var e *retainedItem
+	now := max(1, m.cfg.Clock.Now())
+	if b != nil {
+		b.flush()
+		e = b.stored.item
+		e.endedAt, e.hasFailed = now, b.counts.Done < int(b.count)
+		e.bytes += int64(b.blocks) * blockBytes
+		m.cfg.Journal.Write(func(error) {}, b.runRecord(), r.summaryLocked().record(e))
+	} else {
+		e = newRetainedItem(r, now)
+		if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // lists would have to read several results or a large one
+			m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e)) // after an error, lists read the results
+		}
+	}
+	e.protectedUntil = e.protection(now)
+	if r.accepting || len(r.followers) > 0 { // the record of the run may not be written yet, and followers may read from disk
+		e.protectedUntil = forever
+	}
+	m.retention.add(e)
 }
 
 // keepFiles keeps the files that t, which has ended, has made, and those that it needs when it is run again.
@@ -290,19 +301,15 @@ func (s *retention) remove(e *retainedItem) {
 	if s.cfg.History.On() {
 		s.cfg.History.Add(history.Event{Name: history.Forgotten, Tasks: e.forgotten()})
 	}
-	if e.blocks != nil {
-		s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindRun, ID: e.id}, journal.Record{Kind: kindFetched, ID: e.id})
-		s.m.removeBlocks(e.blocks)
-		return
-	}
-	gone := []journal.Record{{Kind: kindRun, ID: e.id}, {Kind: kindFetched, ID: e.id}}
+	gone := []journal.Record{{Kind: kindRun, ID: e.id}, {Kind: kindTotals, ID: e.id}, {Kind: kindFetched, ID: e.id}}
 	for _, id := range e.tasks {
-		gone = append(gone, journal.Record{Kind: kindEnd, ID: id})
+		gone = appendEndRemoval(gone, id)
 		if e.hadFiles {
 			gone = append(gone, journal.Record{Kind: kindFetched, ID: id})
 		}
 	}
 	s.cfg.Journal.Write(func(error) {}, gone...) // after an error the next start finds and removes them
+	s.m.removeBlocks(e.blocks)
 }
 
 // removeFiles removes the files of one task of an item. It does nothing if there are none.
