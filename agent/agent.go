@@ -235,6 +235,14 @@ func (a *Agent) Interrupt(ctx context.Context) error {
 	return a.worker.Stop(ctx)
 }
 
+// LongestGrace returns the longest tasks.Options.Grace of the tasks that run here, and so how long Interrupt may take.
+func (a *Agent) LongestGrace() time.Duration {
+	if a.running() != nil || a.worker == nil {
+		return 0
+	}
+	return a.worker.LongestGrace()
+}
+
 // Leave announces to the pool that this node leaves, and closes Done, so that the program
 // closes the agent. ctx bounds the time for the announcement to spread.
 func (a *Agent) Leave(ctx context.Context) error {
@@ -257,7 +265,7 @@ const stopTimeout = time.Second
 func (a *Agent) Stop(ctx context.Context) error {
 	a.BeginStop()
 	if a.Drain(ctx) != nil && a.running() == nil {
-		end, cancel := context.WithTimeout(context.Background(), stopTimeout)
+		end, cancel := context.WithTimeout(context.Background(), stopTimeout+a.LongestGrace())
 		a.Interrupt(end) // Close kills the tasks that are left
 		cancel()
 	}

@@ -201,6 +201,7 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	wc.Name, wc.Slots, wc.Lease, wc.Logger, wc.Slog = a.name, a.cfg.Slots, a.cfg.Lease, a.cfg.Logger, a.cfg.Slog
 	wc.Runners, wc.User = a.runners.byKind, nameOf(a.runAs)
 	wc.Check, wc.CheckDir, wc.MaxRun = a.cfg.Policy.Check, a.cfg.Policy.CheckDir, a.cfg.Policy.Limits.Wall()
+	wc.MaxGrace = time.Duration(a.cfg.Policy.Limits.GraceSeconds * float64(time.Second))
 	if a.journal != nil {
 		wc.Journal, wc.Clock = a.journal, a.clock
 	}
@@ -216,7 +217,7 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	mc := master.DefaultConfig()
 	mc.Node, mc.Links, mc.Lease, mc.Logger = a.id.id, links(func(ctx context.Context, node string) (*wire.Link, error) { return a.hub.Connect(ctx, node) }), a.cfg.Lease, a.cfg.Logger
 	mc.Announce = func(run tasks.ID, nodes []string) bool { return a.conns.Announce(run, nodes) }
-	mc.History, mc.HoldNew = a.history, true
+	mc.History, mc.HoldNew, mc.Jobs = a.history, true, otherJobs{a}
 	mc.Fetch, mc.Load, mc.Hold, mc.Release, mc.Sync = a.contents.Receive, a.contents.Value, a.contents.Hold, a.contents.Release, a.contents.Sync
 	mc.Full = func(err error) bool { return errors.Is(err, blob.ErrFull) }
 	mc.Failed = func(node string) bool {

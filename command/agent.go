@@ -27,7 +27,8 @@ import (
 )
 
 const (
-	// interruptTimeout bounds the end of interrupted tasks when the agent stops. A service manager
+	// interruptTimeout bounds the end of interrupted tasks when the agent stops, beyond their -grace.
+	// A service manager
 	// that the agent can notify waits longer than others: docker stop kills after 10 s, of which the
 	// default of -drain-timeout takes 7.
 	interruptTimeout        = 1500 * time.Millisecond
@@ -74,6 +75,7 @@ type runningAgent interface {
 	SetHooks([]hook.Hook, time.Duration) error
 	SetRetain(age time.Duration, tasks int, bytes int64) error
 	BeginStop()
+	LongestGrace() time.Duration
 	Drain(context.Context) error
 	Interrupt(context.Context) error
 	Leave(context.Context) error
@@ -182,7 +184,7 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 	p.agent.BeginStop()
 	if err := within(p.options.drainTimeout, p.agent.Drain); err != nil && ctx.Err() == nil {
 		p.logger.Printf("[WARN] agent: tasks still run after the drain timeout, and are interrupted to run elsewhere: timeout=%s", p.options.drainTimeout)
-		patience := interruptTimeout
+		patience := interruptTimeout + p.agent.LongestGrace()
 		if p.manager != nil {
 			patience = interruptTimeoutManaged
 		}

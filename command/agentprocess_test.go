@@ -48,10 +48,11 @@ func (a *fakeAgent) Info() api.Info {
 func (a *fakeAgent) Diagnose(context.Context, []string) (api.Diagnosis, error) {
 	return api.Diagnosis{}, nil
 }
-func (a *fakeAgent) StartsAgain() bool        { return a.copied }
-func (a *fakeAgent) APIMembers() []api.Member { return a.members }
-func (a *fakeAgent) Done() <-chan struct{}    { return a.done }
-func (a *fakeAgent) BeginStop()               { a.stopping = true }
+func (a *fakeAgent) StartsAgain() bool           { return a.copied }
+func (a *fakeAgent) APIMembers() []api.Member    { return a.members }
+func (a *fakeAgent) Done() <-chan struct{}       { return a.done }
+func (a *fakeAgent) BeginStop()                  { a.stopping = true }
+func (a *fakeAgent) LongestGrace() time.Duration { return 0 }
 func (a *fakeAgent) Interrupt(context.Context) error {
 	a.call("interrupt")
 	return nil

@@ -65,10 +65,21 @@ func cancelled(t *api.TaskStatus) bool {
 	return t.State == tasks.StateCancelled || t.Reason == tasks.Cancelled
 }
 
+// whyCancelled returns the reason if the agent has cancelled a task by the options of its run.
+func whyCancelled(t *api.TaskStatus) string {
+	if cancelled(t) && (strings.HasPrefix(t.Error, tasks.HaltedPrefix) || strings.HasPrefix(t.Error, tasks.NotStartedPrefix)) {
+		return clean(t.Error)
+	}
+	return ""
+}
+
 // tally counts the failed tasks of a run with several targets.
 type tally struct{ bad, cancelled int }
 
 func (n *tally) add(t *api.TaskStatus) {
+	if cancelled(t) && strings.HasPrefix(t.Error, tasks.HaltedPrefix) { // the failures that halted the run count
+		return
+	}
 	if exitStatus(t) != exitOK {
 		n.bad++
 	}
@@ -93,7 +104,7 @@ func failureText(t *api.TaskStatus) string {
 	words := cmp.Or(reasons[t.Reason].words, t.Reason.String())
 	switch {
 	case cancelled(t):
-		return "cancelled"
+		return joinNonEmpty(": ", "cancelled", whyCancelled(t))
 	case t.Reason == tasks.Exit:
 		return "exit " + strconv.Itoa(t.ExitCode)
 	case t.Reason == tasks.Signalled:

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/nearest"
 )
 
@@ -268,17 +269,9 @@ func (v *intValue) Set(s string) error {
 type shareValue struct{ count, percent *int }
 
 func (v *shareValue) String() string { return "" }
-func (v *shareValue) Set(s string) error {
-	digits, share := strings.CutSuffix(s, "%")
-	n, err := strconv.ParseInt(digits, 10, 32)
-	if err != nil || n < 1 {
-		return errors.New("want a number from 1, or a share such as 50%")
-	}
-	*v.count, *v.percent = int(n), 0
-	if share {
-		*v.count, *v.percent = 0, int(n)
-	}
-	return nil
+func (v *shareValue) Set(s string) (err error) {
+	*v.count, *v.percent, err = tasks.ParseShare(s)
+	return err
 }
 
 type durationValue time.Duration

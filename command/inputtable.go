@@ -76,7 +76,7 @@ func (t *inputTable) readColumns(l *valueList, again bool) error {
 			l.size = max(-1, l.size-1)
 		}
 	}
-	if t.o.halt.percent > 0 && l.size < 0 {
+	if t.o.halt.Percent > 0 && l.size < 0 {
 		if err := l.readAll(); err != nil {
 			return err
 		}
@@ -301,7 +301,6 @@ func (o *mapOptions) openSources(stdin io.Reader, note func(string)) (err error)
 		o.table.close()
 		return err
 	}
-	o.halt = o.halt.withTotal(o.table.total)
 	if err := o.readRaw(); err != nil || o.js+o.function == "" {
 		return err
 	}

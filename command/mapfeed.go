@@ -96,7 +96,7 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 			return nil, err
 		}
 	}
-	job.outputs = t.Outputs
+	job.outputs, t.JobInputs = t.Outputs, m.o.jobInputsOf(in)
 	m.describeInput(t, job)
 	return t, nil
 }
@@ -105,7 +105,7 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
 	in := &job.mapInput
 	t.InputText = tasks.Line(in.Text)
-	origin := &tasks.Origin{Places: map[string]string{}, Names: m.o.table.names, Separate: !m.o.appends()}
+	origin := &tasks.Origin{Places: map[string]string{}, Names: m.o.table.names, Separate: !m.o.appends(), On: m.o.each.on.Fill(in, asIs)}
 	if in.Values != nil || t.InputText != in.Text {
 		origin.Values = allValues(in)
 	}
@@ -120,7 +120,7 @@ func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
 	if len(m.o.outputs) > 0 {
 		origin.Places[""] = filepath.Join(m.o.outDir, strconv.Itoa(in.Seq))
 	}
-	if origin.Values != nil || len(origin.Places) > 0 || origin.Separate || origin.Seq != 0 {
+	if origin.Values != nil || len(origin.Places) > 0 || origin.Separate || origin.Seq != 0 || origin.On != "" {
 		t.Origin = origin
 	}
 }

@@ -22,6 +22,7 @@ type perInput struct {
 	env     map[string]word
 	dir     word // empty: as in all tasks
 	stdin   word // empty: none
+	on      word // the worker; empty: any of the target
 }
 
 // sentFile is a file or directory that is sent to the worker, -in FILE[:NAME].
@@ -53,6 +54,12 @@ func (o *mapOptions) readRaw() error {
 			return fmt.Errorf("-%s is %q; %w", r.name, shorten(r.value, 80), err)
 		}
 	}
+	if i := slices.IndexFunc(o.target.On, func(s string) bool { return o.parseWord(s).HasReplacement() }); i >= 0 {
+		if len(o.target.On) > 1 {
+			return errors.New("-on with a replacement string names the one worker of each task; leave out the other names")
+		}
+		o.each.on, o.target.On = o.parseWord(o.target.On[i]), nil
+	}
 	if len(o.outputs) > 0 && slices.ContainsFunc(o.each.results, func(r resultFile) bool { return r.pattern }) {
 		return errors.New("-out has a pattern with a replacement string and one without, and a file may match both; give all of them one, or none")
 	}
@@ -60,6 +67,9 @@ func (o *mapOptions) readRaw() error {
 }
 
 func (o *mapOptions) readFlag(r *rawFlag) error {
+	if r.name == "in" && o.addJobInput(r.value, o.parseWord) {
+		return nil
+	}
 	w := o.parseWord(r.value)
 	key, value, _ := strings.Cut(r.value, "=")
 	if r.name == "env" {
@@ -93,11 +103,11 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 
 // isUsed reports whether tasks differ in more than the command line.
 func (p *perInput) isUsed() bool {
-	return len(p.files)+len(p.results)+len(p.env)+len(p.dir)+len(p.stdin) > 0
+	return len(p.files)+len(p.results)+len(p.env)+len(p.dir)+len(p.stdin)+len(p.on) > 0
 }
 
 // passesInput reports whether tasks get their input without an argument: as a file with a name of its own, or
-// whole in variables or the directory. A file that keeps its path has to be named by the command.
+// whole in variables, the directory or the name of the worker. A file that keeps its path has to be named by the command.
 func (p *perInput) passesInput(width int) bool {
 	in, other := sampleInput(width, 1, 1), sampleInput(width, 2, 1)
 	sent := false
@@ -107,7 +117,7 @@ func (p *perInput) passesInput(width int) bool {
 		}
 		sent = sent || f.from.Fill(in, asIs) != f.from.Fill(other, asIs)
 	}
-	text := p.dir.Fill(in, asIs)
+	text := p.dir.Fill(in, asIs) + " " + p.on.Fill(in, asIs)
 	for _, v := range p.env {
 		text += " " + v.Fill(in, asIs)
 	}

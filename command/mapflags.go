@@ -31,7 +31,6 @@ type mapOptions struct {
 	joblog       string
 	resume       bool
 	resumeFailed bool
-	halt         halt
 
 	stdinFile string
 	raw       []rawFlag
@@ -83,11 +82,10 @@ func mapFlags(o *mapOptions, f *flagSet) {
 	f.str(&o.joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
 	f.boolean(&o.resume, "resume", "skip inputs that are in the -joblog")
 	f.boolean(&o.resumeFailed, "resume-failed", "skip only inputs whose task ended with 0 according to the -joblog. The command may be corrected in between: if the log shows the same inputs, their numbers count, and results get their places again")
-	f.add(funcValue(func(s string) (err error) { o.halt, err = parseHalt(s); return err }), "halt",
-		"start no more tasks after N failures, `now|soon,fail=N|N%`: now stops running tasks, soon lets them end. success=N and done=N count successful and ended tasks instead. N% is a share of all tasks, so all inputs are read first (default: never)")
+	o.paceFlags(f, "tasks")
 
 	f.group("Where (default: all workers)")
-	f.words(&o.target.On, "on", "on the workers `NAME,…`, by name or id (repeatable)")
+	f.words(&o.target.On, "on", "on the workers `NAME,…`, by name or id (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
 	f.str(&o.target.Where, "where", "on the workers that match `EXPR`, see: scagent help query")
 	o.chooseFlags(f)
 
@@ -107,6 +105,7 @@ func mapFlags(o *mapOptions, f *flagSet) {
 	f.add(&shareValue{&o.atOnce, &o.atOnceShare}, "j", "limit the tasks that run at once, on all workers together, to `N|N%`, a number or a share of the slots that these workers have at the start. From 100% on there is no limit")
 	o.howFlags(f)
 	o.detachFlag(f)
+	o.startFlags(f)
 
 	o.common.define(f)
 	o.local.define(f)
@@ -116,7 +115,7 @@ func mapFlags(o *mapOptions, f *flagSet) {
 }
 
 // followingFlags are flags of map for a command that follows its run.
-var followingFlags = []string{"k", "lb", "json-stream", "joblog", "resume", "resume-failed", "halt", "dry-run"}
+var followingFlags = []string{"k", "lb", "json-stream", "joblog", "resume", "resume-failed", "dry-run"}
 
 // check separates the command from its inputs, and rejects contradictions.
 func (o *mapOptions) check(operands []string) (err error) {
@@ -133,7 +132,7 @@ func (o *mapOptions) check(operands []string) (err error) {
 	if o.header && o.colsep == nil {
 		o.colsep = tabs
 	}
-	if err := cmp.Or(o.checkTask(), o.checkInputs()); err != nil {
+	if err := cmp.Or(o.checkTask(), o.checkStart(), o.checkInputs()); err != nil {
 		return err
 	}
 	if o.colsep == nil { // else open does it
@@ -186,6 +185,8 @@ func (o *mapOptions) checkInputs() error {
 		return errors.New("-lb and -json exclude each other")
 	case o.detach && len(o.flags.given(followingFlags...)) > 0:
 		return fmt.Errorf("-detach and %s exclude each other: the command prints only the id of the run", o.flags.given(followingFlags...)[0])
+	case o.key != "" && !o.detach:
+		return errors.New("-key needs -detach, because a run that this command follows ends with it")
 	case o.dryRun && (o.json || o.jsonStream):
 		return errors.New("-dry-run and -json exclude each other")
 	}
@@ -241,6 +242,13 @@ func (o *mapOptions) keepsOutput() bool { return o.json && !o.jsonStream }
 func (o *mapOptions) batch() api.BatchRequest {
 	r := api.BatchRequest{Target: o.target, Limit: o.limit(), Kept: o.keepsOutput()}
 	o.setOptions(&r.Options)
+	o.setStart(&r.Options)
+	if o.pause > 0 {
+		r.Options.AtOnce = o.atOnce
+	}
+	if o.detach { // otherwise this command halts the run
+		r.Options.Halt = o.haltText
+	}
 	return r
 }
 

@@ -246,7 +246,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 
 // haltIfReached stops the tasks when the condition of -halt has become true: all of them, or those that have not started.
 func (m *mapper) haltIfReached() {
-	if m.halted || !m.o.halt.isReached(m.tally.bad, m.ended) {
+	if m.halted || m.o.halt.Reached(m.tally.bad, m.ended, m.o.table.total) == "" {
 		return
 	}
 	m.halted = true
@@ -256,7 +256,7 @@ func (m *mapper) haltIfReached() {
 		defer cancel()
 		run := m.batch.Submitted().Run
 		var err error
-		if m.o.halt.now {
+		if m.o.halt.Now {
 			_, err = m.client.Cancel(ctx, run, tasks.StopCancel)
 		} else {
 			_, err = m.client.Drop(ctx, run)
@@ -305,7 +305,7 @@ func (m *mapper) close(broken error) (int, error) {
 		m.out.note("%s", m.stopped())
 	}
 	if m.halted {
-		m.out.note("%s", m.o.halt.explanation(m.tally.bad, m.ended))
+		m.out.note("%s", m.o.halt.Reached(m.tally.bad, m.ended, m.o.table.total))
 	}
 	m.out.flush() // standard error; a failure cannot be reported anywhere
 	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
@@ -315,7 +315,7 @@ func (m *mapper) close(broken error) (int, error) {
 		return 0, err
 	case len(m.openJobs) > 0 && !m.halted && m.tally.cancelled == 0:
 		return 0, errors.New("the agent hung up; the running tasks are cancelled")
-	case m.halted && m.o.halt.what == "success":
+	case m.halted && m.o.halt.What == "success":
 		return exitOK, nil
 	}
 	return m.tally.exitStatus(), nil

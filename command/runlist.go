@@ -116,7 +116,7 @@ func (t table) shortenTo(characters int, least map[int]int) {
 
 // details returns what a task waits for, or how it failed.
 func details(k *api.TaskStatus) string {
-	text := k.Waits
+	text := cmp.Or(k.Waits, whyCancelled(k))
 	if k.State.Final() && exitStatus(k) != exitOK && !cancelled(k) { // else the state says it
 		text = causeAndLine(k)
 	}

@@ -161,6 +161,9 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 		b.add("Notice", r.Tasks[i].Worker+": "+r.Tasks[i].Notice)
 	}
 	b.add("Waits", r.Waits)
+	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return whyCancelled(&k) != "" }); i >= 0 {
+		b.add("Cancelled", whyCancelled(&r.Tasks[i]))
+	}
 	b.add("Queued", timeText(r.QueuedAt))
 	b.add("Started", timeText(r.StartedAt))
 	b.add("Finished", timeText(r.FinishedAt))

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -21,6 +22,10 @@ func runSubmit(e *Env, o *submitOptions, _ []string) (int, error) {
 		if o.dryRun {
 			return exitOK, dryRun(ctx, e, o, s.client, req)
 		}
+		t, options := &req.Task.Task, &req.Options
+		t.JobInputs = append(t.JobInputs, o.jobInputsOf(nil)...)
+		o.setStart(options)
+		options.AtOnce, options.AtOncePercent, options.Halt = cmp.Or(o.atOnce, options.AtOnce), cmp.Or(o.atOnceShare, options.AtOncePercent), cmp.Or(o.haltText, options.Halt)
 		return s.sendRequest(ctx, o, req)
 	})
 }
@@ -42,8 +47,8 @@ func withSender(e *Env, o *submitOptions, p *packer, send func(context.Context, 
 	if o.target.Several() || o.atOnceShare > 0 {
 		l.settle = settleTime // half a list of members would miss workers and their slots
 	}
-	if o.detach {
-		l.refuse = errors.New("-detach needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
+	if lasting := o.flags.given(lastingFlags...); len(lasting) > 0 && (o.detach || lasting[0] != "-detach" || len(lasting) > 1) {
+		l.refuse = errors.New(lasting[0] + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
 	}
 	return interruptibly(e, func(ctx context.Context, stop *interrupter) (int, error) {
 		c, leave, err := connectOrStart(ctx, e, &o.common, &l)
@@ -52,6 +57,9 @@ func withSender(e *Env, o *submitOptions, p *packer, send func(context.Context, 
 		}
 		defer leave()
 		c.Notify()
+		if err := o.findJobs(ctx, c); err != nil {
+			return 0, err
+		}
 		defer p.dropUploads(c)
 		if !o.dryRun {
 			if err := p.sendUploads(ctx, c); err != nil {
@@ -92,6 +100,7 @@ func (s *sender) sendRequest(ctx context.Context, o *submitOptions, req *api.Sub
 	for _, w := range run.Missing { // they would be targets if they had not failed or left
 		s.env.informOf(w.Text)
 	}
+	s.env.noteDuplicate(&run)
 	if o.detach {
 		return exitOK, printSubmitted(s.env, o, &run)
 	}
@@ -135,6 +144,13 @@ func (s *sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequ
 			said = true
 			s.env.informOf("waiting: " + err.Error())
 		}
+	}
+}
+
+// noteDuplicate says if an earlier job stands for the one that was submitted.
+func (e *Env) noteDuplicate(s *api.Submitted) {
+	if s.Duplicate {
+		e.inform("nothing was submitted: %s has the same -key", s.Run.Short())
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/tasks"
@@ -44,8 +45,12 @@ type submitOptions struct {
 	stdin   bool
 	dir     string
 
-	atOnce      int // tasks of map that may run at the same time; 0: no limit
-	atOnceShare int // the same in percent of the slots; 0: not given
+	startOptions
+	halt        tasks.Halt
+	haltText    string
+	pause       time.Duration
+	atOnce      int // tasks that may run at the same time; 0: no limit
+	atOnceShare int // the same in percent of the slots for map, and of the workers for submit; 0: not given
 
 	detach     bool
 	jsonStream bool
@@ -101,11 +106,18 @@ func submitFlags(o *submitOptions, f *flagSet) {
 
 	f.group("With")
 	o.withFlags(f, "for several targets into a directory for each worker")
+	var inputs []string // they may name jobs of a later -after
+	f.fs.Lookup("in").Value = funcValue(func(s string) error { inputs = append(inputs, s); return nil })
 	f.boolean(&o.stdin, "stdin", "send standard input, also while the task runs")
 
 	f.group("How")
 	o.howFlags(f)
 	o.detachFlag(f)
+
+	f.group("Host by host, with several targets")
+	f.add(&shareValue{&o.atOnce, &o.atOnceShare}, "j", "run on at most `N|N%` of the hosts at once, in the order of their names or of -on")
+	o.paceFlags(f, "hosts")
+	o.startFlags(f)
 
 	f.group("Output")
 	f.boolean(&o.jsonStream, "json-stream", "print a line of JSON for each event")
@@ -125,7 +137,15 @@ func submitFlags(o *submitOptions, f *flagSet) {
 			return fmt.Errorf("-n is %d; want at least 1", o.target.N)
 		}
 		o.operands = operands
-		return cmp.Or(o.checkKind(), o.checkRest())
+		for _, in := range inputs {
+			if o.addJobInput(in, func(s string) word { return word{{Text: s}} }) {
+				continue
+			}
+			if err := o.addInput(in); err != nil {
+				return fmt.Errorf("-in is %q; %w", shorten(in, 80), err)
+			}
+		}
+		return cmp.Or(o.checkKind(), o.checkStart(), o.checkRest())
 	}
 }
 
@@ -157,6 +177,7 @@ func (o *submitOptions) withFlags(f *flagSet, each string) {
 // howFlags defines the flags for retries, limits and priority.
 func (o *submitOptions) howFlags(f *flagSet) {
 	f.duration(&o.options.Timeout, "timeout", "stop an attempt after `DURATION` (default: no limit)")
+	f.duration(&o.options.Grace, "grace", "give a task that is stopped `DURATION` between SIGTERM and SIGKILL (default: 5s)")
 	f.integer(&o.options.Attempts, "attempts", "start the task at most `N` times if workers are lost; with 1, a lost task is not started again")
 	f.integer(&o.options.Retry, "retry", "run a failed task again, up to `N` times")
 	f.duration(&o.options.RetryWait, "retry-wait", "wait `DURATION` before the first retry, twice as long before the next, and so on")

@@ -123,6 +123,8 @@ func (o *submitOptions) setOptions(s *api.OptionsSpec) {
 		"slots":        func() { s.Slots = &given.Slots },
 		"wait-workers": func() { s.WaitWorkersSeconds = seconds(given.WaitWorkers) },
 		"give-up":      func() { s.GiveUpSeconds = seconds(given.GiveUp) },
+		"grace":        func() { s.GraceSeconds = seconds(given.Grace) },
+		"pause":        func() { s.PauseSeconds = o.pause.Seconds() },
 		"expect":       func() { s.Expect, s.ExpectAll = given.Expect, given.ExpectAll },
 	} {
 		if o.flags.isSet(name) {

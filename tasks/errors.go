@@ -23,7 +23,9 @@ var (
 	ErrFull       error = rejection("too many tasks are queued")
 	ErrSealed     error = rejection("the batch is sealed and accepts no more tasks")
 	ErrDraining   error = rejection("draining: no new tasks are accepted")
-	ErrUnknown          = errors.New("no such task")
+	// ErrDuplicate: a job with the same Options.Key stands for this one. It is returned with the error.
+	ErrDuplicate error = rejection("a job with this key was submitted before")
+	ErrUnknown         = errors.New("no such task")
 	// ErrNotKept: the task could not be written to disk.
 	ErrNotKept error = rejection("the task could not be written to disk, and was not accepted")
 )

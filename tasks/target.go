@@ -104,6 +104,15 @@ type Options struct {
 	// Unmatched accepts a submission while no worker matches, unless it names or expects workers. The run waits, and
 	// fails if none has matched after WaitWorkers.
 	Unmatched bool
+	// Start delays the job, or repeats it. Default: nil, it starts at once.
+	Start *Start `codec:",omitempty"`
+	// Pace limits how many tasks of the run go on at once. Default: nil, as many as workers have room for.
+	Pace *Pace `codec:",omitempty"`
+	// Key makes the job unique. While a job with the same key waits or runs, and after its success until it is removed,
+	// a submission returns that job and ErrDuplicate. Default: none.
+	Key string `codec:",omitempty"`
+	// Grace is the time between SIGTERM and SIGKILL when a process is stopped. The worker may cap it. 0: that of the worker, 5s.
+	Grace time.Duration `codec:",omitempty"`
 	// From is the id of the node that has handed the job to the keepers. Agents set it.
 	From string `codec:",omitempty"`
 }
@@ -146,6 +155,14 @@ func (o Options) Validate() error {
 		return fmt.Errorf("%w: expect is %d; want 0 or more", ErrBadOptions, o.Expect)
 	case o.RetryWait < 0 || o.RetryWait > 24*time.Hour:
 		return fmt.Errorf("%w: retry-wait is %v; want 0 to 24h", ErrBadOptions, o.RetryWait)
+	case o.Grace < 0:
+		return fmt.Errorf("%w: grace is %v; want 0 or more", ErrBadOptions, o.Grace)
+	case len(o.Key) > MaxLineBytes:
+		return fmt.Errorf("%w: key has %d bytes; want at most %d", ErrBadOptions, len(o.Key), MaxLineBytes)
+	case o.Pace != nil && (o.Pace.Limit < 0 || o.Pace.Share < 0 || o.Pace.Pause < 0):
+		return fmt.Errorf("%w: the limit of tasks or their pause is below 0", ErrBadOptions)
+	case o.Ephemeral && (o.Start != nil || o.Key != ""):
+		return fmt.Errorf("%w: an ephemeral task starts at once, and has no key; leave out ephemeral", ErrBadOptions)
 	case o.Priority < -1<<15 || o.Priority >= 1<<15:
 		return fmt.Errorf("%w: priority is %d; want -32768 to 32767", ErrBadOptions, o.Priority)
 	}

@@ -67,6 +67,10 @@ type Task struct {
 	Inputs      []Input  `json:"-"`                 // files for the work directory
 	Tree        *Content `json:"-"`                 // directories that are put there before Inputs, see package tree
 	Outputs     []string `json:"outputs,omitempty"` // patterns of files to return, from the work directory or else from Dir
+	// JobInputs are files of earlier jobs. The master adds them to Inputs when those jobs have ended.
+	JobInputs []JobInput `json:"job_inputs,omitempty"`
+	// Grace is Options.Grace. Agents set it.
+	Grace time.Duration `json:"-"`
 	// PackOutputs returns the files as a tree: one output whose mode is TreeMode, and large
 	// files beside it. A tree holds any number of files and keeps their metadata. Workers of
 	// older versions ignore PackOutputs and send each file.
@@ -105,6 +109,8 @@ type Origin struct {
 	// Places has the paths that files of the task get on the submitter's host, by their path in the work directory.
 	// The path "" stands for all others. Without a place, a file keeps its path.
 	Places map[string]string `json:"places,omitempty"`
+	// On is the name or id of the only worker that may run this task of a batch.
+	On string `json:"on,omitempty"`
 	// Outputs are the patterns of the task. Only results have them here.
 	Outputs []string `json:"outputs,omitempty"`
 }

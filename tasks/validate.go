@@ -26,6 +26,11 @@ func (t *Task) Validate() error {
 	if t.InputText != Line(t.InputText) {
 		return bad("input_text is %.80q; want one line of at most %d bytes", t.InputText, MaxLineBytes)
 	}
+	for _, in := range t.JobInputs {
+		if err := CheckPath(in.Pattern); err != nil {
+			return bad("job_inputs: %v", err)
+		}
+	}
 	if t.By != Line(t.By) {
 		return bad("the submitting user is %.80q; want one line of at most %d bytes", t.By, MaxLineBytes)
 	}
@@ -71,6 +76,7 @@ func (t *Task) checkFields() error {
 		{len(t.Pre) > 0, "git", false, "pre"},
 		{len(t.Post) > 0, "git", false, "post"},
 		{t.NoSubmodules, "git", false, "no_submodules"},
+		{len(t.JobInputs) > 0, "command, file, git", false, "job_inputs"},
 		{t.Source != "", "js", true, "source"},
 	} {
 		switch {

@@ -49,7 +49,11 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	}
 	first := Submitted{Run: b.ID(), From: options.From, Several: true, Tasks: []SubmittedTask{}, TakesInputText: true}
 	if f == nil {
-		return answer(w, first, handOver(b, in.add(r.Context(), b)))
+		err := handOver(b, in.add(r.Context(), b))
+		if same := (*master.DuplicateError)(nil); errors.As(err, &same) {
+			first, err = accepted(same.Run, err)
+		}
+		return answer(w, first, err)
 	}
 	defer f.Close()
 	if r.Header.Get(NoticesHeader) != "" {

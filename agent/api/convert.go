@@ -75,7 +75,12 @@ func (o *OptionsSpec) options(ctx context.Context) (tasks.Options, error) {
 	if o.Keep != "" && o.Keep != KeepHere {
 		return opt, fmt.Errorf("%w: options.keep is %.40q; want %s, or nothing", tasks.ErrBadOptions, o.Keep, KeepHere)
 	}
-	return o.change(opt)
+	var startErr, paceErr error
+	opt.Key = o.Key
+	opt.Start, startErr = o.start()
+	opt.Pace, paceErr = o.pace()
+	opt, err := o.change(opt)
+	return opt, cmp.Or(startErr, paceErr, err)
 }
 
 // change returns opt with the options that are set in o.
@@ -91,6 +96,7 @@ func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
 		{"timeout_seconds", &o.TimeoutSeconds, &opt.Timeout},
 		{"retry_wait_seconds", o.RetryWaitSeconds, &opt.RetryWait},
 		{"give_up_seconds", o.GiveUpSeconds, &opt.GiveUp},
+		{"grace_seconds", o.GraceSeconds, &opt.Grace},
 		{"wait_workers_seconds", o.WaitWorkersSeconds, &opt.WaitWorkers},
 	} {
 		if d.seconds == nil || d.to == &opt.Timeout && *d.seconds == 0 {
@@ -103,6 +109,9 @@ func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
 	}
 	if o.GiveUpSeconds != nil {
 		opt.GiveUp = max(opt.GiveUp, 1) // 0 would mean the default
+	}
+	if o.GraceSeconds != nil {
+		opt.Grace = max(opt.Grace, 1)
 	}
 	return opt, nil
 }

@@ -34,7 +34,10 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if !follow && !dry && !s.Options.Ephemeral && s.Task.StdinStream == "" {
+	if (!follow || options.Key != "") && !dry && !s.Options.Ephemeral && s.Task.StdinStream == "" { // a key holds for the whole pool
+		if s.Options.Start != nil {
+			options.Zone = s.Options.Start.Zone
+		}
 		forwarded, err := h.o.Owners().submitToPool(w, r, options.Keep, jsonBody(submitBody{bodyOf(&s.Task), s.Target, options}))
 		if forwarded {
 			return err
@@ -52,6 +55,7 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 		return h.dryRun(w, r, s)
 	case follow:
 		run, f, err := h.b.SubmitFollowed(r.Context(), s)
+		first, err := accepted(run, err)
 		if err != nil {
 			return err
 		}
@@ -59,7 +63,7 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 		if r.Header.Get(NoticesHeader) != "" {
 			f.Notify()
 		}
-		newEventStream(w, f, noBeat).run(r, submitted(run), false)
+		newEventStream(w, f, noBeat).run(r, first, false)
 		return nil
 	}
 	return h.submitDetached(w, r, s)
@@ -67,11 +71,18 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 
 // submitDetached submits tasks that do not depend on the client.
 func (h *handler) submitDetached(w http.ResponseWriter, r *http.Request, s tasks.Submission) error {
-	run, err := h.b.Submit(r.Context(), s)
-	if err != nil {
-		return err
+	first, err := accepted(h.b.Submit(r.Context(), s))
+	return answer(w, first, err)
+}
+
+// accepted returns the answer to a submission. A job with the same key is no error.
+func accepted(run *master.Run, err error) (s Submitted, _ error) {
+	if run == nil {
+		return s, err
 	}
-	return answer(w, submitted(run), nil)
+	s = submitted(run)
+	s.Duplicate = errors.Is(err, tasks.ErrDuplicate)
+	return s, nil
 }
 
 func submitted(run *master.Run) Submitted {

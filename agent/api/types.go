@@ -119,7 +119,22 @@ type OptionsSpec struct {
 	ExpectAll          bool     `json:"expect_all,omitempty"`
 	Ephemeral          bool     `json:"ephemeral,omitempty"`
 	Name               string   `json:"name,omitempty"` // name of the run in lists
-	Keep               string   `json:"keep,omitempty"` // KeepHere, or empty: a detached job goes to the keepers if there are any
+
+	After    []tasks.ID `json:"after,omitempty"` // this and the next fields are those of tasks.Start
+	AfterAny []tasks.ID `json:"after_any,omitempty"`
+	FilesOf  []tasks.ID `json:"files_of,omitempty"`
+	At       string     `json:"at,omitempty"` // 22:00, 2026-12-24T06:00, +2h, or RFC 3339
+	Every    string     `json:"every,omitempty"`
+	Zone     string     `json:"zone,omitempty"`
+
+	AtOnce        int     `json:"at_once,omitempty"` // this and the next fields are those of tasks.Pace
+	AtOncePercent int     `json:"at_once_percent,omitempty"`
+	PauseSeconds  float64 `json:"pause_seconds,omitempty"`
+	Halt          string  `json:"halt,omitempty"` // see tasks.ParseHalt
+
+	Key          string   `json:"key,omitempty"`
+	GraceSeconds *float64 `json:"grace_seconds,omitempty"`
+	Keep         string   `json:"keep,omitempty"` // KeepHere, or empty: a detached job goes to the keepers if there are any
 }
 
 // RetryRequest is the optional body of POST /v1/tasks/{id}/retry. The options that are set replace those of the run.
@@ -136,6 +151,8 @@ type Submitted struct {
 	Tasks   []SubmittedTask `json:"tasks"`
 	// Missing lists workers that would match the target, but have failed or left lately.
 	Missing []MissingWorker `json:"missing,omitempty"`
+	// Duplicate says that nothing was submitted: this is an earlier job with the same key.
+	Duplicate bool `json:"duplicate,omitempty"`
 	// From is the id of the node that has handed the job to the keepers. It is empty for other jobs.
 	From string `json:"from,omitempty"`
 	// TakesInputText says that the tasks of a batch may have input_text, which older agents reject.

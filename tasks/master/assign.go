@@ -72,6 +72,11 @@ func (t *task) sendOffer() {
 		t.Step = schedule.Assigned
 		return
 	}
+	spec, err := t.offeredSpec()
+	if err != nil {
+		t.failUnscheduled(tasks.BadInput, err.Error())
+		return
+	}
 	t.Step = schedule.Offered
 	if !opt.AtMostOnce() {
 		t.starts++ // from here on it may start
@@ -84,7 +89,7 @@ func (t *task) sendOffer() {
 	t.addHistory(history.Offered)
 	w.link.SendOffer(&wire.Offer{
 		Key: t.key(), Run: t.run.id, Index: t.index, Slots: uint32(opt.Slots), Priority: int16(opt.Priority),
-		Timeout: t.run.timeout(), AtMostOnce: opt.AtMostOnce(), Durable: t.resumes(), Spec: t.Spec,
+		Timeout: t.run.timeout(), AtMostOnce: opt.AtMostOnce(), Durable: t.resumes(), Spec: spec,
 	})
 }
 

@@ -54,7 +54,7 @@ func (t *task) overdue(w *worker) bool { return t.waited(w) >= t.maxWait(w) }
 // waited returns how long t has waited for w, which is away.
 func (t *task) waited(w *worker) time.Duration {
 	since := w.awaySince()
-	if at := t.queuedAt.Time(); at.After(since) {
+	if at := t.waitingSince(); at.After(since) {
 		since = at
 	}
 	return time.Since(since)

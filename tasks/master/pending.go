@@ -1,80 +1,260 @@
 package master
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/calendar"
 	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// A run is pending if it was accepted before its workers were known. It has one task until then, which is in no
-// queue. That task becomes the task of the first worker, and the other workers get new ones.
+// A run is pending while it waits for other jobs (after.go), for its time, or for the workers that its target selects.
+// Its tasks are in no queue until then (pace.go), and a goroutine does the waiting. A pending run for several workers
+// has one task. That becomes the task of the first worker, and the other workers get new ones.
+//
+// A schedule is a run that stays pending, see every.go.
 
-// beginPendingLocked lets a goroutine start the pending run r, which was submitted as s.
-func (r *Run) beginPendingLocked(s tasks.Submission) {
-	m, first := r.m, r.tasks[0]
+const (
+	// clockInterval is how often a run that waits for a time reads the clock, which may have been set.
+	clockInterval = time.Minute
+	// settleTime is how long the list of workers may still be incomplete after a start.
+	settleTime = 5 * time.Second
+)
+
+// startRecord is the progress of a run that is or was pending. It is a part of its runRecord.
+type startRecord struct {
+	Pending  bool
+	Released schedule.Stamp // when it ceased to be pending
+	Met      []tasks.ID     // the jobs for which it no longer waits
+	Files    []jobFiles     // held until the run has ended
+
+	// Only schedules have the fields below.
+	Last       schedule.Stamp // the last time that was run or left out
+	LastRun    tasks.ID
+	LastResult string // empty until that run has ended
+	LeftOut    int
+}
+
+// start is the state of a run that is or was pending. Master.mu guards it.
+type start struct {
+	startRecord
+	sub  tasks.Submission // of a batch: its target and options
+	spec []byte           // of sub
+	why  func() string    // what it waits for; nil: for workers
+	end  context.CancelFunc
+}
+
+// pending reports whether the tasks of r must not be queued yet.
+func (r *Run) pending() bool { return r.extra != nil && r.extra.start != nil && r.extra.start.Pending }
+
+// startRecord returns the part of the record of r, or nil.
+func (r *Run) startRecord() *startRecord {
+	if r.extra == nil || r.extra.start == nil {
+		return nil
+	}
+	return &r.extra.start.startRecord
+}
+
+// setStartLocked gives a new or restored run its state. rec may be nil.
+func (r *Run) setStartLocked(rec *startRecord, s *tasks.Submission, spec []byte) {
+	if rec != nil {
+		r.allocExtra().start = &start{startRecord: *rec, sub: *s, spec: spec, end: func() {}}
+		eachJobFile(rec.Files, r.m.cfg.Hold)
+	}
+}
+
+// endStartLocked ends the waiting of a run that has ended, and releases the files of other jobs.
+func (r *Run) endStartLocked() {
+	if r.startRecord() != nil && r.sealed && r.ended == r.count {
+		st := r.extra.start
+		st.end()
+		eachJobFile(st.Files, r.m.cfg.Release)
+		st.Files = nil
+	}
+}
+
+// saveStartLocked writes the record of r. Attempts are written later, and so after it.
+func (r *Run) saveStartLocked() {
+	switch {
+	case !r.durable || r.stopped():
+	case r.batch != nil:
+		r.m.cfg.Journal.Write(func(error) {}, r.batch.runRecord())
+	default:
+		r.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindRun, ID: r.id, Value: r.encodeSubmission(&r.extra.start.sub, r.extra.start.spec)})
+	}
+}
+
+// beginLocked queues the tasks of a new or restored run that may start, or starts the goroutine of a pending one.
+func (r *Run) beginLocked() {
+	if !r.pending() {
+		r.advanceLocked()
+		return
+	}
+	m := r.m
 	ctx, cancel := context.WithCancel(m.ctx)
-	r.allocExtra().endPending, first.backingOff = cancel, true
+	r.extra.start.end = cancel
 	m.wg.Go(func() {
 		defer cancel()
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		defer m.schedule()
-		sel, err := r.awaitWorkersLocked(ctx, &s)
-		if m.closed || ctx.Err() != nil { // the next start continues, or the run was cancelled
-			return
+		r.endStartLocked() // it may have been cancelled while it was accepted
+		workers, err := r.awaitStartLocked(ctx)
+		switch {
+		case m.closed || ctx.Err() != nil || r.stopped(): // the next start continues, or the run was cancelled
+		case errors.Is(err, tasks.ErrNoMatch) || errors.Is(err, tasks.ErrBadTarget):
+			r.tasks[0].failUnscheduled(tasks.NeverReached, err.Error())
+		case err != nil:
+			r.extra.cancelText = tasks.NotStartedPrefix + err.Error()
+			r.cancelLocked(tasks.StopCancel)
+		default:
+			r.releaseLocked(workers)
 		}
-		r.extra.endPending, first.backingOff = nil, false
-		if err != nil {
-			first.failUnscheduled(tasks.NeverReached, err.Error())
-			return
-		}
-		r.bindLocked(&s, sel.bound)
 	})
 }
 
-// pending reports whether the tasks of r are not known yet.
-func (r *Run) pending() bool { return r.extra != nil && r.extra.endPending != nil }
-
-// awaitWorkersLocked resolves the target of a pending run. Hosts often start together, so it looks again a moment after
-// the first match. It releases the lock while it waits.
-func (r *Run) awaitWorkersLocked(ctx context.Context, s *tasks.Submission) (selection, error) {
-	m, class := r.m, r.tasks[0].Class
-	m.sched.Enter(class) // the task may be cancelled meanwhile
-	defer m.sched.Leave(class)
-	now := *s
-	now.Options.Unmatched, now.WaitAtMost = false, max(m.cfg.Grace, s.Options.WaitWorkers-time.Since(r.id.Time()))
-	_, err := m.waitForWorkersLocked(ctx, &now, class)
-	if err == nil {
-		err = m.waitLocked(ctx, &bell{}, m.cfg.DocumentWait)
+// stopped reports whether all tasks of r are to be stopped. They may not have ended yet.
+func (r *Run) stopped() bool {
+	if r.batch != nil {
+		return r.batch.stored != nil && r.batch.stored.stopped
 	}
-	if err != nil {
-		return selection{}, err
-	}
-	return m.waitForWorkersLocked(ctx, &now, class)
+	return !slices.ContainsFunc(r.tasks, func(t *task) bool { return t.Stop == 0 })
 }
 
-// bindLocked gives a pending run a task for each worker, and queues them.
-func (r *Run) bindLocked(s *tasks.Submission, workers []*schedule.Worker) {
-	m, first := r.m, r.tasks[0]
-	first.Bound = workers[0]
-	for _, w := range workers[1:] {
+// awaitStartLocked returns when r may start, with the workers of a target that binds tasks. It releases the lock while it
+// waits.
+func (r *Run) awaitStartLocked(ctx context.Context) ([]*schedule.Worker, error) {
+	st := r.extra.start
+	if when := r.Options.Start; when != nil {
+		if err := r.awaitJobsLocked(ctx, when); err != nil {
+			return nil, err
+		}
+		if when.Every != "" {
+			return nil, r.repeatLocked(ctx, when)
+		}
+		zone, _ := calendar.Zone(when.Zone) // it was checked
+		st.why = func() string { return "it starts at " + calendar.Format(when.At.In(cmp.Or(zone, time.UTC))) }
+		if err := r.m.sleepUntilLocked(ctx, when.At); err != nil {
+			return nil, err
+		}
+	}
+	st.why = nil
+	if r.batch != nil || !bindsTasks(st.sub.Target) {
+		return nil, ctx.Err()
+	}
+	return r.awaitWorkersLocked(ctx)
+}
+
+// bindsTasks reports whether each task of a target is for a certain worker.
+func bindsTasks(t tasks.Target) bool { return !t.One() && t.N == 0 }
+
+// sleepUntilLocked returns when the wall clock shows a time. It releases the lock meanwhile.
+func (m *Master) sleepUntilLocked(ctx context.Context, at time.Time) error {
+	for left := at.Sub(m.cfg.Now()); left > 0; left = at.Sub(m.cfg.Now()) {
+		if err := m.waitLocked(ctx, &bell{}, min(left, clockInterval)); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// awaitWorkersLocked resolves the target of a pending run. Hosts often start together, so it looks again a moment
+// after a match that it had to wait for. It releases the lock while it waits.
+func (r *Run) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, error) {
+	m, class, s, began := r.m, r.tasks[0].Class, r.extra.start.sub, time.Now()
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	m.sched.Enter(class) // the task may be cancelled meanwhile
+	defer m.sched.Leave(class)
+	s.Options.Unmatched, s.WaitAtMost = false, 0
+	if s.Options.Start == nil { // it has waited since its submission
+		s.WaitAtMost = max(m.cfg.Grace, s.Options.WaitWorkers-time.Since(r.id.Time()))
+	}
+	sel, err := m.waitForWorkersLocked(ctx, &s, class)
+	if err == nil && (s.Options.Start == nil || time.Since(began) > m.cfg.DocumentWait || time.Since(m.resumedAt) < settleTime) {
+		m.waitLocked(ctx, &bell{}, m.cfg.DocumentWait) // the caller checks ctx
+		sel, err = m.waitForWorkersLocked(ctx, &s, class)
+	}
+	return sel.bound, err
+}
+
+// releaseLocked ends the pending of r. If there are workers, each gets a task.
+func (r *Run) releaseLocked(workers []*schedule.Worker) {
+	m, st := r.m, r.extra.start
+	for i, w := range workers {
+		if i == 0 {
+			r.tasks[0].Bound = w
+			ownerOf(w).refs++ // see task.start
+			continue
+		}
 		t := &task{index: r.count}
 		t.ID, t.Bound = m.ids.Next(), w
 		r.tasks = append(r.tasks, t)
-		r.addTaskLocked(first.Class, t, &s.Task, first.Spec)
+		r.addTaskLocked(r.tasks[0].Class, t, &st.sub.Task, st.spec)
 		m.cfg.History.Add(t.submittedEvent())
+		t.start()
 		for f := range r.followers {
 			if f.all {
 				f.watchLocked(t)
 			}
 		}
+		m.addRun(r)
 	}
-	m.addRun(r)
-	if r.durable { // the attempts are written later, and so after this record
-		m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindRun, ID: r.id, Value: r.encodeSubmission(s, first.Spec, false)})
+	st.Pending, st.Released = false, schedule.StampOf(time.Now())
+	r.saveStartLocked()
+	r.advanceLocked()
+}
+
+// pendingReason returns what a task of a pending run waits for.
+func (t *task) pendingReason() string {
+	if why := t.run.extra.start.why; why != nil {
+		return why()
 	}
-	m.queueRunLocked(r, workers)
+	if t.Class.Matched() {
+		return "its workers are being selected"
+	}
+	return t.run.m.sched.Explain(t.Class)
+}
+
+// waitingSince returns since when t waits for a worker.
+func (t *task) waitingSince() time.Time {
+	if rec := t.run.startRecord(); rec != nil {
+		return max(t.queuedAt, rec.Released).Time()
+	}
+	return t.queuedAt.Time()
+}
+
+// prepareStart checks and completes the Start of options. t is the task, or nil for a batch.
+func (m *Master) prepareStart(ctx context.Context, o *tasks.Options, t *tasks.Task) error {
+	if o.Start == nil {
+		return checkJobInputs(nil, t)
+	}
+	when := *o.Start
+	o.Start, o.Unmatched = &when, true
+	if t != nil {
+		when.Files = nil
+		for _, in := range t.JobInputs {
+			when.Files = append(when.Files, in.Job)
+		}
+	}
+	zone, err := calendar.Zone(when.Zone)
+	if err == nil && when.Every != "" {
+		when.Zone = zone.String()
+		if _, err = calendar.Parse(when.Every, time.Now().In(zone)); err != nil {
+			err = fmt.Errorf("every is %.80q; %w", when.Every, err)
+		} else if len(when.Files) > 0 {
+			err = errors.New("a schedule cannot take files of other jobs; send them with it")
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", tasks.ErrBadOptions, err)
+	}
+	return m.checkJobs(ctx, &when)
 }

@@ -53,7 +53,7 @@ type runRecord struct {
 	QueuedAt schedule.Stamp
 	Tasks    []taskRecord
 
-	Pending bool `codec:",omitempty"` // see pending.go
+	Start *startRecord `codec:",omitempty"` // nil: the run was never pending
 	// Stored: the tasks of the run are in blocks, and the fields Spec, Needs and Tasks are empty.
 	Stored bool `codec:",omitempty"`
 	Limit  int  `codec:",omitempty"` // see Batch.Limit
@@ -216,8 +216,8 @@ func decodeRecord(b []byte, v any) error {
 }
 
 // encodeSubmission returns the runRecord of r, which was submitted as s.
-func (r *Run) encodeSubmission(s *tasks.Submission, spec []byte, pending bool) []byte {
-	rec := runRecord{Pending: pending, Spec: spec, Target: s.Target, Options: s.Options, Needs: s.Needs, QueuedAt: r.tasks[0].queuedAt, Tasks: make([]taskRecord, len(r.tasks))}
+func (r *Run) encodeSubmission(s *tasks.Submission, spec []byte) []byte {
+	rec := runRecord{Start: r.startRecord(), Spec: spec, Target: s.Target, Options: s.Options, Needs: s.Needs, QueuedAt: r.tasks[0].queuedAt, Tasks: make([]taskRecord, len(r.tasks))}
 	for i, t := range r.tasks {
 		rec.Tasks[i].ID = t.ID
 		if t.bound() != nil {

@@ -38,7 +38,7 @@ func (m *Master) Repeat(id tasks.ID) (s tasks.Submission, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.Options.Expect, s.Options.ExpectAll = 0, false // these options were for the whole run
+	s.Options = forRepeat(s.Options)
 	if again[0].Worker == "" {
 		if s.Target.N > 1 || len(again) > 1 {
 			s.Target.N = len(again)
@@ -50,6 +50,17 @@ func (m *Master) Repeat(id tasks.ID) (s tasks.Submission, err error) {
 		s.Target.On = append(s.Target.On, t.Worker)
 	}
 	return s, nil
+}
+
+// forRepeat returns the options of a run without those that were for that run as a whole. The new run starts at once,
+// and takes the same files of other jobs.
+func forRepeat(o tasks.Options) tasks.Options {
+	before := o.Start
+	o.Expect, o.ExpectAll, o.Key, o.Start = 0, false, "", nil
+	if before != nil && len(before.Files) > 0 {
+		o.Start = &tasks.Start{AfterAny: before.Files, Files: before.Files}
+	}
+	return o
 }
 
 // tasksToRepeat returns the task whose id is in only. If there is none, it returns the tasks that ended
@@ -99,7 +110,9 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 		err = fmt.Errorf("%w: no task of run %s has ended without success yet", tasks.ErrBadOptions, id)
 	}
 	m.mu.Unlock()
-	return &Repetition{r.batch.common, r.batch.limit, func(yield func(uint32, tasks.Task) bool) {
+	common := r.batch.common
+	common.Options = forRepeat(common.Options)
+	return &Repetition{common, r.batch.limit, func(yield func(uint32, tasks.Task) bool) {
 		for id := range eachID(blocks) {
 			if only != nil && id != only.ID {
 				continue

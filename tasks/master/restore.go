@@ -143,6 +143,8 @@ func (rs *restore) restoreRun(id tasks.ID, b []byte) error {
 		}
 	}
 	m.ids.Past(id)
+	m.keys.set(rec.Options.Key, id)
+	m.noteCopyLocked(id, rec.Options.Start)
 	if rec.Stored {
 		return rs.restoreBatch(id, &rec, len(b))
 	}
@@ -169,6 +171,7 @@ func (rs *restore) restoreRun(id tasks.ID, b []byte) error {
 	m.sched.Enter(c) // keeps the class if all its tasks end here
 	defer m.sched.Leave(c)
 	r.Options = m.latest.shareOptions(&s.Options)
+	r.setStartLocked(rec.Start, &s, rec.Spec)
 	for i, t := range r.tasks {
 		t.Class = c
 		m.tasks[t.ID] = t
@@ -195,13 +198,10 @@ func (rs *restore) restoreRun(id tasks.ID, b []byte) error {
 		if w := rec.Tasks[i].Worker; w != "" {
 			t.Bound = &m.restoredWorkerLocked(w, rec.Tasks[i].Name).Worker
 		}
-		if rec.Pending {
-			r.beginPendingLocked(s)
-		} else {
-			rs.restoreTask(t)
-		}
+		rs.restoreTask(t)
 	}
 	m.addRun(r)
+	r.beginLocked()
 	return nil
 }
 
@@ -216,6 +216,8 @@ func (rs *restore) restoreTask(t *task) {
 	case sent && !a.Over:
 	case t.Stop != 0:
 		t.cancel(t.Stop)
+	case !sent && t.run.paced():
+		t.start()
 	default:
 		t.enqueue(false)
 	}
@@ -415,7 +417,7 @@ func (m *Master) Resume() {
 		return
 	}
 	until := time.Now().Add(m.cfg.Grace)
-	m.resumed = true
+	m.resumed, m.resumedAt = true, time.Now()
 	for _, l := range m.early {
 		if l.Err() == nil { // otherwise Down was called, or is about to be
 			m.upLocked(l)

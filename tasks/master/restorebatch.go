@@ -106,20 +106,14 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
 		return nil
 	}
 	m.addRun(b.Run)
+	b.setStartLocked(rec.Start, &b.common, nil)
 	for i, block := range s.item.blocks {
 		if !rs.blockOf(block.first).active {
 			continue
 		}
 		record, ended, err := m.readBlock(block.first)
 		if err == nil {
-			err = b.enterBlockLocked(i, record, ended, func(t *task) {
-				_, sent := rs.attempts[t.ID]
-				if _, stop := rs.stops[t.ID]; sent || stop {
-					rs.restoreTask(t)
-				} else {
-					b.start(t)
-				}
-			})
+			err = b.enterBlockLocked(i, record, ended, rs.restoreTask)
 		}
 		if err != nil {
 			return err
@@ -129,6 +123,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
 		b.stopWaitingLocked()
 	}
 	b.loadNext()
+	b.beginLocked()
 	return nil
 }
 

@@ -132,6 +132,7 @@ func (e *retainedItem) protection(delivered time.Duration) time.Duration {
 
 // retainIfEnded hands r to the retention if it is durable and has ended, unless the retention has it.
 func (r *Run) retainIfEnded() {
+	r.endStartLocked()
 	m, b := r.m, r.batch
 	if !r.durable || !r.sealed || r.ended < r.count || b != nil && b.stored.item.endedAt != 0 {
 		return
@@ -292,6 +293,7 @@ func (s *retention) remove(e *retainedItem) {
 	s.retainedTotal.add(e, -1)
 	delete(s.byID, e.id)
 	s.m.forgetItem(e)
+	s.m.keys.forget(e.id)
 	for i := range e.files {
 		s.cfg.Discard(&e.files[i].Content)
 	}

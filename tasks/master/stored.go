@@ -3,7 +3,9 @@ package master
 import (
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -169,7 +171,7 @@ func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
 func (b *Batch) runRecord() journal.Record {
 	return journal.Record{Kind: kindRun, ID: b.id, Value: encodeVersion(storedVersion, &runRecord{
 		Target: b.common.Target, Options: b.common.Options, QueuedAt: schedule.StampOf(b.id.Time()),
-		Stored: true, Limit: b.limit, Complete: b.sealed && !b.interrupted, Stopped: b.stored.stopped,
+		Start: b.startRecord(), Stored: true, Limit: b.limit, Complete: b.sealed && !b.interrupted, Stopped: b.stored.stopped,
 	})}
 }
 
@@ -199,8 +201,16 @@ func (b *Batch) addDetachedLocked(index int64, t *tasks.Task, spec []byte, needs
 }
 
 // Commit seals the batch. If it is detached, its tasks start as soon as all of them are on disk. After an error, none of
-// them is left.
+// them is left. The error is a *DuplicateError if its key belongs to another run.
 func (b *Batch) Commit() error {
+	_, err := b.m.withKey(b.m.ctx, b.Options.Key, func() (*Run, error) { return b.Run, b.commit() })
+	if errors.Is(err, tasks.ErrDuplicate) {
+		b.Cancel(tasks.StopCancel)
+	}
+	return err
+}
+
+func (b *Batch) commit() error {
 	m := b.m
 	err := b.syncInputs()
 	m.mu.Lock()
@@ -220,13 +230,14 @@ func (b *Batch) Commit() error {
 		b.counts.Queued += b.stored.waiting
 		m.waiting += b.stored.waiting
 		m.addRun(b.Run)
+		defer b.beginLocked()
 	}
 	b.sealLocked()
 	b.loadNext()
 	return nil
 }
 
-// maxSyncs is how many inputs of a batch are synced at once.
+// maxSyncs is how many contents are synced at once.
 const maxSyncs = 16
 
 // syncInputs has the disk store the contents of a batch that is not committed yet.
@@ -241,14 +252,19 @@ func (b *Batch) syncInputs() error {
 		}
 	}
 	b.m.mu.Unlock()
-	g, ctx := errgroup.WithContext(b.m.ctx)
+	return b.m.syncAll(slices.Collect(maps.Values(inputs)))
+}
+
+// syncAll has the disk store contents.
+func (m *Master) syncAll(cs []*tasks.Content) error {
+	g, ctx := errgroup.WithContext(m.ctx)
 	g.SetLimit(maxSyncs)
-	for _, c := range inputs {
+	for _, c := range cs {
 		if ctx.Err() == nil {
-			g.Go(func() error { return b.m.cfg.Sync(c) })
+			g.Go(func() error { return m.cfg.Sync(c) })
 		}
 	}
-	return cmp.Or(g.Wait(), b.m.ctx.Err())
+	return cmp.Or(g.Wait(), m.ctx.Err())
 }
 
 // uncommitted reports whether b is detached, and can still be discarded.

@@ -287,7 +287,7 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 	s := r.summarize()
 	if s.Waits != "" {
 		m.mu.Lock()
-		if t := r.queuedLocked(); t != nil {
+		if t := r.queuedLocked(); t != nil && !r.pending() {
 			s.Waits += t.slotsHeldBy()
 		}
 		m.mu.Unlock()

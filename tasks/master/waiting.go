@@ -36,7 +36,8 @@ func (b *Batch) loadNext() {
 		defer b.m.mu.Unlock()
 		defer b.m.schedule()
 		if err == nil {
-			err = b.enterBlockLocked(i, rec, ended, b.start)
+			err = b.enterBlockLocked(i, rec, ended, (*task).start)
+			b.advanceLocked()
 		}
 		s.loading = false
 		if err != nil {
@@ -83,8 +84,7 @@ func (b *Batch) enterBlockLocked(i int, rec *blockRecord, ended map[tasks.ID]boo
 		if err != nil {
 			return err
 		}
-		sub := b.common
-		sub.Task.Kind, sub.Task.Name, sub.Needs = what.Kind, what.Name, rec.needs(n)
+		sub := b.submissionOf(&what, rec.needs(n))
 		c, err := m.sched.Class(&sub, b.id)
 		if err != nil {
 			return err
@@ -102,35 +102,6 @@ func (b *Batch) enterBlockLocked(i int, rec *blockRecord, ended map[tasks.ID]boo
 	}
 	block.inputs = nil
 	return nil
-}
-
-// start queues a task that has come into memory, unless as many tasks are open as the limit allows.
-func (b *Batch) start(t *task) {
-	if b.openTasks()-1 >= b.limit {
-		t.backingOff = true
-		b.later = append(b.later, t)
-		return
-	}
-	t.queueNew()
-}
-
-// openTasks returns how many tasks in memory were started and have not ended.
-func (b *Batch) openTasks() int { return int(b.count-b.ended) - b.stored.waiting - len(b.later) }
-
-// startLater starts tasks that wait for the limit, after t has ended.
-func (b *Batch) startLater(t *task) {
-	if len(b.later) == 0 {
-		return
-	}
-	if i := slices.Index(b.later, t); i >= 0 { // it was cancelled
-		b.later = slices.Delete(b.later, i, i+1)
-	}
-	for len(b.later) > 0 && b.openTasks() < b.limit {
-		next := b.later[0]
-		b.later = b.later[1:]
-		next.backingOff = false
-		next.queueNew()
-	}
 }
 
 // stopWaitingLocked cancels the waiting tasks, and returns how many.

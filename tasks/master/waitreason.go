@@ -43,13 +43,10 @@ func (t *task) waitReason(known map[*schedule.Class]string) string {
 	case t.state() != tasks.StateQueued || t.Step == schedule.Ending || t.run.accepting:
 		return ""
 	case t.run.pending():
-		if t.Class.Matched() {
-			return "its workers are being selected"
-		}
-		return t.run.m.sched.Explain(t.Class)
+		return t.pendingReason()
 	case w == nil && t.run.extra != nil && t.run.extra.noRoom > 0:
 		return "the disk of the agent has no room for the files of this run; scagent fetch makes room"
-	case t.backingOff && t.attempt == 0:
+	case t.isHeld():
 		return "other tasks of its run are first"
 	case t.backingOff:
 		return "its last attempt did not succeed; it is tried again after a delay"

@@ -9,6 +9,7 @@
 //	  "run_as": "builder",               user as whom tasks run
 //	  "limits": {
 //	    "wall_seconds": 3600,            run time of an attempt
+//	    "grace_seconds": 60,             longest time between SIGTERM and SIGKILL that a task may ask for
 //	    "memory_bytes": 1073741824,      data of a process, RLIMIT_DATA; at least 16 MiB
 //	    "processes": 512,                of the task's user in all, RLIMIT_NPROC
 //	    "open_files": 1024,              of a process, RLIMIT_NOFILE; at least 16
@@ -66,6 +67,7 @@ type Policy struct {
 // Limits bound an attempt; 0 is no bound.
 type Limits struct {
 	WallSeconds float64 `json:"wall_seconds,omitempty"`
+	GraceSeconds float64 `json:"grace_seconds,omitempty"`
 	MemoryBytes int64   `json:"memory_bytes,omitempty"`
 	Processes   int64   `json:"processes,omitempty"`
 	OpenFiles   int64   `json:"open_files,omitempty"`
@@ -143,8 +145,10 @@ func (p *Policy) Validate() error {
 		}
 	}
 	l := &p.Limits
-	if l.WallSeconds < 0 || l.WallSeconds > 1e9 || l.WallSeconds != l.WallSeconds {
-		return fmt.Errorf("limits: wall_seconds is %v; want 0 to 1e9", l.WallSeconds)
+	for name, seconds := range map[string]float64{"wall_seconds": l.WallSeconds, "grace_seconds": l.GraceSeconds} {
+		if !(seconds >= 0 && seconds <= 1e9) { // also rejects NaN
+			return fmt.Errorf("limits: %s is %v; want 0 to 1e9", name, seconds)
+		}
 	}
 	for _, n := range []struct {
 		name         string

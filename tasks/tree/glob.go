@@ -105,6 +105,11 @@ func Matched(patterns []string, name string) int {
 	return len(name)
 }
 
+// Matches reports whether a pattern matches the path of a file, or of a directory above it.
+func Matches(pattern, name string) bool {
+	return matches(append(strings.Split(path.Clean(pattern), "/"), "**"), strings.Split(name, "/"))
+}
+
 func matches(elems, parts []string) bool {
 	switch {
 	case len(elems) == 0:

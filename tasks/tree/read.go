@@ -105,6 +105,20 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 	return e, "", nil
 }
 
+// File returns the whole content of e, the file that Next returned last, with zeros in its holes.
+func (r *Reader) File(e *Entry) io.Reader {
+	if r.spans == nil {
+		return r
+	}
+	var parts []io.Reader
+	end := int64(0)
+	for _, s := range r.spans {
+		parts = append(parts, io.LimitReader(zeros{}, s.at-end), io.LimitReader(r, s.n))
+		end = s.at + s.n
+	}
+	return io.MultiReader(append(parts, io.LimitReader(zeros{}, e.Size-end))...)
+}
+
 // spansOf returns the parts of a file that have data, and their total size n. data has their
 // offsets and lengths. If these do not fit the size of the file, n is -1.
 func spansOf(data []int64, size int64) (spans []span, n int64) {

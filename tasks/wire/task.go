@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -54,6 +55,8 @@ const (
 	fieldAwaited      = 70
 	fieldBound        = 71
 	fieldOrigin       = 72 // in JSON
+	fieldGrace        = 73 // nanoseconds
+	fieldJobInputs    = 74 // only in journals: the master replaces it by inputs
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -114,7 +117,10 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 		origin, _ := json.Marshal(t.Origin) // it has only texts
 		b = appendBytes(append(b, fieldOrigin), origin)
 	}
-	return b
+	if t.Grace > 0 {
+		b = appendBytes(append(b, fieldGrace), appendNonNegative(nil, int64(t.Grace)))
+	}
+	return listField(b, fieldJobInputs, t.JobInputs, func(b []byte, in tasks.JobInput) []byte { return appendBytes(append(b, in.Job[:]...), in.Pattern) })
 }
 
 // plainSpec returns a spec without its optional fields, for nodes of protocol version 1.
@@ -247,6 +253,10 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Bound = true
 	case fieldOrigin:
 		t.Origin = d.origin()
+	case fieldGrace:
+		t.Grace = time.Duration(d.nonNegative())
+	case fieldJobInputs:
+		t.JobInputs = list(d, 1+len(tasks.ID{}), func() tasks.JobInput { return tasks.JobInput{Job: d.id(), Pattern: d.text()} })
 	default:
 		return false
 	}

@@ -36,6 +36,9 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 	if a.task, err = wire.DecodeTask(o.Spec); err == nil {
 		err = a.task.Runnable()
 	}
+	if w.cfg.MaxGrace > 0 {
+		a.task.Grace = min(a.task.Grace, w.cfg.MaxGrace)
+	}
 	w.mu.Lock()
 	starts := w.acceptLocked(l, a, err)
 	if starts {

@@ -36,6 +36,8 @@ type Config struct {
 	Check, CheckDir func(*tasks.Task) error
 	// MaxRun bounds the run time of an attempt, whatever its master requests; 0 is no bound.
 	MaxRun time.Duration
+	// MaxGrace bounds tasks.Task.Grace; 0 is no bound.
+	MaxGrace time.Duration
 
 	// MaxQueued bounds the attempts that wait here, for all masters together. More are
 	// rejected as Busy. Default: 8192.
@@ -206,6 +208,18 @@ func (w *Worker) Stop(ctx context.Context) error {
 	}
 	w.mu.Unlock()
 	return w.Drain(ctx)
+}
+
+// LongestGrace returns the longest tasks.Task.Grace of the attempts that run.
+func (w *Worker) LongestGrace() (d time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, a := range w.attempts {
+		if a.phase == wire.Running {
+			d = max(d, a.task.Grace)
+		}
+	}
+	return d
 }
 
 // ErrResumed is returned by Drain when the worker accepts attempts again.

@@ -20,7 +20,7 @@ type Config struct {
 	// Root is the directory of the work directories, an absolute path. It is made if
 	// it does not exist. With User, that user must be able to reach it.
 	Root string
-	// Grace is the time between asking a process to end and killing it.
+	// Grace is the time between asking a process to end and killing it, unless its task has one.
 	// Default: process.DefaultGrace, 5 s.
 	Grace time.Duration
 	// Spares lends directories of User to attempts without inputs. nil: each attempt
@@ -146,7 +146,7 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 	}
 	return &process.Spec{
 		Argv: argv, Env: env, Dir: cmp.Or(a.Task.Dir, d.Path()), Stdin: stdin, Stdout: a.Stdout, Stderr: a.Stderr,
-		Marks: Marks(a), Kill: a.Kill, Grace: c.Grace, Nets: c.Nets, User: c.User, Limits: c.Limits,
+		Marks: Marks(a), Kill: a.Kill, Grace: cmp.Or(a.Task.Grace, c.Grace), Nets: c.Nets, User: c.User, Limits: c.Limits,
 	}, nil
 }
 

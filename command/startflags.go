@@ -1,0 +1,112 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/calendar"
+)
+
+// startOptions say when a job of submit or map starts.
+type startOptions struct {
+	after, afterAny []string // ids, or their ends
+	at, every, key  string
+	jobInputs       []jobInput
+	jobs            map[string]tasks.ID // by their text, see findJobs
+}
+
+// jobInput is -in ID:PATTERN.
+type jobInput struct {
+	job     string
+	pattern word
+}
+
+// lastingFlags are the flags of jobs that need an agent beyond the command.
+var lastingFlags = []string{"detach", "after", "after-any", "at", "every", "key"}
+
+// startFlags defines the flags of startOptions.
+func (o *submitOptions) startFlags(f *flagSet) {
+	f.group("When")
+	f.words(&o.after, "after", "start when the tasks or runs `ID,…` have ended with 0; if one has not, this job is cancelled. -in ID:GLOB gives it their files (repeatable)")
+	f.words(&o.afterAny, "after-any", "start when the tasks or runs `ID,…` have ended in any way (repeatable)")
+	f.str(&o.at, "at", "start at `TIME|+DURATION`, such as 22:00, 2026-12-24T06:00 or +2h, in the zone of this host. Includes -detach")
+	f.str(&o.every, "every", "start again and again, `DURATION|'CRON'`, such as 15m or '0 2 * * 1-5'. A time is left out while the last run goes on. Includes -detach")
+	f.str(&o.key, "key", "submit nothing, and use the job with the same `KEY`, while that waits or runs, and after its success")
+}
+
+// checkStart checks the flags of startOptions.
+func (o *submitOptions) checkStart() error {
+	if o.flags.isSet("at") {
+		if _, err := calendar.ParseTime(o.at, time.Now()); err != nil {
+			return fmt.Errorf("-at is %q; %w", shorten(o.at, 80), err)
+		}
+	}
+	if o.flags.isSet("every") {
+		if _, err := calendar.Parse(o.every, time.Now()); err != nil {
+			return fmt.Errorf("-every is %q; %w", shorten(o.every, 80), err)
+		}
+	}
+	if o.flags.isSet("key") && o.key == "" {
+		return errors.New("-key is empty; want a text that names the job")
+	}
+	o.detach = o.detach || o.at != "" || o.every != ""
+	if jobs := slices.Concat(o.after, o.afterAny); len(jobs) > 0 {
+		return checkIDs(jobs)
+	}
+	return nil
+}
+
+// addJobInput takes a value of -in if it names files of an earlier job. parse reads replacement strings.
+func (o *submitOptions) addJobInput(value string, parse func(string) word) (taken bool) {
+	job, pattern, found := strings.Cut(value, ":")
+	if !found || !slices.Contains(slices.Concat(o.after, o.afterAny), job) {
+		return false
+	}
+	o.jobInputs = append(o.jobInputs, jobInput{job, parse(filepath.ToSlash(pattern))})
+	return true
+}
+
+// findJobs completes the ids of -after and -after-any.
+func (o *submitOptions) findJobs(ctx context.Context, c *client.Client) (err error) {
+	o.jobs = map[string]tasks.ID{}
+	for _, text := range slices.Concat(o.after, o.afterAny) {
+		if o.jobs[text], err = findID(ctx, c, text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// jobInputsOf returns the files of earlier jobs for an input of map, or for the task of submit.
+func (o *submitOptions) jobInputsOf(in *mapInput) []tasks.JobInput {
+	return each(o.jobInputs, func(j jobInput) tasks.JobInput {
+		return tasks.JobInput{Job: o.jobs[j.job], Pattern: j.pattern.Fill(in, patternQuoter.Replace)}
+	})
+}
+
+// setStart sets the options of startOptions, after findJobs.
+func (o *submitOptions) setStart(s *api.OptionsSpec) {
+	id := func(text string) tasks.ID { return o.jobs[text] }
+	s.After, s.AfterAny = append(s.After, each(o.after, id)...), append(s.AfterAny, each(o.afterAny, id)...)
+	s.FilesOf = each(o.jobInputs, func(j jobInput) tasks.ID { return id(j.job) })
+	s.At, s.Every, s.Key = cmp.Or(o.at, s.At), cmp.Or(o.every, s.Every), cmp.Or(o.key, s.Key)
+	if s.At+s.Every != "" {
+		s.Zone = cmp.Or(s.Zone, calendar.LocalZone())
+	}
+}
+
+// paceFlags defines -halt and -pause. what names the tasks.
+func (o *submitOptions) paceFlags(f *flagSet, what string) {
+	f.add(funcValue(func(s string) (err error) { o.haltText = s; o.halt, err = tasks.ParseHalt(s); return err }), "halt",
+		"start no more "+what+" after N failures, `now|soon,fail=N|N%`: now stops running tasks, soon lets them end. success=N and done=N count successful and ended tasks instead. N% is a share of all "+what+" (default: never)")
+	f.duration(&o.pause, "pause", "wait `DURATION` after the end of a task before the next starts in its place; without -j, one task runs at a time")
+}

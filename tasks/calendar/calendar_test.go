@@ -1,0 +1,94 @@
+package calendar
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func at(t *testing.T, zone, text string) time.Time {
+	t.Helper()
+	z, err := Zone(zone)
+	if err != nil {
+		t.Fatal(err)
+	}
+	when, err := time.ParseInLocation("2006-01-02 15:04", text, z)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return when
+}
+
+func TestParseTime(t *testing.T) {
+	now := at(t, "Europe/Berlin", "2026-03-28 23:00")
+	for text, want := range map[string]string{
+		"23:30":                "2026-03-28 23:30:00 CET",
+		"23:00:30":             "2026-03-28 23:00:30 CET",
+		"22:00":                "2026-03-29 22:00:00 CEST",
+		"02:30":                "2026-03-29 03:30:00 CEST",
+		"+2h":                  "2026-03-29 01:00:00 CET",
+		"2026-12-24T06:00":     "2026-12-24 06:00:00 CET",
+		"2026-12-24 06:00":     "2026-12-24 06:00:00 CET",
+		"2026-12-24T06:00:00Z": "2026-12-24 06:00:00 UTC",
+		"2026-01-01T06:00":     "in the past",
+		"2027-02-29T06:00":     "want a time",
+		"2h":                   "want a time",
+		"25:00":                "want a time",
+		"":                     "want a time",
+	} {
+		when, err := ParseTime(text, now)
+		got := Format(when)
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("ParseTime(%q) = %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestScheduleFollowsCalendar(t *testing.T) {
+	for _, c := range []struct {
+		name, every, zone, from string
+		want                    []string
+	}{
+		{"skipped time comes later", "30 2 * * *", "Europe/Berlin", "2026-03-28 12:00", []string{"03-29 03:30 CEST", "03-30 02:30 CEST"}},
+		{"the same in the west", "30 2 * * *", "America/New_York", "2026-03-07 12:00", []string{"03-08 03:30 EDT", "03-09 02:30 EDT"}},
+		{"repeated time comes once", "30 2 * * *", "Europe/Berlin", "2026-10-24 12:00", []string{"10-25 02:30 CET", "10-26 02:30 CET"}},
+		{"repeated time in the west", "30 1 * * *", "America/New_York", "2026-10-31 12:00", []string{"11-01 01:30 EDT", "11-02 01:30 EST"}},
+		{"every hour has both", "30 * * * *", "Europe/Berlin", "2026-10-25 01:45", []string{"10-25 02:30 CEST", "10-25 02:30 CET", "10-25 03:30 CET"}},
+		{"leap day", "0 0 29 2 *", "UTC", "2026-01-01 00:00", []string{"02-29 00:00 UTC", "02-29 00:00 UTC"}},
+		{"working days", "0 2 * * 1-5", "+05:30", "2026-12-25 12:00", []string{"12-28 02:00 +05:30", "12-29 02:00 +05:30"}},
+		{"interval ignores the clock", "24h", "Europe/Berlin", "2026-03-28 12:00", []string{"03-29 13:00 CEST", "03-30 13:00 CEST"}},
+	} {
+		when := at(t, c.zone, c.from)
+		s, err := Parse(c.every, when)
+		if err != nil {
+			t.Fatal(c.name, err)
+		}
+		var got []string
+		for range c.want {
+			when = s.Next(when)
+			got = append(got, when.Format("01-02 15:04 MST"))
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
+		}
+	}
+}
+
+func TestInvalidScheduleError(t *testing.T) {
+	for _, every := range []string{"", "10ms", "-1h", "0 2 * *", "61 * * * *", "0 0 30 2 *", "@every 1h", "TZ=Asia/Tokyo 0 2 * * *"} {
+		if _, err := Parse(every, time.Now()); err == nil {
+			t.Errorf("Parse(%q) succeeds", every)
+		}
+	}
+}
+
+func TestLocalZoneHasName(t *testing.T) {
+	t.Setenv("TZ", ":/usr/share/zoneinfo/Asia/Tokyo")
+	if got := LocalZone(); got != "Asia/Tokyo" {
+		t.Errorf("LocalZone() = %q, want Asia/Tokyo", got)
+	}
+}

@@ -1,0 +1,113 @@
+package master
+
+import (
+	"math"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// pacing has the tasks of a run that are not queued yet: the run is pending, or as many tasks go on as it allows.
+// Master.mu guards it.
+type pacing struct {
+	later   []*task // in the order in which they start; may have tasks that were cancelled
+	held    int     // how many of them were not
+	resting int     // places that are free after a pause
+}
+
+// paced reports whether new tasks of r wait for advanceLocked.
+func (r *Run) paced() bool {
+	return r.Options.Pace != nil || r.pending() || r.durable && r.batch != nil && !r.attended
+}
+
+// start queues a new task, or leaves that to advanceLocked.
+func (t *task) start() {
+	t.tell()
+	if !t.run.paced() {
+		t.enqueue(false)
+		return
+	}
+	p := &t.run.allocExtra().pacing
+	t.backingOff, p.later, p.held = true, append(p.later, t), p.held+1
+	if w := t.bound(); w != nil {
+		w.refs++
+	}
+}
+
+// isHeld reports whether t is in pacing.later.
+func (t *task) isHeld() bool { return t.backingOff && t.attempt == 0 }
+
+// unhold is called when a held task starts or ends.
+func (t *task) unhold() {
+	t.backingOff = false
+	t.run.extra.held--
+	if w := t.bound(); w != nil {
+		w.refs--
+	}
+}
+
+// advanceLocked queues as many held tasks as r allows, or halts it.
+func (r *Run) advanceLocked() {
+	if r.extra == nil || r.pending() || r.haltsLocked() {
+		return
+	}
+	p, limit, waiting := &r.extra.pacing, math.MaxInt, 0
+	if r.durable && r.batch != nil && !r.attended {
+		limit, waiting = r.batch.limit, r.batch.stored.waiting
+	}
+	if pace := r.Options.Pace; pace != nil {
+		limit = min(limit, pace.AtOnce(int(r.count)))
+	}
+	for len(p.later) > 0 && int(r.count-r.ended)-waiting-p.held+p.resting < limit {
+		t := p.later[0]
+		p.later[0], p.later = nil, p.later[1:]
+		if t.isHeld() {
+			t.unhold()
+			t.enqueue(false)
+		}
+	}
+}
+
+// restLocked keeps the place of a task that has ended free for the pause of its run.
+func (r *Run) restLocked(t *task) {
+	if pace := r.Options.Pace; pace != nil && pace.Pause > 0 && t.attempt > 0 {
+		r.allocExtra().resting++
+		r.m.after(pace.Pause, func() {
+			r.extra.resting--
+			r.advanceLocked()
+		})
+	}
+}
+
+// haltsLocked stops r if its condition is true, and reports whether it is.
+func (r *Run) haltsLocked() bool {
+	pace := r.Options.Pace
+	if pace == nil || pace.Halt == (tasks.Halt{}) || r.extra.cancelText != "" {
+		return r.extra.cancelText != ""
+	}
+	c, total := r.countsLocked(), -1
+	if r.sealed {
+		total = int(r.count)
+	}
+	if r.extra.cancelText = pace.Halt.Reached(c.Failed+c.Lost, c.Failed+c.Lost+c.Done, total); r.extra.cancelText == "" {
+		return false
+	}
+	r.m.after(0, func() { // the end of a task is not complete yet
+		if pace.Halt.Now {
+			r.cancelLocked(tasks.StopCancel)
+		} else {
+			r.dropLocked()
+		}
+	})
+	return true
+}
+
+// countsLocked returns how many tasks of r are in each state.
+func (r *Run) countsLocked() (c Counts) {
+	if r.batch != nil {
+		return r.batch.counts
+	}
+	for _, t := range r.tasks {
+		*c.of(t.state())++
+	}
+	return c
+}
