@@ -66,7 +66,8 @@ type Agent struct {
 	health      *doctor.Health
 	hub         *wire.Hub
 	pool        *membership.Pool
-	document    membership.Document // its Data is that of the start
+	document    membership.Document // of the start
+	documentMu  sync.Mutex          // serializes changeDocument
 	directory   api.Directory
 	beacon      *beacon.Beacon // nil without Config.Multicast
 	settings    *keptSettings

@@ -81,6 +81,9 @@ type Config struct {
 	Policy policy.Policy
 	// Slots is how many tasks run at once. Default: the number of CPUs that the agent may use.
 	Slots int
+	// Resources are what tasks can reserve with tasks.Options.Need, by name. Default: the host's memory in bytes, and the
+	// GPUs that are found, which gpu: 0 hides.
+	Resources tasks.Resources
 	// CacheBytes limits the cache that keeps inputs for later tasks. It drops the least
 	// recently used inputs first. 0: no cache. Default: -1, which is 10 GiB or a tenth of
 	// the free space on the disk of StateDir, whichever is less.
@@ -218,6 +221,9 @@ func (c *Config) check() error {
 		}
 	}
 	if _, _, err := port.ParseBind(c.Bind); err != nil {
+		return err
+	}
+	if err := checkResources(c.Resources); err != nil {
 		return err
 	}
 	if err := c.Policy.Validate(); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/invite"
+	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/tasks/query"
 )
@@ -171,12 +172,11 @@ func (a *Agent) SetGivenData(given json.RawMessage) error {
 }
 
 func (a *Agent) setData(s *settings, data, given json.RawMessage) error {
-	d := a.document
-	d.Data = slices.Clone(data)
-	if err := a.pool.SetDocument(d); err != nil { // does not wait for the network
+	data = slices.Clone(data)
+	if err := a.changeDocument(func(d *membership.Document) { d.Data = data }); err != nil {
 		return err
 	}
-	s.Data, s.Given = d.Data, given
+	s.Data, s.Given = data, given
 	return nil
 }
 

@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -201,6 +200,9 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	wc.Name, wc.Slots, wc.Lease, wc.Logger, wc.Slog = a.name, a.cfg.Slots, a.cfg.Lease, a.cfg.Logger, a.cfg.Slog
 	wc.Runners, wc.User = a.runners.byKind, nameOf(a.runAs)
 	wc.Check, wc.CheckDir, wc.MaxRun = a.cfg.Policy.Check, a.cfg.Policy.CheckDir, a.cfg.Policy.Limits.Wall()
+	if a.cfg.Policy.HideGPUs {
+		wc.Env = map[string]string{facts.CUDADevices: "", facts.ROCmDevices: ""}
+	}
 	wc.MaxGrace = time.Duration(a.cfg.Policy.Limits.GraceSeconds * float64(time.Second))
 	if a.journal != nil {
 		wc.Journal, wc.Clock = a.journal, a.clock
@@ -322,11 +324,9 @@ func (a *Agent) openPool(ctx context.Context) error {
 		return err
 	}
 	host := facts.Collect(ctx)
-	f, err := json.Marshal(host)
-	if err != nil {
-		return fmt.Errorf("facts: %w", err)
-	}
-	a.document.Data, a.document.Facts = a.cfg.Data, f
+	resources := newHostResources(&a.cfg, host)
+	a.describeHost(resources, &a.document)
+	a.document.Data = a.cfg.Data
 	if a.settings.Data != nil {
 		a.document.Data = a.settings.Data
 	}
@@ -395,6 +395,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 	a.bus.Start()
 	if a.worker != nil {
 		a.wg.Go(func() { a.health.WatchBusy(a.ctx) })
+		a.wg.Go(func() { a.watchHost(resources) })
 	}
 	if a.worker != nil && a.cfg.Network == port.Machine { // a test network has no machine
 		a.wg.Go(func() { a.health.WatchFitness(a.ctx, a.conns.Beat, a.contents.Blobs.Shrink) })

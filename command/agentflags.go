@@ -48,6 +48,7 @@ func agentFlags(o *agentOptions, f *flagSet) {
 	f.words(&o.roles, "role", "`ROLE,…` of worker, master and tracker (default: worker,master)", roleNames...)
 	f.str(&o.Cluster, "cluster", "`NAME` of the cluster; nodes of other clusters are ignored")
 	f.add(&o.data, "data", "`KEY=VALUE | JSON | @FILE`: data about this node (repeatable)")
+	f.add(resourcesValue{&o.Resources}, "resource", "offer `NAME=N` of a resource that tasks ask for with -need, such as matlab=5. The memory and the GPUs of the host are found; gpu=0 hides them (repeatable)")
 	f.integer(&o.Slots, "slots", "run `N` tasks at once (default: the number of CPUs)")
 	f.list(&o.config, "config", "read `FILE|DIR` with the same options in JSON, see: scagent help config (repeatable; default: /etc/scagent/config.json for root, ~/.config/scagent/config.json for others, if it exists)")
 	f.str(&o.StateDir, "state-dir", "keep state in `DIR` (default: /var/lib/scagent/N for root, else below the home directory)")

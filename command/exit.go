@@ -105,6 +105,8 @@ func failureText(t *api.TaskStatus) string {
 	switch {
 	case cancelled(t):
 		return joinNonEmpty(": ", "cancelled", whyCancelled(t))
+	case strings.HasPrefix(t.Error, tasks.OutOfMemoryText):
+		return clean(t.Error)
 	case t.Reason == tasks.Exit:
 		return "exit " + strconv.Itoa(t.ExitCode)
 	case t.Reason == tasks.Signalled:
@@ -188,7 +190,7 @@ func (n *endings) report(quiet bool, say func(format string, a ...any)) {
 // needsMessage reports whether the exit status needs an explanation.
 func needsMessage(t *api.TaskStatus, quiet bool) bool {
 	status := exitStatus(t)
-	return t.Reason != tasks.Exit && status != exitOK && (!quiet || status == exitOwn)
+	return (t.Reason != tasks.Exit || strings.HasPrefix(t.Error, tasks.OutOfMemoryText)) && status != exitOK && (!quiet || status == exitOwn)
 }
 
 // exitStatus returns the exit status of submit for the target.

@@ -1,9 +1,11 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -271,6 +273,19 @@ type shareValue struct{ count, percent *int }
 func (v *shareValue) String() string { return "" }
 func (v *shareValue) Set(s string) (err error) {
 	*v.count, *v.percent, err = tasks.ParseShare(s)
+	return err
+}
+
+// resourcesValue is a repeatable flag for NAME=N.
+type resourcesValue struct{ to *tasks.Resources }
+
+func (resourcesValue) String() string { return "" }
+func (v resourcesValue) Set(s string) error {
+	r, err := tasks.ParseResources(cmp.Or(s, "="))
+	if *v.to == nil {
+		*v.to = tasks.Resources{}
+	}
+	maps.Copy(*v.to, r)
 	return err
 }
 

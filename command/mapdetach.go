@@ -42,6 +42,6 @@ func (m *mapper) handOver(ctx context.Context) error {
 	case sent == 0 && !o.noEmpty:
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
 	}
-	m.env.noteDuplicate(&run)
+	m.env.noteAccepted(&run)
 	return printSubmitted(e, &o.submitOptions, &run)
 }

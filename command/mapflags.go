@@ -226,12 +226,12 @@ func (o *mapOptions) countSlots(ctx context.Context, c *client.Client, t *tasks.
 	members, err := c.Members(ctx)
 	slots := 0
 	for _, m := range members {
-		named := len(on) == 0 || slices.Contains(on, m.Name) || slices.Contains(on, m.ID)
+		named := len(on) == 0 || slices.ContainsFunc(on, func(name string) bool { return name == m.ID || tasks.NameMatches(name, m.Name) })
 		if named && slices.ContainsFunc(d.Workers, func(w api.DryRunWorker) bool { return w.Takes && w.ID == m.ID }) {
 			slots += m.Slots
 		}
 	}
-	o.atOnce = max(1, slots*o.atOnceShare/100/o.options.Slots)
+	o.atOnce = max(1, slots*o.atOnceShare/100/max(1, o.options.Slots))
 	return err
 }
 

@@ -60,6 +60,12 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	default:
 		p.words = append(p.words, word{{Of: allValues}})
 	}
+	sample := p.task(sampleInput(p.width, 1, 1))
+	sample.Dir, sample.Env = o.each.dir.Fill(sampleInput(p.width, 1, 1), asIs), map[string]string{}
+	for name, w := range o.each.env {
+		sample.Env[name] = w.Fill(sampleInput(p.width, 1, 1), asIs)
+	}
+	_, p.common.UsesSlot = sample.WithSlot(1)
 	p.named = !p.shows() && (o.array != nil || o.grouped || o.each.isUsed())
 	return p
 }

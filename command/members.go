@@ -157,6 +157,9 @@ func formatMembers(members []api.Member) string {
 		if !fits {
 			note(m.Reason)
 		}
+		if has := m.Resources.Named(); has != "" {
+			note("has " + has)
+		}
 	}
 	return t.String() + notes
 }

@@ -100,7 +100,7 @@ func (s *sender) sendRequest(ctx context.Context, o *submitOptions, req *api.Sub
 	for _, w := range run.Missing { // they would be targets if they had not failed or left
 		s.env.informOf(w.Text)
 	}
-	s.env.noteDuplicate(&run)
+	s.env.noteAccepted(&run)
 	if o.detach {
 		return exitOK, printSubmitted(s.env, o, &run)
 	}
@@ -140,15 +140,18 @@ func (s *sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequ
 		if err == nil || left <= waitSlice || !hasCode(err, api.CodeNoMatch) || s.stop.signalled() {
 			return err
 		}
-		if !said && time.Since(start) >= waitUnsaid {
+		if !said && (time.Since(start) >= waitUnsaid || req.Options.Need != nil) {
 			said = true
 			s.env.informOf("waiting: " + err.Error())
 		}
 	}
 }
 
-// noteDuplicate says if an earlier job stands for the one that was submitted.
-func (e *Env) noteDuplicate(s *api.Submitted) {
+// noteAccepted says if no worker matches a job, or if an earlier job stands for it.
+func (e *Env) noteAccepted(s *api.Submitted) {
+	if s.Unmatched != "" {
+		e.inform("waiting: %s", clean(s.Unmatched))
+	}
 	if s.Duplicate {
 		e.inform("nothing was submitted: %s has the same -key", s.Run.Short())
 	}

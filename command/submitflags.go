@@ -45,6 +45,7 @@ type submitOptions struct {
 	stdin   bool
 	dir     string
 
+	need tasks.Resources
 	startOptions
 	halt        tasks.Halt
 	haltText    string
@@ -94,12 +95,12 @@ func submitFlags(o *submitOptions, f *flagSet) {
 	f.str(&o.task, "task", "submit the task object in `FILE`, - for standard input")
 
 	f.group("Where (default: any one worker)")
-	f.words(&o.target.On, "on", "on the workers `NAME,…`, by name or id (repeatable)")
+	f.words(&o.target.On, "on", "on the workers `NAME,…`, by name or id, or by patterns such as web[1-20] and db* (repeatable)")
 	f.boolean(&o.target.All, "all", "on all available workers")
 	f.str(&o.target.Where, "where", "on the workers that match `EXPR`, see: scagent help query")
 	one := false
 	f.boolean(&one, "one", "on only one of these workers")
-	f.integer(&o.target.N, "n", "on only `N` of these workers")
+	f.add(funcValue(o.setCount), "n", "on only `N|N%` of these workers")
 	o.chooseFlags(f)
 	f.add(funcValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match; all: fail if a worker that would match is listed as failed, or left in the last 10 minutes")
 	f.boolean(&o.dryRun, "dry-run", "only print which workers would get the task, and why the others would not")
@@ -133,7 +134,7 @@ func submitFlags(o *submitOptions, f *flagSet) {
 				return errors.New("-one and -n exclude each other")
 			}
 			o.target.N = 1
-		} else if f.isSet("n") && o.target.N < 1 {
+		} else if f.isSet("n") && o.target.N < 1 && o.target.Percent == 0 {
 			return fmt.Errorf("-n is %d; want at least 1", o.target.N)
 		}
 		o.operands = operands
@@ -183,7 +184,8 @@ func (o *submitOptions) howFlags(f *flagSet) {
 	f.duration(&o.options.RetryWait, "retry-wait", "wait `DURATION` before the first retry, twice as long before the next, and so on")
 	f.duration(&o.options.GiveUp, "give-up", "wait up to `DURATION` for a worker that is away, if no other may run the task; for one that failed the default is 1m, except with -detach")
 	f.integer(&o.options.Priority, "priority", "start tasks with a larger `N` first")
-	f.integer(&o.options.Slots, "slots", "use `N` slots of the worker")
+	f.add(funcValue(o.setSlots), "slots", "use `N|all` slots of the worker; with 0 the task runs at once, beside all others (default: 1)")
+	f.add(resourcesValue{&o.need}, "need", "wait for `NAME=N` of a worker's resources and hold them, such as gpu=1 or memory=8GB (repeatable)")
 	f.str(&o.options.Name, "name", "show `NAME` in lists instead of the command")
 }
 
@@ -239,6 +241,7 @@ func (o *submitOptions) checkKind() error {
 }
 
 func (o *submitOptions) checkRest() error {
+	o.target.On, o.target.Except = joinLists(o.target.On), joinLists(o.target.Except)
 	if err := cmp.Or(o.checkText(), o.target.Validate(), o.options.Validate(), checkWhere(o.flags, o.target.Where)); err != nil {
 		return err
 	}
@@ -266,6 +269,18 @@ func (o *submitOptions) checkRest() error {
 		return errors.New("-stdin and -task - exclude each other: there is one standard input")
 	}
 	return nil
+}
+
+// joinLists joins the names that were split at a comma inside of brackets, as in web[1-3,7].
+func joinLists(parts []string) (names []string) {
+	for _, part := range parts {
+		if last := len(names) - 1; last >= 0 && strings.Count(names[last], "[") > strings.Count(names[last], "]") {
+			names[last] += "," + part
+		} else {
+			names = append(names, part)
+		}
+	}
+	return names
 }
 
 // checkWhere checks the value of -where.
@@ -336,6 +351,27 @@ func ownName(file string) string {
 		file = abs
 	}
 	return filepath.Base(file)
+}
+
+// setCount reads -n.
+func (o *submitOptions) setCount(s string) (err error) {
+	if o.target.N, err = strconv.Atoi(s); err != nil {
+		o.target.N, o.target.Percent, err = tasks.ParseShare(s)
+	}
+	return err
+}
+
+// setSlots reads -slots.
+func (o *submitOptions) setSlots(s string) error {
+	switch n, err := strconv.ParseUint(s, 10, 31); {
+	case s == "all":
+		o.options.Slots = tasks.AllSlots
+	case err != nil:
+		return errors.New("want a number from 0, or all")
+	default:
+		o.options.Slots = cmp.Or(int(n), tasks.NoSlot)
+	}
+	return nil
 }
 
 func (o *submitOptions) addOutput(pattern string) error {

@@ -112,7 +112,7 @@ func (o *submitOptions) setOptions(s *api.OptionsSpec) {
 		n := d.Seconds()
 		return &n
 	}
-	given := &o.options
+	given, slots := &o.options, max(0, o.options.Slots)
 	for name, set := range map[string]func(){
 		"name":         func() { s.Name = given.Name },
 		"timeout":      func() { s.TimeoutSeconds = given.Timeout.Seconds() },
@@ -120,7 +120,8 @@ func (o *submitOptions) setOptions(s *api.OptionsSpec) {
 		"retry":        func() { s.Retry = given.Retry },
 		"retry-wait":   func() { s.RetryWaitSeconds = seconds(given.RetryWait) },
 		"priority":     func() { s.Priority = given.Priority },
-		"slots":        func() { s.Slots = &given.Slots },
+		"slots":        func() { s.Slots, s.AllSlots = &slots, given.Slots == tasks.AllSlots },
+		"need":         func() { s.Need = &o.need },
 		"wait-workers": func() { s.WaitWorkersSeconds = seconds(given.WaitWorkers) },
 		"give-up":      func() { s.GiveUpSeconds = seconds(given.GiveUp) },
 		"grace":        func() { s.GraceSeconds = seconds(given.Grace) },

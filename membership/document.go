@@ -26,11 +26,12 @@ var ErrDocumentTooLarge = errors.New("document too large")
 // Document describes a node beyond its metadata. The metadata contains its digest, and the document
 // itself if it is small. Other members fetch larger documents from their owner.
 type Document struct {
-	Data         json.RawMessage `json:"data,omitempty"`  // set by the user; any JSON value
-	Facts        json.RawMessage `json:"facts,omitempty"` // collected by the agent
-	Kinds        []string        `json:"kinds,omitempty"` // kinds of tasks that the node runs
-	Functions    []string        `json:"functions,omitempty"`
-	Interpreters []string        `json:"interpreters,omitempty"`
+	Data         json.RawMessage  `json:"data,omitempty"`  // set by the user; any JSON value
+	Facts        json.RawMessage  `json:"facts,omitempty"` // collected by the agent
+	Kinds        []string         `json:"kinds,omitempty"` // kinds of tasks that the node runs
+	Functions    []string         `json:"functions,omitempty"`
+	Interpreters []string         `json:"interpreters,omitempty"`
+	Resources    map[string]int64 `json:"resources,omitempty"` // amounts that tasks can reserve
 }
 
 // digest identifies an encoded document: the first half of its SHA-256.

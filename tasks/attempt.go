@@ -20,6 +20,10 @@ type Attempt struct {
 	N     uint32 // number of the attempt, from 1
 	Index int    // position in the run, from 0
 	Slots int
+	Slot  int // the number of its first slot, from 1; 0 without a slot, and for most functions
+
+	Env         map[string]string // variables that name its resources; the task's own replace them
+	MemoryBytes int64             // that are reserved for it; 0: none
 
 	Node             string // name of the worker
 	Caller, CallerID string // name and id of the node that submitted the task

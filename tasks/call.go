@@ -31,8 +31,10 @@ type CallOptions struct {
 	RetryWait time.Duration
 	// AtMostOnce prevents a second start of the function, also if its worker is lost. Default: false.
 	AtMostOnce bool
-	// Slots is the number of a worker's slots that the call holds. Default: 1.
+	// Slots is the number of a worker's slots that the call holds, or NoSlot or AllSlots. Default: 1.
 	Slots int
+	// Need is what the call holds of a worker's resources, such as "gpu=1". Default: nothing.
+	Need string
 	// Priority orders calls that wait, larger first. Default: 0.
 	Priority int
 	// WaitWorkers is how long the call waits while no worker matches, also after the
@@ -43,6 +45,7 @@ type CallOptions struct {
 func (o *CallOptions) options() Options {
 	to := DefaultOptions()
 	to.Timeout, to.Retry, to.Priority = o.Timeout, o.Retry, o.Priority
+	to.Need = o.Need
 	to.RetryWait, to.Slots, to.WaitWorkers = cmp.Or(o.RetryWait, to.RetryWait), cmp.Or(o.Slots, to.Slots), cmp.Or(o.WaitWorkers, to.WaitWorkers)
 	if o.AtMostOnce {
 		to.Attempts = 1

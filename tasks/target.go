@@ -9,13 +9,14 @@ import (
 
 // Target selects the workers for a task. The zero Target is any one worker.
 type Target struct {
-	On     []string `json:"on,omitempty"`     // these workers, by name or id
-	All    bool     `json:"all,omitempty"`    // every available worker
-	Where  string   `json:"where,omitempty"`  // workers that match an expression, see package query
-	N      int      `json:"n,omitempty"`      // the number of matching workers to use; 0: all
-	Prefer string   `json:"prefer,omitempty"` // an expression: prefers workers for which it is true, or a larger number
-	Except []string `json:"except,omitempty"` // excludes these workers, by name or id
-	Force  bool     `json:"force,omitempty"`  // with On: also workers that are set unavailable
+	On      []string `json:"on,omitempty"`      // these workers, by name or id, or by a pattern, see NameMatches
+	All     bool     `json:"all,omitempty"`     // every available worker
+	Where   string   `json:"where,omitempty"`   // workers that match an expression, see package query
+	N       int      `json:"n,omitempty"`       // the number of matching workers to use; 0: all
+	Percent int      `json:"percent,omitempty"` // in place of N: a share of the matching workers, which are chosen at the start
+	Prefer  string   `json:"prefer,omitempty"`  // an expression: prefers workers for which it is true, or a larger number
+	Except  []string `json:"except,omitempty"`  // excludes these workers, by name or id
+	Force   bool     `json:"force,omitempty"`   // with On: also workers that are set unavailable
 }
 
 // Any is the target of one worker, the first that has room.
@@ -35,16 +36,16 @@ func Where(expr string) Target { return Target{Where: expr} }
 func (t Target) Several() bool {
 	switch {
 	case len(t.On) > 0:
-		return len(t.On) > 1
+		return len(t.On) > 1 || IsNamePattern(t.On[0])
 	case t.N > 0:
 		return t.N > 1
 	}
-	return t.All || t.Where != ""
+	return t.All || t.Where != "" || t.Percent > 0
 }
 
 // One reports whether the target is any one of the workers that match.
 func (t Target) One() bool {
-	return len(t.On) == 0 && !t.All && (t.N == 1 || t.N == 0 && t.Where == "")
+	return len(t.On) == 0 && !t.All && t.Percent == 0 && (t.N == 1 || t.N == 0 && t.Where == "")
 }
 
 // Validate returns an error if fields of t contradict each other.
@@ -52,10 +53,12 @@ func (t Target) Validate() error {
 	switch {
 	case t.All && (len(t.On) > 0 || t.Where != ""):
 		return fmt.Errorf("%w: all excludes on and where; want one of the three", ErrBadTarget)
-	case len(t.On) > 0 && (t.Where != "" || t.N > 0):
+	case len(t.On) > 0 && (t.Where != "" || t.N > 0 || t.Percent > 0):
 		return fmt.Errorf("%w: on excludes where and n; it already names the workers", ErrBadTarget)
 	case t.N < 0:
 		return fmt.Errorf("%w: n is %d; want at least 1, or 0 for every match", ErrBadTarget, t.N)
+	case t.Percent < 0 || t.Percent > 100 || t.Percent > 0 && t.N > 0:
+		return fmt.Errorf("%w: the share is %d%%; want 1 to 100, without n", ErrBadTarget, t.Percent)
 	case t.Force && len(t.On) == 0:
 		return fmt.Errorf("%w: force reaches unavailable workers by name only; add on", ErrBadTarget)
 	case slices.Contains(t.On, ""):
@@ -80,8 +83,10 @@ type Options struct {
 	RetryWait time.Duration
 	// Priority orders queued tasks, larger first. Runs with equal priority take turns. Default: 0.
 	Priority int
-	// Slots is the number of a worker's slots that the task holds. Default: 1.
+	// Slots is the number of a worker's slots that the task holds, or NoSlot or AllSlots. Default: 1.
 	Slots int
+	// Need is what the task holds of a worker's resources, such as "gpu=1,memory=8GB". Default: nothing.
+	Need string `codec:",omitempty"`
 	// WaitWorkers is how long to wait for the first worker that matches. Default: 10s.
 	WaitWorkers time.Duration
 	// Expect is the minimum number of workers; fewer is an error. 0: one is enough.
@@ -136,6 +141,9 @@ func (o Options) AtMostOnce() bool { return o.Attempts == 1 }
 
 // Validate returns an error if an option is out of range.
 func (o Options) Validate() error {
+	if _, err := ParseResources(o.Need); err != nil {
+		return fmt.Errorf("%w: need is %.80q; %w", ErrBadOptions, o.Need, err)
+	}
 	switch {
 	case o.Name != Line(o.Name):
 		return fmt.Errorf("%w: name is %.80q; want one line of at most %d bytes, without spaces at its ends or two in a row", ErrBadOptions, o.Name, MaxLineBytes)
@@ -145,7 +153,7 @@ func (o Options) Validate() error {
 		return fmt.Errorf("%w: attempts is %d; want 1 to 1000", ErrBadOptions, o.Attempts)
 	case o.Retry < 0 || o.Retry > 1000:
 		return fmt.Errorf("%w: retry is %d; want 0 to 1000", ErrBadOptions, o.Retry)
-	case o.Slots < 1 || o.Slots > 1<<16:
+	case o.Slots < AllSlots || o.Slots == 0 || o.Slots > 1<<16:
 		return fmt.Errorf("%w: slots is %d; want 1 to 65536", ErrBadOptions, o.Slots)
 	case o.WaitWorkers < 0:
 		return fmt.Errorf("%w: wait-workers is %v; want 0 or more", ErrBadOptions, o.WaitWorkers)

@@ -69,8 +69,11 @@ type Task struct {
 	Outputs     []string `json:"outputs,omitempty"` // patterns of files to return, from the work directory or else from Dir
 	// JobInputs are files of earlier jobs. The master adds them to Inputs when those jobs have ended.
 	JobInputs []JobInput `json:"job_inputs,omitempty"`
-	// Grace is Options.Grace. Agents set it.
+	// Grace and Need are those of the Options. Agents set them.
 	Grace time.Duration `json:"-"`
+	Need  string        `json:"-"`
+	// UsesSlot has the worker replace SlotMark, see WithSlot.
+	UsesSlot bool `json:"uses_slot,omitempty"`
 	// PackOutputs returns the files as a tree: one output whose mode is TreeMode, and large
 	// files beside it. A tree holds any number of files and keeps their metadata. Workers of
 	// older versions ignore PackOutputs and send each file.

@@ -19,9 +19,10 @@ type Worker struct {
 	Facts     json.RawMessage // found by the agent
 
 	// Known is false until the document (Data, Facts, Kinds, Functions,
-	// Interpreters) has been fetched.
+	// Interpreters, Resources) has been fetched.
 	Known        bool
 	Kinds        []Kind
 	Functions    []string
 	Interpreters []string
+	Resources    Resources // nil for a worker that does not know them
 }

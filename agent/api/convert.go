@@ -7,9 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net/http"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -53,7 +56,7 @@ func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submi
 // errors. Task.Task has the task with all contents of the body. Only its form is checked.
 func ParseRequest(body []byte) (r SubmitRequest, err error) {
 	var b submitBody
-	if err := unmarshalBody(body, &b, "args", "env", "env_base64", "places"); err != nil {
+	if err := unmarshalBody(body, &b, "args", "env", "env_base64", "places", "need"); err != nil {
 		return r, err
 	}
 	r.Target, r.Options = b.Target, b.Options
@@ -88,6 +91,21 @@ func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
 	opt.Name, opt.Retry, opt.Priority, opt.Expect = cmp.Or(o.Name, opt.Name), cmp.Or(o.Retry, opt.Retry), cmp.Or(o.Priority, opt.Priority), cmp.Or(o.Expect, opt.Expect)
 	opt.ExpectAll, opt.Ephemeral = o.ExpectAll || opt.ExpectAll, o.Ephemeral || opt.Ephemeral
 	opt.Attempts, opt.Slots = *cmp.Or(o.Attempts, &opt.Attempts), *cmp.Or(o.Slots, &opt.Slots)
+	switch {
+	case o.AllSlots:
+		opt.Slots = tasks.AllSlots
+	case o.Slots != nil && *o.Slots < 0:
+		return opt, fmt.Errorf("%w: slots is %d; want 0 to 65536", tasks.ErrBadOptions, *o.Slots)
+	case opt.Slots == 0:
+		opt.Slots = tasks.NoSlot
+	}
+	if o.Need != nil {
+		var needs []string
+		for _, name := range slices.Sorted(maps.Keys(*o.Need)) {
+			needs = append(needs, fmt.Sprintf("%s=%d", name, (*o.Need)[name]))
+		}
+		opt.Need = strings.Join(needs, ",")
+	}
 	for _, d := range []struct {
 		field   string
 		seconds *float64

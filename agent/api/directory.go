@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/tracker"
+	"github.com/scagent/scagent/tasks"
 )
 
 // Directory shows the members of a pool to clients. Its fields are constant.
@@ -31,6 +33,10 @@ func (d *Directory) Member(m *membership.Member) Member {
 		ID: m.ID, Name: m.Name, Addr: m.AddrPort.Addr().String(), Port: int(m.AddrPort.Port()), Status: string(m.Status),
 		Available: m.Available, Slots: m.Slots, Busy: m.Busy, Data: object(m.Document.Data), Facts: object(FactsOf(m)), Reason: m.Reason,
 		Version: m.Version, Self: m.Self, Closed: m.Closed, Keeper: m.Traits.Has(membership.Keeper), Roles: rolesOf(m),
+	}
+	if len(m.Document.Resources) > 0 {
+		out.Resources = maps.Clone(m.Document.Resources)
+		delete(out.Resources, tasks.Beside)
 	}
 	if relays := d.Pool.RelaysOf(m.ID); m.Relayed && len(relays) > 0 {
 		relay, _ := d.Pool.Member(relays[0])

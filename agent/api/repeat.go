@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
@@ -131,4 +132,5 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string) {
 	if !takesInput {
 		t.Argv = append(t.Argv, replacement.AllValues(in)...)
 	}
+	t.UsesSlot = t.UsesSlot || slices.ContainsFunc(argv, func(s string) bool { return strings.Contains(s, tasks.SlotMark) })
 }

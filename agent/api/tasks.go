@@ -81,7 +81,7 @@ func accepted(run *master.Run, err error) (s Submitted, _ error) {
 		return s, err
 	}
 	s = submitted(run)
-	s.Duplicate = errors.Is(err, tasks.ErrDuplicate)
+	s.Duplicate, s.Unmatched = errors.Is(err, tasks.ErrDuplicate), run.Unmatched()
 	return s, nil
 }
 

@@ -60,10 +60,11 @@ type Member struct {
 	Facts     json.RawMessage `json:"facts"`
 	Version   string          `json:"version"`
 	Self      bool            `json:"self"`
-	Relay     string          `json:"relay"`            // name of the member that relays connections to it; empty: none needed
-	Keeper    bool            `json:"keeper,omitempty"` // it keeps the detached jobs of the pool
-	Closed    bool            `json:"closed,omitempty"` // it accepts no connections, and connects to others on request
-	Reason    string          `json:"reason,omitempty"` // why it gets no tasks: a word such as disk-full, or a sentence; empty if it was set unavailable
+	Relay     string          `json:"relay"`               // name of the member that relays connections to it; empty: none needed
+	Resources tasks.Resources `json:"resources,omitempty"` // that tasks can need; memory in bytes
+	Keeper    bool            `json:"keeper,omitempty"`    // it keeps the detached jobs of the pool
+	Closed    bool            `json:"closed,omitempty"`    // it accepts no connections, and connects to others on request
+	Reason    string          `json:"reason,omitempty"`    // why it gets no tasks: a word such as disk-full, or a sentence; empty if it was set unavailable
 }
 
 // SubmitRequest is the body of POST /v1/tasks.
@@ -107,18 +108,20 @@ type BatchRequest struct {
 
 // OptionsSpec has the options in JSON. Absent fields have their defaults.
 type OptionsSpec struct {
-	TimeoutSeconds     float64  `json:"timeout_seconds,omitempty"`
-	Attempts           *int     `json:"attempts,omitempty"`
-	Retry              int      `json:"retry,omitempty"`
-	RetryWaitSeconds   *float64 `json:"retry_wait_seconds,omitempty"`
-	Priority           int      `json:"priority,omitempty"`
-	Slots              *int     `json:"slots,omitempty"`
-	WaitWorkersSeconds *float64 `json:"wait_workers_seconds,omitempty"`
-	GiveUpSeconds      *float64 `json:"give_up_seconds,omitempty"`
-	Expect             int      `json:"expect,omitempty"`
-	ExpectAll          bool     `json:"expect_all,omitempty"`
-	Ephemeral          bool     `json:"ephemeral,omitempty"`
-	Name               string   `json:"name,omitempty"` // name of the run in lists
+	TimeoutSeconds     float64          `json:"timeout_seconds,omitempty"`
+	Attempts           *int             `json:"attempts,omitempty"`
+	Retry              int              `json:"retry,omitempty"`
+	RetryWaitSeconds   *float64         `json:"retry_wait_seconds,omitempty"`
+	Priority           int              `json:"priority,omitempty"`
+	Slots              *int             `json:"slots,omitempty"`     // 0: tasks.NoSlot
+	AllSlots           bool             `json:"all_slots,omitempty"` // in place of Slots
+	Need               *tasks.Resources `json:"need,omitempty"`      // memory in bytes
+	WaitWorkersSeconds *float64         `json:"wait_workers_seconds,omitempty"`
+	GiveUpSeconds      *float64         `json:"give_up_seconds,omitempty"`
+	Expect             int              `json:"expect,omitempty"`
+	ExpectAll          bool             `json:"expect_all,omitempty"`
+	Ephemeral          bool             `json:"ephemeral,omitempty"`
+	Name               string           `json:"name,omitempty"` // name of the run in lists
 
 	After    []tasks.ID `json:"after,omitempty"` // this and the next fields are those of tasks.Start
 	AfterAny []tasks.ID `json:"after_any,omitempty"`
@@ -151,6 +154,8 @@ type Submitted struct {
 	Tasks   []SubmittedTask `json:"tasks"`
 	// Missing lists workers that would match the target, but have failed or left lately.
 	Missing []MissingWorker `json:"missing,omitempty"`
+	// Unmatched says why no worker matches the job at the moment.
+	Unmatched string `json:"unmatched,omitempty"`
 	// Duplicate says that nothing was submitted: this is an earlier job with the same key.
 	Duplicate bool `json:"duplicate,omitempty"`
 	// From is the id of the node that has handed the job to the keepers. It is empty for other jobs.

@@ -123,6 +123,9 @@ func (k *member) detail(time.Time) string {
 	if k.Self {
 		text += ", the agent of this view"
 	}
+	if has := k.Resources.Named(); has != "" {
+		text += ", has " + has
+	}
 	relay, doctor := "", ""
 	if k.Relay != "" {
 		relay = "Others reach it through " + k.Relay

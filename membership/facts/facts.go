@@ -22,6 +22,10 @@ type Facts struct {
 	Memory   uint64 `json:"memory,omitempty"`   // of the machine or, if lower, the limit of the agent's cgroup, in bytes
 	Hostname string `json:"hostname,omitempty"` // from the kernel, at most 64 bytes
 	Kernel   string `json:"kernel,omitempty"`   // release as printed by uname -r, at most 64 bytes
+
+	Distribution string `json:"distribution,omitempty"` // such as debian
+	Release      string `json:"release,omitempty"`      // of the distribution, such as 12.5
+	FreeDisk     uint64 `json:"free_disk,omitempty"`    // in bytes, where tasks run; the agent sets it
 }
 
 // Collect determines the facts. Those that fail, for example because ctx ends, keep their zero values.
@@ -38,6 +42,9 @@ func Collect(ctx context.Context) Facts {
 	}
 	if k, err := host.KernelVersionWithContext(ctx); err == nil {
 		f.Kernel = clean(k)
+	}
+	if name, _, release, err := host.PlatformInformationWithContext(ctx); err == nil {
+		f.Distribution, f.Release = clean(name), clean(release)
 	}
 	return f
 }

@@ -48,7 +48,7 @@ func (w *worker) missing() bool {
 // worker is not missing if a present worker has the same name.
 func (m *Master) missingLocked(s *tasks.Submission, c *schedule.Class) (missing []Missing) {
 	t := &s.Target
-	if len(t.On) == 0 && (t.N > 0 || !t.All && t.Where == "") {
+	if len(t.On) == 0 && (t.N > 0 || t.Percent > 0 || !t.All && t.Where == "") {
 		return nil // any worker will do
 	}
 	present := map[string]bool{}

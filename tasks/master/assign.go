@@ -36,7 +36,10 @@ func (m *Master) schedule() {
 			}
 			w.link.SendRecall(keys)
 		case schedule.Refuse:
-			text := fmt.Sprintf("worker %q has only %d slots now, the task takes %d", w.Info.Name, w.Info.Slots, a.Task.Needs()[0])
+			text := fmt.Sprintf("worker %q is now %s", w.Info.Name, a.Task.Class.TooLarge(a.Worker))
+			if slots := a.Task.Group.Options.Slots; slots > w.Info.Slots {
+				text = fmt.Sprintf("worker %q has only %d slots now, the task takes %d", w.Info.Name, w.Info.Slots, slots)
+			}
 			taskOf(a.Task).failUnscheduled(tasks.Refused, text)
 		case schedule.Limit:
 			m.cfg.Logger.Printf("[WARN] tasks: worker fails what others can run: worker=%s program=%q cause=%q", w.Info.Name, a.Program, a.Text)

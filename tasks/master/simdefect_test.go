@@ -93,7 +93,7 @@ func (w *world) couldRun(t *task, i int, to *worker) bool {
 			return false
 		}
 	}
-	return t.Needs()[0] <= w.p.slots[i] && (t.Bound == nil || t.Bound == &to.Worker) && !slices.Contains(w.exceptOf(t), to.Info.Name) && !t.run.m.sched.Avoids(&t.Task, &to.Worker)
+	return t.Group.Options.Slots <= w.p.slots[i] && (t.Bound == nil || t.Bound == &to.Worker) && !slices.Contains(w.exceptOf(t), to.Info.Name) && !t.run.m.sched.Avoids(&t.Task, &to.Worker)
 }
 
 // exceptOf returns the workers that t excludes.

@@ -7,6 +7,9 @@
 //	{
 //	  "kinds": ["command", "js"],        kinds of tasks; default: all
 //	  "run_as": "builder",               user as whom tasks run
+//	  "slot_required": true,             refuses tasks with -slots 0, which run beside all others
+//	  "hide_gpus": true,                 tasks see only the GPUs that they need, by CUDA_VISIBLE_DEVICES
+//	                                     and ROCR_VISIBLE_DEVICES
 //	  "limits": {
 //	    "wall_seconds": 3600,            run time of an attempt
 //	    "grace_seconds": 60,             longest time between SIGTERM and SIGKILL that a task may ask for
@@ -62,17 +65,20 @@ type Policy struct {
 	Git    Git          `json:"git,omitzero"`
 	Env    Env          `json:"env,omitzero"`
 	Dirs   []string     `json:"dirs,omitempty"`
+
+	SlotRequired bool `json:"slot_required,omitempty"`
+	HideGPUs     bool `json:"hide_gpus,omitempty"`
 }
 
 // Limits bound an attempt; 0 is no bound.
 type Limits struct {
-	WallSeconds float64 `json:"wall_seconds,omitempty"`
+	WallSeconds  float64 `json:"wall_seconds,omitempty"`
 	GraceSeconds float64 `json:"grace_seconds,omitempty"`
-	MemoryBytes int64   `json:"memory_bytes,omitempty"`
-	Processes   int64   `json:"processes,omitempty"`
-	OpenFiles   int64   `json:"open_files,omitempty"`
-	FileBytes   int64   `json:"file_bytes,omitempty"`
-	OutputBytes int64   `json:"output_bytes,omitempty"`
+	MemoryBytes  int64   `json:"memory_bytes,omitempty"`
+	Processes    int64   `json:"processes,omitempty"`
+	OpenFiles    int64   `json:"open_files,omitempty"`
+	FileBytes    int64   `json:"file_bytes,omitempty"`
+	OutputBytes  int64   `json:"output_bytes,omitempty"`
 }
 
 // Wall returns the bound of an attempt's run time, 0 if there is none.

@@ -130,6 +130,9 @@ func (r *Parser) parseAt(s string) (of func(*Input) []string, length int) {
 
 // valuesFor returns the values for the text between two braces; nil if that is no replacement string.
 func (r *Parser) valuesFor(text string) func(*Input) []string {
+	if text == "%" { // the worker knows the number of the slot
+		return func(*Input) []string { return []string{"{%}"} }
+	}
 	if text == "#" {
 		return func(in *Input) []string { return []string{strconv.Itoa(in.Seq)} }
 	}

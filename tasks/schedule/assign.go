@@ -111,7 +111,13 @@ func (s *Scheduler) mayRun(t *Task, w *Worker) bool {
 	if s.holds(t) || !s.open(w) || !t.Class.fits[w.index].now || s.Avoids(t, w) {
 		return false
 	}
-	return w.savesFor == nil || w.savesFor == t || t.before(w.savesFor) || s.saved(w) == nil
+	return s.passes(t, w)
+}
+
+// passes reports whether t may get the room of w although w saves that for another task.
+func (s *Scheduler) passes(t *Task, w *Worker) bool {
+	first := w.savesFor
+	return first == nil || first == t || t.before(first) || s.special && !t.Class.delays(first, w) || s.saved(w) == nil
 }
 
 // fill assigns tasks to w while it has room. If none are left, it recalls tasks that wait elsewhere.
@@ -125,16 +131,20 @@ func (s *Scheduler) fill(w *Worker) {
 	case s.paused(w):
 		return
 	}
-	for t := s.next(w); t != nil; t = s.next(w) {
-		if !w.hasRoom(t.Class) {
-			w.savesFor = t
-			if t.Bound == nil {
-				t.Class.saver = w
-			}
+	saving := false
+	for t := s.next(w, saving); t != nil; t = s.next(w, saving) {
+		if w.hasRoom(t.Class) {
+			s.recallOlder(w, t)
+			s.assign(t, w)
+			continue
+		}
+		w.savesFor, saving = t, true
+		if t.Bound == nil {
+			t.Class.saver = w
+		}
+		if !s.special { // all tasks take slots and nothing else
 			return
 		}
-		s.recallOlder(w, t)
-		s.assign(t, w)
 	}
 	if !w.ready {
 		w.ready = true
@@ -145,16 +155,20 @@ func (s *Scheduler) fill(w *Worker) {
 	s.recallFor(w)
 }
 
-// next returns the next task for w. If w has too little room for it, w must save what it has.
-func (s *Scheduler) next(w *Worker) *Task {
+// next returns the next task for w. If w has too little room for it, w must save what it has. While it does so,
+// next returns only tasks that have room and may pass.
+func (s *Scheduler) next(w *Worker, saving bool) *Task {
 	next := s.nextBound(w)
+	if saving && next != nil {
+		next = s.passingBound(w)
+	}
 	for _, c := range s.classes {
 		for t := range s.front(c) {
 			if next != nil && !t.before(next) {
 				break
 			}
 			if s.mayRun(t, w) {
-				if w.hasRoom(c) || s.saves(w, t) {
+				if w.hasRoom(c) || !saving && s.saves(w, t) {
 					next = t
 				}
 				break
@@ -170,7 +184,7 @@ func (s *Scheduler) nextBound(w *Worker) *Task {
 		return nil
 	}
 	t := w.queue.first()
-	for t != nil && w.Listed && !t.Needs().within(w.room()) {
+	for t != nil && w.Listed && t.Class.TooLarge(w) != "" && (w.Info.Known || !t.Class.special()) {
 		s.dequeue(t)
 		s.act(Action{Kind: Refuse, Task: t, Worker: w})
 		t = w.queue.first()
@@ -178,17 +192,31 @@ func (s *Scheduler) nextBound(w *Worker) *Task {
 	return t
 }
 
+// passingBound returns the first of the tasks that only w may run, that has room and may pass.
+func (s *Scheduler) passingBound(w *Worker) *Task {
+	n := 0
+	for t := range w.queue.each() {
+		if w.hasRoom(t.Class) && t.Class.TooLarge(w) == "" && s.passes(t, w) {
+			return t
+		}
+		if n++; n > maxSkipped {
+			break
+		}
+	}
+	return nil
+}
+
 // saves reports whether w should save its free room for t, which needs more. Otherwise small tasks could take each
 // slot that becomes free, and t would wait for ever. Only one worker does this for a class.
 func (s *Scheduler) saves(w *Worker, t *Task) bool {
 	o := t.Class.saver
-	return w.used[0] < w.Info.Slots && (o == nil || o == w || o.savesFor != t || s.saved(o) == nil)
+	return w.usedSlots() < w.Info.Slots && (o == nil || o == w || o.savesFor != t || s.saved(o) == nil)
 }
 
 // saved returns the task for which w saves its free room, or nil.
 func (s *Scheduler) saved(w *Worker) *Task {
 	t := w.savesFor
-	if t != nil && (!t.queued || t.queue().first() != t || !t.Needs().within(w.room()) || !s.mayRun(t, w)) { // it may have failed on w since
+	if t != nil && (!t.queued || t.queue().first() != t || t.Class.TooLarge(w) != "" || !s.mayRun(t, w)) { // it may have failed on w since
 		w.savesFor = nil
 	}
 	return w.savesFor

@@ -13,13 +13,14 @@ import (
 // Class has all tasks with the same demands, so that the workers that match are found once, and not for each task.
 // Other options, such as the priority, may differ within a class.
 type Class struct {
-	key      key
-	where    *query.Query      // nil: none
-	prefer   *query.Preference // nil: none
-	needs    []string          // interpreters
-	only     []string          // names and ids of workers; empty: all
-	except   []string
-	usesFree bool // a query uses the number of free slots, which changes from task to task
+	key       key
+	where     *query.Query      // nil: none
+	prefer    *query.Preference // nil: none
+	needs     []string          // interpreters
+	only      []string          // names and ids of workers; empty: all
+	except    []string
+	resources tasks.Resources // that a task takes beside slots; nil: none
+	usesFree  bool            // a query uses the number of free slots, which changes from task to task
 
 	queue      queue         // tasks for any worker that matches
 	tasks      int           // see Enter
@@ -51,7 +52,9 @@ type key struct {
 	only, except                          string
 	force                                 bool // also accepts unavailable workers
 	once                                  bool // at-most-once tasks
-	needs                                 Amounts
+	usesSlot                              bool
+	slots                                 int // as in tasks.Options
+	need                                  string
 }
 
 // maxIdleClasses is how many classes without tasks are kept for similar tasks to come.
@@ -60,7 +63,7 @@ const maxIdleClasses = 16
 // keyOf returns the key for a submission. group is as for Scheduler.Class.
 func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	t := &sub.Target
-	k := key{group: group, kind: sub.Task.Kind, where: t.Where, prefer: t.Prefer, force: t.Force, once: sub.Options.AtMostOnce(), needs: Amounts{sub.Options.Slots}}
+	k := key{group: group, kind: sub.Task.Kind, where: t.Where, prefer: t.Prefer, force: t.Force, once: sub.Options.AtMostOnce(), slots: sub.Options.Slots, need: sub.Options.Need, usesSlot: sub.Task.UsesSlot}
 	k.interpreters, k.except = strings.Join(sub.Needs, "\x00"), strings.Join(t.Except, "\x00")
 	if sub.Task.Kind == tasks.Function {
 		k.function = sub.Task.Name
@@ -86,7 +89,7 @@ func (s *Scheduler) Class(sub *tasks.Submission, group tasks.ID) (*Class, error)
 	if err != nil {
 		return nil, err
 	}
-	s.usesFree = s.usesFree || c.usesFree
+	s.usesFree, s.special = s.usesFree || c.usesFree, s.special || c.resources != nil
 	if s.idle >= maxIdleClasses {
 		s.removeIdle()
 	}
@@ -104,7 +107,7 @@ func (s *Scheduler) Class(sub *tasks.Submission, group tasks.ID) (*Class, error)
 // newClass returns a class with compiled queries.
 func newClass(k key, sub *tasks.Submission) (c *Class, err error) {
 	t := &sub.Target
-	c = &Class{key: k, needs: sub.Needs, except: t.Except, usesFree: strings.Contains(t.Where+t.Prefer, "free")}
+	c = &Class{key: k, needs: sub.Needs, resources: tasks.NeedsOf(k.need, k.slots), except: t.Except, usesFree: strings.Contains(t.Where+t.Prefer, "free")}
 	if k.only != "" {
 		c.only = t.On
 	}
@@ -183,7 +186,7 @@ func (s *Scheduler) refit(c *Class, w *Worker) {
 
 // evaluate reports whether w matches c with a number of free slots, and how much the tasks prefer it.
 func (c *Class) evaluate(w *Worker, free int) (bool, float64) {
-	if !c.key.needs.within(w.room()) || c.Lacks(w) != "" {
+	if c.Lacks(w) != "" || c.TooLarge(w) != "" {
 		return false, 0
 	}
 	w.node.Free = free
@@ -246,6 +249,9 @@ func (c *Class) Matches(w *Worker) bool {
 	ok, _ := c.evaluate(w, w.free())
 	return ok
 }
+
+// Score returns how much the tasks of c prefer w.
+func (c *Class) Score(w *Worker) float64 { return c.fits[w.index].score }
 
 // Matched reports whether some worker matches c, also if all its slots are busy.
 func (c *Class) Matched() bool { return c.matching > 0 && !c.usesFree }

@@ -23,6 +23,7 @@
 //   - class.go: tasks with equal demands share a Class, which knows the workers that match. So the cost of a task
 //     depends neither on the number of workers nor on the length of the queue.
 //   - room.go: the room of a worker, with more tasks than slots if they are short.
+//   - needs.go: resources such as GPUs, and tasks with no slot or all.
 //   - assign.go: who gets what, and the room that is reserved for a task with several slots.
 //   - recall.go: tasks that wait at one worker while another has room.
 //   - avoid.go, breaker.go: workers on which a task, or its program, fails.

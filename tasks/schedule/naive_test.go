@@ -166,7 +166,7 @@ func (h *history) act() {
 // matches reports whether w could run t if it were idle.
 func (h *history) matches(t *Task, w *Worker) bool {
 	excluded := len(t.Class.except) > 0 && t.Class.except[0] == w.Info.Name
-	return w.Info.Available && !w.Draining && !excluded && t.Class.key.needs[0] <= w.Info.Slots
+	return w.Info.Available && !w.Draining && !excluded && t.Class.key.slots <= w.Info.Slots
 }
 
 // shuns reports whether t must not go to w because of what happened there.
@@ -194,7 +194,7 @@ func (h *history) check() string {
 		n := 0
 		for t := range w.Tasks() {
 			if t.Class.key.once || !w.Linked { // it must not wait at the worker
-				n += t.Class.key.needs[0]
+				n += t.Class.key.slots
 			}
 		}
 		if n > h.slots[w] {
@@ -203,15 +203,15 @@ func (h *history) check() string {
 	}
 	for _, t := range h.tasks {
 		for _, w := range h.workers {
-			free := w.Info.Slots - w.used[0]
-			if !t.queued || t.Bound != nil || w.PausedUntil.After(h.now) || t.Class.key.needs[0] > free || !h.matches(t, w) || h.shuns(t, w) {
+			free := w.Info.Slots - w.usedSlots()
+			if !t.queued || t.Bound != nil || w.PausedUntil.After(h.now) || t.Class.key.slots > free || !h.matches(t, w) || h.shuns(t, w) {
 				continue
 			}
 			if t.Class.usesFree && w.free() < 1 {
 				continue
 			}
 			saved := slices.ContainsFunc(h.tasks, func(o *Task) bool { // free slots are reserved for a task with more
-				return o.queued && o != t && o.Class.key.needs[0] > free && (o.Bound == w || o.Bound == nil && h.matches(o, w))
+				return o.queued && o != t && o.Class.key.slots > free && (o.Bound == w || o.Bound == nil && h.matches(o, w))
 			})
 			if !saved {
 				return fmt.Sprintf("task %x waits, and worker %s has %d free slots", t.ID, w.ID, free)

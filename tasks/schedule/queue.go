@@ -82,7 +82,7 @@ func (q *queue) find(priority int) (int, bool) {
 
 // add adds t behind all tasks of its priority or, if it was in the queue before, at the place that its age gives it.
 func (q *queue) add(t *Task, again bool) {
-	priority := t.Group.Options.Priority
+	priority := t.Group.priority()
 	i, there := q.find(priority)
 	if !there {
 		q.levels = slices.Insert(q.levels, i, level{priority: priority})
@@ -101,7 +101,7 @@ func (q *queue) add(t *Task, again bool) {
 }
 
 func (q *queue) remove(t *Task) {
-	i, _ := q.find(t.Group.Options.Priority)
+	i, _ := q.find(t.Group.priority())
 	q.levels[i].remove(t)
 	if q.levels[i].n == 0 {
 		q.levels = slices.Delete(q.levels, i, i+1)

@@ -20,7 +20,7 @@ const (
 
 // SetLoad updates how many slots the tasks of all masters use or wait for at w.
 func (s *Scheduler) SetLoad(w *Worker, slots int) {
-	w.others = max(0, slots-w.used[0])
+	w.others = max(0, slots-w.usedSlots())
 	s.roomChanged(w)
 }
 
@@ -43,7 +43,7 @@ func (s *Scheduler) Report(w *Worker, slots int, now time.Time) {
 		return
 	}
 	for _, o := range s.workers {
-		if o != nil && o.used[0]+o.others < o.Info.Slots {
+		if o != nil && o.usedSlots()+o.others < o.Info.Slots {
 			s.Wake(o)
 		}
 	}
@@ -68,7 +68,7 @@ func (s *Scheduler) Returned() {
 
 // recallFor recalls tasks that w could start at once.
 func (s *Scheduler) recallFor(w *Worker) {
-	free := w.Info.Slots - w.used[0] - w.others
+	free := w.Info.Slots - w.usedSlots() - w.others
 	if free <= 0 || len(s.crowded) == 0 || !s.open(w) || s.saved(w) != nil {
 		return
 	}
@@ -104,10 +104,10 @@ func (s *Scheduler) recallFrom(from, w *Worker, free int) (taken int) {
 	now := uint32(s.now.Unix())
 	var ts []*Task
 	for t := from.tasks.last; t != nil && taken < free; t = t.prev {
-		if t.waits() && t.recalledAt != now && t.Needs()[0] <= free-taken && s.mayRun(t, w) && w.hasRoom(t.Class) {
+		if t.waits() && t.recalledAt != now && t.Class.slotsOn(w) <= free-taken && s.mayRun(t, w) && w.hasRoom(t.Class) {
 			t.recalledAt = now
 			ts = append(ts, t)
-			taken += t.Needs()[0]
+			taken += max(1, t.Class.slotsOn(w))
 		}
 	}
 	if taken > 0 {

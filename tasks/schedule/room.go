@@ -1,27 +1,10 @@
 package schedule
 
-import "time"
+import (
+	"time"
 
-// Amounts has an amount of each resource that tasks need and workers have. Slots are the only one today.
-type Amounts [1]int
-
-// plus returns the sum of a and n times b.
-func (a Amounts) plus(b Amounts, n int) Amounts {
-	for i := range a {
-		a[i] += n * b[i]
-	}
-	return a
-}
-
-// within reports whether no amount is larger than that of b.
-func (a Amounts) within(b Amounts) bool {
-	for i := range a {
-		if a[i] > b[i] {
-			return false
-		}
-	}
-	return true
-}
+	"github.com/scagent/scagent/tasks"
+)
 
 const (
 	// maxAhead bounds the tasks that a worker gets beyond its room.
@@ -32,18 +15,21 @@ const (
 
 // hasRoom reports whether w can get one more task of c.
 func (w *Worker) hasRoom(c *Class) bool {
-	if w.tasks.bytes > maxSpecBytes {
+	switch {
+	case w.tasks.bytes > maxSpecBytes || c.resources != nil && w.lacksNow(c) != "":
 		return false
+	case c.key.slots == tasks.NoSlot:
+		return true
 	}
-	needs := c.key.needs
-	return w.used.plus(needs, 1).within(w.room().plus(needs, w.ahead(c)))
+	slots := c.slotsOn(w)
+	return w.whole == 0 && w.slots+slots <= w.Info.Slots+slots*w.ahead(c)
 }
 
 // ahead returns how many tasks of c may wait at w, beyond its room: as many as end during a round trip, so that w
 // never waits for the next. It is 0 for long tasks, which other workers may be able to start earlier, and for
 // at-most-once tasks, since each of them waits for a grant.
 func (w *Worker) ahead(c *Class) int {
-	if c.typicalRun == 0 || c.key.once || !w.Linked {
+	if c.typicalRun == 0 || c.key.once || c.key.need != "" || c.key.slots < 0 || !w.Linked {
 		return 0
 	}
 	trip := w.RTT + 500*time.Microsecond
@@ -57,26 +43,33 @@ func (w *Worker) ahead(c *Class) int {
 	return int(min(n, maxAhead, 1+int64(c.tasks/max(1, c.matching))))
 }
 
-// room returns what w has for tasks.
-func (w *Worker) room() Amounts { return Amounts{w.Info.Slots} }
+// usedSlots returns how many slots the tasks of w take.
+func (w *Worker) usedSlots() int { return w.slots + w.whole*w.Info.Slots }
 
 // free returns how many slots of w are free, as far as the master knows.
-func (w *Worker) free() int { return max(0, w.Info.Slots-max(w.used[0], w.Info.Busy)) }
+func (w *Worker) free() int { return max(0, w.Info.Slots-max(w.usedSlots(), w.Info.Busy)) }
 
 // load returns the load of w per slot. Other work on its host counts like tasks that use as many CPUs.
 func (w *Worker) load() float64 {
-	return float64(w.used[0]+w.others)/float64(max(1, w.Info.Slots)) + w.Info.Others
+	return float64(w.usedSlots()+w.others)/float64(max(1, w.Info.Slots)) + w.Info.Others
 }
 
 // use marks the room for n tasks like t on w as used, or as free if n is negative.
 func (s *Scheduler) use(w *Worker, t *Task, n int) {
-	w.used = w.used.plus(t.Needs(), n)
+	if c := t.Class; c.key.slots == tasks.AllSlots {
+		w.whole += n
+	} else {
+		w.slots += n * c.slotsOn(w)
+	}
+	if t.Class.resources != nil {
+		w.resources.Add(t.Class.resources, n)
+	}
 	s.roomChanged(w)
 }
 
 // roomChanged is called when tasks of this master or of others use more or less of w.
 func (s *Scheduler) roomChanged(w *Worker) {
-	if w.used[0] > 0 && w.used[0]+w.others > w.Info.Slots {
+	if w.usedSlots() > 0 && w.usedSlots()+w.others > w.Info.Slots {
 		s.crowded[w] = struct{}{}
 	} else {
 		delete(s.crowded, w)

@@ -22,6 +22,7 @@ type Scheduler struct {
 	latest   *Class              // that Class returned last; the next submission is often like it
 	idle     int                 // how many classes have no tasks
 	usesFree bool                // some class had Class.usesFree
+	special  bool                // some class had resources or no slots
 	turn     uint64              // the highest Group.turn that has got a task
 	breakers map[string]*breaker // by program: those with recent failures
 
@@ -131,7 +132,7 @@ func (s *Scheduler) Failing() int { return len(s.breakers) }
 // Idle reports whether no task has entered a class, waits or has a worker.
 func (s *Scheduler) Idle() bool {
 	for _, w := range s.workers {
-		if w != nil && (w.used != Amounts{} || w.tasks.n+w.queue.n > 0) {
+		if w != nil && (w.usedSlots() != 0 || w.tasks.n+w.queue.n > 0) {
 			return false
 		}
 	}

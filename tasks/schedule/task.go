@@ -74,8 +74,13 @@ func (s Stamp) Time() time.Time {
 // Queued reports whether t is in a queue.
 func (t *Task) Queued() bool { return t.queued }
 
-// Needs returns what t takes of its worker's room.
-func (t *Task) Needs() Amounts { return t.Class.key.needs }
+// priority returns that of the options. Tasks without a slot are first, because they never wait for one.
+func (g *Group) priority() int {
+	if g.Options.Slots == tasks.NoSlot {
+		return g.Options.Priority + 1<<16
+	}
+	return g.Options.Priority
+}
 
 // waits reports whether t was sent to a worker, may wait there, and may go to another one.
 func (t *Task) waits() bool {
@@ -93,8 +98,8 @@ func (t *Task) queue() *queue {
 // before reports whether t gets a worker before o.
 func (t *Task) before(o *Task) bool {
 	switch a, b := t.Group, o.Group; {
-	case a.Options.Priority != b.Options.Priority:
-		return a.Options.Priority > b.Options.Priority
+	case a.priority() != b.priority():
+		return a.priority() > b.priority()
 	case t.Bound != nil || o.Bound != nil:
 		return o.Bound == nil
 	case a.turn != b.turn:

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sort"
@@ -13,7 +14,7 @@ import (
 // Unavailable is the start of what Lacks returns for a worker that accepts no tasks.
 const Unavailable = "unavailable"
 
-// Lacks returns the reason why w does not match c, or "". It checks neither the query nor the slots.
+// Lacks returns the reason why w does not match c, or "". It checks neither the query nor what TooLarge does.
 func (c *Class) Lacks(w *Worker) string {
 	k := &c.key
 	switch {
@@ -29,7 +30,7 @@ func (c *Class) Lacks(w *Worker) string {
 	case w.Draining:
 		return "draining"
 	case !w.Info.Known:
-		if k.kind == tasks.Command && c.where == nil {
+		if k.kind == tasks.Command && c.where == nil && !c.special() {
 			return "" // a command needs nothing from the document
 		}
 		return "not described yet (its document has not arrived)"
@@ -51,8 +52,11 @@ func (c *Class) Judge(w *Worker) (matches bool, why string) {
 	if why := c.Lacks(w); why != "" {
 		return false, why
 	}
-	if !c.key.needs.within(w.room()) {
-		return false, fmt.Sprintf("with %d slots, the task takes %d", w.Info.Slots, c.key.needs[0])
+	if c.key.slots > w.Info.Slots {
+		return false, fmt.Sprintf("with %d slots, the task takes %d", w.Info.Slots, c.key.slots)
+	}
+	if why := c.TooLarge(w); why != "" {
+		return false, why
 	}
 	if c.where == nil {
 		return true, "matches"
@@ -71,10 +75,8 @@ func (s *Scheduler) Explain(c *Class) string {
 			continue
 		}
 		n++
-		if why := c.Lacks(w); why != "" {
+		if why := cmp.Or(c.Lacks(w), c.TooLarge(w)); why != "" {
 			lacking[why]++
-		} else if !c.key.needs.within(w.room()) {
-			lacking[fmt.Sprintf("with fewer than %d slots", c.key.needs[0])]++
 		} else {
 			w.node.Free = w.free()
 			asked = append(asked, w.node)
@@ -115,6 +117,7 @@ func (s *Scheduler) Why(t *Task, known map[*Class]string) string {
 func (s *Scheduler) why(t *Task) string {
 	c := t.Class
 	n, avoided := 0, 0 // workers that match: those that t can go to, and those that it avoids
+	lacking := ""
 	for _, w := range s.workers {
 		switch {
 		case w == nil || !c.fits[w.index].idle || t.Elsewhere(w.ID):
@@ -122,6 +125,7 @@ func (s *Scheduler) why(t *Task) string {
 			avoided++
 		default:
 			n++
+			lacking = cmp.Or(lacking, c.WaitsFor(w))
 		}
 	}
 	const failed = "on which it, or its program, has failed"
@@ -134,9 +138,16 @@ func (s *Scheduler) why(t *Task) string {
 		return fmt.Sprintf("%d %s, %s", avoided, tasks.Plural(avoided, "worker matches", "workers match"), failed)
 	}
 	text := fmt.Sprintf("%d %s, ", n, tasks.Plural(n, "worker matches", "workers match"))
-	if needs := c.key.needs[0]; needs > 1 {
-		text += fmt.Sprintf("none has %d free slots", needs)
-	} else {
+	switch {
+	case lacking != "" && n > 1:
+		text = fmt.Sprintf("%s; %d more %s busy", lacking, n-1, tasks.Plural(n-1, "worker is", "workers are"))
+	case lacking != "":
+		text = lacking
+	case c.key.slots == tasks.AllSlots:
+		text += "none is idle"
+	case c.key.slots > 1:
+		text += fmt.Sprintf("none has %d free slots", c.key.slots)
+	default:
 		text += "all slots busy"
 	}
 	if avoided > 0 {

@@ -26,15 +26,16 @@ type Worker struct {
 
 	PausedUntil time.Time // it gets no new tasks before; the caller calls Wake then
 
-	index    int        // in Scheduler.workers; -1 after Remove
-	node     query.Node // Info for queries
-	tasks    list       // assigned or sent, and not ended, in the order of their assignment
-	queue    queue      // of tasks that only this worker may run
-	used     Amounts    // the needs of its tasks
-	others   int        // slots that tasks of other masters use or wait for, as of its last report
-	due      bool       // in Scheduler.dueWorkers
-	ready    bool       // in Class.ready of each class that it matches
-	savesFor *Task      // see saved
+	index        int             // in Scheduler.workers; -1 after Remove
+	node         query.Node      // Info for queries
+	tasks        list            // assigned or sent, and not ended, in the order of their assignment
+	queue        queue           // of tasks that only this worker may run
+	slots, whole int             // how many slots its tasks take, and how many of them take all
+	resources    tasks.Resources // that its tasks take
+	others       int             // slots that tasks of other masters use or wait for, as of its last report
+	due          bool            // in Scheduler.dueWorkers
+	ready        bool            // in Class.ready of each class that it matches
+	savesFor     *Task           // see saved
 
 	waits      *Task // the first task that waited there at its last report
 	waitsSince time.Time
@@ -47,7 +48,7 @@ func (s *Scheduler) Add(w *Worker) {
 		w.index = len(s.workers)
 		s.workers = append(s.workers, nil)
 	}
-	s.workers[w.index] = w
+	s.workers[w.index], w.resources = w, tasks.Resources{}
 	s.Changed(w)
 }
 
@@ -105,9 +106,9 @@ func (w *Worker) Queue() iter.Seq[*Task] { return w.queue.each() }
 // Len returns how many tasks w has, and how many of those that only w may run are queued.
 func (w *Worker) Len() (assigned, queued int) { return w.tasks.n, w.queue.n }
 
-// Named reports whether a list has the name or id of w.
+// Named reports whether a list has the name or id of w, or a pattern for its name.
 func (w *Worker) Named(list []string) bool {
-	return slices.Contains(list, w.Info.Name) || slices.Contains(list, w.Info.ID)
+	return slices.ContainsFunc(list, func(name string) bool { return name == w.Info.ID || tasks.NameMatches(name, w.Info.Name) })
 }
 
 // SortWorkers sorts workers by name.

@@ -78,7 +78,7 @@ type Offer struct {
 	Key
 	Run        tasks.ID
 	Index      uint32        // place in the run, from 0
-	Slots      uint32        // slots that the task takes
+	Slots      uint32        // slots that the task takes; as an int32, it may be tasks.NoSlot or AllSlots
 	Priority   int16         // the highest runs first
 	Timeout    time.Duration // longest run time of the attempt; 0: unlimited
 	AtMostOnce bool          // the worker waits for a grant before it starts the attempt

@@ -43,6 +43,8 @@ const (
 	fieldTree        = 19
 	fieldStdinStream = 20
 	fieldArguments   = 21 // the value of fieldPacked as a content, if it is large
+	fieldNeed        = 22
+	fieldUsesSlot    = 23
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -104,6 +106,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	if t.Kind == tasks.Function {
 		b = contentField(b, fieldArguments, t.Content)
 	}
+	b = flagField(textField(b, fieldNeed, t.Need), fieldUsesSlot, t.UsesSlot)
 	if slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return !in.ModTime.IsZero() }) {
 		b = listField(b, fieldInputTimes, t.Inputs, func(b []byte, in tasks.Input) []byte { return appendTime(b, in.ModTime) })
 	}
@@ -228,6 +231,10 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Tree = d.ownContent()
 	case fieldStdinStream:
 		t.StdinStream = d.rest()
+	case fieldNeed:
+		t.Need = d.rest()
+	case fieldUsesSlot:
+		t.UsesSlot = true
 	case fieldInputTimes:
 		times := list(d, 8, d.time)
 		if len(times) != len(t.Inputs) {

@@ -14,13 +14,16 @@ import (
 type attempt struct {
 	tasks.Attempt // for the runner. Caller and CallerID are the master. Constant from the start on
 
-	w          *Worker       // constant
-	key        wire.Key      // constant
-	timeout    time.Duration // constant
-	atMostOnce bool          // constant
-	durable    bool          // the master has the task on disk; constant
-	task       tasks.Task    // constant
-	spec       string        // hash of the task, for the history; constant
+	w          *Worker         // constant
+	key        wire.Key        // constant
+	timeout    time.Duration   // constant
+	atMostOnce bool            // constant
+	durable    bool            // the master has the task on disk; constant
+	task       tasks.Task      // constant
+	needs      tasks.Resources // beside slots; constant
+	whole      bool            // it takes all slots; constant
+	units      []unitKey       // that it holds
+	spec       string          // hash of the task, for the history; constant
 	phase      wire.AttemptPhase
 	link       *wire.Link // nil while the master is not connected
 	sentOn     *wire.Link // the last link on which the outcome was sent

@@ -24,7 +24,7 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 	a := &attempt{
 		w: w, key: o.Key, timeout: o.Timeout, atMostOnce: o.AtMostOnce, durable: o.Durable, link: l,
 		Attempt: tasks.Attempt{
-			ID: o.Task, Run: o.Run, N: o.N, Index: int(o.Index), Slots: int(o.Slots),
+			ID: o.Task, Run: o.Run, N: o.N, Index: int(o.Index), Slots: int(int32(o.Slots)), Env: w.cfg.Env,
 			Node: w.cfg.Name, Caller: master.Name, CallerID: master.Node, Logger: w.cfg.Slog,
 		},
 	}
@@ -36,6 +36,7 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 	if a.task, err = wire.DecodeTask(o.Spec); err == nil {
 		err = a.task.Runnable()
 	}
+	a.needs, a.whole = tasks.NeedsOf(a.task.Need, a.Slots), a.Slots == tasks.AllSlots
 	if w.cfg.MaxGrace > 0 {
 		a.task.Grace = min(a.task.Grace, w.cfg.MaxGrace)
 	}
@@ -62,7 +63,15 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 		}
 		return false
 	}
-	slotsFree := a.Slots <= w.cfg.Slots-w.busy && w.queue.len() == 0
+	switch {
+	case a.whole:
+		a.Slots = w.cfg.Slots
+	case a.Slots == tasks.NoSlot:
+		a.Slots = 0
+	case a.Slots < 1:
+		err = fmt.Errorf("it takes %d slots", a.Slots)
+	}
+	slotsFree := a.Slots <= w.cfg.Slots-w.busy && w.queue.len() == 0 && a.needs == nil
 	if code, text := w.refusalLocked(a, slotsFree, err); code != tasks.OK {
 		w.rejectLocked(l, a.key, code, text)
 		return false
@@ -71,6 +80,11 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 	if !slotsFree {
 		a.phase = wire.Queued
 		w.queue.push(a)
+		if w.queue.needy > 0 { // it may pass others
+			if next := w.fillLocked(); next != nil {
+				w.start(next)
+			}
+		}
 		return false
 	}
 	starts = w.enterLocked(a)
@@ -80,11 +94,11 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 
 // refusalLocked returns why the worker does not accept a, or OK.
 func (w *Worker) refusalLocked(a *attempt, slotsFree bool, err error) (tasks.Code, string) {
-	switch {
+	switch unfit := w.unfitLocked(a); {
 	case w.draining:
 		return tasks.Draining, "the worker is draining"
-	case a.Slots > w.cfg.Slots || a.Slots < 1:
-		return tasks.Refused, fmt.Sprintf("the task takes %d slots, the worker has %d", a.Slots, w.cfg.Slots)
+	case unfit != "":
+		return tasks.Refused, unfit
 	case !slotsFree && w.queue.len() >= w.cfg.MaxQueued:
 		return tasks.Busy, fmt.Sprintf("%d attempts wait already", w.queue.len())
 	case err != nil:

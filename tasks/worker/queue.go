@@ -7,6 +7,7 @@ import "slices"
 type queue struct {
 	masters []*masterQueue // one for each master with waiting attempts; the first is next
 	n       int            // attempts of all masters
+	needy   int            // those that need resources
 }
 
 type masterQueue struct {
@@ -18,6 +19,7 @@ func (q *queue) len() int { return q.n }
 
 func (q *queue) push(a *attempt) {
 	q.n++
+	q.needy += min(1, len(a.needs))
 	for _, l := range q.masters {
 		if l.master == a.CallerID {
 			l.waiting = append(l.waiting, a)
@@ -34,18 +36,29 @@ func (q *queue) pop(free int) *attempt {
 	if q.n == 0 || q.masters[0].waiting[0].Slots > free {
 		return nil
 	}
-	l := q.masters[0]
-	a := l.waiting[0]
-	l.waiting[0] = nil
-	l.waiting = l.waiting[1:]
-	q.n--
-	copy(q.masters, q.masters[1:])
-	if len(l.waiting) > 0 {
-		q.masters[len(q.masters)-1] = l
-	} else {
-		q.masters = q.masters[:len(q.masters)-1]
-	}
+	a := q.masters[0].waiting[0]
+	q.take(a)
 	return a
+}
+
+// take removes an attempt that starts. The other masters are next.
+func (q *queue) take(a *attempt) {
+	q.remove(a)
+	if i := slices.IndexFunc(q.masters, func(l *masterQueue) bool { return l.master == a.CallerID }); i >= 0 {
+		l := q.masters[i]
+		q.masters = append(slices.Delete(q.masters, i, i+1), l)
+	}
+}
+
+// each yields the attempts, master by master.
+func (q *queue) each(yield func(*attempt) bool) {
+	for _, l := range q.masters {
+		for _, a := range l.waiting {
+			if !yield(a) {
+				return
+			}
+		}
+	}
 }
 
 func (q *queue) remove(a *attempt) {
@@ -55,7 +68,10 @@ func (q *queue) remove(a *attempt) {
 		}
 		if j := slices.Index(l.waiting, a); j >= 0 {
 			q.n--
-			if l.waiting = slices.Delete(l.waiting, j, j+1); len(l.waiting) == 0 {
+			q.needy -= min(1, len(a.needs))
+			copy(l.waiting[1:], l.waiting[:j]) // it is mostly the first of many
+			l.waiting[0] = nil
+			if l.waiting = l.waiting[1:]; len(l.waiting) == 0 {
 				q.masters = slices.Delete(q.masters, i, i+1)
 			}
 		}

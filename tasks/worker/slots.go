@@ -16,26 +16,40 @@ func (w *Worker) SetSlots(n int) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.cfg.Slots = n
+	w.rejectUnfitLocked()
+	return nil
+}
+
+// rejectUnfitLocked rejects the queued attempts that need more than the worker has now, and starts those that it has room for.
+func (w *Worker) rejectUnfitLocked() {
 	for key, a := range w.attempts {
-		if a.phase != wire.Queued || a.Slots <= n {
+		if a.phase != wire.Queued {
+			continue
+		}
+		if a.whole {
+			a.Slots = w.cfg.Slots
+		}
+		why := w.unfitLocked(a)
+		if why == "" {
 			continue
 		}
 		w.queue.remove(a)
 		delete(w.attempts, key)
 		if a.link != nil {
-			w.rejectLocked(a.link, key, tasks.Refused, fmt.Sprintf("the task takes %d slots, the worker has %d", a.Slots, n))
+			w.rejectLocked(a.link, key, tasks.Refused, why)
 		}
 	}
 	if a := w.fillLocked(); a != nil {
 		w.start(a)
 	}
-	return nil
 }
 
 // enterLocked gives slots to a, and reports whether the caller must start it. An at-most-once
 // attempt needs its master's grant first.
 func (w *Worker) enterLocked(a *attempt) (starts bool) {
 	w.busy += a.Slots
+	w.holders++
+	w.resources.take(a)
 	if !a.atMostOnce {
 		w.readyLocked(a)
 		return true
@@ -50,7 +64,9 @@ func (w *Worker) enterLocked(a *attempt) (starts bool) {
 // leaveLocked releases the slots of a, and calls fillLocked.
 func (w *Worker) leaveLocked(a *attempt) (first *attempt) {
 	w.busy -= a.Slots
-	if w.busy == 0 {
+	w.holders--
+	w.resources.release(a)
+	if w.holders == 0 {
 		w.changed.Broadcast()
 	}
 	return w.fillLocked()
@@ -60,7 +76,7 @@ func (w *Worker) leaveLocked(a *attempt) (first *attempt) {
 // caller must start.
 func (w *Worker) fillLocked() (first *attempt) {
 	for !w.draining {
-		next := w.queue.pop(w.cfg.Slots - w.busy)
+		next := w.nextLocked()
 		if next == nil {
 			break
 		}
@@ -74,6 +90,28 @@ func (w *Worker) fillLocked() (first *attempt) {
 	}
 	w.reportBusyLocked()
 	return first
+}
+
+// nextLocked removes the next attempt from the queue, or returns nil if none can start. An attempt that waits for
+// resources lets others have the slots, and one that waits for slots lets only those pass that need none.
+func (w *Worker) nextLocked() *attempt {
+	free := max(0, w.cfg.Slots-w.busy)
+	if w.queue.needy == 0 {
+		return w.queue.pop(free)
+	}
+	awaited := tasks.Resources{}
+	for a := range w.queue.each {
+		hasNeeds := w.resources.free(a, awaited)
+		if hasNeeds && a.Slots <= free {
+			w.queue.take(a)
+			return a
+		}
+		if hasNeeds {
+			free = 0
+		}
+		awaited.Add(a.needs, 1)
+	}
+	return nil
 }
 
 // reportBusyLocked calls Config.Busy if the number of slots in use has changed.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -36,6 +37,8 @@ type Config struct {
 	Check, CheckDir func(*tasks.Task) error
 	// MaxRun bounds the run time of an attempt, whatever its master requests; 0 is no bound.
 	MaxRun time.Duration
+	// Env has variables for all attempts. Those of resources replace them.
+	Env map[string]string
 	// MaxGrace bounds tasks.Task.Grace; 0 is no bound.
 	MaxGrace time.Duration
 
@@ -122,24 +125,27 @@ type Worker struct {
 
 	// mu guards the fields below and those of every attempt. It is not held while a runner
 	// runs or output is written. Link methods that are called with mu held do not block.
-	mu       sync.Mutex
-	attempts map[wire.Key]*attempt
-	queue    queue
-	outbox   outbox
-	stats    Stats
-	busy     int         // slots in use
-	reported int         // the last argument of Config.Busy
-	fresh    []*attempt  // started since the timer was set
-	started  *time.Timer // calls sendStarted; runs while there are fresh attempts
-	draining bool
-	closed   bool
-	changed  sync.Cond // wakes Drain: nothing runs, or Resume was called
+	mu        sync.Mutex
+	attempts  map[wire.Key]*attempt
+	queue     queue
+	outbox    outbox
+	stats     Stats
+	busy      int // slots in use
+	holders   int // attempts that have their slots, also those that need none
+	resources resources
+	reported  int         // the last argument of Config.Busy
+	fresh     []*attempt  // started since the timer was set
+	started   *time.Timer // calls sendStarted; runs while there are fresh attempts
+	draining  bool
+	closed    bool
+	changed   sync.Cond // wakes Drain: nothing runs, or Resume was called
 }
 
 // New returns a Worker with the outcomes of its journal. It starts nothing.
 func New(cfg Config) (*Worker, error) {
 	w := &Worker{cfg: cfg, attempts: map[wire.Key]*attempt{}}
 	w.changed.L = &w.mu
+	w.resources.used, w.resources.taken = tasks.Resources{}, map[unitKey]bool{}
 	w.stats = Stats{Ran: map[Ending]histogram.Times{}, Rejected: map[tasks.Code]uint64{}}
 	w.started = time.AfterFunc(time.Hour, w.sendStarted)
 	w.started.Stop()
@@ -171,7 +177,8 @@ func (w *Worker) Drain(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.draining = true
-	for a := w.queue.pop(w.cfg.Slots); a != nil; a = w.queue.pop(w.cfg.Slots) {
+	for _, a := range slices.Collect(w.queue.each) {
+		w.queue.remove(a)
 		delete(w.attempts, a.key)
 		if a.link != nil {
 			w.rejectLocked(a.link, a.key, tasks.Draining, "the worker is draining")
@@ -182,13 +189,13 @@ func (w *Worker) Drain(ctx context.Context) error {
 		defer w.mu.Unlock()
 		w.changed.Broadcast()
 	})()
-	for w.busy > 0 && w.draining && ctx.Err() == nil {
+	for w.holders > 0 && w.draining && ctx.Err() == nil {
 		w.changed.Wait()
 	}
 	switch {
 	case !w.draining:
 		return ErrResumed
-	case w.busy > 0:
+	case w.holders > 0:
 		return fmt.Errorf("drain: %d slots are still in use: %w", w.busy, context.Cause(ctx))
 	}
 	return nil

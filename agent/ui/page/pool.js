@@ -91,14 +91,17 @@ function figures(all) {
     workers.length > usable.length && figure(workers.length - usable.length, 'unavailable', 'warn'), away > 0 && figure(away, 'not answering', 'bad'));
 }
 
-const sig = (m) => [m.name, m.status, m.available, m.slots, m.busy, m.mine, m.facts?.load, m.reason, m.closed, m.relay, m.match, m.why, JSON.stringify(m.data), m.roles].join('|');
+// resources lists the named resources of a worker, such as gpu=2.
+const resources = (m) => Object.entries(m.resources ?? {}).filter(([name]) => name !== 'memory' && !name.startsWith('-')).map((entry) => entry.join('='));
+
+const sig = (m) => [m.name, m.status, m.available, m.slots, m.busy, m.mine, m.facts?.load, m.reason, m.closed, m.relay, m.match, m.why, JSON.stringify(m.data), m.roles, resources(m)].join('|');
 
 function render(m) {
   const load = m.facts?.load;
   const bad = trouble(m);
   return [
     el('span.name', null, el(`i.dot.${m.status === 'alive' && !m.available ? 'off' : m.status}`, { title: m.status }), el('b', null, m.name), m.self && el('small', null, 'this node')),
-    el('span.roles', null, m.roles.join(', ')),
+    el('span.roles', { title: resources(m).join(', ') }, [...m.roles, ...resources(m)].join(', ')),
     slots(m),
     el('span.load', null, load === undefined ? '' : el('span', { title: 'processes that want to run, on average of a minute, beside the CPUs' }, `${load.toFixed(1)} / ${m.facts.cpus} CPU`)),
     el('span.data', { title: json(m.data) }, json(m.data)),

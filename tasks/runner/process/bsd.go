@@ -69,9 +69,11 @@ func (c *cgroups) close() error      { return nil }
 
 type cgroup struct{}
 
-func (g *cgroup) use(*syscall.SysProcAttr) {}
-func (g *cgroup) kill() []string           { return nil }
-func (g *cgroup) removed() bool            { return false }
+func (g *cgroup) use(*syscall.SysProcAttr)     {}
+func (g *cgroup) kill() []string               { return nil }
+func (g *cgroup) limitMemory(int64)            {}
+func (g *cgroup) noteOutOfMemory(*Exit, int64) {}
+func (g *cgroup) removed() bool                { return false }
 
 type brand struct{}
 

@@ -1,9 +1,15 @@
 package process
 
 import (
+	"cmp"
+	"fmt"
+	"os"
+	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"golang.org/x/sys/unix"
 )
 
@@ -60,4 +66,36 @@ func (m *memory) peak(reported int64) int64 {
 		return reported << 10
 	}
 	return m.largest << 10
+}
+
+// limitMemory bounds the memory of the processes in g, unless bytes is 0. Nothing changes if g does not control memory.
+func (g *cgroup) limitMemory(bytes int64) {
+	if g == nil || bytes == 0 {
+		return
+	}
+	g.spent = true
+	os.WriteFile(g.path+"/memory.max", strconv.AppendInt(nil, bytes, 10), 0)
+	os.WriteFile(g.path+"/memory.swap.max", []byte("0"), 0)
+}
+
+var outOfMemory = regexp.MustCompile(`(?m)^oom_kill [1-9]`)
+
+// noteOutOfMemory adds to the exit of a program that failed whether the kernel has killed processes in g for lack of memory.
+func (g *cgroup) noteOutOfMemory(ex *Exit, limit int64) {
+	if g == nil || ex.Stopped != 0 || ex.Status == 0 && ex.Signal == "" {
+		return
+	}
+	if events, _ := os.ReadFile(g.path + "/memory.events"); !outOfMemory.Match(events) {
+		return
+	}
+	g.spent = true                               // its counters never go back
+	b, _ := os.ReadFile(g.path + "/memory.peak") // older kernels lack it
+	peak, _ := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64)
+	peak = cmp.Or(peak, ex.MaxRSS, limit)
+	size := func(n int64) string { return strings.ReplaceAll(humanize.Bytes(uint64(n)), " ", "") }
+	if limit > 0 {
+		ex.OutOfMemory = fmt.Sprintf("its limit is %s, its peak was %s; set more, such as -need memory=%s", size(limit), size(peak), size(2*limit))
+	} else {
+		ex.OutOfMemory = fmt.Sprintf("it has no limit, its peak was %s; reserve enough, such as -need memory=%s", size(peak), size(2*peak))
+	}
 }

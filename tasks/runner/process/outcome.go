@@ -32,6 +32,9 @@ func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 		out.Text = tasks.KilledText + strings.Join(ex.Left, ", ") +
 			"; to keep such a process, start it with a service manager, for example with systemd-run"
 	}
+	if ex.OutOfMemory != "" {
+		out.Text = tasks.OutOfMemoryText + ex.OutOfMemory
+	}
 	out.Fault = tasks.Blame(out.Code, true)
 	if ex.OutputCut {
 		if out.Code == tasks.OK {

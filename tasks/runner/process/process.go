@@ -54,6 +54,8 @@ type Spec struct {
 	Nets   *Nets // nil: the process group and the marks alone
 	User   *User // nil: the agent's own
 	Limits Limits
+	// MemoryBytes bounds the memory of all its processes together, if they have a cgroup that controls memory. 0: no bound.
+	MemoryBytes int64
 }
 
 // Limits bound the processes of a task; 0 is no bound. They hold from the first
@@ -106,6 +108,9 @@ type Exit struct {
 	// Left names the programs that were killed because they still ran a second after the main
 	// process had exited by itself.
 	Left []string
+
+	// OutOfMemory has the limit and the peak if the kernel has killed one of its processes for lack of memory.
+	OutOfMemory string
 
 	// OutputCut: more was written than Limits.Output, and dropped.
 	OutputCut bool

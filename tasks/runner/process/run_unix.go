@@ -80,6 +80,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 		p.killTree()
 	}
 	p.noteLeft()
+	p.tracking.cgroup.noteOutOfMemory(&p.ex, s.MemoryBytes)
 	p.tracking.release()
 	return p.ex, nil
 }
@@ -120,6 +121,7 @@ func (p *proc) start(path string) error {
 	for {
 		attr.Sys = &syscall.SysProcAttr{Setpgid: !hasTerminal(), Setsid: hasTerminal(), Credential: p.s.User.Credential()}
 		p.tracking.use(attr.Sys)
+		p.tracking.cgroup.limitMemory(p.s.MemoryBytes)
 		if p.pid, err = p.launch(path, attr); err == nil || !p.tracking.lost() {
 			break
 		}

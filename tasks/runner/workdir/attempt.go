@@ -146,7 +146,7 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 	}
 	return &process.Spec{
 		Argv: argv, Env: env, Dir: cmp.Or(a.Task.Dir, d.Path()), Stdin: stdin, Stdout: a.Stdout, Stderr: a.Stderr,
-		Marks: Marks(a), Kill: a.Kill, Grace: cmp.Or(a.Task.Grace, c.Grace), Nets: c.Nets, User: c.User, Limits: c.Limits,
+		Marks: Marks(a), MemoryBytes: a.MemoryBytes, Kill: a.Kill, Grace: cmp.Or(a.Task.Grace, c.Grace), Nets: c.Nets, User: c.User, Limits: c.Limits,
 	}, nil
 }
 

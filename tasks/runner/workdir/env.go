@@ -53,7 +53,8 @@ func (d *Dir) account() string {
 //   - USER and LOGNAME, the user that runs the task,
 //   - HOME and TMPDIR in the work directory, and PYTHONUNBUFFERED=1,
 //   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_INDEX,
-//     SCAGENT_SLOTS and SCAGENT_WORKDIR,
+//     SCAGENT_SLOTS, SCAGENT_SLOT and SCAGENT_WORKDIR,
+//   - those that name its resources,
 //   - the task's own variables, which replace others. A name that begins with SCAGENT_
 //     is an error with the code BadInput.
 func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
@@ -85,7 +86,11 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	set("SCAGENT_NODE", a.Node)
 	set("SCAGENT_INDEX", strconv.Itoa(a.Index))
 	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
+	set("SCAGENT_SLOT", strconv.Itoa(a.Slot))
 	set(workdirName, d.path)
+	for name, value := range a.Env {
+		set(name, value)
+	}
 	for _, name := range slices.Sorted(maps.Keys(a.Task.Env)) {
 		if strings.HasPrefix(name, ownPrefix) {
 			return nil, process.BadInput("env %s: names that begin with %s are set by scagent; choose another", name, ownPrefix)

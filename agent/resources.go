@@ -1,0 +1,115 @@
+package agent
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"reflect"
+	"strconv"
+	"time"
+
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/facts"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/worker"
+)
+
+// hostFiles is the file system in which drivers describe GPUs. Only tests change it.
+var hostFiles = os.DirFS("/")
+
+// resourcesInterval is how often a worker checks its GPUs and the free space on its disk.
+const resourcesInterval = 15 * time.Second
+
+// hostResources finds what a worker has beside its slots.
+type hostResources struct {
+	cfg   *Config
+	files fs.FS
+	host  facts.Facts
+	gpus  []facts.GPU // at the start
+}
+
+// newHostResources looks at the host.
+func newHostResources(cfg *Config, host facts.Facts) *hostResources {
+	r := &hostResources{cfg: cfg, files: hostFiles, host: host}
+	r.gpus = facts.GPUs(r.files)
+	if n, isSet := cfg.Resources[tasks.GPU]; isSet {
+		r.gpus = r.gpus[:min(len(r.gpus), int(n))]
+	}
+	return r
+}
+
+// now returns the resources without the GPUs that have failed.
+func (r *hostResources) now() (have tasks.Resources, gpus []worker.Unit) {
+	have = tasks.Resources{tasks.Memory: int64(r.host.Memory)}
+	maps.Copy(have, r.cfg.Resources)
+	for _, g := range r.gpus {
+		if g.Works(r.files) {
+			gpus = append(gpus, worker.Unit{Number: g.Number, Variable: g.Variable, Value: g.Value})
+		}
+	}
+	for n := len(r.gpus); n < int(have[tasks.GPU]); n++ { // the user knows of more than were found
+		gpus = append(gpus, worker.Unit{Number: n, Variable: facts.CUDADevices, Value: strconv.Itoa(n)})
+	}
+	have[tasks.GPU] = int64(len(gpus))
+	maps.DeleteFunc(have, func(_ string, n int64) bool { return n == 0 })
+	have[tasks.Beside] = tasks.MaxBeside
+	if r.cfg.Policy.SlotRequired {
+		have[tasks.Beside] = 0
+	}
+	return have, gpus
+}
+
+// describeHost sets the facts and resources in a document, and gives the resources to the worker. It keeps the free space
+// of the document until that has changed by a tenth, because each change goes to all members.
+func (a *Agent) describeHost(r *hostResources, d *membership.Document) {
+	if free := uint64(journal.FreeBytes(a.home.StateDir)); a.cfg.Network == port.Machine && max(free, r.host.FreeDisk)-min(free, r.host.FreeDisk) > r.host.FreeDisk/10 {
+		r.host.FreeDisk = free
+	}
+	d.Facts, _ = json.Marshal(r.host) // cannot fail for these fields
+	if a.worker == nil {
+		return
+	}
+	have, gpus := r.now()
+	if was := d.Resources[tasks.GPU]; have[tasks.GPU] < was {
+		a.cfg.Logger.Printf("[ERR] agent: a GPU is gone, and tasks get only the others: before=%d now=%d", was, have[tasks.GPU])
+	}
+	d.Resources = have
+	a.worker.SetResources(have, map[string][]worker.Unit{tasks.GPU: gpus})
+}
+
+// watchHost announces changes of the host until the agent ends.
+func (a *Agent) watchHost(r *hostResources) {
+	for wake.Wait(a.ctx, a.conns.Beat(resourcesInterval)) {
+		if err := a.changeDocument(func(d *membership.Document) { a.describeHost(r, d) }); err != nil {
+			a.cfg.Logger.Printf("[WARN] agent: a change of this host is not announced: err=%q", err)
+		}
+	}
+}
+
+// changeDocument announces a changed document. It does not wait for the network.
+func (a *Agent) changeDocument(change func(*membership.Document)) error {
+	a.documentMu.Lock()
+	defer a.documentMu.Unlock()
+	before := a.pool.Self().Document
+	d := before
+	change(&d)
+	if reflect.DeepEqual(d, before) {
+		return nil
+	}
+	return a.pool.SetDocument(d)
+}
+
+// checkResources returns an error for invalid Config.Resources.
+func checkResources(r tasks.Resources) error {
+	for name, n := range r {
+		if _, err := tasks.ParseResources(fmt.Sprintf("%s=%d", name, n)); err != nil {
+			return fmt.Errorf("agent: Resources has %s=%d; %w", name, n, err)
+		}
+	}
+	return nil
+}

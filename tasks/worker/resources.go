@@ -1,0 +1,121 @@
+package worker
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Unit is one of the things that a resource counts, such as a GPU.
+type Unit struct {
+	Number int
+	// A task that gets the unit has Value in the list of its variable Variable. Both may be empty.
+	Variable, Value string
+}
+
+// resources has what the attempts of a worker share beside its slots. Worker.mu guards it.
+type resources struct {
+	have, used tasks.Resources
+	units      map[string][]Unit // without an entry, the units of a resource are numbered from 0
+	taken      map[unitKey]bool
+}
+
+// unitKey names a unit, or with an empty name the first slot of an attempt.
+type unitKey struct {
+	name   string
+	number int
+}
+
+// SetResources replaces the resources of the worker. Running attempts keep what they have. Queued attempts that need
+// more than there is are rejected.
+func (w *Worker) SetResources(have tasks.Resources, units map[string][]Unit) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.resources.have, w.resources.units = have, units
+	w.rejectUnfitLocked()
+}
+
+// unfitLocked returns why a could not run even on the idle worker, or "".
+func (w *Worker) unfitLocked(a *attempt) string {
+	if a.Slots > w.cfg.Slots {
+		return fmt.Sprintf("the task takes %d slots, the worker has %d", a.Slots, w.cfg.Slots)
+	}
+	if name := w.resources.have.Lacks(a.needs); name != "" {
+		return fmt.Sprintf("the task needs %s=%s, the worker has %s", name, a.needs.Amount(name), w.resources.have.Amount(name))
+	}
+	return ""
+}
+
+// free reports whether the needs of a are free beside those that earlier attempts wait for.
+func (r *resources) free(a *attempt, awaited tasks.Resources) bool {
+	return r.have.Lacks(a.needs, r.used, awaited) == ""
+}
+
+// take gives a its needs, and the number of its slot.
+func (r *resources) take(a *attempt) {
+	if a.Slots > 0 && (a.task.Kind != tasks.Function || a.task.UsesSlot) { // functions are too quick for this
+		for a.Slot = 1; r.taken[unitKey{"", a.Slot}]; {
+			a.Slot++
+		}
+		r.hold(a, unitKey{"", a.Slot})
+	}
+	if a.task.UsesSlot {
+		a.task, _ = a.task.WithSlot(a.Slot)
+	}
+	if a.needs == nil {
+		return
+	}
+	r.used.Add(a.needs, 1)
+	lists := map[string][]string{}
+	for name, amount := range a.needs {
+		variable := "SCAGENT_RESOURCE_" + strings.ToUpper(name)
+		if name == tasks.Memory {
+			a.MemoryBytes, lists[variable] = amount, []string{strconv.FormatInt(amount, 10)}
+		}
+		if name == tasks.Memory || name == tasks.Beside {
+			continue
+		}
+		for _, u := range r.freeUnits(name)[:amount] {
+			r.hold(a, unitKey{name, u.Number})
+			lists[variable] = append(lists[variable], strconv.Itoa(u.Number))
+			lists[u.Variable] = append(lists[u.Variable], u.Value)
+		}
+	}
+	delete(lists, "")
+	a.Env = withLists(a.Env, lists)
+}
+
+// withLists returns variables with some that are lists.
+func withLists(env map[string]string, lists map[string][]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, env)
+	for name, list := range lists {
+		all[name] = strings.Join(list, ",")
+	}
+	return all
+}
+
+func (r *resources) hold(a *attempt, k unitKey) {
+	r.taken[k], a.units = true, append(a.units, k)
+}
+
+// freeUnits returns the units of a resource that no attempt has.
+func (r *resources) freeUnits(name string) []Unit {
+	units := slices.Clone(r.units[name])
+	for n := len(units); n < int(r.have[name]); n++ {
+		units = append(units, Unit{Number: n})
+	}
+	return slices.DeleteFunc(units, func(u Unit) bool { return r.taken[unitKey{name, u.Number}] })
+}
+
+// release is the reverse of take.
+func (r *resources) release(a *attempt) {
+	r.used.Add(a.needs, -1)
+	for _, k := range a.units {
+		delete(r.taken, k)
+	}
+}
