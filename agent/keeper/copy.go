@@ -1,13 +1,14 @@
 package keeper
 
 import (
-	"bufio"
-	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 
+	protoio "github.com/gogo/protobuf/io"
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -20,8 +21,8 @@ import (
 // entry only sets or removes records, so the replica is right again when it has applied the entries up to the newest
 // record. Raft lets no replica lead before that. Only Recover must check it, by state.Whole.
 //
-// The first frame of a copy is the message with the snapshot. Each further frame is a part: the index that the sender
-// had applied when it had read the part, in 8 bytes, and records in the form of an entry. The last part has no records.
+// The first frame of a copy is the message with the snapshot. Each further frame is a part: an entry with records,
+// and with the index that the sender had applied when it had read them. The last part has no records.
 
 const (
 	partBytes = 256 << 10
@@ -35,35 +36,32 @@ func (r *replica) sendCopy(node string, m raftpb.Message) {
 	defer cancel()
 	body, w := io.Pipe()
 	defer body.Close()
-	r.wg.Go(func() { w.CloseWithError(r.writeCopy(w, &m)) })
+	r.wg.Go(func() { w.CloseWithError(r.writeCopy(protoio.NewDelimitedWriter(w), &m)) })
 	outcome := raft.SnapshotFinish
-	if err := r.call(ctx, r.proof(), node, "copy", body, nil); err != nil {
+	if err := r.call(ctx, node, "copy", body, nil); err != nil {
 		r.logf("DEBUG", "a copy was not sent: node=%s err=%q", node, err)
 		outcome = raft.SnapshotFailure
 	}
 	r.post(func() { r.node.ReportSnapshot(m.To, outcome) })
 }
 
-func (r *replica) writeCopy(w io.Writer, m *raftpb.Message) error {
+func (r *replica) writeCopy(frames protoio.Writer, m *raftpb.Message) error {
 	r.awaitApplied()
-	_, err := w.Write(appendMessage(nil, m))
 	part := []byte{format}
 	flush := func() error {
-		_, err := w.Write(appendFrame(nil, append(binary.BigEndian.AppendUint64(nil, r.current().Index), part...)))
-		part = part[:1]
+		defer func() { part = part[:1] }()
+		return frames.WriteMsg(&raftpb.Entry{Index: r.current().Index, Data: part})
+	}
+	if err := frames.WriteMsg(m); err != nil {
 		return err
 	}
-	for kind := journal.Kind(1); kind < kindState && err == nil; kind++ {
-		err = r.journal.Scan(kind, tasks.ID{}, func(id tasks.ID, value []byte) error {
-			if part = appendRecord(part, journal.Record{Kind: kind, ID: id, Value: append([]byte{}, value...)}); len(part) < partBytes {
-				return nil
-			}
-			return flush()
-		})
-		if value, none := r.journal.Get(kind, tasks.ID{}); none == nil { // Scan begins after this ID
-			part = appendRecord(part, journal.Record{Kind: kind, Value: append([]byte{}, value...)})
+	err := eachRecord(r.journal, func(record journal.Record) (err error) {
+		if len(part) >= partBytes {
+			err = flush()
 		}
-	}
+		part = appendRecord(part, record)
+		return err
+	})
 	if err == nil && len(part) > 1 {
 		err = flush()
 	}
@@ -73,10 +71,27 @@ func (r *replica) writeCopy(w io.Writer, m *raftpb.Message) error {
 	return flush()
 }
 
+// eachRecord calls f with all replicated records.
+func eachRecord(j journal.Reader, f func(journal.Record) error) (err error) {
+	for kind := journal.Kind(1); kind < kindState && err == nil; kind++ {
+		each := func(id tasks.ID, value []byte) error {
+			return f(journal.Record{Kind: kind, ID: id, Value: append([]byte{}, value...)})
+		}
+		var value []byte
+		if value, err = j.Get(kind, tasks.ID{}); err == nil { // Scan begins after this ID
+			err = each(tasks.ID{}, value)
+		}
+		if err == nil || errors.Is(err, journal.ErrNone) {
+			err = j.Scan(kind, tasks.ID{}, each)
+		}
+	}
+	return err
+}
+
 func (r *replica) serveCopy(w http.ResponseWriter, req *http.Request) error {
-	node, body, rc := r.cfg.Sender(req), bufio.NewReader(req.Body), http.NewResponseController(w)
-	m, err := readMessage(body)
-	if err != nil || m.Snapshot == nil || m.To != r.ID {
+	node, frames := r.cfg.Sender(req), protoio.NewDelimitedReader(req.Body, maxFrameBytes)
+	var m raftpb.Message
+	if err := frames.ReadMsg(&m); err != nil || m.Snapshot == nil || m.To != r.ID {
 		return errors.Join(err, errors.New("want a snapshot for this keeper"))
 	}
 	return r.do(func() error {
@@ -85,10 +100,10 @@ func (r *replica) serveCopy(w http.ResponseWriter, req *http.Request) error {
 			return errors.New("the sender no longer leads")
 		}
 		if m.Snapshot.Metadata.Index > s.Commit { // otherwise Raft ignores the snapshot
-			err := r.readCopy(func() ([]byte, error) {
-				rc.SetReadDeadline(time.Now().Add(partTimeout))
-				return readFrame(body)
-			})
+			err := r.readCopy(frames, http.NewResponseController(w))
+			if errors.Is(err, errNewerFormat) {
+				r.halt(err)
+			}
 			if err != nil {
 				return err
 			}
@@ -99,30 +114,31 @@ func (r *replica) serveCopy(w http.ResponseWriter, req *http.Request) error {
 }
 
 // readCopy replaces the records by those of a copy.
-func (r *replica) readCopy(next func() ([]byte, error)) error {
+func (r *replica) readCopy(frames protoio.Reader, rc *http.ResponseController) error {
 	type key struct {
 		kind journal.Kind
 		id   tasks.ID
 	}
 	r.awaitApplied()
 	stale := map[key]bool{}
-	for kind := journal.Kind(1); kind < kindState; kind++ {
-		stale[key{kind: kind}] = true
-		if err := r.journal.IDs(kind, tasks.ID{}, func(id tasks.ID) error { stale[key{kind, id}] = true; return nil }); err != nil {
-			return err
-		}
+	err := eachRecord(r.journal, func(record journal.Record) error {
+		stale[key{record.Kind, record.ID}] = true
+		return nil
+	})
+	if err != nil {
+		return err
 	}
-	st := r.current()
-	for {
-		part, err := next()
-		if err != nil || len(part) < 8 {
-			return errors.Join(err, errors.New("the copy is cut off"))
+	for st := r.current(); ; {
+		var part raftpb.Entry
+		rc.SetReadDeadline(time.Now().Add(partTimeout))
+		if err := frames.ReadMsg(&part); err != nil {
+			return fmt.Errorf("the copy is cut off: %w", err)
 		}
-		rs, err := decodeRecords(part[8:])
+		rs, err := decodeRecords(part.Data)
 		if err != nil {
 			return err
 		}
-		st.Whole = max(st.Whole, binary.BigEndian.Uint64(part))
+		st.Whole = max(st.Whole, part.Index)
 		last := len(rs) == 0
 		for _, record := range rs {
 			delete(stale, key{record.Kind, record.ID})
@@ -132,14 +148,13 @@ func (r *replica) readCopy(next func() ([]byte, error)) error {
 				rs = append(rs, journal.Record{Kind: k.kind, ID: k.id})
 			}
 		}
-		for len(rs) > maxRecordsAtOnce {
-			if err := r.setState(st, rs[:maxRecordsAtOnce:maxRecordsAtOnce]...); err != nil {
+		for some := range slices.Chunk(rs, maxRecordsAtOnce) {
+			if err := <-r.setState(st, some...); err != nil {
 				return err
 			}
-			rs = rs[maxRecordsAtOnce:]
 		}
-		if err := r.setState(st, rs...); err != nil || last {
-			return err
+		if last {
+			return r.files.reload(r.journal)
 		}
 	}
 }

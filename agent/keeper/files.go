@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"go.etcd.io/raft/v3"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/singleflight"
 
@@ -28,6 +30,8 @@ const (
 	maxSyncTries = 20
 	// maxFetches is how many missing files are fetched at once.
 	maxFetches = 8
+	// spareTime is how long a file that is not listed stays, while there is a leader. An entry that lists it may follow.
+	spareTime = 30 * time.Second
 )
 
 // files has the files of a replica. A record of kindFile lists each of them; its value is the hash.
@@ -37,10 +41,11 @@ type files struct {
 
 	// mu guards the fields below.
 	mu      sync.Mutex
-	listed  map[tasks.ID]string // hashes by the ID of their record
-	missing map[string]bool     // listed, and not here
-	held    map[string]bool     // listed, and held for the replica
-	master  Master              // not nil while the member pool runs here; it holds what it needs itself
+	listed  map[tasks.ID]string  // hashes by the ID of their record
+	missing map[string]bool      // listed, and not here
+	held    map[string]bool      // for the replica: all files, unless the master runs
+	spare   map[string]time.Time // since when a file is held and not listed
+	master  Master               // not nil while the member pool runs here; it holds what it needs itself
 }
 
 func fileID(hash string) (id tasks.ID) {
@@ -50,7 +55,7 @@ func fileID(hash string) (id tasks.ID) {
 }
 
 func openFiles(dir string, j journal.Reader) (f *files, err error) {
-	f = &files{listed: map[tasks.ID]string{}, missing: map[string]bool{}, held: map[string]bool{}}
+	f = &files{listed: map[tasks.ID]string{}, missing: map[string]bool{}, held: map[string]bool{}, spare: map[string]time.Time{}}
 	if f.store, err = blob.Open(filepath.Join(dir, "blobs"), 0); err != nil {
 		return nil, err
 	}
@@ -60,6 +65,7 @@ func openFiles(dir string, j journal.Reader) (f *files, err error) {
 		f.mu.Unlock()
 		return m != nil && m.MakeRoom(n)
 	})
+	f.follow()
 	if err := f.reload(j); err != nil {
 		f.store.Close()
 		return nil, err
@@ -69,18 +75,18 @@ func openFiles(dir string, j journal.Reader) (f *files, err error) {
 
 // reload reads the list from the journal.
 func (f *files) reload(j journal.Reader) error {
-	records := map[tasks.ID]journal.Record{}
+	var rs []journal.Record
 	f.mu.Lock()
 	for id := range f.listed {
-		records[id] = journal.Record{Kind: kindFile, ID: id}
+		rs = append(rs, journal.Record{Kind: kindFile, ID: id})
 	}
 	f.mu.Unlock()
 	err := j.Scan(kindFile, tasks.ID{}, func(id tasks.ID, hash []byte) error {
-		records[id] = journal.Record{Kind: kindFile, ID: id, Value: hash}
+		rs = append(rs, journal.Record{Kind: kindFile, ID: id, Value: hash})
 		return nil
 	})
 	if err == nil {
-		f.apply(slices.Collect(maps.Values(records)))
+		f.apply(rs)
 	}
 	return err
 }
@@ -90,33 +96,47 @@ func (f *files) apply(rs []journal.Record) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range rs {
-		switch {
-		case r.Kind != kindFile:
-		case r.Value != nil:
-			f.listed[r.ID] = string(r.Value)
-			if f.master == nil {
-				f.holdLocked(string(r.Value))
-			}
-		default:
-			hash := f.listed[r.ID]
-			if f.held[hash] {
-				f.store.Release(hash)
-				f.store.Expire(hash)
-			}
+		if r.Kind != kindFile {
+			continue
+		}
+		hash := cmp.Or(string(r.Value), f.listed[r.ID])
+		if f.listed[r.ID] = hash; r.Value == nil {
 			delete(f.listed, r.ID)
-			delete(f.missing, hash)
-			delete(f.held, hash)
+		}
+		if f.master == nil || f.missing[hash] || f.held[hash] {
+			f.noteLocked(hash)
 		}
 	}
 }
 
-// holdLocked holds a listed file, or notes that it is missing.
-func (f *files) holdLocked(hash string) {
+// noteLocked holds a file if it is here, and notes whether it is missing or spare.
+func (f *files) noteLocked(hash string) {
+	delete(f.missing, hash)
+	delete(f.spare, hash)
+	_, listed := f.listed[fileID(hash)]
 	if f.held[hash] || f.store.Hold(hash) == nil {
-		f.held[hash] = true
-		delete(f.missing, hash)
-	} else {
+		if f.held[hash] = true; !listed {
+			f.spare[hash] = time.Now()
+		}
+	} else if listed {
 		f.missing[hash] = true
+	}
+}
+
+// removeSpare removes the files that have been spare for long. Time without a leader does not count, because this
+// replica then does not learn which entries were committed.
+func (f *files) removeSpare(hasLeader bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for hash, since := range f.spare {
+		if !hasLeader {
+			f.spare[hash] = time.Now()
+		} else if time.Since(since) > spareTime {
+			f.store.Release(hash)
+			f.store.Expire(hash)
+			delete(f.held, hash)
+			delete(f.spare, hash)
+		}
 	}
 }
 
@@ -129,6 +149,7 @@ func (f *files) lead(m Master) {
 		f.store.Release(hash)
 	}
 	clear(f.held)
+	clear(f.spare)
 }
 
 // follow is the reverse of lead. The master is closed, and has not released its files.
@@ -136,10 +157,12 @@ func (f *files) follow() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.master = nil
-	f.store.ForgetHolds()
-	clear(f.held)
+	for _, hash := range f.store.HoldAll() {
+		f.held[hash] = true
+		f.noteLocked(hash)
+	}
 	for _, hash := range f.listed {
-		f.holdLocked(hash)
+		f.noteLocked(hash)
 	}
 }
 
@@ -168,26 +191,23 @@ func (t *Term) sweep() {
 
 // fetch copies a file from another keeper to the disk.
 func (r *replica) fetch(node, hash string) error {
-	_, err, _ := r.files.fetching.Do(hash, func() (any, error) {
-		if !r.files.store.Has(hash) {
-			if err := r.download(node, hash); err != nil {
-				return nil, err
-			}
-		}
-		return nil, r.files.store.Sync(hash)
-	})
-	r.files.mu.Lock()
-	defer r.files.mu.Unlock()
-	if err == nil && r.files.missing[hash] {
-		r.files.holdLocked(hash)
+	_, err, _ := r.files.fetching.Do(hash, func() (any, error) { return nil, r.download(node, hash) })
+	if err != nil {
+		return err
 	}
-	return err
+	r.files.mu.Lock()
+	r.files.noteLocked(hash)
+	r.files.mu.Unlock()
+	return r.files.store.Sync(hash) // fails if removeSpare was faster
 }
 
 func (r *replica) download(node, hash string) error {
+	if r.files.store.Has(hash) {
+		return nil
+	}
 	ctx, cancel := r.cfg.WhilePresent(r.ctx, node)
 	defer cancel()
-	res, err := r.request(ctx, r.proof(), http.MethodGet, node, "files/"+hash, nil)
+	res, err := r.request(ctx, http.MethodGet, node, "files/"+hash, nil)
 	if err != nil {
 		return err
 	}
@@ -199,10 +219,11 @@ func (r *replica) download(node, hash string) error {
 	return err
 }
 
-// fetchMissing fetches the missing files until the replica is closed.
-func (r *replica) fetchMissing() {
+// tendFiles fetches the missing files and removes the spare ones, until the replica is closed.
+func (r *replica) tendFiles() {
 	for wake.Wait(r.ctx, time.After(fetchInterval)) {
 		r.fetchAll(r.ctx)
+		r.files.removeSpare(r.leader.Load() != raft.None)
 	}
 }
 
@@ -292,7 +313,7 @@ func (t *Term) spread(hash string) (err error) {
 	st := t.r.current()
 	answers := make(chan answer, len(st.Members))
 	for _, m := range st.Members {
-		t.r.wg.Go(func() { answers <- answer{m.ID, t.r.store(m, hash)} })
+		t.r.wg.Go(func() { answers <- answer{m.ID, t.store(m, hash)} })
 	}
 	has := map[uint64]bool{}
 	for range st.Members {
@@ -309,13 +330,13 @@ func (t *Term) spread(hash string) (err error) {
 }
 
 // store returns when a member has a file of this host on its disk.
-func (r *replica) store(m member, hash string) error {
-	if m.Node == r.cfg.Self.Node {
-		return r.files.store.Sync(hash)
+func (t *Term) store(m member, hash string) error {
+	if m.ID == t.r.ID {
+		return t.Blobs().Sync(hash)
 	}
-	ctx, cancel := r.cfg.WhilePresent(r.ctx, m.Node)
+	ctx, cancel := t.r.cfg.WhilePresent(t.ctx, m.Node)
 	defer cancel()
-	if err := r.call(ctx, r.proof(), m.Node, "files/"+hash, nil, nil); err != nil {
+	if err := t.r.call(ctx, m.Node, "files/"+hash, nil, nil); err != nil {
 		return fmt.Errorf("%s: %w", m.Name, err)
 	}
 	return nil

@@ -127,12 +127,25 @@ func (k *Keeper) remove() error {
 	return os.RemoveAll(k.cfg.Dir + removedSuffix)
 }
 
+// checkReplace returns an error unless the replica with an ID is the one on disk, or none for 0. A replica that is not
+// open, because the agent starts or stops, must not be taken for a lost one. The caller holds k.changing.
+func (k *Keeper) checkReplace(id uint64) error {
+	_, err := os.Stat(k.cfg.Dir)
+	if r := k.replica.Load(); r != nil && r.ID == id || id == 0 && errors.Is(err, fs.ErrNotExist) {
+		return k.ctx.Err()
+	}
+	return errors.New("the host has become a keeper meanwhile, or its agent is starting or stopping; try again")
+}
+
 // create replaces the replica by an empty one. The caller holds k.changing.
 func (k *Keeper) create(s state) error {
 	if err := k.remove(); err != nil {
 		return err
 	}
-	return k.open(func(st *storage) error { return st.setState(s) })
+	if err := k.open(func(st *storage) error { return <-st.setState(s) }); err != nil {
+		return errors.Join(err, k.remove())
+	}
+	return nil
 }
 
 // retire removes r in the background, unless another replica has taken its place.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -34,7 +35,7 @@ type changeRequest struct {
 // Set names the keepers in s.Wanted, or ends them if there are none. It returns when that is on disk; the leader then
 // makes the changes. Any host may call it. RetainBytes is that of the smallest disk unless it is set.
 func (k *Keeper) Set(ctx context.Context, s Settings) error {
-	report, leader := k.findLeader(ctx)
+	report, leader := k.report(ctx)
 	req := changeRequest{Settings: s, First: len(report.Keepers) == 0}
 	switch {
 	case req.First && len(s.Wanted) == 0:
@@ -44,7 +45,10 @@ func (k *Keeper) Set(ctx context.Context, s Settings) error {
 	case leader == "":
 		return errors.New(report.Problem)
 	}
-	_, err := askHost(ctx, k, leader, "change", req, k.serveChange)
+	if leader != k.cfg.Self.Node {
+		return k.call(ctx, leader, "change", req, nil)
+	}
+	_, err := k.serveChange(ctx, req)
 	return err
 }
 
@@ -58,7 +62,7 @@ func (k *Keeper) serveChange(ctx context.Context, req changeRequest) (none struc
 		return none, k.begin(req.Settings)
 	}
 	t := k.leading()
-	if t == nil {
+	if t == nil || t.Ended() {
 		return none, errNotLeader
 	}
 	if len(req.Wanted) == 0 {
@@ -85,7 +89,7 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 	if err := CheckCount(len(s.Wanted)); err != nil {
 		return err
 	}
-	own, statuses := k.status(), k.statusesOf(ctx, s.Wanted)
+	own, statuses := k.status(), k.statusesOf(ctx, s.Wanted, 0)
 	var limits []int64
 	for _, h := range s.Wanted {
 		st, need := statuses[h.Node], 2*minFreeBytes+own.FileBytes
@@ -114,8 +118,8 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 func (k *Keeper) begin(s Settings) error {
 	k.changing.Lock()
 	defer k.changing.Unlock()
-	if k.replica.Load() != nil || len(s.Wanted) == 0 {
-		return errors.New("the pool has got keepers meanwhile; try again")
+	if err := k.checkReplace(0); err != nil || len(s.Wanted) == 0 {
+		return err
 	}
 	key := make([]byte, ed25519.SeedSize)
 	rand.Read(key) // never fails, see crypto/rand
@@ -153,7 +157,7 @@ const recoveredBoot = 1 << 41
 
 // Recover makes this host the only keeper, after the majority was lost for good. Jobs that only the others had are lost.
 func (k *Keeper) Recover(ctx context.Context) error {
-	if _, leader := k.findLeader(ctx); leader != "" {
+	if _, leader := k.report(ctx); leader != "" {
 		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all that shall keep: scagent keep HOST HOST HOST")
 	}
 	k.changing.Lock()
@@ -179,13 +183,14 @@ func (s *storage) recover(self Host) error {
 			rs, err = st.applyRecords(rs, e.Data)
 		}
 		if st.Index, st.Term = e.Index, e.Term; err == nil {
-			err = s.setState(st, rs...)
+			err = <-s.setState(st, rs...)
 		}
 	}
 	if err != nil {
 		return err
 	}
-	st.Epoch, st.Boot = st.Epoch+1, st.Boot+recoveredBoot
+	now := time.Now().UnixMilli() // if two survivors recover, the later one wins, and they do not remove each other
+	st.Epoch, st.Boot = max(st.Epoch+1, uint64(now)), max(st.Boot, now)+recoveredBoot
 	st.Conf, st.Members, st.Wanted = raftpb.ConfState{Voters: []uint64{st.ID}}, []member{{st.ID, self}}, []Host{self}
-	return s.setState(st)
+	return <-s.setState(st)
 }

@@ -48,7 +48,7 @@ func (t *Term) reconcile() {
 func (t *Term) checkSpace(v *view) {
 	var err error
 	hasSpace := func(id uint64) bool {
-		m, _ := v.member(id)
+		m := v.member(id)
 		s := v.statuses[m.Node]
 		if s.err == nil && s.FreeBytes < minFreeBytes {
 			err = fmt.Errorf("%w: the keeper %s has only %d bytes free; free some space there", journal.ErrFull, m.Name, s.FreeBytes)
@@ -69,16 +69,15 @@ func (t *Term) takeStep(v *view) error {
 	var target []uint64
 	var errs error
 	for _, h := range v.Wanted {
-		m, known := v.newest(h.Node)
-		s := v.statuses[h.Node]
+		m, s := v.memberOn(h.Node), v.statuses[h.Node]
 		switch {
-		case s.err == nil && (!known || s.ID != m.ID):
+		case s.err == nil && (m.ID == 0 || s.ID != m.ID):
 			err := t.adopt(v, h)
 			if err == nil {
 				return nil
 			}
 			errs = errors.Join(errs, err)
-		case known:
+		case m.ID != 0:
 			target = append(target, m.ID)
 		}
 	}
@@ -105,10 +104,7 @@ func (t *Term) adopt(v *view, h Host) error {
 // changesTo returns the changes that make the target the only members, and all of them voters. It returns none until
 // the new voters and a majority of the target lack nothing.
 func (v *view) changesTo(target []uint64) (changes []raftpb.ConfChangeSingle) {
-	complete := func(id uint64) bool {
-		m, _ := v.member(id)
-		return v.lacks(m.Host) == ""
-	}
+	complete := func(id uint64) bool { return v.lacks(v.member(id).Host) == "" }
 	for _, m := range v.Members {
 		switch {
 		case !slices.Contains(target, m.ID):
@@ -142,27 +138,35 @@ func (t *Term) change(c raftpb.ConfChangeV2) error {
 
 // dismiss tells former keepers to remove their copies, once no keeper needs a file of theirs.
 func (t *Term) dismiss(v *view) (err error) {
-	needed := slices.ContainsFunc(v.Wanted, func(h Host) bool { return v.statuses[h.Node].MissingFiles > 0 })
+	needed := slices.ContainsFunc(v.Wanted, func(h Host) bool { return v.lacks(h) != "" })
 	for node, s := range v.statuses {
-		if _, known := v.newest(node); !known && s.Pool == t.r.pool && (!needed || s.Epoch < v.Epoch) {
+		if v.memberOn(node).ID == 0 && s.Pool == t.r.pool && (!needed || s.Epoch < t.r.Epoch) {
 			err = errors.Join(err, t.assign(v, node, 0))
 		}
 	}
 	return err
 }
 
+// assignment is the body of the route assign.
+type assignment struct {
+	identity
+	Replaces uint64 // the ID that the leader has seen there; 0: none
+}
+
 // assign gives a node an empty replica with an ID, or none for 0.
 func (t *Term) assign(v *view, node string, id uint64) error {
 	ctx, cancel := context.WithTimeout(t.ctx, 5*sendTimeout)
 	defer cancel()
-	return t.r.call(ctx, "", node, "assign", identity{ID: id, Key: v.Key, Epoch: v.Epoch, Since: v.Index}, nil)
+	return t.r.call(ctx, node, "assign", assignment{identity{ID: id, Key: t.r.Key, Epoch: t.r.Epoch, Since: v.Index}, v.statuses[node].ID}, nil)
 }
 
 // serveAssign replaces the replica as the leader demands. A deposed leader must not remove what a later one has made.
-func (k *Keeper) serveAssign(_ context.Context, id identity) (none struct{}, err error) {
+func (k *Keeper) serveAssign(_ context.Context, id assignment) (none struct{}, err error) {
 	k.changing.Lock()
 	defer k.changing.Unlock()
-	switch r := k.replica.Load(); {
+	switch r, err := k.replica.Load(), k.checkReplace(id.Replaces); {
+	case err != nil:
+		return none, err
 	case r != nil && !bytes.Equal(r.Key, id.Key):
 		return none, errOtherPool
 	case r != nil && (id.Epoch < r.Epoch || id.Epoch == r.Epoch && id.Since <= r.Since):
@@ -171,7 +175,7 @@ func (k *Keeper) serveAssign(_ context.Context, id identity) (none struct{}, err
 		k.logf("INFO", "this host removes its copy of the jobs, because it is no keeper any more")
 		return none, k.remove()
 	}
-	return none, k.create(state{identity: id})
+	return none, k.create(state{identity: id.identity})
 }
 
 var errOtherPool = errors.New("it keeps the jobs of other keepers, which were named while these were away; end them there with: scagent keep -none")

@@ -73,12 +73,12 @@ func openReplica(k *Keeper, prepare func(*storage) error) (r *replica, err error
 		return nil, err
 	}
 	r.wg.Go(r.run)
-	r.wg.Go(r.fetchMissing)
+	r.wg.Go(r.tendFiles)
 	return r, nil
 }
 
 func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err error) {
-	if r.storage, err = newStorage(j); err != nil {
+	if r.storage, err = newStorage(j, r.halt); err != nil {
 		return err
 	}
 	if prepare != nil {
@@ -120,6 +120,14 @@ func (r *replica) close() {
 	r.files.store.Close()
 }
 
+// halt stops the replica after a failure. Its files stay.
+func (r *replica) halt(err error) {
+	if r.ctx.Err() == nil {
+		r.logf("ERR", "this keeper has stopped: err=%q", err)
+	}
+	r.fail(err)
+}
+
 // do runs f in the goroutine run, and waits for it.
 func (r *replica) do(f func() error) error {
 	result := make(chan error, 1)
@@ -148,10 +156,7 @@ func (r *replica) run() {
 	r.endIfUnwanted()
 	for r.ctx.Err() == nil {
 		if err := r.advance(); err != nil {
-			if r.ctx.Err() == nil {
-				r.logf("ERR", "this keeper has stopped: err=%q", err)
-			}
-			r.fail(err)
+			r.halt(err)
 			return
 		}
 		var queued wake.Signal
@@ -196,11 +201,6 @@ func (r *replica) advance() error {
 			r.send(m)
 		}
 	}
-	if !raft.IsEmptySnap(rd.Snapshot) {
-		if err := r.files.reload(r.journal); err != nil {
-			return err
-		}
-	}
 	if err := r.apply(rd.CommittedEntries); err != nil {
 		return err
 	}
@@ -215,9 +215,9 @@ func (r *replica) advance() error {
 // saveWatched is save that ends the Term if the disk stalls or is full.
 func (r *replica) saveWatched(rd *raft.Ready) error {
 	if t := r.term.Load(); t != nil && rd.MustSync && len(r.current().Conf.Voters) > 1 {
-		defer time.AfterFunc(stallLimit, t.end).Stop()
+		defer time.AfterFunc(stallLimit, t.abort).Stop()
 	}
-	return r.save(r.ctx, rd)
+	return r.save(rd)
 }
 
 // followRole begins and ends the Term.
@@ -273,7 +273,7 @@ func (r *replica) apply(entries []raftpb.Entry) error {
 		r.tailBytes += len(e.Data)
 	}
 	r.files.apply(rs)
-	r.beginState(st, rs) // after an error, the next write of the log fails too
+	r.setState(st, rs...)
 	r.compact(st.Index)
 	if t := r.term.Load(); t != nil {
 		t.committed(entries)

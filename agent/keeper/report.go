@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,12 +13,16 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/blob"
 )
 
 // statusTimeout bounds the wait for the status of a host.
 const statusTimeout = 2 * time.Second
+
+// maxStatusPolls is how many milliseconds a keeper waits for an entry that is on its way, before it answers without it.
+const maxStatusPolls = 100
 
 // status is what a host says of itself. A host that is no keeper sets only the first fields.
 type status struct {
@@ -27,12 +32,15 @@ type status struct {
 
 	Pool         string // the node id of the member pool
 	ID, Epoch    uint64
-	Leads        bool
 	Last         uint64 // the index of its last entry
 	MissingFiles int
 	FileBytes    int64
 	Failure      string // why its replica has stopped
-	Wanted       []Host
+	position
+
+	Leads, Runs bool                 // it leads; it runs the member pool
+	Problem     string               // why it does not run the member pool
+	Lacking     map[string]time.Time // see Term
 
 	err error // why it has not answered
 }
@@ -44,75 +52,84 @@ func (k *Keeper) status() status {
 	if r == nil {
 		return s
 	}
-	s.Pool, s.ID, s.Epoch, s.Wanted = r.pool, r.ID, r.Epoch, r.current().Wanted
-	s.Leads = r.term.Load() != nil
+	s.Pool, s.ID, s.Epoch, s.position = r.pool, r.ID, r.Epoch, r.current().position // before the files, which it may have listed
 	s.Last, _ = r.LastIndex()
 	s.MissingFiles, s.FileBytes = len(r.files.lacking()), r.files.store.Stats().Bytes
 	if err := context.Cause(r.ctx); err != nil {
 		s.Failure = err.Error()
 	}
+	if t := r.term.Load(); t != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		s.Leads, s.Runs, s.Lacking = true, t.master.Load() != nil, t.lacking
+		if t.problem != nil {
+			s.Problem = fmt.Sprintf("the member pool does not start on %s: %v", k.cfg.Self.Name, t.problem)
+		}
+	}
 	return s
 }
 
-// statusesOf asks hosts for their status, and returns the answers by node.
-func (k *Keeper) statusesOf(ctx context.Context, hosts []Host) map[string]status {
+// serveStatus returns the status, if possible after an index was applied. Only then it counts the files up to there.
+func (k *Keeper) serveStatus(ctx context.Context, index uint64) (status, error) {
+	for range maxStatusPolls {
+		if r := k.replica.Load(); r == nil || r.current().Index >= index || !wake.Wait(ctx, time.After(time.Millisecond)) {
+			break
+		}
+	}
+	return k.status(), nil
+}
+
+// statusesOf asks hosts for their status, see serveStatus. It returns the answers by node.
+func (k *Keeper) statusesOf(ctx context.Context, hosts []Host, index uint64) map[string]status {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	answers := make([]status, len(hosts))
+	all := map[string]status{}
+	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for i, h := range hosts {
-		if h.Node == k.cfg.Self.Node {
-			answers[i] = k.status()
-			continue
-		}
-		wg.Go(func() { answers[i].err = k.call(ctx, "", h.Node, "status", struct{}{}, &answers[i]) })
+	for _, h := range hosts {
+		wg.Go(func() {
+			var s status
+			if h.Node == k.cfg.Self.Node {
+				s, s.err = k.serveStatus(ctx, index)
+			} else {
+				s.err = k.call(ctx, h.Node, "status", index, &s)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			all[h.Node] = s
+		})
 	}
 	wg.Wait()
-	all := map[string]status{}
-	for i, h := range hosts {
-		all[h.Node] = answers[i]
-	}
 	return all
 }
 
-// view is what the leader knows at one moment. The statuses are newer than the state.
+// view is what the leader has applied at one moment, and the statuses of the hosts after that moment.
 type view struct {
-	state
+	position
 	pool     string
 	statuses map[string]status // by node
 }
 
 // look asks all hosts that are or were keepers, and notes since when each lacks something.
 func (t *Term) look(ctx context.Context) *view {
-	v := &view{state: t.r.current(), pool: t.r.pool}
+	v := &view{position: t.r.current().position, pool: t.r.pool}
 	hosts := uniqueHosts(v.Wanted, t.r.others(), []Host{t.r.cfg.Self})
-	v.statuses = t.r.statusesOf(ctx, hosts)
+	v.statuses = t.r.statusesOf(ctx, hosts, v.Index)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	lacking := map[string]time.Time{}
 	for _, h := range hosts {
-		if v.lacks(h) == "" {
-			delete(t.lacking, h.Node)
-		} else if t.lacking[h.Node].IsZero() {
-			t.lacking[h.Node] = time.Now()
+		if v.lacks(h) != "" {
+			lacking[h.Node] = cmp.Or(t.lacking[h.Node], time.Now())
 		}
 	}
+	t.lacking = lacking
 	return v
-}
-
-// newest returns the last member on a node.
-func (p *position) newest(node string) (member, bool) {
-	for _, m := range slices.Backward(p.Members) {
-		if m.Node == node {
-			return m, true
-		}
-	}
-	return member{}, false
 }
 
 // lacks returns what a host lacks to be a full copy, or "".
 func (v *view) lacks(h Host) string {
 	s := v.statuses[h.Node]
-	m, _ := v.newest(h.Node)
 	switch {
 	case s.err != nil:
 		return "an answer: " + s.err.Error()
@@ -122,58 +139,14 @@ func (v *view) lacks(h Host) string {
 		return "a working copy: " + s.Failure
 	case s.FreeBytes < minFreeBytes:
 		return fmt.Sprintf("disk space: %d bytes are free; free some space there", s.FreeBytes)
-	case s.ID != m.ID || s.Last == 0:
+	case s.ID != v.memberOn(h.Node).ID || s.Last == 0:
 		return "the copy of the jobs"
-	case s.Last < v.Index:
-		return fmt.Sprintf("%d %s", v.Index-s.Last, tasks.Plural(int(v.Index-s.Last), "entry", "entries"))
+	case s.Index < v.Index:
+		return fmt.Sprintf("%d %s", v.Index-s.Index, tasks.Plural(int(v.Index-s.Index), "entry", "entries"))
 	case s.MissingFiles > 0:
 		return fmt.Sprintf("%d %s", s.MissingFiles, tasks.Plural(s.MissingFiles, "file", "files"))
 	}
 	return ""
-}
-
-// serveReport returns the report of the leader.
-func (k *Keeper) serveReport(ctx context.Context, _ struct{}) (api.Keepers, error) {
-	t := k.leading()
-	if t == nil {
-		return api.Keepers{}, errNotLeader
-	}
-	v := t.look(ctx)
-	report := api.Keepers{Majority: true, Running: t.master.Load() != nil, Keepers: []api.Keeper{}}
-	var members []Host
-	for _, m := range v.Members {
-		members = append(members, m.Host)
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	var problems []string
-	if t.problem != nil {
-		problems = append(problems, fmt.Sprintf("the member pool does not start on %s: %v", k.cfg.Self.Name, t.problem))
-	}
-	for _, h := range uniqueHosts(v.Wanted, members) {
-		row := rowOf(h, v.statuses[h.Node])
-		m, _ := v.newest(h.Node)
-		switch {
-		case !hasNode(v.Wanted, h.Node):
-			row.State = api.KeeperLeaving
-		case row.State == api.KeeperFollower && (!slices.Contains(v.Conf.Voters, m.ID) || m.ID != v.statuses[h.Node].ID):
-			row.State = api.KeeperJoining
-		}
-		if row.Lacks = v.lacks(h); row.Lacks == "" && row.State == api.KeeperJoining {
-			row.Lacks = "a vote"
-		}
-		if since, ok := t.lacking[h.Node]; ok {
-			row.Since = &api.Time{Time: since}
-		}
-		if row.State == api.KeeperAway {
-			problems = append(problems, fmt.Sprintf("the keeper %s is away; start its agent, or name another in its place with: scagent keep", h.Name))
-		} else if row.Lacks != "" && row.Since != nil && time.Since(row.Since.Time) > lagLimit {
-			problems = append(problems, fmt.Sprintf("the keeper %s lacks %s", h.Name, row.Lacks))
-		}
-		report.Keepers = append(report.Keepers, row)
-	}
-	report.Problem = strings.Join(problems, "; ")
-	return report, nil
 }
 
 // lagLimit is how long a keeper may lack something before that is a problem.
@@ -189,88 +162,70 @@ func (k *Keeper) leading() *Term {
 	return nil
 }
 
-func rowOf(h Host, s status) api.Keeper {
-	row := api.Keeper{ID: h.Node, Name: h.Name, State: api.KeeperFollower, LastEntry: s.Last, MissingFiles: s.MissingFiles, FreeBytes: s.FreeBytes}
-	switch {
-	case s.err != nil:
-		row.State = api.KeeperAway
-	case s.Leads:
-		row.State = api.KeeperLeader
-	}
-	return row
-}
-
 // Report describes the keepers of the pool. Any host may call it.
 func (k *Keeper) Report(ctx context.Context) api.Keepers {
-	report, _ := k.findLeader(ctx)
+	report, _ := k.report(ctx)
 	return report
 }
 
-// findLeader returns the report, and the node of the leader if there is one. It does not wait for silent keepers once
-// the leader has answered.
-func (k *Keeper) findLeader(ctx context.Context) (report api.Keepers, leader string) {
-	hosts := k.cfg.Announced()
-	type answer struct {
-		report api.Keepers
-		node   string
-	}
-	answers := make(chan answer, len(hosts))
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	ask, cancel := context.WithTimeout(ctx, statusTimeout+time.Second)
-	defer cancel()
-	for _, h := range hosts {
-		wg.Go(func() {
-			report, _ := askHost(ask, k, h.Node, "report", struct{}{}, k.serveReport) // without Majority after an error
-			answers <- answer{report, h.Node}
-		})
-	}
-	for range hosts {
-		if a := <-answers; a.report.Majority {
-			return a.report, a.node
+// survey asks the keepers. It returns the view of the leader with its status and node, or without a leader that of the
+// newest replica.
+func (k *Keeper) survey(ctx context.Context) (v *view, hosts []Host, best status, leader string) {
+	announced := k.cfg.Announced()
+	statuses := k.statusesOf(ctx, announced, 0)
+	for node, s := range statuses {
+		if s.Leads && s.Epoch >= best.Epoch && (s.Epoch > best.Epoch || !best.Leads || s.Index > best.Index) {
+			best, leader = s, node
+		} else if s.Epoch > best.Epoch || s.Epoch == best.Epoch && !best.Leads && s.Last > best.Last {
+			best, leader = s, ""
 		}
 	}
-	return k.reportWithoutLeader(ctx, hosts), ""
+	hosts = best.Wanted
+	for _, m := range best.Members {
+		hosts = uniqueHosts(hosts, []Host{m.Host})
+	}
+	if len(hosts) == 0 {
+		hosts = announced
+	}
+	again := slices.DeleteFunc(slices.Clone(hosts), func(h Host) bool { return statuses[h.Node].err != nil })
+	maps.Copy(statuses, k.statusesOf(ctx, again, best.Index))
+	return &view{best.position, best.Pool, statuses}, hosts, best, leader
 }
 
-// askHost calls a route of a node, which may be this one.
-func askHost[In, Out any](ctx context.Context, k *Keeper, node, route string, in In, serve func(context.Context, In) (Out, error)) (out Out, err error) {
-	if node == k.cfg.Self.Node {
-		return serve(ctx, in)
-	}
-	err = k.call(ctx, "", node, route, in, &out)
-	return out, err
-}
-
-// reportWithoutLeader describes the keepers by what those know that answer.
-func (k *Keeper) reportWithoutLeader(ctx context.Context, hosts []Host) api.Keepers {
-	report := api.Keepers{Keepers: []api.Keeper{}}
-	statuses := k.statusesOf(ctx, hosts)
-	var newest status
-	for _, s := range statuses {
-		if s.err == nil && cmp.Or(cmp.Compare(s.Epoch, newest.Epoch), cmp.Compare(s.Last, newest.Last)) > 0 {
-			newest = s
-		}
-	}
-	if len(newest.Wanted) > 0 {
-		hosts = newest.Wanted
-	}
+// report returns the report, and the node of the leader if there is one.
+func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
+	v, hosts, best, leader := k.survey(ctx)
+	report := api.Keepers{Majority: best.Leads, Running: best.Runs, Keepers: []api.Keeper{}}
 	var away, here []string
+	problems := []string{best.Problem}
 	for _, h := range hosts {
-		s, asked := statuses[h.Node]
-		if !asked {
-			s.err = errors.New("it is not in the pool")
+		s, since := v.statuses[h.Node], best.Lacking[h.Node]
+		row := api.Keeper{ID: h.Node, Name: h.Name, State: api.KeeperFollower, Lacks: v.lacks(h), LastEntry: s.Last, MissingFiles: s.MissingFiles, FreeBytes: s.FreeBytes}
+		switch {
+		case best.Leads && !hasNode(v.Wanted, h.Node):
+			row.State = api.KeeperLeaving
+		case s.err != nil:
+			row.State, away = api.KeeperAway, append(away, h.Name)
+		case !best.Leads:
+			row.Lacks, here = cmp.Or(s.Failure, "a leader"), append(here, h.Name)
+		case h.Node == leader:
+			row.State = api.KeeperLeader
+		case !slices.Contains(v.Conf.Voters, s.ID), len(v.Conf.VotersOutgoing) > 0 && !slices.Contains(v.Conf.VotersOutgoing, s.ID):
+			row.State, row.Lacks = api.KeeperJoining, cmp.Or(row.Lacks, "a vote")
 		}
-		row := rowOf(h, s)
-		if row.Lacks = cmp.Or(s.Failure, "a leader"); s.err != nil {
-			row.Lacks, away = "an answer: "+s.err.Error(), append(away, h.Name)
-		} else {
-			here = append(here, h.Name)
+		if row.Lacks != "" && !since.IsZero() {
+			row.Since = &api.Time{Time: since}
+		}
+		if row.State == api.KeeperAway {
+			problems = append(problems, fmt.Sprintf("the keeper %s is away; start its agent, or name another in its place with: scagent keep", h.Name))
+		} else if row.Since != nil && time.Since(since) > lagLimit {
+			problems = append(problems, fmt.Sprintf("the keeper %s lacks %s", h.Name, row.Lacks))
 		}
 		report.Keepers = append(report.Keepers, row)
 	}
 	switch {
-	case len(hosts) == 0:
+	case best.Leads || len(hosts) == 0:
+		report.Problem = strings.TrimPrefix(strings.Join(problems, "; "), "; ")
 	case len(here) == 0:
 		report.Problem = fmt.Sprintf("no keeper answers; start the agent on %s, or, if all are lost for good, forget their jobs with: scagent force-leave %s", strings.Join(away, ", "), Name)
 	case len(here) <= len(away):
@@ -278,5 +233,5 @@ func (k *Keeper) reportWithoutLeader(ctx context.Context, hosts []Host) api.Keep
 	default:
 		report.Problem = "the keepers have no leader at the moment; if that lasts, check that " + strings.Join(here, " and ") + " reach each other: scagent doctor"
 	}
-	return report
+	return report, leader
 }

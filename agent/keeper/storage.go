@@ -1,7 +1,6 @@
 package keeper
 
 import (
-	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -59,20 +58,30 @@ type position struct {
 	Settings
 }
 
-// member returns the member with an ID.
-func (p *position) member(id uint64) (member, bool) {
-	i := slices.IndexFunc(p.Members, func(m member) bool { return m.ID == id })
-	if i < 0 {
-		return member{}, false
+// member returns the member with an ID, or the zero value.
+func (p *position) member(id uint64) member {
+	return p.newest(func(m member) bool { return m.ID == id })
+}
+
+// memberOn returns the newest member on a node, or the zero value.
+func (p *position) memberOn(node string) member {
+	return p.newest(func(m member) bool { return m.Node == node })
+}
+
+func (p *position) newest(matches func(member) bool) member {
+	for _, m := range slices.Backward(p.Members) {
+		if matches(m) {
+			return m
+		}
 	}
-	return p.Members[i], true
+	return member{}
 }
 
 // identity is what a host gets when it becomes a keeper.
 type identity struct {
 	ID    uint64
 	Key   []byte // the seed of the key of the member pool
-	Epoch uint64 // how often the keepers were recovered
+	Epoch uint64 // when the keepers were last recovered, in Unix milliseconds; 0: never
 	Since uint64 // the index that the leader had applied; older leaders know nothing of this ID
 }
 
@@ -88,6 +97,7 @@ type state struct {
 type storage struct {
 	*raft.MemoryStorage
 	journal   *journal.Journal
+	stop      func(error) // stops the replica
 	vote      raftpb.HardState
 	tailBytes int // of the applied entries in memory
 
@@ -96,8 +106,8 @@ type storage struct {
 	applied chan struct{} // closed when the journal has the records of state.Index
 }
 
-func newStorage(j *journal.Journal) (*storage, error) {
-	s := &storage{MemoryStorage: raft.NewMemoryStorage(), journal: j, applied: make(chan struct{})}
+func newStorage(j *journal.Journal, stop func(error)) (*storage, error) {
+	s := &storage{MemoryStorage: raft.NewMemoryStorage(), journal: j, stop: stop, applied: make(chan struct{})}
 	close(s.applied)
 	b, err := j.Get(kindState, tasks.ID{})
 	if err == nil {
@@ -130,35 +140,20 @@ func (s *storage) awaitApplied() {
 	<-applied
 }
 
-// setState replaces the state, and writes it together with records.
-func (s *storage) setState(st state, rs ...journal.Record) error {
-	return <-s.beginState(st, rs)
-}
-
-// beginState is setState that does not wait for the disk.
-func (s *storage) beginState(st state, rs []journal.Record) <-chan error {
+// setState replaces the state, and writes it together with records. The channel gets the result.
+func (s *storage) setState(st state, rs ...journal.Record) <-chan error {
 	b, _ := json.Marshal(&st) // cannot fail for these fields
 	applied, result := make(chan struct{}), make(chan error, 1)
 	s.mu.Lock()
 	s.state, s.applied = st, applied
 	s.mu.Unlock()
 	s.journal.Write(func(err error) {
-		result <- err
+		if result <- err; err != nil {
+			s.stop(err) // later entries must not be applied without these
+		}
 		close(applied)
 	}, append(rs, journal.Record{Kind: kindState, Value: b})...)
 	return result
-}
-
-// write returns when records are on disk. While the disk is full, it waits until ctx ends.
-func (s *storage) write(ctx context.Context, rs []journal.Record) error {
-	result := make(chan error, 1)
-	s.journal.Write(func(err error) { result <- err }, rs...)
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 // storedEntries returns the entries in the journal.
@@ -215,7 +210,7 @@ func removeEntries(rs []journal.Record, after, last uint64) []journal.Record {
 }
 
 // save stores what Raft needs on disk before it answers.
-func (s *storage) save(ctx context.Context, rd *raft.Ready) error {
+func (s *storage) save(rd *raft.Ready) error {
 	if !raft.IsEmptyHardState(rd.HardState) {
 		s.vote = rd.HardState
 	}
@@ -237,7 +232,9 @@ func (s *storage) save(ctx context.Context, rd *raft.Ready) error {
 		last, _ := s.LastIndex()
 		rs = removeEntries(rs, rd.Entries[n-1].Index, last)
 	}
-	if err := s.write(ctx, rs); err != nil {
+	result := make(chan error, 1)
+	s.journal.Write(func(err error) { result <- err }, rs...) // waits while the disk is full, until the journal is closed
+	if err := <-result; err != nil {
 		return err
 	}
 	return s.Append(rd.Entries)
@@ -253,7 +250,7 @@ func (s *storage) saveSnapshot(snap raftpb.Snapshot) error {
 		return fmt.Errorf("snapshot: %w", err)
 	}
 	s.tailBytes = 0
-	return errors.Join(s.setState(st, rs...), s.ApplySnapshot(snap))
+	return errors.Join(<-s.setState(st, rs...), s.ApplySnapshot(snap))
 }
 
 // compact drops the older half of the applied entries from memory if they are too many.

@@ -47,7 +47,7 @@ type Term struct {
 	reported     chan struct{} // closed when all results so far were reported
 	aborted      bool
 	full, ending error                // why Try fails at the moment
-	lacking      map[string]time.Time // by node: since when a keeper lacks something
+	lacking      map[string]time.Time // by node: since when a keeper lacks something; it is replaced, never changed
 	problem      error                // why the member pool does not run
 }
 
@@ -66,7 +66,7 @@ type write struct {
 }
 
 func newTerm(r *replica, number uint64) *Term {
-	t := &Term{r: r, number: number, queued: wake.New(), reported: make(chan struct{}), lacking: map[string]time.Time{}}
+	t := &Term{r: r, number: number, queued: wake.New(), reported: make(chan struct{})}
 	close(t.reported)
 	t.after, _ = r.LastIndex()
 	t.ctx, t.end = context.WithCancel(r.ctx)
@@ -76,6 +76,7 @@ func newTerm(r *replica, number uint64) *Term {
 
 // lead runs the member pool until the Term ends.
 func (t *Term) lead() {
+	defer t.commit()       // waits for the goroutines of reportLocked
 	if t.commit() != nil { // all earlier entries are applied when this one is
 		return
 	}
@@ -198,7 +199,7 @@ func (t *Term) reportLocked(err error, writes ...write) {
 	}()
 }
 
-// propose makes entries of the queue. The goroutine of the replica calls it, as it does committed and abort.
+// propose makes entries of the queue. The goroutine of the replica calls it, as it does committed.
 func (t *Term) propose() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -222,7 +223,7 @@ func (t *Term) committed(entries []raftpb.Entry) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, e := range entries {
-		if e.Term == t.number && e.Index > t.after && e.Type == raftpb.EntryNormal && len(e.Data) > 0 {
+		if !t.aborted && e.Term == t.number && e.Index > t.after && e.Type == raftpb.EntryNormal && len(e.Data) > 0 {
 			t.reportLocked(nil, t.proposed[0]...)
 			t.proposed[0] = nil
 			t.proposed = t.proposed[1:]

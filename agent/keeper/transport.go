@@ -1,7 +1,6 @@
 package keeper
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -16,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	protoio "github.com/gogo/protobuf/io"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/scagent/scagent/tasks"
@@ -44,8 +44,7 @@ var errNoKeeper = errors.New("it is no keeper of this pool")
 // Handler serves other nodes. The caller must let only those through that may submit.
 func (k *Keeper) Handler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("POST "+Path+"status", withJSON(func(context.Context, struct{}) (status, error) { return k.status(), nil }))
-	mux.Handle("POST "+Path+"report", withJSON(k.serveReport))
+	mux.Handle("POST "+Path+"status", withJSON(k.serveStatus))
 	mux.Handle("POST "+Path+"change", withJSON(k.serveChange))
 	mux.Handle("POST "+Path+"assign", withJSON(k.serveAssign))
 	mux.Handle("POST "+Path+"messages", k.forKeepers((*replica).serveMessages))
@@ -115,12 +114,14 @@ func (e *remoteError) Error() string { return e.text }
 func (e *remoteError) Unwrap() error { return statuses[e.status] }
 
 // request sends a request to a node. Its error includes answers that are no success.
-func (k *Keeper) request(ctx context.Context, proof, method, node, route string, body io.Reader) (*http.Response, error) {
+func (k *Keeper) request(ctx context.Context, method, node, route string, body io.Reader) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+node+Path+route, body)
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set(proofHeader, proof)
+	if r := k.replica.Load(); r != nil && route != "status" && route != "change" && route != "assign" { // these go to any host
+		req.Header.Set(proofHeader, r.proof())
+	}
 	res, err := k.cfg.Transport.RoundTrip(req)
 	if err != nil || res.StatusCode == http.StatusOK {
 		return res, err
@@ -131,13 +132,13 @@ func (k *Keeper) request(ctx context.Context, proof, method, node, route string,
 }
 
 // call posts a body, which is an io.Reader, nil or a value for JSON. It decodes the answer unless out is nil.
-func (k *Keeper) call(ctx context.Context, proof, node, route string, in, out any) error {
+func (k *Keeper) call(ctx context.Context, node, route string, in, out any) error {
 	body, isReader := in.(io.Reader)
 	if !isReader && in != nil {
 		b, _ := json.Marshal(in) // cannot fail for these types
 		body = bytes.NewReader(b)
 	}
-	res, err := k.request(ctx, proof, http.MethodPost, node, route, body)
+	res, err := k.request(ctx, http.MethodPost, node, route, body)
 	if err != nil {
 		return err
 	}
@@ -149,46 +150,12 @@ func (k *Keeper) call(ctx context.Context, proof, node, route string, in, out an
 	return json.Unmarshal(b, out)
 }
 
-// A body with messages or a copy is a sequence of frames: a uvarint, and that many bytes.
-
-func appendFrame(b, frame []byte) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(frame))), frame...)
-}
-
-func appendMessage(b []byte, m *raftpb.Message) []byte {
-	frame, _ := m.Marshal() // messages of Raft always marshal
-	return appendFrame(b, frame)
-}
-
-// readFrame returns the next frame, or io.EOF.
-func readFrame(r *bufio.Reader) ([]byte, error) {
-	n, err := binary.ReadUvarint(r)
-	if err != nil {
-		return nil, err
-	}
-	if n > maxFrameBytes {
-		return nil, fmt.Errorf("a frame has %d bytes, at most %d", n, maxFrameBytes)
-	}
-	frame := make([]byte, n)
-	if _, err := io.ReadFull(r, frame); err != nil {
-		return nil, fmt.Errorf("a frame is cut off: %w", err)
-	}
-	return frame, nil
-}
-
-func readMessage(r *bufio.Reader) (m raftpb.Message, err error) {
-	frame, err := readFrame(r)
-	if err == nil {
-		err = m.Unmarshal(frame)
-	}
-	return m, err
-}
+// A body with messages or a copy is a sequence of frames: a uvarint, and that many bytes of a protocol buffer.
 
 // send queues a message of Raft.
 func (r *replica) send(m raftpb.Message) {
 	st := r.current()
-	to, _ := st.member(m.To)
-	node := cmp.Or(to.Node, r.senders[m.To])
+	node := cmp.Or(st.member(m.To).Node, r.senders[m.To])
 	switch {
 	case node == "" || node == r.cfg.Self.Node: // a former replica of this host
 		return
@@ -215,13 +182,15 @@ func (r *replica) deliver(node string, queue chan raftpb.Message) {
 		case <-r.ctx.Done():
 			return
 		}
-		body := appendMessage(nil, &m)
-		for len(queue) > 0 && len(body) < maxEntryBytes {
+		var body bytes.Buffer
+		frames := protoio.NewDelimitedWriter(&body)
+		frames.WriteMsg(&m) // messages of Raft always marshal
+		for len(queue) > 0 && body.Len() < maxEntryBytes {
 			m = <-queue
-			body = appendMessage(body, &m)
+			frames.WriteMsg(&m)
 		}
-		ctx, cancel := context.WithTimeout(r.ctx, sendTimeout+time.Duration(len(body))*time.Second/slowestLink)
-		err := r.call(ctx, r.proof(), node, "messages", bytes.NewReader(body), nil)
+		ctx, cancel := context.WithTimeout(r.ctx, sendTimeout+time.Duration(body.Len())*time.Second/slowestLink)
+		err := r.call(ctx, node, "messages", &body, nil)
 		cancel()
 		if err != nil {
 			r.post(func() { r.node.ReportUnreachable(m.To) })
@@ -230,10 +199,10 @@ func (r *replica) deliver(node string, queue chan raftpb.Message) {
 }
 
 func (r *replica) serveMessages(_ http.ResponseWriter, req *http.Request) error {
-	node, body := r.cfg.Sender(req), bufio.NewReader(req.Body)
+	node, frames := r.cfg.Sender(req), protoio.NewDelimitedReader(req.Body, maxFrameBytes)
 	for {
-		m, err := readMessage(body)
-		switch {
+		var m raftpb.Message
+		switch err := frames.ReadMsg(&m); {
 		case err == io.EOF:
 			return nil
 		case err != nil:
@@ -250,7 +219,6 @@ func (r *replica) serveFile(w http.ResponseWriter, req *http.Request) error {
 		return err
 	}
 	defer f.Close()
-	w.Header().Set("Content-Type", "application/octet-stream")
-	http.ServeContent(w, req, "", time.Time{}, f)
+	io.Copy(w, f) // the receiver compares the hash
 	return nil
 }

@@ -58,15 +58,15 @@ func (s *Store) Has(hash string) bool {
 	return s.blobs[hash] != nil
 }
 
-// ForgetHolds undoes all holds, as a restart does. Callers must hold their blobs again within Grace.
-func (s *Store) ForgetHolds() {
+// HoldAll replaces all holds by one for each blob, and returns the hashes.
+func (s *Store) HoldAll() (hashes []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for hash, e := range s.blobs {
-		s.holdLocked(hash, e, -e.holds)
-		e.since = time.Now()
+		s.holdLocked(hash, e, 1-e.holds)
+		hashes = append(hashes, hash)
 	}
-	s.scheduleSweepLocked(time.Now())
+	return hashes
 }
 
 // Expire removes a blob as soon as nobody holds it, without waiting for Grace, unless it is stored
