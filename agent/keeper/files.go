@@ -132,7 +132,7 @@ func (f *files) removeSpare(hasLeader bool) {
 		if !hasLeader {
 			f.spare[hash] = time.Now()
 		} else if time.Since(since) > spareTime {
-			f.store.Release(hash)
+			f.store.SetHolds(hash, 0)
 			f.store.Expire(hash)
 			delete(f.held, hash)
 			delete(f.spare, hash)
@@ -140,10 +140,22 @@ func (f *files) removeSpare(hasLeader bool) {
 	}
 }
 
-// lead leaves the files to the master, so that the store has only those that it needs.
-func (f *files) lead(m Master) {
+// forgetMaster removes the holds that the last master has left.
+func (f *files) forgetMaster() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	for hash := range f.held {
+		f.store.SetHolds(hash, 1)
+	}
+}
+
+// lead leaves the files to the master, so that the store has only those that it needs. ctx is that of its Term.
+func (f *files) lead(ctx context.Context, m Master) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
 	f.master = m
 	for hash := range f.held {
 		f.store.Release(hash)
@@ -152,16 +164,13 @@ func (f *files) lead(m Master) {
 	clear(f.spare)
 }
 
-// follow is the reverse of lead. The master is closed, and has not released its files.
+// follow is the reverse of lead. It must come before the master learns that a write has failed: the master then drops
+// the files of that write, which the next leader may commit all the same.
 func (f *files) follow() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.master = nil
-	for _, hash := range f.store.HoldAll() {
-		f.held[hash] = true
-		f.noteLocked(hash)
-	}
-	for _, hash := range f.listed {
+	for _, hash := range slices.AppendSeq(f.store.Hashes(), maps.Values(f.listed)) {
 		f.noteLocked(hash)
 	}
 }

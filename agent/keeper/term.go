@@ -101,6 +101,7 @@ func (t *Term) runPool() error {
 	if err := cmp.Or(err, os.RemoveAll(t.TempDir()), os.Mkdir(t.TempDir(), 0o700)); err != nil {
 		return err
 	}
+	t.r.files.forgetMaster()
 	defer t.r.files.follow()
 	defer t.master.Store(nil)
 	return t.r.cfg.Lead(t.poolCtx, t)
@@ -109,7 +110,7 @@ func (t *Term) runPool() error {
 // Started tells the keeper that the master has read the journal, and holds the files that it needs.
 func (t *Term) Started(m Master) {
 	t.master.Store(&m)
-	t.r.files.lead(m)
+	t.r.files.lead(t.ctx, m)
 	t.set(&t.problem, nil)
 }
 
@@ -234,6 +235,7 @@ func (t *Term) committed(entries []raftpb.Entry) {
 // abort ends the Term, and fails its writes.
 func (t *Term) abort() {
 	t.end()
+	t.r.files.follow()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.aborted = true

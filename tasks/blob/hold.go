@@ -1,6 +1,10 @@
 package blob
 
-import "time"
+import (
+	"maps"
+	"slices"
+	"time"
+)
 
 // Grace is how long a blob that nobody holds stays after its arrival.
 const Grace = 10 * time.Minute
@@ -58,15 +62,20 @@ func (s *Store) Has(hash string) bool {
 	return s.blobs[hash] != nil
 }
 
-// HoldAll replaces all holds by one for each blob, and returns the hashes.
-func (s *Store) HoldAll() (hashes []string) {
+// Hashes returns the hashes of all blobs.
+func (s *Store) Hashes() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for hash, e := range s.blobs {
-		s.holdLocked(hash, e, 1-e.holds)
-		hashes = append(hashes, hash)
+	return slices.Collect(maps.Keys(s.blobs))
+}
+
+// SetHolds replaces the holds of a blob, for callers that have ended without releasing it.
+func (s *Store) SetHolds(hash string, n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e := s.blobs[hash]; e != nil {
+		s.holdLocked(hash, e, n-e.holds)
 	}
-	return hashes
 }
 
 // Expire removes a blob as soon as nobody holds it, without waiting for Grace, unless it is stored
