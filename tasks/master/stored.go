@@ -275,6 +275,7 @@ func (b *Batch) stopLocked() int {
 // discardLocked removes an uncommitted batch.
 func (b *Batch) discardLocked() {
 	b.sealed = true
+	b.releaseContentsLocked()
 	blocks := b.stored.item.blocks
 	for i := range blocks {
 		for c := range blocks[i].inputs {
