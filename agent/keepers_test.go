@@ -4,8 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +24,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // keptPool is a secured pool. n1 and n2 are workers, and the others only masters.
@@ -150,8 +155,9 @@ func TestOneKeeperLetsSubmitterGo(t *testing.T) {
 func TestJobsSurviveLossOfEachLeader(t *testing.T) {
 	inKeptPool(t, 5, func(t *testing.T, p *keptPool) {
 		k := p.keep("n3", "n4", "n5")
-		run := p.handOver(local(t, p.Cluster, 1), 400).Run
-		for range 4 {
+		losses := suite.Size(1, 4)
+		run := p.handOver(local(t, p.Cluster, 1), 100*losses).Run
+		for range losses {
 			leader := p.leader(k)
 			p.switchOff(leader)
 			lost := time.Now()
@@ -173,7 +179,7 @@ func TestJobsSurviveLossOfEachLeader(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			k = p.keep("n3", "n4", "n5")
 		}
-		p.awaitDone(run, 400)
+		p.awaitDone(run, 100*losses)
 	})
 }
 
@@ -216,7 +222,7 @@ func TestInputsAreWithKeepersWhenIDIsReturned(t *testing.T) {
 		}
 		p.switchOff(6)
 		p.switchOff(p.leader(k))
-		time.Sleep(20 * time.Minute)
+		time.Sleep(time.Duration(suite.Size(20, 1200)) * time.Second) // the longer time is above blob.Grace
 		res, err := p.Agent(1).PoolBlob(t.Context(), hash)
 		if err != nil {
 			t.Fatal(err)
@@ -334,5 +340,70 @@ func TestKeepRefusesUnfitHosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		err := agenttest.New(t, 1).Agent(1).Keep(t.Context(), api.KeepRequest{Hosts: []string{"n1"}})
 		hasCode(t, err, http.StatusConflict, api.CodeCannotKeep, "scagent invite")
+	})
+}
+
+func TestBrokenSubmissionLeavesNothingWithKeepers(t *testing.T) {
+	inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+		p.keep("n3")
+		for _, end := range []struct {
+			name string
+			host int
+			do   func()
+		}{{"the client fails", 1, func() {}}, {"the host is switched off", 4, func() { p.switchOff(4) }}} {
+			c := local(t, p.Cluster, end.host)
+			hash, _, err := c.PutBlob(t.Context(), strings.NewReader(strings.Repeat(end.name, 20_000)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			poolHas := func() bool {
+				body, err := p.Agent(2).PoolBlob(t.Context(), hash)
+				return err == nil && body.Close() == nil
+			}
+			_, err = c.HandOver(t.Context(), api.BatchRequest{}, func(send func(any) error) error {
+				send(&api.BatchTask{TaskSpec: api.TaskSpec{Kind: tasks.Command, Argv: []string{"cat"}, StdinBlob: hash}})
+				for i := range 2000 { // enough for some to be on disk
+					send(&api.BatchTask{TaskSpec: napTask(i)})
+				}
+				if time.Sleep(time.Second); !poolHas() {
+					t.Errorf("%s: the submission has not reached the keepers", end.name)
+				}
+				end.do()
+				return io.ErrUnexpectedEOF
+			})
+			if err == nil {
+				t.Fatalf("%s: the submission was accepted", end.name)
+			}
+			time.Sleep(time.Minute)
+			other := local(t, p.Cluster, 2)
+			runs, runsErr := other.Runs(t.Context(), 10)
+			list, err := other.Tasks(t.Context(), client.Filter{})
+			if len(runs) > 0 || len(list) > 0 || len(p.started) > 0 || poolHas() || errors.Join(runsErr, err) != nil {
+				t.Errorf("%s: %d runs, %d tasks, %d starts, the file: %v, errors: %v, %v; want nothing", end.name, len(runs), len(list), len(p.started), poolHas(), runsErr, err)
+			}
+		}
+	})
+}
+
+func TestForwardedBodyCannotNameFileOfKeeper(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "script")
+	if err := os.WriteFile(name, []byte("#!/bin/sh\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	inKeptPool(t, 3, func(t *testing.T, p *keptPool) {
+		p.keep("n3")
+		for task, want := range map[string]int{
+			fmt.Sprintf(`{"type":"file","fileName":%q}`, name): http.StatusBadRequest,
+			`{"kind":"function","name":"nap","args":[1]}`:      http.StatusOK,
+		} {
+			res, err := p.Agent(1).PostToPool("tasks?dry_run=1", `{"task":`+task+`}`)
+			if err != nil {
+				t.Fatal(err)
+			}
+			answer, _ := io.ReadAll(res.Body)
+			if res.Body.Close(); res.StatusCode != want {
+				t.Errorf("%s: %s %s; want %d", task, res.Status, answer, want)
+			}
+		}
 	})
 }

@@ -11,6 +11,9 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"github.com/scagent/scagent/membership/wake"
 )
 
 // Name is the name of the member that the keepers run.
@@ -148,9 +151,12 @@ func (k *Keeper) create(s state) error {
 	return nil
 }
 
-// retire removes r in the background, unless another replica has taken its place.
-func (k *Keeper) retire(r *replica, why string) {
+// retire removes r after a delay, unless another replica has taken its place.
+func (k *Keeper) retire(r *replica, delay time.Duration, why string) {
 	k.wg.Go(func() {
+		if !wake.Wait(k.ctx, time.After(delay)) {
+			return
+		}
 		k.changing.Lock()
 		defer k.changing.Unlock()
 		if k.replica.Load() != r {

@@ -258,7 +258,6 @@ func (r *replica) apply(entries []raftpb.Entry) error {
 	}
 	st := r.current()
 	rs := removeEntries(nil, st.Index, entries[len(entries)-1].Index)
-	wanted := len(st.Wanted)
 	for _, e := range entries {
 		var err error
 		if e.Type == raftpb.EntryConfChangeV2 {
@@ -270,17 +269,16 @@ func (r *replica) apply(entries []raftpb.Entry) error {
 			return fmt.Errorf("entry %d: %w", e.Index, err)
 		}
 		st.Index, st.Term = e.Index, e.Term
-		r.tailBytes += len(e.Data)
 	}
 	r.files.apply(rs)
 	r.setState(st, rs...)
-	r.compact(st.Index)
+	for i := range entries { // after the state, which is the snapshot for dropped entries
+		r.compact(&entries[i])
+	}
 	if t := r.term.Load(); t != nil {
 		t.committed(entries)
 	}
-	if wanted > 0 {
-		r.endIfUnwanted()
-	}
+	r.endIfUnwanted()
 	return nil
 }
 
@@ -320,11 +318,7 @@ func (r *replica) applyConf(p *position, data []byte) error {
 // endIfUnwanted removes the replica if the user has ended the keepers.
 func (r *replica) endIfUnwanted() {
 	if st := r.current(); st.Index > 0 && len(st.Wanted) == 0 {
-		r.wg.Go(func() {
-			if wake.Wait(r.ctx, time.After(endDelay)) {
-				r.retire(r, "the pool has no keepers any more")
-			}
-		})
+		r.retire(r, endDelay, "the pool has no keepers any more")
 	}
 }
 
@@ -337,7 +331,7 @@ func (r *replica) step(node string, m raftpb.Message) {
 	// that could also vote twice.
 	if last, _ := r.LastIndex(); m.Type == raftpb.MsgHeartbeat && m.Commit > 0 && (m.Commit > last || m.Term > r.vote.Term) {
 		r.fail(errors.New("its copy is older than it was; was it restored from a backup?"))
-		r.retire(r, "it is older than it was, as after a restore from a backup; the leader sends a new one")
+		r.retire(r, 0, "it is older than it was, as after a restore from a backup; the leader sends a new one")
 		return
 	}
 	r.senders[m.From] = node

@@ -25,10 +25,10 @@ const (
 	kindEntry    journal.Kind = 66 // by its index: an entry that is not applied yet
 )
 
-// The applied entries stay in memory for keepers that are behind, within these limits.
+// Applied entries stay in memory for keepers that are behind, up to maxTailBytes. Each counts as minEntryBytes at least.
 const (
-	maxTailEntries = 20_000
-	maxTailBytes   = 32 << 20
+	maxTailBytes  = 32 << 20
+	minEntryBytes = 2 << 10
 )
 
 var errNoState = errors.New("the replica has no state")
@@ -99,7 +99,8 @@ type storage struct {
 	journal   *journal.Journal
 	stop      func(error) // stops the replica
 	vote      raftpb.HardState
-	tailBytes int // of the applied entries in memory
+	tailMark  uint64 // the index at the last compaction
+	tailBytes int    // of the entries that were applied since
 
 	mu      sync.Mutex // guards the fields below
 	state   state
@@ -249,20 +250,13 @@ func (s *storage) saveSnapshot(snap raftpb.Snapshot) error {
 	if err := json.Unmarshal(snap.Data, &st.position); err != nil {
 		return fmt.Errorf("snapshot: %w", err)
 	}
-	s.tailBytes = 0
 	return errors.Join(<-s.setState(st, rs...), s.ApplySnapshot(snap))
 }
 
-// compact drops the older half of the applied entries from memory if they are too many.
-func (s *storage) compact(applied uint64) {
-	first, _ := s.FirstIndex()
-	if applied < first+maxTailEntries && s.tailBytes < maxTailBytes {
-		return
+// compact counts an applied entry. It drops the older half of the applied entries from memory if they are too many.
+func (s *storage) compact(e *raftpb.Entry) {
+	if s.tailBytes += max(len(e.Data), minEntryBytes); s.tailBytes >= maxTailBytes/2 {
+		s.Compact(s.tailMark) // fails only if it is done already
+		s.tailMark, s.tailBytes = e.Index, 0
 	}
-	middle := (first + applied) / 2
-	dropped, _ := s.Entries(first, middle+1, 1<<62)
-	for i := range dropped {
-		s.tailBytes -= len(dropped[i].Data)
-	}
-	s.Compact(middle) // fails only if it is done already
 }

@@ -1,0 +1,54 @@
+package agent
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/keeper"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// PostToPool sends a body to a route of the member pool, without the checks of this agent.
+func (a *Agent) PostToPool(route, body string) (*http.Response, error) {
+	pool, _ := api.PoolOf(a.Members())
+	client := http.Client{Transport: a.conns.Keepers}
+	return client.Post("http://"+pool.ID+api.PoolPrefix+route, "application/json", strings.NewReader(body))
+}
+
+func TestFenceRejectsOlderBootOfPool(t *testing.T) {
+	var f fence
+	unknown, host := membership.Member{}, membership.Member{ID: "h", Boot: "z"}
+	for _, step := range []struct {
+		name, node, boot string
+		member           membership.Member
+		rejected         bool
+	}{
+		{"the first leader", "p", "b", unknown, false},
+		{"the next leader", "p", "c", unknown, false},
+		{"the same again", "p", "c", unknown, false},
+		{"the first leader, before gossip knows the next", "p", "b", membership.Member{ID: "p", Boot: "b", Traits: membership.Replicated}, true},
+		{"a leader whose successor only gossip knows", "p", "c", membership.Member{ID: "p", Boot: "d", Traits: membership.Replicated}, true},
+		{"a longer boot", "p", "10", unknown, false},
+		{"other keepers", "q", "a", unknown, false},
+		{"a host that is named pool", "h", "a", host, false},
+	} {
+		if err := f.check(wire.Hello{Node: step.node, Name: keeper.Name, Boot: step.boot}, &step.member); (err != nil) != step.rejected {
+			t.Errorf("%s: check = %v; want rejected: %v", step.name, err, step.rejected)
+		}
+	}
+}
+
+func TestKeepNamesMembersOfOlderVersions(t *testing.T) {
+	members := []membership.Member{
+		{ID: "a", Name: "nas", Status: membership.Alive, Traits: membership.KnowsKeepers},
+		{ID: "b", Name: "pi", Status: membership.Alive},
+		{ID: "c", Name: "gone", Status: membership.Left},
+		{ID: "d", Name: "laptop", Status: membership.Alive},
+	}
+	if _, err := keeperHosts(members, []string{"nas"}); err == nil || !strings.HasSuffix(err.Error(), "upgrade pi, laptop") {
+		t.Errorf("keeperHosts = %v; want an error that names pi and laptop", err)
+	}
+}
