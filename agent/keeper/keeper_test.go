@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -312,6 +313,63 @@ func TestRoutesOfReplicaNeedProof(t *testing.T) {
 		key, _ := json.Marshal(h.replica().Key)
 		if status, _ := json.Marshal(h.process.Load().status()); strings.Contains(string(status), string(key)) {
 			t.Errorf("the status has the key: %s", status)
+		}
+	})
+}
+
+func TestDeadKeeperIsReplacedWithRecordsAndFiles(t *testing.T) {
+	inCluster(t, 4, func(t *testing.T, c *cluster) {
+		c.keep(c.hosts[:3]...)
+		hash := c.syncFile("input")
+		c.write(record(1, "one"))
+		c.hosts[0].kill()
+		c.leader()
+		c.keep(c.hosts[1:]...)
+		if !c.hosts[3].hasFile(hash) {
+			t.Error("the new keeper lacks the file, and the report says that it lacks nothing")
+		}
+		c.hosts[1].kill() // the new keeper is needed for the majority
+		c.write(record(2, "two"))
+		c.wantRecord(1, "one")
+		c.hosts[0].start()
+		c.hosts[1].start()
+		c.await(func() error {
+			if c.hosts[0].replica() != nil {
+				return errors.New("the former keeper still has its replica")
+			}
+			return nil
+		})
+	})
+}
+
+func TestSyncWaitsForMajority(t *testing.T) {
+	withKeepers(t, func(t *testing.T, c *cluster) {
+		_, term := c.leader()
+		for _, h := range c.followers() {
+			h.kill()
+		}
+		hash, _, err := term.Blobs().Put(t.Context(), strings.NewReader("input"), 100)
+		c.must(err)
+		wantError(t, term.Sync(hash), "a majority of the keepers cannot store a file")
+	})
+}
+
+func TestReportSaysWhyPoolDoesNotStart(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		lead, began := c.lead, time.Now()
+		c.lead = func(ctx context.Context, h *host, t *Term) error {
+			if time.Since(began) < 5*time.Second {
+				return errors.New("no port is free")
+			}
+			return lead(ctx, h, t)
+		}
+		c.must(c.set(c.hosts...))
+		time.Sleep(time.Second)
+		if k := c.report(); k.Running || k.Problem != "the member pool does not start on k1: no port is free" {
+			t.Errorf("the keepers are %+v", k)
+		}
+		if c.awaitComplete(1); c.report().Problem != "" {
+			t.Errorf("after the start the keepers are %+v", c.report())
 		}
 	})
 }

@@ -10,9 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
-	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/journal"
@@ -179,16 +177,3 @@ func (k *Keeper) serveAssign(_ context.Context, id assignment) (none struct{}, e
 }
 
 var errOtherPool = errors.New("it keeps the jobs of other keepers, which were named while these were away; end them there with: scagent keep -none")
-
-// handOver lets the voter with the longest log lead.
-func (r *replica) handOver() {
-	best, match := raft.None, uint64(0)
-	r.node.WithProgress(func(id uint64, typ raft.ProgressType, p tracker.Progress) {
-		if id != r.ID && typ == raft.ProgressTypePeer && p.Match > match {
-			best, match = id, p.Match
-		}
-	})
-	if best != raft.None {
-		r.node.TransferLeader(best)
-	}
-}

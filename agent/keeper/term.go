@@ -88,7 +88,6 @@ func (t *Term) lead() {
 		if err != nil && t.ctx.Err() == nil {
 			t.r.logf("ERR", "the member pool does not start: err=%q", err)
 			t.set(&t.problem, err)
-			t.r.post(t.r.handOver)
 			wake.Wait(t.ctx, time.After(leadRetry))
 		}
 	}
@@ -211,7 +210,7 @@ func (t *Term) propose() {
 				data = appendRecord(data, r)
 			}
 		}
-		if t.r.node.Propose(data) != nil { // this host is handing over; the writes wait for the outcome
+		if t.r.node.Propose(data) != nil { // this host is no member any more, and the Term ends
 			return
 		}
 		t.proposed = append(t.proposed, t.queue[:n:n])
