@@ -74,6 +74,8 @@ type runningPool struct {
 // job is an accepted task.
 type job struct {
 	atMostOnce bool
+	input      *tasks.Content
+	lost       bool
 	result     string // the first that a master has shown
 }
 
@@ -329,13 +331,13 @@ func (w *world) submit(n, kind, which int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case kind == 3:
-		if delete(w.files, s.Task.Stdin.Blob); err == nil { // after an error the next leader may have the job or not
-			w.files[s.Task.Stdin.Blob] = true
-		}
+	case err != nil && (kind == 2 || kind == 3): // the next leader may have the job all the same, and need its file
+		delete(w.files, s.Task.Stdin.Blob)
+	case kind == 3: // it waits for ever
+		w.files[s.Task.Stdin.Blob] = true
 	case err == nil:
 		for _, id := range ids {
-			w.accepted[id] = &job{atMostOnce: s.Options.Attempts == 1}
+			w.accepted[id] = &job{atMostOnce: s.Options.Attempts == 1, input: s.Task.Stdin}
 		}
 	}
 }
@@ -383,7 +385,7 @@ func (w *world) look() (open error) {
 			if j.result = cmp.Or(j.result, result); j.result != result {
 				w.t.Fatalf("the result of task %s was %s, and is %s", id, j.result, result)
 			}
-			if r.State != tasks.StateDone && !(j.atMostOnce && r.State == tasks.StateLost) {
+			if j.lost = j.atMostOnce && r.State == tasks.StateLost; r.State != tasks.StateDone && !j.lost {
 				w.t.Fatalf("task %s is %s", id, result)
 			}
 		}
@@ -418,6 +420,11 @@ func (w *world) judge() {
 // files that nobody holds would stay.
 func (w *world) checkFiles() (err error) {
 	_, t := w.leader()
+	for _, j := range w.accepted {
+		if j.input != nil && j.lost { // the user may retry it
+			w.files[j.input.Blob] = true
+		}
+	}
 	for hash := range w.files {
 		t.Blobs().Expire(hash)
 	}
