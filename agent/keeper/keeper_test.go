@@ -284,14 +284,20 @@ func TestFileStaysUntilKeeperLearnsOfCommit(t *testing.T) {
 }
 
 func TestDeposedLeaderKeepsFileOfFailedWrite(t *testing.T) {
-	withKeepers(t, func(t *testing.T, c *cluster) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		lead, closed := c.lead, make(chan struct{})
+		defer close(closed)
+		c.lead = func(ctx context.Context, h *host, t *Term) error {
+			defer func() { <-closed }() // the master drops the file before it has ended
+			return lead(ctx, h, t)
+		}
+		c.keep(c.hosts...)
 		hash := c.syncFile("input")
 		h, term := c.leader()
 		h.cut.Store(true)
 		if err := term.commit(record(1, hash)); !errors.Is(err, ErrDeposed) {
 			t.Fatalf("a write without a majority = %v; want ErrDeposed", err)
 		}
-		time.Sleep(time.Second)
 		term.Blobs().Release(hash)
 		term.Blobs().Withdraw(hash)
 		if !term.Blobs().Has(hash) {
