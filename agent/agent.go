@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
@@ -55,6 +57,9 @@ type Agent struct {
 	fence  fence
 	term   *keeper.Term // not nil in the member pool, see runPool
 	host   *Agent       // that runs the member pool
+
+	askKeepers  singleflight.Group // see recentKeepers
+	lastKeepers atomic.Pointer[api.Keepers]
 
 	access      reach.Access // who may connect to this node
 	rotation    rotation     // of the secret

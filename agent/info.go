@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/metrics"
@@ -105,8 +106,27 @@ func (a *Agent) metricsHandler() http.Handler {
 		if !a.Ready() {
 			return nil
 		}
-		return a.parts()
+		p := a.parts()
+		p.Keepers = a.recentKeepers()
+		return p
 	})
+}
+
+// keepersPatience is how long the metrics wait for the keepers.
+const keepersPatience = 200 * time.Millisecond
+
+// recentKeepers asks the keepers. If a silent one delays the answer, it returns the previous answer, or nil.
+func (a *Agent) recentKeepers() *api.Keepers {
+	answered := a.askKeepers.DoChan("", func() (any, error) {
+		k := a.Keepers(a.ctx)
+		a.lastKeepers.Store(&k)
+		return nil, nil
+	})
+	select {
+	case <-answered:
+	case <-time.After(keepersPatience):
+	}
+	return a.lastKeepers.Load()
 }
 
 // parts returns the parts of the agent that have figures.

@@ -156,7 +156,7 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 		Here: doctor.Here{Port: a.port.Addr().Port(), Cluster: a.cfg.Cluster, Version: a.cfg.Version, Secret: a.access.Secured(),
 			Bound: !a.port.Addr().Addr().IsUnspecified() || a.cfg.Advertise != "", Multicast: a.beacon != nil},
 		Started: a.started, Health: a.health, Pool: a.pool, Beacon: a.beacon, Asker: a.conns.Asker(""), PKI: a.cfg.PKI,
-		Join: a.cfg.Join, Iface: a.cfg.Iface, Machine: a.cfg.Network == port.Machine,
+		Keepers: a.Keepers, Join: a.cfg.Join, Iface: a.cfg.Iface, Machine: a.cfg.Network == port.Machine,
 		Far: func() error {
 			_, alone, _ := a.conns.Endpoints()
 			return alone

@@ -1,14 +1,11 @@
 package command
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
-	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -52,27 +49,24 @@ func runCancel(ctx context.Context, e *Env, cl *client.Client, o *cancelOptions,
 	return status, err
 }
 
-// openRuns returns the runs that have not ended. On a terminal it asks first whether to cancel them.
+// openRuns returns the runs that were submitted here and have not ended. On a terminal it asks first whether to
+// cancel them.
 func openRuns(ctx context.Context, e *Env, cl *client.Client) (ids []string, err error) {
 	runs, err := cl.Runs(ctx, maxListed)
 	if err != nil {
 		return nil, err
 	}
-	runs = slices.DeleteFunc(runs, func(r api.RunSummary) bool { return r.FinishedAt != nil })
+	info, err := cl.Info(ctx)
+	if err != nil {
+		return nil, err
+	}
+	runs = slices.DeleteFunc(runs, func(r api.RunSummary) bool { return r.FinishedAt != nil || r.From != "" && r.From != info.ID })
 	open := 0
 	for _, r := range runs {
 		ids = append(ids, r.Run.String())
 		open += r.Queued + r.Running
 	}
-	if !e.InTerminal || len(runs) == 0 {
-		return ids, nil
-	}
-	fmt.Fprintf(e.Stderr, "cancel %d %s with %d %s? [y/N] ", len(runs), plural(len(runs), "run", "runs"), open, plural(open, "task", "tasks"))
-	answer, err := bufio.NewReader(e.Stdin).ReadString('\n')
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	if a := strings.ToLower(strings.TrimSpace(answer)); a != "y" && a != "yes" {
+	if e.InTerminal && len(runs) > 0 && !e.confirm(fmt.Sprintf("cancel %d %s with %d %s?", len(runs), plural(len(runs), "run", "runs"), open, plural(open, "task", "tasks"))) {
 		return nil, errors.New("nothing was cancelled")
 	}
 	return ids, nil

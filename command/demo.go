@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	_ "embed"
@@ -25,6 +26,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/tasks"
@@ -55,6 +57,9 @@ type demo struct {
 	agents  []*agent.Agent // the tracker, the workers, the master
 	summary table          // a line for each step
 	failed  bool           // a step has failed
+
+	secretFile string // empty: the pool is open
+	printed    string // by the last command
 }
 
 // runDemo runs a small cluster inside this process.
@@ -68,11 +73,7 @@ func runDemo(e *Env, o *demoOptions, _ []string) (int, error) {
 	defer os.RemoveAll(dir)
 	d := &demo{env: e, dir: dir, cluster: "demo-" + rand.Text()[:16]}
 	d.logger, _ = newLogger(e.Stderr, o.logLevel)
-	defer func() {
-		for _, a := range slices.Backward(d.agents) {
-			a.Close()
-		}
-	}()
+	defer d.close()
 	bounded, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
 	d.run(bounded)
@@ -85,14 +86,20 @@ func runDemo(e *Env, o *demoOptions, _ []string) (int, error) {
 	return exitOK, keepDemo(ctx, e, d.addr())
 }
 
-// start starts an agent that joins the first one.
+// close ends all agents.
+func (d *demo) close() {
+	for _, a := range slices.Backward(d.agents) {
+		a.Close()
+	}
+}
+
+// start starts an agent that joins the others.
 func (d *demo) start(ctx context.Context, name string, role membership.Role, data string) (*agent.Agent, error) {
 	cfg := agent.DefaultConfig()
 	cfg.Name, cfg.Roles, cfg.Data, cfg.Cluster, cfg.Logger = name, []membership.Role{role}, json.RawMessage(data), d.cluster, d.logger
 	cfg.Temporary, cfg.Multicast, cfg.Bind, cfg.Slots, cfg.TellsTrust = true, false, "127.0.0.1:0", 2, true
-	if len(d.agents) > 0 {
-		cfg.Join = []string{d.agents[0].Self().AddrPort.String()}
-	}
+	cfg.SecretFile = d.secretFile
+	cfg.Join = each(d.agents, func(a *agent.Agent) string { return a.Self().AddrPort.String() })
 	a, err := agent.New(cfg)
 	if err == nil && role == membership.RoleWorker {
 		err = a.Handle(countWords)
@@ -122,7 +129,7 @@ func (d *demo) startAll(ctx context.Context) error {
 		return err
 	}
 	socket := strings.TrimPrefix(d.addr(), "unix://")
-	if err := os.Mkdir(filepath.Dir(socket), 0o700); err != nil { // other users may read d.dir
+	if err := os.MkdirAll(filepath.Dir(socket), 0o700); err != nil { // other users may read d.dir
 		return err
 	}
 	l, err := net.Listen("unix", socket)
@@ -216,8 +223,26 @@ func (d *demo) run(ctx context.Context) {
 			}
 			return err
 		})
+		d.step("a detached job outlives the leader of three keepers", func() error { return d.loseLeader(ctx) })
 	}
 	fmt.Fprintf(d.env.Stdout, "\n%s", d.summary)
+}
+
+// loseLeader shows that a detached job survives the leader of the keepers. Keepers need a secret, so it starts a
+// second cluster.
+func (d *demo) loseLeader(ctx context.Context) error {
+	s := &demo{env: d.env, dir: filepath.Join(d.dir, "kept"), cluster: d.cluster + "-kept", logger: d.logger, secretFile: filepath.Join(d.dir, "secret")}
+	defer s.close()
+	if err := cmp.Or(secret.Chain{{Secret: secret.New()}}.Save(s.secretFile), s.startAll(ctx)); err != nil {
+		return err
+	}
+	err := cmp.Or(
+		s.command(ctx, "submit -expect 3 -all -- true", exitOK, ``),
+		s.command(ctx, "keep w1 w2 w3", exitOK, `(?s).*w1 +leader.*`),
+		s.command(ctx, "map -detach -on w3 -array 1-8 -- sleep 0.2", exitOK, `\w+`))
+	fmt.Fprintln(d.env.Stdout, "the leader w1 is killed, and its state is removed")
+	s.agents[1].Close()
+	return cmp.Or(err, s.command(ctx, "wait "+s.printed, exitOK, ``))
 }
 
 // step runs a step of the demo and adds it to the summary.
@@ -253,7 +278,8 @@ func (d *demo) command(ctx context.Context, line string, status int, want string
 	}
 	args := splitWords(strings.ReplaceAll(line, "DIR", d.dir))
 	got := Run(&e, slices.Insert(args, 1, "-addr", d.addr()))
-	lines := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
+	d.printed = strings.TrimSuffix(out.String(), "\n")
+	lines := strings.Split(d.printed, "\n")
 	slices.Sort(lines)
 	if text := strings.Join(lines, "\n"); got != status || !regexp.MustCompile("^"+want+"$").MatchString(text) {
 		return fmt.Errorf("exit status %d and %q; want %d and %q", got, text, status, want)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -79,6 +81,14 @@ func (e *Env) inform(format string, a ...any) {
 
 // informOf is inform for a text that may come from another node.
 func (e *Env) informOf(text string) { e.inform("%s", clean(text)) }
+
+// confirm asks a question, and reports whether the answer is yes.
+func (e *Env) confirm(question string) bool {
+	fmt.Fprint(e.Stderr, question+" [y/N] ")
+	answer, _ := bufio.NewReader(e.Stdin).ReadString('\n') // without an answer it is no
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	return answer == "y" || answer == "yes"
+}
 
 // errClosed is returned by write when the reader has closed standard output.
 var errClosed = errors.New("standard output is closed")

@@ -350,7 +350,9 @@ func (v *textValue) Set(s string) error {
 	return nil
 }
 
-func wantOneOf(words []string) error { return errors.New("want one of " + strings.Join(words, ", ")) }
+func wantOneOf(words []string) error {
+	return errors.New("want " + plural(len(words), "", "one of ") + strings.Join(words, ", "))
+}
 
 // listValue collects the values of a flag that can be repeated.
 type listValue struct {

@@ -42,5 +42,5 @@ func (m *mapper) handOver(ctx context.Context) error {
 	case sent == 0 && !o.noEmpty:
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
 	}
-	return printSubmitted(e, &o.submitOptions, &run)
+	return printSubmitted(ctx, e, m.client, &o.common, &run)
 }

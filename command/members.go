@@ -85,6 +85,9 @@ func listMembers(ctx context.Context, e *Env, o *membersOptions) error {
 					e.note("on this node, %s", clean(info.Trust))
 				}
 			}
+			if !o.json && !o.quiet && slices.ContainsFunc(members, api.Member.OfKeepers) {
+				e.noteKeepers(ctx, cl)
+			}
 			last = text
 		}
 		if !o.watch {

@@ -41,7 +41,7 @@ func runRetry(ctx context.Context, e *Env, cl *client.Client, o *submitOptions, 
 		}
 		s, err := cl.Retry(ctx, id, req)
 		if err == nil {
-			err = printSubmitted(e, o, &s)
+			err = printSubmitted(ctx, e, cl, &o.common, &s)
 		}
 		if err != nil {
 			return 0, err

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -93,7 +94,7 @@ func (s *sender) sendRequest(ctx context.Context, o *submitOptions, req *api.Sub
 		s.env.informOf(w.Text)
 	}
 	if o.detach {
-		return exitOK, printSubmitted(s.env, o, &run)
+		return exitOK, printSubmitted(ctx, s.env, s.client, &o.common, &run)
 	}
 	f := &follower{sender: s, o: o, labels: newLabels(&run), printer: newPrinter(o, run.Several, s.env.color(), s.out), endings: endings{several: run.Several}}
 	return f.run(ctx, stream)
@@ -138,12 +139,18 @@ func (s *sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequ
 	}
 }
 
-func printSubmitted(e *Env, o *submitOptions, s *api.Submitted) error {
-	id := s.Run
-	if !s.Several && len(s.Tasks) == 1 {
-		id = s.Tasks[0].ID
+// printSubmitted prints the id of a detached job, and says which host must stay on unless the keepers have the job.
+func printSubmitted(ctx context.Context, e *Env, cl *client.Client, o *common, run *api.Submitted) error {
+	id := run.Run
+	if !run.Several && len(run.Tasks) == 1 {
+		id = run.Tasks[0].ID
 	}
-	return e.print(o.json, s, id.String()+"\n")
+	if err := e.print(o.json, run, id.String()+"\n"); err != nil || run.From != "" || o.quiet {
+		return err
+	}
+	info, _ := cl.Info(ctx) // the job is accepted all the same
+	e.note("%s keeps the job and must stay on until it ends; other hosts can keep jobs, see: scagent keep -h", cmp.Or(clean(info.Name), "this host"))
+	return nil
 }
 
 // dryRun prints which workers would get the task.

@@ -48,6 +48,7 @@ type submitOptions struct {
 	atOnceShare int // the same in percent of the slots; 0: not given
 
 	detach     bool
+	keepAt     string // api.KeepHere, or empty
 	jsonStream bool
 	fold       bool
 	noPrefix   bool
@@ -129,9 +130,10 @@ func submitFlags(o *submitOptions, f *flagSet) {
 	}
 }
 
-// detachFlag defines -detach.
+// detachFlag defines -detach and -keep.
 func (o *submitOptions) detachFlag(f *flagSet) {
-	f.boolean(&o.detach, "detach", "print the id, and do not wait for the end; this host must stay on until then. Files of -out stay with the agent for 7 days: scagent fetch ID")
+	f.boolean(&o.detach, "detach", "print the id, and do not wait for the end; this host must stay on until then, unless the pool has keepers. Files of -out are kept for 7 days: scagent fetch ID")
+	f.choice(&o.keepAt, "keep", "keep a detached job `here`, on this host, although the pool has keepers")
 }
 
 // chooseFlags defines the flags of submit and map that choose among the workers.

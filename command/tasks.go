@@ -71,6 +71,7 @@ func runTasks(ctx context.Context, e *Env, cl *client.Client, o *tasksOptions, _
 		return 0, err
 	case !o.quiet:
 		e.explainTasks(ctx, cl, len(runs)+len(list) == 0 && !o.json, o.states)
+		defer e.noteKeepers(ctx, cl) // after the list, because a silent keeper delays it
 	}
 	if o.json {
 		return exitOK, e.writeJSON(list)

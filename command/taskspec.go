@@ -115,6 +115,7 @@ func (o *submitOptions) setOptions(s *api.OptionsSpec) {
 	given := &o.options
 	for name, set := range map[string]func(){
 		"name":         func() { s.Name = given.Name },
+		"keep":         func() { s.Keep = o.keepAt },
 		"timeout":      func() { s.TimeoutSeconds = given.Timeout.Seconds() },
 		"attempts":     func() { s.Attempts = &given.Attempts },
 		"retry":        func() { s.Retry = given.Retry },

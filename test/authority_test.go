@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/invite"
+	"github.com/scagent/scagent/agent/keeper"
 	"github.com/scagent/scagent/agent/reach"
 )
 
@@ -94,7 +95,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	paths := map[string]string{
 		"content.Path": content.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": reach.ProbePath, "bus.Path": bus.Path,
 		"api.OwnedTasks": api.OwnedTasks, "api.OwnedRuns": api.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": reach.RelayPath,
-		"reach.MeetPath": reach.MeetPath, "secretPath": "/scagent/v1/secret",
+		"reach.MeetPath": reach.MeetPath, "secretPath": "/scagent/v1/secret", "api.PoolPrefix": api.PoolPrefix, "keeper.Path": keeper.Path,
 	}
 	callers := map[string]string{"Members": "member", "Submitters": "submit", "Anyone": "member", "Invited": "anybody"}
 	inspect(t, "../agent/routes.go", func(n ast.Node) {

@@ -36,6 +36,7 @@ const (
 	CauseStateGone   Cause = "state-gone"     // the state directory is missing, and the agent rejects tasks
 	CauseDraining    Cause = "draining"       // the worker rejects new tasks since scagent drain
 	CauseUnavailable Cause = "unavailable"    // the worker was set unavailable
+	CauseKeepers     Cause = "keepers"        // the keepers have no majority, or one is away or lacks something
 )
 
 // Finding is a problem that keeps nodes from seeing each other or from getting work.

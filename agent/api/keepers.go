@@ -1,8 +1,11 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
+	"strings"
 )
 
 // Keepers answers GET and PUT /v1/keepers: the hosts that keep the detached jobs of the pool.
@@ -75,3 +78,15 @@ func (h *handler) keep(r *http.Request, req KeepRequest) (any, error) {
 	}
 	return h.o.Keeping.Keepers(r.Context()), nil
 }
+
+// Summary returns one line: the keepers, what each lacks, and the problem.
+func (k *Keepers) Summary() string {
+	var hosts []string
+	for _, h := range k.Keepers {
+		hosts = append(hosts, fmt.Sprintf("%s (%s, lacks %s)", h.Name, h.State, cmp.Or(h.Lacks, "nothing")))
+	}
+	return strings.TrimPrefix(k.Problem+"; keepers: ", "; ") + strings.Join(hosts, ", ")
+}
+
+// OfKeepers reports whether the member is a keeper, or may be the member pool that they run.
+func (m Member) OfKeepers() bool { return m.Keeper || m.Name == "pool" }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,7 +45,8 @@ type Doctor struct {
 	Far     func() error // see Here
 	Join    []string     // addresses that are examined too if there are no other members
 	Iface   string       // for announcements; empty: all
-	Machine bool         // the network is that of this host, and not one for tests
+	Keepers func(context.Context) api.Keepers
+	Machine bool // the network is that of this host, and not one for tests
 }
 
 // Diagnose finds out why nodes do not see each other or get no work. It connects to the nodes at the
@@ -65,7 +67,14 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	for i := range peers {
 		wg.Go(func() { d.examine(ctx, &peers[i]) })
 	}
+	keepers := d.Keepers(ctx)
 	wg.Wait()
+	if keepers.Problem != "" {
+		text, remedy, _ := strings.Cut(keepers.Problem, "; ")
+		unresolved = append(unresolved, api.Finding{Cause: api.CauseKeepers, Text: text, Remedy: cmp.Or(remedy, "see what each lacks with: scagent keep")})
+	} else if len(keepers.Keepers) > 0 {
+		out.Checked = append(out.Checked, fmt.Sprintf("%s; each needs the port after that of its agent too, %d by default", keepers.Summary(), port.DefaultNumber+1))
+	}
 	if here.Others > 0 { // other clusters on the same network are not a problem then
 		peers = slices.DeleteFunc(peers, func(p Peer) bool {
 			foreign := p.Heard == beacon.OtherCluster && !p.Asked

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/home"
@@ -53,6 +54,7 @@ type Parts struct {
 	Beacon  *beacon.Beacon
 	PKI     *secret.PKI
 	Journal string // its directory
+	Keepers *api.Keepers
 
 	// Counts of the agent itself: refused requests and connections, and malformed messages.
 	HTTPRefused, HTTPCrowded, APIRefused, BadMessages uint64
@@ -92,6 +94,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	p.sendTasks(s)
 	if p.Worker != nil {
 		p.sendWorker(s)
+	}
+	if p.Keepers != nil && len(p.Keepers.Keepers) > 0 {
+		p.sendKeepers(s)
 	}
 	h, b := p.Hub.Stats(), p.Blobs.Stats()
 	for way, n := range map[string][2]uint64{"in": {h.BytesIn, h.FramesIn}, "out": {h.BytesOut, h.FramesOut}} {
@@ -158,6 +163,26 @@ func (p *Parts) sendPool(s sender) {
 	}
 	s.gauge("pool_slots", "Slots of all available workers that are present in the pool.", float64(slots), nil)
 	s.gauge("pool_slots_busy", "Slots in use on all available workers that are present in the pool.", float64(busy), nil)
+}
+
+func (p *Parts) sendKeepers(s sender) {
+	lacking, majority := 0.0, 0.0
+	for _, k := range p.Keepers.Keepers {
+		if k.Lacks != "" {
+			lacking++
+		}
+		if k.ID == p.Pool.Self().ID {
+			s.gauge("keeper_last_entry", "Index of the last entry in the log of this keeper.", float64(k.LastEntry), nil)
+			s.gauge("keeper_missing_files", "Files that this keeper lacks.", float64(k.MissingFiles), nil)
+			s.gauge("keeper_free_bytes", "Free space on the disk of this keeper.", float64(k.FreeBytes), nil)
+		}
+	}
+	if p.Keepers.Majority {
+		majority = 1
+	}
+	s.gauge("keepers", "Hosts that keep the detached jobs of the pool.", float64(len(p.Keepers.Keepers)), nil)
+	s.gauge("keepers_lacking", "Keepers that are away, or are no full copy.", lacking, nil)
+	s.gauge("keepers_majority", "1 if the keepers have a leader; otherwise 0, and scagent keep names the remedy.", majority, nil)
 }
 
 func (p *Parts) sendTasks(s sender) {

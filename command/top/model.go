@@ -20,6 +20,9 @@ type model struct {
 	unreachable      string    // why the agent does not answer; empty: it does
 	unreachableSince time.Time // since when
 
+	kept    bool        // some member belongs to the keepers
+	keepers api.Keepers // their last answer
+
 	lists    [numPanes]list
 	answered [numPanes]lastAnswer
 	focus    pane
@@ -67,6 +70,9 @@ func (m *model) storeAnswer(a *answer, now time.Time) {
 	for p, requested := range a.request.panes() {
 		if requested {
 			m.answered[p] = lastAnswer{now, a.cost[p]}
+			if m.kept { // the wait for a lost leader is no load
+				m.answered[p].cost = min(a.cost[p], maxKeptCost)
+			}
 		}
 	}
 	if a.err != nil {
@@ -81,6 +87,7 @@ func (m *model) storeAnswer(a *answer, now time.Time) {
 	}
 	if a.request.members {
 		m.lists[paneMembers].unfiltered = membersOf(a.members)
+		m.kept = slices.ContainsFunc(a.members, api.Member.OfKeepers)
 	}
 	if a.request.runs > 0 {
 		m.moreRuns = len(a.runs) >= a.request.runs
@@ -131,6 +138,8 @@ const (
 	// askShare bounds the load: the next request for a pane waits this many times as long as
 	// the last answer took.
 	askShare = 30
+	// maxKeptCost is the longest time of an answer that counts in a pool with keepers.
+	maxKeptCost = 100 * time.Millisecond
 	// leastRuns and filteredRuns are how many runs are requested, without and with a filter.
 	leastRuns    = 20
 	filteredRuns = 1000
@@ -186,7 +195,7 @@ func (m *model) nextRequest(now time.Time) request {
 			req.runs = filteredRuns
 		}
 	}
-	if r := m.run(); r != nil && r.singleTask() == nil && due(paneTasks) && m.tasksMayChange(r) {
+	if r := m.run(); r != nil && r.singleTask() == nil && due(paneTasks) && m.tasksMayChange(r) && (r.From == "" || m.keepers.Running) {
 		req.run = r.Run
 		if tab := tabs[m.tab]; r.Count > wholeRun && (tab == tasks.StateQueued || tab == tasks.StateDone) {
 			req.states = []tasks.State{tab}

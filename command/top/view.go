@@ -11,6 +11,7 @@ import (
 	"github.com/clipperhouse/displaywidth"
 	"github.com/gdamore/tcell/v3"
 	"github.com/gdamore/tcell/v3/color"
+
 	"github.com/scagent/scagent/command/printable"
 	"github.com/scagent/scagent/tasks"
 )
@@ -74,10 +75,18 @@ func (m *model) drawHead(g *canvas, now time.Time) {
 	g.put(x+1, 0, g.width-x-len(clock)-2, text, style)
 }
 
-// drawPanes draws the three panes, and below them a description of the selected row.
+// drawPanes draws the keepers, the three panes, and below them a description of the selected row.
 func (m *model) drawPanes(g *canvas, now time.Time) {
 	y := 1
-	for p, height := range m.shareRows(g.height - 2 - detailRows - int(numPanes)) {
+	if m.kept && len(m.keepers.Keepers) > 0 {
+		text, style := m.keepers.Summary(), styleFaint
+		if m.keepers.Problem != "" {
+			style = styleBad
+		}
+		y += min(len(wrap(text, g.width)), g.height-leastHeight)
+		g.paragraph(1, y-1, text, style)
+	}
+	for p, height := range m.shareRows(g.height - 1 - y - detailRows - int(numPanes)) {
 		m.drawPane(g, now, pane(p), y, height)
 		y += 1 + height
 	}

@@ -43,11 +43,12 @@ type watcher struct {
 	client *client.Client // nil: not connected
 	tried  time.Time      // time of the last call of Connect
 
-	wg       sync.WaitGroup
-	results  chan func() // from other goroutines; the loop calls them
-	asking   bool        // a request is under way
-	followed *output     // whose task is read
-	unfollow context.CancelFunc
+	wg         sync.WaitGroup
+	results    chan func() // from other goroutines; the loop calls them
+	asking     bool        // a request is under way
+	keepersDue time.Time   // of the next request for the keepers
+	followed   *output     // whose task is read
+	unfollow   context.CancelFunc
 }
 
 // Watch shows the pool until the user quits, a signal arrives or ctx ends. It closes the
@@ -138,6 +139,15 @@ func (w *watcher) startRequests(ctx context.Context) {
 					w.client = nil // the agent may come back at another address
 				}
 			}
+		})
+	}
+	if w.model.kept && time.Now().After(w.keepersDue) { // a request of its own, because a silent keeper delays it
+		w.keepersDue = time.Now().Add(requestTimeout)
+		w.start(ctx, func() func() {
+			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+			defer cancel()
+			k, _ := c.Keepers(ctx) // the other requests show that the agent does not answer
+			return func() { w.model.keepers, w.keepersDue = k, time.Now().Add(askEvery) }
 		})
 	}
 	for _, k := range w.model.wishes {

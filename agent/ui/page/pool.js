@@ -8,7 +8,7 @@ import { go } from './main.js';
 import { openMember, trouble } from './member.js';
 import { members, now, on, running } from './store.js';
 
-let list, summary, current, explanation, search;
+let list, summary, keepers, current, explanation, search;
 let found = null; // result of the query for each worker, by id; null: there is no query
 let word = ''; // text that members must contain; empty: all
 let drawn = false;
@@ -19,7 +19,8 @@ export function make(view) {
   summary = el('div.figures');
   const box = el('div.members');
   current = el('p.current');
-  view.append(summary, current,
+  keepers = el('p.current', { id: 'keepers', hidden: true });
+  view.append(summary, keepers, current,
     el('div.bar', null, el('label', { htmlFor: 'where' }, 'Find'), search, explanation),
     el('div.head.members', { 'aria-hidden': 'true' }, ...['Name', 'Roles', 'Slots', 'Load', 'Data', ''].map((t) => el('span', null, t))), box);
   list = new List(box, { render, sig, open: (m) => openMember(m.id), label: 'Members' });
@@ -27,12 +28,23 @@ export function make(view) {
   on('members', draw);
   on('tasks', draw);
   on('tasks', drawCurrent);
+  on('keepers', drawKeepers);
 }
 
 export function show() {
   if (!now.info) return;
   draw();
   drawCurrent();
+  drawKeepers();
+}
+
+// drawKeepers lists the keepers with what each lacks, and their problem with its remedy.
+function drawKeepers() {
+  const all = now.keepers?.keepers ?? [];
+  keepers.hidden = !all.length;
+  fill(keepers, el('span', null, 'Keepers:'),
+    all.map((k) => el(k.lacks ? 'span.warn' : 'span', null, el('b', null, k.name), ` ${k.state}, lacks ${k.lacks || 'nothing'}`)),
+    Boolean(now.keepers?.problem) && el('span.bad', { role: 'alert' }, now.keepers.problem));
 }
 
 const maxCurrent = 4;

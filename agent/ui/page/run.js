@@ -28,6 +28,7 @@ export class Detail {
     on('task', (t) => this.took(t));
     on('tasks', () => this.draw());
     on('fresh', () => { this.stale = true; this.refresh(); });
+    on('kept', () => this.summary?.finished_at || this.refresh());
     setInterval(() => document.hidden || this.draw(), 1000);
   }
 

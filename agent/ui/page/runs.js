@@ -21,6 +21,7 @@ export function make(view) {
   detail = new Detail(right);
   on('task', () => load());
   on('fresh', load);
+  on('kept', load);
   setInterval(() => view.hidden || document.hidden || list.draw(), 1000); // updates the running times
 }
 

@@ -6,13 +6,13 @@ export const members = new Map(); // by id
 export const running = new Map(); // tasks submitted here that run, by id
 export const events = []; // the last events that are not about tasks
 export const taskEvents = []; // the last events about tasks
-export const now = { info: null, link: 'connecting', why: '' };
+export const now = { info: null, link: 'connecting', why: '', keepers: null };
 
 const maxEvents = 2000;
 const listeners = {};
 
 // on calls f after changes of what: members, tasks, events, link (the connection), fresh (everything was
-// read again), or task, for which f gets each changed task.
+// read again), kept (jobs of the keepers may have changed), keepers, or task, for which f gets each changed task.
 export function on(what, f) {
   (listeners[what] ??= []).push(f);
 }
@@ -124,6 +124,33 @@ async function follow(signal) {
   }
 }
 
+const keptEvery = 2000;
+
+// whileKept calls f at intervals while the pool has keepers, and the page is visible and connected.
+async function whileKept(f) {
+  for (;;) {
+    await new Promise((r) => setTimeout(r, now.keepers || !hasKeepers() ? keptEvery : 200));
+    if (!document.hidden && now.link === 'up' && (hasKeepers() || now.keepers?.keepers.length)) await f().catch(() => {}); // link shows when the agent does not answer
+  }
+}
+
+const hasKeepers = () => [...members.values()].some((m) => m.keeper || m.name === 'pool' && m.status !== 'left');
+
+// readKeepers may take seconds if a keeper is silent, so nothing else waits for it.
+async function readKeepers() {
+  now.keepers ??= { keepers: [] };
+  now.keepers = await get('/v1/keepers');
+  changed('keepers');
+}
+
+// readKept reads the running tasks again, because jobs of the keepers cause no events on this node.
+async function readKept() {
+  const tasks = await get('/v1/tasks?state=running&limit=5000');
+  running.clear();
+  for (const t of tasks) running.set(t.id, t);
+  for (const w of ['tasks', 'kept']) changed(w);
+}
+
 let leave = new AbortController();
 
 // A hidden page keeps no connection open, because browsers allow only six to a host for all tabs together.
@@ -139,6 +166,8 @@ document.addEventListener('visibilitychange', () => {
 
 // start keeps the copy current. It returns only when the agent rejects the token.
 export async function start() {
+  whileKept(readKeepers);
+  whileKept(readKept);
   for (let wait = 100; ; wait = Math.min(wait * 1.6, 2000)) {
     await seen();
     leave = new AbortController();

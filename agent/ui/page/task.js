@@ -17,6 +17,7 @@ export class TaskView {
     box.append(this.about, el('h3', null, 'Output'), this.empty, this.text);
     this.out = new Output(this.text);
     on('task', (t) => t.id === this.id && this.load());
+    on('kept', () => this.id && this.id !== this.ended && this.load());
     document.addEventListener('visibilitychange', () => this.id && this.follow()); // a task waits for slow readers, so a hidden page stops reading
   }
 
@@ -33,6 +34,7 @@ export class TaskView {
     const { id } = this;
     try {
       const t = await get(`/v1/tasks/${id}`);
+      if (t.finished_at) this.ended = id;
       if (id === this.id) this.draw(t);
     } catch (e) {
       if (id === this.id && e.code) fill(this.about, this.back, el('p.bad', null, e.message));
