@@ -19,7 +19,9 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/keeper"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -41,11 +43,13 @@ type host struct {
 	*agent.Agent
 	group      *beacontest.Network
 	cluster    string
-	addr       string
+	id, addr   string
 	name       string // in gossip
 	secretFile string
 	socket     string // of the local API
 	token      string // for it over TCP
+
+	keeper, pool *host // in a second cluster with the same secret: its keeper, and the member pool
 }
 
 // door is a protocol or socket through which a caller can reach the agent.
@@ -102,6 +106,22 @@ var doors = append([]door{
 		return byHTTP(t, h, c, "GET", bus.Path+"log?from=1&boot="+h.Self().Boot, false, nil) != ""
 	}},
 	{"beacon", byBeacon},
+	{"status of a keeper with a certificate", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h, c, "POST", keeper.Path+"status", true, []byte("{}")) != ""
+	}},
+	{"status of a keeper with a signature", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h, c, "POST", keeper.Path+"status", false, []byte("{}")) != ""
+	}},
+	{"log of a keeper without its key", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h.keeper, c, "POST", keeper.Path+"messages", true, []byte("damaged")) != "" // a keeper would get 409
+	}},
+	{"list of the member pool", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h.pool, c, "GET", "/scagent/v1/runs", true, nil) != ""
+	}},
+	{"submission to the member pool", func(t *testing.T, h *host, c *caller) bool {
+		body := []byte(`{"task":{"kind":"function","name":"scagent.noop"}}`)
+		return byHTTP(t, h.pool, c, "POST", "/scagent/v1/tasks", true, body) != ""
+	}},
 }, localAPI...)
 
 // matrix lists for each caller which doors are open: y or n, in their order.
@@ -110,18 +130,21 @@ var matrix = []struct {
 	gets string
 	make func(now, old *secret.Secret) *secret.Secret
 }{
-	{"no secret", "nnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return nil }},
-	{"right", "yyyyyyyynyynyyynyynyn", func(now, _ *secret.Secret) *secret.Secret { return now }},
-	{"wrong", "nnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return secret.New() }},
-	{"worker-only", "yyynyyyynnnnnnynyynyn", func(now, _ *secret.Secret) *secret.Secret { return now.Token() }},
-	{"rotated-out", "nnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old }},
-	{"worker-only, rotated-out", "nnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old.Token() }},
+	{"no secret", "nnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return nil }},
+	{"right", "yyyyyyyynyynyyynyynnyyynyn", func(now, _ *secret.Secret) *secret.Secret { return now }},
+	{"wrong", "nnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return secret.New() }},
+	{"worker-only", "yyynyyyynnnnnnynynnnnnynyn", func(now, _ *secret.Secret) *secret.Secret { return now.Token() }},
+	{"rotated-out", "nnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old }},
+	{"worker-only, rotated-out", "nnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old.Token() }},
 }
 
 // TestAccessMatrix tries every door of an agent in a secured pool with every kind of credentials.
 func TestAccessMatrix(t *testing.T) {
 	now, old := secret.New(), secret.New()
-	h := secured(t, secret.Chain{{Secret: now}, {Secret: old, Until: time.Now().Add(-time.Minute)}})
+	chain := secret.Chain{{Secret: now}, {Secret: old, Until: time.Now().Add(-time.Minute)}}
+	h := secured(t, chain)
+	h.keeper = secured(t, chain)
+	h.pool = startPool(t, h.keeper)
 	for _, row := range matrix {
 		if len(row.gets) != len(doors) {
 			t.Fatalf("row %q has %d cells, want %d", row.name, len(row.gets), len(doors))
@@ -171,8 +194,23 @@ func secured(t *testing.T, chain secret.Chain) *host {
 	t.Cleanup(func() { a.Close() })
 	self := a.Self()
 	h.Agent, h.addr, h.name, h.secretFile = a, self.AddrPort.String(), self.ID+"."+self.Boot, cfg.SecretFile
+	h.id = self.ID
 	h.openAPI(t)
 	return h
+}
+
+// startPool makes a host the keeper, and returns the member pool. That has no Agent.
+func startPool(t *testing.T, h *host) *host {
+	t.Helper()
+	if err := h.Keep(t.Context(), api.KeepRequest{Hosts: []string{"host"}}); err != nil {
+		t.Fatal(err)
+	}
+	var pool membership.Member
+	decided(t, func() bool {
+		pool, _ = api.PoolOf(h.Members())
+		return pool.ID != "" && h.Keepers(t.Context()).Running
+	}, func() bool { return false })
+	return &host{id: pool.ID, addr: pool.AddrPort.String()}
 }
 
 // refused returns the sum of the counters of one kind of rejection.
@@ -264,7 +302,7 @@ func (c *caller) connect(t *testing.T, h *host, sort port.Sort, certificate bool
 	t.Helper()
 	d := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{sort.ALPN()}}}
 	if c.keys != nil && certificate {
-		d.Config = c.keys.Client(sort.ALPN(), h.Self().ID)
+		d.Config = c.keys.Client(sort.ALPN(), h.id)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
@@ -394,6 +432,7 @@ func byHTTP(t *testing.T, h *host, c *caller, method, path string, certificate b
 	if err != nil {
 		t.Fatal(err)
 	}
+	req.Header.Set("Content-Type", "application/json")
 	if c.secret != nil && !certificate {
 		req.Header.Set("Authorization", c.secret.SignRequest(method, path, body, time.Now()))
 	}
@@ -403,7 +442,7 @@ func byHTTP(t *testing.T, h *host, c *caller, method, path string, certificate b
 	}
 	defer res.Body.Close()
 	b, err := io.ReadAll(res.Body)
-	if err != nil || res.StatusCode != http.StatusOK {
+	if err != nil || res.StatusCode >= http.StatusMultipleChoices {
 		if res.StatusCode != http.StatusUnauthorized && res.StatusCode != http.StatusForbidden {
 			t.Errorf("%s %s: %s %q, want 200, 401 or 403", method, path, res.Status, b)
 		}

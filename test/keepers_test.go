@@ -41,7 +41,7 @@ func newKeptLab(t *testing.T, spare int) *keptLab {
 	l.secret = filepath.Join(l.dir, "secret")
 	l.spare[0].sh("SCAGENT_SECRET_FILE=" + l.secret + " " + binary(t) + " secret new").ok(t)
 	l.desk = l.add("desk", "-role", "master")
-	l.add("worker", "-slots", "8")
+	l.add("worker", "-slots", "16")
 	l.fillKeepers()
 	return l
 }
@@ -138,7 +138,7 @@ func TestJobsSurviveLossOfEveryKeeper(t *testing.T) {
 	// After each loss the test lets some of these tasks end.
 	files := detach("-on", "slow", "-j", "2", "-array", fmt.Sprint("1-", keptFiles), "-out", "{}.txt", "-shell",
 		fmt.Sprintf("until [ -e %s/loss$((SCAGENT_INDEX * %d / %d)) ]; do sleep 0.2; done; yes {} | head -c 200000 >{}.txt", l.dir, keeperLosses, keptFiles))
-	calls := detach("-on", "worker", "-j", "8", "-array", fmt.Sprint("1-", inputs), "-func", "scagent.noop")
+	calls := detach("-on", "worker", "-j", "16", "-array", fmt.Sprint("1-", inputs), "-func", "scagent.noop")
 	l.switchOff(laptop)
 	waiting, following := l.desk.begin("wait", "-json", calls), l.desk.begin("logs", "-f", "-json", files)
 

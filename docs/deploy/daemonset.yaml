@@ -68,6 +68,8 @@ spec:
           ports:
             - {containerPort: 44201, protocol: TCP}
             - {containerPort: 44201, protocol: UDP}
+            - {containerPort: 44202, protocol: TCP} # the member pool, on the leader of the keepers
+            - {containerPort: 44202, protocol: UDP}
           readinessProbe:
             exec: {command: [scagent, info, -q]}
             timeoutSeconds: 10

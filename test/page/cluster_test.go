@@ -27,6 +27,14 @@ type cluster struct {
 // startCluster builds scagent and starts the master m and the workers w1 and w2.
 func startCluster(t *testing.T) *cluster {
 	t.Helper()
+	c := newCluster(t)
+	c.startAgents()
+	return c
+}
+
+// newCluster builds scagent, and starts no agent.
+func newCluster(t *testing.T) *cluster {
+	t.Helper()
 	dir, err := os.MkdirTemp("", "scagent-page-")
 	if err != nil {
 		t.Fatal(err)
@@ -47,11 +55,15 @@ func startCluster(t *testing.T) *cluster {
 			c.kill(name)
 		}
 	})
+	return c
+}
+
+func (c *cluster) startAgents() {
+	c.t.Helper()
 	c.start("m", "-role", "master", "-bind", c.join, "-http", c.http)
 	for _, name := range []string{"w1", "w2"} {
 		c.start(name, "-role", "worker", "-slots", "2", "-bind", "127.0.0.1:0", "-join", c.join)
 	}
-	return c
 }
 
 func freePort(t *testing.T) string {
