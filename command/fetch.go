@@ -66,6 +66,9 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	if f.to.moved == 0 && status == exitOK {
 		return 0, fmt.Errorf("%s has no files to fetch; submit and map keep those that match -out", id.Short())
 	}
+	if !s.Several { // the agent records for the run that its files are fetched
+		id = s.Run
+	}
 	if len(f.to.only) == 0 && status == exitOK { // after an error, because the run has not ended, the files stay
 		cl.DropOutputs(ctx, id)
 	}

@@ -12,9 +12,6 @@ import (
 	"github.com/scagent/scagent/agent/client"
 )
 
-// keepInterval is the interval at which keep asks whether new keepers have their copies.
-const keepInterval = 100 * time.Millisecond
-
 // keepOptions are the parsed arguments of keep.
 type keepOptions struct {
 	common
@@ -52,7 +49,7 @@ func runKeep(ctx context.Context, e *Env, cl *client.Client, o *keepOptions, _ [
 		k, err = cl.Keep(ctx, o.KeepRequest)
 	}
 	for end := time.Now().Add(o.wait); err == nil && want > 0 && !complete(&k, want) && time.Now().Before(end); {
-		time.Sleep(keepInterval)
+		time.Sleep(poolInterval)
 		k, err = cl.Keepers(ctx)
 	}
 	if err == nil {

@@ -100,7 +100,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	callers := map[string]string{"Members": "member", "Submitters": "submit", "Anyone": "member", "Invited": "anybody"}
 	inspect(t, "../agent/routes.go", func(n ast.Node) {
 		call, ok := n.(*ast.CallExpr)
-		if !ok || len(call.Args) != 3 {
+		if !ok || len(call.Args) != 3 || !strings.HasSuffix(types.ExprString(call.Fun), ".Handle") {
 			return
 		}
 		routes++

@@ -190,6 +190,31 @@ func TestJobsSurviveLossOfEveryKeeper(t *testing.T) {
 	}
 }
 
+// The submitting host gets files at absolute paths, and the keepers get all of a large standard input.
+// They end when all files are fetched.
+func TestKeepersTakeInputAndReturnFilesToSubmitter(t *testing.T) {
+	suite.Long(t)
+	l := newKeptLab(t, 0)
+	input, result := l.file("input", strings.Repeat("x", 3_000_000)), filepath.Join(l.dir, "size")
+	r := l.desk.host.sh(fmt.Sprintf("cat %s | %s submit -json -detach -stdin -- wc -c", input, binary(t)))
+	s := decode[api.Submitted](t, r.ok(t))
+	if out := l.desk.call("logs", "-f", s.Tasks[0].ID.String()).ok(t); s.From == "" || out != "3000000\n" {
+		t.Errorf("the job is from %q, and printed %q; want it with the keepers, and 3000000", s.From, out)
+	}
+	run := strings.TrimSpace(l.desk.call("map", "-detach", "-out", "{}:"+result, "touch", ":::", "made").ok(t))
+	l.desk.call("wait", run).ok(t)
+	l.leader().call("fetch", run).complains(t, 1, "on the host that submitted")
+	l.desk.call("fetch", run).ok(t)
+	if _, err := os.Stat(result); err != nil {
+		t.Error(err)
+	}
+	small := strings.TrimSpace(l.desk.call("submit", "-detach", "-out", "small", "--", "touch", "small").ok(t))
+	l.desk.call("wait", small).ok(t)
+	l.desk.call("keep", "-none").complains(t, 1, "scagent fetch")
+	l.desk.call("fetch", "-out-dir", l.dir, small).ok(t)
+	l.desk.call("keep", "-none").ok(t)
+}
+
 // The test logs what three keepers on one disk cost.
 func TestKeepersAcceptAndRunJobs(t *testing.T) {
 	suite.Long(t)
