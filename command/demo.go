@@ -229,9 +229,9 @@ func (d *demo) run(ctx context.Context) {
 }
 
 // loseLeader shows that a detached job survives the leader of the keepers. Keepers need a secret, so it starts a
-// second cluster.
+// second cluster. Its log is dropped, because warnings about the lost host are expected.
 func (d *demo) loseLeader(ctx context.Context) error {
-	s := &demo{env: d.env, dir: filepath.Join(d.dir, "kept"), cluster: d.cluster + "-kept", logger: d.logger, secretFile: filepath.Join(d.dir, "secret")}
+	s := &demo{env: d.env, dir: filepath.Join(d.dir, "kept"), cluster: d.cluster + "-kept", logger: log.New(io.Discard, "", 0), secretFile: filepath.Join(d.dir, "secret")}
 	defer s.close()
 	if err := cmp.Or(secret.Chain{{Secret: secret.New()}}.Save(s.secretFile), s.startAll(ctx)); err != nil {
 		return err

@@ -1,11 +1,23 @@
 package command
 
 import (
+	"crypto/rand"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/suite"
 )
+
+func TestDemoSurvivesLossOfLeader(t *testing.T) {
+	suite.Long(t)
+	c := newConsole("")
+	d := &demo{env: &c.Env, dir: t.TempDir(), cluster: "demo-" + rand.Text()}
+	if err := d.loseLeader(t.Context()); err != nil {
+		t.Errorf("%v\n%s%s", err, &c.out, &c.err)
+	}
+}
 
 func TestDemoKeepServesPageAndAPI(t *testing.T) {
 	c := newConsole("")

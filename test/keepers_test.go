@@ -203,7 +203,9 @@ func TestKeepersTakeInputAndReturnFilesToSubmitter(t *testing.T) {
 	}
 	run := strings.TrimSpace(l.desk.call("map", "-detach", "-out", "{}:"+result, "touch", ":::", "made").ok(t))
 	l.desk.call("wait", run).ok(t)
-	l.leader().call("fetch", run).complains(t, 1, "on the host that submitted")
+	if r := l.leader().call("fetch", run); r.status != 1 || !strings.Contains(r.stderr, "on the host that submitted") {
+		t.Errorf("%s\nwant a refusal on another host", r)
+	}
 	l.desk.call("fetch", run).ok(t)
 	if _, err := os.Stat(result); err != nil {
 		t.Error(err)
