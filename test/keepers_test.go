@@ -142,7 +142,8 @@ func TestJobsSurviveLossOfEveryKeeper(t *testing.T) {
 	// After each loss the test lets some of these tasks end.
 	files := detach("-on", "slow", "-j", "2", "-array", fmt.Sprint("1-", keptFiles), "-out", "{}.txt", "-shell",
 		fmt.Sprintf("until [ -e %s/loss$((SCAGENT_INDEX * %d / %d)) ]; do sleep 0.2; done; yes {} | head -c 200000 >{}.txt", l.dir, keeperLosses, keptFiles))
-	calls := detach("-on", "worker", "-j", "16", "-array", fmt.Sprint("1-", inputs), "-func", "scagent.noop")
+	// The limit makes the calls last through all losses.
+	calls := detach("-on", "worker", "-j", "8", "-array", fmt.Sprint("1-", inputs), "-func", "scagent.noop")
 	l.switchOff(laptop)
 	waiting, following := l.desk.begin("wait", "-json", calls), l.desk.begin("logs", "-f", "-json", files)
 
