@@ -52,7 +52,7 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	}
 	defer stream.Close()
 	s := stream.Submitted()
-	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0, here: strings.HasPrefix(info.ID, id.Owner())}
+	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0, here: strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID}
 	f.to = resultWriter{fileWriter: fileWriter{client: cl, dir: o.outDir, elsewhere: true}, only: operands[1:], swept: map[string]bool{}}
 	status := exitOK
 	err = eachResult(stream.Next, func(event *api.StreamEvent) {
@@ -65,6 +65,9 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	}
 	if f.to.moved == 0 && status == exitOK {
 		return 0, fmt.Errorf("%s has no files to fetch; submit and map keep those that match -out", id.Short())
+	}
+	if !s.Several { // the agent records for the run that its files are fetched
+		id = s.Run
 	}
 	if len(f.to.only) == 0 && status == exitOK { // after an error, because the run has not ended, the files stay
 		cl.DropOutputs(ctx, id)

@@ -43,5 +43,5 @@ func (m *mapper) handOver(ctx context.Context) error {
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
 	}
 	m.env.noteAccepted(&run)
-	return printSubmitted(e, &o.submitOptions, &run)
+	return printSubmitted(ctx, e, m.client, &o.common, &run)
 }
