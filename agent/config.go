@@ -223,8 +223,8 @@ func (c *Config) check() error {
 	if _, _, err := port.ParseBind(c.Bind); err != nil {
 		return err
 	}
-	if err := checkResources(c.Resources); err != nil {
-		return err
+	if _, err := tasks.ParseResources(c.Resources.String()); err != nil {
+		return fmt.Errorf("agent: Resources are %s; %w", c.Resources, err)
 	}
 	if err := c.Policy.Validate(); err != nil {
 		return fmt.Errorf("agent: Policy: %w", err)

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"encoding/json"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -102,14 +101,4 @@ func (a *Agent) changeDocument(change func(*membership.Document)) error {
 		return nil
 	}
 	return a.pool.SetDocument(d)
-}
-
-// checkResources returns an error for invalid Config.Resources.
-func checkResources(r tasks.Resources) error {
-	for name, n := range r {
-		if _, err := tasks.ParseResources(fmt.Sprintf("%s=%d", name, n)); err != nil {
-			return fmt.Errorf("agent: Resources has %s=%d; %w", name, n, err)
-		}
-	}
-	return nil
 }

@@ -235,11 +235,12 @@ func (f *flagSet) setJSON(name string, s setting) error {
 	value := f.fs.Lookup(name).Value
 	_, isData := value.(*dataValue)
 	_, isList := value.(*listValue)
+	_, isResources := value.(resourcesValue)
 	switch first := text[0]; { // settings.read has checked that the value is JSON
 	case first == '"':
 		json.Unmarshal(s.value, &text)
 	case isData: // any JSON
-	case first == '[' && isList:
+	case first == '[' && (isList || isResources):
 		var list []json.RawMessage
 		json.Unmarshal(s.value, &list)
 		for _, v := range list {

@@ -279,7 +279,7 @@ func (v *shareValue) Set(s string) (err error) {
 // resourcesValue is a repeatable flag for NAME=N.
 type resourcesValue struct{ to *tasks.Resources }
 
-func (resourcesValue) String() string { return "" }
+func (v resourcesValue) String() string { return v.to.String() }
 func (v resourcesValue) Set(s string) error {
 	r, err := tasks.ParseResources(cmp.Or(s, "="))
 	if *v.to == nil {

@@ -85,7 +85,7 @@ func mapFlags(o *mapOptions, f *flagSet) {
 	o.paceFlags(f, "tasks")
 
 	f.group("Where (default: all workers)")
-	f.words(&o.target.On, "on", "on the workers `NAME,…`, by name or id (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
+	f.words(&o.target.On, "on", "on the workers `NAME,…`, by name, id or pattern (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
 	f.str(&o.target.Where, "where", "on the workers that match `EXPR`, see: scagent help query")
 	o.chooseFlags(f)
 

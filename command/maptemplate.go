@@ -75,7 +75,7 @@ func (p *taskTemplate) task(in *mapInput) *tasks.Task {
 	t := p.common
 	switch {
 	case t.Shell != "":
-		t.Shell = p.words[0].Fill(in, tasks.QuoteWord)
+		t.Shell = p.words[0].Fill(in, quoteValue)
 	case p.name != "":
 		t.Args = p.args(in)
 	default:
@@ -85,6 +85,14 @@ func (p *taskTemplate) task(in *mapInput) *tasks.Task {
 		}
 	}
 	return &t
+}
+
+// quoteValue quotes a value for sh. The number of the slot has no quotes, so that it works in $(({%} - 1)).
+func quoteValue(s string) string {
+	if s == tasks.SlotMark {
+		return s
+	}
+	return tasks.QuoteWord(s)
 }
 
 // args returns the arguments of a function.

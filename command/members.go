@@ -24,12 +24,13 @@ const watchEvery = time.Second
 // membersOptions are the options of members.
 type membersOptions struct {
 	common
-	where    *query.Query // nil: every member
-	roles    []string     // any of them; none: every member
-	statuses []string     // any of them; none: every member
-	watch    bool
-	wait     time.Duration
-	local    localOptions
+	where     *query.Query // nil: every member
+	roles     []string     // any of them; none: every member
+	statuses  []string     // any of them; none: every member
+	watch     bool
+	resources bool
+	wait      time.Duration
+	local     localOptions
 }
 
 func membersFlags(o *membersOptions, f *flagSet) {
@@ -37,6 +38,7 @@ func membersFlags(o *membersOptions, f *flagSet) {
 	f.add(funcValue(func(s string) (err error) { o.where, err = query.Compile(s); return err }), "where", "only members that match `EXPR`, see: scagent help query")
 	f.words(&o.roles, "role", "only members with one of the roles `ROLE,…`", roleNames...)
 	f.words(&o.statuses, "status", "only members with one of the statuses `STATUS,…`", "alive", "suspect", "failed", "left", "external")
+	f.boolean(&o.resources, "resources", "print what tasks can need of each member: memory, GPUs and named resources")
 	f.boolean(&o.watch, "watch", "print the list again when it changes, until ^C")
 	o.common.define(f)
 	o.local.define(f)
@@ -128,11 +130,18 @@ func queryNode(m *api.Member) *query.Node {
 }
 
 func (o *membersOptions) format(members []api.Member) string {
-	if !o.json {
-		return formatMembers(members)
+	switch {
+	case o.json:
+		b, _ := json.Marshal(members) // cannot fail: they came as JSON
+		return string(b) + "\n"
+	case o.resources:
+		t := table{{"NAME", "RESOURCES"}}
+		for _, m := range members {
+			t = append(t, []string{m.Name, cmp.Or(m.Resources.Rounded(), "-")})
+		}
+		return t.String()
 	}
-	b, _ := json.Marshal(members) // cannot fail: they came as JSON
-	return string(b) + "\n"
+	return formatMembers(members)
 }
 
 // formatMembers returns a table, and a line below it for each problem that needs a sentence.
@@ -160,8 +169,8 @@ func formatMembers(members []api.Member) string {
 		if !fits {
 			note(m.Reason)
 		}
-		if has := m.Resources.Named(); has != "" {
-			note("has " + has)
+		if len(m.Resources) > 1 { // more than memory
+			note("has " + m.Resources.Rounded())
 		}
 	}
 	return t.String() + notes

@@ -356,11 +356,11 @@ func ownName(file string) string {
 }
 
 // setCount reads -n.
-func (o *submitOptions) setCount(s string) (err error) {
-	if o.target.N, err = strconv.Atoi(s); err != nil {
-		o.target.N, o.target.Percent, err = tasks.ParseShare(s)
+func (o *submitOptions) setCount(s string) error {
+	if strings.HasSuffix(s, "%") {
+		return (&shareValue{&o.target.N, &o.target.Percent}).Set(s)
 	}
-	return err
+	return (*intValue)(&o.target.N).Set(s)
 }
 
 // setSlots reads -slots.

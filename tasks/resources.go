@@ -67,16 +67,16 @@ func ParseResources(text string) (r Resources, err error) {
 
 // NeedsOf returns what a task with valid Options.Need and Slots takes beside slots, or nil.
 func NeedsOf(need string, slots int) Resources {
-	if slots != NoSlot && need == "" {
-		return nil
-	}
-	r := Resources{}
-	own, _ := ParseResources(need)
-	maps.Copy(r, own)
-	if slots == NoSlot {
-		r[Beside] = 1
-	}
+	r, _ := ParseResources(need)
 	maps.DeleteFunc(r, func(_ string, n int64) bool { return n == 0 })
+	if len(r) == 0 {
+		r = nil
+	}
+	if slots == NoSlot {
+		with := Resources{Beside: 1}
+		with.Add(r, 1)
+		return with
+	}
 	return r
 }
 
@@ -100,21 +100,26 @@ func (r Resources) Add(other Resources, n int) {
 	}
 }
 
-// Amount returns the amount of a resource for people.
+// Amount returns the amount of a resource for people. It rounds Memory.
 func (r Resources) Amount(name string) string {
 	if name == Memory {
-		return humanize.Bytes(uint64(r[name]))
+		return strings.ReplaceAll(humanize.Bytes(uint64(r[name])), " ", "")
 	}
 	return strconv.FormatInt(r[name], 10)
 }
 
-// Named returns the resources other than Memory and Beside for people, such as "gpu=2,matlab=5".
-func (r Resources) Named() string {
+// String returns the text that ParseResources reads.
+func (r Resources) String() string {
+	return r.join(func(name string) string { return strconv.FormatInt(r[name], 10) })
+}
+
+// Rounded is String for people, such as "gpu=2,memory=32GB".
+func (r Resources) Rounded() string { return r.join(r.Amount) }
+
+func (r Resources) join(amount func(name string) string) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(r)) {
-		if name != Memory && name != Beside {
-			parts = append(parts, name+"="+r.Amount(name))
-		}
+		parts = append(parts, name+"="+amount(name))
 	}
 	return strings.Join(parts, ",")
 }

@@ -93,7 +93,7 @@ func TestATaskHasACleanEnvironmentAndAFreshDirectory(t *testing.T) {
 	}
 	slices.Sort(names)
 	want := []string{"EMPTY", "HOME", "LANG", "LOGNAME", "MINE", "PATH", "PYTHONUNBUFFERED", "SCAGENT_ATTEMPT", "SCAGENT_INDEX", "SCAGENT_NODE", "SCAGENT_RUN_ID",
-		"SCAGENT_SLOTS", "SCAGENT_TASK_ID", "SCAGENT_WORKDIR", "TMPDIR", "TZ", "USER"}
+		"SCAGENT_SLOT", "SCAGENT_SLOTS", "SCAGENT_TASK_ID", "SCAGENT_WORKDIR", "TMPDIR", "TZ", "USER"}
 	if !slices.Equal(names, want) {
 		t.Errorf("a task's environment has %q, want %q", names, want)
 	}

@@ -7,12 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"net/http"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -100,11 +97,7 @@ func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
 		opt.Slots = tasks.NoSlot
 	}
 	if o.Need != nil {
-		var needs []string
-		for _, name := range slices.Sorted(maps.Keys(*o.Need)) {
-			needs = append(needs, fmt.Sprintf("%s=%d", name, (*o.Need)[name]))
-		}
-		opt.Need = strings.Join(needs, ",")
+		opt.Need = o.Need.String()
 	}
 	for _, d := range []struct {
 		field   string

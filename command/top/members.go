@@ -123,7 +123,7 @@ func (k *member) detail(time.Time) string {
 	if k.Self {
 		text += ", the agent of this view"
 	}
-	if has := k.Resources.Named(); has != "" {
+	if has := k.Resources.Rounded(); has != "" {
 		text += ", has " + has
 	}
 	relay, doctor := "", ""

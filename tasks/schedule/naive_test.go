@@ -8,22 +8,25 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // history is a random history of a master with a few workers. After each step, check compares the decisions of the
 // Scheduler with rules that look at each pair of a task and a worker.
 type history struct {
-	s       *Scheduler
-	r       *rand.Rand
-	now     time.Time
-	workers []*Worker
-	tasks   []*Task // that have not ended
-	submits int
-	slots   map[*Worker]int // the most that it ever had
+	s        *Scheduler
+	r        *rand.Rand
+	now      time.Time
+	workers  []*Worker
+	tasks    []*Task // that have not ended
+	submits  int
+	slots    map[*Worker]int // the most that it ever had
+	assigned []*Task         // in the last step
+	needs    bool            // workers have resources, and tasks need them
 }
 
-func newHistory(seed uint64) *history {
-	h := &history{s: New(), r: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1e9, 0), slots: map[*Worker]int{}}
+func newHistory(seed uint64, needs bool) *history {
+	h := &history{needs: needs, s: New(), r: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1e9, 0), slots: map[*Worker]int{}}
 	h.s.Random = h.r
 	for i := range 2 + h.r.IntN(5) {
 		w := &Worker{ID: fmt.Sprint("id", i)}
@@ -36,13 +39,21 @@ func newHistory(seed uint64) *history {
 
 func (h *history) update(w *Worker) {
 	defer func() { h.slots[w] = max(h.slots[w], w.Info.Slots) }()
-	h.s.Update(w, tasks.Worker{ID: w.ID, Name: "w" + w.ID[2:], Slots: 1 + h.r.IntN(4), Available: h.r.IntN(8) > 0, Known: true, Kinds: []tasks.Kind{tasks.Command}})
+	info := tasks.Worker{ID: w.ID, Name: "w" + w.ID[2:], Slots: 1 + h.r.IntN(4), Available: h.r.IntN(8) > 0, Known: true, Kinds: []tasks.Kind{tasks.Command}}
+	if h.needs && h.r.IntN(8) > 0 { // the others are too old
+		info.Resources = tasks.Resources{tasks.GPU: h.r.Int64N(4), tasks.Memory: (1 + h.r.Int64N(4)) << 30, tasks.Beside: h.r.Int64N(4)}
+	}
+	h.s.Update(w, info)
 }
 
 // submit queues the tasks of one run.
 func (h *history) submit() {
 	opt := tasks.DefaultOptions()
 	opt.Priority, opt.Slots, opt.Attempts = h.r.IntN(2), 1+h.r.IntN(5)/3, 1+h.r.IntN(3)
+	if h.needs {
+		opt.Slots = []int{1, 1, 1, 1, 2, tasks.NoSlot, tasks.AllSlots}[h.r.IntN(7)]
+		opt.Need = []string{"", "", "gpu=0", "gpu=1", "gpu=1", "gpu=2", "memory=1GiB", "gpu=1,memory=2GiB"}[h.r.IntN(8)]
+	}
 	sub := tasks.Submission{Target: tasks.Target{N: 1}, Options: opt}
 	sub.Task.Kind = tasks.Command
 	if h.r.IntN(4) == 0 {
@@ -145,10 +156,13 @@ func (h *history) step() {
 
 // act carries out the actions.
 func (h *history) act() {
+	var assigned []*Task
+	defer func() { h.assigned = assigned }()
 	for a := range h.s.Actions(h.now) {
 		switch a.Kind {
 		case Assign:
 			a.Task.Step = Offered
+			assigned = append(assigned, a.Task)
 		case Recall:
 			for _, t := range a.Tasks {
 				if t.Worker == a.Worker && t.Step == Offered {
@@ -166,7 +180,53 @@ func (h *history) act() {
 // matches reports whether w could run t if it were idle.
 func (h *history) matches(t *Task, w *Worker) bool {
 	excluded := len(t.Class.except) > 0 && t.Class.except[0] == w.Info.Name
-	return w.Info.Available && !w.Draining && !excluded && t.Class.key.slots <= w.Info.Slots
+	k := &t.Class.key
+	if w.Info.Resources == nil && (k.need != "" || k.slots < 0) {
+		return false
+	}
+	return w.Info.Available && !w.Draining && !excluded && demand(t, w).within(room(w))
+}
+
+// amounts are slots, GPUs, memory and places for tasks without a slot.
+type amounts [4]int64
+
+func room(w *Worker) amounts {
+	r := w.Info.Resources
+	return amounts{int64(w.Info.Slots), r[tasks.GPU], r[tasks.Memory], r[tasks.Beside]}
+}
+
+// demand returns what t takes on w.
+func demand(t *Task, w *Worker) amounts {
+	a := map[string]amounts{"gpu=1": {1: 1}, "gpu=2": {1: 2}, "memory=1GiB": {2: 1 << 30}, "gpu=1,memory=2GiB": {1: 1, 2: 2 << 30}}[t.Group.Options.Need]
+	switch slots := t.Group.Options.Slots; slots {
+	case tasks.NoSlot:
+		a[3] = 1
+	case tasks.AllSlots:
+		a[0] = int64(w.Info.Slots)
+	default:
+		a[0] = int64(slots)
+	}
+	return a
+}
+
+// unused returns what the tasks of w leave of its room. An amount is negative if they take more.
+func unused(w *Worker) amounts {
+	a := room(w)
+	for t := range w.Tasks() {
+		for i, n := range demand(t, w) {
+			a[i] -= n
+		}
+	}
+	return a
+}
+
+func (a amounts) within(b amounts) bool {
+	for i, n := range a {
+		if n > 0 && n > b[i] {
+			return false
+		}
+	}
+	return true
 }
 
 // shuns reports whether t must not go to w because of what happened there.
@@ -190,53 +250,106 @@ func (h *history) shuns(t *Task, w *Worker) bool {
 
 // check returns a task that should have a worker and does not, or a worker that has too many tasks.
 func (h *history) check() string {
-	for _, w := range h.workers {
-		n := 0
-		for t := range w.Tasks() {
-			if t.Class.key.once || !w.Linked { // it must not wait at the worker
-				n += t.Class.key.slots
+	for _, t := range h.assigned {
+		w := t.Worker
+		if w == nil {
+			continue
+		}
+		free, k := unused(w), &t.Class.key
+		mayWait := !k.once && w.Linked && k.need == "" && k.slots > 0 // at the worker
+		for i, n := range demand(t, w) {
+			if n > 0 && free[i] < 0 && (i > 0 || !mayWait && !h.hasWaiting(w)) {
+				return fmt.Sprintf("task %x went to worker %s, which now has %v left of %v", t.ID, w.ID, free, room(w))
 			}
 		}
-		if n > h.slots[w] {
-			return fmt.Sprintf("worker %s has %d slots, and its tasks need %d", w.ID, h.slots[w], n)
+		if w.Info.Resources == nil && (k.need != "" || k.slots < 0) {
+			return fmt.Sprintf("task %x went to worker %s, which is too old", t.ID, w.ID)
 		}
 	}
-	for _, t := range h.tasks {
-		for _, w := range h.workers {
-			free := w.Info.Slots - w.usedSlots()
-			if !t.queued || t.Bound != nil || w.PausedUntil.After(h.now) || t.Class.key.slots > free || !h.matches(t, w) || h.shuns(t, w) {
+	for _, w := range h.workers {
+		n, holders, whole := 0, 0, false
+		for t := range w.Tasks() {
+			if t.Class.key.once || !w.Linked { // it must not wait at the worker
+				n += max(0, t.Class.key.slots)
+			}
+			if t.Class.key.slots != tasks.NoSlot {
+				holders++
+			}
+			whole = whole || t.Class.key.slots == tasks.AllSlots
+		}
+		if n > h.slots[w] || whole && holders > 1 {
+			return fmt.Sprintf("worker %s has %d slots; %d tasks need %d, or one needs all: %t", w.ID, h.slots[w], holders, n, whole)
+		}
+	}
+	for _, w := range h.workers {
+		free := unused(w)
+		for _, t := range h.tasks {
+			need := demand(t, w)
+			if !t.queued || t.Bound != nil || w.PausedUntil.After(h.now) || !need.within(free) || !h.matches(t, w) || h.shuns(t, w) {
 				continue
 			}
 			if t.Class.usesFree && w.free() < 1 {
 				continue
 			}
-			saved := slices.ContainsFunc(h.tasks, func(o *Task) bool { // free slots are reserved for a task with more
-				return o.queued && o != t && o.Class.key.slots > free && (o.Bound == w || o.Bound == nil && h.matches(o, w))
+			saved := slices.ContainsFunc(h.tasks, func(o *Task) bool { // what is free is reserved for a task that needs more
+				return o.queued && o != t && (o.Bound == w || o.Bound == nil && h.matches(o, w)) && competes(need, demand(o, w), free)
 			})
 			if !saved {
-				return fmt.Sprintf("task %x waits, and worker %s has %d free slots", t.ID, w.ID, free)
+				return fmt.Sprintf("task %x waits for %v, and worker %s has %v free", t.ID, need, w.ID, free)
 			}
 		}
 	}
 	return ""
 }
 
+// hasWaiting reports whether w has tasks that may wait there for a slot.
+func (h *history) hasWaiting(w *Worker) bool {
+	return w.Linked && slices.ContainsFunc(slices.Collect(w.Tasks()), func(t *Task) bool { return !t.Class.key.once && !t.Class.special() })
+}
+
+// competes reports whether a task that fits into what is free would delay another that does not. The other has no
+// claim to slots while it lacks a resource.
+func competes(need, other, free amounts) bool {
+	if other.within(free) {
+		return false
+	}
+	for i := 1; i < len(need); i++ {
+		if need[i] > 0 && other[i] > 0 && need[i]+other[i] > free[i] {
+			return true
+		}
+	}
+	slots := other[0]
+	other[0] = 0
+	return need[0] > 0 && slots > 0 && other.within(free)
+}
+
+// run checks a history after each step, and returns the number of its submissions.
+func (h *history) run(t *testing.T, seed uint64) int {
+	for i := range 150 {
+		h.step()
+		if wrong := h.check(); wrong != "" {
+			t.Fatalf("seed %d, step %d: %s", seed, i, wrong)
+		}
+	}
+	for len(h.tasks) > 0 {
+		h.remove(h.tasks[0])
+	}
+	h.act()
+	h.s.Returned()
+	if !h.s.Idle() {
+		t.Fatalf("seed %d: after all tasks have ended something is left: %+v", seed, h.s)
+	}
+	return h.submits
+}
+
 func TestNoTaskWaitsBesideFreeWorker(t *testing.T) {
 	for seed := range uint64(3000) {
-		h := newHistory(seed)
-		for i := range 150 {
-			h.step()
-			if wrong := h.check(); wrong != "" {
-				t.Fatalf("seed %d, step %d: %s", seed, i, wrong)
-			}
-		}
-		for len(h.tasks) > 0 {
-			h.remove(h.tasks[0])
-		}
-		h.act()
-		h.s.Returned()
-		if !h.s.Idle() {
-			t.Fatalf("seed %d: after all tasks have ended something is left: %+v", seed, h.s)
-		}
+		newHistory(seed, false).run(t, seed)
+	}
+}
+
+func TestNeedsAreGivenOnceAndNeverLieIdle(t *testing.T) {
+	for seed, n := uint64(0), 0; n < suite.Size(5000, 1_000_000); seed++ {
+		n += newHistory(seed, true).run(t, seed)
 	}
 }

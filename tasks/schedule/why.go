@@ -87,7 +87,11 @@ func (s *Scheduler) Explain(c *Class) string {
 	}
 	var parts []string
 	for why, k := range lacking {
-		parts = append(parts, fmt.Sprintf("%d %s %s", k, tasks.Plural(k, "is", "are"), why))
+		verb := tasks.Plural(k, "is", "are")
+		if rest, ok := strings.CutPrefix(why, "with "); ok {
+			verb, why = tasks.Plural(k, "has", "have"), rest
+		}
+		parts = append(parts, fmt.Sprintf("%d %s %s", k, verb, why))
 	}
 	sort.Strings(parts)
 	if len(asked) > 0 && c.where != nil {

@@ -9,8 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks"
 )
 
 // How often the memory of a program is read: soon after the start, then less often.
@@ -92,9 +93,9 @@ func (g *cgroup) noteOutOfMemory(ex *Exit, limit int64) {
 	b, _ := os.ReadFile(g.path + "/memory.peak") // older kernels lack it
 	peak, _ := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64)
 	peak = cmp.Or(peak, ex.MaxRSS, limit)
-	size := func(n int64) string { return strings.ReplaceAll(humanize.Bytes(uint64(n)), " ", "") }
-	if limit > 0 {
-		ex.OutOfMemory = fmt.Sprintf("its limit is %s, its peak was %s; set more, such as -need memory=%s", size(limit), size(peak), size(2*limit))
+	size := func(n int64) string { return tasks.Resources{tasks.Memory: n}.Amount(tasks.Memory) }
+	if limit > 0 { // the peak of g may be that of an earlier program
+		ex.OutOfMemory = fmt.Sprintf("its limit is %s, its peak was %s; set more, such as -need memory=%s", size(limit), size(min(peak, limit)), size(2*limit))
 	} else {
 		ex.OutOfMemory = fmt.Sprintf("it has no limit, its peak was %s; reserve enough, such as -need memory=%s", size(peak), size(2*peak))
 	}

@@ -178,6 +178,7 @@ func TestEnvironmentIsClean(t *testing.T) {
 	t.Setenv("LANG", "C.UTF-8")
 	t.Setenv("TZ", "Europe/Berlin")
 	a := attempt(&tasks.Task{Env: map[string]string{"B": "2", "A": "1=1", "TZ": "UTC"}}, nil)
+	a.Slot, a.Env = 2, map[string]string{"SCAGENT_RESOURCE_GPU": "1"}
 	d := mustCreate(t, a)
 	got, err := d.Env(a)
 	if err != nil {
@@ -190,7 +191,7 @@ func TestEnvironmentIsClean(t *testing.T) {
 	want := []string{
 		"PATH=/agent/bin", "LANG=C.UTF-8", "USER=" + me.Username, "LOGNAME=" + me.Username, "HOME=" + d.Path(), "TMPDIR=" + d.Tmp(), "PYTHONUNBUFFERED=1",
 		"SCAGENT_TASK_ID=" + a.ID.String(), "SCAGENT_ATTEMPT=2", "SCAGENT_RUN_ID=" + a.Run.String(), "SCAGENT_NODE=n1",
-		"SCAGENT_INDEX=7", "SCAGENT_SLOTS=3", "SCAGENT_WORKDIR=" + d.Path(), "A=1=1", "B=2", "TZ=UTC",
+		"SCAGENT_INDEX=7", "SCAGENT_SLOTS=3", "SCAGENT_SLOT=2", "SCAGENT_WORKDIR=" + d.Path(), "SCAGENT_RESOURCE_GPU=1", "A=1=1", "B=2", "TZ=UTC",
 	}
 	if runtime.GOOS != "windows" && !slices.Equal(got, want) {
 		t.Errorf("Env = %q\nwant  %q", got, want)
