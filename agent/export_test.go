@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -99,4 +100,11 @@ func (a *Agent) WatchReach() { a.wg.Go(a.conns.Watch) }
 func (a *Agent) PoolBlob(ctx context.Context, hash string) (io.ReadCloser, error) {
 	pool, _ := api.PoolOf(a.Members())
 	return a.fetchContent(ctx, pool.ID, hash)
+}
+
+// ReadGPUsFrom makes agents that start afterwards look for GPUs below a directory.
+func ReadGPUsFrom(dir string) (undo func()) {
+	old := hostFiles
+	hostFiles = os.DirFS(dir)
+	return func() { hostFiles = old }
 }

@@ -209,8 +209,12 @@ func (s *Scheduler) passingBound(w *Worker) *Task {
 // saves reports whether w should save its free room for t, which needs more. Otherwise small tasks could take each
 // slot that becomes free, and t would wait for ever. Only one worker does this for a class.
 func (s *Scheduler) saves(w *Worker, t *Task) bool {
-	o := t.Class.saver
-	return w.usedSlots() < w.Info.Slots && (o == nil || o == w || o.savesFor != t || s.saved(o) == nil)
+	c, o := t.Class, t.Class.saver
+	if c.key.slots == tasks.NoSlot && c.key.need == "" { // it is first in line, and gets the next place for such tasks
+		return false
+	}
+	crowded := c.special() && w.usedSlots() > w.Info.Slots // short tasks wait at w, so no slot would ever be free
+	return (w.usedSlots() < w.Info.Slots || crowded) && (o == nil || o == w || o.savesFor != t || s.saved(o) == nil)
 }
 
 // saved returns the task for which w saves its free room, or nil.
