@@ -126,9 +126,9 @@ func TestJobsSurviveLossOfEveryKeeper(t *testing.T) {
 	l, inputs := newKeptLab(t, 2+keeperLosses), keptInputs()
 	slow := l.add("slow", "-slots", "3") // its tasks last until the last loss
 	laptop := l.add("laptop", "-role", "master")
-	eventually(t, patience, "the member pool knows the laptop", func() (bool, any) {
-		r := laptop.call("submit", "-json", "-detach", "-func", "scagent.noop")
-		return r.status == 0 && decode[api.Submitted](t, r.stdout).From != "", r
+	eventually(t, patience, "the laptop knows the keepers", func() (bool, any) {
+		r := laptop.call("members")
+		return strings.Contains(r.stdout, "pool"), r
 	})
 	detach := func(args ...string) string {
 		r := l.finish(laptop.begin("map", append([]string{"-detach", "-attempts", "100"}, args...)...))

@@ -136,11 +136,11 @@ func byAge[T any](list []T, id func(*T) tasks.ID) []T {
 func (o *Owners) PoolHandler(b Backend, ready func() bool, fetch func(ctx context.Context, node, hash string) (io.ReadCloser, error)) http.Handler {
 	served := o.serve(newHandler(b, Options{Ready: ready}, (*handler).pooled, nil))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !ready() {
+		m, known := o.Sender(r)
+		if !ready() || !known { // a node that has just joined asks again
 			writeError(w, errNotUp)
 			return
 		}
-		m, _ := o.Sender(r)
 		user, _ := url.QueryUnescape(r.Header.Get(userHeader)) // an invalid one is unknown
 		s := &sender{node: m.ID, user: user, fetch: fetch}
 		defer func() {
