@@ -86,7 +86,8 @@ type jobFiles struct {
 	blobs  *blob.Store
 	client *client.Client
 	files  []tasks.Input
-	makers []string // for each file: the worker of its task, or the number of its input
+	links  []tree.Entry // hard links of the present task; their files may come later
+	makers []string     // for each file: the worker of its task, or the number of its input
 }
 
 func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
@@ -110,15 +111,32 @@ func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
 		if len(results.Submitted().Tasks) == 0 { // a run of map
 			maker = strconv.Itoa(e.Index + 1)
 		}
-		for i := range e.Result.Outputs {
-			if err := f.addOutput(ctx, e.Result.ID, &e.Result.Outputs[i]); err != nil {
-				return fmt.Errorf("output %q: %w", e.Result.Outputs[i].Name, err)
-			}
+		if err := f.addTask(ctx, e.Result); err != nil {
+			return err
 		}
 		for len(f.makers) < len(f.files) {
 			f.makers = append(f.makers, maker)
 		}
 	}
+}
+
+func (f *jobFiles) addTask(ctx context.Context, t *api.TaskStatus) error {
+	first := len(f.files)
+	f.links = nil
+	for i := range t.Outputs {
+		if err := f.addOutput(ctx, t.ID, &t.Outputs[i]); err != nil {
+			return fmt.Errorf("output %q: %w", t.Outputs[i].Name, err)
+		}
+	}
+	for _, link := range f.links {
+		if i := slices.IndexFunc(f.files[first:], func(in tasks.Input) bool { return in.Name == link.Same }); i >= 0 {
+			in := f.files[first+i]
+			in.Name = link.Name
+			f.blobs.Hold(in.Blob) // it is held already, so it is there
+			f.files = append(f.files, in)
+		}
+	}
+	return nil
 }
 
 func (f *jobFiles) addOutput(ctx context.Context, task tasks.ID, out *api.OutputStatus) (err error) {
@@ -144,7 +162,6 @@ func (f *jobFiles) addOutput(ctx context.Context, task tasks.ID, out *api.Output
 
 // addTree adds the files and links of a tree. Its large files are outputs of their own.
 func (f *jobFiles) addTree(ctx context.Context, r *tree.Reader) error {
-	first := len(f.files)
 	for {
 		e, note, err := r.Next()
 		in := tasks.Input{Name: e.Name, Mode: uint32(e.Mode), ModTime: e.ModTime}
@@ -158,10 +175,7 @@ func (f *jobFiles) addTree(ctx context.Context, r *tree.Reader) error {
 		case e.Same == "":
 			err = f.add(ctx, in, r.File(&e))
 		default:
-			if i := slices.IndexFunc(f.files[first:], func(o tasks.Input) bool { return o.Name == e.Same }); i >= 0 {
-				in.Content = f.files[first+i].Content
-				f.files, err = append(f.files, in), f.blobs.Hold(in.Blob)
-			}
+			f.links = append(f.links, e)
 		}
 		if err != nil {
 			return err

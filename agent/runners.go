@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -49,7 +50,7 @@ func openRunners(cfg *Config, h *home.Home, user *process.User, secured bool, fu
 		FileBytes: p.Limits.FileBytes, Output: p.Limits.OutputBytes,
 	}
 	root, nets := r.supervisor.Dir(), r.supervisor.Nets()
-	work := workdir.Config{Root: root, Grace: cfg.Grace, Nets: nets, User: user, Limits: limits}
+	work := workdir.Config{Root: root, Grace: min(cfg.Grace, cmp.Or(p.Limits.Grace(), cfg.Grace)), Nets: nets, User: user, Limits: limits}
 	work.Spares, work.Shortcut = workdir.NewSpares(root, user), workdir.NewShortcut(root)
 	r.work = work
 	credentials := ""

@@ -201,7 +201,7 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	wc.Name, wc.Slots, wc.Lease, wc.Logger, wc.Slog = a.name, a.cfg.Slots, a.cfg.Lease, a.cfg.Logger, a.cfg.Slog
 	wc.Runners, wc.User = a.runners.byKind, nameOf(a.runAs)
 	wc.Check, wc.CheckDir, wc.MaxRun = a.cfg.Policy.Check, a.cfg.Policy.CheckDir, a.cfg.Policy.Limits.Wall()
-	wc.MaxGrace = time.Duration(a.cfg.Policy.Limits.GraceSeconds * float64(time.Second))
+	wc.MaxGrace = a.cfg.Policy.Limits.Grace()
 	if a.journal != nil {
 		wc.Journal, wc.Clock = a.journal, a.clock
 	}

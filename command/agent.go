@@ -27,10 +27,9 @@ import (
 )
 
 const (
-	// interruptTimeout bounds the end of interrupted tasks when the agent stops, beyond their -grace.
-	// A service manager
-	// that the agent can notify waits longer than others: docker stop kills after 10 s, of which the
-	// default of -drain-timeout takes 7.
+	// interruptTimeout bounds the end of interrupted tasks when the agent stops, beyond their -grace. A service
+	// manager that the agent can notify waits longer than others: docker stop kills after 10 s, of which the
+	// default of -drain-timeout takes 7. The agent does not ask a manager for the time of -grace, so the manager caps it.
 	interruptTimeout        = 1500 * time.Millisecond
 	interruptTimeoutManaged = 8 * time.Second
 	// aloneAfter is the time without another member after which an agent logs what to try.
@@ -184,11 +183,11 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 	p.agent.BeginStop()
 	if err := within(p.options.drainTimeout, p.agent.Drain); err != nil && ctx.Err() == nil {
 		p.logger.Printf("[WARN] agent: tasks still run after the drain timeout, and are interrupted to run elsewhere: timeout=%s", p.options.drainTimeout)
-		patience := interruptTimeout + p.agent.LongestGrace()
+		patience := interruptTimeout
 		if p.manager != nil {
 			patience = interruptTimeoutManaged
 		}
-		within(patience, p.agent.Interrupt) // Close kills tasks that do not end
+		within(patience+p.agent.LongestGrace(), p.agent.Interrupt) // Close kills tasks that do not end
 	}
 	within(leaveTimeout, p.agent.Leave) // members that miss the message notice by themselves
 	return p.agent.Close()

@@ -16,6 +16,7 @@ import (
 
 // fakeAgent is a runningAgent that records its calls and their times.
 type fakeAgent struct {
+	grace   time.Duration // Interrupt takes as long
 	start   time.Time
 	busy    time.Duration // how long its tasks continue to run
 	done    chan struct{}
@@ -52,9 +53,10 @@ func (a *fakeAgent) StartsAgain() bool           { return a.copied }
 func (a *fakeAgent) APIMembers() []api.Member    { return a.members }
 func (a *fakeAgent) Done() <-chan struct{}       { return a.done }
 func (a *fakeAgent) BeginStop()                  { a.stopping = true }
-func (a *fakeAgent) LongestGrace() time.Duration { return 0 }
-func (a *fakeAgent) Interrupt(context.Context) error {
+func (a *fakeAgent) LongestGrace() time.Duration { return a.grace }
+func (a *fakeAgent) Interrupt(ctx context.Context) error {
 	a.call("interrupt")
+	sleep(ctx, a.grace)
 	return nil
 }
 func (a *fakeAgent) Leave(context.Context) error {
@@ -103,6 +105,17 @@ func serveIn(t *testing.T, a *fakeAgent, reload func() (*agentOptions, error), s
 }
 
 const upLine = "scagent: agent \"n1\" is up at 10.0.0.1:44201 as worker, master; anyone may run anything as nobody; API at unix:///run/1.sock\n"
+
+func TestStoppingAgentWaitsForGraceOfTasks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newFakeAgent()
+		a.busy, a.grace = time.Hour, 30*time.Second
+		calls, _ := serveIn(t, a, nil, func(signals chan<- os.Signal) { signals <- syscall.SIGTERM })
+		if want := "interrupt@7s, leave@37s"; !strings.Contains(calls, want) {
+			t.Errorf("the calls are %s, want %s", calls, want)
+		}
+	})
+}
 
 func TestAgentLeavesOnSignal(t *testing.T) {
 	for _, c := range []struct {

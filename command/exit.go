@@ -74,7 +74,7 @@ func whyCancelled(t *api.TaskStatus) string {
 }
 
 // tally counts the failed tasks of a run with several targets.
-type tally struct{ bad, cancelled int }
+type tally struct{ good, bad, cancelled int }
 
 func (n *tally) add(t *api.TaskStatus) {
 	if cancelled(t) && strings.HasPrefix(t.Error, tasks.HaltedPrefix) { // the failures that halted the run count
@@ -82,6 +82,8 @@ func (n *tally) add(t *api.TaskStatus) {
 	}
 	if exitStatus(t) != exitOK {
 		n.bad++
+	} else {
+		n.good++
 	}
 	if cancelled(t) {
 		n.cancelled++

@@ -48,6 +48,8 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		return 0, cutShort(a.broken, s.Run)
 	case !f.endings.several && f.failed != nil:
 		return 0, f.failed
+	case f.o.halt.What == "success" && f.o.halt.Reached(0, f.endings.tally.good, f.ended) != "":
+		return exitOK, nil
 	}
 	return f.endings.exitStatus(), nil
 }

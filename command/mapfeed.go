@@ -96,6 +96,9 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 			return nil, err
 		}
 	}
+	if len(m.o.each.on) > 0 && m.o.each.on.Fill(in, asIs) == "" {
+		return nil, errors.New("-on names no worker for an empty input")
+	}
 	job.outputs, t.JobInputs = t.Outputs, m.o.jobInputsOf(in)
 	m.describeInput(t, job)
 	return t, nil

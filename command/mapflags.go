@@ -184,7 +184,7 @@ func (o *mapOptions) checkInputs() error {
 	case o.lines && (o.json || o.jsonStream):
 		return errors.New("-lb and -json exclude each other")
 	case o.detach && len(o.flags.given(followingFlags...)) > 0:
-		return fmt.Errorf("-detach and %s exclude each other: the command prints only the id of the run", o.flags.given(followingFlags...)[0])
+		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the run", o.lastingFlag(), o.flags.given(followingFlags...)[0])
 	case o.key != "" && !o.detach:
 		return errors.New("-key needs -detach, because a run that this command follows ends with it")
 	case o.dryRun && (o.json || o.jsonStream):

@@ -214,6 +214,9 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 	dropBlobs(m.client, job.blobs)
 	m.ended++
 	if cancelled(t) {
+		if why := whyCancelled(t); why != "" && m.tally.cancelled == 0 {
+			m.out.note("%s", why)
+		}
 		if t.StartedAt == nil {
 			m.neverStarted++
 		}

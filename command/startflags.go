@@ -30,8 +30,14 @@ type jobInput struct {
 	pattern word
 }
 
-// lastingFlags are the flags of jobs that need an agent beyond the command.
-var lastingFlags = []string{"detach", "after", "after-any", "at", "every", "key"}
+// lastingFlag returns a flag with which the job needs an agent beyond the command, or "". Flags that detach come first.
+func (o *submitOptions) lastingFlag() string {
+	flags := o.flags.given("at", "every")
+	if o.detach {
+		flags = append(flags, "-detach")
+	}
+	return cmp.Or(append(flags, o.flags.given("after", "after-any", "key")...)...)
+}
 
 // startFlags defines the flags of startOptions.
 func (o *submitOptions) startFlags(f *flagSet) {
@@ -40,7 +46,7 @@ func (o *submitOptions) startFlags(f *flagSet) {
 	f.words(&o.afterAny, "after-any", "start when the tasks or runs `ID,…` have ended in any way (repeatable)")
 	f.str(&o.at, "at", "start at `TIME|+DURATION`, such as 22:00, 2026-12-24T06:00 or +2h, in the zone of this host. Includes -detach")
 	f.str(&o.every, "every", "start again and again, `DURATION|'CRON'`, such as 15m or '0 2 * * 1-5'. A time is left out while the last run goes on. Includes -detach")
-	f.str(&o.key, "key", "submit nothing, and use the job with the same `KEY`, while that waits or runs, and after its success")
+	f.str(&o.key, "key", "run the job once: if a job with the same `KEY` waits, runs or has succeeded, use that one and submit nothing")
 }
 
 // checkStart checks the flags of startOptions.

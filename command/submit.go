@@ -47,8 +47,8 @@ func withSender(e *Env, o *submitOptions, p *packer, send func(context.Context, 
 	if o.target.Several() || o.atOnceShare > 0 {
 		l.settle = settleTime // half a list of members would miss workers and their slots
 	}
-	if lasting := o.flags.given(lastingFlags...); len(lasting) > 0 && (o.detach || lasting[0] != "-detach" || len(lasting) > 1) {
-		l.refuse = errors.New(lasting[0] + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
+	if flag := o.lastingFlag(); flag != "" {
+		l.refuse = errors.New(flag + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
 	}
 	return interruptibly(e, func(ctx context.Context, stop *interrupter) (int, error) {
 		c, leave, err := connectOrStart(ctx, e, &o.common, &l)
@@ -90,6 +90,10 @@ func (s *sender) sendRequest(ctx context.Context, o *submitOptions, req *api.Sub
 	switch {
 	case err != nil:
 		return 0, err
+	case run.Duplicate: // a signal ends this command, and does not stop the job of another
+		if !s.stop.submitting(nil) {
+			return exitCancelled, nil
+		}
 	case !o.detach:
 		s.stop.submitted(run.Run)
 		s.packer.dropUploads(s.client)
@@ -150,16 +154,20 @@ func (s *sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequ
 // noteDuplicate says if an earlier job stands for the one that was submitted.
 func (e *Env) noteDuplicate(s *api.Submitted) {
 	if s.Duplicate {
-		e.inform("nothing was submitted: %s has the same -key", s.Run.Short())
+		e.inform("nothing was submitted: %s has the same -key", idOf(s).Short())
 	}
 }
 
-func printSubmitted(e *Env, o *submitOptions, s *api.Submitted) error {
-	id := s.Run
+// idOf returns the id by which users know a job: that of its run, or of its only task.
+func idOf(s *api.Submitted) tasks.ID {
 	if !s.Several && len(s.Tasks) == 1 {
-		id = s.Tasks[0].ID
+		return s.Tasks[0].ID
 	}
-	return e.print(o.json, s, id.String()+"\n")
+	return s.Run
+}
+
+func printSubmitted(e *Env, o *submitOptions, s *api.Submitted) error {
+	return e.print(o.json, s, idOf(s).String()+"\n")
 }
 
 // dryRun prints which workers would get the task.

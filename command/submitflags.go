@@ -115,7 +115,7 @@ func submitFlags(o *submitOptions, f *flagSet) {
 	o.detachFlag(f)
 
 	f.group("Host by host, with several targets")
-	f.add(&shareValue{&o.atOnce, &o.atOnceShare}, "j", "run on at most `N|N%` of the hosts at once, in the order of their names or of -on")
+	f.add(&shareValue{&o.atOnce, &o.atOnceShare}, "j", "limit the hosts that run the task at once to `N|N%`; they start in the order of their names or of -on")
 	o.paceFlags(f, "hosts")
 	o.startFlags(f)
 

@@ -92,6 +92,7 @@ func Parse(text string, origin time.Time) (s *Schedule, err error) {
 	if err != nil || !ok {
 		return nil, errors.New("want a duration such as 15m, or the five fields of cron, such as '0 2 * * 1-5'")
 	}
+	spec.DowOrDom = true // as in cron: if both days are given, either suffices
 	const allHours = 1<<24 - 1
 	s.hourly = spec.Hour&allHours == allHours
 	if s.Next(origin).IsZero() {

@@ -59,6 +59,7 @@ func TestScheduleFollowsCalendar(t *testing.T) {
 		{"repeated time in the west", "30 1 * * *", "America/New_York", "2026-10-31 12:00", []string{"11-01 01:30 EDT", "11-02 01:30 EST"}},
 		{"every hour has both", "30 * * * *", "Europe/Berlin", "2026-10-25 01:45", []string{"10-25 02:30 CEST", "10-25 02:30 CET", "10-25 03:30 CET"}},
 		{"leap day", "0 0 29 2 *", "UTC", "2026-01-01 00:00", []string{"02-29 00:00 UTC", "02-29 00:00 UTC"}},
+		{"either day suffices", "0 0 1 * 1", "UTC", "2026-12-25 12:00", []string{"12-28 00:00 UTC", "01-01 00:00 UTC"}},
 		{"working days", "0 2 * * 1-5", "+05:30", "2026-12-25 12:00", []string{"12-28 02:00 +05:30", "12-29 02:00 +05:30"}},
 		{"interval ignores the clock", "24h", "Europe/Berlin", "2026-03-28 12:00", []string{"03-29 13:00 CEST", "03-30 13:00 CEST"}},
 	} {

@@ -91,76 +91,80 @@ func (m *Master) countsOf(ctx context.Context, id tasks.ID) (c Counts, open bool
 	return r.countsLocked(), !r.sealed || r.ended < r.count, nil
 }
 
-// awaitJobLocked calls isOver with the state of a job whenever that may have changed, until it returns true. It releases
-// the lock while it waits.
-func (m *Master) awaitJobLocked(ctx context.Context, id tasks.ID, isOver func(c Counts, open bool, err error) bool) error {
-	for {
-		r := m.run(id)
-		if t := m.tasks[id]; t != nil {
-			r = t.run
-		}
-		var ended uint32
-		quiet := askInterval
-		if r != nil {
-			ended = r.ended
-		}
-		if r != nil && r.sealed && ended < r.count { // only the end of a task changes something
-			quiet = forever
-		}
-		m.mu.Unlock()
-		c, open, err := m.countsOf(ctx, id)
-		m.mu.Lock()
-		switch {
-		case ctx.Err() != nil:
+// watchLocked returns a function that waits until the state of a job may differ from that at the call of watchLocked. That
+// function releases the lock meanwhile.
+func (m *Master) watchLocked(id tasks.ID) func(context.Context) error {
+	r := m.run(id)
+	if t := m.tasks[id]; t != nil {
+		r = t.run
+	}
+	if r == nil || !r.sealed || r.ended == r.count {
+		return func(ctx context.Context) error { return m.waitLocked(ctx, &bell{}, askInterval) }
+	}
+	ended := r.ended
+	return func(ctx context.Context) error {
+		if r.ended != ended {
 			return ctx.Err()
-		case isOver(c, open, err):
-			return nil
-		case r == nil:
-			m.waitLocked(ctx, &bell{}, askInterval)
-		case r.ended == ended:
-			m.waitLocked(ctx, &r.taskEnded, quiet)
 		}
-		if m.closed {
-			return ErrClosed
+		return m.waitLocked(ctx, &r.taskEnded, clockInterval)
+	}
+}
+
+// awaitJobsLocked returns when the jobs that r waits for have ended, or with the reason why r can never start. It checks
+// all of them in each round, because one may end and be removed while another still runs. It releases the lock while it waits.
+func (r *Run) awaitJobsLocked(ctx context.Context, when *tasks.Start) error {
+	st := r.extra.start
+	for {
+		var wait func(context.Context) error
+		met := len(st.Met)
+		for _, id := range slices.Concat(when.After, when.AfterAny) {
+			if slices.Contains(st.Met, id) {
+				continue
+			}
+			changed := r.m.watchLocked(id)
+			why, never := r.checkJobLocked(ctx, id, when)
+			switch {
+			case never != nil:
+				return never
+			case why == "":
+				st.Met = append(st.Met, id)
+			case wait == nil:
+				wait, st.why = changed, func() string { return why }
+			}
+		}
+		if len(st.Met) > met {
+			r.saveStartLocked()
+		}
+		if wait == nil {
+			return nil
+		}
+		if err := wait(ctx); err != nil {
+			return err
 		}
 	}
 }
 
-// awaitJobsLocked returns when the jobs that r waits for have ended, or with the reason why r can never start. It
-// releases the lock while it waits.
-func (r *Run) awaitJobsLocked(ctx context.Context, when *tasks.Start) error {
-	st := r.extra.start
-	for i, id := range slices.Concat(when.After, when.AfterAny) {
-		if slices.Contains(st.Met, id) {
-			continue
-		}
-		var never, away error
-		st.why = func() string {
-			if away != nil {
-				return fmt.Sprintf("it waits for %s: %v", id.Short(), away)
-			}
-			return "it waits for " + id.Short()
-		}
-		err := r.m.awaitJobLocked(ctx, id, func(c Counts, open bool, err error) bool {
-			if bad := c.Failed + c.Cancelled + c.Lost; err == nil && bad > 0 && i < len(when.After) {
-				never = fmt.Errorf("it waited for %s, of which %d %s did not end with 0", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
-				return true
-			}
-			if err == nil && !open && slices.Contains(when.Files, id) {
-				err = r.takeFilesLocked(ctx, id)
-			}
-			if away = err; errors.Is(err, tasks.ErrUnknown) || errors.Is(err, tasks.ErrBadTask) {
-				never = fmt.Errorf("it waited for %s: %v", id.Short(), err)
-			}
-			return never != nil || err == nil && !open
-		})
-		if err := cmp.Or(err, never, ctx.Err()); err != nil {
-			return err
-		}
-		st.Met = append(st.Met, id)
-		r.saveStartLocked()
+// checkJobLocked returns why r still waits for a job, or why it can never start. If the job has ended, r gets its files.
+// It releases the lock meanwhile.
+func (r *Run) checkJobLocked(ctx context.Context, id tasks.ID, when *tasks.Start) (waits string, never error) {
+	r.m.mu.Unlock()
+	c, open, err := r.m.countsOf(ctx, id)
+	r.m.mu.Lock()
+	if bad := c.Failed + c.Cancelled + c.Lost; bad > 0 && slices.Contains(when.After, id) {
+		return "", fmt.Errorf("it waited for %s, of which %d %s did not end with 0", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
 	}
-	return nil
+	if err == nil && !open && slices.Contains(when.Files, id) {
+		err = r.takeFilesLocked(ctx, id)
+	}
+	switch {
+	case errors.Is(err, tasks.ErrUnknown) || errors.Is(err, tasks.ErrBadTask):
+		return "", fmt.Errorf("it waited for %s: %w", id.Short(), err)
+	case err != nil:
+		return fmt.Sprintf("it waits for %s: %v", id.Short(), err), nil
+	case open:
+		return "it waits for " + id.Short(), nil
+	}
+	return "", ctx.Err()
 }
 
 // takeFilesLocked gets the files of an ended job for r. It releases the lock meanwhile.

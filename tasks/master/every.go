@@ -3,7 +3,6 @@ package master
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -49,13 +48,11 @@ func (r *Run) repeatLocked(ctx context.Context, when *tasks.Start) error {
 		}
 		return st.describe(when.Every, next())
 	}
-	for ctx.Err() == nil {
-		if !st.LastRun.IsZero() && st.LastResult == "" {
-			r.awaitLastRunLocked(ctx, leaveOut)
-			continue
-		}
+	for ctx.Err() == nil && !m.closed {
 		now, due := m.cfg.Now(), next()
 		switch {
+		case !st.LastRun.IsZero() && st.LastResult == "":
+			r.checkLastRunLocked(ctx, leaveOut)
 		case st.Last.Time().After(now.Add(maxAhead)):
 			st.Last = schedule.StampOf(now)
 		case now.Before(due):
@@ -63,11 +60,8 @@ func (r *Run) repeatLocked(ctx context.Context, when *tasks.Start) error {
 		default: // times that were missed run once
 			r.submitCopyLocked(ctx, now)
 		}
-		if m.closed {
-			return ErrClosed
-		}
 	}
-	return ctx.Err()
+	return cmp.Or(ctx.Err(), ErrClosed)
 }
 
 // describe returns the state of a schedule for lists.
@@ -82,13 +76,12 @@ func (st *start) describe(every string, next time.Time) string {
 	return text
 }
 
-// awaitLastRunLocked waits for the last run of a schedule, notes its result, and leaves out the times until its end.
-func (r *Run) awaitLastRunLocked(ctx context.Context, leaveOut func(until time.Time)) {
+// checkLastRunLocked waits for a change of the last run of a schedule. If the run has ended, it notes the result instead,
+// and leaves out the times until that end. It releases the lock meanwhile.
+func (r *Run) checkLastRunLocked(ctx context.Context, leaveOut func(until time.Time)) {
 	m, st, id := r.m, r.extra.start, r.extra.start.LastRun
-	if m.awaitJobLocked(ctx, id, func(_ Counts, open bool, err error) bool {
-		return err == nil && !open || errors.Is(err, tasks.ErrUnknown)
-	}) != nil {
-		st.end()
+	if last := m.run(id); last != nil && last.ended < last.count {
+		m.watchLocked(id)(ctx) // the caller checks ctx
 		return
 	}
 	m.mu.Unlock()
@@ -109,9 +102,7 @@ func (r *Run) awaitLastRunLocked(ctx context.Context, leaveOut func(until time.T
 	default:
 		st.LastResult = "done"
 	}
-	if ctx.Err() == nil {
-		r.saveStartLocked()
-	}
+	r.saveStartLocked()
 }
 
 // submitCopyLocked starts a run of a schedule. It releases the lock meanwhile.
@@ -133,9 +124,7 @@ func (r *Run) submitCopyLocked(ctx context.Context, now time.Time) {
 		return
 	}
 	m.noteCopyLocked(run.id, s.Options.Start)
-	if ctx.Err() == nil {
-		r.saveStartLocked()
-	}
+	r.saveStartLocked()
 }
 
 // noteCopyLocked tells a schedule of a run that it has started. when is the Start of any run, or nil.

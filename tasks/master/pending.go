@@ -82,7 +82,7 @@ func (r *Run) endStartLocked() {
 // saveStartLocked writes the record of r. Attempts are written later, and so after it.
 func (r *Run) saveStartLocked() {
 	switch {
-	case !r.durable || r.stopped():
+	case !r.durable || r.m.closed || r.stopped():
 	case r.batch != nil:
 		r.m.cfg.Journal.Write(func(error) {}, r.batch.runRecord())
 	default:
@@ -92,6 +92,9 @@ func (r *Run) saveStartLocked() {
 
 // beginLocked queues the tasks of a new or restored run that may start, or starts the goroutine of a pending one.
 func (r *Run) beginLocked() {
+	if r.Options.Pace != nil {
+		r.allocExtra() // a restored run may have no held tasks, and must still halt
+	}
 	if !r.pending() {
 		r.advanceLocked()
 		return
@@ -122,7 +125,7 @@ func (r *Run) beginLocked() {
 // stopped reports whether all tasks of r are to be stopped. They may not have ended yet.
 func (r *Run) stopped() bool {
 	if r.batch != nil {
-		return r.batch.stored != nil && r.batch.stored.stopped
+		return r.sealed && r.ended == r.count || r.batch.stored != nil && r.batch.stored.stopped
 	}
 	return !slices.ContainsFunc(r.tasks, func(t *task) bool { return t.Stop == 0 })
 }
@@ -138,14 +141,18 @@ func (r *Run) awaitStartLocked(ctx context.Context) ([]*schedule.Worker, error) 
 		if when.Every != "" {
 			return nil, r.repeatLocked(ctx, when)
 		}
-		zone, _ := calendar.Zone(when.Zone) // it was checked
-		st.why = func() string { return "it starts at " + calendar.Format(when.At.In(cmp.Or(zone, time.UTC))) }
-		if err := r.m.sleepUntilLocked(ctx, when.At); err != nil {
-			return nil, err
+		st.why = func() string {
+			zone, _ := calendar.Zone(when.Zone) // it was checked
+			return "it starts at " + calendar.Format(when.At.In(cmp.Or(zone, time.UTC)))
+		}
+		for now := r.m.cfg.Now; now().Before(when.At); {
+			if err := r.m.waitLocked(ctx, &bell{}, min(when.At.Sub(now()), clockInterval)); err != nil {
+				return nil, err
+			}
 		}
 	}
 	st.why = nil
-	if r.batch != nil || !bindsTasks(st.sub.Target) {
+	if r.batch != nil || !bindsTasks(st.sub.Target) || ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	return r.awaitWorkersLocked(ctx)
@@ -154,23 +161,10 @@ func (r *Run) awaitStartLocked(ctx context.Context) ([]*schedule.Worker, error) 
 // bindsTasks reports whether each task of a target is for a certain worker.
 func bindsTasks(t tasks.Target) bool { return !t.One() && t.N == 0 }
 
-// sleepUntilLocked returns when the wall clock shows a time. It releases the lock meanwhile.
-func (m *Master) sleepUntilLocked(ctx context.Context, at time.Time) error {
-	for left := at.Sub(m.cfg.Now()); left > 0; left = at.Sub(m.cfg.Now()) {
-		if err := m.waitLocked(ctx, &bell{}, min(left, clockInterval)); err != nil {
-			return err
-		}
-	}
-	return ctx.Err()
-}
-
 // awaitWorkersLocked resolves the target of a pending run. Hosts often start together, so it looks again a moment
 // after a match that it had to wait for. It releases the lock while it waits.
 func (r *Run) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, error) {
 	m, class, s, began := r.m, r.tasks[0].Class, r.extra.start.sub, time.Now()
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
 	m.sched.Enter(class) // the task may be cancelled meanwhile
 	defer m.sched.Leave(class)
 	s.Options.Unmatched, s.WaitAtMost = false, 0

@@ -36,10 +36,12 @@ const (
 
 // recordVersion is the first byte of each record. The struct follows in msgpack; fields may be added.
 // The record of a durable batch and the ends of its tasks have storedVersion: versions of scagent that do not know blocks
-// then leave the batch on disk.
+// then leave the batch on disk. The record of a run with a Start or a Pace has startVersion, because versions that do not
+// know these would start all its tasks at once.
 const (
 	recordVersion = 1
 	storedVersion = 2
+	startVersion  = 3
 )
 
 var errRecord = errors.New("not a record of this version of scagent")
@@ -53,7 +55,9 @@ type runRecord struct {
 	QueuedAt schedule.Stamp
 	Tasks    []taskRecord
 
-	Start *startRecord `codec:",omitempty"` // nil: the run was never pending
+	Start   *startRecord `codec:",omitempty"` // nil: the run was never pending
+	Pending bool         `codec:",omitempty"` // earlier versions wrote it in place of Start
+	Why     string       `codec:",omitempty"` // see retainedItem.why
 	// Stored: the tasks of the run are in blocks, and the fields Spec, Needs and Tasks are empty.
 	Stored bool `codec:",omitempty"`
 	Limit  int  `codec:",omitempty"` // see Batch.Limit
@@ -206,7 +210,7 @@ func encodeVersion(version byte, v any) []byte {
 }
 
 func decodeRecord(b []byte, v any) error {
-	if len(b) == 0 || b[0] != recordVersion && b[0] != storedVersion {
+	if len(b) == 0 || b[0] < recordVersion || b[0] > startVersion {
 		return errRecord
 	}
 	if err := tasks.Unpack(b[1:], v); err != nil {
@@ -224,7 +228,15 @@ func (r *Run) encodeSubmission(s *tasks.Submission, spec []byte) []byte {
 			rec.Tasks[i].Worker, rec.Tasks[i].Name = t.bound().ID, t.bound().Info.Name
 		}
 	}
-	return encodeRecord(&rec)
+	return rec.encode(recordVersion)
+}
+
+// encode returns the record with a version, or with a later one if its options need that.
+func (rec *runRecord) encode(version byte) []byte {
+	if rec.Options.Start != nil || rec.Options.Pace != nil {
+		version = startVersion
+	}
+	return encodeVersion(version, rec)
 }
 
 // encodeEnd returns the endRecord of a task that ended at a time of Config.Clock.

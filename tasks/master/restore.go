@@ -171,6 +171,9 @@ func (rs *restore) restoreRun(id tasks.ID, b []byte) error {
 	m.sched.Enter(c) // keeps the class if all its tasks end here
 	defer m.sched.Leave(c)
 	r.Options = m.latest.shareOptions(&s.Options)
+	if rec.Pending {
+		rec.Start = &startRecord{Pending: true}
+	}
 	r.setStartLocked(rec.Start, &s, rec.Spec)
 	for i, t := range r.tasks {
 		t.Class = c

@@ -80,7 +80,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
 	b := m.newBatch(id, rec.Target, rec.Options, true)
 	b.sealed, b.firstStart, b.limit = true, rec.QueuedAt, max(1, rec.Limit)
 	s := b.stored
-	s.item.bytes = int64(blocks(size)) * blockBytes
+	s.item.bytes, s.item.why = int64(blocks(size))*blockBytes, rec.Why
 	for _, r := range rs.blocks {
 		if r.run == id {
 			rs.addBlock(b, r)

@@ -65,6 +65,7 @@ type retainedItem struct {
 	endedAt        time.Duration // when the last task ended, by Config.Clock
 	protectedUntil time.Duration // the item is not removed before this time of Config.Clock
 	bytes          int64         // on disk, with the files
+	why            string        // why the master has cancelled the tasks of a batch that have no result, if it has
 	files          []taskFile    // held until the item is removed
 }
 

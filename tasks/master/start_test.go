@@ -335,3 +335,71 @@ func TestKeyStandsForJobUntilItFailsOrIsRemoved(t *testing.T) {
 		}
 	})
 }
+
+func TestJobRemembersEarlierJobThatWasRemovedMeanwhile(t *testing.T) {
+	var s starts
+	withJournals(t, 2, s.run, func(t *testing.T, b *cluster) {
+		b.m.SetRetain(10*time.Minute, 100, 1<<30)
+		late := b.submit(cmd("x", tasks.Any(), starting(tasks.Start{At: time.Now().Add(20 * time.Minute)}))).ID()
+		early := b.submit(cmd("x", tasks.Any())).ID()
+		both := b.submit(cmd("x", tasks.Any(), starting(tasks.Start{After: []tasks.ID{late, early}})))
+		time.Sleep(19 * time.Minute)
+		if _, err := b.m.Run(early); !errors.Is(err, tasks.ErrUnknown) {
+			t.Fatalf("the early job was not removed: %v", err)
+		}
+		if r := b.wait(both)[0]; r.State != tasks.StateDone {
+			t.Errorf("the job after both is %s: %s", r.State, r.Text)
+		}
+	})
+}
+
+func TestBatchKeepsReasonOfCancellationThroughRestart(t *testing.T) {
+	var s starts
+	withJournals(t, 1, s.run, func(t *testing.T, b *cluster) {
+		first := b.submit(cmd("fail", tasks.Any()))
+		b.wait(first)
+		options := durableOptions(true)
+		options.Start = &tasks.Start{After: []tasks.ID{first.ID()}}
+		batch := openNumbers(t, b.m, options, 2)
+		if err := batch.Commit(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		b.killMaster()
+		b.restartMaster()
+		if _, rs, err := b.m.Overview(batch.ID()); len(rs) != 2 || !strings.HasPrefix(rs[1].Text, tasks.NotStartedPrefix) {
+			t.Errorf("its tasks are %+v, %v; want the reason", rs, err)
+		}
+	})
+}
+
+func TestRestoredRunHaltsRunningTasks(t *testing.T) {
+	run := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		if a.Node == "w1" {
+			time.Sleep(10 * time.Second)
+			return tasks.Outcome{Code: tasks.Exit, Exit: 1}
+		}
+		<-ctx.Done()
+		return tasks.Outcome{Code: tasks.Cancelled}
+	}
+	withJournals(t, 2, run, func(t *testing.T, b *cluster) {
+		pace := &tasks.Pace{Halt: tasks.Halt{Now: true, What: "fail", Count: 1}}
+		id := b.submit(cmd("x", tasks.All(), func(o *tasks.Options) { o.Detached, o.Pace = true, pace })).ID()
+		time.Sleep(time.Second)
+		b.killMaster()
+		b.restartMaster()
+		time.Sleep(time.Minute)
+		if got := b.summary(id).Counts; got != (Counts{Failed: 1, Cancelled: 1}) {
+			t.Errorf("the run has %+v, want one failed and one cancelled task", got)
+		}
+	})
+}
+
+// Versions that ignore these options would start all tasks at once.
+func TestRecordWithStartOrPaceHasLaterVersion(t *testing.T) {
+	for _, o := range []tasks.Options{{Start: &tasks.Start{Every: "1h"}}, {Pace: &tasks.Pace{Limit: 1}}} {
+		if b := (&runRecord{Options: o}).encode(recordVersion); b[0] <= storedVersion || decodeRecord(b, &runRecord{}) != nil {
+			t.Errorf("the record with %+v has version %d, or cannot be read", o, b[0])
+		}
+	}
+}

@@ -169,10 +169,10 @@ func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
 
 // runRecord returns the record of a durable batch.
 func (b *Batch) runRecord() journal.Record {
-	return journal.Record{Kind: kindRun, ID: b.id, Value: encodeVersion(storedVersion, &runRecord{
+	return journal.Record{Kind: kindRun, ID: b.id, Value: (&runRecord{
 		Target: b.common.Target, Options: b.common.Options, QueuedAt: schedule.StampOf(b.id.Time()),
-		Start: b.startRecord(), Stored: true, Limit: b.limit, Complete: b.sealed && !b.interrupted, Stopped: b.stored.stopped,
-	})}
+		Start: b.startRecord(), Stored: true, Limit: b.limit, Complete: b.sealed && !b.interrupted, Stopped: b.stored.stopped, Why: b.stored.item.why,
+	}).encode(storedVersion)}
 }
 
 // addDetachedLocked adds a task to a detached batch. It releases the lock while a full block is written.

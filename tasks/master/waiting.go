@@ -111,7 +111,7 @@ func (b *Batch) stopWaitingLocked() int {
 		return 0
 	}
 	n := s.waiting
-	s.stopped, s.waiting = true, 0
+	s.stopped, s.waiting, s.item.why = true, 0, cmp.Or(s.item.why, b.allocExtra().cancelText)
 	b.m.waiting -= n
 	b.counts.Queued -= n
 	b.counts.Cancelled += n
@@ -184,6 +184,7 @@ func (m *Master) waitingResult(id tasks.ID) (*tasks.Result, error) {
 	}
 	if run := m.runs[r.Run]; run == nil || run.batch.stored.stopped {
 		r.State, r.Waits, r.Outcome = tasks.StateCancelled, "", neverStarted
+		r.Text = cmp.Or(m.retention.byID[r.Run].why, r.Text)
 	}
 	return r, nil
 }

@@ -9,7 +9,7 @@
 //	  "run_as": "builder",               user as whom tasks run
 //	  "limits": {
 //	    "wall_seconds": 3600,            run time of an attempt
-//	    "grace_seconds": 60,             longest time between SIGTERM and SIGKILL that a task may ask for
+//	    "grace_seconds": 60,             longest time between SIGTERM and SIGKILL
 //	    "memory_bytes": 1073741824,      data of a process, RLIMIT_DATA; at least 16 MiB
 //	    "processes": 512,                of the task's user in all, RLIMIT_NPROC
 //	    "open_files": 1024,              of a process, RLIMIT_NOFILE; at least 16
@@ -66,17 +66,20 @@ type Policy struct {
 
 // Limits bound an attempt; 0 is no bound.
 type Limits struct {
-	WallSeconds float64 `json:"wall_seconds,omitempty"`
+	WallSeconds  float64 `json:"wall_seconds,omitempty"`
 	GraceSeconds float64 `json:"grace_seconds,omitempty"`
-	MemoryBytes int64   `json:"memory_bytes,omitempty"`
-	Processes   int64   `json:"processes,omitempty"`
-	OpenFiles   int64   `json:"open_files,omitempty"`
-	FileBytes   int64   `json:"file_bytes,omitempty"`
-	OutputBytes int64   `json:"output_bytes,omitempty"`
+	MemoryBytes  int64   `json:"memory_bytes,omitempty"`
+	Processes    int64   `json:"processes,omitempty"`
+	OpenFiles    int64   `json:"open_files,omitempty"`
+	FileBytes    int64   `json:"file_bytes,omitempty"`
+	OutputBytes  int64   `json:"output_bytes,omitempty"`
 }
 
 // Wall returns the bound of an attempt's run time, 0 if there is none.
 func (l Limits) Wall() time.Duration { return time.Duration(l.WallSeconds * float64(time.Second)) }
+
+// Grace returns GraceSeconds as a duration; 0 is no limit.
+func (l Limits) Grace() time.Duration { return time.Duration(l.GraceSeconds * float64(time.Second)) }
 
 // Git says which repositories may be cloned; empty: any.
 type Git struct {

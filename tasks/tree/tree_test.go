@@ -122,3 +122,31 @@ func FuzzUnpack(f *testing.F) {
 		})
 	})
 }
+
+func TestPatternMatchesFileOrDirectoryAboveIt(t *testing.T) {
+	for pattern, want := range map[string]bool{
+		"d/e/f.txt": true, "d": true, "./d/": true, "*": true, "d/*/*.txt": true, "**/f.txt": true,
+		"f.txt": false, "*.txt": false, "d/e/f": false, "e": false, "d/e/f.txt/g": false,
+	} {
+		if got := Matches(pattern, "d/e/f.txt"); got != want {
+			t.Errorf("Matches(%q, d/e/f.txt) = %v, want %v", pattern, got, want)
+		}
+	}
+}
+
+func TestFileHasZerosInItsHoles(t *testing.T) {
+	var b bytes.Buffer
+	if err := NewWriter(&b).head(&head{Name: "holes", Mode: 0o600, Size: 9, Holes: true, Data: []int64{1, 2, 6, 1}}); err != nil {
+		t.Fatal(err)
+	}
+	b.WriteString("abc")
+	r := NewReader(&b)
+	e, _, err := r.Next()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "\x00ab\x00\x00\x00c\x00\x00"
+	if got, err := io.ReadAll(r.File(&e)); err != nil || string(got) != want {
+		t.Errorf("File has %q, %v; want %q", got, err, want)
+	}
+}

@@ -49,6 +49,7 @@ var testTask = tasks.Task{
 	},
 	Outputs: []string{"*.log"}, Tree: &tasks.Content{Inline: []byte("tree")}, PackOutputs: true, NoSubmodules: true, StdinStream: "stream", InputText: "a.log", By: "ann", FileValue: true, Awaited: true, Bound: true,
 	Origin: &tasks.Origin{Values: []string{"a", "b"}, Places: map[string]string{"x": "y"}},
+	Grace:  30 * time.Second, JobInputs: []tasks.JobInput{{Job: tasks.ID{0: 1, 15: 2}, Pattern: "part-*"}},
 }
 
 // earlierTask is testTask with the fields that protocol version 1 had.
@@ -56,6 +57,7 @@ func earlierTask() *tasks.Task {
 	t := testTask
 	t.Tree, t.StdinStream, t.PackOutputs, t.NoSubmodules = nil, "", false, false
 	t.InputText, t.By, t.FileValue, t.Awaited, t.Bound, t.Origin = "", "", false, false, false, nil
+	t.Grace, t.JobInputs = 0, nil
 	t.Inputs = slices.Clone(t.Inputs)
 	for i := range t.Inputs {
 		t.Inputs[i].ModTime = time.Time{}

@@ -1,0 +1,148 @@
+package command
+
+import (
+	"context"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/apitest"
+)
+
+// hostScript prints the name of its worker. It fails if its command is "fail" or that name, and "hang" runs until it is stopped.
+func hostScript(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	io.WriteString(a.Stdout, a.Node+"\n")
+	switch a.Task.Argv[0] {
+	case "hang":
+		<-ctx.Done()
+	case "grace":
+		io.WriteString(a.Stdout, a.Task.Grace.String())
+	case "fail", a.Node:
+		return tasks.Outcome{Code: tasks.Exit, Exit: 3, Text: "exit status 3"}
+	}
+	return tasks.Outcome{}
+}
+
+// jobAgent is an agent with a journal, whose workers run hostScript.
+type jobAgent struct {
+	t    *testing.T
+	addr string
+}
+
+func newJobAgent(t *testing.T) jobAgent {
+	return jobAgent{t, serve(t, api.NewHandler(apitest.NewDurable(t, hostScript), api.Options{}))}
+}
+
+// run runs a command line, checks its status and a part of its output, and returns standard output.
+func (a jobAgent) run(line string, status int, part string) string {
+	a.t.Helper()
+	c, args := newConsole(""), strings.Split(line, " ")
+	got := Run(&c.Env, append([]string{args[0], "-addr", a.addr}, args[1:]...))
+	if all := c.out.String() + c.err.String(); got != status || !strings.Contains(all, part) {
+		a.t.Errorf("scagent %s = %d, %q; want %d, %q", line, got, all, status, part)
+	}
+	return strings.TrimSpace(c.out.String())
+}
+
+func TestJobStartsAfterAnotherOrSaysWhyNot(t *testing.T) {
+	a := newJobAgent(t)
+	good, bad := a.run("submit -detach x", 0, ""), a.run("submit -detach fail", 0, "")
+	a.run("wait "+good+" "+bad, 1, "")
+	a.run("submit -on w1 -after "+good[20:]+" -after-any "+bad+" x", 0, "w1\n")
+	a.run("map -on w2 -after "+good+" x ::: 1 2", 0, "w2\nw2\n")
+	why := "not started: it waited for " + bad[18:]
+	a.run("submit -after "+good+","+bad+" x", exitCancelled, why)
+	a.run("map -after "+bad+" x ::: 1 2", exitCancelled, why)
+	a.run("wait "+a.run("map -detach -after "+bad+" x ::: 1 2", 0, ""), exitCancelled, why)
+}
+
+func TestJobWithTimeIsDetachedListedAndCancelled(t *testing.T) {
+	a := newJobAgent(t)
+	t.Setenv("TZ", "Asia/Tokyo")
+	for line, want := range map[string]string{
+		"submit -at 2200-01-01T06:00 x":              "it starts at 2200-01-01 06:00:00 JST",
+		"map -at 2200-01-01T06:00 -every 1h x ::: 1": "every 1h: next at 2200-01-01 06:00:00 JST",
+	} {
+		id := a.run(line, 0, "")
+		waitFor(t, func() bool { return strings.Contains(a.run("status "+id, 0, ""), want) })
+		a.run("tasks", 0, want)
+		a.run("cancel "+id, 0, "cancelled 1 task")
+		a.run("wait "+id, exitCancelled, "cancelled")
+	}
+}
+
+func TestInvalidStartFlagError(t *testing.T) {
+	a := newJobAgent(t)
+	for line, want := range map[string]string{
+		"submit -at 2020-01-01T06:00 x": "is in the past",
+		"submit -every often x":         "want a duration such as 15m",
+		"submit -after 1 x":             "not an id",
+		"submit -key= x":                "-key is empty",
+		"map -key k x ::: 1":            "-key needs -detach",
+		"map -at +1h -k x ::: 1":        "-at and -k exclude each other",
+		"map -on {} -on w1 x ::: w2":    "leave out the other names",
+		"map -detach -on {} x ::: w9":   `no worker is named "w9"`,
+
+		"map -wait-workers 0 -on {} x ::: w9": `no worker is named "w9"`,
+	} {
+		a.run(line, exitOwn, want)
+	}
+}
+
+func TestLastingJobNeedsAgent(t *testing.T) {
+	const id = "aaaaaaaaaaaaaaaaaaaaaaaaae"
+	for flag, want := range map[string]string{
+		"-at=+1h": "-at", "-every=1h": "-every", "-after=" + id: "-after", "-after-any=" + id: "-after-any",
+		"-key=k": "-key", "-detach": "-detach", "-detach=false": "", "-grace=1s": "",
+	} {
+		o, err := parsed(submitFlags, []string{flag, "x"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := o.lastingFlag(); got != want {
+			t.Errorf("with %s, the flag that needs an agent is %q, want %q", flag, got, want)
+		}
+	}
+}
+
+func TestRunGoesHostByHost(t *testing.T) {
+	a := newJobAgent(t)
+	a.run("submit -on w2,w1 -pause 1ms x", 0, "w2: w2\nw1: w1\n")
+	a.run("submit -all -j 50% -halt now,fail=1 w1", 1, "w2: cancelled: halted after 1 of 1 tasks failed")
+	a.run("submit -all -j 1 -halt now,success=1 w1", 0, "w2: w2\n")
+	a.run("wait "+a.run("map -detach -j 1 -halt soon,fail=1 fail ::: 1 2", 0, ""), 1, "halted after 1 of 1 tasks failed")
+	a.run("map -k -on {} x ::: w2 w2 w1", 0, "w2\nw2\nw1\n")
+	a.run("map -on {} x ::: ", 1, "no worker for an empty input")
+}
+
+func TestGraceReachesTask(t *testing.T) {
+	a := newJobAgent(t)
+	a.run("submit -grace 30s grace", 0, "30s")
+	a.run("map -grace 1m grace ::: 1", 0, "1m0s")
+}
+
+func TestKeyReturnsEarlierJob(t *testing.T) {
+	a := newJobAgent(t)
+	id := a.run("submit -detach -key k -on w2 x", 0, "")
+	said := "scagent: nothing was submitted: " + id[18:] + " has the same -key\n"
+	a.run("submit -key k fail", 0, "w2\n"+said)
+	a.run("submit -detach -key k fail", 0, id+"\n"+said)
+	a.run("map -detach -key k fail ::: 1", 0, id+"\n"+said)
+}
+
+func TestSignalDoesNotCancelEarlierJobWithKey(t *testing.T) {
+	a := newJobAgent(t)
+	id := a.run("submit -detach -key k hang", 0, "")
+	c := newConsole("")
+	go func() {
+		waitFor(t, func() bool { return strings.Contains(c.err.String(), "the same -key") })
+		c.signals <- os.Interrupt
+	}()
+	if status := Run(&c.Env, []string{"submit", "-addr", a.addr, "-key", "k", "hang"}); status != exitCancelled {
+		t.Errorf("status %d, want %d", status, exitCancelled)
+	}
+	a.run("cancel "+id, 0, "cancelled 1 task")
+}
