@@ -3,26 +3,15 @@ package agent_test
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
-
-// withStateDirs is an option of agenttest for agents that keep their tasks on disk.
-func withStateDirs(t *testing.T) func(int, *agent.Config) {
-	root := t.TempDir()
-	return func(i int, cfg *agent.Config) {
-		cfg.Temporary, cfg.StateDir = false, filepath.Join(root, strconv.Itoa(i))
-	}
-}
 
 func TestKeyHoldsForPoolWithKeepers(t *testing.T) {
 	inKeptPool(t, 3, func(t *testing.T, p *keptPool) {
@@ -59,8 +48,13 @@ func TestSubmitWithSameKeyReturnsEarlierRun(t *testing.T) {
 
 func TestJobWaitsWhileOwnerOfEarlierJobIsAway(t *testing.T) {
 	inKeptPool(t, 3, func(t *testing.T, p *keptPool) {
-		first := p.handOver(local(t, p.Cluster, 3), 1)
-		p.Kill(3)
+		first, err := local(t, p.Cluster, 3).Submit(t.Context(), api.SubmitRequest{Task: napTask(0)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		p.Cut(3, 1)
+		p.Cut(3, 2)
 		c := local(t, p.Cluster, 1)
 		second, err := c.Submit(t.Context(), api.SubmitRequest{Task: napTask(1), Options: api.OptionsSpec{After: []tasks.ID{first.Run}}})
 		if err != nil {
@@ -70,12 +64,13 @@ func TestJobWaitsWhileOwnerOfEarlierJobIsAway(t *testing.T) {
 		if r, err := c.Run(t.Context(), second.Run); r.Queued != 1 || !strings.Contains(r.Waits, "n3") {
 			t.Errorf("the job is %+v, %v; want it to wait for n3", r, err)
 		}
-		p.Restart(t, 3)
-		time.Sleep(time.Minute)
+		p.Heal(3, 1)
+		p.Heal(3, 2)
+		time.Sleep(2 * time.Minute)
 		if r, err := c.Run(t.Context(), second.Run); r.Done != 1 {
 			t.Errorf("the job is %+v, %v; want it done", r, err)
 		}
-	}, withStateDirs(t))
+	})
 }
 
 func TestFailedRunOfScheduleIsEvent(t *testing.T) {

@@ -3,6 +3,9 @@
 package agent_test
 
 import (
+	"os"
+	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -35,7 +38,13 @@ func taking(t *testing.T, c *client.Client, job tasks.ID, pattern, line string) 
 }
 
 func TestJobTakesFilesOfEarlierJob(t *testing.T) {
-	pool := agenttest.Loopback(t, 2, withStateDirs(t))
+	dir := t.TempDir()
+	pool := agenttest.Loopback(t, 2, func(i int, cfg *agent.Config) {
+		cfg.Temporary, cfg.StateDir = false, filepath.Join(dir, strconv.Itoa(i))
+		if os.Getuid() == 0 {
+			cfg.Policy.RunAs = "root" // others cannot reach the directory of the test
+		}
+	})
 	pool.WaitMembers(t)
 	owner, other := local(t, pool, 1), local(t, pool, 2)
 	job := making(t, owner, tasks.Any(), `mkdir -p d/e; echo small >d/e/f; yes | head -c 2000000 >d/large; ln d/large d/same; ln -s e/f d/link; echo >x`, "d", "x")
