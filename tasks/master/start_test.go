@@ -403,3 +403,20 @@ func TestRecordWithStartOrPaceHasLaterVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestDuplicateBatchLeavesNoRecord(t *testing.T) {
+	var s starts
+	withJournals(t, 1, s.run, func(t *testing.T, b *cluster) {
+		options := durableOptions(true)
+		options.Key = "k"
+		first, second := openNumbers(t, b.m, options, 2), openNumbers(t, b.m, options, 2)
+		if err := errors.Join(first.Commit(), second.Commit()); !errors.Is(err, tasks.ErrDuplicate) {
+			t.Fatalf("two commits with one key: %v", err)
+		}
+		second.Cancel(tasks.StopCancel) // as the API does after each error
+		time.Sleep(time.Minute)
+		if _, err := b.journal.Get(kindRun, second.ID()); err == nil {
+			t.Error("the duplicate has a record, which would take the key at the next start")
+		}
+	})
+}

@@ -284,7 +284,7 @@ func (b *Batch) stopLocked() int {
 
 // discardLocked removes an uncommitted batch.
 func (b *Batch) discardLocked() {
-	b.sealed = true
+	b.sealed, b.stored.waiting = true, 0 // another Cancel finds nothing to record
 	blocks := b.stored.item.blocks
 	for i := range blocks {
 		for c := range blocks[i].inputs {
