@@ -27,9 +27,9 @@ import (
 )
 
 const (
-	// interruptTimeout bounds the end of interrupted tasks when the agent stops. A service manager
-	// that the agent can notify waits longer than others: docker stop kills after 10 s, of which the
-	// default of -drain-timeout takes 7.
+	// interruptTimeout bounds the end of interrupted tasks when the agent stops, beyond their -grace. A service
+	// manager that the agent can notify waits longer than others: docker stop kills after 10 s, of which the
+	// default of -drain-timeout takes 7. The agent does not ask a manager for the time of -grace, so the manager caps it.
 	interruptTimeout        = 1500 * time.Millisecond
 	interruptTimeoutManaged = 8 * time.Second
 	// aloneAfter is the time without another member after which an agent logs what to try.
@@ -74,6 +74,7 @@ type runningAgent interface {
 	SetHooks([]hook.Hook, time.Duration) error
 	SetRetain(age time.Duration, tasks int, bytes int64) error
 	BeginStop()
+	LongestGrace() time.Duration
 	Drain(context.Context) error
 	Interrupt(context.Context) error
 	Leave(context.Context) error
@@ -186,7 +187,7 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 		if p.manager != nil {
 			patience = interruptTimeoutManaged
 		}
-		within(patience, p.agent.Interrupt) // Close kills tasks that do not end
+		within(patience+p.agent.LongestGrace(), p.agent.Interrupt) // Close kills tasks that do not end
 	}
 	within(leaveTimeout, p.agent.Leave) // members that miss the message notice by themselves
 	return p.agent.Close()

@@ -22,6 +22,10 @@ func runSubmit(e *Env, o *submitOptions, _ []string) (int, error) {
 		if o.dryRun {
 			return exitOK, dryRun(ctx, e, o, s.client, req)
 		}
+		t, options := &req.Task.Task, &req.Options
+		t.JobInputs = append(t.JobInputs, o.jobInputsOf(nil)...)
+		o.setStart(options)
+		options.AtOnce, options.AtOncePercent, options.Halt = cmp.Or(o.atOnce, options.AtOnce), cmp.Or(o.atOnceShare, options.AtOncePercent), cmp.Or(o.haltText, options.Halt)
 		return s.sendRequest(ctx, o, req)
 	})
 }
@@ -43,8 +47,8 @@ func withSender(e *Env, o *submitOptions, p *packer, send func(context.Context, 
 	if o.target.Several() || o.atOnceShare > 0 {
 		l.settle = settleTime // half a list of members would miss workers and their slots
 	}
-	if o.detach {
-		l.refuse = errors.New("-detach needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
+	if flag := o.lastingFlag(); flag != "" {
+		l.refuse = errors.New(flag + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
 	}
 	return interruptibly(e, func(ctx context.Context, stop *interrupter) (int, error) {
 		c, leave, err := connectOrStart(ctx, e, &o.common, &l)
@@ -53,6 +57,9 @@ func withSender(e *Env, o *submitOptions, p *packer, send func(context.Context, 
 		}
 		defer leave()
 		c.Notify()
+		if err := o.findJobs(ctx, c); err != nil {
+			return 0, err
+		}
 		defer p.dropUploads(c)
 		if !o.dryRun {
 			if err := p.sendUploads(ctx, c); err != nil {
@@ -83,6 +90,10 @@ func (s *sender) sendRequest(ctx context.Context, o *submitOptions, req *api.Sub
 	switch {
 	case err != nil:
 		return 0, err
+	case run.Duplicate: // a signal ends this command, and does not stop the job of another
+		if !s.stop.submitting(nil) {
+			return exitCancelled, nil
+		}
 	case !o.detach:
 		s.stop.submitted(run.Run)
 		s.packer.dropUploads(s.client)
@@ -93,6 +104,7 @@ func (s *sender) sendRequest(ctx context.Context, o *submitOptions, req *api.Sub
 	for _, w := range run.Missing { // they would be targets if they had not failed or left
 		s.env.informOf(w.Text)
 	}
+	s.env.noteDuplicate(&run)
 	if o.detach {
 		return exitOK, printSubmitted(ctx, s.env, s.client, &o.common, &run)
 	}
@@ -139,13 +151,24 @@ func (s *sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequ
 	}
 }
 
+// noteDuplicate says if an earlier job stands for the one that was submitted.
+func (e *Env) noteDuplicate(s *api.Submitted) {
+	if s.Duplicate {
+		e.inform("nothing was submitted: %s has the same -key", idOf(s).Short())
+	}
+}
+
+// idOf returns the id by which users know a job: that of its run, or of its only task.
+func idOf(s *api.Submitted) tasks.ID {
+	if !s.Several && len(s.Tasks) == 1 {
+		return s.Tasks[0].ID
+	}
+	return s.Run
+}
+
 // printSubmitted prints the id of a detached job, and says which host must stay on unless the keepers have the job.
 func printSubmitted(ctx context.Context, e *Env, cl *client.Client, o *common, run *api.Submitted) error {
-	id := run.Run
-	if !run.Several && len(run.Tasks) == 1 {
-		id = run.Tasks[0].ID
-	}
-	if err := e.print(o.json, run, id.String()+"\n"); err != nil || run.From != "" || o.quiet {
+	if err := e.print(o.json, run, idOf(run).String()+"\n"); err != nil || run.From != "" || o.quiet {
 		return err
 	}
 	info, _ := cl.Info(ctx) // the job is accepted all the same
