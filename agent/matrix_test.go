@@ -107,10 +107,10 @@ var doors = append([]door{
 	}},
 	{"beacon", byBeacon},
 	{"status of a keeper with a certificate", func(t *testing.T, h *host, c *caller) bool {
-		return byHTTP(t, h, c, "POST", keeper.Path+"status", true, []byte("{}")) != ""
+		return byHTTP(t, h, c, "POST", keeper.Path+"status", true, []byte("0")) != ""
 	}},
 	{"status of a keeper with a signature", func(t *testing.T, h *host, c *caller) bool {
-		return byHTTP(t, h, c, "POST", keeper.Path+"status", false, []byte("{}")) != ""
+		return byHTTP(t, h, c, "POST", keeper.Path+"status", false, []byte("0")) != ""
 	}},
 	{"log of a keeper without its key", func(t *testing.T, h *host, c *caller) bool {
 		return byHTTP(t, h.keeper, c, "POST", keeper.Path+"messages", true, []byte("damaged")) != "" // a keeper would get 409

@@ -137,7 +137,7 @@ func (o *Owners) PoolHandler(b Backend, ready func() bool, fetch func(ctx contex
 	served := o.serve(newHandler(b, Options{Ready: ready}, (*handler).pooled, nil))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, known := o.Sender(r)
-		if !ready() || !known { // a node that has just joined asks again
+		if !ready() || !known && r.URL.Path == PoolPrefix+"ready" { // a node that has just joined waits, see awaitPool
 			writeError(w, errNotUp)
 			return
 		}
