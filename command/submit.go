@@ -47,8 +47,8 @@ func withSender(e *Env, o *submitOptions, p *packer, send func(context.Context, 
 	if o.target.Several() || o.atOnceShare > 0 {
 		l.settle = settleTime // half a list of members would miss workers and their slots
 	}
-	if lasting := o.flags.given(lastingFlags...); len(lasting) > 0 && (o.detach || lasting[0] != "-detach" || len(lasting) > 1) {
-		l.refuse = errors.New(lasting[0] + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
+	if flag := o.lastingFlag(); flag != "" {
+		l.refuse = errors.New(flag + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
 	}
 	return interruptibly(e, func(ctx context.Context, stop *interrupter) (int, error) {
 		c, leave, err := connectOrStart(ctx, e, &o.common, &l)
@@ -90,6 +90,10 @@ func (s *sender) sendRequest(ctx context.Context, o *submitOptions, req *api.Sub
 	switch {
 	case err != nil:
 		return 0, err
+	case run.Duplicate: // a signal ends this command, and does not stop the job of another
+		if !s.stop.submitting(nil) {
+			return exitCancelled, nil
+		}
 	case !o.detach:
 		s.stop.submitted(run.Run)
 		s.packer.dropUploads(s.client)
@@ -153,17 +157,21 @@ func (e *Env) noteAccepted(s *api.Submitted) {
 		e.inform("waiting: %s", clean(s.Unmatched))
 	}
 	if s.Duplicate {
-		e.inform("nothing was submitted: %s has the same -key", s.Run.Short())
+		e.inform("nothing was submitted: %s has the same -key", idOf(s).Short())
 	}
+}
+
+// idOf returns the id by which users know a job: that of its run, or of its only task.
+func idOf(s *api.Submitted) tasks.ID {
+	if !s.Several && len(s.Tasks) == 1 {
+		return s.Tasks[0].ID
+	}
+	return s.Run
 }
 
 // printSubmitted prints the id of a detached job, and says which host must stay on unless the keepers have the job.
 func printSubmitted(ctx context.Context, e *Env, cl *client.Client, o *common, run *api.Submitted) error {
-	id := run.Run
-	if !run.Several && len(run.Tasks) == 1 {
-		id = run.Tasks[0].ID
-	}
-	if err := e.print(o.json, run, id.String()+"\n"); err != nil || run.From != "" || o.quiet {
+	if err := e.print(o.json, run, idOf(run).String()+"\n"); err != nil || run.From != "" || o.quiet {
 		return err
 	}
 	info, _ := cl.Info(ctx) // the job is accepted all the same

@@ -12,7 +12,7 @@
 //	                                     and ROCR_VISIBLE_DEVICES
 //	  "limits": {
 //	    "wall_seconds": 3600,            run time of an attempt
-//	    "grace_seconds": 60,             longest time between SIGTERM and SIGKILL that a task may ask for
+//	    "grace_seconds": 60,             longest time between SIGTERM and SIGKILL
 //	    "memory_bytes": 1073741824,      data of a process, RLIMIT_DATA; at least 16 MiB
 //	    "processes": 512,                of the task's user in all, RLIMIT_NPROC
 //	    "open_files": 1024,              of a process, RLIMIT_NOFILE; at least 16
@@ -83,6 +83,9 @@ type Limits struct {
 
 // Wall returns the bound of an attempt's run time, 0 if there is none.
 func (l Limits) Wall() time.Duration { return time.Duration(l.WallSeconds * float64(time.Second)) }
+
+// Grace returns GraceSeconds as a duration; 0 is no limit.
+func (l Limits) Grace() time.Duration { return time.Duration(l.GraceSeconds * float64(time.Second)) }
 
 // Git says which repositories may be cloned; empty: any.
 type Git struct {

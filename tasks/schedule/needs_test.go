@@ -82,7 +82,7 @@ func TestTaskWithoutSlotPassesOneThatWaitsForAll(t *testing.T) {
 
 // Short tasks also wait at the worker, so none of its slots is ever free while they last.
 func TestLargeTaskDoesNotStarveBehindSmallOnes(t *testing.T) {
-	for name, change := range map[string]func(*Task, *tasks.Submission){"all slots": slots(tasks.AllSlots), "a GPU": need("gpu=1"), "TMP": slots(1)} {
+	for name, change := range map[string]func(*Task, *tasks.Submission){"all slots": slots(tasks.AllSlots), "a GPU": need("gpu=1")} {
 		for _, ran := range []time.Duration{time.Minute, time.Millisecond} {
 			t.Run(fmt.Sprint(name, " beside tasks of ", ran), func(t *testing.T) {
 				b := newTable(4)

@@ -49,6 +49,8 @@ var testTask = tasks.Task{
 	},
 	Outputs: []string{"*.log"}, Tree: &tasks.Content{Inline: []byte("tree")}, PackOutputs: true, NoSubmodules: true, StdinStream: "stream", InputText: "a.log", By: "ann", FileValue: true, Awaited: true, Bound: true,
 	Origin: &tasks.Origin{Values: []string{"a", "b"}, Places: map[string]string{"x": "y"}},
+	Grace:  30 * time.Second, JobInputs: []tasks.JobInput{{Job: tasks.ID{0: 1, 15: 2}, Pattern: "part-*"}},
+	Need: "gpu=1", UsesSlot: true,
 }
 
 // earlierTask is testTask with the fields that protocol version 1 had.
@@ -56,6 +58,8 @@ func earlierTask() *tasks.Task {
 	t := testTask
 	t.Tree, t.StdinStream, t.PackOutputs, t.NoSubmodules = nil, "", false, false
 	t.InputText, t.By, t.FileValue, t.Awaited, t.Bound, t.Origin = "", "", false, false, false, nil
+	t.Grace, t.JobInputs = 0, nil
+	t.Need, t.UsesSlot = "", false
 	t.Inputs = slices.Clone(t.Inputs)
 	for i := range t.Inputs {
 		t.Inputs[i].ModTime = time.Time{}
@@ -66,7 +70,7 @@ func earlierTask() *tasks.Task {
 // A node of version 1 rejects fields that it does not know.
 func TestOptionalFieldsAreNotSentToEarlierVersions(t *testing.T) {
 	newer := testTask
-	newer.Tree, newer.StdinStream = nil, ""
+	newer.Tree, newer.StdinStream, newer.Need, newer.UsesSlot = nil, "", "", false
 	if got, want := plainSpec(AppendTask(nil, &newer)), AppendTask(nil, earlierTask()); !bytes.Equal(got, want) {
 		t.Errorf("plainSpec = %x, want %x", got, want)
 	}
