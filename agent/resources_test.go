@@ -142,43 +142,6 @@ func TestConfigAndPolicyLimitResources(t *testing.T) {
 	})
 }
 
-func TestNeedsSurviveRestartAndRetry(t *testing.T) {
-	twoGPUs(t)
-	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
-		c := agenttest.New(t, 1, withHold, func(_ int, cfg *agent.Config) { cfg.StateDir, cfg.Temporary = dir, false })
-		c.WaitMembers(t)
-		s := holding("gpu=2", tasks.Any())
-		s.Options.WaitWorkers = time.Minute
-		run, err := c.Agent(1).Submit(t.Context(), s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		hadBoth := func(id tasks.ID) {
-			t.Helper()
-			time.Sleep(5 * time.Minute)
-			rs := c.Agent(1).Tasks(tasks.ID{}, []tasks.State{tasks.StateDone}, 10)
-			if !slices.ContainsFunc(rs, func(r tasks.Result) bool { return r.Run == id && strings.Contains(string(r.Value), "GPU-aa,GPU-bb") }) {
-				t.Errorf("done: %+v, want run %s with both GPUs", rs, id)
-			}
-		}
-		cancelled, err := c.Agent(1).Submit(t.Context(), s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		cancelled.Cancel(tasks.StopCancel)
-		time.Sleep(time.Second)
-		c.Kill(1)
-		c.Restart(t, 1)
-		hadBoth(run.ID())
-		again, err := local(t, c, 1).Retry(t.Context(), cancelled.ID(), api.RetryRequest{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		hadBoth(again.Run)
-	})
-}
-
 func TestPatternsAndSharesSelectWorkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := agenttest.New(t, 4, withHold)

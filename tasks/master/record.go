@@ -37,7 +37,7 @@ const (
 // recordVersion is the first byte of each record. The struct follows in msgpack; fields may be added.
 // The record of a durable batch and the ends of its tasks have storedVersion: versions of scagent that do not know blocks
 // then leave the batch on disk. The record of a run with a Start or a Pace has startVersion, because versions that do not
-// know these would start all its tasks at once.
+// know these would start all its tasks at once. So has that of a run with needs, no slot or all slots.
 const (
 	recordVersion = 1
 	storedVersion = 2
@@ -233,7 +233,7 @@ func (r *Run) encodeSubmission(s *tasks.Submission, spec []byte) []byte {
 
 // encode returns the record with a version, or with a later one if its options need that.
 func (rec *runRecord) encode(version byte) []byte {
-	if rec.Options.Start != nil || rec.Options.Pace != nil {
+	if o := &rec.Options; o.Start != nil || o.Pace != nil || o.Need != "" || o.Slots < 0 {
 		version = startVersion
 	}
 	return encodeVersion(version, rec)
