@@ -62,7 +62,14 @@ func (s *Scheduler) holds(t *Task) bool {
 // dequeue removes t from its queue.
 func (s *Scheduler) dequeue(t *Task) {
 	t.queue().remove(t)
-	s.Wake(t.Class.saver) // it may have saved its room for t
+	if t.Class.saver == nil {
+		return
+	}
+	for _, w := range s.workers { // earlier savers of the class may still save their room for t
+		if w != nil && (w == t.Class.saver || w.savesFor == t) {
+			s.Wake(w)
+		}
+	}
 	t.Class.saver = nil
 }
 

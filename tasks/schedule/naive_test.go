@@ -349,6 +349,7 @@ func TestNoTaskWaitsBesideFreeWorker(t *testing.T) {
 }
 
 func TestNeedsAreGivenOnceAndNeverLieIdle(t *testing.T) {
+	newHistory(303, true).run(t, 303) // two workers save their room for one task
 	for seed, n := uint64(0), 0; n < suite.Size(5000, 1_000_000); seed++ {
 		n += newHistory(seed, true).run(t, seed)
 	}
