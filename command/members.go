@@ -112,7 +112,7 @@ func (o *membersOptions) selectMembers(members []api.Member) []api.Member {
 	picked := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool {
 		return len(o.statuses) > 0 && !slices.Contains(o.statuses, m.Status) ||
 			len(o.roles) > 0 && !slices.ContainsFunc(m.Roles, func(r string) bool { return slices.Contains(o.roles, r) }) ||
-			o.where != nil && o.where.Match(queryNode(&m)) != query.True
+			o.where != nil && !o.where.Match(queryNode(&m))
 	})
 	slices.SortStableFunc(picked, func(a, b api.Member) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))

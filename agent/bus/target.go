@@ -102,7 +102,7 @@ func matching(present []*membership.Member, where string) (found []*membership.M
 		for _, r := range m.Roles {
 			nodes[i].Role = append(nodes[i].Role, string(r))
 		}
-		if q.Match(&nodes[i]) == query.True {
+		if q.Match(&nodes[i]) {
 			found = append(found, m)
 		}
 	}

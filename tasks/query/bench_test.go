@@ -60,7 +60,7 @@ func BenchmarkMatch(b *testing.B) {
 				for b.Loop() {
 					matched = 0
 					for i := range nodes {
-						if query.Match(&nodes[i]) == True {
+						if query.Match(&nodes[i]) {
 							matched++
 						}
 					}

@@ -140,7 +140,7 @@ func TestLongChainsAreWithinDepthLimit(t *testing.T) {
 			t.Errorf("Compile(%.40s…): %v", source, err)
 			continue
 		}
-		if got := q.Match(&Node{Known: true}); got != True {
+		if got := truthOf(q, &Node{Known: true}); got != True {
 			t.Errorf("%.40s… = %v, want true", source, got)
 		}
 		if q.String() != source {

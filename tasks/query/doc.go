@@ -11,7 +11,7 @@
 // # Three truth values
 //
 // A node may lack a field, and that is not an error. A comparison with a missing
-// field is neither true nor false but Unknown. So is a comparison of values that
+// field is neither true nor false but unknown. So is a comparison of values that
 // cannot be compared, a division by zero and the like. The operators "and", "or" and
 // "not" work on three values as in Kleene's strong logic:
 //

@@ -41,7 +41,7 @@ func FuzzCompile(f *testing.F) {
 			return
 		}
 		for i := range nodes {
-			got, why := q.Match(&nodes[i]), q.Why(&nodes[i])
+			got, why := truthOf(q, &nodes[i]), q.Why(&nodes[i])
 			if (got == True) != (why == "matches") {
 				t.Errorf("%q of node %d = %v, but Why says %q", source, i, got, why)
 			}
@@ -80,7 +80,7 @@ func checkGenerated(t *testing.T, seed1, seed2 uint64) {
 		n := &Node{Role: []string{"worker"}, Known: g.IntN(8) > 0, Data: g.object(3), Facts: g.object(2)}
 		want := want(n)
 		for _, n := range []*Node{n, packed(t, n)} {
-			if got := q.Match(n); got != want {
+			if got := truthOf(q, n); got != want {
 				t.Errorf("%s with data %v, facts %v, known %t = %v, want %v: %s", source, n.Data, n.Facts, n.Known, got, want, q.Why(n))
 			}
 		}

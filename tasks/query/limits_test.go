@@ -69,7 +69,7 @@ func TestWorkIsBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := q.Match(n); got != Unknown {
+		if got := truthOf(q, n); got != Unknown {
 			t.Errorf("%s = %v, want unknown", source, got)
 		}
 	}
@@ -86,7 +86,7 @@ func TestLargeListsAreWithinTheLimit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := q.Match(n); got != True {
+		if got := truthOf(q, n); got != True {
 			t.Errorf("%s = %v, want true: %s", source, got, q.Why(n))
 		}
 	}

@@ -298,7 +298,7 @@ func TestMatch(t *testing.T) {
 				t.Fatalf("Compile(%s): %v", c.source, err)
 			}
 			for _, n := range []*Node{n, packed(t, n)} {
-				if got := q.Match(n); got != c.want {
+				if got := truthOf(q, n); got != c.want {
 					t.Errorf("%s = %v, want %v; %s", c.source, got, c.want, q.Why(n))
 				}
 				if got := q.Why(n); (got == "matches") != (c.want == True) {
@@ -334,7 +334,7 @@ func TestTermsAreUnknownWithoutDocument(t *testing.T) {
 		if err != nil {
 			t.Fatalf("Compile(%s): %v", c.source, err)
 		}
-		if got := q.Match(n); got != c.want {
+		if got := truthOf(q, n); got != c.want {
 			t.Errorf("%s of a node not fetched = %v, want %v", c.source, got, c.want)
 		}
 	}
@@ -348,7 +348,7 @@ func TestNodeWithoutData(t *testing.T) {
 			if err != nil {
 				t.Fatalf("Compile(%s): %v", source, err)
 			}
-			if got := q.Match(n); got != want {
+			if got := truthOf(q, n); got != want {
 				t.Errorf("%s with data %#v = %v, want %v", source, data, got, want)
 			}
 		}
@@ -362,7 +362,7 @@ func TestValuesOutsideJSONAreUnknown(t *testing.T) {
 		if err != nil {
 			t.Fatalf("Compile(%s): %v", source, err)
 		}
-		if got := q.Match(n); got != want {
+		if got := truthOf(q, n); got != want {
 			t.Errorf("%s = %v, want %v", source, got, want)
 		}
 	}
@@ -419,7 +419,7 @@ func TestQueryIsSafeForConcurrentUse(t *testing.T) {
 	for range 4 {
 		wg.Go(func() {
 			for range 500 {
-				if got := q.Match(n); got != True {
+				if got := truthOf(q, n); got != True {
 					t.Errorf("%s = %v, want true", source, got)
 					return
 				}
@@ -430,10 +430,22 @@ func TestQueryIsSafeForConcurrentUse(t *testing.T) {
 	wg.Wait()
 }
 
-func TestTruthString(t *testing.T) {
-	for truth, want := range map[Truth]string{Unknown: "unknown", False: "false", True: "true", 9: "Truth(9)"} {
-		if got := truth.String(); got != want {
-			t.Errorf("Truth(%d).String() = %q, want %q", uint8(truth), got, want)
-		}
+// Truth is the value of a query for one node.
+type Truth string
+
+const (
+	Unknown Truth = "unknown"
+	False   Truth = "false"
+	True    Truth = "true"
+)
+
+// truthOf is Match, and also tells false from unknown.
+func truthOf(q *Query, n *Node) Truth {
+	switch {
+	case q.Match(n):
+		return True
+	case q.on(n).as(isBool, q.root) == false:
+		return False
 	}
+	return Unknown
 }

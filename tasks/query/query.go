@@ -17,24 +17,6 @@ type Node struct {
 	Known bool // false: Data and Facts have not been fetched, and terms that use them are unknown
 }
 
-// Truth is the result of a query for one node. Only True matches.
-type Truth uint8
-
-// The three truth values.
-const (
-	Unknown Truth = 0
-	False   Truth = 1
-	True    Truth = 2
-)
-
-// String returns "unknown", "false" or "true".
-func (t Truth) String() string {
-	if names := [...]string{"unknown", "false", "true"}; int(t) < len(names) {
-		return names[t]
-	}
-	return fmt.Sprintf("Truth(%d)", uint8(t))
-}
-
 // compiled is an expression that has no errors. It is constant.
 type compiled struct {
 	source   string
@@ -84,16 +66,8 @@ func Compile(src string) (*Query, error) {
 	return &Query{c}, nil
 }
 
-// Match reports whether n matches q. It does not change n.
-func (q *Query) Match(n *Node) Truth {
-	switch q.on(n).as(isBool, q.root) {
-	case true:
-		return True
-	case false:
-		return False
-	}
-	return Unknown
-}
+// Match reports whether q is true for n, and neither false nor unknown. It does not change n.
+func (q *Query) Match(n *Node) bool { return q.on(n).as(isBool, q.root) == true }
 
 // Preference is a compiled expression that ranks nodes. It is constant, and safe
 // for concurrent use.

@@ -190,7 +190,7 @@ func (c *Class) evaluate(w *Worker, free int) (bool, float64) {
 		return false, 0
 	}
 	w.node.Free = free
-	if c.where != nil && c.where.Match(&w.node) != query.True {
+	if c.where != nil && !c.where.Match(&w.node) {
 		return false, 0
 	}
 	if c.prefer != nil {

@@ -62,7 +62,7 @@ func (c *Class) Judge(w *Worker) (matches bool, why string) {
 		return true, "matches"
 	}
 	w.node.Free = w.free()
-	return c.where.Match(&w.node) == query.True, c.where.Why(&w.node)
+	return c.where.Match(&w.node), c.where.Why(&w.node)
 }
 
 // Explain returns the reasons why workers do not match c, each with the number of workers.
