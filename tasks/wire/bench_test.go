@@ -181,3 +181,22 @@ type upEvents chan *Link
 func (e upEvents) Up(l *Link)      { e <- l }
 func (upEvents) Down(*Link, error) {}
 func (upEvents) Load(*Link, Load)  {}
+
+// BenchmarkSpec does what a master and a worker do with the spec of one task.
+func BenchmarkSpec(b *testing.B) {
+	for _, t := range []tasks.Task{
+		{Kind: tasks.Function, Name: "scagent.noop", Packed: []byte{0xc0}},
+		{Kind: tasks.Command, Argv: []string{"gzip", "-9", "a.txt"}, InputText: "a.txt", By: "alice"},
+	} {
+		b.Run("kind="+string(t.Kind), func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				spec := AppendTask(nil, &t)
+				if _, err := DecodeTask(spec); err != nil {
+					b.Fatal(err)
+				}
+				DecodeLine(spec)
+			}
+		})
+	}
+}

@@ -78,13 +78,8 @@ func (d *decoder) nonNegative() int64 { return int64(d.uvarint(math.MaxInt64)) }
 
 // signed reads a zigzag number.
 func (d *decoder) signed() int64 {
-	v, n := binary.Varint(d.b)
-	if n <= 0 {
-		d.fail()
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
+	v := d.uvarint(math.MaxUint64)
+	return int64(v>>1) ^ -int64(v&1)
 }
 
 // count reads the number of elements of a list. It fails if the rest of the body is too short for so

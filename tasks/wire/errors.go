@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -45,10 +46,8 @@ var (
 	ErrSelf = errors.New("the node has this node's own id")
 )
 
-// closeCode is the number of an error in a close frame. New errors get new numbers.
-type closeCode uint8
-
-var closeCodes = map[closeCode]error{
+// closeCodes has the errors by their numbers in a close frame. New errors get new numbers.
+var closeCodes = [256]error{
 	1:  ErrPeerClosed,
 	2:  ErrCollision,
 	3:  ErrOtherCluster,
@@ -62,18 +61,13 @@ var closeCodes = map[closeCode]error{
 }
 
 // codeOf returns the number of err, or 1 if it has none.
-func codeOf(err error) closeCode {
-	for c, e := range closeCodes {
-		if errors.Is(err, e) {
-			return c
-		}
-	}
-	return 1
+func codeOf(err error) byte {
+	return byte(max(1, slices.IndexFunc(closeCodes[:], func(e error) bool { return errors.Is(err, e) })))
 }
 
 // PeerError is the reason that the other node gave when it rejected or closed the link.
 type PeerError struct {
-	Code uint8  // see closeCode
+	Code uint8  // see closeCodes
 	Text string // one line without control characters
 }
 
@@ -84,11 +78,11 @@ func (e *PeerError) Error() string {
 
 // Unwrap returns the error for the code (ErrOtherCluster, ErrVersion, ...), or ErrPeerClosed for
 // an unknown code.
-func (e *PeerError) Unwrap() error { return cmp.Or(closeCodes[closeCode(e.Code)], ErrPeerClosed) }
+func (e *PeerError) Unwrap() error { return cmp.Or(closeCodes[e.Code], ErrPeerClosed) }
 
 func appendClose(b []byte, err error) []byte {
 	b, at := begin(b, typeClose)
-	return end(append(append(b, byte(codeOf(err))), tasks.Cut(err.Error(), MaxTextBytes)...), at)
+	return end(append(append(b, codeOf(err)), tasks.Cut(err.Error(), MaxTextBytes)...), at)
 }
 
 func decodeClose(b []byte) error {

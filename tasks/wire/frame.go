@@ -9,9 +9,7 @@ import (
 
 // How a connection starts, and the bounds on what it carries.
 const (
-	// Magic is the first byte that a dialer sends. It tells agent/port that the connection is a link.
-	Magic = 0x5C
-	// Preamble is what a dialer sends before its hello.
+	// Preamble is what a dialer sends before its hello. Its first byte tells agent/port that the connection is a link.
 	Preamble = "\x5cSCL"
 
 	// MaxFrameBytes is the longest body of a frame.

@@ -131,13 +131,8 @@ func NewHub(cfg Config) (*Hub, error) {
 	if err := cfg.Self.validate(); err != nil {
 		return nil, fmt.Errorf("config: Self: %w", err)
 	}
-	switch {
-	case cfg.KeepAlive < time.Millisecond:
-		return nil, fmt.Errorf("config: KeepAlive is %v; want at least 1ms", cfg.KeepAlive)
-	case cfg.Lease < 2*cfg.KeepAlive:
+	if cfg.Lease < 2*cfg.KeepAlive {
 		return nil, fmt.Errorf("config: Lease is %v; want at least twice KeepAlive, %v", cfg.Lease, 2*cfg.KeepAlive)
-	case cfg.MaxLinks < 1:
-		return nil, fmt.Errorf("config: MaxLinks is %d; want at least 1", cfg.MaxLinks)
 	}
 	h := &Hub{
 		cfg:   cfg,

@@ -707,11 +707,9 @@ func TestLinkToKilledNodeEndsAtOnce(t *testing.T) {
 func TestNewHubNamesInvalidField(t *testing.T) {
 	good := Hello{"c", "n", "1", ""}
 	for want, cfg := range map[string]Config{
-		"node":      {Self: Hello{Cluster: "c", Boot: "1"}},
-		"cluster":   {Self: Hello{Cluster: strings.Repeat("x", 1001), Node: "n", Boot: "1"}},
-		"KeepAlive": {Self: good, KeepAlive: -1},
-		"Lease":     {Self: good, KeepAlive: time.Second, Lease: time.Second},
-		"MaxLinks":  {Self: good, MaxLinks: -1},
+		"node":    {Self: Hello{Cluster: "c", Boot: "1"}},
+		"cluster": {Self: Hello{Cluster: strings.Repeat("x", 1001), Node: "n", Boot: "1"}},
+		"Lease":   {Self: good, KeepAlive: time.Second, Lease: time.Second},
 	} {
 		if _, err := NewHub(cfg); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("NewHub = %v, want an error about %s", err, want)

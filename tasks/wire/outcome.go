@@ -29,38 +29,24 @@ func AppendOutcome(b []byte, o *tasks.Outcome) []byte {
 	b = appendBytes(b, o.Signal)
 	b = appendBytes(b, o.Text)
 	b = appendBytes(b, o.Value)
-	b = binary.AppendUvarint(b, uint64(len(o.Outputs)))
-	for i := range o.Outputs {
-		f := &o.Outputs[i]
-		b = appendBytes(b, f.Name)
-		b = binary.AppendUvarint(b, uint64(f.Mode))
-		b = appendContent(b, &f.Content)
-	}
-	b = binary.AppendUvarint(b, uint64(len(o.Steps)))
-	for _, s := range o.Steps {
+	b = appendCounted(b, o.Outputs, func(b []byte, f tasks.OutputFile) []byte { return appendFile(b, f.Name, f.Mode, &f.Content) })
+	return appendCounted(b, o.Steps, func(b []byte, s tasks.Step) []byte {
 		b = binary.AppendVarint(appendBytes(appendBytes(b, s.Stage), s.Command), int64(s.Exit))
-		b = appendBytes(b, s.Signal)
-	}
-	return b
+		return appendBytes(b, s.Signal)
+	})
 }
 
 // decodeResult sets k and o, and reports whether b is valid. The byte slices of o then alias b.
 func decodeResult(b []byte, k *Key, o *tasks.Outcome) bool {
 	d := decoder{b: b}
 	*k = d.key()
-	d.outcome(o)
-	return d.done()
+	return DecodeOutcome(d.b, o)
 }
 
 // DecodeOutcome decodes what AppendOutcome has encoded, and reports whether b is valid. The
 // byte slices of o then alias b. It does not change the fault.
 func DecodeOutcome(b []byte, o *tasks.Outcome) bool {
-	d := decoder{b: b}
-	d.outcome(o)
-	return d.done()
-}
-
-func (d *decoder) outcome(o *tasks.Outcome) {
+	d := &decoder{b: b}
 	o.Code = tasks.Code(d.u8())
 	o.Encoding = tasks.Encoding(d.u8())
 	o.Started = d.time()
@@ -80,6 +66,7 @@ func (d *decoder) outcome(o *tasks.Outcome) {
 	o.Steps = list(d, minStepBytes, func() tasks.Step {
 		return tasks.Step{Stage: d.text(), Command: d.text(), Exit: int(d.signed()), Signal: d.text()}
 	})
+	return d.done()
 }
 
 func appendTime(b []byte, t time.Time) []byte {

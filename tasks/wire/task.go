@@ -97,8 +97,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = textField(b, fieldDir, t.Dir)
 	b = contentField(b, fieldStdin, t.Stdin)
 	b = listField(b, fieldInputs, t.Inputs, func(b []byte, in tasks.Input) []byte {
-		b = binary.AppendUvarint(appendBytes(b, in.Name), uint64(in.Mode))
-		return appendContent(b, &in.Content)
+		return appendFile(b, in.Name, in.Mode, &in.Content)
 	})
 	b = listField(b, fieldOutputs, t.Outputs, appendBytes[string])
 	b = contentField(b, fieldTree, t.Tree)
@@ -294,18 +293,13 @@ func flagField(b []byte, field byte, set bool) []byte {
 	return b
 }
 
-// listField appends a field with a count and the elements, unless the list is empty. It first encodes
-// them into a slice of their own, because the field begins with their length.
+// listField appends a field with a list, unless that is empty. It first encodes the list into a slice
+// of its own, because the field begins with its length.
 func listField[T any](b []byte, field byte, l []T, add func([]byte, T) []byte) []byte {
 	if len(l) == 0 {
 		return b
 	}
-	var v []byte
-	v = binary.AppendUvarint(v, uint64(len(l)))
-	for _, e := range l {
-		v = add(v, e)
-	}
-	return appendBytes(append(b, field), v)
+	return appendBytes(append(b, field), appendCounted(nil, l, add))
 }
 
 func contentField(b []byte, field byte, c *tasks.Content) []byte {
@@ -315,12 +309,19 @@ func contentField(b []byte, field byte, c *tasks.Content) []byte {
 	return appendBytes(append(b, field), appendContent(nil, c))
 }
 
-func appendTexts(b []byte, l []string) []byte {
+// appendCounted appends a count and the elements, which the function list reads.
+func appendCounted[T any](b []byte, l []T, add func([]byte, T) []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(l)))
-	for _, s := range l {
-		b = appendBytes(b, s)
+	for _, e := range l {
+		b = add(b, e)
 	}
 	return b
+}
+
+func appendTexts(b []byte, l []string) []byte { return appendCounted(b, l, appendBytes[string]) }
+
+func appendFile(b []byte, name string, mode uint32, c *tasks.Content) []byte {
+	return appendContent(binary.AppendUvarint(appendBytes(b, name), uint64(mode)), c)
 }
 
 func appendContent(b []byte, c *tasks.Content) []byte {
