@@ -48,10 +48,7 @@ func (s *Store) Release(hash string) {
 	case e.cached:
 		s.removeLaterLocked(s.trimLocked(s.cache)...)
 	case time.Since(e.since) >= s.grace:
-		s.dropLocked(hash, e)
-		s.removeLaterLocked(e.path)
-	default:
-		s.scheduleSweepLocked(e.since)
+		s.expireLocked(hash, e)
 	}
 }
 
@@ -157,38 +154,19 @@ func (s *Store) remove(paths ...string) {
 	}
 }
 
-// scheduleSweepLocked schedules a sweep for the time when a blob expires, unless there is one already.
-// The parameter first is the time when that blob arrived.
-func (s *Store) scheduleSweepLocked(first time.Time) {
-	if s.closed() || s.sweeper != nil {
-		return
+// startGraceLocked notes that a blob has arrived, and lets it expire after Grace unless it is in the cache.
+func (s *Store) startGraceLocked(hash string, e *entry) {
+	e.since = time.Now()
+	switch {
+	case e.expiry != nil:
+		e.expiry.Reset(s.grace)
+	case !e.cached:
+		e.expiry = time.AfterFunc(s.grace, func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if s.blobs[hash] == e && time.Since(e.since) >= s.grace { // it may have arrived again meanwhile
+				s.expireLocked(hash, e)
+			}
+		})
 	}
-	wait := max(s.grace-time.Since(first), s.grace/20) // with a minimum, so that a sweep removes several blobs
-	s.sweeper = time.AfterFunc(wait, s.sweep)
-}
-
-// sweep removes the expired blobs.
-func (s *Store) sweep() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed() {
-		return
-	}
-	s.sweeper = nil
-	var expired []string
-	var first time.Time // earliest arrival of the others
-	for hash, e := range s.blobs {
-		switch {
-		case e.holds > 0 || e.cached:
-		case time.Since(e.since) >= s.grace:
-			s.dropLocked(hash, e)
-			expired = append(expired, e.path)
-		case first.IsZero() || e.since.Before(first):
-			first = e.since
-		}
-	}
-	if !first.IsZero() {
-		s.scheduleSweepLocked(first)
-	}
-	s.removeLaterLocked(expired...)
 }

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
-	"time"
 )
 
 // Blobs are copied in pieces. A second goroutine hashes them, and is at most maxQueuedPieces behind.
@@ -172,12 +171,9 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 		s.dropLocked(hash, old)
 		gone = append(gone, old.path)
 	}
-	e.since = time.Now()
+	s.startGraceLocked(hash, e)
 	s.addLocked(hash, e)
 	gone = append(gone, s.trimLocked(s.cache)...)
-	if e.holds == 0 && !e.cached {
-		s.scheduleSweepLocked(e.since)
-	}
 	s.mu.Unlock()
 	s.remove(gone...)
 	return e, nil
@@ -187,13 +183,10 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 func (s *Store) mergeLocked(hash string, old, e *entry) {
 	if !e.cached {
 		s.uncacheLocked(old)
-		old.since = time.Now()
+		s.startGraceLocked(hash, old)
 	}
 	old.puts += e.puts
 	s.holdLocked(hash, old, e.holds)
-	if old.holds == 0 && !old.cached {
-		s.scheduleSweepLocked(old.since)
-	}
 }
 
 // discard removes the blob unless it was committed.

@@ -52,11 +52,10 @@ type Store struct {
 	unlink   func(path string) error
 	makeRoom func(bytes int64) bool // see SetRoom; nil if no space can be freed
 
-	// mu guards the fields below. It is not held over I/O.
+	// mu guards the fields below. Except in Open, it is not held over I/O.
 	mu       sync.Mutex
 	blobs    map[string]*entry
 	lastN    uint64                   // the highest N in the name of a file, see the package comment
-	sweeper  *time.Timer              // nil if no blob will expire
 	fetched  int                      // downloads
 	cached   int64                    // total size of the fetched blobs
 	unused   list.List                // hashes of the fetched blobs that nobody holds, the most recently used one last
@@ -77,6 +76,7 @@ type entry struct {
 	holds    int
 	puts     int                    // calls of Put without a Withdraw; they expire after Grace
 	since    time.Time              // last arrival
+	expiry   *time.Timer            // fires Grace after that; nil if the blob is cached or staged
 	cached   bool                   // fetched: it stays while the cache has space
 	unused   *list.Element          // its element of Store.unused, or nil
 	verified bool                   // the contents match the hash
@@ -93,24 +93,21 @@ func Open(dir string, cacheBytes int64) (*Store, error) {
 		blobs: make(map[string]*entry), fetching: make(map[string]chan struct{})}
 	s.removed = sync.NewCond(&s.mu)
 	s.ctx, s.stop = context.WithCancel(context.Background())
-	if err := s.load(); err != nil {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.loadLocked(); err != nil {
+		s.stop()
 		return nil, fmt.Errorf("blob store: %w", err)
 	}
 	if s.cache < 0 {
 		s.cache = DefaultCacheBytes(dir)
 	}
-	s.mu.Lock()
-	gone := s.trimLocked(s.cache)
-	if len(s.blobs) > s.unused.Len() {
-		s.scheduleSweepLocked(time.Now())
-	}
-	s.mu.Unlock()
-	s.remove(gone...)
+	s.remove(s.trimLocked(s.cache)...)
 	return s, nil
 }
 
-// load adds the blobs that a previous Store left in the directory.
-func (s *Store) load() error {
+// loadLocked adds the blobs that a previous Store left in the directory.
+func (s *Store) loadLocked() error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}
@@ -122,7 +119,7 @@ func (s *Store) load() error {
 		return err
 	}
 	for _, f := range files {
-		if err := s.loadFile(f); err != nil {
+		if err := s.loadFileLocked(f); err != nil {
 			return err
 		}
 	}
@@ -135,7 +132,7 @@ func (s *Store) load() error {
 	return nil
 }
 
-func (s *Store) loadFile(f fs.DirEntry) error {
+func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	path := filepath.Join(s.dir, f.Name())
 	name, fetched := strings.CutSuffix(f.Name(), cached)
 	hash, number, _ := strings.Cut(name, "-")
@@ -154,7 +151,8 @@ func (s *Store) loadFile(f fs.DirEntry) error {
 		return err
 	}
 	s.lastN = max(s.lastN, n)
-	e := &entry{path: path, size: st.Size(), since: time.Now(), cached: fetched}
+	e := &entry{path: path, size: st.Size(), cached: fetched}
+	s.startGraceLocked(hash, e)
 	if fetched { // the cache removes the oldest first
 		e.since = st.ModTime()
 	}
@@ -165,9 +163,6 @@ func (s *Store) loadFile(f fs.DirEntry) error {
 // Close stops the background work and waits for it. The store accepts no more blobs. Its files stay.
 func (s *Store) Close() error {
 	s.mu.Lock()
-	if s.sweeper != nil {
-		s.sweeper.Stop() // a sweep that has begun finds the store closed
-	}
 	s.stop()
 	s.mu.Unlock()
 	s.wg.Wait()
@@ -280,6 +275,9 @@ func (s *Store) addLocked(hash string, e *entry) {
 }
 
 func (s *Store) dropLocked(hash string, e *entry) {
+	if e.expiry != nil {
+		e.expiry.Stop()
+	}
 	s.uncacheLocked(e)
 	delete(s.blobs, hash)
 }
