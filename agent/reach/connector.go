@@ -14,13 +14,14 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/blob"
-	"golang.org/x/time/rate"
 )
 
 // ConnectorConfig configures a Connector.
@@ -52,7 +53,7 @@ type Connector struct {
 	*Dialer                  // of connections to members
 	Pool    *membership.Pool // must be set before it starts
 	Relay   *Relay           // nil: this node does not relay for others
-	tether  *Tether          // nil without a secret
+	tether  *Tether          // Watch starts it only in a pool with a secret
 
 	Client, Bulk *http.Client    // to members, whose ids are the hosts of the URLs; Bulk for large contents
 	Submitters   *http.Client    // to members that prove that they may submit
@@ -70,17 +71,14 @@ type Connector struct {
 // NewConnector returns a Connector.
 func NewConnector(cfg ConnectorConfig) *Connector {
 	c := &Connector{ConnectorConfig: cfg, started: time.Now(), dials: make(chan struct{}, maxDials), notJoined: rate.Sometimes{First: 10, Interval: 10 * time.Second}}
-	dc := Config{
+	c.Dialer = New(Config{
 		Dial: c.dialDirect, Secure: c.secure, Expect: cfg.Port.Expect, Ask: c.ask, Answer: c.answer, Spawn: c.spawn, Closed: c.isClosed, Logger: cfg.Logger,
+		Meet: c.meet, Relayed: func(node string) bool { return c.Secured() && len(c.relaysFor(node)) > 0 },
+	})
+	c.tether = &Tether{conns: c, relays: map[string]*carrier{}, tried: map[string]time.Time{}}
+	if cfg.Keys != nil && cfg.Relays {
+		c.Relay = NewRelay(RelayConfig{Pass: func(to [8]byte, packet []byte) { c.Pool.PassOn(to, packet) }, Expect: cfg.Port.ExpectTwo})
 	}
-	if cfg.Keys != nil {
-		dc.Meet, dc.Relayed = c.meet, func(node string) bool { return len(c.relaysFor(node)) > 0 }
-		c.tether = &Tether{conns: c, relays: map[string]*carrier{}, tried: map[string]time.Time{}}
-		if cfg.Relays {
-			c.Relay = NewRelay(RelayConfig{Pass: func(to [8]byte, packet []byte) { c.Pool.PassOn(to, packet) }, Expect: cfg.Port.ExpectTwo})
-		}
-	}
-	c.Dialer = New(dc)
 	c.Client = &http.Client{Transport: &http.Transport{DialContext: c.DialHTTP, MaxIdleConnsPerHost: 4, DisableCompression: true}}
 	c.Bulk = &http.Client{Transport: &blob.Bulk{Dial: func(ctx context.Context, node string) (net.Conn, error) { return c.Dial(ctx, port.SortHTTP, node) }}}
 	c.Submitters = &http.Client{Transport: &http.Transport{
@@ -105,12 +103,9 @@ func (c *Connector) Present() (n int) {
 	return n
 }
 
-// Close closes the connections to and for relays, and waits for the goroutines. The context must have
+// Close closes the connections of the relay, and waits for the goroutines. The context must have
 // ended, and the pool must be closed.
 func (c *Connector) Close() {
-	if c.tether != nil {
-		c.tether.close()
-	}
 	if c.Relay != nil {
 		c.Relay.Close()
 	}

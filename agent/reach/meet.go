@@ -79,6 +79,8 @@ func (c *Connector) relays() []string {
 
 // connectRelay connects to a node as a client of its relay.
 func (c *Connector) connectRelay(ctx context.Context, node string) (net.Conn, *bufio.Reader, error) {
+	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
+	defer cancel()
 	conn, err := c.dialDirect(ctx, port.SortHTTP, node)
 	if err != nil {
 		return nil, nil, err

@@ -133,8 +133,10 @@ var metadata6 = netip.MustParseAddr("fd00:ec2::254")
 // mayProbe reports whether other nodes may be reachable at an address.
 func mayProbe(a netip.Addr) bool { return a.IsGlobalUnicast() && a != metadata6 }
 
-// Watch tests at intervals whether others can connect to this node.
+// Watch tests at intervals whether others can connect to this node. While they cannot, it keeps the node
+// connected to relays.
 func (c *Connector) Watch() {
+	defer c.tether.Want(false)
 	var tested []netip.AddrPort // addresses in the last test
 	var next time.Time          // time of the next test if the addresses have not changed
 	var last time.Time
@@ -163,9 +165,7 @@ func (c *Connector) Watch() {
 			failures, next = failures+1, last.Add(probeClosed)
 		}
 		tested = own
-		if c.tether != nil { // a needless relay for some seconds does no harm
-			c.tether.Want(failures > 0)
-		}
+		c.tether.Want(c.Secured() && failures > 0) // a needless relay for some seconds does no harm
 		if failures == 0 || failures >= probeFailures {
 			c.setClosed(failures > 0, own[0])
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log"
 	"maps"
 	"net"
@@ -35,7 +34,7 @@ const (
 	afterRefusal = 300 * time.Millisecond
 )
 
-// Config configures a Dialer. Functions without a default are required.
+// Config configures a Dialer. All fields are required.
 type Config struct {
 	// Dial connects to the node directly, including TLS.
 	Dial func(ctx context.Context, sort port.Sort, node string) (net.Conn, error)
@@ -54,12 +53,12 @@ type Config struct {
 	// Closed reports whether a node is known to accept no connections. If it is, a refused dial
 	// does not mean that the node has ended, because a router may have refused it.
 	Closed func(node string) bool
-	// Relayed reports whether a relay can join this node and another one. nil: there are no relays.
+	// Relayed reports whether a relay can join this node and another one.
 	Relayed func(node string) bool
-	// Meet connects to a node through a relay, including TLS. Required with Relayed.
+	// Meet connects to a node through a relay, including TLS.
 	Meet func(ctx context.Context, sort port.Sort, node string) (net.Conn, error)
 
-	Logger *log.Logger // nil: nothing is logged
+	Logger *log.Logger
 }
 
 // Dialer connects to nodes. Its methods may be called from any goroutine.
@@ -83,10 +82,6 @@ const (
 
 // New returns a Dialer.
 func New(cfg Config) *Dialer {
-	if cfg.Relayed == nil {
-		cfg.Relayed = func(string) bool { return false }
-	}
-	cfg.Logger = cmp.Or(cfg.Logger, log.New(io.Discard, "", 0))
 	return &Dialer{cfg: cfg, ways: map[string]way{}, answered: map[port.Token]time.Time{}}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log"
 	"net"
 	"syscall"
 	"testing"
@@ -60,7 +61,9 @@ func newLab(t *testing.T) *lab {
 				go f(t.Context())
 				return true
 			},
-			Closed: func(string) bool { return false },
+			Closed:  func(string) bool { return false },
+			Relayed: func(string) bool { return false },
+			Logger:  log.New(io.Discard, "", 0),
 		})
 	}
 	l.b = dialer(l.pb, nil)

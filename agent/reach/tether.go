@@ -19,80 +19,69 @@ const (
 )
 
 // Tether maintains the connections of this node to two relays, while Want requires them. A node
-// needs them if it accepts no connections. Its methods may be called from any goroutine.
+// needs them if it accepts no connections.
 type Tether struct {
 	conns *Connector
-	wg    sync.WaitGroup // calls of keep
-	lost  atomic.Uint64  // packets dropped for slow relays
+	stop  context.CancelFunc // ends the calls of keep; nil: there are none; belongs to the caller of Want
+	wg    sync.WaitGroup     // calls of keep
+	lost  atomic.Uint64      // packets dropped for slow relays
 
-	mu      sync.Mutex // guards the fields below
-	wanted  bool
-	keepers int // calls of keep; keptRelays, or 0 when no relays are needed any more
-	relays  map[string]*carrier
-	tried   map[string]time.Time // the last attempt or failure of a relay
+	mu     sync.Mutex // guards the fields below
+	relays map[string]*carrier
+	tried  map[string]time.Time // the last attempt or failure of a relay
 }
 
-// Want sets whether relays are needed.
+// Want sets whether relays are needed. If not, it waits until the connections are closed. Only one
+// goroutine may call it.
 func (t *Tether) Want(yes bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.wanted = yes
-	if !yes {
-		for _, c := range t.relays {
-			c.conn.Close()
+	switch {
+	case yes && t.stop == nil:
+		var ctx context.Context
+		ctx, t.stop = context.WithCancel(t.conns.Context)
+		for range keptRelays {
+			t.wg.Go(func() { t.keep(ctx) })
 		}
-		return
-	}
-	for t.keepers < keptRelays && t.conns.Context.Err() == nil {
-		t.keepers++
-		t.wg.Go(t.keep)
+	case !yes && t.stop != nil:
+		t.stop()
+		t.wg.Wait()
+		t.stop = nil
 	}
 }
 
 // keep maintains the connection to one relay, and replaces it when it ends.
-func (t *Tether) keep() {
-	for {
-		node, wanted := t.choose()
-		if !wanted {
-			return
-		}
-		if node == "" || !t.serve(node) {
-			wake.Wait(t.conns.Context, time.After(relayCheck))
+func (t *Tether) keep(ctx context.Context) {
+	for ctx.Err() == nil {
+		if node := t.choose(); node == "" || !t.serve(ctx, node) {
+			wake.Wait(ctx, time.After(relayCheck))
 		}
 	}
 }
 
-// choose returns the node to connect to, or "" if no node can be reached now. wanted is false if keep must end.
-func (t *Tether) choose() (node string, wanted bool) {
+// choose returns the node to connect to, or "" if no node can be reached now.
+func (t *Tether) choose() string {
 	nodes := t.conns.relays()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.wanted || t.conns.Context.Err() != nil {
-		t.keepers--
-		return "", false
-	}
 	now := time.Now()
 	maps.DeleteFunc(t.tried, func(_ string, at time.Time) bool { return now.Sub(at) >= relayAgain })
 	for _, node := range nodes {
 		if t.relays[node] == nil && t.tried[node].IsZero() {
 			t.tried[node] = now
-			return node, true
+			return node
 		}
 	}
-	return "", true
+	return ""
 }
 
 // serve connects to a relay, and handles its packets until the connection ends. It reports whether the node
 // was a relay.
-func (t *Tether) serve(node string) bool {
-	ctx, cancel := context.WithTimeout(t.conns.Context, relayTimeout)
-	defer cancel()
+func (t *Tether) serve(ctx context.Context, node string) bool {
 	conn, in, err := t.conns.connectRelay(ctx, node)
 	if err != nil {
 		t.conns.Logger.Printf("[DEBUG] reach: a node does not relay: node=%s err=%q", node, err)
 		return false
 	}
-	defer context.AfterFunc(t.conns.Context, func() { conn.Close() })()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	c := newCarrier(conn, &t.lost)
 	t.set(node, c)
 	err = c.run(in, func(_ [8]byte, packet []byte) { t.conns.Pool.TakeRelayed(packet) })
@@ -110,8 +99,6 @@ func (t *Tether) set(node string, c *carrier) {
 	t.relays[node], t.tried[node] = c, time.Now()
 	if c == nil {
 		delete(t.relays, node)
-	} else if !t.wanted {
-		c.conn.Close()
 	}
 	t.conns.Pool.SetRelays(slices.Sorted(maps.Keys(t.relays)))
 }
@@ -125,12 +112,4 @@ func (t *Tether) Send(to [8]byte, packet []byte) bool {
 		c.send(to, packet)
 	}
 	return len(t.relays) > 0
-}
-
-// close waits for the goroutines. The context of the Connector must have ended.
-func (t *Tether) close() {
-	t.mu.Lock() // a call of Want may be starting them
-	t.wanted = false
-	t.mu.Unlock()
-	t.wg.Wait()
 }
