@@ -44,9 +44,8 @@ type Config struct {
 	// Known reports whether a node is a live member of this node's pool. It is called from the receiving
 	// goroutine and must return quickly.
 	Known func(node string) bool
-	// OnStranger is called for each node of the cluster that is not Known. Calls come from one goroutine. While
-	// one runs, up to 64 others are queued. Further ones are dropped until the node's next announcement. Close
-	// waits for the call, so it must not call Close.
+	// OnStranger is called for each node of the cluster that is not Known, and not after Close. The Beacon holds
+	// a lock while it calls OnStranger, which must therefore neither block nor call the Beacon.
 	OnStranger func(Heard)
 	// Members returns the size of the pool. Members of a large pool delay their calls of OnStranger, so that they
 	// do not all join a newcomer at once: by a random time of up to 20 ms per other member, at most 2 s. The
@@ -94,7 +93,7 @@ type Stats struct {
 	NoAddress  uint64 // dropped: has no address that is reachable from here
 	Replayed   uint64 // dropped: old sequence number or older boot
 	Pool       uint64 // announcements of members of the pool
-	Limited    uint64 // dropped: too many strangers, maps or externals, or OnStranger too slow
+	Limited    uint64 // dropped: too many strangers, maps or externals
 	Strangers  uint64 // reported to OnStranger
 	Maps       uint64 // decoded maps of services, including this node's
 	MapsSent   uint64 // maps of services, each on all interfaces
@@ -107,11 +106,10 @@ type Beacon struct {
 	codec       codec           // constant
 	ctx         context.Context // ends with Close
 	cancel      context.CancelFunc
-	wg          sync.WaitGroup // run and report
-	reports     chan Heard     // from run to report; if full, reports are dropped and counted
+	wg          sync.WaitGroup // run
 	addrChanged wake.Signal
 
-	// mu guards the fields below. It is not held over callbacks and, except in Start, not over I/O.
+	// mu guards the fields below. It is held over no callback but OnStranger and, except in Start, not over I/O.
 	mu        sync.Mutex
 	started   bool
 	own       announcement // the last one of this node
@@ -153,7 +151,6 @@ func New(cfg Config) (*Beacon, error) {
 		codec:       c,
 		ctx:         ctx,
 		cancel:      cancel,
-		reports:     make(chan Heard, maxPendingReports),
 		addrChanged: wake.New(),
 		externals:   make(map[string]external),
 		own:         own,
@@ -186,11 +183,10 @@ func (b *Beacon) Start(ctx context.Context) error {
 	}
 	b.started = true
 	b.wg.Go(func() { b.run(conn) })
-	b.wg.Go(b.report)
 	return nil
 }
 
-// Close leaves the group and waits for all goroutines, including calls of OnStranger. It may be
+// Close leaves the group and waits for all goroutines. It may be
 // called twice, or before Start.
 func (b *Beacon) Close() error {
 	b.mu.Lock() // a call of Start may be starting them
@@ -310,16 +306,4 @@ func (b *Beacon) send(conn Conn, hello, failedBefore bool) bool {
 		b.cfg.Logger.Printf("[WARN] beacon: not announced, will try again: error=%q", err)
 	}
 	return true
-}
-
-// report calls OnStranger until Close.
-func (b *Beacon) report() {
-	for {
-		select {
-		case <-b.ctx.Done():
-			return
-		case h := <-b.reports:
-			b.cfg.OnStranger(h)
-		}
-	}
 }

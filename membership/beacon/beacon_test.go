@@ -286,36 +286,6 @@ func TestNewAddressIsAnnouncedAtOnce(t *testing.T) {
 	})
 }
 
-func TestBlockedOnStrangerDoesNotStopBeacon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := beacontest.New()
-		cfg := config(net, newPool(), 1)
-		entered, release := make(chan struct{}, 100), make(chan struct{})
-		cfg.OnStranger = func(beacon.Heard) { entered <- struct{}{}; <-release }
-		b := start(t, cfg)
-		start(t, config(net, newPool(), 2))
-		<-entered
-		before := b.Stats().Sent
-		time.Sleep(time.Minute)
-		if got := b.Stats(); got.Sent-before < 12 || got.Received < 24 {
-			t.Errorf("stats while OnStranger blocks: %+v, want further announcements", got)
-		}
-		if len(entered) != 0 {
-			t.Error("concurrent calls of OnStranger")
-		}
-		closed := make(chan struct{})
-		go func() { b.Close(); close(closed) }()
-		synctest.Wait()
-		select {
-		case <-closed:
-			t.Error("Close returned before OnStranger")
-		default:
-		}
-		close(release)
-		<-closed
-	})
-}
-
 // downNet is a network on which Send fails while down is set.
 type downNet struct {
 	beacon.Network

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/membership/wake"
 )
 
 // loopback returns the name of the loopback interface, or skips the test.
@@ -252,7 +254,7 @@ func TestBeaconsFindEachOtherOnLoopback(t *testing.T) {
 	for _, node := range []string{"a", "b"} {
 		b, err := New(Config{
 			Cluster: "test", Node: node, Boot: "1", Name: node, Addr: netip.MustParseAddrPort("127.0.0.1:7"),
-			Known: func(string) bool { return false }, OnStranger: func(h Heard) { heard <- h },
+			Known: func(string) bool { return false }, OnStranger: func(h Heard) { wake.TryPut(heard, h) },
 			Network: multicast{port: port}, Interfaces: []string{lo}, Interval: 50 * time.Millisecond,
 		})
 		if err != nil {

@@ -6,14 +6,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/golang-lru/simplelru"
-	"github.com/scagent/scagent/membership/wake"
 	"golang.org/x/time/rate"
 )
 
 // Limits on the effect of received announcements, and on the remembered state.
 const (
 	strangersPerSecond = 20                    // reports
-	maxPendingReports  = 64                    // queued for OnStranger
 	maxRemembered      = 4096                  // nodes
 	nodeTTL            = time.Minute           // after the last announcement
 	reportInterval     = time.Second           // between reports of the same node
@@ -208,11 +206,12 @@ func (r *receiver) reportLater(h Heard, delay time.Duration) {
 	})
 }
 
-// report queues h for OnStranger.
+// report calls OnStranger, unless the Beacon is closed.
 func (r *receiver) report(h Heard) {
-	if wake.TryPut(r.b.reports, h) {
-		r.b.count(&r.b.stats.Strangers)
-	} else {
-		r.b.count(&r.b.stats.Limited)
+	r.b.mu.Lock()
+	defer r.b.mu.Unlock()
+	if r.b.ctx.Err() == nil {
+		r.b.stats.Strangers++
+		r.b.cfg.OnStranger(h)
 	}
 }

@@ -19,6 +19,7 @@ type testReceiver struct {
 	known map[string]bool
 	link  netip.Prefix
 	log   bytes.Buffer
+	heard []Heard // guarded by Beacon.mu
 }
 
 // newTestReceiver returns the receiver of node "me" with boot "5" on 10.0.0.0/24.
@@ -27,7 +28,7 @@ func newTestReceiver(t *testing.T, keys ...string) *testReceiver {
 	l := &testReceiver{codec: testCodec(t, "default", keys...), known: map[string]bool{}, link: netip.MustParsePrefix("10.0.0.0/24")}
 	cfg := Config{
 		Cluster: "default", Node: "me", Boot: "5", Addr: netip.MustParseAddrPort("10.0.0.1:1"),
-		Keys: l.codec.keys, Known: func(n string) bool { return l.known[n] }, OnStranger: func(Heard) {},
+		Keys: l.codec.keys, Known: func(n string) bool { return l.known[n] }, OnStranger: func(h Heard) { l.heard = append(l.heard, h) },
 		Logger: log.New(&l.log, "", 0),
 	}
 	b, err := New(cfg)
@@ -51,15 +52,11 @@ func (l *testReceiver) announceAt(node, boot string, seq uint64, addr, from stri
 
 // takeReports returns the strangers reported since the last call.
 func (l *testReceiver) takeReports() []Heard {
-	var all []Heard
-	for {
-		select {
-		case h := <-l.b.reports:
-			all = append(all, h)
-		default:
-			return all
-		}
-	}
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	all := l.heard
+	l.heard = nil
+	return all
 }
 
 func (l *testReceiver) expect(t *testing.T, want Stats) {
@@ -270,13 +267,11 @@ func TestLargePoolDelaysReports(t *testing.T) {
 	})
 }
 
-func TestSlowOnStrangerDropsReportsBeyondQueue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newTestReceiver(t)
-		for i := range maxPendingReports + 5 {
-			l.announce(fmt.Sprint("n", i), "1", 1)
-			time.Sleep(time.Second / strangersPerSecond)
-		}
-		l.expect(t, Stats{Received: maxPendingReports + 5, Strangers: maxPendingReports, Limited: 5})
-	})
+func TestNoStrangerIsReportedAfterClose(t *testing.T) {
+	l := newTestReceiver(t)
+	l.b.Close()
+	l.announce("stranger", "1", 1)
+	if got := l.takeReports(); len(got) != 0 {
+		t.Errorf("reported %+v after Close, want nothing", got)
+	}
 }
