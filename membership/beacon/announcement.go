@@ -62,8 +62,6 @@ const (
 	MaxNodeBytes = 64
 	MaxBootBytes = 16
 	MaxNameBytes = 64
-
-	minKeyBytes = 16
 )
 
 // Reasons for dropping a datagram.
@@ -121,25 +119,9 @@ type codec struct {
 	keys func() [][]byte // the first key seals; nil: announcements are not sealed
 }
 
-func newCodec(cluster string, keys func() [][]byte) (codec, error) {
-	if cluster == "" {
-		return codec{}, errors.New("cluster is empty; want the name of a cluster")
-	}
-	c := codec{keys: keys}
+func newCodec(cluster string, keys func() [][]byte) codec {
 	sum := sha256.Sum256([]byte(tagText + cluster))
-	copy(c.tag[:], sum[:])
-	if keys == nil {
-		return c, nil
-	}
-	if len(keys()) == 0 {
-		return codec{}, errors.New("no key is returned by Keys; want at least one, or nil in place of Keys")
-	}
-	for i, k := range keys() {
-		if len(k) < minKeyBytes {
-			return codec{}, fmt.Errorf("keys[%d] has %d bytes; want at least %d", i, len(k), minKeyBytes)
-		}
-	}
-	return c, nil
+	return codec{tag: [tagBytes]byte(sum[:]), keys: keys}
 }
 
 // sealed reports whether the cluster's announcements are sealed.

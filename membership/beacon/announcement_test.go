@@ -30,10 +30,7 @@ func testCodec(t testing.TB, cluster string, keys ...string) *codec {
 	if len(k) == 0 {
 		fn = nil
 	}
-	c, err := newCodec(cluster, fn)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := newCodec(cluster, fn)
 	return &c
 }
 

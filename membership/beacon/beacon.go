@@ -16,13 +16,13 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// DefaultInterval is the default of Config.Interval.
-const DefaultInterval = 3 * time.Second
+// interval is the approximate time between announcements of a pool.
+const interval = 3 * time.Second
 
 // ErrClosed is returned by Start after Close.
 var ErrClosed = errors.New("beacon: closed")
 
-// Config configures a Beacon. New copies it.
+// Config configures a Beacon. New copies it. Cluster, Node, Boot, Addr, Known and OnStranger are required.
 type Config struct {
 	// Cluster is the name of the cluster. Announcements of other clusters are ignored.
 	Cluster string
@@ -63,8 +63,6 @@ type Config struct {
 	Prefer func(name string) bool
 	// Interfaces are the names of the only interfaces to use. Empty: all interfaces.
 	Interfaces []string
-	// Interval is the approximate time between announcements of a pool, at least 10 ms. Default: 3 s.
-	Interval time.Duration
 	// Logger receives warnings about temporary failures. nil: no log.
 	Logger *log.Logger
 }
@@ -111,16 +109,14 @@ type Beacon struct {
 
 	// mu guards the fields below. It is held over no callback but OnStranger and, except in Start, not over I/O.
 	mu        sync.Mutex
-	started   bool
 	own       announcement // the last one of this node
 	stats     Stats
 	sightings []Sighting          // the latest of each node, the oldest first
 	externals map[string]external // the services of sc-discovery hosts by id, at most maxExternals
 }
 
-// New checks cfg and returns a Beacon, which is inactive until Start.
+// New checks what the node announces, and returns a Beacon, which is inactive until Start.
 func New(cfg Config) (*Beacon, error) {
-	cfg.Interval = cmp.Or(cfg.Interval, DefaultInterval)
 	cfg.Logger = cmp.Or(cfg.Logger, log.New(io.Discard, "", 0))
 	cfg.Network = cmp.Or(cfg.Network, Multicast())
 	if cfg.Members == nil {
@@ -129,26 +125,13 @@ func New(cfg Config) (*Beacon, error) {
 	cfg.Interfaces = slices.Clone(cfg.Interfaces)
 	cfg.Addr = normalize(cfg.Addr)
 	own := announcement{node: cfg.Node, boot: cfg.Boot, name: cfg.Name, addr: cfg.Addr}
-	switch err := own.check(); {
-	case err != nil:
-		return nil, fmt.Errorf("beacon: %w", err)
-	case cfg.Known == nil:
-		return nil, errors.New("beacon: Known is nil; want a function that reports whether a node is in the pool")
-	case cfg.OnStranger == nil:
-		return nil, errors.New("beacon: OnStranger is nil; want a function that joins a node")
-	case cfg.Interval < 10*time.Millisecond:
-		return nil, fmt.Errorf("beacon: Interval is %v; want at least 10ms", cfg.Interval)
-	case slices.Contains(cfg.Interfaces, ""):
-		return nil, errors.New("beacon: Interfaces has an empty name; want names such as eth0")
-	}
-	c, err := newCodec(cfg.Cluster, cfg.Keys)
-	if err != nil {
+	if err := own.check(); err != nil {
 		return nil, fmt.Errorf("beacon: %w", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Beacon{
 		cfg:         cfg,
-		codec:       c,
+		codec:       newCodec(cfg.Cluster, cfg.Keys),
 		ctx:         ctx,
 		cancel:      cancel,
 		addrChanged: wake.New(),
@@ -162,7 +145,7 @@ func normalize(addr netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(addr.Addr().Unmap().WithZone(""), addr.Port())
 }
 
-// Start joins the multicast group and starts announcing and listening. It can succeed only once. ctx bounds
+// Start joins the multicast group and starts announcing and listening. It is called once. ctx bounds
 // Start alone. A network that cannot multicast is not an error: the interfaces are checked again every few
 // seconds.
 func (b *Beacon) Start(ctx context.Context) error {
@@ -171,17 +154,13 @@ func (b *Beacon) Start(ctx context.Context) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch {
-	case b.ctx.Err() != nil:
+	if b.ctx.Err() != nil {
 		return ErrClosed
-	case b.started:
-		return errors.New("beacon: started twice")
 	}
 	conn, err := b.cfg.Network.Open(Options{Addr: b.own.addr, Interfaces: b.cfg.Interfaces, Prefer: b.cfg.Prefer, Logger: b.cfg.Logger})
 	if err != nil {
 		return fmt.Errorf("beacon: %w", err)
 	}
-	b.started = true
 	b.wg.Go(func() { b.run(conn) })
 	return nil
 }
@@ -235,8 +214,8 @@ const maxReplyDelay = 500 * time.Millisecond
 
 // randomInterval returns a random time around the interval. The range is wide so that in a large pool few nodes
 // announce before they hear the first one.
-func (b *Beacon) randomInterval() time.Duration {
-	return time.Duration((0.9 + 0.5*rand.Float64()) * float64(b.cfg.Interval))
+func randomInterval() time.Duration {
+	return time.Duration((0.9 + 0.5*rand.Float64()) * float64(interval))
 }
 
 // run announces and listens until Close.
@@ -263,13 +242,13 @@ func (b *Beacon) run(conn Conn) {
 			if step < len(startDelays) {
 				announce.Reset(startDelays[step])
 			} else {
-				announce.Reset(b.randomInterval())
+				announce.Reset(randomInterval())
 			}
 		case p := <-conn.Receive():
 			switch recv.receive(p) {
 			case fromMember:
 				step = len(startDelays)
-				announce.Reset(b.randomInterval())
+				announce.Reset(randomInterval())
 			case helloFromMember:
 				step = len(startDelays)
 				announce.Reset(rand.N(maxReplyDelay))

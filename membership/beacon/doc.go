@@ -19,7 +19,7 @@
 // # Timing
 //
 // A node announces itself at the start, after 0.25 s and after 1 s. From then on, a pool as a whole sends about one
-// announcement per Interval. A node that hears another member of its pool restarts its random delay, and so remains
+// announcement every 3 s. A node that hears another member of its pool restarts its random delay, and so remains
 // silent while others announce. Traffic is therefore independent of the number of nodes. The idea is that of Trickle
 // (RFC 6206).
 //

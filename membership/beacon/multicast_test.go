@@ -255,7 +255,7 @@ func TestBeaconsFindEachOtherOnLoopback(t *testing.T) {
 		b, err := New(Config{
 			Cluster: "test", Node: node, Boot: "1", Name: node, Addr: netip.MustParseAddrPort("127.0.0.1:7"),
 			Known: func(string) bool { return false }, OnStranger: func(h Heard) { wake.TryPut(heard, h) },
-			Network: multicast{port: port}, Interfaces: []string{lo}, Interval: 50 * time.Millisecond,
+			Network: multicast{port: port}, Interfaces: []string{lo},
 		})
 		if err != nil {
 			t.Fatal(err)
