@@ -314,8 +314,10 @@ func TestStopEndsGit(t *testing.T) {
 	<-connected
 	// A second attempt waits for the fetch of the first, and is killed meanwhile.
 	kill := make(chan struct{})
-	start(t.Context(), kill)
+	waiting, stop := context.WithCancelCause(t.Context())
+	start(waiting, kill)
 	close(kill)
+	stop(&tasks.StopError{Reason: tasks.StopKill})
 	if got := <-outcomes; got.Code != tasks.Cancelled || got.Text != "stopped: kill" && got.Text != "stopped: kill, before it was started" {
 		t.Errorf("the one that waits: %+v", got)
 	}

@@ -27,22 +27,12 @@ func (r *Runner) lockOf(name string) *flock.Flock {
 // lock waits until no other attempt, of this agent or another, updates the mirror.
 func (j *job) lock(m *mirror) (*flock.Flock, error) {
 	lock := j.r.lockOf(filepath.Base(m.dir))
-	for {
-		switch locked, err := lock.TryLock(); {
-		case err != nil:
-			return nil, &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("lock %s: %v", lock.Path(), err)}
-		case locked:
-			return lock, nil
-		}
-		select {
-		case <-time.After(lockPoll):
-		case <-j.ctx.Done():
-			return nil, context.Cause(j.ctx)
-		case <-j.a.Kill:
-			return nil, errKilled
-		}
+	_, err := lock.TryLockContext(j.ctx, lockPoll)
+	switch {
+	case err == nil:
+		return lock, nil
+	case j.ctx.Err() != nil:
+		return nil, context.Cause(j.ctx)
 	}
+	return nil, &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("lock %s: %v", lock.Path(), err)}
 }
-
-// errKilled is the error of an attempt whose Kill channel was closed.
-var errKilled error = &process.Error{Code: tasks.Cancelled, Text: (&tasks.StopError{Reason: tasks.StopKill}).Error()}
