@@ -104,8 +104,9 @@ func (b *builder) flush() error {
 // tally counts records. writePairs returns the new head, and by how much counts and files change.
 type tally struct {
 	head
-	counts [256]int    // by kind
-	files  map[sum]int // how many records name each value file
+	counts  [256]int    // by kind
+	files   map[sum]int // how many records name each value file
+	written int         // bytes of the pairs of writePairs
 }
 
 // add counts a record n times.
@@ -133,6 +134,7 @@ func writePairs(tx *bbolt.Tx, h head, pairs []pair) (*tally, error) {
 	t := &tally{head: h, files: make(map[sum]int)}
 	for i := range pairs {
 		k, value := pairs[i].key, pairs[i].record
+		t.written += int(recordCost) + len(value)
 		if old := records.Get(k[:]); old != nil {
 			r, err := parseRecord(k[:], old)
 			if err != nil {

@@ -33,19 +33,18 @@ func (w *writer) commit(limit int64) {
 	for _, c := range calls {
 		c.done(nil)
 	}
-	clear(calls)
 }
 
 // nextGroup takes the calls of the next group from todo. It rejects calls that are invalid, and
 // those of Try for which there is no space.
 func (w *writer) nextGroup(limit int64) []call {
-	w.calls = w.calls[:0]
+	calls := make([]call, 0, len(w.todo))
 	var size, files int64
 	space, fileSpace := int64(-1), int64(0) // -1: not checked yet
 	for len(w.todo) > 0 {
 		c := &w.todo[0]
 		n, f, err := w.size(c)
-		if err == nil && len(w.calls) > 0 && size+n > limit {
+		if err == nil && len(calls) > 0 && size+n > limit {
 			break
 		}
 		if err == nil && !c.must {
@@ -63,12 +62,12 @@ func (w *writer) nextGroup(limit int64) []call {
 			c.done(err)
 		} else {
 			size, files = size+n, files+f
-			w.calls = append(w.calls, *c)
+			calls = append(calls, *c)
 		}
 		*c = call{}
 		w.todo = w.todo[1:]
 	}
-	return w.calls
+	return calls
 }
 
 // size returns how many bytes the records of a call take in the database, and in value files.
@@ -93,26 +92,22 @@ func (w *writer) size(c *call) (records, files int64, err error) {
 
 // store writes the records of calls. After an error the database has none of them.
 func (w *writer) store(calls []call) error {
-	created, err := w.encode(calls)
-	if err == nil && len(w.pairs) > 0 {
-		err = w.write()
+	pairs, created, err := w.encode(calls)
+	if err == nil && len(pairs) > 0 {
+		err = w.write(pairs)
 	}
 	if err != nil {
 		for _, h := range created {
 			os.Remove(valuePath(w.cfg.Dir, h)) // if this fails, the next Open removes it
 		}
 	}
-	clear(w.pairs)
-	if cap(w.buf) > 2*maxGroup {
-		w.buf = nil
-	}
 	return err
 }
 
-// encode sets pairs to the records of calls. It creates the files of long values and returns their
+// encode returns the records of calls. It creates the files of long values and returns their
 // hashes.
-func (w *writer) encode(calls []call) (created []sum, err error) {
-	w.pairs, w.buf = w.pairs[:0], w.buf[:0]
+func (w *writer) encode(calls []call) (pairs []pair, created []sum, err error) {
+	pairs = make([]pair, 0, len(calls))
 	for _, c := range calls {
 		for _, r := range c.records {
 			p := pair{key: keyOf(r.Kind, r.ID)}
@@ -122,28 +117,26 @@ func (w *writer) encode(calls []call) (created []sum, err error) {
 				if w.files[h] == 0 && !slices.Contains(created, h) {
 					created = append(created, h)
 					if err := writeFile(valuePath(w.cfg.Dir, h), r.Value); err != nil {
-						return created, err
+						return nil, created, err
 					}
 				}
 				form, contents = formFile, fileOf(h, len(r.Value))
 			}
 			if r.Value != nil {
-				at := len(w.buf)
-				w.buf = appendRecord(w.buf, p.key, form, contents)
-				p.record = w.buf[at:len(w.buf):len(w.buf)]
+				p.record = newRecord(p.key, form, contents)
 			}
-			w.pairs = append(w.pairs, p)
+			pairs = append(pairs, p)
 		}
 	}
-	return created, nil
+	return pairs, created, nil
 }
 
 // write stores pairs in one transaction, and removes value files that no record names any more.
-func (w *writer) write() error {
+func (w *writer) write(pairs []pair) error {
 	var t *tally
 	err := guarded(func() error {
 		return w.db.Update(func(tx *bbolt.Tx) (err error) {
-			t, err = writePairs(tx, w.head, w.pairs)
+			t, err = writePairs(tx, w.head, pairs)
 			return err
 		})
 	})
@@ -168,6 +161,7 @@ func (w *writer) write() error {
 		}
 	}
 	w.measure()
+	w.touched(t.written)
 	return nil
 }
 
@@ -183,11 +177,9 @@ func (w *writer) unchanged() bool {
 	return err == nil && h == w.head
 }
 
-// measure updates the size of the database and of its free pages. From time to time it also calls
-// releasePages.
+// measure updates the size of the database and of its free pages.
 func (w *writer) measure() {
 	w.db.View(func(tx *bbolt.Tx) error { w.bytes = tx.Size(); return nil })
 	s := w.db.Stats()
 	w.spare = int64(s.FreePageN+s.PendingPageN) * int64(w.db.Info().PageSize)
-	w.touched(len(w.buf) + len(w.pairs)*int(recordCost))
 }

@@ -465,11 +465,11 @@ func TestScanOmitsRecordsOfANewerForm(t *testing.T) {
 	k := keyOf(1, id(77))
 	_, err := build(dir, testNode, func(b *builder) error {
 		for key, v := range want {
-			if err := b.put(key, appendRecord(nil, key, formValue, []byte(v))); err != nil {
+			if err := b.put(key, newRecord(key, formValue, []byte(v))); err != nil {
 				return err
 			}
 		}
-		return b.put(k, appendRecord(nil, k, 9, []byte("newer")))
+		return b.put(k, newRecord(k, 9, []byte("newer")))
 	})
 	if err != nil {
 		t.Fatal(err)

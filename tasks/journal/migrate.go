@@ -34,11 +34,11 @@ func (l *log1) salvage(b *builder) error {
 		var record []byte // nil deletes the record
 		switch e.op {
 		case opPut1:
-			record = appendRecord(nil, e.key, formValue, e.value)
+			record = newRecord(e.key, formValue, e.value)
 		case opFile1:
 			path := valuePath(l.dir, sum(e.value))
 			if st, err := os.Stat(path); err == nil {
-				record = appendRecord(nil, e.key, formFile, fileOf(sum(e.value), int(st.Size())))
+				record = newRecord(e.key, formFile, fileOf(sum(e.value), int(st.Size())))
 			} else { // a later record replaces this one, or the file is lost
 				missing[e.key] = path
 			}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -50,12 +51,10 @@ func (k *key) id() tasks.ID { return tasks.ID(k[1:]) }
 // sum is the SHA-256 of a value, which names its file.
 type sum [sha256.Size]byte
 
-// appendRecord appends the stored form of a record.
-func appendRecord(b []byte, k key, form byte, contents []byte) []byte {
-	at := len(b)
-	b = append(b, form, 0, 0, 0, 0)
-	b = append(b, contents...)
-	binary.BigEndian.PutUint32(b[at+1:], checksum(k[:], b[at:]))
+// newRecord returns the stored form of a record.
+func newRecord(k key, form byte, contents []byte) []byte {
+	b := slices.Concat([]byte{form, 0, 0, 0, 0}, contents)
+	binary.BigEndian.PutUint32(b[1:], checksum(k[:], b))
 	return b
 }
 

@@ -61,11 +61,6 @@ type writer struct {
 	bytes int64       // bytes of all its pages
 	todo  []call      // taken from the queue, in order
 
-	// Buffers of the current group, kept for the next one.
-	calls []call
-	pairs []pair
-	buf   []byte
-
 	failed    error     // ErrFailed: the writer has given up
 	full      error     // ErrFull: the last write failed for lack of space
 	low       error     // ErrFull: less than MinFree is free, so Try fails
