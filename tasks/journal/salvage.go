@@ -19,10 +19,9 @@ type Report struct {
 	Segments int   // number of these files
 	Torn     int64 // bytes of an incomplete last write, which Open ignores
 
-	Damage  []string // descriptions of the damage, one line each; empty if there is none
-	Gaps    []Gap    // missing or damaged records of a journal of format 1
-	Missing int      // number of records that are known to be lost
-	Kept    string   // directory where Salvage put copies of the damaged files
+	Damage []string // descriptions of the damage, one line each; empty if there is none
+	Gaps   []Gap    // missing or damaged records of a journal of format 1
+	Kept   string   // directory where Salvage put copies of the damaged files
 }
 
 // Gap is a range of sequence numbers. Each record of a journal of format 1 has a number. The
@@ -60,8 +59,6 @@ func check(dir string) (Report, error) {
 	r := Report{Node: c.node, Records: int(c.count), Bytes: c.bytes, Segments: 1, Damage: c.damage}
 	if c.stored == nil {
 		r.Node = ownerOf(dir)
-	} else if c.stored.count > c.count {
-		r.Missing = int(c.stored.count - c.count)
 	}
 	return r, nil
 }
