@@ -86,16 +86,12 @@ type Stats struct {
 	Version    uint64 // dropped: unknown version
 	Foreign    uint64 // dropped: other cluster
 	Unsigned   uint64 // dropped: not sealed with one of Keys, or sealed although there are no Keys
-	Own        uint64 // dropped: sent by this node, in this boot or an older one
 	Conflicts  uint64 // dropped: sent by another node with this node's id
 	NoAddress  uint64 // dropped: has no address that is reachable from here
 	Replayed   uint64 // dropped: old sequence number or older boot
-	Pool       uint64 // announcements of members of the pool
 	Limited    uint64 // dropped: too many strangers, maps or externals
 	Strangers  uint64 // reported to OnStranger
-	Maps       uint64 // decoded maps of services, including this node's
-	MapsSent   uint64 // maps of services, each on all interfaces
-	Echoed     uint64 // part of Own: received through a network interface other than loopback
+	Echoed     uint64 // announcements of this node, received through a network interface other than loopback
 }
 
 // Beacon announces a node and listens for others. Its methods are safe for concurrent use.

@@ -120,8 +120,8 @@ func TestTwoNodesFindEachOther(t *testing.T) {
 		if got := p2.reports(); len(got) != 1 || got[0].Node != "n1" {
 			t.Errorf("reported to the second node: %+v, want n1", got)
 		}
-		if s := b2.Stats(); s.Own != s.Sent || s.Sent == 0 || s.Strangers != 1 {
-			t.Errorf("stats of the second node: %+v, want its own announcements counted as Own", s)
+		if s := b2.Stats(); s.Echoed != s.Sent || s.Sent == 0 || s.Strangers != 1 {
+			t.Errorf("stats of the second node: %+v, want its own announcements counted as Echoed", s)
 		}
 	})
 }

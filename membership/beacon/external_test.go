@@ -112,8 +112,8 @@ func TestExternalExpiresWhenSilent(t *testing.T) {
 		if got := p.reports(); len(got) != 0 {
 			t.Errorf("reported as strangers: %+v", got)
 		}
-		if s := b.Stats(); s.Maps != 2 || s.Malformed+s.OffLink+s.Limited != 0 {
-			t.Errorf("stats are %+v, want two maps read", s)
+		if s := b.Stats(); s.Malformed+s.OffLink+s.Limited != 0 {
+			t.Errorf("stats are %+v, want no map dropped", s)
 		}
 	})
 }
@@ -143,11 +143,10 @@ func TestMapsAreSentOnlyWhileHostsReadThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net, p := beacontest.New(), newPool()
 		out := recordMaps(t, net)
-		var asked []func() int
 		var nodes []*beacon.Beacon
 		for i := range 3 {
 			cfg := config(net, p, i)
-			asked = append(asked, setServices(&cfg, beacon.Service{Name: "worker", Data: json.RawMessage(`{"gpu":1}`), Available: true}, beacon.Service{Name: "master"}))
+			setServices(&cfg, beacon.Service{Name: "worker", Data: json.RawMessage(`{"gpu":1}`), Available: true}, beacon.Service{Name: "master"})
 			nodes = append(nodes, start(t, cfg))
 		}
 		time.Sleep(time.Minute)
@@ -183,7 +182,7 @@ func TestMapsAreSentOnlyWhileHostsReadThem(t *testing.T) {
 			t.Errorf("%d maps of each node after a reader was heard once, want one every 3 s for a minute", got)
 		}
 		for i, b := range nodes {
-			if s := b.Stats(); len(b.Externals()) != 0 || s.MapsSent != uint64(asked[i]()) || s.Limited+s.Malformed != 0 {
+			if s := b.Stats(); len(b.Externals()) != 0 || s.Limited+s.Malformed != 0 {
 				t.Errorf("node %d: externals %+v, stats %+v; want no externals from other nodes", i, b.Externals(), s)
 			}
 		}
@@ -221,7 +220,7 @@ func TestMapsAreDisabledWithKeys(t *testing.T) {
 		if len(out) != 0 || asked() != 0 || len(b.Externals()) != 0 {
 			t.Errorf("%d maps sent, %d calls of Services, externals %+v; want none", len(out), asked(), b.Externals())
 		}
-		if s := b.Stats(); s.Malformed != 1 || s.Maps != 0 {
+		if s := b.Stats(); s.Malformed != 1 {
 			t.Errorf("stats are %+v, want the map dropped", s)
 		}
 	})
@@ -241,7 +240,7 @@ func TestFloodOfMapsIsBounded(t *testing.T) {
 		if got := len(b.Externals()); got != 1000 {
 			t.Errorf("%d externals, want 1000", got)
 		}
-		if s := b.Stats(); s.Maps != 1000 || s.Limited != 1000 {
+		if s := b.Stats(); s.Limited != 1000 {
 			t.Errorf("stats are %+v, want at most 1000 maps a second decoded", s)
 		}
 		time.Sleep(time.Second)

@@ -25,7 +25,5 @@ func (b *Beacon) sendMap(conn Conn) {
 	}
 	if err != nil {
 		b.count(&b.stats.SendErrors)
-		return
 	}
-	b.count(&b.stats.MapsSent)
 }

@@ -111,7 +111,6 @@ func (r *receiver) receive(p Packet) outcome {
 	if !known {
 		return ignored
 	}
-	b.count(&b.stats.Pool)
 	if a.hello {
 		return helloFromMember
 	}
@@ -138,7 +137,6 @@ func (r *receiver) receiveMap(p Packet) outcome {
 	if err != nil {
 		return b.drop(&b.stats.Malformed)
 	}
-	b.count(&b.stats.Maps)
 	if !external {
 		return ignored
 	}
@@ -157,7 +155,6 @@ func (r *receiver) onLinkAddr(ip netip.Addr) bool {
 // start, or that of another node with the same id.
 func (r *receiver) receiveOwnID(a *announcement, from netip.Addr) {
 	if !olderBoot(r.b.cfg.Boot, a.boot) {
-		r.b.count(&r.b.stats.Own)
 		if !from.IsLoopback() {
 			r.b.count(&r.b.stats.Echoed)
 		}

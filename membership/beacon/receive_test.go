@@ -76,7 +76,7 @@ func TestOnlyStrangersAreReported(t *testing.T) {
 	if got := l.takeReports(); !reflect.DeepEqual(got, want) {
 		t.Errorf("reported %+v, want %+v", got, want)
 	}
-	l.expect(t, Stats{Received: 2, Pool: 1, Strangers: 1})
+	l.expect(t, Stats{Received: 2, Strangers: 1})
 }
 
 func TestRoutedPacketsAreDropped(t *testing.T) {
@@ -112,13 +112,13 @@ func TestOwnAnnouncementsAreIgnored(t *testing.T) {
 	if l.announce("me", "5", 1) || l.announce("me", "4", 9) {
 		t.Error("receive = true for this node's own announcement")
 	}
-	l.expect(t, Stats{Received: 2, Own: 2, Echoed: 2})
+	l.expect(t, Stats{Received: 2, Echoed: 2})
 	if l.log.Len() != 0 {
 		t.Errorf("logged %q, want nothing", l.log.String())
 	}
 	l.announce("me", "6", 1)
 	l.announce("me", "6", 2)
-	l.expect(t, Stats{Received: 4, Own: 2, Echoed: 2, Conflicts: 2})
+	l.expect(t, Stats{Received: 4, Echoed: 2, Conflicts: 2})
 	if got := l.log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "[WARN] beacon: another node announces our id") {
 		t.Errorf("logged %q, want one warning", got)
 	}

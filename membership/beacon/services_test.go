@@ -17,16 +17,16 @@ func TestMapsAreAcceptedWithAnyTTL(t *testing.T) {
 		ttl  int
 		want Stats
 	}{
-		{"10.0.0.9", 1, Stats{Received: 1, Maps: 1}},
-		{"10.0.0.9", 64, Stats{Received: 1, Maps: 1}},
-		{"10.0.0.9", 0, Stats{Received: 1, Maps: 1}},
-		{"::ffff:10.0.0.9", 1, Stats{Received: 1, Maps: 1}},
+		{"10.0.0.9", 1, Stats{Received: 1}},
+		{"10.0.0.9", 64, Stats{Received: 1}},
+		{"10.0.0.9", 0, Stats{Received: 1}},
+		{"::ffff:10.0.0.9", 1, Stats{Received: 1}},
 		{"192.0.2.1", 1, Stats{Received: 1, OffLink: 1}},
 		{"192.0.2.1", 255, Stats{Received: 1, OffLink: 1}},
 	} {
 		l := newTestReceiver(t)
 		got := l.receive(Packet{Data: []byte("{}"), From: netip.MustParseAddr(c.from), TTL: c.ttl})
-		if (got == fromMapReader) != (c.want.Maps == 1) {
+		if (got == fromMapReader) != (c.want.OffLink == 0) {
 			t.Errorf("receive of a map from %s with TTL %d = %v", c.from, c.ttl, got)
 		}
 		l.expect(t, c.want)

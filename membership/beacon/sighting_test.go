@@ -73,11 +73,11 @@ func TestSightingsAreBounded(t *testing.T) {
 func TestEchoedAnnouncementsAreCounted(t *testing.T) {
 	l := newTestReceiver(t)
 	l.announceAt("me", "5", 1, "10.0.0.1:1", "127.0.0.1")
-	if s := l.b.Stats(); s.Own != 1 || s.Echoed != 0 {
+	if s := l.b.Stats(); s.Received != 1 || s.Echoed != 0 {
 		t.Errorf("stats after one through loopback: %+v, want Echoed 0", s)
 	}
 	l.announceAt("me", "5", 1, "10.0.0.1:1", "10.0.0.1")
-	if s := l.b.Stats(); s.Own != 2 || s.Echoed != 1 {
+	if s := l.b.Stats(); s.Received != 2 || s.Echoed != 1 {
 		t.Errorf("stats after one through a network interface: %+v, want Echoed 1", s)
 	}
 }
