@@ -153,7 +153,7 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 	defer cancel()
 	defer context.AfterFunc(a.ctx, cancel)()
 	d := doctor.Doctor{
-		Here: doctor.Here{Port: a.port.Addr().Port(), Cluster: a.cfg.Cluster, Version: a.cfg.Version, Secret: a.access.Secured(),
+		Here: doctor.Here{Port: a.port.Addr().Port(), Cluster: a.cfg.Cluster, Version: a.cfg.Version,
 			Bound: !a.port.Addr().Addr().IsUnspecified() || a.cfg.Advertise != "", Multicast: a.beacon != nil},
 		Started: a.started, Health: a.health, Pool: a.pool, Beacon: a.beacon, Asker: a.conns.Asker(""), PKI: a.cfg.PKI,
 		Keepers: a.Keepers, Join: a.cfg.Join, Iface: a.cfg.Iface, Machine: a.cfg.Network == port.Machine,

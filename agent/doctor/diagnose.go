@@ -35,7 +35,7 @@ const (
 
 // Doctor examines an agent and the nodes around it. Its fields are constant.
 type Doctor struct {
-	Here    Here      // what does not change: Port, Cluster, Version, Secret, Bound and Multicast
+	Here    Here      // what does not change: Port, Cluster, Version, Bound and Multicast
 	Started time.Time // of the agent
 	Health  *Health
 	Pool    *membership.Pool
@@ -206,8 +206,7 @@ func (d *Doctor) examine(ctx context.Context, p *Peer) {
 		return
 	}
 	if d.Machine { // test networks have no ICMP
-		largest, ok := PathMTU(ctx, p.At.Addr())
-		p.MTU, p.Echo = largest, ok && largest > 0
+		p.MTU = PathMTU(ctx, p.At.Addr())
 	}
 	if p.Answer.What != Node {
 		return

@@ -26,7 +26,6 @@ type Here struct {
 	Open    string // the result of OpenPort
 	Cluster string
 	Version string
-	Secret  bool
 	PKI     bool // the certificates come from the user's own authority
 	Others  int  // other members that are present
 	// CertificateEnd is when this node's certificate of the PKI ends, if that is soon.
@@ -60,7 +59,6 @@ type Peer struct {
 	Answer  Answer
 	Cluster error  // the result of membership.Pool.CheckCluster
 	UDP     error  // why no packet was answered; nil: one was, or none was sent
-	Echo    bool   // its host answers small packets
 	MTU     int    // the largest packet that its host answered; 0: unknown
 	NIC     string // the interface of this host that leads to it
 }
@@ -221,7 +219,7 @@ func unreached(p *Peer) api.Finding {
 	case NoHost:
 		return finding(api.CauseNoHost, forGood(p, "start that host, or correct the address"), "%s cannot be reached: %v", p, p.Answer.Err)
 	case NoAnswer:
-		if !p.Member && p.Heard == 0 && !p.Echo {
+		if !p.Member && p.Heard == 0 && p.MTU == 0 {
 			return finding(api.CauseNoHost, forGood(p, fmt.Sprintf("start that host or correct the address; if it is up, its firewall drops everything: open port %d there", p.At.Port())),
 				"%s cannot be reached: nothing answers at the address", p)
 		}

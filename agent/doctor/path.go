@@ -27,11 +27,11 @@ const (
 )
 
 // PathMTU sends ICMP echo requests to a host. It returns the size of the largest packet that was
-// answered, at most GossipBytes, or 0 without an answer. ok is false if this process may not send any.
-func PathMTU(ctx context.Context, to netip.Addr) (largest int, ok bool) {
+// answered, at most GossipBytes, or 0 without an answer or if this process may not send any.
+func PathMTU(ctx context.Context, to netip.Addr) (largest int) {
 	c, err := openICMP(to)
 	if err != nil {
-		return 0, false
+		return 0
 	}
 	defer c.conn.Close()
 	var id [ident]byte
@@ -52,7 +52,7 @@ func PathMTU(ctx context.Context, to netip.Addr) (largest int, ok bool) {
 			answered[n], largest = true, max(largest, n)
 		}
 	}
-	return largest, true
+	return largest
 }
 
 // echoes sends ICMP echo requests.
