@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 type testReceiver struct {
 	*receiver
 	codec *codec
+	mu    sync.Mutex // guards known, which delayed reports read
 	known map[string]bool
 	link  netip.Prefix
 	log   bytes.Buffer
@@ -28,7 +30,7 @@ func newTestReceiver(t *testing.T, keys ...string) *testReceiver {
 	l := &testReceiver{codec: testCodec(t, "default", keys...), known: map[string]bool{}, link: netip.MustParsePrefix("10.0.0.0/24")}
 	cfg := Config{
 		Cluster: "default", Node: "me", Boot: "5", Addr: netip.MustParseAddrPort("10.0.0.1:1"),
-		Keys: l.codec.keys, Known: func(n string) bool { return l.known[n] }, OnStranger: func(h Heard) { l.heard = append(l.heard, h) },
+		Keys: l.codec.keys, Known: l.isKnown, OnStranger: func(h Heard) { l.heard = append(l.heard, h) },
 		Logger: log.New(&l.log, "", 0),
 	}
 	b, err := New(cfg)
@@ -37,6 +39,12 @@ func newTestReceiver(t *testing.T, keys ...string) *testReceiver {
 	}
 	l.receiver = newReceiver(b, func(ip netip.Addr) bool { return ip.IsLoopback() || l.link.Contains(ip) })
 	return l
+}
+
+func (l *testReceiver) isKnown(node string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.known[node]
 }
 
 // announce delivers an announcement of node, with its source address as address.
@@ -256,9 +264,11 @@ func TestLargePoolDelaysReports(t *testing.T) {
 		if got := l.takeReports(); len(got) != 0 {
 			t.Fatalf("reported %+v at once, want a delay", got)
 		}
+		l.mu.Lock()
 		for i := range 5 {
 			l.known[fmt.Sprint("n", i)] = true // joined through gossip
 		}
+		l.mu.Unlock()
 		time.Sleep(maxDelay)
 		synctest.Wait()
 		if got := l.takeReports(); len(got) != 5 {
