@@ -70,9 +70,6 @@ func (m *mapper) sendInput(ctx context.Context, in mapInput) (more bool, err err
 	case err != nil:
 		return m.tell(func() { m.countUnsent(&in, err) }), nil
 	}
-	if !m.batch.Submitted().TakesInputText {
-		t.InputText, t.Origin = "", nil
-	}
 	more = m.tell(func() {
 		job.order = m.sent
 		m.openJobs[int(job.Index)] = job

@@ -57,9 +57,6 @@ func writeResults(ctx context.Context, c *client.Client, t *api.TaskStatus, writ
 		defer cancel()
 		c.DropOutputs(ctx, t.ID)
 	}
-	if t.State == tasks.StateDone && len(notes) == 0 && t.Error != "" { // from an older worker
-		notes = []string{t.Error}
-	}
 	var said []string
 	for _, n := range notes {
 		if t.State != tasks.StateDone && (strings.Contains(t.Error, n) || strings.HasSuffix(n, " was not made")) {

@@ -37,40 +37,23 @@ func printStatusJSON(ctx context.Context, e *Env, cl *client.Client, id tasks.ID
 	switch {
 	case err != nil:
 		return err
-	case isTask(id, &run):
+	case len(run.Tasks) == 1 && run.Tasks[0].ID == id: // the id of a task
 		return e.writeJSON(&run.Tasks[0])
 	}
 	return e.writeJSON(run)
-}
-
-// isTask reports whether the id is the id of a task. Then run has only this task.
-func isTask(id tasks.ID, run *api.RunStatus) bool {
-	return len(run.Tasks) == 1 && run.Tasks[0].ID == id
 }
 
 // statusText returns the status of a task or of a run for people.
 func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) (string, error) {
 	run, err := cl.Run(ctx, id)
 	switch {
-	case err == nil && run.Count == 1 && !run.Several && len(run.Tasks) == 1:
-		id = run.Tasks[0].ID
-	case err == nil:
+	case err != nil:
+		return "", err
+	case run.Count != 1 || run.Several || len(run.Tasks) != 1:
 		return formatRun(&run, time.Now(), width), nil
-	case !hasCode(err, api.CodeNotFound): // an older agent has no summary of runs
-		return "", err
 	}
-	all, err := cl.RunTasks(ctx, id)
-	if err != nil {
-		return "", err
-	}
-	if isTask(id, &all) {
-		return formatTask(&all.Tasks[0], time.Now()), nil
-	}
-	list := taskTable{now: time.Now(), width: width}
-	for i := range all.Tasks {
-		list.task(&all.Tasks[i])
-	}
-	return list.String(), nil
+	t, err := cl.Task(ctx, run.Tasks[0].ID)
+	return formatTask(&t, time.Now()), err
 }
 
 // formatTask returns all fields of a task except its output.

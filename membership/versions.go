@@ -9,8 +9,6 @@ import (
 	"io"
 	"net/netip"
 	"time"
-
-	"github.com/scagent/scagent/membership/fields"
 )
 
 // Version 1 of gossip, used by the first releases, identified nodes by address. Version 2 is incompatible
@@ -57,57 +55,10 @@ func (p *Pool) askVersion(at netip.AddrPort) error {
 	s := newStream(c, p.transport.guard, &counters{}, true)
 	s.limit(streamHeaderTimeout)
 	defer s.Close()
-	name, version := s.readOldMembers(at)
-	if version == "" {
+	if b, err := s.in.Peek(1); err != nil || messageType(b[0]) != msgPushPull {
 		return nil
 	}
-	return fmt.Errorf("%q at %v runs scagent %s: %w; install %s there too", name, at, version, ErrVersion, p.config.Version)
-}
-
-// readOldMembers reads the response of a node of version 1. It returns the node's own name and version.
-func (s *stream) readOldMembers(at netip.AddrPort) (name, version string) {
-	b, err := s.in.Peek(1)
-	if err != nil || messageType(b[0]) != msgPushPull {
-		return "", ""
-	}
-	m, n, err := s.peek(1, headerFields)
-	if err != nil || m["Nodes"].number > maxStreamNodes {
-		return "", ""
-	}
-	s.in.Discard(n)
-	for range m["Nodes"].number {
-		m, n, err := s.peek(0, stateFields)
-		if err != nil {
-			return name, version
-		}
-		if own := addrPort(m["Addr"].bytes, m["Port"].number) == at; own || version == "" {
-			name, version = decodeOldMeta(m["Meta"].bytes)
-			if own {
-				return name, version
-			}
-		}
-		s.in.Discard(n)
-	}
-	return name, version
-}
-
-// decodeOldMeta returns the name and version in metadata of format 1, whose first fields equal those of
-// the current format.
-func decodeOldMeta(b []byte) (name, version string) {
-	if len(b) < 3 || b[0] != 1 {
-		return "", ""
-	}
-	r := fields.Reader{Rest: b[3:]}
-	r.Number(maxSlots)
-	r.Number(maxSlots)
-	name, version = r.Text(), r.Text()
-	if r.Bad || checkText("name", name, maxNameBytes) != nil || version != "" && checkText("version", version, MaxVersionBytes) != nil {
-		return "", ""
-	}
-	if version == "" {
-		version = "of an unknown version"
-	}
-	return name, version
+	return fmt.Errorf("the node at %v runs %w; install %s there too", at, ErrVersion, p.config.Version)
 }
 
 // rejectOld answers a push/pull of version 1 with an error message, which appears in the other node's log.

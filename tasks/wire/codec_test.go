@@ -63,16 +63,7 @@ func earlierTask() *tasks.Task {
 	return &t
 }
 
-// A node of version 1 rejects fields that it does not know.
-func TestOptionalFieldsAreNotSentToEarlierVersions(t *testing.T) {
-	newer := testTask
-	newer.Tree, newer.StdinStream = nil, ""
-	if got, want := plainSpec(AppendTask(nil, &newer)), AppendTask(nil, earlierTask()); !bytes.Equal(got, want) {
-		t.Errorf("plainSpec = %x, want %x", got, want)
-	}
-	if spec := AppendTask(nil, earlierTask()); !bytes.Equal(plainSpec(spec), spec) {
-		t.Errorf("plainSpec changes a task of version 1: %x", plainSpec(spec))
-	}
+func TestUnknownOptionalFieldIsIgnored(t *testing.T) {
 	got, err := DecodeTask(append(AppendTask(nil, earlierTask()), 200, 1, 'x'))
 	if err != nil || !reflect.DeepEqual(&got, earlierTask()) {
 		t.Errorf("an optional field that is not known: %+v, %v, want the task without it", got, err)

@@ -60,7 +60,7 @@
 //	5       n     body
 //
 //	type  name        from    body
-//	1     hello       both    min, max u8 (versions; now 1 to 2), serial u64, cluster, node, boot,
+//	1     hello       both    min, max u8 (versions; now 2), serial u64, cluster, node, boot,
 //	                          name text; what follows is ignored
 //	2     close       both    code u8, text (the rest): rejects or ends the link
 //	3     ping        both    stamp, echo, hold u64 (ns), slots, busy, queued u32, flags u8
@@ -110,6 +110,5 @@
 // task.go.
 //
 // A worker cannot run a task with an unknown field below 64. Fields from 64 on are optional, and a
-// worker ignores those that it does not know. They are not sent on a link of version 1, whose workers
-// reject them.
+// worker ignores those that it does not know.
 package wire

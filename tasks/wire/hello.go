@@ -11,10 +11,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// The versions of the protocol that this node speaks. Since version 2, workers
-// ignore optional fields of specs that they do not know.
+// The versions of the protocol that this node speaks. Nodes with version 1 have a gossip that forms no pool with this one.
 const (
-	minVersion = 1
+	minVersion = 2
 	maxVersion = 2
 )
 

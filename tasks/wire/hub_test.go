@@ -409,7 +409,7 @@ func TestConnectReturnsReasonOfFailure(t *testing.T) {
 	}{
 		{"another node", helloAnswer(testHello("n7")), ErrWrongNode, 0},
 		{"itself", helloAnswer(testHello("n1")), ErrSelf, 0},
-		{"other cluster", helloAnswer(&hello{Hello: Hello{"d", "n9", "1", ""}, min: 1, max: 1}), ErrOtherCluster, 0},
+		{"other cluster", helloAnswer(&hello{Hello: Hello{"d", "n9", "1", ""}, min: minVersion, max: maxVersion}), ErrOtherCluster, 0},
 		{"older version", helloAnswer(&hello{Hello: Hello{"c", "n9", "1", ""}}), ErrVersion, 0},
 		{"refused", func(c net.Conn) { c.Write(appendClose(nil, ErrTooManyLinks)) }, ErrTooManyLinks, 0},
 		{"a later version's refusal", func(c net.Conn) { c.Write([]byte{0, 0, 0, 2, 2, 200, 'x'}) }, ErrPeerClosed, 0},

@@ -55,11 +55,6 @@ func (l *Link) unlock() error {
 // SendOffer offers a task to the other node. It returns ErrFrameTooLarge for a spec that
 // does not fit into a frame.
 func (l *Link) SendOffer(o *Offer) error {
-	if l.peer.max < 2 {
-		plain := *o
-		plain.Spec = plainSpec(o.Spec)
-		o = &plain
-	}
 	if n := offerBytes + len(o.Spec); n > MaxFrameBytes {
 		return fmt.Errorf("%w: an offer of %d bytes, at most %d", ErrFrameTooLarge, n, MaxFrameBytes)
 	}

@@ -125,18 +125,6 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	return listField(b, fieldJobInputs, t.JobInputs, func(b []byte, in tasks.JobInput) []byte { return appendBytes(append(b, in.Job[:]...), in.Pattern) })
 }
 
-// plainSpec returns a spec without its optional fields, for nodes of protocol version 1.
-func plainSpec(spec []byte) []byte {
-	d := decoder{b: spec}
-	for d.u8(); len(d.b) > 0 && !d.bad; d.bytes() {
-		if d.b[0] >= fieldOptional {
-			return spec[:len(spec)-len(d.b)]
-		}
-		d.u8()
-	}
-	return spec
-}
-
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
 // nil. It checks only the format; Task.Validate checks the task. Errors wrap ErrBadSpec.
 func DecodeTask(b []byte) (tasks.Task, error) {

@@ -227,7 +227,7 @@ func (b *cluster) raw(node string) net.Conn {
 }
 
 func testHello(node string) *hello {
-	return &hello{Hello: Hello{Cluster: "c", Node: node, Boot: "1", Name: "raw"}, min: 1, max: 1, serial: 1, rights: AllRights}
+	return &hello{Hello: Hello{Cluster: "c", Node: node, Boot: "1", Name: "raw"}, min: minVersion, max: maxVersion, serial: 1, rights: AllRights}
 }
 
 // rawLink is raw, followed by the handshake.

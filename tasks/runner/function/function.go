@@ -100,21 +100,13 @@ func (r *Registry) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		return stopped(ctx, err)
 	case err != nil:
 		return failed(err)
-	case len(value) > maxValue(t):
+	case len(value) > tasks.MaxLargeValueBytes:
 		return tasks.Outcome{Code: tasks.Failed, Text: fmt.Sprintf("the result of %s takes %d bytes, at most %d; return less, or write a file",
-			t.Name, len(value), maxValue(t))}
+			t.Name, len(value), tasks.MaxLargeValueBytes)}
 	case len(value) > 0:
 		return tasks.Outcome{Value: value, Encoding: enc}
 	}
 	return tasks.Outcome{}
-}
-
-// maxValue returns the largest size of the function's value.
-func maxValue(t *tasks.Task) int {
-	if t.FileValue {
-		return tasks.MaxLargeValueBytes
-	}
-	return tasks.MaxValueBytes // the submitter has an older version
 }
 
 // read returns arguments that are too large to travel inside the task.
