@@ -16,13 +16,13 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// DefaultInterval is the default of Config.Interval.
-const DefaultInterval = 3 * time.Second
+// interval is the approximate time between announcements of a pool.
+const interval = 3 * time.Second
 
 // ErrClosed is returned by Start after Close.
 var ErrClosed = errors.New("beacon: closed")
 
-// Config configures a Beacon. New copies it.
+// Config configures a Beacon. New copies it. Cluster, Node, Boot, Addr, Known and OnStranger are required.
 type Config struct {
 	// Cluster is the name of the cluster. Announcements of other clusters are ignored.
 	Cluster string
@@ -44,9 +44,8 @@ type Config struct {
 	// Known reports whether a node is a live member of this node's pool. It is called from the receiving
 	// goroutine and must return quickly.
 	Known func(node string) bool
-	// OnStranger is called for each node of the cluster that is not Known. Calls come from one goroutine. While
-	// one runs, up to 64 others are queued. Further ones are dropped until the node's next announcement. Close
-	// waits for the call, so it must not call Close.
+	// OnStranger is called for each node of the cluster that is not Known, and not after Close. The Beacon holds
+	// a lock while it calls OnStranger, which must therefore neither block nor call the Beacon.
 	OnStranger func(Heard)
 	// Members returns the size of the pool. Members of a large pool delay their calls of OnStranger, so that they
 	// do not all join a newcomer at once: by a random time of up to 20 ms per other member, at most 2 s. The
@@ -64,8 +63,6 @@ type Config struct {
 	Prefer func(name string) bool
 	// Interfaces are the names of the only interfaces to use. Empty: all interfaces.
 	Interfaces []string
-	// Interval is the approximate time between announcements of a pool, at least 10 ms. Default: 3 s.
-	Interval time.Duration
 	// Logger receives warnings about temporary failures. nil: no log.
 	Logger *log.Logger
 }
@@ -89,16 +86,12 @@ type Stats struct {
 	Version    uint64 // dropped: unknown version
 	Foreign    uint64 // dropped: other cluster
 	Unsigned   uint64 // dropped: not sealed with one of Keys, or sealed although there are no Keys
-	Own        uint64 // dropped: sent by this node, in this boot or an older one
 	Conflicts  uint64 // dropped: sent by another node with this node's id
 	NoAddress  uint64 // dropped: has no address that is reachable from here
 	Replayed   uint64 // dropped: old sequence number or older boot
-	Pool       uint64 // announcements of members of the pool
-	Limited    uint64 // dropped: too many strangers, maps or externals, or OnStranger too slow
+	Limited    uint64 // dropped: too many strangers, maps or externals
 	Strangers  uint64 // reported to OnStranger
-	Maps       uint64 // decoded maps of services, including this node's
-	MapsSent   uint64 // maps of services, each on all interfaces
-	Echoed     uint64 // part of Own: received through a network interface other than loopback
+	Echoed     uint64 // announcements of this node, received through a network interface other than loopback
 }
 
 // Beacon announces a node and listens for others. Its methods are safe for concurrent use.
@@ -107,22 +100,19 @@ type Beacon struct {
 	codec       codec           // constant
 	ctx         context.Context // ends with Close
 	cancel      context.CancelFunc
-	wg          sync.WaitGroup // run and report
-	reports     chan Heard     // from run to report; if full, reports are dropped and counted
+	wg          sync.WaitGroup // run
 	addrChanged wake.Signal
 
-	// mu guards the fields below. It is not held over callbacks and, except in Start, not over I/O.
+	// mu guards the fields below. It is held over no callback but OnStranger and, except in Start, not over I/O.
 	mu        sync.Mutex
-	started   bool
 	own       announcement // the last one of this node
 	stats     Stats
 	sightings []Sighting          // the latest of each node, the oldest first
 	externals map[string]external // the services of sc-discovery hosts by id, at most maxExternals
 }
 
-// New checks cfg and returns a Beacon, which is inactive until Start.
+// New checks what the node announces, and returns a Beacon, which is inactive until Start.
 func New(cfg Config) (*Beacon, error) {
-	cfg.Interval = cmp.Or(cfg.Interval, DefaultInterval)
 	cfg.Logger = cmp.Or(cfg.Logger, log.New(io.Discard, "", 0))
 	cfg.Network = cmp.Or(cfg.Network, Multicast())
 	if cfg.Members == nil {
@@ -131,29 +121,15 @@ func New(cfg Config) (*Beacon, error) {
 	cfg.Interfaces = slices.Clone(cfg.Interfaces)
 	cfg.Addr = normalize(cfg.Addr)
 	own := announcement{node: cfg.Node, boot: cfg.Boot, name: cfg.Name, addr: cfg.Addr}
-	switch err := own.check(); {
-	case err != nil:
-		return nil, fmt.Errorf("beacon: %w", err)
-	case cfg.Known == nil:
-		return nil, errors.New("beacon: Known is nil; want a function that reports whether a node is in the pool")
-	case cfg.OnStranger == nil:
-		return nil, errors.New("beacon: OnStranger is nil; want a function that joins a node")
-	case cfg.Interval < 10*time.Millisecond:
-		return nil, fmt.Errorf("beacon: Interval is %v; want at least 10ms", cfg.Interval)
-	case slices.Contains(cfg.Interfaces, ""):
-		return nil, errors.New("beacon: Interfaces has an empty name; want names such as eth0")
-	}
-	c, err := newCodec(cfg.Cluster, cfg.Keys)
-	if err != nil {
+	if err := own.check(); err != nil {
 		return nil, fmt.Errorf("beacon: %w", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Beacon{
 		cfg:         cfg,
-		codec:       c,
+		codec:       newCodec(cfg.Cluster, cfg.Keys),
 		ctx:         ctx,
 		cancel:      cancel,
-		reports:     make(chan Heard, maxPendingReports),
 		addrChanged: wake.New(),
 		externals:   make(map[string]external),
 		own:         own,
@@ -165,7 +141,7 @@ func normalize(addr netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(addr.Addr().Unmap().WithZone(""), addr.Port())
 }
 
-// Start joins the multicast group and starts announcing and listening. It can succeed only once. ctx bounds
+// Start joins the multicast group and starts announcing and listening. It is called once. ctx bounds
 // Start alone. A network that cannot multicast is not an error: the interfaces are checked again every few
 // seconds.
 func (b *Beacon) Start(ctx context.Context) error {
@@ -174,23 +150,18 @@ func (b *Beacon) Start(ctx context.Context) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch {
-	case b.ctx.Err() != nil:
+	if b.ctx.Err() != nil {
 		return ErrClosed
-	case b.started:
-		return errors.New("beacon: started twice")
 	}
 	conn, err := b.cfg.Network.Open(Options{Addr: b.own.addr, Interfaces: b.cfg.Interfaces, Prefer: b.cfg.Prefer, Logger: b.cfg.Logger})
 	if err != nil {
 		return fmt.Errorf("beacon: %w", err)
 	}
-	b.started = true
 	b.wg.Go(func() { b.run(conn) })
-	b.wg.Go(b.report)
 	return nil
 }
 
-// Close leaves the group and waits for all goroutines, including calls of OnStranger. It may be
+// Close leaves the group and waits for all goroutines. It may be
 // called twice, or before Start.
 func (b *Beacon) Close() error {
 	b.mu.Lock() // a call of Start may be starting them
@@ -239,8 +210,8 @@ const maxReplyDelay = 500 * time.Millisecond
 
 // randomInterval returns a random time around the interval. The range is wide so that in a large pool few nodes
 // announce before they hear the first one.
-func (b *Beacon) randomInterval() time.Duration {
-	return time.Duration((0.9 + 0.5*rand.Float64()) * float64(b.cfg.Interval))
+func randomInterval() time.Duration {
+	return time.Duration((0.9 + 0.5*rand.Float64()) * float64(interval))
 }
 
 // run announces and listens until Close.
@@ -267,13 +238,13 @@ func (b *Beacon) run(conn Conn) {
 			if step < len(startDelays) {
 				announce.Reset(startDelays[step])
 			} else {
-				announce.Reset(b.randomInterval())
+				announce.Reset(randomInterval())
 			}
 		case p := <-conn.Receive():
 			switch recv.receive(p) {
 			case fromMember:
 				step = len(startDelays)
-				announce.Reset(b.randomInterval())
+				announce.Reset(randomInterval())
 			case helloFromMember:
 				step = len(startDelays)
 				announce.Reset(rand.N(maxReplyDelay))
@@ -310,16 +281,4 @@ func (b *Beacon) send(conn Conn, hello, failedBefore bool) bool {
 		b.cfg.Logger.Printf("[WARN] beacon: not announced, will try again: error=%q", err)
 	}
 	return true
-}
-
-// report calls OnStranger until Close.
-func (b *Beacon) report() {
-	for {
-		select {
-		case <-b.ctx.Done():
-			return
-		case h := <-b.reports:
-			b.cfg.OnStranger(h)
-		}
-	}
 }

@@ -120,8 +120,8 @@ func TestTwoNodesFindEachOther(t *testing.T) {
 		if got := p2.reports(); len(got) != 1 || got[0].Node != "n1" {
 			t.Errorf("reported to the second node: %+v, want n1", got)
 		}
-		if s := b2.Stats(); s.Own != s.Sent || s.Sent == 0 || s.Strangers != 1 {
-			t.Errorf("stats of the second node: %+v, want its own announcements counted as Own", s)
+		if s := b2.Stats(); s.Echoed != s.Sent || s.Sent == 0 || s.Strangers != 1 {
+			t.Errorf("stats of the second node: %+v, want its own announcements counted as Echoed", s)
 		}
 	})
 }
@@ -286,36 +286,6 @@ func TestNewAddressIsAnnouncedAtOnce(t *testing.T) {
 	})
 }
 
-func TestBlockedOnStrangerDoesNotStopBeacon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := beacontest.New()
-		cfg := config(net, newPool(), 1)
-		entered, release := make(chan struct{}, 100), make(chan struct{})
-		cfg.OnStranger = func(beacon.Heard) { entered <- struct{}{}; <-release }
-		b := start(t, cfg)
-		start(t, config(net, newPool(), 2))
-		<-entered
-		before := b.Stats().Sent
-		time.Sleep(time.Minute)
-		if got := b.Stats(); got.Sent-before < 12 || got.Received < 24 {
-			t.Errorf("stats while OnStranger blocks: %+v, want further announcements", got)
-		}
-		if len(entered) != 0 {
-			t.Error("concurrent calls of OnStranger")
-		}
-		closed := make(chan struct{})
-		go func() { b.Close(); close(closed) }()
-		synctest.Wait()
-		select {
-		case <-closed:
-			t.Error("Close returned before OnStranger")
-		default:
-		}
-		close(release)
-		<-closed
-	})
-}
-
 // downNet is a network on which Send fails while down is set.
 type downNet struct {
 	beacon.Network
@@ -404,17 +374,11 @@ func TestInvalidConfigsAreRejected(t *testing.T) {
 		change func(*beacon.Config)
 		says   string
 	}{
-		{"no cluster", func(c *beacon.Config) { c.Cluster = "" }, "cluster is empty"},
 		{"no node", func(c *beacon.Config) { c.Node = "" }, `node is ""`},
 		{"no boot", func(c *beacon.Config) { c.Boot = "" }, `boot is ""`},
 		{"long name", func(c *beacon.Config) { c.Name = strings.Repeat("x", 65) }, "at most 64 bytes"},
 		{"no address", func(c *beacon.Config) { c.Addr = netip.AddrPort{} }, "addr is"},
 		{"wildcard address", func(c *beacon.Config) { c.Addr = netip.MustParseAddrPort("0.0.0.0:1") }, "addr is 0.0.0.0:1"},
-		{"no Known", func(c *beacon.Config) { c.Known = nil }, "Known is nil"},
-		{"no OnStranger", func(c *beacon.Config) { c.OnStranger = nil }, "OnStranger is nil"},
-		{"negative interval", func(c *beacon.Config) { c.Interval = -1 }, "Interval is -1ns"},
-		{"short key", func(c *beacon.Config) { c.Keys = func() [][]byte { return [][]byte{[]byte("short")} } }, "keys[0] has 5 bytes"},
-		{"empty interface", func(c *beacon.Config) { c.Interfaces = []string{""} }, "Interfaces has an empty name"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := config(beacontest.New(), newPool(), 1)
@@ -440,9 +404,6 @@ func TestStartAndCloseInAnyOrder(t *testing.T) {
 		}
 		if err := b.Start(t.Context()); err != nil {
 			t.Errorf("Start() = %v, want nil", err)
-		}
-		if err := b.Start(t.Context()); err == nil {
-			t.Error("second Start() = nil, want an error")
 		}
 		b.Close()
 		b.Close()

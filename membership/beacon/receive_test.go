@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,9 +17,11 @@ import (
 type testReceiver struct {
 	*receiver
 	codec *codec
+	mu    sync.Mutex // guards known, which delayed reports read
 	known map[string]bool
 	link  netip.Prefix
 	log   bytes.Buffer
+	heard []Heard // guarded by Beacon.mu
 }
 
 // newTestReceiver returns the receiver of node "me" with boot "5" on 10.0.0.0/24.
@@ -27,7 +30,7 @@ func newTestReceiver(t *testing.T, keys ...string) *testReceiver {
 	l := &testReceiver{codec: testCodec(t, "default", keys...), known: map[string]bool{}, link: netip.MustParsePrefix("10.0.0.0/24")}
 	cfg := Config{
 		Cluster: "default", Node: "me", Boot: "5", Addr: netip.MustParseAddrPort("10.0.0.1:1"),
-		Keys: l.codec.keys, Known: func(n string) bool { return l.known[n] }, OnStranger: func(Heard) {},
+		Keys: l.codec.keys, Known: l.isKnown, OnStranger: func(h Heard) { l.heard = append(l.heard, h) },
 		Logger: log.New(&l.log, "", 0),
 	}
 	b, err := New(cfg)
@@ -36,6 +39,12 @@ func newTestReceiver(t *testing.T, keys ...string) *testReceiver {
 	}
 	l.receiver = newReceiver(b, func(ip netip.Addr) bool { return ip.IsLoopback() || l.link.Contains(ip) })
 	return l
+}
+
+func (l *testReceiver) isKnown(node string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.known[node]
 }
 
 // announce delivers an announcement of node, with its source address as address.
@@ -51,15 +60,11 @@ func (l *testReceiver) announceAt(node, boot string, seq uint64, addr, from stri
 
 // takeReports returns the strangers reported since the last call.
 func (l *testReceiver) takeReports() []Heard {
-	var all []Heard
-	for {
-		select {
-		case h := <-l.b.reports:
-			all = append(all, h)
-		default:
-			return all
-		}
-	}
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	all := l.heard
+	l.heard = nil
+	return all
 }
 
 func (l *testReceiver) expect(t *testing.T, want Stats) {
@@ -79,7 +84,7 @@ func TestOnlyStrangersAreReported(t *testing.T) {
 	if got := l.takeReports(); !reflect.DeepEqual(got, want) {
 		t.Errorf("reported %+v, want %+v", got, want)
 	}
-	l.expect(t, Stats{Received: 2, Pool: 1, Strangers: 1})
+	l.expect(t, Stats{Received: 2, Strangers: 1})
 }
 
 func TestRoutedPacketsAreDropped(t *testing.T) {
@@ -115,13 +120,13 @@ func TestOwnAnnouncementsAreIgnored(t *testing.T) {
 	if l.announce("me", "5", 1) || l.announce("me", "4", 9) {
 		t.Error("receive = true for this node's own announcement")
 	}
-	l.expect(t, Stats{Received: 2, Own: 2, Echoed: 2})
+	l.expect(t, Stats{Received: 2, Echoed: 2})
 	if l.log.Len() != 0 {
 		t.Errorf("logged %q, want nothing", l.log.String())
 	}
 	l.announce("me", "6", 1)
 	l.announce("me", "6", 2)
-	l.expect(t, Stats{Received: 4, Own: 2, Echoed: 2, Conflicts: 2})
+	l.expect(t, Stats{Received: 4, Echoed: 2, Conflicts: 2})
 	if got := l.log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "[WARN] beacon: another node announces our id") {
 		t.Errorf("logged %q, want one warning", got)
 	}
@@ -259,9 +264,11 @@ func TestLargePoolDelaysReports(t *testing.T) {
 		if got := l.takeReports(); len(got) != 0 {
 			t.Fatalf("reported %+v at once, want a delay", got)
 		}
+		l.mu.Lock()
 		for i := range 5 {
 			l.known[fmt.Sprint("n", i)] = true // joined through gossip
 		}
+		l.mu.Unlock()
 		time.Sleep(maxDelay)
 		synctest.Wait()
 		if got := l.takeReports(); len(got) != 5 {
@@ -270,13 +277,11 @@ func TestLargePoolDelaysReports(t *testing.T) {
 	})
 }
 
-func TestSlowOnStrangerDropsReportsBeyondQueue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newTestReceiver(t)
-		for i := range maxPendingReports + 5 {
-			l.announce(fmt.Sprint("n", i), "1", 1)
-			time.Sleep(time.Second / strangersPerSecond)
-		}
-		l.expect(t, Stats{Received: maxPendingReports + 5, Strangers: maxPendingReports, Limited: 5})
-	})
+func TestNoStrangerIsReportedAfterClose(t *testing.T) {
+	l := newTestReceiver(t)
+	l.b.Close()
+	l.announce("stranger", "1", 1)
+	if got := l.takeReports(); len(got) != 0 {
+		t.Errorf("reported %+v after Close, want nothing", got)
+	}
 }

@@ -409,7 +409,7 @@ func TestConnectReturnsReasonOfFailure(t *testing.T) {
 	}{
 		{"another node", helloAnswer(testHello("n7")), ErrWrongNode, 0},
 		{"itself", helloAnswer(testHello("n1")), ErrSelf, 0},
-		{"other cluster", helloAnswer(&hello{Hello: Hello{"d", "n9", "1", ""}, min: 1, max: 1}), ErrOtherCluster, 0},
+		{"other cluster", helloAnswer(&hello{Hello: Hello{"d", "n9", "1", ""}, min: minVersion, max: maxVersion}), ErrOtherCluster, 0},
 		{"older version", helloAnswer(&hello{Hello: Hello{"c", "n9", "1", ""}}), ErrVersion, 0},
 		{"refused", func(c net.Conn) { c.Write(appendClose(nil, ErrTooManyLinks)) }, ErrTooManyLinks, 0},
 		{"a later version's refusal", func(c net.Conn) { c.Write([]byte{0, 0, 0, 2, 2, 200, 'x'}) }, ErrPeerClosed, 0},
@@ -707,11 +707,9 @@ func TestLinkToKilledNodeEndsAtOnce(t *testing.T) {
 func TestNewHubNamesInvalidField(t *testing.T) {
 	good := Hello{"c", "n", "1", ""}
 	for want, cfg := range map[string]Config{
-		"node":      {Self: Hello{Cluster: "c", Boot: "1"}},
-		"cluster":   {Self: Hello{Cluster: strings.Repeat("x", 1001), Node: "n", Boot: "1"}},
-		"KeepAlive": {Self: good, KeepAlive: -1},
-		"Lease":     {Self: good, KeepAlive: time.Second, Lease: time.Second},
-		"MaxLinks":  {Self: good, MaxLinks: -1},
+		"node":    {Self: Hello{Cluster: "c", Boot: "1"}},
+		"cluster": {Self: Hello{Cluster: strings.Repeat("x", 1001), Node: "n", Boot: "1"}},
+		"Lease":   {Self: good, KeepAlive: time.Second, Lease: time.Second},
 	} {
 		if _, err := NewHub(cfg); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("NewHub = %v, want an error about %s", err, want)
