@@ -2,12 +2,11 @@ package child
 
 import (
 	"bufio"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"io"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/frame"
 )
 
 const (
@@ -43,39 +42,10 @@ type result struct {
 	Held  uint64 // bytes of memory that the child uses more than at its start
 }
 
-// encode returns the frame of v.
-func encode(v any) ([]byte, error) {
-	body, err := tasks.Pack(v)
-	if err == nil && len(body) > maxFrameBytes {
-		err = fmt.Errorf("%d bytes, at most %d", len(body), maxFrameBytes)
-	}
-	return append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(body)), uint32(len(body))), body...), err
-}
+type violation = frame.Violation
 
-// violation is the error for a frame that the other end must not send.
-type violation string
-
-func (v violation) Error() string { return string(v) }
-
-// decode reads the next frame into v.
-func decode(r *bufio.Reader, v any) error {
-	head, err := r.Peek(4)
-	if err != nil {
-		return err
-	}
-	size := binary.BigEndian.Uint32(head)
-	if size > maxFrameBytes {
-		return violation(fmt.Sprintf("a frame of %d bytes", size))
-	}
-	frame := make([]byte, 4+size)
-	if _, err := io.ReadFull(r, frame); err != nil {
-		return err
-	}
-	if err := tasks.Unpack(frame[4:], v); err != nil {
-		return violation("an invalid frame: " + tasks.OneLine(err.Error(), maxTextBytes))
-	}
-	return nil
-}
+func encode(v any) ([]byte, error)        { return frame.Encode(v, maxFrameBytes) }
+func decode(r *bufio.Reader, v any) error { return frame.Decode(r, v, maxFrameBytes) }
 
 // outcome returns the outcome of a call. It accepts only those that a script can have.
 func (r *result) outcome() (tasks.Outcome, error) {
