@@ -39,6 +39,7 @@ type Agent struct {
 	events
 	queue
 	cfg       Config // constant
+	unlisted  bool   // it was given Config.Temporary and StateDir; cfg.Temporary is false then
 	functions *function.Registry
 
 	// The parts, constant from Start on. Each is nil until it is open, so that Close can be
@@ -121,7 +122,10 @@ func New(cfg Config) (*Agent, error) {
 		health: doctor.NewHealth(!cfg.Unavailable), settings: &keptSettings{},
 		copies: copies{known: map[netip.AddrPort]bool{}}, rotation: rotation{announced: wake.New()},
 	}
-	a.queue.up, a.maySubmit = a.running, a.checkSubmit
+	if cfg.Temporary && cfg.StateDir != "" {
+		a.cfg.Temporary, a.unlisted = false, true
+	}
+	a.queue.up, a.maySubmit, a.propagate = a.running, a.checkSubmit, cfg.Propagate
 	a.events.up, a.events.ctx, a.logger, a.feed = a.running, ctx, cfg.Logger, api.NewFeed()
 	return a, nil
 }
@@ -180,6 +184,16 @@ func (a *Agent) Handle(fs ...tasks.Registered) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// Use adds middleware around the functions that this node has registered, the outermost first. It must be called before
+// Start.
+func (a *Agent) Use(m ...tasks.Middleware) error {
+	if a.state.Load() != fresh {
+		return errors.New("agent: Use was called after Start")
+	}
+	a.functions.Middleware = append(a.functions.Middleware, m...)
 	return nil
 }
 

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -125,8 +126,8 @@ type Config struct {
 
 	// StateDir keeps the node's key and files. Default: see package home.
 	StateDir string
-	// Temporary agents use a new directory that Close removes, have no socket, and do not
-	// count in the numbering of the host's agents.
+	// Temporary agents have no socket, and do not count in the numbering of the host's agents. Without StateDir they
+	// use a new directory that Close removes, and keep no jobs on disk.
 	Temporary bool
 
 	// History is a file to which the agent appends each step of its tasks, for tests; see
@@ -141,6 +142,10 @@ type Config struct {
 	// see package hook. HookTimeout limits the time of each. Default: none, 30s.
 	Hooks       []hook.Hook
 	HookTimeout time.Duration
+
+	// Propagate adds to the metadata of each call, job and submission, see tasks.WithMetadata. A program sets it to pass on
+	// the trace context of ctx. It is called concurrently. Default: nothing is added.
+	Propagate func(ctx context.Context, metadata map[string]string)
 
 	// OnEvent is called when a member joins, leaves or changes, in order, one call at a
 	// time. A panic in it is logged.

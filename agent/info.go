@@ -10,6 +10,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/metrics"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/tasks/runner/process"
 )
 
@@ -75,7 +77,14 @@ func (a *Agent) trust() string {
 	if a.worker == nil {
 		return who + " may be in the pool; this node runs no tasks of others" + next
 	}
-	return fmt.Sprintf("%s may run tasks here (%s) as user %s%s", who, strings.Join(a.document.Kinds, ", "), nameOf(a.runAs), next)
+	user := nameOf(a.runAs)
+	switch {
+	case slices.Equal(a.document.Kinds, []string{string(tasks.Function)}):
+		user = nameOf(nil)
+	case a.runAs != nil && slices.ContainsFunc(a.document.Functions, function.IsUsers):
+		user += ", and the registered functions as user " + nameOf(nil)
+	}
+	return fmt.Sprintf("%s may run tasks here (%s) as user %s%s", who, strings.Join(a.document.Kinds, ", "), user, next)
 }
 
 // warnTrust warns that others may run more than registered functions here, because a program that

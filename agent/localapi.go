@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -61,7 +62,7 @@ func (a *Agent) openAPI(context.Context) (err error) {
 		o.Token, o.Hosts, o.Page = a.local.token, api.Hosts(bound), ui.Handler()
 		a.serve(a.local.tcp, api.NewServer(api.NewHandler(a, o)))
 	}
-	if !a.cfg.Temporary {
+	if a.home.Socket != "" {
 		tick := func() <-chan time.Time { return a.conns.Beat(homeEvery) }
 		a.wg.Go(func() {
 			a.home.Watch(a.ctx, tick, filepath.Join(a.home.Path("journal"), a.id.id), a.health.SetStateError, a.cfg.Logger)
@@ -84,6 +85,18 @@ func (a *Agent) apiOptions() api.Options {
 // agent's socket, or that use it through client.ForHandler of package agent/client.
 // Every client that can reach it can run tasks.
 func (a *Agent) APIHandler() http.Handler { return api.NewHandler(a, a.apiOptions()) }
+
+// Page returns the web page and its API, for a server of the program that has a login of its own. The server passes
+// the requests for all paths below prefix:
+//
+//	mux.Handle("/admin/jobs/", requireLogin(a.Page("/admin/jobs/")))
+//
+// The handler asks for no token: every client that can reach it can run tasks. It rejects pages of other sites.
+func (a *Agent) Page(prefix string) http.Handler {
+	o := a.apiOptions()
+	o.Page, o.BehindLogin = ui.Handler(), true
+	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), api.NewHandler(a, o))
+}
 
 // elsewhere forwards a request about a task or run of another node to its owner, see api.Options.
 func (a *Agent) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {

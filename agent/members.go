@@ -105,7 +105,7 @@ func workerOf(m *membership.Member) tasks.Worker {
 	return tasks.Worker{
 		ID: m.ID, Boot: m.Boot, Name: m.Name, Slots: m.Slots, Busy: m.Busy, Available: m.Available,
 		Reason: m.Reason, Others: m.Load.Others, Data: m.Document.Data, Facts: api.FactsOf(m), Known: m.DocumentKnown,
-		Functions: m.Document.Functions, Interpreters: m.Document.Interpreters, Resources: m.Document.Resources,
+		Functions: m.Document.Functions, Interpreters: m.Document.Interpreters, Resources: m.Document.Resources, Ships: m.Document.Ships,
 		Roles: words[string](m.Roles), Kinds: words[tasks.Kind](m.Document.Kinds),
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/runner/git"
 	"github.com/scagent/scagent/tasks/runner/js"
 	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/runner/shipped"
 	"github.com/scagent/scagent/tasks/runner/supervisor"
 	"github.com/scagent/scagent/tasks/runner/workdir"
 	"github.com/scagent/scagent/tasks/worker"
@@ -23,6 +24,7 @@ import (
 type runners struct {
 	supervisor *supervisor.Supervisor
 	scripts    *js.Runner
+	functions  *shipped.Runner
 	byKind     map[tasks.Kind]worker.Runner // those that the policy allows
 	clear      func()                       // removes old mirrors of git
 	work       workdir.Config
@@ -63,11 +65,12 @@ func openRunners(cfg *Config, h *home.Home, user *process.User, secured bool, fu
 	})
 	r.clear = repositories.Clear
 	r.scripts = js.New(js.Config{User: user, MemoryBytes: p.Limits.MemoryBytes})
+	r.functions = shipped.New(work, functions, cfg.Logger)
 	r.byKind = map[tasks.Kind]worker.Runner{
 		tasks.Command:  command.New(work),
 		tasks.File:     file.New(work),
 		tasks.Git:      repositories,
-		tasks.Function: functions,
+		tasks.Function: r.functions,
 		tasks.JS:       r.scripts,
 	}
 	maps.DeleteFunc(r.byKind, func(k tasks.Kind, _ worker.Runner) bool { return !p.Allows(k) })
@@ -77,6 +80,9 @@ func openRunners(cfg *Config, h *home.Home, user *process.User, secured bool, fu
 func (r *runners) close() error {
 	if r == nil {
 		return nil
+	}
+	if r.functions != nil {
+		r.functions.Close()
 	}
 	err := r.supervisor.Close()
 	if r.scripts != nil {

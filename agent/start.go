@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
@@ -64,6 +65,8 @@ func (a *Agent) openHome(context.Context) (err error) {
 		a.home, err = home.TemporaryIn(a.term.TempDir())
 	case a.cfg.Temporary:
 		a.home, err = home.Temporary()
+	case a.unlisted:
+		a.home, err = home.Unlisted(a.cfg.StateDir)
 	default:
 		a.home, err = home.Claim(home.Options{
 			StateDir: a.cfg.StateDir, Group: a.cfg.APIGroup,
@@ -333,6 +336,9 @@ func (a *Agent) openPool(ctx context.Context) error {
 	if a.cfg.has(membership.RoleWorker) {
 		if a.cfg.Policy.Allows(tasks.Function) {
 			a.document.Functions = a.functions.Names()
+		}
+		if a.cfg.Policy.Allows(tasks.Function) && a.cfg.Policy.Allows(tasks.File) && runtime.GOOS == "linux" {
+			a.document.Ships = tasks.Platform
 		}
 		a.document.Interpreters = facts.Interpreters()
 	}

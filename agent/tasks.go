@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -31,6 +32,8 @@ type queue struct {
 	maySubmit func() error // the same, also if the agent must not submit tasks
 	master    *master.Master
 	contents  *content.Store
+	propagate func(context.Context, map[string]string) // see Config
+	program   ownProgram
 	idle      idleQueues // queues in the state directory that this agent does not run
 }
 
@@ -105,7 +108,7 @@ func (b *Batch) AddAt(ctx context.Context, index uint32, t *tasks.Task) (tasks.I
 
 // prepare is Agent.prepare for one task of the batch. It copies only the few tasks that it changes.
 func (b *Batch) prepare(ctx context.Context, t *tasks.Task) (ready *tasks.Task, needs []string, done func(), err error) {
-	if len(t.Packed) <= tasks.MaxValueBytes {
+	if len(t.Packed) <= tasks.MaxValueBytes && t.Ship == "" && b.q.propagate == nil && tasks.Metadata(ctx) == nil {
 		needs, err = b.q.needs(t)
 		return t, needs, noDone, err
 	}
@@ -174,14 +177,18 @@ var submissions = sync.Pool{New: func() any { return new(tasks.Submission) }}
 
 func noDone() {}
 
-// prepare completes a submission: it adds the interpreter of a file to Needs, and moves large
+// prepare completes a submission: it adds metadata, a shipped program and the interpreter of a file, and moves large
 // arguments of a function to the blob store, from which workers fetch them. The caller calls done
 // after the submission was accepted or rejected.
 func (q *queue) prepare(ctx context.Context, s *tasks.Submission) (done func(), err error) {
 	if err := q.maySubmit(); err != nil {
 		return nil, err
 	}
+	s.Task.Metadata = q.metadata(ctx, s.Task.Metadata)
 	if s.Task.Kind == tasks.Function {
+		if err := q.program.attach(ctx, q.contents.Blobs, &s.Task); err != nil {
+			return nil, err
+		}
 		s.Task.FileValue = true
 		if len(s.Task.Packed) <= tasks.MaxValueBytes {
 			return noDone, nil
@@ -201,6 +208,21 @@ func (q *queue) prepare(ctx context.Context, s *tasks.Submission) (done func(), 
 		s.Needs = append(slices.Clone(s.Needs), needs...)
 	}
 	return noDone, err
+}
+
+// metadata returns the metadata of a task with that of ctx.
+func (q *queue) metadata(ctx context.Context, own map[string]string) map[string]string {
+	inherited := tasks.Metadata(ctx)
+	if inherited == nil && q.propagate == nil {
+		return own
+	}
+	all := map[string]string{}
+	maps.Copy(all, inherited)
+	if q.propagate != nil {
+		q.propagate(ctx, all)
+	}
+	maps.Copy(all, own)
+	return all
 }
 
 // needs returns the interpreter for the file of a task, so that only workers with that

@@ -31,6 +31,7 @@ type Document struct {
 	Kinds        []string         `json:"kinds,omitempty"` // kinds of tasks that the node runs
 	Functions    []string         `json:"functions,omitempty"`
 	Interpreters []string         `json:"interpreters,omitempty"`
+	Ships        string           `json:"ships,omitempty"`     // system and processor of the programs that the node runs for others
 	Resources    map[string]int64 `json:"resources,omitempty"` // amounts that tasks can reserve
 }
 

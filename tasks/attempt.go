@@ -34,7 +34,7 @@ type Attempt struct {
 	Stderr io.Writer
 
 	// Functions have no files and cannot be killed, so the fields below are nil for them. There is
-	// one exception: Open is set if the arguments are too large to travel inside the task.
+	// one exception: Open is set if the arguments are too large to travel inside the task, and with Task.Ship.
 
 	// Open opens content that the task names by hash, and downloads it if necessary.
 	Open func(context.Context, *Content) (io.ReadCloser, error)

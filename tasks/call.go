@@ -3,8 +3,8 @@ package tasks
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"reflect"
 	"time"
 )
 
@@ -29,7 +29,8 @@ type CallOptions struct {
 	Retry int
 	// RetryWait is the delay before the first of these calls; it doubles with each. Default: 100ms.
 	RetryWait time.Duration
-	// AtMostOnce prevents a second start of the function, also if its worker is lost. Default: false.
+	// AtMostOnce prevents a second start of the function, also if its worker is lost. Retry then has no effect.
+	// Default: false.
 	AtMostOnce bool
 	// Slots is the number of a worker's slots that the call holds, or NoSlot or AllSlots. Default: 1.
 	Slots int
@@ -40,35 +41,54 @@ type CallOptions struct {
 	// WaitWorkers is how long the call waits while no worker matches, also after the
 	// last one was lost. Default: 10s.
 	WaitWorkers time.Duration
+	// Ship sends this program to the worker, which runs the function from there, see agent.RunShipped. It does so even
+	// if a function of that name is registered there. Default: false.
+	Ship bool
 }
 
-func (o *CallOptions) options() Options {
+// platform returns the Task.Ship of calls. o may be nil.
+func (o *CallOptions) platform() string {
+	if o == nil || !o.Ship {
+		return ""
+	}
+	return Platform
+}
+
+// Options returns the options of a submission with the same meaning.
+func (o *CallOptions) Options() Options {
 	to := DefaultOptions()
 	to.Timeout, to.Retry, to.Priority = o.Timeout, o.Retry, o.Priority
 	to.Need = o.Need
 	to.RetryWait, to.Slots, to.WaitWorkers = cmp.Or(o.RetryWait, to.RetryWait), cmp.Or(o.Slots, to.Slots), cmp.Or(o.WaitWorkers, to.WaitWorkers)
 	if o.AtMostOnce {
-		to.Attempts = 1
+		to.Attempts, to.Retry = 1, 0
 	}
 	return to
 }
 
-// With returns the function with options for its calls:
+// With returns the function with options for its calls. Zero fields keep the values of an earlier With.
 //
 //	out, err := resize.With(tasks.CallOptions{Retry: 3}).Call(ctx, a, tasks.Any(), in)
 func (f Func[In, Out]) With(o CallOptions) Func[In, Out] {
+	if old := f.options; old != nil {
+		o = CallOptions{
+			Timeout: cmp.Or(o.Timeout, old.Timeout), Retry: cmp.Or(o.Retry, old.Retry), RetryWait: cmp.Or(o.RetryWait, old.RetryWait),
+			AtMostOnce: o.AtMostOnce || old.AtMostOnce, Slots: cmp.Or(o.Slots, old.Slots), Need: cmp.Or(o.Need, old.Need),
+			Priority: cmp.Or(o.Priority, old.Priority), WaitWorkers: cmp.Or(o.WaitWorkers, old.WaitWorkers), Ship: o.Ship || old.Ship,
+		}
+	}
 	f.options = &o
 	return f
 }
 
 // Call runs the function on one worker that the target allows, and returns the
-// function's result. The function's context has the deadline of ctx, and ends when ctx does.
+// function's result. So Where means any one worker that matches here, and each of them in a submission. The function's context has the deadline of ctx, and ends when ctx does.
 // A call that fails returns a *RunError, which says whether the function may have run. If ctx
 // ended the call, the error wraps context.DeadlineExceeded or the cause of the cancellation.
 func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In) (Out, error) {
 	var zero Out
 	t, err := f.Task(in)
-	if err != nil {
+	if err := cmp.Or(err, checkAgent(c)); err != nil {
 		return zero, err
 	}
 	if target.Where != "" && target.N == 0 && len(target.On) == 0 {
@@ -82,7 +102,7 @@ func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In)
 	case f.options == nil:
 		res, err = c.Call(ctx, t, target)
 	case ok:
-		res, err = oc.CallWith(ctx, t, target, f.options.options())
+		res, err = oc.CallWith(ctx, t, target, f.options.Options())
 	default:
 		err = fmt.Errorf("%w: a %T accepts no options", ErrBadOptions, c)
 	}
@@ -92,19 +112,12 @@ func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In)
 	return f.Result(&res)
 }
 
-// noRetry is the error of NoRetry.
-type noRetry struct{ error }
+// errNoAgent is the error of a call with an agent that is nil.
+var errNoAgent = rejection("the agent is nil; a shipped function has no agent, and cannot call other functions")
 
-func (e noRetry) Unwrap() error { return e.error }
-
-// NoRetry wraps err, the error of a function that would fail each time. A function that returns it is
-// not called again, whatever CallOptions.Retry or Options.Retry are.
-func NoRetry(err error) error {
-	if err == nil {
-		return nil
+func checkAgent(a any) error {
+	if v := reflect.ValueOf(a); a == nil || v.Kind() == reflect.Pointer && v.IsNil() {
+		return errNoAgent
 	}
-	return noRetry{err}
+	return nil
 }
-
-// IsNoRetry reports whether err wraps an error of NoRetry.
-func IsNoRetry(err error) bool { return errors.As(err, new(noRetry)) }

@@ -108,6 +108,9 @@ type RunError struct {
 	// Cause is set if the caller stopped waiting: context.DeadlineExceeded,
 	// context.Canceled, or the cause that the context was cancelled with.
 	Cause error
+
+	class error       // in place of the one that Code implies
+	coded *CodedError // that the function has returned
 }
 
 // Error returns the task, its worker and what happened.
@@ -126,7 +129,7 @@ func (e *RunError) Error() string {
 }
 
 // Unwrap returns ErrNeverStarted, ErrFailed or ErrOutcomeUnknown, and then
-// ErrTimeout or ErrCancelled and the Cause, where they apply.
+// ErrTimeout or ErrCancelled, a *CodedError and the Cause, where they apply.
 func (e *RunError) Unwrap() []error {
 	errs := []error{ErrFailed}
 	switch e.Code {
@@ -141,6 +144,10 @@ func (e *RunError) Unwrap() []error {
 			errs[0] = ErrNeverStarted
 		}
 		errs = append(errs, ErrCancelled)
+	}
+	errs[0] = cmp.Or(e.class, errs[0])
+	if e.coded != nil {
+		errs = append(errs, e.coded)
 	}
 	if e.Cause != nil {
 		if errs[0] == ErrFailed {

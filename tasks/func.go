@@ -47,7 +47,7 @@ func (f Func[In, Out]) Task(in In) (Task, error) {
 	if err != nil {
 		return Task{}, fmt.Errorf("%w: arguments of %s: %w", ErrBadTask, f.name, err)
 	}
-	return Task{Kind: Function, Name: f.name, Packed: b, FileValue: true}, nil
+	return Task{Kind: Function, Name: f.name, Packed: b, FileValue: true, Ship: f.options.platform()}, nil
 }
 
 // Result returns the function's result from the result of its task.

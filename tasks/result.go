@@ -3,6 +3,7 @@ package tasks
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"regexp"
 	"time"
 )
@@ -155,7 +156,16 @@ func (r *Result) Err() error {
 	if r.State == StateDone {
 		return nil
 	}
-	return &RunError{Task: r.ID, Worker: r.Worker, Attempt: r.Attempt, Code: r.Code, Exit: r.Exit, Text: r.Text}
+	e := &RunError{Task: r.ID, Worker: r.Worker, Attempt: r.Attempt, Code: r.Code, Exit: r.Exit, Text: r.Text}
+	switch f := r.failure(); {
+	case r.State == StateQueued || r.State == StateRunning:
+		e.class, e.Text = ErrOutcomeUnknown, "it has not ended, and is "+string(r.State)
+	case r.Kind == Function && r.Code == BadInput && len(r.Past) == 0:
+		e.class = ErrNeverStarted
+	case f.Code != "":
+		e.coded = &CodedError{Code: f.Code, Details: f.Details, Err: errors.New(r.Text)}
+	}
+	return e
 }
 
 // JSONValue returns the value as JSON, whatever its encoding is; null if there is none.

@@ -28,7 +28,7 @@ func All() Target { return Target{All: true} }
 // On is the target of the named workers.
 func On(names ...string) Target { return Target{On: names} }
 
-// Where is the target of every worker that matches the expression.
+// Where is the target of every worker that matches the expression. Func.Call and Func.Enqueue use any one of them.
 func Where(expr string) Target { return Target{Where: expr} }
 
 // Several reports whether the target can be several workers. That depends on the

@@ -3,6 +3,7 @@ package tasks
 import (
 	"encoding/json"
 	"io/fs"
+	"runtime"
 	"time"
 )
 
@@ -17,6 +18,9 @@ const (
 	Function Kind = "function" // a Go function that is registered on the worker
 	JS       Kind = "js"       // the source of a JavaScript function
 )
+
+// Platform is the system and processor of this program.
+const Platform = runtime.GOOS + "/" + runtime.GOARCH
 
 // Limits of a task. Contents above MaxInlineBytes travel by hash.
 const (
@@ -47,6 +51,12 @@ type Task struct {
 	// Packed are the arguments of a function in msgpack, instead of Args. Calls
 	// from Go programs set it.
 	Packed []byte `json:"-"`
+
+	// Ship is the Platform of a program that has the function. The program is the only input. An agent adds its
+	// own to a task without inputs.
+	Ship string `json:"ship,omitempty"`
+	// Metadata is that of the submitter's context, see WithMetadata. Workers of older versions ignore it.
+	Metadata map[string]string `json:"metadata,omitempty"`
 
 	Content     *Content `json:"-"`                     // the file to run; for a function, Packed if that is large
 	Interpreter string   `json:"interpreter,omitempty"` // the program that runs the file

@@ -68,6 +68,7 @@ func (t *Task) checkFields() error {
 		{t.Shell != "", "command, git", false, "shell"},
 		{t.Name != "", "file, function", false, "name"},
 		{len(t.Args) > 0, "file, function, js", false, "args"},
+		{t.Ship != "", "function", false, "ship"},
 		{len(t.Packed) > 0, "function", false, "packed"},
 		{t.Content != nil && (t.Kind != Function || t.Content.Blob == ""), "file", true, "content_base64 or blob"}, // two fields in the API
 		{t.Interpreter != "", "file", false, "interpreter"},
@@ -116,6 +117,9 @@ func (t *Task) checkValues() error {
 	case Function:
 		if t.Name == "" {
 			return bad("a function task needs the function's name")
+		}
+		if t.Ship != "" && (len(t.Inputs) != 1 || t.Inputs[0].Blob == "") {
+			return bad("task.ship needs one input, the blob of the program")
 		}
 	}
 	return cmp.Or(t.checkCommand(), t.checkContents(), t.checkInputs(), t.checkOutputs())

@@ -24,5 +24,6 @@ type Worker struct {
 	Kinds        []Kind
 	Functions    []string
 	Interpreters []string
+	Ships        string    // the Platform of the programs that it runs, see Task.Ship; empty: none
 	Resources    Resources // nil for a worker that does not know them
 }

@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"log"
 	"net"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -33,6 +34,13 @@ import (
 // Option changes the configuration of the i-th agent before agent.New gets it. Agents are numbered
 // from 1.
 type Option func(i int, cfg *agent.Config)
+
+// KeepState gives each agent a state directory that lasts until the end of the test. After Restart, an agent then has
+// its node id and its jobs again.
+func KeepState(t testing.TB) Option {
+	dir := t.TempDir()
+	return func(_ int, cfg *agent.Config) { cfg.StateDir = filepath.Join(dir, cfg.Name) }
+}
 
 // Setup is called with the i-th agent between agent.New and Agent.Start, for example to call
 // Agent.Handle.
@@ -110,7 +118,7 @@ func (c *Cluster) Add(t testing.TB) int {
 }
 
 // Restart starts the i-th agent again after it was killed or closed. The new agent has the
-// same name, and in memory the same address, but another node id.
+// same name, and in memory the same address, but another node id, except with KeepState.
 func (c *Cluster) Restart(t testing.TB, i int) {
 	t.Helper()
 	cfg := agent.DefaultConfig()

@@ -157,7 +157,7 @@ func (in *batchInput) add(ctx context.Context, b Batch) error {
 			return err
 		}
 		var bt batchBody
-		if err := unmarshalBody(line, &bt, "args", "env", "env_base64", "places", "need"); err != nil {
+		if err := unmarshalBody(line, &bt, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
 			return err
 		}
 		if bt.Index != nil {

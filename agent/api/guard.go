@@ -35,13 +35,15 @@ func (h *handler) checkOrigin(r *http.Request) error {
 		return &Error{CodeBadHost, fmt.Sprintf("the Host is %.80q; want %s", r.Host, strings.Join(h.o.Hosts, " or ")), http.StatusMisdirectedRequest}
 	}
 	// Without Hosts the request came over a unix socket, which no browser uses.
+	// Behind a login, a proxy may change the Host; http.CrossOriginProtection checks the Origin there, see serve.
 	for _, o := range r.Header.Values("Origin") {
-		if len(h.o.Hosts) == 0 || o != "http://"+r.Host {
+		if !h.o.BehindLogin && (len(h.o.Hosts) == 0 || o != "http://"+r.Host) {
 			return crossSite(fmt.Sprintf("whose Origin is %.80q", o))
 		}
 	}
 	for _, site := range r.Header.Values("Sec-Fetch-Site") {
-		if len(h.o.Hosts) == 0 || site != "same-origin" && site != "none" {
+		linked := h.o.BehindLogin && r.URL.Path == "/" // the login may be on another site
+		if len(h.o.Hosts) == 0 && !h.o.BehindLogin || site != "same-origin" && site != "none" && !linked {
 			return crossSite(fmt.Sprintf("whose Sec-Fetch-Site is %.80q", site))
 		}
 	}

@@ -26,6 +26,9 @@ type Options struct {
 	// from these hosts may use the API. Default: any value is allowed, and no page may use
 	// the API.
 	Hosts []string
+	// BehindLogin allows pages from any host to use the API of that host, in place of Hosts. The server must check who
+	// the client is.
+	BehindLogin bool
 	// Elsewhere answers requests about tasks and runs that were submitted to another
 	// agent, and reports whether it did. If it returns an error, it has written nothing.
 	// Default: the API serves only tasks of this agent.

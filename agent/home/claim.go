@@ -175,6 +175,15 @@ func (e *Env) stateMode() fs.FileMode {
 	return 0o700
 }
 
+// Unlisted returns a home without number and socket, whose state directory stays.
+func Unlisted(stateDir string) (*Home, error) {
+	h := &Home{StateDir: stateDir, env: OSEnv()}
+	if err := h.lockState(); err != nil {
+		return nil, fmt.Errorf("the state directory %s cannot be used: %w; give each agent its own, writable one", stateDir, Cause(err))
+	}
+	return h, nil
+}
+
 // Temporary returns a home without number and socket. Its state directory is new, and Release
 // removes it.
 func Temporary() (*Home, error) { return TemporaryIn("") }

@@ -160,7 +160,7 @@ func (h *Home) Release() error {
 		errs = append(errs, os.RemoveAll(h.announcement()), os.RemoveAll(h.socket()))
 	}
 	h.releaseLocks()
-	if h.N == 0 {
+	if h.N == 0 && h.stateInfo == nil { // see Temporary
 		errs = append(errs, os.RemoveAll(h.StateDir))
 	}
 	return errors.Join(errs...)

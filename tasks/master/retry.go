@@ -105,8 +105,8 @@ func (t *task) retryElsewhere(o *tasks.Outcome) bool {
 	return true
 }
 
-// retryFailed retries t, which ran and failed, after a delay.
-func (t *task) retryFailed() {
+// retryFailed retries t, which ran and failed, after a delay. asked is the one that its function has asked for, or 0.
+func (t *task) retryFailed(asked time.Duration) {
 	m := t.run.m
 	t.retries++
 	if t.Bound == nil {
@@ -118,6 +118,10 @@ func (t *task) retryFailed() {
 		}
 	}
 	t.recordRetry()
+	if asked > 0 {
+		t.requeueAfter(asked)
+		return
+	}
 	first := t.run.Options.RetryWait
 	if first == 0 {
 		t.requeueWithBackoff(int(t.retries) - 1)

@@ -197,6 +197,9 @@ func (p *Policy) Check(t *tasks.Task) error {
 	if !p.Allows(t.Kind) {
 		return &Refusal{KindNotAllowed, fmt.Sprintf("this worker runs no tasks of kind %s", t.Kind)}
 	}
+	if t.Ship != "" && !p.Allows(tasks.File) {
+		return &Refusal{KindNotAllowed, "this worker runs no tasks of kind file, and so no shipped programs"}
+	}
 	for name := range t.Env {
 		if len(p.Env.Allow) > 0 && !matches(p.Env.Allow, name) || matches(p.Env.Refuse, name) {
 			return &Refusal{EnvNotAllowed, fmt.Sprintf("this worker lets no task set the variable %.80q", name)}

@@ -54,7 +54,7 @@ type key struct {
 	once                                  bool // at-most-once tasks
 	usesSlot                              bool
 	slots                                 int // as in tasks.Options
-	need                                  string
+	need, ship                            string
 }
 
 // maxIdleClasses is how many classes without tasks are kept for similar tasks to come.
@@ -66,7 +66,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	k := key{group: group, kind: sub.Task.Kind, where: t.Where, prefer: t.Prefer, force: t.Force, once: sub.Options.AtMostOnce(), slots: sub.Options.Slots, need: sub.Options.Need, usesSlot: sub.Task.UsesSlot}
 	k.interpreters, k.except = strings.Join(sub.Needs, "\x00"), strings.Join(t.Except, "\x00")
 	if sub.Task.Kind == tasks.Function {
-		k.function = sub.Task.Name
+		k.function, k.ship = sub.Task.Name, sub.Task.Ship
 	}
 	if t.N > 0 { // otherwise there is a task for each worker that the target names
 		k.only = strings.Join(t.On, "\x00")

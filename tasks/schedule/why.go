@@ -36,7 +36,9 @@ func (c *Class) Lacks(w *Worker) string {
 		return "not described yet (its document has not arrived)"
 	case !slices.Contains(w.Info.Kinds, k.kind):
 		return fmt.Sprintf("without kind %s", k.kind)
-	case k.function != "" && !slices.Contains(w.Info.Functions, k.function):
+	case k.ship != "" && k.ship != w.Info.Ships:
+		return "not running programs for " + k.ship
+	case k.ship == "" && k.function != "" && !slices.Contains(w.Info.Functions, k.function):
 		return fmt.Sprintf("without function %q", k.function)
 	}
 	for _, i := range c.needs {

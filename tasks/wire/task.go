@@ -45,6 +45,7 @@ const (
 	fieldArguments   = 21 // the value of fieldPacked as a content, if it is large
 	fieldNeed        = 22
 	fieldUsesSlot    = 23
+	fieldShip        = 24
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -59,6 +60,7 @@ const (
 	fieldOrigin       = 72 // in JSON
 	fieldGrace        = 73 // nanoseconds
 	fieldJobInputs    = 74 // only in journals: the master replaces it by inputs
+	fieldMetadata     = 75
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -89,11 +91,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = listField(b, fieldPre, t.Pre, appendTexts)
 	b = listField(b, fieldPost, t.Post, appendTexts)
 	b = textField(b, fieldSource, t.Source)
-	if len(t.Env) > 0 {
-		b = listField(b, fieldEnv, slices.Sorted(maps.Keys(t.Env)), func(b []byte, k string) []byte {
-			return appendBytes(appendBytes(b, k), t.Env[k])
-		})
-	}
+	b = mapField(b, fieldEnv, t.Env)
 	b = textField(b, fieldDir, t.Dir)
 	b = contentField(b, fieldStdin, t.Stdin)
 	b = listField(b, fieldInputs, t.Inputs, func(b []byte, in tasks.Input) []byte {
@@ -107,6 +105,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 		b = contentField(b, fieldArguments, t.Content)
 	}
 	b = flagField(textField(b, fieldNeed, t.Need), fieldUsesSlot, t.UsesSlot)
+	b = textField(b, fieldShip, t.Ship)
 	if slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return !in.ModTime.IsZero() }) {
 		b = listField(b, fieldInputTimes, t.Inputs, func(b []byte, in tasks.Input) []byte { return appendTime(b, in.ModTime) })
 	}
@@ -123,7 +122,8 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	if t.Grace > 0 {
 		b = appendBytes(append(b, fieldGrace), appendNonNegative(nil, int64(t.Grace)))
 	}
-	return listField(b, fieldJobInputs, t.JobInputs, func(b []byte, in tasks.JobInput) []byte { return appendBytes(append(b, in.Job[:]...), in.Pattern) })
+	b = listField(b, fieldJobInputs, t.JobInputs, func(b []byte, in tasks.JobInput) []byte { return appendBytes(append(b, in.Job[:]...), in.Pattern) })
+	return mapField(b, fieldMetadata, t.Metadata)
 }
 
 // plainSpec returns a spec without its optional fields, for nodes of protocol version 1.
@@ -235,6 +235,10 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Need = d.rest()
 	case fieldUsesSlot:
 		t.UsesSlot = true
+	case fieldShip:
+		t.Ship = d.rest()
+	case fieldMetadata:
+		t.Metadata = d.env()
 	case fieldInputTimes:
 		times := list(d, 8, d.time)
 		if len(times) != len(t.Inputs) {
@@ -306,6 +310,14 @@ func listField[T any](b []byte, field byte, l []T, add func([]byte, T) []byte) [
 		v = add(v, e)
 	}
 	return appendBytes(append(b, field), v)
+}
+
+// mapField appends pairs of name and value, sorted by name, unless the map is empty.
+func mapField(b []byte, field byte, m map[string]string) []byte {
+	if len(m) == 0 {
+		return b
+	}
+	return listField(b, field, slices.Sorted(maps.Keys(m)), func(b []byte, k string) []byte { return appendBytes(appendBytes(b, k), m[k]) })
 }
 
 func contentField(b []byte, field byte, c *tasks.Content) []byte {

@@ -97,7 +97,7 @@ func (w *Worker) run(a *attempt) *attempt {
 // callRunner calls the runner of the task's kind. A panic of the runner fails the attempt.
 func (w *Worker) callRunner(ctx context.Context, a *attempt) (o tasks.Outcome) {
 	a.Task, a.Stdout, a.Stderr, a.Kill = &a.task, (*stdout)(a), (*stderr)(a), a.kill
-	if a.task.Kind != tasks.Function || a.task.Content != nil { // small functions have no files, and end before this is allocated
+	if a.task.Kind != tasks.Function || a.task.Content != nil || a.task.Ship != "" { // small functions have no files, and end before this is allocated
 		a.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) { return w.open(ctx, a.CallerID, c) }
 	}
 	if a.task.Kind != tasks.Function {

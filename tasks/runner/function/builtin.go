@@ -3,6 +3,7 @@ package function
 import (
 	"context"
 	"encoding/json"
+	"strings"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -33,3 +34,6 @@ func echo(_ context.Context, _ *tasks.Attempt, args []byte, enc tasks.Encoding) 
 	}
 	return args, nil
 }
+
+// IsUsers reports whether a function is none of those that every agent has.
+func IsUsers(name string) bool { return !strings.HasPrefix(name, ownPrefix) }

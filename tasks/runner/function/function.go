@@ -24,7 +24,10 @@ var goodName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`) // {0,127} w
 
 // Registry holds functions by name and runs them. It is safe for concurrent use.
 // Functions can be added at any time.
-type Registry struct{ funcs sync.Map } // a tasks.Handler for each name
+type Registry struct {
+	Middleware []tasks.Middleware // the outermost first; constant from the first Run on
+	funcs      sync.Map           // a tasks.Handler for each name
+}
 
 // NewRegistry returns a Registry with the functions that every agent has.
 func NewRegistry() *Registry {
@@ -82,24 +85,25 @@ func (r *Registry) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	if ctx.Err() != nil {
 		return stopped(ctx, nil)
 	}
-	args, enc := t.Packed, tasks.Msgpack
-	switch {
-	case t.Content != nil:
-		var err error
-		if args, err = read(ctx, a); err != nil {
-			return process.Failure(ctx, fmt.Errorf("arguments of %s: %w", t.Name, err))
-		}
-	case args == nil:
+	args, err := Packed(ctx, a)
+	if err != nil {
+		return process.Failure(ctx, err)
+	}
+	enc, handler := tasks.Msgpack, h.(tasks.Handler)
+	if args == nil {
 		args, enc = list(t), tasks.JSON
 	}
-	value, err, panicked := call(ctx, a, h.(tasks.Handler), args, enc)
+	for _, m := range slices.Backward(r.Middleware) {
+		handler = m.Around(handler)
+	}
+	value, err, panicked := call(ctx, a, handler, args, enc)
 	switch {
 	case panicked:
 		return tasks.Outcome{Code: tasks.Panic, Text: err.Error()}
 	case ctx.Err() != nil:
 		return stopped(ctx, err)
 	case err != nil:
-		return failed(err)
+		return tasks.FailureOf(err)
 	case len(value) > maxValue(t):
 		return tasks.Outcome{Code: tasks.Failed, Text: fmt.Sprintf("the result of %s takes %d bytes, at most %d; return less, or write a file",
 			t.Name, len(value), maxValue(t))}
@@ -117,7 +121,19 @@ func maxValue(t *tasks.Task) int {
 	return tasks.MaxValueBytes // the submitter has an older version
 }
 
-// read returns arguments that are too large to travel inside the task.
+// Packed returns the arguments in msgpack, or nil if they are in JSON. It fetches those that are too large to travel inside
+// the task.
+func Packed(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
+	if a.Task.Content == nil {
+		return a.Task.Packed, nil
+	}
+	b, err := read(ctx, a)
+	if err != nil {
+		return nil, fmt.Errorf("arguments of %s: %w", a.Task.Name, err)
+	}
+	return b, nil
+}
+
 func read(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 	if size := a.Task.Content.Size; size > tasks.MaxLargeValueBytes {
 		return nil, fmt.Errorf("they take %d bytes, at most %d", size, tasks.MaxLargeValueBytes)
@@ -156,18 +172,6 @@ func call(ctx context.Context, a *tasks.Attempt, h tasks.Handler, args []byte, e
 	}()
 	value, err = h(ctx, a, args, enc)
 	return value, err, false
-}
-
-// failed returns the outcome of a function that returned err.
-func failed(err error) tasks.Outcome {
-	out := tasks.Outcome{Code: tasks.Failed, Text: err.Error()}
-	if errors.As(err, new(*tasks.BadArgsError)) {
-		out.Code = tasks.BadInput
-	}
-	if tasks.IsNoRetry(err) {
-		out.Fault = tasks.FaultFinal
-	}
-	return out
 }
 
 // stopped returns the outcome after ctx has ended. err is the error of the function, which the text

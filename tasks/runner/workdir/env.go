@@ -54,7 +54,7 @@ func (d *Dir) account() string {
 //   - HOME and TMPDIR in the work directory, and PYTHONUNBUFFERED=1,
 //   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_INDEX,
 //     SCAGENT_SLOTS, SCAGENT_SLOT and SCAGENT_WORKDIR,
-//   - those that name its resources,
+//   - those that name its resources, and TRACEPARENT and TRACESTATE from its metadata,
 //   - the task's own variables, which replace others. A name that begins with SCAGENT_
 //     is an error with the code BadInput.
 func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
@@ -88,6 +88,11 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
 	set("SCAGENT_SLOT", strconv.Itoa(a.Slot))
 	set(workdirName, d.path)
+	for _, key := range []string{tasks.TraceParent, tasks.TraceState} {
+		if value := a.Task.Metadata[key]; value != "" && !strings.ContainsRune(value, 0) {
+			set(strings.ToUpper(key), value)
+		}
+	}
 	for name, value := range a.Env {
 		set(name, value)
 	}

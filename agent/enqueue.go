@@ -1,0 +1,133 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Jobs of Go programs go through the API, as those of the command line do. So they reach the keepers, if there are any.
+
+var _ tasks.Queue = (*Agent)(nil)
+
+// Enqueue implements tasks.Queue. Programs use tasks.Func.Enqueue.
+func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (id tasks.ID, duplicate bool, err error) {
+	req, err := a.jobRequest(ctx, t, &o)
+	if err != nil {
+		return id, false, err
+	}
+	c := client.ForHandler(a.APIHandler())
+	defer c.Close()
+	s, err := c.Submit(ctx, req)
+	return s.Run, s.Duplicate, err
+}
+
+// jobRequest returns the request for a job.
+func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOptions) (r api.SubmitRequest, err error) {
+	s := tasks.Submission{Task: t}
+	if _, err := a.queue.prepare(tasks.WithMetadata(ctx, o.Metadata), &s); err != nil { // arguments in JSON need no clean-up
+		return r, err
+	}
+	options := o.Options()
+	need, err := tasks.ParseResources(o.Need)
+	if err != nil {
+		return r, fmt.Errorf("%w: Need is %.80q; %w", tasks.ErrBadOptions, o.Need, err)
+	}
+	slots, retryWait, wait := max(0, options.Slots), options.RetryWait.Seconds(), cmp.Or(o.WaitWorkers, tasks.DetachedWait).Seconds()
+	r = api.SubmitRequest{Task: api.TaskSpec{Task: s.Task}, Unmatched: true, Options: api.OptionsSpec{
+		TimeoutSeconds: o.Timeout.Seconds(), Attempts: &options.Attempts, Retry: options.Retry, RetryWaitSeconds: &retryWait, Priority: o.Priority,
+		Slots: &slots, AllSlots: o.Slots == tasks.AllSlots, Need: &need, WaitWorkersSeconds: &wait, Key: o.Key,
+	}}
+	if !o.At.IsZero() {
+		r.Options.At = o.At.Format(time.RFC3339Nano)
+	}
+	r.Target, err = o.Target.OneWorker()
+	return r, err
+}
+
+// awaitRetry is the time after which Await asks again for a job whose keeper is away.
+const awaitRetry = time.Second
+
+// Await implements tasks.Queue. Programs use tasks.Job.Wait.
+func (a *Agent) Await(ctx context.Context, id tasks.ID) (tasks.Result, error) {
+	c := client.ForHandler(a.APIHandler())
+	defer c.Close()
+	for {
+		s, err := firstResult(ctx, c, id)
+		if err == nil {
+			return tasks.Result{ID: s.ID, Run: s.Run, Kind: s.Kind, State: s.State, Worker: s.Worker, WorkerID: s.WorkerID, Attempt: s.Attempt,
+				Outcome: tasks.Outcome{Code: s.Reason, Exit: s.ExitCode, Text: s.Error, Value: s.Result, Encoding: tasks.JSON}}, nil
+		}
+		if e := (*api.Error)(nil); errors.As(err, &e) && e.Status < http.StatusInternalServerError {
+			return tasks.Result{}, err
+		}
+		if a.running() != nil || !wake.Wait(ctx, time.After(awaitRetry)) {
+			return tasks.Result{}, cmp.Or(a.running(), ctx.Err())
+		}
+	}
+}
+
+// firstResult waits for the first result of a run.
+func firstResult(ctx context.Context, c *client.Client, run tasks.ID) (*api.TaskStatus, error) {
+	events, err := c.AwaitRun(ctx, run)
+	if err != nil {
+		return nil, err
+	}
+	defer events.Close()
+	for {
+		e, err := events.Next()
+		if err != nil || e.Result != nil {
+			return e.Result, err
+		}
+	}
+}
+
+// Every has the pool call a function at the times of a schedule: a duration such as 15m, or the five fields of cron, in
+// the zone of this host. The first time is o.At if that is set. A time is left out while the last call has not ended.
+//
+// The schedule is a job, see tasks.Func.Enqueue, and goes on until it is cancelled with scagent cancel. Programs call
+// Every at each start. The schedule of that name then stays as it is, or is replaced if anything else differs. With
+// keepers the pool has one schedule of a name, whichever programs call Every. Without keepers each agent has its own.
+func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f tasks.Func[In, Out], in In, o tasks.JobOptions) (tasks.ID, error) {
+	t, err := f.JobTask(in, &o)
+	if err != nil {
+		return tasks.ID{}, err
+	}
+	o.Key = "every/" + name
+	req, err := a.jobRequest(ctx, t, &o)
+	if err != nil {
+		return tasks.ID{}, err
+	}
+	req.Options.Every, req.Task.Task.Metadata = schedule, o.Metadata // the trace of ctx is not that of the later calls
+	what, _ := json.Marshal(req)                                     // cannot fail for these fields
+	req.Options.Name = fmt.Sprintf("%s@%.3x", name, sha256.Sum256(what))
+	c := client.ForHandler(a.APIHandler())
+	defer c.Close()
+	for {
+		s, err := c.Submit(ctx, req)
+		if err != nil || !s.Duplicate {
+			return s.Run, err
+		}
+		old, err := c.Run(ctx, s.Run)
+		if err != nil || old.Name == req.Options.Name {
+			return s.Run, err
+		}
+		if _, err := c.Cancel(ctx, s.Run, tasks.StopCancel); err != nil {
+			return tasks.ID{}, err
+		}
+		if _, err := firstResult(ctx, c, s.Run); err != nil && err != io.EOF { // its key is free when it has ended
+			return tasks.ID{}, err
+		}
+	}
+}
