@@ -82,7 +82,8 @@ func (f Func[In, Out]) With(o CallOptions) Func[In, Out] {
 }
 
 // Call runs the function on one worker that the target allows, and returns the
-// function's result. So Where means any one worker that matches here, and each of them in a submission. The function's context has the deadline of ctx, and ends when ctx does.
+// function's result. Where means any one matching worker here, but each of them in a submission.
+// The function's context has the deadline of ctx, and ends when ctx does.
 // A call that fails returns a *RunError, which says whether the function may have run. If ctx
 // ended the call, the error wraps context.DeadlineExceeded or the cause of the cancellation.
 func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In) (Out, error) {

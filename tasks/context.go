@@ -22,7 +22,10 @@ type infoKey struct{}
 func withInfo(ctx context.Context, a *Attempt) context.Context {
 	i := Info{Task: a.ID, Run: a.Run, Attempt: a.N, Node: a.Node, Caller: a.Caller, CallerID: a.CallerID, Logger: a.Logger}
 	if a.Task != nil {
-		i.Function, ctx = a.Task.Name, WithMetadata(ctx, a.Task.Metadata)
+		i.Function = a.Task.Name
+		if len(a.Task.Metadata) > 0 && Metadata(ctx) == nil { // otherwise a middleware has it, and may have changed it
+			ctx = WithMetadata(ctx, a.Task.Metadata)
+		}
 	}
 	return context.WithValue(ctx, infoKey{}, i)
 }

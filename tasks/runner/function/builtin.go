@@ -35,5 +35,5 @@ func echo(_ context.Context, _ *tasks.Attempt, args []byte, enc tasks.Encoding) 
 	return args, nil
 }
 
-// IsUsers reports whether a function is none of those that every agent has.
+// IsUsers reports whether a function was registered by the program, and not by the agent.
 func IsUsers(name string) bool { return !strings.HasPrefix(name, ownPrefix) }

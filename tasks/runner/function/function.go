@@ -94,7 +94,9 @@ func (r *Registry) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		args, enc = list(t), tasks.JSON
 	}
 	for _, m := range slices.Backward(r.Middleware) {
-		handler = m.Around(handler)
+		if IsUsers(t.Name) {
+			handler = m.Around(handler)
+		}
 	}
 	value, err, panicked := call(ctx, a, handler, args, enc)
 	switch {

@@ -131,7 +131,6 @@ func (p *proc) call(ctx context.Context, a *tasks.Attempt, packed []byte, grace 
 	if err != nil || out.Code == tasks.Panic {
 		p.kill()
 		exit := <-p.exit
-		p.conn.Close()
 		switch {
 		case err == nil:
 			a.Stderr.Write(end.Stack) // fails if nobody reads the output
@@ -174,7 +173,9 @@ func (p *proc) await(logger *slog.Logger) (*answer, error) {
 			Msg   string
 		}
 		var fields map[string]any
-		if errors.Join(json.Unmarshal(a.Log, &head), json.Unmarshal(a.Log, &fields)) != nil || logger == nil {
+		d := json.NewDecoder(bytes.NewReader(a.Log))
+		d.UseNumber() // as a float64, 1048576 would be logged as 1.048576e+06
+		if errors.Join(json.Unmarshal(a.Log, &head), d.Decode(&fields)) != nil || logger == nil {
 			continue
 		}
 		var attrs []any

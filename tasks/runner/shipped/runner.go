@@ -71,17 +71,17 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	}
 	p, err := r.acquire(ctx, a)
 	if err != nil {
-		out := process.Failure(ctx, fmt.Errorf("the program of %s: %w", a.Task.Name, err))
-		out.Fault = tasks.Blame(out.Code, false)
-		return out
+		return process.Failure(ctx, fmt.Errorf("the program of %s: %w", a.Task.Name, err))
 	}
 	out := p.call(ctx, a, packed, r.cfg.Grace)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if p.ctx.Err() == nil {
-		p.program.idle = append(p.program.idle, p)
-		p.expiry.Reset(maxIdle)
+	if p.ctx.Err() != nil {
+		p.conn.Close()
+		return out
 	}
+	p.program.idle = append(p.program.idle, p)
+	p.expiry.Reset(maxIdle)
 	return out
 }
 
@@ -135,7 +135,7 @@ func (g *program) install(ctx context.Context, a *tasks.Attempt, c *tasks.Conten
 		return err
 	}
 	defer from.Close()
-	to, err := os.Create(filepath.Join(dir, "program-"+g.hash))
+	to, err := os.OpenFile(filepath.Join(dir, "program-"+g.hash), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o700)
 	if err != nil {
 		return err
 	}
