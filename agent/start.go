@@ -206,7 +206,7 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	if a.cfg.Policy.HideGPUs {
 		wc.Env = map[string]string{facts.CUDADevices: "", facts.ROCmDevices: ""}
 	}
-	wc.MaxGrace = time.Duration(a.cfg.Policy.Limits.GraceSeconds * float64(time.Second))
+	wc.MaxGrace = a.cfg.Policy.Limits.Grace()
 	if a.journal != nil {
 		wc.Journal, wc.Clock = a.journal, a.clock
 	}
