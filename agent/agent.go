@@ -332,6 +332,9 @@ func (a *Agent) Close() error {
 		}
 		cancel()
 	}
+	if a.local.client != nil {
+		a.local.client.Close()
+	}
 	if a.local.tcp != nil {
 		a.local.tcp.Close() // a failed start may have opened it without a server
 	}

@@ -27,9 +27,7 @@ func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (
 	if err != nil {
 		return id, false, err
 	}
-	c := client.ForHandler(a.APIHandler())
-	defer c.Close()
-	s, err := c.Submit(ctx, req)
+	s, err := a.local.client.Submit(ctx, req)
 	return s.Run, s.Duplicate, err
 }
 
@@ -61,10 +59,14 @@ const awaitRetry = time.Second
 
 // Await implements tasks.Queue. Programs use tasks.Job.Wait.
 func (a *Agent) Await(ctx context.Context, id tasks.ID) (tasks.Result, error) {
-	c := client.ForHandler(a.APIHandler())
-	defer c.Close()
 	for {
-		s, err := firstResult(ctx, c, id)
+		if err := a.running(); err != nil {
+			return tasks.Result{}, err
+		}
+		s, err := firstResult(ctx, a.local.client, id)
+		if err == nil && s.State == tasks.StateDone && s.Error != "" { // its value is lost
+			return tasks.Result{}, errors.New(s.Error)
+		}
 		if err == nil {
 			return tasks.Result{ID: s.ID, Run: s.Run, Kind: s.Kind, State: s.State, Worker: s.Worker, WorkerID: s.WorkerID, Attempt: s.Attempt,
 				Outcome: tasks.Outcome{Code: s.Reason, Exit: s.ExitCode, Text: s.Error, Value: s.Result, Encoding: tasks.JSON}}, nil
@@ -72,8 +74,8 @@ func (a *Agent) Await(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 		if e := (*api.Error)(nil); errors.As(err, &e) && e.Status < http.StatusInternalServerError {
 			return tasks.Result{}, err
 		}
-		if a.running() != nil || !wake.Wait(ctx, time.After(awaitRetry)) {
-			return tasks.Result{}, cmp.Or(a.running(), ctx.Err())
+		if a.running() == nil && !wake.Wait(ctx, time.After(awaitRetry)) {
+			return tasks.Result{}, ctx.Err()
 		}
 	}
 }
@@ -100,6 +102,9 @@ func firstResult(ctx context.Context, c *client.Client, run tasks.ID) (*api.Task
 // Every at each start. The schedule of that name then stays as it is, or is replaced if anything else differs. With
 // keepers the pool has one schedule of a name, whichever programs call Every. Without keepers each agent has its own.
 func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f tasks.Func[In, Out], in In, o tasks.JobOptions) (tasks.ID, error) {
+	if name == "" || schedule == "" {
+		return tasks.ID{}, fmt.Errorf("%w: Every needs a name, and a schedule such as 15m", tasks.ErrBadOptions)
+	}
 	t, err := f.JobTask(in, &o)
 	if err != nil {
 		return tasks.ID{}, err
@@ -112,9 +117,7 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	req.Options.Every, req.Task.Task.Metadata = schedule, o.Metadata // the trace of ctx is not that of the later calls
 	what, _ := json.Marshal(req)                                     // cannot fail for these fields
 	req.Options.Name = fmt.Sprintf("%s@%.3x", name, sha256.Sum256(what))
-	c := client.ForHandler(a.APIHandler())
-	defer c.Close()
-	for {
+	for c := a.local.client; ; {
 		s, err := c.Submit(ctx, req)
 		if err != nil || !s.Duplicate {
 			return s.Run, err

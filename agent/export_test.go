@@ -108,3 +108,25 @@ func ReadGPUsFrom(dir string) (undo func()) {
 	hostFiles = os.DirFS(dir)
 	return func() { hostFiles = old }
 }
+
+// ShipFile changes the file that agents read as their program.
+func ShipFile(path string) (undo func()) {
+	old := programFile
+	programFile = path
+	return func() { programFile = old }
+}
+
+// ShipUnchecked makes the agent ship this program even if it needs a C library, as test binaries do.
+func (a *Agent) ShipUnchecked(ctx context.Context) error {
+	f, err := os.Open(programFile)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	hash, size, err := a.contents.Blobs.Take(ctx, f, MaxBlobBytes)
+	a.program.input = []tasks.Input{{Name: "program", Content: tasks.Content{Blob: hash, Size: size}}}
+	return err
+}
+
+// ShippedHash returns the hash of the program that the agent has shipped.
+func (a *Agent) ShippedHash() string { return a.program.input[0].Blob }

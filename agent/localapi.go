@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/ui"
 	"github.com/scagent/scagent/tasks"
@@ -21,6 +22,7 @@ import (
 // localAPI has the listeners of the local API. Its fields are constant from Start on.
 type localAPI struct {
 	socket *home.Listener // nil with Config.Temporary
+	client *client.Client // of this process, for the jobs of the program
 
 	// The API over TCP: nil or empty without Config.HTTP.
 	tcp              net.Listener
@@ -47,6 +49,7 @@ func (l *localAPI) listen(ctx context.Context, at string, h *home.Home) error {
 // openAPI serves the local API on the agent's socket and on the port of Config.HTTP, and
 // announces both to clients on this host.
 func (a *Agent) openAPI(context.Context) (err error) {
+	a.local.client = client.ForHandler(a.APIHandler())
 	if a.home.Socket != "" {
 		if a.local.socket, err = a.home.Listen(); err != nil {
 			return err

@@ -67,3 +67,22 @@ func TestValidateRejectsBadTask(t *testing.T) {
 		t.Errorf("Validate of a good task = %v", err)
 	}
 }
+
+func TestShippedTaskNeedsOneBlob(t *testing.T) {
+	program := Input{Name: "program", Content: Content{Blob: strings.Repeat("a", 64), Size: 1}}
+	for name, c := range map[string]struct {
+		task Task
+		ok   bool
+	}{
+		"a program":    {Task{Kind: Function, Name: "f", Inputs: []Input{program}}, true},
+		"no input":     {Task{Kind: Function, Name: "f"}, false},
+		"inline":       {Task{Kind: Function, Name: "f", Inputs: []Input{{Name: "program"}}}, false},
+		"a path":       {Task{Kind: Function, Name: "f", Inputs: []Input{{Name: "program", Content: Content{Blob: "../x", Size: 1}}}}, false},
+		"another kind": {Task{Kind: Command, Shell: "true", Inputs: []Input{program}}, false},
+	} {
+		c.task.Ship = Platform
+		if err := c.task.Validate(); (err == nil) != c.ok {
+			t.Errorf("%s: Validate = %v", name, err)
+		}
+	}
+}

@@ -137,3 +137,15 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestShippedProgramNeedsKindFile(t *testing.T) {
+	task := &tasks.Task{Kind: tasks.Function, Name: "f", Ship: tasks.Platform}
+	p := Policy{Kinds: []tasks.Kind{tasks.Function}}
+	if err := p.Check(task); err == nil {
+		t.Error("a policy without the kind file allows a shipped program")
+	}
+	p.Kinds = append(p.Kinds, tasks.File)
+	if err := p.Check(task); err != nil {
+		t.Errorf("Check with both kinds = %v", err)
+	}
+}

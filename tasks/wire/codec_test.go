@@ -51,6 +51,7 @@ var testTask = tasks.Task{
 	Origin: &tasks.Origin{Values: []string{"a", "b"}, Places: map[string]string{"x": "y"}},
 	Grace:  30 * time.Second, JobInputs: []tasks.JobInput{{Job: tasks.ID{0: 1, 15: 2}, Pattern: "part-*"}},
 	Need: "gpu=1", UsesSlot: true,
+	Ship: "linux/arm64", Metadata: map[string]string{"tenant": "7", "empty": ""},
 }
 
 // earlierTask is testTask with the fields that protocol version 1 had.
@@ -60,6 +61,7 @@ func earlierTask() *tasks.Task {
 	t.InputText, t.By, t.FileValue, t.Awaited, t.Bound, t.Origin = "", "", false, false, false, nil
 	t.Grace, t.JobInputs = 0, nil
 	t.Need, t.UsesSlot = "", false
+	t.Ship, t.Metadata = "", nil
 	t.Inputs = slices.Clone(t.Inputs)
 	for i := range t.Inputs {
 		t.Inputs[i].ModTime = time.Time{}
@@ -70,7 +72,7 @@ func earlierTask() *tasks.Task {
 // A node of version 1 rejects fields that it does not know.
 func TestOptionalFieldsAreNotSentToEarlierVersions(t *testing.T) {
 	newer := testTask
-	newer.Tree, newer.StdinStream, newer.Need, newer.UsesSlot = nil, "", "", false
+	newer.Tree, newer.StdinStream, newer.Need, newer.UsesSlot, newer.Ship = nil, "", "", false, ""
 	if got, want := plainSpec(AppendTask(nil, &newer)), AppendTask(nil, earlierTask()); !bytes.Equal(got, want) {
 		t.Errorf("plainSpec = %x, want %x", got, want)
 	}
@@ -80,6 +82,17 @@ func TestOptionalFieldsAreNotSentToEarlierVersions(t *testing.T) {
 	got, err := DecodeTask(append(AppendTask(nil, earlierTask()), 200, 1, 'x'))
 	if err != nil || !reflect.DeepEqual(&got, earlierTask()) {
 		t.Errorf("an optional field that is not known: %+v, %v, want the task without it", got, err)
+	}
+}
+
+// An older worker must refuse a shipped program, and may ignore metadata.
+func TestShipIsRequiredAndMetadataOptional(t *testing.T) {
+	spec := AppendTask(nil, &tasks.Task{Ship: "a/b", Metadata: map[string]string{"k": "v"}})
+	if want := "\x01" + "\x18\x03a/b" + "\x4b\x05\x01\x01k\x01v"; string(spec) != want {
+		t.Errorf("AppendTask = %q, want %q", spec, want)
+	}
+	if got, want := plainSpec(spec), "\x01\x18\x03a/b"; string(got) != want {
+		t.Errorf("plainSpec = %q, want %q", got, want)
 	}
 }
 

@@ -3,7 +3,7 @@
 // The worker copies the program from its cache to a file that only the agent can change, and starts a process of it for
 // each busy slot: with one argument, an empty environment, and the user and limits of other tasks. The process calls
 // Serve early in main, and then makes one call at a time. A process that was idle for a minute ends, and the file is
-// removed after the last one.
+// removed a minute after the last one.
 //
 // The standard input of the process is a socket. It carries frames, see package frame: those of the worker are of type
 // request, and those of the process of type answer. The program may have another version of scagent than the worker, so

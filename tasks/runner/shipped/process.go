@@ -25,6 +25,9 @@ import (
 // maxOutputBytes is how much of the output during a call is kept for the case that the process ends.
 const maxOutputBytes = 32 << 10
 
+// maxLineBytes bounds the output in one line of the log.
+const maxLineBytes = 4 << 10
+
 var errKill = &tasks.StopError{Reason: tasks.StopKill}
 
 // proc is a process of a program. Its fields are constant, except where they say otherwise.
@@ -40,9 +43,11 @@ type proc struct {
 
 	mu     sync.Mutex
 	output []byte // the beginning of what it has printed since its last answer
+	line   []byte // output that is not logged yet
 }
 
-// start starts a process of an installed program. It calls release when that has ended.
+// start starts a process of an installed program. It calls release maxIdle after that has ended, so that a
+// function that panics does not cost a copy of the program each time.
 func (r *Runner) start(g *program, a *tasks.Attempt) (*proc, error) {
 	conn, theirs, err := socketPair()
 	if err != nil {
@@ -65,18 +70,25 @@ func (r *Runner) start(g *program, a *tasks.Attempt) (*proc, error) {
 		r.retire(p)
 		if err != nil {
 			p.exit <- process.Failure(context.Background(), err)
-			return
+		} else {
+			p.exit <- p.crashed(&ex)
 		}
-		p.exit <- p.crashed(&ex)
+		select {
+		case <-time.After(maxIdle):
+		case <-r.ctx.Done():
+		}
 	}()
 	return p, nil
 }
 
 // Write logs what the process prints.
 func (p *proc) Write(b []byte) (int, error) {
-	p.logger.Printf("[INFO] worker: output of a shipped program: program=%.12s text=%.4096q", p.program.hash, bytes.TrimSpace(b))
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.line = append(p.line, b...); bytes.HasSuffix(b, []byte("\n")) || len(p.line) > maxLineBytes { // the runtime prints word by word
+		p.logger.Printf("[INFO] worker: output of a shipped program: program=%.12s text=%.*q", p.program.hash, maxLineBytes, bytes.TrimSpace(p.line))
+		p.line = nil
+	}
 	p.output = append(p.output, b[:min(len(b), maxOutputBytes-len(p.output))]...)
 	return len(b), nil
 }

@@ -1,6 +1,7 @@
 package shipped
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks/runner/workdir"
 )
 
-// maxIdle is how long a process waits for its next call. Only tests change it.
+// maxIdle is how long a process waits for its next call, and a program for its next process. Only tests change it.
 var maxIdle = time.Minute
 
 // Runner runs functions: those of shipped programs, and the registered ones. It is safe for concurrent use.
@@ -41,7 +42,7 @@ type program struct {
 	path       string        // empty until the file is complete
 
 	// Runner.mu guards these fields.
-	users int     // processes that run or start
+	users int     // processes that run or start, or have ended within maxIdle
 	idle  []*proc // the one that was used last is at the end
 }
 
@@ -73,7 +74,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	if err != nil {
 		return process.Failure(ctx, fmt.Errorf("the program of %s: %w", a.Task.Name, err))
 	}
-	out := p.call(ctx, a, packed, r.cfg.Grace)
+	out := p.call(ctx, a, packed, cmp.Or(a.Task.Grace, r.cfg.Grace))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p.ctx.Err() != nil {
@@ -159,7 +160,7 @@ func (r *Runner) retire(p *proc) {
 	}
 }
 
-// release notes that a process has ended, or was not started. It removes the program after the last one.
+// release notes that a process has ended a while ago, or was not started. It removes the program after the last one.
 func (r *Runner) release(g *program) {
 	defer r.wg.Done()
 	r.mu.Lock()

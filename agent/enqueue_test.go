@@ -1,0 +1,282 @@
+package agent_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/tasks"
+)
+
+func enqueue[In, Out any](t testing.TB, a *agent.Agent, f tasks.Func[In, Out], in In, o tasks.JobOptions) tasks.Job[Out] {
+	t.Helper()
+	job, err := f.Enqueue(t.Context(), a, in, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return job
+}
+
+// wantQuota checks that err is the error of a function that has returned Coded("quota", "too much", 7).
+func wantQuota(t *testing.T, err error) {
+	t.Helper()
+	var coded *tasks.CodedError
+	if !errors.Is(err, tasks.ErrFailed) || !errors.As(err, &coded) || coded.Code != "quota" || string(coded.Details) != "7" || coded.Error() != "too much" {
+		t.Errorf("the error is %v with %+v; want ErrFailed with the code quota and the details 7", err, coded)
+	}
+}
+
+func TestJobWaitsForFirstWorker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := agenttest.New(t, 1, offer(add)...)
+		begin := time.Now()
+		job := enqueue(t, c.Agent(1), add, pair{2, 40}, tasks.JobOptions{})
+		if took := time.Since(begin); took > time.Second {
+			t.Errorf("Enqueue without workers took %v", took)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := job.Wait(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Wait without workers = %v, want the error of its context", err)
+		}
+		c.Add(t)
+		if got, err := job.Wait(t.Context()); got != 42 || err != nil {
+			t.Errorf("Wait = %d, %v; want 42", got, err)
+		}
+	})
+}
+
+func TestJobStartsAtItsTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := tasks.NewFunc("now", func(context.Context, struct{}) (time.Time, error) { return time.Now(), nil })
+		c := agenttest.New(t, 2, offer(now)...)
+		at := time.Now().Add(time.Minute)
+		got, err := enqueue(t, c.Agent(1), now, struct{}{}, tasks.JobOptions{At: at}).Wait(t.Context())
+		if late := got.Sub(at); late < 0 || late > time.Second || err != nil {
+			t.Errorf("the job started at %v, %v; want %v", got, err, at)
+		}
+	})
+}
+
+func TestWaitReportsCancelledAndUnknownJobs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := agenttest.New(t, 1, withAdd).Agent(1)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		job := enqueue(t, a, add, pair{}, tasks.JobOptions{At: time.Now().Add(time.Hour)})
+		time.AfterFunc(time.Second, func() { a.Cancel(job.ID, tasks.StopCancel) })
+		if _, err := job.Wait(ctx); !errors.Is(err, tasks.ErrCancelled) {
+			t.Errorf("Wait for a cancelled job = %v, want ErrCancelled", err)
+		}
+		unknown := job.ID
+		unknown[len(unknown)-1] ^= 0x55
+		if _, err := add.Job(a, unknown).Wait(ctx); !errors.Is(err, tasks.ErrUnknown) {
+			t.Errorf("Wait for an unknown job = %v, want ErrUnknown", err)
+		}
+		schedule, err := agent.Every(ctx, a, "hourly", "1h", add, pair{}, tasks.JobOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		a.Cancel(schedule, tasks.StopCancel)
+		if _, err := add.Job(a, schedule).Wait(ctx); !errors.Is(err, tasks.ErrCancelled) {
+			t.Errorf("Wait for a cancelled schedule = %v, want ErrCancelled", err)
+		}
+	})
+}
+
+func TestWaitEndsWhenAgentCloses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := agenttest.New(t, 1).Agent(1)
+		job := enqueue(t, a, add, pair{}, tasks.JobOptions{})
+		time.AfterFunc(time.Second, func() { a.Close() })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := job.Wait(ctx); err == nil || ctx.Err() != nil {
+			t.Errorf("Wait = %v, want an error at once", err)
+		}
+		if _, err := add.Enqueue(ctx, a, pair{}, tasks.JobOptions{}); err == nil {
+			t.Error("a closed agent has accepted a job")
+		}
+	})
+}
+
+func TestKeyMakesJobUnique(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := agenttest.New(t, 1, withAdd).Agent(1)
+		first := enqueue(t, a, add, pair{1, 1}, tasks.JobOptions{Key: "k"})
+		second := enqueue(t, a, add, pair{2, 2}, tasks.JobOptions{Key: "k"})
+		if got, err := second.Wait(t.Context()); first.Duplicate || !second.Duplicate || second.ID != first.ID || got != 2 || err != nil {
+			t.Errorf("the jobs are %+v and %+v with %d, %v; want the first one twice", first, second, got, err)
+		}
+	})
+}
+
+func TestJobRunsOnOneWorkerOfItsTarget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int32
+		node := tasks.NewFunc("node", func(ctx context.Context, _ int) (string, error) {
+			calls.Add(1)
+			return tasks.FromContext(ctx).Node, nil
+		})
+		c := agenttest.New(t, 4, offer(node)...)
+		c.WaitMembers(t)
+		for want, target := range map[string]tasks.Target{
+			"n2 n3 n4": tasks.All(), "n3 n4": tasks.On("n3", "n4", "absent"), "n2 n4": tasks.Where(`name != "n3"`), "n4": {Except: []string{"n2", "n3"}},
+		} {
+			got, err := enqueue(t, c.Agent(1), node, 0, tasks.JobOptions{Target: target}).Wait(t.Context())
+			time.Sleep(time.Second)
+			if n := calls.Swap(0); err != nil || !strings.Contains(want, got) || n != 1 {
+				t.Errorf("%+v: %d calls, on %q, %v; want one on one of %s", target, n, got, err, want)
+			}
+		}
+		if _, err := node.Enqueue(t.Context(), c.Agent(1), 0, tasks.JobOptions{Target: tasks.On("n*")}); !errors.Is(err, tasks.ErrBadTarget) {
+			t.Errorf("Enqueue with a pattern = %v, want ErrBadTarget", err)
+		}
+	})
+}
+
+func TestJobHasOptionsOfCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int32
+		slow := tasks.NewFunc("slow", func(ctx context.Context, _ int) (int, error) {
+			calls.Add(1)
+			<-ctx.Done()
+			return 0, ctx.Err()
+		})
+		a := agenttest.New(t, 2, offer(slow)...).Agent(1)
+		o := tasks.JobOptions{CallOptions: tasks.CallOptions{Timeout: time.Second}}
+		if _, err := enqueue(t, a, slow.With(tasks.CallOptions{Retry: 2}), 0, o).Wait(t.Context()); !errors.Is(err, tasks.ErrTimeout) || calls.Load() != 3 {
+			t.Errorf("Wait = %v after %d calls, want ErrTimeout after 3", err, calls.Load())
+		}
+	})
+}
+
+func TestJobReturnsLargeResult(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fill := tasks.NewFunc("fill", func(_ context.Context, n int) (string, error) { return strings.Repeat("x", n), nil })
+		a := agenttest.New(t, 2, offer(fill)...).Agent(1)
+		job := enqueue(t, a, fill, 2*tasks.MaxValueBytes, tasks.JobOptions{})
+		if got, err := job.Wait(t.Context()); len(got) != 2*tasks.MaxValueBytes || err != nil {
+			t.Errorf("Wait = %d bytes, %v", len(got), err)
+		}
+		if err := a.DropFiles(a.Tasks(tasks.ID{}, nil, 1)[0].ID); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := job.Wait(t.Context()); err == nil {
+			t.Errorf("Wait after the result was removed = %d bytes without an error", len(got))
+		}
+	})
+}
+
+func TestJobSurvivesRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := agenttest.New(t, 1, withAdd, agenttest.KeepState(t))
+		node := c.Agent(1).Self().ID
+		done := enqueue(t, c.Agent(1), add, pair{1, 2}, tasks.JobOptions{})
+		done.Wait(t.Context())
+		later := enqueue(t, c.Agent(1), add, pair{3, 4}, tasks.JobOptions{At: time.Now().Add(time.Minute)})
+		c.Kill(1)
+		c.Restart(t, 1)
+		if got := c.Agent(1).Self().ID; got != node {
+			t.Errorf("the node id is %s, and was %s", got, node)
+		}
+		for id, want := range map[tasks.ID]int{done.ID: 3, later.ID: 7} {
+			if got, err := add.Job(c.Agent(1), id).Wait(t.Context()); got != want || err != nil {
+				t.Errorf("Wait = %d, %v; want %d", got, err, want)
+			}
+		}
+	})
+}
+
+var nap = tasks.NewFunc[int, string]("nap", nil) // of keptPool
+
+func TestKeepersRunJobWithoutItsProgram(t *testing.T) {
+	inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+		p.keep("n3")
+		o := tasks.JobOptions{Key: "k", At: time.Now().Add(5 * time.Second)}
+		job := enqueue(t, p.Agent(4), nap, -1, o)
+		p.switchOff(4)
+		again := enqueue(t, p.Agent(2), nap, -1, o)
+		if got, err := again.Wait(t.Context()); again.ID != job.ID || len(got) != 2*tasks.MaxValueBytes || err != nil {
+			t.Errorf("Wait for %v = %d bytes, %v; want the result of %v", again.ID, len(got), err, job.ID)
+		}
+		p.awaitDone(job.ID, 1)
+	})
+}
+
+func TestWaitOutlastsLossOfLeader(t *testing.T) {
+	inKeptPool(t, 5, func(t *testing.T, p *keptPool) {
+		leader := p.leader(p.keep("n3", "n4", "n5"))
+		job := enqueue(t, p.Agent(1), nap, 1, tasks.JobOptions{At: time.Now().Add(5 * time.Second)})
+		time.AfterFunc(time.Second, func() { p.switchOff(leader) })
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		if _, err := job.Wait(ctx); err != nil {
+			t.Errorf("Wait = %v", err)
+		}
+	})
+}
+
+func TestScheduleRunsOnceInPool(t *testing.T) {
+	inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+		p.keep("n3")
+		for _, i := range []int{1, 2, 4} {
+			if _, err := agent.Every(t.Context(), p.Agent(i), "nap", "10s", nap, 1, tasks.JobOptions{At: time.Date(2000, 1, 1, 0, 0, 30, 0, time.UTC)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Until(time.Date(2000, 1, 1, 0, 0, 55, 0, time.UTC)))
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.started[1] != 3 {
+			t.Errorf("the function was called %d times, want 3", p.started[1])
+		}
+	})
+}
+
+func TestScheduleIsKeptOrReplacedAtStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls [2]atomic.Int32
+		count := tasks.NewFunc("count", func(_ context.Context, i int) (int32, error) { return calls[i].Add(1), nil })
+		c := agenttest.New(t, 1, agenttest.KeepState(t), func(_ int, a *agent.Agent) { a.Handle(count) })
+		start := func(in int) tasks.ID {
+			c.Kill(1)
+			c.Restart(t, 1)
+			ctx := tasks.WithMetadata(t.Context(), map[string]string{tasks.TraceParent: time.Now().String()})
+			id, err := agent.Every(ctx, c.Agent(1), "count", "1m", count, in, tasks.JobOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(130 * time.Second)
+			return id
+		}
+		first := start(0)
+		if second := start(0); second != first {
+			t.Errorf("the same schedule is %v, and was %v", second, first)
+		}
+		before := calls[0].Load()
+		if third := start(1); third == first || before < 4 || before > 5 || calls[0].Load() != before || calls[1].Load() < 2 {
+			t.Errorf("the schedule %v has replaced %v after %d calls; now there are %d and %d", third, first, before, calls[0].Load(), calls[1].Load())
+		}
+		if _, err := agent.Every(t.Context(), c.Agent(1), "count", "often", count, 0, tasks.JobOptions{}); err == nil || !strings.Contains(err.Error(), "often") {
+			t.Errorf("Every with a bad schedule = %v", err)
+		}
+		if _, err := agent.Every(t.Context(), c.Agent(1), "other", "", count, 0, tasks.JobOptions{}); err == nil {
+			t.Error("Every has accepted an empty schedule")
+		}
+	})
+}
+
+func BenchmarkEnqueue(b *testing.B) {
+	a := agenttest.New(b, 1, agenttest.KeepState(b)).Agent(1)
+	b.ReportAllocs()
+	for b.Loop() {
+		enqueue(b, a, add, pair{}, tasks.JobOptions{})
+	}
+}
