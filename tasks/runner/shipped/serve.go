@@ -28,6 +28,13 @@ func Serve(functions *function.Registry) {
 	os.Stdin.Close() // functions and their processes must not read the socket
 	os.Stdin, _ = os.Open(os.DevNull)
 	logger := slog.New(slog.NewJSONHandler(logWriter{conn}, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	calls := make(chan func() *answer)
+	go func() { // one for all calls: the stack of a new goroutine takes longer to grow than a small function takes to run
+		defer send(conn, &answer{Code: tasks.Panic, Text: "panic: the function ended its goroutine"})
+		for call := range calls {
+			send(conn, call()) // after an error the next read fails too
+		}
+	}()
 	stop := func(error) {}
 	for in := bufio.NewReader(conn); ; {
 		var r request
@@ -40,14 +47,10 @@ func Serve(functions *function.Registry) {
 		}
 		ctx, cancel := context.WithCancelCause(context.Background())
 		stop = cancel
-		go func() {
-			end := &answer{Code: tasks.Panic, Text: "panic: the function ended its goroutine"}
-			defer func() {
-				cancel(nil)
-				send(conn, end) // after an error the next read fails too
-			}()
-			end = r.call(ctx, functions, logger)
-		}()
+		calls <- func() *answer {
+			defer cancel(nil)
+			return r.call(ctx, functions, logger)
+		}
 	}
 }
 
