@@ -38,10 +38,10 @@ func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOption
 		return r, err
 	}
 	options := o.Options()
-	need, err := tasks.ParseResources(o.Need)
-	if err != nil {
-		return r, fmt.Errorf("%w: Need is %.80q; %w", tasks.ErrBadOptions, o.Need, err)
+	if err := options.Validate(); err != nil {
+		return r, err
 	}
+	need, _ := tasks.ParseResources(o.Need) // Validate has checked it
 	slots, retryWait, wait := max(0, options.Slots), options.RetryWait.Seconds(), cmp.Or(o.WaitWorkers, tasks.DetachedWait).Seconds()
 	r = api.SubmitRequest{Task: api.TaskSpec{Task: s.Task}, Unmatched: true, Options: api.OptionsSpec{
 		TimeoutSeconds: o.Timeout.Seconds(), Attempts: &options.Attempts, Retry: options.Retry, RetryWaitSeconds: &retryWait, Priority: o.Priority,

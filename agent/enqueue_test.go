@@ -154,6 +154,10 @@ func TestJobHasOptionsOfCalls(t *testing.T) {
 		if _, err := enqueue(t, a, slow.With(tasks.CallOptions{Retry: 2}), 0, o).Wait(t.Context()); !errors.Is(err, tasks.ErrTimeout) || calls.Load() != 3 {
 			t.Errorf("Wait = %v after %d calls, want ErrTimeout after 3", err, calls.Load())
 		}
+		o.Slots = -7
+		if _, err := slow.Enqueue(t.Context(), a, 0, o); !errors.Is(err, tasks.ErrBadOptions) {
+			t.Errorf("Enqueue with Slots -7 = %v, want ErrBadOptions", err)
+		}
 	})
 }
 

@@ -3,6 +3,8 @@ package shipped
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -140,7 +142,10 @@ func (g *program) install(ctx context.Context, a *tasks.Attempt, c *tasks.Conten
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(to, from)
+	sum := sha256.New() // the store does not check it for the first user, and the file serves all masters
+	if _, err = io.Copy(to, io.TeeReader(from, sum)); err == nil && hex.EncodeToString(sum.Sum(nil)) != g.hash {
+		err = errors.New("it does not have the hash that the task names")
+	}
 	if err = errors.Join(err, to.Chmod(0o711), to.Close()); err != nil {
 		os.Remove(to.Name())
 		return err

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -100,11 +101,28 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// attempt returns a call of do in the program with this hash.
-func attempt(hash, in string) *tasks.Attempt {
+// file is a program with its hash.
+type file struct {
+	bytes []byte
+	hash  string
+}
+
+func fileOf(b []byte) file { return file{b, fmt.Sprintf("%x", sha256.Sum256(b))} }
+
+// programs are two versions of the test binary, and a file that cannot be started.
+var programs = sync.OnceValue(func() map[string]file {
+	self, _ := os.ReadFile("/proc/self/exe")
+	return map[string]file{"v1": fileOf(self), "v2": fileOf(append(self, 2)), "broken": fileOf([]byte("\x7fELF\x00"))}
+})
+
+// attempt returns a call of do in one of the programs.
+func attempt(version, in string) *tasks.Attempt {
+	f := programs()[version]
 	t, _ := do.With(tasks.CallOptions{Ship: true}).Task(in)
-	t.Inputs = []tasks.Input{{Name: "program", Content: tasks.Content{Blob: hash}}}
-	open := func(context.Context, *tasks.Content) (io.ReadCloser, error) { return os.Open("/proc/self/exe") }
+	t.Inputs = []tasks.Input{{Name: "program", Content: tasks.Content{Blob: f.hash}}}
+	open := func(context.Context, *tasks.Content) (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(f.bytes)), nil
+	}
 	return &tasks.Attempt{Task: &t, Open: open, Stderr: new(bytes.Buffer)}
 }
 
@@ -277,14 +295,10 @@ func TestProgramIsCopiedOnce(t *testing.T) {
 }
 
 func TestProgramThatCannotStartBlamesWorker(t *testing.T) {
-	for name, open := range map[string]func(context.Context, *tasks.Content) (io.ReadCloser, error){
-		"not fetched": func(context.Context, *tasks.Content) (io.ReadCloser, error) { return nil, io.ErrClosedPipe },
-		"no program": func(context.Context, *tasks.Content) (io.ReadCloser, error) {
-			return io.NopCloser(strings.NewReader("\x7fELF\x00")), nil
-		},
-	} {
-		a := attempt("v1", "pid")
-		a.Open = open
+	unfetched, forged := attempt("v1", "pid"), attempt("v1", "pid")
+	unfetched.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) { return nil, io.ErrClosedPipe }
+	forged.Open = attempt("v2", "pid").Open
+	for name, a := range map[string]*tasks.Attempt{"not fetched": unfetched, "another hash": forged, "no program": attempt("broken", "pid")} {
 		if out := newFixture(t).Run(t.Context(), a); out.Fault != tasks.FaultStart {
 			t.Errorf("%s: Run = %+v, want an attempt that never started", name, out)
 		}
