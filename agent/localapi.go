@@ -9,9 +9,11 @@ import (
 	"net/http"
 	"net/netip"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/ui"
 	"github.com/scagent/scagent/tasks"
@@ -20,6 +22,7 @@ import (
 // localAPI has the listeners of the local API. Its fields are constant from Start on.
 type localAPI struct {
 	socket *home.Listener // nil with Config.Temporary
+	client *client.Client // of this process, for the jobs of the program
 
 	// The API over TCP: nil or empty without Config.HTTP.
 	tcp              net.Listener
@@ -46,6 +49,7 @@ func (l *localAPI) listen(ctx context.Context, at string, h *home.Home) error {
 // openAPI serves the local API on the agent's socket and on the port of Config.HTTP, and
 // announces both to clients on this host.
 func (a *Agent) openAPI(context.Context) (err error) {
+	a.local.client = client.ForHandler(a.APIHandler())
 	if a.home.Socket != "" {
 		if a.local.socket, err = a.home.Listen(); err != nil {
 			return err
@@ -61,7 +65,7 @@ func (a *Agent) openAPI(context.Context) (err error) {
 		o.Token, o.Hosts, o.Page = a.local.token, api.Hosts(bound), ui.Handler()
 		a.serve(a.local.tcp, api.NewServer(api.NewHandler(a, o)))
 	}
-	if !a.cfg.Temporary {
+	if a.home.Socket != "" {
 		tick := func() <-chan time.Time { return a.conns.Beat(homeEvery) }
 		a.wg.Go(func() {
 			a.home.Watch(a.ctx, tick, filepath.Join(a.home.Path("journal"), a.id.id), a.health.SetStateError, a.cfg.Logger)
@@ -84,6 +88,18 @@ func (a *Agent) apiOptions() api.Options {
 // agent's socket, or that use it through client.ForHandler of package agent/client.
 // Every client that can reach it can run tasks.
 func (a *Agent) APIHandler() http.Handler { return api.NewHandler(a, a.apiOptions()) }
+
+// Page returns the web page and its API, for a server of the program that has a login of its own. The server passes
+// the requests for all paths below prefix:
+//
+//	mux.Handle("/admin/jobs/", requireLogin(a.Page("/admin/jobs/")))
+//
+// The handler asks for no token: every client that can reach it can run tasks. It rejects pages of other sites.
+func (a *Agent) Page(prefix string) http.Handler {
+	o := a.apiOptions()
+	o.Page, o.BehindLogin = ui.Handler(), true
+	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), api.NewHandler(a, o))
+}
 
 // elsewhere forwards a request about a task or run of another node to its owner, see api.Options.
 func (a *Agent) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {
