@@ -47,8 +47,8 @@ func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOption
 		TimeoutSeconds: o.Timeout.Seconds(), Attempts: &options.Attempts, Retry: options.Retry, RetryWaitSeconds: &retryWait, Priority: o.Priority,
 		Slots: &slots, AllSlots: o.Slots == tasks.AllSlots, Need: &need, WaitWorkersSeconds: &wait, Key: o.Key,
 	}}
-	if !o.At.IsZero() {
-		r.Options.At = o.At.Format(time.RFC3339Nano)
+	if delay := time.Until(o.At); delay > 0 { // the API would reject a date that has passed when the request arrives
+		r.Options.At = "+" + delay.String()
 	}
 	r.Target, err = o.Target.OneWorker()
 	return r, err
@@ -96,7 +96,7 @@ func firstResult(ctx context.Context, c *client.Client, run tasks.ID) (*api.Task
 }
 
 // Every has the pool call a function at the times of a schedule: a duration such as 15m, or the five fields of cron, in
-// the zone of this host. The first time is o.At if that is set. A time is left out while the last call has not ended.
+// the zone of this host. The first time is o.At if that is to come. A time is left out while the last call has not ended.
 //
 // The schedule is a job, see tasks.Func.Enqueue, and goes on until it is cancelled with scagent cancel. Programs call
 // Every at each start. The schedule of that name then stays as it is, or is replaced if anything else differs. With
@@ -115,7 +115,9 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 		return tasks.ID{}, err
 	}
 	req.Options.Every, req.Task.Task.Metadata = schedule, o.Metadata // the trace of ctx is not that of the later calls
-	what, _ := json.Marshal(req)                                     // cannot fail for these fields
+	same := req
+	same.Options.At = o.At.Format(time.RFC3339Nano) // the delay differs at each start
+	what, _ := json.Marshal(same)                   // cannot fail for these fields
 	req.Options.Name = fmt.Sprintf("%s@%.3x", name, sha256.Sum256(what))
 	for c := a.local.client; ; {
 		s, err := c.Submit(ctx, req)

@@ -64,6 +64,21 @@ func TestJobStartsAtItsTime(t *testing.T) {
 	})
 }
 
+func TestStartTimeMayHavePassed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := agenttest.New(t, 1, withAdd).Agent(1)
+		o := tasks.JobOptions{At: time.Now().Add(time.Second)}
+		first, err := agent.Every(t.Context(), a, "add", "1h", add, pair{}, o)
+		time.Sleep(2 * time.Second)
+		if again, err2 := agent.Every(t.Context(), a, "add", "1h", add, pair{}, o); again != first || err != nil || err2 != nil {
+			t.Errorf("Every = %s, %v, and after its first time %s, %v; want the same schedule", first, err, again, err2)
+		}
+		if got, err := enqueue(t, a, add, pair{2, 40}, o).Wait(t.Context()); got != 42 || err != nil {
+			t.Errorf("Wait = %d, %v; want 42", got, err)
+		}
+	})
+}
+
 func TestWaitReportsCancelledAndUnknownJobs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := agenttest.New(t, 1, withAdd).Agent(1)

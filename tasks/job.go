@@ -20,7 +20,7 @@ type JobOptions struct {
 	CallOptions
 	// Target allows workers, of which one runs the job. Its On has names, and no ids or patterns. Default: all.
 	Target Target
-	// At is the time before which the job does not start. Default: it starts at once.
+	// At is the time before which the job does not start. With a time in the past, and by default, it starts at once.
 	At time.Time
 	// Key makes the job unique, see Options.Key. Default: none.
 	Key string
