@@ -14,6 +14,7 @@ require (
 	github.com/hashicorp/golang-lru v1.0.2
 	github.com/hashicorp/logutils v1.0.0
 	github.com/hashicorp/memberlist v0.7.0
+	github.com/hbollon/go-edlib v1.8.0
 	github.com/klauspost/compress v1.19.1
 	github.com/mitchellh/cli v1.1.5
 	github.com/netresearch/go-cron v0.15.1
