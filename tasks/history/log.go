@@ -15,6 +15,9 @@ import (
 // because a history with gaps proves nothing.
 const MaxPending = 8192
 
+// writeBytes is how much is collected for one write.
+const writeBytes = 256 << 10
+
 // retryWrite is the pause after a failed write.
 const retryWrite = 100 * time.Millisecond
 
@@ -27,14 +30,12 @@ type Log struct {
 	logger     *log.Logger   // constant
 	done       chan struct{} // closed when write has returned
 	closing    chan struct{} // closed by Close
+	pending    chan Event    // closed after the event Stopped
+	err        error         // of Close; set before done is closed
+	closeOnce  sync.Once
 
-	// mu guards the fields below. work wakes write; room wakes blocked calls of Add.
-	mu      sync.Mutex
-	work    sync.Cond
-	room    sync.Cond
-	pending []Event
-	closed  bool
-	err     error // of Close; set before done is closed
+	mu     sync.Mutex // held while an event is stamped and queued
+	closed bool
 }
 
 // Open returns a Log that appends to the file at path, which Open creates if needed. The parameter first
@@ -76,8 +77,7 @@ func New(w io.Writer, first Event) *Log {
 }
 
 func start(w io.Writer, logger *log.Logger, clock func() int64, first Event) *Log {
-	l := &Log{node: first.Node, boot: first.Boot, clock: clock, w: w, logger: logger, done: make(chan struct{}), closing: make(chan struct{})}
-	l.work.L, l.room.L = &l.mu, &l.mu
+	l := &Log{node: first.Node, boot: first.Boot, clock: clock, w: w, logger: logger, done: make(chan struct{}), closing: make(chan struct{}), pending: make(chan Event, MaxPending)}
 	first.Name = Booted
 	l.Add(first)
 	go l.write()
@@ -99,24 +99,19 @@ func (l *Log) Add(e Event) {
 func (l *Log) add(e *Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for len(l.pending) >= MaxPending && !l.closed {
-		l.room.Wait()
+	if l.closed {
+		return
 	}
-	if !l.closed {
-		l.addLocked(e)
-	}
-}
-
-func (l *Log) addLocked(e *Event) {
 	e.Wall = time.Now().UnixNano()
 	e.Mono = e.Wall
 	if l.clock != nil {
 		e.Mono = l.clock()
 	}
 	e.Node, e.Boot = l.node, l.boot
-	l.pending = append(l.pending, *e)
-	if len(l.pending) == 1 {
-		l.work.Signal()
+	l.pending <- *e
+	if e.Name == Stopped {
+		l.closed = true
+		close(l.pending)
 	}
 }
 
@@ -127,15 +122,8 @@ func (l *Log) Close() error {
 	if l == nil {
 		return nil
 	}
-	l.mu.Lock()
-	if !l.closed {
-		l.addLocked(&Event{Name: Stopped})
-		l.closed = true
-		close(l.closing)
-		l.work.Signal()
-		l.room.Broadcast()
-	}
-	l.mu.Unlock()
+	l.closeOnce.Do(func() { close(l.closing) })
+	l.Add(Event{Name: Stopped})
 	<-l.done
 	return l.err
 }
@@ -145,27 +133,17 @@ func (l *Log) write() {
 	defer close(l.done)
 	var buf bytes.Buffer
 	lines := json.NewEncoder(&buf)
-	var batch []Event
-	for {
-		l.mu.Lock()
-		for len(l.pending) == 0 && !l.closed {
-			l.work.Wait()
+	for e := range l.pending {
+		lines.Encode(&e) // it never fails for an Event
+		if len(l.pending) > 0 && buf.Len() < writeBytes {
+			continue
 		}
-		batch, l.pending = l.pending, batch[:0]
-		l.room.Broadcast()
-		l.mu.Unlock()
-		if len(batch) == 0 {
-			break
+		if l.err == nil {
+			l.err = l.flush(&buf)
 		}
-		buf.Reset()
-		for i := range batch {
-			lines.Encode(&batch[i]) // it never fails for an Event
-		}
-		if err := l.flush(&buf); err != nil {
-			l.err = fmt.Errorf("history: the last %d bytes were not written: %w", buf.Len(), err)
-			break
-		}
-		clear(batch)
+	}
+	if l.err != nil {
+		l.err = fmt.Errorf("history: the last %d bytes were not written: %w", buf.Len(), l.err)
 	}
 	if c, ok := l.w.(io.Closer); ok {
 		if err := c.Close(); err != nil && l.err == nil {
