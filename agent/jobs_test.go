@@ -56,7 +56,7 @@ func TestJobWaitsWhileOwnerOfEarlierJobIsAway(t *testing.T) {
 		p.Cut(3, 1)
 		p.Cut(3, 2)
 		c := local(t, p.Cluster, 1)
-		second, err := c.Submit(t.Context(), api.SubmitRequest{Task: napTask(1), Options: api.OptionsSpec{After: []tasks.ID{first.Run}}})
+		second, err := c.Submit(t.Context(), api.SubmitRequest{Task: napTask(1), Options: api.OptionsSpec{After: &[]tasks.ID{first.Run}}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -101,9 +101,15 @@ func (o *submitOptions) jobInputsOf(in *mapInput) []tasks.JobInput {
 
 // setStart sets the options of startOptions, after findJobs.
 func (o *submitOptions) setStart(s *api.OptionsSpec) {
-	id := func(text string) tasks.ID { return o.jobs[text] }
-	s.After, s.AfterAny = append(s.After, each(o.after, id)...), append(s.AfterAny, each(o.afterAny, id)...)
-	s.FilesOf = each(o.jobInputs, func(j jobInput) tasks.ID { return id(j.job) })
+	add := func(list *[]tasks.ID, jobs []string) *[]tasks.ID {
+		for _, job := range jobs {
+			list = cmp.Or(list, new([]tasks.ID))
+			*list = append(*list, o.jobs[job])
+		}
+		return list
+	}
+	s.After, s.AfterAny = add(s.After, o.after), add(s.AfterAny, o.afterAny)
+	s.FilesOf = add(nil, each(o.jobInputs, func(j jobInput) string { return j.job }))
 	s.At, s.Every, s.Key = cmp.Or(o.at, s.At), cmp.Or(o.every, s.Every), cmp.Or(o.key, s.Key)
 	if s.At+s.Every != "" {
 		s.Zone = cmp.Or(s.Zone, calendar.LocalZone())

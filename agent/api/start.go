@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -10,14 +11,16 @@ import (
 
 // start returns when a job starts, or nil for at once.
 func (o *OptionsSpec) start() (*tasks.Start, error) {
-	if len(o.After)+len(o.AfterAny)+len(o.At)+len(o.Every) == 0 {
+	none := new([]tasks.ID)
+	after, afterAny := *cmp.Or(o.After, none), *cmp.Or(o.AfterAny, none)
+	if len(after)+len(afterAny)+len(o.At)+len(o.Every) == 0 {
 		return nil, nil
 	}
 	zone, err := calendar.Zone(o.Zone)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", tasks.ErrBadOptions, err)
 	}
-	s := &tasks.Start{After: o.After, AfterAny: o.AfterAny, Files: o.FilesOf, Every: o.Every, Zone: zone.String()}
+	s := &tasks.Start{After: after, AfterAny: afterAny, Files: *cmp.Or(o.FilesOf, none), Every: o.Every, Zone: zone.String()}
 	if o.At != "" {
 		if s.At, err = calendar.ParseTime(o.At, time.Now().In(zone)); err != nil {
 			return nil, fmt.Errorf("%w: options.at is %.80q; %w", tasks.ErrBadOptions, o.At, err)

@@ -123,12 +123,12 @@ type OptionsSpec struct {
 	Ephemeral          bool             `json:"ephemeral,omitempty"`
 	Name               string           `json:"name,omitempty"` // name of the run in lists
 
-	After    []tasks.ID `json:"after,omitempty"` // this and the next fields are those of tasks.Start
-	AfterAny []tasks.ID `json:"after_any,omitempty"`
-	FilesOf  []tasks.ID `json:"files_of,omitempty"`
-	At       string     `json:"at,omitempty"` // 22:00, 2026-12-24T06:00, +2h, or RFC 3339
-	Every    string     `json:"every,omitempty"`
-	Zone     string     `json:"zone,omitempty"`
+	After    *[]tasks.ID `json:"after,omitempty"` // this and the next fields are those of tasks.Start; pointers keep the spec comparable
+	AfterAny *[]tasks.ID `json:"after_any,omitempty"`
+	FilesOf  *[]tasks.ID `json:"files_of,omitempty"`
+	At       string      `json:"at,omitempty"` // 22:00, 2026-12-24T06:00, +2h, or RFC 3339
+	Every    string      `json:"every,omitempty"`
+	Zone     string      `json:"zone,omitempty"`
 
 	AtOnce        int     `json:"at_once,omitempty"` // this and the next fields are those of tasks.Pace
 	AtOncePercent int     `json:"at_once_percent,omitempty"`
