@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/membership/wake"
 )
 
 // fakeAgent is a runningAgent that records its calls and their times.
@@ -56,7 +57,7 @@ func (a *fakeAgent) BeginStop()                  { a.stopping = true }
 func (a *fakeAgent) LongestGrace() time.Duration { return a.grace }
 func (a *fakeAgent) Interrupt(ctx context.Context) error {
 	a.call("interrupt")
-	sleep(ctx, a.grace)
+	wake.Wait(ctx, time.After(a.grace))
 	return nil
 }
 func (a *fakeAgent) Leave(context.Context) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 )
 
 // background calls f in a goroutine. end cancels the context of f, and waits until f has returned.
@@ -16,15 +15,6 @@ func background(ctx context.Context, f func(context.Context)) (end func()) {
 		cancel()
 		wg.Wait()
 	}
-}
-
-// sleep waits for d. If ctx ends earlier, it returns the cause.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return context.Cause(ctx)
 }
 
 // inParallel calls f with 0 to n-1, in at most limit goroutines at once, and returns the errors that are not nil.

@@ -8,10 +8,12 @@ import (
 	"hash/maphash"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/top"
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -93,7 +95,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	defer m.locked(m.stopFeeding)
 
 	endBar := background(ctx, func(ctx context.Context) {
-		for m.bar != nil && sleep(ctx, barEvery) == nil {
+		for m.bar != nil && wake.Wait(ctx, time.After(barEvery)) {
 			m.locked(m.draw)
 		}
 	})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/query"
 )
 
@@ -95,8 +96,8 @@ func listMembers(ctx context.Context, e *Env, o *membersOptions) error {
 		if !o.watch {
 			return nil
 		}
-		if err := sleep(ctx, watchEvery); err != nil {
-			return err
+		if !wake.Wait(ctx, time.After(watchEvery)) {
+			return context.Cause(ctx)
 		}
 	}
 }

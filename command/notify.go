@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/membership/wake"
 )
 
 const (
@@ -124,7 +125,7 @@ func (p *agentProcess) awaitJoin(ctx context.Context) {
 		if c := p.agent.Info().Counters; c["gossip_joins"]+c["gossip_join_errors"] > 0 {
 			return
 		}
-		sleep(ctx, joinPoll)
+		wake.Wait(ctx, time.After(joinPoll))
 	}
 }
 

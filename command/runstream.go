@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -153,8 +154,8 @@ func (r *runStream) reopen(ctx context.Context, broken error) error {
 		r.since = time.Now()
 	}
 	for {
-		if err := sleep(ctx, r.pause); err != nil {
-			return err
+		if !wake.Wait(ctx, time.After(r.pause)) {
+			return context.Cause(ctx)
 		}
 		r.pause = min(max(2*r.pause, 50*time.Millisecond), time.Second)
 		s, err := r.open(ctx, r.id)

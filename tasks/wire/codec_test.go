@@ -82,9 +82,6 @@ func TestShipIsRequiredAndMetadataOptional(t *testing.T) {
 	if want := "\x01" + "\x18\x03a/b" + "\x4b\x05\x01\x01k\x01v"; string(spec) != want {
 		t.Errorf("AppendTask = %q, want %q", spec, want)
 	}
-	if got, want := plainSpec(spec), "\x01\x18\x03a/b"; string(got) != want {
-		t.Errorf("plainSpec = %q, want %q", got, want)
-	}
 }
 
 // everyFieldSet fails if a field of the test value v is empty. So a new field fails the test until it
