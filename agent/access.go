@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/process"
 )
 
@@ -94,7 +95,7 @@ func (c *Config) taskUser(stateDir string, before *openPool) (*process.User, err
 		name = before.RunAs
 	}
 	if name == "" {
-		if !root || secured || c.Network != port.Machine {
+		if !root || secured || c.Network != port.Machine || slices.Equal(c.Policy.Kinds, []tasks.Kind{tasks.Function}) { // these start no process
 			return nil, nil
 		}
 		name = nobody

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -123,4 +125,16 @@ func TestAwaitMembers(t *testing.T) {
 			t.Errorf("AwaitMembers(3) = %v", err)
 		}
 	})
+}
+
+// Functions run inside the program, so the user nobody need not reach its state.
+func TestEmbeddedAgentStartsInPrivateDirectory(t *testing.T) {
+	cfg := agent.EmbeddedConfig()
+	cfg.StateDir = t.TempDir()
+	if err := os.Chmod(filepath.Dir(cfg.StateDir), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := cfg.CheckHost(); err != nil {
+		t.Error(err)
+	}
 }
