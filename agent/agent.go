@@ -332,9 +332,6 @@ func (a *Agent) Close() error {
 		}
 		cancel()
 	}
-	if a.local.client != nil {
-		a.local.client.Close()
-	}
 	if a.local.tcp != nil {
 		a.local.tcp.Close() // a failed start may have opened it without a server
 	}
@@ -343,6 +340,9 @@ func (a *Agent) Close() error {
 	}
 	if a.master != nil {
 		a.master.Close()
+	}
+	if a.local.client != nil {
+		a.local.client.Close()
 	}
 	if a.worker != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)

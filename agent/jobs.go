@@ -37,9 +37,7 @@ type ScheduleFailure struct {
 type otherJobs struct{ a *Agent }
 
 func (j otherJobs) Counts(ctx context.Context, id tasks.ID) (counts master.Counts, open bool, err error) {
-	c := client.ForHandler(j.a.APIHandler())
-	defer c.Close()
-	r, err := c.Run(ctx, id)
+	r, err := j.a.local.client.Run(ctx, id)
 	if e := (*api.Error)(nil); errors.As(err, &e) && e.Code == api.CodeOwnerAway {
 		err = errors.New(e.Message) // also if no member is known by that id: it may have been away for long
 	}
@@ -58,8 +56,7 @@ func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary) {
 }
 
 func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]tasks.Input, error) {
-	f := &jobFiles{blobs: j.a.contents.Blobs, client: client.ForHandler(j.a.APIHandler())}
-	defer f.client.Close()
+	f := &jobFiles{blobs: j.a.contents.Blobs, client: j.a.local.client}
 	if err := f.addAll(ctx, id); err != nil {
 		for i := range f.files {
 			j.a.contents.Release(&f.files[i].Content)

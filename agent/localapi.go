@@ -49,7 +49,6 @@ func (l *localAPI) listen(ctx context.Context, at string, h *home.Home) error {
 // openAPI serves the local API on the agent's socket and on the port of Config.HTTP, and
 // announces both to clients on this host.
 func (a *Agent) openAPI(context.Context) (err error) {
-	a.local.client = client.ForHandler(a.APIHandler())
 	if a.home.Socket != "" {
 		if a.local.socket, err = a.home.Listen(); err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
@@ -42,7 +43,7 @@ var homeEvery = 3 * time.Second
 
 // open opens the parts from the bottom up.
 func (a *Agent) open(ctx context.Context) error {
-	a.started = time.Now()
+	a.started, a.local.client = time.Now(), client.ForHandler(a.APIHandler())
 	for _, open := range []func(context.Context) error{
 		a.openHome, a.openAccess, a.listen, a.openPort, a.openStores, a.openWorker, a.openMaster, a.openHub, a.openPool, a.openBeacon, a.openQueue, a.openAPI,
 	} {
