@@ -56,6 +56,7 @@
 //	GET  /healthz, /readyz        "ok"
 //	GET  /, /page/{file}          the web page, only over TCP; see package ui
 //	POST /v1/codes                CodeRequest (optional) → Code, only over TCP
+//	GET  /v1/downloads/{code}/{name}  bytes of the file that the CodeRequest named, once; only over TCP
 //	POST /v1/token                Code → Token, only over TCP
 //
 // The API rejects requests that would otherwise go wrong silently: JSON with unknown,
@@ -123,6 +124,8 @@
 //     valid once and for a minute. The page finds it in the fragment of its URL, which browsers do
 //     not send. A code that other users can see, as in the arguments of a browser, names the only
 //     user who may exchange it. The kernel reports the user of a connection.
+//   - A code can also be for one download of an output file, which then needs no token. The file comes as
+//     an attachment. Such a code is not valid for the token.
 //   - The Host must be one of the agent's own (Hosts). Requests for other names get status 421, which
 //     stops DNS rebinding.
 //   - A request from a page (Origin, Sec-Fetch-Site) must come from a page of the agent itself. No

@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/scagent/scagent/tasks"
 )
 
 const (
@@ -18,6 +21,8 @@ const (
 	// pagePath is the prefix of the page's files; the page itself is at /.
 	pagePath  = "/page/"
 	tokenPath = "/v1/token"
+	// downloadPath is the prefix of addresses that are valid for one download.
+	downloadPath = "/v1/downloads/"
 )
 
 // CodeNoAgent is the error code of a proxy, such as scagent ui, whose agent does not answer.
@@ -28,6 +33,10 @@ type CodeRequest struct {
 	// User is the number of the only user who may exchange the code. It protects a code that
 	// other users can see, as in the arguments of a program. Absent: any user.
 	User *int `json:"user,omitempty"`
+	// Task and Blob name an output file. The code is then valid for one download of that
+	// file, and not for the token.
+	Task tasks.ID `json:"task,omitzero"`
+	Blob string   `json:"blob,omitempty"`
 }
 
 // Code is a code that the page exchanges for the token, once and within a minute.
@@ -48,12 +57,14 @@ type Codes struct {
 
 // offer has the conditions under which a code is valid.
 type offer struct {
+	CodeRequest
 	until time.Time
-	user  *int // nil: any user
 }
 
 // New returns a code for the user with the number; nil: any user.
-func (c *Codes) New(user *int) string {
+func (c *Codes) New(user *int) string { return c.add(CodeRequest{User: user}) }
+
+func (c *Codes) add(req CodeRequest) string {
 	code := rand.Text()
 	now := time.Now()
 	c.mu.Lock()
@@ -62,27 +73,31 @@ func (c *Codes) New(user *int) string {
 	if c.codes == nil || len(c.codes) >= maxCodes {
 		c.codes = map[string]offer{}
 	}
-	c.codes[code] = offer{now.Add(codeTime), user}
+	c.codes[code] = offer{req, now.Add(codeTime)}
 	return code
 }
 
-// take invalidates a code, and returns an error if it was not valid. The function user returns the
-// number of the user who has sent the code.
-func (c *Codes) take(code string, user func() (int, error)) error {
+// take invalidates the code that r has sent, and returns an error if it was not valid for its purpose: a
+// download, or else the token.
+func (c *Codes) take(r *http.Request, code string, download bool) (offer, error) {
 	c.mu.Lock()
 	o, ok := c.codes[code]
 	delete(c.codes, code)
 	c.mu.Unlock()
-	if !ok || !time.Now().Before(o.until) {
-		return &Error{CodeUnauthorized, "the code is not known, was used, or is older than a minute; run scagent ui again", http.StatusUnauthorized}
+	if !ok || !time.Now().Before(o.until) || download != (o.Blob != "") {
+		remedy := "run scagent ui again"
+		if download {
+			remedy = "choose the file on the page again"
+		}
+		return o, &Error{CodeUnauthorized, "the code is not known, was used, or is older than a minute; " + remedy, http.StatusUnauthorized}
 	}
-	if o.user == nil {
-		return nil
+	if o.User == nil {
+		return o, nil
 	}
-	if u, err := user(); err != nil || u != *o.user {
-		return &Error{CodeUnauthorized, "the code is for another user; open the address that scagent ui prints", http.StatusUnauthorized}
+	if u, err := peerUser(r); err != nil || u != *o.User {
+		return o, &Error{CodeUnauthorized, "the code is for another user; open the address that scagent ui prints", http.StatusUnauthorized}
 	}
-	return nil
+	return o, nil
 }
 
 // pageRoutes returns the routes of the web page, or nil without one.
@@ -99,12 +114,13 @@ func (h *handler) pageRoutes() []route {
 		{"GET", pagePath + "{file}", page, nil},
 		{"POST", "/v1/codes", h.newCode, nil},
 		{"POST", tokenPath, withBody(h, h.exchange), nil},
+		{"GET", downloadPath + "{code}/{name}", h.download, nil},
 	}
 }
 
 // isOpen reports whether a path needs no token.
 func (h *handler) isOpen(p string) bool {
-	return p == healthz || p == readyz || h.o.Page != nil && (p == "/" || p == tokenPath || strings.HasPrefix(p, pagePath))
+	return p == healthz || p == readyz || h.o.Page != nil && (p == "/" || p == tokenPath || strings.HasPrefix(p, pagePath) || strings.HasPrefix(p, downloadPath))
 }
 
 func (h *handler) newCode(w http.ResponseWriter, r *http.Request) error {
@@ -112,12 +128,31 @@ func (h *handler) newCode(w http.ResponseWriter, r *http.Request) error {
 	if err := h.decodeOptional(w, r, &req); err != nil {
 		return err
 	}
-	return answer(w, Code{h.o.Codes.New(req.User)}, nil)
+	if (req.Blob != "" || !req.Task.IsZero()) && !tasks.IsHash(req.Blob) {
+		return badHash(req.Blob)
+	}
+	return answer(w, Code{h.o.Codes.add(req)}, nil)
+}
+
+// download answers a valid code with its file. The file is an attachment, so that a browser never
+// runs it in the origin of the page. The browser names it by the last part of the path.
+func (h *handler) download(w http.ResponseWriter, r *http.Request) error {
+	o, err := h.o.Codes.take(r, r.PathValue("code"), true)
+	if err != nil {
+		h.o.Refused()
+		return err
+	}
+	http.NewResponseController(w).SetReadDeadline(time.Time{}) // the limit for clients without the token would end a long download
+	w.Header().Set("Content-Disposition", "attachment")
+	r = r.Clone(r.Context())
+	r.URL = &url.URL{Path: "/v1/tasks/" + o.Task.String() + "/files/" + o.Blob}
+	h.served.ServeHTTP(w, r)
+	return nil
 }
 
 // exchange answers a valid code with the token.
 func (h *handler) exchange(r *http.Request, req Code) (any, error) {
-	if err := h.o.Codes.take(req.Code, func() (int, error) { return peerUser(r) }); err != nil {
+	if _, err := h.o.Codes.take(r, req.Code, false); err != nil {
 		h.o.Refused()
 		return nil, err
 	}

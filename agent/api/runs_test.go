@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
@@ -91,4 +92,15 @@ func TestErrorNamesOwner(t *testing.T) {
 	id := tasks.ID{1, 2, 3}
 	b.Pool = append(b.Pool, api.Member{ID: id.String(), Name: "n7"})
 	ask(t, api.NewHandler(b, api.Options{}), "GET", "/v1/tasks/"+id.String(), "").refused(http.StatusNotFound, api.CodeUnknownTask, "the agent of node n7")
+}
+
+func TestOpenTaskHasItsTimeLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := api.NewHandler(apitest.New(t, run), api.Options{})
+		s := submitted(t, h, `{"task":{"kind":"command","argv":["hold"]},"options":{"timeout_seconds":90}}`)
+		var got api.TaskStatus
+		if ask(t, h, "GET", "/v1/tasks/"+s.Tasks[0].ID.String(), "").into(&got); got.TimeoutSeconds != 90 {
+			t.Errorf("timeout_seconds is %v, want 90", got.TimeoutSeconds)
+		}
+	})
 }

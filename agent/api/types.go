@@ -219,6 +219,8 @@ type TaskStatus struct {
 	Input    string          `json:"input,omitempty"`     // of map, in one line
 	LastLine string          `json:"last_line,omitempty"` // of standard error, where the program failed
 	Attempts []AttemptStatus `json:"attempts,omitempty"`  // the last 21, if there were several; not in lists
+
+	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of each attempt; only GET /v1/tasks/{id} has it, until the task ends
 }
 
 // AttemptStatus is an attempt at a task.
