@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gdamore/tcell/v3"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
@@ -108,8 +109,6 @@ const (
 
 // tail keeps the last lines that a task has written. write never waits for a reader.
 type tail struct {
-	changed chan struct{} // cap 1: something was written
-
 	mu      sync.Mutex
 	lines   []line // complete ones
 	first   int    // number of lines[0], counted since reset
@@ -128,7 +127,7 @@ type partial struct {
 }
 
 func newTail() *tail {
-	t := &tail{changed: make(chan struct{}, 1)}
+	t := &tail{}
 	t.reset()
 	return t
 }
@@ -138,7 +137,6 @@ func (t *tail) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lines, t.first, t.streams = nil, 0, [2]partial{{}, {style: styleStrong}}
-	t.notify()
 }
 
 // write adds what the task wrote to standard output or standard error.
@@ -163,7 +161,6 @@ func (t *tail) write(stderr bool, data []byte) {
 			t.endLine(p)
 		}
 	}
-	t.notify()
 }
 
 // escapes matches escape sequences (ECMA-48). A string that has no end lasts until the end of the line.
@@ -209,14 +206,6 @@ func (t *tail) addRemark(text string) {
 		}
 	}
 	t.appendLine(line{text, styleFaint})
-	t.notify()
-}
-
-func (t *tail) notify() {
-	select {
-	case t.changed <- struct{}{}:
-	default: // the reader has not seen the last change yet
-	}
 }
 
 // read returns at most n lines, beginning with line number from. A negative number counts back from the end.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/gdamore/tcell/v3"
+
+	"github.com/scagent/scagent/tasks"
 )
 
 // pane is a part of the screen that can have the focus.
@@ -45,9 +47,7 @@ type list struct {
 // applyFilter applies the filter.
 func (l *list) applyFilter() {
 	l.rows = slices.DeleteFunc(slices.Clone(l.unfiltered), func(r row) bool {
-		return !slices.ContainsFunc(r.texts(), func(s string) bool {
-			return strings.Contains(strings.ToLower(s), strings.ToLower(l.filter))
-		})
+		return !strings.Contains(strings.ToLower(strings.Join(r.texts(), "\n")), strings.ToLower(l.filter))
 	})
 	at := 0
 	if l.moved {
@@ -192,14 +192,11 @@ func (m *model) drawPane(g *canvas, now time.Time, p pane, y, height int) {
 // title says how many rows a pane has, which one is selected if not all are visible, and
 // which ones are left out.
 func (m *model) title(p pane) string {
-	l, r, more, plural := &m.lists[p], m.run(), "", ""
-	if len(l.rows) != 1 {
-		plural = "s"
-		if p == paneRuns && m.moreRuns || p == paneTasks && r != nil && r.Count > wholeRun {
-			more = "+"
-		}
+	l, r, more := &m.lists[p], m.run(), ""
+	if p == paneRuns && m.moreRuns || p == paneTasks && r != nil && r.Count > wholeRun {
+		more = "+"
 	}
-	title := fmt.Sprintf("%d%s %s%s", len(l.rows), more, rowWords[p], plural)
+	title := fmt.Sprintf("%d%s", len(l.rows), tasks.Plural(len(l.rows), " "+rowWords[p], more+" "+rowWords[p]+"s"))
 	if len(l.rows) > l.visible && l.visible > 0 {
 		title = fmt.Sprintf("%d of %s", l.at+1, title)
 	}

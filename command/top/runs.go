@@ -91,14 +91,17 @@ func (r *run) texts() []string {
 	return []string{r.Name, r.Command, string(r.state), r.why, r.id()}
 }
 
+// badShare makes a run red: at least one of this many ended tasks has failed.
+const badShare = 10
+
 func (r *run) style() tcell.Style {
 	switch {
-	case r.failed() > 0:
+	case r.failed() > 0 && r.failed()*badShare >= r.ended():
 		return styleBad
+	case r.failed() > 0 || r.state == tasks.StateQueued:
+		return styleWarn
 	case r.state == tasks.StateRunning:
 		return styleGood
-	case r.state == tasks.StateQueued:
-		return styleWarn
 	}
 	return styleFaint
 }
@@ -114,16 +117,8 @@ func (r *run) cells(now time.Time) []string {
 	if r.failed() > 0 {
 		failed = fmt.Sprint(r.failed())
 	}
-	return []string{string(r.state), fmt.Sprintf("%d/%d%s", r.ended(), r.Count, more), failed, rate, r.durationCell(now), r.label(), r.why}
-}
-
-// durationCell returns how long a run has waited, has run, or ran.
-func (r *run) durationCell(now time.Time) string {
-	from := cmp.Or(r.StartedAt, r.QueuedAt)
-	if from == nil {
-		return "-"
-	}
-	return durationText(elapsed(from, r.FinishedAt, now))
+	lasted := elapsed(cmp.Or(r.StartedAt, r.QueuedAt), r.FinishedAt, now)
+	return []string{string(r.state), fmt.Sprintf("%d/%d%s", r.ended(), r.Count, more), failed, rate, durationText(lasted), r.label(), r.why}
 }
 
 func (r *run) detail(now time.Time) string {

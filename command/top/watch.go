@@ -27,7 +27,7 @@ type Config struct {
 }
 
 const (
-	// frameEvery is how often the screen is drawn at most while a task writes much.
+	// frameEvery is how often the screen is drawn while it shows the output of a task.
 	frameEvery = 100 * time.Millisecond
 	// requestTimeout bounds a request, so that an agent that hangs is noticed.
 	requestTimeout = 10 * time.Second
@@ -70,16 +70,14 @@ func Watch(ctx context.Context, cfg Config) error {
 func (w *watcher) loop(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	frame := time.NewTimer(0) // expires when the screen is to be drawn
-	defer frame.Stop()
-	last := time.Time{}
 	for {
 		w.startRequests(ctx)
-		var written <-chan struct{}
-		if o := w.model.output; o != nil {
-			written = o.tail.changed
+		w.model.draw(w.cfg.Screen, time.Now())
+		w.cfg.Screen.Show() // the terminal receives only the changes
+		var frame <-chan time.Time
+		if w.model.output != nil {
+			frame = time.After(frameEvery)
 		}
-		wait := time.Duration(0)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -100,15 +98,8 @@ func (w *watcher) loop(ctx context.Context) error {
 		case f := <-w.results:
 			f()
 		case <-tick.C:
-		case <-written:
-			wait = max(0, frameEvery-time.Since(last))
-		case <-frame.C:
-			last = time.Now()
-			w.model.draw(w.cfg.Screen, last)
-			w.cfg.Screen.Show() // the terminal receives only the changes
-			continue
+		case <-frame:
 		}
-		frame.Reset(wait)
 	}
 }
 
