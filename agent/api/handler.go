@@ -278,18 +278,16 @@ func (h *handler) metrics(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (h *handler) healthz(w http.ResponseWriter, r *http.Request) error { return plain(w) }
-
 func (h *handler) readyz(w http.ResponseWriter, r *http.Request) error {
 	if h.o.Ready != nil && !h.o.Ready() {
 		return errNotUp
 	}
-	return plain(w)
+	return h.healthz(w, r)
 }
 
 var errNotUp = &Error{CodeStarting, "the agent is not up: it is starting, or shutting down", http.StatusServiceUnavailable}
 
-func plain(w http.ResponseWriter) error {
+func (h *handler) healthz(w http.ResponseWriter, _ *http.Request) error {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = w.Write([]byte("ok\n")) // an error means that the client is gone
 	return nil

@@ -41,11 +41,7 @@ func ParseTCP(addr string) (netip.AddrPort, error) {
 
 // ListenTCP listens on the port of the API over TCP. Port 0 is any free one.
 func ListenTCP(ctx context.Context, addr netip.AddrPort) (net.Listener, error) {
-	network := "tcp4"
-	if addr.Addr().Is6() {
-		network = "tcp6"
-	}
-	return Listen(ctx, network, addr.String(), maxConns)
+	return Listen(ctx, "tcp", addr.String(), maxConns)
 }
 
 // Listen listens at an address for a number of connections. Further ones wait.

@@ -6,6 +6,7 @@
 package ui
 
 import (
+	"cmp"
 	"embed"
 	"io/fs"
 	"net/http"
@@ -29,10 +30,7 @@ var types = map[string]string{
 // Handler serves the page at / and its files below /page/. They contain no data of the agent.
 func Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		name := r.URL.Path[1:]
-		if name == "" {
-			name = "page/index.html"
-		}
+		name := cmp.Or(r.URL.Path[1:], "page/index.html")
 		b, err := fs.ReadFile(files, name)
 		if err != nil {
 			http.Error(w, "the page has no such file", http.StatusNotFound)
