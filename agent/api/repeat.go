@@ -76,6 +76,7 @@ func (h *handler) retryBatch(w http.ResponseWriter, r *http.Request, again *mast
 		return err
 	}
 	if dry {
+		s.Target.N = 0 // a batch stores 1, which a submission may not have together with names
 		for i, t := range again.Tasks {
 			replaceCommand(&t, i, req.Argv)
 			s.Task = t

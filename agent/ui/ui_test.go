@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -17,17 +18,17 @@ func get(t *testing.T, target string) *httptest.ResponseRecorder {
 }
 
 // maxBytes is how large the page may be, all files together.
-const maxBytes = 100 << 10
+const maxBytes = 130 << 10
 
 func TestFiles(t *testing.T) {
 	index := get(t, "/").Body.String()
 	modules := regexp.MustCompile(`(?m)^import .* from '\./(.*)';$`)
 	// What the first view imports is named in index.html, so that it is loaded at once.
-	for todo := []string{"main.js"}; len(todo) > 0; todo = todo[1:] {
-		for _, m := range modules.FindAllStringSubmatch(get(t, "/page/"+todo[0]).Body.String(), -1) {
-			if !strings.Contains(index, `"/page/`+m[1]+`"`) {
-				t.Errorf("%s is imported by %s and not named in index.html", m[1], todo[0])
-			} else if m[1] != "main.js" && len(todo) < 100 {
+	for todo, i := []string{"main.js"}, 0; i < len(todo); i++ {
+		for _, m := range modules.FindAllStringSubmatch(get(t, "/page/"+todo[i]).Body.String(), -1) {
+			if !strings.Contains(index, `"page/`+m[1]+`"`) {
+				t.Errorf("%s is imported by %s and not named in index.html", m[1], todo[i])
+			} else if !slices.Contains(todo, m[1]) {
 				todo = append(todo, m[1])
 			}
 		}
@@ -51,6 +52,9 @@ func TestFiles(t *testing.T) {
 		if url := regexp.MustCompile(`(https?:)?//[a-z0-9-]+\.[a-z]+`).FindString(strings.ReplaceAll(text, "http://www.w3.org/2000/svg", "")); url != "" {
 			t.Errorf("%s names %s; the page loads nothing from elsewhere", name, url)
 		}
+		if address := regexp.MustCompile("['\"`]/(v1|page)/").FindString(text); address != "" {
+			t.Errorf("%s has %s; want relative addresses, which work below a prefix", name, address)
+		}
 		for _, m := range modules.FindAllStringSubmatch(text, -1) {
 			if _, err := fs.Stat(files, path.Join("page", m[1])); err != nil {
 				t.Errorf("%s imports %s: %v", name, m[1], err)
@@ -65,6 +69,28 @@ func TestFiles(t *testing.T) {
 		t.Errorf("the page has %d bytes, want at most %d", total, maxBytes)
 	}
 	t.Logf("%d bytes", total)
+}
+
+func TestModulesImportInNoCircle(t *testing.T) {
+	imports := regexp.MustCompile(`(?:from |import\()'\./(.*?)'`)
+	checked := map[string]bool{}
+	var check func(chain []string)
+	check = func(chain []string) {
+		name := chain[len(chain)-1]
+		if slices.Index(chain, name) < len(chain)-1 {
+			t.Fatalf("the imports make a circle: %s", strings.Join(chain, ", "))
+		}
+		if !checked[name] {
+			for _, m := range imports.FindAllStringSubmatch(get(t, "/page/"+name).Body.String(), -1) {
+				check(append(chain, m[1]))
+			}
+		}
+		checked[name] = true
+	}
+	check([]string{"main.js"})
+	if all, _ := fs.Glob(files, "page/*.js"); len(all) != len(checked) {
+		t.Errorf("main.js leads to %d modules, want all of %v", len(checked), all)
+	}
 }
 
 func TestNothingElseIsServed(t *testing.T) {

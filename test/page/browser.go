@@ -1,6 +1,6 @@
-// Package page tests the web page of an agent in a headless Chromium. The tests do what users do,
-// and the program picture makes images of the page. The package is in a module of its own, so that
-// scagent does not depend on the browser driver.
+// Package page tests the web page of an agent in a headless Chromium and Firefox. The tests do what
+// users do, and the program picture makes images of the page. The package is in a module of its own,
+// so that scagent does not depend on the browser drivers.
 package page
 
 import (
@@ -9,121 +9,152 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"time"
-
-	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/chromedp"
 )
 
 // patience is the timeout of each step of a Browser.
 const patience = 20 * time.Second
 
-// Browser is a tab of a Chromium.
+// ErrNoBrowser means that the browser is not installed.
+var ErrNoBrowser = errors.New("the browser is not installed")
+
+// driver controls a tab of one kind of browser.
+type driver interface {
+	navigate(url string) error
+	resize(width, height int64, scheme string) error
+	eval(js string) (string, error) // js is a promise of a string
+	clickAt(x, y float64) error
+	press(keys string) error
+	picture() ([]byte, error)
+	close()
+}
+
+// Browser is a tab of a browser. The browser writes only to a temporary directory.
 type Browser struct {
-	ctx  context.Context
-	stop func()
+	driver
+	dir string
 }
 
-// find returns the path of a Chromium, empty if there is none.
-func find() string {
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
-		if path, err := exec.LookPath(name); err == nil {
-			return path
-		}
-	}
-	return ""
-}
-
-// Open starts a browser that can connect only to 127.0.0.1. Close ends it.
+// Open starts a Chromium. Close ends it.
 func Open(ctx context.Context) (*Browser, error) {
-	path := find()
-	if path == "" {
-		return nil, errors.New("there is no Chromium; install the package chromium")
-	}
-	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path),
-		chromedp.Flag("no-proxy-server", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
-	if os.Geteuid() == 0 {
-		opts = append(opts, chromedp.NoSandbox) // the sandbox does not work for root
-	}
-	alloc, stopAlloc := chromedp.NewExecAllocator(ctx, opts...)
-	tab, stopTab := chromedp.NewContext(alloc)
-	b := &Browser{ctx: tab, stop: func() { stopTab(); stopAlloc() }}
-	if err := chromedp.Do(tab); err != nil {
-		b.Close()
-		return nil, fmt.Errorf("start %s: %w", path, err)
-	}
-	return b, nil
+	return open(ctx, startChromium, "chromium", "chromium-browser", "google-chrome")
 }
+
+// OpenFirefox starts a Firefox. Close ends it.
+func OpenFirefox(ctx context.Context) (*Browser, error) {
+	return open(ctx, startFirefox, "firefox-esr", "firefox")
+}
+
+func open(ctx context.Context, start func(ctx context.Context, program, dir string) (driver, error), names ...string) (*Browser, error) {
+	for _, name := range names {
+		program, err := exec.LookPath(name)
+		if err != nil {
+			continue
+		}
+		b := &Browser{}
+		if b.dir, err = os.MkdirTemp("", "browser-"); err != nil {
+			return nil, err
+		}
+		if b.driver, err = start(ctx, program, b.dir); err != nil {
+			os.RemoveAll(b.dir)
+			return nil, fmt.Errorf("start %s: %w", program, err)
+		}
+		return b, nil
+	}
+	return nil, fmt.Errorf("%w; install the package %s", ErrNoBrowser, names[0])
+}
+
+// homeIn returns the variables that make a program keep its files in dir.
+func homeIn(dir string) (env []string) {
+	for _, name := range []string{"HOME", "TMPDIR", "XDG_CONFIG_HOME", "XDG_CACHE_HOME", "XDG_STATE_HOME", "XDG_RUNTIME_DIR"} {
+		env = append(env, name+"="+dir)
+	}
+	return env
+}
+
+func downloadsIn(dir string) string { return filepath.Join(dir, "downloads") }
+
+// Downloads returns the directory in which the browser saves files.
+func (b *Browser) Downloads() string { return downloadsIn(b.dir) }
 
 // Close ends the browser.
-func (b *Browser) Close() { b.stop() }
-
-// Context returns the context of the tab, for functions of chromedp.
-func (b *Browser) Context() context.Context { return b.ctx }
-
-func (b *Browser) do(steps ...chromedp.Action[chromedp.Void]) error {
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
-	defer cancel()
-	return chromedp.Do(ctx, steps...)
+func (b *Browser) Close() {
+	b.close()
+	os.RemoveAll(b.dir)
 }
 
 // Go opens an address.
-func (b *Browser) Go(url string) error { return b.do(chromedp.Navigate(url)) }
+func (b *Browser) Go(url string) error { return b.navigate(url) }
 
-// Look sets the size of the window, and the colour scheme: light or dark.
+// Look sets the size of the window and, in Chromium, the colour scheme: light or dark.
 func (b *Browser) Look(width, height int64, scheme string) error {
-	return b.do(chromedp.EmulateViewport(width, height), func(ctx context.Context, t *chromedp.Target) (v chromedp.Void, err error) {
-		_, err = cdp.Call(ctx, t, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
-			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
-		return v, err
-	})
+	return b.resize(width, height, scheme)
 }
 
-// Click waits for the first element that matches a CSS selector, and clicks on it.
-func (b *Browser) Click(selector string) error {
-	return b.named(selector, b.do(chromedp.Click(chromedp.CSS(selector))))
+// Find returns a JavaScript expression for the first visible element that matches a CSS selector and contains a text.
+func Find(selector, text string) string {
+	return fmt.Sprintf("[...document.querySelectorAll(%q)].find((e) => e.checkVisibility() && e.textContent.includes(%q))", selector, text)
 }
 
-// Type types into an element.
-func (b *Browser) Type(selector, text string) error {
-	return b.named(selector, b.do(chromedp.SendKeys(chromedp.CSS(selector), text)))
-}
-
-func (b *Browser) named(selector string, err error) error {
-	if err != nil {
-		return fmt.Errorf("%s: %w", selector, err)
+// Click waits for an element, see Find, and clicks on it. If the page moves the element meanwhile, the click has no
+// effect, and Click tries again.
+func (b *Browser) Click(selector, text string) error {
+	aim := `(() => {
+		const e = ` + Find(selector, text) + `;
+		if (!e) return false;
+		e.scrollIntoView({ block: 'nearest' });
+		const r = e.getBoundingClientRect();
+		window.aimed = { e, point: [r.x + r.width / 2, r.y + r.height / 2] };
+		addEventListener('click', window.judge ??= (click) => {
+			if (aimed.e.contains(click.target)) return void (aimed.hit = true);
+			click.preventDefault();
+			click.stopPropagation();
+		}, { capture: true, once: true });
+		return e.contains(document.elementFromPoint(...aimed.point));
+	})()`
+	for range 5 {
+		if err := b.Wait(aim); err != nil {
+			return fmt.Errorf("no %s with %q can be clicked", selector, text)
+		}
+		var x, y float64
+		point, err := b.Eval("aimed.point.join(' ')")
+		if err == nil {
+			fmt.Sscan(point, &x, &y) // two numbers
+			err = b.clickAt(x, y)
+		}
+		if hit, _ := b.Eval("aimed.hit"); hit == "true" || err != nil {
+			return err
+		}
 	}
-	return nil
+	return fmt.Errorf("the clicks miss %s with %q", selector, text)
 }
+
+// Press types into the element that has the focus. \r, \b and \x1b are Enter, Backspace and Escape.
+func (b *Browser) Press(keys string) error { return b.press(keys) }
 
 // Eval evaluates a JavaScript expression in the page, awaits a promise, and returns the result as
 // text.
 func (b *Browser) Eval(js string) (string, error) {
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
-	defer cancel()
-	s, err := chromedp.Run(ctx, chromedp.Evaluate[string]("(async () => String(await ("+js+")))()", chromedp.EvalAwaitPromise))
-	return s, b.named(js, err)
+	s, err := b.eval("(async () => String(await (" + js + ")))()")
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", js, err)
+	}
+	return s, nil
 }
 
-// Wait waits until a JavaScript expression is true.
+// Wait waits until a JavaScript expression is true. It ignores errors meanwhile, because the page may be loading.
 func (b *Browser) Wait(js string) error {
-	for end := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		s, err := b.Eval("Boolean(" + js + ")")
-		switch {
-		case s == "true":
+	for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+		s, err := b.Eval("Boolean(await (" + js + "))")
+		if s == "true" {
 			return nil
-		case err != nil:
-			return err
-		case time.Now().After(end):
-			return fmt.Errorf("after %s it is not so yet: %s", patience, js)
+		}
+		if time.Now().After(end) {
+			return errors.Join(fmt.Errorf("after %s it is not so yet: %s", patience, js), err)
 		}
 	}
 }
 
 // Picture returns the content of the window as PNG.
-func (b *Browser) Picture() ([]byte, error) {
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
-	defer cancel()
-	return chromedp.Run(ctx, chromedp.CaptureScreenshot())
-}
+func (b *Browser) Picture() ([]byte, error) { return b.picture() }

@@ -3,12 +3,13 @@ package page
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -41,14 +42,13 @@ func newCluster(t *testing.T) *cluster {
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	os.Chmod(dir, 0o755) // tasks of root's agents run as nobody
-	c := &cluster{t: t, dir: dir, program: os.Getenv("SCAGENT_PROGRAM"), join: freePort(t), http: freePort(t), agents: map[string]*exec.Cmd{}, args: map[string][]string{}}
-	if c.program == "" {
-		c.program = filepath.Join(c.dir, "scagent")
-		build := exec.Command("go", "build", "-o", c.program, ".")
-		build.Dir = "../.."
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+	c := &cluster{t: t, dir: dir, program: filepath.Join(dir, "scagent"), join: freePort(t), http: freePort(t), agents: map[string]*exec.Cmd{}, args: map[string][]string{}}
+	build := exec.Command("go", "build", "-C", "../..", "-o", c.program, ".")
+	if built := os.Getenv("SCAGENT_PROGRAM"); built != "" {
+		build = exec.Command("cp", built, c.program)
+	}
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
 	}
 	t.Cleanup(func() {
 		for name := range c.agents {
@@ -64,6 +64,7 @@ func (c *cluster) startAgents() {
 	for _, name := range []string{"w1", "w2"} {
 		c.start(name, "-role", "worker", "-slots", "2", "-bind", "127.0.0.1:0", "-join", c.join)
 	}
+	c.run("submit", "-on", "w1,w2", "-dry-run", "true") // until both have joined
 }
 
 func freePort(t *testing.T) string {
@@ -76,6 +77,13 @@ func freePort(t *testing.T) string {
 	return l.Addr().String()
 }
 
+// confine runs a program for which /run and /tmp are below the directory $0. An agent of root has its socket in /run,
+// and every worker has links in /tmp.
+const confine = `mkdir -p "$0/root/run" "$0/root/tmp" "$0/root$0"; chmod 1777 "$0/root/tmp"
+mount --bind "$0" "$0/root$0"; mount --bind "$0/root/run" /run; mount --rbind "$0/root/tmp" /tmp; exec "$@"`
+
+var mayMount = sync.OnceValue(func() bool { return exec.Command("unshare", "-m", "true").Run() == nil })
+
 // start starts an agent. Without args it restarts an earlier one.
 func (c *cluster) start(name string, args ...string) {
 	c.t.Helper()
@@ -83,8 +91,12 @@ func (c *cluster) start(name string, args ...string) {
 		args = c.args[name]
 	}
 	c.args[name] = args
-	cmd := exec.Command(c.program, append([]string{"agent", "-name", name, "-cluster", filepath.Base(c.dir), "-no-multicast", "-log-level", "ERR",
-		"-state-dir", filepath.Join(c.dir, name)}, args...)...)
+	line := append([]string{c.program, "agent", "-name", name, "-cluster", filepath.Base(c.dir), "-no-multicast", "-log-level", "ERR", "-state-dir", filepath.Join(c.dir, name)}, args...)
+	if mayMount() {
+		line = append([]string{"unshare", "-m", "sh", "-ec", confine, c.dir}, line...)
+	}
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Env = append(os.Environ(), homeIn(c.dir)...)
 	cmd.Stderr = c.t.Output()
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
@@ -100,12 +112,27 @@ func (c *cluster) kill(name string) {
 	cmd.Wait()
 }
 
+// command returns a scagent command for the agent m.
+func (c *cluster) command(args ...string) *exec.Cmd {
+	cmd := exec.Command(c.program, args...)
+	cmd.Dir = c.dir
+	cmd.Env = slices.Concat(os.Environ(), homeIn(c.dir), []string{"SCAGENT_ADDR=http://" + c.http, "SCAGENT_TOKEN_FILE=" + filepath.Join(c.dir, "m", "api-token")})
+	return cmd
+}
+
+// fail runs a scagent command that must not succeed.
+func (c *cluster) fail(args ...string) {
+	c.t.Helper()
+	if out, err := c.command(args...).CombinedOutput(); err == nil {
+		c.t.Fatalf("scagent %q has succeeded: %s", args, out)
+	}
+}
+
 // run repeats a scagent command until it succeeds, and returns its output.
 func (c *cluster) run(args ...string) string {
 	c.t.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
-		cmd := exec.Command(c.program, args...)
-		cmd.Env = append(os.Environ(), "SCAGENT_ADDR=http://"+c.http, "SCAGENT_TOKEN_FILE="+filepath.Join(c.dir, "m", "api-token"))
+		cmd := c.command(args...)
 		var stderr bytes.Buffer
 		cmd.Stderr = &stderr
 		out, err := cmd.Output()
@@ -137,39 +164,10 @@ func (c *cluster) worker() string {
 	}
 }
 
-// open opens the page in a browser that is signed in.
+// open opens the page in a Chromium that is signed in.
 func (c *cluster) open() *tab {
 	c.t.Helper()
-	b, err := Open(c.t.Context())
-	if err != nil {
-		c.t.Skip(err)
-	}
-	c.t.Cleanup(b.Close)
-	t := &tab{c.t, b}
-	t.must(b.Look(1200, 800, "light"))
-	t.must(b.Go(c.run("ui", "-no-open")))
-	return t
-}
-
-// tab is a Browser whose errors end the test.
-type tab struct {
-	t *testing.T
-	b *Browser
-}
-
-func (p *tab) must(err error) {
-	p.t.Helper()
-	if err != nil {
-		text, _ := p.b.Eval("document.body.innerText")
-		p.t.Fatalf("%v\nthe page shows:\n%s", err, text)
-	}
-}
-
-func (p *tab) click(selector string)       { p.t.Helper(); p.must(p.b.Click(selector)) }
-func (p *tab) write(selector, text string) { p.t.Helper(); p.must(p.b.Type(selector, text)) }
-
-// sees waits until an element contains a text.
-func (p *tab) sees(selector, text string) {
-	p.t.Helper()
-	p.must(p.b.Wait(fmt.Sprintf("[...document.querySelectorAll(%q)].some((e) => e.checkVisibility() && e.textContent.includes(%q))", selector, text)))
+	p := newTab(c.t, Open)
+	p.must(p.b.Go(c.run("ui", "-no-open")))
+	return p
 }

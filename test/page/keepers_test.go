@@ -8,8 +8,8 @@ import (
 
 // Jobs of the keepers cause no events on the agent of the page.
 func TestPageFollowsKeepersAndTheirJobs(t *testing.T) {
-	t.Setenv("SCAGENT_SECRET_FILE", filepath.Join(t.TempDir(), "secret"))
 	c := newCluster(t)
+	t.Setenv("SCAGENT_SECRET_FILE", filepath.Join(c.dir, "secret"))
 	if out, err := exec.Command(c.program, "secret", "new").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -17,14 +17,14 @@ func TestPageFollowsKeepersAndTheirJobs(t *testing.T) {
 	p := c.open()
 	c.run("keep", "w1")
 	p.sees("#keepers", "w1 leader, lacks nothing")
-	p.click("nav button:nth-child(2)")
+	p.click("nav a", "Tasks")
 	id := c.run("submit", "-detach", "-on", "w2", "--", "sleep", "60")
 	p.sees(".runs .row", "running on w2")
-	p.click(`.runs [title="sleep 60"]`)
+	p.click(".runs .row", "sleep 60")
 	p.sees(".one .about", "running")
 	c.run("cancel", id)
 	p.sees(".one .about", "cancelled")
 	c.kill("w1")
-	p.click("nav button")
-	p.sees("#keepers", "start the agent on w1")
+	p.click("nav a", "Pool")
+	p.sees("#wrong", "start the agent on w1")
 }

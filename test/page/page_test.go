@@ -1,6 +1,7 @@
 package page
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 )
@@ -25,68 +26,77 @@ func TestPage(t *testing.T) {
 	p.sees(".members .row .good", "✓")
 
 	// The keyboard works like the mouse.
-	p.write(".members .row", "\r")
+	p.focus(".members .row", "w2")
+	p.press("\r")
 	p.sees("dialog.member h2", "w2")
-	p.click("dialog.member .plain")
+	p.click("dialog.member button", "Close")
 
 	// A task runs again as it was, also if the page shows only the beginning of its command.
 	c.run("submit", "-env", "WORD=whole", "--", "sh", "-c", "echo $WORD #"+strings.Repeat("x", 300))
-	p.click("nav button:nth-child(2)")
-	p.click(`.runs [title*="echo $WORD"]`)
-	p.click(".one .title button:last-child:not([hidden])")
+	p.click("nav a", "Tasks")
+	p.click(".runs .row", "echo $WORD")
+	p.click(".one button", "Run again…")
 	p.sees(".ask", "The task runs once more")
-	p.click(".ask .main")
+	p.click(".ask button", "Run")
 	p.must(p.b.Wait(`document.querySelectorAll('.runs [title*="echo $WORD"]').length === 2`))
 	p.sees(".output .stdout", "whole")
-	// The agent does not keep the tasks of map.
+	// The agent keeps the tasks of map, but no live standard input.
 	c.run("map", "echo", ":::", "x")
-	p.click(`.runs [title="echo {}"]`)
+	p.click(".runs .row", "echo {}")
+	p.sees(".one h2", ": x")
+	p.sees(".one button", "Run again…")
+	live := c.command("submit", "-stdin", "wc")
+	live.Stdin = bytes.NewReader(make([]byte, 4<<20))
+	p.must(live.Run())
+	p.click(".runs .row", "wc")
 	p.sees(".one .note", "It cannot run again: ")
-	p.must(p.b.Wait("[...document.querySelectorAll('.title button')].every((e) => e.textContent !== 'Run again…' || !e.checkVisibility())"))
+	p.lacks(".one button", "Run again…")
 
 	// A command on every worker: its output appears while it runs.
-	p.click("#submit")
-	p.write("#command", `echo "$SCAGENT_NODE <b>begins</b>"; printf '\033[31mred\033[0m 1%%\r2%%\n'; sleep 60`)
-	p.click("#to-all")
+	p.click("#submit", "")
+	p.write("#command", `trap '' TERM; echo "$SCAGENT_NODE <b>begins</b>"; printf '\033[31mred\033[0m 1%%\r2%%\n'; sleep 60`)
+	p.click("#to-all", "")
 	p.sees(".submit .preview", "It runs on 2 workers: w1, w2.")
-	p.click(".submit .main:enabled")
-	p.sees(".about", "0 of 2 tasks ended")
+	p.click(".submit .main:enabled", "")
+	p.sees(".about", "0/2 done, 2 running")
 	p.sees(".tasks .row", "running")
-	p.click(".tasks .row")
+	p.click(".tasks .row", "running")
 	p.sees(".output .stdout", "<b>begins</b>")
 	p.sees(".output .stdout", "2%")
 	p.sees(".output .fg-red", "d") // the rest of the red text
 
 	// Before it cancels, the page shows how many tasks that stops.
-	p.click(".one .title button:last-child")
+	p.click(".one button", "Cancel…")
 	p.sees(".ask", "1 task that runs will be stopped")
-	p.click(".ask .danger")
+	p.click(".ask .danger", "")
+	p.sees(".one .about", "stopping") // the task ignores SIGTERM
 	p.sees(".one .about", "cancelled")
-	p.click(".one .back")
-	p.sees(".about", "1 of 2 tasks ended")
-	p.click(".whole .title button:last-child")
-	p.click(".ask .danger")
-	p.sees(".about", "2 of 2 tasks ended")
+	p.click(".one .back", "")
+	p.sees(".about", "1 cancelled, 1 running")
+	p.click(".whole button", "Cancel…")
+	p.click(".ask .danger", "")
+	p.sees(".whole .about", "stopping")
+	p.sees("#said", "has ended: cancelled, 0/2 done, 2 cancelled")
 	if testing.Short() {
 		return
 	}
 
 	t.Run("what is not done runs again", func(t *testing.T) {
-		p := &tab{t, p.b}
-		p.click(".whole .title button:last-child:not([hidden])")
+		p := &tab{t: t, b: p.b}
+		p.click(".whole button", "Run again…")
 		p.sees(".ask", "All 2 tasks run once more, as a new run, on w1, w2.")
-		p.click(".ask .main")
-		p.sees(".about", "0 of 2 tasks ended")
-		p.click(".whole .title button:last-child")
-		p.click(".ask .danger")
+		p.click(".ask .main", "")
+		p.sees(".about", "0/2 done, 2 running")
+		p.click(".whole button", "Cancel…")
+		p.click(".ask .danger", "")
 		p.sees(".about", "2 cancelled")
 	})
 
 	t.Run("a task moves when its worker is killed", func(t *testing.T) {
-		p := &tab{t, p.b}
-		p.click("#submit")
+		p := &tab{t: t, b: p.b}
+		p.click("#submit", "")
 		p.write("#command", "echo here; sleep 60")
-		p.click(".submit .main:enabled")
+		p.click(".submit .main:enabled", "")
 		p.sees(".output .stdout", "here")
 		was := c.worker()
 		c.kill(was)
@@ -95,18 +105,18 @@ func TestPage(t *testing.T) {
 		p.sees(".attempts li", "on "+was)
 		p.sees(".attempts li", "on "+other)
 		p.sees(".output .said", "tried again")
-		p.click("nav button")
+		p.click("nav a", "Pool")
 		p.write("#where", "\b\b\b\b\b\b\b\b\b\b\b\b\b")
 		p.sees(".members .row", "does not answer")
 	})
 
 	t.Run("the page goes on when the agent is back", func(t *testing.T) {
-		p := &tab{t, p.b}
+		p := &tab{t: t, b: p.b}
 		c.kill("m")
 		p.sees("#link", "does not answer")
 		c.start("m")
 		p.must(p.b.Wait("document.querySelector('#link').hidden"))
-		p.click("nav button:nth-child(3)")
+		p.click("nav a", "Events")
 		c.run("event", "build.done", `{"after":"restart"}`)
 		p.sees(".events .row", "after=restart")
 		if same, _ := p.b.Eval("window.same"); same != "the page was not loaded again" {

@@ -36,6 +36,7 @@ func newCrowd(t *testing.T) *crowd {
 		c.members = append(c.members, api.Member{ID: fmt.Sprintf("node%022d", i), Name: fmt.Sprintf("worker-%d", i), Addr: "10.0.0.1", Port: 44201, Roles: []string{"worker"}, Status: "alive", Available: i%50 != 0,
 			Slots: 8, Busy: i % 9, Data: json.RawMessage(`{"zone":"north","rack":` + strconv.Itoa(i/40) + `}`), Facts: json.RawMessage(`{"os":"linux","arch":"amd64","cpus":8,"memory":67557654528,"hostname":"h","load":3.5}`)})
 	}
+	c.members[500].Facts = json.RawMessage(`{"cpus":2,"load":26}`)
 	ids, err := tasks.NewIDs("aaaaaaaa")
 	if err != nil {
 		t.Fatal(err)
@@ -102,35 +103,37 @@ func TestALargePool(t *testing.T) {
 	srv := api.NewServer(api.NewHandler(c, api.Options{Token: "token", Hosts: []string{l.Addr().String()}, Page: ui.Handler(), Codes: codes}))
 	go srv.Serve(l)
 	defer srv.Close()
-	b, err := Open(t.Context())
-	if err != nil {
-		t.Skip(err)
-	}
-	defer b.Close()
-	p := &tab{t, b}
-	p.must(b.Look(1400, 900, "light"))
+	p := newTab(t, Open)
+	b := p.b
 
 	// The first time includes the start of a browser process for the site. Later loads do not.
 	for _, how := range []string{"opened", "loaded again"} {
-		var first []float64
-		for range 7 {
+		var shown []float64
+		var costs []cost
+		for range 5 {
+			address := "http://" + l.Addr().String()
 			if how == "opened" {
 				p.must(b.Go("about:blank"))
-				p.must(b.Go(api.PageURL("http://"+l.Addr().String(), codes.New(nil))))
-			} else {
-				p.must(b.Go("http://" + l.Addr().String()))
+				address = api.PageURL(address, codes.New(nil))
 			}
-			p.sees(".members .row", "worker-")
-			first = append(first, p.number("performance.getEntriesByName('members')[0].startTime"))
+			costs = append(costs, p.measure(func() {
+				p.must(b.Go(address))
+				p.must(b.Wait("performance.getEntriesByName('first view').length"))
+			}))
+			shown = append(shown, p.number("performance.getEntriesByName('first view')[0].startTime"))
 		}
-		slices.Sort(first)
-		t.Logf("%s, the page shows the pool of %d members after %.0f ms on median, %.0f to %.0f", how, manyMembers, first[3], first[0], first[6])
+		slices.Sort(shown)
+		t.Logf("%s, the first view of %d members is there after %.0f ms on median, %.0f to %.0f; %s", how, manyMembers, shown[2], shown[0], shown[4], medians(costs))
 	}
+	p.sees("#wrong", "slow: load 26 on 2 CPUs")
+	p.sees("#wrong .cause", "100 × exit 4: cannot read part-…")
+	p.sees("#wrong .warn", "failed") // one failure in a thousand is not red
+	p.shoot("first")
 	if n := p.number("document.querySelectorAll('.row').length"); n > 60 {
 		t.Errorf("%.0f rows were made, want only the visible ones", n)
 	}
 
-	p.click("nav button:nth-child(3)")
+	p.click("nav a", "Events")
 	var late []float64
 	for i := range 20 {
 		name := fmt.Sprintf("probe.n%d", i)
@@ -149,23 +152,20 @@ func TestALargePool(t *testing.T) {
 	t.Logf("an event is shown after %.0f ms on median, %.0f at most", late[10], late[19])
 
 	began := time.Now()
-	p.click("nav button:nth-child(2)")
+	p.click("nav a", "Tasks")
 	p.sees(".tasks .row", "part-99999")
 	t.Logf("the last of %d tasks are there after %s", manyTasks, time.Since(began).Round(time.Millisecond))
-	p.click(".runs .row:last-child")
+	p.click(".runs .row", "resize")
 	p.sees(".causes li", "100 ×")
+	p.sees(".timeline", "of 100,000 ended tasks")
+	p.shoot("run")
 	p.must(b.Wait("document.querySelector('.tasks').scrollHeight > 15000"))
 	began = time.Now()
 	p.must(b.Wait(`(() => { const e = document.querySelector('.tasks'); e.scrollTop = e.scrollHeight; return e.scrollHeight > 5000 * 32; })()`))
 	t.Logf("5000 of them were scrolled through in %s, with %.0f rows", time.Since(began).Round(time.Millisecond), p.number("document.querySelectorAll('.tasks .row').length"))
-}
 
-// number returns the value of a JavaScript expression.
-func (p *tab) number(js string) float64 {
-	p.t.Helper()
-	s, err := p.b.Eval(js)
-	p.must(err)
-	f, err := strconv.ParseFloat(s, 64)
-	p.must(err)
-	return f
+	// The search and the address reach tasks that the page has not loaded.
+	p.write("#find", "part-31415")
+	p.click(".tasks .row", "part-31415")
+	p.must(b.Wait("location.hash.endsWith('/31416')"))
 }

@@ -1,69 +1,113 @@
 // Only this module creates elements. Text of users and other nodes always becomes a text node, never
 // markup.
 
-// el makes an element: el('a.name', {title: 'x', onclick: f}, 'text', child, null).
+// visible replaces the characters that change the direction of text by escapes such as \u202e.
+export const visible = (text) => String(text).replace(/[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
+const nodes = (children) => children.flat(Infinity).filter((c) => c || c === 0).map((c) => (c instanceof Node ? c : new Text(visible(c))));
+
+// el makes an element: el('a.name', {title: 'x', onclick: f}, 'text', child, null). For key see fill.
 export function el(kind, props, ...children) {
-  const [tag, ...classes] = kind.split('.');
-  const e = document.createElement(tag || 'div');
-  if (classes.length) e.className = classes.join(' ');
-  for (const [k, v] of Object.entries(props ?? {})) {
-    if (v === undefined || v === null || v === false && !(k in e)) continue;
-    if (k.startsWith('on')) e.addEventListener(k.slice(2), v);
-    else if (k in e && !k.includes('-')) e[k] = v;
-    else e.setAttribute(k, v === true ? '' : v);
-  }
-  e.append(...children.flat(Infinity).filter((c) => c !== null && c !== undefined && c !== false));
-  return e;
+	const [tag, ...classes] = kind.split('.');
+	const e = document.createElement(tag || 'div');
+	if (classes.length) e.className = classes.join(' ');
+	for (const [k, v] of Object.entries(props ?? {})) {
+		if (v === undefined || v === null || v === false && !(k in e)) continue;
+		if (k === 'style') Object.assign(e.style, v);
+		else if (k === 'title' || k === 'aria-label') e.setAttribute(k, visible(v));
+		else if (k in e || k === 'key') e[k] = v;
+		else e.setAttribute(k, v);
+	}
+	e.append(...nodes(children));
+	return e;
 }
 
 export const byId = (id) => document.getElementById(id);
 
-// fill replaces the children of an element.
-export const fill = (e, ...children) => e.replaceChildren(...children.flat(Infinity).filter((c) => c !== null && c !== undefined && c !== false));
-
-// say announces a change to screen readers.
-export function say(text) {
-  byId('said').textContent = text;
+// fill gives an element new children. It updates old children with the same tag and key in place, so that
+// the focus, a selection and a click that has begun survive.
+export function fill(e, ...children) {
+	const focus = document.activeElement;
+	patch(e, nodes(children));
+	if (focus !== document.activeElement && e.contains(focus)) focus.focus({ preventScroll: true }); // it was moved
 }
 
-export const tell = (title, text) => ask(title, text);
+function patch(e, wanted) {
+	const old = [...e.childNodes];
+	const kept = wanted.map((n) => {
+		const i = old.findIndex((o) => o.nodeName === n.nodeName && o.key === n.key);
+		return i < 0 ? n : update(old.splice(i, 1)[0], n);
+	});
+	for (const o of old) o.remove();
+	for (const [i, n] of kept.entries()) if (e.childNodes[i] !== n) e.insertBefore(n, e.childNodes[i] ?? null);
+}
+
+function update(o, n) {
+	if (o.nodeValue !== n.nodeValue) o.nodeValue = n.nodeValue;
+	if (o instanceof Text) return o;
+	for (const name of o.getAttributeNames()) if (!n.hasAttribute(name) && name !== 'open') o.removeAttribute(name);
+	for (const { name, value } of n.attributes) {
+		if (o.getAttribute(name) === value) continue;
+		if (name === 'style') o.style.cssText = value;
+		else o.setAttribute(name, value);
+	}
+	for (const k of ['onclick', 'onfocus', 'checked']) if (o[k] !== n[k]) o[k] = n[k];
+	patch(o, [...n.childNodes]);
+	return o;
+}
+
+// say announces a change to screen readers.
+export const say = (text) => byId('said').replaceChildren(visible(text));
+
+// dialog shows a modal dialog. The browser returns the focus when it closes.
+export function dialog(kind, titleId, ...children) {
+	const d = el(`dialog.${kind}`, { 'aria-labelledby': titleId, onclose: () => d.remove() }, children);
+	document.body.append(d);
+	d.showModal();
+	return d;
+}
 
 // ask shows a dialog. It resolves to true if the user chose the button whose label is the parameter yes,
 // and otherwise to false.
 export function ask(title, text, yes, danger) {
-  return new Promise((resolve) => {
-    const d = el('dialog.ask', { 'aria-labelledby': 'ask-title' },
-      el('form', { method: 'dialog' },
-        el('h2', { id: 'ask-title' }, title), el('p', null, text),
-        el('div.buttons', null,
-          el('button.plain', { value: 'no' }, 'Close'),
-          yes && el('button', { value: 'yes', className: danger ? 'danger' : 'main', autofocus: true }, yes))));
-    d.addEventListener('close', () => { d.remove(); resolve(d.returnValue === 'yes'); });
-    document.body.append(d);
-    d.showModal();
-  });
+	const d = dialog('ask', 'ask-title', el('form', { method: 'dialog' },
+		el('h2', { id: 'ask-title' }, title), el('p', null, text),
+		el('div.buttons', null,
+			el('button.plain', { value: 'no' }, 'Close'),
+			yes && el('button', { value: 'yes', className: danger ? 'danger' : 'main', autofocus: true }, yes))));
+	return new Promise((resolve) => d.addEventListener('close', () => resolve(d.returnValue === 'yes')));
+}
+
+export const download = (name, href) => el('a', { href, download: visible(name) }).click();
+
+// save downloads bytes that the page has. Their address ends with the click, and their type keeps a
+// browser from running them.
+export function save(name, parts) {
+	const href = URL.createObjectURL(new Blob(parts, { type: 'application/octet-stream' }));
+	download(name, href);
+	URL.revokeObjectURL(href);
 }
 
 // throttle returns a function that calls f at once, but at most once every ms.
 export function throttle(f, ms) {
-  let busy = false, again = false;
-  return async function run() {
-    again = busy;
-    if (busy) return;
-    busy = true;
-    await f();
-    setTimeout(() => {
-      busy = false;
-      if (again) run();
-    }, ms);
-  };
+	let busy = false, again = false;
+	return async function run() {
+		again = busy;
+		if (busy) return;
+		busy = true;
+		await f();
+		setTimeout(() => {
+			busy = false;
+			if (again) run();
+		}, ms);
+	};
 }
 
 // debounce returns a function that calls f after ms without another call.
 export function debounce(f, ms) {
-  let timer;
-  return (...args) => {
-    clearTimeout(timer);
-    timer = setTimeout(() => f(...args), ms);
-  };
+	let timer;
+	return (...args) => {
+		clearTimeout(timer);
+		timer = setTimeout(() => f(...args), ms);
+	};
 }

@@ -1,25 +1,26 @@
 // The view of events: those of the bus, and changes of members and tasks.
 
-import { byId, el, fill } from './dom.js';
+import { byId, dialog, el, fill } from './dom.js';
 import { clock, count, json, plural } from './format.js';
 import { List } from './list.js';
-import { earlier, events, members, now, on, taskEvents } from './store.js';
+import { fields } from './parts.js';
+import { earlier, events, members, now, on, taskEvents, taskLabel } from './store.js';
 
 let list, filter, note, stay;
 const kinds = { bus: true, members: true, tasks: false };
 
 export function make(view) {
-  filter = el('input', { type: 'search', id: 'event-filter', placeholder: 'build.* or any text', autocomplete: 'off', spellcheck: false, oninput: draw });
-  const boxes = [['bus', 'Events of the bus'], ['members', 'Members'], ['tasks', 'Tasks']].map(([k, text]) =>
-    el('label', null, el('input', { type: 'checkbox', id: k === 'tasks' && 'task-events', checked: kinds[k], onchange: (e) => { kinds[k] = e.target.checked; draw(); } }), ' ', text));
-  note = el('span.note', { role: 'status' });
-  stay = el('input', { type: 'checkbox', onchange: draw });
-  view.append(el('div.bar', null, el('label', { htmlFor: 'event-filter' }, 'Filter'), filter, boxes, el('label', null, stay, ' Hold still'), note));
-  const box = el('div.events');
-  view.append(box);
-  list = new List(box, { render, sig: (e) => e.seq, label: 'Events, the newest first', open: openEvent });
-  on('events', () => stay.checked || draw());
-  earlier();
+	filter = el('input', { type: 'search', id: 'event-filter', placeholder: 'build.* or any text', autocomplete: 'off', spellcheck: false, oninput: draw });
+	const boxes = [['bus', 'Events of the bus'], ['members', 'Members'], ['tasks', 'Tasks']].map(([k, text]) =>
+		el('label', null, el('input', { type: 'checkbox', id: k === 'tasks' && 'task-events', checked: kinds[k], onchange: (e) => { kinds[k] = e.target.checked; draw(); } }), ' ', text));
+	note = el('span.note', { role: 'status' });
+	stay = el('input', { type: 'checkbox', onchange: draw });
+	view.append(el('div.bar', null, el('label', { htmlFor: 'event-filter' }, 'Filter'), filter, boxes, el('label', null, stay, ' Hold still'), note));
+	const box = el('div.events');
+	view.append(box);
+	list = new List(box, { render, key: (e) => e.seq, columns: [['when', 'Time'], ['event', 'Event'], ['from', 'From'], ['text', 'Details']], label: 'Events, the newest first', open: openEvent });
+	on('events', () => stay.checked || draw());
+	earlier();
 }
 
 export const show = () => draw();
@@ -27,46 +28,43 @@ export const show = () => draw();
 // pattern converts a pattern such as build.* to a regular expression, see package bus. It returns null
 // for any other text.
 function pattern(text) {
-  if (!/^[\w-]+(\.[\w-]+)*(\.\*\*?)?$|^(\*|[\w-]+)(\.(\*|[\w-]+))*(\.\*\*)?$/.test(text) || !text.includes('*')) return null;
-  return new RegExp(`^${text.split('.').map((p) => (p === '**' ? '.+' : p === '*' ? '[^.]+' : p)).join('\\.')}$`);
+	if (!/^[\w-]+(\.[\w-]+)*(\.\*\*?)?$|^(\*|[\w-]+)(\.(\*|[\w-]+))*(\.\*\*)?$/.test(text) || !text.includes('*')) return null;
+	return new RegExp(`^${text.split('.').map((p) => (p === '**' ? '.+' : p === '*' ? '[^.]+' : p)).join('\\.')}$`);
 }
 
 const kindOf = (e) => (e.task ? 'tasks' : e.member ? 'members' : 'bus');
 
 function draw() {
-  if (!list || list.box.closest('section').hidden) return;
-  const text = filter.value.trim().toLowerCase();
-  const match = pattern(filter.value.trim());
-  const all = (kinds.tasks ? [...events, ...taskEvents].sort((a, b) => a.seq - b.seq) : events).filter((e) => (kinds[kindOf(e)] || e.event === 'missed')
-    && (!text || (match ? match.test(e.event) : `${e.event} ${e.from ?? ''} ${about(e)}`.toLowerCase().includes(text))));
-  list.set(all.reverse());
-  fill(note, all.length ? plural(all.length, 'event') : 'Nothing yet. Events appear here as they happen.', ' ',
-    !kinds.tasks && taskEvents.length > 0 && el('button.link', { onclick: () => byId('task-events').click() }, `Show those of tasks too (${count(taskEvents.length)})`));
+	if (!list || list.box.closest('section').hidden) return;
+	const text = filter.value.trim().toLowerCase();
+	const match = pattern(filter.value.trim());
+	const all = (kinds.tasks ? [...events, ...taskEvents].sort((a, b) => a.seq - b.seq) : events).filter((e) => (kinds[kindOf(e)] || e.event === 'missed')
+		&& (!text || (match ? match.test(e.event) : `${e.event} ${e.from ?? ''} ${about(e)}`.toLowerCase().includes(text))));
+	list.set(all.reverse());
+	fill(note, all.length ? plural(all.length, 'event') : 'Nothing yet. Events appear here as they happen.', ' ',
+		!kinds.tasks && taskEvents.length > 0 && el('button.link', { onclick: () => byId('task-events').click() }, `Show those of tasks too (${count(taskEvents.length)})`));
 }
 
 // about describes an event in one line. For tasks of other nodes it omits the id and the arguments,
 // because everyone who has the id can read and cancel the task.
 function about(e) {
-  if (e.event === 'missed') return `${e.missed ? plural(e.missed, 'event') : 'some events'} came faster than this page could read them`;
-  if (e.member) return `${e.member.name}: ${e.member.status}${e.member.available ? '' : ', unavailable'}${e.member.slots ? `, ${e.member.busy} of ${plural(e.member.slots, 'slot')} busy` : ''}`;
-  if (e.task) {
-    const own = !e.from_id || e.from_id === now.info?.id;
-    return `${own ? e.task.input || e.task.command : `a ${e.task.kind} of ${e.from || 'another node'}`}: ${e.task.state}${e.task.worker ? ` on ${e.task.worker}` : ''}`;
-  }
-  return e.data === undefined ? '' : json(e.data);
+	if (e.event === 'missed') return `${e.missed ? plural(e.missed, 'event') : 'some events'} came faster than this page could read them`;
+	if (e.member) return `${e.member.name}: ${e.member.status}${e.member.available ? '' : ', unavailable'}${e.member.slots ? `, ${e.member.busy} of ${plural(e.member.slots, 'slot')} busy` : ''}`;
+	if (e.task) {
+		const own = !e.from_id || e.from_id === now.info?.id;
+		return `${own ? taskLabel(e.task) : `a ${e.task.kind} of ${e.from || 'another node'}`}: ${e.task.state}${e.task.worker ? ` on ${e.task.worker}` : ''}`;
+	}
+	return e.data === undefined ? '' : json(e.data);
 }
 
 const render = (e) => [
-  el('time', null, clock(e.time)), el(`b.${kindOf(e)}`, { title: e.event }, e.event), el('span', null, e.from ?? members.get(e.from_id)?.name ?? ''),
-  el('span.mono.text', { title: about(e) }, about(e)),
+	el('time', null, clock(e.time)), el(`b.${kindOf(e)}`, { title: e.event }, e.event), el('span', null, e.from ?? members.get(e.from_id)?.name ?? ''),
+	el('span.mono.text', { title: about(e) }, about(e)),
 ];
 
 // openEvent shows all fields of an event.
 function openEvent(e) {
-  const d = el('dialog', { 'aria-labelledby': 'event-name' }, el('h2', { id: 'event-name' }, e.event),
-    el('dl', null, [['Time', clock(e.time)], ['From', e.from]].filter(([, v]) => v).map(([k, v]) => [el('dt', null, k), el('dd', null, v)])),
-    el('pre', null, e.task ? about(e) : JSON.stringify(e.data ?? e.member ?? null, null, 2)), el('div.buttons', null, el('button', { onclick: () => d.close() }, 'Close')));
-  d.addEventListener('close', () => d.remove());
-  document.body.append(d);
-  d.showModal();
+	const d = dialog('event', 'event-name', el('h2', { id: 'event-name' }, e.event),
+		fields([['Time', clock(e.time)], ['From', e.from]]),
+		el('pre', null, e.task ? about(e) : JSON.stringify(e.data ?? e.member ?? null, null, 2)), el('div.buttons', null, el('button', { onclick: () => d.close() }, 'Close')));
 }

@@ -7,40 +7,43 @@ export const plural = (n, one, many = one + 's') => `${count(n)} ${n === 1 ? one
 // byName sorts names, with the numbers in them by value: n2 before n10.
 export const byName = new Intl.Collator('en', { numeric: true }).compare;
 
-// took formats a number of seconds with at most two units: 0.31 s, 12 s, 3 min 5 s, 2 h 10 min, 3 d 4 h.
+// names returns the names of workers, of a long list only the first ones.
+export const names = (list) => list.slice(0, 12).map((w) => w.name).join(', ') + (list.length > 12 ? ` and ${list.length - 12} more` : '');
+
+// took formats a number of seconds with at most two units: 310 ms, 12 s, 3 min 5 s, 2 h 10 min, 3 d 4 h.
 export function took(s) {
-  if (s < 0) s = 0;
-  if (s < 0.0995) return `${Math.max(1, Math.round(s * 1000))} ms`;
-  if (s < 9.95) return `${s.toFixed(1)} s`;
-  s = Math.round(s);
-  for (const [unit, size, next, part] of [['d', 86400, 'h', 3600], ['h', 3600, 'min', 60], ['min', 60, 's', 1]]) {
-    if (s < size) continue;
-    const rest = Math.floor((s % size) / part);
-    return `${Math.floor(s / size)} ${unit}${rest ? ` ${rest} ${next}` : ''}`;
-  }
-  return `${s} s`;
+	if (s < 0) s = 0;
+	if (s < 0.9995) return `${Math.max(1, Math.round(s * 1000))} ms`;
+	if (s < 9.95) return `${s.toFixed(1)} s`;
+	s = Math.round(s);
+	for (const [unit, size, next, part] of [['d', 86400, 'h', 3600], ['h', 3600, 'min', 60], ['min', 60, 's', 1]]) {
+		if (s < size) continue;
+		const rest = Math.floor((s % size) / part);
+		return `${Math.floor(s / size)} ${unit}${rest ? ` ${rest} ${next}` : ''}`;
+	}
+	return `${s} s`;
 }
 
 // bytes formats a size: 0 B, 12 KiB, 3.4 MiB.
 export function bytes(n) {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
-  let i = 0;
-  for (; n >= 1024 && i < units.length - 1; i++) n /= 1024;
-  return `${i && n < 10 ? n.toFixed(1) : Math.round(n)} ${units[i]}`;
+	const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+	let i = 0;
+	for (; n >= 1024 && i < units.length - 1; i++) n /= 1024;
+	return `${i && n < 10 ? n.toFixed(1) : Math.round(n)} ${units[i]}`;
 }
 
 export const seconds = (from, to) => ((to ? Date.parse(to) : Date.now()) - Date.parse(from)) / 1000;
 
 // clock formats a time of today as 14:03:07, and adds the date to any other.
 export function clock(time) {
-  const d = new Date(time);
-  const t = d.toLocaleTimeString('en-GB');
-  return d.toDateString() === new Date().toDateString() ? t : `${d.toISOString().slice(0, 10)} ${t}`;
+	const d = new Date(time);
+	const t = d.toLocaleTimeString('en-GB');
+	return d.toDateString() === new Date().toDateString() ? t : `${d.toLocaleDateString('sv')} ${t}`;
 }
 
 // json formats a value on one line: strings without quotes, and an object as key=value pairs.
 export function json(v) {
-  if (v === null || v === undefined) return '';
-  if (typeof v !== 'object' || Array.isArray(v)) return typeof v === 'string' ? v : JSON.stringify(v);
-  return Object.entries(v).map(([k, x]) => `${k}=${typeof x === 'string' ? x : JSON.stringify(x)}`).join('  ');
+	if (v === null || v === undefined) return '';
+	if (typeof v !== 'object' || Array.isArray(v)) return typeof v === 'string' ? v : JSON.stringify(v);
+	return Object.entries(v).map(([k, x]) => `${k}=${typeof x === 'string' ? x : JSON.stringify(x)}`).join('  ');
 }

@@ -1,82 +1,89 @@
 // The start of the page: it signs in, switches between the views, and shows when the agent does not
 // answer.
 
-import { hasToken, signIn } from './api.js';
-import { byId, fill, say } from './dom.js';
+import { signIn } from './api.js';
+import { byId, fill, say, visible } from './dom.js';
 import { plural } from './format.js';
 import * as pool from './pool.js';
+import { resolve, setTitle } from './route.js';
 import * as store from './store.js';
+import { openSubmit } from './submit.js';
 
 // The other views are loaded later, so that the first one appears sooner.
 const views = { pool: () => pool, tasks: () => import('./runs.js'), events: () => import('./events.js') };
 const made = {};
+const focused = new Map(); // the element that had the focus last, by address
+let address; // that is shown
+let unresolved = false; // the agent did not answer when the page looked up the address
 
-// show shows a view, or the section "locked" instead of all views.
-async function show(name, ...what) {
-  for (const s of document.querySelectorAll('main > section')) s.hidden = s.id !== name;
-  for (const b of document.querySelectorAll('nav button')) b.ariaCurrent = b.dataset.view === name ? 'page' : null;
-  document.body.classList.toggle('out', name === 'locked');
-  if (!views[name]) return;
-  const view = await views[name]();
-  if (!made[name]) {
-    made[name] = true;
-    view.make(byId(name));
-  }
-  if (!byId(name).hidden) view.show(...what);
+// show shows a view, or one of the sections "locked" and "missing".
+async function show(place) {
+	const name = place.view;
+	const view = await views[name]?.();
+	for (const s of document.querySelectorAll('main > section')) s.hidden = s.id !== name;
+	for (const a of document.querySelectorAll('nav a')) a.ariaCurrent = a.dataset.view === name ? 'page' : null;
+	setTitle({ pool: 'Pool', tasks: 'Tasks', events: 'Events' }[name] ?? 'No such page');
+	if (view && !made[name]) view.make(byId(name));
+	if (view) made[name] = view;
+	for (const other of Object.values(made)) if (other !== view) other.hide?.();
+	view?.show(place);
 }
 
-// go shows a view and adds it to the history of the browser, so that the back button works. The URL
-// does not name the run or task, because everyone who has its id can read it.
-export function go(state) {
-  history.pushState(state, '');
-  restore(state);
-}
-
-function restore(state) {
-  const { view = 'pool', run, task } = state ?? {};
-  show(view, run, task);
+// navigate shows the view of the address. The focus stays if its element is still visible. Otherwise it
+// returns to where it was in that view, or goes to the heading.
+async function navigate() {
+	if (location.hash.startsWith('#code=')) return location.reload();
+	const first = address === undefined;
+	const mine = location.hash || '#/';
+	focused.set(address, document.activeElement);
+	address = mine;
+	const place = await resolve(mine).catch(() => null);
+	unresolved = !place;
+	if (!place || mine !== address || document.body.classList.contains('out')) return;
+	await show(place);
+	const usable = (e) => e && e !== document.body && e.checkVisibility();
+	if (!first && !usable(document.activeElement)) [focused.get(mine), ...document.querySelectorAll('main h2[tabindex]'), byId('view')].find(usable).focus();
 }
 
 function locked(why = '') {
-  byId('why').textContent = why;
-  byId('link').hidden = true;
-  show('locked');
+	sessionStorage.setItem('wanted', location.hash); // the next code leads back to this address
+	fill(byId('why'), why);
+	byId('link').hidden = true;
+	document.body.classList.add('out');
+	show({ view: 'locked' });
 }
 
 function linked() {
-  const { info, link, why } = store.now;
-  const down = link === 'down';
-  byId('link').hidden = !down;
-  if (down) byId('link').textContent = `The agent does not answer: ${why}. The page goes on by itself when it is back; what is shown may be old.`;
-  else if (info) say('connected');
+	const { link, why } = store.now;
+	if (link === 'up' && !byId('link').hidden) say('connected');
+	if (link === 'up' && unresolved) navigate();
+	byId('link').hidden = link !== 'down';
+	if (link === 'down') fill(byId('link'), `The agent does not answer: ${why}. The page goes on by itself when it is back; what is shown may be old.`);
 }
 
 function named() {
-  const { info } = store.now;
-  const workers = [...store.members.values()].filter((m) => m.status === 'alive').length;
-  if (!named.before) setTimeout(() => [views.tasks, views.events].forEach((f) => f()), 500);
-  named.before = true;
-  document.title = `${info.name} – scagent`;
-  fill(byId('node'), `${info.name} · ${plural(workers, 'member')}`);
-  byId('node').title = `${info.cluster}: ${info.trust}`;
+	const { info } = store.now;
+	const alive = [...store.members.values()].filter((m) => m.status === 'alive').length;
+	if (!byId('node').firstChild) setTimeout(() => [views.tasks, views.events].forEach((f) => f()), 500);
+	fill(byId('node'), `${info.name} · ${plural(alive, 'member')}`);
+	byId('node').title = visible(`${info.cluster}: ${info.trust}`);
 }
 
 async function main() {
-  for (const b of document.querySelectorAll('nav button')) b.addEventListener('click', () => go({ view: b.dataset.view }));
-  byId('submit').addEventListener('click', async () => (await import('./submit.js')).openSubmit());
-  addEventListener('popstate', (e) => restore(e.state));
-  try {
-    await signIn();
-  } catch (e) {
-    return locked(e.message);
-  }
-  if (!hasToken()) return locked();
-  store.on('link', linked);
-  store.on('members', named);
-  restore(history.state);
-  await store.start();
-  locked('The token of this tab is not the agent’s any more.');
+	byId('skip').onclick = () => byId('view').focus();
+	byId('submit').onclick = () => openSubmit();
+	addEventListener('hashchange', navigate);
+	try {
+		await signIn();
+	} catch (e) {
+		return locked(e.message);
+	}
+	store.on('link', linked);
+	store.on('members', named);
+	const rejected = store.start();
+	navigate();
+	await rejected;
+	locked();
 }
 
-addEventListener('hashchange', () => location.hash.startsWith('#code=') && location.reload());
 main();

@@ -1,58 +1,71 @@
-// The dialog about a member. For this node it also has the button that sets it unavailable.
+// The dialog about a member: its state, its tasks, and the tasks that wait for it.
 
-import { request } from './api.js';
-import { ask, el, say } from './dom.js';
-import { bytes, plural } from './format.js';
-import { members, now, running } from './store.js';
+import { get, request } from './api.js';
+import { ask, dialog, el, fill, say } from './dom.js';
+import { bytes, count, plural, seconds, took } from './format.js';
+import { fields, runLink, taskWord } from './parts.js';
+import { hostAddress, taskAddress } from './route.js';
+import { health, isWorker, loadText, takesTasks } from './rules.js';
+import { members, now, running, runs, taskLabel } from './store.js';
+import { openSubmit } from './submit.js';
 
 const reasons = {
-  'disk-full': 'no room on its disk for tasks', 'inodes-full': 'no inodes left on its disk', noexec: 'its work directory is on a file system from which nothing can be executed',
-  'not-writable': 'its work directory cannot be written', 'no-processes': 'it can start no program', 'no-limits': 'it cannot start programs with the limits of its policy',
+	'disk-full': 'no room on its disk for tasks', 'inodes-full': 'no inodes left on its disk', noexec: 'its work directory is on a file system from which nothing can be executed',
+	'not-writable': 'its work directory cannot be written', 'no-processes': 'it can start no program', 'no-limits': 'it cannot start programs with the limits of its policy',
 };
 
-// trouble returns the reasons why a member gets no tasks or accepts no connections, or an empty text.
-export function trouble(m) {
-  const texts = [];
-  if (m.status === 'failed') texts.push('does not answer; its tasks go elsewhere');
-  if (m.status === 'suspect') texts.push('has not answered lately');
-  if (m.status === 'left') texts.push('has left the pool');
-  if (m.status === 'external') texts.push('announces itself, but is no agent of this pool');
-  if (m.status === 'alive' && m.reason) texts.push(`gets no tasks: ${reasons[m.reason] ?? m.reason}`);
-  else if (m.status === 'alive' && m.roles.includes('worker') && !m.available) texts.push('was taken out of use');
-  if (m.closed) texts.push(m.relay ? `accepts no connections; reached by way of ${m.relay}` : 'accepts no connections, and connects to others itself');
-  return texts.join('; ');
+const maxTasks = 12;
+
+const list = (title, items, render) => items.length > 0 && [el('h3', { key: title }, title), el('ul', { key: title },
+	items.slice(0, maxTasks).map((x) => el('li.title', { key: x.id ?? x.run }, render(x))), items.length > maxTasks && el('li.note', null, `and ${count(items.length - maxTasks)} more`))];
+
+function about(m, queued, close) {
+	const f = m.facts ?? {};
+	const mine = [...running.values()].filter((t) => t.worker_id === m.id);
+	const busy = Math.min(m.slots, Math.max(m.busy, mine.length));
+	const { note, level } = health({ ...m, busy });
+	const waiting = queued.filter((t) => t.worker_id === m.id || t.waits?.includes(`"${m.name}"`));
+	const unbound = new Set(queued.filter((t) => !t.worker_id && !t.waits?.includes('worker "')).map((t) => t.run));
+	const link = (t) => el('a.line', { href: taskAddress(t) }, taskLabel(t));
+	return [
+		el('h2.line', { id: 'member-name', tabIndex: -1 }, m.name),
+		fields([
+			['State', el('span', { className: level }, note, m.reason && `; ${reasons[m.reason] ?? 'run scagent doctor there'}`)],
+			['Slots', m.slots && `${busy} of ${m.slots} busy`],
+			['Machine', [f.cpus && plural(f.cpus, 'CPU'), f.load >= 0 && `load ${loadText(Number(f.load))}`, f.memory && `${bytes(f.memory)} memory`, f.free_memory && `${bytes(f.free_memory)} free`].filter(Boolean).join(', ')],
+		]),
+		list('Tasks of this node that run here', mine, (t) => [link(t), el('small', null, `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),
+		list('Waits for this host', waiting, (t) => [link(t), el('small', null, t.waits)]),
+		isWorker(m) && list('Waits for any matching host', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', null, r.waits)]),
+		el('details', { key: 'more' }, el('summary', null, 'Address, data and facts'), fields([
+			['Roles', m.roles.join(', ')], ['Address', `${m.addr.includes(':') ? `[${m.addr}]` : m.addr}:${m.port}`],
+			['Reached', m.closed && (m.relay ? `by way of ${m.relay}` : 'by connections that it opens itself')], ['Version', m.version], ['Id', m.id],
+		]), el('pre', null, JSON.stringify({ data: m.data, resources: m.resources, facts: f }, null, 2))),
+		el('div.buttons', { key: 'buttons' }, isWorker(m) && el('a', { href: hostAddress(m.name) }, 'All its tasks'), el('button.plain', { key: 'close', onclick: close }, 'Close'),
+			m.self && isWorker(m) && el('button', { key: 'use', onclick: () => { close(); setAvailable(!now.info.available); } }, now.info.available ? 'Take out of use…' : 'Put back into use…'),
+			takesTasks(m) && el('button.main', { key: 'run', onclick: () => { close(); openSubmit([m]); } }, 'Run here…')),
+	];
 }
 
-export function openMember(id) {
-  const m = members.get(id);
-  if (!m) return;
-  const f = m.facts ?? {};
-  const mine = [...running.values()].filter((t) => t.worker_id === id);
-  const rows = [
-    ['Status', trouble(m) || m.status], ['Roles', m.roles.join(', ')], ['Address', `${m.addr.includes(':') ? `[${m.addr}]` : m.addr}:${m.port}`],
-    ['Slots', m.slots ? `${m.busy} of ${m.slots} busy, ${mine.length} with tasks of this node` : ''],
-    ['Host', [f.hostname, f.os, f.arch, f.kernel].filter(Boolean).join(' · ')],
-    ['Machine', [f.cpus && plural(f.cpus, 'CPU'), f.memory && `${bytes(f.memory)} memory`, f.free_memory && `${bytes(f.free_memory)} free`].filter(Boolean).join(', ')],
-    ['Version', m.version], ['Id', m.id],
-  ];
-  const d = el('dialog.member', { 'aria-labelledby': 'member-name' },
-    el('h2', { id: 'member-name' }, m.name),
-    el('dl', null, rows.filter(([, v]) => v).map(([k, v]) => [el('dt', null, k), el('dd', null, v)])),
-    el('h3', null, 'Data'), el('pre', null, JSON.stringify(m.data, null, 2)),
-    el('details', null, el('summary', null, 'Facts'), el('pre', null, JSON.stringify(f, null, 2))),
-    el('div.buttons', null, el('button.plain', { onclick: () => d.close() }, 'Close'),
-      m.self && m.roles.includes('worker') && el('button', { onclick: () => { d.close(); setAvailable(!now.info.available); } }, now.info.available ? 'Take out of use…' : 'Put back into use…')));
-  d.addEventListener('close', () => d.remove());
-  document.body.append(d);
-  d.showModal();
+export async function openMember(id) {
+	let m = members.get(id), queued = [];
+	if (!m) return;
+	const content = () => about(m = members.get(id) ?? m, queued, () => d.close());
+	const d = dialog('member', 'member-name', content());
+	d.addEventListener('click', (e) => e.target.closest('a') && d.close());
+	while (d.open) {
+		queued = await get('v1/tasks?state=queued&limit=1000').catch(() => queued);
+		fill(d, content());
+		await new Promise((r) => setTimeout(r, 1000));
+	}
 }
 
 async function setAvailable(available) {
-  const n = now.info.busy;
-  const text = available ? 'New tasks come to this node again.'
-    : `This node gets no new tasks until it is put back, also when its agent is started again. ${n ? `${plural(n, 'task')} that ${n === 1 ? 'runs' : 'run'} here ${n === 1 ? 'goes' : 'go'} on.` : 'None runs here now.'}`;
-  if (!await ask(`${available ? 'Put' : 'Take'} ${now.info.name} ${available ? 'back into' : 'out of'} use`, text, available ? 'Put back into use' : 'Take out of use')) return;
-  await request('PUT', '/v1/available', { available });
-  now.info.available = available;
-  say(available ? 'in use again' : 'out of use');
+	const n = now.info.busy;
+	const text = available ? 'New tasks come to this node again.'
+		: `This node gets no new tasks until it is put back, also when its agent is started again. ${n ? `${plural(n, 'task that runs here goes', 'tasks that run here go')} on.` : 'None runs here now.'}`;
+	if (!await ask(`${available ? 'Put' : 'Take'} ${now.info.name} ${available ? 'back into' : 'out of'} use`, text, available ? 'Put back into use' : 'Take out of use')) return;
+	await request('PUT', 'v1/available', { available });
+	now.info.available = available;
+	say(available ? 'in use again' : 'out of use');
 }

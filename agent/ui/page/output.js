@@ -1,166 +1,201 @@
-// The output of a program as a terminal shows it: with colours, and with lines that the program
-// overwrites. Other escape sequences are ignored.
+// The output of a task, with search, follow and save. The text is kept in blocks, and only the blocks near
+// the screen are drawn. So the time for a screen does not depend on the size of the output.
 
-import { el } from './dom.js';
+import { debounce, el, fill, save } from './dom.js';
+import { bytes, count } from './format.js';
+import { styled } from './terminal.js';
 
-const maxLines = 5000;
-const maxColumns = 20000; // of a line; longer lines are wrapped
-const names = ['black', 'red', 'green', 'yellow', 'blue', 'magenta', 'cyan', 'white'];
+const blockChars = 4096; // a block ends with the first line end after this many characters
+const maxLineChars = 20000; // longer lines are broken
+const maxBytes = 16 << 20; // the page drops older output
+const headBytes = 64 << 10; // the agent keeps this much of a stream before a gap, see tasks/master/output.go
 
-// Stream is standard output or standard error. It has the current line as cells.
-class Stream {
-  constructor(out, kind) {
-    Object.assign(this, { out, kind, decoder: new TextDecoder(), style: '', rest: '' });
-    this.next();
-  }
-
-  next() {
-    Object.assign(this, { cells: [], styles: [], at: 0, line: null });
-  }
-
-  write(bytes) {
-    let text = this.rest + this.decoder.decode(bytes, { stream: true });
-    this.rest = '';
-    for (let i = 0; i < text.length; i++) {
-      const c = text[i];
-      if (c === '\x1b') {
-        const n = this.escape(text, i);
-        if (n < 0) { // the rest of the sequence is in the next bytes
-          this.rest = text.length - i < 4096 ? text.slice(i) : '';
-          break;
-        }
-        i += n - 1;
-      } else if (c === '\n') {
-        this.show();
-        this.next();
-      } else if (c === '\r') this.at = 0;
-      else if (c === '\b') this.at = Math.max(0, this.at - 1);
-      else if (c === '\t') for (let n = 8 - this.at % 8; n > 0; n--) this.put(' ');
-      else if (c >= ' ' && c !== '\x7f') this.put(c);
-    }
-    if (this.cells.length || this.line) this.show();
-  }
-
-  put(c) {
-    if (this.at >= maxColumns) {
-      this.show();
-      this.next();
-    }
-    while (this.cells.length < this.at) this.cells.push(' ');
-    this.cells[this.at] = c;
-    this.styles[this.at++] = this.style;
-  }
-
-  // escape interprets the escape sequence at i and returns its length, or -1 if its end is missing.
-  escape(text, i) {
-    const kind = text[i + 1];
-    if (kind === undefined) return -1;
-    if (kind === '[') {
-      let end = i + 2;
-      while (end < text.length && (text[end] < '@' || text[end] > '~')) end++;
-      if (end === text.length) return -1;
-      this.control(text[end], text.slice(i + 2, end));
-      return end - i + 1;
-    }
-    if (']PX^_'.includes(kind)) { // a string such as the window title, which is ignored
-      const end = text.slice(i + 2).search(/\x07|\x1b\\/);
-      return end < 0 ? -1 : end + (text[i + 2 + end] === '\x07' ? 3 : 4);
-    }
-    return 2;
-  }
-
-  control(c, args) {
-    const n = Math.min(parseInt(args, 10) || 1, maxColumns);
-    if (c === 'm') this.color(args.split(/[;:]/).map(Number));
-    else if (c === 'K' && !(args > 0)) this.cells.length = this.styles.length = Math.min(this.at, this.cells.length);
-    else if (c === 'K') this.cells.fill(' ', 0, args === '2' ? undefined : this.at);
-    else if (c === 'G') this.at = n - 1;
-    else if (c === 'C') this.at = Math.min(maxColumns, this.at + n);
-    else if (c === 'D') this.at = Math.max(0, this.at - n);
-  }
-
-  // color converts colour codes to CSS classes such as "fg-red bold". Other colours than the basic ones
-  // become the nearest of these.
-  color(codes) {
-    const set = new Map(this.style.split(' ').filter(Boolean).map((s) => [s.split('-')[0], s]));
-    for (let i = 0; i < codes.length; i++) {
-      const c = codes[i];
-      const ground = c >= 40 && c < 50 || c >= 100 ? 'bg' : 'fg';
-      if (c === 0) set.clear();
-      else if (c === 1) set.set('bold', 'bold');
-      else if (c === 2) set.set('dim', 'dim');
-      else if (c === 3) set.set('italic', 'italic');
-      else if (c === 4) set.set('under', 'under');
-      else if (c === 7) set.set('turned', 'turned');
-      else if (c === 22) { set.delete('bold'); set.delete('dim'); }
-      else if (c === 23) set.delete('italic');
-      else if (c === 24) set.delete('under');
-      else if (c === 27) set.delete('turned');
-      else if (c === 38 || c === 48) {
-        const rgb = codes[i + 1] === 2 ? codes.slice(i + 2, i + 5) : of256(codes[i + 2]);
-        i += codes[i + 1] === 2 ? 4 : 2;
-        set.set(ground, `${ground}-${nearest(rgb)}`);
-      } else if (c === 39 || c === 49) set.delete(ground);
-      else if (c >= 30 && c < 48 || c >= 90 && c < 108) set.set(ground, `${ground}-${names[c % 10]}`);
-    }
-    this.style = [...set.values()].join(' ');
-  }
-
-  // show draws the current line.
-  show() {
-    if (!this.line) {
-      this.line = el(`div.${this.kind}`);
-      this.out.add(this.line);
-    }
-    const parts = [];
-    for (let i = 0; i < this.cells.length;) {
-      let j = i + 1;
-      while (j < this.cells.length && this.styles[j] === this.styles[i]) j++;
-      const text = this.cells.slice(i, j).join('');
-      parts.push(this.styles[i] ? el('span', { className: this.styles[i] }, text) : text);
-      i = j;
-    }
-    this.line.replaceChildren(...parts, '\n');
-  }
-}
-
-// of256 returns the red, green and blue of a colour of the 256-colour palette.
-function of256(n) {
-  if (n < 16) return [n & 1, n >> 1 & 1, n >> 2 & 1].map((b) => b * 255);
-  if (n > 231) return Array(3).fill((n - 232) * 10 + 8);
-  return [Math.floor((n - 16) / 36), Math.floor((n - 16) / 6) % 6, (n - 16) % 6].map((v) => v * 51);
-}
-
-// nearest returns the name of the basic colour that is nearest to one.
-const nearest = (rgb) => {
-  const high = Math.max(...rgb, 1);
-  return names[rgb.reduce((n, v, i) => n | (v > high * 0.6 && high > 60 ? 1 << i : 0), 0)];
-};
+const plain = (text) => text.replace(/\x1b\[[0-?]*[ -/]*[@-~]/g, '');
 
 export class Output {
-  constructor(box) {
-    this.box = box;
-    this.clear();
-  }
+	constructor(view) {
+		this.box = el('pre.output', { tabIndex: 0, role: 'log', 'aria-label': 'Output', 'aria-live': 'off', onscroll: () => this.scrolled() });
+		this.search = el('input', { type: 'search', id: 'search', placeholder: 'Search', 'aria-label': 'Search the output', oninput: debounce(() => this.find(0), 150), onkeydown: (e) => e.key === 'Enter' && this.find(e.shiftKey ? -1 : 1) });
+		this.status = el('span.note', { id: 'matches', role: 'status' });
+		this.follow = el('input', { type: 'checkbox', id: 'follow', onchange: () => this.draw() });
+		this.empty = el('p.note');
+		const step = (by, name, text) => el('button', { 'aria-label': name, onclick: () => this.find(by) }, text);
+		view.append(el('div.bar.filters', null, el('h3', null, 'Output'), this.search, step(-1, 'Previous match', '↑'), step(1, 'Next match', '↓'), this.status,
+			el('label', null, this.follow, ' Follow'), el('button', { id: 'save', onclick: () => save(this.name, [this.dropped ? this.droppedText() : '', ...this.raw]) }, 'Save')), this.empty, this.box);
+		new ResizeObserver(() => this.soon()).observe(this.box);
+	}
 
-  clear() {
-    this.box.replaceChildren();
-    this.streams = { stdout: new Stream(this, 'stdout'), stderr: new Stream(this, 'stderr') };
-  }
+	clear() {
+		// A block has pieces, each of one stream. raw has the bytes as they came, for Save.
+		Object.assign(this, { blocks: [], drawn: new Set(), streams: {}, raw: [], size: 0, dropped: 0, match: 0, pattern: null });
+		this.box.replaceChildren();
+		this.follow.checked = true;
+		this.search.value = '';
+		fill(this.status);
+		fill(this.empty, 'It has written nothing yet.');
+	}
 
-  // write adds bytes of a stream. If the end of the output is visible, it scrolls to the new end.
-  write(stream, bytes) {
-    const low = this.box.scrollHeight - this.box.scrollTop - this.box.clientHeight < 30;
-    this.streams[stream]?.write(bytes);
-    while (this.box.childElementCount > maxLines) this.box.firstChild.remove();
-    if (low) this.box.scrollTop = this.box.scrollHeight;
-  }
+	end() {
+		if (!this.blocks.length) fill(this.empty, 'It has written nothing.');
+	}
 
-  add(line) {
-    this.box.append(line);
-  }
+	// write adds bytes of a stream. cut is the size of a gap in them.
+	write(kind, data, cut) {
+		const s = this.streams[kind] ??= { decoder: new TextDecoder(), written: 0 };
+		if (cut) {
+			const before = headBytes - s.written;
+			const at = before <= data.length ? Math.max(0, before) : 0;
+			this.write(kind, data.subarray(0, at));
+			this.note(`${bytes(cut)} of ${kind} were not kept`);
+			return this.write(kind, data.subarray(at));
+		}
+		s.written += data.length;
+		this.keep(data);
+		const text = s.decoder.decode(data, { stream: true });
+		for (let at = 0; at < text.length;) {
+			const most = text.slice(at, at + maxLineChars);
+			const end = most.indexOf('\n', s.open ? 0 : blockChars) + 1 || most.lastIndexOf('\n') + 1 || most.length;
+			this.add(kind, most.slice(0, end), s);
+			at += end;
+		}
+	}
 
-  note(text) {
-    this.add(el('div.said', null, text, '\n'));
-  }
+	// add appends text to the line that its stream has left open, or else to the last block.
+	add(kind, text, stream = {}) {
+		let piece = stream.open;
+		if (!piece) {
+			let block = this.blocks.at(-1);
+			if (!block || block.size >= blockChars) this.blocks.push(block = { pieces: [], size: 0, node: this.box.appendChild(el('div.unread')) });
+			piece = block.pieces.at(-1);
+			if (piece?.kind !== kind || !piece.text.endsWith('\n')) block.pieces.push(piece = { kind, text: '', block });
+		}
+		piece.text += text;
+		Object.assign(piece.block, { size: piece.block.size + text.length, stale: true });
+		const open = !text.endsWith('\n');
+		if (open && piece.text.length > maxLineChars) { // a progress bar overwrites its line for hours
+			const line = piece.text.lastIndexOf('\n') + 1;
+			piece.text = piece.text.slice(0, line) + piece.text.slice(Math.max(line, piece.text.lastIndexOf('\r', piece.text.length - 2)));
+		}
+		stream.open = open && piece.text.length <= maxLineChars && piece;
+		this.soon();
+	}
+
+	keep(data) {
+		this.raw.push(data);
+		this.size += data.length;
+		if (this.size <= maxBytes) return;
+		let n = 0;
+		for (; this.size > maxBytes * 0.75; n++) {
+			this.size -= this.raw[n].length;
+			this.dropped += this.raw[n].length;
+		}
+		this.raw.splice(0, n);
+		let chars = this.blocks.reduce((sum, b) => sum + b.size, 0);
+		for (; chars > this.size && this.blocks.length > 1; this.blocks.shift()) {
+			chars -= this.blocks[0].size;
+			this.blocks[0].node.remove();
+		}
+	}
+
+	droppedText() {
+		return `— the page has dropped the first ${bytes(this.dropped)} —\n`;
+	}
+
+	// note adds a line that is not from the task.
+	note(text) {
+		const open = Object.values(this.streams).some((s) => s.open);
+		for (const s of Object.values(this.streams)) s.open = null;
+		this.keep(`${open ? '\n' : ''}— ${text} —\n`);
+		this.add('said', `— ${text} —\n`);
+	}
+
+	// again begins the output of another attempt.
+	again(text) {
+		this.note(text);
+		this.streams = {};
+	}
+
+	soon() {
+		this.frame ||= requestAnimationFrame(() => this.draw());
+	}
+
+	// scrolled turns Follow on at the end of the output, and off elsewhere.
+	scrolled() {
+		const { box } = this;
+		if (box.scrollTop === this.top) return; // draw has scrolled
+		this.follow.checked = box.scrollHeight - box.scrollTop - box.clientHeight < 20;
+		this.draw();
+	}
+
+	// draw fills the blocks around the screen, and empties the others. An empty block has a guessed height, so
+	// draw keeps the first visible block in its place.
+	draw() {
+		const { box, blocks } = this;
+		this.frame = 0;
+		if (!blocks.length || !box.checkVisibility()) return;
+		fill(this.empty, this.dropped > 0 && this.droppedText());
+		const follow = this.follow.checked;
+		const at = follow ? blocks.length - 1 : Math.max(0, blocks.findLastIndex((b) => b.node.offsetTop <= box.scrollTop));
+		const anchor = blocks[at].node;
+		const share = (box.scrollTop - anchor.offsetTop) / anchor.offsetHeight;
+		const near = new Set([this.paint(at)]);
+		for (const step of [-1, 1]) {
+			for (let i = at + step, high = 0; blocks[i] && high < innerHeight; i += step) {
+				near.add(this.paint(i));
+				high += blocks[i].node.offsetHeight;
+			}
+		}
+		for (const b of this.drawn) {
+			if (near.has(b) || getSelection().containsNode(b.node, true)) near.add(b);
+			else {
+				b.node.style.height = `${b.node.offsetHeight}px`;
+				b.node.replaceChildren();
+			}
+		}
+		this.drawn = near;
+		const top = follow ? box.scrollHeight : anchor.offsetTop + share * anchor.offsetHeight;
+		if (Math.abs(top - box.scrollTop) >= 1) box.scrollTop = top;
+		this.top = box.scrollTop;
+	}
+
+	// paint draws block i if it has changed, and returns it.
+	paint(i) {
+		const b = this.blocks[i];
+		if (!b.stale && b.node.firstChild) return b;
+		const earlier = { stdout: '', stderr: '', said: '' };
+		for (const p of this.blocks.slice(Math.max(0, i - 4), i).flatMap((x) => x.pieces)) earlier[p.kind] += p.text;
+		const marked = (text) => (this.pattern ? text.split(this.pattern).map((part, n) => (n % 2 ? el('mark', null, part) : part)) : text);
+		b.node.replaceChildren(...b.pieces.map((p) => {
+			const runs = styled(p.text, earlier[p.kind]);
+			earlier[p.kind] += p.text;
+			return el(`div.${p.kind}`, null, runs.map(([text, className]) => (className ? el('span', { className }, marked(text)) : marked(text))));
+		}));
+		b.node.className = b.node.style.height = '';
+		b.stale = false;
+		this.drawn.add(b);
+		return b;
+	}
+
+	// find goes to the first match of the search text, or by one match forward or back.
+	find(by) {
+		const text = this.search.value;
+		this.pattern = text && new RegExp(`(${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'gi');
+		const counts = this.blocks.map((b) => (text && plain(b.pieces.map((p) => p.text).join('')).match(this.pattern)?.length) || 0);
+		const all = counts.reduce((a, b) => a + b, 0);
+		this.match = by && all && (this.match + by + all) % all;
+		fill(this.status, text && (all ? `${count(this.match + 1)} of ${count(all)}` : 'no match'));
+		for (const b of this.drawn) b.stale = true;
+		if (all) {
+			let n = this.match;
+			const i = counts.findIndex((c) => (n -= c) < 0);
+			const { node } = this.paint(i);
+			const mark = node.querySelectorAll('mark')[n + counts[i]];
+			mark?.classList.add('current');
+			this.follow.checked = false;
+			this.box.scrollTop = (mark ?? node).offsetTop;
+			this.draw(); // the blocks above get their heights
+			this.box.scrollTop = (mark ?? node).offsetTop - this.box.clientHeight / 3;
+		}
+		this.draw();
+	}
 }

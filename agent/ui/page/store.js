@@ -1,9 +1,13 @@
-// A copy of the members and running tasks, which one stream of events keeps current.
+// A copy of the members, runs and running tasks, which one stream of events keeps current.
 
 import { get, lines, Refused, request, signOut } from './api.js';
+import { throttle } from './dom.js';
+import { failures, label, runState } from './rules.js';
 
 export const members = new Map(); // by id
 export const running = new Map(); // tasks submitted here that run, by id
+export let runs = null; // the recent runs by id: running ones, queued ones, then the others, each the newest first
+export const stopping = new Set(); // ids of the runs and tasks that this page has cancelled
 export const events = []; // the last events that are not about tasks
 export const taskEvents = []; // the last events about tasks
 export const now = { info: null, link: 'connecting', why: '', keepers: null };
@@ -11,10 +15,10 @@ export const now = { info: null, link: 'connecting', why: '', keepers: null };
 const maxEvents = 2000;
 const listeners = {};
 
-// on calls f after changes of what: members, tasks, events, link (the connection), fresh (everything was
-// read again), kept (jobs of the keepers may have changed), keepers, or task, for which f gets each changed task.
+// on calls f after changes of what: members, tasks, runs, events, link (the connection), fresh (everything was
+// read again), keepers, second (the clock), or task, for which f gets each changed task.
 export function on(what, f) {
-  (listeners[what] ??= []).push(f);
+	(listeners[what] ??= []).push(f);
 }
 
 const waiting = new Set();
@@ -22,133 +26,173 @@ let timer = 0, told = 0;
 
 // changed calls the listeners for a change, but at most every 100 ms, so that many changes cause few
 // drawings.
-function changed(what) {
-  waiting.add(what);
-  timer ||= setTimeout(() => {
-    const all = [...waiting];
-    waiting.clear();
-    timer = 0;
-    told = Date.now();
-    for (const w of all) for (const f of listeners[w] ?? []) f();
-  }, Math.max(0, told + 100 - Date.now()));
+export function changed(what) {
+	waiting.add(what);
+	timer ||= setTimeout(() => {
+		const all = [...waiting];
+		waiting.clear();
+		timer = 0;
+		told = Date.now();
+		for (const w of all) for (const f of listeners[w] ?? []) f();
+	}, Math.max(0, told + 100 - Date.now()));
 }
 
 function link(state, why = '') {
-  if (now.link === state && now.why === why) return;
-  Object.assign(now, { link: state, why });
-  for (const f of listeners.link ?? []) f();
+	if (now.link === state && now.why === why) return;
+	Object.assign(now, { link: state, why });
+	lookBack ||= state === 'down';
+	for (const f of listeners.link ?? []) f();
 }
 
 function keep(list, e) {
-  list.push(e);
-  if (list.length > maxEvents * 1.2) list.splice(0, list.length - maxEvents);
+	list.push(e);
+	if (list.length > maxEvents * 1.2) list.splice(0, list.length - maxEvents);
 }
 
 let first = Infinity; // number of the first event that arrived live
 
 // isNews reports whether an event about a member shows more than a change of its load.
 function isNews(e) {
-  const old = members.get(e.member.id);
-  const known = (m) => JSON.stringify([m.status, m.available, m.slots, m.roles, m.data, m.reason, m.closed, m.relay, m.addr]);
-  return e.event !== 'update' || !old || known(old) !== known(e.member);
+	const old = members.get(e.member.id);
+	const known = (m) => JSON.stringify([m.status, m.available, m.slots, m.roles, m.data, m.reason, m.closed, m.relay, m.addr]);
+	return e.event !== 'update' || !old || known(old) !== known(e.member);
 }
 
 // earlier reads the events that the agent has kept from the time before the page was opened.
 export async function earlier() {
-  const stop = new AbortController();
-  const idle = () => setTimeout(() => stop.abort(), 300);
-  const old = [[], []];
-  let end = idle();
-  try {
-    for await (const part of lines(await request('GET', '/v1/events?after=0', undefined, stop.signal))) {
-      clearTimeout(end);
-      end = idle();
-      for (const line of part) {
-        if (!line.startsWith('data: ')) continue;
-        const e = JSON.parse(line.slice(6));
-        if (e.seq >= first) stop.abort();
-        else if (e.event !== 'missed' && e.event !== 'update') old[e.task ? 1 : 0].push(e);
-      }
-    }
-  } catch { /* the stream does not end by itself, so it is aborted */ }
-  clearTimeout(end);
-  events.unshift(...old[0]);
-  taskEvents.unshift(...old[1]);
-  changed('events');
+	const stop = new AbortController();
+	const idle = () => setTimeout(() => stop.abort(), 300);
+	const old = [[], []];
+	let end = idle();
+	try {
+		for await (const part of lines(await request('GET', 'v1/events?after=0', undefined, stop.signal))) {
+			clearTimeout(end);
+			end = idle();
+			for (const line of part) {
+				if (!line.startsWith('data: ')) continue;
+				const e = JSON.parse(line.slice(6));
+				if (e.seq >= first) stop.abort();
+				else if (e.event !== 'missed' && e.event !== 'update') old[e.task ? 1 : 0].push(e);
+			}
+		}
+	} catch { /* the stream does not end by itself, so it is aborted */ }
+	clearTimeout(end);
+	events.unshift(...old[0]);
+	taskEvents.unshift(...old[1]);
+	changed('events');
 }
 
 function take(e) {
-  first = Math.min(first, e.seq);
-  if (e.task) {
-    const t = e.task;
-    if (t.state === 'running') running.set(t.id, t);
-    else running.delete(t.id);
-    for (const f of listeners.task ?? []) f(t);
-    keep(taskEvents, e);
-    changed('tasks');
-  } else {
-    if (!e.member || isNews(e)) keep(events, e);
-    if (e.member) {
-      members.set(e.member.id, e.member);
-      changed('members');
-    }
-  }
-  changed('events');
+	first = Math.min(first, e.seq);
+	if (e.task) {
+		const t = e.task;
+		if (t.state === 'running') running.set(t.id, t);
+		else running.delete(t.id);
+		for (const f of listeners.task ?? []) f(t);
+		keep(taskEvents, e);
+		changed('tasks');
+		readRuns();
+	} else {
+		if (!e.member || isNews(e)) keep(events, e);
+		if (e.member) {
+			members.set(e.member.id, e.member);
+			changed('members');
+		}
+	}
+	changed('events');
+}
+
+// taskLabel names a task. Events about a task that has not ended lack its command, so its run names it.
+export function taskLabel(t) {
+	const name = t.name ? [t.name, t.input].filter(Boolean).join(' ') : t.command;
+	return name || (runs?.has(t.run) ? label(runs.get(t.run)) : `task ${t.index + 1}`);
+}
+
+const maxRuns = 500, maxOlder = 20;
+let lookBack = true; // for failed runs that are not among the newest
+
+// readRuns reads the newest runs. It keeps some older ones that have failed, and looks for those once.
+const readRuns = throttle(async () => {
+	try {
+		const list = await get(`v1/runs?limit=${maxRuns}`);
+		if (list.length === maxRuns) {
+			const listed = new Set(list.map((r) => r.run));
+			let older = [...runs?.values() ?? []].filter((r) => r.finished_at && failures(r) && !listed.has(r.run));
+			if (lookBack) {
+				const failed = new Set((await get('v1/tasks?state=failed,lost&newest=1&limit=2000')).map((t) => t.run).reverse());
+				older = await Promise.all([...failed].filter((id) => !listed.has(id)).slice(0, maxOlder).map((id) => get(`v1/runs/${id}`).catch(() => ({}))));
+			}
+			list.push(...older.filter((r) => r.finished_at).slice(0, maxOlder));
+		}
+		lookBack = false;
+		const rank = (r) => ({ running: 0, queued: 1 })[runState(r)] ?? 2;
+		runs = new Map(list.reverse().sort((a, b) => rank(a) - rank(b) || Date.parse(b.queued_at) - Date.parse(a.queued_at)).map((r) => [r.run, r]));
+		changed('runs');
+	} catch { /* link shows when the agent does not answer */ }
+}, 700);
+
+// tick updates times. The reason why a run waits can change without an event, so tick also reads the runs.
+function tick() {
+	if (document.hidden || now.link !== 'up') return;
+	changed('second');
+	if (Math.floor(Date.now() / 1000) % 5 === 0 && [...runs?.values() ?? []].some((r) => !r.finished_at)) readRuns();
 }
 
 // snapshot reads everything again, at the start and after missed events.
 async function snapshot(signal) {
-  const [info, list, tasks] = await Promise.all([get('/v1/info', signal), get('/v1/members', signal), get('/v1/tasks?state=running&limit=5000', signal)]);
-  now.info = info;
-  members.clear();
-  for (const m of list) members.set(m.id, m);
-  running.clear();
-  for (const t of tasks) running.set(t.id, t);
-  for (const w of ['members', 'tasks', 'events', 'fresh']) changed(w);
+	readRuns();
+	const [info, list, tasks] = await Promise.all([get('v1/info', signal), get('v1/members', signal), get('v1/tasks?state=running&limit=5000', signal)]);
+	now.info = info;
+	members.clear();
+	for (const m of list) members.set(m.id, m);
+	running.clear();
+	for (const t of tasks) running.set(t.id, t);
+	for (const w of ['members', 'tasks', 'events', 'fresh']) changed(w);
 }
 
 // follow reads events until the stream ends.
 async function follow(signal) {
-  const stream = await request('GET', '/v1/events', undefined, signal); // before the snapshot, so that no change is missed
-  await snapshot(signal);
-  link('up');
-  for await (const part of lines(stream)) {
-    let missed = false;
-    for (const line of part) {
-      if (!line.startsWith('data: ')) continue;
-      const e = JSON.parse(line.slice(6));
-      take(e);
-      missed ||= e.event === 'missed';
-    }
-    if (missed) await snapshot(signal);
-  }
+	const stream = await request('GET', 'v1/events', undefined, signal); // before the snapshot, so that no change is missed
+	await snapshot(signal);
+	link('up');
+	for await (const part of lines(stream)) {
+		let missed = false;
+		for (const line of part) {
+			if (!line.startsWith('data: ')) continue;
+			const e = JSON.parse(line.slice(6));
+			take(e);
+			missed ||= e.event === 'missed';
+		}
+		if (missed) await snapshot(signal);
+	}
 }
 
 const keptEvery = 2000;
 
 // whileKept calls f at intervals while the pool has keepers, and the page is visible and connected.
 async function whileKept(f) {
-  for (;;) {
-    await new Promise((r) => setTimeout(r, now.keepers || !hasKeepers() ? keptEvery : 200));
-    if (!document.hidden && now.link === 'up' && (hasKeepers() || now.keepers?.keepers.length)) await f().catch(() => {}); // link shows when the agent does not answer
-  }
+	for (;;) {
+		await new Promise((r) => setTimeout(r, now.keepers || !hasKeepers() ? keptEvery : 200));
+		if (!document.hidden && now.link === 'up' && (hasKeepers() || now.keepers?.keepers.length)) await f().catch(() => {}); // link shows when the agent does not answer
+	}
 }
 
 const hasKeepers = () => [...members.values()].some((m) => m.keeper || m.name === 'pool' && m.status !== 'left');
 
 // readKeepers may take seconds if a keeper is silent, so nothing else waits for it.
 async function readKeepers() {
-  now.keepers ??= { keepers: [] };
-  now.keepers = await get('/v1/keepers');
-  changed('keepers');
+	now.keepers ??= { keepers: [] };
+	now.keepers = await get('v1/keepers');
+	changed('keepers');
 }
 
 // readKept reads the running tasks again, because jobs of the keepers cause no events on this node.
 async function readKept() {
-  const tasks = await get('/v1/tasks?state=running&limit=5000');
-  running.clear();
-  for (const t of tasks) running.set(t.id, t);
-  for (const w of ['tasks', 'kept']) changed(w);
+	const tasks = await get('v1/tasks?state=running&limit=5000');
+	running.clear();
+	for (const t of tasks) running.set(t.id, t);
+	changed('tasks');
+	readRuns();
 }
 
 let leave = new AbortController();
@@ -156,35 +200,37 @@ let leave = new AbortController();
 // A hidden page keeps no connection open, because browsers allow only six to a host for all tabs together.
 // seen resolves when the page is visible.
 const seen = () => new Promise((resolve) => {
-  if (!document.hidden) return resolve();
-  document.addEventListener('visibilitychange', () => resolve(), { once: true });
+	if (!document.hidden) return resolve();
+	document.addEventListener('visibilitychange', () => resolve(), { once: true });
 });
 document.addEventListener('visibilitychange', () => {
-  if (!document.hidden) return;
-  setTimeout(() => document.hidden && leave.abort(), 5000);
+	if (!document.hidden) return;
+	setTimeout(() => document.hidden && leave.abort(), 5000);
 });
 
 // start keeps the copy current. It returns only when the agent rejects the token.
 export async function start() {
-  whileKept(readKeepers);
-  whileKept(readKept);
-  for (let wait = 100; ; wait = Math.min(wait * 1.6, 2000)) {
-    await seen();
-    leave = new AbortController();
-    const began = Date.now();
-    let why = 'the agent has ended';
-    try {
-      await follow(leave.signal);
-    } catch (e) {
-      if (e instanceof Refused && e.status === 401) {
-        signOut();
-        return;
-      }
-      why = e instanceof Refused ? e.message : 'nothing answers at this address (if scagent ui served it, run that again)';
-    }
-    if (document.hidden) continue;
-    if (Date.now() - began > 5000) wait = 100;
-    link('down', why);
-    await new Promise((r) => setTimeout(r, wait));
-  }
+	setInterval(tick, 1000);
+	whileKept(readKeepers);
+	whileKept(readKept);
+	for (let wait = 100; ; wait = Math.min(wait * 1.6, 2000)) {
+		await seen();
+		leave = new AbortController();
+		const began = Date.now();
+		let why = 'the agent has ended';
+		try {
+			await follow(leave.signal);
+		} catch (e) {
+			if (e instanceof Refused && e.code === 'unauthorized') {
+				signOut();
+				return;
+			}
+			if (e.status === 401 || e.status === 403) why = `${e.message}; reload the page to sign in`;
+			else why = e instanceof Refused ? e.message : 'nothing answers at this address (if scagent ui served it, run that again)';
+		}
+		if (document.hidden) continue;
+		if (Date.now() - began > 5000) wait = 100;
+		link('down', why);
+		await new Promise((r) => setTimeout(r, wait));
+	}
 }

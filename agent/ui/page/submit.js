@@ -1,82 +1,79 @@
 // The dialog that runs a command. It shows beforehand which workers would get the command.
 
 import { call, Refused } from './api.js';
-import { debounce, el, fill } from './dom.js';
-import { plural } from './format.js';
-import { go } from './main.js';
-import { dryRun } from './pool.js';
+import { debounce, dialog, el, fill } from './dom.js';
+import { names, plural } from './format.js';
+import { go, runAddress } from './route.js';
 
-const targets = [['any', 'Any one worker'], ['all', 'Every worker'], ['where', 'Every worker that matches']];
+// dryRun returns for each worker whether it would get a task, and why not.
+export const dryRun = (target, task = { kind: 'command', argv: ['true'] }) =>
+	call('POST', 'v1/tasks?dry_run=1', { task, target, options: { wait_workers_seconds: 0 } });
 
-// openSubmit opens the dialog.
-export function openSubmit() {
-  const line = el('textarea', { id: 'command', rows: 3, spellcheck: false, placeholder: 'uname -a', required: true });
-  const where = el('input', { id: 'target-where', placeholder: 'data.gpu == "a100" and facts.cpus >= 8', spellcheck: false, autocomplete: 'off', 'aria-label': 'Query' });
-  const preview = el('div.preview', { role: 'status' });
-  const run = el('button.main', { value: 'run', disabled: true }, 'Run');
-  const error = el('p.bad', { role: 'alert' });
-  const radios = targets.map(([value], i) => el('input', { type: 'radio', name: 'target', value, id: `to-${value}`, checked: i === 0 }));
-  const kind = () => radios.find((r) => r.checked).value;
-  const target = () => ({ any: {}, all: { all: true }, where: { where: where.value.trim() } })[kind()];
-  const task = () => ({ kind: 'command', shell: line.value.trim() });
+// openSubmit opens the dialog. If the user has chosen hosts, they are the first target.
+export function openSubmit(hosts) {
+	const targets = [['any', 'Any one worker'], ['all', 'Every worker'], ['where', 'Every worker that matches']];
+	if (hosts) targets.unshift(['on', `On ${names(hosts)}`]);
+	const line = el('textarea', { id: 'command', rows: 3, spellcheck: false, placeholder: 'uname -a', required: true });
+	const where = el('input', { id: 'target-where', placeholder: 'data.gpu == "a100" and facts.cpus >= 8', spellcheck: false, autocomplete: 'off', 'aria-label': 'Query' });
+	const preview = el('div.preview', { role: 'status' });
+	const run = el('button.main', { value: 'run', disabled: true }, 'Run');
+	const error = el('p.bad', { role: 'alert' });
+	const radios = targets.map(([value], i) => el('input', { type: 'radio', name: 'target', value, id: `to-${value}`, checked: i === 0 }));
+	const kind = () => radios.find((r) => r.checked).value;
+	const target = () => ({ on: { on: hosts?.map((m) => m.id) }, any: {}, all: { all: true }, where: { where: where.value.trim() } })[kind()];
+	const task = () => ({ kind: 'command', shell: line.value.trim() });
 
-  const form = el('form', { method: 'dialog' },
-    el('h2', { id: 'submit-title' }, 'Run a command'),
-    el('label', { htmlFor: 'command' }, 'Command line, for the shell of the worker'), line,
-    el('fieldset', null, el('legend', null, 'Where'), radios.map((r, i) => el('label', null, r, ' ', targets[i][1]))), where, preview, error,
-    el('div.buttons', null, el('button.plain', { type: 'button', onclick: () => d.close() }, 'Close'), run));
-  const d = el('dialog.submit', { 'aria-labelledby': 'submit-title' }, form);
+	const form = el('form', { method: 'dialog' },
+		el('h2', { id: 'submit-title' }, 'Run a command'),
+		el('label', { htmlFor: 'command' }, 'Command line, for the shell of the worker'), line,
+		el('fieldset', null, el('legend', null, 'Where'), radios.map((r, i) => el('label', null, r, ' ', targets[i][1]))), where, preview, error,
+		el('div.buttons', null, el('button.plain', { type: 'button', onclick: () => d.close() }, 'Close'), run));
+	const d = dialog('submit', 'submit-title', form);
 
-  // look shows which workers would get the command.
-  let asked = 0;
-  const look = async () => {
-    where.hidden = kind() !== 'where';
-    run.disabled = true;
-    const n = ++asked;
-    const ready = line.value.trim() !== '';
-    if (kind() === 'where' && !where.value.trim()) return fill(preview, el('p.note', null, 'Write which workers, as in scagent submit -where.'));
-    try {
-      const answer = await dryRun(target(), ready ? task() : undefined);
-      if (n !== asked) return;
-      const takes = answer.workers.filter((w) => w.takes);
-      const one = kind() === 'any';
-      run.disabled = !ready || takes.length === 0;
-      run.textContent = one ? 'Run on one worker' : `Run on ${plural(takes.length, 'worker')}`;
-      fill(preview, takes.length > 0
-        ? el('p', null, one ? (takes.length === 1 ? 'It runs on ' : `It runs on one of ${plural(takes.length, 'worker')}: `) : `It runs on ${plural(takes.length, 'worker')}: `, names(takes), '.')
-        : el('p.warn', null, answer.error?.message ?? 'No worker can run it.'), others(answer.workers.filter((w) => !w.takes)));
-    } catch (e) {
-      if (n === asked && e instanceof Refused) fill(preview, el('p.bad', null, e.message));
-    }
-  };
-  const soon = debounce(look, 150);
-  form.addEventListener('input', () => { run.disabled = true; error.textContent = ''; soon(); });
-  line.addEventListener('keydown', (e) => { if (e.key === 'Enter' && (e.ctrlKey || e.metaKey) && !run.disabled) run.click(); });
-  form.addEventListener('submit', async (e) => {
-    if (e.submitter?.value !== 'run') return;
-    e.preventDefault();
-    run.disabled = true;
-    try {
-      const s = await call('POST', '/v1/tasks', { task: task(), target: target() });
-      d.close();
-      go({ view: 'tasks', run: s.run });
-    } catch (err) {
-      error.textContent = err.message;
-      run.disabled = false;
-    }
-  });
-  d.addEventListener('close', () => d.remove());
-  document.body.append(d);
-  d.showModal();
-  line.focus();
-  look();
+	// look shows which workers would get the command.
+	let asked = 0;
+	const look = async () => {
+		where.hidden = kind() !== 'where';
+		run.disabled = true;
+		const n = ++asked;
+		const ready = line.value.trim() !== '';
+		if (kind() === 'where' && !where.value.trim()) return fill(preview, el('p.note', null, 'Write which workers, as in scagent submit -where.'));
+		try {
+			const answer = await dryRun(target(), ready ? task() : undefined);
+			if (n !== asked) return;
+			const takes = answer.workers.filter((w) => w.takes);
+			const one = kind() === 'any';
+			run.disabled = !ready || takes.length === 0;
+			run.textContent = one ? 'Run on one worker' : `Run on ${plural(takes.length, 'worker')}`;
+			fill(preview, takes.length > 0
+				? el('p', null, one ? (takes.length === 1 ? 'It runs on ' : `It runs on one of ${plural(takes.length, 'worker')}: `) : `It runs on ${plural(takes.length, 'worker')}: `, names(takes), '.')
+				: el('p.warn', null, answer.error?.message ?? 'No worker can run it.'), others(answer.workers.filter((w) => !w.takes)));
+		} catch (e) {
+			if (n === asked && e instanceof Refused) fill(preview, el('p.bad', null, e.message));
+		}
+	};
+	const soon = debounce(look, 150);
+	form.addEventListener('input', () => { run.disabled = true; error.textContent = ''; soon(); });
+	line.addEventListener('keydown', (e) => { if (e.key === 'Enter' && (e.ctrlKey || e.metaKey) && !run.disabled) run.click(); });
+	form.addEventListener('submit', async (e) => {
+		if (e.submitter?.value !== 'run') return;
+		e.preventDefault();
+		run.disabled = true;
+		try {
+			const s = await call('POST', 'v1/tasks', { task: task(), target: target() });
+			d.close();
+			go(runAddress(s.run));
+		} catch (err) {
+			fill(error, err.message);
+			run.disabled = false;
+		}
+	});
+	line.focus();
+	look();
 }
-
-// names returns the names of workers, of a long list only the first ones.
-export const names = (list) => list.slice(0, 12).map((w) => w.name).join(', ') + (list.length > 12 ? ` and ${list.length - 12} more` : '');
 
 // others lists the workers that would not get the command, with the reasons.
 function others(list) {
-  if (!list.length) return null;
-  return el('details', null, el('summary', null, `Not on ${plural(list.length, 'worker')}`), el('ul', null, list.slice(0, 50).map((w) => el('li', null, el('b', null, w.name), ` ${w.why}`))), list.length > 50 && el('p.note', null, `and ${list.length - 50} more`));
+	if (!list.length) return null;
+	return el('details', null, el('summary', null, `Not on ${plural(list.length, 'worker')}`), el('ul', null, list.slice(0, 50).map((w) => el('li', null, el('b', null, w.name), ` ${w.why}`))), list.length > 50 && el('p.note', null, `and ${list.length - 50} more`));
 }

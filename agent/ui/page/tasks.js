@@ -1,162 +1,143 @@
-// The table of tasks, and the causes of failures.
+// The table of tasks, with its search and filters.
 
 import { get } from './api.js';
-import { el } from './dom.js';
-import { count, seconds, took } from './format.js';
+import { debounce, el, fill } from './dom.js';
+import { byName, count, plural, seconds, took } from './format.js';
 import { List } from './list.js';
-import { running } from './store.js';
-
-// reason returns in one line why a task failed or was cancelled.
-export function reason(t) {
-  if (t.reason === 'exit') return `exit status ${t.exit_code}${t.last_line ? `: ${t.last_line}` : ''}`;
-  if (t.reason === 'signal') return `killed by ${t.signal}${t.last_line ? `: ${t.last_line}` : ''}`;
-  return t.error || t.reason || t.state;
-}
+import { taskWord } from './parts.js';
+import { details, failures, hasFailed, isWorker } from './rules.js';
+import { members, running, taskLabel } from './store.js';
 
 // learn puts a task from a request into a map, unless events have brought a newer state.
 export function learn(map, t) {
-  if (t.state === 'running' ? running.has(t.id) : !map.get(t.id)?.finished_at || t.finished_at) map.set(t.id, t);
+	if (t.state === 'running' ? running.has(t.id) : !map.get(t.id)?.finished_at || t.finished_at) map.set(t.id, t);
 }
 
 // hear puts a task from an event into a map. Only the last event of a task has the command and input, so
-// hear keeps those that the map has. It reports whether the command is known.
+// hear keeps those that the map has.
 export function hear(map, t) {
-  const { command, input } = map.get(t.id) ?? {};
-  map.set(t.id, t.command ? t : { ...t, command: command ?? '', input });
-  return Boolean(t.command || command);
+	const { command, input } = map.get(t.id) ?? {};
+	map.set(t.id, t.command ? t : { ...t, command, input });
 }
 
-const figures = /(\b(?=[0-9a-f]*\d)[0-9a-f]{4,}\b|[0-9a-f]{8,}|\d+)/i;
-
-// causes groups failures whose reasons differ only in numbers, the most frequent first.
-export function causes(list) {
-  const groups = new Map();
-  for (const t of list) {
-    if (t.state !== 'failed' && t.state !== 'lost') continue;
-    const text = reason(t);
-    const parts = text.split(figures); // every second part is a number
-    const key = parts.map((p, i) => (i % 2 ? '#' : p)).join('');
-    const g = groups.get(key);
-    if (!g) groups.set(key, { parts, tasks: [t] });
-    else {
-      g.tasks.push(t);
-      g.parts = g.parts.map((p, i) => (p === parts[i] ? p : '…'));
-    }
-  }
-  const workers = new Set(list.map((t) => t.worker).filter(Boolean));
-  for (const g of groups.values()) {
-    g.text = g.parts.join('');
-    const on = [...new Set(g.tasks.map((t) => t.worker).filter(Boolean))];
-    if (on.length === 1) g.where = `${workers.size > 1 && g.tasks.length > 1 ? 'only ' : ''}on ${on[0]}`;
-    else g.where = on.length > 3 ? `on ${on.length} workers` : on.length ? `on ${on.join(', ')}` : 'on no worker';
-  }
-  return [...groups.values()].sort((a, b) => b.tasks.length - a.tasks.length);
-}
-
-const filters = { all: '', running: 'running', waiting: 'queued', failed: 'failed,lost', done: 'done' };
-const pageSize = 500;
+const filters = { All: '', Running: 'running', Queued: 'queued', Failed: 'failed,lost', Done: 'done' };
 
 export class TaskTable {
-  constructor(box, open) {
-    this.buttons = Object.keys(filters).map((f) => el('button', { onclick: () => this.filter(f) }, f[0].toUpperCase() + f.slice(1)));
-    const rows = el('div.tasks');
-    box.append(el('div.bar.filters', { role: 'group', 'aria-label': 'Which tasks' }, el('h3', null, 'Tasks'), this.buttons), rows);
-    this.list = new List(rows, { render, sig, open, label: 'Tasks', more: () => this.more() });
-    this.use();
-  }
+	// The table is in box, and its search in findBox. It calls redraw when it needs another call of draw.
+	constructor(box, findBox, open, redraw) {
+		const rows = el('div.tasks');
+		this.redraw = redraw;
+		this.bar = el('div.bar.filters', { role: 'group', 'aria-label': 'Which tasks' });
+		this.search = el('input', { type: 'search', id: 'find', placeholder: 'Find a name, input, worker or cause', 'aria-label': 'Find tasks', autocomplete: 'off', oninput: debounce(() => this.filter(), 150) });
+		this.hosts = el('select', { id: 'host', 'aria-label': 'Host', onchange: () => this.onHost(this.hosts.value), onfocus: () => this.drawHosts(true) });
+		this.found = el('span.note', { id: 'found', role: 'status' });
+		findBox.append(this.search, this.hosts, this.found);
+		box.append(this.bar, rows);
+		const columns = [['state', 'State'], ['what', 'Task'], ['worker', 'Worker'], ['time', 'Time'], ['why', 'Details']];
+		this.list = new List(rows, { render: (t) => render(t, this.run), key: (t) => t.id, open, label: 'Tasks', columns, more: () => this.more() });
+	}
 
-  // use selects a run, or all tasks if run is undefined.
-  use(run) {
-    Object.assign(this, { run, large: !run, r: null, fresh: true, kind: 'all' });
-    for (const b of this.buttons) b.textContent = b.textContent.split(' ')[0]; // without the numbers of another run
-    this.forget();
-    this.mark();
-  }
+	// use selects a run, or all tasks if run is undefined.
+	use(run) {
+		this.search.value = '';
+		Object.assign(this, { run, large: !run, r: null, kind: 'All', text: '', host: '', known: [] });
+		this.forget();
+		this.drawHosts();
+	}
 
-  filter(f) {
-    this.kind = f;
-    this.forget();
-    this.mark();
-    this.list.box.scrollTop = 0;
-    this.list.box.scrollIntoView({ block: 'nearest' }); // on a phone the list may be below the screen
-    this.again?.();
-  }
+	onHost(host) {
+		this.host = host;
+		this.drawHosts();
+		this.filter();
+	}
 
-  mark() {
-    for (const [i, f] of Object.keys(filters).entries()) this.buttons[i].setAttribute('aria-pressed', f === this.kind);
-  }
+	// drawHosts fills the choice of hosts. A large pool has many, so all are there only when the user opens it.
+	drawHosts(all) {
+		const names = all ? [...[...members.values()].filter(isWorker).map((m) => m.name), ...this.known.map((t) => t.worker)] : [];
+		fill(this.hosts, [...new Set(['', this.host, ...names])].sort(byName).map((name) => el('option', { key: name, value: name }, name || 'Any host')));
+		this.hosts.value = this.host;
+	}
 
-  // summary handles the overview of the run. For a large run it has only some of the tasks.
-  summary(r) {
-    this.r = r;
-    this.fresh = true;
-    this.large = !r || r.count > r.tasks.length;
-    if (!r) return;
-    const n = { all: r.count, running: r.running, waiting: r.queued, failed: r.failed + r.lost, done: r.done };
-    for (const [i, f] of Object.keys(filters).entries()) this.buttons[i].textContent = `${f[0].toUpperCase()}${f.slice(1)} ${count(n[f])}`;
-  }
+	filter(kind = this.kind) {
+		Object.assign(this, { kind, text: this.search.value.trim().toLowerCase() });
+		this.forget();
+		this.list.box.scrollTop = 0;
+		this.redraw();
+	}
 
-  took(t) {
-    this.fresh = true;
-    if (this.loaded.has(t.id)) hear(this.loaded, t);
-  }
+	searching() {
+		return Boolean(this.text || this.host);
+	}
 
-  // forget drops the loaded tasks. They are loaded again when the user scrolls to them.
-  forget() {
-    Object.assign(this, { loaded: new Map(), last: undefined, end: false });
-  }
+	matches(t) {
+		return (!this.host || t.worker === this.host) && (!this.text || [t.name, t.command, t.input, t.worker, details(t)].join('\n').toLowerCase().includes(this.text));
+	}
 
-  // draw shows the known tasks of the run together with those that the table has loaded.
-  draw(known) {
-    this.again = () => { this.fresh = true; this.draw(known); };
-    if (!this.fresh) return this.list.draw(); // sorting 100,000 tasks takes time
-    this.fresh = false;
-    const states = filters[this.kind];
-    const all = this.large ? new Map([...this.loaded, ...known.filter((t) => !this.run || this.kind !== 'all' || this.loaded.has(t.id)).map((t) => [t.id, t])]) : new Map(known.map((t) => [t.id, t]));
-    const list = [...all.values()].filter((t) => !states || states.includes(t.state));
-    list.sort(this.run ? (a, b) => a.index - b.index : (a, b) => rank(a) - rank(b) || (order(a) < order(b) ? 1 : -1));
-    this.list.set(list);
-  }
+	// summary handles the overview of the run. For a large run it has only some of the tasks.
+	summary(r) {
+		Object.assign(this, { r, fresh: true, large: !r || r.count > r.tasks.length });
+	}
 
-  // more loads the next tasks. The list calls it near its end.
-  async more() {
-    if (!this.large || this.end || this.loading || this.run && !this.r) return;
-    this.loading = true;
-    const { run, kind, loaded } = this;
-    const q = new URLSearchParams({ limit: pageSize });
-    if (filters[kind]) q.set('state', filters[kind]);
-    if (run) q.set('after', this.last ?? run);
-    else {
-      q.set('newest', 1);
-      if (this.last) q.set('before', this.last);
-    }
-    try {
-      const page = await get(`/v1/tasks?${q}`);
-      if (loaded !== this.loaded) return;
-      this.end = page.length < pageSize;
-      this.last = (run ? page.at(-1) : page[0])?.id;
-      for (const t of page) if (!run || t.run === run) learn(loaded, t);
-    } catch {
-      this.end = true;
-    } finally {
-      this.loading = false;
-    }
-    this.again?.();
-  }
+	took(t) {
+		this.fresh = true;
+		if (this.loaded.has(t.id)) hear(this.loaded, t);
+	}
+
+	// forget drops the loaded tasks. They are loaded again when the user scrolls to them.
+	forget() {
+		Object.assign(this, { loaded: new Map(), last: undefined, end: false, seen: 0, fresh: true });
+	}
+
+	// draw shows the known tasks of the run together with those that the table has loaded.
+	draw(known) {
+		const { r, run, loaded } = this;
+		const n = r && { All: r.count, Running: r.running, Queued: r.queued, Failed: failures(r), Done: r.done };
+		const choose = (f) => { this.filter(f); this.list.box.scrollIntoView({ block: 'nearest' }); }; // on a phone the list may be below the screen
+		fill(this.bar, el('h3', null, 'Tasks'), Object.keys(filters).map((f) => el('button', { 'aria-pressed': `${f === this.kind}`, onclick: () => choose(f) }, f, n && ` ${count(n[f])}`)));
+		this.known = known;
+		if (!this.fresh) return this.list.draw(); // sorting 100,000 tasks takes time
+		this.fresh = false;
+		const states = filters[this.kind];
+		const inOrder = run && this.large && !states && !this.searching(); // known tasks from the end of the run would leave a hole
+		const all = new Map(this.large ? loaded : []);
+		for (const t of known) if (!inOrder || loaded.has(t.id)) all.set(t.id, t);
+		const list = [...all.values()].filter((t) => (!states || states.includes(t.state)) && this.matches(t));
+		list.sort(run ? (a, b) => a.index - b.index : (a, b) => rank(a) - rank(b) || (order(a) < order(b) ? 1 : -1));
+		fill(this.found, this.searching() && `${plural(list.length, 'task')}${this.large && !this.end ? ' so far' : ''}`);
+		this.list.set(list);
+	}
+
+	// more loads the next tasks. The list calls it near its end, so a search goes on until it has filled the list.
+	async more() {
+		if (!this.large || this.end || this.loading || this.run && !this.r) return;
+		this.loading = true;
+		const { run, kind, loaded, last } = this;
+		const limit = this.searching() ? 5000 : 500;
+		const from = run ? `after=${last ?? run}` : `newest=1${last ? `&before=${last}` : ''}`;
+		const page = await get(`v1/tasks?limit=${limit}&${from}${filters[kind] && `&state=${filters[kind]}`}`).catch(() => []);
+		this.loading = false;
+		if (loaded === this.loaded) {
+			const mine = page.filter((t) => !run || t.run === run);
+			for (const t of mine) if (this.matches(t)) learn(loaded, t);
+			this.seen += mine.length;
+			this.end = page.length < limit || this.seen >= this.r?.count;
+			this.last = page.at(run ? -1 : 0)?.id;
+		}
+		this.fresh = true;
+		this.redraw();
+	}
 }
 
-// order returns a key that sorts ids by age: in ids the digits 2 to 7 come after z.
-const order = (t) => (t.order ??= t.id.replace(/\d/g, (d) => String.fromCharCode(0x7b + Number(d))));
+// order returns a key that sorts ids by age, without the name of the node: in ids the digits 2 to 7 come after z.
+const order = (t) => (t.order ??= t.id.slice(8).replace(/\d/g, (d) => String.fromCharCode(0x7b + Number(d))));
 const rank = (t) => ({ running: 0, queued: 2 })[t.state] ?? 1; // waiting tasks come last
 
-const sig = (t) => [t.id, t.command, t.state, t.attempt, t.worker, t.waits, t.state === 'running' ? Math.floor(Date.now() / 1000) : ''].join();
-
-function render(t) {
-  const time = t.started_at && t.state !== 'queued' ? took(seconds(t.started_at, t.finished_at)) : '';
-  return [
-    el('span.state', null, el(`i.dot.${t.state}`), t.state === 'queued' ? 'waiting' : t.state, t.attempt > 1 && el('small', null, ` try ${t.attempt}`)),
-    el('span.mono', { title: t.command }, t.input || t.command || `task ${count(t.index + 1)}`),
-    el('span.worker', null, t.worker), el('span.time', null, time),
-    el(`span.why${t.state === 'queued' ? '.note' : '.bad'}`, { title: t.waits || t.error }, t.state === 'queued' ? t.waits ?? '' : ['failed', 'lost', 'cancelled'].includes(t.state) ? reason(t) : ''),
-  ];
+function render(t, run) {
+	const why = [t.attempt > 1 && t.state !== 'queued' && `attempt ${t.attempt}`, details(t)].filter(Boolean).join(': ');
+	return [
+		el('span.state', null, el(`i.dot.${t.state}`), taskWord(t)),
+		el('span.what.mono', { title: t.command }, run && t.input || taskLabel(t)),
+		el('span.worker', { title: t.worker }, t.worker), el('span.time', null, t.started_at && t.state !== 'queued' && took(seconds(t.started_at, t.finished_at))),
+		el(hasFailed(t) ? 'span.why.bad' : 'span.why.note', { title: why }, why),
+	];
 }

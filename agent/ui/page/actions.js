@@ -1,0 +1,47 @@
+// Cancelling and repeating runs and tasks. Each action first says what it will do.
+
+import { call } from './api.js';
+import { ask, el, say } from './dom.js';
+import { count, names, plural } from './format.js';
+import { go, runAddress } from './route.js';
+import { failures } from './rules.js';
+import { changed, stopping } from './store.js';
+
+// asRun returns a task in the form of a run, for the functions below.
+export const asRun = (t) => ({ run: t.id, count: 1, running: Number(t.state === 'running'), queued: Number(t.state === 'queued') });
+
+export const cancelButton = (r) => el('button.act', { onclick: () => cancel(r) }, 'Cancel…');
+
+async function cancel(r) {
+	const text = [r.running && `${plural(r.running, 'task that runs', 'tasks that run')} will be stopped`, r.queued && `${plural(r.queued, 'task that waits', 'tasks that wait')} will not start`].filter(Boolean).join(', and ');
+	if (!await ask('Cancel', `${text}.`, `Cancel ${plural(r.running + r.queued, 'task')}`, true)) return;
+	stopping.add(r.run);
+	changed('runs');
+	say('stopping');
+	try {
+		await call('POST', `v1/tasks/${r.run}/cancel`);
+	} catch (e) {
+		stopping.delete(r.run);
+		changed('runs');
+		ask('Nothing was cancelled', e.message);
+	}
+}
+
+const notDone = (r) => failures(r) + r.cancelled || r.count;
+
+export const retryButton = (r) => el('button.act', { onclick: () => retry(r).catch((e) => ask('It cannot run again', e.message)) }, notDone(r) < r.count ? `Run ${count(notDone(r))} again…` : 'Run again…');
+
+// whyNoRetry returns a sentence if the agent cannot repeat a run or a task as it was, otherwise an empty text.
+export const whyNoRetry = (id) => call('POST', `v1/tasks/${id}/retry?dry_run=1`).then(() => '', (e) => (e.code ? `It cannot run again: ${e.message}.` : ''));
+
+// retry submits a task again, or the tasks of a run that are not done.
+async function retry(r) {
+	const path = `v1/tasks/${r.run}/retry`;
+	const where = await call('POST', `${path}?dry_run=1`);
+	const n = notDone(r);
+	const takes = where.workers.filter((w) => w.takes);
+	if (!takes.length) return ask('It cannot run again now', where.error?.message ?? 'No worker can run it.');
+	const which = n < r.count ? `The ${plural(n, 'task of this run that is not done runs', 'tasks of this run that are not done run')}` : n === 1 ? 'The task runs' : `All ${count(n)} tasks run`;
+	const on = takes.length > n ? `${n === 1 ? 'one' : n} of ${plural(takes.length, 'worker')}` : names(takes);
+	if (await ask('Run again', `${which} once more, as a new run, on ${on}.`, `Run ${plural(n, 'task')}`)) go(runAddress((await call('POST', path)).run));
+}

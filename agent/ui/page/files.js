@@ -1,0 +1,117 @@
+// The files that tasks have made: their downloads, and their places on the host of the submitter.
+
+import { call, decode, lines, request } from './api.js';
+import { ask, download, el, fill, save } from './dom.js';
+import { bytes, count, plural } from './format.js';
+import { unpack } from './tree.js';
+
+const maxTreeBytes = 64 << 20; // of all trees of a view, which the page holds in memory
+const step = 100; // tasks that are read, and files that are shown, before the user asks for more
+
+const read = (t, f, headers) => request('GET', `v1/tasks/${t.id}/files/${f.blob}`, undefined, undefined, headers);
+
+// check throws an error if the agent no longer has a file.
+const check = async (t, f) => (await read(t, f, { Range: 'bytes=0-0' })).body.cancel();
+
+// placeOf returns the path that map and fetch give to a file, or an empty text if the agent knows none.
+function placeOf(t, name) {
+	const places = t.origin?.places ?? {};
+	const own = Object.keys(places).find((p) => p && (name === p || name.startsWith(`${p}/`)));
+	if (own) return places[own] + (t.state === 'done' ? '' : '.failed') + name.slice(own.length);
+	return places[''] ? `${places['']}/${name}` : '';
+}
+
+// get downloads a file. A large one goes from the agent to the disk, by an address that is valid once.
+async function get(f) {
+	const name = f.name.split('/').pop();
+	if (f.parts) return save(name, f.parts);
+	await check(f.task, f);
+	const { code } = await call('POST', 'v1/codes', { task: f.task.id, blob: f.blob });
+	download(name, `v1/downloads/${code}/${encodeURIComponent(name)}`);
+}
+
+export class Files {
+	constructor(box) {
+		this.box = box;
+	}
+
+	clear() {
+		this.stop?.abort();
+		Object.assign(this, { stop: new AbortController(), list: [], room: maxTreeBytes, shown: step, run: null, unread: false });
+		fill(this.box);
+	}
+
+	async ofTask(t) {
+		this.clear();
+		await this.add(t, this.list);
+		this.draw();
+	}
+
+	// ofRun shows the files of the first tasks of a run that have ended.
+	async ofRun(r, most = step) {
+		this.clear();
+		const { list, stop } = this;
+		Object.assign(this, { run: r, shown: most });
+		let n = 0;
+		try {
+			for await (const part of lines(await request('GET', `v1/runs/${r.run}/events?follow=0&output=0`, undefined, stop.signal))) {
+				for (const e of part.filter(Boolean).map((line) => JSON.parse(line))) {
+					if (stop.signal.aborted) return;
+					if (e.result && n++ === most) {
+						this.unread = true;
+						return;
+					}
+					if (e.result) await this.add(e.result, list);
+				}
+			}
+		} catch (e) {
+			if (e.code) list.push({ note: e.message });
+		} finally {
+			this.draw();
+		}
+	}
+
+	// add adds the files of a task to a list. The agent removes them together, when a command has delivered them.
+	async add(task, list) {
+		const outputs = (task.outputs ?? []).filter((f) => !f.type || f.type === 'tree');
+		const stored = outputs.find((f) => f.blob);
+		const gone = stored && await check(task, stored).then(() => false, (e) => e.code === 'unknown_blob');
+		for (const f of outputs) {
+			try {
+				let files = [{ ...f, parts: !f.blob && [decode(f.content_base64)] }];
+				if (f.type && f.blob && gone) files = (task.origin?.outputs ?? ['*']).map((name) => ({ name }));
+				else if (f.type && f.size > this.room) files = [{ note: `${bytes(f.size)} of small files are too many for the page; run: scagent fetch ${task.id.slice(-8)}` }];
+				else if (f.type) {
+					this.room -= f.size;
+					files = unpack(f.blob ? new Uint8Array(await (await read(task, f)).arrayBuffer()) : decode(f.content_base64));
+				}
+				for (const file of files) list.push({ ...file, task, gone });
+			} catch (e) {
+				list.push({ note: e.message });
+			}
+		}
+	}
+
+	draw() {
+		const { list, run, unread } = this;
+		if (!list.length) return;
+		const hasMore = unread || list.length > this.shown;
+		const more = () => {
+			if (hasMore) this.shown *= 5;
+			if (run) this.ofRun(run, this.shown);
+			else this.draw();
+		};
+		fill(this.box, el('h3', null, plural(list.filter((f) => f.name).length, 'file'), unread && ` of the first ${count(this.shown)} tasks`),
+			el('ul', null, list.slice(0, this.shown).map((f) => (f.note ? el('li.note', null, f.note) : el('li', null,
+				f.parts || f.blob && !f.gone ? el('button.link.line', { title: f.name, onclick: () => get(f).catch((e) => ask('The file is not there', e.message)) }, f.name) : el('span.line', null, f.name),
+				el('small', null, [f.size >= 0 && bytes(f.size), run && `of ${f.task.input || f.task.worker}`, where(f)].filter(Boolean).join(' · ')))))),
+			(hasMore || run && !run.finished_at) && el('button.link', { onclick: more }, 'Look for more files'));
+	}
+}
+
+function where(f) {
+	const place = placeOf(f.task, f.name);
+	if (f.gone) return `delivered to ${place || 'the directory in which submit or fetch ran, or its -out-dir'}`;
+	if (!f.parts && !f.blob) return 'a sparse file, for scagent fetch';
+	return place && `belongs in ${place}`;
+}

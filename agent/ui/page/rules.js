@@ -1,0 +1,100 @@
+// The rules by which the page judges members, runs and tasks. They are those of the commands top, tasks
+// and status. ../testdata/rules.json has cases that top and the page must both pass.
+
+import { count, seconds } from './format.js';
+
+const overload = 1.5; // processes for each CPU above which a worker is slow
+const badShare = 10; // a run is red if at least one of this many ended tasks has failed
+
+export const isWorker = (m) => m.roles.includes('worker');
+export const takesTasks = (m) => isWorker(m) && m.available && !m.reason && ['alive', 'suspect'].includes(m.status);
+export const loadText = (load) => load.toFixed(load < 10 ? 1 : 0);
+
+// health returns the state of a member in words, its level (bad, warn or empty), and its rank in lists.
+// Ill members have rank 0.
+export function health(m) {
+	const is = (rank, level, note) => ({ rank, level, note });
+	const { load, cpus } = m.facts ?? {};
+	if (m.status === 'failed') return is(0, 'bad', 'no work: it does not answer');
+	if (m.status === 'left') return is(3, '', 'no work: it has left');
+	if (m.status === 'external') return is(3, '', 'no work: it runs another program');
+	if (!isWorker(m)) return is(2, '', 'no work: it is no worker');
+	if (m.reason) return is(0, 'bad', `no work: ${m.reason}`);
+	if (!m.available) return is(2, 'warn', 'no work: taken out of use, or draining');
+	if (m.status === 'suspect') return is(0, 'warn', 'suspect: it did not answer just now');
+	if (cpus > 0 && load > overload * cpus) return is(0, 'warn', `slow: load ${loadText(Number(load))} on ${cpus} CPUs`);
+	return is(1, '', m.busy >= m.slots ? 'all slots busy' : m.busy ? 'working' : 'free');
+}
+
+export const ended = (r) => r.count - r.queued - r.running;
+export const failures = (r) => r.failed + r.lost;
+export const label = (r) => r.name || r.command || '(no tasks yet)';
+
+export function runState(r) {
+	if (!r.finished_at) return r.running || r.queued < r.count ? 'running' : 'queued';
+	return failures(r) ? 'failed' : r.cancelled ? 'cancelled' : 'done';
+}
+
+export function runLevel(r) {
+	if (failures(r) && failures(r) * badShare >= ended(r)) return 'bad';
+	return failures(r) || runState(r) === 'queued' ? 'warn' : '';
+}
+
+// totals returns how many tasks of a run are in which state.
+export function totals(r) {
+	const others = ['failed', 'lost', 'cancelled', 'running'].filter((s) => r[s]).map((s) => `, ${count(r[s])} ${s}`);
+	return `${count(r.done)}/${count(r.count)}${r.growing ? '+' : ''} done${others.join('')}${r.interrupted ? ', interrupted' : ''}`;
+}
+
+// secondsLeft estimates the rest of a run from its pace so far. It returns 0 without an estimate.
+export const secondsLeft = (r) => (ended(r) && r.started_at && !r.growing ? seconds(r.started_at) / ended(r) * (r.queued + r.running) : 0);
+
+// isSlow compares the time of a task with the median of its run, both in milliseconds.
+export const isSlow = (time, median) => time > Math.max(3 * median, 2000);
+
+export const isOpen = (t) => t.state === 'queued' || t.state === 'running';
+export const hasFailed = (t) => t.state === 'failed' || t.state === 'lost';
+
+const reasons = {
+	not_executable: 'exit 126', not_found: 'exit 127', never_reached: 'never reached', no_match: 'never reached', no_function: 'refused',
+	bad_input: 'refused', busy: 'refused', draining: 'refused', lost: 'lost while running', poison: 'lost while running',
+};
+
+function causeOf({ reason, error = '', exit_code: status, signal }) {
+	const words = reasons[reason] ?? reason;
+	if (reason === 'not_found' && error.includes(': no such program')) return `"${error.split(': no such program')[0]}" not found`;
+	if (error.startsWith('killed for lack of memory: ')) return error;
+	if (reason === 'exit') return `exit ${status}`;
+	if (reason === 'signal') return `signal ${signal}`;
+	return (error.startsWith(words) ? error : [words, error].filter(Boolean).join(': ')).replace(/^(timeout: )?(failed: )?/, '');
+}
+
+// cause returns in one line why a task or an attempt failed.
+export const cause = (t) => [causeOf(t), t.last_line].filter(Boolean).join(': ');
+
+// details returns what a task waits for, or why it did not succeed.
+export function details(t) {
+	if (t.state === 'cancelled') return /^(halted after|not started:) /.test(t.error) ? t.error : '';
+	return hasFailed(t) ? cause(t) : t.waits ?? '';
+}
+
+// causes groups failures whose causes differ only in numbers, the most frequent first.
+export function causes(list) {
+	const groups = new Map();
+	for (const t of list.filter(hasFailed)) {
+		const parts = cause(t).split(/(\d+)/);
+		const key = parts.map((p, i) => (i % 2 ? '0' : p)).join('');
+		const g = groups.get(key) ?? { parts, tasks: [] };
+		g.tasks.push(t);
+		g.parts = g.parts.map((p, i) => (p === parts[i] ? p : '…'));
+		groups.set(key, g);
+	}
+	const workersOf = (tasks) => [...new Set(tasks.map((t) => t.worker).filter(Boolean))];
+	const several = groups.size && workersOf(list).length > 1;
+	for (const g of groups.values()) {
+		const on = workersOf(g.tasks);
+		g.text = g.parts.join('');
+		g.where = `${several && on.length === 1 && g.tasks.length > 1 ? 'only ' : ''}on ${on.slice(0, 3).join(', ') || 'no worker'}${on.length > 3 ? ' and others' : ''}`;
+	}
+	return [...groups.values()].sort((a, b) => b.tasks.length - a.tasks.length);
+}
