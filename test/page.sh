@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Drives the web page in a headless Chromium against agents on 127.0.0.1. `test/page.sh -short`
-# leaves out the faults of agents; other arguments are those of go test, such as -v.
+# Drives the web page in a headless Chromium against agents on 127.0.0.1, and in Firefox if it is installed.
+# `test/page.sh -short` leaves out the faults of agents; other arguments are those of go test, such as -v.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 command -v chromium chromium-browser google-chrome >/dev/null || { echo "there is no Chromium; as root: apt-get install -y chromium" >&2; exit 1; }

@@ -106,7 +106,7 @@ func TestListsFollowTheCommands(t *testing.T) {
 	c.fail("submit", "-on", "w1", "no-such-program")
 	c.fail("submit", "-on", "w1", "-timeout", "100ms", "sleep", "9")
 	c.fail("submit", "-on", "w1", "--", "sh", "-c", "kill -KILL $$")
-	c.run("submit", "-on", "w1", "-name", "invoice\u202efdp.exe", "printf", "a\u202eb")
+	c.run("submit", "-on", "w1", "echo", "invoice\u202efdp.exe")
 	p := c.open()
 
 	t.Run("the rules are those of top", func(t *testing.T) {
@@ -137,7 +137,7 @@ func TestListsFollowTheCommands(t *testing.T) {
 	p.sees(".tasks [role=columnheader]", "Worker")
 
 	// The search finds names, inputs, workers and causes.
-	for text, want := range map[string]string{"PHOTOS": "20 tasks", "photo-17": "1 task", "w1": "4 tasks", "cannot read": "2 tasks", "nowhere": "0 tasks"} {
+	for text, want := range map[string]string{"PHOTOS": "20 tasks", "photo-17": "1 task", "w1": "4 tasks", "exit 4: cannot": "2 tasks", "nowhere": "0 tasks"} {
 		p.write("#find", text)
 		p.must(p.b.Wait(fmt.Sprintf("document.querySelector('#found').textContent === %q", want)))
 		p.press(strings.Repeat("\b", len(text)))
@@ -150,8 +150,11 @@ func TestListsFollowTheCommands(t *testing.T) {
 	p.shoot("host")
 
 	// Characters that change the direction of text are escapes.
-	p.click(".runs .row", `invoice\u202efdp.exe`)
-	p.sees(".output", `a\u202eb`)
+	p.click(".runs .row", "invoice")
+	p.sees(".output", `invoice\u202efdp.exe`)
+	c.run("event", "mail", `"a\u202eb"`)
+	p.click("nav a", "Events")
+	p.sees(".events .row", `a\u202eb`)
 	if p.text(`(document.title + document.body.outerHTML).includes('\u202e')`) != "false" {
 		t.Error("the page has a character that changes the direction of text")
 	}
@@ -173,5 +176,5 @@ func TestTimelineOfManyTasksShowsDensity(t *testing.T) {
 	address := p.text("location.href")
 	p.must(p.b.Go("about:blank"))
 	p.must(p.b.Go(address + "/1400"))
-	p.sees(".one h2", "/1400: 1400")
+	p.sees(".one h2", "/1400: 1399")
 }

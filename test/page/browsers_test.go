@@ -87,6 +87,29 @@ func checkOutput(c *cluster, p *tab) {
 	p.sees(".output", "line 0000")
 }
 
+func TestOutputOfSeveralBlocks(t *testing.T) {
+	p := startCluster(t).open()
+	p.sees(".members .row", "w1")
+	p.text(`import('./page/output.js').then(({ Output }) => {
+		const view = Object.assign(document.createElement('div'), { className: 'written' });
+		document.querySelector('main').replaceChildren(view);
+		view.style.height = '100%';
+		window.out = new Output(view);
+		window.write = (stream, text) => out.write(stream, new TextEncoder().encode(text));
+		out.clear();
+	})`)
+	p.text(`[write('stdout', '\x1b[32m' + 'green\n'.repeat(1500) + 'one '), write('stderr', 'between\n'), write('stdout', 'line\n')]`)
+	p.sees(".output > :last-child .fg-green", "one line")
+	p.sees(".output .stderr", "between")
+	p.text(`Array.from({ length: 9000 }, (_, i) => write('stderr', '\r' + (10000 + i) + ' steps'))`)
+	p.must(p.b.Wait(Find(".output .stderr", "steps") + ".textContent.replace('between\\n', '') === '18999 steps'"))
+	p.text(`Array.from({ length: 20 }, (_, i) => write('stdout', ('x'.repeat(99) + '\n').repeat(10000) + 'part ' + i + '\n'))`)
+	p.sees(".output", "part 19")
+	p.sees(".written .note", "the page has dropped the first")
+	p.write("#search", "green")
+	p.sees("#matches", "no match")
+}
+
 func checkFocus(c *cluster, p *tab) {
 	c.run("map", "-name", "three", "echo", ":::", "a", "b", "c")
 	p.focus(".members .row", "w2")
@@ -177,9 +200,9 @@ func checkDownloads(c *cluster, p *tab) {
 	p.sees(".files li", "delivered to the directory")
 	p.lacks(".files button", "report.html")
 
-	c.run("map", "-name", "placed", "-out", "{}.bin", "-shell", "head -c 200000 /dev/zero >{}.bin", ":::", "a", "b")
+	c.run("map", "-name", "placed", "-out", "{}.bin", "-out-dir", "results", "-shell", "head -c 200000 /dev/zero >{}.bin", ":::", "a", "b")
 	p.click(".runs .row", "placed")
-	p.sees(".whole .files li", "delivered to b.bin")
+	p.sees(".whole .files li", "delivered to results/b.bin")
 	p.shoot("delivered")
 }
 

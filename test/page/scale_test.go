@@ -36,7 +36,7 @@ func newCrowd(t *testing.T) *crowd {
 		c.members = append(c.members, api.Member{ID: fmt.Sprintf("node%022d", i), Name: fmt.Sprintf("worker-%d", i), Addr: "10.0.0.1", Port: 44201, Roles: []string{"worker"}, Status: "alive", Available: i%50 != 0,
 			Slots: 8, Busy: i % 9, Data: json.RawMessage(`{"zone":"north","rack":` + strconv.Itoa(i/40) + `}`), Facts: json.RawMessage(`{"os":"linux","arch":"amd64","cpus":8,"memory":67557654528,"hostname":"h","load":3.5}`)})
 	}
-	c.members[500].Facts = json.RawMessage(`{"cpus":2,"load":26}`)
+	c.members[501].Facts = json.RawMessage(`{"cpus":2,"load":26}`)
 	ids, err := tasks.NewIDs("aaaaaaaa")
 	if err != nil {
 		t.Fatal(err)
@@ -57,8 +57,17 @@ func newCrowd(t *testing.T) *crowd {
 	return c
 }
 
-func (c *crowd) APIMembers() []api.Member  { return c.members }
-func (c *crowd) Runs(int) []master.Summary { return []master.Summary{c.run} }
+func (c *crowd) APIMembers() []api.Member { return c.members }
+
+// Runs fills the list with other runs, so that the page has to look for the one with failures.
+func (c *crowd) Runs(limit int) (list []master.Summary) {
+	for i := range limit {
+		at := c.run.QueuedAt.Add(-time.Minute)
+		list = append(list, master.Summary{Run: c.run.Run.Plus(2*manyTasks + i), Line: "true", Counts: master.Counts{Done: 1}, QueuedAt: at, StartedAt: at, FinishedAt: at})
+	}
+	return list
+}
+
 func (c *crowd) Overview(tasks.ID) (master.Summary, []tasks.Result, error) {
 	return c.run, c.some(c.tasks, []tasks.State{tasks.StateFailed}, 1000), nil
 }
@@ -157,7 +166,7 @@ func TestALargePool(t *testing.T) {
 	t.Logf("the last of %d tasks are there after %s", manyTasks, time.Since(began).Round(time.Millisecond))
 	p.click(".runs .row", "resize")
 	p.sees(".causes li", "100 ×")
-	p.sees(".timeline", "of 100,000 ended tasks")
+	p.sees(".timeline", "has 20,0")
 	p.shoot("run")
 	p.must(b.Wait("document.querySelector('.tasks').scrollHeight > 15000"))
 	began = time.Now()

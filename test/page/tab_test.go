@@ -124,29 +124,35 @@ func (p *tab) downloaded(pattern string, size int) string {
 	return ""
 }
 
-// cost is CPU time of the main thread of a page in milliseconds: that of scripts, and all of it, with layout.
+// cost is CPU time of the main thread of a page in milliseconds. script is all but layout and style, which is an
+// upper bound: Chromium's own figure for scripts is too low for code that runs after an await.
 type cost struct{ script, all float64 }
 
 // measure returns the cost of a page in Chromium during f.
-func (p *tab) measure(f func()) (c cost) {
+func (p *tab) measure(f func()) cost {
 	p.t.Helper()
 	d := p.b.driver.(*chromium)
 	_, err := call(d, performance.Enable, performance.EnableParams{TimeDomain: "threadTicks"})
 	p.must(err)
+	read := func() map[string]float64 {
+		r, err := call(d, performance.GetMetrics, cdp.Empty{})
+		p.must(err)
+		values := map[string]float64{}
+		for _, m := range r.Metrics {
+			values[m.Name] = m.Value * 1000
+		}
+		return values
+	}
+	before := read()
 	f()
-	r, err := call(d, performance.GetMetrics, cdp.Empty{})
-	p.must(err)
+	after := read()
 	_, err = call(d, performance.Disable, cdp.Empty{})
 	p.must(err)
-	for _, m := range r.Metrics {
-		switch m.Name {
-		case "ScriptDuration":
-			c.script = m.Value * 1000
-		case "TaskDuration":
-			c.all = m.Value * 1000
-		}
+	if after["NavigationStart"] != before["NavigationStart"] { // a new page counts from 0
+		before = nil
 	}
-	return c
+	spent := func(name string) float64 { return after[name] - before[name] }
+	return cost{spent("TaskDuration") - spent("LayoutDuration") - spent("RecalcStyleDuration"), spent("TaskDuration")}
 }
 
 func medians(costs []cost) string {
@@ -156,5 +162,5 @@ func medians(costs []cost) string {
 	}
 	slices.Sort(script)
 	slices.Sort(all)
-	return fmt.Sprintf("CPU time on median: %.0f ms of script, %.0f ms of the whole main thread", script[len(costs)/2], all[len(costs)/2])
+	return fmt.Sprintf("CPU time on median: at most %.0f ms of script, %.0f ms of the whole main thread", script[len(costs)/2], all[len(costs)/2])
 }

@@ -2,7 +2,7 @@
 
 import { call, decode, lines, request } from './api.js';
 import { ask, download, el, fill, save } from './dom.js';
-import { bytes, count, plural } from './format.js';
+import { bytes, count } from './format.js';
 import { unpack } from './tree.js';
 
 const maxTreeBytes = 64 << 20; // of all trees of a view, which the page holds in memory
@@ -101,7 +101,7 @@ export class Files {
 			if (run) this.ofRun(run, this.shown);
 			else this.draw();
 		};
-		fill(this.box, el('h3', null, plural(list.filter((f) => f.name).length, 'file'), unread && ` of the first ${count(this.shown)} tasks`),
+		fill(this.box, el('h3', null, 'Files', unread && ` of the first ${count(this.shown)} tasks`),
 			el('ul', null, list.slice(0, this.shown).map((f) => (f.note ? el('li.note', null, f.note) : el('li', null,
 				f.parts || f.blob && !f.gone ? el('button.link.line', { title: f.name, onclick: () => get(f).catch((e) => ask('The file is not there', e.message)) }, f.name) : el('span.line', null, f.name),
 				el('small', null, [f.size >= 0 && bytes(f.size), run && `of ${f.task.input || f.task.worker}`, where(f)].filter(Boolean).join(' · ')))))),
@@ -111,7 +111,7 @@ export class Files {
 
 function where(f) {
 	const place = placeOf(f.task, f.name);
-	if (f.gone) return `delivered to ${place || 'the directory in which submit or fetch ran, or its -out-dir'}`;
+	if (f.gone) return `delivered to ${place || 'the directory in which submit, map or fetch ran, or its -out-dir'}`;
 	if (!f.parts && !f.blob) return 'a sparse file, for scagent fetch';
 	return place && `belongs in ${place}`;
 }

@@ -36,7 +36,7 @@ function about(m, queued, close) {
 		]),
 		list('Tasks of this node that run here', mine, (t) => [link(t), el('small', null, `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),
 		list('Waits for this host', waiting, (t) => [link(t), el('small', null, t.waits)]),
-		isWorker(m) && list('Waits for any matching host', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', null, r.waits)]),
+		isWorker(m) && list('Other runs that wait', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', null, r.waits)]),
 		el('details', { key: 'more' }, el('summary', null, 'Address, data and facts'), fields([
 			['Roles', m.roles.join(', ')], ['Address', `${m.addr.includes(':') ? `[${m.addr}]` : m.addr}:${m.port}`],
 			['Reached', m.closed && (m.relay ? `by way of ${m.relay}` : 'by connections that it opens itself')], ['Version', m.version], ['Id', m.id],

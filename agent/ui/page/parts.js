@@ -18,10 +18,10 @@ export const runWords = (r) => [
 	r.started_at && ` · ${took(seconds(r.started_at, r.finished_at))}`,
 ];
 
-// timeLeft returns when a run will end, or an empty text without an estimate.
+// timeLeft returns when a run will end, or an empty text without an estimate or if the run is blocked.
 export function timeLeft(r) {
 	const left = secondsLeft(r);
-	return left > 0 ? `about ${took(Math.ceil(left))} left, until ${clock(Date.now() + left * 1000).slice(0, -3)}` : '';
+	return left > 0 && (r.running || !r.waits) ? `about ${took(Math.ceil(left))} left, until ${clock(Date.now() + left * 1000).slice(0, -3)}` : '';
 }
 
 // timeLimit returns the time limit of a task that has not ended.

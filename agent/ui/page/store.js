@@ -40,7 +40,6 @@ export function changed(what) {
 function link(state, why = '') {
 	if (now.link === state && now.why === why) return;
 	Object.assign(now, { link: state, why });
-	lookBack ||= state === 'down';
 	for (const f of listeners.link ?? []) f();
 }
 
@@ -109,27 +108,27 @@ export function taskLabel(t) {
 }
 
 const maxRuns = 500, maxOlder = 20;
-let lookBack = true; // for failed runs that are not among the newest
+let lookedBack = false;
 
-// readRuns reads the newest runs. It keeps some older ones that have failed, and looks for those once.
+// readRuns reads the newest runs, and keeps some older ones that have failed.
 const readRuns = throttle(async () => {
 	try {
 		const list = await get(`v1/runs?limit=${maxRuns}`);
-		if (list.length === maxRuns) {
-			const listed = new Set(list.map((r) => r.run));
-			let older = [...runs?.values() ?? []].filter((r) => r.finished_at && failures(r) && !listed.has(r.run));
-			if (lookBack) {
-				const failed = new Set((await get('v1/tasks?state=failed,lost&newest=1&limit=2000')).map((t) => t.run).reverse());
-				older = await Promise.all([...failed].filter((id) => !listed.has(id)).slice(0, maxOlder).map((id) => get(`v1/runs/${id}`).catch(() => ({}))));
-			}
-			list.push(...older.filter((r) => r.finished_at).slice(0, maxOlder));
-		}
-		lookBack = false;
-		const rank = (r) => ({ running: 0, queued: 1 })[runState(r)] ?? 2;
-		runs = new Map(list.reverse().sort((a, b) => rank(a) - rank(b) || Date.parse(b.queued_at) - Date.parse(a.queued_at)).map((r) => [r.run, r]));
-		changed('runs');
+		const full = list.length === maxRuns;
+		setRuns(list, full && runs ? [...runs.values()] : []);
+		if (!full || lookedBack) return;
+		lookedBack = true;
+		const failed = new Set((await get('v1/tasks?state=failed,lost&newest=1&limit=2000')).map((t) => t.run).reverse());
+		setRuns(list, await Promise.all([...failed].filter((id) => !list.some((r) => r.run === id)).slice(0, maxOlder).map((id) => get(`v1/runs/${id}`))));
 	} catch { /* link shows when the agent does not answer */ }
 }, 700);
+
+function setRuns(list, others) {
+	const older = others.filter((r) => r.finished_at && failures(r) && !list.some((x) => x.run === r.run)).slice(0, maxOlder);
+	const rank = (r) => ({ running: 0, queued: 1 })[runState(r)] ?? 2;
+	runs = new Map([...older, ...list].reverse().sort((a, b) => rank(a) - rank(b) || Date.parse(b.queued_at) - Date.parse(a.queued_at)).map((r) => [r.run, r]));
+	changed('runs');
+}
 
 // tick updates times. The reason why a run waits can change without an event, so tick also reads the runs.
 function tick() {
@@ -207,6 +206,8 @@ document.addEventListener('visibilitychange', () => {
 	if (!document.hidden) return;
 	setTimeout(() => document.hidden && leave.abort(), 5000);
 });
+
+addEventListener('pagehide', () => leave.abort()); // the browser may keep the page for its back button
 
 // start keeps the copy current. It returns only when the agent rejects the token.
 export async function start() {

@@ -206,6 +206,8 @@ export class Timeline {
 				g.fillRect(left + x, y -= high, 1, high);
 			}
 		}
+		g.fillStyle = color.bad; // the share of one failure is too small to see
+		for (const b of w.bars) if (b.kind === 'bad') g.fillRect(this.x(b.to) - 1, top - 3, 3, 7);
 	}
 
 	// hit returns the bar under the pointer. Where there are several, it prefers a failure.
