@@ -15,7 +15,7 @@ const plain = (text) => text.replace(/\x1b\[[0-?]*[ -/]*[@-~]/g, '');
 export class Output {
 	constructor(view) {
 		this.box = el('pre.output', { tabIndex: 0, role: 'log', 'aria-label': 'Output', 'aria-live': 'off', onscroll: () => this.scrolled() });
-		this.search = el('input', { type: 'search', id: 'search', placeholder: 'Search', 'aria-label': 'Search the output', oninput: debounce(() => this.find(0), 150), onkeydown: (e) => e.key === 'Enter' && this.find(e.shiftKey ? -1 : 1) });
+		this.search = el('input', { type: 'search', id: 'search', placeholder: 'Search', 'aria-label': 'Search the output', oninput: debounce(() => this.find(0), 150), onkeydown: (e) => { if (e.key === 'Enter') this.find(e.shiftKey ? -1 : 1); } });
 		this.status = el('span.note', { id: 'matches', role: 'status' });
 		this.follow = el('input', { type: 'checkbox', id: 'follow', onchange: () => this.draw() });
 		this.empty = el('p.note');

@@ -66,7 +66,7 @@ export class Timeline {
 		// Of a large run the page has all failures, but only a part of the other tasks. The axis spans that part.
 		this.lacks = ended > 1000 && tasks.filter((t) => t.finished_at).length < ended * 0.98 ? ended : 0;
 		const part = this.lacks ? bars.filter((b) => b.task.state === 'done') : [];
-		const first = (part.length ? part : bars).reduce((m, b) => Math.min(m, b.from), Infinity);
+		const first = (part.length ? part : bars).reduce((m, b) => Math.min(m, b.from), t1);
 		const end = (part.length && !bars.some((b) => b.open) ? part : bars).reduce((m, b) => Math.max(m, b.to), first + 1);
 		Object.assign(this, { bars: bars.filter((b) => b.to >= first && b.from <= end), end, wide: end - first });
 		this.rows = this.place();
