@@ -77,7 +77,7 @@ func checkOutput(c *cluster, p *tab) {
 	p.sees(".output", "L00300000")
 
 	// The agent has kept the first 64 KiB, which end inside line 6554, and the last 960 KiB.
-	p.text("location.reload()")
+	p.reload()
 	p.sees(".output", "L00300000")
 	p.write("#search", "not kept")
 	p.must(p.b.Wait(onScreen(Find(".output .said", "1.9 MiB of stdout were not kept"))))
@@ -196,7 +196,7 @@ func checkDownloads(c *cluster, p *tab) {
 		p.t.Error("a file of the task has run in the origin of the page")
 	}
 	c.run("fetch", id)
-	p.text("location.reload()")
+	p.reload()
 	p.sees(".files li", "delivered to the directory")
 	p.lacks(".files button", "report.html")
 

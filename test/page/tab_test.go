@@ -77,6 +77,12 @@ func (p *tab) write(selector, text string) {
 	p.press(text)
 }
 
+func (p *tab) reload() {
+	p.t.Helper()
+	p.text("(window.old = true, location.reload())")
+	p.must(p.b.Wait("!window.old"))
+}
+
 // sees waits until a visible element contains a text.
 func (p *tab) sees(selector, text string) { p.t.Helper(); p.must(p.b.Wait(Find(selector, text))) }
 
