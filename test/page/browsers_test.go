@@ -36,13 +36,13 @@ func testBrowser(t *testing.T, open func(context.Context) (*Browser, error)) {
 	}
 }
 
-// The task of openGated writes this many numbered lines of 10 bytes.
+// manyLines is the number of lines of 10 bytes in 3 MB.
 const manyLines = 300_000
 
-// openGated shows a task that writes 3 MB of output when the returned function is called.
-func openGated(c *cluster, p *tab, name string) (write func()) {
+// openGated shows a task that writes numbered lines, from first to manyLines, when the returned function is called.
+func openGated(c *cluster, p *tab, name string, first int) (write func()) {
 	gate := filepath.Join(c.dir, name)
-	c.run("submit", "-detach", "-name", name, "--", "sh", "-c", fmt.Sprintf("printf 'line 0000\\n'; until [ -e %s ]; do sleep 0.1; done; seq -f 'L%%08.0f' 2 %d", gate, manyLines))
+	c.run("submit", "-detach", "-name", name, "--", "sh", "-c", fmt.Sprintf("printf 'line 0000\\n'; until [ -e %s ]; do sleep 0.1; done; seq -f 'L%%08.0f' %d %d", gate, first, manyLines))
 	p.click("#now a", name)
 	p.sees(".output", "line 0000")
 	return func() {
@@ -57,7 +57,7 @@ func onScreen(element string) string {
 }
 
 func checkOutput(c *cluster, p *tab) {
-	openGated(c, p, "talker")()
+	openGated(c, p, "talker", 2)()
 	p.must(p.b.Wait("((e) => e.scrollTop + e.clientHeight > e.scrollHeight - 20)(document.querySelector('.output'))"))
 	if n := p.number("document.querySelector('.output').textContent.length"); n > 100_000 {
 		p.t.Errorf("%.0f characters are drawn, want only those near the screen", n)
@@ -240,11 +240,13 @@ func TestPageWorksBelowAPrefixWithoutToken(t *testing.T) {
 func TestLargeOutputCost(t *testing.T) {
 	c := startCluster(t)
 	p := c.open()
-	var live, kept []cost
+	var quiet, live, kept []cost
 	for i := range 5 {
 		p.click("nav a", "Pool")
+		quiet = append(quiet, p.measure(openGated(c, p, fmt.Sprint("quiet", i), manyLines)))
+		p.click("nav a", "Pool")
 		name := fmt.Sprint("talker", i)
-		live = append(live, p.measure(openGated(c, p, name)))
+		live = append(live, p.measure(openGated(c, p, name, 2)))
 		p.click("nav a", "Pool")
 		p.sees("#lately a", name)
 		kept = append(kept, p.measure(func() {
@@ -252,6 +254,7 @@ func TestLargeOutputCost(t *testing.T) {
 			p.sees(".output > :last-child", "L00300000")
 		}))
 	}
+	t.Logf("one line of live output: %s", medians(quiet))
 	t.Logf("3 MB of live output: %s", medians(live))
 	t.Logf("opening the task with its kept 1 MiB: %s", medians(kept))
 }

@@ -115,8 +115,9 @@ export class Output {
 		this.streams = {};
 	}
 
+	// soon draws the first screen at once, and later output ten times a second.
 	soon() {
-		this.frame ||= requestAnimationFrame(() => this.draw());
+		this.timer ||= setTimeout(() => { this.timer = 0; this.draw(); }, this.drawn?.size ? 100 : 0);
 	}
 
 	// scrolled turns Follow on at the end of the output, and off elsewhere.
@@ -131,7 +132,6 @@ export class Output {
 	// draw keeps the first visible block in its place.
 	draw() {
 		const { box, blocks } = this;
-		this.frame = 0;
 		if (!blocks.length || !box.checkVisibility()) return;
 		fill(this.empty, this.dropped > 0 && this.droppedText());
 		const follow = this.follow.checked;
