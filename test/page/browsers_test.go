@@ -10,8 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestChromium(t *testing.T) { testBrowser(t, Open) }
@@ -39,10 +41,10 @@ func testBrowser(t *testing.T, open func(context.Context) (*Browser, error)) {
 // manyLines is the number of lines of 10 bytes in 3 MB.
 const manyLines = 300_000
 
-// openGated shows a task that writes numbered lines, from first to manyLines, when the returned function is called.
-func openGated(c *cluster, p *tab, name string, first int) (write func()) {
+// openGated shows a task that writes 3 MB of output when the returned function is called.
+func openGated(c *cluster, p *tab, name string) (write func()) {
 	gate := filepath.Join(c.dir, name)
-	c.run("submit", "-detach", "-name", name, "--", "sh", "-c", fmt.Sprintf("printf 'line 0000\\n'; until [ -e %s ]; do sleep 0.1; done; seq -f 'L%%08.0f' %d %d", gate, first, manyLines))
+	c.run("submit", "-detach", "-name", name, "--", "sh", "-c", fmt.Sprintf("printf 'line 0000\\n'; until [ -e %s ]; do sleep 0.1; done; seq -f 'L%%08.0f' 2 %d", gate, manyLines))
 	p.click("#now a", name)
 	p.sees(".output", "line 0000")
 	return func() {
@@ -57,7 +59,7 @@ func onScreen(element string) string {
 }
 
 func checkOutput(c *cluster, p *tab) {
-	openGated(c, p, "talker", 2)()
+	openGated(c, p, "talker")()
 	p.must(p.b.Wait("((e) => e.scrollTop + e.clientHeight > e.scrollHeight - 20)(document.querySelector('.output'))"))
 	if n := p.number("document.querySelector('.output').textContent.length"); n > 100_000 {
 		p.t.Errorf("%.0f characters are drawn, want only those near the screen", n)
@@ -240,13 +242,14 @@ func TestPageWorksBelowAPrefixWithoutToken(t *testing.T) {
 func TestLargeOutputCost(t *testing.T) {
 	c := startCluster(t)
 	p := c.open()
-	var quiet, live, kept []cost
+	var live, kept []cost
+	var script []time.Duration
 	for i := range 5 {
 		p.click("nav a", "Pool")
-		quiet = append(quiet, p.measure(openGated(c, p, fmt.Sprint("quiet", i), manyLines)))
+		script = append(script, p.profile(openGated(c, p, fmt.Sprint("profiled", i))))
 		p.click("nav a", "Pool")
 		name := fmt.Sprint("talker", i)
-		live = append(live, p.measure(openGated(c, p, name, 2)))
+		live = append(live, p.measure(openGated(c, p, name)))
 		p.click("nav a", "Pool")
 		p.sees("#lately a", name)
 		kept = append(kept, p.measure(func() {
@@ -254,7 +257,8 @@ func TestLargeOutputCost(t *testing.T) {
 			p.sees(".output > :last-child", "L00300000")
 		}))
 	}
-	t.Logf("one line of live output: %s", medians(quiet))
+	slices.Sort(script)
+	t.Logf("3 MB of live output: %v of script on median, by the profiler", script[2].Round(time.Millisecond))
 	t.Logf("3 MB of live output: %s", medians(live))
 	t.Logf("opening the task with its kept 1 MiB: %s", medians(kept))
 }

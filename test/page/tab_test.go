@@ -13,6 +13,7 @@ import (
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/performance"
+	"github.com/chromedp/cdproto/profiler"
 )
 
 // tab is a Browser whose errors end the test.
@@ -161,6 +162,28 @@ func (p *tab) measure(f func()) cost {
 	return cost{spent("TaskDuration") - spent("LayoutDuration") - spent("RecalcStyleDuration"), spent("TaskDuration")}
 }
 
+// profile returns how long scripts run in Chromium during f, with the garbage collection and layout that they
+// cause. It is real time, so it grows with the load of the machine.
+func (p *tab) profile(f func()) time.Duration {
+	p.t.Helper()
+	d := p.b.driver.(*chromium)
+	_, err := call(d, profiler.Enable, cdp.Empty{})
+	p.must(err)
+	_, err = call(d, profiler.Start, cdp.Empty{})
+	p.must(err)
+	f()
+	r, err := call(d, profiler.Stop, cdp.Empty{})
+	p.must(err)
+	var script, all float64
+	for _, n := range r.Profile.Nodes {
+		all += float64(n.HitCount)
+		if name := n.CallFrame.FunctionName; name != "(program)" && name != "(idle)" {
+			script += float64(n.HitCount)
+		}
+	}
+	return time.Duration((r.Profile.EndTime-r.Profile.StartTime)*script/all) * time.Microsecond
+}
+
 func medians(costs []cost) string {
 	var script, all []float64
 	for _, c := range costs {
@@ -168,5 +191,5 @@ func medians(costs []cost) string {
 	}
 	slices.Sort(script)
 	slices.Sort(all)
-	return fmt.Sprintf("CPU time on median: at most %.0f ms of script, %.0f ms of the whole main thread", script[len(costs)/2], all[len(costs)/2])
+	return fmt.Sprintf("CPU time on median: %.0f ms of the main thread without layout and style, %.0f ms with them", script[len(costs)/2], all[len(costs)/2])
 }
