@@ -25,7 +25,7 @@ import (
 const PoolPrefix = ownedPrefix + "/v1/"
 
 const (
-	// userHeader has the user who has sent a forwarded request, escaped as in a query.
+	// userHeader has the user of a forwarded request, escaped as in a query.
 	userHeader = "Scagent-User"
 	// poolPatience is how long a request waits for the next leader of the keepers.
 	poolPatience = 8 * time.Second

@@ -50,7 +50,7 @@ type host struct {
 	cut       atomic.Bool  // its requests and those to it get no answer
 	delay     atomic.Int64 // of these requests
 	free      atomic.Int64 // bytes on its disk
-	copyBytes atomic.Int64 // if not 0, copies to it break off after so many bytes
+	copyBytes atomic.Int64 // if not 0, copies to it break off after this number of bytes
 	copies    atomic.Int64 // how many have begun
 }
 
