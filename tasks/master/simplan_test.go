@@ -150,11 +150,12 @@ func (p *plan) drawBatches() {
 	}
 }
 
-// listTime returns how long the tasks of all detached batches take on a single slot, if each is tried three times.
+// listTime returns how long the tasks of all detached batches take on a single slot, if each is tried five times:
+// three attempts and two retries.
 func (p *plan) listTime() (d time.Duration) {
 	for _, t := range p.tasks {
 		if ms, err := strconv.Atoi(t.sub.Task.Argv[2]); err == nil {
-			d += time.Duration(3*t.inputs*ms) * time.Millisecond
+			d += time.Duration(5*t.inputs*ms) * time.Millisecond
 		}
 	}
 	return d
