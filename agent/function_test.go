@@ -225,3 +225,16 @@ func TestPageServesOwnSiteBelowPrefix(t *testing.T) {
 		}
 	})
 }
+
+// A page of another site can make a browser send a form, with the cookie of the login.
+func TestPageRejectsForms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := httptest.NewRequest("POST", "/jobs/v1/tasks", strings.NewReader(`{"task":{"kind":"function","name":"scagent.noop"}}`))
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		w := httptest.NewRecorder()
+		agenttest.New(t, 1).Agent(1).Page("/jobs/").ServeHTTP(w, r)
+		if w.Code != http.StatusUnsupportedMediaType {
+			t.Errorf("%d %.200s, want %d", w.Code, w.Body, http.StatusUnsupportedMediaType)
+		}
+	})
+}

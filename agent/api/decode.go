@@ -73,7 +73,7 @@ func (h *handler) checkType(r *http.Request, want string) error {
 		return &Error{CodeBadType, fmt.Sprintf("Content-Encoding is %q; send the body as it is", e), http.StatusUnsupportedMediaType}
 	}
 	t := r.Header.Get("Content-Type")
-	curl := len(h.o.Hosts) == 0
+	curl := len(h.o.Hosts) == 0 && !h.o.BehindLogin
 	kind, _, err := mime.ParseMediaType(t)
 	switch {
 	case err == nil && kind == want:

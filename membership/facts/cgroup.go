@@ -37,7 +37,7 @@ func readLimits(root string) (l limits) {
 	return l
 }
 
-// lower returns the lower of two limits, of which 0 is none.
+// lower returns the lower of two limits; 0 means no limit.
 func lower[T int | uint64 | float64](a, b T) T {
 	return cmp.Or(min(a, b), max(a, b))
 }
