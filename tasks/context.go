@@ -27,7 +27,20 @@ func withInfo(ctx context.Context, a *Attempt) context.Context {
 			ctx = WithMetadata(ctx, a.Task.Metadata)
 		}
 	}
-	return context.WithValue(ctx, infoKey{}, i)
+	return &infoContext{ctx, i}
+}
+
+// infoContext is context.WithValue for an Info, with one allocation in place of two.
+type infoContext struct {
+	context.Context
+	info Info
+}
+
+func (c *infoContext) Value(key any) any {
+	if key == (infoKey{}) {
+		return c.info
+	}
+	return c.Context.Value(key)
 }
 
 // FromContext returns the Info for the context that a worker has passed to a function. For any other

@@ -147,8 +147,11 @@ func (s *IDs) Past(id ID) {
 func (s *IDs) Next() ID { return s.Take(1) }
 
 // Take returns the first of n new IDs. ID.Plus returns the others.
-func (s *IDs) Take(n int) ID {
-	now := uint64(time.Now().UnixMilli())
+func (s *IDs) Take(n int) ID { return s.TakeAt(n, time.Now()) }
+
+// TakeAt is Take for a caller that has just read the clock.
+func (s *IDs) TakeAt(n int, at time.Time) ID {
+	now := uint64(at.UnixMilli())
 	s.mu.Lock()
 	if now > s.last {
 		var r [8]byte

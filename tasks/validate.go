@@ -58,10 +58,10 @@ func (t *Task) checkFields() error {
 	// The fields that only some kinds use. The table is local and has plain values: with
 	// functions or reflection, t would move to the heap, which takes a noticeable part of the
 	// time of a short task.
-	for _, f := range [...]struct {
+	for _, f := range []struct {
 		set      bool
 		kinds    string // that use it
-		required bool
+		required bool   // by the only kind that uses it
 		name     string // in the API
 	}{
 		{len(t.Argv) > 0, "command, git", false, "argv"},
@@ -83,7 +83,7 @@ func (t *Task) checkFields() error {
 		switch {
 		case f.set && !strings.Contains(f.kinds, string(t.Kind)):
 			return bad("task.%s means nothing for a %s, only for %s; leave it out", f.name, t.Kind, f.kinds)
-		case !f.set && f.required && strings.Contains(f.kinds, string(t.Kind)):
+		case !f.set && f.required && f.kinds == string(t.Kind):
 			return bad("task.%s is missing; a %s needs it", f.name, t.Kind)
 		}
 	}

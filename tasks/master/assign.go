@@ -12,8 +12,8 @@ import (
 
 // schedule carries out what the scheduler decides after the changes under the lock.
 func (m *Master) schedule() {
-	now := m.endedAt
-	m.endedAt = time.Time{}
+	now := m.now
+	m.now = time.Time{}
 	if m.closed || !m.sched.Due() {
 		return
 	}

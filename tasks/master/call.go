@@ -33,7 +33,7 @@ func (m *Master) Call(ctx context.Context, s *tasks.Submission) (tasks.Result, e
 	matched := time.Now()
 	for {
 		select {
-		case <-ended:
+		case <-ended: // also when the master is closed
 			if len(r.tasks) == 1 { // the result is final, so no lock is needed
 				res := r.tasks[0].result
 				m.historyAnswered(res)
@@ -46,9 +46,6 @@ func (m *Master) Call(ctx context.Context, s *tasks.Submission) (tasks.Result, e
 			return *m.answer(rs[0]), nil
 		case <-check:
 			check = m.checkCall(r, &matched)
-		case <-m.ctx.Done():
-			r.Cancel(tasks.StopCancel)
-			return tasks.Result{}, ErrClosed
 		case <-ctx.Done():
 			return m.abandon(ctx, r)
 		}

@@ -191,7 +191,7 @@ func (r *Run) releaseLocked(workers []*schedule.Worker) {
 		t := &task{index: r.count}
 		t.ID, t.Bound = m.ids.Next(), w
 		r.tasks = append(r.tasks, t)
-		r.addTaskLocked(r.tasks[0].Class, t, &st.sub.Task, st.spec)
+		r.addTaskLocked(r.tasks[0].Class, t, &st.sub.Task, st.spec, time.Now())
 		m.cfg.History.Add(t.submittedEvent())
 		t.start()
 		for f := range r.followers {

@@ -255,7 +255,9 @@ func (s *Scheduler) place(c *Class) {
 	for t := range s.front(c) {
 		if w := s.pick(t); w != nil {
 			s.assign(t, w)
-			s.wakeClass(c) // for the next task
+			if c.queue.n > 0 {
+				s.wakeClass(c) // for the next task
+			}
 			return
 		}
 	}

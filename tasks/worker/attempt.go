@@ -12,35 +12,41 @@ import (
 // attempt is an attempt that the worker has accepted. Worker.mu guards its fields, except
 // where they say otherwise.
 type attempt struct {
-	tasks.Attempt // for the runner. Caller and CallerID are the master. Constant from the start on
+	// constant from the start on
+	w                  *Worker
+	master, masterName string // id and name of the node that offered it
+	key                wire.Key
+	run                tasks.ID
+	index              uint32
+	slots              int
+	timeout            time.Duration
+	needs              tasks.Resources // beside slots
+	share              *share          // nil: it needs neither resources nor the number of its slot
+	spec               string          // hash of the task, for the history
+	atMostOnce         bool
+	durable            bool // the master has the task on disk
+	whole              bool // it takes all slots
 
-	w          *Worker         // constant
-	key        wire.Key        // constant
-	timeout    time.Duration   // constant
-	atMostOnce bool            // constant
-	durable    bool            // the master has the task on disk; constant
-	task       tasks.Task      // constant
-	needs      tasks.Resources // beside slots; constant
-	whole      bool            // it takes all slots; constant
-	units      []unitKey       // that it holds
-	spec       string          // hash of the task, for the history; constant
 	phase      wire.AttemptPhase
-	link       *wire.Link // nil while the master is not connected
-	sentOn     *wire.Link // the last link on which the outcome was sent
-	out        output     // has a lock of its own
-	ctx        runContext
-	began      time.Time // when it started, except for functions
-	cause      cause     // see BeginStop
+	cause      cause // see BeginStop
 	stopReason tasks.StopReason
-	kill       chan struct{} // closed once; see tasks.Attempt; nil for functions
-	stall      *time.Timer   // calls checkStall after a stop
 	killed     bool
-	abandoned  bool            // the master does not want the outcome
-	stopped    atomic.Bool     // it was stopped because the worker ends, see Worker.Stop
-	result     wire.Result     // when finished: the outcome
-	files      []tasks.Content // when finished: the files of the outcome, which the worker keeps
-	stored     *stored         // when finished: the place in the outbox; nil: it is not there
-	expire     *time.Timer     // runs while link is nil
+	abandoned  bool                   // the master does not want the outcome
+	discards   bool                   // its output is discarded
+	stopped    atomic.Bool            // it was stopped because the worker ends, see Worker.Stop
+	link       *wire.Link             // nil while the master is not connected
+	sentOn     *wire.Link             // the last link on which the outcome was sent
+	out        atomic.Pointer[output] // nil until it writes; most functions never do
+	began      time.Time              // when it started, except for functions
+	kill       chan struct{}          // closed once; see tasks.Attempt; nil for functions
+	stall      *time.Timer            // calls checkStall after a stop
+	result     wire.Result            // when finished: the outcome
+	files      []tasks.Content        // when finished: the files of the outcome, which the worker keeps
+	stored     *stored                // when finished: the place in the outbox; nil: it is not there
+	expire     *time.Timer            // runs while link is nil
+	ctx        runContext
+
+	task tasks.Task // constant from the start on
 }
 
 // forgetLocked removes an attempt that does not run.
@@ -49,7 +55,7 @@ func (w *Worker) forgetLocked(a *attempt) {
 	for i := range a.files {
 		w.cfg.Release(&a.files[i])
 	}
-	a.out.discard()
+	a.discardOutput()
 	w.unstoreLocked(a)
 	delete(w.attempts, a.key)
 }
@@ -61,7 +67,7 @@ const stallLimit = 5 * time.Second
 func (a *attempt) endLocked(why *tasks.StopError) {
 	a.stopReason = why.Reason
 	a.ctx.stop(why)
-	a.out.stalled() // checkStall looks for progress since this call
+	a.out.Load().stalled() // checkStall looks for progress since this call
 	a.stall = time.AfterFunc(stallLimit, a.checkStall)
 }
 
@@ -72,8 +78,8 @@ func (a *attempt) checkStall() {
 	defer a.w.mu.Unlock()
 	switch {
 	case a.phase != wire.Running:
-	case a.out.stalled():
-		a.out.discard()
+	case a.out.Load().stalled():
+		a.discardOutput()
 	default:
 		a.stall.Reset(stallLimit)
 	}
@@ -99,7 +105,7 @@ func (a *attempt) stopLocked(r tasks.StopReason) {
 		if a.kill != nil {
 			close(a.kill)
 		}
-		a.out.discard()
+		a.discardOutput()
 	}
 	if a.stopReason == 0 {
 		a.w.cfg.History.Add(history.Event{Name: history.Revoked, Task: a.key.Task, N: a.key.N, Why: r.String()})
@@ -154,7 +160,7 @@ func (w *Worker) dropLocked(a *attempt) {
 		}
 	case wire.Running:
 		a.abandoned = true
-		a.out.discard()
+		a.discardOutput()
 		a.stopLocked(tasks.StopSuperfluous)
 	case wire.Finished:
 		w.forgetLocked(a)
@@ -167,5 +173,21 @@ type (
 	stderr attempt
 )
 
-func (w *stdout) Write(p []byte) (int, error) { return (*attempt)(w).out.write(wire.Stdout, p) }
-func (w *stderr) Write(p []byte) (int, error) { return (*attempt)(w).out.write(wire.Stderr, p) }
+func (w *stdout) Write(p []byte) (int, error) { return (*attempt)(w).output().write(wire.Stdout, p) }
+func (w *stderr) Write(p []byte) (int, error) { return (*attempt)(w).output().write(wire.Stderr, p) }
+
+// output returns the output of a, and makes it at the first call.
+func (a *attempt) output() *output {
+	if a.out.Load() == nil {
+		a.w.mu.Lock()
+		defer a.w.mu.Unlock()
+		a.out.CompareAndSwap(nil, newOutput(a.key, a.link, a.discards))
+	}
+	return a.out.Load()
+}
+
+// discardOutput discards the output that is kept, and all that a writes from now on.
+func (a *attempt) discardOutput() {
+	a.discards = true
+	a.out.Load().discard()
+}

@@ -43,7 +43,7 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 		w.forgetLocked(a)
 	case a.link == nil:
 		w.expireLocked(a)
-	case a.out.sent():
+	case a.out.Load().sent():
 		a.sendOutcomeLocked(a.link)
 	default:
 		unsent = true
@@ -75,7 +75,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	if len(o.Value) > tasks.MaxValueBytes {
 		w.fileValue(o)
 	}
-	o.StdoutBytes, o.StderrBytes = a.out.totals()
+	o.StdoutBytes, o.StderrBytes = a.out.Load().totals()
 }
 
 // terminated reports whether a program was ended by a SIGTERM from elsewhere. An attempt that this
@@ -161,7 +161,7 @@ func (w *Worker) encode(k wire.Key, o *tasks.Outcome) (wire.Result, []tasks.Cont
 // report sends the output that was not sent yet. If the attempt has ended, report then sends its
 // outcome on l.
 func (w *Worker) report(a *attempt, l *wire.Link) {
-	a.out.send()
+	a.out.Load().send()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if a.link == l && a.phase == wire.Finished && w.attempts[a.key] == a {
@@ -201,5 +201,5 @@ func (w *Worker) audit(a *attempt, o *tasks.Outcome) {
 		end += " exit=" + strconv.Itoa(o.Exit)
 	}
 	w.cfg.Logger.Printf("[INFO] worker: attempt ended: task=%s attempt=%d node=%s name=%q by=%q kind=%s command=%q user=%q took=%s reason=%s",
-		a.key.Task, a.key.N, a.CallerID, a.Caller, a.task.By, a.task.Kind, a.task.Line(), w.cfg.User, o.Finished.Sub(o.Started).Round(time.Millisecond), end)
+		a.key.Task, a.key.N, a.master, a.masterName, a.task.By, a.task.Kind, a.task.Line(), w.cfg.User, o.Finished.Sub(o.Started).Round(time.Millisecond), end)
 }

@@ -11,7 +11,7 @@ import (
 // attemptOfLocked returns an attempt of the master at the other end of l, or nil. Masters
 // cannot control the attempts of others.
 func (w *Worker) attemptOfLocked(l *wire.Link, k wire.Key) *attempt {
-	if a := w.attempts[k]; a != nil && a.CallerID == l.Peer().Node {
+	if a := w.attempts[k]; a != nil && a.master == l.Peer().Node {
 		return a
 	}
 	return nil
@@ -23,12 +23,8 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 	master := l.Peer()
 	a := &attempt{
 		w: w, key: o.Key, timeout: o.Timeout, atMostOnce: o.AtMostOnce, durable: o.Durable, link: l,
-		Attempt: tasks.Attempt{
-			ID: o.Task, Run: o.Run, N: o.N, Index: int(o.Index), Slots: int(int32(o.Slots)), Env: w.cfg.Env,
-			Node: w.cfg.Name, Caller: master.Name, CallerID: master.Node, Logger: w.cfg.Slog,
-		},
+		run: o.Run, index: o.Index, slots: int(int32(o.Slots)), master: master.Node, masterName: master.Name,
 	}
-	a.out.open(o.Key, l)
 	if w.cfg.History.On() {
 		a.spec = history.HashBytes(o.Spec)
 	}
@@ -36,7 +32,10 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 	if a.task, err = wire.DecodeTask(o.Spec); err == nil {
 		err = a.task.Runnable()
 	}
-	a.needs, a.whole = tasks.NeedsOf(a.task.Need, a.Slots), a.Slots == tasks.AllSlots
+	a.needs, a.whole = tasks.NeedsOf(a.task.Need, a.slots), a.slots == tasks.AllSlots
+	if a.task.Kind != tasks.Function || a.task.UsesSlot || a.needs != nil { // other functions are too quick for this
+		a.share = &share{env: w.cfg.Env}
+	}
 	if w.cfg.MaxGrace > 0 {
 		a.task.Grace = min(a.task.Grace, w.cfg.MaxGrace)
 	}
@@ -56,7 +55,7 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 // reports whether the caller must start a.
 func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool) {
 	if known := w.attempts[a.key]; known != nil {
-		if known.CallerID == a.CallerID {
+		if known.master == a.master {
 			w.replyLocked(known, l)
 		} else {
 			w.rejectLocked(l, a.key, tasks.Refused, "the attempt is another master's")
@@ -65,13 +64,13 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 	}
 	switch {
 	case a.whole:
-		a.Slots = w.cfg.Slots
-	case a.Slots == tasks.NoSlot:
-		a.Slots = 0
-	case a.Slots < 1:
-		err = fmt.Errorf("it takes %d slots", a.Slots)
+		a.slots = w.cfg.Slots
+	case a.slots == tasks.NoSlot:
+		a.slots = 0
+	case a.slots < 1:
+		err = fmt.Errorf("it takes %d slots", a.slots)
 	}
-	slotsFree := a.Slots <= w.cfg.Slots-w.busy && w.queue.len() == 0 && a.needs == nil
+	slotsFree := a.slots <= w.cfg.Slots-w.busy && w.queue.len() == 0 && a.needs == nil
 	if code, text := w.refusalLocked(a, slotsFree, err); code != tasks.OK {
 		w.rejectLocked(l, a.key, code, text)
 		return false
@@ -115,7 +114,7 @@ func (w *Worker) refusalLocked(a *attempt, slotsFree bool, err error) (tasks.Cod
 
 // rejectLocked tells a master that its attempt was not accepted.
 func (w *Worker) rejectLocked(l *wire.Link, k wire.Key, c tasks.Code, text string) {
-	w.stats.Rejected[c]++
+	w.stats.rejected[c]++
 	w.cfg.History.Add(history.Event{Name: history.Rejected, Task: k.Task, N: k.N, Why: c.String()})
 	l.SendReject(k, c, text)
 }
@@ -136,7 +135,7 @@ func (w *Worker) Window(l *wire.Link, k wire.Key, n uint32) {
 	a := w.attemptOfLocked(l, k)
 	w.mu.Unlock()
 	if a != nil {
-		a.out.grant(int(n))
+		a.out.Load().grant(int(n))
 	}
 }
 
@@ -181,7 +180,7 @@ func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 	default:
 		a.stopLocked(r)
 		if r == tasks.StopSuperfluous {
-			a.out.discard()
+			a.discardOutput()
 		}
 	}
 }
@@ -199,13 +198,13 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 		states[i].Key = h.Key
 		if a := w.attemptOfLocked(l, h.Key); a != nil && !a.abandoned {
 			states[i].State = a.phase
-			states[i].From = a.out.from(h.Received)
+			states[i].From = a.out.Load().from(h.Received)
 		}
 	}
 	l.SendState(states)
 	for _, a := range w.attempts {
 		switch {
-		case a.CallerID != l.Peer().Node || wanted[a.key]:
+		case a.master != l.Peer().Node || wanted[a.key]:
 		case a.phase == wire.Finished && a.durable:
 			w.resumeLocked(a, l, wire.Held{})
 		default:
@@ -223,7 +222,7 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 func (w *Worker) resumeLocked(a *attempt, l *wire.Link, h wire.Held) {
 	a.link = l
 	a.stopExpiry()
-	a.out.resume(l, h.Received, h.Taken)
+	a.out.Load().resume(l, h.Received, h.Taken)
 	w.replyLocked(a, l)
 }
 
@@ -238,7 +237,7 @@ func (w *Worker) replyLocked(a *attempt, l *wire.Link) {
 		l.SendStarted(a.key)
 	}
 	switch {
-	case !a.out.sent():
+	case !a.out.Load().sent():
 		w.wg.Go(func() { w.report(a, l) })
 	case a.phase == wire.Finished:
 		a.sendOutcomeLocked(l)
@@ -256,7 +255,7 @@ func (w *Worker) LinkDown(l *wire.Link) (orphans int) {
 		}
 		orphans++
 		a.link = nil
-		a.out.detach(l)
+		a.out.Load().detach(l)
 		w.expireLocked(a)
 	}
 	return orphans

@@ -64,8 +64,8 @@ func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) [
 	if w.cfg.Journal == nil || !a.durable || len(files) > 0 {
 		return nil
 	}
-	rec := outcomeRecord{Task: a.key.Task, N: a.key.N, Master: a.CallerID, At: time.Now().UnixNano(), Clock: max(1, w.cfg.Clock.Now()), Outcome: wire.AppendOutcome(nil, o), Fault: o.Fault}
-	rec.From, rec.Output = a.out.record()
+	rec := outcomeRecord{Task: a.key.Task, N: a.key.N, Master: a.master, At: time.Now().UnixNano(), Clock: max(1, w.cfg.Clock.Now()), Outcome: wire.AppendOutcome(nil, o), Fault: o.Fault}
+	rec.From, rec.Output = a.out.Load().record()
 	return rec.encode()
 }
 
@@ -177,10 +177,8 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 	if o.Fault = rec.Fault; o.Fault == tasks.FaultRestart {
 		o.Fault = tasks.FaultUnknown // this agent is back
 	}
-	a := &attempt{w: w, key: wire.Key{Task: rec.Task, N: rec.N}, durable: true, phase: wire.Finished}
-	a.CallerID = rec.Master
-	a.out.open(a.key, nil)
-	a.out.restore(rec.From, rec.Output)
+	a := &attempt{w: w, key: wire.Key{Task: rec.Task, N: rec.N}, master: rec.Master, durable: true, phase: wire.Finished}
+	a.out.Store(restoredOutput(a.key, rec.From, rec.Output))
 	var err error
 	a.result, err = wire.NewResult(a.key, &o)
 	return a, err

@@ -14,7 +14,7 @@ const maxPiece = 32 << 10
 // output sends the output of an attempt to its master. When wire.Window bytes are
 // unacknowledged, a writer waits for the master, so a slow reader delays only this attempt.
 // Unacknowledged bytes are kept. They are sent again on a new link, except those that the master
-// has received.
+// has received. A nil output is that of an attempt that has written nothing.
 type output struct {
 	key wire.Key // constant
 
@@ -42,22 +42,27 @@ type piece struct {
 	B      []byte
 }
 
-// open prepares an output for an attempt. It is the first call.
-func (o *output) open(k wire.Key, l *wire.Link) {
-	o.key, o.link = k, l
+func newOutput(k wire.Key, l *wire.Link, discarded bool) *output {
+	o := &output{key: k, link: l, discarded: discarded}
 	o.changed.L = &o.mu
+	return o
 }
 
-// restore adds the output of an attempt that has ended, from an offset on.
-func (o *output) restore(from uint64, pieces []piece) {
+// restoredOutput returns the output of an attempt that has ended, from an offset on.
+func restoredOutput(k wire.Key, from uint64, pieces []piece) *output {
+	o := newOutput(k, nil, false)
 	o.taken, o.written, o.kept = from, from, pieces
 	for _, p := range pieces {
 		o.written += uint64(len(p.B))
 	}
+	return o
 }
 
 // record returns the unacknowledged output, and the offset at which it begins.
 func (o *output) record() (from uint64, pieces []piece) {
+	if o == nil {
+		return 0, nil
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.taken, slices.Clone(o.kept)
@@ -65,6 +70,9 @@ func (o *output) record() (from uint64, pieces []piece) {
 
 // sent reports whether all output is on its way on a link, or there is none.
 func (o *output) sent() bool {
+	if o == nil {
+		return true
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return len(o.kept) == 0 || o.link != nil && o.next >= len(o.kept) && !o.blocked
@@ -73,6 +81,9 @@ func (o *output) sent() bool {
 // stalled reports whether the window is full and the master has acknowledged nothing since the
 // last call.
 func (o *output) stalled() bool {
+	if o == nil {
+		return false
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	before := o.before
@@ -81,6 +92,9 @@ func (o *output) stalled() bool {
 }
 
 func (o *output) totals() (stdout, stderr int64) {
+	if o == nil {
+		return 0, 0
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.byStream[wire.Stdout], o.byStream[wire.Stderr]
@@ -116,6 +130,9 @@ func (o *output) put(s wire.Stream, p []byte) int {
 
 // send sends the pieces that were not sent yet, if there is a link.
 func (o *output) send() {
+	if o == nil {
+		return
+	}
 	o.sending.Lock()
 	defer o.sending.Unlock()
 	for {
@@ -136,6 +153,9 @@ func (o *output) send() {
 
 // grant records that the master has acknowledged n more bytes.
 func (o *output) grant(n int) {
+	if o == nil {
+		return
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.advanceLocked(o.taken + uint64(n))
@@ -160,6 +180,9 @@ func (o *output) advanceLocked(to uint64) {
 
 // detach stops using l, which is down.
 func (o *output) detach(l *wire.Link) {
+	if o == nil {
+		return
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.link == l {
@@ -170,6 +193,9 @@ func (o *output) detach(l *wire.Link) {
 // from returns the offset of the first byte to send on a new link to a master that has received
 // the given number of bytes.
 func (o *output) from(received uint64) uint64 {
+	if o == nil {
+		return 0
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return min(max(received, o.taken), o.written)
@@ -178,6 +204,9 @@ func (o *output) from(received uint64) uint64 {
 // resume continues on l, whose master has received and acknowledged the given numbers of bytes.
 // The caller must call send afterwards.
 func (o *output) resume(l *wire.Link, received, taken uint64) {
+	if o == nil {
+		return
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.link = l
@@ -196,6 +225,9 @@ func (o *output) resume(l *wire.Link, received, taken uint64) {
 
 // discard discards the output that is kept, and all that is written from now on.
 func (o *output) discard() {
+	if o == nil {
+		return
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.discarded, o.kept, o.next, o.taken = true, nil, 0, o.written

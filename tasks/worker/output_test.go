@@ -54,8 +54,7 @@ func TestBlockedOutputDoesNotCountAsSent(t *testing.T) {
 		r.link("a")
 		m.deaf.Store(true)
 		r.fill("a")
-		o := &output{}
-		o.open(key("a", 1), r.hub.Get("a"))
+		o := newOutput(key("a", 1), r.hub.Get("a"), false)
 		o.put(wire.Stdout, make([]byte, maxPiece))
 		go o.send()
 		synctest.Wait()

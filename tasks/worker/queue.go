@@ -21,19 +21,19 @@ func (q *queue) push(a *attempt) {
 	q.n++
 	q.needy += min(1, len(a.needs))
 	for _, l := range q.masters {
-		if l.master == a.CallerID {
+		if l.master == a.master {
 			l.waiting = append(l.waiting, a)
 			return
 		}
 	}
-	q.masters = append(q.masters, &masterQueue{master: a.CallerID, waiting: []*attempt{a}})
+	q.masters = append(q.masters, &masterQueue{master: a.master, waiting: []*attempt{a}})
 }
 
 // pop removes and returns the next attempt. It returns nil if there is none, or if that attempt
 // needs more than the free slots. Smaller attempts do not overtake it, since it could then wait
 // for ever.
 func (q *queue) pop(free int) *attempt {
-	if q.n == 0 || q.masters[0].waiting[0].Slots > free {
+	if q.n == 0 || q.masters[0].waiting[0].slots > free {
 		return nil
 	}
 	a := q.masters[0].waiting[0]
@@ -44,7 +44,7 @@ func (q *queue) pop(free int) *attempt {
 // take removes an attempt that starts. The other masters are next.
 func (q *queue) take(a *attempt) {
 	q.remove(a)
-	if i := slices.IndexFunc(q.masters, func(l *masterQueue) bool { return l.master == a.CallerID }); i >= 0 {
+	if i := slices.IndexFunc(q.masters, func(l *masterQueue) bool { return l.master == a.master }); i >= 0 {
 		l := q.masters[i]
 		q.masters = append(slices.Delete(q.masters, i, i+1), l)
 	}
@@ -63,7 +63,7 @@ func (q *queue) each(yield func(*attempt) bool) {
 
 func (q *queue) remove(a *attempt) {
 	for i, l := range q.masters {
-		if l.master != a.CallerID {
+		if l.master != a.master {
 			continue
 		}
 		if j := slices.Index(l.waiting, a); j >= 0 {

@@ -30,6 +30,14 @@ type unitKey struct {
 	number int
 }
 
+// share is the part of the resources that one attempt holds. The fields are those of tasks.Attempt.
+type share struct {
+	units       []unitKey
+	slot        int
+	env         map[string]string
+	memoryBytes int64
+}
+
 // SetResources replaces the resources of the worker. Running attempts keep what they have. Queued attempts that need
 // more than there is are rejected.
 func (w *Worker) SetResources(have tasks.Resources, units map[string][]Unit) {
@@ -41,8 +49,8 @@ func (w *Worker) SetResources(have tasks.Resources, units map[string][]Unit) {
 
 // unfitLocked returns why a could not run even on the idle worker, or "".
 func (w *Worker) unfitLocked(a *attempt) string {
-	if a.Slots > w.cfg.Slots {
-		return fmt.Sprintf("the task takes %d slots, the worker has %d", a.Slots, w.cfg.Slots)
+	if a.slots > w.cfg.Slots {
+		return fmt.Sprintf("the task takes %d slots, the worker has %d", a.slots, w.cfg.Slots)
 	}
 	if name := w.resources.have.Lacks(a.needs); name != "" {
 		return fmt.Sprintf("the task needs %s=%s, the worker has %s", name, a.needs.Amount(name), w.resources.have.Amount(name))
@@ -57,14 +65,18 @@ func (r *resources) free(a *attempt, awaited tasks.Resources) bool {
 
 // take gives a its needs, and the number of its slot.
 func (r *resources) take(a *attempt) {
-	if a.Slots > 0 && (a.task.Kind != tasks.Function || a.task.UsesSlot) { // functions are too quick for this
-		for a.Slot = 1; r.taken[unitKey{"", a.Slot}]; {
-			a.Slot++
+	s := a.share
+	if s == nil {
+		return
+	}
+	if a.slots > 0 {
+		for s.slot = 1; r.taken[unitKey{"", s.slot}]; {
+			s.slot++
 		}
-		r.hold(a, unitKey{"", a.Slot})
+		r.hold(s, unitKey{"", s.slot})
 	}
 	if a.task.UsesSlot {
-		a.task, _ = a.task.WithSlot(a.Slot)
+		a.task, _ = a.task.WithSlot(s.slot)
 	}
 	if a.needs == nil {
 		return
@@ -74,19 +86,19 @@ func (r *resources) take(a *attempt) {
 	for name, amount := range a.needs {
 		variable := "SCAGENT_RESOURCE_" + strings.ToUpper(name)
 		if name == tasks.Memory {
-			a.MemoryBytes, lists[variable] = amount, []string{strconv.FormatInt(amount, 10)}
+			s.memoryBytes, lists[variable] = amount, []string{strconv.FormatInt(amount, 10)}
 		}
 		if name == tasks.Memory || name == tasks.Beside {
 			continue
 		}
 		for _, u := range r.freeUnits(name)[:amount] {
-			r.hold(a, unitKey{name, u.Number})
+			r.hold(s, unitKey{name, u.Number})
 			lists[variable] = append(lists[variable], strconv.Itoa(u.Number))
 			lists[u.Variable] = append(lists[u.Variable], u.Value)
 		}
 	}
 	delete(lists, "")
-	a.Env = withLists(a.Env, lists)
+	s.env = withLists(s.env, lists)
 }
 
 // withLists returns variables with some that are lists.
@@ -99,8 +111,8 @@ func withLists(env map[string]string, lists map[string][]string) map[string]stri
 	return all
 }
 
-func (r *resources) hold(a *attempt, k unitKey) {
-	r.taken[k], a.units = true, append(a.units, k)
+func (r *resources) hold(s *share, k unitKey) {
+	r.taken[k], s.units = true, append(s.units, k)
 }
 
 // freeUnits returns the units of a resource that no attempt has.
@@ -114,8 +126,11 @@ func (r *resources) freeUnits(name string) []Unit {
 
 // release is the reverse of take.
 func (r *resources) release(a *attempt) {
+	if a.share == nil {
+		return
+	}
 	r.used.Add(a.needs, -1)
-	for _, k := range a.units {
+	for _, k := range a.share.units {
 		delete(r.taken, k)
 	}
 }

@@ -30,10 +30,10 @@ func (w *Worker) readyLocked(a *attempt) {
 		w.expireLocked(a)
 	}
 	if w.cfg.History.On() {
-		w.cfg.History.Add(history.Event{Name: history.Started, Task: a.key.Task, Run: a.Run, N: a.key.N, Kind: a.task.Kind, Spec: a.spec, Slots: a.Slots})
+		w.cfg.History.Add(history.Event{Name: history.Started, Task: a.key.Task, Run: a.run, N: a.key.N, Kind: a.task.Kind, Spec: a.spec, Slots: a.slots})
 	}
 	if w.cfg.Received != nil {
-		w.cfg.Received(a.CallerID, a.link, a.key, a.Run, a.task.Kind)
+		w.cfg.Received(a.master, a.link, a.key, a.run, a.task.Kind)
 	}
 	if w.fresh = append(w.fresh, a); len(w.fresh) == 1 {
 		w.started.Reset(startedDelay)
@@ -56,26 +56,42 @@ func (w *Worker) sendStarted() {
 	w.fresh = w.fresh[:0]
 }
 
-// start runs an attempt, which readyLocked has prepared, and then queued ones. A new goroutine for each
-// would begin with a small stack, which takes longer to grow than a small task takes to run.
+// start runs an attempt, which readyLocked has prepared, on an idle goroutine or a new one. A new goroutine
+// begins with a small stack, which takes longer to grow than a small task takes to run.
 func (w *Worker) start(a *attempt) {
-	w.wg.Go(func() {
-		defer func() {
-			if a != nil { // the runner has ended this goroutine (runtime.Goexit), so another one continues
-				w.start(w.finish(a, &tasks.Outcome{Code: tasks.Panic, Text: "panic: the function ended its goroutine", Started: time.Now()}))
-			}
-		}()
-		for a != nil {
-			a = w.run(a)
+	select {
+	case w.handover <- a:
+	default:
+		w.wg.Go(func() { w.runAll(a) })
+	}
+}
+
+// runAll runs a, and then queued attempts. If no other goroutine is idle, it then waits for more from start.
+func (w *Worker) runAll(a *attempt) {
+	defer func() {
+		if a != nil { // the runner has ended this goroutine (runtime.Goexit), so another one continues
+			w.start(w.finish(a, &tasks.Outcome{Code: tasks.Panic, Text: "panic: the function ended its goroutine", Started: time.Now()}))
 		}
-	})
+	}()
+	var forRunner tasks.Attempt
+	for a != nil {
+		if a = w.run(a, &forRunner); a == nil && w.hasIdle.CompareAndSwap(false, true) {
+			forRunner = tasks.Attempt{} // so that the task does not stay in memory
+			select {
+			case a = <-w.handover:
+			case <-w.quit:
+			}
+			w.hasIdle.Store(false)
+		}
+	}
 }
 
 // ended is the cause of the context of an attempt whose runner has returned.
 var ended error = &tasks.StopError{Reason: tasks.StopSuperfluous}
 
-// run runs an attempt and reports its outcome. It returns the next attempt to run, or nil.
-func (w *Worker) run(a *attempt) *attempt {
+// run runs an attempt and reports its outcome. It returns the next attempt to run, or nil. The runner gets
+// the attempt in forRunner, which the next run on this goroutine uses again.
+func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 	defer a.ctx.stop(ended)
 	d := a.timeout
 	if m := w.cfg.MaxRun; m > 0 && (d <= 0 || d > m) {
@@ -87,7 +103,7 @@ func (w *Worker) run(a *attempt) *attempt {
 		timer := time.AfterFunc(d, func() { a.timeUp(d) })
 		defer timer.Stop()
 	}
-	o := w.callRunner(&a.ctx, a)
+	o := w.callRunner(&a.ctx, a, forRunner)
 	if o.Started.IsZero() {
 		o.Started = started
 	}
@@ -95,26 +111,32 @@ func (w *Worker) run(a *attempt) *attempt {
 }
 
 // callRunner calls the runner of the task's kind. A panic of the runner fails the attempt.
-func (w *Worker) callRunner(ctx context.Context, a *attempt) (o tasks.Outcome) {
-	a.Task, a.Stdout, a.Stderr, a.Kill = &a.task, (*stdout)(a), (*stderr)(a), a.kill
+func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt) (o tasks.Outcome) {
+	*at = tasks.Attempt{
+		Task: &a.task, ID: a.key.Task, Run: a.run, N: a.key.N, Index: int(a.index), Slots: a.slots, Env: w.cfg.Env,
+		Node: w.cfg.Name, Caller: a.masterName, CallerID: a.master, Logger: w.cfg.Slog, Stdout: (*stdout)(a), Stderr: (*stderr)(a), Kill: a.kill,
+	}
+	if s := a.share; s != nil {
+		at.Slot, at.Env, at.MemoryBytes = s.slot, s.env, s.memoryBytes
+	}
 	if a.task.Kind != tasks.Function || a.task.Content != nil || a.task.Ship != "" { // small functions have no files, and end before this is allocated
-		a.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) { return w.open(ctx, a.CallerID, c) }
+		at.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) { return w.open(ctx, a.master, c) }
 	}
 	if a.task.Kind != tasks.Function {
 		room := int64(maxInlineOutputs)
-		a.Keep = func(path string) (tasks.Content, error) {
+		at.Keep = func(path string) (tasks.Content, error) {
 			c, err := w.cfg.Keep(path, room/8)
 			room -= int64(len(c.Inline))
 			return c, err
 		}
 	}
 	if a.task.Stdin != nil {
-		in, err := w.open(ctx, a.CallerID, a.task.Stdin)
+		in, err := w.open(ctx, a.master, a.task.Stdin)
 		if err != nil {
 			return process.Failure(ctx, fmt.Errorf("standard input: %w", err))
 		}
 		defer in.Close()
-		a.Stdin = in
+		at.Stdin = in
 	}
 	if err := w.cfg.CheckDir(&a.task); err != nil {
 		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: err.Error()}
@@ -125,7 +147,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt) (o tasks.Outcome) {
 			o = tasks.Outcome{Code: tasks.Panic, Text: fmt.Sprintf("panic: %v", r)}
 		}
 	}()
-	return w.cfg.Runners[a.task.Kind].Run(ctx, &a.Attempt)
+	return w.cfg.Runners[a.task.Kind].Run(ctx, at)
 }
 
 func (w *Worker) open(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {

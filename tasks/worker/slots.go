@@ -27,7 +27,7 @@ func (w *Worker) rejectUnfitLocked() {
 			continue
 		}
 		if a.whole {
-			a.Slots = w.cfg.Slots
+			a.slots = w.cfg.Slots
 		}
 		why := w.unfitLocked(a)
 		if why == "" {
@@ -47,7 +47,7 @@ func (w *Worker) rejectUnfitLocked() {
 // enterLocked gives slots to a, and reports whether the caller must start it. An at-most-once
 // attempt needs its master's grant first.
 func (w *Worker) enterLocked(a *attempt) (starts bool) {
-	w.busy += a.Slots
+	w.busy += a.slots
 	w.holders++
 	w.resources.take(a)
 	if !a.atMostOnce {
@@ -63,7 +63,7 @@ func (w *Worker) enterLocked(a *attempt) (starts bool) {
 
 // leaveLocked releases the slots of a, and calls fillLocked.
 func (w *Worker) leaveLocked(a *attempt) (first *attempt) {
-	w.busy -= a.Slots
+	w.busy -= a.slots
 	w.holders--
 	w.resources.release(a)
 	if w.holders == 0 {
@@ -102,7 +102,7 @@ func (w *Worker) nextLocked() *attempt {
 	awaited := tasks.Resources{}
 	for a := range w.queue.each {
 		hasNeeds := w.resources.free(a, awaited)
-		if hasNeeds && a.Slots <= free {
+		if hasNeeds && a.slots <= free {
 			w.queue.take(a)
 			return a
 		}

@@ -20,18 +20,31 @@ type Ending struct {
 	Code tasks.Code
 }
 
+// counters collects the Stats. Worker.mu guards it.
+type counters struct {
+	ran         map[Ending]*histogram.Times
+	rejected    map[tasks.Code]uint64
+	outputBytes uint64
+}
+
 // ended counts an attempt that has ended.
-func (s *Stats) ended(k tasks.Kind, o *tasks.Outcome) {
-	e := Ending{k, o.Code}
-	times := s.Ran[e]
+func (c *counters) ended(k tasks.Kind, o *tasks.Outcome) {
+	times := c.ran[Ending{k, o.Code}]
+	if times == nil {
+		times = new(histogram.Times)
+		c.ran[Ending{k, o.Code}] = times
+	}
 	times.Add(o.Finished.Sub(o.Started))
-	s.Ran[e] = times
-	s.OutputBytes += uint64(o.StdoutBytes + o.StderrBytes)
+	c.outputBytes += uint64(o.StdoutBytes + o.StderrBytes)
 }
 
 // Stats returns the counters.
 func (w *Worker) Stats() Stats {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return Stats{maps.Clone(w.stats.Ran), maps.Clone(w.stats.Rejected), w.stats.OutputBytes}
+	s := Stats{map[Ending]histogram.Times{}, maps.Clone(w.stats.rejected), w.stats.outputBytes}
+	for e, times := range w.stats.ran {
+		s.Ran[e] = *times
+	}
+	return s
 }

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -123,13 +124,17 @@ type Worker struct {
 	cfg Config         // constant except Slots, which mu guards; see SetSlots
 	wg  sync.WaitGroup // the goroutines of runAll, and those that report on a new link
 
+	handover chan *attempt // to the idle goroutine of runAll
+	hasIdle  atomic.Bool
+	quit     chan struct{} // closed by Close
+
 	// mu guards the fields below and those of every attempt. It is not held while a runner
 	// runs or output is written. Link methods that are called with mu held do not block.
 	mu        sync.Mutex
 	attempts  map[wire.Key]*attempt
 	queue     queue
 	outbox    outbox
-	stats     Stats
+	stats     counters
 	busy      int // slots in use
 	holders   int // attempts that have their slots, also those that need none
 	resources resources
@@ -143,10 +148,10 @@ type Worker struct {
 
 // New returns a Worker with the outcomes of its journal. It starts nothing.
 func New(cfg Config) (*Worker, error) {
-	w := &Worker{cfg: cfg, attempts: map[wire.Key]*attempt{}}
+	w := &Worker{cfg: cfg, attempts: map[wire.Key]*attempt{}, handover: make(chan *attempt), quit: make(chan struct{})}
 	w.changed.L = &w.mu
 	w.resources.used, w.resources.taken = tasks.Resources{}, map[unitKey]bool{}
-	w.stats = Stats{Ran: map[Ending]histogram.Times{}, Rejected: map[tasks.Code]uint64{}}
+	w.stats = counters{ran: map[Ending]*histogram.Times{}, rejected: map[tasks.Code]uint64{}}
 	w.started = time.AfterFunc(time.Hour, w.sendStarted)
 	w.started.Stop()
 	if w.cfg.Clock == nil {
@@ -246,6 +251,9 @@ func (w *Worker) Resume() {
 func (w *Worker) Close(ctx context.Context) error {
 	w.mu.Lock()
 	w.started.Stop()
+	if !w.closed {
+		close(w.quit)
+	}
 	w.closed, w.draining = true, true
 	for _, a := range w.attempts {
 		a.stopExpiry()
@@ -254,7 +262,7 @@ func (w *Worker) Close(ctx context.Context) error {
 		}
 		a.abandoned = !a.stopped.Load() || a.link == nil
 		a.stopLocked(tasks.StopKill)
-		a.out.discard()
+		a.discardOutput()
 		if a.phase == wire.AwaitingGrant {
 			w.leaveLocked(a)
 		}
@@ -290,7 +298,7 @@ func (w *Worker) OutcomesFor(master func(node string) bool) int {
 	defer w.mu.Unlock()
 	n := 0
 	for _, a := range w.attempts {
-		if a.phase == wire.Finished && master(a.CallerID) {
+		if a.phase == wire.Finished && master(a.master) {
 			n++
 		}
 	}
