@@ -74,6 +74,33 @@ func TestBreakerLimitsFailingWorker(t *testing.T) {
 	}
 }
 
+func TestTaskMovesToLimitedWorkerIfNoOtherCanStartIt(t *testing.T) {
+	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
+		var mended atomic.Bool
+		b.add("w1", func(context.Context, *tasks.Attempt) tasks.Outcome {
+			time.Sleep(5 * time.Millisecond)
+			if mended.Load() {
+				return tasks.Outcome{}
+			}
+			return tasks.Outcome{Code: tasks.Exit, Exit: 3}
+		})
+		b.add("w2", func(context.Context, *tasks.Attempt) tasks.Outcome {
+			time.Sleep(20 * time.Millisecond)
+			if mended.Load() {
+				return tasks.Outcome{Code: tasks.Internal, Fault: tasks.FaultStart, Text: "the disk is full"}
+			}
+			return tasks.Outcome{}
+		})
+		if _, notices := b.runBatch(400, "encode"); len(notices) != 1 {
+			t.Fatalf("the follower was told %q; want that one worker is limited", notices)
+		}
+		mended.Store(true)
+		if done, _ := b.runBatch(1, "encode"); done != 1 {
+			t.Error("the task failed, want it done on w1, which is limited")
+		}
+	})
+}
+
 // The program itself is at fault.
 func TestBreakerIgnoresProgramThatFailsEverywhere(t *testing.T) {
 	bad := &faulty{outcome: tasks.Outcome{Code: tasks.Exit, Exit: 3}}

@@ -70,7 +70,8 @@ func (t *Task) Elsewhere(worker string) bool {
 }
 
 // HasWorker reports whether t can go to a worker other than not, now or when one has room. Workers that t avoids for
-// why, or for a better reason, do not count. Those that get fewer tasks of its program only count for Refused.
+// why, or for a better reason, do not count. Those that get fewer tasks of its program do not count for Failed.
+// They are still better than a worker that cannot start the task.
 func (s *Scheduler) HasWorker(t *Task, why Aversion, not *Worker) bool {
 	c := t.Class
 	if !s.restricted(t) && (not == nil || !c.fits[not.index].idle) {
@@ -86,7 +87,7 @@ func (s *Scheduler) HasWorker(t *Task, why Aversion, not *Worker) bool {
 		}
 		left--
 		a := t.avoided[w.ID]
-		if w != not && !t.Elsewhere(w.ID) && (a == 0 || a < why) && (why == Refused || !b.limits(w)) {
+		if w != not && !t.Elsewhere(w.ID) && (a == 0 || a < why) && (why != Failed || !b.limits(w)) {
 			return true
 		}
 	}

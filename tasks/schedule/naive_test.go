@@ -244,7 +244,7 @@ func (h *history) shuns(t *Task, w *Worker) bool {
 		return false
 	}
 	return slices.ContainsFunc(h.workers, func(o *Worker) bool {
-		return h.matches(t, o) && !apart(o) && !limited(o) && (t.avoided[o.ID] == 0 || t.avoided[o.ID] < why)
+		return h.matches(t, o) && !apart(o) && (why == Unable || !limited(o)) && (t.avoided[o.ID] == 0 || t.avoided[o.ID] < why)
 	})
 }
 
