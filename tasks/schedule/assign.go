@@ -220,7 +220,7 @@ func (s *Scheduler) saves(w *Worker, t *Task) bool {
 	if c.key.slots == tasks.NoSlot && c.key.need == "" { // it is first in line, and gets the next place for such tasks
 		return false
 	}
-	crowded := c.special() && w.usedSlots() > w.Info.Slots // short tasks wait at w, so no slot would ever be free
+	crowded := w.usedSlots() > w.Info.Slots // short tasks wait at w, so no slot would ever be free
 	return (w.usedSlots() < w.Info.Slots || crowded) && (o == nil || o == w || o.savesFor != t || s.saved(o) == nil)
 }
 

@@ -82,7 +82,8 @@ func TestTaskWithoutSlotPassesOneThatWaitsForAll(t *testing.T) {
 
 // Short tasks also wait at the worker, so none of its slots is ever free while they last.
 func TestLargeTaskDoesNotStarveBehindSmallOnes(t *testing.T) {
-	for name, change := range map[string]func(*Task, *tasks.Submission){"all slots": slots(tasks.AllSlots), "a GPU": need("gpu=1")} {
+	for name, change := range map[string]func(*Task, *tasks.Submission){"all slots": slots(tasks.AllSlots), "a GPU": need("gpu=1"),
+		"one slot and another class": func(_ *Task, s *tasks.Submission) { s.Target.Except = []string{"other"} }} {
 		for _, ran := range []time.Duration{time.Minute, time.Millisecond} {
 			t.Run(fmt.Sprint(name, " beside tasks of ", ran), func(t *testing.T) {
 				b := newTable(4)
