@@ -1,8 +1,11 @@
 package command
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/tree"
 	"github.com/scagent/scagent/test/apitest"
 )
 
@@ -196,4 +200,26 @@ func TestFetchContinuesAfterPathThatCannotBeWritten(t *testing.T) {
 	fetch(1, "mkdir b", "a/1", "c/1", "rest/a", "rest/b", "rest/c")
 	os.Remove("b")
 	fetch(0, "fetched 6 files of 3 tasks", "b/1")
+}
+
+// The status of the run has the errors, grouped by cause.
+func TestFetchOmitsTasksThatMadeNoFile(t *testing.T) {
+	const missing = `output "*.txt" was not made`
+	addr := serve(t, api.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		if a.Task.InputText == "good" {
+			return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "a.txt", Mode: 0o644, Content: tasks.Content{Inline: []byte("x")}}}}
+		}
+		var packed bytes.Buffer
+		w := tree.NewWriter(&packed)
+		if err := cmp.Or(w.Note(missing), w.Close()); err != nil {
+			t.Error(err)
+		}
+		return tasks.Outcome{Code: tasks.Failed, Text: missing, Outputs: []tasks.OutputFile{{Name: ".", Mode: uint32(fs.ModeIrregular), Content: tasks.Content{Inline: packed.Bytes()}}}}
+	}), api.Options{}))
+	t.Chdir(t.TempDir())
+	c := newConsole("")
+	Run(&c.Env, []string{"map", "-addr", addr, "-detach", "-out", "*.txt", "x", ":::", "bad", "good", "worse"})
+	id := strings.TrimSpace(c.out.String())
+	Run(&newConsole("").Env, []string{"wait", "-addr", addr, id})
+	newConsole("").want(t, []string{"fetch", "-addr", addr, id}, 0, "", "scagent: fetched 1 file of 1 task\n")
 }

@@ -115,10 +115,10 @@ func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) err
 	}
 	before := f.to.moved
 	notes, err := f.to.writePlaces(ctx, t, places, sub, origin.Outputs)
-	for _, n := range notes {
-		e.note("%s", clean(n))
+	for _, n := range notesBeyondError(t, notes) {
+		e.note("task %s: %s", t.ID.Short(), n)
 	}
-	if err == nil || f.to.moved > before {
+	if f.to.moved > before {
 		f.tasks++
 	}
 	return err

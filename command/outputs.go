@@ -57,14 +57,18 @@ func writeResults(ctx context.Context, c *client.Client, t *api.TaskStatus, writ
 		defer cancel()
 		c.DropOutputs(ctx, t.ID)
 	}
-	var said []string
+	return notesBeyondError(t, notes), err
+}
+
+// notesBeyondError returns the notes on the files of a task that its error does not imply, ready to be printed.
+func notesBeyondError(t *api.TaskStatus, notes []string) (said []string) {
 	for _, n := range notes {
 		if t.State != tasks.StateDone && (strings.Contains(t.Error, n) || strings.HasSuffix(n, " was not made")) {
 			continue // the task's error says it, or is its cause
 		}
 		said = append(said, clean(n))
 	}
-	return said, err
+	return said
 }
 
 // write writes the files of a task into the directory, or into sub of it. In t.Outputs, a tree is
