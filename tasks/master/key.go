@@ -44,37 +44,29 @@ func (m *Master) withKey(ctx context.Context, key string, submit func() (*Run, e
 		return submit()
 	}
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	for m.keys.claimed[key] {
 		if err := m.waitLocked(ctx, &m.keys.released, forever); err != nil {
-			m.mu.Unlock()
 			return nil, err
 		}
 	}
-	earlier, used := m.keys.runs[key]
 	m.keys.claimed[key] = true
+	defer m.keys.released.ring()
+	defer delete(m.keys.claimed, key)
+	earlier := m.keys.runs[key]
 	m.mu.Unlock()
-	defer func() {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		delete(m.keys.claimed, key)
-		m.keys.released.ring()
-	}()
-	if used {
-		r, err := m.Run(earlier)
-		if err != nil && !errors.Is(err, tasks.ErrUnknown) {
-			return nil, err
-		}
-		if err == nil {
-			if s := r.summarize(); s.Open() || s.Done == s.Tasks() {
-				return r, &DuplicateError{r}
-			}
+	r, err := m.Run(earlier)
+	if err == nil {
+		if s := r.summarize(); s.Open() || s.Done == s.Tasks() {
+			err = &DuplicateError{r}
 		}
 	}
-	r, err := submit()
+	if err == nil || errors.Is(err, tasks.ErrUnknown) {
+		r, err = submit()
+	}
+	m.mu.Lock()
 	if err == nil {
-		m.mu.Lock()
 		m.keys.set(key, r.id)
-		m.mu.Unlock()
 	}
 	return r, err
 }
