@@ -36,12 +36,13 @@ type ScheduleFailure struct {
 // otherJobs implements master.Jobs. It asks the API of the agent, which finds the owner of each job.
 type otherJobs struct{ a *Agent }
 
-func (j otherJobs) Counts(ctx context.Context, id tasks.ID) (counts master.Counts, open bool, err error) {
+func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, error) {
 	r, err := j.a.local.client.Run(ctx, id)
 	if e := (*api.Error)(nil); errors.As(err, &e) && e.Code == api.CodeOwnerAway {
 		err = errors.New(e.Message) // also if no member is known by that id: it may have been away for long
 	}
-	return master.Counts{Queued: r.Queued, Running: r.Running, Done: r.Done, Failed: r.Failed, Cancelled: r.Cancelled, Lost: r.Lost}, r.FinishedAt == nil, err
+	counts := master.Counts{Queued: r.Queued, Running: r.Running, Done: r.Done, Failed: r.Failed, Cancelled: r.Cancelled, Lost: r.Lost}
+	return master.Summary{Counts: counts, Growing: r.Growing}, err
 }
 
 func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary) {
@@ -55,36 +56,26 @@ func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary) {
 	}
 }
 
-func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]tasks.Input, error) {
-	f := &jobFiles{blobs: j.a.contents.Blobs, client: j.a.local.client}
-	if err := f.addAll(ctx, id); err != nil {
-		for i := range f.files {
-			j.a.contents.Release(&f.files[i].Content)
-		}
-		if errors.Is(err, blob.ErrNotFound) {
-			err = fmt.Errorf("%w: its files are gone; scagent fetch removes them", tasks.ErrBadTask)
-		}
-		return nil, err
+func (j otherJobs) Files(ctx context.Context, id tasks.ID) (files []tasks.Input, err error) {
+	f := &jobFiles{blobs: j.a.contents.Blobs, client: j.a.local.client, byPath: map[string][]tasks.Input{}}
+	if err = f.addAll(ctx, id); errors.Is(err, blob.ErrNotFound) {
+		err = fmt.Errorf("%w: its files are gone; scagent fetch removes them", tasks.ErrBadTask)
 	}
-	made := map[string]int{}
-	for _, in := range f.files {
-		made[in.Name]++
-	}
-	for i, in := range f.files {
-		if made[in.Name] > 1 {
-			f.files[i].Name = f.makers[i] + "/" + in.Name
+	for path, made := range f.byPath {
+		if len(made) == 1 { // it needs no directory
+			made[0].Name = path
 		}
+		files = append(files, made...)
 	}
-	return f.files, nil
+	return files, err
 }
 
 // jobFiles copies the files of a job to this node, and holds them.
 type jobFiles struct {
 	blobs  *blob.Store
 	client *client.Client
-	files  []tasks.Input
-	links  []tree.Entry // hard links of the present task; their files may come later
-	makers []string     // for each file: the worker of its task, or the number of its input
+	byPath map[string][]tasks.Input // the name of each file is its path below the directory of its task
+	dir    string                   // of the current task: its worker, or the number of its input
 }
 
 func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
@@ -93,53 +84,31 @@ func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
 		return err
 	}
 	defer results.Close()
-	for {
-		e, err := results.Next()
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if e.Result == nil {
-			continue
-		}
-		maker := strings.ReplaceAll(e.Result.Worker, "/", "_")
+	e, err := results.Next()
+	for ; err == nil; e, err = results.Next() {
+		t := cmp.Or(e.Result, &api.TaskStatus{})
+		f.dir = strings.ReplaceAll(t.Worker, "/", "_")
 		if len(results.Submitted().Tasks) == 0 { // a run of map
-			maker = strconv.Itoa(e.Index + 1)
+			f.dir = strconv.Itoa(e.Index + 1)
 		}
-		if err := f.addTask(ctx, e.Result); err != nil {
-			return err
-		}
-		for len(f.makers) < len(f.files) {
-			f.makers = append(f.makers, maker)
-		}
-	}
-}
-
-func (f *jobFiles) addTask(ctx context.Context, t *api.TaskStatus) error {
-	first := len(f.files)
-	f.links = nil
-	for i := range t.Outputs {
-		if err := f.addOutput(ctx, t.ID, &t.Outputs[i]); err != nil {
-			return fmt.Errorf("output %q: %w", t.Outputs[i].Name, err)
+		// A tree comes last, because it may have hard links to large files, which are outputs of their own.
+		slices.SortFunc(t.Outputs, func(a, b api.OutputStatus) int { return strings.Compare(a.Type, b.Type) })
+		for _, out := range t.Outputs {
+			if err := f.addOutput(ctx, t.ID, &out); err != nil {
+				return fmt.Errorf("output %q: %w", out.Name, err)
+			}
 		}
 	}
-	for _, link := range f.links {
-		if i := slices.IndexFunc(f.files[first:], func(in tasks.Input) bool { return in.Name == link.Same }); i >= 0 {
-			in := f.files[first+i]
-			in.Name = link.Name
-			f.blobs.Hold(in.Blob) // it is held already, so it is there
-			f.files = append(f.files, in)
-		}
+	if err == io.EOF {
+		return nil
 	}
-	return nil
+	return err
 }
 
 func (f *jobFiles) addOutput(ctx context.Context, task tasks.ID, out *api.OutputStatus) (err error) {
+	in := tasks.Input{Mode: out.Mode, Content: tasks.Content{Blob: out.Blob, Size: out.Size}}
 	if out.Type == "" && out.Blob != "" && f.blobs.Hold(out.Blob) == nil { // this node has it
-		f.files = append(f.files, tasks.Input{Name: out.FullName(), Mode: out.Mode, Content: tasks.Content{Blob: out.Blob, Size: out.Size}})
-		return nil
+		return f.add(ctx, out.FullName(), in, nil)
 	}
 	content := io.NopCloser(bytes.NewReader(out.ContentBase64))
 	if out.Blob != "" {
@@ -150,29 +119,30 @@ func (f *jobFiles) addOutput(ctx context.Context, task tasks.ID, out *api.Output
 	defer content.Close()
 	switch out.Type {
 	case "":
-		return f.add(ctx, tasks.Input{Name: out.FullName(), Mode: out.Mode}, content)
+		return f.add(ctx, out.FullName(), in, content)
 	case api.TypeTree:
 		return f.addTree(ctx, tree.NewReader(content))
 	}
 	return nil
 }
 
-// addTree adds the files and links of a tree. Its large files are outputs of their own.
+// addTree adds the files and links of a tree.
 func (f *jobFiles) addTree(ctx context.Context, r *tree.Reader) error {
 	for {
 		e, note, err := r.Next()
-		in := tasks.Input{Name: e.Name, Mode: uint32(e.Mode), ModTime: e.ModTime}
+		in, same := tasks.Input{Mode: uint32(e.Mode), ModTime: e.ModTime}, f.byPath[e.Same]
 		switch {
 		case err == io.EOF:
 			return nil
 		case err != nil || note != "" || e.Apart || e.Mode.IsDir():
 		case e.Mode.Type() == fs.ModeSymlink:
 			in.Inline = []byte(e.Target)
-			f.files = append(f.files, in)
+			err = f.add(ctx, e.Name, in, nil)
 		case e.Same == "":
-			err = f.add(ctx, in, r.File(&e))
-		default:
-			f.links = append(f.links, e)
+			err = f.add(ctx, e.Name, in, r.File(&e))
+		case len(same) > 0:
+			f.blobs.Hold(same[len(same)-1].Blob) // it is held already, so it is there
+			err = f.add(ctx, e.Name, same[len(same)-1], nil)
 		}
 		if err != nil {
 			return err
@@ -180,9 +150,14 @@ func (f *jobFiles) addTree(ctx context.Context, r *tree.Reader) error {
 	}
 }
 
-func (f *jobFiles) add(ctx context.Context, in tasks.Input, content io.Reader) (err error) {
-	if in.Blob, in.Size, err = f.blobs.Take(ctx, content, MaxBlobBytes); err == nil {
-		f.files = append(f.files, in)
+// add adds a file of the current task. Without content, in has it already.
+func (f *jobFiles) add(ctx context.Context, path string, in tasks.Input, content io.Reader) (err error) {
+	if content != nil {
+		if in.Blob, in.Size, err = f.blobs.Take(ctx, content, MaxBlobBytes); err != nil {
+			return err
+		}
 	}
-	return err
+	in.Name = f.dir + "/" + path
+	f.byPath[path] = append(f.byPath[path], in)
+	return nil
 }

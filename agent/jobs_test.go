@@ -96,3 +96,23 @@ func TestFailedRunOfScheduleIsEvent(t *testing.T) {
 		}
 	})
 }
+
+// A run without tasks has no time of its end.
+func TestJobStartsAfterEmptyRunOfKeepers(t *testing.T) {
+	inKeptPool(t, 3, func(t *testing.T, p *keptPool) {
+		p.keep("n1", "n2", "n3")
+		empty, err := local(t, p.Cluster, 1).HandOver(t.Context(), api.BatchRequest{}, func(func(any) error) error { return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := local(t, p.Cluster, 1)
+		second, err := c.Submit(t.Context(), api.SubmitRequest{Task: napTask(1), Options: api.OptionsSpec{After: &[]tasks.ID{empty.Run}, Keep: api.KeepHere}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		if r, err := c.Run(t.Context(), second.Run); r.Done != 1 {
+			t.Errorf("the job is %+v, %v; want it done", r, err)
+		}
+	})
+}

@@ -75,12 +75,10 @@ func (o *OptionsSpec) options(ctx context.Context) (tasks.Options, error) {
 	if o.Keep != "" && o.Keep != KeepHere {
 		return opt, fmt.Errorf("%w: options.keep is %.40q; want %s, or nothing", tasks.ErrBadOptions, o.Keep, KeepHere)
 	}
-	var startErr, paceErr error
-	opt.Key = o.Key
-	opt.Start, startErr = o.start()
-	opt.Pace, paceErr = o.pace()
-	opt, err := o.change(opt)
-	return opt, cmp.Or(startErr, paceErr, err)
+	if err := o.setJob(&opt); err != nil {
+		return opt, err
+	}
+	return o.change(opt)
 }
 
 // change returns opt with the options that are set in o.

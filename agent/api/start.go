@@ -9,37 +9,26 @@ import (
 	"github.com/scagent/scagent/tasks/calendar"
 )
 
-// start returns when a job starts, or nil for at once.
-func (o *OptionsSpec) start() (*tasks.Start, error) {
+// setJob sets when a job starts, its pace and its key.
+func (o *OptionsSpec) setJob(opt *tasks.Options) (err error) {
 	none := new([]tasks.ID)
-	after, afterAny := *cmp.Or(o.After, none), *cmp.Or(o.AfterAny, none)
-	if len(after)+len(afterAny)+len(o.At)+len(o.Every) == 0 {
-		return nil, nil
-	}
-	zone, err := calendar.Zone(o.Zone)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", tasks.ErrBadOptions, err)
-	}
-	s := &tasks.Start{After: after, AfterAny: afterAny, Files: *cmp.Or(o.FilesOf, none), Every: o.Every, Zone: zone.String()}
+	when := &tasks.Start{After: *cmp.Or(o.After, none), AfterAny: *cmp.Or(o.AfterAny, none), Files: *cmp.Or(o.FilesOf, none), Every: o.Every}
 	if o.At != "" {
-		if s.At, err = calendar.ParseTime(o.At, time.Now().In(zone)); err != nil {
-			return nil, fmt.Errorf("%w: options.at is %.80q; %w", tasks.ErrBadOptions, o.At, err)
+		if when.At, err = calendar.ParseTime(o.At, o.Zone, time.Now()); err != nil {
+			return fmt.Errorf("%w: at is %.80q; %w", tasks.ErrBadOptions, o.At, err)
 		}
 	}
-	return s, nil
-}
-
-// pace returns the pace of a run, or nil if it has none.
-func (o *OptionsSpec) pace() (*tasks.Pace, error) {
-	p := &tasks.Pace{Limit: o.AtOnce, Share: o.AtOncePercent, Pause: time.Duration(min(o.PauseSeconds, maxSeconds) * float64(time.Second))}
-	if o.Halt != "" {
-		var err error
-		if p.Halt, err = tasks.ParseHalt(o.Halt); err != nil {
-			return nil, fmt.Errorf("%w: options.halt is %.80q; %w", tasks.ErrBadOptions, o.Halt, err)
-		}
+	if len(when.After)+len(when.AfterAny)+len(o.At)+len(o.Every) > 0 {
+		o.Zone = cmp.Or(o.Zone, calendar.LocalZone()) // the request may go on to the keepers
+		opt.Start, when.Zone = when, o.Zone
 	}
-	if *p == (tasks.Pace{}) {
-		return nil, nil
+	pace := tasks.Pace{Limit: o.AtOnce, Share: o.AtOncePercent, Pause: time.Duration(min(o.PauseSeconds, maxSeconds) * float64(time.Second))}
+	if pace.Halt, err = tasks.ParseHalt(cmp.Or(o.Halt, "never")); err != nil {
+		return fmt.Errorf("%w: options.halt is %.80q; %w", tasks.ErrBadOptions, o.Halt, err)
 	}
-	return p, nil
+	if pace != (tasks.Pace{}) {
+		opt.Pace = &pace
+	}
+	opt.Key = o.Key
+	return nil
 }

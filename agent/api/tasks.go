@@ -35,9 +35,6 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if (!follow || options.Key != "") && !dry && !s.Options.Ephemeral && s.Task.StdinStream == "" { // a key holds for the whole pool
-		if s.Options.Start != nil {
-			options.Zone = s.Options.Start.Zone
-		}
 		forwarded, err := h.o.Owners().submitToPool(w, r, options.Keep, jsonBody(submitBody{bodyOf(&s.Task), s.Target, options}))
 		if forwarded {
 			return err

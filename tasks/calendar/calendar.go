@@ -2,9 +2,11 @@
 package calendar
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 	_ "time/tzdata" // small images have no zones
@@ -18,49 +20,52 @@ func LocalZone() string {
 	if !isSet {
 		name, _ = os.Readlink("/etc/localtime") // an error: the name is unknown
 	}
-	if _, after, found := strings.Cut(name, "zoneinfo/"); found {
-		name = after
-	}
-	if _, err := time.LoadLocation(strings.TrimPrefix(name, ":")); name != "" && err == nil {
-		return strings.TrimPrefix(name, ":")
+	name = zonePath.ReplaceAllString(name, "")
+	if _, err := time.LoadLocation(name); name != "" && err == nil {
+		return name
 	}
 	return time.Now().Format("-07:00")
 }
 
-// Zone returns the zone with a name such as Europe/Berlin, or with an offset such as +05:30. "" is that of this host.
-func Zone(name string) (*time.Location, error) {
+// zonePath matches the text before the name of a zone.
+var zonePath = regexp.MustCompile(`^.*zoneinfo/|^:`)
+
+// In returns t in the zone with a name such as Europe/Berlin, or with an offset such as +05:30. "" is that of this host.
+// After an error, t is unchanged.
+func In(t time.Time, name string) (time.Time, error) {
 	if name == "" {
 		name = LocalZone()
 	}
-	if t, err := time.Parse("-07:00", name); err == nil {
-		_, offset := t.Zone()
-		return time.FixedZone(name, offset), nil
+	if fixed, err := time.Parse("-07:00", name); err == nil {
+		_, offset := fixed.Zone()
+		return t.In(time.FixedZone(name, offset)), nil
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil {
-		return nil, fmt.Errorf("the zone is %.80q; want a name such as Europe/Berlin", name)
+		return t, fmt.Errorf("the zone is %.80q; want a name such as Europe/Berlin", name)
 	}
-	return zone, nil
+	return t.In(zone), nil
 }
 
-// ParseTime reads a time of day, a date with a time, or +DURATION. now has the zone.
-func ParseTime(text string, now time.Time) (time.Time, error) {
+// ParseTime reads a time of day, a date with a time, or +DURATION.
+func ParseTime(text, zone string, now time.Time) (time.Time, error) {
+	now, err := In(now, zone)
+	if err != nil {
+		return now, err
+	}
 	if d, err := time.ParseDuration(text); err == nil && text[0] == '+' {
 		return now.Add(d), nil
 	}
-	for _, layout := range []string{"15:04", "15:04:05"} {
-		if t, err := time.Parse(layout, text); err == nil {
-			daily, _ := Parse(fmt.Sprintf("%d %d * * *", t.Minute(), t.Hour()), now) // these fields are valid
+	for _, layout := range []string{"15:04", "15:04:05", time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02"} {
+		switch t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location()); {
+		case err != nil:
+		case t.Year() == 0: // a time of day
+			daily, _ := Parse(t.Format("4 15 * * *"), zone, now) // these fields are valid
 			seconds := time.Duration(t.Second()) * time.Second
 			return daily.Next(now.Add(-seconds)).Add(seconds), nil
-		}
-	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02"} {
-		t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location())
-		if err == nil && t.Before(now) {
+		case t.Before(now):
 			return t, fmt.Errorf("%s is in the past; it is %s now", text, Format(now))
-		}
-		if err == nil {
+		default:
 			return t, nil
 		}
 	}
@@ -78,9 +83,12 @@ type Schedule struct {
 	hourly   bool // the fields have every hour
 }
 
-// Parse reads a duration or the fields of cron. origin has the zone, and intervals count from it.
-func Parse(text string, origin time.Time) (s *Schedule, err error) {
-	s = &Schedule{origin: origin}
+// Parse reads a duration or the fields of cron. The schedule begins at origin, and intervals count from it.
+func Parse(text, zone string, origin time.Time) (s *Schedule, err error) {
+	s = &Schedule{}
+	if s.origin, err = In(origin, zone); err != nil {
+		return nil, err
+	}
 	if s.interval, err = time.ParseDuration(text); err == nil {
 		if s.interval < time.Second {
 			return nil, errors.New("want at least 1s between two times")
@@ -101,19 +109,13 @@ func Parse(text string, origin time.Time) (s *Schedule, err error) {
 	return s, nil
 }
 
-// First returns the first time from the origin on, which may be the origin.
-func (s *Schedule) First() time.Time {
-	if s.interval > 0 {
-		return s.origin
-	}
-	return s.Next(s.origin.Add(-1))
-}
-
-// Next returns the first time after t, or the zero time. When summer time begins, a time that the clock skips comes as much
-// later. When it ends, a time of day comes once, and a time of every hour comes in both hours.
+// Next returns the first time after t, or the zero time. For the zero t it returns the first time from the origin on.
+// When summer time begins, a time that the clock skips comes as much later. When it ends, a time of day comes once, and a
+// time of every hour comes in both hours.
 func (s *Schedule) Next(t time.Time) time.Time {
+	t = cmp.Or(t, s.origin.Add(-1))
 	if s.interval > 0 {
-		return s.origin.Add(t.Sub(s.origin).Truncate(s.interval) + s.interval)
+		return s.origin.Add((t.Sub(s.origin) + s.interval).Truncate(s.interval))
 	}
 	zone := s.origin.Location()
 	_, offset := t.In(zone).Zone()

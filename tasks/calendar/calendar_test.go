@@ -9,11 +9,11 @@ import (
 
 func at(t *testing.T, zone, text string) time.Time {
 	t.Helper()
-	z, err := Zone(zone)
+	z, err := In(time.Now(), zone)
 	if err != nil {
 		t.Fatal(err)
 	}
-	when, err := time.ParseInLocation("2006-01-02 15:04", text, z)
+	when, err := time.ParseInLocation("2006-01-02 15:04", text, z.Location())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestParseTime(t *testing.T) {
 		"25:00":                "want a time",
 		"":                     "want a time",
 	} {
-		when, err := ParseTime(text, now)
+		when, err := ParseTime(text, "Europe/Berlin", now)
 		got := Format(when)
 		if err != nil {
 			got = err.Error()
@@ -64,7 +64,7 @@ func TestScheduleFollowsCalendar(t *testing.T) {
 		{"interval ignores the clock", "24h", "Europe/Berlin", "2026-03-28 12:00", []string{"03-29 13:00 CEST", "03-30 13:00 CEST"}},
 	} {
 		when := at(t, c.zone, c.from)
-		s, err := Parse(c.every, when)
+		s, err := Parse(c.every, c.zone, when)
 		if err != nil {
 			t.Fatal(c.name, err)
 		}
@@ -81,7 +81,7 @@ func TestScheduleFollowsCalendar(t *testing.T) {
 
 func TestInvalidScheduleError(t *testing.T) {
 	for _, every := range []string{"", "10ms", "-1h", "0 2 * *", "61 * * * *", "0 0 30 2 *", "@every 1h", "TZ=Asia/Tokyo 0 2 * * *"} {
-		if _, err := Parse(every, time.Now()); err == nil {
+		if _, err := Parse(every, "UTC", time.Now()); err == nil {
 			t.Errorf("Parse(%q) succeeds", every)
 		}
 	}

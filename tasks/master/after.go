@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/tree"
 	"github.com/scagent/scagent/tasks/wire"
@@ -17,10 +19,11 @@ import (
 
 // Jobs is what a master needs from its agent for jobs that depend on others.
 type Jobs interface {
-	// Counts returns the state of a task or run of another node. The error is tasks.ErrUnknown if that node has forgotten it.
-	Counts(ctx context.Context, id tasks.ID) (c Counts, open bool, err error)
-	// Files copies the files of an ended task or run of any node to this one, and holds them. The error is
-	// tasks.ErrUnknown or ErrBadTask if they are gone.
+	// State returns the Counts and Growing of a task or run of another node. The error is tasks.ErrUnknown if that node has
+	// forgotten it.
+	State(ctx context.Context, id tasks.ID) (Summary, error)
+	// Files copies the files of an ended task or run of any node to this one, and holds them. After an error it returns
+	// the files that it holds. The error is tasks.ErrUnknown or ErrBadTask if they are gone.
 	Files(ctx context.Context, id tasks.ID) ([]tasks.Input, error)
 	// ScheduleFailed reports a run of a schedule that has ended without success.
 	ScheduleFailed(schedule tasks.ID, run Summary)
@@ -48,123 +51,100 @@ func eachJobFile(jobs []jobFiles, do func(*tasks.Content)) {
 }
 
 // checkJobs returns an error if a job that a submission names was removed. Its owner may be away.
-func (m *Master) checkJobs(ctx context.Context, when *tasks.Start) error {
-	all := slices.Concat(when.After, when.AfterAny)
-	for _, id := range when.Files {
-		if !slices.Contains(all, id) {
-			return fmt.Errorf("%w: a task takes files of %s, but the job does not wait for it; add it to after", tasks.ErrBadOptions, id)
-		}
-	}
+func (m *Master) checkJobs(ctx context.Context, jobs []tasks.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, askInterval)
 	defer cancel()
-	for _, id := range all {
-		if _, _, err := m.countsOf(ctx, id); errors.Is(err, tasks.ErrUnknown) {
+	for _, id := range jobs {
+		if _, err := m.job(ctx, id); errors.Is(err, tasks.ErrUnknown) {
 			return fmt.Errorf("%w: the job waits for %s, which its agent does not know, or has removed; see: scagent tasks", tasks.ErrBadOptions, id)
 		}
 	}
 	return nil
 }
 
-// checkJobInputs returns an error if t, which may be nil, takes files that its run does not get.
+// checkJobInputs returns an error if t takes files that its run does not get. when may be nil.
 func checkJobInputs(when *tasks.Start, t *tasks.Task) error {
-	if t != nil && slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return when == nil || !slices.Contains(when.Files, in.Job) }) {
+	if slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return when == nil || !slices.Contains(when.Files, in.Job) }) {
 		return fmt.Errorf("%w: job_inputs names a job that is not in after, or for a batch not in files_of", tasks.ErrBadTask)
 	}
 	return nil
 }
 
-// countsOf returns the state of a task or run of any node.
-func (m *Master) countsOf(ctx context.Context, id tasks.ID) (c Counts, open bool, err error) {
+// job returns the state of a task or run of any node.
+func (m *Master) job(ctx context.Context, id tasks.ID) (s Summary, err error) {
 	if !strings.HasPrefix(m.cfg.Node, id.Owner()) && m.cfg.Jobs != nil {
-		return m.cfg.Jobs.Counts(ctx, id)
+		return m.cfg.Jobs.State(ctx, id)
 	}
-	r, only, err := m.runOf(id)
-	if only != nil {
-		*c.of(only.State)++
-		return c, !only.State.Final(), nil
+	r, err := m.Run(id)
+	if errors.Is(err, tasks.ErrUnknown) {
+		s, _, err = m.overviewOfTask(id)
+	} else if err == nil {
+		s = r.summarize()
 	}
-	if err != nil {
-		return c, false, err
+	return s, err
+}
+
+// watchJobLocked is job with a bell that rings when the state may have changed. Only open jobs in memory have a bell, and
+// their summary has only the counts. For others it releases the lock meanwhile.
+func (m *Master) watchJobLocked(ctx context.Context, id tasks.ID) (Summary, *bell, error) {
+	if r := m.run(id); r != nil && r.ended < r.count {
+		return Summary{Counts: r.countsLocked()}, &r.taskEnded, nil
 	}
+	if t := m.tasks[id]; t != nil && !t.state().Final() {
+		return Summary{Counts: Counts{Queued: 1}}, &t.run.taskEnded, nil
+	}
+	m.mu.Unlock()
+	defer m.mu.Lock()
+	s, err := m.job(ctx, id)
+	return s, nil, err
+}
+
+// awaitJobsLocked returns when the jobs that r waits for have ended, or with the reason why r can never start. It waits for
+// all of them at once, because one may end and be removed while another still runs. It releases the lock meanwhile.
+func (r *Run) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
+	why := make([]string, len(jobs))
+	r.extra.start.why = why
+	g, ctx := errgroup.WithContext(ctx)
+	for i, id := range jobs {
+		g.Go(func() error { return r.awaitJob(ctx, id, &why[i]) })
+	}
+	r.m.mu.Unlock()
+	defer r.m.mu.Lock()
+	return g.Wait()
+}
+
+// awaitJob is awaitJobsLocked for one job. It gives r the files of that job, and sets why while it waits.
+func (r *Run) awaitJob(ctx context.Context, id tasks.ID, why *string) error {
+	m, st, when := r.m, r.extra.start, r.Options.Start
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return r.countsLocked(), !r.sealed || r.ended < r.count, nil
-}
-
-// watchLocked returns a function that waits until the state of a job may differ from that at the call of watchLocked. That
-// function releases the lock meanwhile.
-func (m *Master) watchLocked(id tasks.ID) func(context.Context) error {
-	r := m.run(id)
-	if t := m.tasks[id]; t != nil {
-		r = t.run
-	}
-	if r == nil || !r.sealed || r.ended == r.count {
-		return func(ctx context.Context) error { return m.waitLocked(ctx, &bell{}, askInterval) }
-	}
-	ended := r.ended
-	return func(ctx context.Context) error {
-		if r.ended != ended {
-			return ctx.Err()
+	for !slices.Contains(st.Met, id) {
+		s, changed, err := m.watchJobLocked(ctx, id)
+		if bad := s.Failed + s.Cancelled + s.Lost; bad > 0 && slices.Contains(when.After, id) {
+			return fmt.Errorf("it waited for %s, of which %d %s did not end with 0", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
 		}
-		return m.waitLocked(ctx, &r.taskEnded, clockInterval)
-	}
-}
-
-// awaitJobsLocked returns when the jobs that r waits for have ended, or with the reason why r can never start. It checks
-// all of them in each round, because one may end and be removed while another still runs. It releases the lock while it waits.
-func (r *Run) awaitJobsLocked(ctx context.Context, when *tasks.Start) error {
-	st := r.extra.start
-	for {
-		var wait func(context.Context) error
-		met := len(st.Met)
-		for _, id := range slices.Concat(when.After, when.AfterAny) {
-			if slices.Contains(st.Met, id) {
-				continue
-			}
-			changed := r.m.watchLocked(id)
-			why, never := r.checkJobLocked(ctx, id, when)
-			switch {
-			case never != nil:
-				return never
-			case why == "":
-				st.Met = append(st.Met, id)
-			case wait == nil:
-				wait, st.why = changed, func() string { return why }
-			}
+		if err == nil && !s.Open() && slices.Contains(when.Files, id) {
+			err = r.takeFilesLocked(ctx, id)
 		}
-		if len(st.Met) > met {
+		switch *why = "it waits for " + id.Short(); {
+		case errors.Is(err, tasks.ErrUnknown) || errors.Is(err, tasks.ErrBadTask):
+			return fmt.Errorf("it waited for %s: %w", id.Short(), err)
+		case err != nil:
+			*why += ": " + err.Error()
+		case !s.Open():
+			st.Met, *why = append(st.Met, id), ""
 			r.saveStartLocked()
-		}
-		if wait == nil {
 			return nil
 		}
-		if err := wait(ctx); err != nil {
+		atMost := clockInterval
+		if changed == nil {
+			changed, atMost = &bell{}, askInterval
+		}
+		if err := m.waitLocked(ctx, changed, atMost); err != nil {
 			return err
 		}
 	}
-}
-
-// checkJobLocked returns why r still waits for a job, or why it can never start. If the job has ended, r gets its files.
-// It releases the lock meanwhile.
-func (r *Run) checkJobLocked(ctx context.Context, id tasks.ID, when *tasks.Start) (waits string, never error) {
-	r.m.mu.Unlock()
-	c, open, err := r.m.countsOf(ctx, id)
-	r.m.mu.Lock()
-	if bad := c.Failed + c.Cancelled + c.Lost; bad > 0 && slices.Contains(when.After, id) {
-		return "", fmt.Errorf("it waited for %s, of which %d %s did not end with 0", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
-	}
-	if err == nil && !open && slices.Contains(when.Files, id) {
-		err = r.takeFilesLocked(ctx, id)
-	}
-	switch {
-	case errors.Is(err, tasks.ErrUnknown) || errors.Is(err, tasks.ErrBadTask):
-		return "", fmt.Errorf("it waited for %s: %w", id.Short(), err)
-	case err != nil:
-		return fmt.Sprintf("it waits for %s: %v", id.Short(), err), nil
-	case open:
-		return "it waits for " + id.Short(), nil
-	}
-	return "", ctx.Err()
+	return nil
 }
 
 // takeFilesLocked gets the files of an ended job for r. It releases the lock meanwhile.
@@ -218,9 +198,7 @@ func (t *task) offeredSpec() ([]byte, error) {
 // matching returns the files that match a pattern, or are below a directory that does.
 func (j *jobFiles) matching(pattern string) (files []tasks.Input) {
 	prefix := path.Clean(pattern)
-	if i := strings.IndexAny(prefix, `*?[\`); i >= 0 {
-		prefix = prefix[:i]
-	}
+	prefix = prefix[:strings.IndexAny(prefix+"*", `*?[\`)]
 	first, _ := slices.BinarySearchFunc(j.Files, prefix, func(f tasks.Input, name string) int { return strings.Compare(f.Name, name) })
 	for _, f := range j.Files[first:] {
 		if !strings.HasPrefix(f.Name, prefix) {

@@ -22,46 +22,27 @@ const maxAhead = 24 * time.Hour
 // repeatLocked runs a schedule until ctx ends. It releases the lock while it waits.
 func (r *Run) repeatLocked(ctx context.Context, when *tasks.Start) error {
 	m, st := r.m, r.extra.start
-	zone, err := calendar.Zone(when.Zone)
-	if err != nil {
-		return err
+	if when.At.IsZero() { // the submission is not one of its times
+		st.Last = cmp.Or(st.Last, schedule.StampOf(r.id.Time()))
 	}
-	origin := cmp.Or(when.At, r.id.Time()).In(zone)
-	times, err := calendar.Parse(when.Every, origin)
-	if err != nil {
-		return err
-	}
-	next := func() time.Time {
-		if st.Last == 0 && !when.At.IsZero() {
-			return times.First()
-		}
-		return times.Next(cmp.Or(st.Last.Time(), origin))
-	}
-	leaveOut := func(until time.Time) {
-		for due := next(); st.LastResult == "" && !st.LastRun.IsZero() && !due.After(until); due = next() {
-			st.Last, st.LeftOut = schedule.StampOf(due), st.LeftOut+1
-		}
-	}
-	st.why = func() string {
-		if last := m.run(st.LastRun); last != nil && last.ended < last.count {
-			leaveOut(m.cfg.Now())
-		}
-		return st.describe(when.Every, next())
-	}
-	for ctx.Err() == nil && !m.closed {
-		now, due := m.cfg.Now(), next()
-		switch {
-		case !st.LastRun.IsZero() && st.LastResult == "":
-			r.checkLastRunLocked(ctx, leaveOut)
-		case st.Last.Time().After(now.Add(maxAhead)):
+	times, err := calendar.Parse(when.Every, when.Zone, cmp.Or(when.At, r.id.Time()))
+	for err == nil {
+		now, changed := m.cfg.Now(), &bell{}
+		if st.Last.Time().After(now.Add(maxAhead)) {
 			st.Last = schedule.StampOf(now)
-		case now.Before(due):
-			m.waitLocked(ctx, &bell{}, min(due.Sub(now), clockInterval))
-		default: // times that were missed run once
-			r.submitCopyLocked(ctx, now)
+		}
+		if !st.LastRun.IsZero() && st.LastResult == "" {
+			changed = cmp.Or(r.checkLastRunLocked(ctx, times, now), changed)
+		}
+		due := times.Next(st.Last.Time())
+		st.why = []string{st.describe(when.Every, due)}
+		if now.Before(due) || ctx.Err() != nil {
+			err = m.waitLocked(ctx, changed, min(due.Sub(now), clockInterval))
+		} else { // times that were missed run once
+			err = r.submitCopyLocked(ctx, now)
 		}
 	}
-	return cmp.Or(ctx.Err(), ErrClosed)
+	return err
 }
 
 // describe returns the state of a schedule for lists.
@@ -76,55 +57,54 @@ func (st *start) describe(every string, next time.Time) string {
 	return text
 }
 
-// checkLastRunLocked waits for a change of the last run of a schedule. If the run has ended, it notes the result instead,
-// and leaves out the times until that end. It releases the lock meanwhile.
-func (r *Run) checkLastRunLocked(ctx context.Context, leaveOut func(until time.Time)) {
-	m, st, id := r.m, r.extra.start, r.extra.start.LastRun
-	if last := m.run(id); last != nil && last.ended < last.count {
-		m.watchLocked(id)(ctx) // the caller checks ctx
-		return
+// checkLastRunLocked leaves out the times at which the last run of a schedule went on. It notes the result if that run has
+// ended, and otherwise returns its bell. It releases the lock meanwhile.
+func (r *Run) checkLastRunLocked(ctx context.Context, times *calendar.Schedule, now time.Time) *bell {
+	m, st := r.m, r.extra.start
+	last, changed, err := m.watchJobLocked(ctx, st.LastRun)
+	if !last.Open() {
+		now = m.cfg.Now().Add(-time.Since(last.FinishedAt))
 	}
-	m.mu.Unlock()
-	last, _, err := m.Overview(id)
-	failed := last.Done < last.Tasks()
-	if failed && m.cfg.Jobs != nil {
-		m.cfg.Jobs.ScheduleFailed(r.id, last)
-	}
-	m.mu.Lock()
-	if err == nil {
-		leaveOut(m.cfg.Now().Add(-time.Since(last.FinishedAt)))
+	for due := times.Next(st.Last.Time()); !due.After(now); due = times.Next(due) {
+		st.Last, st.LeftOut = schedule.StampOf(due), st.LeftOut+1
 	}
 	switch {
+	case last.Open():
+		return changed
 	case err != nil:
 		st.LastResult = "was removed"
-	case failed:
-		st.LastResult = "failed"
-	default:
+	case last.Done == last.Tasks():
 		st.LastResult = "done"
+	default:
+		st.LastResult = "failed"
+		if m.cfg.Jobs != nil {
+			m.mu.Unlock()
+			m.cfg.Jobs.ScheduleFailed(r.id, last)
+			m.mu.Lock()
+		}
 	}
 	r.saveStartLocked()
+	return nil
 }
 
-// submitCopyLocked starts a run of a schedule. It releases the lock meanwhile.
-func (r *Run) submitCopyLocked(ctx context.Context, now time.Time) {
+// submitCopyLocked starts a run of a schedule, or waits a while if that fails. It releases the lock meanwhile.
+func (r *Run) submitCopyLocked(ctx context.Context, now time.Time) error {
 	m, s := r.m, r.extra.start.sub
 	s.Options.Key, s.Options.Start = "", &tasks.Start{At: now, Schedule: r.id}
-	var run *Run
-	var err error
-	m.mu.Unlock()
+	submit := m.Submit
 	if r.batch != nil {
-		run, err = r.batch.submitCopy(ctx, s.Options)
-	} else {
-		run, err = m.Submit(ctx, s)
+		submit = r.batch.submitCopy
 	}
+	m.mu.Unlock()
+	run, err := submit(ctx, s)
 	m.mu.Lock()
 	if err != nil {
 		m.cfg.Logger.Printf("[WARN] tasks: a schedule cannot start a run, and tries again: schedule=%s err=%q", r.id, err)
-		m.waitLocked(ctx, &bell{}, clockInterval)
-		return
+		return m.waitLocked(ctx, &bell{}, clockInterval)
 	}
 	m.noteCopyLocked(run.id, s.Options.Start)
 	r.saveStartLocked()
+	return nil
 }
 
 // noteCopyLocked tells a schedule of a run that it has started. when is the Start of any run, or nil.
@@ -139,11 +119,11 @@ func (m *Master) noteCopyLocked(run tasks.ID, when *tasks.Start) {
 }
 
 // submitCopy submits the tasks of a detached batch as another one.
-func (b *Batch) submitCopy(ctx context.Context, o tasks.Options) (*Run, error) {
+func (b *Batch) submitCopy(ctx context.Context, s tasks.Submission) (*Run, error) {
 	b.m.mu.Lock()
 	blocks := slices.Clone(b.stored.item.blocks)
 	b.m.mu.Unlock()
-	run, err := b.m.OpenBatch(b.common.Target, o, b.limit)
+	run, err := b.m.OpenBatch(s.Target, s.Options, b.limit)
 	if err != nil {
 		return nil, err
 	}

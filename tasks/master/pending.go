@@ -46,7 +46,7 @@ type start struct {
 	startRecord
 	sub  tasks.Submission // of a batch: its target and options
 	spec []byte           // of sub
-	why  func() string    // what it waits for; nil: for workers
+	why  []string         // what it waits for; only empty texts: for workers
 	end  context.CancelFunc
 }
 
@@ -135,17 +135,15 @@ func (r *Run) stopped() bool {
 func (r *Run) awaitStartLocked(ctx context.Context) ([]*schedule.Worker, error) {
 	st := r.extra.start
 	if when := r.Options.Start; when != nil {
-		if err := r.awaitJobsLocked(ctx, when); err != nil {
+		if err := r.awaitJobsLocked(ctx, slices.Concat(when.After, when.AfterAny)); err != nil {
 			return nil, err
 		}
 		if when.Every != "" {
 			return nil, r.repeatLocked(ctx, when)
 		}
-		st.why = func() string {
-			zone, _ := calendar.Zone(when.Zone) // it was checked
-			return "it starts at " + calendar.Format(when.At.In(cmp.Or(zone, time.UTC)))
-		}
 		for now := r.m.cfg.Now; now().Before(when.At); {
+			at, _ := calendar.In(when.At, when.Zone) // the text names its zone in any case
+			st.why = []string{"it starts at " + calendar.Format(at)}
 			if err := r.m.waitLocked(ctx, &bell{}, min(when.At.Sub(now()), clockInterval)); err != nil {
 				return nil, err
 			}
@@ -208,8 +206,8 @@ func (r *Run) releaseLocked(workers []*schedule.Worker) {
 
 // pendingReason returns what a task of a pending run waits for.
 func (t *task) pendingReason() string {
-	if why := t.run.extra.start.why; why != nil {
-		return why()
+	if why := cmp.Or(t.run.extra.start.why...); why != "" {
+		return why
 	}
 	if t.Class.Matched() {
 		return "its workers are being selected"
@@ -225,30 +223,23 @@ func (t *task) waitingSince() time.Time {
 	return t.queuedAt.Time()
 }
 
-// prepareStart checks and completes the Start of options. t is the task, or nil for a batch.
+// prepareStart checks and completes the Start of options. t is the task, which is empty for a batch.
 func (m *Master) prepareStart(ctx context.Context, o *tasks.Options, t *tasks.Task) error {
 	if o.Start == nil {
 		return checkJobInputs(nil, t)
 	}
-	when := *o.Start
+	when, jobs := *o.Start, slices.Concat(o.Start.After, o.Start.AfterAny)
+	when.Files = slices.DeleteFunc(slices.Clone(jobs), func(id tasks.ID) bool {
+		return !slices.Contains(o.Start.Files, id) && !slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return in.Job == id })
+	})
 	o.Start, o.Unmatched = &when, true
-	if t != nil {
-		when.Files = nil
-		for _, in := range t.JobInputs {
-			when.Files = append(when.Files, in.Job)
+	if when.Every != "" {
+		if _, err := calendar.Parse(when.Every, when.Zone, time.Now()); err != nil {
+			return fmt.Errorf("%w: every is %.80q; %w", tasks.ErrBadOptions, when.Every, err)
+		}
+		if len(when.Files) > 0 {
+			return fmt.Errorf("%w: a schedule cannot take files of other jobs; send them with it", tasks.ErrBadOptions)
 		}
 	}
-	zone, err := calendar.Zone(when.Zone)
-	if err == nil && when.Every != "" {
-		when.Zone = zone.String()
-		if _, err = calendar.Parse(when.Every, time.Now().In(zone)); err != nil {
-			err = fmt.Errorf("every is %.80q; %w", when.Every, err)
-		} else if len(when.Files) > 0 {
-			err = errors.New("a schedule cannot take files of other jobs; send them with it")
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", tasks.ErrBadOptions, err)
-	}
-	return m.checkJobs(ctx, &when)
+	return cmp.Or(checkJobInputs(&when, t), m.checkJobs(ctx, jobs))
 }

@@ -420,3 +420,16 @@ func TestDuplicateBatchLeavesNoRecord(t *testing.T) {
 		}
 	})
 }
+
+func TestFailureOfAnyEarlierJobCancelsAtOnce(t *testing.T) {
+	var s starts
+	withJournals(t, 2, s.run, func(t *testing.T, b *cluster) {
+		long, failing := b.submit(cmd("long", tasks.On("w1"))).ID(), b.submit(cmd("fail", tasks.On("w2"))).ID()
+		both := b.submit(cmd("x", tasks.Any(), starting(tasks.Start{After: []tasks.ID{long, failing}}))).ID()
+		time.Sleep(2 * time.Second)
+		if got := b.summary(both).Counts; got != (Counts{Cancelled: 1}) {
+			t.Errorf("a second after the failure the job has %+v, want it cancelled", got)
+		}
+		time.Sleep(3 * time.Minute) // the long task ends
+	})
+}
