@@ -17,25 +17,18 @@ import (
 // perInput is the part of a task that differs between inputs, apart from its command line. It
 // comes from flags whose values have replacement strings.
 type perInput struct {
-	files   []sentFile
-	results []resultFile
+	files   []inputPath // of -in FILE[:NAME]
+	results []inputPath // of -out FILE[:PATH]
 	env     map[string]word
 	dir     word // empty: as in all tasks
 	stdin   word // empty: none
 	on      word // the worker; empty: any of the target
 }
 
-// sentFile is a file or directory that is sent to the worker, -in FILE[:NAME].
-type sentFile struct {
-	flag       string
-	from, name word // without a name it keeps its path
-}
-
-// resultFile is a file that comes back, -out FILE[:PATH].
-type resultFile struct {
+// inputPath is a file or directory of an input that goes to the worker or comes back.
+type inputPath struct {
 	flag     string
-	from, to word // to is the path on this host; empty: the same path as on the worker
-	pattern  bool // from has a * or the like outside of the replacement strings
+	from, to word // to is the path on the other host; empty: the same path
 }
 
 // rawFlag is the value of a flag that may have replacement strings.
@@ -60,7 +53,7 @@ func (o *mapOptions) readRaw() error {
 		}
 		o.each.on, o.target.On = o.parseWord(o.target.On[i]), nil
 	}
-	if len(o.outputs) > 0 && slices.ContainsFunc(o.each.results, func(r resultFile) bool { return r.pattern }) {
+	if len(o.outputs) > 0 && slices.ContainsFunc(o.each.results, inputPath.isPattern) {
 		return errors.New("-out has a pattern with a replacement string and one without, and a file may match both; give all of them one, or none")
 	}
 	return nil
@@ -85,14 +78,13 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 		}
 		o.each.env[key] = w
 	case "in":
-		from, to := splitName(w)
-		o.each.files = append(o.each.files, sentFile{r.value, from, to})
+		o.each.files = append(o.each.files, splitPath(r.value, w))
 	case "out":
-		from, to := splitName(w)
-		if patterned(from) && len(to) > 0 {
+		result := splitPath(r.value, w)
+		if result.isPattern() && len(result.to) > 0 {
 			return errors.New("a pattern can match several files, which cannot all have the same path here; leave out the part after the colon")
 		}
-		o.each.results = append(o.each.results, resultFile{r.value, from, to, patterned(from)})
+		o.each.results = append(o.each.results, result)
 	case "dir":
 		o.each.dir = w
 	case "stdin":
@@ -112,7 +104,7 @@ func (p *perInput) passesInput(width int) bool {
 	in, other := sampleInput(width, 1, 1), sampleInput(width, 2, 1)
 	sent := false
 	for _, f := range p.files {
-		if len(f.name) == 0 {
+		if len(f.to) == 0 {
 			return false
 		}
 		sent = sent || f.from.Fill(in, asIs) != f.from.Fill(other, asIs)
@@ -124,28 +116,28 @@ func (p *perInput) passesInput(width int) bool {
 	return sent || hasAll(text, in)
 }
 
-// splitName splits FILE:NAME at the last colon that is not part of an input.
-func splitName(w word) (file, name word) {
+// splitPath splits w, the value of a flag, at the last colon that is not part of an input.
+func splitPath(flag string, w word) inputPath {
 	for i, p := range slices.Backward(w) {
 		at := strings.LastIndexByte(p.Text, ':')
 		if at < 0 || runtime.GOOS == "windows" && i == 0 && at == 1 { // C:\…
 			continue
 		}
-		file = slices.Clone(w[:i])
+		from, to := slices.Clone(w[:i]), w[i+1:]
 		if at > 0 {
-			file = append(file, wordPart{Text: p.Text[:at]})
+			from = append(from, wordPart{Text: p.Text[:at]})
 		}
 		if at+1 < len(p.Text) {
-			name = word{{Text: p.Text[at+1:]}}
+			to = append(word{{Text: p.Text[at+1:]}}, to...)
 		}
-		return file, append(name, w[i+1:]...)
+		return inputPath{flag, from, to}
 	}
-	return w, nil
+	return inputPath{flag: flag, from: w}
 }
 
-// patterned reports whether the text around replacement strings is a pattern.
-func patterned(w word) bool {
-	return slices.ContainsFunc(w, func(p wordPart) bool { return strings.ContainsAny(p.Text, `*?[\`) })
+// isPattern reports whether from has a * or the like outside of its replacement strings.
+func (f inputPath) isPattern() bool {
+	return slices.ContainsFunc(f.from, func(p wordPart) bool { return strings.ContainsAny(p.Text, `*?[\`) })
 }
 
 // patternQuoter makes a pattern that matches only the text itself.
@@ -158,7 +150,7 @@ type flagError struct{ error }
 func (p *perInput) outsideError(flag, path string) error {
 	var flags []string
 	for _, f := range p.files {
-		if len(f.name) == 0 {
+		if len(f.to) == 0 {
 			flags = append(flags, fmt.Sprintf("-in '%s:%s'", f.flag, withBaseNames(f.flag)))
 		}
 	}
@@ -216,13 +208,13 @@ func (p *perInput) packFiles(t *tasks.Task, in *mapInput, o *mapOptions, to *pac
 	for _, f := range p.files {
 		file := inputFile{path: f.from.Fill(in, asIs)}
 		file.name = file.path
-		if _, err := os.Lstat(file.path); err != nil && patterned(f.from) {
+		if _, err := os.Lstat(file.path); err != nil && f.isPattern() {
 			file.pattern = filepath.ToSlash(f.from.Fill(in, patternQuoter.Replace))
 			dir, _ := splitPattern(file.pattern)
 			file.name = cmp.Or(dir, ".")
 		}
-		if len(f.name) > 0 {
-			file.name = f.name.Fill(in, asIs)
+		if len(f.to) > 0 {
+			file.name = f.to.Fill(in, asIs)
 		}
 		if file.path == "" {
 			return errors.New("-in: the name of the file is empty")
@@ -272,7 +264,7 @@ type place struct{ name, here string }
 func (p *perInput) resultPlaces(in *mapInput, outDir string) []place {
 	var list []place
 	for _, r := range p.results {
-		if r.pattern {
+		if r.isPattern() {
 			continue
 		}
 		at := place{name: path.Clean(filepath.ToSlash(r.from.Fill(in, asIs)))}

@@ -216,7 +216,9 @@ func (o *mapOptions) countSlots(ctx context.Context, c *client.Client, t *tasks.
 	}
 	target, on := o.target, o.target.On
 	target.On, target.Force = nil, false // a dry run would wait for each of these workers, and map needs only one
-	d, err := c.DryRun(ctx, api.SubmitRequest{Task: api.TaskSpec{Task: *t}, Target: target, Options: o.batch().Options})
+	options := o.batch().Options
+	options.WaitWorkersSeconds = inSeconds(o.options.WaitWorkers) // a detached job would wait for days
+	d, err := c.DryRun(ctx, api.SubmitRequest{Task: api.TaskSpec{Task: *t}, Target: target, Options: options})
 	if err == nil && d.Error != nil {
 		err = d.Error
 	}
@@ -242,7 +244,9 @@ func (o *mapOptions) keepsOutput() bool { return o.json && !o.jsonStream }
 func (o *mapOptions) batch() api.BatchRequest {
 	r := api.BatchRequest{Target: o.target, Limit: o.limit(), Kept: o.keepsOutput()}
 	o.setOptions(&r.Options)
-	o.setStart(&r.Options)
+	if len(o.jobInputs) > 0 {
+		r.Options.FilesOf = o.idsOf(each(o.jobInputs, func(j jobInput) string { return j.job }))
+	}
 	if o.pause > 0 {
 		r.Options.AtOnce = o.atOnce
 	}

@@ -29,7 +29,6 @@ type mapper struct {
 	printer  printer
 	bar      *bar
 	files    resultWriter
-	wg       sync.WaitGroup // requests of -halt
 
 	feeding     context.Context // ends when no more inputs are needed
 	stopFeeding context.CancelFunc
@@ -90,7 +89,6 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 	}, m.batch.Close)
 	// Nothing waits for feed: it can block on standard input after the last task has ended.
 	go m.feed(ctx)
-	defer m.wg.Wait()
 	defer a.close()
 	defer m.locked(m.stopFeeding)
 
@@ -118,13 +116,13 @@ func (m *mapper) locked(f func()) {
 	m.progress.Broadcast()
 }
 
-// isFull reports whether feed has to wait until tasks with files have started or, with -k, until an earlier task has
-// been printed.
+// isFull reports whether feed has to wait: with -k until an earlier task has been printed, with -halt and -j until an
+// earlier result has been counted, and otherwise until tasks with files have started.
 func (m *mapper) isFull() bool {
 	if m.o.keep && m.sent-m.printer.(*wholePrinter).next >= max(maxOpenOrdered, m.o.atOnce) {
 		return true
 	}
-	return m.waitingBytes >= maxWaitingFiles
+	return m.o.halt.What != "" && len(m.openJobs) >= m.o.limit() || m.waitingBytes >= maxWaitingFiles
 }
 
 // flush writes the buffered text.
@@ -157,7 +155,7 @@ func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
 	job := m.openJobs[e.Index]
 	if job != nil {
 		if e.Type == api.StreamResult {
-			delete(m.openJobs, e.Index)
+			defer delete(m.openJobs, e.Index) // not earlier, see isFull
 		}
 		m.waitingBytes -= job.files // after the first event, they no longer count as waiting
 		job.files = 0
@@ -256,20 +254,18 @@ func (m *mapper) haltIfReached() {
 	}
 	m.halted = true
 	m.stopFeeding()
-	m.wg.Go(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), cancelTimeout)
-		defer cancel()
-		run := m.batch.Submitted().Run
-		var err error
-		if m.o.halt.Now {
-			_, err = m.client.Cancel(ctx, run, tasks.StopCancel)
-		} else {
-			_, err = m.client.Drop(ctx, run)
-		}
-		if err != nil && !errors.Is(err, tasks.ErrUnknown) { // all its tasks have ended
-			m.env.note("cannot stop run %s: %s", run, clean(err.Error()))
-		}
-	})
+	ctx, cancel := context.WithTimeout(context.Background(), cancelTimeout)
+	defer cancel()
+	run := m.batch.Submitted().Run
+	var err error
+	if m.o.halt.Now {
+		_, err = m.client.Cancel(ctx, run, tasks.StopCancel)
+	} else {
+		_, err = m.client.Drop(ctx, run)
+	}
+	if err != nil && !errors.Is(err, tasks.ErrUnknown) { // all its tasks have ended
+		m.env.note("cannot stop run %s: %s", run, clean(err.Error()))
+	}
 }
 
 // stopped returns a message for a run that ended early: how many tasks ended, and how to continue.

@@ -3,17 +3,13 @@ package command
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/calendar"
 )
 
 // startOptions say when a job of submit or map starts.
@@ -49,25 +45,14 @@ func (o *submitOptions) startFlags(f *flagSet) {
 	f.str(&o.key, "key", "run the job once: if a job with the same `KEY` waits, runs or has succeeded, use that one and submit nothing")
 }
 
-// checkStart checks the flags of startOptions.
+// checkStart checks the flags of startOptions. The agent checks times and ids.
 func (o *submitOptions) checkStart() error {
-	if o.flags.isSet("at") {
-		if _, err := calendar.ParseTime(o.at, time.Now()); err != nil {
-			return fmt.Errorf("-at is %q; %w", shorten(o.at, 80), err)
+	for _, flag := range o.flags.given("at", "every", "key") {
+		if o.valueOf(flag) == "" {
+			return fmt.Errorf("%s is empty; give it a value, or leave it out", flag)
 		}
-	}
-	if o.flags.isSet("every") {
-		if _, err := calendar.Parse(o.every, time.Now()); err != nil {
-			return fmt.Errorf("-every is %q; %w", shorten(o.every, 80), err)
-		}
-	}
-	if o.flags.isSet("key") && o.key == "" {
-		return errors.New("-key is empty; want a text that names the job")
 	}
 	o.detach = o.detach || o.at != "" || o.every != ""
-	if jobs := slices.Concat(o.after, o.afterAny); len(jobs) > 0 {
-		return checkIDs(jobs)
-	}
 	return nil
 }
 
@@ -99,21 +84,10 @@ func (o *submitOptions) jobInputsOf(in *mapInput) []tasks.JobInput {
 	})
 }
 
-// setStart sets the options of startOptions, after findJobs.
-func (o *submitOptions) setStart(s *api.OptionsSpec) {
-	add := func(list *[]tasks.ID, jobs []string) *[]tasks.ID {
-		for _, job := range jobs {
-			list = cmp.Or(list, new([]tasks.ID))
-			*list = append(*list, o.jobs[job])
-		}
-		return list
-	}
-	s.After, s.AfterAny = add(s.After, o.after), add(s.AfterAny, o.afterAny)
-	s.FilesOf = add(nil, each(o.jobInputs, func(j jobInput) string { return j.job }))
-	s.At, s.Every, s.Key = cmp.Or(o.at, s.At), cmp.Or(o.every, s.Every), cmp.Or(o.key, s.Key)
-	if s.At+s.Every != "" {
-		s.Zone = cmp.Or(s.Zone, calendar.LocalZone())
-	}
+// idsOf returns the ids of jobs, after findJobs.
+func (o *submitOptions) idsOf(jobs []string) *[]tasks.ID {
+	ids := each(jobs, func(job string) tasks.ID { return o.jobs[job] })
+	return &ids
 }
 
 // paceFlags defines -halt and -pause. what names the tasks.

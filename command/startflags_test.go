@@ -6,8 +6,11 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/apitest"
 )
@@ -80,6 +83,7 @@ func TestInvalidStartFlagError(t *testing.T) {
 		"submit -at 2020-01-01T06:00 x": "is in the past",
 		"submit -every often x":         "want a duration such as 15m",
 		"submit -after 1 x":             "not an id",
+		"submit -at= x":                 "-at is empty",
 		"submit -key= x":                "-key is empty",
 		"map -key k x ::: 1":            "-key needs -detach",
 		"map -at +1h -k x ::: 1":        "-at and -k exclude each other",
@@ -114,6 +118,11 @@ func TestRunGoesHostByHost(t *testing.T) {
 	a.run("submit -all -j 50% -halt now,fail=1 w1", 1, "w2: cancelled: halted after 1 of 1 tasks failed")
 	a.run("submit -all -j 1 -halt now,success=1 w1", 0, "w2: w2\n")
 	a.run("wait "+a.run("map -detach -j 1 -halt soon,fail=1 fail ::: 1 2", 0, ""), 1, "halted after 1 of 1 tasks failed")
+	for range 10 {
+		if out := a.run("map -j 1 -halt soon,fail=1 -on {} fail ::: w2 w1 w1", 1, "halted after 1 of 1 tasks failed"); out != "w2" {
+			t.Fatalf("map has run on %q, want nothing after the failure on w2", out)
+		}
+	}
 	a.run("map -k -on {} x ::: w2 w2 w1", 0, "w2\nw2\nw1\n")
 	a.run("map -on {} x ::: ", 1, "no worker for an empty input")
 }
@@ -145,4 +154,20 @@ func TestSignalDoesNotCancelEarlierJobWithKey(t *testing.T) {
 		t.Errorf("status %d, want %d", status, exitCancelled)
 	}
 	a.run("cancel "+id, 0, "cancelled 1 task")
+}
+
+func TestDetachedShareOfSlotsDoesNotWaitForDays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := client.ForHandler(api.NewHandler(apitest.NewDurable(t, hostScript), api.Options{}))
+		defer c.Close()
+		o, err := parsed(mapFlags, []string{"-detach", "-j", "50%", "-where", `name == "w9"`, "x"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := o.countSlots(ctx, c, &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}}); !hasCode(err, api.CodeNoMatch) {
+			t.Errorf("without a worker that matches: %v, want no_match within a minute", err)
+		}
+	})
 }

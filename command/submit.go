@@ -19,12 +19,12 @@ func runSubmit(e *Env, o *submitOptions, _ []string) (int, error) {
 		return 0, err
 	}
 	return withSender(e, o, p, func(ctx context.Context, s *sender) (int, error) {
+		o.setOptions(&req.Options)
 		if o.dryRun {
 			return exitOK, dryRun(ctx, e, o, s.client, req)
 		}
 		t, options := &req.Task.Task, &req.Options
 		t.JobInputs = append(t.JobInputs, o.jobInputsOf(nil)...)
-		o.setStart(options)
 		options.AtOnce, options.AtOncePercent, options.Halt = cmp.Or(o.atOnce, options.AtOnce), cmp.Or(o.atOnceShare, options.AtOncePercent), cmp.Or(o.haltText, options.Halt)
 		return s.sendRequest(ctx, o, req)
 	})

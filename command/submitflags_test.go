@@ -27,6 +27,9 @@ func requestOf(t *testing.T, stdin string, args ...string) (*api.SubmitRequest, 
 	}
 	p := newPacker(func(string) {})
 	r, err := o.request(strings.NewReader(stdin), p)
+	if err == nil {
+		o.setOptions(&r.Options)
+	}
 	return r, p, err
 }
 

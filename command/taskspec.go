@@ -15,11 +15,12 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/calendar"
 	"github.com/scagent/scagent/tasks/original"
 	"github.com/scagent/scagent/tasks/textfile"
 )
 
-// request makes the request of submit. It reads files and the beginning of standard input, and
+// request makes the request of submit, without the options of setOptions. It reads files and the beginning of standard input, and
 // changes nothing anywhere. Large contents are left to p.send.
 func (o *submitOptions) request(stdin io.Reader, p *packer) (*api.SubmitRequest, error) {
 	r := &api.SubmitRequest{}
@@ -37,7 +38,6 @@ func (o *submitOptions) request(stdin io.Reader, p *packer) (*api.SubmitRequest,
 	if len(o.flags.given(targetFlags...)) > 0 {
 		r.Target = o.target
 	}
-	o.setOptions(&r.Options)
 	return r, nil
 }
 
@@ -106,12 +106,8 @@ func withEnv(env, more map[string]string) map[string]string {
 	return all
 }
 
-// setOptions sets the options that were given. The file of -task may have others.
+// setOptions sets the options that were given, after findJobs. The file of -task may have others.
 func (o *submitOptions) setOptions(s *api.OptionsSpec) {
-	seconds := func(d time.Duration) *float64 {
-		n := d.Seconds()
-		return &n
-	}
 	given, slots := &o.options, max(0, o.options.Slots)
 	for name, set := range map[string]func(){
 		"name":         func() { s.Name = given.Name },
@@ -119,14 +115,19 @@ func (o *submitOptions) setOptions(s *api.OptionsSpec) {
 		"timeout":      func() { s.TimeoutSeconds = given.Timeout.Seconds() },
 		"attempts":     func() { s.Attempts = &given.Attempts },
 		"retry":        func() { s.Retry = given.Retry },
-		"retry-wait":   func() { s.RetryWaitSeconds = seconds(given.RetryWait) },
+		"retry-wait":   func() { s.RetryWaitSeconds = inSeconds(given.RetryWait) },
 		"priority":     func() { s.Priority = given.Priority },
 		"slots":        func() { s.Slots, s.AllSlots = &slots, given.Slots == tasks.AllSlots },
 		"need":         func() { s.Need = &o.need },
-		"wait-workers": func() { s.WaitWorkersSeconds = seconds(given.WaitWorkers) },
-		"give-up":      func() { s.GiveUpSeconds = seconds(given.GiveUp) },
-		"grace":        func() { s.GraceSeconds = seconds(given.Grace) },
+		"wait-workers": func() { s.WaitWorkersSeconds = inSeconds(given.WaitWorkers) },
+		"give-up":      func() { s.GiveUpSeconds = inSeconds(given.GiveUp) },
+		"grace":        func() { s.GraceSeconds = inSeconds(given.Grace) },
 		"pause":        func() { s.PauseSeconds = o.pause.Seconds() },
+		"after":        func() { s.After = o.idsOf(o.after) },
+		"after-any":    func() { s.AfterAny = o.idsOf(o.afterAny) },
+		"at":           func() { s.At, s.Zone = o.at, cmp.Or(s.Zone, calendar.LocalZone()) },
+		"every":        func() { s.Every, s.Zone = o.every, cmp.Or(s.Zone, calendar.LocalZone()) },
+		"key":          func() { s.Key = o.key },
 		"expect":       func() { s.Expect, s.ExpectAll = given.Expect, given.ExpectAll },
 	} {
 		if o.flags.isSet(name) {
@@ -134,8 +135,14 @@ func (o *submitOptions) setOptions(s *api.OptionsSpec) {
 		}
 	}
 	if o.detach && s.WaitWorkersSeconds == nil {
-		s.WaitWorkersSeconds = seconds(tasks.DetachedWait)
+		s.WaitWorkersSeconds = inSeconds(tasks.DetachedWait)
 	}
+}
+
+// inSeconds returns a duration as options of the API have it.
+func inSeconds(d time.Duration) *float64 {
+	n := d.Seconds()
+	return &n
 }
 
 func rawArgs(args []string) []json.RawMessage {
