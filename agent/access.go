@@ -49,7 +49,7 @@ func (a *Agent) openAccess(context.Context) (err error) {
 		return err
 	}
 	if a.cfg.has(membership.RoleWorker) {
-		a.runAs, err = a.cfg.taskUser(a.home.StateDir, a.settings.OpenPool)
+		a.runAs, err = a.cfg.taskUser(a.home.StateDir, a.settings.OpenPool.RunAs)
 	}
 	return err
 }
@@ -87,12 +87,12 @@ func (a *Agent) openSecret() error {
 // because every host on the LAN may submit them.
 const nobody = "nobody"
 
-// taskUser returns the user that tasks run as, or nil for the agent's own. before is the open pool that the
-// node was in, if any.
-func (c *Config) taskUser(stateDir string, before *openPool) (*process.User, error) {
+// taskUser returns the user that tasks run as, or nil for the agent's own. before is the user in the open
+// pool that the node was in, if any.
+func (c *Config) taskUser(stateDir, before string) (*process.User, error) {
 	name, root, secured := c.Policy.RunAs, os.Geteuid() == 0, c.SecretFile != ""
-	if name == "" && before != nil && secured {
-		name = before.RunAs
+	if name == "" && secured {
+		name = before
 	}
 	if name == "" {
 		if !root || secured || c.Network != port.Machine || slices.Equal(c.Policy.Kinds, []tasks.Kind{tasks.Function}) { // these start no process

@@ -299,7 +299,7 @@ func (c *Config) CheckHost() error {
 	}
 	if err == nil && c.has(membership.RoleWorker) && (c.SecretFile == "" || c.Policy.RunAs != "") {
 		// Without StateDir the agent creates a directory that its tasks can reach.
-		_, err = c.taskUser(cmp.Or(c.StateDir, "/"), nil)
+		_, err = c.taskUser(cmp.Or(c.StateDir, "/"), "")
 	}
 	if err == nil {
 		_, err = home.OSEnv().CheckGroup(c.APIGroup)

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
 )
 
 // invitations let hosts into the pool, see package invite. The first guest changes an open pool into a secured
@@ -74,55 +75,53 @@ func (a *Agent) checkInvitations() error {
 // serveInvitation gives the secret to an invited host.
 func (a *Agent) serveInvitation(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 4<<10)
-	name, key := r.PostFormValue("name"), r.PostFormValue("key")
-	if r.TLS == nil {
-		http.Error(w, "want an invitation, over TLS", http.StatusBadRequest)
-		return
-	}
+	name := r.PostFormValue("name")
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
-	var worker bool
-	var chain secret.Chain
-	err := a.settings.change(func(s *settings) (err error) {
-		worker, err = s.Admit(r.PostFormValue("id"), []byte(key), from)
-		return err
-	})
-	if err == nil {
-		chain, err = a.poolSecret()
-	}
+	chain, err := a.admit(r, from)
 	if err != nil {
 		a.public.Refused.Add(1)
 		a.cfg.Logger.Printf("[DEBUG] agent: an invitation was rejected: name=%q from=%s err=%q", name, from, err)
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
 	}
-	if worker {
-		chain = chain.Tokens()
-	}
-	a.cfg.Logger.Printf("[INFO] agent: an invited host gets the secret: name=%q from=%s worker=%t", name, from, worker)
+	a.cfg.Logger.Printf("[INFO] agent: an invited host gets the secret: name=%q from=%s worker=%t", name, from, !chain.Current().Full())
 	w.Header().Set(invite.NameHeader, a.name)
-	if _, err = w.Write(chain.Text()); err == nil && a.cfg.SecretFile == "" {
+	if _, err = w.Write(chain.Text()); err == nil {
 		a.invitations.secure(false)
 	}
 }
 
-// poolSecret returns the secret of the pool. An open node stores it for its next start.
-func (a *Agent) poolSecret() (secret.Chain, error) {
-	chain := a.invitations.keys.Chain()
-	if a.access.Secured() {
-		return chain, nil
+// admit uses an invitation, and returns the secret for its host. An open node stores the secret for its next start.
+func (a *Agent) admit(r *http.Request, from string) (secret.Chain, error) {
+	if r.TLS == nil {
+		return nil, errors.New("want an invitation, over TLS")
 	}
-	if _, err := os.Lstat(a.cfg.NewSecretFile); err == nil {
-		return secret.Load(a.cfg.NewSecretFile)
+	chain, worker := a.invitations.keys.Chain(), false
+	err := a.settings.change(func(s *settings) (err error) {
+		worker, err = s.Admit(r.PostFormValue("id"), []byte(r.PostFormValue("key")), from)
+		return err
+	})
+	if err == nil && !a.access.Secured() {
+		if _, absent := os.Lstat(a.cfg.NewSecretFile); absent != nil {
+			err = chain.Save(a.cfg.NewSecretFile)
+		} else {
+			chain, err = secret.Load(a.cfg.NewSecretFile)
+		}
 	}
-	return chain, chain.Save(a.cfg.NewSecretFile)
+	if worker {
+		chain = chain.Tokens()
+	}
+	return chain, err
 }
 
 // Invite makes an invitation to this node's pool, see client.Client.Invite.
 func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
-	if err := a.checkInvitations(); err != nil {
+	switch err := a.checkInvitations(); {
+	case err != nil:
 		return api.Invitation{}, err
-	}
-	if !a.access.Submits() && !r.Worker {
+	case r.Seconds < 1 || r.Uses < 1:
+		return api.Invitation{}, fmt.Errorf("%w: the invitation is for %d seconds and %d hosts; want at least 1 of both", tasks.ErrBadOptions, r.Seconds, r.Uses)
+	case !a.access.Submits() && !r.Worker:
 		return api.Invitation{}, errors.New("this node has a worker token, and can only invite with -worker")
 	}
 	until := time.Now().Add(time.Duration(r.Seconds) * time.Second)
@@ -171,7 +170,7 @@ const (
 	keepUninvited  = 7 * 24 * time.Hour // how long members of the open pool are listed
 )
 
-// secure begins the change to the secured pool. With now it interrupts running tasks.
+// secure begins the change to the secured pool, unless the agent is in it. With now it interrupts running tasks.
 func (i *invitations) secure(now bool) {
 	i.interrupts.CompareAndSwap(false, now)
 	i.secured.Send()
@@ -233,19 +232,19 @@ type openPool struct {
 }
 
 // uninvited returns the members of the open pool that have not joined the secured one.
-func (p *openPool) uninvited(pool *membership.Pool) []api.Member {
-	if p == nil || time.Since(p.Left) > keepUninvited {
+func (a *Agent) uninvited() []api.Member {
+	if !a.access.Secured() || time.Since(a.settings.OpenPool.Left) > keepUninvited {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.Members), func(m api.Member) bool {
-		_, joined := pool.Member(m.ID)
+	return slices.DeleteFunc(slices.Clone(a.settings.OpenPool.Members), func(m api.Member) bool {
+		_, joined := a.pool.Member(m.ID)
 		return joined
 	})
 }
 
 // leaveOpenPool keeps the openPool for the next start, and ends the agent.
 func (a *Agent) leaveOpenPool() {
-	p := &openPool{Left: time.Now()}
+	p := openPool{Left: time.Now()}
 	if a.runAs != nil {
 		p.RunAs = a.runAs.Name
 	}

@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"context"
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -195,6 +196,15 @@ func TestGuessesDoNotEndInvitation(t *testing.T) {
 	for err := range guesses {
 		if err == nil {
 			t.Error("a guess was right")
+		}
+	}
+}
+
+func TestInvitationForNoTimeOrNoHostIsRejected(t *testing.T) {
+	c := client.ForHandler(invitable(t, 1).Agent(1).APIHandler())
+	for _, r := range []api.InviteRequest{{Seconds: 600}, {Uses: 1}} {
+		if _, err := c.Invite(t.Context(), r); !errors.Is(err, tasks.ErrBadOptions) {
+			t.Errorf("Invite(%+v) = %v, want ErrBadOptions", r, err)
 		}
 	}
 }

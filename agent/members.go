@@ -122,11 +122,7 @@ func words[To, From ~string](list []From) []To {
 // APIMembers returns the member list as the API shows it. After the members come nodes with a copied
 // identity, and hosts that speak only sc-discovery.
 func (a *Agent) APIMembers() []api.Member {
-	var uninvited []api.Member
-	if a.access.Secured() {
-		uninvited = a.settings.OpenPool.uninvited(a.pool)
-	}
-	return slices.Concat(a.directory.Members(), a.copies.members(&a.directory), uninvited, a.directory.Externals())
+	return slices.Concat(a.directory.Members(), a.copies.members(&a.directory), a.uninvited(), a.directory.Externals())
 }
 
 // Deprecated: use client.Client.ForceLeave, see APIHandler.

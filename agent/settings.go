@@ -31,7 +31,7 @@ type settings struct {
 	Given json.RawMessage `json:"given,omitempty"`
 
 	invite.List
-	OpenPool *openPool `json:"open_pool,omitempty"` // nil: this node was never in one, or still is
+	OpenPool openPool `json:"open_pool,omitzero"` // zero: this node was never in one, or still is
 }
 
 // keptSettings are the settings together with their file.

@@ -26,20 +26,19 @@ const (
 // inviteOptions are the options of invite.
 type inviteOptions struct {
 	common
-	worker bool
-	valid  time.Duration
-	uses   int
+	api.InviteRequest
+	valid time.Duration
 }
 
 func inviteFlags(o *inviteOptions, f *flagSet) {
-	o.valid, o.uses = 10*time.Minute, 1
-	f.boolean(&o.worker, "worker", "the other host may run tasks, but not submit any")
+	o.valid, o.Uses = 10*time.Minute, 1
+	f.boolean(&o.Worker, "worker", "the other host may run tasks, but not submit any")
 	f.duration(&o.valid, "for", "how long the invitation is valid, a `DURATION`")
-	f.integer(&o.uses, "uses", "how many hosts may use it, a `NUMBER`")
+	f.integer(&o.Uses, "uses", "how many hosts may use it, a `NUMBER`")
 	o.common.define(f)
 	f.finish = func(operands []string) error {
-		if o.uses < 1 {
-			return fmt.Errorf("-uses is %d; want at least 1", o.uses)
+		if o.Seconds = int(o.valid.Seconds()); o.Uses < 1 || o.Seconds < 1 {
+			return fmt.Errorf("-uses is %d and -for is %s; want at least 1 and 1s", o.Uses, shortDuration(o.valid))
 		}
 		return noOperands(operands)
 	}
@@ -47,45 +46,27 @@ func inviteFlags(o *inviteOptions, f *flagSet) {
 
 // runInvite makes an invitation.
 func runInvite(ctx context.Context, e *Env, c *client.Client, o *inviteOptions, _ []string) (int, error) {
-	i, err := c.Invite(ctx, api.InviteRequest{Seconds: int(o.valid.Seconds()), Uses: o.uses, Worker: o.worker})
+	i, err := c.Invite(ctx, o.InviteRequest)
 	if err != nil {
 		return 0, err
 	}
-	if o.json {
-		return exitOK, e.writeJSON(i)
-	}
-	return exitOK, e.write(fmt.Sprintf("On the other host, within %g minutes:\n  scagent join %s\n", o.valid.Minutes(), tasks.QuoteWord(i.Code)))
+	return exitOK, e.print(o.json, i, fmt.Sprintf("On the other host, within %g minutes:\n  scagent join %s\n", o.valid.Minutes(), tasks.QuoteWord(i.Code)))
 }
 
-// joinInvited joins the pool of an invitation, and waits until this host is in it.
-func joinInvited(e *Env, o *joinPoolOptions, text string) (int, error) {
-	if text == "-" {
-		b, _ := io.ReadAll(io.LimitReader(e.Stdin, maxCodeFromFile)) // Parse notices what is missing
-		text = strings.TrimPrefix(strings.TrimSpace(string(b)), "scagent join ")
+// readCode returns the code for an operand of join.
+func readCode(e *Env, operand string) string {
+	if operand != "-" {
+		return operand
 	}
-	code, err := invite.Parse(text)
-	if err != nil {
-		return 0, err
-	}
-	c, err := e.connect(&o.common)
-	if err != nil && e.mayStart(&o.common, err) {
-		return joinWithoutAgent(e, o, code)
-	}
-	if err != nil {
-		return 0, err
-	}
-	defer c.Close()
-	pool, err := c.JoinInvited(context.Background(), text, o.now)
-	if err != nil {
-		return 0, err
-	}
-	return awaitPool(e, o, c, pool)
+	b, _ := io.ReadAll(io.LimitReader(e.Stdin, maxCodeFromFile)) // invite.Parse notices what is missing
+	return strings.TrimPrefix(strings.TrimSpace(string(b)), "scagent join ")
 }
 
 // joinWithoutAgent stores the secret for the next agent.
-func joinWithoutAgent(e *Env, o *joinPoolOptions, code *invite.Code) (int, error) {
+func joinWithoutAgent(e *Env, o *joinPoolOptions, text string) (int, error) {
+	code, badCode := invite.Parse(text)
 	file, err := secretPath("", e.Getenv)
-	if err != nil {
+	if err := cmp.Or(badCode, err); err != nil {
 		return 0, err
 	}
 	name, _ := os.Hostname() // only for the log of the other host
@@ -100,9 +81,12 @@ func joinWithoutAgent(e *Env, o *joinPoolOptions, code *invite.Code) (int, error
 	return exitOK, o.report(e, api.Joined{Joined: 1, Pool: pool}, "the secret of the pool of %s is in %s; no agent runs here yet, start one: %s", clean(pool), file, start)
 }
 
-// awaitPool waits until the agent, which starts again, is in the secured pool of the inviting node.
-func awaitPool(e *Env, o *joinPoolOptions, c *client.Client, pool string) (int, error) {
-	ctx := context.Background()
+// joinInvited gives a code to the agent, and waits until the agent, which starts again, is in the pool of the invitation.
+func joinInvited(ctx context.Context, e *Env, c *client.Client, o *joinPoolOptions, code string) (int, error) {
+	pool, err := c.JoinInvited(ctx, code, o.now)
+	if err != nil {
+		return 0, err
+	}
 	for look := 0; ; look++ {
 		time.Sleep(poolInterval)
 		info, _ := c.Info(ctx) // without an answer it is empty

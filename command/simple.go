@@ -68,14 +68,17 @@ func joinFlags(o *joinPoolOptions, f *flagSet) {
 
 // runJoin makes the agent join a pool.
 func runJoin(e *Env, o *joinPoolOptions, addrs []string) (int, error) {
-	if o.invited {
-		return joinInvited(e, o, addrs[0])
-	}
 	cl, err := e.connect(&o.common)
+	if o.invited && e.mayStart(&o.common, err) {
+		return joinWithoutAgent(e, o, readCode(e, addrs[0]))
+	}
 	if err != nil {
 		return 0, err
 	}
 	defer cl.Close()
+	if o.invited {
+		return joinInvited(context.Background(), e, cl, o, readCode(e, addrs[0]))
+	}
 	n, err := cl.Join(context.Background(), addrs...)
 	if err == nil && n == 0 {
 		err = fmt.Errorf("no member answered at %v", addrs)

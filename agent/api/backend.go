@@ -13,7 +13,6 @@ import (
 type Backend interface {
 	Doctor
 	Dropper
-	Inviter
 	Pager
 	Remover
 	Repeater
@@ -44,6 +43,8 @@ type Backend interface {
 	SetAvailable(available bool) error
 	Drain(ctx context.Context) error // rejects new tasks, and waits for the running ones
 	Join(ctx context.Context, addrs ...string) (joined int, err error)
+	Invite(r InviteRequest) (Invitation, error)
+	JoinInvited(code string, now bool) (pool string, err error)
 	Leave(ctx context.Context) error // the agent's process ends afterwards
 
 	PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error)
@@ -89,11 +90,6 @@ type (
 		// ForceLeave returns the removed member. node is its id or its name. Errors are
 		// membership.ErrPresent, ErrAmbiguous and ErrUnknownMember.
 		ForceLeave(node string) (Member, error)
-	}
-	// Inviter lets hosts join the pool by an invitation.
-	Inviter interface {
-		Invite(r InviteRequest) (Invitation, error)
-		JoinInvited(code string, now bool) (pool string, err error)
 	}
 	// Doctor finds out why nodes do not see each other or get no work. An invalid address is an error.
 	Doctor interface {
