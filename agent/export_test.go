@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/blob"
@@ -99,7 +100,11 @@ func (a *Agent) WatchReach() { a.wg.Go(a.conns.Watch) }
 // PoolBlob fetches a content from the member pool, as a worker does.
 func (a *Agent) PoolBlob(ctx context.Context, hash string) (io.ReadCloser, error) {
 	pool, _ := api.PoolOf(a.Members())
-	return a.fetchContent(ctx, pool.ID, hash)
+	res, err := a.conns.Request(ctx, a.conns.Client, http.MethodGet, pool.ID, content.Path+hash)
+	if err != nil {
+		return nil, err
+	}
+	return res.Body, nil
 }
 
 // ReadGPUsFrom makes agents that start afterwards look for GPUs below a directory.

@@ -6,7 +6,6 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/keeper"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
@@ -27,11 +25,18 @@ import (
 // keeperDir is the directory of the replica in the state directory.
 const keeperDir = "pool"
 
+// endPatience is how long Keep waits until this agent has learnt of the end of the keepers.
+const endPatience = 10 * time.Second
+
 // newKeeper returns the part of the agent that can be a keeper, and asks the keepers.
 func (a *Agent) newKeeper() *keeper.Keeper {
 	return keeper.New(keeper.Config{
 		Dir: a.home.Path(keeperDir), Self: keeper.Host{Node: a.id.id, Name: a.name}, Logger: a.cfg.Logger,
 		Transport: a.conns.Keepers, Sender: a.conns.Proven, WhilePresent: a.conns.WhilePresent, FreeBytes: journal.FreeBytes,
+		Alive: func(node string) bool {
+			m, _ := a.pool.Member(node)
+			return m.Status == membership.Alive
+		},
 		Announce: func(keeps bool) { a.pool.SetTrait(membership.Keeper, keeps) },
 		Announced: func() (hosts []keeper.Host) {
 			members := a.pool.Members()
@@ -85,11 +90,10 @@ func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
 	if err := a.keeper.Set(ctx, s); err != nil || !r.None {
 		return err
 	}
-	for range 100 { // the next job shall stay here
-		if _, kept := api.PoolOf(a.pool.Members()); !kept || !wake.Wait(ctx, time.After(2*membersInterval)) {
-			break
-		}
-	}
+	wake.Until(ctx, membersInterval, endPatience, func() bool { // the next job shall stay here
+		_, kept := api.PoolOf(a.pool.Members())
+		return !kept
+	})
 	return nil
 }
 
@@ -177,15 +181,6 @@ func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
 // poolIdentity returns the identity of the member pool.
 func poolIdentity(t *keeper.Term) identity {
 	return identity{key: ed25519.NewKeyFromSeed(t.Key()), id: t.Node(), boot: t.Boot()}
-}
-
-// fetchContent returns a content of another node, for the member pool.
-func (a *Agent) fetchContent(ctx context.Context, node, hash string) (io.ReadCloser, error) {
-	res, err := a.conns.Request(ctx, a.conns.Client, http.MethodGet, node, content.Path+hash)
-	if err != nil {
-		return nil, err
-	}
-	return res.Body, nil
 }
 
 // fence rejects links of a member pool that a later one has replaced. A leader that was paused could otherwise still

@@ -256,7 +256,7 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	a.master.SetRetain(mc.Retain, mc.MaxRetained, retainBytes(a.cfg.RetainBytes, a.master, a.home))
 	a.owners = &api.Owners{
 		Self: a.id.id, Master: a.master, Members: a.Members, Transport: a.conns.Submitters.Transport, WhilePresent: a.conns.WhilePresent, Sender: a.conns.Sender,
-		MayAsk: a.access.CheckSubmit, PoolTransport: a.conns.Keepers,
+		MayAsk: a.access.CheckSubmit, Pool: api.Peers{Transport: a.conns.Keepers},
 	}
 	if a.access.Secured() && a.access.Submits() && a.cfg.PKI == nil && a.term == nil {
 		a.keeper, a.owners.Keeping = a.newKeeper(), a

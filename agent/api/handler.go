@@ -59,13 +59,20 @@ type handler struct {
 // maxWatchers limits the clients of /v1/events. More are rejected.
 const maxWatchers = 64
 
-// call answers a request. If it returns an error it has written nothing yet.
-type call func(w http.ResponseWriter, r *http.Request) error
+// Func answers a request. If it returns an error it has written nothing yet.
+type Func func(w http.ResponseWriter, r *http.Request) error
+
+// ServeHTTP calls f, and answers its error with an ErrorBody.
+func (f Func) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if err := f(w, r); err != nil {
+		writeError(w, err)
+	}
+}
 
 // route is a method of a path.
 type route struct {
 	method, pattern string
-	call            call
+	call            Func
 	params          []string // allowed query parameters
 }
 
@@ -114,7 +121,7 @@ func (h *handler) jobRoutes() []route {
 
 // owned returns the routes about one task or run. The agent to which it was submitted answers them.
 func (h *handler) owned() []route {
-	owner := func(f func(w http.ResponseWriter, r *http.Request, id tasks.ID) error) call {
+	owner := func(f func(w http.ResponseWriter, r *http.Request, id tasks.ID) error) Func {
 		return h.withID(func(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 			if h.o.Elsewhere != nil {
 				if answered, err := h.o.Elsewhere(w, r, id); answered || err != nil {
@@ -180,20 +187,16 @@ func (h *handler) serve(routes []route, rest http.Handler) {
 	}
 	mux := http.NewServeMux()
 	for pattern, methods := range paths {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		mux.Handle(pattern, Func(func(w http.ResponseWriter, r *http.Request) error {
 			rt, ok := methods[r.Method]
 			if !ok {
-				writeError(w, badMethod(w, r, methods))
-				return
+				return badMethod(w, r, methods)
 			}
-			err := checkQuery(r, rt.params)
-			if err == nil {
-				err = rt.call(w, r)
+			if err := checkQuery(r, rt.params); err != nil {
+				return err
 			}
-			if err != nil {
-				writeError(w, err)
-			}
-		})
+			return rt.call(w, r)
+		}))
 	}
 	mux.Handle("/", rest)
 	// A second check behind the guard, for browser requests that change something.
@@ -296,8 +299,8 @@ func (h *handler) healthz(w http.ResponseWriter, _ *http.Request) error {
 	return nil
 }
 
-// withBody returns the call for a route with a small body. f returns the answer.
-func withBody[T any](h *handler, f func(r *http.Request, req T) (any, error)) call {
+// withBody returns the Func for a route with a small body. f returns the answer.
+func withBody[T any](h *handler, f func(r *http.Request, req T) (any, error)) Func {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		var req T
 		if err := h.decode(w, r, maxSmallBody, &req); err != nil {

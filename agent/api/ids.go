@@ -33,8 +33,8 @@ func (h *handler) parseID(ctx context.Context, s string) (tasks.ID, error) {
 	return ids[0], nil
 }
 
-// withID returns the call for a route with an id in its path.
-func (h *handler) withID(f func(w http.ResponseWriter, r *http.Request, id tasks.ID) error) call {
+// withID returns the Func for a route with an id in its path.
+func (h *handler) withID(f func(w http.ResponseWriter, r *http.Request, id tasks.ID) error) Func {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		s := r.PathValue("id")
 		id, err := h.parseID(r.Context(), s[:min(len(s), 80)])

@@ -47,8 +47,8 @@ type Owners struct {
 	MayAsk    func() error      // returns why this node must not ask others
 
 	Keeping Keeping // nil in a pool that cannot have keepers
-	// PoolTransport is Transport for the member pool, which answers a submission only when it has the files.
-	PoolTransport http.RoundTripper
+	// Pool is Transport for the member pool, which answers a submission only when it has the files.
+	Pool Peers
 
 	// WhilePresent returns a context that also ends when a node leaves the pool.
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)

@@ -1,11 +1,10 @@
 package api
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -13,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -47,43 +47,25 @@ func PoolOf(members []membership.Member) (pool membership.Member, kept bool) {
 }
 
 // awaitPool returns the id of the member pool as soon as it answers, or "" if the pool has no keepers.
-func (o *Owners) awaitPool(ctx context.Context) (string, error) {
-	for began := time.Now(); ; {
+func (o *Owners) awaitPool(ctx context.Context) (node string, err error) {
+	settled := o.Keeping == nil || wake.Until(ctx, poolPatience/80, poolPatience, func() bool {
 		pool, kept := PoolOf(o.Members())
-		if !kept || o.Keeping == nil {
-			return "", nil
+		if kept && pool.Status.Present() && o.get(ctx, pool.ID, "/v1/ready", poolTimeout, nil) == nil {
+			node = pool.ID
 		}
-		if pool.Status.Present() && o.get(ctx, pool.ID, "/v1/ready", poolTimeout, nil) == nil {
-			return pool.ID, nil
-		}
-		if time.Since(began) > poolPatience || !wake.Wait(ctx, time.After(poolPatience/80)) {
-			why := cmp.Or(o.Keeping.Keepers(ctx).Problem, "the member pool is not reached from this host, see: scagent doctor")
-			return "", &Error{CodeNoMajority, why, http.StatusServiceUnavailable}
-		}
+		return !kept || node != ""
+	})
+	if !settled {
+		return "", errors.New(cmp.Or(o.Keeping.Keepers(ctx).Problem, "the member pool is not reached from this host, see: scagent doctor"))
 	}
+	return node, nil
 }
 
 // get asks a node, and decodes the answer unless out is nil.
 func (o *Owners) get(ctx context.Context, node, path string, timeout time.Duration, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+node+ownedPrefix+path, nil)
-	if err != nil {
-		return err
-	}
-	res, err := o.PoolTransport.RoundTrip(req)
-	if err != nil {
-		return err
-	}
-	defer res.Body.Close()
-	b, err := io.ReadAll(res.Body)
-	switch {
-	case err == nil && res.StatusCode != http.StatusOK:
-		return errors.New(res.Status)
-	case err != nil || out == nil:
-		return err
-	}
-	return json.Unmarshal(b, out)
+	return o.Pool.Call(ctx, http.MethodGet, node, ownedPrefix+path, nil, out)
 }
 
 // submitToPool forwards a submission if the pool has keepers, and reports whether it has. keep is the option.
@@ -92,17 +74,16 @@ func (o *Owners) submitToPool(w http.ResponseWriter, r *http.Request, keep strin
 		return false, nil
 	}
 	pool, err := o.awaitPool(r.Context())
-	if e := (*Error)(nil); errors.As(err, &e) && e.Code == CodeNoMajority {
-		e.Message = "the job was not accepted: " + e.Message + "; to keep it on this host, add: -keep here"
+	if err != nil {
+		return true, &Error{CodeNoMajority, fmt.Sprintf("the job was not accepted: %v; to keep it on this host, add: -keep here", err), http.StatusServiceUnavailable}
 	}
 	if pool == "" {
-		return err != nil, err
+		return false, nil
 	}
-	_, err = o.ask(w, r, o.PoolTransport, body(), pool, true)
-	if err != nil {
-		err = &Error{CodeNoMajority, "the leader of the keepers was lost meanwhile, and the next one may have the job all the same; see: scagent tasks", http.StatusServiceUnavailable}
+	if _, err := o.ask(w, r, o.Pool.Transport, body(), pool, true); err != nil {
+		return true, &Error{CodeNoMajority, "the leader of the keepers was lost meanwhile, and the next one may have the job all the same; see: scagent tasks", http.StatusServiceUnavailable}
 	}
-	return true, err
+	return true, nil
 }
 
 // poolOwns reports whether a task or run may belong to the member pool.
@@ -132,8 +113,8 @@ func byAge[T any](list []T, id func(*T) tasks.ID) []T {
 	return list
 }
 
-// PoolHandler serves the submissions and lists of other nodes at the member pool. fetch returns a content of a node.
-func (o *Owners) PoolHandler(b Backend, ready func() bool, fetch func(ctx context.Context, node, hash string) (io.ReadCloser, error)) http.Handler {
+// PoolHandler serves the submissions and lists of other nodes at the member pool.
+func (o *Owners) PoolHandler(b Backend, ready func() bool) http.Handler {
 	served := o.serve(newHandler(b, Options{Ready: ready}, (*handler).pooled, nil))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, known := o.Sender(r)
@@ -142,7 +123,7 @@ func (o *Owners) PoolHandler(b Backend, ready func() bool, fetch func(ctx contex
 			return
 		}
 		user, _ := url.QueryUnescape(r.Header.Get(userHeader)) // an invalid one is unknown
-		s := &sender{node: m.ID, user: user, fetch: fetch}
+		s := &sender{node: m.ID, user: user, peers: o.Pool}
 		defer func() {
 			for _, hash := range s.fetched { // accepted tasks hold them
 				b.DropBlob(hash)
@@ -161,7 +142,7 @@ func (h *handler) pooled() []route {
 // sender is the node that has forwarded a submission.
 type sender struct {
 	node, user string
-	fetch      func(ctx context.Context, node, hash string) (io.ReadCloser, error)
+	peers      Peers
 	fetched    []string // hashes
 }
 
@@ -176,22 +157,11 @@ func senderOf(ctx context.Context) *sender {
 
 // copyBlob copies a content of the sender to the backend.
 func (s *sender) copyBlob(ctx context.Context, b Backend, hash string) error {
-	body, err := s.fetch(ctx, s.node, hash)
-	if err != nil {
+	return s.peers.Call(ctx, http.MethodGet, s.node, content.Path+hash, nil, func(body io.Reader) error {
+		got, _, err := b.PutBlob(ctx, body)
+		if err == nil {
+			s.fetched = append(s.fetched, got)
+		}
 		return err
-	}
-	defer body.Close()
-	got, _, err := b.PutBlob(ctx, body)
-	if err == nil {
-		s.fetched = append(s.fetched, got)
-	}
-	return err
-}
-
-// jsonBody returns a function that returns v as JSON.
-func jsonBody(v any) func() io.Reader {
-	return func() io.Reader {
-		b, _ := json.Marshal(v) // it was parsed from JSON
-		return bytes.NewReader(b)
-	}
+	})
 }

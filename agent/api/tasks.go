@@ -35,7 +35,7 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if (!follow || options.Key != "") && !dry && !s.Options.Ephemeral && s.Task.StdinStream == "" { // a key holds for the whole pool
-		forwarded, err := h.o.Owners().submitToPool(w, r, options.Keep, jsonBody(submitBody{bodyOf(&s.Task), s.Target, options}))
+		forwarded, err := h.o.Owners().submitToPool(w, r, options.Keep, func() io.Reader { return jsonBody(submitBody{bodyOf(&s.Task), s.Target, options}) })
 		if forwarded {
 			return err
 		}

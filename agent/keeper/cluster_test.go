@@ -47,6 +47,7 @@ type host struct {
 	process   atomic.Pointer[process] // nil: it is off
 	term      atomic.Pointer[Term]    // not nil while it runs the member pool
 	announced atomic.Bool
+	suspect   atomic.Bool  // the others do not list it as alive
 	cut       atomic.Bool  // its requests and those to it get no answer
 	delay     atomic.Int64 // of these requests
 	free      atomic.Int64 // bytes on its disk
@@ -164,6 +165,7 @@ func (h *host) newProcess() *process {
 		WhilePresent: func(ctx context.Context, _ string) (context.Context, context.CancelFunc) {
 			return context.WithTimeout(ctx, 5*time.Second) // a silent node is listed as failed by then
 		},
+		Alive:    func(node string) bool { return !h.c.hosts[node[1]-'1'].suspect.Load() },
 		Announce: h.announced.Store,
 		Announced: func() (hosts []Host) {
 			for _, h := range h.c.hosts {

@@ -32,13 +32,11 @@ const (
 
 // sendCopy sends a snapshot with its records, and tells Raft the outcome.
 func (r *replica) sendCopy(node string, m raftpb.Message) {
-	ctx, cancel := r.cfg.WhilePresent(r.ctx, node)
-	defer cancel()
 	body, w := io.Pipe()
 	defer body.Close()
 	r.wg.Go(func() { w.CloseWithError(r.writeCopy(protoio.NewDelimitedWriter(w), &m)) })
 	outcome := raft.SnapshotFinish
-	if err := r.call(ctx, node, "copy", body, nil); err != nil {
+	if err := r.call(r.ctx, http.MethodPost, node, "copy", body, nil); err != nil {
 		r.logf("DEBUG", "a copy was not sent: node=%s err=%q", node, err)
 		outcome = raft.SnapshotFailure
 	}
@@ -88,29 +86,20 @@ func eachRecord(j journal.Reader, f func(journal.Record) error) (err error) {
 	return err
 }
 
-func (r *replica) serveCopy(w http.ResponseWriter, req *http.Request) error {
-	node, frames := r.cfg.Sender(req), protoio.NewDelimitedReader(req.Body, maxFrameBytes)
-	var m raftpb.Message
-	if err := frames.ReadMsg(&m); err != nil || m.Snapshot == nil || m.To != r.ID {
-		return errors.Join(err, errors.New("want a snapshot for this keeper"))
+// acceptCopy reads the records that follow a snapshot, and then hands the snapshot to Raft.
+func (r *replica) acceptCopy(node string, m raftpb.Message, frames protoio.Reader, rc *http.ResponseController) error {
+	switch s := r.node.BasicStatus(); {
+	case m.Snapshot == nil || m.To != r.ID:
+		return errors.New("want a snapshot for this keeper")
+	case m.Term < s.Term:
+		return errors.New("the sender no longer leads")
+	case m.Snapshot.Metadata.Index > s.Commit: // otherwise Raft ignores the snapshot
+		if err := r.readCopy(frames, rc); err != nil {
+			return err
+		}
 	}
-	return r.do(func() error {
-		s := r.node.BasicStatus()
-		if m.Term < s.Term {
-			return errors.New("the sender no longer leads")
-		}
-		if m.Snapshot.Metadata.Index > s.Commit { // otherwise Raft ignores the snapshot
-			err := r.readCopy(frames, http.NewResponseController(w))
-			if errors.Is(err, errNewerFormat) {
-				r.halt(err)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		r.step(node, m)
-		return nil
-	})
+	r.step(node, m)
+	return nil
 }
 
 // readCopy replaces the records by those of a copy.
@@ -128,7 +117,7 @@ func (r *replica) readCopy(frames protoio.Reader, rc *http.ResponseController) e
 	if err != nil {
 		return err
 	}
-	for st := r.current(); ; {
+	for st, last := r.current(), false; !last; {
 		var part raftpb.Entry
 		rc.SetReadDeadline(time.Now().Add(partTimeout))
 		if err := frames.ReadMsg(&part); err != nil {
@@ -136,14 +125,14 @@ func (r *replica) readCopy(frames protoio.Reader, rc *http.ResponseController) e
 		}
 		rs, err := decodeRecords(part.Data)
 		if err != nil {
+			r.halt(err) // as for an entry of the log
 			return err
 		}
 		st.Whole = max(st.Whole, part.Index)
-		last := len(rs) == 0
 		for _, record := range rs {
 			delete(stale, key{record.Kind, record.ID})
 		}
-		if last {
+		if last = len(rs) == 0; last {
 			for k := range stale {
 				rs = append(rs, journal.Record{Kind: k.kind, ID: k.id})
 			}
@@ -153,10 +142,9 @@ func (r *replica) readCopy(frames protoio.Reader, rc *http.ResponseController) e
 				return err
 			}
 		}
-		if last {
-			return r.files.reload(r.journal)
-		}
+		r.files.apply(rs)
 	}
+	return nil
 }
 
 // maxRecordsAtOnce keeps a write within the limit of the journal.

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"path/filepath"
@@ -65,30 +66,16 @@ func openFiles(dir string, j journal.Reader) (f *files, err error) {
 		f.mu.Unlock()
 		return m != nil && m.MakeRoom(n)
 	})
-	f.follow()
-	if err := f.reload(j); err != nil {
+	f.follow(true)
+	err = j.Scan(kindFile, tasks.ID{}, func(id tasks.ID, hash []byte) error {
+		f.apply([]journal.Record{{Kind: kindFile, ID: id, Value: hash}})
+		return nil
+	})
+	if err != nil {
 		f.store.Close()
 		return nil, err
 	}
 	return f, nil
-}
-
-// reload reads the list from the journal.
-func (f *files) reload(j journal.Reader) error {
-	var rs []journal.Record
-	f.mu.Lock()
-	for id := range f.listed {
-		rs = append(rs, journal.Record{Kind: kindFile, ID: id})
-	}
-	f.mu.Unlock()
-	err := j.Scan(kindFile, tasks.ID{}, func(id tasks.ID, hash []byte) error {
-		rs = append(rs, journal.Record{Kind: kindFile, ID: id, Value: hash})
-		return nil
-	})
-	if err == nil {
-		f.apply(rs)
-	}
-	return err
 }
 
 // apply changes the list by the records of kindFile.
@@ -140,15 +127,6 @@ func (f *files) removeSpare(hasLeader bool) {
 	}
 }
 
-// forgetMaster removes the holds that the last master has left.
-func (f *files) forgetMaster() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for hash := range f.held {
-		f.store.SetHolds(hash, 1)
-	}
-}
-
 // lead leaves the files to the master, so that the store has only those that it needs. ctx is that of its Term.
 func (f *files) lead(ctx context.Context, m Master) {
 	f.mu.Lock()
@@ -165,13 +143,15 @@ func (f *files) lead(ctx context.Context, m Master) {
 }
 
 // follow is the reverse of lead. It must come before the master learns that a write has failed: the master then drops
-// the files of that write, which the next leader may commit all the same.
-func (f *files) follow() {
+// the files of that write, which the next leader may commit all the same. If the master is gone, its holds end.
+func (f *files) follow(masterGone bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.master = nil
 	for _, hash := range slices.AppendSeq(f.store.Hashes(), maps.Values(f.listed)) {
-		f.noteLocked(hash)
+		if f.noteLocked(hash); masterGone && f.held[hash] {
+			f.store.SetHolds(hash, 1)
+		}
 	}
 }
 
@@ -214,18 +194,13 @@ func (r *replica) download(node, hash string) error {
 	if r.files.store.Has(hash) {
 		return nil
 	}
-	ctx, cancel := r.cfg.WhilePresent(r.ctx, node)
-	defer cancel()
-	res, err := r.request(ctx, http.MethodGet, node, "files/"+hash, nil)
-	if err != nil {
+	return r.call(r.ctx, http.MethodGet, node, "files/"+hash, nil, func(body io.Reader) error {
+		got, _, err := r.files.store.Put(r.ctx, body, 1<<62)
+		if err == nil && got != hash {
+			err = blob.ErrCorrupt
+		}
 		return err
-	}
-	defer res.Body.Close()
-	got, _, err := r.files.store.Put(ctx, res.Body, 1<<62)
-	if err == nil && got != hash {
-		err = blob.ErrCorrupt
-	}
-	return err
+	})
 }
 
 // tendFiles fetches the missing files and removes the spare ones, until the replica is closed.
@@ -239,47 +214,43 @@ func (r *replica) tendFiles() {
 // fetchAll asks the other keepers once for each missing file. The leader removes a file from the list if all of them
 // have answered that they lack it too.
 func (r *replica) fetchAll(ctx context.Context) {
-	var g errgroup.Group
+	missing, answered := r.files.lacking(), true
+	for _, h := range r.others() {
+		answered = r.fetchFrom(ctx, h.Node, missing) == nil && answered
+		missing = slices.DeleteFunc(missing, r.files.store.Has)
+	}
+	if t := r.term.Load(); t != nil && answered {
+		for _, hash := range slices.DeleteFunc(missing, r.files.store.Has) {
+			r.logf("WARN", "no keeper has a file of a job: blob=%s", hash)
+			t.Write(func(error) {}, journal.Record{Kind: kindFile, ID: fileID(hash)})
+		}
+	}
+}
+
+// fetchFrom fetches the files that a node has. It stops at the first error.
+func (r *replica) fetchFrom(ctx context.Context, node string, hashes []string) error {
+	g, asking := errgroup.WithContext(ctx)
 	g.SetLimit(maxFetches)
-	defer g.Wait()
-	var silent sync.Map // nodes that are not asked again
-	for _, hash := range r.files.lacking() {
+	for _, hash := range hashes {
 		g.Go(func() error {
-			lost := true
-			for _, h := range r.others() {
-				if _, skip := silent.Load(h.Node); skip || ctx.Err() != nil {
-					lost = false
-					continue
-				}
-				err := r.fetch(h.Node, hash)
-				if err == nil {
-					return nil
-				}
-				if !errors.Is(err, blob.ErrNotFound) {
-					lost = false
-					silent.Store(h.Node, true)
-				}
+			if err := asking.Err(); err != nil {
+				return err
 			}
-			if t := r.term.Load(); t != nil && lost && !r.files.store.Has(hash) {
-				r.logf("WARN", "no keeper has a file of a job: blob=%s", hash)
-				t.Write(func(error) {}, journal.Record{Kind: kindFile, ID: fileID(hash)})
+			if err := r.fetch(node, hash); !errors.Is(err, blob.ErrNotFound) {
+				return err
 			}
 			return nil
 		})
 	}
+	return g.Wait()
 }
 
-// others returns the other hosts that may have files: the members, the leader first, and former keepers that have not
-// removed their copy yet.
-func (r *replica) others() (hosts []Host) {
-	for _, m := range r.current().Members {
-		if m.ID == r.leader.Load() {
-			hosts = slices.Insert(hosts, 0, m.Host)
-		} else {
-			hosts = append(hosts, m.Host)
-		}
-	}
-	return slices.DeleteFunc(uniqueHosts(hosts, r.cfg.Announced()), func(h Host) bool { return h.Node == r.cfg.Self.Node })
+// others returns the other hosts that may have files: the members, and former keepers that have not removed their copy
+// yet. The leader comes first.
+func (r *replica) others() []Host {
+	st := r.current()
+	hosts := uniqueHosts([]Host{st.member(r.leader.Load()).Host}, st.hosts(), r.cfg.Announced())
+	return slices.DeleteFunc(hosts, func(h Host) bool { return h.Node == "" || h.Node == r.cfg.Self.Node })
 }
 
 // uniqueHosts returns each node of the lists once.
@@ -343,9 +314,7 @@ func (t *Term) store(m member, hash string) error {
 	if m.ID == t.r.ID {
 		return t.Blobs().Sync(hash)
 	}
-	ctx, cancel := t.r.cfg.WhilePresent(t.ctx, m.Node)
-	defer cancel()
-	if err := t.r.call(ctx, m.Node, "files/"+hash, nil, nil); err != nil {
+	if err := t.r.call(t.ctx, http.MethodPost, m.Node, "files/"+hash, nil, nil); err != nil {
 		return fmt.Errorf("%s: %w", m.Name, err)
 	}
 	return nil

@@ -36,6 +36,8 @@ type Config struct {
 	Sender func(*http.Request) string
 	// WhilePresent returns a context that also ends when a node leaves the pool.
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
+	// Alive reports whether a node is a member that is not suspected to have failed.
+	Alive func(node string) bool
 
 	// Announce tells the pool whether this host is a keeper, and Announced returns the members that say so, also failed ones.
 	Announce  func(keeps bool)

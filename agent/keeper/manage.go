@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/journal"
 )
@@ -25,6 +26,11 @@ func CheckCount(n int) error {
 	}
 	return nil
 }
+
+// joinPatience is how long the leader waits for news of a named host, which may have just joined the pool.
+const joinPatience = 5 * time.Second
+
+var errNotLeader = errors.New("the keepers have just changed their leader; try again")
 
 // changeRequest is the body of the route change.
 type changeRequest struct {
@@ -45,10 +51,7 @@ func (k *Keeper) Set(ctx context.Context, s Settings) error {
 	case leader == "":
 		return errors.New(report.Problem)
 	}
-	if leader != k.cfg.Self.Node {
-		return k.call(ctx, leader, "change", req, nil)
-	}
-	_, err := k.serveChange(ctx, req)
+	_, err := askHost(ctx, k, leader, "change", k.serveChange, req)
 	return err
 }
 
@@ -61,7 +64,10 @@ func (k *Keeper) serveChange(ctx context.Context, req changeRequest) (none struc
 	if req.First {
 		return none, k.begin(req.Settings)
 	}
-	t := k.leading()
+	var t *Term
+	if r := k.replica.Load(); r != nil {
+		t = r.term.Load()
+	}
 	if t == nil || t.Ended() {
 		return none, errNotLeader
 	}
@@ -77,7 +83,7 @@ func (k *Keeper) serveChange(ctx context.Context, req changeRequest) (none struc
 		*s = req.Settings
 	})
 	if err == nil && t.Ended() {
-		t.stopPool()
+		t.end() // the next Term starts no member pool
 	} else if m := t.master.Load(); err == nil && m != nil {
 		(*m).SetRetain(req.Retain, req.RetainTasks, req.RetainBytes)
 	}
@@ -89,7 +95,11 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 	if err := CheckCount(len(s.Wanted)); err != nil {
 		return err
 	}
-	own, statuses := k.status(), k.statusesOf(ctx, s.Wanted, 0)
+	own := k.status()
+	wake.Until(ctx, joinPatience/100, joinPatience, func() bool {
+		return !slices.ContainsFunc(s.Wanted, func(h Host) bool { return !k.cfg.Alive(h.Node) && !hasNode(own.Wanted, h.Node) })
+	})
+	statuses := k.look(ctx, view{}, s.Wanted).statuses
 	var limits []int64
 	for _, h := range s.Wanted {
 		st, need := statuses[h.Node], 2*minFreeBytes+own.FileBytes
@@ -97,7 +107,7 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 		case st.err != nil && hasNode(own.Wanted, h.Node): // it stays, and may come back
 			continue
 		case st.err != nil:
-			return fmt.Errorf("%s cannot become a keeper: %w", h.Name, st.err)
+			return fmt.Errorf("%s cannot become a keeper: %v", h.Name, st.err)
 		case st.Pool != "" && st.Pool != own.Pool:
 			return fmt.Errorf("%s cannot become a keeper: %w", h.Name, errOtherPool)
 		case st.Pool == "" && st.FreeBytes < need:

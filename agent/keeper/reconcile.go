@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/journal"
 )
@@ -155,7 +157,8 @@ type assignment struct {
 func (t *Term) assign(v *view, node string, id uint64) error {
 	ctx, cancel := context.WithTimeout(t.ctx, 5*sendTimeout)
 	defer cancel()
-	return t.r.call(ctx, node, "assign", assignment{identity{ID: id, Key: t.r.Key, Epoch: t.r.Epoch, Since: v.Index}, v.statuses[node].ID}, nil)
+	a := assignment{identity{ID: id, Key: t.r.Key, Epoch: t.r.Epoch, Since: v.Index}, v.statuses[node].ID}
+	return api.Peers{Transport: t.r.cfg.Transport}.Call(ctx, http.MethodPost, node, Path+"assign", a, nil)
 }
 
 // serveAssign replaces the replica as the leader demands. A deposed leader must not remove what a later one has made.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/journal"
@@ -44,7 +46,10 @@ type replica struct {
 	ctx      context.Context // ends with close, or with a failure, which is the cause
 	fail     context.CancelCauseFunc
 	wg       sync.WaitGroup
-	work     chan func() // for the goroutine run
+	keepers  api.Peers     // its requests have the proof
+	work     chan func()   // for the goroutine run
+	busy     wake.Signal   // that goroutine has writes to propose, or Raft may have more for it
+	leading  chan struct{} // has a token until a Term has closed the member pool
 
 	leader atomic.Uint64        // the ID of the leader; 0: unknown
 	term   atomic.Pointer[Term] // nil unless this host leads
@@ -53,7 +58,6 @@ type replica struct {
 	node    *raft.RawNode
 	senders map[uint64]string // nodes by ID, of leaders that this replica does not know yet
 	peers   map[string]chan raftpb.Message
-	ended   chan struct{} // closed when the last Term has closed the member pool
 }
 
 func openReplica(k *Keeper, prepare func(*storage) error) (r *replica, err error) {
@@ -64,8 +68,8 @@ func openReplica(k *Keeper, prepare func(*storage) error) (r *replica, err error
 	if err != nil {
 		return nil, err
 	}
-	r = &replica{Keeper: k, work: make(chan func(), 1024), senders: map[uint64]string{}, peers: map[string]chan raftpb.Message{}, ended: make(chan struct{})}
-	close(r.ended)
+	r = &replica{Keeper: k, work: make(chan func(), 1024), busy: wake.New(), leading: make(chan struct{}, 1),
+		senders: map[uint64]string{}, peers: map[string]chan raftpb.Message{}}
 	r.ctx, r.fail = context.WithCancelCause(k.ctx)
 	if err := r.open(j, prepare); err != nil {
 		r.fail(err)
@@ -91,6 +95,7 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 	}
 	st := r.current()
 	r.identity = st.identity
+	r.keepers = api.Peers{Transport: r.cfg.Transport, Header: http.Header{proofHeader: {r.proof()}}}
 	if len(r.Key) != ed25519.SeedSize {
 		return errors.New("the key of the member pool is damaged")
 	}
@@ -141,12 +146,7 @@ func (r *replica) do(f func() error) error {
 }
 
 // post is do that does not wait.
-func (r *replica) post(f func()) {
-	select {
-	case r.work <- f:
-	case <-r.ctx.Done():
-	}
-}
+func (r *replica) post(f func()) { wake.Put(r.ctx, r.work, f) }
 
 // run drives Raft.
 func (r *replica) run() {
@@ -159,15 +159,11 @@ func (r *replica) run() {
 			r.halt(err)
 			return
 		}
-		var queued wake.Signal
-		if t := r.term.Load(); t != nil {
-			queued = t.queued
-		}
 		select {
 		case <-r.ctx.Done():
 		case <-tick.C:
 			r.node.Tick()
-		case <-queued:
+		case <-r.busy:
 		case f := <-r.work:
 			f()
 			for range len(r.work) { // they share one write
@@ -205,10 +201,7 @@ func (r *replica) advance() error {
 		return err
 	}
 	r.node.Advance(rd)
-	select {
-	case r.work <- func() {}: // there may be more, and ticks get their turn
-	default:
-	}
+	r.busy.Send() // there may be more, and ticks get their turn
 	return nil
 }
 
@@ -235,13 +228,7 @@ func (r *replica) followRole() {
 		r.logf("INFO", "this keeper leads: term=%d", s.Term)
 		t = newTerm(r, s.Term)
 		r.term.Store(t)
-		before, ended := r.ended, make(chan struct{})
-		r.ended = ended
-		r.wg.Go(func() {
-			defer close(ended)
-			<-before
-			t.lead()
-		})
+		r.wg.Go(t.lead)
 	}
 }
 

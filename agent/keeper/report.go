@@ -3,9 +3,7 @@ package keeper
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,11 +16,13 @@ import (
 	"github.com/scagent/scagent/tasks/blob"
 )
 
-// statusTimeout bounds the wait for the status of a host.
-const statusTimeout = 2 * time.Second
-
-// maxStatusPolls is how many milliseconds a keeper waits for an entry that is on its way, before it answers without it.
-const maxStatusPolls = 100
+const (
+	// statusTimeout bounds the wait for the status of a host, and suspectTimeout for one that is not listed as alive.
+	statusTimeout  = 2 * time.Second
+	suspectTimeout = 250 * time.Millisecond
+	// entryPatience is how long a keeper waits for an entry that is on its way, before it answers without it.
+	entryPatience = 100 * time.Millisecond
+)
 
 // status is what a host says of itself. A host that is no keeper sets only the first fields.
 type status struct {
@@ -71,50 +71,53 @@ func (k *Keeper) status() status {
 
 // serveStatus returns the status, if possible after an index was applied. Only then it counts the files up to there.
 func (k *Keeper) serveStatus(ctx context.Context, index uint64) (status, error) {
-	for range maxStatusPolls {
-		if r := k.replica.Load(); r == nil || r.current().Index >= index || !wake.Wait(ctx, time.After(time.Millisecond)) {
-			break
-		}
-	}
+	wake.Until(ctx, time.Millisecond, entryPatience, func() bool {
+		r := k.replica.Load()
+		return r == nil || r.current().Index >= index
+	})
 	return k.status(), nil
 }
 
-// statusesOf asks hosts for their status, see serveStatus. It returns the answers by node.
-func (k *Keeper) statusesOf(ctx context.Context, hosts []Host, index uint64) map[string]status {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
-	all := map[string]status{}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, h := range hosts {
-		wg.Go(func() {
-			var s status
-			if h.Node == k.cfg.Self.Node {
-				s, s.err = k.serveStatus(ctx, index)
-			} else {
-				s.err = k.call(ctx, h.Node, "status", index, &s)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			all[h.Node] = s
-		})
-	}
-	wg.Wait()
-	return all
+// view is the status of one host, usually the leader, and the statuses of hosts after that moment.
+type view struct {
+	status
+	statuses map[string]status // by node
 }
 
-// view is what the leader has applied at one moment, and the statuses of the hosts after that moment.
-type view struct {
-	position
-	pool     string
-	statuses map[string]status // by node
+// look asks hosts for their status, see serveStatus. It skips hosts that have not answered before.
+func (k *Keeper) look(ctx context.Context, v view, hosts []Host) *view {
+	answers := make([]status, len(hosts))
+	var wg sync.WaitGroup
+	for i, h := range hosts {
+		if answers[i].err = v.statuses[h.Node].err; answers[i].err == nil {
+			wg.Go(func() { answers[i] = k.statusOf(ctx, h.Node, v.Index) })
+		}
+	}
+	wg.Wait()
+	v.statuses = map[string]status{}
+	for i, h := range hosts {
+		v.statuses[h.Node] = answers[i]
+	}
+	return &v
+}
+
+func (k *Keeper) statusOf(ctx context.Context, node string, index uint64) (s status) {
+	timeout := statusTimeout
+	if !k.cfg.Alive(node) {
+		timeout = suspectTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	s, err := askHost(ctx, k, node, "status", k.serveStatus, index)
+	s.err = err
+	return s
 }
 
 // look asks all hosts that are or were keepers, and notes since when each lacks something.
 func (t *Term) look(ctx context.Context) *view {
-	v := &view{position: t.r.current().position, pool: t.r.pool}
-	hosts := uniqueHosts(v.Wanted, t.r.others(), []Host{t.r.cfg.Self})
-	v.statuses = t.r.statusesOf(ctx, hosts, v.Index)
+	own := status{Pool: t.r.pool, position: t.r.current().position}
+	hosts := uniqueHosts(own.hosts(), t.r.cfg.Announced())
+	v := t.r.look(ctx, view{status: own}, hosts)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	lacking := map[string]time.Time{}
@@ -133,7 +136,7 @@ func (v *view) lacks(h Host) string {
 	switch {
 	case s.err != nil:
 		return "an answer: " + s.err.Error()
-	case s.Pool != "" && s.Pool != v.pool:
+	case s.Pool != "" && s.Pool != v.Pool:
 		return "everything: " + errOtherPool.Error()
 	case s.Failure != "":
 		return "a working copy: " + s.Failure
@@ -152,61 +155,45 @@ func (v *view) lacks(h Host) string {
 // lagLimit is how long a keeper may lack something before that is a problem.
 const lagLimit = 10 * time.Second
 
-var errNotLeader = errors.New("the keepers have just changed their leader; try again")
-
-// leading returns the Term if this host leads.
-func (k *Keeper) leading() *Term {
-	if r := k.replica.Load(); r != nil {
-		return r.term.Load()
-	}
-	return nil
-}
-
 // Report describes the keepers of the pool. Any host may call it.
 func (k *Keeper) Report(ctx context.Context) api.Keepers {
 	report, _ := k.report(ctx)
 	return report
 }
 
-// survey asks the keepers. It returns the view of the leader with its status and node, or without a leader that of the
-// newest replica.
-func (k *Keeper) survey(ctx context.Context) (v *view, hosts []Host, best status, leader string) {
+// survey asks the keepers. It returns the view and the node of the leader, or without a leader the view of the newest
+// replica.
+func (k *Keeper) survey(ctx context.Context) (v *view, hosts []Host, leader string) {
 	announced := k.cfg.Announced()
-	statuses := k.statusesOf(ctx, announced, 0)
-	for node, s := range statuses {
-		if s.Leads && s.Epoch >= best.Epoch && (s.Epoch > best.Epoch || !best.Leads || s.Index > best.Index) {
-			best, leader = s, node
-		} else if s.Epoch > best.Epoch || s.Epoch == best.Epoch && !best.Leads && s.Last > best.Last {
-			best, leader = s, ""
+	v = k.look(ctx, view{}, announced)
+	for node, s := range v.statuses {
+		if s.Leads && s.Epoch >= v.Epoch && (s.Epoch > v.Epoch || !v.Leads || s.Index > v.Index) {
+			v.status, leader = s, node
+		} else if s.Epoch > v.Epoch || s.Epoch == v.Epoch && !v.Leads && s.Last > v.Last {
+			v.status, leader = s, ""
 		}
 	}
-	hosts = best.Wanted
-	for _, m := range best.Members {
-		hosts = uniqueHosts(hosts, []Host{m.Host})
-	}
-	if len(hosts) == 0 {
+	if hosts = v.hosts(); len(hosts) == 0 {
 		hosts = announced
 	}
-	again := slices.DeleteFunc(slices.Clone(hosts), func(h Host) bool { return statuses[h.Node].err != nil })
-	maps.Copy(statuses, k.statusesOf(ctx, again, best.Index))
-	return &view{best.position, best.Pool, statuses}, hosts, best, leader
+	return k.look(ctx, *v, hosts), hosts, leader
 }
 
 // report returns the report, and the node of the leader if there is one.
 func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
-	v, hosts, best, leader := k.survey(ctx)
-	report := api.Keepers{Majority: best.Leads, Running: best.Runs, Keepers: []api.Keeper{}}
+	v, hosts, leader := k.survey(ctx)
+	report := api.Keepers{Majority: v.Leads, Running: v.Runs, Keepers: []api.Keeper{}}
 	var away, here []string
-	problems := []string{best.Problem}
+	problems := []string{v.Problem}
 	for _, h := range hosts {
-		s, since := v.statuses[h.Node], best.Lacking[h.Node]
+		s, since := v.statuses[h.Node], v.Lacking[h.Node]
 		row := api.Keeper{ID: h.Node, Name: h.Name, State: api.KeeperFollower, Lacks: v.lacks(h), LastEntry: s.Last, MissingFiles: s.MissingFiles, FreeBytes: s.FreeBytes}
 		switch {
-		case best.Leads && !hasNode(v.Wanted, h.Node):
+		case v.Leads && !hasNode(v.Wanted, h.Node):
 			row.State = api.KeeperLeaving
 		case s.err != nil:
 			row.State, away = api.KeeperAway, append(away, h.Name)
-		case !best.Leads:
+		case !v.Leads:
 			row.Lacks, here = cmp.Or(s.Failure, "a leader"), append(here, h.Name)
 		case h.Node == leader:
 			row.State = api.KeeperLeader
@@ -224,7 +211,7 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 		report.Keepers = append(report.Keepers, row)
 	}
 	switch {
-	case best.Leads || len(hosts) == 0:
+	case v.Leads || len(hosts) == 0:
 		report.Problem = strings.TrimPrefix(strings.Join(problems, "; "), "; ")
 	case len(here) == 0:
 		report.Problem = fmt.Sprintf("no keeper answers; start the agent on %s, or, if all are lost for good, forget their jobs with: scagent force-leave %s", strings.Join(away, ", "), Name)

@@ -77,6 +77,15 @@ func (p *position) newest(matches func(member) bool) member {
 	return member{}
 }
 
+// hosts returns the wanted keepers, and then the hosts of the other members.
+func (p *position) hosts() []Host {
+	hosts := slices.Clone(p.Wanted)
+	for _, m := range p.Members {
+		hosts = append(hosts, m.Host)
+	}
+	return uniqueHosts(hosts)
+}
+
 // identity is what a host gets when it becomes a keeper.
 type identity struct {
 	ID    uint64

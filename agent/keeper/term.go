@@ -28,15 +28,12 @@ const leadRetry = 2 * time.Second
 
 // Term is the time in which this host leads. It implements master.Journal.
 type Term struct {
-	r        *replica
-	number   uint64 // of Raft
-	after    uint64 // entries up to this index are not of this Term
-	ctx      context.Context
-	end      context.CancelFunc
-	poolCtx  context.Context // also ends with the keepers
-	stopPool context.CancelFunc
-	queued   wake.Signal
-	master   atomic.Pointer[Master]
+	r      *replica
+	number uint64 // of Raft
+	after  uint64 // entries up to this index are not of this Term
+	ctx    context.Context
+	end    context.CancelFunc
+	master atomic.Pointer[Master]
 
 	changing sync.Mutex // is held while the settings change
 
@@ -66,16 +63,17 @@ type write struct {
 }
 
 func newTerm(r *replica, number uint64) *Term {
-	t := &Term{r: r, number: number, queued: wake.New(), reported: make(chan struct{})}
+	t := &Term{r: r, number: number, reported: make(chan struct{})}
 	close(t.reported)
 	t.after, _ = r.LastIndex()
 	t.ctx, t.end = context.WithCancel(r.ctx)
-	t.poolCtx, t.stopPool = context.WithCancel(t.ctx)
 	return t
 }
 
 // lead runs the member pool until the Term ends.
 func (t *Term) lead() {
+	t.r.leading <- struct{}{}
+	defer func() { <-t.r.leading }()
 	defer t.commit()       // waits for the goroutines of reportLocked
 	if t.commit() != nil { // all earlier entries are applied when this one is
 		return
@@ -100,10 +98,9 @@ func (t *Term) runPool() error {
 	if err := cmp.Or(err, os.RemoveAll(t.TempDir()), os.Mkdir(t.TempDir(), 0o700)); err != nil {
 		return err
 	}
-	t.r.files.forgetMaster()
-	defer t.r.files.follow()
+	defer t.r.files.follow(true)
 	defer t.master.Store(nil)
-	return t.r.cfg.Lead(t.poolCtx, t)
+	return t.r.cfg.Lead(t.ctx, t)
 }
 
 // Started tells the keeper that the master has read the journal, and holds the files that it needs.
@@ -158,31 +155,24 @@ func (t *Term) commit(rs ...journal.Record) error {
 }
 
 // Write is journal.Journal.Write. It calls done when a majority has the records on disk.
-func (t *Term) Write(done func(error), rs ...journal.Record) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.writeLocked(write{done, rs})
-}
-
-func (t *Term) writeLocked(w write) {
-	if t.aborted {
-		t.reportLocked(ErrDeposed, w)
-		return
-	}
-	t.queue = append(t.queue, w)
-	t.queued.Send()
-}
+func (t *Term) Write(done func(error), rs ...journal.Record) { t.add(write{done, rs}, false) }
 
 // Try is journal.Journal.Try. A committed entry cannot be rejected, so Try goes by the space that the keepers have
 // reported.
-func (t *Term) Try(done func(error), rs ...journal.Record) {
+func (t *Term) Try(done func(error), rs ...journal.Record) { t.add(write{done, rs}, len(rs) > 0) }
+
+func (t *Term) add(w write, mayReject bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err := cmp.Or(t.ending, t.full); err != nil && len(rs) > 0 {
-		t.reportLocked(err, write{done: done})
-		return
+	switch err := cmp.Or(t.ending, t.full); {
+	case err != nil && mayReject:
+		t.reportLocked(err, w)
+	case t.aborted:
+		t.reportLocked(ErrDeposed, w)
+	default:
+		t.queue = append(t.queue, w)
+		t.r.busy.Send()
 	}
-	t.writeLocked(write{done, rs})
 }
 
 // reportLocked calls the functions of writes, after those of earlier calls. Raft does not wait for them, because they
@@ -234,7 +224,7 @@ func (t *Term) committed(entries []raftpb.Entry) {
 // abort ends the Term, and fails its writes.
 func (t *Term) abort() {
 	t.end()
-	t.r.files.follow()
+	t.r.files.follow(false)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.aborted = true

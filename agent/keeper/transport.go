@@ -8,18 +8,16 @@ import (
 	"crypto/subtle"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"time"
 
 	protoio "github.com/gogo/protobuf/io"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/membership/wake"
 )
 
 // Path is the prefix of the routes of Keeper.Handler.
@@ -30,7 +28,7 @@ const (
 	proofHeader = "Scagent-Keeper"
 	// maxFrameBytes bounds a message. It is above the largest write of a journal.
 	maxFrameBytes = 80 << 20
-	// maxJSONBytes bounds the other requests and answers.
+	// maxJSONBytes bounds the other requests.
 	maxJSONBytes = 64 << 10
 	// maxQueuedMessages is how many messages wait for one keeper. Further ones are dropped, and Raft repeats them.
 	maxQueuedMessages = 1024
@@ -39,7 +37,7 @@ const (
 	slowestLink = 100 << 10
 )
 
-var errNoKeeper = errors.New("it is no keeper of this pool")
+var errNoKeeper = &api.Error{Code: api.CodeCannotKeep, Message: "it is no keeper of this pool", Status: http.StatusForbidden}
 
 // Handler serves other nodes. The caller must let only those through that may submit.
 func (k *Keeper) Handler() http.Handler {
@@ -48,7 +46,7 @@ func (k *Keeper) Handler() http.Handler {
 	mux.Handle("POST "+Path+"change", withJSON(k.serveChange))
 	mux.Handle("POST "+Path+"assign", withJSON(k.serveAssign))
 	mux.Handle("POST "+Path+"messages", k.forKeepers((*replica).serveMessages))
-	mux.Handle("POST "+Path+"copy", k.forKeepers((*replica).serveCopy))
+	mux.Handle("POST "+Path+"copy", k.forKeepers((*replica).serveMessages))
 	mux.Handle("POST "+Path+"files/{hash}", k.forKeepers(func(r *replica, _ http.ResponseWriter, req *http.Request) error {
 		return r.fetch(k.cfg.Sender(req), req.PathValue("hash"))
 	}))
@@ -57,32 +55,28 @@ func (k *Keeper) Handler() http.Handler {
 }
 
 // withJSON returns the handler of a route whose request and answer are JSON.
-func withJSON[In, Out any](f func(context.Context, In) (Out, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, req *http.Request) {
+func withJSON[In, Out any](f func(context.Context, In) (Out, error)) api.Func {
+	return func(w http.ResponseWriter, req *http.Request) error {
 		var in In
-		var out Out
-		err := json.NewDecoder(http.MaxBytesReader(w, req.Body, maxJSONBytes)).Decode(&in)
+		if err := json.NewDecoder(http.MaxBytesReader(w, req.Body, maxJSONBytes)).Decode(&in); err != nil {
+			return err
+		}
+		out, err := f(req.Context(), in)
 		if err == nil {
-			out, err = f(req.Context(), in)
+			json.NewEncoder(w).Encode(out) // an error means that the client is gone
 		}
-		if err != nil {
-			writeError(w, err)
-			return
-		}
-		json.NewEncoder(w).Encode(out) // an error means that the client is gone
+		return err
 	}
 }
 
 // forKeepers returns the handler of a route that only the other keepers may call.
-func (k *Keeper) forKeepers(f func(*replica, http.ResponseWriter, *http.Request) error) http.HandlerFunc {
-	return func(w http.ResponseWriter, req *http.Request) {
-		err := errNoKeeper
-		if r := k.replica.Load(); r != nil && subtle.ConstantTimeCompare([]byte(req.Header.Get(proofHeader)), []byte(r.proof())) == 1 {
-			err = f(r, w, req)
+func (k *Keeper) forKeepers(f func(*replica, http.ResponseWriter, *http.Request) error) api.Func {
+	return func(w http.ResponseWriter, req *http.Request) error {
+		r := k.replica.Load()
+		if r == nil || subtle.ConstantTimeCompare([]byte(req.Header.Get(proofHeader)), []byte(r.proof())) != 1 {
+			return errNoKeeper
 		}
-		if err != nil {
-			writeError(w, err)
-		}
+		return f(r, w, req)
 	}
 }
 
@@ -91,63 +85,20 @@ func (id *identity) proof() string {
 	return fmt.Sprintf("%x", sha256.Sum256(binary.BigEndian.AppendUint64(bytes.Clone(id.Key), id.Epoch)))
 }
 
-// statuses has the errors that callers tell apart.
-var statuses = map[int]error{http.StatusGone: blob.ErrNotFound, http.StatusInsufficientStorage: blob.ErrFull, http.StatusForbidden: errNoKeeper}
-
-func writeError(w http.ResponseWriter, err error) {
-	status := http.StatusConflict
-	for s, sentinel := range statuses {
-		if errors.Is(err, sentinel) {
-			status = s
-		}
+// askHost posts to a route that any host serves, and sends no proof. For this host it calls serve.
+func askHost[In, Out any](ctx context.Context, k *Keeper, node, route string, serve func(context.Context, In) (Out, error), in In) (out Out, err error) {
+	if node == k.cfg.Self.Node {
+		return serve(ctx, in)
 	}
-	http.Error(w, err.Error(), status)
+	err = api.Peers{Transport: k.cfg.Transport}.Call(ctx, http.MethodPost, node, Path+route, in, &out)
+	return out, err
 }
 
-// remoteError is the answer of another node.
-type remoteError struct {
-	text   string
-	status int
-}
-
-func (e *remoteError) Error() string { return e.text }
-func (e *remoteError) Unwrap() error { return statuses[e.status] }
-
-// request sends a request to a node. Its error includes answers that are no success.
-func (k *Keeper) request(ctx context.Context, method, node, route string, body io.Reader) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+node+Path+route, body)
-	if err != nil {
-		return nil, err
-	}
-	if r := k.replica.Load(); r != nil && route != "status" && route != "change" && route != "assign" { // these go to any host
-		req.Header.Set(proofHeader, r.proof())
-	}
-	res, err := k.cfg.Transport.RoundTrip(req)
-	if err != nil || res.StatusCode == http.StatusOK {
-		return res, err
-	}
-	defer res.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(res.Body, 1000)) // a part will do
-	return nil, &remoteError{tasks.Clean(cmp.Or(strings.TrimSpace(string(text)), res.Status)), res.StatusCode}
-}
-
-// call posts a body, which is an io.Reader, nil or a value for JSON. It decodes the answer unless out is nil.
-func (k *Keeper) call(ctx context.Context, node, route string, in, out any) error {
-	body, isReader := in.(io.Reader)
-	if !isReader && in != nil {
-		b, _ := json.Marshal(in) // cannot fail for these types
-		body = bytes.NewReader(b)
-	}
-	res, err := k.request(ctx, http.MethodPost, node, route, body)
-	if err != nil {
-		return err
-	}
-	defer res.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(res.Body, maxJSONBytes))
-	if err != nil || out == nil {
-		return err
-	}
-	return json.Unmarshal(b, out)
+// call sends a request to another keeper, see api.Peers.Call. It ends when that leaves the pool.
+func (r *replica) call(ctx context.Context, method, node, route string, in, out any) error {
+	ctx, cancel := r.cfg.WhilePresent(ctx, node)
+	defer cancel()
+	return r.keepers.Call(ctx, method, node, Path+route, in, out)
 }
 
 // A body with messages or a copy is a sequence of frames: a uvarint, and that many bytes of a protocol buffer.
@@ -167,10 +118,7 @@ func (r *replica) send(m raftpb.Message) {
 		r.peers[node] = queue
 		r.wg.Go(func() { r.deliver(node, queue) })
 	}
-	select {
-	case r.peers[node] <- m:
-	default:
-	}
+	wake.TryPut(r.peers[node], m)
 }
 
 // deliver sends the messages for a node, those that have queued up in one request.
@@ -190,7 +138,7 @@ func (r *replica) deliver(node string, queue chan raftpb.Message) {
 			frames.WriteMsg(&m)
 		}
 		ctx, cancel := context.WithTimeout(r.ctx, sendTimeout+time.Duration(body.Len())*time.Second/slowestLink)
-		err := r.call(ctx, node, "messages", &body, nil)
+		err := r.keepers.Call(ctx, http.MethodPost, node, Path+"messages", &body, nil)
 		cancel()
 		if err != nil {
 			r.post(func() { r.node.ReportUnreachable(m.To) })
@@ -198,7 +146,7 @@ func (r *replica) deliver(node string, queue chan raftpb.Message) {
 	}
 }
 
-func (r *replica) serveMessages(_ http.ResponseWriter, req *http.Request) error {
+func (r *replica) serveMessages(w http.ResponseWriter, req *http.Request) error {
 	node, frames := r.cfg.Sender(req), protoio.NewDelimitedReader(req.Body, maxFrameBytes)
 	for {
 		var m raftpb.Message
@@ -207,9 +155,10 @@ func (r *replica) serveMessages(_ http.ResponseWriter, req *http.Request) error 
 			return nil
 		case err != nil:
 			return err
-		case m.Type != raftpb.MsgSnap: // that needs its records, see serveCopy
-			r.post(func() { r.step(node, m) })
+		case m.Type == raftpb.MsgSnap:
+			return r.do(func() error { return r.acceptCopy(node, m, frames, http.NewResponseController(w)) })
 		}
+		r.post(func() { r.step(node, m) })
 	}
 }
 
