@@ -139,7 +139,7 @@ func (in *batchInput) head(ctx context.Context) (req BatchRequest, options tasks
 	if err != nil && err != io.EOF {
 		return req, options, err
 	}
-	if err := unmarshalBody(line, &req); err != nil {
+	if err := unmarshal(line, &req); err != nil {
 		return req, options, err
 	}
 	options, err = req.Options.options(ctx)
@@ -157,7 +157,7 @@ func (in *batchInput) add(ctx context.Context, b Batch) error {
 			return err
 		}
 		var bt batchBody
-		if err := unmarshalBody(line, &bt, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
+		if err := unmarshal(line, &bt, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
 			return err
 		}
 		if bt.Index != nil {

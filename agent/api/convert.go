@@ -53,7 +53,7 @@ func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submi
 // errors. Task.Task has the task with all contents of the body. Only its form is checked.
 func ParseRequest(body []byte) (r SubmitRequest, err error) {
 	var b submitBody
-	if err := unmarshalBody(body, &b, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
+	if err := unmarshal(body, &b, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
 		return r, err
 	}
 	r.Target, r.Options = b.Target, b.Options

@@ -32,7 +32,7 @@ func (h *handler) decode(w http.ResponseWriter, r *http.Request, limit int64, v 
 	if err != nil {
 		return err
 	}
-	return unmarshalBody(body, v, free...)
+	return unmarshal(body, v, free...)
 }
 
 // decodeOptional is decode for a small body that may be missing.
@@ -42,14 +42,6 @@ func (h *handler) decodeOptional(w http.ResponseWriter, r *http.Request, v any) 
 		return err
 	}
 	return unmarshal(body, v)
-}
-
-// unmarshalBody is decode for a body in memory.
-func unmarshalBody(body []byte, v any, free ...string) error {
-	if len(body) == 0 {
-		return badRequest("the body is empty; want JSON")
-	}
-	return unmarshal(body, v, free...)
 }
 
 // readJSON reads a body with the content type of JSON.
@@ -86,7 +78,11 @@ func (h *handler) checkType(r *http.Request, want string) error {
 	return &Error{CodeBadType, fmt.Sprintf("Content-Type is %q; want %s", t, want), http.StatusUnsupportedMediaType}
 }
 
+// unmarshal is decode for a body in memory.
 func unmarshal(body []byte, v any, free ...string) error {
+	if len(body) == 0 {
+		return badRequest("the body is empty; want JSON")
+	}
 	if !utf8.Valid(body) {
 		return badRequest("the body is not UTF-8")
 	}
@@ -98,9 +94,7 @@ func unmarshal(body []byte, v any, free ...string) error {
 	if _, err := d.Token(); err != io.EOF {
 		return badRequest("the body goes on after its JSON value; want one value")
 	}
-	w := walker{d: json.NewDecoder(bytes.NewReader(body)), free: free}
-	w.d.UseNumber()
-	return w.walk()
+	return walker{free: free}.walk(body)
 }
 
 // explain returns a one-line error for JSON that was rejected.
@@ -117,9 +111,7 @@ func explain(err error, body []byte) error {
 		field := cmp.Or(embedded.ReplaceAllString(kind.Field, ""), "the body")
 		return badRequest("%s is %s; want %s", field, found(kind.Value), wanted(kind.Type))
 	case errors.As(err, &corrupt):
-		w := walker{d: json.NewDecoder(bytes.NewReader(body)), base64: true}
-		w.d.UseNumber()
-		if err := w.walk(); err != nil {
+		if err := (walker{base64: true}).walk(body); err != nil {
 			return err
 		}
 	}
@@ -194,9 +186,13 @@ func (p *place) String() string {
 
 var fieldName = regexp.MustCompile(`^[a-z0-9_]+$`)
 
-func (w *walker) walk() error { return w.value(&place{}) }
+func (w walker) walk(body []byte) error {
+	w.d = json.NewDecoder(bytes.NewReader(body))
+	w.d.UseNumber()
+	return w.value(&place{})
+}
 
-func (w *walker) value(at *place) error {
+func (w walker) value(at *place) error {
 	tok, err := w.d.Token()
 	if err != nil {
 		return badRequest("the body is not JSON: %v", err)
@@ -224,7 +220,7 @@ func (w *walker) value(at *place) error {
 	return err
 }
 
-func (w *walker) object(in *place) error {
+func (w walker) object(in *place) error {
 	seen := map[string]bool{}
 	for w.d.More() {
 		tok, err := w.d.Token()

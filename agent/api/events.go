@@ -58,7 +58,9 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	}
 	var data bytes.Buffer
 	for ok := send(": events follow\n\n"); ok; {
-		e, err := next(r.Context(), sub)
+		idle, cancel := context.WithTimeoutCause(r.Context(), watchIdle, errIdle)
+		e, err := sub.Next(idle)
+		cancel()
 		switch {
 		case err == nil:
 			data.Reset()
@@ -96,10 +98,3 @@ func parsePatterns(q url.Values) ([]bus.Pattern, error) {
 }
 
 var errIdle = errors.New("nothing happened")
-
-// next returns the next event, or errIdle after watchIdle.
-func next(ctx context.Context, sub *Subscription) (Event, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, watchIdle, errIdle)
-	defer cancel()
-	return sub.Next(ctx)
-}

@@ -91,13 +91,7 @@ func (o *Owners) knows(id tasks.ID) bool {
 
 // away returns the error for a task whose owner cannot be asked.
 func (o *Owners) away(id tasks.ID, status int, why string) error {
-	name := id.Owner()
-	for _, m := range o.Members() {
-		if strings.HasPrefix(m.ID, id.Owner()) && m.Name != "" {
-			name = m.Name
-			break
-		}
-	}
+	name := ownerName(each(o.Members(), func(m membership.Member) Member { return Member{ID: m.ID, Name: m.Name} }), id)
 	return &Error{Code: CodeOwnerAway, Status: status, Message: fmt.Sprintf("task %s was submitted by node %s, which %s", id, name, why)}
 }
 
