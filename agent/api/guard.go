@@ -35,7 +35,7 @@ func (h *handler) checkOrigin(r *http.Request) error {
 		return &Error{CodeBadHost, fmt.Sprintf("the Host is %.80q; want %s", r.Host, strings.Join(h.o.Hosts, " or ")), http.StatusMisdirectedRequest}
 	}
 	// Without Hosts the request came over a unix socket, which no browser uses.
-	// Behind a login, a proxy may change the Host; http.CrossOriginProtection checks the Origin there, see serve.
+	// Behind a login, a proxy may change the Host; http.CrossOriginProtection checks the Origin there, see newMux.
 	for _, o := range r.Header.Values("Origin") {
 		if !h.o.BehindLogin && (len(h.o.Hosts) == 0 || o != "http://"+r.Host) {
 			return crossSite(fmt.Sprintf("whose Origin is %.80q", o))

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -52,8 +53,8 @@ type Options struct {
 type handler struct {
 	b        Backend
 	o        Options
-	served   http.Handler  // the routes
-	watchers chan struct{} // has a token for each client of /v1/events
+	served   func() http.Handler // the routes; they are made at the first request, which an idle agent may never get
+	watchers chan struct{}       // has a token for each client of /v1/events
 }
 
 // maxWatchers limits the clients of /v1/events. More are rejected.
@@ -157,7 +158,7 @@ func NewTaskHandler(b Backend) http.Handler {
 	return newHandler(b, Options{}, (*handler).owned, nil)
 }
 
-// newHandler returns a handler with some of the routes. For rest see serve.
+// newHandler returns a handler with some of the routes. For rest see newMux.
 func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.Handler) *handler {
 	h := &handler{b: b, o: o, watchers: make(chan struct{}, maxWatchers)}
 	if h.o.Refused == nil {
@@ -169,12 +170,12 @@ func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.H
 	if h.o.Codes == nil {
 		h.o.Codes = &Codes{}
 	}
-	h.serve(routes(h), rest)
+	h.served = sync.OnceValue(func() http.Handler { return newMux(routes(h), rest) })
 	return h
 }
 
-// serve sets the routes, and the handler for all other paths. If rest is nil, these are not found.
-func (h *handler) serve(routes []route, rest http.Handler) {
+// newMux returns the handler of some routes. rest serves all other paths; if it is nil, these are not found.
+func newMux(routes []route, rest http.Handler) http.Handler {
 	if rest == nil {
 		rest = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { writeError(w, notFound(r)) })
 	}
@@ -202,7 +203,7 @@ func (h *handler) serve(routes []route, rest http.Handler) {
 	// A second check behind the guard, for browser requests that change something.
 	p := http.NewCrossOriginProtection()
 	p.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { writeError(w, crossSite("of another site")) }))
-	h.served = p.Handler(mux)
+	return p.Handler(mux)
 }
 
 func badMethod(w http.ResponseWriter, r *http.Request, methods map[string]route) error {
@@ -237,7 +238,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, notFound(r)) // the mux would redirect
 		return
 	}
-	h.served.ServeHTTP(w, r)
+	h.served().ServeHTTP(w, r)
 }
 
 // checkQuery rejects parameters that the route does not have. Routes read their parameters

@@ -146,7 +146,7 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Content-Disposition", "attachment")
 	r = r.Clone(r.Context())
 	r.URL = &url.URL{Path: "/v1/tasks/" + o.Task.String() + "/files/" + o.Blob}
-	h.served.ServeHTTP(w, r)
+	h.served().ServeHTTP(w, r)
 	return nil
 }
 

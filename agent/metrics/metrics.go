@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -63,9 +64,12 @@ type Parts struct {
 // Handler serves the metrics of the agent, of Go and of the process. parts returns nil while the agent
 // is not running.
 func Handler(parts func() *Parts) http.Handler {
-	r := prometheus.NewRegistry()
-	r.MustRegister(collector(parts), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 8})
+	handler := sync.OnceValue(func() http.Handler { // most agents are never asked
+		r := prometheus.NewRegistry()
+		r.MustRegister(collector(parts), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+		return promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 8})
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler().ServeHTTP(w, r) })
 }
 
 // collector is a prometheus.Collector.
