@@ -66,7 +66,7 @@ func openFiles(dir string, j journal.Reader) (f *files, err error) {
 		f.mu.Unlock()
 		return m != nil && m.MakeRoom(n)
 	})
-	f.follow(true)
+	f.follow()
 	err = j.Scan(kindFile, tasks.ID{}, func(id tasks.ID, hash []byte) error {
 		f.apply([]journal.Record{{Kind: kindFile, ID: id, Value: hash}})
 		return nil
@@ -127,6 +127,15 @@ func (f *files) removeSpare(hasLeader bool) {
 	}
 }
 
+// forgetMaster removes the holds that the last master has left.
+func (f *files) forgetMaster() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for hash := range f.held {
+		f.store.SetHolds(hash, 1)
+	}
+}
+
 // lead leaves the files to the master, so that the store has only those that it needs. ctx is that of its Term.
 func (f *files) lead(ctx context.Context, m Master) {
 	f.mu.Lock()
@@ -143,15 +152,13 @@ func (f *files) lead(ctx context.Context, m Master) {
 }
 
 // follow is the reverse of lead. It must come before the master learns that a write has failed: the master then drops
-// the files of that write, which the next leader may commit all the same. If the master is gone, its holds end.
-func (f *files) follow(masterGone bool) {
+// the files of that write, which the next leader may commit all the same.
+func (f *files) follow() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.master = nil
 	for _, hash := range slices.AppendSeq(f.store.Hashes(), maps.Values(f.listed)) {
-		if f.noteLocked(hash); masterGone && f.held[hash] {
-			f.store.SetHolds(hash, 1)
-		}
+		f.noteLocked(hash)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"log"
 	"net/http"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -170,9 +169,6 @@ func (k *Keeper) retire(r *replica, delay time.Duration, why string) {
 		}
 	})
 }
-
-// JournalDir returns the directory of the journal in Config.Dir.
-func JournalDir(dir string) string { return filepath.Join(dir, "journal", Name) }
 
 func (k *Keeper) logf(level, format string, a ...any) {
 	k.cfg.Logger.Printf("["+level+"] keeper: "+format, a...)

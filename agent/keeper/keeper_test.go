@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks/blob"
 	"github.com/scagent/scagent/tasks/journal"
 )
@@ -376,6 +378,71 @@ func TestReportSaysWhyPoolDoesNotStart(t *testing.T) {
 		}
 		if c.awaitComplete(1); c.report().Problem != "" {
 			t.Errorf("after the start the keepers are %+v", c.report())
+		}
+	})
+}
+
+func TestSetWaitsForHostThatHasJustJoined(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		h := c.hosts[2]
+		h.kill()
+		h.suspect.Store(true)
+		wantError(t, c.set(c.hosts...), "k3 cannot become a keeper")
+		time.AfterFunc(time.Second, func() {
+			h.start()
+			h.suspect.Store(false)
+		})
+		c.keep(c.hosts...)
+	})
+}
+
+func TestFailedKeeperDoesNotSlowItsReplacement(t *testing.T) {
+	inCluster(t, 4, func(t *testing.T, c *cluster) {
+		c.keep(c.hosts[:3]...)
+		c.hosts[0].cut.Store(true)
+		c.hosts[0].suspect.Store(true)
+		time.Sleep(10 * time.Second)
+		began := time.Now()
+		c.keep(c.hosts[1:]...)
+		if took := time.Since(began); took > 4*time.Second {
+			t.Errorf("the replacement took %v; want at most 4s", took)
+		}
+	})
+}
+
+func TestSuspectKeeperThatAnswersIsNotAway(t *testing.T) {
+	withKeepers(t, func(t *testing.T, c *cluster) {
+		c.hosts[2].suspect.Store(true)
+		c.must(c.complete(3))
+	})
+}
+
+func TestFileThatNoKeeperHasLeavesListWhenAllHaveAnswered(t *testing.T) {
+	withKeepers(t, func(t *testing.T, c *cluster) {
+		hash, off := strings.Repeat("ab", 32), c.followers()[0]
+		off.kill()
+		c.write(journal.Record{Kind: kindFile, ID: fileID(hash), Value: []byte(hash)})
+		leader, _ := c.leader()
+		files := leader.replica().files
+		files.follow() // a file can be missing only until the master runs
+		time.Sleep(time.Minute)
+		if got := files.lacking(); len(got) != 1 {
+			t.Errorf("while a keeper is off, the leader lacks %v; want the file", got)
+		}
+		c.startAll()
+		if !strings.Contains(c.logged(), "no keeper has a file of a job") {
+			t.Error("the leader has not logged the loss of the file")
+		}
+	})
+}
+
+func TestFullDiskOfOtherKeeperIsErrFull(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		c.hosts[1].process.Load().handler = api.Func(func(http.ResponseWriter, *http.Request) error { return fmt.Errorf("store: %w", blob.ErrFull) })
+		c.keep(c.hosts[0])
+		_, term := c.leader()
+		if err := term.store(member{2, c.hosts[1].Host}, "hash"); !errors.Is(err, blob.ErrFull) {
+			t.Errorf("store = %v; want ErrFull", err)
 		}
 	})
 }

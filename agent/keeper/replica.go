@@ -9,6 +9,7 @@ import (
 	"io"
 	"log"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -62,7 +63,7 @@ type replica struct {
 
 func openReplica(k *Keeper, prepare func(*storage) error) (r *replica, err error) {
 	jc := journal.DefaultConfig()
-	jc.Dir, jc.Node, jc.Logger = JournalDir(k.cfg.Dir), Name, k.cfg.Logger
+	jc.Dir, jc.Node, jc.Logger = filepath.Join(k.cfg.Dir, "journal", Name), Name, k.cfg.Logger
 	jc.FileBytes = 2 * maxEntryBytes // a file of its own would cost each large entry two more syncs
 	j, err := journal.Open(jc)
 	if err != nil {

@@ -98,7 +98,8 @@ func (t *Term) runPool() error {
 	if err := cmp.Or(err, os.RemoveAll(t.TempDir()), os.Mkdir(t.TempDir(), 0o700)); err != nil {
 		return err
 	}
-	defer t.r.files.follow(true)
+	t.r.files.forgetMaster()
+	defer t.r.files.follow()
 	defer t.master.Store(nil)
 	return t.r.cfg.Lead(t.ctx, t)
 }
@@ -224,7 +225,7 @@ func (t *Term) committed(entries []raftpb.Entry) {
 // abort ends the Term, and fails its writes.
 func (t *Term) abort() {
 	t.end()
-	t.r.files.follow(false)
+	t.r.files.follow()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.aborted = true
