@@ -407,3 +407,21 @@ func TestForwardedBodyCannotNameFileOfKeeper(t *testing.T) {
 		}
 	})
 }
+
+func TestQuestionInFlightGoesToNextLeader(t *testing.T) {
+	inKeptPool(t, 5, func(t *testing.T, p *keptPool) {
+		leader := p.leader(p.keep("n3", "n4", "n5"))
+		c := local(t, p.Cluster, 1)
+		run := p.handOver(c, 1).Run
+		p.awaitDone(run, 1)
+		const delay = 20 * time.Millisecond
+		p.Net.SetDelay(delay)
+		go func() {
+			time.Sleep(2*delay + delay/2) // the member pool has said that it is ready, and the question is on its way
+			p.switchOff(leader)
+		}()
+		if o, err := c.Run(t.Context(), run); err != nil || o.Done != 1 {
+			t.Errorf("Run = %+v, %v; want 1 done", o.RunSummary, err)
+		}
+	})
+}

@@ -77,7 +77,13 @@ func (o *Owners) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) 
 	if err := o.MayAsk(); err != nil {
 		return true, err
 	}
-	return true, o.Ask(w, r, owners, id)
+	err = o.Ask(w, r, owners, id)
+	if err != nil && r.Method == http.MethodGet && o.poolOwns(id) { // the leader was lost meanwhile
+		if pool, _ := o.awaitPool(r.Context()); pool != "" {
+			err = o.Ask(w, r, []string{pool}, id)
+		}
+	}
+	return true, err
 }
 
 // knows reports whether a task or run was submitted here.
