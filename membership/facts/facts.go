@@ -24,7 +24,7 @@ type Facts struct {
 	Kernel   string `json:"kernel,omitempty"`   // release as printed by uname -r, at most 64 bytes
 
 	Distribution string `json:"distribution,omitempty"` // such as debian
-	Release      string `json:"release,omitempty"`      // of the distribution, such as 12.5
+	Release      string `json:"release,omitempty"`      // of the distribution, such as 12 or 24.04
 	FreeDisk     uint64 `json:"free_disk,omitempty"`    // in bytes, where tasks run; the agent sets it
 }
 
@@ -43,10 +43,22 @@ func Collect(ctx context.Context) Facts {
 	if k, err := host.KernelVersionWithContext(ctx); err == nil {
 		f.Kernel = clean(k)
 	}
-	if name, _, release, err := host.PlatformInformationWithContext(ctx); err == nil {
-		f.Distribution, f.Release = clean(name), clean(release)
+	name, release := osRelease("/")
+	if name == "" { // gopsutil would run lsb_release on Linux, which slows each start
+		name, _, release, _ = host.PlatformInformationWithContext(ctx) // both stay empty after an error
 	}
+	f.Distribution, f.Release = clean(name), clean(release)
 	return f
+}
+
+// osRelease returns ID and VERSION_ID of os-release(5), from the file system at root.
+func osRelease(root string) (name, release string) {
+	values := map[string]string{}
+	for line := range strings.Lines(read(root, "etc/os-release")) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		values[key] = strings.Trim(value, `"'`)
+	}
+	return values["ID"], values["VERSION_ID"]
 }
 
 // CPUs returns the number of CPUs available to this process, at least 1: the size of its affinity mask or, if

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"unicode/utf8"
 )
 
@@ -111,5 +112,19 @@ func TestInterpretersAreFoundInPATH(t *testing.T) {
 func TestInterpretersListIsSorted(t *testing.T) {
 	if !slices.IsSorted(interpreters[:]) {
 		t.Errorf("%q is not sorted", interpreters)
+	}
+}
+
+func TestOSReleaseNamesDistribution(t *testing.T) {
+	root := t.TempDir()
+	if name, release := osRelease(root); name != "" || release != "" {
+		t.Errorf("osRelease without the file = %q, %q; want nothing", name, release)
+	}
+	const text = "# ID=other\nID_LIKE=debian\nVERSION_ID=\"24.04\"\nID=ubuntu\n"
+	if err := os.CopyFS(root, fstest.MapFS{"etc/os-release": {Data: []byte(text)}}); err != nil {
+		t.Fatal(err)
+	}
+	if name, release := osRelease(root); name != "ubuntu" || release != "24.04" {
+		t.Errorf("osRelease = %q, %q; want ubuntu, 24.04", name, release)
 	}
 }
