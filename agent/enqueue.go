@@ -80,6 +80,20 @@ func (a *Agent) Await(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 	}
 }
 
+// Peek implements tasks.Queue. Programs use tasks.Job.Status.
+func (a *Agent) Peek(ctx context.Context, id tasks.ID) (tasks.Result, error) {
+	run, err := a.local.client.Run(ctx, id)
+	switch {
+	case err != nil:
+		return tasks.Result{}, err
+	case run.FinishedAt != nil:
+		return a.Await(ctx, id)
+	case run.Running > 0:
+		return tasks.Result{State: tasks.StateRunning}, nil
+	}
+	return tasks.Result{State: tasks.StateQueued}, nil
+}
+
 // firstResult waits for the first result of a run.
 func firstResult(ctx context.Context, c *client.Client, run tasks.ID) (*api.TaskStatus, error) {
 	events, err := c.AwaitRun(ctx, run)

@@ -105,6 +105,36 @@ func TestWaitReportsCancelledAndUnknownJobs(t *testing.T) {
 	})
 }
 
+func TestStatusDoesNotWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow := tasks.NewFunc("slow", func(_ context.Context, n int) (int, error) {
+			if time.Sleep(time.Minute); n == 0 {
+				return 0, tasks.Coded("quota", errors.New("too much"), 7)
+			}
+			return n, nil
+		})
+		a := agenttest.New(t, 2, offer(slow)...).Agent(1)
+		job := enqueue(t, a, slow, 42, tasks.JobOptions{At: time.Now().Add(30 * time.Second)})
+		failing := enqueue(t, a, slow, 0, tasks.JobOptions{})
+		for _, want := range []struct {
+			out   int
+			state tasks.State
+		}{{0, tasks.StateQueued}, {0, tasks.StateRunning}, {42, tasks.StateDone}} {
+			if out, state, err := job.Status(t.Context()); out != want.out || state != want.state || err != nil {
+				t.Errorf("Status = %d, %s, %v; want %v", out, state, err, want)
+			}
+			time.Sleep(70 * time.Second)
+		}
+		_, state, err := failing.Status(t.Context())
+		if wantQuota(t, err); state != tasks.StateFailed {
+			t.Errorf("the state of a job that has failed is %q", state)
+		}
+		if _, state, err := slow.Job(a, job.ID.Plus(1000)).Status(t.Context()); state != "" || !errors.Is(err, tasks.ErrUnknown) {
+			t.Errorf("Status of an unknown job = %q, %v; want ErrUnknown", state, err)
+		}
+	})
+}
+
 func TestWaitEndsWhenAgentCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := agenttest.New(t, 1).Agent(1)
@@ -226,6 +256,9 @@ func TestKeepersRunJobWithoutItsProgram(t *testing.T) {
 			t.Errorf("Wait for %v = %d bytes, %v; want the result of %v", again.ID, len(got), err, job.ID)
 		}
 		p.awaitDone(job.ID, 1)
+		if _, state, err := again.Status(t.Context()); state != tasks.StateDone || err != nil {
+			t.Errorf("Status = %q, %v; want done", state, err)
+		}
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 type Queue interface {
 	Enqueue(ctx context.Context, t Task, o JobOptions) (id ID, duplicate bool, err error)
 	Await(ctx context.Context, id ID) (Result, error)
+	Peek(ctx context.Context, id ID) (Result, error)
 }
 
 // JobOptions control a job. Zero fields have their defaults.
@@ -80,6 +81,16 @@ func (j Job[Out]) Wait(ctx context.Context) (out Out, err error) {
 		return out, err
 	}
 	return j.result(&r)
+}
+
+// Status returns the state of the job without waiting for its end. If the state is final, out and err are those of Wait.
+// Otherwise err is nil, unless the job is unknown or cannot be reached; the state is then empty.
+func (j Job[Out]) Status(ctx context.Context) (out Out, state State, err error) {
+	r, err := j.queue.Peek(ctx, j.ID)
+	if r.State.Final() {
+		out, err = j.result(&r)
+	}
+	return out, r.State, err
 }
 
 // OneWorker returns the target of any one of the workers that t allows, also if they are not in the pool yet.

@@ -96,13 +96,11 @@ func (s *service) get(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
-	defer cancel()
 	var coded *tasks.CodedError
-	switch result, err := s.sum.Job(s.agent, id).Wait(ctx); {
-	case err == nil:
+	switch result, state, err := s.sum.Job(s.agent, id).Status(r.Context()); {
+	case err == nil && state.Final():
 		json.NewEncoder(w).Encode(result)
-	case ctx.Err() != nil:
+	case err == nil:
 		http.Error(w, "the report is not ready; ask again", http.StatusAccepted)
 	case errors.Is(err, tasks.ErrUnknown), errors.As(err, &coded) && coded.Code == "no_sales":
 		http.Error(w, err.Error(), http.StatusNotFound)

@@ -61,6 +61,7 @@ func (s *shop) want(t *testing.T, method, path string, status int, text string) 
 // ask orders the report of yesterday, and returns its path.
 func (s *shop) ask(t *testing.T, customer string) string {
 	t.Helper()
+	defer time.Sleep(time.Second) // the job runs, unless the database is down
 	return s.want(t, "POST", "/reports?customer="+customer+"&day="+s.day, http.StatusSeeOther, "")
 }
 
