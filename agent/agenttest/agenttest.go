@@ -27,8 +27,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/test/memnet"
 )
 
 // Option changes the configuration of the i-th agent before agent.New gets it. Agents are numbered

@@ -103,7 +103,11 @@ type Batch interface {
 	Hold(t *tasks.Task)
 	AddAt(ctx context.Context, index uint32, t *tasks.Task) (tasks.ID, error)
 	Seal()
+	Cancel(reason tasks.StopReason)
+}
+
+// fullBatch has the further methods that the Batch of a Backend must have. Batch is released API and cannot grow.
+type fullBatch interface {
 	Commit() error
 	Interrupt()
-	Cancel(reason tasks.StopReason)
 }

@@ -77,7 +77,7 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	s := batchStream{eventStream: newEventStream(w, f, batchBeat), ctx: ctx, failed: failed, kept: req.Kept}
 	patience := batchBeat // how long to wait for the end of the body
 	if !s.run(first, in) {
-		b.Interrupt() // the client is gone
+		b.(fullBatch).Interrupt() // the client is gone
 		patience = 0
 	}
 	select {
@@ -96,7 +96,7 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 // handOver starts a detached batch. If err says why tasks are missing, it cancels the batch.
 func handOver(b Batch, err error) error {
 	if err == nil {
-		err = b.Commit()
+		err = b.(fullBatch).Commit()
 	}
 	if err != nil {
 		b.Cancel(tasks.StopCancel)

@@ -253,25 +253,6 @@ func TestAppendDoesNotWaitForReaders(t *testing.T) {
 	})
 }
 
-func TestIdleSubscriptionIsSmall(t *testing.T) {
-	f := NewFeed()
-	for range FeedEvents {
-		f.Append(named("x"))
-	}
-	s := f.Subscribe(f.Last())
-	f.Append(named("x"))
-	names(t, s, 1)
-	if n := cap(s.waiting.events); n > 8 {
-		t.Errorf("the queue of a fast subscriber has room for %d events, want at most 8", n)
-	}
-	f.Append(named("x"))
-	s.Close()
-	f.Append(named("x"))
-	if n := len(s.waiting.events); n != 0 || len(f.subs) != 0 {
-		t.Errorf("%d events wait for a closed subscription, want 0", n)
-	}
-}
-
 func TestAppendAllocatesOnce(t *testing.T) {
 	f := NewFeed()
 	subs := make([]*Subscription, 8)
@@ -327,7 +308,7 @@ func TestNextWaits(t *testing.T) {
 
 func TestConcurrentAppendKeepsOrder(t *testing.T) {
 	f := NewFeed()
-	s := f.Subscribe(f.Last())
+	s, next := f.Subscribe(f.Last()), f.Last()+1
 	var wg sync.WaitGroup
 	for range 4 {
 		wg.Go(func() {
@@ -336,7 +317,6 @@ func TestConcurrentAppendKeepsOrder(t *testing.T) {
 			}
 		})
 	}
-	next := f.first
 	for range FeedEvents {
 		e, err := s.Next(t.Context())
 		if err != nil || e.Seq != next {

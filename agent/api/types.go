@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/feed"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/policy"
 )
@@ -467,7 +468,7 @@ const (
 
 // EventMissed is the event that replaces lost events. The client should read the lists of
 // members and tasks again.
-const EventMissed = "missed"
+const EventMissed = feed.Missed
 
 // Error is an error of the API. ErrorBody wraps it in an answer.
 type Error struct {

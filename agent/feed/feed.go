@@ -1,4 +1,11 @@
-package api
+// Package feed delivers events to any number of readers and never waits for one.
+//
+// A Feed numbers its events and remembers the last ones, so that a reader that lost its connection
+// can resume. Each reader has a Subscription with a queue of its own. When the queue is full, the
+// Feed drops the oldest events, and the reader gets an event named Missed in their place.
+//
+// The type of the events is a parameter: a Feed only reads and writes their Head.
+package feed
 
 import (
 	"context"
@@ -14,65 +21,81 @@ import (
 // The limits of the events that a Feed remembers, and of the queue of each subscriber: their
 // number, and the bytes that they carry. A single event may carry more.
 const (
-	FeedEvents = 1000
-	FeedBytes  = 4 << 20
+	MaxEvents = 1000
+	MaxBytes  = 4 << 20
 )
 
-// ErrFeedClosed ends every subscription when the agent ends.
-var ErrFeedClosed = errors.New("the agent is shutting down")
+// Missed is the name of the event that stands for events that a reader has lost.
+const Missed = "missed"
 
-// Feed delivers the events of GET /v1/events to any number of subscribers, and never waits for one. It
-// numbers the events and remembers the last ones, so that a subscriber that lost its connection can resume.
-// It is safe for concurrent use.
+// ErrClosed ends every subscription when the agent ends.
+var ErrClosed = errors.New("the agent is shutting down")
+
+// Head is the part of an event that a Feed reads and writes.
+type Head struct {
+	Seq    uint64    // number of the event; set by Append
+	Time   time.Time // set by Append if it is zero
+	Name   string
+	Missed uint64 // how many events were lost, of an event named Missed; 0: unknown
+	Bytes  int    // size of the data in the event
+}
+
+// Feed delivers events of type E to subscribers, and remembers the last ones for
+// subscribers that come back. It is safe for concurrent use.
 //
 // The number of the first event is the time at which the Feed was made, in milliseconds.
 // Therefore numbers grow across restarts of the agent, and a client that resumes learns
 // that it has missed events.
-type Feed struct {
-	first uint64 // number of the first event; constant
+type Feed[E any] struct {
+	// These fields are constant.
+	first    uint64 // number of the first event
+	head     func(*E) Head
+	setHead  func(*E, Head)
+	unlisted []string // see New
 
 	// mu guards the fields below, and the queues of the subscriptions. Nothing blocks
 	// while it is held.
 	mu         sync.Mutex
-	remembered eventQueue
+	remembered queue[E]
 	next       uint64 // number of the next event
-	subs       map[*Subscription]struct{}
+	subs       map[*Subscription[E]]struct{}
 	closed     bool
 }
 
-// NewFeed returns a Feed without events.
-func NewFeed() *Feed {
+// New returns a Feed without events. head and setHead read and write the Head of an event. Events
+// with an unlisted name are delivered only to subscribers that have a pattern for them.
+func New[E any](head func(*E) Head, setHead func(*E, Head), unlisted ...string) *Feed[E] {
 	n := uint64(time.Now().UnixMilli())
-	return &Feed{first: n, next: n, subs: map[*Subscription]struct{}{}}
+	return &Feed[E]{first: n, next: n, head: head, setHead: setHead, unlisted: unlisted, subs: map[*Subscription[E]]struct{}{}}
 }
 
 // Append adds an event, and sets its number and, unless it has one, its time. It never blocks and
 // calls no subscriber. The caller must not change what the event points to afterwards.
-func (f *Feed) Append(e Event) {
-	if e.Time.IsZero() {
-		e.Time = Time{time.Now()}
-	}
-	if e.Data == nil {
-		e.Data = new(bus.Data)
+func (f *Feed[E]) Append(e E) {
+	it := &item[E]{event: e}
+	it.Head = f.head(&it.event)
+	if it.Time.IsZero() {
+		it.Time = time.Now()
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
 		return
 	}
-	e.Seq = f.next
+	it.Seq = f.next
+	f.setHead(&it.event, it.Head)
 	f.next++
-	for f.remembered.full(&e) {
+	for f.remembered.full(it) {
 		f.remembered.pop()
 	}
-	f.remembered.push(&e)
+	f.remembered.push(it)
 	for s := range f.subs {
-		s.addLocked(&e)
+		s.addLocked(it)
 	}
 }
 
 // Wants reports whether an event with this name would have a subscriber now.
-func (f *Feed) Wants(name string) bool {
+func (f *Feed[E]) Wants(name string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for s := range f.subs {
@@ -84,7 +107,7 @@ func (f *Feed) Wants(name string) bool {
 }
 
 // Last returns the number of the newest event.
-func (f *Feed) Last() uint64 {
+func (f *Feed[E]) Last() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.next - 1
@@ -92,10 +115,10 @@ func (f *Feed) Last() uint64 {
 
 // Subscribe returns the events after the one with the given number: 0 for all remembered events,
 // Last for new ones only. With patterns it returns the events whose names match one of them, and
-// every EventMissed; without, all but EventReceived and EventComplete. The first event is an EventMissed if
+// every Missed; without, all but the unlisted ones. The first event is a Missed if
 // some of these events are forgotten, or if the number is not from this Feed.
-func (f *Feed) Subscribe(after uint64, patterns ...bus.Pattern) *Subscription {
-	s := &Subscription{f: f, patterns: slices.Clone(patterns), wake: wake.New()}
+func (f *Feed[E]) Subscribe(after uint64, patterns ...bus.Pattern) *Subscription[E] {
+	s := &Subscription[E]{f: f, patterns: slices.Clone(patterns), wake: wake.New()}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	oldest := f.next - uint64(len(f.remembered.events))
@@ -114,7 +137,7 @@ func (f *Feed) Subscribe(after uint64, patterns ...bus.Pattern) *Subscription {
 }
 
 // Close ends all subscriptions and drops later events. It may be called twice.
-func (f *Feed) Close() {
+func (f *Feed[E]) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closed = true
@@ -124,15 +147,15 @@ func (f *Feed) Close() {
 }
 
 // Subscription is the queue of one reader of a Feed. When it is full, it loses the oldest events, and the reader
-// gets an EventMissed in their place. It must be used by one goroutine only.
-type Subscription struct {
-	f        *Feed
+// gets a Missed in their place. It must be used by one goroutine only.
+type Subscription[E any] struct {
+	f        *Feed[E]
 	patterns []bus.Pattern // constant
 	wake     wake.Signal   // the queue may have changed
 
 	// f.mu guards the fields below.
-	waiting eventQueue
-	lost    lost // since the last EventMissed; older than every waiting event
+	waiting queue[E]
+	lost    lost // since the last Missed; older than every waiting event
 }
 
 // lost counts the events that a reader has lost.
@@ -143,14 +166,14 @@ type lost struct {
 }
 
 // addLocked queues an event if the reader wants it.
-func (s *Subscription) addLocked(e *Event) {
-	if !s.wants(e.Event) {
+func (s *Subscription[E]) addLocked(e *item[E]) {
+	if !s.wants(e.Name) {
 		return
 	}
 	for s.waiting.full(e) {
 		old := s.waiting.pop()
 		s.lost.upTo = old.Seq
-		if old.Event == EventMissed { // it stands for several events
+		if old.Name == Missed { // it stands for several events
 			s.lost.unknown = s.lost.unknown || old.Missed == 0
 			s.lost.n += old.Missed
 		} else {
@@ -163,88 +186,86 @@ func (s *Subscription) addLocked(e *Event) {
 	}
 }
 
-func (s *Subscription) wants(name string) bool {
-	if name == EventMissed {
+func (s *Subscription[E]) wants(name string) bool {
+	if name == Missed {
 		return true
 	}
 	if len(s.patterns) == 0 {
-		return name != EventReceived && name != EventComplete
+		return !slices.Contains(s.f.unlisted, name)
 	}
 	return slices.ContainsFunc(s.patterns, func(p bus.Pattern) bool { return p.Match(name) })
 }
 
-// Next waits for the next event, which is an EventMissed where some were lost. Errors:
-// ErrFeedClosed after the last event, or the cause of ctx.
-func (s *Subscription) Next(ctx context.Context) (Event, error) {
+// Next waits for the next event, which is a Missed where some were lost. Errors:
+// ErrClosed after the last event, or the cause of ctx.
+func (s *Subscription[E]) Next(ctx context.Context) (E, error) {
 	for {
 		if e, ok, err := s.poll(); ok || err != nil {
 			return e, err
 		}
 		if !wake.Wait(ctx, s.wake) {
-			return Event{}, context.Cause(ctx)
+			return *new(E), context.Cause(ctx)
 		}
 	}
 }
 
 // poll returns the next event if there is one.
-func (s *Subscription) poll() (e Event, ok bool, err error) {
+func (s *Subscription[E]) poll() (e E, ok bool, err error) {
 	s.f.mu.Lock()
 	defer s.f.mu.Unlock()
 	switch {
 	case s.lost.upTo != 0:
-		e = Event{Seq: s.lost.upTo, Time: Time{time.Now()}, Event: EventMissed, Data: new(bus.Data)}
+		h := Head{Seq: s.lost.upTo, Time: time.Now(), Name: Missed}
 		if !s.lost.unknown {
-			e.Missed = s.lost.n
+			h.Missed = s.lost.n
 		}
+		s.f.setHead(&e, h)
 		s.lost = lost{}
 		return e, true, nil
 	case len(s.waiting.events) > 0:
-		return *s.waiting.pop(), true, nil
+		return s.waiting.pop().event, true, nil
 	case s.f.closed:
-		return e, false, ErrFeedClosed
+		return e, false, ErrClosed
 	}
 	return e, false, nil
 }
 
 // Close ends the subscription, which must not be used afterwards.
-func (s *Subscription) Close() {
+func (s *Subscription[E]) Close() {
 	s.f.mu.Lock()
 	defer s.f.mu.Unlock()
 	delete(s.f.subs, s)
-	s.waiting = eventQueue{}
+	s.waiting = queue[E]{}
 }
 
-// eventQueue holds at most FeedEvents events, which carry at most FeedBytes, or one event that carries more.
+// item is an event with its Head.
+type item[E any] struct {
+	Head
+	event E
+}
+
+// queue holds at most MaxEvents events, which carry at most MaxBytes, or one event that carries more.
 // Before push, the caller must make room with pop until full returns false.
-type eventQueue struct {
-	events []*Event // the oldest first
-	bytes  int      // that the events carry
+type queue[E any] struct {
+	events []*item[E] // the oldest first
+	bytes  int        // that the events carry
 }
 
 // full reports whether the queue has no room for an event. An empty queue has room for any.
-func (q *eventQueue) full(e *Event) bool {
-	return len(q.events) == FeedEvents || len(q.events) > 0 && q.bytes+e.carried() > FeedBytes
+func (q *queue[E]) full(e *item[E]) bool {
+	return len(q.events) == MaxEvents || len(q.events) > 0 && q.bytes+e.Bytes > MaxBytes
 }
 
-func (q *eventQueue) push(e *Event) {
+func (q *queue[E]) push(e *item[E]) {
 	q.events = append(q.events, e)
-	q.bytes += e.carried()
+	q.bytes += e.Bytes
 }
 
 // pop removes the oldest event. The queue must not be empty.
-func (q *eventQueue) pop() *Event {
+func (q *queue[E]) pop() *item[E] {
 	e := q.events[0]
 	q.events[0] = nil // for the garbage collector
 	q.events = q.events[1:]
-	q.bytes -= e.carried()
+	q.bytes -= e.Bytes
 	return e
-}
-
-// carried returns the size of the data in an event.
-func (e *Event) carried() int {
-	n := e.Data.Len()
-	if e.Member != nil {
-		n += len(e.Member.Data) + len(e.Member.Facts)
-	}
-	return n
 }

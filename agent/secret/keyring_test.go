@@ -475,6 +475,9 @@ func TestCertificatesAreReadAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if id, err := NodeID(p.own.Load().chain[0].PublicKey); p.Node() != id || err != nil {
+		t.Errorf("Node = %q, want %q (%v)", p.Node(), id, err)
+	}
 	before, _ := p.Ends()
 	if changed, err := p.Reload(); changed || err != nil {
 		t.Errorf("Reload of the same files = %t, %v", changed, err)

@@ -24,6 +24,9 @@ type PKI struct {
 	own   atomic.Pointer[certificates]
 }
 
+// Node returns the id of the node that has the certificate.
+func (p *PKI) Node() string { return p.own.Load().node }
+
 // certificates are the contents of the files of a PKI.
 type certificates struct {
 	read  string // changes with the files

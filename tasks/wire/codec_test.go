@@ -489,3 +489,9 @@ func BenchmarkCodec(b *testing.B) {
 		}
 	})
 }
+
+func TestStreamHasName(t *testing.T) {
+	if got := fmt.Sprint(Stdout, Stderr, Stream(9)); got != "stdout stderr unknown" {
+		t.Errorf("the streams print as %q", got)
+	}
+}

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/binary"
 	"time"
 
@@ -129,6 +130,11 @@ const (
 	Stdout Stream = 1
 	Stderr Stream = 2
 )
+
+// String names the stream.
+func (s Stream) String() string {
+	return cmp.Or(map[Stream]string{Stdout: "stdout", Stderr: "stderr"}[s], "unknown")
+}
 
 // FromMaster handles the frames that masters send to a worker. The reader of the link calls the
 // methods in the order in which the frames were sent. They must not block. Memory that arguments
