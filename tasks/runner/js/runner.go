@@ -50,10 +50,10 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) 
 // Close kills the child processes, even in the middle of a script, and waits until they have
 // exited. The attempts that ran there end as cancelled.
 func (r *Runner) Close() error {
-	if r.children == nil {
-		return nil
+	if r.children != nil {
+		r.children.Close()
 	}
-	return r.children.Close()
+	return nil
 }
 
 // seed returns a seed for Math.random that is different for each attempt.

@@ -25,6 +25,7 @@ type Spec struct {
 	// Argv is the program and its arguments. A program without a slash is looked
 	// up in the PATH of Env; one with a slash is relative to Dir.
 	Argv []string
+	Path string   // the program, if Argv[0] is only its name
 	Env  []string // the whole environment, as NAME=value; nothing is inherited
 	Dir  string   // an existing directory
 
@@ -37,6 +38,10 @@ type Spec struct {
 	// not return, so the caller must unblock its writers when the task is stopped.
 	// After a Write has failed, the rest of the stream is read and discarded.
 	Stdout, Stderr io.Writer
+
+	// Resident marks a program that serves many calls. Its Stdout is an *os.File, which is treated like
+	// such a Stdin. Its memory is not sampled, so MaxRSS may be that of the agent.
+	Resident bool
 
 	// Marks are entries of Env that, taken together, only the processes of this task
 	// have. Without marks, processes that left the process group are found only if they

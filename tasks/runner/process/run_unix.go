@@ -132,7 +132,9 @@ func (p *proc) start(path string) error {
 		streams.abort()
 		return startError(p.s, path, err)
 	}
-	p.memory.begin()
+	if !p.s.Resident {
+		p.memory.begin()
+	}
 	p.tracking.record(p.pid)
 	streams.copy()
 	return nil

@@ -56,7 +56,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 }
 
 func lookup(s *Spec) (string, error) {
-	name := s.Argv[0]
+	name := cmp.Or(s.Path, s.Argv[0])
 	dirs := []string{s.Dir}
 	if !strings.ContainsAny(name, `/\:`) {
 		for _, e := range s.Env {

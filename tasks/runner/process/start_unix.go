@@ -20,7 +20,7 @@ import (
 // execute. The agent may execute more programs than that user, so each match is tried,
 // as execvp(3) does.
 func (p *proc) startFromPath() error {
-	name, path := p.s.Argv[0], ""
+	name, path := cmp.Or(p.s.Path, p.s.Argv[0]), ""
 	if strings.Contains(name, "/") {
 		return p.start(name)
 	}

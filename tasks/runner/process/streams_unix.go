@@ -59,7 +59,9 @@ func openStreams(s *Spec) (*streams, [3]uintptr, error) {
 		st.theirs = append(st.theirs, files[0])
 	}
 	for i, w := range []io.Writer{s.Stdout, s.Stderr} {
-		if w != nil && err == nil {
+		if i == 0 && s.Resident {
+			files[1] = w.(*os.File)
+		} else if w != nil && err == nil {
 			out := &st.out[i]
 			out.output = output{w: w, limit: s.Limits.Output}
 			out.done = make(chan struct{})

@@ -2,12 +2,10 @@
 //
 // The worker copies the program from its cache to a file that only the agent can change, and starts a process of it for
 // each busy slot: with one argument, an empty environment, and the user and limits of other tasks. The process calls
-// Serve early in main, and then makes one call at a time. A process that was idle for a minute ends, and the file is
-// removed a minute after the last one.
+// Serve early in main, and then makes one call at a time; see package pool. The file is removed a minute after the last
+// call.
 //
-// The standard input of the process is a socket. It carries frames, see package frame: those of the worker are of type
-// request, and those of the process of type answer. The program may have another version of scagent than the worker, so
-// fields are only added. A process exits when the socket is closed. What it prints goes to the log of the agent.
-//
-// The worker does not trust the process: it checks each answer, and kills a process that sends anything else.
+// The input of a call is a request. The program may have another version of scagent than the worker, so its fields are
+// only added. The standard output of a call carries the records of the function's log. What the process prints goes to
+// the log of the agent.
 package shipped

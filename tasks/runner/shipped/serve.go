@@ -1,18 +1,47 @@
 package shipped
 
 import (
-	"bufio"
-	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
+	"io"
 	"log/slog"
-	"net"
 	"os"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/frame"
 	"github.com/scagent/scagent/tasks/runner/function"
+	"github.com/scagent/scagent/tasks/runner/pool"
 )
+
+// argument is the only argument of a process that a worker has started.
+const argument = "__scagent_shipped"
+
+// request is the input of a call.
+type request struct {
+	Function               string
+	Packed                 []byte            `codec:",omitempty"`
+	Args                   []json.RawMessage `codec:",omitempty"`
+	Metadata, Env          map[string]string `codec:",omitempty"`
+	Task, Run              []byte
+	Attempt                uint32
+	Node, Caller, CallerID string
+	Timeout                time.Duration `codec:",omitempty"` // from now; 0: none
+}
+
+// packRequest returns the input of the call for an attempt.
+func packRequest(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
+	packed, err := function.Packed(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+	r := &request{Function: a.Task.Name, Packed: packed, Args: a.Task.Args, Metadata: a.Task.Metadata, Env: a.Env,
+		Task: a.ID[:], Run: a.Run[:], Attempt: a.N, Node: a.Node, Caller: a.Caller, CallerID: a.CallerID}
+	if deadline, ok := ctx.Deadline(); ok {
+		r.Timeout = max(1, time.Until(deadline))
+	}
+	return tasks.Pack(r)
+}
 
 // Serve runs the functions for the worker that has started this process, and then ends the process. In any other process
 // it returns at once.
@@ -20,42 +49,23 @@ func Serve(functions *function.Registry) {
 	if len(os.Args) != 2 || os.Args[1] != argument {
 		return
 	}
-	conn, err := net.FileConn(os.Stdin)
+	in, out, err := takeStreams()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "only scagent starts the program with this argument:", err)
+		fmt.Fprintln(os.Stderr, "the program cannot serve its functions:", err)
 		os.Exit(2)
 	}
-	os.Stdin.Close() // functions and their processes must not read the socket
-	os.Stdin, _ = os.Open(os.DevNull)
-	logger := slog.New(slog.NewJSONHandler(logWriter{conn}, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	calls := make(chan func() *answer)
-	go func() { // one for all calls: the stack of a new goroutine takes longer to grow than a small function takes to run
-		defer send(conn, &answer{Code: tasks.Panic, Text: "panic: the function ended its goroutine"})
-		for call := range calls {
-			send(conn, call()) // after an error the next read fails too
-		}
-	}()
-	stop := func(error) {}
-	for in := bufio.NewReader(conn); ; {
+	pool.Serve(in, out, func(ctx context.Context, input []byte, stdout, stderr io.Writer) pool.Result {
 		var r request
-		if frame.Decode(in, &r, maxFrameBytes) != nil {
-			os.Exit(0) // the worker has ended
+		if err := tasks.Unpack(input, &r); err != nil {
+			return pool.Result{Code: tasks.BadInput, Text: err.Error()}
 		}
-		if r.Stop != 0 {
-			stop(&tasks.StopError{Reason: r.Stop})
-			continue
-		}
-		ctx, cancel := context.WithCancelCause(context.Background())
-		stop = cancel
-		calls <- func() *answer {
-			defer cancel(nil)
-			return r.call(ctx, functions, logger)
-		}
-	}
+		o := r.call(ctx, functions, slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: slog.LevelDebug})), stderr)
+		return pool.Result{Code: o.Code, Final: o.Fault == tasks.FaultFinal, Text: o.Text, Value: o.Value, Encoding: o.Encoding}
+	})
 }
 
 // call calls the function of a request.
-func (r *request) call(ctx context.Context, functions *function.Registry, logger *slog.Logger) *answer {
+func (r *request) call(ctx context.Context, functions *function.Registry, logger *slog.Logger, stderr io.Writer) tasks.Outcome {
 	if r.Timeout != 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, r.Timeout, &tasks.StopError{Reason: tasks.StopTimeout, After: r.Timeout})
@@ -65,17 +75,8 @@ func (r *request) call(ctx context.Context, functions *function.Registry, logger
 		os.Setenv(name, value)
 		defer os.Unsetenv(name)
 	}
-	var stack bytes.Buffer
-	out := functions.Run(ctx, &tasks.Attempt{
+	return functions.Run(ctx, &tasks.Attempt{
 		Task: &tasks.Task{Kind: tasks.Function, Name: r.Function, Packed: r.Packed, Args: r.Args, Metadata: r.Metadata, FileValue: true},
-		ID:   tasks.ID(r.Task), Run: tasks.ID(r.Run), N: r.Attempt, Node: r.Node, Caller: r.Caller, CallerID: r.CallerID, Logger: logger, Stderr: &stack,
+		ID:   tasks.ID(r.Task), Run: tasks.ID(r.Run), N: r.Attempt, Node: r.Node, Caller: r.Caller, CallerID: r.CallerID, Logger: logger, Stderr: stderr,
 	})
-	return &answer{Code: out.Code, Final: out.Fault == tasks.FaultFinal, Text: out.Text, Stack: stack.Bytes(), Value: out.Value, Encoding: out.Encoding}
-}
-
-// logWriter sends records of the log to the worker.
-type logWriter struct{ to net.Conn }
-
-func (w logWriter) Write(record []byte) (int, error) {
-	return len(record), send(w.to, &answer{Log: record})
 }

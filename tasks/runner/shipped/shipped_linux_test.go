@@ -23,8 +23,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/frame"
 	"github.com/scagent/scagent/tasks/runner/function"
+	"github.com/scagent/scagent/tasks/runner/pool"
 	"github.com/scagent/scagent/tasks/runner/workdir"
 )
 
@@ -41,7 +41,7 @@ var do = tasks.NewFunc("do", func(ctx context.Context, in string) (string, error
 		return fmt.Sprintln(info.Function, info.Task, info.Run, info.Attempt, info.Node, info.Caller, info.CallerID, tasks.Metadata(ctx)), nil
 	case "log":
 		info.Logger.Warn("slow", "bytes", 1<<20)
-		print("two ")
+		fmt.Fprint(firstStdout, "two ")
 		println("words")
 	case "deadline":
 		at, _ := ctx.Deadline()
@@ -72,8 +72,8 @@ var do = tasks.NewFunc("do", func(ctx context.Context, in string) (string, error
 		syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		time.Sleep(time.Hour)
 	case "send":
-		for fd := range 20 {
-			if _, err := syscall.Getsockname(fd); err == nil {
+		for fd := 3; fd < 20; fd++ {
+			if to, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", fd)); strings.HasPrefix(to, "pipe:") {
 				syscall.Write(fd, []byte(rest))
 			}
 		}
@@ -81,6 +81,9 @@ var do = tasks.NewFunc("do", func(ctx context.Context, in string) (string, error
 	}
 	return in, nil
 })
+
+// firstStdout is the standard output from before Serve, as the logger in a package variable has it.
+var firstStdout = os.Stdout
 
 // lastCause is the reason for which the last call of "wait" was stopped.
 var lastCause error
@@ -91,6 +94,9 @@ const agentEnv = "SHIPPED_TEST_AGENT"
 func TestMain(m *testing.M) {
 	functions := function.NewRegistry()
 	functions.Register(do)
+	if os.Args[len(os.Args)-1] == argument {
+		fmt.Println("before Serve")
+	}
 	Serve(functions)
 	if dir := os.Getenv(agentEnv); dir != "" {
 		a := attempt("v1", "hang")
@@ -225,12 +231,12 @@ func TestProcessIsReusedUnlessBusy(t *testing.T) {
 }
 
 func TestIdleProcessEndsAndProgramIsRemoved(t *testing.T) {
-	old := maxIdle
-	t.Cleanup(func() { maxIdle = old })
-	maxIdle = 20 * time.Millisecond
+	old := pool.MaxIdle
+	t.Cleanup(func() { pool.MaxIdle = old })
+	pool.MaxIdle = 20 * time.Millisecond
 	f := newFixture(t)
 	stop := f.begin(attempt("v1", "wait"))
-	time.Sleep(3 * maxIdle)
+	time.Sleep(3 * pool.MaxIdle)
 	if len(f.files()) != 1 || stop(tasks.StopCancel).Code != tasks.Cancelled {
 		t.Error("a busy process was treated as idle")
 	}
@@ -324,8 +330,8 @@ func TestLogAndOutputReachAgent(t *testing.T) {
 		t.Errorf("the log is %q, want %q", &records, want)
 	}
 	await(func() bool { return f.log.has("words") })
-	if !f.log.has(`text="two words"`) {
-		t.Error("a line of output is split in the log")
+	if !f.log.has(`text="two words"`) || !f.log.has(`text="before Serve"`) {
+		t.Error("a line of output is split or missing in the log")
 	}
 }
 
@@ -393,7 +399,7 @@ func TestErrorKeepsItsProperties(t *testing.T) {
 }
 
 func TestCrashEndsOnlyItsProcess(t *testing.T) {
-	lost, _ := frame.Encode(&answer{Code: tasks.Busy}, maxFrameBytes)
+	lost, _ := tasks.Pack(&pool.Result{Code: tasks.Busy})
 	f := newFixture(t)
 	f.call("pid")
 	before, _ := os.ReadDir("/proc/self/fd")
@@ -408,8 +414,8 @@ func TestCrashEndsOnlyItsProcess(t *testing.T) {
 		{"goexit", tasks.Panic, "ended its goroutine", ""},
 		{"signal", tasks.Signalled, "SIGKILL", ""},
 		{"send nonsense", tasks.Panic, "answered with a frame of", ""},
-		{"send \x00\x00\x00\x01\xc1", tasks.Panic, "answered with an invalid frame", ""},
-		{"send " + string(lost), tasks.Panic, "answered with a result of code busy", ""},
+		{"send \x05\x00\x00\x00\x01\xc1", tasks.Panic, "answered with an invalid frame", ""},
+		{"send " + string(append([]byte{5, 0, 0, 0, byte(len(lost))}, lost...)), tasks.Panic, "answered with a result of code busy", ""},
 	} {
 		pid, a := f.call("pid"), attempt("v1", c.in)
 		out := f.Run(t.Context(), a)

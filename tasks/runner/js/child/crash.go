@@ -1,11 +1,13 @@
 package child
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/pool"
 )
 
 // noMemory matches what the Go runtime writes when it gets no more memory. The last
@@ -14,20 +16,23 @@ var noMemory = regexp.MustCompile("out of memory|cannot allocate memory|ThreadSa
 
 // crashed returns the outcome of a script whose process has ended by itself. Its code is Panic if
 // the reason is unknown.
-func (p *Pool) crashed(c *proc) tasks.Outcome {
-	stderr, state, limit := c.stderr.String(), c.cmd.ProcessState, p.cfg.MemoryBytes
-	if noMemory.MatchString(stderr) || starved(stderr, state, limit) {
-		return tasks.Outcome{Code: tasks.Failed, Text: fmt.Sprintf("the script used more than %d MiB of memory", limit>>20)}
-	}
-	if strings.Contains(stderr, "stack overflow") {
+func (cfg Config) crashed(c *pool.Crash) tasks.Outcome {
+	state := cmp.Or(c.Signal, fmt.Sprint("exit status ", c.Status))
+	switch {
+	case !c.Ready:
+		reason, _, _ := strings.Cut(strings.TrimSpace(c.Output), "\n")
+		text := "start a process for scripts: " + cmp.Or(reason, "it did not become ready: "+state)
+		return tasks.Outcome{Code: tasks.Internal, Fault: tasks.FaultStart, Text: tasks.OneLine(text, pool.MaxTextBytes)}
+	case noMemory.MatchString(c.Output) || starved(c, cfg.MemoryBytes):
+		return tasks.Outcome{Code: tasks.Failed, Text: fmt.Sprintf("the script used more than %d MiB of memory", cfg.MemoryBytes>>20)}
+	case strings.Contains(c.Output, "stack overflow"):
 		return tasks.Outcome{Code: tasks.Failed, Text: "the script nests too deep: the engine's stack is full"}
+	case c.Signal != "":
+		return tasks.Outcome{Code: tasks.Signalled, Signal: c.Signal, Text: "the script's process was killed by " + c.Signal}
 	}
-	if s := signal(state); s != "" {
-		return tasks.Outcome{Code: tasks.Signalled, Signal: s, Text: "the script's process was killed by " + s}
-	}
-	text := "the script's process ended: " + state.String()
-	if _, after, ok := strings.Cut("\n"+stderr, "\nfatal error: "); ok {
+	text := "the script's process ended: " + state
+	if _, after, ok := strings.Cut("\n"+c.Output, "\nfatal error: "); ok {
 		text, _, _ = strings.Cut(after, "\n")
 	}
-	return tasks.Outcome{Code: tasks.Panic, Text: "panic: " + tasks.OneLine(text, maxTextBytes)}
+	return tasks.Outcome{Code: tasks.Panic, Text: "panic: " + tasks.OneLine(text, pool.MaxTextBytes)}
 }

@@ -6,11 +6,11 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/scagent/scagent/tasks/runner/helper"
+	"github.com/scagent/scagent/tasks/runner/pool"
 )
 
 // limitResources limits this process permanently: it can use memoryBytes more memory than now, and
@@ -34,6 +34,12 @@ func limitResources(memoryBytes int64) error {
 	return nil
 }
 
+// stdio returns a standard stream in non-blocking mode. Waiting for it then needs no thread, which would take memory.
+func stdio(f *os.File) *os.File {
+	unix.SetNonblock(int(f.Fd()), true)
+	return os.NewFile(f.Fd(), f.Name())
+}
+
 // dataBytes returns the memory of this process that counts for RLIMIT_DATA.
 func dataBytes() (uint64, error) {
 	b, err := os.ReadFile("/proc/self/status")
@@ -55,17 +61,13 @@ var faultAt = regexp.MustCompile(`(?m)^SIGSEGV: segmentation violation\nPC=\S+ m
 // starved reports whether a process with that memory limit crashed because it got no more memory.
 // The garbage collector does not always check that, and then uses a nil pointer. A fault at any
 // other address counts only if the process had used half of its limit.
-func starved(stderr string, s *os.ProcessState, memoryBytes int64) bool {
-	m := faultAt.FindStringSubmatch(stderr)
+func starved(c *pool.Crash, memoryBytes int64) bool {
+	m := faultAt.FindStringSubmatch(c.Output)
 	if m == nil {
 		return false
 	}
 	addr, err := strconv.ParseUint(m[1], 16, 64)
-	if err == nil && addr < nearNil {
-		return true
-	}
-	ru, ok := s.SysUsage().(*syscall.Rusage)
-	return ok && ru.Maxrss<<10 >= memoryBytes/2 // Maxrss also counts the memory of the agent at the start of the process
+	return err == nil && addr < nearNil || c.MaxRSS >= memoryBytes/2 // MaxRSS also counts the memory of the agent at the start of the process
 }
 
 // nearNil is larger than any offset in the structures that the collector allocates.

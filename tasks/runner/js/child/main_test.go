@@ -18,6 +18,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/helper"
+	"github.com/scagent/scagent/tasks/runner/pool"
 )
 
 // patience is how long tests wait for an event without a promised time. Only a failing
@@ -58,14 +59,6 @@ func evaluate(ctx context.Context, s *Script, stdout, stderr io.Writer) tasks.Ou
 		fmt.Fprintln(stdout, "it runs")
 		<-ctx.Done()
 		return tasks.Outcome{Code: tasks.Cancelled}
-	case "for a moment":
-		fmt.Fprintln(stdout, "it runs")
-		select {
-		case <-ctx.Done():
-			return tasks.Outcome{Code: tasks.Cancelled}
-		case <-time.After(200 * time.Millisecond):
-			return value("1")
-		}
 	case "for ever":
 		fmt.Fprintln(stdout, os.Getpid())
 		for n := 0; ; n++ {
@@ -86,7 +79,7 @@ func evaluate(ctx context.Context, s *Script, stdout, stderr io.Writer) tasks.Ou
 		groups, _ := os.Getgroups()
 		return value("%q", fmt.Sprint(os.Getuid(), os.Getgid(), groups, os.Environ(), dir, syscall.Getpgrp() == os.Getpid()))
 	case "nothing useful":
-		return tasks.Outcome{Code: tasks.Failed, Text: strings.Repeat("é", maxTextBytes)}
+		return tasks.Outcome{Code: tasks.Failed, Text: strings.Repeat("é", pool.MaxTextBytes)}
 	}
 	return tasks.Outcome{Code: tasks.BadInput, Text: "unknown"}
 }
@@ -96,29 +89,24 @@ var kept [][]byte
 // liar is a child that a script controls. Its answer is the source of the script without the
 // first word, which says where the answer goes.
 func liar() int {
-	in := bufio.NewReader(os.Stdin)
-	if decode(in, new(int64)) != nil {
-		return 1
-	}
-	send(os.Stdout, &answer{})
-	for {
-		var r request
-		if decode(in, &r) != nil {
-			return 0
-		}
-		word, rest, _ := strings.Cut(r.Script.Source, " ")
-		switch word {
+	pool.Serve(os.Stdin, os.Stdout, func(_ context.Context, input []byte, _, _ io.Writer) (r pool.Result) {
+		var s Script
+		tasks.Unpack(input, &s)
+		switch word, rest, _ := strings.Cut(s.Source, " "); word {
+		case "returns":
+			tasks.Unpack([]byte(rest), &r)
 		case "says":
 			os.Stdout.WriteString(rest)
-		case "dies":
-			os.Stderr.WriteString(rest)
-			return 2
 		case "grows":
 			kept = append(kept, bytes.Repeat([]byte{1}, 64<<20))
+			fallthrough
+		case "dies":
 			os.Stderr.WriteString(rest)
-			return 2
+			os.Exit(2)
 		}
-	}
+		return r
+	})
+	return 0
 }
 
 // doomedAgent is an agent that the test kills. It runs a script that never ends.
@@ -144,11 +132,7 @@ func newPool(t testing.TB, cfg Config) *Pool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if err := p.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(p.Close)
 	return p
 }
 

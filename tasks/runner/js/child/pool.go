@@ -2,13 +2,15 @@ package child
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/helper"
+	"github.com/scagent/scagent/tasks/runner/pool"
 	"github.com/scagent/scagent/tasks/runner/process"
 )
 
@@ -16,11 +18,15 @@ const (
 	// maxCalls is the number of scripts that a child evaluates. The start of another child
 	// takes as much CPU time as some hundred small scripts.
 	maxCalls = 10_000
-	// maxHeld is how much more memory than at its start a child may use after a script.
-	maxHeld = 64 << 20
-	// maxIdle is how long a child stays idle before it is ended. The last idle child stays.
-	maxIdle = time.Minute
+	// maxFrameBytes bounds a frame. A whole task has at most tasks.MaxSpecBytes.
+	maxFrameBytes = 2 * tasks.MaxSpecBytes
+	// startTimeout is how long a child may take to become ready.
+	startTimeout = 10 * time.Second
 )
+
+// answerTimeout is how long a child may take to answer after its script was interrupted. The engine may be in the middle
+// of one long step. Only tests change it.
+var answerTimeout = time.Second
 
 // Config configures a Pool.
 type Config struct {
@@ -29,136 +35,49 @@ type Config struct {
 	MemoryBytes int64         // how much memory a script may use; only Linux enforces it
 }
 
+// Script is the input of one evaluation.
+type Script struct {
+	Source string
+	Args   []json.RawMessage
+	Seed   [2]uint64 // of Math.random
+}
+
 // Pool manages the child processes. It is safe for concurrent use.
 type Pool struct {
-	cfg    Config          // constant
-	ctx    context.Context // ends with Close, which kills every child
-	cancel context.CancelFunc
-	wg     sync.WaitGroup // one for each child that has not exited, and for each start
-
-	answerTimeout time.Duration // constant
-	calls         atomic.Uint32 // the number of calls so far
-
-	// mu guards the fields below. It is not held while a child starts. Close ends ctx
-	// under mu, so that nothing starts afterwards.
-	mu       sync.Mutex
-	idle     []*proc // the most recently used one is the last
-	starting bool    // a spare child is being started
+	*pool.Pool
+	program pool.Program
 }
 
-var errClosed = errors.New("the agent is closing")
-
-// New returns a Pool, which starts nothing before the first call. The error is
-// helper.ErrUnavailable.
+// New returns a Pool, which starts nothing before the first call. It fails if the program does not offer the helper.
 func New(cfg Config) (*Pool, error) {
-	if _, err := helper.Command(cfg.Helper); errors.Is(err, helper.ErrUnavailable) {
-		return nil, err
-	}
-	p := &Pool{cfg: cfg, answerTimeout: answerTimeout}
-	p.ctx, p.cancel = context.WithCancel(context.Background())
-	return p, nil
-}
-
-// Close kills all children, also in the middle of a script, and waits until they
-// have exited. It may be called twice.
-func (p *Pool) Close() error {
-	p.mu.Lock()
-	p.cancel()
-	p.mu.Unlock()
-	p.wg.Wait()
-	return nil
-}
-
-// get returns a child for one call: an idle one, or else a new one. The caller
-// returns it with put.
-func (p *Pool) get(ctx context.Context) (*proc, error) {
-	p.mu.Lock()
-	for len(p.idle) > 0 {
-		last := len(p.idle) - 1
-		c := p.idle[last]
-		p.idle = slices.Delete(p.idle, last, last+1)
-		c.expiry.Stop()
-		if c.alive() {
-			p.spareLocked()
-			p.mu.Unlock()
-			return c, nil
-		}
-		c.close()
-	}
-	if p.ctx.Err() != nil {
-		p.mu.Unlock()
-		return nil, errClosed
-	}
-	p.wg.Add(1)
-	p.mu.Unlock()
-	defer p.wg.Done()
-	c, err := p.start(ctx)
+	cmd, err := helper.Command(cfg.Helper)
 	if err != nil {
-		if p.ctx.Err() != nil {
-			err = errClosed
-		}
 		return nil, err
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.spareLocked()
-	return c, nil
+	return &Pool{pool.New(), pool.Program{
+		Name:          "the script's process",
+		Spec:          process.Spec{Path: cmd.Path, Argv: cmd.Args, Env: []string{fmt.Sprint(memoryEnv, "=", cfg.MemoryBytes)}, User: cfg.User},
+		MaxFrameBytes: maxFrameBytes, MaxCalls: maxCalls, Spare: true, StartTimeout: startTimeout, Check: check, Crashed: cfg.crashed,
+	}}, nil
 }
 
-// put returns a child to the pool. It kills the child unless reuse is set and the child has
-// evaluated fewer than maxCalls scripts.
-func (p *Pool) put(c *proc, reuse bool) {
-	if !reuse || c.calls >= maxCalls {
-		c.kill()
+// Call evaluates a script for an attempt in a child. It returns when nothing of the script runs any more.
+func (p *Pool) Call(ctx context.Context, a *tasks.Attempt, s *Script) tasks.Outcome {
+	input, _ := tasks.Pack(s) // cannot fail for these fields
+	if len(input) > maxFrameBytes {
+		return tasks.Outcome{Code: tasks.BadInput, Text: fmt.Sprintf("the source and its arguments take %d bytes, at most %d; send data as files", len(input), maxFrameBytes)}
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.addLocked(c, len(p.idle))
-	p.spareLocked()
+	return p.Pool.Call(ctx, &p.program, &pool.Call{Attempt: a, Stdout: a.Stdout, Input: input, Grace: answerTimeout})
 }
 
-// addLocked makes a child idle, at an index of p.idle.
-func (p *Pool) addLocked(c *proc, at int) {
-	if !c.alive() {
-		c.close()
-		return
+// check accepts only the results that a script can have.
+func check(r *pool.Result) error {
+	switch failures := []tasks.Code{tasks.Failed, tasks.BadInput, tasks.Panic, tasks.Cancelled}; {
+	case slices.Contains(failures, r.Code) && r.Value == nil && r.Encoding == tasks.NoValue:
+	case r.Code != tasks.OK:
+		return fmt.Errorf("a result of code %s", r.Code)
+	case r.Encoding != tasks.JSON || len(r.Value) > tasks.MaxValueBytes || !json.Valid(r.Value):
+		return errors.New("a result whose value is not JSON, or is too long")
 	}
-	c.expiry = time.AfterFunc(maxIdle, func() { p.expire(c) })
-	p.idle = slices.Insert(p.idle, at, c)
-}
-
-// spareLocked starts a child in advance if none is idle.
-func (p *Pool) spareLocked() {
-	if len(p.idle) > 0 || p.starting || p.ctx.Err() != nil {
-		return
-	}
-	p.starting = true
-	p.wg.Go(func() {
-		c, err := p.start(p.ctx)
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.starting = false
-		if err == nil { // otherwise the next call tries again, and reports the error
-			p.addLocked(c, 0)
-		}
-	})
-}
-
-// expire ends a child that has been idle for maxIdle, unless it is the only one.
-func (p *Pool) expire(c *proc) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(p.idle) > 1 {
-		p.removeLocked(c)
-	}
-}
-
-// removeLocked ends a child, if it is idle.
-func (p *Pool) removeLocked(c *proc) {
-	if i := slices.Index(p.idle, c); i >= 0 {
-		p.idle = slices.Delete(p.idle, i, i+1)
-		c.expiry.Stop()
-		c.kill()
-		c.close()
-	}
+	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/helper"
+	"github.com/scagent/scagent/tasks/runner/pool"
 	"github.com/scagent/scagent/tasks/runner/process"
 )
 
@@ -37,11 +37,11 @@ func TestCallReturnsValueAndOutput(t *testing.T) {
 		t.Errorf("print = %+v with %d and %d bytes of output", out, stdout.Len(), stderr.Len())
 	}
 	out = p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: "nothing useful"})
-	if out.Code != tasks.Failed || out.Text != strings.Repeat("é", maxTextBytes/2) {
+	if out.Code != tasks.Failed || out.Text != strings.Repeat("é", pool.MaxTextBytes/2) {
 		t.Errorf("a long line came as %v, %d bytes", out.Code, len(out.Text))
 	}
 	out = p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: strings.Repeat("x", maxFrameBytes)})
-	if out.Code != tasks.BadInput || !strings.HasPrefix(out.Text, "the source and its arguments take 15729") || !strings.HasSuffix(out.Text, " bytes, at most 1572864; send data as files") {
+	if out.Code != tasks.BadInput || !strings.HasPrefix(out.Text, "the source and its arguments take 15728") || !strings.HasSuffix(out.Text, " bytes, at most 1572864; send data as files") {
 		t.Errorf("too large a call = %v %q", out.Code, out.Text)
 	}
 }
@@ -71,24 +71,6 @@ func TestChildIsReused(t *testing.T) {
 	}
 }
 
-func TestChildIsReplacedAfterMaxCalls(t *testing.T) {
-	p := newWorkers(t)
-	pid := value(t, p, "pid")
-	c, err := p.get(t.Context())
-	if err != nil || strconv.Itoa(c.cmd.Process.Pid) != pid {
-		t.Fatalf("get = %v, %v, want the child %s", c, err, pid)
-	}
-	c.calls = maxCalls - 1
-	p.put(c, true)
-	if last := value(t, p, "pid"); last != pid {
-		t.Errorf("call %d went to another child", maxCalls)
-	}
-	if next := value(t, p, "pid"); next == pid {
-		t.Errorf("call %d went to the same child", maxCalls+1)
-	}
-	await(t, "the replaced child has exited", func() bool { return isGone(atoi(t, pid)) })
-}
-
 func TestChildThatHoldsMemoryIsReplaced(t *testing.T) {
 	p := newWorkers(t)
 	pid := value(t, p, "hold")
@@ -96,58 +78,6 @@ func TestChildThatHoldsMemoryIsReplaced(t *testing.T) {
 		t.Error("a child that holds more than maxHeld was called again")
 	}
 	await(t, "that child is gone", func() bool { return isGone(atoi(t, pid)) })
-}
-
-func TestIdleChildrenEnd(t *testing.T) {
-	p := newWorkers(t)
-	var all []*proc
-	for range 5 {
-		c, err := p.get(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, c)
-	}
-	for _, c := range all {
-		p.put(c, true)
-	}
-	await(t, "the spare one has started", func() bool { p.mu.Lock(); defer p.mu.Unlock(); return !p.starting })
-	if n := p.waiting(); n < 5 {
-		t.Errorf("%d children wait, some of 5 were ended at once", n)
-	}
-	p.mu.Lock()
-	all = slices.Clone(p.idle)
-	newest := all[len(all)-1]
-	p.mu.Unlock()
-	for _, c := range all { // in this order their timers end
-		p.expire(c)
-	}
-	await(t, "one child is left", func() bool { return len(offspring(t)) == 1 })
-	if pid := value(t, p, "pid"); atoi(t, pid) != newest.cmd.Process.Pid {
-		t.Error("the child that is left is not the one used last")
-	}
-}
-
-func (p *Pool) waiting() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return len(p.idle)
-}
-
-func TestDeadChildIsNotCalled(t *testing.T) {
-	p := newWorkers(t)
-	for range 20 {
-		c, err := p.get(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		p.put(c, true)
-		syscall.Kill(c.cmd.Process.Pid, syscall.SIGKILL)
-		<-c.exited
-		if next := atoi(t, value(t, p, "pid")); next == c.cmd.Process.Pid {
-			t.Fatalf("%d answered after its death", next)
-		}
-	}
 }
 
 func TestChildKilledFromOutside(t *testing.T) {
@@ -216,8 +146,9 @@ func TestOutcomeOfStoppedScript(t *testing.T) {
 		{"cancel, then kill", "for ever", tasks.StopCancel, true, tasks.Cancelled, "stopped: cancel", false, never},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			defer func(old time.Duration) { answerTimeout = old }(answerTimeout)
+			answerTimeout = c.answer
 			p := newWorkers(t)
-			p.answerTimeout = c.answer
 			before := value(t, p, "pid")
 			ctx, stop := context.WithCancelCause(t.Context())
 			kill := make(chan struct{})
@@ -239,28 +170,6 @@ func TestOutcomeOfStoppedScript(t *testing.T) {
 				t.Errorf("the child was %s, and then it is %s", before, after)
 			}
 		})
-	}
-}
-
-// An interrupt may arrive after its call has ended. It must not interrupt the next call.
-func TestLateInterruptDoesNothing(t *testing.T) {
-	p := newWorkers(t)
-	c, err := p.get(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	number := p.calls.Add(1) // of a call that has ended
-	late := func() {
-		frame, err := encode(&request{Call: number})
-		if err := errors.Join(err, c.send(frame)); err != nil {
-			t.Error(err)
-		}
-	}
-	late()
-	p.put(c, true)
-	out := p.Call(t.Context(), &tasks.Attempt{Stdout: onLine(func(string) { late() })}, &Script{Source: "for a moment"})
-	if string(out.Value) != "1" || c.calls != 1 {
-		t.Errorf("call %d = %+v", c.calls, out)
 	}
 }
 
@@ -360,9 +269,7 @@ func TestCloseEndsRunningScripts(t *testing.T) {
 		<-running
 	}
 	for range 2 {
-		if err := p.Close(); err != nil {
-			t.Error(err)
-		}
+		p.Close()
 		if left := offspring(t); len(left) != 0 {
 			t.Errorf("after Close there are the children %v", left)
 		}
@@ -419,12 +326,7 @@ func TestChildHasNoFilesAndNoNetwork(t *testing.T) {
 	if got := value(t, p, "surroundings"); got != want {
 		t.Errorf("a child sees %s, want %s", got, want)
 	}
-	c, err := p.get(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.put(c, true)
-	dir := fmt.Sprintf("/proc/%d/", c.cmd.Process.Pid)
+	dir := "/proc/" + value(t, p, "pid") + "/"
 	if b, err := os.ReadFile(dir + "oom_score_adj"); string(b) != "1000\n" {
 		t.Errorf("oom_score_adj is %q, %v", b, err)
 	}
@@ -484,7 +386,7 @@ func TestChildRunsAsAnotherUser(t *testing.T) {
 	if got := value(t, p, "surroundings"); got != want {
 		t.Errorf("a child of another user sees %s, want %s", got, want)
 	}
-	if out := p.Call(t.Context(), &tasks.Attempt{Stdout: onLine(func(pid string) { p.cancel() })}, &Script{Source: "for ever"}); out.Code != tasks.Cancelled {
+	if out := p.Call(t.Context(), &tasks.Attempt{Stdout: onLine(func(pid string) { p.Close() })}, &Script{Source: "for ever"}); out.Code != tasks.Cancelled {
 		t.Errorf("a child of another user was not killed: %+v", out)
 	}
 }
@@ -500,25 +402,37 @@ func TestStartErrorNamesReason(t *testing.T) {
 	}
 	p = newPool(t, Config{Helper: "worker", User: &process.User{Name: "root"}})
 	out = p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: "echo"})
-	if want := "start a process for scripts as user root: "; out.Code != tasks.Internal || !strings.HasPrefix(out.Text, want) {
-		t.Errorf("%v %q, want internal %q…", out.Code, out.Text, want)
+	if out.Fault != tasks.FaultStart || !strings.Contains(out.Text, "permission denied") {
+		t.Errorf("Call as root = %+v, want an attempt that never started for lack of permission", out)
 	}
 }
 
 func TestChildWithInvalidAnswerIsKilled(t *testing.T) {
 	p := newPool(t, Config{Helper: "liar"})
-	call := func(source string) (tasks.Outcome, string) {
-		var stderr bytes.Buffer
-		out := p.Call(t.Context(), &tasks.Attempt{Stderr: &stderr}, &Script{Source: source})
-		return out, stderr.String()
+	returns := func(r pool.Result) string {
+		b, _ := tasks.Pack(r)
+		return "returns " + string(b)
 	}
-	for want, frame := range bad {
-		want = "panic: the script's process answered with " + want
-		if out, _ := call("says " + string(frame)); out.Code != tasks.Panic || out.Text != want || out.Value != nil {
-			t.Errorf("%.30q: %v %q, want panic %q", frame, out.Code, out.Text, want)
+	call := func(source string) tasks.Outcome {
+		return p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: source})
+	}
+	const invalid = "a result whose value is not JSON, or is too long"
+	long := []byte(`"` + strings.Repeat("x", tasks.MaxValueBytes-1) + `"`)
+	for _, c := range []struct{ source, want string }{
+		{"says \x05\x00\x18\x00\x01", "a frame of 1572865 bytes"},
+		{returns(pool.Result{Value: []byte("{"), Encoding: tasks.JSON}), invalid},
+		{returns(pool.Result{Value: []byte("1"), Encoding: tasks.Msgpack}), invalid},
+		{returns(pool.Result{Value: long, Encoding: tasks.JSON}), invalid},
+		{returns(pool.Result{Code: tasks.Failed, Value: []byte("{")}), "a result of code failed"},
+		{returns(pool.Result{Code: tasks.Exit}), "a result of code exit"},
+		{returns(pool.Result{Code: 200}), "a result of code code_200"},
+	} {
+		want := "panic: the script's process answered with " + c.want
+		if out := call(c.source); out.Code != tasks.Panic || out.Text != want || out.Value != nil {
+			t.Errorf("%.40q: %v %q, want panic %q", c.source, out.Code, out.Text, want)
 		}
 	}
-	if out, _ := call("says " + string(frameOf(&result{Value: []byte("[1]")}))); string(out.Value) != "[1]" {
+	if out := call(returns(pool.Result{Value: []byte("[1]"), Encoding: tasks.JSON})); string(out.Value) != "[1]" {
 		t.Errorf("a good answer: %+v", out)
 	}
 }

@@ -1,9 +1,7 @@
 package child
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,9 +9,11 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/pool"
 )
 
 const (
@@ -23,22 +23,28 @@ const (
 	// maxStack bounds the stack. Without it, endless recursion in the engine would look like a
 	// script that uses too much memory.
 	maxStack = 64 << 20
+	// maxHeld is how much more memory than at its start a child may use after a script.
+	maxHeld = 64 << 20
+	// maxOutputBytes bounds the output in one frame.
+	maxOutputBytes = 32 << 10
+	// memoryEnv is the only variable that a child is started with. It has Config.MemoryBytes.
+	memoryEnv = "SCAGENT_SCRIPT_MEMORY"
 )
 
 // Evaluate evaluates a script until it has ended or ctx ends. It sets Code, Text and, as JSON,
-// Value of the outcome.
+// Value and Encoding of the outcome.
 type Evaluate func(ctx context.Context, s *Script, stdout, stderr io.Writer) tasks.Outcome
 
-// Serve is the main function of a child. It evaluates the scripts that the agent sends to its
-// standard input, and answers on its standard output. When the agent ends, Serve ends the process,
-// even in the middle of a script. start returns the function that evaluates scripts, and warms it up.
+// Serve is the main function of a child, see pool.Serve. It returns only if the child cannot start. start returns the
+// function that evaluates scripts, and warms it up.
 func Serve(start func() Evaluate) int {
-	in, out := bufio.NewReader(stdio(os.Stdin)), stdio(os.Stdout)
-	var memoryBytes int64
-	if err := decode(in, &memoryBytes); err != nil {
-		fmt.Fprintf(os.Stderr, "scagent starts this command itself, to run scripts: %v\n", err)
+	memoryBytes, err := strconv.ParseInt(os.Getenv(memoryEnv), 10, 64)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "scagent starts this command itself, to run scripts")
 		return 2
 	}
+	os.Clearenv()
+	in, out := stdio(os.Stdin), stdio(os.Stdout)
 	runtime.GOMAXPROCS(maxProcs)
 	debug.SetMaxStack(maxStack)
 	evaluate := start()
@@ -50,64 +56,23 @@ func Serve(start func() Evaluate) int {
 	}
 	// Near this limit the garbage collector works harder.
 	debug.SetMemoryLimit(int64(atStart) + memoryBytes/4*3)
-	send(out, &answer{})
-
-	calls := make(chan call)
-	go receive(in, calls)
-	for c := range calls {
-		o := evaluate(c.ctx, c.script, output(func(p []byte) { send(out, &answer{Stdout: p}) }), output(func(p []byte) { send(out, &answer{Stderr: p}) }))
-		send(out, &answer{Result: &result{o.Code, o.Text, o.Value, max(memoryInUse(), atStart) - atStart}})
-	}
+	pool.Serve(in, out, func(ctx context.Context, input []byte, stdout, stderr io.Writer) pool.Result {
+		var s Script
+		tasks.Unpack(input, &s) // the agent is the same program, and has packed a Script
+		o := evaluate(ctx, &s, pieces{stdout}, pieces{stderr})
+		spent := memoryInUse() > atStart+min(maxHeld, uint64(memoryBytes)/2)
+		return pool.Result{Code: o.Code, Text: o.Text, Value: o.Value, Encoding: o.Encoding, Spent: spent}
+	})
 	return 0
 }
 
-type call struct {
-	ctx    context.Context // ends when the script is interrupted
-	script *Script
-}
-
-// receive sends each call to calls. It ends the process when the agent has ended.
-func receive(in *bufio.Reader, calls chan<- call) {
-	var last uint32
-	interrupt := func() {}
-	for {
-		var r request
-		err := decode(in, &r)
-		switch {
-		case errors.As(err, new(violation)):
-			fmt.Fprintln(os.Stderr, "scagent sent", err)
-			os.Exit(2)
-		case err != nil:
-			os.Exit(0)
-		case r.Script != nil:
-			c := call{script: r.Script}
-			c.ctx, interrupt = context.WithCancel(context.Background())
-			last = r.Call
-			calls <- c
-		case r.Call == last: // otherwise the call has ended
-			interrupt()
-		}
-	}
-}
-
-// send sends an answer. If that fails, the agent has ended, and send ends the process.
-func send(to io.Writer, a *answer) {
-	frame, err := encode(a)
-	if err == nil {
-		_, err = to.Write(frame)
-	}
-	if err != nil {
-		os.Exit(1)
-	}
-}
-
-// output is a stream of the script. It sends pieces of at most maxOutputBytes.
-type output func(piece []byte)
+// pieces is a stream of the script. It writes at most maxOutputBytes at once.
+type pieces struct{ to io.Writer }
 
 // Write returns when the agent, or the pipe to it, has accepted all of p.
-func (send output) Write(p []byte) (int, error) {
+func (w pieces) Write(p []byte) (int, error) {
 	for piece := range slices.Chunk(p, maxOutputBytes) {
-		send(piece)
+		w.to.Write(piece) // after an error the process ends
 	}
 	return len(p), nil
 }

@@ -1,0 +1,57 @@
+package shipped
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"log"
+	"log/slog"
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxLineBytes bounds the output in one line of the log.
+const maxLineBytes = 4 << 10
+
+// lines writes what a process prints to the log of the agent.
+type lines struct {
+	logger *log.Logger
+	hash   string
+	line   []byte // output that is not logged yet
+}
+
+func (l *lines) Write(b []byte) (int, error) {
+	if l.line = append(l.line, b...); bytes.HasSuffix(b, []byte("\n")) || len(l.line) > maxLineBytes { // the runtime prints word by word
+		l.logger.Printf("[INFO] worker: output of a shipped program: program=%.12s text=%.*q", l.hash, maxLineBytes, bytes.TrimSpace(l.line))
+		l.line = nil
+	}
+	return len(b), nil
+}
+
+// records passes the records of a function's logger to that of its attempt, which may be nil.
+type records struct{ to *slog.Logger }
+
+// Write takes one record, as slog.JSONHandler writes it.
+func (r records) Write(record []byte) (int, error) {
+	var head struct {
+		Level slog.Level
+		Msg   string
+	}
+	var fields map[string]any
+	d := json.NewDecoder(bytes.NewReader(record))
+	d.UseNumber() // as a float64, 1048576 would be logged as 1.048576e+06
+	if err := errors.Join(json.Unmarshal(record, &head), d.Decode(&fields)); err != nil || r.to == nil {
+		return len(record), err
+	}
+	var attrs []any
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		if key != slog.TimeKey && key != slog.LevelKey && key != slog.MessageKey {
+			attrs = append(attrs, key, fields[key])
+		}
+	}
+	r.to.Log(context.Background(), head.Level, tasks.Clean(head.Msg), attrs...)
+	return len(record), nil
+}

@@ -1,0 +1,105 @@
+package shipped
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/function"
+	"github.com/scagent/scagent/tasks/runner/pool"
+	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/runner/workdir"
+)
+
+// maxFrameBytes bounds a frame of a process.
+const maxFrameBytes = tasks.MaxLargeValueBytes + tasks.MaxSpecBytes
+
+// program is a shipped program on this worker.
+type program struct {
+	// These fields are constant.
+	pool.Program
+	hash, path string
+	expiry     *time.Timer
+	installing chan struct{} // has a token while installed is read or set
+
+	installed bool
+	calls     int // that run; Runner.mu guards it
+}
+
+func newProgram(hash string, cfg *workdir.Config, logger *log.Logger) *program {
+	path := filepath.Join(cfg.Root, "program-"+hash)
+	return &program{hash: hash, path: path, installing: make(chan struct{}, 1), Program: pool.Program{
+		Name:          "the program",
+		Spec:          process.Spec{Argv: []string{path, argument}, Nets: cfg.Nets, User: cfg.User, Limits: cfg.Limits},
+		MaxFrameBytes: maxFrameBytes, OwnTimeout: true, Check: check, Crashed: crashed,
+		Output: func(a *tasks.Attempt) io.Writer {
+			logger.Printf("[INFO] worker: a shipped program starts: program=%.12s function=%q node=%s name=%q", hash, a.Task.Name, a.CallerID, a.Caller)
+			return &lines{logger: logger, hash: hash}
+		},
+	}}
+}
+
+// install copies the program to its file, unless that was done.
+func (g *program) install(ctx context.Context, a *tasks.Attempt, c *tasks.Content) error {
+	select {
+	case g.installing <- struct{}{}:
+		defer func() { <-g.installing }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if g.installed {
+		return nil
+	}
+	from, err := a.Open(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	to, err := os.OpenFile(g.path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o700)
+	if err != nil {
+		return err
+	}
+	sum := sha256.New() // the store does not check it for the first user, and the file serves all masters
+	if _, err = io.Copy(to, io.TeeReader(from, sum)); err == nil && hex.EncodeToString(sum.Sum(nil)) != g.hash {
+		err = errors.New("it does not have the hash that the task names")
+	}
+	if err = errors.Join(err, to.Chmod(0o711), to.Close()); err != nil {
+		os.Remove(g.path)
+		return err
+	}
+	g.installed = true
+	return nil
+}
+
+// check accepts only the results that a function can have.
+func check(r *pool.Result) error {
+	codes := []tasks.Code{tasks.OK, tasks.Failed, tasks.Panic, tasks.BadInput, tasks.NoFunction, tasks.Cancelled, tasks.Timeout}
+	if !slices.Contains(codes, r.Code) || r.Encoding > tasks.Msgpack {
+		return fmt.Errorf("a result of code %s and encoding %d", r.Code, r.Encoding)
+	}
+	return nil
+}
+
+// runtimeError matches the reason for which the Go runtime has ended a process.
+var runtimeError = regexp.MustCompile(`(?m)^(?:panic|fatal error): (.*)`)
+
+// crashed returns the outcome of a call whose process has ended.
+func crashed(c *pool.Crash) tasks.Outcome {
+	if c.Signal != "" {
+		return c.Outcome(context.Background())
+	}
+	if m := runtimeError.FindStringSubmatch(c.Output); m != nil {
+		return tasks.Outcome{Code: tasks.Panic, Text: "panic: " + tasks.OneLine(m[1], function.MaxTextBytes)}
+	}
+	return tasks.Outcome{Code: tasks.Exit, Exit: c.Status, Text: fmt.Sprintf("the program ended with exit status %d before the function had returned", c.Status)}
+}
