@@ -184,6 +184,8 @@ func DefaultConfig() Config {
 
 // EmbeddedConfig returns the configuration for a program that embeds an agent: other nodes can call
 // only the functions that the program registers. The program itself can submit tasks of any kind.
+//
+// The build tag scagent_small makes such a program smaller. It then runs no JavaScript and serves no metrics.
 func EmbeddedConfig() Config {
 	c := DefaultConfig()
 	c.Policy.Kinds = []tasks.Kind{tasks.Function}
@@ -210,6 +212,8 @@ func (c *Config) check() error {
 		return fmt.Errorf("agent: Logger is nil; start from DefaultConfig")
 	case !utf8.Valid(c.Data):
 		return fmt.Errorf("agent: Data is JSON, but not in UTF-8")
+	case small && (c.Metrics != "" || slices.Contains(c.Policy.Kinds, tasks.JS)):
+		return errors.New("agent: Metrics and the kind js in Policy need parts that this program lacks; build it without -tags scagent_small")
 	case c.Temporary && c.APIGroup != "":
 		return fmt.Errorf("agent: APIGroup is %q, but an agent with Temporary has no socket; leave one of them out", c.APIGroup)
 	}

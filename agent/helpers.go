@@ -2,14 +2,13 @@ package agent
 
 import (
 	"github.com/scagent/scagent/tasks/runner/helper"
-	"github.com/scagent/scagent/tasks/runner/js"
 	"github.com/scagent/scagent/tasks/runner/process"
 	"github.com/scagent/scagent/tasks/runner/supervisor"
 )
 
 // helpers are the helper processes of an agent, by name.
 var helpers = map[string]func() int{
-	js.Helper:           js.Child,
+	scriptsHelper:       scriptsMain,
 	process.LimitedName: process.LimitedMain,
 	supervisor.Name:     supervisor.Main,
 }

@@ -111,6 +111,9 @@ func nameOf(u *process.User) string {
 
 // metricsHandler serves the metrics. There are none of the agent while it is not up.
 func (a *Agent) metricsHandler() http.Handler {
+	if small {
+		return nil
+	}
 	return metrics.Handler(func() *metrics.Parts {
 		if !a.Ready() {
 			return nil

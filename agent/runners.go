@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"slices"
 
@@ -13,7 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks/runner/file"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/tasks/runner/git"
-	"github.com/scagent/scagent/tasks/runner/js"
+	"github.com/scagent/scagent/tasks/runner/pool"
 	"github.com/scagent/scagent/tasks/runner/process"
 	"github.com/scagent/scagent/tasks/runner/shipped"
 	"github.com/scagent/scagent/tasks/runner/supervisor"
@@ -24,7 +23,7 @@ import (
 // runners run the tasks of a worker.
 type runners struct {
 	supervisor *supervisor.Supervisor
-	scripts    *js.Runner
+	processes  *pool.Pool // of scripts and shipped programs
 	functions  *shipped.Runner
 	byKind     map[tasks.Kind]worker.Runner // those that the policy allows
 	clear      func()                       // removes old mirrors of git
@@ -32,7 +31,7 @@ type runners struct {
 }
 
 // openRunners opens the supervisor, and creates a runner for each kind of task. Tasks run as the user; nil:
-// the agent's own. After an error the runners must still be closed.
+// the agent's own.
 func openRunners(cfg *Config, h *home.Home, user *process.User, secured bool, functions *function.Registry) (*runners, error) {
 	sc := supervisor.Config{Root: h.Path("work"), User: user, Logger: cfg.Logger}
 	sc.Helper = cfg.Network == port.Machine // with a test network, waiting for a process would stop the clock
@@ -41,7 +40,7 @@ func openRunners(cfg *Config, h *home.Home, user *process.User, secured bool, fu
 	} else {
 		sc.Reserve = h.Path("reserve")
 	}
-	r := &runners{}
+	r := &runners{processes: pool.New()}
 	var err error
 	if r.supervisor, err = supervisor.Open(sc); err != nil {
 		return nil, err
@@ -65,16 +64,15 @@ func openRunners(cfg *Config, h *home.Home, user *process.User, secured bool, fu
 		Schemes:   p.Git.Schemes, Hosts: p.Git.Hosts, Credentials: credentials,
 	})
 	r.clear = repositories.Clear
-	r.scripts = js.New(js.Config{User: user, MemoryBytes: p.Limits.MemoryBytes})
-	r.functions = shipped.New(work, functions, cfg.Logger)
+	r.functions = shipped.New(work, r.processes, functions, cfg.Logger)
 	r.byKind = map[tasks.Kind]worker.Runner{
 		tasks.Command:  command.New(work),
 		tasks.File:     file.New(work),
 		tasks.Git:      repositories,
 		tasks.Function: r.functions,
-		tasks.JS:       r.scripts,
+		tasks.JS:       r.scripts(),
 	}
-	maps.DeleteFunc(r.byKind, func(k tasks.Kind, _ worker.Runner) bool { return !p.Allows(k) })
+	maps.DeleteFunc(r.byKind, func(k tasks.Kind, run worker.Runner) bool { return run == nil || !p.Allows(k) })
 	return r, nil
 }
 
@@ -82,14 +80,9 @@ func (r *runners) close() error {
 	if r == nil {
 		return nil
 	}
-	if r.functions != nil {
-		r.functions.Close()
-	}
-	err := r.supervisor.Close()
-	if r.scripts != nil {
-		err = errors.Join(err, r.scripts.Close())
-	}
-	return err
+	r.processes.Close()
+	r.functions.Close()
+	return r.supervisor.Close()
 }
 
 // kinds returns the kinds of tasks that the worker runs, sorted.

@@ -43,7 +43,7 @@ var unboundedScripts = []struct{ name, source, want string }{
 
 func TestUnboundedScriptEndsOnlyItsChild(t *testing.T) {
 	needLimits(t)
-	lowMemory := js.New(js.Config{MemoryBytes: 128 << 20})
+	lowMemory := js.NewInChild(js.Config{MemoryBytes: 128 << 20})
 	defer lowMemory.Close()
 	for _, k := range unboundedScripts {
 		t.Run(k.name, func(t *testing.T) {
@@ -133,7 +133,7 @@ func testManyShortScripts(t *testing.T, r *js.Runner) {
 }
 
 func TestScriptsRunWithMinimumMemory(t *testing.T) {
-	r := js.New(js.Config{MemoryBytes: 16 << 20}) // the least that a policy allows
+	r := js.NewInChild(js.Config{MemoryBytes: 16 << 20}) // the least that a policy allows
 	defer r.Close()
 	for range 20 {
 		if out, _, _ := runOn(t, r, "x=>{ let a = []; for (let i = 0; i < 1e3; i++) a.push({i}); return a.length }", args("1")...); string(out.Value) != "1000" {
@@ -143,14 +143,10 @@ func TestScriptsRunWithMinimumMemory(t *testing.T) {
 }
 
 func TestCloseEndsScripts(t *testing.T) {
-	r := js.New(js.Config{})
+	r := js.NewInChild(js.Config{})
 	out := r.Run(t.Context(), &tasks.Attempt{
-		Task: &tasks.Task{Source: "()=>{ console.log(); while(1){} }"},
-		Stdout: onWrite(func() {
-			if err := r.Close(); err != nil {
-				t.Error(err)
-			}
-		}),
+		Task:   &tasks.Task{Source: "()=>{ console.log(); while(1){} }"},
+		Stdout: onWrite(r.Close),
 	})
 	if out.Code != tasks.Cancelled || out.Text != "stopped: the agent is closing" {
 		t.Errorf("%v %q", out.Code, out.Text)
@@ -162,7 +158,7 @@ func TestCloseEndsScripts(t *testing.T) {
 
 func BenchmarkStart(b *testing.B) {
 	for b.Loop() {
-		r := js.New(js.Config{})
+		r := js.NewInChild(js.Config{})
 		if out := r.Run(b.Context(), &tasks.Attempt{Task: &tasks.Task{Source: "1"}}); out.Code != tasks.OK {
 			b.Fatal(out.Text)
 		}

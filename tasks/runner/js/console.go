@@ -10,7 +10,7 @@ import (
 )
 
 // defineConsole defines console. The object is made on first use, because that takes
-// longer than the call of a small function.
+// longer than the call of a small function. Definitions on new objects cannot fail.
 func (e *evaluation) defineConsole() {
 	global := e.rt.GlobalObject()
 	access := e.rt.ToValue(func(call goja.FunctionCall) goja.Value {
@@ -24,7 +24,7 @@ func (e *evaluation) defineConsole() {
 		_ = global.DefineDataProperty("console", v, goja.FLAG_TRUE, goja.FLAG_TRUE, goja.FLAG_FALSE)
 		return v
 	})
-	must(global.DefineAccessorProperty("console", access, access, goja.FLAG_TRUE, goja.FLAG_FALSE))
+	global.DefineAccessorProperty("console", access, access, goja.FLAG_TRUE, goja.FLAG_FALSE)
 }
 
 func (e *evaluation) newConsole() *goja.Object {
@@ -34,9 +34,9 @@ func (e *evaluation) newConsole() *goja.Object {
 			f(call.Arguments)
 			return goja.Undefined()
 		}).(*goja.Object)
-		must(v.DefineDataProperty("name", e.rt.ToValue(names[0]), goja.FLAG_FALSE, goja.FLAG_TRUE, goja.FLAG_FALSE))
+		v.DefineDataProperty("name", e.rt.ToValue(names[0]), goja.FLAG_FALSE, goja.FLAG_TRUE, goja.FLAG_FALSE)
 		for _, name := range names {
-			must(c.Set(name, v))
+			c.Set(name, v)
 		}
 	}
 	method(func(args []goja.Value) { e.print(e.stdout, "", args) }, "log", "info", "debug")
@@ -44,13 +44,6 @@ func (e *evaluation) newConsole() *goja.Object {
 	method(e.trace, "trace")
 	method(e.assert, "assert")
 	return c
-}
-
-// must panics if a definition fails that the engine never rejects.
-func must(err error) {
-	if err != nil {
-		panic(err)
-	}
 }
 
 func (e *evaluation) trace(args []goja.Value) {

@@ -117,7 +117,7 @@ func (e *evaluation) run(p *Program, list []json.RawMessage) ([]byte, error) {
 			return nil, err
 		}
 	} else if len(args) > 0 {
-		return nil, badInput(fmt.Sprintf("the source is %s and not a function: it takes no arguments", kindOf(v)))
+		return nil, process.BadInput("the source is %s and not a function: it takes no arguments", kindOf(v))
 	}
 	if v, err = e.await(v); err != nil {
 		return nil, err
@@ -143,11 +143,11 @@ func (e *evaluation) arguments(list []json.RawMessage) ([]goja.Value, error) {
 	args := make([]goja.Value, len(list))
 	for i, text := range list {
 		if !json.Valid(text) {
-			return nil, badInput(fmt.Sprintf("argument %d of %d is not JSON", i+1, len(list)))
+			return nil, process.BadInput("argument %d of %d is not JSON", i+1, len(list))
 		}
 		v, err := parse(goja.Undefined(), e.rt.ToValue(string(text)))
 		if err != nil {
-			return nil, badInput(fmt.Sprintf("argument %d of %d: %v", i+1, len(list), err))
+			return nil, process.BadInput("argument %d of %d: %v", i+1, len(list), err)
 		}
 		args[i] = v
 	}
@@ -209,15 +209,10 @@ func (e *evaluation) try(f func() error) (err error) {
 	return err
 }
 
-// badInput is an error of code BadInput.
-type badInput string
-
-func (e badInput) Error() string { return string(e) }
-
 // failure returns the outcome of an evaluation that ended with err.
 func (e *evaluation) failure(err error) tasks.Outcome {
-	if bad, ok := err.(badInput); ok {
-		return tasks.Outcome{Code: tasks.BadInput, Text: oneLine(string(bad))}
+	if bad, ok := err.(*process.Error); ok {
+		return tasks.Outcome{Code: bad.Code, Text: oneLine(bad.Text)}
 	}
 	line, stack := e.describe(err)
 	if stack != "" {

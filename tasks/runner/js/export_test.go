@@ -1,4 +1,19 @@
 package js
 
+import "github.com/scagent/scagent/tasks/runner/pool"
+
 // NewInProcess returns a Runner that evaluates scripts in this process.
 func NewInProcess() *Runner { return &Runner{} }
+
+// NewInChild returns a Runner with a pool of its own.
+func NewInChild(cfg Config) *Runner {
+	cfg.Pool = pool.New()
+	return New(cfg)
+}
+
+// Close closes the pool of NewInChild.
+func (r *Runner) Close() {
+	if r.children != nil {
+		r.children.Close()
+	}
+}

@@ -24,7 +24,7 @@ func args(list ...string) (out []json.RawMessage) {
 }
 
 func ExampleRunner() {
-	r := js.New(js.Config{})
+	r := js.NewInChild(js.Config{})
 	defer r.Close()
 	out := r.Run(context.Background(), &tasks.Attempt{
 		Task: &tasks.Task{
@@ -268,11 +268,10 @@ func testEndedContextRunsNothing(t *testing.T, r *js.Runner) {
 	}
 }
 
-func TestWriterPanicEndsAttempt(t *testing.T) { withEachRunner(t, testWriterPanicEndsAttempt) }
-
-func testWriterPanicEndsAttempt(t *testing.T, r *js.Runner) {
+// With a child the panic reaches the worker, which recovers it.
+func TestWriterPanicEndsAttempt(t *testing.T) {
 	var stderr bytes.Buffer
-	out := r.Run(t.Context(), &tasks.Attempt{
+	out := inProcess.Run(t.Context(), &tasks.Attempt{
 		Task:   &tasks.Task{Source: "()=>{ try { console.log() } catch { } }"},
 		Stdout: onWrite(func() { panic("at the\ndisco") }), Stderr: &stderr,
 	})
@@ -324,7 +323,7 @@ func BenchmarkRun(b *testing.B) {
 		"object":  {Source: "x=>x", Args: args(`{"a":[1,2,3],"b":{"c":"d"}}`)},
 		"async":   {Source: "async x=>{ await null; return x }", Args: args("1")},
 	} {
-		for where, newRunner := range map[string]func() *js.Runner{"process": js.NewInProcess, "child": func() *js.Runner { return js.New(js.Config{}) }} {
+		for where, newRunner := range map[string]func() *js.Runner{"process": js.NewInProcess, "child": func() *js.Runner { return js.NewInChild(js.Config{}) }} {
 			b.Run(name+"/in="+where, func(b *testing.B) {
 				r := newRunner()
 				defer r.Close()

@@ -3,7 +3,6 @@ package js_test
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"os"
 	"runtime"
 	"strings"
@@ -21,12 +20,9 @@ func TestMain(m *testing.M) {
 	helpers := map[string]func() int{js.Helper: js.Child}
 	helper.Serve(helpers)
 	helper.Offer(helpers)
-	inProcess, inChild = js.NewInProcess(), js.New(js.Config{})
+	inProcess, inChild = js.NewInProcess(), js.NewInChild(js.Config{})
 	status := m.Run()
-	if err := inChild.Close(); err != nil {
-		fmt.Println(err)
-		status = 1
-	}
+	inChild.Close()
 	os.Exit(status)
 }
 

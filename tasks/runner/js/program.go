@@ -36,10 +36,6 @@ func (e *SyntaxError) Error() string {
 	return oneLine(fmt.Sprintf("SyntaxError: %s", e.Text)) + fmt.Sprintf(" (at line %d:%d)", e.Line, e.Column)
 }
 
-func (e *SyntaxError) compare(f *SyntaxError) int {
-	return cmp.Or(cmp.Compare(e.Line, f.Line), cmp.Compare(e.Column, f.Column))
-}
-
 // Compile compiles a source. It tries the source as an
 // expression first, because a function without a name is not a valid program. If
 // the source is not JavaScript, the error is a *SyntaxError.
@@ -60,7 +56,7 @@ func Compile(source string) (p *Program, err error) {
 	switch {
 	case asProgram == nil:
 		return p, nil
-	case asExpression.compare(asProgram) > 0: // the later error belongs to the form that the user meant
+	case cmp.Or(asExpression.Line-asProgram.Line, asExpression.Column-asProgram.Column) > 0: // the later error belongs to the form that the user meant
 		return nil, explain(source, asExpression)
 	}
 	return nil, explain(source, asProgram)

@@ -24,36 +24,18 @@ type Runner struct {
 // New returns a Runner. It evaluates scripts in child processes if the program
 // offers Child as a helper with the name Helper, see package helper.
 func New(cfg Config) *Runner {
-	r := &Runner{}
 	cfg.Helper, cfg.MemoryBytes = Helper, cmp.Or(cfg.MemoryBytes, DefaultMemoryBytes)
-	r.children, _ = child.New(cfg) // fails if the program offers no helper
-	return r
+	children, _ := child.New(cfg) // fails if the program offers no helper
+	return &Runner{children: children}
 }
 
 // Run runs the attempt. It returns when nothing of the attempt runs any more.
-func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
-	if ctx.Err() != nil {
-		return stopped(ctx)
-	}
+func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	s := &child.Script{Source: a.Task.Source, Args: a.Task.Args, Seed: seed(a)}
 	if r.children == nil {
 		return r.programs.evaluate(ctx, s, a.Stdout, a.Stderr)
 	}
-	defer func() {
-		if p := recover(); p != nil { // a panic in a writer of the attempt
-			out = panicked(p, a.Stderr)
-		}
-	}()
 	return r.children.Call(ctx, a, s)
-}
-
-// Close kills the child processes, even in the middle of a script, and waits until they have
-// exited. The attempts that ran there end as cancelled.
-func (r *Runner) Close() error {
-	if r.children != nil {
-		r.children.Close()
-	}
-	return nil
 }
 
 // seed returns a seed for Math.random that is different for each attempt.

@@ -27,6 +27,9 @@ type Call struct {
 
 // Call makes a call in a process of the program. It returns when nothing of the call runs any more.
 func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
+	if ctx.Err() != nil {
+		return process.Failure(ctx, ctx.Err())
+	}
 	closing := tasks.Outcome{Code: tasks.Cancelled, Text: "stopped: the agent is closing"}
 	c, err := p.get(g, call.Attempt)
 	if err != nil && p.ctx.Err() != nil {
@@ -48,8 +51,10 @@ func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
 		return closing
 	case errors.As(err, new(violation)):
 		return tasks.Outcome{Code: tasks.Panic, Text: tasks.OneLine("panic: "+g.Name+" answered with "+err.Error(), MaxTextBytes)}
+	case process.Exhausted(c.err):
+		return process.Failure(ctx, c.err) // Busy
 	case c.err != nil:
-		return process.Failure(ctx, c.err)
+		return process.Failure(ctx, fmt.Errorf("start %s: %v", g.Name, c.err)) // Internal: the task has not named the file
 	case c.exit.Stopped != 0 && c.ready:
 		return tasks.Outcome{Code: tasks.Cancelled, Text: errKill.Error()}
 	}
@@ -84,7 +89,8 @@ func (c *proc) call(ctx context.Context, call *Call) (r *Result, err error) {
 		c.watch(ctx, call, sent, done)
 	})
 	defer func() { // also after a panic in a writer
-		if close(done); !watcher.Stop() {
+		close(done)
+		if !watcher.Stop() {
 			<-unwatched // a later stop would hit the next call
 		}
 		if r == nil || r.Spent || r.Code == tasks.Panic || c.calls == c.program.MaxCalls {
@@ -98,7 +104,8 @@ func (c *proc) call(ctx context.Context, call *Call) (r *Result, err error) {
 	if err == nil {
 		err = send(c.in, callFrame, call.Input)
 	}
-	if close(sent); err != nil {
+	close(sent)
+	if err != nil {
 		return nil, err
 	}
 	return c.await(call)
@@ -150,7 +157,8 @@ func (c *proc) watch(ctx context.Context, call *Call, sent, done <-chan struct{}
 		c.kill()
 	}
 	late := time.AfterFunc(call.Grace, c.kill)
-	if <-sent; reason != tasks.StopTimeout || !c.program.OwnTimeout {
+	<-sent
+	if reason != tasks.StopTimeout || !c.program.OwnTimeout {
 		send(c.in, stopFrame, []byte{byte(reason)}) // fails if the process has exited
 	}
 	select {

@@ -92,7 +92,8 @@ func (c *proc) awaitReady() error {
 	}
 	for {
 		line, err := c.answers.ReadSlice('\n')
-		if c.ready = string(line) == readyLine; c.ready {
+		if string(line) == readyLine {
+			c.ready = true
 			return nil
 		}
 		if string(line) != "\n" { // Serve ends the line before readyLine

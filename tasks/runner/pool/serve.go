@@ -44,7 +44,8 @@ func (s *server) read() {
 			s.stop = stop
 			successor := time.AfterFunc(watchDelay, s.read)
 			s.call(ctx, body)
-			if stop(nil); !successor.Stop() {
+			stop(nil)
+			if !successor.Stop() {
 				return
 			}
 		default:

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
+	"fmt"
 	"log"
 	"log/slog"
 	"maps"
@@ -36,14 +36,10 @@ type records struct{ to *slog.Logger }
 
 // Write takes one record, as slog.JSONHandler writes it.
 func (r records) Write(record []byte) (int, error) {
-	var head struct {
-		Level slog.Level
-		Msg   string
-	}
 	var fields map[string]any
 	d := json.NewDecoder(bytes.NewReader(record))
 	d.UseNumber() // as a float64, 1048576 would be logged as 1.048576e+06
-	if err := errors.Join(json.Unmarshal(record, &head), d.Decode(&fields)); err != nil || r.to == nil {
+	if err := d.Decode(&fields); err != nil || r.to == nil {
 		return len(record), err
 	}
 	var attrs []any
@@ -52,6 +48,8 @@ func (r records) Write(record []byte) (int, error) {
 			attrs = append(attrs, key, fields[key])
 		}
 	}
-	r.to.Log(context.Background(), head.Level, tasks.Clean(head.Msg), attrs...)
+	var level slog.Level
+	level.UnmarshalText(fmt.Append(nil, fields[slog.LevelKey])) // after an error it is Info
+	r.to.Log(context.Background(), level, tasks.Clean(fmt.Sprint(fields[slog.MessageKey])), attrs...)
 	return len(record), nil
 }

@@ -28,13 +28,12 @@ type Runner struct {
 }
 
 // New returns a Runner. Its programs are files in cfg.Root.
-func New(cfg workdir.Config, registered *function.Registry, logger *log.Logger) *Runner {
-	return &Runner{registered: registered, cfg: cfg, logger: logger, processes: pool.New(), programs: map[string]*program{}}
+func New(cfg workdir.Config, processes *pool.Pool, registered *function.Registry, logger *log.Logger) *Runner {
+	return &Runner{registered: registered, cfg: cfg, logger: logger, processes: processes, programs: map[string]*program{}}
 }
 
-// Close kills all processes, waits until they have exited, and removes the programs.
+// Close removes the programs. The caller closes the pool first.
 func (r *Runner) Close() {
-	r.processes.Close()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, g := range r.programs {

@@ -54,18 +54,18 @@ func Serve(functions *function.Registry) {
 		fmt.Fprintln(os.Stderr, "the program cannot serve its functions:", err)
 		os.Exit(2)
 	}
-	pool.Serve(in, out, func(ctx context.Context, input []byte, stdout, stderr io.Writer) pool.Result {
-		var r request
-		if err := tasks.Unpack(input, &r); err != nil {
-			return pool.Result{Code: tasks.BadInput, Text: err.Error()}
-		}
-		o := r.call(ctx, functions, slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: slog.LevelDebug})), stderr)
-		return pool.Result{Code: o.Code, Final: o.Fault == tasks.FaultFinal, Text: o.Text, Value: o.Value, Encoding: o.Encoding}
-	})
+	pool.Serve(in, out, handler{functions}.call)
 }
 
+// handler makes the calls of a process.
+type handler struct{ functions *function.Registry }
+
 // call calls the function of a request.
-func (r *request) call(ctx context.Context, functions *function.Registry, logger *slog.Logger, stderr io.Writer) tasks.Outcome {
+func (h handler) call(ctx context.Context, input []byte, stdout, stderr io.Writer) pool.Result {
+	var r request
+	if err := tasks.Unpack(input, &r); err != nil {
+		return pool.Result{Code: tasks.BadInput, Text: err.Error()}
+	}
 	if r.Timeout != 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, r.Timeout, &tasks.StopError{Reason: tasks.StopTimeout, After: r.Timeout})
@@ -75,8 +75,10 @@ func (r *request) call(ctx context.Context, functions *function.Registry, logger
 		os.Setenv(name, value)
 		defer os.Unsetenv(name)
 	}
-	return functions.Run(ctx, &tasks.Attempt{
+	logger := slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	o := h.functions.Run(ctx, &tasks.Attempt{
 		Task: &tasks.Task{Kind: tasks.Function, Name: r.Function, Packed: r.Packed, Args: r.Args, Metadata: r.Metadata, FileValue: true},
 		ID:   tasks.ID(r.Task), Run: tasks.ID(r.Run), N: r.Attempt, Node: r.Node, Caller: r.Caller, CallerID: r.CallerID, Logger: logger, Stderr: stderr,
 	})
+	return pool.Result{Code: o.Code, Final: o.Fault == tasks.FaultFinal, Text: o.Text, Value: o.Value, Encoding: o.Encoding}
 }

@@ -101,7 +101,7 @@ func TestMain(m *testing.M) {
 	if dir := os.Getenv(agentEnv); dir != "" {
 		a := attempt("v1", "hang")
 		a.Logger = slog.New(slog.NewTextHandler(os.Stdout, nil))
-		New(workdir.Config{Root: dir}, nil, log.Default()).Run(context.Background(), a)
+		New(workdir.Config{Root: dir}, pool.New(), nil, log.Default()).Run(context.Background(), a)
 		return
 	}
 	m.Run()
@@ -158,9 +158,14 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t}
-	f.Runner = New(workdir.Config{Root: t.TempDir(), Grace: time.Hour}, function.NewRegistry(), log.New(&f.log, "", 0))
+	f.Runner = New(workdir.Config{Root: t.TempDir(), Grace: time.Hour}, pool.New(), function.NewRegistry(), log.New(&f.log, "", 0))
 	t.Cleanup(f.Close)
 	return f
+}
+
+func (f *fixture) Close() {
+	f.processes.Close()
+	f.Runner.Close()
 }
 
 // value runs an attempt that must succeed.
@@ -305,7 +310,7 @@ func TestProgramThatCannotStartBlamesWorker(t *testing.T) {
 	unfetched.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) { return nil, io.ErrClosedPipe }
 	forged.Open = attempt("v2", "pid").Open
 	for name, a := range map[string]*tasks.Attempt{"not fetched": unfetched, "another hash": forged, "no program": attempt("broken", "pid")} {
-		if out := newFixture(t).Run(t.Context(), a); out.Fault != tasks.FaultStart {
+		if out := newFixture(t).Run(t.Context(), a); out.Code != tasks.Internal || out.Fault != tasks.FaultStart {
 			t.Errorf("%s: Run = %+v, want an attempt that never started", name, out)
 		}
 	}

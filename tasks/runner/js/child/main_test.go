@@ -115,7 +115,7 @@ func doomedAgent() int {
 	if err != nil {
 		return 1
 	}
-	p, err := New(Config{Helper: "worker", MemoryBytes: testMemory})
+	p, err := New(Config{Pool: pool.New(), Helper: "worker", MemoryBytes: testMemory})
 	if err != nil {
 		return 1
 	}
@@ -128,6 +128,7 @@ const testMemory = 1 << 30
 func newPool(t testing.TB, cfg Config) *Pool {
 	t.Helper()
 	cfg.MemoryBytes = cmp.Or(cfg.MemoryBytes, testMemory)
+	cfg.Pool = pool.New()
 	p, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)

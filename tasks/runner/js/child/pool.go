@@ -30,6 +30,7 @@ var answerTimeout = time.Second
 
 // Config configures a Pool.
 type Config struct {
+	Pool        *pool.Pool    // has the children, and ends them with its Close
 	Helper      string        // the name of the helper that calls Serve, see package helper
 	User        *process.User // nil: the agent's own user
 	MemoryBytes int64         // how much memory a script may use; only Linux enforces it
@@ -42,7 +43,7 @@ type Script struct {
 	Seed   [2]uint64 // of Math.random
 }
 
-// Pool manages the child processes. It is safe for concurrent use.
+// Pool evaluates scripts in child processes. It is safe for concurrent use.
 type Pool struct {
 	*pool.Pool
 	program pool.Program
@@ -54,7 +55,7 @@ func New(cfg Config) (*Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Pool{pool.New(), pool.Program{
+	return &Pool{cfg.Pool, pool.Program{
 		Name:          "the script's process",
 		Spec:          process.Spec{Path: cmd.Path, Argv: cmd.Args, Env: []string{fmt.Sprint(memoryEnv, "=", cfg.MemoryBytes)}, User: cfg.User},
 		MaxFrameBytes: maxFrameBytes, MaxCalls: maxCalls, Spare: true, StartTimeout: startTimeout, Check: check, Crashed: cfg.crashed,

@@ -402,7 +402,7 @@ func TestStartErrorNamesReason(t *testing.T) {
 	}
 	p = newPool(t, Config{Helper: "worker", User: &process.User{Name: "root"}})
 	out = p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: "echo"})
-	if out.Fault != tasks.FaultStart || !strings.Contains(out.Text, "permission denied") {
+	if out.Code != tasks.Internal || out.Fault != tasks.FaultStart || !strings.Contains(out.Text, "permission denied") {
 		t.Errorf("Call as root = %+v, want an attempt that never started for lack of permission", out)
 	}
 }

@@ -1,0 +1,17 @@
+//go:build !scagent_small
+
+package agent
+
+import "github.com/scagent/scagent/tasks/runner/js"
+
+// small says that the program was built with the tag scagent_small, and lacks JavaScript and metrics.
+const small = false
+
+const scriptsHelper = js.Helper
+
+var scriptsMain = js.Child
+
+// scripts returns the runner of JavaScript.
+func (r *runners) scripts() *js.Runner {
+	return js.New(js.Config{Pool: r.processes, User: r.work.User, MemoryBytes: r.work.Limits.Memory})
+}
