@@ -57,8 +57,12 @@ func (f Func[In, Out]) Result(r *Result) (Out, error) {
 		return out, err
 	}
 	value, err := r.value()
-	if err == nil {
-		err = decodeValue(value, r.Encoding, &out)
+	switch {
+	case err != nil || r.Encoding == NoValue:
+	case r.Encoding == JSON:
+		err = json.Unmarshal(value, &out)
+	default:
+		err = Unpack(value, &out)
 	}
 	if err != nil {
 		return out, fmt.Errorf("result of %s: %w", f.name, err)
@@ -115,14 +119,4 @@ func decodeArgs(b []byte, enc Encoding, in any) error {
 		return json.Unmarshal(args[0], in)
 	}
 	return fmt.Errorf("want one argument, got %d; put them into a list or an object", len(args))
-}
-
-func decodeValue(b []byte, enc Encoding, out any) error {
-	switch enc {
-	case NoValue:
-		return nil
-	case JSON:
-		return json.Unmarshal(b, out)
-	}
-	return Unpack(b, out)
 }

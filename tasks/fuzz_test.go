@@ -117,8 +117,7 @@ func checkValue(t *testing.T, b []byte, enc Encoding) {
 	line("arguments", decodeArgs(b, enc, &s))
 	var anything any
 	line("arguments of any type", decodeArgs(b, enc, &anything))
-	var out mixture
-	err := decodeValue(b, enc, &out)
+	out, err := Func[int, mixture]{}.Result(&Result{State: StateDone, Outcome: Outcome{Value: b, Encoding: enc}})
 	line("value", err)
 	if err == nil && enc == Msgpack {
 		again, err := Pack(out)

@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"fmt"
 	"path"
 	"strings"
 	"unicode"
@@ -122,12 +123,8 @@ func Clean(s string) string {
 
 // Shorten returns the first n characters of s. An ellipsis replaces the rest.
 func Shorten(s string, n int) string {
-	i := 0
-	for at := range s {
-		if i == n {
-			return s[:at] + "…"
-		}
-		i++
+	if first := fmt.Sprintf("%.*s", n, s); first != s {
+		return first + "…"
 	}
 	return s
 }

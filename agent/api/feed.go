@@ -24,10 +24,7 @@ var ErrFeedClosed = feed.ErrClosed
 func NewFeed() *Feed { return feed.New(headOf, setHead, EventReceived, EventComplete) }
 
 func headOf(e *Event) feed.Head {
-	h := feed.Head{Seq: e.Seq, Time: e.Time.Time, Name: e.Event, Missed: e.Missed}
-	if e.Data != nil {
-		h.Bytes = e.Data.Len()
-	}
+	h := feed.Head{Seq: e.Seq, Time: e.Time.Time, Name: e.Event, Missed: e.Missed, Bytes: e.Data.Len()}
 	if e.Member != nil {
 		h.Bytes += len(e.Member.Data) + len(e.Member.Facts)
 	}

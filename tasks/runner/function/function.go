@@ -70,13 +70,8 @@ func (r *Registry) Names() (names []string) {
 }
 
 // Run calls the function that the task names. It returns when the function has returned.
-func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
-	out := r.run(ctx, a)
-	out.Text = tasks.OneLine(out.Text, MaxTextBytes)
-	return out
-}
-
-func (r *Registry) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
+	defer func() { out.Text = tasks.OneLine(out.Text, MaxTextBytes) }()
 	t := a.Task
 	h, ok := r.funcs.Load(t.Name)
 	if !ok {
@@ -117,27 +112,22 @@ func (r *Registry) run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 
 // Packed returns the arguments in msgpack, or nil if they are in JSON. It fetches those that are too large to travel inside
 // the task.
-func Packed(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
+func Packed(ctx context.Context, a *tasks.Attempt) (b []byte, err error) {
 	if a.Task.Content == nil {
 		return a.Task.Packed, nil
 	}
-	b, err := read(ctx, a)
+	if size := a.Task.Content.Size; size > tasks.MaxLargeValueBytes {
+		return nil, fmt.Errorf("arguments of %s: they take %d bytes, at most %d", a.Task.Name, size, tasks.MaxLargeValueBytes)
+	}
+	r, err := a.Open(ctx, a.Task.Content)
+	if err == nil {
+		defer r.Close()
+		b, err = io.ReadAll(r)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("arguments of %s: %w", a.Task.Name, err)
 	}
 	return b, nil
-}
-
-func read(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
-	if size := a.Task.Content.Size; size > tasks.MaxLargeValueBytes {
-		return nil, fmt.Errorf("they take %d bytes, at most %d", size, tasks.MaxLargeValueBytes)
-	}
-	r, err := a.Open(ctx, a.Task.Content)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	return io.ReadAll(r)
 }
 
 // list returns the arguments as one JSON list, or nil if there are none.

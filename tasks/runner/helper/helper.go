@@ -64,18 +64,9 @@ func Command(name string) (*exec.Cmd, error) {
 	if helpers == nil || (*helpers)[name] == nil {
 		return nil, ErrUnavailable
 	}
-	path, err := executable()
-	if err != nil {
-		return nil, err
+	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{ownName, prefix + name}, Env: []string{}} // also if the file was replaced
+	if runtime.GOOS != "linux" {
+		cmd.Path, cmd.Err = os.Executable()
 	}
-	return &exec.Cmd{Path: path, Args: []string{ownName, prefix + name}, Env: []string{}}, nil
-}
-
-// executable returns the path of the running program. On linux it is the file that runs, even if
-// another one has replaced it.
-func executable() (string, error) {
-	if runtime.GOOS == "linux" {
-		return "/proc/self/exe", nil
-	}
-	return os.Executable()
+	return cmd, cmd.Err
 }

@@ -32,8 +32,8 @@ const (
 	groupsFile
 )
 
-// startChild starts the supervisor process.
-func (s *Supervisor) startChild() (*child, error) {
+// startChild starts the supervisor process. wait waits for its end, and kills it when s.ctx ends.
+func (s *Supervisor) startChild() (wait func() error, err error) {
 	cmd, err := helper.Command(Name)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,11 @@ func (s *Supervisor) startChild() (*child, error) {
 		w.Close()
 		return nil, err
 	}
-	return &child{cmd: cmd, pipe: w}, nil
+	return func() error {
+		defer w.Close()
+		defer context.AfterFunc(s.ctx, func() { cmd.Process.Kill() })()
+		return cmd.Wait()
+	}, nil
 }
 
 // Main is the main function of the supervisor process.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -174,7 +173,7 @@ func (s *Supervisor) Nets() *process.Nets { return s.nets }
 
 // startFirst starts the supervisor process, if the program has helpers.
 func (s *Supervisor) startFirst() error {
-	c, err := s.startChild()
+	wait, err := s.startChild()
 	switch {
 	case errors.Is(err, helper.ErrUnavailable):
 		s.cfg.Logger.Printf("[DEBUG] supervisor: there is no supervisor process: err=%q", err)
@@ -182,15 +181,15 @@ func (s *Supervisor) startFirst() error {
 	case err != nil:
 		return fmt.Errorf("start the supervisor process: %w", err)
 	}
-	s.wg.Go(func() { s.keepRunning(c) })
+	s.wg.Go(func() { s.keepRunning(wait) })
 	return nil
 }
 
 // keepRunning waits for the supervisor process, and starts another one if it ends before Close.
-func (s *Supervisor) keepRunning(c *child) {
+func (s *Supervisor) keepRunning(wait func() error) {
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
-		if c != nil {
-			err := c.wait(s.ctx)
+		if wait != nil {
+			err := wait()
 			if s.closed.Load() {
 				return
 			}
@@ -202,7 +201,7 @@ func (s *Supervisor) keepRunning(c *child) {
 		case <-time.After(pause):
 		}
 		var err error
-		if c, err = s.startChild(); err != nil {
+		if wait, err = s.startChild(); err != nil {
 			s.cfg.Logger.Printf("[WARN] supervisor: the supervisor process cannot be started: err=%q", err)
 		}
 	}
@@ -227,17 +226,4 @@ func (s *Supervisor) Close() error {
 	}
 	s.reserve()
 	return errors.Join(err, left)
-}
-
-// child is the supervisor process.
-type child struct {
-	cmd  *exec.Cmd // keepRunning waits for it
-	pipe *os.File  // ends when the agent does
-}
-
-// wait waits for the end of the process, and kills it when ctx ends.
-func (c *child) wait(ctx context.Context) error {
-	defer c.pipe.Close()
-	defer context.AfterFunc(ctx, func() { c.cmd.Process.Kill() })()
-	return c.cmd.Wait()
 }
