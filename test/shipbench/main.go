@@ -17,6 +17,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -30,7 +31,6 @@ import (
 var (
 	increment = tasks.NewFunc("increment", func(_ context.Context, n int) (int, error) { return n + 1, nil })
 	self      = tasks.NewFunc("self", func(context.Context, struct{}) (int, error) { return os.Getpid(), nil })
-	length    = tasks.NewFunc("length", func(_ context.Context, b []byte) (int, error) { return len(b), nil })
 	ship      = tasks.CallOptions{Ship: true}
 )
 
@@ -91,7 +91,7 @@ func start(cluster string, role membership.Role, join ...string) *agent.Agent {
 	cfg.Bind, cfg.Multicast, cfg.Temporary, cfg.TellsTrust = "127.0.0.1:0", false, true, true
 	a, err := agent.New(cfg)
 	check(err)
-	check(errors.Join(a.Handle(increment, length), a.Start(context.Background())))
+	check(errors.Join(a.Handle(increment), a.Start(context.Background())))
 	return a
 }
 
@@ -112,14 +112,9 @@ func round(f *figures) {
 	defer a.Close()
 	measure(a, increment, 1, 1) // opens the link
 
-	program, err := os.ReadFile("/proc/self/exe")
-	check(err)
-	began := time.Now()
-	_, err = length.Call(context.Background(), a, tasks.Any(), program)
-	check(err)
-	f.add("transfer of the program as an argument", time.Since(began))
+	f.add("a command with an input as large as the program", transfer(a))
 
-	began = time.Now()
+	began := time.Now()
 	_, err = increment.With(ship).Call(context.Background(), a, tasks.Any(), 1)
 	check(err)
 	f.add("first shipped call, with the transfer", time.Since(began))
@@ -134,6 +129,20 @@ func round(f *figures) {
 			f.add(name+"processor time / calls", (processorTime(pids)-used)/time.Duration(*calls))
 		}
 	}
+}
+
+// transfer returns the time to store a file of the size of the program, and to run true with it on the worker.
+func transfer(a *agent.Agent) time.Duration {
+	program, err := os.Open("/proc/self/exe")
+	check(err)
+	defer program.Close()
+	began := time.Now()
+	hash, size, err := a.PutBlob(context.Background(), io.MultiReader(program, strings.NewReader("another hash")))
+	check(err)
+	input := tasks.Input{Name: "input", Content: tasks.Content{Blob: hash, Size: size}}
+	r, err := a.Call(context.Background(), tasks.Task{Kind: tasks.Command, Argv: []string{"true"}, Inputs: []tasks.Input{input}}, tasks.Any())
+	check(errors.Join(err, r.Err()))
+	return time.Since(began)
 }
 
 // measure makes n calls, and returns the time of the median one.
