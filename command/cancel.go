@@ -37,14 +37,19 @@ func runCancel(ctx context.Context, e *Env, cl *client.Client, o *cancelOptions,
 			return 0, err
 		}
 	}
-	stopped := 0
+	stopped, running := 0, 0
 	status, err := eachID(ctx, e, cl, ids, func(id tasks.ID) error {
 		n, err := cl.Cancel(ctx, id, tasks.StopCancel)
+		if n > 0 && e.ErrTerminal { // scripts get one line, whenever the tasks end
+			run, _ := cl.Run(ctx, id) // the tasks are cancelled all the same
+			running += run.Running
+		}
 		stopped += n
 		return err
 	})
 	if o.json || status == exitOK && err == nil {
-		err = cmp.Or(err, o.report(e, map[string]int{"stopped": stopped}, "cancelled %d %s", stopped, plural(stopped, "task", "tasks")))
+		err = cmp.Or(err, o.report(e, map[string]int{"stopped": stopped}, "cancelled %d %s%s", stopped, plural(stopped, "task", "tasks"),
+			textIf(running > 0, fmt.Sprintf("; %d %s stopping, see: scagent tasks", running, plural(running, "is", "are")))))
 	}
 	return status, err
 }

@@ -215,7 +215,7 @@ func FuzzMembersFlags(f *testing.F) {
 		if len(picked) > len(all) {
 			t.Errorf("%q of %d members leaves %d", args, len(all), len(picked))
 		}
-		if text := formatMembers(picked); strings.Count(text, "\n") != 1+len(picked) || !utf8.ValidString(text) || strings.Contains(text, "\x1b") {
+		if text := formatMembers(picked, 0); strings.Count(text, "\n") != 1+len(picked) || !utf8.ValidString(text) || strings.Contains(text, "\x1b") {
 			t.Errorf("%q of %q prints %q", args, data, text)
 		}
 	})

@@ -76,7 +76,7 @@ func listMembers(ctx context.Context, e *Env, o *membersOptions) error {
 		if temporary {
 			members = slices.DeleteFunc(members, func(m api.Member) bool { return m.Self })
 		}
-		if text := o.format(o.selectMembers(members)); text != last {
+		if text := o.format(o.selectMembers(members), e.columns()); text != last {
 			if last != "" && !o.json {
 				err = e.write(separator(e))
 			}
@@ -130,7 +130,7 @@ func queryNode(m *api.Member) *query.Node {
 		Slots: m.Slots, Free: max(0, m.Slots-m.Busy), Known: facts != nil}
 }
 
-func (o *membersOptions) format(members []api.Member) string {
+func (o *membersOptions) format(members []api.Member, width int) string {
 	switch {
 	case o.json:
 		b, _ := json.Marshal(members) // cannot fail: they came as JSON
@@ -140,13 +140,13 @@ func (o *membersOptions) format(members []api.Member) string {
 		for _, m := range members {
 			t = append(t, []string{m.Name, cmp.Or(m.Resources.Rounded(), "-")})
 		}
-		return t.String()
+		return t.within(width)
 	}
-	return formatMembers(members)
+	return formatMembers(members, width)
 }
 
 // formatMembers returns a table, and a line below it for each problem that needs a sentence.
-func formatMembers(members []api.Member) string {
+func formatMembers(members []api.Member, width int) string {
 	t := table{{"NAME", "ADDRESS", "ROLES", "STATUS", "SLOTS", "AVAILABLE", "DATA"}}
 	notes := ""
 	for _, m := range members {
@@ -174,7 +174,7 @@ func formatMembers(members []api.Member) string {
 			note("has " + m.Resources.Rounded())
 		}
 	}
-	return t.String() + notes
+	return t.within(width) + notes
 }
 
 // shortJSON returns JSON for a cell of a table.

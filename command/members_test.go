@@ -4,8 +4,11 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+	"time"
+	"unicode/utf8"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
 )
 
 var someMembers = []api.Member{
@@ -17,7 +20,7 @@ var someMembers = []api.Member{
 }
 
 func TestMembersTable(t *testing.T) {
-	got := formatMembers((&membersOptions{}).selectMembers(someMembers))
+	got := formatMembers((&membersOptions{}).selectMembers(someMembers), 0)
 	want := `NAME      ADDRESS         ROLES          STATUS   SLOTS  AVAILABLE  DATA
 n1        10.0.0.1:44201  worker         failed   0/2    no         "` + strings.Repeat("é", 99) + `…
 n2        10.0.0.2:44201  worker,master  alive    1/4    yes        {"gpu":"a100"}
@@ -58,8 +61,28 @@ func TestMembersFilters(t *testing.T) {
 }
 
 func TestMembersTableShowsReasons(t *testing.T) {
-	got := formatMembers([]api.Member{{Name: "n1", Addr: "10.0.0.1", Port: 1, Roles: []string{"worker"}, Status: "alive", Slots: 1, Reason: "disk-full"}})
+	got := formatMembers([]api.Member{{Name: "n1", Addr: "10.0.0.1", Port: 1, Roles: []string{"worker"}, Status: "alive", Slots: 1, Reason: "disk-full"}}, 0)
 	if !strings.Contains(got, " no:disk-full ") {
 		t.Errorf("got:\n%s\nwant no:disk-full", got)
+	}
+}
+
+func TestLongNamesAreCutOnlyOnTerminal(t *testing.T) {
+	name := strings.Repeat("n", 60)
+	m := api.Member{Name: name, Addr: "10.0.0.1", Port: 44201, Roles: []string{"worker", "master"}, Status: "alive"}
+	k := api.TaskStatus{Command: "x", Worker: name, State: tasks.StateFailed, Error: strings.Repeat("e", 30)}
+	for what, format := range map[string]func(width int) string{
+		"members": func(width int) string { return formatMembers([]api.Member{m}, width) },
+		"tasks":   func(width int) string { return tableOf(time.Now(), width, k) },
+	} {
+		cut := format(100)
+		if line := strings.Split(cut, "\n")[1]; !strings.Contains(line, "nnn…  ") || utf8.RuneCountInString(line) > 100 {
+			t.Errorf("%s in 100 columns:\n%s", what, cut)
+		}
+		for _, width := range []int{0, 200} {
+			if whole := format(width); !strings.Contains(whole, name) {
+				t.Errorf("%s with width %d lacks the whole name:\n%s", what, width, whole)
+			}
+		}
 	}
 }

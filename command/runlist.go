@@ -4,17 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/top"
 	"github.com/scagent/scagent/tasks"
 )
-
-// leastWidth is the smallest width to which tables are shortened.
-const leastWidth = 100
 
 // taskTable is a table of tasks and runs. The line of a run with one task is about that task.
 type taskTable struct {
@@ -22,13 +17,6 @@ type taskTable struct {
 	width int // largest width in characters; 0: no limit, as for output that programs read
 	rows  table
 }
-
-// The columns of a taskTable.
-const (
-	columnCommand = 1
-	columnInput   = 2
-	columnDetails = 7
-)
 
 func (t *taskTable) task(k *api.TaskStatus) {
 	t.add(k.ID, cmp.Or(k.Name, k.Command, string(k.Kind)), k.Input, string(k.State), k.Worker, k.QueuedAt, runTime(k, t.now), details(k))
@@ -60,64 +48,30 @@ func (t *taskTable) add(id tasks.ID, command, input, state, worker string, queue
 		shown = id.String()
 	}
 	row := []string{shown, command, input, state, worker, age, took, details}
-	for i := range row {
-		row[i] = cmp.Or(clean(row[i]), "-")
-	}
-	t.rows = append(t.rows, row)
+	t.rows = append(t.rows, each(row, func(cell string) string { return cmp.Or(cell, "-") }))
 }
 
-// String returns the table. Long commands, inputs and details are shortened to make it fit. Without
-// inputs it has no column for them.
+// String returns the table. Without inputs it has no column for them.
 func (t *taskTable) String() string {
+	const input = 2
 	all := append(table{{"ID", "COMMAND", "INPUT", "STATE", "WORKER", "AGE", "TOOK", "DETAILS"}}, t.rows...)
-	least := map[int]int{columnCommand: 16, columnInput: 10, columnDetails: 30}
-	if !slices.ContainsFunc(t.rows, func(row []string) bool { return row[columnInput] != "-" }) {
+	if !slices.ContainsFunc(t.rows, func(row []string) bool { return row[input] != "-" }) {
 		for i := range all {
-			all[i] = slices.Delete(all[i], columnInput, columnInput+1)
+			all[i] = slices.Delete(all[i], input, input+1)
 		}
-		least = map[int]int{columnCommand: 16, columnDetails - 1: 30}
 	}
-	if t.width > 0 {
-		all.shortenTo(max(t.width, leastWidth), least)
-	}
-	return all.String()
+	return all.within(t.width)
 }
 
-// shortenTo shortens cells until no line is longer than the number of characters, beginning with the widest
-// column. least has the columns that may be shortened, with their smallest widths.
-func (t table) shortenTo(characters int, least map[int]int) {
-	widths, line := make([]int, len(t[0])), -2
-	for i := range widths {
-		for _, row := range t {
-			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
-		}
-		line += widths[i] + 2
-	}
-	for ; line > characters; line-- {
-		widest := -1
-		for i, n := range least {
-			if widths[i] > n && (widest < 0 || widths[i] > widths[widest] || widths[i] == widths[widest] && i > widest) {
-				widest = i
-			}
-		}
-		if widest < 0 {
-			break
-		}
-		widths[widest]--
-	}
-	for i := range least {
-		for _, row := range t {
-			if utf8.RuneCountInString(row[i]) > widths[i] {
-				row[i] = shorten(row[i], widths[i]-1)
-			}
-		}
-	}
-}
-
-// details returns what a task waits for, or how it failed.
+// details returns what a task waits for, its time limit while it runs, or how it failed.
 func details(k *api.TaskStatus) string {
 	text := cmp.Or(k.Waits, whyCancelled(k))
-	if k.State.Final() && exitStatus(k) != exitOK && !cancelled(k) { // else the state says it
+	switch {
+	case k.Stopping:
+		text = "stopping"
+	case k.State == tasks.StateRunning && k.TimeoutSeconds > 0:
+		text = "time limit " + timeLimit(k)
+	case k.State.Final() && exitStatus(k) != exitOK && !cancelled(k): // else the state says it
 		text = causeAndLine(k)
 	}
 	if k.State == tasks.StateQueued || k.Attempt < 2 {
@@ -126,13 +80,14 @@ func details(k *api.TaskStatus) string {
 	return joinNonEmpty(": ", fmt.Sprint("attempt ", k.Attempt), text)
 }
 
+// timeLimit returns the time limit of a task that has not ended; empty: it has none.
+func timeLimit(k *api.TaskStatus) string {
+	return textIf(k.TimeoutSeconds > 0, shortDuration(time.Duration(k.TimeoutSeconds*float64(time.Second)).Round(time.Microsecond)))
+}
+
 // taskTotals returns how many tasks of a run are in which state, and an estimate of the time left.
 func taskTotals(r *api.RunSummary, now time.Time) string {
-	more := ""
-	if r.Growing {
-		more = "+"
-	}
-	parts := []string{fmt.Sprintf("%d/%d%s done", r.Done, r.Count, more)}
+	parts := []string{fmt.Sprintf("%d/%d%s done", r.Done, r.Count, textIf(r.Growing, "+"))}
 	for _, p := range []struct {
 		n    int
 		word string
@@ -141,16 +96,14 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 			parts = append(parts, fmt.Sprintf("%d %s", p.n, p.word))
 		}
 	}
-	if r.Interrupted {
-		parts = append(parts, "interrupted")
-	}
+	parts = append(parts, textIf(r.Interrupted, "interrupted"), textIf(r.Stopping, "stopping"))
 	ended := r.Count - r.Queued - r.Running
-	if ended > 0 && ended < r.Count && !r.Growing && r.StartedAt != nil {
+	if ended > 0 && ended < r.Count && !r.Growing && !r.Stopping && r.StartedAt != nil {
 		since := now.Sub(r.StartedAt.Time)
 		left := time.Duration(float64(since) / float64(ended) * float64(r.Count-ended))
 		parts = append(parts, shortDuration(left.Round(time.Second))+" left")
 	}
-	return strings.Join(parts, ", ")
+	return joinNonEmpty(", ", parts...)
 }
 
 // ageText returns how long ago something was, in one unit.

@@ -53,11 +53,11 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 		return formatRun(&run, time.Now(), width), nil
 	}
 	t, err := cl.Task(ctx, run.Tasks[0].ID)
-	return formatTask(&t, time.Now()), err
+	return formatTask(&t, time.Now(), width), err
 }
 
 // formatTask returns all fields of a task except its output.
-func formatTask(t *api.TaskStatus, now time.Time) string {
+func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 	b := &fields{}
 	b.add("Task", t.ID.String())
 	b.add("Run", t.Run.String())
@@ -65,7 +65,7 @@ func formatTask(t *api.TaskStatus, now time.Time) string {
 	b.add("Kind", string(t.Kind))
 	b.add("Command", t.Command)
 	b.add("Input", t.Input)
-	b.add("State", string(t.State))
+	b.add("State", string(t.State)+textIf(t.Stopping, ", stopping"))
 	if t.State.Final() && exitStatus(t) != exitOK {
 		b.add("Ended with", strings.TrimPrefix(failureText(t), "timeout: "))
 		b.add("Last line", t.LastLine) // of standard error
@@ -76,6 +76,7 @@ func formatTask(t *api.TaskStatus, now time.Time) string {
 	b.add("Attempt", attempt(t))
 	b.add("Queued", timeText(t.QueuedAt))
 	b.add("Started", timeText(t.StartedAt))
+	b.add("Time limit", timeLimit(t))
 	b.add("Finished", timeText(t.FinishedAt))
 	if t.StartedAt != nil && t.FinishedAt != nil {
 		b.add("Took", t.FinishedAt.Sub(t.StartedAt.Time).Round(time.Millisecond).String())
@@ -93,11 +94,11 @@ func formatTask(t *api.TaskStatus, now time.Time) string {
 	if len(t.Attempts) == 0 {
 		return b.String()
 	}
-	return b.String() + "\n" + formatAttempts(t, now)
+	return b.String() + "\n" + formatAttempts(t, now).within(width)
 }
 
 // formatAttempts returns a table of the attempts at a task.
-func formatAttempts(t *api.TaskStatus, now time.Time) string {
+func formatAttempts(t *api.TaskStatus, now time.Time) table {
 	list := table{{"ATTEMPT", "WORKER", "STARTED", "TOOK", "ENDED WITH"}}
 	for i := range t.Attempts {
 		a := &t.Attempts[i]
@@ -110,7 +111,7 @@ func formatAttempts(t *api.TaskStatus, now time.Time) string {
 		}
 		list = append(list, []string{fmt.Sprint(a.Attempt), cmp.Or(a.Worker, "-"), cmp.Or(timeText(a.StartedAt), "-"), runTime(&k, now), ended})
 	}
-	return list.String()
+	return list
 }
 
 // attempt returns the number of the last attempt at a task.

@@ -189,7 +189,7 @@ func dryRun(ctx context.Context, e *Env, o *submitOptions, c *client.Client, req
 	for _, w := range d.Workers {
 		t = append(t, []string{w.Name, yesNo(w.Takes), w.Why})
 	}
-	e.print(o.json || o.jsonStream, d, t.String())
+	e.print(o.json || o.jsonStream, d, t.within(e.columns()))
 	if d.Error != nil {
 		return d.Error
 	}

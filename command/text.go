@@ -1,11 +1,12 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
-	"text/tabwriter"
+	"unicode/utf8"
 
 	"github.com/scagent/scagent/command/printable"
 	"github.com/scagent/scagent/tasks"
@@ -21,17 +22,53 @@ var (
 // table is rows of cells. The first row is the header.
 type table [][]string
 
+// leastWidth is the smallest width to which tables are shortened.
+const leastWidth = 100
+
+// leastColumn has the headings of the columns that may be shortened, with their smallest widths.
+var leastColumn = map[string]int{"NAME": 24, "WORKER": 16, "COMMAND": 16, "INPUT": 10, "DETAILS": 30, "DATA": 20}
+
 // String aligns the columns and cleans the cells.
-func (t table) String() string {
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	for _, row := range t {
-		for i, cell := range row {
-			row[i] = clean(cell)
-		}
-		fmt.Fprintln(w, strings.Join(row, "\t"))
+func (t table) String() string { return t.within(0) }
+
+// within is String for a terminal with a number of columns; 0: no limit. It shortens the widest columns until the lines
+// fit. A cell that is cut ends with "…".
+func (t table) within(columns int) string {
+	if len(t) == 0 {
+		return ""
 	}
-	w.Flush()
+	widths, line := make([]int, len(t[0])), -2
+	for i := range widths {
+		for _, row := range t {
+			widths[i] = max(widths[i], utf8.RuneCountInString(clean(row[i])))
+		}
+		line += widths[i] + 2
+	}
+	for ; columns > 0 && line > max(columns, leastWidth); line-- {
+		widest := -1
+		for i, n := range widths {
+			if least, may := leastColumn[t[0][i]]; may && n > least && (widest < 0 || n >= widths[widest]) {
+				widest = i
+			}
+		}
+		if widest < 0 {
+			break
+		}
+		widths[widest]--
+	}
+	var b strings.Builder
+	for _, row := range t {
+		for i, cell := range each(row, clean) {
+			if utf8.RuneCountInString(cell) > widths[i] {
+				cell = shorten(cell, widths[i]-1)
+			}
+			if i < len(row)-1 {
+				fmt.Fprintf(&b, "%-*s  ", widths[i], cell)
+			} else {
+				b.WriteString(cell + "\n")
+			}
+		}
+	}
 	return b.String()
 }
 
@@ -59,12 +96,15 @@ func convert[To, From ~string](list []From) []To {
 	return each(list, func(w From) To { return To(w) })
 }
 
-func yesNo(b bool) string {
-	if b {
-		return "yes"
+// textIf returns text if the condition holds, and otherwise an empty one.
+func textIf(condition bool, text string) string {
+	if condition {
+		return text
 	}
-	return "no"
+	return ""
 }
+
+func yesNo(b bool) string { return cmp.Or(textIf(b, "yes"), "no") }
 
 // Text that a shell would reject, such as a single quote without a second one, is part of a word.
 var (

@@ -87,11 +87,14 @@ type Result struct {
 	Worker     string // name of the worker of the last attempt
 	WorkerID   string
 	Attempt    uint32 // number of the last attempt, 0 if none was made
+	Stopping   bool   // it was cancelled, and has not ended yet
 	QueuedAt   time.Time
 	FinishedAt time.Time // when the master recorded it
 
 	// Waits says why a queued task has not started yet.
 	Waits string
+	// Timeout is the time limit of each attempt, until the task ends. 0: it has none.
+	Timeout time.Duration
 
 	// Name is the name of the submission, Line the task's command line, see Task.Line, and
 	// Input its InputText. Answers about a task have them, but the final result lacks them.

@@ -51,7 +51,7 @@ func (h *handler) run(w http.ResponseWriter, r *http.Request, id tasks.ID) error
 
 func summaryOf(s master.Summary) RunSummary {
 	out := RunSummary{
-		Run: s.Run, From: s.From, Name: s.Name, Command: s.Line, Several: s.Several, Growing: s.Growing, Interrupted: s.Interrupted, Count: s.Tasks(),
+		Run: s.Run, From: s.From, Name: s.Name, Command: s.Line, Several: s.Several, Growing: s.Growing, Interrupted: s.Interrupted, Stopping: s.Stopping, Count: s.Tasks(),
 		Queued: s.Queued, Running: s.Running, Done: s.Done, Failed: s.Failed, Cancelled: s.Cancelled, Lost: s.Lost,
 		Waits: s.Waits, QueuedAt: timeOf(s.QueuedAt), StartedAt: timeOf(s.StartedAt), FinishedAt: timeOf(s.FinishedAt),
 	}

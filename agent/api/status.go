@@ -83,7 +83,7 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		Kind: r.Kind, State: r.State, Reason: r.Code,
 		ExitCode: r.Exit, Code: r.Exit, Signal: r.Signal,
 		StdoutCutBytes: r.StdoutCut, StderrCutBytes: r.StderrCut,
-		Error: text, Notice: notice, Attempt: r.Attempt, Waits: r.Waits,
+		Error: text, Notice: notice, Attempt: r.Attempt, Waits: r.Waits, Stopping: r.Stopping, TimeoutSeconds: r.Timeout.Seconds(),
 		QueuedAt: timeOf(r.QueuedAt), StartedAt: timeOf(r.Started), FinishedAt: timeOf(finished),
 		Name: r.Name, Command: r.Line, Input: r.Input, LastLine: r.Said(),
 		UserSeconds: r.User.Seconds(), SystemSeconds: r.System.Seconds(), MaxRSSBytes: r.MaxRSS,

@@ -166,13 +166,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 func (h *handler) task(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	res, err := h.b.Task(id)
 	if err == nil {
-		s := StatusOf(&res)
-		if !res.State.Final() { // an ended run would have to be read from disk
-			if run, err := h.b.Run(res.Run); err == nil {
-				s.TimeoutSeconds = run.Options.Timeout.Seconds()
-			}
-		}
-		return answer(w, s, nil)
+		return answer(w, StatusOf(&res), nil)
 	}
 	run, runErr := h.b.Run(id)
 	if runErr != nil {

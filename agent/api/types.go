@@ -221,7 +221,8 @@ type TaskStatus struct {
 	LastLine string          `json:"last_line,omitempty"` // of standard error, where the program failed
 	Attempts []AttemptStatus `json:"attempts,omitempty"`  // the last 21, if there were several; not in lists
 
-	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of each attempt; only GET /v1/tasks/{id} has it, until the task ends
+	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of each attempt, until the task ends; not in events
+	Stopping       bool    `json:"stopping,omitempty"`        // it was cancelled, and has not ended yet; not in events
 }
 
 // AttemptStatus is an attempt at a task.
@@ -375,6 +376,7 @@ type RunSummary struct {
 	From    string   `json:"from,omitempty"` // as in Submitted, while the run has not ended
 	// Interrupted: the client of the run was gone before its end, so tasks are missing or were cancelled.
 	Interrupted bool `json:"interrupted,omitempty"`
+	Stopping    bool `json:"stopping,omitempty"` // all tasks that have not ended were cancelled
 
 	// Count is the current number of tasks; the other fields count them by state.
 	Count     int `json:"count"`

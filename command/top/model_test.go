@@ -189,3 +189,10 @@ func BenchmarkDraw(b *testing.B) {
 		m.draw(s, noon)
 	}
 }
+
+func TestCancelledRunIsStopping(t *testing.T) {
+	rows := newModel(nil).runsOf([]api.RunSummary{{Count: 2, Running: 2, Several: true, Stopping: true}}, noon)
+	if cells := rows[0].cells(noon); !slices.Contains(cells, "stopping") {
+		t.Errorf("the cells are %q, want one that says stopping", cells)
+	}
+}

@@ -35,6 +35,9 @@ func (m *model) runsOf(list []api.RunSummary, now time.Time) []row {
 		if r.Running > 0 && r.ended() == 0 && r.Count > 1 {
 			r.why = "" // it is normal that tasks wait for others of the run
 		}
+		if r.Stopping {
+			r.why = "stopping"
+		}
 		switch {
 		case r.StartedAt == nil || r.Count < 2:
 		case r.FinishedAt == nil:

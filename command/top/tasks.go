@@ -59,7 +59,7 @@ func (m *model) showTasks(now time.Time) {
 	for i := range all {
 		t := &task{TaskStatus: &all[i], why: m.explain(&all[i])}
 		ran := t.ran(now)
-		t.slow = t.State == tasks.StateRunning && median > 0 && ran > leastSlow && ran > slowFactor*median
+		t.slow = t.State == tasks.StateRunning && !t.Stopping && median > 0 && ran > leastSlow && ran > slowFactor*median
 		if m.tab == 0 || t.group() == tabs[m.tab] {
 			l.unfiltered = append(l.unfiltered, t)
 		}

@@ -203,7 +203,7 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]string) []snaps
 		all[i] = snapshot{&r, t.outputOnDisk}
 		if t.result == nil {
 			all[i].Name, all[i].Past, specs[i] = t.run.Options.Name, t.past(), t.Spec
-			all[i].Waits = t.waitReason(waits)
+			all[i].Waits, all[i].Timeout, all[i].Stopping = t.waitReason(waits), t.run.Options.Timeout, t.stopping()
 		}
 	}
 	m.mu.Unlock()

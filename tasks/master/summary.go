@@ -60,6 +60,7 @@ type Summary struct {
 	Growing    bool   // tasks can still be added
 	// Interrupted: the client was gone before the end, so some tasks were never sent or were cancelled.
 	Interrupted bool
+	Stopping    bool // all tasks that have not ended were cancelled
 	Counts
 	QueuedAt, StartedAt time.Time // StartedAt is that of the first task; zero: none has started
 	FinishedAt          time.Time // zero: it has not ended
@@ -128,9 +129,20 @@ func (r *Run) summaryLocked() Summary {
 		if t := r.queuedLocked(); t != nil {
 			s.Waits = t.waitReason(nil)
 		}
+	} else if left := s.Running; left > 0 {
+		r.m.lists[1].walk(r.id, false, func(t *task) bool {
+			if t.run == r && t.stopping() {
+				left--
+			}
+			return left > 0 && (t.run != r || t.stopping())
+		})
+		s.Stopping = left == 0
 	}
 	return s
 }
+
+// stopping reports whether t was cancelled. A task that was only dropped may run to its end.
+func (t *task) stopping() bool { return t.Stop != 0 && !t.dropped }
 
 // addTasks adds the tasks of r, which is no batch, to the summary.
 func (s *Summary) addTasks(r *Run) {
@@ -329,7 +341,7 @@ func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {
 		return Summary{}, nil, err
 	}
 	trimForList(&r)
-	s := Summary{Run: r.Run, Name: r.Name, Line: r.Line, QueuedAt: r.QueuedAt, StartedAt: r.Started, FinishedAt: r.FinishedAt, Waits: r.Waits, Only: &r}
+	s := Summary{Run: r.Run, Name: r.Name, Line: r.Line, QueuedAt: r.QueuedAt, StartedAt: r.Started, FinishedAt: r.FinishedAt, Waits: r.Waits, Stopping: r.Stopping, Only: &r}
 	*s.of(r.State)++
 	return s, []tasks.Result{r}, nil
 }
