@@ -87,6 +87,22 @@ func checkOutput(c *cluster, p *tab) {
 	p.shoot("gap")
 	p.text("document.querySelector('.output').scrollTop = 0")
 	p.sees(".output", "line 0000")
+
+	// Blocks that are drawn for the first time get their heights, and do not move the visible text.
+	p.text("document.querySelector('.output').scrollTop = 100000")
+	p.lacks(".output", "line 0000")
+	if moved := p.text(`(async () => {
+		const box = document.querySelector('.output'), moves = new Set();
+		for (let i = 0; i < 30; i++) {
+			const block = [...box.children].find((e) => e.offsetTop + e.offsetHeight > box.scrollTop), was = block.getBoundingClientRect().top;
+			box.scrollTop -= 200;
+			await new Promise((r) => requestAnimationFrame(() => requestAnimationFrame(r)));
+			moves.add(Math.round((block.getBoundingClientRect().top - was) / 10) * 10);
+		}
+		return [...moves];
+	})()`); moved != "200" {
+		p.t.Errorf("steps of 200 pixels have moved the text by %s", moved)
+	}
 }
 
 func TestOutputOfSeveralBlocks(t *testing.T) {
@@ -103,6 +119,9 @@ func TestOutputOfSeveralBlocks(t *testing.T) {
 	p.text(`[write('stdout', '\x1b[32m' + 'green\n'.repeat(1500) + 'one '), write('stderr', 'between\n'), write('stdout', 'line\n')]`)
 	p.sees(".output > :last-child .fg-green", "one line")
 	p.sees(".output .stderr", "between")
+	p.text(`write('stdout', '\x1b]0;title\x07\x1b[1mbold\x1b[22m\x1b[2Dg \x1b7😀\n')`)
+	p.sees(".output .stdout", "bog 😀\n")
+	p.lacks(".output", "title")
 	p.text(`Array.from({ length: 9000 }, (_, i) => write('stderr', '\r' + (10000 + i) + ' steps'))`)
 	p.must(p.b.Wait(Find(".output .stderr", "steps") + ".textContent.replace('between\\n', '') === '18999 steps'"))
 	p.text(`Array.from({ length: 20 }, (_, i) => write('stdout', ('x'.repeat(99) + '\n').repeat(10000) + 'part ' + i + '\n'))`)

@@ -92,6 +92,17 @@ func TestPage(t *testing.T) {
 		p.sees(".about", "2 cancelled")
 	})
 
+	t.Run("a task that a command has cancelled is stopping", func(t *testing.T) {
+		p := &tab{t: t, b: p.b}
+		id := c.run("submit", "-detach", "-name", "stubborn", "-grace", "10s", "-timeout", "1h", "-shell", "trap '' TERM; echo ready; sleep 60")
+		p.click(".runs .row", "stubborn")
+		p.sees(".output", "ready")
+		p.sees(".one .about", "time limit 1 h, until ")
+		c.run("cancel", id)
+		p.sees(".one .about", "stopping")
+		p.sees(".one .about", "cancelled")
+	})
+
 	t.Run("a task moves when its worker is killed", func(t *testing.T) {
 		p := &tab{t: t, b: p.b}
 		p.click("#submit", "")

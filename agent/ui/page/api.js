@@ -4,13 +4,6 @@
 const stored = `token ${location.pathname}`;
 let token = sessionStorage.getItem(stored) ?? '';
 
-export class Refused extends Error {
-	constructor(status, code, message) {
-		super(message);
-		Object.assign(this, { status, code });
-	}
-}
-
 // signIn exchanges the code in the URL for the token, and removes the code from the URL.
 export async function signIn() {
 	const code = new URLSearchParams(location.hash.slice(1)).get('code');
@@ -27,17 +20,14 @@ export function signOut() {
 	sessionStorage.removeItem(stored);
 }
 
-// request sends a request and returns the response. An error status throws Refused.
+// request sends a request and returns the response. An error status throws an error with status and code.
 export async function request(method, path, body, signal, headers = {}) {
 	if (token) headers.Authorization = `Bearer ${token}`;
 	if (body !== undefined) headers['Content-Type'] = 'application/json';
-	const r = await fetch(path, { method, headers, signal, body: body === undefined ? undefined : JSON.stringify(body), cache: 'no-store' });
+	const r = await fetch(path, { method, headers, signal, body: JSON.stringify(body), cache: 'no-store' });
 	if (r.ok) return r;
-	let e;
-	try {
-		e = (await r.json()).error;
-	} catch { /* the body is not JSON, so no agent sent it */ }
-	throw new Refused(r.status, e?.code ?? '', e?.message ?? `the answer is ${r.status}`);
+	const e = (await r.json().catch(() => null))?.error; // without JSON, no agent has sent it
+	throw Object.assign(new Error(e?.message ?? `the answer is ${r.status}`), { status: r.status, code: e?.code });
 }
 
 export const call = async (method, path, body, signal) => (await request(method, path, body, signal)).json();
@@ -66,20 +56,25 @@ export function decode(base64 = '') {
 	return data;
 }
 
-// lines yields the lines of a streamed response as they arrive, several at a time in an array.
-export async function* lines(answer) {
-	const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+// objects yields the values of a streamed response as they arrive, several at a time in an array. Each is a
+// line of JSON, or the data of a server-sent event.
+async function* objects(answer) {
+	const reader = answer.body.getReader();
+	const decoder = new TextDecoder();
 	let rest = '';
 	try {
 		for (;;) {
 			const { done, value } = await reader.read();
 			if (done) return;
-			const parts = value.split('\n');
-			parts[0] = rest + parts[0];
-			rest = parts.pop();
-			if (parts.length) yield parts;
+			const lines = decoder.decode(value, { stream: true }).split('\n');
+			lines[0] = rest + lines[0];
+			rest = lines.pop();
+			if (lines.length) yield lines.filter((l) => l[0] === '{' || l.startsWith('data: ')).map((l) => JSON.parse(l.slice(l.indexOf('{'))));
 		}
 	} finally {
 		reader.cancel().catch(() => {});
 	}
 }
+
+// stream returns the objects of a path.
+export const stream = async (path, signal) => objects(await request('GET', path, undefined, signal));

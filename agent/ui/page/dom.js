@@ -6,12 +6,14 @@ export const visible = (text) => String(text).replace(/[\u061c\u200e\u200f\u202a
 
 const nodes = (children) => children.flat(Infinity).filter((c) => c || c === 0).map((c) => (c instanceof Node ? c : new Text(visible(c))));
 
-// el makes an element: el('a.name', {title: 'x', onclick: f}, 'text', child, null). For key see fill.
-export function el(kind, props, ...children) {
+// el makes an element: el('a.name', {title: 'x', onclick: f}, 'text', child, null). The properties are
+// optional. For key see fill.
+export function el(kind, ...children) {
+	const props = children[0]?.constructor === Object ? children.shift() : {};
 	const [tag, ...classes] = kind.split('.');
-	const e = document.createElement(tag || 'div');
+	const e = document.createElement(tag);
 	if (classes.length) e.className = classes.join(' ');
-	for (const [k, v] of Object.entries(props ?? {})) {
+	for (const [k, v] of Object.entries(props)) {
 		if (v === undefined || v === null || v === false && !(k in e)) continue;
 		if (k === 'style') Object.assign(e.style, v);
 		else if (k === 'title' || k === 'aria-label') e.setAttribute(k, visible(v));
@@ -59,22 +61,21 @@ function update(o, n) {
 // say announces a change to screen readers.
 export const say = (text) => byId('said').replaceChildren(visible(text));
 
-// dialog shows a modal dialog. The browser returns the focus when it closes.
-export function dialog(kind, titleId, ...children) {
-	const d = el(`dialog.${kind}`, { 'aria-labelledby': titleId, onclose: () => d.remove() }, children);
+// dialog shows a modal dialog, whose children begin with a heading. The browser returns the focus when it closes.
+export function dialog(kind, ...children) {
+	const d = el(`dialog.${kind}`, { 'aria-labelledby': `${kind}-title`, onclose: () => d.remove() }, children);
+	d.querySelector('h2').id = `${kind}-title`;
 	document.body.append(d);
 	d.showModal();
 	return d;
 }
 
-// ask shows a dialog. It resolves to true if the user chose the button whose label is the parameter yes,
-// and otherwise to false.
+export const closeButton = () => el('button', { key: 'close', type: 'button', onclick: (e) => e.target.closest('dialog').close() }, 'Close');
+
+// ask shows a dialog, and resolves to whether the user chose the button with the label yes.
 export function ask(title, text, yes, danger) {
-	const d = dialog('ask', 'ask-title', el('form', { method: 'dialog' },
-		el('h2', { id: 'ask-title' }, title), el('p', null, text),
-		el('div.buttons', null,
-			el('button.plain', { value: 'no' }, 'Close'),
-			yes && el('button', { value: 'yes', className: danger ? 'danger' : 'main', autofocus: true }, yes))));
+	const d = dialog('ask', el('h2', title), el('p', text), el('div.buttons', closeButton(),
+		yes && el(danger ? 'button.danger' : 'button.main', { autofocus: true, onclick: () => d.close('yes') }, yes)));
 	return new Promise((resolve) => d.addEventListener('close', () => resolve(d.returnValue === 'yes')));
 }
 
@@ -88,6 +89,8 @@ export function save(name, parts) {
 	URL.revokeObjectURL(href);
 }
 
+export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
 // throttle returns a function that calls f at once, but at most once every ms.
 export function throttle(f, ms) {
 	let busy = false, again = false;
@@ -96,18 +99,17 @@ export function throttle(f, ms) {
 		if (busy) return;
 		busy = true;
 		await f();
-		setTimeout(() => {
-			busy = false;
-			if (again) run();
-		}, ms);
+		await sleep(ms);
+		busy = false;
+		if (again) run();
 	};
 }
 
 // debounce returns a function that calls f after ms without another call.
 export function debounce(f, ms) {
 	let timer;
-	return (...args) => {
+	return () => {
 		clearTimeout(timer);
-		timer = setTimeout(() => f(...args), ms);
+		timer = setTimeout(f, ms);
 	};
 }

@@ -1,21 +1,21 @@
 // The view of events: those of the bus, and changes of members and tasks.
 
-import { byId, dialog, el, fill } from './dom.js';
+import { byId, closeButton, dialog, el, fill } from './dom.js';
 import { clock, count, json, plural } from './format.js';
 import { List } from './list.js';
-import { fields } from './parts.js';
+import { fields, searchField } from './parts.js';
 import { earlier, events, members, now, on, taskEvents, taskLabel } from './store.js';
 
 let list, filter, note, stay;
 const kinds = { bus: true, members: true, tasks: false };
 
 export function make(view) {
-	filter = el('input', { type: 'search', id: 'event-filter', placeholder: 'build.* or any text', autocomplete: 'off', spellcheck: false, oninput: draw });
+	filter = searchField('event-filter', 'build.* or any text', 'Filter', draw);
 	const boxes = [['bus', 'Events of the bus'], ['members', 'Members'], ['tasks', 'Tasks']].map(([k, text]) =>
-		el('label', null, el('input', { type: 'checkbox', id: k === 'tasks' && 'task-events', checked: kinds[k], onchange: (e) => { kinds[k] = e.target.checked; draw(); } }), ' ', text));
+		el('label', el('input', { type: 'checkbox', id: k === 'tasks' && 'task-events', checked: kinds[k], onchange: (e) => { kinds[k] = e.target.checked; draw(); } }), ' ', text));
 	note = el('span.note', { role: 'status' });
 	stay = el('input', { type: 'checkbox', onchange: draw });
-	view.append(el('div.bar', null, el('label', { htmlFor: 'event-filter' }, 'Filter'), filter, boxes, el('label', null, stay, ' Hold still'), note));
+	view.append(el('div.bar', el('label', { htmlFor: 'event-filter' }, 'Filter'), filter, boxes, el('label', stay, ' Hold still'), note));
 	const box = el('div.events');
 	view.append(box);
 	list = new List(box, { render, key: (e) => e.seq, columns: [['when', 'Time'], ['event', 'Event'], ['from', 'From'], ['text', 'Details']], label: 'Events, the newest first', open: openEvent });
@@ -28,7 +28,7 @@ export const show = () => draw();
 // pattern converts a pattern such as build.* to a regular expression, see package bus. It returns null
 // for any other text.
 function pattern(text) {
-	if (!/^[\w-]+(\.[\w-]+)*(\.\*\*?)?$|^(\*|[\w-]+)(\.(\*|[\w-]+))*(\.\*\*)?$/.test(text) || !text.includes('*')) return null;
+	if (!/^(\*|[\w-]+)(\.(\*|[\w-]+))*(\.\*\*)?$/.test(text) || !text.includes('*')) return null;
 	return new RegExp(`^${text.split('.').map((p) => (p === '**' ? '.+' : p === '*' ? '[^.]+' : p)).join('\\.')}$`);
 }
 
@@ -58,13 +58,12 @@ function about(e) {
 }
 
 const render = (e) => [
-	el('time', null, clock(e.time)), el(`b.${kindOf(e)}`, { title: e.event }, e.event), el('span', null, e.from ?? members.get(e.from_id)?.name ?? ''),
+	el('time', clock(e.time)), el(`b.${kindOf(e)}`, { title: e.event }, e.event), el('span', e.from ?? members.get(e.from_id)?.name ?? ''),
 	el('span.mono.text', { title: about(e) }, about(e)),
 ];
 
 // openEvent shows all fields of an event.
 function openEvent(e) {
-	const d = dialog('event', 'event-name', el('h2', { id: 'event-name' }, e.event),
-		fields([['Time', clock(e.time)], ['From', e.from]]),
-		el('pre', null, e.task ? about(e) : JSON.stringify(e.data ?? e.member ?? null, null, 2)), el('div.buttons', null, el('button', { onclick: () => d.close() }, 'Close')));
+	dialog('event', el('h2', e.event), fields([['Time', clock(e.time)], ['From', e.from]]),
+		el('pre', e.task ? about(e) : JSON.stringify(e.data ?? e.member ?? null, null, 2)), el('div.buttons', closeButton()));
 }

@@ -1,6 +1,6 @@
 // The files that tasks have made: their downloads, and their places on the host of the submitter.
 
-import { call, decode, lines, request } from './api.js';
+import { call, decode, request, stream } from './api.js';
 import { ask, download, el, fill, save } from './dom.js';
 import { bytes, count } from './format.js';
 import { unpack } from './tree.js';
@@ -54,8 +54,8 @@ export class Files {
 		Object.assign(this, { run: r, shown: most });
 		let n = 0;
 		try {
-			for await (const part of lines(await request('GET', `v1/runs/${r.run}/events?follow=0&output=0`, undefined, stop.signal))) {
-				for (const e of part.filter(Boolean).map((line) => JSON.parse(line))) {
+			for await (const part of await stream(`v1/runs/${r.run}/events?follow=0&output=0`, stop.signal)) {
+				for (const e of part) {
 					if (stop.signal.aborted) return;
 					if (e.result && n++ === most) {
 						this.unread = true;
@@ -101,10 +101,10 @@ export class Files {
 			if (run) this.ofRun(run, this.shown);
 			else this.draw();
 		};
-		fill(this.box, el('h3', null, 'Files', unread && ` of the first ${count(this.shown)} tasks`),
-			el('ul', null, list.slice(0, this.shown).map((f) => (f.note ? el('li.note', null, f.note) : el('li', null,
-				f.parts || f.blob && !f.gone ? el('button.link.line', { title: f.name, onclick: () => get(f).catch((e) => ask('The file is not there', e.message)) }, f.name) : el('span.line', null, f.name),
-				el('small', null, [f.size >= 0 && bytes(f.size), run && `of ${f.task.input || f.task.worker}`, where(f)].filter(Boolean).join(' · ')))))),
+		fill(this.box, el('h3', 'Files', unread && ` of the first ${count(this.shown)} tasks`),
+			el('ul', list.slice(0, this.shown).map((f) => (f.note ? el('li.note', f.note) : el('li',
+				f.parts || f.blob && !f.gone ? el('button.link.line', { title: f.name, onclick: () => get(f).catch((e) => ask('The file is not there', e.message)) }, f.name) : el('span.line', f.name),
+				el('small', [f.size >= 0 && bytes(f.size), run && `of ${f.task.input || f.task.worker}`, where(f)].filter(Boolean).join(' · ')))))),
 			(hasMore || run && !run.finished_at) && el('button.link', { onclick: more }, 'Look for more files'));
 	}
 }

@@ -11,45 +11,46 @@ import { changed, members, now, runs } from './store.js';
 
 const day = 86400e3;
 const shown = { ill: 3, failed: 3, open: 4, ended: 4 }; // how many items each list has at most
-const answers = new Map(); // by path: { version, value }
+const answers = new Map(); // by run: { version, groups }
 
-// lookUp returns what the agent has answered for a path, reduced by f. It asks again when the version changes.
-function lookUp(path, version, f) {
-	const a = answers.get(path) ?? {};
+// causesOf returns the causes of the failures of a run, as far as the agent has answered.
+function causesOf(r) {
+	if (r.task) return causes([r.task]);
+	const version = r.finished_at ?? Math.floor(Date.now() / 10000); // an open run is read every 10 s
+	const a = answers.get(r.run) ?? { groups: [] };
 	if (a.version !== version) {
-		answers.set(path, Object.assign(a, { version }));
-		get(path).then((v) => { a.value = f(v); changed('runs'); }, () => {}); // the item is complete without it
+		answers.set(r.run, Object.assign(a, { version }));
+		get(`v1/runs/${r.run}`).then((o) => {
+			a.groups = causes(o.tasks).map((g) => ({ ...g, tasks: { length: g.tasks.length } }));
+			changed('runs');
+		}, () => {}); // the item is complete without it
 	}
-	return a.value;
+	return a.groups;
 }
 
 // items returns the first items of a list, and a button for more.
 function items(name, list, render) {
 	const more = () => { shown[name] += 20; changed('runs'); };
 	return list.length > 0 && el(`ul.${name}`, { key: name }, list.slice(0, shown[name]).map((x) => el('li', { key: x.id ?? x.run }, render(x))),
-		list.length > shown[name] && el('li', null, el('button.link', { onclick: more }, `and ${count(list.length - shown[name])} more`)));
+		list.length > shown[name] && el('li', el('button.link', { onclick: more }, `and ${count(list.length - shown[name])} more`)));
 }
 
-const illHost = (m) => el('p.title', null, el('button.link.line', { onclick: () => openMember(m.id) }, m.name), el('span', { className: m.level }, m.note));
+const illHost = (m) => el('p.title', el('button.link.line', { onclick: () => openMember(m.id) }, m.name), el('span', { className: m.level }, m.note));
 
 const endedRun = (r, action) => [
-	el('p.title', null, runLink(r), action),
-	el('p.note', null, runWords(r), r.finished_at && ` · ended ${clock(r.finished_at)}`),
+	el('p.title', runLink(r), action),
+	el('p.note', runWords(r), r.finished_at && ` · ended ${clock(r.finished_at)}`),
 ];
 
 function failedRun(r) {
-	const version = r.finished_at ?? Math.floor(Date.now() / 10000); // an open run is read every 10 s
-	const groups = r.task ? causes([r.task]) : lookUp(`v1/runs/${r.run}`, version, (o) => causes(o.tasks).map((g) => ({ ...g, tasks: { length: g.tasks.length } }))) ?? [];
+	const groups = causesOf(r);
 	return [endedRun(r, r.finished_at && retryButton(r)),
-		groups.slice(0, 2).map((g) => el('p.cause', null, r.count > 1 && `${count(g.tasks.length)} × `, el('span.mono', null, g.text), r.count > 1 && ` ${g.where}`)),
-		groups.length > 2 && el('p.note', null, `and ${count(groups.length - 2)} more`)];
+		groups.slice(0, 2).map((g) => el('p.cause', r.count > 1 && `${count(g.tasks.length)} × `, el('span.mono', g.text), r.count > 1 && ` ${g.where}`)),
+		groups.length > 2 && el('p.note', `and ${count(groups.length - 2)} more`)];
 }
 
-function openRun(r) {
-	const limit = r.task && r.running > 0 && lookUp(`v1/tasks/${r.task.id}`, r.task.started_at, timeLimit);
-	return [el('p.title', null, runLink(r)), r.count > 1 && progress(r), el('p.note', null, runWords(r)),
-		el('p', null, limit || timeLeft(r)), !r.running && r.queued > 0 && el('p.warn', null, `waits: ${r.waits || 'for its turn'}`)];
-}
+const openRun = (r) => [el('p.title', runLink(r)), r.count > 1 && progress(r), el('p.note', runWords(r)),
+	el('p', r.task && r.running ? timeLimit(r.task) : timeLeft(r)), !r.running && r.queued > 0 && el('p.warn', `waits: ${r.waits || 'for its turn'}`)];
 
 export function drawHome(box) {
 	const ill = [...members.values()].map((m) => ({ id: m.id, name: m.name, ...health(m) })).filter((m) => m.rank === 0);
@@ -59,7 +60,7 @@ export function drawHome(box) {
 	const open = all.filter((r) => !r.finished_at);
 	const ended = all.filter((r) => r.finished_at && !failed.includes(r)).sort((a, b) => (a.finished_at < b.finished_at ? 1 : -1));
 	const problem = now.keepers?.problem;
-	const card = (id, title, empty, ...lists) => el('div.card', { id, key: id }, el('h2', null, title), lists.some(Boolean) ? lists : el('p.note', null, runs ? empty : 'Loading…'));
+	const card = (id, title, empty, ...lists) => el('div.card', { id, key: id }, el('h2', title), lists.some(Boolean) ? lists : el('p.note', runs ? empty : 'Loading…'));
 	fill(box,
 		card('wrong', 'Needs attention', 'No host is ill, and no run has failed in the last day.',
 			problem && el('p.bad', { role: 'alert' }, `Keepers: ${problem}`), items('ill', ill, illHost), items('failed', failed, failedRun)),

@@ -1,11 +1,11 @@
 // The dialog about a member: its state, its tasks, and the tasks that wait for it.
 
 import { get, request } from './api.js';
-import { ask, dialog, el, fill, say } from './dom.js';
+import { ask, closeButton, dialog, el, fill, say, sleep } from './dom.js';
 import { bytes, count, plural, seconds, took } from './format.js';
 import { fields, runLink, taskWord } from './parts.js';
 import { hostAddress, taskAddress } from './route.js';
-import { health, isWorker, loadText, takesTasks } from './rules.js';
+import { isWorker, loadText, takesTasks, withTasks } from './rules.js';
 import { members, now, running, runs, taskLabel } from './store.js';
 import { openSubmit } from './submit.js';
 
@@ -17,46 +17,44 @@ const reasons = {
 const maxTasks = 12;
 
 const list = (title, items, render) => items.length > 0 && [el('h3', { key: title }, title), el('ul', { key: title },
-	items.slice(0, maxTasks).map((x) => el('li.title', { key: x.id ?? x.run }, render(x))), items.length > maxTasks && el('li.note', null, `and ${count(items.length - maxTasks)} more`))];
+	items.slice(0, maxTasks).map((x) => el('li.title', { key: x.id ?? x.run }, render(x))), items.length > maxTasks && el('li.note', `and ${count(items.length - maxTasks)} more`))];
 
-function about(m, queued, close) {
+function about(member, queued) {
+	const m = withTasks(member, [...running.values()].filter((t) => t.worker_id === member.id));
 	const f = m.facts ?? {};
-	const mine = [...running.values()].filter((t) => t.worker_id === m.id);
-	const busy = Math.min(m.slots, Math.max(m.busy, mine.length));
-	const { note, level } = health({ ...m, busy });
 	const waiting = queued.filter((t) => t.worker_id === m.id || t.waits?.includes(`"${m.name}"`));
 	const unbound = new Set(queued.filter((t) => !t.worker_id && !t.waits?.includes('worker "')).map((t) => t.run));
 	const link = (t) => el('a.line', { href: taskAddress(t) }, taskLabel(t));
 	return [
-		el('h2.line', { id: 'member-name', tabIndex: -1 }, m.name),
+		el('h2.line', { id: 'member-title', tabIndex: -1 }, m.name),
 		fields([
-			['State', el('span', { className: level }, note, m.reason && `; ${reasons[m.reason] ?? 'run scagent doctor there'}`)],
-			['Slots', m.slots && `${busy} of ${m.slots} busy`],
-			['Machine', [f.cpus && plural(f.cpus, 'CPU'), f.load >= 0 && `load ${loadText(Number(f.load))}`, f.memory && `${bytes(f.memory)} memory`, f.free_memory && `${bytes(f.free_memory)} free`].filter(Boolean).join(', ')],
+			['State', el('span', { className: m.level }, m.note, m.reason && `; ${reasons[m.reason] ?? 'run scagent doctor there'}`)],
+			['Slots', m.slots && `${m.busy} of ${m.slots} busy`],
+			['Machine', [f.cpus && plural(f.cpus, 'CPU'), f.load >= 0 && `load ${loadText(f.load)}`, f.memory && `${bytes(f.memory)} memory`, f.free_memory && `${bytes(f.free_memory)} free`].filter(Boolean).join(', ')],
 		]),
-		list('Tasks of this node that run here', mine, (t) => [link(t), el('small', null, `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),
-		list('Waits for this host', waiting, (t) => [link(t), el('small', null, t.waits)]),
-		isWorker(m) && list('Other runs that wait', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', null, r.waits)]),
-		el('details', { key: 'more' }, el('summary', null, 'Address, data and facts'), fields([
+		list('Tasks of this node that run here', m.tasks, (t) => [link(t), el('small', `${taskWord(t)} · ${took(seconds(t.started_at))}`)]),
+		list('Waits for this host', waiting, (t) => [link(t), el('small', t.waits)]),
+		isWorker(m) && list('Other runs that wait', [...runs?.values() ?? []].filter((r) => unbound.has(r.run)), (r) => [runLink(r), el('small', r.waits)]),
+		el('details', { key: 'more' }, el('summary', 'Address, data and facts'), fields([
 			['Roles', m.roles.join(', ')], ['Address', `${m.addr.includes(':') ? `[${m.addr}]` : m.addr}:${m.port}`],
 			['Reached', m.closed && (m.relay ? `by way of ${m.relay}` : 'by connections that it opens itself')], ['Version', m.version], ['Id', m.id],
-		]), el('pre', null, JSON.stringify({ data: m.data, resources: m.resources, facts: f }, null, 2))),
-		el('div.buttons', { key: 'buttons' }, isWorker(m) && el('a', { href: hostAddress(m.name) }, 'All its tasks'), el('button.plain', { key: 'close', onclick: close }, 'Close'),
-			m.self && isWorker(m) && el('button', { key: 'use', onclick: () => { close(); setAvailable(!now.info.available); } }, now.info.available ? 'Take out of use…' : 'Put back into use…'),
-			takesTasks(m) && el('button.main', { key: 'run', onclick: () => { close(); openSubmit([m]); } }, 'Run here…')),
+		]), el('pre', JSON.stringify({ data: m.data, resources: m.resources, facts: f }, null, 2))),
+		el('div.buttons', { key: 'buttons' }, isWorker(m) && el('a', { href: hostAddress(m.name) }, 'All its tasks'), closeButton(),
+			m.self && isWorker(m) && el('button', { key: 'use', onclick: () => setAvailable(!now.info.available) }, now.info.available ? 'Take out of use…' : 'Put back into use…'),
+			takesTasks(m) && el('button.main', { key: 'run', onclick: () => openSubmit([m]) }, 'Run here…')),
 	];
 }
 
 export async function openMember(id) {
 	let m = members.get(id), queued = [];
 	if (!m) return;
-	const content = () => about(m = members.get(id) ?? m, queued, () => d.close());
-	const d = dialog('member', 'member-name', content());
-	d.addEventListener('click', (e) => e.target.closest('a') && d.close());
+	const content = () => about(m = members.get(id) ?? m, queued);
+	const d = dialog('member', content());
+	d.addEventListener('click', (e) => e.target.closest('a, button') && d.close(), true); // before a button opens its own dialog
 	while (d.open) {
 		queued = await get('v1/tasks?state=queued&limit=1000').catch(() => queued);
 		fill(d, content());
-		await new Promise((r) => setTimeout(r, 1000));
+		await sleep(1000);
 	}
 }
 

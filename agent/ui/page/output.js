@@ -5,8 +5,10 @@ import { debounce, el, fill, save } from './dom.js';
 import { bytes, count } from './format.js';
 import { styled } from './terminal.js';
 
-const blockChars = 4096; // a block ends with the first line end after this many characters
+const blockChars = 2048; // a block ends with the first line end after this many characters
+const guessedHigh = 600; // of a block that was never drawn
 const maxLineChars = 20000; // longer lines are broken
+const floodChars = 32 << 10; // in a tenth of a second
 const maxBytes = 16 << 20; // the page drops older output
 const headBytes = 64 << 10; // the agent keeps this much of a stream before a gap, see tasks/master/output.go
 
@@ -20,16 +22,16 @@ export class Output {
 		this.follow = el('input', { type: 'checkbox', id: 'follow', onchange: () => this.draw() });
 		this.empty = el('p.note');
 		const step = (by, name, text) => el('button', { 'aria-label': name, onclick: () => this.find(by) }, text);
-		view.append(el('div.bar.filters', null, el('h3', null, 'Output'), this.search, step(-1, 'Previous match', '↑'), step(1, 'Next match', '↓'), this.status,
-			el('label', null, this.follow, ' Follow'), el('button', { id: 'save', onclick: () => save(this.name, [this.dropped ? this.droppedText() : '', ...this.raw]) }, 'Save')), this.empty, this.box);
+		view.append(el('div.bar.filters', el('h3', 'Output'), this.search, step(-1, 'Previous match', '↑'), step(1, 'Next match', '↓'), this.status,
+			el('label', this.follow, ' Follow'), el('button', { id: 'save', onclick: () => save(this.name, [this.dropped ? this.droppedText() : '', ...this.raw]) }, 'Save')), this.empty, this.box);
 		new ResizeObserver(() => this.soon()).observe(this.box);
 	}
 
 	clear() {
 		// A block has pieces, each of one stream. raw has the bytes as they came, for Save.
-		Object.assign(this, { blocks: [], drawn: new Set(), streams: {}, raw: [], size: 0, dropped: 0, match: 0, pattern: null });
+		Object.assign(this, { blocks: [], made: 0, drawn: new Set(), streams: {}, raw: [], size: 0, unseen: 0, dropped: 0, match: 0, pattern: null });
 		this.box.replaceChildren();
-		this.follow.checked = true;
+		this.box.hidden = this.follow.checked = true;
 		this.search.value = '';
 		fill(this.status);
 		fill(this.empty, 'It has written nothing yet.');
@@ -37,6 +39,7 @@ export class Output {
 
 	end() {
 		if (!this.blocks.length) fill(this.empty, 'It has written nothing.');
+		this.draw();
 	}
 
 	// write adds bytes of a stream. cut is the size of a gap in them.
@@ -52,6 +55,7 @@ export class Output {
 		s.written += data.length;
 		this.keep(data);
 		const text = s.decoder.decode(data, { stream: true });
+		this.soon();
 		for (let at = 0; at < text.length;) {
 			const most = text.slice(at, at + maxLineChars);
 			const end = most.indexOf('\n', s.open ? 0 : blockChars) + 1 || most.lastIndexOf('\n') + 1 || most.length;
@@ -65,19 +69,20 @@ export class Output {
 		let piece = stream.open;
 		if (!piece) {
 			let block = this.blocks.at(-1);
-			if (!block || block.size >= blockChars) this.blocks.push(block = { pieces: [], size: 0, node: this.box.appendChild(el('div.unread')) });
+			if (!block || block.size >= blockChars) this.blocks.push(block = { pieces: [], size: 0, key: this.made++, high: guessedHigh });
 			piece = block.pieces.at(-1);
 			if (piece?.kind !== kind || !piece.text.endsWith('\n')) block.pieces.push(piece = { kind, text: '', block });
 		}
 		piece.text += text;
-		Object.assign(piece.block, { size: piece.block.size + text.length, stale: true });
+		piece.block.size += text.length;
+		piece.block.stale = true;
+		this.unseen += text.length;
 		const open = !text.endsWith('\n');
 		if (open && piece.text.length > maxLineChars) { // a progress bar overwrites its line for hours
 			const line = piece.text.lastIndexOf('\n') + 1;
 			piece.text = piece.text.slice(0, line) + piece.text.slice(Math.max(line, piece.text.lastIndexOf('\r', piece.text.length - 2)));
 		}
 		stream.open = open && piece.text.length <= maxLineChars && piece;
-		this.soon();
 	}
 
 	keep(data) {
@@ -91,10 +96,7 @@ export class Output {
 		}
 		this.raw.splice(0, n);
 		let chars = this.blocks.reduce((sum, b) => sum + b.size, 0);
-		for (; chars > this.size && this.blocks.length > 1; this.blocks.shift()) {
-			chars -= this.blocks[0].size;
-			this.blocks[0].node.remove();
-		}
+		while (chars > this.size && this.blocks.length > 1) chars -= this.blocks.shift().size;
 	}
 
 	droppedText() {
@@ -107,6 +109,7 @@ export class Output {
 		for (const s of Object.values(this.streams)) s.open = null;
 		this.keep(`${open ? '\n' : ''}— ${text} —\n`);
 		this.add('said', `— ${text} —\n`);
+		this.soon();
 	}
 
 	// again begins the output of another attempt.
@@ -115,9 +118,13 @@ export class Output {
 		this.streams = {};
 	}
 
-	// soon draws the first screen at once, and later output ten times a second.
+	// soon draws the first screen at once, and later output ten times a second. Nobody can read a flood, so
+	// that is drawn twice a second.
 	soon() {
-		this.timer ||= setTimeout(() => { this.timer = 0; this.draw(); }, this.drawn?.size ? 100 : 0);
+		this.timer ||= setTimeout(() => {
+			this.timer = this.unseen > floodChars && this.drawn.size && setTimeout(() => this.draw(), 400);
+			if (!this.timer) this.draw();
+		}, this.drawn?.size ? 100 : 0);
 	}
 
 	// scrolled turns Follow on at the end of the output, and off elsewhere.
@@ -128,51 +135,66 @@ export class Output {
 		this.draw();
 	}
 
-	// draw fills the blocks around the screen, and empties the others. An empty block has a guessed height, so
-	// draw keeps the first visible block in its place.
-	draw() {
+	// draw makes elements for the blocks around the screen, or around the block with the index wanted. Margins
+	// stand for the others. Their heights may be guessed, so draw keeps the first visible block in its place.
+	draw(wanted) {
 		const { box, blocks } = this;
-		if (!blocks.length || !box.checkVisibility()) return;
+		clearTimeout(this.timer);
+		this.timer = this.unseen = 0;
+		box.hidden = !blocks.length;
+		if (!box.checkVisibility()) return;
 		fill(this.empty, this.dropped > 0 && this.droppedText());
 		const follow = this.follow.checked;
-		const at = follow ? blocks.length - 1 : Math.max(0, blocks.findLastIndex((b) => b.node.offsetTop <= box.scrollTop));
-		const anchor = blocks[at].node;
-		const share = (box.scrollTop - anchor.offsetTop) / anchor.offsetHeight;
+		const { scrollTop } = box;
+		const at = wanted ?? (follow ? blocks.length - 1 : Math.max(0, blocks.findLastIndex((b) => b.top <= scrollTop)));
+		const anchor = blocks[at];
+		const share = wanted === undefined && (scrollTop - anchor.top) / anchor.high || 0;
 		const near = new Set([this.paint(at)]);
 		for (const step of [-1, 1]) {
 			for (let i = at + step, high = 0; blocks[i] && high < innerHeight; i += step) {
 				near.add(this.paint(i));
-				high += blocks[i].node.offsetHeight;
+				high += blocks[i].high;
 			}
 		}
 		for (const b of this.drawn) {
-			if (near.has(b) || getSelection().containsNode(b.node, true)) near.add(b);
+			if (near.has(b) || b.key >= blocks[0].key && getSelection().containsNode(b.node, true)) near.add(b);
 			else {
-				b.node.style.height = `${b.node.offsetHeight}px`;
-				b.node.replaceChildren();
+				b.node.remove();
+				b.node = null;
 			}
 		}
 		this.drawn = near;
-		const top = follow ? box.scrollHeight : anchor.offsetTop + share * anchor.offsetHeight;
-		if (Math.abs(top - box.scrollTop) >= 1) box.scrollTop = top;
+		let top = 0, bottom = 0; // of the last drawn block
+		for (const b of blocks) {
+			b.top = top;
+			top += b.high;
+			if (!b.node) continue;
+			b.node.style.margin = `${b.top - bottom}px 0 0`;
+			bottom = top;
+		}
+		box.lastChild.style.marginBottom = `${top - bottom}px`;
+		const place = follow ? box.scrollHeight : anchor.top + share * anchor.high;
+		if (Math.abs(place - box.scrollTop) >= 1) box.scrollTop = place;
 		this.top = box.scrollTop;
 	}
 
-	// paint draws block i if it has changed, and returns it.
+	// paint draws block i if it has changed, measures it, and returns it.
 	paint(i) {
 		const b = this.blocks[i];
-		if (!b.stale && b.node.firstChild) return b;
-		const earlier = { stdout: '', stderr: '', said: '' };
-		for (const p of this.blocks.slice(Math.max(0, i - 4), i).flatMap((x) => x.pieces)) earlier[p.kind] += p.text;
-		const marked = (text) => (this.pattern ? text.split(this.pattern).map((part, n) => (n % 2 ? el('mark', null, part) : part)) : text);
-		b.node.replaceChildren(...b.pieces.map((p) => {
-			const runs = styled(p.text, earlier[p.kind]);
-			earlier[p.kind] += p.text;
-			return el(`div.${p.kind}`, null, runs.map(([text, className]) => (className ? el('span', { className }, marked(text)) : marked(text))));
-		}));
-		b.node.className = b.node.style.height = '';
-		b.stale = false;
-		this.drawn.add(b);
+		if (b.stale || !b.node) {
+			const earlier = { stdout: '', stderr: '', said: '' };
+			for (const p of this.blocks.slice(Math.max(0, i - 8), i).flatMap((x) => x.pieces)) earlier[p.kind] += p.text;
+			const marked = (text) => (this.pattern ? text.split(this.pattern).map((part, n) => (n % 2 ? el('mark', part) : part)) : text);
+			b.node ??= this.box.insertBefore(el('div', { key: b.key }), [...this.box.children].find((e) => e.key > b.key));
+			b.node.replaceChildren(...b.pieces.map((p) => {
+				const runs = styled(p.text, earlier[p.kind]);
+				earlier[p.kind] += p.text;
+				return el(`div.${p.kind}`, runs.map(([text, className]) => (className ? el('span', { className }, marked(text)) : marked(text))));
+			}));
+			b.stale = false;
+			this.drawn.add(b);
+		}
+		b.high = b.node.getBoundingClientRect().height;
 		return b;
 	}
 
@@ -188,13 +210,11 @@ export class Output {
 		if (all) {
 			let n = this.match;
 			const i = counts.findIndex((c) => (n -= c) < 0);
-			const { node } = this.paint(i);
-			const mark = node.querySelectorAll('mark')[n + counts[i]];
-			mark?.classList.add('current');
 			this.follow.checked = false;
-			this.box.scrollTop = (mark ?? node).offsetTop;
-			this.draw(); // the blocks above get their heights
-			this.box.scrollTop = (mark ?? node).offsetTop - this.box.clientHeight / 3;
+			this.draw(i);
+			const mark = this.blocks[i].node.querySelectorAll('mark')[n + counts[i]];
+			mark?.classList.add('current');
+			if (mark) this.box.scrollTop = mark.offsetTop - this.box.clientHeight / 3;
 		}
 		this.draw();
 	}

@@ -6,8 +6,8 @@ import { runAddress } from './route.js';
 import { failures, isOpen, label, runLevel, runState, secondsLeft, totals } from './rules.js';
 import { stopping } from './store.js';
 
-export const taskWord = (t) => (isOpen(t) && (stopping.has(t.id) || stopping.has(t.run)) ? 'stopping' : t.state);
-export const runWord = (r) => (!r.finished_at && (stopping.has(r.run) || stopping.has(r.task?.id)) ? 'stopping' : runState(r));
+export const taskWord = (t) => (isOpen(t) && (t.stopping || stopping.has(t.id) || stopping.has(t.run)) ? 'stopping' : t.state);
+const runWord = (r) => (!r.finished_at && (r.stopping || stopping.has(r.run) || stopping.has(r.task?.id)) ? 'stopping' : runState(r));
 
 export const runLink = (r) => el('a.line', { href: runAddress(r.run), title: r.command }, label(r));
 
@@ -21,7 +21,7 @@ export const runWords = (r) => [
 // timeLeft returns when a run will end, or an empty text without an estimate or if the run is blocked.
 export function timeLeft(r) {
 	const left = secondsLeft(r);
-	return left > 0 && (r.running || !r.waits) ? `about ${took(Math.ceil(left))} left, until ${clock(Date.now() + left * 1000).slice(0, -3)}` : '';
+	return left > 0 && runWord(r) !== 'stopping' && (r.running || !r.waits) ? `about ${took(Math.ceil(left))} left, until ${clock(Date.now() + left * 1000).slice(0, -3)}` : '';
 }
 
 // timeLimit returns the time limit of a task that has not ended.
@@ -36,4 +36,6 @@ export function progress(r) {
 	return el('span.progress', { 'aria-hidden': 'true' }, parts.map(([kind, n]) => n > 0 && el(`i.${kind}`, { key: kind, style: { flexGrow: n } })));
 }
 
-export const fields = (rows) => el('dl', null, rows.filter(([, v]) => v).map(([k, v]) => [el('dt', { key: k }, k), el('dd', { key: k }, v)]));
+export const searchField = (id, placeholder, label, oninput) => el('input', { type: 'search', id, placeholder, 'aria-label': label, oninput, autocomplete: 'off', spellcheck: false });
+
+export const fields = (rows) => el('dl', rows.filter(([, v]) => v).map(([k, v]) => [el('dt', { key: k }, k), el('dd', { key: k }, v)]));

@@ -1,13 +1,12 @@
 // The first view: the answers of home.js, beside the members with their state and tasks.
 
-import { Refused } from './api.js';
 import { debounce, el, fill } from './dom.js';
 import { byName, count, json, plural } from './format.js';
 import { drawHome } from './home.js';
 import { List } from './list.js';
 import { openMember } from './member.js';
-import { progress } from './parts.js';
-import { health, isWorker, label, loadText, takesTasks } from './rules.js';
+import { progress, searchField } from './parts.js';
+import { isWorker, label, loadText, takesTasks, withTasks } from './rules.js';
 import { members, now, on, running, runs } from './store.js';
 import { dryRun, openSubmit } from './submit.js';
 
@@ -17,15 +16,15 @@ let word = ''; // text that members must contain; empty: all
 const chosen = new Set(); // ids of the members whose checkbox is set
 
 export function make(view) {
-	search = el('input', { type: 'search', id: 'where', placeholder: 'Find a host, or: data.gpu == "a100"', 'aria-label': 'Find hosts', autocomplete: 'off', spellcheck: false, 'aria-describedby': 'explanation' });
+	search = searchField('where', 'Find a host, or: data.gpu == "a100"', 'Find hosts', typed);
+	search.setAttribute('aria-describedby', 'explanation');
 	explanation = el('p.note', { id: 'explanation', role: 'status' });
 	[home, summary, action] = [el('div.home'), el('p.figures'), el('span.choice')];
 	keepers = el('p.figures', { id: 'keepers', hidden: true });
 	const box = el('div.members');
-	view.append(home, el('div.hosts', null, el('h2.unseen', null, 'Hosts'), summary, keepers, el('div.bar', null, search, action, explanation), box));
-	const columns = [['pick', el('span.unseen', null, 'Chosen')], ['name', 'Host'], ['why', 'State'], ['slots', 'Slots'], ['load', 'Load'], ['work', 'Tasks'], ['data', 'Data and roles']];
+	view.append(home, el('div.hosts', el('h2.unseen', 'Hosts'), summary, keepers, el('div.bar', search, action, explanation), box));
+	const columns = [['pick', el('span.unseen', 'Chosen')], ['name', 'Host'], ['why', 'State'], ['slots', 'Slots'], ['load', 'Load'], ['work', 'Tasks'], ['data', 'Data and roles']];
 	list = new List(box, { render, key: (m) => m.id, open: (m) => openMember(m.id), toggle, label: 'Hosts', columns });
-	search.addEventListener('input', () => { typed(); query(); });
 	for (const what of ['members', 'tasks', 'runs', 'keepers']) on(what, draw);
 	on('second', () => home.checkVisibility() && drawHome(home));
 }
@@ -39,12 +38,8 @@ function toggle(m) {
 
 function draw() {
 	if (!now.info || !home.checkVisibility()) return;
-	const own = Map.groupBy(running.values(), (t) => t.worker_id); // newer than what gossip says about busy slots
-	let all = [...members.values()].map((member) => {
-		const tasks = own.get(member.id) ?? [];
-		const m = { ...member, tasks, busy: Math.min(member.slots, Math.max(member.busy, tasks.length)) };
-		return Object.assign(m, health(m));
-	});
+	const own = Map.groupBy(running.values(), (t) => t.worker_id);
+	let all = [...members.values()].map((m) => withTasks(m, own.get(m.id)));
 	drawHome(home);
 	drawFigures(all);
 	const hosts = all.filter((m) => chosen.has(m.id));
@@ -55,19 +50,19 @@ function draw() {
 	list.box.classList.toggle('asked', found !== null);
 	list.set(all);
 	if (runs && !performance.getEntriesByName('first view').length) performance.mark('first view'); // test/page measures it
-	if (word) fill(explanation, `${plural(all.length, 'member')} with “${search.value.trim()}” in name, address, role, state or data`);
+	if (word) explain(`${plural(all.length, 'member')} with “${search.value.trim()}” in name, address, role, state or data`);
 }
 
 function drawFigures(all) {
 	const usable = all.filter(takesTasks);
 	const sum = (field) => usable.reduce((n, m) => n + m[field], 0);
 	const without = all.filter((m) => isWorker(m) && m.rank < 3).length - usable.length;
-	const figure = (n, text, level) => el('span', { className: level }, el('b', null, count(n)), ' ', text);
+	const figure = (n, text, level) => el('span', { className: level }, el('b', count(n)), ' ', text);
 	fill(summary, figure(usable.length, usable.length === 1 ? 'worker takes tasks' : 'workers take tasks'),
 		figure(sum('busy'), `of ${plural(sum('slots'), 'slot')} busy`), without > 0 && figure(without, without === 1 ? 'gets no work' : 'get no work', 'warn'));
 	const kept = now.keepers?.keepers;
 	keepers.hidden = !kept?.length;
-	fill(keepers, 'Keepers:', kept?.map((k) => el(k.lacks ? 'span.warn' : 'span', null, `${k.name} ${k.state}, lacks ${k.lacks || 'nothing'}`)));
+	fill(keepers, 'Keepers:', kept?.map((k) => el(k.lacks ? 'span.warn' : 'span', `${k.name} ${k.state}, lacks ${k.lacks || 'nothing'}`)));
 }
 
 // work names the runs that have tasks on a member.
@@ -81,45 +76,45 @@ function render(m) {
 	const resources = Object.entries(m.resources ?? {}).filter(([name]) => name !== 'memory' && !name.startsWith('-')).map((entry) => entry.join('='));
 	const text = (kind, t) => el(`span.${kind}`, { title: t }, t);
 	return [
-		el('label.pick', null, (takesTasks(m) || chosen.has(m.id)) && el('input', { type: 'checkbox', tabIndex: -1, checked: chosen.has(m.id), 'aria-label': m.name, onclick: () => toggle(m) })),
-		el('span.name', { title: m.name }, el(`i.dot.${m.level || (m.rank > 1 ? 'queued' : 'done')}`), el('b', null, m.name), m.self && el('small', null, 'this node')),
+		el('label.pick', (takesTasks(m) || chosen.has(m.id)) && el('input', { type: 'checkbox', tabIndex: -1, checked: chosen.has(m.id), 'aria-label': m.name, onclick: () => toggle(m) })),
+		el('span.name', { title: m.name }, el(`i.dot.${m.level || (m.rank > 1 ? 'queued' : 'done')}`), el('b', m.name), m.self && el('small', 'this node')),
 		m.match === undefined ? text(`why.${m.level || 'note'}`, m.note) : text(m.match ? 'why.good' : 'why.note', `${m.match ? '✓' : '–'} ${m.why}`),
-		el('span.slots', null, isWorker(m) && m.status === 'alive' && [progress({ running: m.busy, free: m.slots - m.busy }), el('small', null, `${m.busy}/${m.slots}`)]),
-		text('load', load >= 0 && m.status === 'alive' ? `${loadText(Number(load))} / ${cpus} CPU` : ''),
+		el('span.slots', isWorker(m) && m.status === 'alive' && [progress({ running: m.busy, free: m.slots - m.busy }), el('small', `${m.busy}/${m.slots}`)]),
+		text('load', load >= 0 && m.status === 'alive' ? `${loadText(load)} / ${cpus} CPU` : ''),
 		text('work', work(m)),
 		text('data', [json(m.data), ...resources, m.roles.join(', ')].filter(Boolean).join(' · ')),
 	];
+}
+
+// explain shows a text about the search.
+function explain(text, bad = false) {
+	explanation.classList.toggle('bad', bad);
+	fill(explanation, text);
 }
 
 // typed handles a change of the search text. The page itself searches for a single word. Any other text
 // is a query, which the agent evaluates.
 function typed() {
 	const text = search.value.trim();
-	const isWord = /^[\p{L}\p{N}_:-]*(\.[\p{N}]+)*$/u.test(text);
-	word = isWord ? text.toLowerCase() : '';
-	if (isWord) {
-		found = null;
-		explanation.textContent = '';
-		explanation.classList.remove('bad');
-		draw();
-	}
+	word = '';
+	if (!/^[\p{L}\p{N}_:-]*(\.\p{N}+)*$/u.test(text)) return query();
+	word = text.toLowerCase();
+	found = null;
+	explain();
+	draw();
 }
 
 const query = debounce(async () => {
 	const text = search.value.trim();
 	if (word || !text) return;
-	let error = '';
 	try {
 		const answer = await dryRun({ where: text });
 		if (search.value.trim() !== text) return;
 		found = new Map(answer.workers.map((w) => [w.id, w]));
 		const n = answer.workers.filter((w) => w.takes).length;
-		explanation.textContent = `${n} of ${plural(answer.workers.length, 'worker')} ${n === 1 ? 'matches' : 'match'}`;
+		explain(`${n} of ${plural(found.size, 'worker')} ${n === 1 ? 'matches' : 'match'}`);
 	} catch (e) {
-		if (!(e instanceof Refused)) return;
-		error = e.message;
-		fill(explanation, error);
+		if (e.status) explain(e.message, true);
 	}
-	explanation.classList.toggle('bad', error !== '');
 	draw();
 }, 120);

@@ -8,7 +8,7 @@ const badShare = 10; // a run is red if at least one of this many ended tasks ha
 
 export const isWorker = (m) => m.roles.includes('worker');
 export const takesTasks = (m) => isWorker(m) && m.available && !m.reason && ['alive', 'suspect'].includes(m.status);
-export const loadText = (load) => load.toFixed(load < 10 ? 1 : 0);
+export const loadText = (load) => Number(load).toFixed(load < 10 ? 1 : 0);
 
 // health returns the state of a member in words, its level (bad, warn or empty), and its rank in lists.
 // Ill members have rank 0.
@@ -22,8 +22,15 @@ export function health(m) {
 	if (m.reason) return is(0, 'bad', `no work: ${m.reason}`);
 	if (!m.available) return is(2, 'warn', 'no work: taken out of use, or draining');
 	if (m.status === 'suspect') return is(0, 'warn', 'suspect: it did not answer just now');
-	if (cpus > 0 && load > overload * cpus) return is(0, 'warn', `slow: load ${loadText(Number(load))} on ${cpus} CPUs`);
+	if (cpus > 0 && load > overload * cpus) return is(0, 'warn', `slow: load ${loadText(load)} on ${cpus} CPUs`);
 	return is(1, '', m.busy >= m.slots ? 'all slots busy' : m.busy ? 'working' : 'free');
+}
+
+// withTasks returns a member with its health and its tasks of this node, which are newer than what gossip says
+// about busy slots.
+export function withTasks(member, tasks = []) {
+	const m = { ...member, tasks, busy: Math.min(member.slots, Math.max(member.busy, tasks.length)) };
+	return Object.assign(m, health(m));
 }
 
 export const ended = (r) => r.count - r.queued - r.running;

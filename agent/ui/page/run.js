@@ -19,7 +19,7 @@ export class Detail {
 	constructor(box) {
 		const open = (t) => go(taskAddress(t));
 		for (const part of ['about', 'find', 'causes', 'files', 'timeline', 'tasktable', 'one']) this[part] = el(`div.${part}`);
-		this.all = el('div.whole', null, this.about, this.find, this.causes, this.files, this.timeline, this.tasktable);
+		this.all = el('div.whole', this.about, this.find, this.causes, this.files, this.timeline, this.tasktable);
 		box.append(this.all, this.one);
 		this.chart = new Timeline(this.timeline, open);
 		this.tasks = new TaskTable(this.tasktable, this.find, open, () => this.draw());
@@ -139,10 +139,10 @@ export class Detail {
 		const searching = this.tasks.searching();
 		setTitle(title);
 		fill(this.about,
-			el('div.title', null, el('a.back', { href: '#/tasks' }, '← Runs'), el('h2.line', { tabIndex: -1, title: r?.command }, title),
+			el('div.title', el('a.back', { href: '#/tasks' }, '← Runs'), el('h2.line', { tabIndex: -1, title: r?.command }, title),
 				r && (r.finished_at ? this.whyNot === '' && retryButton(r) : r.queued + r.running > 0 && cancelButton(r))),
-			this.error && el('p.bad', null, this.error), r && this.facts(r),
-			!this.run && !list.length && el('p.note', null, 'Tasks appear here when they are submitted to this node: with “Run…”, with scagent submit or map, or by a program.'));
+			this.error && el('p.bad', this.error), r && this.facts(r),
+			!this.run && !list.length && el('p.note', 'Tasks appear here when they are submitted to this node: with “Run…”, with scagent submit or map, or by a program.'));
 		this.drawCauses(searching ? list.filter((t) => this.tasks.matches(t)) : list, searching);
 		this.find.hidden = this.tasktable.hidden = !list.length && !r?.count && !searching;
 		this.files.hidden = searching;
@@ -154,9 +154,9 @@ export class Detail {
 	facts(r) {
 		const rate = r.started_at && ended(r) > 2 ? ended(r) / seconds(r.started_at, r.finished_at) : 0;
 		return [
-			this.whyNot && el('p.note', null, this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
-			el('p', null, runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} a second` : ` · ${Math.round(rate * 60)} a minute`), timeLeft(r) && el('b', null, ` · ${timeLeft(r)}`)),
-			r.waits && el(r.running ? 'p.note' : 'p.warn', null, 'Waits: ', r.waits),
+			this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
+			el('p', runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} a second` : ` · ${Math.round(rate * 60)} a minute`), timeLeft(r) && el('b', ` · ${timeLeft(r)}`)),
+			r.waits && el(r.running ? 'p.note' : 'p.warn', 'Waits: ', r.waits),
 		];
 	}
 
@@ -164,10 +164,10 @@ export class Detail {
 		const groups = causes(list);
 		const more = this.summary && !searching ? failures(this.summary) - groups.reduce((n, g) => n + g.tasks.length, 0) : 0;
 		this.causes.hidden = !groups.length;
-		fill(this.causes, el('h3', null, 'Why tasks failed'), el('ul', null, groups.slice(0, 10).map((g) => el('li', null,
-			el('b.bad', null, `${count(g.tasks.length)} ×`), el('span.mono', { title: g.text }, g.text), el('small', null, g.where),
+		fill(this.causes, el('h3', 'Why tasks failed'), el('ul', groups.slice(0, 10).map((g) => el('li',
+			el('b.bad', `${count(g.tasks.length)} ×`), el('span.mono', { title: g.text }, g.text), el('small', g.where),
 			g.tasks.sort((a, b) => a.index - b.index).slice(0, 5).map((t) => el('a.line', { key: t.id, href: taskAddress(t) }, t.input || `task ${count(t.index + 1)}`)),
-			g.tasks.length > 5 && el('small', null, '…')))),
-		groups.length > 10 && el('p.note', null, `and ${plural(groups.length - 10, 'other cause')}`), more > 0 && el('p.note', null, `${count(more)} more tasks failed; their causes are not listed here`));
+			g.tasks.length > 5 && el('small', '…')))),
+		groups.length > 10 && el('p.note', `and ${plural(groups.length - 10, 'other cause')}`), more > 0 && el('p.note', `${count(more)} more tasks failed; their causes are not listed here`));
 	}
 }

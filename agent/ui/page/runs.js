@@ -14,7 +14,7 @@ let list, detail, split, chosen;
 export function make(view) {
 	const box = el('div.runs');
 	const right = el('div.detail');
-	split = el('div.split', null, el('h2.unseen', { tabIndex: -1 }, 'Runs'), box, right);
+	split = el('div.split', el('h2.unseen', { tabIndex: -1 }, 'Runs'), box, right);
 	view.append(split);
 	list = new List(box, { render, key: (r) => r.run ?? 'all', open: (r) => go(runAddress(r.run)), label: 'Runs', columns: [['run', 'Run'], ['state', 'State']], mark: (r) => r.run === chosen });
 	detail = new Detail(right);
@@ -37,7 +37,7 @@ function draw() {
 }
 
 function render(r) {
-	if (r.run) return [el('span.mono', { title: r.command }, label(r)), el('small', null, progress(r), runWords(r))];
+	if (r.run) return [el('span.mono', { title: r.command }, label(r)), el('small', progress(r), runWords(r))];
 	const open = list.items.filter((x) => x.run && !x.finished_at).length;
-	return [el('b', null, 'All tasks, and search'), el('small', null, runs?.size ? `${plural(runs.size, 'recent run')}, ${open} not finished` : 'nothing was submitted to this node yet')];
+	return [el('b', 'All tasks, and search'), el('small', runs?.size ? `${plural(runs.size, 'recent run')}, ${open} not finished` : 'nothing was submitted to this node yet')];
 }

@@ -1,13 +1,13 @@
 // A copy of the members, runs and running tasks, which one stream of events keeps current.
 
-import { get, lines, Refused, request, signOut } from './api.js';
-import { throttle } from './dom.js';
+import { get, signOut, stream } from './api.js';
+import { sleep, throttle } from './dom.js';
 import { failures, label, runState } from './rules.js';
 
 export const members = new Map(); // by id
 export const running = new Map(); // tasks submitted here that run, by id
 export let runs = null; // the recent runs by id: running ones, queued ones, then the others, each the newest first
-export const stopping = new Set(); // ids of the runs and tasks that this page has cancelled
+export const stopping = new Set(); // ids of the runs and tasks that this page has cancelled, which causes no event
 export const events = []; // the last events that are not about tasks
 export const taskEvents = []; // the last events about tasks
 export const now = { info: null, link: 'connecting', why: '', keepers: null };
@@ -21,6 +21,8 @@ export function on(what, f) {
 	(listeners[what] ??= []).push(f);
 }
 
+const tell = (what, value) => listeners[what]?.forEach((f) => f(value));
+
 const waiting = new Set();
 let timer = 0, told = 0;
 
@@ -33,14 +35,14 @@ export function changed(what) {
 		waiting.clear();
 		timer = 0;
 		told = Date.now();
-		for (const w of all) for (const f of listeners[w] ?? []) f();
+		for (const w of all) tell(w);
 	}, Math.max(0, told + 100 - Date.now()));
 }
 
 function link(state, why = '') {
 	if (now.link === state && now.why === why) return;
 	Object.assign(now, { link: state, why });
-	for (const f of listeners.link ?? []) f();
+	tell('link');
 }
 
 function keep(list, e) {
@@ -64,12 +66,10 @@ export async function earlier() {
 	const old = [[], []];
 	let end = idle();
 	try {
-		for await (const part of lines(await request('GET', 'v1/events?after=0', undefined, stop.signal))) {
+		for await (const part of await stream('v1/events?after=0', stop.signal)) {
 			clearTimeout(end);
 			end = idle();
-			for (const line of part) {
-				if (!line.startsWith('data: ')) continue;
-				const e = JSON.parse(line.slice(6));
+			for (const e of part) {
 				if (e.seq >= first) stop.abort();
 				else if (e.event !== 'missed' && e.event !== 'update') old[e.task ? 1 : 0].push(e);
 			}
@@ -87,7 +87,7 @@ function take(e) {
 		const t = e.task;
 		if (t.state === 'running') running.set(t.id, t);
 		else running.delete(t.id);
-		for (const f of listeners.task ?? []) f(t);
+		tell('task', t);
 		keep(taskEvents, e);
 		changed('tasks');
 		readRuns();
@@ -137,32 +137,32 @@ function tick() {
 	if (Math.floor(Date.now() / 1000) % 5 === 0 && [...runs?.values() ?? []].some((r) => !r.finished_at)) readRuns();
 }
 
+// readTasks reads the running tasks and the runs.
+async function readTasks(signal) {
+	readRuns();
+	const tasks = await get('v1/tasks?state=running&limit=5000', signal);
+	running.clear();
+	for (const t of tasks) running.set(t.id, t);
+	changed('tasks');
+}
+
 // snapshot reads everything again, at the start and after missed events.
 async function snapshot(signal) {
-	readRuns();
-	const [info, list, tasks] = await Promise.all([get('v1/info', signal), get('v1/members', signal), get('v1/tasks?state=running&limit=5000', signal)]);
+	const [info, list] = await Promise.all([get('v1/info', signal), get('v1/members', signal), readTasks(signal)]);
 	now.info = info;
 	members.clear();
 	for (const m of list) members.set(m.id, m);
-	running.clear();
-	for (const t of tasks) running.set(t.id, t);
-	for (const w of ['members', 'tasks', 'events', 'fresh']) changed(w);
+	for (const w of ['members', 'events', 'fresh']) changed(w);
 }
 
 // follow reads events until the stream ends.
 async function follow(signal) {
-	const stream = await request('GET', 'v1/events', undefined, signal); // before the snapshot, so that no change is missed
+	const parts = await stream('v1/events', signal); // before the snapshot, so that no change is missed
 	await snapshot(signal);
 	link('up');
-	for await (const part of lines(stream)) {
-		let missed = false;
-		for (const line of part) {
-			if (!line.startsWith('data: ')) continue;
-			const e = JSON.parse(line.slice(6));
-			take(e);
-			missed ||= e.event === 'missed';
-		}
-		if (missed) await snapshot(signal);
+	for await (const part of parts) {
+		for (const e of part) take(e);
+		if (part.some((e) => e.event === 'missed')) await snapshot(signal);
 	}
 }
 
@@ -171,7 +171,7 @@ const keptEvery = 2000;
 // whileKept calls f at intervals while the pool has keepers, and the page is visible and connected.
 async function whileKept(f) {
 	for (;;) {
-		await new Promise((r) => setTimeout(r, now.keepers || !hasKeepers() ? keptEvery : 200));
+		await sleep(now.keepers || !hasKeepers() ? keptEvery : 200);
 		if (!document.hidden && now.link === 'up' && (hasKeepers() || now.keepers?.keepers.length)) await f().catch(() => {}); // link shows when the agent does not answer
 	}
 }
@@ -185,27 +185,10 @@ async function readKeepers() {
 	changed('keepers');
 }
 
-// readKept reads the running tasks again, because jobs of the keepers cause no events on this node.
-async function readKept() {
-	const tasks = await get('v1/tasks?state=running&limit=5000');
-	running.clear();
-	for (const t of tasks) running.set(t.id, t);
-	changed('tasks');
-	readRuns();
-}
-
 let leave = new AbortController();
 
 // A hidden page keeps no connection open, because browsers allow only six to a host for all tabs together.
-// seen resolves when the page is visible.
-const seen = () => new Promise((resolve) => {
-	if (!document.hidden) return resolve();
-	document.addEventListener('visibilitychange', () => resolve(), { once: true });
-});
-document.addEventListener('visibilitychange', () => {
-	if (!document.hidden) return;
-	setTimeout(() => document.hidden && leave.abort(), 5000);
-});
+document.addEventListener('visibilitychange', () => document.hidden && setTimeout(() => document.hidden && leave.abort(), 5000));
 
 addEventListener('pagehide', () => leave.abort()); // the browser may keep the page for its back button
 
@@ -213,25 +196,25 @@ addEventListener('pagehide', () => leave.abort()); // the browser may keep the p
 export async function start() {
 	setInterval(tick, 1000);
 	whileKept(readKeepers);
-	whileKept(readKept);
+	whileKept(readTasks); // jobs of the keepers cause no events on this node
 	for (let wait = 100; ; wait = Math.min(wait * 1.6, 2000)) {
-		await seen();
+		if (document.hidden) await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }));
 		leave = new AbortController();
 		const began = Date.now();
 		let why = 'the agent has ended';
 		try {
 			await follow(leave.signal);
 		} catch (e) {
-			if (e instanceof Refused && e.code === 'unauthorized') {
+			if (e.code === 'unauthorized') {
 				signOut();
 				return;
 			}
 			if (e.status === 401 || e.status === 403) why = `${e.message}; reload the page to sign in`;
-			else why = e instanceof Refused ? e.message : 'nothing answers at this address (if scagent ui served it, run that again)';
+			else why = e.status ? e.message : 'nothing answers at this address (if scagent ui served it, run that again)';
 		}
 		if (document.hidden) continue;
 		if (Date.now() - began > 5000) wait = 100;
 		link('down', why);
-		await new Promise((r) => setTimeout(r, wait));
+		await sleep(wait);
 	}
 }

@@ -1,7 +1,7 @@
 // The dialog that runs a command. It shows beforehand which workers would get the command.
 
-import { call, Refused } from './api.js';
-import { debounce, dialog, el, fill } from './dom.js';
+import { call } from './api.js';
+import { closeButton, debounce, dialog, el, fill } from './dom.js';
 import { names, plural } from './format.js';
 import { go, runAddress } from './route.js';
 
@@ -16,19 +16,19 @@ export function openSubmit(hosts) {
 	const line = el('textarea', { id: 'command', rows: 3, spellcheck: false, placeholder: 'uname -a', required: true });
 	const where = el('input', { id: 'target-where', placeholder: 'data.gpu == "a100" and facts.cpus >= 8', spellcheck: false, autocomplete: 'off', 'aria-label': 'Query' });
 	const preview = el('div.preview', { role: 'status' });
-	const run = el('button.main', { value: 'run', disabled: true }, 'Run');
+	const run = el('button.main', { disabled: true }, 'Run');
 	const error = el('p.bad', { role: 'alert' });
 	const radios = targets.map(([value], i) => el('input', { type: 'radio', name: 'target', value, id: `to-${value}`, checked: i === 0 }));
 	const kind = () => radios.find((r) => r.checked).value;
 	const target = () => ({ on: { on: hosts?.map((m) => m.id) }, any: {}, all: { all: true }, where: { where: where.value.trim() } })[kind()];
 	const task = () => ({ kind: 'command', shell: line.value.trim() });
 
-	const form = el('form', { method: 'dialog' },
-		el('h2', { id: 'submit-title' }, 'Run a command'),
+	const form = el('form',
+		el('h2', 'Run a command'),
 		el('label', { htmlFor: 'command' }, 'Command line, for the shell of the worker'), line,
-		el('fieldset', null, el('legend', null, 'Where'), radios.map((r, i) => el('label', null, r, ' ', targets[i][1]))), where, preview, error,
-		el('div.buttons', null, el('button.plain', { type: 'button', onclick: () => d.close() }, 'Close'), run));
-	const d = dialog('submit', 'submit-title', form);
+		el('fieldset', el('legend', 'Where'), radios.map((r, i) => el('label', r, ' ', targets[i][1]))), where, preview, error,
+		el('div.buttons', closeButton(), run));
+	const d = dialog('submit', form);
 
 	// look shows which workers would get the command.
 	let asked = 0;
@@ -37,26 +37,26 @@ export function openSubmit(hosts) {
 		run.disabled = true;
 		const n = ++asked;
 		const ready = line.value.trim() !== '';
-		if (kind() === 'where' && !where.value.trim()) return fill(preview, el('p.note', null, 'Write which workers, as in scagent submit -where.'));
+		if (kind() === 'where' && !where.value.trim()) return fill(preview, el('p.note', 'Write which workers, as in scagent submit -where.'));
 		try {
 			const answer = await dryRun(target(), ready ? task() : undefined);
 			if (n !== asked) return;
 			const takes = answer.workers.filter((w) => w.takes);
+			const workers = plural(takes.length, 'worker');
 			const one = kind() === 'any';
 			run.disabled = !ready || takes.length === 0;
-			run.textContent = one ? 'Run on one worker' : `Run on ${plural(takes.length, 'worker')}`;
+			run.textContent = `Run on ${one ? 'one worker' : workers}`;
 			fill(preview, takes.length > 0
-				? el('p', null, one ? (takes.length === 1 ? 'It runs on ' : `It runs on one of ${plural(takes.length, 'worker')}: `) : `It runs on ${plural(takes.length, 'worker')}: `, names(takes), '.')
-				: el('p.warn', null, answer.error?.message ?? 'No worker can run it.'), others(answer.workers.filter((w) => !w.takes)));
+				? el('p', 'It runs on ', one ? takes.length > 1 && `one of ${workers}: ` : `${workers}: `, names(takes), '.')
+				: el('p.warn', answer.error?.message ?? 'No worker can run it.'), others(answer.workers.filter((w) => !w.takes)));
 		} catch (e) {
-			if (n === asked && e instanceof Refused) fill(preview, el('p.bad', null, e.message));
+			if (n === asked && e.status) fill(preview, el('p.bad', e.message));
 		}
 	};
 	const soon = debounce(look, 150);
 	form.addEventListener('input', () => { run.disabled = true; error.textContent = ''; soon(); });
 	line.addEventListener('keydown', (e) => { if (e.key === 'Enter' && (e.ctrlKey || e.metaKey) && !run.disabled) run.click(); });
 	form.addEventListener('submit', async (e) => {
-		if (e.submitter?.value !== 'run') return;
 		e.preventDefault();
 		run.disabled = true;
 		try {
@@ -75,5 +75,5 @@ export function openSubmit(hosts) {
 // others lists the workers that would not get the command, with the reasons.
 function others(list) {
 	if (!list.length) return null;
-	return el('details', null, el('summary', null, `Not on ${plural(list.length, 'worker')}`), el('ul', null, list.slice(0, 50).map((w) => el('li', null, el('b', null, w.name), ` ${w.why}`))), list.length > 50 && el('p.note', null, `and ${list.length - 50} more`));
+	return el('details', el('summary', `Not on ${plural(list.length, 'worker')}`), el('ul', list.slice(0, 50).map((w) => el('li', el('b', w.name), ` ${w.why}`))), list.length > 50 && el('p.note', `and ${list.length - 50} more`));
 }

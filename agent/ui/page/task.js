@@ -1,7 +1,7 @@
 // The details of one task: command, state, attempts, files and output.
 
 import { asRun, cancelButton, retryButton, whyNoRetry } from './actions.js';
-import { decode, get, lines, request } from './api.js';
+import { decode, get, stream } from './api.js';
 import { el, fill, say } from './dom.js';
 import { Files } from './files.js';
 import { bytes, clock, plural, seconds, took } from './format.js';
@@ -65,9 +65,9 @@ export class TaskView {
 		if (!this.id || document.hidden) return;
 		const stop = this.stop = new AbortController();
 		try {
-			for await (const part of lines(await request('GET', `v1/runs/${this.id}/events`, undefined, stop.signal))) {
+			for await (const part of await stream(`v1/runs/${this.id}/events`, stop.signal)) {
 				if (stop.signal.aborted) return;
-				for (const line of part) if (line) this.take(JSON.parse(line));
+				for (const e of part) this.take(e);
 			}
 			this.whole = true;
 			this.out.end();
@@ -86,9 +86,9 @@ export class TaskView {
 		const title = t ? `Task ${numberOf(t.run)}/${t.index + 1}: ${t.input || label(t)}` : 'Task';
 		setTitle(title);
 		fill(this.about,
-			el('div.title', null, el('a.back.always', { href: this.back[0] }, `← ${this.back[1]}`), el('h2.line', { tabIndex: -1, title: t?.command }, title),
+			el('div.title', el('a.back.always', { href: this.back[0] }, `← ${this.back[1]}`), el('h2.line', { tabIndex: -1, title: t?.command }, title),
 				t && (isOpen(t) ? cancelButton(asRun(t)) : this.whyNot === '' && retryButton(asRun(t)))),
-			this.error && el('p.bad', null, this.error), this.whyNot && el('p.note', null, this.whyNot), t && about(t));
+			this.error && el('p.bad', this.error), this.whyNot && el('p.note', this.whyNot), t && about(t));
 	}
 }
 
@@ -97,14 +97,14 @@ function about(t) {
 	const ran = t.started_at && t.state !== 'queued' && took(seconds(t.started_at, open ? null : t.finished_at));
 	return [
 		fields([
-			['State', el(hasFailed(t) ? 'span.bad' : 'span', null, el(`i.dot.${t.state}`), taskWord(t), !open && details(t) && `: ${details(t)}`)],
-			['Waits because', t.waits && el('span.warn', null, t.waits)],
-			['Command', el('code', null, t.command)], ['Worker', t.worker], ['Submitted', clock(t.queued_at)],
+			['State', el(hasFailed(t) ? 'span.bad' : 'span', el(`i.dot.${t.state}`), taskWord(t), !open && details(t) && `: ${details(t)}`)],
+			['Waits because', t.waits && el('span.warn', t.waits)],
+			['Command', el('code', t.command)], ['Worker', t.worker], ['Submitted', clock(t.queued_at)],
 			['Time', open && [ran && `${ran} so far, `, timeLimit(t)]],
 			['Took', !open && ran && `${ran}, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`],
-			['Result', t.result !== null && el('code', null, JSON.stringify(t.result))], ['Note', t.notice],
+			['Result', t.result !== null && el('code', JSON.stringify(t.result))], ['Note', t.notice],
 		]),
-		t.attempts && [el('h3', null, plural(t.attempts.length, 'attempt')), el('ol.attempts', null, t.attempts.map((a) => el('li', { value: a.attempt }, `on ${a.worker}`,
-			a.started_at && a.finished_at && `, ${took(seconds(a.started_at, a.finished_at))}`, ': ', a.finished_at ? a.reason ? el('span.bad', null, cause(a)) : 'done' : 'under way')))],
+		t.attempts && [el('h3', plural(t.attempts.length, 'attempt')), el('ol.attempts', t.attempts.map((a) => el('li', { value: a.attempt }, `on ${a.worker}`,
+			a.started_at && a.finished_at && `, ${took(seconds(a.started_at, a.finished_at))}`, ': ', a.finished_at ? a.reason ? el('span.bad', cause(a)) : 'done' : 'under way')))],
 	];
 }

@@ -4,7 +4,7 @@ import { get } from './api.js';
 import { debounce, el, fill } from './dom.js';
 import { byName, count, plural, seconds, took } from './format.js';
 import { List } from './list.js';
-import { taskWord } from './parts.js';
+import { searchField, taskWord } from './parts.js';
 import { details, failures, hasFailed, isWorker } from './rules.js';
 import { members, running, taskLabel } from './store.js';
 
@@ -28,7 +28,7 @@ export class TaskTable {
 		const rows = el('div.tasks');
 		this.redraw = redraw;
 		this.bar = el('div.bar.filters', { role: 'group', 'aria-label': 'Which tasks' });
-		this.search = el('input', { type: 'search', id: 'find', placeholder: 'Find a name, input, worker or cause', 'aria-label': 'Find tasks', autocomplete: 'off', oninput: debounce(() => this.filter(), 150) });
+		this.search = searchField('find', 'Find a name, input, worker or cause', 'Find tasks', debounce(() => this.filter(), 150));
 		this.hosts = el('select', { id: 'host', 'aria-label': 'Host', onchange: () => this.onHost(this.hosts.value), onfocus: () => this.drawHosts(true) });
 		this.found = el('span.note', { id: 'found', role: 'status' });
 		findBox.append(this.search, this.hosts, this.found);
@@ -93,7 +93,7 @@ export class TaskTable {
 		const { r, run, loaded } = this;
 		const n = r && { All: r.count, Running: r.running, Queued: r.queued, Failed: failures(r), Done: r.done };
 		const choose = (f) => { this.filter(f); this.list.box.scrollIntoView({ block: 'nearest' }); }; // on a phone the list may be below the screen
-		fill(this.bar, el('h3', null, 'Tasks'), Object.keys(filters).map((f) => el('button', { 'aria-pressed': `${f === this.kind}`, onclick: () => choose(f) }, f, n && ` ${count(n[f])}`)));
+		fill(this.bar, el('h3', 'Tasks'), Object.keys(filters).map((f) => el('button', { 'aria-pressed': `${f === this.kind}`, onclick: () => choose(f) }, f, n && ` ${count(n[f])}`)));
 		this.known = known;
 		if (!this.fresh) return this.list.draw(); // sorting 100,000 tasks takes time
 		this.fresh = false;
@@ -135,9 +135,9 @@ const rank = (t) => ({ running: 0, queued: 2 })[t.state] ?? 1; // waiting tasks 
 function render(t, run) {
 	const why = [t.attempt > 1 && t.state !== 'queued' && `attempt ${t.attempt}`, details(t)].filter(Boolean).join(': ');
 	return [
-		el('span.state', null, el(`i.dot.${t.state}`), taskWord(t)),
+		el('span.state', el(`i.dot.${t.state}`), taskWord(t)),
 		el('span.what.mono', { title: t.command }, run && t.input || taskLabel(t)),
-		el('span.worker', { title: t.worker }, t.worker), el('span.time', null, t.started_at && t.state !== 'queued' && took(seconds(t.started_at, t.finished_at))),
+		el('span.worker', { title: t.worker }, t.worker), el('span.time', t.started_at && t.state !== 'queued' && took(seconds(t.started_at, t.finished_at))),
 		el(hasFailed(t) ? 'span.why.bad' : 'span.why.note', { title: why }, why),
 	];
 }

@@ -5,6 +5,10 @@ const maxColumns = 20000; // to which the cursor can move
 const looks = { 1: 'bold', 2: 'dim', 3: 'italic', 4: 'under', 7: 'turned' };
 const names = ['black', 'red', 'green', 'yellow', 'blue', 'magenta', 'cyan', 'white'];
 
+// tokens matches a control sequence, a string such as the window title, another escape, or a character. The
+// end of a sequence may not have arrived yet.
+const tokens = /\x1b(?:\[([^@-~]*)([@-~]?)|[\]PX^_].*?(?:\x07|\x1b\\|$)|.?)|./gs;
+
 // styled returns text as a list of [text, CSS classes]. The earlier output can have left a colour on.
 export function styled(text, earlier) {
 	const t = new Terminal();
@@ -20,13 +24,9 @@ class Terminal {
 	at = 0;
 
 	write(text) {
-		for (let i = 0; i < text.length; i++) {
-			const c = text[i];
-			if (c === '\x1b') {
-				const n = this.escape(text, i);
-				if (n < 0) break; // the rest of the sequence has not arrived
-				i += n - 1;
-			} else if (c === '\n') this.endLine(c);
+		for (const [c, args, command] of text.matchAll(tokens)) {
+			if (command) this.control(command, args);
+			else if (c === '\n') this.endLine(c);
 			else if (c === '\r') this.at = 0;
 			else if (c === '\b') this.at = Math.max(0, this.at - 1);
 			else if (c === '\t') for (let n = 8 - this.at % 8; n > 0; n--) this.put(' ');
@@ -50,24 +50,6 @@ class Terminal {
 			else this.runs.push([c, style]);
 		}
 		Object.assign(this, { cells: [], styles: [], at: 0 });
-	}
-
-	// escape interprets the escape sequence at i and returns its length, or -1 if its end is missing.
-	escape(text, i) {
-		const kind = text[i + 1];
-		if (kind === undefined) return -1;
-		if (kind === '[') {
-			let end = i + 2;
-			while (end < text.length && (text[end] < '@' || text[end] > '~')) end++;
-			if (end === text.length) return -1;
-			this.control(text[end], text.slice(i + 2, end));
-			return end - i + 1;
-		}
-		if (']PX^_'.includes(kind)) { // a string such as the window title, which is ignored
-			const end = text.slice(i + 2).search(/\x07|\x1b\\/);
-			return end < 0 ? -1 : end + (text[i + 2 + end] === '\x07' ? 3 : 4);
-		}
-		return 2;
 	}
 
 	control(c, args) {
@@ -110,7 +92,7 @@ function of256(n) {
 }
 
 // nearest returns the name of the basic colour that is nearest to one.
-const nearest = (rgb) => {
-	const high = Math.max(...rgb, 1);
+function nearest(rgb) {
+	const high = Math.max(...rgb);
 	return names[rgb.reduce((n, v, i) => n | (v > high * 0.6 && high > 60 ? 1 << i : 0), 0)];
-};
+}

@@ -4,7 +4,7 @@
 import { get } from './api.js';
 import { el, fill, visible } from './dom.js';
 import { byName, clock, count, plural, took } from './format.js';
-import { isSlow } from './rules.js';
+import { isSlow, isWorker } from './rules.js';
 import { members, taskLabel } from './store.js';
 
 const rowHigh = 13, gap = 7, foot = 20;
@@ -19,18 +19,13 @@ const medians = (map, least) => new Map([...map].filter(([, list]) => list.lengt
 
 export class Timeline {
 	constructor(box, open) {
-		this.canvas = el('canvas', { role: 'img' });
-		this.scroll = el('div.chart', { tabIndex: 0, role: 'group', 'aria-label': 'Timeline' }, el('div.space', null), this.canvas);
+		this.canvas = el('canvas', { role: 'img', onmousemove: (e) => this.point(this.hit(e)), onmouseleave: () => this.point(), onclick: (e) => this.hit(e) && open(this.hit(e).task) });
+		this.scroll = el('div.chart', { tabIndex: 0, role: 'group', 'aria-label': 'Timeline', onscroll: () => this.paint() }, el('div.space'), this.canvas);
 		this.note = el('p.note');
 		this.at = el('p.note.at');
 		const legend = [['done', 'done'], ['run', 'running'], ['slow', 'far slower than others of its run'], ['bad', 'failed'], ['again', 'tried again elsewhere']];
-		box.append(el('div.bar', null, el('h3', null, 'Timeline'), el('small.legend', { 'aria-hidden': 'true' }, legend.map(([k, text]) => el('span', null, el(`i.${k}`), text)))), this.note, this.scroll, this.at);
+		box.append(el('div.bar', el('h3', 'Timeline'), el('small.legend', { 'aria-hidden': 'true' }, legend.map(([k, text]) => el('span', el(`i.${k}`), text)))), this.note, this.scroll, this.at);
 		this.past = new Map(); // earlier attempts, by task and number
-		this.bars = [];
-		this.scroll.addEventListener('scroll', () => this.paint(), { passive: true });
-		this.canvas.addEventListener('mousemove', (e) => this.point(e));
-		this.canvas.addEventListener('mouseleave', () => { this.at.textContent = ''; });
-		this.canvas.addEventListener('click', (e) => this.hit(e) && open(this.hit(e).task));
 		new ResizeObserver(() => this.paint()).observe(this.scroll);
 	}
 
@@ -88,7 +83,7 @@ export class Timeline {
 	// place puts each bar into a row: the first slot of its worker that is free at that time.
 	place() {
 		const workers = new Map();
-		for (const m of members.values()) if (m.roles.includes('worker') && m.status === 'alive' && m.slots) workers.set(m.name, { name: m.name, slots: m.slots, busy: m.busy, ends: [], bars: [] });
+		for (const m of members.values()) if (isWorker(m) && m.status === 'alive' && m.slots) workers.set(m.name, { name: m.name, slots: m.slots, busy: m.busy, ends: [], bars: [] });
 		for (const b of this.bars.sort((x, y) => x.from - y.from)) {
 			let w = workers.get(b.worker);
 			if (!w) workers.set(b.worker, w = { name: b.worker, slots: 1, ends: [], bars: [], gone: true });
@@ -122,9 +117,8 @@ export class Timeline {
 		if (median < Infinity) words.push(`half of the tasks take ${took(median / 1000)} or less`);
 		if (this.dense) words.push('the height shows the share of busy slots');
 		if (this.lacks) words.push(`the drawing has ${count(this.bars.length)} of ${count(this.lacks)} ended tasks`);
-		const text = visible(words.join(' · '));
-		fill(this.note, text);
-		this.canvas.setAttribute('aria-label', `${plural(this.bars.length, 'attempt')} on ${plural(this.rows.length, 'worker')} in ${took(this.wide / 1000)}. ${text}`);
+		fill(this.note, words.join(' · '));
+		this.canvas.ariaLabel = `${plural(this.bars.length, 'attempt')} on ${plural(this.rows.length, 'worker')} in ${took(this.wide / 1000)}. ${this.note.textContent}`;
 	}
 
 	// paint draws the visible rows.
@@ -136,9 +130,8 @@ export class Timeline {
 		this.scroll.style.height = `${view}px`;
 		this.scroll.firstChild.style.height = `${this.high + foot}px`;
 		const c = this.canvas;
-		if (c.width !== Math.round(wide * scale) || c.height !== Math.round(view * scale)) Object.assign(c, { width: Math.round(wide * scale), height: Math.round(view * scale) });
-		c.style.width = `${wide}px`;
-		c.style.height = `${view}px`;
+		Object.assign(c, { width: Math.round(wide * scale), height: Math.round(view * scale) }); // this also clears it
+		Object.assign(c.style, { width: `${wide}px`, height: `${view}px` });
 		const style = getComputedStyle(c);
 		const probe = (name) => { c.style.color = `var(--${name})`; return style.color; };
 		const color = Object.fromEntries(['done', 'run', 'bad', 'slow', 'wait', 'empty', 'soft', 'text', 'back'].map((k) => [k, probe(k)]));
@@ -149,9 +142,8 @@ export class Timeline {
 		const left = wide < 600 ? 60 : 110;
 		const room = wide - left - 6;
 		this.x = (t) => left + (t - (this.end - this.wide)) / this.wide * room;
-		g.setTransform(scale, 0, 0, scale, 0, 0);
-		g.clearRect(0, 0, wide, view);
-		g.font = `12px ${getComputedStyle(document.body).fontFamily}`;
+		g.scale(scale, scale);
+		g.font = `12px ${style.fontFamily}`;
 		g.textBaseline = 'middle';
 		for (const w of this.rows) {
 			const y = w.y - top;
@@ -172,7 +164,6 @@ export class Timeline {
 			const text = i ? `+${took(this.wide * i / 4000)}` : clock(this.end - this.wide);
 			g.fillText(text, left + room * i / 4, view - foot / 2 + 1);
 		}
-		g.textAlign = 'left';
 	}
 
 	paintBars(g, color, w, top, left, room) {
@@ -218,8 +209,7 @@ export class Timeline {
 		return near?.find((b) => b.kind === 'bad') ?? near?.at(-1);
 	}
 
-	point(e) {
-		const b = this.hit(e);
+	point(b) {
 		this.canvas.classList.toggle('hit', Boolean(b));
 		fill(this.at, b && `${b.task.input || taskLabel(b.task)} on ${b.worker}, ${b.kind === 'again' ? 'an attempt that did not count' : b.task.state}, ${took((b.to - b.from) / 1000)}`);
 	}
