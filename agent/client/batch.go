@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"sync"
 
 	"github.com/scagent/scagent/agent/api"
 )
@@ -53,7 +52,7 @@ func (c *Client) HandOver(ctx context.Context, r api.BatchRequest, add func(send
 	defer context.AfterFunc(ctx, func() { in.end(context.Cause(ctx)) })()
 	go func() { in.end(add(in.add)) }() // nothing waits for it: add may read from a terminal
 	s, err = ask[api.Submitted](ctx, c, http.MethodPost, "/v1/batches", nil, in)
-	if cause := in.failure(); err != nil && cause != nil && !errors.Is(cause, ErrBatchEnded) {
+	if cause := context.Cause(in.open); err != nil && cause != nil && !errors.Is(cause, ErrBatchEnded) {
 		err = cause
 	}
 	return s, err
@@ -80,42 +79,34 @@ func (b *Batch) Close() error {
 	return b.Stream.Close()
 }
 
-// maxWaitingLines is the number of bytes that may wait to be sent.
-const maxWaitingLines = 64 << 10
+// maxWaitingLines is the number of lines that may wait to be sent.
+const maxWaitingLines = 128
 
 // lines is the body of a batch: values as lines of JSON. Lines that are added while others are
 // being sent are sent together.
 type lines struct {
-	mu      sync.Mutex // guards the fields below
-	changed sync.Cond
-	buf     bytes.Buffer
-	ended   bool  // no more are added
-	failed  error // Read returns it, so that the agent notices that lines are missing
+	queue  chan []byte     // add waits while it is full
+	open   context.Context // ends when no more lines are added; the cause is ErrBatchEnded unless lines are missing
+	cancel context.CancelCauseFunc
+	buf    bytes.Buffer // belongs to Read
 }
 
 func newLines() *lines {
-	l := &lines{}
-	l.changed.L = &l.mu
-	return l
+	open, cancel := context.WithCancelCause(context.Background())
+	return &lines{queue: make(chan []byte, maxWaitingLines), open: open, cancel: cancel}
 }
 
 func (l *lines) add(v any) error {
 	line, err := json.Marshal(v)
-	if err != nil {
+	if err := cmp.Or(err, context.Cause(l.open)); err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for l.buf.Len() >= maxWaitingLines && !l.ended {
-		l.changed.Wait()
+	select {
+	case l.queue <- append(line, '\n'):
+		return nil
+	case <-l.open.Done():
+		return context.Cause(l.open)
 	}
-	if l.ended {
-		return ErrBatchEnded
-	}
-	l.buf.Write(line)
-	l.buf.WriteByte('\n')
-	l.changed.Broadcast()
-	return nil
 }
 
 // Close is called by net/http when it reads no more.
@@ -125,30 +116,23 @@ func (l *lines) Close() error {
 }
 
 // end ends the body. An error means that lines are missing.
-func (l *lines) end(err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.ended = true
-	l.failed = cmp.Or(l.failed, err)
-	l.changed.Broadcast()
-}
+func (l *lines) end(err error) { l.cancel(cmp.Or(err, ErrBatchEnded)) }
 
-func (l *lines) failure() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.failed
-}
-
-// Read waits until there are lines, and returns them.
+// Read waits until there are lines, and returns them. It returns the error of end, so that the agent notices
+// that lines are missing.
 func (l *lines) Read(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for l.buf.Len() == 0 && !l.ended {
-		l.changed.Wait()
+	if l.buf.Len() == 0 {
+		select {
+		case line := <-l.queue:
+			l.buf.Write(line)
+		case <-l.open.Done():
+		}
 	}
-	l.changed.Broadcast()
-	if l.failed != nil {
-		return 0, l.failed
+	for l.buf.Len() < len(p) && len(l.queue) > 0 {
+		l.buf.Write(<-l.queue)
+	}
+	if err := context.Cause(l.open); err != nil && err != ErrBatchEnded {
+		return 0, err
 	}
 	return l.buf.Read(p) // io.EOF if it is empty
 }
