@@ -206,10 +206,7 @@ func formatUp(i *api.Info, bind string) string {
 	if i.SocketGroup != "" {
 		parts = append(parts, fmt.Sprintf("members of the group %q may submit tasks", i.SocketGroup))
 	}
-	socket := "no socket"
-	if i.Socket != "" {
-		socket = "API at unix://" + i.Socket
-	}
+	socket := cmp.Or(prefixed("API at unix://", i.Socket), "no socket")
 	return clean(strings.Join(append(parts, socket), "; "))
 }
 

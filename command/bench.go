@@ -79,9 +79,7 @@ func figureValue(v float64) string {
 // describe returns the meaning of a metric; empty: it is unknown.
 func (o *benchOptions) describe(metric string) string {
 	size := (*sizeValue)(&o.request.Size).String()
-	if !strings.HasSuffix(size, "B") {
-		size += " B"
-	}
+	size += textIf(!strings.HasSuffix(size, "B"), " B")
 	return map[string]string{
 		"noop_latency_p50":   "a function that does nothing, one call at a time: the median",
 		"noop_latency_p99":   "and what 99 of 100 take at most",

@@ -23,15 +23,6 @@ import (
 //go:embed completion/scagent.*
 var completionFiles embed.FS
 
-// completionScript returns the script of bash, zsh or fish.
-func completionScript(shell string) (string, error) {
-	b, err := completionFiles.ReadFile("completion/scagent." + shell)
-	if err != nil {
-		return "", errors.New("want bash, zsh or fish")
-	}
-	return string(b), nil
-}
-
 // runCompletion prints the script of a shell, or the candidates for it.
 func runCompletion(e *Env, args []string) (int, error) {
 	if len(args) > 1 && args[0] == "words" {
@@ -41,11 +32,11 @@ func runCompletion(e *Env, args []string) (int, error) {
 	if err != nil {
 		return 0, usageError{err}
 	}
-	script, err := completionScript(strings.Join(operands, " "))
+	script, err := completionFiles.ReadFile("completion/scagent." + strings.Join(operands, " "))
 	if err != nil {
-		return 0, usageError{err}
+		return 0, usageError{errors.New("want bash, zsh or fish")}
 	}
-	return exitOK, e.write(script)
+	return exitOK, e.write(string(script))
 }
 
 // candidate is a possible word at the cursor.
@@ -90,11 +81,7 @@ func (e *Env) completeFor(shell string, words []string) string {
 				continue
 			}
 		}
-		b.WriteString(k.word + "\t" + clean(k.about))
-		if k.open && shell != "fish" {
-			b.WriteString("\t+")
-		}
-		b.WriteString("\n")
+		b.WriteString(k.word + "\t" + clean(k.about) + textIf(k.open && shell != "fish", "\t+") + "\n")
 	}
 	return b.String()
 }
@@ -163,10 +150,7 @@ func commandCandidates() []candidate {
 
 // options returns the flags of a command, with as many dashes as were typed.
 func options(m *manual, last string) []candidate {
-	dash := "-"
-	if strings.HasPrefix(last, "--") {
-		dash = "--"
-	}
+	dash := "-" + textIf(strings.HasPrefix(last, "--"), "-")
 	list := []candidate{{word: dash + "help", about: "print the help of the command"}}
 	for _, g := range m.Flags.Groups {
 		for _, fl := range g.Flags {

@@ -126,11 +126,11 @@ func TestCompletionScriptsInShells(t *testing.T) {
 			if err != nil {
 				t.Skipf("no %s here", shell)
 			}
-			script, err := completionScript(shell)
+			script, err := completionFiles.ReadFile("completion/scagent." + shell)
 			if err != nil {
 				t.Fatal(err)
 			}
-			cmd := exec.Command(path, "-c", strings.ReplaceAll(strings.Replace(call, "%s", script, 1), "%%", "%"))
+			cmd := exec.Command(path, "-c", strings.ReplaceAll(strings.Replace(call, "%s", string(script), 1), "%%", "%"))
 			cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "HOME=" + dir, "WANT_SHELL=" + shell, "TERM=dumb"}
 			if out, err := cmd.CombinedOutput(); err != nil || string(out) != "n1\nn2\n" {
 				t.Errorf("%s offers %q, %v; want n1 and n2", shell, out, err)

@@ -157,12 +157,12 @@ func keepDemo(ctx context.Context, e *Env, addr string) error {
 	if err != nil {
 		return err
 	}
-	page, err := newPageServer(ctx, netip.MustParseAddrPort("127.0.0.1:0"), cl)
+	pageAddress, stop, err := startPage(ctx, netip.MustParseAddrPort("127.0.0.1:0"), cl)
 	if err != nil {
 		return err
 	}
-	defer page.Close()
-	address, _ := page.address(nil)
+	defer stop()
+	address, _ := pageAddress(nil)
 	fmt.Fprintf(e.Stdout, `
 The cluster stays up until ^C. In a browser of this host, within a minute:
   %s

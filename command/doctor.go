@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,14 +18,7 @@ import (
 	"github.com/scagent/scagent/membership"
 )
 
-func checkAddrs(addrs []string) error {
-	for _, a := range addrs {
-		if err := membership.CheckSeed(a); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+func checkAddrs(addrs []string) error { return cmp.Or(each(addrs, membership.CheckSeed)...) }
 
 // runDoctor finds out why nodes do not see each other or get no work.
 func runDoctor(e *Env, o *common, addrs []string) (int, error) {

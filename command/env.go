@@ -96,10 +96,18 @@ var errClosed = errors.New("standard output is closed")
 // write writes a result.
 func (e *Env) write(text string) error {
 	_, err := io.WriteString(e.Stdout, text)
-	if errors.Is(err, syscall.EPIPE) {
+	return writeError("", err)
+}
+
+// writeError returns errClosed if the reader of a pipe is gone, and any other error with a prefix.
+func writeError(prefix string, err error) error {
+	switch {
+	case errors.Is(err, syscall.EPIPE):
 		return errClosed
+	case err != nil:
+		return fmt.Errorf("%s%w", prefix, err)
 	}
-	return err
+	return nil
 }
 
 // fail prints an error and returns the exit status. It prints nothing if standard output is

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -159,14 +158,7 @@ func requestEvent(ctx context.Context, e *Env, cl *client.Client, o *eventOption
 	return status, nil
 }
 
-func checkPatterns(patterns []string) error {
-	for _, s := range patterns {
-		if _, err := bus.ParsePattern(s); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+func checkPatterns(patterns []string) error { return parseAll(patterns, bus.ParsePattern) }
 
 // runMonitor prints the events of the pool.
 func runMonitor(ctx context.Context, e *Env, cl *client.Client, o *common, patterns []string) (int, error) {
@@ -214,36 +206,22 @@ const maxEventData = 1000
 func formatEvent(ev *api.Event) string {
 	words := []string{ev.Time.UTC().Format("15:04:05.000"), ev.Event}
 	if ev.Event == api.EventMissed {
-		if ev.Missed > 0 {
-			words = append(words, strconv.FormatUint(ev.Missed, 10))
-		}
-		words = append(words, plural(int(ev.Missed), "event", "events"))
+		words = append(words, textIf(ev.Missed > 0, fmt.Sprint(ev.Missed)), plural(int(ev.Missed), "event", "events"))
 	}
-	if ev.From != "" {
-		words = append(words, "from "+ev.From)
-	}
-	if ev.Request {
-		words = append(words, "(wants a reply)")
-	}
+	words = append(words, prefixed("from ", ev.From), textIf(ev.Request, "(wants a reply)"))
 	if ev.Data.Len() > 0 {
 		if b, err := ev.Data.MarshalJSON(); err == nil { // it came as JSON
 			words = append(words, shorten(string(b), maxEventData))
 		}
 	}
 	if m := ev.Member; m != nil {
-		words = append(words, m.Name, m.Status, strings.Join(m.Roles, ","))
-		if data := shortJSON(m.Data); data != "-" {
-			words = append(words, data)
-		}
+		words = append(words, m.Name, m.Status, strings.Join(m.Roles, ","), shortJSON(m.Data))
 	}
 	if t := ev.Task; t != nil {
-		words = append(words, t.ID.String(), string(t.Kind), string(t.State))
-		if t.Worker != "" {
-			words = append(words, "on "+t.Worker)
-		}
+		words = append(words, t.ID.String(), string(t.Kind), string(t.State), prefixed("on ", t.Worker))
 		if t.State.Final() && exitStatus(t) != exitOK {
 			words = append(words, "("+failureText(t)+")")
 		}
 	}
-	return clean(strings.Join(words, " "))
+	return clean(joinNonEmpty(" ", words...))
 }

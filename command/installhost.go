@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
@@ -60,16 +61,10 @@ type installed struct {
 func (r *installed) String() string {
 	text := r.Host + ": " + r.Error
 	if r.Up {
-		news := "nothing is new"
-		if len(r.Changed) > 0 {
-			news = "new: " + strings.Join(r.Changed, ", ")
-		}
+		news := cmp.Or(prefixed("new: ", strings.Join(r.Changed, ", ")), "nothing is new")
 		text = fmt.Sprintf("%s: agent %q is up at %s, version %s; %s", r.Host, r.Name, r.Addr, r.Version, joinNonEmpty("; ", news, r.Note))
 	}
-	if len(r.Log) > 0 {
-		text += ":"
-	}
-	text = clean(text) + "\n"
+	text = clean(text) + textIf(len(r.Log) > 0, ":") + "\n"
 	for _, l := range r.Log {
 		text += "  " + clean(l) + "\n"
 	}
@@ -194,13 +189,7 @@ func (in *installer) run(ctx context.Context, r *installed, line string, stdin i
 // explain returns the error for a command that failed on the host of r, with the remedy. It copies
 // the end of stderr to the log of r, unless the error contains it.
 func (in *installer) explain(r *installed, status int, stderr string) error {
-	var lines []string
-	for line := range strings.Lines(stderr) {
-		line = strings.TrimSpace(line)
-		if line != "" {
-			lines = append(lines, line)
-		}
-	}
+	lines := slices.DeleteFunc(each(strings.Split(stderr, "\n"), strings.TrimSpace), func(line string) bool { return line == "" })
 	lines = lines[max(0, len(lines)-logLines):]
 	switch {
 	case status == sshFailed:
@@ -245,10 +234,7 @@ func (in *installer) dryRun(hosts []string) string {
 # left out; scagent install -h lists the files.
 `)
 	p := in.programs[0]
-	secret := ""
-	if in.secret != "" {
-		secret = "(the secret in " + in.secretFile + ")\n"
-	}
+	secret := textIf(in.secret != "", "(the secret in "+in.secretFile+")\n")
 	ssh := func(line string) string { // line has no characters that are special in double quotes
 		return shellLine(slices.Concat(in.ssh, sshOptions)) + ` "$host" "` + line + `"`
 	}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
@@ -161,12 +160,4 @@ func (l *joblog) add(in *mapInput, line string, t *api.TaskStatus, received int6
 	fmt.Fprintf(l.out, "%d\t%s\t%.3f\t%10.3f\t0\t%d\t%d\t%d\t%s\n", in.Seq, host, start, took, received, exit, signal, strings.ReplaceAll(line, "\n", "\x00"))
 }
 
-func (l *joblog) flush() error {
-	switch err := l.out.Flush(); {
-	case errors.Is(err, syscall.EPIPE):
-		return errClosed
-	case err != nil:
-		return fmt.Errorf("-joblog: %w", err)
-	}
-	return nil
-}
+func (l *joblog) flush() error { return writeError("-joblog: ", l.out.Flush()) }

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/logutils"
 
 	"github.com/scagent/scagent/agent/logline"
+	"github.com/scagent/scagent/membership/wake"
 )
 
 // logLevels are the levels of log messages, the least important first.
@@ -100,19 +101,18 @@ const (
 // lossy writes to a reader that may have stopped, such as a terminal after ^S or a paused pager.
 // Write never blocks. Lines above the limit are dropped, and a line in their place counts them.
 type lossy struct {
-	w     io.Writer
-	ended chan struct{} // closed when run returns
+	w       io.Writer
+	ended   chan struct{} // closed when run returns
+	changed wake.Signal
 
 	mu      sync.Mutex // guards the fields below; not held over I/O
-	changed *sync.Cond // signalled when they change
 	text    []byte
 	dropped int // lines after text
 	closed  bool
 }
 
 func newLossy(w io.Writer) *lossy {
-	l := &lossy{w: w, ended: make(chan struct{})}
-	l.changed = sync.NewCond(&l.mu)
+	l := &lossy{w: w, ended: make(chan struct{}), changed: wake.New()}
 	go l.run()
 	return l
 }
@@ -126,17 +126,15 @@ func (l *lossy) Write(p []byte) (int, error) {
 	} else {
 		l.dropped += max(1, bytes.Count(p, []byte("\n")))
 	}
-	l.changed.Signal()
+	l.changed.Send()
 	return len(p), nil
 }
 
 func (l *lossy) run() {
 	defer close(l.ended)
 	for closed := false; !closed; {
+		<-l.changed
 		l.mu.Lock()
-		for len(l.text) == 0 && l.dropped == 0 && !l.closed {
-			l.changed.Wait()
-		}
 		text, dropped := l.text, l.dropped
 		l.text, l.dropped, closed = nil, 0, l.closed
 		l.mu.Unlock()
@@ -151,7 +149,7 @@ func (l *lossy) run() {
 func (l *lossy) close() {
 	l.mu.Lock()
 	l.closed = true
-	l.changed.Signal()
+	l.changed.Send()
 	l.mu.Unlock()
 	select {
 	case <-l.ended:

@@ -94,30 +94,26 @@ type logged struct {
 	attempt uint32
 	started bool
 	ended   bool
-	printed map[string]int64 // bytes of the attempt, by stream
-	arrived map[string]int64 // bytes that came since the events were opened, by stream
-	output  bool             // there was output since then
+	printed [2]int64 // bytes of the attempt, by streamIndex
+	arrived [2]int64 // bytes that came since the events were opened, by streamIndex
+	output  bool     // there was output since then
 }
 
 func (l *logs) event(e *api.StreamEvent) {
 	if e.Type == reopened {
 		for _, t := range l.tasks {
-			t.arrived, t.output = map[string]int64{}, false
+			t.arrived, t.output = [2]int64{}, false
 		}
 		return
 	}
-	t := l.tasks[e.Index]
-	if t == nil {
-		t = &logged{attempt: e.Attempt, printed: map[string]int64{}, arrived: map[string]int64{}}
-		l.tasks[e.Index] = t
-	}
+	t := entry(l.tasks, e.Index)
 	if t.ended {
 		return // after a restart of the agent, the results come again
 	}
 	label := l.label(t, e)
-	if e.Type == api.StreamAgain || e.Attempt != t.attempt && len(t.printed) > 0 {
+	if e.Type == api.StreamAgain || e.Attempt != t.attempt && t.printed != [2]int64{} {
 		l.out.noteAgain(label, e.Attempt)
-		*t = logged{attempt: e.Attempt, printed: map[string]int64{}, arrived: map[string]int64{}}
+		*t = logged{}
 		if e.Type != api.StreamAgain { // the stream was broken when that event came
 			again := *e
 			again.Type, again.Stream, again.DataBase64, again.Result = api.StreamAgain, "", nil, nil
@@ -173,8 +169,9 @@ func (l *logs) wants(stream string) bool { return l.o.stream == "both" || l.o.st
 // output prints the part of an event's output that was not printed before, and reports how much of
 // it the agent has not kept.
 func (l *logs) output(label string, t *logged, e *api.StreamEvent) {
-	t.arrived[e.Stream] += e.CutBytes + int64(len(e.DataBase64))
-	fresh := t.arrived[e.Stream] - t.printed[e.Stream]
+	i := streamIndex(e.Stream)
+	t.arrived[i] += e.CutBytes + int64(len(e.DataBase64))
+	fresh := t.arrived[i] - t.printed[i]
 	if fresh <= 0 {
 		return
 	}
@@ -183,7 +180,7 @@ func (l *logs) output(label string, t *logged, e *api.StreamEvent) {
 		rest.DataBase64, rest.CutBytes = e.DataBase64[had:], 0
 		e = &rest
 	}
-	t.printed[e.Stream] = t.arrived[e.Stream]
+	t.printed[i] = t.arrived[i]
 	if !l.wants(e.Stream) {
 		return
 	}

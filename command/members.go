@@ -155,12 +155,9 @@ func formatMembers(members []api.Member, width int) string {
 		fits := !strings.Contains(m.Reason, " ") // into the table
 		slots, available := "-", "-"
 		if slices.Contains(m.Roles, "worker") {
-			slots, available = fmt.Sprintf("%d/%d", m.Busy, m.Slots), yesNo(m.Available)
-			if !m.Available && m.Reason != "" && fits {
-				available += ":" + m.Reason
-			}
+			slots, available = fmt.Sprintf("%d/%d", m.Busy, m.Slots), yesNo(m.Available)+textIf(!m.Available && fits, prefixed(":", m.Reason))
 		}
-		t = append(t, []string{m.Name, addr, strings.Join(m.Roles, ","), m.Status, slots, available, shortJSON(m.Data)})
+		t = append(t, []string{m.Name, addr, strings.Join(m.Roles, ","), m.Status, slots, available, cmp.Or(shortJSON(m.Data), "-")})
 		switch {
 		case m.Closed && m.Relay != "":
 			note(fmt.Sprintf("others cannot connect to it, and reach it through %s; for direct connections, open port %d there for TCP and UDP", m.Relay, m.Port))
@@ -177,11 +174,11 @@ func formatMembers(members []api.Member, width int) string {
 	return t.within(width) + notes
 }
 
-// shortJSON returns JSON for a cell of a table.
+// shortJSON returns JSON for a cell of a table, or nothing if it has no content.
 func shortJSON(b json.RawMessage) string {
 	var out bytes.Buffer
 	if json.Compact(&out, b) != nil || out.String() == "null" || out.String() == "{}" {
-		return "-"
+		return ""
 	}
 	return shorten(out.String(), 100)
 }

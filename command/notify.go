@@ -95,13 +95,7 @@ func (p *agentProcess) notifyUp(ctx context.Context, joins bool) {
 		return
 	}
 	every := p.manager.watchdog / 3
-	tick := time.Tick(every)
-	for {
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			return
-		}
+	for tick := time.Tick(every); wake.Wait(ctx, tick); {
 		try, cancel := context.WithTimeout(ctx, every)
 		info := p.agent.Info()
 		err := p.manager.check(try, &info)

@@ -116,8 +116,8 @@ type linePrinter struct {
 
 // partials are the unfinished last lines of a task.
 type partials struct {
-	label    string
-	out, err []byte
+	label string
+	rest  [2][]byte // by streamIndex
 }
 
 func (p *linePrinter) event(label string, e *api.StreamEvent) {
@@ -145,22 +145,15 @@ func (p *linePrinter) end() {
 
 // printPartials prints the unfinished last lines of a task.
 func (p *linePrinter) printPartials(index int, t *partials) {
-	p.printLine(t.label, index, stdout, t.out)
-	p.printLine(t.label, index, stderr, t.err)
+	p.printLine(t.label, index, stdout, t.rest[0])
+	p.printLine(t.label, index, stderr, t.rest[1])
 	delete(p.tasks, index)
 }
 
 func (p *linePrinter) printOutput(label string, index int, stream string, data []byte) {
-	t := p.tasks[index]
-	if t == nil {
-		t = &partials{}
-		p.tasks[index] = t
-	}
+	t := entry(p.tasks, index)
 	t.label = label
-	rest := &t.out
-	if stream == stderr {
-		rest = &t.err
-	}
+	rest := &t.rest[streamIndex(stream)]
 	for len(data) > 0 {
 		n := bytes.IndexByte(data, '\n') + 1
 		if n == 0 {
@@ -237,11 +230,7 @@ func newWholePrinter(inner printer, keep bool) *wholePrinter {
 }
 
 func (p *wholePrinter) event(label string, e *api.StreamEvent) {
-	t := p.tasks[e.Index]
-	if t == nil {
-		t = &wholeTask{}
-		p.tasks[e.Index] = t
-	}
+	t := entry(p.tasks, e.Index)
 	switch e.Type {
 	case api.StreamOutput:
 		t.spool.add(e.Stream, e.DataBase64)
@@ -371,11 +360,7 @@ type spool struct {
 
 // add appends output to stdout or stderr.
 func (s *spool) add(stream string, data []byte) {
-	head := 2 * uint64(len(data))
-	if stream == stderr {
-		head++
-	}
-	s.mem = binary.AppendUvarint(s.mem, head)
+	s.mem = binary.AppendUvarint(s.mem, uint64(2*len(data)+streamIndex(stream)))
 	s.mem = append(s.mem, data...)
 	if len(s.mem) > maxSpoolBytes && !s.full {
 		s.full = s.spill() != nil
@@ -412,7 +397,7 @@ func (s *spool) replay(f func(stream string, data []byte)) {
 		if _, err := io.ReadFull(r, data); err != nil {
 			return
 		}
-		f([]string{stdout, stderr}[head%2], data)
+		f(streamNames[head%2], data)
 	}
 }
 

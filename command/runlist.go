@@ -27,15 +27,8 @@ func (t *taskTable) run(r *api.RunSummary) {
 		t.task(r.Task)
 		return
 	}
-	lasted := "-"
-	if r.StartedAt != nil {
-		lasted = durationText(cmp.Or(r.FinishedAt, &api.Time{Time: t.now}).Sub(r.StartedAt.Time))
-	}
-	text := taskTotals(r, t.now)
-	if r.Waits != "" && r.Running == 0 {
-		text += "; " + r.Waits
-	}
-	t.add(r.Run, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted, text)
+	text := taskTotals(r, t.now) + textIf(r.Running == 0, prefixed("; ", r.Waits))
+	t.add(r.Run, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.now), text)
 }
 
 func (t *taskTable) add(id tasks.ID, command, input, state, worker string, queued *api.Time, took, details string) {
@@ -122,14 +115,18 @@ func ageText(d time.Duration) string {
 
 // runTime returns how long a task ran, or has run so far.
 func runTime(k *api.TaskStatus, now time.Time) string {
-	switch {
-	case k.StartedAt == nil:
-	case k.FinishedAt != nil:
-		return durationText(k.FinishedAt.Sub(k.StartedAt.Time))
-	case k.State == tasks.StateRunning:
-		return durationText(now.Sub(k.StartedAt.Time))
+	if k.FinishedAt == nil && k.State != tasks.StateRunning {
+		return "-"
 	}
-	return "-"
+	return lasted(k.StartedAt, k.FinishedAt, now)
+}
+
+// lasted returns the time between two others. Without to, it lasts until now.
+func lasted(from, to *api.Time, now time.Time) string {
+	if from == nil {
+		return "-"
+	}
+	return durationText(cmp.Or(to, &api.Time{Time: now}).Sub(from.Time))
 }
 
 // durationText returns a duration for a table.

@@ -115,8 +115,13 @@ func checkIDs(operands []string) error {
 	if len(operands) == 0 {
 		return errors.New("want at least one id of a task or a run")
 	}
+	return parseAll(operands, tasks.ParseEnding)
+}
+
+// parseAll returns the first error of parse for the operands.
+func parseAll[T any](operands []string, parse func(string) (T, error)) error {
 	for _, s := range operands {
-		if _, err := tasks.ParseEnding(s); err != nil {
+		if _, err := parse(s); err != nil {
 			return err
 		}
 	}
@@ -186,15 +191,11 @@ func formatInfo(i *api.Info) string {
 	b.add("Functions", strings.Join(i.Functions, ", "))
 	b.add("Slots", fmt.Sprintf("%d busy of %d", i.Busy, i.Slots))
 	b.add("Available", yesNo(i.Available))
-	if i.Draining {
-		b.add("Draining", "yes")
-	}
+	b.add("Draining", textIf(i.Draining, "yes"))
 	b.add("Pid", fmt.Sprint(i.Pid))
 	b.add("State", i.StateDir)
-	b.add("Socket", formatSocket(i))
-	if i.HTTP != "" {
-		b.add("HTTP", fmt.Sprintf("%s, token in %s", i.HTTP, i.TokenFile))
-	}
+	b.add("Socket", i.Socket+prefixed(", mode ", i.SocketMode)+prefixed(", group ", i.SocketGroup))
+	b.add("HTTP", textIf(i.HTTP != "", i.HTTP+", token in "+i.TokenFile))
 	b.add("Started", timeText(&api.Time{Time: i.StartedAt}))
 	b.add("Goroutines", fmt.Sprint(i.Goroutines))
 	for _, k := range slices.Sorted(maps.Keys(i.Limits)) {
@@ -204,18 +205,6 @@ func formatInfo(i *api.Info) string {
 		b.add("Counter "+clean(k), fmt.Sprint(i.Counters[k]))
 	}
 	return b.String()
-}
-
-// formatSocket returns the socket of the API with its mode and group.
-func formatSocket(i *api.Info) string {
-	text := i.Socket
-	if i.SocketMode != "" {
-		text += ", mode " + i.SocketMode
-	}
-	if i.SocketGroup != "" {
-		text += ", group " + i.SocketGroup
-	}
-	return text
 }
 
 // runVersion prints the version.

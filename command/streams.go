@@ -2,12 +2,11 @@ package command
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
@@ -17,6 +16,11 @@ const (
 	stdout = "stdout"
 	stderr = "stderr"
 )
+
+// streamIndex returns 1 for standard error, and otherwise 0.
+func streamIndex(stream string) int { return max(0, slices.Index(streamNames, stream)) }
+
+var streamNames = []string{stdout, stderr}
 
 // streams are standard output and standard error, both buffered. Text comes out in the order
 // in which it was written, also if it alternates between the two.
@@ -70,13 +74,7 @@ func (s *streams) writerOf(stream string) *bufio.Writer {
 // standard error cannot be reported.
 func (s *streams) flush() error {
 	s.err.Flush()
-	switch err := s.out.Flush(); {
-	case errors.Is(err, syscall.EPIPE):
-		return errClosed
-	case err != nil:
-		return fmt.Errorf("write standard output: %w", err)
-	}
-	return nil
+	return writeError("write standard output: ", s.out.Flush())
 }
 
 // say writes a message to standard error, in its place among the output of tasks.

@@ -100,12 +100,8 @@ func (s *summary) lines() []string {
 	of := cmp.Or(s.of, "input")
 	var lines []string
 	for _, c := range s.causes {
-		on := ""
-		if len(c.workers) > maxCauseWorkers {
-			on = ", on " + strings.Join(c.workers[:maxCauseWorkers], ", ") + " and others"
-		} else if len(c.workers) > 0 {
-			on = ", on " + strings.Join(c.workers, ", ")
-		}
+		named := c.workers[:min(len(c.workers), maxCauseWorkers)]
+		on := prefixed(", on ", strings.Join(named, ", ")) + textIf(len(named) < len(c.workers), " and others")
 		if c.count == 1 {
 			lines = append(lines, fmt.Sprintf("%s %s%s: %s", of, c.failed[0].name, on, c.text))
 			continue

@@ -97,11 +97,7 @@ func (e *Env) explainTasks(ctx context.Context, cl *client.Client, empty bool, s
 		return // the list is complete without these messages
 	}
 	if empty && len(info.QueuesAside) == 0 {
-		which := ""
-		if len(states) > 0 {
-			which = " that are " + strings.Join(states, " or ")
-		}
-		e.note("agent %q has no tasks%s", info.Name, which)
+		e.note("agent %q has no tasks%s", info.Name, prefixed(" that are ", strings.Join(states, " or ")))
 	}
 	for _, text := range info.QueuesAside {
 		e.note("%s", clean(text))

@@ -91,6 +91,14 @@ func each[From, To any](list []From, f func(From) To) []To {
 	return results
 }
 
+// entry returns the value of a key. It adds a zero value if the map lacks the key.
+func entry[K comparable, V any](m map[K]*V, key K) *V {
+	if m[key] == nil {
+		m[key] = new(V)
+	}
+	return m[key]
+}
+
 // convert converts a list of strings to another string type, such as roles.
 func convert[To, From ~string](list []From) []To {
 	return each(list, func(w From) To { return To(w) })
@@ -103,6 +111,9 @@ func textIf(condition bool, text string) string {
 	}
 	return ""
 }
+
+// prefixed returns a value with a prefix, or nothing if the value is empty.
+func prefixed(prefix, value string) string { return textIf(value != "", prefix+value) }
 
 func yesNo(b bool) string { return cmp.Or(textIf(b, "yes"), "no") }
 

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -70,10 +69,7 @@ func showPage(e *Env, o *uiOptions, address newAddress) error {
 	if err != nil {
 		return err
 	}
-	if o.json {
-		return e.writeJSON(map[string]string{"url": url})
-	}
-	if err := e.write(url + "\n"); err != nil || o.noOpen {
+	if err := e.print(o.json, map[string]string{"url": url}, url+"\n"); err != nil || o.json || o.noOpen {
 		return err
 	}
 	if err := openPage(e, address); err != nil {
@@ -82,27 +78,16 @@ func showPage(e *Env, o *uiOptions, address newAddress) error {
 	return nil
 }
 
-// pageServer serves the page for an agent that does not, and forwards the requests of the page. The caller must close it.
-type pageServer struct {
-	*http.Server
-	url   string
-	codes api.Codes
-}
-
-func newPageServer(ctx context.Context, addr netip.AddrPort, cl *client.Client) (*pageServer, error) {
+// startPage serves the page for an agent that does not, and forwards the requests of the page, until stop is called.
+func startPage(ctx context.Context, addr netip.AddrPort, cl *client.Client) (address newAddress, stop func() error, err error) {
 	l, err := api.ListenTCP(ctx, addr)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	bound := netip.MustParseAddrPort(l.Addr().String())
-	s := &pageServer{url: "http://" + bound.String()}
-	s.Server = api.NewServer(api.NewGate(cl.Proxy(), api.Options{Token: rand.Text() + rand.Text(), Hosts: api.Hosts(bound), Page: ui.Handler(), Codes: &s.codes}))
-	go s.Serve(l) // until Close
-	return s, nil
-}
-
-func (s *pageServer) address(user *int) (string, error) {
-	return api.PageURL(s.url, s.codes.New(user)), nil
+	bound, codes := netip.MustParseAddrPort(l.Addr().String()), &api.Codes{}
+	s := api.NewServer(api.NewGate(cl.Proxy(), api.Options{Token: rand.Text() + rand.Text(), Hosts: api.Hosts(bound), Page: ui.Handler(), Codes: codes}))
+	go s.Serve(l)
+	return func(user *int) (string, error) { return api.PageURL("http://"+bound.String(), codes.New(user)), nil }, s.Close, nil
 }
 
 // servePage serves the page until ^C.
@@ -114,14 +99,14 @@ func servePage(ctx context.Context, e *Env, o *uiOptions, cl *client.Client) err
 	if _, err := cl.Info(ctx); err != nil { // checked before the address is printed
 		return err
 	}
-	s, err := newPageServer(ctx, addr, cl)
+	address, stopPage, err := startPage(ctx, addr, cl)
 	if err != nil {
 		return err
 	}
-	defer s.Close()
+	defer stopPage()
 	ctx, stop := e.interruptible(ctx)
 	defer stop()
-	if err := showPage(e, o, s.address); err != nil {
+	if err := showPage(e, o, address); err != nil {
 		return err
 	}
 	e.inform("serving the page until ^C")

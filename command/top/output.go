@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -242,9 +243,7 @@ func follow(ctx context.Context, connect func() (*client.Client, error), id task
 			return
 		}
 		to.addRemark("the agent does not answer, trying again: " + err.Error())
-		select {
-		case <-time.After(askEvery):
-		case <-ctx.Done():
+		if !wake.Wait(ctx, time.After(askEvery)) {
 			return
 		}
 	}

@@ -37,35 +37,28 @@ type list struct {
 	rows       []row // those that match the filter
 	filter     string
 
-	selected string // id of a row
-	at       int    // index of the selected row
-	top      int    // index of the first visible row
-	visible  int    // number of rows that fit, as drawn last
-	moved    bool   // by the user
+	at      int  // index of the selected row
+	top     int  // index of the first visible row
+	visible int  // number of rows that fit, as drawn last
+	moved   bool // by the user
 }
 
 // applyFilter applies the filter.
 func (l *list) applyFilter() {
+	was := l.current()
 	l.rows = slices.DeleteFunc(slices.Clone(l.unfiltered), func(r row) bool {
 		return !strings.Contains(strings.ToLower(strings.Join(r.texts(), "\n")), strings.ToLower(l.filter))
 	})
-	at := 0
-	if l.moved {
-		at = slices.IndexFunc(l.rows, func(r row) bool { return r.id() == l.selected })
-		if at < 0 {
-			at = l.at
-		}
+	if !l.moved || was == nil {
+		l.at = 0
+	} else if i := slices.IndexFunc(l.rows, func(r row) bool { return r.id() == was.id() }); i >= 0 {
+		l.at = i
 	}
-	l.choose(at)
+	l.choose(l.at)
 }
 
 // choose selects the row at index i, or the nearest.
-func (l *list) choose(i int) {
-	l.at, l.selected = max(0, min(i, len(l.rows)-1)), ""
-	if r := l.current(); r != nil {
-		l.selected = r.id()
-	}
-}
+func (l *list) choose(i int) { l.at = max(0, min(i, len(l.rows)-1)) }
 
 // current returns the selected row, or nil.
 func (l *list) current() row {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -194,10 +195,7 @@ func (w *watcher) start(ctx context.Context, f func() func()) {
 				text := fmt.Sprintf("%v\n%s", p, debug.Stack())
 				result = func() { panic(text) }
 			}
-			select {
-			case w.results <- result:
-			case <-ctx.Done():
-			}
+			wake.Put(ctx, w.results, result)
 		}()
 		result = f()
 	})
