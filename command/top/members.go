@@ -74,7 +74,7 @@ func memberOf(m *api.Member) *member {
 	case m.Status == "suspect":
 		k.rank, k.color, k.note = rankTrouble, styleWarn, "suspect: it did not answer just now"
 	case k.cpus > 0 && k.load > overload*float64(k.cpus):
-		k.color, k.note = styleWarn, fmt.Sprintf("slow: load %s on %d CPUs", loadText(k.load), k.cpus)
+		k.rank, k.color, k.note = rankTrouble, styleWarn, fmt.Sprintf("slow: load %s on %d CPUs", loadText(k.load), k.cpus)
 	case m.Busy >= m.Slots:
 		k.note = "all slots busy"
 	case m.Busy > 0:
