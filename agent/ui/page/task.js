@@ -101,7 +101,7 @@ function about(t) {
 			['Waits because', t.waits && el('span.warn', t.waits)],
 			['Command', el('code', t.command)], ['Worker', t.worker], ['Submitted', clock(t.queued_at)],
 			['Time', open && [ran && `${ran} so far, `, timeLimit(t)]],
-			['Took', !open && ran && `${ran}, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`],
+			['Took', !open && ran && [ran, t.max_rss_bytes > 0 && `, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`]],
 			['Result', t.result !== null && el('code', JSON.stringify(t.result))], ['Note', t.notice],
 		]),
 		t.attempts && [el('h3', plural(t.attempts.length, 'attempt')), el('ol.attempts', t.attempts.map((a) => el('li', { value: a.attempt }, `on ${a.worker}`,
