@@ -49,7 +49,12 @@ func openGated(c *cluster, p *tab, name string) (write func()) {
 	p.sees(".output", "line 0000")
 	return func() {
 		p.must(os.WriteFile(gate, nil, 0o644))
-		p.sees(".output > :last-child", "L00300000")
+		// Polling would count as time of the page.
+		p.text(`new Promise((done) => {
+			const box = document.querySelector('.output'), look = () => box.lastChild?.textContent.includes('L00300000') && done();
+			new MutationObserver(look).observe(box, { childList: true, subtree: true });
+			look();
+		})`)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 )
 
@@ -30,6 +31,9 @@ func startChromium(ctx context.Context, program, dir string) (driver, error) {
 	err := chromedp.Do(tab)
 	if err == nil {
 		_, err = call(c, browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: downloadsIn(dir)})
+	}
+	if err == nil { // otherwise the page copies each response for the debugger, which distorts measurements
+		_, err = call(c, network.Disable, cdp.Empty{})
 	}
 	if err != nil {
 		c.close()
