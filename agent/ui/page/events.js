@@ -35,7 +35,7 @@ function pattern(text) {
 const kindOf = (e) => (e.task ? 'tasks' : e.member ? 'members' : 'bus');
 
 function draw() {
-	if (!list || list.box.closest('section').hidden) return;
+	if (!list.box.checkVisibility()) return;
 	const text = filter.value.trim().toLowerCase();
 	const match = pattern(filter.value.trim());
 	const all = (kinds.tasks ? [...events, ...taskEvents].sort((a, b) => a.seq - b.seq) : events).filter((e) => (kinds[kindOf(e)] || e.event === 'missed')
@@ -54,7 +54,7 @@ function about(e) {
 		const own = !e.from_id || e.from_id === now.info?.id;
 		return `${own ? taskLabel(e.task) : `a ${e.task.kind} of ${e.from || 'another node'}`}: ${e.task.state}${e.task.worker ? ` on ${e.task.worker}` : ''}`;
 	}
-	return e.data === undefined ? '' : json(e.data);
+	return json(e.data);
 }
 
 const render = (e) => [

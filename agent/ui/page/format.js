@@ -12,7 +12,6 @@ export const names = (list) => list.slice(0, 12).map((w) => w.name).join(', ') +
 
 // took formats a number of seconds with at most two units: 310 ms, 12 s, 3 min 5 s, 2 h 10 min, 3 d 4 h.
 export function took(s) {
-	if (s < 0) s = 0;
 	if (s < 0.9995) return `${Math.max(1, Math.round(s * 1000))} ms`;
 	if (s < 9.95) return `${s.toFixed(1)} s`;
 	s = Math.round(s);
@@ -43,7 +42,6 @@ export function clock(time) {
 
 // json formats a value on one line: strings without quotes, and an object as key=value pairs.
 export function json(v) {
-	if (v === null || v === undefined) return '';
-	if (typeof v !== 'object' || Array.isArray(v)) return typeof v === 'string' ? v : JSON.stringify(v);
-	return Object.entries(v).map(([k, x]) => `${k}=${typeof x === 'string' ? x : JSON.stringify(x)}`).join('  ');
+	const text = (x) => (typeof x === 'string' ? x : JSON.stringify(x));
+	return typeof v === 'object' && !Array.isArray(v) ? Object.entries(v ?? {}).map(([k, x]) => `${k}=${text(x)}`).join('  ') : text(v) ?? '';
 }

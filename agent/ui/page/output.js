@@ -157,13 +157,11 @@ export class Output {
 			}
 		}
 		for (const b of this.drawn) {
-			if (near.has(b) || b.key >= blocks[0].key && getSelection().containsNode(b.node, true)) near.add(b);
-			else {
-				b.node.remove();
-				b.node = null;
-			}
+			if (near.has(b) || b.key >= blocks[0].key && getSelection().containsNode(b.node, true)) continue;
+			b.node.remove();
+			b.node = null;
+			this.drawn.delete(b);
 		}
-		this.drawn = near;
 		let top = 0, bottom = 0; // of the last drawn block
 		for (const b of blocks) {
 			b.top = top;

@@ -2,7 +2,7 @@
 
 import { asRun, cancelButton, retryButton, whyNoRetry } from './actions.js';
 import { decode, get, stream } from './api.js';
-import { el, fill, say } from './dom.js';
+import { el, fill, say, sleep } from './dom.js';
 import { Files } from './files.js';
 import { bytes, clock, plural, seconds, took } from './format.js';
 import { Output } from './output.js';
@@ -64,11 +64,16 @@ export class TaskView {
 		this.out.clear();
 		if (!this.id || document.hidden) return;
 		const stop = this.stop = new AbortController();
+		let paused = 0;
 		try {
 			for await (const part of await stream(`v1/runs/${this.id}/events`, stop.signal)) {
 				if (stop.signal.aborted) return;
 				for (const e of part) this.take(e);
+				if (!this.out.drawn.size || Date.now() - paused < 100) continue;
+				paused = Date.now();
+				await sleep(80); // a few large chunks cost less than many small ones
 			}
+			if (stop.signal.aborted) return;
 			this.whole = true;
 			this.out.end();
 		} catch (e) {
