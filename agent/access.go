@@ -1,18 +1,17 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/reach"
-	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/process"
@@ -38,8 +37,16 @@ func (a *Agent) openAccess(context.Context) (err error) {
 		return err
 	}
 	if a.cfg.SecretFile != "" {
-		if err := a.openSecret(); err != nil {
+		a.rotation.file, a.rotation.kept = a.cfg.SecretFile, cmp.Or(a.host, a).home.Path("secret")
+		if a.access.Keys, err = a.rotation.open(&a.cfg, a.id.key, a.name); err != nil {
 			return err
+		}
+		a.id.id = a.access.Keys.Node() // with Config.PKI, it comes from the key of the certificate
+	}
+	if !a.access.Submits() { // a worker token
+		a.cfg.Roles = slices.DeleteFunc(slices.Clone(a.cfg.Roles), func(r membership.Role) bool { return r == membership.RoleMaster })
+		if len(a.cfg.Roles) == 0 {
+			return ErrWorkerToken
 		}
 	}
 	if err := a.access.CheckSeeds(a.cfg.Join); err != nil {
@@ -52,35 +59,6 @@ func (a *Agent) openAccess(context.Context) (err error) {
 		a.runAs, err = a.cfg.taskUser(a.home.StateDir, a.settings.OpenPool.RunAs)
 	}
 	return err
-}
-
-// openSecret reads the secret. With Config.PKI it changes the node's id, which then comes from the key of the
-// certificate. With a worker token it removes the role master.
-func (a *Agent) openSecret() error {
-	a.rotation.file, a.rotation.kept = a.cfg.SecretFile, a.home.Path("secret")
-	if a.host != nil {
-		a.rotation.kept = a.host.rotation.kept
-	}
-	chain, err := a.rotation.load()
-	if err != nil {
-		return err
-	}
-	hosts := []string{a.name, "localhost"}
-	if addr, err := a.cfg.advertise(netip.AddrPort{}); a.cfg.Advertise != "" && err == nil {
-		hosts = append(hosts, addr.Addr().String())
-	}
-	a.access.Keys, err = secret.NewKeyring(secret.Config{Chain: chain, Key: a.id.key, PKI: a.cfg.PKI, Hosts: hosts})
-	if err != nil {
-		return err
-	}
-	a.id.id = a.access.Keys.Node()
-	if !a.access.Submits() {
-		a.cfg.Roles = slices.DeleteFunc(slices.Clone(a.cfg.Roles), func(r membership.Role) bool { return r == membership.RoleMaster })
-		if len(a.cfg.Roles) == 0 {
-			return ErrWorkerToken
-		}
-	}
-	return nil
 }
 
 // nobody is the default user for tasks of an agent that runs as root without a secret,

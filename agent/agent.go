@@ -3,21 +3,17 @@ package agent
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/singleflight"
-
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/keeper"
+	"github.com/scagent/scagent/agent/metrics"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/membership"
@@ -36,6 +32,7 @@ import (
 // Agent is a node of the pool. Its methods may be called from any goroutine;
 // those that need the pool fail before Start and after Close.
 type Agent struct {
+	lifetime
 	events
 	queue
 	cfg       Config // constant
@@ -52,15 +49,11 @@ type Agent struct {
 	history *history.Log     // nil without Config.History
 	journal *journal.Journal // nil in an agent that keeps no tasks
 	clock   *uptime.Clock    // measures the age of journal records; nil without a journal
-	owners  *api.Owners      // of tasks of other nodes
 
 	keeper *keeper.Keeper // nil in a pool that cannot have keepers, and in the member pool
 	fence  fence
 	term   *keeper.Term // not nil in the member pool, see runPool
 	host   *Agent       // that runs the member pool
-
-	askKeepers  singleflight.Group // see recentKeepers
-	lastKeepers atomic.Pointer[api.Keepers]
 
 	access      reach.Access // who may connect to this node
 	rotation    rotation     // of the secret
@@ -72,42 +65,21 @@ type Agent struct {
 	health      *doctor.Health
 	hub         *wire.Hub
 	pool        *membership.Pool
-	document    membership.Document // of the start
-	documentMu  sync.Mutex          // serializes changeDocument
+	document    ownDocument
 	directory   api.Directory
 	beacon      *beacon.Beacon // nil without Config.Multicast
 	settings    *keptSettings
 	public      reach.Server // for other hosts
-	servers     []*http.Server
 	local       localAPI
 	started     time.Time
 
-	ctx         context.Context // ends with Close
-	cancel      context.CancelFunc
-	opened      chan struct{}  // closed when Start opens nothing more
-	wg          sync.WaitGroup // goroutines of the agent itself
-	badMessages atomic.Uint64  // unknown gossip messages
-	apiRefusals atomic.Uint64  // requests that the local API refused
-	benching    atomic.Bool    // a bench is running
+	parts    metrics.Parts
+	benching atomic.Bool // a bench is running
 
-	state atomic.Int32
-	done  chan struct{} // closed by Leave
-	left  sync.Once     // closes done
+	opened chan struct{} // closed when Start opens nothing more
+	done   chan struct{} // closed by Leave
+	left   sync.Once     // closes done
 }
-
-// The values of Agent.state.
-const (
-	fresh = iota
-	starting
-	up
-	closed
-)
-
-// Errors of an agent that is not up.
-var (
-	ErrNotStarted = errors.New("the agent is not started")
-	ErrClosed     = errors.New("the agent is closed")
-)
 
 // New checks the configuration and returns an Agent that has not opened anything.
 func New(cfg Config) (*Agent, error) {
@@ -115,18 +87,22 @@ func New(cfg Config) (*Agent, error) {
 		return nil, err
 	}
 	cfg.Logger, cfg.Slog = loggers(cfg.Logger, cfg.Slog)
-	ctx, cancel := context.WithCancel(context.Background())
 	a := &Agent{
-		cfg: cfg, functions: function.NewRegistry(),
-		ctx: ctx, cancel: cancel, opened: make(chan struct{}), done: make(chan struct{}),
+		cfg: cfg, functions: function.NewRegistry(), opened: make(chan struct{}), done: make(chan struct{}),
 		health: doctor.NewHealth(!cfg.Unavailable), settings: &keptSettings{},
 		copies: copies{known: map[netip.AddrPort]bool{}}, rotation: rotation{announced: wake.New()},
 	}
+	a.ctx, a.cancel = context.WithCancel(context.Background())
 	if cfg.Temporary && cfg.StateDir != "" {
 		a.cfg.Temporary, a.unlisted = false, true
 	}
-	a.queue.up, a.maySubmit, a.propagate = a.running, a.checkSubmit, cfg.Propagate
-	a.events.up, a.events.ctx, a.logger, a.feed = a.running, ctx, cfg.Logger, api.NewFeed()
+	a.logger = cfg.Logger
+	a.queue = queue{lifetime: &a.lifetime, cfg: &a.cfg, access: &a.access}
+	a.events = events{lifetime: &a.lifetime, feed: api.NewFeed()}
+	a.local.options = api.Options{
+		Ready: a.Ready, Metrics: metricsHandler(&a.parts, a.Ready), Elsewhere: a.elsewhere, Keeping: a, Owners: a.runningOwners,
+		Refused: func() { a.parts.APIRefused.Add(1) },
+	}
 	return a, nil
 }
 
@@ -152,19 +128,9 @@ func (a *Agent) Start(ctx context.Context) error {
 		return ErrClosed
 	}
 	if !a.cfg.TellsTrust && slices.ContainsFunc(a.document.Kinds, func(k string) bool { return k != string(tasks.Function) }) {
-		warnTrust(a.cfg.Logger, a.trust())
+		warnTrust(a.cfg.Logger, a.Info().Trust)
 	}
 	return nil
-}
-
-func (a *Agent) running() error {
-	switch a.state.Load() {
-	case up:
-		return nil
-	case closed:
-		return ErrClosed
-	}
-	return ErrNotStarted
 }
 
 // Ready reports whether the agent is up.
@@ -195,24 +161,6 @@ func (a *Agent) Use(m ...tasks.Middleware) error {
 	}
 	a.functions.Middleware = append(a.functions.Middleware, m...)
 	return nil
-}
-
-func (a *Agent) checkSubmit() error {
-	if err := a.running(); err != nil {
-		return err
-	}
-	if err := a.cfg.checkMaster(&a.access); err != nil {
-		return err
-	}
-	return a.health.CheckState()
-}
-
-// checkMaster returns an error if an agent must not submit tasks.
-func (c *Config) checkMaster(access *reach.Access) error {
-	if !c.has(membership.RoleMaster) && access.Submits() {
-		return ErrNotMaster
-	}
-	return access.CheckSubmit()
 }
 
 // SetAvailable removes this node's worker from the list of available workers, or adds it
@@ -295,9 +243,6 @@ func (a *Agent) Stop(ctx context.Context) error {
 	return a.Close()
 }
 
-// answerTimeout bounds how long Close waits for HTTP requests in progress.
-const answerTimeout = 200 * time.Millisecond
-
 // closeTimeout bounds how long Close waits for runners that ignore their context.
 const closeTimeout = 10 * time.Second
 
@@ -324,14 +269,7 @@ func (a *Agent) Close() error {
 		a.bus.Close()
 	}
 	errs := []error{a.hooks.Close()}
-	for _, s := range a.servers {
-		// The request that made the agent close still gets its answer. Longer requests are cut off.
-		ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
-		if s.Shutdown(ctx) != nil {
-			s.Close()
-		}
-		cancel()
-	}
+	a.closeServers()
 	if a.local.tcp != nil {
 		a.local.tcp.Close() // a failed start may have opened it without a server
 	}
@@ -380,15 +318,4 @@ func (a *Agent) Close() error {
 		errs = append(errs, a.home.Release())
 	}
 	return errors.Join(errs...)
-}
-
-// serve runs an HTTP server on a listener until Close.
-func (a *Agent) serve(l net.Listener, s *http.Server) {
-	s.ErrorLog = a.cfg.Logger
-	a.servers = append(a.servers, s)
-	a.wg.Go(func() {
-		if err := s.Serve(l); err != nil && !errors.Is(err, http.ErrServerClosed) && a.ctx.Err() == nil {
-			a.cfg.Logger.Printf("[ERR] agent: HTTP server ended: addr=%s err=%q", l.Addr(), fmt.Sprint(err))
-		}
-	})
 }

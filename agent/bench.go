@@ -50,7 +50,7 @@ func (a *Agent) Bench(ctx context.Context, r api.BenchRequest, report func(api.F
 	if err := r.Check(); err != nil {
 		return err
 	}
-	if err := a.checkSubmit(); err != nil {
+	if err := a.maySubmit(); err != nil {
 		return err
 	}
 	if !a.benching.CompareAndSwap(false, true) {

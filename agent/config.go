@@ -17,7 +17,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/invite"
@@ -30,7 +29,6 @@ import (
 	"github.com/scagent/scagent/tasks/blob"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/policy"
-	"github.com/scagent/scagent/tasks/runner/supervisor"
 )
 
 // Config configures an Agent. Start from DefaultConfig; New copies it.
@@ -369,23 +367,4 @@ func (a *Agent) SetHooks(hooks []hook.Hook, timeout time.Duration) error {
 		return err
 	}
 	return a.setHooks(hooks, timeout, a.feed.Last())
-}
-
-// setHooks replaces the hooks by some that run for the events after the given number.
-func (a *Agent) setHooks(hooks []hook.Hook, timeout time.Duration, after uint64) error {
-	hc := hook.DefaultConfig()
-	hc.Hooks, hc.Timeout, hc.Logger = hooks, timeout, a.cfg.Logger
-	hc.Subscribe = func(p bus.Pattern) hook.Source { return a.feed.Subscribe(after, p) }
-	hc.Environ = os.Environ()
-	hc.EnvNow = func() []string { // names this agent, so that scagent commands in a hook use it
-		env := []string{"SCAGENT_NODE=" + a.name, "SCAGENT_NODE_ID=" + a.id.id}
-		switch {
-		case a.home.Socket != "":
-			env = append(env, "SCAGENT_ADDR=unix://"+a.home.Where())
-		case a.local.url != "":
-			env = append(env, "SCAGENT_ADDR="+a.local.url, "SCAGENT_TOKEN_FILE="+a.local.tokenFile)
-		}
-		return env
-	}
-	return a.hooks.Set(hc, supervisor.Config{Root: a.home.Path("hooks"), Mark: hook.Mark, Helper: a.cfg.Network == port.Machine, Logger: a.cfg.Logger})
 }

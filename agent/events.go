@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"log"
+	"os"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/supervisor"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -83,16 +84,18 @@ func (e *SendError) Unwrap() []error {
 // events has the events of an agent: of its pool, of its tasks, and of the bus. Its exported methods are
 // methods of Agent.
 type events struct {
-	up     func() error    // returns an error if the agent is not up
-	ctx    context.Context // ends with Close
-	logger *log.Logger
-	feed   *api.Feed
-	hooks  hook.Group
+	*lifetime
+	feed  *api.Feed
+	hooks hook.Group
 
 	// Constant from the start of the pool on.
 	self bus.Peer
 	pool *membership.Pool
 	bus  *bus.Bus
+
+	// Constant from Start on.
+	hookEnv        func() []string // see hook.Config.EnvNow
+	hookSupervisor supervisor.Config
 
 	mu        sync.Mutex  // guards the field below
 	answerers []*answerer // registered with Answer; the first that matches answers
@@ -184,7 +187,7 @@ func (s *events) prepare(to tasks.Target, event string, data any) (peers []bus.P
 	if d, err = bus.Pack(data); err != nil {
 		return nil, d, err
 	}
-	if err := s.up(); err != nil {
+	if err := s.running(); err != nil {
 		return nil, d, err
 	}
 	if err := bus.Check(event, to); err != nil {
@@ -392,4 +395,13 @@ func (s *events) received(master string, l *wire.Link, k wire.Key, run tasks.ID,
 	}
 	st := api.BriefOf(&tasks.Result{ID: k.Task, Run: run, Worker: s.self.Name, Kind: kind, State: tasks.StateRunning, Attempt: k.N})
 	s.feed.Append(api.Event{Event: api.EventReceived, Task: &st, From: m.Name, FromID: master})
+}
+
+// setHooks replaces the hooks by some that run for the events after the given number.
+func (s *events) setHooks(hooks []hook.Hook, timeout time.Duration, after uint64) error {
+	hc := hook.DefaultConfig()
+	hc.Hooks, hc.Timeout, hc.Logger = hooks, timeout, s.logger
+	hc.Subscribe = func(p bus.Pattern) hook.Source { return s.feed.Subscribe(after, p) }
+	hc.Environ, hc.EnvNow = os.Environ(), s.hookEnv
+	return s.hooks.Set(hc, s.hookSupervisor)
 }

@@ -25,9 +25,9 @@ func (a *Agent) Benching() bool { return a.benching.Load() }
 // OnMessage delivers a gossip message to the agent, as its pool does, and reports whether
 // the agent knows its type.
 func (a *Agent) OnMessage(msg []byte) bool {
-	before := a.badMessages.Load()
-	a.onMessage("", msg)
-	return a.badMessages.Load() == before
+	before := a.conns.BadMessages.Load()
+	a.conns.Handle("", msg)
+	return a.conns.BadMessages.Load() == before
 }
 
 // The first bytes of gossip messages.

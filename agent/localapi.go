@@ -3,12 +3,10 @@ package agent
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -16,13 +14,12 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/ui"
-	"github.com/scagent/scagent/tasks"
 )
 
 // localAPI has the listeners of the local API. Its fields are constant from Start on.
 type localAPI struct {
-	socket *home.Listener // nil with Config.Temporary
-	client *client.Client // of this process, for the jobs of the program
+	options api.Options    // of the API on the socket; constant from New on
+	client  *client.Client // of this process, for the jobs of the program
 
 	// The API over TCP: nil or empty without Config.HTTP.
 	tcp              net.Listener
@@ -46,47 +43,48 @@ func (l *localAPI) listen(ctx context.Context, at string, h *home.Home) error {
 	return nil
 }
 
+// environ returns the variables that make scagent commands use this API.
+func (l *localAPI) environ(h *home.Home) []string {
+	switch {
+	case h.Socket != "":
+		return []string{"SCAGENT_ADDR=unix://" + h.Where()}
+	case l.url != "":
+		return []string{"SCAGENT_ADDR=" + l.url, "SCAGENT_TOKEN_FILE=" + l.tokenFile}
+	}
+	return nil
+}
+
 // openAPI serves the local API on the agent's socket and on the port of Config.HTTP, and
 // announces both to clients on this host.
 func (a *Agent) openAPI(context.Context) (err error) {
+	p := &a.parts // for Info and the metrics
+	p.Version, p.Cluster, p.PKI, p.Hooks = a.cfg.Version, a.cfg.Cluster, a.cfg.PKI, &a.hooks
+	p.Conns, p.Public, p.Beacon, p.Bus, p.Hub = a.conns, &a.public, a.beacon, a.bus, a.hub
+	p.Master, p.Worker, p.Blobs, p.Keepers = a.master, a.worker, a.contents.Blobs, a.Keepers
 	if a.home.Socket != "" {
-		if a.local.socket, err = a.home.Listen(); err != nil {
+		if p.Socket, err = a.home.Listen(); err != nil {
 			return err
 		}
-		a.serve(a.local.socket, api.NewServer(a.APIHandler()))
+		a.serve(p.Socket, api.NewServer(a.APIHandler()))
+		tick := func() <-chan time.Time { return a.conns.Beat(homeEvery) }
+		a.wg.Go(func() { a.home.Watch(a.ctx, tick, p.Journal, a.health.SetStateError, a.cfg.Logger) })
 	}
 	if a.local.tcp != nil {
 		bound, err := netip.ParseAddrPort(a.local.tcp.Addr().String())
 		if err != nil {
 			return err
 		}
-		o := a.apiOptions()
+		o := a.local.options
 		o.Token, o.Hosts, o.Page = a.local.token, api.Hosts(bound), ui.Handler()
 		a.serve(a.local.tcp, api.NewServer(api.NewHandler(a, o)))
 	}
-	if a.home.Socket != "" {
-		tick := func() <-chan time.Time { return a.conns.Beat(homeEvery) }
-		a.wg.Go(func() {
-			a.home.Watch(a.ctx, tick, filepath.Join(a.home.Path("journal"), a.id.id), a.health.SetStateError, a.cfg.Logger)
-		})
-	}
 	return a.home.Announce(home.Announcement{ID: a.id.id, Name: a.name, HTTP: a.local.url, TokenFile: a.local.tokenFile, SecretFile: cmp.Or(a.cfg.SecretFile, a.cfg.NewSecretFile)})
-}
-
-// apiOptions returns the options of the API on the agent's socket.
-func (a *Agent) apiOptions() api.Options {
-	return api.Options{Ready: a.Ready, Metrics: a.metricsHandler(), Elsewhere: a.elsewhere, Keeping: a, Owners: func() *api.Owners {
-		if a.running() != nil {
-			return nil
-		}
-		return a.owners
-	}, Refused: func() { a.apiRefusals.Add(1) }}
 }
 
 // APIHandler returns the local API, for programs that serve it elsewhere than on the
 // agent's socket, or that use it through client.ForHandler of package agent/client.
 // Every client that can reach it can run tasks.
-func (a *Agent) APIHandler() http.Handler { return api.NewHandler(a, a.apiOptions()) }
+func (a *Agent) APIHandler() http.Handler { return api.NewHandler(a, a.local.options) }
 
 // Page returns the web page and its API, for a server of the program that has a login of its own. The server passes
 // the requests for all paths below prefix:
@@ -95,20 +93,9 @@ func (a *Agent) APIHandler() http.Handler { return api.NewHandler(a, a.apiOption
 //
 // The handler asks for no token: every client that can reach it can run tasks. It rejects pages of other sites.
 func (a *Agent) Page(prefix string) http.Handler {
-	o := a.apiOptions()
+	o := a.local.options
 	o.Page, o.BehindLogin = ui.Handler(), true
 	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), api.NewHandler(a, o))
-}
-
-// elsewhere forwards a request about a task or run of another node to its owner, see api.Options.
-func (a *Agent) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {
-	if err := a.running(); err != nil {
-		return false, err
-	}
-	if err := a.idle.explain(id, tasks.ErrUnknown); !errors.Is(err, tasks.ErrUnknown) {
-		return true, err // the task is in a queue that no agent runs
-	}
-	return a.owners.Elsewhere(w, r, id)
 }
 
 var _ api.Backend = (*Agent)(nil)

@@ -7,9 +7,11 @@ import (
 	"os"
 	"reflect"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/membership/wake"
@@ -26,15 +28,17 @@ const resourcesInterval = 15 * time.Second
 
 // hostResources finds what a worker has beside its slots.
 type hostResources struct {
-	cfg   *Config
-	files fs.FS
-	host  facts.Facts
-	gpus  []facts.GPU // at the start
+	cfg      *Config
+	files    fs.FS
+	host     facts.Facts
+	stateDir string
+	worker   *worker.Worker // nil without the role
+	gpus     []facts.GPU    // at the start
 }
 
 // newHostResources looks at the host.
-func newHostResources(cfg *Config, host facts.Facts) *hostResources {
-	r := &hostResources{cfg: cfg, files: hostFiles, host: host}
+func newHostResources(cfg *Config, host facts.Facts, stateDir string, w *worker.Worker) *hostResources {
+	r := &hostResources{cfg: cfg, files: hostFiles, host: host, stateDir: stateDir, worker: w}
 	r.gpus = facts.GPUs(r.files)
 	if n, isSet := cfg.Resources[tasks.GPU]; isSet {
 		r.gpus = r.gpus[:min(len(r.gpus), int(n))]
@@ -63,42 +67,49 @@ func (r *hostResources) now() (have tasks.Resources, gpus []worker.Unit) {
 	return have, gpus
 }
 
-// describeHost sets the facts and resources in a document, and gives the resources to the worker. It keeps the free space
+// describe sets the facts and resources in a document, and gives the resources to the worker. It keeps the free space
 // of the document until that has changed by a tenth, because each change goes to all members.
-func (a *Agent) describeHost(r *hostResources, d *membership.Document) {
-	if free := uint64(journal.FreeBytes(a.home.StateDir)); a.cfg.Network == port.Machine && max(free, r.host.FreeDisk)-min(free, r.host.FreeDisk) > r.host.FreeDisk/10 {
+func (r *hostResources) describe(d *membership.Document) {
+	if free := uint64(journal.FreeBytes(r.stateDir)); r.cfg.Network == port.Machine && max(free, r.host.FreeDisk)-min(free, r.host.FreeDisk) > r.host.FreeDisk/10 {
 		r.host.FreeDisk = free
 	}
 	d.Facts, _ = json.Marshal(r.host) // cannot fail for these fields
-	if a.worker == nil {
+	if r.worker == nil {
 		return
 	}
 	have, gpus := r.now()
 	if was := d.Resources[tasks.GPU]; have[tasks.GPU] < was {
-		a.cfg.Logger.Printf("[ERR] agent: a GPU is gone, and tasks get only the others: before=%d now=%d", was, have[tasks.GPU])
+		r.cfg.Logger.Printf("[ERR] agent: a GPU is gone, and tasks get only the others: before=%d now=%d", was, have[tasks.GPU])
 	}
 	d.Resources = have
-	a.worker.SetResources(have, map[string][]worker.Unit{tasks.GPU: gpus})
+	r.worker.SetResources(have, map[string][]worker.Unit{tasks.GPU: gpus})
 }
 
-// watchHost announces changes of the host until the agent ends.
-func (a *Agent) watchHost(r *hostResources) {
-	for wake.Wait(a.ctx, a.conns.Beat(resourcesInterval)) {
-		if err := a.changeDocument(func(d *membership.Document) { a.describeHost(r, d) }); err != nil {
-			a.cfg.Logger.Printf("[WARN] agent: a change of this host is not announced: err=%q", err)
+// watch announces changes of the host until the agent ends.
+func (r *hostResources) watch(c *reach.Connector, d *ownDocument) {
+	for wake.Wait(c.Context, c.Beat(resourcesInterval)) {
+		if err := d.change(r.describe); err != nil {
+			r.cfg.Logger.Printf("[WARN] agent: a change of this host is not announced: err=%q", err)
 		}
 	}
 }
 
-// changeDocument announces a changed document. It does not wait for the network.
-func (a *Agent) changeDocument(change func(*membership.Document)) error {
-	a.documentMu.Lock()
-	defer a.documentMu.Unlock()
-	before := a.pool.Self().Document
-	d := before
-	change(&d)
-	if reflect.DeepEqual(d, before) {
+// ownDocument is the document of this node.
+type ownDocument struct {
+	membership.Document                  // of the start
+	pool                *membership.Pool // has the current one
+	mu                  sync.Mutex       // serializes change
+}
+
+// change announces a changed document. It does not wait for the network.
+func (d *ownDocument) change(edit func(*membership.Document)) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	before := d.pool.Self().Document
+	after := before
+	edit(&after)
+	if reflect.DeepEqual(after, before) {
 		return nil
 	}
-	return a.pool.SetDocument(d)
+	return d.pool.SetDocument(after)
 }

@@ -3,11 +3,13 @@ package agent
 import (
 	"bytes"
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
+	"net/netip"
 	"os"
 	"slices"
 	"time"
@@ -46,6 +48,19 @@ type rotation struct {
 	read       string    // changes with the file
 	toldEnd    time.Time // the end of a certificate that was logged
 	toldReload string    // why new certificates cannot be used, as it was logged
+}
+
+// open returns the keyring of the node with a key and a name.
+func (r *rotation) open(cfg *Config, key ed25519.PrivateKey, name string) (*secret.Keyring, error) {
+	chain, err := r.load()
+	if err != nil {
+		return nil, err
+	}
+	hosts := []string{name, "localhost"}
+	if addr, err := cfg.advertise(netip.AddrPort{}); cfg.Advertise != "" && err == nil {
+		hosts = append(hosts, addr.Addr().String())
+	}
+	return secret.NewKeyring(secret.Config{Chain: chain, Key: key, PKI: cfg.PKI, Hosts: hosts})
 }
 
 // load reads the file with the secret. If the state directory has a replacement for that secret, load

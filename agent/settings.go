@@ -156,7 +156,7 @@ func (a *Agent) SetData(data json.RawMessage) error {
 	if !utf8.Valid(data) {
 		return errors.New("data is JSON, but not in UTF-8")
 	}
-	return a.settings.change(func(s *settings) error { return a.setData(s, data, s.Given) })
+	return a.settings.change(func(s *settings) error { return s.setData(&a.document, data, s.Given) })
 }
 
 // SetGivenData applies the data of a configuration that was read again. Keys that have
@@ -167,13 +167,14 @@ func (a *Agent) SetGivenData(given json.RawMessage) error {
 		if data == nil {
 			data = json.RawMessage("null")
 		}
-		return a.setData(s, data, given)
+		return s.setData(&a.document, data, given)
 	})
 }
 
-func (a *Agent) setData(s *settings, data, given json.RawMessage) error {
+// setData announces new data, and keeps it together with the data of the configuration.
+func (s *settings) setData(own *ownDocument, data, given json.RawMessage) error {
 	data = slices.Clone(data)
-	if err := a.changeDocument(func(d *membership.Document) { d.Data = data }); err != nil {
+	if err := own.change(func(d *membership.Document) { d.Data = data }); err != nil {
 		return err
 	}
 	s.Data, s.Given = data, given

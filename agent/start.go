@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/metrics"
 	"github.com/scagent/scagent/agent/port"
@@ -32,6 +33,7 @@ import (
 	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/runner/supervisor"
 	"github.com/scagent/scagent/tasks/runner/workdir"
 	"github.com/scagent/scagent/tasks/uptime"
 	"github.com/scagent/scagent/tasks/wire"
@@ -57,6 +59,10 @@ func (a *Agent) open(ctx context.Context) error {
 	if a.cfg.Network == port.Machine && (!a.cfg.Temporary || a.term != nil) {
 		a.wg.Go(a.conns.Watch)
 	}
+	a.hookEnv = func() []string {
+		return append(a.local.environ(a.home), "SCAGENT_NODE="+a.name, "SCAGENT_NODE_ID="+a.id.id)
+	}
+	a.hookSupervisor = supervisor.Config{Root: a.home.Path("hooks"), Mark: hook.Mark, Helper: a.cfg.Network == port.Machine, Logger: a.cfg.Logger}
 	return a.setHooks(a.cfg.Hooks, a.cfg.HookTimeout, 0) // last, because hooks can use the API
 }
 
@@ -123,7 +129,7 @@ func (a *Agent) listen(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	a.serve(l, metrics.NewServer(a.metricsHandler()))
+	a.serve(l, metrics.NewServer(metricsHandler(&a.parts, a.Ready)))
 	a.cfg.Logger.Printf("[INFO] agent: metrics are served: url=http://%s%s", l.Addr(), metrics.Path)
 	return nil
 }
@@ -147,7 +153,9 @@ func (a *Agent) openPort(ctx context.Context) error {
 	}
 	rc := reach.ConnectorConfig{
 		Context: a.ctx, ID: a.id.id, Port: a.port, Access: a.access, Iface: a.cfg.Iface, Logger: a.cfg.Logger,
-		Relays: !a.cfg.NoRelay && !(a.cfg.Temporary && a.cfg.Network == port.Machine), // such an agent does not run for long
+		Relays:  !a.cfg.NoRelay && !(a.cfg.Temporary && a.cfg.Network == port.Machine), // such an agent does not run for long
+		Rotated: a.rotation.announced.Send,
+		Heard:   func(from string, msg []byte) { a.bus.Hear(from, msg) },
 		Call: func(node string, t port.Token) bool {
 			l := a.hub.Get(node)
 			return l != nil && l.SendCall(t) == nil
@@ -183,6 +191,7 @@ func (a *Agent) openStores(context.Context) (err error) {
 	jc := journal.DefaultConfig()
 	// Each node id has its own journal, because Config.PKI can give the agent another id.
 	jc.Dir, jc.Node, jc.Logger = filepath.Join(a.home.Path("journal"), a.id.id), a.id.id, a.cfg.Logger
+	a.parts.Journal = jc.Dir
 	if a.journal, err = journal.Open(jc); err != nil {
 		return err
 	}
@@ -220,6 +229,7 @@ func (a *Agent) openWorker(context.Context) (err error) {
 
 // openMaster creates the master. An agent without the role has one too, which gets no tasks.
 func (a *Agent) openMaster(context.Context) (err error) {
+	a.queue.health = a.health
 	mc := master.DefaultConfig()
 	mc.Node, mc.Links, mc.Lease, mc.Logger = a.id.id, links(func(ctx context.Context, node string) (*wire.Link, error) { return a.hub.Connect(ctx, node) }), a.cfg.Lease, a.cfg.Logger
 	mc.Announce = func(run tasks.ID, nodes []string) bool { return a.conns.Announce(run, nodes) }
@@ -265,7 +275,7 @@ func (a *Agent) openMaster(context.Context) (err error) {
 		return nil
 	}
 	why := ""
-	switch a.cfg.checkMaster(&a.access) {
+	switch a.checkMaster() {
 	case ErrWorkerToken:
 		why = "the agent has a worker token, or a certificate that says the same; start it with the whole secret, or with another certificate"
 	case ErrNotMaster:
@@ -328,8 +338,8 @@ func (a *Agent) openPool(ctx context.Context) error {
 		return err
 	}
 	host := facts.Collect(ctx)
-	resources := newHostResources(&a.cfg, host)
-	a.describeHost(resources, &a.document)
+	resources := newHostResources(&a.cfg, host, a.home.StateDir, a.worker)
+	resources.describe(&a.document.Document)
 	a.document.Data = a.cfg.Data
 	if a.settings.Data != nil {
 		a.document.Data = a.settings.Data
@@ -346,7 +356,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 	pc := a.cfg.poolConfig()
 	pc.Seeds = invite.Seeds(pc.Seeds, a.cfg.SecretFile)
 	pc.ID, pc.Boot, pc.Name = a.id.id, a.id.boot, a.name
-	pc.Document, pc.Traits = a.document, membership.KnowsKeepers
+	pc.Document, pc.Traits = a.document.Document, membership.KnowsKeepers
 	if a.term != nil {
 		pc.Traits |= membership.Replicated
 	}
@@ -384,16 +394,15 @@ func (a *Agent) openPool(ctx context.Context) error {
 	if !a.cfg.Temporary {
 		pc.PeersFile, pc.WriteFile = a.home.Path("peers.json"), home.WriteFile
 	}
-	pc.OnEvent, pc.OnMessage = a.onEvent, a.onMessage
+	pc.OnEvent, pc.OnMessage = a.onEvent, a.conns.Handle
 	if err := pc.Validate(); a.settings.Data != nil && errors.Is(err, membership.ErrDocumentTooLarge) {
 		a.cfg.Logger.Printf("[WARN] agent: the data of earlier starts is ignored: err=%q", fmt.Sprint(err))
-		a.document.Data = a.cfg.Data
-		pc.Document = a.document
+		pc.Document.Data = a.cfg.Data
 	}
 	if a.pool, err = membership.New(pc); err != nil {
 		return err
 	}
-	a.conns.Pool, a.directory.Pool = a.pool, a.pool
+	a.conns.Pool, a.directory.Pool, a.document.pool = a.pool, a.pool, a.pool
 	a.events.open(bus.Peer{ID: a.id.id, Name: a.name, Boot: a.id.boot}, a.conns)
 	a.health.Pool, a.health.Worker, a.health.Logger = a.pool, a.worker, a.cfg.Logger
 	if err := a.pool.Start(ctx); err != nil {
@@ -402,7 +411,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 	a.bus.Start()
 	if a.worker != nil {
 		a.wg.Go(func() { a.health.WatchBusy(a.ctx) })
-		a.wg.Go(func() { a.watchHost(resources) })
+		a.wg.Go(func() { resources.watch(a.conns, &a.document) })
 	}
 	if a.worker != nil && a.cfg.Network == port.Machine { // a test network has no machine
 		a.wg.Go(func() { a.health.WatchFitness(a.ctx, a.conns.Beat, a.contents.Blobs.Shrink) })

@@ -2,7 +2,9 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -12,6 +14,9 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/content"
+	"github.com/scagent/scagent/agent/doctor"
+	"github.com/scagent/scagent/agent/reach"
+	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/runner/file"
@@ -28,13 +33,31 @@ var ErrWorkerToken = api.ErrWorkerToken
 // queue has the tasks that were submitted to an agent, and their files. Its exported methods are methods
 // of Agent. Its fields are constant from the start on.
 type queue struct {
-	up        func() error // returns an error if the agent is not up
-	maySubmit func() error // the same, also if the agent must not submit tasks
-	master    *master.Master
-	contents  *content.Store
-	propagate func(context.Context, map[string]string) // see Config
-	program   ownProgram
-	idle      idleQueues // queues in the state directory that this agent does not run
+	*lifetime
+	cfg      *Config
+	access   *reach.Access
+	health   *doctor.Health
+	master   *master.Master
+	owners   *api.Owners // of tasks of other nodes
+	contents *content.Store
+	program  ownProgram
+	idle     idleQueues // queues in the state directory that this agent does not run
+}
+
+// maySubmit returns an error if the agent is not up, or must not submit tasks.
+func (q *queue) maySubmit() error {
+	if err := q.running(); err != nil {
+		return err
+	}
+	return cmp.Or(q.checkMaster(), q.health.CheckState())
+}
+
+// checkMaster returns an error if the roles or the credentials of the agent forbid it to submit tasks.
+func (q *queue) checkMaster() error {
+	if !q.cfg.has(membership.RoleMaster) && q.access.Submits() {
+		return ErrNotMaster
+	}
+	return q.access.CheckSubmit()
 }
 
 // Submit queues a submission and returns its run, whose results can be ranged over as they
@@ -108,7 +131,7 @@ func (b *Batch) AddAt(ctx context.Context, index uint32, t *tasks.Task) (tasks.I
 
 // prepare is Agent.prepare for one task of the batch. It copies only the few tasks that it changes.
 func (b *Batch) prepare(ctx context.Context, t *tasks.Task) (ready *tasks.Task, needs []string, done func(), err error) {
-	if len(t.Packed) <= tasks.MaxValueBytes && t.Ship == "" && b.q.propagate == nil && tasks.Metadata(ctx) == nil {
+	if len(t.Packed) <= tasks.MaxValueBytes && t.Ship == "" && b.q.cfg.Propagate == nil && tasks.Metadata(ctx) == nil {
 		needs, err = b.q.needs(t)
 		return t, needs, noDone, err
 	}
@@ -213,13 +236,13 @@ func (q *queue) prepare(ctx context.Context, s *tasks.Submission) (done func(), 
 // metadata returns the metadata of a task with that of ctx.
 func (q *queue) metadata(ctx context.Context, own map[string]string) map[string]string {
 	inherited := tasks.Metadata(ctx)
-	if inherited == nil && q.propagate == nil {
+	if inherited == nil && q.cfg.Propagate == nil {
 		return own
 	}
 	all := map[string]string{}
 	maps.Copy(all, inherited)
-	if q.propagate != nil {
-		q.propagate(ctx, all)
+	if q.cfg.Propagate != nil {
+		q.cfg.Propagate(ctx, all)
 	}
 	maps.Copy(all, own)
 	return all
@@ -294,11 +317,30 @@ func (q *queue) DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice
 
 // lookUp asks the master about a task or run that was submitted here.
 func lookUp[T any](q *queue, id tasks.ID, ask func(*master.Master, tasks.ID) (T, error)) (found T, err error) {
-	if err := q.up(); err != nil {
+	if err := q.running(); err != nil {
 		return found, err
 	}
 	found, err = ask(q.master, id)
 	return found, q.idle.explain(id, err)
+}
+
+// elsewhere forwards a request about a task or run of another node to its owner, see api.Options.
+func (q *queue) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {
+	if err := q.running(); err != nil {
+		return false, err
+	}
+	if err := q.idle.explain(id, tasks.ErrUnknown); !errors.Is(err, tasks.ErrUnknown) {
+		return true, err // the task is in a queue that no agent runs
+	}
+	return q.owners.Elsewhere(w, r, id)
+}
+
+// runningOwners returns the owners of other tasks, or nil unless the agent is up.
+func (q *queue) runningOwners() *api.Owners {
+	if q.running() != nil {
+		return nil
+	}
+	return q.owners
 }
 
 // Task returns the state of a task that was submitted here.
@@ -352,7 +394,7 @@ func (q *queue) DropFiles(id tasks.ID) error {
 
 // Deprecated: use client.Client.FindID, see APIHandler.
 func (q *queue) FindID(e tasks.Ending) ([]tasks.ID, error) {
-	if err := q.up(); err != nil {
+	if err := q.running(); err != nil {
 		return nil, err
 	}
 	return q.master.FindID(e)
@@ -360,7 +402,7 @@ func (q *queue) FindID(e tasks.Ending) ([]tasks.ID, error) {
 
 // list returns a list of the master, and nothing unless the agent is up.
 func list(q *queue, of func(*master.Master, tasks.ID, []tasks.State, int) []tasks.Result, id tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	if q.up() != nil {
+	if q.running() != nil {
 		return nil
 	}
 	return of(q.master, id.OwnedBy(q.contents.Node), states, limit) // a list with jobs of the keepers may end with one of them
@@ -383,7 +425,7 @@ func (q *queue) TasksBefore(before tasks.ID, states []tasks.State, limit int) []
 
 // Deprecated: use client.Client.Runs, see APIHandler.
 func (q *queue) Runs(limit int) []master.Summary {
-	if q.up() != nil {
+	if q.running() != nil {
 		return nil
 	}
 	return q.master.Runs(limit)

@@ -44,7 +44,7 @@ func (p *Parts) Counters() map[string]uint64 {
 }
 
 func (p *Parts) counters() []counter {
-	t, o, g, h, b := p.Master.Stats(), p.Port.Stats(), p.Pool.Stats(), p.Hub.Stats(), p.Bus.Stats()
+	t, o, g, h, b := p.Master.Stats(), p.Conns.Port.Stats(), p.Conns.Pool.Stats(), p.Hub.Stats(), p.Bus.Stats()
 	list := []counter{
 		count("tasks_submitted", t.Submitted, "Tasks that were submitted to this node."),
 		count("tasks_done", t.Done, ""),
@@ -64,14 +64,14 @@ func (p *Parts) counters() []counter {
 		count("links_refused", h.Refused, "Connections that did not become links."),
 		count("links_malformed", h.Malformed, "Links closed because of invalid frames."),
 		count("links_forbidden", h.Forbidden, "Links closed because the other node sent frames that its certificate does not allow."),
-		count("http_refused", p.HTTPRefused, "Requests from other hosts that were refused for lack of rights."),
-		count("http_crowded", p.HTTPCrowded, "HTTP connections closed because there were too many."),
-		count("api_refused", p.APIRefused, "Requests to the local API that were refused."),
+		count("http_refused", p.Public.Refused.Load(), "Requests from other hosts that were refused for lack of rights."),
+		count("http_crowded", p.Public.Crowded.Load(), "HTTP connections closed because there were too many."),
+		count("api_refused", p.APIRefused.Load(), "Requests to the local API that were refused."),
 		count("gossip_packets_in", g.PacketsIn, "Packets of gossip received."),
 		count("gossip_packets_out", g.PacketsOut, "Packets of gossip sent."),
 		count("gossip_joins", g.Joins, "Addresses that answered a join."),
 		count("gossip_join_errors", g.JoinErrors, "Addresses that did not answer a join."),
-		count("gossip_messages_bad", p.BadMessages, "Gossip messages that were malformed or of an unknown type."),
+		count("gossip_messages_bad", p.Conns.BadMessages.Load(), "Gossip messages that were malformed or of an unknown type."),
 		count("documents_fetched", g.DocumentsFetched, "Documents about members that were fetched."),
 		count("document_fetch_errors", g.DocumentFetchErrors, "Documents about members that could not be fetched."),
 		count("events_sent_to_all", b.SentToAll, "Events sent to all members."),
@@ -89,12 +89,10 @@ func (p *Parts) counters() []counter {
 	list = append(list, group("port_packets_refused", "reason", o.PacketsRefused, "Packets to the node's port that were refused.")...)
 	list = append(list, group("gossip_refused", "reason", g.Refused, "Gossip that was refused or dropped.")...)
 	if p.Socket != nil {
-		list = append(list,
-			count("api_refused_peers", p.Socket.Refused(), "Connections to the API's socket from users that may not use it."),
-		)
+		list = append(list, count("api_refused_peers", p.Socket.Refused(), "Connections to the API's socket from users that may not use it."))
 	}
-	if p.Relay != nil {
-		s := p.Relay.Stats()
+	if p.Conns.Relay != nil {
+		s := p.Conns.Relay.Stats()
 		list = append(list,
 			gauge("relay_clients", uint64(s.Clients), "Members that stay connected to this relay."),
 			gauge("relay_pairs", uint64(s.Pairs), "Pairs of connections that this relay joins now."),
@@ -104,8 +102,8 @@ func (p *Parts) counters() []counter {
 			count("relay_packets_dropped", s.Dropped, "Packets of gossip that this relay has dropped."),
 		)
 	}
-	if p.Hooks != nil {
-		s := p.Hooks.Stats()
+	if hooks := p.Hooks.Hooks(); hooks != nil {
+		s := hooks.Stats()
 		list = append(list,
 			count("hook_runs", s.Runs, "Commands that hooks have run."),
 			count("hook_runs_failed", s.Failed, "Commands of hooks that failed."),

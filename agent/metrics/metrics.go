@@ -13,17 +13,18 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/hook"
-	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -36,52 +37,54 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// Parts are the parts of a running agent.
+// Parts are the parts of an agent. They are constant from its start on.
 type Parts struct {
 	Version, Cluster string
 
-	Port   *port.Port
-	Pool   *membership.Pool
-	Bus    *bus.Bus
-	Hub    *wire.Hub
-	Master *master.Master
-	Blobs  *blob.Store
+	Conns   *reach.Connector // with the port, the pool and the relay
+	Public  *reach.Server
+	Bus     *bus.Bus
+	Hub     *wire.Hub
+	Master  *master.Master
+	Blobs   *blob.Store
+	Hooks   *hook.Group
+	Keepers func(context.Context) api.Keepers
 
 	// The agent may lack these parts.
-	Hooks   *hook.Hooks
 	Socket  *home.Listener
 	Worker  *worker.Worker
-	Relay   *reach.Relay
 	Beacon  *beacon.Beacon
 	PKI     *secret.PKI
 	Journal string // its directory
-	Keepers *api.Keepers
 
-	// Counts of the agent itself: refused requests and connections, and malformed messages.
-	HTTPRefused, HTTPCrowded, APIRefused, BadMessages uint64
+	APIRefused atomic.Uint64 // requests that the local API refused
+
+	askKeepers  singleflight.Group // see recentKeepers
+	lastKeepers atomic.Pointer[api.Keepers]
 }
 
-// Handler serves the metrics of the agent, of Go and of the process. parts returns nil while the agent
-// is not running.
-func Handler(parts func() *Parts) http.Handler {
+// Handler serves the metrics of the agent while it is ready, and those of Go and of the process.
+func (p *Parts) Handler(ready func() bool) http.Handler {
 	handler := sync.OnceValue(func() http.Handler { // most agents are never asked
 		r := prometheus.NewRegistry()
-		r.MustRegister(collector(parts), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+		r.MustRegister(collector{p, ready}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 		return promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 8})
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler().ServeHTTP(w, r) })
 }
 
 // collector is a prometheus.Collector.
-type collector func() *Parts
+type collector struct {
+	*Parts
+	ready func() bool
+}
 
 // Describe sends nothing, because the set of metrics depends on the roles of the agent.
 func (collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect sends the current metrics.
-func (c collector) Collect(out chan<- prometheus.Metric) {
-	p := c()
-	if p == nil {
+func (p collector) Collect(out chan<- prometheus.Metric) {
+	if !p.ready() {
 		return
 	}
 	s := sender(out)
@@ -99,8 +102,8 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	if p.Worker != nil {
 		p.sendWorker(s)
 	}
-	if p.Keepers != nil && len(p.Keepers.Keepers) > 0 {
-		p.sendKeepers(s)
+	if all := p.recentKeepers(); all != nil && len(all.Keepers) > 0 {
+		p.sendKeepers(s, all)
 	}
 	h, b := p.Hub.Stats(), p.Blobs.Stats()
 	for way, n := range map[string][2]uint64{"in": {h.BytesIn, h.FramesIn}, "out": {h.BytesOut, h.FramesOut}} {
@@ -149,7 +152,7 @@ func (s sender) times(name, help string, h *histogram.Times, l labels) {
 
 func (p *Parts) sendPool(s sender) {
 	s.gauge("build_info", "The version of the agent and its cluster; the value is always 1.", 1, labels{"version": p.Version, "cluster": p.Cluster})
-	g := p.Pool.Stats()
+	g := p.Conns.Pool.Stats()
 	for _, status := range []membership.Status{membership.Alive, membership.Suspect, membership.Failed, membership.Left} {
 		s.gauge("members", "Members of the pool that this node knows, itself included.", float64(g.Members[status]), labels{"status": string(status)})
 	}
@@ -160,7 +163,7 @@ func (p *Parts) sendPool(s sender) {
 		s.gauge("certificate_end_timestamp_seconds", "When this node's certificate ends, with -tls-cert.", float64(end.Unix()), nil)
 	}
 	slots, busy := 0, 0
-	for m := range p.Pool.Present() {
+	for m := range p.Conns.Pool.Present() {
 		if m.Has(membership.RoleWorker) && m.Available {
 			slots, busy = slots+m.Slots, busy+m.Busy
 		}
@@ -169,22 +172,39 @@ func (p *Parts) sendPool(s sender) {
 	s.gauge("pool_slots_busy", "Slots in use on all available workers that are present in the pool.", float64(busy), nil)
 }
 
-func (p *Parts) sendKeepers(s sender) {
+// keepersPatience is how long the metrics wait for the keepers.
+const keepersPatience = 200 * time.Millisecond
+
+// recentKeepers asks the keepers. If a silent one delays the answer, it returns the previous answer, or nil.
+func (p *Parts) recentKeepers() *api.Keepers {
+	answered := p.askKeepers.DoChan("", func() (any, error) {
+		k := p.Keepers(p.Conns.Context)
+		p.lastKeepers.Store(&k)
+		return nil, nil
+	})
+	select {
+	case <-answered:
+	case <-time.After(keepersPatience):
+	}
+	return p.lastKeepers.Load()
+}
+
+func (p *Parts) sendKeepers(s sender, all *api.Keepers) {
 	lacking, majority := 0.0, 0.0
-	for _, k := range p.Keepers.Keepers {
+	for _, k := range all.Keepers {
 		if k.Lacks != "" {
 			lacking++
 		}
-		if k.ID == p.Pool.Self().ID {
+		if k.ID == p.Conns.Pool.Self().ID {
 			s.gauge("keeper_last_entry", "Index of the last entry in the log of this keeper.", float64(k.LastEntry), nil)
 			s.gauge("keeper_missing_files", "Files that this keeper lacks.", float64(k.MissingFiles), nil)
 			s.gauge("keeper_free_bytes", "Free space on the disk of this keeper.", float64(k.FreeBytes), nil)
 		}
 	}
-	if p.Keepers.Majority {
+	if all.Majority {
 		majority = 1
 	}
-	s.gauge("keepers", "Hosts that keep the detached jobs of the pool.", float64(len(p.Keepers.Keepers)), nil)
+	s.gauge("keepers", "Hosts that keep the detached jobs of the pool.", float64(len(all.Keepers)), nil)
 	s.gauge("keepers_lacking", "Keepers that are away, or are no full copy.", lacking, nil)
 	s.gauge("keepers_majority", "1 if the keepers have a leader; otherwise 0, and scagent keep names the remedy.", majority, nil)
 }
@@ -210,7 +230,7 @@ func (p *Parts) sendTasks(s sender) {
 func (p *Parts) sendWorker(s sender) {
 	l, n := p.Worker.Load(), p.Worker.Stats()
 	available := 0.0
-	if p.Pool.Self().Available {
+	if p.Conns.Pool.Self().Available {
 		available = 1
 	}
 	s.gauge("slots", "Attempts that this worker runs at once.", float64(l.Slots), nil)

@@ -129,3 +129,21 @@ func (a *Access) LinkRights(c net.Conn, node string) (wire.Rights, error) {
 	}
 	return wire.Work, nil
 }
+
+// Admitted describes for people who can connect to this node. pki says that its certificates are those of the
+// user's own authority.
+func (c *Connector) Admitted(pki bool) string {
+	switch {
+	case c.Secured() && pki:
+		return "whoever has a certificate of the authority"
+	case c.Secured():
+		return "whoever has the secret"
+	case c.Insecure:
+		return "no secret, and -insecure: EVERYBODY who can reach " + c.Pool.Self().AddrPort.String()
+	case c.Port.Addr().Addr().IsLoopback() || c.LAN != nil && c.LAN.Networks() == "":
+		return "no secret: every user of this host"
+	case c.LAN == nil: // a network for tests
+		return "no secret: every host"
+	}
+	return "no secret: every host on " + c.LAN.Networks()
+}

@@ -38,6 +38,9 @@ type ConnectorConfig struct {
 	Advertise netip.AddrPort
 	Iface     string
 
+	// Rotated and Heard handle MessageRotated and the rest of a MessageBus. They must not block.
+	Rotated func()
+	Heard   func(from string, msg []byte)
 	// Call sends a token on the link to a node, and reports whether there is one.
 	Call func(node string, t port.Token) bool
 	// Link opens a link to a node.
@@ -59,6 +62,8 @@ type Connector struct {
 	Submitters   *http.Client    // to members that prove that they may submit
 	Keepers      *http.Transport // the same, without a limit for the time until the answer
 	Trackers     *http.Client    // to trackers, by URL
+
+	BadMessages atomic.Uint64 // see Handle
 
 	started   time.Time
 	dials     chan struct{}  // has a token for each dial that another node has caused

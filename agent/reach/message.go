@@ -8,7 +8,7 @@ import (
 // The first byte of a gossip user message is its type. Numbers are appended and never reused.
 const (
 	MessageAnnounce = 1 // a run waits for workers, see announce.go
-	MessageRotated  = 2 // there may be a newer secret; package agent handles it
+	MessageRotated  = 2 // there may be a newer secret
 	MessageBus      = 3 // package bus defines the other bytes
 	MessageCall     = 4 // a request for a connection, see below
 	MessageMeet     = 5 // a request for a connection to a relay, see meet.go
@@ -23,10 +23,16 @@ const (
 //	17      5     first 5 bytes of the id of the addressed node
 const callLength = 22
 
-// Handle handles a gossip user message of another node. It does not block. It reports false for
-// messages that are malformed or have another type.
-func (c *Connector) Handle(from string, msg []byte) bool {
+// Handle handles a gossip user message of another node. It does not block. It counts
+// messages that are malformed or of an unknown type.
+func (c *Connector) Handle(from string, msg []byte) {
 	switch {
+	case len(msg) == 0:
+		c.BadMessages.Add(1)
+	case msg[0] == MessageRotated && len(msg) == 1 && c.Secured():
+		c.Rotated()
+	case msg[0] == MessageBus:
+		c.Heard(from, msg[1:])
 	case msg[0] == MessageAnnounce && len(msg) >= announceHead && (len(msg)-announceHead)%5 == 0:
 		c.onAnnouncement(msg)
 	case msg[0] == MessageCall && len(msg) == callLength:
@@ -38,9 +44,8 @@ func (c *Connector) Handle(from string, msg []byte) bool {
 			c.Called(relay, port.Token(msg[1:]))
 		}
 	default:
-		return false
+		c.BadMessages.Add(1)
 	}
-	return true
 }
 
 // isAddressed reports whether a list of node prefixes contains this node. An empty list addresses every

@@ -1,0 +1,74 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// lifetime has the state of an agent between New and Close, and what runs until Close.
+type lifetime struct {
+	logger  *log.Logger
+	state   atomic.Int32
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup // goroutines of the agent itself
+	servers []*http.Server // constant from Start on
+}
+
+// The values of lifetime.state.
+const (
+	fresh = iota
+	starting
+	up
+	closed
+)
+
+// Errors of an agent that is not up.
+var (
+	ErrNotStarted = errors.New("the agent is not started")
+	ErrClosed     = errors.New("the agent is closed")
+)
+
+// running returns an error if the agent is not up.
+func (l *lifetime) running() error {
+	switch l.state.Load() {
+	case up:
+		return nil
+	case closed:
+		return ErrClosed
+	}
+	return ErrNotStarted
+}
+
+// serve runs an HTTP server on a listener until closeServers.
+func (l *lifetime) serve(at net.Listener, s *http.Server) {
+	s.ErrorLog = l.logger
+	l.servers = append(l.servers, s)
+	l.wg.Go(func() {
+		if err := s.Serve(at); err != nil && !errors.Is(err, http.ErrServerClosed) && l.ctx.Err() == nil {
+			l.logger.Printf("[ERR] agent: HTTP server ended: addr=%s err=%q", at.Addr(), fmt.Sprint(err))
+		}
+	})
+}
+
+// answerTimeout bounds how long closeServers waits for HTTP requests in progress.
+const answerTimeout = 200 * time.Millisecond
+
+// closeServers ends the servers. The request that made the agent close still gets its answer. Longer
+// requests are cut off.
+func (l *lifetime) closeServers() {
+	for _, s := range l.servers {
+		ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
+		if s.Shutdown(ctx) != nil {
+			s.Close()
+		}
+		cancel()
+	}
+}
