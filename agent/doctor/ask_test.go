@@ -56,7 +56,11 @@ func TestAskIdentifiesProgram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	closed.Close()
+	defer closed.Close()
+	unused := func() netip.AddrPort { // last, so that no server of this test gets the port
+		closed.Close()
+		return netip.MustParseAddrPort(closed.Addr().String())
+	}
 	late := "HTTP/1.1 200 OK\r\nDate: " + time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat) + "\r\nContent-Length: 21\r\n\r\n{\"id\":\"x\",\"name\":\"n\"}"
 	const secured = "HTTP/1.1 400 Bad Request\r\nContent-Length: 42\r\n\r\nthis pool has a secret: use https instead\n"
 	noTLS := func(context.Context, net.Conn) (net.Conn, error) { return nil, tls.RecordHeaderError{} }
@@ -77,7 +81,7 @@ func TestAskIdentifiesProgram(t *testing.T) {
 		{"one that hangs up", serveAt(t, says("")), Asker{Dial: dial}, HangsUp},
 		{"another web server", serveAt(t, says("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")), Asker{Dial: dial}, NotAgent},
 		{"another program", serveAt(t, says("SSH-2.0\r\n")), Asker{Dial: dial}, NotAgent},
-		{"nobody", netip.MustParseAddrPort(closed.Addr().String()), Asker{Dial: dial}, Refused},
+		{"nobody", unused(), Asker{Dial: dial}, Refused},
 		{"an address that must not be asked", netip.AddrPort{}, Asker{May: func(string) error { return errors.New("no") }}, NotAllowed},
 	} {
 		got := c.asker.Ask(t.Context(), c.at)
