@@ -7,6 +7,7 @@ import (
 	"log"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -74,9 +75,10 @@ type Bus struct {
 	pulls    chan struct{} // a token for each pull under way
 	answers  chan struct{} // a token for each request that is being answered
 
+	lamport clock
+
 	// mu guards the fields below. It is held while Config.Deliver runs.
 	mu      sync.Mutex
-	lamport uint64
 	log     outLog
 	direct  uint64             // number of the last event to some nodes
 	streams map[string]*stream // by sender
@@ -138,10 +140,10 @@ func (b *Bus) SendAll(ctx context.Context, name string, d Data) error {
 	if b.ctx.Err() != nil {
 		return ErrClosed
 	}
-	b.lamport++
-	b.log.add(item{lamport: b.lamport, at: time.Now(), name: name, data: d})
+	lamport := b.lamport.Add(1)
+	b.log.add(item{lamport: lamport, at: time.Now(), name: name, data: d})
 	b.stats.SentToAll++
-	b.cfg.Deliver(Event{Name: name, From: b.cfg.Self.ID, Lamport: b.lamport, Data: d})
+	b.cfg.Deliver(Event{Name: name, From: b.cfg.Self.ID, Lamport: lamport, Data: d})
 	b.news.Send()
 	return nil
 }
@@ -180,10 +182,13 @@ func (b *Bus) Greet(node string) {
 // time near the end of the range would otherwise stop the clock everywhere.
 const maxLeap = 1 << 40
 
-// advanceClockLocked advances the clock after a message of another node (Lamport, "Time, clocks,
-// and the ordering of events in a distributed system", 1978).
-func (b *Bus) advanceClockLocked(lamport uint64) {
-	if lamport > b.lamport && lamport-b.lamport <= maxLeap {
-		b.lamport = lamport
+// clock is a logical clock (Lamport, "Time, clocks, and the ordering of events in a distributed
+// system", 1978).
+type clock struct{ atomic.Uint64 }
+
+// advance advances the clock to the time in a message of another node.
+func (c *clock) advance(to uint64) {
+	for now := c.Load(); to > now && to-now <= maxLeap; now = c.Load() {
+		c.CompareAndSwap(now, to)
 	}
 }

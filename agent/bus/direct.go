@@ -124,12 +124,11 @@ func (b *Bus) post(ctx context.Context, to []Peer, name string, d Data, request 
 		cancel()
 		return nil, ErrClosed
 	}
-	b.lamport++
 	b.direct++
 	b.stats.SentDirect++
 	now := time.Now()
 	e := direct{request: request, from: b.cfg.Self.ID, boot: b.cfg.Self.Boot, number: b.direct, after: b.log.last,
-		patience: time.Until(deadline), item: item{lamport: b.lamport, at: now, name: name, data: d}}
+		patience: time.Until(deadline), item: item{lamport: b.lamport.Add(1), at: now, name: name, data: d}}
 	body := e.encode(now)
 	results := make(chan Result, len(to))
 	limit := maxPosts
@@ -234,9 +233,7 @@ func (b *Bus) postOnce(ctx context.Context, p Peer, body []byte) (Data, error) {
 		return Data{}, fmt.Errorf("%w: %w", errBroken, err)
 	}
 	if lamport, err := strconv.ParseUint(res.Header.Get(clockHeader), 10, 64); err == nil {
-		b.mu.Lock()
-		b.advanceClockLocked(lamport)
-		b.mu.Unlock()
+		b.lamport.advance(lamport)
 	}
 	text := strings.TrimSpace(fmt.Sprintf("%.500s", answer))
 	switch res.StatusCode {

@@ -164,7 +164,7 @@ func TestForgedLamportTimeDoesNotStopClock(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
 		h := head{boot: "1", last: 1, lamport: math.MaxUint64, quiet: time.Hour}
 		b.Hear("a", h.append(nil, time.Now()))
-		before := b.lamport
+		before := b.lamport.Load()
 		b.SendAll(t.Context(), "x", Data{})
 		if got := b.events(); got[0].Lamport <= before {
 			t.Errorf("Lamport time goes from %d to %d", before, got[0].Lamport)

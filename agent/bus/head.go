@@ -137,7 +137,7 @@ func (b *Bus) sendHead(gossip bool, to []Peer) {
 	b.mu.Lock()
 	now := time.Now() // not before: events may have been added while this waited for the lock
 	b.log.trim(now)
-	h := head{boot: b.cfg.Self.Boot, last: b.log.last, lamport: b.lamport}
+	h := head{boot: b.cfg.Self.Boot, last: b.log.last, lamport: b.lamport.Load()}
 	h.items, h.quiet = b.log.tail(now, InlineBytes)
 	empty := len(b.log.items) == 0
 	b.mu.Unlock()
@@ -158,18 +158,18 @@ func (b *Bus) sendHead(gossip bool, to []Peer) {
 // Hear handles a head that another node sent. It does not block, and does not keep msg.
 func (b *Bus) Hear(from string, msg []byte) {
 	h, err := decodeHead(slices.Clone(msg))
+	s := b.streamOf(from, h.boot)
+	p, _ := b.cfg.Peer(from)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err != nil {
 		b.stats.Malformed++
 		return
 	}
-	p, ok := b.cfg.Peer(from)
-	if !ok || p.Boot != h.boot {
+	if s == nil || s != b.streams[from] {
 		return // gossip has not announced this start yet; the sender repeats the head
 	}
-	s := b.streamLocked(p)
-	b.advanceClockLocked(h.lamport)
+	b.lamport.advance(h.lamport)
 	s.head = max(s.head, h.last)
 	if s.next == 0 && h.quiet > b.maxAge(p) {
 		s.next = h.last + 1 - uint64(len(h.items)) // the earlier events are from before this node knew the sender

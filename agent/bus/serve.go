@@ -101,9 +101,7 @@ func (b *Bus) serveEvent(w http.ResponseWriter, r *http.Request, sender string) 
 	defer cancel()
 	defer context.AfterFunc(b.ctx, cancel)()
 	d, err := b.receive(ctx, &e)
-	b.mu.Lock()
-	w.Header().Set(clockHeader, strconv.FormatUint(b.lamport, 10))
-	b.mu.Unlock()
+	w.Header().Set(clockHeader, strconv.FormatUint(b.lamport.Load(), 10))
 	if err != nil {
 		status := http.StatusConflict
 		var own *AnswerError
@@ -164,7 +162,7 @@ func (b *Bus) deliver(e *direct, event Event) error {
 		}
 		b.stats.Received++
 	}
-	b.advanceClockLocked(event.Lamport)
+	b.lamport.advance(event.Lamport)
 	b.cfg.Deliver(event)
 	return nil
 }

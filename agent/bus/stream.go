@@ -58,8 +58,14 @@ const (
 // for nodes that were in the pool when they were sent.
 func (b *Bus) maxAge(p Peer) time.Duration { return min(p.Known, time.Since(b.began)) + slack }
 
-// streamLocked returns the stream of a node, and a new one after the node has restarted.
-func (b *Bus) streamLocked(p Peer) *stream {
+// streamOf returns the stream of a start of a node, or nil if the pool has no such member.
+func (b *Bus) streamOf(node, boot string) *stream {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p, ok := b.cfg.Peer(node)
+	if !ok || p.Boot != boot {
+		return nil
+	}
 	s := b.streams[p.ID]
 	if s == nil || s.peer.Boot != p.Boot {
 		if s == nil && len(b.streams) >= maxStreams {
@@ -84,7 +90,7 @@ func (s *stream) wakeDirect() {
 
 func (b *Bus) deliverLocked(s *stream, it *item) {
 	s.next = it.seq + 1
-	b.advanceClockLocked(it.lamport)
+	b.lamport.advance(it.lamport)
 	b.stats.Received++
 	b.cfg.Deliver(Event{Name: it.name, From: s.peer.ID, Lamport: it.lamport, Data: it.data})
 }
@@ -283,15 +289,9 @@ func (b *Bus) awaitEarlier(ctx context.Context, node, boot string, seq uint64) b
 func (b *Bus) awaitSender(ctx context.Context, node, boot string) *stream {
 	ctx, cancel := context.WithTimeout(ctx, knownWithin)
 	defer cancel()
-	for {
-		b.mu.Lock()
-		if p, ok := b.cfg.Peer(node); ok && p.Boot == boot {
-			defer b.mu.Unlock()
-			return b.streamLocked(p)
-		}
-		b.mu.Unlock()
-		if !wake.Wait(ctx, time.After(knownAgain)) {
-			return nil
-		}
+	s := b.streamOf(node, boot)
+	for s == nil && wake.Wait(ctx, time.After(knownAgain)) {
+		s = b.streamOf(node, boot)
 	}
+	return s
 }

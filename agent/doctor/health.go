@@ -64,25 +64,18 @@ func (h *Health) Wanted() (available, draining bool) {
 
 // SetAvailable sets whether the worker should get tasks. If it should, that ends the draining.
 func (h *Health) SetAvailable(available bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.available = available
-	if available && h.draining {
-		h.draining = false
-		if h.Worker != nil {
+	h.change(func() {
+		if available && h.draining && h.Worker != nil {
 			h.Worker.Resume()
 		}
-	}
-	h.updateLocked()
+		h.available, h.draining = available, h.draining && !available
+	})
 }
 
 // Drain makes the worker reject new tasks, and waits until the running tasks have ended. It returns the
 // error of ctx if that ends first.
 func (h *Health) Drain(ctx context.Context) error {
-	h.mu.Lock()
-	h.draining = true
-	h.updateLocked()
-	h.mu.Unlock()
+	h.change(func() { h.draining = true })
 	if h.Worker == nil {
 		return nil
 	}
@@ -91,34 +84,30 @@ func (h *Health) Drain(ctx context.Context) error {
 
 // SetUnfit sets the reason why no task can run here; fitness.Fit: tasks can run.
 func (h *Health) SetUnfit(reason string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.unfit == reason {
-		return
-	}
-	h.unfit = reason
-	if reason == fitness.Fit {
-		h.Logger.Printf("[INFO] agent: this host can run tasks again")
-	} else {
-		h.Logger.Printf("[WARN] agent: this host can run no tasks, and gets none until it can: reason=%s dir=%q", reason, h.Fitness.Root)
-	}
-	h.updateLocked()
+	h.change(func() {
+		switch reason {
+		case h.unfit:
+		case fitness.Fit:
+			h.Logger.Printf("[INFO] agent: this host can run tasks again")
+		default:
+			h.Logger.Printf("[WARN] agent: this host can run no tasks, and gets none until it can: reason=%s dir=%q", reason, h.Fitness.Root)
+		}
+		h.unfit = reason
+	})
 }
 
 // SetStateError sets why the state directory cannot be used; nil: it can.
 func (h *Health) SetStateError(err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if (err == nil) == (h.stateErr == nil) {
-		return
-	}
-	h.stateErr = err
-	if err != nil {
-		h.Logger.Printf("[ERR] agent: tasks are rejected, because they cannot be stored; restart the agent: err=%q", err.Error())
-	} else {
-		h.Logger.Printf("[INFO] agent: the state directory is back, and tasks are accepted again")
-	}
-	h.updateLocked()
+	h.change(func() {
+		switch {
+		case err != nil && h.stateErr == nil:
+			h.Logger.Printf("[ERR] agent: tasks are rejected, because they cannot be stored; restart the agent: err=%q", err.Error())
+			h.stateErr = err
+		case err == nil && h.stateErr != nil:
+			h.Logger.Printf("[INFO] agent: the state directory is back, and tasks are accepted again")
+			h.stateErr = nil
+		}
+	})
 }
 
 // CheckState returns an error if tasks cannot be stored.
@@ -131,9 +120,12 @@ func (h *Health) CheckState() error {
 	return nil
 }
 
-// updateLocked tells the pool whether the worker accepts tasks. It gives a reason only if
-// the host is the cause.
-func (h *Health) updateLocked() {
+// change calls edit with the lock held, and then tells the pool whether the worker accepts tasks. It gives
+// a reason only if the host is the cause.
+func (h *Health) change(edit func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	edit()
 	wanted, why := h.available && !h.draining, h.unfit
 	if h.stateErr != nil {
 		why = string(api.CauseStateGone)

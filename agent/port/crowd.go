@@ -1,7 +1,6 @@
 package port
 
 import (
-	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -18,22 +17,20 @@ type Crowd struct {
 
 	mu       sync.Mutex // guards the fields below; not held over I/O
 	closed   bool
-	entered  uint64 // connections since NewCrowd
-	places   map[net.Conn]place
-	sources  map[netip.Addr]int // places by source
-	expelled map[net.Conn]bool  // replaced by others; Leave has not been called for them yet
+	places   []place           // the oldest first
+	expelled map[net.Conn]bool // replaced by others; Leave has not been called for them yet
 }
 
 // place is the place of a connection.
 type place struct {
+	conn   net.Conn
 	source netip.Addr
-	number uint64 // grows with each connection
 }
 
 // NewCrowd returns a Crowd with room for limit connections, of which perSource may come from one
 // address.
 func NewCrowd(limit, perSource int) *Crowd {
-	return &Crowd{max: limit, perSource: perSource, places: make(map[net.Conn]place), sources: make(map[netip.Addr]int), expelled: make(map[net.Conn]bool)}
+	return &Crowd{max: limit, perSource: perSource, expelled: make(map[net.Conn]bool)}
 }
 
 // Enter gives c a place, or returns the reason to refuse it. If c replaces another connection,
@@ -48,51 +45,42 @@ func (s *Crowd) Enter(c net.Conn) (Reason, bool) {
 	}()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	same := 0
+	for _, p := range s.places {
+		if p.source == source {
+			same++
+		}
+	}
 	switch {
 	case s.closed:
 		return RefusedClosed, false
-	case s.sources[source] >= s.perSource:
+	case same >= s.perSource:
 		return RefusedSource, false
 	case len(s.places) >= s.max:
-		expelled = s.worstLocked()
-		s.removeLocked(expelled)
+		i := oldestOfLargestSource(s.places)
+		expelled = s.places[i].conn
+		s.places = slices.Delete(s.places, i, i+1)
 		s.expelled[expelled] = true
 	}
-	s.entered++
-	s.places[c] = place{source, s.entered}
-	s.sources[source]++
+	s.places = append(s.places, place{c, source})
 	return 0, true
 }
 
-// worstLocked returns the oldest connection of the source that has the most.
-func (s *Crowd) worstLocked() (conn net.Conn) {
-	var worst place
-	for c, p := range s.places {
-		n, most := s.sources[p.source], s.sources[worst.source]
-		if conn == nil || n > most || n == most && p.number < worst.number {
-			conn, worst = c, p
-		}
+// oldestOfLargestSource returns the index of the oldest connection of the source that has the most.
+func oldestOfLargestSource(places []place) int {
+	count, most := map[netip.Addr]int{}, 0
+	for _, p := range places {
+		count[p.source]++
+		most = max(most, count[p.source])
 	}
-	return conn
-}
-
-func (s *Crowd) removeLocked(c net.Conn) {
-	p, ok := s.places[c]
-	if !ok {
-		return
-	}
-	delete(s.places, c)
-	s.sources[p.source]--
-	if s.sources[p.source] == 0 {
-		delete(s.sources, p.source)
-	}
+	return slices.IndexFunc(places, func(p place) bool { return count[p.source] == most })
 }
 
 // Leave removes c, and reports whether another connection had replaced it.
 func (s *Crowd) Leave(c net.Conn) (expelled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.removeLocked(c)
+	s.places = slices.DeleteFunc(s.places, func(p place) bool { return p.conn == c })
 	expelled = s.expelled[c]
 	delete(s.expelled, c)
 	return expelled
@@ -109,9 +97,9 @@ func (s *Crowd) Len() int {
 func (s *Crowd) Close() {
 	s.mu.Lock()
 	s.closed = true
-	conns := slices.Collect(maps.Keys(s.places))
+	places := slices.Clone(s.places)
 	s.mu.Unlock()
-	for _, c := range conns {
-		drop(c)
+	for _, p := range places {
+		drop(p.conn)
 	}
 }

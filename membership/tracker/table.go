@@ -3,7 +3,6 @@ package tracker
 import (
 	"container/list"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 )
@@ -45,9 +44,9 @@ func (t *table) add(e *entry) (isNew bool, err error) {
 	if e.json, err = encode(h); err != nil {
 		return false, fmt.Errorf("encode host: %w", err)
 	}
+	t.expire(e.seen)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.expireLocked(e.seen)
 	old := t.byKey[e.key]
 	data := t.data + len(h.Data)
 	if old != nil {
@@ -72,17 +71,20 @@ func (t *table) add(e *entry) (isNew bool, err error) {
 
 // live returns the entries that have not expired, the oldest first.
 func (t *table) live() []*entry {
+	t.expire(time.Now())
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.expireLocked(time.Now())
 	all := make([]*entry, 0, t.order.Len())
 	for el := t.order.Front(); el != nil; el = el.Next() {
 		all = append(all, el.Value.(*entry))
 	}
-	return slices.Clip(all)
+	return all
 }
 
-func (t *table) expireLocked(now time.Time) {
+// expire removes the entries that are older than TTL.
+func (t *table) expire(now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for el := t.order.Front(); el != nil && now.Sub(el.Value.(*entry).seen) >= TTL; el = t.order.Front() {
 		e := t.order.Remove(el).(*entry)
 		delete(t.byKey, e.key)

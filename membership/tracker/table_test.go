@@ -28,7 +28,7 @@ func TestHostsExpireWhenClockIsSetBack(t *testing.T) {
 	if now.Sub(before) != TTL || now.Round(0).Sub(before.Round(0)) != TTL-time.Hour {
 		t.Fatalf("the clock was not set back: %v, then %v", before, now)
 	}
-	hosts.expireLocked(now)
+	hosts.expire(now)
 	if n := len(hosts.byKey); n != 0 {
 		t.Errorf("%d hosts after %v, want none", n, TTL)
 	}

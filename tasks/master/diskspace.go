@@ -106,9 +106,7 @@ func (m *Master) watchRoomLocked() {
 // checkRoom frees space if the journal refuses records. It also does so if the ends of some tasks
 // were already pending at the last check, and the journal has still not written them.
 func (m *Master) checkRoom() {
-	m.mu.Lock()
-	pending := m.pendingEndsLocked()
-	m.mu.Unlock()
+	pending := m.pendingEnds()
 	var err error
 	select {
 	case err = <-m.tryRecords([]journal.Record{{Kind: kindFetched}}): // a record that changes nothing
@@ -142,8 +140,10 @@ func stillEnding(ts []*task) []*task {
 	return slices.DeleteFunc(slices.Clone(ts), func(t *task) bool { return t.Step != schedule.Ending })
 }
 
-// pendingEndsLocked returns tasks whose ends are being written. It checks at most auditTasks tasks.
-func (m *Master) pendingEndsLocked() (ts []*task) {
+// pendingEnds returns tasks whose ends are being written. It checks at most auditTasks tasks.
+func (m *Master) pendingEnds() (ts []*task) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	looked := 0
 	for _, t := range m.tasks {
 		looked++

@@ -156,10 +156,9 @@ func (f *Follower) watchLocked(t *task) {
 	}
 }
 
-// loadPastLocked reads results from the journal. It releases the lock meanwhile.
-func (f *Follower) loadPastLocked() {
+// loadPast reads results from the journal.
+func (f *Follower) loadPast() {
 	m, block, n := f.m, f.past.blocks[0], f.past.next
-	m.mu.Unlock()
 	if !f.past.synced {
 		m.syncJournal()
 		f.past.synced = true
@@ -176,6 +175,7 @@ func (f *Follower) loadPastLocked() {
 		n = block.n
 	}
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	if f.past.next = n; n == block.n {
 		f.past.blocks, f.past.next = f.past.blocks[1:], 0
 	}
@@ -213,12 +213,11 @@ func (m *Master) pastResults(block *taskBlock, n int, known uint32, each func(*t
 	return block.n, s.err
 }
 
-// loadOutputLocked reads the result of a task whose output is on disk. It releases the lock
-// meanwhile.
-func (f *Follower) loadOutputLocked(c *cursor) {
-	f.m.mu.Unlock()
+// loadOutput reads the result of a task whose output is on disk.
+func (f *Follower) loadOutput(c *cursor) {
 	r := f.m.answer(snapshot{c.t.result, true})
 	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
 	c.loaded = r
 	if c.backlogOnDisk && !f.muted {
 		c.backlog = backlogOf(r)
@@ -268,35 +267,48 @@ func (r *Run) noticeLocked(key, text string) {
 // Next waits for the next event. It returns io.EOF after the result of the last task, and
 // ErrClosed if the agent is closed before.
 func (f *Follower) Next(ctx context.Context) (Event, error) {
+	for {
+		e, load, err := f.nextInMemory(ctx)
+		if load == nil {
+			return e, err
+		}
+		load()
+	}
+}
+
+// nextInMemory is Next, unless the next event is on disk. It then returns the function that reads it, without the lock.
+func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err error) {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
 	for {
 		if len(f.notices) > 0 {
-			e := Event{Type: EventNotice, Text: f.notices[0]}
+			e = Event{Type: EventNotice, Text: f.notices[0]}
 			f.notices = f.notices[1:]
-			return e, nil
+			return e, nil, nil
 		}
 		for len(f.queue) > 0 {
 			c := f.queue[0]
 			if c.t.outputOnDisk && !c.done && c.loaded == nil {
-				f.loadOutputLocked(c)
+				return e, func() { f.loadOutput(c) }, nil
 			}
 			if e, ok := f.nextEventLocked(c); ok {
 				// Tasks take turns. But a result that was loaded from disk takes memory, so its task goes first.
 				if c.loaded == nil || c.done {
 					f.queue = append(f.queue[1:], c)
 				}
-				return e, nil
+				return e, nil, nil
 			}
 			c.queued = false
 			f.queue = f.queue[1:]
 		}
 		if len(f.past.blocks) > 0 && !f.m.closed {
-			f.loadPastLocked()
-		} else if f.left == 0 && (!f.all || f.run.sealed) {
-			return Event{}, io.EOF
-		} else if err := f.m.waitLocked(ctx, &f.changed, forever); err != nil {
-			return Event{}, err
+			return e, f.loadPast, nil
+		}
+		if f.left == 0 && (!f.all || f.run.sealed) {
+			return e, nil, io.EOF
+		}
+		if err := f.m.waitLocked(ctx, &f.changed, forever); err != nil {
+			return e, nil, err
 		}
 	}
 }

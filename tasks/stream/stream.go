@@ -74,20 +74,20 @@ func (s *Store) getLocked(name string) (*stream, error) {
 	if st == nil {
 		st = &stream{changed: sync.NewCond(&s.mu)}
 		s.streams[name] = st
-		s.expireLocked(name, st)
+		s.expireLater(name, st)
 	}
 	return st, nil
 }
 
-// expireLocked drops a stream that no task names in time.
-func (s *Store) expireLocked(name string, st *stream) {
+// expireLater drops a stream that no task names in time.
+func (s *Store) expireLater(name string, st *stream) {
 	time.AfterFunc(startTimeout, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		switch {
 		case s.streams[name] != st || st.tasks > 0:
 		case st.file != nil && !st.ended: // the submission may still wait for workers
-			s.expireLocked(name, st)
+			s.expireLater(name, st)
 		default:
 			s.dropLocked(name)
 		}

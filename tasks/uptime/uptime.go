@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -42,9 +43,10 @@ type Clock struct {
 	journal Journal   // nil if the total is not saved; constant
 	start   time.Time // with its monotonic reading; constant
 
-	mu     sync.Mutex
-	before time.Duration // total when this agent started
-	saver  *time.Timer   // nil if the total is not saved
+	before atomic.Int64 // total when this agent started, in nanoseconds
+
+	mu    sync.Mutex  // guards saver, and serializes Advance
+	saver *time.Timer // nil if the total is not saved
 }
 
 // New returns a clock that starts at 0 and is not saved.
@@ -62,7 +64,7 @@ func Open(j Journal) (*Clock, error) {
 	case len(b) != 9 || b[0] != version:
 		return nil, errors.New("journal: total uptime: not a record of this version of scagent")
 	default:
-		c.before = time.Duration(binary.BigEndian.Uint64(b[1:]))
+		c.before.Store(int64(binary.BigEndian.Uint64(b[1:])))
 	}
 	c.journal = j
 	c.mu.Lock()
@@ -72,20 +74,14 @@ func Open(j Journal) (*Clock, error) {
 }
 
 // Now returns the total.
-func (c *Clock) Now() time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.nowLocked()
-}
-
-func (c *Clock) nowLocked() time.Duration { return c.before + time.Since(c.start) }
+func (c *Clock) Now() time.Duration { return time.Duration(c.before.Load()) + time.Since(c.start) }
 
 // Advance makes the clock show at least t, the time of a stored record. The record may be newer
 // than the saved total.
 func (c *Clock) Advance(t time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.before += max(0, t-c.nowLocked())
+	c.before.Add(int64(max(0, t-c.Now())))
 }
 
 // Close saves the total. The journal must still be open.
@@ -95,7 +91,7 @@ func (c *Clock) Close() {
 	if c.saver != nil {
 		c.saver.Stop()
 		c.saver = nil
-		c.saveLocked()
+		c.save()
 	}
 }
 
@@ -103,13 +99,13 @@ func (c *Clock) saveRepeatedly() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.saver != nil {
-		c.saveLocked()
+		c.save()
 		c.saver.Reset(saveInterval)
 	}
 }
 
-// saveLocked stores the total. It ignores a full disk, because the next save stores the total again.
-func (c *Clock) saveLocked() {
-	b := binary.BigEndian.AppendUint64([]byte{version}, uint64(c.nowLocked()))
+// save stores the total. It ignores a full disk, because the next save stores the total again.
+func (c *Clock) save() {
+	b := binary.BigEndian.AppendUint64([]byte{version}, uint64(c.Now()))
 	c.journal.Try(func(error) {}, journal.Record{Kind: kindTotal, ID: totalID, Value: b})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"time"
 )
 
@@ -13,15 +14,25 @@ const dialTimeout = 15 * time.Second
 
 // dialing is a dial in progress. All callers of Connect share it.
 type dialing struct {
+	node   string
 	cancel context.CancelFunc
-	done   chan struct{} // closed when link or err is set
+
+	once sync.Once
+	done chan struct{} // closed when link or err is set
+	link *Link
+	err  error
 
 	// Guarded by Hub.mu.
 	callers int  // waiting callers; the last one to give up cancels the dial
 	greeted bool // the hello was sent, or is being sent
-	over    bool // done is closed
-	link    *Link
-	err     error
+}
+
+// finish passes the outcome to the callers of Connect. Only the first call has an effect.
+func (d *dialing) finish(l *Link, err error) {
+	d.once.Do(func() {
+		d.link, d.err = l, err
+		close(d.done)
+	})
 }
 
 // Connect returns the existing link to the node or a new one. The hub makes one dial at a time
@@ -29,36 +40,20 @@ type dialing struct {
 // Dial (syscall.ECONNREFUSED, ...) or one of this package. The node may be this node itself.
 // Connect blocks and must not be called from a handler.
 func (h *Hub) Connect(ctx context.Context, node string) (*Link, error) {
-	h.mu.Lock()
-	if l := h.links[node]; l != nil && l.Err() == nil {
-		h.mu.Unlock()
-		return l.wait(ctx)
+	l, d, err := h.linkOrDial(node)
+	if d != nil {
+		select {
+		case <-d.done:
+			l, err = d.link, d.err
+		case <-ctx.Done():
+			h.giveUp(d)
+			err = context.Cause(ctx)
+		}
 	}
-	d, err := h.dialLocked(node)
 	if err != nil {
-		h.mu.Unlock()
 		return nil, fmt.Errorf("connect to node %q: %w", node, err)
 	}
-	d.callers++
-	h.mu.Unlock()
-
-	select {
-	case <-d.done:
-	case <-ctx.Done():
-		h.mu.Lock()
-		if d.callers--; d.callers == 0 {
-			d.cancel()
-			if h.dials[node] == d {
-				delete(h.dials, node) // the next caller need not wait until this dial has ended
-			}
-		}
-		h.mu.Unlock()
-		return nil, fmt.Errorf("connect to node %q: %w", node, context.Cause(ctx))
-	}
-	if d.err != nil {
-		return nil, fmt.Errorf("connect to node %q: %w", node, d.err)
-	}
-	return d.link.wait(ctx)
+	return l.wait(ctx)
 }
 
 // wait returns the link after Events.Up has returned.
@@ -84,50 +79,48 @@ func (l *Link) usable() bool {
 	}
 }
 
-// dialLocked returns the current dial to the node, or starts one.
-func (h *Hub) dialLocked(node string) (*dialing, error) {
+// linkOrDial returns the link to the node, or else the dial for which the caller now waits. It starts one if necessary.
+func (h *Hub) linkOrDial(node string) (*Link, *dialing, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	l, d := h.links[node], h.dials[node]
 	switch {
+	case l != nil && l.Err() == nil:
+		return l, nil, nil
 	case h.closed:
-		return nil, ErrClosed
+		return nil, nil, ErrClosed
 	case !h.started:
-		return nil, errors.New("the hub is not started")
-	case h.dials[node] != nil:
-		return h.dials[node], nil
+		return nil, nil, errors.New("the hub is not started")
+	case d != nil:
+		d.callers++
+		return nil, d, nil
 	case h.cfg.Dial == nil && node != h.cfg.Self.Node:
-		return nil, errors.New("this node cannot dial, and the other node has not connected")
-	case h.fullLocked(node):
-		return nil, fmt.Errorf("%w: %d here", ErrTooManyLinks, h.cfg.MaxLinks)
+		return nil, nil, errors.New("this node cannot dial, and the other node has not connected")
+	case l == nil && len(h.links) >= h.cfg.MaxLinks:
+		return nil, nil, fmt.Errorf("%w: %d here", ErrTooManyLinks, h.cfg.MaxLinks)
 	}
 	ctx, cancel := context.WithTimeout(h.ctx, dialTimeout)
-	d := &dialing{cancel: cancel, done: make(chan struct{})}
+	d = &dialing{node: node, cancel: cancel, done: make(chan struct{}), callers: 1}
 	h.dials[node] = d
-	h.wg.Go(func() {
-		defer cancel()
-		if node == h.cfg.Self.Node {
-			h.dialSelf(d)
-			return
-		}
-		h.dial(ctx, d, node)
-	})
-	return d, nil
+	h.wg.Go(func() { h.dial(ctx, d) })
+	return nil, d, nil
 }
 
-// finishLocked passes the outcome of a dial to the callers of Connect. Only the first call has an
-// effect.
-func (h *Hub) finishLocked(d *dialing, node string, l *Link, err error) {
-	if d.over {
-		return
-	}
-	d.over, d.link, d.err = true, l, err
-	close(d.done)
-	if h.dials[node] == d {
-		delete(h.dials, node)
+// giveUp ends the wait of one caller for a dial.
+func (h *Hub) giveUp(d *dialing) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	d.callers--
+	if d.callers == 0 && h.dials[d.node] == d {
+		d.cancel()
+		delete(h.dials, d.node) // the next caller need not wait until this dial has ended
 	}
 }
 
 // dial opens a connection to the node, does the handshake and runs the link.
-func (h *Hub) dial(ctx context.Context, d *dialing, node string) {
-	l, err := h.open(ctx, d, node)
+func (h *Hub) dial(ctx context.Context, d *dialing) {
+	defer d.cancel()
+	l, err := h.open(ctx, d)
 	if errors.Is(err, ErrCollision) {
 		// The other node has already sent the hello of its own dial. Wait for that link.
 		select {
@@ -137,33 +130,38 @@ func (h *Hub) dial(ctx context.Context, d *dialing, node string) {
 		}
 	}
 	h.mu.Lock()
-	h.finishLocked(d, node, l, err)
+	if h.dials[d.node] == d {
+		delete(h.dials, d.node)
+	}
 	h.mu.Unlock()
+	d.finish(l, err)
 	if l != nil {
-		h.dialed.Add(1)
 		l.run()
 	}
 }
 
 // open dials the node and does the handshake.
-func (h *Hub) open(ctx context.Context, d *dialing, node string) (*Link, error) {
-	conn, err := h.cfg.Dial(ctx, node)
+func (h *Hub) open(ctx context.Context, d *dialing) (*Link, error) {
+	if d.node == h.cfg.Self.Node {
+		return h.openSelf()
+	}
+	conn, err := h.cfg.Dial(ctx, d.node)
 	if err != nil {
 		return nil, cause(ctx, err)
 	}
 	h.mu.Lock()
-	if d.over || ctx.Err() != nil {
+	if ctx.Err() != nil { // also after addLocked has accepted a link of the node
 		h.mu.Unlock()
 		conn.Close()
 		return nil, cause(ctx, ErrCollision)
 	}
 	d.greeted = true
-	self := h.helloLocked()
+	self := h.nextHello()
 	h.mu.Unlock()
 
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	stop := context.AfterFunc(ctx, func() { hangUp(conn) })
-	peer, err := greet(conn, self, node)
+	peer, err := greet(conn, self, d.node)
 	if err == nil {
 		err = h.check(conn, peer)
 	}
@@ -181,6 +179,7 @@ func (h *Hub) open(ctx context.Context, d *dialing, node string) (*Link, error) 
 		conn.Close()
 		return nil, fmt.Errorf("at %s: %w", conn.RemoteAddr(), cause(ctx, err))
 	}
+	h.dialed.Add(1)
 	return l, nil
 }
 
@@ -229,7 +228,7 @@ func (h *Hub) answer(conn net.Conn) {
 	var l *Link
 	var self *hello
 	if err == nil {
-		self = h.helloLocked()
+		self = h.nextHello()
 		l, err = h.addLocked(conn, peer, false)
 	}
 	h.mu.Unlock()
@@ -271,10 +270,9 @@ func (h *Hub) refuse(conn net.Conn, err error) {
 	}
 }
 
-// helloLocked returns the next hello of this node.
-func (h *Hub) helloLocked() *hello {
-	h.serial++
-	return &hello{Hello: h.cfg.Self, min: minVersion, max: maxVersion, serial: h.serial}
+// nextHello returns the next hello of this node.
+func (h *Hub) nextHello() *hello {
+	return &hello{Hello: h.cfg.Self, min: minVersion, max: maxVersion, serial: h.serial.Add(1)}
 }
 
 // addLocked creates the link to the peer, which replaces an older link. It returns ErrCollision if both
@@ -291,24 +289,20 @@ func (h *Hub) addLocked(conn net.Conn, peer *hello, dialed bool) (*Link, error) 
 		return nil, ErrClosed
 	case old != nil && old.Err() == nil && old.peer.Boot == peer.Boot && old.peer.serial > peer.serial:
 		return nil, ErrCollision
-	case h.fullLocked(peer.Node):
+	case old == nil && len(h.links) >= h.cfg.MaxLinks:
 		return nil, fmt.Errorf("%w: %d at %q", ErrTooManyLinks, h.cfg.MaxLinks, h.cfg.Self.Name)
 	}
 	l := newLink(h, conn, peer, dialed)
 	h.links[peer.Node] = l
 	l.prev = old
 	if d != nil && !dialed {
+		delete(h.dials, peer.Node)
+		d.finish(l, nil)
 		if !d.greeted {
 			d.cancel()
 		}
-		h.finishLocked(d, peer.Node, l, nil)
 	}
 	return l, nil
-}
-
-// fullLocked reports whether a link to this node would exceed MaxLinks.
-func (h *Hub) fullLocked(node string) bool {
-	return h.links[node] == nil && len(h.links) >= h.cfg.MaxLinks
 }
 
 // A node that is both master and worker has a link to itself, so that neither role needs a special
@@ -316,21 +310,18 @@ func (h *Hub) fullLocked(node string) bool {
 // Connect returns and Events reports. The worker uses the far end, for which only Events.Down is
 // called.
 
-// dialSelf creates both ends and runs them.
-func (h *Hub) dialSelf(d *dialing) {
-	a, b := net.Pipe()
+// openSelf creates both ends. It runs the far one, and returns the near one.
+func (h *Hub) openSelf() (*Link, error) {
 	h.mu.Lock()
+	defer h.mu.Unlock()
 	if h.closed {
-		h.finishLocked(d, h.cfg.Self.Node, nil, ErrClosed)
-		h.mu.Unlock()
-		return
+		return nil, ErrClosed
 	}
-	near, far := newLink(h, a, h.helloLocked(), true), newLink(h, b, h.helloLocked(), false)
+	a, b := net.Pipe()
+	near, far := newLink(h, a, h.nextHello(), true), newLink(h, b, h.nextHello(), false)
 	near.peer.rights, far.peer.rights = AllRights, AllRights
 	far.workerEnd = true
 	near.prev, h.links[h.cfg.Self.Node] = h.links[h.cfg.Self.Node], near
-	h.finishLocked(d, h.cfg.Self.Node, near, nil)
-	h.wg.Go(func() { far.run() })
-	h.mu.Unlock()
-	near.run()
+	h.wg.Go(far.run)
+	return near, nil
 }

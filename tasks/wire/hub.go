@@ -85,6 +85,8 @@ type Hub struct {
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup // every goroutine of the hub and its links
 
+	serial atomic.Uint64 // of the last hello
+
 	accepted, dialed, refused, malformed, forbidden atomic.Uint64
 	traffic                                         counters // of all links to other nodes
 
@@ -93,7 +95,6 @@ type Hub struct {
 	mu         sync.Mutex
 	started    bool
 	closed     bool
-	serial     uint64              // of the last hello
 	links      map[string]*Link    // by node id: the newest link, until Events.Down has returned
 	dials      map[string]*dialing // by node
 	handshakes int                 // accepted connections whose hello has not arrived yet

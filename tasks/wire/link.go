@@ -26,7 +26,7 @@ type Link struct {
 	raw       syscall.RawConn // of conn, nil if it is no socket
 	peer      hello
 	dialed    bool          // this node opened the connection
-	workerEnd bool          // it is the end of a link of this node to itself that the worker uses, see dialSelf
+	workerEnd bool          // it is the end of a link of this node to itself that the worker uses, see openSelf
 	prev      *Link         // the link that this one replaces; nil once its Events.Down was called
 	ready     chan struct{} // closed after Events.Up
 	ended     chan struct{} // closed after Events.Down
