@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"net"
 	"net/netip"
@@ -46,7 +45,7 @@ func (t *transport) refusedRecently(name string) bool {
 // memberlist sends a packet.
 func (p *Pool) reportDead(name string, incarnation uint32) {
 	packet := &memberlist.Packet{
-		Buf: p.transport.guard.deadMessage(name, p.roster.self, incarnation), Timestamp: time.Now(),
+		Buf: encodeMessage(p.transport.guard.label, msgDead, accusation{incarnation, name, p.roster.self}), Timestamp: time.Now(),
 		From: net.UDPAddrFromAddrPort(p.transport.self),
 	}
 	p.spawn(func() {
@@ -101,23 +100,4 @@ func (p *Pool) isDead(name string, at netip.AddrPort) bool {
 		c.Close()
 	}
 	return errors.Is(err, syscall.ECONNREFUSED)
-}
-
-// deadMessage returns a packet in which one process declares another one dead.
-func (g *guard) deadMessage(name, from string, incarnation uint32) []byte {
-	b := append(slices.Clone(g.label), byte(msgDead), 0x80|3)
-	b = append(appendText(b, "Incarnation"), 0xce)
-	b = binary.BigEndian.AppendUint32(b, incarnation)
-	b = appendText(appendText(b, "Node"), name)
-	return appendText(appendText(b, "From"), from)
-}
-
-// appendText appends a msgpack string of at most 255 bytes.
-func appendText(b []byte, s string) []byte {
-	if len(s) < 32 {
-		b = append(b, 0xa0|byte(len(s)))
-	} else {
-		b = append(b, 0xd9, byte(len(s)))
-	}
-	return append(b, s...)
 }

@@ -59,7 +59,7 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 		p.counters.add(reasonMeta)
 		return err
 	}
-	if addrPort(n.Addr, uint64(n.Port)) != GossipAddr(n.Name[:idChars]) {
+	if addrPort(n.Addr, n.Port) != GossipAddr(n.Name[:idChars]) {
 		return p.reject(reasonAddress)
 	}
 	if _, err := p.usableEndpoints(m.endpoints); err != nil {
@@ -131,15 +131,15 @@ func (d *delegate) NotifyLeave(n *memberlist.Node) {
 
 // observe receives state changes from the guard: suspicions that memberlist has accepted and
 // announcements of live processes that it is about to read. from is the suspecting process.
-func (p *Pool) observe(k messageType, name, from []byte, incarnation uint32) {
-	if k == msgSuspect && string(from) == p.roster.self && p.transport.refusedRecently(string(name)) {
-		p.reportDead(string(name), incarnation)
+func (p *Pool) observe(k messageType, name, from string, incarnation uint32) {
+	if k == msgSuspect && from == p.roster.self && p.transport.refusedRecently(name) {
+		p.reportDead(name, incarnation)
 	}
 	p.changeRoster(func(r *roster) {
 		if k == msgSuspect {
-			r.markSuspect(string(name), incarnation)
+			r.markSuspect(name, incarnation)
 		} else {
-			r.clearSuspicion(string(name), incarnation)
+			r.clearSuspicion(name, incarnation)
 		}
 	})
 }

@@ -1,14 +1,14 @@
 package membership
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
-	"slices"
-	"strings"
 )
 
 // The methods in this file help to find out why a member is missing.
@@ -56,59 +56,42 @@ func (p *Pool) CheckCluster(ctx context.Context, at netip.AddrPort) error {
 	if err, found := p.incompatible.get(at, versionRetryDelay); found {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, streamHeaderTimeout)
-	defer cancel()
-	c, err := p.request(ctx, at, emptyPushPull(p.transport.guard.label))
-	if err != nil {
+	if answers, err := p.answersPushPull(ctx, at, p.transport.guard.label); answers || err != nil {
 		return err
 	}
-	defer c.Close()
-	var first [1]byte
-	_, err = io.ReadFull(c, first[:])
-	switch {
-	case err == nil && messageType(first[0]) == msgPushPull:
-		return nil
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case err != nil && !closedByPeer(err):
-		return err
-	}
-	if older := p.askVersion(at); older != nil {
-		return older
-	}
-	return ErrCluster
+	return cmp.Or(p.askVersion(at), ErrCluster)
 }
 
 // hasSecret reports whether the node at an address, which closed the connection, belongs to a pool with a
 // secret. Such a node answers plain HTTP with an error that says so.
 func (p *Pool) hasSecret(at netip.AddrPort) bool {
-	ctx, cancel := context.WithTimeout(p.ctx, streamHeaderTimeout)
-	defer cancel()
-	c, err := p.request(ctx, at, fmt.Appendf(nil, "GET /scagent/v1/node HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n", at))
-	if err != nil {
-		return false
-	}
-	defer c.Close()
-	answer, _ := io.ReadAll(io.LimitReader(c, 4<<10)) // an error after the response does not matter
-	return strings.HasPrefix(string(answer), "HTTP/1.1 400 ") && strings.Contains(string(answer), "this pool has a secret")
+	answer, _ := p.ask(p.ctx, at, fmt.Appendf(nil, "GET /scagent/v1/node HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n", at), 4<<10)
+	return bytes.HasPrefix(answer, []byte("HTTP/1.1 400 ")) && bytes.Contains(answer, []byte("this pool has a secret"))
 }
 
-// request connects to the node at an address and sends b. The connection is closed when ctx ends.
-func (p *Pool) request(ctx context.Context, at netip.AddrPort, b []byte) (net.Conn, error) {
+// ask sends a request to the node at an address, and returns at most limit bytes of the answer. It is no error if
+// the node closes the connection instead.
+func (p *Pool) ask(ctx context.Context, at netip.AddrPort, request []byte, limit int64) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, streamHeaderTimeout)
+	defer cancel()
 	c, err := p.config.Dial(ctx, "", at.String())
 	if err != nil {
 		return nil, err
 	}
+	defer c.Close()
 	context.AfterFunc(ctx, func() { c.Close() })
-	if _, err := c.Write(b); err != nil {
-		c.Close()
+	if _, err := c.Write(request); err != nil {
 		return nil, err
 	}
-	return c, nil
+	answer, err := io.ReadAll(io.LimitReader(c, limit))
+	if err == nil || closedByPeer(err) {
+		return answer, nil
+	}
+	return answer, cmp.Or(ctx.Err(), err)
 }
 
-// emptyPushPull returns a push/pull without members, after a memberlist label.
-func emptyPushPull(label []byte) []byte {
-	b := append(slices.Clone(label), byte(msgPushPull))
-	return append(b, "\x83\xa5Nodes\x00\xacUserStateLen\x00\xa4Join\xc2"...)
+// answersPushPull reports whether the node at an address answers a push/pull without members, after a label.
+func (p *Pool) answersPushPull(ctx context.Context, at netip.AddrPort, label []byte) (bool, error) {
+	answer, err := p.ask(ctx, at, encodeMessage(label, msgPushPull, pushPullHeader{}), 1)
+	return bytes.Equal(answer, []byte{byte(msgPushPull)}), err
 }

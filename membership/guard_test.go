@@ -34,7 +34,7 @@ func testGuard(t testing.TB) *guard {
 	}
 	return newGuard(conf, func(name string) bool {
 		return name == alice || name == bob
-	}, func(messageType, []byte, []byte, uint32) {})
+	}, func(messageType, string, string, uint32) {})
 }
 
 // gossipIP returns the address in gossip of a node, by its name there.
@@ -126,6 +126,7 @@ func TestPackets(t *testing.T) {
 		{"lists in lists", labelled(append([]byte("\x0b\x81\xa5SeqNo"), bytes.Repeat([]byte{0x91}, 1000)...)), reasonForm},
 		{"number as a key", labelled([]byte("\x0b\x81\x01\x01")), reasonForm},
 		{"length past the end", labelled([]byte("\x0d\x81\xa5Error\xdb\xff\xff\xff\xff")), reasonType},
+		{"list length past the end", labelled([]byte("\x02\x82\xa7Payload\xdd\x7f\xff\xff\xff")), reasonForm},
 		{"name length past the end", labelled([]byte("\x03\x81\xa4Node\xdb\xff\xff\xff\xff")), reasonForm},
 
 		{"suspect: incarnation", labelled(wire(msgSuspect, edited(accused, func(a *wireAccusation) { a.Incarnation = 1<<31 + 1 }))), reasonIncarnation},
@@ -196,8 +197,9 @@ func TestForgedLeaveBecomesDeadMessage(t *testing.T) {
 		}
 		body := out[len(g.label):]
 		check := func(part []byte) error {
-			m, err := parseAll(part[1:], accusationFields)
-			if err != nil || string(m["Node"].bytes) != bob || string(m["From"].bytes) == bob || !validGossipName(m["From"].bytes) || m["Incarnation"].number != 7 {
+			var m wireAccusation
+			_, err := parse(part[1:], &m)
+			if err != nil || m.Node != bob || m.From == bob || !validGossipName(m.From) || m.Incarnation != 7 {
 				t.Errorf("got %+v, %v", m, err)
 			}
 			return nil
@@ -282,4 +284,15 @@ func FuzzPacket(f *testing.F) {
 		g.reportSuspicions(out)
 		decodeUserMessage(rest[1:])
 	})
+}
+
+func BenchmarkCheckPacket(b *testing.B) {
+	g := testGuard(b)
+	packet := labelled(compound(wire(msgPing, wirePing{1, bob, gossipIP(alice), 44201, alice}), wire(msgAlive, goodAlive())))
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := g.checkPacket(packet, here); err != nil {
+			b.Fatal(err)
+		}
+	}
 }

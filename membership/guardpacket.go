@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"net/netip"
+	"reflect"
 
+	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/memberlist"
 )
 
@@ -37,10 +39,10 @@ type guard struct {
 	onPing func(from string, source netip.AddrPort)
 	// onState is called for suspicions that memberlist has accepted, and for all announcements of
 	// live processes. from is the suspecting process.
-	onState func(k messageType, name, from []byte, incarnation uint32)
+	onState func(k messageType, name, from string, incarnation uint32)
 }
 
-func newGuard(conf *memberlist.Config, isMember func(string) bool, onState func(k messageType, name, from []byte, incarnation uint32)) *guard {
+func newGuard(conf *memberlist.Config, isMember func(string) bool, onState func(k messageType, name, from string, incarnation uint32)) *guard {
 	label := append([]byte{byte(msgLabel), byte(len(conf.Label))}, conf.Label...)
 	return &guard{
 		label: label, vsn: conf.BuildVsnArray(), isMember: isMember, onState: onState,
@@ -84,10 +86,10 @@ func eachMessage(b []byte, each func([]byte) error) error {
 	return each(b)
 }
 
-// packetFields has the fields of the messages that packets may contain, except user messages.
-var packetFields = map[messageType]fieldTypes{
-	msgPing: pingFields, msgIndirectPing: indirectPingFields, msgAck: ackFields, msgNack: nackFields,
-	msgSuspect: accusationFields, msgDead: accusationFields, msgAlive: aliveFields,
+// packetMessages has the types of the messages that packets may contain, except user messages.
+var packetMessages = map[messageType]reflect.Type{
+	msgPing: reflect.TypeFor[ping](), msgIndirectPing: reflect.TypeFor[indirectPing](), msgAck: reflect.TypeFor[ack](), msgNack: reflect.TypeFor[nack](),
+	msgSuspect: reflect.TypeFor[accusation](), msgDead: reflect.TypeFor[accusation](), msgAlive: reflect.TypeFor[alive](),
 }
 
 // checkMessage checks a message that is not a compound message.
@@ -99,96 +101,87 @@ func (g *guard) checkMessage(b []byte, from netip.AddrPort) error {
 	if k == msgUser {
 		return nil // checked by decodeUserMessage
 	}
-	if packetFields[k] == nil {
+	if packetMessages[k] == nil {
 		return reasonType
 	}
-	m, err := parseAll(b[1:], packetFields[k])
-	if err != nil {
-		return err
+	m := reflect.New(packetMessages[k]).Interface()
+	if n, err := parse(b[1:], m); err != nil || 1+n < len(b) {
+		return reasonForm
 	}
-	switch node := m["Node"].bytes; k {
-	case msgPing:
+	switch m := m.(type) {
+	case *ping:
 		return g.checkPing(m, from)
-	case msgIndirectPing:
+	case *indirectPing:
 		// The target must be a member, so that a node cannot be made to ping third parties.
-		if !validGossipName(node) || !g.isMember(string(node)) || addrPort(m["Target"].bytes, m["Port"].number) != GossipAddr(string(node[:idChars])) {
+		if !validGossipName(m.Node) || !g.isMember(m.Node) || addrPort(m.Target, m.Port) != GossipAddr(m.Node[:idChars]) {
 			return reasonTarget
 		}
-		return g.checkPing(m, from)
-	case msgSuspect, msgDead:
-		if m["Incarnation"].number > maxAccusedIncarnation {
+		return g.checkPing(&m.ping, from)
+	case *accusation:
+		if m.Incarnation > maxAccusedIncarnation {
 			return reasonIncarnation
 		}
-		if !validGossipName(node) || !validGossipName(m["From"].bytes) {
+		if !validGossipName(m.Node) || !validGossipName(m.From) {
 			return reasonName
 		}
-		if k == msgDead && bytes.Equal(node, m["From"].bytes) {
-			replaceSender(m["From"].bytes)
+		if k == msgDead && m.Node == m.From {
+			m.From = otherName(m.From)
+			copy(b[1:], encodeFields(m))
 		}
-	case msgAlive:
-		return g.acceptAlive(node, m)
+	case *alive:
+		return g.acceptAlive(m.Node, &m.nodeFields)
 	}
 	return nil
 }
 
 // checkPing ensures that the ack goes to the sender's address in gossip.
-func (g *guard) checkPing(m message, from netip.AddrPort) error {
-	if !validGossipName(m["Node"].bytes) || !validGossipName(m["SourceNode"].bytes) {
+func (g *guard) checkPing(m *ping, from netip.AddrPort) error {
+	if !validGossipName(m.Node) || !validGossipName(m.SourceNode) {
 		return reasonName
 	}
-	if addrPort(m["SourceAddr"].bytes, m["SourcePort"].number) != GossipAddr(string(m["SourceNode"].bytes[:idChars])) {
+	if addrPort(m.SourceAddr, m.SourcePort) != GossipAddr(m.SourceNode[:idChars]) {
 		return reasonSource
 	}
-	g.onPing(string(m["SourceNode"].bytes), from)
+	g.onPing(m.SourceNode, from)
 	return nil
 }
 
 // checkAlive checks the announcement of a live node. NotifyAlive checks the metadata and the addresses.
-func (g *guard) checkAlive(name []byte, m message) error {
+func (g *guard) checkAlive(name string, m *nodeFields) error {
 	switch {
-	case m["Incarnation"].number > maxAnnouncedIncarnation:
+	case m.Incarnation > maxAnnouncedIncarnation:
 		return reasonIncarnation
 	case !validGossipName(name):
 		return reasonName
-	case !bytes.Equal(m["Vsn"].bytes, g.vsn):
+	case !bytes.Equal(m.Vsn, g.vsn):
 		return reasonVersion
-	case m["Port"].number == 0: // memberlist would replace it
+	case m.Port == 0: // memberlist would replace it
 		return reasonAddress
 	}
 	return nil
 }
 
 // acceptAlive checks an announcement, and reports it before memberlist reads it.
-func (g *guard) acceptAlive(name []byte, m message) error {
+func (g *guard) acceptAlive(name string, m *nodeFields) error {
 	err := g.checkAlive(name, m)
 	if err == nil {
-		g.onState(msgAlive, name, nil, uint32(m["Incarnation"].number))
+		g.onState(msgAlive, name, "", m.Incarnation)
 	}
 	return err
 }
 
-// replaceSender changes a sender's name in place into one that belongs to no node.
-func replaceSender(name []byte) {
+// otherName returns a name of the same length that belongs to no node.
+func otherName(name string) string {
 	if name[0] == 'a' {
-		name[0] = 'b'
-	} else {
-		name[0] = 'a'
+		return "b" + name[1:]
 	}
-}
-
-// parseAll parses a message that must fill b.
-func parseAll(b []byte, want fieldTypes) (message, error) {
-	m, rest, err := parse(b, want)
-	if err != nil || len(rest) > 0 {
-		return m, reasonForm
-	}
-	return m, nil
+	return "a" + name[1:]
 }
 
 // addrPort returns a normalized address, which can be compared with ==. It is invalid if ip is not an IP address.
-func addrPort(ip []byte, port uint64) netip.AddrPort {
+func addrPort(ip []byte, port uint16) netip.AddrPort {
 	a, _ := netip.AddrFromSlice(ip)
-	return netip.AddrPortFrom(a.Unmap(), uint16(port))
+	return netip.AddrPortFrom(a.Unmap(), port)
 }
 
 // reportSuspicions reports the suspicions in a packet that memberlist sends. memberlist has no callback for
@@ -204,8 +197,9 @@ func (g *guard) reportSuspicions(b []byte) {
 	}
 	eachMessage(body, func(part []byte) error { // never fails for memberlist's own packets
 		if len(part) > 0 && messageType(part[0]) == msgSuspect {
-			if m, err := parseAll(part[1:], accusationFields); err == nil {
-				g.onState(msgSuspect, m["Node"].bytes, m["From"].bytes, uint32(m["Incarnation"].number))
+			var m accusation
+			if codec.NewDecoderBytes(part[1:], msgpackHandle).Decode(&m) == nil {
+				g.onState(msgSuspect, m.Node, m.From, m.Incarnation)
 			}
 		}
 		return nil

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/hashicorp/memberlist"
 )
 
 const (
@@ -33,10 +35,10 @@ type stream struct {
 	in      *bufio.Reader
 	checked bytes.Buffer // checked but not read yet
 	stage   stage
-	dialed  bool   // opened by this node: carries a response, without a label
-	nodes   uint64 // remaining nodes of a push/pull
-	state   uint64 // remaining bytes of its user state
-	total   uint64 // bytes passed on
+	dialed  bool // opened by this node: carries a response, without a label
+	nodes   int  // remaining nodes of a push/pull
+	state   int  // remaining bytes of its user state
+	total   int  // bytes passed on
 
 	expiry   *time.Timer // closes the connection
 	until    time.Time   // end of the stream's lifetime
@@ -119,13 +121,13 @@ func (s *stream) Read(b []byte) (int, error) {
 
 // readState reads the user state of a push/pull, whose length has been checked.
 func (s *stream) readState(b []byte) (int, error) {
-	n, err := s.in.Read(b[:min(uint64(len(b)), s.state)])
-	s.state -= uint64(n)
+	n, err := s.in.Read(b[:min(len(b), s.state)])
+	s.state -= n
 	s.advanceStage()
 	return n, err
 }
 
-// advance checks the next part of the input and appends it to out.
+// advance checks the next part of the input and passes it on.
 func (s *stream) advance() error {
 	switch s.stage {
 	case stageLabel:
@@ -141,7 +143,8 @@ func (s *stream) advance() error {
 			return err
 		}
 		s.stage = stageFirst
-		return s.pass(len(b))
+		s.in.Discard(len(b))
+		return s.pass(s.guard.label)
 	case stageFirst:
 		return s.checkFirst()
 	default:
@@ -151,39 +154,38 @@ func (s *stream) advance() error {
 
 // checkFirst checks the first message. The accepted types depend on which side opened the stream.
 func (s *stream) checkFirst() error {
-	b, err := s.in.Peek(1)
+	first, err := s.in.ReadByte()
 	if err != nil {
 		return err
 	}
 	s.stage = stageEnd
-	want := headerFields
-	k := messageType(b[0])
+	var m any
+	var header pushPullHeader
+	var user userHeader
+	k := messageType(first)
 	switch {
 	case k == msgPushPull:
-		s.stage = stageNodes
+		s.stage, m = stageNodes, &header
 	case k == msgPing && !s.dialed:
-		want = pingFields
+		m = &ping{}
 	case k == msgAck && s.dialed:
-		want = ackFields
+		m = &ack{}
 	case k == msgErr && s.dialed:
-		want = errFields
+		m = &errorReply{}
 	case k == msgUser && !s.dialed: // sent over TCP if UDP is blocked
-		s.stage, want = stageState, userFields
+		s.stage, m = stageState, &user
 	default: // such as compressed or encrypted messages
 		return reasonType
 	}
-	m, n, err := s.peek(1, want)
-	if err != nil {
+	switch err := s.next(m); {
+	case err != nil:
 		return err
-	}
-	length, limit := m["UserStateLen"].number, uint64(maxStreamStateBytes)
-	if k == msgUser {
-		length, limit = m["UserMsgLen"].number, maxPacketBytes
-	}
-	if m["Nodes"].number > maxStreamNodes || length > limit {
+	case min(header.Nodes, header.UserStateLen, user.UserMsgLen) < 0:
+		return reasonStreamForm
+	case header.Nodes > maxStreamNodes || header.UserStateLen > maxStreamStateBytes || user.UserMsgLen > maxPacketBytes:
 		return reasonStreamLimits
 	}
-	s.nodes, s.state = m["Nodes"].number, length
+	s.nodes, s.state = header.Nodes, header.UserStateLen+user.UserMsgLen
 	if k == msgAck {
 		s.onAck()
 	}
@@ -192,7 +194,7 @@ func (s *stream) checkFirst() error {
 		s.expiry.Reset(time.Until(s.until))
 		s.started.Store(true)
 	}
-	return s.pass(n)
+	return s.pass(encodeMessage(nil, k, m))
 }
 
 // advanceStage advances the stage if all nodes, or the whole state, were read.
@@ -207,75 +209,67 @@ func (s *stream) advanceStage() {
 
 // checkNode checks one node of a push/pull.
 func (s *stream) checkNode() error {
-	m, n, err := s.peek(0, stateFields)
-	if err != nil {
+	var m nodeState
+	if err := s.next(&m); err != nil {
 		return err
 	}
-	if m["State"].number == stateAlive {
-		if m["Incarnation"].number > maxAnnouncedIncarnation {
-			// Set the incarnation to 1 instead of rejecting the stream. After a forged announcement
-			// with the highest accepted incarnation, the victim itself announces a higher one, and all
-			// its push/pulls contain it.
-			m.set("Incarnation", 1)
-		}
-		err = s.guard.acceptAlive(m["Name"].bytes, m)
-	} else {
-		err = s.guard.checkNotAlive(m)
-	}
-	if err != nil {
+	if err := s.guard.checkState(&m); err != nil {
 		return err
 	}
 	s.nodes--
 	s.advanceStage()
-	return s.pass(n)
+	return s.pass(encodeFields(&m))
 }
 
-// checkNotAlive checks the entry of a node that is not alive.
-//
-// If the incarnation is above the limit, checkNotAlive sets it to 0, so that the accusation has no
-// effect. It does not reject the stream, because a single forged entry must not prevent the exchange of
-// the others. As in packets, a node cannot declare that another one left.
-func (g *guard) checkNotAlive(m message) error {
-	if m["Incarnation"].number > maxAccusedIncarnation {
-		m.set("Incarnation", 0)
-	}
-	if m["State"].number == stateLeft {
-		m.set("State", stateDead)
-	}
-	return g.checkAlive(m["Name"].bytes, m)
-}
-
-// peek parses a message that starts after skip bytes, and blocks until it is complete. Slices in m are
-// valid until the next read. n is the length of the message plus skip.
-func (s *stream) peek(skip int, want fieldTypes) (m message, n int, err error) {
-	have := max(skip+1, s.in.Buffered())
-	for {
-		b, readErr := s.in.Peek(min(have, streamBufferBytes))
-		if len(b) > skip {
-			var rest []byte
-			m, rest, err = parse(b[skip:], want)
-			if err == nil {
-				return m, len(b) - len(rest), nil
-			}
-			if !errors.Is(err, errShort) || have >= streamBufferBytes {
-				return m, 0, reasonStreamForm
-			}
+// checkState checks the entry of a node in a push/pull. It corrects an incarnation above the limit, because a
+// single forged entry must not prevent the exchange of the others.
+func (g *guard) checkState(m *nodeState) error {
+	switch m.State {
+	case memberlist.StateAlive:
+		// After a forged announcement with the highest accepted incarnation, the victim itself announces a
+		// higher one, and all its push/pulls contain it.
+		if m.Incarnation > maxAnnouncedIncarnation {
+			m.Incarnation = 1
 		}
-		if readErr != nil {
-			return m, 0, readErr
-		}
-		have = max(len(b)+1, s.in.Buffered())
+		return g.acceptAlive(m.Name, &m.nodeFields)
+	case memberlist.StateLeft: // as in packets, a node cannot declare that another one left
+		m.State = memberlist.StateDead
+	case memberlist.StateSuspect, memberlist.StateDead:
+	default:
+		return reasonStreamForm
 	}
+	if m.Incarnation > maxAccusedIncarnation {
+		m.Incarnation = 0 // the accusation then has no effect
+	}
+	return g.checkAlive(m.Name, &m.nodeFields)
 }
 
-// pass appends the next n bytes to out.
-func (s *stream) pass(n int) error {
-	s.total += uint64(n)
+// next reads the map of a message into m. It blocks until the message is complete.
+func (s *stream) next(m any) error {
+	for have := 0; have < streamBufferBytes; {
+		if _, err := s.in.Peek(have + 1); err != nil {
+			return err
+		}
+		b, _ := s.in.Peek(s.in.Buffered()) // all that has arrived
+		n, err := parse(b, m)
+		if err == nil {
+			s.in.Discard(n)
+			return nil
+		}
+		if !errors.Is(err, errShort) {
+			break
+		}
+		have = len(b)
+	}
+	return reasonStreamForm
+}
+
+// pass appends bytes to those that Read returns.
+func (s *stream) pass(b []byte) error {
+	s.total += len(b)
 	if s.total > maxStreamBytes {
 		return reasonStreamLimits
 	}
-	b, _ := s.in.Peek(n) // the caller has peeked at them
 	s.checked.Write(b)
-	s.in.Discard(n)
 	return nil
 }

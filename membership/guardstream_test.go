@@ -145,14 +145,8 @@ func TestInvalidPushPullEntriesAreNeutralized(t *testing.T) {
 		if err != nil || refused != "" {
 			t.Fatalf("%s: %v, %v", c.name, refused, err)
 		}
-		_, rest, err := parse(out[len(labelled(nil))+1:], headerFields)
-		if err != nil {
-			t.Fatal(err)
-		}
-		m, _, err := parse(rest, stateFields)
-		want := edited(goodState(), c.want)
-		if err != nil || m["State"].number != uint64(want.State) || m["Incarnation"].number != uint64(want.Incarnation) {
-			t.Errorf("%s: state %d, incarnation %d, %v; want %d, %d", c.name, m["State"].number, m["Incarnation"].number, err, want.State, want.Incarnation)
+		if want := labelled(pushPull(nil, edited(goodState(), c.want), goodState())); !bytes.Equal(out, want) {
+			t.Errorf("%s: got %x, want %x", c.name, out, want)
 		}
 	}
 }

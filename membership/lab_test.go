@@ -293,6 +293,14 @@ type (
 	}
 )
 
+// The states of a node in a push/pull.
+const (
+	stateAlive = iota
+	stateSuspect
+	stateDead
+	stateLeft
+)
+
 func msgpack(v any) []byte {
 	var b bytes.Buffer
 	if err := codec.NewEncoder(&b, &codec.MsgpackHandle{}).Encode(v); err != nil {

@@ -2,10 +2,9 @@ package membership
 
 import (
 	"net/netip"
-	"sync"
 	"time"
 
-	"github.com/hashicorp/golang-lru/simplelru"
+	lru "github.com/hashicorp/golang-lru"
 	"golang.org/x/time/rate"
 )
 
@@ -23,19 +22,16 @@ const (
 type limiter struct {
 	total *rate.Limiter
 
-	mu      sync.Mutex     // guards sources
-	sources *simplelru.LRU // a *rate.Limiter for each address
+	sources *lru.Cache // a *rate.Limiter for each address
 }
 
 func newLimiter() *limiter {
-	sources, _ := simplelru.NewLRU(maxSources, nil) // fails only without a size
+	sources, _ := lru.New(maxSources) // fails only without a size
 	return &limiter{total: rate.NewLimiter(totalRate, totalBurst), sources: sources}
 }
 
 // allow counts a packet. It returns a rejection if the packet exceeds a limit.
 func (l *limiter) allow(from netip.AddrPort, now time.Time) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	source, known := l.sources.Get(from)
 	if !known {
 		source = rate.NewLimiter(sourceRate, sourceBurst)

@@ -95,7 +95,7 @@ func decodeUserMessage(b []byte) (m userMessage, ok bool) {
 	default:
 		return userMessage{}, false
 	}
-	if r.Bad || !validGossipName([]byte(m.from)) || m.typ == mailLeave && !validGossipName(r.Rest) {
+	if r.Bad || !validGossipName(m.from) || m.typ == mailLeave && !validGossipName(string(r.Rest)) {
 		return userMessage{}, false
 	}
 	m.payload = r.Rest

@@ -30,8 +30,8 @@ func splitGossipName(name string) (id, boot string, ok bool) {
 	return id, boot, validID(id) && validBoot(boot)
 }
 
-func validGossipName(name []byte) bool {
-	_, _, ok := splitGossipName(string(name))
+func validGossipName(name string) bool {
+	_, _, ok := splitGossipName(name)
 	return ok
 }
 

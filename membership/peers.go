@@ -40,21 +40,15 @@ type peer struct {
 
 // peers are the known members that have not left. Absent ones are tried again, also after a restart.
 type peers struct {
-	file      string // empty: not stored
-	write     func(name string, content []byte, mode fs.FileMode) error
-	self      string
-	forgetTTL time.Duration
-	changed   wake.Signal // the file must be saved
+	config  *Config
+	changed wake.Signal // the file must be saved
 
 	mu   sync.Mutex // guards the fields below
 	byID map[string]*peer
 }
 
 func newPeers(c *Config) *peers {
-	return &peers{
-		file: c.PeersFile, write: c.WriteFile, self: c.ID, forgetTTL: c.RejoinTTL,
-		changed: wake.New(), byID: make(map[string]*peer),
-	}
+	return &peers{config: c, changed: wake.New(), byID: make(map[string]*peer)}
 }
 
 // update records the current state of a member.
@@ -85,7 +79,7 @@ func (ps *peers) update(m *Member, now time.Time) {
 // nextTargets returns the addresses of up to n absent peers to try now, the longest overdue first. If
 // fewer than n are due, it adds a random one. It skips peers whose addresses are in present, the
 // addresses of present members. It also forgets the peers that have been absent for longer than
-// forgetTTL, and the longest absent ones beyond maxAbsent.
+// Config.RejoinTTL, and the longest absent ones beyond maxAbsent.
 func (ps *peers) nextTargets(n int, present map[netip.AddrPort]bool, now time.Time) []netip.AddrPort {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -93,7 +87,7 @@ func (ps *peers) nextTargets(n int, present map[netip.AddrPort]bool, now time.Ti
 	for id, pr := range ps.byID {
 		switch {
 		case pr.present:
-		case now.Sub(pr.seen) > ps.forgetTTL:
+		case now.Sub(pr.seen) > ps.config.RejoinTTL:
 			delete(ps.byID, id)
 			ps.changed.Send()
 		default:
@@ -153,8 +147,8 @@ type savedPeer struct {
 // peer is the time between its entry and the newest entry. The time since the newest entry does not
 // count, because this node may have been off since then.
 func (ps *peers) load() error {
-	b, err := os.ReadFile(ps.file)
-	if ps.file == "" || errors.Is(err, fs.ErrNotExist) {
+	b, err := os.ReadFile(ps.config.PeersFile)
+	if ps.config.PeersFile == "" || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
@@ -162,10 +156,10 @@ func (ps *peers) load() error {
 	}
 	var content peersFile
 	if err := json.Unmarshal(b, &content); err != nil {
-		return fmt.Errorf("read %s: %w", ps.file, err)
+		return fmt.Errorf("read %s: %w", ps.config.PeersFile, err)
 	}
 	if content.Version != 1 {
-		return fmt.Errorf("read %s: version %d; this version of scagent knows 1", ps.file, content.Version)
+		return fmt.Errorf("read %s: version %d; this version of scagent knows 1", ps.config.PeersFile, content.Version)
 	}
 	now := time.Now()
 	var newest time.Time
@@ -178,7 +172,7 @@ func (ps *peers) load() error {
 	defer ps.mu.Unlock()
 	for _, s := range content.Peers[:min(len(content.Peers), MaxMembers)] {
 		addrs := append([]netip.AddrPort{s.Addr}, s.Also...)
-		if age := newest.Sub(s.Seen); validID(s.ID) && s.ID != ps.self && checkEndpoints(addrs) == nil && age <= ps.forgetTTL {
+		if age := newest.Sub(s.Seen); validID(s.ID) && s.ID != ps.config.ID && checkEndpoints(addrs) == nil && age <= ps.config.RejoinTTL {
 			ps.byID[s.ID] = &peer{addrs: addrs, seen: now.Add(-age)}
 		}
 	}
@@ -187,7 +181,7 @@ func (ps *peers) load() error {
 
 // save replaces the file atomically.
 func (ps *peers) save() error {
-	if ps.file == "" {
+	if ps.config.PeersFile == "" {
 		return nil
 	}
 	now := time.Now()
@@ -206,7 +200,7 @@ func (ps *peers) save() error {
 	if err != nil {
 		return err
 	}
-	return ps.write(ps.file, append(b, '\n'), 0o600)
+	return ps.config.WriteFile(ps.config.PeersFile, append(b, '\n'), 0o600)
 }
 
 // savePeers saves the peers. It only logs an error, because the seeds and the beacon can still find the pool.

@@ -17,11 +17,9 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// phase is the lifecycle phase of a Pool. It only advances.
-type phase int
-
+// The phases of a Pool. It only advances through them.
 const (
-	phaseNew phase = iota
+	phaseNew = iota
 	phaseRunning
 	phaseLeaving
 	phaseLeft
@@ -64,12 +62,12 @@ type Pool struct {
 	list   *memberlist.Memberlist // set by Start before any goroutine that reads it
 
 	lifecycle chan struct{} // has a value while Start, Leave or Close runs; cap 1
+	phase     atomic.Int32  // changes only while lifecycle is held
 
 	// mu guards the fields below. memberlist's callbacks acquire it while they hold
 	// memberlist's lock, so its holder must not call memberlist, or block.
 	mu     sync.Mutex
 	roster *roster
-	phase  phase // changes only while lifecycle is held
 }
 
 // New checks c and returns a Pool. The Pool is inactive until Start.
@@ -115,7 +113,7 @@ func (p *Pool) Start(ctx context.Context) error {
 	}
 	p.lifecycle <- struct{}{}
 	defer func() { <-p.lifecycle }()
-	if p.phase != phaseNew {
+	if p.phase.Load() != phaseNew {
 		return errors.New("membership: start: already started or closed")
 	}
 	if err := p.peers.load(); err != nil {
@@ -126,7 +124,7 @@ func (p *Pool) Start(ctx context.Context) error {
 	if err != nil {
 		p.cancel()
 		p.transport.Shutdown()
-		p.setPhase(phaseClosed)
+		p.phase.Store(phaseClosed)
 		return fmt.Errorf("membership: start gossip: %w", err)
 	}
 	p.list = list
@@ -138,18 +136,14 @@ func (p *Pool) Start(ctx context.Context) error {
 	p.wg.Go(p.rejoinLoop)
 	p.wg.Go(func() { p.notifier.run(p.ctx) })
 	p.wg.Go(p.mail.deliver)
-	p.setPhase(phaseRunning)
+	p.phase.Store(phaseRunning)
 	p.log.Printf("[INFO] membership: started: id=%s boot=%s name=%s addr=%s cluster=%s",
 		p.config.ID, p.config.Boot, quote(p.config.Name), p.config.Endpoints[0], quote(p.config.Cluster))
 	return nil
 }
 
 // running reports whether this node is in the pool. If it is, Pool.list is set.
-func (p *Pool) running() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.phase == phaseRunning
-}
+func (p *Pool) running() bool { return p.phase.Load() == phaseRunning }
 
 // Leave announces that this node leaves, so that others list it as left rather than failed.
 // It returns once the message has been gossiped, after at most two seconds, or when ctx
@@ -170,23 +164,17 @@ func (p *Pool) Leave(ctx context.Context) error {
 }
 
 func (p *Pool) leave() error {
-	switch p.phase {
+	switch p.phase.Load() {
 	case phaseNew:
 		return fmt.Errorf("membership: leave: %w", ErrNotRunning)
 	case phaseLeft, phaseClosed:
 		return nil
 	}
-	p.setPhase(phaseLeaving)
+	p.phase.Store(phaseLeaving)
 	err := p.sendLeave()
-	p.setPhase(phaseLeft)
+	p.phase.Store(phaseLeft)
 	p.showSelf()
 	return err
-}
-
-func (p *Pool) setPhase(to phase) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.phase = to
 }
 
 // Close stops the Pool and closes Listener and Packets. Without a preceding Leave, others see
@@ -194,8 +182,9 @@ func (p *Pool) setPhase(to phase) {
 func (p *Pool) Close() error {
 	p.lifecycle <- struct{}{}
 	defer func() { <-p.lifecycle }()
-	was := p.phase
-	p.setPhase(phaseClosed)
+	p.mu.Lock() // so that spawn starts no goroutine after Wait
+	was := p.phase.Swap(phaseClosed)
+	p.mu.Unlock()
 	p.cancel()
 	switch was {
 	case phaseNew:
@@ -252,7 +241,7 @@ func (p *Pool) numAlive() int {
 func (p *Pool) spawn(f func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.phase == phaseClosed || p.list == nil {
+	if p.phase.Load() == phaseClosed || p.list == nil {
 		return false
 	}
 	p.wg.Go(f)

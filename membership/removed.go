@@ -44,7 +44,7 @@ func decodeRemoved(b []byte) (names []string, ok bool) {
 			section := &fields.Reader{Rest: r.Bytes(uint64(binary.BigEndian.Uint16(size)))}
 			for kind == sectionRemoved && len(section.Rest) > 0 {
 				name := section.Text()
-				if !validGossipName([]byte(name)) || len(names) == maxRemoved {
+				if !validGossipName(name) || len(names) == maxRemoved {
 					return nil, false
 				}
 				names = append(names, name)

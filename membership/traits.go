@@ -19,13 +19,10 @@ func (t Traits) Has(trait Traits) bool { return t&trait != 0 }
 
 // SetTrait adds or removes a trait of this node.
 func (p *Pool) SetTrait(trait Traits, has bool) {
-	changed := p.local.update(func(m *meta) {
+	p.changeMeta(func(m *meta) {
 		m.traits &^= trait
 		if has {
 			m.traits |= trait
 		}
 	})
-	if changed {
-		p.announce()
-	}
 }

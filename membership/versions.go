@@ -2,8 +2,6 @@ package membership
 
 import (
 	"bytes"
-	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -46,16 +44,7 @@ func (p *Pool) noteOldVersion(from netip.AddrPort) {
 // askVersion determines whether the node at an address, which closed the connection, runs version 1. It
 // sends a push/pull of that version without any members. It returns nil if the node does not answer.
 func (p *Pool) askVersion(at netip.AddrPort) error {
-	ctx, cancel := context.WithTimeout(p.ctx, streamHeaderTimeout)
-	defer cancel()
-	c, err := p.request(ctx, at, emptyPushPull(oldLabel(p.config.Cluster)))
-	if err != nil {
-		return nil
-	}
-	s := newStream(c, p.transport.guard, &counters{}, true)
-	s.limit(streamHeaderTimeout)
-	defer s.Close()
-	if b, err := s.in.Peek(1); err != nil || messageType(b[0]) != msgPushPull {
+	if answers, _ := p.answersPushPull(p.ctx, at, p.transport.guard.oldLabel); !answers {
 		return nil
 	}
 	return fmt.Errorf("the node at %v runs %w; install %s there too", at, ErrVersion, p.config.Version)
@@ -63,10 +52,8 @@ func (p *Pool) askVersion(at netip.AddrPort) error {
 
 // rejectOld answers a push/pull of version 1 with an error message, which appears in the other node's log.
 func (s *stream) rejectOld() {
-	b := append([]byte{byte(msgErr)}, "\x81\xa5Error\xda"...)
-	b = append(binary.BigEndian.AppendUint16(b, uint16(len(s.guard.oldVersionReply))), s.guard.oldVersionReply...)
 	s.Conn.SetDeadline(time.Now().Add(time.Second))
-	s.Conn.Write(b)
+	s.Conn.Write(encodeMessage(nil, msgErr, errorReply{s.guard.oldVersionReply}))
 	if c, ok := s.Conn.(interface{ CloseWrite() error }); ok { // closing with unread input would reset the connection
 		c.CloseWrite()
 	}

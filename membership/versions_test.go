@@ -23,8 +23,8 @@ func TestOldVersionNodeReceivesRejectionReason(t *testing.T) {
 		if len(answer) == 0 || messageType(answer[0]) != msgErr || !bytes.Contains(answer, []byte(`"n000" runs scagent v1.2.3`)) {
 			t.Fatalf("the response is %q", answer)
 		}
-		if m, rest, err := parse(answer[1:], errFields); err != nil || len(rest) > 0 {
-			t.Errorf("the response is not a valid memberlist message: %+v, %q, %v", m, rest, err)
+		if n, err := parse(answer[1:], &errorReply{}); err != nil || n != len(answer)-1 {
+			t.Errorf("the response is not a valid memberlist message: %d of %d bytes, %v", n, len(answer)-1, err)
 		}
 	})
 }

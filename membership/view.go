@@ -162,11 +162,9 @@ func (p *Pool) selfMember() *Member {
 		ID: p.config.ID, Boot: p.config.Boot,
 		Status: Alive, DocumentKnown: true, Self: true,
 	}
-	p.mu.Lock()
-	if p.phase >= phaseLeft {
+	if p.phase.Load() >= phaseLeft {
 		m.Status = Left
 	}
-	p.mu.Unlock()
 	about := p.local.about.Load()
 	m.setMeta(&about.meta)
 	m.AddrPort, m.Document = about.endpoints[0], about.document
