@@ -69,9 +69,9 @@ func (a *Agent) open(ctx context.Context) error {
 func (a *Agent) openHome(context.Context) (err error) {
 	switch {
 	case a.term != nil:
-		a.home, err = home.TemporaryIn(a.term.TempDir())
+		a.home, err = home.Temporary(a.term.TempDir())
 	case a.cfg.Temporary:
-		a.home, err = home.Temporary()
+		a.home, err = home.Temporary("")
 	case a.unlisted:
 		a.home, err = home.Unlisted(a.cfg.StateDir)
 	default:
@@ -372,16 +372,11 @@ func (a *Agent) openPool(ctx context.Context) error {
 		}
 		return c, err
 	}
-	pc.DialNode = func(ctx context.Context, node string, http bool) (net.Conn, error) {
-		if http {
-			return a.conns.Dial(ctx, port.SortHTTP, node)
-		}
+	pc.DialNode = func(ctx context.Context, node string) (net.Conn, error) {
 		return a.conns.Dial(ctx, port.SortGossip, node)
 	}
+	pc.HTTP, pc.Relays = a.conns.Client.Transport, a.conns
 	a.access.ConfigurePool(&pc)
-	if a.access.Secured() {
-		pc.Relays = a.conns
-	}
 	if a.conns.Nearby != nil {
 		pc.Rank = a.conns.Rank
 	}

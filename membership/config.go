@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"log"
 	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"slices"
@@ -72,11 +73,12 @@ type Config struct {
 	// the id of the node that must answer; empty accepts any node.
 	Dial func(ctx context.Context, node, addr string) (net.Conn, error)
 	// DialNode connects to a member by any route, including relays. It is used for
-	// gossip with members that accept no connections, and with http set for fetching
-	// documents.
-	DialNode func(ctx context.Context, node string, http bool) (net.Conn, error)
-	// Relays carry packets to members that cannot receive them directly. They work only
-	// with GossipKeys. Default: no relays.
+	// gossip with members that accept no connections.
+	DialNode func(ctx context.Context, node string) (net.Conn, error)
+	// HTTP fetches documents. The host of a URL is the id of a member. It must not decompress answers.
+	HTTP http.RoundTripper
+	// Relays carry packets to members that cannot receive them directly. They are required
+	// with GossipKeys, and not used without.
 	Relays Relays
 	// GossipKeys returns the keys of a pool with a secret. Packets are sealed with the
 	// first key; packets that no key opens are dropped. The function is called for each
@@ -165,7 +167,6 @@ func (c Config) complete() (Config, error) {
 	c.Cluster, c.Profile, c.Resolver = cmp.Or(c.Cluster, d.Cluster), cmp.Or(c.Profile, d.Profile), cmp.Or(c.Resolver, d.Resolver)
 	c.LeftTTL, c.FailedTTL, c.RejoinTTL = cmp.Or(c.LeftTTL, d.LeftTTL), cmp.Or(c.FailedTTL, d.FailedTTL), cmp.Or(c.RejoinTTL, d.RejoinTTL)
 	c.Logger = cmp.Or(c.Logger, log.New(io.Discard, "", 0))
-	c.Relays = cmp.Or[Relays](c.Relays, noRelays{})
 	c.Roles = slices.Clone(c.Roles)
 	c.Seeds = slices.Clone(c.Seeds)
 	if len(c.Endpoints) == 0 {
@@ -214,8 +215,8 @@ func (c *Config) check() error {
 	if c.Name == "" {
 		return errors.New("config: Name is empty; want a display name, such as the host's")
 	}
-	if c.Listener == nil || c.Packets == nil || c.Dial == nil || c.DialNode == nil {
-		return errors.New("config: Listener, Packets, Dial or DialNode is missing; want all four")
+	if c.Listener == nil || c.Packets == nil || c.Dial == nil || c.DialNode == nil || c.HTTP == nil {
+		return errors.New("config: Listener, Packets, Dial, DialNode or HTTP is missing; want all five")
 	}
 	if err := checkEndpoints(c.Endpoints); err != nil {
 		return fmt.Errorf("config: Advertise: %w; want the address at which others reach this node", err)

@@ -28,16 +28,16 @@ const refusedDialTTL = 10 * time.Second
 // noteRefusal records whether a process refused a connection.
 func (t *transport) noteRefusal(name string, err error) {
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		t.refused.put(name, struct{}{})
+		t.refused.Put(name, struct{}{})
 	} else {
-		t.refused.forget(name)
+		t.refused.Forget(name)
 	}
 }
 
 // refusedRecently reports whether a process refused the last connection, and forgets that.
 func (t *transport) refusedRecently(name string) bool {
-	_, refused := t.refused.get(name, refusedDialTTL)
-	t.refused.forget(name)
+	_, refused := t.refused.Get(name, refusedDialTTL)
+	t.refused.Forget(name)
 	return refused
 }
 

@@ -115,7 +115,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 	}
 	d.pool.changeRoster(func(r *roster) {
 		if old := r.find(n.Name); old != nil && !slices.Equal(old.meta.endpoints, m.endpoints) {
-			d.pool.transport.sources.forget(TagOf(n.Name[:idChars]))
+			d.pool.transport.sources.Forget(TagOf(n.Name[:idChars]))
 		}
 		r.update(n.Name, m)
 	})

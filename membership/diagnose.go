@@ -53,7 +53,7 @@ func CheckSeed(text string) error {
 // CheckCluster checks whether the node at an address belongs to this cluster, without joining it. It
 // returns ErrCluster if the node closes the connection, as nodes of other clusters do, or ErrVersion.
 func (p *Pool) CheckCluster(ctx context.Context, at netip.AddrPort) error {
-	if err, found := p.incompatible.get(at, versionRetryDelay); found {
+	if err, found := p.incompatible.Get(at, versionRetryDelay); found {
 		return err
 	}
 	if answers, err := p.answersPushPull(ctx, at, p.transport.guard.label); answers || err != nil {

@@ -144,7 +144,7 @@ func TestUnknownDocument(t *testing.T) {
 		t.Cleanup(func() { server.Close() })
 		nodes = l.pool(3, func(i int, c *Config) {
 			dial := c.Dial
-			c.DialNode = func(ctx context.Context, _ string, _ bool) (net.Conn, error) { return dial(ctx, "", "10.0.200.1:80") }
+			c.HTTP = httpOver(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, "", "10.0.200.1:80") })
 		})
 
 		bad.Store(true)

@@ -6,9 +6,7 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,9 +29,8 @@ const (
 // documents caches the documents of members by digest, and fetches those that are not in the
 // metadata.
 type documents struct {
-	pool   *Pool
-	client *http.Transport
-	slots  chan struct{} // a token per running fetch; cap is maxFetches
+	pool  *Pool
+	slots chan struct{} // a token per running fetch; cap is maxFetches
 
 	fetched, errors atomic.Uint64
 
@@ -52,18 +49,7 @@ type cachedDocument struct {
 
 func newDocuments(p *Pool) *documents {
 	return &documents{
-		pool: p,
-		client: &http.Transport{
-			DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-				owner, _, _ := strings.Cut(addr, ":")
-				return p.config.DialNode(ctx, owner, true)
-			},
-			// Each member is asked rarely, and for one document at a time.
-			DisableKeepAlives: true,
-			// MaxDocumentBytes must bound the response before decompression too.
-			DisableCompression:     true,
-			MaxResponseHeaderBytes: 8 << 10,
-		},
+		pool:      p,
 		slots:     make(chan struct{}, maxFetches),
 		cached:    make(map[digest]cachedDocument),
 		requested: make(map[digest]map[string]struct{}),
@@ -170,7 +156,8 @@ func (d *documents) fetch(key digest, owner string) error {
 	if err != nil {
 		return err
 	}
-	resp, err := d.client.RoundTrip(req) // unlike http.Client, follows no redirects
+	req.Close = true                               // each member is asked rarely
+	resp, err := d.pool.config.HTTP.RoundTrip(req) // unlike http.Client, follows no redirects
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ func (p *Pool) join(ctx context.Context, targets []netip.AddrPort) (int, error) 
 		if slices.Contains(own, t) {
 			continue
 		}
-		if err, found := p.incompatible.get(t, versionRetryDelay); found {
+		if err, found := p.incompatible.Get(t, versionRetryDelay); found {
 			errs = errors.Join(errs, err)
 			continue
 		}

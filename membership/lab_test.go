@@ -89,6 +89,20 @@ func testIP(i int) string { return fmt.Sprintf("10.0.%d.%d", i/250, 1+i%250) }
 // httpPort is the port for documents. Real nodes serve them on the gossip port.
 const httpPort = DefaultPort + 1
 
+// httpOver returns a Config.HTTP that connects to members with dial.
+func httpOver(dial func(ctx context.Context, node string) (net.Conn, error)) http.RoundTripper {
+	return &http.Transport{DisableCompression: true, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+		node, _, _ := net.SplitHostPort(addr)
+		return dial(ctx, node)
+	}}
+}
+
+// noRelays are the Relays of a node that has no such connections.
+type noRelays struct{}
+
+func (noRelays) Deliver([8]byte, []byte) bool { return false }
+func (noRelays) Send([8]byte, []byte) bool    { return false }
+
 // prepare returns node number i without starting it. edit may change its
 // configuration.
 func (l *lab) prepare(i int, edit func(*Config)) *node {
@@ -100,16 +114,21 @@ func (l *lab) prepare(i int, edit func(*Config)) *node {
 	c.Slots, c.Version = 4, "v1.2.3"
 	c.Advertise = netip.MustParseAddrPort(fmt.Sprintf("%s:%d", n.ip, DefaultPort))
 	c.Dial = func(ctx context.Context, _, addr string) (net.Conn, error) { return n.host.Dial(ctx, addr) }
-	c.DialNode = func(ctx context.Context, node string, http bool) (net.Conn, error) {
+	c.DialNode = func(ctx context.Context, node string) (net.Conn, error) {
 		m, ok := n.Member(node)
 		if !ok {
 			return nil, ErrUnknownMember
 		}
-		if http {
-			return n.host.Dial(ctx, netip.AddrPortFrom(m.AddrPort.Addr(), httpPort).String())
-		}
 		return n.host.Dial(ctx, m.AddrPort.String())
 	}
+	c.HTTP = httpOver(func(ctx context.Context, node string) (net.Conn, error) {
+		m, ok := n.Member(node)
+		if !ok {
+			return nil, ErrUnknownMember
+		}
+		return n.host.Dial(ctx, netip.AddrPortFrom(m.AddrPort.Addr(), httpPort).String())
+	})
+	c.Relays = noRelays{}
 	c.OnEvent = n.on
 	c.OnMessage = func(from string, msg []byte) {
 		n.mu.Lock()

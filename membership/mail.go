@@ -178,7 +178,7 @@ func (p *Pool) sendMessage(m *Member, msg *userMessage) error {
 		Name: gossipName(m.ID, m.Boot), Addr: at.Addr().AsSlice(), Port: at.Port(),
 		PMax: memberlist.ProtocolVersionMax, // makes memberlist add a checksum
 	}
-	if series, _ := p.tcpOnly.get(to.Name, forever); series.blocked {
+	if series, _ := p.tcpOnly.Get(to.Name, Forever); series.blocked {
 		p.sendOverTCP(to, msg.encode())
 		return nil
 	}

@@ -43,12 +43,12 @@ type Pool struct {
 
 	joins, joinErrors atomic.Uint64
 	twin              atomic.Bool                   // see Stats.Twin
-	incompatible      recent[netip.AddrPort, error] // nodes of other versions
-	tcpOnly           recent[string, tcpOnly]       // processes that do not answer over UDP, by name in gossip
+	incompatible      Recent[netip.AddrPort, error] // nodes of other versions
+	tcpOnly           Recent[string, tcpOnly]       // processes that do not answer over UDP, by name in gossip
 	tcpSlots          chan struct{}                 // a token per message being sent over TCP; cap is maxTCPMessages
 	// answers has the tags of the nodes that answered at an address when this node joined. A node may not know
 	// such an address itself, because a cloud or a VPN translates it.
-	answers recent[netip.AddrPort, [8]byte]
+	answers Recent[netip.AddrPort, [8]byte]
 	probing atomic.Bool // probeOthers is running
 
 	rosterChanged wake.Signal // the roster has dirty ids

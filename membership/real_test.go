@@ -41,7 +41,10 @@ func TestManyNodesJoinOnLoopback(t *testing.T) {
 		c.ID, c.Boot, c.Name, c.Cluster = testID(i), "1", fmt.Sprintf("n%03d", i), "TestManyNodesJoinOnLoopback"
 		c.Listener, c.Packets, c.Advertise = listenLoopback(t)
 		c.Dial = dialLoopback
-		c.DialNode = func(context.Context, string, bool) (net.Conn, error) { return nil, errors.New("no document is large") }
+		c.DialNode = func(context.Context, string) (net.Conn, error) {
+			return nil, errors.New("no node is closed, and no document is large")
+		}
+		c.HTTP = httpOver(c.DialNode)
 		seen := make(map[string]struct{}) // owned by the goroutine that calls OnEvent
 		c.OnEvent = func(e Event) {
 			if e.Type != MasterAvailable || len(seen) == count {

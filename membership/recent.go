@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// forever is an age for recent.get that nothing reaches.
-const forever time.Duration = math.MaxInt64
+// Forever is an age for Recent.Get that nothing reaches.
+const Forever time.Duration = math.MaxInt64
 
-// recent maps nodes, processes or addresses to what was last learnt about them. It is safe for concurrent
+// Recent maps nodes, processes or addresses to what was last learnt about them. It is safe for concurrent
 // use. The zero value is empty.
-type recent[K comparable, V any] struct {
+type Recent[K comparable, V any] struct {
 	mu      sync.Mutex
 	entries map[K]recentEntry[V]
 }
@@ -21,18 +21,25 @@ type recentEntry[V any] struct {
 	at    time.Time
 }
 
-// put replaces the value of a key. If there are far more keys than members, it forgets all others.
-func (r *recent[K, V]) put(key K, value V) {
+// Put replaces the value of a key. If there are far more keys than members, it forgets all others.
+func (r *Recent[K, V]) Put(key K, value V) { r.PutOnce(key, value, 0) }
+
+// PutOnce is Put, unless the key was put within age. It reports whether it has put the value.
+func (r *Recent[K, V]) PutOnce(key K, value V, age time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if e, ok := r.entries[key]; ok && time.Since(e.at) < age {
+		return false
+	}
 	if r.entries == nil || len(r.entries) > 2*MaxMembers {
 		r.entries = make(map[K]recentEntry[V])
 	}
 	r.entries[key] = recentEntry[V]{value, time.Now()}
+	return true
 }
 
-// get returns the value of a key if it was put within age.
-func (r *recent[K, V]) get(key K, age time.Duration) (value V, ok bool) {
+// Get returns the value of a key if it was put within age.
+func (r *Recent[K, V]) Get(key K, age time.Duration) (value V, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e, ok := r.entries[key]
@@ -42,7 +49,8 @@ func (r *recent[K, V]) get(key K, age time.Duration) (value V, ok bool) {
 	return e.value, true
 }
 
-func (r *recent[K, V]) forget(key K) {
+// Forget removes a key.
+func (r *Recent[K, V]) Forget(key K) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.entries, key)

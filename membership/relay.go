@@ -1,10 +1,7 @@
 package membership
 
 import (
-	"context"
 	"crypto/sha256"
-	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -29,12 +26,6 @@ type Relays interface {
 	// Send sends a packet for a node to all relays of this node. It returns false if there are none.
 	Send(to [8]byte, packet []byte) bool
 }
-
-// noRelays is the default for Config.Relays.
-type noRelays struct{}
-
-func (noRelays) Deliver([8]byte, []byte) bool { return false }
-func (noRelays) Send([8]byte, []byte) bool    { return false }
 
 // TagOf returns the tag of a node: the first 8 bytes of the SHA-256 of its id.
 func TagOf(id string) [8]byte {
@@ -86,7 +77,7 @@ func (m *meta) isClosed() bool { return m.closed || len(m.relays) > 0 }
 // receives no packets at all. It is called if no packet has recently come directly from the receiver.
 func (p *Pool) relay(to [8]byte, packet []byte) {
 	relays, closed := p.relaysOf(to)
-	if _, hears := p.transport.sources.get(anyNode, sourceTTL); hears && !closed {
+	if _, hears := p.transport.sources.Get(anyNode, sourceTTL); hears && !closed {
 		return
 	}
 	p.config.Relays.Deliver(to, packet)
@@ -144,15 +135,6 @@ func (t *transport) mayForward(to [8]byte, packet []byte) bool {
 		t.pool.counters.add(reasonRelay)
 	}
 	return err == nil
-}
-
-// dialClosed opens a stream to a node to which others cannot connect.
-func (t *transport) dialClosed(ctx context.Context, node string) (net.Conn, error) {
-	c, err := t.pool.config.DialNode(ctx, node, false)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %v", node, err) // not %w: a refused connection may be the relay's
-	}
-	return c, nil
 }
 
 // RelaysOf returns the ids of the relays of a member or of this node.

@@ -20,22 +20,22 @@ const sourceTTL = 30 * time.Second
 // sources has the address from which the last packet of each node came, by tag. In a pool with a secret,
 // packets name their sender, so replies reach nodes behind NAT and nodes that changed their address. Without
 // a secret, the addresses serve only to answer nodes that are not known yet.
-type sources = recent[[8]byte, netip.AddrPort]
+type sources = Recent[[8]byte, netip.AddrPort]
 
 // anyNode is the key of the last packet of any node in sources.
 var anyNode [8]byte
 
 // recordSource records the source of a packet of a node.
 func (t *transport) recordSource(tag [8]byte, from netip.AddrPort) {
-	t.sources.put(tag, from)
-	t.sources.put(anyNode, from)
+	t.sources.Put(tag, from)
+	t.sources.Put(anyNode, from)
 }
 
 // Answered records that a node, which has proved its id, answered at an address. The address counts for
 // no other node from now on.
 func (p *Pool) Answered(node string, at netip.AddrPort) {
 	if at = normalize(at); !at.Addr().IsLoopback() { // on another host, loopback would lead to that host
-		p.answers.put(at, TagOf(node))
+		p.answers.Put(at, TagOf(node))
 	}
 }
 
@@ -56,7 +56,7 @@ func (p *Pool) answersOf(tag [8]byte) (list []netip.AddrPort) {
 // route returns the destination of packets for a node. heard is true if the node's own packets have
 // recently come from there. known is false if there is no destination.
 func (t *transport) route(name string, to netip.AddrPort) (at netip.AddrPort, heard, known bool) {
-	from, fresh := t.sources.get(tagOfAddr(to), sourceTTL)
+	from, fresh := t.sources.Get(tagOfAddr(to), sourceTTL)
 	if fresh && t.sealer != nil {
 		return from, true, true
 	}
@@ -75,7 +75,11 @@ func (t *transport) dialAddress(ctx context.Context, addr memberlist.Address) (n
 		return dial(ctx, node, addr.Addr)
 	}
 	if _, closed := p.relaysOf(tagOfAddr(to)); closed {
-		return t.dialClosed(ctx, node)
+		c, err := p.config.DialNode(ctx, node)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %v", node, err) // not %w: a refused connection may be the relay's
+		}
+		return c, nil
 	}
 	list := p.endpointsOf(addr.Name)
 	if len(list) == 0 {

@@ -37,7 +37,7 @@ type transport struct {
 	packetCh chan *memberlist.Packet // unbuffered: the kernel queues packets
 	streamCh chan net.Conn           // unbuffered
 	streams  *streamLimiter
-	refused  recent[string, struct{}] // processes, by name in gossip, that refused a connection
+	refused  Recent[string, struct{}] // processes, by name in gossip, that refused a connection
 
 	packetsIn, packetsOut atomic.Uint64
 

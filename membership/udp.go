@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -35,14 +36,14 @@ func (p *Pool) answeredOverTCP(name string) {
 	if !ok {
 		return
 	}
-	series, known := p.tcpOnly.get(name, forever)
+	series, known := p.tcpOnly.Get(name, Forever)
 	if !known {
 		series.since = time.Now()
 	}
 	series.probes++
 	was := series.blocked
 	series.blocked = was || series.probes >= minTCPProbes && time.Since(series.since) >= minTCPTime
-	p.tcpOnly.put(name, series)
+	p.tcpOnly.Put(name, series)
 	if was || !series.blocked {
 		return
 	}
@@ -73,5 +74,5 @@ func (d *delegate) AckPayload() []byte { return nil }
 
 // NotifyPingComplete implements memberlist.PingDelegate. memberlist calls it for acks over UDP.
 func (d *delegate) NotifyPingComplete(n *memberlist.Node, _ time.Duration, _ []byte) {
-	d.pool.tcpOnly.forget(n.Name)
+	d.pool.tcpOnly.Forget(n.Name)
 }

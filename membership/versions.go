@@ -28,8 +28,8 @@ func oldLabel(cluster string) []byte {
 // noteVersion records the error for a node of another version, which is not contacted again for
 // versionRetryDelay. It logs the error once for each address. what is what this node has done.
 func (p *Pool) noteVersion(at netip.AddrPort, what string, err error) {
-	old, known := p.incompatible.get(at, forever)
-	p.incompatible.put(at, err)
+	old, known := p.incompatible.Get(at, Forever)
+	p.incompatible.Put(at, err)
 	if !known || old.Error() != err.Error() {
 		p.log.Printf("[WARN] membership: %s: error=%s", what, quote(err.Error()))
 	}

@@ -184,12 +184,9 @@ func Unlisted(stateDir string) (*Home, error) {
 	return h, nil
 }
 
-// Temporary returns a home without number and socket. Its state directory is new, and Release
-// removes it.
-func Temporary() (*Home, error) { return TemporaryIn("") }
-
-// TemporaryIn is Temporary below a directory.
-func TemporaryIn(parent string) (*Home, error) {
+// Temporary returns a home without number and socket. Its state directory is new, below parent or the usual
+// place if that is empty. Release removes it.
+func Temporary(parent string) (*Home, error) {
 	dir, err := os.MkdirTemp(parent, "scagent-")
 	if err != nil {
 		return nil, fmt.Errorf("no place for a temporary state directory: %w; set TMPDIR to a writable directory", err)

@@ -604,7 +604,7 @@ func TestWaitForLockIsLimited(t *testing.T) {
 
 func TestReleaseRemovesTemporaryHome(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	h, err := Temporary()
+	h, err := Temporary("")
 	if err != nil {
 		t.Fatal(err)
 	}

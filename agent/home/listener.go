@@ -37,7 +37,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		p, err := peerOf(c)
+		p, err := peerOf(c, l.gid >= 0)
 		switch {
 		case errors.Is(err, errNoPeers):
 			return c, nil
@@ -121,12 +121,12 @@ type peer struct {
 // socket restricts access.
 var errNoPeers = errors.New("this system does not identify the user of a connection")
 
-// peerOf returns the user that opened a connection.
-func peerOf(c *net.UnixConn) (p peer, err error) {
+// peerOf returns the user that opened a connection. Without groups it may omit the supplementary ones.
+func peerOf(c *net.UnixConn, groups bool) (p peer, err error) {
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return p, err
 	}
-	cerr := raw.Control(func(fd uintptr) { p, err = socketPeer(int(fd)) })
+	cerr := raw.Control(func(fd uintptr) { p, err = socketPeer(int(fd), groups) })
 	return p, cmp.Or(err, cerr)
 }

@@ -11,12 +11,15 @@ import (
 )
 
 // socketPeer reads SO_PEERCRED and SO_PEERGROUPS, see unix(7) and socket(7).
-func socketPeer(fd int) (peer, error) {
+func socketPeer(fd int, groups bool) (peer, error) {
 	u, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
 	if err != nil {
 		return peer{}, err
 	}
 	p := peer{uid: int(u.Uid), gids: []int{int(u.Gid)}}
+	if !groups {
+		return p, nil
+	}
 	more, err := peerGroups(fd)
 	if errors.Is(err, unix.ENOPROTOOPT) { // gVisor
 		more, err = groupsOf(p.uid), nil

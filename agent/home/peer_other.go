@@ -2,4 +2,4 @@
 
 package home
 
-func socketPeer(int) (peer, error) { return peer{}, errNoPeers }
+func socketPeer(int, bool) (peer, error) { return peer{}, errNoPeers }

@@ -5,7 +5,7 @@ package home
 import "golang.org/x/sys/unix"
 
 // socketPeer reads LOCAL_PEERCRED, which has at most 16 groups.
-func socketPeer(fd int) (p peer, err error) {
+func socketPeer(fd int, _ bool) (p peer, err error) {
 	u, err := unix.GetsockoptXucred(fd, unix.SOL_LOCAL, unix.LOCAL_PEERCRED)
 	if err != nil {
 		return p, err

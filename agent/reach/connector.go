@@ -69,8 +69,9 @@ type Connector struct {
 	dials     chan struct{}  // has a token for each dial that another node has caused
 	notJoined rate.Sometimes // limits log lines that strangers can cause with announcements
 	outside   atomic.Pointer[outside]
-	probes    probes
-	wg        sync.WaitGroup // the dials
+	probing   atomic.Int32                        // tests that this node makes for others
+	probed    membership.Recent[string, struct{}] // the nodes that it has tested
+	wg        sync.WaitGroup                      // the dials
 }
 
 // NewConnector returns a Connector.
@@ -80,11 +81,11 @@ func NewConnector(cfg ConnectorConfig) *Connector {
 		Dial: c.dialDirect, Secure: c.secure, Expect: cfg.Port.Expect, Ask: c.ask, Answer: c.answer, Spawn: c.spawn, Closed: c.isClosed, Logger: cfg.Logger,
 		Meet: c.meet, Relayed: func(node string) bool { return c.Secured() && len(c.relaysFor(node)) > 0 },
 	})
-	c.tether = &Tether{conns: c, relays: map[string]*carrier{}, tried: map[string]time.Time{}}
+	c.tether = &Tether{conns: c, relays: map[string]*carrier{}}
 	if cfg.Keys != nil && cfg.Relays {
 		c.Relay = NewRelay(RelayConfig{Pass: func(to [8]byte, packet []byte) { c.Pool.PassOn(to, packet) }, Expect: cfg.Port.ExpectTwo})
 	}
-	c.Client = &http.Client{Transport: &http.Transport{DialContext: c.DialHTTP, MaxIdleConnsPerHost: 4, DisableCompression: true}}
+	c.Client = &http.Client{Transport: &http.Transport{DialContext: c.DialHTTP, MaxIdleConnsPerHost: 4, MaxResponseHeaderBytes: 8 << 10, DisableCompression: true}}
 	c.Bulk = &http.Client{Transport: &blob.Bulk{Dial: func(ctx context.Context, node string) (net.Conn, error) { return c.Dial(ctx, port.SortHTTP, node) }}}
 	c.Submitters = &http.Client{Transport: &http.Transport{
 		DialContext: c.dialSubmitter, ResponseHeaderTimeout: submitterTimeout, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: time.Minute, DisableCompression: true,

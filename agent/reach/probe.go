@@ -41,34 +41,6 @@ type probeAnswer struct {
 	Open []netip.AddrPort `json:"open"` // addresses at which the node answered
 }
 
-// probes limits the tests that this node makes for others.
-type probes struct {
-	mu   sync.Mutex
-	last map[string]time.Time // by node id
-	open int
-}
-
-// begin reports whether a node may be tested now.
-func (p *probes) begin(node string, now time.Time) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if now.Sub(p.last[node]) < probePatience || p.open == maxProbes {
-		return false
-	}
-	if p.last == nil || len(p.last) > membership.MaxMembers {
-		p.last = map[string]time.Time{}
-	}
-	p.last[node] = now
-	p.open++
-	return true
-}
-
-func (p *probes) end() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.open--
-}
-
 // Identify asks the node at an address which process it is. It must have the given id.
 func (c *Connector) Identify(ctx context.Context, node string, at netip.AddrPort) (a doctor.Answer, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -98,11 +70,11 @@ func (c *Connector) ServeProbe(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this node does not know the member that asks", http.StatusNotFound)
 		return
 	}
-	if !c.probes.begin(m.ID, time.Now()) {
+	defer c.probing.Add(-1)
+	if c.probing.Add(1) > maxProbes || !c.probed.PutOnce(m.ID, struct{}{}, probePatience) {
 		http.Error(w, "too many tests; try again later", http.StatusTooManyRequests)
 		return
 	}
-	defer c.probes.end()
 	list := append(c.Pool.AnsweredAt(m.ID), m.Endpoints...)
 	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		list = append(list, netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), m.Endpoints[0].Port()))

@@ -6,13 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"maps"
 	"net"
-	"sync"
 	"syscall"
 	"time"
 
 	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/membership"
 )
 
 const (
@@ -65,9 +64,8 @@ type Config struct {
 type Dialer struct {
 	cfg Config
 
-	mu       sync.Mutex               // guards the fields below
-	ways     map[string]way           // by node: the last successful way
-	answered map[port.Token]time.Time // arrival of each request, which can arrive several times
+	ways     membership.Recent[string, way]          // by node: the last successful way
+	answered membership.Recent[port.Token, struct{}] // requests, which can arrive several times
 }
 
 // way is a way to connect to a node.
@@ -81,9 +79,7 @@ const (
 )
 
 // New returns a Dialer.
-func New(cfg Config) *Dialer {
-	return &Dialer{cfg: cfg, ways: map[string]way{}, answered: map[port.Token]time.Time{}}
-}
+func New(cfg Config) *Dialer { return &Dialer{cfg: cfg} }
 
 // Dial connects to the node within Timeout. Its error is that of the direct dial, so that
 // errors.Is(err, syscall.ECONNREFUSED) is true if nobody listens there.
@@ -112,9 +108,7 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 	}()
 
 	try(byDial, d.cfg.Dial)
-	d.mu.Lock()
-	last := d.ways[node]
-	d.mu.Unlock()
+	last, _ := d.ways.Get(node, membership.Forever)
 	var (
 		expected *port.Expected
 		called   <-chan net.Conn // of expected
@@ -230,10 +224,8 @@ func unanswered(err error) bool {
 }
 
 func (d *Dialer) remember(node string, w way) {
-	d.mu.Lock()
-	old := d.ways[node]
-	d.ways[node] = w
-	d.mu.Unlock()
+	old, _ := d.ways.Get(node, membership.Forever)
+	d.ways.Put(node, w)
 	switch {
 	case w == old:
 	case w == byCall:
@@ -244,21 +236,13 @@ func (d *Dialer) remember(node string, w way) {
 }
 
 // Forget forgets the last way to a node that has left.
-func (d *Dialer) Forget(node string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.ways, node)
-}
+func (d *Dialer) Forget(node string) { d.ways.Forget(node) }
 
 // Called opens a connection that a node has requested, and does not wait for it. It ignores
 // repeated requests. It also ignores a request while too many connections are being opened; the
 // node repeats it.
 func (d *Dialer) Called(node string, t port.Token) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	now := time.Now()
-	maps.DeleteFunc(d.answered, func(_ port.Token, at time.Time) bool { return now.Sub(at) > Timeout })
-	if _, done := d.answered[t]; done {
+	if !d.answered.PutOnce(t, struct{}{}, Timeout) {
 		return
 	}
 	started := d.cfg.Spawn(func(ctx context.Context) {
@@ -266,7 +250,7 @@ func (d *Dialer) Called(node string, t port.Token) {
 			d.cfg.Logger.Printf("[DEBUG] reach: cannot open the connection that a node requested: node=%s err=%q", node, err)
 		}
 	})
-	if started {
-		d.answered[t] = now
+	if !started {
+		d.answered.Forget(t)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -28,7 +29,7 @@ type Tether struct {
 
 	mu     sync.Mutex // guards the fields below
 	relays map[string]*carrier
-	tried  map[string]time.Time // the last attempt or failure of a relay
+	tried  membership.Recent[string, struct{}] // the last attempt or failure of a relay
 }
 
 // Want sets whether relays are needed. If not, it waits until the connections are closed. Only one
@@ -62,11 +63,8 @@ func (t *Tether) choose() string {
 	nodes := t.conns.relays()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	now := time.Now()
-	maps.DeleteFunc(t.tried, func(_ string, at time.Time) bool { return now.Sub(at) >= relayAgain })
 	for _, node := range nodes {
-		if t.relays[node] == nil && t.tried[node].IsZero() {
-			t.tried[node] = now
+		if t.relays[node] == nil && t.tried.PutOnce(node, struct{}{}, relayAgain) {
 			return node
 		}
 	}
@@ -96,7 +94,8 @@ func (t *Tether) serve(ctx context.Context, node string) bool {
 func (t *Tether) set(node string, c *carrier) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.relays[node], t.tried[node] = c, time.Now()
+	t.relays[node] = c
+	t.tried.Put(node, struct{}{})
 	if c == nil {
 		delete(t.relays, node)
 	}

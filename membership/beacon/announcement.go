@@ -105,14 +105,6 @@ func isWord(s string, limit int, extra string) bool {
 	return s != "" && len(s) <= limit && strings.Trim(s, alphanumeric+extra) == "" // Trim stops at any other character
 }
 
-// olderBoot reports whether boot a identifies an earlier start than boot b.
-func olderBoot(a, b string) bool {
-	if len(a) != len(b) {
-		return len(a) < len(b)
-	}
-	return a < b
-}
-
 // codec encodes and decodes the announcements of one cluster. It is constant.
 type codec struct {
 	tag  [tagBytes]byte

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/test/bounds"
 )
 
@@ -205,7 +206,7 @@ func TestBootsAreOrderedAsNumbers(t *testing.T) {
 	order := []string{"9", "a", "z", "10", "zz", "100"}
 	for i, a := range order {
 		for j, b := range order {
-			if got := olderBoot(a, b); got != (i < j) {
+			if got := membership.OlderBoot(a, b); got != (i < j) {
 				t.Errorf("olderBoot(%q, %q) = %v, want %v", a, b, got, i < j)
 			}
 		}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/hashicorp/golang-lru/simplelru"
 	"golang.org/x/time/rate"
+
+	"github.com/scagent/scagent/membership"
 )
 
 // Limits on the effect of received announcements, and on the remembered state.
@@ -87,7 +89,7 @@ func (r *receiver) receive(p Packet) outcome {
 	if last, ok := r.nodes.Get(a.node); ok {
 		l = last.(*lastAnnouncement)
 	}
-	if l != nil && now.Sub(l.at) < nodeTTL && (olderBoot(a.boot, l.boot) || a.boot == l.boot && a.seq <= l.seq) {
+	if l != nil && now.Sub(l.at) < nodeTTL && (membership.OlderBoot(a.boot, l.boot) || a.boot == l.boot && a.seq <= l.seq) {
 		return b.drop(&b.stats.Replayed)
 	}
 	known := b.cfg.Known(a.node)
@@ -154,7 +156,7 @@ func (r *receiver) onLinkAddr(ip netip.Addr) bool {
 // receiveOwnID handles an announcement with this node's id. It is this node's own, looped back or from an earlier
 // start, or that of another node with the same id.
 func (r *receiver) receiveOwnID(a *announcement, from netip.Addr) {
-	if !olderBoot(r.b.cfg.Boot, a.boot) {
+	if !membership.OlderBoot(r.b.cfg.Boot, a.boot) {
 		if !from.IsLoopback() {
 			r.b.count(&r.b.stats.Echoed)
 		}
