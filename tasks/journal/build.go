@@ -101,19 +101,17 @@ func (b *builder) flush() error {
 	return err
 }
 
-// tally counts records. writePairs returns the new head, and by how much counts and files change.
+// tally counts records. writePairs returns the new head, and by how much files changes.
 type tally struct {
 	head
-	counts  [256]int    // by kind
 	files   map[sum]int // how many records name each value file
 	written int         // bytes of the pairs of writePairs
 }
 
 // add counts a record n times.
-func (t *tally) add(k key, r *record, n int) {
+func (t *tally) add(r *record, n int) {
 	t.count += uint64(n) // adding -1 wraps around, and so subtracts 1
 	t.sums += uint64(n) * uint64(r.sum)
-	t.counts[k[0]] += n
 	if r.form == formFile {
 		f, _ := r.file()
 		t.files[f] += n
@@ -140,14 +138,14 @@ func writePairs(tx *bbolt.Tx, h head, pairs []pair) (*tally, error) {
 			if err != nil {
 				return nil, err
 			}
-			t.add(k, &r, -1)
+			t.add(&r, -1)
 		}
 		if value == nil {
 			err = records.Delete(k[:])
 		} else {
 			var r record
 			if r, err = parseRecord(k[:], value); err == nil {
-				t.add(k, &r, 1)
+				t.add(&r, 1)
 				err = records.Put(k[:], value)
 			}
 		}

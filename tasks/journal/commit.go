@@ -147,11 +147,6 @@ func (w *writer) write(pairs []pair) error {
 		return markSync(err)
 	}
 	w.head = t.head
-	w.mu.Lock()
-	for k, d := range t.counts {
-		w.counts[k] += d
-	}
-	w.mu.Unlock()
 	for f, d := range t.files {
 		if w.files[f] += d; w.files[f] == 0 {
 			delete(w.files, f)

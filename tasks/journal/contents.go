@@ -80,7 +80,7 @@ func readContents(dir string, hashes bool, each func(key, value []byte) error) (
 				}
 			}
 		}
-		c.add(key(k), &r, 1)
+		c.add(&r, 1)
 		if each != nil {
 			return each(k, value)
 		}

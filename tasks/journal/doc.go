@@ -21,8 +21,8 @@
 // # Guarantees
 //
 // Write and Try report the result of a call to its function done. When done is called with nil, the
-// records of that call are on disk. They survive any crash that leaves the disk intact. Get, Scan and
-// Len only return records that are on disk.
+// records of that call are on disk. They survive any crash that leaves the disk intact. Get and Scan
+// only return records that are on disk.
 //
 // The journal stores either all records of a call or none.
 //

@@ -81,8 +81,6 @@ type Journal struct {
 	mu      sync.Mutex
 	queue   []call // bounded by the callers, who wait for done
 	closing bool
-	err     error // see Err
-	counts  [256]int
 
 	writer writer // belongs to the writer goroutine
 }
@@ -137,7 +135,7 @@ func open(cfg Config) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &Journal{cfg: cfg, reader: reader{dir: cfg.Dir, db: db}, wake: make(chan struct{}, 1), ended: make(chan struct{}), counts: c.counts}
+	j := &Journal{cfg: cfg, reader: reader{dir: cfg.Dir, db: db}, wake: make(chan struct{}, 1), ended: make(chan struct{})}
 	j.writer = writer{Journal: j, head: c.head, files: c.files}
 	j.writer.measure()
 	return j, nil
@@ -196,20 +194,6 @@ func finish(dir, node string, named map[sum]int) error {
 		}
 	}
 	return nil
-}
-
-// Err returns the reason why Try fails at the moment: ErrFull, ErrFailed or ErrClosed.
-func (j *Journal) Err() error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.err
-}
-
-// Len returns the number of records of a kind that are on disk.
-func (j *Journal) Len(k Kind) int {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.counts[k]
 }
 
 // Close writes the pending records and closes the journal. It returns an error if some records

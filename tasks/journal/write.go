@@ -64,6 +64,7 @@ type writer struct {
 	failed    error     // ErrFailed: the writer has given up
 	full      error     // ErrFull: the last write failed for lack of space
 	low       error     // ErrFull: less than MinFree is free, so Try fails
+	rejecting bool      // the log says so
 	nextCheck time.Time // when to check the space again
 	shrunk    time.Time // when shrink last ran
 
@@ -89,7 +90,7 @@ func (j *Journal) run() {
 		if err := cmp.Or(w.failed, w.full); err != nil {
 			w.reject(err, w.failed != nil)
 		} else {
-			w.updateErr()
+			w.logRejecting()
 		}
 		if closing {
 			w.end()
@@ -134,9 +135,6 @@ func (w *writer) end() {
 		w.reject(err, true)
 	}
 	w.closeErr = cmp.Or(err, w.failed)
-	w.mu.Lock()
-	w.err = ErrClosed
-	w.mu.Unlock()
 	w.view.Lock()
 	w.db.Close() // an error loses nothing, because all records are synced
 	w.view.Unlock()
@@ -153,22 +151,19 @@ func (w *writer) reject(err error, withWrites bool) {
 	})
 }
 
-// updateErr sets the result of Err. It logs when the journal starts or stops rejecting records.
-func (w *writer) updateErr() {
+// logRejecting logs when the journal starts or stops rejecting records.
+func (w *writer) logRejecting() {
 	err := cmp.Or(w.failed, w.full, w.low)
-	w.mu.Lock()
-	was := w.err
-	w.err = err
-	w.mu.Unlock()
-	if err != nil && was == nil {
+	if err != nil && !w.rejecting {
 		level := "WARN"
 		if w.failed != nil {
 			level = "ERR"
 		}
 		w.cfg.Logger.Printf("[%s] journal: rejects records: dir=%s error=%q", level, w.cfg.Dir, err)
-	} else if err == nil && was != nil {
+	} else if err == nil && w.rejecting {
 		w.cfg.Logger.Printf("[INFO] journal: accepts records again: dir=%s", w.cfg.Dir)
 	}
+	w.rejecting = err != nil
 }
 
 // fail handles an error of writing: either the disk is full, or the writer gives up.
@@ -179,7 +174,7 @@ func (w *writer) fail(err error) {
 	} else if w.failed == nil {
 		w.failed = fmt.Errorf("%w: %w; acknowledged records are safe, but the journal accepts no more: check the disk, then restart the agent", ErrFailed, err)
 	}
-	w.updateErr()
+	w.logRejecting()
 }
 
 // space returns how many bytes Try may add to the database, and to value files. While there is too
@@ -199,14 +194,11 @@ func (w *writer) space() (records, files int64) {
 
 // setLow records whether Try fails for lack of space. files is the second result of space.
 func (w *writer) setLow(low bool, files int64) {
-	changed := low != (w.low != nil)
 	w.low = nil
 	if low {
 		w.low = fmt.Errorf("%w: %d bytes are free on the disk of %s, of which %d are reserved for tasks that already run; free some space there",
 			ErrFull, files+w.cfg.MinFree, w.cfg.Dir, w.cfg.MinFree)
 	}
 	w.nextCheck = time.Now().Add(retryInterval)
-	if changed {
-		w.updateErr()
-	}
+	w.logRejecting()
 }

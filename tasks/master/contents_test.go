@@ -155,7 +155,7 @@ func TestCancelDuringFetchIsOnDisk(t *testing.T) {
 			t.Errorf("%s after %d starts, want cancelled after the first", r.State, c.of(id))
 		}
 		synctest.Wait()
-		if n := b.journal.Len(kindCancel); n != 0 {
+		if n := countRecords(b.journal, kindCancel); n != 0 {
 			t.Errorf("the journal has %d cancellations of tasks that have ended", n)
 		}
 	})

@@ -241,7 +241,7 @@ func TestEndedTasksSurviveRestart(t *testing.T) {
 		}
 		synctest.Wait()
 		for k := kindRun; k <= kindFetched; k++ {
-			if n := b.journal.Len(k); n != 0 && k != kindIndexed {
+			if n := countRecords(b.journal, k); n != 0 && k != kindIndexed {
 				t.Errorf("after a day the journal has %d records of kind %d, want none", n, k)
 			}
 		}

@@ -149,7 +149,7 @@ func TestIndexOfEarlierVersionIsBuilt(t *testing.T) {
 		}
 		time.Sleep(2 * time.Hour)
 		b.m.syncJournal()
-		if n, m := b.journal.Len(kindEnd), b.journal.Len(kindFailed); n != 0 || m != 0 {
+		if n, m := countRecords(b.journal, kindEnd), countRecords(b.journal, kindFailed); n != 0 || m != 0 {
 			t.Errorf("%d ends and %d marks are left, want none", n, m)
 		}
 	})

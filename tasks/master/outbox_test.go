@@ -79,12 +79,12 @@ func (b *cluster) await(name string, n int) {
 	j := b.workers[name].journal
 	for range 100 {
 		synctest.Wait() // for the disk too
-		if j.Len(16) == n {
+		if countRecords(j, 16) == n {
 			return
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	b.t.Fatalf("there are %d outcomes on the disk of %s, want %d", j.Len(16), name, n)
+	b.t.Fatalf("there are %d outcomes on the disk of %s, want %d", countRecords(j, 16), name, n)
 }
 
 // The master does not wait for a lost worker. But if that returns with a result before another attempt
@@ -319,4 +319,10 @@ func TestAttemptsLostInRestartCount(t *testing.T) {
 			t.Errorf("%s after %d starts, want lost after two", res.State, c.of(id))
 		}
 	})
+}
+
+// countRecords returns the number of records of a kind.
+func countRecords(j journal.Reader, k journal.Kind) (n int) {
+	j.IDs(k, tasks.ID{}, func(tasks.ID) error { n++; return nil })
+	return n
 }
