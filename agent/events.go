@@ -140,7 +140,11 @@ func (s *events) open(self bus.Peer, c *reach.Connector) {
 // every node has the event, and returns a *SendError if some do not. It waits at most
 // bus.DefaultPatience if ctx has no deadline. docs/events.md describes the guarantees.
 func (s *events) Send(ctx context.Context, to tasks.Target, event string, data any) error {
-	_, failed, err := s.send(ctx, to, event, data)
+	var failed []Reply
+	d, err := bus.Pack(data)
+	if err == nil {
+		_, failed, err = s.send(ctx, to, event, d)
+	}
 	if err == nil && len(failed) > 0 {
 		err = &SendError{failed}
 	}
@@ -155,8 +159,7 @@ func (s *events) Feed() *api.Feed { return s.feed }
 
 // Deprecated: use Send.
 func (s *events) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, error) {
-	all := tasks.All()
-	nodes, failed, err := s.send(ctx, *cmp.Or(r.Target, &all), r.Event, r.Data)
+	nodes, failed, err := s.send(ctx, *cmp.Or(r.Target, &tasks.Target{All: true}), r.Event, r.Data)
 	out := api.Sent{Sent: nodes - len(failed)}
 	for i := range failed {
 		out.Failed = append(out.Failed, failed[i].forAPI())
@@ -165,13 +168,17 @@ func (s *events) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, er
 }
 
 // send returns the number of addressed nodes, and those that may not have received the event.
-func (s *events) send(ctx context.Context, to tasks.Target, event string, data any) (nodes int, failed []Reply, err error) {
-	peers, d, err := s.prepare(to, event, data)
+func (s *events) send(ctx context.Context, to tasks.Target, event string, d bus.Data) (nodes int, failed []Reply, err error) {
+	hosts, err := s.hosts(to, event)
 	if err != nil {
 		return 0, nil, err
 	}
 	if to.All && len(to.Except) == 0 {
-		return len(peers), nil, s.bus.SendAll(ctx, event, d)
+		return len(hosts), nil, s.bus.SendAll(ctx, event, d)
+	}
+	peers, err := bus.Select(hosts, to)
+	if err != nil {
+		return 0, nil, err
 	}
 	results, err := s.bus.SendTo(ctx, peers, event, d)
 	for _, r := range results {
@@ -182,20 +189,12 @@ func (s *events) send(ctx context.Context, to tasks.Target, event string, data a
 	return len(peers), failed, err
 }
 
-// prepare returns the members that the target of an event addresses, and the encoded data.
-func (s *events) prepare(to tasks.Target, event string, data any) (peers []bus.Peer, d bus.Data, err error) {
-	if d, err = bus.Pack(data); err != nil {
-		return nil, d, err
+// hosts returns the members that can receive events, or an error if the event cannot be sent to the target.
+func (s *events) hosts(to tasks.Target, event string) ([]*membership.Member, error) {
+	if err := cmp.Or(s.running(), bus.Check(event, to)); err != nil {
+		return nil, err
 	}
-	if err := s.running(); err != nil {
-		return nil, d, err
-	}
-	if err := bus.Check(event, to); err != nil {
-		return nil, d, err
-	}
-	hosts := slices.DeleteFunc(slices.Collect(s.pool.Present()), func(m *membership.Member) bool { return m.Traits.Has(membership.Replicated) })
-	peers, err = bus.Select(hosts, to)
-	return peers, d, err
+	return slices.DeleteFunc(slices.Collect(s.pool.Present()), func(m *membership.Member) bool { return m.Traits.Has(membership.Replicated) }), nil
 }
 
 // Request sends an event to members, as Send does, and yields the reply of each, or the reason why
@@ -211,13 +210,13 @@ func (s *events) Request(ctx context.Context, to tasks.Target, event string, dat
 
 // Deprecated: use Request.
 func (s *events) RequestEvent(ctx context.Context, r api.SendRequest, reply func(api.Reply) error) error {
-	all, patience := tasks.All(), bus.DefaultPatience
+	patience := bus.DefaultPatience
 	if r.TimeoutSeconds > 0 {
 		patience = time.Duration(r.TimeoutSeconds * float64(time.Second))
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	replies, err := s.request(ctx, *cmp.Or(r.Target, &all), r.Event, r.Data)
+	replies, err := s.request(ctx, *cmp.Or(r.Target, &tasks.Target{All: true}), r.Event, r.Data)
 	if err != nil {
 		return err
 	}
@@ -230,7 +229,12 @@ func (s *events) RequestEvent(ctx context.Context, r api.SendRequest, reply func
 }
 
 func (s *events) request(ctx context.Context, to tasks.Target, event string, data any) (iter.Seq[Reply], error) {
-	peers, d, err := s.prepare(to, event, data)
+	d, packErr := bus.Pack(data)
+	hosts, err := s.hosts(to, event)
+	if err := cmp.Or(packErr, err); err != nil {
+		return nil, err
+	}
+	peers, err := bus.Select(hosts, to)
 	if err != nil {
 		return nil, err
 	}

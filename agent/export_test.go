@@ -60,7 +60,11 @@ func (a *Agent) AskOwners(w http.ResponseWriter, r *http.Request, owners []strin
 
 // EventPeers returns the ids of the members that the target of an event addresses.
 func (a *Agent) EventPeers(to tasks.Target, event string) (ids []string, err error) {
-	peers, _, err := a.events.prepare(to, event, nil)
+	hosts, err := a.hosts(to, event)
+	if err != nil {
+		return nil, err
+	}
+	peers, err := bus.Select(hosts, to)
 	for _, p := range peers {
 		ids = append(ids, p.ID)
 	}

@@ -1,6 +1,7 @@
 package bus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -129,10 +130,7 @@ func (b *Bus) Stats() Stats {
 // once, after the earlier events of this node, as long as it can reach this node: usually within
 // a second, and later if packets or connections are lost.
 func (b *Bus) SendAll(ctx context.Context, name string, d Data) error {
-	if err := checkEvent(name, d); err != nil {
-		return err
-	}
-	if err := b.throttle(ctx, d, 1+b.cfg.Count()); err != nil {
+	if err := b.admit(ctx, name, d, 1+b.cfg.Count()); err != nil {
 		return err
 	}
 	b.mu.Lock()
@@ -148,10 +146,13 @@ func (b *Bus) SendAll(ctx context.Context, name string, d Data) error {
 	return nil
 }
 
-// throttle waits until this node may send an event to a number of nodes.
-func (b *Bus) throttle(ctx context.Context, d Data, nodes int) error {
-	if ctx.Err() != nil {
-		return ctx.Err() // before any wait, so the rate is not the reason
+// admit checks an event, and waits until this node may send it to a number of nodes.
+func (b *Bus) admit(ctx context.Context, name string, d Data, nodes int) error {
+	if d.Len() > MaxDataBytes {
+		return fmt.Errorf("%w: %d bytes, at most %d; send a file with a task, or a name under which it can be fetched", ErrTooLarge, d.Len(), MaxDataBytes)
+	}
+	if err := cmp.Or(CheckName(name), ctx.Err()); err != nil { // before any wait, so the rate is not the reason
+		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

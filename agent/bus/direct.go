@@ -107,10 +107,7 @@ func (b *Bus) Request(ctx context.Context, to []Peer, name string, d Data) (<-ch
 }
 
 func (b *Bus) post(ctx context.Context, to []Peer, name string, d Data, request bool) (<-chan Result, error) {
-	if err := checkEvent(name, d); err != nil {
-		return nil, err
-	}
-	if err := b.throttle(ctx, d, len(to)); err != nil {
+	if err := b.admit(ctx, name, d, len(to)); err != nil {
 		return nil, err
 	}
 	deadline, ok := ctx.Deadline()

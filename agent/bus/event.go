@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -118,17 +117,6 @@ func (r *reader) end() error {
 	return nil
 }
 
-// checkEvent returns an error if an event cannot be sent.
-func checkEvent(name string, d Data) error {
-	if err := CheckName(name); err != nil {
-		return err
-	}
-	if d.Len() > MaxDataBytes {
-		return fmt.Errorf("%w: %d bytes, at most %d; send a file with a task, or a name under which it can be fetched", ErrTooLarge, d.Len(), MaxDataBytes)
-	}
-	return nil
-}
-
 // MaxNameBytes is the longest name of an event.
 const MaxNameBytes = 128
 
@@ -152,15 +140,12 @@ func CheckName(s string) error {
 	return nil
 }
 
-// reserved are the names of events that an agent makes itself.
+// reserved are the names of events that an agent makes itself. Nobody can send an event with such a
+// name, so receivers can trust it.
 var reserved = []string{
 	"workerAvailable", "workerUnavailable", "masterAvailable", "masterUnavailable", "trackerAvailable", "trackerUnavailable",
 	"update", "task", "taskReceived", "workerTaskComplete", "missed",
 }
-
-// Reserved reports whether agents use a name for events that they make themselves, such as
-// workerAvailable. Nobody can send an event with such a name, so receivers can trust it.
-func Reserved(name string) bool { return slices.Contains(reserved, name) }
 
 // Pattern matches names. The part * stands for any one part of a name, and ** at the end for
 // one or more: build.* matches build.done and not build.linux.done, build.** matches both,

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/tasks"
 )
 
 func TestNames(t *testing.T) {
@@ -61,8 +63,8 @@ func TestReservedNames(t *testing.T) {
 		"trackerUnavailable": true, "update": true, "task": true, "taskReceived": true, "workerTaskComplete": true, "missed": true,
 		"task.done": false, "Task": false, "build": false, "": false,
 	} {
-		if got := Reserved(name); got != want {
-			t.Errorf("Reserved(%q) = %v, want %v", name, got, want)
+		if err := Check(name, tasks.All()); (err != nil && strings.Contains(err.Error(), "is reserved")) != want {
+			t.Errorf("Check(%q) = %v; reserved: want %v", name, err, want)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func Check(event string, to tasks.Target) error {
 		return err
 	}
 	switch {
-	case Reserved(event):
+	case slices.Contains(reserved, event):
 		return fmt.Errorf("%w: %q is reserved for the events of agents; choose another name", ErrBadName, event)
 	case to.N != 0 || to.Prefer != "" || to.Force:
 		return fmt.Errorf("%w: n, prefer and force are for tasks; want on, all, where and except", tasks.ErrBadTarget)
