@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -13,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -75,11 +75,11 @@ func (c *copies) moved() bool {
 
 // confirm records that the state directory belongs to this host.
 func (c *copies) confirm() {
-	b, err := json.Marshal(hostIDOf(c.home.StateDir))
-	if before, _ := os.ReadFile(c.home.Path(hostFile)); err == nil && !bytes.Equal(before, b) {
-		err = home.WriteFile(c.home.Path(hostFile), b, 0o600)
+	now := hostIDOf(c.home.StateDir)
+	if before, _ := readHostID(c.home.StateDir); reflect.DeepEqual(before, now) {
+		return
 	}
-	if err != nil {
+	if err := home.WriteJSON(c.home.Path(hostFile), now); err != nil {
 		c.conns.Logger.Printf("[WARN] agent: the next start may look for another host with this state directory: err=%q", fmt.Sprint(err))
 	}
 }
@@ -278,8 +278,8 @@ func (h *hostID) same(o *hostID) bool {
 
 // readHostID returns the hostID of the last start with a state directory. ok is false if no start has left one.
 func readHostID(stateDir string) (h hostID, ok bool) {
-	b, err := os.ReadFile(filepath.Join(stateDir, hostFile))
-	return h, err == nil && json.Unmarshal(b, &h) == nil
+	ok = home.ReadJSON(filepath.Join(stateDir, hostFile), &h)
+	return h, ok
 }
 
 // distance is lower for a state directory that this agent should rather use. Hosts can share a home

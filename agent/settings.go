@@ -98,11 +98,7 @@ func (k *keptSettings) save() error {
 	if k.path == "" {
 		return nil
 	}
-	b, err := json.Marshal(k.settings)
-	if err == nil {
-		err = home.WriteFile(k.path, append(b, '\n'), 0o600)
-	}
-	if err != nil {
+	if err := home.WriteJSON(k.path, k.settings); err != nil {
 		return fmt.Errorf("this is set now, but will be lost after a restart: %w", err)
 	}
 	return nil

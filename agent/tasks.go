@@ -261,12 +261,9 @@ func (q *queue) needs(t *tasks.Task) ([]string, error) {
 			return nil, fmt.Errorf("%w: content %s: %w", tasks.ErrBadTask, t.Content.Blob, err)
 		}
 		defer f.Close()
-		head = make([]byte, file.HeadBytes)
-		n, err := io.ReadFull(f, head)
-		if err != nil && err != io.ErrUnexpectedEOF && err != io.EOF {
+		if head, err = io.ReadAll(io.LimitReader(f, file.HeadBytes)); err != nil {
 			return nil, err
 		}
-		head = head[:n]
 	}
 	if name, ok := file.Interpreter(t.Name, head, t.Interpreter); ok {
 		return []string{name}, nil

@@ -18,11 +18,7 @@ const copyAge = 2 * time.Second
 // processes, even if this node is the copy.
 func (p *Pool) Copies() []Member {
 	now, ownEndpoints := time.Now(), p.ownEndpoints()
-	type copied struct {
-		id   string
-		proc process
-	}
-	var found []copied
+	var found []process
 	p.mu.Lock()
 	for id, list := range p.roster.nodes {
 		own := id == p.config.ID
@@ -32,14 +28,14 @@ func (p *Pool) Copies() []Member {
 		}
 		for _, proc := range list {
 			if proc.alive && !proc.suspect && !proc.meta.traits.Has(Replicated) && !slices.Equal(proc.meta.endpoints, endpoints) && (own || now.Sub(proc.since) >= copyAge) {
-				found = append(found, copied{id, *proc})
+				found = append(found, *proc)
 			}
 		}
 	}
 	p.mu.Unlock()
 	list := make([]Member, len(found))
 	for i, f := range found {
-		list[i] = *p.memberOf(f.id, &f.proc)
+		list[i] = *p.memberOf(&f)
 	}
 	slices.SortFunc(list, func(a, b Member) int { return compareMembers(&a, &b) })
 	return list

@@ -12,6 +12,8 @@ import (
 	"strconv"
 
 	"github.com/klauspost/compress/flate"
+
+	"github.com/scagent/scagent/membership/fields"
 )
 
 // MaxDocumentBytes is the maximum size of a node's document as JSON.
@@ -47,13 +49,10 @@ func (d digest) String() string { return hex.EncodeToString(d[:]) }
 
 // encode returns d as compact JSON, or ErrDocumentTooLarge.
 func (d Document) encode() ([]byte, error) {
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(d); err != nil {
+	b, err := fields.JSON(d)
+	if err != nil {
 		return nil, fmt.Errorf("encode document: data and facts must be JSON: %w", err)
 	}
-	b := bytes.TrimSuffix(buf.Bytes(), []byte("\n"))
 	if len(b) > MaxDocumentBytes {
 		return nil, fmt.Errorf("%w: %d bytes as JSON, at most %d; shorten the node's data",
 			ErrDocumentTooLarge, len(b), MaxDocumentBytes)

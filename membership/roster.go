@@ -19,7 +19,7 @@ const olderBootDelay = 30 * time.Second
 
 // process is one start of a node, which is a node of its own in memberlist.
 type process struct {
-	boot           string
+	id, boot       string
 	meta           *meta            // replaced, never changed
 	firstEndpoints []netip.AddrPort // from its first announcement
 	alive          bool
@@ -114,7 +114,7 @@ func (r *roster) markAlive(name string, m *meta, now time.Time) {
 	}
 	p := r.find(name)
 	if p == nil {
-		p = &process{boot: boot, leaveAt: r.earlyLeaves[name]}
+		p = &process{id: id, boot: boot, leaveAt: r.earlyLeaves[name]}
 		delete(r.earlyLeaves, name)
 		list := append(r.nodes[id], p)
 		slices.SortFunc(list, func(a, b *process) int { return compareBoots(a.boot, b.boot) })

@@ -6,8 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
-
-	"github.com/scagent/scagent/membership/wake"
 )
 
 // streamLimiter limits accepted streams. Above the total limit, new streams wait in the kernel's queue.
@@ -23,11 +21,6 @@ type streamLimiter struct {
 func newStreamLimiter() *streamLimiter {
 	return &streamLimiter{slots: make(chan struct{}, maxStreams), open: make(map[*stream]netip.Addr)}
 }
-
-// wait acquires a slot for an accepted stream. It returns false if ctx ends first.
-func (l *streamLimiter) wait(ctx context.Context) bool { return wake.Put(ctx, l.slots, struct{}{}) }
-
-func (l *streamLimiter) release() { <-l.slots }
 
 // add records an open stream. It returns false if its address has too many accepted streams, and after ctx has
 // ended.
@@ -52,7 +45,11 @@ func (l *streamLimiter) add(ctx context.Context, s *stream) bool {
 	return true
 }
 
+// remove forgets a closed stream, and releases the slot of an accepted one.
 func (l *streamLimiter) remove(s *stream) {
+	if !s.dialed {
+		<-l.slots
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.open, s)

@@ -98,12 +98,10 @@ func (t *transport) start() {
 
 func (t *transport) readPackets() {
 	buf := make([]byte, maxPacketBytes+1) // the extra byte reveals packets that are too long
-	for {
+	for t.pool.ctx.Err() == nil {
 		n, from, err := t.pool.config.Packets.ReadFrom(buf)
 		if err != nil {
-			if !t.pause() {
-				return
-			}
+			t.pool.sleep(errorPause)
 			continue
 		}
 		t.packetsIn.Add(1)
@@ -154,36 +152,37 @@ func (t *transport) receive(packet []byte, source netip.AddrPort) {
 }
 
 func (t *transport) accept() {
-	for t.streams.wait(t.pool.ctx) {
+	for t.pool.ctx.Err() == nil && wake.Put(t.pool.ctx, t.streams.slots, struct{}{}) {
 		c, err := t.pool.config.Listener.Accept()
 		if err != nil {
-			t.streams.release()
-			if !t.pause() {
-				return
-			}
+			<-t.streams.slots
+			t.pool.sleep(errorPause)
 			continue
 		}
-		s := newStream(c, t.guard, &t.pool.counters, false)
-		s.onClosed = func() {
-			t.streams.remove(s)
-			t.streams.release()
-		}
-		s.limit(t.timeout)
-		if !t.streams.add(t.pool.ctx, s) {
+		s := t.guarded(c, false, t.timeout)
+		if s == nil {
 			t.pool.counters.add(reasonStreams)
+		} else if !wake.Put(t.pool.ctx, t.streamCh, net.Conn(s)) {
 			s.Close()
-			continue
-		}
-		if !wake.Put(t.pool.ctx, t.streamCh, net.Conn(s)) {
-			s.Close()
-			return
 		}
 	}
 }
 
-// pause waits briefly after a socket error, such as too many open files. It returns false if the
-// transport is shut down.
-func (t *transport) pause() bool { return t.pool.sleep(50 * time.Millisecond) }
+// guarded returns a connection as a stream that closes itself after lifetime. If the limits allow no further stream, it
+// closes the connection and returns nil.
+func (t *transport) guarded(c net.Conn, dialed bool, lifetime time.Duration) *stream {
+	s := newStream(c, t.guard, &t.pool.counters, dialed)
+	s.onClosed = func() { t.streams.remove(s) }
+	s.limit(lifetime)
+	if !t.streams.add(t.pool.ctx, s) {
+		s.Close()
+		return nil
+	}
+	return s
+}
+
+// errorPause is the wait after a socket error, such as too many open files.
+const errorPause = 50 * time.Millisecond
 
 // FinalAdvertiseAddr implements memberlist.Transport.
 func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
@@ -257,14 +256,11 @@ func (t *transport) DialAddressTimeout(addr memberlist.Address, timeout time.Dur
 	if err != nil {
 		return nil, err
 	}
-	s := newStream(c, t.guard, &t.pool.counters, true)
-	s.onClosed = func() { t.streams.remove(s) }
-	s.onAck = func() { t.pool.answeredOverTCP(addr.Name) }
-	s.limit(t.timeout - time.Since(began))
-	if !t.streams.add(t.pool.ctx, s) {
-		s.Close()
+	s := t.guarded(c, true, t.timeout-time.Since(began))
+	if s == nil {
 		return nil, net.ErrClosed
 	}
+	s.onAck = func() { t.pool.answeredOverTCP(addr.Name) }
 	return s, nil
 }
 

@@ -129,7 +129,7 @@ func (p *Pool) currentMember(id string) *Member {
 	if !ok {
 		return nil
 	}
-	m := p.memberOf(id, &proc)
+	m := p.memberOf(&proc)
 	if !m.DocumentKnown && m.Status.Present() {
 		p.docs.request(m.digest, id)
 	}
@@ -147,8 +147,8 @@ func (p *Pool) currentProcess(id string) (process, bool) {
 }
 
 // memberOf returns a process as a Member. It must be a copy, because Pool.mu is not held.
-func (p *Pool) memberOf(id string, proc *process) *Member {
-	m := &Member{ID: id, Boot: proc.boot, Status: proc.status(), Since: proc.since, removed: !proc.listed()}
+func (p *Pool) memberOf(proc *process) *Member {
+	m := &Member{ID: proc.id, Boot: proc.boot, Status: proc.status(), Since: proc.since, removed: !proc.listed()}
 	m.AddrPort = p.bestEndpoint(proc.meta)
 	m.setMeta(proc.meta)
 	if d := p.docs.get(proc.meta); d != nil {

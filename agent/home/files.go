@@ -1,6 +1,7 @@
 package home
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"io/fs"
@@ -29,10 +30,25 @@ func ReadFile(path string, max int64) ([]byte, fs.FileInfo, error) {
 	return b, fi, err
 }
 
+// ReadJSON decodes a small file into v, and reports whether that succeeded.
+func ReadJSON(path string, v any) bool {
+	b, _, err := ReadFile(path, 64<<10)
+	return err == nil && json.Unmarshal(b, v) == nil
+}
+
 // WriteFile replaces a file atomically: after a power failure it has either the old contents or all
 // of the new ones. The new file has its mode, whatever the umask, before it gets its name.
 func WriteFile(path string, b []byte, mode fs.FileMode) error {
 	return replaceFile(path, b, mode, false)
+}
+
+// WriteJSON is WriteFile for a value as one line of JSON, which only the owner can read.
+func WriteJSON(path string, v any) error {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return WriteFile(path, append(b, '\n'), 0o600)
 }
 
 // RewriteFile is WriteFile, except that it creates the directory if necessary, and that the new file keeps the

@@ -2,7 +2,6 @@ package home
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -158,7 +157,7 @@ func agentsIn(dir string, uid int, system string) []Agent {
 			continue
 		}
 		a := Agent{N: n, UID: uid, Socket: filepath.Join(dir, number+".sock")}
-		a.Up = readJSON(filepath.Join(dir, number+".json"), &a.Announcement)
+		a.Up = ReadJSON(filepath.Join(dir, number+".json"), &a.Announcement)
 		held, err := locked(filepath.Join(dir, e.Name()))
 		if errors.Is(err, fs.ErrPermission) { // another user's
 			held = a.Up && running(a.Pid)
@@ -168,10 +167,4 @@ func agentsIn(dir string, uid int, system string) []Agent {
 		}
 	}
 	return live
-}
-
-// readJSON decodes a small file into v, and reports whether that succeeded.
-func readJSON(path string, v any) bool {
-	b, _, err := ReadFile(path, 64<<10)
-	return err == nil && json.Unmarshal(b, v) == nil
 }

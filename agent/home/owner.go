@@ -1,7 +1,6 @@
 package home
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -29,7 +28,7 @@ type Owner struct {
 // ReadOwner returns the agent that a state directory belongs to. ok is false if the directory does
 // not name one, as with those of earlier versions.
 func ReadOwner(stateDir string) (o Owner, ok bool) {
-	if !readJSON(filepath.Join(stateDir, ownerName), &o) || o.Cluster == "" {
+	if !ReadJSON(filepath.Join(stateDir, ownerName), &o) || o.Cluster == "" {
 		return Owner{}, false
 	}
 	return o, true
@@ -37,13 +36,10 @@ func ReadOwner(stateDir string) (o Owner, ok bool) {
 
 // WriteOwner records the agent that a state directory belongs to.
 func WriteOwner(stateDir string, o Owner) error {
-	b, err := json.Marshal(struct {
+	err := WriteJSON(filepath.Join(stateDir, ownerName), struct {
 		Version int `json:"version"`
 		Owner
 	}{ownerVersion, o})
-	if err == nil {
-		err = WriteFile(filepath.Join(stateDir, ownerName), append(b, '\n'), 0o600)
-	}
 	if err != nil {
 		return fmt.Errorf("record the owner of the state directory %s: %w", stateDir, err)
 	}

@@ -76,7 +76,7 @@ func TestStrangersAreLimited(t *testing.T) {
 			from(20 + i)
 		}
 		got := p.Stats()
-		if got.Strangers != 256 || got.Refused[port.RefusedSource] != 1 || got.Refused[port.RefusedStrangers] != 3 {
+		if p.Strangers() != 256 || got.Refused[port.RefusedSource] != 1 || got.Refused[port.RefusedStrangers] != 3 {
 			t.Errorf("Stats() = %+v; want 256 strangers, 1 refused for its source and 3 for the total", got)
 		}
 		if got := strings.Count(lines.String(), "\n"); got != 1 {
@@ -84,7 +84,7 @@ func TestStrangersAreLimited(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		if got := p.Stats(); got.Strangers != 0 || got.Refused[port.RefusedSilent] != 256 {
+		if got := p.Stats(); p.Strangers() != 0 || got.Refused[port.RefusedSilent] != 256 {
 			t.Errorf("after 5s Stats() = %+v; want no strangers, 256 refused for silence", got)
 		}
 	})
@@ -120,7 +120,7 @@ func TestClosedStrangersAreCounted(t *testing.T) {
 		synctest.Wait()
 		n.Reset(ipA, ipB)
 		synctest.Wait()
-		if got := p.Stats(); got.Refused[port.RefusedGone] != 2 || got.Strangers != 0 {
+		if got := p.Stats(); got.Refused[port.RefusedGone] != 2 || p.Strangers() != 0 {
 			t.Errorf("Stats() = %+v; want 2 that have gone, no strangers", got)
 		}
 		wantClosed(t, reset)

@@ -83,8 +83,8 @@ func TestUnexpectedTokenIsRefused(t *testing.T) {
 		synctest.Wait()
 		late.Close() // with a connection that nobody received
 		synctest.Wait()
-		if got := other.Stats(); got.Strangers != 0 {
-			t.Errorf("%d strangers; want that the connection of a closed token is closed", got.Strangers)
+		if got := other.Strangers(); got != 0 {
+			t.Errorf("%d strangers; want that the connection of a closed token is closed", got)
 		}
 		other.Close()
 		if err := answer(t, other, p.Addr().String(), late.Token); !errors.Is(err, net.ErrClosed) {

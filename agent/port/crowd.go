@@ -86,13 +86,6 @@ func (s *Crowd) Leave(c net.Conn) (expelled bool) {
 	return expelled
 }
 
-// Len returns the number of connections that have a place.
-func (s *Crowd) Len() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.places)
-}
-
 // Close closes all connections, and accepts no more. Leave must still be called for them.
 func (s *Crowd) Close() {
 	s.mu.Lock()

@@ -16,35 +16,29 @@ type packetFilter struct {
 
 // ReadFrom returns the next allowed packet.
 func (f *packetFilter) ReadFrom(b []byte) (int, net.Addr, error) {
-	u, ok := f.PacketConn.(*net.UDPConn)
-	if !ok { // memnet, which has no hops
-		for {
-			n, from, err := f.PacketConn.ReadFrom(b)
-			if err != nil || f.admits(addrPortOf(from).Addr(), fullHops) {
-				return n, from, err
-			}
-		}
-	}
-	var control [controlBytes]byte
 	for {
-		n, c, _, from, err := u.ReadMsgUDPAddrPort(b, control[:])
-		if err != nil {
+		n, from, hops, err := f.read(b)
+		switch {
+		case err != nil:
 			return n, nil, err
-		}
-		if f.admits(from.Addr(), packetHops(control[:c])) {
+		case f.allow != nil && !f.allow(from.Addr()):
+			f.counts.packets[RefusedOffLink].Add(1)
+		case f.direct && hops != fullHops:
+			f.counts.packets[RefusedHops].Add(1)
+		default:
 			return n, net.UDPAddrFromAddrPort(from), nil
 		}
 	}
 }
 
-func (f *packetFilter) admits(from netip.Addr, hops int) bool {
-	switch {
-	case f.allow != nil && !f.allow(from):
-		f.counts.packets[RefusedOffLink].Add(1)
-	case f.direct && hops != fullHops:
-		f.counts.packets[RefusedHops].Add(1)
-	default:
-		return true
+// read returns the next packet, with its TTL or hop limit.
+func (f *packetFilter) read(b []byte) (n int, from netip.AddrPort, hops int, err error) {
+	u, ok := f.PacketConn.(*net.UDPConn)
+	if !ok { // memnet, which has no hops
+		n, from, err := f.PacketConn.ReadFrom(b)
+		return n, addrPortOf(from), fullHops, err
 	}
-	return false
+	var control [controlBytes]byte
+	n, size, _, from, err := u.ReadMsgUDPAddrPort(b, control[:])
+	return n, from, packetHops(control[:max(size, 0)]), err
 }

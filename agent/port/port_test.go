@@ -239,7 +239,7 @@ func TestStrangersOfOneSourceAreLimited(t *testing.T) {
 	fromElsewhere := dialFrom(t, "127.0.0.2", "127.0.0.1"+number)
 	io.WriteString(fromElsewhere, "GET")
 	wantText(t, accept(t, p.HTTP()), "GET")
-	if got := p.Stats(); got.Strangers != 32 || got.Refused[port.RefusedSource] != 1 {
+	if got := p.Stats(); p.Strangers() != 32 || got.Refused[port.RefusedSource] != 1 {
 		t.Errorf("Stats() = %+v; want 32 strangers, 1 refused for its source", got)
 	}
 

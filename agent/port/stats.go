@@ -40,7 +40,6 @@ type Stats struct {
 	Sorted         map[Sort]uint64   // connections by sort, including refused ones; those within TLS count twice
 	Refused        map[Reason]uint64 // connections that the Port closed
 	PacketsRefused map[Reason]uint64 // packets that the Port dropped: RefusedOffLink and RefusedHops
-	Strangers      int               // current connections without a first byte, or with an unfinished handshake
 	AcceptErrors   uint64            // failed accepts; each is tried again
 	PacketsDropped uint64            // packets lost because Packets was not read in time; Linux and memnet
 }
@@ -62,7 +61,6 @@ func (p *Port) Stats() Stats {
 			RefusedOffLink: p.counts.packets[RefusedOffLink].Load(),
 			RefusedHops:    p.counts.packets[RefusedHops].Load(),
 		},
-		Strangers:      p.strangers.Len(),
 		AcceptErrors:   p.counts.acceptErrors.Load(),
 		PacketsDropped: p.packetsDropped(),
 	}

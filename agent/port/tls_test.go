@@ -59,7 +59,7 @@ func TestTLSIsSortedByALPN(t *testing.T) {
 			wantText(t, got, "y")
 			c.Close()
 		}
-		if got := p.Stats(); got.Sorted[port.SortTLS] != 3 || got.Sorted[port.SortLink] != 1 || got.Strangers != 0 {
+		if got := p.Stats(); got.Sorted[port.SortTLS] != 3 || got.Sorted[port.SortLink] != 1 || p.Strangers() != 0 {
 			t.Errorf("Stats() = %+v; want 3 of TLS, 1 of them a link, no strangers", got)
 		}
 	})
@@ -84,7 +84,7 @@ func TestConnectionsWithoutTLSAreRefused(t *testing.T) {
 			t.Errorf("a handshake that stands still is ended after %v, want 5s", took)
 		}
 		synctest.Wait() // the end of the handshake closes the connection, and is counted then
-		if got := p.Stats(); got.Refused[port.RefusedPlain] != 4 || got.Refused[port.RefusedHandshake] != 2 || got.Strangers != 0 {
+		if got := p.Stats(); got.Refused[port.RefusedPlain] != 4 || got.Refused[port.RefusedHandshake] != 2 || p.Strangers() != 0 {
 			t.Errorf("Stats() = %+v; want 4 plain, 2 handshakes refused, no strangers", got)
 		}
 	})
@@ -121,12 +121,12 @@ func TestPlainHTTPClientsCountAsStrangers(t *testing.T) {
 			io.WriteString(c, "GET / HTTP/1.1\r\n\r\n") // fails if the connection was refused
 			synctest.Wait()
 		}
-		if got := p.Stats(); got.Strangers != 32 || got.Refused[port.RefusedSource] != 100-32 {
+		if got := p.Stats(); p.Strangers() != 32 || got.Refused[port.RefusedSource] != 100-32 {
 			t.Errorf("Stats() = %+v; want 32 strangers of the one source, the rest refused", got)
 		}
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		if got := p.Stats(); got.Strangers != 0 || got.Refused[port.RefusedPlain] != 32 {
+		if got := p.Stats(); p.Strangers() != 0 || got.Refused[port.RefusedPlain] != 32 {
 			t.Errorf("5s later Stats() = %+v; want no strangers, 32 refused for plain HTTP", got)
 		}
 	})
@@ -186,7 +186,7 @@ func TestUnfinishedHandshakesAreLimited(t *testing.T) {
 			runtime.Gosched()
 		}
 	}
-	if n := p.Stats().Strangers; n > 32 {
+	if n := p.Strangers(); n > 32 {
 		t.Errorf("%d handshakes at once from one source, want at most 32", n)
 	}
 	if grown := heap() - before; grown > 8<<20 {

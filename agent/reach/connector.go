@@ -83,7 +83,7 @@ func NewConnector(cfg ConnectorConfig) *Connector {
 	})
 	c.tether = &Tether{conns: c, relays: map[string]*carrier{}}
 	if cfg.Keys != nil && cfg.Relays {
-		c.Relay = NewRelay(RelayConfig{Pass: func(to [8]byte, packet []byte) { c.Pool.PassOn(to, packet) }, Expect: cfg.Port.ExpectTwo})
+		c.Relay = NewRelay(cfg.Port, func(to [8]byte, packet []byte) { c.Pool.PassOn(to, packet) })
 	}
 	c.Client = &http.Client{Transport: &http.Transport{DialContext: c.DialHTTP, MaxIdleConnsPerHost: 4, MaxResponseHeaderBytes: 8 << 10, DisableCompression: true}}
 	c.Bulk = &http.Client{Transport: &blob.Bulk{Dial: func(ctx context.Context, node string) (net.Conn, error) { return c.Dial(ctx, port.SortHTTP, node) }}}

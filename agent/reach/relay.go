@@ -23,19 +23,12 @@ const (
 // ErrFull is the error when a relay has no room.
 var ErrFull = errors.New("this relay has no room; try another")
 
-// RelayConfig configures a Relay. All functions are required.
-type RelayConfig struct {
-	// Pass forwards a packet of a client to a node. It must not retain the packet.
-	Pass func(to [8]byte, packet []byte)
-	// Expect is Port.ExpectTwo.
-	Expect func(port.Token) *port.Expected
-}
-
 // Relay serves nodes that accept no connections. It forwards gossip packets for its clients, the
 // nodes that are connected to it, and joins connections of two nodes. It cannot decrypt this
 // traffic. Its methods may be called from any goroutine.
 type Relay struct {
-	cfg    RelayConfig
+	port   *port.Port
+	pass   func(to [8]byte, packet []byte)
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // one goroutine for each client and each pair
@@ -57,9 +50,9 @@ type RelayStats struct {
 	Bytes          uint64 // between pairs that have ended
 }
 
-// NewRelay returns a Relay.
-func NewRelay(cfg RelayConfig) *Relay {
-	r := &Relay{cfg: cfg, clients: map[[8]byte]*carrier{}, asked: map[string]int{}}
+// NewRelay returns the Relay of a port. pass forwards a packet of a client to a node, and must not retain the packet.
+func NewRelay(p *port.Port, pass func(to [8]byte, packet []byte)) *Relay {
+	r := &Relay{port: p, pass: pass, clients: map[[8]byte]*carrier{}, asked: map[string]int{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
@@ -88,7 +81,7 @@ func (r *Relay) Serve(tag [8]byte, c net.Conn, in *bufio.Reader) {
 	}
 	r.clients[tag] = client
 	r.wg.Go(func() {
-		client.run(in, r.cfg.Pass) // the client logs why the connection has ended
+		client.run(in, r.pass) // the client logs why the connection has ended
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.clients[tag] == client {
@@ -118,7 +111,7 @@ func (r *Relay) Join(node string, t port.Token) error {
 	if r.ctx.Err() != nil || r.pairs >= maxJoined || r.asked[node] >= maxJoinedOfOne {
 		return ErrFull
 	}
-	expected := r.cfg.Expect(t)
+	expected := r.port.ExpectTwo(t)
 	if expected == nil {
 		return errors.New("the token is in use")
 	}

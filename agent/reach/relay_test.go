@@ -33,7 +33,7 @@ func newRelay(t *testing.T, pass func(to [8]byte, packet []byte)) *Relay {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := NewRelay(RelayConfig{Pass: pass, Expect: p.ExpectTwo})
+	r := NewRelay(p, pass)
 	t.Cleanup(func() { r.Close(); p.Close() })
 	return r
 }

@@ -2,7 +2,11 @@
 // their length in one byte.
 package fields
 
-import "encoding/binary"
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+)
 
 // Reader reads fields from the front of Rest, with which they share memory. After the first error, Bad is true,
 // Rest is empty, and the methods return zero values.
@@ -50,4 +54,13 @@ func (r *Reader) Text() string { return string(r.Bytes(uint64(r.Byte()))) }
 // AppendText appends the length of s, which is at most 255 bytes, and s.
 func AppendText[T string | []byte](b []byte, s T) []byte {
 	return append(append(b, byte(len(s))), s...)
+}
+
+// JSON is json.Marshal without the escapes for HTML, which would change the data of users.
+func JSON(v any) ([]byte, error) {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	err := e.Encode(v)
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }

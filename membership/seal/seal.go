@@ -80,14 +80,14 @@ type Sealer struct {
 	counter atomic.Uint64
 
 	mu      sync.Mutex
-	out     map[[4]byte]cipher.AEAD // for sealing, by key tag
-	senders *simplelru.LRU          // a *sender for each sender field
+	out     keyed          // for sealing
+	senders *simplelru.LRU // a *sender for each sender field
 }
 
 // sender is the replay state of a node in its newest session.
 type sender struct {
 	session  uint64
-	aeads    map[[4]byte]cipher.AEAD
+	cipher   keyed
 	counters replay.Window
 }
 
@@ -97,20 +97,26 @@ type sender struct {
 func New(node string, session uint64, keys func() []Key) *Sealer {
 	senders, _ := simplelru.NewLRU(maxSenders, nil) // fails only without a size
 	sum := sha256.Sum256([]byte(node))
-	s := &Sealer{
-		sender: [8]byte(sum[:8]), session: session, keys: keys,
-		out: map[[4]byte]cipher.AEAD{}, senders: senders,
-	}
+	s := &Sealer{sender: [8]byte(sum[:8]), session: session, keys: keys, senders: senders}
 	var start [8]byte
 	rand.Read(start[:])
 	s.counter.Store(binary.BigEndian.Uint64(start[:]) >> 2) // leaves room before it overflows
 	return s
 }
 
-// newAEAD derives the cipher of a session.
-func newAEAD(k *Key, id [8]byte, session uint64) cipher.AEAD {
+// keyed is the cipher of a session for the key that was used last. A node seals with one key at a time.
+type keyed struct {
+	cipher.AEAD
+	tag [4]byte
+}
+
+// withKey returns c if it is for the key, and otherwise derives the cipher of the session.
+func (c keyed) withKey(k *Key, id [8]byte, session uint64) keyed {
+	if c.AEAD != nil && c.tag == k.Tag {
+		return c
+	}
 	info := binary.BigEndian.AppendUint64(append([]byte("pkt/"), id[:]...), session)
-	return NewGCM(Expand(k.Secret[:], string(info), 32))
+	return keyed{NewGCM(Expand(k.Secret[:], string(info), 32)), k.Tag}
 }
 
 // Expand is HKDF-Expand with SHA-256 for at most 255 hashes.
@@ -153,14 +159,8 @@ func additionalData(header []byte, to netip.AddrPort) []byte {
 func (s *Sealer) Seal(dst, plain []byte, to netip.AddrPort) []byte {
 	key := &s.keys()[0]
 	s.mu.Lock()
-	aead := s.out[key.Tag]
-	if aead == nil {
-		aead = newAEAD(key, s.sender, s.session)
-		if len(s.out) > 8 { // after many key rotations
-			clear(s.out)
-		}
-		s.out[key.Tag] = aead
-	}
+	aead := s.out.withKey(key, s.sender, s.session)
+	s.out = aead
 	s.mu.Unlock()
 	at := len(dst)
 	dst = append(dst, version)
@@ -199,22 +199,16 @@ func (s *Sealer) Open(dst, sealed []byte, at netip.AddrPort) ([]byte, error) {
 		}
 	}
 	if from == nil || session > from.session {
-		from = &sender{session: session, aeads: map[[4]byte]cipher.AEAD{}, counters: replay.NewWindow(windowWords)}
+		from = &sender{session: session, counters: replay.NewWindow(windowWords)}
 	}
-	aead := from.aeads[key.Tag]
-	if aead == nil {
-		aead = newAEAD(key, id, session)
-	}
+	aead := from.cipher.withKey(key, id, session)
 	nonce := newNonce(header[21:])
 	plain, err := aead.Open(dst, nonce[:], sealed[headerBytes:], additionalData(header, at))
 	if err != nil {
 		return dst, ErrForged
 	}
 	// Only authentic datagrams change the replay state.
-	if len(from.aeads) > 4 { // after many key rotations
-		clear(from.aeads)
-	}
-	from.aeads[key.Tag] = aead
+	from.cipher = aead
 	from.counters.Add(counter)
 	s.senders.Add(id, from)
 	return plain, nil

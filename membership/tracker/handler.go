@@ -2,7 +2,6 @@ package tracker
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -16,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/scagent/scagent/membership/fields"
 )
 
 // Path is where hosts are listed and announced.
@@ -252,8 +253,8 @@ func (h *Handler) listServices(w http.ResponseWriter) {
 		if len(s.Data) == 0 {
 			s.Data = json.RawMessage("{}")
 		}
-		id, _ := marshal(s.ID) // a string: never fails
-		if b, err := marshal(s); err == nil {
+		id, _ := fields.JSON(s.ID) // a string: never fails
+		if b, err := fields.JSON(s); err == nil {
 			fmt.Fprintf(out, "%s%s:%s", sep, id, b)
 			sep = ","
 		}
@@ -285,18 +286,7 @@ func encode(h *Host) ([]byte, error) {
 	if len(c.Data) == 0 {
 		c.Data = json.RawMessage("{}")
 	}
-	return marshal(&c)
-}
-
-// marshal is json.Marshal without HTML escaping, which would change the hosts' data.
-func marshal(v any) ([]byte, error) {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
+	return fields.JSON(&c)
 }
 
 // fail sends an error response.
