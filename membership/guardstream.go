@@ -33,12 +33,12 @@ type stream struct {
 	counters *counters
 
 	in      *bufio.Reader
-	checked bytes.Buffer // checked but not read yet
-	stage   stage
-	dialed  bool // opened by this node: carries a response, without a label
-	nodes   int  // remaining nodes of a push/pull
-	state   int  // remaining bytes of its user state
-	total   int  // bytes passed on
+	checked bytes.Buffer     // checked but not read yet
+	err     error            // ends the reading
+	dialed  bool             // opened by this node: carries a response, without a label
+	nodes   int              // remaining nodes of a push/pull
+	state   io.LimitedReader // the user state that follows them
+	total   int              // bytes passed on
 
 	expiry   *time.Timer // closes the connection
 	until    time.Time   // end of the stream's lifetime
@@ -49,26 +49,12 @@ type stream struct {
 	once sync.Once
 }
 
-type stage byte
-
-const (
-	stageLabel stage = iota
-	stageFirst       // the message, or the header of a push/pull
-	stageNodes
-	stageState
-	stageEnd
-)
-
 // newStream returns c with the guard's checks. The caller must call limit before Close.
 func newStream(c net.Conn, g *guard, n *counters, dialed bool) *stream {
-	s := &stream{
+	return &stream{
 		Conn: c, guard: g, counters: n, dialed: dialed, in: bufio.NewReaderSize(c, streamBufferBytes),
 		onClosed: func() {}, onAck: func() {},
 	}
-	if dialed {
-		s.stage = stageFirst
-	}
-	return s
 }
 
 // limit closes the stream after lifetime. It closes an accepted stream earlier if the first message
@@ -96,60 +82,43 @@ func (s *stream) Close() error {
 
 // Read returns checked bytes.
 func (s *stream) Read(b []byte) (int, error) {
-	if len(b) == 0 {
-		return 0, nil
+	if s.checked.Len() == 0 && s.err == nil {
+		switch {
+		case !s.dialed && s.total == 0:
+			s.err = s.checkLabel()
+		case !s.started.Load():
+			s.err = s.checkFirst()
+		case s.nodes > 0:
+			s.err = s.checkNode()
+		default:
+			return s.state.Read(b) // its length has been checked
+		}
+		if why, rejected := s.err.(reason); rejected {
+			s.counters.add(why)
+			s.Close()
+		}
 	}
-	for s.checked.Len() == 0 {
-		if s.stage == stageEnd {
-			return 0, io.EOF
-		}
-		if s.stage == stageState {
-			return s.readState(b)
-		}
-		if err := s.advance(); err != nil {
-			var why reason
-			if errors.As(err, &why) {
-				s.counters.add(why)
-				s.Close()
-			}
-			s.stage = stageEnd
-			return 0, err
-		}
+	if s.err != nil {
+		return 0, s.err
 	}
 	return s.checked.Read(b)
 }
 
-// readState reads the user state of a push/pull, whose length has been checked.
-func (s *stream) readState(b []byte) (int, error) {
-	n, err := s.in.Read(b[:min(len(b), s.state)])
-	s.state -= n
-	s.advanceStage()
-	return n, err
-}
-
-// advance checks the next part of the input and passes it on.
-func (s *stream) advance() error {
-	switch s.stage {
-	case stageLabel:
-		b, err := s.in.Peek(len(s.guard.label))
-		if !s.dialed && s.guard.isOldPushPull(b) {
-			s.guard.onOldVersion(sourceOf(s.Conn.RemoteAddr()))
-			s.rejectOld()
-		}
-		if !bytes.HasPrefix(s.guard.label, b) {
-			return reasonLabel
-		}
-		if err != nil {
-			return err
-		}
-		s.stage = stageFirst
-		s.in.Discard(len(b))
-		return s.pass(s.guard.label)
-	case stageFirst:
-		return s.checkFirst()
-	default:
-		return s.checkNode()
+// checkLabel checks the beginning of an accepted stream.
+func (s *stream) checkLabel() error {
+	b, err := s.in.Peek(len(s.guard.label))
+	if s.guard.isOldPushPull(b) {
+		s.guard.onOldVersion(sourceOf(s.Conn.RemoteAddr()))
+		s.rejectOld()
 	}
+	if !bytes.HasPrefix(s.guard.label, b) {
+		return reasonLabel
+	}
+	if err != nil {
+		return err
+	}
+	s.in.Discard(len(b))
+	return s.pass(s.guard.label)
 }
 
 // checkFirst checks the first message. The accepted types depend on which side opened the stream.
@@ -158,14 +127,13 @@ func (s *stream) checkFirst() error {
 	if err != nil {
 		return err
 	}
-	s.stage = stageEnd
 	var m any
 	var header pushPullHeader
 	var user userHeader
 	k := messageType(first)
 	switch {
 	case k == msgPushPull:
-		s.stage, m = stageNodes, &header
+		m = &header
 	case k == msgPing && !s.dialed:
 		m = &ping{}
 	case k == msgAck && s.dialed:
@@ -173,7 +141,7 @@ func (s *stream) checkFirst() error {
 	case k == msgErr && s.dialed:
 		m = &errorReply{}
 	case k == msgUser && !s.dialed: // sent over TCP if UDP is blocked
-		s.stage, m = stageState, &user
+		m = &user
 	default: // such as compressed or encrypted messages
 		return reasonType
 	}
@@ -185,26 +153,15 @@ func (s *stream) checkFirst() error {
 	case header.Nodes > maxStreamNodes || header.UserStateLen > maxStreamStateBytes || user.UserMsgLen > maxPacketBytes:
 		return reasonStreamLimits
 	}
-	s.nodes, s.state = header.Nodes, header.UserStateLen+user.UserMsgLen
+	s.nodes, s.state = header.Nodes, io.LimitedReader{R: s.in, N: int64(header.UserStateLen + user.UserMsgLen)}
 	if k == msgAck {
 		s.onAck()
 	}
-	s.advanceStage()
 	if !s.dialed {
 		s.expiry.Reset(time.Until(s.until))
-		s.started.Store(true)
 	}
+	s.started.Store(true)
 	return s.pass(encodeMessage(nil, k, m))
-}
-
-// advanceStage advances the stage if all nodes, or the whole state, were read.
-func (s *stream) advanceStage() {
-	if s.stage == stageNodes && s.nodes == 0 {
-		s.stage = stageState
-	}
-	if s.stage == stageState && s.state == 0 {
-		s.stage = stageEnd
-	}
 }
 
 // checkNode checks one node of a push/pull.
@@ -217,7 +174,6 @@ func (s *stream) checkNode() error {
 		return err
 	}
 	s.nodes--
-	s.advanceStage()
 	return s.pass(encodeFields(&m))
 }
 
@@ -256,7 +212,7 @@ func (s *stream) next(m any) error {
 			s.in.Discard(n)
 			return nil
 		}
-		if !errors.Is(err, errShort) {
+		if !errors.Is(err, io.EOF) {
 			break
 		}
 		have = len(b)

@@ -1,8 +1,10 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"log"
+	"regexp"
 	"strings"
 
 	"golang.org/x/time/rate"
@@ -25,15 +27,14 @@ func newGossipLog(to *log.Logger) *log.Logger {
 	return log.New(&gossipLog{logger: to, limit: rate.NewLimiter(gossipLogRate, gossipLogBurst)}, "", 0)
 }
 
+// logLevel matches the level at the beginning of a line.
+var logLevel = regexp.MustCompile(`^\[(DEBUG|INFO|WARN|ERR|ERROR)\]`)
+
 // Write logs one line of memberlist, such as "[WARN] memberlist: text".
 func (g *gossipLog) Write(line []byte) (int, error) {
-	level, text := "[INFO]", strings.TrimSpace(string(line))
-	for _, l := range []string{"[DEBUG]", "[INFO]", "[WARN]", "[ERR]", "[ERROR]"} {
-		if rest, ok := strings.CutPrefix(text, l); ok {
-			level, text = l, strings.TrimSpace(rest)
-			break
-		}
-	}
+	text := strings.TrimSpace(string(line))
+	level := logLevel.FindString(text)
+	level, text = cmp.Or(level, "[INFO]"), strings.TrimSpace(text[len(level):])
 	if level == "[ERR]" || level == "[ERROR]" {
 		level = "[WARN]" // concerns one peer or packet and needs no operator
 	}

@@ -177,14 +177,12 @@ func roleBits(list []Role) byte {
 	return bits
 }
 
-// roleLists holds the role list for every combination of role bits. Members share these lists.
-var roleLists = func() (lists [1 << len(roles)][]Role) {
-	for bits := range lists {
-		for i, r := range roles {
-			if bits&(1<<i) != 0 {
-				lists[bits] = append(lists[bits], r)
-			}
+// rolesOf is the reverse of roleBits.
+func rolesOf(bits byte) (list []Role) {
+	for i, r := range roles {
+		if bits&(1<<i) != 0 {
+			list = append(list, r)
 		}
 	}
-	return lists
-}()
+	return list
+}

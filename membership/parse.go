@@ -2,8 +2,6 @@ package membership
 
 import (
 	"encoding/binary"
-	"errors"
-	"io"
 	"slices"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
@@ -57,28 +55,21 @@ type (
 	errorReply struct{ Error string }
 )
 
-// msgpackHandle rejects unknown fields, and allocates no memory for a length that the input only announces.
-var msgpackHandle = &codec.MsgpackHandle{BasicHandle: codec.BasicHandle{DecodeOptions: codec.DecodeOptions{ErrorIfNoField: true, MaxInitLen: 1}}}
-
-var (
-	// errShort is returned if the input ends within a message.
-	errShort = errors.New("message ends too early")
-	errForm  = errors.New("not a message as memberlist writes it")
-)
+// msgpackHandle rejects unknown fields, and allocates little memory for a length that the input only announces.
+var msgpackHandle = &codec.MsgpackHandle{BasicHandle: codec.BasicHandle{DecodeOptions: codec.DecodeOptions{ErrorIfNoField: true, MaxInitLen: memberlist.MetaMaxSize}}}
 
 // parse decodes the map at the start of b into m, and returns its length. The decoder is lenient, so parse
 // encodes m again, and rejects input of another length, such as one with missing or repeated fields. It
-// overwrites the input with that encoding, so that memberlist reads exactly what was checked.
+// overwrites the input with that encoding, so that memberlist reads exactly what was checked. The error is io.EOF
+// if b ends within the map.
 func parse(b []byte, m any) (n int, err error) {
 	d := codec.NewDecoderBytes(b, msgpackHandle)
-	if err := d.Decode(m); errors.Is(err, io.EOF) {
-		return 0, errShort
-	} else if err != nil {
-		return 0, errForm
+	if err := d.Decode(m); err != nil {
+		return 0, err
 	}
 	checked := encodeFields(m)
 	if len(checked) != d.NumBytesRead() {
-		return 0, errForm
+		return 0, reasonForm
 	}
 	return copy(b, checked), nil
 }

@@ -237,7 +237,7 @@ func BenchmarkMembers(b *testing.B) {
 	for _, count := range []int{100, 10000} {
 		p := &Pool{view: newView()}
 		for i := range count {
-			p.view.set(testID(i), &Member{ID: testID(i), Name: fmt.Sprintf("n%05d", i), Roles: roleLists[3]})
+			p.view.set(testID(i), &Member{ID: testID(i), Name: fmt.Sprintf("n%05d", i), Roles: rolesOf(3)})
 		}
 		b.Run(fmt.Sprintf("members=%d/unchanged", count), func(b *testing.B) {
 			b.ReportAllocs()
@@ -248,7 +248,7 @@ func BenchmarkMembers(b *testing.B) {
 		b.Run(fmt.Sprintf("members=%d/one changed", count), func(b *testing.B) {
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				p.view.set(testID(1), &Member{ID: testID(1), Name: "n00001", Roles: roleLists[3], Busy: i + 1})
+				p.view.set(testID(1), &Member{ID: testID(1), Name: "n00001", Roles: rolesOf(3), Busy: i + 1})
 				p.Members()
 			}
 		})

@@ -173,7 +173,7 @@ func (p *Pool) selfMember() *Member {
 
 // setMeta copies the fields that metadata carries.
 func (m *Member) setMeta(about *meta) {
-	m.Name, m.Version, m.Roles = about.name, about.version, roleLists[about.roles]
+	m.Name, m.Version, m.Roles = about.name, about.version, rolesOf(about.roles)
 	m.Available, m.Slots, m.Busy = about.available, about.slots, about.busy
 	m.Traits = about.traits
 	m.Reason, m.Load, m.Closed, m.Relayed = about.reason, about.load, about.closed, len(about.relays) > 0
