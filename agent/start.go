@@ -287,9 +287,8 @@ func (a *Agent) openMaster(context.Context) (err error) {
 
 // openHub creates the hub, which has the links to other nodes.
 func (a *Agent) openHub(context.Context) (err error) {
-	hc := wire.Config{}
+	hc := wire.Config{Listener: a.port.Links(), Lease: a.cfg.Lease, Logger: a.cfg.Logger}
 	hc.Self = wire.Hello{Node: a.id.id, Boot: a.id.boot, Cluster: a.cfg.Cluster, Name: a.name}
-	hc.Listener = a.port.Links()
 	hc.Check = func(c net.Conn, peer wire.Hello) (wire.Rights, error) {
 		rights, err := a.access.LinkRights(c, peer.Node)
 		if err != nil {
@@ -303,12 +302,11 @@ func (a *Agent) openHub(context.Context) (err error) {
 	}
 	hc.Called = func(node string, token [16]byte) { a.conns.Called(node, token) }
 	// Without a master there is nothing to submit, and a worker token does not allow a master's frames.
-	hc.Events, hc.Lease, hc.Logger = wire.NoEvents{}, a.cfg.Lease, a.cfg.Logger
 	if a.cfg.has(membership.RoleMaster) {
 		hc.Master, hc.Events = a.master, a.master
 	}
 	if a.worker != nil {
-		hc.Worker, hc.Load, hc.Events = a.worker, a.worker.Load, workerEvents{hc.Events, a.worker}
+		hc.Worker, hc.Load = a.worker, a.worker.Load
 	}
 	a.hub, err = wire.NewHub(hc)
 	return err
@@ -318,17 +316,6 @@ func (a *Agent) openHub(context.Context) (err error) {
 type links func(ctx context.Context, node string) (*wire.Link, error)
 
 func (l links) Connect(ctx context.Context, node string) (*wire.Link, error) { return l(ctx, node) }
-
-// workerEvents passes events of links also to the worker.
-type workerEvents struct {
-	wire.Events
-	worker *worker.Worker
-}
-
-func (e workerEvents) Down(l *wire.Link, err error) {
-	e.Events.Down(l, err)
-	e.worker.LinkDown(l)
-}
 
 // openPool joins the pool, and creates what needs the member list: the bus and the connections to
 // relays.

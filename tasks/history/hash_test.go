@@ -64,6 +64,8 @@ type node struct {
 	got     chan string
 }
 
+func (*node) LinkDown(*wire.Link) int { return 0 }
+
 func (n *node) Offer(l *wire.Link, o *wire.Offer) {
 	r, err := wire.NewResult(o.Key, &n.outcome)
 	if err == nil {

@@ -204,13 +204,6 @@ func (b *cluster) newHub(id, name, ip string, cfg wire.Config) *wire.Hub {
 	return hub
 }
 
-// workerEvents handles the events of a worker's hub.
-type workerEvents struct{ w *running.Worker }
-
-func (e workerEvents) Up(*wire.Link)              {}
-func (e workerEvents) Load(*wire.Link, wire.Load) {}
-func (e workerEvents) Down(l *wire.Link, _ error) { e.w.LinkDown(l) }
-
 // add starts a worker, or restarts it after a kill.
 func (b *cluster) add(name string, r runner, change ...func(*running.Config)) *clusterWorker {
 	b.t.Helper()
@@ -236,7 +229,7 @@ func (b *cluster) add(name string, r runner, change ...func(*running.Config)) *c
 	}
 	ip := fmt.Sprintf("10.0.%d.%d", n/100, n%100) // lower than the master's
 	bw := &clusterWorker{id: nodeID(name), name: name, ip: ip, w: w, journal: j}
-	bw.hub = b.newHub(bw.id, name, ip, wire.Config{Worker: w, Events: workerEvents{w}, Load: w.Load})
+	bw.hub = b.newHub(bw.id, name, ip, wire.Config{Worker: w, Load: w.Load})
 	b.workers[name] = bw
 	b.m.Update(bw.info())
 	return bw

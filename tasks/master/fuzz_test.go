@@ -60,6 +60,7 @@ func (n *fakeWorker) Window(*wire.Link, wire.Key, uint32)           {}
 func (n *fakeWorker) Ack(*wire.Link, []wire.Key)                    {}
 func (n *fakeWorker) Recall(*wire.Link, []wire.Key)                 {}
 func (n *fakeWorker) Cancel(*wire.Link, wire.Key, tasks.StopReason) {}
+func (n *fakeWorker) LinkDown(*wire.Link) int                       { return 0 }
 func (n *fakeWorker) Reattach(*wire.Link, []wire.Held)              {}
 
 func (n *fakeWorker) has(k wire.Key) bool {

@@ -338,7 +338,7 @@ func (s *simWorker) start() {
 		panic(err)
 	}
 	s.worker, s.life, s.history = worker, l, h
-	s.hub = w.newHub(s.id, s.name, s.ip, s.boot, wire.Config{Worker: worker, Events: workerEvents{worker}, Load: worker.Load})
+	s.hub = w.newHub(s.id, s.name, s.ip, s.boot, wire.Config{Worker: worker, Load: worker.Load})
 	s.hub.Start()
 	for i, sm := range w.masters {
 		w.after(time.Duration(i)*30*time.Millisecond, func() {

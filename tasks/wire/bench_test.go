@@ -20,6 +20,8 @@ type echoWorker struct {
 	outcome tasks.Outcome
 }
 
+func (*echoWorker) LinkDown(*Link) int { return 0 }
+
 func (w *echoWorker) Offer(l *Link, o *Offer) {
 	w.outcome.Value = o.Spec
 	sendResult(l, o.Key, &w.outcome)

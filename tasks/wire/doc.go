@@ -9,8 +9,8 @@
 // # Goroutines
 //
 // Each link has a reader and a writer. The reader calls Events.Up, then the handlers of the
-// frames in order, then Events.Down. A handler must not block, and may send. The writer
-// writes all pending frames in one system call, so a busy link needs fewer calls for each
+// frames in order, then Events.Down and FromMaster.LinkDown. A handler must not block, and may send.
+// The writer writes all pending frames in one system call, so a busy link needs fewer calls for each
 // frame. In steady state neither allocates memory for a frame. A hub has one goroutine that
 // accepts connections, and one for each dial and each handshake.
 //

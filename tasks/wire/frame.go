@@ -152,6 +152,8 @@ type FromMaster interface {
 	Cancel(l *Link, k Key, r tasks.StopReason)
 	// Reattach lists all attempts that the master expects at this worker.
 	Reattach(l *Link, hs []Held)
+	// LinkDown follows the last frame of a link. It returns the number of attempts that had that link.
+	LinkDown(l *Link) int
 }
 
 // FromWorker handles the frames that workers send to a master. The rules of FromMaster apply. Of an

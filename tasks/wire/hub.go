@@ -25,12 +25,12 @@ type Events interface {
 	Load(l *Link, ld Load)
 }
 
-// NoEvents ignores all events.
-type NoEvents struct{}
+// noEvents ignores all events.
+type noEvents struct{}
 
-func (NoEvents) Up(*Link)          {}
-func (NoEvents) Down(*Link, error) {}
-func (NoEvents) Load(*Link, Load)  {}
+func (noEvents) Up(*Link)          {}
+func (noEvents) Down(*Link, error) {}
+func (noEvents) Load(*Link, Load)  {}
 
 // Config configures a Hub.
 type Config struct {
@@ -123,7 +123,7 @@ func NewHub(cfg Config) (*Hub, error) {
 	cfg.Lease = cmp.Or(cfg.Lease, max(3*time.Second, 3*cfg.KeepAlive))
 	cfg.MaxLinks = cmp.Or(cfg.MaxLinks, 4096)
 	if cfg.Events == nil {
-		cfg.Events = NoEvents{}
+		cfg.Events = noEvents{}
 	}
 	if cfg.Load == nil {
 		cfg.Load = func() Load { return Load{} }

@@ -207,6 +207,9 @@ func (l *Link) run() {
 	<-written
 	h.logf("INFO", "link down: node=%s name=%q boot=%s error=%q", peer.Node, peer.Name, peer.Boot, l.Err())
 	h.cfg.Events.Down(l, l.Err())
+	if h.cfg.Worker != nil {
+		h.cfg.Worker.LinkDown(l)
+	}
 	h.mu.Lock()
 	if h.links[peer.Node] == l {
 		delete(h.links, peer.Node)

@@ -90,6 +90,8 @@ func (r *recorder) Offer(_ *Link, o *Offer) {
 }
 func (r *recorder) Window(_ *Link, k Key, n uint32)           { r.add("window %v %d", k, n) }
 func (r *recorder) Cancel(_ *Link, k Key, s tasks.StopReason) { r.add("cancel %v %v", k, s) }
+func (r *recorder) LinkDown(*Link) int                        { return 0 }
+
 func (r *recorder) Reattach(_ *Link, hs []Held) {
 	ks := make([]Key, len(hs))
 	for i, h := range hs {

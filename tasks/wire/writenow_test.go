@@ -16,6 +16,8 @@ type orderChecker struct {
 	done chan struct{}
 }
 
+func (*orderChecker) LinkDown(*Link) int { return 0 }
+
 const directOffers = 5000
 
 func (w *orderChecker) Offer(_ *Link, o *Offer) {

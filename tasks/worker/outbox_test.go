@@ -107,7 +107,7 @@ func (b *boxed) restart() {
 	if b.w, err = New(b.cfg); err != nil {
 		b.t.Fatal(err)
 	}
-	b.hub = b.newHub("w", workerHost, wire.Config{Worker: b.w, Events: downs{b.w}, Load: b.w.Load})
+	b.hub = b.newHub("w", workerHost, wire.Config{Worker: b.w, Load: b.w.Load})
 }
 
 // unlink breaks the link from a master.

@@ -105,7 +105,7 @@ func inRig(t *testing.T, slots int, change func(*Config), test func(t *testing.T
 		if r.w, err = New(cfg); err != nil {
 			t.Fatal(err)
 		}
-		r.hub = r.newHub("w", workerHost, wire.Config{Worker: r.w, Events: downs{r.w}, Load: r.w.Load})
+		r.hub = r.newHub("w", workerHost, wire.Config{Worker: r.w, Load: r.w.Load})
 		defer func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 			defer cancel()
@@ -120,12 +120,6 @@ func inRig(t *testing.T, slots int, change func(*Config), test func(t *testing.T
 		test(t, r)
 	})
 }
-
-type downs struct{ w *Worker }
-
-func (d downs) Up(*wire.Link)              {}
-func (d downs) Load(*wire.Link, wire.Load) {}
-func (d downs) Down(l *wire.Link, _ error) { d.w.LinkDown(l) }
 
 func (r *rig) newHub(name, ip string, cfg wire.Config) *wire.Hub {
 	r.t.Helper()

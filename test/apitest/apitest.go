@@ -174,13 +174,6 @@ func (c *cluster) newHub(name string, cfg wire.Config) *wire.Hub {
 	return hub
 }
 
-// workerEvents handles the events of a worker's hub.
-type workerEvents struct{ w *worker.Worker }
-
-func (e workerEvents) Up(*wire.Link)              {}
-func (e workerEvents) Load(*wire.Link, wire.Load) {}
-func (e workerEvents) Down(l *wire.Link, _ error) { e.w.LinkDown(l) }
-
 func (c *cluster) worker(name string, m *master.Master, run Run) (stop func()) {
 	c.t.Helper()
 	cfg := worker.DefaultConfig()
@@ -190,7 +183,7 @@ func (c *cluster) worker(name string, m *master.Master, run Run) (stop func()) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	hub := c.newHub(name, wire.Config{Worker: w, Events: workerEvents{w}, Load: w.Load})
+	hub := c.newHub(name, wire.Config{Worker: w, Load: w.Load})
 	m.Update(tasks.Worker{ID: nodeID(name), Boot: "1", Name: name, Slots: 2, Available: true, Known: true,
 		Kinds: []tasks.Kind{tasks.Command, tasks.Function}, Functions: []string{"f"}})
 	return func() {
