@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"io"
 	"net/netip"
 	"slices"
 	"sync"
@@ -270,12 +271,8 @@ func (a *Agent) Close() error {
 	}
 	errs := []error{a.hooks.Close()}
 	a.closeServers()
-	if a.local.tcp != nil {
-		a.local.tcp.Close() // a failed start may have opened it without a server
-	}
-	if a.beacon != nil {
-		errs = append(errs, a.beacon.Close())
-	}
+	closeOpen(a.local.tcp) // a failed start may have opened it without a server
+	errs = append(errs, closeOpen(a.beacon))
 	if a.master != nil {
 		a.master.Close()
 	}
@@ -287,30 +284,18 @@ func (a *Agent) Close() error {
 		errs = append(errs, a.worker.Close(ctx))
 		cancel()
 	}
-	if a.hub != nil {
-		errs = append(errs, a.hub.Close())
-	}
-	if a.pool != nil {
-		errs = append(errs, a.pool.Close())
-	}
+	errs = append(errs, closeOpen(a.hub), closeOpen(a.pool))
 	if a.conns != nil {
 		a.conns.Close()
 	}
-	if a.port != nil {
-		errs = append(errs, a.port.Close())
-	}
+	errs = append(errs, closeOpen(a.port))
 	a.wg.Wait()
 	errs = append(errs, a.runners.close())
 	defer func() { a.history.Close() }() // errors are logged
 	if a.clock != nil {
 		a.clock.Close()
 	}
-	if a.journal != nil {
-		errs = append(errs, a.journal.Close())
-	}
-	if a.contents != nil {
-		errs = append(errs, a.contents.Close())
-	}
+	errs = append(errs, closeOpen(a.journal), closeOpen(a.contents))
 	if a.home != nil {
 		if a.Copied() {
 			errs = append(errs, a.copies.move())
@@ -318,4 +303,16 @@ func (a *Agent) Close() error {
 		errs = append(errs, a.home.Release())
 	}
 	return errors.Join(errs...)
+}
+
+// closeOpen closes a part, unless Start has not opened it.
+func closeOpen[Part interface {
+	comparable
+	io.Closer
+}](p Part) error {
+	var none Part
+	if p == none {
+		return nil
+	}
+	return p.Close()
 }

@@ -116,15 +116,15 @@ func (p *Pool) Endpoints(id string) ([]netip.AddrPort, error) {
 	return list, err
 }
 
-// normalize returns an address in the form that can be compared with ==.
-func normalize(a netip.AddrPort) netip.AddrPort {
+// Normalize returns an address in the form that can be compared with ==: without zone, and IPv4 not mapped to IPv6.
+func Normalize(a netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())
 }
 
 func normalizeEndpoints(list []netip.AddrPort) []netip.AddrPort {
 	normal := make([]netip.AddrPort, len(list))
 	for i, e := range list {
-		normal[i] = normalize(e)
+		normal[i] = Normalize(e)
 	}
 	return normal
 }

@@ -34,7 +34,7 @@ func (t *transport) recordSource(tag [8]byte, from netip.AddrPort) {
 // Answered records that a node, which has proved its id, answered at an address. The address counts for
 // no other node from now on.
 func (p *Pool) Answered(node string, at netip.AddrPort) {
-	if at = normalize(at); !at.Addr().IsLoopback() { // on another host, loopback would lead to that host
+	if at = Normalize(at); !at.Addr().IsLoopback() { // on another host, loopback would lead to that host
 		p.answers.Put(at, TagOf(node))
 	}
 }

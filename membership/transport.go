@@ -279,7 +279,7 @@ func (t *transport) Shutdown() error {
 // sourceOf returns the normalized form of a. It is invalid if a is not the address of a TCP or UDP socket.
 func sourceOf(a net.Addr) netip.AddrPort {
 	if a, ok := a.(interface{ AddrPort() netip.AddrPort }); ok {
-		return normalize(a.AddrPort())
+		return Normalize(a.AddrPort())
 	}
 	return netip.AddrPort{}
 }

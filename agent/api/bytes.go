@@ -1,8 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"unicode/utf8"
 
@@ -53,35 +55,29 @@ func splitBytes(t *tasks.Task) (b taskBytes) {
 
 // join moves the base64 versions back into t. It returns an error if a field has both forms.
 func (b *taskBytes) join(t *tasks.Task) error {
-	for _, f := range []struct {
-		name        string
-		text, bytes bool
-	}{
-		{"argv", t.Argv != nil, b.ArgvBase64 != nil}, {"shell", t.Shell != "", b.ShellBase64 != nil}, {"name", t.Name != "", b.NameBase64 != nil},
-		{"ref", t.Ref != "", b.RefBase64 != nil}, {"args", t.Args != nil, b.ArgsBase64 != nil}, {"pre", t.Pre != nil, b.PreBase64 != nil}, {"post", t.Post != nil, b.PostBase64 != nil},
-		{"env", t.Env != nil, b.EnvBase64 != nil}, {"dir", t.Dir != "", b.DirBase64 != nil}, {"outputs", t.Outputs != nil, b.OutputsBase64 != nil},
-	} {
-		if f.text && f.bytes {
-			return badTask("task.%s and task.%s_base64 are both there; want one of the two", f.name, f.name)
-		}
+	return cmp.Or(
+		joinField("argv", &t.Argv, b.ArgvBase64, textsOf),
+		joinField("shell", &t.Shell, b.ShellBase64, textOf),
+		joinField("name", &t.Name, b.NameBase64, textOf),
+		joinField("ref", &t.Ref, b.RefBase64, textOf),
+		joinField("args", &t.Args, b.ArgsBase64, wordsOf),
+		joinField("pre", &t.Pre, b.PreBase64, listsOf),
+		joinField("post", &t.Post, b.PostBase64, listsOf),
+		joinField("env", &t.Env, b.EnvBase64, envOf),
+		joinField("dir", &t.Dir, b.DirBase64, textOf),
+		joinField("outputs", &t.Outputs, b.OutputsBase64, textsOf),
+	)
+}
+
+// joinField sets a field to its base64 version, if there is one.
+func joinField[Text, Bytes any](name string, field *Text, version Bytes, convert func(Bytes) Text) error {
+	if reflect.ValueOf(version).IsNil() {
+		return nil
 	}
-	joinList(&t.Argv, b.ArgvBase64)
-	joinList(&t.Outputs, b.OutputsBase64)
-	joinText(&t.Shell, b.ShellBase64)
-	joinText(&t.Name, b.NameBase64)
-	joinText(&t.Dir, b.DirBase64)
-	joinText(&t.Ref, b.RefBase64)
-	joinLists(&t.Pre, b.PreBase64)
-	joinLists(&t.Post, b.PostBase64)
-	if b.EnvBase64 != nil {
-		t.Env = map[string]string{}
-		for k, v := range b.EnvBase64 {
-			t.Env[k] = string(v)
-		}
+	if !reflect.ValueOf(*field).IsZero() {
+		return badTask("task.%s and task.%[1]s_base64 are both there; want one of the two", name)
 	}
-	for _, a := range b.ArgsBase64 {
-		t.Args = append(t.Args, tasks.JSONWord(string(a)))
-	}
+	*field = convert(version)
 	return nil
 }
 
@@ -121,20 +117,21 @@ func splitLists(l [][]string) ([][]string, [][][]byte) {
 	return l, nil
 }
 
-func joinText(s *string, b []byte) {
-	if b != nil {
-		*s = string(b)
+func textsOf(b [][]byte) []string { return each(b, textOf) }
+
+func listsOf(b [][][]byte) [][]string { return each(b, textsOf) }
+
+func wordsOf(b [][]byte) (words []json.RawMessage) {
+	for _, w := range b {
+		words = append(words, tasks.JSONWord(string(w)))
 	}
+	return words
 }
 
-func joinList(l *[]string, b [][]byte) {
-	if b != nil {
-		*l = each(b, textOf)
+func envOf(b map[string][]byte) map[string]string {
+	env := map[string]string{}
+	for k, v := range b {
+		env[k] = string(v)
 	}
-}
-
-func joinLists(l *[][]string, b [][][]byte) {
-	if b != nil {
-		*l = each(b, func(s [][]byte) []string { return each(s, textOf) })
-	}
+	return env
 }

@@ -119,7 +119,9 @@ func (b *taskBody) task() (tasks.Task, error) {
 			return t, badTask("%stype is %.40q; want %s or %s, or nothing for a file", at, in.Type, TypeDir, TypeSymlink)
 		}
 		to := tasks.Input{Name: in.Name, Mode: mode, Content: *c}
-		joinText(&to.Name, in.NameBase64)
+		if in.NameBase64 != nil {
+			to.Name = string(in.NameBase64)
+		}
 		if in.ModTime != nil {
 			to.ModTime = in.ModTime.Time
 		}

@@ -10,8 +10,9 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/membership/fields"
 )
@@ -132,29 +133,25 @@ func (b *Bus) post(ctx context.Context, to []Peer, name string, d Data, request 
 	if request { // each may wait long for its reply
 		limit = len(to)
 	}
-	turns := make(chan struct{}, limit)
-	var posts sync.WaitGroup
-	for _, p := range to {
-		posts.Go(func() {
-			turns <- struct{}{}
-			defer func() { <-turns }()
-			r := Result{Peer: p}
-			if p.ID == b.cfg.Self.ID {
-				if r.Data, r.Err = b.receive(ctx, &e); r.Err != nil && ctx.Err() != nil {
+	b.wg.Go(func() {
+		defer close(results)
+		defer cancel()
+		defer context.AfterFunc(b.ctx, cancel)()
+		var posts errgroup.Group
+		posts.SetLimit(limit)
+		for _, p := range to {
+			posts.Go(func() error {
+				r := Result{Peer: p}
+				if p.ID != b.cfg.Self.ID {
+					r.Data, r.Err = b.postOne(ctx, p, body, request)
+				} else if r.Data, r.Err = b.receive(ctx, &e); r.Err != nil && ctx.Err() != nil {
 					r.Err = tooLate(ctx, now, request)
 				}
-			} else {
-				r.Data, r.Err = b.postOne(ctx, p, body, request)
-			}
-			results <- r
-		})
-	}
-	stop := context.AfterFunc(b.ctx, cancel)
-	b.wg.Go(func() {
+				results <- r
+				return nil
+			})
+		}
 		posts.Wait()
-		stop()
-		cancel()
-		close(results)
 	})
 	return results, nil
 }

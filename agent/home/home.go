@@ -81,7 +81,8 @@ func (h *Home) Listen() (*Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.listener = &Listener{l: l, path: h.socket(), uid: h.env.UID, gid: h.gid}
+	h.listener = &Listener{path: h.Where, uid: h.env.UID, gid: h.gid}
+	h.listener.socket.Store(l)
 	return h.listener, nil
 }
 

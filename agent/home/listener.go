@@ -20,18 +20,17 @@ type Listener struct {
 	gid     int // members may connect; -1: no group
 	refused atomic.Uint64
 
-	mu     sync.Mutex // guards the fields below
-	l      *net.UnixListener
-	path   string
-	closed bool
+	path   func() string
+	socket atomic.Pointer[net.UnixListener] // see replace
+	closed atomic.Bool
 }
 
 // Accept waits for the next connection of a user that may use the socket.
 func (l *Listener) Accept() (net.Conn, error) {
 	for {
-		socket := l.socket()
+		socket := l.socket.Load()
 		c, err := socket.AcceptUnix()
-		if err != nil && l.socket() != socket {
+		if err != nil && l.socket.Load() != socket {
 			continue // it was replaced
 		}
 		if err != nil {
@@ -54,40 +53,23 @@ func (l *Listener) Refused() uint64 { return l.refused.Load() }
 
 // Close closes the socket. Home.Release removes its file.
 func (l *Listener) Close() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.closed = true
-	return l.l.Close()
+	l.closed.Store(true)
+	return l.socket.Load().Close()
 }
 
 // Addr returns the address of the socket. The address of the net.UnixListener is the one at which
 // it was created.
-func (l *Listener) Addr() net.Addr {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return &net.UnixAddr{Name: l.path, Net: "unix"}
-}
-
-// socket returns the current socket.
-func (l *Listener) socket() *net.UnixListener {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.l
-}
+func (l *Listener) Addr() net.Addr { return &net.UnixAddr{Name: l.path(), Net: "unix"} }
 
 // replace continues with a new socket, after the old one was removed. Accepted connections stay
 // open.
-func (l *Listener) replace(by *net.UnixListener, path string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed {
-		by.Close()
-		return
-	}
-	old := l.l
-	l.l, l.path = by, path
+func (l *Listener) replace(by *net.UnixListener) {
+	old := l.socket.Swap(by)
 	old.SetUnlinkOnClose(false) // the name belongs to the new socket
 	old.Close()
+	if l.closed.Load() { // Close may have closed only the old one
+		by.Close()
+	}
 }
 
 func (l *Listener) admits(p peer) bool {

@@ -49,7 +49,7 @@ func (h *Home) Mend() (made bool, err error) {
 		if err != nil {
 			return made, err
 		}
-		h.listener.replace(l, h.socket())
+		h.listener.replace(l)
 		made = true
 	}
 	if h.announced != nil && missing(h.announcement()) {

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -119,7 +120,7 @@ func New(cfg Config) (*Beacon, error) {
 		cfg.Members = func() int { return 0 }
 	}
 	cfg.Interfaces = slices.Clone(cfg.Interfaces)
-	cfg.Addr = normalize(cfg.Addr)
+	cfg.Addr = membership.Normalize(cfg.Addr)
 	own := announcement{node: cfg.Node, boot: cfg.Boot, name: cfg.Name, addr: cfg.Addr}
 	if err := own.check(); err != nil {
 		return nil, fmt.Errorf("beacon: %w", err)
@@ -134,11 +135,6 @@ func New(cfg Config) (*Beacon, error) {
 		externals:   make(map[string]external),
 		own:         own,
 	}, nil
-}
-
-// normalize returns addr in the form in which it is announced: without zone, and IPv4 not mapped to IPv6.
-func normalize(addr netip.AddrPort) netip.AddrPort {
-	return netip.AddrPortFrom(addr.Addr().Unmap().WithZone(""), addr.Port())
 }
 
 // Start joins the multicast group and starts announcing and listening. It is called once. ctx bounds
@@ -190,7 +186,7 @@ func (b *Beacon) SetAddr(addr netip.AddrPort) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	own := b.own
-	own.addr = normalize(addr)
+	own.addr = membership.Normalize(addr)
 	if err := own.check(); err != nil {
 		return fmt.Errorf("beacon: %w", err)
 	}

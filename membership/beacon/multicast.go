@@ -155,15 +155,12 @@ func (c *multicastConn) rescan() {
 
 // choose returns the sockets to open, at most maxSockets.
 func (o *Options) choose(want []socketKey) []socketKey {
-	if len(want) <= maxSockets {
-		return want
-	}
-	if o.Prefer != nil {
+	if len(want) > maxSockets && o.Prefer != nil {
 		preferred := slices.DeleteFunc(slices.Clone(want), func(k socketKey) bool { return !o.Prefer(k.name) })
 		others := slices.DeleteFunc(want, func(k socketKey) bool { return o.Prefer(k.name) })
 		want = append(preferred, others...)
 	}
-	return want[:maxSockets]
+	return want[:min(len(want), maxSockets)]
 }
 
 // prefixesOf returns an interface's addresses with their prefix lengths.

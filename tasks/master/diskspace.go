@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -26,7 +27,7 @@ const (
 // room frees disk space by removing ended tasks.
 type room struct {
 	token       chan struct{} // has a token while space is freed
-	count       uint64        // how often space was freed; guarded by Master.mu
+	count       atomic.Uint64 // how often space was freed
 	watching    bool          // checkRoom runs or will run; guarded by Master.mu
 	pendingEnds []*task       // tasks whose ends were not yet written at the last check; guarded by Master.mu
 }
@@ -37,13 +38,11 @@ func (m *Master) MakeRoom(n int64) bool { return m.makeRoom(n, true) }
 
 // makeRoom is MakeRoom for files or, with files unset, for records of the journal.
 func (m *Master) makeRoom(n int64, files bool) bool {
-	m.mu.Lock()
-	before := m.room.count
-	m.mu.Unlock()
+	before := m.room.count.Load()
 	m.room.token <- struct{}{}
 	defer func() { <-m.room.token }()
 	m.mu.Lock()
-	if m.room.count != before || m.closed { // another call freed space meanwhile, which may be enough for both
+	if m.room.count.Load() != before || m.closed { // another call freed space meanwhile, which may be enough for both
 		defer m.mu.Unlock()
 		return !m.closed
 	}
@@ -57,7 +56,7 @@ func (m *Master) makeRoom(n int64, files bool) bool {
 		freed = m.retention.evict(max(n, minRoom, m.retention.bytes/8), false)
 	}
 	if freed > 0 {
-		m.room.count++
+		m.room.count.Add(1)
 	}
 	m.mu.Unlock()
 	m.cfg.Settle()
