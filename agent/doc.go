@@ -22,10 +22,10 @@
 // # Parts
 //
 // Some methods of Agent belong to embedded types: queue has the tasks that were submitted
-// here (tasks.go), and events those of the pool (events.go). Both share its lifetime
-// (lifetime.go). Other types watch over a part: the document (resources.go),
-// the secret (rotation.go), and copies of the state directory (copied.go). invitation.go lets
-// hosts in, and changes an open pool into a secured one.
+// here (tasks.go), and events those of the pool (events.go). Both share its state
+// (lifetime.go). Other types watch over a part: the document (resources.go), the secret
+// (rotation.go), and copies of the state directory (copied.go). invitation.go lets hosts in,
+// and changes an open pool into a secured one.
 //
 // # The local API
 //

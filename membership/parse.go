@@ -56,7 +56,11 @@ type (
 )
 
 // msgpackHandle rejects unknown fields, and allocates little memory for a length that the input only announces.
-var msgpackHandle = &codec.MsgpackHandle{BasicHandle: codec.BasicHandle{DecodeOptions: codec.DecodeOptions{ErrorIfNoField: true, MaxInitLen: memberlist.MetaMaxSize}}}
+var msgpackHandle = func() *codec.MsgpackHandle {
+	h := &codec.MsgpackHandle{}
+	h.ErrorIfNoField, h.MaxInitLen = true, memberlist.MetaMaxSize
+	return h
+}()
 
 // parse decodes the map at the start of b into m, and returns its length. The decoder is lenient, so parse
 // encodes m again, and rejects input of another length, such as one with missing or repeated fields. It
