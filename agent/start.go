@@ -180,7 +180,7 @@ func (a *Agent) openPort(ctx context.Context) error {
 
 // openStores opens the files and the journal of tasks.
 func (a *Agent) openStores(context.Context) (err error) {
-	a.contents = &content.Store{Node: a.id.id, Client: a.conns.Client, Bulk: a.conns.Bulk, Logger: a.cfg.Logger}
+	a.contents = &content.Store{Node: a.id.id, Client: a.conns.Client, Bulk: a.conns.Bulk, Request: a.conns.Request, Sender: a.conns.Sender, Logger: a.cfg.Logger}
 	if a.term != nil {
 		a.contents.Blobs = a.term.Blobs()
 		a.clock, err = uptime.Open(a.term)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/blob"
 	"github.com/scagent/scagent/tasks/stream"
@@ -37,13 +38,17 @@ type Store struct {
 	Client  *http.Client  // to nodes, by id
 	Bulk    *http.Client  // the same, for large contents
 	Logger  *log.Logger
+	// Request and Sender are the methods of reach.Connector.
+	Request func(ctx context.Context, client *http.Client, method, node, path string) (*http.Response, error)
+	Sender  func(*http.Request) (membership.Member, bool)
 
+	chains   chains
 	borrowed bool // Blobs was set before Open, and stays open
 }
 
 // Open opens the stores of a state directory, except Blobs if that is set.
 func (s *Store) Open(stateDir string, cacheBytes int64) (err error) {
-	s.borrowed = s.Blobs != nil
+	s.borrowed, s.chains.byHash = s.Blobs != nil, map[string][]*receiver{}
 	if s.Streams, err = stream.Open(filepath.Join(stateDir, "streams")); err == nil && !s.borrowed {
 		s.Blobs, err = blob.Open(filepath.Join(stateDir, "blobs"), cacheBytes)
 	}
@@ -68,7 +73,7 @@ func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content) (io.Re
 		return s.openStream(ctx, node, c.Blob)
 	}
 	client, url := s.at(node, c)
-	f, err := s.Blobs.Fetch(ctx, client, url, c.Blob, c.Size)
+	f, err := s.Blobs.Fetch(ctx, client, url, c.Blob, c.Size, s.reporter(node, c.Blob))
 	if err != nil {
 		return nil, err
 	}
@@ -89,17 +94,9 @@ func (s *Store) openStream(ctx context.Context, node, name string) (io.ReadClose
 	if node == s.Node {
 		return s.Streams.Open(ctx, name)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+node+Path+name, nil)
+	res, err := s.Request(ctx, s.Client, http.MethodGet, node, Path+name)
 	if err != nil {
 		return nil, err
-	}
-	res, err := s.Client.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	if res.StatusCode != http.StatusOK {
-		res.Body.Close()
-		return nil, fmt.Errorf("node %s answers %s", node, res.Status)
 	}
 	return res.Body, nil
 }
@@ -193,6 +190,10 @@ func (s *Store) Release(c *tasks.Content) {
 // ServeHTTP serves the blobs and streams of this node to others.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, Path)
+	if hash, ok := strings.CutSuffix(name, receiversPath); ok && r.Method == http.MethodPost {
+		s.serveReport(w, r, hash)
+		return
+	}
 	if r.Method != http.MethodGet || !s.Streams.Has(name) {
 		s.Blobs.ServeHTTP(w, r)
 		return

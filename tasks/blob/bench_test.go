@@ -23,7 +23,7 @@ func BenchmarkTransfer(b *testing.B) {
 		b.SetBytes(size)
 		b.ReportAllocs()
 		for b.Loop() {
-			h, err := to.Fetch(b.Context(), bulkClient(), srv.URL+Path+hash, hash, size)
+			h, err := to.Fetch(b.Context(), bulkClient(), srv.URL+Path+hash, hash, size, nil)
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -74,18 +74,18 @@ func (h *Held) MoveTo(path string) (bool, error) {
 		return false, err
 	}
 	s.mu.Lock()
-	moved := !s.closed() && e != nil && !e.verified && e.holds == 1 && s.blobs[h.hash] == e
+	moved := !s.closed() && e != nil && !e.verified && !e.passed && e.holds == 1 && s.blobs[h.hash] == e
 	copied := moved && e.size <= s.cache
 	if moved {
 		s.dropLocked(h.hash, e)
 		h.e = nil
 	}
 	if copied {
-		s.fetching[h.hash] = make(chan struct{}) // a Fetch of this blob waits for the copy
+		t := s.addTransferLocked(h.hash, e.size, &entry{cached: true, verified: true}) // a Fetch of this blob waits for the copy
 		s.wg.Go(func() {
 			defer from.Close()
-			defer s.wakeWaiters(h.hash)
-			s.fill(h.hash, from, e.size)
+			defer s.endTransfer(h.hash)
+			s.fill(h.hash, from, t)
 		})
 	}
 	s.mu.Unlock()
@@ -101,15 +101,15 @@ func (h *Held) MoveTo(path string) (bool, error) {
 
 // fill makes the cache copy of a blob whose file was moved to a task. If that fails, the next Fetch
 // downloads the blob again.
-func (s *Store) fill(hash string, from io.Reader, size int64) {
+func (s *Store) fill(hash string, from io.Reader, t *transfer) {
 	s.filling.Lock()
 	defer s.filling.Unlock()
-	in, err := s.begin(true)
+	in, err := s.begin("")
 	if err != nil {
 		return
 	}
 	defer in.discard()
-	if err := in.copy(s.ctx, from, size); err == nil && in.sums.hash() == hash {
-		in.commit(hash, &entry{cached: true, verified: true})
+	if err := in.copy(s.ctx, from, t.size); err == nil && in.sums.hash() == hash {
+		in.commit(hash, t.entry)
 	}
 }

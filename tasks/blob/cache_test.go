@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -27,7 +28,7 @@ func counted(t *testing.T, s *Store) (url string, gets *atomic.Int32) {
 	gets = new(atomic.Int32)
 	srv := server(t, s, func(h http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodGet {
+			if r.Method == http.MethodGet && !strings.HasSuffix(r.URL.Path, marksPath) {
 				gets.Add(1)
 			}
 			h.ServeHTTP(w, r)
@@ -43,7 +44,7 @@ func mustFetch(t *testing.T, s *Store, url string, b []byte) *Held {
 	if len(b) >= BulkBytes {
 		client = bulkClient()
 	}
-	h, err := s.Fetch(t.Context(), client, url+sum(b), sum(b), int64(len(b)))
+	h, err := s.Fetch(t.Context(), client, url+sum(b), sum(b), int64(len(b)), nil)
 	if err != nil {
 		t.Fatalf("Fetch of %d bytes = %v", len(b), err)
 	}
@@ -152,7 +153,7 @@ func TestFetchedBlobThatIsPutStays(t *testing.T) {
 func TestBlobWithOneUserIsMovedAndCached(t *testing.T) {
 	from, to := mustOpen(t, t.TempDir()), mustOpen(t, t.TempDir())
 	url, gets := counted(t, from)
-	b := noise(BulkBytes + 7)
+	b := noise(chunkBytes + 7)
 	mustPut(t, from, b)
 	path := filepath.Join(t.TempDir(), "input")
 
@@ -189,7 +190,7 @@ func TestBlobWithOneUserIsMovedAndCached(t *testing.T) {
 func TestBlobWithTwoUsersIsNotMoved(t *testing.T) {
 	from, to := mustOpen(t, t.TempDir()), mustOpen(t, t.TempDir())
 	url, gets := counted(t, from)
-	b := noise(BulkBytes)
+	b := noise(chunkBytes + 1)
 	mustPut(t, from, b)
 	first, second := mustFetch(t, to, url, b), mustFetch(t, to, url, b)
 	if moved, err := first.MoveTo(filepath.Join(t.TempDir(), "x")); moved || err != nil {
@@ -211,7 +212,7 @@ func TestChangedInputIsNotCached(t *testing.T) {
 		func(path string) error { return os.Truncate(path, 7) },
 		func(path string) error { return os.Truncate(path, 10*BulkBytes) },
 	} {
-		b := noise(BulkBytes + i)
+		b := noise(chunkBytes + 1 + i)
 		mustPut(t, from, b)
 		h := mustFetch(t, to, url, b)
 		path := filepath.Join(t.TempDir(), "input")
@@ -241,7 +242,7 @@ func TestWithoutACacheEachFetchDownloads(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer to.Close()
-	b := noise(BulkBytes)
+	b := noise(chunkBytes + 1)
 	mustPut(t, from, b)
 	for range 2 {
 		h := mustFetch(t, to, url, b)
@@ -262,9 +263,7 @@ func forger(t *testing.T, hash string, forged []byte) (url string) {
 	real := mustPut(t, s, forged)
 	srv := server(t, s, func(h http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == Path+hash {
-				r.URL.Path = Path + real
-			}
+			r.URL.Path = strings.Replace(r.URL.Path, hash, real, 1)
 			h.ServeHTTP(w, r)
 		})
 	})
@@ -272,7 +271,7 @@ func forger(t *testing.T, hash string, forged []byte) (url string) {
 }
 
 func TestForgedBlobReachesOnlyFetchFromForger(t *testing.T) {
-	for _, size := range []int{1000, BulkBytes + 1} {
+	for _, size := range []int{1000, chunkBytes + 1} {
 		truth, forged := noise(size), noise(size + 1)[:size]
 		honest := mustOpen(t, t.TempDir())
 		mustPut(t, honest, truth)
@@ -280,9 +279,9 @@ func TestForgedBlobReachesOnlyFetchFromForger(t *testing.T) {
 		forgerURL := forger(t, sum(truth), forged)
 		for _, moved := range []bool{false, true} {
 			to := mustOpen(t, t.TempDir())
-			h, err := to.Fetch(t.Context(), bulkClient(), forgerURL+sum(truth), sum(truth), int64(size))
+			h, err := to.Fetch(t.Context(), bulkClient(), forgerURL+sum(truth), sum(truth), int64(size), nil)
 			switch {
-			case size < BulkBytes:
+			case size <= chunkBytes:
 				if !errors.Is(err, ErrCorrupt) {
 					t.Errorf("Fetch of a small forged blob = %v, want ErrCorrupt", err)
 				}
@@ -301,7 +300,7 @@ func TestForgedBlobReachesOnlyFetchFromForger(t *testing.T) {
 		}
 		// Get, and so ServeHTTP, do not return the forged blob either.
 		to := mustOpen(t, t.TempDir())
-		if h, err := to.Fetch(t.Context(), bulkClient(), forgerURL+sum(truth), sum(truth), int64(size)); err == nil {
+		if h, err := to.Fetch(t.Context(), bulkClient(), forgerURL+sum(truth), sum(truth), int64(size), nil); err == nil {
 			defer h.Close()
 		}
 		if _, _, err := to.Get(sum(truth)); !errors.Is(err, ErrNotFound) {
@@ -313,10 +312,10 @@ func TestForgedBlobReachesOnlyFetchFromForger(t *testing.T) {
 func TestLargeBlobIsComparedWithItsChecksum(t *testing.T) {
 	from, to := mustOpen(t, t.TempDir()), mustOpen(t, t.TempDir())
 	url, _ := counted(t, from)
-	b := noise(3 * BulkBytes)
+	b := noise(chunkBytes + BulkBytes)
 	mustPut(t, from, b)
 	spoil(t, from.blobs[sum(b)].path, BulkBytes)
-	if _, err := to.Fetch(t.Context(), bulkClient(), url+sum(b), sum(b), int64(len(b))); !errors.Is(err, ErrCorrupt) {
+	if _, err := to.Fetch(t.Context(), bulkClient(), url+sum(b), sum(b), int64(len(b)), nil); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("Fetch of a damaged blob = %v, want ErrCorrupt", err)
 	}
 	if n := files(t, to); n != 0 {
@@ -324,17 +323,21 @@ func TestLargeBlobIsComparedWithItsChecksum(t *testing.T) {
 	}
 }
 
-func TestLargeBlobWithoutAChecksumIsComparedWithItsHash(t *testing.T) {
-	b := noise(BulkBytes + 5)
+func TestLargeBlobOfAnEarlierVersionIsComparedWithItsHash(t *testing.T) {
+	b := noise(chunkBytes + 5)
 	for _, c := range []struct {
 		name string
 		body []byte
 		want error
-	}{{"right data", b, nil}, {"wrong data", noise(BulkBytes + 6)[:BulkBytes+5], ErrCorrupt}} {
+	}{{"right data", b, nil}, {"wrong data", noise(chunkBytes + 6)[:chunkBytes+5], ErrCorrupt}} {
 		t.Run(c.name, func(t *testing.T) {
 			to := mustOpen(t, t.TempDir())
 			srv := server(t, to, func(http.Handler) http.Handler {
 				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if strings.HasSuffix(r.URL.Path, marksPath) {
+						http.NotFound(w, r)
+						return
+					}
 					http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(c.body))
 				})
 			})
@@ -359,8 +362,8 @@ func TestLargeFetchResumesAfterABrokenConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustHave(t, to, b)
-	if n := f.requests.Load(); n != 3 {
-		t.Errorf("%d requests, want 3", n)
+	if n := f.requests.Load(); n != 4 {
+		t.Errorf("%d requests, want one for the marks and 3 for the data", n)
 	}
 }
 
@@ -370,14 +373,14 @@ func TestLargeFetchEndsWithItsContext(t *testing.T) {
 	why := errors.New("why")
 	srv := server(t, to, func(http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Content-Length", "10485760")
+			w.Header().Set("Content-Length", "4194304")
 			w.Write(make([]byte, 2*BulkBytes))
 			w.(http.Flusher).Flush()
 			cancel(why)
 			<-r.Context().Done()
 		})
 	})
-	if err := fetch(ctx, to, bulkClient(), srv.URL+Path+sum(nil), sum(nil), 10<<20); !errors.Is(err, why) {
+	if err := fetch(ctx, to, bulkClient(), srv.URL+Path+sum(nil), sum(nil), 4<<20); !errors.Is(err, why) {
 		t.Errorf("Fetch = %v, want %v", err, why)
 	}
 	if n := files(t, to); n != 0 {

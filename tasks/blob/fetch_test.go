@@ -29,7 +29,7 @@ func server(t *testing.T, s *Store, wrap func(http.Handler) http.Handler) *httpt
 
 // fetch fetches a blob into s and releases it at once.
 func fetch(ctx context.Context, s *Store, client *http.Client, url, hash string, size int64) error {
-	h, err := s.Fetch(ctx, client, url, hash, size)
+	h, err := s.Fetch(ctx, client, url, hash, size, nil)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,6 @@ func TestFetch(t *testing.T) {
 type flaky struct {
 	http.Handler
 	after    int
-	whole    bool // it ignores Range
 	requests atomic.Int32
 	ranges   sync.Map
 }
@@ -116,9 +115,6 @@ type flaky struct {
 func (f *flaky) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n := f.requests.Add(1)
 	f.ranges.Store(n, r.Header.Get("Range"))
-	if f.whole {
-		r.Header.Del("Range")
-	}
 	f.Handler.ServeHTTP(&breaking{ResponseWriter: w, left: f.after}, r)
 }
 
@@ -170,25 +166,6 @@ func TestFetchGivesUpWithoutProgress(t *testing.T) {
 	if n := files(t, to); n != 0 {
 		t.Errorf("%d files are left", n)
 	}
-}
-
-func TestFetchRestartsWithoutRanges(t *testing.T) {
-	from, to := mustOpen(t, t.TempDir()), mustOpen(t, t.TempDir())
-	b := noise(1_000_000)
-	mustPut(t, from, b)
-	f := &flaky{Handler: from, after: 300_000, whole: true}
-	srv := server(t, from, func(http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if f.requests.Load() == 2 {
-				f.after = 1 << 30
-			}
-			f.ServeHTTP(w, r)
-		})
-	})
-	if err := fetch(t.Context(), to, srv.Client(), srv.URL+Path+sum(b), sum(b), int64(len(b))); err != nil {
-		t.Fatal(err)
-	}
-	mustHave(t, to, b)
 }
 
 func TestFetchRejectsWrongAnswers(t *testing.T) {

@@ -3,6 +3,7 @@ package blob
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -63,8 +64,11 @@ func (s *Store) Has(hash string) bool {
 func (s *Store) Hashes() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Collect(maps.Keys(s.blobs))
+	return slices.DeleteFunc(slices.Collect(maps.Keys(s.blobs)), isPart)
 }
+
+// isPart reports whether a key of Store.blobs names the part of a broken download.
+func isPart(key string) bool { return strings.HasPrefix(key, incoming) }
 
 // SetHolds replaces the holds of a blob, for callers that have ended without releasing it.
 func (s *Store) SetHolds(hash string, n int) {

@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ func (s *Store) Take(ctx context.Context, r io.Reader, limit int64) (hash string
 }
 
 func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (hash string, size int64, err error) {
-	in, err := s.begin(true)
+	in, err := s.begin("")
 	if err != nil {
 		return "", 0, err
 	}
@@ -51,48 +52,54 @@ func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (ha
 
 // inbound is an incomplete blob. It belongs to one goroutine.
 type inbound struct {
-	s         *Store
-	f         *os.File // nil after commit
-	path      string   // empty after commit
-	sums      *sums
-	senderSum *uint32 // the checksum that the sender reported, or nil
-	size      int64   // bytes written and added to sums
+	s    *Store
+	f    *os.File // nil after commit
+	path string   // empty after commit
+	sums *sums
+	size int64 // bytes written and added to sums
 }
 
-// begin creates an incomplete blob. If hashed is false, only its checksum is computed.
-func (s *Store) begin(hashed bool) (*inbound, error) {
+// begin creates an incomplete blob. The name of its file has the given prefix.
+func (s *Store) begin(prefix string) (*inbound, error) {
 	if s.closed() {
 		return nil, ErrClosed
 	}
-	f, err := s.create(s.dir, incoming)
+	f, err := s.create(s.dir, incoming+prefix)
 	if err != nil {
 		return nil, s.writeError(err)
 	}
-	return &inbound{s: s, f: f, path: f.Name(), sums: newSums(hashed)}, nil
+	return &inbound{s: s, f: f, path: f.Name(), sums: newSums(true)}, nil
 }
 
 // copy appends the data of r. It returns ErrTooLarge if the blob would exceed limit bytes. If r fails,
 // the data before the error is written and added to in.sums.
 func (in *inbound) copy(ctx context.Context, r io.Reader, limit int64) error {
+	return in.pump(ctx, func(buf []byte) (int, error) { return in.copyPiece(buf, r, limit) })
+}
+
+// copyPiece appends the next piece of r, and leaves it in buf.
+func (in *inbound) copyPiece(buf []byte, r io.Reader, limit int64) (int, error) {
+	// One byte more than the limit shows whether r has more.
+	n, err := fill(r, buf[:min(pieceBytes, limit-in.size+1)])
+	if in.size+int64(n) > limit {
+		return 0, ErrTooLarge
+	}
+	if err := in.write(buf[:n], limit-in.size); err != nil {
+		return 0, err
+	}
+	return n, err
+}
+
+// pump calls next until it returns io.EOF or fails. next appends a piece to the file and leaves it in
+// buf, from which pump adds it to in.sums.
+func (in *inbound) pump(ctx context.Context, next func(buf []byte) (int, error)) error {
 	var summing sync.WaitGroup
-	queue := make(chan []byte, maxQueuedPieces) // copy blocks while it is full
+	queue := make(chan []byte, maxQueuedPieces) // pump blocks while it is full
 	defer summing.Wait()
 	defer close(queue)
-	for started := false; ; {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
+	for started := false; ctx.Err() == nil && !in.sums.bad.Load(); {
 		buf := pieces.Get().(*[pieceBytes]byte)
-		// One byte more than the limit shows whether r has more.
-		n, err := fill(r, buf[:min(pieceBytes, limit-in.size+1)])
-		if in.size+int64(n) > limit {
-			pieces.Put(buf)
-			return ErrTooLarge
-		}
-		if err := in.write(buf[:n], limit-in.size); err != nil {
-			pieces.Put(buf)
-			return err
-		}
+		n, err := next(buf[:])
 		in.size += int64(n)
 		if err == nil && !started {
 			started = true
@@ -114,6 +121,7 @@ func (in *inbound) copy(ctx context.Context, r io.Reader, limit int64) error {
 			return err
 		}
 	}
+	return cmp.Or(context.Cause(ctx), ErrCorrupt)
 }
 
 // fill reads until b is full, or r ends or fails.
@@ -128,7 +136,7 @@ func fill(r io.Reader, b []byte) (n int, err error) {
 
 // add adds a piece to in.sums, and returns its buffer to the pool.
 func (in *inbound) add(b []byte) {
-	in.sums.Write(b)
+	in.sums.add(b)
 	pieces.Put((*[pieceBytes]byte)(b[:pieceBytes]))
 }
 
@@ -147,7 +155,7 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 		return nil, ErrClosed
 	}
 	s.lastN++
-	e.path, e.size, e.sum = filepath.Join(s.dir, hash+"-"+strconv.FormatUint(s.lastN, 10)), in.size, in.sums.known()
+	e.path, e.size, e.marks = filepath.Join(s.dir, hash+"-"+strconv.FormatUint(s.lastN, 10)), in.size, in.sums.known()
 	if e.cached {
 		e.path += cached
 	}

@@ -13,8 +13,8 @@ func (s *Store) roomFor(n int64) bool {
 	return s.makeRoom != nil && s.makeRoom(min(n, maxRoom))
 }
 
-// Shrink removes fetched blobs that nobody holds, the least recently used first, until it has freed
-// n bytes. It returns how many it has freed. Settle waits until their space is free.
+// Shrink removes fetched blobs that nobody holds, the least recently used first, and then the parts
+// of broken downloads, until it has freed n bytes. It returns how many it has freed. Settle waits until their space is free.
 func (s *Store) Shrink(n int64) (freed int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -23,7 +23,14 @@ func (s *Store) Shrink(n int64) (freed int64) {
 	}
 	before := s.cached
 	s.removeLaterLocked(s.trimLocked(before - n)...)
-	return before - s.cached
+	freed = before - s.cached
+	for key, e := range s.blobs {
+		if freed < n && isPart(key) {
+			freed += e.size
+			s.expireLocked(key, e)
+		}
+	}
+	return freed
 }
 
 // write appends b to the file. If the disk is full, it asks for space for the rest of the blob, which

@@ -66,7 +66,7 @@ func TestShrinkRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 	s := mustOpen(t, t.TempDir())
 	all := [][]byte{noise(100), noise(200), noise(300)}
 	for _, b := range all {
-		in, err := s.begin(true)
+		in, err := s.begin("")
 		if err == nil {
 			err = in.copy(t.Context(), bytes.NewReader(b), int64(len(b)))
 		}

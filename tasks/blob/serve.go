@@ -1,8 +1,11 @@
 package blob
 
 import (
+	"bytes"
+	"encoding/hex"
 	"errors"
-	"fmt"
+	"hash/crc32"
+	"io"
 	"net/http"
 	"path"
 	"strings"
@@ -13,6 +16,12 @@ import (
 
 // Path is the beginning of the URL path of a blob. The hash follows.
 const Path = "/scagent/v1/blob/"
+
+// Endings of the URL path of a blob.
+const (
+	marksPath   = "/marks"   // its marks
+	checkedPath = "/checked" // its data, for a node that compares it with marks; see passOn
+)
 
 // sumHeader has the checksum of the whole blob, in hexadecimal digits.
 const sumHeader = "Scagent-Crc32c"
@@ -27,8 +36,15 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	hash, ok := strings.CutPrefix(path.Clean(r.URL.Path), Path)
+	hash, onlyMarks := strings.CutSuffix(hash, marksPath)
+	hash, checked := strings.CutSuffix(hash, checkedPath)
 	if !ok || !tasks.IsHash(hash) {
 		http.Error(w, "want "+Path+" and 64 lower-case hexadecimal digits", http.StatusNotFound)
+		return
+	}
+	w.Header().Set("Content-Type", "application/octet-stream")
+	if checked {
+		s.passOn(w, r, hash)
 		return
 	}
 	f, e, err := s.get(hash)
@@ -42,18 +58,24 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	defer f.Close()
 	s.mu.Lock()
-	sum := e.sum
-	later := e.staged && e.size >= BulkBytes && r.Method == http.MethodGet
+	compute := e.marks
+	later := e.staged && e.size >= BulkBytes && r.Method == http.MethodGet && !onlyMarks
 	if later && !s.closed() {
-		s.wg.Go(func() { sum() })
+		s.wg.Go(func() { compute() })
 	}
 	s.mu.Unlock()
+	var body io.ReadSeeker = f
 	if !later {
-		if crc, err := sum(); err == nil {
-			w.Header().Set(sumHeader, fmt.Sprintf("%08x", crc))
+		marks, err := compute()
+		if err != nil {
+			http.Error(w, "the blob cannot be read", http.StatusInternalServerError)
+			return
+		}
+		w.Header().Set(sumHeader, hex.EncodeToString(marks[len(marks)-markBytes:][:crc32.Size]))
+		if onlyMarks {
+			body = bytes.NewReader(marks)
 		}
 	}
 	w.Header().Set("ETag", `"`+hash+`"`)
-	w.Header().Set("Content-Type", "application/octet-stream")
-	http.ServeContent(w, r, "", time.Time{}, f)
+	http.ServeContent(w, r, "", time.Time{}, body)
 }

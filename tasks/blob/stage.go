@@ -56,7 +56,7 @@ func (s *Store) stage(size int64, create func(path string) error) (string, int64
 		return "", 0, s.writeError(err)
 	}
 	e := &entry{path: path, size: size, holds: 1, verified: true, staged: true,
-		sum: sync.OnceValues(func() (uint32, error) { return s.sumOf(path) })}
+		marks: sync.OnceValues(func() ([]byte, error) { return s.marksOf(path) })}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.addLocked(name, e)

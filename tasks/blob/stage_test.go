@@ -109,7 +109,7 @@ func TestReceiveRejectsDamagedData(t *testing.T) {
 		b := noise(n)
 		name := mustStage(t, from, filepath.Join(t.TempDir(), "f"), b)
 		e := from.blobs[name]
-		if _, err := e.sum(); err != nil {
+		if _, err := e.marks(); err != nil {
 			t.Fatal(err)
 		}
 		spoil(t, e.path, int64(n)-1)

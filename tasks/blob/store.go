@@ -54,14 +54,14 @@ type Store struct {
 
 	// mu guards the fields below. Except in Open, it is not held over I/O.
 	mu       sync.Mutex
-	blobs    map[string]*entry
-	lastN    uint64                   // the highest N in the name of a file, see the package comment
-	fetched  int                      // downloads
-	cached   int64                    // total size of the fetched blobs
-	unused   list.List                // hashes of the fetched blobs that nobody holds, the most recently used one last
-	fetching map[string]chan struct{} // by hash: downloads and copies in progress, closed at their end
-	removing int                      // calls of removeLaterLocked whose files still exist
-	removed  *sync.Cond               // on mu; signals that removing is 0
+	blobs    map[string]*entry    // by hash; the part of a broken download has incoming before its name
+	lastN    uint64               // the highest N in the name of a file, see the package comment
+	fetched  int                  // downloads
+	cached   int64                // total size of the fetched blobs
+	unused   list.List            // hashes of the fetched blobs that nobody holds, the most recently used one last
+	fetching map[string]*transfer // by hash
+	removing int                  // calls of removeLaterLocked whose files still exist
+	removed  *sync.Cond           // on mu; signals that removing is 0
 
 	ctx     context.Context // ends with Close, under mu
 	stop    context.CancelFunc
@@ -82,15 +82,17 @@ type entry struct {
 	verified bool                   // the contents match the hash
 	staged   bool                   // constant: it has a random name, see Stage
 	source   string                 // constant: host that an unverified blob came from; empty: a previous agent
-	sum      func() (uint32, error) // returns the checksum; set once the blob is verified
+	marks    func() ([]byte, error) // returns the marks; set once the blob is verified
+	passed   bool                   // another node has opened the file through passOn, so no task may change it
+
+	verifying sync.Mutex // held while the blob is hashed, so that concurrent callers share the work
 }
 
-// Open returns the Store of a directory, which it creates if needed with mode 0700. It removes the
-// incomplete files of a previous agent. While the fetched blobs have more than cacheBytes in total,
+// Open returns the Store of a directory, which it creates if needed with mode 0700. While the fetched blobs have more than cacheBytes in total,
 // those that nobody holds are removed. A negative cacheBytes stands for DefaultCacheBytes.
 func Open(dir string, cacheBytes int64) (*Store, error) {
 	s := &Store{dir: dir, grace: Grace, cache: cacheBytes, create: os.CreateTemp, unlink: os.Remove,
-		blobs: make(map[string]*entry), fetching: make(map[string]chan struct{})}
+		blobs: make(map[string]*entry), fetching: make(map[string]*transfer)}
 	s.removed = sync.NewCond(&s.mu)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.mu.Lock()
@@ -135,13 +137,17 @@ func (s *Store) loadLocked() error {
 func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	path := filepath.Join(s.dir, f.Name())
 	name, fetched := strings.CutSuffix(f.Name(), cached)
+	name, part := strings.CutPrefix(name, incoming)
 	hash, number, _ := strings.Cut(name, "-")
 	n, err := strconv.ParseUint(number, 10, 63)
-	if strings.HasPrefix(f.Name(), incoming) || strings.HasPrefix(f.Name(), staged) {
+	if part && !tasks.IsHash(hash) || strings.HasPrefix(name, staged) {
 		return os.Remove(path)
 	}
 	if !tasks.IsHash(hash) || err != nil || !f.Type().IsRegular() {
 		return nil // not a file of a Store
+	}
+	if part {
+		hash, n = incoming+hash, 0
 	}
 	if s.blobs[hash] != nil {
 		return os.Remove(path)
@@ -185,7 +191,6 @@ func (s *Store) Get(hash string) (*os.File, int64, error) {
 func (s *Store) get(hash string) (*os.File, *entry, error) {
 	s.mu.Lock()
 	e := s.blobs[hash]
-	verified := e != nil && e.verified
 	s.mu.Unlock()
 	if e == nil {
 		return nil, nil, notFound(hash)
@@ -200,17 +205,20 @@ func (s *Store) get(hash string) (*os.File, *entry, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("blob: %w", err)
 	}
-	if !verified {
-		if err := s.verify(hash, e, f); err != nil {
-			f.Close()
-			return nil, nil, err
-		}
+	if err := s.verify(hash, e, f); err != nil {
+		f.Close()
+		return nil, nil, err
 	}
 	return f, e, nil
 }
 
-// verify compares a blob with its hash, and removes it if it does not match.
+// verify compares a blob with its hash unless that has been done, and removes it if it does not match.
 func (s *Store) verify(hash string, e *entry, f *os.File) error {
+	e.verifying.Lock()
+	defer e.verifying.Unlock()
+	if e.verified { // only this function changes it
+		return nil
+	}
 	sums := newSums(true)
 	if err := sums.read(s.ctx, io.NewSectionReader(f, 0, e.size+1)); err != nil {
 		return fmt.Errorf("blob %s: %w", hash, err)
@@ -222,7 +230,7 @@ func (s *Store) verify(hash string, e *entry, f *os.File) error {
 		return notFound(hash)
 	}
 	s.mu.Lock()
-	e.verified, e.sum = true, sums.known()
+	e.verified, e.marks = true, sums.known()
 	s.mu.Unlock()
 	return nil
 }

@@ -1,21 +1,44 @@
 package blob
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"hash"
 	"hash/crc32"
 	"io"
 	"os"
 	"runtime"
+	"sync/atomic"
+)
+
+// A mark is the checksum and the hash of the beginning of a blob. A blob has one for the end of each
+// whole chunk, and a last one for its own end. So one pass computes the marks and the hash.
+const (
+	chunkBytes = 4 << 20
+	markBytes  = crc32.Size + sha256.Size
 )
 
 // sums computes the checksum of a blob (CRC-32C), which detects errors of disks and networks, and its
 // hash (SHA-256), which also detects forgery but takes 15 times as long.
 type sums struct {
-	crc uint32
-	sha hash.Hash // nil if only the checksum is needed
+	prefix        // all data so far
+	marks  []byte // of its whole chunks
+
+	want     []byte           // the marks of the sender; nil: the data is not checked
+	compared int              // how many bytes of each mark must match
+	good     prefix           // the data up to the last mark that matched
+	matched  func(size int64) // is called when a mark has matched
+	bad      atomic.Bool      // a mark did not match
+}
+
+// prefix has the sums of the beginning of a blob.
+type prefix struct {
+	size int64
+	crc  uint32
+	sha  hash.Hash // nil if only the checksum is needed
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -28,12 +51,58 @@ func newSums(hashed bool) *sums {
 	return s
 }
 
-func (s *sums) Write(b []byte) (int, error) {
-	s.crc = crc32.Update(s.crc, castagnoli, b)
-	if s.sha != nil {
-		s.sha.Write(b)
+func (p prefix) clone() prefix {
+	if p.sha != nil {
+		p.sha, _ = p.sha.(hash.Cloner).Clone() // never fails for SHA-256
 	}
-	return len(b), nil
+	return p
+}
+
+// mark returns the mark of the data. A hash that is not computed is zero.
+func (p prefix) mark() []byte {
+	m := binary.BigEndian.AppendUint32(make([]byte, 0, markBytes), p.crc)
+	if p.sha != nil {
+		p.sha.Sum(m)
+	}
+	return m[:markBytes]
+}
+
+func (p prefix) hash() string { return hex.EncodeToString(p.sha.Sum(nil)) }
+
+// add adds data. After a mark that did not match, it does nothing until rewind.
+func (s *sums) add(b []byte) {
+	for len(b) > 0 && !s.bad.Load() {
+		n := min(len(b), int(chunkBytes-s.size%chunkBytes))
+		s.crc = crc32.Update(s.crc, castagnoli, b[:n])
+		if s.sha != nil {
+			s.sha.Write(b[:n])
+		}
+		s.size, b = s.size+int64(n), b[n:]
+		if s.size%chunkBytes == 0 && s.check() {
+			s.marks = append(s.marks, s.mark()...)
+		}
+	}
+}
+
+// check compares the data with the next mark of the sender, and reports whether all marks have matched.
+func (s *sums) check() bool {
+	if s.want == nil {
+		return true
+	}
+	if s.bad.Load() || !bytes.HasPrefix(s.want[len(s.marks):], s.mark()[:s.compared]) {
+		s.bad.Store(true)
+		return false
+	}
+	s.good = s.clone()
+	s.matched(s.size)
+	return true
+}
+
+// rewind forgets the data after the last mark that matched.
+func (s *sums) rewind() {
+	s.prefix = s.good.clone()
+	s.marks = s.marks[:s.size/chunkBytes*markBytes]
+	s.bad.Store(false)
 }
 
 // read adds the data of r. It returns the cause of ctx if that ends first.
@@ -42,7 +111,7 @@ func (s *sums) read(ctx context.Context, r io.Reader) error {
 	defer pieces.Put(buf)
 	for ctx.Err() == nil {
 		n, err := r.Read(buf[:])
-		s.Write(buf[:n])
+		s.add(buf[:n])
 		if err == io.EOF {
 			return nil
 		}
@@ -54,22 +123,22 @@ func (s *sums) read(ctx context.Context, r io.Reader) error {
 	return context.Cause(ctx)
 }
 
-func (s *sums) hash() string { return hex.EncodeToString(s.sha.Sum(nil)) }
-
-// known returns the checksum in the form of entry.sum.
-func (s *sums) known() func() (uint32, error) {
-	crc := s.crc
-	return func() (uint32, error) { return crc, nil }
+// known returns the marks of a complete blob, in the form of entry.marks.
+func (s *sums) known() func() ([]byte, error) {
+	marks := append(s.marks, s.mark()...)
+	return func() ([]byte, error) { return marks, nil }
 }
 
-// sumOf returns the checksum of a file.
-func (s *Store) sumOf(path string) (uint32, error) {
+// marksOf returns the marks of a file, without hashes.
+func (s *Store) marksOf(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer f.Close()
 	sums := newSums(false)
-	err = sums.read(s.ctx, f)
-	return sums.crc, err
+	if err := sums.read(s.ctx, f); err != nil {
+		return nil, err
+	}
+	return sums.known()()
 }

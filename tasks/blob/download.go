@@ -1,0 +1,278 @@
+package blob
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// After a broken connection, a download continues where it stopped. It fails after fetchTries
+// connections in a row that brought no data. If it has a chunk to lose, it also tries for fetchIdle,
+// which is enough for a restart of the sender.
+const (
+	fetchTries   = 5
+	fetchBackoff = 100 * time.Millisecond // before the second try; doubles for each further one, up to fetchTries
+	fetchIdle    = 30 * time.Second       // maximum time without data
+)
+
+// errPermanent marks an answer that a retry would not change.
+var errPermanent = errors.New("refused")
+
+// errRoomMade ends a request during which the disk was full. The next request continues.
+var errRoomMade = errors.New("the disk was full, and has space again")
+
+// final reports whether another try would fail like the one that returned err.
+func final(err error) bool {
+	return errors.Is(err, errPermanent) || errors.Is(err, ErrCorrupt) || errors.Is(err, ErrFull) || errors.Is(err, ErrNotFound)
+}
+
+// download is a blob on its way from another node. It belongs to one goroutine.
+type download struct {
+	*inbound
+	client    http.Client
+	from      string // URL
+	name      string // at the sender
+	total     int64
+	senderSum string // the checksum that the sender reported, if any
+}
+
+// beginDownload opens the part that an earlier download has left, or creates an empty file.
+func (s *Store) beginDownload(client *http.Client, from, name string, size int64) (d *download, err error) {
+	if !tasks.IsHash(name) {
+		return nil, notFound(name)
+	}
+	d = &download{inbound: s.takePart(name), client: *client, from: from, name: name, total: size}
+	d.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	if d.inbound == nil {
+		if d.inbound, err = s.begin(name + "-"); err != nil {
+			return nil, err
+		}
+	}
+	d.sums.compared, d.sums.matched = crc32.Size, func(int64) {}
+	return d, nil
+}
+
+// takePart opens the part of a blob that the store has, and removes it from the index. It returns nil if there is no part.
+func (s *Store) takePart(name string) *inbound {
+	s.mu.Lock()
+	e := s.blobs[incoming+name]
+	s.mu.Unlock()
+	if e == nil || !s.drop(incoming+name, e) {
+		return nil
+	}
+	f, err := os.OpenFile(e.path, os.O_RDWR, 0)
+	if err != nil {
+		return nil
+	}
+	return &inbound{s: s, f: f, path: e.path, size: e.size, sums: newSums(true)}
+}
+
+// end closes the file. After an error that may pass, the store keeps the data for Grace.
+func (d *download) end(err error) {
+	s, key := d.s, incoming+d.name
+	s.mu.Lock()
+	if err != nil && !final(err) && d.f != nil && d.size >= chunkBytes && s.blobs[key] == nil {
+		e := &entry{path: d.path, size: d.size}
+		s.startGraceLocked(key, e)
+		s.addLocked(key, e)
+		d.path = ""
+	}
+	s.mu.Unlock()
+	d.discard()
+}
+
+// askMarks gets the marks of the blob. Senders of earlier versions have none.
+func (d *download) askMarks(ctx context.Context) error {
+	err := d.retry(ctx, func() error {
+		return d.request(ctx, http.MethodGet, d.from+marksPath, 0, func(_ context.Context, resp *http.Response, _ *time.Timer) error {
+			size := (d.total/chunkBytes + 1) * markBytes
+			marks, err := io.ReadAll(io.LimitReader(resp.Body, size+1))
+			if err == nil && int64(len(marks)) != size {
+				return fmt.Errorf("%w: want %d bytes of marks, got %d", ErrCorrupt, size, len(marks))
+			}
+			d.sums.want = marks
+			return err
+		})
+	})
+	if errors.Is(err, ErrNotFound) {
+		d.sums.want = nil
+		return nil
+	}
+	return err
+}
+
+// run completes the blob. It uses the chunks of the file that match their marks, then each of the
+// peers until it fails, and then the sender.
+func (d *download) run(ctx context.Context, peers []string) error {
+	d.sums.good = d.sums.clone()
+	if d.size > 0 {
+		if err := d.sums.read(ctx, io.NewSectionReader(d.f, 0, min(d.size, d.total))); err != nil {
+			return err
+		}
+		if err := d.rewind(); err != nil {
+			return err
+		}
+	}
+	for _, peer := range peers {
+		err := d.receive(ctx, peer+checkedPath)
+		if err == nil || errors.Is(err, ErrFull) {
+			return err
+		}
+		if err := d.rewind(); err != nil {
+			return err
+		}
+	}
+	return d.retry(ctx, func() error { return d.receive(ctx, d.from) })
+}
+
+// rewind removes the data after the last mark that matched.
+func (d *download) rewind() error {
+	d.sums.rewind()
+	d.size = d.sums.size
+	_, err := d.f.Seek(d.size, io.SeekStart)
+	if err = cmp.Or(err, d.f.Truncate(d.size)); err != nil {
+		return d.s.writeError(err)
+	}
+	return nil
+}
+
+// checkSum compares the data with the checksum of the sender, which may have computed it meanwhile.
+func (d *download) checkSum(ctx context.Context) error {
+	if d.senderSum == "" {
+		head := func() error {
+			return d.request(ctx, http.MethodHead, d.from, 0, func(context.Context, *http.Response, *time.Timer) error { return nil })
+		}
+		if err := d.retry(ctx, head); err != nil {
+			return err
+		}
+	}
+	if got := fmt.Sprintf("%08x", d.sums.crc); got != d.senderSum {
+		return fmt.Errorf("fetch blob from %s: %w: want checksum %.8q, got %q", d.from, ErrCorrupt, d.senderSum, got)
+	}
+	return nil
+}
+
+// retry repeats a request to the sender until it succeeds, or the download has to give up.
+func (d *download) retry(ctx context.Context, request func() error) error {
+	for tries, since := 0, time.Now(); ; {
+		before := d.size
+		err := request()
+		switch {
+		case err == nil:
+			return nil
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case final(err):
+			return fmt.Errorf("fetch blob from %s: %w", d.from, err)
+		case d.size > before || errors.Is(err, errRoomMade):
+			tries, since = 0, time.Now()
+		}
+		tries++
+		if tries >= fetchTries && (d.size < chunkBytes || time.Since(since) >= fetchIdle) {
+			return fmt.Errorf("fetch blob from %s: gave up at %d of %d bytes: %w", d.from, d.size, d.total, err)
+		}
+		select {
+		case <-time.After(fetchBackoff << (min(tries, fetchTries) - 1)):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// request requests a URL from an offset on, and passes a good answer to read. The request ends when
+// the timer idle fires.
+func (d *download) request(ctx context.Context, method, url string, at int64, read func(ctx context.Context, resp *http.Response, idle *time.Timer) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	idle := time.AfterFunc(fetchIdle, func() { cancel(fmt.Errorf("no data for %v", fetchIdle)) })
+	defer idle.Stop()
+	req, err := http.NewRequestWithContext(ctx, method, url, nil)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errPermanent, err)
+	}
+	req.Header.Set("Accept-Encoding", "identity")
+	if at > 0 {
+		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", at))
+	}
+	resp, err := d.client.Do(req)
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	defer resp.Body.Close()
+	switch {
+	case resp.StatusCode == http.StatusOK && at == 0:
+	case resp.StatusCode == http.StatusPartialContent && strings.HasPrefix(resp.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", at)):
+	case resp.StatusCode == http.StatusNotFound:
+		return ErrNotFound
+	case resp.StatusCode >= 500 || resp.StatusCode == http.StatusTooManyRequests:
+		return fmt.Errorf("the answer was %s", resp.Status)
+	default:
+		return fmt.Errorf("%w: the answer was %s", errPermanent, resp.Status)
+	}
+	d.senderSum = resp.Header.Get(sumHeader)
+	if err := read(ctx, resp, idle); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+// receive makes one request for the missing data, and returns nil when the blob is complete.
+func (d *download) receive(ctx context.Context, url string) (err error) {
+	if d.size < d.total || d.total == 0 {
+		err = d.request(ctx, http.MethodGet, url, d.size, d.readBody)
+	}
+	switch {
+	case errors.Is(err, ErrTooLarge):
+		return fmt.Errorf("%w: got more than %d bytes", ErrCorrupt, d.total)
+	case d.sums.bad.Load(), err == nil && d.size == d.total && !d.sums.check():
+		return fmt.Errorf("%w: the chunk at byte %d has another checksum or hash", ErrCorrupt, d.sums.good.size)
+	case err == nil && d.size < d.total:
+		return fmt.Errorf("%w: want %d bytes, got %d", ErrCorrupt, d.total, d.size)
+	}
+	return err
+}
+
+// readBody appends the body of an answer.
+func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time.Timer) error {
+	if n := resp.ContentLength; n >= 0 && d.size+n != d.total {
+		return fmt.Errorf("%w: want %d bytes, got %d", ErrCorrupt, d.total, d.size+n)
+	}
+	return d.pump(ctx, func(buf []byte) (int, error) {
+		idle.Reset(fetchIdle)
+		defer idle.Stop()
+		if b, ok := resp.Body.(*bulkBody); ok && b.canMove() {
+			return d.movePiece(buf, b)
+		}
+		return d.copyPiece(buf, resp.Body, d.total)
+	})
+}
+
+// movePiece is copyPiece for a body that the kernel moves to the file. Reading the piece back from
+// the file costs less than reading it from the socket and writing it.
+func (d *download) movePiece(buf []byte, b *bulkBody) (int, error) {
+	if d.size == d.total {
+		return 0, io.EOF
+	}
+	n, err := b.moveTo(d.f, min(pieceBytes, d.total-d.size))
+	if _, err := d.f.ReadAt(buf[:n], d.size); err != nil {
+		return 0, fmt.Errorf("%w: blob store: %w", errPermanent, err)
+	}
+	switch {
+	case err == io.EOF:
+		err = io.ErrUnexpectedEOF
+	case isFull(err) && d.s.roomFor(d.total-d.size):
+		err = errRoomMade
+	case isFull(err):
+		err = d.s.writeError(err)
+	}
+	return int(n), err
+}

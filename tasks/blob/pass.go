@@ -1,0 +1,144 @@
+package blob
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+)
+
+// ReportInterval is the time between two calls of a Report.
+const ReportInterval = time.Second
+
+// A Report tells the sender of a large blob how many bytes this node still lacks. It returns the
+// URLs of the blob on other nodes that began to download it earlier, the best first. Fetch calls it
+// before the download, each ReportInterval during it, and at its end.
+type Report func(ctx context.Context, left int64) (peers []string)
+
+// transfer is a download in progress, or a copy for the cache. Store.mu guards its fields.
+type transfer struct {
+	size    int64         // constant
+	entry   *entry        // constant; becomes the entry of the blob
+	done    chan struct{} // constant; closed at the end
+	name    string        // of the incomplete file; empty if it is not passed on
+	checked int64         // bytes that have matched their marks
+	grown   chan struct{} // closed and replaced when checked changes
+}
+
+func (s *Store) addTransferLocked(hash string, size int64, e *entry) *transfer {
+	s.fetching[hash] = &transfer{size: size, entry: e, done: make(chan struct{}), grown: make(chan struct{})}
+	return s.fetching[hash]
+}
+
+func (s *Store) endTransfer(hash string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	close(s.fetching[hash].done)
+	delete(s.fetching, hash)
+}
+
+// advance notes that the first bytes of t have matched their marks.
+func (s *Store) advance(t *transfer, checked int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	close(t.grown)
+	t.checked, t.grown = checked, make(chan struct{})
+}
+
+func (s *Store) progress(t *transfer) (checked int64, grown <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return t.checked, t.grown
+}
+
+// join offers the file of t to other nodes, starts the reports, and returns the peers.
+func (s *Store) join(ctx context.Context, t *transfer, path string, report Report) (peers []string) {
+	s.mu.Lock()
+	t.name = filepath.Base(path)
+	if !s.closed() {
+		s.wg.Go(func() { s.keepReporting(t, report) })
+	}
+	s.mu.Unlock()
+	return report(ctx, t.size)
+}
+
+func (s *Store) keepReporting(t *transfer, report Report) {
+	for ended := false; !ended; {
+		select {
+		case <-time.After(ReportInterval):
+		case <-t.done:
+			ended = true
+		case <-s.ctx.Done():
+			return
+		}
+		checked, _ := s.progress(t)
+		report(s.ctx, t.size-checked)
+	}
+}
+
+// passOn serves a fetched blob, also while it arrives: each chunk when it has matched its mark. The blob
+// may not have been compared with its hash. If the download fails, the body breaks off.
+func (s *Store) passOn(w http.ResponseWriter, r *http.Request, hash string) {
+	f, t, err := s.openChecked(r.Context(), hash)
+	if err != nil {
+		http.Error(w, "no such blob", http.StatusNotFound)
+		return
+	}
+	defer f.Close()
+	var at int64
+	fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &at) // without such a range, all is sent
+	if _, err := f.Seek(at, io.SeekStart); err != nil || at >= t.size {
+		http.Error(w, "the range is outside the blob", http.StatusRequestedRangeNotSatisfiable)
+		return
+	}
+	w.Header().Set("Content-Length", strconv.FormatInt(t.size-at, 10))
+	if at > 0 {
+		w.Header().Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", at, t.size-1, t.size))
+		w.WriteHeader(http.StatusPartialContent)
+	}
+	for ended := false; ; {
+		checked, grown := s.progress(t)
+		n, err := io.CopyN(w, f, max(0, checked-at))
+		if at += n; err != nil || at == t.size || ended || http.NewResponseController(w).Flush() != nil {
+			return
+		}
+		select {
+		case <-grown:
+		case <-t.done:
+			ended = true
+		case <-r.Context().Done():
+			return
+		}
+	}
+}
+
+// openChecked opens the file of a download. A complete blob is like a download that has all chunks.
+func (s *Store) openChecked(ctx context.Context, hash string) (*os.File, *transfer, error) {
+	for {
+		s.mu.Lock()
+		t := s.fetching[hash]
+		if e := s.blobs[hash]; e != nil && !e.staged {
+			t = &transfer{size: e.size, entry: e, name: filepath.Base(e.path), checked: e.size}
+		}
+		if t == nil {
+			s.mu.Unlock()
+			return nil, nil, notFound(hash)
+		}
+		t.entry.passed = true
+		name := t.name
+		s.mu.Unlock()
+		f, err := os.OpenInRoot(s.dir, name) // unlike Open, this lets Windows rename the file
+		if err == nil || t.done == nil {
+			return f, t, err
+		}
+		select { // the file gets its final name, or is the copy for the cache
+		case <-t.done:
+		case <-ctx.Done():
+			return nil, nil, context.Cause(ctx)
+		}
+	}
+}
