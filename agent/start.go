@@ -222,6 +222,7 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	}
 	wc.History, wc.Received = a.history, a.received
 	wc.Open, wc.Keep, wc.Store, wc.Release = a.contents.Fetch, a.contents.Keep, a.contents.KeepValue, a.contents.Release
+	wc.Sync, wc.Hold = a.contents.Sync, a.contents.Hold
 	wc.Busy, wc.Unable, wc.Running = a.health.NoteBusy, a.health.NoteUnable, workdir.Running
 	a.worker, err = worker.New(wc)
 	return err

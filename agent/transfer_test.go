@@ -69,7 +69,9 @@ type transfers struct {
 
 func transferPool(t *testing.T, workers int) *transfers {
 	p := &transfers{}
-	p.check = tasks.NewFunc("check", func(_ context.Context, b []byte) (bool, error) { return sha256.Sum256(b) == sha256.Sum256(fileData()), nil })
+	p.check = tasks.NewFunc("check", func(_ context.Context, b []byte) (bool, error) {
+		return sha256.Sum256(b) == sha256.Sum256(fileData()), nil
+	})
 	p.make = tasks.NewFunc("make", func(context.Context, int) ([]byte, error) { p.made.Add(1); return fileData(), nil })
 	p.Cluster = agenttest.New(t, 1+workers, agenttest.KeepState(t), func(i int, cfg *agent.Config) {
 		if cfg.Network = (meter{cfg.Network, &p.sent[i]}); i == 1 {
@@ -173,6 +175,7 @@ func TestTransfersContinueAfterARestart(t *testing.T) {
 		{"input/master", master, master},
 		{"input/worker", master, worker},
 		{"result/master", worker, master},
+		{"result/worker", worker, worker},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

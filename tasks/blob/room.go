@@ -13,8 +13,9 @@ func (s *Store) roomFor(n int64) bool {
 	return s.makeRoom != nil && s.makeRoom(min(n, maxRoom))
 }
 
-// Shrink removes fetched blobs that nobody holds, the least recently used first, and then the parts
-// of broken downloads, until it has freed n bytes. It returns how many it has freed. Settle waits until their space is free.
+// Shrink removes fetched blobs that nobody holds, the least recently used first, and then what broken
+// transfers have left, until it has freed n bytes. It returns how many it has freed.
+// Settle waits until their space is free.
 func (s *Store) Shrink(n int64) (freed int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -25,7 +26,7 @@ func (s *Store) Shrink(n int64) (freed int64) {
 	s.removeLaterLocked(s.trimLocked(before - n)...)
 	freed = before - s.cached
 	for key, e := range s.blobs {
-		if freed < n && isPart(key) {
+		if freed < n && e.holds == 0 && (isPart(key) || e.staged) {
 			freed += e.size
 			s.expireLocked(key, e)
 		}

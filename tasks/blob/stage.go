@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 )
 
 // Stage moves a file into the store under a new random name, which looks like a hash. Another node
@@ -55,12 +57,30 @@ func (s *Store) stage(size int64, create func(path string) error) (string, int64
 		os.Remove(path)
 		return "", 0, s.writeError(err)
 	}
-	e := &entry{path: path, size: size, holds: 1, verified: true, staged: true,
-		marks: sync.OnceValues(func() ([]byte, error) { return s.marksOf(path) })}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.addLocked(name, e)
+	s.addStagedLocked(name, size).holds = 1
 	return name, size, nil
+}
+
+func (s *Store) addStagedLocked(name string, size int64) *entry {
+	path := filepath.Join(s.dir, staged+name)
+	e := &entry{path: path, size: size, verified: true, staged: true,
+		marks: sync.OnceValues(func() ([]byte, error) { return s.marksOf(path) })}
+	s.addLocked(name, e)
+	return e
+}
+
+// loadStagedLocked adds a staged blob of a previous Store. No hash can show whether a crash of the machine has
+// damaged it. So it is served only while it is held, and a caller holds it again only if it has called Sync.
+func (s *Store) loadStagedLocked(name string, f fs.DirEntry) error {
+	st, err := f.Info()
+	if err == nil {
+		e := s.addStagedLocked(name, st.Size())
+		s.startGraceLocked(name, e)
+		e.since = time.Time{} // Release removes it
+	}
+	return err
 }
 
 func copyFile(from, to string) error {

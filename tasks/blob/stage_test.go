@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -96,9 +98,33 @@ func TestStage(t *testing.T) {
 	if _, err := os.Stat(path); err != nil {
 		t.Errorf("a file that was not staged: %v", err)
 	}
-	if n := files(t, mustOpen(t, dir)); n != 0 { // Open removes staged files
-		t.Errorf("%d files are left for the next agent", n)
-	}
+}
+
+func TestStagedBlobSurvivesARestartOnlyIfItIsHeldAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := mustOpen(t, t.TempDir())
+		var names []string
+		for range 3 {
+			names = append(names, mustStage(t, s, filepath.Join(t.TempDir(), "f"), noise(100)))
+		}
+		s.Close()
+		s = mustOpen(t, s.dir)
+		if err := errors.Join(s.Hold(names[0]), s.Hold(names[1])); err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := s.Get(names[2]); !errors.Is(err, ErrNotFound) {
+			t.Errorf("Get of a blob that is not held = %v, want ErrNotFound", err)
+		}
+		if s.Release(names[1]); files(t, s) != 2 {
+			t.Errorf("%d files after a Release, want 2", files(t, s))
+		}
+		time.Sleep(2 * Grace)
+		f, size, err := s.Get(names[0])
+		if err != nil || size != 100 || files(t, s) != 1 {
+			t.Fatalf("Get = %d bytes, %v, with %d files; want only the blob that is held", size, err, files(t, s))
+		}
+		f.Close()
+	})
 }
 
 // The disk damages the file after its checksum was computed.

@@ -140,7 +140,10 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	name, part := strings.CutPrefix(name, incoming)
 	hash, number, _ := strings.Cut(name, "-")
 	n, err := strconv.ParseUint(number, 10, 63)
-	if part && !tasks.IsHash(hash) || strings.HasPrefix(name, staged) {
+	if name, ok := strings.CutPrefix(name, staged); ok && tasks.IsHash(name) {
+		return s.loadStagedLocked(name, f)
+	}
+	if part && !tasks.IsHash(hash) {
 		return os.Remove(path)
 	}
 	if !tasks.IsHash(hash) || err != nil || !f.Type().IsRegular() {
@@ -191,8 +194,9 @@ func (s *Store) Get(hash string) (*os.File, int64, error) {
 func (s *Store) get(hash string) (*os.File, *entry, error) {
 	s.mu.Lock()
 	e := s.blobs[hash]
+	missing := e == nil || e.staged && e.holds == 0 // see loadStagedLocked
 	s.mu.Unlock()
-	if e == nil {
+	if missing {
 		return nil, nil, notFound(hash)
 	}
 	f, err := os.Open(e.path)

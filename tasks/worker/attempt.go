@@ -116,7 +116,7 @@ func (a *attempt) stopLocked(r tasks.StopReason) {
 // patience returns how long a is kept without a link to its master.
 func (w *Worker) patience(a *attempt) time.Duration {
 	switch {
-	case a.stored != nil:
+	case a.stored != nil && len(a.files) == 0: // files may take much room
 		return max(0, a.stored.since+w.cfg.Retain-w.cfg.Clock.Now())
 	case a.phase == wire.Queued, a.atMostOnce && a.phase != wire.Finished, a.task.Awaited:
 		return w.cfg.Lease

@@ -32,8 +32,8 @@
 // ends, the outcome is lost, unless the master has received it by then. When the disk is full,
 // outcomes are kept in memory only, like those of other tasks. When the stored outcomes exceed
 // their bounds, the oldest is removed from the disk. If there is no link to its master, it is
-// dropped from memory too. An outcome that names files by hash is never written, because those
-// files do not survive the agent (package blob). Such a task counts as lost with its worker.
+// dropped from memory too. An outcome that names files is written after its files, and only if its
+// ack takes more than a second. Without a link it is kept for KeepOutcome, since the files take room.
 //
 // # Goroutines
 //

@@ -31,7 +31,11 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	if a.stall != nil {
 		a.stall.Stop()
 	}
-	if record != nil && !a.abandoned && !w.closed {
+	switch {
+	case record == nil || a.abandoned || w.closed:
+	case len(files) > 0:
+		time.AfterFunc(storeFilesAfter, func() { w.storeWithFiles(a, record) })
+	default:
 		w.storeLocked(a, record)
 	}
 	unsent := false
@@ -149,13 +153,17 @@ func (w *Worker) encode(k wire.Key, o *tasks.Outcome) (wire.Result, []tasks.Cont
 		r, _ = wire.NewResult(k, o)
 		return r, nil
 	}
-	var files []tasks.Content
+	return r, filesOf(o)
+}
+
+// filesOf returns the files of an outcome whose contents are not inside it.
+func filesOf(o *tasks.Outcome) (files []tasks.Content) {
 	for i := range o.Outputs {
 		if c := o.Outputs[i].Content; c.Blob != "" {
 			files = append(files, c)
 		}
 	}
-	return r, files
+	return files
 }
 
 // report sends the output that was not sent yet. If the attempt has ended, report then sends its

@@ -59,9 +59,9 @@ type outbox struct {
 }
 
 // recordOf returns the record for an attempt that has ended with o. It returns nil if the
-// outcome must not be stored, for example because it names files: they do not survive a restart.
+// outcome must not be stored.
 func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) []byte {
-	if w.cfg.Journal == nil || !a.durable || len(files) > 0 {
+	if w.cfg.Journal == nil || !a.durable || len(files) > 0 && w.cfg.Sync == nil {
 		return nil
 	}
 	rec := outcomeRecord{Task: a.key.Task, N: a.key.N, Master: a.master, At: time.Now().UnixNano(), Clock: max(1, w.cfg.Clock.Now()), Outcome: wire.AppendOutcome(nil, o), Fault: o.Fault}
@@ -86,6 +86,24 @@ func (w *Worker) storeLocked(a *attempt, record []byte) {
 		}
 		w.cfg.Logger.Printf("[WARN] worker: too many outcomes wait for masters, the oldest is dropped: task=%s attempt=%d", old.key.Task, old.key.N)
 		w.forgetLocked(old)
+	}
+}
+
+// storeFilesAfter is how long an outcome with files waits for its ack before it is stored. Most files are
+// fetched sooner, and never have to reach this disk.
+const storeFilesAfter = time.Second
+
+// storeWithFiles writes the files of an attempt to the disk, and then its record.
+func (w *Worker) storeWithFiles(a *attempt, record []byte) {
+	for i := range a.files {
+		if w.cfg.Sync(&a.files[i]) != nil { // usually the ack has removed it
+			return
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.attempts[a.key] == a {
+		w.storeLocked(a, record)
 	}
 }
 
@@ -177,7 +195,10 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 	if o.Fault = rec.Fault; o.Fault == tasks.FaultRestart {
 		o.Fault = tasks.FaultUnknown // this agent is back
 	}
-	a := &attempt{w: w, key: wire.Key{Task: rec.Task, N: rec.N}, master: rec.Master, durable: true, phase: wire.Finished}
+	a := &attempt{w: w, key: wire.Key{Task: rec.Task, N: rec.N}, master: rec.Master, durable: true, phase: wire.Finished, files: filesOf(&o)}
+	for i := range a.files {
+		w.cfg.Hold(&a.files[i])
+	}
 	a.out.Store(restoredOutput(a.key, rec.From, rec.Output))
 	var err error
 	a.result, err = wire.NewResult(a.key, &o)

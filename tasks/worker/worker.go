@@ -73,6 +73,10 @@ type Config struct {
 	// most inline bytes. Release gives it up again.
 	Keep    func(path string, inline int64) (tasks.Content, error)
 	Release func(c *tasks.Content)
+	// Sync writes such a file to the disk, and Hold keeps it again after a restart. Without Sync, outcomes
+	// with files are not stored.
+	Sync func(c *tasks.Content) error
+	Hold func(c *tasks.Content)
 	// Store takes over the value of a function that is too large for a message, as Keep does
 	// with a file.
 	Store func(value []byte) (tasks.Content, error)
@@ -109,6 +113,7 @@ func DefaultConfig() Config {
 		Check:       func(*tasks.Task) error { return nil },
 		CheckDir:    func(*tasks.Task) error { return nil },
 		Release:     func(*tasks.Content) {},
+		Hold:        func(*tasks.Content) {},
 		Store:       func([]byte) (tasks.Content, error) { return tasks.Content{}, errors.New("this worker keeps no files") },
 		Busy:        func(int) {},
 		Running:     func([]string) map[string][]string { return nil },
