@@ -12,17 +12,23 @@ import (
 // firstRolling is the first commit whose agents form a pool with those of later ones.
 const firstRolling = "b900714"
 
+// buildCommit builds the program of an earlier commit, and returns its path.
+func buildCommit(t *testing.T, commit string) string {
+	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		t.Skipf("the history of the repository ends before %s", commit)
+	}
+	dir := t.TempDir()
+	build := exec.Command("sh", "-ec", "git -C .. archive "+commit+" | tar -x -C "+dir+"; cd "+dir+"; CGO_ENABLED=0 go build -o old .")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
+	}
+	return dir + "/old"
+}
+
 // An agent of firstRolling and a current one form a pool, as during an upgrade.
 func TestOldAndNewAgentsFormPool(t *testing.T) {
 	suite.Long(t)
-	if exec.Command("git", "cat-file", "-e", firstRolling+"^{commit}").Run() != nil {
-		t.Skipf("the history of the repository ends before %s", firstRolling)
-	}
-	dir := t.TempDir()
-	build := exec.Command("sh", "-ec", "git -C .. archive "+firstRolling+" | tar -x -C "+dir+"; cd "+dir+"; CGO_ENABLED=0 go build -o old .")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", firstRolling, err, out)
-	}
+	old := buildCommit(t, firstRolling)
 	l := newLab(t)
 	for _, secret := range []string{"", l.file("secret", "")} {
 		hosts, flags := l.hosts(2), []string{}
@@ -32,7 +38,7 @@ func TestOldAndNewAgentsFormPool(t *testing.T) {
 			flags = []string{"-secret-file", secret}
 		}
 		now := hosts[0].agent(append(flags, "-name", "now")...)
-		before := &agent{process: start(t, hosts[1].Command(append([]string{dir + "/old", "agent", "-name", "before"}, flags...)...)), host: hosts[1]}
+		before := &agent{process: start(t, hosts[1].Command(append([]string{old, "agent", "-name", "before"}, flags...)...)), host: hosts[1]}
 		before.up()
 		assemble(t, patience, now, before)
 		for _, to := range [][2]*agent{{now, before}, {before, now}} {
