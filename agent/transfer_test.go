@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"math/rand/v2"
 	"net"
+	"regexp"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -138,7 +140,23 @@ func (p *transfers) wantSent(t *testing.T, i int, files float64) {
 func TestWorkersPassAnInputOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := transferPool(t, 3)
-		if n := p.done(t, p.submit(t, "check", fileData(), tasks.Target{All: true}), "true"); n != 3 {
+		id := p.submit(t, "check", fileData(), tasks.Target{All: true})
+		f, err := p.Agent(1).Follow(id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		f.Notify()
+		var notices []string
+		for e, err := f.Next(t.Context()); err == nil; e, err = f.Next(t.Context()) {
+			if e.Text != "" {
+				notices = append(notices, e.Text)
+			}
+		}
+		if want := regexp.MustCompile(`sending an input: 1 of 3 hosts done, [12]\.\d MB/s, \ds left`); !slices.ContainsFunc(notices, want.MatchString) {
+			t.Errorf("the notices are %q, want one like %s", notices, want)
+		}
+		if n := p.done(t, id, "true"); n != 3 {
 			t.Errorf("%d workers got the input, want 3", n)
 		}
 		for i := 1; i <= 4; i++ {

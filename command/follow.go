@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"context"
+	"io"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
@@ -17,6 +18,7 @@ type follower struct {
 	o       *submitOptions
 	labels  *labels
 	printer printer
+	bar     bar // the progress of an input
 
 	ended   int // tasks
 	endings endings
@@ -28,6 +30,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	s := stream.Submitted()
 	a := startReading(stream.Next, stream.Close)
 	defer a.close()
+	defer f.bar.clear()
 	if err := a.printAll(func(e *api.StreamEvent) { f.event(ctx, e) }, f.printer.end, f.out.flush); err != nil {
 		if f.ended < len(s.Tasks) {
 			a.cancelRun(f.client, s.Run)
@@ -56,9 +59,10 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 
 func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
 	label := f.labels.forEvent(e)
+	f.bar.clear()
 	switch e.Type {
 	case api.StreamNotice:
-		f.out.note("%s", clean(e.Text))
+		f.notice(clean(e.Text))
 		return
 	case api.StreamAgain:
 		f.out.noteAgain(label, e.Attempt)
@@ -70,6 +74,17 @@ func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
 	}
 	f.printer.event(label, e)
 	f.hint.event(e)
+}
+
+// notice prints a notice. Progress appears only on a terminal, in a line that the next event erases.
+func (f *follower) notice(text string) {
+	progress, ok := strings.CutPrefix(text, tasks.ProgressText)
+	if !ok {
+		f.out.note("%s", text)
+	} else if progress != "" && f.env.ErrTerminal && !f.out.quiet && f.env.Getenv("TERM") != "dumb" && f.out.flush() == nil && !f.out.open {
+		f.bar = bar{w: f.env.Stderr, drawn: true}
+		io.WriteString(f.bar.w, "scagent: "+text)
+	}
 }
 
 // result handles the result of a task.

@@ -57,6 +57,10 @@ type Outcome struct {
 	StdoutBytes, StderrBytes int64 // bytes written in all
 }
 
+// ProgressText begins a notice about the transfer of an input, which replaces the one before. Nothing follows
+// when the transfer has ended.
+const ProgressText = "sending an input: "
+
 // KilledText begins the Text of a task that succeeded and left processes running. Their names follow.
 const KilledText = "processes that it left running were killed: "
 

@@ -37,6 +37,9 @@ type receiver struct {
 	addr netip.Addr // invalid if others cannot connect to it
 	left int64      // bytes
 	seen time.Time
+
+	size  int64     // bytes that were left at its first report
+	began time.Time // of that report
 }
 
 func (r *receiver) active() bool { return r.left > 0 && time.Since(r.seen) < reportTimeout }
@@ -55,7 +58,7 @@ func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left i
 	chain := slices.DeleteFunc(c.byHash[hash], func(r *receiver) bool { return r.node == m.ID && !r.active() })
 	i := slices.IndexFunc(chain, func(r *receiver) bool { return r.node == m.ID })
 	if i < 0 {
-		i, chain = len(chain), append(chain, &receiver{node: m.ID})
+		i, chain = len(chain), append(chain, &receiver{node: m.ID, size: left, began: time.Now()})
 	}
 	c.byHash[hash] = chain
 	if chain[i].left, chain[i].seen = left, time.Now(); !m.Closed && !m.Relayed {
@@ -69,6 +72,27 @@ func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left i
 		}
 	}
 	return peers
+}
+
+// Progress describes the downloads of content by workers, or returns "" if none is moving. The speed is that
+// of the fastest worker, because the others of its chain have waited at first.
+func (s *Store) Progress(c *tasks.Content) string {
+	s.chains.mu.Lock()
+	defer s.chains.mu.Unlock()
+	var done, active int
+	var left, speed float64
+	for _, r := range s.chains.byHash[c.Blob] {
+		if r.left == 0 {
+			done++
+		} else if r.active() {
+			active++
+			left, speed = max(left, float64(r.left)), max(speed, float64(r.size-r.left)/max(r.seen.Sub(r.began).Seconds(), 1))
+		}
+	}
+	if speed == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d hosts done, %.1f MB/s, %v left", done, done+active, speed/1e6, time.Duration(left/speed+1)*time.Second)
 }
 
 // networksOf returns the usual prefixes of the subnet and of the site that have an address.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
 )
 
 // master is a store with one blob. Members name themselves in a header; "hidden" is behind a firewall.
@@ -88,4 +89,27 @@ func TestInvalidReportsAreRejected(t *testing.T) {
 			t.Errorf("report %+v = %d, with %d chains", c, status, len(m.chains.byHash))
 		}
 	}
+}
+
+func TestProgressHasHostsSpeedAndTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMaster(t)
+		for _, c := range []struct {
+			left map[string]string
+			want string
+		}{
+			{map[string]string{"a": "100000000", "b": "100000000", "c": "100000000", "lost": "100000000"}, ""},
+			{map[string]string{"a": "80000000", "b": "90000000", "c": "95000000"}, "0 of 4 hosts done, 10.0 MB/s, 11s left"},
+			{map[string]string{"a": "0", "b": "20000000", "c": "50000000"}, "1 of 3 hosts done, 20.0 MB/s, 3s left"},
+			{map[string]string{"b": "0", "c": "0"}, ""},
+		} {
+			for node, left := range c.left {
+				m.report(node, "10.0.0.1", m.hash, left)
+			}
+			if got := m.Progress(&tasks.Content{Blob: m.hash}); got != c.want {
+				t.Errorf("Progress after %v = %q, want %q", c.left, got, c.want)
+			}
+			time.Sleep(2 * time.Second)
+		}
+	})
 }

@@ -1,8 +1,10 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -86,4 +88,28 @@ func (m *Master) loadValue(k tasks.Kind, o *tasks.Outcome) (err error) {
 		o.Outputs = nil
 	}
 	return err
+}
+
+// progressInterval is the time between two notices about the transfer of an input.
+const progressInterval = time.Second
+
+// noticeProgress sends the follower a notice about the input that is being transferred, and repeats that
+// while the run has inputs and goes on. shown tells whether the last notice described a transfer.
+func (f *Follower) noticeProgress(shown bool) {
+	if _, open := f.run.followers[f]; !open || f.m.cfg.Progress == nil {
+		return
+	}
+	i := slices.IndexFunc(f.run.tasks, func(t *task) bool { return t.extra != nil && len(t.extra.contents) > 0 })
+	if i < 0 {
+		return
+	}
+	text := ""
+	for _, c := range f.run.tasks[i].extra.contents {
+		text = cmp.Or(text, f.m.cfg.Progress(c))
+	}
+	if text != "" || shown {
+		f.notices = append(f.notices, tasks.ProgressText+text)
+		f.changed.ring()
+	}
+	f.noticeTimer = f.m.after(progressInterval, func() { f.noticeProgress(text != "") })
 }

@@ -20,6 +20,7 @@ func (f *Follower) Notify() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
 	f.noticeTimer = f.m.after(explainAfter, func() {
+		f.noticeProgress(false)
 		if f.run.begun || f.run.ended > 0 {
 			return
 		}
