@@ -246,27 +246,34 @@ func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time
 	if n := resp.ContentLength; n >= 0 && d.size+n != d.total {
 		return fmt.Errorf("%w: want %d bytes, got %d", ErrCorrupt, d.total, d.size+n)
 	}
-	return d.pump(ctx, func(buf []byte) (int, error) {
+	return d.pump(ctx, func() (func(), error) {
 		idle.Reset(fetchIdle)
 		defer idle.Stop()
 		if b, ok := resp.Body.(*bulkBody); ok && b.canMove() {
-			return d.movePiece(buf, b)
+			return d.movePiece(b)
 		}
-		return d.copyPiece(buf, resp.Body, d.total)
+		return d.copyPiece(resp.Body, d.total)
 	})
 }
 
-// movePiece is copyPiece for a body that the kernel moves to the file. Reading the piece back from
-// the file costs less than reading it from the socket and writing it.
-func (d *download) movePiece(buf []byte, b *bulkBody) (int, error) {
-	if d.size == d.total {
-		return 0, io.EOF
+const (
+	// moveBytes is the size of the pieces that the kernel moves. A quarter of it costs a third more time.
+	moveBytes = 1 << 20
+	// reserveBytes is the disk space that is allocated at once. That saves ext4 a tenth of the time of writing.
+	reserveBytes = 16 << 20
+)
+
+// movePiece is copyPiece for a body that the kernel moves to the file. The function add reads the piece
+// back while it is in the cache of the kernel, which costs less than reading the socket and writing the file.
+func (d *download) movePiece(b *bulkBody) (add func(), err error) {
+	at := d.size
+	if at%reserveBytes == 0 {
+		reserve(d.f, at, min(reserveBytes, d.total-at))
 	}
-	n, err := b.moveTo(d.f, min(pieceBytes, d.total-d.size))
-	if _, err := d.f.ReadAt(buf[:n], d.size); err != nil {
-		return 0, fmt.Errorf("%w: blob store: %w", errPermanent, err)
-	}
-	switch {
+	n, err := b.moveTo(d.f, min(moveBytes-at%moveBytes, d.total-at))
+	switch d.size += n; {
+	case d.size == d.total:
+		err = io.EOF
 	case err == io.EOF:
 		err = io.ErrUnexpectedEOF
 	case isFull(err) && d.s.roomFor(d.total-d.size):
@@ -274,5 +281,9 @@ func (d *download) movePiece(buf []byte, b *bulkBody) (int, error) {
 	case isFull(err):
 		err = d.s.writeError(err)
 	}
-	return int(n), err
+	return func() {
+		if d.sums.read(context.Background(), io.NewSectionReader(d.f, at, n)) != nil {
+			d.sums.bad.Store(true)
+		}
+	}, err
 }

@@ -74,46 +74,40 @@ func (s *Store) begin(prefix string) (*inbound, error) {
 // copy appends the data of r. It returns ErrTooLarge if the blob would exceed limit bytes. If r fails,
 // the data before the error is written and added to in.sums.
 func (in *inbound) copy(ctx context.Context, r io.Reader, limit int64) error {
-	return in.pump(ctx, func(buf []byte) (int, error) { return in.copyPiece(buf, r, limit) })
+	return in.pump(ctx, func() (func(), error) { return in.copyPiece(r, limit) })
 }
 
-// copyPiece appends the next piece of r, and leaves it in buf.
-func (in *inbound) copyPiece(buf []byte, r io.Reader, limit int64) (int, error) {
+// copyPiece appends the next piece of r. The function add adds it to in.sums.
+func (in *inbound) copyPiece(r io.Reader, limit int64) (add func(), err error) {
+	buf := pieces.Get().(*[pieceBytes]byte)
 	// One byte more than the limit shows whether r has more.
 	n, err := fill(r, buf[:min(pieceBytes, limit-in.size+1)])
 	if in.size+int64(n) > limit {
-		return 0, ErrTooLarge
+		n, err = 0, ErrTooLarge
+	} else if failed := in.write(buf[:n], limit-in.size); failed != nil {
+		n, err = 0, failed
 	}
-	if err := in.write(buf[:n], limit-in.size); err != nil {
-		return 0, err
-	}
-	return n, err
+	in.size += int64(n)
+	return func() {
+		in.sums.add(buf[:n])
+		pieces.Put(buf)
+	}, err
 }
 
-// pump calls next until it returns io.EOF or fails. next appends a piece to the file and leaves it in
-// buf, from which pump adds it to in.sums.
-func (in *inbound) pump(ctx context.Context, next func(buf []byte) (int, error)) error {
+// pump appends pieces with next until that returns io.EOF or fails, and adds them to in.sums meanwhile.
+func (in *inbound) pump(ctx context.Context, next func() (add func(), err error)) error {
 	var summing sync.WaitGroup
-	queue := make(chan []byte, maxQueuedPieces) // pump blocks while it is full
+	queue := make(chan func(), maxQueuedPieces) // pump blocks while it is full
 	defer summing.Wait()
 	defer close(queue)
-	for started := false; ctx.Err() == nil && !in.sums.bad.Load(); {
-		buf := pieces.Get().(*[pieceBytes]byte)
-		n, err := next(buf[:])
-		in.size += int64(n)
-		if err == nil && !started {
-			started = true
-			summing.Go(func() {
-				for b := range queue {
-					in.add(b)
-				}
-			})
+	summing.Go(func() {
+		for add := range queue {
+			add()
 		}
-		if started {
-			queue <- buf[:n]
-		} else { // a single piece is not worth a goroutine
-			in.add(buf[:n])
-		}
+	})
+	for ctx.Err() == nil && !in.sums.bad.Load() {
+		add, err := next()
+		queue <- add
 		if err == io.EOF {
 			return nil
 		}
@@ -132,12 +126,6 @@ func fill(r io.Reader, b []byte) (n int, err error) {
 		n += m
 	}
 	return n, err
-}
-
-// add adds a piece to in.sums, and returns its buffer to the pool.
-func (in *inbound) add(b []byte) {
-	in.sums.add(b)
-	pieces.Put((*[pieceBytes]byte)(b[:pieceBytes]))
 }
 
 // commit stores the complete blob under its hash, with the holds and flags of e, and returns its entry.
