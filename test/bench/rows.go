@@ -10,7 +10,7 @@ import (
 
 func rows() []row {
 	return []row{
-		noopRow(1000), noopRow(10000), latencyRow("p50"), latencyRow("p99"), securedRow(), commandRow(),
+		noopRow(1000), noopRow(10000), latencyRow("p50"), latencyRow("p99"), securedRow(), commandRow(), fileRow("in"), fileRow("out"),
 		fanRow(16), fanRow(64), coldRow(64), shellRow(64),
 		joinRow(16), joinRow(64), lossRow(16), lossRow(64), idleRow(16), scriptRow(), memoryRow(), memberRow(10_000 - 1),
 	}
@@ -41,9 +41,9 @@ func (p *pair) ask(ctx context.Context, o order) (figures, error) {
 }
 
 // scagentPair returns a worker with two slots, and a master.
-func scagentPair(secured bool) *pair {
+func scagentPair(s spec, secured bool) *pair {
 	return &pair{start: func(ctx context.Context) (*child, error) {
-		s := spec{Cluster: "bench", Slots: 2}
+		s.Cluster, s.Slots = "bench", 2
 		if secured {
 			var err error
 			if s.Secret, err = newSecret(); err != nil {
@@ -70,8 +70,8 @@ func spawnWith(ctx context.Context, role string, s spec, first any) (*child, err
 
 // open and secured are pairs that all rows share.
 var (
-	open    = scagentPair(false)
-	secured = scagentPair(true)
+	open    = scagentPair(spec{}, false)
+	secured = scagentPair(spec{}, true)
 	bare    = &pair{start: func(ctx context.Context) (*child, error) {
 		var up string
 		return spawnWith(ctx, "exec", spec{}, &up)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent"
@@ -25,6 +26,7 @@ type spec struct {
 	Join    string
 	Secret  string // file; empty: no secret
 	Slots   int
+	OwnUser bool // tasks of root do not run as nobody
 }
 
 var specVar = "SCAGENT_BENCH_SPEC"
@@ -41,6 +43,9 @@ func newAgent(role membership.Role) (*agent.Agent, error) {
 	cfg.Bind = "127.0.0.1:0"
 	cfg.Cluster, cfg.SecretFile, cfg.Slots = s.Cluster, s.Secret, s.Slots
 	cfg.Multicast, cfg.Temporary, cfg.Profile = false, true, "local"
+	if s.OwnUser && os.Geteuid() == 0 {
+		cfg.Policy.RunAs = "root"
+	}
 	if s.Join != "" {
 		cfg.Join = []string{s.Join}
 	}
@@ -74,6 +79,7 @@ type order struct {
 	What     string // "batch", "call", "latency"
 	N        int    // tasks
 	InFlight int
+	File     string // of "in" and "out"
 }
 
 // figures are the answer to an order.
@@ -108,6 +114,8 @@ func masterRole(in *json.Decoder, out *json.Encoder) error {
 		case "command":
 			f, err = fill(ctx, a, o, func() (tasks.Task, error) { return tasks.Task{Kind: tasks.Command, Argv: []string{"/bin/true"}}, nil },
 				func(r *tasks.Result) error { return r.Err() })
+		case "in", "out":
+			err = transferFile(ctx, a, o)
 		case "call":
 			f, err = inFlight(o, func() error { _, err := noop.Call(ctx, a, tasks.Any(), struct{}{}); return err })
 		case "latency":
@@ -162,8 +170,8 @@ func fill(ctx context.Context, a *agent.Agent, o order, next func() (tasks.Task,
 	return figures{PerSecond: float64(n) / time.Since(start).Seconds()}, nil
 }
 
-// newSecret creates a secret in the temporary directory, and returns its file.
-func newSecret() (string, error) {
+// newSecret creates the secret of all secured pairs in the temporary directory, and returns its file.
+var newSecret = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(tempDir, "secret")
 	return path, secret.Chain{{Secret: secret.New()}}.Save(path)
-}
+})
