@@ -11,8 +11,6 @@ import (
 	"os"
 	"strings"
 	"time"
-
-	"github.com/scagent/scagent/tasks"
 )
 
 // After a broken connection, a download continues where it stopped. It fails after fetchTries
@@ -47,9 +45,6 @@ type download struct {
 
 // beginDownload opens the part that an earlier download has left, or creates an empty file.
 func (s *Store) beginDownload(client *http.Client, from, name string, size int64) (d *download, err error) {
-	if !tasks.IsHash(name) {
-		return nil, notFound(name)
-	}
 	d = &download{inbound: s.takePart(name), client: *client, from: from, name: name, total: size}
 	d.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	if d.inbound == nil {

@@ -61,8 +61,11 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 			out.Text = err.Error()
 		}
 	}()
-	d.cfg, d.link = cfg, cfg.Shortcut.link(d.base)
-	defer os.Remove(d.link) // an error: there is none
+	if d.cfg, d.link = cfg, cfg.Shortcut.link(d.base, d.link); d.spare != nil {
+		d.spare.dir.link = d.link
+	} else {
+		defer os.Remove(d.link) // an error: there is none
+	}
 	s, err := cfg.fill(ctx, d, a)
 	if err != nil {
 		return unready(ctx, err)

@@ -11,7 +11,7 @@ import (
 )
 
 // Shortcut makes the path of TMPDIR short. Programs make Unix sockets there, whose paths may have only
-// 107 bytes. While an attempt runs, a link leads to its directory:
+// 107 bytes. While an attempt runs, a link leads to its directory. A spare directory keeps its link.
 //
 //	/tmp/scagent-tXXXXXXX/1  a link to ROOT/TASK-ATTEMPT
 //
@@ -35,8 +35,9 @@ func shortcutPath(root string) string {
 	return "/tmp/scagent-t" + base32.StdEncoding.EncodeToString(sum[:])[:7]
 }
 
-// link makes a link to a directory. The result is empty if there can be none.
-func (s *Shortcut) link(to string) string {
+// link makes a link to a directory, unless the earlier one, old, still leads there. The result is empty if
+// there can be none.
+func (s *Shortcut) link(to, old string) string {
 	if s == nil || runtime.GOOS == "windows" {
 		return ""
 	}
@@ -45,6 +46,9 @@ func (s *Shortcut) link(to string) string {
 	s.last++
 	link := s.path + "/" + strconv.Itoa(s.last)
 	s.mu.Unlock()
+	if target, _ := os.Readlink(old); err == nil && target == to {
+		return old
+	}
 	if err != nil || os.Symlink(to, link) != nil {
 		return ""
 	}

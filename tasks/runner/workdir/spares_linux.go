@@ -146,5 +146,6 @@ func (sp *spare) giveBack() error {
 		return nil
 	}
 	sp.of.addIdle(nil)
+	os.Remove(sp.dir.link) // an error: there is none
 	return RemoveAll(sp.dir.path)
 }

@@ -7,7 +7,7 @@ import "github.com/scagent/scagent/tasks/runner/process"
 // Spares are work directories that attempts use one after another. Only linux has them.
 type Spares struct{}
 
-type spare struct{}
+type spare struct{ dir Dir }
 
 // NewSpares returns nil.
 func NewSpares(string, *process.User) *Spares { return nil }

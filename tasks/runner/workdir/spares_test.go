@@ -246,3 +246,39 @@ func TestSpareDirectoryBelongsToTheUser(t *testing.T) {
 		}
 	})
 }
+
+func TestSpareDirectoryKeepsItsLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := newLender(t, nil).cfg
+		cfg.Shortcut = workdir.NewShortcut(cfg.Root)
+		defer workdir.RemoveRoot(t.Context(), cfg.Root)
+		// run returns the link of an attempt, which may leave a file.
+		run := func(leaves bool) (link string) {
+			workdir.Run(t.Context(), &cfg, attempt(&tasks.Task{}, nil), func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+				i := slices.IndexFunc(s.Env, func(e string) bool { return strings.HasPrefix(e, "TMPDIR=") })
+				link = filepath.Dir(strings.TrimPrefix(s.Env[i], "TMPDIR="))
+				if to, err := os.Readlink(link); to != d.Path() {
+					t.Errorf("%s leads to %q, %v, want %s", link, to, err, d.Path())
+				}
+				if leaves {
+					os.Chmod(d.Path(), 0o755)
+				}
+				return tasks.Outcome{}
+			})
+			return link
+		}
+		run(false)
+		time.Sleep(time.Minute)
+		first := run(false)
+		if second := run(false); second != first {
+			t.Errorf("the links are %s and %s, want the same", first, second)
+		}
+		if err := os.RemoveAll(filepath.Dir(first)); err != nil { // /tmp is cleaned
+			t.Fatal(err)
+		}
+		run(true)
+		if left, err := os.ReadDir(filepath.Dir(first)); err != nil || len(left) > 0 {
+			t.Errorf("after the directory was changed: %v, %v, want no link", left, err)
+		}
+	})
+}
