@@ -83,6 +83,12 @@ var doors = append([]door{
 	{"content with a signature", func(t *testing.T, h *host, c *caller) bool {
 		return byHTTP(t, h, c, "GET", blobOf(t, h), false, nil) == "contents"
 	}},
+	{"content that is passed on, with a certificate", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h, c, "GET", blobOf(t, h)+"/checked", true, nil) == "contents"
+	}},
+	{"content that is passed on, with a signature", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h, c, "GET", blobOf(t, h)+"/checked", false, nil) == "contents"
+	}},
 	{"the secret itself", func(t *testing.T, h *host, c *caller) bool {
 		return strings.Contains(byHTTP(t, h, c, "GET", "/scagent/v1/secret", true, nil), "sck1-")
 	}},
@@ -130,12 +136,12 @@ var matrix = []struct {
 	gets string
 	make func(now, old *secret.Secret) *secret.Secret
 }{
-	{"no secret", "nnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return nil }},
-	{"right", "yyyyyyyynyynyyynyynnyyynyn", func(now, _ *secret.Secret) *secret.Secret { return now }},
-	{"wrong", "nnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return secret.New() }},
-	{"worker-only", "yyynyyyynnnnnnynynnnnnynyn", func(now, _ *secret.Secret) *secret.Secret { return now.Token() }},
-	{"rotated-out", "nnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old }},
-	{"worker-only, rotated-out", "nnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old.Token() }},
+	{"no secret", "nnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return nil }},
+	{"right", "yyyyyyyynynyynyyynyynnyyynyn", func(now, _ *secret.Secret) *secret.Secret { return now }},
+	{"wrong", "nnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return secret.New() }},
+	{"worker-only", "yyynyyyynynnnnnnynynnnnnynyn", func(now, _ *secret.Secret) *secret.Secret { return now.Token() }},
+	{"rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old }},
+	{"worker-only, rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old.Token() }},
 }
 
 // TestAccessMatrix tries every door of an agent in a secured pool with every kind of credentials.

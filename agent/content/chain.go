@@ -19,9 +19,6 @@ import (
 	"github.com/scagent/scagent/tasks/blob"
 )
 
-// Workers that download the same input form a chain: each gets it from the one that began before it.
-// They report to the master's node, which has the order and so knows their progress.
-
 const (
 	// receiversPath follows the URL of a blob in a report.
 	receiversPath = "/receivers"
@@ -103,8 +100,8 @@ func networksOf(a netip.Addr) []netip.Prefix {
 	return []netip.Prefix{netip.PrefixFrom(a, 64), netip.PrefixFrom(a, 48)}
 }
 
-// serveReport answers a report with the ids of the sources. Only nodes that have named the hash are
-// in a chain, and so only they learn from a request that the blob exists.
+// serveReport answers a report with the ids of the sources. A chain has only nodes that know the hash,
+// so a request to a source reveals it to no other node.
 func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string) {
 	m, known := s.Sender(r)
 	left, err := strconv.ParseUint(r.URL.Query().Get("left"), 10, 63)

@@ -4,6 +4,9 @@
 // that needs one fetches it over HTTP from the node that has it: a worker fetches the inputs of a
 // task, a master the output files. The master's node computes the hash when it receives the file
 // from the client or from the worker. Live standard input travels in the same way, see package stream.
+//
+// Workers that download the same input form a chain: each gets it from the one that began before it.
+// They report to the master's node, which has their order and knows their progress.
 package content
 
 import (
@@ -30,7 +33,7 @@ const MaxBytes = 1 << 40
 // Path is the prefix of the URLs of contents.
 const Path = blob.Path
 
-// Store has the contents of this node, and fetches those of other nodes. Its fields are constant.
+// Store has the contents of this node, and fetches those of other nodes. Its exported fields are constant.
 type Store struct {
 	Blobs   *blob.Store
 	Streams *stream.Store // live standard input of tasks

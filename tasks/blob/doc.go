@@ -13,16 +13,31 @@
 // splice).
 //
 // SHA-256 is slower than that. So a large blob is hashed once, while Put or Receive copies it, and not
-// in each transfer. Put and Receive also compute a checksum, CRC-32C, which the Store keeps and sends
-// along. The guarantees are:
+// in each transfer. The same pass computes a checksum, CRC-32C. After each chunk of 4 MiB, the Store notes
+// the checksum and the hash so far: a mark. The guarantees are:
 //
 //   - The hash that Put and Receive return is that of the stored blob.
 //   - Receive compares the data with the checksum that the sender computes while it sends.
-//   - Fetch compares a small blob with its hash. It compares a large one only with the checksum
-//     that was computed together with the hash. So it misses one in four billion errors of disks and
-//     networks, and every forgery by the sender. Therefore such a blob is available at once only to
-//     a Fetch from the same host. A Fetch from another host, Get and ServeHTTP first compare it with
-//     its hash. So a forged blob only reaches callers that fetch from the forger.
+//   - Fetch compares a blob with its hash, with one exception: a blob of more than a chunk that comes
+//     straight from its sender is compared only with the checksums of its marks. That misses one in
+//     four billion errors of disks and networks, and every forgery by the sender. Therefore such a blob
+//     is available at once only to a Fetch from the same host. A Fetch from another host, Get and
+//     ServeHTTP first compare it with its hash. So a forged blob only reaches callers that fetch from
+//     the forger.
+//
+// # Peers
+//
+// A Report names peers: other nodes that download the same blob. Fetch takes the marks from the sender,
+// and the data from the first peer. It compares each chunk with the hash in its mark, so it need not
+// trust a peer. When a peer fails, is silent for 30 s or sends a wrong chunk, Fetch continues at the
+// last good chunk with the next peer, and then with the sender. Meanwhile the Store passes its good
+// chunks on to other nodes.
+//
+// # Broken downloads
+//
+// A download reconnects by itself. If it gives up, is cancelled or ends with the agent, its data stays
+// for Grace, unless the space is needed. The next Fetch or Receive of the blob compares this data with
+// the marks, and continues at the last good chunk.
 //
 // # Retention
 //
@@ -40,17 +55,18 @@
 //
 // Held.MoveTo gives the downloaded file itself to its first user, who may change it, and meanwhile
 // makes the copy for the cache. If the user changes the file too early, the copy does not match
-// its hash and is dropped.
+// its hash and is dropped. A file that was passed on is not moved.
 //
 // When the disk is full, an incoming blob asks for space (SetRoom), and continues if it gets some.
 //
-// Open removes the incomplete and staged files of a previous agent. A crash of the machine can damage
-// complete blobs, so these are hashed again before their first use.
+// A crash of the machine can damage blobs, so those of a previous agent are hashed again before their
+// first use. A staged blob has no hash: a caller may hold it again only if it has called Sync.
 //
 // # Files
 //
-//	DIR/HASH-N         a blob; N distinguishes it from an old file that is still being removed
-//	DIR/HASH-N-cached  a fetched blob
-//	DIR/staged-NAME    a staged blob
-//	DIR/incoming-*     an incomplete blob
+//	DIR/HASH-N           a blob; N distinguishes it from an old file that is still being removed
+//	DIR/HASH-N-cached    a fetched blob
+//	DIR/staged-NAME      a staged blob
+//	DIR/incoming-NAME-N  an incomplete download of the blob with this hash or name
+//	DIR/incoming-N       another incomplete blob; Open removes it
 package blob

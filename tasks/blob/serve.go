@@ -28,7 +28,8 @@ const sumHeader = "Scagent-Crc32c"
 
 // ServeHTTP answers GET and HEAD requests for a blob, whole or in ranges. The URL has the hash, or the
 // name of a staged blob. The answer has the checksum, except the answer to a GET of a large staged blob:
-// that checksum is computed while the blob is sent, and a later HEAD returns it.
+// that checksum is computed while the blob is sent, and a later HEAD returns it. The endings marksPath
+// and checkedPath select other answers.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
