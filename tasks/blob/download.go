@@ -22,6 +22,9 @@ const (
 	fetchIdle    = 30 * time.Second       // maximum time without data
 )
 
+// maxMarksBytes bounds the memory for the marks of a sender. It is enough for a blob of 1.7 TiB.
+const maxMarksBytes = 16 << 20
+
 // errPermanent marks an answer that a retry would not change.
 var errPermanent = errors.New("refused")
 
@@ -90,7 +93,7 @@ func (d *download) askMarks(ctx context.Context) error {
 	err := d.retry(ctx, func() error {
 		return d.request(ctx, http.MethodGet, d.from+marksPath, 0, func(_ context.Context, resp *http.Response, _ *time.Timer) error {
 			size := (d.total/chunkBytes + 1) * markBytes
-			marks, err := io.ReadAll(io.LimitReader(resp.Body, size+1))
+			marks, err := io.ReadAll(io.LimitReader(resp.Body, min(size+1, maxMarksBytes)))
 			if err == nil && int64(len(marks)) != size {
 				return fmt.Errorf("%w: want %d bytes of marks, got %d", ErrCorrupt, size, len(marks))
 			}

@@ -3,6 +3,8 @@ package blob
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -112,4 +114,16 @@ func TestReceiveContinuesAfterARestart(t *testing.T) {
 			worker.wantRequests(t, 0, from)
 		})
 	}
+}
+
+func TestEndlessMarksAreRejected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLAN(t)
+		master := l.node("master")
+		master.serve(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.CopyN(w, endless{}, 2*maxMarksBytes) }))
+		_, err := l.node("worker").Fetch(t.Context(), l.client, master.url(sum(nil)), sum(nil), 1<<62, nil)
+		if !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), fmt.Sprint("got ", maxMarksBytes)) {
+			t.Errorf("Fetch = %v, want ErrCorrupt after %d bytes", err, maxMarksBytes)
+		}
+	})
 }

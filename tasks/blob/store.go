@@ -88,8 +88,9 @@ type entry struct {
 	verifying sync.Mutex // held while the blob is hashed, so that concurrent callers share the work
 }
 
-// Open returns the Store of a directory, which it creates if needed with mode 0700. While the fetched blobs have more than cacheBytes in total,
-// those that nobody holds are removed. A negative cacheBytes stands for DefaultCacheBytes.
+// Open returns the Store of a directory, which it creates if needed with mode 0700. While the fetched
+// blobs have more than cacheBytes in total, those that nobody holds are removed. A negative cacheBytes
+// stands for DefaultCacheBytes.
 func Open(dir string, cacheBytes int64) (*Store, error) {
 	s := &Store{dir: dir, grace: Grace, cache: cacheBytes, create: os.CreateTemp, unlink: os.Remove,
 		blobs: make(map[string]*entry), fetching: make(map[string]*transfer)}
