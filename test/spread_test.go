@@ -74,6 +74,7 @@ func TestOneFileReachesSixteenHosts(t *testing.T) {
 	for _, h := range hosts {
 		before = append(before, h.sentBytes())
 	}
+	// The time of this round includes a minute in which submit waits for the killed host.
 	_, copies, got = send("one is killed", func() {
 		eventually(t, 5*patience, "a worker has passed on a third of the file", func() (bool, any) {
 			time.Sleep(time.Second)
