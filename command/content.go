@@ -12,12 +12,12 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/textfile"
 )
 
@@ -151,7 +151,7 @@ const maxScriptBytes = 16 << 20
 
 // forUnix matches a script whose #! line names a shell or Python. They reject a byte-order mark or CRLF line ends,
 // at least in some places.
-var forUnix = regexp.MustCompile(`^#![ \t]*(\S*/)?(env[ \t]+((-\S*|\S*=\S*)[ \t]+)*(\S*/)?)?((ba|da|a|z|k|mk|fi|c|tc)?sh|python[0-9.]*)(\s|$)`)
+var forUnix = lazy.MustCompile(`^#![ \t]*(\S*/)?(env[ \t]+((-\S*|\S*=\S*)[ \t]+)*(\S*/)?)?((ba|da|a|z|k|mk|fi|c|tc)?sh|python[0-9.]*)(\s|$)`)
 
 // packScript packs the file of -file. A script for a shell or Python that was saved on Windows is converted as
 // dos2unix does it; other files are not changed.

@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/nearest"
 )
 
@@ -304,7 +304,7 @@ func (v *durationValue) Set(s string) error {
 // shortDuration returns the text of d without zeros at the end, such as 5m instead of 5m0s.
 func shortDuration(d time.Duration) string { return lastZeros.ReplaceAllString(d.String(), "$1") }
 
-var lastZeros = regexp.MustCompile(`([hm])(0m)?0s$`)
+var lastZeros = lazy.MustCompile(`([hm])(0m)?0s$`)
 
 // sizeValue is a number of bytes.
 type sizeValue int64

@@ -6,10 +6,10 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/nearest"
 )
 
@@ -72,7 +72,7 @@ func optionOf(fl *flag.Flag) option {
 }
 
 // firstWords matches a form of a command line whose first operand is one of several words.
-var firstWords = regexp.MustCompile(`(?m)^scagent \S+ ([a-z][a-z|-]*)( |$)`)
+var firstWords = lazy.MustCompile(`(?m)^scagent \S+ ([a-z][a-z|-]*)( |$)`)
 
 // words returns the words with which the operands of the command can begin, such as on
 // and off.

@@ -11,11 +11,11 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/tree"
 )
 
@@ -82,7 +82,7 @@ func (o *submitOptions) matches(in *inputFile) ([]inputFile, error) {
 }
 
 // escaped matches a character that is not special in a pattern.
-var escaped = regexp.MustCompile(`(?s)\\(.)`)
+var escaped = lazy.MustCompile(`(?s)\\(.)`)
 
 // splitPattern splits a pattern into the directory before its first element with special characters, and the
 // rest.

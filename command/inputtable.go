@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/replacement"
 )
@@ -343,7 +344,7 @@ func (o *mapOptions) parseWord(s string) word {
 // array is the numbers of -array.
 type array struct{ from, to, step int }
 
-var arrayForm = regexp.MustCompile(`^(\d+)-(\d+)(?::(\d+))?$`)
+var arrayForm = lazy.MustCompile(`^(\d+)-(\d+)(?::(\d+))?$`)
 
 // parseArray reads A-B[:STEP].
 func parseArray(s string) (array, error) {

@@ -8,12 +8,12 @@ import (
 	"io"
 	"iter"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/textfile"
 )
 
@@ -321,7 +321,7 @@ func quoted(line string) (string, bool) {
 	return strings.ReplaceAll(field[1], `""`, `"`), true
 }
 
-var spreadsheetField = regexp.MustCompile(`^"((?:[^"]|"")*)"$`)
+var spreadsheetField = lazy.MustCompile(`^"((?:[^"]|"")*)"$`)
 
 // noteOnce prints a message about the first line of each kind.
 func (l *inputList) noteOnce(kind, text string) {

@@ -3,13 +3,13 @@ package command
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // Limits of a summary.
@@ -67,7 +67,7 @@ func causeOf(t *api.TaskStatus) string {
 }
 
 // numbers matches what may differ between messages with the same cause.
-var numbers = regexp.MustCompile(`[0-9]+`)
+var numbers = lazy.MustCompile(`[0-9]+`)
 
 // causeAndLine returns the cause with the last line that the program wrote to standard error.
 func causeAndLine(t *api.TaskStatus) string { return joinNonEmpty(": ", causeOf(t), clean(t.LastLine)) }

@@ -3,13 +3,13 @@ package command
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/command/printable"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // Texts for messages.
@@ -119,9 +119,9 @@ func yesNo(b bool) string { return cmp.Or(textIf(b, "yes"), "no") }
 
 // Text that a shell would reject, such as a single quote without a second one, is part of a word.
 var (
-	shellWord  = regexp.MustCompile(`(?s)(?:[^ \t\n'"\\]+|\\.|'[^']*'|"(?:[^"\\]|\\.)*"|['"\\])+`)
-	quotedPart = regexp.MustCompile(`(?s)\\.|'[^']*'|"(?:[^"\\]|\\.)*"`)
-	escapedIn  = regexp.MustCompile("(?s)\\\\([$`\"\\\\\n])") // double quotes
+	shellWord  = lazy.MustCompile(`(?s)(?:[^ \t\n'"\\]+|\\.|'[^']*'|"(?:[^"\\]|\\.)*"|['"\\])+`)
+	quotedPart = lazy.MustCompile(`(?s)\\.|'[^']*'|"(?:[^"\\]|\\.)*"`)
+	escapedIn  = lazy.MustCompile("(?s)\\\\([$`\"\\\\\n])") // double quotes
 )
 
 // splitWords splits a line as a shell does, without expansions.

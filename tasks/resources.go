@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/dustin/go-humanize"
+
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // Values of Options.Slots and CallOptions.Slots beside a number.
@@ -40,7 +41,7 @@ const maxUnits = 4096
 // Resources has amounts by name: those that a host has, or that a task needs.
 type Resources map[string]int64
 
-var resourceName = regexp.MustCompile(`^[a-z][a-z0-9_]{0,31}$`)
+var resourceName = lazy.MustCompile(`^[a-z][a-z0-9_]{0,31}$`)
 
 // ParseResources reads a text such as gpu=1,memory=8GB. The empty text is nil.
 func ParseResources(text string) (r Resources, err error) {

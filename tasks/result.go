@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"regexp"
 	"time"
+
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // State is the state of a task. Done, Failed, Cancelled and Lost are final.
@@ -142,7 +143,7 @@ func (r *Result) Said() string {
 const maxSaidBytes = 16 << 10
 
 // colours matches the escape sequences of colours and the like.
-var colours = regexp.MustCompile(`\x1b\[[0-9;:?]*[ -/]*[@-~]`)
+var colours = lazy.MustCompile(`\x1b\[[0-9;:?]*[ -/]*[@-~]`)
 
 // MaxPast is the number of earlier attempts that are stored for a task.
 const MaxPast = 20

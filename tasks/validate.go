@@ -6,11 +6,12 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
-var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+var envName = lazy.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 func bad(format string, a ...any) error {
 	return fmt.Errorf("%w: %s", ErrBadTask, fmt.Sprintf(format, a...))

@@ -11,10 +11,11 @@ import (
 	"mime"
 	"net/http"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // Limits of the size of a body, by its kind.
@@ -119,7 +120,7 @@ func explain(err error, body []byte) error {
 }
 
 // embedded matches the names of embedded structs, which encoding/json includes in paths.
-var embedded = regexp.MustCompile(`\b[A-Za-z]*[A-Z][A-Za-z]*\.`)
+var embedded = lazy.MustCompile(`\b[A-Za-z]*[A-Z][A-Za-z]*\.`)
 
 // found returns the type of a JSON value as an error names it. value is the name in encoding/json.
 func found(value string) string {
@@ -184,7 +185,7 @@ func (p *place) String() string {
 	return p.in.String() + "." + p.key
 }
 
-var fieldName = regexp.MustCompile(`^[a-z0-9_]+$`)
+var fieldName = lazy.MustCompile(`^[a-z0-9_]+$`)
 
 func (w walker) walk(body []byte) error {
 	w.d = json.NewDecoder(bytes.NewReader(body))

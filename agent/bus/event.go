@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/membership/fields"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // Limits of events.
@@ -124,8 +124,8 @@ const MaxNameBytes = 128
 var ErrBadName = errors.New("not the name of an event")
 
 var (
-	isName    = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
-	isPattern = regexp.MustCompile(`^(([\w-]+|\*)(\.([\w-]+|\*))*(\.\*\*)?|\*\*)$`)
+	isName    = lazy.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
+	isPattern = lazy.MustCompile(`^(([\w-]+|\*)(\.([\w-]+|\*))*(\.\*\*)?|\*\*)$`)
 )
 
 // CheckName returns an error if s is not a valid name for an event. A name has parts of

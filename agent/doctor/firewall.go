@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"runtime"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/membership/beacon"
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // toolTimeout bounds a command of a firewall's tool.
@@ -95,7 +95,7 @@ func (h *host) openPort(ctx context.Context, port uint16) string {
 }
 
 // mayDrop matches the expression of a rule that drops a packet or leads to other rules.
-var mayDrop = regexp.MustCompile(`"(drop|reject|jump|goto)"`)
+var mayDrop = lazy.MustCompile(`"(drop|reject|jump|goto)"`)
 
 // closedChains returns the chains of nftables that may drop packets to this host.
 func (h *host) closedChains(ctx context.Context) (chains []string) {

@@ -7,18 +7,19 @@ package logline
 
 import (
 	"log/slog"
-	"regexp"
 	"strconv"
+
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // A value is quoted as in Go, a list in brackets, or has no spaces.
 const field = `([a-z][a-z0-9_]*)=("(?:[^"\\]|\\.)*"|\[[^\]]*\]|[^ ]*)`
 
 var (
-	levelPart   = regexp.MustCompile(`^\[([A-Z]+)\] `)
-	packagePart = regexp.MustCompile(`^([a-z][a-z0-9/_-]*): `)
-	eventPart   = regexp.MustCompile(`(?s)^(.*?)(?:(?:^|[:;,]? )(` + field + `(?: +` + field + `)*) *)?$`)
-	fields      = regexp.MustCompile(`(?s)` + field)
+	levelPart   = lazy.MustCompile(`^\[([A-Z]+)\] `)
+	packagePart = lazy.MustCompile(`^([a-z][a-z0-9/_-]*): `)
+	eventPart   = lazy.MustCompile(`(?s)^(.*?)(?:(?:^|[:;,]? )(` + field + `(?: +` + field + `)*) *)?$`)
+	fields      = lazy.MustCompile(`(?s)` + field)
 )
 
 // CutLevel returns the level of a line, such as "INFO", and the text after it. The level may be missing.

@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"time"
 	_ "time/tzdata" // small images have no zones
 
 	cron "github.com/netresearch/go-cron"
+
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // LocalZone returns the name of this host's zone. If the host does not name it, the name stands for its present offset.
@@ -28,7 +29,7 @@ func LocalZone() string {
 }
 
 // zonePath matches the text before the name of a zone.
-var zonePath = regexp.MustCompile(`^.*zoneinfo/|^:`)
+var zonePath = lazy.MustCompile(`^.*zoneinfo/|^:`)
 
 // In returns t in the zone with a name such as Europe/Berlin, or with an offset such as +05:30. "" is that of this host.
 // After an error, t is unchanged.

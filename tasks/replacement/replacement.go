@@ -4,10 +4,11 @@ package replacement
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // Input is one input of scagent map.
@@ -176,8 +177,8 @@ func (r *Parser) valueIndex(name string) int {
 }
 
 var (
-	lastExt     = regexp.MustCompile(`\.[^./]*$`)
-	lastElement = regexp.MustCompile(`/*[^/]*/*$`)
+	lastExt     = lazy.MustCompile(`\.[^./]*$`)
+	lastElement = lazy.MustCompile(`/*[^/]*/*$`)
 )
 
 func baseName(s string) string { return s[strings.LastIndexByte(s, '/')+1:] }

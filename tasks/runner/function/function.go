@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/runner/process"
 )
 
@@ -20,7 +20,7 @@ const MaxTextBytes = 4 << 10
 
 const maxNameBytes = 128
 
-var goodName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`) // {0,127} would take milliseconds to compile
+var goodName = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`) // {0,127} would take milliseconds to compile
 
 // Registry holds functions by name and runs them. It is safe for concurrent use.
 // Functions can be added at any time.

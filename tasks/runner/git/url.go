@@ -6,12 +6,13 @@ import (
 	"net/url"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 const (
@@ -20,11 +21,11 @@ const (
 )
 
 var (
-	userRepo  = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*/[A-Za-z0-9_.-]+$`)
-	scpLike   = regexp.MustCompile(`^(?:[A-Za-z0-9_][A-Za-z0-9._-]*@)?([A-Za-z0-9][A-Za-z0-9._-]+):([^:].*)$`)
-	userName  = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
-	abbrevID  = regexp.MustCompile(`^[0-9a-f]{4}[0-9a-f]*$`)
-	notInName = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
+	userRepo  = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*/[A-Za-z0-9_.-]+$`)
+	scpLike   = lazy.MustCompile(`^(?:[A-Za-z0-9_][A-Za-z0-9._-]*@)?([A-Za-z0-9][A-Za-z0-9._-]+):([^:].*)$`)
+	userName  = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
+	abbrevID  = lazy.MustCompile(`^[0-9a-f]{4}[0-9a-f]*$`)
+	notInName = lazy.MustCompile(`[^A-Za-z0-9._-]+`)
 )
 
 // URL returns the URL to clone for s, which is one of these:

@@ -3,10 +3,11 @@ package js
 import (
 	"errors"
 	"io"
-	"regexp"
 	"strings"
 
 	"github.com/dop251/goja"
+
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // defineConsole defines console. The object is made on first use, because that takes
@@ -94,7 +95,7 @@ func (e *evaluation) text(v goja.Value) string {
 }
 
 // directive matches the directives of a format that Node knows.
-var directive = regexp.MustCompile(`%[%sdifjoOc]`)
+var directive = lazy.MustCompile(`%[%sdifjoOc]`)
 
 // directives returns the format with its directives replaced, and the arguments that are left.
 func (e *evaluation) directives(format string, args []goja.Value) (string, []goja.Value) {

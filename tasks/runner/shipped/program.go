@@ -10,11 +10,11 @@ import (
 	"log"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/tasks/runner/pool"
 	"github.com/scagent/scagent/tasks/runner/process"
@@ -91,7 +91,7 @@ func check(r *pool.Result) error {
 }
 
 // runtimeError matches the reason for which the Go runtime has ended a process.
-var runtimeError = regexp.MustCompile(`(?m)^(?:panic|fatal error): (.*)`)
+var runtimeError = lazy.MustCompile(`(?m)^(?:panic|fatal error): (.*)`)
 
 // crashed returns the outcome of a call whose process has ended.
 func crashed(c *pool.Crash) tasks.Outcome {

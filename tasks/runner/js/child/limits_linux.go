@@ -3,12 +3,12 @@ package child
 import (
 	"fmt"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/runner/helper"
 	"github.com/scagent/scagent/tasks/runner/pool"
 )
@@ -56,7 +56,7 @@ func dataBytes() (uint64, error) {
 
 // faultAt matches the message of the Go runtime about a fault in its own code, which no
 // program can recover from. A fault in the engine is a panic instead.
-var faultAt = regexp.MustCompile(`(?m)^SIGSEGV: segmentation violation\nPC=\S+ m=\d+ sigcode=\d+ addr=0x([0-9a-f]+)$`)
+var faultAt = lazy.MustCompile(`(?m)^SIGSEGV: segmentation violation\nPC=\S+ m=\d+ sigcode=\d+ addr=0x([0-9a-f]+)$`)
 
 // starved reports whether a process with that memory limit crashed because it got no more memory.
 // The garbage collector does not always check that, and then uses a nil pointer. A fault at any

@@ -1,0 +1,30 @@
+// Package lazy compiles regular expressions at their first use. Expressions in variables of packages would otherwise cost
+// every process time and memory at its start.
+package lazy
+
+import (
+	"regexp"
+	"sync"
+)
+
+// Regexp is a regexp.Regexp that is compiled at the first call of a method. The methods are those of regexp.Regexp.
+type Regexp func() *regexp.Regexp
+
+// MustCompile returns an expression. Its methods panic if the pattern is invalid.
+func MustCompile(pattern string) Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
+}
+
+func (r Regexp) Match(b []byte) bool                    { return r().Match(b) }
+func (r Regexp) MatchString(s string) bool              { return r().MatchString(s) }
+func (r Regexp) FindSubmatch(b []byte) [][]byte         { return r().FindSubmatch(b) }
+func (r Regexp) FindStringSubmatch(s string) []string   { return r().FindStringSubmatch(s) }
+func (r Regexp) FindAllString(s string, n int) []string { return r().FindAllString(s, n) }
+func (r Regexp) FindAllStringSubmatch(s string, n int) [][]string {
+	return r().FindAllStringSubmatch(s, n)
+}
+func (r Regexp) ReplaceAll(b, with []byte) []byte       { return r().ReplaceAll(b, with) }
+func (r Regexp) ReplaceAllString(s, with string) string { return r().ReplaceAllString(s, with) }
+func (r Regexp) ReplaceAllStringFunc(s string, f func(string) string) string {
+	return r().ReplaceAllStringFunc(s, f)
+}
