@@ -140,5 +140,7 @@ func (m *Master) GivenBack(l *wire.Link, ks []wire.Key) {
 		t.undoStart()
 		t.requeue()
 	}
-	m.sched.Returned()
+	if w := m.workers[l.Peer().Node]; w != nil {
+		m.sched.Returned(&w.Worker)
+	}
 }

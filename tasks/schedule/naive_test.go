@@ -170,7 +170,7 @@ func (h *history) act() {
 					h.s.Queue(t, true)
 				}
 			}
-			h.s.Returned()
+			h.s.Returned(a.Worker)
 		case Refuse:
 			h.remove(a.Task)
 		}
@@ -335,7 +335,6 @@ func (h *history) run(t *testing.T, seed uint64) int {
 		h.remove(h.tasks[0])
 	}
 	h.act()
-	h.s.Returned()
 	if !h.s.Idle() {
 		t.Fatalf("seed %d: after all tasks have ended something is left: %+v", seed, h.s)
 	}

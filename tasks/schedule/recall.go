@@ -27,6 +27,7 @@ func (s *Scheduler) SetLoad(w *Worker, slots int) {
 // Report handles a report of w about its load. w may now have room, or tasks may wait there for those of others.
 func (s *Scheduler) Report(w *Worker, slots int, now time.Time) {
 	s.SetLoad(w, slots)
+	s.Returned(w) // in case the answer to a recall was lost with a link
 	t := w.tasks.first
 	for t != nil && !t.waits() {
 		t = t.next
@@ -54,25 +55,23 @@ func (s *Scheduler) Unlinked(w *Worker) {
 	w.Linked = false
 	s.SetLoad(w, w.Info.Busy)
 	delete(s.stalled, w)
-	clear(s.recalled)
+	s.Returned(w)
 }
 
-// Returned is called after a worker has returned recalled tasks. Some may have started instead, so that workers with
-// room need others.
-func (s *Scheduler) Returned() {
-	for w := range s.recalled {
+// Returned is called after from has answered a recall. Some tasks may have started instead, so that the workers for which
+// they were recalled need others.
+func (s *Scheduler) Returned(from *Worker) {
+	for _, w := range from.recalledFor {
+		w.awaitsRecall = false
 		s.Wake(w)
 	}
-	clear(s.recalled)
+	from.recalledFor = nil
 }
 
 // recallFor recalls tasks that w could start at once.
 func (s *Scheduler) recallFor(w *Worker) {
 	free := w.Info.Slots - w.usedSlots() - w.others
-	if free <= 0 || len(s.crowded) == 0 || !s.open(w) || s.saved(w) != nil {
-		return
-	}
-	if _, asked := s.recalled[w]; asked {
+	if free <= 0 || len(s.crowded) == 0 || w.awaitsRecall || !s.open(w) || s.saved(w) != nil {
 		return
 	}
 	for from := range s.crowded {
@@ -112,7 +111,7 @@ func (s *Scheduler) recallFrom(from, w *Worker, free int) (taken int) {
 	}
 	if taken > 0 {
 		s.recall(from, ts)
-		s.recalled[w] = struct{}{}
+		w.awaitsRecall, from.recalledFor = true, append(from.recalledFor, w)
 	}
 	return taken
 }

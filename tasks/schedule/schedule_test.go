@@ -164,6 +164,31 @@ func TestNewRunsDoNotStarveList(t *testing.T) {
 	}
 }
 
+// Otherwise each answer would start recalls for all idle workers, and the work would grow with the square of their number.
+func TestWorkerAwaitsAnswerToItsOwnRecall(t *testing.T) {
+	b := newTable(1, 1, 1)
+	busy, other := b.workers[0], b.workers[2]
+	for i := range 3 {
+		task := b.queue(fmt.Sprint("LIST ", i))
+		b.s.Release(task)
+		b.s.Take(task, busy)
+		task.Step = Offered
+	}
+	other.Draining = true
+	b.s.Wake(b.workers[1])
+	if did := b.act(); strings.Count(did, "LIST") != 1 {
+		t.Fatalf("did %q, want one recall for the idle worker", did)
+	}
+	b.s.Returned(other)
+	if did := b.act(); did != "" {
+		t.Errorf("after the answer of another worker: did %q, want nothing", did)
+	}
+	b.s.Returned(busy)
+	if did := b.act(); strings.Count(did, "LIST") != 1 {
+		t.Errorf("after an answer without the task: did %q, want another recall", did)
+	}
+}
+
 func TestReturnedTaskKeepsItsPlace(t *testing.T) {
 	b := newTable(1)
 	first := b.queue("LIST 0")

@@ -26,10 +26,9 @@ type Scheduler struct {
 	turn     uint64              // the highest Group.turn that has got a task
 	breakers map[string]*breaker // by program: those with recent failures
 
-	held     map[*Group]struct{}  // see Hold
-	crowded  map[*Worker]struct{} // workers with too little room for the tasks of all masters
-	stalled  map[*Worker]*Task    // workers on which no task starts, with the first task that waits there
-	recalled map[*Worker]struct{} // workers with room for which tasks were recalled that have not come back
+	held    map[*Group]struct{}  // see Hold
+	crowded map[*Worker]struct{} // workers with too little room for the tasks of all masters
+	stalled map[*Worker]*Task    // workers on which no task starts, with the first task that waits there
 }
 
 // New returns a Scheduler without workers.
@@ -37,7 +36,7 @@ func New() *Scheduler {
 	return &Scheduler{
 		Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		byKey:  map[key]*Class{}, breakers: map[string]*breaker{},
-		held: map[*Group]struct{}{}, crowded: map[*Worker]struct{}{}, stalled: map[*Worker]*Task{}, recalled: map[*Worker]struct{}{},
+		held: map[*Group]struct{}{}, crowded: map[*Worker]struct{}{}, stalled: map[*Worker]*Task{},
 	}
 }
 
@@ -136,5 +135,5 @@ func (s *Scheduler) Idle() bool {
 			return false
 		}
 	}
-	return s.idle == len(s.classes) && len(s.crowded)+len(s.recalled) == 0
+	return s.idle == len(s.classes) && len(s.crowded) == 0
 }

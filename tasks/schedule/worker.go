@@ -39,6 +39,9 @@ type Worker struct {
 
 	waits      *Task // the first task that waited there at its last report
 	waitsSince time.Time
+
+	recalledFor  []*Worker // workers with room, for which it was asked to return tasks
+	awaitsRecall bool      // it is in such a list
 }
 
 // Add adds w, of which only ID and Owner are known.
