@@ -1,4 +1,4 @@
-// A copy of the members, runs and running tasks, which one stream of events keeps current.
+// Members, runs and running tasks, which one stream of events keeps current.
 
 import { get, signOut, stream } from './api.js';
 import { sleep, throttle } from './dom.js';
@@ -26,16 +26,15 @@ const tell = (what, value) => listeners[what]?.forEach((f) => f(value));
 const waiting = new Set();
 let timer = 0, told = 0;
 
-// changed calls the listeners for a change, but at most every 100 ms, so that many changes cause few
-// drawings.
+// changed calls each listener once for many changes: at most every 100 ms, after the first view.
 export function changed(what) {
 	waiting.add(what);
 	timer ||= setTimeout(() => {
-		const all = [...waiting];
+		const all = new Set([...waiting].flatMap((w) => listeners[w] ?? []));
 		waiting.clear();
 		timer = 0;
-		told = Date.now();
-		for (const w of all) tell(w);
+		if (runs && now.info) told = Date.now();
+		for (const f of all) f();
 	}, Math.max(0, told + 100 - Date.now()));
 }
 
@@ -59,7 +58,7 @@ function isNews(e) {
 	return e.event !== 'update' || !old || known(old) !== known(e.member);
 }
 
-// earlier reads the events that the agent has kept from the time before the page was opened.
+// earlier reads the events that the agent has kept from before the page was opened.
 export async function earlier() {
 	const stop = new AbortController();
 	const idle = () => setTimeout(() => stop.abort(), 300);
@@ -178,7 +177,7 @@ async function whileKept(f) {
 
 const hasKeepers = () => [...members.values()].some((m) => m.keeper || m.name === 'pool' && m.status !== 'left');
 
-// readKeepers may take seconds if a keeper is silent, so nothing else waits for it.
+// readKeepers may take seconds if a keeper is silent, so nothing waits for it.
 async function readKeepers() {
 	now.keepers ??= { keepers: [] };
 	now.keepers = await get('v1/keepers');
