@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -226,17 +225,10 @@ func TestDoctorFindsWhatDiffers(t *testing.T) {
 		})
 	}
 	t.Run("the version", func(t *testing.T) {
-		if exec.Command("git", "cat-file", "-e", firstRolling+"^^{commit}").Run() != nil {
-			t.Skipf("the history of the repository begins after %s", firstRolling)
-		}
-		dir := t.TempDir()
-		build := exec.Command("sh", "-ec", "git -C .. archive "+firstRolling+"^ | tar -x -C "+dir+"; cd "+dir+"; CGO_ENABLED=0 go build -o old .")
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("build an old version: %v\n%s", err, out)
-		}
+		old := buildCommit(t, "b900714^") // the last commit with version 1 of gossip
 		a, b, _ := newLab(t).bridged()
 		a.agent("-name", "a")
-		start(t, b.Command(dir+"/old", "agent", "-name", "old"))
+		start(t, b.Command(old, "agent", "-name", "old"))
 		a.finds("version")
 		a.finds("version", "10.77.0.2")
 	})

@@ -9,8 +9,8 @@ import (
 	"github.com/scagent/scagent/test/suite"
 )
 
-// firstRolling is the first commit whose agents form a pool with those of later ones.
-const firstRolling = "b900714"
+// firstRolling is the first release whose agents form a pool with those of later ones.
+const firstRolling = "78c09cb"
 
 // buildCommit builds the program of an earlier commit, and returns its path.
 func buildCommit(t *testing.T, commit string) string {
