@@ -64,7 +64,7 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 	if d.cfg, d.link = cfg, cfg.Shortcut.link(d.base, d.link); d.spare != nil {
 		d.spare.dir.link = d.link
 	} else {
-		defer os.Remove(d.link) // an error: there is none
+		defer os.Remove(d.link) // fails if the directory has no link
 	}
 	s, err := cfg.fill(ctx, d, a)
 	if err != nil {

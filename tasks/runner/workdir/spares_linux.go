@@ -146,6 +146,6 @@ func (sp *spare) giveBack() error {
 		return nil
 	}
 	sp.of.addIdle(nil)
-	os.Remove(sp.dir.link) // an error: there is none
+	os.Remove(sp.dir.link) // fails if the directory has no link
 	return RemoveAll(sp.dir.path)
 }
