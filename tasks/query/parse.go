@@ -3,6 +3,7 @@ package query
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -10,8 +11,6 @@ import (
 	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/file"
 	"github.com/expr-lang/expr/parser"
-
-	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // Limits of a source. The parser recurses at each bracket, so MaxSourceBytes also
@@ -64,7 +63,7 @@ func oneLine(s string) string {
 }
 
 // token matches the parser's message about an unexpected token.
-var token = lazy.MustCompile(`^unexpected token \w+\("(.*)"\)$`)
+var token = regexp.MustCompile(`^unexpected token \w+\("(.*)"\)$`)
 
 // explainSyntax adds a remedy to a message of the parser.
 func explainSyntax(m string) string {
