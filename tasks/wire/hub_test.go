@@ -745,6 +745,7 @@ func TestCallReachesTheOtherNode(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.SendCall([16]byte{'o', 'k'})
+		synctest.Wait() // n2 may list the link later than n1
 		back := b.hubs["n2"].Get("n1")
 		if err := back.SendCall([16]byte{}); err != nil { // n1 ignores it, and the link stays
 			t.Error(err)
