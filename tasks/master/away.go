@@ -164,7 +164,7 @@ func (w *worker) watchAway(since time.Time) {
 			w.noticeAway()
 		}
 		if w.dialErr != nil {
-			w.pause(watchInterval) // what it loses goes elsewhere
+			w.pause(watchInterval / 2) // what it loses goes elsewhere; the pause ends before the next, so that it is dialled
 			w.loseAttempts(w.dialErr)
 			for t := range tasksOf(w.Tasks()) {
 				if t.Step == schedule.Assigned && t.bound() != nil && t.overdue(w) {

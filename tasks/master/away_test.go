@@ -157,8 +157,8 @@ func TestStoppedWorkerInterruptsTasks(t *testing.T) {
 	hang := c.run(time.Hour)
 	inBubble(t, 1, hang, func(t *testing.T, b *cluster) {
 		run, once := b.submit(cmd("x", tasks.On("w1"), func(o *tasks.Options) { o.Attempts = 2 })), b.submit(cmd("y", tasks.Any(), func(o *tasks.Options) { o.Attempts = 1 }))
-		for range 5 {
-			time.Sleep(5 * time.Second)
+		for range 30 {
+			time.Sleep(2 * awayInterval) // the master dials the worker in that time
 			w := b.workers["w1"]
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			if err := w.w.Drain(ctx); !errors.Is(err, context.DeadlineExceeded) {
