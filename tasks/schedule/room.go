@@ -9,6 +9,9 @@ import (
 const (
 	// maxAhead bounds the tasks that a worker gets beyond its room.
 	maxAhead = 4096
+	// leastRun is the time for which a task takes a slot even if it does nothing. More tasks ahead would only fill the
+	// memory of the worker.
+	leastRun = 10 * time.Microsecond
 	// maxSpecBytes bounds the specs of the tasks that a worker has, since a link closes when 64 MiB are pending.
 	maxSpecBytes = 16 << 20
 )
@@ -34,7 +37,7 @@ func (w *Worker) ahead(c *Class) int {
 	}
 	trip := w.RTT + 500*time.Microsecond
 	slots := int64(w.Info.Slots)
-	n := slots * int64(2*trip) / int64(max(c.typicalRun, time.Microsecond))
+	n := slots * int64(2*trip) / int64(max(c.typicalRun, leastRun))
 	if n < slots/8+1 && c.typicalRun > 20*trip {
 		return 0
 	}

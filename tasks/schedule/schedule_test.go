@@ -262,6 +262,18 @@ func TestShortTasksAreSentAhead(t *testing.T) {
 	}
 }
 
+func TestTasksThatTakeNoTimeDoNotFloodNearWorker(t *testing.T) {
+	b := newTable(2)
+	for range 1000 {
+		b.queue("LIST x")
+	}
+	b.act()
+	b.end(b.workers[0], time.Nanosecond)
+	if n := b.workers[0].tasks.n; n != 202 {
+		t.Errorf("a worker with 2 slots has %d tasks, want 200 beyond its slots", n)
+	}
+}
+
 // Tasks that wait behind those of another master go to a worker that has room.
 func TestTaskIsRecalledForWorkerWithRoom(t *testing.T) {
 	b := newTable(1, 1)
