@@ -30,6 +30,19 @@ func waitExit(pid int) {
 	})
 }
 
+func exitsWithin(int, time.Duration) bool { return false }
+
+// blockingPipe makes a pipe that Go does not watch.
+func blockingPipe() (ends [2]int, err error) {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if err = unix.Pipe(ends[:]); err == nil {
+		unix.CloseOnExec(ends[0])
+		unix.CloseOnExec(ends[1])
+	}
+	return ends, err
+}
+
 // memory returns the peak memory of a program as the kernel reports it.
 type memory struct{}
 

@@ -97,4 +97,7 @@
 // continue. When the main process has exited, the rest of the pipes is read. A process outside
 // of the group that still holds them open has Spec.Linger to finish. It is then killed or, if
 // it cannot be found, loses its reader.
+//
+// In a series of short programs, the output of the first 3 ms stays in the pipes. Stdout is then read
+// before stderr.
 package process

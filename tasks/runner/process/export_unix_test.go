@@ -11,3 +11,11 @@ func SetFinishTime(d time.Duration) (restore func()) {
 	finishTime = d
 	return func() { finishTime = before }
 }
+
+// ExpectShort makes the next Run with these nets wait up to d for the exit alone. The result restores the usual time.
+func (n *Nets) ExpectShort(d time.Duration) (restore func()) {
+	before := shortProgram
+	shortProgram = d
+	n.lastWasShort.Store(true)
+	return func() { shortProgram = before }
+}

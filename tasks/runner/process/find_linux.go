@@ -34,7 +34,7 @@ type finder func(*filter) []int
 func findNewer(pid int, started time.Time) finder {
 	return func(f *filter) (found []int) {
 		complete := time.Since(started) <= shortRun() && visitNewer(pid, lastPid, func(n int) {
-			if f.matches(newSubject(n)) {
+			if !isMain(n) && unix.Kill(n, 0) != unix.ESRCH && f.matches(newSubject(n)) { // most are other tasks, or have ended
 				found = append(found, n)
 			}
 		})

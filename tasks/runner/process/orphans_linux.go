@@ -68,7 +68,7 @@ func reapDead(ofTask func(pid int) bool) {
 		return f[statState] != "Z" || f[statParent] != self
 	})
 	mains.starting.Lock() // main processes that were started before the search are in started now
-	dead = slices.DeleteFunc(dead, func(pid int) bool { _, main := mains.started.Load(pid); return main })
+	dead = slices.DeleteFunc(dead, isMain)
 	mains.starting.Unlock()
 	if len(dead) == 0 {
 		return
@@ -110,6 +110,12 @@ func startMain(path string, argv []string, attr *syscall.ProcAttr, l *Limits, b 
 		mains.started.Store(pid, true)
 	}
 	return pid, err
+}
+
+// isMain reports whether a process is the main process of a task.
+func isMain(pid int) bool {
+	_, main := mains.started.Load(pid)
+	return main
 }
 
 // forgetMain removes a main process that was reaped.

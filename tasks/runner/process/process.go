@@ -33,8 +33,8 @@ type Spec struct {
 	// on as it is and stays open. Any other reader is copied. If it is an io.Closer,
 	// Run closes it when the program has exited, which must end a blocked Read.
 	Stdin io.Reader
-	// Stdout and Stderr receive the output; nil discards it. Each is written to from
-	// its own goroutine. While a Write blocks, the program blocks too, and Run does
+	// Stdout and Stderr receive the output; nil discards it. They may be written to at
+	// the same time. While a Write blocks, the program blocks too, and Run does
 	// not return, so the caller must unblock its writers when the task is stopped.
 	// After a Write has failed, the rest of the stream is read and discarded.
 	Stdout, Stderr io.Writer

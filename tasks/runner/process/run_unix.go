@@ -28,6 +28,10 @@ const (
 	maxLeft = 3
 )
 
+// shortProgram is how long Run may wait for the exit alone, before it reads output and looks at its context. For a
+// program that ends in this time, no other goroutine is started or woken. Only tests change it.
+var shortProgram = 3 * time.Millisecond
+
 // finishTime is how long the other processes of a task may run on after its main process. Only tests
 // change it.
 var finishTime = time.Second
@@ -49,14 +53,18 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 		s.closeStdin()
 		return Exit{}, err
 	}
-	exited := make(chan struct{})
-	go func() {
-		defer close(exited)
-		waitExit(p.pid)
-	}()
-	p.waitOrStop(ctx, exited)
+	if !p.endsSoon() {
+		p.streams.copyOutput()
+		exited := make(chan struct{})
+		go func() {
+			defer close(exited)
+			waitExit(p.pid)
+		}()
+		p.waitOrStop(ctx, exited)
+	}
 
 	p.ex.Finished = time.Now()
+	p.tracking.nets.lastWasShort.Store(p.ex.Finished.Sub(p.ex.Started) < shortProgram)
 	p.streams.closeStdin()
 	alone := true
 	if p.ex.Stopped != 0 {
@@ -83,6 +91,15 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	p.tracking.cgroup.noteOutOfMemory(&p.ex, s.MemoryBytes)
 	p.tracking.release()
 	return p.ex, nil
+}
+
+// endsSoon reports whether the program and its output end within shortProgram. It only waits if the program before was
+// that short, and if this one needs no goroutine to feed it.
+func (p *proc) endsSoon() bool {
+	if !p.tracking.nets.lastWasShort.Load() || p.s.Resident || p.streams.stdin != nil {
+		return false
+	}
+	return exitsWithin(p.pid, shortProgram) && p.streams.outputEnded()
 }
 
 // awaitOthers waits until no process of the task runs besides the main one, which has exited. It
@@ -136,7 +153,7 @@ func (p *proc) start(path string) error {
 		p.memory.begin()
 	}
 	p.tracking.record(p.pid)
-	streams.copy()
+	streams.copyStdin()
 	return nil
 }
 

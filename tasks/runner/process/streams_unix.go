@@ -23,66 +23,74 @@ const (
 var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
 
 // devNull replaces streams that the caller does not need. All programs share it.
-var devNull = openOnce(func() (*os.File, error) { return os.OpenFile(os.DevNull, os.O_RDWR, 0) })
+var devNull = openOnce(func() (int, error) { return unix.Open(os.DevNull, unix.O_RDWR|unix.O_CLOEXEC, 0) })
 
 // streams are the agent's ends of a program's standard streams.
 type streams struct {
-	s      *Spec
-	stdin  *os.File      // nil: not a pipe
-	copied chan struct{} // closed when the copying to stdin has ended; nil: it has not begun
-	out    [2]stream     // stdout and stderr
-	pipes  []*stream     // those of out that are read, and not discarded
-	theirs []*os.File    // the program's ends of the pipes
+	s       *Spec
+	stdin   *os.File      // nil: not a pipe
+	copied  chan struct{} // closed when the copying to stdin has ended; nil: it has not begun
+	out     [2]stream     // stdout and stderr
+	pipes   []*stream     // those of out that are read, and not discarded
+	theirs  []int         // the program's ends of the pipes
+	copying bool          // copyOutput was called
 }
 
 // stream is a pipe that the agent reads.
 type stream struct {
-	output          // of the goroutine that reads the pipe, until it closes done
-	f      *os.File // nil: the output is discarded
+	output // of the goroutine that reads the pipe, until it closes done
+	fd     int
+	f      *os.File // owns fd from copyOutput on
 	done   chan struct{}
 }
 
 // openStreams makes the pipes, and returns them with the program's standard files.
-func openStreams(s *Spec) (*streams, [3]uintptr, error) {
+func openStreams(s *Spec) (_ *streams, files [3]uintptr, err error) {
 	null, err := devNull()
 	if err != nil {
-		return nil, [3]uintptr{}, err
+		return nil, files, err
 	}
 	st := &streams{s: s}
-	files := [3]*os.File{null, null, null}
+	files = [3]uintptr{uintptr(null), uintptr(null), uintptr(null)}
+	var ends [2]int
 	switch in := s.Stdin.(type) {
 	case nil:
 	case *os.File:
-		files[0] = in
+		files[0] = in.Fd()
 	default:
-		files[0], st.stdin, err = os.Pipe()
-		st.theirs = append(st.theirs, files[0])
+		if ends, err = blockingPipe(); err == nil {
+			files[0], st.stdin, st.theirs = uintptr(ends[0]), watched(ends[1]), append(st.theirs, ends[0])
+		}
 	}
 	for i, w := range []io.Writer{s.Stdout, s.Stderr} {
 		if i == 0 && s.Resident {
-			files[1] = w.(*os.File)
+			files[1] = w.(*os.File).Fd()
 		} else if w != nil && err == nil {
-			out := &st.out[i]
-			out.output = output{w: w, limit: s.Limits.Output}
-			out.done = make(chan struct{})
-			out.f, files[i+1], err = os.Pipe()
-			st.pipes = append(st.pipes, out)
-			st.theirs = append(st.theirs, files[i+1])
+			if ends, err = blockingPipe(); err == nil {
+				st.out[i] = stream{output: output{w: w, limit: s.Limits.Output}, fd: ends[0]}
+				files[i+1], st.pipes, st.theirs = uintptr(ends[1]), append(st.pipes, &st.out[i]), append(st.theirs, ends[1])
+			}
 		}
 	}
 	if err != nil {
 		st.closeTheirs()
 		st.abort()
-		return nil, [3]uintptr{}, err
+		return nil, files, os.NewSyscallError("pipe", err)
 	}
-	return st, [3]uintptr{files[0].Fd(), files[1].Fd(), files[2].Fd()}, nil
+	return st, files, nil
+}
+
+// watched returns an end of a pipe as a file that blocks no thread, and that has deadlines.
+func watched(fd int) *os.File {
+	unix.SetNonblock(fd, true)
+	return os.NewFile(uintptr(fd), "pipe")
 }
 
 // closeTheirs closes the agent's copies of the program's ends, after the start has succeeded or
 // failed.
 func (st *streams) closeTheirs() {
-	for _, f := range st.theirs {
-		f.Close()
+	for _, fd := range st.theirs {
+		unix.Close(fd)
 	}
 }
 
@@ -90,15 +98,31 @@ func (st *streams) closeTheirs() {
 func (st *streams) abort() {
 	st.stdin.Close() // an error: it is nil
 	for _, out := range st.pipes {
-		out.f.Close()
+		unix.Close(out.fd)
 	}
 }
 
-// copy starts the goroutines that copy the streams. closeStdin, wait and cut end them.
-func (st *streams) copy() {
+// outputEnded reports whether no process can write to the pipes any more.
+func (st *streams) outputEnded() bool {
+	var ends []unix.PollFd
 	for _, out := range st.pipes {
+		ends = append(ends, unix.PollFd{Fd: int32(out.fd)})
+	}
+	n, _ := unix.Poll(ends, 0) // without events it counts the pipes that have no writer
+	return n == len(ends)
+}
+
+// copyOutput starts the goroutines that copy the output. wait and cut end them.
+func (st *streams) copyOutput() {
+	st.copying = true
+	for _, out := range st.pipes {
+		out.f, out.done = watched(out.fd), make(chan struct{})
 		go out.copy()
 	}
+}
+
+// copyStdin starts the goroutine that copies the standard input.
+func (st *streams) copyStdin() {
 	if st.stdin == nil {
 		return
 	}
@@ -119,8 +143,16 @@ func (st *streams) closeStdin() {
 	}
 }
 
-// wait waits for the end of the output, and reports whether it came within d.
+// wait waits for the end of the output, and reports whether it came within d. Without copyOutput, the output must have
+// ended, and wait copies it.
 func (st *streams) wait(d time.Duration) bool {
+	if !st.copying {
+		for _, out := range st.pipes {
+			out.tail()
+			unix.Close(out.fd)
+		}
+		return true
+	}
 	t := time.NewTimer(d)
 	defer t.Stop()
 	for _, out := range st.pipes {
@@ -151,19 +183,16 @@ func (o *stream) copy() {
 	defer o.f.Close()
 	_, err := io.CopyBuffer(o, struct{ io.Reader }{o.f}, buf[:]) // a *os.File would use a buffer of its own
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		o.tail(buf[:])
+		o.tail()
 	}
 }
 
-// tail reads the bytes that are in the pipe now, past the read deadline.
-func (o *stream) tail(buf []byte) {
-	raw, err := o.f.SyscallConn()
-	if err != nil {
-		return
-	}
+// tail reads the bytes that are in the pipe now.
+func (o *stream) tail() {
+	buf := buffers.Get().(*[bufferBytes]byte)
+	defer buffers.Put(buf)
 	for left := tailBytes; left > 0; {
-		n := 0
-		raw.Control(func(fd uintptr) { n, err = unix.Read(int(fd), buf) })
+		n, err := unix.Read(o.fd, buf[:])
 		if err == unix.EINTR {
 			continue
 		}

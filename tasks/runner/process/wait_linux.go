@@ -1,6 +1,37 @@
 package process
 
-import "golang.org/x/sys/unix"
+import (
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// exitsWithin waits up to d for the exit of a process, and reports whether it came. Before Linux 5.3 it
+// returns false at once.
+//
+// The wait is hidden from Go's scheduler, so d must be short. The scheduler would otherwise move the processor to another
+// thread and back, and poll for such waits every 20 µs. That takes a fifth of the time of a short program.
+func exitsWithin(pid int, d time.Duration) bool {
+	fd, err := unix.PidfdOpen(pid, 0)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+	exit := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
+	left := unix.NsecToTimespec(int64(d)) // the kernel counts it down
+	uninterrupted(func() error {
+		_, _, err := unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&exit[0])), 1, uintptr(unsafe.Pointer(&left)), 0, 0, 0)
+		return err
+	})
+	return exit[0].Revents != 0
+}
+
+// blockingPipe makes a pipe that Go does not watch.
+func blockingPipe() (ends [2]int, err error) {
+	err = unix.Pipe2(ends[:], unix.O_CLOEXEC)
+	return ends, err
+}
 
 // waitExit returns when a process has exited. It does not reap the process, so that the ids of
 // the process and of its group are not reused yet.
