@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -17,6 +18,14 @@ import (
 // batchBeat is the time without events after which an empty line is written. It detects
 // clients that are gone: while the batch is full nothing is read from them.
 const batchBeat = 5 * time.Second
+
+// While a batch has more than manyOpen tasks, events gather for gatherTime after the result of a task with little output.
+// Waking the client for each would take a tenth of the time of a short program.
+const (
+	manyOpen     = 500
+	littleOutput = 4 << 10
+	gatherTime   = 10 * time.Millisecond
+)
 
 func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	if err := h.checkType(r, NDJSON); err != nil {
@@ -108,7 +117,8 @@ func handOver(b Batch, err error) error {
 type batchInput struct {
 	lines *bufio.Scanner
 	b     Backend
-	index uint32 // of the next task; other goroutines read it after add has returned
+	index uint32       // of the next task; other goroutines read it after add has returned
+	open  atomic.Int64 // tasks that were added, and whose results are not written yet
 }
 
 func newBatchInput(body io.Reader, b Backend) *batchInput {
@@ -178,6 +188,7 @@ func (in *batchInput) add(ctx context.Context, b Batch) error {
 			return err
 		}
 		in.index++
+		in.open.Add(1)
 	}
 }
 
@@ -204,6 +215,9 @@ func (s *batchStream) run(first Submitted, in *batchInput) bool {
 		case none == nil:
 			if ev.Type == master.EventStarted || s.kept && ev.Type != master.EventResult && ev.Type != master.EventNotice {
 				continue
+			}
+			if r := ev.Result; r != nil && in.open.Add(-1) > manyOpen && r.StdoutBytes+r.StderrBytes < littleOutput {
+				s.pause = gatherTime
 			}
 			if out = streamEvent(&ev); out.Result != nil && !s.kept {
 				out.Result.dropOutput()

@@ -24,6 +24,7 @@ const noBeat = 100 * 365 * 24 * time.Hour
 type eventStream struct {
 	f             *master.Follower
 	beat          time.Duration // the time without events after which an empty line is written
+	pause         time.Duration // how long next lets events gather, once, if it finds none
 	rc            *http.ResponseController
 	out           *bufio.Writer
 	*json.Encoder // to out
@@ -34,7 +35,7 @@ func newEventStream(w http.ResponseWriter, f *master.Follower, beat time.Duratio
 	rc := http.NewResponseController(w)
 	rc.SetWriteDeadline(time.Time{}) // no deadline: a stream takes as long as its tasks
 	out := bufio.NewWriterSize(w, 32<<10)
-	return &eventStream{f, beat, rc, out, encoder(out)}
+	return &eventStream{f: f, beat: beat, rc: rc, out: out, Encoder: encoder(out)}
 }
 
 // begin writes the first event.
@@ -73,6 +74,8 @@ func (s *eventStream) next(ctx context.Context) (master.Event, error) {
 		if err := s.flush(); err != nil {
 			return ev, err
 		}
+		time.Sleep(s.pause)
+		s.pause = 0
 		beat, cancel := context.WithTimeout(ctx, s.beat)
 		ev, err := s.f.Next(beat)
 		cancel()

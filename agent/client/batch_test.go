@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -72,6 +73,27 @@ func TestBatchIsAnsweredWhileItIsSent(t *testing.T) {
 		}
 		askAndAnswer(t, c)
 		askAndAnswer(t, c)
+	})
+}
+
+// The client of a long list is not woken for each result. Results of the last tasks arrive at once.
+func TestResultsOfLongBatchArriveInGroups(t *testing.T) {
+	inBubble(t, func(t *testing.T, _ *apitest.Backend, c *Client) {
+		b := openBatch(t, c, api.BatchRequest{})
+		for range 1000 {
+			addCommand(t, b, "tick")
+		}
+		var late [1000]time.Duration
+		for i := range late {
+			e, err := b.Next()
+			if err != nil {
+				t.Fatal(err)
+			}
+			late[i] = time.Since(e.Result.FinishedAt.Time)
+		}
+		if first, last := slices.Max(late[:400]), slices.Max(late[700:]); first == 0 || first > 10*time.Millisecond || last != 0 {
+			t.Errorf("the first results were up to %v late, the last %v; want at most 10ms, and 0s", first, last)
+		}
 	})
 }
 

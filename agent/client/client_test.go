@@ -24,6 +24,8 @@ func run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	switch a.Task.Argv[0] {
 	case "echo":
 		io.WriteString(a.Stdout, strings.Join(a.Task.Argv[1:], " ")+"\n")
+	case "tick":
+		time.Sleep(time.Millisecond)
 	case "exit":
 		return tasks.Outcome{Code: tasks.Exit, Exit: 3, Text: "exit status 3"}
 	case "large":
