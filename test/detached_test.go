@@ -150,13 +150,16 @@ func (r *largeRun) bytesPerInput(t *testing.T) int {
 	return size / r.inputs
 }
 
-// The test logs the disk space and the resident memory, which includes mapped pages of the journal.
+// The memory is the peak of the resident pages, mapped pages of the journal included.
 func TestMillionDetachedInputsSurviveKilledAgent(t *testing.T) {
 	suite.Long(t)
 	r := runWithThreeKills(t, 1_000_000, "-js", "n => { if (n % 1000 == 0) throw 1 }", "{}")
+	r.checkResults(t)
 	r.noteMemory(t)
 	t.Logf("%d bytes of disk for each input, %d MB of memory", r.bytesPerInput(t), r.peakMemory/1e6)
-	r.checkResults(t)
+	if r.bytesPerInput(t) > 200 || r.peakMemory >= 200e6 {
+		t.Error("want at most 200 bytes for each input, and less than 200 MB")
+	}
 }
 
 // SCAGENT_TEST_INPUTS sets the size. A million processes take half an hour on two cores.

@@ -138,6 +138,7 @@ func open(cfg Config) (*Journal, error) {
 	j := &Journal{cfg: cfg, reader: reader{dir: cfg.Dir, db: db}, wake: make(chan struct{}, 1), ended: make(chan struct{})}
 	j.writer = writer{Journal: j, head: c.head, files: c.files}
 	j.writer.measure()
+	releasePages(db) // bbolt has read them all, in search of the free ones
 	return j, nil
 }
 

@@ -1,10 +1,14 @@
 package master
 
 import (
+	"bytes"
+	"compress/flate"
 	"encoding/base32"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -37,11 +41,13 @@ const (
 // recordVersion is the first byte of each record. The struct follows in msgpack; fields may be added.
 // The record of a durable batch and the ends of its tasks have storedVersion: versions of scagent that do not know blocks
 // then leave the batch on disk. The record of a run with a Start or a Pace has startVersion, because versions that do not
-// know these would start all its tasks at once. So has that of a run with needs, no slot or all slots.
+// know these would start all its tasks at once. So has that of a run with needs, no slot or all slots. A record with
+// deflatedVersion has its struct in the format of package flate.
 const (
-	recordVersion = 1
-	storedVersion = 2
-	startVersion  = 3
+	recordVersion   = 1
+	storedVersion   = 2
+	startVersion    = 3
+	deflatedVersion = 4
 )
 
 var errRecord = errors.New("not a record of this version of scagent")
@@ -76,6 +82,27 @@ type blockRecord struct {
 	Specs    [][]byte
 	Needs    [][]string      // the interpreters for each task; there may be fewer than tasks
 	Inputs   []tasks.Content // contents that the tasks name
+}
+
+// leastDeflated is the size from which a blockRecord is compressed. Its specs are mostly the same.
+const leastDeflated = 8 << 10
+
+var deflaters = sync.Pool{New: func() any {
+	w, _ := flate.NewWriter(nil, flate.BestSpeed) // the level is valid
+	return w
+}}
+
+func (b *blockRecord) encode() []byte {
+	plain := encodeRecord(b)
+	if len(plain) < leastDeflated {
+		return plain
+	}
+	out, w := bytes.NewBuffer([]byte{deflatedVersion}), deflaters.Get().(*flate.Writer)
+	defer deflaters.Put(w)
+	w.Reset(out)
+	w.Write(plain[1:]) // a buffer returns no errors
+	w.Close()
+	return out.Bytes()
 }
 
 // needs returns the interpreters for a task.
@@ -209,11 +236,18 @@ func encodeVersion(version byte, v any) []byte {
 	return append([]byte{version}, b...)
 }
 
-func decodeRecord(b []byte, v any) error {
-	if len(b) == 0 || b[0] < recordVersion || b[0] > startVersion {
+func decodeRecord(b []byte, v any) (err error) {
+	if len(b) == 0 || b[0] < recordVersion || b[0] > deflatedVersion {
 		return errRecord
 	}
-	if err := tasks.Unpack(b[1:], v); err != nil {
+	packed := b[1:]
+	if b[0] == deflatedVersion {
+		packed, err = io.ReadAll(flate.NewReader(bytes.NewReader(packed)))
+	}
+	if err == nil {
+		err = tasks.Unpack(packed, v)
+	}
+	if err != nil {
 		return fmt.Errorf("%w: %w", errRecord, err)
 	}
 	return nil

@@ -120,7 +120,7 @@ func (s *storedTasks) unwritten() []journal.Record {
 		return nil
 	}
 	s.written = len(s.last.Specs)
-	value := encodeRecord(&s.last)
+	value := s.last.encode()
 	s.item.bytes += int64(blocks(len(value))) * blockBytes
 	return []journal.Record{{Kind: kindBlock, ID: s.lastBlock().first, Value: value}}
 }

@@ -113,6 +113,23 @@ func TestDetachedBatchContinuesAfterRestarts(t *testing.T) {
 	})
 }
 
+func TestWaitingTasksTakeLittleDiskSpace(t *testing.T) {
+	withJournals(t, 0, numberRunner, func(t *testing.T, b *cluster) {
+		const n = 2 * blockTasks
+		if err := openNumbers(t, b.m, durableOptions(true), n).Commit(); err != nil {
+			t.Fatal(err)
+		}
+		size := 0
+		err := b.m.cfg.Journal.Scan(kindBlock, tasks.ID{}, func(_ tasks.ID, block []byte) error {
+			size += len(block)
+			return nil
+		})
+		if err != nil || size == 0 || size/n > 12 {
+			t.Errorf("the blocks have %d bytes for %d tasks (%v), want at most 12 for each", size, n, err)
+		}
+	})
+}
+
 func TestAttendedBatchEndsWithAgent(t *testing.T) {
 	withJournals(t, 2, numberRunner, func(t *testing.T, b *cluster) {
 		batch := openNumbers(t, b.m, durableOptions(false), 150)

@@ -96,7 +96,7 @@ func TestUnreadableRunIsIgnored(t *testing.T) {
 				if kind == kindRun {
 					id = newer.ID()
 				}
-				record := []byte{startVersion + 1, 1, 2, 3}
+				record := []byte{deflatedVersion + 1, 1, 2, 3}
 				j := b.openJournal(b.dir, nodeID("m"))
 				j.Write(func(error) {}, journal.Record{Kind: kind, ID: id, Value: record})
 				if err := j.Close(); err != nil {
