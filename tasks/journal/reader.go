@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"os"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -37,9 +36,12 @@ type reader struct {
 // maxMapped is how many bytes of the database may be mapped into memory before touched calls releasePages.
 const maxMapped = 16 << 20
 
-// touched adds to the estimate of the bytes that are mapped into memory.
+// neighbourBytes is how much Linux maps at least when a program reads one page of a file.
+const neighbourBytes = 64 << 10
+
+// touched adds to the estimate of the bytes that are mapped into memory, after a transaction.
 func (r *reader) touched(n int) {
-	if r.mapped.Add(int64(n)) > maxMapped {
+	if r.mapped.Add(int64(n+neighbourBytes)) > maxMapped {
 		r.mapped.Store(0)
 		r.view.RLock()
 		defer r.view.RUnlock()
@@ -84,7 +86,7 @@ func (r *reader) Get(k Kind, id tasks.ID) (value []byte, err error) {
 		value, err = r.value(key, b)
 		return err
 	})
-	r.touched(os.Getpagesize())
+	r.touched(len(value))
 	return value, err
 }
 
