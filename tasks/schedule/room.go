@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// maxAhead bounds the tasks that a worker gets beyond its room.
+	// maxAhead bounds the tasks of a class that all workers together get beyond their room, apart from one each.
 	maxAhead = 4096
 	// leastRun is the time for which a task takes a slot even if it does nothing. More tasks ahead would only fill the
 	// memory of the worker.
@@ -43,7 +43,7 @@ func (w *Worker) ahead(c *Class) int {
 	}
 	// A worker gets no more than its share of the tasks. Otherwise some would have to be recalled for workers that
 	// run out of tasks.
-	return int(min(n, maxAhead, 1+int64(c.tasks/max(1, c.matching))))
+	return int(min(n, 1+int64(min(c.tasks, maxAhead)/max(1, c.matching))))
 }
 
 // usedSlots returns how many slots the tasks of w take.

@@ -274,6 +274,21 @@ func TestTasksThatTakeNoTimeDoNotFloodNearWorker(t *testing.T) {
 	}
 }
 
+func TestWorkersShareTasksThatAreSentAhead(t *testing.T) {
+	b := newTable(1, 1, 1, 1)
+	for _, w := range b.workers {
+		w.RTT = time.Second
+	}
+	for range 2 * maxAhead {
+		b.queue("LIST x")
+	}
+	b.act()
+	b.end(b.workers[0], time.Nanosecond)
+	if n, want := b.workers[0].tasks.n, 2+maxAhead/4; n != want {
+		t.Errorf("one of four distant workers has %d tasks, want %d", n, want)
+	}
+}
+
 // Tasks that wait behind those of another master go to a worker that has room.
 func TestTaskIsRecalledForWorkerWithRoom(t *testing.T) {
 	b := newTable(1, 1)
