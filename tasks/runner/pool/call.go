@@ -129,18 +129,6 @@ func (c *proc) await(call *Call) (*Result, error) {
 	}
 }
 
-// result decodes and checks the body of a frame.
-func (g *Program) result(body []byte) (*Result, error) {
-	r := &Result{}
-	if err := tasks.Unpack(body, r); err != nil {
-		return nil, violation("an invalid frame: " + err.Error())
-	}
-	if err := g.Check(r); err != nil {
-		return nil, violation(err.Error())
-	}
-	return r, nil
-}
-
 // watch stops a call when ctx ends, and kills the process if that is not enough. It returns after done is closed, or
 // after the kill.
 func (c *proc) watch(ctx context.Context, call *Call, sent, done <-chan struct{}) {

@@ -19,7 +19,7 @@
 //
 // The standard input and output of a process are pipes. The process prints readyLine, and from then on both pipes carry
 // frames: a kind u8, a length u32, and that many bytes. A shipped program may have another version of scagent than the
-// agent, so the kinds keep their numbers, and fields are only added.
+// agent, so the kinds keep their numbers and their contents.
 //
 // The agent does not trust the process. It checks the length of a frame before it allocates memory, accepts only the
 // results that a call can have, and kills a process that sends anything else.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -18,19 +20,42 @@ const (
 	stopFrame   = 2 // of the agent: the tasks.StopReason for the last call, in one byte
 	stdoutFrame = 3 // of the process: output
 	stderrFrame = 4 // of the process: output
-	resultFrame = 5 // of the process: a Result, as tasks.Pack encodes it
+	resultFrame = 5 // of the process: a Result, see Result.encode
 )
 
 const headBytes = 5
 
 // Result is the end of a call.
 type Result struct {
-	Code     tasks.Code     `codec:",omitempty"`
-	Final    bool           `codec:",omitempty"` // see tasks.NoRetry
-	Text     string         `codec:",omitempty"`
-	Value    []byte         `codec:",omitempty"`
-	Encoding tasks.Encoding `codec:",omitempty"`
-	Spent    bool           `codec:",omitempty"` // the process must not be called again
+	Code     tasks.Code
+	Final    bool // see tasks.NoRetry
+	Text     string
+	Value    []byte
+	Encoding tasks.Encoding
+	Spent    bool // the process must not be called again
+}
+
+// resultHeadBytes is the size of Code, Encoding, Final and Spent. Text follows after its length, and Value is the rest.
+const resultHeadBytes = 4
+
+// encode returns the body of a resultFrame. With tasks.Pack, its two ends would take 6 µs.
+func (r *Result) encode() []byte {
+	head := []byte{byte(r.Code), byte(r.Encoding), byte(protowire.EncodeBool(r.Final)), byte(protowire.EncodeBool(r.Spent))}
+	return append(protowire.AppendString(head, r.Text), r.Value...)
+}
+
+// result decodes and checks the body of a resultFrame.
+func (g *Program) result(body []byte) (*Result, error) {
+	text, n := protowire.ConsumeString(body[min(resultHeadBytes, len(body)):])
+	if n < 0 {
+		return nil, violation("an invalid frame: the result is incomplete")
+	}
+	r := &Result{Code: tasks.Code(body[0]), Encoding: tasks.Encoding(body[1]), Final: body[2] != 0, Spent: body[3] != 0, Text: text}
+	r.Value = append(r.Value, body[resultHeadBytes+n:]...) // nil if it is empty
+	if err := g.Check(r); err != nil {
+		return nil, violation(err.Error())
+	}
+	return r, nil
 }
 
 // violation is the error for a frame that the other end must not send.

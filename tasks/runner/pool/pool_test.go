@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 	"strconv"
 	"strings"
 	"syscall"
@@ -172,28 +173,30 @@ func await(frames []byte) (*Result, error) {
 }
 
 // failure is output, and a result with a text of two lines.
-const failure = "\x03\x00\x00\x00\x01o\x04\x00\x00\x00\x01e\x05\x00\x00\x00\x11\x82\xa5Final\xc3\xa4Text\xa3a\nb"
+const failure = "\x03\x00\x00\x00\x01o\x04\x00\x00\x00\x01e\x05\x00\x00\x00\x0a\x01\x02\x01\x00\x03a\nb{}"
 
 func TestFramesKeepTheirFormat(t *testing.T) {
 	var b bytes.Buffer
-	result, err := tasks.Pack(&Result{Final: true, Text: "a\nb"})
-	err = errors.Join(err, send(&b, stdoutFrame, []byte("o")), send(&b, stderrFrame, []byte("e")), send(&b, resultFrame, result))
+	want := &Result{Code: 1, Encoding: 2, Final: true, Text: "a\nb", Value: []byte("{}")}
+	result := want.encode()
+	err := errors.Join(send(&b, stdoutFrame, []byte("o")), send(&b, stderrFrame, []byte("e")), send(&b, resultFrame, result))
 	if b.String() != failure || err != nil {
 		t.Errorf("the frames are %q, %v; want %q", &b, err, failure)
 	}
-	if r, err := await([]byte(failure)); err != nil || r.outcome().Text != "a b" || r.outcome().Fault != tasks.FaultFinal {
+	if r, err := await([]byte(failure)); err != nil || !reflect.DeepEqual(r, want) || r.outcome().Text != "a b" || r.outcome().Fault != tasks.FaultFinal {
 		t.Errorf("await = %+v, %v; want a final result whose outcome has one line", r, err)
 	}
 }
 
 // bad are frames that a process must not send, with the beginning of their errors.
 var bad = map[string]string{
-	"\x05\xff\xff\xff\xff":      "a frame of 4294967295 bytes",
-	"\x03\x00\x00\x00\x65":      "a frame of 101 bytes",
-	"\x01\x00\x00\x00\x00":      "a frame of kind 1",
-	"\x05\x00\x00\x00\x02\xa1x": "an invalid frame: a string does not fit",
-	"\x05":                      "EOF",
-	"\x05\x00\x00\x00\x01":      "unexpected EOF",
+	"\x05\xff\xff\xff\xff":                      "a frame of 4294967295 bytes",
+	"\x03\x00\x00\x00\x65":                      "a frame of 101 bytes",
+	"\x01\x00\x00\x00\x00":                      "a frame of kind 1",
+	"\x05\x00\x00\x00\x02\xa1x":                 "an invalid frame: the result is incomplete",
+	"\x05\x00\x00\x00\x06\x00\x00\x00\x00\x02a": "an invalid frame: the result is incomplete",
+	"\x05":                 "EOF",
+	"\x05\x00\x00\x00\x01": "unexpected EOF",
 }
 
 func TestInvalidFramesAreErrors(t *testing.T) {

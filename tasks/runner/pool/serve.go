@@ -57,10 +57,7 @@ func (s *server) read() {
 // call makes a call, and sends its result.
 func (s *server) call(ctx context.Context, input []byte) {
 	r := Result{Code: tasks.Panic, Text: "panic: the function ended its goroutine"}
-	defer func() {
-		body, _ := tasks.Pack(&r)      // cannot fail for these fields
-		send(s.out, resultFrame, body) // after an error the next read fails too
-	}()
+	defer func() { send(s.out, resultFrame, r.encode()) }() // after an error the next read fails too
 	r = s.handle(ctx, input, stream{s.out, stdoutFrame}, stream{s.out, stderrFrame})
 }
 

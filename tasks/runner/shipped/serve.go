@@ -17,16 +17,17 @@ import (
 // argument is the only argument of a process that a worker has started.
 const argument = "__scagent_shipped"
 
-// request is the input of a call.
+// request is the input of a call. It travels as a list, which is faster than a map. So new fields must come last.
 type request struct {
+	_struct                struct{} `codec:",toarray"` //lint:ignore U1000 the encoder reads the tag
 	Function               string
-	Packed                 []byte            `codec:",omitempty"`
-	Args                   []json.RawMessage `codec:",omitempty"`
-	Metadata, Env          map[string]string `codec:",omitempty"`
+	Packed                 []byte
+	Args                   []json.RawMessage
+	Metadata, Env          map[string]string
 	Task, Run              []byte
 	Attempt                uint32
 	Node, Caller, CallerID string
-	Timeout                time.Duration `codec:",omitempty"` // from now; 0: none
+	Timeout                time.Duration // from now; 0: none
 }
 
 // packRequest returns the input of the call for an attempt.
