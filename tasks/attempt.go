@@ -33,8 +33,8 @@ type Attempt struct {
 	Stdout io.Writer // a Write blocks while the reader at the other end is slow
 	Stderr io.Writer
 
-	// Functions have no files and cannot be killed, so the fields below are nil for them. There is
-	// one exception: Open is set if the arguments are too large to travel inside the task, and with Task.Ship.
+	// Functions have no files and cannot be killed, so the fields below are nil for them. There are two
+	// exceptions: Open is set if the arguments are too large to travel inside the task, and Task.Ship sets Open and Kill.
 
 	// Open opens content that the task names by hash, and downloads it if necessary.
 	Open func(context.Context, *Content) (io.ReadCloser, error)

@@ -37,8 +37,8 @@ type attempt struct {
 	link       *wire.Link             // nil while the master is not connected
 	sentOn     *wire.Link             // the last link on which the outcome was sent
 	out        atomic.Pointer[output] // nil until it writes; most functions never do
-	began      time.Time              // when it started, except for functions
-	kill       chan struct{}          // closed once; see tasks.Attempt; nil for functions
+	began      time.Time              // when it started, except for registered functions
+	kill       chan struct{}          // closed once; see tasks.Attempt; nil for registered functions
 	stall      *time.Timer            // calls checkStall after a stop
 	result     wire.Result            // when finished: the outcome
 	files      []tasks.Content        // when finished: the files of the outcome, which the worker keeps

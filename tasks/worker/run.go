@@ -38,7 +38,7 @@ func (w *Worker) readyLocked(a *attempt) {
 	if w.fresh = append(w.fresh, a); len(w.fresh) == 1 {
 		w.started.Reset(startedDelay)
 	}
-	if a.task.Kind != tasks.Function {
+	if a.task.Kind != tasks.Function || a.task.Ship != "" {
 		a.kill, a.began = make(chan struct{}), time.Now()
 	}
 }

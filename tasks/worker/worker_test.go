@@ -328,6 +328,28 @@ func TestDrainRejectsQueuedAndWaitsForRunning(t *testing.T) {
 	})
 }
 
+func TestSecondCancelKillsShippedCall(t *testing.T) {
+	deaf := runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		select {
+		case <-a.Kill:
+		case <-time.After(30 * time.Second):
+		}
+		return tasks.Outcome{Code: tasks.Cancelled}
+	})
+	inRig(t, 1, func(c *Config) { c.Runners[tasks.Function] = deaf }, func(t *testing.T, r *rig) {
+		l, h := r.link("a")
+		program := tasks.Input{Name: "program", Content: tasks.Content{Blob: strings.Repeat("a", 64), Size: 1}}
+		offer(l, "a", 1, func(o *wire.Offer) {
+			o.Spec = wire.AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f", Ship: tasks.Platform, Inputs: []tasks.Input{program}})
+		})
+		expect(t, h, "started 1")
+		l.SendCancel(key("a", 1), tasks.StopCancel)
+		expect(t, h, "")
+		l.SendCancel(key("a", 1), tasks.StopCancel)
+		expect(t, h, "result 1 cancelled")
+	})
+}
+
 func TestMasterCannotControlAttemptsOfAnother(t *testing.T) {
 	inRig(t, 1, nil, func(t *testing.T, r *rig) {
 		a, ha := r.link("a")
