@@ -115,9 +115,10 @@ func firstResult(ctx context.Context, c *client.Client, run tasks.ID) (*api.Task
 // The schedule is a job, see tasks.Func.Enqueue, and goes on until it is cancelled with scagent cancel. Programs call
 // Every at each start. The schedule of that name then stays as it is, or is replaced if anything else differs. With
 // keepers the pool has one schedule of a name, whichever programs call Every. Without keepers each agent has its own.
+// o.Key must be empty.
 func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f tasks.Func[In, Out], in In, o tasks.JobOptions) (tasks.ID, error) {
-	if name == "" || schedule == "" {
-		return tasks.ID{}, fmt.Errorf("%w: Every needs a name, and a schedule such as 15m", tasks.ErrBadOptions)
+	if name == "" || schedule == "" || o.Key != "" {
+		return tasks.ID{}, fmt.Errorf("%w: Every needs a name, a schedule such as 15m, and no Key; the name makes the schedule unique", tasks.ErrBadOptions)
 	}
 	t, err := f.JobTask(in, &o)
 	if err != nil {

@@ -325,6 +325,15 @@ func TestScheduleIsKeptOrReplacedAtStart(t *testing.T) {
 	})
 }
 
+func TestScheduleRejectsKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, err := agent.Every(t.Context(), agenttest.New(t, 1).Agent(1), "sum", "1m", add, pair{}, tasks.JobOptions{Key: "k"})
+		if !errors.Is(err, tasks.ErrBadOptions) || !strings.Contains(err.Error(), "no Key") {
+			t.Errorf("Every with a key = %v, want ErrBadOptions", err)
+		}
+	})
+}
+
 func BenchmarkEnqueue(b *testing.B) {
 	a := agenttest.New(b, 1, agenttest.KeepState(b)).Agent(1)
 	b.ReportAllocs()
