@@ -16,6 +16,6 @@ func SetFinishTime(d time.Duration) (restore func()) {
 func (n *Nets) ExpectShort(d time.Duration) (restore func()) {
 	before := shortProgram
 	shortProgram = d
-	n.lastWasShort.Store(true)
+	n.shortWaits.Store(1)
 	return func() { shortProgram = before }
 }

@@ -24,7 +24,7 @@ type Nets struct {
 	reaper     sync.WaitGroup // the goroutine of reapOrphans
 
 	used, closed atomic.Bool
-	lastWasShort atomic.Bool // see proc.endsSoon
+	shortWaits   atomic.Int32 // how many more programs are expected to be short, see proc.endsSoon
 }
 
 // OpenNets opens the nets of an agent whose tasks run as u, or as the agent's own user if u

@@ -24,6 +24,8 @@ const (
 	goneWait = 50 * time.Millisecond
 	// busyWait bounds the wait for a program file that is still open for writing.
 	busyWait = time.Second
+	// waitsAfterShort is how many programs are expected to be short after one that was. On a busy machine, some take longer.
+	waitsAfterShort = 8
 	// maxLeft is how many of the programs that a task left running are named.
 	maxLeft = 3
 )
@@ -64,7 +66,9 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	}
 
 	p.ex.Finished = time.Now()
-	p.tracking.nets.lastWasShort.Store(p.ex.Finished.Sub(p.ex.Started) < shortProgram)
+	if p.ex.Finished.Sub(p.ex.Started) < shortProgram {
+		p.tracking.nets.shortWaits.Store(waitsAfterShort)
+	}
 	p.streams.closeStdin()
 	alone := true
 	if p.ex.Stopped != 0 {
@@ -93,12 +97,14 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	return p.ex, nil
 }
 
-// endsSoon reports whether the program and its output end within shortProgram. It only waits if the program before was
+// endsSoon reports whether the program and its output end within shortProgram. It only waits if a recent program was
 // that short, and if this one needs no goroutine to feed it.
 func (p *proc) endsSoon() bool {
-	if !p.tracking.nets.lastWasShort.Load() || p.s.Resident || p.streams.stdin != nil {
+	waits := &p.tracking.nets.shortWaits
+	if waits.Load() <= 0 || p.s.Resident || p.streams.stdin != nil {
 		return false
 	}
+	waits.Add(-1)
 	return exitsWithin(p.pid, shortProgram) && p.streams.outputEnded()
 }
 
