@@ -184,6 +184,27 @@ func TestInputReachesTheOthersWhenAWorkerDies(t *testing.T) {
 	})
 }
 
+func TestTaskRunsElsewhereWhenItsWorkerDiesDuringTheResult(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := transferPool(t, 2)
+		id := p.submit(t, "make", 0, tasks.Target{})
+		time.Sleep(3 * time.Second)
+		sender := 2
+		if p.sent[3].Load() > p.sent[2].Load() {
+			sender = 3
+		}
+		p.awaitSent(t, sender)
+		p.Kill(sender)
+		time.Sleep(10 * time.Second)
+		if n := p.made.Load(); n != 2 {
+			t.Errorf("%d attempts 10 s after the kill, want 2", n)
+		}
+		if n := p.done(t, id, ""); n != 1 {
+			t.Errorf("%d tasks are done, want 1", n)
+		}
+	})
+}
+
 func TestTransfersContinueAfterARestart(t *testing.T) {
 	const master, worker = 1, 2
 	for _, c := range []struct {

@@ -110,6 +110,8 @@ func (w *worker) lose(cause error) {
 func (w *worker) loseAttempts(cause error) {
 	for t := range tasksOf(w.Tasks()) {
 		switch {
+		case t.Step == schedule.Ending && t.fasterElsewhere():
+			t.extra.stopFetch()
 		case t.Step <= schedule.Recording, t.Step == schedule.Ending:
 		case !t.mayContinue(cause):
 			t.attemptLost(cause)
@@ -133,6 +135,15 @@ func (t *task) mayContinue(cause error) bool {
 		return false
 	}
 	return t.Bound != nil || !t.run.m.sched.HasWorker(&t.Task, schedule.Refused, t.Worker)
+}
+
+// fasterElsewhere reports whether the master stops waiting for the files of t, whose worker is away. It does so
+// if another worker can repeat t, and the wait has taken as long as the attempt and its transfer.
+func (t *task) fasterElsewhere() bool {
+	w := t.worker()
+	stalled := w.link == nil && t.extra != nil && t.extra.stopFetch != nil && time.Since(w.awaySince()) >= w.awaySince().Sub(t.extra.begunAt)
+	repeatable := t.Bound == nil && int(t.starts)-int(t.retries) < t.run.Options.Attempts
+	return stalled && repeatable && t.run.m.sched.HasWorker(&t.Task, schedule.Refused, t.Worker)
 }
 
 // timedOut reports whether the worker of t, which is away, has stopped the attempt by now.

@@ -183,6 +183,65 @@ func TestCancelEndsFetch(t *testing.T) {
 	})
 }
 
+// The master waits for the files of a dead worker for as long as the attempt has taken. If no other worker can
+// repeat the task, it waits until the transfer gives up.
+func TestWaitForFilesOfDeadWorker(t *testing.T) {
+	const givesUp = 30 * time.Second
+	for _, c := range []struct {
+		name     string
+		runs     time.Duration
+		other    bool // another worker exists
+		target   tasks.Target
+		attempts int
+		want     time.Duration
+	}{
+		{"short task", time.Second, true, tasks.Any(), 3, 2 * time.Second},
+		{"longer task", 15 * time.Second, true, tasks.Any(), 3, 16 * time.Second},
+		{"long task", time.Hour, true, tasks.Any(), 3, givesUp},
+		{"only worker", time.Second, false, tasks.Any(), 3, givesUp},
+		{"task for this worker", time.Second, true, tasks.Target{All: true}, 3, givesUp},
+		{"last attempt", time.Second, true, tasks.Any(), 1, givesUp},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			writes := new(startCounter).making(c.runs)
+			inBubble(t, 1, writes, func(t *testing.T, b *cluster) {
+				var fetches atomic.Int32
+				ended := make(chan struct{})
+				b.change = func(cfg *Config) {
+					cfg.Fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
+						if fetches.Add(1) > 1 {
+							return nil
+						}
+						defer close(ended)
+						ctx, cancel := context.WithTimeout(ctx, time.Second+givesUp)
+						defer cancel()
+						<-ctx.Done()
+						return ctx.Err()
+					}
+				}
+				b.killMaster()
+				b.restartMaster()
+				r := b.submit(cmd("x", c.target, func(o *tasks.Options) { o.Attempts = c.attempts }))
+				time.Sleep(c.runs + time.Second)
+				if c.other {
+					b.add("w2", writes)
+				}
+				b.kill("w1")
+				killedAt := time.Now()
+				<-ended
+				if got := time.Since(killedAt); (got - c.want).Abs() > 2*time.Second {
+					t.Errorf("the master waited %v for the files, want about %v", got, c.want)
+				}
+				if c.want < givesUp {
+					if got := b.wait(r)[0]; got.State != tasks.StateDone || fetches.Load() != 2 {
+						t.Errorf("%s (%s) after %d fetches, want done after 2", got.State, got.Text, fetches.Load())
+					}
+				}
+			})
+		})
+	}
+}
+
 // A result with files that arrives while the master is closed stays with the worker, and the next start
 // fetches the files.
 func TestNextStartFetchesFilesAfterClose(t *testing.T) {
