@@ -4,6 +4,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -78,4 +79,12 @@ func send(from, to string, l net.Listener, dial func() (net.Conn, error)) error 
 	}
 	_, err = io.CopyN(dst, c, st.Size())
 	return errors.Join(err, dst.Close(), <-sent)
+}
+
+// hashOnly computes the SHA-256 of as many bytes as a file has. The data stays in the cache of the processor.
+func hashOnly() {
+	h, piece := sha256.New(), make([]byte, 64<<10)
+	for range *mib << 20 / len(piece) {
+		h.Write(piece)
+	}
 }

@@ -10,6 +10,8 @@
 // The time of a task includes everything from Submit to the result, such as the start of its
 // process. "put" is the time before that, once per file, in which the master copies the file and
 // computes its hash. "again" is an input that the worker already has. Each round uses new contents.
+// Two values bound the steps that return a hash: "sha256" is the hash alone, which "put" cannot beat, and
+// "limit+sha256" is the plain transfer while another goroutine computes such a hash, the work of "out".
 // -memory prints how much the peak memory of each process grew, and how long calls of a no-op
 // function between the same agents took before and meanwhile.
 package main
@@ -30,6 +32,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent"
@@ -303,6 +306,14 @@ func (b *bench) speed() error {
 			timed("put", func() (err error) { c, err = b.put(path); return err }),
 			timed("limit", func() error { return sendTo(path, path+".copy") }),
 			os.Remove(path+".copy"),
+			timed("sha256", func() error { hashOnly(); return nil }),
+			timed("limit+sha256", func() error {
+				var hashing sync.WaitGroup
+				hashing.Go(hashOnly)
+				defer hashing.Wait()
+				return sendTo(path, path+".copy")
+			}),
+			os.Remove(path+".copy"),
 			timed("in", func() error { return b.in(c, "true") }),
 			timed("again", func() error { return b.in(c, "true") }),
 			b.in(c, "cmp", path, "in"),
@@ -326,7 +337,7 @@ func (b *bench) speed() error {
 		}
 		took["out"] = append(took["out"], float64(*mib)*1.048576/d.Seconds())
 	}
-	for _, name := range []string{"limit", "put", "in", "again", "out"} {
+	for _, name := range []string{"limit", "sha256", "limit+sha256", "put", "in", "again", "out"} {
 		all := took[name]
 		parts := make([]float64, len(all)) // in proportion to the limit in the same round, because the speed of the machine may change
 		for i := range all {
