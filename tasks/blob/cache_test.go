@@ -367,6 +367,21 @@ func TestLargeFetchResumesAfterABrokenConnection(t *testing.T) {
 	}
 }
 
+func TestLargeReceiveResumesAfterABrokenConnection(t *testing.T) {
+	from, to := mustOpen(t, t.TempDir()), mustOpen(t, t.TempDir())
+	b := noise(10 * BulkBytes)
+	name := mustStage(t, from, filepath.Join(t.TempDir(), "f"), b)
+	f := &flaky{Handler: from, after: 4*BulkBytes + 100}
+	srv := server(t, from, func(http.Handler) http.Handler { return f })
+	if hash, err := to.Receive(t.Context(), bulkClient(), srv.URL+Path+name, int64(len(b))); err != nil || hash != sum(b) {
+		t.Fatalf("Receive = %s, %v, want %s", hash, err, sum(b))
+	}
+	mustHave(t, to, b)
+	if n := f.requests.Load(); n != 4 {
+		t.Errorf("%d requests, want 3 for the data and one for the checksum", n)
+	}
+}
+
 func TestLargeFetchEndsWithItsContext(t *testing.T) {
 	to := mustOpen(t, t.TempDir())
 	ctx, cancel := context.WithCancelCause(t.Context())

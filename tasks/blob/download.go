@@ -244,31 +244,31 @@ func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time
 	if n := resp.ContentLength; n >= 0 && d.size+n != d.total {
 		return fmt.Errorf("%w: want %d bytes, got %d", ErrCorrupt, d.total, d.size+n)
 	}
-	return d.pump(ctx, func() (func(), error) {
+	// A copied piece is hashed while the next one arrives. A queue would gain a twentieth, and double the memory.
+	queued, next := 0, func() (func(), error) { return d.copyPiece(resp.Body, downloadPieceBytes, d.total) }
+	if b, ok := resp.Body.(*bulkBody); ok && b.canMove() && d.sums.sha != nil {
+		queued, next = maxQueuedMoves, func() (func(), error) { return d.movePiece(b) }
+	}
+	return d.pump(ctx, d.total, queued, func() (func(), error) {
 		idle.Reset(fetchIdle)
 		defer idle.Stop()
-		if b, ok := resp.Body.(*bulkBody); ok && b.canMove() {
-			return d.movePiece(b)
-		}
-		return d.copyPiece(resp.Body, d.total)
+		return next()
 	})
 }
 
 const (
-	// moveBytes is the size of the pieces that the kernel moves. A quarter of it costs a third more time.
-	moveBytes = 1 << 20
-	// reserveBytes is the disk space that is allocated at once. That saves ext4 a tenth of the time of writing.
-	reserveBytes = 16 << 20
+	// downloadPieceBytes is the size of the pieces of a download. A quarter of it costs up to a third more time.
+	downloadPieceBytes = 1 << 20
+	// maxQueuedMoves is how many moved pieces may wait for their hash. They take no memory of this process.
+	maxQueuedMoves = 64
 )
 
 // movePiece is copyPiece for a body that the kernel moves to the file. The function add reads the piece
-// back while it is in the cache of the kernel, which costs less than reading the socket and writing the file.
+// back from the cache of the kernel. So the download can run far ahead of the hash, which then never
+// waits for data. Without a hash, copyPiece is faster.
 func (d *download) movePiece(b *bulkBody) (add func(), err error) {
 	at := d.size
-	if at%reserveBytes == 0 {
-		reserve(d.f, at, min(reserveBytes, d.total-at))
-	}
-	n, err := b.moveTo(d.f, min(moveBytes-at%moveBytes, d.total-at))
+	n, err := b.moveTo(d.f, min(downloadPieceBytes-at%downloadPieceBytes, d.total-at))
 	switch d.size += n; {
 	case d.size == d.total:
 		err = io.EOF

@@ -208,7 +208,7 @@ func TestMarksAreTheSumsOfTheBeginnings(t *testing.T) {
 func TestCheckedChunksArePassedOnDuringTheDownload(t *testing.T) {
 	withMaster(t, func(t *testing.T, l *lan, master *node) {
 		a, b, c := l.node("a"), l.node("b"), l.node("c")
-		resume := master.pauseAt(chunkBytes + 3*pieceBytes)
+		resume := master.pauseAt(chunkBytes + downloadPieceBytes)
 		waits := []func() (*Held, error){l.fetch(t.Context(), a, master), l.fetch(t.Context(), b, master, a), l.fetch(t.Context(), c, master, b)}
 		if first, last := received(t, a.Store), received(t, c.Store); first <= chunkBytes || last != chunkBytes {
 			t.Errorf("the first node has %d bytes and the last %d, want more than a chunk and one chunk", first, last)

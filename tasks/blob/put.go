@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 )
@@ -18,7 +19,11 @@ const (
 	maxQueuedPieces = 4
 )
 
-var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
+// reserveBytes is the disk space that is allocated at once. That saves ext4 a tenth of the time of writing.
+const reserveBytes = 16 << 20
+
+// pieces has the buffers of readPiece.
+var pieces = sync.Pool{New: func() any { return new([]byte) }}
 
 // Put stores the data of r, at most limit bytes, and returns its hash and size. Nobody holds the
 // blob yet; see also Withdraw. Errors are ErrTooLarge, ErrFull, ErrClosed, those of r, and the cause of
@@ -74,30 +79,30 @@ func (s *Store) begin(prefix string) (*inbound, error) {
 // copy appends the data of r. It returns ErrTooLarge if the blob would exceed limit bytes. If r fails,
 // the data before the error is written and added to in.sums.
 func (in *inbound) copy(ctx context.Context, r io.Reader, limit int64) error {
-	return in.pump(ctx, func() (func(), error) { return in.copyPiece(r, limit) })
+	return in.pump(ctx, limit, maxQueuedPieces, func() (func(), error) { return in.copyPiece(r, pieceBytes, limit) })
 }
 
-// copyPiece appends the next piece of r. The function add adds it to in.sums.
-func (in *inbound) copyPiece(r io.Reader, limit int64) (add func(), err error) {
-	buf := pieces.Get().(*[pieceBytes]byte)
+// copyPiece appends data of r, up to the next multiple of size. The function add adds it to in.sums.
+func (in *inbound) copyPiece(r io.Reader, size, limit int64) (add func(), err error) {
 	// One byte more than the limit shows whether r has more.
-	n, err := fill(r, buf[:min(pieceBytes, limit-in.size+1)])
-	if in.size+int64(n) > limit {
-		n, err = 0, ErrTooLarge
-	} else if failed := in.write(buf[:n], limit-in.size); failed != nil {
-		n, err = 0, failed
+	b, err := readPiece(r, min(size-in.size%size, limit-in.size+1))
+	if in.size+int64(len(b)) > limit {
+		b, err = b[:0], ErrTooLarge
+	} else if failed := in.write(b, limit-in.size); failed != nil {
+		b, err = b[:0], failed
 	}
-	in.size += int64(n)
+	in.size += int64(len(b))
 	return func() {
-		in.sums.add(buf[:n])
-		pieces.Put(buf)
+		in.sums.add(b)
+		pieces.Put(&b)
 	}, err
 }
 
 // pump appends pieces with next until that returns io.EOF or fails, and adds them to in.sums meanwhile.
-func (in *inbound) pump(ctx context.Context, next func() (add func(), err error)) error {
+// The blob has at most limit bytes. At most queued pieces wait for their hash.
+func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func() (add func(), err error)) error {
 	var summing sync.WaitGroup
-	queue := make(chan func(), maxQueuedPieces) // pump blocks while it is full
+	queue := make(chan func(), queued) // pump blocks while it is full
 	defer summing.Wait()
 	defer close(queue)
 	summing.Go(func() {
@@ -106,8 +111,15 @@ func (in *inbound) pump(ctx context.Context, next func() (add func(), err error)
 		}
 	})
 	for ctx.Err() == nil && !in.sums.bad.Load() {
+		if in.size > 0 && in.size%reserveBytes == 0 {
+			reserve(in.f, in.size, min(reserveBytes, limit-in.size))
+		}
 		add, err := next()
-		queue <- add
+		if in.sums.sha == nil {
+			add() // the checksum alone takes less time than waking another thread for it
+		} else {
+			queue <- add
+		}
 		if err == io.EOF {
 			return nil
 		}
@@ -118,21 +130,22 @@ func (in *inbound) pump(ctx context.Context, next func() (add func(), err error)
 	return cmp.Or(context.Cause(ctx), ErrCorrupt)
 }
 
-// fill reads until b is full, or r ends or fails.
-func fill(r io.Reader, b []byte) (n int, err error) {
-	for n < len(b) && err == nil {
-		var m int
-		m, err = r.Read(b[n:])
-		n += m
+// readPiece reads until it has size bytes, or r ends or fails. The caller returns b to pieces.
+func readPiece(r io.Reader, size int64) (b []byte, err error) {
+	b = slices.Grow((*pieces.Get().(*[]byte))[:0], int(size))
+	for int64(len(b)) < size && err == nil {
+		var n int
+		n, err = r.Read(b[len(b):size])
+		b = b[:len(b)+n]
 	}
-	return n, err
+	return b, err
 }
 
 // commit stores the complete blob under its hash, with the holds and flags of e, and returns its entry.
 // If the store has the blob already, commit adds the holds to that one and drops the new file.
 func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 	s := in.s
-	err := in.f.Close()
+	err := cmp.Or(in.f.Truncate(in.size), in.f.Close()) // frees the space that was reserved beyond the end
 	in.f = nil
 	if err != nil {
 		return nil, s.writeError(err)

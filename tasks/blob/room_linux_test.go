@@ -3,6 +3,7 @@ package blob
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -57,5 +58,17 @@ func TestPutContinuesWhenSpaceIsFreed(t *testing.T) {
 				t.Errorf("%d files are left", n)
 			}
 		})
+	}
+}
+
+func TestPutKeepsNoReservedSpace(t *testing.T) {
+	const size = reserveBytes + 1
+	s := mustOpen(t, t.TempDir())
+	if _, _, err := s.Put(t.Context(), io.LimitReader(endless{}, size), 1<<30); err != nil {
+		t.Fatal(err)
+	}
+	var st syscall.Stat_t
+	if err := syscall.Stat(onlyFile(t, s), &st); err != nil || st.Blocks*512 > size+reserveBytes/2 {
+		t.Errorf("a blob of %d bytes takes %d bytes of the disk: %v", size, st.Blocks*512, err)
 	}
 }

@@ -107,11 +107,10 @@ func (s *sums) rewind() {
 
 // read adds the data of r. It returns the cause of ctx if that ends first.
 func (s *sums) read(ctx context.Context, r io.Reader) error {
-	buf := pieces.Get().(*[pieceBytes]byte)
-	defer pieces.Put(buf)
 	for ctx.Err() == nil {
-		n, err := r.Read(buf[:])
-		s.add(buf[:n])
+		b, err := readPiece(r, pieceBytes)
+		s.add(b)
+		pieces.Put(&b)
 		if err == io.EOF {
 			return nil
 		}
