@@ -11,7 +11,7 @@ const (
 	maxAhead = 4096
 	// leastRun is the time for which a task takes a slot even if it does nothing. More tasks ahead would only fill the
 	// memory of the worker.
-	leastRun = 10 * time.Microsecond
+	leastRun = 2 * time.Microsecond
 	// maxSpecBytes bounds the specs of the tasks that a worker has, since a link closes when 64 MiB are pending.
 	maxSpecBytes = 16 << 20
 )

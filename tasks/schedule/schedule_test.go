@@ -264,13 +264,13 @@ func TestShortTasksAreSentAhead(t *testing.T) {
 
 func TestTasksThatTakeNoTimeDoNotFloodNearWorker(t *testing.T) {
 	b := newTable(2)
-	for range 1000 {
+	for range 3000 {
 		b.queue("LIST x")
 	}
 	b.act()
 	b.end(b.workers[0], time.Nanosecond)
-	if n := b.workers[0].tasks.n; n != 202 {
-		t.Errorf("a worker with 2 slots has %d tasks, want 200 beyond its slots", n)
+	if n := b.workers[0].tasks.n; n != 1002 {
+		t.Errorf("a worker with 2 slots has %d tasks, want 1000 beyond its slots", n)
 	}
 }
 
