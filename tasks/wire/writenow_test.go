@@ -32,6 +32,15 @@ func (w *orderChecker) Offer(_ *Link, o *Offer) {
 	}
 }
 
+// awaitIdleWriter returns when the writer of l has had nothing to do for longer than directAfter.
+func awaitIdleWriter(l *Link) {
+	for idle := false; !idle; time.Sleep(2 * directAfter) {
+		l.mu.Lock()
+		idle = l.err != nil || l.waiting && len(l.control) == 0 && !l.pingDue
+		l.mu.Unlock()
+	}
+}
+
 // A sender writes a frame itself, fully or in part, or leaves it to the writer. In each case, all
 // frames arrive in the order in which they were sent.
 func TestFramesWrittenBySendersKeepOrder(t *testing.T) {
@@ -43,6 +52,9 @@ func TestFramesWrittenBySendersKeepOrder(t *testing.T) {
 	o := Offer{Slots: 1, Spec: AppendTask(nil, &tasks.Task{Kind: tasks.Command, Argv: []string{string(make([]byte, 200))}})}
 	for i := range uint32(directOffers) {
 		o.Index, o.Key = i, testKey(byte(i))
+		if i%1000 < 2 { // the first frame after a long write goes to the writer, the second does not
+			awaitIdleWriter(l)
+		}
 		if err := l.SendOffer(&o); err != nil {
 			t.Fatal(err)
 		}
