@@ -125,29 +125,33 @@ func (s *Store) Discard(hash string) {
 	}
 }
 
-// removeLaterLocked removes files in the background, because the kernel needs 50 ms for 1 GiB and
-// the caller may hold locks. The store must not be closed.
+// removeLaterLocked removes files in the background, because the kernel needs 50 ms for 1 GiB and the caller may hold
+// locks. One goroutine removes them all: each would take a thread, and a run may have a million files. The store must not
+// be closed.
 func (s *Store) removeLaterLocked(paths ...string) {
-	if len(paths) == 0 {
-		return
+	if len(s.removing) == 0 && len(paths) > 0 {
+		go s.removeQueued()
 	}
-	s.removing++
-	go func() {
+	s.removing = append(s.removing, paths...)
+}
+
+func (s *Store) removeQueued() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for paths := s.removing; len(paths) > 0; paths = s.removing {
+		s.mu.Unlock()
 		s.remove(paths...)
 		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.removing--
-		if s.removing == 0 {
-			s.removed.Broadcast()
-		}
-	}()
+		s.removing = s.removing[len(paths):]
+	}
+	s.removed.Broadcast()
 }
 
 // Settle waits until the files of all removed blobs are gone and their space is free.
 func (s *Store) Settle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.removing > 0 {
+	for len(s.removing) > 0 {
 		s.removed.Wait()
 	}
 }

@@ -60,8 +60,8 @@ type Store struct {
 	cached   int64                // total size of the fetched blobs
 	unused   list.List            // hashes of the fetched blobs that nobody holds, the most recently used one last
 	fetching map[string]*transfer // by hash
-	removing int                  // calls of removeLaterLocked whose files still exist
-	removed  *sync.Cond           // on mu; signals that removing is 0
+	removing []string             // paths from removeLaterLocked that may still exist
+	removed  *sync.Cond           // on mu; signals that removing is empty
 
 	ctx     context.Context // ends with Close, under mu
 	stop    context.CancelFunc

@@ -304,6 +304,25 @@ func TestReleaseDoesNotWaitForTheRemoval(t *testing.T) {
 	})
 }
 
+// A removal blocks a thread, and Go ends a program that has 10,000 threads.
+func TestFilesAreRemovedOneAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := mustOpen(t, t.TempDir())
+		s.unlink = func(path string) error {
+			time.Sleep(time.Second)
+			return os.Remove(path)
+		}
+		begin := time.Now()
+		for size := range 10 {
+			s.Expire(mustPut(t, s, noise(100+size)))
+		}
+		s.Settle()
+		if took, n := time.Since(begin), files(t, s); took != 10*time.Second || n != 0 {
+			t.Errorf("after %s, %d files are left; want none after 10s", took, n)
+		}
+	})
+}
+
 func TestBlobThatIsPutDuringItsRemovalStays(t *testing.T) {
 	s := mustOpen(t, t.TempDir())
 	s.grace = 0 // released blobs are removed at once
