@@ -38,7 +38,7 @@ func withoutOutput(r *tasks.Result) *tasks.Result {
 // caller does not hold the lock.
 func (m *Master) answer(a snapshot) *tasks.Result {
 	if a.outputOnDisk {
-		full, err := m.loadTask(a.ID)
+		full, _, err := m.loadTask(a.ID)
 		if err != nil { // it was removed from the disk
 			return a.Result
 		}

@@ -163,13 +163,19 @@ func (f *Follower) loadPast() {
 		m.syncJournal()
 		f.past.synced = true
 	}
-	var ended []*task
-	size := int64(0)
-	n, err := m.pastResults(&block, n, f.past.known, func(r *tasks.Result) bool {
-		ended = append(ended, f.run.endedTask(r))
-		size += outputBytes(r)
-		return size < maxPastBytes
-	})
+	var read []*task
+	ended, err := endedInBlock(m.cfg.Journal, block.first, block.n)
+	for size := int64(0); err == nil && n < block.n && size < maxPastBytes; n++ {
+		if ended[block.first.Plus(n)] != block.loaded {
+			continue
+		}
+		var r *tasks.Result
+		var number uint32
+		if r, number, err = m.loadTask(block.first.Plus(n)); err == nil && (number < f.past.known || !block.loaded) {
+			read = append(read, f.run.endedTask(r))
+			size += outputBytes(r)
+		}
+	}
 	if err != nil {
 		m.cfg.Logger.Printf("[ERR] tasks: results cannot be read: from=%s err=%q", block.first.Plus(n), err)
 		n = block.n
@@ -179,38 +185,9 @@ func (f *Follower) loadPast() {
 	if f.past.next = n; n == block.n {
 		f.past.blocks, f.past.next = f.past.blocks[1:], 0
 	}
-	for _, t := range ended {
+	for _, t := range read {
 		f.watchLocked(t)
 	}
-}
-
-// pastResults calls each for the results of a block that belong to a pastTasks, from its task n on, until each returns false.
-// It returns the number of the next task.
-func (m *Master) pastResults(block *taskBlock, n int, known uint32, each func(*tasks.Result) bool) (next int, err error) {
-	if !block.loaded {
-		ended, err := endedInBlock(m.cfg.Journal, block.first, block.n)
-		for ; err == nil && n < block.n; n++ {
-			if id := block.first.Plus(n); !ended[id] {
-				r, err := m.waitingResult(id)
-				if err != nil || !each(r) {
-					return n + 1, err
-				}
-			}
-		}
-		return block.n, err
-	}
-	s := scanner{Reader: m.cfg.Journal}
-	for id, value := range s.records(kindEnd, block.first.Plus(n-1)) {
-		at, ok := block.has(id)
-		if !ok {
-			break
-		}
-		r, number, err := m.decodeStored(id, value)
-		if err != nil || number < known && !each(r) {
-			return at + 1, err
-		}
-	}
-	return block.n, s.err
 }
 
 // loadOutput reads the result of a task whose output is on disk.

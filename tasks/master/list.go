@@ -168,7 +168,7 @@ func (m *Master) nextLocked(from tasks.ID, l *listing, n int) []*task {
 func (m *Master) listEnded(l *listing) (rs []*tasks.Result) {
 	s := scanner{Reader: m.cfg.Journal}
 	for _, id := range endedIDs(&s, l) {
-		r, err := m.loadTask(id)
+		r, _, err := m.loadTask(id)
 		if err == nil {
 			rs = append(rs, trimForList(r))
 		} else if !errors.Is(err, tasks.ErrUnknown) && !errors.Is(err, errRecord) { // otherwise removed meanwhile, or from another version

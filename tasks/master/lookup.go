@@ -23,7 +23,7 @@ func (m *Master) Task(id tasks.ID) (tasks.Result, error) {
 			return *m.answer(a), nil
 		}
 	}
-	r, err := m.loadTask(id)
+	r, _, err := m.loadTask(id)
 	if err != nil {
 		return tasks.Result{}, err
 	}
@@ -89,31 +89,22 @@ func (m *Master) Follow(id tasks.ID) (*Follower, error) {
 	return r.followLocked(r.tasks[only.Index:only.Index+1], false), nil
 }
 
-// loadTask reads the result of an ended task from the journal.
-func (m *Master) loadTask(id tasks.ID) (*tasks.Result, error) {
+// loadTask reads a task from the journal. For an ended task of a block, number says how many tasks of its run ended before.
+func (m *Master) loadTask(id tasks.ID) (r *tasks.Result, number uint32, err error) {
 	b, err := m.cfg.Journal.Get(kindEnd, id)
-	if errors.Is(err, journal.ErrNone) {
-		return m.waitingResult(id)
-	}
-	if err != nil {
-		return nil, err
-	}
-	var r *tasks.Result
-	if b[0] == storedVersion {
-		r, _, err = m.decodeStored(id, b)
-	} else {
+	switch {
+	case errors.Is(err, journal.ErrNone):
+		r, err = m.waitingResult(id)
+	case err != nil:
+	case b[0] != storedVersion:
 		r, _, err = decodeEnd(id, b)
+	default:
+		if r, number, err = decodeStoredEnd(id, b); err == nil {
+			err = m.completeResult(r)
+		}
 	}
 	if err == nil {
 		m.setValueLoader(r)
-	}
-	return r, err
-}
-
-// decodeStored returns the whole result of a task in a block.
-func (m *Master) decodeStored(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err error) {
-	if r, number, err = decodeStoredEnd(id, b); err == nil {
-		err = m.completeResult(r)
 	}
 	return r, number, err
 }

@@ -315,17 +315,18 @@ func (s *retention) remove(e *retainedItem) {
 	s.m.removeBlocks(e.blocks)
 }
 
-// removeFiles removes the files of one task of an item. It does nothing if there are none.
+// removeFiles removes the files that a task of an item made or, for the zero id, that all its tasks made.
 func (s *retention) removeFiles(item, id tasks.ID) {
 	e := s.byID[item]
 	if e == nil {
 		return
 	}
-	before := len(e.files)
+	left := map[tasks.ID][]fileRecord{} // the inputs of each task that loses a file
 	e.files = slices.DeleteFunc(e.files, func(f taskFile) bool {
-		if f.task != id || f.input {
+		if f.input || f.task != id && !id.IsZero() {
 			return false
 		}
+		left[f.task] = nil
 		s.cfg.Discard(&f.Content)
 		e.bytes -= f.Size
 		if e.endedAt > 0 { // otherwise no total has the item
@@ -334,19 +335,26 @@ func (s *retention) removeFiles(item, id tasks.ID) {
 		}
 		return true
 	})
-	if len(e.files) == before {
+	if len(left) == 0 {
 		return
+	}
+	for _, f := range e.files {
+		if inputs, ok := left[f.task]; ok {
+			left[f.task] = append(inputs, fileRecord{Blob: f.Blob, Size: f.Size, Input: true})
+		}
 	}
 	e.unfetched = e.unfetched && len(e.tasks) != 1
 	if len(e.files) == 0 && !e.unfetched && e.protectedUntil != forever && e.blocks == nil {
 		e.protectedUntil = 0
 		delete(s.byID, e.id)
 	}
-	switch {
-	case e.blocks != nil:
-		s.cfg.Journal.Write(func(error) {}, e.filesRecord(id))
-	case e.durable:
-		s.recordFetched(id)
+	for id, inputs := range left {
+		switch {
+		case e.blocks != nil:
+			s.cfg.Journal.Write(func(error) {}, filesRecord(id, inputs))
+		case e.durable:
+			s.recordFetched(id)
+		}
 	}
 }
 
@@ -360,29 +368,15 @@ func (s *retention) fetched(e *retainedItem) {
 		i := slices.Index(q.items, e)
 		q.items = append(slices.Delete(q.items, i, i+1), e)
 	}
-	var made []tasks.ID
-	for _, f := range e.files {
-		if !f.input {
-			made = append(made, f.task)
-		}
-	}
-	for _, id := range slices.Compact(made) {
-		s.removeFiles(e.id, id)
-	}
+	s.removeFiles(e.id, tasks.ID{})
 	if e.protectedUntil != forever {
 		e.protectedUntil = 0
 	}
 	s.recordFetched(e.id)
 }
 
-// filesRecord returns the record of the files that are kept for a task of a block.
-func (e *retainedItem) filesRecord(id tasks.ID) journal.Record {
-	var files []fileRecord
-	for _, f := range e.files {
-		if f.task == id {
-			files = append(files, fileRecord{Blob: f.Blob, Size: f.Size, Input: f.input})
-		}
-	}
+// filesRecord returns the record of the files that are kept for a task of a block. Without files, it removes the record.
+func filesRecord(id tasks.ID, files []fileRecord) journal.Record {
 	if files == nil {
 		return journal.Record{Kind: kindFiles, ID: id}
 	}

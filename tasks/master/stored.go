@@ -162,7 +162,7 @@ func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
 		}
 	}
 	if len(files) > 0 {
-		rs = append(rs, journal.Record{Kind: kindFiles, ID: t.ID, Value: encodeRecord(files)})
+		rs = append(rs, filesRecord(t.ID, files))
 	}
 	return rs
 }

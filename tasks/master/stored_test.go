@@ -407,3 +407,63 @@ func TestLateFollowerGetsEachResultOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestResultFromJournalCanLoadLargeValue(t *testing.T) {
+	large := func(context.Context, *tasks.Attempt) tasks.Outcome {
+		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: tasks.ValueFile, Content: tasks.Content{Blob: "staged", Size: 5}}}}
+	}
+	c := &smallStore{room: 100}
+	onSmallDisk(t, 10<<20, large, func(t *testing.T, b *cluster, _ *smallJournal) {
+		batch := openNumbers(t, b.m, durableOptions(true), 0)
+		if _, err := batch.Add(t.Context(), &tasks.Task{Kind: tasks.Function, Name: "f"}); err != nil {
+			t.Fatal(err)
+		}
+		if err := batch.Commit(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		rs := slices.Collect(batch.Results(t.Context()))
+		if len(rs) != 1 || rs[0].State != tasks.StateDone || rs[0].Load == nil {
+			t.Errorf("results are %+v, want one that is done and has Load", rs)
+		}
+	}, c.config)
+}
+
+// The inputs of failed tasks stay, so that these can be repeated.
+func TestFetchedBatchKeepsOnlyInputsOfFailures(t *testing.T) {
+	withFile := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		o := numberRunner(ctx, a)
+		o.Outputs = leaving(1)(ctx, a).Outputs
+		return o
+	}
+	c := &smallStore{room: 100}
+	onSmallDisk(t, 10<<20, withFile, func(t *testing.T, b *cluster, _ *smallJournal) {
+		batch := openNumbers(t, b.m, durableOptions(true), 0)
+		input := func(i int) string { return fmt.Sprintf("a%063d", i) }
+		for i := range 20 {
+			task := &tasks.Task{Kind: tasks.Command, Argv: []string{"cat"}, Inputs: []tasks.Input{{Name: "i", Content: tasks.Content{Blob: input(i), Size: 1}}}}
+			if _, err := batch.Add(t.Context(), task); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := batch.Commit(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		made := len(c.held)
+		if err := b.m.DropFiles(batch.ID()); err != nil || made != 20 || len(c.held) != 0 {
+			t.Fatalf("DropFiles = %v; %d of %d files are left, want none of 20", err, len(c.held), made)
+		}
+		var held []string
+		before := b.change
+		b.change = func(cfg *Config) {
+			before(cfg)
+			cfg.Hold = func(f *tasks.Content) { held = append(held, f.Blob) }
+		}
+		b.killMaster()
+		b.restartMaster()
+		if want := []string{input(9), input(19)}; !slices.Equal(held, want) {
+			t.Errorf("after a restart %q are held, want %q", held, want)
+		}
+	}, c.config)
+}

@@ -95,16 +95,18 @@ func (b *progress) moved(t *task, was, is tasks.State) {
 	}
 }
 
-// withoutInput returns line with {} in place of the input. It replaces words that are the input, or
-// the input and an extension.
+// withoutInput returns line with {} in place of the input. It replaces the input where it is a word, or the last part
+// of an argument such as photo-1. An extension may follow.
 func withoutInput(line, input string) string {
 	if input == "" {
 		return line
 	}
 	words := strings.Split(line, " ")
 	for i, w := range words {
-		if rest, ok := strings.CutPrefix(w, input); ok && (rest == "" || rest[0] == '.') {
-			words[i] = "{}" + rest
+		before, rest, ok := strings.Cut(w, input)
+		lastPart := i > 0 && len(before) > 1 && strings.ContainsAny(before[len(before)-1:], "-_/")
+		if ok && (before == "" || lastPart) && (rest == "" || rest[0] == '.') {
+			words[i] = before + "{}" + rest
 		}
 	}
 	line = strings.Join(words, " ")

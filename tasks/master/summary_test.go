@@ -57,3 +57,16 @@ func TestRunsReturnsSummaries(t *testing.T) {
 		}
 	})
 }
+
+func TestCommandOfBatchShowsPlaceOfInput(t *testing.T) {
+	for line, want := range map[string]string{
+		"echo 1":                           "echo {}",
+		"convert photo-1.jpg small/1.png":  "convert photo-{}.jpg small/{}.png",
+		"sort -k1 -1 run_1 run_12 N=1 >&1": "sort -k1 -1 run_{} run_12 N=1 >&1",
+		"step-1 1":                         "step-1 {}",
+	} {
+		if got := withoutInput(line, "1"); got != want {
+			t.Errorf("%q with the input 1 is shown as %q, want %q", line, got, want)
+		}
+	}
+}

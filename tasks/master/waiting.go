@@ -291,7 +291,7 @@ func (b *Batch) notable() (rs []tasks.Result) {
 			if len(rs) == maxNotable {
 				break
 			}
-			if r, err := m.loadTask(id); err == nil {
+			if r, _, err := m.loadTask(id); err == nil {
 				rs = append(rs, *trimForList(r))
 			}
 		}
