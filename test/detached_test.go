@@ -162,7 +162,7 @@ func TestMillionDetachedInputsSurviveKilledAgent(t *testing.T) {
 	}
 }
 
-// SCAGENT_TEST_INPUTS sets the size. A million processes take half an hour on two cores.
+// SCAGENT_TEST_INPUTS sets the size. A million inputs take an hour on two cores.
 func TestFetchBringsAllFilesAfterKilledAgent(t *testing.T) {
 	suite.Long(t)
 	inputs, _ := strconv.Atoi(os.Getenv("SCAGENT_TEST_INPUTS"))
@@ -175,6 +175,9 @@ func TestFetchBringsAllFilesAfterKilledAgent(t *testing.T) {
 	fetched.ok(t)
 	r.noteMemory(t)
 	took(t, fmt.Sprintf("fetch, with %d MB of memory in the agent", r.peakMemory/1e6), fetched.took)
+	if r.peakMemory >= 200e6 {
+		t.Error("want less than 200 MB")
+	}
 	for n := 1; n <= r.inputs; n++ {
 		name := fmt.Sprint(n)
 		if n%1000 == 0 {
