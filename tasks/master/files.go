@@ -49,7 +49,7 @@ func (m *Master) DropFiles(id tasks.ID) error {
 	case !t.filesGone() && hasFiles(&t.result.Outcome): // other tasks of the run go on, so the retention does not have it yet
 		eachFile(t.result.Outputs, m.cfg.Discard)
 		t.allocExtra().filesFetched = true
-		m.retention.recordFetched(id)
+		m.retention.recordFetched(id, 0)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ const (
 
 	kindTotals  journal.Kind = 8  // by ended run: see totalsRecord
 	kindIndexed journal.Kind = 9  // by the zero ID: the journal has kinds 5 to 7 for all ended tasks
-	kindFetched journal.Kind = 10 // by task: the files that it made were fetched and removed
+	kindFetched journal.Kind = 10 // by task or run: the files that it made were fetched and removed, see recordFetched
 
 	kindBlock journal.Kind = 11 // by its first task: see blockRecord
 	kindFiles journal.Kind = 12 // by task of a block: the files that are kept for it, see fileRecord
@@ -160,6 +160,8 @@ type fileRecord struct {
 	Size  int64
 	Input bool `codec:",omitempty"` // the task needs it when it is run again; otherwise the task has made it
 }
+
+func (f fileRecord) content() *tasks.Content { return &tasks.Content{Blob: f.Blob, Size: f.Size} }
 
 type lostRecord struct {
 	N    uint32

@@ -276,12 +276,23 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *runRecord, size int) error {
 			m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e))
 		}
 	}
-	for i := range e.files {
-		m.cfg.Hold(&e.files[i].Content)
-	}
-	e.protectedUntil = e.protection(e.endedAt)
-	m.retention.restore(e)
+	e.eachFile(m.cfg.Hold)
+	rs.retain(e)
 	return nil
+}
+
+// retain hands an ended run to the retention.
+func (rs *restore) retain(e *retainedItem) {
+	if rs.fetched[e.id] {
+		delete(rs.fetched, e.id)
+		e.unfetched = false
+		if from, err := readRecord[time.Duration](rs.Reader, kindFetched, e.id); err == nil { // earlier versions stored no time
+			e.endedAt = max(e.endedAt, *from)
+		}
+	}
+	rs.m.cfg.Clock.Advance(e.endedAt)
+	e.protectedUntil = e.protection(e.endedAt)
+	rs.m.retention.restore(e)
 }
 
 // endedFromTotals makes the item of an ended run from its totals, or returns nil if there are none.
@@ -291,7 +302,7 @@ func (rs *restore) endedFromTotals(id tasks.ID, rec *runRecord) *retainedItem {
 		return nil
 	}
 	e := &retainedItem{id: id, durable: true, tasks: make([]tasks.ID, len(rec.Tasks))}
-	rs.applyTotals(e, t)
+	e.applyTotals(t)
 	for i, tr := range rec.Tasks {
 		e.tasks[i] = tr.ID
 	}
@@ -302,7 +313,7 @@ func (rs *restore) endedFromTotals(id tasks.ID, rec *runRecord) *retainedItem {
 		id := e.tasks[f.Index]
 		e.hadFiles = true
 		if f.Input || !rs.fetched[id] {
-			e.addFile(taskFile{id, f.Input, tasks.Content{Blob: f.Blob, Size: f.Size}})
+			e.addFile(id, f)
 		}
 	}
 	for _, id := range e.tasks {
@@ -313,12 +324,9 @@ func (rs *restore) endedFromTotals(id tasks.ID, rec *runRecord) *retainedItem {
 }
 
 // applyTotals sets what the totals of an ended run say about its item.
-func (rs *restore) applyTotals(e *retainedItem, t *totalsRecord) {
-	rs.m.cfg.Clock.Advance(t.Clock)
-	e.endedAt, e.bytes = t.Clock, t.Bytes
+func (e *retainedItem) applyTotals(t *totalsRecord) {
+	e.endedAt, e.bytes, e.unfetched = t.Clock, t.Bytes, t.Unfetched
 	e.hasFailed = t.Failed+t.Cancelled+t.Lost > 0
-	e.unfetched = t.Unfetched && !rs.fetched[e.id]
-	delete(rs.fetched, e.id)
 }
 
 // restoreAttempt assigns t to the worker of its newest attempt, unless that is over.

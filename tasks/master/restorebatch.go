@@ -18,7 +18,6 @@ type restoredBlock struct {
 	ended  Counts // the tasks that have ended
 	active bool   // a task has an attempt, or is to be stopped
 	found  bool   // its run is in the journal
-	files  []taskFile
 }
 
 // readBlocks reads the blocks.
@@ -33,15 +32,6 @@ func (rs *restore) readBlocks() {
 		block.line = withoutInput(wire.DecodeLine(rec.Specs[0]))
 		rs.blocks = append(rs.blocks, block)
 		rs.m.ids.Past(id.Plus(blockTasks))
-	}
-	for id, b := range rs.records(kindFiles, tasks.ID{}) {
-		var files []fileRecord
-		rs.note(decodeRecord(b, &files))
-		if block := rs.blockOf(id); block != nil {
-			for _, f := range files {
-				block.files = append(block.files, taskFile{id, f.Input, tasks.Content{Blob: f.Blob, Size: f.Size}})
-			}
-		}
 	}
 }
 
@@ -90,7 +80,10 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
 	totals, err := readRecord[totalsRecord](rs.Reader, kindTotals, id)
 	if err == nil {
 		rs.addRecovered(b, true)
-		rs.retainBatch(s.item, totals)
+		s.item.keepInputs()
+		s.item.applyTotals(totals)
+		s.item.eachFile(func(c *tasks.Content) { s.item.bytes += c.Size })
+		rs.retain(s.item)
 		return nil
 	}
 	if !errors.Is(err, journal.ErrNone) {
@@ -137,9 +130,16 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	for i := range r.inputs {
 		rs.m.cfg.Hold(&r.inputs[i])
 	}
-	for i := range r.files {
-		rs.m.cfg.Hold(&r.files[i].Content)
-		s.item.addFile(r.files[i])
+	for id, value := range rs.records(kindFiles, r.first.Plus(-1)) {
+		if r.compare(id) != 0 {
+			break
+		}
+		var files []fileRecord
+		rs.note(decodeRecord(value, &files))
+		for _, f := range files {
+			rs.m.cfg.Hold(f.content())
+			s.item.addFile(id, f)
+		}
 	}
 	s.item.blocks = append(s.item.blocks, r.taskBlock)
 	b.count += uint32(r.n)
@@ -151,15 +151,4 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	if b.line == "" {
 		b.line = r.line
 	}
-}
-
-// retainBatch hands a batch that has ended to the retention.
-func (rs *restore) retainBatch(e *retainedItem, totals *totalsRecord) {
-	e.keepInputs()
-	rs.applyTotals(e, totals)
-	for _, f := range e.files {
-		e.bytes += f.Size
-	}
-	e.protectedUntil = e.protection(e.endedAt)
-	rs.m.retention.restore(e)
 }

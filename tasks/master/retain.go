@@ -1,6 +1,7 @@
 package master
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -66,34 +67,48 @@ type retainedItem struct {
 	protectedUntil time.Duration // the item is not removed before this time of Config.Clock
 	bytes          int64         // on disk, with the files
 	why            string        // why the master has cancelled the tasks of a batch that have no result, if it has
-	files          []taskFile    // held until the item is removed
-}
-
-// taskFile is a file that a task made or, with input set, that it needs when it is run again.
-type taskFile struct {
-	task  tasks.ID
-	input bool
-	tasks.Content
+	// files are held until the item is removed. A task without files has no entry.
+	files map[tasks.ID][]fileRecord
 }
 
 // forever is later than any time of Config.Clock.
 const forever = time.Duration(math.MaxInt64)
 
-func (e *retainedItem) addFiles(id tasks.ID, files []tasks.OutputFile) {
-	eachFile(files, func(c *tasks.Content) { e.addFile(taskFile{id, false, *c}) })
+// addOutputs adds the files that a task made.
+func (e *retainedItem) addOutputs(id tasks.ID, files []tasks.OutputFile) {
+	eachFile(files, func(c *tasks.Content) { e.addFile(id, fileRecord{Blob: c.Blob, Size: c.Size}) })
 }
 
-func (e *retainedItem) addFile(f taskFile) {
+// addInputs adds contents that a task needs when it is run again.
+func (e *retainedItem) addInputs(id tasks.ID, inputs ...*tasks.Content) {
+	for _, c := range inputs {
+		e.addFile(id, fileRecord{Blob: c.Blob, Size: c.Size, Input: true})
+	}
+}
+
+func (e *retainedItem) addFile(id tasks.ID, f fileRecord) {
+	if e.files == nil {
+		e.files = map[tasks.ID][]fileRecord{}
+	}
 	e.hadFiles = true
-	e.files = append(e.files, f)
+	e.files[id] = append(e.files[id], f)
 	e.bytes += f.Size
+}
+
+// eachFile calls do with each file of the item.
+func (e *retainedItem) eachFile(do func(*tasks.Content)) {
+	for _, files := range e.files {
+		for _, f := range files {
+			do(f.content())
+		}
+	}
 }
 
 // keepInputs adds the inputs of blocks that were not loaded to the files, so that their cancelled tasks can be run again.
 func (e *retainedItem) keepInputs() {
 	for i, block := range e.blocks {
 		for _, c := range block.inputs {
-			e.addFile(taskFile{block.first, true, c})
+			e.addInputs(block.first, &c)
 		}
 		e.blocks[i].inputs = nil
 	}
@@ -103,9 +118,7 @@ func (e *retainedItem) keepInputs() {
 func newRetainedItem(r *Run, at time.Duration) *retainedItem {
 	e := &retainedItem{id: r.id, durable: true, tasks: make([]tasks.ID, 0, len(r.tasks)), endedAt: at, bytes: int64(r.blocks) * blockBytes}
 	if r.extra != nil {
-		for _, c := range r.extra.inputs {
-			e.addFile(taskFile{r.tasks[0].ID, true, *c})
-		}
+		e.addInputs(r.tasks[0].ID, r.extra.inputs...)
 	}
 	for _, t := range r.tasks {
 		e.tasks = append(e.tasks, t.ID)
@@ -114,7 +127,7 @@ func newRetainedItem(r *Run, at time.Duration) *retainedItem {
 		if t.filesGone() {
 			e.hadFiles = true
 		} else {
-			e.addFiles(t.ID, t.result.Outputs)
+			e.addOutputs(t.ID, t.result.Outputs)
 		}
 	}
 	return e
@@ -167,11 +180,9 @@ func (t *task) keepFiles() {
 	}
 	if b := t.run.batch; b != nil {
 		b.stored.known++
-		b.stored.item.addFiles(t.ID, t.result.Outputs)
+		b.stored.item.addOutputs(t.ID, t.result.Outputs)
 		b.stored.item.unfetched = b.stored.item.unfetched || b.Options.Detached && len(t.result.Outputs) > 0
-		for _, c := range inputs {
-			b.stored.item.addFile(taskFile{t.ID, true, *c})
-		}
+		b.stored.item.addInputs(t.ID, inputs...)
 		return
 	}
 	if len(inputs) > 0 && t.run.allocExtra().inputs == nil { // all tasks of the run have the same
@@ -187,7 +198,7 @@ func (t *task) retainFiles() {
 	s := &t.run.m.retention
 	e := &retainedItem{id: t.ID, endedAt: s.cfg.Clock.Now(), protectedUntil: forever}
 	e.hasFailed = t.state() != tasks.StateDone
-	e.addFiles(t.ID, t.result.Outputs)
+	e.addOutputs(t.ID, t.result.Outputs)
 	if len(e.files) == 0 {
 		return
 	}
@@ -295,9 +306,7 @@ func (s *retention) remove(e *retainedItem) {
 	delete(s.byID, e.id)
 	s.m.forgetItem(e)
 	s.m.keys.forget(e.id)
-	for i := range e.files {
-		s.cfg.Discard(&e.files[i].Content)
-	}
+	e.eachFile(s.cfg.Discard)
 	if !e.durable {
 		return
 	}
@@ -315,19 +324,17 @@ func (s *retention) remove(e *retainedItem) {
 	s.m.removeBlocks(e.blocks)
 }
 
-// removeFiles removes the files that a task of an item made or, for the zero id, that all its tasks made.
+// removeFiles removes the files that one task of an item made. It does nothing if there are none.
 func (s *retention) removeFiles(item, id tasks.ID) {
 	e := s.byID[item]
 	if e == nil {
 		return
 	}
-	left := map[tasks.ID][]fileRecord{} // the inputs of each task that loses a file
-	e.files = slices.DeleteFunc(e.files, func(f taskFile) bool {
-		if f.input || f.task != id && !id.IsZero() {
+	inputs := slices.DeleteFunc(e.files[id], func(f fileRecord) bool {
+		if f.Input {
 			return false
 		}
-		left[f.task] = nil
-		s.cfg.Discard(&f.Content)
+		s.cfg.Discard(f.content())
 		e.bytes -= f.Size
 		if e.endedAt > 0 { // otherwise no total has the item
 			s.bytes -= f.Size
@@ -335,26 +342,22 @@ func (s *retention) removeFiles(item, id tasks.ID) {
 		}
 		return true
 	})
-	if len(left) == 0 {
+	if len(inputs) == len(e.files[id]) {
 		return
 	}
-	for _, f := range e.files {
-		if inputs, ok := left[f.task]; ok {
-			left[f.task] = append(inputs, fileRecord{Blob: f.Blob, Size: f.Size, Input: true})
-		}
+	if e.files[id] = inputs; len(inputs) == 0 {
+		delete(e.files, id)
 	}
 	e.unfetched = e.unfetched && len(e.tasks) != 1
 	if len(e.files) == 0 && !e.unfetched && e.protectedUntil != forever && e.blocks == nil {
 		e.protectedUntil = 0
 		delete(s.byID, e.id)
 	}
-	for id, inputs := range left {
-		switch {
-		case e.blocks != nil:
-			s.cfg.Journal.Write(func(error) {}, filesRecord(id, inputs))
-		case e.durable:
-			s.recordFetched(id)
-		}
+	switch {
+	case e.blocks != nil:
+		s.cfg.Journal.Write(func(error) {}, filesRecord(id, e.files[id]))
+	case e.durable:
+		s.recordFetched(id, 0)
 	}
 }
 
@@ -368,11 +371,13 @@ func (s *retention) fetched(e *retainedItem) {
 		i := slices.Index(q.items, e)
 		q.items = append(slices.Delete(q.items, i, i+1), e)
 	}
-	s.removeFiles(e.id, tasks.ID{})
+	for _, id := range slices.SortedFunc(maps.Keys(e.files), tasks.ID.Compare) { // the journal is fastest in this order
+		s.removeFiles(e.id, id)
+	}
 	if e.protectedUntil != forever {
 		e.protectedUntil = 0
 	}
-	s.recordFetched(e.id)
+	s.recordFetched(e.id, e.endedAt)
 }
 
 // filesRecord returns the record of the files that are kept for a task of a block. Without files, it removes the record.
@@ -383,10 +388,10 @@ func filesRecord(id tasks.ID, files []fileRecord) journal.Record {
 	return journal.Record{Kind: kindFiles, ID: id, Value: encodeRecord(files)}
 }
 
-// recordFetched writes to the journal that the files of a task were removed, so that the next start
-// does not look for them.
-func (s *retention) recordFetched(id tasks.ID) {
-	s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindFetched, ID: id, Value: []byte{recordVersion}})
+// recordFetched writes to the journal that the files of a task or a run were removed, so that the next start
+// does not look for them. For a run, from is the time of Config.Clock from which its age counts.
+func (s *retention) recordFetched(id tasks.ID, from time.Duration) {
+	s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindFetched, ID: id, Value: encodeRecord(from)})
 }
 
 // SetRetain changes Config.Retain, MaxRetained and RetainBytes, and removes at once what

@@ -406,6 +406,9 @@ func TestDetachedRunStaysAfterFetch(t *testing.T) {
 			}
 		}
 		known("after the fetch", true)
+		b.killMaster()
+		b.restartMaster()
+		known("after the fetch and a restart", true)
 		sleep(2 * 24 * time.Hour)
 		known("two days after the fetch", false)
 	}, func(c *Config) { c.Retain = 24 * time.Hour })

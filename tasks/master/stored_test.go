@@ -462,6 +462,7 @@ func TestFetchedBatchKeepsOnlyInputsOfFailures(t *testing.T) {
 		}
 		b.killMaster()
 		b.restartMaster()
+		slices.Sort(held)
 		if want := []string{input(9), input(19)}; !slices.Equal(held, want) {
 			t.Errorf("after a restart %q are held, want %q", held, want)
 		}

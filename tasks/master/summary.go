@@ -251,16 +251,12 @@ func (s Summary) record(e *retainedItem) journal.Record {
 		QueuedAt: schedule.StampOf(s.QueuedAt), StartedAt: schedule.StampOf(s.StartedAt), FinishedAt: schedule.StampOf(s.FinishedAt),
 		Clock: e.endedAt, Bytes: e.bytes, Interrupted: s.Interrupted, Stored: e.blocks != nil, Unfetched: e.unfetched,
 	}
-	at := 0 // files are in the order of their tasks
-	for _, f := range e.files {
-		rec.Bytes -= f.Size
-		if rec.Stored { // they have records of their own
-			continue
+	e.eachFile(func(c *tasks.Content) { rec.Bytes -= c.Size })
+	for i, id := range e.tasks { // the files of tasks in blocks have records of their own
+		for _, f := range e.files[id] {
+			f.Index = uint32(i)
+			rec.Files = append(rec.Files, f)
 		}
-		for e.tasks[at] != f.task {
-			at++
-		}
-		rec.Files = append(rec.Files, fileRecord{uint32(at), f.Blob, f.Size, f.input})
 	}
 	return journal.Record{Kind: kindTotals, ID: s.Run, Value: encodeRecord(&rec)}
 }
