@@ -6,9 +6,12 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -222,4 +225,104 @@ func TestFetchOmitsTasksThatMadeNoFile(t *testing.T) {
 	id := strings.TrimSpace(c.out.String())
 	Run(&newConsole("").Env, []string{"wait", "-addr", addr, id})
 	newConsole("").want(t, []string{"fetch", "-addr", addr, id}, 0, "", "scagent: fetched 1 file of 1 task\n")
+}
+
+// fetchLab is an agent with a detached run of map, whose tasks make the large files a.out and b.out.
+type fetchLab struct {
+	*apitest.Backend
+	t       *testing.T
+	addr    string
+	run     string
+	release func() // lets the task of b end
+	// afterResults is called when the agent has sent results.
+	afterResults func()
+}
+
+func newFetchLab(t *testing.T) *fetchLab {
+	released := make(chan struct{})
+	l := &fetchLab{t: t, release: sync.OnceFunc(func() { close(released) }), afterResults: func() {}}
+	l.Backend = apitest.NewDurable(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		if a.Task.InputText == "b" {
+			<-released
+		}
+		return leaveBig(&l.Backend)(ctx, a)
+	})
+	t.Cleanup(l.release)
+	h := api.NewHandler(l, api.Options{})
+	l.addr = serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h.ServeHTTP(w, r)
+		if strings.HasSuffix(r.URL.Path, "/events") && r.FormValue("follow") == "0" {
+			l.afterResults()
+		}
+	}))
+	t.Chdir(t.TempDir())
+	l.run = strings.TrimSpace(l.call(0, "", "map", "-q", "-detach", "-out", "{}.out", "{}.out", ":::", "a", "b"))
+	return l
+}
+
+// call runs a command, checks its status and the end of its messages, and returns its output.
+func (l *fetchLab) call(status int, said string, args ...string) string {
+	l.t.Helper()
+	c := newConsole("")
+	if got := Run(&c.Env, append([]string{args[0], "-addr", l.addr}, args[1:]...)); got != status || !strings.HasSuffix(c.err.String(), said) {
+		l.t.Errorf("%q = %d, %q; want %d, %q", args, got, &c.err, status, said)
+	}
+	return c.out.String()
+}
+
+// done waits until n tasks are done, and returns them.
+func (l *fetchLab) done(n int) []tasks.Result {
+	for ; ; time.Sleep(time.Millisecond) {
+		if rs := l.Tasks(tasks.ID{}, []tasks.State{tasks.StateDone}, n); len(rs) == n {
+			l.call(0, "", "wait", rs[n-1].ID.String())
+			return rs
+		}
+	}
+}
+
+func TestFetchKeepsFilesOfTaskThatEndsMeanwhile(t *testing.T) {
+	l := newFetchLab(t)
+	l.done(1)
+	l.afterResults = func() {
+		l.release()
+		l.done(2)
+	}
+	l.call(0, "fetched 1 file of 1 task\nscagent: 1 of its tasks had not ended; fetch their files later\n", "fetch", l.run)
+	l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
+}
+
+func TestFetchOfOneTaskLeavesRunComplete(t *testing.T) {
+	l := newFetchLab(t)
+	l.release()
+	l.call(0, "fetched 1 file of 1 task\n", "fetch", l.done(2)[0].ID.String())
+	if _, err := os.Stat("a.out"); err != nil {
+		t.Errorf("the file is not at the path of map: %v", err)
+	}
+	l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
+}
+
+func TestSecondFetchSaysOnceThatFilesAreGone(t *testing.T) {
+	l := newFetchLab(t)
+	l.release()
+	l.done(2)
+	l.call(0, "", "fetch", l.run)
+	newConsole("").want(t, []string{"fetch", "-addr", l.addr, l.run}, 1, "",
+		"scagent: the agent no longer has the files of 2 tasks; it removes them when they were fetched\n")
+}
+
+// Each request waits half a second for the worker.
+func TestDetachedTaskForUnknownWorkerFailsSoon(t *testing.T) {
+	h := api.NewHandler(apitest.NewDurable(t, fileScript), api.Options{})
+	var requests atomic.Int32
+	addr := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			requests.Add(1)
+		}
+		h.ServeHTTP(w, r)
+	}))
+	c := newConsole("")
+	status := Run(&c.Env, []string{"submit", "-addr", addr, "-detach", "-on", "nobody", "true"})
+	if status == 0 || !strings.Contains(c.err.String(), `no worker is named "nobody"`) || requests.Load() > 2 {
+		t.Errorf("status %d after %d requests, %q; want an error after at most 2", status, requests.Load(), &c.err)
+	}
 }

@@ -46,6 +46,10 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	if err != nil {
 		return 0, err
 	}
+	before, err := cl.Run(ctx, id) // tasks that end later may be missing in the results
+	if err != nil {
+		return 0, err
+	}
 	stream, err := cl.Results(ctx, id)
 	if err != nil {
 		return 0, err
@@ -54,27 +58,27 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	s := stream.Submitted()
 	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0, here: strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID}
 	f.to = resultWriter{fileWriter: fileWriter{client: cl, dir: o.outDir, elsewhere: true}, only: operands[1:], swept: map[string]bool{}}
-	status := exitOK
+	status, gone := exitOK, 0
 	err = eachResult(stream.Next, func(event *api.StreamEvent) {
-		if err := f.fetch(ctx, e, event); err != nil {
+		if err := f.fetch(ctx, e, event); hasCode(err, api.CodeUnknownBlob) {
+			gone++
+		} else if err != nil {
 			status = e.fail(err)
 		}
 	})
-	if err != nil {
+	switch {
+	case err != nil:
 		return 0, err
-	}
-	if f.to.moved == 0 && status == exitOK {
+	case gone > 0:
+		return 0, fmt.Errorf("the agent no longer has the files of %d %s; it removes them when they were fetched", gone, plural(gone, "task", "tasks"))
+	case f.to.moved == 0 && status == exitOK:
 		return 0, fmt.Errorf("%s has no files to fetch; submit and map keep those that match -out", id.Short())
-	}
-	if !s.Several { // the agent records for the run that its files are fetched
-		id = s.Run
-	}
-	if len(f.to.only) == 0 && status == exitOK { // after an error, because the run has not ended, the files stay
-		cl.DropOutputs(ctx, id)
+	case status == exitOK && len(f.to.only) == 0 && before.FinishedAt != nil && (id == s.Run || !s.Several):
+		cl.DropOutputs(ctx, s.Run) // after an error, the files stay
 	}
 	e.inform("fetched %d %s of %d %s", f.to.moved, plural(f.to.moved, "file", "files"), f.tasks, plural(f.tasks, "task", "tasks"))
-	if run, err := cl.Run(ctx, id); err == nil && run.FinishedAt == nil {
-		e.note("%d of its tasks have not ended yet; fetch their files later", run.Queued+run.Running)
+	if before.FinishedAt == nil {
+		e.note("%d of its tasks had not ended; fetch their files later", before.Queued+before.Running)
 	}
 	return status, nil
 }
@@ -84,7 +88,7 @@ type fetcher struct {
 	o       *fetchOptions
 	to      resultWriter
 	labels  *labels
-	several bool // the files of each task get a directory
+	several bool // the files of each task get a directory, unless it is one of map
 	here    bool // the tasks were submitted on this host
 
 	tasks int // with files
@@ -110,7 +114,7 @@ func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) err
 			places = append(places, place{name, filepath.Join(f.o.outDir, at)})
 		}
 	}
-	if f.several && sub == "" {
+	if f.several && sub == "" && t.Input == "" {
 		sub = f.labels.directory(event)
 	}
 	before := f.to.moved

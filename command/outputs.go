@@ -108,7 +108,12 @@ func (w *fileWriter) write(ctx context.Context, sub string, t *api.TaskStatus) (
 				e.Same = as(e.Same)
 			}
 		}
-		if err := w.unpack(ctx, u, sub, t.ID, &files[packed]); err != nil {
+		r, err := w.openContent(ctx, t.ID, &files[packed])
+		if err != nil {
+			return nil, err
+		}
+		defer r.Close()
+		if err := u.Unpack(ctx, bufio.NewReaderSize(r, 256<<10), path.Clean("./"+sub)); err != nil {
 			return nil, fmt.Errorf("write %s", clean(err.Error()))
 		}
 		files = slices.Delete(files, packed, packed+1)
@@ -126,15 +131,6 @@ func (w *fileWriter) write(ctx context.Context, sub string, t *api.TaskStatus) (
 		notes = append(notes, failedNote(filepath.Join(w.dir, filepath.FromSlash(path.Join(sub, last)))))
 	}
 	return notes, nil
-}
-
-func (w *fileWriter) unpack(ctx context.Context, u *tree.Unpacker, sub string, t tasks.ID, f *api.OutputStatus) error {
-	r, err := w.openContent(ctx, t, f)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	return u.Unpack(ctx, bufio.NewReaderSize(r, 256<<10), path.Clean("./"+sub))
 }
 
 // openContent returns the content of a file.

@@ -134,6 +134,9 @@ func (s *sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequ
 	}
 	if wait == tasks.DetachedWait { // the agent waits; only -on and -expect need workers now
 		wait = tasks.DefaultOptions().WaitWorkers
+		if len(req.Target.On) > 0 && req.Options.Expect == 0 && !req.Options.ExpectAll {
+			wait = 2 * waitSlice // enough for a worker that is joining
+		}
 	}
 	start := time.Now()
 	for said := false; ; {
