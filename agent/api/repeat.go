@@ -38,6 +38,9 @@ func (h *handler) retry(w http.ResponseWriter, r *http.Request, id tasks.ID) err
 	if errors.Is(err, master.ErrNoSubmission) {
 		return &Error{CodeNotRepeatable, "this agent does not keep the submission of these tasks; for tasks of map, run: scagent map -resume-failed", http.StatusConflict}
 	}
+	if errors.Is(err, tasks.ErrUnknown) && !strings.HasPrefix(h.b.Info().ID, id.Owner()) {
+		return &Error{CodeUnknownTask, id.String() + " was submitted to node " + ownerName(h.b.APIMembers(), id) + "; repeat it there", http.StatusNotFound}
+	}
 	if err != nil {
 		return h.unknown(id, err)
 	}

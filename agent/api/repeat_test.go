@@ -50,7 +50,7 @@ func TestRetry(t *testing.T) {
 	ask(t, h, "POST", path, "").refused(400, "unknown_blob", "does not have (any more)")
 	r.s.Task.Stdin, r.s.Task.StdinStream = nil, strings.Repeat("0", 64) // nobody would send it
 	ask(t, h, "POST", path+"?dry_run=1", "").refused(409, "not_repeatable", "standard input was not kept")
-	ask(t, h, "POST", "/v1/tasks/"+tasks.ID{1}.String()+"/retry", "").refused(404, "unknown_task")
+	ask(t, h, "POST", "/v1/tasks/"+tasks.ID{1}.String()+"/retry", "").refused(404, "unknown_task", "repeat it there")
 	ask(t, h, "POST", path, `{"options":{"timeout_seconds":-1}}`).refused(400, "bad_options", "timeout_seconds")
 	// A master without a journal keeps no submissions.
 	ask(t, api.NewHandler(r.Backend, api.Options{}), "POST", path, "").refused(409, "not_repeatable", "map -resume-failed")
