@@ -126,8 +126,8 @@ func (s *Store) Discard(hash string) {
 }
 
 // removeLaterLocked removes files in the background, because the kernel needs 50 ms for 1 GiB and the caller may hold
-// locks. One goroutine removes them all: each would take a thread, and a run may have a million files. The store must not
-// be closed.
+// locks. One goroutine removes them all. A goroutine for each file would block a thread, and a run may have a million
+// files. The store must not be closed.
 func (s *Store) removeLaterLocked(paths ...string) {
 	if len(s.removing) == 0 && len(paths) > 0 {
 		go s.removeQueued()
