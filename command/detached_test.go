@@ -301,6 +301,26 @@ func TestFetchOfOneTaskLeavesRunComplete(t *testing.T) {
 	l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
 }
 
+func TestFetchOfTaskWithEmptyInputUsesPathOfMap(t *testing.T) {
+	l := newFetchLab(t)
+	l.release()
+	l.done(2)
+	l.call(0, "", "map", "-q", "-detach", "-out", "o{#}", "o{#}", ":::", "")
+	l.call(0, "", "fetch", l.done(3)[2].ID.String())
+	if _, err := os.Stat("o1"); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestFetchBringsFilesThatAreLeft(t *testing.T) {
+	l := newFetchLab(t)
+	l.release()
+	if err := l.DropFiles(l.done(2)[0].ID); err != nil {
+		t.Fatal(err)
+	}
+	l.call(1, "files of 1 task; it removes them when they were fetched\nscagent: fetched 1 file of 1 task\n", "fetch", l.run)
+}
+
 func TestSecondFetchSaysOnceThatFilesAreGone(t *testing.T) {
 	l := newFetchLab(t)
 	l.release()

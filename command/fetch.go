@@ -56,7 +56,7 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	}
 	defer stream.Close()
 	s := stream.Submitted()
-	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0, here: strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID}
+	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0 && !s.TakesInputText, here: strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID}
 	f.to = resultWriter{fileWriter: fileWriter{client: cl, dir: o.outDir, elsewhere: true}, only: operands[1:], swept: map[string]bool{}}
 	status, gone := exitOK, 0
 	err = eachResult(stream.Next, func(event *api.StreamEvent) {
@@ -70,13 +70,15 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	case err != nil:
 		return 0, err
 	case gone > 0:
-		return 0, fmt.Errorf("the agent no longer has the files of %d %s; it removes them when they were fetched", gone, plural(gone, "task", "tasks"))
+		status = e.fail(fmt.Errorf("the agent no longer has the files of %d %s; it removes them when they were fetched", gone, plural(gone, "task", "tasks")))
 	case f.to.moved == 0 && status == exitOK:
 		return 0, fmt.Errorf("%s has no files to fetch; submit and map keep those that match -out", id.Short())
 	case status == exitOK && len(f.to.only) == 0 && before.FinishedAt != nil && (id == s.Run || !s.Several):
 		cl.DropOutputs(ctx, s.Run) // after an error, the files stay
 	}
-	e.inform("fetched %d %s of %d %s", f.to.moved, plural(f.to.moved, "file", "files"), f.tasks, plural(f.tasks, "task", "tasks"))
+	if f.to.moved > 0 {
+		e.inform("fetched %d %s of %d %s", f.to.moved, plural(f.to.moved, "file", "files"), f.tasks, plural(f.tasks, "task", "tasks"))
+	}
 	if before.FinishedAt == nil {
 		e.note("%d of its tasks had not ended; fetch their files later", before.Queued+before.Running)
 	}
@@ -88,7 +90,7 @@ type fetcher struct {
 	o       *fetchOptions
 	to      resultWriter
 	labels  *labels
-	several bool // the files of each task get a directory, unless it is one of map
+	several bool // the files of each task get a directory
 	here    bool // the tasks were submitted on this host
 
 	tasks int // with files
@@ -114,7 +116,7 @@ func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) err
 			places = append(places, place{name, filepath.Join(f.o.outDir, at)})
 		}
 	}
-	if f.several && sub == "" && t.Input == "" {
+	if f.several && sub == "" {
 		sub = f.labels.directory(event)
 	}
 	before := f.to.moved
