@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"sync"
 
+	"go.etcd.io/bbolt"
+
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -131,14 +133,16 @@ func open(cfg Config) (*Journal, error) {
 	if err := finish(cfg.Dir, cfg.Node, c.files); err != nil {
 		return nil, err
 	}
-	db, err := openDB(filepath.Join(cfg.Dir, dbFile), false)
+	var db *bbolt.DB
+	path := filepath.Join(cfg.Dir, dbFile)
+	releasePagesWhile(path, func() { db, err = openDB(path, false) }) // bbolt reads all pages, in search of the free ones
 	if err != nil {
 		return nil, err
 	}
 	j := &Journal{cfg: cfg, reader: reader{dir: cfg.Dir, db: db}, wake: make(chan struct{}, 1), ended: make(chan struct{})}
 	j.writer = writer{Journal: j, head: c.head, files: c.files}
 	j.writer.measure()
-	releasePages(db) // bbolt has read them all, in search of the free ones
+	releasePages(db)
 	return j, nil
 }
 

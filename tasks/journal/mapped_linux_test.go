@@ -1,11 +1,16 @@
 package journal
 
 import (
+	"cmp"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // residentBytes returns how much of a mapped file is in the memory of this process.
@@ -45,5 +50,30 @@ func TestPagesThatWereReadDoNotStayInMemory(t *testing.T) {
 	}
 	if n := residentBytes(t, path); n > 2*maxMapped {
 		t.Errorf("after scattered reads, %d bytes of the database are in memory", n)
+	}
+}
+
+func TestPagesAreDroppedWhileDatabaseOpens(t *testing.T) {
+	path := filepath.Join(t.TempDir(), dbFile)
+	if err := os.WriteFile(path, make([]byte, 1<<20), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	var pages []byte
+	releasePagesWhile(path, func() {
+		if pages, err = unix.Mmap(int(f.Fd()), 0, 1<<20, unix.PROT_READ, unix.MAP_SHARED); err != nil {
+			return
+		}
+		crc32.ChecksumIEEE(pages)
+		for residentBytes(t, path) > 0 { // the test hangs if the pages stay
+			time.Sleep(time.Millisecond)
+		}
+	})
+	if err := cmp.Or(err, unix.Munmap(pages)); err != nil {
+		t.Error(err)
 	}
 }

@@ -20,3 +20,5 @@ func noDescriptor(err error) bool { return errors.Is(err, windows.ERROR_TOO_MANY
 
 // releasePages does nothing: Windows removes mapped pages from a process when others need the memory.
 func releasePages(*bbolt.DB) {}
+
+func releasePagesWhile(_ string, open func()) { open() }
