@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -148,7 +149,5 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	for _, state := range finalStates {
 		*b.counts.of(state) += *r.ended.of(state)
 	}
-	if b.line == "" {
-		b.line = r.line
-	}
+	b.line = cmp.Or(b.line, r.line)
 }

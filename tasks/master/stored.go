@@ -154,15 +154,13 @@ func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
 	}
 	rs := endRecords(r, encodeStoredEnd(r, b.stored.ends), t.resumes())
 	b.stored.ends++
-	var files []fileRecord
-	eachFile(r.Outputs, func(c *tasks.Content) { files = append(files, fileRecord{Blob: c.Blob, Size: c.Size}) })
+	var kept retainedItem
+	kept.addOutputs(t.ID, r.Outputs)
 	if t.extra != nil && r.State != tasks.StateDone {
-		for _, c := range t.extra.contents {
-			files = append(files, fileRecord{Blob: c.Blob, Size: c.Size, Input: true})
-		}
+		kept.addInputs(t.ID, t.extra.contents...)
 	}
-	if len(files) > 0 {
-		rs = append(rs, filesRecord(t.ID, files))
+	if kept.hadFiles {
+		rs = append(rs, filesRecord(t.ID, kept.files[t.ID]))
 	}
 	return rs
 }
@@ -286,14 +284,11 @@ func (b *Batch) stopLocked() int {
 func (b *Batch) discardLocked() {
 	b.sealed, b.stored.waiting = true, 0 // another Cancel finds nothing to record
 	b.releaseContentsLocked()
-	blocks := b.stored.item.blocks
-	for i := range blocks {
-		for c := range blocks[i].inputs {
-			b.m.cfg.Release(&blocks[i].inputs[c])
-		}
-	}
+	item := b.stored.item
+	item.keepInputs()
+	item.eachFile(b.m.cfg.Release) // no task has run, so these are the inputs
 	delete(b.m.retention.byID, b.id)
-	b.m.removeBlocks(blocks)
+	b.m.removeBlocks(item.blocks)
 }
 
 // removeBlocks removes blocks and the ends of their tasks from the journal.

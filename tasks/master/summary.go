@@ -181,11 +181,9 @@ func (r *Run) summarize() Summary {
 // Runs returns at most limit runs, in order of submission. It selects the newest runs that have not
 // ended and, if these are fewer, the newest that have.
 func (m *Master) Runs(limit int) []Summary {
-	l := &listing{limit: limit, newest: true}
-	id := func(s Summary) tasks.ID { return s.Run }
 	var open, ended []Summary
 	seen := map[tasks.ID]bool{}
-	for _, r := range m.recentRuns(l) {
+	for r := range m.recentRuns(limit) {
 		s := r.summarize()
 		seen[r.id] = true
 		if s.Open() {
@@ -194,29 +192,27 @@ func (m *Master) Runs(limit int) []Summary {
 			ended = append(ended, s)
 		}
 	}
-	open = sortAndLimit(l, open, id)
-	l.limit -= len(open)
-	ended = sortAndLimit(l, append(ended, m.endedRuns(l.limit, seen)...), id)
-	l.limit += len(open)
-	all := sortAndLimit(l, append(open, ended...), id)
-	slices.Reverse(all)
-	return all
+	newest := func(n int, list []Summary) []Summary {
+		slices.SortFunc(list, func(a, b Summary) int { return a.Run.Compare(b.Run) })
+		return list[max(0, len(list)-n):]
+	}
+	room := max(0, limit-len(open))
+	return newest(limit, append(open, newest(room, append(ended, m.endedRuns(room, seen)...))...))
 }
 
 // recentRuns returns the newest runs that have not ended, and ended runs that are only in memory.
-func (m *Master) recentRuns(l *listing) (runs []*Run) {
+func (m *Master) recentRuns(limit int) map[*Run]bool {
+	runs := map[*Run]bool{}
 	for _, list := range m.lists {
 		seen := map[*Run]bool{}
 		m.walkPages(list, func(t *task) bool {
-			if !seen[t.run] && !t.run.accepting {
-				seen[t.run] = true
-				runs = append(runs, t.run)
+			if !t.run.accepting {
+				seen[t.run], runs[t.run] = true, true
 			}
-			return len(seen) < l.limit
+			return len(seen) < limit
 		})
 	}
-	slices.SortFunc(runs, func(a, b *Run) int { return b.id.Compare(a.id) })
-	return slices.Compact(runs)
+	return runs
 }
 
 // endedRuns returns the newest ended runs from the journal, except those in seen.
