@@ -42,12 +42,9 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	if err != nil {
 		return 0, err
 	}
-	info, err := cl.Info(ctx)
-	if err != nil {
-		return 0, err
-	}
+	info, infoErr := cl.Info(ctx)
 	before, err := cl.Run(ctx, id) // tasks that end later may be missing in the results
-	if err != nil {
+	if err := cmp.Or(infoErr, err); err != nil {
 		return 0, err
 	}
 	stream, err := cl.Results(ctx, id)

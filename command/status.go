@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -73,7 +72,7 @@ func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 	b.add("Notice", t.Notice)
 	b.add("Waits", t.Waits)
 	b.add("Worker", t.Worker)
-	b.add("Attempt", attempt(t))
+	b.add("Attempt", cmp.Or(textIf(t.Attempt > 0, fmt.Sprint(t.Attempt)), "none has started"))
 	b.add("Queued", timeText(t.QueuedAt))
 	b.add("Started", timeText(t.StartedAt))
 	b.add("Time limit", timeLimit(t))
@@ -112,14 +111,6 @@ func formatAttempts(t *api.TaskStatus, now time.Time) table {
 		list = append(list, []string{fmt.Sprint(a.Attempt), cmp.Or(a.Worker, "-"), cmp.Or(timeText(a.StartedAt), "-"), runTime(&k, now), ended})
 	}
 	return list
-}
-
-// attempt returns the number of the last attempt at a task.
-func attempt(t *api.TaskStatus) string {
-	if t.Attempt == 0 {
-		return "none has started"
-	}
-	return strconv.Itoa(int(t.Attempt))
 }
 
 // timeText formats a time; nil is empty.

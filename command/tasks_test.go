@@ -167,8 +167,9 @@ func TestUnknownIDErrors(t *testing.T) {
 
 func TestStatusShowsAttempt(t *testing.T) {
 	for n, want := range map[uint32]string{0: "none has started", 1: "1", 3: "3"} {
-		if got := attempt(&api.TaskStatus{Attempt: n}); got != want {
-			t.Errorf("attempt %d is %q, want %q", n, got, want)
+		text := formatTask(&api.TaskStatus{Attempt: n}, time.Now(), 0)
+		if got := strings.Join(strings.Fields(text), " "); !strings.HasSuffix(got, "Attempt: "+want) {
+			t.Errorf("the status of attempt %d is %q, want %q", n, got, want)
 		}
 	}
 }

@@ -110,10 +110,7 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string) {
 	if argv == nil {
 		return
 	}
-	origin := t.Origin
-	if origin == nil {
-		origin = &tasks.Origin{}
-	}
+	origin := cmp.Or(t.Origin, &tasks.Origin{})
 	in := &replacement.Input{Text: t.InputText, Seq: cmp.Or(origin.Seq, int(index)+1), Values: origin.Values}
 	if in.Values != nil {
 		in.Text = strings.Join(in.Values, "\t")
