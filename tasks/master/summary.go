@@ -96,7 +96,7 @@ func (b *progress) moved(t *task, was, is tasks.State) {
 }
 
 // withoutInput returns line with {} in place of the input. It replaces the input where it is a word, or the last part
-// of an argument such as photo-1. An extension may follow.
+// of an argument such as photo-1. An extension or a semicolon may follow.
 func withoutInput(line, input string) string {
 	if input == "" {
 		return line
@@ -104,8 +104,8 @@ func withoutInput(line, input string) string {
 	words := strings.Split(line, " ")
 	for i, w := range words {
 		before, rest, ok := strings.Cut(w, input)
-		lastPart := i > 0 && len(before) > 1 && strings.ContainsAny(before[len(before)-1:], "-_/")
-		if ok && (before == "" || lastPart) && (rest == "" || rest[0] == '.') {
+		lastPart := i > 0 && before != "-" && strings.TrimRight(before, "-_/<>") != before
+		if ok && (before == "" || lastPart) && (rest == "" || rest[0] == '.' || rest == ";") {
 			words[i] = before + "{}" + rest
 		}
 	}

@@ -63,6 +63,7 @@ func TestCommandOfBatchShowsPlaceOfInput(t *testing.T) {
 		"echo 1":                           "echo {}",
 		"convert photo-1.jpg small/1.png":  "convert photo-{}.jpg small/{}.png",
 		"sort -k1 -1 run_1 run_12 N=1 >&1": "sort -k1 -1 run_{} run_12 N=1 >&1",
+		"cat <1.in >1; true":               "cat <{}.in >{}; true",
 		"step-1 1":                         "step-1 {}",
 	} {
 		if got := withoutInput(line, "1"); got != want {
