@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"time"
@@ -60,6 +61,7 @@ type pastTasks struct {
 	next   int         // the next task of the first block
 	synced bool        // the journal has all ends that count
 	known  uint32      // how many ends count: later ones are of tasks that the follower has a cursor for
+	err    error       // why the first missing result could not be read
 }
 
 // maxPastBytes is the size from which no more results are read from the journal until these were returned.
@@ -165,23 +167,19 @@ func (f *Follower) loadPast() {
 	}
 	var read []*task
 	ended, err := endedInBlock(m.cfg.Journal, block.first, block.n)
-	for size := int64(0); err == nil && n < block.n && size < maxPastBytes; n++ {
+	for size := int64(0); n < block.n && size < maxPastBytes; n++ {
 		if ended[block.first.Plus(n)] != block.loaded {
 			continue
 		}
-		var r *tasks.Result
-		var number uint32
-		if r, number, err = m.loadTask(block.first.Plus(n)); err == nil && (number < f.past.known || !block.loaded) {
+		r, number, unread := m.loadTask(block.first.Plus(n))
+		if err = cmp.Or(err, unread); unread == nil && (number < f.past.known || !block.loaded) {
 			read = append(read, f.run.endedTask(r))
 			size += outputBytes(r)
 		}
 	}
-	if err != nil {
-		m.cfg.Logger.Printf("[ERR] tasks: results cannot be read: from=%s err=%q", block.first.Plus(n), err)
-		n = block.n
-	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	f.past.err = cmp.Or(f.past.err, err)
 	if f.past.next = n; n == block.n {
 		f.past.blocks, f.past.next = f.past.blocks[1:], 0
 	}
@@ -242,7 +240,7 @@ func (r *Run) noticeLocked(key, text string) {
 }
 
 // Next waits for the next event. It returns io.EOF after the result of the last task, and
-// ErrClosed if the agent is closed before.
+// ErrClosed if the agent is closed before. If results cannot be read from the journal, that error follows the other stored results.
 func (f *Follower) Next(ctx context.Context) (Event, error) {
 	for {
 		e, load, err := f.nextInMemory(ctx)
@@ -281,8 +279,8 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 		if len(f.past.blocks) > 0 && !f.m.closed {
 			return e, f.loadPast, nil
 		}
-		if f.left == 0 && (!f.all || f.run.sealed) {
-			return e, nil, io.EOF
+		if f.past.err != nil || f.left == 0 && (!f.all || f.run.sealed) {
+			return e, nil, cmp.Or(f.past.err, io.EOF)
 		}
 		if err := f.m.waitLocked(ctx, &f.changed, forever); err != nil {
 			return e, nil, err

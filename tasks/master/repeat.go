@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -118,12 +119,12 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 				continue
 			}
 			res, err := m.Task(id)
-			if err != nil || only == nil && !all && (res.State == tasks.StateDone || !res.State.Final()) {
+			if err == nil && only == nil && !all && (res.State == tasks.StateDone || !res.State.Final()) {
 				continue
 			}
-			rec, n, err := m.blockOf(id)
+			rec, n, unread := m.blockOf(id)
 			var t tasks.Task
-			if err == nil {
+			if err = cmp.Or(err, unread); err == nil {
 				t, err = wire.DecodeTask(rec.Specs[n])
 			}
 			if err != nil {

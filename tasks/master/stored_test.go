@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/test/suite"
 )
 
@@ -467,4 +468,63 @@ func TestFetchedBatchKeepsOnlyInputsOfFailures(t *testing.T) {
 			t.Errorf("after a restart %q are held, want %q", held, want)
 		}
 	}, c.config)
+}
+
+// runWithDamagedResult runs 20 tasks. After a restart of the master, the result of the tenth, which has failed, is unreadable.
+func runWithDamagedResult(t *testing.T, b *cluster) (run, damaged tasks.ID) {
+	t.Helper()
+	batch := openNumbers(t, b.m, durableOptions(true), 20)
+	if err := batch.Commit(); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(time.Minute)
+	damaged = slices.Collect(batch.Results(t.Context()))[9].ID
+	b.killMaster()
+	b.restartMaster()
+	b.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindEnd, ID: damaged, Value: []byte{storedVersion}})
+	b.m.syncJournal()
+	return batch.ID(), damaged
+}
+
+func TestRepetitionLogsUnreadableResult(t *testing.T) {
+	withJournals(t, 2, numberRunner, func(t *testing.T, b *cluster) {
+		run, damaged := runWithDamagedResult(t, b)
+		var logged strings.Builder
+		b.m.cfg.Logger.SetOutput(&logged)
+		again, err := b.m.Unfinished(run)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var indexes []uint32
+		for i := range again.Tasks {
+			indexes = append(indexes, i)
+		}
+		b.m.cfg.Logger.SetOutput(io.Discard)
+		if !slices.Equal(indexes, []uint32{19}) || !strings.Contains(logged.String(), "is not repeated: task="+damaged.String()) {
+			t.Errorf("tasks %d are repeated, and the log has %q; want 19, and a line about %s", indexes, &logged, damaged)
+		}
+	})
+}
+
+// A client that took an incomplete list of results for all of them would remove files that it has not fetched.
+func TestFollowerReportsUnreadableResultAfterTheOthers(t *testing.T) {
+	withJournals(t, 2, numberRunner, func(t *testing.T, b *cluster) {
+		run, damaged := runWithDamagedResult(t, b)
+		f, err := b.m.Follow(run)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		results := 0
+		for e := (Event{}); err == nil; e, err = f.Next(ctx) {
+			if e.Type == EventResult {
+				results++
+			}
+		}
+		if results != 19 || !strings.Contains(err.Error(), damaged.String()) {
+			t.Errorf("the follower gets %d results and %q, want 19 and an error about %s", results, err, damaged)
+		}
+	})
 }
