@@ -78,7 +78,7 @@ func TestDetachedMapIsFetchedAndRetried(t *testing.T) {
 	if _, stderr := run(0, "cancel", "-all"); !strings.Contains(stderr, "cancelled 0 tasks") {
 		t.Errorf("cancel -all says %q", stderr)
 	}
-	if _, stderr := run(0, "tasks", "-limit", "1"); !strings.Contains(stderr, "more than these 1 run;") {
+	if _, stderr := run(0, "tasks", "-limit", "1"); !strings.Contains(stderr, "the list ends after 1 run;") {
 		t.Errorf("tasks says %q", stderr)
 	}
 }

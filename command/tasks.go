@@ -44,7 +44,7 @@ func tasksFlags(o *tasksOptions, f *flagSet) {
 var states = []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
 
 // listCut says that a list is not complete.
-const listCut = "there are more than these %d %s; -limit shows more"
+const listCut = "the list ends after %d %s; -limit shows more"
 
 // runTasks lists runs or tasks.
 func runTasks(ctx context.Context, e *Env, cl *client.Client, o *tasksOptions, _ []string) (int, error) {
