@@ -51,7 +51,7 @@ func release(at, size uintptr) error {
 }
 
 // releasePagesWhile calls open, which maps the database at path and reads all its pages, and drops these meanwhile. bbolt
-// tells the address only afterwards, so it comes from /proc. The mapping must stay until open has returned.
+// tells the address only afterwards, so it comes from /proc. The mapping must stay until releasePagesWhile returns.
 func releasePagesWhile(path string, open func()) {
 	path, _ = filepath.Abs(path) // after an error, no mapping has the path
 	path, _ = filepath.EvalSymlinks(path)
