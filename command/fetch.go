@@ -53,7 +53,7 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	}
 	defer stream.Close()
 	s := stream.Submitted()
-	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0 && !s.TakesInputText, here: strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID}
+	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0 && !s.InBatch, here: strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID}
 	f.to = resultWriter{fileWriter: fileWriter{client: cl, dir: o.outDir, elsewhere: true}, only: operands[1:], swept: map[string]bool{}}
 	status, gone := exitOK, 0
 	err = eachResult(stream.Next, func(event *api.StreamEvent) {

@@ -168,7 +168,7 @@ func (h *handler) submitted(id tasks.ID) (Submitted, error) {
 	}
 	s := Submitted{Run: t.Run, Tasks: []SubmittedTask{{ID: t.ID, Worker: t.Worker}}}
 	if run, err := h.b.Run(t.Run); err == nil {
-		s.Several, s.TakesInputText = run.Several(), run.FromInputs()
+		s.Several, s.InBatch = run.Several(), run.FromInputs()
 	}
 	return s, nil
 }

@@ -161,9 +161,10 @@ type Submitted struct {
 	Duplicate bool `json:"duplicate,omitempty"`
 	// From is the id of the node that has handed the job to the keepers. It is empty for other jobs.
 	From string `json:"from,omitempty"`
-	// TakesInputText says that the tasks of a batch may have input_text, which older agents reject. In the events of
-	// one task, it says that the task belongs to a batch.
+	// TakesInputText says that the tasks of a batch may have input_text, which older agents reject.
 	TakesInputText bool `json:"takes_input_text,omitempty"`
+	// InBatch says, in the events of one task, that its run is a batch.
+	InBatch bool `json:"in_batch,omitempty"`
 }
 
 // MissingWorker is a worker of Submitted.Missing. Text describes it in a line.
