@@ -34,7 +34,8 @@ type finder func(*filter) []int
 func findNewer(pid int, started time.Time) finder {
 	return func(f *filter) (found []int) {
 		complete := time.Since(started) <= shortRun() && visitNewer(pid, lastPid, func(n int) {
-			if !isMain(n) && unix.Kill(n, 0) != unix.ESRCH && f.matches(newSubject(n)) { // most are other tasks, or have ended
+			// Most have ended, or are other tasks. Reading the cgroup of a process is slow.
+			if !isMain(n) && unix.Kill(n, 0) != unix.ESRCH && (f.pool == "" || !startedHere(n)) && f.matches(newSubject(n)) {
 				found = append(found, n)
 			}
 		})

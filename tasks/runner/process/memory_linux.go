@@ -62,9 +62,6 @@ func (m *memory) sample(pid int) {
 // peak returns the peak in bytes, given the value that the kernel reports in KiB; 0 if it is
 // not known.
 func (m *memory) peak(reported int64) int64 {
-	if m.sampleTimer != nil {
-		m.sampleTimer.Stop()
-	}
 	if reported > m.agent {
 		return reported << 10
 	}

@@ -118,6 +118,12 @@ func isMain(pid int) bool {
 	return main
 }
 
+// startedHere reports whether pid is a child of this process, and cannot be an orphan. For a main process that is true
+// from its fork on, and isMain only after its exec.
+func startedHere(pid int) bool {
+	return unix.Waitid(unix.P_PID, pid, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) == nil && !getsOrphans()
+}
+
 // forgetMain removes a main process that was reaped.
 func forgetMain(pid int) { mains.started.Delete(pid) }
 

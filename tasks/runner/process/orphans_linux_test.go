@@ -98,3 +98,29 @@ func TestOrphansAreReapedWithoutNets(t *testing.T) {
 	})
 	leaveOrphan(t)
 }
+
+// The orphan becomes a child of the agent, as the main processes of other tasks are.
+func TestOrphanThatLeftItsCgroupIsKilled(t *testing.T) {
+	finishSoon(t)
+	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0) })
+	nets, err := process.OpenWay("cgroups", t.TempDir(), nil)
+	if err != nil {
+		t.Skip(err)
+	}
+	defer nets.Close()
+	m := marker(0)
+	s := shell(t, `setsid /bin/sleep $2 >/dev/null 2>&1 & echo $! >$1/cgroup.procs; while read name </proc/$!/comm && [ $name != sleep ]; do :; done`,
+		filepath.Dir(nets.Brood().Cgroup), m)
+	s.Nets = nets
+	ex := mustRun(t, t.Context(), s)
+	for _, pid := range withArgument(t, m) {
+		t.Errorf("process %d still runs", pid)
+		unix.Kill(pid, unix.SIGKILL)
+	}
+	if len(ex.Left) != 1 {
+		t.Errorf("Run names %q, want the orphan", ex.Left)
+	}
+}
