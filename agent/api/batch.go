@@ -24,7 +24,7 @@ const batchBeat = 5 * time.Second
 const (
 	manyOpen     = 500
 	littleOutput = 4 << 10
-	gatherTime   = 10 * time.Millisecond
+	gatherTime   = 25 * time.Millisecond
 )
 
 func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
