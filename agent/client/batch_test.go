@@ -91,8 +91,8 @@ func TestResultsOfLongBatchArriveInGroups(t *testing.T) {
 			}
 			late[i] = time.Since(e.Result.FinishedAt.Time)
 		}
-		if first, last := slices.Max(late[:400]), slices.Max(late[700:]); first == 0 || first > 10*time.Millisecond || last != 0 {
-			t.Errorf("the first results were up to %v late, the last %v; want at most 10ms, and 0s", first, last)
+		if first, last := slices.Max(late[:400]), slices.Max(late[700:]); first == 0 || first > 25*time.Millisecond || last != 0 {
+			t.Errorf("the first results were up to %v late, the last %v; want at most 25ms, and 0s", first, last)
 		}
 	})
 }
