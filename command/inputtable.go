@@ -73,7 +73,7 @@ func (t *inputTable) readColumns(l *valueList, again bool) error {
 				return fmt.Errorf("%s has no inputs; with -header the first is the name of its column", l.name)
 			}
 			t.names = append(t.names, columns...)
-			l.kept, l.at = l.kept[1:], 0
+			l.kept.close() // the header is no value
 			l.size = max(-1, l.size-1)
 		}
 	}
@@ -179,7 +179,7 @@ func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([
 		return yield(row), nil
 	}
 	for _, l := range groups[0] {
-		l.at = 0
+		l.again = l.kept.reader()
 	}
 	for begun := false; ; begun = true {
 		longer := row

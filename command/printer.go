@@ -349,17 +349,19 @@ func (p *foldPrinter) end() {
 // maxSpoolBytes is how much of a spool stays in memory.
 const maxSpoolBytes = 256 << 10
 
-// spool stores the output of a task, in order. The last records are in memory, earlier ones in a temporary
-// file. If no file can be written, all stay in memory. The zero spool is empty.
+// spool stores records in order: the output of a task, or the values of a source. The last records are in memory, earlier
+// ones in a temporary file. If no file can be written, all stay in memory. The zero spool is empty.
 type spool struct {
-	mem  []byte   // records: twice the length, plus 1 for standard error, and the bytes
-	file *os.File // nil: all are in memory
-	size int64    // of the records in the file
-	full bool     // no file could be made or written
+	count int      // of the records
+	mem   []byte   // records: twice the length, plus 1 for standard error, and the bytes
+	file  *os.File // nil: all are in memory
+	size  int64    // of the records in the file
+	full  bool     // no file could be made or written
 }
 
 // add appends output to stdout or stderr.
 func (s *spool) add(stream string, data []byte) {
+	s.count++
 	s.mem = binary.AppendUvarint(s.mem, uint64(2*len(data)+streamIndex(stream)))
 	s.mem = append(s.mem, data...)
 	if len(s.mem) > maxSpoolBytes && !s.full {
@@ -387,18 +389,23 @@ func (s *spool) spill() error {
 
 // replay calls f with every record, in order.
 func (s *spool) replay(f func(stream string, data []byte)) {
-	r := bufio.NewReader(io.MultiReader(io.NewSectionReader(s.file, 0, s.size), bytes.NewReader(s.mem)))
-	for {
-		head, err := binary.ReadUvarint(r)
-		if err != nil {
-			return
-		}
-		data := make([]byte, head/2)
-		if _, err := io.ReadFull(r, data); err != nil {
-			return
-		}
-		f(streamNames[head%2], data)
+	r := s.reader()
+	for stream, data, err := nextRecord(r); err == nil; stream, data, err = nextRecord(r) {
+		f(stream, data)
 	}
+}
+
+// reader returns the records for nextRecord. No record may be added before it has reached its end.
+func (s *spool) reader() *bufio.Reader {
+	return bufio.NewReader(io.MultiReader(io.NewSectionReader(s.file, 0, s.size), bytes.NewReader(s.mem)))
+}
+
+// nextRecord reads a record of a spool. The error is io.EOF after the last.
+func nextRecord(r *bufio.Reader) (stream string, data []byte, err error) {
+	head, headErr := binary.ReadUvarint(r)
+	data = make([]byte, head/2)
+	_, err = io.ReadFull(r, data)
+	return streamNames[head%2], data, cmp.Or(headErr, err)
 }
 
 // close removes all records.

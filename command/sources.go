@@ -84,31 +84,30 @@ type valueList struct {
 	size  int      // how many values it has; -1: not known
 	width int      // how many columns
 
-	pull func() (string, error, bool) // returns the next value that was never read
-	stop func()                       // ends pull
-	keep bool                         // values that are read are kept for another pass
-	kept []string
-	at   int // index in kept of the next value
+	pull  func() (string, error, bool) // returns the next value that was never read
+	stop  func()                       // ends pull
+	keep  bool                         // values that are read are kept for another pass
+	kept  spool
+	again *bufio.Reader // the kept values that this pass has yet to return
 }
 
 // openSource opens a source of the command line.
 func (o *mapOptions) openSource(s *source, stdin io.Reader, note func(string)) (*valueList, error) {
-	l := &valueList{name: "the command line", width: 1, size: -1}
-	var all iter.Seq2[string, error]
-	switch {
-	case o.array != nil:
-		l.size = o.array.count()
-		all = func(yield func(string, error) bool) {
-			for i := range o.array.count() {
-				if !yield(strconv.Itoa(o.array.at(i)), nil) {
-					return
-				}
+	l := &valueList{name: "the command line", width: 1, size: -1, again: new(spool).reader()}
+	var valueAt func(i int) string // of a source on the command line
+	all := func(yield func(string, error) bool) {
+		for i := range l.size {
+			if !yield(valueAt(i), nil) {
+				return
 			}
 		}
+	}
+	switch {
+	case o.array != nil:
+		l.size, valueAt = o.array.count(), func(i int) string { return strconv.Itoa(o.array.at(i)) }
 	case s.file == "":
-		l.kept = slices.DeleteFunc(slices.Clone(s.values), func(v string) bool { return v == "" && o.noEmpty })
-		l.size = len(l.kept)
-		all = func(func(string, error) bool) {}
+		values := slices.DeleteFunc(slices.Clone(s.values), func(v string) bool { return v == "" && o.noEmpty })
+		l.size, valueAt = len(values), func(i int) string { return values[i] }
 	case s.isStdin():
 		l.name = "standard input"
 		all = o.readList(l.name, stdin, note)
@@ -127,19 +126,17 @@ func (o *mapOptions) openSource(s *source, stdin io.Reader, note func(string)) (
 	return l, nil
 }
 
-// next returns the next value, if there is one. To begin another pass over the kept values, set at to 0.
+// next returns the next value, if there is one. To begin another pass over the kept values, set again to their reader.
 func (l *valueList) next() (value string, ok bool, err error) {
-	if l.at < len(l.kept) {
-		l.at++
-		return l.kept[l.at-1], true, nil
+	if _, kept, err := nextRecord(l.again); err != io.EOF {
+		return string(kept), err == nil, err
 	}
 	value, err, ok = l.pull()
 	if err != nil || !ok {
 		return "", false, err
 	}
 	if l.keep {
-		l.kept = append(l.kept, value)
-		l.at++
+		l.kept.add(stdout, []byte(value))
 	}
 	return value, true, nil
 }
@@ -148,7 +145,7 @@ func (l *valueList) next() (value string, ok bool, err error) {
 func (l *valueList) readAll() error {
 	for {
 		if _, ok, err := l.next(); !ok || err != nil {
-			l.size = len(l.kept)
+			l.size = l.kept.count
 			return err
 		}
 	}
@@ -156,6 +153,7 @@ func (l *valueList) readAll() error {
 
 func (l *valueList) close() {
 	l.stop()
+	l.kept.close()
 	l.file.Close() // a nil file can be closed
 }
 
