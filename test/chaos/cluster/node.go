@@ -68,6 +68,9 @@ func (n *Node) startLocked() error {
 		return nil
 	}
 	args := []string{n.c.cfg.Binary, "agent", "-name", n.Name, "-role", n.cfg.Role, "-state-dir", n.state}
+	if n.c.fabric != nil { // an agent takes a TAP device for a VPN, and uses it only if it is named
+		args = append(args, "-iface", "eth0")
+	}
 	for _, a := range append(n.c.cfg.Args, n.cfg.Args...) {
 		args = append(args, strings.ReplaceAll(a, "NAME", n.Name))
 	}
