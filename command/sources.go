@@ -132,13 +132,10 @@ func (l *valueList) next() (value string, ok bool, err error) {
 		return string(kept), err == nil, err
 	}
 	value, err, ok = l.pull()
-	if err != nil || !ok {
-		return "", false, err
-	}
-	if l.keep {
+	if ok = ok && err == nil; ok && l.keep {
 		l.kept.add(stdout, []byte(value))
 	}
-	return value, true, nil
+	return value, ok, err
 }
 
 // readAll keeps all values, and counts them.
