@@ -177,6 +177,9 @@ func (f *Follower) loadPast() {
 			size += outputBytes(r)
 		}
 	}
+	if err != nil { // Run.Results cannot return it
+		m.cfg.Logger.Printf("[ERR] tasks: results cannot be read: run=%s err=%q", f.run.id, err)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f.past.err = cmp.Or(f.past.err, err)

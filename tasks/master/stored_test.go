@@ -486,6 +486,19 @@ func runWithDamagedResult(t *testing.T, b *cluster) (run, damaged tasks.ID) {
 	return batch.ID(), damaged
 }
 
+func TestResultsLogUnreadableResult(t *testing.T) {
+	withJournals(t, 2, numberRunner, func(t *testing.T, b *cluster) {
+		run, damaged := runWithDamagedResult(t, b)
+		var logged strings.Builder
+		b.m.cfg.Logger.SetOutput(&logged)
+		rs := slices.Collect(mustRun(t, b.m, run).Results(t.Context()))
+		b.m.cfg.Logger.SetOutput(io.Discard)
+		if len(rs) != 19 || !strings.Contains(logged.String(), damaged.String()) {
+			t.Errorf("%d results, and the log has %q; want 19, and a line about %s", len(rs), &logged, damaged)
+		}
+	})
+}
+
 func TestRepetitionLogsUnreadableResult(t *testing.T) {
 	withJournals(t, 2, numberRunner, func(t *testing.T, b *cluster) {
 		run, damaged := runWithDamagedResult(t, b)
