@@ -274,7 +274,9 @@ func (l *fetchLab) call(status int, said string, args ...string) string {
 func (l *fetchLab) done(n int) []tasks.Result {
 	for ; ; time.Sleep(time.Millisecond) {
 		if rs := l.Tasks(tasks.ID{}, []tasks.State{tasks.StateDone}, n); len(rs) == n {
-			l.call(0, "", "wait", rs[n-1].ID.String())
+			for _, r := range rs { // lists read the journal, so they have an end a moment before its run counts it
+				l.call(0, "", "wait", r.ID.String())
+			}
 			return rs
 		}
 	}

@@ -135,7 +135,10 @@ func (w *writer) encode(calls []call) (pairs []pair, created []sum, err error) {
 func (w *writer) write(pairs []pair) error {
 	var t *tally
 	err := guarded(func() error {
+		ended := make(chan struct{})
+		defer close(ended)
 		return w.db.Update(func(tx *bbolt.Tx) (err error) {
+			w.last.Store(&lastWrite{tx.ID(), ended})
 			t, err = writePairs(tx, w.head, pairs)
 			return err
 		})

@@ -174,6 +174,52 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	})
 }
 
+// bbolt shows a transaction to readers when it has written page 0 or 1, and only then syncs that page.
+func TestReaderWaitsForSyncOfWhatItSees(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := mustOpen(t, smallConfig(t.TempDir()))
+		defer j.Close()
+		mustTry(t, j, put(1, 1, "old"))
+		disk := attach(t, j)
+		written, synced := make(chan struct{}), make(chan struct{})
+		disk.write = func(b []byte, off int64) error {
+			if off >= 2*int64(os.Getpagesize()) {
+				written <- struct{}{}
+				<-synced
+				return nil
+			}
+			_, err := disk.file.WriteAt(b, off)
+			pages := field[sync.Mutex](j.db, "metalock") // bbolt holds it for the write, but not for the sync
+			pages.Unlock()
+			defer pages.Lock()
+			close(written)
+			<-synced
+			return err
+		}
+		read := func() <-chan string {
+			value := make(chan string, 1)
+			go func() { b, err := j.Get(1, id(1)); value <- fmt.Sprintf("%s %v", b, err) }()
+			synctest.Wait()
+			return value
+		}
+		j.Write(func(error) {}, put(1, 1, "new"))
+		for range written {
+			if got := <-read(); got != "old <nil>" {
+				t.Errorf("Get before the last write = %s, want the old value at once", got)
+			}
+			synced <- struct{}{}
+		}
+		value := read()
+		if len(value) > 0 {
+			t.Error("Get returned a record that is not synced")
+		}
+		close(synced)
+		if got := <-value; got != "new <nil>" {
+			t.Errorf("Get after the sync = %s, want the new value", got)
+		}
+	})
+}
+
 // A write to page 0 or 1 can fail although the data is on disk.
 func TestFailedWriteThatReachedTheDiskIsFinal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

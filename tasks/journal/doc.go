@@ -22,7 +22,7 @@
 //
 // Write and Try report the result of a call to its function done. When done is called with nil, the
 // records of that call are on disk. They survive any crash that leaves the disk intact. Get and Scan
-// only return records that are on disk.
+// only return records that are on disk. They wait for the last sync of a transaction that they would see.
 //
 // The journal stores either all records of a call or none.
 //

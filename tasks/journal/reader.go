@@ -30,7 +30,14 @@ type reader struct {
 	view sync.RWMutex
 	db   *bbolt.DB
 
-	mapped atomic.Int64 // see touched
+	mapped atomic.Int64              // see touched
+	last   atomic.Pointer[lastWrite] // nil before the first
+}
+
+// lastWrite is the newest write transaction. bbolt shows it to readers before its last sync has ended.
+type lastWrite struct {
+	id    int
+	ended chan struct{}
 }
 
 // maxMapped is how many bytes of the database may be mapped into memory before touched calls releasePages.
@@ -61,12 +68,17 @@ func guarded(f func() error) (err error) {
 	return f()
 }
 
-// read calls f with the bucket of the records.
+// read calls f with the bucket of the records, when all that f can see is synced.
 func (r *reader) read(f func(*bbolt.Bucket) error) error {
 	r.view.RLock()
 	defer r.view.RUnlock()
 	err := guarded(func() error {
-		return r.db.View(func(tx *bbolt.Tx) error { return f(tx.Bucket(recordsBucket)) })
+		return r.db.View(func(tx *bbolt.Tx) error {
+			if last := r.last.Load(); last != nil && last.id == tx.ID() {
+				<-last.ended
+			}
+			return f(tx.Bucket(recordsBucket))
+		})
 	})
 	if errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 		return ErrClosed
