@@ -8,7 +8,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/history"
 	"github.com/scagent/scagent/tasks/journal"
-	"github.com/scagent/scagent/tasks/schedule"
 )
 
 // Task returns the state of a task and, once it has ended, its result. It returns
@@ -138,20 +137,20 @@ func unknown(err error) error {
 	return err
 }
 
-// endedBatch returns a durable batch that has ended.
+// endedBatch returns a durable batch whose totals are in the journal. For others, the error is ErrUnknown.
 func (m *Master) endedBatch(id tasks.ID, rec *runRecord) (*Run, error) {
-	totals, err := m.loadSummary(id)
+	totals, err := readRecord[totalsRecord](m.cfg.Journal, kindTotals, id)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	item := m.retention.byID[id]
 	if err != nil || item == nil || item.endedAt == 0 {
-		return nil, cmp.Or(err, tasks.ErrUnknown)
+		return nil, cmp.Or(unknown(err), tasks.ErrUnknown)
 	}
 	b := m.newBatch(id, rec.Target, rec.Options, true)
 	m.retention.byID[id] = item
-	b.stored = &storedTasks{item: item, stopped: true, known: uint32(totals.Tasks())}
-	b.sealed, b.count, b.ended = true, uint32(totals.Tasks()), uint32(totals.Tasks())
-	b.counts, b.line, b.firstStart, b.lastEnd = totals.Counts, totals.Line, schedule.StampOf(totals.StartedAt), schedule.StampOf(totals.FinishedAt)
+	b.progress = progress{totals.counts(), totals.Line, totals.StartedAt, totals.FinishedAt}
+	b.sealed, b.count, b.ended = true, uint32(b.counts.Tasks()), uint32(b.counts.Tasks())
+	b.stored = &storedTasks{item: item, stopped: true, known: b.count}
 	b.interrupted, b.attended, b.limit = totals.Interrupted, false, rec.Limit
 	return b.Run, nil
 }

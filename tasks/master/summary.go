@@ -257,12 +257,13 @@ func (s Summary) record(e *retainedItem) journal.Record {
 	return journal.Record{Kind: kindTotals, ID: s.Run, Value: encodeRecord(&rec)}
 }
 
-// loadSummary reads the summary of an ended run.
+// loadSummary returns the summary of a run that has no task in the lists. Such a run has ended, or is a batch whose
+// next block is being read.
 func (m *Master) loadSummary(id tasks.ID) (Summary, error) {
 	rec, err := readRecord[totalsRecord](m.cfg.Journal, kindTotals, id)
 	switch {
 	case errors.Is(err, journal.ErrNone), err == nil && !rec.Stored && rec.Done+rec.Failed+rec.Cancelled+rec.Lost == 1: // Summary.Only needs the result of a single task
-		r, err := m.loadRun(id)
+		r, err := m.Run(id)
 		if err != nil {
 			return Summary{}, err
 		}
@@ -270,9 +271,12 @@ func (m *Master) loadSummary(id tasks.ID) (Summary, error) {
 	case err != nil:
 		return Summary{}, fmt.Errorf("totals of run %s: %w", id, err)
 	}
-	return Summary{Run: id, Name: rec.Name, Line: rec.Line, Several: rec.Several, Interrupted: rec.Interrupted,
-		Counts:   Counts{Done: rec.Done, Failed: rec.Failed, Cancelled: rec.Cancelled, Lost: rec.Lost},
+	return Summary{Run: id, Name: rec.Name, Line: rec.Line, Several: rec.Several, Interrupted: rec.Interrupted, Counts: rec.counts(),
 		QueuedAt: rec.QueuedAt.Time(), StartedAt: rec.StartedAt.Time(), FinishedAt: rec.FinishedAt.Time()}, nil
+}
+
+func (rec *totalsRecord) counts() Counts {
+	return Counts{Done: rec.Done, Failed: rec.Failed, Cancelled: rec.Cancelled, Lost: rec.Lost}
 }
 
 // maxNotable is how many tasks Overview returns.
