@@ -27,6 +27,15 @@ func (m *Master) FindID(e tasks.Ending) ([]tasks.ID, error) {
 			return true
 		})
 	}
+	var blocks []taskBlock // tasks that wait, or were cancelled while they waited, have no records of their own
+	m.mu.Lock()
+	for _, item := range m.retention.byID {
+		blocks = append(blocks, item.blocks...)
+	}
+	m.mu.Unlock()
+	for id := range eachID(blocks) {
+		check(id)
+	}
 	s := scanner{Reader: m.cfg.Journal}
 	for _, k := range []journal.Kind{kindEnd, kindRun} {
 		for id := range s.ids(k, tasks.ID{}) {

@@ -64,28 +64,43 @@ func (m *Master) runOf(id tasks.ID) (r *Run, only *tasks.Result, err error) {
 	return r, &t, err
 }
 
-// Follow attaches a follower to the run or the task with the id.
-func (m *Master) Follow(id tasks.ID) (*Follower, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+// findLocked returns the run with the id and its tasks in memory or, if there is none, the task with the id and its run.
+// It releases the lock while it reads the journal.
+func (m *Master) findLocked(id tasks.ID) (*Run, []*task, error) {
 	if r := m.run(id); r != nil {
-		return r.followLocked(r.tasksLocked(), true), nil
+		return r, r.tasksLocked(), nil
+	}
+	if err := m.loadTaskLocked(id); err != nil {
+		return nil, nil, err
 	}
 	if t := m.tasks[id]; t != nil {
-		return t.run.followLocked([]*task{t}, false), nil
+		return t.run, []*task{t}, nil
 	}
 	m.mu.Unlock()
 	r, only, err := m.runOf(id) // it has left memory
 	m.mu.Lock()
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, nil, err
 	case only == nil:
-		return r.followLocked(r.tasksLocked(), true), nil
+		return r, r.tasksLocked(), nil
+	case r.batch != nil && !only.State.Final(): // its end is on the way to the disk
+		return nil, nil, tasks.ErrUnknown
 	case r.batch != nil:
-		return r.followLocked([]*task{r.endedTask(only)}, false), nil
+		return r, []*task{r.endedTask(only)}, nil
 	}
-	return r.followLocked(r.tasks[only.Index:only.Index+1], false), nil
+	return r, r.tasks[only.Index : only.Index+1], nil
+}
+
+// Follow attaches a follower to the run or the task with the id.
+func (m *Master) Follow(id tasks.ID) (*Follower, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r, ts, err := m.findLocked(id)
+	if err != nil {
+		return nil, err
+	}
+	return r.followLocked(ts, r.id == id), nil
 }
 
 // loadTask reads a task from the journal. For an ended task of a block, number says how many tasks of its run ended before.

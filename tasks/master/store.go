@@ -138,8 +138,10 @@ type sortedTasks struct{ *btree.BTreeG[*task] }
 const treeDegree = 32
 
 func newSortedTasks() sortedTasks {
-	return sortedTasks{btree.NewG(treeDegree, func(a, b *task) bool { return a.ID.Compare(b.ID) < 0 })}
+	return sortedTasks{btree.NewG(treeDegree, func(a, b *task) bool { return compareTasks(a, b) < 0 })}
 }
+
+func compareTasks(a, b *task) int { return a.ID.Compare(b.ID) }
 
 // walk calls each(t) for the tasks whose ids are above from, in ascending order, until each returns
 // false. With down, it uses the tasks below from, in descending order. If from is zero, it uses all

@@ -29,16 +29,10 @@ func (b *Batch) loadNext() {
 	}
 	s.loading = true
 	i := slices.IndexFunc(s.item.blocks, func(t taskBlock) bool { return !t.loaded })
-	first := s.item.blocks[i].first
 	b.m.wg.Go(func() {
-		rec, ended, err := b.m.readBlock(first)
 		b.m.mu.Lock()
 		defer b.m.mu.Unlock()
-		defer b.m.schedule()
-		if err == nil {
-			err = b.enterBlockLocked(i, rec, ended, (*task).start)
-			b.advanceLocked()
-		}
+		err := b.loadLocked(i)
 		s.loading = false
 		if err != nil {
 			b.m.cfg.Logger.Printf("[ERR] tasks: waiting tasks cannot be read, and are tried again: run=%s err=%q", b.id, err)
@@ -47,6 +41,44 @@ func (b *Batch) loadNext() {
 		}
 		b.loadNext()
 	})
+}
+
+// loadLocked brings a block into memory. It releases the lock while it reads.
+func (b *Batch) loadLocked(i int) error {
+	first := b.stored.item.blocks[i].first
+	b.m.mu.Unlock()
+	rec, ended, err := b.m.readBlock(first)
+	b.m.mu.Lock()
+	if err != nil {
+		return err
+	}
+	defer b.m.schedule()
+	err = b.enterBlockLocked(i, rec, ended, (*task).start)
+	slices.SortFunc(b.allocExtra().later, compareTasks) // loadTaskLocked may have loaded a later block
+	b.advanceLocked()
+	return err
+}
+
+// loadTaskLocked brings the task with the id into memory if it waits. It releases the lock while it reads.
+func (m *Master) loadTaskLocked(id tasks.ID) error {
+	for _, b := range m.waitingBatchesLocked() {
+		if i := slices.IndexFunc(b.stored.item.blocks, func(t taskBlock) bool { return !t.loaded && t.compare(id) == 0 }); i >= 0 {
+			return b.loadLocked(i)
+		}
+	}
+	return nil
+}
+
+// waitingBatchesLocked returns the batches that have waiting tasks.
+func (m *Master) waitingBatchesLocked() (batches []*Batch) {
+	if m.waiting > 0 {
+		for _, r := range m.runs {
+			if r.batch != nil && r.batch.stored != nil && r.batch.stored.waiting > 0 {
+				batches = append(batches, r.batch)
+			}
+		}
+	}
+	return batches
 }
 
 // readBlock reads a block from the journal, and finds out which of its tasks have ended.
@@ -122,8 +154,10 @@ func (b *Batch) stopWaitingLocked() int {
 	s.item.keepInputs()
 	b.m.cfg.Journal.Write(func(error) {}, b.runRecord())
 	for f := range b.followers {
-		f.past.blocks = append(f.past.blocks, never...)
-		f.changed.ring()
+		if f.all {
+			f.past.blocks = append(f.past.blocks, never...)
+			f.changed.ring()
+		}
 	}
 	b.taskEnded.ring()
 	b.retainIfEnded()
@@ -196,12 +230,8 @@ func (m *Master) listWaiting(l *listing) (rs []*tasks.Result) {
 	}
 	var blocks []taskBlock
 	m.mu.Lock()
-	if m.waiting > 0 {
-		for _, r := range m.runs {
-			if r.batch != nil && r.batch.stored != nil && r.batch.stored.waiting > 0 {
-				blocks = append(blocks, r.batch.stored.notLoaded()...)
-			}
-		}
+	for _, b := range m.waitingBatchesLocked() {
+		blocks = append(blocks, b.stored.notLoaded()...)
 	}
 	m.mu.Unlock()
 	slices.SortFunc(blocks, func(a, b taskBlock) int { return a.first.Compare(b.first) })
