@@ -152,9 +152,13 @@ func unknown(err error) error {
 	return err
 }
 
-// endedBatch returns a durable batch whose totals are in the journal. For others, the error is ErrUnknown.
+// endedBatch returns a durable batch that has ended, from its totals. For others, the error is ErrUnknown.
 func (m *Master) endedBatch(id tasks.ID, rec *runRecord) (*Run, error) {
 	totals, err := readRecord[totalsRecord](m.cfg.Journal, kindTotals, id)
+	if errors.Is(err, journal.ErrNone) { // a batch that has just ended, such as by a restart, may have left memory before they are written
+		m.syncJournal()
+		totals, err = readRecord[totalsRecord](m.cfg.Journal, kindTotals, id)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	item := m.retention.byID[id]
