@@ -90,10 +90,10 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 		}
 	}
 	parts = append(parts, textIf(r.Interrupted, "interrupted"), textIf(r.Stopping, "stopping"))
-	ended := r.Count - r.Queued - r.Running
-	if ended > 0 && ended < r.Count && !r.Growing && !r.Stopping && r.StartedAt != nil {
+	ran, open := r.Done+r.Failed+r.Lost, r.Queued+r.Running
+	if ran > 0 && open > 0 && !r.Growing && !r.Stopping && r.StartedAt != nil {
 		since := now.Sub(r.StartedAt.Time)
-		left := time.Duration(float64(since) / float64(ended) * float64(r.Count-ended))
+		left := time.Duration(float64(since) / float64(ran) * float64(open))
 		parts = append(parts, shortDuration(left.Round(time.Second))+" left")
 	}
 	return joinNonEmpty(", ", parts...)

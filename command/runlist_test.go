@@ -22,6 +22,9 @@ func TestRunsTableShowsTotals(t *testing.T) {
 	}{
 		{"running", api.RunSummary{Command: "gzip {}", Count: 5000, Done: 3712, Failed: 4, Running: 8, Queued: 1276, QueuedAt: ago(6 * time.Minute), StartedAt: ago(6 * time.Minute)},
 			"gzip {} running - 6m 6m 3712/5000 done, 4 failed, 8 running, 2m4s left"},
+		{"cancelled tasks say nothing about the time left", api.RunSummary{Command: "gzip {}", Count: 100, Done: 10, Cancelled: 70, Queued: 19, Running: 1,
+			QueuedAt: ago(time.Minute), StartedAt: ago(time.Minute)},
+			"gzip {} running - 1m 1m 10/100 done, 70 cancelled, 1 running, 2m left"},
 		{"growing", api.RunSummary{Name: "nightly", Command: "gzip {}", Growing: true, Count: 10, Done: 3, Queued: 7, StartedAt: ago(time.Hour)},
 			"nightly running - - 1h 3/10+ done"},
 		{"waiting", api.RunSummary{Command: "x", Count: 2, Queued: 2, Waits: "there are no workers", QueuedAt: ago(3 * time.Hour)},
