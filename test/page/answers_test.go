@@ -122,6 +122,14 @@ func TestListsFollowTheCommands(t *testing.T) {
 		}
 	})
 
+	t.Run("cancelled tasks do not count for the time left", func(t *testing.T) {
+		minutes := p.text(`import('./page/rules.js').then((rules) => String(Math.round(rules.secondsLeft({ count: 100, done: 9, failed: 1,
+			lost: 0, cancelled: 70, queued: 19, running: 1, started_at: new Date(Date.now() - 60000).toISOString() }) / 60)))`)
+		if minutes != "2" {
+			t.Errorf("%s minutes are left after 10 tasks in a minute, with 20 to go", minutes)
+		}
+	})
+
 	// The details of each failed run are the same text as in scagent tasks.
 	p.click("nav a", "Tasks")
 	failed := 0

@@ -53,8 +53,8 @@ export function totals(r) {
 	return `${count(r.done)}/${count(r.count)}${r.growing ? '+' : ''} done${others.join('')}${r.interrupted ? ', interrupted' : ''}`;
 }
 
-// secondsLeft estimates the rest of a run from its pace so far. It returns 0 without an estimate.
-export const secondsLeft = (r) => (ended(r) && r.started_at && !r.growing ? seconds(r.started_at) / ended(r) * (r.queued + r.running) : 0);
+// secondsLeft estimates the rest of a run from its pace; 0: no estimate.
+export const secondsLeft = (r) => (r.done + failures(r) && r.started_at && !r.growing ? seconds(r.started_at) / (r.done + failures(r)) * (r.queued + r.running) : 0);
 
 // isSlow compares the time of a task with the median of its run, both in milliseconds.
 export const isSlow = (time, median) => time > Math.max(3 * median, 2000);
