@@ -73,7 +73,7 @@ func (l *Listener) replace(by *net.UnixListener) {
 }
 
 func (l *Listener) admits(p peer) bool {
-	return p.uid == 0 || p.uid == l.uid || l.gid >= 0 && slices.Contains(p.gids, l.gid)
+	return p.uid == 0 || p.uid == l.uid || l.gid >= 0 && slices.Contains(p.gids, uint32(l.gid))
 }
 
 // conn is a connection of a known user.
@@ -95,8 +95,8 @@ func userName(uid int) string {
 
 // peer is the user that opened a connection, as the kernel recorded it at that time.
 type peer struct {
-	uid  int   // effective
-	gids []int // effective and supplementary
+	uid  int      // effective
+	gids []uint32 // effective and supplementary
 }
 
 // errNoPeers is returned on systems that do not report the peer. There, only the mode of the

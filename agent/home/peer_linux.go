@@ -16,7 +16,7 @@ func socketPeer(fd int, groups bool) (peer, error) {
 	if err != nil {
 		return peer{}, err
 	}
-	p := peer{uid: int(u.Uid), gids: []int{int(u.Gid)}}
+	p := peer{uid: int(u.Uid), gids: []uint32{u.Gid}}
 	if !groups {
 		return p, nil
 	}
@@ -29,23 +29,20 @@ func socketPeer(fd int, groups bool) (peer, error) {
 }
 
 // groupsOf returns the groups of a user according to the accounts of this host.
-func groupsOf(uid int) (gids []int) {
+func groupsOf(uid int) []uint32 {
 	u, err := account.User(strconv.Itoa(uid))
 	if err != nil {
 		return nil
 	}
 	ids, _ := account.GroupIDs(u) // with an error, those that were found
-	for _, id := range ids {
-		gids = append(gids, int(id))
-	}
-	return gids
+	return ids
 }
 
 // maxGroups is the maximum number of groups of a process, NGROUPS_MAX.
 const maxGroups = 65536
 
 // peerGroups returns the supplementary groups.
-func peerGroups(fd int) (gids []int, err error) {
+func peerGroups(fd int) ([]uint32, error) {
 	buf := make([]uint32, 64)
 	for {
 		size := uint32(len(buf) * 4)
@@ -53,10 +50,7 @@ func peerGroups(fd int) (gids []int, err error) {
 			uintptr(unsafe.Pointer(&buf[0])), uintptr(unsafe.Pointer(&size)), 0)
 		switch {
 		case e == 0:
-			for _, g := range buf[:size/4] {
-				gids = append(gids, int(g))
-			}
-			return gids, nil
+			return buf[:size/4], nil
 		case e == unix.ERANGE && len(buf) < maxGroups:
 			buf = make([]uint32, maxGroups)
 		default:

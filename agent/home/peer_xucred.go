@@ -11,8 +11,6 @@ func socketPeer(fd int, _ bool) (p peer, err error) {
 		return p, err
 	}
 	p.uid = int(u.Uid)
-	for _, g := range u.Groups[:min(max(int(u.Ngroups), 0), len(u.Groups))] {
-		p.gids = append(p.gids, int(g))
-	}
+	p.gids = u.Groups[:min(max(int(u.Ngroups), 0), len(u.Groups))]
 	return p, nil
 }
