@@ -113,14 +113,10 @@ func (p *agentProcess) notifyUp(ctx context.Context, joins bool) {
 
 // awaitJoin returns when an address to join has answered or failed to.
 func (p *agentProcess) awaitJoin(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, joinPatience)
-	defer cancel()
-	for ctx.Err() == nil {
-		if c := p.agent.Info().Counters; c["gossip_joins"]+c["gossip_join_errors"] > 0 {
-			return
-		}
-		wake.Wait(ctx, time.After(joinPoll))
-	}
+	wake.Until(ctx, joinPoll, joinPatience, func() bool {
+		c := p.agent.Info().Counters
+		return c["gossip_joins"]+c["gossip_join_errors"] > 0
+	})
 }
 
 // startNotifying runs notifyUp in the background if the agent is a service. The caller must call stop.
