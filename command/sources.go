@@ -33,9 +33,7 @@ var sourceMarks = []string{":::", ":::+", "::::", "::::+"}
 // splitSources separates the command from the sources after it. As in GNU parallel, each file is
 // a source of its own, and those of -a are the first.
 func splitSources(args, files []string) (command []string, sources []source, err error) {
-	for _, file := range files {
-		sources = append(sources, source{mark: "-a", file: file})
-	}
+	sources = each(files, func(file string) source { return source{mark: "-a", file: file} })
 	isMark := func(s string) bool { return slices.Contains(sourceMarks, s) }
 	first := slices.IndexFunc(args, isMark)
 	if first < 0 {

@@ -48,9 +48,7 @@ func (o *submitOptions) setProgram(t *tasks.Task, p *packer) error {
 		t.Kind, t.Shell = tasks.Command, o.shell
 	case o.file != "":
 		t.Kind, t.Name, t.Interpreter = tasks.File, filepath.Base(o.file), o.interpreter
-		for _, a := range o.operands {
-			t.Args = append(t.Args, tasks.JSONWord(a))
-		}
+		t.Args = each(o.operands, tasks.JSONWord)
 		t.Content = &tasks.Content{}
 		if err := p.packScript(o.file, t.Content); err != nil {
 			return fmt.Errorf("-file: %w", err)
