@@ -73,14 +73,6 @@ const (
 	maxBacklog = 128
 )
 
-// withDefaults replaces zero fields by their defaults.
-func (c Config) withDefaults() Config {
-	c.Network = cmp.Or(c.Network, Machine)
-	c.Logger = cmp.Or(c.Logger, log.New(io.Discard, "", 0))
-	c.FirstByteTimeout = cmp.Or(c.FirstByteTimeout, 5*time.Second)
-	return c
-}
-
 // Port is an open address. Its methods may be called from any goroutine.
 type Port struct {
 	config    Config // constant
@@ -105,7 +97,9 @@ type Port struct {
 // Open binds the address and starts to accept connections. ctx limits the opening alone. If the
 // port is taken and config.Strict is set, the error is one line with the remedy.
 func Open(ctx context.Context, config Config) (*Port, error) {
-	config = config.withDefaults()
+	config.Network = cmp.Or(config.Network, Machine)
+	config.Logger = cmp.Or(config.Logger, log.New(io.Discard, "", 0))
+	config.FirstByteTimeout = cmp.Or(config.FirstByteTimeout, 5*time.Second)
 	bind, _, err := ParseBind(config.Bind)
 	if err != nil {
 		return nil, err
