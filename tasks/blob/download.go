@@ -61,9 +61,7 @@ func (s *Store) beginDownload(client *http.Client, from, name string, size int64
 
 // takePart opens the part of a blob that the store has, and removes it from the index. It returns nil if there is no part.
 func (s *Store) takePart(name string) *inbound {
-	s.mu.Lock()
-	e := s.blobs[incoming+name]
-	s.mu.Unlock()
+	e := s.lookup(incoming + name)
 	if e == nil || !s.drop(incoming+name, e) {
 		return nil
 	}

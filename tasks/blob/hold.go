@@ -54,10 +54,13 @@ func (s *Store) Release(hash string) {
 }
 
 // Has reports whether the store has a blob.
-func (s *Store) Has(hash string) bool {
+func (s *Store) Has(hash string) bool { return s.lookup(hash) != nil }
+
+// lookup returns the entry for a key of Store.blobs, or nil.
+func (s *Store) lookup(key string) *entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.blobs[hash] != nil
+	return s.blobs[key]
 }
 
 // Hashes returns the hashes of all blobs.

@@ -242,9 +242,7 @@ func (s *Store) verify(hash string, e *entry, f *os.File) error {
 
 // Sync writes a blob to disk, so that it survives a crash of the machine.
 func (s *Store) Sync(hash string) error {
-	s.mu.Lock()
-	e := s.blobs[hash]
-	s.mu.Unlock()
+	e := s.lookup(hash)
 	if e == nil {
 		return notFound(hash)
 	}
