@@ -121,12 +121,7 @@ func textsOf(b [][]byte) []string { return each(b, textOf) }
 
 func listsOf(b [][][]byte) [][]string { return each(b, textsOf) }
 
-func wordsOf(b [][]byte) (words []json.RawMessage) {
-	for _, w := range b {
-		words = append(words, tasks.JSONWord(string(w)))
-	}
-	return words
-}
+func wordsOf(b [][]byte) []json.RawMessage { return each(textsOf(b), tasks.JSONWord) }
 
 func envOf(b map[string][]byte) map[string]string {
 	env := map[string]string{}

@@ -115,9 +115,7 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string) {
 	if in.Values != nil {
 		in.Text = strings.Join(in.Values, "\t")
 	}
-	for _, v := range replacement.AllValues(in) {
-		in.Columns = append(in.Columns, []string{v})
-	}
+	in.Columns = each(replacement.AllValues(in), func(v string) []string { return []string{v} })
 	if t.Kind != tasks.Git { // its command has a repository
 		t.Kind = tasks.Command
 	}
