@@ -286,12 +286,10 @@ func (b *Bus) awaitEarlier(ctx context.Context, node, boot string, seq uint64) b
 // awaitSender returns the stream of a sender, or nil if this node does not know the sender
 // within knownWithin. An event of a node that has just joined or restarted can arrive before
 // gossip about it.
-func (b *Bus) awaitSender(ctx context.Context, node, boot string) *stream {
-	ctx, cancel := context.WithTimeout(ctx, knownWithin)
-	defer cancel()
-	s := b.streamOf(node, boot)
-	for s == nil && wake.Wait(ctx, time.After(knownAgain)) {
+func (b *Bus) awaitSender(ctx context.Context, node, boot string) (s *stream) {
+	wake.Until(ctx, knownAgain, knownWithin, func() bool {
 		s = b.streamOf(node, boot)
-	}
+		return s != nil
+	})
 	return s
 }
