@@ -279,17 +279,12 @@ func (g *cgroup) removed() bool {
 }
 
 // processes returns the processes in the cgroup that have not ended.
-func (g *cgroup) processes() (pids []int) {
+func (g *cgroup) processes() []int {
 	if g == nil || !g.populated() {
 		return nil
 	}
 	b, _ := os.ReadFile(g.path + "/cgroup.procs") // an error: they are not named
-	for pid := range strings.FieldsSeq(string(b)) {
-		if n, err := strconv.Atoi(pid); err == nil {
-			pids = append(pids, n)
-		}
-	}
-	return pids
+	return parsePIDs(strings.Fields(string(b)))
 }
 
 func (g *cgroup) populated() bool {

@@ -180,7 +180,7 @@ var procDir = openOnce(func() (*os.File, error) { return os.Open("/proc") })
 var procPosition sync.Mutex
 
 // processes returns the ids of all processes.
-func processes() (pids []int) {
+func processes() []int {
 	procPosition.Lock()
 	defer procPosition.Unlock()
 	proc, err := procDir()
@@ -189,8 +189,13 @@ func processes() (pids []int) {
 	}
 	proc.Seek(0, io.SeekStart)
 	names, _ := proc.Readdirnames(-1)
-	for _, name := range names {
-		if pid, err := strconv.Atoi(name); err == nil {
+	return parsePIDs(names)
+}
+
+// parsePIDs returns the numbers among some words.
+func parsePIDs(words []string) (pids []int) {
+	for _, word := range words {
+		if pid, err := strconv.Atoi(word); err == nil {
 			pids = append(pids, pid)
 		}
 	}
