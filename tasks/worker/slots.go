@@ -22,25 +22,28 @@ func (w *Worker) SetSlots(n int) error {
 
 // rejectUnfitLocked rejects the queued attempts that need more than the worker has now, and starts those that it has room for.
 func (w *Worker) rejectUnfitLocked() {
-	for key, a := range w.attempts {
+	for _, a := range w.attempts {
 		if a.phase != wire.Queued {
 			continue
 		}
 		if a.whole {
 			a.slots = w.cfg.Slots
 		}
-		why := w.unfitLocked(a)
-		if why == "" {
-			continue
-		}
-		w.queue.remove(a)
-		delete(w.attempts, key)
-		if a.link != nil {
-			w.rejectLocked(a.link, key, tasks.Refused, why)
+		if why := w.unfitLocked(a); why != "" {
+			w.rejectQueuedLocked(a, tasks.Refused, why)
 		}
 	}
 	if a := w.fillLocked(); a != nil {
 		w.start(a)
+	}
+}
+
+// rejectQueuedLocked forgets a queued attempt, and rejects it if it has a link.
+func (w *Worker) rejectQueuedLocked(a *attempt, code tasks.Code, why string) {
+	w.queue.remove(a)
+	delete(w.attempts, a.key)
+	if a.link != nil {
+		w.rejectLocked(a.link, a.key, code, why)
 	}
 }
 

@@ -188,11 +188,7 @@ func (w *Worker) Drain(ctx context.Context) error {
 	defer w.mu.Unlock()
 	w.draining = true
 	for _, a := range slices.Collect(w.queue.each) {
-		w.queue.remove(a)
-		delete(w.attempts, a.key)
-		if a.link != nil {
-			w.rejectLocked(a.link, a.key, tasks.Draining, "the worker is draining")
-		}
+		w.rejectQueuedLocked(a, tasks.Draining, "the worker is draining")
 	}
 	defer context.AfterFunc(ctx, func() {
 		w.mu.Lock()
