@@ -308,10 +308,6 @@ func excessAbsent(absent map[string]time.Time) []string {
 // hasTwin reports whether another process has run with this node's id for longer than a restart
 // explains.
 func (r *roster) hasTwin(now time.Time) bool {
-	for _, p := range r.nodes[r.self[:idChars]] {
-		if p.alive && now.Sub(p.since) > olderBootDelay {
-			return true
-		}
-	}
-	return false
+	twin := func(p *process) bool { return p.alive && now.Sub(p.since) > olderBootDelay }
+	return slices.ContainsFunc(r.nodes[r.self[:idChars]], twin)
 }
