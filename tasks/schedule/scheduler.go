@@ -3,6 +3,7 @@ package schedule
 import (
 	"iter"
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -130,10 +131,6 @@ func (s *Scheduler) Failing() int { return len(s.breakers) }
 
 // Idle reports whether no task has entered a class, waits or has a worker.
 func (s *Scheduler) Idle() bool {
-	for _, w := range s.workers {
-		if w != nil && (w.usedSlots() != 0 || w.tasks.n+w.queue.n > 0) {
-			return false
-		}
-	}
-	return s.idle == len(s.classes) && len(s.crowded) == 0
+	busy := func(w *Worker) bool { return w != nil && (w.usedSlots() != 0 || w.tasks.n+w.queue.n > 0) }
+	return !slices.ContainsFunc(s.workers, busy) && s.idle == len(s.classes) && len(s.crowded) == 0
 }
