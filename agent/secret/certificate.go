@@ -136,9 +136,7 @@ func nodeURI(cluster, role, node string) *url.URL {
 
 // isDNSName reports whether x509 accepts a name without a change.
 func isDNSName(s string) bool {
-	return s != "" && len(s) <= 253 && !strings.ContainsFunc(s, func(r rune) bool {
-		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '.')
-	})
+	return s != "" && len(s) <= 253 && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.") == ""
 }
 
 var errStranger = errors.New("its certificate was issued with another secret")
