@@ -122,9 +122,7 @@ func NewHub(cfg Config) (*Hub, error) {
 	cfg.KeepAlive = cmp.Or(cfg.KeepAlive, time.Second)
 	cfg.Lease = cmp.Or(cfg.Lease, max(3*time.Second, 3*cfg.KeepAlive))
 	cfg.MaxLinks = cmp.Or(cfg.MaxLinks, 4096)
-	if cfg.Events == nil {
-		cfg.Events = noEvents{}
-	}
+	cfg.Events = cmp.Or[Events](cfg.Events, noEvents{})
 	if cfg.Load == nil {
 		cfg.Load = func() Load { return Load{} }
 	}

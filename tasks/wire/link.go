@@ -142,9 +142,7 @@ func (l *Link) Close(err error) {
 // fail ends the link and drops all pending frames. The first error stays.
 func (l *Link) fail(err error) {
 	l.mu.Lock()
-	if l.err == nil {
-		l.err = err
-	}
+	l.err = cmp.Or(l.err, err)
 	l.closing = nil
 	l.control, l.bulk = nil, bytes.Buffer{}
 	l.mu.Unlock()
