@@ -141,11 +141,10 @@ func (p *agentProcess) serve(signals <-chan os.Signal) error {
 	info := p.agent.Info()
 	fmt.Fprintln(p.env.Stderr, formatUp(&info, p.options.Bind))
 	stopNotifying := p.startNotifying()
-	alone := time.NewTimer(aloneAfter)
-	defer alone.Stop()
+	alone := time.After(aloneAfter)
 	for stop := false; !stop; {
 		select {
-		case <-alone.C:
+		case <-alone:
 			go p.warnIfAlone()
 		case <-p.agent.Done(): // it has left the pool, but tasks may still run
 			stop = true

@@ -151,8 +151,7 @@ func (r *replica) post(f func()) { wake.Put(r.ctx, r.work, f) }
 
 // run drives Raft.
 func (r *replica) run() {
-	tick := time.NewTicker(tickInterval)
-	defer tick.Stop()
+	tick := time.Tick(tickInterval)
 	defer r.stepDown()
 	r.endIfUnwanted()
 	for r.ctx.Err() == nil {
@@ -162,7 +161,7 @@ func (r *replica) run() {
 		}
 		select {
 		case <-r.ctx.Done():
-		case <-tick.C:
+		case <-tick:
 			r.node.Tick()
 		case <-r.busy:
 		case f := <-r.work:

@@ -69,8 +69,7 @@ func Watch(ctx context.Context, cfg Config) error {
 }
 
 func (w *watcher) loop(ctx context.Context) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.Tick(time.Second)
 	for {
 		w.startRequests(ctx)
 		w.model.draw(w.cfg.Screen, time.Now())
@@ -98,7 +97,7 @@ func (w *watcher) loop(ctx context.Context) error {
 			}
 		case f := <-w.results:
 			f()
-		case <-tick.C:
+		case <-tick:
 		case <-frame:
 		}
 	}
