@@ -87,8 +87,20 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // announce adds the entries that parse finds in a request, and answers with list. code is that of the error for
 // invalid fields.
 func (h *Handler) announce(w http.ResponseWriter, r *http.Request, parse func([]byte, netip.AddrPort) ([]*entry, error), code string, list func(http.ResponseWriter)) {
-	body, ok := h.read(w, r)
-	if !ok {
+	if err := h.origin.Check(r); err != nil {
+		fail(w, http.StatusForbidden, "cross_origin", "a page of another site may not announce hosts")
+		return
+	}
+	if e := r.Header.Get("Content-Encoding"); e != "" && !strings.EqualFold(e, "identity") {
+		fail(w, http.StatusUnsupportedMediaType, "bad_encoding", fmt.Sprintf("the body is encoded as %.20q; send it plain", e))
+		return
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxBodyBytes))
+	if big := (*http.MaxBytesError)(nil); errors.As(err, &big) {
+		fail(w, http.StatusRequestEntityTooLarge, "too_large", fmt.Sprintf("the body is more than %d bytes", MaxBodyBytes))
+		return
+	} else if err != nil {
+		fail(w, http.StatusBadRequest, "bad_request", "the body ended early")
 		return
 	}
 	switch entries, err := parse(body, sourceOf(r)); {
@@ -106,27 +118,6 @@ func parseHostEntry(body []byte, source netip.AddrPort) ([]*entry, error) {
 	addr, _ := source.Addr().MarshalText() // empty if it is invalid
 	host, err := parseHost(body, string(addr))
 	return []*entry{hostEntry(host)}, err
-}
-
-// read returns the body of a request. If it returns false, it has sent an error response.
-func (h *Handler) read(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
-	if err := h.origin.Check(r); err != nil {
-		fail(w, http.StatusForbidden, "cross_origin", "a page of another site may not announce hosts")
-		return nil, false
-	}
-	if e := r.Header.Get("Content-Encoding"); e != "" && !strings.EqualFold(e, "identity") {
-		fail(w, http.StatusUnsupportedMediaType, "bad_encoding", fmt.Sprintf("the body is encoded as %.20q; send it plain", e))
-		return nil, false
-	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxBodyBytes))
-	if big := (*http.MaxBytesError)(nil); errors.As(err, &big) {
-		fail(w, http.StatusRequestEntityTooLarge, "too_large", fmt.Sprintf("the body is more than %d bytes", MaxBodyBytes))
-		return nil, false
-	} else if err != nil {
-		fail(w, http.StatusBadRequest, "bad_request", "the body ended early")
-		return nil, false
-	}
-	return body, true
 }
 
 // put adds or renews entries. If the table is full, it adds those that fit, sends an error response and returns
