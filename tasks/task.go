@@ -108,7 +108,7 @@ type Task struct {
 	Bound bool `json:"-"`
 }
 
-// Origin is what the submitter knows of a task of scagent map.
+// Origin is what the submitter knows of a task of scagent map, or of scagent submit -detach.
 type Origin struct {
 	// Values are the values of the input, if InputText is not the only one.
 	Values []string `json:"values,omitempty"`

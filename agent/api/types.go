@@ -376,7 +376,8 @@ type RunSummary struct {
 	Several bool     `json:"several"`
 	Growing bool     `json:"growing"`        // more tasks may be added
 	From    string   `json:"from,omitempty"` // as in Submitted, while the run has not ended
-	// Interrupted: the client of the run was gone before its end, so tasks are missing or were cancelled.
+	// Interrupted: the client of the run was gone before its end, or the run was stopped before its last input. So tasks are
+	// missing or were cancelled.
 	Interrupted bool `json:"interrupted,omitempty"`
 	Stopping    bool `json:"stopping,omitempty"` // all tasks that have not ended were cancelled
 

@@ -19,7 +19,7 @@ import (
 
 // Jobs is what a master needs from its agent for jobs that depend on others.
 type Jobs interface {
-	// State returns the Counts and Growing of a task or run of another node. The error is tasks.ErrUnknown if that node has
+	// State returns the Counts, Growing and Interrupted of a task or run of another node. The error is tasks.ErrUnknown if that node has
 	// forgotten it.
 	State(ctx context.Context, id tasks.ID) (Summary, error)
 	// Files copies the files of an ended task or run of any node to this one, and holds them. After an error it returns
@@ -122,6 +122,9 @@ func (r *Run) awaitJob(ctx context.Context, id tasks.ID, why *string) error {
 		s, changed, err := m.watchJobLocked(ctx, id)
 		if bad := s.Failed + s.Cancelled + s.Lost; bad > 0 && slices.Contains(when.After, id) {
 			return fmt.Errorf("it waited for %s, of which %d %s did not end with 0", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
+		}
+		if s.Interrupted && slices.Contains(when.After, id) {
+			return fmt.Errorf("it waited for %s, which was interrupted", id.Short())
 		}
 		if err == nil && !s.Open() && slices.Contains(when.Files, id) {
 			err = r.takeFilesLocked(ctx, id)

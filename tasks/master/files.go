@@ -96,7 +96,7 @@ const progressInterval = time.Second
 // noticeProgress sends the follower a notice about the input that is being transferred, and repeats that
 // while the run has inputs and goes on. shown tells whether the last notice described a transfer.
 func (f *Follower) noticeProgress(shown bool) {
-	if _, open := f.run.followers[f]; !open || f.m.cfg.Progress == nil {
+	if f.closed || f.m.cfg.Progress == nil {
 		return
 	}
 	i := slices.IndexFunc(f.run.tasks, func(t *task) bool { return t.extra != nil && len(t.extra.contents) > 0 })

@@ -49,6 +49,7 @@ type Follower struct {
 	notices     []string    // notices that Next has not returned yet
 	left        int         // number of tasks whose result Next has not returned yet
 	muted       bool        // Mute was called
+	closed      bool        // Close was called
 	changed     bell        // rings for Next
 	noticeTimer *time.Timer // see Notify; nil: it wants no notices
 	cursors     map[*task]*cursor
@@ -158,9 +159,9 @@ func (f *Follower) watchLocked(t *task) {
 	}
 }
 
-// loadPast reads results from the journal.
-func (f *Follower) loadPast() {
-	m, block, n := f.m, f.past.blocks[0], f.past.next
+// loadPast reads results of the first block from the journal.
+func (f *Follower) loadPast(block taskBlock) {
+	m, n := f.m, f.past.next
 	if !f.past.synced {
 		m.syncJournal()
 		f.past.synced = true
@@ -280,7 +281,8 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 			f.queue = f.queue[1:]
 		}
 		if len(f.past.blocks) > 0 && !f.m.closed {
-			return e, f.loadPast, nil
+			block := f.past.blocks[0]
+			return e, func() { f.loadPast(block) }, nil
 		}
 		if f.past.err != nil || f.left == 0 && (!f.all || f.run.sealed) {
 			return e, nil, cmp.Or(f.past.err, io.EOF)
@@ -329,7 +331,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 		c.backlog = c.backlog[1:]
 		return e.withOutput(p), true
 	}
-	if o := t.currentOutput(); o != nil && c.offset < o.received && !f.muted {
+	if o := t.currentOutput(); o != nil && c.offset < o.received && !f.muted && !f.closed {
 		if p := o.after(c.offset); p.data != nil {
 			c.offset = p.offset + uint64(len(p.data))
 			t.updateWindow()
@@ -392,13 +394,15 @@ func (c *cursor) nextOfPrevious() chunk {
 	return p
 }
 
-// Close detaches the follower: its tasks no longer wait for it.
+// Close detaches the follower: its tasks no longer wait for it. Next still returns the stored output, the results of ended
+// tasks, and those in the journal.
 func (f *Follower) Close() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	if _, open := f.run.followers[f]; !open {
+	if f.closed {
 		return
 	}
+	f.closed = true
 	if f.noticeTimer != nil {
 		f.noticeTimer.Stop()
 	}

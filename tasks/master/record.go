@@ -70,7 +70,8 @@ type runRecord struct {
 	// Complete: the client has sent all tasks. If an attended run is not complete, a restart has ended it.
 	Complete bool `codec:",omitempty"`
 	// Stopped: those tasks of the run were cancelled that have no result.
-	Stopped bool `codec:",omitempty"`
+	Stopped   bool `codec:",omitempty"`
+	Unfetched bool `codec:",omitempty"` // see retainedItem; the totals replace it
 }
 
 // blockRecord has up to blockTasks tasks of a run. Their ids follow the id of the record.

@@ -71,7 +71,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
 	b := m.newBatch(id, rec.Target, rec.Options, true)
 	b.sealed, b.firstStart, b.limit = true, rec.QueuedAt, max(1, rec.Limit)
 	s := b.stored
-	s.item.bytes, s.item.why = int64(blocks(size))*blockBytes, rec.Why
+	s.item.bytes, s.item.why, s.item.unfetched = int64(blocks(size))*blockBytes, rec.Why, rec.Unfetched
 	for _, r := range rs.blocks {
 		if r.run == id {
 			rs.addBlock(b, r)
@@ -95,7 +95,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
 	b.counts.Queued = s.waiting
 	m.waiting += s.waiting
 	if b.attended || s.waiting == 0 {
-		b.interrupted = !rec.Complete
+		b.interrupted = b.attended && !rec.Complete
 		rs.over = append(rs.over, b)
 		return nil
 	}

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/history"
 	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/schedule"
 )
 
 // fetchGrace is how long the files of a task are protected after its client got the result. The
@@ -58,7 +60,7 @@ func (t *retainedTotal) add(e *retainedItem, sign int) {
 type retainedItem struct {
 	id             tasks.ID // of the run, or of the task outside the journal
 	tasks          []tasks.ID
-	blocks         []taskBlock   // instead of tasks, for a batch in the journal
+	blocks         []taskBlock   // instead of tasks, for a batch in the journal; then not nil
 	durable        bool          // in the journal
 	hasFailed      bool          // a task has ended without success
 	hadFiles       bool          // its tasks made files, which may have been removed since
@@ -158,6 +160,7 @@ func (r *Run) retainIfEnded() {
 		e = b.stored.item
 		e.endedAt, e.hasFailed = now, b.counts.Done < int(b.count)
 		e.bytes += int64(b.blocks) * blockBytes
+		b.lastEnd = cmp.Or(b.lastEnd, schedule.StampOf(time.Now())) // it may have no tasks
 		m.cfg.Journal.Write(func(error) {}, b.runRecord(), r.summaryLocked().record(e))
 	} else {
 		e = newRetainedItem(r, now)
@@ -181,7 +184,6 @@ func (t *task) keepFiles() {
 	if b := t.run.batch; b != nil {
 		b.stored.known++
 		b.stored.item.addOutputs(t.ID, t.result.Outputs)
-		b.stored.item.unfetched = b.stored.item.unfetched || b.Options.Detached && len(t.result.Outputs) > 0
 		b.stored.item.addInputs(t.ID, inputs...)
 		return
 	}

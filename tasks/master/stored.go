@@ -61,7 +61,8 @@ type storedTasks struct {
 	written int              // how many of its tasks are in the journal
 	ends    uint32           // how many ends were recorded
 	later   []journal.Record // ends of an attended batch that flush writes together
-	known   uint32           // how many of these clients may see
+	inputs  []*tasks.Content // of their tasks, held until then: after a restart, a task without an end may be repeated
+	known   uint32           // how many of the ends clients may see
 	waiting int              // tasks that have not been in memory
 	loading bool
 	stopped bool // the waiting tasks were cancelled
@@ -69,7 +70,7 @@ type storedTasks struct {
 
 // newStored returns the storedTasks of a run.
 func (m *Master) newStored(run tasks.ID) *storedTasks {
-	s := &storedTasks{item: &retainedItem{id: run, durable: true, protectedUntil: forever}}
+	s := &storedTasks{item: &retainedItem{id: run, blocks: []taskBlock{}, durable: true, protectedUntil: forever}}
 	m.retention.byID[run] = s.item
 	return s
 }
@@ -127,17 +128,24 @@ func (s *storedTasks) unwritten() []journal.Record {
 
 // flush writes the tasks of the last block, and the ends that were left for later.
 func (b *Batch) flush() {
-	rs := append(b.stored.unwritten(), b.stored.later...)
-	b.stored.later = nil
+	rs, inputs := append(b.stored.unwritten(), b.stored.later...), b.stored.inputs
+	b.stored.later, b.stored.inputs = nil, nil
 	if len(rs) > 0 {
-		b.m.cfg.Journal.Write(func(error) {}, rs...)
+		b.m.cfg.Journal.Write(func(error) {
+			for _, c := range inputs {
+				b.m.cfg.Release(c)
+			}
+		}, rs...)
 	}
 }
 
 // recordLater writes the end of a task of an attended batch within a second. The client that sees the end before has the
 // result itself.
-func (b *Batch) recordLater(rs []journal.Record) {
+func (b *Batch) recordLater(t *task, r *tasks.Result, rs []journal.Record) {
 	s := b.stored
+	if t.extra != nil && r.State == tasks.StateDone { // keepFiles keeps those of other tasks
+		s.inputs, t.extra.contents = append(s.inputs, t.extra.contents...), nil
+	}
 	if len(s.later) == 0 {
 		b.m.after(flushInterval, b.flush)
 	}
@@ -151,9 +159,14 @@ func (b *Batch) recordLater(rs []journal.Record) {
 func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
 	if b.attended && r.State == tasks.StateDone && int64(b.blocks)*blockBytes > b.m.cfg.RetainBytes/2 {
 		r = withoutOutput(r) // the client has it, and a run that goes on must not fill the disk
+		r.Outputs = nil
 	}
 	rs := endRecords(r, encodeStoredEnd(r, b.stored.ends), t.resumes())
 	b.stored.ends++
+	if item := b.stored.item; b.Options.Detached && len(r.Outputs) > 0 && !item.unfetched {
+		item.unfetched = true
+		rs = append(rs, b.runRecord())
+	}
 	var kept retainedItem
 	kept.addOutputs(t.ID, r.Outputs)
 	if t.extra != nil && r.State != tasks.StateDone {
@@ -170,6 +183,7 @@ func (b *Batch) runRecord() journal.Record {
 	return journal.Record{Kind: kindRun, ID: b.id, Value: (&runRecord{
 		Target: b.common.Target, Options: b.common.Options, QueuedAt: schedule.StampOf(b.id.Time()),
 		Start: b.startRecord(), Stored: true, Limit: b.limit, Complete: b.sealed && !b.interrupted, Stopped: b.stored.stopped, Why: b.stored.item.why,
+		Unfetched: b.stored.item.unfetched,
 	}).encode(storedVersion)}
 }
 
@@ -276,6 +290,7 @@ func (b *Batch) stopLocked() int {
 		b.discardLocked()
 		return int(b.count)
 	}
+	b.interrupted = b.interrupted || b.attended && !b.sealed
 	b.sealLocked()
 	return b.stopWaitingLocked()
 }

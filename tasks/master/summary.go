@@ -58,7 +58,8 @@ type Summary struct {
 	From       string // see tasks.Options; empty if the run has left memory
 	Several    bool   // see Run.Several
 	Growing    bool   // tasks can still be added
-	// Interrupted: the client was gone before the end, so some tasks were never sent or were cancelled.
+	// Interrupted: the client was gone before the end, or the run was stopped before its last input. So tasks were never
+	// sent or were cancelled.
 	Interrupted bool
 	Stopping    bool // all tasks that have not ended were cancelled
 	Counts

@@ -161,6 +161,7 @@ func (b *Batch) stopWaitingLocked() int {
 	}
 	b.taskEnded.ring()
 	b.retainIfEnded()
+	b.forgetIfEnded()
 	return n
 }
 
@@ -247,7 +248,7 @@ func (m *Master) listWaiting(l *listing) (rs []*tasks.Result) {
 			if !l.includes(id) {
 				continue
 			}
-			r, err := m.waitingResult(id)
+			r, _, err := m.loadTask(id) // after a restart, some tasks of a block may have ended
 			if err == nil && r.State == tasks.StateQueued {
 				rs = append(rs, r)
 			}

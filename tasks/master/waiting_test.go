@@ -116,6 +116,9 @@ func TestWaitingTaskCanBeCancelledAlone(t *testing.T) {
 			if r, err := b.m.Task(id); err != nil || r.State != tasks.StateCancelled {
 				t.Errorf("%s: the task is %s, %v", when, r.State, err)
 			}
+			if last := b.m.Newest(tasks.ID{}, []tasks.State{tasks.StateQueued}, 1)[0]; last.ID == id {
+				t.Errorf("%s: the task is listed as queued", when)
+			}
 			if c := b.m.Runs(1)[0].Counts; c != (Counts{Queued: tasksBeyondMemory - 1, Cancelled: 1}) {
 				t.Errorf("%s: the run has %+v", when, c)
 			}

@@ -13,6 +13,9 @@ import (
 // Class has all tasks with the same demands, so that the workers that match are found once, and not for each task.
 // Other options, such as the priority, may differ within a class.
 type Class struct {
+	// LostMatch is the time of the last call of Actions before a worker ceased to match; zero: none has.
+	LostMatch time.Time
+
 	key       key
 	where     *query.Query      // nil: none
 	prefer    *query.Preference // nil: none
@@ -171,7 +174,7 @@ func (s *Scheduler) refit(c *Class, w *Worker) {
 	case f.idle && !was.idle:
 		c.matching++
 	case !f.idle && was.idle:
-		c.matching--
+		c.matching, c.LostMatch = c.matching-1, s.now
 		s.wakeClass(c) // its tasks may now return to workers on which they failed
 	}
 	if c.usesFree && f.now && !was.now {

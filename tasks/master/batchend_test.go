@@ -1,0 +1,231 @@
+package master
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+func mustCommit(t *testing.T, b *Batch) {
+	t.Helper()
+	if err := b.Commit(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func mustSummarize(t *testing.T, m *Master, id tasks.ID) Summary {
+	t.Helper()
+	s, _, err := m.Overview(id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func TestEmptyBatchEndsAndStaysKnown(t *testing.T) {
+	withJournals(t, 0, numberRunner, func(t *testing.T, b *cluster) {
+		batch := openNumbers(t, b.m, durableOptions(true), 0)
+		mustCommit(t, batch)
+		for _, when := range []string{"at once", "after a restart"} {
+			resultsOf(t, mustFollow(t, b.m, batch.ID()))
+			if s := mustSummarize(t, b.m, batch.ID()); s.FinishedAt.IsZero() {
+				t.Errorf("%s: the run has no time of its end", when)
+			}
+			b.killMaster()
+			b.restartMaster()
+		}
+	})
+}
+
+func TestRestartKeepsProtectionOfUnfetchedFiles(t *testing.T) {
+	firstMakesFile := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		if a.Index > 0 {
+			<-ctx.Done()
+			return tasks.Outcome{Code: tasks.Cancelled}
+		}
+		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "o", Content: tasks.Content{Inline: []byte("x")}}}}
+	}
+	withJournals(t, 1, firstMakesFile, func(t *testing.T, b *cluster) {
+		batch := openNumbers(t, b.m, durableOptions(true), 2)
+		mustCommit(t, batch)
+		time.Sleep(time.Second)
+		b.killMaster()
+		b.restartMaster()
+		if _, err := b.m.Cancel(batch.ID(), tasks.StopCancel); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if open, unfetched := b.m.Keeps(); open != 0 || unfetched != 1 {
+			t.Errorf("Keeps = %d, %d; want only a run with files that were not fetched", open, unfetched)
+		}
+	})
+}
+
+// After a kill, a task without an end in the journal counts as cancelled, and retry needs its input.
+func TestAttendedTaskHoldsInputUntilItsEndIsOnDisk(t *testing.T) {
+	var mu sync.Mutex
+	var released []string
+	onSmallDisk(t, 10<<20, numberRunner, func(t *testing.T, b *cluster, _ *smallJournal) {
+		batch := openNumbers(t, b.m, durableOptions(false), 0)
+		input := tasks.Input{Name: "i", Content: tasks.Content{Blob: fmt.Sprintf("%064d", 1), Size: 1}}
+		if _, err := batch.Add(t.Context(), &tasks.Task{Kind: tasks.Command, Argv: []string{"cat"}, Inputs: []tasks.Input{input}}); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range [][]string{nil, {input.Blob}} {
+			time.Sleep(flushInterval * 2 / 3)
+			done := mustSummarize(t, b.m, batch.ID()).Done
+			mu.Lock()
+			if done != 1 || !slices.Equal(released, want) {
+				t.Errorf("%d tasks are done, and %q was released; want 1 and %q", done, released, want)
+			}
+			mu.Unlock()
+		}
+	}, func(cfg *Config) {
+		cfg.Release = func(c *tasks.Content) {
+			mu.Lock()
+			defer mu.Unlock()
+			released = append(released, c.Blob)
+		}
+	})
+}
+
+func TestResultWithoutItsOutputNamesNoFiles(t *testing.T) {
+	makesFile := func(context.Context, *tasks.Attempt) tasks.Outcome {
+		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "o", Content: tasks.Content{Inline: []byte("x")}}}}
+	}
+	onSmallDisk(t, 10<<20, makesFile, func(t *testing.T, b *cluster, _ *smallJournal) {
+		batch := openNumbers(t, b.m, durableOptions(false), 20)
+		batch.Seal()
+		time.Sleep(time.Second)
+		b.killMaster()
+		b.restartMaster()
+		whole := 0
+		for r := range mustRun(t, b.m, batch.ID()).Each() {
+			if whole += len(r.Outputs); len(r.Outputs) > 0 && len(r.Outputs[0].Inline) == 0 {
+				t.Errorf("task %d names a file without its content", r.Index)
+			}
+		}
+		if whole == 0 || whole == 20 {
+			t.Errorf("%d of 20 tasks have a file, want only the first ones", whole)
+		}
+	}, func(cfg *Config) { cfg.RetainBytes = 2 << 10 })
+}
+
+func TestWhichBatchesCountAsInterrupted(t *testing.T) {
+	cancel := func(b *Batch) { b.Cancel(tasks.StopCancel) }
+	for name, c := range map[string]struct {
+		steps []func(*Batch)
+		want  bool
+	}{
+		"cancelled before its last input": {[]func(*Batch){cancel}, true},
+		"client gone before that":         {[]func(*Batch){(*Batch).Interrupt}, true},
+		"client gone after the end":       {[]func(*Batch){(*Batch).Seal, (*Batch).Interrupt}, false},
+		"cancelled after the end":         {[]func(*Batch){(*Batch).Seal, cancel}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withJournals(t, 1, numberRunner, func(t *testing.T, b *cluster) {
+				batch := openNumbers(t, b.m, durableOptions(false), 2)
+				next := b.submit(cmd("x", tasks.Any(), func(o *tasks.Options) { o.Start = &tasks.Start{After: []tasks.ID{batch.ID()}} }))
+				time.Sleep(time.Second)
+				for _, step := range c.steps {
+					step(batch)
+				}
+				if r := b.wait(next)[0]; (r.State == tasks.StateCancelled && strings.Contains(r.Text, "interrupted")) != c.want {
+					t.Errorf("the job after it is %s: %s", r.State, r.Text)
+				}
+				for _, when := range []string{"at once", "after a restart"} {
+					if s := mustSummarize(t, b.m, batch.ID()); s.Interrupted != c.want || s.Done != 2 {
+						t.Errorf("%s: the run is %+v", when, s)
+					}
+					b.killMaster()
+					b.restartMaster()
+				}
+			})
+		})
+	}
+}
+
+// withoutTotals is a journal that a crash ends before it has the totals of a run.
+type withoutTotals struct{ Journal }
+
+func (j withoutTotals) Write(done func(error), rs ...journal.Record) {
+	if !slices.ContainsFunc(rs, func(r journal.Record) bool { return r.Kind == kindTotals }) {
+		j.Journal.Write(done, rs...)
+	}
+}
+
+func TestDetachedBatchIsCompleteAfterCrashBeforeItsTotals(t *testing.T) {
+	withJournals(t, 1, numberRunner, func(t *testing.T, b *cluster) {
+		b.change = func(c *Config) { c.Journal = withoutTotals{c.Journal} }
+		b.killMaster()
+		b.restartMaster()
+		batch := openNumbers(t, b.m, durableOptions(true), 2)
+		mustCommit(t, batch)
+		time.Sleep(time.Minute)
+		b.change = func(*Config) {}
+		b.killMaster()
+		b.restartMaster()
+		if s := mustSummarize(t, b.m, batch.ID()); s.Interrupted || s.Done != 2 {
+			t.Errorf("the run is %+v, want 2 tasks done", s)
+		}
+	})
+}
+
+func TestWaitForWorkersLimitsOnlyFirstMatch(t *testing.T) {
+	withJournals(t, 1, numberRunner, func(t *testing.T, b *cluster) {
+		o := durableOptions(true)
+		o.Unmatched, o.WaitWorkers = true, time.Second
+		batch := openNumbers(t, b.m, o, 200)
+		mustCommit(t, batch)
+		time.Sleep(time.Second)
+		id := b.workers["w1"].info().ID
+		b.end("w1")
+		b.m.Depart(id)
+		time.Sleep(time.Hour)
+		b.add("w1", numberRunner)
+		time.Sleep(time.Minute)
+		if c := mustSummarize(t, b.m, batch.ID()).Counts; c != (Counts{Done: 180, Failed: 20}) {
+			t.Errorf("the run has %+v, want that all tasks ran", c)
+		}
+	})
+}
+
+func TestWorkersMayComeBackAfterRestartOfMaster(t *testing.T) {
+	withJournals(t, 0, numberRunner, func(t *testing.T, b *cluster) {
+		b.change = func(c *Config) { c.Grace = time.Minute }
+		run := b.submit(cmd("x", tasks.Any(), func(o *tasks.Options) { o.Detached, o.Unmatched, o.WaitWorkers = true, true, time.Second }))
+		b.killMaster()
+		b.restartMaster()
+		for _, want := range []Counts{{Queued: 1}, {Lost: 1}} {
+			time.Sleep(45 * time.Second)
+			if c := mustSummarize(t, b.m, run.ID()).Counts; c != want {
+				t.Errorf("the run has %+v, want %+v", c, want)
+			}
+		}
+	})
+}
+
+func TestBatchCancelledBeforeItsFirstBlockLeavesMemory(t *testing.T) {
+	withJournals(t, 0, numberRunner, func(t *testing.T, b *cluster) {
+		open := make(chan struct{})
+		defer close(open)
+		b.change = func(c *Config) { c.Journal = blockedReads{c.Journal, open} }
+		b.killMaster()
+		b.restartMaster()
+		batch := openNumbers(t, b.m, durableOptions(true), 3)
+		mustCommit(t, batch)
+		batch.Cancel(tasks.StopCancel)
+		b.m.mu.Lock()
+		defer b.m.mu.Unlock()
+		if len(b.m.runs) > 0 {
+			t.Error("the run is still in memory")
+		}
+	})
+}
