@@ -2,7 +2,6 @@ package api
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -145,14 +144,10 @@ func (h *handler) runEvents(w http.ResponseWriter, r *http.Request, id tasks.ID)
 	if !output {
 		f.Mute()
 	}
-	s := newEventStream(w, f, noBeat)
-	var stored bytes.Buffer
 	if !follow && output { // tasks do not wait for a client that reads stored events
-		s.out.Reset(&stored)
+		f.Close()
 	}
-	s.run(r, first, !follow)
-	f.Close()
-	stored.WriteTo(w) // an error means that the client is gone
+	newEventStream(w, f, noBeat).run(r, first, !follow)
 	return nil
 }
 
@@ -183,10 +178,12 @@ func (h *handler) output(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	default:
 		return badRequest("stream is %.80q; want stdout or stderr", v)
 	}
-	if run, err := h.b.Run(id); err == nil { // the id of a run with one task stands for that task
-		ts := run.Tasks()
-		if len(ts) != 1 {
-			return badRequest("%s is a run of %d tasks; want the id of one, such as %s", id, len(ts), ts[0].ID)
+	if s, ts, err := h.b.Overview(id); err == nil { // the id of a run with one task stands for that task
+		switch {
+		case len(ts) == 0:
+			return badRequest("%s is a run of %d tasks; want the id of a task", id, s.Tasks())
+		case s.Tasks() > 1:
+			return badRequest("%s is a run of %d tasks; want the id of one, such as %s", id, s.Tasks(), ts[0].ID)
 		}
 		id = ts[0].ID
 	}
