@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -357,6 +358,24 @@ func TestCloseTwiceAndBeforeStart(t *testing.T) {
 	}
 	if _, err := a.Submit(t.Context(), submission(tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}, tasks.Any())); !errors.Is(err, agent.ErrClosed) {
 		t.Errorf("Submit after Close = %v, want ErrClosed", err)
+	}
+}
+
+// wait and logs -f ask again after these answers, because their run survives a restart.
+func TestAgentThatIsNotUpAnswersThatItIsUnavailable(t *testing.T) {
+	cfg := agent.DefaultConfig()
+	cfg.Temporary, cfg.Multicast, cfg.Bind = true, false, "127.0.0.1:0"
+	a, err := agent.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, code := range []string{"starting", "closing"} {
+		w := httptest.NewRecorder()
+		a.APIHandler().ServeHTTP(w, httptest.NewRequest("GET", "/v1/runs/"+strings.Repeat("a", 26)+"/events", nil))
+		if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), `"`+code+`"`) {
+			t.Errorf("the answer is %d %s, want 503 and the code %s", w.Code, w.Body, code)
+		}
+		a.Close()
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/scagent/scagent/agent/api"
 )
 
 // lifetime has the state of an agent between New and Close, and what runs until Close.
@@ -30,10 +32,10 @@ const (
 	closed
 )
 
-// Errors of an agent that is not up.
+// Errors of an agent that is not up. Their codes tell clients of the API to ask again.
 var (
-	ErrNotStarted = errors.New("the agent is not started")
-	ErrClosed     = errors.New("the agent is closed")
+	ErrNotStarted error = &api.Error{Code: api.CodeStarting, Message: "the agent is not started", Status: http.StatusServiceUnavailable}
+	ErrClosed     error = &api.Error{Code: api.CodeClosing, Message: "the agent is closed", Status: http.StatusServiceUnavailable}
 )
 
 // running returns an error if the agent is not up.
