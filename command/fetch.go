@@ -113,8 +113,8 @@ func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) err
 			places = append(places, place{name, filepath.Join(f.o.outDir, at)})
 		}
 	}
-	if f.several && sub == "" {
-		sub = f.labels.directory(event)
+	if f.several {
+		sub = filepath.Join(sub, f.labels.directory(event))
 	}
 	before := f.to.moved
 	notes, err := f.to.writePlaces(ctx, t, places, sub, origin.Outputs)

@@ -41,6 +41,7 @@ type mapper struct {
 	neverStarted int     // tasks that were cancelled before they started
 	summary      summary // of failed inputs
 	halted       bool
+	cancelled    bool             // another client has stopped the run before its last input
 	refused      error            // why the agent accepts no more tasks
 	failed       error            // why files could not be written
 	openJobs     map[int]*openJob // by the index of the task
@@ -191,7 +192,9 @@ func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
 // rejected handles an error for a task that the agent did not accept. ErrSealed is no failure: it means that
 // the run was stopped.
 func (m *mapper) rejected(job *openJob, err error) {
-	if !errors.Is(err, tasks.ErrSealed) {
+	if errors.Is(err, tasks.ErrSealed) {
+		m.cancelled = !m.halted
+	} else {
 		if job != nil && !errors.Is(err, tasks.ErrNoMatch) {
 			err = fmt.Errorf("input %d, %q: %w", job.Seq, shorten(job.Text, 80), err)
 		}
@@ -268,16 +271,19 @@ func (m *mapper) haltIfReached() {
 	}
 }
 
-// stopped returns a message for a run that ended early: how many tasks ended, and how to continue.
-func (m *mapper) stopped() string {
-	never, rest := m.neverStarted, ""
+// stopped returns a message for a run that ended early: how many tasks ended, and how to continue. complete says that the
+// agent has sent all results, and so has not accepted the tasks that are still open.
+func (m *mapper) stopped(complete bool) string {
+	never, stopped, rest := m.neverStarted, m.tally.cancelled-m.neverStarted+len(m.openJobs), ""
+	if complete {
+		never, stopped = never+len(m.openJobs), stopped-len(m.openJobs)
+	}
 	if total := m.o.table.total; total >= 0 {
 		never += total - m.skipped - m.sent
 	} else if !m.allRead {
 		rest = ", the rest was not read"
 	}
-	text := fmt.Sprintf("%d done, %d failed, %d cancelled, %d never started%s", m.ended-m.tally.bad, m.tally.bad-m.tally.cancelled,
-		m.tally.cancelled-m.neverStarted+len(m.openJobs), never, rest)
+	text := fmt.Sprintf("%d done, %d failed, %d cancelled, %d never started%s", m.ended-m.tally.bad, m.tally.bad-m.tally.cancelled, stopped, never, rest)
 	if m.stop.signalled() && m.sent > 0 && m.client.Addr() != client.ThisProcess { // else no agent keeps the run
 		text += fmt.Sprintf("; scagent retry %s repeats the submitted tasks that did not succeed", m.batch.Submitted().Run)
 	}
@@ -302,15 +308,15 @@ func (m *mapper) close(broken error) (int, error) {
 	if errors.Is(broken, io.EOF) {
 		broken = nil
 	}
-	if m.stop.signalled() || broken != nil {
-		m.out.note("%s", m.stopped())
+	if m.stop.signalled() || m.cancelled || broken != nil {
+		m.out.note("%s", m.stopped(broken == nil))
 	}
 	if m.halted {
 		m.out.note("%s", m.o.halt.Reached(m.tally.bad, m.ended, m.o.table.total))
 	}
 	m.out.flush() // standard error; a failure cannot be reported anywhere
 	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
-	case m.stop.signalled():
+	case m.stop.signalled() || m.cancelled:
 		return exitCancelled, nil
 	case err != nil:
 		return 0, err

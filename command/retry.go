@@ -1,7 +1,9 @@
 package command
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -15,10 +17,12 @@ func retryFlags(o *submitOptions, f *flagSet) {
 	o.howFlags(f)
 	o.common.define(f)
 	f.finish = func(ids []string) error {
-		if err := checkIDs(ids); err != nil {
-			return err
+		for name, zero := range map[string]bool{"timeout": o.options.Timeout == 0, "retry": o.options.Retry == 0, "priority": o.options.Priority == 0} {
+			if zero && f.isSet(name) { // the API reads 0 as "not given"
+				return fmt.Errorf("-%s 0 cannot replace the value of the run; give another value, or submit the tasks again", name)
+			}
 		}
-		return o.options.Validate()
+		return cmp.Or(checkIDs(ids), o.options.Validate())
 	}
 }
 
@@ -35,6 +39,9 @@ func runRetry(ctx context.Context, e *Env, cl *client.Client, o *submitOptions, 
 		if err != nil {
 			return 0, err
 		}
+		if run.Interrupted {
+			e.note("%s was interrupted; inputs that it had not read by then are not repeated", id.Short())
+		}
 		if run.Failed+run.Cancelled+run.Lost == 0 {
 			e.note("no task of %s has ended without success, so there is nothing to repeat", id.Short())
 			continue
@@ -45,9 +52,6 @@ func runRetry(ctx context.Context, e *Env, cl *client.Client, o *submitOptions, 
 		}
 		if err != nil {
 			return 0, err
-		}
-		if run.Interrupted {
-			e.note("%s was interrupted; inputs that it had not read by then are not repeated", id.Short())
 		}
 	}
 	return exitOK, nil

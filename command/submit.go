@@ -25,6 +25,9 @@ func runSubmit(e *Env, o *submitOptions, _ []string) (int, error) {
 		}
 		t, options := &req.Task.Task, &req.Options
 		t.JobInputs = append(t.JobInputs, o.jobInputsOf(nil)...)
+		if o.detach && o.outDir != "." {
+			t.Origin = &tasks.Origin{Places: map[string]string{"": o.outDir}}
+		}
 		options.AtOnce, options.AtOncePercent, options.Halt = cmp.Or(o.atOnce, options.AtOnce), cmp.Or(o.atOnceShare, options.AtOncePercent), cmp.Or(o.haltText, options.Halt)
 		return s.sendRequest(ctx, o, req)
 	})

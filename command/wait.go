@@ -92,13 +92,19 @@ func (w *waiter) awaitRun(ctx context.Context, ids []tasks.ID, i int) error {
 		w.mu.Unlock()
 	}
 	labels := newLabels(&s)
-	return eachResult(func() (api.StreamEvent, error) { return r.next(ctx) }, func(e *api.StreamEvent) {
+	err = eachResult(func() (api.StreamEvent, error) { return r.next(ctx) }, func(e *api.StreamEvent) {
 		if len(ids) == 1 {
 			w.countResult(labels.forEvent(e), e.Index, e.Result)
 		} else {
 			w.countResult(e.Result.ID.String(), i, e.Result)
 		}
 	})
+	if err == nil && len(s.Tasks) == 0 { // a run of map; an agent that is gone by now has sent all results
+		if run, _ := w.client.Run(ctx, ids[i]); run.Interrupted && run.Done == run.Count {
+			return fmt.Errorf("%s was interrupted before its last input; run map for the rest", ids[i].Short())
+		}
+	}
+	return err
 }
 
 // countResult counts the result of a task, once. order is the position of its message among those about

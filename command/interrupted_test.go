@@ -1,0 +1,89 @@
+package command
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/apitest"
+)
+
+// durableLab is an agent with a journal, whose tasks are those of fileScript. The task for the input "hang" runs until it is
+// stopped.
+func durableLab(t *testing.T) *fetchLab {
+	b := apitest.NewDurable(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		if a.Task.InputText == "hang" {
+			<-ctx.Done()
+			return tasks.Outcome{Code: tasks.Cancelled}
+		}
+		return fileScript(ctx, a)
+	})
+	t.Chdir(t.TempDir())
+	return &fetchLab{Backend: b, t: t, addr: serve(t, api.NewHandler(b, api.Options{}))}
+}
+
+// startMap starts map with a pipe as its standard input.
+func (l *fetchLab) startMap(args ...string) (c *console, inputs io.Writer, status <-chan int) {
+	r, w := io.Pipe()
+	l.t.Cleanup(func() { w.Close() })
+	c, ended := newConsole(""), make(chan int, 1)
+	c.Stdin = r
+	go func() { ended <- Run(&c.Env, append([]string{"map", "-addr", l.addr}, args...)) }()
+	return c, w, ended
+}
+
+func TestMapSaysThatItWasCancelledBetweenTwoInputs(t *testing.T) {
+	l := durableLab(t)
+	c, inputs, status := l.startMap("good")
+	io.WriteString(inputs, "a\n")
+	run := l.done(1)[0].Run.String()
+	l.call(0, "", "cancel", run)
+	if got := <-status; got != exitCancelled || !strings.Contains(c.err.String(), "1 done, 0 failed, 0 cancelled, 0 never started, the rest was not read") {
+		t.Errorf("map = %d, %q; want %d and how far it came", got, &c.err, exitCancelled)
+	}
+	l.call(exitOwn, "was interrupted before its last input; run map for the rest\n", "wait", run)
+	c = newConsole("")
+	if Run(&c.Env, []string{"retry", "-addr", l.addr, run}); !strings.Contains(c.err.String(), "inputs that it had not read by then are not repeated") {
+		t.Errorf("retry says %q", &c.err)
+	}
+}
+
+func TestInputsThatAgentHasNotAcceptedCountAsNeverStarted(t *testing.T) {
+	l := durableLab(t)
+	c, _, status := l.startMap("-j", "1", "good", ":::", "hang", "b", "c", "d")
+	for len(l.Tasks(tasks.ID{}, []tasks.State{tasks.StateRunning}, 1)) == 0 {
+		time.Sleep(time.Millisecond)
+	}
+	c.signals <- os.Interrupt
+	if got := <-status; got != exitCancelled || !strings.Contains(c.err.String(), "0 done, 0 failed, 1 cancelled, 3 never started") {
+		t.Errorf("map = %d, %q", got, &c.err)
+	}
+}
+
+func TestRetryRejectsZeroThatItWouldIgnore(t *testing.T) {
+	l := durableLab(t)
+	for _, flag := range []string{"-timeout", "-retry", "-priority"} {
+		c := newConsole("")
+		if got := Run(&c.Env, []string{"retry", "-addr", l.addr, flag, "0", "abcd"}); got == 0 || !strings.Contains(c.err.String(), flag+" 0 cannot replace") {
+			t.Errorf("retry %s 0 = %d, %q", flag, got, &c.err)
+		}
+	}
+}
+
+func TestFetchUsesDirectoryOfSubmit(t *testing.T) {
+	l := durableLab(t)
+	for flag, file := range map[string]string{"-n=1": "a.out", "-all": "w2/a.out"} {
+		id := strings.TrimSpace(l.call(0, "", "submit", "-q", flag, "-detach", "-out", "a.out", "-out-dir", "dir", "good", "a"))
+		l.call(0, "", "wait", id)
+		l.call(0, "", "fetch", id)
+		if _, err := os.Stat(filepath.Join("dir", file)); err != nil {
+			t.Errorf("submit %s: %v", flag, err)
+		}
+	}
+}
