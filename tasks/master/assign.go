@@ -10,6 +10,12 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
+// scheduleAndUnlock ends a change under the lock.
+func (m *Master) scheduleAndUnlock() {
+	defer m.mu.Unlock()
+	m.schedule()
+}
+
 // schedule carries out what the scheduler decides after the changes under the lock.
 func (m *Master) schedule() {
 	now := m.now
@@ -111,8 +117,7 @@ func (r *Run) timeout() time.Duration {
 // Load handles a worker's report of its load, which shows what other masters have there.
 func (m *Master) Load(l *wire.Link, ld wire.Load) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	defer m.schedule()
+	defer m.scheduleAndUnlock()
 	w := m.workers[l.Peer().Node]
 	if w == nil || w.link != l {
 		return
@@ -128,8 +133,7 @@ func (m *Master) Load(l *wire.Link, ld wire.Load) {
 // GivenBack handles attempts that a worker returns. They have not started.
 func (m *Master) GivenBack(l *wire.Link, ks []wire.Key) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	defer m.schedule()
+	defer m.scheduleAndUnlock()
 	for _, k := range ks {
 		t := m.attempt(l, k)
 		if t == nil || t.Step >= schedule.Granting {

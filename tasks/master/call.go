@@ -87,8 +87,7 @@ func callResult(ctx context.Context, r *tasks.Result) (tasks.Result, error) {
 // the task got. If there is a result by now, it returns that.
 func (m *Master) abandon(ctx context.Context, r *Run) (tasks.Result, error) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	defer m.schedule()
+	defer m.scheduleAndUnlock()
 	t := r.tasks[0]
 	if t.state().Final() {
 		return callResult(ctx, t.result)
@@ -131,8 +130,7 @@ const unschedulableInterval = time.Second
 // Options.WaitWorkers. since is when it began to wait. The next check is due when next is closed.
 func (m *Master) checkCall(r *Run, since *time.Time) (next chan struct{}) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	defer m.schedule()
+	defer m.scheduleAndUnlock()
 	next = m.nextSecondLocked()
 	t := r.tasks[0]
 	if !t.Queued() || t.Bound != nil || m.sched.HasWorker(&t.Task, schedule.Refused, nil) {

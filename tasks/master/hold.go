@@ -4,8 +4,7 @@ package master
 // have continue.
 func (m *Master) Hold(why string) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	defer m.schedule()
+	defer m.scheduleAndUnlock()
 	m.held, m.sched.Held = why, why != ""
 	for _, w := range m.workers {
 		m.sched.Wake(&w.Worker)

@@ -105,8 +105,7 @@ func (r *Run) beginLocked() {
 	m.wg.Go(func() {
 		defer cancel()
 		m.mu.Lock()
-		defer m.mu.Unlock()
-		defer m.schedule()
+		defer m.scheduleAndUnlock()
 		r.endStartLocked() // it may have been cancelled while it was accepted
 		workers, err := r.awaitStartLocked(ctx)
 		switch {

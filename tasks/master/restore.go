@@ -422,8 +422,7 @@ func (m *Master) rebuildRun(id tasks.ID, rec *runRecord, ended func(tasks.ID) bo
 // answer; after that their attempts are lost. It is called once, as soon as links can be opened.
 func (m *Master) Resume() {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	defer m.schedule()
+	defer m.scheduleAndUnlock()
 	if m.closed {
 		return
 	}

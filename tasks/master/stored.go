@@ -226,8 +226,7 @@ func (b *Batch) commit() error {
 	m := b.m
 	err := b.syncInputs()
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	defer m.schedule()
+	defer m.scheduleAndUnlock()
 	if b.uncommitted() {
 		if err == nil {
 			err = m.tryLocked(append(b.stored.unwritten(), b.runRecord())...)
