@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -69,9 +70,7 @@ func (m *Master) missingLocked(s *tasks.Submission, c *schedule.Class) (missing 
 func (m *Master) missingByName(name string) *schedule.Worker {
 	for _, w := range m.workers {
 		if w.Named([]string{name}) && w.missing() {
-			if w.unreachableSince.IsZero() {
-				w.unreachableSince = time.Now()
-			}
+			w.unreachableSince = cmp.Or(w.unreachableSince, time.Now())
 			return &w.Worker
 		}
 	}

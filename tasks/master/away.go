@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -53,21 +54,14 @@ func (t *task) overdue(w *worker) bool { return t.waited(w) >= t.maxWait(w) }
 
 // waited returns how long t has waited for w, which is away.
 func (t *task) waited(w *worker) time.Duration {
-	since := w.awaySince()
-	if at := t.waitingSince(); at.After(since) {
-		since = at
-	}
-	return time.Since(since)
+	return min(time.Since(w.awaySince()), time.Since(t.waitingSince()))
 }
 
 // unreachable handles a failed dial. Assigned tasks go back to their queues, where
 // bound ones wait for w.
 func (w *worker) unreachable(cause error) {
 	now := time.Now()
-	if w.unreachableSince.IsZero() {
-		w.unreachableSince = now
-	}
-	w.dialErr = cause
+	w.unreachableSince, w.dialErr = cmp.Or(w.unreachableSince, now), cause
 	if now.Sub(w.warnedAt) >= time.Minute {
 		w.warnedAt = now
 		w.m.cfg.Logger.Printf("[WARN] tasks: worker not reached: worker=%s cause=%q", w.Info.Name, cause)
@@ -129,9 +123,7 @@ func (t *task) mayContinue(cause error) bool {
 	switch {
 	case w.link == nil && t.restarting():
 		return !t.overdue(w)
-	case w.link != nil, t.Stop != 0, t.run.Options.AtMostOnce(), agentEnded(cause), errors.Is(cause, errUnstable):
-		return false
-	case t.overdue(w):
+	case w.link != nil, t.Stop != 0, t.run.Options.AtMostOnce(), agentEnded(cause), errors.Is(cause, errUnstable), t.overdue(w):
 		return false
 	}
 	return t.Bound != nil || !t.run.m.sched.HasWorker(&t.Task, schedule.Refused, t.Worker)
@@ -154,9 +146,7 @@ func (t *task) timedOut() bool {
 
 // watchAway checks the tasks of w periodically until w has a link. since is when w became silent.
 func (w *worker) watchAway(since time.Time) {
-	if w.silentSince.IsZero() {
-		w.silentSince = since
-	}
+	w.silentSince = cmp.Or(w.silentSince, since)
 	if w.watching {
 		return
 	}

@@ -42,7 +42,7 @@
 // Master.mu guards the state of the whole package. All methods of the types that it guards, such as task
 // and worker, need it, as do Master.worker, Master.schedule and functions whose name ends in Locked. Run,
 // Batch and Follower have methods of both kinds. A function that changes what the scheduler knows calls
-// Master.schedule before it releases the lock, mostly by Master.scheduleAndUnlock. Messages are sent under the lock, since a link buffers
-// them and never blocks. Anything that can block, such as dialling and fetching files, runs in a
-// goroutine; Close waits for these.
+// Master.schedule before it releases the lock, mostly by Master.scheduleAndUnlock. Messages are sent under
+// the lock, since a link buffers them and never blocks. Anything that can block, such as dialling and fetching
+// files, runs in a goroutine; Close waits for these.
 package master

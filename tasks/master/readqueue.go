@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,29 +26,24 @@ func (q *KeptQueue) Has(id tasks.ID) bool {
 // ReadQueue reads the tasks that have not ended from a journal that no Master uses. It does not
 // change the journal.
 func ReadQueue(j journal.Reader) (KeptQueue, error) {
-	q := KeptQueue{ids: map[tasks.ID]bool{}}
+	q, s := KeptQueue{ids: map[tasks.ID]bool{}}, scanner{Reader: j}
 	detached := map[tasks.ID]bool{}
-	err := j.Scan(kindRun, tasks.ID{}, func(run tasks.ID, b []byte) error {
+	for run, b := range s.records(kindRun, tasks.ID{}) {
 		var rec runRecord
 		if err := decodeRecord(b, &rec); err != nil {
-			return fmt.Errorf("run %s: %w", run, err)
+			return q, fmt.Errorf("journal: run %s: %w", run, err)
 		}
 		detached[run] = rec.Stored && rec.Options.Detached && !rec.Stopped
 		for _, t := range rec.Tasks {
-			_, err := j.Get(kindEnd, t.ID)
-			if errors.Is(err, journal.ErrNone) {
+			if _, err := j.Get(kindEnd, t.ID); errors.Is(err, journal.ErrNone) {
 				q.Tasks++
 				q.ids[t.ID], q.ids[run] = true, true
-			} else if err != nil {
-				return err
+			} else {
+				s.note(err)
 			}
 		}
-		return nil
-	})
-	if err == nil {
-		err = q.readBlocks(j, detached)
 	}
-	if err != nil {
+	if err := cmp.Or(s.err, q.readBlocks(j, detached)); err != nil {
 		return q, fmt.Errorf("journal: %w", err)
 	}
 	return q, nil

@@ -1,7 +1,6 @@
 package master
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -133,13 +132,12 @@ func (r *Run) summaryLocked() Summary {
 			s.Waits = t.waitReason(nil)
 		}
 	} else if left := s.Running; left > 0 {
-		r.m.lists[1].walk(r.id, false, func(t *task) bool {
-			if t.run == r && t.stopping() {
-				left--
+		for t := range r.tasksIn(r.m.lists[1]) {
+			if left--; !t.stopping() || left == 0 {
+				s.Stopping = t.stopping()
+				break
 			}
-			return left > 0 && (t.run != r || t.stopping())
-		})
-		s.Stopping = left == 0
+		}
 	}
 	return s
 }
@@ -323,7 +321,7 @@ func (r *Run) overviewTasks(all bool) (rs []tasks.Result) {
 	if all || r.batch == nil {
 		ts = r.tasksLocked()
 	} else {
-		ts = tasksIn(m.lists[1:], r)
+		ts = r.byIndex(m.lists[1:])
 	}
 	m.mu.Unlock()
 	for _, a := range m.snapshots(ts, map[*schedule.Class]string{}) {
@@ -343,29 +341,4 @@ func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {
 	s := Summary{Run: r.Run, Name: r.Name, Line: r.Line, QueuedAt: r.QueuedAt, StartedAt: r.Started, FinishedAt: r.FinishedAt, Waits: r.Waits, Stopping: r.Stopping, Only: &r}
 	*s.of(r.State)++
 	return s, []tasks.Result{r}, nil
-}
-
-// tasksIn returns the tasks of a batch that are in the given lists, in order of the index.
-func tasksIn(lists []sortedTasks, r *Run) (ts []*task) {
-	for _, list := range lists {
-		list.walk(r.id, false, func(t *task) bool {
-			if t.run == r {
-				ts = append(ts, t)
-			}
-			return true
-		})
-	}
-	slices.SortFunc(ts, func(a, b *task) int { return cmp.Compare(a.index, b.index) })
-	return ts
-}
-
-// queuedLocked returns a queued task of the run, or nil.
-func (r *Run) queuedLocked() (first *task) {
-	r.m.lists[0].walk(r.id, false, func(t *task) bool {
-		if t.run == r {
-			first = t
-		}
-		return first == nil
-	})
-	return first
 }

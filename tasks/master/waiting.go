@@ -311,7 +311,7 @@ func (b *Batch) followResults(ctx context.Context) iter.Seq[tasks.Result] {
 func (b *Batch) notable() (rs []tasks.Result) {
 	m := b.m
 	m.mu.Lock()
-	running, blocks := tasksIn(m.lists[1:2], b.Run), slices.Clone(b.stored.item.blocks)
+	running, blocks := slices.Collect(b.tasksIn(m.lists[1])), slices.Clone(b.stored.item.blocks)
 	m.mu.Unlock()
 	for _, a := range m.snapshots(running[:min(len(running), maxNotable)], nil) {
 		rs = append(rs, *trimForList(a.Result))
