@@ -244,6 +244,7 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	}
 	blobs := a.contents.Blobs
 	mc.Discard = func(c *tasks.Content) { blobs.Discard(c.Blob) } // no client will read this output
+	mc.Gone = func(c tasks.Content) bool { return !blobs.Has(c.Blob) }
 	mc.Reclaim, mc.Settle = blobs.Shrink, blobs.Settle
 	mc.Clock, mc.RetainBytes = a.clock, cmp.Or(a.cfg.RetainBytes, math.MaxInt64)
 	mc.Changed = func(r tasks.Result) {

@@ -110,4 +110,5 @@ type Batch interface {
 type fullBatch interface {
 	Commit() error
 	Interrupt()
+	CutShort()
 }

@@ -76,12 +76,10 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	go func() {
 		defer close(read)
 		if err := in.add(ctx, b); err != nil {
+			b.(fullBatch).CutShort()
 			fail(err)
 		}
 		close(added)
-		if ctx.Err() != nil { // the client is gone, and Seal would end the run as a complete one
-			b.(fullBatch).Interrupt()
-		}
 		b.Seal()
 		// Closing a connection with unread data would lose the answer.
 		io.Copy(io.Discard, r.Body)

@@ -101,7 +101,7 @@ func (h *handler) retryBatch(w http.ResponseWriter, r *http.Request, again *mast
 			break
 		}
 	}
-	return answer(w, Submitted{Run: b.ID(), From: s.Options.From, Several: true, Tasks: []SubmittedTask{}}, handOver(b, err))
+	return answer(w, Submitted{Run: b.ID(), From: s.Options.From, Several: true, Tasks: []SubmittedTask{}}, handOver(b, cmp.Or(err, again.Err)))
 }
 
 // replaceCommand gives the task of an input another command, in which replacement strings stand for the input.

@@ -70,6 +70,14 @@ func (c lostClient) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
+func TestBatchWithRejectedTaskEndsAsInterrupted(t *testing.T) {
+	b := apitest.NewDurable(t, run)
+	ask(t, api.NewHandler(b, api.Options{}), "POST", "/v1/batches", "{}\n"+echoLine+`{"kind":"command"}`+"\n", "Content-Type", api.NDJSON)
+	if s := b.Runs(1)[0]; !s.Interrupted || s.Done != 1 {
+		t.Errorf("the run is %+v, want that it was interrupted after one task", s)
+	}
+}
+
 func TestBatchWhoseBodyBreaksEndsAsInterrupted(t *testing.T) {
 	b := apitest.NewDurable(t, run)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -2,7 +2,9 @@ package master
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -226,6 +228,102 @@ func TestBatchCancelledBeforeItsFirstBlockLeavesMemory(t *testing.T) {
 		defer b.m.mu.Unlock()
 		if len(b.m.runs) > 0 {
 			t.Error("the run is still in memory")
+		}
+	})
+}
+
+func TestFollowerSaysThatItsRunWasRemoved(t *testing.T) {
+	withJournals(t, 1, numberRunner, func(t *testing.T, b *cluster) {
+		batch := openNumbers(t, b.m, durableOptions(true), 3)
+		mustCommit(t, batch)
+		time.Sleep(time.Minute)
+		f := mustFollow(t, b.m, batch.ID())
+		defer f.Close()
+		b.m.SetRetain(time.Second, 1000, 1<<30)
+		time.Sleep(time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := f.Next(ctx); !errors.Is(err, tasks.ErrUnknown) {
+			t.Errorf("Next = %v, want ErrUnknown", err)
+		}
+	})
+}
+
+func TestRepetitionSaysThatItsRunWasRemoved(t *testing.T) {
+	withJournals(t, 1, numberRunner, func(t *testing.T, b *cluster) {
+		batch := openNumbers(t, b.m, durableOptions(true), 20)
+		mustCommit(t, batch)
+		time.Sleep(time.Minute)
+		again, err := b.m.Unfinished(batch.ID())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range again.Tasks {
+			b.m.SetRetain(time.Second, 1000, 1<<30)
+			time.Sleep(time.Second)
+		}
+		if !errors.Is(again.Err, tasks.ErrUnknown) {
+			t.Errorf("Err = %v, want ErrUnknown", again.Err)
+		}
+	})
+}
+
+func TestFailuresOfFollowedBatchCanBeRepeatedAtOnce(t *testing.T) {
+	withJournals(t, 2, numberRunner, func(t *testing.T, b *cluster) {
+		batch := openNumbers(t, b.m, durableOptions(false), 10)
+		time.Sleep(flushInterval * 3 / 4)
+		again, err := b.m.Unfinished(batch.ID())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if all := maps.Collect(again.Tasks); len(all) != 1 || again.Err != nil {
+			t.Errorf("%d tasks are repeated, %v; want 1", len(all), again.Err)
+		}
+	})
+}
+
+// A later run may have the same content by the time this one is removed.
+func TestRestoredBatchReleasesNoInputThatWasGone(t *testing.T) {
+	withJournals(t, 0, numberRunner, func(t *testing.T, b *cluster) {
+		batch := openNumbers(t, b.m, durableOptions(true), 0)
+		gone, there := fmt.Sprintf("%064d", 1), fmt.Sprintf("%064d", 2)
+		for _, blob := range []string{gone, there} {
+			inputs := []tasks.Input{{Name: "i", Content: tasks.Content{Blob: blob, Size: 1}}}
+			if _, err := batch.Add(t.Context(), &tasks.Task{Kind: tasks.Command, Argv: []string{"cat"}, Inputs: inputs}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		mustCommit(t, batch)
+		b.killMaster()
+		open := make(chan struct{})
+		defer close(open)
+		var released []string // the master calls Discard under its lock
+		b.change = func(c *Config) {
+			c.Journal = blockedReads{c.Journal, open}
+			c.Gone = func(c tasks.Content) bool { return c.Blob == gone }
+			c.Discard = func(c *tasks.Content) { released = append(released, c.Blob) }
+		}
+		b.restartMaster()
+		mustRun(t, b.m, batch.ID()).Cancel(tasks.StopCancel)
+		time.Sleep(2 * fetchGrace)
+		b.m.SetRetain(time.Second, 1000, 1<<30)
+		if !slices.Equal(released, []string{there}) {
+			t.Errorf("%q was released, want only the input that was there", released)
+		}
+	})
+}
+
+func TestScheduleOmitsTaskThatWasCancelled(t *testing.T) {
+	withJournals(t, 1, numberRunner, func(t *testing.T, b *cluster) {
+		options := durableOptions(true)
+		options.Start = &tasks.Start{Every: "1h", At: time.Now().Add(10 * time.Second)}
+		mustCommit(t, openNumbers(t, b.m, options, 3))
+		if _, err := b.m.Cancel(b.m.List(tasks.ID{}, nil, 1)[0].ID, tasks.StopCancel); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if c := b.m.Runs(2)[1].Counts; c != (Counts{Done: 2}) {
+			t.Errorf("the run of the schedule has %+v, want 2 tasks done", c)
 		}
 	})
 }

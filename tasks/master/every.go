@@ -10,7 +10,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/calendar"
 	"github.com/scagent/scagent/tasks/schedule"
-	"github.com/scagent/scagent/tasks/wire"
 )
 
 // A schedule is a pending run that submits a copy of itself at each of its times. The copy names the schedule and the
@@ -118,7 +117,7 @@ func (m *Master) noteCopyLocked(run tasks.ID, when *tasks.Start) {
 	}
 }
 
-// submitCopy submits the tasks of a detached batch as another one.
+// submitCopy submits the tasks of a detached batch as another one, except those that were cancelled.
 func (b *Batch) submitCopy(ctx context.Context, s tasks.Submission) (*Run, error) {
 	b.m.mu.Lock()
 	blocks := slices.Clone(b.stored.item.blocks)
@@ -128,11 +127,10 @@ func (b *Batch) submitCopy(ctx context.Context, s tasks.Submission) (*Run, error
 		return nil, err
 	}
 	for id := range eachID(blocks) {
-		var t tasks.Task
-		rec, n, err := b.m.blockOf(id)
-		if err == nil {
-			t, err = wire.DecodeTask(rec.Specs[n])
+		if r, _ := b.m.Task(id); r.State == tasks.StateCancelled { // an error shows below
+			continue
 		}
+		t, rec, n, err := b.m.taskInBlock(id)
 		if err == nil {
 			_, err = run.AddAt(ctx, rec.Indexes[n], &t, rec.needs(n)...)
 		}

@@ -183,6 +183,9 @@ func (f *Follower) loadPast(block taskBlock) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.retention.byID[f.run.id] == nil { // it was removed, so results may be missing
+		err = cmp.Or(err, tasks.ErrUnknown)
+	}
 	f.past.err = cmp.Or(f.past.err, err)
 	if f.past.next = n; n == block.n {
 		f.past.blocks, f.past.next = f.past.blocks[1:], 0

@@ -9,7 +9,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/journal"
-	"github.com/scagent/scagent/tasks/wire"
 )
 
 // ErrNoSubmission is returned by Repeat if the journal does not have the submission. It never has one
@@ -90,6 +89,8 @@ type Repetition struct {
 	tasks.Submission // the target and the options
 	Limit            int
 	Tasks            iter.Seq2[uint32, tasks.Task] // with their indexes
+	// Err says why Tasks has ended early, such as the removal of the run. It only omits a task whose record is damaged.
+	Err error
 }
 
 // Unfinished returns the tasks of a durable batch that have ended without success or never started. If all were
@@ -110,10 +111,13 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	if !all && r.batch.counts.Done == int(r.ended) && only == nil {
 		err = fmt.Errorf("%w: no task of run %s has ended without success yet", tasks.ErrBadOptions, id)
 	}
+	r.batch.flush()
 	m.mu.Unlock()
+	m.syncJournal() // the journal has all these blocks then
 	common := r.batch.common
 	common.Options = forRepeat(common.Options)
-	return &Repetition{common, r.batch.limit, func(yield func(uint32, tasks.Task) bool) {
+	again := &Repetition{Submission: common, Limit: r.batch.limit}
+	again.Tasks = func(yield func(uint32, tasks.Task) bool) {
 		for id := range eachID(blocks) {
 			if only != nil && id != only.ID {
 				continue
@@ -122,16 +126,13 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 			if err == nil && only == nil && !all && (res.State == tasks.StateDone || !res.State.Final()) {
 				continue
 			}
-			rec, n, unread := m.blockOf(id)
-			var t tasks.Task
-			if err = cmp.Or(err, unread); err == nil {
-				t, err = wire.DecodeTask(rec.Specs[n])
-			}
-			if err != nil {
+			t, rec, n, unread := m.taskInBlock(id)
+			if err = cmp.Or(err, unread); errors.Is(err, errRecord) {
 				m.cfg.Logger.Printf("[ERR] tasks: a task cannot be read, and is not repeated: task=%s err=%q", id, err)
-			} else if !yield(rec.Indexes[n], t) {
+			} else if again.Err = err; err != nil || !yield(rec.Indexes[n], t) {
 				return
 			}
 		}
-	}}, err
+	}
+	return again, err
 }

@@ -128,6 +128,7 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	if r.loaded {
 		r.inputs = nil
 	}
+	r.inputs = slices.DeleteFunc(r.inputs, rs.m.cfg.Gone) // of tasks that are done; their release would end the hold of a later run
 	for i := range r.inputs {
 		rs.m.cfg.Hold(&r.inputs[i])
 	}

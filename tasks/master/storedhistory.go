@@ -5,7 +5,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/history"
-	"github.com/scagent/scagent/tasks/wire"
 )
 
 // addCommitted adds to the history that the tasks of a detached batch are on disk, and that a client gets its id.
@@ -15,11 +14,10 @@ func (b *Batch) addCommitted() {
 		return
 	}
 	for id := range eachID(b.stored.item.blocks) {
-		rec, n, err := b.m.blockOf(id)
+		what, rec, n, err := b.m.taskInBlock(id)
 		if err != nil {
 			continue // the checker reports that the task is unknown
 		}
-		what, _ := wire.DecodeTask(rec.Specs[n]) // it was encoded here
 		h.Add(history.Event{Name: history.Journaled, Task: id, What: history.TheTask})
 		h.Add(history.Event{Name: history.Submitted, Task: id, Run: b.id, Kind: what.Kind, Spec: history.HashBytes(rec.Specs[n]), AtMostOnce: b.Options.AtMostOnce()})
 	}

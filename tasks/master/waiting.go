@@ -193,15 +193,21 @@ type cachedBlock struct {
 	rec *blockRecord
 }
 
+// taskInBlock is blockOf with the decoded task.
+func (m *Master) taskInBlock(id tasks.ID) (t tasks.Task, rec *blockRecord, position int, err error) {
+	if rec, position, err = m.blockOf(id); err == nil {
+		t, err = wire.DecodeTask(rec.Specs[position])
+	}
+	return t, rec, position, err
+}
+
 // completeResult adds to a result what only the block of the task says.
 func (m *Master) completeResult(r *tasks.Result) error {
-	rec, n, err := m.blockOf(r.ID)
-	if err != nil {
-		return err
+	what, rec, n, err := m.taskInBlock(r.ID)
+	if err == nil {
+		r.Run, r.Index, r.QueuedAt, r.Name = rec.Run, int(rec.Indexes[n]), rec.QueuedAt.Time(), rec.Name
+		r.Kind, r.Line, r.Input, r.Origin = what.Kind, what.Line(), what.InputText, originOf(rec.Specs[n], &r.Outcome)
 	}
-	r.Run, r.Index, r.QueuedAt, r.Name = rec.Run, int(rec.Indexes[n]), rec.QueuedAt.Time(), rec.Name
-	what, err := wire.DecodeTask(rec.Specs[n])
-	r.Kind, r.Line, r.Input, r.Origin = what.Kind, what.Line(), what.InputText, originOf(rec.Specs[n], &r.Outcome)
 	return err
 }
 
