@@ -280,6 +280,8 @@ func TestWithoutMajorityJobsAreRefusedUntilRecover(t *testing.T) {
 		hasCode(t, err, http.StatusServiceUnavailable, api.CodeNoMajority, "not accepted", "n3 or n4", "on n5: scagent keep -recover", "-keep here")
 		_, err = c.Run(t.Context(), run)
 		hasCode(t, err, http.StatusServiceUnavailable, api.CodeOwnerAway, "no majority")
+		_, err = c.FindID(t.Context(), run.Short())
+		hasCode(t, err, http.StatusServiceUnavailable, api.CodeOwnerAway, "no majority")
 		if _, err := c.Submit(t.Context(), api.SubmitRequest{Task: napTask(101), Options: api.OptionsSpec{Keep: api.KeepHere}}); err != nil {
 			t.Error(err)
 		}

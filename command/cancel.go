@@ -57,6 +57,9 @@ func runCancel(ctx context.Context, e *Env, cl *client.Client, o *cancelOptions,
 // openRuns returns the runs that were submitted here and have not ended. On a terminal it asks first whether to
 // cancel them.
 func openRuns(ctx context.Context, e *Env, cl *client.Client) (ids []string, err error) {
+	if k, _ := cl.Keepers(ctx); len(k.Keepers) > 0 && !k.Running { // older agents have no keepers
+		return nil, fmt.Errorf("nothing was cancelled: %s", k.Problem)
+	}
 	runs, err := cl.Runs(ctx, maxListed)
 	if err != nil {
 		return nil, err

@@ -62,6 +62,11 @@ var (
 	}}
 )
 
+func TestCancelAllFailsWhileJobsOfKeepersAreNotListed(t *testing.T) {
+	addr := keptAgent(t, &fakeKeepers{reports: []api.Keepers{noMajority}}, nil)
+	newConsole("").want(t, []string{"cancel", "-addr", addr, "-all"}, 1, "", "scagent: nothing was cancelled: no majority; start pi\n")
+}
+
 func TestKeepListsWaitsAndAsks(t *testing.T) {
 	copying := api.Keepers{Majority: true, Running: true, Keepers: []api.Keeper{{Name: "nas", State: "joining", Lacks: "3 files"}}}
 	recovered := []api.Keepers{noMajority, oneKeeper}

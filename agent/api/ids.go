@@ -19,6 +19,11 @@ func (h *handler) parseID(ctx context.Context, s string) (tasks.ID, error) {
 		return tasks.ID{}, err
 	}
 	ids, err := h.b.FindID(e)
+	if o := h.o.Owners(); o != nil && len(ids) == 0 {
+		if _, err := o.awaitPool(ctx); err != nil {
+			return tasks.ID{}, &Error{CodeOwnerAway, fmt.Sprintf("%s may be with the keepers: %v", e, err), http.StatusServiceUnavailable}
+		}
+	}
 	if kept, ok := askPool[FoundID](ctx, h.o.Owners(), "/v1/ids/"+e.String()); ok {
 		ids = append(ids, kept.ID)
 	}
