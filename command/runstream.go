@@ -150,9 +150,7 @@ func (r *runStream) next(ctx context.Context) (api.StreamEvent, error) {
 // reopen opens the stream again. broken is the error of the old stream.
 func (r *runStream) reopen(ctx context.Context, broken error) error {
 	run, patience := r.Submitted().Run, cmp.Or(r.env.patience, restartPatience)
-	if r.since.IsZero() {
-		r.since = time.Now()
-	}
+	r.since = cmp.Or(r.since, time.Now())
 	for {
 		if !wake.Wait(ctx, time.After(r.pause)) {
 			return context.Cause(ctx)

@@ -2,6 +2,7 @@ package bus
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -234,9 +235,7 @@ func (b *Bus) deliverAnswer(s *stream, from, head uint64, body []byte) error {
 		return nil
 	}
 	s.confirmed = true
-	if s.next == 0 {
-		s.next = first
-	}
+	s.next = cmp.Or(s.next, first)
 	if n == 0 && s.head == head { // the head was forged
 		s.head = last
 	}

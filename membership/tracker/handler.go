@@ -221,9 +221,7 @@ func (h *Handler) services() []service {
 		if live[id] {
 			continue
 		}
-		if s.departed.IsZero() {
-			s.departed = now
-		}
+		s.departed = cmp.Or(s.departed, now)
 		if now.Sub(s.departed) < departureTTL {
 			all = append(all, s.service)
 		} else {

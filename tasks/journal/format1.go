@@ -234,9 +234,7 @@ func entries1(b []byte) (es []entry1, bad int) {
 		if ok {
 			es = append(es, e)
 		} else {
-			if bad == 0 {
-				bad = at
-			}
+			bad = cmp.Or(bad, at)
 			if size = skip1(b[at:]); size == 0 {
 				break
 			}
@@ -302,14 +300,10 @@ func (l *log1) replay(do func(*entry1) error) error {
 		if i > 0 && s.intact && l.segments[i-1].intact && s.before != l.segments[i-1].mark {
 			l.note("%s: it does not continue %s", s.path, l.segments[i-1].path)
 		}
-		if next == 0 {
-			next = s.first
-		}
+		next = cmp.Or(next, s.first)
 		sealed = false
 		err := s.each(func(e *entry1) error {
-			if next == 0 {
-				next = e.seq
-			}
+			next = cmp.Or(next, e.seq)
 			if e.seq < next {
 				return nil // a copy
 			}

@@ -385,10 +385,7 @@ func (c *cursor) nextOfPrevious() chunk {
 		c.backlog = c.backlog[1:]
 		return p
 	}
-	o := c.previous
-	if o == nil {
-		o = c.t.output
-	}
+	o := cmp.Or(c.previous, c.t.output)
 	if o == nil || o.attempt != c.attempt {
 		return chunk{}
 	}

@@ -365,9 +365,7 @@ func (t *task) restoreAttempt(a *attemptRecord) {
 // restoredWorkerLocked returns the worker of a restored task, which may not be connected yet.
 func (m *Master) restoredWorkerLocked(node, name string) *worker {
 	w := m.worker(node)
-	if w.Info.Name == "" {
-		w.Info.Name = name
-	}
+	w.Info.Name = cmp.Or(w.Info.Name, name)
 	return w
 }
 
