@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // tasksBeyondMemory is the size of a detached batch whose last blocks wait in the journal.
@@ -149,6 +150,7 @@ func TestFollowerOfOneTaskGetsOnlyItsResultWhenRunIsCancelled(t *testing.T) {
 }
 
 func TestFollowedWaitingTaskRunsInItsTurn(t *testing.T) {
+	suite.Long(t)
 	var started atomic.Int32
 	run := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		started.Add(1)
