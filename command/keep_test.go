@@ -140,7 +140,7 @@ func TestKeepHereIsSent(t *testing.T) {
 func TestCancelAllLeavesJobsOfOtherHosts(t *testing.T) {
 	runs := []api.RunSummary{{Run: tasks.ID{1}}, {Run: tasks.ID{2}, From: "id-nas"}, {Run: tasks.ID{3}, From: "id-pi"}}
 	e := newConsole("")
-	cl, err := e.connect(&common{addr: keptAgent(t, nil, map[string]any{"/v1/runs": runs})})
+	cl, err := e.connect(&common{addr: keptAgent(t, &fakeKeepers{reports: []api.Keepers{oneKeeper}}, map[string]any{"/v1/runs": runs})})
 	if err != nil {
 		t.Fatal(err)
 	}
