@@ -81,8 +81,9 @@ func (i *interrupter) submitting(c *client.Client) bool {
 func (i *interrupter) submitted(run tasks.ID) {
 	i.mu.Lock()
 	i.run = run
+	earlier := i.count > 0 // a later signal stops the run itself
 	i.mu.Unlock()
-	if i.signalled() {
+	if earlier {
 		i.requestStop()
 	}
 }

@@ -3,7 +3,9 @@ package command
 import (
 	"context"
 	"net/http"
+	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -60,5 +62,34 @@ func TestSIGTERMWithUnresponsiveAgent(t *testing.T) {
 				t.Errorf("status %d, want %d, and on standard error %q:\n%s", status, exitCancelled, c.want, con.err.String())
 			}
 		})
+	}
+}
+
+func TestSignalDuringAnswerToSubmissionStopsRunOnce(t *testing.T) {
+	_, addr := newAgent(t, script)
+	for range 20 {
+		con := newConsole("")
+		interruptibly(&con.Env, func(_ context.Context, i *interrupter) (int, error) {
+			c, err := con.connect(&common{addr: addr})
+			if err != nil {
+				t.Fatal(err)
+			}
+			i.submitting(c)
+			var wg sync.WaitGroup
+			i.mu.Lock()
+			wg.Go(func() { i.submitted(tasks.ID{1}) })
+			time.Sleep(2 * time.Millisecond)
+			wg.Go(func() { i.signal(os.Interrupt) })
+			time.Sleep(2 * time.Millisecond)
+			i.mu.Unlock()
+			i.mu.Lock() // a mutex that has kept a waiter from it for a millisecond passes from one waiter to the next
+			time.Sleep(2 * time.Millisecond)
+			i.mu.Unlock()
+			wg.Wait()
+			return 0, nil
+		})
+		if n := strings.Count(con.err.String(), "stopping the tasks"); n != 1 {
+			t.Fatalf("the run was stopped %d times", n)
+		}
 	}
 }
