@@ -297,6 +297,7 @@ func failAt(t *testing.T, calls [][]Record, n, times int, fault error) (reached 
 			}
 		}
 		time.Sleep(time.Minute) // of the bubble
+		synctest.Wait()
 		at := fmt.Sprintf("write %d fails with %v", n, fault)
 		failed := j.Err()
 		if fault != syscall.EIO && failed != nil {
