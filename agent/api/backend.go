@@ -106,9 +106,8 @@ type Batch interface {
 	Cancel(reason tasks.StopReason)
 }
 
-// fullBatch has the further methods that the Batch of a Backend must have. Batch is released API and cannot grow.
+// fullBatch has the further methods of a Batch that can be durable. Batch is released API and cannot grow.
 type fullBatch interface {
 	Commit() error
-	Interrupt()
 	CutShort()
 }

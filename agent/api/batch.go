@@ -69,6 +69,10 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 		f.Notify()
 	}
 
+	cutShort := func() {}
+	if full, ok := b.(fullBatch); ok {
+		cutShort = full.CutShort
+	}
 	ctx, cancel := context.WithCancel(r.Context())
 	failed, fail := context.WithCancelCause(ctx) // also ends with an error in the input
 	added := make(chan struct{})                 // closed when all tasks were added, or one was rejected
@@ -76,7 +80,7 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	go func() {
 		defer close(read)
 		if err := in.add(ctx, b); err != nil {
-			b.(fullBatch).CutShort()
+			cutShort()
 			fail(err)
 		}
 		close(added)
@@ -87,7 +91,8 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	s := batchStream{eventStream: newEventStream(w, f, batchBeat), ctx: ctx, failed: failed, kept: req.Kept}
 	patience := batchBeat // how long to wait for the end of the body
 	if !s.run(first, in) {
-		b.(fullBatch).Interrupt() // the client is gone
+		cutShort() // the client is gone
+		b.Cancel(tasks.StopCancel)
 		patience = 0
 	}
 	select {
