@@ -8,6 +8,7 @@
 package feed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -74,9 +75,7 @@ func New[E any](head func(*E) Head, setHead func(*E, Head), unlisted ...string) 
 func (f *Feed[E]) Append(e E) {
 	it := &item[E]{event: e}
 	it.Head = f.head(&it.event)
-	if it.Time.IsZero() {
-		it.Time = time.Now()
-	}
+	it.Time = cmp.Or(it.Time, time.Now())
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -104,9 +105,7 @@ func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 		defer timer.Stop()
 	}
 	o := w.callRunner(&a.ctx, a, forRunner)
-	if o.Started.IsZero() {
-		o.Started = started
-	}
+	o.Started = cmp.Or(o.Started, started)
 	return w.finish(a, &o)
 }
 
