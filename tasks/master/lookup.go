@@ -64,8 +64,8 @@ func (m *Master) runOf(id tasks.ID) (r *Run, only *tasks.Result, err error) {
 	return r, &t, err
 }
 
-// findLocked returns the run with the id and its tasks in memory or, if there is none, the task with the id and its run.
-// It releases the lock while it reads the journal.
+// findLocked looks up an id. For the id of a run, it returns the run and its tasks in memory. For the id of a task, it
+// returns the run and only that task. It releases the lock while it reads the journal.
 func (m *Master) findLocked(id tasks.ID) (*Run, []*task, error) {
 	if r := m.run(id); r != nil {
 		return r, r.tasksLocked(), nil

@@ -89,7 +89,8 @@ type Repetition struct {
 	tasks.Submission // the target and the options
 	Limit            int
 	Tasks            iter.Seq2[uint32, tasks.Task] // with their indexes
-	// Err says why Tasks has ended early, such as the removal of the run. It only omits a task whose record is damaged.
+	// Err says why Tasks has ended early, such as the removal of the run. A damaged record does not end Tasks:
+	// that task is omitted and logged.
 	Err error
 }
 
