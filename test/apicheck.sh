@@ -1,9 +1,16 @@
 #!/usr/bin/env bash
 # Fails if the stable Go API differs incompatibly from that of the last release; see test/apicheck.
 # `test/apicheck.sh -v` also prints each incompatible change of the inner packages.
+# RELEASE=COMMIT compares with another release.
 set -euo pipefail
-release=78c09cb
+release=${RELEASE:-27af0c7}
 cd "$(dirname "$0")/.."
+
+if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
+  echo "the history of this checkout lacks the release $release; get it with: git fetch --unshallow" >&2
+  exit 1
+fi
+
 old=$(mktemp -d)
 trap 'rm -rf "$old"' EXIT
 git archive "$release" | tar -x -C "$old"

@@ -65,7 +65,9 @@ func main() {
 
 // load returns the packages of the checkout in dir.
 func load(dir string) *apidiff.Module {
-	list, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, "./...")
+	// With NeedDeps the types come from the source. Without it, Load compiles the whole checkout.
+	mode := packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps
+	list, err := packages.Load(&packages.Config{Dir: dir, Mode: mode}, "./...")
 	if err != nil {
 		log.Fatal(err)
 	}
