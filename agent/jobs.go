@@ -32,7 +32,7 @@ func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, erro
 		err = errors.New(e.Message) // also if no member is known by that id: it may have been away for long
 	}
 	counts := master.Counts{Queued: r.Queued, Running: r.Running, Done: r.Done, Failed: r.Failed, Cancelled: r.Cancelled, Lost: r.Lost}
-	return master.Summary{Counts: counts, Growing: r.Growing, Interrupted: r.Interrupted}, err
+	return master.Summary{Counts: counts, Growing: r.Growing, Interrupted: r.Interrupted, Search: r.Search, Found: r.Found, RetryOf: r.RetryOf}, err
 }
 
 func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary) {

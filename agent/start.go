@@ -45,7 +45,7 @@ var homeEvery = 3 * time.Second
 
 // open opens the parts from the bottom up.
 func (a *Agent) open(ctx context.Context) error {
-	a.started, a.local.client = time.Now(), client.ForHandler(a.APIHandler())
+	a.started, a.local.client = time.Now(), client.ForHandler(a.APIHandler()).ByJob()
 	for _, open := range []func(context.Context) error{
 		a.openHome, a.openAccess, a.listen, a.openPort, a.openStores, a.openWorker, a.openMaster, a.openHub, a.openPool, a.openBeacon, a.openQueue, a.openAPI,
 	} {

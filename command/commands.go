@@ -36,7 +36,7 @@ func commands() []subcommand {
 		{"wait", "wait for tasks; exit status as submit's", withAgent(waitFlags, runWait)},
 		{"fetch", "bring back the files that a detached run has made", withAgent(fetchFlags, runFetch)},
 		{"cancel", "stop what runs, drop what is queued", withAgent(cancelFlags, runCancel)},
-		{"retry", "run the tasks of a run once more that did not succeed", withAgent(retryFlags, runRetry)},
+		{"retry", "run the tasks of a job once more that did not succeed", withAgent(retryFlags, runRetry)},
 		{"keep", "name the hosts that keep detached jobs, or list them", withAgent(keepFlags, runKeep)},
 		{"event", "send an event on the bus, or ask for replies", withOptions(eventFlags, runEvent)},
 		{"monitor", "print events, member changes and task changes as they happen", withAgent(onlyCommon(checkPatterns), runMonitor)},

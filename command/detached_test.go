@@ -69,6 +69,8 @@ func TestDetachedMapIsFetchedAndRetried(t *testing.T) {
 	if _, stderr := run(0, "retry", again); !strings.Contains(stderr, "nothing to repeat") {
 		t.Errorf("retry of a run without failures says %q", stderr)
 	}
+	other, _ := run(0, "map", "-detach", "good", ":::", "bad")
+	run(1, "wait", strings.TrimSpace(other))
 	list, _ := run(0, "tasks", "-state", "failed")
 	task := strings.Fields(list[strings.Index(list, "\n")+1:])[0]
 	single, _ := run(0, "retry", task, "--", "better")

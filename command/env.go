@@ -173,7 +173,13 @@ func onEach(signals <-chan os.Signal, f func(os.Signal)) (end func()) {
 }
 
 // connect finds the agent that a command uses.
-func (e *Env) connect(o *common) (*client.Client, error) { return client.Find(o.addr) }
+func (e *Env) connect(o *common) (*client.Client, error) {
+	c, err := client.Find(o.addr)
+	if err != nil {
+		return nil, err
+	}
+	return c.ByJob(), nil // for all commands, the first id of a job stands for its retries too
+}
 
 // mayStart reports whether a command may start an agent of its own after connect returned
 // err: no agent runs, and the user named none.

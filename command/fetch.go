@@ -42,9 +42,8 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	if err != nil {
 		return 0, err
 	}
-	info, infoErr := cl.Info(ctx)
 	before, err := cl.Run(ctx, id) // tasks that end later may be missing in the results
-	if err := cmp.Or(infoErr, err); err != nil {
+	if err != nil {
 		return 0, err
 	}
 	stream, err := cl.Results(ctx, id)
@@ -53,8 +52,10 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	}
 	defer stream.Close()
 	s := stream.Submitted()
-	f := &fetcher{o: o, labels: newLabels(&s), several: s.Several && len(s.Tasks) > 0 && !s.InBatch, here: strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID}
-	f.to = resultWriter{fileWriter: fileWriter{client: cl, dir: o.outDir, elsewhere: true}, only: operands[1:], swept: map[string]bool{}}
+	f, err := newFetcher(ctx, cl, o, id, &s, operands[1:])
+	if err != nil {
+		return 0, err
+	}
 	status, gone := exitOK, 0
 	err = eachResult(stream.Next, func(event *api.StreamEvent) {
 		if err := f.fetch(ctx, e, event); hasCode(err, api.CodeUnknownBlob) {
@@ -91,6 +92,22 @@ type fetcher struct {
 	here    bool // the tasks were submitted on this host
 
 	tasks int // with files
+}
+
+// newFetcher returns the fetcher for a task or run. only has patterns of the wanted files; none: all.
+func newFetcher(ctx context.Context, cl *client.Client, o *fetchOptions, id tasks.ID, s *api.Submitted, only []string) (*fetcher, error) {
+	info, err := cl.Info(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	return &fetcher{
+		o:       o,
+		to:      resultWriter{fileWriter: fileWriter{client: cl, dir: o.outDir, elsewhere: true}, only: only, swept: map[string]bool{}},
+		labels:  newLabels(s),
+		several: s.JobSeveral || s.Several && len(s.Tasks) > 0 && !s.InBatch,
+		here:    strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID,
+	}, nil
 }
 
 func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) error {

@@ -90,7 +90,8 @@ type logs struct {
 
 // logged is what was printed of a task.
 type logged struct {
-	input   string // of map; empty: not known
+	input   string   // of map; empty: not known
+	retry   tasks.ID // see api.StreamEvent
 	attempt uint32
 	started bool
 	ended   bool
@@ -107,13 +108,16 @@ func (l *logs) event(e *api.StreamEvent) {
 		return
 	}
 	t := entry(l.tasks, e.Index)
+	if t.retry != e.Retry { // the task was repeated while the command followed its job
+		*t = logged{retry: e.Retry}
+	}
 	if t.ended {
 		return // after a restart of the agent, the results come again
 	}
 	label := l.label(t, e)
 	if e.Type == api.StreamAgain || e.Attempt != t.attempt && t.printed != [2]int64{} {
 		l.out.noteAgain(label, e.Attempt)
-		*t = logged{}
+		*t = logged{retry: e.Retry}
 		if e.Type != api.StreamAgain { // the stream was broken when that event came
 			again := *e
 			again.Type, again.Stream, again.DataBase64, again.Result = api.StreamAgain, "", nil, nil
@@ -148,6 +152,12 @@ func (l *logs) event(e *api.StreamEvent) {
 		}
 	}
 	l.printer.event(label, e)
+}
+
+// hasEnded reports whether the result of the task of an event was printed before.
+func (l *logs) hasEnded(e *api.StreamEvent) bool {
+	t := l.tasks[e.Index]
+	return t != nil && t.ended && t.retry == e.Retry
 }
 
 // label returns the input of a task of map, and the worker of other tasks. Only results have the input, so for

@@ -3,56 +3,280 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/tasks"
 )
 
-// retryFlags defines the flags of submit that retry has too. The operands in o are the new command.
-func retryFlags(o *submitOptions, f *flagSet) {
+// retryOptions are the parsed arguments of retry. The operands in submitOptions are the new command.
+type retryOptions struct {
+	submitOptions
+	wait      bool
+	perInputs []string // the values of -in that have replacement strings
+}
+
+func retryFlags(o *retryOptions, f *flagSet) {
 	o.defaults()
 	f.rest = &o.operands
-	f.group("Options that replace those of the run")
+
+	f.boolean(&o.wait, "wait", "follow the round: print its output, write its files, and exit as map does")
+	f.str(&o.outDir, "out-dir", "with -wait, write the files below `DIR`")
+
+	f.group("Options that replace those of the job")
+	f.add(funcValue(o.addRetryInput), "in", "send `FILE|GLOB[:NAME]` as it is now, in place of the job's file of that name; for map also with {} (repeatable)")
+	f.list(&o.exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in (repeatable)")
+	f.words(&o.target.On, "on", "on the workers `NAME,…` (repeatable)")
+	f.str(&o.target.Where, "where", "on workers that match `EXPR`, see: scagent help query")
+	f.words(&o.target.Except, "except", "not on the workers `NAME,…` (repeatable)")
 	o.howFlags(f)
 	o.common.define(f)
+
 	f.finish = func(ids []string) error {
-		for name, zero := range map[string]bool{"timeout": o.options.Timeout == 0, "retry": o.options.Retry == 0, "priority": o.options.Priority == 0} {
-			if zero && f.isSet(name) { // the API reads 0 as "not given"
-				return fmt.Errorf("-%s 0 cannot replace the value of the run; give another value, or submit the tasks again", name)
-			}
-		}
-		return cmp.Or(checkIDs(ids), o.options.Validate())
+		o.target.On = joinLists(o.target.On)
+		o.target.Except = joinLists(o.target.Except)
+		return cmp.Or(o.checkZeros(), checkIDs(ids), o.checkRetry(ids))
 	}
 }
 
-// runRetry runs the tasks of runs that did not succeed once more.
-func runRetry(ctx context.Context, e *Env, cl *client.Client, o *submitOptions, operands []string) (int, error) {
+// checkZeros rejects values that the API reads as "not given".
+func (o *retryOptions) checkZeros() error {
+	isZero := map[string]bool{"timeout": o.options.Timeout == 0, "retry": o.options.Retry == 0, "priority": o.options.Priority == 0}
+	for name, zero := range isZero {
+		if zero && o.flags.isSet(name) {
+			return fmt.Errorf("-%s 0 cannot replace the value of the run; give another value, or submit the tasks again", name)
+		}
+	}
+	return nil
+}
+
+func (o *retryOptions) checkRetry(ids []string) error {
+	if o.flags.isSet("out-dir") && !o.wait {
+		return errors.New("-out-dir needs -wait; without it, get the files by: scagent fetch -out-dir DIR " + ids[0])
+	}
+	return cmp.Or(o.options.Validate(), o.target.Validate(), checkWhere(o.flags, o.target.Where))
+}
+
+// runRetry runs the tasks of jobs that did not succeed once more.
+func runRetry(ctx context.Context, e *Env, cl *client.Client, o *retryOptions, operands []string) (int, error) {
+	if !o.wait {
+		_, err := retryAll(ctx, e, cl, o, operands)
+		return exitOK, err
+	}
+
+	status, err := interruptibly(e, func(ctx context.Context, stop *interrupter) (int, error) {
+		rounds, err := retryAll(ctx, e, cl, o, operands)
+		if err != nil {
+			return 0, err
+		}
+		return followRounds(ctx, e, cl, o, stop, rounds)
+	})
+	if err != nil && e.fail(err) != exitPipe {
+		return exitOwn, nil
+	}
+	if err != nil {
+		return exitPipe, nil
+	}
+	return status, nil
+}
+
+// retried is a job that retry has given a new round.
+type retried struct {
+	id    tasks.ID // as the user named it
+	job   api.RunOverview
+	round api.Submitted
+}
+
+// retryAll starts a round of each job, and prints the ids in the order of the operands. It begins with the oldest job,
+// because younger ones may wait for it. After an error it prints the ids of the rounds that it has started.
+func retryAll(ctx context.Context, e *Env, cl *client.Client, o *retryOptions, operands []string) (rounds []retried, err error) {
 	ids, err := findIDs(ctx, cl, operands)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	req := api.RetryRequest{Argv: o.operands}
-	o.setOptions(&req.Options)
-	for _, id := range ids {
-		run, err := cl.Run(ctx, id)
-		if err != nil {
-			return 0, err
+
+	jobs, err := describeJobs(ctx, cl, ids)
+	if err != nil {
+		return nil, err
+	}
+
+	r, err := newRetrier(ctx, e, cl, o)
+	if err != nil {
+		return nil, err
+	}
+	defer r.close()
+
+	var failed error
+	for _, j := range jobs {
+		var started bool
+		if started, failed = r.retry(ctx, &j); failed != nil {
+			break
 		}
-		if run.Interrupted {
-			e.note("%s was interrupted; inputs that it had not read by then are not repeated", id.Short())
+		if started {
+			rounds = append(rounds, j)
 		}
-		if run.Failed+run.Cancelled+run.Lost == 0 {
-			e.note("no task of %s has ended without success, so there is nothing to repeat", id.Short())
+	}
+
+	if err := r.report(ctx, ids, rounds); err != nil {
+		return nil, err
+	}
+	return rounds, failed
+}
+
+// describeJobs returns the jobs with some ids, the oldest first, and each id once.
+func describeJobs(ctx context.Context, cl *client.Client, ids []tasks.ID) (jobs []retried, err error) {
+	for i, id := range ids {
+		if slices.Contains(ids[:i], id) {
 			continue
 		}
-		s, err := cl.Retry(ctx, id, req)
-		if err == nil {
-			err = printSubmitted(ctx, e, cl, &o.common, &s)
-		}
+		job, err := cl.Run(ctx, id)
 		if err != nil {
-			return 0, err
+			return nil, err
+		}
+		jobs = append(jobs, retried{id: id, job: job})
+	}
+
+	slices.SortStableFunc(jobs, func(a, b retried) int { return firstRunOf(&a.job.RunSummary).CompareAge(firstRunOf(&b.job.RunSummary)) })
+	return jobs, nil
+}
+
+// firstRunOf returns the id of the first run of the job that a run or task belongs to.
+func firstRunOf(r *api.RunSummary) tasks.ID { return cmp.Or(r.RetryOf, r.Run) }
+
+// retrier starts rounds with the changes that the options ask for.
+type retrier struct {
+	env     *Env
+	client  *client.Client
+	o       *retryOptions
+	request api.RetryRequest
+	packers []*packer   // have the uploads
+	sent    []inputFile // the files of -in
+}
+
+// newRetrier reads and uploads the files that are for all tasks.
+func newRetrier(ctx context.Context, e *Env, cl *client.Client, o *retryOptions) (*retrier, error) {
+	r := &retrier{env: e, client: cl, o: o}
+	r.request = api.RetryRequest{Argv: o.operands, On: o.target.On, Where: o.target.Where, Except: o.target.Except}
+	o.setOptions(&r.request.Options)
+	if len(o.inputs) == 0 {
+		return r, nil
+	}
+
+	var err error
+	if r.request.Files, err = r.packFiles(ctx, o.inputs, maxInlineTotal); err != nil {
+		r.close()
+		return nil, err
+	}
+	r.client = cl.WithSources(namedSources(r.sent))
+	return r, nil
+}
+
+// close lets the agent remove the uploads when their tasks have ended.
+func (r *retrier) close() {
+	for _, p := range r.packers {
+		p.dropUploads(r.client)
+	}
+}
+
+// retry starts the next round of a job, unless there is nothing to repeat.
+func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err error) {
+	if j.job.Interrupted {
+		r.env.note("%s was interrupted; inputs that it had not read by then are not repeated", j.id.Short())
+	}
+	if why, err := r.whyNotRepeated(ctx, j); why != "" || err != nil {
+		if err == nil {
+			r.env.note("%s, so there is nothing to repeat", why)
+		}
+		return false, err
+	}
+
+	request := r.request
+	preview, err := r.client.PreviewRetry(ctx, j.id, len(r.o.perInputs) > 0)
+	if len(r.o.perInputs) > 0 { // otherwise the preview only serves a warning, and older agents have none
+		if err != nil {
+			return false, err
+		}
+		if request.TaskFiles, err = r.packPerInput(ctx, preview.Inputs); err != nil {
+			return false, err
 		}
 	}
-	return exitOK, nil
+
+	if j.round, err = r.client.Retry(ctx, j.id, request); err != nil {
+		return false, err
+	}
+	if j.round.Duplicate {
+		return false, fmt.Errorf("%s is not repeated: the later job %s has the same -key, and has not failed", j.id.Short(), idOf(&j.round).Short())
+	}
+
+	if r.submittedHere(ctx, &j.round) {
+		r.warnOfChangedFiles(j.id, preview.Files)
+	}
+	return true, nil
+}
+
+// whyNotRepeated returns the reason why a job needs no round, or "".
+func (r *retrier) whyNotRepeated(ctx context.Context, j *retried) (string, error) {
+	job := &j.job.RunSummary
+	if !job.RetryOf.IsZero() && unsuccessful(job) > 0 { // a later round may have made up for this one
+		whole, err := r.client.Run(ctx, job.RetryOf)
+		if err != nil {
+			return "", err
+		}
+		job = &whole.RunSummary
+	}
+
+	switch {
+	case job.Found:
+		return j.id.Short() + " has found what it searched for", nil
+	case unsuccessful(job) > 0:
+		return "", nil
+	case job.Retries != nil && job.FinishedAt == nil:
+		return "the tasks of " + j.id.Short() + " that did not succeed are being repeated", nil
+	case job.Retries != nil:
+		return "each task of " + j.id.Short() + " has succeeded by now", nil
+	}
+	return "no task of " + j.id.Short() + " has ended without success", nil
+}
+
+// unsuccessful returns how many tasks of a run have ended without success.
+func unsuccessful(r *api.RunSummary) int { return r.Failed + r.Cancelled + r.Lost }
+
+// submittedHere reports whether this host has submitted the job of a round.
+func (r *retrier) submittedHere(ctx context.Context, round *api.Submitted) bool {
+	if round.From == "" {
+		return true
+	}
+	info, err := r.client.Info(ctx)
+	return err == nil && info.ID == round.From
+}
+
+// report prints the ids of the rounds, what to do next, and the jobs that still need a retry.
+func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) error {
+	inOrder := slices.SortedFunc(slices.Values(rounds), func(a, b retried) int {
+		return slices.Index(ids, a.id) - slices.Index(ids, b.id)
+	})
+
+	var named []string
+	for _, j := range inOrder {
+		named = append(named, j.id.String())
+		r.env.noteAccepted(&j.round)
+		if r.o.wait {
+			r.env.inform("%s runs again as %s", j.id.Short(), idOf(&j.round))
+		} else if err := printSubmitted(ctx, r.env, r.client, &r.o.common, &j.round); err != nil {
+			return err
+		}
+	}
+	if len(rounds) == 0 || r.o.quiet {
+		return nil
+	}
+
+	if !r.o.wait {
+		r.env.inform("next: scagent wait %s, and for files: scagent fetch %s", strings.Join(named, " "), named[0])
+	}
+	r.noteBlockedJobs(ctx, rounds)
+	return nil
 }

@@ -89,7 +89,10 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 			parts = append(parts, fmt.Sprintf("%d %s", p.n, p.word))
 		}
 	}
-	parts = append(parts, textIf(r.Interrupted, "interrupted"), textIf(r.Stopping, "stopping"))
+	parts = append(parts, textIf(r.Interrupted, "interrupted"), textIf(r.Stopping, "stopping"), textIf(r.Found, "found"))
+	if r.Retries != nil {
+		parts = append(parts, fmt.Sprintf("%d %s", len(*r.Retries), plural(len(*r.Retries), "retry", "retries")))
+	}
 	ran, open := r.Done+r.Failed+r.Lost, r.Queued+r.Running
 	if ran > 0 && open > 0 && !r.Growing && !r.Stopping && r.StartedAt != nil {
 		since := now.Sub(r.StartedAt.Time)

@@ -60,6 +60,7 @@ func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 	b := &fields{}
 	b.add("Task", t.ID.String())
 	b.add("Run", t.Run.String())
+	b.add("Retry", textIf(!t.Retry.IsZero(), t.Retry.String()))
 	b.add("Name", t.Name)
 	b.add("Kind", string(t.Kind))
 	b.add("Command", t.Command)
@@ -128,6 +129,10 @@ const maxShown = 20
 func formatRun(r *api.RunOverview, now time.Time, width int) string {
 	b := &fields{}
 	b.add("Run", r.Run.String())
+	b.add("Retry of", textIf(!r.RetryOf.IsZero(), r.RetryOf.String()))
+	if r.Retries != nil {
+		b.add("Retries", strings.Join(each(*r.Retries, tasks.ID.String), " "))
+	}
 	b.add("Name", r.Name)
 	b.add("Command", r.Command)
 	b.add("State", string(top.StateOf(&r.RunSummary)))

@@ -59,6 +59,7 @@ func withSender(e *Env, o *submitOptions, p *packer, send func(context.Context, 
 			return 0, err
 		}
 		defer leave()
+		c = c.WithSources(o.fileSources())
 		c.Notify()
 		if err := o.findJobs(ctx, c); err != nil {
 			return 0, err

@@ -96,6 +96,10 @@ type Result struct {
 	QueuedAt   time.Time
 	FinishedAt time.Time // when the master recorded it
 
+	// Retry is set where a job is shown with its retries. It is the id of the task that has repeated this one last, and
+	// whose result this is.
+	Retry ID
+
 	// Waits says why a queued task has not started yet.
 	Waits string
 	// Timeout is the time limit of each attempt, until the task ends. 0: it has none.

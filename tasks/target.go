@@ -120,6 +120,10 @@ type Options struct {
 	Grace time.Duration `codec:",omitempty"`
 	// From is the id of the node that has handed the job to the keepers. Agents set it.
 	From string `codec:",omitempty"`
+	// Sources is the text of the Sources of the job, so that a retry can say which files have changed. Default: none.
+	Sources string `codec:",omitempty"`
+	// Round makes the run a retry of an earlier job. Agents set it.
+	Round *Round `codec:",omitempty"`
 }
 
 // DetachedWait is how long detached tasks of scagent submit and map wait for a first worker.

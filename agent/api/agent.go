@@ -112,12 +112,12 @@ func (h *handler) getBlob(w http.ResponseWriter, r *http.Request) error {
 
 // file serves a file that a task made.
 func (h *handler) file(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	t, err := h.b.Task(id)
+	hash := r.PathValue("hash")
+	made, err := h.hasFile(id, hash)
 	if err != nil {
 		return h.unknown(id, err)
 	}
-	hash := r.PathValue("hash")
-	if tasks.IsHash(hash) && !slices.ContainsFunc(t.Outputs, func(f tasks.OutputFile) bool { return f.Blob == hash }) {
+	if tasks.IsHash(hash) && !made {
 		return &Error{CodeUnknownBlob, "task " + id.String() + " has made no file with this hash", http.StatusNotFound}
 	}
 	return h.getBlob(w, r)
@@ -129,7 +129,17 @@ func (h *handler) dropFiles(w http.ResponseWriter, r *http.Request, id tasks.ID)
 	if err := noBody(r); err != nil {
 		return err
 	}
-	return answer(w, struct{}{}, h.unknown(id, h.b.DropFiles(id)))
+
+	parts, err := h.partsOf(r, id)
+	if err != nil {
+		return err
+	}
+	for _, part := range slices.Backward(parts) { // the newest part fails first if it has not ended
+		if err := h.b.DropFiles(part); err != nil {
+			return h.unknown(part, err)
+		}
+	}
+	return answer(w, struct{}{}, nil)
 }
 
 func (h *handler) dropBlob(w http.ResponseWriter, r *http.Request) error {

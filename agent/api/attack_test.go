@@ -355,7 +355,8 @@ func TestGetChangesNothing(t *testing.T) {
 			})
 			endless := r.Pattern == "/v1/runs/{id}/events"                                                         // the task does not end, so the handler aborts the request
 			missing := a.Code == 404 && (r.Pattern == "/v1/tasks/{id}/files/{hash}" || r.Pattern == "/v1/keepers") // there are no files or keepers
-			if through != endless || a.Code != 200 && !missing {
+			notKept := a.Code == 409 && r.Pattern == "/v1/tasks/{id}/retry"                                        // the backend has no journal
+			if through != endless || a.Code != 200 && !missing && !notKept {
 				t.Errorf("%s %s: %d %s, panicked: %t; want an answer", r.Method, r.Pattern, a.Code, a.Body, through)
 			}
 		}

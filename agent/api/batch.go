@@ -52,6 +52,7 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	in := newBatchInput(body, h.b)
 	in.next() // the head once more
 	options.Durable, options.Detached, options.Unmatched = !options.Ephemeral, req.Detached, req.Detached
+	options.Sources = sourcesOf(r, "")
 	b, f, err := h.b.APIBatch(req.Target, options, req.Limit)
 	if err != nil {
 		return err

@@ -111,11 +111,12 @@ func (h *handler) routes() []route {
 // jobRoutes returns the routes that submit and list jobs. The member pool has them too.
 func (h *handler) jobRoutes() []route {
 	return []route{
-		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before"}},
+		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", JobParameter}},
 		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run"}},
+		{"GET", "/v1/tasks/{id}/retry", h.withID(h.previewRetry), []string{"inputs"}},
 		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
 		{"POST", "/v1/batches", h.batch, nil},
-		{"GET", "/v1/runs", h.runs, []string{"limit"}},
+		{"GET", "/v1/runs", h.runs, []string{"limit", JobParameter}},
 		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
 	}
 }
@@ -133,13 +134,13 @@ func (h *handler) owned() []route {
 		})
 	}
 	return []route{
-		{"GET", "/v1/tasks/{id}", owner(h.task), nil},
-		{"GET", "/v1/tasks/{id}/output", owner(h.output), []string{"stream", "follow"}},
-		{"POST", "/v1/tasks/{id}/cancel", owner(h.cancel), nil},
+		{"GET", "/v1/tasks/{id}", owner(h.task), []string{JobParameter}},
+		{"GET", "/v1/tasks/{id}/output", owner(h.output), []string{"stream", "follow", JobParameter}},
+		{"POST", "/v1/tasks/{id}/cancel", owner(h.cancel), []string{JobParameter}},
 		{"GET", "/v1/tasks/{id}/files/{hash}", owner(h.file), nil},
-		{"DELETE", "/v1/tasks/{id}/outputs", owner(h.dropFiles), nil},
-		{"GET", "/v1/runs/{id}", owner(h.run), nil},
-		{"GET", "/v1/runs/{id}/events", owner(h.runEvents), []string{"follow", "output"}},
+		{"DELETE", "/v1/tasks/{id}/outputs", owner(h.dropFiles), []string{JobParameter}},
+		{"GET", "/v1/runs/{id}", owner(h.run), []string{JobParameter}},
+		{"GET", "/v1/runs/{id}/events", owner(h.runEvents), []string{"follow", "output", JobParameter}},
 	}
 }
 
@@ -266,7 +267,7 @@ func checkQuery(r *http.Request, names []string) error {
 }
 
 // switches are the parameters that are 1 or 0. checkQuery rejects other values.
-var switches = []string{"follow", "output", "dry_run", "newest"}
+var switches = []string{"follow", "output", "dry_run", "newest", "inputs", JobParameter}
 
 // isOn returns the value of a switch, or def if it is missing.
 func isOn(q url.Values, name string, def bool) bool {

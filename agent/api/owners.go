@@ -29,8 +29,8 @@ const (
 
 	// AskerHeader has the id of the node that forwards a request.
 	AskerHeader = "Scagent-Node"
-	// maxAsked limits the body of a forwarded request; all of them are small.
-	maxAsked = 256 << 10
+	// maxAsked limits the body of a forwarded request; a retry may have files.
+	maxAsked = maxTaskBody
 )
 
 const notInPool = "is not in the pool now; its tasks go on when it is back"
@@ -154,7 +154,7 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 	}
 	// No other header is forwarded, above all not the client's token.
 	req.Header.Set(AskerHeader, o.Self)
-	for _, name := range []string{"Content-Type", WaitHeader, UnmatchedHeader, NoticesHeader} {
+	for _, name := range []string{"Content-Type", WaitHeader, UnmatchedHeader, SourcesHeader, NoticesHeader} {
 		if v := r.Header.Get(name); v != "" && req.Body != http.NoBody {
 			req.Header.Set(name, v)
 		}

@@ -96,15 +96,38 @@ func (o *Owners) poolOwns(id tasks.ID) bool {
 	return strings.HasPrefix(pool.ID, id.Owner())
 }
 
-// askPool gets a path of the member pool, if that is there.
-func askPool[T any](ctx context.Context, o *Owners, path string) (answer T, ok bool) {
+// errNoPool is the error of queryPool if the member pool is not there.
+var errNoPool = errors.New("the member pool is not there")
+
+// queryPool gets a path of the member pool.
+func queryPool[T any](ctx context.Context, o *Owners, path string) (answer T, err error) {
 	if o == nil || o.Keeping == nil {
-		return answer, false
+		return answer, errNoPool
 	}
-	if pool, _ := PoolOf(o.Members()); pool.Status.Present() {
-		ok = o.get(ctx, pool.ID, path, poolListTimeout, &answer) == nil
+	pool, _ := PoolOf(o.Members())
+	if !pool.Status.Present() {
+		return answer, errNoPool
 	}
-	return answer, ok
+
+	err = o.get(ctx, pool.ID, path, poolListTimeout, &answer)
+	return answer, err
+}
+
+// askPool is queryPool for callers that only need to know whether there is an answer.
+func askPool[T any](ctx context.Context, o *Owners, path string) (answer T, ok bool) {
+	answer, err := queryPool[T](ctx, o, path)
+	return answer, err == nil
+}
+
+// listOfPool returns a list of the member pool, or nothing if that does not answer. Older keepers list runs in place
+// of jobs.
+func listOfPool[T any](r *http.Request, o *Owners, path string, query url.Values) []T {
+	list, err := queryPool[[]T](r.Context(), o, path+"?"+query.Encode())
+	if RejectsJobParameter(err) {
+		query.Del(JobParameter)
+		list, _ = askPool[[]T](r.Context(), o, path+"?"+query.Encode())
+	}
+	return list
 }
 
 // byAge sorts a list with ids of several nodes, the oldest first.

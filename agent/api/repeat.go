@@ -2,13 +2,16 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"maps"
 	"math"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/blob"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/replacement"
 )
@@ -16,92 +19,206 @@ import (
 // CodeNotRepeatable is the error code for tasks that the API cannot submit again.
 const CodeNotRepeatable = "not_repeatable"
 
-// retry submits a task again or, for a run, its tasks that are not done.
+// retry runs the unsuccessful tasks of a job once more.
 func (h *handler) retry(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	if o := h.o.Owners(); o != nil && o.poolOwns(id) {
 		_, err := o.Elsewhere(w, r, id)
 		return err
 	}
-	dry := isOn(r.URL.Query(), "dry_run", false)
-	var req RetryRequest
-	if err := h.decodeOptional(w, r, &req); err != nil {
+
+	req, err := h.readRetry(w, r)
+	if err != nil {
 		return err
 	}
+
 	again, err := h.b.Unfinished(id)
-	if err == nil {
-		return h.retryBatch(w, r, again, &req, dry)
-	}
-	if !errors.Is(err, master.ErrNoSubmission) {
-		return h.unknown(id, err)
-	}
-	s, err := h.b.Repeat(id)
 	if errors.Is(err, master.ErrNoSubmission) {
-		return &Error{CodeNotRepeatable, "this agent does not keep the submission of these tasks; for tasks of map, run: scagent map -resume-failed", http.StatusConflict}
-	}
-	if errors.Is(err, tasks.ErrUnknown) && !strings.HasPrefix(h.b.Info().ID, id.Owner()) {
-		return &Error{CodeUnknownTask, id.String() + " was submitted to node " + ownerName(h.b.APIMembers(), id) + "; repeat it there", http.StatusNotFound}
+		return h.retryRun(w, r, id, req)
 	}
 	if err != nil {
 		return h.unknown(id, err)
 	}
-	err = (&converter{ctx: r.Context(), b: h.b}).settle(&s.Task)
-	if e := (*Error)(nil); errors.As(err, &e) && e.Code == CodeUnknownBlob {
-		e.Message = "this agent does not have (any more) the files that were sent with it; submit it again"
+	return h.retryBatch(w, r, again, req)
+}
+
+// retryChanges is a RetryRequest whose files the backend has.
+type retryChanges struct {
+	RetryRequest
+	target *master.TargetChange // nil: the target stays
+	files  *replacedInputs      // nil: there are none for all tasks
+	dryRun bool
+}
+
+// readRetry reads the optional body of a retry.
+func (h *handler) readRetry(w http.ResponseWriter, r *http.Request) (*retryChanges, error) {
+	c := &retryChanges{dryRun: isOn(r.URL.Query(), "dry_run", false)}
+	body, err := h.readJSON(w, r, maxTaskBody)
+	if err != nil || len(body) == 0 {
+		return c, err
 	}
+	if err := unmarshal(body, &c.RetryRequest, "need", "task_files"); err != nil {
+		return nil, err
+	}
+
+	if len(c.On) > 0 || c.Where != "" || len(c.Except) > 0 {
+		c.target = &master.TargetChange{On: c.On, Where: c.Where, Except: c.Except}
+	}
+	c.files, err = newReplacedInputs(r.Context(), h.b, c.Files)
+	return c, err
+}
+
+// repeat returns the submission for a retry of a job that is no batch.
+func (h *handler) repeat(id tasks.ID, change *master.TargetChange) (s tasks.Submission, err error) {
+	if run, _ := h.runOf(id); run != nil && change != nil {
+		s, err = run.Repeat(id, change)
+	} else {
+		s, err = h.b.Repeat(id)
+	}
+
+	switch {
+	case errors.Is(err, master.ErrNoSubmission):
+		return s, &Error{CodeNotRepeatable, "this agent does not keep the submission of these tasks; for tasks of map, run: scagent map -resume-failed", http.StatusConflict}
+	case errors.Is(err, tasks.ErrUnknown) && !strings.HasPrefix(h.b.Info().ID, id.Owner()):
+		return s, &Error{CodeUnknownTask, id.String() + " was submitted to node " + ownerName(h.b.APIMembers(), id) + "; repeat it there", http.StatusNotFound}
+	}
+	return s, h.unknown(id, err)
+}
+
+// filesGone explains the error about a missing input of a task that is to be repeated.
+func filesGone(err error) error {
+	if !errors.Is(err, blob.ErrNotFound) {
+		return err
+	}
+	return &Error{CodeUnknownBlob, "this agent does not have (any more) the files that were sent with it; submit it again", http.StatusBadRequest}
+}
+
+// retryRun retries a job that is no batch.
+func (h *handler) retryRun(w http.ResponseWriter, r *http.Request, id tasks.ID, c *retryChanges) error {
+	s, err := h.repeat(id, c.target)
 	if err != nil {
 		return err
 	}
-	if s.Options, err = req.Options.change(s.Options); err != nil {
-		return err
+	if len(c.TaskFiles) > 0 {
+		return badRequest("task_files are for the tasks of a batch; use files")
 	}
-	if req.Argv != nil {
+
+	if err := c.files.apply(&s.Task); err != nil {
+		return filesGone(err)
+	}
+	if err := (&converter{ctx: r.Context(), b: h.b}).settle(&s.Task); err != nil {
+		return filesGone(err)
+	}
+
+	if c.Argv != nil {
 		if s.Task.Kind != tasks.Command && s.Task.Kind != tasks.Git {
 			return badRequest("argv is for commands, and the task is of kind %s", s.Task.Kind)
 		}
-		s.Task.Argv, s.Task.Shell = req.Argv, ""
+		s.Task.Argv = c.Argv
+		s.Task.Shell = ""
 	}
+	s.Task.By = userOf(r.Context())
+
+	if s.Options, err = c.Options.change(s.Options); err != nil {
+		return err
+	}
+	s.Options.Detached = true
+	s.Options.Sources = sourcesOf(r, s.Options.Sources)
+
 	if s.Task.StdinStream != "" {
 		return &Error{CodeNotRepeatable, "its standard input was not kept; submit it again", http.StatusConflict}
 	}
-	s.Task.By, s.Options.Detached = userOf(r.Context()), true
-	if dry {
+	if c.dryRun {
 		return h.dryRun(w, r, s)
 	}
 	return h.submitDetached(w, r, s)
 }
 
 // retryBatch makes a detached run of tasks of an earlier one.
-func (h *handler) retryBatch(w http.ResponseWriter, r *http.Request, again *master.Repetition, req *RetryRequest, dry bool) (err error) {
+func (h *handler) retryBatch(w http.ResponseWriter, r *http.Request, again *master.Repetition, c *retryChanges) (err error) {
 	s := again.Submission
-	s.Options.Durable, s.Options.Detached, s.Options.Unmatched = true, true, true
+	s.Target = c.target.Apply(s.Target)
+	s.Options.Durable = true
+	s.Options.Detached = true
+	s.Options.Unmatched = true
 	s.Options.WaitWorkers = max(s.Options.WaitWorkers, tasks.DetachedWait)
-	if s.Options, err = req.Options.change(s.Options); err != nil {
+	s.Options.Sources = sourcesOf(r, s.Options.Sources)
+	if s.Options, err = c.Options.change(s.Options); err != nil {
 		return err
 	}
-	if dry {
+
+	if c.dryRun {
 		s.Target.N = 0 // a batch stores 1, which a submission may not have together with names
 		for i, t := range again.Tasks {
-			replaceCommand(&t, i, req.Argv)
+			replaceCommand(&t, i, c.Argv)
 			s.Task = t
 			break
 		}
 		return h.dryRun(w, r, s)
 	}
+
 	b, _, err := h.b.APIBatch(s.Target, s.Options, again.Limit)
 	if err != nil {
 		return err
 	}
-	for i, t := range again.Tasks {
-		replaceCommand(&t, i, req.Argv)
-		t.By = userOf(r.Context())
-		if err = (&converter{ctx: r.Context(), b: h.b}).settle(&t); err == nil {
-			_, err = b.AddAt(r.Context(), i, &t)
+	err = handOver(b, h.addRepeated(r.Context(), b, again, c))
+
+	first := Submitted{Run: b.ID(), From: s.Options.From, Several: true, Tasks: []SubmittedTask{}}
+	if same := (*master.DuplicateError)(nil); errors.As(err, &same) {
+		first, err = accepted(same.Run, err)
+	}
+	return answer(w, first, err)
+}
+
+// addRepeated adds the changed tasks of a retry to its batch.
+func (h *handler) addRepeated(ctx context.Context, b Batch, again *master.Repetition, c *retryChanges) error {
+	for index, t := range again.Tasks {
+		if err := h.changeTask(ctx, &t, index, c); err != nil {
+			return filesGone(err)
 		}
-		if err != nil {
-			break
+		if _, err := b.AddAt(ctx, index, &t); err != nil {
+			return err
 		}
 	}
-	return answer(w, Submitted{Run: b.ID(), From: s.Options.From, Several: true, Tasks: []SubmittedTask{}}, handOver(b, cmp.Or(err, again.Err)))
+	return again.Err
+}
+
+// changeTask applies the changes of a retry to a task of a batch.
+func (h *handler) changeTask(ctx context.Context, t *tasks.Task, index uint32, c *retryChanges) error {
+	replaceCommand(t, index, c.Argv)
+	t.By = userOf(ctx)
+	if t.Origin != nil && (len(c.On) > 0 || c.Where != "") {
+		t.Origin.On = ""
+	}
+
+	own, err := newReplacedInputs(ctx, h.b, c.TaskFiles[index])
+	if err != nil {
+		return err
+	}
+	if err := c.files.apply(t); err != nil {
+		return err
+	}
+	if err := own.apply(t); err != nil {
+		return err
+	}
+	return (&converter{ctx: ctx, b: h.b}).settle(t)
+}
+
+// sourcesOf returns earlier sources together with those in the SourcesHeader of a request.
+func sourcesOf(r *http.Request, earlier string) string {
+	sources := tasks.ParseSources(earlier)
+	maps.Copy(sources, tasks.ParseSources(r.Header.Get(SourcesHeader)))
+	return sources.String()
+}
+
+// inputOf returns the input of a task of a batch, and the names of its values.
+func inputOf(t *tasks.Task, index uint32) (in *replacement.Input, names []string) {
+	origin := cmp.Or(t.Origin, &tasks.Origin{})
+	in = &replacement.Input{Text: t.InputText, Seq: cmp.Or(origin.Seq, int(index)+1), Values: origin.Values}
+	if in.Values != nil {
+		in.Text = strings.Join(in.Values, "\t")
+	}
+	in.Columns = each(replacement.AllValues(in), func(v string) []string { return []string{v} })
+	return in, origin.Names
 }
 
 // replaceCommand gives the task of an input another command, in which replacement strings stand for the input.
@@ -110,19 +227,14 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string) {
 	if argv == nil {
 		return
 	}
-	origin := cmp.Or(t.Origin, &tasks.Origin{})
-	in := &replacement.Input{Text: t.InputText, Seq: cmp.Or(origin.Seq, int(index)+1), Values: origin.Values}
-	if in.Values != nil {
-		in.Text = strings.Join(in.Values, "\t")
-	}
-	in.Columns = each(replacement.AllValues(in), func(v string) []string { return []string{v} })
+	in, names := inputOf(t, index)
 	if t.Kind != tasks.Git { // its command has a repository
 		t.Kind = tasks.Command
 	}
 	t.Shell, t.Name, t.Source = "", "", ""
 	t.Argv, t.Args, t.Content = nil, nil, nil
-	takesInput := origin.Separate
-	r := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: origin.Names}
+	takesInput := t.Origin != nil && t.Origin.Separate
+	r := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: names}
 	for _, s := range argv {
 		word := r.Parse(s)
 		takesInput = takesInput || word.HasReplacement()

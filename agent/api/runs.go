@@ -28,8 +28,9 @@ func (h *handler) runs(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	kept, _ := askPool[[]RunSummary](r.Context(), h.o.Owners(), "/v1/runs?limit="+strconv.Itoa(limit))
-	all := byAge(append(each(h.b.Runs(limit), summaryOf), kept...), func(s *RunSummary) tasks.ID { return s.Run })
+
+	all := append(h.ownRuns(r, limit), listOfPool[RunSummary](r, h.o.Owners(), "/v1/runs", r.URL.Query())...)
+	all = byAge(all, func(s *RunSummary) tasks.ID { return s.Run })
 	excess := len(all) - limit
 	all = slices.DeleteFunc(all, func(s RunSummary) bool { // ended runs make room first
 		if s.FinishedAt == nil || excess <= 0 {
@@ -41,8 +42,27 @@ func (h *handler) runs(w http.ResponseWriter, r *http.Request) error {
 	return answer(w, all[max(0, len(all)-limit):], nil)
 }
 
+// ownRuns lists the runs or jobs of this agent. The list is never nil.
+func (h *handler) ownRuns(r *http.Request, limit int) []RunSummary {
+	if wantsJob(r) {
+		return append([]RunSummary{}, h.jobs(limit)...)
+	}
+	return each(h.b.Runs(limit), summaryOf)
+}
+
 func (h *handler) run(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	s, rs, err := h.b.Overview(id)
+	job, err := h.retriedJob(r, id)
+	if err != nil {
+		return err
+	}
+
+	var s master.Summary
+	var rs []tasks.Result
+	if job != nil {
+		s, rs, err = job.Overview()
+	} else {
+		s, rs, err = h.b.Overview(id)
+	}
 	if err != nil {
 		return h.unknown(id, err)
 	}
@@ -54,6 +74,7 @@ func summaryOf(s master.Summary) RunSummary {
 		Run: s.Run, From: s.From, Name: s.Name, Command: s.Line, Several: s.Several, Growing: s.Growing, Interrupted: s.Interrupted, Stopping: s.Stopping, Count: s.Tasks(),
 		Queued: s.Queued, Running: s.Running, Done: s.Done, Failed: s.Failed, Cancelled: s.Cancelled, Lost: s.Lost,
 		Waits: s.Waits, QueuedAt: timeOf(s.QueuedAt), StartedAt: timeOf(s.StartedAt), FinishedAt: timeOf(s.FinishedAt),
+		Search: s.Search, Found: s.Found, RetryOf: s.RetryOf, Retries: optionalIDs(s.Retries),
 	}
 	if s.Only != nil {
 		t := BriefOf(s.Only)

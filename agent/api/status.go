@@ -78,7 +78,7 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		text, notice = "", r.Text
 	}
 	return TaskStatus{
-		ID: r.ID, Run: r.Run, Index: r.Index,
+		ID: r.ID, Run: r.Run, Retry: r.Retry, Index: r.Index,
 		Worker: r.Worker, WorkerID: r.WorkerID,
 		Kind: r.Kind, State: r.State, Reason: r.Code,
 		ExitCode: r.Exit, Code: r.Exit, Signal: r.Signal,

@@ -18,10 +18,15 @@ import (
 // noBeat is the beat of a stream without empty lines.
 const noBeat = 100 * 365 * 24 * time.Hour
 
+// follower is a master.Follower or a master.JobFollower.
+type follower interface {
+	Next(ctx context.Context) (master.Event, error)
+}
+
 // eventStream writes the events of a follower, a StreamEvent a line. It writes all available events together, and
 // flushes before it waits for more.
 type eventStream struct {
-	f             *master.Follower
+	f             follower
 	beat          time.Duration // the time without events after which an empty line is written
 	pause         time.Duration // how long next lets events gather, once, if it finds none
 	rc            *http.ResponseController
@@ -29,7 +34,7 @@ type eventStream struct {
 	*json.Encoder // to out
 }
 
-func newEventStream(w http.ResponseWriter, f *master.Follower, beat time.Duration) *eventStream {
+func newEventStream(w http.ResponseWriter, f follower, beat time.Duration) *eventStream {
 	w.Header().Set("Content-Type", NDJSON)
 	rc := http.NewResponseController(w)
 	rc.SetWriteDeadline(time.Time{}) // no deadline: a stream takes as long as its tasks
@@ -118,7 +123,7 @@ var streamTypes = map[master.EventType]string{
 var streamNames = map[wire.Stream]string{wire.Stdout: "stdout", wire.Stderr: "stderr"}
 
 func streamEvent(ev *master.Event) StreamEvent {
-	s := StreamEvent{Type: streamTypes[ev.Type], Task: ev.Task, Index: ev.Index, Worker: ev.Worker, WorkerID: ev.WorkerID, Attempt: ev.Attempt, Text: ev.Text}
+	s := StreamEvent{Type: streamTypes[ev.Type], Task: ev.Task, Retry: ev.Retry, Index: ev.Index, Worker: ev.Worker, WorkerID: ev.WorkerID, Attempt: ev.Attempt, Text: ev.Text}
 	switch ev.Type {
 	case master.EventOutput:
 		s.Stream, s.DataBase64, s.CutBytes = streamNames[ev.Stream], ev.Output, ev.Cut
@@ -132,6 +137,20 @@ func streamEvent(ev *master.Event) StreamEvent {
 func (h *handler) runEvents(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	q := r.URL.Query()
 	follow, output := isOn(q, "follow", true), isOn(q, "output", true)
+	if wantsJob(r) {
+		job, err := h.jobOf(id)
+		if err != nil {
+			return err
+		}
+		if job != nil {
+			first, err := h.submitted(id)
+			if err != nil {
+				return h.unknown(id, err)
+			}
+			return h.jobEvents(w, r, job, first, master.FollowOptions{Past: !follow, Muted: !output})
+		}
+	}
+
 	f, err := h.b.Follow(id)
 	if err != nil {
 		return h.unknown(id, err)
@@ -164,6 +183,7 @@ func (h *handler) submitted(id tasks.ID) (Submitted, error) {
 	s := Submitted{Run: t.Run, Tasks: []SubmittedTask{{ID: t.ID, Worker: t.Worker}}}
 	if run, err := h.b.Run(t.Run); err == nil {
 		s.Several, s.InBatch = run.Several(), run.FromInputs()
+		s.JobSeveral = retriesSeveral(run)
 	}
 	return s, nil
 }
@@ -186,6 +206,10 @@ func (h *handler) output(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 			return badRequest("%s is a run of %d tasks; want the id of one, such as %s", id, s.Tasks(), ts[0].ID)
 		}
 		id = ts[0].ID
+	}
+	id, err := h.newestTask(r, id)
+	if err != nil {
+		return err
 	}
 	res, err := h.b.Task(id)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"iter"
 	"net/http"
 	"slices"
 	"strings"
@@ -47,6 +48,7 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 	}
 	s.Options.Detached, s.Options.Unmatched = !follow, !follow && r.Header.Get(UnmatchedHeader) != ""
 	s.Task.By = userOf(r.Context())
+	s.Options.Sources = sourcesOf(r, "")
 	switch {
 	case dry:
 		return h.dryRun(w, r, s)
@@ -54,7 +56,14 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 		run, f, err := h.b.SubmitFollowed(r.Context(), s)
 		first, err := accepted(run, err)
 		if err != nil {
+			if f != nil {
+				f.Close()
+			}
 			return err
+		}
+		if first.Duplicate && first.Run != run.ID() {
+			f.Close()
+			return h.followDuplicate(w, r, first)
 		}
 		defer f.Close()
 		if r.Header.Get(NoticesHeader) != "" {
@@ -77,8 +86,18 @@ func accepted(run *master.Run, err error) (s Submitted, _ error) {
 	if run == nil {
 		return s, err
 	}
+
+	unmatched := run.Unmatched()
+	duplicate := errors.Is(err, tasks.ErrDuplicate)
+	if duplicate { // the first id stands for the job
+		if run, err = run.FirstRun(); err != nil {
+			return s, err
+		}
+	}
+
 	s = submitted(run)
-	s.Duplicate, s.Unmatched = errors.Is(err, tasks.ErrDuplicate), run.Unmatched()
+	s.Duplicate = duplicate
+	s.Unmatched = unmatched
 	return s, nil
 }
 
@@ -91,6 +110,8 @@ func submitted(run *master.Run) Submitted {
 	for i := range rs {
 		s.Tasks[i] = SubmittedTask{ID: rs[i].ID, Worker: rs[i].Worker}
 	}
+	s.JobSeveral = retriesSeveral(run)
+	s.Search = run.Options.Pace != nil && run.Options.Pace.Halt.What == "success"
 	for _, a := range run.Missing() {
 		status := "failed"
 		if a.Left {
@@ -155,8 +176,16 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 			q.Set(name, after.String())
 		}
 	}
-	kept, _ := askPool[[]TaskStatus](r.Context(), h.o.Owners(), "/v1/tasks?"+q.Encode())
-	all := byAge(append(each(list(after, states, limit), briefOf), kept...), func(t *TaskStatus) tasks.ID { return t.ID })
+
+	own := list(after, states, limit)
+	if wantsJob(r) {
+		if !after.IsZero() {
+			return badRequest("job=1 goes neither with after nor with before, because a retry changes the order of the list")
+		}
+		own = h.newestResults(limit, func(n int) []tasks.Result { return list(after, states, n) })
+	}
+	kept := listOfPool[TaskStatus](r, h.o.Owners(), "/v1/tasks", q)
+	all := byAge(append(each(own, briefOf), kept...), func(t *TaskStatus) tasks.ID { return t.ID })
 	if last {
 		return answer(w, all[max(0, len(all)-limit):], nil)
 	}
@@ -164,6 +193,14 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) task(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	job, err := h.retriedJob(r, id)
+	if err != nil {
+		return err
+	}
+	if job != nil {
+		return h.writeJob(w, id, job)
+	}
+
 	res, err := h.b.Task(id)
 	if err == nil {
 		return answer(w, StatusOf(&res), nil)
@@ -172,7 +209,7 @@ func (h *handler) task(w http.ResponseWriter, r *http.Request, id tasks.ID) erro
 	if runErr != nil {
 		return h.unknown(id, err)
 	}
-	writeRun(w, run)
+	writeRun(w, run, run.Each())
 	return nil
 }
 
@@ -186,14 +223,14 @@ func (h *handler) unknown(id tasks.ID, err error) error {
 
 // writeRun answers with a RunStatus. It writes one task at a time, because the kept output
 // of many tasks is large.
-func writeRun(w http.ResponseWriter, run *master.Run) {
+func writeRun(w http.ResponseWriter, run *master.Run, results iter.Seq[tasks.Result]) {
 	head, _ := json.Marshal(RunStatus{Run: run.ID(), Several: run.Several(), Tasks: []TaskStatus{}}) // cannot fail for these fields
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusOK)
 	e := encoder(w)
 	w.Write(head[:len(head)-len("]}")]) // errors: the client is gone
 	first := true
-	for res := range run.Each() {
+	for res := range results {
 		if !first {
 			io.WriteString(w, ",")
 		}
@@ -210,18 +247,41 @@ func (h *handler) cancel(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	if err := h.decodeOptional(w, r, &req); err != nil {
 		return err
 	}
+
+	stop, err := h.stopper(&req)
+	if err != nil {
+		return err
+	}
+	parts, err := h.partsOf(r, id)
+	if err != nil {
+		return err
+	}
+
+	stopped := 0
+	for _, part := range parts {
+		n, err := stop(part)
+		hasEnded := len(parts) > 1 && errors.Is(err, tasks.ErrUnknown) // Drop knows only open runs
+		if err != nil && !hasEnded {
+			return h.unknown(id, err)
+		}
+		stopped += n
+	}
+	return answer(w, Stopped{stopped}, nil)
+}
+
+// stopper returns the function that stops a task or run as a request says.
+func (h *handler) stopper(req *CancelRequest) (func(tasks.ID) (int, error), error) {
 	if req.Queued {
 		if req.Reason != "" {
-			return badRequest("reason and queued exclude each other; queued stops no running task")
+			return nil, badRequest("reason and queued exclude each other; queued stops no running task")
 		}
-		n, err := h.b.Drop(id)
-		return answer(w, Stopped{n}, h.unknown(id, err))
+		return h.b.Drop, nil
 	}
+
 	reasons := []tasks.StopReason{tasks.StopCancel, tasks.StopInterrupt, tasks.StopKill}
 	i := slices.IndexFunc(reasons, func(s tasks.StopReason) bool { return s.String() == cmp.Or(req.Reason, "cancel") })
 	if i < 0 {
-		return badRequest("reason is %.80q; want cancel, interrupt or kill", req.Reason)
+		return nil, badRequest("reason is %.80q; want cancel, interrupt or kill", req.Reason)
 	}
-	n, err := h.b.Cancel(id, reasons[i])
-	return answer(w, Stopped{n}, h.unknown(id, err))
+	return func(id tasks.ID) (int, error) { return h.b.Cancel(id, reasons[i]) }, nil
 }

@@ -141,12 +141,6 @@ type OptionsSpec struct {
 	Keep         string   `json:"keep,omitempty"` // KeepHere, or empty: a detached job goes to the keepers if there are any
 }
 
-// RetryRequest is the optional body of POST /v1/tasks/{id}/retry. The options that are set replace those of the run.
-type RetryRequest struct {
-	Options OptionsSpec `json:"options"`
-	Argv    []string    `json:"argv,omitempty"` // a new command; for a run of map, with replacement strings
-}
-
 // Submitted answers POST /v1/tasks. Several reports whether the target allows several
 // workers, which determines how clients print the output.
 type Submitted struct {
@@ -165,6 +159,10 @@ type Submitted struct {
 	TakesInputText bool `json:"takes_input_text,omitempty"`
 	// InBatch says, in the events of one task, that its run is a batch.
 	InBatch bool `json:"in_batch,omitempty"`
+	// JobSeveral says that the run is a retry of a job for several workers. Its files belong in the directories of these.
+	JobSeveral bool `json:"job_several,omitempty"`
+	// Search says that the run halts after a number of successes, see RunSummary.Found.
+	Search bool `json:"search,omitempty"`
 }
 
 // MissingWorker is a worker of Submitted.Missing. Text describes it in a line.
@@ -186,6 +184,7 @@ type SubmittedTask struct {
 type TaskStatus struct {
 	ID             tasks.ID        `json:"id"`
 	Run            tasks.ID        `json:"run"`
+	Retry          tasks.ID        `json:"retry,omitzero"` // with job=1: the task of a retry, whose result this is
 	Index          int             `json:"index"`
 	Worker         string          `json:"worker"`
 	WorkerID       string          `json:"worker_id"`
@@ -280,6 +279,7 @@ type StreamEvent struct {
 	Type       string      `json:"type"`
 	Submitted  *Submitted  `json:"submitted,omitempty"`
 	Task       tasks.ID    `json:"task,omitzero"`
+	Retry      tasks.ID    `json:"retry,omitzero"` // as in TaskStatus
 	Index      int         `json:"index"`
 	Worker     string      `json:"worker,omitempty"`
 	WorkerID   string      `json:"worker_id,omitempty"`
@@ -380,6 +380,16 @@ type RunSummary struct {
 	// missing or were cancelled.
 	Interrupted bool `json:"interrupted,omitempty"`
 	Stopping    bool `json:"stopping,omitempty"` // all tasks that have not ended were cancelled
+	Search      bool `json:"search,omitempty"`   // it halts after a number of successes
+	Found       bool `json:"found,omitempty"`    // it has had these successes, and so is a success whatever the counts are
+
+	RetryOf tasks.ID `json:"retry_of,omitzero"` // the first run of the job, if this run is a retry
+	// Retries has the ids of the retries of a job, the oldest first. Only answers to job=1 have them. Pointers keep
+	// the summary comparable.
+	Retries *[]tasks.ID `json:"retries,omitempty"`
+	// BlockedBy has the jobs that this job waited for, if it was cancelled because one of them did not succeed. Only lists
+	// with job=1 have them.
+	BlockedBy *[]tasks.ID `json:"blocked_by,omitempty"`
 
 	// Count is the current number of tasks; the other fields count them by state.
 	Count     int `json:"count"`

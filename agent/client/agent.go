@@ -118,7 +118,8 @@ func (c *Client) DropBlob(ctx context.Context, hash string) error {
 // DropOutputs removes the files that an ended task made. Call it when they were fetched. Agents of
 // earlier versions reject the request, and keep the files until they forget the task.
 func (c *Client) DropOutputs(ctx context.Context, id tasks.ID) error {
-	return c.call(ctx, http.MethodDelete, "/v1/tasks/"+id.String()+"/outputs", nil)
+	_, err := askAboutJob[struct{}](ctx, c, http.MethodDelete, "/v1/tasks/"+id.String()+"/outputs", nil, nil)
+	return err
 }
 
 // PutStream sends the standard input of the tasks that name it, also while they run. It returns at

@@ -36,6 +36,8 @@ type Client struct {
 	http    *http.Client
 	stop    func() // ends the server of ForHandler; may be nil
 	notices bool   // see Notify
+	byJob   bool   // see ByJob
+	sources string // see WithSources
 }
 
 // Notify requests notices in the streams of submitted tasks: messages for the user. Call it before
@@ -171,6 +173,9 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 		if s.Unmatched {
 			header.Set(api.UnmatchedHeader, "1")
 		}
+	}
+	if c.sources != "" && method == http.MethodPost {
+		header.Set(api.SourcesHeader, c.sources)
 	}
 	if c.notices {
 		header.Set(api.NoticesHeader, "1")

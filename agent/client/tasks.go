@@ -54,6 +54,9 @@ func (c *Client) Tasks(ctx context.Context, f Filter) ([]api.TaskStatus, error) 
 	if f.Newest {
 		q.Set("newest", "1")
 	}
+	if f.After.IsZero() { // retries change the order of the list
+		return askAboutJob[[]api.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
+	}
 	return ask[[]api.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
 }
 
@@ -69,13 +72,13 @@ func join[S ~string](words []S) string {
 // Runs lists runs that were submitted to the agent, the oldest first. The last unfinished runs come
 // before ended ones if limit leaves no room for all.
 func (c *Client) Runs(ctx context.Context, limit int) ([]api.RunSummary, error) {
-	return ask[[]api.RunSummary](ctx, c, http.MethodGet, "/v1/runs", url.Values{"limit": {strconv.Itoa(limit)}}, nil)
+	return askAboutJob[[]api.RunSummary](ctx, c, http.MethodGet, "/v1/runs", url.Values{"limit": {strconv.Itoa(limit)}}, nil)
 }
 
 // Run returns a run of any agent of the pool. For the id of a task, it returns that task as the
 // only one of its run. The code of the error is not_found if the agent is too old for this request.
 func (c *Client) Run(ctx context.Context, id tasks.ID) (api.RunOverview, error) {
-	return ask[api.RunOverview](ctx, c, http.MethodGet, "/v1/runs/"+id.String(), nil, nil)
+	return askAboutJob[api.RunOverview](ctx, c, http.MethodGet, "/v1/runs/"+id.String(), nil, nil)
 }
 
 // FindID returns the id of the only task or run of the agent whose id has the ending.
@@ -94,7 +97,7 @@ type found struct {
 // Task returns a task of any agent of the pool. The code of the error is unknown_task if no agent
 // knows it, and owner_away if the agent that it was submitted to is not in the pool.
 func (c *Client) Task(ctx context.Context, id tasks.ID) (api.TaskStatus, error) {
-	out, err := ask[found](ctx, c, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
+	out, err := askAboutJob[found](ctx, c, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
 		return api.TaskStatus{}, err
 	}
@@ -108,7 +111,7 @@ func (c *Client) Task(ctx context.Context, id tasks.ID) (api.TaskStatus, error) 
 // RunTasks returns the tasks of a run, ordered by index. For the id of a task, it returns that task
 // alone.
 func (c *Client) RunTasks(ctx context.Context, id tasks.ID) (api.RunStatus, error) {
-	out, err := ask[found](ctx, c, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
+	out, err := askAboutJob[found](ctx, c, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
 		return api.RunStatus{}, err
 	}
@@ -141,7 +144,9 @@ func (c *Client) AwaitRun(ctx context.Context, id tasks.ID) (*Stream, error) {
 }
 
 func (c *Client) runEvents(ctx context.Context, id tasks.ID, q url.Values) (*Stream, error) {
-	return c.stream(ctx, http.MethodGet, "/v1/runs/"+id.String()+"/events", q, nil)
+	return inJobView(c, q, func(q url.Values) (*Stream, error) {
+		return c.stream(ctx, http.MethodGet, "/v1/runs/"+id.String()+"/events", q, nil)
+	})
 }
 
 // Output returns the stored output of a task; stream is stdout or stderr. With follow, the output
@@ -152,11 +157,13 @@ func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow 
 	if follow {
 		q.Set("follow", "1")
 	}
-	return c.open(ctx, "/v1/tasks/"+id.String()+"/output", q)
+	return inJobView(c, q, func(q url.Values) (io.ReadCloser, error) {
+		return c.open(ctx, "/v1/tasks/"+id.String()+"/output", q)
+	})
 }
 
-// Retry runs the tasks of a run that did not succeed once more, as a run of its own. Options that are set replace those of
-// the run.
+// Retry runs the tasks of a job that did not succeed once more, and returns the run of this round. What the request sets
+// replaces that of the job.
 func (c *Client) Retry(ctx context.Context, id tasks.ID, r api.RetryRequest) (api.Submitted, error) {
 	return ask[api.Submitted](ctx, c, http.MethodPost, "/v1/tasks/"+id.String()+"/retry", nil, r)
 }
@@ -173,6 +180,6 @@ func (c *Client) Cancel(ctx context.Context, id tasks.ID, reason tasks.StopReaso
 }
 
 func (c *Client) cancel(ctx context.Context, id tasks.ID, r api.CancelRequest) (int, error) {
-	out, err := ask[api.Stopped](ctx, c, http.MethodPost, "/v1/tasks/"+id.String()+"/cancel", nil, r)
+	out, err := askAboutJob[api.Stopped](ctx, c, http.MethodPost, "/v1/tasks/"+id.String()+"/cancel", nil, r)
 	return out.Stopped, err
 }

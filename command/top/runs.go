@@ -63,6 +63,8 @@ func StateOf(r *api.RunSummary) tasks.State {
 		return tasks.StateRunning
 	case r.FinishedAt == nil:
 		return tasks.StateQueued
+	case r.Found:
+		return tasks.StateDone
 	case r.Failed+r.Lost > 0:
 		return tasks.StateFailed
 	case r.Cancelled > 0:

@@ -15,8 +15,8 @@ import (
 
 // Jobs is what a master needs from its agent for jobs that depend on others.
 type Jobs interface {
-	// State returns the Counts, Growing and Interrupted of a task or run of another node. The error is tasks.ErrUnknown if that node has
-	// forgotten it.
+	// State returns the Counts, Growing, Interrupted, Search, Found and RetryOf of a job of another node, with its retries.
+	// The error is tasks.ErrUnknown if that node has forgotten it.
 	State(ctx context.Context, id tasks.ID) (Summary, error)
 	// Files copies the files of an ended task or run of any node to this one, and holds them. After an error it returns
 	// the files that it holds. The error is tasks.ErrUnknown or ErrBadTask if they are gone.
@@ -50,33 +50,114 @@ func checkJobInputs(when *tasks.Start, t *tasks.Task) error {
 	return nil
 }
 
-// job returns the state of a task or run of any node.
-func (m *Master) job(ctx context.Context, id tasks.ID) (s Summary, err error) {
+// job returns the state of a job, round or task of any node. The first id of a job stands for its retries too.
+func (m *Master) job(ctx context.Context, id tasks.ID) (Summary, error) {
 	if !strings.HasPrefix(m.cfg.Node, id.Owner()) && m.cfg.Jobs != nil {
 		return m.cfg.Jobs.State(ctx, id)
 	}
-	r, err := m.Run(id)
-	if errors.Is(err, tasks.ErrUnknown) {
-		s, _, err = m.overviewOfTask(id)
-	} else if err == nil {
-		s = r.summarize()
+
+	r, only, err := m.runOf(id)
+	if err == nil {
+		var j *Job
+		if j, err = r.Job(id); j != nil {
+			return j.Summary()
+		}
 	}
-	return s, err
+
+	switch {
+	case only != nil:
+		s, _, err := m.overviewOfTask(id)
+		return s, err
+	case err != nil:
+		return Summary{}, err
+	}
+	return r.summarize(), nil
 }
 
 // watchJobLocked is job with a bell that rings when the state may have changed. Only open jobs in memory have a bell, and
-// their summary has only the counts. For others it releases the lock meanwhile.
+// their summary may have only the counts. It releases the lock while it reads other jobs.
 func (m *Master) watchJobLocked(ctx context.Context, id tasks.ID) (Summary, *bell, error) {
-	if r := m.run(id); r != nil && r.ended < r.count {
-		return Summary{Counts: r.countsLocked()}, &r.taskEnded, nil
+	if r := m.run(id); r != nil && r.ended < r.count && m.retried[id] == nil {
+		return Summary{Counts: r.countsLocked(), Search: isSearch(r.Options.Pace)}, &r.taskEnded, nil
 	}
 	if t := m.tasks[id]; t != nil && !t.state().Final() {
 		return Summary{Counts: Counts{Queued: 1}}, &t.run.taskEnded, nil
 	}
+
 	m.mu.Unlock()
-	defer m.mu.Lock()
 	s, err := m.job(ctx, id)
+	m.mu.Lock()
+
+	if s.Open() {
+		return s, m.bellOfOpenRoundLocked(s.Run), err
+	}
 	return s, nil, err
+}
+
+// bellOfOpenRoundLocked returns the bell of the only open run in the job of a run. It returns nil if that job has no open
+// run on this node, or several.
+func (m *Master) bellOfOpenRoundLocked(run tasks.ID) *bell {
+	var open []*Run
+	for _, id := range m.retried.runsOf(run) {
+		if r := m.run(id); r != nil && r.ended < r.count {
+			open = append(open, r)
+		}
+	}
+
+	if len(open) != 1 {
+		return nil
+	}
+	return &open[0].taskEnded
+}
+
+// watchConditionLocked is watchJobLocked for the id in a condition. Later rounds may make up for an unsuccessful round,
+// so it looks at the whole job then. It returns the id that it has looked at.
+func (m *Master) watchConditionLocked(ctx context.Context, id tasks.ID) (tasks.ID, Summary, *bell, error) {
+	s, changed, err := m.watchJobLocked(ctx, id)
+	if err != nil || s.RetryOf.IsZero() || s.Unsuccessful() == 0 {
+		return id, s, changed, err
+	}
+
+	whole, changed, err := m.watchJobLocked(ctx, s.RetryOf)
+	return s.RetryOf, whole, changed, err
+}
+
+// checkSuccess returns an error if the job with an id has not succeeded and cannot, unless it is retried.
+func (s *Summary) checkSuccess(id tasks.ID) error {
+	bad := s.Unsuccessful()
+	switch {
+	case s.Found || s.Search && s.Open():
+		return nil
+	case bad > 0:
+		return fmt.Errorf("%s, of which %d %s did not end with 0", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
+	case s.Interrupted:
+		return fmt.Errorf("%s, which was interrupted", id.Short())
+	}
+	return nil
+}
+
+// ErrBlocked is returned for a retry that would wait for an unsuccessful job. It wraps tasks.ErrBadOptions.
+var ErrBlocked = fmt.Errorf("%w: the job cannot start", tasks.ErrBadOptions)
+
+// checkRetryCanStart returns an error if a retry would be cancelled at once, because it waits for the success of a job
+// that has not succeeded. A job whose owner does not answer is no error.
+func (m *Master) checkRetryCanStart(ctx context.Context, o *tasks.Options) error {
+	if o.Round == nil {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, askInterval)
+	defer cancel()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	for _, id := range o.Start.After {
+		_, s, _, _ := m.watchConditionLocked(ctx, id)
+		if err := s.checkSuccess(id); err != nil {
+			return fmt.Errorf("%w: it waits for %w; repeat both: scagent retry %s %s", ErrBlocked, err, id, o.Round.Job)
+		}
+	}
+	return nil
 }
 
 // awaitJobsLocked returns when the jobs that r waits for have ended, or with the reason why r can never start. It waits for
@@ -99,15 +180,12 @@ func (r *Run) awaitJob(ctx context.Context, id tasks.ID, why *string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for !slices.Contains(st.Met, id) {
-		s, changed, err := m.watchJobLocked(ctx, id)
-		if bad := s.Failed + s.Cancelled + s.Lost; bad > 0 && slices.Contains(when.After, id) {
-			return fmt.Errorf("it waited for %s, of which %d %s did not end with 0", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
-		}
-		if s.Interrupted && slices.Contains(when.After, id) {
-			return fmt.Errorf("it waited for %s, which was interrupted", id.Short())
+		watched, s, changed, err := m.watchConditionLocked(ctx, id)
+		if failure := s.checkSuccess(id); failure != nil && slices.Contains(when.After, id) {
+			return fmt.Errorf("it waited for %w", failure)
 		}
 		if err == nil && !s.Open() && slices.Contains(when.Files, id) {
-			err = r.takeFilesLocked(ctx, id)
+			err = r.takeFilesLocked(ctx, id, watched)
 		}
 		switch *why = "it waits for " + id.Short(); {
 		case errors.Is(err, tasks.ErrUnknown) || errors.Is(err, tasks.ErrBadTask):

@@ -72,7 +72,7 @@ func (r *Run) checkLastRunLocked(ctx context.Context, times *calendar.Schedule, 
 		return changed
 	case err != nil:
 		st.LastResult = "was removed"
-	case last.Done == last.Tasks():
+	case last.Succeeded():
 		st.LastResult = "done"
 	default:
 		st.LastResult = "failed"

@@ -25,6 +25,7 @@ const (
 type Event struct {
 	Type     EventType
 	Task     tasks.ID
+	Retry    tasks.ID // see tasks.Result; only from a JobFollower
 	Index    int
 	Worker   string // name
 	WorkerID string

@@ -30,11 +30,11 @@ func eachJobFile(jobs []jobFiles, do func(*tasks.Content)) {
 	}
 }
 
-// takeFilesLocked gets the files of an ended job for r. It releases the lock meanwhile.
-func (r *Run) takeFilesLocked(ctx context.Context, id tasks.ID) error {
+// takeFilesLocked gets the files of an ended job for r, whose tasks know it by id. It releases the lock meanwhile.
+func (r *Run) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
 	m := r.m
 	m.mu.Unlock()
-	files, err := m.cfg.Jobs.Files(ctx, id)
+	files, err := m.cfg.Jobs.Files(ctx, from)
 	slices.SortFunc(files, func(a, b tasks.Input) int { return strings.Compare(a.Name, b.Name) })
 	if len(files) > maxJobFiles {
 		err = fmt.Errorf("%w: it has made %d files, and another job takes at most %d", tasks.ErrBadTask, len(files), maxJobFiles)

@@ -7,7 +7,8 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// DuplicateError is the error of a submission whose key belongs to an earlier run. It wraps tasks.ErrDuplicate.
+// DuplicateError is the error of a submission whose key belongs to an earlier job. Run is the newest run of that job.
+// The error wraps tasks.ErrDuplicate.
 type DuplicateError struct{ Run *Run }
 
 func (e *DuplicateError) Error() string { return tasks.ErrDuplicate.Error() + ": " + e.Run.id.String() }
@@ -17,8 +18,14 @@ func (e *DuplicateError) Unwrap() error { return tasks.ErrDuplicate }
 type keys struct {
 	runs     map[string]tasks.ID // the newest run of each key
 	ofRun    map[tasks.ID]string
-	claimed  map[string]bool // by a submission
-	released bell            // a claim has ended
+	claimed  map[claim]bool
+	released bell // a claim has ended
+}
+
+// claim is a key, or the first run of a job, that one submission at a time may have.
+type claim struct {
+	key string
+	job tasks.ID
 }
 
 // set makes a run that of a key, which may be empty.
@@ -37,36 +44,97 @@ func (k *keys) forget(run tasks.ID) {
 	}
 }
 
-// withKey calls submit unless the key belongs to a run that has not ended, or has ended with success. Submissions with
-// one key take turns.
-func (m *Master) withKey(ctx context.Context, key string, submit func() (*Run, error)) (*Run, error) {
-	if key == "" {
+// withKey calls submit unless the key in the options belongs to another job that has not ended, or has succeeded. It
+// also rejects a round if its job has got another one meanwhile. Submissions with one key take turns, as do the rounds
+// of one job.
+func (m *Master) withKey(ctx context.Context, o *tasks.Options, submit func() (*Run, error)) (*Run, error) {
+	if o.Round != nil {
+		release, err := m.claim(ctx, claim{job: o.Round.Job})
+		if err != nil {
+			return nil, err
+		}
+		defer release()
+
+		if err := m.checkRound(o.Round); err != nil {
+			return nil, err
+		}
+	}
+	if o.Key == "" {
 		return submit()
 	}
+
+	release, err := m.claim(ctx, claim{key: o.Key})
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+
+	holder, err := m.keyHolder(o)
+	if err != nil {
+		return nil, err
+	}
+	if holder != nil {
+		return holder, &DuplicateError{holder}
+	}
+
+	r, err := submit()
+	if err == nil {
+		m.mu.Lock()
+		m.keys.set(o.Key, r.id)
+		m.mu.Unlock()
+	}
+	return r, err
+}
+
+// claim waits until no other submission has a claim, and takes it.
+func (m *Master) claim(ctx context.Context, c claim) (release func(), err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for m.keys.claimed[key] {
+
+	for m.keys.claimed[c] {
 		if err := m.waitLocked(ctx, &m.keys.released, forever); err != nil {
 			return nil, err
 		}
 	}
-	m.keys.claimed[key] = true
-	defer m.keys.released.ring()
-	defer delete(m.keys.claimed, key)
-	earlier := m.keys.runs[key]
-	m.mu.Unlock()
-	r, err := m.Run(earlier)
-	if err == nil {
-		if s := r.summarize(); s.Open() || s.Done == s.Tasks() {
-			err = &DuplicateError{r}
-		}
-	}
-	if err == nil || errors.Is(err, tasks.ErrUnknown) {
-		r, err = submit()
-	}
+	m.keys.claimed[c] = true
+
+	return func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		delete(m.keys.claimed, c)
+		m.keys.released.ring()
+	}, nil
+}
+
+// keyHolder returns the newest run of the job that keeps a submission from using its key, or nil.
+func (m *Master) keyHolder(o *tasks.Options) (*Run, error) {
 	m.mu.Lock()
-	if err == nil {
-		m.keys.set(key, r.id)
+	newest := m.keys.runs[o.Key]
+	m.mu.Unlock()
+
+	r, err := m.Run(newest)
+	if err != nil {
+		return nil, ignoreUnknown(err)
 	}
-	return r, err
+	j, err := r.wholeJob()
+	if err != nil {
+		return nil, ignoreUnknown(err)
+	}
+	if o.Round != nil && o.Round.Job == j.First().id {
+		return nil, nil
+	}
+
+	s, err := j.Summary()
+	if err != nil || !s.Open() && !s.Succeeded() {
+		return nil, err
+	}
+	return r, nil
+}
+
+// ignoreUnknown returns nil for the error about a run that was removed, and any other error as it is.
+func ignoreUnknown(err error) error {
+	if errors.Is(err, tasks.ErrUnknown) {
+		return nil
+	}
+	return err
 }

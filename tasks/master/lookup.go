@@ -171,6 +171,7 @@ func (m *Master) endedBatch(id tasks.ID, rec *runRecord) (*Run, error) {
 	b.sealed, b.count, b.ended = true, uint32(b.counts.Tasks()), uint32(b.counts.Tasks())
 	b.stored = &storedTasks{item: item, stopped: true, known: b.count}
 	b.interrupted, b.attended, b.limit = totals.Interrupted, false, rec.Limit
+	b.allRead = totals.AllRead
 	return b.Run, nil
 }
 

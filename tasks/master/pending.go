@@ -149,7 +149,7 @@ func (r *Run) awaitStartLocked(ctx context.Context) ([]*schedule.Worker, error) 
 		}
 	}
 	st.why = nil
-	if r.batch != nil || !bindsTasks(st.sub.Target) || ctx.Err() != nil {
+	if r.batch != nil || !bindsTasks(st.sub.Target) || r.tasks[0].Bound != nil || ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	return r.awaitWorkersLocked(ctx)
@@ -240,5 +240,8 @@ func (m *Master) prepareStart(ctx context.Context, o *tasks.Options, t *tasks.Ta
 			return fmt.Errorf("%w: a schedule cannot take files of other jobs; send them with it", tasks.ErrBadOptions)
 		}
 	}
-	return cmp.Or(checkJobInputs(&when, t), m.checkJobs(ctx, jobs))
+	if err := cmp.Or(checkJobInputs(&when, t), m.checkJobs(ctx, jobs)); err != nil {
+		return err
+	}
+	return m.checkRetryCanStart(ctx, o)
 }

@@ -153,6 +153,8 @@ type totalsRecord struct {
 	Interrupted                     bool          `codec:",omitempty"` // see Summary
 	Stored                          bool          `codec:",omitempty"` // see runRecord
 	Unfetched                       bool          `codec:",omitempty"` // see retainedItem
+	AllRead                         bool          `codec:",omitempty"` // see Batch
+	Found                           bool          `codec:",omitempty"` // see Summary
 }
 
 type fileRecord struct {

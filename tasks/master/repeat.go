@@ -1,7 +1,6 @@
 package master
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -15,73 +14,200 @@ import (
 // for a batch.
 var ErrNoSubmission = errors.New("its submission is not in the journal")
 
-// Repeat returns a submission for the tasks of a run that ended without success or, if there are none,
-// for all its tasks. The id of a task selects that task alone. Bound tasks stay bound to their workers.
-func (m *Master) Repeat(id tasks.ID) (s tasks.Submission, err error) {
-	r, only, err := m.runOf(id)
-	if only != nil && errors.Is(err, tasks.ErrUnknown) { // the task is ephemeral
-		return s, ErrNoSubmission
-	} else if err != nil {
-		return s, err
-	}
-	rec, err := readRecord[runRecord](m.cfg.Journal, kindRun, r.id)
-	if errors.Is(err, journal.ErrNone) {
-		return s, ErrNoSubmission
-	}
-	if err == nil {
-		s, err = rec.submission()
-	}
-	if err != nil {
-		return s, fmt.Errorf("run %s: %w", r.id, err)
-	}
-	again, err := m.tasksToRepeat(rec.Tasks, id)
-	if err != nil {
-		return s, err
-	}
-	s.Options = forRepeat(s.Options)
-	if again[0].Worker == "" {
-		if s.Target.N > 1 || len(again) > 1 {
-			s.Target.N = len(again)
-		}
-		return s, nil
-	}
-	s.Target = tasks.Target{Force: s.Target.Force}
-	for _, t := range again {
-		s.Target.On = append(s.Target.On, t.Worker)
-	}
-	return s, nil
+// ErrNothingToRepeat is returned for a retry of a job whose unsuccessful tasks are being repeated already. It wraps
+// tasks.ErrBadOptions.
+var ErrNothingToRepeat = fmt.Errorf("%w: nothing to repeat", tasks.ErrBadOptions)
+
+// retryPlan has the tasks of a job that are to run once more.
+type retryPlan struct {
+	job   *Job
+	tasks []plannedTask // in the order of their positions
+
+	// isRound says that the tasks have ended without success. Otherwise all selected tasks run again, as a new job.
+	isRound bool
+	open    int // selected tasks that have not ended
 }
 
-// forRepeat returns the options of a run without those that were for that run as a whole. The new run starts at once,
-// and takes the same files of other jobs.
-func forRepeat(o tasks.Options) tasks.Options {
-	before := o.Start
-	o.Expect, o.ExpectAll, o.Key, o.Start = 0, false, "", nil
-	if before != nil && len(before.Files) > 0 {
-		o.Start = &tasks.Start{AfterAny: before.Files, Files: before.Files}
-	}
-	return o
+// plannedTask is the newest task at a position of a job.
+type plannedTask struct {
+	id       tasks.ID
+	position int
+	state    tasks.State
 }
 
-// tasksToRepeat returns the task whose id is in only. If there is none, it returns the tasks that ended
-// without success or, if there are none of these either, all tasks.
-func (m *Master) tasksToRepeat(all []taskRecord, only tasks.ID) (again []taskRecord, err error) {
-	for _, t := range all {
-		if t.ID == only {
-			return []taskRecord{t}, nil
+// planRetry selects the tasks that an id stands for, and of these the ones whose newest result is unsuccessful. If
+// there are none, it keeps all. r is the run with the id, or that of the task with the id.
+func (r *Run) planRetry(id tasks.ID) (*retryPlan, error) {
+	j, err := r.wholeJob()
+	if err != nil {
+		return nil, err
+	}
+
+	p := &retryPlan{job: j}
+	for position := range j.positionsOf(id) {
+		newest := j.newestAt(position)
+		res, err := j.m.Task(newest)
+		if errors.Is(err, errRecord) && r.batch != nil {
+			j.m.cfg.Logger.Printf("[ERR] tasks: a task cannot be read, and is not repeated: task=%s err=%q", newest, err)
+			continue
 		}
-		r, err := m.Task(t.ID)
 		if err != nil {
 			return nil, err
 		}
-		if r.State.Final() && r.State != tasks.StateDone {
-			again = append(again, t)
+		p.add(plannedTask{newest, position, res.State})
+	}
+	return p, nil
+}
+
+// add adds a selected task. The first unsuccessful one replaces those before it.
+func (p *retryPlan) add(t plannedTask) {
+	unsuccessful := t.state.Final() && t.state != tasks.StateDone
+	if !t.state.Final() {
+		p.open++
+	}
+	if unsuccessful && !p.isRound {
+		p.isRound = true
+		p.tasks = nil
+	}
+	if unsuccessful || !p.isRound {
+		p.tasks = append(p.tasks, t)
+	}
+}
+
+// positionsOf yields the positions that the id of any run or task of the job stands for.
+func (j *Job) positionsOf(id tasks.ID) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		if in, n, found := j.find(id); found {
+			yield(in.position(n))
+			return
+		}
+
+		i := slices.IndexFunc(j.rounds, func(r *round) bool { return r.id == id })
+		if i <= 0 {
+			j.positions()(yield)
+			return
+		}
+		for n := range j.rounds[i].count {
+			if !yield(j.rounds[i].position(n)) {
+				return
+			}
 		}
 	}
-	if len(again) == 0 {
-		return all, nil
+}
+
+// newestRound returns the newest run that has one of the tasks. The retry has its options.
+func (p *retryPlan) newestRound() *round {
+	newest := slices.MaxFunc(p.tasks, func(a, b plannedTask) int { return a.id.Compare(b.id) })
+	in, _, _ := p.job.find(newest.id)
+	return in
+}
+
+// options returns the options of the retry. before is the record of its newest round.
+func (p *retryPlan) options(before *runRecord) tasks.Options {
+	o := before.Options
+	o.Expect = 0
+	o.ExpectAll = false
+	o.Start = remainingOrder(before)
+	o.Round = nil
+	if !p.isRound {
+		o.Key = ""
+		return o
 	}
-	return again, nil
+
+	first := p.job.First()
+	o.Round = &tasks.Round{Job: first.id, Number: len(p.job.rounds), Several: first.several}
+	var replaced Counts
+	for _, t := range p.tasks {
+		o.Round.Positions = append(o.Round.Positions, uint32(t.position))
+		*replaced.of(t.state)++
+	}
+	o.Round.Failed = replaced.Failed
+	o.Round.Cancelled = replaced.Cancelled
+	o.Round.Lost = replaced.Lost
+	return o
+}
+
+// remainingOrder returns the conditions of a run that count for its retry, or nil. These are the jobs that it had not
+// seen end, and those whose files it takes. A retry does not wait for a time.
+func remainingOrder(rec *runRecord) *tasks.Start {
+	before := rec.Options.Start
+	if before == nil {
+		return nil
+	}
+
+	settled := func(job tasks.ID) bool {
+		met := rec.Start != nil && slices.Contains(rec.Start.Met, job)
+		return met && !slices.Contains(before.Files, job)
+	}
+	when := &tasks.Start{
+		After:    slices.DeleteFunc(slices.Clone(before.After), settled),
+		AfterAny: slices.DeleteFunc(slices.Clone(before.AfterAny), settled),
+		Files:    before.Files,
+	}
+	if len(when.After)+len(when.AfterAny) == 0 {
+		return nil
+	}
+	return when
+}
+
+// errNothingFailed returns the error for a retry of tasks that are still open or have succeeded.
+func errNothingFailed(id tasks.ID) error {
+	return fmt.Errorf("%w: no task of run %s has ended without success yet", ErrNothingToRepeat, id)
+}
+
+// Repeat returns a submission for the tasks of a job whose newest result is unsuccessful. Its run becomes the next
+// round of the job. If there are no such tasks, the submission is a new job with all tasks. The id of a task selects
+// that task alone, and the id of a round selects its tasks. Bound tasks stay bound to their workers.
+func (m *Master) Repeat(id tasks.ID) (tasks.Submission, error) {
+	r, only, err := m.runOf(id)
+	if only != nil && errors.Is(err, tasks.ErrUnknown) { // the task is ephemeral
+		return tasks.Submission{}, ErrNoSubmission
+	}
+	if err != nil {
+		return tasks.Submission{}, err
+	}
+	return r.Repeat(id, nil)
+}
+
+// Repeat is Master.Repeat for the id of r or of one of its tasks. change may be nil.
+func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err error) {
+	if r.batch != nil || !r.durable {
+		return s, ErrNoSubmission
+	}
+
+	p, err := r.planRetry(id)
+	if err != nil {
+		return s, err
+	}
+	if !p.isRound && p.open > 0 && p.job.Retried() {
+		return s, errNothingFailed(id)
+	}
+
+	before, err := r.m.recordOfRun(p.newestRound().id)
+	if err != nil {
+		return s, err
+	}
+	if s, err = before.submission(); err != nil {
+		return s, fmt.Errorf("run %s: %w", r.id, err)
+	}
+
+	if s.Target, err = p.target(&s, change); err != nil {
+		return s, err
+	}
+	s.Options = p.options(before)
+	return s, nil
+}
+
+// recordOfRun reads the submission of a run.
+func (m *Master) recordOfRun(id tasks.ID) (*runRecord, error) {
+	rec, err := readRecord[runRecord](m.cfg.Journal, kindRun, id)
+	if errors.Is(err, journal.ErrNone) {
+		return nil, ErrNoSubmission
+	}
+	if err != nil {
+		return nil, fmt.Errorf("run %s: %w", id, err)
+	}
+	return rec, nil
 }
 
 // Repetition is what is needed to run tasks of a durable batch once more.
@@ -94,8 +220,7 @@ type Repetition struct {
 	Err error
 }
 
-// Unfinished returns the tasks of a durable batch that have ended without success or never started. If all were
-// successful, it returns all. For the id of a task it returns that task. For other runs the error is ErrNoSubmission.
+// Unfinished is Repeat for a durable batch. For other runs the error is ErrNoSubmission.
 func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	r, only, err := m.runOf(id)
 	if only == nil && errors.Is(err, tasks.ErrUnknown) {
@@ -107,33 +232,45 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	if r.batch == nil || r.batch.stored == nil {
 		return nil, ErrNoSubmission
 	}
+
 	m.mu.Lock()
-	blocks, all := slices.Clone(r.batch.stored.item.blocks), r.batch.counts.Done == int(r.count)
-	if !all && r.batch.counts.Done == int(r.ended) && only == nil {
-		err = fmt.Errorf("%w: no task of run %s has ended without success yet", tasks.ErrBadOptions, id)
-	}
 	r.batch.flush()
 	m.mu.Unlock()
-	m.syncJournal() // the journal has all these blocks then
-	common := r.batch.common
-	common.Options = forRepeat(common.Options)
-	again := &Repetition{Submission: common, Limit: r.batch.limit}
+	m.syncJournal() // the journal has all its blocks then
+
+	p, err := r.planRetry(id)
+	if err != nil {
+		return nil, err
+	}
+	runsAgain := only != nil && !p.job.Retried() // a single task may run again while it is open
+	if len(p.tasks) == 0 || !p.isRound && p.open > 0 && !runsAgain {
+		return nil, errNothingFailed(id)
+	}
+	return p.repetition()
+}
+
+// repetition returns the tasks of a plan for a batch.
+func (p *retryPlan) repetition() (*Repetition, error) {
+	m := p.job.m
+	before, err := m.recordOfRun(p.newestRound().id)
+	if err != nil {
+		return nil, err
+	}
+
+	again := &Repetition{Limit: p.newestRound().batch.limit}
+	again.Target = before.Target
+	again.Options = p.options(before)
 	again.Tasks = func(yield func(uint32, tasks.Task) bool) {
-		for id := range eachID(blocks) {
-			if only != nil && id != only.ID {
-				continue
+		for _, planned := range p.tasks {
+			t, block, n, err := m.taskInBlock(planned.id)
+			if err != nil {
+				again.Err = err
+				return
 			}
-			res, err := m.Task(id)
-			if err == nil && only == nil && !all && (res.State == tasks.StateDone || !res.State.Final()) {
-				continue
-			}
-			t, rec, n, unread := m.taskInBlock(id)
-			if err = cmp.Or(err, unread); errors.Is(err, errRecord) {
-				m.cfg.Logger.Printf("[ERR] tasks: a task cannot be read, and is not repeated: task=%s err=%q", id, err)
-			} else if again.Err = err; err != nil || !yield(rec.Indexes[n], t) {
+			if !yield(block.Indexes[n], t) {
 				return
 			}
 		}
 	}
-	return again, err
+	return again, nil
 }

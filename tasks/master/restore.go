@@ -115,7 +115,7 @@ func (rs *restore) restoreRuns() error {
 		if rs.err != nil {
 			break
 		}
-		if err := rs.restoreRun(id, b); errors.Is(err, errRecord) {
+		if err := rs.restoreRecord(id, b); errors.Is(err, errRecord) {
 			rs.unreadable[id] = true
 			rs.m.cfg.Logger.Printf("[WARN] tasks: a run stays on disk and is ignored, since another version of scagent wrote it: run=%s", id)
 		} else if err != nil {
@@ -125,13 +125,22 @@ func (rs *restore) restoreRuns() error {
 	return rs.err
 }
 
-// restoreRun restores a run. If it has ended, it only adds the run to the retention.
-func (rs *restore) restoreRun(id tasks.ID, b []byte) error {
-	m := rs.m
+// restoreRecord restores the run of a record, and adds it to its job if it is a round.
+func (rs *restore) restoreRecord(id tasks.ID, b []byte) error {
 	var rec runRecord
 	if err := decodeRecord(b, &rec); err != nil {
 		return err
 	}
+	if err := rs.restoreRun(id, &rec, len(b)); err != nil {
+		return err
+	}
+	rs.m.addRoundLocked(id, rec.Options.Round)
+	return nil
+}
+
+// restoreRun restores a run from a record of size bytes. If the run has ended, it only adds it to the retention.
+func (rs *restore) restoreRun(id tasks.ID, rec *runRecord, size int) error {
+	m := rs.m
 	open := 0
 	for _, tr := range rec.Tasks {
 		m.ids.Past(tr.ID)
@@ -146,12 +155,12 @@ func (rs *restore) restoreRun(id tasks.ID, b []byte) error {
 	m.keys.set(rec.Options.Key, id)
 	m.noteCopyLocked(id, rec.Options.Start)
 	if rec.Stored {
-		return rs.restoreBatch(id, &rec, len(b))
+		return rs.restoreBatch(id, rec, size)
 	}
 	if open == 0 {
-		return rs.restoreEnded(id, &rec, len(b))
+		return rs.restoreEnded(id, rec, size)
 	}
-	r, _, err := rs.rebuild(id, &rec, len(b))
+	r, _, err := rs.rebuild(id, rec, size)
 	if err != nil {
 		return err
 	}

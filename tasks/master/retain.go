@@ -232,6 +232,9 @@ func (s *retention) restore(e *retainedItem) {
 	q.add(e, 1)
 	s.retainedTotal.add(e, 1)
 	s.newest = e
+	if j := s.m.retried[e.id]; j != nil {
+		j.ended = append(j.ended, e)
+	}
 	if len(e.files) > 0 || e.protectedUntil > 0 {
 		s.byID[e.id] = e
 	}
@@ -272,7 +275,7 @@ func (s *retention) expire() {
 
 // removeOldest removes the oldest item of a queue that is not protected, if it may go. It reports whether it did.
 func (s *retention) removeOldest(q *retainedQueue, now time.Duration, mayGo func(*retainedItem) bool) bool {
-	i := slices.IndexFunc(q.items, func(e *retainedItem) bool { return e.protectedUntil <= now })
+	i := slices.IndexFunc(q.items, func(e *retainedItem) bool { return s.mayRemove(e, now) })
 	if i < 0 || !mayGo(q.items[i]) {
 		return false
 	}
@@ -280,7 +283,7 @@ func (s *retention) removeOldest(q *retainedQueue, now time.Duration, mayGo func
 	copy(q.items[1:], q.items[:i]) // the rest may be 100,000 items
 	q.items[0] = nil
 	q.items = q.items[1:]
-	s.remove(e)
+	s.removeJob(e)
 	return true
 }
 
@@ -289,14 +292,19 @@ func (s *retention) removeOldest(q *retainedQueue, now time.Duration, mayGo func
 func (s *retention) evict(n int64, filesOnly bool) (freed int64) {
 	now := s.cfg.Clock.Now()
 	for _, q := range []*retainedQueue{&s.good, &s.failed} {
+		var evicted []*retainedItem
 		q.items = slices.DeleteFunc(q.items, func(e *retainedItem) bool {
-			if freed >= n || e.protectedUntil > now || filesOnly && len(e.files) == 0 {
+			if freed >= n || !s.mayRemove(e, now) || filesOnly && len(e.files) == 0 {
 				return false
 			}
 			freed += e.bytes
-			s.remove(e)
+			evicted = append(evicted, e)
 			return true
 		})
+
+		for _, e := range evicted {
+			s.removeJob(e)
+		}
 	}
 	return freed
 }
@@ -306,6 +314,9 @@ func (s *retention) remove(e *retainedItem) {
 	s.queueOf(e).add(e, -1)
 	s.retainedTotal.add(e, -1)
 	delete(s.byID, e.id)
+	if s.newest == e {
+		s.newest = nil
+	}
 	s.m.forgetItem(e)
 	s.m.keys.forget(e.id)
 	e.eachFile(s.cfg.Discard)

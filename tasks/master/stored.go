@@ -215,8 +215,8 @@ func (b *Batch) addDetachedLocked(index int64, t *tasks.Task, spec []byte, needs
 // Commit seals the batch. If it is detached, its tasks start as soon as all of them are on disk. After an error, none of
 // them is left. The error is a *DuplicateError if its key belongs to another run.
 func (b *Batch) Commit() error {
-	_, err := b.m.withKey(b.m.ctx, b.Options.Key, func() (*Run, error) { return b.Run, b.commit() })
-	if errors.Is(err, tasks.ErrDuplicate) {
+	_, err := b.m.withKey(b.m.ctx, b.Options, func() (*Run, error) { return b.Run, b.commit() })
+	if errors.Is(err, tasks.ErrDuplicate) || errors.Is(err, ErrNothingToRepeat) {
 		b.Cancel(tasks.StopCancel)
 	}
 	return err
@@ -241,6 +241,7 @@ func (b *Batch) commit() error {
 		b.counts.Queued += b.stored.waiting
 		m.waiting += b.stored.waiting
 		m.addRun(b.Run)
+		m.addRoundLocked(b.id, b.Options.Round)
 		defer b.beginLocked()
 	}
 	b.sealLocked()

@@ -61,9 +61,18 @@ type Summary struct {
 	// sent or were cancelled.
 	Interrupted bool
 	Stopping    bool // all tasks that have not ended were cancelled
+	Search      bool // it halts after a number of successes, see tasks.Halt
+	Found       bool // it is a search that has had these successes
 	Counts
 	QueuedAt, StartedAt time.Time // StartedAt is that of the first task; zero: none has started
 	FinishedAt          time.Time // zero: it has not ended
+
+	// RetryOf is the first run of the job if this is a round of it, or a task of a round.
+	RetryOf tasks.ID
+	// Retries are the later parts of a Job, see Job.Parts. Other summaries have none.
+	Retries []tasks.ID
+
+	allRead bool // see Batch
 
 	// Waits is the reason why a task is still queued.
 	Waits string
@@ -73,6 +82,25 @@ type Summary struct {
 
 // Open reports whether the run has not ended.
 func (s *Summary) Open() bool { return s.Growing || s.Queued+s.Running > 0 }
+
+// Succeeded reports whether the run has ended, and each of its tasks has succeeded or it has found what it searched for.
+func (s *Summary) Succeeded() bool { return !s.Open() && (s.Found || s.Done == s.Tasks()) }
+
+// Unsuccessful returns the number of tasks that have ended without success.
+func (c *Counts) Unsuccessful() int { return c.Failed + c.Cancelled + c.Lost }
+
+// isSearch reports whether a run with a pace halts after a number of successes. pace may be nil.
+func isSearch(pace *tasks.Pace) bool { return pace != nil && pace.Halt.What == "success" }
+
+// setSearch sets Search and Found from the counts and the pace of the run, which may be nil.
+func (s *Summary) setSearch(pace *tasks.Pace) {
+	total := s.Tasks()
+	if s.Growing {
+		total = -1
+	}
+	s.Search = isSearch(pace)
+	s.Found = s.Search && pace.Halt.Reached(0, s.Done, total) != ""
+}
 
 // progress counts the tasks of a batch, unless they are ephemeral. Master.mu guards it.
 type progress struct {
@@ -121,9 +149,12 @@ func (r *Run) summaryLocked() Summary {
 	s := Summary{Run: r.id, Name: r.Options.Name, From: r.Options.From, Several: r.several, Growing: !r.sealed, QueuedAt: r.id.Time()}
 	if b := r.batch; b != nil {
 		s.Counts, s.Line, s.StartedAt, s.FinishedAt, s.Interrupted = b.counts, b.line, b.firstStart.Time(), b.lastEnd.Time(), b.interrupted
+		s.allRead = b.allRead
 	} else {
 		s.addTasks(r)
 	}
+	s.setSearch(r.Options.Pace)
+	s.RetryOf = r.m.retried.retryOf(r.id)
 	if s.Open() {
 		s.FinishedAt = time.Time{}
 	}
@@ -245,6 +276,7 @@ func (s Summary) record(e *retainedItem) journal.Record {
 		Name: s.Name, Line: s.Line, Several: s.Several, Done: s.Done, Failed: s.Failed, Cancelled: s.Cancelled, Lost: s.Lost,
 		QueuedAt: schedule.StampOf(s.QueuedAt), StartedAt: schedule.StampOf(s.StartedAt), FinishedAt: schedule.StampOf(s.FinishedAt),
 		Clock: e.endedAt, Bytes: e.bytes, Interrupted: s.Interrupted, Stored: e.blocks != nil, Unfetched: e.unfetched,
+		Found: s.Found, AllRead: s.allRead,
 	}
 	e.eachFile(func(c *tasks.Content) { rec.Bytes -= c.Size })
 	for i, id := range e.tasks { // the files of tasks in blocks have records of their own
@@ -271,6 +303,7 @@ func (m *Master) loadSummary(id tasks.ID) (Summary, error) {
 		return Summary{}, fmt.Errorf("totals of run %s: %w", id, err)
 	}
 	return Summary{Run: id, Name: rec.Name, Line: rec.Line, Several: rec.Several, Interrupted: rec.Interrupted, Counts: rec.counts(),
+		Search: rec.Found, Found: rec.Found, RetryOf: m.retryOf(id),
 		QueuedAt: rec.QueuedAt.Time(), StartedAt: rec.StartedAt.Time(), FinishedAt: rec.FinishedAt.Time()}, nil
 }
 
@@ -340,5 +373,6 @@ func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {
 	trimForList(&r)
 	s := Summary{Run: r.Run, Name: r.Name, Line: r.Line, QueuedAt: r.QueuedAt, StartedAt: r.Started, FinishedAt: r.FinishedAt, Waits: r.Waits, Stopping: r.Stopping, Only: &r}
 	*s.of(r.State)++
+	s.RetryOf = m.retryOf(r.Run)
 	return s, []tasks.Result{r}, nil
 }

@@ -1,0 +1,58 @@
+package client
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"net/url"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+)
+
+// ByJob returns a client for which the first id of a job stands for its retries too. Its lists have each job once, its
+// results are the newest of each task, and Cancel and DropOutputs concern all rounds. With an older agent it behaves as
+// c does. Both clients share their connections, so one Close is enough.
+func (c *Client) ByJob() *Client {
+	own := *c
+	own.byJob = true
+	return &own
+}
+
+// WithSources returns a client that tells the agent where the files of its submissions and retries are on this host. Both
+// clients share their connections.
+func (c *Client) WithSources(s tasks.Sources) *Client {
+	own := *c
+	own.sources = s.String()
+	return &own
+}
+
+// inJobView calls send with the query of a request about runs or tasks. For ByJob it adds the parameter that asks for
+// jobs, and calls send again without it if the agent is too old.
+func inJobView[T any](c *Client, query url.Values, send func(url.Values) (T, error)) (T, error) {
+	if !c.byJob {
+		return send(query)
+	}
+
+	withJob := url.Values{api.JobParameter: {"1"}}
+	maps.Copy(withJob, query)
+	answer, err := send(withJob)
+	if api.RejectsJobParameter(err) {
+		return send(query)
+	}
+	return answer, err
+}
+
+// askAboutJob is ask for a request about runs or tasks.
+func askAboutJob[T any](ctx context.Context, c *Client, method, path string, query url.Values, body any) (T, error) {
+	return inJobView(c, query, func(q url.Values) (T, error) { return ask[T](ctx, c, method, path, q, body) })
+}
+
+// PreviewRetry describes the tasks that Retry would run, for a batch optionally with their inputs.
+func (c *Client) PreviewRetry(ctx context.Context, id tasks.ID, inputs bool) (api.RetryPreview, error) {
+	query := url.Values{}
+	if inputs {
+		query.Set("inputs", "1")
+	}
+	return ask[api.RetryPreview](ctx, c, http.MethodGet, "/v1/tasks/"+id.String()+"/retry", query, nil)
+}

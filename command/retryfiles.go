@@ -1,0 +1,205 @@
+package command
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/replacement"
+)
+
+// fileSources returns where the files of -in and -file are on this host. Files that keep their relative paths, as those of
+// -in {} do, are below the current directory. Without files it returns nil.
+func (o *submitOptions) fileSources() tasks.Sources {
+	if !o.flags.isSet("in") && o.file == "" {
+		return nil
+	}
+
+	files := []inputFile{{path: ".", name: "."}}
+	for _, in := range o.inputs {
+		if filepath.ToSlash(filepath.Clean(in.path)) != in.name {
+			files = append(files, in)
+		}
+	}
+	if o.file != "" {
+		files = append(files, inputFile{path: o.file, name: filepath.Base(o.file)})
+	}
+	return namedSources(files)
+}
+
+// namedSources returns the absolute paths of files by their names. It leaves out the last ones if they are too many.
+func namedSources(files []inputFile) tasks.Sources {
+	sources := tasks.Sources{}
+	for _, f := range files {
+		abs, err := filepath.Abs(f.path)
+		if err != nil {
+			continue
+		}
+
+		sources[f.name] = filepath.ToSlash(abs)
+		if sources.String() == "" {
+			delete(sources, f.name)
+			break
+		}
+	}
+	return sources
+}
+
+// addRetryInput reads a value of -in.
+func (o *retryOptions) addRetryInput(s string) error {
+	_, err := os.Lstat(s)
+	if err != nil && strings.Contains(s, "{") && strings.Contains(s, "}") {
+		o.perInputs = append(o.perInputs, s)
+		return nil
+	}
+	return o.addInput(s)
+}
+
+// packFiles reads files and uploads the large ones. inline is how many bytes may travel inside the request.
+func (r *retrier) packFiles(ctx context.Context, files []inputFile, inline int64) (*api.RetryFiles, error) {
+	p := newPacker(r.env.informOf)
+	p.inlineLeft = inline
+	r.packers = append(r.packers, p)
+
+	files, err := r.o.expand(files)
+	if err != nil {
+		return nil, fmt.Errorf("-in: %w", err)
+	}
+	var t tasks.Task
+	if err := r.o.pack(&t, files, p); err != nil {
+		return nil, fmt.Errorf("-in: %w", err)
+	}
+	if err := p.sendUploads(ctx, r.client); err != nil {
+		return nil, err
+	}
+
+	r.sent = append(r.sent, files...)
+	return api.RetryFilesOf(&t), nil
+}
+
+// packPerInput packs the files of -in with replacement strings for each input.
+func (r *retrier) packPerInput(ctx context.Context, inputs []api.RetryInput) (map[uint32]*api.RetryFiles, error) {
+	if len(inputs) == 0 {
+		return nil, fmt.Errorf("-in %s: there is no such file, and replacement strings are for jobs of map", r.o.perInputs[0])
+	}
+
+	all := map[uint32]*api.RetryFiles{}
+	for i := range inputs {
+		files, err := filesOfInput(r.o.perInputs, &inputs[i])
+		if err != nil {
+			return nil, err
+		}
+		if all[inputs[i].Index], err = r.packFiles(ctx, files, 0); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// filesOfInput returns the files that values of -in with replacement strings name for an input.
+func filesOfInput(flags []string, input *api.RetryInput) (files []inputFile, err error) {
+	in := &replacement.Input{Text: strings.Join(input.Values, "\t"), Values: input.Values, Seq: input.Seq, Index: input.Index}
+	in.Columns = each(input.Values, func(v string) []string { return []string{v} })
+	parser := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: input.Names}
+
+	for _, flag := range flags {
+		f := splitPath(flag, parser.Parse(flag))
+		paths := f.from.Arguments(in)
+		names := paths
+		if len(f.to) > 0 {
+			names = f.to.Arguments(in)
+		}
+		if len(names) != len(paths) {
+			return nil, errors.New("-in " + flag + " gives several files one name; use the same replacement string on both sides of the colon")
+		}
+
+		for i, name := range names {
+			if !staysInside(name) {
+				return nil, fmt.Errorf("-in: %s is outside of this directory; give it the name that it has in the job, as in: -in '%s:%s'",
+					clean(name), flag, withBaseNames(flag))
+			}
+			files = append(files, inputFile{path: paths[i], name: path.Clean(filepath.ToSlash(name))})
+		}
+	}
+	return files, nil
+}
+
+// maxChangedNamed is how many changed files a warning names.
+const maxChangedNamed = 3
+
+// warnOfChangedFiles says which files of a job differ here by now, and were not sent again.
+func (r *retrier) warnOfChangedFiles(job tasks.ID, sent []api.SentFile) {
+	var changed []string
+	for _, f := range sent {
+		if !r.wasSentAgain(f.Path) && differsHere(&f) {
+			changed = append(changed, clean(relativePath(f.Path)))
+		}
+	}
+	if len(changed) == 0 {
+		return
+	}
+
+	names := strings.Join(changed[:min(len(changed), maxChangedNamed)], ", ")
+	if more := len(changed) - maxChangedNamed; more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	r.env.note("%s %s changed here, but the old %s with %s; to send the new one, add -in to retry", names,
+		plural(len(changed), "has", "have"), plural(len(changed), "file runs", "files run"), job.Short())
+}
+
+// wasSentAgain reports whether -in has named a file, or a directory above it.
+func (r *retrier) wasSentAgain(file string) bool {
+	return slices.ContainsFunc(r.sent, func(in inputFile) bool {
+		at, _ := filepath.Abs(in.path) // without it, the file counts as not sent
+		below, err := filepath.Rel(at, filepath.FromSlash(file))
+		return err == nil && filepath.IsLocal(below)
+	})
+}
+
+// differsHere reports whether this host has a file with other contents at the path of a sent one.
+func differsHere(sent *api.SentFile) bool {
+	name := filepath.FromSlash(sent.Path)
+	st, err := os.Stat(name)
+	if err != nil || !st.Mode().IsRegular() {
+		return false
+	}
+	if converted, _, _ := fromWindows(name); converted != nil { // -file sends such a script in another form
+		if sum := sha256.Sum256(converted); hex.EncodeToString(sum[:]) == sent.SHA256 {
+			return false
+		}
+	}
+	if st.Size() != sent.Size {
+		return true
+	}
+
+	f, err := os.Open(name)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+
+	sum := sha256.New()
+	_, err = io.Copy(sum, f)
+	return err == nil && hex.EncodeToString(sum.Sum(nil)) != sent.SHA256
+}
+
+// relativePath returns a path relative to the current directory if it is below that.
+func relativePath(file string) string {
+	file = filepath.FromSlash(file)
+	here, _ := os.Getwd() // without it, Rel fails
+	if below, err := filepath.Rel(here, file); err == nil && filepath.IsLocal(below) {
+		return below
+	}
+	return file
+}

@@ -1,0 +1,378 @@
+package master
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Job is a run together with the rounds that have repeated its tasks, or one task of such a run. It looks like the
+// first run with the newest result of each task. A Job has the rounds that existed when it was made.
+//
+// Each task of the first run has a position in the job, and a round names the positions that it repeats. A job for
+// several workers that was cancelled before its start has one task. Its round gets a task for each worker, and so adds
+// positions.
+type Job struct {
+	m      *Master
+	id     tasks.ID // that it was made for
+	rounds []*round // the first run first
+	size   int      // number of positions
+	only   int      // the position of the task with the id, or allPositions
+}
+
+// allPositions is Job.only for the id of a run.
+const allPositions = -1
+
+// round is one run of a Job.
+type round struct {
+	*Run
+	blocks   []taskBlock // the ids of its tasks
+	offsets  []int       // for each block, the number of tasks before it
+	count    int         // of tasks
+	repeats  []uint32    // the positions of its first tasks
+	firstNew int         // the position of the next task, if it has more
+}
+
+// Job returns the job that an id stands for. id is that of r, or of one of its tasks. The id of a round, or of a task
+// that repeats another, stands for no job; the result is nil then.
+func (r *Run) Job(id tasks.ID) (*Job, error) {
+	j, err := r.wholeJob()
+	if err != nil {
+		return nil, err
+	}
+	if id == j.rounds[0].id {
+		return j, nil
+	}
+
+	in, n, found := j.find(id)
+	if !found || n < len(in.repeats) {
+		return nil, nil
+	}
+	j.id = id
+	j.only = in.position(n)
+	return j, nil
+}
+
+// FirstRun returns the first run of the job that r belongs to.
+func (r *Run) FirstRun() (*Run, error) {
+	if first := r.m.retryOf(r.id); !first.IsZero() {
+		return r.m.Run(first)
+	}
+	return r, nil
+}
+
+// RetriedJob returns the job that r belongs to, or nil if that has no rounds or was removed.
+func (r *Run) RetriedJob() *Job {
+	j, err := r.wholeJob()
+	if err != nil || !j.Retried() {
+		return nil
+	}
+	return j
+}
+
+// wholeJob returns the job that r belongs to.
+func (r *Run) wholeJob() (*Job, error) {
+	r.m.mu.Lock()
+	runs := r.m.retried.runsOf(r.id)
+	r.m.mu.Unlock()
+
+	j := &Job{m: r.m, id: runs[0], only: allPositions}
+	for _, id := range runs {
+		run := r
+		if id != r.id {
+			var err error
+			if run, err = r.m.Run(id); err != nil {
+				return nil, err
+			}
+		}
+		j.addRound(run)
+	}
+	return j, nil
+}
+
+// addRound appends a run.
+func (j *Job) addRound(r *Run) {
+	next := &round{Run: r, blocks: r.taskIDs(), firstNew: j.size}
+	for _, block := range next.blocks {
+		next.offsets = append(next.offsets, next.count)
+		next.count += block.n
+	}
+
+	if len(j.rounds) > 0 {
+		positions := r.Options.Round.Positions
+		next.repeats = positions[:min(len(positions), next.count)] // too few workers may have matched
+	}
+	j.size += next.count - len(next.repeats)
+	j.rounds = append(j.rounds, next)
+}
+
+// taskIDs returns the ids of the tasks of r in the order of their submission. A batch outside the journal returns none,
+// because it forgets its tasks. Such a batch cannot be retried.
+func (r *Run) taskIDs() (blocks []taskBlock) {
+	r.m.mu.Lock()
+	defer r.m.mu.Unlock()
+
+	if r.batch != nil && r.batch.stored != nil {
+		return slices.Clone(r.batch.stored.item.blocks)
+	}
+	for _, t := range r.tasks {
+		blocks = append(blocks, taskBlock{first: t.ID, n: 1})
+	}
+	return blocks
+}
+
+// numberOf returns how many tasks the round has before the task with an id.
+func (r *round) numberOf(id tasks.ID) (n int, found bool) {
+	i, found := slices.BinarySearchFunc(r.blocks, id, func(b taskBlock, id tasks.ID) int { return b.compare(id) })
+	if !found {
+		return 0, false
+	}
+	inBlock, _ := r.blocks[i].has(id)
+	return r.offsets[i] + inBlock, true
+}
+
+// taskID is the reverse of numberOf.
+func (r *round) taskID(n int) tasks.ID {
+	i, begins := slices.BinarySearch(r.offsets, n)
+	if !begins {
+		i--
+	}
+	return r.blocks[i].first.Plus(n - r.offsets[i])
+}
+
+// position returns the position in the job of the round's task n.
+func (r *round) position(n int) int {
+	if n < len(r.repeats) {
+		return int(r.repeats[n])
+	}
+	return r.firstNew + n - len(r.repeats)
+}
+
+// numberAt is the reverse of position.
+func (r *round) numberAt(position int) (n int, found bool) {
+	if position >= r.firstNew {
+		n = len(r.repeats) + position - r.firstNew
+		return n, n < r.count
+	}
+	return slices.BinarySearch(r.repeats, uint32(position))
+}
+
+// find returns the round that has the task with an id, and the number of the task in it.
+func (j *Job) find(id tasks.ID) (in *round, n int, found bool) {
+	for _, r := range j.rounds {
+		if n, found := r.numberOf(id); found {
+			return r, n, true
+		}
+	}
+	return nil, 0, false
+}
+
+// tasksAt returns the ids of the tasks at a position, from the first to the newest.
+func (j *Job) tasksAt(position int) (ids []tasks.ID) {
+	for _, r := range j.rounds {
+		if n, found := r.numberAt(position); found {
+			ids = append(ids, r.taskID(n))
+		}
+	}
+	return ids
+}
+
+// newestAt returns the id of the newest task at a position.
+func (j *Job) newestAt(position int) tasks.ID {
+	ids := j.tasksAt(position)
+	return ids[len(ids)-1]
+}
+
+// positions yields the positions that the Job stands for.
+func (j *Job) positions() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		if j.OneTask() {
+			yield(j.only)
+			return
+		}
+		for p := range j.size {
+			if !yield(p) {
+				return
+			}
+		}
+	}
+}
+
+// First returns the first run.
+func (j *Job) First() *Run { return j.rounds[0].Run }
+
+// Retried reports whether the job has rounds.
+func (j *Job) Retried() bool { return len(j.rounds) > 1 }
+
+// OneTask reports whether the Job was made for the id of a task.
+func (j *Job) OneTask() bool { return j.only != allPositions }
+
+// Parts returns the ids of the runs of the job or, for one task, of this task in each round. The oldest comes first.
+func (j *Job) Parts() (ids []tasks.ID) {
+	if j.OneTask() {
+		return j.tasksAt(j.only)
+	}
+	for _, r := range j.rounds {
+		ids = append(ids, r.id)
+	}
+	return ids
+}
+
+// Present gives a result the ids and the index that its task has in the job. It reports false, and changes nothing,
+// if a later round has repeated the task.
+func (j *Job) Present(r *tasks.Result) (newest bool) {
+	in, n, found := j.find(r.ID)
+	if !found { // the task was added after the Job was made
+		return true
+	}
+
+	position := in.position(n)
+	ids := j.tasksAt(position)
+	if ids[len(ids)-1] != r.ID {
+		return false
+	}
+	if in == j.rounds[0] {
+		return true
+	}
+
+	r.Retry = r.ID
+	r.ID = ids[0]
+	r.Run = j.rounds[0].id
+	if in.batch == nil { // the tasks of a batch keep their indexes in all rounds
+		r.Index = position
+	}
+	return true
+}
+
+// Each yields the newest state of each task, in the order of their positions.
+func (j *Job) Each() iter.Seq[tasks.Result] {
+	return func(yield func(tasks.Result) bool) {
+		for p := range j.positions() {
+			r, err := j.m.Task(j.newestAt(p))
+			if err != nil { // as in Run.Each
+				continue
+			}
+			j.Present(&r)
+			if !yield(r) {
+				return
+			}
+		}
+	}
+}
+
+// Summary describes the job as a whole, or its one task.
+func (j *Job) Summary() (Summary, error) {
+	if j.OneTask() {
+		return j.summaryOfTask()
+	}
+
+	s := j.rounds[0].summarize()
+	if !j.Retried() {
+		return s, nil
+	}
+
+	for _, r := range j.rounds[1:] {
+		s.addRound(r.summarize(), r.Options.Round)
+	}
+	if j.rounds[0].batch == nil { // its rounds may have replaced fewer results than they were meant to
+		j.countTasks(&s)
+	}
+
+	if s.Open() {
+		s.FinishedAt = time.Time{}
+	}
+	if s.allRead { // the counts say whether the cancelled tasks were made up for
+		s.Interrupted = false
+	}
+	s.setSearch(j.rounds[0].Options.Pace)
+	return s, nil
+}
+
+// summaryOfTask is Summary for a Job of one task.
+func (j *Job) summaryOfTask() (Summary, error) {
+	s, _, err := j.m.overviewOfTask(j.newestAt(j.only))
+	if err != nil {
+		return Summary{}, err
+	}
+
+	j.Present(s.Only)
+	s.Run = s.Only.Run
+	s.RetryOf = tasks.ID{}
+	s.Retries = j.Parts()[1:]
+	return s, nil
+}
+
+// addRound adds the next round to the summary of a job.
+func (s *Summary) addRound(next Summary, round *tasks.Round) {
+	if next.Open() {
+		s.Stopping = next.Stopping && (s.Stopping || !s.Open())
+	}
+	s.Retries = append(s.Retries, next.Run)
+
+	s.Queued += next.Queued
+	s.Running += next.Running
+	s.Done += next.Done
+	s.Failed += next.Failed - round.Failed
+	s.Cancelled += next.Cancelled - round.Cancelled
+	s.Lost += next.Lost - round.Lost
+
+	s.Name = next.Name
+	s.Line = next.Line
+	s.Waits = cmp.Or(s.Waits, next.Waits)
+	s.StartedAt = cmp.Or(s.StartedAt, next.StartedAt)
+	if next.FinishedAt.After(s.FinishedAt) {
+		s.FinishedAt = next.FinishedAt
+	}
+}
+
+// countTasks sets the counts and the single task of a summary from the newest results.
+func (j *Job) countTasks(s *Summary) {
+	s.Counts = Counts{}
+	s.Only = nil
+	for r := range j.Each() {
+		*s.of(r.State)++
+		if j.size == 1 {
+			s.Only = trimForList(&r)
+		}
+	}
+}
+
+// Overview is Master.Overview for the job.
+func (j *Job) Overview() (Summary, []tasks.Result, error) {
+	s, err := j.Summary()
+	if err != nil {
+		return Summary{}, nil, err
+	}
+	if j.OneTask() {
+		return s, []tasks.Result{*s.Only}, nil
+	}
+
+	var list []tasks.Result
+	for _, r := range slices.Backward(j.rounds) {
+		for _, t := range r.overviewTasks(s.Tasks() <= maxNotable) {
+			if len(list) < maxNotable && j.Present(&t) {
+				list = append(list, t)
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b tasks.Result) int { return cmp.Compare(a.Index, b.Index) })
+	return s, list, nil
+}
+
+// BlockedBy returns the jobs that the newest round waited for, if it was cancelled because one of them did not succeed.
+func (j *Job) BlockedBy() []tasks.ID {
+	last := j.rounds[len(j.rounds)-1]
+	if last.Options.Start == nil || last.count == 0 {
+		return nil
+	}
+
+	t, err := j.m.Task(last.taskID(0))
+	if err != nil || t.State != tasks.StateCancelled || !strings.HasPrefix(t.Text, tasks.NotStartedPrefix) {
+		return nil
+	}
+	return last.Options.Start.After
+}

@@ -1,0 +1,145 @@
+package master
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// retriedJobs has the jobs that have rounds, by the id of each of their runs. Master.mu guards it.
+type retriedJobs map[tasks.ID]*retriedJob
+
+// retriedJob has the runs of a job that was retried.
+type retriedJob struct {
+	runs []tasks.ID // the first run, then the rounds in their order
+
+	// ended has the runs that the retention has. It removes them together, because the job would have other results
+	// without one of them.
+	ended []*retainedItem
+}
+
+// runsOf returns the runs of the job that a run belongs to, the first run first.
+func (js retriedJobs) runsOf(run tasks.ID) []tasks.ID {
+	if j := js[run]; j != nil {
+		return slices.Clone(j.runs)
+	}
+	return []tasks.ID{run}
+}
+
+// retryOf returns the first run of the job that a round belongs to. For other runs it returns the zero ID.
+func (js retriedJobs) retryOf(run tasks.ID) tasks.ID {
+	if j := js[run]; j != nil && j.runs[0] != run {
+		return j.runs[0]
+	}
+	return tasks.ID{}
+}
+
+// retryOf is retriedJobs.retryOf for callers without the lock.
+func (m *Master) retryOf(run tasks.ID) tasks.ID {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.retried.retryOf(run)
+}
+
+// checkRound returns an error if another retry of the job was accepted since this one was prepared.
+func (m *Master) checkRound(round *tasks.Round) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if len(m.retried.runsOf(round.Job)) == round.Number {
+		return nil
+	}
+	return fmt.Errorf("%w: %s was retried or removed meanwhile; see: scagent status %[2]s", ErrNothingToRepeat, round.Job)
+}
+
+// addRoundLocked adds an accepted or restored run to its job. round may be nil. A round whose job was removed is a job
+// by itself.
+func (m *Master) addRoundLocked(run tasks.ID, round *tasks.Round) {
+	if round == nil || len(m.retried.runsOf(round.Job)) != round.Number {
+		return
+	}
+
+	j := m.retried[round.Job]
+	if j == nil {
+		j = &retriedJob{runs: []tasks.ID{round.Job}}
+		if first := m.retention.findEnded(round.Job); first != nil {
+			j.ended = append(j.ended, first)
+		} else if !m.isOpenLocked(round.Job) {
+			return
+		}
+		m.retried[round.Job] = j
+	}
+
+	j.runs = append(j.runs, run)
+	m.retried[run] = j
+	if m.isOpenLocked(run) {
+		return
+	}
+	if item := m.retention.findEnded(run); item != nil {
+		j.ended = append(j.ended, item)
+	}
+}
+
+// isOpenLocked reports whether a run is in the journal, and the retention does not have it yet.
+func (m *Master) isOpenLocked(run tasks.ID) bool {
+	if item := m.retention.byID[run]; item != nil {
+		return item.endedAt == 0
+	}
+	r := m.run(run)
+	return r != nil && r.ended < r.count
+}
+
+// findEnded returns the item of the run that ended last, or of any ended run with failures. For other runs it returns
+// nil. Most retries are for recent runs, so it begins with the newest.
+func (s *retention) findEnded(run tasks.ID) *retainedItem {
+	if s.newest != nil && s.newest.id == run {
+		return s.newest
+	}
+	for _, e := range slices.Backward(s.failed.items) {
+		if e.id == run {
+			return e
+		}
+	}
+	return nil
+}
+
+// mayRemove reports whether an item is no longer protected at a time of Config.Clock. The run that ended last stands
+// for a job with rounds, once no run of that job is open or protected.
+func (s *retention) mayRemove(e *retainedItem, now time.Duration) bool {
+	j := s.m.retried[e.id]
+	if j == nil {
+		return e.protectedUntil <= now
+	}
+	if len(j.ended) < len(j.runs) {
+		return false
+	}
+
+	for _, other := range j.ended {
+		endedLater := cmp.Or(cmp.Compare(other.endedAt, e.endedAt), other.id.Compare(e.id)) > 0
+		if endedLater || other.protectedUntil > now {
+			return false
+		}
+	}
+	return true
+}
+
+// removeJob removes an item that the caller has taken out of its queue, and the other runs of its job. The first run
+// goes first: if the agent is killed meanwhile, no job is left with outdated results.
+func (s *retention) removeJob(e *retainedItem) {
+	j := s.m.retried[e.id]
+	if j == nil {
+		s.remove(e)
+		return
+	}
+
+	slices.SortFunc(j.ended, func(a, b *retainedItem) int { return a.id.Compare(b.id) })
+	for _, run := range j.ended {
+		q := s.queueOf(run)
+		q.items = slices.DeleteFunc(q.items, func(other *retainedItem) bool { return other == run })
+		delete(s.m.retried, run.id)
+		s.remove(run)
+	}
+}

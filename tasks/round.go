@@ -1,0 +1,18 @@
+package tasks
+
+// Round makes a run a part of an earlier job. A job consists of its first run and of the rounds that repeat its
+// unsuccessful tasks. Agents make a Round when they prepare a retry. It does not change after the submission.
+type Round struct {
+	Job    ID  // the first run
+	Number int // of this retry, from 1
+
+	// Positions has, in ascending order, the position in the job of each task that the round repeats. A position is the
+	// number of tasks that were submitted to the first run before the task.
+	Positions []uint32
+
+	// Failed, Cancelled and Lost count the results that the round replaces.
+	Failed, Cancelled, Lost int
+
+	// Several says that the first run could have had several workers.
+	Several bool
+}

@@ -1,0 +1,36 @@
+package tree
+
+import (
+	"fmt"
+	"io"
+)
+
+// CopyEntries adds the entries of r to w for which keep returns true. It does not close w. A hard link to a file that is
+// left out is an error, because the link has no content of its own.
+func CopyEntries(w *Writer, r *Reader, keep func(name string) bool) error {
+	for {
+		e, note, err := r.Next()
+		switch {
+		case err == io.EOF:
+			return nil
+		case err != nil:
+			return err
+		case note != "" || !keep(e.Name):
+			continue
+		case e.Same != "" && !keep(e.Same):
+			return fmt.Errorf("%s is a hard link to %s, which is replaced; replace both", e.Name, e.Same)
+		}
+
+		h := e.head()
+		h.Holes = r.spans != nil
+		for _, s := range r.spans {
+			h.Data = append(h.Data, s.at, s.n)
+		}
+		if err := w.head(h); err != nil {
+			return err
+		}
+		if _, err := io.CopyBuffer(only{w.w}, r, w.buf); err != nil {
+			return err
+		}
+	}
+}
