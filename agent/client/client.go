@@ -91,15 +91,18 @@ func NewDial(addr string, dial func(ctx context.Context) (net.Conn, error)) *Cli
 
 // Find returns the client of the address, or of SCAGENT_ADDR if the address is empty. If both are
 // empty, it returns the client of the agent that home.Find selects, or the error of home.Find.
+// That client connects only to an agent of this network namespace.
 func Find(addr string) (*Client, error) {
 	if addr = cmp.Or(addr, os.Getenv("SCAGENT_ADDR")); addr != "" {
 		return New(addr)
 	}
-	a, err := home.Find()
+
+	env := home.OSEnv()
+	a, err := env.Find()
 	if err != nil {
 		return nil, err
 	}
-	return New("unix://" + a.Socket)
+	return NewDial("unix://"+a.Socket, env.Dialer(a).Dial), nil
 }
 
 // Addr returns the address of the agent.

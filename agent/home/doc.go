@@ -42,6 +42,9 @@
 // a master of its own only if there is no agent at all (ErrNoAgent). FindHTTP returns the agent
 // that serves its API at a URL.
 //
+// A socket can pass to another agent between Find and a connection. Dialer therefore checks the
+// network namespace of the agent after each connect, before the client sends anything.
+//
 // # Trust
 //
 // Clients send their tasks to the owner of the socket. Therefore agents and clients use a directory

@@ -61,7 +61,7 @@ func NoAccess(socket string) *NoAccessError {
 
 // Find returns the agent for a client without an address: that with the lowest number of the same
 // user and network namespace, else root's. Its error is ErrNoAgent if no agent runs,
-// and a *NoAccessError if this user may not open the socket of the only ones.
+// and a *NoAccessError if this user may not open the socket of the only ones. Connect with a Dialer.
 func Find() (*Agent, error) { return OSEnv().Find() }
 
 // Find is the function Find for this environment.
@@ -73,8 +73,9 @@ func (e *Env) Find() (*Agent, error) {
 	var others []Agent
 	var denied *NoAccessError
 	for _, a := range e.agents() {
+		eligible := e.mayBeInNetNS(a, ns)
 		switch {
-		case a.Up && a.NetNS != ns, !a.Up && missing(a.Socket):
+		case !eligible:
 			others = append(others, a)
 		case !errors.Is(e.MayOpen(a.Socket), fs.ErrPermission):
 			return &a, nil
