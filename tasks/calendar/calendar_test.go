@@ -48,6 +48,35 @@ func TestParseTime(t *testing.T) {
 	}
 }
 
+func TestSkippedTimeOfDateComesLater(t *testing.T) {
+	when, err := ParseTime("2026-03-08T02:30", "America/New_York", at(t, "UTC", "2026-01-01 00:00"))
+	if want := "2026-03-08 03:30:00 EDT"; err != nil || Format(when) != want {
+		t.Errorf("ParseTime = %s, %v; want %s", Format(when), err, want)
+	}
+}
+
+func TestScheduleOfAllHoursMatchesClockAllYear(t *testing.T) {
+	for _, zone := range []string{"Europe/Berlin", "America/Santiago", "America/Havana", "Australia/Lord_Howe"} {
+		start := at(t, zone, "2026-01-01 12:00")
+		s, err := Parse("*/20 * * * 0,2", zone, start)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		last := start
+		for when := start; when.Year() == 2026; when = when.Add(10 * time.Minute) {
+			matches := when.Minute()%20 == 0 && (when.Weekday() == time.Sunday || when.Weekday() == time.Tuesday)
+			if !matches {
+				continue
+			}
+			if got := s.Next(last); !got.Equal(when) {
+				t.Fatalf("%s: Next(%v) = %v, want %v", zone, last, got, when)
+			}
+			last = when
+		}
+	}
+}
+
 func TestScheduleFollowsCalendar(t *testing.T) {
 	for _, c := range []struct {
 		name, every, zone, from string
@@ -58,6 +87,19 @@ func TestScheduleFollowsCalendar(t *testing.T) {
 		{"repeated time comes once", "30 2 * * *", "Europe/Berlin", "2026-10-24 12:00", []string{"10-25 02:30 CET", "10-26 02:30 CET"}},
 		{"repeated time in the west", "30 1 * * *", "America/New_York", "2026-10-31 12:00", []string{"11-01 01:30 EDT", "11-02 01:30 EST"}},
 		{"every hour has both", "30 * * * *", "Europe/Berlin", "2026-10-25 01:45", []string{"10-25 02:30 CEST", "10-25 02:30 CET", "10-25 03:30 CET"}},
+		{"weekdays after summer time", "*/5 * * * 1-5", "Europe/Berlin", "2037-10-24 12:00", []string{"10-26 00:00 CET"}},
+		{"weekdays into summer time", "*/5 * * * 1-5", "Europe/Berlin", "2037-03-28 12:00", []string{"03-30 00:00 CEST"}},
+		{"half an hour of summer time", "0 * * * *", "Australia/Lord_Howe", "2026-10-04 01:15", []string{"10-04 03:00 +11"}},
+		{"end of a leap year", "0 * 1 1 *", "Europe/Berlin", "2040-12-30 12:00", []string{"01-01 00:00 CET"}},
+		{"two skipped times", "15,45 2 * * *", "Europe/Berlin", "2026-03-28 12:00", []string{"03-29 03:15 CEST", "03-29 03:45 CEST", "03-30 02:15 CEST"}},
+		{"rule as zone", "0 6 1 1,7 *", "AAA-1BBB,M4.2.0,M9.2.0", "2026-02-01 00:00", []string{"07-01 06:00 BBB", "01-01 06:00 AAA"}},
+		{"first Sunday", "0 4 1-7 * */7", "UTC", "2037-01-05 00:00", []string{"02-01 04:00 UTC", "03-01 04:00 UTC", "04-05 04:00 UTC"}},
+		{"Mondays with an odd date", "0 0 */2 * 1", "UTC", "2026-12-01 12:00", []string{"12-07 00:00 UTC", "12-21 00:00 UTC"}},
+		{"later star restricts", "0 0 1,* * 1", "UTC", "2026-12-01 12:00", []string{"12-02 00:00 UTC"}},
+		{"leap day on a Sunday", "0 0 29 2 */7", "UTC", "2033-01-01 00:00", []string{"02-29 00:00 UTC", "02-29 00:00 UTC"}},
+		{"step of a whole hour", "*/60 * * * *", "UTC", "2026-12-01 12:10", []string{"12-01 13:00 UTC", "12-01 14:00 UTC"}},
+		{"long steps", "5-10/30 */24 */31 */12 *", "UTC", "2026-12-01 12:10", []string{"01-01 00:05 UTC", "01-01 00:05 UTC"}},
+		{"word", "@weekly", "UTC", "2026-12-01 12:10", []string{"12-06 00:00 UTC"}},
 		{"leap day", "0 0 29 2 *", "UTC", "2026-01-01 00:00", []string{"02-29 00:00 UTC", "02-29 00:00 UTC"}},
 		{"either day suffices", "0 0 1 * 1", "UTC", "2026-12-25 12:00", []string{"12-28 00:00 UTC", "01-01 00:00 UTC"}},
 		{"working days", "0 2 * * 1-5", "+05:30", "2026-12-25 12:00", []string{"12-28 02:00 +05:30", "12-29 02:00 +05:30"}},
@@ -80,7 +122,7 @@ func TestScheduleFollowsCalendar(t *testing.T) {
 }
 
 func TestInvalidScheduleError(t *testing.T) {
-	for _, every := range []string{"", "10ms", "-1h", "0 2 * *", "61 * * * *", "0 0 30 2 *", "@every 1h", "TZ=Asia/Tokyo 0 2 * * *"} {
+	for _, every := range []string{"", "10ms", "-1h", "0 2 * *", "61 * * * *", "*/0 * * * *", "5-61/90 * * * *", "0 0 30 2 *", "@every 1h", "TZ=Asia/Tokyo 0 2 * * *"} {
 		if _, err := Parse(every, "UTC", time.Now()); err == nil {
 			t.Errorf("Parse(%q) succeeds", every)
 		}

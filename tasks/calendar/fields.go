@@ -1,0 +1,102 @@
+package calendar
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	cron "github.com/netresearch/go-cron"
+)
+
+// The positions of the fields of cron.
+const (
+	minuteField = iota
+	hourField
+	dayField
+	monthField
+	weekdayField
+	fieldCount
+)
+
+const (
+	// searchYears is the longest time between two days that match: February 29 on a certain day of the week.
+	searchYears = 40
+	// starBit is the bit by which the library marks a field that contains a plain *.
+	starBit = 1 << 63
+)
+
+// firstValues has the value at which * begins in each field.
+var firstValues = [fieldCount]string{"0", "0", "1", "1", "0"}
+
+var errFields = errors.New("want a duration such as 15m, or the five fields of cron, such as '0 2 * * 1-5'")
+
+// parseFields reads the fields of cron, or a word such as @daily. The result works on clock readings, see clockOf.
+func parseFields(text string) (*cron.SpecSchedule, error) {
+	fields := strings.Fields(text)
+	eitherDay := false
+	if len(fields) == fieldCount {
+		eitherDay = restricts(fields[dayField]) && restricts(fields[weekdayField])
+		for position, field := range fields {
+			fields[position] = withoutLongSteps(position, field)
+		}
+	}
+
+	spec, err := parseSpec(fields)
+	if err != nil {
+		return nil, err
+	}
+
+	spec.Dom &^= starBit
+	spec.Dow &^= starBit
+	spec.DowOrDom = eitherDay
+	spec.MaxSearchYears = searchYears
+	return spec, nil
+}
+
+// parseSpec passes fields to the library.
+func parseSpec(fields []string) (*cron.SpecSchedule, error) {
+	parsed, err := cron.ParseStandard("TZ=UTC " + strings.Join(fields, " "))
+	spec, ok := parsed.(*cron.SpecSchedule)
+	if err != nil || !ok {
+		return nil, errFields
+	}
+	return spec, nil
+}
+
+// restricts reports whether cron counts a day field as restricted. Only the first character decides, so */7 is not.
+// If both day fields are restricted, a day must match one of them, and otherwise both.
+func restricts(field string) bool { return field[0] != '*' && field[0] != '?' }
+
+// withoutLongSteps replaces each range whose step passes its end, such as */60, by its first value. Cron reads it so,
+// but the library rejects it.
+func withoutLongSteps(position int, field string) string {
+	items := strings.Split(field, ",")
+	for i, item := range items {
+		span, stepText, _ := strings.Cut(item, "/")
+		step, err := strconv.Atoi(stepText)
+		if err != nil || step < 1 {
+			continue
+		}
+
+		stepIsTooLong := !isValid(position, item) && isValid(position, span+"/1")
+		if !stepIsTooLong {
+			continue
+		}
+
+		first, _, _ := strings.Cut(span, "-")
+		if first == "*" || first == "?" {
+			first = firstValues[position]
+		}
+		items[i] = first
+	}
+	return strings.Join(items, ",")
+}
+
+// isValid reports whether the library accepts a field at a position.
+func isValid(position int, field string) bool {
+	fields := slices.Repeat([]string{"*"}, fieldCount)
+	fields[position] = field
+	_, err := parseSpec(fields)
+	return err == nil
+}

@@ -1,0 +1,116 @@
+package calendar
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"time"
+	_ "time/tzdata" // small images have no zones
+
+	"github.com/scagent/scagent/tasks/lazy"
+)
+
+// offsetLayout is the form of a zone that is a fixed offset.
+const offsetLayout = "-07:00"
+
+// In returns t in a zone: a name such as Europe/Berlin, an offset such as +05:30, or a rule of POSIX with the dates of
+// summer time, such as CET-1CEST,M3.5.0,M10.5.0/3. "" is the zone of this host. After an error, t is unchanged.
+func In(t time.Time, name string) (time.Time, error) {
+	if name == "" {
+		name = LocalZone()
+	}
+
+	if fixed, err := time.Parse(offsetLayout, name); err == nil {
+		_, offset := fixed.Zone()
+		return t.In(time.FixedZone(name, offset)), nil
+	}
+	if zone, err := time.LoadLocation(name); err == nil {
+		return t.In(zone), nil
+	}
+
+	// A rule without dates is rejected, because UTC+3 would be three hours behind UTC.
+	if zone := loadRule(name); zone != nil && strings.Contains(name, ",") {
+		return t.In(zone), nil
+	}
+	return t, fmt.Errorf("the zone is %.80q; want a name such as Europe/Berlin", name)
+}
+
+// ruleStart matches the abbreviation and the offset with which a rule of POSIX begins.
+var ruleStart = lazy.MustCompile(`^([A-Za-z]{3,}|<[-+A-Za-z0-9]{3,}>)[-+]?([01]?[0-9]|2[0-4])([^0-9]|$)`)
+
+// noRule is the abbreviation of the local time in a ruleFile whose rule is invalid.
+const noRule = "?"
+
+// loadRule returns the zone of a rule of POSIX, see tzset(3), or nil if the rule is invalid.
+func loadRule(rule string) *time.Location {
+	if !ruleStart.MatchString(rule) {
+		return nil
+	}
+
+	zone, err := time.LoadLocationFromTZData(rule, ruleFile(rule))
+	if err != nil {
+		return nil
+	}
+
+	if abbreviation, _ := time.Now().In(zone).Zone(); abbreviation == noRule {
+		return nil
+	}
+	return zone
+}
+
+// ruleFile returns a zone file (RFC 8536) with a rule and no transitions. Package time reads rules only from such files.
+func ruleFile(rule string) []byte {
+	block := append([]byte("TZif2"), make([]byte, 15+4*4)...) // reserved bytes, and four counts of 0
+	block = binary.BigEndian.AppendUint32(block, 1)           // types of local time
+	block = binary.BigEndian.AppendUint32(block, 2)           // bytes of abbreviations
+	block = append(block, make([]byte, 6)...)                 // the type
+	block = append(block, noRule+"\x00"...)
+
+	return fmt.Appendf(nil, "%s%s\n%s\n", block, block, rule) // one block for version 1, and one for version 2
+}
+
+// comparedYears is the period in which the days of the week repeat, and with them the dates of summer time.
+const comparedYears = 28
+
+// agree reports whether the clocks of two zones show the same from a time on.
+func agree(a, b *time.Location, from time.Time) bool {
+	return agreeAtChanges(a, b, from) && agreeAtChanges(b, a, from)
+}
+
+// agreeAtChanges reports whether b has the offset of a at from, and at each later change of a.
+func agreeAtChanges(a, b *time.Location, from time.Time) bool {
+	until := from.AddDate(comparedYears, 0, 0)
+	for t := from.In(a); !t.IsZero() && t.Before(until); t = offsetEnd(t) {
+		if offsetAt(t) != offsetAt(t.In(b)) {
+			return false
+		}
+	}
+	return true
+}
+
+// summerTimeZones has a name for each rule of summer time that is in use.
+var summerTimeZones = []string{
+	"Europe/Berlin", "Europe/London", "Europe/Athens", "Europe/Chisinau", "Atlantic/Azores",
+	"America/New_York", "America/Chicago", "America/Denver", "America/Los_Angeles", "America/Anchorage", "America/Adak",
+	"America/Halifax", "America/St_Johns", "America/Miquelon", "America/Nuuk", "America/Havana", "America/Santiago",
+	"Africa/Cairo", "Africa/Casablanca", "Asia/Beirut", "Asia/Gaza", "Asia/Jerusalem",
+	"Australia/Sydney", "Australia/Adelaide", "Australia/Lord_Howe", "Antarctica/Troll",
+	"Pacific/Auckland", "Pacific/Chatham", "Pacific/Easter", "Pacific/Norfolk",
+}
+
+// equivalentZone returns an offset or a name that agrees with a zone from now on, or "". Agents of all versions read
+// these two forms.
+func equivalentZone(zone *time.Location, now time.Time) string {
+	if agree(zone, time.UTC, now) {
+		return "UTC"
+	}
+
+	offset := now.In(zone).Format(offsetLayout)
+	for _, name := range append([]string{offset}, summerTimeZones...) {
+		t, err := In(now, name)
+		if err == nil && agree(zone, t.Location(), now) {
+			return name
+		}
+	}
+	return ""
+}
