@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/calendar"
 )
 
 // Jobs of Go programs go through the API, as those of the command line do. So they reach the keepers, if there are any.
@@ -134,6 +135,14 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	same.Options.At = o.At.Format(time.RFC3339Nano) // the delay differs at each start
 	what, _ := json.Marshal(same)                   // cannot fail for these fields
 	req.Options.Name = fmt.Sprintf("%s@%.3x", name, sha256.Sum256(what))
+
+	// The zone is no part of the name, or programs in two zones would replace each other's schedule.
+	zone, warning := calendar.FindLocalZone()
+	req.Options.Zone = zone
+	if warning != nil && calendar.DependsOnZone("", schedule) {
+		a.cfg.Logger.Printf("[WARN] agent: a schedule may run at other times than intended: name=%s err=%q", name, warning)
+	}
+
 	for c := a.local.client; ; {
 		s, err := c.Submit(ctx, req)
 		if err != nil || !s.Duplicate {

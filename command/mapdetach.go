@@ -13,7 +13,9 @@ import (
 func (m *mapper) handOver(ctx context.Context) error {
 	e, o := m.env, m.o
 	sent, said := 0, time.Now()
-	run, err := m.client.HandOver(ctx, o.batch(), func(send func(any) error) error {
+	req := o.batch()
+	e.warnOfUnknownZone(&req.Options)
+	run, err := m.client.HandOver(ctx, req, func(send func(any) error) error {
 		for in, err := range o.table.inputs {
 			if err != nil {
 				return err

@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/calendar"
 )
 
 // startOptions say when a job of submit or map starts.
@@ -54,6 +56,18 @@ func (o *submitOptions) checkStart() error {
 	}
 	o.detach = o.detach || o.at != "" || o.every != ""
 	return nil
+}
+
+// warnOfUnknownZone prints a warning if the times of a job are in a substitute for the zone of this host.
+func (e *Env) warnOfUnknownZone(job *api.OptionsSpec) {
+	if !calendar.DependsOnZone(job.At, job.Every) {
+		return
+	}
+
+	substitute, warning := calendar.FindLocalZone()
+	if warning != nil && job.Zone == substitute {
+		e.note("%s", clean(warning.Error()))
+	}
 }
 
 // addJobInput takes a value of -in if it names files of an earlier job. parse reads replacement strings.

@@ -20,6 +20,7 @@ func runSubmit(e *Env, o *submitOptions, _ []string) (int, error) {
 	}
 	return withSender(e, o, p, func(ctx context.Context, s *sender) (int, error) {
 		o.setOptions(&req.Options)
+		e.warnOfUnknownZone(&req.Options)
 		if o.dryRun {
 			return exitOK, dryRun(ctx, e, o, s.client, req)
 		}
