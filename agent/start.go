@@ -29,6 +29,7 @@ import (
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/calendar"
 	"github.com/scagent/scagent/tasks/history"
 	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/tasks/master"
@@ -256,6 +257,9 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	}
 	if a.journal != nil && a.cfg.has(membership.RoleMaster) {
 		mc.Journal, mc.Retain, mc.MaxRetained = a.journal, a.cfg.Retain, a.cfg.RetainTasks
+	}
+	if a.term == nil { // the schedules of keepers come from other hosts
+		mc.RestoreZone = calendar.RestoreZone
 	}
 	if a.term != nil {
 		mc.Journal, mc.Retain, mc.MaxRetained = a.term, a.cfg.Retain, a.cfg.RetainTasks

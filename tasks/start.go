@@ -21,6 +21,10 @@ type Start struct {
 	Every string
 	Zone  string // of Every, such as Europe/Berlin. Default: that of the agent
 
+	// ExactZone is false in a stored schedule whose Zone may be only the offset that its host had at the submission.
+	// Agents set it.
+	ExactZone bool `codec:",omitempty"`
+
 	Schedule ID // the schedule that has started this job; agents set it
 }
 

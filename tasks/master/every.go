@@ -24,7 +24,7 @@ func (r *Run) repeatLocked(ctx context.Context, when *tasks.Start) error {
 	if when.At.IsZero() { // the submission is not one of its times
 		st.Last = cmp.Or(st.Last, schedule.StampOf(r.id.Time()))
 	}
-	times, err := calendar.Parse(when.Every, when.Zone, cmp.Or(when.At, r.id.Time()))
+	times, err := calendar.Parse(when.Every, r.scheduleZone(when), cmp.Or(when.At, r.id.Time()))
 	for err == nil {
 		now, changed := m.cfg.Now(), &bell{}
 		if st.Last.Time().After(now.Add(maxAhead)) {

@@ -233,6 +233,7 @@ func (m *Master) prepareStart(ctx context.Context, o *tasks.Options, t *tasks.Ta
 	})
 	o.Start, o.Unmatched = &when, true
 	if when.Every != "" {
+		when.ExactZone = true
 		if _, err := calendar.Parse(when.Every, when.Zone, time.Now()); err != nil {
 			return fmt.Errorf("%w: every is %.80q; %w", tasks.ErrBadOptions, when.Every, err)
 		}
