@@ -16,111 +16,238 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/tree"
 )
 
-func (j otherJobs) Files(ctx context.Context, id tasks.ID) (files []tasks.Input, err error) {
-	f := &jobFiles{blobs: j.a.contents.Blobs, client: j.a.local.client, byPath: map[string][]tasks.Input{}}
-	if err = f.addAll(ctx, id); errors.Is(err, blob.ErrNotFound) {
-		err = fmt.Errorf("%w: its files are gone; scagent fetch removes them", tasks.ErrBadTask)
+func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, error) {
+	f := &jobFiles{blobs: j.a.contents.Blobs, client: j.a.local.client}
+	err := f.addAll(ctx, id)
+	if errors.Is(err, blob.ErrNotFound) {
+		err = fmt.Errorf("%w: its files are gone, because they were fetched before; run that job again", tasks.ErrBadTask)
 	}
-	for path, made := range f.byPath {
-		if len(made) == 1 { // it needs no directory
-			made[0].Name = path
-		}
-		files = append(files, made...)
-	}
-	return files, err
+	return f.named(), err
 }
 
 // jobFiles copies the files of a job to this node, and holds them.
 type jobFiles struct {
 	blobs  *blob.Store
 	client *client.Client
-	byPath map[string][]tasks.Input // the name of each file is its path below the directory of its task
-	dir    string                   // of the current task: its worker, or the number of its input
+	ofMap  bool
+	tasks  []*taskFiles // only tasks with outputs
 }
 
+// taskFiles has the files of one task.
+type taskFiles struct {
+	index  int
+	worker string
+	byPath map[string]tasks.Input // by the path that the task gave; Name is the result of resultName
+}
+
+// resultName returns the name of a file that a task has made at path. The results of a task that did not succeed may be
+// incomplete, so they get the ending that scagent fetch gives them.
+func resultName(t *api.TaskStatus, path string) string {
+	if t.State == tasks.StateDone {
+		return path
+	}
+
+	origin := cmp.Or(t.Origin, &tasks.Origin{}) // an older agent sends none
+	n := tree.Matched(origin.Outputs, path)
+	return path[:n] + ".failed" + path[n:]
+}
+
+// named returns all files. A file is in the directory of its task if another task has made the same path.
+func (f *jobFiles) named() []master.JobFile {
+	makers := map[string]int{} // by path
+	onWorker := map[string]int{}
+	for _, t := range f.tasks {
+		onWorker[t.worker]++
+		for path := range t.byPath {
+			makers[path]++
+		}
+	}
+
+	var files []master.JobFile
+	for _, t := range f.tasks {
+		dir := f.directory(t, onWorker[t.worker] > 1)
+		for path, in := range t.byPath {
+			if makers[path] > 1 {
+				in.Name = dir + "/" + in.Name
+			}
+
+			file := master.JobFile{Input: in}
+			if in.Name != path {
+				file.Given = path
+			}
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+// directory returns the name of the directory of a task. sharesWorker says that another task has the same name of a worker.
+func (f *jobFiles) directory(t *taskFiles, sharesWorker bool) string {
+	number := strconv.Itoa(t.index + 1)
+	switch {
+	case f.ofMap:
+		return number
+	case sharesWorker:
+		return t.worker + "-" + number
+	}
+	return t.worker
+}
+
+// addAll adds the files of all tasks of a job.
 func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
 	results, err := f.client.Results(ctx, id)
 	if err != nil {
 		return err
 	}
 	defer results.Close()
-	e, err := results.Next()
-	for ; err == nil; e, err = results.Next() {
-		t := cmp.Or(e.Result, &api.TaskStatus{})
-		f.dir = strings.ReplaceAll(t.Worker, "/", "_")
-		if len(results.Submitted().Tasks) == 0 { // a run of map
-			f.dir = strconv.Itoa(e.Index + 1)
-		}
-		// A tree comes last, because it may have hard links to large files, which are outputs of their own.
-		slices.SortFunc(t.Outputs, func(a, b api.OutputStatus) int { return strings.Compare(a.Type, b.Type) })
-		for _, out := range t.Outputs {
-			if err := f.addOutput(ctx, t.ID, &out); err != nil {
-				return fmt.Errorf("output %q: %w", out.Name, err)
-			}
-		}
-	}
-	if err == io.EOF {
-		return nil
-	}
-	return err
-}
+	f.ofMap = len(results.Submitted().Tasks) == 0
 
-func (f *jobFiles) addOutput(ctx context.Context, task tasks.ID, out *api.OutputStatus) (err error) {
-	in := tasks.Input{Mode: out.Mode, Content: tasks.Content{Blob: out.Blob, Size: out.Size}}
-	if out.Type == "" && out.Blob != "" && f.blobs.Hold(out.Blob) == nil { // this node has it
-		return f.add(ctx, out.FullName(), in, nil)
-	}
-	content := io.NopCloser(bytes.NewReader(out.ContentBase64))
-	if out.Blob != "" {
-		if content, err = f.client.GetFile(ctx, task, out.Blob); err != nil {
-			return err
-		}
-	}
-	defer content.Close()
-	switch out.Type {
-	case "":
-		return f.add(ctx, out.FullName(), in, content)
-	case api.TypeTree:
-		return f.addTree(ctx, tree.NewReader(content))
-	}
-	return nil
-}
-
-// addTree adds the files and links of a tree.
-func (f *jobFiles) addTree(ctx context.Context, r *tree.Reader) error {
 	for {
-		e, note, err := r.Next()
-		in, same := tasks.Input{Mode: uint32(e.Mode), ModTime: e.ModTime}, f.byPath[e.Same]
-		switch {
-		case err == io.EOF:
+		e, err := results.Next()
+		if err == io.EOF {
 			return nil
-		case err != nil || note != "" || e.Apart || e.Mode.IsDir():
-		case e.Mode.Type() == fs.ModeSymlink:
-			in.Inline = []byte(e.Target)
-			err = f.add(ctx, e.Name, in, nil)
-		case e.Same == "":
-			err = f.add(ctx, e.Name, in, r.File(&e))
-		case len(same) > 0:
-			f.blobs.Hold(same[len(same)-1].Blob) // it is held already, so it is there
-			err = f.add(ctx, e.Name, same[len(same)-1], nil)
 		}
 		if err != nil {
 			return err
 		}
-	}
-}
 
-// add adds a file of the current task. Without content, in has it already.
-func (f *jobFiles) add(ctx context.Context, path string, in tasks.Input, content io.Reader) (err error) {
-	if content != nil {
-		if in.Blob, in.Size, err = f.blobs.Take(ctx, content, MaxBlobBytes); err != nil {
+		if e.Result == nil || len(e.Result.Outputs) == 0 {
+			continue
+		}
+		if err := f.addTask(ctx, e.Index, e.Result); err != nil {
 			return err
 		}
 	}
-	in.Name = f.dir + "/" + path
-	f.byPath[path] = append(f.byPath[path], in)
+}
+
+func (f *jobFiles) addTask(ctx context.Context, index int, t *api.TaskStatus) error {
+	made := &taskFiles{index: index, worker: strings.ReplaceAll(t.Worker, "/", "_"), byPath: map[string]tasks.Input{}}
+	f.tasks = append(f.tasks, made)
+	c := taskCopier{blobs: f.blobs, client: f.client, task: t, byPath: made.byPath}
+
+	// A tree comes last, because it may have hard links to large files, which are outputs of their own.
+	slices.SortFunc(t.Outputs, func(a, b api.OutputStatus) int { return strings.Compare(a.Type, b.Type) })
+	for _, out := range t.Outputs {
+		if err := c.addOutput(ctx, &out); err != nil {
+			return fmt.Errorf("output %q: %w", out.Name, err)
+		}
+	}
 	return nil
+}
+
+// taskCopier copies the files of one task to this node, and holds them.
+type taskCopier struct {
+	blobs  *blob.Store
+	client *client.Client
+	task   *api.TaskStatus
+	byPath map[string]tasks.Input // see taskFiles
+}
+
+func (c *taskCopier) addOutput(ctx context.Context, out *api.OutputStatus) error {
+	switch out.Type {
+	case "":
+		return c.addFile(ctx, out)
+	case api.TypeSymlink:
+		c.add(out.FullName(), tasks.Input{Mode: uint32(fs.ModeSymlink), Content: tasks.Content{Inline: out.ContentBase64}})
+	case api.TypeTree:
+		return c.addTree(ctx, out)
+	}
+	return nil
+}
+
+// addFile adds a regular file that is an output of its own.
+func (c *taskCopier) addFile(ctx context.Context, out *api.OutputStatus) error {
+	in := tasks.Input{Mode: out.Mode, Content: tasks.Content{Blob: out.Blob, Size: out.Size}}
+	if out.Blob != "" {
+		if err := c.blobs.Hold(out.Blob); err == nil { // this node has it
+			c.add(out.FullName(), in)
+			return nil
+		}
+	}
+
+	content, err := c.open(ctx, out)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	return c.copy(ctx, out.FullName(), in, content)
+}
+
+// addTree adds the files and links of a tree.
+func (c *taskCopier) addTree(ctx context.Context, out *api.OutputStatus) error {
+	content, err := c.open(ctx, out)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+
+	r := tree.NewReader(content)
+	for {
+		e, note, err := r.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+
+		if note != "" || e.Apart || e.Mode.IsDir() {
+			continue
+		}
+		if err := c.addEntry(ctx, r, &e); err != nil {
+			return err
+		}
+	}
+}
+
+// addEntry adds the current file or link of a tree.
+func (c *taskCopier) addEntry(ctx context.Context, r *tree.Reader, e *tree.Entry) error {
+	in := tasks.Input{Mode: uint32(e.Mode), ModTime: e.ModTime}
+	if e.Mode.Type() == fs.ModeSymlink {
+		in.Inline = []byte(e.Target)
+		c.add(e.Name, in)
+		return nil
+	}
+	if e.Same == "" {
+		return c.copy(ctx, e.Name, in, r.File(e))
+	}
+
+	same, ok := c.byPath[e.Same]
+	if !ok {
+		return fmt.Errorf("%w: %.200q is a hard link to %.200q, which the task has not returned", tasks.ErrBadTask, e.Name, e.Same)
+	}
+	c.blobs.Hold(same.Blob) // it is held already, so it is there
+	c.add(e.Name, same)
+	return nil
+}
+
+// open returns the content of an output.
+func (c *taskCopier) open(ctx context.Context, out *api.OutputStatus) (io.ReadCloser, error) {
+	if out.Blob == "" {
+		return io.NopCloser(bytes.NewReader(out.ContentBase64)), nil
+	}
+	return c.client.GetFile(ctx, c.task.ID, out.Blob)
+}
+
+// copy stores the content of a file, and adds the file.
+func (c *taskCopier) copy(ctx context.Context, path string, in tasks.Input, content io.Reader) (err error) {
+	in.Blob, in.Size, err = c.blobs.Take(ctx, content, MaxBlobBytes)
+	if err != nil {
+		return err
+	}
+	c.add(path, in)
+	return nil
+}
+
+// add adds a file whose content is held.
+func (c *taskCopier) add(path string, in tasks.Input) {
+	if earlier := c.byPath[path]; earlier.Blob != "" { // the result names the path twice
+		c.blobs.Release(earlier.Blob)
+	}
+	in.Name = resultName(c.task, path)
+	c.byPath[path] = in
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/tree"
 )
 
 // fetchOptions are the parsed arguments of fetch.
@@ -70,7 +71,7 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	case gone > 0:
 		status = e.fail(fmt.Errorf("the agent no longer has the files of %d %s; it removes them when they were fetched", gone, plural(gone, "task", "tasks")))
 	case f.to.moved == 0 && status == exitOK:
-		return 0, fmt.Errorf("%s has no files to fetch; submit and map keep those that match -out", id.Short())
+		return 0, nothingFetched(id, &before.RunSummary, f.to.only, f.made)
 	case status == exitOK && len(f.to.only) == 0 && before.FinishedAt != nil && (id == s.Run || !s.Several):
 		cl.DropOutputs(ctx, s.Run) // after an error, the files stay
 	}
@@ -91,7 +92,8 @@ type fetcher struct {
 	several bool // the files of each task get a directory
 	here    bool // the tasks were submitted on this host
 
-	tasks int // with files
+	tasks int           // with files
+	made  tree.NameList // all files of the tasks, also those that no pattern selects
 }
 
 // newFetcher returns the fetcher for a task or run. only has patterns of the wanted files; none: all.
@@ -137,6 +139,11 @@ func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) err
 	notes, err := f.to.writePlaces(ctx, t, places, sub, origin.Outputs)
 	for _, n := range notesBeyondError(t, notes) {
 		e.note("task %s: %s", t.ID.Short(), n)
+	}
+	for _, out := range t.Outputs { // the files of a tree have replaced it by now
+		if out.Type != api.TypeDir {
+			f.made.Add(out.FullName())
+		}
 	}
 	if f.to.moved > before {
 		f.tasks++

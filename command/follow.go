@@ -20,6 +20,9 @@ type follower struct {
 	printer printer
 	bar     bar // the progress of an input
 
+	earlier bool // -key has selected an earlier job
+	kept    bool // the keepers have the job
+
 	ended   int // tasks
 	endings endings
 	failed  error // why files could not be written
@@ -28,6 +31,8 @@ type follower struct {
 // run returns the exit status, or an error of scagent's own.
 func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) {
 	s := stream.Submitted()
+	f.earlier = s.Duplicate
+	f.kept = s.From != ""
 	a := startReading(stream.Next, stream.Close)
 	defer a.close()
 	defer f.bar.clear()
@@ -96,8 +101,11 @@ func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent)
 		if f.endings.several {
 			sub = f.labels.directory(e)
 		}
-		files := fileWriter{client: f.client, dir: f.o.outDir, outputs: f.o.outputs}
+		files := fileWriter{client: f.client, dir: f.o.outDir, outputs: f.o.outputs, elsewhere: f.earlier || f.kept}
 		notes, err = writeResults(ctx, f.client, e.Result, func() ([]string, error) { return files.write(ctx, sub, e.Result) })
+		if f.earlier {
+			notes, err = explainEarlierFiles(e.Result, notes, err)
+		}
 		f.failed = cmp.Or(err, f.failed)
 	}
 	f.printer.event(label, e)

@@ -20,7 +20,7 @@ type Jobs interface {
 	State(ctx context.Context, id tasks.ID) (Summary, error)
 	// Files copies the files of an ended task or run of any node to this one, and holds them. After an error it returns
 	// the files that it holds. The error is tasks.ErrUnknown or ErrBadTask if they are gone.
-	Files(ctx context.Context, id tasks.ID) ([]tasks.Input, error)
+	Files(ctx context.Context, id tasks.ID) ([]JobFile, error)
 	// ScheduleFailed reports a run of a schedule that has ended without success.
 	ScheduleFailed(schedule tasks.ID, run Summary)
 }

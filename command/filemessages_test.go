@@ -1,0 +1,73 @@
+package command
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/apitest"
+)
+
+// withoutOutputs runs tasks that make no files.
+func withoutOutputs(**apitest.Backend) apitest.Run {
+	return func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{} }
+}
+
+func TestFetchSaysThatNoFileMatches(t *testing.T) {
+	l := newFetchLab(t)
+	l.done(1)
+	l.call(1, `no file that matches "*.gz" or "x"; it has made "a.out"; 1 of its tasks has not ended`+"\n", "fetch", l.run, "*.gz", "x")
+}
+
+func TestFetchSaysThatNoFilesWereMade(t *testing.T) {
+	l := newDurableLab(t, withoutOutputs)
+	ended := strings.TrimSpace(l.call(0, "", "submit", "-q", "-detach", "x"))
+	l.call(0, "", "wait", ended)
+	l.call(1, "has made no files to fetch; submit and map keep those that match -out\n", "fetch", ended, "*.gz")
+
+	waiting := strings.TrimSpace(l.call(0, "", "submit", "-q", "-at", "+1h", "-out", "f", "x"))
+	l.call(1, "has made no files so far; 1 of its tasks has not ended\n", "fetch", waiting)
+}
+
+func TestSecondSubmitWithKeySaysThatFilesWereFetched(t *testing.T) {
+	l := newDurableLab(t, leaveBig)
+	l.call(0, "", "submit", "-key", "k", "-out", "f", "f")
+	l.call(exitOwn, "were fetched before, and the agent has removed them; to make them again, give another -key\n", "submit", "-key", "k", "-out", "f", "f")
+}
+
+func TestSecondSubmitWithKeySaysThatNoFilesWereMade(t *testing.T) {
+	l := newDurableLab(t, withoutOutputs)
+	l.call(0, "", "submit", "-key", "k", "x")
+	l.call(0, "has made no files; it ran with the -out of its own submission\n", "submit", "-key", "k", "-out", "f", "x")
+}
+
+// The keepers have the files of a job with a key, so the local agent finds them only by their task.
+func TestSecondSubmitWithKeyBringsFilesFromOwnerOfJob(t *testing.T) {
+	l := newDurableLab(t, leaveBig)
+	l.call(0, "", "submit", "-q", "-detach", "-key", "k", "-out", "f", "f")
+
+	h := api.NewHandler(l, api.Options{})
+	l.addr = serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/v1/blobs/") {
+			r.URL.Path = "/v1/blobs/" + strings.Repeat("0", 64)
+		}
+		h.ServeHTTP(w, r)
+	}))
+	l.call(0, "", "submit", "-key", "k", "-out", "f", "f")
+	if _, err := os.Stat("f"); err != nil {
+		t.Error(err)
+	}
+}
+
+// newDurableLab returns a fetchLab without a run.
+func newDurableLab(t *testing.T, run func(**apitest.Backend) apitest.Run) *fetchLab {
+	l := &fetchLab{t: t}
+	l.Backend = apitest.NewDurable(t, run(&l.Backend))
+	l.addr = serve(t, api.NewHandler(l, api.Options{}))
+	t.Chdir(t.TempDir())
+	return l
+}
