@@ -42,7 +42,7 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 	if !m.stop.submitting(m.client) {
 		return 0, errInterrupted
 	}
-	if m.batch, err = m.client.OpenBatch(ctx, m.o.batch()); err != nil {
+	if m.batch, err = m.client.OpenBatch(ctx, m.request()); err != nil {
 		return 0, err
 	}
 	defer m.batch.Close()

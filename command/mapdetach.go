@@ -13,7 +13,7 @@ import (
 func (m *mapper) handOver(ctx context.Context) error {
 	e, o := m.env, m.o
 	sent, said := 0, time.Now()
-	req := o.batch()
+	req := m.request()
 	e.warnOfUnknownZone(&req.Options)
 	run, err := m.client.HandOver(ctx, req, func(send func(any) error) error {
 		for in, err := range o.table.inputs {

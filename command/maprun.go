@@ -78,6 +78,13 @@ func newMapper(s *sender, o *mapOptions, template *taskTemplate) *mapper {
 	return m
 }
 
+// request returns the request that opens the run.
+func (m *mapper) request() api.BatchRequest {
+	r := m.o.batch()
+	r.Command = m.template.common.TypedLine()
+	return r
+}
+
 // run returns the exit status, or an error of scagent's own.
 func (m *mapper) run(ctx context.Context) (int, error) {
 	m.feeding, m.stopFeeding = context.WithCancel(context.Background())

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/scagent/scagent/tasks/lazy"
 )
 
 // MaxLineBytes bounds the results of Line and Task.Line, and the name of a submission.
@@ -13,12 +15,40 @@ const MaxLineBytes = 200
 
 // Line describes t for people: its command line as it is typed in a shell, or the name of its
 // script, function or repository. It contains neither the environment nor input data.
-func (t *Task) Line() string {
+func (t *Task) Line() string { return t.line(QuoteWord) }
+
+// TypedLine is Line for a task whose words still have the replacement strings of scagent map, such as {}. These need no
+// quotes. The arguments of a function follow its name or source.
+func (t *Task) TypedLine() string {
+	line := t.line(quoteTyped)
+	if t.Kind != Function && t.Kind != JS {
+		return line
+	}
+
+	words := make([]string, len(t.Args))
+	for i, a := range t.Args {
+		words[i] = string(a)
+	}
+	return Line(line + " " + joinWords(words, quoteTyped))
+}
+
+// replacementString matches braces that a shell leaves as they are, such as {}, {/.} and {name}.
+var replacementString = lazy.MustCompile(`\{[\w/#%]*\.?\}`)
+
+// quoteTyped is QuoteWord for a word with replacement strings.
+func quoteTyped(s string) string {
+	if plain := replacementString.ReplaceAllString(s, "x"); QuoteWord(plain) == plain {
+		return s
+	}
+	return QuoteWord(s)
+}
+
+func (t *Task) line(quote func(string) string) string {
 	switch t.Kind {
 	case Command:
-		return t.commandLine()
+		return t.commandLine(quote)
 	case Git:
-		return Line(repository(t.URL) + ": " + t.commandLine())
+		return Line(repository(t.URL) + ": " + t.commandLine(quote))
 	case JS:
 		return Line(t.Source)
 	case File:
@@ -27,16 +57,16 @@ func (t *Task) Line() string {
 			word, _ := Word(a) // Validate has checked it
 			words = append(words, word)
 		}
-		return joinWords(words)
+		return joinWords(words, quote)
 	}
 	return Line(t.Name)
 }
 
-func (t *Task) commandLine() string {
+func (t *Task) commandLine(quote func(string) string) string {
 	if t.Shell != "" {
 		return Line(t.Shell)
 	}
-	return joinWords(t.Argv)
+	return joinWords(t.Argv, quote)
 }
 
 // repository returns the owner and the name in the URL of a repository. The rest of the URL
@@ -57,13 +87,13 @@ func repository(url string) string {
 }
 
 // joinWords returns words as they are typed in a shell.
-func joinWords(words []string) string {
+func joinWords(words []string, quote func(string) string) string {
 	var b strings.Builder
 	for _, w := range words {
 		if b.Len() > MaxLineBytes {
 			break
 		}
-		b.WriteString(QuoteWord(w[:min(len(w), MaxLineBytes+1)]))
+		b.WriteString(quote(w[:min(len(w), MaxLineBytes+1)]))
 		b.WriteByte(' ')
 	}
 	return Line(b.String())

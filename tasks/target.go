@@ -71,6 +71,9 @@ func (t Target) Validate() error {
 type Options struct {
 	// Name is the name of the run in lists, which otherwise show its command line. Default: none.
 	Name string
+	// Command is the command of a batch as it was typed, with its replacement strings; see Task.TypedLine. Lists show it.
+	// Default: the command of the first task.
+	Command string `codec:",omitempty"`
 	// Timeout bounds the duration of one attempt; 0 is no bound.
 	Timeout time.Duration
 	// Attempts is the maximum number of times that the task is started when workers are
@@ -151,6 +154,8 @@ func (o Options) Validate() error {
 	switch {
 	case o.Name != Line(o.Name):
 		return fmt.Errorf("%w: name is %.80q; want one line of at most %d bytes, without spaces at its ends or two in a row", ErrBadOptions, o.Name, MaxLineBytes)
+	case o.Command != Line(o.Command):
+		return fmt.Errorf("%w: command is %.80q; want one line of at most %d bytes, without spaces at its ends or two in a row", ErrBadOptions, o.Command, MaxLineBytes)
 	case o.Timeout < 0:
 		return fmt.Errorf("%w: timeout is %v; want 0 (none) or more", ErrBadOptions, o.Timeout)
 	case o.Attempts < 1 || o.Attempts > 1000:

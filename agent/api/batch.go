@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"sync/atomic"
 	"time"
 
@@ -41,6 +42,9 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	var begin bytes.Buffer
 	req, options, err := newBatchInput(io.TeeReader(r.Body, &begin), h.b).head(r.Context())
 	if err != nil {
+		return err
+	}
+	if options.Command, err = typedCommand(r); err != nil {
 		return err
 	}
 	body := io.MultiReader(&begin, r.Body)
@@ -107,6 +111,15 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	cancel()
 	<-read
 	return nil
+}
+
+// typedCommand returns the command in the CommandHeader of a request; it may be empty.
+func typedCommand(r *http.Request) (string, error) {
+	command, err := url.PathUnescape(r.Header.Get(CommandHeader))
+	if err != nil {
+		return "", badRequest("the header %s is wrong: %v; write %% as %%25", CommandHeader, err)
+	}
+	return tasks.Line(command), nil
 }
 
 // handOver starts a detached batch. If err says why tasks are missing, it cancels the batch.

@@ -145,6 +145,9 @@ func (h *handler) retryBatch(w http.ResponseWriter, r *http.Request, again *mast
 	if s.Options, err = c.Options.change(s.Options); err != nil {
 		return err
 	}
+	if c.Argv != nil {
+		s.Options.Command = (&tasks.Task{Kind: tasks.Command, Argv: c.Argv}).TypedLine()
+	}
 
 	if c.dryRun {
 		s.Target.N = 0 // a batch stores 1, which a submission may not have together with names

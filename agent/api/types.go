@@ -105,7 +105,13 @@ type BatchRequest struct {
 	// Detached hands the tasks over: the answer is a Submitted, which comes when all tasks were read and are on disk. The
 	// tasks start then. If anything fails before, none of them is left.
 	Detached bool `json:"detached,omitempty"`
+
+	// Command is the command as it was typed, see tasks.Options. It travels in CommandHeader, which older agents ignore.
+	Command string `json:"-"`
 }
+
+// CommandHeader has the Command of a BatchRequest, escaped as a part of the path of a URL.
+const CommandHeader = "Scagent-Command"
 
 // OptionsSpec has the options in JSON. Absent fields have their defaults.
 type OptionsSpec struct {
@@ -372,7 +378,7 @@ type RunStatus struct {
 type RunSummary struct {
 	Run     tasks.ID `json:"run"`
 	Name    string   `json:"name,omitempty"`
-	Command string   `json:"command"` // as in TaskStatus; {} stands for the input of map
+	Command string   `json:"command"` // as in TaskStatus; for map as it was typed, with its replacement strings
 	Several bool     `json:"several"`
 	Growing bool     `json:"growing"`        // more tasks may be added
 	From    string   `json:"from,omitempty"` // as in Submitted, while the run has not ended

@@ -156,6 +156,9 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	case *lines:
 		r = b
 		header.Set("Content-Type", api.NDJSON)
+		if b.command != "" {
+			header.Set(api.CommandHeader, url.PathEscape(b.command))
+		}
 	case io.Reader:
 		r = b
 		header.Set("Content-Type", "application/octet-stream")

@@ -159,6 +159,9 @@ func (m *Master) endedBatch(id tasks.ID, rec *runRecord) (*Run, error) {
 		m.syncJournal()
 		totals, err = readRecord[totalsRecord](m.cfg.Journal, kindTotals, id)
 	}
+	if err == nil {
+		totals.Line = m.lineOfTotals(id, totals)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	item := m.retention.byID[id]

@@ -155,6 +155,7 @@ type totalsRecord struct {
 	Unfetched                       bool          `codec:",omitempty"` // see retainedItem
 	AllRead                         bool          `codec:",omitempty"` // see Batch
 	Found                           bool          `codec:",omitempty"` // see Summary
+	Verbatim                        bool          `codec:",omitempty"` // Line is no guess, see lineOfTotals
 }
 
 type fileRecord struct {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/journal"
-	"github.com/scagent/scagent/tasks/wire"
 )
 
 // restoredBlock is a block in the journal.
@@ -30,7 +29,7 @@ func (rs *restore) readBlocks() {
 			return
 		}
 		block := &restoredBlock{taskBlock: taskBlock{first: id, n: len(rec.Specs), inputs: rec.Inputs}, run: rec.Run}
-		block.line = withoutInput(wire.DecodeLine(rec.Specs[0]))
+		block.line = lineOf(rec.Specs[0])
 		rs.blocks = append(rs.blocks, block)
 		rs.m.ids.Past(id.Plus(blockTasks))
 	}

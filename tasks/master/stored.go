@@ -14,7 +14,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/tasks/schedule"
-	"github.com/scagent/scagent/tasks/wire"
 )
 
 // The tasks of a durable batch are in the journal, in blocks. A block is written when it is full, before the first end
@@ -207,7 +206,7 @@ func (b *Batch) addDetachedLocked(index int64, t *tasks.Task, spec []byte, needs
 	b.count++
 	b.stored.waiting++
 	if b.line == "" {
-		b.line = withoutInput(wire.DecodeLine(spec))
+		b.line = lineOf(spec)
 	}
 	return id, nil
 }

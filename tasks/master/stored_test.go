@@ -80,7 +80,7 @@ func TestDetachedBatchContinuesAfterRestarts(t *testing.T) {
 		for range 3 {
 			time.Sleep(time.Duration(blocks) * 4 * time.Second)
 			s := b.m.Runs(10)
-			if len(s) != 1 || s[0].Tasks() != n || s[0].Line != "echo {}" {
+			if len(s) != 1 || s[0].Tasks() != n || s[0].Line != "echo 0" {
 				t.Fatalf("summaries are %+v, want one of %d tasks", s, n)
 			}
 			b.killMaster()

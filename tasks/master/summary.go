@@ -4,13 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/tasks/schedule"
-	"github.com/scagent/scagent/tasks/wire"
 )
 
 // Counts has the number of tasks in each state.
@@ -51,8 +49,8 @@ func (c *Counts) Tasks() int {
 // Summary describes a run as a whole.
 type Summary struct {
 	Run tasks.ID
-	// Name is the name of the submission, and Line its command, see tasks.Task.Line. In the Line of a
-	// batch, {} stands for the input, which differs from task to task.
+	// Name is the name of the submission, and Line its command, see tasks.Task.Line. The Line of a
+	// batch is its Options.Command, or else the command of its first task.
 	Name, Line string
 	From       string // see tasks.Options; empty if the run has left memory
 	Several    bool   // see Run.Several
@@ -112,7 +110,7 @@ type progress struct {
 // moved is called when t goes from one state to another.
 func (b *progress) moved(t *task, was, is tasks.State) {
 	if was == "" && b.line == "" {
-		b.line = withoutInput(wire.DecodeLine(t.Spec))
+		b.line = lineOf(t.Spec)
 	}
 	b.counts.move(was, is)
 	if is != tasks.StateQueued && b.firstStart == 0 {
@@ -121,27 +119,6 @@ func (b *progress) moved(t *task, was, is tasks.State) {
 	if is.Final() {
 		b.lastEnd = schedule.StampOf(time.Now())
 	}
-}
-
-// withoutInput returns line with {} in place of the input. It replaces the input where it is a word, or the last part
-// of an argument such as photo-1. An extension or a semicolon may follow.
-func withoutInput(line, input string) string {
-	if input == "" {
-		return line
-	}
-	words := strings.Split(line, " ")
-	for i, w := range words {
-		before, rest, ok := strings.Cut(w, input)
-		lastPart := i > 0 && before != "-" && strings.TrimRight(before, "-_/<>") != before
-		if ok && (before == "" || lastPart) && (rest == "" || rest[0] == '.' || rest == ";") {
-			words[i] = before + "{}" + rest
-		}
-	}
-	line = strings.Join(words, " ")
-	if quoted := tasks.QuoteWord(input); quoted != input {
-		line = strings.ReplaceAll(line, quoted, "{}")
-	}
-	return line
 }
 
 // summaryLocked returns the summary of a run. It lacks the Line if no task has ended.
@@ -276,7 +253,7 @@ func (s Summary) record(e *retainedItem) journal.Record {
 		Name: s.Name, Line: s.Line, Several: s.Several, Done: s.Done, Failed: s.Failed, Cancelled: s.Cancelled, Lost: s.Lost,
 		QueuedAt: schedule.StampOf(s.QueuedAt), StartedAt: schedule.StampOf(s.StartedAt), FinishedAt: schedule.StampOf(s.FinishedAt),
 		Clock: e.endedAt, Bytes: e.bytes, Interrupted: s.Interrupted, Stored: e.blocks != nil, Unfetched: e.unfetched,
-		Found: s.Found, AllRead: s.allRead,
+		Found: s.Found, AllRead: s.allRead, Verbatim: true,
 	}
 	e.eachFile(func(c *tasks.Content) { rec.Bytes -= c.Size })
 	for i, id := range e.tasks { // the files of tasks in blocks have records of their own
@@ -302,7 +279,7 @@ func (m *Master) loadSummary(id tasks.ID) (Summary, error) {
 	case err != nil:
 		return Summary{}, fmt.Errorf("totals of run %s: %w", id, err)
 	}
-	return Summary{Run: id, Name: rec.Name, Line: rec.Line, Several: rec.Several, Interrupted: rec.Interrupted, Counts: rec.counts(),
+	return Summary{Run: id, Name: rec.Name, Line: m.lineOfTotals(id, rec), Several: rec.Several, Interrupted: rec.Interrupted, Counts: rec.counts(),
 		Search: rec.Found, Found: rec.Found, RetryOf: m.retryOf(id),
 		QueuedAt: rec.QueuedAt.Time(), StartedAt: rec.StartedAt.Time(), FinishedAt: rec.FinishedAt.Time()}, nil
 }

@@ -35,7 +35,7 @@ func TestRunsReturnsSummaries(t *testing.T) {
 		if one := runs[1]; one.Only == nil || one.Only.State != tasks.StateDone || one.Only.Line != "x" {
 			t.Errorf("the run of one task is %+v", one)
 		}
-		if s := runs[2]; s.Run != batch.ID() || s.Line != "{} -v" || !s.Growing || s.Counts != (Counts{Done: 3, Failed: 1, Running: 4, Queued: 1}) || s.Waits == "" {
+		if s := runs[2]; s.Run != batch.ID() || s.Line != "x -v" || !s.Growing || s.Counts != (Counts{Done: 3, Failed: 1, Running: 4, Queued: 1}) || s.Waits == "" {
 			t.Errorf("the batch is %+v", s)
 		}
 		if one := runs[3]; one.Run != last.ID() || !one.Open() || one.Only == nil || one.Only.Waits == "" {
@@ -56,18 +56,4 @@ func TestRunsReturnsSummaries(t *testing.T) {
 			t.Errorf("after a restart: %+v", again)
 		}
 	})
-}
-
-func TestCommandOfBatchShowsPlaceOfInput(t *testing.T) {
-	for line, want := range map[string]string{
-		"echo 1":                           "echo {}",
-		"convert photo-1.jpg small/1.png":  "convert photo-{}.jpg small/{}.png",
-		"sort -k1 -1 run_1 run_12 N=1 >&1": "sort -k1 -1 run_{} run_12 N=1 >&1",
-		"cat <1.in >1; true":               "cat <{}.in >{}; true",
-		"step-1 1":                         "step-1 {}",
-	} {
-		if got := withoutInput(line, "1"); got != want {
-			t.Errorf("%q with the input 1 is shown as %q, want %q", line, got, want)
-		}
-	}
 }

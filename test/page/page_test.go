@@ -41,7 +41,7 @@ func TestPage(t *testing.T) {
 	p.must(p.b.Wait(`document.querySelectorAll('.runs [title*="echo $WORD"]').length === 2`))
 	p.sees(".output .stdout", "whole")
 	// The agent keeps the tasks of map, but no live standard input.
-	c.run("map", "echo", ":::", "x")
+	c.run("map", "echo", "{}", ":::", "x")
 	p.click(".runs .row", "echo {}")
 	p.sees(".one h2", ": x")
 	p.sees(".one button", "Run again…")
