@@ -191,6 +191,16 @@ func (all settings) read(file string, b []byte, names []string) error {
 	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
 		return fmt.Errorf("%s: want a JSON object", at())
 	}
+
+	// The decoder does not know the position of a syntax error.
+	objectErr := json.NewDecoder(bytes.NewReader(b)).Decode(new(json.RawMessage))
+	if line, err := textfile.JSONSyntax(b); err != nil {
+		if objectErr == nil {
+			err = errors.New("there is something after the object")
+		}
+		return fmt.Errorf("%s:%d: %w", file, line, err)
+	}
+
 	seen := map[string]bool{}
 	for dec.More() {
 		t, err := dec.Token()
@@ -218,12 +228,6 @@ func (all settings) read(file string, b []byte, names []string) error {
 		if !comment {
 			seen[name], all[name] = true, setting{where, key, value}
 		}
-	}
-	if _, err := dec.Token(); err != nil {
-		return fmt.Errorf("%s: %w", at(), err)
-	}
-	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return fmt.Errorf("%s: there is something after the object", at())
 	}
 	return nil
 }

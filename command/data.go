@@ -47,9 +47,13 @@ func (d *dataValue) Set(s string) error {
 }
 
 func (d *dataValue) replace(b []byte, bad string) error {
+	if line, err := textfile.JSONSyntax(b); err != nil {
+		return fmt.Errorf("%s: line %d: %w", bad, line, err)
+	}
+
 	var out bytes.Buffer
 	if err := json.Compact(&out, b); err != nil {
-		return fmt.Errorf("%s: %w", bad, atLine(b, err))
+		return fmt.Errorf("%s: %w", bad, err)
 	}
 	d.raw = out.Bytes()
 	return nil

@@ -225,9 +225,8 @@ func originalTask(b []byte, dir string, p *packer) (tasks.Task, error) {
 
 // atLine adds the line of b to a syntax error of encoding/json.
 func atLine(b []byte, err error) error {
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) && syntax.Offset > 0 {
-		return fmt.Errorf("line %d: %w", textfile.Line(b, int(syntax.Offset-1)), err)
+	if line, syntax := textfile.JSONSyntax(b); syntax != nil {
+		return fmt.Errorf("line %d: %w", line, syntax)
 	}
 	return err
 }

@@ -39,9 +39,6 @@
 package policy
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -134,14 +131,18 @@ func Parse(b []byte) (Policy, error) {
 		return Policy{}, fmt.Errorf("more than %d bytes", MaxFileBytes)
 	}
 	var p Policy
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&p); err != nil {
-		line := 1 + bytes.Count(b[:min(int(d.InputOffset()), len(b))], []byte("\n"))
-		return Policy{}, fmt.Errorf("line %d: %s; the keys are in: scagent help policy", line, strings.TrimPrefix(strings.ReplaceAll(err.Error(), "\n", " "), "json: "))
+	d, err := decode(b, &p)
+	if err != nil {
+		text := strings.TrimPrefix(strings.ReplaceAll(err.Error(), "\n", " "), "json: ")
+		if line := errorLine(b, err); line > 0 {
+			text = fmt.Sprintf("line %d: %s", line, text)
+		}
+		return Policy{}, fmt.Errorf("%s; the keys are in: scagent help policy", text)
 	}
+
 	if _, err := d.Token(); err != io.EOF {
-		return Policy{}, errors.New("there is something after the object")
+		line, _ := textfile.JSONSyntax(b)
+		return Policy{}, fmt.Errorf("line %d: there is something after the object", line)
 	}
 	return p, p.Validate()
 }
