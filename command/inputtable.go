@@ -2,7 +2,6 @@ package command
 
 import (
 	"cmp"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +9,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/master"
@@ -27,13 +25,21 @@ type inputTable struct {
 	groups [][]*valueList // the same lists; those of a group are linked
 	names  []string       // of the columns; nil: they have none
 	total  int            // tasks; -1: not known
+	format *rowFormat     // nil: there are no columns
+	stray  bool           // the message about quotes that are plain text was printed
 	ragged bool           // the message about rows longer than the first was printed
+
+	otherNames []string // words in braces that resemble no column
 }
 
 // newTable opens the sources, and reads what must be known before the first task. After an error the caller
 // must close the table.
 func newTable(o *mapOptions, stdin io.Reader, note func(string)) (*inputTable, error) {
 	t := &inputTable{o: o, note: note}
+	if o.colsep != nil {
+		t.format = newRowFormat(o.colsep)
+	}
+
 	for _, s := range o.sources {
 		l, err := o.openSource(&s, stdin, func(text string) { t.note(text) })
 		if err != nil {
@@ -53,8 +59,9 @@ func newTable(o *mapOptions, stdin io.Reader, note func(string)) (*inputTable, e
 			}
 		}
 	}
+
 	t.total = t.countTasks()
-	return t, nil
+	return t, t.checkDetachedSize()
 }
 
 // readColumns reads the names or the number of a list's columns, and the whole list if -halt needs its
@@ -66,7 +73,7 @@ func (t *inputTable) readColumns(l *valueList, again bool) error {
 		if err != nil {
 			return err
 		}
-		columns := t.splitColumns(first)
+		columns := t.splitColumns(l, first)
 		l.width = len(columns)
 		if t.o.header {
 			if !ok {
@@ -103,19 +110,17 @@ func (t *inputTable) countTasks() int {
 	return (rows + per - 1) / per
 }
 
-// splitColumns returns the columns of a value.
-func (t *inputTable) splitColumns(value string) []string {
-	if t.o.colsep == nil {
+// splitColumns returns the columns of a value of a list.
+func (t *inputTable) splitColumns(l *valueList, value string) []string {
+	if t.format == nil {
 		return []string{value}
 	}
-	if columns := t.o.unquote(value); columns != nil {
-		return columns
-	}
-	columns := t.o.colsep.Split(value, -1)
-	if t.o.colsep != tabs {
-		for i := range columns {
-			columns[i] = strings.Trim(columns[i], " \t\r\n\v\f")
-		}
+
+	columns, state := t.format.split(value)
+	if state != quotesClosed && !t.stray {
+		t.stray = true
+		t.note(fmt.Sprintf("%s: the input %q has a cell that begins with a quote and does not end with one, so its quotes are plain text",
+			l.name, shorten(value, 40)))
 	}
 	return columns
 }
@@ -137,6 +142,7 @@ func (t *inputTable) inputs(yield func(mapInput, error) bool) {
 		if t.o.array != nil {
 			done.Index = uint32(t.o.array.at(seq))
 		}
+		t.warnOfLateHeader(&done)
 		in, rows, seq = mapInput{}, 0, seq+1
 		return yield(done, nil)
 	}
@@ -191,7 +197,7 @@ func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([
 			if !ok {
 				return begun && err == nil, err
 			}
-			longer = append(longer, t.splitColumns(value))
+			longer = append(longer, t.splitColumns(l, value))
 		}
 		if more, err := t.combine(groups[1:], longer, yield); !more {
 			return false, err
@@ -222,9 +228,9 @@ type shape struct {
 var tabs = regexp.MustCompile(`\t`)
 
 func (o *shape) define(f *flagSet) {
-	f.add(funcValue(o.setColsep), "colsep", "split each input into the columns {1} {2} … where `REGEXP` matches. Blanks around columns are removed, and if REGEXP is one character also the quotes of CSV")
-	f.boolean(&o.header, "header", "the first input of each source has the names of its columns, to use as {NAME} {NAME.} and so on. Without -colsep, tabs separate columns")
-	f.integer(&o.perTask, "N", "give each task `COUNT` inputs, {1} to {COUNT}. With 0, a task has one input, and the command does not contain it")
+	f.add(funcValue(o.setColsep), "colsep", "split each input into the columns {1} {2} … where `REGEXP` matches. Blanks around columns are removed, and if REGEXP is one character also the quotes of CSV. A cell in quotes may contain that character and line breaks")
+	f.boolean(&o.header, "header", "the first input of each source has the names of its columns, to use as {NAME} {NAME.} and so on. Without -colsep, tabs separate columns. A word in braces that only resembles a name gets a warning")
+	f.integer(&o.perTask, "N", "give each task `COUNT` inputs, {1} to {COUNT}. -in {} and -out {}.gz then name a file for each of them. With 0, a task has one input, and the command does not contain it")
 	f.add(funcValue(o.setStandIn), "I", "use `STRING` instead of {}. Then all strings with braces are plain text. If STRING is a pair of brackets, as in -I [], there are also [.] [/] [1] and so on")
 }
 
@@ -238,22 +244,6 @@ func (o *shape) setColsep(s string) error {
 	}
 	o.colsep = re
 	return nil
-}
-
-// unquote returns the columns of a line of CSV that has quotes; nil for any other line.
-func (o *shape) unquote(line string) []string {
-	comma, whole := o.colsep.LiteralPrefix()
-	if !whole || utf8.RuneCountInString(comma) != 1 || !strings.Contains(line, `"`) {
-		return nil
-	}
-	r := csv.NewReader(strings.NewReader(line))
-	r.Comma, _ = utf8.DecodeRuneInString(comma)
-	r.TrimLeadingSpace = o.colsep != tabs
-	columns, err := r.Read()
-	if err != nil {
-		return nil
-	}
-	return columns
 }
 
 func (o *shape) setStandIn(s string) error {
@@ -302,6 +292,8 @@ func (o *mapOptions) openSources(stdin io.Reader, note func(string)) (err error)
 		o.table.close()
 		return err
 	}
+
+	o.warnOfUnknownColumns(note)
 	if err := o.readRaw(); err != nil || o.js+o.function == "" {
 		return err
 	}
@@ -327,8 +319,11 @@ func (o *shape) width() int {
 
 // parseWord parses a text with the replacement strings of these options. With -colsep and -header they
 // are known after open.
-func (o *mapOptions) parseWord(s string) word {
-	r := replacement.Parser{Left: "{", Right: "}", Width: o.width()}
+func (o *mapOptions) parseWord(s string) word { return o.parser().Parse(s) }
+
+// parser returns the parser for the replacement strings of these options.
+func (o *mapOptions) parser() *replacement.Parser {
+	r := &replacement.Parser{Left: "{", Right: "}", Width: o.width()}
 	if o.table != nil {
 		r.Names = o.table.names
 	}
@@ -338,7 +333,7 @@ func (o *mapOptions) parseWord(s string) word {
 			r.Left, r.Right = o.standIn[:half], o.standIn[half:]
 		}
 	}
-	return r.Parse(s)
+	return r
 }
 
 // array is the numbers of -array.

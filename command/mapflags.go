@@ -63,12 +63,12 @@ func mapFlags(o *mapOptions, f *flagSet) {
 	f.group("Inputs (default: the lines of standard input)")
 	f.list(&o.from, "a", "read inputs from `FILE` (repeatable; several are several sources, as after ::::)")
 	f.boolean(&o.null, "0", "inputs end with a NUL, not with a newline")
-	f.boolean(&o.noEmpty, "r", "leave out empty inputs")
+	f.boolean(&o.noEmpty, "r", "leave out empty inputs, and rows of a table that have only empty cells")
 	f.add(funcValue(func(s string) error {
 		a, err := parseArray(s)
 		o.array = &a
 		return err
-	}), "array", "the inputs are the numbers `A-B[:STEP]`. Each is in SCAGENT_INDEX, and is not appended to the command")
+	}), "array", "the inputs are the numbers `A-B[:STEP]`. Each is in SCAGENT_INDEX, and is not appended to the command. With -detach, a range or the combinations of several sources may give at most 10,000,000 tasks")
 	o.shape.define(f)
 
 	f.group("Output")
@@ -81,7 +81,7 @@ func mapFlags(o *mapOptions, f *flagSet) {
 	f.group("Resuming and halting")
 	f.str(&o.joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
 	f.boolean(&o.resume, "resume", "skip inputs that are in the -joblog")
-	f.boolean(&o.resumeFailed, "resume-failed", "skip only inputs whose task ended with 0 according to the -joblog. The command may be corrected in between: if the log shows the same inputs, their numbers count, and results get their places again")
+	f.boolean(&o.resumeFailed, "resume-failed", "skip only inputs whose task ended with 0 according to the -joblog. The command may be corrected or replaced in between: if the log shows the same inputs, their numbers count, and results get their places again")
 	o.paceFlags(f, "tasks")
 
 	f.group("Where (default: all workers)")

@@ -49,7 +49,8 @@ func TestCSVColumnsAreUnquoted(t *testing.T) {
 		if err := o.setColsep(","); err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join((&inputTable{o: o}).splitColumns(line), "|"); got != want {
+		cells, _ := newRowFormat(o.colsep).split(line)
+		if got := strings.Join(cells, "|"); got != want {
 			t.Errorf("%s has the columns %s, want %s", line, got, want)
 		}
 	}

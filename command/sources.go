@@ -164,9 +164,11 @@ type inputList struct {
 	o    *mapOptions
 	note func(string) // receives messages about lines that are changed or look like a mistake
 
+	rows     *rowJoiner // nil: each line is an input
 	mark     textfile.Mark
 	line     int // of the file, from 1
 	seq      int // of the last input, from 1
+	emptyAt  int // the line of the first of the empty lines
 	empty    int // preceding empty lines that were not yielded yet
 	crlf     bool
 	unquoted bool
@@ -176,6 +178,10 @@ type inputList struct {
 // readList yields the inputs of a file; an error is the last.
 func (o *mapOptions) readList(name string, r io.Reader, note func(string)) iter.Seq2[string, error] {
 	l := &inputList{name: name, r: r, o: o, note: note, said: map[string]bool{}}
+	if o.colsep != nil && !o.null {
+		l.rows = &rowJoiner{format: newRowFormat(o.colsep)}
+	}
+
 	return func(yield func(string, error) bool) {
 		if err := l.scan(yield); err != nil {
 			yield("", err)
@@ -205,7 +211,19 @@ func (l *inputList) scan(yield func(string, error) bool) error {
 		if err != nil {
 			return fmt.Errorf("%s: line %d %w", l.name, l.line, err)
 		}
+
+		text, complete, err := l.joinRow(text)
+		if err != nil {
+			return fmt.Errorf("%s: %w", l.name, err)
+		}
+		if !complete {
+			continue
+		}
+
 		if text == "" && (!l.o.null || l.o.noEmpty) {
+			if l.empty == 0 {
+				l.emptyAt = l.line
+			}
 			l.empty++
 			continue
 		}
@@ -220,8 +238,32 @@ func (l *inputList) scan(yield func(string, error) bool) error {
 	case err != nil:
 		return fmt.Errorf("read %s: %w", l.name, err)
 	}
+
+	if l.rows != nil {
+		if err := l.rows.finish(); err != nil {
+			return fmt.Errorf("%s: %w", l.name, err)
+		}
+	}
 	l.summary()
 	return nil
+}
+
+// joinRow returns the input that ends with a line, unless a quoted cell continues on the next line.
+func (l *inputList) joinRow(line string) (input string, complete bool, err error) {
+	if l.rows == nil {
+		return line, true, nil
+	}
+
+	row, complete, err := l.rows.add(line, l.line)
+	if row == "" || !l.rows.format.isEmpty(row) {
+		return row, complete, err
+	}
+
+	if l.o.noEmpty {
+		return "", true, nil
+	}
+	l.noteOnce("cells", fmt.Sprintf("line %d has only empty cells; -r leaves out such lines", l.line))
+	return row, true, nil
 }
 
 // peek rejects a NUL in the part of the file that has been read so far. The first lines of UTF-16
@@ -262,7 +304,7 @@ func (l *inputList) yieldEmpty(yield func(string, error) bool) bool {
 		return true
 	}
 	if n > 0 {
-		l.noteOnce("empty", fmt.Sprintf("line %d is empty, and so is its input; -r leaves out such lines", l.line-n))
+		l.noteOnce("empty", fmt.Sprintf("line %d is empty, and so is its input; -r leaves out such lines", l.emptyAt))
 	}
 	for ; n > 0; n-- {
 		if !yield("", nil) {

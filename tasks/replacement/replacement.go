@@ -62,6 +62,28 @@ func (w Word) Arguments(in *Input) []string {
 	return []string{w.Fill(in, AsIs)}
 }
 
+// Split returns the inputs for which the word names one thing each. If the word has a replacement string with several
+// values, such as {} with -N 2, there is an input for each value. Otherwise the only one is in.
+func (w Word) Split(in *Input) []*Input {
+	hasSeveral := func(p Part) bool { return p.Of != nil && len(p.Of(in)) > 1 }
+	if !slices.ContainsFunc(w, hasSeveral) {
+		return []*Input{in}
+	}
+
+	var inputs []*Input
+	for _, value := range in.Values {
+		single := *in
+		single.Values = []string{value}
+		inputs = append(inputs, &single)
+	}
+	return inputs
+}
+
+// LacksValue reports whether a replacement string of the word has no value, as {2} in a last task with one input.
+func (w Word) LacksValue(in *Input) bool {
+	return slices.ContainsFunc(w, func(p Part) bool { return p.Of != nil && len(p.Of(in)) == 0 })
+}
+
 // AsIs returns s.
 func AsIs(s string) string { return s }
 
@@ -107,6 +129,30 @@ func (r *Parser) Parse(s string) Word {
 	}
 	w = append(w, Part{Text: s[text:]})
 	return slices.DeleteFunc(w, func(p Part) bool { return p.Of == nil && p.Text == "" })
+}
+
+// UnknownNames returns the words in braces that are plain text in s, without modifiers. It omits numbers, and the
+// variables of a shell, such as ${name}.
+func (r *Parser) UnknownNames(s string) []string {
+	if r.Left == "" {
+		return nil
+	}
+
+	var names []string
+	for _, part := range r.Parse(s) {
+		pieces := strings.Split(part.Text, r.Left)
+		for i, piece := range pieces[1:] {
+			inner, _, closed := strings.Cut(piece, r.Right)
+			name := strings.TrimRight(inner, "./")
+
+			isVariable := strings.HasSuffix(pieces[i], "$")
+			isNumber := strings.Trim(name, "0123456789,") == ""
+			if closed && !isVariable && !isNumber {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 // parseAt parses the replacement string at the beginning of s. of returns its values. The length is 0 if s

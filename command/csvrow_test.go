@@ -1,0 +1,86 @@
+package command
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTablesKeepTheirCells(t *testing.T) {
+	for _, c := range []struct{ name, separator, table, want, said string }{
+		{"line break", ",", "1,\"a\nb, c\",x\r\n2,d,y\r\n", `1 $'a\nb, c' x|2 d y|`, "CRLF"},
+		{"CRLF and an empty line in a cell", ";", "\"a\r\n\r\n\"\"b\"\"\";x\r\n", `$'a\n\n"b"' x|`, "CRLF"},
+		{"two cells with line breaks", ",", "\"a\nb\",\"c\n\"\n", `$'a\nb' $'c\n'|`, ""},
+		{"empty cells between tabs", `\t`, "\t\t\"a, b\"\t\n", `'' '' 'a, b' ''|`, ""},
+		{"empty cell between spaces", " ", "a  \"b c\"\n", `a '' 'b c'|`, ""},
+		{"blanks", ",", "a , \" b \", \n", `a ' b ' ''|`, ""},
+		{"quote inside a cell", ",", "5\" disk,\"a,b\"\n", `'5" disk' a,b|`, ""},
+		{"text after a quote", ",", "\"a\" b,c\nd,e\n", `'"a" b' c|d e|`, "its quotes are plain text"},
+		{"separator of two characters", "::", "\"a::b\n", `'"a' b|`, ""},
+		{"empty row", ",", "a,b\n,\n", `a b|'' ''|`, "line 2 has only empty cells"},
+		{"line of blanks", ",", "a\n  \n", `a|''|`, "line 2 has only empty cells"},
+		{"quote without an end", ",", "a,b\nc,\"d\ne,f\n", "a b|", "line 2 has a quote that is never closed"},
+		{"second quote without an end", ",", "\"a\nb\",\"c\nd\n", "", "line 2 has a quote that is never closed"},
+		{"quote without an end before another", ",", "a,\"b\nc,d\ne,\"f\"\n", "", "line 1 has a quote that is not closed before the quote in line 3"},
+		{"quote without an end in a long table", ",", "\"" + strings.Repeat(strings.Repeat("a", 999)+"\n", 600), "", "line 1 has a quote that is not closed within"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			out, said := dryRunOf(t, strings.NewReader(c.table), "-colsep", c.separator, "run")
+
+			got := strings.NewReplacer("run ", "", "\n", "|").Replace(out)
+			if got != c.want {
+				t.Errorf("the rows are %s, want %s", got, c.want)
+			}
+			wantMessage(t, said, c.said)
+		})
+	}
+}
+
+// wantMessage checks that standard error contains a text, or is empty if the text is.
+func wantMessage(t *testing.T, said, want string) {
+	t.Helper()
+	if !strings.Contains(said, want) || want == "" && said != "" {
+		t.Errorf("standard error is %q, want %q", said, want)
+	}
+}
+
+func TestTitleAboveHeaderGetsWarning(t *testing.T) {
+	_, said := dryRunOf(t, strings.NewReader("Report,\nid,name\n1,a\n"), "-header", "-colsep", ",", "x", "{name}")
+	wantMessage(t, said, `"name" is not a column, but a cell of input 1`)
+}
+
+func TestEmptyRowsCanBeOmitted(t *testing.T) {
+	out, said := dryRunOf(t, strings.NewReader(",\nn,v\n,\n1,\n"), "-r", "-header", "-colsep", ",", "x", "{n}")
+	if out != "x 1\n" || said != "" {
+		t.Errorf("map -r prints %q and says %q, want only the row with a value", out, said)
+	}
+}
+
+func TestQuotedInputWithLineBreakIsNotCut(t *testing.T) {
+	out, _ := dryRunOf(t, strings.NewReader("a\"\nb,c\x00"), "-0", "-colsep", ",", "x", "{2}")
+	if out != "x c\n" {
+		t.Errorf("map -0 prints %q, want the second cell", out)
+	}
+}
+
+func TestWordThatResemblesColumnGetsWarning(t *testing.T) {
+	for _, c := range []struct{ args, said string }{
+		{"-colsep , x {sample}", `{sample} is not a column and stays as plain text; did you mean the column "Sample"?`},
+		{"-colsep , x a/{Smaple/.}.txt", `{Smaple} is not a column`},
+		{"-colsep , -shell {out_dir}", `"Out Dir"`},
+		{"-colsep , -env A={ID} x", `"id"`},
+		{"-colsep , -I [] x [sample] {sample}", `[sample] is not a column`},
+		{"x {Sample}", `which -colsep ',' would split`},
+		{"-colsep ; x {id}", `which -colsep ',' would split`},
+		{"-colsep , x {Sample} {print} ${sample} a{7} {a,b} {}", ""},
+	} {
+		t.Run(c.args, func(t *testing.T) {
+			args := append([]string{"-header"}, strings.Fields(c.args)...)
+			out, said := dryRunOf(t, strings.NewReader("Sample,Out Dir,id\ns,d,1\n"), args...)
+
+			if out == "" {
+				t.Error("map has no task, want one despite the warning")
+			}
+			wantMessage(t, said, c.said)
+		})
+	}
+}
