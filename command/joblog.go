@@ -57,7 +57,9 @@ func openJoblog(o *mapOptions, t *taskTemplate, note func(string)) (*joblog, err
 		return nil, fmt.Errorf("-joblog %s: %w", o.joblog, err)
 	}
 	if l.done.edited != nil {
-		note("-joblog " + o.joblog + ": " + l.done.edited.text())
+		note("-joblog " + o.joblog + ": " + editedText(l.done.edited.first))
+	} else { // the lines of another script show only when they are compared with inputs
+		l.done.note = func(text string) { o.table.note("-joblog " + o.joblog + ": " + text) }
 	}
 	return l, nil
 }

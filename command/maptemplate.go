@@ -23,19 +23,20 @@ var (
 
 // taskTemplate makes the task of an input.
 type taskTemplate struct {
-	common tasks.Task // the part that is the same for all inputs
-	words  []word     // of the command, or the line of -shell, or the arguments of a function
-	name   string     // of the function, as the joblog shows it; empty for commands
-	named  bool       // the joblog shows the input in a comment, because the command does not have it
-	asText bool       // inputs of functions are strings
-	width  int        // how many numbered values an input has
+	common  tasks.Task // the part that is the same for all inputs
+	words   []word     // of the command, or the line of -shell, or the arguments of a function
+	name    string     // of the function, as the joblog shows it; empty for commands
+	named   bool       // the joblog shows the input in a comment, because the command does not have it
+	grouped bool       // a task has several inputs
+	asText  bool       // inputs of functions are strings
+	width   int        // how many numbered values an input has
 }
 
 // newTemplate returns the template for the operands of the command line. common is the part that is
 // the same for all inputs.
 func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	t, operands := *common, o.operands
-	p := &taskTemplate{common: t, asText: o.asText, width: o.width()}
+	p := &taskTemplate{common: t, asText: o.asText, width: o.width(), grouped: o.perTask > 1}
 	switch {
 	case t.Shell != "":
 		operands = []string{t.Shell}

@@ -85,6 +85,8 @@ type doneJobs struct {
 	counts    map[uint64]int    // by key: equal inputs are counted
 	numbers   map[int]bool      // numbers of inputs whose line does not show the input
 	edited    *editedCommand    // nil: the log has only this command
+	foreign   *foreignLines     // nil without -resume-failed
+	note      func(string)      // receives one message about foreign lines; nil: none is needed
 	owners    map[int]uint64    // by number: the key of the input that has it
 	last      int               // the largest number
 	cut       map[uint64]string // by key: the last line, if it had no line end
@@ -97,7 +99,11 @@ type jobID struct {
 }
 
 func newDoneJobs(t *taskTemplate, failedToo bool) *doneJobs {
-	return &doneJobs{id: newIdentity(t), failedToo: failedToo, jobs: map[jobID]bool{}, counts: map[uint64]int{}, numbers: map[int]bool{}, owners: map[int]uint64{}}
+	d := &doneJobs{id: newIdentity(t), failedToo: failedToo, jobs: map[jobID]bool{}, counts: map[uint64]int{}, numbers: map[int]bool{}, owners: map[int]uint64{}}
+	if !failedToo {
+		d.foreign = newForeignLines(t)
+	}
+	return d
 }
 
 // add adds a line: the number of an input, whether its task ended with 0, and the command.
@@ -105,9 +111,16 @@ func (d *doneJobs) add(seq int, ok bool, command string) {
 	words := splitWords(command)
 	key := d.id.inputKey(words)
 	d.owners[seq], d.last = key, max(d.last, seq)
+	if d.foreign != nil {
+		d.foreign.add(seq, ok, words)
+	}
+
 	switch {
 	case d.id.hasCommand(words):
 		d.jobs[jobID{seq, key}] = ok
+		if d.edited != nil {
+			delete(d.edited.lines, seq) // the last line of a number counts
+		}
 	case d.id.template.named && len(words) == d.id.count-2 && d.id.hasCommand(append(slices.Clip(words), "#", "")):
 		d.numbers[seq] = ok || d.failedToo
 	default:
@@ -168,12 +181,33 @@ func (d *doneJobs) skipOrNumber(in *mapInput) (skip bool, line string) {
 		if same, done := d.edited.sameNumber(in); same {
 			return done, ""
 		}
-		if d.edited.isLogged(in) {
-			return true, ""
-		}
+	}
+	if same, done := d.findForeign(in); same {
+		return done, ""
+	}
+	if d.edited != nil && d.edited.isLogged(in) {
+		return true, ""
 	}
 	in.Seq = d.freeNumber(in, k)
 	return false, ""
+}
+
+// findForeign reports whether another command has run the input under its number, and whether it is done then.
+func (d *doneJobs) findForeign(in *mapInput) (same, done bool) {
+	if d.foreign == nil {
+		return false, false
+	}
+
+	line, same := d.foreign.find(in)
+	if line == nil {
+		return false, false
+	}
+
+	if d.note != nil {
+		d.note(line.describe(in.Seq, same))
+		d.note = nil
+	}
+	return same, line.done
 }
 
 // freeNumber returns the number for an input that has the key. Directories of results are named by it, so no
@@ -345,7 +379,7 @@ func (c *editedCommand) findAffixes(in *mapInput) *affixes {
 	return nil
 }
 
-// text returns a message about the edited command.
-func (c *editedCommand) text() string {
-	return fmt.Sprintf("it has another command, %s; inputs that are done there are skipped", strconv.Quote(shorten(c.first, 80)))
+// editedText returns the message about a log with a line of another command.
+func editedText(line string) string {
+	return fmt.Sprintf("it has another command, %s; inputs that are done there are skipped", strconv.Quote(shorten(line, 80)))
 }
