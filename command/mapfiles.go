@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"path"
 	"path/filepath"
@@ -29,6 +30,7 @@ type perInput struct {
 type inputPath struct {
 	flag     string
 	from, to word // to is the path on the other host; empty: the same path
+	grouped  bool // from names a file for each of the inputs that -N gives a task
 }
 
 // rawFlag is the value of a flag that may have replacement strings.
@@ -78,9 +80,9 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 		}
 		o.each.env[key] = w
 	case "in":
-		o.each.files = append(o.each.files, splitPath(r.value, w))
+		o.each.files = append(o.each.files, o.newInputPath(r.value, w))
 	case "out":
-		result := splitPath(r.value, w)
+		result := o.newInputPath(r.value, w)
 		if result.isPattern() && len(result.to) > 0 {
 			return errors.New("a pattern can match several files, which cannot all have the same path here; leave out the part after the colon")
 		}
@@ -116,6 +118,66 @@ func (p *perInput) passesInput(width int) bool {
 	return sent || hasAll(text, in)
 }
 
+// newInputPath returns the path for the value of -in or -out, of which w is the parsed form.
+func (o *mapOptions) newInputPath(flag string, w word) inputPath {
+	f := splitPath(flag, w)
+	f.grouped = o.namesEachInput(f.from)
+	return f
+}
+
+// namesEachInput reports whether a word names a file for each of the inputs that -N gives a task.
+func (o *mapOptions) namesEachInput(w word) bool {
+	if o.perTask < 2 {
+		return false
+	}
+	if w.IsReplacement() {
+		return true
+	}
+
+	// In the command, a word such as {}.tar is one name with all values. The flag then means that file too.
+	sample := sampleInput(o.width(), 1, 1)
+	name := w.Fill(sample, asIs)
+	return !slices.ContainsFunc(o.operands, func(operand string) bool {
+		return strings.Contains(o.parseWord(operand).Fill(sample, asIs), name)
+	})
+}
+
+// taskJobInputs returns the files of earlier jobs for a task, which may have several inputs.
+func (o *mapOptions) taskJobInputs(in *mapInput) []tasks.JobInput {
+	var list []tasks.JobInput
+	for i, j := range o.jobInputs {
+		f := inputPath{from: j.pattern, grouped: o.namesEachInput(j.pattern)}
+		for _, single := range f.inputs(in) {
+			list = append(list, o.jobInputsOf(single)[i])
+		}
+	}
+	return list
+}
+
+// inputs returns an input for each file that the path names for a task.
+func (f inputPath) inputs(in *mapInput) []*mapInput {
+	switch {
+	case f.grouped && f.from.LacksValue(in):
+		return nil
+	case f.grouped || f.from.IsReplacement():
+		return f.from.Split(in)
+	}
+	return []*mapInput{in}
+}
+
+// eachFile yields each of the paths with the input of each file that it names for a task.
+func eachFile(paths []inputPath, in *mapInput) iter.Seq2[inputPath, *mapInput] {
+	return func(yield func(inputPath, *mapInput) bool) {
+		for _, f := range paths {
+			for _, single := range f.inputs(in) {
+				if !yield(f, single) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // splitPath splits w, the value of a flag, at the last colon that is not part of an input.
 func splitPath(flag string, w word) inputPath {
 	for i, p := range slices.Backward(w) {
@@ -130,7 +192,7 @@ func splitPath(flag string, w word) inputPath {
 		if at+1 < len(p.Text) {
 			to = append(word{{Text: p.Text[at+1:]}}, to...)
 		}
-		return inputPath{flag, from, to}
+		return inputPath{flag: flag, from: from, to: to}
 	}
 	return inputPath{flag: flag, from: w}
 }
@@ -180,13 +242,16 @@ func (p *perInput) fillTask(t *tasks.Task, in *mapInput, o *mapOptions, to *pack
 	if len(p.stdin) > 0 {
 		t.Stdin = &tasks.Content{}
 		if _, err := to.packFile(p.stdin.Fill(in, asIs), t.Stdin); err != nil {
+			if n := len(p.stdin.Split(in)); n > 1 {
+				return flagError{fmt.Errorf("-stdin takes one file, and the task has %d values; name one, as in -stdin {1}, or send all with -in {}", n)}
+			}
 			return fmt.Errorf("-stdin: %w", err)
 		}
 	}
 	if len(p.results) > 0 {
 		t.Outputs, t.PackOutputs = slices.Clip(t.Outputs), true
 	}
-	for _, r := range p.results {
+	for r, in := range eachFile(p.results, in) {
 		pattern := filepath.ToSlash(r.from.Fill(in, patternQuoter.Replace))
 		if err := tasks.CheckPath(pattern); err != nil {
 			if name := r.from.Fill(in, asIs); !staysInside(name) {
@@ -205,7 +270,7 @@ func (p *perInput) packFiles(t *tasks.Task, in *mapInput, o *mapOptions, to *pac
 		return nil
 	}
 	var files []inputFile
-	for _, f := range p.files {
+	for f, in := range eachFile(p.files, in) {
 		file := inputFile{path: f.from.Fill(in, asIs)}
 		file.name = file.path
 		if _, err := os.Lstat(file.path); err != nil && f.isPattern() {
@@ -263,7 +328,8 @@ type place struct{ name, here string }
 // resultPlaces returns the places of an input's results, except for results of patterns.
 func (p *perInput) resultPlaces(in *mapInput, outDir string) []place {
 	var list []place
-	for _, r := range p.results {
+	seen := map[place]bool{}
+	for r, in := range eachFile(p.results, in) {
 		if r.isPattern() {
 			continue
 		}
@@ -275,7 +341,10 @@ func (p *perInput) resultPlaces(in *mapInput, outDir string) []place {
 		if !filepath.IsAbs(at.here) {
 			at.here = filepath.Join(outDir, filepath.FromSlash(at.here))
 		}
-		list = append(list, at)
+		if !seen[at] { // several values can name one file, as in {//}/sum
+			seen[at] = true
+			list = append(list, at)
+		}
 	}
 	return list
 }
