@@ -72,6 +72,9 @@ func openRunners(cfg *Config, h *home.Home, user *process.User, secured bool, fu
 		tasks.Function: r.functions,
 		tasks.JS:       r.scripts(),
 	}
+	if host, ok := cfg.Network.(programHost); ok {
+		r.byKind[tasks.Command] = &hostRunner{host, work}
+	}
 	maps.DeleteFunc(r.byKind, func(k tasks.Kind, run worker.Runner) bool { return run == nil || !p.Allows(k) })
 	return r, nil
 }

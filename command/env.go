@@ -49,6 +49,8 @@ type Env struct {
 	quiet      bool          // -q was given
 	patience   time.Duration // overrides restartPatience unless 0
 	termAnswer time.Duration // overrides termAnswer unless 0
+
+	findAgent func(addr string) (*client.Client, error) // overrides client.Find unless nil
 }
 
 // NewEnv returns the Env of this process.
@@ -174,11 +176,19 @@ func onEach(signals <-chan os.Signal, f func(os.Signal)) (end func()) {
 
 // connect finds the agent that a command uses.
 func (e *Env) connect(o *common) (*client.Client, error) {
-	c, err := client.Find(o.addr)
+	c, err := e.find(o.addr)
 	if err != nil {
 		return nil, err
 	}
 	return c.ByJob(), nil // for all commands, the first id of a job stands for its retries too
+}
+
+// find returns the client of an address, as client.Find does.
+func (e *Env) find(addr string) (*client.Client, error) {
+	if e.findAgent != nil {
+		return e.findAgent(addr)
+	}
+	return client.Find(addr)
 }
 
 // mayStart reports whether a command may start an agent of its own after connect returned
