@@ -22,7 +22,7 @@ import (
 
 func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, error) {
 	f := &jobFiles{blobs: j.a.contents.Blobs, client: j.a.local.client}
-	err := f.addAll(ctx, id)
+	err := f.addAllOfEnded(ctx, id)
 	if errors.Is(err, blob.ErrNotFound) {
 		err = fmt.Errorf("%w: its files are gone, because they were fetched before; run that job again", tasks.ErrBadTask)
 	}
@@ -95,6 +95,37 @@ func (f *jobFiles) directory(t *taskFiles, sharesWorker bool) string {
 		return t.worker + "-" + number
 	}
 	return t.worker
+}
+
+// errRetriedMeanwhile makes the master wait for a job once more, and then take its files again.
+var errRetriedMeanwhile = errors.New("it was retried while its files were copied")
+
+// addAllOfEnded is addAll for a job that must not get another round meanwhile, because files would then be missing.
+func (f *jobFiles) addAllOfEnded(ctx context.Context, id tasks.ID) error {
+	before, err := f.client.Run(ctx, id)
+	if err != nil {
+		return err
+	}
+	if err := f.addAll(ctx, id); err != nil {
+		return err
+	}
+
+	after, err := f.client.Run(ctx, id)
+	if err != nil {
+		return err
+	}
+	if before.Queued+before.Running > 0 || retriesOf(&before) != retriesOf(&after) {
+		return errRetriedMeanwhile
+	}
+	return nil
+}
+
+// retriesOf returns how often a job was retried.
+func retriesOf(job *api.RunOverview) int {
+	if job.Retries == nil {
+		return 0
+	}
+	return len(*job.Retries)
 }
 
 // addAll adds the files of all tasks of a job.

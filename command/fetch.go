@@ -65,6 +65,10 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 			status = e.fail(err)
 		}
 	})
+	if gone > 0 && f.to.moved > 0 && before.Retries != nil { // a fetch between two rounds has removed them
+		e.inform("the files of %d %s were fetched before", gone, plural(gone, "task", "tasks"))
+		gone = 0
+	}
 	switch {
 	case err != nil:
 		return 0, err

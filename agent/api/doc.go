@@ -28,12 +28,14 @@
 //	GET  /v1/tasks/{id}           TaskStatus, or RunStatus for the id of a run
 //	GET  /v1/tasks/{id}/output    bytes: ?stream=stdout|stderr &follow=1
 //	POST /v1/tasks/{id}/cancel    CancelRequest (optional) → Stopped; a task or a run
-//	POST /v1/tasks/{id}/retry     → Submitted; submits the task again or, for a run, its ended
-//	                              tasks that are not done, or all its tasks if there are none
+//	GET  /v1/tasks/{id}/retry     RetryPreview; with ?inputs=1 also the inputs of a batch
+//	POST /v1/tasks/{id}/retry     RetryRequest (optional) → Submitted; the next round of the job, with the tasks
+//	                              that ended without success. If there are none, all run again as a new job
 //	     ?dry_run=1               → DryRun
 //	GET  /v1/runs/{id}/events     StreamEvent a line, as with POST's follow=1; a run or a task
 //	     ?follow=0                only the events so far
 //	     ?output=0                without output, except what results keep of it
+//	     ?job=1                   in the routes above about tasks and runs: a job with its retries, see JobParameter
 //	GET  /v1/events               server-sent events, each an Event; Last-Event-ID or ?after=N
 //	     ?event=PATTERN,…         only events with these names, and "missed"; see bus.Pattern
 //	POST /v1/events               SendRequest → Sent or, with request, a Reply a line, as they arrive

@@ -4,6 +4,8 @@
 // task, so masters need not agree with each other. A submission becomes a Run with one or more tasks
 // (submit.go).
 //
+// A retry is a further Run, a round of the first one (repeat.go). A Job shows them together (job.go).
+//
 // # Scheduling
 //
 // Package schedule decides which worker runs which task, and when. The master tells it about workers

@@ -1,0 +1,295 @@
+package command
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/test/apitest"
+)
+
+// retryScript prints its worker, its arguments and its input files, and returns the file out with the same text. The
+// command "fail-on" fails if an argument is its worker, or equals its last argument. "slow" takes a minute.
+func retryScript(store func(hash string) io.Reader) apitest.Run {
+	return func(ctx context.Context, a *tasks.Attempt) (o tasks.Outcome) {
+		argv := a.Task.Argv
+		text := strings.Join(slices.Concat([]string{a.Node}, argv[1:], inputTexts(a.Task, store)), " ") + "\n"
+		io.WriteString(a.Stdout, text)
+		if len(a.Task.Outputs) > 0 {
+			o.Outputs = []tasks.OutputFile{{Name: a.Task.Outputs[0], Mode: 0o644, Content: tasks.Content{Inline: []byte(text)}}}
+		}
+
+		switch last := len(argv) - 1; {
+		case argv[0] == "slow":
+			select {
+			case <-time.After(time.Minute):
+			case <-ctx.Done():
+			}
+		case argv[0] == "fail", argv[0] == "fail-on" && (slices.Contains(argv, a.Node) || slices.Contains(argv[:last], argv[last])):
+			o.Code = tasks.Exit
+			o.Exit = 3
+		}
+		return o
+	}
+}
+
+// inputTexts returns NAME=CONTENT for each input file of a task, sorted.
+func inputTexts(t *tasks.Task, store func(hash string) io.Reader) (texts []string) {
+	open := func(c *tasks.Content) io.Reader {
+		if c.Blob != "" {
+			return store(c.Blob)
+		}
+		return bytes.NewReader(c.Inline)
+	}
+
+	for _, in := range t.Inputs {
+		content, _ := io.ReadAll(open(&in.Content))
+		texts = append(texts, fmt.Sprintf("%s=%s", in.Name, content))
+	}
+	if t.Tree != nil {
+		r := tree.NewReader(open(t.Tree))
+		for e, _, err := r.Next(); err == nil; e, _, err = r.Next() {
+			if content, _ := io.ReadAll(r); !e.Mode.IsDir() {
+				texts = append(texts, fmt.Sprintf("%s=%s", e.Name, content))
+			}
+		}
+	}
+	slices.Sort(texts)
+	return texts
+}
+
+// retryUser types commands for an agent with the workers w1 and w2, in an empty directory.
+type retryUser struct {
+	t       *testing.T
+	backend *apitest.Backend
+	stderr  string // of the last command
+}
+
+func asRetryUser(t *testing.T, test func(u *retryUser)) {
+	t.Chdir(t.TempDir())
+	synctest.Test(t, func(t *testing.T) {
+		u := &retryUser{t: t}
+		u.backend = apitest.NewDurable(t, retryScript(u.readBlob))
+		test(u)
+	})
+}
+
+func (u *retryUser) readBlob(hash string) io.Reader {
+	f, _, err := u.backend.OpenBlob(hash)
+	if err != nil {
+		return strings.NewReader(err.Error())
+	}
+	defer f.Close()
+	content, _ := io.ReadAll(f)
+	return bytes.NewReader(content)
+}
+
+// run runs a command line, checks its exit status, and returns its standard output.
+func (u *retryUser) run(status int, format string, a ...any) string {
+	u.t.Helper()
+	c := newConsole("")
+	c.findAgent = func(string) (*client.Client, error) {
+		return client.ForHandler(api.NewHandler(u.backend, api.Options{})), nil
+	}
+
+	line := fmt.Sprintf(format, a...)
+	if got := Run(&c.Env, strings.Fields(line)); got != status {
+		u.t.Fatalf("scagent %s = %d, %q; want %d", line, got, c.err.String(), status)
+	}
+	u.stderr = c.err.String()
+	return strings.TrimSpace(c.out.String())
+}
+
+// failedJob submits a detached job, and waits for it to end with a status.
+func (u *retryUser) failedJob(status int, line string) string {
+	u.t.Helper()
+	id := u.run(0, "%s", line)
+	u.run(status, "wait %s", id)
+	return id
+}
+
+func (u *retryUser) wantText(what, got, want string) {
+	u.t.Helper()
+	if got != want {
+		u.t.Errorf("%s = %q, want %q", what, got, want)
+	}
+}
+
+func (u *retryUser) wantMessage(part string) {
+	u.t.Helper()
+	if !strings.Contains(u.stderr, part) {
+		u.t.Errorf("the messages are %q, want %q among them", u.stderr, part)
+	}
+}
+
+func (u *retryUser) write(name, text string) {
+	u.t.Helper()
+	os.MkdirAll(filepath.Dir(name), 0o755) // WriteFile fails without it
+	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+		u.t.Fatal(err)
+	}
+}
+
+func (u *retryUser) wantFile(name, want string) {
+	u.t.Helper()
+	got, err := os.ReadFile(name)
+	if err != nil || strings.TrimSpace(string(got)) != want {
+		u.t.Errorf("%s has %q, %v; want %q", name, got, err, want)
+	}
+}
+
+func TestFirstIDStandsForRetries(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		id := u.failedJob(3, "submit -detach -on w1 -key k -out result fail one")
+		second := u.run(0, "retry %s -- fail two", id)
+		u.wantMessage("next: scagent wait " + id)
+		u.run(3, "wait %s", id)
+		u.run(0, "retry %s -- good three", id)
+
+		u.run(0, "wait %s", id)
+		u.run(3, "wait %s", second)
+		u.wantText("logs of the job", u.run(0, "logs %s", id), "w1 three")
+		u.wantText("logs of its second round", u.run(0, "logs %s", second), "w1 two")
+		u.wantText("the output of a submission with its key", u.run(0, "submit -key k fail"), "w1 three")
+		u.run(0, "submit -after %s,%s good", id, second)
+		u.run(0, "fetch %s", id)
+		u.wantFile("result", "w1 three")
+
+		list := u.run(0, "tasks")
+		if !strings.Contains(list, id+"  good three  done") || strings.Contains(list, "failed") {
+			t.Errorf("the list is\n%s\nwant the job once, as done", list)
+		}
+		u.wantText("retry of a job that is done", u.run(0, "retry %s", second), "")
+	})
+}
+
+func TestCancelOfFirstIDStopsRound(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		id := u.failedJob(1, "map -detach fail-on b ::: a b")
+		round := u.run(0, "retry %s -- slow", id)
+		u.wantText("a retry while the last one runs", u.run(0, "retry %s", id), "")
+
+		u.run(0, "cancel %s", id)
+		u.run(exitCancelled, "wait %s", round)
+	})
+}
+
+func TestRetryNamesJobsThatItBlocked(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		test := u.failedJob(3, "submit -detach fail")
+		deploy := u.failedJob(exitCancelled, "map -detach -after "+test+" good ::: 1 2")
+		report := u.failedJob(exitCancelled, "submit -detach -after "+deploy+" good")
+
+		u.run(exitFailed, "retry %s", deploy)
+		u.wantMessage("scagent retry " + test + " " + deploy)
+
+		start := time.Now()
+		u.run(0, "retry %s -- slow", test)
+		u.wantMessage("scagent retry " + deploy + " " + report + "\n")
+
+		u.run(0, "retry -wait %s %s", report, deploy)
+		if took := time.Since(start); took < time.Minute {
+			t.Errorf("the later jobs had ended after %v, before the test that takes a minute", took)
+		}
+	})
+}
+
+func TestRetryWaitWritesFilesOfRound(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		id := u.failedJob(1, "submit -detach -all -out conf fail-on w2")
+		u.wantText("the output", u.run(1, "retry -wait %s", id), "w2: w2 w2")
+		u.wantText("the output", u.run(0, "retry -wait -out-dir got %s -- good", id), "w2: w2")
+		u.wantFile("got/w2/conf", "w2")
+	})
+}
+
+func TestRetryReplacesTarget(t *testing.T) {
+	for name, c := range map[string]struct{ submit, change, want string }{
+		"one task, -on":     {"submit -detach -on w1 fail-on w1", "-on w2", "w2 w1"},
+		"one task, -where":  {"submit -detach -on w1 fail-on w1", `-where name=="w2"`, "w2 w1"},
+		"any worker":        {`submit -detach -one -where name=="w1" fail-on w1`, `-where name!="" -except w1`, "w2 w1"},
+		"a list":            {"map -detach -on w1 fail-on w1 ::: a", "-on w2", "w2 w1 a"},
+		"a host per input":  {"map -detach -on {} fail-on w1 ::: w1", "-on w2", "w2 w1"},
+		"one of some hosts": {`submit -detach -where name=="w1" fail-on w1`, "-on w2", "w2: w2 w1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			asRetryUser(t, func(u *retryUser) {
+				id := u.run(0, "%s", c.submit)
+				time.Sleep(time.Minute)
+				u.wantText("the output", u.run(0, "retry -wait %s %s", c.change, id), c.want)
+				u.run(0, "wait %s", id)
+			})
+		})
+	}
+}
+
+func TestRetryLeavesTaskOfExcludedHostFailed(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		id := u.failedJob(2, "submit -detach -all fail")
+		u.wantText("the output", u.run(0, "retry -wait -except w1 %s -- good", id), "w2: w2")
+		u.run(1, "wait %s", id)
+
+		u.run(exitFailed, "retry -on w2 %s", id)
+		u.wantMessage("no worker is left")
+	})
+}
+
+func TestRetrySendsChangedFilesOnlyOnRequest(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		for _, name := range []string{"src/a", "data/b", "conf/c"} {
+			u.write(name, "old")
+		}
+		id := u.failedJob(3, "submit -detach -on w1 -in src -in data -in conf/c fail")
+		u.write("src/a", "new")
+		u.write("conf/c", "new")
+
+		u.wantText("the output", u.run(3, "retry -wait %s", id), "w1 c=old data/b=old src/a=old")
+		u.wantMessage("conf/c, src/a have changed here, but the old files run")
+
+		u.wantText("the output", u.run(3, "retry -wait -in src %s", id), "w1 c=old data/b=old src/a=new")
+		u.wantMessage(": conf/c has changed here")
+
+		u.write("data/b", "new")
+		u.wantText("the output", u.run(3, "retry -wait -in conf/c -in data/b:data/b %s", id), "w1 c=new data/b=new src/a=new")
+		if strings.Contains(u.stderr, "changed") {
+			t.Errorf("with all files sent again, the messages are %q", u.stderr)
+		}
+	})
+}
+
+func TestRetrySendsFileOfEachInput(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		for _, name := range []string{"a", "b", "script"} {
+			u.write(name, "old")
+		}
+		id := u.failedJob(1, "map -detach -on w1 -in script -in {} fail-on b ::: a b")
+		u.write("b", "new")
+		u.wantText("the output", u.run(0, "retry -wait -in {} %s -- good", id), "w1 b b=new script=old")
+	})
+}
+
+func TestDetachedSearchSucceeds(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		id := u.run(0, "map -detach -j 1 -halt now,success=1 fail-on a ::: a b c")
+		u.run(0, "submit -after %s good", id)
+		u.run(0, "wait %s", id)
+		u.wantText("retry of the search", u.run(0, "retry %s", id), "")
+		if status := u.run(0, "status %s", id); !strings.Contains(status, " done\n") {
+			t.Errorf("the status is\n%s\nwant the state done", status)
+		}
+
+		u.failedJob(2, "map -detach -halt now,success=1 fail ::: a b")
+	})
+}
