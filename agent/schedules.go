@@ -18,14 +18,28 @@ type ScheduleFailure struct {
 	Name     string `json:"name"` // of the schedule, or its command
 	Failed   int    `json:"failed"`
 	Tasks    int    `json:"tasks"`
+
+	// Reason says why the first of the failed tasks has failed, and Host is the name of its worker. If the task had no
+	// worker, Host has the names that the schedule asks for, separated by commas, or is empty.
+	Reason string `json:"reason"`
+	Host   string `json:"host"`
 }
 
-func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary) {
+func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary, first master.Failure) {
 	to := tasks.On(j.a.id.id)
 	if j.a.term != nil {
 		to = tasks.Where(`"master" in role`)
 	}
-	data := ScheduleFailure{schedule.Short(), run.Run.Short(), cmp.Or(run.Name, run.Line), run.Tasks() - run.Done, run.Tasks()}
+
+	data := ScheduleFailure{
+		Schedule: schedule.Short(),
+		Run:      run.Run.Short(),
+		Name:     cmp.Or(run.Name, run.Line),
+		Failed:   run.Tasks() - run.Done,
+		Tasks:    run.Tasks(),
+		Reason:   first.Reason,
+		Host:     first.Host,
+	}
 	if err := j.a.Send(j.a.ctx, to, EventScheduleFailed, data); err != nil {
 		j.a.cfg.Logger.Printf("[WARN] agent: not all members have learnt that a run of a schedule failed: run=%s err=%q", run.Run, err)
 	}

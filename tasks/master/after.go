@@ -22,7 +22,7 @@ type Jobs interface {
 	// the files that it holds. The error is tasks.ErrUnknown or ErrBadTask if they are gone.
 	Files(ctx context.Context, id tasks.ID) ([]JobFile, error)
 	// ScheduleFailed reports a run of a schedule that has ended without success.
-	ScheduleFailed(schedule tasks.ID, run Summary)
+	ScheduleFailed(schedule tasks.ID, run Summary, first Failure)
 }
 
 const (

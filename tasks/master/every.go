@@ -78,7 +78,7 @@ func (r *Run) checkLastRunLocked(ctx context.Context, times *calendar.Schedule, 
 		st.LastResult = "failed"
 		if m.cfg.Jobs != nil {
 			m.mu.Unlock()
-			m.cfg.Jobs.ScheduleFailed(r.id, last)
+			m.cfg.Jobs.ScheduleFailed(r.id, last, m.firstFailure(last.Run, st.sub.Target))
 			m.mu.Lock()
 		}
 	}

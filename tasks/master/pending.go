@@ -168,6 +168,10 @@ func (r *Run) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, error
 	if s.Options.Start == nil { // it has waited since its submission
 		s.WaitAtMost = max(m.cfg.Grace, s.Options.WaitWorkers-time.Since(r.id.Time()))
 	}
+	if isOfSchedule(&s.Options) {
+		s.Options.WaitWorkers = max(scheduledWait(&s.Options), m.graceLeftLocked(s.Options.Start.Schedule))
+	}
+
 	sel, err := m.waitForWorkersLocked(ctx, &s, class)
 	if err == nil && (s.Options.Start == nil || time.Since(began) > m.cfg.DocumentWait || time.Since(m.resumedAt) < settleTime) {
 		m.waitLocked(ctx, &bell{}, m.cfg.DocumentWait) // the caller checks ctx

@@ -161,7 +161,7 @@ type failures struct {
 	n atomic.Int32
 }
 
-func (f *failures) ScheduleFailed(tasks.ID, Summary) { f.n.Add(1) }
+func (f *failures) ScheduleFailed(tasks.ID, Summary, Failure) { f.n.Add(1) }
 
 func TestScheduleLeavesOutTimesWhileItsRunGoesOn(t *testing.T) {
 	var s starts

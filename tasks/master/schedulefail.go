@@ -1,0 +1,107 @@
+package master
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+)
+
+// A schedule leaves out its times while its last run has not ended. So a run of a schedule does not wait days for a
+// worker, as other detached jobs do. It fails early, and the schedule reports the failure.
+
+// Failure describes the first task of a run that has ended without success.
+type Failure struct {
+	Reason string // one line
+	// Host is the name of the task's worker. If the task had none, Host has the names that the target asks for, separated
+	// by commas. It is empty if the target names no worker.
+	Host string
+}
+
+// isOfSchedule reports whether a schedule has started the run with these options.
+func isOfSchedule(o *tasks.Options) bool { return o.Start != nil && !o.Start.Schedule.IsZero() }
+
+// scheduledWait returns how long a run of a schedule waits while no worker matches.
+func scheduledWait(o *tasks.Options) time.Duration {
+	switch {
+	case o.GiveUp != 0:
+		return min(o.WaitWorkers, o.GiveUp)
+	case o.WaitWorkers == tasks.DetachedWait: // the submitter has set no limit
+		return tasks.DefaultGiveUp
+	}
+	return o.WaitWorkers
+}
+
+// graceLeftLocked returns how long workers may still take to return, if the agent has restarted since the submission
+// of the schedule with the id.
+func (m *Master) graceLeftLocked(id tasks.ID) time.Duration {
+	switch {
+	case !m.resumed:
+		return m.cfg.Grace
+	case id.Time().After(m.resumedAt):
+		return 0
+	}
+	return max(0, m.cfg.Grace-time.Since(m.resumedAt))
+}
+
+// missesItsTime reports whether t belongs to a run of a schedule, and has waited long enough for a worker that matches.
+// Held tasks count too: otherwise a run with -j 1 would lose only one task in each audit.
+func (t *task) missesItsTime() bool {
+	r := t.run
+	waits := t.Queued() || t.isHeld() && t.Step != schedule.Ending
+	if !isOfSchedule(r.Options) || r.pending() || !waits || t.Bound != nil {
+		return false
+	}
+
+	since, wait := t.waitingSince(), scheduledWait(r.Options)
+	if lost := t.Class.LostMatch; !lost.Before(since) { // the worker is away, and WaitWorkers is for a first one
+		since = lost
+		wait = max(wait, cmp.Or(r.Options.GiveUp, tasks.DefaultGiveUp))
+	}
+
+	overdue := time.Since(since) > wait && r.m.graceLeftLocked(r.Options.Start.Schedule) == 0
+	return overdue && !r.m.sched.HasWorker(&t.Task, schedule.Refused, nil)
+}
+
+// firstFailure describes the first task of a run that has ended without success. target is that of the run.
+func (m *Master) firstFailure(run tasks.ID, target tasks.Target) Failure {
+	_, results, _ := m.Overview(run) // a run that was removed meanwhile has no results
+	i := slices.IndexFunc(results, func(r tasks.Result) bool { return r.State != tasks.StateDone })
+	if i < 0 {
+		return Failure{}
+	}
+
+	first := &results[i]
+	failure := Failure{Reason: cmp.Or(first.Text, string(first.State)), Host: first.Worker}
+	if failure.Host != "" {
+		return failure
+	}
+
+	names := target.On
+	what, _, _, err := m.taskInBlock(first.ID) // only the tasks of a batch are in blocks
+	if err == nil && what.Origin != nil && what.Origin.On != "" {
+		names = []string{what.Origin.On}
+	}
+	failure.Host = strings.Join(m.unusable(names), ",")
+	return failure
+}
+
+// unusable returns the names for which no worker accepts tasks. If there is a worker for each name, it returns all.
+func (m *Master) unusable(names []string) []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	workers := m.listedLocked()
+	lacking := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return slices.ContainsFunc(workers, func(w *schedule.Worker) bool {
+			return w.Named([]string{name}) && w.Info.Available && !w.Draining
+		})
+	})
+	if len(lacking) == 0 {
+		return names
+	}
+	return lacking
+}
