@@ -100,9 +100,14 @@ func howToSend(file string) string {
 // literals matches the parts of a word that are quoted in a line in which a shell expands the others.
 var literals = lazy.MustCompile(`[^]*?[$~/{}]+`)
 
-// howToExpand returns a message about the pattern at a place in a command. Other words may be regular
-// expressions, and stay quoted.
+// howToExpand returns a message about the pattern at a place in a command.
 func howToExpand(words []string, at int) string {
+	return fmt.Sprintf("no shell has expanded %s; %s", clean(shorten(words[at], 200)), asShellLine(words, at))
+}
+
+// asShellLine returns the advice to run a command in a shell that expands the pattern at a place. Other words may be
+// regular expressions, and stay quoted.
+func asShellLine(words []string, at int) string {
 	line := make([]string, len(words))
 	for i, w := range words {
 		line[i] = quoteFlag(w)
@@ -110,7 +115,7 @@ func howToExpand(words []string, at int) string {
 			line[i] = literals.ReplaceAllStringFunc(w, tasks.QuoteWord)
 		}
 	}
-	return fmt.Sprintf("no shell has expanded %s; to run a shell line, use: -shell %s", clean(shorten(words[at], 200)), clean(tasks.QuoteWord(strings.Join(line, " "))))
+	return "to run a shell line, use: -shell " + clean(tasks.QuoteWord(strings.Join(line, " ")))
 }
 
 // sayHint prints how to send a file that is missing on the worker, or to use a pattern there.
@@ -141,11 +146,17 @@ func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 	if len(m.o.each.files) > 0 {
 		return // each task was sent its own file, so another reason is likely
 	}
+	words, typed, how := m.hintWords(job)
+	m.hint.say(m.out, e, words, typed, m.o.inputs, how)
+}
+
+// hintWords returns the arguments of hinter.say for the task of an input.
+func (m *mapper) hintWords(job *openJob) (words, typed []string, how func(i int) string) {
 	words, each, typed := m.template.task(&job.mapInput).Argv, m.template.words, m.o.operands
 	if m.template.common.Shell != "" {
 		words, each, typed = append(splitWords(m.template.line(&job.mapInput)), job.Text), nil, nil
 	}
-	m.hint.say(m.out, e, words, typed, m.o.inputs, func(i int) string {
+	return words, typed, func(i int) string {
 		if words[i] != job.Text && (each == nil || !each[i].HasReplacement()) {
 			return howToSend(words[i])
 		}
@@ -157,7 +168,7 @@ func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 			return "-in " + quoteFlag(flag) + " sends each task its own"
 		}
 		return fmt.Sprintf("-in %s sends each task its own, and the command has to say %s", quoteFlag(flag+":"+withBaseNames(flag)), withBaseNames(flag))
-	})
+	}
 }
 
 // quoteFlag is tasks.QuoteWord for a text with replacement strings, whose braces need no quotes.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -15,12 +16,15 @@ func (m *mapper) handOver(ctx context.Context) error {
 	sent, said := 0, time.Now()
 	req := m.request()
 	e.warnOfUnknownZone(&req.Options)
+	var first *openJob
 	run, err := m.client.HandOver(ctx, req, func(send func(any) error) error {
 		for in, err := range o.table.inputs {
 			if err != nil {
 				return err
 			}
-			t, err := m.inputTask(ctx, &openJob{mapInput: in})
+			job := &openJob{mapInput: in}
+			first = cmp.Or(first, job)
+			t, err := m.inputTask(ctx, job)
 			if err != nil {
 				return fmt.Errorf("input %d: %w", in.Seq, err)
 			}
@@ -45,5 +49,8 @@ func (m *mapper) handOver(ctx context.Context) error {
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
 	}
 	m.env.noteAccepted(&run)
+	if first != nil {
+		m.sayEarlyHint(first)
+	}
 	return printSubmitted(ctx, e, m.client, &o.common, &run)
 }

@@ -111,6 +111,7 @@ func (s *sender) sendRequest(ctx context.Context, o *submitOptions, req *api.Sub
 	}
 	s.env.noteAccepted(&run)
 	if o.detach {
+		s.sayEarlyHint(o)
 		return exitOK, printSubmitted(ctx, s.env, s.client, &o.common, &run)
 	}
 	f := &follower{sender: s, o: o, labels: newLabels(&run), printer: newPrinter(o, run.Several, s.env.color(), s.out), endings: endings{several: run.Several}}
