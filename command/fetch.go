@@ -40,6 +40,9 @@ func fetchFlags(o *fetchOptions, f *flagSet) {
 // runFetch brings back the files that the tasks of a run or a task have made.
 func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, operands []string) (int, error) {
 	id, err := findID(ctx, cl, operands[0])
+	if err == nil {
+		id, err = lastRunOf(ctx, e, cl, id)
+	}
 	if err != nil {
 		return 0, err
 	}

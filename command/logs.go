@@ -47,7 +47,7 @@ func runLogs(ctx context.Context, e *Env, cl *client.Client, o *logsOptions, ope
 	if o.follow {
 		open = cl.FollowRun
 	}
-	stream, err := open(ctx, id)
+	stream, id, err := openResults(ctx, e, cl, id, open)
 	if err != nil {
 		return 0, err
 	}

@@ -91,6 +91,14 @@ type retried struct {
 	round api.Submitted
 }
 
+// nextID returns the id for wait and fetch. That of a schedule or of an earlier round would not lead to the new run.
+func (j *retried) nextID() tasks.ID {
+	if isActiveSchedule(&j.job) || !j.job.RetryOf.IsZero() {
+		return idOf(&j.round)
+	}
+	return j.id
+}
+
 // retryAll starts a round of each job, and prints the ids in the order of the operands. It begins with the oldest job,
 // because younger ones may wait for it. After an error it prints the ids of the rounds that it has started.
 func retryAll(ctx context.Context, e *Env, cl *client.Client, o *retryOptions, operands []string) (rounds []retried, err error) {
@@ -230,6 +238,8 @@ func (r *retrier) whyNotRepeated(ctx context.Context, j *retried) (string, error
 	}
 
 	switch {
+	case isActiveSchedule(&j.job):
+		return "", nil
 	case job.Found:
 		return j.id.Short() + " has found what it searched for", nil
 	case unsuccessful(job) > 0:
@@ -262,7 +272,7 @@ func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) 
 
 	var named []string
 	for _, j := range inOrder {
-		named = append(named, j.id.String())
+		named = append(named, j.nextID().String())
 		r.env.noteAccepted(&j.round)
 		if r.o.wait {
 			r.env.inform("%s runs again as %s", j.id.Short(), idOf(&j.round))

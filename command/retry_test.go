@@ -36,6 +36,7 @@ func retryScript(store func(hash string) io.Reader) apitest.Run {
 			select {
 			case <-time.After(time.Minute):
 			case <-ctx.Done():
+				o.Code = tasks.Cancelled
 			}
 		case argv[0] == "fail", argv[0] == "fail-on" && (slices.Contains(argv, a.Node) || slices.Contains(argv[:last], argv[last])):
 			o.Code = tasks.Exit

@@ -141,6 +141,9 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 		b.add("Notice", r.Tasks[i].Worker+": "+r.Tasks[i].Notice)
 	}
 	b.add("Waits", r.Waits)
+	for _, m := range r.Missing {
+		b.add("Missing", m.Text)
+	}
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return whyCancelled(&k) != "" }); i >= 0 {
 		b.add("Cancelled", whyCancelled(&r.Tasks[i]))
 	}

@@ -129,6 +129,9 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 			w.countResult(e.Result.ID.String(), i, e.Result)
 		}
 	})
+	if w.pass == 1 {
+		w.noteMissing(ctx, ids[i], &s)
+	}
 	if err == nil && s.Search {
 		if run, _ := w.client.Run(ctx, ids[i]); run.Found {
 			w.setFound(ids[i])

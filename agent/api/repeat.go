@@ -30,6 +30,9 @@ func (h *handler) retry(w http.ResponseWriter, r *http.Request, id tasks.ID) err
 	if err != nil {
 		return err
 	}
+	if answered, err := h.retrySchedule(w, r, id, req); answered {
+		return err
+	}
 
 	again, err := h.b.Unfinished(id)
 	if errors.Is(err, master.ErrNoSubmission) {
@@ -98,10 +101,26 @@ func (h *handler) retryRun(w http.ResponseWriter, r *http.Request, id tasks.ID, 
 	if err != nil {
 		return err
 	}
+	if err := h.changeSubmission(r, &s, c); err != nil {
+		return err
+	}
+	if s.Task.StdinStream != "" {
+		return &Error{CodeNotRepeatable, "its standard input was not kept; submit it again", http.StatusConflict}
+	}
+
+	if c.dryRun {
+		return h.dryRun(w, r, s)
+	}
+	return h.submitDetached(w, r, s)
+}
+
+// changeSubmission applies the changes of a retry to the task and the options of a submission.
+func (h *handler) changeSubmission(r *http.Request, s *tasks.Submission, c *retryChanges) (err error) {
 	if len(c.TaskFiles) > 0 {
 		return badRequest("task_files are for the tasks of a batch; use files")
 	}
 
+	s.Task.Inputs = slices.Clone(s.Task.Inputs) // a schedule keeps its own
 	if err := c.files.apply(&s.Task); err != nil {
 		return filesGone(err)
 	}
@@ -118,19 +137,20 @@ func (h *handler) retryRun(w http.ResponseWriter, r *http.Request, id tasks.ID, 
 	}
 	s.Task.By = userOf(r.Context())
 
-	if s.Options, err = c.Options.change(s.Options); err != nil {
-		return err
-	}
 	s.Options.Detached = true
 	s.Options.Sources = sourcesOf(r, s.Options.Sources)
+	s.Options, err = c.Options.change(s.Options)
+	return err
+}
 
-	if s.Task.StdinStream != "" {
-		return &Error{CodeNotRepeatable, "its standard input was not kept; submit it again", http.StatusConflict}
+// changeBatchOptions applies the changes of a retry to the options of a batch.
+func (c *retryChanges) changeBatchOptions(r *http.Request, o *tasks.Options) (err error) {
+	o.Sources = sourcesOf(r, o.Sources)
+	if c.Argv != nil {
+		o.Command = (&tasks.Task{Kind: tasks.Command, Argv: c.Argv}).TypedLine()
 	}
-	if c.dryRun {
-		return h.dryRun(w, r, s)
-	}
-	return h.submitDetached(w, r, s)
+	*o, err = c.Options.change(*o)
+	return err
 }
 
 // retryBatch makes a detached run of tasks of an earlier one.
@@ -141,12 +161,8 @@ func (h *handler) retryBatch(w http.ResponseWriter, r *http.Request, again *mast
 	s.Options.Detached = true
 	s.Options.Unmatched = true
 	s.Options.WaitWorkers = max(s.Options.WaitWorkers, tasks.DetachedWait)
-	s.Options.Sources = sourcesOf(r, s.Options.Sources)
-	if s.Options, err = c.Options.change(s.Options); err != nil {
+	if err := c.changeBatchOptions(r, &s.Options); err != nil {
 		return err
-	}
-	if c.Argv != nil {
-		s.Options.Command = (&tasks.Task{Kind: tasks.Command, Argv: c.Argv}).TypedLine()
 	}
 
 	if c.dryRun {

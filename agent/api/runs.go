@@ -66,7 +66,9 @@ func (h *handler) run(w http.ResponseWriter, r *http.Request, id tasks.ID) error
 	if err != nil {
 		return h.unknown(id, err)
 	}
-	return answer(w, RunOverview{RunSummary: summaryOf(s), Tasks: each(rs, briefOf)}, nil)
+	overview := RunOverview{RunSummary: summaryOf(s), Tasks: each(rs, briefOf)}
+	err = h.describeStart(id, &overview)
+	return answer(w, overview, err)
 }
 
 func summaryOf(s master.Summary) RunSummary {

@@ -184,6 +184,7 @@ func (h *handler) submitted(id tasks.ID) (Submitted, error) {
 	if run, err := h.b.Run(t.Run); err == nil {
 		s.Several, s.InBatch = run.Several(), run.FromInputs()
 		s.JobSeveral = retriesSeveral(run)
+		s.Schedule = run.Every() != "" && !s.InBatch
 	}
 	return s, nil
 }

@@ -107,17 +107,14 @@ func submitted(run *master.Run) Submitted {
 		rs = run.Tasks()
 	}
 	s := Submitted{Run: run.ID(), Several: run.Several(), From: run.Options.From, Tasks: make([]SubmittedTask, len(rs))}
+	s.Schedule = run.Every() != ""
 	for i := range rs {
 		s.Tasks[i] = SubmittedTask{ID: rs[i].ID, Worker: rs[i].Worker}
 	}
 	s.JobSeveral = retriesSeveral(run)
 	s.Search = run.Options.Pace != nil && run.Options.Pace.Halt.What == "success"
 	for _, a := range run.Missing() {
-		status := "failed"
-		if a.Left {
-			status = "left"
-		}
-		s.Missing = append(s.Missing, MissingWorker{ID: a.ID, Name: a.Name, Status: status, Since: Time{a.At}, Text: tasks.Clean(a.String())})
+		s.Missing = append(s.Missing, missingWorker(a, a.String()))
 	}
 	return s
 }

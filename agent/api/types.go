@@ -169,6 +169,8 @@ type Submitted struct {
 	JobSeveral bool `json:"job_several,omitempty"`
 	// Search says that the run halts after a number of successes, see RunSummary.Found.
 	Search bool `json:"search,omitempty"`
+	// Schedule says that the job is a schedule. Its runs have the results, see RunOverview.Schedule.
+	Schedule bool `json:"schedule,omitempty"`
 }
 
 // MissingWorker is a worker of Submitted.Missing. Text describes it in a line.
@@ -420,6 +422,10 @@ type RunSummary struct {
 type RunOverview struct {
 	RunSummary
 	Tasks []TaskStatus `json:"tasks"`
+
+	Schedule *Schedule `json:"schedule,omitempty"` // nil: it is no schedule
+	// Missing lists the workers that were absent when a job that had waited started. A schedule has those of its last run.
+	Missing []MissingWorker `json:"missing,omitempty"`
 }
 
 // FoundID answers GET /v1/ids/{ending}.

@@ -23,17 +23,41 @@ type Missing struct {
 
 // String returns one line such as "web2: not reached, left 40 s ago". For a worker that failed, it ends with
 // the command that removes a host for good.
-func (a Missing) String() string {
+func (a Missing) String() string { return a.describe(time.Since(a.At), "ago") }
+
+// Before is String for a run that has started at a given time, such as "web2: not reached, left 40 s before the start".
+func (a Missing) Before(start time.Time) string {
+	return a.describe(start.Sub(a.At), "before the start")
+}
+
+func (a Missing) describe(age time.Duration, relation string) string {
 	how, hint := "failed", fmt.Sprintf(" (if it is gone for good: scagent force-leave %s)", a.Name)
 	if a.Left {
 		how, hint = "left", ""
 	}
-	since := time.Since(a.At)
-	ago := fmt.Sprintf("%d s", int(since.Seconds()))
-	if since >= 2*time.Minute {
-		ago = fmt.Sprintf("%d min", int(since.Minutes()))
+
+	amount := fmt.Sprintf("%d s", int(age.Seconds()))
+	if age >= 2*time.Minute {
+		amount = fmt.Sprintf("%d min", int(age.Minutes()))
 	}
-	return fmt.Sprintf("%s: not reached, %s %s ago%s", a.Name, how, ago, hint)
+	return fmt.Sprintf("%s: not reached, %s %s %s%s", a.Name, how, amount, relation, hint)
+}
+
+// MissingAtStart returns the workers that were missing when a run with a Start selected its workers, and that time.
+// It returns none for other runs, and before that time.
+func (r *Run) MissingAtStart() (missing []Missing, start time.Time, err error) {
+	if r.Options.Start == nil {
+		return nil, time.Time{}, nil
+	}
+	rec, err := r.loadStartRecord()
+	return rec.Missing, rec.Selected.Time(), err
+}
+
+// withoutBound removes the workers that get a task all the same. That task waits for its worker, and has a result.
+func withoutBound(missing []Missing, bound []*schedule.Worker) []Missing {
+	return slices.DeleteFunc(missing, func(a Missing) bool {
+		return slices.ContainsFunc(bound, func(w *schedule.Worker) bool { return w.ID == a.ID })
+	})
 }
 
 // missing reports whether w is no longer a member, and counts as missing: as long as the pool lists it as failed, or

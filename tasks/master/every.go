@@ -25,23 +25,87 @@ func (r *Run) repeatLocked(ctx context.Context, when *tasks.Start) error {
 		st.Last = cmp.Or(st.Last, schedule.StampOf(r.id.Time()))
 	}
 	times, err := calendar.Parse(when.Every, r.scheduleZone(when), cmp.Or(when.At, r.id.Time()))
-	for err == nil {
-		now, changed := m.cfg.Now(), &bell{}
-		if st.Last.Time().After(now.Add(maxAhead)) {
-			st.Last = schedule.StampOf(now)
+	if err != nil {
+		return err
+	}
+	st.times = times
+
+	for {
+		if err := r.takeTurnLocked(ctx); err != nil {
+			return err
 		}
-		if !st.LastRun.IsZero() && st.LastResult == "" {
-			changed = cmp.Or(r.checkLastRunLocked(ctx, times, now), changed)
+		changed, wait := r.stepLocked(ctx)
+		st.endTurn()
+
+		if wait == 0 {
+			continue
 		}
-		due := times.Next(st.Last.Time())
-		st.why = []string{st.describe(when.Every, due)}
-		if now.Before(due) || ctx.Err() != nil {
-			err = m.waitLocked(ctx, changed, min(due.Sub(now), clockInterval))
-		} else { // times that were missed run once
-			err = r.submitCopyLocked(ctx, now)
+		if err := m.waitLocked(ctx, changed, wait); err != nil {
+			return err
 		}
 	}
-	return err
+}
+
+// takeTurnLocked waits until no other goroutine checks or starts a run of the schedule. It releases the lock while it
+// waits. After a success, the caller must call endTurn.
+func (r *Run) takeTurnLocked(ctx context.Context) error {
+	st := r.extra.start
+	for st.turnTaken {
+		if err := r.m.waitLocked(ctx, &st.turnEnded, forever); err != nil {
+			return err
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+
+	st.turnTaken = true
+	return nil
+}
+
+func (st *start) endTurn() {
+	st.turnTaken = false
+	st.turnEnded.ring()
+}
+
+// stepLocked checks the last run of a schedule, and starts the next one if that is due. It returns how long the schedule
+// may sleep, and the bell that wakes it earlier. It releases the lock meanwhile.
+func (r *Run) stepLocked(ctx context.Context) (changed *bell, wait time.Duration) {
+	m, st := r.m, r.extra.start
+	now := m.cfg.Now()
+	if st.Last.Time().After(now.Add(maxAhead)) {
+		st.Last = schedule.StampOf(now)
+	}
+
+	changed = &st.ranNow
+	if st.awaitsResult() {
+		changed = cmp.Or(r.checkLastRunLocked(ctx, now), changed)
+	}
+
+	due := r.describeLocked()
+	if now.Before(due) {
+		return changed, min(due.Sub(now), clockInterval)
+	}
+
+	// Times that were missed run once.
+	if _, err := r.submitCopyLocked(ctx, now, Changes{}); err != nil {
+		if ctx.Err() == nil {
+			m.cfg.Logger.Printf("[WARN] tasks: a schedule cannot start a run, and tries again: schedule=%s err=%q", r.id, err)
+		}
+		return &st.ranNow, clockInterval
+	}
+	return nil, 0
+}
+
+// awaitsResult reports whether a schedule has started a run whose end it has not noted yet.
+func (st *start) awaitsResult() bool { return !st.LastRun.IsZero() && st.LastResult == "" }
+
+// describeLocked updates the text that lists show for a schedule, and returns its next time.
+func (r *Run) describeLocked() (due time.Time) {
+	st := r.extra.start
+	due = st.times.Next(st.Last.Time())
+	st.why = []string{st.describe(r.Options.Start.Every, due)}
+	return due
 }
 
 // describe returns the state of a schedule for lists.
@@ -58,8 +122,8 @@ func (st *start) describe(every string, next time.Time) string {
 
 // checkLastRunLocked leaves out the times at which the last run of a schedule went on. It notes the result if that run has
 // ended, and otherwise returns its bell. It releases the lock meanwhile.
-func (r *Run) checkLastRunLocked(ctx context.Context, times *calendar.Schedule, now time.Time) *bell {
-	m, st := r.m, r.extra.start
+func (r *Run) checkLastRunLocked(ctx context.Context, now time.Time) *bell {
+	m, st, times := r.m, r.extra.start, r.extra.start.times
 	last, changed, err := m.watchJobLocked(ctx, st.LastRun)
 	if !last.Open() {
 		now = m.cfg.Now().Add(-time.Since(last.FinishedAt))
@@ -86,24 +150,36 @@ func (r *Run) checkLastRunLocked(ctx context.Context, times *calendar.Schedule, 
 	return nil
 }
 
-// submitCopyLocked starts a run of a schedule, or waits a while if that fails. It releases the lock meanwhile.
-func (r *Run) submitCopyLocked(ctx context.Context, now time.Time) error {
-	m, s := r.m, r.extra.start.sub
-	s.Options.Key, s.Options.Start = "", &tasks.Start{At: now, Schedule: r.id}
-	submit := m.Submit
-	if r.batch != nil {
-		submit = r.batch.submitCopy
-	}
+// submitCopyLocked starts a run of a schedule. at is zero for a run outside its times. It releases the lock meanwhile.
+func (r *Run) submitCopyLocked(ctx context.Context, at time.Time, changes Changes) (*Run, error) {
+	m := r.m
+	when := &tasks.Start{At: at, Schedule: r.id}
+	s := r.extra.start.sub
+
 	m.mu.Unlock()
-	run, err := submit(ctx, s)
+	run, err := r.submitCopy(ctx, s, when, changes)
 	m.mu.Lock()
 	if err != nil {
-		m.cfg.Logger.Printf("[WARN] tasks: a schedule cannot start a run, and tries again: schedule=%s err=%q", r.id, err)
-		return m.waitLocked(ctx, &bell{}, clockInterval)
+		return nil, err
 	}
-	m.noteCopyLocked(run.id, s.Options.Start)
+
+	m.noteCopyLocked(run.id, when)
 	r.saveStartLocked()
-	return nil
+	return run, nil
+}
+
+// submitCopy submits s, the submission of a schedule, as one of its runs.
+func (r *Run) submitCopy(ctx context.Context, s tasks.Submission, when *tasks.Start, changes Changes) (*Run, error) {
+	if err := changes.applyToRun(&s); err != nil {
+		return nil, err
+	}
+	s.Options.Key = ""
+	s.Options.Start = when
+
+	if r.batch != nil {
+		return r.batch.submitTasksAgain(ctx, s, changes)
+	}
+	return r.m.Submit(ctx, s)
 }
 
 // noteCopyLocked tells a schedule of a run that it has started. when is the Start of any run, or nil.
@@ -111,33 +187,59 @@ func (m *Master) noteCopyLocked(run tasks.ID, when *tasks.Start) {
 	if when == nil {
 		return
 	}
-	if r := m.run(when.Schedule); r != nil && r.pending() && r.extra.start.LastRun.Compare(run) < 0 {
-		st := r.extra.start
-		st.Last, st.LastRun, st.LastResult = schedule.StampOf(when.At), run, ""
+	r := m.run(when.Schedule)
+	if r == nil || !r.pending() || r.extra.start.LastRun.Compare(run) >= 0 {
+		return
+	}
+
+	st := r.extra.start
+	st.LastRun = run
+	st.LastResult = ""
+	if !when.At.IsZero() {
+		st.Last = schedule.StampOf(when.At)
 	}
 }
 
-// submitCopy submits the tasks of a detached batch as another one, except those that were cancelled.
-func (b *Batch) submitCopy(ctx context.Context, s tasks.Submission) (*Run, error) {
+// submitTasksAgain submits the tasks of a detached batch as another one, except those that were cancelled.
+func (b *Batch) submitTasksAgain(ctx context.Context, s tasks.Submission, changes Changes) (*Run, error) {
 	b.m.mu.Lock()
 	blocks := slices.Clone(b.stored.item.blocks)
 	b.m.mu.Unlock()
+
 	run, err := b.m.OpenBatch(s.Target, s.Options, b.limit)
 	if err != nil {
 		return nil, err
 	}
+
 	for id := range eachID(blocks) {
 		if r, _ := b.m.Task(id); r.State == tasks.StateCancelled { // an error shows below
 			continue
 		}
-		t, rec, n, err := b.m.taskInBlock(id)
-		if err == nil {
-			_, err = run.AddAt(ctx, rec.Indexes[n], &t, rec.needs(n)...)
-		}
-		if err != nil {
+		if err := run.addCopy(ctx, id, changes); err != nil {
 			run.Cancel(tasks.StopCancel)
 			return nil, err
 		}
 	}
 	return run.Run, run.Commit()
+}
+
+// addCopy adds a copy of a task of another durable batch.
+func (b *Batch) addCopy(ctx context.Context, id tasks.ID, changes Changes) error {
+	t, block, n, err := b.m.taskInBlock(id)
+	if err != nil {
+		return err
+	}
+
+	kind, needs := t.Kind, block.needs(n)
+	if changes.Input != nil {
+		if err := changes.Input(block.Indexes[n], &t); err != nil {
+			return err
+		}
+	}
+	if t.Kind != kind { // the interpreter was that of the replaced program
+		needs = nil
+	}
+
+	_, err = b.AddAt(ctx, block.Indexes[n], &t, needs...)
+	return err
 }

@@ -34,6 +34,10 @@ type startRecord struct {
 	Met      []tasks.ID     // the jobs for which it no longer waits
 	Files    []jobFiles     // held until the run has ended
 
+	// Only runs with a Start whose tasks are bound have these two fields.
+	Selected schedule.Stamp `codec:",omitempty"` // when its workers were selected
+	Missing  []Missing      `codec:",omitempty"` // at that time
+
 	// Only schedules have the fields below.
 	Last       schedule.Stamp // the last time that was run or left out
 	LastRun    tasks.ID
@@ -48,6 +52,12 @@ type start struct {
 	spec []byte           // of sub
 	why  []string         // what it waits for; only empty texts: for workers
 	end  context.CancelFunc
+
+	// Only schedules have the fields below.
+	times     *calendar.Schedule // nil while it waits for other jobs
+	turnTaken bool               // see takeTurnLocked
+	turnEnded bell
+	ranNow    bell // RunNow has started a run
 }
 
 // pending reports whether the tasks of r must not be queued yet.
@@ -59,6 +69,26 @@ func (r *Run) startRecord() *startRecord {
 		return nil
 	}
 	return &r.extra.start.startRecord
+}
+
+// loadStartRecord returns a copy of the progress of a run with a Start, from memory or from the journal.
+func (r *Run) loadStartRecord() (startRecord, error) {
+	var rec startRecord
+	r.m.mu.Lock()
+	inMemory := r.startRecord()
+	if inMemory != nil {
+		rec = *inMemory
+	}
+	r.m.mu.Unlock()
+	if inMemory != nil {
+		return rec, nil
+	}
+
+	stored, err := readRecord[runRecord](r.m.cfg.Journal, kindRun, r.id)
+	if err != nil || stored.Start == nil {
+		return rec, unknown(err)
+	}
+	return *stored.Start, nil
 }
 
 // setStartLocked gives a new or restored run its state. rec may be nil.
@@ -111,6 +141,7 @@ func (r *Run) beginLocked() {
 		switch {
 		case m.closed || ctx.Err() != nil || r.stopped(): // the next start continues, or the run was cancelled
 		case errors.Is(err, tasks.ErrNoMatch) || errors.Is(err, tasks.ErrBadTarget):
+			r.saveStartLocked()
 			r.tasks[0].failUnscheduled(tasks.NeverReached, err.Error())
 		case err != nil:
 			r.extra.cancelText = tasks.NotStartedPrefix + err.Error()
@@ -176,6 +207,11 @@ func (r *Run) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, error
 	if err == nil && (s.Options.Start == nil || time.Since(began) > m.cfg.DocumentWait || time.Since(m.resumedAt) < settleTime) {
 		m.waitLocked(ctx, &bell{}, m.cfg.DocumentWait) // the caller checks ctx
 		sel, err = m.waitForWorkersLocked(ctx, &s, class)
+	}
+
+	if s.Options.Start != nil {
+		r.extra.start.Selected = schedule.StampOf(time.Now())
+		r.extra.start.Missing = withoutBound(m.missingLocked(&s, class), sel.bound)
 	}
 	return sel.bound, err
 }

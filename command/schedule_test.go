@@ -1,0 +1,68 @@
+package command
+
+import (
+	"context"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/apitest"
+)
+
+// reportScript prints its command, and makes the file report.
+func reportScript(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	line := strings.Join(a.Task.Argv, " ")
+	io.WriteString(a.Stdout, line+"\n")
+	return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "report", Mode: 0o644, Content: tasks.Content{Inline: []byte(line)}}}}
+}
+
+func TestScheduleIDLeadsToLastRun(t *testing.T) {
+	for _, line := range []string{"submit -every 1h -out report old 1", "map -every 1h -out report old ::: 1"} {
+		t.Chdir(t.TempDir())
+		a := jobAgent{t, serve(t, api.NewHandler(apitest.NewDurable(t, reportScript), api.Options{}))}
+		id := a.run(line, 0, "")
+		a.run("logs "+id, 1, "is a schedule that has not run yet")
+		a.run("fetch "+id, 1, "to run it now: scagent retry "+id)
+
+		changed, file := "new 1", "report"
+		if strings.HasPrefix(line, "map") {
+			changed, file = "new {}", "1/report"
+		}
+		a.run("wait "+a.run("retry "+id+" -- "+changed, 0, ""), 0, "")
+		a.run("logs "+id, 0, "new 1\n")
+
+		a.run("wait "+a.run("retry "+id, 0, ""), 0, "")
+		a.run("cancel "+id, 0, "")
+		a.run("logs "+id, 0, "old 1\n")
+		a.run("fetch "+id, 0, "is a schedule; its last run is")
+		if got, err := os.ReadFile(file); string(got) != "old 1" {
+			t.Errorf("after %s, fetch has written %q, %v; want old 1", line, got, err)
+		}
+	}
+}
+
+func TestRetryOfScheduleRefusedWhileItsRunGoesOn(t *testing.T) {
+	a := newJobAgent(t)
+	id := a.run("submit -every 1h hang", 0, "")
+	run := a.run("retry "+id, 0, "")
+	a.run("retry "+id, 1, "its last run has not ended")
+	a.run("cancel "+run, 0, "")
+}
+
+func TestWaitAndStatusNameHostThatFailedBeforeStart(t *testing.T) {
+	backend := apitest.NewDurable(t, hostScript)
+	a := jobAgent{t, serve(t, api.NewHandler(backend, api.Options{}))}
+	id := a.run("submit -every 1h -all x", 0, "")
+
+	backend.Update(tasks.Worker{ID: "gone", Name: "w3", Slots: 1, Available: true})
+	backend.Remove("gone")
+
+	run := a.run("retry "+id, 0, "")
+	const want = "w3: not reached, failed"
+	a.run("wait "+run, 0, want)
+	a.run("status "+run, 0, want)
+	a.run("status "+id, 0, want)
+}
