@@ -15,11 +15,13 @@ import (
 // cancelOptions are the parsed arguments of cancel.
 type cancelOptions struct {
 	common
-	all bool
+	all  bool
+	kill bool
 }
 
 func cancelFlags(o *cancelOptions, f *flagSet) {
 	f.boolean(&o.all, "all", "cancel everything that was submitted to this agent, on a terminal after a question")
+	f.boolean(&o.kill, "kill", "kill running tasks at once, without their -grace; their files do not come back")
 	o.common.define(f)
 	f.finish = func(operands []string) error {
 		if !o.all {
@@ -37,9 +39,15 @@ func runCancel(ctx context.Context, e *Env, cl *client.Client, o *cancelOptions,
 			return 0, err
 		}
 	}
+
+	reason, verb := tasks.StopCancel, "cancelled"
+	if o.kill {
+		reason, verb = tasks.StopKill, "killed"
+	}
+
 	stopped, running := 0, 0
 	status, err := eachID(ctx, e, cl, ids, func(id tasks.ID) error {
-		n, err := cl.Cancel(ctx, id, tasks.StopCancel)
+		n, err := cl.Cancel(ctx, id, reason)
 		if n > 0 && e.ErrTerminal { // scripts get one line, whenever the tasks end
 			run, _ := cl.Run(ctx, id) // the tasks are cancelled all the same
 			running += run.Running
@@ -48,7 +56,7 @@ func runCancel(ctx context.Context, e *Env, cl *client.Client, o *cancelOptions,
 		return err
 	})
 	if o.json || status == exitOK && err == nil {
-		err = cmp.Or(err, o.report(e, map[string]int{"stopped": stopped}, "cancelled %d %s%s", stopped, plural(stopped, "task", "tasks"),
+		err = cmp.Or(err, o.report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, plural(stopped, "task", "tasks"),
 			textIf(running > 0, fmt.Sprintf("; %d %s stopping, see: scagent tasks", running, plural(running, "is", "are")))))
 	}
 	return status, err

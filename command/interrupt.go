@@ -25,7 +25,7 @@ const (
 const (
 	// termAnswer bounds the answer of the agent to a request.
 	termAnswer = 5 * time.Second
-	// termTimeout bounds the end of the tasks.
+	// termTimeout bounds the end of the tasks, beyond their -grace.
 	termTimeout = 20 * time.Second
 	// lastTimeout bounds the end of the command itself: writing to a reader that has stopped
 	// can block.
@@ -33,8 +33,8 @@ const (
 )
 
 // interrupter turns signals into requests to cancel a run. On the first signal the agent stops
-// the tasks, and the command waits for their results. The second signal kills the tasks and ends
-// the command. Before the submission has begun, the first signal ends the command. The first ^C does not
+// the tasks, and the command waits for their results. The second signal ends the command, and kills the
+// tasks if it is ^C. Before the submission has begun, the first signal ends the command. The first ^C does not
 // abort a submission in progress, because its run could continue unnoticed. Another signal, such as SIGTERM,
 // aborts it if the agent does not answer within termAnswer.
 type interrupter struct {
@@ -48,7 +48,8 @@ type interrupter struct {
 	client *client.Client // nil: the submission has not begun
 	run    tasks.ID       // zero: the agent has not accepted the submission
 	first  os.Signal
-	count  int // received signals
+	count  int           // received signals
+	grace  time.Duration // of -grace
 }
 
 // interruptibly calls f with an interrupter. If f returns an error after a signal, the exit
@@ -75,6 +76,20 @@ func (i *interrupter) submitting(c *client.Client) bool {
 	defer i.mu.Unlock()
 	i.client = c
 	return i.count == 0
+}
+
+// allowGrace makes the command wait longer for tasks that a signal has stopped.
+func (i *interrupter) allowGrace(grace time.Duration) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.grace = grace
+}
+
+// endWithin returns how long tasks may take to end after a signal other than ^C.
+func (i *interrupter) endWithin() time.Duration {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return termTimeout + i.grace
 }
 
 // submitted records the run, so that later signals can stop it. After an earlier signal it stops the run at once.
@@ -105,13 +120,15 @@ func (i *interrupter) signal(s os.Signal) {
 	i.mu.Unlock()
 	if n == 1 && s != os.Interrupt {
 		i.runLater(i.answerWithin(), i.endIfUnanswered)
-		i.runLater(termTimeout, i.endLate)
+		i.runLater(i.endWithin(), i.endLate)
 	}
 	switch {
 	case !submitting, n == 2 && !running:
 		i.endCommand()
 	case n == 1 && running:
 		i.requestStop()
+	case n == 2 && s != os.Interrupt: // timeout(1) and a closed terminal may send their signal twice
+		i.endCommand()
 	case n == 2:
 		err := i.cancel(tasks.StopKill, killTimeout)
 		i.endCommand()
@@ -154,7 +171,7 @@ func (i *interrupter) endIfUnanswered() {
 func (i *interrupter) endLate() {
 	i.endCommand()
 	if run, ok := i.submittedRun(); ok {
-		i.env.note("not all tasks have ended within %s; see: scagent status %s", shortDuration(termTimeout), run)
+		i.env.note("not all tasks have ended within %s; see: scagent status %s", shortDuration(i.endWithin()), run)
 	}
 }
 

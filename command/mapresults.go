@@ -39,6 +39,16 @@ func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus
 	return m.files.writePlaces(ctx, t, job.places, sub, job.outputs)
 }
 
+// noteSavedFiles says where the files of a cancelled task are, or why they could not be written.
+func (m *mapper) noteSavedFiles(job *openJob, notes []string, err error) {
+	for _, n := range notes {
+		m.out.note("input %d: %s", job.Seq, n)
+	}
+	if err != nil {
+		m.out.note("input %d: %s", job.Seq, clean(err.Error()))
+	}
+}
+
 // writePlaces writes the files of a task to their places, and those without a place to the subdirectory sub. outputs are
 // the patterns of all -out. A file that cannot be written does not stop the others: the first such error is returned, and
 // later ones are notes.

@@ -215,7 +215,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 	t := e.Result
 	var notes []string
 	var err error
-	if len(m.o.outputs)+len(m.o.each.results) > 0 && !cancelled(t) {
+	if len(m.o.outputs)+len(m.o.each.results) > 0 {
 		m.mu.Unlock() // large files take long, and feed goes on meanwhile
 		notes, err = writeResults(ctx, m.client, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
 		m.mu.Lock()
@@ -224,6 +224,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 	dropBlobs(m.client, job.blobs)
 	m.ended++
 	if cancelled(t) {
+		m.noteSavedFiles(job, notes, err)
 		if why := whyCancelled(t); why != "" && m.tally.cancelled == 0 {
 			m.out.note("%s", why)
 		}

@@ -137,6 +137,6 @@ func (p *agentProcess) notifyStopping() {
 	if p.agent.StartsAgain() { // the service continues
 		lines = []string{"STATUS=Starting again"}
 	}
-	need := p.options.drainTimeout + interruptTimeoutManaged + leaveTimeout + closeTimeout
+	need := p.options.drainTimeout + interruptTimeoutManaged + p.agent.LongestGrace() + leaveTimeout + closeTimeout
 	p.manager.notify(append(lines, fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", need.Microseconds()))...)
 }

@@ -55,6 +55,8 @@ func withSender(e *Env, o *submitOptions, p *packer, send func(context.Context, 
 		l.refuse = errors.New(flag + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
 	}
 	return interruptibly(e, func(ctx context.Context, stop *interrupter) (int, error) {
+		stop.allowGrace(o.options.Grace)
+
 		c, leave, err := connectOrStart(ctx, e, &o.common, &l)
 		if err != nil {
 			return 0, err

@@ -123,6 +123,8 @@ func (t *task) mayContinue(cause error) bool {
 	switch {
 	case w.link == nil && t.restarting():
 		return !t.overdue(w)
+	case w.link == nil && t.stopping():
+		return t.maySendSavedFiles(cause)
 	case w.link != nil, t.Stop != 0, t.run.Options.AtMostOnce(), agentEnded(cause), errors.Is(cause, errUnstable), t.overdue(w):
 		return false
 	}
@@ -134,14 +136,20 @@ func (t *task) mayContinue(cause error) bool {
 func (t *task) fasterElsewhere() bool {
 	w := t.worker()
 	stalled := w.link == nil && t.extra != nil && t.extra.stopFetch != nil && time.Since(w.awaySince()) >= w.awaySince().Sub(t.extra.begunAt)
-	repeatable := t.Bound == nil && int(t.starts)-int(t.retries) < t.run.Options.Attempts
+	repeatable := t.Bound == nil && !t.stopping() && int(t.starts)-int(t.retries) < t.run.Options.Attempts
 	return stalled && repeatable && t.run.m.sched.HasWorker(&t.Task, schedule.Refused, t.Worker)
 }
 
-// timedOut reports whether the worker of t, which is away, has stopped the attempt by now.
+// timedOut reports whether the worker of t, which is away, has stopped the attempt by now, and
+// the time for its saved files is over.
 func (t *task) timedOut() bool {
 	limit := t.run.Options.Timeout
-	return limit > 0 && !t.restarting() && t.StartedAt != 0 && time.Since(t.StartedAt.Time()) > limit
+	if limit == 0 || t.restarting() || t.StartedAt == 0 {
+		return false
+	}
+
+	late := time.Since(t.StartedAt.Time()) - limit
+	return late > 0 && late > t.timeToSave()
 }
 
 // watchAway checks the tasks of w periodically until w has a link. since is when w became silent.

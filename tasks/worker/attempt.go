@@ -58,6 +58,10 @@ func (w *Worker) forgetLocked(a *attempt) {
 	a.discardOutput()
 	w.unstoreLocked(a)
 	delete(w.attempts, a.key)
+
+	if len(a.files) > 0 {
+		w.changed.Broadcast() // Drain may wait for them
+	}
 }
 
 // stallLimit is how long a stopped attempt may wait for a master that reads no output.
@@ -94,19 +98,22 @@ func (a *attempt) timeUp(d time.Duration) {
 	}
 }
 
-// stopLocked asks a running attempt to stop. The runner gets the first reason. A second
-// request kills the attempt, unless its reason is tasks.StopSuperfluous.
+// stopLocked asks a running attempt to stop. The runner gets the first reason. Only
+// tasks.StopKill shortens the grace: a master repeats its request on each new link, and a
+// cancellation may come while the attempt is stopped for another reason.
 func (a *attempt) stopLocked(r tasks.StopReason) {
 	if a.phase != wire.Running {
 		return
 	}
-	if (r == tasks.StopKill || a.stopReason != 0 && r != tasks.StopSuperfluous) && !a.killed {
+
+	if r == tasks.StopKill && !a.killed {
 		a.killed = true
 		if a.kill != nil {
 			close(a.kill)
 		}
 		a.discardOutput()
 	}
+
 	if a.stopReason == 0 {
 		a.w.cfg.History.Add(history.Event{Name: history.Revoked, Task: a.key.Task, N: a.key.N, Why: r.String()})
 		a.endLocked(&tasks.StopError{Reason: r})
@@ -118,6 +125,8 @@ func (w *Worker) patience(a *attempt) time.Duration {
 	switch {
 	case a.stored != nil && len(a.files) == 0: // files may take much room
 		return max(0, a.stored.since+w.cfg.Retain-w.cfg.Clock.Now())
+	case a.stopReason != 0 && !a.task.Awaited: // it ends by itself, and its master may want the files that it saves
+		return w.cfg.KeepOutcome
 	case a.phase == wire.Queued, a.atMostOnce && a.phase != wire.Finished, a.task.Awaited:
 		return w.cfg.Lease
 	}

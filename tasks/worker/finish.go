@@ -109,9 +109,6 @@ func (w *Worker) endsSoon() bool {
 // attempt was not started, and retry the task elsewhere. A task that must not be retried gets
 // another code.
 func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
-	for i := range o.Outputs {
-		w.cfg.Release(&o.Outputs[i].Content)
-	}
 	w.mu.Lock()
 	cause := a.cause
 	w.mu.Unlock()
@@ -125,7 +122,17 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 	case a.atMostOnce:
 		code = tasks.Stopped
 	}
-	*o = tasks.Outcome{Code: code, Fault: fault, Text: text, Started: o.Started, Finished: o.Finished,
+
+	// The saved files are the result of a task that fails here. Other outcomes have no files.
+	saved := o.Outputs
+	if code != tasks.Lost && code != tasks.Stopped {
+		for i := range saved {
+			w.cfg.Release(&saved[i].Content)
+		}
+		saved = nil
+	}
+
+	*o = tasks.Outcome{Code: code, Fault: fault, Text: text, Outputs: saved, Started: o.Started, Finished: o.Finished,
 		User: o.User, System: o.System, MaxRSS: o.MaxRSS}
 }
 

@@ -178,6 +178,9 @@ func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 		r, _ := wire.NewResult(k, &tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"}) // it fits
 		l.SendResult(r)
 	default:
+		if r != tasks.StopSuperfluous {
+			a.stopped.Store(false) // the task will not run again, so its outcome keeps the files
+		}
 		a.stopLocked(r)
 		if r == tasks.StopSuperfluous {
 			a.discardOutput()
@@ -258,5 +261,7 @@ func (w *Worker) LinkDown(l *wire.Link) (orphans int) {
 		a.out.Load().detach(l)
 		w.expireLocked(a)
 	}
+
+	w.changed.Broadcast() // Drain waits for no files without a link
 	return orphans
 }

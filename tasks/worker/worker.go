@@ -148,7 +148,7 @@ type Worker struct {
 	started   *time.Timer // calls sendStarted; runs while there are fresh attempts
 	draining  bool
 	closed    bool
-	changed   sync.Cond // wakes Drain: nothing runs, or Resume was called
+	changed   sync.Cond // wakes Drain: nothing runs, files were fetched, or Resume was called
 }
 
 // New returns a Worker with the outcomes of its journal. It starts nothing.
@@ -181,8 +181,8 @@ func (w *Worker) Load() wire.Load {
 }
 
 // Drain stops accepting attempts and rejects the queued ones. It returns when all attempts
-// with slots have ended, or with an error when ctx ends. It returns ErrResumed if Resume is
-// called meanwhile.
+// with slots have ended and masters have fetched the files of stopped attempts, or with an error
+// when ctx ends. It returns ErrResumed if Resume is called meanwhile.
 func (w *Worker) Drain(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -195,7 +195,7 @@ func (w *Worker) Drain(ctx context.Context) error {
 		defer w.mu.Unlock()
 		w.changed.Broadcast()
 	})()
-	for w.holders > 0 && w.draining && ctx.Err() == nil {
+	for !w.drainedLocked() && w.draining && ctx.Err() == nil {
 		w.changed.Wait()
 	}
 	switch {
@@ -203,6 +203,8 @@ func (w *Worker) Drain(ctx context.Context) error {
 		return ErrResumed
 	case w.holders > 0:
 		return fmt.Errorf("drain: %d slots are still in use: %w", w.busy, context.Cause(ctx))
+	case !w.drainedLocked():
+		return fmt.Errorf("drain: the files of a stopped task are still being fetched: %w", context.Cause(ctx))
 	}
 	return nil
 }
@@ -221,18 +223,6 @@ func (w *Worker) Stop(ctx context.Context) error {
 	}
 	w.mu.Unlock()
 	return w.Drain(ctx)
-}
-
-// LongestGrace returns the longest tasks.Task.Grace of the attempts that run.
-func (w *Worker) LongestGrace() (d time.Duration) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, a := range w.attempts {
-		if a.phase == wire.Running {
-			d = max(d, a.task.Grace)
-		}
-	}
-	return d
 }
 
 // ErrResumed is returned by Drain when the worker accepts attempts again.

@@ -328,7 +328,7 @@ func TestDrainRejectsQueuedAndWaitsForRunning(t *testing.T) {
 	})
 }
 
-func TestSecondCancelKillsShippedCall(t *testing.T) {
+func TestKillEndsShippedCall(t *testing.T) {
 	deaf := runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 		select {
 		case <-a.Kill:
@@ -345,7 +345,7 @@ func TestSecondCancelKillsShippedCall(t *testing.T) {
 		expect(t, h, "started 1")
 		l.SendCancel(key("a", 1), tasks.StopCancel)
 		expect(t, h, "")
-		l.SendCancel(key("a", 1), tasks.StopCancel)
+		l.SendCancel(key("a", 1), tasks.StopKill)
 		expect(t, h, "result 1 cancelled")
 	})
 }

@@ -72,7 +72,7 @@
 // The cause of the context determines how, see tasks.StopReason. A stop first sends SIGTERM
 // to the group, and for an interrupt SIGINT before that. It waits for Spec.Grace after each
 // signal, and then kills all processes. When Spec.Kill is closed, they are killed at once,
-// also during a grace.
+// also during a grace. The exit of the main process ends the grace, except with Spec.GraceForGroup.
 //
 // # Limits
 //

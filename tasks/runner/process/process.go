@@ -52,6 +52,9 @@ type Spec struct {
 	// Grace is the time between a signal that asks the program to end and the next signal. 0:
 	// DefaultGrace.
 	Grace time.Duration
+	// GraceForGroup lets the other processes of a stopped program's group use the grace after the main
+	// process has exited. Without it, and on other systems than Linux, they are killed then.
+	GraceForGroup bool
 	// Linger is how long output is read after the main process has exited, while a
 	// process outside of its group holds the stream open. 0: DefaultLinger.
 	Linger time.Duration

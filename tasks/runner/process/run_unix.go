@@ -46,7 +46,8 @@ type proc struct {
 	tracking tracking
 	memory   memory
 	ex       Exit
-	killed   []string // names of programs that were killed after the main process had exited
+	termSent time.Time // when the group got SIGTERM; zero: it did not
+	killed   []string  // names of programs that were killed after the main process had exited
 }
 
 func run(ctx context.Context, s *Spec) (Exit, error) {
@@ -63,6 +64,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 			waitExit(p.pid)
 		}()
 		p.waitOrStop(ctx, exited)
+		p.awaitStoppedGroup()
 	}
 
 	p.ex.Finished = time.Now()
@@ -220,8 +222,7 @@ func (p *proc) waitOrStop(ctx context.Context, exited <-chan struct{}) {
 			next = nil
 			continue
 		}
-		unix.Kill(-p.pid, sig)
-		unix.Kill(-p.pid, unix.SIGCONT) // a process that is suspended cannot handle the signal
+		p.signalGroup(sig)
 		next = time.After(cmp.Or(p.s.Grace, DefaultGrace))
 	}
 }

@@ -149,12 +149,13 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 	}
 	return &process.Spec{
 		Argv: argv, Env: env, Dir: cmp.Or(a.Task.Dir, d.Path()), Stdin: stdin, Stdout: a.Stdout, Stderr: a.Stderr,
-		Marks: Marks(a), MemoryBytes: a.MemoryBytes, Kill: a.Kill, Grace: cmp.Or(a.Task.Grace, c.Grace), Nets: c.Nets, User: c.User, Limits: c.Limits,
+		Marks: Marks(a), MemoryBytes: a.MemoryBytes, Kill: a.Kill, Nets: c.Nets, User: c.User, Limits: c.Limits,
+		Grace: cmp.Or(a.Task.Grace, c.Grace), GraceForGroup: a.Task.Grace > 0,
 	}, nil
 }
 
 // CollectInto adds the task's outputs to the outcome of a program that has ended by
-// itself or at its timeout. If the program succeeded but outputs are missing, the attempt
+// itself or was stopped, but not killed. If the program succeeded but outputs are missing, the attempt
 // has failed. A program that failed keeps its own failure.
 func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
 	if len(a.Task.Outputs) == 0 {
@@ -162,7 +163,11 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 	}
 	switch out.Code {
 	case tasks.OK, tasks.Exit, tasks.Signalled, tasks.Failed: // Failed: the output was cut
-	case tasks.Timeout: // ctx has ended too
+	case tasks.Timeout, tasks.Cancelled: // ctx has ended too
+		if !wantsSavedFiles(ctx, a) {
+			return
+		}
+
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(context.WithoutCancel(ctx))
 		defer cancel()
@@ -190,4 +195,16 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 	case got.Text() != "":
 		out.Text = strings.TrimSuffix(got.Text()+"; "+out.Text, "; ")
 	}
+}
+
+// wantsSavedFiles reports whether the submitter of a stopped attempt gets its files. ctx has ended.
+func wantsSavedFiles(ctx context.Context, a *tasks.Attempt) bool {
+	select {
+	case <-a.Kill:
+		return false
+	default:
+	}
+
+	reason := process.Reason(ctx)
+	return reason != tasks.StopKill && reason != tasks.StopSuperfluous
 }

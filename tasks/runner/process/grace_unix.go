@@ -1,0 +1,58 @@
+//go:build unix
+
+package process
+
+import (
+	"cmp"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// maxGroupPoll is the longest time between two looks at the group of a stopped program.
+const maxGroupPoll = 100 * time.Millisecond
+
+// signalGroup asks the processes of the group to end.
+func (p *proc) signalGroup(sig syscall.Signal) {
+	unix.Kill(-p.pid, sig)
+	unix.Kill(-p.pid, unix.SIGCONT) // a process that is suspended cannot handle the signal
+
+	if sig == unix.SIGTERM {
+		p.termSent = time.Now()
+	}
+}
+
+// awaitStoppedGroup gives the group of a stopped program the rest of its grace, after the main
+// process has exited. A shell exits at the signal, while the program that it has started still saves its state.
+func (p *proc) awaitStoppedGroup() {
+	if !p.s.GraceForGroup || p.ex.Stopped == 0 {
+		return
+	}
+
+	// The background jobs of a shell ignore SIGINT, and would use up the grace.
+	if p.termSent.IsZero() {
+		p.signalGroup(unix.SIGTERM)
+	}
+
+	over := time.After(cmp.Or(p.s.Grace, DefaultGrace) - time.Since(p.termSent))
+	for wait := time.Millisecond; p.groupRuns(); wait = min(2*wait, maxGroupPoll) {
+		select {
+		case <-time.After(wait):
+		case <-over:
+			return
+		case <-p.s.Kill:
+			return
+		}
+	}
+}
+
+// groupRuns reports whether a process of the group runs besides the main one.
+func (p *proc) groupRuns() bool {
+	running, _ := p.others()
+	return slices.ContainsFunc(running, func(pid int) bool {
+		group, err := unix.Getpgid(pid)
+		return err == nil && group == p.pid
+	})
+}

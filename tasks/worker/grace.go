@@ -1,0 +1,60 @@
+package worker
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// A stopped attempt may save its state during its grace. A worker that ends waits for that, and
+// for the transfer of the saved files.
+
+// LongestGrace returns the longest time that an attempt may take to end when it is stopped.
+func (w *Worker) LongestGrace() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	var longest time.Duration
+	for _, a := range w.attempts {
+		if a.phase == wire.Running || a.deliversSavedFilesLocked() {
+			longest = max(longest, a.graceLocked())
+		}
+	}
+	return longest
+}
+
+// graceLocked returns how long a worker that ends must wait for a. The default grace counts only
+// for an attempt that a cancellation or its time limit has stopped, because the others run again.
+func (a *attempt) graceLocked() time.Duration {
+	if a.stopReason == 0 || a.stopped.Load() {
+		return a.task.Grace
+	}
+
+	grace := cmp.Or(a.task.Grace, process.DefaultGrace)
+	if a.stopReason == tasks.StopInterrupt {
+		return 2 * grace // after SIGINT, and after SIGTERM
+	}
+	return grace
+}
+
+// deliversSavedFilesLocked reports whether a was stopped, and has files that its master is about to fetch.
+func (a *attempt) deliversSavedFilesLocked() bool {
+	return a.stopReason != 0 && len(a.files) > 0 && a.link != nil
+}
+
+// drainedLocked reports whether the worker can end without a loss.
+func (w *Worker) drainedLocked() bool {
+	if w.holders > 0 {
+		return false
+	}
+
+	for _, a := range w.attempts {
+		if a.deliversSavedFilesLocked() {
+			return false
+		}
+	}
+	return true
+}
