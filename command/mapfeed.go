@@ -96,7 +96,8 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 	if len(m.o.each.on) > 0 && m.o.each.on.Fill(in, asIs) == "" {
 		return nil, errors.New("-on names no worker for an empty input")
 	}
-	job.outputs, t.JobInputs = t.Outputs, m.o.taskJobInputs(in)
+	job.outputs, job.always = t.Outputs, t.OutputsAlways
+	t.JobInputs = m.o.taskJobInputs(in)
 	m.describeInput(t, job)
 	return t, nil
 }

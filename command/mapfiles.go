@@ -31,6 +31,15 @@ type inputPath struct {
 	flag     string
 	from, to word // to is the path on the other host; empty: the same path
 	grouped  bool // from names a file for each of the inputs that -N gives a task
+	always   bool // it is a result of -out-always
+}
+
+// resultFlag returns the name of the flag that has selected a result.
+func (f inputPath) resultFlag() string {
+	if f.always {
+		return "out-always"
+	}
+	return "out"
 }
 
 // rawFlag is the value of a flag that may have replacement strings.
@@ -81,8 +90,9 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 		o.each.env[key] = w
 	case "in":
 		o.each.files = append(o.each.files, o.newInputPath(r.value, w))
-	case "out":
+	case "out", "out-always":
 		result := o.newInputPath(r.value, w)
+		result.always = r.name == "out-always"
 		if result.isPattern() && len(result.to) > 0 {
 			return errors.New("a pattern can match several files, which cannot all have the same path here; leave out the part after the colon")
 		}
@@ -218,7 +228,7 @@ func (p *perInput) outsideError(flag, path string) error {
 	}
 	for _, r := range p.results {
 		if len(r.to) == 0 {
-			flags = append(flags, fmt.Sprintf("-out '%s:%s'", withBaseNames(r.flag), r.flag))
+			flags = append(flags, fmt.Sprintf("-%s '%s:%s'", r.resultFlag(), withBaseNames(r.flag), r.flag))
 		}
 	}
 	return flagError{fmt.Errorf("-%s: %s is outside of this directory, and so has no path in the work directory; give it one, also in the command: %s",
@@ -249,17 +259,24 @@ func (p *perInput) fillTask(t *tasks.Task, in *mapInput, o *mapOptions, to *pack
 		}
 	}
 	if len(p.results) > 0 {
-		t.Outputs, t.PackOutputs = slices.Clip(t.Outputs), true
+		t.Outputs = slices.Clip(t.Outputs)
+		t.OutputsAlways = slices.Clip(t.OutputsAlways)
+		t.PackOutputs = true
 	}
 	for r, in := range eachFile(p.results, in) {
 		pattern := filepath.ToSlash(r.from.Fill(in, patternQuoter.Replace))
 		if err := tasks.CheckPath(pattern); err != nil {
 			if name := r.from.Fill(in, asIs); !staysInside(name) {
-				return p.outsideError("out", name)
+				return p.outsideError(r.resultFlag(), name)
 			}
-			return fmt.Errorf("-out: %w", err)
+			return fmt.Errorf("-%s: %w", r.resultFlag(), err)
 		}
-		t.Outputs = append(t.Outputs, pattern)
+
+		if r.always {
+			t.OutputsAlways = append(t.OutputsAlways, pattern)
+		} else {
+			t.Outputs = append(t.Outputs, pattern)
+		}
 	}
 	return p.packFiles(t, in, o, to)
 }

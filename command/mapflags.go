@@ -92,7 +92,7 @@ func mapFlags(o *mapOptions, f *flagSet) {
 	f.group("With")
 	o.withFlags(f, "into a directory for each input, named by its number")
 	f.str(&o.stdinFile, "stdin", "send `FILE` as the task's standard input")
-	for _, name := range []string{"in", "out", "env", "dir", "stdin"} {
+	for _, name := range []string{"in", "out", "out-always", "env", "dir", "stdin"} {
 		fl := f.fs.Lookup(name)
 		set := fl.Value.Set
 		fl.Value = funcValue(func(s string) error {

@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/tree"
 )
 
@@ -29,6 +30,8 @@ type resultWriter struct {
 
 // writeFiles writes the files of an input's task. Those of -out without replacement strings get a directory.
 func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus) (notes []string, err error) {
+	m.files.always = job.always
+
 	sub := strconv.Itoa(job.Seq)
 	if len(m.o.each.results) == 0 {
 		return m.files.write(ctx, sub, t)
@@ -75,10 +78,7 @@ func (w *resultWriter) writePlaces(ctx context.Context, t *api.TaskStatus, place
 	if notes, err = to.write(ctx, "", t); err != nil {
 		return notes, err
 	}
-	m := mover{resultWriter: w, stage: stage, places: places, subdirectory: sub}
-	if exitStatus(t) != exitOK {
-		m.suffix, m.outputs = failedSuffix, outputs
-	}
+	m := mover{resultWriter: w, stage: stage, places: places, subdirectory: sub, state: t.State, patterns: w.patternsOf(t, outputs)}
 	filepath.WalkDir(stage, func(at string, e fs.DirEntry, failed error) error {
 		if failed == nil && at != stage {
 			failed = m.move(at, e)
@@ -91,8 +91,8 @@ func (w *resultWriter) writePlaces(ctx context.Context, t *api.TaskStatus, place
 		}
 		return nil
 	})
-	if m.suffix != "" && m.last != "" {
-		notes = append(notes, failedNote(m.last))
+	if m.lastFailed != "" {
+		notes = append(notes, failedNote(m.lastFailed))
 	}
 	return notes, err
 }
@@ -102,26 +102,27 @@ type mover struct {
 	*resultWriter
 	stage        string
 	places       []place
-	subdirectory string   // for results without a place
-	suffix       string   // of the results of a failed task; else empty
-	outputs      []string // with a suffix: the patterns of all -out
-	last         string   // the last moved file
+	subdirectory string        // for results without a place
+	state        tasks.State   // of the task
+	patterns     *tasks.Origin // of its outputs
+	lastFailed   string        // the last file that got the ending of a failed task
 }
 
-// destination returns the path for the result called name.
-func (m *mover) destination(name string) string {
+// destination returns the path for the result called name. failed says that it has the ending of a failed task.
+func (m *mover) destination(name string) (to string, failed bool) {
+	arrival := tree.ArrivalName(name, m.state, m.patterns)
+	failed = arrival != name
+
 	for _, p := range m.places {
 		if below, ok := strings.CutPrefix(name, p.name); ok && (below == "" || below[0] == '/') {
-			return p.here + m.suffix + filepath.FromSlash(below)
+			return p.here + textIf(failed, tree.FailedSuffix) + filepath.FromSlash(below), failed
 		}
 	}
-	if m.suffix != "" {
-		name = failedName(m.outputs, name)
-	}
+
 	if filepath.IsAbs(m.subdirectory) {
-		return filepath.Join(m.subdirectory, filepath.FromSlash(name))
+		return filepath.Join(m.subdirectory, filepath.FromSlash(arrival)), failed
 	}
-	return filepath.Join(m.dir, m.subdirectory, filepath.FromSlash(name))
+	return filepath.Join(m.dir, m.subdirectory, filepath.FromSlash(arrival)), failed
 }
 
 // wants reports whether a pattern matches the path of a file or its last element.
@@ -141,7 +142,7 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 	if !m.wants(filepath.ToSlash(name)) {
 		return nil
 	}
-	to := m.destination(filepath.ToSlash(name))
+	to, failed := m.destination(filepath.ToSlash(name))
 	if e.IsDir() {
 		if err := os.Chmod(at, 0o700); err != nil { // so that files can be moved out of it
 			return err
@@ -158,7 +159,9 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 		return err
 	}
 	m.moved++
-	m.last = to
+	if failed {
+		m.lastFailed = to
+	}
 	return nil
 }
 

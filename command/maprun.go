@@ -65,6 +65,7 @@ type openJob struct {
 	files    int64    // bytes of its files that count as waiting
 	blobs    []string // uploaded for it
 	outputs  []string // patterns of its results
+	always   []string // those of -out-always
 	places   []place  // of its results
 }
 

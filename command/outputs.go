@@ -11,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
@@ -27,18 +28,19 @@ type fileWriter struct {
 	// outputs are the patterns of -out. By them, results of failed tasks get names of their own, so that
 	// they replace no good ones. Without patterns all results keep their names.
 	outputs []string
+	// always are the patterns of -out-always. nil: those that the result has.
+	always []string
 	// elsewhere: the tasks may belong to another agent of the pool.
 	elsewhere bool
 }
 
-// failedSuffix is the ending of results of a failed task, which may be incomplete.
-const failedSuffix = ".failed"
-
-// failedName returns the name for a result of a failed task. If -out has selected a directory, the
-// directory gets the ending.
-func failedName(outputs []string, name string) string {
-	n := tree.Matched(outputs, name)
-	return name[:n] + failedSuffix + name[n:]
+// patternsOf returns the patterns that decide the names of a task's files. outputs are those of -out.
+func (w *fileWriter) patternsOf(t *api.TaskStatus, outputs []string) *tasks.Origin {
+	patterns := &tasks.Origin{Outputs: outputs, OutputsAlways: w.always}
+	if w.always == nil && t.Origin != nil {
+		patterns.OutputsAlways = t.Origin.OutputsAlways
+	}
+	return patterns
 }
 
 // failedNote tells where the result of a failed task is.
@@ -63,12 +65,25 @@ func writeResults(ctx context.Context, c *client.Client, t *api.TaskStatus, writ
 // notesBeyondError returns the notes on the files of a task that its error does not imply, ready to be printed.
 func notesBeyondError(t *api.TaskStatus, notes []string) (said []string) {
 	for _, n := range notes {
-		if t.State != tasks.StateDone && (strings.Contains(t.Error, n) || strings.HasSuffix(n, " was not made")) {
-			continue // the task's error says it, or is its cause
+		if t.State == tasks.StateDone || !errorImplies(t, n) {
+			said = append(said, clean(n))
 		}
-		said = append(said, clean(n))
 	}
 	return said
+}
+
+// errorImplies reports whether the error of a failed task contains a note, or is its cause. A missing file
+// of -out-always is always mentioned, because the file of an earlier run may be in its place.
+func errorImplies(t *api.TaskStatus, note string) bool {
+	if strings.Contains(t.Error, note) {
+		return true
+	}
+
+	namesPattern := func(pattern string) bool { return strings.Contains(note, strconv.Quote(pattern)) }
+	if t.Origin != nil && slices.ContainsFunc(t.Origin.OutputsAlways, namesPattern) {
+		return false
+	}
+	return strings.HasSuffix(note, " was not made")
 }
 
 // write writes the files of a task into the directory, or into sub of it. In t.Outputs, a tree is
@@ -88,10 +103,14 @@ func (w *fileWriter) write(ctx context.Context, sub string, t *api.TaskStatus) (
 	}
 	defer root.Close()
 	as, last := func(name string) string { return name }, ""
-	if len(w.outputs) > 0 && exitStatus(t) != exitOK {
+	if len(w.outputs) > 0 {
+		patterns := w.patternsOf(t, w.outputs)
 		as = func(name string) string {
-			last = failedName(w.outputs, name)
-			return last
+			arrival := tree.ArrivalName(name, t.State, patterns)
+			if arrival != name {
+				last = arrival
+			}
+			return arrival
 		}
 	}
 	u := tree.NewUnpacker(root)

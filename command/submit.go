@@ -73,7 +73,8 @@ func withSender(e *Env, o *submitOptions, p *packer, send func(context.Context, 
 				return 0, err
 			}
 		}
-		return send(ctx, &sender{e, c, stop, p, newStreams(e), hinter{said: e.quiet, tails: map[int][]byte{}}})
+		status, err := send(ctx, &sender{e, c, stop, p, newStreams(e), hinter{said: e.quiet, tails: map[int][]byte{}}})
+		return status, explainOlderAgent(err)
 	})
 }
 

@@ -39,7 +39,8 @@ type submitOptions struct {
 	inputs  []inputFile
 	links   string
 	exclude []string
-	outputs []string
+	outputs []string // of -out and -out-always
+	always  []string // those of -out-always
 	outDir  string
 	env     map[string]string
 	stdin   bool
@@ -172,6 +173,7 @@ func (o *submitOptions) withFlags(f *flagSet, each string) {
 	f.list(&o.exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in (repeatable)")
 	f.choice(&o.links, "links", "`keep|copy` links that point out of a directory of -in; copy sends the files that they point to")
 	f.add(funcValue(o.addOutput), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). Those of a failed task get the ending .failed")
+	f.add(funcValue(o.addOutputAlways), "out-always", "as -out, but the files that match `GLOB` keep their names also if the task fails, as test reports should (repeatable)")
 	f.str(&o.outDir, "out-dir", "write these files into `DIR`, "+each)
 	f.add(funcValue(o.addEnv), "env", "set an environment variable, `K=V|K`; K alone gets its value from the environment of this command, so that lists of processes do not show it (repeatable)")
 	f.add(funcValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
@@ -261,7 +263,7 @@ func (o *submitOptions) checkRest() error {
 		return errors.New(advice)
 	}
 	switch {
-	case o.flags.isSet("out-dir") && !o.flags.isSet("out"):
+	case o.flags.isSet("out-dir") && len(o.flags.given("out", "out-always")) == 0:
 		return errors.New("-out-dir needs -out, which selects the files to bring back")
 	case o.detach && o.dryRun:
 		return errors.New("-detach and -dry-run exclude each other")
@@ -379,6 +381,11 @@ func (o *submitOptions) setSlots(s string) error {
 func (o *submitOptions) addOutput(pattern string) error {
 	o.outputs = append(o.outputs, pattern)
 	return tasks.CheckPath(pattern)
+}
+
+func (o *submitOptions) addOutputAlways(pattern string) error {
+	o.always = append(o.always, pattern)
+	return o.addOutput(pattern)
 }
 
 func (o *submitOptions) setDir(dir string) error {

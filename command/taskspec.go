@@ -77,7 +77,12 @@ func (o *submitOptions) setExtras(t *tasks.Task, stdin io.Reader, p *packer) err
 		t.Env = withEnv(t.Env, o.env)
 	}
 	t.Dir = cmp.Or(o.dir, t.Dir)
-	t.Outputs = append(t.Outputs, o.outputs...)
+	for _, pattern := range o.outputs {
+		if !slices.Contains(o.always, pattern) {
+			t.Outputs = append(t.Outputs, pattern)
+		}
+	}
+	t.OutputsAlways = append(t.OutputsAlways, o.always...)
 	t.PackOutputs = t.PackOutputs || len(o.outputs) > 0
 	var err error
 	if o.inputs, err = o.expand(o.inputs); err == nil {
@@ -229,4 +234,12 @@ func atLine(b []byte, err error) error {
 		return fmt.Errorf("line %d: %w", line, syntax)
 	}
 	return err
+}
+
+// explainOlderAgent replaces the error of an agent that does not know -out-always.
+func explainOlderAgent(err error) error {
+	if err == nil || !strings.Contains(err.Error(), `unknown field "outputs_always`) {
+		return err
+	}
+	return errors.New("-out-always needs a newer scagent on the agent that keeps the job; upgrade and restart that agent, or use -out")
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"io/fs"
 	"runtime"
+	"slices"
 	"time"
 )
 
@@ -77,6 +78,9 @@ type Task struct {
 	Inputs      []Input  `json:"-"`                 // files for the work directory
 	Tree        *Content `json:"-"`                 // directories that are put there before Inputs, see package tree
 	Outputs     []string `json:"outputs,omitempty"` // patterns of files to return, from the work directory or else from Dir
+	// OutputsAlways are further patterns, as Outputs. Their files keep their names on the submitter's host
+	// also if the task fails, see tree.ArrivalName.
+	OutputsAlways []string `json:"outputs_always,omitempty"`
 	// JobInputs are files of earlier jobs. The master adds them to Inputs when those jobs have ended.
 	JobInputs []JobInput `json:"job_inputs,omitempty"`
 	// Grace and Need are those of the Options. Agents set them.
@@ -108,6 +112,11 @@ type Task struct {
 	Bound bool `json:"-"`
 }
 
+// AllOutputs returns the patterns of all files to return: Outputs, and then OutputsAlways.
+func (t *Task) AllOutputs() []string {
+	return append(slices.Clip(t.Outputs), t.OutputsAlways...)
+}
+
 // Origin is what the submitter knows of a task of scagent map, or of scagent submit -detach.
 type Origin struct {
 	// Values are the values of the input, if InputText is not the only one.
@@ -124,8 +133,9 @@ type Origin struct {
 	Places map[string]string `json:"places,omitempty"`
 	// On is the name or id of the only worker that may run this task of a batch.
 	On string `json:"on,omitempty"`
-	// Outputs are the patterns of the task. Only results have them here.
-	Outputs []string `json:"outputs,omitempty"`
+	// Outputs and OutputsAlways are the patterns of the task. Only results have them here.
+	Outputs       []string `json:"outputs,omitempty"`
+	OutputsAlways []string `json:"outputs_always,omitempty"`
 }
 
 // Content is bytes that a task carries, in place or by hash.

@@ -215,12 +215,20 @@ func (t *Task) checkInputs() error {
 }
 
 func (t *Task) checkOutputs() error {
-	for i, o := range t.Outputs {
+	if err := checkPatterns("outputs", t.Outputs); err != nil {
+		return err
+	}
+	return checkPatterns("outputs_always", t.OutputsAlways)
+}
+
+// checkPatterns checks the patterns of a field.
+func checkPatterns(field string, patterns []string) error {
+	for i, o := range patterns {
 		if err := CheckPath(o); err != nil {
-			return bad("outputs[%d]: %v", i, err)
+			return bad("%s[%d]: %v", field, i, err)
 		}
 		if _, err := path.Match(o, ""); err != nil {
-			return bad("outputs[%d]: %q is not a pattern: a [ without its ]?", i, o)
+			return bad("%s[%d]: %q is not a pattern: a [ without its ]?", field, i, o)
 		}
 	}
 	return nil

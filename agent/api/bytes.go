@@ -24,6 +24,7 @@ type taskBytes struct {
 	EnvBase64     map[string][]byte `json:"env_base64,omitempty"`
 	DirBase64     []byte            `json:"dir_base64,omitempty"`
 	OutputsBase64 [][]byte          `json:"outputs_base64,omitempty"`
+	AlwaysBase64  [][]byte          `json:"outputs_always_base64,omitempty"`
 }
 
 // splitBytes moves fields that are not UTF-8 from t to their base64 versions.
@@ -34,6 +35,7 @@ func splitBytes(t *tasks.Task) (b taskBytes) {
 	t.Dir, b.DirBase64 = splitText(t.Dir)
 	t.Ref, b.RefBase64 = splitText(t.Ref)
 	t.Outputs, b.OutputsBase64 = splitList(t.Outputs)
+	t.OutputsAlways, b.AlwaysBase64 = splitList(t.OutputsAlways)
 	t.Pre, b.PreBase64 = splitLists(t.Pre)
 	t.Post, b.PostBase64 = splitLists(t.Post)
 	if slices.ContainsFunc(slices.Collect(maps.Values(t.Env)), isOdd) {
@@ -66,6 +68,7 @@ func (b *taskBytes) join(t *tasks.Task) error {
 		joinField("env", &t.Env, b.EnvBase64, envOf),
 		joinField("dir", &t.Dir, b.DirBase64, textOf),
 		joinField("outputs", &t.Outputs, b.OutputsBase64, textsOf),
+		joinField("outputs_always", &t.OutputsAlways, b.AlwaysBase64, textsOf),
 	)
 }
 

@@ -172,6 +172,7 @@ type TaskSpec struct {
 	StdinBlob     string            `json:"stdin_blob,omitempty"`   // a blob in place of stdin_base64
 	Inputs        []InputSpec       `json:"inputs,omitempty"`
 	Outputs       []string          `json:"outputs,omitempty"`
+	OutputsAlways []string          `json:"outputs_always,omitempty"`
 }
 
 // simpleSpec is a TaskSpec without its Task.

@@ -47,7 +47,7 @@ func (t *task) maySendSavedFiles(cause error) bool {
 // for a task that returns no files.
 func (t *task) timeToSave() time.Duration {
 	what, err := wire.DecodeTask(t.Spec)
-	if err != nil || len(what.Outputs) == 0 {
+	if err != nil || len(what.AllOutputs()) == 0 {
 		return 0
 	}
 

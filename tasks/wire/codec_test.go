@@ -52,6 +52,7 @@ var testTask = tasks.Task{
 	Grace:  30 * time.Second, JobInputs: []tasks.JobInput{{Job: tasks.ID{0: 1, 15: 2}, Pattern: "part-*"}},
 	Need: "gpu=1", UsesSlot: true,
 	Ship: "linux/arm64", Metadata: map[string]string{"tenant": "7", "empty": ""},
+	OutputsAlways: []string{"report.xml"},
 }
 
 // earlierTask is testTask with the fields that protocol version 1 had.
@@ -62,6 +63,7 @@ func earlierTask() *tasks.Task {
 	t.Grace, t.JobInputs = 0, nil
 	t.Need, t.UsesSlot = "", false
 	t.Ship, t.Metadata = "", nil
+	t.OutputsAlways = nil
 	t.Inputs = slices.Clone(t.Inputs)
 	for i := range t.Inputs {
 		t.Inputs[i].ModTime = time.Time{}
@@ -73,6 +75,23 @@ func TestUnknownOptionalFieldIsIgnored(t *testing.T) {
 	got, err := DecodeTask(append(AppendTask(nil, earlierTask()), 200, 1, 'x'))
 	if err != nil || !reflect.DeepEqual(&got, earlierTask()) {
 		t.Errorf("an optional field that is not known: %+v, %v, want the task without it", got, err)
+	}
+}
+
+// withoutOutputsAlways leaves out the one field that changes the bytes of another.
+func withoutOutputsAlways(t tasks.Task) *tasks.Task {
+	t.OutputsAlways = nil
+	return &t
+}
+
+func TestOlderWorkerReadsOutputsAlwaysAsOutputs(t *testing.T) {
+	spec := AppendTask(nil, &tasks.Task{Outputs: []string{"a"}, OutputsAlways: []string{"b"}})
+
+	known, cut := bytes.CutSuffix(spec, []byte{fieldAlways, 1, 1})
+	task, err := DecodeTask(known)
+
+	if !cut || err != nil || !slices.Equal(task.Outputs, []string{"a", "b"}) {
+		t.Errorf("without its last field, %q has the outputs %q, %v; want a and b", spec, task.Outputs, err)
 	}
 }
 
@@ -241,7 +260,7 @@ func goldenFrames() (names []string, frames [][]byte) {
 		{"state", appendList(nil, typeState, []AttemptState{{ks[0], Running, 1 << 40}, {ks[1], Finished, 0}}, appendState)},
 		{"fault", appendKeyed(nil, typeFault, k, byte(tasks.FaultStart))},
 		{"spec", AppendTask(nil, earlierTask())}, // version 1 has the same bytes
-		{"spec with newer fields", AppendTask(nil, &testTask)},
+		{"spec with newer fields", AppendTask(nil, withoutOutputsAlways(testTask))},
 	} {
 		names, frames = append(names, f.name), append(frames, f.b)
 	}

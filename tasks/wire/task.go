@@ -61,6 +61,9 @@ const (
 	fieldGrace        = 73 // nanoseconds
 	fieldJobInputs    = 74 // only in journals: the master replaces it by inputs
 	fieldMetadata     = 75
+	// fieldAlways is how many patterns at the end of fieldOutputs are Task.OutputsAlways. So workers that
+	// do not know it return these files too.
+	fieldAlways = 76
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -97,7 +100,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = listField(b, fieldInputs, t.Inputs, func(b []byte, in tasks.Input) []byte {
 		return appendFile(b, in.Name, in.Mode, &in.Content)
 	})
-	b = listField(b, fieldOutputs, t.Outputs, appendBytes[string])
+	b = listField(b, fieldOutputs, t.AllOutputs(), appendBytes[string])
 	b = contentField(b, fieldTree, t.Tree)
 	b = textField(b, fieldStdinStream, t.StdinStream)
 	if t.Kind == tasks.Function {
@@ -122,7 +125,11 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 		b = appendBytes(append(b, fieldGrace), appendNonNegative(nil, int64(t.Grace)))
 	}
 	b = listField(b, fieldJobInputs, t.JobInputs, func(b []byte, in tasks.JobInput) []byte { return appendBytes(append(b, in.Job[:]...), in.Pattern) })
-	return mapField(b, fieldMetadata, t.Metadata)
+	b = mapField(b, fieldMetadata, t.Metadata)
+	if n := len(t.OutputsAlways); n > 0 {
+		b = appendBytes(append(b, fieldAlways), binary.AppendUvarint(nil, uint64(n)))
+	}
+	return b
 }
 
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
@@ -226,6 +233,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Ship = d.rest()
 	case fieldMetadata:
 		t.Metadata = d.env()
+	case fieldAlways:
+		d.splitOutputs(t)
 	case fieldInputTimes:
 		times := list(d, 8, d.time)
 		if len(times) != len(t.Inputs) {
@@ -259,6 +268,22 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		return false
 	}
 	return true
+}
+
+// splitOutputs reads a count, and moves that many patterns from the end of t.Outputs to t.OutputsAlways.
+func (d *decoder) splitOutputs(t *tasks.Task) {
+	n := int(d.uvarint(math.MaxInt32))
+	if n == 0 || n > len(t.Outputs) {
+		d.fail()
+		return
+	}
+
+	first := len(t.Outputs) - n
+	t.OutputsAlways = t.Outputs[first:]
+	t.Outputs = t.Outputs[:first:first]
+	if first == 0 {
+		t.Outputs = nil
+	}
 }
 
 // origin decodes an Origin. It is a function of its own so that the task stays on the stack.

@@ -17,7 +17,8 @@ const check = async (t, f) => (await read(t, f, { Range: 'bytes=0-0' })).body.ca
 function placeOf(t, name) {
 	const places = t.origin?.places ?? {};
 	const own = Object.keys(places).find((p) => p && (name === p || name.startsWith(`${p}/`)));
-	if (own) return places[own] + (t.state === 'done' ? '' : '.failed') + name.slice(own.length);
+	const keepsName = t.state === 'done' || t.origin?.outputs_always?.some((p) => p.replace(/\\(.)/g, '$1') === own);
+	if (own) return places[own] + (keepsName ? '' : '.failed') + name.slice(own.length);
 	return places[''] ? `${places['']}/${name}` : '';
 }
 

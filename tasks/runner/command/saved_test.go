@@ -13,7 +13,7 @@ import (
 
 func TestStoppedTaskReturnsSavedFiles(t *testing.T) {
 	const (
-		saves = `trap "touch state; exit 1" INT TERM; sleep 300 & echo ready; wait`
+		saves = `trap "touch state; exit 1" INT TERM; sh -c 'echo ready; exec sleep 300' & wait`
 		// The outer shell exits at the signal.
 		childSaves = `sh -c 'trap "sleep 0.2; touch state; exit 1" TERM; echo ready; while :; do sleep 0.02; done'; true`
 	)

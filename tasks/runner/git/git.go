@@ -56,7 +56,8 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	at := *a
 	if t.Dir == "" { // the inputs go into the work tree, and the outputs come from there
 		bare := *t
-		bare.Inputs, bare.Tree, bare.Outputs = nil, nil, nil
+		bare.Inputs, bare.Tree = nil, nil
+		bare.Outputs, bare.OutputsAlways = nil, nil
 		at.Task = &bare
 	}
 	return workdir.Run(ctx, &r.cfg.Config, &at, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {

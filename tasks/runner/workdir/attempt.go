@@ -158,7 +158,7 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 // itself or was stopped, but not killed. If the program succeeded but outputs are missing, the attempt
 // has failed. A program that failed keeps its own failure.
 func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
-	if len(a.Task.Outputs) == 0 {
+	if len(a.Task.AllOutputs()) == 0 {
 		return
 	}
 	switch out.Code {

@@ -91,7 +91,7 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 	if a.Task.PackOutputs {
 		c.check, c.inside, c.maxNotes, c.maxFiles = tasks.CheckPath, tree.LeadsInside, maxPackedNotes, math.MaxInt
 	}
-	for _, pattern := range a.Task.Outputs {
+	for _, pattern := range a.Task.AllOutputs() {
 		if err := c.find(pattern); err != nil {
 			return c.out, err
 		}
