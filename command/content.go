@@ -27,7 +27,8 @@ const maxInlineTotal = 256 << 10
 
 // packer decides for each content of a task whether it travels inside the task or is uploaded first.
 type packer struct {
-	inlineLeft int64 // bytes that may still travel inside the task
+	inlineLeft int64       // bytes that may still travel inside the task
+	inputs     []inputFile // the files and directories of -in that it has packed
 	uploads    []upload
 	uploaded   []string     // hashes of the uploaded contents
 	size       int64        // their total size

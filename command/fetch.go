@@ -77,7 +77,7 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 		return 0, err
 	case gone > 0:
 		status = e.fail(fmt.Errorf("the agent no longer has the files of %d %s; it removes them when they were fetched", gone, plural(gone, "task", "tasks")))
-	case f.to.moved == 0 && status == exitOK:
+	case f.to.moved+f.to.kept == 0 && status == exitOK:
 		return 0, nothingFetched(id, &before.RunSummary, f.to.only, f.made)
 	case status == exitOK && len(f.to.only) == 0 && before.FinishedAt != nil && (id == s.Run || !s.Several):
 		cl.DropOutputs(ctx, s.Run) // after an error, the files stay

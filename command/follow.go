@@ -101,7 +101,7 @@ func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent)
 		if f.endings.several {
 			sub = f.labels.directory(e)
 		}
-		files := fileWriter{client: f.client, dir: f.o.outDir, outputs: f.o.outputs, always: f.o.always, elsewhere: f.earlier || f.kept}
+		files := fileWriter{client: f.client, dir: f.o.outDir, outputs: f.o.outputs, always: f.o.always, sent: f.o.sent, elsewhere: f.earlier || f.kept}
 		notes, err = writeResults(ctx, f.client, e.Result, func() ([]string, error) { return files.write(ctx, sub, e.Result) })
 		if f.earlier {
 			notes, err = explainEarlierFiles(e.Result, notes, err)

@@ -3,11 +3,13 @@
 package command
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -42,4 +44,13 @@ func hangsUp() bool {
 		unix.IoctlSetInt(int(f.Fd()), unix.TIOCNOTTY, 0)
 	}
 	return !signal.Ignored(syscall.SIGHUP)
+}
+
+// changeTime returns when the content, name or mode of a file last changed. st is its state.
+func changeTime(file string, st fs.FileInfo) time.Time {
+	var raw unix.Stat_t
+	if err := unix.Lstat(file, &raw); err != nil {
+		return st.ModTime()
+	}
+	return time.Unix(raw.Ctim.Unix())
 }

@@ -126,6 +126,8 @@ func needsTree(in inputFile) bool {
 
 // pack adds files and directories to the task.
 func (o *submitOptions) pack(t *tasks.Task, all []inputFile, p *packer) error {
+	p.inputs = append(p.inputs, all...)
+
 	var inTree []inputFile
 	t.Inputs = slices.Grow(t.Inputs, len(all)) // p keeps pointers into it until all is sent
 	for _, in := range all {

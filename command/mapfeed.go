@@ -88,6 +88,7 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 	}
 	t := m.template.task(in)
 	job.places = m.o.each.resultPlaces(in, m.o.outDir)
+	job.sent = m.o.sent
 	if m.o.each.isUsed() {
 		if err := m.packInput(ctx, t, job); err != nil {
 			return nil, err
@@ -142,6 +143,10 @@ func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) err
 		return err
 	}
 	job.files, job.blobs = p.size, p.uploaded
+
+	job.sent = sentFrom(m.o.sent.At, p.inputs)
+	job.sent.Sources = append(job.sent.Sources, m.o.sent.Sources...)
+	m.o.recordSent(t, job.sent)
 	return nil
 }
 

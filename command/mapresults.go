@@ -25,12 +25,14 @@ type resultWriter struct {
 	fileWriter
 	only  []string        // patterns of the wanted files; none: all
 	moved int             // number of files that writePlaces has written
+	kept  int             // number of edited files that it has not replaced
 	swept map[string]bool // directories from which sweep has removed the files of killed runs
 }
 
 // writeFiles writes the files of an input's task. Those of -out without replacement strings get a directory.
 func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus) (notes []string, err error) {
 	m.files.always = job.always
+	m.files.sent = job.sent
 
 	sub := strconv.Itoa(job.Seq)
 	if len(m.o.each.results) == 0 {
@@ -75,10 +77,11 @@ func (w *resultWriter) writePlaces(ctx context.Context, t *api.TaskStatus, place
 	}
 	defer os.RemoveAll(stage)
 	to := fileWriter{client: w.client, dir: stage, elsewhere: w.elsewhere}
-	if notes, err = to.write(ctx, "", t); err != nil {
+	guard := newEditGuard(t, w.sent)
+	if notes, err = to.writeGuarded(ctx, "", t, guard); err != nil {
 		return notes, err
 	}
-	m := mover{resultWriter: w, stage: stage, places: places, subdirectory: sub, state: t.State, patterns: w.patternsOf(t, outputs)}
+	m := mover{resultWriter: w, stage: stage, places: places, subdirectory: sub, state: t.State, patterns: w.patternsOf(t, outputs), guard: guard}
 	filepath.WalkDir(stage, func(at string, e fs.DirEntry, failed error) error {
 		if failed == nil && at != stage {
 			failed = m.move(at, e)
@@ -91,6 +94,7 @@ func (w *resultWriter) writePlaces(ctx context.Context, t *api.TaskStatus, place
 		}
 		return nil
 	})
+	notes = append(notes, m.keptNotes...)
 	if m.lastFailed != "" {
 		notes = append(notes, failedNote(m.lastFailed))
 	}
@@ -105,7 +109,9 @@ type mover struct {
 	subdirectory string        // for results without a place
 	state        tasks.State   // of the task
 	patterns     *tasks.Origin // of its outputs
-	lastFailed   string        // the last file that got the ending of a failed task
+	guard        *editGuard
+	keptNotes    []string // on the edited files that have stayed
+	lastFailed   string   // the last file that got the ending of a failed task
 }
 
 // destination returns the path for the result called name. failed says that it has the ending of a failed task.
@@ -152,6 +158,13 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 		}
 		return os.MkdirAll(to, 0o777)
 	}
+
+	if m.guard.keeps(filepath.ToSlash(name), at, to) {
+		m.kept++
+		m.keptNotes = append(m.keptNotes, keptNote(to))
+		return nil
+	}
+
 	if err := os.MkdirAll(filepath.Dir(to), 0o777); err != nil {
 		return err
 	}

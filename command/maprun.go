@@ -60,13 +60,14 @@ type mapper struct {
 // openJob is an input whose task has not ended.
 type openJob struct {
 	mapInput
-	order    int      // among the sent tasks, from 0
-	received int64    // bytes that its last attempt wrote
-	files    int64    // bytes of its files that count as waiting
-	blobs    []string // uploaded for it
-	outputs  []string // patterns of its results
-	always   []string // those of -out-always
-	places   []place  // of its results
+	order    int         // among the sent tasks, from 0
+	received int64       // bytes that its last attempt wrote
+	files    int64       // bytes of its files that count as waiting
+	blobs    []string    // uploaded for it
+	outputs  []string    // patterns of its results
+	always   []string    // those of -out-always
+	sent     *tasks.Sent // of its inputs
+	places   []place     // of its results
 }
 
 func newMapper(s *sender, o *mapOptions, template *taskTemplate) *mapper {

@@ -3,6 +3,7 @@ package command
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,8 @@ type fileWriter struct {
 	outputs []string
 	// always are the patterns of -out-always. nil: those that the result has.
 	always []string
+	// sent says where the inputs come from. nil: as the result says.
+	sent *tasks.Sent
 	// elsewhere: the tasks may belong to another agent of the pool.
 	elsewhere bool
 }
@@ -87,9 +90,14 @@ func errorImplies(t *api.TaskStatus, note string) bool {
 }
 
 // write writes the files of a task into the directory, or into sub of it. In t.Outputs, a tree is
-// replaced by its files. The notes say what the worker left out of the tree, and where the results of a
-// failed task are.
+// replaced by its files. The notes say what the worker left out of the tree, which edited files have
+// stayed, and where the results of a failed task are.
 func (w *fileWriter) write(ctx context.Context, sub string, t *api.TaskStatus) (notes []string, err error) {
+	return w.writeGuarded(ctx, sub, t, newEditGuard(t, w.sent))
+}
+
+// writeGuarded is write with the guard of the task.
+func (w *fileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskStatus, guard *editGuard) (notes []string, err error) {
 	files := t.Outputs
 	if len(files) == 0 {
 		return nil, nil
@@ -113,6 +121,11 @@ func (w *fileWriter) write(ctx context.Context, sub string, t *api.TaskStatus) (
 			return arrival
 		}
 	}
+
+	held := &heldFiles{guard: guard, root: root, sub: sub, byName: map[string]string{}}
+	defer held.discard()
+	unpackedAs := func(name string) string { return cmp.Or(held.byName[name], as(name)) }
+
 	u := tree.NewUnpacker(root)
 	u.Replace = true
 	packed := slices.IndexFunc(files, func(f api.OutputStatus) bool { return f.Type == api.TypeTree })
@@ -122,9 +135,11 @@ func (w *fileWriter) write(ctx context.Context, sub string, t *api.TaskStatus) (
 			o := api.OutputStatus{Mode: uint32(e.Mode.Perm()), Type: api.FileType(e.Mode), Size: e.Size}
 			o.SetName(e.Name)
 			t.Outputs = append(t.Outputs, o)
-			e.Name = as(e.Name)
+
+			held.hold(e, as(e.Name))
+			e.Name = unpackedAs(e.Name)
 			if e.Same != "" {
-				e.Same = as(e.Same)
+				e.Same = unpackedAs(e.Same)
 			}
 		}
 		r, err := w.openContent(ctx, t.ID, &files[packed])
@@ -138,18 +153,32 @@ func (w *fileWriter) write(ctx context.Context, sub string, t *api.TaskStatus) (
 		files = slices.Delete(files, packed, packed+1)
 	}
 	for i := range files {
-		if err := w.writeFile(ctx, root, u, path.Join(sub, as(path.Clean(files[i].FullName()))), t.ID, &files[i]); err != nil {
+		if err := w.writeFile(ctx, root, u, path.Join(sub, unpackedAs(path.Clean(files[i].FullName()))), t.ID, &files[i]); err != nil {
 			return nil, fmt.Errorf("write %s: %w", clean(shorten(files[i].FullName(), 200)), err)
 		}
 	}
-	if err := u.Finish(); err != nil {
+
+	kept, err := finishUnpacking(u, held)
+	if err != nil {
 		return nil, fmt.Errorf("write %s", clean(err.Error()))
 	}
-	notes = u.Notes()
+
+	notes = append(u.Notes(), kept...)
 	if last != "" {
 		notes = append(notes, failedNote(filepath.Join(w.dir, filepath.FromSlash(path.Join(sub, last)))))
 	}
 	return notes, nil
+}
+
+// finishUnpacking completes the files of a task, and returns the notes of held.
+func finishUnpacking(u *tree.Unpacker, held *heldFiles) (notes []string, err error) {
+	if err := u.FinishFiles(); err != nil {
+		return nil, err
+	}
+	if notes, err = held.settle(); err != nil {
+		return nil, err
+	}
+	return notes, u.Finish()
 }
 
 // openContent returns the content of a file.

@@ -37,6 +37,7 @@ type submitOptions struct {
 	options tasks.Options
 
 	inputs  []inputFile
+	sent    *tasks.Sent // of the inputs that all tasks share; setExtras sets it
 	links   string
 	exclude []string
 	outputs []string // of -out and -out-always

@@ -84,6 +84,8 @@ func (o *submitOptions) setExtras(t *tasks.Task, stdin io.Reader, p *packer) err
 	}
 	t.OutputsAlways = append(t.OutputsAlways, o.always...)
 	t.PackOutputs = t.PackOutputs || len(o.outputs) > 0
+
+	begun := time.Now()
 	var err error
 	if o.inputs, err = o.expand(o.inputs); err == nil {
 		err = o.pack(t, o.inputs, p)
@@ -91,6 +93,14 @@ func (o *submitOptions) setExtras(t *tasks.Task, stdin io.Reader, p *packer) err
 	if err != nil {
 		return fmt.Errorf("-in: %w", err)
 	}
+
+	sources := slices.Clip(o.inputs)
+	if o.file != "" {
+		sources = append(sources, inputFile{path: o.file, name: t.Name})
+	}
+	o.sent = sentFrom(begun, sources)
+	o.recordSent(t, o.sent)
+
 	if o.stdin {
 		if f, ok := stdin.(*os.File); ok && !o.detach {
 			return p.packStdin(f, t)

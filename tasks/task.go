@@ -136,6 +136,8 @@ type Origin struct {
 	// Outputs and OutputsAlways are the patterns of the task. Only results have them here.
 	Outputs       []string `json:"outputs,omitempty"`
 	OutputsAlways []string `json:"outputs_always,omitempty"`
+	// Sent is that of Task.Sent. Only results have it here.
+	Sent *Sent `json:"sent,omitempty"`
 }
 
 // Content is bytes that a task carries, in place or by hash.

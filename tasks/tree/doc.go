@@ -12,5 +12,7 @@
 // The content of a large file can travel apart from the tree, so that it can be cached, or
 // moved instead of copied. A note in place of an entry says which file was left out.
 //
+// In the outputs of a task, an entry also says whether it is an input that the task has not changed.
+//
 // Glob finds the files to pack by the patterns that users write.
 package tree

@@ -75,7 +75,7 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 		return e, h.Note, nil
 	}
 	e = Entry{Name: h.Name, Target: h.Target, Same: h.Same, Mode: fs.FileMode(h.Mode) & (fs.ModeType | fs.ModePerm),
-		ModTime: time.Unix(h.Seconds, h.Nanoseconds), Size: h.Size, Apart: h.Apart}
+		ModTime: time.Unix(h.Seconds, h.Nanoseconds), Size: h.Size, Apart: h.Apart, Change: h.Change}
 	if err := tasks.CheckPath(e.Name); err != nil {
 		return bad("%v", err)
 	}

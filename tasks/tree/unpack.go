@@ -258,18 +258,42 @@ func (u *Unpacker) Later(e Entry) {
 	}
 }
 
-// Finish does what must wait until all files exist: it sets the times of files that traveled
-// apart, makes hard links, and sets the modes and times of directories.
-func (u *Unpacker) Finish() error {
-	defer func() { u.at.close(); u.at = nil }()
-	// A directory comes after the directories in it, because its mode may forbid access to them.
-	slices.SortStableFunc(u.dirs, func(a, b Entry) int { return strings.Compare(b.Name, a.Name) })
-	for _, e := range slices.Concat(u.later, u.dirs) {
+// FinishFiles is the first part of Finish. The caller can then still rename files in directories
+// that will be read-only.
+func (u *Unpacker) FinishFiles() error {
+	defer u.leave()
+
+	for _, e := range u.later {
 		if err := u.finish(&e); err != nil {
 			return &PathError{e.Name, err}
 		}
 	}
-	u.later, u.dirs = nil, nil
+	u.later = nil
+	return nil
+}
+
+// leave closes the directory that enter has opened.
+func (u *Unpacker) leave() {
+	u.at.close()
+	u.at = nil
+}
+
+// Finish does what must wait until all files exist: it sets the times of files that traveled
+// apart, makes hard links, and sets the modes and times of directories.
+func (u *Unpacker) Finish() error {
+	if err := u.FinishFiles(); err != nil {
+		return err
+	}
+	defer u.leave()
+
+	// A directory comes after the directories in it, because its mode may forbid access to them.
+	slices.SortStableFunc(u.dirs, func(a, b Entry) int { return strings.Compare(b.Name, a.Name) })
+	for _, e := range u.dirs {
+		if err := u.finish(&e); err != nil {
+			return &PathError{e.Name, err}
+		}
+	}
+	u.dirs = nil
 	return nil
 }
 

@@ -19,7 +19,18 @@ type Entry struct {
 	Same    string // of a hard link: the name of an earlier file
 	Size    int64  // of a file
 	Apart   bool   // the content of the file is not in the tree
+	Change  Change // of a file or link that a task returns
 }
+
+// Change says whether a task has changed a file.
+type Change uint8
+
+// The changes. Trees carry these numbers.
+const (
+	ChangeUnknown Change = 0 // the worker has not compared the file, or is of an older version
+	Unchanged     Change = 1 // it is an input, with the content and mode that were sent
+	Changed       Change = 2 // the task has made or changed it
+)
 
 // head is the encoded form of an entry without its data. Fields are appended, never removed.
 type head struct {
@@ -34,6 +45,7 @@ type head struct {
 	Holes              bool    // the content is only the parts of the file that Data lists
 	Data               []int64 // offset and length of each part in turn
 	Note               string  // if not empty, this is no entry but a note on a file that was left out
+	Change             Change
 }
 
 const maxHeadBytes = 1 << 20
@@ -58,7 +70,7 @@ func (w *Writer) Close() error {
 
 func (e *Entry) head() *head {
 	return &head{Name: e.Name, Target: e.Target, Same: e.Same, Mode: uint32(e.Mode & (fs.ModeType | fs.ModePerm)),
-		Seconds: e.ModTime.Unix(), Nanoseconds: int64(e.ModTime.Nanosecond()), Size: e.Size, Apart: e.Apart}
+		Seconds: e.ModTime.Unix(), Nanoseconds: int64(e.ModTime.Nanosecond()), Size: e.Size, Apart: e.Apart, Change: e.Change}
 }
 
 func (w *Writer) head(h *head) error {

@@ -65,6 +65,10 @@ type treePacker struct {
 // add adds item i to the tree.
 func (p *treePacker) add(it *item, i int) error {
 	e := &tree.Entry{Name: it.name, Mode: it.mode, Target: it.target, ModTime: it.time}
+	if !it.mode.IsDir() {
+		e.Change = p.dir.placed.changeOf(p.root, it.name)
+	}
+
 	if it.mode.IsRegular() {
 		return p.addFile(e, i)
 	}

@@ -39,6 +39,12 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	}
 	u := tree.NewUnpacker(root)
 	u.Outside = true // a task can make such links too
+	var returning []string
+	u.Each = func(e *tree.Entry) {
+		if name := path.Clean(e.Name); !e.Mode.IsDir() && !e.Apart && mayReturn(a.Task, name) {
+			returning = append(returning, name)
+		}
+	}
 	if err := unpack(ctx, a, u); err != nil {
 		return err
 	}
@@ -76,6 +82,9 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	if err := u.Finish(); err != nil {
 		return treeError(err)
 	}
+
+	d.placed = rememberInputs(root, a.Task, returning)
+
 	if to := d.cfg.User; to != nil && (d.user == nil || hasInputs(a.Task)) { // an unchanged directory is given only once
 		return d.Give(int(to.UID), int(to.GID))
 	}

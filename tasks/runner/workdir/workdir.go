@@ -26,6 +26,8 @@ type Dir struct {
 	cfg  *Config       // of Run
 	link string        // of Shortcut to base; empty: none
 
+	placed placedInputs // by Place
+
 	spare        *spare // nil: the directory was made for this attempt
 	hasElsewhere bool   // Elsewhere was called
 }

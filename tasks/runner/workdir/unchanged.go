@@ -1,0 +1,106 @@
+package workdir
+
+import (
+	"crypto/sha256"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/tree"
+)
+
+// An output pattern may match an input. The tree of the outputs says whether the task has changed
+// such a file, because the submitter may have edited its own copy meanwhile.
+
+// maxComparedBytes is the size of the largest input whose content is compared. Each is read twice.
+const maxComparedBytes = 64 << 20
+
+// fingerprint is the state of a file or symbolic link.
+type fingerprint struct {
+	mode fs.FileMode
+	size int64
+	hash [sha256.Size]byte // of the content, or the target of a link; zero: it was not read
+}
+
+// placedInputs has the inputs that may be outputs too, by name, as they were before the task ran.
+type placedInputs map[string]fingerprint
+
+// mayReturn reports whether the input called name may be in the tree of the task's outputs.
+func mayReturn(t *tasks.Task, name string) bool {
+	return t.PackOutputs && slices.ContainsFunc(t.AllOutputs(), func(pattern string) bool { return tree.Matches(pattern, name) })
+}
+
+// rememberInputs returns the state of a task's inputs. inTree are the files of its tree that may return.
+func rememberInputs(root *os.Root, t *tasks.Task, inTree []string) placedInputs {
+	names := inTree
+	for i := range t.Inputs {
+		if name := path.Clean(t.Inputs[i].Name); mayReturn(t, name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+
+	placed := placedInputs{}
+	for _, name := range names {
+		placed[name] = fingerprintOf(root, name)
+	}
+	return placed
+}
+
+// changeOf reports whether the task has changed the file called name.
+func (p placedInputs) changeOf(root *os.Root, name string) tree.Change {
+	before, isInput := p[name]
+	if !isInput {
+		return tree.Changed
+	}
+
+	switch now := fingerprintOf(root, name); {
+	case now != before:
+		return tree.Changed
+	case now.hash == [sha256.Size]byte{}:
+		return tree.ChangeUnknown
+	}
+	return tree.Unchanged
+}
+
+// fingerprintOf returns as much of the state of a file as can be read.
+func fingerprintOf(root *os.Root, name string) fingerprint {
+	name = filepath.FromSlash(name)
+	st, err := root.Lstat(name)
+	if err != nil {
+		return fingerprint{}
+	}
+
+	state := fingerprint{mode: st.Mode(), size: st.Size()}
+	switch {
+	case st.Mode().Type() == fs.ModeSymlink:
+		if target, err := root.Readlink(name); err == nil {
+			state.hash = sha256.Sum256([]byte(target))
+		}
+	case st.Mode().IsRegular() && st.Size() <= maxComparedBytes:
+		state.hash = hashOf(root, name)
+	}
+	return state
+}
+
+// hashOf returns the hash of a file's content, or zeros if it cannot be read.
+func hashOf(root *os.Root, name string) (sum [sha256.Size]byte) {
+	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced the file
+	if err != nil {
+		return sum
+	}
+	defer f.Close()
+
+	h := sha256.New()
+	if _, err := io.Copy(h, io.LimitReader(f, maxComparedBytes)); err != nil {
+		return sum
+	}
+	return [sha256.Size]byte(h.Sum(nil))
+}
