@@ -2,7 +2,6 @@ package agent
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,19 +40,7 @@ type jobFiles struct {
 type taskFiles struct {
 	index  int
 	worker string
-	byPath map[string]tasks.Input // by the path that the task gave; Name is the result of resultName
-}
-
-// resultName returns the name of a file that a task has made at path. The results of a task that did not succeed may be
-// incomplete, so they get the ending that scagent fetch gives them.
-func resultName(t *api.TaskStatus, path string) string {
-	if t.State == tasks.StateDone {
-		return path
-	}
-
-	origin := cmp.Or(t.Origin, &tasks.Origin{}) // an older agent sends none
-	n := tree.Matched(origin.Outputs, path)
-	return path[:n] + ".failed" + path[n:]
+	byPath map[string]tasks.Input // by the path that the task gave; Name is that of tree.ArrivalName
 }
 
 // named returns all files. A file is in the directory of its task if another task has made the same path.
@@ -279,6 +266,6 @@ func (c *taskCopier) add(path string, in tasks.Input) {
 	if earlier := c.byPath[path]; earlier.Blob != "" { // the result names the path twice
 		c.blobs.Release(earlier.Blob)
 	}
-	in.Name = resultName(c.task, path)
+	in.Name = tree.ArrivalName(path, c.task.State, c.task.Origin)
 	c.byPath[path] = in
 }
