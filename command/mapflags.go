@@ -250,8 +250,10 @@ func (o *mapOptions) batch() api.BatchRequest {
 	if o.pause > 0 {
 		r.Options.AtOnce = o.atOnce
 	}
-	if o.detach { // otherwise this command halts the run
+	if o.detach {
 		r.Options.Halt = o.haltText
+	} else {
+		r.ClientHalt = o.haltText
 	}
 	return r
 }

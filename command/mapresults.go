@@ -23,9 +23,12 @@ import (
 // directory beside the place first, and moves them when they are complete.
 type resultWriter struct {
 	fileWriter
-	only  []string        // patterns of the wanted files; none: all
-	moved int             // number of files that writePlaces has written
-	kept  int             // number of edited files that it has not replaced
+	only  []string // patterns of the wanted files; none: all
+	moved int      // number of files that writePlaces has written
+	kept  int      // number of edited files that it has not replaced
+	// written gets the path of each written file, unless it is nil. The paths in taken belong to results of other jobs.
+	written, taken map[string]bool
+
 	swept map[string]bool // directories from which sweep has removed the files of killed runs
 }
 
@@ -165,11 +168,18 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 		return nil
 	}
 
+	if m.taken[to] {
+		return fmt.Errorf("%s: another of these jobs has a result of that name; get this one by: scagent fetch -out-dir DIR ID", to)
+	}
+
 	if err := os.MkdirAll(filepath.Dir(to), 0o777); err != nil {
 		return err
 	}
 	if err := moveFile(at, to); err != nil {
 		return err
+	}
+	if m.written != nil {
+		m.written[to] = true
 	}
 	m.moved++
 	if failed {

@@ -23,6 +23,7 @@ type retryOptions struct {
 func retryFlags(o *retryOptions, f *flagSet) {
 	o.defaults()
 	f.rest = &o.operands
+	f.others = map[string]string{"shell": "scagent retry ID -- sh -c LINE"}
 
 	f.boolean(&o.wait, "wait", "follow the round: print its output, write its files, and exit as map does")
 	f.str(&o.outDir, "out-dir", "with -wait, write the files below `DIR`")
@@ -39,7 +40,17 @@ func retryFlags(o *retryOptions, f *flagSet) {
 	f.finish = func(ids []string) error {
 		o.target.On = joinLists(o.target.On)
 		o.target.Except = joinLists(o.target.Except)
-		return cmp.Or(o.checkZeros(), checkIDs(ids), o.checkRetry(ids))
+		if slices.Equal(o.target.On, []string{"{}"}) { // tasks stay with the hosts that their inputs name anyway
+			o.target.On = nil
+		}
+
+		if err := o.checkZeros(); err != nil {
+			return err
+		}
+		if err := checkIDs(ids); err != nil {
+			return fmt.Errorf("%w%s", err, textIf(len(ids) > 1, "; a new command follows --"))
+		}
+		return o.checkRetry(ids)
 	}
 }
 
@@ -89,14 +100,7 @@ type retried struct {
 	id    tasks.ID // as the user named it
 	job   api.RunOverview
 	round api.Submitted
-}
-
-// nextID returns the id for wait and fetch. That of a schedule or of an earlier round would not lead to the new run.
-func (j *retried) nextID() tasks.ID {
-	if isActiveSchedule(&j.job) || !j.job.RetryOf.IsZero() {
-		return idOf(&j.round)
-	}
-	return j.id
+	next  tasks.ID // see retrier.nextID
 }
 
 // retryAll starts a round of each job, and prints the ids in the order of the operands. It begins with the oldest job,
@@ -168,7 +172,7 @@ type retrier struct {
 // newRetrier reads and uploads the files that are for all tasks.
 func newRetrier(ctx context.Context, e *Env, cl *client.Client, o *retryOptions) (*retrier, error) {
 	r := &retrier{env: e, client: cl, o: o}
-	r.request = api.RetryRequest{Argv: o.operands, On: o.target.On, Where: o.target.Where, Except: o.target.Except}
+	r.request = api.RetryRequest{Argv: o.operands, On: o.target.On, Where: o.target.Where, Except: o.target.Except, RoundOnly: true}
 	o.setOptions(&r.request.Options)
 	if len(o.inputs) == 0 {
 		return r, nil
@@ -192,64 +196,88 @@ func (r *retrier) close() {
 
 // retry starts the next round of a job, unless there is nothing to repeat.
 func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err error) {
-	if j.job.Interrupted {
+	if j.job.Interrupted && !j.job.Found {
 		r.env.note("%s was interrupted; inputs that it had not read by then are not repeated", j.id.Short())
 	}
-	if why, err := r.whyNotRepeated(ctx, j); why != "" || err != nil {
-		if err == nil {
-			r.env.note("%s, so there is nothing to repeat", why)
-		}
-		return false, err
+	if j.job.Stopping {
+		return false, fmt.Errorf("%s was cancelled and is still stopping; repeat it when it has ended: scagent wait %s; scagent retry %[2]s", j.id.Short(), j.id)
+	}
+	if why := whyNotRepeated(j); why != "" {
+		r.env.note("%s, so there is nothing to repeat", why)
+		return false, nil
 	}
 
 	request := r.request
 	preview, err := r.client.PreviewRetry(ctx, j.id, len(r.o.perInputs) > 0)
 	if len(r.o.perInputs) > 0 { // otherwise the preview only serves a warning, and older agents have none
 		if err != nil {
-			return false, err
+			return false, explainOldOwner(err)
 		}
 		if request.TaskFiles, err = r.packPerInput(ctx, preview.Inputs); err != nil {
 			return false, err
 		}
 	}
 
-	if j.round, err = r.client.Retry(ctx, j.id, request); err != nil {
-		return false, err
+	request.Files = r.withoutDeletedFiles(request.Files, preview.Files)
+
+	j.round, err = r.client.Retry(ctx, j.id, request)
+	if hasCode(err, api.CodeNothingToRepeat) {
+		r.env.note("%s", clean(err.Error()))
+		return false, nil
+	}
+	if err != nil {
+		return false, explainOldOwner(err)
 	}
 	if j.round.Duplicate {
 		return false, fmt.Errorf("%s is not repeated: the later job %s has the same -key, and has not failed", j.id.Short(), idOf(&j.round).Short())
 	}
 
+	j.next = r.nextID(ctx, j)
+	if j.job.Schedule != nil && !isActiveSchedule(&j.job) {
+		r.env.note("%s is a schedule that was cancelled; it runs this once, and not at its times", j.id.Short())
+	}
 	if r.submittedHere(ctx, &j.round) {
 		r.warnOfChangedFiles(j.id, preview.Files)
 	}
 	return true, nil
 }
 
-// whyNotRepeated returns the reason why a job needs no round, or "".
-func (r *retrier) whyNotRepeated(ctx context.Context, j *retried) (string, error) {
-	job := &j.job.RunSummary
-	if !job.RetryOf.IsZero() && unsuccessful(job) > 0 { // a later round may have made up for this one
-		whole, err := r.client.Run(ctx, job.RetryOf)
-		if err != nil {
-			return "", err
-		}
-		job = &whole.RunSummary
+// explainOldOwner replaces the error of an agent that does not know an option of the retry.
+func explainOldOwner(err error) error {
+	unknownField := hasCode(err, api.CodeBadRequest) && strings.Contains(err.Error(), "unknown field")
+	if unknownField || hasCode(err, api.CodeBadMethod) {
+		return errors.New("the agent that keeps the job is too old for -in, -on, -where and -except of retry; upgrade and restart it, or submit the job again")
 	}
+	return err
+}
 
+// nextID returns the id for wait and fetch. That of a schedule or of an earlier round does not lead to the new run, and
+// with an older agent no other id does.
+func (r *retrier) nextID(ctx context.Context, j *retried) tasks.ID {
+	round, err := r.client.Run(ctx, j.round.Run)
+	if err == nil && round.RetryOf == j.job.Run {
+		return j.id
+	}
+	return idOf(&j.round)
+}
+
+// whyNotRepeated returns the reason why a job needs no round, or "". For the id of a round, only the agent knows whether
+// later rounds have made up for it.
+func whyNotRepeated(j *retried) string {
+	job := &j.job.RunSummary
 	switch {
 	case isActiveSchedule(&j.job):
-		return "", nil
+		return ""
 	case job.Found:
-		return j.id.Short() + " has found what it searched for", nil
+		return j.id.Short() + " has found what it searched for"
 	case unsuccessful(job) > 0:
-		return "", nil
+		return ""
 	case job.Retries != nil && job.FinishedAt == nil:
-		return "the tasks of " + j.id.Short() + " that did not succeed are being repeated", nil
+		return "the tasks of " + j.id.Short() + " that did not succeed are being repeated"
 	case job.Retries != nil:
-		return "each task of " + j.id.Short() + " has succeeded by now", nil
+		return "each task of " + j.id.Short() + " has succeeded by now"
 	}
-	return "no task of " + j.id.Short() + " has ended without success", nil
+	return "no task of " + j.id.Short() + " has ended without success"
 }
 
 // unsuccessful returns how many tasks of a run have ended without success.
@@ -272,7 +300,7 @@ func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) 
 
 	var named []string
 	for _, j := range inOrder {
-		named = append(named, j.nextID().String())
+		named = append(named, j.next.String())
 		r.env.noteAccepted(&j.round)
 		if r.o.wait {
 			r.env.inform("%s runs again as %s", j.id.Short(), idOf(&j.round))
@@ -285,7 +313,7 @@ func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) 
 	}
 
 	if !r.o.wait {
-		r.env.inform("next: scagent wait %s, and for files: scagent fetch %s", strings.Join(named, " "), named[0])
+		r.env.inform("next: scagent wait %s, and for files: scagent fetch %s", strings.Join(named, " "), strings.Join(named, "; scagent fetch "))
 	}
 	r.noteBlockedJobs(ctx, rounds)
 	return nil

@@ -21,7 +21,8 @@ import (
 )
 
 // retryScript prints its worker, its arguments and its input files, and returns the file out with the same text. The
-// command "fail-on" fails if an argument is its worker, or equals its last argument. "slow" takes a minute.
+// command "fail-on" fails if an argument is its worker, or equals its last argument. "slow" takes a minute, and "saves" takes
+// three seconds to stop.
 func retryScript(store func(hash string) io.Reader) apitest.Run {
 	return func(ctx context.Context, a *tasks.Attempt) (o tasks.Outcome) {
 		argv := a.Task.Argv
@@ -32,6 +33,10 @@ func retryScript(store func(hash string) io.Reader) apitest.Run {
 		}
 
 		switch last := len(argv) - 1; {
+		case argv[0] == "saves":
+			<-ctx.Done()
+			time.Sleep(3 * time.Second)
+			o.Code = tasks.Cancelled
 		case argv[0] == "slow":
 			select {
 			case <-time.After(time.Minute):
@@ -292,5 +297,102 @@ func TestDetachedSearchSucceeds(t *testing.T) {
 		}
 
 		u.failedJob(2, "map -detach -halt now,success=1 fail ::: a b")
+	})
+}
+
+func TestFollowedSearchSucceeds(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		u.run(0, "map -j 1 -halt now,success=1 fail-on a ::: a b c")
+		id := u.backend.Runs(1)[0].Run
+
+		u.run(0, "wait %s", id)
+		u.run(0, "submit -after %s good", id)
+	})
+}
+
+func TestRetryOfDirectoryLeavesOutDeletedFiles(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		u.write("src/a", "old")
+		u.write("src/gone", "old")
+		id := u.failedJob(3, "submit -detach -on w1 -in src fail")
+		os.Remove("src/gone")
+
+		u.run(3, "retry -wait %s", id)
+		u.wantMessage("src/gone has changed here")
+		u.wantText("the output", u.run(3, "retry -wait -in src %s", id), "w1 src/a=old")
+	})
+}
+
+func TestRetryWaitReportsResultsOfTwoJobsWithOneName(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		first := u.failedJob(3, "submit -detach -on w1 -out result fail")
+		second := u.failedJob(3, "submit -detach -on w2 -out result fail")
+
+		u.run(1, "retry -wait %s %s -- good", first, second)
+		u.wantMessage("result: another of these jobs has a result of that name")
+		u.wantFile("result", "w1")
+	})
+}
+
+func TestRetryWaitSaysWhyRoundWaits(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		id := u.failedJob(1, "map -detach fail ::: a")
+		time.AfterFunc(time.Minute, func() { u.backend.Cancel(u.backend.Runs(1)[0].Run, tasks.StopCancel) })
+		u.run(exitCancelled, "retry -wait -except w1,w2 %s", id)
+		u.wantMessage("waiting: ")
+
+		u.run(0, "retry -wait -on w1 %s -- good", id)
+	})
+}
+
+func TestScheduleShowsResultOfRetriedRun(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		schedule := u.run(0, "submit -every 1h fail")
+		last := u.run(0, "retry %s", schedule)
+		u.run(3, "wait %s", last)
+		u.run(0, "retry -wait %s -- good", last)
+
+		synctest.Wait()
+		if status := u.run(0, "status %s", schedule); !strings.Contains(status, " done") {
+			t.Errorf("the status is\n%s\nwant its last run as done", status)
+		}
+	})
+}
+
+func TestRetryOfOldRoundDoesNotRepeatSuccess(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		id := u.failedJob(2, "submit -detach -all fail")
+		old := u.run(0, "retry -on w1 %s", id)
+		u.run(3, "wait %s", old)
+		u.run(0, "retry -wait -on w1 %s -- good", id)
+
+		u.wantText("retry of the round that was made up for", u.run(0, "retry %s", old), "")
+		u.wantMessage("nothing to repeat")
+	})
+}
+
+func TestRetryWaitsForRetryOfAfterAny(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		first := u.failedJob(3, "submit -detach fail")
+		second := u.failedJob(3, "submit -detach -after-any "+first+" fail")
+
+		start := time.Now()
+		u.run(0, "retry %s -- slow", first)
+		u.run(0, "retry -wait %s -- good", second)
+		if took := time.Since(start); took < time.Minute {
+			t.Errorf("the later job had ended after %v, before the earlier one that takes a minute", took)
+		}
+	})
+}
+
+func TestRetryOfStoppingJobFails(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		id := u.run(0, "submit -detach saves")
+		time.Sleep(time.Second)
+		u.run(0, "cancel %s", id)
+
+		u.run(exitFailed, "retry %s", id)
+		u.wantMessage("still stopping")
+		u.run(exitCancelled, "wait %s", id)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"os"
 	"path"
@@ -62,6 +63,11 @@ func (o *retryOptions) addRetryInput(s string) error {
 	if err != nil && strings.Contains(s, "{") && strings.Contains(s, "}") {
 		o.perInputs = append(o.perInputs, s)
 		return nil
+	}
+	if job, _, found := strings.Cut(s, ":"); err != nil && found {
+		if _, notID := tasks.ParseID(job); notID == nil {
+			return errors.New("a retry takes the files of earlier jobs again by itself, and cannot take others; want a file of this host")
+		}
 	}
 	return o.addInput(s)
 }
@@ -135,6 +141,28 @@ func filesOfInput(flags []string, input *api.RetryInput) (files []inputFile, err
 	return files, nil
 }
 
+// withoutDeletedFiles returns files, which may be nil, with the removal of those sent files that a directory of -in no
+// longer has.
+func (r *retrier) withoutDeletedFiles(files *api.RetryFiles, sent []api.SentFile) *api.RetryFiles {
+	if files == nil {
+		return nil
+	}
+
+	own := *files
+	for _, f := range sent {
+		if wasDeleted(&f) && r.wasSentAgain(f.Path) {
+			own.Remove = append(own.Remove, f.Name)
+		}
+	}
+	return &own
+}
+
+// wasDeleted reports whether a file that was sent with its directory is gone from this host.
+func wasDeleted(sent *api.SentFile) bool {
+	_, err := os.Lstat(filepath.FromSlash(sent.Path))
+	return sent.InTree && errors.Is(err, fs.ErrNotExist)
+}
+
 // maxChangedNamed is how many changed files a warning names.
 const maxChangedNamed = 3
 
@@ -142,7 +170,7 @@ const maxChangedNamed = 3
 func (r *retrier) warnOfChangedFiles(job tasks.ID, sent []api.SentFile) {
 	var changed []string
 	for _, f := range sent {
-		if !r.wasSentAgain(f.Path) && differsHere(&f) {
+		if !r.wasSentAgain(f.Path) && (differsHere(&f) || wasDeleted(&f)) {
 			changed = append(changed, clean(relativePath(f.Path)))
 		}
 	}
@@ -154,8 +182,8 @@ func (r *retrier) warnOfChangedFiles(job tasks.ID, sent []api.SentFile) {
 	if more := len(changed) - maxChangedNamed; more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	r.env.note("%s %s changed here, but the old %s with %s; to send the new one, add -in to retry", names,
-		plural(len(changed), "has", "have"), plural(len(changed), "file runs", "files run"), job.Short())
+	r.env.note("%s %s changed here, but the old %s with %s; to send the new %s, add -in to retry", names,
+		plural(len(changed), "has", "have"), plural(len(changed), "file runs", "files run"), job.Short(), plural(len(changed), "one", "ones"))
 }
 
 // wasSentAgain reports whether -in has named a file, or a directory above it.

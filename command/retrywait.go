@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -14,6 +17,9 @@ import (
 // that is being followed, and cancels the later ones.
 func followRounds(ctx context.Context, e *Env, cl *client.Client, o *retryOptions, stop *interrupter, rounds []retried) (int, error) {
 	f := &roundFollower{env: e, client: cl, o: o, out: newStreams(e), endings: endings{several: len(rounds) > 1}}
+	if len(rounds) > 1 {
+		f.written = map[string]bool{}
+	}
 	stop.submitting(cl)
 
 	for i := range rounds {
@@ -24,7 +30,7 @@ func followRounds(ctx context.Context, e *Env, cl *client.Client, o *retryOption
 		}
 
 		stop.submitted(round.Run)
-		if err := f.follow(ctx, round); err != nil {
+		if err := f.follow(ctx, &rounds[i]); err != nil {
 			return 0, err
 		}
 	}
@@ -56,11 +62,15 @@ type roundFollower struct {
 	out    *streams
 
 	endings   endings
-	unwritten error // why a file could not be written
+	unwritten error           // why a file could not be written
+	written   map[string]bool // the files of the rounds that have ended; nil if there is only one round
 }
 
 // follow follows one round to its end.
-func (f *roundFollower) follow(ctx context.Context, round *api.Submitted) error {
+func (f *roundFollower) follow(ctx context.Context, job *retried) error {
+	round := &job.round
+	defer background(ctx, func(ctx context.Context) { f.explainWait(ctx, round.Run) })()
+
 	stream, err := f.client.FollowRun(ctx, round.Run)
 	if err != nil {
 		return err
@@ -72,6 +82,10 @@ func (f *roundFollower) follow(ctx context.Context, round *api.Submitted) error 
 	files, err := newFetcher(ctx, f.client, &fetchOptions{common: f.o.common, outDir: f.o.outDir}, round.Run, &s, nil)
 	if err != nil {
 		return err
+	}
+	if f.written != nil {
+		files.to.taken = maps.Clone(f.written)
+		files.to.written = f.written
 	}
 	output := f.newLogs(&s)
 
@@ -90,12 +104,28 @@ func (f *roundFollower) follow(ctx context.Context, round *api.Submitted) error 
 			if err != nil {
 				f.unwritten = err
 			}
-			f.endings.add(e.Index, output.labels.forEvent(&e), e.Result, err)
+			label := output.labels.forEvent(&e)
+			if f.written != nil {
+				label = job.id.Short() + " on " + label
+			}
+			f.endings.add(e.Index, label, e.Result, err)
 		}
 		output.event(&e)
 		if err := f.out.flush(); err != nil {
 			return err
 		}
+	}
+}
+
+// explainWait says why a round waits if none of its tasks has started after a moment.
+func (f *roundFollower) explainWait(ctx context.Context, round tasks.ID) {
+	if !wake.Wait(ctx, time.After(waitUnsaid)) {
+		return
+	}
+
+	run, err := f.client.Run(ctx, round)
+	if err == nil && run.Queued == run.Count && run.Waits != "" {
+		f.env.inform("waiting: %s", clean(run.Waits))
 	}
 }
 

@@ -89,7 +89,7 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 			parts = append(parts, fmt.Sprintf("%d %s", p.n, p.word))
 		}
 	}
-	parts = append(parts, textIf(r.Interrupted, "interrupted"), textIf(r.Stopping, "stopping"), textIf(r.Found, "found"))
+	parts = append(parts, textIf(r.Interrupted && !r.Found, "interrupted"), textIf(r.Stopping, "stopping"), textIf(r.Found, "found"))
 	if r.Retries != nil {
 		parts = append(parts, fmt.Sprintf("%d %s", len(*r.Retries), plural(len(*r.Retries), "retry", "retries")))
 	}

@@ -49,6 +49,7 @@ func failedTask(t *api.TaskStatus) failure {
 // cause is a reason with the failures that have it.
 type cause struct {
 	text    string
+	varies  bool // the texts of other failures have other numbers
 	count   int
 	workers []string  // the first few; one more than maxCauseWorkers is shown as "and others"
 	failed  []failure // the first few
@@ -87,6 +88,7 @@ func (s *summary) add(f failure, worker, why string) {
 	}
 	c := s.causes[i]
 	c.count++
+	c.varies = c.varies || why != c.text
 	if worker != "" && len(c.workers) <= maxCauseWorkers && !slices.Contains(c.workers, worker) {
 		c.workers = append(c.workers, worker)
 	}
@@ -110,7 +112,7 @@ func (s *summary) lines() []string {
 		if more := c.count - len(c.failed); more > 0 {
 			names += fmt.Sprintf("; and %d more", more)
 		}
-		lines = append(lines, fmt.Sprintf("%d failed: %s%s: %s", c.count, c.text, on, names))
+		lines = append(lines, fmt.Sprintf("%d failed: %s%s%s: %s", c.count, c.text, textIf(c.varies, " (or with other numbers)"), on, names))
 	}
 	if s.more > 0 {
 		lines = append(lines, fmt.Sprintf("%d more did not end with 0", s.more))

@@ -13,6 +13,9 @@ type Round struct {
 	// Failed, Cancelled and Lost count the results that the round replaces.
 	Failed, Cancelled, Lost int
 
+	// Schedule is the schedule that has started the first run, if any.
+	Schedule ID
+
 	// Several says that the first run could have had several workers.
 	Several bool
 }

@@ -123,6 +123,9 @@ type Options struct {
 	Grace time.Duration `codec:",omitempty"`
 	// From is the id of the node that has handed the job to the keepers. Agents set it.
 	From string `codec:",omitempty"`
+	// ClientHalt is the condition on which the client of a batch halts it. The agent does not halt the batch, and only
+	// learns that it may be a search. Default: none.
+	ClientHalt *Halt `codec:",omitempty"`
 	// Sources is the text of the Sources of the job, so that a retry can say which files have changed. Default: none.
 	Sources string `codec:",omitempty"`
 	// Round makes the run a retry of an earlier job. Agents set it.
@@ -141,6 +144,19 @@ const DefaultGiveUp = 10 * time.Minute
 // DefaultOptions returns the options of a submission without flags.
 func DefaultOptions() Options {
 	return Options{Attempts: DefaultAttempts, Slots: 1, RetryWait: 100 * time.Millisecond, WaitWorkers: 10 * time.Second}
+}
+
+// Search returns the condition of a run that halts after a number of successes, or nil for other runs.
+func (o Options) Search() *Halt {
+	halt := o.ClientHalt
+	if o.Pace != nil && o.Pace.Halt.What != "" {
+		halt = &o.Pace.Halt
+	}
+
+	if halt == nil || halt.What != "success" {
+		return nil
+	}
+	return halt
 }
 
 // AtMostOnce reports whether the task must never be started twice.

@@ -47,6 +47,9 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	if options.Command, err = typedCommand(r); err != nil {
 		return err
 	}
+	if options.ClientHalt, err = clientHalt(r); err != nil {
+		return err
+	}
 	body := io.MultiReader(&begin, r.Body)
 	if req.Detached && !options.Ephemeral {
 		if forwarded, err := h.o.Owners().submitToPool(w, r, req.Options.Keep, func() io.Reader { return body }); forwarded {
@@ -120,6 +123,20 @@ func typedCommand(r *http.Request) (string, error) {
 		return "", badRequest("the header %s is wrong: %v; write %% as %%25", CommandHeader, err)
 	}
 	return tasks.Line(command), nil
+}
+
+// clientHalt returns the condition in the ClientHaltHeader of a request, or nil.
+func clientHalt(r *http.Request) (*tasks.Halt, error) {
+	text := r.Header.Get(ClientHaltHeader)
+	if text == "" {
+		return nil, nil
+	}
+
+	halt, err := tasks.ParseHalt(text)
+	if err != nil {
+		return nil, badRequest("the header %s is %.80q; %v", ClientHaltHeader, text, err)
+	}
+	return &halt, nil
 }
 
 // handOver starts a detached batch. If err says why tasks are missing, it cancels the batch.

@@ -112,7 +112,7 @@ func (h *handler) routes() []route {
 func (h *handler) jobRoutes() []route {
 	return []route{
 		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", JobParameter}},
-		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run"}},
+		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run", JobParameter}},
 		{"GET", "/v1/tasks/{id}/retry", h.withID(h.previewRetry), []string{"inputs"}},
 		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
 		{"POST", "/v1/batches", h.batch, nil},

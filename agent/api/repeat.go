@@ -19,6 +19,9 @@ import (
 // CodeNotRepeatable is the error code for tasks that the API cannot submit again.
 const CodeNotRepeatable = "not_repeatable"
 
+// CodeNothingToRepeat is the error code of a retry with RetryRequest.RoundOnly for which no task is left.
+const CodeNothingToRepeat = "nothing_to_repeat"
+
 // retry runs the unsuccessful tasks of a job once more.
 func (h *handler) retry(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	if o := h.o.Owners(); o != nil && o.poolOwns(id) {
@@ -34,14 +37,26 @@ func (h *handler) retry(w http.ResponseWriter, r *http.Request, id tasks.ID) err
 		return err
 	}
 
+	err = h.retryJob(w, r, id, req)
+	if wantsJob(r) && errors.Is(err, master.ErrNothingToRepeat) {
+		message := "the tasks of " + id.Short() + " have succeeded by now or are being repeated, so there is nothing to repeat"
+		return &Error{CodeNothingToRepeat, message, http.StatusConflict}
+	}
+	return err
+}
+
+// retryJob is retry for a job that is no schedule.
+func (h *handler) retryJob(w http.ResponseWriter, r *http.Request, id tasks.ID, c *retryChanges) error {
 	again, err := h.b.Unfinished(id)
-	if errors.Is(err, master.ErrNoSubmission) {
-		return h.retryRun(w, r, id, req)
-	}
-	if err != nil {
+	switch {
+	case errors.Is(err, master.ErrNoSubmission):
+		return h.retryRun(w, r, id, c)
+	case err != nil:
 		return h.unknown(id, err)
+	case wantsJob(r) && again.Options.Round == nil:
+		return master.ErrNothingToRepeat
 	}
-	return h.retryBatch(w, r, again, req)
+	return h.retryBatch(w, r, again, c)
 }
 
 // retryChanges is a RetryRequest whose files the backend has.
@@ -100,6 +115,9 @@ func (h *handler) retryRun(w http.ResponseWriter, r *http.Request, id tasks.ID, 
 	s, err := h.repeat(id, c.target)
 	if err != nil {
 		return err
+	}
+	if wantsJob(r) && s.Options.Round == nil {
+		return master.ErrNothingToRepeat
 	}
 	if err := h.changeSubmission(r, &s, c); err != nil {
 		return err

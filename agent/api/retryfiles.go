@@ -19,7 +19,7 @@ type replacedInputs struct {
 	b     Backend
 	files tasks.Task // only its Inputs and its Tree are set
 
-	// isDir has the name of each new input, and whether it is a directory.
+	// isDir has the name of each new input, and whether it is a directory. Removed inputs count as files.
 	isDir map[string]bool
 	// merged has the trees that were made for tasks, by the bytes or the hash of their old trees. Most tasks share one.
 	merged map[string]*tasks.Content
@@ -41,6 +41,9 @@ func newReplacedInputs(ctx context.Context, b Backend, files *RetryFiles) (*repl
 	}
 
 	r := &replacedInputs{ctx: ctx, b: b, files: t, isDir: map[string]bool{}, merged: map[string]*tasks.Content{}}
+	for _, name := range files.Remove {
+		r.isDir[name] = false
+	}
 	for _, in := range t.Inputs {
 		r.isDir[in.Name] = fs.FileMode(in.Mode).IsDir()
 	}

@@ -70,12 +70,12 @@ type sentFiles struct {
 	b       Backend
 	sources tasks.Sources
 	list    []SentFile
-	paths   map[string]bool // of the files in the list
+	index   map[string]int  // in the list, by name
 	trees   map[string]bool // that were read, by their bytes or their hash
 }
 
 func newSentFiles(b Backend, sources string) *sentFiles {
-	return &sentFiles{b: b, sources: tasks.ParseSources(sources), list: []SentFile{}, paths: map[string]bool{}, trees: map[string]bool{}}
+	return &sentFiles{b: b, sources: tasks.ParseSources(sources), list: []SentFile{}, index: map[string]int{}, trees: map[string]bool{}}
 }
 
 // addTask adds the files of a task.
@@ -112,6 +112,8 @@ func (s *sentFiles) addContent(name string, c *tasks.Content) {
 
 // addEntry adds a file whose content is in a tree.
 func (s *sentFiles) addEntry(e *tree.Entry, r *tree.Reader) error {
+	defer s.markInTree(e.Name) // also a large file, which has travelled apart
+
 	hasContent := e.Mode.IsRegular() && e.Same == "" && !e.Apart
 	if !hasContent || len(s.list) == maxSentFiles {
 		return nil
@@ -125,12 +127,18 @@ func (s *sentFiles) addEntry(e *tree.Entry, r *tree.Reader) error {
 	return nil
 }
 
+func (s *sentFiles) markInTree(name string) {
+	if i, listed := s.index[name]; listed {
+		s.list[i].InTree = true
+	}
+}
+
 func (s *sentFiles) add(name string, size int64, hash string) {
 	path := s.sources.PathOf(name)
-	if path == "" || s.paths[path] || len(s.list) == maxSentFiles {
+	if _, listed := s.index[name]; listed || path == "" || len(s.list) == maxSentFiles {
 		return
 	}
 
-	s.paths[path] = true
-	s.list = append(s.list, SentFile{Path: path, Size: size, SHA256: hash})
+	s.index[name] = len(s.list)
+	s.list = append(s.list, SentFile{Name: name, Path: path, Size: size, SHA256: hash})
 }

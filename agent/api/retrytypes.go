@@ -14,6 +14,10 @@ type RetryRequest struct {
 	// Files are for all tasks, and TaskFiles for those of a batch by their index.
 	Files     *RetryFiles            `json:"files,omitempty"`
 	TaskFiles map[uint32]*RetryFiles `json:"task_files,omitempty"`
+
+	// RoundOnly makes it the error CodeNothingToRepeat if no task needs a retry, in place of running all as a new job. It
+	// travels as JobParameter.
+	RoundOnly bool `json:"-"`
 }
 
 // RetryFiles are inputs that replace those of a task with the same names. The task keeps its other inputs.
@@ -21,6 +25,7 @@ type RetryFiles struct {
 	Inputs     []InputSpec `json:"inputs,omitempty"`
 	TreeBase64 *[]byte     `json:"tree_base64,omitempty"`
 	TreeBlob   string      `json:"tree_blob,omitempty"`
+	Remove     []string    `json:"remove,omitempty"` // names of inputs that the task no longer gets
 }
 
 // RetryFilesOf returns the Inputs and the Tree of a task as RetryFiles.
@@ -39,7 +44,9 @@ type RetryPreview struct {
 
 // SentFile is a file that was sent with a task.
 type SentFile struct {
-	Path   string `json:"path"` // on the host of the submitter
+	Name   string `json:"name"`              // in the work directory
+	InTree bool   `json:"in_tree,omitempty"` // it was sent as a part of a directory
+	Path   string `json:"path"`              // on the host of the submitter
 	Size   int64  `json:"size"`
 	SHA256 string `json:"sha256"`
 }

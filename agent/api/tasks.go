@@ -112,7 +112,7 @@ func submitted(run *master.Run) Submitted {
 		s.Tasks[i] = SubmittedTask{ID: rs[i].ID, Worker: rs[i].Worker}
 	}
 	s.JobSeveral = retriesSeveral(run)
-	s.Search = run.Options.Pace != nil && run.Options.Pace.Halt.What == "success"
+	s.Search = run.Options.Search() != nil
 	for _, a := range run.Missing() {
 		s.Missing = append(s.Missing, missingWorker(a, a.String()))
 	}

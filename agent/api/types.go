@@ -108,7 +108,12 @@ type BatchRequest struct {
 
 	// Command is the command as it was typed, see tasks.Options. It travels in CommandHeader, which older agents ignore.
 	Command string `json:"-"`
+	// ClientHalt is the condition on which the client halts the batch, as in OptionsSpec. It travels in ClientHaltHeader.
+	ClientHalt string `json:"-"`
 }
+
+// ClientHaltHeader has the ClientHalt of a BatchRequest. Older agents ignore it.
+const ClientHaltHeader = "Scagent-Client-Halt"
 
 // CommandHeader has the Command of a BatchRequest, escaped as a part of the path of a URL.
 const CommandHeader = "Scagent-Command"

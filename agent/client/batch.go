@@ -28,7 +28,7 @@ var ErrBatchEnded = errors.New("the agent accepts no more tasks of the batch")
 // before its end.
 func (c *Client) OpenBatch(ctx context.Context, r api.BatchRequest) (*Batch, error) {
 	in := newLines()
-	in.command = r.Command
+	in.head = r
 	if err := in.add(r); err != nil {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func (c *Client) OpenBatch(ctx context.Context, r api.BatchRequest) (*Batch, err
 func (c *Client) HandOver(ctx context.Context, r api.BatchRequest, add func(send func(task any) error) error) (s api.Submitted, err error) {
 	r.Detached = true
 	in := newLines()
-	in.command = r.Command
+	in.head = r
 	defer in.Close()
 	if err := in.add(r); err != nil {
 		return s, err
@@ -87,7 +87,7 @@ const maxWaitingLines = 128
 // lines is the body of a batch: values as lines of JSON. Lines that are added while others are
 // being sent are sent together.
 type lines struct {
-	command string // see api.BatchRequest
+	head api.BatchRequest // some of its fields travel as headers
 
 	queue  chan []byte     // add waits while it is full
 	open   context.Context // ends when no more lines are added; the cause is ErrBatchEnded unless lines are missing

@@ -156,8 +156,11 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	case *lines:
 		r = b
 		header.Set("Content-Type", api.NDJSON)
-		if b.command != "" {
-			header.Set(api.CommandHeader, url.PathEscape(b.command))
+		if b.head.Command != "" {
+			header.Set(api.CommandHeader, url.PathEscape(b.head.Command))
+		}
+		if b.head.ClientHalt != "" {
+			header.Set(api.ClientHaltHeader, b.head.ClientHalt)
 		}
 	case io.Reader:
 		r = b

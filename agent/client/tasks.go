@@ -165,7 +165,11 @@ func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow 
 // Retry runs the tasks of a job that did not succeed once more, and returns the run of this round. What the request sets
 // replaces that of the job.
 func (c *Client) Retry(ctx context.Context, id tasks.ID, r api.RetryRequest) (api.Submitted, error) {
-	return ask[api.Submitted](ctx, c, http.MethodPost, "/v1/tasks/"+id.String()+"/retry", nil, r)
+	path := "/v1/tasks/" + id.String() + "/retry"
+	if r.RoundOnly {
+		return askAboutJob[api.Submitted](ctx, c.ByJob(), http.MethodPost, path, nil, r)
+	}
+	return ask[api.Submitted](ctx, c, http.MethodPost, path, nil, r)
 }
 
 // Drop stops the queued tasks of a run, and returns their number.

@@ -42,6 +42,17 @@ func (m *Master) checkJobs(ctx context.Context, jobs []tasks.ID) error {
 	return nil
 }
 
+// withoutRemovedJobs returns jobs without those that were removed, and so have ended. It keeps those in needed.
+func (m *Master) withoutRemovedJobs(ctx context.Context, jobs, needed []tasks.ID) []tasks.ID {
+	ctx, cancel := context.WithTimeout(ctx, askInterval)
+	defer cancel()
+
+	return slices.DeleteFunc(slices.Clone(jobs), func(id tasks.ID) bool {
+		_, err := m.job(ctx, id)
+		return errors.Is(err, tasks.ErrUnknown) && !slices.Contains(needed, id)
+	})
+}
+
 // checkJobInputs returns an error if t takes files that its run does not get. when may be nil.
 func checkJobInputs(when *tasks.Start, t *tasks.Task) error {
 	if slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return when == nil || !slices.Contains(when.Files, in.Job) }) {
@@ -78,7 +89,7 @@ func (m *Master) job(ctx context.Context, id tasks.ID) (Summary, error) {
 // their summary may have only the counts. It releases the lock while it reads other jobs.
 func (m *Master) watchJobLocked(ctx context.Context, id tasks.ID) (Summary, *bell, error) {
 	if r := m.run(id); r != nil && r.ended < r.count && m.retried[id] == nil {
-		return Summary{Counts: r.countsLocked(), Search: isSearch(r.Options.Pace)}, &r.taskEnded, nil
+		return Summary{Counts: r.countsLocked(), Search: r.Options.Search() != nil}, &r.taskEnded, nil
 	}
 	if t := m.tasks[id]; t != nil && !t.state().Final() {
 		return Summary{Counts: Counts{Queued: 1}}, &t.run.taskEnded, nil
@@ -137,7 +148,7 @@ func (s *Summary) checkSuccess(id tasks.ID) error {
 }
 
 // ErrBlocked is returned for a retry that would wait for an unsuccessful job. It wraps tasks.ErrBadOptions.
-var ErrBlocked = fmt.Errorf("%w: the job cannot start", tasks.ErrBadOptions)
+var ErrBlocked error = refusal("the job cannot start")
 
 // checkRetryCanStart returns an error if a retry would be cancelled at once, because it waits for the success of a job
 // that has not succeeded. A job whose owner does not answer is no error.

@@ -288,7 +288,7 @@ func (j *Job) Summary() (Summary, error) {
 	if s.allRead { // the counts say whether the cancelled tasks were made up for
 		s.Interrupted = false
 	}
-	s.setSearch(j.rounds[0].Options.Pace)
+	s.setSearch(j.rounds[0].Options)
 	return s, nil
 }
 

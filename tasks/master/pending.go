@@ -267,7 +267,12 @@ func (m *Master) prepareStart(ctx context.Context, o *tasks.Options, t *tasks.Ta
 	if o.Start == nil {
 		return checkJobInputs(nil, t)
 	}
-	when, jobs := *o.Start, slices.Concat(o.Start.After, o.Start.AfterAny)
+
+	when := *o.Start
+	if o.Round != nil {
+		when.AfterAny = m.withoutRemovedJobs(ctx, when.AfterAny, when.Files)
+	}
+	jobs := slices.Concat(when.After, when.AfterAny)
 	when.Files = slices.DeleteFunc(slices.Clone(jobs), func(id tasks.ID) bool {
 		return !slices.Contains(o.Start.Files, id) && !slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return in.Job == id })
 	})

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -16,7 +17,13 @@ var ErrNoSubmission = errors.New("its submission is not in the journal")
 
 // ErrNothingToRepeat is returned for a retry of a job whose unsuccessful tasks are being repeated already. It wraps
 // tasks.ErrBadOptions.
-var ErrNothingToRepeat = fmt.Errorf("%w: nothing to repeat", tasks.ErrBadOptions)
+var ErrNothingToRepeat error = refusal("nothing to repeat")
+
+// refusal is an error about a retry. It has the code of tasks.ErrBadOptions, but not its text.
+type refusal string
+
+func (e refusal) Error() string { return string(e) }
+func (e refusal) Unwrap() error { return tasks.ErrBadOptions }
 
 // retryPlan has the tasks of a job that are to run once more.
 type retryPlan struct {
@@ -107,8 +114,13 @@ func (p *retryPlan) options(before *runRecord) tasks.Options {
 	o := before.Options
 	o.Expect = 0
 	o.ExpectAll = false
-	o.Start = remainingOrder(before)
+	o.Start = remainingOrder(before, p.isRound)
 	o.Round = nil
+	if halt := o.Search(); halt != nil { // no client halts the retry
+		pace := *cmp.Or(o.Pace, &tasks.Pace{})
+		pace.Halt = *halt
+		o.Pace = &pace
+	}
 	if !p.isRound {
 		o.Key = ""
 		return o
@@ -116,6 +128,10 @@ func (p *retryPlan) options(before *runRecord) tasks.Options {
 
 	first := p.job.First()
 	o.Round = &tasks.Round{Job: first.id, Number: len(p.job.rounds), Several: first.several}
+	if when := first.Options.Start; when != nil {
+		o.Round.Schedule = when.Schedule
+	}
+
 	var replaced Counts
 	for _, t := range p.tasks {
 		o.Round.Positions = append(o.Round.Positions, uint32(t.position))
@@ -127,9 +143,10 @@ func (p *retryPlan) options(before *runRecord) tasks.Options {
 	return o
 }
 
-// remainingOrder returns the conditions of a run that count for its retry, or nil. These are the jobs that it had not
-// seen end, and those whose files it takes. A retry does not wait for a time.
-func remainingOrder(rec *runRecord) *tasks.Start {
+// remainingOrder returns the conditions of a run that count when it runs again, or nil. A success that it has seen is
+// final, unless it takes files. A job of AfterAny may be open again, so a round waits for it once more. No retry waits for
+// a time.
+func remainingOrder(rec *runRecord, isRound bool) *tasks.Start {
 	before := rec.Options.Start
 	if before == nil {
 		return nil
@@ -139,10 +156,9 @@ func remainingOrder(rec *runRecord) *tasks.Start {
 		met := rec.Start != nil && slices.Contains(rec.Start.Met, job)
 		return met && !slices.Contains(before.Files, job)
 	}
-	when := &tasks.Start{
-		After:    slices.DeleteFunc(slices.Clone(before.After), settled),
-		AfterAny: slices.DeleteFunc(slices.Clone(before.AfterAny), settled),
-		Files:    before.Files,
+	when := &tasks.Start{After: slices.DeleteFunc(slices.Clone(before.After), settled), AfterAny: before.AfterAny, Files: before.Files}
+	if !isRound {
+		when.AfterAny = slices.DeleteFunc(slices.Clone(before.AfterAny), settled)
 	}
 	if len(when.After)+len(when.AfterAny) == 0 {
 		return nil
@@ -263,6 +279,9 @@ func (p *retryPlan) repetition() (*Repetition, error) {
 	again.Tasks = func(yield func(uint32, tasks.Task) bool) {
 		for _, planned := range p.tasks {
 			t, block, n, err := m.taskInBlock(planned.id)
+			if err == nil && !m.keepsBatch(block.Run) {
+				err = tasks.ErrUnknown
+			}
 			if err != nil {
 				again.Err = err
 				return
@@ -273,4 +292,11 @@ func (p *retryPlan) repetition() (*Repetition, error) {
 		}
 	}
 	return again, nil
+}
+
+// keepsBatch reports whether a durable batch was not removed. Its blocks stay readable for a moment after that.
+func (m *Master) keepsBatch(run tasks.ID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.retention.byID[run] != nil
 }

@@ -37,6 +37,7 @@ func (c *TargetChange) Apply(t tasks.Target) tasks.Target {
 	if len(c.On) > 0 {
 		t.N = 0
 		t.Percent = 0
+		t.Except = c.Except // a name counts more than an earlier exception
 	}
 	return t
 }

@@ -55,6 +55,23 @@ func (m *Master) checkRound(round *tasks.Round) error {
 	return fmt.Errorf("%w: %s was retried or removed meanwhile; see: scagent status %[2]s", ErrNothingToRepeat, round.Job)
 }
 
+// acceptRoundLocked adds a new run to its job if it is a round. If that job is the last run of a schedule, the schedule
+// waits for its result once more.
+func (m *Master) acceptRoundLocked(r *Run) {
+	round := r.Options.Round
+	if round == nil {
+		return
+	}
+	m.addRoundLocked(r.id, round)
+
+	s := m.run(round.Schedule)
+	if s != nil && s.pending() && s.extra.start.LastRun == round.Job {
+		s.extra.start.LastResult = ""
+		s.extra.start.ranNow.ring()
+		s.saveStartLocked()
+	}
+}
+
 // addRoundLocked adds an accepted or restored run to its job. round may be nil. A round whose job was removed is a job
 // by itself.
 func (m *Master) addRoundLocked(run tasks.ID, round *tasks.Round) {

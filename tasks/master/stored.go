@@ -240,7 +240,7 @@ func (b *Batch) commit() error {
 		b.counts.Queued += b.stored.waiting
 		m.waiting += b.stored.waiting
 		m.addRun(b.Run)
-		m.addRoundLocked(b.id, b.Options.Round)
+		m.acceptRoundLocked(b.Run)
 		defer b.beginLocked()
 	}
 	b.sealLocked()

@@ -87,17 +87,16 @@ func (s *Summary) Succeeded() bool { return !s.Open() && (s.Found || s.Done == s
 // Unsuccessful returns the number of tasks that have ended without success.
 func (c *Counts) Unsuccessful() int { return c.Failed + c.Cancelled + c.Lost }
 
-// isSearch reports whether a run with a pace halts after a number of successes. pace may be nil.
-func isSearch(pace *tasks.Pace) bool { return pace != nil && pace.Halt.What == "success" }
-
-// setSearch sets Search and Found from the counts and the pace of the run, which may be nil.
-func (s *Summary) setSearch(pace *tasks.Pace) {
+// setSearch sets Search and Found from the counts and the options of the run.
+func (s *Summary) setSearch(o *tasks.Options) {
 	total := s.Tasks()
 	if s.Growing {
 		total = -1
 	}
-	s.Search = isSearch(pace)
-	s.Found = s.Search && pace.Halt.Reached(0, s.Done, total) != ""
+
+	halt := o.Search()
+	s.Search = halt != nil
+	s.Found = s.Search && halt.Reached(0, s.Done, total) != ""
 }
 
 // progress counts the tasks of a batch, unless they are ephemeral. Master.mu guards it.
@@ -130,7 +129,7 @@ func (r *Run) summaryLocked() Summary {
 	} else {
 		s.addTasks(r)
 	}
-	s.setSearch(r.Options.Pace)
+	s.setSearch(r.Options)
 	s.RetryOf = r.m.retried.retryOf(r.id)
 	if s.Open() {
 		s.FinishedAt = time.Time{}
