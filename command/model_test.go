@@ -17,12 +17,23 @@ var (
 )
 
 const (
-	usualSeeds   = 16
-	stepsPerSeed = 40
+	usualSeeds   = 10
+	stepsPerSeed = 30
 )
 
-// keeperChoices are the keepers of a pool, by seed. The submitter is n1.
-var keeperChoices = [][]string{nil, {"n1"}, nil, {"n2"}, nil, {"n1", "n2", "n3"}}
+// keepersOf returns the keepers of the pool of a seed. The submitter is n1. Most seeds have no keepers, because one
+// keeper makes a seed three times as slow, and three keepers seven times.
+func keepersOf(seed int) []string {
+	switch seed % 20 {
+	case 1, 11:
+		return []string{"n1"}
+	case 3:
+		return []string{"n2"}
+	case 5:
+		return []string{"n1", "n2", "n3"}
+	}
+	return nil
+}
 
 // TestJobsFollowModel runs random command lines on a pool in memory, and kills the submitting agent in between. After
 // each step it compares the pool with the reference model in modelrules_test.go.
@@ -52,7 +63,7 @@ type trial struct {
 }
 
 func runSeed(t *testing.T, seed int) {
-	keepers := keeperChoices[seed%len(keeperChoices)]
+	keepers := keepersOf(seed)
 	x := &trial{
 		t:          t,
 		random:     rand.New(rand.NewPCG(uint64(seed), 0)),

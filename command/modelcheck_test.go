@@ -39,7 +39,8 @@ func (x *trial) settle() {
 	}
 
 	// No command shows which of its conditions a job has seen hold.
-	if x.model.partlyMet() {
+	if x.model.partlyMet {
+		x.model.partlyMet = false
 		time.Sleep(noticeTime)
 	}
 }

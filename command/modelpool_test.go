@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"log"
+	"net/http"
 	"os"
 	"path"
 	"path/filepath"
@@ -36,6 +37,7 @@ type pool struct {
 	*agenttest.Cluster
 	t       *testing.T
 	keepers []string
+	api     http.Handler // of the submitter
 
 	// mu guards the fields below.
 	mu       sync.Mutex
@@ -76,6 +78,7 @@ func newPool(t *testing.T, keepers []string) *pool {
 	}
 
 	p.Cluster = agenttest.New(t, 3, options...)
+	p.api = p.Agent(submitter).APIHandler()
 	p.WaitMembers(t)
 
 	if len(keepers) > 0 {
@@ -130,6 +133,7 @@ func (p *pool) keepersAreReady() bool {
 
 func (p *pool) restartSubmitter() {
 	p.Restart(p.t, submitter)
+	p.api = p.Agent(submitter).APIHandler()
 	p.WaitMembers(p.t)
 	p.awaitKeepers()
 }
@@ -150,9 +154,7 @@ func (p *pool) scagent(args ...string) answer {
 		Getenv:  func(string) string { return "" },
 		Signals: func(bool) (<-chan os.Signal, func()) { return nil, func() {} },
 	}
-	env.UseAgent(func(string) (*client.Client, error) {
-		return client.ForHandler(p.Agent(submitter).APIHandler()), nil
-	})
+	env.UseAgent(func(string) (*client.Client, error) { return client.ForHandler(p.api), nil })
 
 	status := command.Run(env, args)
 	return answer{status, stdout.String(), stderr.String()}

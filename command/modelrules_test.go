@@ -77,6 +77,9 @@ const period = 40 * time.Second
 type model struct {
 	jobs     []*job
 	schedule *schedule // nil: none was submitted
+
+	// partlyMet says that a round has seen one job end, and still waits for another. The caller resets it.
+	partlyMet bool
 }
 
 func (t *task) name() string { return t.job.name + "/" + t.label }
@@ -201,8 +204,9 @@ func (m *model) cancel(j *job) {
 	m.advance()
 }
 
-// fetch returns the files that a fetch brings, by path. It removes the large files of a job that has ended.
-func (m *model) fetch(j *job) map[string]string {
+// fetch returns the files that a fetch brings, by path. Without a pattern, it removes the large files of a job that
+// has ended.
+func (m *model) fetch(j *job, withPattern bool) map[string]string {
 	files := map[string]string{}
 	for _, t := range j.withFiles() {
 		if t.removed {
@@ -214,7 +218,7 @@ func (m *model) fetch(j *job) map[string]string {
 			path = t.label + "/" + path
 		}
 		files[path] = t.content
-		t.removed = t.large && !j.open()
+		t.removed = t.large && !j.open() && !withPattern
 	}
 	return files
 }
@@ -232,8 +236,14 @@ func (m *model) tick() {
 func (m *model) advance() {
 	for _, j := range m.jobs {
 		for _, r := range j.rounds {
-			if r.waiting() {
-				j.advance(r)
+			if !r.waiting() {
+				continue
+			}
+
+			before := len(r.waits)
+			j.advance(r)
+			if r.waiting() && len(r.waits) < before {
+				m.partlyMet = true
 			}
 		}
 	}
@@ -302,16 +312,4 @@ func (m *model) running() (list []*task) {
 		}
 	}
 	return list
-}
-
-// partlyMet reports whether a round has seen one job end, and still waits for another.
-func (m *model) partlyMet() bool {
-	for _, j := range m.jobs {
-		for _, r := range j.rounds {
-			if r.waiting() && len(r.waits) < len(j.after)+len(j.afterAny) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -284,9 +284,16 @@ func (x *trial) fetch() bool {
 // checkFetch fetches the files of a job by an id that leads to it.
 func (x *trial) checkFetch(j *job, id string) {
 	dir := x.t.TempDir()
-	a := x.scagent("fetch", "-q", "-out-dir", dir, id)
+	args := []string{"fetch", "-q", "-out-dir", dir, id}
 
-	want := x.model.fetch(j)
+	// Other keepers may serve a file for a while after the leader has removed it. The model cannot say for how long.
+	withPattern := len(x.pool.keepers) > 1 || x.oneIn(5)
+	if withPattern {
+		args = append(args, "*")
+	}
+
+	a := x.scagent(args...)
+	want := x.model.fetch(j, withPattern)
 	if got := readFiles(x.t, dir); !maps.Equal(got, want) {
 		x.t.Fatalf("fetch of %s brings %v, want %v", j.name, got, want)
 	}
