@@ -140,6 +140,54 @@ func (h *handler) newestResults(limit int, list func(n int) []tasks.Result) []ta
 	}
 }
 
+// pageOfJobs is newestResults for a list with after or before. Each task stays at the place of its first id, so a retry
+// between two pages moves no task. states are those of the newest results. The list is never nil.
+func (h *handler) pageOfJobs(states []tasks.State, limit int, list func([]tasks.State, int) []tasks.Result) []TaskStatus {
+	firstStates := states
+	if len(states) > 0 { // a task in one of these states may have a newer result
+		firstStates = slices.Concat(states, []tasks.State{tasks.StateFailed, tasks.StateCancelled, tasks.StateLost})
+	}
+
+	for n := limit; ; n *= 2 {
+		all := list(firstStates, n)
+		isComplete := len(all) < n
+
+		jobs := map[tasks.ID]*master.Job{}
+		page := []TaskStatus{}
+		for _, first := range all {
+			t, ok := h.newestResultOf(first, h.retriedJobOfRun(first.Run, jobs))
+			if ok && (len(states) == 0 || slices.Contains(states, t.State)) {
+				page = append(page, briefOf(t))
+			}
+		}
+		if len(page) >= limit || isComplete {
+			return page
+		}
+	}
+}
+
+// newestResultOf returns the newest result of a task of a job, which may be nil. ok is false if the task repeats
+// another, or if the job was removed meanwhile.
+func (h *handler) newestResultOf(t tasks.Result, job *master.Job) (newest tasks.Result, ok bool) {
+	if job == nil {
+		return t, true
+	}
+
+	id, isFirst := job.Newest(t.ID)
+	if !isFirst {
+		return t, false
+	}
+	if id != t.ID {
+		var err error
+		if t, err = h.b.Task(id); err != nil {
+			return t, false
+		}
+	}
+
+	job.Present(&t)
+	return t, true
+}
+
 // retriedJobOfRun returns the job that a run belongs to, or nil if that has no rounds. known has earlier answers.
 func (h *handler) retriedJobOfRun(id tasks.ID, known map[tasks.ID]*master.Job) *master.Job {
 	job, ok := known[id]

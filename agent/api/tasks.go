@@ -174,15 +174,17 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 
-	own := list(after, states, limit)
-	if wantsJob(r) {
-		if !after.IsZero() {
-			return badRequest("job=1 goes neither with after nor with before, because a retry changes the order of the list")
-		}
-		own = h.newestResults(limit, func(n int) []tasks.Result { return list(after, states, n) })
+	var own []TaskStatus
+	switch {
+	case !wantsJob(r):
+		own = each(list(after, states, limit), briefOf)
+	case after.IsZero():
+		own = each(h.newestResults(limit, func(n int) []tasks.Result { return list(after, states, n) }), briefOf)
+	default:
+		own = h.pageOfJobs(states, limit, func(states []tasks.State, n int) []tasks.Result { return list(after, states, n) })
 	}
 	kept := listOfPool[TaskStatus](r, h.o.Owners(), "/v1/tasks", q)
-	all := byAge(append(each(own, briefOf), kept...), func(t *TaskStatus) tasks.ID { return t.ID })
+	all := byAge(append(own, kept...), func(t *TaskStatus) tasks.ID { return t.ID })
 	if last {
 		return answer(w, all[max(0, len(all)-limit):], nil)
 	}

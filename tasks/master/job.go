@@ -222,6 +222,16 @@ func (j *Job) Parts() (ids []tasks.ID) {
 	return ids
 }
 
+// Newest returns the id of the newest task that has repeated a task, or else that of the task itself. isFirst is false
+// if the task repeats another.
+func (j *Job) Newest(task tasks.ID) (newest tasks.ID, isFirst bool) {
+	in, n, found := j.find(task)
+	if !found { // the task was added after the Job was made
+		return task, true
+	}
+	return j.newestAt(in.position(n)), n >= len(in.repeats)
+}
+
 // Present gives a result the ids and the index that its task has in the job. It reports false, and changes nothing,
 // if a later round has repeated the task.
 func (j *Job) Present(r *tasks.Result) (newest bool) {
