@@ -170,6 +170,9 @@ func (m *model) askCancel() {
 // askRetry asks whether to run the selected task, or what did not succeed in the selected run, once more.
 func (m *model) askRetry() {
 	t, r := m.task(), m.run()
+	if m.output != nil {
+		t = m.output.task
+	}
 	switch {
 	case m.output == nil && m.focus == paneRuns && r != nil:
 		if n := r.Failed + r.Lost + r.Cancelled; n > 0 {

@@ -97,6 +97,25 @@ func (m *model) storeAnswer(a *answer, now time.Time) {
 		m.overview = a.overview
 	}
 	m.applyFilters(now)
+	m.updateOutput()
+}
+
+// updateOutput updates the task whose output is visible. After a retry of the task, the new output replaces the old one.
+func (m *model) updateOutput() {
+	if m.output == nil {
+		return
+	}
+	all := m.statuses()
+	i := slices.IndexFunc(all, func(t api.TaskStatus) bool { return t.ID == m.output.task.ID })
+	if i < 0 {
+		return
+	}
+
+	t := &task{TaskStatus: &all[i], why: m.explain(&all[i])}
+	if t.Retry != m.output.task.Retry {
+		m.output = &output{tail: newTail(), follow: true}
+	}
+	m.output.task = t
 }
 
 // noAnswer stores why the agent does not answer.
@@ -207,7 +226,11 @@ func (m *model) nextRequest(now time.Time) request {
 
 // tasksMayChange reports whether tasks of a run may have changed since the last answer.
 func (m *model) tasksMayChange(r *run) bool {
-	return m.overview == nil || m.overview.FinishedAt == nil || r.FinishedAt == nil || m.overview.Count != r.Count
+	if m.overview == nil || m.overview.FinishedAt == nil || r.FinishedAt == nil {
+		return true
+	}
+	wasRetried := len(retriesOf(&m.overview.RunSummary)) != len(retriesOf(r.RunSummary))
+	return wasRetried || m.overview.Count != r.Count
 }
 
 // fetch sends a request to the agent.
@@ -274,11 +297,23 @@ func (a *answer) fetchTasks(ctx context.Context, c *client.Client) error {
 		states = []tasks.State{tasks.StateQueued, tasks.StateDone}
 	}
 	if len(states) > 0 {
-		// The ids of a run's tasks follow the id of the run.
-		var list []api.TaskStatus
-		list, err = c.Tasks(ctx, client.Filter{States: states, After: a.request.run, Limit: listedTasks})
-		o.Tasks = append(o.Tasks, slices.DeleteFunc(list, func(t api.TaskStatus) bool { return t.Run != a.request.run })...)
+		err = addTasks(ctx, c, &o, states)
 	}
 	a.overview = &o
 	return err
+}
+
+// addTasks adds tasks that are queued or done to the overview of a job, from each of its runs. A retry repeats no such
+// task, so each is the newest at its place.
+func addTasks(ctx context.Context, c *client.Client, o *api.RunOverview, states []tasks.State) error {
+	runs := append([]tasks.ID{o.Run}, retriesOf(&o.RunSummary)...)
+	for _, run := range runs {
+		// The ids of a run's tasks follow the id of the run.
+		list, err := c.Tasks(ctx, client.Filter{States: states, After: run, Limit: listedTasks})
+		if err != nil {
+			return err
+		}
+		o.Tasks = append(o.Tasks, slices.DeleteFunc(list, func(t api.TaskStatus) bool { return t.Run != run })...)
+	}
+	return nil
 }

@@ -40,6 +40,7 @@ func (m *model) runsOf(list []api.RunSummary, now time.Time) []row {
 		}
 		switch {
 		case r.StartedAt == nil || r.Count < 2:
+		case r.FinishedAt != nil && r.Retries != nil: // its time includes the pauses between its rounds
 		case r.FinishedAt == nil:
 			p := cmp.Or(old[r.Run], newPace(r.StartedAt.Time))
 			m.pace[r.Run], r.rate = p, p.rate(now, r.ended())
@@ -87,6 +88,17 @@ func (r *run) ended() int { return r.Count - r.Queued - r.Running }
 // failed returns how many tasks have failed or were lost.
 func (r *run) failed() int { return r.Failed + r.Lost }
 
+// hasProblems reports whether the run has failures that matter. Those of a search that has succeeded do not.
+func (r *run) hasProblems() bool { return r.failed() > 0 && !r.Found }
+
+// retriesOf returns the ids of the retries of a job.
+func retriesOf(r *api.RunSummary) []tasks.ID {
+	if r.Retries == nil {
+		return nil
+	}
+	return *r.Retries
+}
+
 // label names a run for people.
 func (r *run) label() string { return cmp.Or(r.Name, r.Command) }
 
@@ -101,9 +113,9 @@ const badShare = 10
 
 func (r *run) style() tcell.Style {
 	switch {
-	case r.failed() > 0 && r.failed()*badShare >= r.ended():
+	case r.hasProblems() && r.failed()*badShare >= r.ended():
 		return styleBad
-	case r.failed() > 0 || r.state == tasks.StateQueued:
+	case r.hasProblems() || r.state == tasks.StateQueued:
 		return styleWarn
 	case r.state == tasks.StateRunning:
 		return styleGood
@@ -128,6 +140,9 @@ func (r *run) cells(now time.Time) []string {
 
 func (r *run) detail(now time.Time) string {
 	text := fmt.Sprintf("run %s: %s", r.Run.Short(), r.counts())
+	if n := len(retriesOf(r.RunSummary)); n > 0 {
+		text += fmt.Sprintf(", %d %s", n, tasks.Plural(n, "retry", "retries"))
+	}
 	if r.state == tasks.StateRunning && !r.Growing && r.rate > 0 && r.ended() >= leastEnded {
 		left := float64(r.Count-r.ended()) / r.rate
 		text += ", about " + durationText(time.Duration(left*float64(time.Second))) + " left"

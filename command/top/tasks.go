@@ -73,7 +73,7 @@ func (m *model) showTasks(now time.Time) {
 		return cmp.Or(order, cmp.Compare(t.Index, u.Index))
 	})
 	l.applyFilter()
-	if len(l.rows) > 1 {
+	if len(l.rows) > 1 && !r.Found {
 		if t := l.rows[0].(*task); t.group() == tasks.StateFailed {
 			r.failure = fmt.Sprintf("%s on %s: %s", t.name(), cmp.Or(t.Worker, "no worker"), t.why)
 		}
