@@ -70,7 +70,8 @@ func TestEachAnswerTakesAtMostTwoClicks(t *testing.T) {
 		{"repeat the failures", func(p *tab) {
 			p.click("#wrong button", "Run 2 again…")
 			p.click(".ask button", "Run 2 tasks")
-			p.sees(".whole .about", "0/2 done, 2 failed")
+			p.sees(".whole .about", "18/20 done, 2 failed")
+			p.sees(".whole .about", " retr")
 		}},
 	}
 	for _, width := range []int64{1366, 360} {

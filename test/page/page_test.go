@@ -84,7 +84,7 @@ func TestPage(t *testing.T) {
 	t.Run("what is not done runs again", func(t *testing.T) {
 		p := &tab{t: t, b: p.b}
 		p.click(".whole button", "Run again…")
-		p.sees(".ask", "All 2 tasks run once more, as a new run, on w1, w2.")
+		p.sees(".ask", "All 2 tasks run once more on w1, w2.")
 		p.click(".ask .main", "")
 		p.sees(".about", "0/2 done, 2 running")
 		p.click(".whole button", "Cancel…")

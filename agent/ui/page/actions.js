@@ -1,14 +1,16 @@
 // Cancelling and repeating runs and tasks. Each action first says what it will do.
 
-import { call } from './api.js';
+import { call, get } from './api.js';
 import { ask, el, say } from './dom.js';
 import { count, names, plural } from './format.js';
-import { go, runAddress } from './route.js';
-import { failures } from './rules.js';
-import { changed, stopping } from './store.js';
+import { go, runAddress, taskAddress } from './route.js';
+import { changed, noteRetry, stopping } from './store.js';
 
 // asRun returns a task in the form of a run, for the functions below.
-export const asRun = (t) => ({ run: t.id, count: 1, running: Number(t.state === 'running'), queued: Number(t.state === 'queued') });
+export const asRun = (t) => ({
+	run: t.id, address: taskAddress(t), count: 1,
+	running: Number(t.state === 'running'), queued: Number(t.state === 'queued'), done: Number(t.state === 'done'),
+});
 
 export const cancelButton = (r) => el('button.act', { onclick: () => cancel(r) }, 'Cancel…');
 
@@ -19,7 +21,7 @@ async function cancel(r) {
 	changed('runs');
 	say('stopping');
 	try {
-		await call('POST', `v1/tasks/${r.run}/cancel`);
+		await call('POST', `v1/tasks/${r.run}/cancel?job=1`);
 	} catch (e) {
 		stopping.delete(r.run);
 		changed('runs');
@@ -27,14 +29,14 @@ async function cancel(r) {
 	}
 }
 
-const notDone = (r) => failures(r) + r.cancelled || r.count;
+const notDone = (r) => r.count - r.done || r.count;
 
 export const retryButton = (r) => el('button.act', { onclick: () => retry(r).catch((e) => ask('It cannot run again', e.message)) }, notDone(r) < r.count ? `Run ${count(notDone(r))} again…` : 'Run again…');
 
 // whyNoRetry returns a sentence if the agent cannot repeat a run or a task as it was, otherwise an empty text.
 export const whyNoRetry = (id) => call('POST', `v1/tasks/${id}/retry?dry_run=1`).then(() => '', (e) => (e.code ? `It cannot run again: ${e.message}.` : ''));
 
-// retry submits a task again, or the tasks of a run that are not done.
+// retry submits a task again, or the tasks of a job that are not done. If all are done, they run as a new job.
 async function retry(r) {
 	const path = `v1/tasks/${r.run}/retry`;
 	const where = await call('POST', `${path}?dry_run=1`);
@@ -43,5 +45,11 @@ async function retry(r) {
 	if (!takes.length) return ask('It cannot run again now', where.error?.message ?? 'No worker can run it.');
 	const which = n < r.count ? `The ${plural(n, 'task of this run that is not done runs', 'tasks of this run that are not done run')}` : n === 1 ? 'The task runs' : `All ${count(n)} tasks run`;
 	const on = takes.length > n ? `${n === 1 ? 'one' : n} of ${plural(takes.length, 'worker')}` : names(takes);
-	if (await ask('Run again', `${which} once more, as a new run, on ${on}.`, `Run ${plural(n, 'task')}`)) go(runAddress((await call('POST', path)).run));
+	const how = r.done === r.count ? ', as a new run,' : '';
+	if (!await ask('Run again', `${which} once more${how} on ${on}.`, `Run ${plural(n, 'task')}`)) return;
+
+	const { run } = await call('POST', path);
+	const job = (await get(`v1/runs/${run}`).catch(() => null))?.retry_of;
+	noteRetry();
+	go(job ? r.address ?? runAddress(job) : runAddress(run));
 }

@@ -1,4 +1,5 @@
 // Requests to the agent. Only the storage of this tab and the Authorization header have the token.
+// With job=1 in a query, the first ids of a job stand for its retries too, and each task has its newest result.
 // Paths are relative, because another program can serve the page below a prefix, and without a token.
 
 const stored = `token ${location.pathname}`;
@@ -27,6 +28,7 @@ export async function request(method, path, body, signal, headers = {}) {
 	const r = await fetch(path, { method, headers, signal, body: JSON.stringify(body), cache: 'no-store' });
 	if (r.ok) return r;
 	const e = (await r.json().catch(() => null))?.error; // without JSON, no agent has sent it
+	if (e?.message?.includes('unknown parameter "job"')) return request(method, path.replace(/job=1&?/, ''), body, signal, headers); // an older agent
 	throw Object.assign(new Error(e?.message ?? `the answer is ${r.status}`), { status: r.status, code: e?.code });
 }
 
@@ -38,11 +40,11 @@ export function get(path, signal) {
 	return call('GET', path, undefined, signal ? AbortSignal.any([signal, late]) : late);
 }
 
-// tasksOf yields the tasks of a run, many at a time. Their ids follow the id of the run.
+// tasksOf yields the tasks of a job, many at a time. Their ids follow the id of its first run.
 export async function* tasksOf(run, filter = '') {
 	const limit = 5000;
 	for (let after = run; after;) {
-		const page = await get(`v1/tasks?after=${after}&limit=${limit}${filter}`);
+		const page = await get(`v1/tasks?job=1&after=${after}&limit=${limit}${filter}`);
 		yield page.filter((t) => t.run === run);
 		after = page[limit - 1]?.id;
 	}

@@ -55,7 +55,7 @@ export class Files {
 		Object.assign(this, { run: r, shown: most });
 		let n = 0;
 		try {
-			for await (const part of await stream(`v1/runs/${r.run}/events?follow=0&output=0`, stop.signal)) {
+			for await (const part of await stream(`v1/runs/${r.run}/events?job=1&follow=0&output=0`, stop.signal)) {
 				for (const e of part) {
 					if (stop.signal.aborted) return;
 					if (e.result && n++ === most) {

@@ -6,7 +6,7 @@ import { el, fill } from './dom.js';
 import { byName, clock, count } from './format.js';
 import { openMember } from './member.js';
 import { progress, runLink, runWords, timeLeft, timeLimit } from './parts.js';
-import { causes, failures, health } from './rules.js';
+import { causes, hasProblems, health } from './rules.js';
 import { changed, members, now, runs } from './store.js';
 
 const day = 86400e3;
@@ -20,7 +20,7 @@ function causesOf(r) {
 	const a = answers.get(r.run) ?? { groups: [] };
 	if (a.version !== version) {
 		answers.set(r.run, Object.assign(a, { version }));
-		get(`v1/runs/${r.run}`).then((o) => {
+		get(`v1/runs/${r.run}?job=1`).then((o) => {
 			a.groups = causes(o.tasks).map((g) => ({ ...g, tasks: { length: g.tasks.length } }));
 			changed('runs');
 		}, () => {}); // the item is complete without it
@@ -56,7 +56,7 @@ export function drawHome(box) {
 	const ill = [...members.values()].map((m) => ({ id: m.id, name: m.name, ...health(m) })).filter((m) => m.rank === 0);
 	ill.sort((a, b) => byName(a.level, b.level) || byName(a.name, b.name));
 	const all = runs ? [...runs.values()] : [];
-	const failed = all.filter((r) => failures(r) && (!r.finished_at || Date.now() - Date.parse(r.finished_at) < day));
+	const failed = all.filter((r) => hasProblems(r) && (!r.finished_at || Date.now() - Date.parse(r.finished_at) < day));
 	const open = all.filter((r) => !r.finished_at);
 	const ended = all.filter((r) => r.finished_at && !failed.includes(r)).sort((a, b) => (a.finished_at < b.finished_at ? 1 : -1));
 	const problem = now.keepers?.problem;

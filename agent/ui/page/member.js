@@ -52,7 +52,7 @@ export async function openMember(id) {
 	const d = dialog('member', content());
 	d.addEventListener('click', (e) => e.target.closest('a, button') && d.close(), true); // before a button opens its own dialog
 	while (d.open) {
-		queued = await get('v1/tasks?state=queued&limit=1000').catch(() => queued);
+		queued = await get('v1/tasks?job=1&state=queued&limit=1000').catch(() => queued);
 		fill(d, content());
 		await sleep(1000);
 	}

@@ -1,9 +1,9 @@
 // Parts that several views show: the state and progress of runs and tasks, and links to them.
 
 import { el } from './dom.js';
-import { clock, seconds, took } from './format.js';
+import { clock, plural, seconds, took } from './format.js';
 import { runAddress } from './route.js';
-import { failures, isOpen, label, runLevel, runState, secondsLeft, totals } from './rules.js';
+import { failures, isOpen, label, retries, runLevel, runState, secondsLeft, totals } from './rules.js';
 import { stopping } from './store.js';
 
 export const taskWord = (t) => (isOpen(t) && (t.stopping || stopping.has(t.id) || stopping.has(t.run)) ? 'stopping' : t.state);
@@ -11,10 +11,11 @@ const runWord = (r) => (!r.finished_at && (r.stopping || stopping.has(r.run) || 
 
 export const runLink = (r) => el('a.line', { href: runAddress(r.run), title: r.command }, label(r));
 
-// runWords returns the state of a run, its counts or its worker, and its time.
+// runWords returns the state of a run, its counts or its worker, its retries, and its time.
 export const runWords = (r) => [
 	el('span', { className: runLevel(r) }, runWord(r)),
 	r.count > 1 || r.growing ? ` · ${totals(r)}` : r.task?.worker && ` ${r.queued ? 'for' : 'on'} ${r.task.worker}`,
+	r.retries && ` · ${plural(retries(r), 'retry', 'retries')}`,
 	r.started_at && ` · ${took(seconds(r.started_at, r.finished_at))}`,
 ];
 

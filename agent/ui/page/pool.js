@@ -7,7 +7,7 @@ import { List } from './list.js';
 import { openMember } from './member.js';
 import { progress, searchField } from './parts.js';
 import { isWorker, label, loadText, takesTasks, withTasks } from './rules.js';
-import { members, now, on, running, runs } from './store.js';
+import { jobOf, members, now, on, running, runs } from './store.js';
 import { dryRun, openSubmit } from './submit.js';
 
 let list, home, summary, keepers, explanation, search, action;
@@ -67,7 +67,7 @@ function drawFigures(all) {
 
 // work names the runs that have tasks on a member.
 function work(m) {
-	const own = [...Map.groupBy(m.tasks, (t) => t.run)].map(([id, tasks]) => `${tasks.length > 1 ? `${tasks.length} × ` : ''}${runs?.has(id) ? label(runs.get(id)) : 'a task'}`);
+	const own = [...Map.groupBy(m.tasks, (t) => t.run)].map(([id, tasks]) => `${tasks.length > 1 ? `${tasks.length} × ` : ''}${jobOf(id) ? label(jobOf(id)) : 'a task'}`);
 	return own.join(', ') || (m.busy && m.status === 'alive' ? 'of other nodes' : '');
 }
 

@@ -35,16 +35,19 @@ export function withTasks(member, tasks = []) {
 
 export const ended = (r) => r.count - r.queued - r.running;
 export const failures = (r) => r.failed + r.lost;
+export const hasProblems = (r) => failures(r) > 0 && !r.found; // a search may succeed in spite of failures
+export const retries = (r) => r?.retries?.length ?? 0;
 export const label = (r) => r.name || r.command || '(no tasks yet)';
 
 export function runState(r) {
 	if (!r.finished_at) return r.running || r.queued < r.count ? 'running' : 'queued';
+	if (r.found) return 'done';
 	return failures(r) ? 'failed' : r.cancelled ? 'cancelled' : 'done';
 }
 
 export function runLevel(r) {
-	if (failures(r) && failures(r) * badShare >= ended(r)) return 'bad';
-	return failures(r) || runState(r) === 'queued' ? 'warn' : '';
+	if (hasProblems(r) && failures(r) * badShare >= ended(r)) return 'bad';
+	return hasProblems(r) || runState(r) === 'queued' ? 'warn' : '';
 }
 
 // totals returns how many tasks of a run are in which state.
@@ -53,8 +56,8 @@ export function totals(r) {
 	return `${count(r.done)}/${count(r.count)}${r.growing ? '+' : ''} done${others.join('')}${r.interrupted ? ', interrupted' : ''}`;
 }
 
-// secondsLeft estimates the rest of a run from its pace; 0: no estimate.
-export const secondsLeft = (r) => (r.done + failures(r) && r.started_at && !r.growing ? seconds(r.started_at) / (r.done + failures(r)) * (r.queued + r.running) : 0);
+// secondsLeft estimates the rest of a run from its pace; 0: no estimate. The pauses before retries would falsify it.
+export const secondsLeft = (r) => (r.done + failures(r) && r.started_at && !r.growing && !r.retries ? seconds(r.started_at) / (r.done + failures(r)) * (r.queued + r.running) : 0);
 
 // isSlow compares the time of a task with the median of its run, both in milliseconds.
 export const isSlow = (time, median) => time > Math.max(3 * median, 2000);

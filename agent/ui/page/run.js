@@ -1,4 +1,4 @@
-// The details of one run, or of all recent tasks: progress, causes of failures, files, timeline and tasks.
+// The details of one job, or of all recent tasks: progress, causes of failures, files, timeline and tasks.
 
 import { cancelButton, retryButton, whyNoRetry } from './actions.js';
 import { get, tasksOf } from './api.js';
@@ -7,10 +7,10 @@ import { count, plural, seconds } from './format.js';
 import { Files } from './files.js';
 import { progress, runWords, timeLeft } from './parts.js';
 import { go, numberOf, runAddress, setTitle, taskAddress } from './route.js';
-import { causes, ended, failures, label, runState, totals } from './rules.js';
-import { now, on, running } from './store.js';
+import { causes, ended, failures, label, retries, runState, totals } from './rules.js';
+import { mayBeRetried, now, on, rounds, running } from './store.js';
 import { TaskView } from './task.js';
-import { hear, learn, TaskTable } from './tasks.js';
+import { hear, inJob, learn, TaskTable } from './tasks.js';
 import { Timeline } from './timeline.js';
 
 const maxKnown = 20000; // tasks of a run that the page loads for the timeline
@@ -26,10 +26,11 @@ export class Detail {
 		this.made = new Files(this.files);
 		this.task = new TaskView(this.one);
 		this.refresh = throttle(() => this.read(), 1000);
-		on('task', (t) => this.took(t));
+		on('task', (t) => this.took(inJob(t)));
 		for (const what of ['runs', 'second']) on(what, () => this.draw());
 		on('fresh', () => { this.stale = true; this.refresh(); });
-		on('runs', () => this.summary?.finished_at || this.refresh());
+		on('retried', () => { this.stale ||= !this.run; this.refresh(); });
+		on('runs', () => this.isFinal() || this.refresh());
 	}
 
 	// show shows a run, or all tasks if run is undefined. With a task it shows only that one. A task that
@@ -62,14 +63,26 @@ export class Detail {
 		return this.known && !this.all.closest('section').hidden;
 	}
 
+	// isFinal reports whether the job has ended, and has had no retry since.
+	isFinal() {
+		return this.summary?.finished_at && !mayBeRetried(this.run, retries(this.summary));
+	}
+
+	// includes reports whether a task from an event belongs in this view.
+	includes(t) {
+		return this.run ? t.run === this.run : !rounds.has(t.run);
+	}
+
 	async read() {
 		if (!this.visible() || !now.info) return;
 		const { run, known } = this;
 		try {
-			const lists = await Promise.all((run ? [`v1/runs/${run}`] : ['v1/tasks?newest=1&limit=1000', 'v1/tasks?state=running&limit=200']).map((path) => get(path)));
+			const lists = await Promise.all((run ? [`v1/runs/${run}?job=1`] : ['v1/tasks?job=1&newest=1&limit=1000', 'v1/tasks?job=1&state=running&limit=200']).map((path) => get(path)));
 			if (known !== this.known) return;
+			if (run && this.isOutdated(lists[0])) return;
+			if (run) this.noteRetries(lists[0]);
 			this.renew();
-			for (const t of run ? lists[0].tasks : lists.flat()) learn(known, t);
+			for (const t of run ? lists[0].tasks : lists.flat()) learn(this.known, t);
 			this.error = '';
 			if (run) this.useSummary(lists[0]);
 			else this.tasks.summary(null);
@@ -79,9 +92,22 @@ export class Detail {
 		this.draw();
 	}
 
+	// isOutdated reports whether an answer is older than the summary.
+	isOutdated(r) {
+		const newer = retries(r) - retries(this.summary);
+		return newer < 0 || newer === 0 && this.summary?.finished_at && !r.finished_at;
+	}
+
+	// noteRetries has the tasks read again when a retry begins or ends, because the page misses some of its events.
+	noteRetries(r) {
+		const was = this.summary;
+		if (!was || !r.retries) return;
+		if (retries(r) > retries(was) || r.finished_at !== was.finished_at) this.stale = true;
+		if (this.single && r.count > 1) this.only(this.single = undefined); // the retry has a task for each worker
+	}
+
 	useSummary(r) {
 		const was = this.summary;
-		if (was?.finished_at && !r.finished_at) return; // an older answer
 		this.summary = r;
 		this.tasks.summary(r);
 		if (r.count === 1 && !r.growing && r.tasks.length) return this.visible() && this.only(this.single = r.tasks[0].id); // the view of the task has all details
@@ -113,15 +139,15 @@ export class Detail {
 	renew() {
 		if (!this.stale) return;
 		Object.assign(this, { stale: false, filled: '' });
-		this.known.clear();
+		this.known = new Map();
 		this.tasks.forget();
-		for (const t of running.values()) if (!this.run || t.run === this.run) hear(this.known, t);
+		for (const t of running.values()) if (this.includes(t)) hear(this.known, t);
 	}
 
 	// took handles a change of a task.
 	took(t) {
 		const { known } = this;
-		if (!known || this.run && t.run !== this.run) return;
+		if (!known || !this.includes(t)) return;
 		if (t.state === 'queued' && known.size > 2000 && !known.has(t.id)) return; // the run has too many tasks to keep all
 		hear(known, t);
 		this.tasks.took(t);
@@ -152,8 +178,9 @@ export class Detail {
 	}
 
 	facts(r) {
-		const rate = r.started_at && ended(r) > 2 ? ended(r) / seconds(r.started_at, r.finished_at) : 0;
+		const rate = r.started_at && !r.retries && ended(r) > 2 ? ended(r) / seconds(r.started_at, r.finished_at) : 0;
 		return [
+			r.retry_of && el('p', 'This is a retry of ', el('a', { href: runAddress(r.retry_of) }, `run ${numberOf(r.retry_of)}`), '.'),
 			this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
 			el('p', runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} a second` : ` · ${Math.round(rate * 60)} a minute`), timeLeft(r) && el('b', ` · ${timeLeft(r)}`)),
 			r.waits && el(r.running ? 'p.note' : 'p.warn', 'Waits: ', r.waits),

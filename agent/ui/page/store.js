@@ -2,11 +2,12 @@
 
 import { get, signOut, stream } from './api.js';
 import { sleep, throttle } from './dom.js';
-import { failures, label, runState } from './rules.js';
+import { hasProblems, label, retries, runState } from './rules.js';
 
 export const members = new Map(); // by id
 export const running = new Map(); // tasks submitted here that run, by id
-export let runs = null; // the recent runs by id: running ones, queued ones, then the others, each the newest first
+export let runs = null; // the recent jobs by the id of their first run: running ones, queued ones, then the others, each the newest first
+export let rounds = new Map(); // the same jobs by the ids of their retries, which events have
 export const stopping = new Set(); // ids of the runs and tasks that this page has cancelled, which causes no event
 export const events = []; // the last events that are not about tasks
 export const taskEvents = []; // the last events about tasks
@@ -16,7 +17,7 @@ const maxEvents = 2000;
 const listeners = {};
 
 // on calls f after changes of what: members, tasks, runs, events, link (the connection), fresh (everything was
-// read again), keepers, second (the clock), or task, for which f gets each changed task.
+// read again), retried (a job), keepers, second (the clock), or task, for which f gets each changed task.
 export function on(what, f) {
 	(listeners[what] ??= []).push(f);
 }
@@ -86,6 +87,7 @@ function take(e) {
 		const t = e.task;
 		if (t.state === 'running') running.set(t.id, t);
 		else running.delete(t.id);
+		if (t.finished_at) endedIn.add(t.run);
 		tell('task', t);
 		keep(taskEvents, e);
 		changed('tasks');
@@ -100,34 +102,54 @@ function take(e) {
 	changed('events');
 }
 
+// jobOf returns the recent job that a run belongs to, or undefined.
+export const jobOf = (run) => runs?.get(run) ?? rounds.get(run);
+
 // taskLabel names a task. Events about a task that has not ended lack its command, so its run names it.
 export function taskLabel(t) {
 	const name = t.name ? [t.name, t.input].filter(Boolean).join(' ') : t.command;
-	return name || (runs?.has(t.run) ? label(runs.get(t.run)) : `task ${t.index + 1}`);
+	return name || (jobOf(t.run) ? label(jobOf(t.run)) : `task ${t.index + 1}`);
 }
 
 const maxRuns = 500, maxOlder = 20;
 let lookedBack = false;
+const endedIn = new Set(); // the runs whose tasks have ended since the last request for the list
 
 // readRuns reads the newest runs, and keeps some older ones that have failed.
 const readRuns = throttle(async () => {
 	try {
-		const list = await get(`v1/runs?limit=${maxRuns}`);
+		const touched = [...endedIn];
+		endedIn.clear();
+		const list = await get(`v1/runs?job=1&limit=${maxRuns}`);
 		const full = list.length === maxRuns;
 		setRuns(list, full && runs ? [...runs.values()] : []);
+		if (!touched.every(jobOf)) lookedBack = false; // an older job may have been retried
 		if (!full || lookedBack) return;
 		lookedBack = true;
-		const failed = new Set((await get('v1/tasks?state=failed,lost&newest=1&limit=2000')).map((t) => t.run).reverse());
-		setRuns(list, await Promise.all([...failed].filter((id) => !list.some((r) => r.run === id)).slice(0, maxOlder).map((id) => get(`v1/runs/${id}`))));
+		const failed = new Set((await get('v1/tasks?job=1&state=failed,lost&newest=1&limit=2000')).map((t) => t.run).reverse());
+		setRuns(list, await Promise.all([...failed].filter((id) => !list.some((r) => r.run === id)).slice(0, maxOlder).map((id) => get(`v1/runs/${id}?job=1`))));
 	} catch { /* link shows when the agent does not answer */ }
 }, 700);
 
 function setRuns(list, others) {
-	const older = others.filter((r) => r.finished_at && failures(r) && !list.some((x) => x.run === r.run)).slice(0, maxOlder);
+	const older = others.filter((r) => r.finished_at && hasProblems(r) && !list.some((x) => x.run === r.run)).slice(0, maxOlder);
 	const rank = (r) => ({ running: 0, queued: 1 })[runState(r)] ?? 2;
 	runs = new Map([...older, ...list].reverse().sort((a, b) => rank(a) - rank(b) || Date.parse(b.queued_at) - Date.parse(a.queued_at)).map((r) => [r.run, r]));
+
+	const before = rounds;
+	rounds = new Map([...runs.values()].flatMap((r) => (r.retries ?? []).map((id) => [id, r])));
+	if ([...rounds.keys()].some((id) => !before.has(id))) noteRetry();
 	changed('runs');
 }
+
+// noteRetry handles a new retry of a job. Its tasks run again under their first ids, so they are no longer stopping.
+export function noteRetry() {
+	stopping.clear();
+	changed('retried');
+}
+
+// mayBeRetried reports whether the job of a run may have more than n retries by now.
+export const mayBeRetried = (run, n) => !jobOf(run) || retries(jobOf(run)) > n;
 
 // tick updates times. The reason why a run waits can change without an event, so tick also reads the runs.
 function tick() {

@@ -8,8 +8,8 @@ import { bytes, clock, plural, seconds, took } from './format.js';
 import { Output } from './output.js';
 import { fields, taskWord, timeLimit } from './parts.js';
 import { numberOf, setTitle } from './route.js';
-import { cause, details, hasFailed, isOpen, label } from './rules.js';
-import { on } from './store.js';
+import { cause, details, hasFailed, isOpen, label, retries } from './rules.js';
+import { jobOf, mayBeRetried, on } from './store.js';
 
 export class TaskView {
 	constructor(box) {
@@ -18,8 +18,9 @@ export class TaskView {
 		box.append(this.about, files, output);
 		this.files = new Files(files);
 		this.out = new Output(output);
-		on('task', (t) => t.id === this.id && this.load());
-		on('runs', () => this.id && (!this.task || isOpen(this.task)) && this.load());
+		on('task', (t) => [this.id, this.task?.retry].includes(t.id) && this.load());
+		on('runs', () => this.id && !this.isFinal() && this.load());
+		on('retried', () => this.id && this.load());
 		for (const what of ['runs', 'second']) on(what, () => this.id && this.draw());
 		document.addEventListener('visibilitychange', () => this.id && !this.whole && this.follow()); // a task waits for slow readers, so a hidden page stops reading
 	}
@@ -28,20 +29,39 @@ export class TaskView {
 	show(id, back) {
 		this.back = back;
 		if (id !== this.id) {
-			Object.assign(this, { id, task: null, error: '', whyNot: undefined });
-			this.files.clear();
-			this.follow();
+			Object.assign(this, { id, task: null, error: '' });
+			this.restart();
 			if (id) this.load();
 		}
 		if (id) this.draw();
 	}
 
+	// restart replaces the files and the output by those of the newest result.
+	restart() {
+		this.whyNot = undefined;
+		this.files.clear();
+		this.follow();
+	}
+
+	// isFinal reports whether the task has ended, and its job has had no retry since.
+	isFinal() {
+		return this.task && !isOpen(this.task) && !mayBeRetried(this.task.run, this.jobRetries);
+	}
+
 	async load() {
 		const { id } = this;
+		const jobRetries = retries(jobOf(this.task?.run));
 		try {
-			const t = await get(`v1/tasks/${id}`);
+			const t = await get(`v1/tasks/${id}?job=1`);
+			const all = t.retry ? (await get(`v1/runs/${id}?job=1`)).retries : [];
+			t.retries = all.slice(0, all.indexOf(t.retry) + 1); // another may have begun between the requests
 			const was = this.task;
-			if (id !== this.id || was && !isOpen(was)) return;
+			if (id !== this.id) return;
+			this.jobRetries = jobRetries;
+
+			const newer = was ? retries(t) - retries(was) : 0;
+			if (newer < 0 || newer === 0 && was && !isOpen(was)) return;
+			if (newer > 0) this.restart();
 			this.task = t;
 			this.out.name = `output-${numberOf(t.run)}-${t.index + 1}.txt`;
 			if (!isOpen(t)) {
@@ -66,7 +86,7 @@ export class TaskView {
 		const stop = this.stop = new AbortController();
 		let paused = 0;
 		try {
-			for await (const part of await stream(`v1/runs/${this.id}/events`, stop.signal)) {
+			for await (const part of await stream(`v1/runs/${this.id}/events?job=1`, stop.signal)) {
 				if (stop.signal.aborted) return;
 				for (const e of part) this.take(e);
 				if (!this.out.drawn.size || Date.now() - paused < 100) continue;
@@ -104,7 +124,7 @@ function about(t) {
 		fields([
 			['State', el(hasFailed(t) ? 'span.bad' : 'span', el(`i.dot.${t.state}`), taskWord(t), !open && details(t) && `: ${details(t)}`)],
 			['Waits because', t.waits && el('span.warn', t.waits)],
-			['Command', el('code', t.command)], ['Worker', t.worker], ['Submitted', clock(t.queued_at)],
+			['Command', el('code', t.command)], ['Worker', t.worker], ['Submitted', clock(t.queued_at)], ['Retries', t.retry && `${retries(t)}`],
 			['Time', open && [ran && `${ran} so far, `, timeLimit(t)]],
 			['Took', !open && ran && [ran, t.max_rss_bytes > 0 && `, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`]],
 			['Result', t.result !== null && el('code', JSON.stringify(t.result))], ['Note', t.notice],

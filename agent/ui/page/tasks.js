@@ -8,10 +8,21 @@ import { searchField, taskWord } from './parts.js';
 import { details, failures, hasFailed, isWorker } from './rules.js';
 import { members, running, taskLabel } from './store.js';
 
+const places = new Map(); // of the open tasks of retries in their jobs, by their own ids
+
 // learn puts a task from a request into a map, unless events have brought a newer state.
 export function learn(map, t) {
-	if (t.state === 'running' ? running.has(t.id) : !map.get(t.id)?.finished_at || t.finished_at) map.set(t.id, t);
+	const { id, run, index, retry } = t;
+	if (retry && !t.finished_at) places.set(retry, { id, run, index, retry });
+	map.delete(retry);
+
+	const old = map.get(id);
+	const isCurrent = t.state === 'running' ? running.has(retry ?? id) : !old?.finished_at || t.finished_at;
+	if (isCurrent || retry && retry !== old?.retry) map.set(id, t);
 }
+
+// inJob gives a task from an event the ids that it has in its job, if learn has seen them.
+export const inJob = (t) => (places.has(t.id) ? { ...t, ...places.get(t.id) } : t);
 
 // hear puts a task from an event into a map. Only the last event of a task has the command and input, so
 // hear keeps those that the map has.
@@ -40,6 +51,7 @@ export class TaskTable {
 	// use selects a run, or all tasks if run is undefined.
 	use(run) {
 		this.search.value = '';
+		places.clear();
 		Object.assign(this, { run, large: !run, r: null, kind: 'All', text: '', host: '', known: [] });
 		this.forget();
 		this.drawHosts();
@@ -114,14 +126,15 @@ export class TaskTable {
 		const { run, kind, loaded, last } = this;
 		const limit = this.searching() ? 5000 : 500;
 		const from = run ? `after=${last ?? run}` : `newest=1${last ? `&before=${last}` : ''}`;
-		const page = await get(`v1/tasks?limit=${limit}&${from}${filters[kind] && `&state=${filters[kind]}`}`).catch(() => []);
+		const page = await get(`v1/tasks?job=1&limit=${limit}&${from}${filters[kind] && `&state=${filters[kind]}`}`).catch(() => []);
 		this.loading = false;
 		if (loaded === this.loaded) {
 			const mine = page.filter((t) => !run || t.run === run);
 			for (const t of mine) if (this.matches(t)) learn(loaded, t);
 			this.seen += mine.length;
 			this.end = page.length < limit || this.seen >= this.r?.count;
-			this.last = page.at(run ? -1 : 0)?.id;
+			const edge = page.at(run ? -1 : 0);
+			this.last = !run && !last && edge?.retry || edge?.id; // the newest tasks include retries of much older ones
 		}
 		this.fresh = true;
 		this.redraw();

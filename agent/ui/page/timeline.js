@@ -72,10 +72,11 @@ export class Timeline {
 	// attempts returns the earlier attempts at a task. Lists do not have them, so it loads them, and
 	// returns none until they have arrived.
 	attempts(t) {
-		const key = t.id + t.attempt;
+		const id = t.retry ?? t.id;
+		const key = id + t.attempt;
 		if (!this.past.has(key)) {
 			this.past.set(key, []);
-			if (this.past.size < 300) get(`v1/tasks/${t.id}`).then((d) => this.past.set(key, (d.attempts ?? []).filter((a) => a.attempt < d.attempt && a.started_at && a.finished_at)), () => {});
+			if (this.past.size < 300) get(`v1/tasks/${id}`).then((d) => this.past.set(key, (d.attempts ?? []).filter((a) => a.attempt < d.attempt && a.started_at && a.finished_at)), () => {});
 		}
 		return this.past.get(key);
 	}
