@@ -217,6 +217,7 @@ func (h *handler) summaryOfJob(first tasks.ID) (RunSummary, error) {
 		return RunSummary{}, err
 	}
 	out := summaryOf(s)
+	out.Retries = optionalIDs(job.Parts()[1:])
 	out.BlockedBy = optionalIDs(job.BlockedBy())
 	return out, nil
 }

@@ -67,6 +67,9 @@ func (h *handler) run(w http.ResponseWriter, r *http.Request, id tasks.ID) error
 		return h.unknown(id, err)
 	}
 	overview := RunOverview{RunSummary: summaryOf(s), Tasks: each(rs, briefOf)}
+	if job != nil {
+		overview.Retries = optionalIDs(job.Parts()[1:])
+	}
 	err = h.describeStart(id, &overview)
 	return answer(w, overview, err)
 }
@@ -76,7 +79,7 @@ func summaryOf(s master.Summary) RunSummary {
 		Run: s.Run, From: s.From, Name: s.Name, Command: s.Line, Several: s.Several, Growing: s.Growing, Interrupted: s.Interrupted, Stopping: s.Stopping, Count: s.Tasks(),
 		Queued: s.Queued, Running: s.Running, Done: s.Done, Failed: s.Failed, Cancelled: s.Cancelled, Lost: s.Lost,
 		Waits: s.Waits, QueuedAt: timeOf(s.QueuedAt), StartedAt: timeOf(s.StartedAt), FinishedAt: timeOf(s.FinishedAt),
-		Search: s.Search, Found: s.Found, RetryOf: s.RetryOf, Retries: optionalIDs(s.Retries),
+		Search: s.Search, Found: s.Found, RetryOf: s.RetryOf,
 	}
 	if s.Only != nil {
 		t := BriefOf(s.Only)

@@ -54,7 +54,7 @@ func (c *Client) Tasks(ctx context.Context, f Filter) ([]api.TaskStatus, error) 
 	if f.Newest {
 		q.Set("newest", "1")
 	}
-	if f.After.IsZero() { // retries change the order of the list
+	if f.After.IsZero() { // a caller that asks for later tasks wants those of retries too
 		return askAboutJob[[]api.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
 	}
 	return ask[[]api.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)

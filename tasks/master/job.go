@@ -312,7 +312,6 @@ func (j *Job) summaryOfTask() (Summary, error) {
 	j.Present(s.Only)
 	s.Run = s.Only.Run
 	s.RetryOf = tasks.ID{}
-	s.Retries = j.Parts()[1:]
 	return s, nil
 }
 
@@ -321,7 +320,6 @@ func (s *Summary) addRound(next Summary, round *tasks.Round) {
 	if next.Open() {
 		s.Stopping = next.Stopping && (s.Stopping || !s.Open())
 	}
-	s.Retries = append(s.Retries, next.Run)
 
 	s.Queued += next.Queued
 	s.Running += next.Running

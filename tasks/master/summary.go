@@ -67,8 +67,6 @@ type Summary struct {
 
 	// RetryOf is the first run of the job if this is a round of it, or a task of a round.
 	RetryOf tasks.ID
-	// Retries are the later parts of a Job, see Job.Parts. Other summaries have none.
-	Retries []tasks.ID
 
 	allRead bool // see Batch
 
