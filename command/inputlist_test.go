@@ -69,7 +69,7 @@ func TestJoblogSavedByEditor(t *testing.T) {
 		}
 		for round := range 2 {
 			o := &mapOptions{submitOptions: submitOptions{operands: []string{"x"}}, joblog: path, resumeFailed: true}
-			l, err := openJoblog(o, newTemplate(o, &tasks.Task{}), func(string) {})
+			l, err := openJoblog(o, newTemplate(o, &tasks.Task{}))
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
@@ -101,7 +101,7 @@ func TestJoblogWithCRLineEndsIsRejected(t *testing.T) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err := openJoblog(&mapOptions{joblog: path, resume: true}, newTemplate(&mapOptions{}, &tasks.Task{}), func(string) {})
+	_, err := openJoblog(&mapOptions{joblog: path, resume: true}, newTemplate(&mapOptions{}, &tasks.Task{}))
 	if err == nil || !strings.Contains(err.Error(), "old Macs") {
 		t.Errorf("openJoblog = %v, want an error about the line ends", err)
 	}

@@ -24,11 +24,12 @@ type joblog struct {
 	file *os.File // nil without -joblog
 	out  *bufio.Writer
 	done *doneJobs
+	note func(string) // prints a message about the file
 }
 
 // openJoblog opens the file of -joblog. Without -resume the file is emptied, except with -dry-run, which
 // never changes it. Without a file, the joblog is empty and records nothing.
-func openJoblog(o *mapOptions, t *taskTemplate, note func(string)) (*joblog, error) {
+func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	empty := &joblog{out: bufio.NewWriter(io.Discard), done: &doneJobs{}}
 	resume := o.resume || o.resumeFailed
 	if o.joblog == "" || o.dryRun && !resume {
@@ -56,12 +57,23 @@ func openJoblog(o *mapOptions, t *taskTemplate, note func(string)) (*joblog, err
 		f.Close()
 		return nil, fmt.Errorf("-joblog %s: %w", o.joblog, err)
 	}
-	if l.done.edited != nil {
-		note("-joblog " + o.joblog + ": " + editedText(l.done.edited.first))
-	} else { // the lines of another script show only when they are compared with inputs
-		l.done.note = func(text string) { o.table.note("-joblog " + o.joblog + ": " + text) }
+
+	l.note = func(text string) { o.table.note("-joblog " + o.joblog + ": " + text) }
+	if l.done.edited == nil { // the lines of another script show only when they are compared with inputs
+		l.done.note = l.note
 	}
 	return l, nil
+}
+
+// noteSkipped prints how many inputs were skipped because another command has run them. It is called after the last input.
+func (l *joblog) noteSkipped() {
+	n := l.done.otherSkipped
+	if n == 0 {
+		return
+	}
+
+	l.note(fmt.Sprintf("it has another command, %q; %d %s skipped",
+		shorten(l.done.otherCommand, 80), n, plural(n, "input that is done there is", "inputs that are done there are")))
 }
 
 // read reads which inputs are done. Unless dryRun is set, it prepares the file for more lines.

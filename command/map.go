@@ -35,7 +35,7 @@ func runMap(e *Env, o *mapOptions, _ []string) (int, error) {
 
 // sendInputs runs a task for each input, and follows the run.
 func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
-	if m.log, err = openJoblog(m.o, m.template, m.env.informOf); err != nil {
+	if m.log, err = openJoblog(m.o, m.template); err != nil {
 		return 0, err
 	}
 	defer m.log.file.Close() // run flushes it

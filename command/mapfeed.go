@@ -21,6 +21,7 @@ const maxWaitingFiles = 1 << 30
 // feed sends a task for each input, until all inputs were read or no more are needed.
 func (m *mapper) feed(ctx context.Context) {
 	defer m.batch.Seal()
+	defer m.log.noteSkipped()
 	found := false // an input
 	for in, err := range m.o.table.inputs {
 		found = true

@@ -185,7 +185,7 @@ func TestJoblogLines(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l, err := openJoblog(o, newTemplate(o, &tasks.Task{}), func(string) {})
+		l, err := openJoblog(o, newTemplate(o, &tasks.Task{}))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -236,7 +236,7 @@ func TestJoblogLines(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openJoblog(o, newTemplate(o, &tasks.Task{}), func(string) {}); err == nil || !strings.Contains(err.Error(), "line 1 is \"something else\"; want the columns") {
+	if _, err := openJoblog(o, newTemplate(o, &tasks.Task{})); err == nil || !strings.Contains(err.Error(), "line 1 is \"something else\"; want the columns") {
 		t.Errorf("a file that is no log: %v", err)
 	}
 	if b, _ := os.ReadFile(file); string(b) != "something else\n" {

@@ -86,11 +86,12 @@ func barLine(ended, failed, total int, known bool, since time.Duration) string {
 
 // printLines prints the command line of each task, for -dry-run.
 func printLines(e *Env, o *mapOptions, template *taskTemplate) (int, error) {
-	log, err := openJoblog(o, template, e.informOf)
+	log, err := openJoblog(o, template)
 	if err != nil {
 		return 0, err
 	}
 	defer log.file.Close()
+	defer log.noteSkipped()
 	out := newStreams(e)
 	for in, readErr := range o.table.inputs {
 		if err = readErr; err != nil {

@@ -90,6 +90,10 @@ type doneJobs struct {
 	owners    map[int]uint64    // by number: the key of the input that has it
 	last      int               // the largest number
 	cut       map[uint64]string // by key: the last line, if it had no line end
+
+	evidence     *evidence
+	otherSkipped int    // inputs that were skipped because of a line of another command
+	otherCommand string // such a line, for the message
 }
 
 // jobID identifies a job in the log. If there are several lines for it, the last one counts.
@@ -100,6 +104,7 @@ type jobID struct {
 
 func newDoneJobs(t *taskTemplate, failedToo bool) *doneJobs {
 	d := &doneJobs{id: newIdentity(t), failedToo: failedToo, jobs: map[jobID]bool{}, counts: map[uint64]int{}, numbers: map[int]bool{}, owners: map[int]uint64{}}
+	d.evidence = newEvidence(t)
 	if !failedToo {
 		d.foreign = newForeignLines(t)
 	}
@@ -125,7 +130,7 @@ func (d *doneJobs) add(seq int, ok bool, command string) {
 		d.numbers[seq] = ok || d.failedToo
 	default:
 		if d.edited == nil {
-			d.edited = &editedCommand{first: command, words: map[int]*column{}, lines: map[int]loggedLine{}}
+			d.edited = &editedCommand{evidence: d.evidence, first: command, words: map[int]*column{}, lines: map[int]loggedLine{}}
 		}
 		d.edited.add(words, ok || d.failedToo)
 		if !d.failedToo {
@@ -179,6 +184,7 @@ func (d *doneJobs) skipOrNumber(in *mapInput) (skip bool, line string) {
 	}
 	if d.edited != nil {
 		if same, done := d.edited.sameNumber(in); same {
+			d.countOther(done, d.edited.first)
 			return done, ""
 		}
 	}
@@ -186,6 +192,7 @@ func (d *doneJobs) skipOrNumber(in *mapInput) (skip bool, line string) {
 		return done, ""
 	}
 	if d.edited != nil && d.edited.isLogged(in) {
+		d.countOther(true, d.edited.first)
 		return true, ""
 	}
 	in.Seq = d.freeNumber(in, k)
@@ -203,11 +210,28 @@ func (d *doneJobs) findForeign(in *mapInput) (same, done bool) {
 		return false, false
 	}
 
+	if same && d.evidence.shows(line.text, in) {
+		d.countOther(line.done, line.text)
+		return true, line.done
+	}
+
 	if d.note != nil {
-		d.note(line.describe(in.Seq, same))
+		d.note(line.describe(in.Seq))
 		d.note = nil
 	}
-	return same, line.done
+	return false, false
+}
+
+// countOther counts an input that another command has run, if it is done.
+func (d *doneJobs) countOther(done bool, command string) {
+	if !done {
+		return
+	}
+
+	if d.otherSkipped == 0 {
+		d.otherCommand = command
+	}
+	d.otherSkipped++
 }
 
 // freeNumber returns the number for an input that has the key. Directories of results are named by it, so no
@@ -229,6 +253,8 @@ type editedCommand struct {
 	lines map[int]loggedLine // by number, for -resume-failed
 	found *affixes           // nil: not yet
 	tries int
+
+	evidence *evidence
 }
 
 // loggedLine is the last line about a number.
@@ -241,6 +267,8 @@ type loggedLine struct {
 type column struct {
 	counts         map[string]int // of ended inputs; nil: all words are equal
 	prefix, suffix string         // that all words have
+
+	lines map[string]string // by word: the last line that has it, without the quotes of the shell
 }
 
 // shows reports whether a word of the column is the text, apart from what all words have.
@@ -265,12 +293,14 @@ const maxTries = 1000
 
 // add adds the words of a line. done reports whether its input is not to run again.
 func (c *editedCommand) add(words []string, done bool) {
+	line := strings.Join(words, " ")
 	for i, w := range words {
 		col := c.words[i]
 		if col == nil {
-			col = &column{counts: map[string]int{}, prefix: w, suffix: w}
+			col = &column{counts: map[string]int{}, lines: map[string]string{}, prefix: w, suffix: w}
 			c.words[i] = col
 		}
+		col.lines[w] = line
 		col.counts[w] += 0
 		if done {
 			col.counts[w]++
@@ -302,7 +332,7 @@ func (c *editedCommand) finish() {
 func (c *editedCommand) sameNumber(in *mapInput) (same, done bool) {
 	line, logged := c.lines[in.Seq]
 	words := splitWords(line.command)
-	if !logged || !c.showsInput(words, in) {
+	if !logged || !c.showsInput(words, in) || !c.evidence.shows(strings.Join(words, " "), in) {
 		return false, false
 	}
 	done = line.done
@@ -353,7 +383,7 @@ func (c *editedCommand) isLogged(in *mapInput) bool {
 		return false
 	}
 	counts, w := c.words[c.found.at].counts, c.found.prefix+c.found.of(in.Text)+c.found.suffix
-	if counts[w] == 0 {
+	if counts[w] == 0 || !c.evidence.shows(c.words[c.found.at].lines[w], in) {
 		return false
 	}
 	counts[w]--
@@ -377,9 +407,4 @@ func (c *editedCommand) findAffixes(in *mapInput) *affixes {
 		}
 	}
 	return nil
-}
-
-// editedText returns the message about a log with a line of another command.
-func editedText(line string) string {
-	return fmt.Sprintf("it has another command, %s; inputs that are done there are skipped", strconv.Quote(shorten(line, 80)))
 }

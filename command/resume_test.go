@@ -44,10 +44,10 @@ func TestResumeSkipsLoggedInputs(t *testing.T) {
 		{"the first of equal inputs has failed", jobLines("!echo 1 a", "echo 2 a"), "-resume-failed echo {#} {} ::: a a", "1", ""},
 		{"failures of an edited command", jobLines("echo -n a", "!echo -n b", "echo -n c"), "-resume-failed echo ::: a b c d", "b d", "it has another command"},
 		{"of several sources", jobLines("x a 1", "!x a 2", "x b 1", "x b 2"), "-resume-failed echo {2}{1} ::: a b ::: 1 2", "2a", "it has another command"},
-		{"of a part of the input", jobLines("x 1.png a", "!x 2.png b", "x 3.png c"), "-resume-failed echo ::: d/a.c d/b.c d/c.c", "d/b.c", "it has another command"},
-		{"of other inputs", jobLines("x a 1", "!x a 2", "x b 1", "x b 2"), "-resume-failed echo {2}{1} ::: b a ::: 1 2", "1a 1b 2a 2b", "it has another command"},
+		{"of a part of the input", jobLines("x 1.png a", "!x 2.png b", "x 3.png c"), "-resume-failed echo {/.} ::: d/a.c d/b.c d/c.c", "b", "it has another command"},
+		{"of other inputs", jobLines("x a 1", "!x a 2", "x b 1", "x b 2"), "-resume-failed echo {2}{1} ::: b a ::: 1 2", "1a 1b 2a 2b", ""},
 		{"of inputs that moved", jobLines("echo -n b", "!echo -n c"), "-resume-failed echo ::: a b c", "a c", "it has another command"},
-		{"of other inputs in the same directories", jobLines("x d1 a", "!x d2 a"), "-resume-failed echo ::: d2/a d3/a", "d2/a d3/a", "it has another command"},
+		{"of other inputs in the same directories", jobLines("x d1 a", "!x d2 a"), "-resume-failed echo ::: d2/a d3/a", "d2/a d3/a", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := filepath.Join(t.TempDir(), "log")

@@ -176,7 +176,10 @@ func shownForms(line string, in *mapInput) (forms []string, complete bool) {
 }
 
 // containsToken reports whether line contains text, other than inside a longer word or number.
-func containsToken(line, text string) bool {
+func containsToken(line, text string) bool { return containsApart(line, text, sameToken) }
+
+// containsApart reports whether line contains text at a place where it is not joined to the adjacent characters.
+func containsApart(line, text string, joined func(a, b rune) bool) bool {
 	first, _ := utf8.DecodeRuneInString(text)
 	last, _ := utf8.DecodeLastRuneInString(text)
 
@@ -189,7 +192,7 @@ func containsToken(line, text string) bool {
 		start := from + i
 		before, _ := utf8.DecodeLastRuneInString(line[:start])
 		after, _ := utf8.DecodeRuneInString(line[start+len(text):])
-		if !sameToken(before, first) && !sameToken(last, after) {
+		if !joined(before, first) && !joined(last, after) {
 			return true
 		}
 		from = start + 1
@@ -233,10 +236,7 @@ func hasParts(line string, parts []string) bool {
 	return strings.HasSuffix(line, parts[last])
 }
 
-// describe returns the message about a line that find has returned for the input with a number.
-func (l *foreignLine) describe(seq int, same bool) string {
-	if same {
-		return editedText(l.text)
-	}
+// describe returns the message about a line that does not belong to the input with its number.
+func (l *foreignLine) describe(seq int) string {
 	return fmt.Sprintf("number %d has another command or input, %q; inputs that the log does not show run", seq, shorten(l.text, 80))
 }
