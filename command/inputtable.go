@@ -60,6 +60,8 @@ func newTable(o *mapOptions, stdin io.Reader, note func(string)) (*inputTable, e
 		}
 	}
 
+	t.warnOfEqualNames()
+
 	t.total = t.countTasks()
 	return t, t.checkDetachedSize()
 }

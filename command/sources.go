@@ -94,7 +94,11 @@ func (o *mapOptions) openSource(s *source, stdin io.Reader, note func(string)) (
 	l := &valueList{name: "the command line", width: 1, size: -1, again: new(spool).reader()}
 	var valueAt func(i int) string // of a source on the command line
 	all := func(yield func(string, error) bool) {
+		short := o.newShortRows()
 		for i := range l.size {
+			if warning := short.check(valueAt(i)); warning != "" {
+				note(l.name + ": the input " + warning)
+			}
 			if !yield(valueAt(i), nil) {
 				return
 			}
@@ -202,6 +206,7 @@ func (l *inputList) scan(yield func(string, error) bool) error {
 	s := bufio.NewScanner(r)
 	s.Buffer(nil, maxInputBytes+1)
 	s.Split(l.split)
+	short := l.o.newShortRows()
 	for s.Scan() {
 		l.line++
 		text, err := s.Text(), error(nil)
@@ -226,6 +231,9 @@ func (l *inputList) scan(yield func(string, error) bool) error {
 			}
 			l.empty++
 			continue
+		}
+		if warning := short.check(text); warning != "" {
+			l.note(fmt.Sprintf("%s: %s: %s", l.name, l.placeOf(text), warning))
 		}
 		if !l.yieldEmpty(yield) || !yield(text, nil) {
 			return nil
@@ -264,6 +272,14 @@ func (l *inputList) joinRow(line string) (input string, complete bool, err error
 	}
 	l.noteOnce("cells", fmt.Sprintf("line %d has only empty cells; -r leaves out such lines", l.line))
 	return row, true, nil
+}
+
+// placeOf returns where the row that was read last begins.
+func (l *inputList) placeOf(row string) string {
+	if l.o.null {
+		return fmt.Sprintf("input %d", l.line)
+	}
+	return fmt.Sprintf("line %d", l.line-strings.Count(row, "\n"))
 }
 
 // peek rejects a NUL in the part of the file that has been read so far. The first lines of UTF-16
