@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks/nearest"
+	"github.com/scagent/scagent/tasks/replacement"
 )
 
 // usualSeparators are the characters that separate the columns of most tables.
@@ -24,13 +25,18 @@ func (o *mapOptions) warnOfUnknownColumns(note func(string)) {
 		texts = append(texts, flag.value)
 	}
 
-	parser := o.parser()
+	o.table.otherNames = warnOfMistypedColumns(o.parser(), texts, note)
+}
+
+// warnOfMistypedColumns prints a warning for each word in braces that resembles one of the parser's names. It returns
+// the words that resemble no name.
+func warnOfMistypedColumns(parser *replacement.Parser, texts []string, note func(string)) (others []string) {
 	warned := map[string]bool{}
 	for _, text := range texts {
 		for _, name := range parser.UnknownNames(text) {
-			advice := columnAdvice(name, o.table.names)
+			advice := columnAdvice(name, parser.Names)
 			if advice == "" {
-				o.table.otherNames = append(o.table.otherNames, name)
+				others = append(others, name)
 				continue
 			}
 			if warned[name] {
@@ -41,6 +47,7 @@ func (o *mapOptions) warnOfUnknownColumns(note func(string)) {
 			note(fmt.Sprintf("%s%s%s is not a column and stays as plain text; %s", parser.Left, name, parser.Right, advice))
 		}
 	}
+	return others
 }
 
 // maxTitleRows is how many inputs are searched for a header that is not the first line.

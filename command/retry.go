@@ -207,6 +207,8 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, nil
 	}
 
+	r.warnOfUnknownColumns(ctx, j.id)
+
 	request := r.request
 	preview, err := r.client.PreviewRetry(ctx, j.id, len(r.o.perInputs) > 0)
 	if len(r.o.perInputs) > 0 { // otherwise the preview only serves a warning, and older agents have none

@@ -1,0 +1,28 @@
+package command
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/replacement"
+)
+
+// warnOfUnknownColumns prints a warning for each word in braces of the new command that resembles the name of a
+// column of the job.
+func (r *retrier) warnOfUnknownColumns(ctx context.Context, job tasks.ID) {
+	parser := &replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt}
+	hasName := func(text string) bool { return len(parser.UnknownNames(text)) > 0 }
+	if !slices.ContainsFunc(r.o.operands, hasName) {
+		return
+	}
+
+	preview, err := r.client.PreviewRetry(ctx, job, true)
+	if err != nil || len(preview.Inputs) == 0 { // older agents have no preview, and the retry works without it
+		return
+	}
+
+	parser.Names = preview.Inputs[0].Names
+	warnOfMistypedColumns(parser, r.o.operands, func(text string) { r.env.note("%s", text) })
+}
