@@ -237,6 +237,7 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	mc.Announce = func(run tasks.ID, nodes []string) bool { return a.conns.Announce(run, nodes) }
 	mc.History, mc.HoldNew, mc.Jobs = a.history, true, otherJobs{a}
 	mc.Fetch, mc.Load, mc.Hold, mc.Release, mc.Sync = a.contents.Receive, a.contents.Value, a.contents.Hold, a.contents.Release, a.contents.Sync
+	mc.Name = a.cfg.Name
 	mc.Progress = a.contents.Progress
 	mc.Full = func(err error) bool { return errors.Is(err, blob.ErrFull) }
 	mc.Failed = func(node string) bool {

@@ -166,3 +166,11 @@ func filesSize(files []tasks.OutputFile) (n int64) {
 	eachFile(files, func(c *tasks.Content) { n += c.Size })
 	return n
 }
+
+// isFull reports whether err says that the disk has no room for a file.
+func (m *Master) isFull(err error) bool {
+	return err != nil && m.cfg.Full != nil && m.cfg.Full(err)
+}
+
+// hostName returns the name of the master's host for messages about its disk.
+func (m *Master) hostName() string { return cmp.Or(m.cfg.Name, "the agent") }

@@ -189,7 +189,12 @@ func (j *jobFiles) noMatch(pattern string) error {
 		names.Add(j.Files[i].Name)
 	}
 	names.Count = len(j.Files)
-	return fmt.Errorf("%s has made no file that matches %q; it has made %s", j.Job.Short(), pattern, names)
+
+	advice := ""
+	if strings.Contains(pattern, ":") {
+		advice = "; files of jobs cannot be renamed, so leave out :NAME"
+	}
+	return fmt.Errorf("%s has made no file that matches %q; it has made %s%s", j.Job.Short(), pattern, names, advice)
 }
 
 // inputNames finds files that would get the same name in the work directory of a task.

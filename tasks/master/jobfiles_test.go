@@ -117,3 +117,10 @@ func TestRecordKeepsFilesOfEarlierJob(t *testing.T) {
 		}
 	}
 }
+
+func TestPatternWithNameSaysThatFilesCannotBeRenamed(t *testing.T) {
+	got := takeFiles(tasks.Task{}, []jobFiles{filesOfJob(1, "", "x")}, "x:one")
+	if want := "files of jobs cannot be renamed"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q in it", got, want)
+	}
+}

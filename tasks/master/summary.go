@@ -144,6 +144,9 @@ func (r *Run) summaryLocked() Summary {
 			}
 		}
 	}
+	if r.extra != nil && r.extra.noRoom > 0 {
+		s.Waits = tasks.FilesWaitText + r.m.hostName()
+	}
 	return s
 }
 

@@ -37,10 +37,12 @@ func (f *Follower) Notify() {
 	})
 }
 
-// waitReason returns the reason why t is queued, or "" if it is not. known is that of schedule.Scheduler.Why.
+// waitReason returns the reason why t is queued or cannot end, or "". known is that of schedule.Scheduler.Why.
 func (t *task) waitReason(known map[*schedule.Class]string) string {
 	w := t.worker()
 	switch {
+	case t.extra != nil && t.extra.waitsForRoom:
+		return tasks.FilesWaitText + t.run.m.hostName()
 	case t.state() != tasks.StateQueued || t.Step == schedule.Ending || t.run.accepting:
 		return ""
 	case t.run.pending():
