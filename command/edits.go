@@ -233,6 +233,11 @@ func (h *heldFiles) settle() (notes []string, err error) {
 		from, to := h.inRoot(f.temporary), h.inRoot(f.arrival)
 		here := filepath.Join(h.root.Name(), to)
 
+		_, err = h.root.Lstat(from)
+		if os.IsNotExist(err) { // it did not fit on the disk
+			continue
+		}
+
 		if h.guard.keeps(f.name, filepath.Join(h.root.Name(), from), here) {
 			notes = append(notes, keptNote(here))
 			err = h.root.Remove(from)

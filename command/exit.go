@@ -65,12 +65,13 @@ func cancelled(t *api.TaskStatus) bool {
 	return t.State == tasks.StateCancelled || t.Reason == tasks.Cancelled
 }
 
-// whyCancelled returns the reason if the agent has cancelled a task by the options of its run.
+// whyCancelled returns the reason if the agent has cancelled a task by the options of its run. It also says if the
+// files of a cancelled task were dropped.
 func whyCancelled(t *api.TaskStatus) string {
 	if cancelled(t) && (strings.HasPrefix(t.Error, tasks.HaltedPrefix) || strings.HasPrefix(t.Error, tasks.NotStartedPrefix)) {
 		return clean(t.Error)
 	}
-	return ""
+	return droppedFiles(t)
 }
 
 // tally counts the failed tasks of a run with several targets.

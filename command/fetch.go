@@ -121,6 +121,9 @@ func newFetcher(ctx context.Context, cl *client.Client, o *fetchOptions, id task
 
 func (f *fetcher) fetch(ctx context.Context, e *Env, event *api.StreamEvent) error {
 	t := event.Result
+	if dropped := droppedFiles(t); dropped != "" {
+		return fmt.Errorf("task %s was cancelled, and %s", t.ID.Short(), dropped)
+	}
 	if len(t.Outputs) == 0 {
 		return nil
 	}

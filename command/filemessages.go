@@ -1,7 +1,9 @@
 package command
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
@@ -23,6 +25,10 @@ func nothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made tr
 		return fmt.Errorf("%s has made no file that matches %s; it has made %s%s", id.Short(), strings.Join(quoted, " or "), made, later)
 	case open > 0:
 		return fmt.Errorf("%s has made no files so far%s", id.Short(), later)
+	case run.Retries != nil:
+		return fmt.Errorf("%s has no files to fetch; only the newest round of each task counts", id.Short())
+	case run.Done < run.Count: // it may have -out
+		return fmt.Errorf("%s has no files to fetch; see how it ended: scagent status %s", id.Short(), id.Short())
 	}
 	return fmt.Errorf("%s has made no files to fetch; submit and map keep those that match -out", id.Short())
 }
@@ -37,4 +43,26 @@ func explainEarlierFiles(t *api.TaskStatus, notes []string, err error) ([]string
 		return []string{fmt.Sprintf("%s has made no files; it ran with the -out of its own submission", t.ID.Short())}, nil
 	}
 	return notes, err
+}
+
+// droppedFiles returns the agent's statement that it had no room for the files of a cancelled task, or "".
+func droppedFiles(t *api.TaskStatus) string {
+	at := strings.Index(t.Error, tasks.FilesDroppedText)
+	if at < 0 || !cancelled(t) {
+		return ""
+	}
+	return clean(t.Error[at:])
+}
+
+// explainMissingInput adds advice to the error about a file of -in that looks like ID:PATTERN.
+func explainMissingInput(in inputFile, err error) error {
+	job, _, _ := strings.Cut(in.path, ":")
+	_, notID := tasks.ParseEnding(job)
+	looksLikeID := notID == nil && len(job) >= len(tasks.ID{}.Short())
+	hasColon := in.name != job
+
+	if !errors.Is(err, fs.ErrNotExist) || !looksLikeID || !hasColon {
+		return err
+	}
+	return fmt.Errorf("%w; if %s is a job whose files the task needs, add -after %s", err, job, job)
 }

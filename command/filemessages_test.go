@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/tree"
 	"github.com/scagent/scagent/test/apitest"
 )
 
@@ -70,4 +71,53 @@ func newDurableLab(t *testing.T, run func(**apitest.Backend) apitest.Run) *fetch
 	l.addr = serve(t, api.NewHandler(l, api.Options{}))
 	t.Chdir(t.TempDir())
 	return l
+}
+
+func TestFetchAndStatusSayThatFilesWereDropped(t *testing.T) {
+	const dropped = tasks.FilesDroppedText + "n1"
+	l := newDurableLab(t, func(**apitest.Backend) apitest.Run {
+		return func(context.Context, *tasks.Attempt) tasks.Outcome {
+			return tasks.Outcome{Code: tasks.Cancelled, Text: dropped}
+		}
+	})
+	id := strings.TrimSpace(l.call(0, "", "submit", "-q", "-detach", "-out", "f", "x"))
+
+	l.call(exitCancelled, "", "wait", id)
+	l.call(1, dropped+"\n", "fetch", id)
+	if got := l.call(0, "", "status", id); !strings.Contains(got, dropped) {
+		t.Errorf("status prints %q, want %q in it", got, dropped)
+	}
+}
+
+func TestFetchOfCancelledOrRetriedJobDoesNotAdviseOut(t *testing.T) {
+	for want, run := range map[string]api.RunSummary{
+		"see how it ended": {Count: 1, Cancelled: 1},
+		"newest round":     {Count: 1, Done: 1, Retries: &[]tasks.ID{{}}},
+	} {
+		got := nothingFetched(tasks.ID{}, &run, nil, tree.NameList{}).Error()
+		if !strings.Contains(got, want) || strings.Contains(got, "-out") {
+			t.Errorf("got %q, want %q in it and no -out", got, want)
+		}
+	}
+}
+
+func TestInputOfJobWithoutAfterGetsHint(t *testing.T) {
+	l := newDurableLab(t, withoutOutputs)
+	id := strings.TrimSpace(l.call(0, "", "submit", "-q", "-detach", "x"))
+
+	l.call(exitOwn, "add -after "+id+"\n", "submit", "-in", id+":x", "ls")
+	if got := explainMissingInput(inputFile{path: "measurements", name: "measurements"}, os.ErrNotExist); got != os.ErrNotExist {
+		t.Errorf("a plain file gets the error %q", got)
+	}
+}
+
+func TestListSaysThatFilesWaitForRoom(t *testing.T) {
+	const waits = tasks.FilesWaitText + "n1"
+	var list taskTable
+	list.task(&api.TaskStatus{State: tasks.StateRunning, TimeoutSeconds: 60, Waits: waits})
+	list.run(&api.RunSummary{Several: true, Count: 2, Running: 2, Waits: waits})
+
+	if got := list.String(); strings.Count(got, waits) != 2 {
+		t.Errorf("the list is %q, want %q in both rows", got, waits)
+	}
 }

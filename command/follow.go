@@ -3,6 +3,8 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"strings"
 
@@ -106,6 +108,7 @@ func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent)
 		if f.earlier {
 			notes, err = explainEarlierFiles(e.Result, notes, err)
 		}
+		err = f.adviseFetch(e.Result, err)
 		f.failed = cmp.Or(err, f.failed)
 	}
 	f.printer.event(label, e)
@@ -119,6 +122,15 @@ func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent)
 		}
 		f.out.note("%s", n)
 	}
+}
+
+// adviseFetch adds to an error about a full disk how to get the files later. An agent in this process ends with the command.
+func (f *follower) adviseFetch(t *api.TaskStatus, err error) error {
+	var unfit *noRoomError
+	if !errors.As(err, &unfit) || f.client.Addr() == client.ThisProcess {
+		return err
+	}
+	return fmt.Errorf("%w; the agent still has the files: scagent fetch -out-dir DIR %s", err, t.ID)
 }
 
 // shellHint returns advice if the user gave a whole shell line as the name of the program, or a pattern of

@@ -134,7 +134,7 @@ func (o *submitOptions) pack(t *tasks.Task, all []inputFile, p *packer) error {
 		st, err := os.Stat(in.path)
 		switch {
 		case err != nil:
-			return err
+			return explainMissingInput(in, err)
 		case !st.IsDir() && !st.Mode().IsRegular():
 			return fmt.Errorf("%s is not a regular file", in.path)
 		case !st.IsDir() && in.name == ".":

@@ -81,10 +81,16 @@ func (w *resultWriter) writePlaces(ctx context.Context, t *api.TaskStatus, place
 	defer os.RemoveAll(stage)
 	to := fileWriter{client: w.client, dir: stage, elsewhere: w.elsewhere}
 	guard := newEditGuard(t, w.sent)
-	if notes, err = to.writeGuarded(ctx, "", t, guard); err != nil {
+	notes, err = to.writeGuarded(ctx, "", t, guard)
+
+	m := mover{resultWriter: w, stage: stage, places: places, subdirectory: sub, state: t.State, patterns: w.patternsOf(t, outputs), guard: guard}
+	var unfit *noRoomError
+	if errors.As(err, &unfit) {
+		err = unfit.only(m.wants)
+	} else if err != nil {
 		return notes, err
 	}
-	m := mover{resultWriter: w, stage: stage, places: places, subdirectory: sub, state: t.State, patterns: w.patternsOf(t, outputs), guard: guard}
+
 	filepath.WalkDir(stage, func(at string, e fs.DirEntry, failed error) error {
 		if failed == nil && at != stage {
 			failed = m.move(at, e)

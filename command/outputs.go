@@ -110,13 +110,15 @@ func (w *fileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 		return nil, err
 	}
 	defer root.Close()
-	as, last := func(name string) string { return name }, ""
+
+	var failed []string // results that get the ending of a failed task
+	as := func(name string) string { return name }
 	if len(w.outputs) > 0 {
 		patterns := w.patternsOf(t, w.outputs)
 		as = func(name string) string {
 			arrival := tree.ArrivalName(name, t.State, patterns)
 			if arrival != name {
-				last = arrival
+				failed = append(failed, name)
 			}
 			return arrival
 		}
@@ -128,6 +130,11 @@ func (w *fileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 
 	u := tree.NewUnpacker(root)
 	u.Replace = true
+
+	var unfit noRoomError
+	current := "" // the file that is being written
+	u.Skip = func(err error) bool { return unfit.add(current, err) }
+
 	packed := slices.IndexFunc(files, func(f api.OutputStatus) bool { return f.Type == api.TypeTree })
 	if packed >= 0 {
 		t.Outputs = nil
@@ -136,6 +143,7 @@ func (w *fileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 			o.SetName(e.Name)
 			t.Outputs = append(t.Outputs, o)
 
+			current = e.Name
 			held.hold(e, as(e.Name))
 			e.Name = unpackedAs(e.Name)
 			if e.Same != "" {
@@ -153,6 +161,7 @@ func (w *fileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 		files = slices.Delete(files, packed, packed+1)
 	}
 	for i := range files {
+		current = files[i].FullName()
 		if err := w.writeFile(ctx, root, u, path.Join(sub, unpackedAs(path.Clean(files[i].FullName()))), t.ID, &files[i]); err != nil {
 			return nil, fmt.Errorf("write %s: %w", clean(shorten(files[i].FullName(), 200)), err)
 		}
@@ -164,8 +173,13 @@ func (w *fileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 	}
 
 	notes = append(u.Notes(), kept...)
-	if last != "" {
+	failed = slices.DeleteFunc(failed, func(name string) bool { return slices.Contains(unfit.names, name) })
+	if len(failed) > 0 {
+		last := as(failed[len(failed)-1])
 		notes = append(notes, failedNote(filepath.Join(w.dir, filepath.FromSlash(path.Join(sub, last)))))
+	}
+	if len(unfit.names) > 0 {
+		return notes, &unfit
 	}
 	return notes, nil
 }

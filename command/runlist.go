@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -27,7 +28,8 @@ func (t *taskTable) run(r *api.RunSummary) {
 		t.task(r.Task)
 		return
 	}
-	text := taskTotals(r, t.now) + textIf(r.Running == 0, prefixed("; ", r.Waits))
+	stalled := r.Running == 0 || strings.HasPrefix(r.Waits, tasks.FilesWaitText)
+	text := taskTotals(r, t.now) + textIf(stalled, prefixed("; ", r.Waits))
 	t.add(r.Run, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.now), text)
 }
 
@@ -62,7 +64,7 @@ func details(k *api.TaskStatus) string {
 	switch {
 	case k.Stopping:
 		text = "stopping"
-	case k.State == tasks.StateRunning && k.TimeoutSeconds > 0:
+	case k.State == tasks.StateRunning && k.TimeoutSeconds > 0 && k.Waits == "":
 		text = "time limit " + timeLimit(k)
 	case k.State.Final() && exitStatus(k) != exitOK && !cancelled(k): // else the state says it
 		text = causeAndLine(k)

@@ -183,7 +183,7 @@ func (o *submitOptions) withFlags(f *flagSet, each string) {
 // howFlags defines the flags for retries, limits and priority.
 func (o *submitOptions) howFlags(f *flagSet) {
 	f.duration(&o.options.Timeout, "timeout", "stop an attempt after `DURATION` (default: no limit)")
-	f.duration(&o.options.Grace, "grace", "give a task that is stopped `DURATION` between SIGTERM and SIGKILL (default: 5s)")
+	f.duration(&o.options.Grace, "grace", "give a task that is stopped `DURATION` between SIGTERM and SIGKILL. ^C sends SIGINT first, so a task that saves must trap INT too (default: 5s)")
 	f.integer(&o.options.Attempts, "attempts", "start the task at most `N` times if workers are lost; with 1, a lost task is not started again")
 	f.integer(&o.options.Retry, "retry", "run a failed task again, up to `N` times")
 	f.duration(&o.options.RetryWait, "retry-wait", "wait `DURATION` before the first retry, twice as long before the next, and so on")

@@ -112,6 +112,8 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	}
 	r := &runStream{Stream: stream, env: w.env, open: w.client.AwaitRun, id: ids[i]}
 	defer func() { r.Close() }()
+	defer background(ctx, func(ctx context.Context) { w.explainNoRoom(ctx, ids[i]) })()
+
 	s := stream.Submitted()
 	if s.Several && s.Run == ids[i] {
 		w.mu.Lock()

@@ -31,6 +31,11 @@ type Unpacker struct {
 	Outside bool
 	// Each, if not nil, is called with each entry before it is unpacked, and may change its name.
 	Each func(*Entry)
+	// Skip, if not nil, is called with the error when a file cannot be written. If it returns true, the file
+	// and its hard links are left out, and the other files follow.
+	Skip func(error) bool
+
+	skipped map[string]bool // names of the files that Skip has left out
 
 	root  *os.Root
 	at    *directory // the directory that enter returned last
@@ -152,8 +157,25 @@ func (u *Unpacker) File(name string, mode fs.FileMode, from io.Reader, size int6
 	return nil
 }
 
-// write makes a file.
+// write makes a file, or leaves it out if Skip accepts the error.
 func (u *Unpacker) write(e *Entry, fill func(*os.File) error) error {
+	err := u.create(e, fill)
+	if err == nil || u.Skip == nil {
+		return err
+	}
+	if skip := u.Skip(err); !skip {
+		return err
+	}
+
+	if u.skipped == nil {
+		u.skipped = map[string]bool{}
+	}
+	u.skipped[e.Name] = true
+	return nil
+}
+
+// create makes a file.
+func (u *Unpacker) create(e *Entry, fill func(*os.File) error) error {
 	d, err := u.enter(path.Dir(e.Name))
 	if err != nil {
 		return err
@@ -264,6 +286,9 @@ func (u *Unpacker) FinishFiles() error {
 	defer u.leave()
 
 	for _, e := range u.later {
+		if u.skipped[e.Name] || u.skipped[e.Same] {
+			continue
+		}
 		if err := u.finish(&e); err != nil {
 			return &PathError{e.Name, err}
 		}
