@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -27,6 +26,8 @@ type invitations struct {
 	keys   *secret.Keyring // of the pool; in an open one, with the secret that its first guest gets
 	unable error           // why this agent can neither invite nor be invited
 
+	redeemed atomic.Pointer[redeemed] // nil unless this agent has got its secret by a code since its start
+
 	// The state of an open agent that changes, see Agent.secure.
 	secured    wake.Signal  // it has got the secret
 	interrupts atomic.Bool  // it interrupts running tasks
@@ -46,6 +47,7 @@ func (a *Agent) openInvitations() (err error) {
 		i.unable = errors.New("a Go program runs this agent; its owner must start it again with a secret, see Config.SecretFile and: scagent secret new")
 	case a.access.Secured():
 		i.keys = a.access.Keys
+		a.bindStoredInvitations()
 	default:
 		i.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: a.id.key})
 	}
@@ -96,22 +98,27 @@ func (a *Agent) admit(r *http.Request, from string) (secret.Chain, error) {
 	if r.TLS == nil {
 		return nil, errors.New("want an invitation, over TLS")
 	}
-	chain, worker := a.invitations.keys.Chain(), false
-	err := a.settings.change(func(s *settings) (err error) {
-		worker, err = s.Admit(r.PostFormValue("id"), []byte(r.PostFormValue("key")), from)
-		return err
-	})
-	if err == nil && !a.access.Secured() {
-		if _, absent := os.Lstat(a.cfg.NewSecretFile); absent != nil {
-			err = chain.Save(a.cfg.NewSecretFile)
-		} else {
-			chain, err = secret.Load(a.cfg.NewSecretFile)
+	request := invite.ReadRequest(r, from)
+
+	var granted secret.Chain
+	err := a.changeInvitations(func(l *invite.List, chain secret.Chain) (err error) {
+		first := chain == nil
+		if first {
+			chain = a.invitations.keys.Chain()
 		}
-	}
-	if worker {
-		chain = chain.Tokens()
-	}
-	return chain, err
+
+		granted, err = l.Admit(request, chain)
+		if err != nil || !first {
+			return err
+		}
+
+		if err := chain.Save(a.cfg.NewSecretFile); err != nil {
+			return err
+		}
+		l.Bind(chain)
+		return nil
+	})
+	return granted, err
 }
 
 // Invite makes an invitation to this node's pool, see client.Client.Invite.
@@ -124,45 +131,21 @@ func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
 	case !a.access.Submits() && !r.Worker:
 		return api.Invitation{}, errors.New("this node has a worker token, and can only invite with -worker")
 	}
+
 	until := time.Now().Add(time.Duration(r.Seconds) * time.Second)
 	c := invite.Code{Node: a.id.id, Worker: r.Worker, Cluster: a.cfg.Cluster}
-	err := a.settings.change(func(s *settings) error {
-		c.Key = s.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker})
+	err := a.changeInvitations(func(l *invite.List, chain secret.Chain) error {
+		c.Key = l.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker}, chain)
 		return nil
 	})
+	if err != nil {
+		return api.Invitation{}, err
+	}
+
 	for _, at := range a.pool.Self().Endpoints {
 		c.Addrs = append(c.Addrs, at.String())
 	}
-	return api.Invitation{Code: c.Text(), Until: until}, err
-}
-
-// JoinInvited joins the pool of an invitation, and returns the name of the inviting node. An open agent ends
-// soon afterwards, and starts again with the secret.
-func (a *Agent) JoinInvited(text string, now bool) (pool string, err error) {
-	code, err := invite.Parse(text)
-	if err != nil {
-		return "", err
-	}
-	if m, ok := a.pool.Member(code.Node); ok && (a.access.Secured() || a.invitations.waits.Load() != nil) {
-		a.invitations.secure(now) // the user may no longer want to wait
-		return m.Name, nil
-	}
-	switch err := a.checkInvitations(); {
-	case code.Node == a.id.id:
-		return "", errors.New("this host has made the invitation itself; run the line on the other host")
-	case a.access.Secured():
-		return "", fmt.Errorf("this host is in a secured pool already; to leave that for good, move %s away and start the agent again", a.cfg.SecretFile)
-	case err != nil:
-		return "", err
-	case code.Cluster != a.cfg.Cluster:
-		return "", fmt.Errorf("the invitation is for the cluster %q, and this agent is in %q; start it with -cluster %s", code.Cluster, a.cfg.Cluster, code.Cluster)
-	case code.Worker && (!a.cfg.has(membership.RoleWorker) || a.master.Stats().Open > 0):
-		return "", errors.New("the invitation is for a worker that submits nothing, but this node runs no tasks or has submitted some; invite without -worker")
-	}
-	if pool, err = code.Join(a.id.id, a.name, a.cfg.NewSecretFile, a.port.Dial); err == nil {
-		a.invitations.secure(now)
-	}
-	return pool, err
+	return api.Invitation{ID: c.ID(), Code: c.Text(), Until: until}, nil
 }
 
 const (

@@ -181,7 +181,7 @@ func TestGuessesDoNotEndInvitation(t *testing.T) {
 			guess := *code
 			guess.Key = [16]byte{byte(i), byte(i >> 8)}
 			dial := func(ctx context.Context, addr string) (net.Conn, error) { return from.Dial(ctx, addr) }
-			_, err := guess.Join("guesser", "guesser", filepath.Join(dir, "secret"), dial)
+			_, err := guess.Join("guesser", filepath.Join(dir, "secret"), dial)
 			guesses <- err
 		}
 	}()

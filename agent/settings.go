@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/agent/home"
@@ -36,7 +37,8 @@ type settings struct {
 
 // keptSettings are the settings together with their file.
 type keptSettings struct {
-	path string // empty: they are not stored
+	path    string    // empty: they are not stored
+	written time.Time // when an earlier start last wrote the file
 
 	mu sync.Mutex // also held while the file is written
 	settings
@@ -63,6 +65,9 @@ func openSettings(h *home.Home, keep bool, given json.RawMessage, logger *log.Lo
 		return k, nil
 	}
 	k.Available, k.Invitations, k.OpenPool = old.Available, old.Invitations, old.OpenPool
+	if fi, err := os.Stat(k.path); err == nil {
+		k.written = fi.ModTime()
+	}
 	if old.Data == nil {
 		return k, nil
 	}

@@ -27,7 +27,9 @@ const (
 type inviteOptions struct {
 	common
 	api.InviteRequest
-	valid time.Duration
+	valid    time.Duration
+	list     bool
+	withdraw bool
 }
 
 func inviteFlags(o *inviteOptions, f *flagSet) {
@@ -35,8 +37,13 @@ func inviteFlags(o *inviteOptions, f *flagSet) {
 	f.boolean(&o.Worker, "worker", "the other host may run tasks, but not submit any")
 	f.duration(&o.valid, "for", "how long the invitation is valid, a `DURATION`")
 	f.integer(&o.Uses, "uses", "how many hosts may use it, a `NUMBER`")
+	f.boolean(&o.list, "list", "show the open invitations of this host")
+	f.boolean(&o.withdraw, "withdraw", "end the invitations with these IDs or CODEs, or else all of this host")
 	o.common.define(f)
 	f.finish = func(operands []string) error {
+		if o.list || o.withdraw {
+			return checkListOrWithdraw(o, f, operands)
+		}
 		if o.Seconds = int(o.valid.Seconds()); o.Uses < 1 || o.Seconds < 1 {
 			return fmt.Errorf("-uses is %d and -for is %s; want at least 1 and 1s", o.Uses, shortDuration(o.valid))
 		}
@@ -44,8 +51,15 @@ func inviteFlags(o *inviteOptions, f *flagSet) {
 	}
 }
 
-// runInvite makes an invitation.
-func runInvite(ctx context.Context, e *Env, c *client.Client, o *inviteOptions, _ []string) (int, error) {
+// runInvite makes, lists or withdraws invitations.
+func runInvite(ctx context.Context, e *Env, c *client.Client, o *inviteOptions, operands []string) (int, error) {
+	switch {
+	case o.list:
+		return exitOK, listInvitations(ctx, e, c, o)
+	case o.withdraw:
+		return exitOK, withdrawInvitations(ctx, e, c, o, operands)
+	}
+
 	i, err := c.Invite(ctx, o.InviteRequest)
 	if err != nil {
 		return 0, err
@@ -70,7 +84,7 @@ func joinWithoutAgent(e *Env, o *joinPoolOptions, text string) (int, error) {
 		return 0, err
 	}
 	name, _ := os.Hostname() // only for the log of the other host
-	pool, err := code.Join(name, name, file, port.Machine.Dial)
+	pool, err := code.Join(name, file, port.Machine.Dial)
 	if err != nil {
 		return 0, err
 	}

@@ -44,6 +44,8 @@
 //	POST /v1/drain                rejects new tasks; answers when no task runs here any more
 //	POST /v1/join                 JoinRequest → Joined
 //	POST /v1/invitations          InviteRequest → Invitation
+//	GET  /v1/invitations          []OpenInvitation
+//	DELETE /v1/invitations/{id}   withdraws it → OpenInvitation
 //	POST /v1/leave
 //	POST /v1/force-leave          ForceLeaveRequest → Member
 //	GET  /v1/doctor               Diagnosis; the header Scagent-Addrs has addresses of other nodes

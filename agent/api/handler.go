@@ -91,6 +91,8 @@ func (h *handler) routes() []route {
 		{"POST", "/v1/drain", h.drain, nil},
 		{"POST", "/v1/join", withBody(h, h.join), nil},
 		{"POST", "/v1/invitations", withBody(h, h.invite), nil},
+		{"GET", "/v1/invitations", h.invitations, nil},
+		{"DELETE", "/v1/invitations/{id}", h.withdrawInvitation, nil},
 		{"POST", "/v1/leave", h.leave, nil},
 		{"POST", "/v1/bench", h.bench, nil},
 		{"PUT", "/v1/blobs", h.putBlob, nil},

@@ -481,6 +481,7 @@ type InviteRequest struct {
 type Invitation struct {
 	Code  string    `json:"code"` // for scagent join
 	Until time.Time `json:"until"`
+	ID    string    `json:"id"` // as in OpenInvitation
 }
 
 // Blob answers PUT /v1/blobs with the hash of the content, by which tasks refer to it, and

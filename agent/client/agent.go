@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
@@ -63,6 +64,16 @@ func (c *Client) JoinInvited(ctx context.Context, code string, now bool) (pool s
 // Invite makes an invitation to the agent's pool.
 func (c *Client) Invite(ctx context.Context, r api.InviteRequest) (api.Invitation, error) {
 	return ask[api.Invitation](ctx, c, http.MethodPost, "/v1/invitations", nil, r)
+}
+
+// Invitations returns the open invitations that the agent has made, the oldest first.
+func (c *Client) Invitations(ctx context.Context) ([]api.OpenInvitation, error) {
+	return ask[[]api.OpenInvitation](ctx, c, http.MethodGet, "/v1/invitations", nil, nil)
+}
+
+// WithdrawInvitation ends an open invitation of the agent, and returns it. Hosts that have used it stay in the pool.
+func (c *Client) WithdrawInvitation(ctx context.Context, id string) (api.OpenInvitation, error) {
+	return ask[api.OpenInvitation](ctx, c, http.MethodDelete, "/v1/invitations/"+url.PathEscape(id), nil, nil)
 }
 
 // Leave makes the agent leave the pool and end.

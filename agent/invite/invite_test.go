@@ -1,12 +1,9 @@
 package invite
 
 import (
-	"encoding/json"
 	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 )
 
 func testCode() *Code {
@@ -47,59 +44,4 @@ func TestNoSecretHasNoSeeds(t *testing.T) {
 	if seeds := Seeds(nil, ""); len(seeds) != 0 {
 		t.Errorf("seeds without a secret: %q, want none", seeds)
 	}
-}
-
-func newList(i Invitation) (l *List, key []byte) {
-	l = &List{}
-	k := l.Add(i)
-	return l, k[:]
-}
-
-func wantRejected(t *testing.T, l *List, guest string, key []byte, source, why string) {
-	t.Helper()
-	if _, err := l.Admit(guest, key, source); err == nil || !strings.Contains(err.Error(), why) {
-		t.Errorf("%s from %s: %v; want an error with %q", guest, source, err, why)
-	}
-}
-
-// The second host is rejected, but the first one may ask again, also after a restart of the inviting agent.
-func TestInvitationAdmitsOneHost(t *testing.T) {
-	l, key := newList(Invitation{Until: time.Now().Add(time.Minute), Uses: 1, Worker: true})
-	for range 2 {
-		if worker, err := l.Admit("n2", key, "10.0.0.2"); err != nil || !worker {
-			t.Errorf("n2: worker %t, %v; want a worker", worker, err)
-		}
-		stored, _ := json.Marshal(l)
-		l = &List{}
-		if err := json.Unmarshal(stored, l); err != nil {
-			t.Fatal(err)
-		}
-	}
-	wantRejected(t, l, "n3", key, "10.0.0.3", "another host has used")
-}
-
-func TestInvitationExpires(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, key := newList(Invitation{Until: time.Now().Add(time.Minute), Uses: 1})
-		time.Sleep(time.Minute + time.Second)
-		wantRejected(t, l, "n2", key, "10.0.0.2", "expired")
-	})
-}
-
-// Guesses are limited for their source alone, and for a minute.
-func TestWrongKeysAreLimitedBySource(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, key := newList(Invitation{Until: time.Now().Add(time.Hour), Uses: 2})
-		for range maxWrong {
-			wantRejected(t, l, "guesser", nil, "10.0.0.3", "not known")
-		}
-		wantRejected(t, l, "n3", key, "10.0.0.3", "too many")
-		if _, err := l.Admit("n2", key, "10.0.0.2"); err != nil {
-			t.Errorf("another host beside the guesser: %v", err)
-		}
-		time.Sleep(time.Minute)
-		if _, err := l.Admit("n3", key, "10.0.0.3"); err != nil {
-			t.Errorf("the same source after a minute: %v", err)
-		}
-	})
 }

@@ -1,0 +1,56 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+)
+
+// CodeUnknownInvitation is the code of UnknownInvitation.
+const CodeUnknownInvitation = "unknown_invitation"
+
+// OpenInvitation is a line of GET /v1/invitations. It has no code, because the agent does not store codes.
+type OpenInvitation struct {
+	ID     string    `json:"id"`
+	Until  time.Time `json:"until"`  // when it expires, or the secret under which it was made
+	Worker bool      `json:"worker"` // its hosts may not submit tasks
+	Uses   int       `json:"uses"`   // for how many hosts it is
+	Used   int       `json:"used"`   // how many have used it
+	Hosts  []string  `json:"hosts"`  // of these, each as "name (address)"
+}
+
+// invitationLister has the further methods of a Backend that stores invitations. Backend is released API and
+// cannot grow.
+type invitationLister interface {
+	Invitations() ([]OpenInvitation, error)
+	WithdrawInvitation(id string) (OpenInvitation, error)
+}
+
+// UnknownInvitation returns the error for an id that no open invitation of the agent has.
+func UnknownInvitation(id string) error {
+	return &Error{
+		Code:    CodeUnknownInvitation,
+		Status:  http.StatusNotFound,
+		Message: fmt.Sprintf("this host has no open invitation %.16q; it has ended, or another host made it; see: scagent invite -list", id),
+	}
+}
+
+func (h *handler) invitations(w http.ResponseWriter, r *http.Request) error {
+	b, ok := h.b.(invitationLister)
+	if !ok {
+		return notFound(r)
+	}
+
+	list, err := b.Invitations()
+	return answer(w, list, err)
+}
+
+func (h *handler) withdrawInvitation(w http.ResponseWriter, r *http.Request) error {
+	b, ok := h.b.(invitationLister)
+	if !ok {
+		return notFound(r)
+	}
+
+	withdrawn, err := b.WithdrawInvitation(r.PathValue("id"))
+	return answer(w, withdrawn, err)
+}

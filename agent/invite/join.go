@@ -1,0 +1,152 @@
+package invite
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/secret"
+)
+
+const (
+	joinTimeout = 10 * time.Second // for each address
+	maxAnswer   = 32 << 10
+
+	// These end the names of files beside the secret.
+	seedsSuffix = ".join"  // the addresses of the inviting node
+	guestSuffix = ".guest" // the key by which the inviting node knows this host
+)
+
+var errOtherKey = errors.New("another key")
+
+// Dial opens a TCP connection.
+type Dial = func(ctx context.Context, addr string) (net.Conn, error)
+
+// Join gets the secret from the inviting node, and writes it to a file. name is that of this host, for the log and
+// the list of that node. Join returns the name of the inviting node, and keeps its addresses for Seeds.
+func (c *Code) Join(name, file string, dial Dial) (pool string, err error) {
+	if _, err := os.Lstat(file); err == nil {
+		return "", fmt.Errorf("there is a secret in %s already; if it is of no use, move it away", file)
+	}
+
+	// Both files are written first, so that a host that cannot store the secret does not use up the invitation.
+	guestKey, err := c.guestKey(file + guestSuffix)
+	if err != nil {
+		return "", fmt.Errorf("the secret could not be stored: %w", err)
+	}
+	if err := home.RewriteFile(file+seedsSuffix, []byte(strings.Join(c.Addrs, "\n")+"\n"), 0o600); err != nil {
+		return "", fmt.Errorf("the secret could not be stored: %w", err)
+	}
+
+	chain, pool, err := c.redeem(name, guestKey, dial)
+	if err == nil {
+		err = chain.Save(file)
+	}
+	if err != nil {
+		os.Remove(file + seedsSuffix)
+		return "", err
+	}
+	return pool, nil
+}
+
+// guestKey returns the random key with which this host may ask again after a broken connection. Each invitation
+// gets a new key, so hosts that were copied from one image do not count as one.
+func (c *Code) guestKey(path string) (string, error) {
+	stored, _ := os.ReadFile(path) // missing at the first attempt
+	id, key, _ := strings.Cut(strings.TrimSpace(string(stored)), " ")
+	if id == c.ID() && key != "" {
+		return key, nil
+	}
+
+	key = rand.Text()
+	return key, home.RewriteFile(path, []byte(c.ID()+" "+key+"\n"), 0o600)
+}
+
+// redeem asks the inviting node for the secret, at the first of its addresses that answers.
+func (c *Code) redeem(name, guestKey string, dial Dial) (chain secret.Chain, pool string, err error) {
+	client := http.Client{Timeout: joinTimeout, Transport: &http.Transport{
+		DisableKeepAlives: true,
+		TLSClientConfig:   &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, VerifyConnection: c.checkKey},
+		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, addr) },
+	}}
+	form := url.Values{
+		"key":       {string(c.Key[:])},
+		"name":      {name},
+		"guest_key": {guestKey},
+		"id":        {hashGuestKey(guestKey)}, // for nodes that ignore guest_key
+	}
+
+	err = fmt.Errorf("the inviting host does not answer at %s; invite from a host that this one can reach, or open its port for TCP", strings.Join(c.Addrs, " or "))
+	for _, at := range c.Addrs {
+		res, failed := client.PostForm("https://"+at+Path, form)
+		if failed == nil {
+			chain, err = c.readAnswer(res)
+			return chain, res.Header.Get(NameHeader), err
+		}
+		if errors.Is(failed, errOtherKey) {
+			err = fmt.Errorf("the machine at %s does not have the key of the inviting host, so it may be between the two; it got nothing from this one", at)
+		}
+	}
+	return nil, "", err
+}
+
+// readAnswer returns the secret in an answer, if it has the rights of the code.
+func (c *Code) readAnswer(res *http.Response) (secret.Chain, error) {
+	defer res.Body.Close()
+
+	answer, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
+	if err != nil {
+		return nil, fmt.Errorf("the answer of the inviting host broke off (%w); run the line again", err)
+	}
+	if res.StatusCode != http.StatusOK {
+		return nil, errors.New(strings.TrimSpace(string(answer)))
+	}
+
+	chain, err := secret.ParseChain(answer)
+	if err != nil {
+		return nil, err
+	}
+	if sent := chain.Current(); !c.Grants(sent) {
+		return nil, fmt.Errorf("the invitation is for %s, but the inviting host has sent %s; invite again: scagent invite", Rights(c.Worker), Rights(!sent.Full()))
+	}
+	return chain, nil
+}
+
+// Grants reports whether a secret has exactly the rights of the code.
+func (c *Code) Grants(s *secret.Secret) bool { return c.Worker != s.Full() }
+
+// Rights names what a host gets, for messages.
+func Rights(worker bool) string {
+	if worker {
+		return "a worker token"
+	}
+	return "the whole secret"
+}
+
+// checkKey replaces the standard verification of TLS: it accepts only the key of the inviting node.
+func (c *Code) checkKey(cs tls.ConnectionState) error {
+	if id, err := secret.NodeID(cs.PeerCertificates[0].PublicKey); err != nil || id != c.Node {
+		return errOtherKey
+	}
+	return nil
+}
+
+// Seeds returns join, followed by the addresses of the node that has sent the secret in a file.
+func Seeds(join []string, file string) []string {
+	if file == "" {
+		return join
+	}
+	b, _ := os.ReadFile(file + seedsSuffix) // other secrets have none
+	return slices.Concat(join, strings.Fields(string(b)))
+}
