@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,20 +24,27 @@ import (
 // invitable starts agents that can change from an open to a secured pool.
 func invitable(t *testing.T, n int, opts ...any) *agenttest.Cluster {
 	dir := t.TempDir()
-	c := agenttest.New(t, n, append(opts, agenttest.Option(func(i int, cfg *agent.Config) {
+	c := agenttest.New(t, n, slices.Insert(opts, 0, any(agenttest.Option(func(i int, cfg *agent.Config) {
 		own := filepath.Join(dir, cfg.Name)
 		cfg.Temporary, cfg.KeepSettings, cfg.StateDir, cfg.NewSecretFile = false, true, filepath.Join(own, "state"), filepath.Join(own, "secret")
 		if _, err := os.Stat(cfg.NewSecretFile); err == nil {
 			cfg.SecretFile = cfg.NewSecretFile
 		}
-	}))...)
+	})))...)
 	c.WaitMembers(t)
+	return c
+}
+
+// clientUntilEnd returns a client of an agent, which is closed at the end of the test.
+func clientUntilEnd(t *testing.T, a *agent.Agent) *client.Client {
+	c := client.ForHandler(a.APIHandler())
+	t.Cleanup(func() { c.Close() })
 	return c
 }
 
 func newInvitation(t *testing.T, a *agent.Agent, uses int) *invite.Code {
 	t.Helper()
-	i, err := client.ForHandler(a.APIHandler()).Invite(t.Context(), api.InviteRequest{Seconds: 600, Uses: uses})
+	i, err := clientUntilEnd(t, a).Invite(t.Context(), api.InviteRequest{Seconds: 600, Uses: uses})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +56,7 @@ func newInvitation(t *testing.T, a *agent.Agent, uses int) *invite.Code {
 }
 
 func joinInvited(t *testing.T, a *agent.Agent, code *invite.Code) error {
-	_, err := client.ForHandler(a.APIHandler()).JoinInvited(t.Context(), code.Text(), false)
+	_, err := clientUntilEnd(t, a).JoinInvited(t.Context(), code.Text(), false)
 	return err
 }
 

@@ -15,10 +15,12 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
 )
+
+// withoutSocket is for agents in a bubble, whose clock a real socket would stop.
+var withoutSocket = agenttest.Option(func(_ int, cfg *agent.Config) { cfg.Temporary = true })
 
 // invitingPool is a secured pool whose agents store invitations.
 type invitingPool struct {
@@ -34,7 +36,6 @@ func newInvitingPool(t *testing.T, secrets ...*secret.Secret) *invitingPool {
 	}
 
 	p.Cluster = agenttest.New(t, len(secrets), agenttest.Option(func(i int, cfg *agent.Config) {
-		cfg.Temporary = false
 		cfg.KeepSettings = true
 		cfg.StateDir = p.path(i, "state")
 		cfg.SecretFile = p.path(i, "secret")
@@ -139,7 +140,7 @@ func TestInvitationOfOlderVersionEndsIfSecretMayBeNewer(t *testing.T) {
 
 func TestInvitationOfOpenAgentEndsWithItsFirstSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := invitable(t, 1)
+		c := invitable(t, 1, withoutSocket)
 		code := newInvitation(t, c.Agent(1), 5)
 		file := filepath.Join(filepath.Dir(c.Agent(1).Info().StateDir), "secret")
 		wantJoin(t, joinAsGuest(t, c, code), "")
@@ -166,7 +167,7 @@ func TestInvitationsAreListedUntilWithdrawn(t *testing.T) {
 		wantJoin(t, joinAsGuest(t, p.Cluster, used), "")
 		wantJoin(t, joinAsGuest(t, p.Cluster, used), "another host has used")
 
-		c := client.ForHandler(p.Agent(1).APIHandler())
+		c := clientUntilEnd(t, p.Agent(1))
 		if _, err := c.WithdrawInvitation(t.Context(), withdrawn.ID()); err != nil {
 			t.Fatal(err)
 		}
@@ -177,7 +178,7 @@ func TestInvitationsAreListedUntilWithdrawn(t *testing.T) {
 		p.Restart(t, 1)
 		wantJoin(t, joinAsGuest(t, p.Cluster, withdrawn), "withdrawn")
 
-		list, err := client.ForHandler(p.Agent(1).APIHandler()).Invitations(t.Context())
+		list, err := clientUntilEnd(t, p.Agent(1)).Invitations(t.Context())
 		if err != nil || len(list) != 1 {
 			t.Fatalf("Invitations() = %+v, %v; want one", list, err)
 		}
@@ -214,7 +215,7 @@ func TestSecuredHostJoinsOnlyWithSecretAndRightsOfCode(t *testing.T) {
 
 func TestSecondCodeDoesNotPassForTheFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := invitable(t, 3)
+		c := invitable(t, 3, withoutSocket)
 		first := newInvitation(t, c.Agent(1), 1)
 		second := newInvitation(t, c.Agent(3), 1)
 
