@@ -48,6 +48,9 @@ func (w *writer) nextGroup(limit int64) []call {
 			break
 		}
 		if err == nil && !c.must {
+			err = w.checkMappable(size + n)
+		}
+		if err == nil && !c.must {
 			if space < 0 {
 				space, fileSpace = w.space()
 			}
@@ -180,4 +183,6 @@ func (w *writer) measure() {
 	w.db.View(func(tx *bbolt.Tx) error { w.bytes = tx.Size(); return nil })
 	s := w.db.Stats()
 	w.spare = int64(s.FreePageN+s.PendingPageN) * int64(w.db.Info().PageSize)
+	w.spareBytes.Store(w.spare)
+	w.usedBytes.Store(w.bytes - w.spare)
 }

@@ -30,7 +30,7 @@
 // there is space. Config.MinFree bytes are reserved for Write; free pages of the database count
 // as space. After a failed sync the journal cannot know what is on disk. So all calls fail with
 // ErrFailed until the next Open, which reads the records that are there. These may include records
-// whose call failed.
+// whose call failed. On a system with 32 bits, Try also fails before the database is too large to map.
 //
 // Open verifies all pages and records, and that no record is missing or out of date. bbolt has
 // checksums in two pages only. So each record has its own checksum, and the database stores the number

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"go.etcd.io/bbolt"
 
@@ -65,11 +66,13 @@ type Config struct {
 	Logger *log.Logger
 
 	shrinkBytes int64 // see shrink
+	mappedBytes int64 // see mappable; 0: no limit
 }
 
 // DefaultConfig returns a Config that lacks Dir and Node.
 func DefaultConfig() Config {
-	return Config{MinFree: 16 << 20, FileBytes: 64 << 10, Logger: log.New(io.Discard, "", 0), shrinkBytes: 32 << 20}
+	return Config{MinFree: 16 << 20, FileBytes: 64 << 10, Logger: log.New(io.Discard, "", 0), shrinkBytes: 32 << 20,
+		mappedBytes: defaultMappedBytes()}
 }
 
 // Journal is an open journal. It is safe for concurrent use.
@@ -83,6 +86,9 @@ type Journal struct {
 	mu      sync.Mutex
 	queue   []call // bounded by the callers, who wait for done
 	closing bool
+
+	// The writer sets these sizes of the pages of the database, see Shortage.
+	usedBytes, spareBytes atomic.Int64
 
 	writer writer // belongs to the writer goroutine
 }
