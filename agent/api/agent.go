@@ -6,9 +6,11 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/blob"
 )
 
 func (h *handler) info(w http.ResponseWriter, r *http.Request) error {
@@ -70,9 +72,16 @@ func (h *handler) leave(w http.ResponseWriter, r *http.Request) error {
 	return answer(w, struct{}{}, h.b.Leave(r.Context()))
 }
 
+// SizeHeader has the size of an upload without Content-Length. On a full disk, the agent removes ended jobs for an upload
+// only if it knows that the upload then fits.
+const SizeHeader = "Scagent-Size"
+
 func (h *handler) putBlob(w http.ResponseWriter, r *http.Request) error {
+	announced, _ := strconv.ParseInt(r.Header.Get(SizeHeader), 10, 64) // 0 means that it is unknown
+	ctx := blob.WithSize(r.Context(), max(announced, r.ContentLength))
+
 	body := &bodyReader{r: r.Body}
-	hash, size, err := h.b.PutBlob(r.Context(), body)
+	hash, size, err := h.b.PutBlob(ctx, body)
 	if body.err != nil {
 		return badRequest("the content did not arrive whole: %v", body.err)
 	}

@@ -40,7 +40,7 @@ func (p Peers) Call(ctx context.Context, method, node, path string, in, out any)
 	}
 	defer res.Body.Close()
 	if read, ok := out.(func(io.Reader) error); ok && res.StatusCode == http.StatusOK {
-		return read(res.Body)
+		return read(answerBody{res.Body, res.ContentLength})
 	}
 	b, err := io.ReadAll(io.LimitReader(res.Body, maxPeerBytes))
 	switch {
@@ -53,6 +53,20 @@ func (p Peers) Call(ctx context.Context, method, node, path string, in, out any)
 		return err
 	}
 	return json.Unmarshal(b, out)
+}
+
+// answerBody is the body that Call passes to a function.
+type answerBody struct {
+	io.Reader
+	size int64 // -1: unknown
+}
+
+// sizeOfAnswer returns the size of a body that Call has passed, or -1.
+func sizeOfAnswer(body io.Reader) int64 {
+	if b, ok := body.(answerBody); ok {
+		return b.size
+	}
+	return -1
 }
 
 // jsonBody returns v as JSON.

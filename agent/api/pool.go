@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/blob"
 )
 
 // With keepers, detached jobs belong to the member pool, see package keeper. An agent forwards their submissions to
@@ -181,7 +182,7 @@ func senderOf(ctx context.Context) *sender {
 // copyBlob copies a content of the sender to the backend.
 func (s *sender) copyBlob(ctx context.Context, b Backend, hash string) error {
 	return s.peers.Call(ctx, http.MethodGet, s.node, content.Path+hash, nil, func(body io.Reader) error {
-		got, _, err := b.PutBlob(ctx, body)
+		got, _, err := b.PutBlob(blob.WithSize(ctx, sizeOfAnswer(body)), body)
 		if err == nil {
 			s.fetched = append(s.fetched, got)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/blob"
 )
 
 // Keepers returns the hosts that keep the detached jobs of the pool. The code of the error is not_found if the agent is
@@ -115,9 +116,14 @@ func (c *Client) Bench(ctx context.Context, r api.BenchRequest, each func(api.Fi
 // PutBlob stores content on the agent, for a task that names it by its hash. The agent removes the
 // content after some minutes unless a task names it. PutBlob does not close r.
 func (c *Client) PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
-	// The struct hides the Close method of r from net/http, which would call it.
-	out, err := ask[api.Blob](ctx, c, http.MethodPut, "/v1/blobs", nil, struct{ io.Reader }{r})
+	out, err := ask[api.Blob](ctx, c, http.MethodPut, "/v1/blobs", nil, upload{r, blob.SizeOf(r)})
 	return out.Blob, out.Size, err
+}
+
+// upload is the body of PutBlob. It hides the Close method of the reader from net/http, which would call it.
+type upload struct {
+	io.Reader
+	size int64 // 0: unknown
 }
 
 // DropBlob undoes one PutBlob: the agent removes the content when the last task that names it has

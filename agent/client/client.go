@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -162,6 +163,10 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 		if b.head.ClientHalt != "" {
 			header.Set(api.ClientHaltHeader, b.head.ClientHalt)
 		}
+	case upload:
+		r = b
+		header.Set("Content-Type", "application/octet-stream")
+		header.Set(api.SizeHeader, strconv.FormatInt(b.size, 10))
 	case io.Reader:
 		r = b
 		header.Set("Content-Type", "application/octet-stream")

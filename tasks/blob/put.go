@@ -44,7 +44,8 @@ func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (ha
 		return "", 0, err
 	}
 	defer in.discard()
-	if err := in.copy(ctx, r, limit); err != nil {
+	in.source = newPutReader(ctx, r)
+	if err := in.copy(ctx, in.source, limit); err != nil {
 		if errors.Is(err, ErrTooLarge) {
 			err = fmt.Errorf("%w: more than %d bytes", ErrTooLarge, limit)
 		}
@@ -62,6 +63,8 @@ type inbound struct {
 	path string   // empty after commit
 	sums *sums
 	size int64 // bytes written and added to sums
+
+	source *putReader // nil unless the data comes from Put or Take
 }
 
 // begin creates an incomplete blob. The name of its file has the given prefix.

@@ -1,16 +1,13 @@
 package blob
 
-// maxRoom bounds how much space a blob requests at a time.
-const maxRoom = 16 << 20
-
 // SetRoom sets a function that frees disk space. The Store calls it when the disk is full, with the
-// number of missing bytes, and retries the write if it returns true. SetRoom must be called before
-// the Store is used.
+// bytes that the rest of the blob needs, and retries the write if it returns true. If the end of a
+// blob is unknown, the rest reaches up to its limit. SetRoom must be called before the Store is used.
 func (s *Store) SetRoom(makeRoom func(bytes int64) bool) { s.makeRoom = makeRoom }
 
 // roomFor asks the function of SetRoom to free n bytes, and reports whether it freed some space.
 func (s *Store) roomFor(n int64) bool {
-	return s.makeRoom != nil && s.makeRoom(min(n, maxRoom))
+	return s.makeRoom != nil && s.makeRoom(n)
 }
 
 // Shrink removes fetched blobs that nobody holds, the least recently used first, and then what broken
@@ -35,7 +32,7 @@ func (s *Store) Shrink(n int64) (freed int64) {
 }
 
 // write appends b to the file. If the disk is full, it asks for space for the rest of the blob, which
-// includes b.
+// includes b and has at most rest bytes.
 func (in *inbound) write(b []byte, rest int64) error {
 	for {
 		n, err := in.f.Write(b)
@@ -43,8 +40,20 @@ func (in *inbound) write(b []byte, rest int64) error {
 			return nil
 		}
 		b = b[n:]
-		if !isFull(err) || !in.s.roomFor(rest) {
+		if !isFull(err) || !in.s.roomFor(in.needs(b, rest)) {
 			return in.s.writeError(err)
 		}
 	}
+}
+
+// needs returns the size of the rest of the blob, which begins with b and has at most limit bytes.
+func (in *inbound) needs(b []byte, limit int64) int64 {
+	if in.source == nil {
+		return limit
+	}
+	n, known := in.source.remaining()
+	if !known {
+		return limit
+	}
+	return int64(len(b)) + n
 }

@@ -29,8 +29,8 @@ func TestPutContinuesWhenSpaceIsFreed(t *testing.T) {
 			}
 			asked := 0
 			s.SetRoom(func(n int64) bool {
-				if asked++; n != maxRoom {
-					t.Errorf("it asks for %d bytes, want %d", n, maxRoom)
+				if asked++; n != 3*pieceBytes {
+					t.Errorf("it asks for %d bytes, want %d", n, 3*pieceBytes)
 				}
 				if !c.made {
 					return false

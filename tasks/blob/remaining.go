@@ -1,0 +1,74 @@
+package blob
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"io/fs"
+)
+
+// maxReadAhead is how much of a blob of unknown size waits in memory on a full disk, in search of its end.
+const maxReadAhead = 16 << 20
+
+type sizeKey struct{}
+
+// WithSize returns a context that tells Put and Take the size of their data. On a full disk they then ask for exactly
+// the space that they need, see SetRoom. A size below 1 means that it is unknown.
+func WithSize(ctx context.Context, size int64) context.Context {
+	return context.WithValue(ctx, sizeKey{}, size)
+}
+
+// SizeOf returns the size of r if it is a regular file, and otherwise 0.
+func SizeOf(r io.Reader) int64 {
+	f, ok := r.(interface{ Stat() (fs.FileInfo, error) })
+	if !ok {
+		return 0
+	}
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return 0
+	}
+	return info.Size()
+}
+
+// putReader reads the data of Put, and finds out how much of it remains.
+type putReader struct {
+	r     io.Reader
+	size  int64 // as announced; below 1: unknown
+	read  int64 // bytes that Read has returned
+	ahead bytes.Buffer
+	err   error // of r; it follows the bytes in ahead
+}
+
+func newPutReader(ctx context.Context, r io.Reader) *putReader {
+	size, _ := ctx.Value(sizeKey{}).(int64)
+	if size < 1 {
+		size = SizeOf(r)
+	}
+	return &putReader{r: r, size: size}
+}
+
+func (p *putReader) Read(b []byte) (n int, err error) {
+	switch {
+	case p.ahead.Len() > 0:
+		n, _ = p.ahead.Read(b) // fails only if it is empty
+	case p.err != nil:
+		err = p.err
+	default:
+		n, err = p.r.Read(b)
+		p.err = err
+	}
+	p.read += int64(n)
+	return n, err
+}
+
+// remaining returns how many bytes Read has yet to return, if that can be known.
+func (p *putReader) remaining() (n int64, known bool) {
+	if p.size > 0 && p.read <= p.size {
+		return p.size - p.read, true
+	}
+	if p.err == nil {
+		_, p.err = io.CopyN(&p.ahead, p.r, maxReadAhead-int64(p.ahead.Len()))
+	}
+	return int64(p.ahead.Len()), p.err == io.EOF
+}
