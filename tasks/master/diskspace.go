@@ -16,6 +16,8 @@ import (
 const (
 	// minRoom is the least space that is freed at a time, so that not every task has to free some.
 	minRoom = 1 << 20
+	// maxReclaim is how much of the unneeded contents is removed at a time.
+	maxReclaim = 16 << 20
 	// journalRetryTime is how long a journal may take to notice free space.
 	journalRetryTime = 1500 * time.Millisecond
 	// roomInterval is the time between attempts to store files while the disk is full.
@@ -28,16 +30,17 @@ const (
 type room struct {
 	token       chan struct{} // has a token while space is freed
 	count       atomic.Uint64 // how often space was freed
+	removedAt   time.Time     // when ended tasks were last removed; guarded by Master.mu
 	watching    bool          // checkRoom runs or will run; guarded by Master.mu
 	pendingEnds []*task       // tasks whose ends were not yet written at the last check; guarded by Master.mu
 }
 
-// MakeRoom frees n bytes for files: first it removes unneeded contents, then the oldest ended tasks.
-// It reports whether it freed any space.
-func (m *Master) MakeRoom(n int64) bool { return m.makeRoom(n, true) }
+// MakeRoom frees space for n bytes of files: first it removes unneeded contents, then the oldest ended tasks. It removes
+// no task if the files do not fit even then. It reports whether it freed any space.
+func (m *Master) MakeRoom(n int64) bool { return m.makeRoom(demand{fileBytes: n}) }
 
-// makeRoom is MakeRoom for files or, with files unset, for records of the journal.
-func (m *Master) makeRoom(n int64, files bool) bool {
+// makeRoom is MakeRoom for any demand.
+func (m *Master) makeRoom(d demand) bool {
 	before := m.room.count.Load()
 	m.room.token <- struct{}{}
 	defer func() { <-m.room.token }()
@@ -47,23 +50,19 @@ func (m *Master) makeRoom(n int64, files bool) bool {
 		return !m.closed
 	}
 	m.mu.Unlock()
-	freed := m.cfg.Reclaim(n)
-	m.mu.Lock()
-	if freed < n {
-		freed += m.retention.evict(max(n-freed, minRoom, m.retention.bytes/8), files)
+
+	s := m.shortage(d)
+	made := m.cfg.Reclaim(min(max(s.Bytes, minRoom), maxReclaim)) > 0
+	if !made {
+		m.mu.Lock()
+		made = m.removeForLocked(s, d.endBytes > 0)
+		m.mu.Unlock()
 	}
-	if freed == 0 && files { // the journal may be on the same disk, so its records count too
-		freed = m.retention.evict(max(n, minRoom, m.retention.bytes/8), false)
-	}
-	if freed > 0 {
+	if made {
 		m.room.count.Add(1)
 	}
-	m.mu.Unlock()
 	m.cfg.Settle()
-	if freed > 0 {
-		m.cfg.Logger.Printf("[INFO] tasks: removed ended tasks, as the disk is full: bytes=%d", freed)
-	}
-	return freed > 0
+	return made
 }
 
 // tryLocked stores records that the journal may refuse. If it is full, ended tasks are removed to make
@@ -72,12 +71,8 @@ func (m *Master) tryLocked(rs ...journal.Record) error {
 	stored := m.tryRecords(rs) // called under the lock, so that later records are written after these
 	m.mu.Unlock()
 	defer m.mu.Lock()
-	size := int64(0)
-	for i := range rs {
-		size += int64(blocks(len(rs[i].Value))) * blockBytes
-	}
 	err := <-stored
-	for errors.Is(err, journal.ErrFull) && m.makeRoom(size, false) {
+	for errors.Is(err, journal.ErrFull) && m.makeRoom(demand{records: rs, cause: err}) {
 		for begin := time.Now(); ; time.Sleep(journalRetryTime / 15) {
 			if err = <-m.tryRecords(rs); !errors.Is(err, journal.ErrFull) || time.Since(begin) >= journalRetryTime {
 				break
@@ -106,20 +101,22 @@ func (m *Master) watchRoomLocked() {
 // were already pending at the last check, and the journal has still not written them.
 func (m *Master) checkRoom() {
 	pending := m.pendingEnds()
+	probe := demand{records: []journal.Record{{Kind: kindFetched}}} // a record that changes nothing
 	var err error
 	select {
-	case err = <-m.tryRecords([]journal.Record{{Kind: kindFetched}}): // a record that changes nothing
+	case err = <-m.tryRecords(probe.records):
 	case <-m.ctx.Done():
 		return
 	}
 	m.mu.Lock()
-	stuck, need := stillEnding(m.room.pendingEnds), int64(minRoom)
+	stuck := stillEnding(m.room.pendingEnds)
 	for _, t := range stuck {
-		need = max(need, int64(t.run.blocks)*blockBytes)
+		probe.endBytes = max(probe.endBytes, minRoom, int64(t.run.blocks)*blockBytes)
 	}
 	m.mu.Unlock()
+	probe.cause = err
 	full := errors.Is(err, journal.ErrFull) || len(stuck) > 0
-	made := full && m.makeRoom(need, false)
+	made := full && m.makeRoom(probe)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if full && !made {

@@ -45,13 +45,15 @@ type retainedQueue struct {
 
 // retainedTotal has the number of tasks and the size of items. A block counts as one task.
 type retainedTotal struct {
-	tasks int
-	bytes int64
+	tasks       int
+	bytes       int64
+	recordBytes int64 // the part of bytes that is in the journal
 }
 
 func (t *retainedTotal) add(e *retainedItem, sign int) {
 	t.tasks += sign * (len(e.tasks) + len(e.blocks))
 	t.bytes += int64(sign) * e.bytes
+	t.recordBytes += int64(sign) * e.recordBytes
 }
 
 // retainedItem is an item of the retention: a run, or a task outside the journal. A run leaves the
@@ -68,6 +70,7 @@ type retainedItem struct {
 	endedAt        time.Duration // when the last task ended, by Config.Clock
 	protectedUntil time.Duration // the item is not removed before this time of Config.Clock
 	bytes          int64         // on disk, with the files
+	recordBytes    int64         // on disk, without the files; set when the retention gets the item
 	why            string        // why the master has cancelled the tasks of a batch that have no result, if it has
 	// files are held until the item is removed. A task without files has no entry.
 	files map[tasks.ID][]fileRecord
@@ -227,6 +230,9 @@ func (s *retention) queueOf(e *retainedItem) *retainedQueue {
 
 // restore adds an item without enforcing the bounds.
 func (s *retention) restore(e *retainedItem) {
+	e.recordBytes = e.bytes
+	e.eachFile(func(c *tasks.Content) { e.recordBytes -= c.Size })
+
 	q := s.queueOf(e)
 	q.items = append(q.items, e)
 	q.add(e, 1)
@@ -262,9 +268,10 @@ func (s *retention) expire() {
 		}
 	}
 	all := func(e *retainedItem) bool { return e != s.newest }
-	for s.tasks > s.cfg.MaxRetained || s.bytes > s.cfg.RetainBytes {
+	maxRecordBytes := s.m.maxRecordBytes()
+	for s.tasks > s.cfg.MaxRetained || s.bytes > s.cfg.RetainBytes || s.recordBytes > maxRecordBytes {
 		first, then := &s.good, &s.failed
-		if s.failed.tasks > s.cfg.MaxRetained/2 || s.failed.bytes > s.cfg.RetainBytes/2 {
+		if s.failed.tasks > s.cfg.MaxRetained/2 || s.failed.bytes > s.cfg.RetainBytes/2 || s.failed.recordBytes > maxRecordBytes/2 {
 			first, then = then, first
 		}
 		if !s.removeOldest(first, now, all) && !s.removeOldest(then, now, all) {
@@ -287,17 +294,22 @@ func (s *retention) removeOldest(q *retainedQueue, now time.Duration, mayGo func
 	return true
 }
 
-// evict removes the oldest items until it has freed n bytes, and returns how many it freed. With
-// filesOnly, it removes only items with files.
-func (s *retention) evict(n int64, filesOnly bool) (freed int64) {
+// evict removes the oldest items until it has freed n bytes, and returns their ids and how many bytes it freed. It
+// leaves the items that free nothing, see freedBy.
+func (s *retention) evict(n int64, minValueBytes int) (ids []tasks.ID, freed int64) {
 	now := s.cfg.Clock.Now()
 	for _, q := range []*retainedQueue{&s.good, &s.failed} {
 		var evicted []*retainedItem
 		q.items = slices.DeleteFunc(q.items, func(e *retainedItem) bool {
-			if freed >= n || !s.mayRemove(e, now) || filesOnly && len(e.files) == 0 {
+			if freed >= n || !s.mayRemove(e, now) {
 				return false
 			}
-			freed += e.bytes
+			gain := s.freedBy(e, minValueBytes)
+			if gain == 0 {
+				return false
+			}
+			freed += gain
+			ids = append(ids, e.id)
 			evicted = append(evicted, e)
 			return true
 		})
@@ -306,7 +318,7 @@ func (s *retention) evict(n int64, filesOnly bool) (freed int64) {
 			s.removeJob(e)
 		}
 	}
-	return freed
+	return ids, freed
 }
 
 // remove deletes an item from memory and disk. The caller takes it out of s.items.

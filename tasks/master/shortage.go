@@ -1,0 +1,135 @@
+package master
+
+import (
+	"math"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+// maxLoggedIDs is how many removed runs one line of the log names.
+const maxLoggedIDs = 10
+
+// measuredJournal is a Journal that knows its space.
+type measuredJournal interface {
+	// Shortage returns what is missing for records and files. It is called without the lock of the master.
+	Shortage(rs []journal.Record, fileBytes int64) journal.Shortage
+	// MaxRetainedBytes bounds the records of ended tasks. It must not block.
+	MaxRetainedBytes() int64
+}
+
+// demand describes data that has not fit on the disk.
+type demand struct {
+	records   []journal.Record
+	fileBytes int64
+	endBytes  int64 // of the ends of tasks, which wait in the journal
+	cause     error // with which the journal has refused the records
+	hasRun    bool  // the files are results, which may use the reserve of the journal
+}
+
+// bytes returns the size of the data.
+func (d demand) bytes() int64 {
+	n := d.fileBytes + d.endBytes
+	for _, r := range d.records {
+		n += int64(blocks(len(r.Value))) * blockBytes
+	}
+	return n
+}
+
+// shortage returns what must be freed for a demand.
+func (m *Master) shortage(d demand) journal.Shortage {
+	j, measured := m.cfg.Journal.(measuredJournal)
+	if !measured {
+		return journal.Shortage{Bytes: d.bytes()}
+	}
+
+	s := j.Shortage(d.records, d.fileBytes)
+	writeFailed := d.fileBytes > 0 || journal.NoSpace(d.cause)
+	switch {
+	case d.endBytes > 0:
+		// Removals of records would wait behind the ends, so only files help.
+		isOnlySlow := !writeFailed && s.Bytes <= s.Reserved
+		s.Exempt = s.Exempt || isOnlySlow
+		s.Bytes = d.endBytes
+		s.MinValueBytes = math.MaxInt32
+	case d.hasRun && s.Bytes > s.Reserved:
+		s.Bytes -= s.Reserved
+	case s.Bytes == 0 && !writeFailed: // the journal has not noticed yet that there is room again
+		s.Exempt = true
+	case d.hasRun, s.Bytes == 0: // the free space does not show the cause, such as a quota
+		s.Bytes = d.bytes()
+	}
+	return s
+}
+
+// maxRecordBytes returns how many bytes the records of ended tasks may have.
+func (m *Master) maxRecordBytes() int64 {
+	if j, measured := m.cfg.Journal.(measuredJournal); measured {
+		return j.MaxRetainedBytes()
+	}
+	return math.MaxInt64
+}
+
+// removeForLocked removes ended runs if that ends a shortage, and reports whether it did. With partial, it also
+// removes them if they free less than is missing.
+func (m *Master) removeForLocked(s journal.Shortage, partial bool) bool {
+	awaitsSpace := time.Since(m.room.removedAt) < s.Delay
+	if s.Exempt || awaitsSpace {
+		return false
+	}
+	removable := m.retention.removableBytes(s.MinValueBytes)
+	if removable == 0 || removable < s.Bytes && !partial {
+		return false
+	}
+
+	ids, freed := m.retention.evict(max(s.Bytes, minRoom, m.retention.bytes/8), s.MinValueBytes)
+	m.room.removedAt = time.Now()
+	m.cfg.Logger.Printf("[WARN] tasks: removed ended jobs, because the disk is full: jobs=%d bytes=%d missing_bytes=%d ids=%s",
+		len(ids), freed, s.Bytes, firstIDs(ids))
+	return true
+}
+
+// firstIDs returns the first of some ids, with commas between them.
+func firstIDs(ids []tasks.ID) string {
+	var names []string
+	for _, id := range ids[:min(len(ids), maxLoggedIDs)] {
+		names = append(names, id.String())
+	}
+	if len(ids) > maxLoggedIDs {
+		names = append(names, "...")
+	}
+	return strings.Join(names, ",")
+}
+
+// removableBytes returns how many bytes the removal of all unprotected items frees, see freedBy.
+func (s *retention) removableBytes(minValueBytes int) (n int64) {
+	now := s.cfg.Clock.Now()
+	for _, q := range []*retainedQueue{&s.good, &s.failed} {
+		for _, e := range q.items {
+			if s.mayRemove(e, now) {
+				n += s.freedBy(e, minValueBytes)
+			}
+		}
+	}
+	return n
+}
+
+// freedBy estimates how many bytes removeJob frees. The records of a run count only if those of its average task are
+// longer than minValueBytes.
+func (s *retention) freedBy(e *retainedItem, minValueBytes int) (n int64) {
+	runs := []*retainedItem{e}
+	if j := s.m.retried[e.id]; j != nil {
+		runs = j.ended
+	}
+
+	for _, run := range runs {
+		n += run.bytes
+		count := int64(len(run.tasks) + len(run.blocks)*blockTasks)
+		if run.recordBytes <= count*int64(minValueBytes) {
+			n -= run.recordBytes
+		}
+	}
+	return n
+}
