@@ -17,6 +17,11 @@
 // keeper fetches those that it lacks (files.go). The leader removes a file from the list when the master has dropped it.
 // The others remove a file that has not been listed for a while.
 //
+// # Full disks
+//
+// A leader without room hands the lead over, and does not stand in the next election (handover.go). A keeper downloads
+// no file that does not fit (download.go). The master removes ended jobs only if a majority lacks room (space.go).
+//
 // # Changes
 //
 // Users name the wanted keepers (manage.go), and the leader works towards that list (reconcile.go). A host begins as

@@ -6,12 +6,12 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -46,6 +46,7 @@ type files struct {
 	missing map[string]bool      // listed, and not here
 	held    map[string]bool      // for the replica: all files, unless the master runs
 	spare   map[string]time.Time // since when a file is held and not listed
+	misfits map[string]misfit    // by hash: the files for which the disk had no room
 	master  Master               // not nil while the member pool runs here; it holds what it needs itself
 }
 
@@ -55,8 +56,10 @@ func fileID(hash string) (id tasks.ID) {
 	return id
 }
 
-func openFiles(dir string, j journal.Reader) (f *files, err error) {
+// openFiles opens the files of a replica. It calls full when a file does not fit on the disk.
+func openFiles(dir string, j journal.Reader, full func()) (f *files, err error) {
 	f = &files{listed: map[tasks.ID]string{}, missing: map[string]bool{}, held: map[string]bool{}, spare: map[string]time.Time{}}
+	f.misfits = map[string]misfit{}
 	if f.store, err = blob.Open(filepath.Join(dir, "blobs"), 0); err != nil {
 		return nil, err
 	}
@@ -64,7 +67,11 @@ func openFiles(dir string, j journal.Reader) (f *files, err error) {
 		f.mu.Lock()
 		m := f.master
 		f.mu.Unlock()
-		return m != nil && m.MakeRoom(n)
+		if m != nil && m.MakeRoom(n) {
+			return true
+		}
+		full()
+		return false
 	})
 	f.follow()
 	err = j.Scan(kindFile, tasks.ID{}, func(id tasks.ID, hash []byte) error {
@@ -197,23 +204,11 @@ func (r *replica) fetch(node, hash string) error {
 	return r.files.store.Sync(hash) // fails if removeSpare was faster
 }
 
-func (r *replica) download(node, hash string) error {
-	if r.files.store.Has(hash) {
-		return nil
-	}
-	return r.call(r.ctx, http.MethodGet, node, "files/"+hash, nil, func(body io.Reader) error {
-		got, _, err := r.files.store.Put(r.ctx, body, 1<<62)
-		if err == nil && got != hash {
-			err = blob.ErrCorrupt
-		}
-		return err
-	})
-}
-
 // tendFiles fetches the missing files and removes the spare ones, until the replica is closed.
 func (r *replica) tendFiles() {
 	for wake.Wait(r.ctx, time.After(fetchInterval)) {
 		r.fetchAll(r.ctx)
+		r.files.forgetMisfits()
 		r.files.removeSpare(r.leader.Load() != raft.None)
 	}
 }
@@ -234,22 +229,31 @@ func (r *replica) fetchAll(ctx context.Context) {
 	}
 }
 
-// fetchFrom fetches the files that a node has. It stops at the first error.
+// fetchFrom fetches the files that a node has. It stops at the first error, except that of a file without room.
 func (r *replica) fetchFrom(ctx context.Context, node string, hashes []string) error {
 	g, asking := errgroup.WithContext(ctx)
 	g.SetLimit(maxFetches)
+	var full atomic.Bool
 	for _, hash := range hashes {
 		g.Go(func() error {
 			if err := asking.Err(); err != nil {
 				return err
 			}
-			if err := r.fetch(node, hash); !errors.Is(err, blob.ErrNotFound) {
+			switch err := r.fetch(node, hash); {
+			case errors.Is(err, blob.ErrFull):
+				full.Store(true)
+			case !errors.Is(err, blob.ErrNotFound):
 				return err
 			}
 			return nil
 		})
 	}
-	return g.Wait()
+
+	err := g.Wait()
+	if err == nil && full.Load() {
+		return blob.ErrFull
+	}
+	return err
 }
 
 // others returns the other hosts that may have files: the members, and former keepers that have not removed their copy

@@ -32,6 +32,8 @@ func (t *Term) reconcile() {
 	for round := 0; !t.Ended(); round++ {
 		v := t.look(t.ctx)
 		t.checkSpace(v)
+		t.noteSpace(v)
+		t.handOver()
 		if err := t.takeStep(v); err != nil {
 			t.r.logf("DEBUG", "the keepers were not changed: err=%q", err)
 		}

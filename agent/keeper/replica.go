@@ -57,6 +57,7 @@ type replica struct {
 
 	// Only the goroutine run uses the fields below.
 	node    *raft.RawNode
+	ledAt   time.Time         // when this replica last knew a leader, see abstain
 	senders map[uint64]string // nodes by ID, of leaders that this replica does not know yet
 	peers   map[string]chan raftpb.Message
 }
@@ -115,7 +116,7 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 	if slices.Equal(st.Conf.Voters, []uint64{r.ID}) {
 		r.node.Campaign() // the only voter need not wait
 	}
-	r.files, err = openFiles(r.cfg.Dir, j)
+	r.files, err = openFiles(r.cfg.Dir, j, r.noteFailedWrite)
 	return err
 }
 
@@ -183,6 +184,7 @@ func (r *replica) advance() error {
 		return nil
 	}
 	rd := r.node.Ready()
+	rd.Messages = r.abstain(rd.Messages)
 	isAppend := func(m raftpb.Message) bool { return m.Type == raftpb.MsgApp }
 	for _, m := range rd.Messages {
 		if isAppend(m) { // the others write while the leader does (Ongaro, "Consensus", 2014, section 10.2.1)

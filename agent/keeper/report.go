@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/journal"
 )
 
 const (
@@ -38,6 +39,9 @@ type status struct {
 	Failure      string // why its replica has stopped
 	position
 
+	MaxRecordBytes int64  // see journal.MaxRetainedBytes
+	NoRoom         string // why a missing file does not fit
+
 	Leads, Runs bool                 // it leads; it runs the member pool
 	Problem     string               // why it does not run the member pool
 	Lacking     map[string]time.Time // see Term
@@ -55,6 +59,8 @@ func (k *Keeper) status() status {
 	s.Pool, s.ID, s.Epoch, s.position = r.pool, r.ID, r.Epoch, r.current().position // before the files, which it may have listed
 	s.Last, _ = r.LastIndex()
 	s.MissingFiles, s.FileBytes = len(r.files.lacking()), r.files.store.Stats().Bytes
+	s.MaxRecordBytes = journal.MaxRetainedBytes()
+	s.NoRoom = r.fileWithoutRoom()
 	if err := context.Cause(r.ctx); err != nil {
 		s.Failure = err.Error()
 	}
@@ -146,6 +152,8 @@ func (v *view) lacks(h Host) string {
 		return "the copy of the jobs"
 	case s.Index < v.Index:
 		return fmt.Sprintf("%d %s", v.Index-s.Index, tasks.Plural(int(v.Index-s.Index), "entry", "entries"))
+	case s.NoRoom != "":
+		return "room for a file: " + s.NoRoom
 	case s.MissingFiles > 0:
 		return fmt.Sprintf("%d %s", s.MissingFiles, tasks.Plural(s.MissingFiles, "file", "files"))
 	}

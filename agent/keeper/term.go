@@ -34,6 +34,7 @@ type Term struct {
 	ctx    context.Context
 	end    context.CancelFunc
 	master atomic.Pointer[Master]
+	space  termSpace
 
 	changing sync.Mutex // is held while the settings change
 
@@ -43,6 +44,7 @@ type Term struct {
 	proposed     [][]write     // for each entry that is not committed yet
 	reported     chan struct{} // closed when all results so far were reported
 	aborted      bool
+	unwritten    []unwritten
 	full, ending error                // why Try fails at the moment
 	lacking      map[string]time.Time // by node: since when a keeper lacks something; it is replaced, never changed
 	problem      error                // why the member pool does not run
@@ -94,10 +96,18 @@ func (t *Term) lead() {
 // runPool starts the member pool with a new boot, and returns when it has ended.
 func (t *Term) runPool() error {
 	t.r.fetchAll(t.ctx)
+	if t.handOver() { // a master would report the files that have not fit here as lost
+		wake.Wait(t.ctx, time.After(leadRetry))
+	}
+	if t.ctx.Err() != nil {
+		return nil
+	}
+
 	err := t.changeSettings(func(s *Settings) { s.Boot = max(s.Boot+1, time.Now().UnixMilli()) })
 	if err := cmp.Or(err, os.RemoveAll(t.TempDir()), os.Mkdir(t.TempDir(), 0o700)); err != nil {
 		return err
 	}
+	t.r.awaitApplied() // the entries of earlier Terms
 	t.r.files.forgetMaster()
 	defer t.r.files.follow()
 	defer t.master.Store(nil)
@@ -201,7 +211,7 @@ func (t *Term) propose() {
 				data = appendRecord(data, r)
 			}
 		}
-		if t.r.node.Propose(data) != nil { // this host is no member any more, and the Term ends
+		if t.r.node.Propose(data) != nil { // this host hands the lead over, or is no member any more
 			return
 		}
 		t.proposed = append(t.proposed, t.queue[:n:n])
@@ -215,6 +225,7 @@ func (t *Term) committed(entries []raftpb.Entry) {
 	defer t.mu.Unlock()
 	for _, e := range entries {
 		if !t.aborted && e.Term == t.number && e.Index > t.after && e.Type == raftpb.EntryNormal && len(e.Data) > 0 {
+			t.noteUnwrittenLocked(t.proposed[0])
 			t.reportLocked(nil, t.proposed[0]...)
 			t.proposed[0] = nil
 			t.proposed = t.proposed[1:]
@@ -235,26 +246,23 @@ func (t *Term) abort() {
 	t.proposed, t.queue = nil, nil
 }
 
-// reader returns the journal when it has all records whose writes were reported.
-func (t *Term) reader() journal.Reader {
-	t.r.awaitApplied()
-	return t.r.journal
-}
-
 // Get is journal.Journal.Get.
-func (t *Term) Get(k journal.Kind, id tasks.ID) ([]byte, error) { return t.reader().Get(k, id) }
+func (t *Term) Get(k journal.Kind, id tasks.ID) ([]byte, error) {
+	isWanted := func(r journal.Record) bool { return r.Kind == k && r.ID == id }
+	return t.reader(isWanted).Get(k, id)
+}
 
 // Scan is journal.Journal.Scan.
 func (t *Term) Scan(k journal.Kind, after tasks.ID, each func(tasks.ID, []byte) error) error {
-	return t.reader().Scan(k, after, each)
+	return t.reader(ofKind(k)).Scan(k, after, each)
 }
 
 // IDs is journal.Journal.IDs.
 func (t *Term) IDs(k journal.Kind, after tasks.ID, each func(tasks.ID) error) error {
-	return t.reader().IDs(k, after, each)
+	return t.reader(ofKind(k)).IDs(k, after, each)
 }
 
 // IDsBefore is journal.Journal.IDsBefore.
 func (t *Term) IDsBefore(k journal.Kind, before tasks.ID, each func(tasks.ID) error) error {
-	return t.reader().IDsBefore(k, before, each)
+	return t.reader(ofKind(k)).IDsBefore(k, before, each)
 }

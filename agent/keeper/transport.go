@@ -147,6 +147,9 @@ func (r *replica) deliver(node string, queue chan raftpb.Message) {
 }
 
 func (r *replica) serveMessages(w http.ResponseWriter, req *http.Request) error {
+	if err := r.checkBacklog(); err != nil {
+		return err
+	}
 	node, frames := r.cfg.Sender(req), protoio.NewDelimitedReader(req.Body, maxFrameBytes)
 	for {
 		var m raftpb.Message
@@ -163,11 +166,14 @@ func (r *replica) serveMessages(w http.ResponseWriter, req *http.Request) error 
 }
 
 func (r *replica) serveFile(w http.ResponseWriter, req *http.Request) error {
-	f, _, err := r.files.store.Get(req.PathValue("hash"))
+	f, size, err := r.files.store.Get(req.PathValue("hash"))
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+	if err := checkRoom(req, size); err != nil {
+		return err
+	}
 	io.Copy(w, f) // the receiver compares the hash
 	return nil
 }

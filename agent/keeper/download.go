@@ -1,0 +1,112 @@
+package keeper
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/scagent/scagent/tasks/blob"
+)
+
+const (
+	// roomHeader has the size of the largest file that the sender can store.
+	roomHeader = "Scagent-Room"
+	// logReserveBytes is the space that fetched files leave to the log of Raft.
+	logReserveBytes = 4 << 20
+	// A file that has not fit is fetched again after a pause that doubles, or when retryRoomBytes were freed.
+	minRoomPause   = 2 * time.Second
+	maxRoomPause   = 5 * time.Minute
+	retryRoomBytes = 8 << 20
+)
+
+// misfit describes the last try to fetch a file that has not fit on the disk.
+type misfit struct {
+	err   error // wraps blob.ErrFull
+	room  int64 // the space for files before that try
+	at    time.Time
+	pause time.Duration
+}
+
+// download copies a file from another keeper, unless the disk has no room for it.
+func (r *replica) download(node, hash string) error {
+	f := r.files
+	if f.store.Has(hash) {
+		return nil
+	}
+
+	room := max(r.freeBytes()-logReserveBytes, 0)
+	f.mu.Lock()
+	last := f.misfits[hash]
+	f.mu.Unlock()
+	if time.Since(last.at) < last.pause && room-retryRoomBytes < last.room {
+		return last.err
+	}
+
+	err := r.downloadWithin(node, hash, room)
+	if !errors.Is(err, blob.ErrFull) {
+		return err
+	}
+
+	if last.err == nil {
+		r.logf("WARN", "this keeper has no room for a file, and fetches it when there is some: blob=%s err=%q", hash, err)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.misfits[hash] = misfit{err: err, room: room, at: time.Now(), pause: min(max(2*last.pause, minRoomPause), maxRoomPause)}
+	return err
+}
+
+// downloadWithin copies a file that has at most room bytes. For a larger one it returns blob.ErrFull.
+func (r *replica) downloadWithin(node, hash string, room int64) error {
+	ctx, cancel := r.cfg.WhilePresent(r.ctx, node)
+	defer cancel()
+	peers := r.keepers
+	peers.Header = peers.Header.Clone()
+	peers.Header.Set(roomHeader, strconv.FormatInt(room, 10))
+
+	return peers.Call(ctx, http.MethodGet, node, Path+"files/"+hash, nil, func(body io.Reader) error {
+		got, _, err := r.files.store.Put(r.ctx, body, min(room, 1<<62))
+		switch {
+		case errors.Is(err, blob.ErrTooLarge): // keepers of earlier versions ignore the header
+			return fmt.Errorf("%w: the file has more than the %d bytes for which there is room; free some space there", blob.ErrFull, room)
+		case err == nil && got != hash:
+			return blob.ErrCorrupt
+		}
+		return err
+	})
+}
+
+// checkRoom returns blob.ErrFull if the sender of a request has no room for a file.
+func checkRoom(req *http.Request, size int64) error {
+	room, err := strconv.ParseInt(req.Header.Get(roomHeader), 10, 64)
+	if err != nil || size <= room {
+		return nil
+	}
+	return fmt.Errorf("%w: the file has %d bytes, and there is room for %d; free some space there", blob.ErrFull, size, room)
+}
+
+// fileWithoutRoom returns why a missing file does not fit on the disk, or "" if there is no such file.
+func (r *replica) fileWithoutRoom() string {
+	f := r.files
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for hash, m := range f.misfits {
+		if f.missing[hash] {
+			return m.err.Error()
+		}
+	}
+	return ""
+}
+
+// forgetMisfits drops the old misfits of files that are not missing.
+func (f *files) forgetMisfits() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(f.misfits, func(hash string, m misfit) bool {
+		return !f.missing[hash] && time.Since(m.at) > maxRoomPause
+	})
+}

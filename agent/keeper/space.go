@@ -1,0 +1,90 @@
+package keeper
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+// removalDelay is how long the other keepers may keep a file that the master has dropped.
+const removalDelay = spareTime + (sweepRounds+4)*reconcileInterval
+
+// termSpace has what the leader knows of the space of the keepers.
+type termSpace struct {
+	view        atomic.Pointer[view] // the latest; nil before the first
+	maxRetained atomic.Int64         // the lowest limit that a keeper has reported; 0: none
+	writeFailed atomic.Bool          // a file has not fit on the disk of this host, see handOver
+}
+
+// freeBytes returns the free space on the disk of this host.
+func (k *Keeper) freeBytes() int64 { return k.cfg.FreeBytes(filepath.Dir(k.cfg.Dir)) }
+
+// noteSpace records the space that the keepers have reported.
+func (t *Term) noteSpace(v *view) {
+	t.space.view.Store(v)
+	for _, m := range v.Members {
+		limit := v.statuses[m.Node].MaxRecordBytes
+		if limit > 0 && limit < t.MaxRetainedBytes() {
+			t.space.maxRetained.Store(limit)
+		}
+	}
+}
+
+// MaxRetainedBytes is journal.Journal.MaxRetainedBytes for the keeper with the lowest limit.
+func (t *Term) MaxRetainedBytes() int64 {
+	return cmp.Or(t.space.maxRetained.Load(), journal.MaxRetainedBytes())
+}
+
+// Shortage is journal.Journal.Shortage for a majority of the keepers. A keeper that does not answer counts as one with
+// room, so that the disk of one host never removes jobs that three keep.
+func (t *Term) Shortage(rs []journal.Record, fileBytes int64) journal.Shortage {
+	v := t.space.view.Load()
+	if v == nil || len(v.Conf.Voters) == 0 {
+		return journal.Shortage{Exempt: true}
+	}
+
+	var free []int64
+	for _, id := range v.Conf.Voters {
+		switch s := v.statuses[v.member(id).Node]; {
+		case id == t.r.ID:
+			free = append(free, t.r.freeBytes())
+		case s.err != nil:
+			free = append(free, math.MaxInt64)
+		default:
+			free = append(free, s.FreeBytes)
+		}
+	}
+	slices.Sort(free)
+	ofMajority := free[(len(free)-1)/2]
+
+	// Try does not count the size of records, see checkSpace.
+	missing := fileBytes + minFreeBytes - ofMajority
+	if missing <= 0 {
+		return journal.Shortage{Exempt: true}
+	}
+	s := journal.Shortage{Bytes: missing, Reserved: min(missing, minFreeBytes-logReserveBytes), MinValueBytes: 2 * maxEntryBytes}
+	if len(free) > 1 {
+		s.Delay = removalDelay
+	}
+	return s
+}
+
+// checkBacklog returns an error if the goroutine run is far behind, as when it waits for a full disk. A handler that
+// waited for it would hold its connection, while the sender gives up and opens the next.
+func (r *replica) checkBacklog() error {
+	if len(r.work) < cap(r.work)/2 {
+		return nil
+	}
+	return &api.Error{
+		Code:    api.CodeCannotKeep,
+		Message: fmt.Sprintf("it waits for its disk, on which %d bytes are free", r.freeBytes()),
+		Status:  http.StatusServiceUnavailable,
+	}
+}

@@ -1,0 +1,58 @@
+package keeper
+
+import (
+	"slices"
+
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+// unwritten is a group of committed writes whose records the journal may not have yet. On a full disk that lasts, and
+// the master goes on reading the other records.
+type unwritten struct {
+	records []journal.Record // without their values, which the master may change by now
+	written <-chan struct{}  // closed when the journal has them
+}
+
+func (u unwritten) isWritten() bool {
+	select {
+	case <-u.written:
+		return true
+	default:
+		return false
+	}
+}
+
+// noteUnwrittenLocked records writes that the replica has just handed to the journal.
+func (t *Term) noteUnwrittenLocked(writes []write) {
+	t.r.storage.mu.Lock()
+	written := t.r.applied
+	t.r.storage.mu.Unlock()
+
+	u := unwritten{written: written}
+	for _, w := range writes {
+		for _, r := range w.records {
+			u.records = append(u.records, journal.Record{Kind: r.Kind, ID: r.ID})
+		}
+	}
+	t.unwritten = append(slices.DeleteFunc(t.unwritten, unwritten.isWritten), u)
+}
+
+// reader returns the journal when it has all matching records whose writes were reported.
+func (t *Term) reader(matches func(journal.Record) bool) journal.Reader {
+	t.mu.Lock()
+	t.unwritten = slices.DeleteFunc(t.unwritten, unwritten.isWritten)
+	groups := slices.Clone(t.unwritten)
+	t.mu.Unlock()
+
+	for _, u := range groups {
+		if slices.ContainsFunc(u.records, matches) {
+			<-u.written
+		}
+	}
+	return t.r.journal
+}
+
+// ofKind returns a condition for reader.
+func ofKind(k journal.Kind) func(journal.Record) bool {
+	return func(r journal.Record) bool { return r.Kind == k }
+}
