@@ -25,6 +25,8 @@ type Conn struct {
 	remote netip.AddrPort // constant
 
 	// The direction from the peer to here.
+	backlog      []segment // written, and waiting for a narrow link
+	inTurn       bool      // a part of the backlog is passing the narrow link
 	incoming     line[segment]
 	delay        time.Duration // of incoming
 	received     bytes.Buffer  // arrived, not read
@@ -148,6 +150,15 @@ func (c *Conn) Write(b []byte) (int, error) {
 // send puts s on the line to the peer. It copies the data unless the peer receives it at once.
 func (c *Conn) send(s segment) {
 	to := c.peer
+
+	narrow := len(to.lanesLocked()) > 0
+	if narrow || to.inTurn || len(to.backlog) > 0 {
+		s.data = bytes.Clone(s.data)
+		to.backlog = append(to.backlog, s)
+		to.takeTurnLocked()
+		return
+	}
+
 	if !to.incoming.direct(to.delay) {
 		s.data = bytes.Clone(s.data)
 	}
@@ -249,6 +260,7 @@ func (c *Conn) refreshLocked() {
 		c.resetOnHeal = false
 		c.breakLocked()
 	}
+	c.takeTurnLocked()
 }
 
 // abortLocked closes c because its process has ended. The other end gets a reset as soon as no cut

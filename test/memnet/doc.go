@@ -20,18 +20,19 @@
 //	Firewall         no incoming connections, and only packets that are answers
 //	Reset            breaks connections; both processes continue
 //	SetDelay         latency in each direction
+//	SetRate          a narrow link, shared by all traffic of a machine
 //	SetLoss          loses some packets
 //	Host.Kill        kill -9: connections break, dials are refused
 //	Host.Vanish      a power failure: silence
 //
 // Streams lose nothing in a cut. Written data waits until the cut heals, and Write waits when the
 // buffer is full. Packets that are sent meanwhile are lost. Traffic within a machine is never cut,
-// delayed or lost.
+// delayed, narrowed or lost.
 //
 // # Time
 //
 // The package works in a bubble of testing/synctest: all waiting is durably blocking. Create the
 // Network in the bubble that uses it. A Network has no goroutines, only timers for data on its way.
-// The clock stops when the function of the bubble returns. With a delay, the data that was sent
-// last does not arrive then, and neither does the end of a stream.
+// The clock stops when the function of the bubble returns. With a delay or a rate, the data
+// that was sent last does not arrive then, and neither does the end of a stream.
 package memnet

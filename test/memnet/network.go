@@ -16,6 +16,7 @@ type Network struct {
 	machines map[netip.Addr]*machine
 	conns    map[*Conn]bool // the ends that are not closed
 	cuts     map[direction]bool
+	links    map[netip.Addr]*link // the narrow ones
 	delay    time.Duration
 	loss     float64
 	random   *rand.Rand
@@ -48,6 +49,7 @@ func New() *Network {
 		machines: make(map[netip.Addr]*machine),
 		conns:    make(map[*Conn]bool),
 		cuts:     make(map[direction]bool),
+		links:    make(map[netip.Addr]*link),
 		changed:  make(chan struct{}),
 	}
 }

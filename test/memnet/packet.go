@@ -70,8 +70,10 @@ func (p *packetConn) WriteTo(b []byte, addr net.Addr) (int, error) {
 		from.firewall[to.Addr()] = true
 	}
 	if m := n.machines[to.Addr()]; m != nil && !n.dropsLocked(from, m) {
-		if target := m.udp[to.Port()]; target != nil {
-			target.receiveLocked(packet{bytes.Clone(b), netip.AddrPortFrom(from.addr, p.bound.Port())}, n.delayLocked(from, m))
+		lanes := n.lanesLocked(from, m)
+		if target := m.udp[to.Port()]; target != nil && !congested(lanes) {
+			delay := occupy(lanes, len(b)) + n.delayLocked(from, m)
+			target.receiveLocked(packet{bytes.Clone(b), netip.AddrPortFrom(from.addr, p.bound.Port())}, delay)
 		}
 	}
 	return len(b), nil
