@@ -50,6 +50,7 @@ type Pool struct {
 	// such an address itself, because a cloud or a VPN translates it.
 	answers Recent[netip.AddrPort, [8]byte]
 	probing atomic.Bool // probeOthers is running
+	trips   roundTrips
 
 	rosterChanged wake.Signal // the roster has dirty ids
 	memberJoined  wake.Signal // a member joined

@@ -73,6 +73,10 @@ func (p *Pool) sendOverTCP(to *memberlist.Node, b []byte) {
 func (d *delegate) AckPayload() []byte { return nil }
 
 // NotifyPingComplete implements memberlist.PingDelegate. memberlist calls it for acks over UDP.
-func (d *delegate) NotifyPingComplete(n *memberlist.Node, _ time.Duration, _ []byte) {
+func (d *delegate) NotifyPingComplete(n *memberlist.Node, took time.Duration, _ []byte) {
 	d.pool.tcpOnly.Forget(n.Name)
+
+	if id, _, ok := splitGossipName(n.Name); ok {
+		d.pool.NoteRoundTrip(id, took)
+	}
 }

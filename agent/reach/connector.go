@@ -80,6 +80,7 @@ func NewConnector(cfg ConnectorConfig) *Connector {
 	c.Dialer = New(Config{
 		Dial: c.dialDirect, Secure: c.secure, Expect: cfg.Port.Expect, Ask: c.ask, Answer: c.answer, Spawn: c.spawn, Closed: c.isClosed, Logger: cfg.Logger,
 		Meet: c.meet, Relayed: func(node string) bool { return c.Secured() && len(c.relaysFor(node)) > 0 },
+		TravelTime: c.TravelTime,
 	})
 	c.tether = &Tether{conns: c, relays: map[string]*carrier{}}
 	if cfg.Keys != nil && cfg.Relays {
@@ -132,13 +133,39 @@ func (c *Connector) DialAt(ctx context.Context, sort port.Sort, node, addr strin
 	if err := c.MayDial(addr); err != nil {
 		return nil, err
 	}
-	return c.Port.DialAs(ctx, sort, addr, c.TLS(sort, node))
+
+	began := time.Now()
+	conn, err := c.Port.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	if !c.Secured() { // otherwise secure measures, which also proves that the node has answered
+		c.noteRoundTrip(node, began)
+		return conn, nil
+	}
+	return c.secure(ctx, sort, node, conn)
 }
 
 // secure performs the TLS handshake with a node, if the pool has a secret. An empty id accepts any node.
 func (c *Connector) secure(ctx context.Context, sort port.Sort, node string, conn net.Conn) (net.Conn, error) {
-	return c.Port.Secure(ctx, sort, conn, c.TLS(sort, node))
+	config := c.TLS(sort, node)
+	began := time.Now()
+	conn, err := c.Port.Secure(ctx, sort, conn, config)
+	if err == nil && config != nil { // the handshake takes one round trip, also through a relay
+		c.noteRoundTrip(node, began)
+	}
+	return conn, err
 }
+
+// noteRoundTrip records an exchange with a node that has just ended, unless the node is unknown.
+func (c *Connector) noteRoundTrip(node string, began time.Time) {
+	if node != "" {
+		c.Pool.NoteRoundTrip(node, time.Since(began))
+	}
+}
+
+// TravelTime returns what the distance of a node adds to time limits, see membership.Pool.TravelTime.
+func (c *Connector) TravelTime(node string) time.Duration { return c.Pool.TravelTime(node) }
 
 // dialDirect opens a connection of a sort to one of the endpoints of a member.
 func (c *Connector) dialDirect(ctx context.Context, sort port.Sort, node string) (net.Conn, error) {

@@ -79,7 +79,7 @@ func (c *Connector) relays() []string {
 
 // connectRelay connects to a node as a client of its relay.
 func (c *Connector) connectRelay(ctx context.Context, node string) (net.Conn, *bufio.Reader, error) {
-	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
+	ctx, cancel := context.WithTimeout(ctx, relayTimeout+c.TravelTime(node))
 	defer cancel()
 	conn, err := c.dialDirect(ctx, port.SortHTTP, node)
 	if err != nil {
@@ -190,7 +190,7 @@ func (c *Connector) meet(ctx context.Context, sort port.Sort, node string) (net.
 		return nil, fmt.Errorf("node %s has no relay any more", node)
 	}
 	return membership.DialFirst(ctx, list, nextRelay, func(ctx context.Context, relay string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, relayDialTimeout)
+		ctx, cancel := context.WithTimeout(ctx, relayDialTimeout+max(c.TravelTime(relay), c.TravelTime(node)))
 		defer cancel()
 		return c.meetAt(ctx, sort, node, relay)
 	})

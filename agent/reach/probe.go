@@ -36,6 +36,9 @@ const (
 	maxProbeTries = 5                // most members to ask in a test, which ends when two have tried
 )
 
+// identifyTimeout limits Identify, apart from the distance.
+const identifyTimeout = 2 * time.Second
+
 // probeAnswer is the answer to a request for ProbePath.
 type probeAnswer struct {
 	Open []netip.AddrPort `json:"open"` // addresses at which the node answered
@@ -43,7 +46,7 @@ type probeAnswer struct {
 
 // Identify asks the node at an address which process it is. It must have the given id.
 func (c *Connector) Identify(ctx context.Context, node string, at netip.AddrPort) (a doctor.Answer, ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, identifyTimeout+c.TravelTime(node))
 	defer cancel()
 	a = c.Asker(node).Ask(ctx, at)
 	return a, a.What == doctor.Node && a.ID == node
@@ -85,7 +88,7 @@ func (c *Connector) ServeProbe(w http.ResponseWriter, r *http.Request) {
 	var wg sync.WaitGroup
 	for i, at := range list {
 		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(r.Context(), probeTimeout)
+			ctx, cancel := context.WithTimeout(r.Context(), probeTimeout+c.TravelTime(m.ID))
 			defer cancel()
 			if _, ok := c.Identify(ctx, m.ID, at); !ok {
 				list[i] = netip.AddrPort{}
@@ -190,7 +193,8 @@ func (c *Connector) requestProbes() probed {
 }
 
 func (c *Connector) requestProbe(node string) ([]netip.AddrPort, error) {
-	ctx, cancel := context.WithTimeout(c.Context, 3*probeTimeout)
+	travel := 2 * c.TravelTime(node) // for this request, and for that of the node
+	ctx, cancel := context.WithTimeout(c.Context, 3*probeTimeout+travel)
 	defer cancel()
 	res, err := c.Request(ctx, c.Client, http.MethodPost, node, ProbePath)
 	if err != nil {

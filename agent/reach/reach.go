@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// Timeout limits one attempt to connect to a node, in all ways together.
+	// Timeout limits one attempt to connect to a node, in all ways together. The distance of the node extends it.
 	Timeout = 5 * time.Second
 
 	// A Dialer tries up to three ways at the same time: it dials the node, asks the node to connect
@@ -33,7 +33,7 @@ const (
 	afterRefusal = 300 * time.Millisecond
 )
 
-// Config configures a Dialer. All fields are required.
+// Config configures a Dialer. All fields but TravelTime are required.
 type Config struct {
 	// Dial connects to the node directly, including TLS.
 	Dial func(ctx context.Context, sort port.Sort, node string) (net.Conn, error)
@@ -57,6 +57,9 @@ type Config struct {
 	// Meet connects to a node through a relay, including TLS.
 	Meet func(ctx context.Context, sort port.Sort, node string) (net.Conn, error)
 
+	// TravelTime returns what the distance of a node adds to time limits.
+	TravelTime func(node string) time.Duration
+
 	Logger *log.Logger
 }
 
@@ -79,12 +82,18 @@ const (
 )
 
 // New returns a Dialer.
-func New(cfg Config) *Dialer { return &Dialer{cfg: cfg} }
+func New(cfg Config) *Dialer {
+	if cfg.TravelTime == nil {
+		cfg.TravelTime = func(string) time.Duration { return 0 }
+	}
+	return &Dialer{cfg: cfg}
+}
 
 // Dial connects to the node within Timeout. Its error is that of the direct dial, so that
 // errors.Is(err, syscall.ECONNREFUSED) is true if nobody listens there.
 func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, errTimeout{})
+	travel := d.cfg.TravelTime(node)
+	ctx, cancel := context.WithTimeoutCause(ctx, Timeout+travel, errTimeout{Timeout + travel})
 	type result struct {
 		way  way
 		conn net.Conn
@@ -135,7 +144,7 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 			if r.way == byRelay {
 				d.cfg.Logger.Printf("[DEBUG] reach: not connected through a relay: node=%s err=%q", node, r.err)
 				failed = cmp.Or(failed, r.err)
-				giveUp = time.After(afterError)
+				giveUp = time.After(afterError + travel)
 				continue
 			}
 			var patience time.Duration
@@ -146,7 +155,7 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 				return nil, context.Cause(ctx)
 			}
 			if patience < Timeout { // otherwise ctx ends first
-				giveUp = time.After(patience)
+				giveUp = time.After(patience + travel)
 			}
 			if expected == nil {
 				ask.Reset(0)
@@ -208,9 +217,11 @@ func (d *Dialer) patience(node string) time.Duration {
 
 // errTimeout is the error when Timeout has passed. It is context.DeadlineExceeded with another
 // text.
-type errTimeout struct{}
+type errTimeout struct{ limit time.Duration }
 
-func (errTimeout) Error() string        { return fmt.Sprintf("no connection within %v", Timeout) }
+func (e errTimeout) Error() string {
+	return fmt.Sprintf("no connection within %v", e.limit.Round(time.Second))
+}
 func (errTimeout) Timeout() bool        { return true }
 func (errTimeout) Is(target error) bool { return target == context.DeadlineExceeded }
 
