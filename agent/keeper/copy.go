@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"time"
 
 	protoio "github.com/gogo/protobuf/io"
 	"go.etcd.io/raft/v3"
@@ -24,30 +23,30 @@ import (
 // The first frame of a copy is the message with the snapshot. Each further frame is a part: an entry with records,
 // and with the index that the sender had applied when it had read them. The last part has no records.
 
-const (
-	partBytes = 256 << 10
-	// partTimeout bounds the wait for a part. The receiver cannot vote meanwhile.
-	partTimeout = 5 * time.Second
-)
+const partBytes = 256 << 10
 
 // sendCopy sends a snapshot with its records, and tells Raft the outcome.
-func (r *replica) sendCopy(node string, m raftpb.Message) {
+func (r *replica) sendCopy(node string, m raftpb.Message, h *hold) {
 	body, w := io.Pipe()
 	defer body.Close()
-	r.wg.Go(func() { w.CloseWithError(r.writeCopy(protoio.NewDelimitedWriter(w), &m)) })
+	r.wg.Go(func() { w.CloseWithError(r.writeCopy(protoio.NewDelimitedWriter(w), &m, h)) })
 	outcome := raft.SnapshotFinish
 	if err := r.call(r.ctx, http.MethodPost, node, "copy", body, nil); err != nil {
 		r.logf("DEBUG", "a copy was not sent: node=%s err=%q", node, err)
 		outcome = raft.SnapshotFailure
 	}
-	r.post(func() { r.node.ReportSnapshot(m.To, outcome) })
+	r.post(func() {
+		r.tail.copyEnded(m.To, h, outcome)
+		r.node.ReportSnapshot(m.To, outcome)
+	})
 }
 
-func (r *replica) writeCopy(frames protoio.Writer, m *raftpb.Message) error {
+func (r *replica) writeCopy(frames protoio.Writer, m *raftpb.Message, h *hold) error {
 	r.awaitApplied()
 	part := []byte{format}
 	flush := func() error {
 		defer func() { part = part[:1] }()
+		h.sentBytes.Add(int64(len(part)))
 		return frames.WriteMsg(&raftpb.Entry{Index: r.current().Index, Data: part})
 	}
 	if err := frames.WriteMsg(m); err != nil {
@@ -87,14 +86,14 @@ func eachRecord(j journal.Reader, f func(journal.Record) error) (err error) {
 }
 
 // acceptCopy reads the records that follow a snapshot, and then hands the snapshot to Raft.
-func (r *replica) acceptCopy(node string, m raftpb.Message, frames protoio.Reader, rc *http.ResponseController) error {
+func (r *replica) acceptCopy(node string, m raftpb.Message, frames protoio.Reader) error {
 	switch s := r.node.BasicStatus(); {
 	case m.Snapshot == nil || m.To != r.ID:
 		return errors.New("want a snapshot for this keeper")
 	case m.Term < s.Term:
 		return errors.New("the sender no longer leads")
 	case m.Snapshot.Metadata.Index > s.Commit: // otherwise Raft ignores the snapshot
-		if err := r.readCopy(frames, rc); err != nil {
+		if err := r.readCopy(frames); err != nil {
 			return err
 		}
 	}
@@ -103,7 +102,7 @@ func (r *replica) acceptCopy(node string, m raftpb.Message, frames protoio.Reade
 }
 
 // readCopy replaces the records by those of a copy.
-func (r *replica) readCopy(frames protoio.Reader, rc *http.ResponseController) error {
+func (r *replica) readCopy(frames protoio.Reader) error {
 	type key struct {
 		kind journal.Kind
 		id   tasks.ID
@@ -119,7 +118,6 @@ func (r *replica) readCopy(frames protoio.Reader, rc *http.ResponseController) e
 	}
 	for st, last := r.current(), false; !last; {
 		var part raftpb.Entry
-		rc.SetReadDeadline(time.Now().Add(partTimeout))
 		if err := frames.ReadMsg(&part); err != nil {
 			return fmt.Errorf("the copy is cut off: %w", err)
 		}

@@ -9,7 +9,7 @@
 //
 // Each keeper has one journal.Journal with the records of the master, and with the part of the log of Raft that is not
 // applied yet (storage.go). An entry of the log is a list of records. A keeper that is too far behind gets a copy of all
-// records (copy.go).
+// records (copy.go). The leader keeps the entries that follow a copy until its receiver has them (tail.go).
 //
 // # Files
 //
@@ -27,6 +27,10 @@
 // Users name the wanted keepers (manage.go), and the leader works towards that list (reconcile.go). A host begins as
 // an empty learner with a new id of Raft. It becomes a voter when it has all records and files, in the same step in
 // which others leave. The same happens to a keeper that has lost its disk, or was restored from a backup.
+//
+// # Slow lines
+//
+// Heartbeats and votes do not wait behind entries (lane.go). Time limits grow with the measured round trip (distance.go).
 //
 // # Trust
 //

@@ -24,7 +24,7 @@ type Host struct {
 	Name string `json:"name"`
 }
 
-// Config configures a Keeper. All fields are required.
+// Config configures a Keeper. All fields but TravelTime are required.
 type Config struct {
 	Dir  string // has the replica while this host is a keeper
 	Self Host
@@ -37,6 +37,8 @@ type Config struct {
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 	// Alive reports whether a node is a member that is not suspected to have failed.
 	Alive func(node string) bool
+	// TravelTime returns what the distance of a node adds to time limits, see membership.Pool.TravelTime.
+	TravelTime func(node string) time.Duration
 
 	// Announce tells the pool whether this host is a keeper, and Announced returns the members that say so, also failed ones.
 	Announce  func(keeps bool)

@@ -25,6 +25,7 @@ import (
 )
 
 const (
+	// tickInterval is the time between two heartbeats on a LAN, see currentTick.
 	tickInterval = 100 * time.Millisecond
 	// electionTicks is how long a keeper waits for the leader, at least. It waits up to twice as long.
 	electionTicks = 10
@@ -33,8 +34,8 @@ const (
 	// stallLimit is how long the leader waits for its disk before it ends the member pool. The others have elected another
 	// leader by then.
 	stallLimit = 5 * time.Second
-	// endDelay is how long a keeper stays after the end of the keepers, so that the others learn of it.
-	endDelay = 2 * time.Second
+	// endTicks is how long a keeper stays after the end of the keepers, so that the others learn of it.
+	endTicks = 20
 )
 
 // replica is this host's member of Raft.
@@ -59,7 +60,8 @@ type replica struct {
 	node    *raft.RawNode
 	ledAt   time.Time         // when this replica last knew a leader, see abstain
 	senders map[uint64]string // nodes by ID, of leaders that this replica does not know yet
-	peers   map[string]chan raftpb.Message
+	peers   map[string]peer   // by node
+	tail    tail
 }
 
 func openReplica(k *Keeper, prepare func(*storage) error) (r *replica, err error) {
@@ -71,7 +73,7 @@ func openReplica(k *Keeper, prepare func(*storage) error) (r *replica, err error
 		return nil, err
 	}
 	r = &replica{Keeper: k, work: make(chan func(), 1024), busy: wake.New(), leading: make(chan struct{}, 1),
-		senders: map[uint64]string{}, peers: map[string]chan raftpb.Message{}}
+		senders: map[uint64]string{}, peers: map[string]peer{}}
 	r.ctx, r.fail = context.WithCancelCause(k.ctx)
 	if err := r.open(j, prepare); err != nil {
 		r.fail(err)
@@ -152,7 +154,7 @@ func (r *replica) post(f func()) { wake.Put(r.ctx, r.work, f) }
 
 // run drives Raft.
 func (r *replica) run() {
-	tick := time.Tick(tickInterval)
+	tick := time.NewTimer(tickInterval)
 	defer r.stepDown()
 	r.endIfUnwanted()
 	for r.ctx.Err() == nil {
@@ -162,8 +164,10 @@ func (r *replica) run() {
 		}
 		select {
 		case <-r.ctx.Done():
-		case <-tick:
+		case <-tick.C:
+			tick.Reset(r.currentTick())
 			r.node.Tick()
+			r.trimTail()
 		case <-r.busy:
 		case f := <-r.work:
 			f()
@@ -261,9 +265,10 @@ func (r *replica) apply(entries []raftpb.Entry) error {
 	}
 	r.files.apply(rs)
 	r.setState(st, rs...)
-	for i := range entries { // after the state, which is the snapshot for dropped entries
-		r.compact(&entries[i])
+	for i := range entries {
+		r.tail.count(&entries[i])
 	}
+	r.trimTail() // after the state, which is the snapshot for dropped entries
 	if t := r.term.Load(); t != nil {
 		t.committed(entries)
 	}
@@ -307,7 +312,7 @@ func (r *replica) applyConf(p *position, data []byte) error {
 // endIfUnwanted removes the replica if the user has ended the keepers.
 func (r *replica) endIfUnwanted() {
 	if st := r.current(); st.Index > 0 && len(st.Wanted) == 0 {
-		r.retire(r, endDelay, "the pool has no keepers any more")
+		r.retire(r, endTicks*r.currentTick(), "the pool has no keepers any more")
 	}
 }
 

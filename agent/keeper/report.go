@@ -112,7 +112,7 @@ func (k *Keeper) statusOf(ctx context.Context, node string, index uint64) (s sta
 	if !k.cfg.Alive(node) {
 		timeout = suspectTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout+k.travelTime(node))
 	defer cancel()
 	s, err := askHost(ctx, k, node, "status", k.serveStatus, index)
 	s.err = err

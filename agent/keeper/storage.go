@@ -25,12 +25,6 @@ const (
 	kindEntry    journal.Kind = 66 // by its index: an entry that is not applied yet
 )
 
-// Applied entries stay in memory for keepers that are behind, up to maxTailBytes. Each counts as minEntryBytes at least.
-const (
-	maxTailBytes  = 32 << 20
-	minEntryBytes = 2 << 10
-)
-
 var errNoState = errors.New("the replica has no state")
 
 // Settings are replicated.
@@ -105,11 +99,9 @@ type state struct {
 // storage is the raft.Storage of a replica. Only the goroutine of the replica changes it.
 type storage struct {
 	*raft.MemoryStorage
-	journal   *journal.Journal
-	stop      func(error) // stops the replica
-	vote      raftpb.HardState
-	tailMark  uint64 // the index at the last compaction
-	tailBytes int    // of the entries that were applied since
+	journal *journal.Journal
+	stop    func(error) // stops the replica
+	vote    raftpb.HardState
 
 	mu      sync.Mutex // guards the fields below
 	state   state
@@ -260,12 +252,4 @@ func (s *storage) saveSnapshot(snap raftpb.Snapshot) error {
 		return fmt.Errorf("snapshot: %w", err)
 	}
 	return errors.Join(<-s.setState(st, rs...), s.ApplySnapshot(snap))
-}
-
-// compact counts an applied entry. It drops the older half of the applied entries from memory if they are too many.
-func (s *storage) compact(e *raftpb.Entry) {
-	if s.tailBytes += max(len(e.Data), minEntryBytes); s.tailBytes >= maxTailBytes/2 {
-		s.Compact(s.tailMark) // fails only if it is done already
-		s.tailMark, s.tailBytes = e.Index, 0
-	}
 }

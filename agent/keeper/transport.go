@@ -17,7 +17,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/membership/wake"
 )
 
 // Path is the prefix of the routes of Keeper.Handler.
@@ -30,14 +29,17 @@ const (
 	maxFrameBytes = 80 << 20
 	// maxJSONBytes bounds the other requests.
 	maxJSONBytes = 64 << 10
-	// maxQueuedMessages is how many messages wait for one keeper. Further ones are dropped, and Raft repeats them.
-	maxQueuedMessages = 1024
-	// sendTimeout and slowestLink, in bytes a second, give the time that messages may take.
-	sendTimeout = 2 * time.Second
-	slowestLink = 100 << 10
+	// silenceLimit bounds the wait for the next bytes of messages or of a copy, apart from the distance. The receiver of a
+	// copy cannot vote meanwhile.
+	silenceLimit = 5 * time.Second
+	// busyLimit is how long a message waits for room in the queue of the replica. It is below sendTimeout, so that the
+	// sender gets an answer and keeps its connection.
+	busyLimit = sendTimeout / 2
 )
 
 var errNoKeeper = &api.Error{Code: api.CodeCannotKeep, Message: "it is no keeper of this pool", Status: http.StatusForbidden}
+
+var errBusy = &api.Error{Code: api.CodeCannotKeep, Message: "this keeper is busy", Status: http.StatusServiceUnavailable}
 
 // Handler serves other nodes. The caller must let only those through that may submit.
 func (k *Keeper) Handler() http.Handler {
@@ -111,38 +113,10 @@ func (r *replica) send(m raftpb.Message) {
 	case node == "" || node == r.cfg.Self.Node: // a former replica of this host
 		return
 	case m.Type == raftpb.MsgSnap:
-		r.wg.Go(func() { r.sendCopy(node, m) })
-		return
-	case r.peers[node] == nil:
-		queue := make(chan raftpb.Message, maxQueuedMessages)
-		r.peers[node] = queue
-		r.wg.Go(func() { r.deliver(node, queue) })
-	}
-	wake.TryPut(r.peers[node], m)
-}
-
-// deliver sends the messages for a node, those that have queued up in one request.
-func (r *replica) deliver(node string, queue chan raftpb.Message) {
-	for {
-		var m raftpb.Message
-		select {
-		case m = <-queue:
-		case <-r.ctx.Done():
-			return
-		}
-		var body bytes.Buffer
-		frames := protoio.NewDelimitedWriter(&body)
-		frames.WriteMsg(&m) // messages of Raft always marshal
-		for len(queue) > 0 && body.Len() < maxEntryBytes {
-			m = <-queue
-			frames.WriteMsg(&m)
-		}
-		ctx, cancel := context.WithTimeout(r.ctx, sendTimeout+time.Duration(body.Len())*time.Second/slowestLink)
-		err := r.keepers.Call(ctx, http.MethodPost, node, Path+"messages", &body, nil)
-		cancel()
-		if err != nil {
-			r.post(func() { r.node.ReportUnreachable(m.To) })
-		}
+		h := r.tail.holdFor(&m)
+		r.wg.Go(func() { r.sendCopy(node, m, h) })
+	default:
+		r.laneFor(node, &m).add(m)
 	}
 }
 
@@ -150,7 +124,11 @@ func (r *replica) serveMessages(w http.ResponseWriter, req *http.Request) error 
 	if err := r.checkBacklog(); err != nil {
 		return err
 	}
-	node, frames := r.cfg.Sender(req), protoio.NewDelimitedReader(req.Body, maxFrameBytes)
+
+	node := r.cfg.Sender(req)
+	body := &steadyBody{body: req.Body, control: http.NewResponseController(w), limit: silenceLimit + r.travelTime(node)}
+	frames := protoio.NewDelimitedReader(body, maxFrameBytes)
+
 	for {
 		var m raftpb.Message
 		switch err := frames.ReadMsg(&m); {
@@ -159,10 +137,43 @@ func (r *replica) serveMessages(w http.ResponseWriter, req *http.Request) error 
 		case err != nil:
 			return err
 		case m.Type == raftpb.MsgSnap:
-			return r.do(func() error { return r.acceptCopy(node, m, frames, http.NewResponseController(w)) })
+			return r.do(func() error { return r.acceptCopy(node, m, frames) })
 		}
-		r.post(func() { r.step(node, m) })
+
+		if err := r.receive(node, m); err != nil {
+			return err
+		}
 	}
+}
+
+// receive queues a message for Raft. It fails if the replica stays busy, as it does during a long copy.
+func (r *replica) receive(node string, m raftpb.Message) error {
+	select {
+	case r.work <- func() { r.step(node, m) }:
+		return nil
+	case <-r.ctx.Done():
+		return nil // the status reports why
+	case <-time.After(busyLimit):
+		return errBusy
+	}
+}
+
+// steadyBody is the body of a request that may take any time, as long as bytes keep arriving.
+type steadyBody struct {
+	body    io.Reader
+	control *http.ResponseController
+	limit   time.Duration // for each read
+	err     error         // of the last read
+}
+
+func (b *steadyBody) Read(p []byte) (n int, err error) {
+	if b.err != nil { // a deadline after the end of the body would end the connection
+		return 0, b.err
+	}
+
+	b.control.SetReadDeadline(time.Now().Add(b.limit)) // fails only without a connection
+	n, b.err = b.body.Read(p)
+	return n, b.err
 }
 
 func (r *replica) serveFile(w http.ResponseWriter, req *http.Request) error {

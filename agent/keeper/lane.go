@@ -1,0 +1,198 @@
+package keeper
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	protoio "github.com/gogo/protobuf/io"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/wake"
+)
+
+const (
+	// maxQueuedMessages is how many messages wait in one lane. Further ones are dropped, and Raft repeats them.
+	maxQueuedMessages = 1024
+	// sendTimeout is the time that a request may take, apart from its size and the distance.
+	sendTimeout = 2 * time.Second
+	// A request may be as slow as slowRate, in bytes a second. On a slower line the rate falls, down to slowestRate.
+	slowRate    = 100 << 10
+	slowestRate = 4 << 10
+)
+
+// peer has the messages for another node. An entry can take seconds on a slow line, so all other messages have a lane of
+// their own. Raft tolerates that they overtake entries.
+type peer struct {
+	entries *lane // MsgApp
+	control *lane // heartbeats, votes and answers
+}
+
+// lane sends messages to a node in order, with one request at a time.
+type lane struct {
+	r     *replica
+	node  string
+	queue chan raftpb.Message
+	rate  int // see slowRate; belongs to the goroutine deliver
+
+	mu       sync.Mutex           // guards the fields below
+	pending  map[appendKey]bool   // messages with entries that are queued or on their way
+	trip     membership.RoundTrip // of the requests that succeeded
+	answered time.Time            // when the last of these ended
+}
+
+// appendKey identifies the place in a log at which a message appends entries.
+type appendKey struct{ to, term, index uint64 }
+
+func keyOf(m *raftpb.Message) appendKey { return appendKey{m.To, m.Term, m.Index} }
+
+// laneFor returns the lane of a message. Only the goroutine run calls it.
+func (r *replica) laneFor(node string, m *raftpb.Message) *lane {
+	p, known := r.peers[node]
+	if !known {
+		p = peer{entries: r.startLane(node), control: r.startLane(node)}
+		r.peers[node] = p
+	}
+
+	if m.Type == raftpb.MsgApp {
+		return p.entries
+	}
+	return p.control
+}
+
+func (r *replica) startLane(node string) *lane {
+	l := &lane{
+		r:       r,
+		node:    node,
+		queue:   make(chan raftpb.Message, maxQueuedMessages),
+		rate:    slowRate,
+		pending: map[appendKey]bool{},
+	}
+	r.wg.Go(l.deliver)
+	return l
+}
+
+// add queues a message, unless it repeats entries that are on their way. While Raft probes a follower, it repeats them
+// after each answer to a heartbeat, which would fill a slow line with duplicates.
+func (l *lane) add(m raftpb.Message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	hasEntries := len(m.Entries) > 0
+	if hasEntries && l.pending[keyOf(&m)] {
+		return
+	}
+
+	queued := wake.TryPut(l.queue, m)
+	if queued && hasEntries {
+		l.pending[keyOf(&m)] = true
+	}
+}
+
+// release lets add accept the entries of messages again.
+func (l *lane) release(batch []raftpb.Message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	for i := range batch {
+		if len(batch[i].Entries) > 0 {
+			delete(l.pending, keyOf(&batch[i]))
+		}
+	}
+}
+
+// deliver sends the messages until the replica is closed.
+func (l *lane) deliver() {
+	for {
+		var first raftpb.Message
+		select {
+		case first = <-l.queue:
+		case <-l.r.ctx.Done():
+			return
+		}
+
+		batch := l.fillBatch(first)
+		err := l.post(batch)
+		l.release(batch)
+
+		if err != nil && first.Type == raftpb.MsgApp {
+			l.dropQueued() // the follower would reject entries after a gap
+			l.r.post(func() { l.r.node.ReportUnreachable(first.To) })
+		}
+	}
+}
+
+// fillBatch returns a message and those that have queued up behind it, as many as fit into one request.
+func (l *lane) fillBatch(first raftpb.Message) []raftpb.Message {
+	batch := []raftpb.Message{first}
+	for size := first.Size(); len(l.queue) > 0 && size < maxEntryBytes; {
+		m := <-l.queue
+		batch = append(batch, m)
+		size += m.Size()
+	}
+	return batch
+}
+
+func (l *lane) dropQueued() {
+	for range len(l.queue) {
+		l.release([]raftpb.Message{<-l.queue})
+	}
+}
+
+// post sends messages in one request.
+func (l *lane) post(batch []raftpb.Message) error {
+	var body bytes.Buffer
+	frames := protoio.NewDelimitedWriter(&body)
+	for i := range batch {
+		frames.WriteMsg(&batch[i]) // messages of Raft always marshal
+	}
+
+	size := body.Len()
+	transferTime := time.Duration(size) * time.Second / time.Duration(l.rate)
+	ctx, cancel := context.WithTimeout(l.r.ctx, sendTimeout+l.r.travelTime(l.node)+transferTime)
+	defer cancel()
+
+	began := time.Now()
+	err := l.r.keepers.Call(ctx, http.MethodPost, l.node, Path+"messages", &body, nil)
+	took := time.Since(began)
+
+	if err == nil {
+		l.noteAnswer(took)
+	}
+
+	timedOut := errors.Is(ctx.Err(), context.DeadlineExceeded)
+	showsRate := size >= l.rate && (err == nil || timedOut)
+	if showsRate {
+		l.adjustRate(size, took)
+	}
+	return err
+}
+
+// adjustRate allows the next request twice as much time for each byte as the last one has taken.
+func (l *lane) adjustRate(size int, took time.Duration) {
+	measured := float64(size) / max(took, time.Millisecond).Seconds()
+	l.rate = int(min(max(measured/2, slowestRate), slowRate))
+}
+
+func (l *lane) noteAnswer(took time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	l.trip.Add(took)
+	l.answered = time.Now()
+}
+
+// roundTrip returns how long a request takes, or 0 if the node has answered none within tripAge.
+func (l *lane) roundTrip() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if time.Since(l.answered) > tripAge {
+		return 0
+	}
+	return l.trip.Estimate()
+}
