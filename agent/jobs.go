@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
@@ -19,4 +20,13 @@ func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, erro
 	}
 	counts := master.Counts{Queued: r.Queued, Running: r.Running, Done: r.Done, Failed: r.Failed, Cancelled: r.Cancelled, Lost: r.Lost}
 	return master.Summary{Counts: counts, Growing: r.Growing, Interrupted: r.Interrupted, Search: r.Search, Found: r.Found, RetryOf: r.RetryOf}, err
+}
+
+// travelTime returns what the distance of the owner of a job adds to time limits.
+func (j otherJobs) travelTime(id tasks.ID) (longest time.Duration) {
+	owners, _ := api.OwnersOf(j.a.Members(), id)
+	for _, node := range owners {
+		longest = max(longest, j.a.conns.TravelTime(node))
+	}
+	return longest
 }

@@ -33,6 +33,7 @@ func (a *Agent) newKeeper() *keeper.Keeper {
 	return keeper.New(keeper.Config{
 		Dir: a.home.Path(keeperDir), Self: keeper.Host{Node: a.id.id, Name: a.name}, Logger: a.cfg.Logger,
 		Transport: a.conns.Keepers, Sender: a.conns.Proven, WhilePresent: a.conns.WhilePresent, FreeBytes: journal.FreeBytes,
+		TravelTime: a.conns.TravelTime,
 		Alive: func(node string) bool {
 			m, _ := a.pool.Member(node)
 			return m.Status == membership.Alive

@@ -236,6 +236,7 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	mc.Node, mc.Links, mc.Lease, mc.Logger = a.id.id, links(func(ctx context.Context, node string) (*wire.Link, error) { return a.hub.Connect(ctx, node) }), a.cfg.Lease, a.cfg.Logger
 	mc.Announce = func(run tasks.ID, nodes []string) bool { return a.conns.Announce(run, nodes) }
 	mc.History, mc.HoldNew, mc.Jobs = a.history, true, otherJobs{a}
+	mc.TravelTime = otherJobs{a}.travelTime
 	mc.Fetch, mc.Load, mc.Hold, mc.Release, mc.Sync = a.contents.Receive, a.contents.Value, a.contents.Hold, a.contents.Release, a.contents.Sync
 	mc.Name = a.cfg.Name
 	mc.Progress = a.contents.Progress
@@ -275,6 +276,7 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	a.owners = &api.Owners{
 		Self: a.id.id, Master: a.master, Members: a.Members, Transport: a.conns.Submitters.Transport, WhilePresent: a.conns.WhilePresent, Sender: a.conns.Sender,
 		MayAsk: a.access.CheckSubmit, Pool: api.Peers{Transport: a.conns.Keepers},
+		TravelTime: a.conns.TravelTime,
 	}
 	if a.access.Secured() && a.access.Submits() && a.cfg.PKI == nil && a.term == nil {
 		a.keeper, a.owners.Keeping = a.newKeeper(), a

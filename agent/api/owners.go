@@ -52,6 +52,8 @@ type Owners struct {
 
 	// WhilePresent returns a context that also ends when a node leaves the pool.
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
+	// TravelTime returns what the distance of a node adds to time limits, see membership.Pool.TravelTime. nil: nothing.
+	TravelTime func(node string) time.Duration
 	// Sender returns the member that sends a request.
 	Sender func(*http.Request) (m membership.Member, ok bool)
 }

@@ -49,7 +49,7 @@ func PoolOf(members []membership.Member) (pool membership.Member, kept bool) {
 
 // awaitPool returns the id of the member pool as soon as it answers, or "" if the pool has no keepers.
 func (o *Owners) awaitPool(ctx context.Context) (node string, err error) {
-	settled := o.Keeping == nil || wake.Until(ctx, poolPatience/80, poolPatience, func() bool {
+	settled := o.Keeping == nil || wake.Until(ctx, poolPatience/80, o.leaderPatience(), func() bool {
 		pool, kept := PoolOf(o.Members())
 		if kept && pool.Status.Present() && o.get(ctx, pool.ID, "/v1/ready", poolTimeout, nil) == nil {
 			node = pool.ID
@@ -62,9 +62,9 @@ func (o *Owners) awaitPool(ctx context.Context) (node string, err error) {
 	return node, nil
 }
 
-// get asks a node, and decodes the answer unless out is nil.
+// get asks a node, and decodes the answer unless out is nil. The distance of the node extends the timeout.
 func (o *Owners) get(ctx context.Context, node, path string, timeout time.Duration, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout+o.travelTime(node))
 	defer cancel()
 	return o.Pool.Call(ctx, http.MethodGet, node, ownedPrefix+path, nil, out)
 }

@@ -28,11 +28,26 @@ type Jobs interface {
 const (
 	// askInterval is the time between two questions about a job of another node.
 	askInterval = 2 * time.Second
+	// maxAskTimeout bounds askTimeout.
+	maxAskTimeout = 15 * time.Second
 )
+
+// askTimeout returns how long a submission waits for the states of jobs. Their owners are asked in turn.
+func (m *Master) askTimeout(jobs []tasks.ID) time.Duration {
+	if m.cfg.TravelTime == nil {
+		return askInterval
+	}
+
+	timeout := askInterval
+	for _, id := range jobs {
+		timeout += m.cfg.TravelTime(id)
+	}
+	return min(timeout, maxAskTimeout)
+}
 
 // checkJobs returns an error if a job that a submission names was removed. Its owner may be away.
 func (m *Master) checkJobs(ctx context.Context, jobs []tasks.ID) error {
-	ctx, cancel := context.WithTimeout(ctx, askInterval)
+	ctx, cancel := context.WithTimeout(ctx, m.askTimeout(jobs))
 	defer cancel()
 	for _, id := range jobs {
 		if _, err := m.job(ctx, id); errors.Is(err, tasks.ErrUnknown) {
@@ -44,7 +59,7 @@ func (m *Master) checkJobs(ctx context.Context, jobs []tasks.ID) error {
 
 // withoutRemovedJobs returns jobs without those that were removed, and so have ended. It keeps those in needed.
 func (m *Master) withoutRemovedJobs(ctx context.Context, jobs, needed []tasks.ID) []tasks.ID {
-	ctx, cancel := context.WithTimeout(ctx, askInterval)
+	ctx, cancel := context.WithTimeout(ctx, m.askTimeout(jobs))
 	defer cancel()
 
 	return slices.DeleteFunc(slices.Clone(jobs), func(id tasks.ID) bool {
@@ -157,7 +172,7 @@ func (m *Master) checkRetryCanStart(ctx context.Context, o *tasks.Options) error
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, askInterval)
+	ctx, cancel := context.WithTimeout(ctx, m.askTimeout(o.Start.After))
 	defer cancel()
 	m.mu.Lock()
 	defer m.mu.Unlock()
