@@ -35,7 +35,7 @@ func (s *Store) Shrink(n int64) (freed int64) {
 // includes b and has at most rest bytes.
 func (in *inbound) write(b []byte, rest int64) error {
 	for {
-		n, err := in.f.Write(b)
+		n, err := in.writeOnce(b)
 		if err == nil {
 			return nil
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/scagent/scagent/internal/fulldisk"
 )
 
 const (
@@ -136,6 +138,10 @@ func (w *writer) encode(calls []call) (pairs []pair, created []sum, err error) {
 
 // write stores pairs in one transaction, and removes value files that no record names any more.
 func (w *writer) write(pairs []pair) error {
+	if err := fulldisk.Check(w.cfg.Dir); err != nil {
+		return err
+	}
+
 	var t *tally
 	err := guarded(func() error {
 		ended := make(chan struct{})

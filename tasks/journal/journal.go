@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/scagent/scagent/internal/fulldisk"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -122,7 +123,7 @@ func open(cfg Config) (*Journal, error) {
 	}
 	switch format {
 	case 0:
-		_, err = build(cfg.Dir, cfg.Node, func(*builder) error { return nil })
+		_, err = build(cfg.Dir, cfg.Node, func(*builder) error { return fulldisk.Check(cfg.Dir) })
 	case 1:
 		err = migrate(&cfg)
 	}

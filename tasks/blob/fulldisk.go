@@ -1,0 +1,11 @@
+package blob
+
+import "github.com/scagent/scagent/internal/fulldisk"
+
+// writeOnce appends b to the file, unless a test has filled the disk.
+func (in *inbound) writeOnce(b []byte) (int, error) {
+	if err := fulldisk.Check(in.path); err != nil {
+		return 0, err
+	}
+	return in.f.Write(b)
+}
