@@ -24,6 +24,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/test/memnet"
 )
 
 var simLog = flag.Bool("sim.log", false, "print what keepers log")
@@ -33,7 +34,8 @@ type cluster struct {
 	t     *testing.T
 	hosts []*host
 	lead  func(ctx context.Context, h *host, t *Term) error
-	wg    sync.WaitGroup // handlers
+	wg    sync.WaitGroup  // handlers
+	net   *memnet.Network // carries the bodies of requests over narrow links
 
 	mu  sync.Mutex
 	log bytes.Buffer
@@ -50,6 +52,8 @@ type host struct {
 	suspect   atomic.Bool  // the others do not list it as alive
 	cut       atomic.Bool  // its requests and those to it get no answer
 	delay     atomic.Int64 // of these requests
+	rate      atomic.Int64 // of its link, in bytes a second; 0: no limit
+	filled    atomic.Int32 // a diskState
 	free      atomic.Int64 // bytes on its disk
 	copyBytes atomic.Int64 // if not 0, copies to it break off after this number of bytes
 	copies    atomic.Int64 // how many have begun
@@ -76,7 +80,7 @@ func inCluster(t *testing.T, n int, test func(t *testing.T, c *cluster)) {
 	}
 	defer os.RemoveAll(dir)
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t}
+		c := &cluster{t: t, net: memnet.New()}
 		c.lead = func(ctx context.Context, h *host, t *Term) error {
 			for _, hash := range t.Blobs().Hashes() {
 				t.Blobs().Hold(hash)
@@ -161,12 +165,10 @@ func (h *host) newProcess() *process {
 	p := &process{}
 	p.Keeper = New(Config{
 		Dir: h.dir, Self: h.Host, Logger: log.New(h, "", 0), Transport: transport{h, p},
-		Sender: func(r *http.Request) string { return r.RemoteAddr },
-		WhilePresent: func(ctx context.Context, _ string) (context.Context, context.CancelFunc) {
-			return context.WithTimeout(ctx, 5*time.Second) // a silent node is listed as failed by then
-		},
-		Alive:    func(node string) bool { return !h.c.hosts[node[1]-'1'].suspect.Load() },
-		Announce: h.announced.Store,
+		Sender:       func(r *http.Request) string { return r.RemoteAddr },
+		WhilePresent: whileNotSilent,
+		Alive:        func(node string) bool { return !h.c.hosts[node[1]-'1'].suspect.Load() },
+		Announce:     h.announced.Store,
 		Announced: func() (hosts []Host) {
 			for _, h := range h.c.hosts {
 				if h.announced.Load() {
@@ -238,6 +240,7 @@ func (tr transport) RoundTrip(req *http.Request) (*http.Response, error) {
 			time.Sleep(100 * time.Millisecond)
 		}
 	}
+	in.Body = c.carry(ctx, tr.from, to, in.Body)
 	answer := make(chan *http.Response, 1)
 	c.wg.Go(func() { // a late request arrives although its sender has given up
 		defer close(answer)
@@ -253,6 +256,7 @@ func (tr transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		if res == nil {
 			return nil, errors.New("connection refused")
 		}
+		res.Body = c.carry(ctx, to, tr.from, res.Body)
 		return res, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()

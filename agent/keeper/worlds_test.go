@@ -11,7 +11,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
-	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,7 +22,6 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/tasks/worker"
-	"github.com/scagent/scagent/test/memnet"
 	"github.com/scagent/scagent/test/suite"
 )
 
@@ -31,8 +30,9 @@ var (
 	simFrom  = flag.Int("sim.from", 1, "the first seed")
 )
 
-// TestKeeperWorlds submits jobs to three keepers that are killed, cut off and paused at random. The seed fixes the
-// faults and the jobs, but not the timeouts of Raft, so a failure may need -count to show again.
+// TestKeeperWorlds submits jobs to three keepers that are killed, cut off and paused at random. Their disks fill
+// up, their links narrow, and their power fails. The seed fixes the faults and the jobs, but not the timeouts of Raft,
+// so a failure may need -count to show again.
 func TestKeeperWorlds(t *testing.T) {
 	seeds := *simSeeds
 	if seeds == 0 {
@@ -54,33 +54,45 @@ const (
 // world is a cluster whose leader runs a master, with two workers.
 type world struct {
 	*cluster
-	net     *memnet.Network
 	workers []tasks.Worker
+	probes  int  // submissions of finishJob
 	wiped   bool // a disk was lost, and the keepers have not reported since that they lack nothing
 
 	mu       sync.Mutex
 	pools    map[*host]*runningPool
 	accepted map[tasks.ID]*job
 	starts   map[tasks.ID]int
-	files    map[string]bool // by hash: whether a job needs it to the end
+	files    map[string]bool        // by hash: whether a job needs it to the end
+	ran      map[tasks.ID]time.Time // when an attempt first ran to its end
+	cramped  time.Time              // until then a majority lacked room, so the master was free to remove ended jobs
 }
 
 // runningPool is the member pool on one host.
 type runningPool struct {
 	*master.Master
 	term *Term
+	host *host
 }
 
 // job is an accepted task.
 type job struct {
 	atMostOnce bool
 	input      *tasks.Content
+	term       uint64 // of Raft, in which it was accepted
 	lost       bool
+	removed    bool   // after its end, while a majority lacked room
 	result     string // the first that a master has shown
 }
 
 func runWorld(c *cluster, seed uint64) {
-	w := &world{cluster: c, net: memnet.New(), pools: map[*host]*runningPool{}, accepted: map[tasks.ID]*job{}, starts: map[tasks.ID]int{}, files: map[string]bool{}}
+	w := &world{
+		cluster:  c,
+		pools:    map[*host]*runningPool{},
+		accepted: map[tasks.ID]*job{},
+		starts:   map[tasks.ID]int{},
+		files:    map[string]bool{},
+		ran:      map[tasks.ID]time.Time{},
+	}
 	c.lead = w.runPool
 	for i := range 2 {
 		defer w.startWorker(i)()
@@ -89,6 +101,8 @@ func runWorld(c *cluster, seed uint64) {
 
 	var submitters sync.WaitGroup
 	defer submitters.Wait()
+	defer w.mendAll() // after a failure, a submitter may still wait for a disk
+
 	random := rand.New(rand.NewPCG(seed, 0))
 	for n := range worldJobs {
 		at, kind, which := upTo(random, worldFaults*2*time.Second), random.IntN(5), random.IntN(3)
@@ -102,66 +116,16 @@ func runWorld(c *cluster, seed uint64) {
 		time.Sleep(upTo(random, 3*time.Second))
 		w.look()
 	}
-	for _, h := range c.hosts {
-		h.mend()
-	}
+	w.mendAll()
 	submitters.Wait()
+
+	w.checkProgress(random)
+	w.mendAll()
 	w.judge()
 }
 
 func upTo(random *rand.Rand, d time.Duration) time.Duration {
 	return time.Duration(random.Int64N(int64(d)))
-}
-
-// mend ends the faults of a host.
-func (h *host) mend() {
-	h.cut.Store(false)
-	h.delay.Store(0)
-	h.copyBytes.Store(0)
-	h.start()
-}
-
-// fault begins or ends a fault, mostly of the leader.
-func (w *world) fault(random *rand.Rand) {
-	h, kind, d := w.hosts[random.IntN(3)], random.IntN(8), upTo(random, 6*time.Second)
-	aim, mend := random.IntN(3) > 0, random.IntN(4) > 0
-	for _, other := range w.hosts {
-		if aim && other.term.Load() != nil {
-			h = other
-		}
-		if mend {
-			other.mend()
-		}
-	}
-	if kind < 2 && w.wiped && w.complete(3) != nil { // a majority does not survive the loss of another disk yet
-		kind = 2
-	}
-	w.logf("FAULT %s: %s, mend=%v d=%v", h.Name, []string{"wipe", "wipe", "kill", "cut", "pause", "delay", "copies", "all off"}[kind], mend, d)
-	switch kind {
-	case 0, 1:
-		h.kill()
-		w.must(os.RemoveAll(h.dir))
-		w.wiped = true
-	case 2:
-		h.kill()
-	case 3:
-		h.cut.Store(true)
-	case 4: // Raft stands still, and the master goes on
-		if r := h.replica(); r != nil {
-			r.post(func() { sleep(r.ctx, d) })
-		}
-	case 5:
-		h.delay.Store(int64(d / 2))
-	case 6:
-		for _, other := range w.hosts {
-			other.compact()
-			other.copyBytes.Store(int64(d / time.Millisecond))
-		}
-	case 7:
-		for _, other := range w.hosts {
-			other.kill()
-		}
-	}
 }
 
 // startWorker starts a worker, and returns a function that stops it.
@@ -220,6 +184,15 @@ func (w *world) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		o.Code, o.Text = tasks.Cancelled, context.Cause(ctx).Error()
 	}
 	fmt.Fprint(a.Stdout, "start ", n)
+	if slices.Contains(a.Task.Argv, largeOutput) {
+		a.Stdout.Write(padding)
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if ctx.Err() == nil && w.ran[a.ID].IsZero() {
+		w.ran[a.ID] = o.Finished
+	}
 	return o
 }
 
@@ -245,7 +218,7 @@ func (l *links) Connect(ctx context.Context, node string) (*wire.Link, error) {
 
 // runPool runs a master on a Term. A host that is cut off from the keepers still reaches the workers.
 func (w *world) runPool(ctx context.Context, h *host, t *Term) error {
-	l, blobs, machine := &links{}, t.Blobs(), w.net.Host("10.0.1."+h.Name[1:])
+	l, blobs, machine := &links{}, t.Blobs(), w.net.Host(h.ip())
 	cfg := master.DefaultConfig()
 	cfg.Node, cfg.Links, cfg.Journal, cfg.Logger = t.Node(), l, t, log.New(h, "", 0)
 	cfg.Hold = func(c *tasks.Content) { blobs.Hold(c.Blob) }
@@ -273,7 +246,7 @@ func (w *world) runPool(ctx context.Context, h *host, t *Term) error {
 	t.Started(m)
 	h.term.Store(t)
 	w.mu.Lock()
-	w.pools[h] = &runningPool{m, t}
+	w.pools[h] = &runningPool{m, t, h}
 	w.mu.Unlock()
 
 	<-ctx.Done()
@@ -306,13 +279,25 @@ func (w *world) submit(n, kind, which int) {
 			return
 		}
 	}
-	p, ctx := pools[which%len(pools)], w.t.Context()
-	s := tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Argv: []string{"job"}}, Target: tasks.Any(), Options: tasks.DefaultOptions()}
+
+	p := pools[which%len(pools)]
+	command := "job"
+	if n%4 == 0 && kind != 4 && w.anyNarrow() { // large outputs cost time, and matter only there
+		command = largeOutput
+	}
+	w.submitAt(p, n, kind, command)
+}
+
+// submitAt submits a job to a master, and returns its tasks if the master accepts it.
+func (w *world) submitAt(p *runningPool, n, kind int, command string) []tasks.ID {
+	ctx := w.t.Context()
+	s := tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Argv: []string{command}}, Target: tasks.Any(), Options: tasks.DefaultOptions()}
 	s.Options.Detached, s.Options.Unmatched, s.Options.WaitWorkers = true, true, time.Hour
 	if kind >= 2 {
 		hash, size, err := p.term.Blobs().Put(ctx, strings.NewReader(fmt.Sprint("input ", n)), 100)
 		if err != nil {
-			return
+			w.logf("the input of job %d: %v", n, err)
+			return nil
 		}
 		defer p.term.Blobs().Withdraw(hash)
 		s.Task.Stdin = &tasks.Content{Blob: hash, Size: size}
@@ -337,9 +322,11 @@ func (w *world) submit(n, kind, which int) {
 		w.files[s.Task.Stdin.Blob] = true
 	case err == nil:
 		for _, id := range ids {
-			w.accepted[id] = &job{atMostOnce: s.Options.Attempts == 1, input: s.Task.Stdin}
+			w.accepted[id] = &job{atMostOnce: s.Options.Attempts == 1, input: s.Task.Stdin, term: p.term.number}
 		}
+		return ids
 	}
+	return nil
 }
 
 // submitTo submits a task, or a detached batch with three of them.
@@ -375,13 +362,21 @@ func (w *world) look() (open error) {
 	accepted := maps.Clone(w.accepted)
 	w.mu.Unlock()
 	for _, p := range pools {
+		if p.host.disk().stopsJournal() { // reads wait for the pending writes
+			open = fmt.Errorf("%s leads with a full disk", p.host.Name)
+			continue
+		}
 		for id, j := range accepted {
 			r, err := p.Task(id)
+			if errors.Is(err, tasks.ErrUnknown) && p.term.ctx.Err() == nil && p.term.number >= j.term {
+				w.judgeMissing(id, j)
+				continue
+			}
 			if p.term.ctx.Err() != nil || err != nil || !r.State.Final() {
 				open = fmt.Errorf("task %s is %v, %q, %v", id, r.State, r.Waits, err)
 				continue
 			}
-			result := fmt.Sprintf("%v, attempt %d on %s, %q %s", r.State, r.Attempt, r.Worker, r.Stdout, r.Text)
+			result := fmt.Sprintf("%v, attempt %d on %s, %.12q of %d bytes %s", r.State, r.Attempt, r.Worker, r.Stdout, len(r.Stdout), r.Text)
 			if j.result = cmp.Or(j.result, result); j.result != result {
 				w.t.Fatalf("the result of task %s was %s, and is %s", id, j.result, result)
 			}
@@ -391,6 +386,23 @@ func (w *world) look() (open error) {
 		}
 	}
 	return open
+}
+
+// judgeMissing fails the test for a task that the leader does not know, unless a majority lacked room after its end.
+func (w *world) judgeMissing(id tasks.ID, j *job) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	ran, hasRun := w.ran[id]
+	lostAndRemoved := j.atMostOnce && !w.cramped.IsZero()
+	switch {
+	case hasRun && ran.Before(w.cramped), lostAndRemoved:
+		j.removed = true
+	case hasRun:
+		w.t.Fatalf("the ended task %s is gone", id)
+	default:
+		w.t.Fatalf("the accepted task %s is lost", id)
+	}
 }
 
 // judge checks a world without faults.
@@ -422,7 +434,7 @@ func (w *world) checkFiles() (err error) {
 	_, t := w.leader()
 	for _, j := range w.accepted {
 		if j.input != nil && j.lost { // the user may retry it
-			w.files[j.input.Blob] = true
+			w.files[j.input.Blob] = !j.removed
 		}
 	}
 	for hash := range w.files {
