@@ -169,7 +169,7 @@ func (w *world) beside(h *host, random *rand.Rand) *host {
 	return w.hosts[(index+1+random.IntN(2))%3]
 }
 
-// powerCut kills all hosts, and starts n of them in any order. The pool forgets who has announced to be a keeper.
+// powerCut kills all hosts, and starts n of them in any order. The pool forgets which hosts were announced.
 func (w *world) powerCut(random *rand.Rand, n int) {
 	for _, h := range w.hosts {
 		h.kill()

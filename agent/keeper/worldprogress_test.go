@@ -25,7 +25,8 @@ func (w *world) checkProgress(random *rand.Rand) {
 	}
 
 	h, _ := w.leader()
-	if random.IntN(3) == 0 {
+	ofFollower := random.IntN(3) == 0
+	if ofFollower {
 		h = w.beside(h, random)
 	}
 
@@ -42,8 +43,7 @@ func (w *world) checkProgress(random *rand.Rand) {
 		time.Sleep(upTo(random, 3*time.Second))
 		w.fill(both[random.IntN(2)], diskRoomy)
 	case "narrow":
-		h.narrow(anyRate(random))
-		w.checkLeaderStays()
+		w.checkLeaderStays(random, ofFollower)
 		return
 	case "power cut, two return":
 		w.powerCut(random, 2)
@@ -51,11 +51,18 @@ func (w *world) checkProgress(random *rand.Rand) {
 	w.finishJob("job")
 }
 
-// checkLeaderStays checks that a large output does not depose the leader. An earlier fault may still cause one election.
-func (w *world) checkLeaderStays() {
+// checkLeaderStays narrows the link of the leader or of a follower, and checks that a large output does not depose the
+// leader. It tries again after an election, which an earlier fault may have caused.
+func (w *world) checkLeaderStays(random *rand.Rand, ofFollower bool) {
 	const tries = 3
 	for range tries {
-		_, before := w.leader()
+		w.mendAll()
+		h, before := w.leader()
+		if ofFollower {
+			h = w.beside(h, random)
+		}
+		h.narrow(anyRate(random))
+
 		w.finishJob(largeOutput)
 		if before.ctx.Err() == nil {
 			return

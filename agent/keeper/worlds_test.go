@@ -11,6 +11,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +39,11 @@ func TestKeeperWorlds(t *testing.T) {
 	if seeds == 0 {
 		seeds = suite.Size(5, 50)
 	}
+
+	// A world has few live objects and much garbage.
+	percent := debug.SetGCPercent(800)
+	t.Cleanup(func() { debug.SetGCPercent(percent) })
+
 	for seed := *simFrom; seed < *simFrom+seeds; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
