@@ -76,9 +76,15 @@ func (w *world) finishJob(command string) {
 	var ids []tasks.ID
 	w.await(func() error {
 		for _, p := range w.running() {
-			if ids == nil && !p.host.disk().stopsJournal() {
-				w.probes++
-				ids = w.submitAt(p, worldJobs+w.probes, kindWithInput, command)
+			w.probes++
+			n := worldJobs + w.probes
+
+			switch {
+			case ids != nil:
+			case p.host.disk().stopsJournal(): // this may wait for the disk, and shows the leader that it is over its quota
+				w.wg.Go(func() { w.submitAt(p, n, kindWithInput, command) })
+			default:
+				ids = w.submitAt(p, n, kindWithInput, command)
 			}
 		}
 		if ids == nil {
