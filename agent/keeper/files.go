@@ -56,8 +56,8 @@ func fileID(hash string) (id tasks.ID) {
 	return id
 }
 
-// openFiles opens the files of a replica. It calls full when a file does not fit on the disk.
-func openFiles(dir string, j journal.Reader, full func()) (f *files, err error) {
+// openFiles opens the files of a replica. It calls full when n more bytes of a file do not fit on the disk.
+func openFiles(dir string, j journal.Reader, full func(n int64)) (f *files, err error) {
 	f = &files{listed: map[tasks.ID]string{}, missing: map[string]bool{}, held: map[string]bool{}, spare: map[string]time.Time{}}
 	f.misfits = map[string]misfit{}
 	if f.store, err = blob.Open(filepath.Join(dir, "blobs"), 0); err != nil {
@@ -70,7 +70,7 @@ func openFiles(dir string, j journal.Reader, full func()) (f *files, err error) 
 		if m != nil && m.MakeRoom(n) {
 			return true
 		}
-		full()
+		full(n)
 		return false
 	})
 	f.follow()

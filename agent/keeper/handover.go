@@ -21,16 +21,23 @@ func (r *replica) lacksRoom() bool {
 	return r.freeBytes() < minFreeBytes || r.fileWithoutRoom() != ""
 }
 
-// noteFailedWrite makes the leader look for a keeper with more space.
-func (r *replica) noteFailedWrite() {
-	if t := r.term.Load(); t != nil {
-		t.space.writeFailed.Store(true)
+// noteFailedWrite makes the leader look for a keeper with more space, because n bytes have not fit.
+func (r *replica) noteFailedWrite(n int64) {
+	t := r.term.Load()
+	if t == nil {
+		return
 	}
+
+	if r.freeBytes() >= max(n, minFreeBytes) {
+		t.space.overQuota.Store(true)
+	}
+	t.space.writeFailed.Store(true)
 }
 
 // handOver asks Raft to pass the lead to the keeper with the most space, if this host lacks room. It reports whether it did.
 func (t *Term) handOver() bool {
 	writeFailed := t.space.writeFailed.Swap(false)
+	overQuota := t.space.overQuota.Swap(false)
 	if !writeFailed && !t.r.lacksRoom() {
 		return false
 	}
@@ -38,7 +45,7 @@ func (t *Term) handOver() bool {
 	v := t.look(t.ctx)
 	own := t.r.freeBytes()
 	next, free := v.roomiestVoter(t.r.ID)
-	isBetter := free-handOverMargin >= own || t.r.fileWithoutRoom() != ""
+	isBetter := overQuota || free-handOverMargin >= own || t.r.fileWithoutRoom() != ""
 	if next.ID == 0 || !isBetter {
 		return false
 	}

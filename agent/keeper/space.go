@@ -21,6 +21,7 @@ type termSpace struct {
 	view        atomic.Pointer[view] // the latest; nil before the first
 	maxRetained atomic.Int64         // the lowest limit that a keeper has reported; 0: none
 	writeFailed atomic.Bool          // a file has not fit on the disk of this host, see handOver
+	overQuota   atomic.Bool          // that write has failed although the disk reports enough space
 }
 
 // freeBytes returns the free space on the disk of this host.

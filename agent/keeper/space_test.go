@@ -40,10 +40,21 @@ func TestLeaderHandsOverAfterFileHasNotFit(t *testing.T) {
 	withKeepers(t, func(t *testing.T, c *cluster) {
 		small, _ := c.leader()
 		small.free.Store(2 * minFreeBytes)
-		small.replica().noteFailedWrite()
+		small.replica().noteFailedWrite(3 * minFreeBytes)
 		time.Sleep(3 * time.Second)
 		if next, _ := c.leader(); next == small {
 			t.Errorf("%s still leads", small.Name)
+		}
+	})
+}
+
+func TestLeaderOverItsQuotaHandsOver(t *testing.T) {
+	withKeepers(t, func(t *testing.T, c *cluster) {
+		limited, _ := c.leader()
+		limited.replica().noteFailedWrite(1000)
+		time.Sleep(3 * time.Second)
+		if next, _ := c.leader(); next == limited {
+			t.Errorf("%s still leads", limited.Name)
 		}
 	})
 }

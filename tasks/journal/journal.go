@@ -13,8 +13,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/scagent/scagent/internal/fulldisk"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/fulldisk"
 )
 
 var (
