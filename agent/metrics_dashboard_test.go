@@ -11,6 +11,8 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/function"
 )
@@ -58,7 +60,8 @@ func TestDashboardUsesExistingMetrics(t *testing.T) {
 	dir := t.TempDir()
 	there := map[string]bool{}
 	synctest.Test(t, func(t *testing.T) {
-		c := agenttest.New(t, 1, agenttest.Option(func(_ int, cfg *agent.Config) { // an agent with a journal
+		withSecret, _ := files(t, secret.New())
+		c := agenttest.New(t, 1, withSecret, agenttest.Option(func(_ int, cfg *agent.Config) { // an agent with a journal
 			cfg.StateDir, cfg.Temporary = dir, false
 		}))
 		s := tasks.Submission{Task: tasks.Task{Kind: tasks.Function, Name: function.Noop}, Target: tasks.Any(), Options: tasks.DefaultOptions()}
@@ -67,6 +70,9 @@ func TestDashboardUsesExistingMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := run.Wait(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Agent(1).Keep(t.Context(), api.KeepRequest{Hosts: []string{"n1"}}); err != nil {
 			t.Fatal(err)
 		}
 		text, _ := metricsOf(t, c.Agent(1))

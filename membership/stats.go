@@ -39,6 +39,23 @@ const (
 	reasonRelay        reason = "packet_to_relay"
 )
 
+// reasons has all of the above.
+var reasons = []reason{
+	reasonSize, reasonUnsealed, reasonUnknownKey, reasonForged, reasonReplayed, reasonLabel, reasonRate,
+	reasonTotalRate, reasonType, reasonForm, reasonChecksum, reasonIncarnation, reasonName, reasonMeta,
+	reasonVersion, reasonAddress, reasonSource, reasonTarget, reasonFull, reasonStreams, reasonStreamForm,
+	reasonStreamLimits, reasonStreamSlow, reasonMessage, reasonConflict, reasonMessageQueue, reasonCopy, reasonRelay,
+}
+
+// RefusalReasons returns the keys that Stats.Refused can have.
+func RefusalReasons() []string {
+	words := make([]string, len(reasons))
+	for i, r := range reasons {
+		words[i] = string(r)
+	}
+	return words
+}
+
 func (r reason) Error() string { return "refused: " + string(r) }
 
 // RefusedUnknownKey is the reason in Stats.Refused for packets sealed with an unknown key: that of another

@@ -44,20 +44,8 @@ func (p *Parts) Counters() map[string]uint64 {
 }
 
 func (p *Parts) counters() []counter {
-	t, o, g, h, b := p.Master.Stats(), p.Conns.Port.Stats(), p.Conns.Pool.Stats(), p.Hub.Stats(), p.Bus.Stats()
+	o, g, h, b := p.Conns.Port.Stats(), p.Conns.Pool.Stats(), p.Hub.Stats(), p.Bus.Stats()
 	list := []counter{
-		count("tasks_submitted", t.Submitted, "Tasks that were submitted to this node."),
-		count("tasks_done", t.Done, ""),
-		count("tasks_failed", t.Failed, ""),
-		count("tasks_cancelled", t.Cancelled, ""),
-		count("tasks_lost", t.Lost, ""),
-		gauge("tasks_open", uint64(t.Open), "Tasks of this node that have not ended."),
-		count("attempts", t.Attempts, "Attempts at tasks of this node."),
-		count("attempts_lost", t.LostAttempts, "Attempts whose workers were lost."),
-		count("attempts_rejected", t.Rejected, "Attempts that workers rejected."),
-		count("attempts_recalled", t.Recalled, "Attempts taken back from the queues of workers for others that were free."),
-		count("attempts_moved", t.Moved, "Attempts that a worker could not start, and that went to another one."),
-		count("tasks_stuck", t.Stuck, "Tasks that could not make progress and were queued again."),
 		gauge("links", uint64(h.Links), "Links that are up, that of this node to itself included."),
 		count("links_accepted", h.Accepted, "Links that other nodes opened."),
 		count("links_dialed", h.Dialed, "Links that this node opened."),
@@ -84,10 +72,11 @@ func (p *Parts) counters() []counter {
 		count("port_packets_dropped", o.PacketsDropped, "Packets dropped because they arrived faster than the agent read them."),
 		count("port_accept_errors", o.AcceptErrors, "Connections that could not be accepted."),
 	}
+	list = append(list, taskCounters(p.Master.Stats())...)
 	list = append(list, group("port_connections", "kind", o.Sorted, "Connections to the node's port, by protocol.")...)
 	list = append(list, group("port_refused", "reason", o.Refused, "Connections to the node's port that were refused.")...)
 	list = append(list, group("port_packets_refused", "reason", o.PacketsRefused, "Packets to the node's port that were refused.")...)
-	list = append(list, group("gossip_refused", "reason", g.Refused, "Gossip that was refused or dropped.")...)
+	list = append(list, group("gossip_refused", "reason", withAllGossipReasons(g.Refused), "Gossip that was refused or dropped.")...)
 	if p.Socket != nil {
 		list = append(list, count("api_refused_peers", p.Socket.Refused(), "Connections to the API's socket from users that may not use it."))
 	}

@@ -8,6 +8,7 @@ package metrics
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -37,7 +38,7 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// Parts are the parts of an agent. They are constant from its start on.
+// Parts are the parts of an agent. They are constant from its start on, except for the atomic ones.
 type Parts struct {
 	Version, Cluster string
 
@@ -57,7 +58,8 @@ type Parts struct {
 	PKI     *secret.PKI
 	Journal string // its directory
 
-	APIRefused atomic.Uint64 // requests that the local API refused
+	PoolMaster atomic.Pointer[master.Master] // of the member pool, while this host runs it
+	APIRefused atomic.Uint64                 // requests that the local API refused
 
 	askKeepers  singleflight.Group // see recentKeepers
 	lastKeepers atomic.Pointer[api.Keepers]
@@ -87,18 +89,12 @@ func (p collector) Collect(out chan<- prometheus.Metric) {
 	if !p.ready() {
 		return
 	}
-	s := sender(out)
-	for _, c := range p.counters() {
-		l := labels{}
-		if c.label != "" {
-			l[c.label] = c.word
-		}
-		if c.help != "" {
-			s.send(c.kind, c.name, c.help, float64(c.value), l)
-		}
-	}
+
+	s := sender{out: out}
+	s.counters(p.counters())
 	p.sendPool(s)
-	p.sendTasks(s)
+	s.tasks(p.Master.Figures())
+	p.sendKeptTasks(s)
 	if p.Worker != nil {
 		p.sendWorker(s)
 	}
@@ -120,15 +116,38 @@ func (p collector) Collect(out chan<- prometheus.Metric) {
 }
 
 // sender sends metrics.
-type sender chan<- prometheus.Metric
+type sender struct {
+	out    chan<- prometheus.Metric
+	common labels // are added to those of each metric
+}
 
 type labels = prometheus.Labels
+
+func (s sender) describe(name, help string, l labels) *prometheus.Desc {
+	all := labels{}
+	maps.Copy(all, s.common)
+	maps.Copy(all, l)
+	return prometheus.NewDesc("scagent_"+name, help, nil, all)
+}
+
+// counters sends the counters that are metrics.
+func (s sender) counters(list []counter) {
+	for _, c := range list {
+		l := labels{}
+		if c.label != "" {
+			l[c.label] = c.word
+		}
+		if c.help != "" {
+			s.send(c.kind, c.name, c.help, float64(c.value), l)
+		}
+	}
+}
 
 func (s sender) send(kind prometheus.ValueType, name, help string, value float64, l labels) {
 	if kind == prometheus.CounterValue {
 		name += "_total"
 	}
-	s <- prometheus.MustNewConstMetric(prometheus.NewDesc("scagent_"+name, help, nil, l), kind, value)
+	s.out <- prometheus.MustNewConstMetric(s.describe(name, help, l), kind, value)
 }
 
 func (s sender) gauge(name, help string, value float64, l labels) {
@@ -147,7 +166,7 @@ func (s sender) times(name, help string, h *histogram.Times, l labels) {
 		n += h.Buckets[i]
 		buckets[b.Seconds()] = n
 	}
-	s <- prometheus.MustNewConstHistogram(prometheus.NewDesc("scagent_"+name, help, nil, l), h.Count(), h.Seconds(), buckets)
+	s.out <- prometheus.MustNewConstHistogram(s.describe(name, help, l), h.Count(), h.Seconds(), buckets)
 }
 
 func (p *Parts) sendPool(s sender) {
@@ -209,23 +228,7 @@ func (p *Parts) sendKeepers(s sender, all *api.Keepers) {
 	s.gauge("keepers_majority", "1 if the keepers have a leader; otherwise 0, and scagent keep names the remedy.", majority, nil)
 }
 
-func (p *Parts) sendTasks(s sender) {
-	n := p.Master.Figures()
-	const help = "Tasks of this node that have not ended."
-	s.gauge("tasks", help, float64(n.Queued), labels{"state": string(tasks.StateQueued)})
-	s.gauge("tasks", help, float64(n.Running), labels{"state": string(tasks.StateRunning)})
-	waited := map[tasks.Kind]*histogram.Times{}
-	for e, ended := range n.Ended {
-		s.counter("tasks_ended", "Tasks of this node that have ended, by how and why.", float64(ended.Tasks), labels{"kind": string(e.Kind), "state": string(e.State), "reason": reasonOf(e.Code)})
-		if waited[e.Kind] == nil {
-			waited[e.Kind] = new(histogram.Times)
-		}
-		waited[e.Kind].Merge(&ended.Waited)
-	}
-	for k, h := range waited {
-		s.times("task_wait_seconds", "Waiting time of ended tasks of this node: from submission to end, minus the run of the last attempt.", h, labels{"kind": string(k)})
-	}
-}
+func (p *Parts) isKeeper() bool { return p.Conns.Pool.Self().Traits.Has(membership.Keeper) }
 
 func (p *Parts) sendWorker(s sender) {
 	l, n := p.Worker.Load(), p.Worker.Stats()
@@ -238,10 +241,10 @@ func (p *Parts) sendWorker(s sender) {
 	s.gauge("available", "1 if this worker accepts new tasks, otherwise 0.", available, nil)
 	s.gauge("worker_queue_length", "Attempts that wait for a slot on this worker.", float64(l.Queued), nil)
 	s.counter("task_output_bytes", "Bytes that ended attempts on this worker wrote to standard output and standard error.", float64(n.OutputBytes), nil)
-	for code, n := range n.Rejected {
+	for code, n := range withAllRejections(n.Rejected) {
 		s.counter("worker_attempts_rejected", "Attempts that this worker rejected.", float64(n), labels{"reason": reasonOf(code)})
 	}
-	for e, h := range n.Ran {
+	for e, h := range withUsualOutcomes(n.Ran) {
 		s.times("attempt_run_seconds", "How long attempts ran on this worker, by kind of task and how they ended.", &h, labels{"kind": string(e.Kind), "outcome": reasonOf(e.Code)})
 	}
 }
