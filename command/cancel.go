@@ -66,12 +66,18 @@ func runCancel(ctx context.Context, e *Env, cl *client.Client, o *cancelOptions,
 // cancel them.
 func openRuns(ctx context.Context, e *Env, cl *client.Client) (ids []string, err error) {
 	if k, _ := cl.Keepers(ctx); len(k.Keepers) > 0 && !k.Running { // older agents have no keepers
-		return nil, fmt.Errorf("nothing was cancelled: %s", k.Problem)
+		return nil, fmt.Errorf("nothing was cancelled: %s", k.WhyNoJobs())
 	}
-	runs, err := cl.Runs(ctx, maxListed)
+
+	incomplete := false
+	runs, err := cl.OnIncomplete(func() { incomplete = true }).Runs(ctx, maxListed)
 	if err != nil {
 		return nil, err
 	}
+	if incomplete {
+		return nil, errors.New("nothing was cancelled: the keepers have not answered this host; try again, or see: scagent keep")
+	}
+
 	info, err := cl.Info(ctx)
 	if err != nil {
 		return nil, err

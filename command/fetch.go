@@ -54,14 +54,19 @@ func runFetch(ctx context.Context, e *Env, cl *client.Client, o *fetchOptions, o
 	if err != nil {
 		return 0, err
 	}
-	defer stream.Close()
+	results := &resumedResults{resumer: &resumer{env: e, id: id}, client: cl, stream: stream, seen: map[tasks.ID]bool{}}
+	defer results.close()
+
 	s := stream.Submitted()
 	f, err := newFetcher(ctx, cl, o, id, &s, operands[1:])
 	if err != nil {
 		return 0, err
 	}
+	f.to.resumer = results.resumer
+
 	status, gone := exitOK, 0
-	err = eachResult(stream.Next, func(event *api.StreamEvent) {
+	next := func() (api.StreamEvent, error) { return results.next(ctx) }
+	err = eachResult(next, func(event *api.StreamEvent) {
 		if err := f.fetch(ctx, e, event); hasCode(err, api.CodeUnknownBlob) {
 			gone++
 		} else if err != nil {

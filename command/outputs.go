@@ -35,6 +35,8 @@ type fileWriter struct {
 	sent *tasks.Sent
 	// elsewhere: the tasks may belong to another agent of the pool.
 	elsewhere bool
+	// resumer continues a file whose transfer breaks. nil: the break is an error.
+	resumer *resumer
 }
 
 // patternsOf returns the patterns that decide the names of a task's files. outputs are those of -out.
@@ -200,6 +202,8 @@ func (w *fileWriter) openContent(ctx context.Context, t tasks.ID, f *api.OutputS
 	switch {
 	case f.Blob == "":
 		return io.NopCloser(bytes.NewReader(f.ContentBase64)), nil
+	case w.resumer != nil:
+		return w.resumer.openFile(ctx, w.client, t, f.Blob)
 	case w.elsewhere:
 		return w.client.GetFile(ctx, t, f.Blob)
 	}

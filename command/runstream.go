@@ -171,9 +171,18 @@ func (r *runStream) reopen(ctx context.Context, broken error) error {
 			return cutShort(broken, run)
 		case past >= sayAfter && !r.waited:
 			r.waited = true
-			r.env.note("no answer about run %s; waiting for its agent to be back", run)
+			r.env.noteWaiting(run, err)
 		}
 	}
+}
+
+// noteWaiting says that the command waits for an answer about a run. failure is that of the last request.
+func (e *Env) noteWaiting(run tasks.ID, failure error) {
+	if api.IsAboutKeepers(failure) {
+		e.note("no answer about run %s; waiting for the leader of the keepers, see: scagent keep", run)
+		return
+	}
+	e.note("no answer about run %s; waiting for its agent to be back", run)
 }
 
 // restarting reports whether the restart of an agent explains the error.

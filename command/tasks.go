@@ -48,6 +48,9 @@ const listCut = "the list ends after %d %s; -limit shows more"
 
 // runTasks lists runs or tasks.
 func runTasks(ctx context.Context, e *Env, cl *client.Client, o *tasksOptions, _ []string) (int, error) {
+	incomplete := false
+	cl = cl.OnIncomplete(func() { incomplete = true })
+
 	var list []api.TaskStatus
 	runs, known, err := o.runs(ctx, cl)
 	if len(runs) > o.limit {
@@ -66,11 +69,14 @@ func runTasks(ctx context.Context, e *Env, cl *client.Client, o *tasksOptions, _
 		list = slices.Delete(list, last, last+1)
 		e.inform(listCut, o.limit, plural(o.limit, "task", "tasks"))
 	}
+	if err == nil && incomplete {
+		e.note("the list lacks the jobs of the keepers, which have not answered this host")
+	}
 	switch {
 	case err != nil:
 		return 0, err
 	case !o.quiet:
-		e.explainTasks(ctx, cl, len(runs)+len(list) == 0 && !o.json, o.states)
+		e.explainTasks(ctx, cl, len(runs)+len(list) == 0 && !o.json && !incomplete, o.states)
 		defer e.noteKeepers(ctx, cl) // after the list, because a silent keeper delays it
 	}
 	if o.json {

@@ -19,14 +19,16 @@ func (h *handler) parseID(ctx context.Context, s string) (tasks.ID, error) {
 		return tasks.ID{}, err
 	}
 	ids, err := h.b.FindID(e)
-	if o := h.o.Owners(); o != nil && len(ids) == 0 {
-		if _, err := o.awaitPool(ctx); err != nil {
-			return tasks.ID{}, &Error{CodeOwnerAway, fmt.Sprintf("%s may be with the keepers: %v", e, err), http.StatusServiceUnavailable}
-		}
+	if err != nil {
+		return tasks.ID{}, err
 	}
-	if kept, ok := askPool[FoundID](ctx, h.o.Owners(), "/v1/ids/"+e.String()); ok {
+
+	if o := h.o.Owners(); o != nil && len(ids) == 0 {
+		ids, err = o.findKeptID(ctx, e.String())
+	} else if kept, ok := askPool[FoundID](ctx, o, "/v1/ids/"+e.String()); ok { // an id of this agent needs no keepers
 		ids = append(ids, kept.ID)
 	}
+
 	switch {
 	case err != nil:
 		return tasks.ID{}, err

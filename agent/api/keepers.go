@@ -63,6 +63,9 @@ func (h *handler) keepers(w http.ResponseWriter, r *http.Request) error {
 	if h.o.Keeping == nil {
 		return notFound(r)
 	}
+	if err := h.o.Owners().checkAskKeepers(); err != nil {
+		return err
+	}
 	return answer(w, h.o.Keeping.Keepers(r.Context()), nil)
 }
 

@@ -36,7 +36,7 @@ const (
 const notInPool = "is not in the pool now; its tasks go on when it is back"
 
 // forwardedHeaders are the headers of the owner's answer that the client gets.
-var forwardedHeaders = []string{"Content-Type", "Scagent-Cut-Bytes", "Retry-After"}
+var forwardedHeaders = []string{"Content-Type", "Content-Range", "Scagent-Cut-Bytes", "Retry-After"}
 
 // Owners forwards requests about tasks of other nodes to these, and answers such requests of others.
 type Owners struct {
@@ -61,8 +61,8 @@ type Owners struct {
 // Elsewhere is the value for Options.Elsewhere.
 func (o *Owners) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (answered bool, err error) {
 	if o.poolOwns(id) {
-		if _, err := o.awaitPool(r.Context()); err != nil {
-			return true, &Error{CodeOwnerAway, fmt.Sprintf("task %s is with the keepers: %v", id, err), http.StatusServiceUnavailable}
+		if err := o.awaitOwningPool(r.Context(), id); err != nil {
+			return true, err
 		}
 	}
 	owners, known := OwnersOf(o.Members(), id)
@@ -80,12 +80,17 @@ func (o *Owners) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) 
 		return true, err
 	}
 	err = o.Ask(w, r, owners, id)
-	if err != nil && r.Method == http.MethodGet && o.poolOwns(id) { // the leader was lost meanwhile
-		if pool, _ := o.awaitPool(r.Context()); pool != "" {
-			err = o.Ask(w, r, []string{pool}, id)
-		}
+	if err == nil || !o.poolOwns(id) {
+		return true, err
 	}
-	return true, err
+
+	if r.Method == http.MethodGet { // the next leader may answer
+		if err := o.awaitOwningPool(r.Context(), id); err != nil {
+			return true, err
+		}
+		err = o.Ask(w, r, owners, id)
+	}
+	return true, explainLostLeader(err, r, id)
 }
 
 // knows reports whether a task or run was submitted here.
@@ -161,6 +166,9 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 			req.Header.Set(name, v)
 		}
 	}
+	if v := r.Header.Get("Range"); v != "" {
+		req.Header.Set("Range", v)
+	}
 	if r.Method == http.MethodPost {
 		req.Header.Set(userHeader, url.QueryEscape(userOf(r.Context())))
 	}
@@ -175,6 +183,7 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 	switch {
 	case res.StatusCode == http.StatusNotFound && !last:
 		return false, nil
+	case res.StatusCode == http.StatusRequestedRangeNotSatisfiable: // the client has asked for too much
 	case res.StatusCode >= 300 && res.Header.Get("Content-Type") != "application/json":
 		return false, &Error{CodeOwnerAway, fmt.Sprintf("answers %s; is its scagent older than this one?", res.Status), http.StatusBadGateway}
 	}

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +56,8 @@ func (o *Owners) awaitPool(ctx context.Context) (node string, err error) {
 		return !kept || node != ""
 	})
 	if !settled {
-		return "", errors.New(cmp.Or(o.Keeping.Keepers(ctx).Problem, "the member pool is not reached from this host, see: scagent doctor"))
+		keepers := o.Keeping.Keepers(ctx)
+		return "", errors.New(keepers.WhyNoJobs())
 	}
 	return node, nil
 }
@@ -82,7 +82,7 @@ func (o *Owners) submitToPool(w http.ResponseWriter, r *http.Request, keep strin
 		return false, nil
 	}
 	if _, err := o.ask(w, r, o.Pool.Transport, body(), pool, true); err != nil {
-		return true, &Error{CodeNoMajority, "the leader of the keepers was lost meanwhile, and the next one may have the job all the same; see: scagent tasks", http.StatusServiceUnavailable}
+		return true, &Error{CodeNoMajority, "the leader of the keepers has stopped answering this host, and they may have the job all the same; see: scagent tasks", http.StatusServiceUnavailable}
 	}
 	return true, nil
 }
@@ -120,13 +120,16 @@ func askPool[T any](ctx context.Context, o *Owners, path string) (answer T, ok b
 	return answer, err == nil
 }
 
-// listOfPool returns a list of the member pool, or nothing if that does not answer. Older keepers list runs in place
-// of jobs.
-func listOfPool[T any](r *http.Request, o *Owners, path string, query url.Values) []T {
+// listOfPool returns a list of the member pool, or sets IncompleteHeader if that does not answer. Older keepers list
+// runs in place of jobs.
+func listOfPool[T any](w http.ResponseWriter, r *http.Request, o *Owners, path string, query url.Values) []T {
 	list, err := queryPool[[]T](r.Context(), o, path+"?"+query.Encode())
 	if RejectsJobParameter(err) {
 		query.Del(JobParameter)
-		list, _ = askPool[[]T](r.Context(), o, path+"?"+query.Encode())
+		list, err = queryPool[[]T](r.Context(), o, path+"?"+query.Encode())
+	}
+	if o.missesPool(err) {
+		w.Header().Set(IncompleteHeader, "keepers")
 	}
 	return list
 }

@@ -29,7 +29,7 @@ func (h *handler) runs(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	all := append(h.ownRuns(r, limit), listOfPool[RunSummary](r, h.o.Owners(), "/v1/runs", r.URL.Query())...)
+	all := append(h.ownRuns(r, limit), listOfPool[RunSummary](w, r, h.o.Owners(), "/v1/runs", r.URL.Query())...)
 	all = byAge(all, func(s *RunSummary) tasks.ID { return s.Run })
 	excess := len(all) - limit
 	all = slices.DeleteFunc(all, func(s RunSummary) bool { // ended runs make room first

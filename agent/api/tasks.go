@@ -183,7 +183,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	default:
 		own = h.pageOfJobs(states, limit, func(states []tasks.State, n int) []tasks.Result { return list(after, states, n) })
 	}
-	kept := listOfPool[TaskStatus](r, h.o.Owners(), "/v1/tasks", q)
+	kept := listOfPool[TaskStatus](w, r, h.o.Owners(), "/v1/tasks", q)
 	all := byAge(append(own, kept...), func(t *TaskStatus) tasks.ID { return t.ID })
 	if last {
 		return answer(w, all[max(0, len(all)-limit):], nil)

@@ -39,6 +39,8 @@ type Client struct {
 	notices bool   // see Notify
 	byJob   bool   // see ByJob
 	sources string // see WithSources
+
+	incomplete *func() // see OnIncomplete; a pointer, so that a Client is comparable
 }
 
 // Notify requests notices in the streams of submitted tasks: messages for the user. Call it before
@@ -154,6 +156,8 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 		if len(b) > 0 {
 			header.Set(api.AddrsHeader, strings.Join(b, ","))
 		}
+	case byteRange:
+		header.Set("Range", string(b))
 	case *lines:
 		r = b
 		header.Set("Content-Type", api.NDJSON)
@@ -209,6 +213,9 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return nil, c.failed(ctx, err)
+	}
+	if c.incomplete != nil && resp.Header.Get(api.IncompleteHeader) != "" {
+		(*c.incomplete)()
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
 		defer resp.Body.Close()

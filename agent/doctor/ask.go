@@ -155,7 +155,7 @@ func request(ctx context.Context, c net.Conn, at netip.AddrPort, ballast int) An
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		return Answer{What: HangsUp, Err: err}
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return Answer{What: NotAgent, Err: errors.New("it does not answer")}
+		return Answer{What: NotAgent, Err: errSilent}
 	case err != nil:
 		return Answer{What: NotAgent, Err: err}
 	}

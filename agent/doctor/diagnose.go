@@ -193,7 +193,10 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 
 // suspectOf returns a member as a node to examine.
 func suspectOf(m *membership.Member) Peer {
-	return Peer{At: m.AddrPort, Name: m.Name, Member: m.Status.Present(), Failed: m.Status == membership.Failed, Reason: m.Reason}
+	return Peer{
+		At: m.AddrPort, Name: m.Name, Reason: m.Reason,
+		Member: m.Status.Present(), Failed: m.Status == membership.Failed, Pool: m.Traits.Has(membership.Replicated),
+	}
 }
 
 // examine finds out what runs at the address of a node, and which traffic gets there.

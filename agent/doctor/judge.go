@@ -53,6 +53,7 @@ type Peer struct {
 
 	Member bool   // a present member of this node's pool
 	Failed bool   // a failed member
+	Pool   bool   // the member pool, which the leader of the keepers runs
 	Reason string // why it gets no tasks, see membership.Member
 
 	Heard   beacon.Kind // 0: no announcement was received
@@ -166,7 +167,7 @@ func (h *Here) alone() api.Finding {
 // peer returns the most important problem between this node and another one. Its cause is empty
 // if there is none.
 func (h *Here) peer(p *Peer) api.Finding {
-	return cmp.Or(h.mismatch(p), unreached(p), h.blocked(p))
+	return cmp.Or(h.mismatch(p), silentMember(p), unreached(p), h.blocked(p))
 }
 
 // mismatch returns the finding for nodes that reject each other because of their settings.
@@ -274,7 +275,7 @@ func openThere(p *Peer) string {
 
 // forGood adds the remedy for a failed member that will not return.
 func forGood(p *Peer, remedy string) string {
-	if p.Failed && p.Name != "" {
+	if p.Failed && p.Name != "" && !p.Pool { // the member pool moves to the next leader
 		return remedy + "; if it is gone for good: scagent force-leave " + p.Name
 	}
 	return remedy

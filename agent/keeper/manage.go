@@ -156,7 +156,7 @@ func (t *Term) checkEnd(ctx context.Context) error {
 	v := t.look(ctx)
 	for _, m := range v.Members {
 		if v.statuses[m.Node].err != nil {
-			return fmt.Errorf("the keeper %s is away, and would not learn of the end; start its agent, or first run: scagent keep %s", m.Name, t.r.cfg.Self.Name)
+			return fmt.Errorf("the keeper %s is away, and would not learn of the end; start its agent, or first run: scagent keep %s", t.r.nameOf(m.Host), t.r.cfg.Self.Name)
 		}
 	}
 	return nil

@@ -53,7 +53,7 @@ func (t *Term) checkSpace(v *view) {
 		m := v.member(id)
 		s := v.statuses[m.Node]
 		if s.err == nil && s.FreeBytes < minFreeBytes {
-			err = fmt.Errorf("%w: the keeper %s has only %d bytes free; free some space there", journal.ErrFull, m.Name, s.FreeBytes)
+			err = fmt.Errorf("%w: the keeper %s has only %d bytes free; free some space there", journal.ErrFull, t.r.nameOf(m.Host), s.FreeBytes)
 		}
 		return s.err == nil && s.FreeBytes >= minFreeBytes
 	}

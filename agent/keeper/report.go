@@ -3,6 +3,7 @@ package keeper
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -44,6 +45,7 @@ type status struct {
 
 	Leads, Runs bool                 // it leads; it runs the member pool
 	Problem     string               // why it does not run the member pool
+	Follows     string               // the node of its leader, if it knows one
 	Lacking     map[string]time.Time // see Term
 
 	err error // why it has not answered
@@ -58,6 +60,7 @@ func (k *Keeper) status() status {
 	}
 	s.Pool, s.ID, s.Epoch, s.position = r.pool, r.ID, r.Epoch, r.current().position // before the files, which it may have listed
 	s.Last, _ = r.LastIndex()
+	s.Follows = s.member(r.leader.Load()).Node
 	s.MissingFiles, s.FileBytes = len(r.files.lacking()), r.files.store.Stats().Bytes
 	s.MaxRecordBytes = journal.MaxRetainedBytes()
 	s.NoRoom = r.fileWithoutRoom()
@@ -140,6 +143,8 @@ func (t *Term) look(ctx context.Context) *view {
 func (v *view) lacks(h Host) string {
 	s := v.statuses[h.Node]
 	switch {
+	case errors.Is(s.err, context.DeadlineExceeded):
+		return "an answer in time"
 	case s.err != nil:
 		return "an answer: " + s.err.Error()
 	case s.Pool != "" && s.Pool != v.Pool:
@@ -174,6 +179,21 @@ func (k *Keeper) Report(ctx context.Context) api.Keepers {
 func (k *Keeper) survey(ctx context.Context) (v *view, hosts []Host, leader string) {
 	announced := k.cfg.Announced()
 	v = k.look(ctx, view{}, announced)
+	leader = v.adoptNewest()
+	if hosts = v.hosts(); len(hosts) == 0 {
+		hosts = announced
+	}
+
+	v = k.look(ctx, *v, hosts)
+	if leader == "" { // an election may have ended while the first look waited for the old leader
+		leader = v.adoptNewest()
+	}
+	return v, hosts, leader
+}
+
+// adoptNewest sets the status of v to that of the leader, and returns its node. Without a leader, it sets the status
+// of the newest replica.
+func (v *view) adoptNewest() (leader string) {
 	for node, s := range v.statuses {
 		if s.Leads && s.Epoch >= v.Epoch && (s.Epoch > v.Epoch || !v.Leads || s.Index > v.Index) {
 			v.status, leader = s, node
@@ -181,16 +201,17 @@ func (k *Keeper) survey(ctx context.Context) (v *view, hosts []Host, leader stri
 			v.status, leader = s, ""
 		}
 	}
-	if hosts = v.hosts(); len(hosts) == 0 {
-		hosts = announced
-	}
-	return k.look(ctx, *v, hosts), hosts, leader
+	return leader
 }
 
 // report returns the report, and the node of the leader if there is one.
 func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 	v, hosts, leader := k.survey(ctx)
-	report := api.Keepers{Majority: v.Leads, Running: v.Runs, Keepers: []api.Keeper{}}
+	hosts = k.withCurrentNames(hosts)
+	silentLeader, followers := v.silentLeader(hosts)
+	ledOutOfReach := !v.Leads && len(followers) > 0
+
+	report := api.Keepers{Majority: v.Leads || ledOutOfReach, Running: v.Runs, Keepers: []api.Keeper{}}
 	var away, here []string
 	problems := []string{v.Problem}
 	for _, h := range hosts {
@@ -201,6 +222,7 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 			row.State = api.KeeperLeaving
 		case s.err != nil:
 			row.State, away = api.KeeperAway, append(away, h.Name)
+		case ledOutOfReach && s.Follows == silentLeader.Node: // it is a follower
 		case !v.Leads:
 			row.Lacks, here = cmp.Or(s.Failure, "a leader"), append(here, h.Name)
 		case h.Node == leader:
@@ -212,7 +234,7 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 			row.Since = &api.Time{Time: since}
 		}
 		if row.State == api.KeeperAway {
-			problems = append(problems, fmt.Sprintf("the keeper %s is away; start its agent, or name another in its place with: scagent keep", h.Name))
+			problems = append(problems, v.silentKeeperProblem(h))
 		} else if row.Since != nil && time.Since(since) > lagLimit {
 			problems = append(problems, fmt.Sprintf("the keeper %s lacks %s", h.Name, row.Lacks))
 		}
@@ -221,12 +243,10 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 	switch {
 	case v.Leads || len(hosts) == 0:
 		report.Problem = strings.TrimPrefix(strings.Join(problems, "; "), "; ")
-	case len(here) == 0:
-		report.Problem = fmt.Sprintf("no keeper answers; start the agent on %s, or, if all are lost for good, forget their jobs with: scagent force-leave %s", strings.Join(away, ", "), Name)
-	case len(here) <= len(away):
-		report.Problem = fmt.Sprintf("the keepers have no majority; start the agent on %s, or, if those are lost for good, run on %s: scagent keep -recover", strings.Join(away, " or "), here[0])
+	case ledOutOfReach:
+		report.Problem = silentLeaderProblem(silentLeader, followers)
 	default:
-		report.Problem = "the keepers have no leader at the moment; if that lasts, check that " + strings.Join(here, " and ") + " reach each other: scagent doctor"
+		report.Problem = noLeaderProblem(here, away)
 	}
 	return report, leader
 }
