@@ -125,7 +125,12 @@ func TestHostCutFromFollowerDoesNotAdviseToReplaceIt(t *testing.T) {
 
 func TestReportDuringElectionNamesNewLeader(t *testing.T) {
 	inKeptPool(t, 5, func(t *testing.T, p *keptPool) {
-		p.switchOff(p.leader(p.keep("n3", "n4", "n5")))
+		leader := p.leader(p.keep("n3", "n4", "n5"))
+		for i := 1; i <= 5; i++ {
+			if i != leader {
+				p.Cut(i, leader)
+			}
+		}
 		time.Sleep(500 * time.Millisecond) // the report waits for the old leader until the election is over
 
 		k := p.Agent(1).Keepers(t.Context())
@@ -164,7 +169,7 @@ func TestSilenceOfMemberPoolIsNotBlamedOnFollower(t *testing.T) {
 	hosts := []api.Keeper{{Name: "nas", State: api.KeeperLeader}, {Name: "pi", State: api.KeeperAway}}
 	for want, k := range map[string]api.Keepers{
 		"open the port": {Keepers: hosts, Majority: true, Running: true, Problem: "the keeper pi is away"},
-		"still loading": {Keepers: hosts[:1], Majority: true},
+		"still loading": {Keepers: hosts, Majority: true, Problem: "the keeper pi is away"},
 	} {
 		if got := k.WhyNoJobs(); !strings.Contains(got, want) {
 			t.Errorf("WhyNoJobs of %+v = %q, want %q", k, got, want)

@@ -31,7 +31,7 @@ func (c *leaderChange) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if c.away {
+	if c.away && r.URL.Path != "/v1/info" { // the agent of this host answers that itself
 		c.away = c.forGood
 		w.WriteHeader(http.StatusServiceUnavailable)
 		json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: api.CodeOwnerAway, Message: "no leader"}})
@@ -128,5 +128,25 @@ func TestListWithoutJobsOfKeepersIsNotTakenForEmpty(t *testing.T) {
 		if said := e.err.String(); !strings.Contains(said, want) || strings.Contains(said, "has no tasks") {
 			t.Errorf("%s says %q, want %q", line, said, want)
 		}
+	}
+}
+
+func TestTasksSaysThatWorkerTokenHidesJobsOfKeepers(t *testing.T) {
+	addr := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/v1/runs":
+			w.Write([]byte("[]"))
+		case "/v1/keepers":
+			w.WriteHeader(http.StatusForbidden)
+			json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: api.CodeWorkerToken, Message: "the token"}})
+		default:
+			w.Write([]byte("{}"))
+		}
+	}))
+
+	e := newConsole("")
+	Run(&e.Env, []string{"tasks", "-addr", addr})
+	if said := e.err.String(); !strings.Contains(said, "the list lacks the jobs of the keepers: the token") {
+		t.Errorf("tasks says %q, want the reason for the gap", said)
 	}
 }

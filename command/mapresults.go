@@ -79,7 +79,7 @@ func (w *resultWriter) writePlaces(ctx context.Context, t *api.TaskStatus, place
 		return nil, err
 	}
 	defer os.RemoveAll(stage)
-	to := fileWriter{client: w.client, dir: stage, elsewhere: w.elsewhere}
+	to := fileWriter{client: w.client, dir: stage, elsewhere: w.elsewhere, resumer: w.resumer}
 	guard := newEditGuard(t, w.sent)
 	notes, err = to.writeGuarded(ctx, "", t, guard)
 

@@ -77,7 +77,7 @@ func runTasks(ctx context.Context, e *Env, cl *client.Client, o *tasksOptions, _
 		return 0, err
 	case !o.quiet:
 		e.explainTasks(ctx, cl, len(runs)+len(list) == 0 && !o.json && !incomplete, o.states)
-		defer e.noteKeepers(ctx, cl) // after the list, because a silent keeper delays it
+		defer e.noteKeepersOfList(ctx, cl) // after the list, because a silent keeper delays it
 	}
 	if o.json {
 		return exitOK, e.writeJSON(list)
@@ -90,6 +90,17 @@ func runTasks(ctx context.Context, e *Env, cl *client.Client, o *tasksOptions, _
 		t.task(&list[i])
 	}
 	return exitOK, e.write(t.String())
+}
+
+// noteKeepersOfList is noteKeepers for a list of jobs. It also says if this host must not list those of the keepers.
+func (e *Env) noteKeepersOfList(ctx context.Context, cl *client.Client) {
+	k, err := cl.Keepers(ctx)
+	switch {
+	case hasCode(err, api.CodeWorkerToken):
+		e.note("the list lacks the jobs of the keepers: %v", err)
+	case err == nil && len(k.Keepers) > 0:
+		e.informOf(k.Summary())
+	}
 }
 
 // request returns how many tasks or runs the agent is asked for. One more than the limit shows that the list is cut.

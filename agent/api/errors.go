@@ -51,10 +51,11 @@ const (
 	CodeInternal     = "internal"
 )
 
-const codeWorkerToken = "worker_token"
+// CodeWorkerToken is the code of ErrWorkerToken, and of other errors that a worker token causes.
+const CodeWorkerToken = "worker_token"
 
 // ErrWorkerToken is the error for nodes that have only a worker token, or a certificate with the same rights.
-var ErrWorkerToken error = &Error{Code: codeWorkerToken, Status: http.StatusForbidden,
+var ErrWorkerToken error = &Error{Code: CodeWorkerToken, Status: http.StatusForbidden,
 	Message: "a worker token, or a certificate of the unit " + secret.WorkerUnit + ", does not let this node submit tasks; start the agent with the whole secret, or with another certificate"}
 
 // sentinels maps errors of backends to codes and statuses.

@@ -26,8 +26,8 @@ func (k *Keepers) WhyNoJobs() string {
 	case leader >= 0 && k.Running:
 		name := k.Keepers[leader].Name
 		return fmt.Sprintf("%s leads the keepers, but its member pool has not answered this host; if that lasts, open the port after that of the agent on %s, see: scagent doctor", name, name)
-	case leader >= 0 && k.Problem == "":
-		return fmt.Sprintf("%s leads the keepers, and is still loading their jobs; try again", k.Keepers[leader].Name)
+	case leader >= 0 && !strings.HasPrefix(k.Problem, "the member pool"): // its start has not failed
+		return fmt.Sprintf("%s leads the keepers, and is still loading their jobs; try again, or see: scagent keep", k.Keepers[leader].Name)
 	case k.Problem != "":
 		return k.Problem
 	}
@@ -63,7 +63,7 @@ func (o *Owners) checkAskKeepers() error {
 		keepers += " (" + strings.Join(names, ", ") + ")"
 	}
 	return &Error{
-		Code:    codeWorkerToken,
+		Code:    CodeWorkerToken,
 		Status:  http.StatusForbidden,
 		Message: "the pool has " + keepers + ", but a worker token does not let this host ask them; run this on a host with the whole secret",
 	}
