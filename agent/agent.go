@@ -51,10 +51,11 @@ type Agent struct {
 	journal *journal.Journal // nil in an agent that keeps no tasks
 	clock   *uptime.Clock    // measures the age of journal records; nil without a journal
 
-	keeper *keeper.Keeper // nil in a pool that cannot have keepers, and in the member pool
-	fence  fence
-	term   *keeper.Term // not nil in the member pool, see runPool
-	host   *Agent       // that runs the member pool
+	keeper       *keeper.Keeper // nil in a pool that cannot have keepers, and in the member pool
+	keeperMemory *keeperMemory  // nil if keeper is
+	fence        fence
+	term         *keeper.Term // not nil in the member pool, see runPool
+	host         *Agent       // that runs the member pool
 
 	access      reach.Access // who may connect to this node
 	rotation    rotation     // of the secret

@@ -34,23 +34,32 @@ func (a *Agent) newKeeper() *keeper.Keeper {
 		Dir: a.home.Path(keeperDir), Self: keeper.Host{Node: a.id.id, Name: a.name}, Logger: a.cfg.Logger,
 		Transport: a.conns.Keepers, Sender: a.conns.Proven, WhilePresent: a.conns.WhilePresent, FreeBytes: journal.FreeBytes,
 		TravelTime: a.conns.TravelTime,
-		Alive: func(node string) bool {
-			m, _ := a.pool.Member(node)
-			return m.Status == membership.Alive
-		},
-		Announce: func(keeps bool) { a.pool.SetTrait(membership.Keeper, keeps) },
-		Announced: func() (hosts []keeper.Host) {
-			members := a.pool.Members()
-			_, kept := api.PoolOf(members)
-			for _, m := range members {
-				if kept && m.Traits.Has(membership.Keeper) {
-					hosts = append(hosts, keeper.Host{Node: m.ID, Name: m.Name})
-				}
-			}
-			return hosts
-		},
-		Lead: a.runPool,
+		Alive:      a.isAlive,
+		Announce:   func(keeps bool) { a.pool.SetTrait(membership.Keeper, keeps) },
+		Announced:  a.knownKeepers,
+		Remembered: a.keeperMemory.hosts,
+		Cluster:    a.cfg.Cluster,
+		Lead:       a.runPool,
 	})
+}
+
+// isAlive reports whether a node is a member that is not suspected to have failed.
+func (a *Agent) isAlive(node string) bool {
+	m, ok := a.pool.Member(node)
+	return ok && m.Status == membership.Alive
+}
+
+// knownKeepers returns the members that say that they are keepers. While none of them is present, it adds the
+// keepers that this host remembers.
+func (a *Agent) knownKeepers() (hosts []keeper.Host) {
+	members := a.pool.Members()
+	if _, kept := api.PoolOf(members); kept {
+		hosts = announcedKeepers(members)
+	}
+	if slices.ContainsFunc(members, isPresentForKeepers) {
+		return hosts
+	}
+	return withHosts(hosts, a.keeperMemory.hosts())
 }
 
 // Keepers describes the hosts that keep the detached jobs of the pool. It asks them, which takes some seconds if one
@@ -88,14 +97,27 @@ func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
 			return err
 		}
 	}
+
+	setsBefore := len(api.PoolsOf(a.pool.Members()))
 	if err := a.keeper.Set(ctx, s); err != nil || !r.None {
 		return err
 	}
-	wake.Until(ctx, membersInterval, endPatience, func() bool { // the next job shall stay here
-		_, kept := api.PoolOf(a.pool.Members())
-		return !kept
-	})
+	wake.Until(ctx, membersInterval, endPatience, func() bool { return a.keepersHaveEnded(setsBefore) })
 	return nil
+}
+
+// keepersHaveEnded reports whether this agent has learnt that one of some sets of keepers has ended. The next job then
+// stays here, or goes to another set.
+func (a *Agent) keepersHaveEnded(setsBefore int) bool {
+	members := a.pool.Members()
+	if sets := len(api.PoolsOf(members)); sets > 0 {
+		return sets < setsBefore && !slices.ContainsFunc(members, func(m membership.Member) bool {
+			return m.Self && m.Traits.Has(membership.Keeper)
+		})
+	}
+
+	_, kept := api.PoolOf(members)
+	return !kept && !a.keeperMemory.hasKeepers()
 }
 
 // keeperHosts returns the members with some names or ids, if the pool may have them as keepers.

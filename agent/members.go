@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -75,6 +76,9 @@ func (a *Agent) onEvent(e membership.Event) {
 		a.conns.Forget(m.ID)
 		a.conns.CloseIdle()
 	}
+	if a.keeperMemory != nil {
+		a.keeperMemory.notice(m)
+	}
 	if what, ok := changeOf(m); ok {
 		a.history.Add(what)
 	}
@@ -131,8 +135,16 @@ func (a *Agent) ForceLeave(node string) (api.Member, error) {
 		return api.Member{}, err
 	}
 	m, err := a.pool.ForceLeave(node)
+	if a.keeperMemory != nil && errors.Is(err, membership.ErrUnknownMember) { // this host may only remember the member pool
+		if pool, ok := a.keeperMemory.forget(node); ok {
+			return pool, nil
+		}
+	}
 	if err != nil {
 		return api.Member{}, err
+	}
+	if a.keeperMemory != nil {
+		a.keeperMemory.forget(m.ID)
 	}
 	return a.directory.Member(&m), nil
 }

@@ -279,7 +279,9 @@ func (a *Agent) openMaster(context.Context) (err error) {
 		TravelTime: a.conns.TravelTime,
 	}
 	if a.access.Secured() && a.access.Submits() && a.cfg.PKI == nil && a.term == nil {
+		a.keeperMemory = a.openKeeperMemory()
 		a.keeper, a.owners.Keeping = a.newKeeper(), a
+		a.owners.RemembersKeepers = a.keeperMemory.hasKeepers
 	}
 	if a.journal == nil {
 		return nil
@@ -401,6 +403,9 @@ func (a *Agent) openPool(ctx context.Context) error {
 		return err
 	}
 	a.bus.Start()
+	if a.keeperMemory != nil {
+		a.wg.Go(func() { a.keeperMemory.watch(a.ctx) })
+	}
 	if a.worker != nil {
 		a.wg.Go(func() { a.health.WatchBusy(a.ctx) })
 		a.wg.Go(func() { resources.watch(a.conns, &a.document) })

@@ -55,6 +55,9 @@ func runKeep(ctx context.Context, e *Env, cl *client.Client, o *keepOptions, _ [
 	if err == nil {
 		err = e.print(o.json, k, formatKeepers(k.Keepers))
 	}
+	for _, aside := range k.SetAside {
+		e.informOf(aside.String())
+	}
 	switch {
 	case err != nil:
 		return 0, err

@@ -25,8 +25,10 @@ func (h *handler) parseID(ctx context.Context, s string) (tasks.ID, error) {
 
 	if o := h.o.Owners(); o != nil && len(ids) == 0 {
 		ids, err = o.findKeptID(ctx, e.String())
-	} else if kept, ok := askPool[FoundID](ctx, o, "/v1/ids/"+e.String()); ok { // an id of this agent needs no keepers
-		ids = append(ids, kept.ID)
+	} else { // an id of this agent needs no keepers
+		for _, kept := range askPools[FoundID](ctx, o, "/v1/ids/"+e.String()) {
+			ids = append(ids, kept.ID)
+		}
 	}
 
 	switch {

@@ -14,6 +14,20 @@ type Keepers struct {
 	Majority bool     `json:"majority"`          // the keepers have a leader
 	Running  bool     `json:"running"`           // the leader runs the member pool
 	Problem  string   `json:"problem,omitempty"` // one line: what is wrong, and the remedy
+
+	SetAside []CopyAside `json:"set_aside,omitempty"` // of this host, of the keepers, and of former keepers that the leader knows
+}
+
+// CopyAside is a copy of the jobs that a keeper no longer uses, and that may be the only one of some job.
+type CopyAside struct {
+	Host   string `json:"host"` // its name
+	Dir    string `json:"dir"`  // a state directory on that host
+	Reason string `json:"reason"`
+}
+
+// String returns one line: where the copy is, why, and what to do.
+func (c CopyAside) String() string {
+	return fmt.Sprintf("%s has set a copy of the jobs aside in %s, because %s; to read its jobs before you remove it, see: scagent help keep", c.Host, c.Dir, c.Reason)
 }
 
 // Keeper is a host of Keepers.

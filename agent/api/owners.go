@@ -47,6 +47,8 @@ type Owners struct {
 	MayAsk    func() error      // returns why this node must not ask others
 
 	Keeping Keeping // nil in a pool that cannot have keepers
+	// RemembersKeepers reports whether this host knows of keepers, which the member list may lack. It may be nil.
+	RemembersKeepers func() bool
 	// Pool is Transport for the member pool, which answers a submission only when it has the files.
 	Pool Peers
 

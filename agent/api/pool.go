@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -35,21 +36,10 @@ const (
 	poolListTimeout = 5 * time.Second
 )
 
-// PoolOf returns the member pool, which may have failed. kept reports whether the pool has keepers.
-func PoolOf(members []membership.Member) (pool membership.Member, kept bool) {
-	for _, m := range members {
-		if m.Traits.Has(membership.Replicated) && m.Status != membership.Left && !pool.Status.Present() {
-			pool, kept = m, true
-		}
-		kept = kept || m.Traits.Has(membership.Keeper) && m.Status.Present()
-	}
-	return pool, kept
-}
-
 // awaitPool returns the id of the member pool as soon as it answers, or "" if the pool has no keepers.
 func (o *Owners) awaitPool(ctx context.Context) (node string, err error) {
 	settled := o.Keeping == nil || wake.Until(ctx, poolPatience/80, o.leaderPatience(), func() bool {
-		pool, kept := PoolOf(o.Members())
+		pool, kept := o.poolOf(o.Members())
 		if kept && pool.Status.Present() && o.get(ctx, pool.ID, "/v1/ready", poolTimeout, nil) == nil {
 			node = pool.ID
 		}
@@ -90,48 +80,50 @@ func (o *Owners) submitToPool(w http.ResponseWriter, r *http.Request, keep strin
 // poolOwns reports whether a task or run may belong to the member pool.
 func (o *Owners) poolOwns(id tasks.ID) bool {
 	members := o.Members()
-	pool, kept := PoolOf(members)
+	pool, kept := o.poolOf(members)
 	if pool.ID == "" { // this node has not met it yet
 		return kept && !slices.ContainsFunc(members, func(m membership.Member) bool { return strings.HasPrefix(m.ID, id.Owner()) })
 	}
 	return strings.HasPrefix(pool.ID, id.Owner())
 }
 
-// errNoPool is the error of queryPool if the member pool is not there.
-var errNoPool = errors.New("the member pool is not there")
-
-// queryPool gets a path of the member pool.
-func queryPool[T any](ctx context.Context, o *Owners, path string) (answer T, err error) {
-	if o == nil || o.Keeping == nil {
-		return answer, errNoPool
-	}
-	pool, _ := PoolOf(o.Members())
-	if !pool.Status.Present() {
-		return answer, errNoPool
-	}
-
-	err = o.get(ctx, pool.ID, path, poolListTimeout, &answer)
+// queryPool gets a path of a member pool.
+func queryPool[T any](ctx context.Context, o *Owners, pool, path string) (answer T, err error) {
+	err = o.get(ctx, pool, path, poolListTimeout, &answer)
 	return answer, err
 }
 
-// askPool is queryPool for callers that only need to know whether there is an answer.
-func askPool[T any](ctx context.Context, o *Owners, path string) (answer T, ok bool) {
-	answer, err := queryPool[T](ctx, o, path)
-	return answer, err == nil
+// askPools returns the answer of each member pool that has one.
+func askPools[T any](ctx context.Context, o *Owners, path string) (answers []T) {
+	for _, pool := range o.presentPools() {
+		if answer, err := queryPool[T](ctx, o, pool, path); err == nil {
+			answers = append(answers, answer)
+		}
+	}
+	return answers
 }
 
-// listOfPool returns a list of the member pool, or sets IncompleteHeader if that does not answer. Older keepers list
+// listOfPool joins the lists of each member pool. It sets IncompleteHeader if keepers do not answer. Older keepers list
 // runs in place of jobs.
-func listOfPool[T any](w http.ResponseWriter, r *http.Request, o *Owners, path string, query url.Values) []T {
-	list, err := queryPool[[]T](r.Context(), o, path+"?"+query.Encode())
-	if RejectsJobParameter(err) {
-		query.Del(JobParameter)
-		list, err = queryPool[[]T](r.Context(), o, path+"?"+query.Encode())
+func listOfPool[T any](w http.ResponseWriter, r *http.Request, o *Owners, path string, query url.Values) (all []T) {
+	pools := o.presentPools()
+	incomplete := len(pools) == 0 && o.hasKeepers()
+
+	for _, pool := range pools {
+		list, err := queryPool[[]T](r.Context(), o, pool, path+"?"+query.Encode())
+		if RejectsJobParameter(err) {
+			older := maps.Clone(query)
+			older.Del(JobParameter)
+			list, err = queryPool[[]T](r.Context(), o, pool, path+"?"+older.Encode())
+		}
+		incomplete = incomplete || err != nil
+		all = append(all, list...)
 	}
-	if o.missesPool(err) {
+
+	if incomplete {
 		w.Header().Set(IncompleteHeader, "keepers")
 	}
-	return list
+	return all
 }
 
 // byAge sorts a list with ids of several nodes, the oldest first.

@@ -46,7 +46,7 @@ func (o *Owners) checkAskKeepers() error {
 		return nil
 	}
 	members := o.Members()
-	if _, kept := PoolOf(members); !kept {
+	if _, kept := o.poolOf(members); !kept {
 		return nil
 	}
 
@@ -112,29 +112,47 @@ func (o *Owners) findKeptID(ctx context.Context, ending string) ([]tasks.ID, err
 			break
 		}
 
-		var found FoundID
-		found, err = queryPool[FoundID](ctx, o, "/v1/ids/"+ending)
-		var answered *Error
-		switch {
-		case err == nil:
-			return []tasks.ID{found.ID}, nil
-		case !o.missesPool(err):
-			return nil, nil
-		case errors.As(err, &answered) && answered.Code == CodeUnknownTask:
-			return nil, nil
-		case answered != nil && answered.Code == CodeSeveralIDs:
-			return nil, err
+		var ids []tasks.ID
+		if ids, err = o.askForID(ctx, ending); !errors.Is(err, errLeaderSilent) {
+			return ids, err
 		}
-		err = errors.New("their leader has stopped answering this host; try again")
 	}
 	return nil, &Error{CodeOwnerAway, fmt.Sprintf("%s may be with the keepers: %v", ending, err), http.StatusServiceUnavailable}
 }
 
-// missesPool reports whether an error of queryPool means that keepers have not answered, and not that there are none.
-func (o *Owners) missesPool(err error) bool {
-	if err == nil || o == nil || o.Keeping == nil {
+// errLeaderSilent says that a member pool has not answered a question about an id.
+var errLeaderSilent = errors.New("their leader has stopped answering this host; try again")
+
+// askForID returns the ids with an ending that the present members pool have.
+func (o *Owners) askForID(ctx context.Context, ending string) (ids []tasks.ID, err error) {
+	pools := o.presentPools()
+	silent := len(pools) == 0 && o.hasKeepers()
+
+	for _, pool := range pools {
+		found, err := queryPool[FoundID](ctx, o, pool, "/v1/ids/"+ending)
+		var answered *Error
+		switch {
+		case err == nil:
+			ids = append(ids, found.ID)
+		case errors.As(err, &answered) && answered.Code == CodeUnknownTask:
+		case answered != nil && answered.Code == CodeSeveralIDs:
+			return nil, err
+		default:
+			silent = true
+		}
+	}
+
+	if silent && len(ids) == 0 {
+		return nil, errLeaderSilent
+	}
+	return ids, nil
+}
+
+// hasKeepers reports whether the pool has keepers, which may be away. o may be nil.
+func (o *Owners) hasKeepers() bool {
+	if o == nil || o.Keeping == nil {
 		return false
 	}
-	_, kept := PoolOf(o.Members())
+	_, kept := o.poolOf(o.Members())
 	return kept
 }

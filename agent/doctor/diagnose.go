@@ -75,6 +75,9 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	} else if len(keepers.Keepers) > 0 {
 		out.Checked = append(out.Checked, fmt.Sprintf("%s; each needs the port after that of its agent too, %d by default", keepers.Summary(), port.DefaultNumber+1))
 	}
+	for _, aside := range keepers.SetAside {
+		out.Checked = append(out.Checked, aside.String())
+	}
 	if here.Others > 0 { // other clusters on the same network are not a problem then
 		peers = slices.DeleteFunc(peers, func(p Peer) bool {
 			foreign := p.Heard == beacon.OtherCluster && !p.Asked

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/scagent/scagent/tasks/journal"
 )
 
 // Env determines where agents keep their files. Start from OSEnv; tests change fields.
@@ -166,7 +168,7 @@ func makeRuntimeDir(env *Env, dir string, shared bool) error {
 func noPlace(err error) error { return fmt.Errorf("no place for the agent's socket: %w", err) }
 
 // makeDirs creates a directory and its missing parents with exactly this mode. os.MkdirAll would
-// apply the umask.
+// apply the umask. Each new directory is synced in its parent.
 func makeDirs(dir string, mode fs.FileMode) error {
 	err := os.Mkdir(dir, mode)
 	if up := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && up != dir {
@@ -181,7 +183,10 @@ func makeDirs(dir string, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
-	return os.Chmod(dir, mode)
+	if err := os.Chmod(dir, mode); err != nil {
+		return err
+	}
+	return journal.SyncDir(filepath.Dir(dir))
 }
 
 // anyUser allows any owner in checkDir.

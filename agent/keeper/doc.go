@@ -28,6 +28,9 @@
 // an empty learner with a new id of Raft. It becomes a voter when it has all records and files, in the same step in
 // which others leave. The same happens to a keeper that has lost its disk, or was restored from a backup.
 //
+// A replica that may have the only copy of a job is never deleted, but set aside (aside.go). So is a damaged one, when a
+// leader replaces it (fault.go). Two sets of keepers that meet both go on, and reports name them (sets.go).
+//
 // # Slow lines
 //
 // Heartbeats and votes do not wait behind entries (lane.go). Time limits grow with the measured round trip (distance.go).

@@ -8,6 +8,7 @@ import (
 	"log"
 	"net/http"
 	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,10 +25,12 @@ type Host struct {
 	Name string `json:"name"`
 }
 
-// Config configures a Keeper. All fields but TravelTime are required.
+// Config configures a Keeper. All fields are required, except Cluster, Remembered and TravelTime.
 type Config struct {
 	Dir  string // has the replica while this host is a keeper
 	Self Host
+	// Cluster is the name of the cluster. A replica that was set aside opens only in another one.
+	Cluster string
 
 	// Transport sends requests to nodes that may submit. The hosts of URLs are node ids.
 	Transport http.RoundTripper
@@ -43,6 +46,8 @@ type Config struct {
 	// Announce tells the pool whether this host is a keeper, and Announced returns the members that say so, also failed ones.
 	Announce  func(keeps bool)
 	Announced func() []Host
+	// Remembered returns the keepers that this host has seen last.
+	Remembered func() []Host
 
 	// Lead runs the member pool until ctx ends. It is called again if it returns while this host still leads.
 	Lead func(ctx context.Context, t *Term) error
@@ -58,10 +63,15 @@ type Keeper struct {
 	cfg     Config
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
-	replica atomic.Pointer[replica] // nil: this host is no keeper
+	replica atomic.Pointer[replica] // nil: this host is no keeper, or it has a fault
+	fault   atomic.Pointer[fault]   // not nil: this host is a keeper whose replica cannot be used
 
 	changing sync.Mutex     // is held while the replica is opened, closed or removed
-	wg       sync.WaitGroup // goroutines that remove the replica
+	stateDir fs.FileInfo    // the parent of Config.Dir at the start; guarded by changing
+	wg       sync.WaitGroup // goroutines that watch or remove the replica
+
+	mu        sync.Mutex // guards displaced
+	displaced []string   // see noteDisplaced
 }
 
 // New returns a Keeper that has opened nothing.
@@ -75,20 +85,32 @@ func New(cfg Config) *Keeper {
 func (k *Keeper) Start() error {
 	k.changing.Lock()
 	defer k.changing.Unlock()
+
+	k.stateDir, _ = os.Stat(filepath.Dir(k.cfg.Dir)) // nil after an error
 	if err := os.RemoveAll(k.cfg.Dir + removedSuffix); err != nil {
 		return err
 	}
 	if _, err := os.Stat(k.cfg.Dir); errors.Is(err, fs.ErrNotExist) || k.replica.Load() != nil {
 		return nil
 	}
-	err := k.open(nil)
-	if errors.Is(err, errNoState) { // the host was stopped while it became a keeper
-		return k.remove()
-	}
+
+	prepare, err := k.prepareAside()
 	if err != nil {
-		return fmt.Errorf("keeper: %w; if other keepers have a majority, remove %s, and they send a new copy", err, k.cfg.Dir)
+		return fmt.Errorf("keeper: %w", err)
 	}
-	return nil
+	err = k.open(prepare)
+	if errors.Is(err, errNoState) {
+		return k.discardStateless()
+	}
+	if err == nil {
+		return nil
+	}
+
+	k.setFault(err)
+	if isLoss(err) {
+		return fmt.Errorf("keeper: %w; this host gets a new copy if the other keepers have a majority, see: scagent keep", err)
+	}
+	return fmt.Errorf("keeper: %w; remove the cause, and restart the agent", err)
 }
 
 // Close stops the keeper. The member pool ends as if it had crashed, and another keeper continues it.
@@ -110,7 +132,9 @@ func (k *Keeper) open(prepare func(*storage) error) error {
 		return err
 	}
 	k.replica.Store(r)
+	k.fault.Store(nil)
 	k.cfg.Announce(true)
+	k.wg.Go(func() { k.watch(r) })
 	return nil
 }
 
@@ -126,6 +150,7 @@ const removedSuffix = ".removed"
 // remove closes and deletes the replica. The caller holds k.changing.
 func (k *Keeper) remove() error {
 	k.closeReplica()
+	k.fault.Store(nil)
 	k.cfg.Announce(false)
 	if err := os.Rename(k.cfg.Dir, k.cfg.Dir+removedSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -156,17 +181,30 @@ func (k *Keeper) create(s state) error {
 
 // retire removes r after a delay, unless another replica has taken its place.
 func (k *Keeper) retire(r *replica, delay time.Duration, why string) {
+	k.dispose(r, delay, func() error {
+		k.logf("INFO", "this host removes its copy of the jobs, because %s", why)
+		return k.remove()
+	})
+}
+
+// retireRestored sets r aside, unless another replica has taken its place. The leader then sends a new copy.
+func (k *Keeper) retireRestored(r *replica) {
+	k.dispose(r, 0, func() error { return k.setAside(reasonRestored) })
+}
+
+// dispose calls remove after a delay, with k.changing held, if r still is the replica.
+func (k *Keeper) dispose(r *replica, delay time.Duration, remove func() error) {
 	k.wg.Go(func() {
 		if !wake.Wait(k.ctx, time.After(delay)) {
 			return
 		}
+
 		k.changing.Lock()
 		defer k.changing.Unlock()
 		if k.replica.Load() != r {
 			return
 		}
-		k.logf("INFO", "this host removes its copy of the jobs, because %s", why)
-		if err := k.remove(); err != nil {
+		if err := remove(); err != nil {
 			k.logf("ERR", "the copy cannot be removed: err=%q", err)
 		}
 	})

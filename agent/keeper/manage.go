@@ -172,6 +172,9 @@ func (k *Keeper) Recover(ctx context.Context) error {
 	}
 	k.changing.Lock()
 	defer k.changing.Unlock()
+	if f := k.fault.Load(); f != nil {
+		return fmt.Errorf("the copy of this host cannot be used: %w; see: scagent keep", f.err)
+	}
 	r := k.replica.Load()
 	if r == nil {
 		return errors.New("this host is no keeper; run this on one that is left, see: scagent keep")

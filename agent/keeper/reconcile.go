@@ -142,7 +142,16 @@ func (t *Term) change(c raftpb.ConfChangeV2) error {
 func (t *Term) dismiss(v *view) (err error) {
 	needed := slices.ContainsFunc(v.Wanted, func(h Host) bool { return v.lacks(h) != "" })
 	for node, s := range v.statuses {
-		if v.memberOn(node).ID == 0 && s.Pool == t.r.pool && (!needed || s.Epoch < t.r.Epoch) {
+		if v.memberOn(node).ID != 0 {
+			continue
+		}
+
+		// These hosts have nothing that the keepers could fetch, and set their copies aside.
+		displaced := s.Lost || s.Pool == t.r.pool && s.Epoch < t.r.Epoch
+		if displaced {
+			t.r.noteDisplaced(node)
+		}
+		if displaced || s.Pool == t.r.pool && !needed {
 			err = errors.Join(err, t.assign(v, node, 0))
 		}
 	}
@@ -167,18 +176,37 @@ func (t *Term) assign(v *view, node string, id uint64) error {
 func (k *Keeper) serveAssign(_ context.Context, id assignment) (none struct{}, err error) {
 	k.changing.Lock()
 	defer k.changing.Unlock()
-	switch r, err := k.replica.Load(), k.checkReplace(id.Replaces); {
-	case err != nil:
+
+	if err := k.checkAssignment(id); err != nil {
 		return none, err
-	case r != nil && !bytes.Equal(r.Key, id.Key):
-		return none, errOtherPool
-	case r != nil && (id.Epoch < r.Epoch || id.Epoch == r.Epoch && id.Since <= r.Since):
-		return none, errors.New("the sender no longer leads")
-	case id.ID == 0:
-		k.logf("INFO", "this host removes its copy of the jobs, because it is no keeper any more")
-		return none, k.remove()
+	}
+	if err := k.makeWay(id.Epoch); err != nil {
+		return none, err
+	}
+	if id.ID == 0 {
+		return none, nil
 	}
 	return none, k.create(state{identity: id.identity})
+}
+
+// checkAssignment returns an error unless the sender of an assignment may replace the replica. The caller holds k.changing.
+func (k *Keeper) checkAssignment(id assignment) error {
+	if f := k.fault.Load(); f != nil && id.Replaces == 0 {
+		return k.checkLost(f)
+	}
+	if err := k.checkReplace(id.Replaces); err != nil {
+		return err
+	}
+
+	switch r := k.replica.Load(); {
+	case r == nil:
+		return nil
+	case !bytes.Equal(r.Key, id.Key):
+		return errOtherPool
+	case id.Epoch < r.Epoch || id.Epoch == r.Epoch && id.Since <= r.Since:
+		return errors.New("the sender no longer leads")
+	}
+	return nil
 }
 
 var errOtherPool = errors.New("it keeps the jobs of other keepers, which were named while these were away; end them there with: scagent keep -none")

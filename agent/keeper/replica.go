@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -45,6 +47,7 @@ type replica struct {
 	identity        // constant
 	pool     string // the node id of the member pool; constant
 	files    *files
+	dir      fs.FileInfo     // of Config.Dir, see checkPlace; constant
 	ctx      context.Context // ends with close, or with a failure, which is the cause
 	fail     context.CancelCauseFunc
 	wg       sync.WaitGroup
@@ -86,6 +89,9 @@ func openReplica(k *Keeper, prepare func(*storage) error) (r *replica, err error
 }
 
 func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err error) {
+	if r.dir, err = os.Stat(r.cfg.Dir); err != nil {
+		return err
+	}
 	if r.storage, err = newStorage(j, r.halt); err != nil {
 		return err
 	}
@@ -197,6 +203,11 @@ func (r *replica) advance() error {
 	}
 	if err := r.saveWatched(&rd); err != nil {
 		return err
+	}
+	if rd.MustSync { // a write to removed files must not count
+		if err := r.checkPlace(); err != nil {
+			return err
+		}
 	}
 	for _, m := range rd.Messages {
 		if !isAppend(m) {
@@ -325,7 +336,7 @@ func (r *replica) step(node string, m raftpb.Message) {
 	// that could also vote twice.
 	if last, _ := r.LastIndex(); m.Type == raftpb.MsgHeartbeat && m.Commit > 0 && (m.Commit > last || m.Term > r.vote.Term) {
 		r.fail(errors.New("its copy is older than it was; was it restored from a backup?"))
-		r.retire(r, 0, "it is older than it was, as after a restore from a backup; the leader sends a new one")
+		r.retireRestored(r)
 		return
 	}
 	r.senders[m.From] = node

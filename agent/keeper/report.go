@@ -32,6 +32,13 @@ type status struct {
 	FreeBytes   int64 // on its disk
 	RetainBytes int64 // how much it would keep of ended jobs
 
+	HasCopy    bool            // it has a replica, which may not be open
+	Lost       bool            // its replica is damaged or removed
+	Remedy     string          // for a replica that is not open, if no other keeper has a copy
+	Aside      []api.CopyAside // on its disk
+	Displaced  []string        // see Keeper.noteDisplaced
+	Remembered []Host          // see Config
+
 	Pool         string // the node id of the member pool
 	ID, Epoch    uint64
 	Last         uint64 // the index of its last entry
@@ -54,6 +61,7 @@ type status struct {
 func (k *Keeper) status() status {
 	dir := filepath.Dir(k.cfg.Dir)
 	s := status{Format: format, FreeBytes: k.cfg.FreeBytes(dir), RetainBytes: blob.DefaultCacheBytes(dir)}
+	k.describeCopy(&s)
 	r := k.replica.Load()
 	if r == nil {
 		return s
@@ -91,6 +99,7 @@ func (k *Keeper) serveStatus(ctx context.Context, index uint64) (status, error) 
 type view struct {
 	status
 	statuses map[string]status // by node
+	sets     []keeperSet       // only of survey
 }
 
 // look asks hosts for their status, see serveStatus. It skips hosts that have not answered before.
@@ -179,6 +188,7 @@ func (k *Keeper) Report(ctx context.Context) api.Keepers {
 func (k *Keeper) survey(ctx context.Context) (v *view, hosts []Host, leader string) {
 	announced := k.cfg.Announced()
 	v = k.look(ctx, view{}, announced)
+	v.chooseSet(announced, k.cfg.Self.Node)
 	leader = v.adoptNewest()
 	if hosts = v.hosts(); len(hosts) == 0 {
 		hosts = announced
@@ -248,5 +258,6 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 	default:
 		report.Problem = noLeaderProblem(here, away)
 	}
+	k.addCopies(ctx, &report, v, hosts)
 	return report, leader
 }

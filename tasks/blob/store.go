@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/journal"
 )
 
 // Prefixes and suffixes of file names in the directory.
@@ -111,7 +112,7 @@ func Open(dir string, cacheBytes int64) (*Store, error) {
 
 // loadLocked adds the blobs that a previous Store left in the directory.
 func (s *Store) loadLocked() error {
-	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+	if err := journal.MakeDirs(s.dir); err != nil {
 		return err
 	}
 	if err := os.Chmod(s.dir, 0o700); err != nil {
@@ -246,10 +247,12 @@ func (s *Store) Sync(hash string) error {
 	if e == nil {
 		return notFound(hash)
 	}
-	for _, path := range []string{e.path, s.dir} { // the directory has the name of the file
-		if err := syncPath(path); err != nil {
-			return fmt.Errorf("blob %s: %w", hash, err)
-		}
+
+	if err := syncPath(e.path); err != nil {
+		return fmt.Errorf("blob %s: %w", hash, err)
+	}
+	if err := journal.SyncDir(s.dir); err != nil { // the directory has the name of the file
+		return fmt.Errorf("blob %s: %w", hash, err)
 	}
 	return nil
 }

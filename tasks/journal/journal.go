@@ -114,7 +114,7 @@ func open(cfg Config) (*Journal, error) {
 		return nil, err
 	}
 	for _, dir := range []string{cfg.Dir, filepath.Join(cfg.Dir, valuesDir)} {
-		if err := os.MkdirAll(dir, 0o700); err != nil {
+		if err := MakeDirs(dir); err != nil {
 			return nil, err
 		}
 		if err := syncDir(filepath.Dir(dir)); err != nil {

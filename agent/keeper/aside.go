@@ -1,0 +1,189 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+// A keeper deletes its replica only if the other keepers have all its jobs, or if the user has ended the keepers. Any
+// other replica that must go is set aside: it moves into a new state directory beside Config.Dir. An agent of another
+// cluster that starts with this directory is the only keeper of these jobs.
+
+const (
+	// asideInfix stands between Config.Dir and the time in the name of such a directory.
+	asideInfix = "-set-aside-"
+	// asideFile is the file with the asideNote in it.
+	asideFile = "set-aside.json"
+)
+
+// Reasons to set a replica aside.
+const (
+	reasonRecovered = "another keeper was recovered without it"
+	reasonDamaged   = "it is damaged"
+	reasonRestored  = "it is older than it was, as after a restore from a backup"
+	reasonNoState   = "it has files but no records"
+)
+
+// asideNote describes a replica that was set aside.
+type asideNote struct {
+	Cluster string `json:"cluster"`
+	Reason  string `json:"reason"`
+}
+
+// setAside closes the replica and moves it away. It changes nothing if the new directory cannot be made. The caller
+// holds k.changing.
+func (k *Keeper) setAside(reason string) error {
+	if _, err := os.Stat(k.cfg.Dir); errors.Is(err, fs.ErrNotExist) {
+		return k.remove()
+	}
+
+	dir, err := k.makeAsideDir(reason)
+	if err != nil {
+		return fmt.Errorf("set the copy aside: %w", err)
+	}
+
+	k.closeReplica()
+	if err := os.Rename(k.cfg.Dir, filepath.Join(dir, filepath.Base(k.cfg.Dir))); err != nil {
+		err = fmt.Errorf("set the copy aside: %w", err)
+		k.setFault(err)
+		return errors.Join(err, os.RemoveAll(dir))
+	}
+	k.fault.Store(nil)
+	k.cfg.Announce(false)
+	k.logf("WARN", "this host has set its copy of the jobs aside, because %s; to read its jobs, see: scagent help keep: dir=%q", reason, dir)
+
+	if err := journal.SyncDir(dir); err != nil {
+		return err
+	}
+	return journal.SyncDir(filepath.Dir(dir))
+}
+
+// makeAsideDir creates a directory with a note.
+func (k *Keeper) makeAsideDir(reason string) (string, error) {
+	prefix := filepath.Base(k.cfg.Dir) + asideInfix + time.Now().UTC().Format("20060102T150405Z") + "-"
+	dir, err := os.MkdirTemp(filepath.Dir(k.cfg.Dir), prefix)
+	if err != nil {
+		return "", err
+	}
+
+	note := asideNote{Cluster: k.cfg.Cluster, Reason: reason}
+	if err := home.WriteJSON(filepath.Join(dir, asideFile), note); err != nil {
+		return "", errors.Join(err, os.RemoveAll(dir))
+	}
+	return dir, nil
+}
+
+// makeWay removes the replica for the leader of an epoch, or sets it aside if that leader may lack some of its jobs. The
+// caller holds k.changing.
+func (k *Keeper) makeWay(epoch uint64) error {
+	if k.fault.Load() != nil {
+		return k.setAside(reasonDamaged)
+	}
+
+	r := k.replica.Load()
+	if r == nil {
+		return nil
+	}
+	if last, _ := r.LastIndex(); last > 0 && r.Epoch != epoch {
+		return k.setAside(reasonRecovered)
+	}
+	k.logf("INFO", "this host removes its copy of the jobs, because the other keepers have them")
+	return k.remove()
+}
+
+// discardStateless disposes of a replica without records. A host that was stopped while it became a keeper has no files
+// either. The caller holds k.changing.
+func (k *Keeper) discardStateless() error {
+	files, _ := os.ReadDir(filepath.Join(k.cfg.Dir, blobsDir)) // a missing directory has no files
+	if len(files) > 0 {
+		return k.setAside(reasonNoState)
+	}
+	return k.remove()
+}
+
+// prepareAside returns the preparation of the storage if the state directory is one that was set aside, or nil.
+func (k *Keeper) prepareAside() (func(*storage) error, error) {
+	var note asideNote
+	if !home.ReadJSON(filepath.Join(filepath.Dir(k.cfg.Dir), asideFile), &note) {
+		return nil, nil
+	}
+	if note.Cluster == k.cfg.Cluster {
+		return nil, errors.New("this copy of the jobs was set aside, and would displace the keepers of its cluster; start the agent with another -cluster")
+	}
+
+	return func(s *storage) error {
+		st := s.current()
+		if st.ID == 0 || st.member(st.ID).Node == k.cfg.Self.Node { // an earlier start has done it
+			return nil
+		}
+		return s.recover(k.cfg.Self)
+	}, nil
+}
+
+// copiesAside lists the replicas that this host has set aside.
+func (k *Keeper) copiesAside() (copies []api.CopyAside) {
+	parent := filepath.Dir(k.cfg.Dir)
+	entries, _ := os.ReadDir(parent) // a missing directory has no copies
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), filepath.Base(k.cfg.Dir)+asideInfix) {
+			continue
+		}
+		dir := filepath.Join(parent, e.Name())
+		var note asideNote
+		if home.ReadJSON(filepath.Join(dir, asideFile), &note) {
+			copies = append(copies, api.CopyAside{Host: k.cfg.Self.Name, Dir: dir, Reason: note.Reason})
+		}
+	}
+	return copies
+}
+
+// noteDisplaced records a former keeper that has set its replica aside, so that reports still ask it.
+func (k *Keeper) noteDisplaced(node string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !slices.Contains(k.displaced, node) {
+		k.displaced = append(k.displaced, node)
+	}
+}
+
+// displacedNodes returns the nodes of noteDisplaced.
+func (k *Keeper) displacedNodes() []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.Clone(k.displaced)
+}
+
+// collectAside returns the copies that were set aside by this host, by the keepers, and by those that the leader has displaced.
+func (k *Keeper) collectAside(ctx context.Context, v *view) (copies []api.CopyAside) {
+	if _, asked := v.statuses[k.cfg.Self.Node]; !asked {
+		copies = k.copiesAside()
+	}
+	for _, s := range v.statuses {
+		copies = append(copies, s.Aside...)
+	}
+
+	var former []Host
+	for _, node := range v.Displaced {
+		_, asked := v.statuses[node]
+		if !asked && node != k.cfg.Self.Node && k.cfg.Alive(node) {
+			former = append(former, Host{Node: node})
+		}
+	}
+	for _, s := range k.look(ctx, view{}, former).statuses {
+		copies = append(copies, s.Aside...)
+	}
+
+	slices.SortFunc(copies, func(a, b api.CopyAside) int { return strings.Compare(a.Host+a.Dir, b.Host+b.Dir) })
+	return copies
+}

@@ -1,0 +1,150 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+// A host whose replica cannot be used stays a keeper, so that the pool does not take it for one without keepers. A
+// damaged replica stays in place until a leader assigns a new one, which shows that the others have a majority.
+
+const (
+	// blobsDir and recordsFile are the parts of a replica, below Config.Dir.
+	blobsDir    = "blobs"
+	recordsFile = "journal/" + Name + "/tasks.db"
+	// placeInterval is how often an idle keeper checks that its directory exists.
+	placeInterval = time.Second
+)
+
+var errRemoved = errors.New("its directory was removed")
+
+// fault is the reason why the replica of a keeper is not open.
+type fault struct {
+	err error
+}
+
+// isLoss reports whether an error means that only a new copy can mend the replica.
+func isLoss(err error) bool {
+	return errors.Is(err, journal.ErrDamaged) || errors.Is(err, errRemoved)
+}
+
+// setFault records why the replica is not open. The caller holds k.changing.
+func (k *Keeper) setFault(err error) {
+	k.fault.Store(&fault{err})
+	k.cfg.Announce(true)
+}
+
+// checkLost returns an error unless a leader may replace the replica that has a fault.
+func (k *Keeper) checkLost(f *fault) error {
+	if !isLoss(f.err) {
+		return f.err
+	}
+	if !isSameDir(filepath.Dir(k.cfg.Dir), k.stateDir) { // the key of the node is gone too
+		return errors.New("its state directory is gone; restart its agent")
+	}
+	return k.ctx.Err()
+}
+
+// isSameDir reports whether a path still leads to a directory. Only evidence of the contrary counts.
+func isSameDir(path string, dir fs.FileInfo) bool {
+	now, err := os.Stat(path)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	return dir == nil || os.SameFile(now, dir)
+}
+
+// checkPlace returns an error if the files of the replica were removed. Writes to the open files would still succeed.
+func (r *replica) checkPlace() error {
+	intact := isSameDir(r.cfg.Dir, r.dir)
+	for _, part := range []string{recordsFile, blobsDir} {
+		if _, err := os.Stat(filepath.Join(r.cfg.Dir, part)); errors.Is(err, fs.ErrNotExist) {
+			intact = false
+		}
+	}
+
+	if !intact {
+		return fmt.Errorf("%w: %s", errRemoved, r.cfg.Dir)
+	}
+	return nil
+}
+
+// watch stops a replica whose directory is removed, and closes one that is lost, so that the leader can replace it.
+func (k *Keeper) watch(r *replica) {
+	for wake.Wait(r.ctx, time.After(placeInterval)) {
+		if err := r.checkPlace(); err != nil {
+			r.halt(err)
+		}
+	}
+
+	cause := context.Cause(r.ctx)
+	if !isLoss(cause) {
+		return
+	}
+
+	k.changing.Lock()
+	defer k.changing.Unlock()
+	if k.replica.Load() == r {
+		k.setFault(cause)
+		k.closeReplica()
+	}
+}
+
+// describeCopy sets the fields of a status that do not depend on an open replica.
+func (k *Keeper) describeCopy(s *status) {
+	_, err := os.Stat(k.cfg.Dir)
+	s.HasCopy = err == nil
+	s.Aside = k.copiesAside()
+	s.Displaced = k.displacedNodes()
+	if k.cfg.Remembered != nil {
+		s.Remembered = k.cfg.Remembered()
+	}
+
+	f := k.fault.Load()
+	if f == nil {
+		return
+	}
+	s.HasCopy = true
+	s.Lost = isLoss(f.err)
+	s.Failure = f.err.Error()
+	switch {
+	case errors.Is(f.err, errRemoved):
+		s.Remedy = "restore the directory from a backup if you have one, and restart its agent"
+	case s.Lost:
+		s.Remedy = "stop its agent, and restore a backup or run: scagent journal salvage " + k.cfg.Dir
+	default:
+		s.Remedy = "remove the cause, and restart its agent"
+	}
+}
+
+// faultProblem returns the problem of keepers without a leader if one has a fault, or "".
+func (v *view) faultProblem(hosts []Host) string {
+	var faults, working []string
+	remedy := ""
+	for _, h := range hosts {
+		s := v.statuses[h.Node]
+		if s.Remedy != "" {
+			faults = append(faults, fmt.Sprintf("the copy of the keeper %s cannot be used: %s", h.Name, strings.ReplaceAll(s.Failure, ";", ",")))
+			remedy = s.Remedy
+		} else {
+			working = append(working, h.Name)
+		}
+	}
+
+	if v.Leads || len(faults) == 0 {
+		return ""
+	}
+	if len(working) > 0 { // a repaired copy could vote although it has forgotten entries
+		remedy = fmt.Sprintf("it gets a new one when a majority of the keepers works, so start the agent on %s, or run on one that is left: scagent keep -recover", strings.Join(working, " and "))
+	}
+	return strings.Join(faults, ", and ") + "; " + remedy
+}

@@ -1,0 +1,122 @@
+package keeper
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+)
+
+// A pool has two sets of keepers if the second was named while the first was off. Each set has its own key, and so its
+// own member pool. Their logs cannot be merged, so both run until the user ends one.
+
+// keeperSet is the keepers that have one key.
+type keeperSet struct {
+	pool  string   // the node id of its member pool
+	names []string // of its keepers that have answered
+	runs  bool     // its member pool runs
+}
+
+// setsOf groups hosts by their statuses. The first set gets the new jobs, see api.PoolOf.
+func setsOf(hosts []Host, statuses map[string]status) []keeperSet {
+	byPool := map[string]keeperSet{}
+	for _, h := range hosts {
+		s := statuses[h.Node]
+		if s.Pool == "" {
+			continue
+		}
+		set := byPool[s.Pool]
+		set.pool = s.Pool
+		set.names = append(set.names, h.Name)
+		set.runs = set.runs || s.Runs
+		byPool[s.Pool] = set
+	}
+
+	return slices.SortedFunc(maps.Values(byPool), func(a, b keeperSet) int {
+		switch {
+		case a.runs == b.runs:
+			return strings.Compare(a.pool, b.pool)
+		case a.runs:
+			return -1
+		}
+		return 1
+	})
+}
+
+// chooseSet notes the sets among some hosts, and limits the view to one. That is the set of this host if it is a
+// keeper, so that the user can address each set.
+func (v *view) chooseSet(hosts []Host, self string) {
+	v.sets = setsOf(hosts, v.statuses)
+	if len(v.sets) < 2 {
+		return
+	}
+
+	chosen := v.statuses[self].Pool
+	if chosen == "" {
+		chosen = v.sets[0].pool
+	}
+	maps.DeleteFunc(v.statuses, func(_ string, s status) bool { return s.Pool != "" && s.Pool != chosen })
+}
+
+// setsProblem returns the problem if there are several sets, or "".
+func (v *view) setsProblem() string {
+	if len(v.sets) < 2 {
+		return ""
+	}
+
+	var places []string
+	for _, set := range v.sets {
+		place := fmt.Sprintf("one on %s, whose ids of jobs begin with %.*s", strings.Join(set.names, ", "), len(tasks.ID{}.Owner()), set.pool)
+		if !set.runs {
+			place = fmt.Sprintf("one on %s, which does not run, so that lists lack its jobs", strings.Join(set.names, ", "))
+		}
+		places = append(places, place)
+	}
+
+	last := v.sets[len(v.sets)-1]
+	remedy := fmt.Sprintf("new jobs go to the first, so wait for the jobs of the last or cancel them, and then run on %s: scagent keep -none", last.names[0])
+	if !last.runs {
+		remedy = fmt.Sprintf("start the other keepers of the last, see scagent keep on %s, and then end it there with: scagent keep -none", last.names[0])
+	}
+	return fmt.Sprintf("the pool has %d sets of keepers: %s; %s", len(v.sets), strings.Join(places, ", and "), remedy)
+}
+
+// addCopies completes a report with what concerns whole copies: faults, further sets, and copies that were set aside.
+func (k *Keeper) addCopies(ctx context.Context, report *api.Keepers, v *view, hosts []Host) {
+	if problem := v.faultProblem(hosts); problem != "" {
+		report.Problem = problem
+	}
+	if problem := v.setsProblem(); problem != "" {
+		report.Problem = strings.TrimSuffix(problem+"; "+report.Problem, "; ")
+	}
+	report.SetAside = k.collectAside(ctx, v)
+}
+
+// StillKeeping returns those of some former keepers that may still be keepers. It asks them. A host that has no replica
+// any more is replaced by the keepers that it remembers itself, because these may be its successors.
+func (k *Keeper) StillKeeping(ctx context.Context, hosts []Host) (keeping []Host) {
+	asked := map[string]bool{}
+	for queue := slices.Clone(hosts); len(queue) > 0; queue = queue[1:] {
+		h := queue[0]
+		if asked[h.Node] {
+			continue
+		}
+		asked[h.Node] = true
+
+		if !k.cfg.Alive(h.Node) {
+			keeping = append(keeping, h)
+			continue
+		}
+		s := k.statusOf(ctx, h.Node, 0)
+		if s.err != nil || s.HasCopy || s.Pool != "" {
+			keeping = append(keeping, h)
+			continue
+		}
+		queue = append(queue, s.Remembered...)
+	}
+	return keeping
+}

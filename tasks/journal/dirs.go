@@ -1,0 +1,38 @@
+package journal
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// SyncDir makes the names in a directory durable. It does nothing if the file system cannot sync directories, or if
+// this user may not read the directory.
+func SyncDir(dir string) error {
+	err := syncDir(dir)
+	if errors.Is(err, fs.ErrPermission) {
+		return nil
+	}
+	return err
+}
+
+// MakeDirs creates a directory and its missing parents with mode 0700. It syncs each new directory in its parent,
+// because a power cut could otherwise remove it together with files that were synced.
+func MakeDirs(dir string) error { return makeDirs(dir, SyncDir) }
+
+func makeDirs(dir string, sync func(dir string) error) error {
+	parent := filepath.Dir(dir)
+	_, err := os.Stat(dir)
+	if !errors.Is(err, fs.ErrNotExist) || parent == dir {
+		return os.MkdirAll(dir, 0o700) // reports a file in place of the directory
+	}
+
+	if err := makeDirs(parent, sync); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return sync(parent)
+}
