@@ -15,8 +15,7 @@ import (
 
 // inLastingPool is inKeptPool with agents that keep their state over a restart.
 func inLastingPool(t *testing.T, n int, test func(t *testing.T, p *keptPool), opts ...any) {
-	lasting := func(_ int, cfg *agent.Config) { cfg.Temporary = false }
-	inKeptPool(t, n, test, append([]any{agenttest.KeepState(t), lasting}, opts...)...)
+	inKeptPool(t, n, test, append([]any{agenttest.KeepState(t)}, opts...)...)
 }
 
 // submitNap submits a detached job on n1.
