@@ -201,3 +201,26 @@ func TestTwoSetsOfKeepersAreReportedAndHideNoJob(t *testing.T) {
 		}
 	})
 }
+
+func TestDoctorNamesCopyThatWasSetAside(t *testing.T) {
+	inKeptPool(t, 3, func(t *testing.T, p *keptPool) {
+		p.keep("n1", "n2", "n3")
+		p.Cut(1, 3)
+		p.Cut(2, 3)
+		time.Sleep(10 * time.Second)
+		if err := p.Agent(3).Keep(t.Context(), api.KeepRequest{Recover: true}); err != nil {
+			t.Fatal(err)
+		}
+		p.Heal(1, 3)
+		p.Heal(2, 3)
+		time.Sleep(2 * time.Minute)
+
+		d, err := p.Agent(1).Diagnose(t.Context(), nil)
+		namesCopy := func(line string) bool {
+			return strings.HasPrefix(line, "n1 has set a copy") && strings.Contains(line, "pool-set-aside-")
+		}
+		if !slices.ContainsFunc(d.Checked, namesCopy) {
+			t.Errorf("Diagnose has checked %q, %v; want the directory of the copy", d.Checked, err)
+		}
+	})
+}
