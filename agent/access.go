@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/reach"
+	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/runner/process"
@@ -37,8 +37,7 @@ func (a *Agent) openAccess(context.Context) (err error) {
 		return err
 	}
 	if a.cfg.SecretFile != "" {
-		a.rotation.file, a.rotation.kept = a.cfg.SecretFile, cmp.Or(a.host, a).home.Path("secret")
-		if a.access.Keys, err = a.rotation.open(&a.cfg, a.id.key, a.name); err != nil {
+		if a.access.Keys, err = a.openKeys(); err != nil {
 			return err
 		}
 		a.id.id = a.access.Keys.Node() // with Config.PKI, it comes from the key of the certificate
@@ -59,6 +58,30 @@ func (a *Agent) openAccess(context.Context) (err error) {
 		a.runAs, err = a.cfg.taskUser(a.home.StateDir, a.settings.OpenPool.RunAs)
 	}
 	return err
+}
+
+// openKeys returns the keyring of a node with a secret.
+func (a *Agent) openKeys() (*secret.Keyring, error) {
+	a.rotation.file = a.cfg.SecretFile
+	a.rotation.kept = a.home.Path("secret")
+
+	switch {
+	case a.host != nil:
+		a.rotation.leader = a.host.access.Keys
+	case a.cfg.PKI == nil:
+		if err := a.removals.open(a.home.Path(removalsFile), &a.rotation); err != nil {
+			return nil, err
+		}
+		a.rotation.removals = &a.removals
+	}
+	return a.rotation.open(&a.cfg, a.id.key, a.name)
+}
+
+// closeRejected closes all connections whose secret is no longer accepted.
+func (a *Agent) closeRejected() {
+	a.hub.Recheck()
+	a.conns.CloseRejected()
+	a.public.CloseRejected()
 }
 
 // nobody is the default user for tasks of an agent that runs as root without a secret,

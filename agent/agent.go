@@ -59,6 +59,7 @@ type Agent struct {
 
 	access      reach.Access // who may connect to this node
 	rotation    rotation     // of the secret
+	removals    removals     // of hosts
 	copies      copies       // nodes with the identity of this one
 	invitations invitations
 	runAs       *process.User  // user that tasks run as; nil: the agent's own
@@ -103,6 +104,7 @@ func New(cfg Config) (*Agent, error) {
 	a.events = events{lifetime: &a.lifetime, feed: api.NewFeed()}
 	a.local.options = api.Options{
 		Ready: a.Ready, Metrics: metricsHandler(&a.parts, a.Ready), Elsewhere: a.elsewhere, Keeping: a, Owners: a.runningOwners,
+		Remove:  a.remove,
 		Refused: func() { a.parts.APIRefused.Add(1) },
 	}
 	return a, nil

@@ -46,8 +46,9 @@ type host struct {
 	id, addr   string
 	name       string // in gossip
 	secretFile string
-	socket     string // of the local API
-	token      string // for it over TCP
+	socket     string       // of the local API
+	token      string       // for it over TCP
+	network    port.Network // of the caller; nil: loopback
 
 	keeper, pool *host // in a second cluster with the same secret: its keeper, and the member pool
 }
@@ -145,6 +146,7 @@ var matrix = []struct {
 }
 
 // TestAccessMatrix tries every door of an agent in a secured pool with every kind of credentials.
+// TestAccessMatrixAfterRemoval tries them with the credentials of a removed host.
 func TestAccessMatrix(t *testing.T) {
 	now, old := secret.New(), secret.New()
 	chain := secret.Chain{{Secret: now}, {Secret: old, Until: time.Now().Add(-time.Minute)}}
@@ -268,8 +270,30 @@ func (h *host) ping(t *testing.T, c *caller) []byte {
 	return b.Bytes()
 }
 
+// callerSocket opens a UDP socket on the caller's host.
+func (h *host) callerSocket(t *testing.T) (net.PacketConn, error) {
+	if h.network == nil {
+		return net.ListenPacket("udp", "127.0.0.1:0")
+	}
+
+	l, packets, err := h.network.Listen(t.Context(), "0.0.0.0:0")
+	if err != nil {
+		return nil, err
+	}
+	t.Cleanup(func() { l.Close() })
+	return packets, nil
+}
+
+// dial opens a TCP connection from the caller's host.
+func (h *host) dial(ctx context.Context) (net.Conn, error) {
+	if h.network == nil {
+		return new(net.Dialer).DialContext(ctx, "tcp", h.addr)
+	}
+	return h.network.Dial(ctx, h.addr)
+}
+
 func byPacket(t *testing.T, h *host, c *caller) bool {
-	s, err := net.ListenPacket("udp", "127.0.0.1:0")
+	s, err := h.callerSocket(t)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -306,23 +330,30 @@ func byPacket(t *testing.T, h *host, c *caller) bool {
 // connect dials the host with the certificate of the caller, if it has one.
 func (c *caller) connect(t *testing.T, h *host, sort port.Sort, certificate bool) (net.Conn, error) {
 	t.Helper()
-	d := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{sort.ALPN()}}}
+	config := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{sort.ALPN()}}
 	if c.keys != nil && certificate {
-		d.Config = c.keys.Client(sort.ALPN(), h.id)
+		config = c.keys.Client(sort.ALPN(), h.id)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	conn, err := d.DialContext(ctx, "tcp", h.addr)
-	if err == nil {
-		conn.SetDeadline(time.Now().Add(10 * time.Second))
+	plain, err := h.dial(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return conn, err
+
+	conn := tls.Client(plain, config)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		plain.Close()
+		return nil, err
+	}
+	conn.SetDeadline(time.Now().Add(10 * time.Second))
+	return conn, nil
 }
 
 func byStream(t *testing.T, h *host, c *caller) bool {
 	dials := []func() (net.Conn, error){func() (net.Conn, error) { return c.connect(t, h, port.SortGossip, true) }}
 	if c.keys == nil {
-		dials = append(dials, func() (net.Conn, error) { return net.Dial("tcp", h.addr) })
+		dials = append(dials, func() (net.Conn, error) { return h.dial(t.Context()) })
 	}
 	for _, dial := range dials {
 		conn, err := dial()

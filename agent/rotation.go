@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/reach"
@@ -44,8 +45,14 @@ type rotation struct {
 	recheck   func()      // closes links whose secret is no longer accepted
 	announced wake.Signal // a member has announced a newer secret
 
-	// Only load and watch use the fields below.
-	read       string    // changes with the file
+	disconnect func()          // closes all connections whose secret is no longer accepted
+	removals   *removals       // nil with pki, and for the member pool
+	leader     *secret.Keyring // of the host of the member pool, which has no secrets of its own; nil for other nodes
+
+	mu   sync.Mutex // serializes changes of the secrets, and guards read
+	read string     // changes with the file
+
+	// Only watch uses the fields below.
 	toldEnd    time.Time // the end of a certificate that was logged
 	toldReload string    // why new certificates cannot be used, as it was logged
 }
@@ -60,12 +67,16 @@ func (r *rotation) open(cfg *Config, key ed25519.PrivateKey, name string) (*secr
 	if addr, err := cfg.advertise(netip.AddrPort{}); cfg.Advertise != "" && err == nil {
 		hosts = append(hosts, addr.Addr().String())
 	}
-	return secret.NewKeyring(secret.Config{Chain: chain, Key: key, PKI: cfg.PKI, Hosts: hosts})
+	return secret.NewKeyring(secret.Config{Chain: chain, Key: key, PKI: cfg.PKI, Hosts: hosts, Leader: r.leader})
 }
 
 // load reads the file with the secret. If the state directory has a replacement for that secret, load
 // returns it too.
 func (r *rotation) load() (secret.Chain, error) {
+	if r.leader != nil {
+		return r.leader.History(), nil
+	}
+
 	r.read = secret.Modified(r.file) // read first, so that a concurrent change is noticed later
 	chain, err := secret.Load(r.file)
 	if err != nil {
@@ -76,8 +87,14 @@ func (r *rotation) load() (secret.Chain, error) {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return nil, fmt.Errorf("%w; move it away if the one in %s is right", err, r.file)
+	case r.removals.withdraws(chain): // the agent may not write to the file
+		chain = kept
 	case kept.Has(chain.Current()) && kept.Current().Full() == chain.Current().Full():
-		return kept.Reload(chain), nil
+		chain = kept.Reload(chain)
+	}
+
+	if r.removals.withdraws(chain) { // the agent ended before it had written the files
+		return secret.Chain{{Secret: r.removals.newest()}}, nil
 	}
 	return chain, nil
 }
@@ -91,56 +108,101 @@ func (r *rotation) watch() {
 		inPool  = false
 		chain   = r.conns.Keys.Chain()
 	)
-	// replaced merges a chain into the accepted secrets. If that changes them, it stores and announces
-	// them.
-	replaced := func(c secret.Chain, from string, merge func(secret.Chain) (bool, error)) {
-		old := r.conns.Keys.Chain().Current()
-		ok, err := merge(c)
-		if err != nil {
-			r.conns.Logger.Printf("[WARN] agent: a newer secret was rejected: from=%s err=%q", from, err)
-		}
-		if !ok {
-			return
-		}
-		r.keep()
-		r.read = secret.Modified(r.file)
-		if r.conns.Keys.Chain().Current().Equal(old) {
-			r.conns.Logger.Printf("[INFO] agent: the list of replaced secrets has changed: from=%s", from)
-		} else {
-			r.conns.Logger.Printf("[INFO] agent: the secret was replaced: from=%s old_until=%s", from, r.conns.Keys.History()[1].Until.Format(time.RFC3339))
-		}
-		if err := r.conns.Pool.Broadcast([]byte{reach.MessageRotated}); err != nil {
-			r.conns.Logger.Printf("[WARN] agent: the new secret was not announced: err=%q", err)
-		}
-	}
 	for wake.Wait(r.conns.Context, r.conns.Beat(secretInterval)) {
 		r.renewCertificates()
 		due := r.announced.Take() // once per tick, however many messages arrive
-		if m := secret.Modified(r.file); m != r.read {
-			r.read = m
-			if c, err := secret.Load(r.file); err != nil {
-				r.conns.Logger.Printf("[ERR] agent: the secret cannot be read again, and the old one stays in force: err=%q", err)
-			} else if replaced(c, r.file, r.conns.Keys.Reload); !r.conns.Keys.Chain().Has(c.Current()) {
-				r.conns.Logger.Printf("[WARN] agent: the file has another secret, which does not replace the one in force; the agent will use it from the next start on: file=%s", r.file)
-			}
+		if r.leader == nil {
+			r.reload()
 		}
+
 		n := r.conns.Pool.Stats().Refused[membership.RefusedUnknownKey]
 		due = due || n > refused || time.Since(asked) > secretAsk || (r.conns.Present() > 1) != inPool
 		refused, inPool = n, r.conns.Present() > 1
-		if due && inPool {
+		if due && inPool && r.leader == nil {
 			asked = time.Now()
-			if c, from, err := r.ask(); err != nil {
-				r.conns.Logger.Printf("[DEBUG] agent: no member returned its secret: err=%q", err)
-			} else {
-				replaced(c, from, r.conns.Keys.Replace)
-			}
+			r.learn()
 		}
+
 		before := chain
 		chain = r.conns.Keys.Chain()
 		if slices.ContainsFunc(before, func(e secret.Entry) bool { return !chain.Has(e.Secret) }) {
 			r.conns.Logger.Print("[INFO] agent: a replaced secret is no longer accepted")
 			r.recheck()
 		}
+		if !r.conns.Keys.History().Has(before.Current()) { // a removal
+			r.disconnect()
+		}
+	}
+}
+
+// reload merges the secrets of the file if it has changed.
+func (r *rotation) reload() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	modified := secret.Modified(r.file)
+	if modified == r.read {
+		return
+	}
+	r.read = modified
+
+	c, err := secret.Load(r.file)
+	if err != nil {
+		r.conns.Logger.Printf("[ERR] agent: the secret cannot be read again, and the old one stays in force: err=%q", err)
+		return
+	}
+	if r.removals.withdraws(c) {
+		r.conns.Logger.Printf("[WARN] agent: the file has a secret that a removed host knows, and the agent ignores it: file=%s", r.file)
+		return
+	}
+
+	r.mergeLocked(c, r.file, r.conns.Keys.Reload)
+	if !r.conns.Keys.Chain().Has(c.Current()) {
+		r.conns.Logger.Printf("[WARN] agent: the file has another secret, which does not replace the one in force; the agent will use it from the next start on: file=%s", r.file)
+	}
+}
+
+// learn merges the secrets of another member.
+func (r *rotation) learn() {
+	old := r.conns.Keys.Chain().Current()
+	c, from, err := r.ask()
+	if err != nil {
+		r.conns.Logger.Printf("[DEBUG] agent: no member returned its secret: err=%q", err)
+		return
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if !r.conns.Keys.Chain().Current().Equal(old) { // the member may have been removed meanwhile
+		return
+	}
+	r.mergeLocked(c, from, r.conns.Keys.Replace)
+
+	if current := r.conns.Keys.Chain().Current(); r.removals != nil && !current.Equal(old) {
+		r.removals.noteRotation(old, current)
+	}
+}
+
+// mergeLocked merges a chain into the accepted secrets. If that changes them, it stores and announces them.
+func (r *rotation) mergeLocked(c secret.Chain, from string, merge func(secret.Chain) (bool, error)) {
+	old := r.conns.Keys.Chain().Current()
+	ok, err := merge(c)
+	if err != nil {
+		r.conns.Logger.Printf("[WARN] agent: a newer secret was rejected: from=%s err=%q", from, err)
+	}
+	if !ok {
+		return
+	}
+
+	r.keepLocked()
+	if r.conns.Keys.Chain().Current().Equal(old) {
+		r.conns.Logger.Printf("[INFO] agent: the list of replaced secrets has changed: from=%s", from)
+	} else {
+		r.conns.Logger.Printf("[INFO] agent: the secret was replaced: from=%s old_until=%s", from, r.conns.Keys.History()[1].Until.Format(time.RFC3339))
+	}
+	if err := r.conns.Pool.Broadcast([]byte{reach.MessageRotated}); err != nil {
+		r.conns.Logger.Printf("[WARN] agent: the new secret was not announced: err=%q", err)
 	}
 }
 
@@ -165,9 +227,9 @@ func (r *rotation) renewCertificates() {
 	}
 }
 
-// keep stores the secrets for the next start: in the configured file if the agent may
+// keepLocked stores the secrets for the next start: in the configured file if the agent may
 // write to it, and in the state directory.
-func (r *rotation) keep() {
+func (r *rotation) keepLocked() {
 	chain := r.conns.Keys.History()
 	if b, err := os.ReadFile(r.file); err != nil || !bytes.Equal(b, chain.Text()) {
 		if err := chain.Save(r.file); err != nil {
@@ -177,6 +239,7 @@ func (r *rotation) keep() {
 	if err := chain.Save(r.kept); err != nil {
 		r.conns.Logger.Printf("[ERR] agent: the new secret cannot be stored, and the agent may not find the pool after a restart: err=%q", err)
 	}
+	r.read = secret.Modified(r.file)
 }
 
 // ask fetches the secrets of a random member that may submit. It asks masters first, because other

@@ -39,6 +39,9 @@ func (a *Agent) publicServer() *http.Server {
 	if a.access.Secured() {
 		s.Handle("GET "+secretPath, reach.Members, a.rotation.serve)
 	}
+	if a.rotation.removals != nil {
+		s.Handle("POST "+removalPath, reach.Invited, a.removals.serve)
+	}
 	if a.conns.Relay != nil {
 		s.Handle("POST "+reach.RelayPath, reach.Members, a.conns.ServeRelay)
 		s.Handle("POST "+reach.MeetPath+"{token}", reach.Members, a.conns.ServeMeeting)

@@ -176,6 +176,8 @@ func (a *Agent) openPort(ctx context.Context) error {
 	a.copies.home, a.copies.conns, a.copies.pki = a.home, a.conns, a.cfg.PKI != nil
 	a.copies.self = doctor.Process{ID: a.id.id, Boot: a.id.boot, Name: a.name}
 	a.rotation.pki, a.rotation.conns, a.rotation.recheck = a.cfg.PKI, a.conns, func() { a.hub.Recheck() }
+	a.rotation.disconnect = a.closeRejected
+	a.removals.conns = a.conns
 	return nil
 }
 
@@ -355,7 +357,10 @@ func (a *Agent) openPool(ctx context.Context) error {
 	pc := a.cfg.poolConfig()
 	pc.Seeds = invite.Seeds(pc.Seeds, a.cfg.SecretFile)
 	pc.ID, pc.Boot, pc.Name = a.id.id, a.id.boot, a.name
-	pc.Document, pc.Traits = a.document.Document, membership.KnowsKeepers
+	pc.Document, pc.Traits = a.document.Document, membership.KnowsKeepers|membership.KnowsRemovals
+	if a.cfg.Temporary {
+		pc.Traits |= membership.Transient
+	}
 	if a.term != nil {
 		pc.Traits |= membership.Replicated
 	}
@@ -415,6 +420,9 @@ func (a *Agent) openPool(ctx context.Context) error {
 		a.wg.Go(func() { a.health.WatchLoad(a.ctx, a.conns.Beat, host) })
 	}
 	a.serve(a.port.HTTP(), a.publicServer())
+	if a.rotation.removals != nil {
+		a.wg.Go(a.removals.watch)
+	}
 	if a.access.Secured() {
 		a.wg.Go(a.rotation.watch)
 	} else {

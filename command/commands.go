@@ -49,6 +49,7 @@ func commands() []subcommand {
 		{"join", "join a pool by an invitation, or at an address", withOptions(joinFlags, runJoin)},
 		{"leave", "make the agent leave the pool and end", withAgent(onlyCommon(noOperands), runLeave)},
 		{"force-leave", "remove a member that failed for good", withAgent(onlyCommon(checkMember), runForceLeave)},
+		{"remove", "shut hosts out of a pool with a secret, for good", withAgent(removeFlags, runRemove)},
 		{"secret", "make, show or replace the cluster's secret", withOptions(secretFlags, runSecret)},
 		{"info", "show this agent: version, addresses, posture, limits, counters", withAgent(onlyCommon(noOperands), runInfo)},
 		{"doctor", "find out why nodes do not see each other or get no work", withOptions(onlyCommon(checkAddrs), runDoctor)},

@@ -238,6 +238,13 @@ func (a *agentValues) completeOperand(name string, m *manual, n int, last string
 			}
 		}
 		return list
+	case name == "remove":
+		for _, m := range a.members() {
+			if !m.Self && !m.OfKeepers() {
+				list = append(list, candidate{word: m.Name, about: m.Status + ", " + m.ID})
+			}
+		}
+		return list
 	case name == "data":
 		return a.dataKeys(true, "", "=")
 	case n == 0 && len(m.words()) > 0:

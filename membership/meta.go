@@ -18,7 +18,7 @@ import (
 //
 //	size     field
 //	1        format, now 2; a reader rejects other formats
-//	1        flags: 1 available, 2 others cannot connect to the node; 4 to 16: see Traits
+//	1        flags: 1 available, 2 others cannot connect to the node; 4 to 64: see Traits
 //	1        roles: 1 worker, 2 master, 4 tracker
 //	varint   slots
 //	varint   busy slots

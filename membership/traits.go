@@ -7,11 +7,13 @@ type Traits byte
 const (
 	// Replicated marks a node that moves between hosts with its state. Its newest boot represents it, and older ones
 	// are no copies.
-	Replicated   Traits = 1 << 2
-	Keeper       Traits = 1 << 3 // the host has a replica of such a node
-	KnowsKeepers Traits = 1 << 4 // its version knows these traits
+	Replicated    Traits = 1 << 2
+	Keeper        Traits = 1 << 3 // the host has a replica of such a node
+	KnowsKeepers  Traits = 1 << 4 // its version knows these traits
+	KnowsRemovals Traits = 1 << 5 // its version can receive the secret of a removal
+	Transient     Traits = 1 << 6 // it has a new id at each start
 
-	allTraits = Replicated | Keeper | KnowsKeepers
+	allTraits = Replicated | Keeper | KnowsKeepers | KnowsRemovals | Transient
 )
 
 // Has reports whether t includes a trait.

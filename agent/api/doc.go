@@ -48,6 +48,7 @@
 //	DELETE /v1/invitations/{id}   withdraws it → OpenInvitation
 //	POST /v1/leave
 //	POST /v1/force-leave          ForceLeaveRequest → Member
+//	POST /v1/remove               RemoveRequest → Removal
 //	GET  /v1/doctor               Diagnosis; the header Scagent-Addrs has addresses of other nodes
 //	POST /v1/bench                BenchRequest → BenchLine a line, as they are measured; ends when the client hangs up
 //	PUT  /v1/blobs                bytes → Blob

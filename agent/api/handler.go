@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -36,6 +37,8 @@ type Options struct {
 	Elsewhere func(w http.ResponseWriter, r *http.Request, id tasks.ID) (answered bool, err error)
 	// Keeping serves /v1/keepers. Default: the route is not found.
 	Keeping Keeping
+	// Remove serves /v1/remove. Default: the route is not found.
+	Remove func(context.Context, RemoveRequest) (Removal, error)
 	// Owners returns what forwards detached jobs to the keepers, or nil. Default: all jobs stay with this agent.
 	Owners func() *Owners
 	// Metrics serves /metrics. Default: no metrics.
@@ -101,6 +104,7 @@ func (h *handler) routes() []route {
 		{"HEAD", "/v1/blobs/{hash}", h.getBlob, nil},
 		{"DELETE", "/v1/blobs/{hash}", h.dropBlob, nil},
 		{"POST", "/v1/force-leave", withBody(h, h.forceLeave), nil},
+		{"POST", "/v1/remove", withBody(h, h.remove), nil},
 		{"GET", "/v1/doctor", h.doctor, nil},
 		{"GET", "/metrics", h.metrics, nil},
 		{"GET", healthz, h.healthz, nil},

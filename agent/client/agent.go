@@ -82,6 +82,12 @@ func (c *Client) Leave(ctx context.Context) error {
 	return c.call(ctx, http.MethodPost, "/v1/leave", nil)
 }
 
+// Remove shuts hosts out of a pool with a secret: the other known members get a new secret. The code of the error is
+// not_found if the agent is too old for this request.
+func (c *Client) Remove(ctx context.Context, r api.RemoveRequest) (api.Removal, error) {
+	return ask[api.Removal](ctx, c, http.MethodPost, "/v1/remove", nil, r)
+}
+
 // ForceLeave removes a failed member from the lists of all nodes, by its name or id. It returns the
 // member's last state.
 func (c *Client) ForceLeave(ctx context.Context, member string) (api.Member, error) {

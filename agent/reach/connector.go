@@ -66,6 +66,7 @@ type Connector struct {
 	BadMessages atomic.Uint64 // see Handle
 
 	started   time.Time
+	sessions  sessions       // that this node has opened
 	dials     chan struct{}  // has a token for each dial that another node has caused
 	notJoined rate.Sometimes // limits log lines that strangers can cause with announcements
 	outside   atomic.Pointer[outside]
@@ -151,6 +152,7 @@ func (c *Connector) secure(ctx context.Context, sort port.Sort, node string, con
 	config := c.TLS(sort, node)
 	began := time.Now()
 	conn, err := c.Port.Secure(ctx, sort, conn, config)
+	c.sessions.add(conn)
 	if err == nil && config != nil { // the handshake takes one round trip, also through a relay
 		c.noteRoundTrip(node, began)
 	}

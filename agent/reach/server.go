@@ -20,7 +20,7 @@ const (
 	Members    Caller = iota + 1 // nodes, by their certificate
 	Submitters                   // nodes whose certificate lets them submit
 	Anyone                       // also programs such as curl, with a signature: see secret.SignRequest
-	Invited                      // every client; the handler checks the key of an invitation
+	Invited                      // every client; the handler checks the key of an invitation, or of a node
 )
 
 // A guest is a connection without a client certificate. It stays open between requests. Without a secret
@@ -39,9 +39,10 @@ type Server struct {
 	Refused atomic.Uint64 // unauthorized requests
 	Crowded atomic.Uint64 // connections closed because there were too many
 
-	mux    http.ServeMux
-	crowd  *port.Crowd
-	nonces secret.Nonces
+	mux      http.ServeMux
+	crowd    *port.Crowd
+	nonces   secret.Nonces
+	sessions sessions // of clients with a verified certificate
 }
 
 // HTTP returns the HTTP server. Requests are small and must arrive soon. Answers can be large, and have no
@@ -61,7 +62,8 @@ func (s *Server) HTTP() *http.Server {
 func (s *Server) watchGuests(c net.Conn, state http.ConnState) {
 	switch state {
 	case http.StateNew:
-		if t, ok := c.(*tls.Conn); ok && len(t.ConnectionState().PeerCertificates) > 0 {
+		if hasVerifiedCertificate(c) {
+			s.sessions.add(c)
 			return
 		}
 		if _, ok := s.crowd.Enter(c); !ok {
@@ -73,6 +75,17 @@ func (s *Server) watchGuests(c net.Conn, state http.ConnState) {
 			s.Crowded.Add(1)
 		}
 	}
+}
+
+// hasVerifiedCertificate reports whether the handshake of a connection has verified a certificate of the client.
+func hasVerifiedCertificate(c net.Conn) bool {
+	t, ok := c.(*tls.Conn)
+	if !ok {
+		return false
+	}
+
+	state := t.ConnectionState()
+	return len(state.PeerCertificates) > 0 && !secret.IsKeyOnly(&state)
 }
 
 // Handle serves a pattern to some clients.

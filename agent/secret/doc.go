@@ -47,4 +47,11 @@
 //
 // While the old secret is accepted, its holders can fetch the new one. Nodes that were off during
 // the change do so. To lock somebody out, replace the secret without this grace period.
+//
+// # Removal
+//
+// A Removal replaces all secrets by one that only the listed nodes get. The removed hosts have the old
+// secrets, so the new one travels on connections on which both ends prove their node keys, see
+// Keyring.KeyOnlyClient. The new chain does not contain the old secrets, and Chain.Merge ignores every
+// chain that follows from them.
 package secret

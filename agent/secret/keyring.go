@@ -15,11 +15,12 @@ import (
 // Keyring has the credentials of a node in a secured pool: its own key and the secrets that it
 // accepts. Its methods may be called from any goroutine.
 type Keyring struct {
-	key   ed25519.PrivateKey // constant
-	node  string             // constant
-	pki   *PKI               // constant; nil: certificates come from the secret
-	hosts []string           // constant
-	now   func() time.Time   // constant
+	key    ed25519.PrivateKey // constant
+	node   string             // constant
+	pki    *PKI               // constant; nil: certificates come from the secret
+	hosts  []string           // constant
+	now    func() time.Time   // constant
+	leader *Keyring           // constant; see Config.Leader
 
 	mu    sync.Mutex // serializes changes of state
 	state atomic.Pointer[state]
@@ -34,6 +35,7 @@ type state struct {
 	certs  []*tls.Certificate // one for each entry of chain; none with PKI
 	gossip []seal.Key
 	beacon [][]byte
+	copyOf *state // the state of the leader that this one follows
 }
 
 // learnTime is how long the old secret encrypts gossip after it was replaced, so that all members can learn
@@ -49,6 +51,9 @@ type Config struct {
 	// certificate has a name only for clients that ask for it, so that a scan of the network
 	// reveals no names. It has the addresses for clients that ask for no name.
 	Hosts []string
+	// Leader is the keyring of another node in this process. If it is set, the keyring always has the secrets of
+	// that one.
+	Leader *Keyring
 }
 
 // NewKeyring returns the keyring of the node with the key.
@@ -56,7 +61,7 @@ func NewKeyring(c Config) (*Keyring, error) {
 	if len(c.Chain) == 0 {
 		return nil, errors.New("the keyring has no secret")
 	}
-	k := &Keyring{key: c.Key, pki: c.PKI, hosts: c.Hosts, now: time.Now}
+	k := &Keyring{key: c.Key, pki: c.PKI, hosts: c.Hosts, now: time.Now, leader: c.Leader}
 	if k.pki != nil {
 		k.node = k.pki.own.Load().node
 	} else {
@@ -68,9 +73,13 @@ func NewKeyring(c Config) (*Keyring, error) {
 // set replaces the chain. The keys of old encrypt gossip and beacons until a time, if it is still accepted,
 // otherwise those of the current secret.
 func (k *Keyring) set(c Chain, old *Secret, until time.Time) error {
+	return k.setState(&state{all: slices.Clone(c), until: until}, old)
+}
+
+// setState completes a state that has all and until, and stores it.
+func (k *Keyring) setState(st *state, old *Secret) error {
 	now := k.now()
-	st := &state{all: slices.Clone(c), until: until}
-	for i, e := range c {
+	for i, e := range st.all {
 		if i > 0 && e.expired(now) {
 			continue
 		}
@@ -86,7 +95,7 @@ func (k *Keyring) set(c Chain, old *Secret, until time.Time) error {
 		st.beacon = append(st.beacon, e.Secret.discovery[:])
 	}
 	i := 0
-	if now.Before(until) {
+	if now.Before(st.until) {
 		i = max(0, st.chain.index(old))
 	}
 	st.seal = st.chain[i].Secret
@@ -106,6 +115,10 @@ func (k *Keyring) certificate(st *state, i int) *tls.Certificate {
 
 // current removes expired secrets and returns the state.
 func (k *Keyring) current() *state {
+	if k.leader != nil {
+		return k.follow()
+	}
+
 	st := k.state.Load()
 	now := k.now()
 	sealed := st.seal == st.chain.Current() || now.Before(st.until)
@@ -118,6 +131,20 @@ func (k *Keyring) current() *state {
 	if err := k.set(st.all, st.seal, st.until); err != nil {
 		return st // does not happen: these certificates were issued before
 	}
+	return k.state.Load()
+}
+
+// follow copies the secrets of the leader if they have changed, and returns the state.
+func (k *Keyring) follow() *state {
+	if st := k.state.Load(); st.copyOf == k.leader.current() {
+		return st
+	}
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+
+	lead := k.leader.current()
+	_ = k.setState(&state{all: lead.all, until: lead.until, copyOf: lead}, lead.seal) // the leader has issued such certificates
 	return k.state.Load()
 }
 

@@ -35,6 +35,10 @@ func newConfig(protocols ...string) *tls.Config {
 func (k *Keyring) Server(protocols ...string) *tls.Config {
 	outer := newConfig(protocols...)
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if hello.ServerName == keyOnlyName && k.pki == nil && slices.Equal(hello.SupportedProtos, []string{"http/1.1"}) {
+			return k.keyOnlyServer(), nil
+		}
+
 		st := k.current()
 		cert, err := k.certFor(st, hello)
 		if err != nil {

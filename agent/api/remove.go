@@ -1,0 +1,44 @@
+package api
+
+import "net/http"
+
+// CodeCannotRemove is the code of the errors of POST /v1/remove.
+const CodeCannotRemove = "cannot_remove"
+
+// RemoveRequest is the body of POST /v1/remove, whose answer is a Removal.
+type RemoveRequest struct {
+	Hosts  []string `json:"hosts"`             // names or ids of the members to shut out
+	DryRun bool     `json:"dry_run,omitempty"` // change nothing
+	// Stay has the ids of Removal.Stay of a dry run. Members that have joined since then do not get the new secret.
+	// Default: all known members get it, except Hosts.
+	Stay []string `json:"stay,omitempty"`
+}
+
+// Removal describes which hosts are shut out, and which get the new secret.
+type Removal struct {
+	Removed []KnownHost `json:"removed"`
+	Stay    []KnownHost `json:"stay"`
+}
+
+// KnownHost is a host of a Removal.
+type KnownHost struct {
+	ID       string `json:"id"`
+	Name     string `json:"name"`
+	Addr     string `json:"addr"` // ip:port
+	Present  bool   `json:"present"`
+	LastSeen Time   `json:"last_seen"`
+	Token    bool   `json:"token,omitempty"`    // it has proved a worker token, and gets only a token
+	Outdated bool   `json:"outdated,omitempty"` // its version cannot receive the new secret
+	Updated  bool   `json:"updated,omitempty"`  // it has confirmed that it has the new secret
+}
+
+// remove shuts hosts out of the pool.
+func (h *handler) remove(r *http.Request, req RemoveRequest) (any, error) {
+	if h.o.Remove == nil {
+		return nil, notFound(r)
+	}
+	if len(req.Hosts) == 0 {
+		return nil, badRequest("hosts is missing; want the names or the ids of the members to shut out")
+	}
+	return h.o.Remove(r.Context(), req)
+}

@@ -1,0 +1,261 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/membership"
+)
+
+const (
+	removalPath      = "/scagent/v1/removal"
+	maxExchangeBytes = 2 << 20
+	exchangeTimeout  = 5 * time.Second
+)
+
+// exchange is the request and the answer of removalPath. Both ends have proved their node keys.
+type exchange struct {
+	Claims secret.Claims `json:"claims"`          // of the sender
+	Grant  *grant        `json:"grant,omitempty"` // for the receiver
+}
+
+// message returns what this node sends to a node with some claims.
+func (r *removals) message(node string, claims secret.Claims) exchange {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	accepted := r.conns.Keys.Chain()
+	now := time.Now()
+	return exchange{
+		Claims: r.state.bases(accepted, now).Claims(r.conns.ID),
+		Grant:  r.state.grantFor(node, claims, accepted, now),
+	}
+}
+
+// serve serves removalPath to the holders of known keys.
+func (r *removals) serve(w http.ResponseWriter, req *http.Request) {
+	node, err := secret.KeyHolder(req.TLS)
+	if err != nil || !r.recognizes(req.Context(), node) {
+		http.Error(w, "want the key of a known member", http.StatusForbidden)
+		return
+	}
+
+	var in exchange
+	if err := json.NewDecoder(http.MaxBytesReader(w, req.Body, maxExchangeBytes)).Decode(&in); err != nil {
+		http.Error(w, "the request cannot be read", http.StatusBadRequest)
+		return
+	}
+	if r.applies(in.Grant, r.bases()) {
+		r.consider(node, in.Grant)
+	}
+
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	_ = json.NewEncoder(w).Encode(r.message(node, in.Claims)) // an error means that the client is gone
+}
+
+// recognizes reports whether a node is a known member or an heir.
+func (r *removals) recognizes(ctx context.Context, node string) bool {
+	if r.hasKey(node) {
+		return true
+	}
+	if _, listed := r.conns.Pool.Member(node); !listed || r.isAway() {
+		return false
+	}
+
+	r.noteMembers(ctx) // the node may have joined after the last check
+	return r.hasKey(node)
+}
+
+func (r *removals) hasKey(node string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if m, ok := r.state.Known[node]; ok {
+		return !m.Shared
+	}
+	if len(r.state.Grants) == 0 {
+		return false
+	}
+	_, isHeir := r.state.Grants[len(r.state.Grants)-1].Removal.Heir(node)
+	return isHeir
+}
+
+// consider handles a grant that a member has sent.
+func (r *removals) consider(from string, g *grant) {
+	if r.isAway() {
+		r.catchUp(map[string]*grant{from: g})
+		return
+	}
+	if err := r.adopt(*g); err != nil {
+		r.conns.Logger.Printf("[WARN] agent: a removal was not adopted: from=%s err=%q", from, err)
+	}
+}
+
+// send makes one exchange with a known member.
+func (r *removals) send(ctx context.Context, node string, out exchange) (in exchange, err error) {
+	timeout := exchangeTimeout
+	if out.Grant != nil { // the receiver may ask other members first
+		timeout *= 2
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	body, err := json.Marshal(out)
+	if err != nil {
+		return in, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+node+removalPath, bytes.NewReader(body))
+	if err != nil {
+		return in, err
+	}
+
+	transport := &http.Transport{
+		DialContext:            func(context.Context, string, string) (net.Conn, error) { return r.dial(ctx, node) },
+		DisableKeepAlives:      true,
+		DisableCompression:     true,
+		MaxResponseHeaderBytes: 8 << 10,
+	}
+	res, err := transport.RoundTrip(req)
+	if err != nil {
+		return in, err
+	}
+	defer res.Body.Close()
+
+	if res.StatusCode != http.StatusOK {
+		return in, fmt.Errorf("node %s answers %s", node, res.Status)
+	}
+	err = json.NewDecoder(io.LimitReader(res.Body, maxExchangeBytes)).Decode(&in)
+	return in, err
+}
+
+// dial connects to the last addresses of a known member. It uses no relay, because relays need a common secret.
+func (r *removals) dial(ctx context.Context, node string) (net.Conn, error) {
+	r.mu.Lock()
+	addrs := r.state.Known[node].Addrs
+	r.mu.Unlock()
+
+	if listed, err := r.conns.Pool.Endpoints(node); err == nil {
+		unlisted := slices.DeleteFunc(slices.Clone(addrs), func(a netip.AddrPort) bool { return slices.Contains(listed, a) })
+		addrs = slices.Concat(listed, unlisted)
+	}
+	if len(addrs) == 0 {
+		return nil, errors.New("the member has no known address")
+	}
+
+	return membership.DialAny(ctx, addrs, func(ctx context.Context, addr string) (net.Conn, error) {
+		return r.conns.Port.DialAs(ctx, port.SortHTTP, addr, r.conns.Keys.KeyOnlyClient(node))
+	})
+}
+
+// visit asks a member for its claims, and sends it the grant that it needs. It returns the last answer.
+func (r *removals) visit(ctx context.Context, node string) (exchange, error) {
+	in, err := r.send(ctx, node, r.message(node, nil))
+	if err != nil {
+		return in, err
+	}
+
+	out := r.message(node, in.Claims)
+	if out.Grant == nil {
+		return in, nil
+	}
+	return r.send(ctx, node, out)
+}
+
+// pickNodes returns up to n of the ids, at random.
+func pickNodes(ids []string, n int) []string {
+	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	return ids[:min(len(ids), n)]
+}
+
+// visitAbsent visits some members that do not answer in gossip. They may have another secret than this node.
+func (r *removals) visitAbsent() {
+	absent := slices.DeleteFunc(r.reachable(), func(id string) bool {
+		m, _ := r.conns.Pool.Member(id)
+		return m.Status == membership.Alive
+	})
+	answers := forEachNode(pickNodes(absent, maxRoutine), func(id string) (exchange, error) { return r.visit(r.conns.Context, id) })
+
+	for id, in := range answers {
+		if r.applies(in.Grant, r.bases()) {
+			r.catchUp(map[string]*grant{id: in.Grant})
+		}
+	}
+}
+
+// reachable returns the known members whose version serves removalPath.
+func (r *removals) reachable() (ids []string) {
+	for id, m := range r.known() {
+		if !m.Outdated {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// catchUp asks the known members for removals, and adopts the one that most of them have. offered has the grants
+// that have already arrived, by sender.
+func (r *removals) catchUp(offered map[string]*grant) {
+	offers := map[string]*grant{}
+	maps.Copy(offers, offered)
+	answers := forEachNode(pickNodes(r.reachable(), maxWitnesses), func(id string) (exchange, error) {
+		return r.send(r.conns.Context, id, r.message(id, nil))
+	})
+	for id, in := range answers {
+		if in.Grant != nil {
+			offers[id] = in.Grant
+		}
+	}
+
+	bases := r.bases()
+	maps.DeleteFunc(offers, func(_ string, g *grant) bool { return !r.applies(g, bases) })
+
+	// A node that has found a removal asks again at the next check, because a further one may follow.
+	r.mu.Lock()
+	r.away = len(offers) > 0 || r.countAlive() <= 1
+	r.mu.Unlock()
+	if len(offers) == 0 {
+		return
+	}
+
+	g, err := mostWitnessed(offers)
+	if err == nil {
+		err = r.adopt(*g)
+	}
+	if err != nil {
+		r.notAdopted.Do(func() { r.conns.Logger.Printf("[ERR] agent: a removal was not adopted: err=%q", err) })
+	}
+}
+
+// mostWitnessed returns the grant whose removal more members have than any other. It prefers a whole secret to its
+// token.
+func mostWitnessed(offers map[string]*grant) (*grant, error) {
+	witnesses := map[string]int{}
+	grants := map[string]*grant{}
+	for _, g := range offers {
+		id := g.Removal.ID()
+		witnesses[id]++
+		if grants[id] == nil || g.Secret.Full() {
+			grants[id] = g
+		}
+	}
+
+	ids := slices.SortedFunc(maps.Keys(witnesses), func(a, b string) int { return witnesses[b] - witnesses[a] })
+	if len(ids) > 1 && witnesses[ids[0]] == witnesses[ids[1]] {
+		return nil, errors.New("equally many members have different removals; copy the secret file from a host that you trust, and start this agent again")
+	}
+	return grants[ids[0]], nil
+}

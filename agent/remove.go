@@ -1,0 +1,203 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+)
+
+// remove shuts hosts out of the pool, see client.Client.Remove.
+func (a *Agent) remove(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
+	if err := a.running(); err != nil {
+		return api.Removal{}, err
+	}
+
+	a.removals.making.Lock()
+	defer a.removals.making.Unlock()
+
+	plan, err := a.planRemoval(ctx, req)
+	if err == nil && !req.DryRun {
+		err = a.applyRemoval(&plan)
+	}
+	if err != nil {
+		return api.Removal{}, &api.Error{Code: api.CodeCannotRemove, Message: tasks.Clean(err.Error()), Status: http.StatusConflict}
+	}
+	return plan, nil
+}
+
+// checkRemoves returns the reason why this node cannot remove hosts.
+func (a *Agent) checkRemoves() error {
+	switch {
+	case !a.access.Secured():
+		return errors.New("this pool has no secret, so it cannot shut a host out; secure it, and invite only the hosts that shall stay: scagent invite")
+	case a.cfg.PKI != nil:
+		return errors.New("this pool has its own authority, whose certificates scagent cannot revoke; give the other hosts certificates of a new authority, and a new secret: scagent secret rotate -now")
+	case !a.access.Submits():
+		return errors.New("this host has a worker token; run the command on a host with the whole secret")
+	}
+	return nil
+}
+
+// planRemoval returns the hosts that a request removes, and those that stay.
+func (a *Agent) planRemoval(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
+	var plan api.Removal
+	if err := a.checkRemoves(); err != nil {
+		return plan, err
+	}
+
+	hosts := a.knownHosts(ctx)
+	for _, name := range req.Hosts {
+		h, err := a.findHost(hosts, name)
+		if err != nil {
+			return plan, err
+		}
+		if !hasHost(plan.Removed, h.ID) {
+			plan.Removed = append(plan.Removed, h)
+		}
+	}
+
+	for _, h := range hosts {
+		confirmed := len(req.Stay) == 0 || slices.Contains(req.Stay, h.ID) || h.ID == a.id.id
+		if confirmed && !hasHost(plan.Removed, h.ID) {
+			plan.Stay = append(plan.Stay, h)
+		}
+	}
+
+	if err := a.checkKeepersStay(ctx, &plan); err != nil {
+		return plan, err
+	}
+	a.markTokens(ctx, plan.Stay)
+	return plan, ctx.Err()
+}
+
+func hasHost(hosts []api.KnownHost, id string) bool {
+	return slices.ContainsFunc(hosts, func(h api.KnownHost) bool { return h.ID == id })
+}
+
+// knownHosts returns this host and all members whose keys it knows, sorted by name.
+func (a *Agent) knownHosts(ctx context.Context) []api.KnownHost {
+	a.removals.noteMembers(ctx)
+
+	self := a.pool.Self()
+	hosts := []api.KnownHost{{ID: self.ID, Name: self.Name, Addr: self.AddrPort.String(), Present: true, LastSeen: api.Time{Time: time.Now()}}}
+	for id, m := range a.removals.known() {
+		listed, _ := a.pool.Member(id)
+		h := api.KnownHost{ID: id, Name: m.Name, Present: listed.Status.Present(), LastSeen: api.Time{Time: m.Seen}, Outdated: m.Outdated}
+		if len(m.Addrs) > 0 {
+			h.Addr = m.Addrs[0].String()
+		}
+		hosts = append(hosts, h)
+	}
+
+	slices.SortFunc(hosts, func(a, b api.KnownHost) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	return hosts
+}
+
+// findHost returns the host with a name or an id, if it can be removed. An id takes precedence, because a host
+// chooses its name.
+func (a *Agent) findHost(hosts []api.KnownHost, name string) (api.KnownHost, error) {
+	isID := hasHost(hosts, name)
+	var found []api.KnownHost
+	var ids []string
+	for _, h := range hosts {
+		if h.ID == name || !isID && h.Name == name {
+			found = append(found, h)
+			ids = append(ids, h.ID)
+		}
+	}
+
+	pool, _ := api.PoolOf(a.pool.Members())
+	switch {
+	case len(found) == 0 && pool.ID != "" && (name == pool.Name || name == pool.ID):
+		return api.KnownHost{}, errors.New("the member pool is no host: the keepers run it; to end them: scagent keep -none")
+	case len(found) == 0:
+		return api.KnownHost{}, fmt.Errorf("this host knows no member %q; see: scagent members, or shut out all holders of the secret with: scagent secret rotate -now", name)
+	case len(found) > 1:
+		return api.KnownHost{}, fmt.Errorf("several hosts are named %q; name those to remove by their ids: %v", name, ids)
+	case found[0].ID == a.id.id:
+		return api.KnownHost{}, fmt.Errorf("%s is this host, which would know the new secret; run the command on a host that stays", name)
+	}
+	return found[0], nil
+}
+
+// checkKeepersStay returns an error if a keeper would not get the new secret.
+func (a *Agent) checkKeepersStay(ctx context.Context, plan *api.Removal) error {
+	keepers := a.Keepers(ctx).Keepers
+	isKeeper := func(id string) bool {
+		if len(keepers) > 0 {
+			return slices.ContainsFunc(keepers, func(k api.Keeper) bool { return k.ID == id })
+		}
+		m, _ := a.pool.Member(id)
+		return m.Traits.Has(membership.Keeper)
+	}
+
+	for _, h := range plan.Removed {
+		if isKeeper(h.ID) {
+			return fmt.Errorf("%s is a keeper; first name keepers without it: scagent keep HOST…", h.Name)
+		}
+	}
+	for _, h := range plan.Stay {
+		if h.Outdated && isKeeper(h.ID) {
+			return fmt.Errorf("the keeper %s has an older version, which cannot receive the new secret; upgrade it first", h.Name)
+		}
+	}
+	return nil
+}
+
+// markTokens marks the present hosts that have a worker token. It asks for their certificates, because gossip can
+// be forged.
+func (a *Agent) markTokens(ctx context.Context, hosts []api.KnownHost) {
+	var present []string
+	for _, h := range hosts {
+		if h.Present && h.ID != a.id.id {
+			present = append(present, h.ID)
+		}
+	}
+
+	proven := a.removals.prove(ctx, present)
+	for i, h := range hosts {
+		peer, ok := proven[h.ID]
+		hosts[i].Token = ok && !peer.Submit
+	}
+}
+
+// applyRemoval replaces the secret of this node, and sends the new one to the hosts that stay. It marks those that
+// confirm it. The others fetch it later.
+func (a *Agent) applyRemoval(plan *api.Removal) error {
+	var removed, present []string
+	var heirs []secret.Heir
+	for _, h := range plan.Removed {
+		removed = append(removed, h.ID)
+	}
+	for _, h := range plan.Stay {
+		heirs = append(heirs, secret.Heir{Node: h.ID, TokenOnly: h.Token})
+		if h.Present && !h.Outdated && h.ID != a.id.id {
+			present = append(present, h.ID)
+		}
+	}
+
+	removal, next, err := a.access.Keys.Chain().Remove(a.id.id, removed, heirs)
+	if err != nil {
+		return err
+	}
+	if err := a.removals.adopt(grant{Removal: removal, Secret: storedSecret{next}}); err != nil {
+		return err
+	}
+
+	// The delivery goes on if the client disconnects.
+	answers := forEachNode(present, func(id string) (exchange, error) { return a.removals.visit(a.ctx, id) })
+	for i, h := range plan.Stay {
+		_, confirmed := answers[h.ID].Claims[next.Cluster()]
+		plan.Stay[i].Updated = confirmed || h.ID == a.id.id
+	}
+	return nil
+}

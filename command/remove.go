@@ -1,0 +1,159 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+)
+
+// maxJobsOfRemoved is how many runs remove searches for jobs of the removed hosts. Open runs take precedence.
+const maxJobsOfRemoved = 1000
+
+// removeOptions are the parsed arguments of remove.
+type removeOptions struct {
+	common
+	yes bool
+}
+
+func removeFlags(o *removeOptions, f *flagSet) {
+	f.boolean(&o.yes, "yes", "do not ask")
+	o.common.define(f)
+	f.finish = func(hosts []string) error {
+		if len(hosts) == 0 {
+			return errors.New("want the name or the id of at least one host")
+		}
+		return nil
+	}
+}
+
+// runRemove shuts hosts out of the pool.
+func runRemove(ctx context.Context, e *Env, cl *client.Client, o *removeOptions, hosts []string) (int, error) {
+	plan, err := cl.Remove(ctx, api.RemoveRequest{Hosts: hosts, DryRun: true})
+	if hasCode(err, api.CodeNotFound) {
+		return 0, errors.New("the agent of this host is too old to remove hosts; start it again with this version of scagent")
+	}
+	if err != nil {
+		return 0, err
+	}
+
+	if !o.yes {
+		if err := confirmRemoval(e, &plan); err != nil {
+			return 0, err
+		}
+	}
+
+	// The ids tie the removal to the list that the user has seen.
+	done, err := cl.Remove(ctx, api.RemoveRequest{Hosts: hostIDs(plan.Removed), Stay: hostIDs(plan.Stay)})
+	if err != nil {
+		return 0, err
+	}
+	if err := e.print(o.json, done, formatRemoval(&done, "removed", outcomeOfHost)); err != nil {
+		return 0, err
+	}
+
+	noteOutdated(e, done.Stay, "copy the secret file of this host there (or the output of: scagent secret token), and start the agent again")
+	noteJobsOfRemoved(ctx, e, cl, done.Removed)
+
+	silent := hostNames(done.Stay, func(h api.KnownHost) bool { return h.Present && !h.Updated && !h.Outdated })
+	if silent != "" {
+		return 0, fmt.Errorf("the secret is replaced, but these members have not confirmed it, and accept the old one until they fetch it: %s; see: scagent members", silent)
+	}
+	return exitOK, nil
+}
+
+// confirmRemoval shows the plan, and returns an error unless the user accepts it.
+func confirmRemoval(e *Env, plan *api.Removal) error {
+	fmt.Fprint(e.Stderr, formatRemoval(plan, "will be removed", prospectOfHost))
+	noteOutdated(e, plan.Stay, "upgrade them first, or copy the new secret file there afterwards")
+
+	if !e.InTerminal || !e.confirm("Do you recognize all hosts that get the new secret, and remove the others?") {
+		return errors.New("nothing was changed; to remove the hosts without a question, add: -yes")
+	}
+	return nil
+}
+
+// prospectOfHost says what a removal will do for a host that stays.
+func prospectOfHost(h api.KnownHost) string {
+	switch {
+	case h.Outdated:
+		return "is cut off: older version"
+	case !h.Present:
+		return "gets the new secret on its return; last seen " + h.LastSeen.Local().Format(time.DateTime)
+	case h.Token:
+		return "gets the new worker token"
+	}
+	return "gets the new secret"
+}
+
+// outcomeOfHost says what a removal has done for a host that stays.
+func outcomeOfHost(h api.KnownHost) string {
+	switch {
+	case h.Updated && h.Token:
+		return "has the new worker token"
+	case h.Updated:
+		return "has the new secret"
+	case h.Present && !h.Outdated:
+		return "has not confirmed"
+	}
+	return prospectOfHost(h)
+}
+
+// formatRemoval returns a table. removed is the state of the removed hosts, and state returns that of the others.
+func formatRemoval(r *api.Removal, removed string, state func(api.KnownHost) string) string {
+	t := table{{"NAME", "ID", "ADDRESS", "STATE"}}
+	for _, h := range r.Removed {
+		t = append(t, []string{clean(h.Name), h.ID, h.Addr, removed})
+	}
+	for _, h := range r.Stay {
+		t = append(t, []string{clean(h.Name), h.ID, h.Addr, state(h)})
+	}
+	return t.String()
+}
+
+// noteOutdated names the members whose version cannot receive the new secret.
+func noteOutdated(e *Env, hosts []api.KnownHost, remedy string) {
+	if names := hostNames(hosts, func(h api.KnownHost) bool { return h.Outdated }); names != "" {
+		e.note("members of an older version cannot receive the new secret: %s; %s", names, remedy)
+	}
+}
+
+// noteJobsOfRemoved names the open jobs that the removed hosts have handed to the keepers.
+func noteJobsOfRemoved(ctx context.Context, e *Env, cl *client.Client, removed []api.KnownHost) {
+	runs, err := cl.Runs(ctx, maxJobsOfRemoved)
+	if err != nil {
+		e.note("the jobs of the removed hosts cannot be listed: %s; see: scagent tasks", clean(err.Error()))
+		return
+	}
+
+	for _, run := range runs {
+		i := slices.IndexFunc(removed, func(h api.KnownHost) bool { return h.ID == run.From })
+		if i >= 0 && run.FinishedAt == nil {
+			e.note("the keepers go on with a job of %s: %s; to end it: scagent cancel %s", clean(removed[i].Name), clean(shorten(run.Command, 60)), run.Run)
+		}
+	}
+
+	if k, err := cl.Keepers(ctx); err == nil && len(k.Keepers) > 0 && !k.Running {
+		e.note("the keepers do not answer, so they may have further jobs of the removed hosts; see later: scagent tasks")
+	}
+}
+
+func hostIDs(hosts []api.KnownHost) []string {
+	return each(hosts, func(h api.KnownHost) string { return h.ID })
+}
+
+// hostNames returns the names of the hosts that match, with commas.
+func hostNames(hosts []api.KnownHost, match func(api.KnownHost) bool) string {
+	var names []string
+	for _, h := range hosts {
+		if match(h) {
+			names = append(names, clean(h.Name))
+		}
+	}
+	return strings.Join(names, ", ")
+}
