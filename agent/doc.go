@@ -25,7 +25,7 @@
 // here (tasks.go), and events those of the pool (events.go). Both share its state
 // (lifetime.go). Other types watch over a part: the document (resources.go), the secret
 // (rotation.go), and copies of the state directory (copied.go). invitation.go lets hosts in,
-// and changes an open pool into a secured one.
+// and changes an open pool into a secured one. remove.go and removal.go shut hosts out.
 //
 // # The local API
 //

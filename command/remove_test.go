@@ -54,9 +54,9 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 
 			con := newConsole(c.typed)
 			con.InTerminal = c.typed != ""
-			status := Run(con.Env, append([]string{"remove", "-addr", addr}, strings.Fields(c.line)...))
+			status := Run(&con.Env, append([]string{"remove", "-addr", addr}, strings.Fields(c.line)...))
 
-			said := con.stdout.String() + con.stderr.String()
+			said := con.out.String() + con.err.String()
 			if status != c.status || strings.Contains(said, "unrelated") {
 				t.Errorf("exit status %d, want %d and no job of another host:\n%s", status, c.status, said)
 			}

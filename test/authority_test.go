@@ -96,6 +96,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 		"content.Path": content.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": reach.ProbePath, "bus.Path": bus.Path,
 		"api.OwnedTasks": api.OwnedTasks, "api.OwnedRuns": api.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": reach.RelayPath,
 		"reach.MeetPath": reach.MeetPath, "secretPath": "/scagent/v1/secret", "api.PoolPrefix": api.PoolPrefix, "keeper.Path": keeper.Path,
+		"removalPath": "/scagent/v1/removal",
 	}
 	callers := map[string]string{"Members": "member", "Submitters": "submit", "Anyone": "member", "Invited": "anybody"}
 	inspect(t, "../agent/routes.go", func(n ast.Node) {
