@@ -60,14 +60,14 @@ func (a *Agent) planRemoval(ctx context.Context, req api.RemoveRequest) (api.Rem
 		if err != nil {
 			return plan, err
 		}
-		if !hasHost(plan.Removed, h.ID) {
+		if !hasKnownHost(plan.Removed, h.ID) {
 			plan.Removed = append(plan.Removed, h)
 		}
 	}
 
 	for _, h := range hosts {
 		confirmed := len(req.Stay) == 0 || slices.Contains(req.Stay, h.ID) || h.ID == a.id.id
-		if confirmed && !hasHost(plan.Removed, h.ID) {
+		if confirmed && !hasKnownHost(plan.Removed, h.ID) {
 			plan.Stay = append(plan.Stay, h)
 		}
 	}
@@ -79,7 +79,7 @@ func (a *Agent) planRemoval(ctx context.Context, req api.RemoveRequest) (api.Rem
 	return plan, ctx.Err()
 }
 
-func hasHost(hosts []api.KnownHost, id string) bool {
+func hasKnownHost(hosts []api.KnownHost, id string) bool {
 	return slices.ContainsFunc(hosts, func(h api.KnownHost) bool { return h.ID == id })
 }
 
@@ -105,7 +105,7 @@ func (a *Agent) knownHosts(ctx context.Context) []api.KnownHost {
 // findHost returns the host with a name or an id, if it can be removed. An id takes precedence, because a host
 // chooses its name.
 func (a *Agent) findHost(hosts []api.KnownHost, name string) (api.KnownHost, error) {
-	isID := hasHost(hosts, name)
+	isID := hasKnownHost(hosts, name)
 	var found []api.KnownHost
 	var ids []string
 	for _, h := range hosts {
