@@ -353,9 +353,9 @@ func TestGetChangesNothing(t *testing.T) {
 				r.Body, r.ContentLength = io.NopCloser(strings.NewReader(`{"available":false,"addrs":["a"]}`)), 33
 				r.Header.Set("Content-Type", "application/json")
 			})
-			endless := r.Pattern == "/v1/runs/{id}/events"                                                         // the task does not end, so the handler aborts the request
-			missing := a.Code == 404 && (r.Pattern == "/v1/tasks/{id}/files/{hash}" || r.Pattern == "/v1/keepers") // there are no files or keepers
-			notKept := a.Code == 409 && r.Pattern == "/v1/tasks/{id}/retry"                                        // the backend has no journal
+			endless := r.Pattern == "/v1/runs/{id}/events"                                                                                           // the task does not end, so the handler aborts the request
+			missing := a.Code == 404 && (r.Pattern == "/v1/tasks/{id}/files/{hash}" || r.Pattern == "/v1/keepers" || r.Pattern == "/v1/invitations") // the backend has none of these
+			notKept := a.Code == 409 && r.Pattern == "/v1/tasks/{id}/retry"                                                                          // the backend has no journal
 			if through != endless || a.Code != 200 && !missing && !notKept {
 				t.Errorf("%s %s: %d %s, panicked: %t; want an answer", r.Method, r.Pattern, a.Code, a.Body, through)
 			}

@@ -46,6 +46,10 @@ func (h *handler) invitations(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) withdrawInvitation(w http.ResponseWriter, r *http.Request) error {
+	if err := noBody(r); err != nil {
+		return err
+	}
+
 	b, ok := h.b.(invitationLister)
 	if !ok {
 		return notFound(r)
