@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/exec/process"
 )
 
 // access returns who may connect to an agent with this configuration, without the keys of its secret.

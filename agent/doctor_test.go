@@ -7,7 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks/runner/fitness"
+	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 
 func TestDiagnoseFindsUnfitWorker(t *testing.T) {

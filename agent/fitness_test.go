@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/fitness"
+	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 
 // TestUnfitWorkerGetsNoTasks checks that an unfit worker announces the reason and gets tasks again

@@ -1,9 +1,9 @@
 package agent
 
 import (
-	"github.com/scagent/scagent/tasks/runner/helper"
-	"github.com/scagent/scagent/tasks/runner/process"
-	"github.com/scagent/scagent/tasks/runner/supervisor"
+	"github.com/scagent/scagent/tasks/exec/helper"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/supervisor"
 )
 
 // helpers are the helper processes of an agent, by name.

@@ -16,8 +16,8 @@ import (
 	"github.com/scagent/scagent/agent/metrics"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/runner/function"
-	"github.com/scagent/scagent/tasks/runner/process"
 )
 
 // Info describes this agent.

@@ -8,22 +8,22 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/supervisor"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/command"
 	"github.com/scagent/scagent/tasks/runner/file"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/tasks/runner/git"
-	"github.com/scagent/scagent/tasks/runner/pool"
-	"github.com/scagent/scagent/tasks/runner/process"
 	"github.com/scagent/scagent/tasks/runner/shipped"
-	"github.com/scagent/scagent/tasks/runner/supervisor"
-	"github.com/scagent/scagent/tasks/runner/workdir"
 	"github.com/scagent/scagent/tasks/worker"
 )
 
 // runners run the tasks of a worker.
 type runners struct {
 	supervisor *supervisor.Supervisor
-	processes  *pool.Pool // of scripts and shipped programs
+	processes  *children.Pool // of scripts and shipped programs
 	functions  *shipped.Runner
 	byKind     map[tasks.Kind]worker.Runner // those that the policy allows
 	clear      func()                       // removes old mirrors of git
@@ -40,7 +40,7 @@ func openRunners(cfg *Config, h *home.Home, user *process.User, secured bool, fu
 	} else {
 		sc.Reserve = h.Path("reserve")
 	}
-	r := &runners{processes: pool.New()}
+	r := &runners{processes: children.New()}
 	var err error
 	if r.supervisor, err = supervisor.Open(sc); err != nil {
 		return nil, err

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/process"
-	"github.com/scagent/scagent/tasks/runner/workdir"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
 // programHost is a Config.Network for tests that also runs the programs of commands. A real process would stop the

@@ -26,7 +26,7 @@ import (
 	"github.com/scagent/scagent/command"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/exec/process"
 )
 
 // submitter is the number of the agent that gets all commands. The agents n2 and n3 are the workers.

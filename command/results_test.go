@@ -12,8 +12,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/process"
-	"github.com/scagent/scagent/tasks/runner/workdir"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/test/apitest"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/fitness"
-	"github.com/scagent/scagent/tasks/runner/workdir"
+	"github.com/scagent/scagent/tasks/exec/fitness"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/worker"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
-	"github.com/scagent/scagent/tasks/runner/fitness"
+	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 
 // maxSkew is the largest harmless difference of two clocks. Signed requests allow two minutes.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/scagent/scagent/tasks/account"
+	"github.com/scagent/scagent/tasks/exec/account"
 )
 
 // Listener is the socket of an agent. It accepts connections of the users that may use it, and

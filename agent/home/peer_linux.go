@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/scagent/scagent/tasks/account"
+	"github.com/scagent/scagent/tasks/exec/account"
 )
 
 // socketPeer reads SO_PEERCRED and SO_PEERGROUPS, see unix(7) and socket(7).

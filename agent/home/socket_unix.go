@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/scagent/scagent/tasks/account"
+	"github.com/scagent/scagent/tasks/exec/account"
 	"golang.org/x/sys/unix"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/process"
-	"github.com/scagent/scagent/tasks/runner/supervisor"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"golang.org/x/time/rate"
 )
 

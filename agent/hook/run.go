@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"golang.org/x/time/rate"
 )
 

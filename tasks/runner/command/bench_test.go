@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/command"
-	"github.com/scagent/scagent/tasks/runner/process"
-	"github.com/scagent/scagent/tasks/runner/workdir"
 )
 
 // BenchmarkTrue runs /bin/true as a command task, and with os/exec, pipes and a process group. The two

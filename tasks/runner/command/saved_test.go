@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/workdir"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
 func TestStoppedTaskReturnsSavedFiles(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/file"
-	"github.com/scagent/scagent/tasks/runner/workdir"
 )
 
 // script returns a file task with arguments.

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/command"
 	"github.com/scagent/scagent/tasks/runner/file"
-	"github.com/scagent/scagent/tasks/runner/workdir"
 )
 
 // On a file system that is mounted noexec only programs that were sent there cannot run. Other workers

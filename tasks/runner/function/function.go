@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/lazy"
-	"github.com/scagent/scagent/tasks/runner/process"
 )
 
 // MaxTextBytes bounds the text of an error in an Outcome.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/exec/process"
 )
 
 // commit returns the id of the commit that ref names in the repository. It updates the mirror,

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/runner/git"
-	"github.com/scagent/scagent/tasks/runner/process"
 	"github.com/scagent/scagent/test/suite"
 )
 

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/git"
-	"github.com/scagent/scagent/tasks/runner/workdir"
 )
 
 // repo is a repository to clone.

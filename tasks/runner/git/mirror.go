@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/process"
-	"github.com/scagent/scagent/tasks/runner/workdir"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
 // headRef is the ref in a mirror for the HEAD of its repository.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/exec/process"
 )
 
 // The stages of Step.

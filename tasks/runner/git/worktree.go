@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/exec/process"
 )
 
 // checkout makes a work tree of a ref of a repository, with its submodules. The origin of the work

@@ -17,8 +17,8 @@ import (
 	"github.com/dop251/goja/parser"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/runner/js/child"
-	"github.com/scagent/scagent/tasks/runner/process"
 )
 
 // MaxCalls is how deep a script's calls may nest. The time to unwind calls that pass

@@ -1,13 +1,13 @@
 package js
 
-import "github.com/scagent/scagent/tasks/runner/pool"
+import "github.com/scagent/scagent/tasks/exec/children"
 
 // NewInProcess returns a Runner that evaluates scripts in this process.
 func NewInProcess() *Runner { return &Runner{} }
 
 // NewInChild returns a Runner with a pool of its own.
 func NewInChild(cfg Config) *Runner {
-	cfg.Pool = pool.New()
+	cfg.Pool = children.New()
 	return New(cfg)
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/helper"
+	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/runner/js"
 )
 

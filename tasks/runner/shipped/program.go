@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/runner/function"
-	"github.com/scagent/scagent/tasks/runner/pool"
-	"github.com/scagent/scagent/tasks/runner/process"
-	"github.com/scagent/scagent/tasks/runner/workdir"
 )
 
 // maxFrameBytes bounds a frame of a process.
@@ -27,7 +27,7 @@ const maxFrameBytes = tasks.MaxLargeValueBytes + tasks.MaxSpecBytes
 // program is a shipped program on this worker.
 type program struct {
 	// These fields are constant.
-	pool.Program
+	children.Program
 	hash, path string
 	expiry     *time.Timer
 	installing chan struct{} // has a token while installed is read or set
@@ -38,7 +38,7 @@ type program struct {
 
 func newProgram(hash string, cfg *workdir.Config, logger *log.Logger) *program {
 	path := filepath.Join(cfg.Root, "program-"+hash)
-	return &program{hash: hash, path: path, installing: make(chan struct{}, 1), Program: pool.Program{
+	return &program{hash: hash, path: path, installing: make(chan struct{}, 1), Program: children.Program{
 		Name:          "the program",
 		Spec:          process.Spec{Argv: []string{path, argument}, Nets: cfg.Nets, User: cfg.User, Limits: cfg.Limits},
 		MaxFrameBytes: maxFrameBytes, OwnTimeout: true, Check: check, Crashed: crashed,
@@ -82,7 +82,7 @@ func (g *program) install(ctx context.Context, a *tasks.Attempt, c *tasks.Conten
 }
 
 // check accepts only the results that a function can have.
-func check(r *pool.Result) error {
+func check(r *children.Result) error {
 	codes := []tasks.Code{tasks.OK, tasks.Failed, tasks.Panic, tasks.BadInput, tasks.NoFunction, tasks.Cancelled, tasks.Timeout}
 	if !slices.Contains(codes, r.Code) || r.Encoding > tasks.Msgpack {
 		return fmt.Errorf("a result of code %s and encoding %d", r.Code, r.Encoding)
@@ -94,7 +94,7 @@ func check(r *pool.Result) error {
 var runtimeError = lazy.MustCompile(`(?m)^(?:panic|fatal error): (.*)`)
 
 // crashed returns the outcome of a call whose process has ended.
-func crashed(c *pool.Crash) tasks.Outcome {
+func crashed(c *children.Crash) tasks.Outcome {
 	if c.Signal != "" {
 		return c.Outcome(context.Background())
 	}

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/function"
-	"github.com/scagent/scagent/tasks/runner/pool"
-	"github.com/scagent/scagent/tasks/runner/process"
-	"github.com/scagent/scagent/tasks/runner/workdir"
 )
 
 // Runner runs functions: those of shipped programs, and the registered ones. It is safe for concurrent use.
@@ -21,14 +21,14 @@ type Runner struct {
 	registered *function.Registry
 	cfg        workdir.Config
 	logger     *log.Logger
-	processes  *pool.Pool
+	processes  *children.Pool
 
 	mu       sync.Mutex
-	programs map[string]*program // by hash: those that were called within pool.MaxIdle
+	programs map[string]*program // by hash: those that were called within children.MaxIdle
 }
 
 // New returns a Runner. Its programs are files in cfg.Root.
-func New(cfg workdir.Config, processes *pool.Pool, registered *function.Registry, logger *log.Logger) *Runner {
+func New(cfg workdir.Config, processes *children.Pool, registered *function.Registry, logger *log.Logger) *Runner {
 	return &Runner{registered: registered, cfg: cfg, logger: logger, processes: processes, programs: map[string]*program{}}
 }
 
@@ -57,7 +57,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
-	return r.processes.Call(ctx, &g.Program, &pool.Call{Attempt: a, Stdout: records{a.Logger}, Input: input, Grace: cmp.Or(a.Task.Grace, r.cfg.Grace)})
+	return r.processes.Call(ctx, &g.Program, &children.Call{Attempt: a, Stdout: records{a.Logger}, Input: input, Grace: cmp.Or(a.Task.Grace, r.cfg.Grace)})
 }
 
 // acquire returns the program with a hash for one call. The caller must call release.
@@ -67,7 +67,7 @@ func (r *Runner) acquire(hash string) *program {
 	g := r.programs[hash]
 	if g == nil {
 		g = newProgram(hash, &r.cfg, r.logger)
-		g.expiry = time.AfterFunc(pool.MaxIdle, func() { r.expire(g) })
+		g.expiry = time.AfterFunc(children.MaxIdle, func() { r.expire(g) })
 		r.programs[hash] = g
 	}
 	g.calls++
@@ -78,7 +78,7 @@ func (r *Runner) release(g *program) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	g.calls--
-	g.expiry.Reset(pool.MaxIdle)
+	g.expiry.Reset(children.MaxIdle)
 }
 
 // expire removes a program, unless it is in use. Its processes end at the same time.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/runner/function"
-	"github.com/scagent/scagent/tasks/runner/pool"
 )
 
 // argument is the only argument of a process that a worker has started.
@@ -55,17 +55,17 @@ func Serve(functions *function.Registry) {
 		fmt.Fprintln(os.Stderr, "the program cannot serve its functions:", err)
 		os.Exit(2)
 	}
-	pool.Serve(in, out, handler{functions}.call)
+	children.Serve(in, out, handler{functions}.call)
 }
 
 // handler makes the calls of a process.
 type handler struct{ functions *function.Registry }
 
 // call calls the function of a request.
-func (h handler) call(ctx context.Context, input []byte, stdout, stderr io.Writer) pool.Result {
+func (h handler) call(ctx context.Context, input []byte, stdout, stderr io.Writer) children.Result {
 	var r request
 	if err := tasks.Unpack(input, &r); err != nil {
-		return pool.Result{Code: tasks.BadInput, Text: err.Error()}
+		return children.Result{Code: tasks.BadInput, Text: err.Error()}
 	}
 	if r.Timeout != 0 {
 		var cancel context.CancelFunc
@@ -81,5 +81,5 @@ func (h handler) call(ctx context.Context, input []byte, stdout, stderr io.Write
 		Task: &tasks.Task{Kind: tasks.Function, Name: r.Function, Packed: r.Packed, Args: r.Args, Metadata: r.Metadata, FileValue: true},
 		ID:   tasks.ID(r.Task), Run: tasks.ID(r.Run), N: r.Attempt, Node: r.Node, Caller: r.Caller, CallerID: r.CallerID, Logger: logger, Stderr: stderr,
 	})
-	return pool.Result{Code: o.Code, Final: o.Fault == tasks.FaultFinal, Text: o.Text, Value: o.Value, Encoding: o.Encoding}
+	return children.Result{Code: o.Code, Final: o.Fault == tasks.FaultFinal, Text: o.Text, Value: o.Value, Encoding: o.Encoding}
 }

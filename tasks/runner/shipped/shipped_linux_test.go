@@ -25,9 +25,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/function"
-	"github.com/scagent/scagent/tasks/runner/pool"
-	"github.com/scagent/scagent/tasks/runner/workdir"
 )
 
 // The test binary is the shipped program, and do is its function.
@@ -103,7 +103,7 @@ func TestMain(m *testing.M) {
 	if dir := os.Getenv(agentEnv); dir != "" {
 		a := attempt("v1", "hang")
 		a.Logger = slog.New(slog.NewTextHandler(os.Stdout, nil))
-		New(workdir.Config{Root: dir}, pool.New(), nil, log.Default()).Run(context.Background(), a)
+		New(workdir.Config{Root: dir}, children.New(), nil, log.Default()).Run(context.Background(), a)
 		return
 	}
 	m.Run()
@@ -160,7 +160,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t}
-	f.Runner = New(workdir.Config{Root: t.TempDir(), Grace: time.Hour}, pool.New(), function.NewRegistry(), log.New(&f.log, "", 0))
+	f.Runner = New(workdir.Config{Root: t.TempDir(), Grace: time.Hour}, children.New(), function.NewRegistry(), log.New(&f.log, "", 0))
 	t.Cleanup(f.Close)
 	return f
 }
@@ -238,12 +238,12 @@ func TestProcessIsReusedUnlessBusy(t *testing.T) {
 }
 
 func TestIdleProcessEndsAndProgramIsRemoved(t *testing.T) {
-	old := pool.MaxIdle
-	t.Cleanup(func() { pool.MaxIdle = old })
-	pool.MaxIdle = 20 * time.Millisecond
+	old := children.MaxIdle
+	t.Cleanup(func() { children.MaxIdle = old })
+	children.MaxIdle = 20 * time.Millisecond
 	f := newFixture(t)
 	stop := f.begin(attempt("v1", "wait"))
-	time.Sleep(3 * pool.MaxIdle)
+	time.Sleep(3 * children.MaxIdle)
 	if len(f.files()) != 1 || stop(tasks.StopCancel).Code != tasks.Cancelled {
 		t.Error("a busy process was treated as idle")
 	}

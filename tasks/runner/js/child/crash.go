@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/lazy"
-	"github.com/scagent/scagent/tasks/runner/pool"
 )
 
 // noMemory matches what the Go runtime writes when it gets no more memory. The last
@@ -16,13 +16,13 @@ var noMemory = lazy.MustCompile("out of memory|cannot allocate memory|ThreadSani
 
 // crashed returns the outcome of a script whose process has ended by itself. Its code is Panic if
 // the reason is unknown.
-func (cfg Config) crashed(c *pool.Crash) tasks.Outcome {
+func (cfg Config) crashed(c *children.Crash) tasks.Outcome {
 	state := cmp.Or(c.Signal, fmt.Sprint("exit status ", c.Status))
 	switch {
 	case !c.Ready:
 		reason, _, _ := strings.Cut(strings.TrimSpace(c.Output), "\n")
 		text := "start a process for scripts: " + cmp.Or(reason, "it did not become ready: "+state)
-		return tasks.Outcome{Code: tasks.Internal, Fault: tasks.FaultStart, Text: tasks.OneLine(text, pool.MaxTextBytes)}
+		return tasks.Outcome{Code: tasks.Internal, Fault: tasks.FaultStart, Text: tasks.OneLine(text, children.MaxTextBytes)}
 	case noMemory.MatchString(c.Output) || starved(c, cfg.MemoryBytes):
 		return tasks.Outcome{Code: tasks.Failed, Text: fmt.Sprintf("the script used more than %d MiB of memory", cfg.MemoryBytes>>20)}
 	case strings.Contains(c.Output, "stack overflow"):
@@ -34,5 +34,5 @@ func (cfg Config) crashed(c *pool.Crash) tasks.Outcome {
 	if _, after, ok := strings.Cut("\n"+c.Output, "\nfatal error: "); ok {
 		text, _, _ = strings.Cut(after, "\n")
 	}
-	return tasks.Outcome{Code: tasks.Panic, Text: "panic: " + tasks.OneLine(text, pool.MaxTextBytes)}
+	return tasks.Outcome{Code: tasks.Panic, Text: "panic: " + tasks.OneLine(text, children.MaxTextBytes)}
 }

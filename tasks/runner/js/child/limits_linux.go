@@ -8,9 +8,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/lazy"
-	"github.com/scagent/scagent/tasks/runner/helper"
-	"github.com/scagent/scagent/tasks/runner/pool"
 )
 
 // limitResources limits this process permanently: it can use memoryBytes more memory than now, and
@@ -61,7 +61,7 @@ var faultAt = lazy.MustCompile(`(?m)^SIGSEGV: segmentation violation\nPC=\S+ m=\
 // starved reports whether a process with that memory limit crashed because it got no more memory.
 // The garbage collector does not always check that, and then uses a nil pointer. A fault at any
 // other address counts only if the process had used half of its limit.
-func starved(c *pool.Crash, memoryBytes int64) bool {
+func starved(c *children.Crash, memoryBytes int64) bool {
 	m := faultAt.FindStringSubmatch(c.Output)
 	if m == nil {
 		return false

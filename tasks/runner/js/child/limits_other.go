@@ -5,7 +5,7 @@ package child
 import (
 	"os"
 
-	"github.com/scagent/scagent/tasks/runner/pool"
+	"github.com/scagent/scagent/tasks/exec/children"
 )
 
 // limitResources does nothing, because a Go program does not notice the memory limits of these
@@ -14,4 +14,4 @@ func limitResources(int64) error { return nil }
 
 func stdio(f *os.File) *os.File { return f }
 
-func starved(*pool.Crash, int64) bool { return false }
+func starved(*children.Crash, int64) bool { return false }

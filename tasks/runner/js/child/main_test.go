@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/helper"
-	"github.com/scagent/scagent/tasks/runner/pool"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/helper"
 )
 
 // patience is how long tests wait for an event without a promised time. Only a failing
@@ -79,7 +79,7 @@ func evaluate(ctx context.Context, s *Script, stdout, stderr io.Writer) tasks.Ou
 		groups, _ := os.Getgroups()
 		return value("%q", fmt.Sprint(os.Getuid(), os.Getgid(), groups, os.Environ(), dir, syscall.Getpgrp() == os.Getpid()))
 	case "nothing useful":
-		return tasks.Outcome{Code: tasks.Failed, Text: strings.Repeat("é", pool.MaxTextBytes)}
+		return tasks.Outcome{Code: tasks.Failed, Text: strings.Repeat("é", children.MaxTextBytes)}
 	}
 	return tasks.Outcome{Code: tasks.BadInput, Text: "unknown"}
 }
@@ -89,7 +89,7 @@ var kept [][]byte
 // liar is a child that a script controls. Its answer is the source of the script without the
 // first word, which says where the answer goes.
 func liar() int {
-	pool.Serve(os.Stdin, os.Stdout, func(_ context.Context, input []byte, _, _ io.Writer) (r pool.Result) {
+	children.Serve(os.Stdin, os.Stdout, func(_ context.Context, input []byte, _, _ io.Writer) (r children.Result) {
 		var s Script
 		tasks.Unpack(input, &s)
 		switch word, rest, _ := strings.Cut(s.Source, " "); word {
@@ -115,7 +115,7 @@ func doomedAgent() int {
 	if err != nil {
 		return 1
 	}
-	p, err := New(Config{Pool: pool.New(), Helper: "worker", MemoryBytes: testMemory})
+	p, err := New(Config{Pool: children.New(), Helper: "worker", MemoryBytes: testMemory})
 	if err != nil {
 		return 1
 	}
@@ -128,7 +128,7 @@ const testMemory = 1 << 30
 func newPool(t testing.TB, cfg Config) *Pool {
 	t.Helper()
 	cfg.MemoryBytes = cmp.Or(cfg.MemoryBytes, testMemory)
-	cfg.Pool = pool.New()
+	cfg.Pool = children.New()
 	p, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)

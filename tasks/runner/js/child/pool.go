@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/helper"
-	"github.com/scagent/scagent/tasks/runner/pool"
-	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/helper"
+	"github.com/scagent/scagent/tasks/exec/process"
 )
 
 const (
@@ -30,10 +30,10 @@ var answerTimeout = time.Second
 
 // Config configures a Pool.
 type Config struct {
-	Pool        *pool.Pool    // has the children, and ends them with its Close
-	Helper      string        // the name of the helper that calls Serve, see package helper
-	User        *process.User // nil: the agent's own user
-	MemoryBytes int64         // how much memory a script may use; only Linux enforces it
+	Pool        *children.Pool // has the children, and ends them with its Close
+	Helper      string         // the name of the helper that calls Serve, see package helper
+	User        *process.User  // nil: the agent's own user
+	MemoryBytes int64          // how much memory a script may use; only Linux enforces it
 }
 
 // Script is the input of one evaluation.
@@ -45,8 +45,8 @@ type Script struct {
 
 // Pool evaluates scripts in child processes. It is safe for concurrent use.
 type Pool struct {
-	*pool.Pool
-	program pool.Program
+	*children.Pool
+	program children.Program
 }
 
 // New returns a Pool, which starts nothing before the first call. It fails if the program does not offer the helper.
@@ -55,7 +55,7 @@ func New(cfg Config) (*Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Pool{cfg.Pool, pool.Program{
+	return &Pool{cfg.Pool, children.Program{
 		Name:          "the script's process",
 		Spec:          process.Spec{Path: cmd.Path, Argv: cmd.Args, Env: []string{fmt.Sprint(memoryEnv, "=", cfg.MemoryBytes)}, User: cfg.User},
 		MaxFrameBytes: maxFrameBytes, MaxCalls: maxCalls, Spare: true, StartTimeout: startTimeout, Check: check, Crashed: cfg.crashed,
@@ -68,11 +68,11 @@ func (p *Pool) Call(ctx context.Context, a *tasks.Attempt, s *Script) tasks.Outc
 	if len(input) > maxFrameBytes {
 		return tasks.Outcome{Code: tasks.BadInput, Text: fmt.Sprintf("the source and its arguments take %d bytes, at most %d; send data as files", len(input), maxFrameBytes)}
 	}
-	return p.Pool.Call(ctx, &p.program, &pool.Call{Attempt: a, Stdout: a.Stdout, Input: input, Grace: answerTimeout})
+	return p.Pool.Call(ctx, &p.program, &children.Call{Attempt: a, Stdout: a.Stdout, Input: input, Grace: answerTimeout})
 }
 
 // check accepts only the results that a script can have.
-func check(r *pool.Result) error {
+func check(r *children.Result) error {
 	switch failures := []tasks.Code{tasks.Failed, tasks.BadInput, tasks.Panic, tasks.Cancelled}; {
 	case slices.Contains(failures, r.Code) && r.Value == nil && r.Encoding == tasks.NoValue:
 	case r.Code != tasks.OK:

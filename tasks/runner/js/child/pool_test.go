@@ -20,9 +20,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/helper"
-	"github.com/scagent/scagent/tasks/runner/pool"
-	"github.com/scagent/scagent/tasks/runner/process"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/helper"
+	"github.com/scagent/scagent/tasks/exec/process"
 )
 
 func TestCallReturnsValueAndOutput(t *testing.T) {
@@ -37,7 +37,7 @@ func TestCallReturnsValueAndOutput(t *testing.T) {
 		t.Errorf("print = %+v with %d and %d bytes of output", out, stdout.Len(), stderr.Len())
 	}
 	out = p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: "nothing useful"})
-	if out.Code != tasks.Failed || out.Text != strings.Repeat("é", pool.MaxTextBytes/2) {
+	if out.Code != tasks.Failed || out.Text != strings.Repeat("é", children.MaxTextBytes/2) {
 		t.Errorf("a long line came as %v, %d bytes", out.Code, len(out.Text))
 	}
 	out = p.Call(t.Context(), &tasks.Attempt{}, &Script{Source: strings.Repeat("x", maxFrameBytes)})
@@ -409,7 +409,7 @@ func TestStartErrorNamesReason(t *testing.T) {
 
 func TestChildWithInvalidAnswerIsKilled(t *testing.T) {
 	p := newPool(t, Config{Helper: "liar"})
-	returns := func(r pool.Result) string {
+	returns := func(r children.Result) string {
 		b, _ := tasks.Pack(r)
 		return "returns " + string(b)
 	}
@@ -420,19 +420,19 @@ func TestChildWithInvalidAnswerIsKilled(t *testing.T) {
 	long := []byte(`"` + strings.Repeat("x", tasks.MaxValueBytes-1) + `"`)
 	for _, c := range []struct{ source, want string }{
 		{"says \x05\x00\x18\x00\x01", "a frame of 1572865 bytes"},
-		{returns(pool.Result{Value: []byte("{"), Encoding: tasks.JSON}), invalid},
-		{returns(pool.Result{Value: []byte("1"), Encoding: tasks.Msgpack}), invalid},
-		{returns(pool.Result{Value: long, Encoding: tasks.JSON}), invalid},
-		{returns(pool.Result{Code: tasks.Failed, Value: []byte("{")}), "a result of code failed"},
-		{returns(pool.Result{Code: tasks.Exit}), "a result of code exit"},
-		{returns(pool.Result{Code: 200}), "a result of code code_200"},
+		{returns(children.Result{Value: []byte("{"), Encoding: tasks.JSON}), invalid},
+		{returns(children.Result{Value: []byte("1"), Encoding: tasks.Msgpack}), invalid},
+		{returns(children.Result{Value: long, Encoding: tasks.JSON}), invalid},
+		{returns(children.Result{Code: tasks.Failed, Value: []byte("{")}), "a result of code failed"},
+		{returns(children.Result{Code: tasks.Exit}), "a result of code exit"},
+		{returns(children.Result{Code: 200}), "a result of code code_200"},
 	} {
 		want := "panic: the script's process answered with " + c.want
 		if out := call(c.source); out.Code != tasks.Panic || out.Text != want || out.Value != nil {
 			t.Errorf("%.40q: %v %q, want panic %q", c.source, out.Code, out.Text, want)
 		}
 	}
-	if out := call(returns(pool.Result{Value: []byte("[1]"), Encoding: tasks.JSON})); string(out.Value) != "[1]" {
+	if out := call(returns(children.Result{Value: []byte("[1]"), Encoding: tasks.JSON})); string(out.Value) != "[1]" {
 		t.Errorf("a good answer: %+v", out)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/runner/pool"
+	"github.com/scagent/scagent/tasks/exec/children"
 )
 
 const (
@@ -35,7 +35,7 @@ const (
 // Value and Encoding of the outcome.
 type Evaluate func(ctx context.Context, s *Script, stdout, stderr io.Writer) tasks.Outcome
 
-// Serve is the main function of a child, see pool.Serve. It returns only if the child cannot start. start returns the
+// Serve is the main function of a child, see children.Serve. It returns only if the child cannot start. start returns the
 // function that evaluates scripts, and warms it up.
 func Serve(start func() Evaluate) int {
 	memoryBytes, err := strconv.ParseInt(os.Getenv(memoryEnv), 10, 64)
@@ -56,12 +56,12 @@ func Serve(start func() Evaluate) int {
 	}
 	// Near this limit the garbage collector works harder.
 	debug.SetMemoryLimit(int64(atStart) + memoryBytes/4*3)
-	pool.Serve(in, out, func(ctx context.Context, input []byte, stdout, stderr io.Writer) pool.Result {
+	children.Serve(in, out, func(ctx context.Context, input []byte, stdout, stderr io.Writer) children.Result {
 		var s Script
 		tasks.Unpack(input, &s) // the agent is the same program, and has packed a Script
 		o := evaluate(ctx, &s, pieces{stdout}, pieces{stderr})
 		spent := memoryInUse() > atStart+min(maxHeld, uint64(memoryBytes)/2)
-		return pool.Result{Code: o.Code, Text: o.Text, Value: o.Value, Encoding: o.Encoding, Spent: spent}
+		return children.Result{Code: o.Code, Text: o.Text, Value: o.Value, Encoding: o.Encoding, Spent: spent}
 	})
 	return 0
 }

@@ -1,0 +1,160 @@
+package children
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+// MaxTextBytes bounds the text of an outcome.
+const MaxTextBytes = 8 << 10
+
+// watchDelay is how long a call runs before either side looks for a stop.
+const watchDelay = 5 * time.Millisecond
+
+// Call is one call for an attempt.
+type Call struct {
+	Attempt *tasks.Attempt // gets the standard error
+	Stdout  io.Writer      // gets one Write for each Write in the process; nil discards
+	Input   []byte
+	Grace   time.Duration // how long the process may take to answer a stop
+}
+
+// Call makes a call in a process of the program. It returns when nothing of the call runs any more.
+func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
+	if ctx.Err() != nil {
+		return process.Failure(ctx, ctx.Err())
+	}
+	closing := tasks.Outcome{Code: tasks.Cancelled, Text: "stopped: the agent is closing"}
+	c, err := p.get(g, call.Attempt)
+	if err != nil && p.ctx.Err() != nil {
+		closing.Fault = tasks.FaultStart
+		return closing
+	}
+	if err != nil {
+		return process.Failure(ctx, fmt.Errorf("start %s: %w", g.Name, err))
+	}
+	defer p.put(c)
+	r, err := c.call(ctx, call)
+	output := c.takeOutput()
+	switch {
+	case ctx.Err() != nil:
+		return process.Failure(ctx, ctx.Err())
+	case err == nil:
+		return r.outcome()
+	case p.ctx.Err() != nil:
+		return closing
+	case errors.As(err, new(violation)):
+		return tasks.Outcome{Code: tasks.Panic, Text: tasks.OneLine("panic: "+g.Name+" answered with "+err.Error(), MaxTextBytes)}
+	case process.Exhausted(c.err):
+		return process.Failure(ctx, c.err) // Busy
+	case c.err != nil:
+		return process.Failure(ctx, fmt.Errorf("start %s: %v", g.Name, c.err)) // Internal: the task has not named the file
+	case c.exit.Stopped != 0 && c.ready:
+		return tasks.Outcome{Code: tasks.Cancelled, Text: errKill.Error()}
+	}
+	out := g.Crashed(&Crash{c.exit, string(output), c.ready})
+	if out.Code != tasks.Failed { // its text is the whole reason
+		write(call.Attempt.Stderr, output)
+	}
+	return out
+}
+
+func (r *Result) outcome() tasks.Outcome {
+	out := tasks.Outcome{Code: r.Code, Text: tasks.Clean(tasks.Cut(r.Text, MaxTextBytes)), Value: r.Value, Encoding: r.Encoding}
+	if r.Final {
+		out.Fault = tasks.FaultFinal
+	}
+	return out
+}
+
+// write writes output. It ignores errors, because a call continues even if nobody reads its output.
+func write(w io.Writer, b []byte) {
+	if w != nil && len(b) > 0 {
+		w.Write(b)
+	}
+}
+
+// call returns the result of a call. When it returns, the process can be called again, or has exited.
+func (c *proc) call(ctx context.Context, call *Call) (r *Result, err error) {
+	c.calls++
+	sent, done, unwatched := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	watcher := time.AfterFunc(watchDelay, func() {
+		defer close(unwatched)
+		c.watch(ctx, call, sent, done)
+	})
+	defer func() { // also after a panic in a writer
+		close(done)
+		if !watcher.Stop() {
+			<-unwatched // a later stop would hit the next call
+		}
+		if r == nil || r.Spent || r.Code == tasks.Panic || c.calls == c.program.MaxCalls {
+			c.kill()
+			<-c.exited
+		}
+	}()
+	if !c.ready {
+		err = c.awaitReady()
+	}
+	if err == nil {
+		err = send(c.in, callFrame, call.Input)
+	}
+	close(sent)
+	if err != nil {
+		return nil, err
+	}
+	return c.await(call)
+}
+
+// await passes the output of a call on, and returns its result.
+func (c *proc) await(call *Call) (*Result, error) {
+	for {
+		switch kind, body, err := receive(c.answers, c.program.MaxFrameBytes); {
+		case err != nil:
+			return nil, err
+		case kind == stdoutFrame:
+			write(call.Stdout, body)
+		case kind == stderrFrame:
+			write(call.Attempt.Stderr, body)
+		case kind == resultFrame:
+			return c.program.result(body)
+		default:
+			return nil, violation(fmt.Sprintf("a frame of kind %d", kind))
+		}
+	}
+}
+
+// watch stops a call when ctx ends, and kills the process if that is not enough. It returns after done is closed, or
+// after the kill.
+func (c *proc) watch(ctx context.Context, call *Call, sent, done <-chan struct{}) {
+	select {
+	case <-done:
+		return
+	case <-call.Attempt.Kill:
+		c.kill()
+		return
+	case <-ctx.Done():
+	}
+	reason := process.Reason(ctx)
+	if reason == tasks.StopKill {
+		c.kill()
+	}
+	late := time.AfterFunc(call.Grace, c.kill)
+	<-sent
+	if reason != tasks.StopTimeout || !c.program.OwnTimeout {
+		send(c.in, stopFrame, []byte{byte(reason)}) // fails if the process has exited
+	}
+	select {
+	case <-done:
+	case <-call.Attempt.Kill:
+		c.kill()
+	}
+	if !late.Stop() {
+		c.kill() // the timer may not have done so yet, and the process must not be called again
+	}
+}

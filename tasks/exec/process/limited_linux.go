@@ -1,0 +1,90 @@
+package process
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/exec/helper"
+)
+
+// orderFile is the socket of the helper process, besides its standard three files. The process reads a
+// limitedOrder as JSON from it, and writes the error if the program cannot be executed.
+const orderFile = 3
+
+// limitedOrder is the program that the helper process executes, and its limits.
+type limitedOrder struct {
+	Path      string
+	Argv, Env []string
+	Limits    Limits
+}
+
+// startByHelper starts a helper process that sets its own limits and then executes the program.
+// That takes milliseconds longer than startTraced, but also works where the agent may not
+// set the limits of another user's processes, or may not trace any.
+func startByHelper(path string, argv []string, attr *syscall.ProcAttr, l *Limits) (pid int, err error) {
+	cmd, err := helper.Command(LimitedName)
+	if err != nil {
+		return 0, err
+	}
+	order, err := json.Marshal(limitedOrder{Path: path, Argv: argv, Env: attr.Env, Limits: *l})
+	if err != nil {
+		return 0, err
+	}
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return 0, os.NewSyscallError("socketpair", err)
+	}
+	ours, theirs := os.NewFile(uintptr(pair[0]), "order"), os.NewFile(uintptr(pair[1]), "order")
+	defer ours.Close()
+	own := *attr
+	own.Env, own.Files = cmd.Env, append(attr.Files[:3:3], theirs.Fd())
+	pid, err = startPlain(cmd.Path, cmd.Args, &own)
+	theirs.Close()
+	if err != nil {
+		return 0, err
+	}
+	ours.Write(order) // an error: the helper has ended, so there is a status
+	failure, _ := io.ReadAll(ours)
+	if len(failure) == 0 {
+		return pid, nil
+	}
+	reapChild(pid, nil)
+	if n, err := strconv.Atoi(string(failure)); err == nil {
+		return 0, syscall.Errno(n)
+	}
+	return 0, fmt.Errorf("limits: %s", failure)
+}
+
+// LimitedMain is the main function of the helper process. It returns only if the program
+// cannot be executed.
+func LimitedMain() int {
+	var o limitedOrder
+	socket := os.NewFile(orderFile, "order")
+	err := json.NewDecoder(socket).Decode(&o)
+	if err == nil {
+		err = o.Limits.apply(0, brand{})
+	}
+	if err == nil {
+		err = syscall.Exec(o.Path, o.Argv, o.Env)
+	}
+	text := err.Error()
+	if errno := syscall.Errno(0); errors.As(err, &errno) {
+		text = strconv.Itoa(int(errno))
+	}
+	socket.WriteString(text)
+	return 126
+}
+
+// notAllowed reports whether the agent may not set the limits of the program.
+func notAllowed(err error) bool {
+	call := (*os.SyscallError)(nil)
+	return errors.As(err, &call) && errors.Is(err, unix.EPERM) && strings.Contains("prlimit ptrace", call.Syscall)
+}

@@ -1,0 +1,229 @@
+package supervisor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/scagent/scagent/tasks/exec/helper"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/journal"
+)
+
+// Name is the name of the helper process that runs Main.
+const Name = "supervisor"
+
+const (
+	// record is the name of the file with the process.Brood of an agent, in the agent's directory.
+	record = ".brood"
+	// The supervisor process is started again after firstPause. The pause doubles each time.
+	firstPause, lastPause = 100 * time.Millisecond, time.Minute
+)
+
+// Config configures a Supervisor.
+type Config struct {
+	// Root is an absolute path. Each start of the agent makes a directory of its own below it. No
+	// other agent may use Root at the same time: Open treats everything in it as left by dead
+	// agents.
+	Root string
+	User *process.User // the user that tasks run as; nil: the agent's own
+	// Mark returns process.Brood.Mark for the agent's directory: the beginning of an environment
+	// entry that only the processes of this agent's tasks have. nil: workdir.Mark.
+	Mark func(dir string) string
+	// Helper starts the supervisor process, if the program has helpers.
+	Helper bool
+	// Reserve is a directory with some empty ones. If the disk is full or has no free inodes, Open
+	// removes it, and so has room for a directory of its own. Empty: there is none.
+	Reserve string
+	// Remove is a directory to remove when the agent has been killed, for example a temporary
+	// state directory; empty: none.
+	Remove string
+	Logger *log.Logger
+}
+
+// Supervisor is the agent's side of the supervisor process. Any goroutine may call its methods.
+type Supervisor struct {
+	cfg  Config        // constant
+	dir  string        // constant
+	nets *process.Nets // constant
+
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
+	wg     sync.WaitGroup // the goroutine that removes dead agents' directories, and the one that runs keepRunning
+
+	closed atomic.Bool
+}
+
+// Open kills the processes that dead agents have left, begins to remove their directories, and
+// starts the supervisor process. The caller must call Close.
+func Open(cfg Config) (*Supervisor, error) {
+	s := &Supervisor{cfg: cfg}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	dead, err := s.killDead()
+	if err == nil {
+		err = s.makeDir()
+	}
+	if journal.NoSpace(err) && os.RemoveAll(cfg.Reserve) == nil {
+		err = s.makeDir()
+	} else {
+		s.reserve()
+	}
+	if journal.NoSpace(err) {
+		s.removeDead(dead) // so that the agent starts even if they fill the disk
+		err = s.makeDir()
+	}
+	if err != nil {
+		err = fmt.Errorf("work directories: %w", err)
+	} else if cfg.Helper {
+		err = s.startFirst()
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	s.wg.Go(func() { s.removeDead(dead) })
+	return s, nil
+}
+
+// reserve makes the directories in Config.Reserve, as far as there is room.
+func (s *Supervisor) reserve() {
+	for i := range 4 {
+		if s.cfg.Reserve != "" {
+			os.MkdirAll(filepath.Join(s.cfg.Reserve, strconv.Itoa(i)), 0o700)
+		}
+	}
+}
+
+// removeDead removes the directories of dead agents.
+func (s *Supervisor) removeDead(dead []os.DirEntry) {
+	for _, d := range dead {
+		if err := workdir.RemoveRoot(s.ctx, filepath.Join(s.cfg.Root, d.Name())); err != nil && s.ctx.Err() == nil {
+			s.cfg.Logger.Printf("[WARN] supervisor: the directory of a dead agent cannot be removed: dir=%q err=%q", d.Name(), err)
+		}
+	}
+}
+
+// killDead kills the processes that dead agents have left, and returns the directories of these
+// agents.
+func (s *Supervisor) killDead() (dead []os.DirEntry, err error) {
+	if err := workdir.MakeRoot(s.cfg.Root); err != nil {
+		return nil, err
+	}
+	if dead, err = os.ReadDir(s.cfg.Root); err != nil {
+		return nil, err
+	}
+	for _, d := range dead {
+		b := broodOf(filepath.Join(s.cfg.Root, d.Name()))
+		b.Kill()
+	}
+	return dead, nil
+}
+
+// makeDir makes the directory of this agent, with the record, and opens the nets.
+func (s *Supervisor) makeDir() (err error) {
+	os.Remove(s.dir) // of a call that failed
+	if s.dir, err = os.MkdirTemp(s.cfg.Root, "agent-"); err != nil {
+		return err
+	}
+	if err := workdir.MakeRoot(s.dir); err != nil {
+		return err
+	}
+	mark := workdir.Mark
+	if s.cfg.Mark != nil {
+		mark = s.cfg.Mark
+	}
+	if s.nets, err = process.OpenNets(process.Brood{Dir: s.dir, Mark: mark(s.dir)}, s.cfg.User, s.cfg.Logger); err != nil {
+		return err
+	}
+	text, err := json.Marshal(s.nets.Brood())
+	if err != nil {
+		return err
+	}
+	err = os.WriteFile(filepath.Join(s.dir, record), text, 0o600)
+	if journal.NoSpace(err) { // the next start finds the processes by their marks alone
+		return nil
+	}
+	return err
+}
+
+// broodOf returns the brood of the agent that made a directory. It ignores a record that names
+// another directory: the directory was copied, and the agent of the original may still run, even
+// on this host.
+func broodOf(dir string) process.Brood {
+	var b process.Brood
+	if text, err := os.ReadFile(filepath.Join(dir, record)); err == nil && json.Unmarshal(text, &b) == nil && b.Dir == dir {
+		return b
+	}
+	return process.Brood{Dir: dir, Mark: workdir.Mark(dir)}
+}
+
+// Dir returns the directory for the work directories of this agent.
+func (s *Supervisor) Dir() string { return s.dir }
+
+// Nets returns what the agent's tasks need for process.Spec.Nets.
+func (s *Supervisor) Nets() *process.Nets { return s.nets }
+
+// startFirst starts the supervisor process, if the program has helpers.
+func (s *Supervisor) startFirst() error {
+	wait, err := s.startChild()
+	switch {
+	case errors.Is(err, helper.ErrUnavailable):
+		s.cfg.Logger.Printf("[DEBUG] supervisor: there is no supervisor process: err=%q", err)
+		return nil
+	case err != nil:
+		return fmt.Errorf("start the supervisor process: %w", err)
+	}
+	s.wg.Go(func() { s.keepRunning(wait) })
+	return nil
+}
+
+// keepRunning waits for the supervisor process, and starts another one if it ends before Close.
+func (s *Supervisor) keepRunning(wait func() error) {
+	for pause := firstPause; ; pause = min(2*pause, lastPause) {
+		if wait != nil {
+			err := wait()
+			if s.closed.Load() {
+				return
+			}
+			s.cfg.Logger.Printf("[WARN] supervisor: the supervisor process has ended and is started again: in=%s err=%q", pause, fmt.Sprint(err))
+		}
+		select {
+		case <-s.ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+		var err error
+		if wait, err = s.startChild(); err != nil {
+			s.cfg.Logger.Printf("[WARN] supervisor: the supervisor process cannot be started: err=%q", err)
+		}
+	}
+}
+
+// Close kills the processes that are left of the agent's tasks, removes the agent's directory,
+// and ends the supervisor process. The caller must wait until every process.Run has returned.
+// Close may be called twice.
+func (s *Supervisor) Close() error {
+	if s.closed.Swap(true) {
+		return nil
+	}
+	err := s.nets.Close()
+	var left error
+	if s.dir != "" {
+		left = workdir.RemoveRoot(context.Background(), s.dir)
+	}
+	s.cancel() // kills the supervisor process, which would kill and remove the same
+	s.wg.Wait()
+	if left != nil { // NFS and libfuse do not remove files that the supervisor process had open
+		left = workdir.RemoveRoot(context.Background(), s.dir)
+	}
+	s.reserve()
+	return errors.Join(err, left)
+}

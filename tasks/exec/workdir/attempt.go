@@ -1,0 +1,210 @@
+package workdir
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+// Config says where attempts run, as which user, and with which limits.
+type Config struct {
+	// Root is the directory of the work directories, an absolute path. It is made if
+	// it does not exist. With User, that user must be able to reach it.
+	Root string
+	// Grace is the time between asking a process to end and killing it, unless its task has one.
+	// Default: process.DefaultGrace, 5 s.
+	Grace time.Duration
+	// Spares lends directories of User to attempts without inputs. nil: each attempt
+	// gets a new directory.
+	Spares *Spares
+	// Shortcut makes the path of TMPDIR short. nil: it is below Root.
+	Shortcut *Shortcut
+	Nets     *process.Nets  // nil: none
+	User     *process.User  // nil: the agent's own
+	Limits   process.Limits // of each process
+}
+
+// Run makes the work directory of an attempt with its inputs, calls do, adds the
+// outputs to the outcome of do, and removes the directory. do gets a spec with the task's
+// command, if it has one. The spec's Dir is Task.Dir or else the work directory.
+func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+	if a.Task.Dir != "" {
+		if err := CheckDir(a.Task.Dir); err != nil {
+			out := process.Failure(ctx, err)
+			out.Fault = tasks.FaultStart // other workers may have the directory
+			return out
+		}
+	}
+	var d *Dir
+	var err error
+	if s := cfg.Spares; s != nil && !hasInputs(a.Task) {
+		d = s.lend()
+		defer s.done()
+	}
+	if d == nil {
+		d, err = Create(cfg.Root, a)
+	}
+	if err != nil {
+		return unready(ctx, err)
+	}
+	defer func() {
+		if err := d.Remove(); err != nil && out.Text == "" {
+			out.Text = err.Error()
+		}
+	}()
+	if d.cfg, d.link = cfg, cfg.Shortcut.link(d.base, d.link); d.spare != nil {
+		d.spare.dir.link = d.link
+	} else {
+		defer os.Remove(d.link) // fails if the directory has no link
+	}
+	s, err := cfg.fill(ctx, d, a)
+	if err != nil {
+		return unready(ctx, err)
+	}
+	if c, ok := s.Stdin.(io.Closer); ok {
+		defer c.Close()
+	}
+	var in stdinStream
+	if a.Task.StdinStream != "" {
+		in.ReadCloser = s.Stdin.(io.ReadCloser) // of Attempt.Open
+		s.Stdin = &in
+	}
+	out = do(d, s)
+	if err := in.broken(); err != nil && out.Code == tasks.OK {
+		out.Code, out.Text = tasks.Failed, err.Error()
+	}
+	d.ran = s
+	d.CollectInto(ctx, a, &out)
+	return out
+}
+
+// stdinStream is a live standard input. It remembers a read error, which a program
+// cannot distinguish from the end of the input.
+type stdinStream struct {
+	io.ReadCloser
+	end atomic.Pointer[error] // the first read error; errClosed if Close came first
+}
+
+var errClosed = errors.New("the program has ended")
+
+func (r *stdinStream) Read(p []byte) (int, error) {
+	n, err := r.ReadCloser.Read(p)
+	if err != nil && err != io.EOF {
+		broken := fmt.Errorf("standard input broke off: %w", err)
+		r.end.CompareAndSwap(nil, &broken)
+	}
+	return n, err
+}
+
+// Close is called when the program has ended. Later read errors do not matter: the
+// program did not want the rest.
+func (r *stdinStream) Close() error {
+	r.end.CompareAndSwap(nil, &errClosed)
+	return r.ReadCloser.Close()
+}
+
+func (r *stdinStream) broken() error {
+	if err := r.end.Load(); err != nil && *err != errClosed {
+		return *err
+	}
+	return nil
+}
+
+// unready returns the outcome of an attempt whose directory could not be prepared. None of
+// its programs ran, so another worker can try the task. This worker can try it later if it
+// has run out of files, processes or memory.
+func unready(ctx context.Context, err error) tasks.Outcome {
+	out := process.Failure(ctx, err)
+	if out.Code == tasks.Internal && process.Exhausted(err) {
+		out.Code = tasks.Busy
+	}
+	return out
+}
+
+// fill puts the inputs into the directory and returns the spec of a process in it.
+func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.Spec, error) {
+	env, err := d.Env(a)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.Place(ctx, a); err != nil {
+		return nil, err
+	}
+	stdin, err := Stdin(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+	argv := a.Task.Argv
+	if line := a.Task.Shell; line != "" {
+		argv = process.Shell(line)
+	}
+	return &process.Spec{
+		Argv: argv, Env: env, Dir: cmp.Or(a.Task.Dir, d.Path()), Stdin: stdin, Stdout: a.Stdout, Stderr: a.Stderr,
+		Marks: Marks(a), MemoryBytes: a.MemoryBytes, Kill: a.Kill, Nets: c.Nets, User: c.User, Limits: c.Limits,
+		Grace: cmp.Or(a.Task.Grace, c.Grace), GraceForGroup: a.Task.Grace > 0,
+	}, nil
+}
+
+// CollectInto adds the task's outputs to the outcome of a program that has ended by
+// itself or was stopped, but not killed. If the program succeeded but outputs are missing, the attempt
+// has failed. A program that failed keeps its own failure.
+func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
+	if len(a.Task.AllOutputs()) == 0 {
+		return
+	}
+	switch out.Code {
+	case tasks.OK, tasks.Exit, tasks.Signalled, tasks.Failed: // Failed: the output was cut
+	case tasks.Timeout, tasks.Cancelled: // ctx has ended too
+		if !wantsSavedFiles(ctx, a) {
+			return
+		}
+
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(context.WithoutCancel(ctx))
+		defer cancel()
+		go func() {
+			select {
+			case <-a.Kill:
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
+	default:
+		return
+	}
+	got, err := d.Collect(ctx, a)
+	out.Outputs = got.Files
+	if out.Code != tasks.OK {
+		return
+	}
+	switch {
+	case err != nil:
+		failed := process.Failure(ctx, err)
+		out.Code, out.Text, out.Fault = failed.Code, failed.Text, tasks.Blame(failed.Code, true)
+	case len(got.Missing) > 0:
+		out.Code, out.Text, out.Fault = tasks.Failed, got.Text(), tasks.FaultTask
+	case got.Text() != "":
+		out.Text = strings.TrimSuffix(got.Text()+"; "+out.Text, "; ")
+	}
+}
+
+// wantsSavedFiles reports whether the submitter of a stopped attempt gets its files. ctx has ended.
+func wantsSavedFiles(ctx context.Context, a *tasks.Attempt) bool {
+	select {
+	case <-a.Kill:
+		return false
+	default:
+	}
+
+	reason := process.Reason(ctx)
+	return reason != tasks.StopKill && reason != tasks.StopSuperfluous
+}

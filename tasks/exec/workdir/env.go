@@ -1,0 +1,122 @@
+package workdir
+
+import (
+	"cmp"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/account"
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+// ownPrefix begins the variables that only scagent sets.
+const ownPrefix = "SCAGENT_"
+
+const (
+	workdirName = ownPrefix + "WORKDIR"
+	taskIDName  = ownPrefix + "TASK_ID"
+)
+
+const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+// inherited are the variables of the agent that tasks get, in addition to PATH. The last
+// three are those of windows, where few programs start without them.
+var inherited = []string{"LANG", "TZ", "SystemRoot", "ComSpec", "PATHEXT"}
+
+// ownAccount returns the name of the agent's own user.
+var ownAccount = sync.OnceValue(func() string {
+	uid := strconv.Itoa(os.Getuid())
+	if u, err := account.User(uid); err == nil {
+		return u.Username
+	}
+	return cmp.Or(os.Getenv("USERNAME"), uid) // of windows; a container may run as a user without a name
+})
+
+// account returns the name of the user that runs the task.
+func (d *Dir) account() string {
+	if u := d.cfg.User; u != nil {
+		return cmp.Or(u.Name, strconv.FormatUint(uint64(u.UID), 10))
+	}
+	return ownAccount()
+}
+
+// Env returns the environment for an attempt:
+//
+//   - PATH, LANG and TZ of the agent,
+//   - USER and LOGNAME, the user that runs the task,
+//   - HOME and TMPDIR in the work directory, and PYTHONUNBUFFERED=1,
+//   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_INDEX,
+//     SCAGENT_SLOTS, SCAGENT_SLOT and SCAGENT_WORKDIR,
+//   - those that name its resources, and TRACEPARENT and TRACESTATE from its metadata,
+//   - the task's own variables, which replace others. A name that begins with SCAGENT_
+//     is an error with the code BadInput.
+func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
+	env := make([]string, 0, 15+len(a.Task.Env))
+	set := func(name, value string) {
+		if _, own := a.Task.Env[name]; !own {
+			env = append(env, name+"="+value)
+		}
+	}
+	set("PATH", cmp.Or(os.Getenv("PATH"), defaultPath))
+	for _, name := range inherited {
+		if v, ok := os.LookupEnv(name); ok {
+			set(name, v)
+		}
+	}
+	set("USER", d.account())
+	set("LOGNAME", d.account())
+	set("HOME", d.Home())
+	set("TMPDIR", filepath.Join(cmp.Or(d.link, d.base), tmpName))
+	if runtime.GOOS == "windows" {
+		set("USERNAME", d.account())
+		set("USERPROFILE", d.Home())
+		set("TEMP", d.Tmp())
+		set("TMP", d.Tmp())
+	}
+	set("PYTHONUNBUFFERED", "1") // otherwise a python program that is stopped loses its last output
+	env = append(env, Marks(a)...)
+	set("SCAGENT_RUN_ID", a.Run.String())
+	set("SCAGENT_NODE", a.Node)
+	set("SCAGENT_INDEX", strconv.Itoa(a.Index))
+	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
+	set("SCAGENT_SLOT", strconv.Itoa(a.Slot))
+	set(workdirName, d.path)
+	for _, key := range []string{tasks.TraceParent, tasks.TraceState} {
+		if value := a.Task.Metadata[key]; value != "" && !strings.ContainsRune(value, 0) {
+			set(strings.ToUpper(key), value)
+		}
+	}
+	for name, value := range a.Env {
+		set(name, value)
+	}
+	for _, name := range slices.Sorted(maps.Keys(a.Task.Env)) {
+		if strings.HasPrefix(name, ownPrefix) {
+			return nil, process.BadInput("env %s: names that begin with %s are set by scagent; choose another", name, ownPrefix)
+		}
+		env = append(env, name+"="+a.Task.Env[name])
+	}
+	return env, nil
+}
+
+// Marks returns the two entries of Env that only the processes of this attempt have, for
+// process.Spec.Marks.
+func Marks(a *tasks.Attempt) []string {
+	return []string{
+		taskIDName + "=" + a.ID.String(),
+		"SCAGENT_ATTEMPT=" + strconv.FormatUint(uint64(a.N), 10),
+	}
+}
+
+// Running returns which of the programs the tasks of this host run now, by the id of the task.
+func Running(programs []string) map[string][]string { return process.Owners(taskIDName, programs) }
+
+// Mark returns the beginning of an entry of Env that all attempts below root have, and no
+// others. It is for process.Brood.
+func Mark(root string) string { return workdirName + "=" + root + string(filepath.Separator) }

@@ -1,0 +1,153 @@
+package workdir
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/tree"
+)
+
+// item is a file, directory or link that is an output.
+type item struct {
+	name   string
+	mode   fs.FileMode // type and permissions; those of a file are read again later
+	target string      // of a symbolic link
+	time   time.Time   // of a directory, before files move out of it
+}
+
+// find adds the files that match a pattern, or notes that it is missing.
+func (c *collector) find(pattern string) error {
+	if err := tasks.CheckPath(pattern); err != nil {
+		return process.BadInput("output: %v", err)
+	}
+	before := c.matches
+	err := (&tree.Glob{Stat: c.stat, List: c.list, Found: c.add}).Match(pattern)
+	switch {
+	case c.ctx.Err() != nil:
+		return context.Cause(c.ctx)
+	case errors.Is(err, path.ErrBadPattern):
+		return process.BadInput("output %q: %v", pattern, err)
+	case err == nil && c.matches == before:
+		c.out.Missing = append(c.out.Missing, pattern)
+	}
+	return err
+}
+
+func (c *collector) stat(name string) (fs.FileInfo, error) {
+	return c.root.Lstat(filepath.FromSlash(name))
+}
+
+// list returns the entries of a directory.
+func (c *collector) list(dir string) ([]fs.DirEntry, error) {
+	if c.ctx.Err() != nil {
+		return nil, context.Cause(c.ctx)
+	}
+	c.open(dir)
+	return readDir(c.root, dir)
+}
+
+// open makes a directory readable for its owner if the task has removed that right.
+func (c *collector) open(dir string) {
+	name := filepath.FromSlash(dir)
+	if st, err := c.root.Lstat(name); err == nil && st.IsDir() && st.Mode()&0o500 != 0o500 {
+		c.opened[dir] = st.Mode()
+		c.root.Chmod(name, st.Mode().Perm()|0o700) // an error: reading the directory fails too
+	}
+}
+
+// add adds a file or link, or a directory with everything in it.
+func (c *collector) add(name string, mode fs.FileMode) error {
+	if !mode.IsDir() {
+		return c.addItem(item{name: name, mode: mode})
+	}
+	var entries []fs.DirEntry
+	st, err := c.stat(name)
+	if err == nil {
+		if err := c.addItem(item{name: name, mode: st.Mode(), time: st.ModTime()}); err != nil {
+			return err
+		}
+		entries, err = c.list(name)
+	}
+	if c.ctx.Err() != nil {
+		return context.Cause(c.ctx)
+	}
+	if err != nil {
+		c.note("output %q: cannot be read", tasks.Shorten(name, 80))
+		return nil
+	}
+	for _, e := range entries {
+		if err := c.add(path.Join(name, e.Name()), e.Type()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addItem adds an item to the outputs, or notes why it is left out.
+func (c *collector) addItem(it item) error {
+	switch it.mode.Type() {
+	case 0:
+	case fs.ModeDir:
+		if was, ok := c.opened[it.name]; ok {
+			it.mode = was
+		}
+	case fs.ModeSymlink:
+		it.mode |= fs.ModePerm
+		it.target = c.target(it.name)
+		if it.target == "" {
+			c.note("output %q is a symbolic link that leads nowhere inside the work directory: left out", tasks.Shorten(it.name, 80))
+			return nil
+		}
+	default:
+		c.note("output %q is not a regular file: left out", tasks.Shorten(it.name, 80))
+		return nil
+	}
+	if err := c.check(it.name); err != nil {
+		c.note("an output is left out: %v", err)
+		return nil
+	}
+	c.matches++
+	if c.found[it.name] {
+		return nil
+	}
+	c.found[it.name] = true
+	it.mode &= fs.ModeType | fs.ModePerm
+	c.items = append(c.items, it)
+	if !it.mode.IsDir() {
+		c.files++
+	}
+	if max(c.files, len(c.items)-c.files) > c.maxFiles {
+		return process.BadInput("the outputs are more than %d files or directories; pack them into an archive", MaxOutputs)
+	}
+	return nil
+}
+
+// target returns the target of a symbolic link, relative to the directory of the link;
+// empty if it leads out of the work directory.
+func (c *collector) target(name string) string {
+	target, err := c.root.Readlink(filepath.FromSlash(name))
+	if err != nil {
+		return ""
+	}
+	dir := path.Dir(name)
+	if filepath.IsAbs(target) {
+		if target, err = filepath.Rel(filepath.Join(c.dir.path, filepath.FromSlash(dir)), target); err != nil {
+			return ""
+		}
+	}
+	target = filepath.ToSlash(target)
+	if !c.inside(name, target) {
+		return ""
+	}
+	// The target may be below another link, which leads outside. Then Stat returns an error.
+	if _, err := c.root.Stat(filepath.FromSlash(dir + "/" + target)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return ""
+	}
+	return target
+}

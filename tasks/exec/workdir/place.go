@@ -1,0 +1,297 @@
+package workdir
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"runtime"
+	"syscall"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/tree"
+)
+
+// defaultMode is the mode of a file whose input has none.
+const defaultMode = 0o644
+
+// Place puts the task's tree and then its inputs into the directory, each with
+// exactly its bytes and mode. The inputs may be in any order. Then it gives the directory
+// to Config.User.
+//
+// Place makes the directories above a file, with mode 0755. It sets the modes of input
+// directories last, so that it can fill read-only ones. It makes symbolic links after the
+// files, so that no file is written through a link. A link must lead to a path inside the
+// directory, which need not exist.
+//
+// The error is an *process.Error, or the cause of ctx if that has ended.
+func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
+	root, err := d.open()
+	if err != nil {
+		return err
+	}
+	u := tree.NewUnpacker(root)
+	u.Outside = true // a task can make such links too
+	var returning []string
+	u.Each = func(e *tree.Entry) {
+		if name := path.Clean(e.Name); !e.Mode.IsDir() && !e.Apart && mayReturn(a.Task, name) {
+			returning = append(returning, name)
+		}
+	}
+	if err := unpack(ctx, a, u); err != nil {
+		return err
+	}
+	var links []*tasks.Input
+	for i := range a.Task.Inputs {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		in := &a.Task.Inputs[i]
+		if err := tasks.CheckName(in.Name); err != nil {
+			return process.BadInput("input: %v", err)
+		}
+		name, mode := path.Clean(in.Name), fs.FileMode(in.Mode)
+		switch mode.Type() {
+		case 0:
+			if !in.ModTime.IsZero() {
+				u.Later(tree.Entry{Name: name, ModTime: in.ModTime})
+			}
+			err = d.putFile(ctx, a, root, name, in)
+		case fs.ModeDir:
+			u.Later(tree.Entry{Name: name, Mode: fs.ModeDir | cmp.Or(mode.Perm(), tree.ParentMode)})
+			err = putDir(root, name, in)
+		case fs.ModeSymlink:
+			links = append(links, in)
+		default:
+			err = process.BadInput("input %q: its mode is %s; want that of a file, a directory or a symbolic link", tasks.Shorten(in.Name, 80), mode)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := putLinks(root, links); err != nil {
+		return err
+	}
+	if err := u.Finish(); err != nil {
+		return treeError(err)
+	}
+
+	d.placed = rememberInputs(root, a.Task, returning)
+
+	if to := d.cfg.User; to != nil && (d.user == nil || hasInputs(a.Task)) { // an unchanged directory is given only once
+		return d.Give(int(to.UID), int(to.GID))
+	}
+	return nil
+}
+
+func hasInputs(t *tasks.Task) bool { return len(t.Inputs) > 0 || t.Tree != nil }
+
+// unpack unpacks the task's tree.
+func unpack(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker) error {
+	if a.Task.Tree == nil {
+		return nil
+	}
+	r, err := openContent(ctx, a, a.Task.Tree, "the input directory")
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	err = u.Unpack(ctx, r, ".")
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	awaitForks()
+	return treeError(err)
+}
+
+// treeError returns the error of an attempt whose tree could not be unpacked.
+func treeError(err error) error {
+	var at *tree.PathError
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &at):
+		return placeError(at.Name, at.Err)
+	case errors.Is(err, tree.ErrBad):
+		return process.BadInput("input directory: %v", err)
+	}
+	return internal("input directory", err)
+}
+
+// openContent opens the content of a task. what describes the content in an error text.
+func openContent(ctx context.Context, a *tasks.Attempt, c *tasks.Content, what string) (io.ReadCloser, error) {
+	if c.Blob == "" {
+		return io.NopCloser(bytes.NewReader(c.Inline)), nil
+	}
+	r, err := a.Open(ctx, c)
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), internal("fetch "+what, err))
+	}
+	return r, nil
+}
+
+// Stdin returns the standard input of the attempt: a.Stdin or, if that is nil, the
+// content that the task names. Without either, it returns nil. The caller closes the result
+// if it is an io.Closer. Errors are like those of Place.
+func Stdin(ctx context.Context, a *tasks.Attempt) (io.Reader, error) {
+	c := a.Task.Stdin
+	if a.Task.StdinStream != "" {
+		c = &tasks.Content{Blob: a.Task.StdinStream, Size: tasks.StreamSize}
+	}
+	if a.Stdin != nil || c == nil {
+		return a.Stdin, nil
+	}
+	return openContent(ctx, a, c, "standard input")
+}
+
+// putDir makes a directory. It may exist as the parent of another input.
+func putDir(root *os.Root, name string, in *tasks.Input) error {
+	switch {
+	case name == tmpName:
+		return placeError(name, fs.ErrExist)
+	case in.Len() > 0:
+		return process.BadInput("input %q: a directory has no content", tasks.Shorten(name, 80))
+	}
+	return placeError(name, tree.MkdirAll(root, name))
+}
+
+// putLinks makes symbolic links. Then it checks where they lead, because one may go
+// through another.
+func putLinks(root *os.Root, links []*tasks.Input) error {
+	for _, in := range links {
+		name, target := path.Clean(in.Name), string(in.Inline)
+		if !leadsInside(name, target) {
+			return process.BadInput("input %q is a symbolic link to %.80q, which is not inside the work directory", tasks.Shorten(name, 80), target)
+		}
+		err := tree.MkdirAll(root, path.Dir(name))
+		if err == nil {
+			err = root.Symlink(filepath.FromSlash(target), filepath.FromSlash(name))
+		}
+		if err != nil {
+			return placeError(name, err)
+		}
+	}
+	for _, in := range links {
+		if _, err := root.Stat(filepath.FromSlash(path.Clean(in.Name))); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return process.BadInput("input %q is a symbolic link that leads out of the work directory, or nowhere", tasks.Shorten(in.Name, 80))
+		}
+	}
+	return nil
+}
+
+// leadsInside reports whether target, the text of the symbolic link name, leads to a path
+// below the directory that name is relative to. It does not look at files.
+func leadsInside(name, target string) bool {
+	return target != "" && !path.IsAbs(target) && tasks.CheckName(path.Join(path.Dir(name), target)) == nil
+}
+
+// putFile makes a file. The name must be free.
+func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name string, in *tasks.Input) error {
+	what := fmt.Sprintf("input %q", name)
+	from, err := openContent(ctx, a, &in.Content, what)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	if err := tree.MkdirAll(root, path.Dir(name)); err != nil {
+		return placeError(name, err)
+	}
+	mode := cmp.Or(fs.FileMode(in.Mode), defaultMode).Perm()
+	n, err := d.write(root, filepath.FromSlash(name), mode, from)
+	if err != nil {
+		return placeError(name, err)
+	}
+	if n != in.Len() {
+		return internal(what, fmt.Errorf("has %d bytes; want %d", n, in.Len()))
+	}
+	if mode&0o111 != 0 {
+		awaitForks()
+	}
+	return nil
+}
+
+// awaitForks waits until new files can be executed. The kernel executes no file that is open
+// for writing. A process that another goroutine is starting inherits the open files of the
+// agent, and closes them when it executes its own program. awaitForks waits for such processes.
+func awaitForks() {
+	syscall.ForkLock.RLock()
+	//lint:ignore SA2001 to acquire it is enough
+	syscall.ForkLock.RUnlock()
+}
+
+// mover is content that can become a file without a copy. MoveTo reports whether it did;
+// if not, it leaves nothing at path.
+type mover interface {
+	MoveTo(path string) (bool, error)
+}
+
+// arriving is the name of a moved file until it gets its own name, by a hard link through an
+// os.Root. MoveTo uses a path and not an os.Root. With the file's own name it could follow a
+// symbolic link of a repository to the outside.
+const arriving = ".scagent-arriving"
+
+// write makes a file and returns its size.
+func (d *Dir) write(root *os.Root, name string, mode fs.FileMode, from io.Reader) (int64, error) {
+	// MoveTo uses a path. In a directory of another user, that user may have replaced a
+	// part of the path, so that it leads to where the user must not write.
+	if m, ok := from.(mover); ok && d.user == nil {
+		moved, err := m.MoveTo(filepath.Join(d.path, arriving))
+		if err != nil {
+			return 0, err
+		}
+		if moved {
+			return settle(root, name, mode)
+		}
+	}
+	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return 0, err
+	}
+	n, err := io.Copy(f, from)
+	if err == nil {
+		err = f.Chmod(mode) // exactly, whatever the umask
+	}
+	return n, cmp.Or(err, f.Close())
+}
+
+// settle gives the file at arriving its own name and mode, and returns its size.
+func settle(root *os.Root, name string, mode fs.FileMode) (int64, error) {
+	st, err := root.Lstat(arriving)
+	if err == nil {
+		err = root.Chmod(arriving, mode)
+	}
+	if err == nil {
+		err = root.Link(arriving, name)
+	}
+	if err = cmp.Or(err, root.Remove(arriving)); err != nil {
+		return 0, err
+	}
+	return st.Size(), nil
+}
+
+// placeError explains an error about an input.
+func placeError(name string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, fs.ErrExist), errors.Is(err, syscall.EISDIR):
+		if name == tmpName {
+			return process.BadInput("input %q: the name is taken by TMPDIR; choose another", name)
+		}
+		return process.BadInput("input %q: another input has this name, or lies below it", name)
+	case errors.Is(err, syscall.ENOTDIR):
+		return process.BadInput("input %q: a part of its path is another input, a file", name)
+	case errors.Is(err, syscall.EILSEQ), errors.Is(err, syscall.EINVAL):
+		return process.BadInput("input %q: this worker (%s) cannot store the name", tasks.Shorten(name, 80), runtime.GOOS)
+	case errors.Is(err, syscall.ENAMETOOLONG):
+		return process.BadInput("input %q: the name is too long for this worker", tasks.Shorten(name, 80))
+	}
+	return internal(fmt.Sprintf("input %q", tasks.Shorten(name, 80)), err)
+}

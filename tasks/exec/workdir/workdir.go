@@ -1,0 +1,206 @@
+package workdir
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+const tmpName = ".tmp"
+
+// Dir is the work directory of one attempt. One goroutine at a time may call its
+// methods.
+type Dir struct {
+	path string
+	base string        // the directory that Create made: path or, after Sub, a directory above path
+	root *os.Root      // of path; opened on first use, by Sub at once
+	user *int          // the user that Give gave it to; nil: the agent's own
+	ran  *process.Spec // the program that Run has run, or nil
+	cfg  *Config       // of Run
+	link string        // of Shortcut to base; empty: none
+
+	placed placedInputs // by Place
+
+	spare        *spare // nil: the directory was made for this attempt
+	hasElsewhere bool   // Elsewhere was called
+}
+
+// Create makes the work directory of an attempt below root, and root itself if it
+// does not exist. Every user may pass through root, and only the agent's may list
+// it, so that Give can give a directory in it to another user.
+func Create(root string, a *tasks.Attempt) (*Dir, error) {
+	root, err := filepath.Abs(root)
+	if err != nil {
+		return nil, internal("work directory", err)
+	}
+	path := filepath.Join(root, fmt.Sprintf("%s-%d", a.ID, a.N))
+	d := &Dir{path: path, base: path, cfg: &Config{}}
+	err = d.make()
+	if errors.Is(err, fs.ErrNotExist) {
+		if err = MakeRoot(root); err == nil {
+			err = d.make()
+		}
+	}
+	if errors.Is(err, fs.ErrExist) { // a dead agent has left it, or another agent uses root
+		d.path += "-" + rand.Text()[:10]
+		d.base = d.path
+		err = d.make()
+	}
+	if err != nil {
+		return nil, internal("work directory", err)
+	}
+	return d, nil
+}
+
+// make makes the directory, which must not exist, and the one for TMPDIR.
+func (d *Dir) make() error {
+	if err := os.Mkdir(d.path, 0o700); err != nil {
+		return err
+	}
+	err := os.Mkdir(d.Tmp(), 0o700)
+	if err != nil {
+		os.Remove(d.path)
+	}
+	return err
+}
+
+// MakeRoot makes a directory for work directories. If the directory exists, MakeRoot
+// only sets its mode.
+func MakeRoot(root string) error {
+	if err := os.MkdirAll(filepath.Dir(root), 0o755); err != nil {
+		return err
+	}
+	if err := os.Mkdir(root, 0o711); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return os.Chmod(root, 0o711)
+}
+
+// Path returns the absolute path of the directory.
+func (d *Dir) Path() string { return d.path }
+
+// Home returns the path for HOME.
+func (d *Dir) Home() string { return d.base }
+
+// Tmp returns the path of the directory for TMPDIR.
+func (d *Dir) Tmp() string { return filepath.Join(d.base, tmpName) }
+
+// Sub returns a directory inside d, which replaces d as the work directory. HOME and
+// TMPDIR stay where they are. Sub must be called before a process of the task
+// runs. The caller closes the result, and removes d.
+func (d *Dir) Sub(name string) (*Dir, error) {
+	sub := &Dir{path: filepath.Join(d.path, name), base: d.base, user: d.user, cfg: d.cfg, link: d.link}
+	root, err := d.open()
+	if err != nil {
+		return nil, err
+	}
+	if sub.root, err = root.OpenRoot(name); err != nil {
+		return nil, internal("work directory", err)
+	}
+	return sub, nil
+}
+
+// Close closes the files that d has open. It removes nothing.
+func (d *Dir) Close() {
+	if d.root != nil {
+		d.root.Close()
+		d.root = nil
+	}
+}
+
+// open returns the directory as an os.Root.
+func (d *Dir) open() (*os.Root, error) {
+	if d.root == nil {
+		root, err := os.OpenRoot(d.path)
+		if err != nil {
+			return nil, internal("work directory", err)
+		}
+		d.root = root
+	}
+	return d.root, nil
+}
+
+// openParent opens the directory of all work directories, and returns the path of d
+// in it. It is an error if the task has put something else in the place of d.
+func (d *Dir) openParent() (parent *os.Root, work string, err error) {
+	root, err := d.open()
+	if err != nil {
+		return nil, "", err
+	}
+	above := filepath.Dir(d.base)
+	if parent, err = os.OpenRoot(above); err != nil {
+		return nil, "", internal("work directory", err)
+	}
+	work, relErr := filepath.Rel(above, d.path)
+	opened, err := root.Stat(".")
+	there, thereErr := parent.Lstat(work)
+	if err = cmp.Or(relErr, err, thereErr); err == nil && !os.SameFile(opened, there) {
+		err = errors.New("it was moved away")
+	}
+	if err != nil {
+		parent.Close()
+		return nil, "", internal("work directory", err)
+	}
+	return parent, work, nil
+}
+
+// Give makes another user the owner of the directory and of everything in it.
+// Only root can.
+func (d *Dir) Give(uid, gid int) error {
+	root, err := d.open()
+	if err != nil {
+		return err
+	}
+	if err := give(root, uid, gid); err != nil {
+		return internal("give the work directory to another user", err)
+	}
+	d.user = &uid
+	return nil
+}
+
+func give(dir *os.Root, uid, gid int) error {
+	entries, err := readDir(dir, ".")
+	if err = cmp.Or(err, dir.Lchown(".", uid, gid)); err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if !e.IsDir() {
+			if err := dir.Lchown(e.Name(), uid, gid); err != nil {
+				return err
+			}
+			continue
+		}
+		sub, err := dir.OpenRoot(e.Name())
+		if err != nil {
+			return err
+		}
+		err = give(sub, uid, gid)
+		sub.Close()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckDir checks Task.Dir, an absolute path. It returns an error with the code BadInput if a command
+// cannot run in that directory on this machine.
+func CheckDir(dir string) error {
+	st, err := os.Stat(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return process.BadInput("dir %s: there is no such directory on this worker", dir)
+	case err != nil:
+		return process.BadInput("dir %s: %v", dir, err)
+	case !st.IsDir():
+		return process.BadInput("dir %s is not a directory", dir)
+	}
+	return nil
+}
