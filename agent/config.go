@@ -26,9 +26,9 @@ import (
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/policy"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // Config configures an Agent. Start from DefaultConfig; New copies it.

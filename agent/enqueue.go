@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/calendar"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
 // Jobs of Go programs go through the API, as those of the command line do. So they reach the keepers, if there are any.

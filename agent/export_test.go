@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // BlobStats returns the statistics of the blob store.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/secret"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // identity identifies a node. The id is the hash of a key that stays in the state

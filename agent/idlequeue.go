@@ -12,8 +12,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // A state directory can have queued tasks that its agent does not run, because it was

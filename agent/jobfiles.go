@@ -14,9 +14,9 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/keeper"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // A host remembers the keepers of its pool, because the member list lacks them after a restart until they are up. The

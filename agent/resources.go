@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/worker"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/tasks/query"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 const settingsVersion = 1

@@ -10,9 +10,9 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/tasks/runner/shipped"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // shippable has the names of the functions of RunShipped, as keys.

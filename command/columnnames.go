@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks/nearest"
-	"github.com/scagent/scagent/tasks/replacement"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // usualSeparators are the characters that separate the columns of most tables.

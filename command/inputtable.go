@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/replacement"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // inputTable makes the inputs of tasks. With a single source, an input is one value of it. With several

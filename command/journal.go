@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/scagent/scagent/agent/home"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 var journalVerbs = map[string]func(string) (journal.Report, error){"check": journal.Check, "salvage": journal.Salvage}

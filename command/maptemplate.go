@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/replacement"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 type (

@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // noRoomError says that files of a task did not fit on a disk here. The other files of the task are complete.

@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // blobs returns a client for which every blob has this content.

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/tasks/lazy"
-	"github.com/scagent/scagent/tasks/replacement"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // foreignLines finds inputs by their number in the lines of a joblog that another command has written, for

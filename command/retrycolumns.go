@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/replacement"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // warnOfUnknownColumns prints a warning for each word in braces of the new command that resembles the name of a

@@ -17,7 +17,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/replacement"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // fileSources returns where the files of -in and -file are on this host. Files that keep their relative paths, as those of

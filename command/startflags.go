@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/calendar"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
 // startOptions say when a job of submit or map starts.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/query"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // submitOptions are the parsed arguments of submit. Parsing opens no file and asks no agent.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/calendar"
 	"github.com/scagent/scagent/tasks/original"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
 	"github.com/scagent/scagent/tasks/textfile"
 )
 

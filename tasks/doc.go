@@ -17,7 +17,7 @@
 //	tasks/master   queues, choice of a worker, retries, results
 //	tasks/worker   slots, attempts, output
 //	tasks/runner   one package for each kind of task
-//	tasks/blob     contents that are too large to travel inside a task
+//	tasks/store/blob     contents that are too large to travel inside a task
 //
 // None of them knows about members or gossip. To them a node is an id and a
 // function that dials it.

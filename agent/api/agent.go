@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 func (h *handler) info(w http.ResponseWriter, r *http.Request) error {

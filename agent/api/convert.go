@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
 	"github.com/scagent/scagent/tasks/original"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 const (

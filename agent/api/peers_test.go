@@ -7,7 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // served is a transport that calls a handler.

@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // With keepers, detached jobs belong to the member pool, see package keeper. An agent forwards their submissions to

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/replacement"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // CodeNotRepeatable is the error code for tasks that the API cannot submit again.

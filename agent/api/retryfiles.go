@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // replacedInputs are the new inputs of a retry.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/replacement"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // maxSentFiles limits RetryPreview.Files.

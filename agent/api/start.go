@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/calendar"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
 // setJob sets when a job starts, its pace and its key.

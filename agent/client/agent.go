@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // Keepers returns the hosts that keep the detached jobs of the pool. The code of the error is not_found if the agent is

@@ -16,7 +16,7 @@ import (
 
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 const (

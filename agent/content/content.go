@@ -23,8 +23,8 @@ import (
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
-	"github.com/scagent/scagent/tasks/stream"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/stream"
 )
 
 // MaxBytes limits the size of one file.

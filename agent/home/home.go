@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // Home has the files of one agent. Its exported fields are constant.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // ownerName is the file in the state directory that has the Owner.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // A keeper deletes its replica only if the other keepers have all its jobs, or if the user has ended the keepers. Any

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 const (

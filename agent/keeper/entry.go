@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // format is the first byte of each entry of the log, and of each part of a copy. Records follow:

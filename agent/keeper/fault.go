@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // A host whose replica cannot be used stays a keeper, so that the pool does not take it for one without keepers. A

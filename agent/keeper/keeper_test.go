@@ -15,8 +15,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks/blob"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 func wantError(t *testing.T, err error, words ...string) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // CheckCount returns an error unless a pool may have n keepers.

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // removalDelay is how long the other keepers may keep a file that the master has dropped.

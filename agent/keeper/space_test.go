@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // intercept lets f see the requests to the host before its Keeper does.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // ErrDeposed is the error of writes when this host no longer leads. The next leader may have their records.

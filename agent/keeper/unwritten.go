@@ -3,7 +3,7 @@ package keeper
 import (
 	"slices"
 
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // unwritten is a group of committed writes whose records the journal may not have yet. On a full disk that lasts, and

@@ -31,9 +31,9 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/blob"
-	"github.com/scagent/scagent/tasks/histogram"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/observe/histogram"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/tasks/worker"
 )

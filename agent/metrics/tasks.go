@@ -4,8 +4,8 @@ import (
 	"maps"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/histogram"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/observe/histogram"
 )
 
 // ownerLabel marks the series about the jobs of the keepers. The series about the jobs of this node lack it.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/histogram"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/observe/histogram"
 	"github.com/scagent/scagent/tasks/worker"
 )
 

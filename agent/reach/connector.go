@@ -21,7 +21,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/blob"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // ConnectorConfig configures a Connector.

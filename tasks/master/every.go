@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/calendar"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
 // A schedule is a pending run that submits a copy of itself at each of its times. The copy names the schedule and the

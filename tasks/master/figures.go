@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/histogram"
+	"github.com/scagent/scagent/tasks/observe/histogram"
 )
 
 // Figures are statistics of all tasks, including ephemeral ones.

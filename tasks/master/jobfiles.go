@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/history"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // Task returns the state of a task and, once it has ended, its result. It returns

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/calendar"
-	"github.com/scagent/scagent/tasks/journal"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
 // A run is pending while it waits for other jobs (after.go), for its time, or for the workers that its target selects.

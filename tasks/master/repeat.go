@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // ErrNoSubmission is returned by Repeat if the journal does not have the submission. It never has one

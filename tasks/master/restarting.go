@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // A task may stop its worker's agent, for example by a reboot. It is done when that agent is back, and is never

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/history"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // fetchGrace is how long the files of a task are protected after its client got the result. The

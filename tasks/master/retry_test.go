@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 )
 
 // failing returns a runner that fails the first times attempts and then succeeds. Each takes a second.

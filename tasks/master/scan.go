@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // scanner reads a journal with iterators. An iterator ends at an error, and err keeps the first one.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // simDisk is a disk with a journal, which survives the restarts of its master. Package journal tests real

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/check/histories"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 )
 
 // addCommitted adds to the history that the tasks of a detached batch are on disk, and that a client gets its id.

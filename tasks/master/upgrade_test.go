@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 	running "github.com/scagent/scagent/tasks/worker"
 )
 

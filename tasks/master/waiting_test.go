@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/journal"
+	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/suite"
 )
 

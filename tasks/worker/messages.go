@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/histogram"
+	"github.com/scagent/scagent/tasks/observe/histogram"
 )
 
 // Stats counts attempts since the start of the worker.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/histogram"
-	"github.com/scagent/scagent/tasks/history"
-	"github.com/scagent/scagent/tasks/uptime"
+	"github.com/scagent/scagent/tasks/observe/histogram"
+	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/chaos/cluster"
 	"github.com/scagent/scagent/test/check/histories"
 	"github.com/scagent/scagent/test/suite"

@@ -1,4 +1,4 @@
-// A reader of trees, the form in which tasks return their small files. See package tasks/tree.
+// A reader of trees, the form in which tasks return their small files. See package tasks/store/tree.
 
 // unpack returns the files of a tree as { name, size, parts }, and its notes as { note }. It omits
 // directories, symbolic links, and the large files that travel apart from the tree. Sparse files have no parts.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // taskDirCopier copies outputs to the work directory from the directory in which the program ran.

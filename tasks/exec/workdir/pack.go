@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // apartBytes is the size from which a file is an output of its own. It is then moved, and not

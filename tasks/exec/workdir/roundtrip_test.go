@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 var trees = flag.Int("trees", 200, "how many directories go to a worker and back")

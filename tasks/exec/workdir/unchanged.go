@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/tree"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // An output pattern may match an input. The tree of the outputs says whether the task has changed

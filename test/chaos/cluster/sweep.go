@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/check/histories"
 )
 

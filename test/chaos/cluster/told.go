@@ -3,7 +3,7 @@
 package cluster
 
 import (
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/chaos/nemesis"
 	"github.com/scagent/scagent/test/check/histories"
 )

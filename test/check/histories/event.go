@@ -1,6 +1,6 @@
 package histories
 
-import "github.com/scagent/scagent/tasks/history"
+import "github.com/scagent/scagent/tasks/observe/history"
 
 // Events of a test harness.
 const (

@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 )
 
 // MaxLineBytes bounds a line of a history.

@@ -2,7 +2,7 @@ package verify
 
 import (
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/check/histories"
 )
 

@@ -1,4 +1,4 @@
-// Package verify checks histories (tasks/history) against the invariants I1 to I20 of
+// Package verify checks histories (tasks/observe/history) against the invariants I1 to I20 of
 // docs/checking.md.
 //
 // It reads one history after the other, and at once checks what a single node can violate. Then it

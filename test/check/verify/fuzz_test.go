@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/bounds"
 	"github.com/scagent/scagent/test/check/histories"
 )

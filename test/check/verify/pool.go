@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/check/histories"
 )
 

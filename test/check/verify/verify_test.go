@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/tasks/history"
+	"github.com/scagent/scagent/tasks/observe/history"
 )
 
 func source(name string, b []byte) Source {
