@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"

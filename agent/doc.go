@@ -1,6 +1,6 @@
 // Package agent is scagent as a library: a node of the pool inside a program.
 //
-// An Agent opens one port (agent/port), connects to other nodes (agent/reach), joins the
+// An Agent opens one port (agent/port), connects to other nodes (agent/internal/reach), joins the
 // pool (membership), runs the tasks of other nodes (tasks/worker) and submits tasks to them
 // (tasks/master). It connects these parts (start.go) and owns their lifetimes.
 //
@@ -16,8 +16,8 @@
 //	Submit (tasks.go) ─▶ tasks/master ─▶ link (tasks/wire) ─▶ tasks/worker ─▶ tasks/runner
 //
 // Members of the pool become workers of the master (members.go). Tasks for many nodes
-// are announced by gossip (agent/reach). Large contents travel over HTTP on the same
-// port (agent/content).
+// are announced by gossip (agent/internal/reach). Large contents travel over HTTP on the same
+// port (agent/internal/content).
 //
 // # Parts
 //

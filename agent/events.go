@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/hook"
-	"github.com/scagent/scagent/agent/reach"
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/supervisor"

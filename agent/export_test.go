@@ -10,8 +10,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
-	"github.com/scagent/scagent/agent/content"
-	"github.com/scagent/scagent/agent/reach"
+	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 )

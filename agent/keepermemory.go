@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
-	"github.com/scagent/scagent/agent/keeper"
+	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/store/journal"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/keeper"
+	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"

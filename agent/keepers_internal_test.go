@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/keeper"
+	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks/wire"
 )

@@ -21,7 +21,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
-	"github.com/scagent/scagent/agent/keeper"
+	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"

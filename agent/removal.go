@@ -12,8 +12,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"

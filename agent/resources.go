@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/membership/wake"

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/agent/reach"
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"

@@ -5,11 +5,11 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
-	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/doctor"
+	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/keeper"
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/invite"
-	"github.com/scagent/scagent/agent/keeper"
-	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
 )

@@ -13,9 +13,9 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/doctor"
-	"github.com/scagent/scagent/agent/reach"
+	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"

@@ -14,7 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/top"
+	"github.com/scagent/scagent/command/internal/top"
 )
 
 // The scripts get the candidates from "scagent completion words", so that they always match the

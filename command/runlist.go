@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/top"
+	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/tasks"
 )
 

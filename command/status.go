@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/top"
+	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/tasks"
 )
 

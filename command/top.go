@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/top"
+	"github.com/scagent/scagent/command/internal/top"
 )
 
 func topFlags(o *common, f *flagSet) {

@@ -14,11 +14,11 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
-	"github.com/scagent/scagent/agent/content"
 	"github.com/scagent/scagent/agent/doctor"
+	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/keeper"
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/invite"
-	"github.com/scagent/scagent/agent/keeper"
-	"github.com/scagent/scagent/agent/reach"
 )
 
 // docs/security.md lists who may send which message. The test compares this table with the code:
@@ -69,7 +69,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 		}
 	}
 
-	// Gossip: constants of type mailType, and those of agent/reach that begin with Message.
+	// Gossip: constants of type mailType, and those of agent/internal/reach that begin with Message.
 	constants := func(path string, is func(name, of string) bool) {
 		inspect(t, path, func(n ast.Node) {
 			v, ok := n.(*ast.ValueSpec)
@@ -88,7 +88,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 		})
 	}
 	constants("../membership/message.go", func(_, of string) bool { return of == "mailType" })
-	constants("../agent/reach/message.go", func(name, _ string) bool { return strings.HasPrefix(name, "Message") })
+	constants("../agent/internal/reach/message.go", func(name, _ string) bool { return strings.HasPrefix(name, "Message") })
 
 	// HTTP: a route for each call of Handle.
 	routes := 0

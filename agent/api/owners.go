@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/agent/content"
+	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"

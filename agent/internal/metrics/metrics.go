@@ -26,7 +26,7 @@ import (
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/hook"
-	"github.com/scagent/scagent/agent/reach"
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"

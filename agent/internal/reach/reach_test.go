@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/agent/reach"
 	"github.com/scagent/scagent/test/memnet"
 )
 
