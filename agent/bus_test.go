@@ -67,7 +67,7 @@ func upTo(n int) (ns []int) {
 	return ns
 }
 
-// docs/events.md: "Every member receives the event exactly once, the sender included, usually
+// docs/guide/events.md: "Every member receives the event exactly once, the sender included, usually
 // within a second."
 func TestEventReaches64NodesWithinASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -104,7 +104,7 @@ func TestEventReaches64NodesWithinASecond(t *testing.T) {
 	})
 }
 
-// docs/events.md: "Packet loss delays an event and does not lose it."
+// docs/guide/events.md: "Packet loss delays an event and does not lose it."
 func TestEventsToAllSurviveLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, events := suite.Size(16, 64), suite.Size(300, 1000)
@@ -135,7 +135,7 @@ func TestEventsToAllSurviveLoss(t *testing.T) {
 	})
 }
 
-// docs/events.md: "Events of one sender arrive in the order in which they were sent", also if some go
+// docs/guide/events.md: "Events of one sender arrive in the order in which they were sent", also if some go
 // to all members and others only to some.
 func TestEventsOfOneSenderKeepOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -163,7 +163,7 @@ func TestEventsOfOneSenderKeepOrder(t *testing.T) {
 	})
 }
 
-// docs/events.md: "The time of an event is larger than that of every event that its sender had
+// docs/guide/events.md: "The time of an event is larger than that of every event that its sender had
 // sent or received before."
 func TestLamportTimeFollowsCausality(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -198,7 +198,7 @@ func TestLamportTimeFollowsCausality(t *testing.T) {
 	})
 }
 
-// docs/events.md: "Members that join later do not receive it. Partitioned members receive it after the
+// docs/guide/events.md: "Members that join later do not receive it. Partitioned members receive it after the
 // partition heals", and "If it leaves or restarts right after sending, its last events may not reach everyone".
 func TestEventsReachMembersAfterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -253,7 +253,7 @@ func TestEventsReachMembersAfterPartition(t *testing.T) {
 	})
 }
 
-// docs/events.md: "A member that asks later is told how many it missed."
+// docs/guide/events.md: "A member that asks later is told how many it missed."
 func TestForgottenEventsAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &heard{}
@@ -283,7 +283,7 @@ func TestForgottenEventsAreCounted(t *testing.T) {
 	})
 }
 
-// docs/events.md: "A slow listener loses its oldest events, and receives `missed` with their number in
+// docs/guide/events.md: "A slow listener loses its oldest events, and receives `missed` with their number in
 // their place. It slows down neither the sender nor other listeners." 10,000 a second are offered.
 func TestSlowReceiverLosesOldestEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -379,7 +379,7 @@ func TestTaskEvents(t *testing.T) {
 	})
 }
 
-// docs/events.md: "However many events a sender has, gossip carries one message of at most about 600
+// docs/guide/events.md: "However many events a sender has, gossip carries one message of at most about 600
 // bytes for it, after the pool's own news".
 func TestEventLoopDoesNotDelayPool(t *testing.T) {
 	took := func(loop bool) (d time.Duration) {

@@ -69,7 +69,7 @@ type Config struct {
 	// Insecure lets an agent without a secret accept hosts beyond its LAN.
 	Insecure bool
 	// NoRelay keeps this node from relaying traffic between nodes that cannot connect to each
-	// other; see docs/security.md. Nodes without a secret never relay.
+	// other; see docs/operate/security.md. Nodes without a secret never relay.
 	NoRelay bool
 	// Profile is lan, wan or local, see membership. Default: lan.
 	Profile string

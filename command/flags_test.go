@@ -24,7 +24,7 @@ func TestOneLetterFlagsWithJoinedValue(t *testing.T) {
 
 // The page has tables: options and commands of another tool, and those of scagent.
 func TestPageForOtherToolsNamesOnlyWhatExists(t *testing.T) {
-	page := strings.ReplaceAll(mustFile(t, "../docs/from-other-tools.md"), `\|`, "¦")
+	page := strings.ReplaceAll(mustFile(t, "../docs/guide/from-other-tools.md"), `\|`, "¦")
 	submit, forMap, n := newFlags(submitFlags, &submitOptions{}), newFlags(mapFlags, &mapOptions{}), 0
 	for _, row := range regexp.MustCompile(`(?m)^\| `+"`"+`.*\| (.*) \|$`).FindAllStringSubmatch(page, -1) {
 		for _, code := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(row[1], -1) {

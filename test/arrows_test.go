@@ -38,7 +38,7 @@ var rules = []struct {
 	{in: "command", except: []string{"agent.go", "agentflags.go", "demo.go", "local.go"}, no: []string{module + "agent!"}, because: "only agent, demo and local start an agent, and its flags know what it takes"},
 }
 
-// TestArrows checks the directions of imports that docs/architecture.md shows.
+// TestArrows checks the directions of imports that docs/internals/architecture.md shows.
 func TestArrows(t *testing.T) {
 	onlyMembership := "github.com/hashicorp/memberlist"
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {

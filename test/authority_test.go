@@ -21,10 +21,10 @@ import (
 	"github.com/scagent/scagent/agent/invite"
 )
 
-// docs/security.md lists who may send which message. The test compares this table with the code:
+// docs/operate/security.md lists who may send which message. The test compares this table with the code:
 // the types of frames and of gossip messages, and the routes of HTTP.
 func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
-	doc, err := os.ReadFile("../docs/security.md")
+	doc, err := os.ReadFile("../docs/operate/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,12 +139,12 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	})
 	for _, m := range messages {
 		if who[m] == "" {
-			t.Errorf("%s has no row in docs/security.md: who may send it?", m)
+			t.Errorf("%s has no row in docs/operate/security.md: who may send it?", m)
 		}
 	}
 	for m := range who {
 		if !slices.Contains(messages, m) {
-			t.Errorf("docs/security.md has a row for %s, which is no message", m)
+			t.Errorf("docs/operate/security.md has a row for %s, which is no message", m)
 		}
 	}
 }

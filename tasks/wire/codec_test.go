@@ -309,9 +309,9 @@ func TestFrameTablesAreEqual(t *testing.T) {
 		lines, _, _ := strings.Cut(rest, "\n"+blank+"\n")
 		return strings.ReplaceAll(lines, "\n"+indent, "\n")
 	}
-	doc, page := table("doc.go", "//\t", "//"), table("../../docs/protocol.md", "    ", "")
+	doc, page := table("doc.go", "//\t", "//"), table("../../docs/internals/protocol.md", "    ", "")
 	if doc != page || !strings.Contains(doc, "fault") {
-		t.Errorf("doc.go has the table\n%s\nand docs/protocol.md has\n%s", doc, page)
+		t.Errorf("doc.go has the table\n%s\nand docs/internals/protocol.md has\n%s", doc, page)
 	}
 }
 

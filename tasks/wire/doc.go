@@ -52,7 +52,7 @@
 //
 // Integers are big-endian; uvarint and varint are those of encoding/binary. Bytes and text are a
 // uvarint length and the contents. A key is the id of the task (16 bytes) and the number of the
-// attempt (u32). The table of types is also in docs/protocol.md.
+// attempt (u32). The table of types is also in docs/internals/protocol.md.
 //
 //	offset  size  field
 //	0       4     n, length of the body in bytes, at most 1 MiB
