@@ -15,10 +15,8 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/doctor"
-	"github.com/scagent/scagent/agent/internal/content"
-	"github.com/scagent/scagent/agent/internal/keeper"
-	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/invite"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // docs/operate/security.md lists who may send which message. The test compares this table with the code:
@@ -93,9 +91,9 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	// HTTP: a route for each call of Handle.
 	routes := 0
 	paths := map[string]string{
-		"content.Path": content.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": reach.ProbePath, "bus.Path": bus.Path,
-		"api.OwnedTasks": api.OwnedTasks, "api.OwnedRuns": api.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": reach.RelayPath,
-		"reach.MeetPath": reach.MeetPath, "secretPath": "/scagent/v1/secret", "api.PoolPrefix": api.PoolPrefix, "keeper.Path": keeper.Path,
+		"content.Path": blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
+		"api.OwnedTasks": api.OwnedTasks, "api.OwnedRuns": api.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",
+		"reach.MeetPath": "/scagent/v1/meet/", "secretPath": "/scagent/v1/secret", "api.PoolPrefix": api.PoolPrefix, "keeper.Path": "/scagent/v1/keep/",
 		"removalPath": "/scagent/v1/removal",
 	}
 	callers := map[string]string{"Members": "member", "Submitters": "submit", "Anyone": "member", "Invited": "anybody"}

@@ -168,7 +168,7 @@ func (g *program) status() int {
 
 func TestProgramsInDocsCompile(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"../../README.md", "../library.md"} {
+	for _, page := range []string{"../../README.md", "../guide/library.md"} {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

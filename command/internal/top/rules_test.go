@@ -13,7 +13,7 @@ import (
 
 // The tests of the web page read the same cases.
 func TestRulesAreThoseOfThePage(t *testing.T) {
-	b, err := os.ReadFile("../../agent/ui/testdata/rules.json")
+	b, err := os.ReadFile("../../../agent/ui/testdata/rules.json")
 	if err != nil {
 		t.Fatal(err)
 	}
