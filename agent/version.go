@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 const modulePath = "github.com/scagent/scagent"
@@ -27,7 +27,7 @@ func Version() string {
 }
 
 // pseudoVersion matches the time and the hash of the commit in a Go pseudo-version.
-var pseudoVersion = lazy.MustCompile(`\d{14}-([0-9a-f]{12})`)
+var pseudoVersion = text.MustCompile(`\d{14}-([0-9a-f]{12})`)
 
 // gossipVersion shortens a version for gossip. The limit cannot grow, because released nodes reject
 // longer versions. It first removes the time of the commit from a pseudo-version. If the version is

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/nearest"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // usualSeparators are the characters that separate the columns of most tables.
@@ -95,7 +95,7 @@ func similarName(name string, candidates []string) string {
 	folded := each(candidates, foldName)
 
 	if !slices.Contains(folded, name) {
-		name = nearest.To(name, folded)
+		name = text.Nearest(name, folded)
 	}
 	if name == "" {
 		return ""

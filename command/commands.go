@@ -14,7 +14,7 @@ import (
 	"github.com/mitchellh/cli"
 
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/tasks/nearest"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // subcommand is a command such as submit in "scagent submit". It is a cli.Command.
@@ -169,7 +169,7 @@ func unknownCommand(name string) string {
 	if strings.HasPrefix(name, "-") {
 		return fmt.Sprintf("unknown flag %s; flags come after a command's name, see: scagent help", clean(short))
 	}
-	if near := nearest.To(name, commandNames()); near != "" {
+	if near := text.Nearest(name, commandNames()); near != "" {
 		return fmt.Sprintf("unknown command %q; did you mean %s?", short, near)
 	}
 	return fmt.Sprintf("unknown command %q; see: scagent help, and to run a program elsewhere: scagent submit %s", short, clean(short))

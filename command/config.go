@@ -19,8 +19,7 @@ import (
 
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/nearest"
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // maxConfigBytes bounds a configuration file.
@@ -155,7 +154,7 @@ func readSettings(paths, names []string) (settings, error) {
 			return nil, err
 		}
 		for _, file := range files {
-			b, err := textfile.ReadFile(file, maxConfigBytes)
+			b, err := text.ReadFile(file, maxConfigBytes)
 			if err == nil {
 				err = all.read(file, b, names)
 			}
@@ -187,14 +186,14 @@ func configFiles(path string) ([]string, error) {
 // that begin with _ are comments.
 func (all settings) read(file string, b []byte, names []string) error {
 	dec := json.NewDecoder(bytes.NewReader(b))
-	at := func() string { return fmt.Sprintf("%s:%d", file, textfile.Line(b, int(dec.InputOffset()))) }
+	at := func() string { return fmt.Sprintf("%s:%d", file, text.Line(b, int(dec.InputOffset()))) }
 	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
 		return fmt.Errorf("%s: want a JSON object", at())
 	}
 
 	// The decoder does not know the position of a syntax error.
 	objectErr := json.NewDecoder(bytes.NewReader(b)).Decode(new(json.RawMessage))
-	if line, err := textfile.JSONSyntax(b); err != nil {
+	if line, err := text.JSONSyntax(b); err != nil {
 		if objectErr == nil {
 			err = errors.New("there is something after the object")
 		}
@@ -215,7 +214,7 @@ func (all settings) read(file string, b []byte, names []string) error {
 		case comment:
 		case name == "config" || !slices.Contains(names, name):
 			hint := ""
-			if near := nearest.To(name, names); near != "" && near != "config" {
+			if near := text.Nearest(name, names); near != "" && near != "config" {
 				hint = fmt.Sprintf("; did you mean %q?", near)
 			}
 			return fmt.Errorf("%s: unknown key %q%s", where, shorten(key, 40), hint)

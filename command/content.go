@@ -17,8 +17,7 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // maxInlineTotal limits the total size of the contents inside a task. It keeps a task with many small
@@ -152,7 +151,7 @@ const maxScriptBytes = 16 << 20
 
 // forUnix matches a script whose #! line names a shell or Python. They reject a byte-order mark or CRLF line ends,
 // at least in some places.
-var forUnix = lazy.MustCompile(`^#![ \t]*(\S*/)?(env[ \t]+((-\S*|\S*=\S*)[ \t]+)*(\S*/)?)?((ba|da|a|z|k|mk|fi|c|tc)?sh|python[0-9.]*)(\s|$)`)
+var forUnix = text.MustCompile(`^#![ \t]*(\S*/)?(env[ \t]+((-\S*|\S*=\S*)[ \t]+)*(\S*/)?)?((ba|da|a|z|k|mk|fi|c|tc)?sh|python[0-9.]*)(\s|$)`)
 
 // packScript packs the file of -file. A script for a shell or Python that was saved on Windows is converted as
 // dos2unix does it; other files are not changed.
@@ -171,7 +170,7 @@ func (p *packer) packScript(file string, c *tasks.Content) error {
 
 // fromWindows removes the marks and line ends of Windows from a script. It returns the new text and the
 // names of what it removed, or nil if the file needs no conversion.
-func fromWindows(file string) (text []byte, removed string, err error) {
+func fromWindows(file string) (script []byte, removed string, err error) {
 	st, err := os.Stat(file)
 	if err != nil || !st.Mode().IsRegular() || st.Size() > maxScriptBytes {
 		return nil, "", nil // packer.file returns the error
@@ -180,21 +179,21 @@ func fromWindows(file string) (text []byte, removed string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
-	r, mark := textfile.NewReader(bytes.NewReader(raw))
-	text, err = io.ReadAll(r)
-	old := !bytes.Contains(text, []byte("\n")) && bytes.Contains(text, []byte("\r")) // as on old Macs
+	r, mark := text.NewReader(bytes.NewReader(raw))
+	script, err = io.ReadAll(r)
+	old := !bytes.Contains(script, []byte("\n")) && bytes.Contains(script, []byte("\r")) // as on old Macs
 	if old {
-		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+		script = bytes.ReplaceAll(script, []byte("\r"), []byte("\n"))
 	}
-	if err != nil || !forUnix.Match(text) || textfile.Check(text, mark) != nil && mark != textfile.None {
+	if err != nil || !forUnix.Match(script) || text.Check(script, mark) != nil && mark != text.None {
 		return nil, "", err
 	}
 	var parts []string
-	if mark != textfile.None {
+	if mark != text.None {
 		parts = append(parts, "the byte-order mark of "+string(mark))
 	}
-	if bytes.Contains(text, []byte("\r\n")) {
-		text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+	if bytes.Contains(script, []byte("\r\n")) {
+		script = bytes.ReplaceAll(script, []byte("\r\n"), []byte("\n"))
 		parts = append(parts, "CRLF line ends")
 	}
 	if old {
@@ -203,7 +202,7 @@ func fromWindows(file string) (text []byte, removed string, err error) {
 	if len(parts) == 0 {
 		return nil, "", nil
 	}
-	return text, strings.Join(parts, " and "), nil
+	return script, strings.Join(parts, " and "), nil
 }
 
 // inputGrace is how long submit waits for the end of standard input. Input that has ended by then travels

@@ -11,7 +11,7 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // maxDataFileBytes bounds a file with data; the agent's own limit is lower.
@@ -30,7 +30,7 @@ func (d *dataValue) Set(s string) error {
 		return errors.New("it is not UTF-8; data about a node is text")
 	}
 	if path, ok := strings.CutPrefix(s, "@"); ok {
-		b, err := textfile.ReadFile(path, maxDataFileBytes)
+		b, err := text.ReadFile(path, maxDataFileBytes)
 		if err != nil {
 			return err
 		}
@@ -47,7 +47,7 @@ func (d *dataValue) Set(s string) error {
 }
 
 func (d *dataValue) replace(b []byte, bad string) error {
-	if line, err := textfile.JSONSyntax(b); err != nil {
+	if line, err := text.JSONSyntax(b); err != nil {
 		return fmt.Errorf("%s: line %d: %w", bad, line, err)
 	}
 

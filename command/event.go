@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // maxEventFileBytes bounds a file with data, which may have spaces that are not sent.
@@ -62,21 +62,21 @@ func eventFlags(o *eventOptions, f *flagSet) {
 
 // eventData returns the data of an operand: JSON or text, @FILE, or - for standard input.
 func eventData(s string, stdin io.Reader) (d bus.Data, err error) {
-	source, text := "DATA", []byte(s)
+	source, content := "DATA", []byte(s)
 	if path, ok := strings.CutPrefix(s, "@"); ok {
 		source = path
-		text, err = textfile.ReadFile(path, maxEventFileBytes)
+		content, err = text.ReadFile(path, maxEventFileBytes)
 	} else if s == "-" {
 		source = "standard input"
-		text, err = textfile.Read(stdin, source, maxEventFileBytes)
+		content, err = text.Read(stdin, source, maxEventFileBytes)
 	}
-	if err == nil && !utf8.Valid(text) { // only an argument can be invalid
+	if err == nil && !utf8.Valid(content) { // only an argument can be invalid
 		err = fmt.Errorf("%s is neither JSON nor text in UTF-8", source)
 	}
 	if err != nil {
 		return d, err
 	}
-	d, err = bus.FromJSON(jsonValue(string(text)))
+	d, err = bus.FromJSON(jsonValue(string(content)))
 	if err == nil && d.Len() > api.MaxEventDataBytes {
 		err = fmt.Errorf("%s has more than %d bytes; an event carries no more", source, api.MaxEventDataBytes)
 	}

@@ -13,8 +13,7 @@ import (
 	"unicode"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
-	"github.com/scagent/scagent/tasks/nearest"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // errHelp is returned by parse when the arguments ask for help.
@@ -202,18 +201,18 @@ func (f *flagSet) set(where, name, value string) error {
 }
 
 func (f *flagSet) unknown(arg string) error {
-	text, _, _ := strings.Cut(arg, "=")
-	name := strings.TrimPrefix(text[1:], "-")
-	text = "unknown flag " + shorten(text, 40)
-	switch near := nearest.To(name, f.names()); {
+	message, _, _ := strings.Cut(arg, "=")
+	name := strings.TrimPrefix(message[1:], "-")
+	message = "unknown flag " + shorten(message, 40)
+	switch near := text.Nearest(name, f.names()); {
 	case f.others[name] != "":
-		text += "; here it is " + f.others[name]
+		message += "; here it is " + f.others[name]
 	case near != "":
-		text += "; did you mean -" + near + "?"
+		message += "; did you mean -" + near + "?"
 	case !f.mixed:
-		text += "; if it is not an option of scagent, write -- before it"
+		message += "; if it is not an option of scagent, write -- before it"
 	}
-	return errors.New(text)
+	return errors.New(message)
 }
 
 // common are the options of all commands that talk to an agent.
@@ -304,7 +303,7 @@ func (v *durationValue) Set(s string) error {
 // shortDuration returns the text of d without zeros at the end, such as 5m instead of 5m0s.
 func shortDuration(d time.Duration) string { return lastZeros.ReplaceAllString(d.String(), "$1") }
 
-var lastZeros = lazy.MustCompile(`([hm])(0m)?0s$`)
+var lastZeros = text.MustCompile(`([hm])(0m)?0s$`)
 
 // sizeValue is a number of bytes.
 type sizeValue int64

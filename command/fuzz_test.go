@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 	"github.com/scagent/scagent/test/bounds"
 )
 
@@ -114,7 +114,7 @@ func FuzzConfig(f *testing.F) {
 			checkMessage(t, string(b), err)
 			return
 		}
-		if text, _ := textfile.Decode(b); !json.Valid(text) || o.Slots < 0 || o.Lease < 0 || o.drainTimeout < 0 || len(o.data.raw) > 0 && !json.Valid(o.data.raw) {
+		if text, _ := text.Decode(b); !json.Valid(text) || o.Slots < 0 || o.Lease < 0 || o.drainTimeout < 0 || len(o.data.raw) > 0 && !json.Valid(o.data.raw) {
 			t.Errorf("%q makes %+v", b, o)
 		}
 	})
@@ -266,7 +266,7 @@ func FuzzTaskFile(f *testing.F) {
 		var r api.SubmitRequest
 		if err := readTaskFile(file, nil, &packer{note: func(string) {}}, &r); err != nil {
 			checkMessage(t, string(b), err)
-		} else if text, _ := textfile.Decode(b); !json.Valid(text) {
+		} else if text, _ := text.Decode(b); !json.Valid(text) {
 			t.Errorf("%q was accepted", b)
 		}
 	})

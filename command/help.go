@@ -9,8 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/lazy"
-	"github.com/scagent/scagent/tasks/nearest"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // manual is the help of a command. The man page, the command reference and the completion
@@ -72,7 +71,7 @@ func optionOf(fl *flag.Flag) option {
 }
 
 // firstWords matches a form of a command line whose first operand is one of several words.
-var firstWords = lazy.MustCompile(`(?m)^scagent \S+ ([a-z][a-z|-]*)( |$)`)
+var firstWords = text.MustCompile(`(?m)^scagent \S+ ([a-z][a-z|-]*)( |$)`)
 
 // words returns the words with which the operands of the command can begin, such as on
 // and off.
@@ -150,7 +149,7 @@ func runHelp(e *Env, _ *noOptions, words []string) (int, error) {
 		return exitOK, e.write(c.Help())
 	}
 	hint := "topics are " + strings.Join(topicNames(), ", ")
-	if near := nearest.To(words[0], append(commandNames(), topicNames()...)); near != "" {
+	if near := text.Nearest(words[0], append(commandNames(), topicNames()...)); near != "" {
 		hint = "did you mean " + near + "?"
 	}
 	return 0, usageError{fmt.Errorf("no help on %q; %s", shorten(words[0], 40), hint)}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // hinter detects tasks that failed because a file is missing on the worker: one that is here, or one
@@ -24,7 +24,7 @@ type hinter struct {
 const maxTail = 2 << 10
 
 // missingFile matches the error messages of programs about a missing file.
-var missingFile = lazy.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|stat|read)|can't (find|open|read)|could not (find|open|read)|unable to (find|open|read)|enoent`)
+var missingFile = text.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|stat|read)|can't (find|open|read)|could not (find|open|read)|unable to (find|open|read)|enoent`)
 
 // event records the end of a task's standard error.
 func (h *hinter) event(e *api.StreamEvent) {
@@ -41,7 +41,7 @@ func (h *hinter) event(e *api.StreamEvent) {
 }
 
 // forShell matches a word that a shell would replace by the names of files.
-var forShell = lazy.MustCompile(`[*?[]|^~(/|$)|\$\w`)
+var forShell = text.MustCompile(`[*?[]|^~(/|$)|\$\w`)
 
 // say looks for the first word that is, according to the standard error of the task, missing on the worker, and that
 // is a local file or a pattern. It prints how to send it, for which how returns the flag, or how to use it as a
@@ -98,7 +98,7 @@ func howToSend(file string) string {
 }
 
 // literals matches the parts of a word that are quoted in a line in which a shell expands the others.
-var literals = lazy.MustCompile(`[^]*?[$~/{}]+`)
+var literals = text.MustCompile(`[^]*?[$~/{}]+`)
 
 // howToExpand returns a message about the pattern at a place in a command.
 func howToExpand(words []string, at int) string {

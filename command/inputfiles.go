@@ -15,8 +15,8 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // minSeparateBytes is the smallest size of files in a directory that are uploaded separately, so that workers
@@ -82,7 +82,7 @@ func (o *submitOptions) matches(in *inputFile) ([]inputFile, error) {
 }
 
 // escaped matches a character that is not special in a pattern.
-var escaped = lazy.MustCompile(`(?s)\\(.)`)
+var escaped = text.MustCompile(`(?s)\\(.)`)
 
 // splitPattern splits a pattern into the directory before its first element with special characters, and the
 // rest.

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // inputTable makes the inputs of tasks. With a single source, an input is one value of it. With several
@@ -341,7 +341,7 @@ func (o *mapOptions) parser() *replacement.Parser {
 // array is the numbers of -array.
 type array struct{ from, to, step int }
 
-var arrayForm = lazy.MustCompile(`^(\d+)-(\d+)(?::(\d+))?$`)
+var arrayForm = text.MustCompile(`^(\d+)-(\d+)(?::(\d+))?$`)
 
 // parseArray reads A-B[:STEP].
 func parseArray(s string) (array, error) {

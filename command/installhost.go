@@ -19,7 +19,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // sshOptions make ssh fail instead of waiting for a password or for a dead host. Options of -ssh
@@ -305,7 +305,7 @@ type hostFacts struct {
 
 // reported matches the lines that a script of install has printed for this command, as a word and the rest. Login
 // shells may print other lines.
-var reported = lazy.MustCompile(`(?m)^scagent-install +(\S+) ?(.*?)[ \t\r]*$`)
+var reported = text.MustCompile(`(?m)^scagent-install +(\S+) ?(.*?)[ \t\r]*$`)
 
 // parseFacts reads the output of lookScript.
 func parseFacts(out string) hostFacts {
@@ -391,9 +391,9 @@ var openrcService string
 
 var (
 	// packageLines name files that only the packages have.
-	packageLines = lazy.MustCompile(`(?m)^Documentation=.*\n`)
+	packageLines = text.MustCompile(`(?m)^Documentation=.*\n`)
 	// rootLines would move the state of a user's agent to ~/.config.
-	rootLines = lazy.MustCompile(`(?ms)^StateDirectory=.*?\n\n`)
+	rootLines = text.MustCompile(`(?ms)^StateDirectory=.*?\n\n`)
 )
 
 // systemdUnit returns the unit for an agent with options, of root or of another user.
@@ -411,7 +411,7 @@ func systemdUnit(bin string, options []string, user bool) string {
 }
 
 // plainWord matches words that need no quotes in a unit or in a shell.
-var plainWord = lazy.MustCompile(`^[A-Za-z0-9_./:,=@+-]+$`)
+var plainWord = text.MustCompile(`^[A-Za-z0-9_./:,=@+-]+$`)
 
 // systemdQuote quotes a word for ExecStart, see systemd.service(5).
 func systemdQuote(word string) string {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 const joblogHead = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand\n"
@@ -83,18 +83,18 @@ func (l *joblog) read(dryRun bool) error {
 	if err != nil || !st.Mode().IsRegular() {
 		return err // nothing to read in a pipe
 	}
-	text, mark := textfile.NewReader(l.file)
-	if mark != textfile.None {
-		b, err := io.ReadAll(text)
-		if err = cmp.Or(err, textfile.Check(b, mark)); err == nil && !dryRun {
+	decoded, mark := text.NewReader(l.file)
+	if mark != text.None {
+		b, err := io.ReadAll(decoded)
+		if err = cmp.Or(err, text.Check(b, mark)); err == nil && !dryRun {
 			err = os.WriteFile(l.file.Name(), b, 0o666) // lines can only be added to UTF-8
 		}
 		if err != nil {
 			return err
 		}
-		text = bytes.NewReader(b)
+		decoded = bytes.NewReader(b)
 	}
-	whole, err := l.readLines(text)
+	whole, err := l.readLines(decoded)
 	if err != nil || dryRun {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // printer prints the events of a run. It is used by one goroutine.
@@ -197,7 +197,7 @@ func (p *linePrinter) name(label string, index int, stream string) string {
 }
 
 // lineStarts matches where a terminal begins to write a line.
-var lineStarts = lazy.MustCompile(`(^|\r)([^\r\n])`)
+var lineStarts = text.MustCompile(`(^|\r)([^\r\n])`)
 
 // prefixLine returns a line with a name before it and after each of its carriage returns, because a
 // terminal overwrites the beginning of the line there.

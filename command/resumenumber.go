@@ -9,8 +9,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // foreignLines finds inputs by their number in the lines of a joblog that another command has written, for
@@ -44,7 +44,7 @@ func newForeignLines(t *taskTemplate) *foreignLines {
 }
 
 // filledIn matches what the replacement strings give for the input of linePattern.
-var filledIn = lazy.MustCompile(`\x01(?:[/.\t]\x01)*|2147483647`)
+var filledIn = text.MustCompile(`\x01(?:[/.\t]\x01)*|2147483647`)
 
 // linePattern returns a pattern for the lines of all inputs. Each word of such a line follows a wordBreak.
 func linePattern(t *taskTemplate) *regexp.Regexp {
@@ -204,7 +204,7 @@ func sameToken(a, b rune) bool {
 	return unicode.IsLetter(a) && unicode.IsLetter(b) || unicode.IsDigit(a) && unicode.IsDigit(b)
 }
 
-var adjacentWildcards = lazy.MustCompile(`\x01(?:[ \t]?\x01)+`)
+var adjacentWildcards = text.MustCompile(`\x01(?:[ \t]?\x01)+`)
 
 // fixedParts returns the text of a line before, between and after the forms.
 func fixedParts(line string, forms []string) []string {

@@ -13,8 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/tasks/lazy"
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // source is a list of inputs, one of several that are combined.
@@ -169,7 +168,7 @@ type inputList struct {
 	note func(string) // receives messages about lines that are changed or look like a mistake
 
 	rows     *rowJoiner // nil: each line is an input
-	mark     textfile.Mark
+	mark     text.Mark
 	line     int // of the file, from 1
 	seq      int // of the last input, from 1
 	emptyAt  int // the line of the first of the empty lines
@@ -198,7 +197,7 @@ func (l *inputList) scan(yield func(string, error) bool) error {
 	r := l.r
 	if !l.o.null {
 		b := bufio.NewReader(r)
-		r, l.mark = textfile.NewReader(b)
+		r, l.mark = text.NewReader(b)
 		if err := l.peek(b); err != nil {
 			return err
 		}
@@ -285,12 +284,12 @@ func (l *inputList) placeOf(row string) string {
 // peek rejects a NUL in the part of the file that has been read so far. The first lines of UTF-16
 // may have none, and must not run as tasks before a later line shows the encoding.
 func (l *inputList) peek(b *bufio.Reader) error {
-	if l.mark == textfile.UTF16LE || l.mark == textfile.UTF16BE {
+	if l.mark == text.UTF16LE || l.mark == text.UTF16BE {
 		return nil
 	}
 	head, _ := b.Peek(b.Buffered())
 	if i := bytes.IndexByte(head, 0); i >= 0 {
-		return fmt.Errorf("%s: line %d %w", l.name, textfile.Line(head, i), errNUL)
+		return fmt.Errorf("%s: line %d %w", l.name, text.Line(head, i), errNUL)
 	}
 	return nil
 }
@@ -333,14 +332,14 @@ func (l *inputList) yieldEmpty(yield func(string, error) bool) bool {
 
 // clean returns the input of a line. The error continues a message that ends with the number of the
 // line.
-func (l *inputList) clean(text string) (string, error) {
-	line := strings.TrimRight(text, "\r")
-	l.crlf = l.crlf || line != text
+func (l *inputList) clean(content string) (string, error) {
+	line := strings.TrimRight(content, "\r")
+	l.crlf = l.crlf || line != content
 	switch {
-	case l.mark == textfile.None && strings.Contains(line, "\x00"):
+	case l.mark == text.None && strings.Contains(line, "\x00"):
 		return "", errNUL
-	case l.mark != textfile.None:
-		if err := textfile.Check([]byte(line), l.mark); err != nil {
+	case l.mark != text.None:
+		if err := text.Check([]byte(line), l.mark); err != nil {
 			return "", err
 		}
 	case !utf8.ValidString(line):
@@ -354,7 +353,7 @@ func (l *inputList) clean(text string) (string, error) {
 	}
 	takesJSON := l.o.js+l.o.function != "" && !l.o.asText
 	if field, ok := quoted(line); ok && !takesJSON && l.o.colsep == nil {
-		if l.crlf || l.mark != textfile.None {
+		if l.crlf || l.mark != text.None {
 			l.unquoted = true
 			return field, nil
 		}
@@ -372,7 +371,7 @@ func quoted(line string) (string, bool) {
 	return strings.ReplaceAll(field[1], `""`, `"`), true
 }
 
-var spreadsheetField = lazy.MustCompile(`^"((?:[^"]|"")*)"$`)
+var spreadsheetField = text.MustCompile(`^"((?:[^"]|"")*)"$`)
 
 // noteOnce prints a message about the first line of each kind.
 func (l *inputList) noteOnce(kind, text string) {
@@ -385,7 +384,7 @@ func (l *inputList) noteOnce(kind, text string) {
 // summary reports which parts of the file were no inputs.
 func (l *inputList) summary() {
 	var parts []string
-	if l.mark != textfile.None {
+	if l.mark != text.None {
 		parts = append(parts, "the byte-order mark of "+string(l.mark))
 	}
 	if l.crlf {

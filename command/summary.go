@@ -9,7 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // Limits of a summary.
@@ -68,7 +68,7 @@ func causeOf(t *api.TaskStatus) string {
 }
 
 // numbers matches what may differ between messages with the same cause.
-var numbers = lazy.MustCompile(`[0-9]+`)
+var numbers = text.MustCompile(`[0-9]+`)
 
 // causeAndLine returns the cause with the last line that the program wrote to standard error.
 func causeAndLine(t *api.TaskStatus) string { return joinNonEmpty(": ", causeOf(t), clean(t.LastLine)) }

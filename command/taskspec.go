@@ -17,7 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/original"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // request makes the request of submit, without the options of setOptions. It reads files and the beginning of standard input, and
@@ -173,7 +173,7 @@ func readSource(s string) (string, error) {
 	if !ok {
 		return s, nil
 	}
-	b, err := textfile.ReadFile(path, tasks.MaxSpecBytes)
+	b, err := text.ReadFile(path, tasks.MaxSpecBytes)
 	if err == nil && strings.TrimSpace(string(b)) == "" {
 		err = errors.New("the source is empty")
 	}
@@ -191,9 +191,9 @@ const maxTaskFileBytes = 64 << 20
 func readTaskFile(path string, stdin io.Reader, p *packer, r *api.SubmitRequest) error {
 	b, err := []byte(nil), error(nil)
 	if path == "-" {
-		b, err = textfile.Read(stdin, "standard input", maxTaskFileBytes)
+		b, err = text.Read(stdin, "standard input", maxTaskFileBytes)
 	} else {
-		b, err = textfile.ReadFile(path, maxTaskFileBytes)
+		b, err = text.ReadFile(path, maxTaskFileBytes)
 	}
 	if err != nil {
 		return fmt.Errorf("-task: %w", err)
@@ -240,7 +240,7 @@ func originalTask(b []byte, dir string, p *packer) (tasks.Task, error) {
 
 // atLine adds the line of b to a syntax error of encoding/json.
 func atLine(b []byte, err error) error {
-	if line, syntax := textfile.JSONSyntax(b); syntax != nil {
+	if line, syntax := text.JSONSyntax(b); syntax != nil {
 		return fmt.Errorf("line %d: %w", line, syntax)
 	}
 	return err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // Texts for messages.
@@ -119,9 +119,9 @@ func yesNo(b bool) string { return cmp.Or(textIf(b, "yes"), "no") }
 
 // Text that a shell would reject, such as a single quote without a second one, is part of a word.
 var (
-	shellWord  = lazy.MustCompile(`(?s)(?:[^ \t\n'"\\]+|\\.|'[^']*'|"(?:[^"\\]|\\.)*"|['"\\])+`)
-	quotedPart = lazy.MustCompile(`(?s)\\.|'[^']*'|"(?:[^"\\]|\\.)*"`)
-	escapedIn  = lazy.MustCompile("(?s)\\\\([$`\"\\\\\n])") // double quotes
+	shellWord  = text.MustCompile(`(?s)(?:[^ \t\n'"\\]+|\\.|'[^']*'|"(?:[^"\\]|\\.)*"|['"\\])+`)
+	quotedPart = text.MustCompile(`(?s)\\.|'[^']*'|"(?:[^"\\]|\\.)*"`)
+	escapedIn  = text.MustCompile("(?s)\\\\([$`\"\\\\\n])") // double quotes
 )
 
 // splitWords splits a line as a shell does, without expansions.

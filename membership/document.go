@@ -13,7 +13,7 @@ import (
 
 	"github.com/klauspost/compress/flate"
 
-	"github.com/scagent/scagent/membership/fields"
+	"github.com/scagent/scagent/membership/packet"
 )
 
 // MaxDocumentBytes is the maximum size of a node's document as JSON.
@@ -49,7 +49,7 @@ func (d digest) String() string { return hex.EncodeToString(d[:]) }
 
 // encode returns d as compact JSON, or ErrDocumentTooLarge.
 func (d Document) encode() ([]byte, error) {
-	b, err := fields.JSON(d)
+	b, err := packet.JSON(d)
 	if err != nil {
 		return nil, fmt.Errorf("encode document: data and facts must be JSON: %w", err)
 	}

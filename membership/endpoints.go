@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/scagent/scagent/membership/fields"
+	"github.com/scagent/scagent/membership/packet"
 )
 
 // A node's identity is its key, not its address. Its address in memberlist derives from its id and never
@@ -41,13 +41,13 @@ func tagOfAddr(a netip.AddrPort) [8]byte {
 func appendEndpoints(b []byte, endpoints []netip.AddrPort) []byte {
 	b = append(b, byte(len(endpoints)))
 	for _, e := range endpoints {
-		b = binary.BigEndian.AppendUint16(fields.AppendText(b, e.Addr().AsSlice()), e.Port())
+		b = binary.BigEndian.AppendUint16(packet.AppendText(b, e.Addr().AsSlice()), e.Port())
 	}
 	return b
 }
 
 // readEndpoints is the reverse of appendEndpoints.
-func readEndpoints(r *fields.Reader) (list []netip.AddrPort) {
+func readEndpoints(r *packet.Reader) (list []netip.AddrPort) {
 	n := r.Byte()
 	if n == 0 || n > MaxEndpoints {
 		r.Fail()

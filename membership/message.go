@@ -3,7 +3,7 @@ package membership
 import (
 	"errors"
 
-	"github.com/scagent/scagent/membership/fields"
+	"github.com/scagent/scagent/membership/packet"
 )
 
 // This file lists the numbers of all messages in gossip: memberlist's, this package's, and those that
@@ -78,7 +78,7 @@ type userMessage struct {
 
 func (m *userMessage) encode() []byte {
 	b := make([]byte, 0, 2+len(m.from)+len(m.id)+len(m.payload))
-	b = fields.AppendText(append(b, byte(m.typ)), m.from)
+	b = packet.AppendText(append(b, byte(m.typ)), m.from)
 	if m.typ != mailDirect {
 		b = append(b, m.id[:]...)
 	}
@@ -86,7 +86,7 @@ func (m *userMessage) encode() []byte {
 }
 
 func decodeUserMessage(b []byte) (m userMessage, ok bool) {
-	r := &fields.Reader{Rest: b}
+	r := &packet.Reader{Rest: b}
 	m.typ, m.from = mailType(r.Byte()), r.Text()
 	switch m.typ {
 	case mailDirect:

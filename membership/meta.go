@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/scagent/scagent/membership/fields"
+	"github.com/scagent/scagent/membership/packet"
 )
 
 // Metadata describes a node in gossip, in at most 512 bytes.
@@ -88,9 +88,9 @@ func (m *meta) encode() []byte {
 	b = append(b, metaFormat, flags, m.roles)
 	b = binary.AppendUvarint(b, uint64(m.slots))
 	b = binary.AppendUvarint(b, uint64(m.busy))
-	b = fields.AppendText(fields.AppendText(b, m.name), m.version)
+	b = packet.AppendText(packet.AppendText(b, m.name), m.version)
 	b = append(append(b, documentByDigest), m.digest[:]...)
-	b = fields.AppendText(b, m.reason)
+	b = packet.AppendText(b, m.reason)
 	b = binary.AppendUvarint(b, hundredths(m.load.Average))
 	b = binary.AppendUvarint(b, min(m.load.FreeMemory>>20, maxLoadValue))
 	b = binary.AppendUvarint(b, hundredths(m.load.Others))
@@ -126,7 +126,7 @@ func decodeMeta(b []byte) (*meta, error) {
 		return nil, fmt.Errorf("%w: format %d; this version of scagent knows %d", errBadMeta, b[0], metaFormat)
 	}
 	m := &meta{available: b[1]&metaAvailable != 0, closed: b[1]&metaClosed != 0, traits: Traits(b[1]) & allTraits, roles: b[2] & (1<<len(roles) - 1)}
-	r := &fields.Reader{Rest: b[3:]}
+	r := &packet.Reader{Rest: b[3:]}
 	m.slots, m.busy = int(r.Number(maxSlots)), int(r.Number(maxSlots))
 	m.name, m.version = r.Text(), r.Text()
 	if r.Byte() != documentByDigest {
@@ -154,7 +154,7 @@ func decodeMeta(b []byte) (*meta, error) {
 	return m, nil
 }
 
-func readRelays(r *fields.Reader) (tags [][8]byte) {
+func readRelays(r *packet.Reader) (tags [][8]byte) {
 	n := r.Byte()
 	if n > MaxRelays {
 		r.Fail()

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/membership/fields"
+	"github.com/scagent/scagent/membership/packet"
 )
 
 // The user state of a push/pull is empty or a sequence of sections:
@@ -31,17 +31,17 @@ func encodeRemoved(names []string) []byte {
 	}
 	b := []byte{sectionRemoved, 0, 0}
 	for _, n := range names[:min(len(names), maxRemoved)] {
-		b = fields.AppendText(b, n)
+		b = packet.AppendText(b, n)
 	}
 	binary.BigEndian.PutUint16(b[1:], uint16(len(b)-3))
 	return b
 }
 
 func decodeRemoved(b []byte) (names []string, ok bool) {
-	for r := (&fields.Reader{Rest: b}); len(r.Rest) > 0; {
+	for r := (&packet.Reader{Rest: b}); len(r.Rest) > 0; {
 		kind := r.Byte()
 		if size := r.Bytes(2); size != nil {
-			section := &fields.Reader{Rest: r.Bytes(uint64(binary.BigEndian.Uint16(size)))}
+			section := &packet.Reader{Rest: r.Bytes(uint64(binary.BigEndian.Uint16(size)))}
 			for kind == sectionRemoved && len(section.Rest) > 0 {
 				name := section.Text()
 				if !validGossipName(name) || len(names) == maxRemoved {

@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // MaxLineBytes bounds the results of Line and Task.Line, and the name of a submission.
@@ -33,7 +33,7 @@ func (t *Task) TypedLine() string {
 }
 
 // replacementString matches braces that a shell leaves as they are, such as {}, {/.} and {name}.
-var replacementString = lazy.MustCompile(`\{[\w/#%]*\.?\}`)
+var replacementString = text.MustCompile(`\{[\w/#%]*\.?\}`)
 
 // quoteTyped is QuoteWord for a word with replacement strings.
 func quoteTyped(s string) string {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // Values of Options.Slots and CallOptions.Slots beside a number.
@@ -41,7 +41,7 @@ const maxUnits = 4096
 // Resources has amounts by name: those that a host has, or that a task needs.
 type Resources map[string]int64
 
-var resourceName = lazy.MustCompile(`^[a-z][a-z0-9_]{0,31}$`)
+var resourceName = text.MustCompile(`^[a-z][a-z0-9_]{0,31}$`)
 
 // ParseResources reads a text such as gpu=1,memory=8GB. The empty text is nil.
 func ParseResources(text string) (r Resources, err error) {

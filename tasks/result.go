@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // State is the state of a task. Done, Failed, Cancelled and Lost are final.
@@ -147,7 +147,7 @@ func (r *Result) Said() string {
 const maxSaidBytes = 16 << 10
 
 // colours matches the escape sequences of colours and the like.
-var colours = lazy.MustCompile(`\x1b\[[0-9;:?]*[ -/]*[@-~]`)
+var colours = text.MustCompile(`\x1b\[[0-9;:?]*[ -/]*[@-~]`)
 
 // MaxPast is the number of earlier attempts that are stored for a task.
 const MaxPast = 20

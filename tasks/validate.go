@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-var envName = lazy.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+var envName = text.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 func bad(format string, a ...any) error {
 	return fmt.Errorf("%w: %s", ErrBadTask, fmt.Sprintf(format, a...))

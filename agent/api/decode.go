@@ -15,7 +15,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // Limits of the size of a body, by its kind.
@@ -120,7 +120,7 @@ func explain(err error, body []byte) error {
 }
 
 // embedded matches the names of embedded structs, which encoding/json includes in paths.
-var embedded = lazy.MustCompile(`\b[A-Za-z]*[A-Z][A-Za-z]*\.`)
+var embedded = text.MustCompile(`\b[A-Za-z]*[A-Z][A-Za-z]*\.`)
 
 // found returns the type of a JSON value as an error names it. value is the name in encoding/json.
 func found(value string) string {
@@ -185,7 +185,7 @@ func (p *place) String() string {
 	return p.in.String() + "." + p.key
 }
 
-var fieldName = lazy.MustCompile(`^[a-z0-9_]+$`)
+var fieldName = text.MustCompile(`^[a-z0-9_]+$`)
 
 func (w walker) walk(body []byte) error {
 	w.d = json.NewDecoder(bytes.NewReader(body))

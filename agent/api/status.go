@@ -15,8 +15,8 @@ import (
 // StatusOf returns a task as clients see it. Output that is not UTF-8 is in the Base64 fields.
 func StatusOf(r *tasks.Result) TaskStatus {
 	s := BriefOf(r)
-	s.Stdout, s.StdoutBase64 = text(r.Stdout)
-	s.Stderr, s.StderrBase64 = text(r.Stderr)
+	s.Stdout, s.StdoutBase64 = splitOutput(r.Stdout)
+	s.Stderr, s.StderrBase64 = splitOutput(r.Stderr)
 	v, err := r.JSONValue()
 	if err == nil && (!json.Valid(v) || !utf8.Valid(v)) { // json.Valid accepts any bytes inside strings
 		err = fmt.Errorf("it is not JSON")
@@ -111,8 +111,8 @@ func attemptsOf(r *tasks.Result, s *TaskStatus) (list []AttemptStatus) {
 	return list
 }
 
-// text returns output as a string if it is UTF-8, otherwise as bytes.
-func text(b []byte) (*string, []byte) {
+// splitOutput returns output as a string if it is UTF-8, otherwise as bytes.
+func splitOutput(b []byte) (*string, []byte) {
 	if !utf8.Valid(b) {
 		return nil, b
 	}

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/scagent/scagent/membership/fields"
+	"github.com/scagent/scagent/membership/packet"
 )
 
 // Path is where Handler is served.
@@ -53,7 +53,7 @@ func (e *direct) encode(now time.Time) []byte {
 	if e.request {
 		b[1] = 1
 	}
-	b = fields.AppendText(fields.AppendText(b, e.from), e.boot)
+	b = packet.AppendText(packet.AppendText(b, e.from), e.boot)
 	b = binary.AppendUvarint(b, e.number)
 	b = binary.AppendUvarint(b, e.after)
 	b = binary.AppendUvarint(b, uint64(e.patience.Milliseconds()))

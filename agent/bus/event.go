@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/membership/fields"
+	"github.com/scagent/scagent/membership/packet"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // Limits of events.
@@ -69,16 +69,16 @@ func (it *item) appendHead(b []byte, now time.Time) []byte {
 	b = binary.AppendUvarint(b, uint64(max(0, now.Sub(it.at).Milliseconds())))
 	b = binary.AppendUvarint(b, it.seq)
 	b = binary.AppendUvarint(b, it.lamport)
-	b = append(fields.AppendText(b, it.name), byte(it.data.encoding))
+	b = append(packet.AppendText(b, it.name), byte(it.data.encoding))
 	return binary.AppendUvarint(b, uint64(len(it.data.bytes)))
 }
 
 var errMalformed = errors.New("malformed message of the bus")
 
 // reader decodes messages of other nodes.
-type reader struct{ fields.Reader }
+type reader struct{ packet.Reader }
 
-func newReader(b []byte) *reader { return &reader{fields.Reader{Rest: b}} }
+func newReader(b []byte) *reader { return &reader{packet.Reader{Rest: b}} }
 
 func (r *reader) uvarint() uint64 { return r.Number(math.MaxUint64) }
 
@@ -124,8 +124,8 @@ const MaxNameBytes = 128
 var ErrBadName = errors.New("not the name of an event")
 
 var (
-	isName    = lazy.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
-	isPattern = lazy.MustCompile(`^(([\w-]+|\*)(\.([\w-]+|\*))*(\.\*\*)?|\*\*)$`)
+	isName    = text.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
+	isPattern = text.MustCompile(`^(([\w-]+|\*)(\.([\w-]+|\*))*(\.\*\*)?|\*\*)$`)
 )
 
 // CheckName returns an error if s is not a valid name for an event. A name has parts of

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/membership/fields"
+	"github.com/scagent/scagent/membership/packet"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -43,7 +43,7 @@ const (
 var headAgain = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 16 * time.Second}
 
 func (h *head) append(b []byte, now time.Time) []byte {
-	b = fields.AppendText(append(b, headVersion), h.boot)
+	b = packet.AppendText(append(b, headVersion), h.boot)
 	b = binary.AppendUvarint(b, h.last)
 	b = binary.AppendUvarint(b, h.lamport)
 	b = binary.AppendUvarint(b, uint64(max(0, h.quiet.Milliseconds()))) // as a uint64, a negative time would be very long

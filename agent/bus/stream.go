@@ -10,13 +10,13 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/scagent/scagent/membership/replay"
+	"github.com/scagent/scagent/membership/packet"
 	"github.com/scagent/scagent/membership/wake"
 )
 
 // stream is the state of the events that this node receives from one sender.
 type stream struct {
-	direct replay.Window // events to this node alone
+	direct packet.Window // events to this node alone
 
 	// The other fields are about events to all.
 	peer Peer
@@ -75,7 +75,7 @@ func (b *Bus) streamOf(node, boot string) *stream {
 				return !present
 			})
 		}
-		s = &stream{peer: p, direct: replay.NewWindow(windowWords), wake: wake.New()}
+		s = &stream{peer: p, direct: packet.NewWindow(windowWords), wake: wake.New()}
 		b.streams[p.ID] = s
 	}
 	return s

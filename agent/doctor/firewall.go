@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/beacon"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // toolTimeout bounds a command of a firewall's tool.
@@ -95,7 +95,7 @@ func (h *host) openPort(ctx context.Context, port uint16) string {
 }
 
 // mayDrop matches the expression of a rule that drops a packet or leads to other rules.
-var mayDrop = lazy.MustCompile(`"(drop|reject|jump|goto)"`)
+var mayDrop = text.MustCompile(`"(drop|reject|jump|goto)"`)
 
 // closedChains returns the chains of nftables that may drop packets to this host.
 func (h *host) closedChains(ctx context.Context) (chains []string) {

@@ -9,17 +9,17 @@ import (
 	"log/slog"
 	"strconv"
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // A value is quoted as in Go, a list in brackets, or has no spaces.
 const field = `([a-z][a-z0-9_]*)=("(?:[^"\\]|\\.)*"|\[[^\]]*\]|[^ ]*)`
 
 var (
-	levelPart   = lazy.MustCompile(`^\[([A-Z]+)\] `)
-	packagePart = lazy.MustCompile(`^([a-z][a-z0-9/_-]*): `)
-	eventPart   = lazy.MustCompile(`(?s)^(.*?)(?:(?:^|[:;,]? )(` + field + `(?: +` + field + `)*) *)?$`)
-	fields      = lazy.MustCompile(`(?s)` + field)
+	levelPart   = text.MustCompile(`^\[([A-Z]+)\] `)
+	packagePart = text.MustCompile(`^([a-z][a-z0-9/_-]*): `)
+	eventPart   = text.MustCompile(`(?s)^(.*?)(?:(?:^|[:;,]? )(` + field + `(?: +` + field + `)*) *)?$`)
+	fields      = text.MustCompile(`(?s)` + field)
 )
 
 // CutLevel returns the level of a line, such as "INFO", and the text after it. The level may be missing.

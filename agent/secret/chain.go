@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/home"
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 const (
@@ -199,7 +199,7 @@ func load(path string) (Chain, error) {
 	if err := checkAccess(path, fi); err != nil {
 		return nil, err
 	}
-	if b, err = textfile.Decode(b); err != nil {
+	if b, err = text.Decode(b); err != nil {
 		return nil, fmt.Errorf("this is no secret: %w", err)
 	}
 	return ParseChain(b)

@@ -12,7 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/membership/fields"
+	"github.com/scagent/scagent/membership/packet"
 	"github.com/scagent/scagent/membership/seal"
 )
 
@@ -134,10 +134,10 @@ func (c *codec) encode(a *announcement) []byte {
 	b = append(b, c.tag[:]...)
 	b = binary.BigEndian.AppendUint64(b, a.seq)
 	b = binary.BigEndian.AppendUint16(b, a.addr.Port())
-	b = fields.AppendText(b, a.addr.Addr().AsSlice())
-	b = fields.AppendText(b, a.node)
-	b = fields.AppendText(b, a.boot)
-	b = fields.AppendText(b, a.name)
+	b = packet.AppendText(b, a.addr.Addr().AsSlice())
+	b = packet.AppendText(b, a.node)
+	b = packet.AppendText(b, a.boot)
+	b = packet.AppendText(b, a.name)
 	if c.sealed() {
 		b = newSealKeys(c.keys()[0]).seal(b)
 	}
@@ -175,7 +175,7 @@ func parse(b []byte) (announcement, error) {
 	if len(b) < headerBytes {
 		return announcement{}, errMalformed
 	}
-	r := &fields.Reader{Rest: b[headerBytes:]}
+	r := &packet.Reader{Rest: b[headerBytes:]}
 	ip, ok := netip.AddrFromSlice(r.Bytes(uint64(r.Byte())))
 	a := announcement{
 		addr: netip.AddrPortFrom(ip, binary.BigEndian.Uint16(b[22:])),

@@ -43,7 +43,7 @@ import (
 
 	"github.com/hashicorp/golang-lru/simplelru"
 
-	"github.com/scagent/scagent/membership/replay"
+	"github.com/scagent/scagent/membership/packet"
 )
 
 const (
@@ -88,7 +88,7 @@ type Sealer struct {
 type sender struct {
 	session  uint64
 	cipher   keyed
-	counters replay.Window
+	counters packet.Window
 }
 
 // New returns a Sealer for the node with the given id. session must be larger than in earlier starts. keys is
@@ -199,7 +199,7 @@ func (s *Sealer) Open(dst, sealed []byte, at netip.AddrPort) ([]byte, error) {
 		}
 	}
 	if from == nil || session > from.session {
-		from = &sender{session: session, counters: replay.NewWindow(windowWords)}
+		from = &sender{session: session, counters: packet.NewWindow(windowWords)}
 	}
 	aead := from.cipher.withKey(key, id, session)
 	nonce := newNonce(header[21:])

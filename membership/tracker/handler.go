@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/scagent/scagent/membership/fields"
+	"github.com/scagent/scagent/membership/packet"
 )
 
 // Path is where hosts are listed and announced.
@@ -242,8 +242,8 @@ func (h *Handler) listServices(w http.ResponseWriter) {
 		if len(s.Data) == 0 {
 			s.Data = json.RawMessage("{}")
 		}
-		id, _ := fields.JSON(s.ID) // a string: never fails
-		if b, err := fields.JSON(s); err == nil {
+		id, _ := packet.JSON(s.ID) // a string: never fails
+		if b, err := packet.JSON(s); err == nil {
 			fmt.Fprintf(out, "%s%s:%s", sep, id, b)
 			sep = ","
 		}
@@ -275,7 +275,7 @@ func encode(h *Host) ([]byte, error) {
 	if len(c.Data) == 0 {
 		c.Data = json.RawMessage("{}")
 	}
-	return fields.JSON(&c)
+	return packet.JSON(&c)
 }
 
 // fail sends an error response.

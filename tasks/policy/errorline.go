@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // decode reads the first JSON value of a policy file, and returns the decoder for the rest.
@@ -21,14 +21,14 @@ func decode(b []byte, p *Policy) (*json.Decoder, error) {
 func errorLine(b []byte, err error) int {
 	var wrongType *json.UnmarshalTypeError
 	if errors.As(err, &wrongType) {
-		return textfile.Line(b, int(wrongType.Offset)-1)
+		return text.Line(b, int(wrongType.Offset)-1)
 	}
 
 	if key, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown {
 		return unknownKeyLine(b, []byte(key), err)
 	}
 
-	line, _ := textfile.JSONSyntax(b)
+	line, _ := text.JSONSyntax(b)
 	return line
 }
 
@@ -48,7 +48,7 @@ func unknownKeyLine(b, key []byte, err error) int {
 		renamed := slices.Concat(b[:at+1], []byte("?"), b[at+1:])
 		_, other := decode(renamed, new(Policy))
 		if other == nil || other.Error() != err.Error() {
-			return textfile.Line(b, at)
+			return text.Line(b, at)
 		}
 		end = at
 	}

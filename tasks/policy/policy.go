@@ -48,7 +48,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/textfile"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // MaxFileBytes bounds a policy file.
@@ -114,7 +114,7 @@ func (r *Refusal) Error() string { return r.Code + ": " + r.Text }
 
 // Load reads a policy file.
 func Load(path string) (Policy, error) {
-	b, err := textfile.ReadFile(path, MaxFileBytes)
+	b, err := text.ReadFile(path, MaxFileBytes)
 	if err != nil {
 		return Policy{}, err
 	}
@@ -141,7 +141,7 @@ func Parse(b []byte) (Policy, error) {
 	}
 
 	if _, err := d.Token(); err != io.EOF {
-		line, _ := textfile.JSONSyntax(b)
+		line, _ := text.JSONSyntax(b)
 		return Policy{}, fmt.Errorf("line %d: there is something after the object", line)
 	}
 	return p, p.Validate()

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/scagent/scagent/tasks/fulldisk"
+	"github.com/scagent/scagent/tasks/store/fulldisk"
 )
 
 // diskState says which writes fail on a host.

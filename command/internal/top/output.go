@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // output is the view of the output of one task.
@@ -165,7 +165,7 @@ func (t *tail) write(stderr bool, data []byte) {
 }
 
 // escapes matches escape sequences (ECMA-48). A string that has no end lasts until the end of the line.
-var escapes = lazy.MustCompile(`\x1b([\]P^_X][^\a\x1b]*(\a|\x1b\\)?|\[[0-?]*[ -/]*[@-~]?|[ -/]*[0-~]?)`)
+var escapes = text.MustCompile(`\x1b([\]P^_X][^\a\x1b]*(\a|\x1b\\)?|\[[0-?]*[ -/]*[@-~]?|[ -/]*[0-~]?)`)
 
 // lastReturn returns the beginning of the text that no carriage return overwrites.
 func lastReturn(text []byte) int {

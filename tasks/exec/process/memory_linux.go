@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // How often the memory of a program is read: soon after the start, then less often.
@@ -78,7 +78,7 @@ func (g *cgroup) limitMemory(bytes int64) {
 	os.WriteFile(g.path+"/memory.swap.max", []byte("0"), 0)
 }
 
-var outOfMemory = lazy.MustCompile(`(?m)^oom_kill [1-9]`)
+var outOfMemory = text.MustCompile(`(?m)^oom_kill [1-9]`)
 
 // noteOutOfMemory adds to the exit of a program that failed whether the kernel has killed processes in g for lack of memory.
 func (g *cgroup) noteOutOfMemory(ex *Exit, limit int64) {

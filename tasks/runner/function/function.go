@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // MaxTextBytes bounds the text of an error in an Outcome.
@@ -20,7 +20,7 @@ const MaxTextBytes = 4 << 10
 
 const maxNameBytes = 128
 
-var goodName = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`) // {0,127} would take milliseconds to compile
+var goodName = text.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_./-]*$`) // {0,127} would take milliseconds to compile
 
 // Registry holds functions by name and runs them. It is safe for concurrent use.
 // Functions can be added at any time.

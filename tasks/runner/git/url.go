@@ -12,7 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 const (
@@ -21,11 +21,11 @@ const (
 )
 
 var (
-	userRepo  = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*/[A-Za-z0-9_.-]+$`)
-	scpLike   = lazy.MustCompile(`^(?:[A-Za-z0-9_][A-Za-z0-9._-]*@)?([A-Za-z0-9][A-Za-z0-9._-]+):([^:].*)$`)
-	userName  = lazy.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
-	abbrevID  = lazy.MustCompile(`^[0-9a-f]{4}[0-9a-f]*$`)
-	notInName = lazy.MustCompile(`[^A-Za-z0-9._-]+`)
+	userRepo  = text.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*/[A-Za-z0-9_.-]+$`)
+	scpLike   = text.MustCompile(`^(?:[A-Za-z0-9_][A-Za-z0-9._-]*@)?([A-Za-z0-9][A-Za-z0-9._-]+):([^:].*)$`)
+	userName  = text.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
+	abbrevID  = text.MustCompile(`^[0-9a-f]{4}[0-9a-f]*$`)
+	notInName = text.MustCompile(`[^A-Za-z0-9._-]+`)
 )
 
 // URL returns the URL to clone for s, which is one of these:

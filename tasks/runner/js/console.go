@@ -7,7 +7,7 @@ import (
 
 	"github.com/dop251/goja"
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // defineConsole defines console. The object is made on first use, because that takes
@@ -95,7 +95,7 @@ func (e *evaluation) text(v goja.Value) string {
 }
 
 // directive matches the directives of a format that Node knows.
-var directive = lazy.MustCompile(`%[%sdifjoOc]`)
+var directive = text.MustCompile(`%[%sdifjoOc]`)
 
 // directives returns the format with its directives replaced, and the arguments that are left.
 func (e *evaluation) directives(format string, args []goja.Value) (string, []goja.Value) {

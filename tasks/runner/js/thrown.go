@@ -10,7 +10,7 @@ import (
 	"github.com/dop251/goja"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 const (
@@ -108,11 +108,11 @@ func (e *evaluation) frames(stack []goja.StackFrame) string {
 
 var (
 	// frame matches a position as the engine writes it, followed by the number of an instruction.
-	frame = lazy.MustCompile(`(\S+):(\d+):(\d+)\(\d+\)`)
+	frame = text.MustCompile(`(\S+):(\d+):(\d+)\(\d+\)`)
 	// position matches a position in the source of the task.
-	position = lazy.MustCompile(regexp.QuoteMeta(fileName) + `:(\d+:\d+)`)
+	position = text.MustCompile(regexp.QuoteMeta(fileName) + `:(\d+:\d+)`)
 	// undefined matches the error for an undefined name.
-	undefined = lazy.MustCompile(`^ReferenceError: (\w+) is not defined$`)
+	undefined = text.MustCompile(`^ReferenceError: (\w+) is not defined$`)
 )
 
 // tidy converts a stack of the engine to the form of Node.

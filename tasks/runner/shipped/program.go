@@ -17,8 +17,8 @@ import (
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/lazy"
 	"github.com/scagent/scagent/tasks/runner/function"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // maxFrameBytes bounds a frame of a process.
@@ -91,7 +91,7 @@ func check(r *children.Result) error {
 }
 
 // runtimeError matches the reason for which the Go runtime has ended a process.
-var runtimeError = lazy.MustCompile(`(?m)^(?:panic|fatal error): (.*)`)
+var runtimeError = text.MustCompile(`(?m)^(?:panic|fatal error): (.*)`)
 
 // crashed returns the outcome of a call whose process has ended.
 func crashed(c *children.Crash) tasks.Outcome {

@@ -1,6 +1,6 @@
 package blob
 
-import "github.com/scagent/scagent/tasks/fulldisk"
+import "github.com/scagent/scagent/tasks/store/fulldisk"
 
 // writeOnce appends b to the file, unless a test has filled the disk.
 func (in *inbound) writeOnce(b []byte) (int, error) {

@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/scagent/scagent/tasks/fulldisk"
+	"github.com/scagent/scagent/tasks/store/fulldisk"
 )
 
 const (

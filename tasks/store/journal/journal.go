@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/fulldisk"
+	"github.com/scagent/scagent/tasks/store/fulldisk"
 )
 
 var (

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 const (
@@ -249,7 +249,7 @@ func linkedName(path string) string {
 }
 
 // beforeName matches the text before the name of a zone in a path.
-var beforeName = lazy.MustCompile(`^(.*zoneinfo[^/]*/)?(posix/|right/)?`)
+var beforeName = text.MustCompile(`^(.*zoneinfo[^/]*/)?(posix/|right/)?`)
 
 // zoneName returns the name of a zone with which a text ends, or "".
 func zoneName(text string) string {

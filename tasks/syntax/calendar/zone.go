@@ -7,7 +7,7 @@ import (
 	"time"
 	_ "time/tzdata" // small images have no zones
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // offsetLayout is the form of a zone that is a fixed offset.
@@ -36,7 +36,7 @@ func In(t time.Time, name string) (time.Time, error) {
 }
 
 // ruleStart matches the abbreviation and the offset with which a rule of POSIX begins.
-var ruleStart = lazy.MustCompile(`^([A-Za-z]{3,}|<[-+A-Za-z0-9]{3,}>)[-+]?([01]?[0-9]|2[0-4])([^0-9]|$)`)
+var ruleStart = text.MustCompile(`^([A-Za-z]{3,}|<[-+A-Za-z0-9]{3,}>)[-+]?([01]?[0-9]|2[0-4])([^0-9]|$)`)
 
 // noRule is the abbreviation of the local time in a ruleFile whose rule is invalid.
 const noRule = "?"

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // Input is one input of scagent map.
@@ -223,8 +223,8 @@ func (r *Parser) valueIndex(name string) int {
 }
 
 var (
-	lastExt     = lazy.MustCompile(`\.[^./]*$`)
-	lastElement = lazy.MustCompile(`/*[^/]*/*$`)
+	lastExt     = text.MustCompile(`\.[^./]*$`)
+	lastElement = text.MustCompile(`/*[^/]*/*$`)
 )
 
 func baseName(s string) string { return s[strings.LastIndexByte(s, '/')+1:] }

@@ -7,12 +7,12 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // noMemory matches what the Go runtime writes when it gets no more memory. The last
 // alternative is for programs that are built with -race.
-var noMemory = lazy.MustCompile("out of memory|cannot allocate memory|ThreadSanitizer failed to allocate")
+var noMemory = text.MustCompile("out of memory|cannot allocate memory|ThreadSanitizer failed to allocate")
 
 // crashed returns the outcome of a script whose process has ended by itself. Its code is Panic if
 // the reason is unknown.

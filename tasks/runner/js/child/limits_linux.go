@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/helper"
-	"github.com/scagent/scagent/tasks/lazy"
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // limitResources limits this process permanently: it can use memoryBytes more memory than now, and
@@ -56,7 +56,7 @@ func dataBytes() (uint64, error) {
 
 // faultAt matches the message of the Go runtime about a fault in its own code, which no
 // program can recover from. A fault in the engine is a panic instead.
-var faultAt = lazy.MustCompile(`(?m)^SIGSEGV: segmentation violation\nPC=\S+ m=\d+ sigcode=\d+ addr=0x([0-9a-f]+)$`)
+var faultAt = text.MustCompile(`(?m)^SIGSEGV: segmentation violation\nPC=\S+ m=\d+ sigcode=\d+ addr=0x([0-9a-f]+)$`)
 
 // starved reports whether a process with that memory limit crashed because it got no more memory.
 // The garbage collector does not always check that, and then uses a nil pointer. A fault at any

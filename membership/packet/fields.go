@@ -1,6 +1,4 @@
-// Package fields reads and writes the fields of binary messages: numbers as in encoding/binary, and texts after
-// their length in one byte.
-package fields
+package packet
 
 import (
 	"bytes"

@@ -1,6 +1,4 @@
-// Package lazy compiles regular expressions at their first use. Expressions in variables of packages would otherwise cost
-// every process time and memory at its start.
-package lazy
+package text
 
 import (
 	"regexp"

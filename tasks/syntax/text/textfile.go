@@ -1,9 +1,4 @@
-// Package textfile reads text files that users have written with any editor, as UTF-8.
-//
-// It removes a byte-order mark, and decodes UTF-16 if the mark says so. It does not
-// change text without a mark. If text must be UTF-8 and is not, the error names the
-// line and the remedy. The package does not guess code pages.
-package textfile
+package text
 
 import (
 	"bufio"

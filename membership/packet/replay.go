@@ -1,5 +1,4 @@
-// Package replay recognizes numbered messages that arrive again.
-package replay
+package packet
 
 // Window remembers which of a sender's last numbers have arrived. It is a ring of bits, as in RFC 6479. It
 // cannot know whether a number that is older than the window is new.
