@@ -2,7 +2,7 @@
 # Node, as root, and install the rest. Tests that lack something fail, and are not skipped.
 export CGO_ENABLED=0 SCAGENT_TEST_NO_SKIP=1
 
-# Packages whose tests stay in memory: they run with -race, and get no second run.
+# Packages whose tests stay in memory: the gate also runs them with -race.
 memory=(./agent/bus ./test/memnet ./agent/secret ./membership/seal ./tasks ./tasks/master
   ./tasks/wire ./tasks/worker)
 

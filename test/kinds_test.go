@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/test/suite"
 )
 
 func TestJavaScriptFunctionsRun(t *testing.T) {
@@ -88,6 +90,7 @@ func TestFileRunsOnWorkerWithItsInterpreter(t *testing.T) {
 
 // TestDirectoryIsSentAndReturned sends 2,000 files in a tree.
 func TestDirectoryIsSentAndReturned(t *testing.T) {
+	suite.Processes(t)
 	t.Parallel()
 	master, ws := workers(t, 1)
 	l := master.host.lab

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/test/hosts"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // lab is a set of hosts.
@@ -28,6 +29,7 @@ type host struct {
 // newLab returns a lab without hosts.
 func newLab(t testing.TB) *lab {
 	t.Helper()
+	suite.Processes(t)
 	need(t, "ip", "unshare", "nsenter", "mount")
 	l := &lab{t: t, dir: openDir(t)}
 	l.Lab = hosts.New(l.dir, processes.Use)

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // environment parses the output of env -0 in a file.
@@ -399,6 +400,7 @@ func TestClosedFeedIsNotAnError(t *testing.T) {
 }
 
 func TestNewErrors(t *testing.T) {
+	suite.Processes(t)
 	good := start(t, nil)
 	for _, c := range []struct {
 		name   string

@@ -37,6 +37,7 @@ type program struct {
 // build returns the path of the executable of an example.
 func build(t *testing.T, name string) string {
 	t.Helper()
+	suite.Processes(t)
 	path := filepath.Join(t.TempDir(), name)
 	if out, err := exec.Command("go", "build", "-o", path, "./"+name).CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", name, err, out)
@@ -167,6 +168,7 @@ func (g *program) status() int {
 }
 
 func TestProgramsInDocsCompile(t *testing.T) {
+	suite.Processes(t)
 	t.Parallel()
 	for _, page := range []string{"../../README.md", "../guide/library.md"} {
 		text, err := os.ReadFile(page)

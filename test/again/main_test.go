@@ -2,11 +2,11 @@ package main
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/test/suite"
 )
 
 const twoFail = "ok  \t" + module + "/tasks\t0.1s\n" +
@@ -35,37 +35,46 @@ func TestParseFindsFailures(t *testing.T) {
 	}
 }
 
-func TestRetryRunsProcessTestsOnce(t *testing.T) {
-	bubble := filepath.Join(t.TempDir(), "a_test.go")
-	source := "package a\nfunc TestOne(t *testing.T) { world(t) }\nfunc world(t *testing.T) { synctest.Test(t, nil) }\nfunc TestTwo(t *testing.T) { other() }\n"
-	if err := os.WriteFile(bubble, []byte(source), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	dir := filepath.Dir(bubble)
+func TestOnlyTestsWithProcessesRunAgain(t *testing.T) {
+	declared := failure{"./test", "TestOne", "    a_test.go:3: " + suite.ProcessesMark + "\n"}
+	pure := failure{"./tasks", "TestTwo", "    a_test.go:9: why\n"}
 	for _, c := range []struct {
-		name     string
-		failures []failure
-		memory   string
-		err      error // of the second run
-		ran      int
-		want     string // part of the error
+		name      string
+		failures  []failure
+		secondRun error
+		wantRuns  int
+		wantError string
 	}{
-		{"passes", []failure{{dir: dir, test: "TestTwo"}}, "", nil, 1, ""},
-		{"fails twice", []failure{{dir: dir, test: "TestTwo"}}, "", errors.New("exit status 1"), 1, "failed twice"},
-		{"in a bubble", []failure{{dir: dir, test: "TestTwo"}, {dir: dir, test: "TestOne"}}, "", nil, 0, "runs in a bubble"},
-		{"of a package in memory", []failure{{dir: dir, test: "TestTwo"}}, "x," + dir, nil, 0, "stays in memory"},
-		{"as a whole", []failure{{dir: dir}}, "", nil, 0, "as a whole"},
-		{"no test", nil, "", nil, 0, "no test did"},
+		{"passes then", []failure{declared}, nil, 1, ""},
+		{"fails twice", []failure{declared}, errors.New("exit 1"), 1, "failed twice"},
+		{"a pure test fails too", []failure{declared, pure}, nil, 0, "declares no real processes"},
+		{"a whole package", []failure{{dir: "./test"}}, nil, 0, "as a whole"},
+		{"no test", nil, nil, 0, "no test did"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			ran := 0
-			flaky, err := retry(c.failures, strings.Split(c.memory, ","), func(string, string) error { ran++; return c.err })
-			if ran != c.ran || (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-				t.Errorf("retry = %v after %d runs, want %q after %d", err, ran, c.want, c.ran)
+			runs := 0
+			flaky, err := retry(c.failures, func(string, string) error {
+				runs++
+				return c.secondRun
+			})
+
+			if runs != c.wantRuns {
+				t.Errorf("%d second runs, want %d", runs, c.wantRuns)
 			}
-			if err == nil && !reflect.DeepEqual(flaky, c.failures) {
-				t.Errorf("retry = %v, want %v", flaky, c.failures)
+			if c.wantError == "" && (err != nil || len(flaky) != 1) {
+				t.Errorf("retry = %v, %v; want the test as flaky", flaky, err)
+			}
+			if c.wantError != "" && (err == nil || !strings.Contains(err.Error(), c.wantError)) {
+				t.Errorf("the error is %v, want one with %q", err, c.wantError)
 			}
 		})
+	}
+}
+
+func TestSecondRunKeepsFlags(t *testing.T) {
+	first := strings.Fields("go test -race -timeout 60m ./agent " + module + "/test")
+	got := strings.Join(alone(first, "./test", "TestOne"), " ")
+	if want := "go test -race -timeout 60m -count=1 -run ^TestOne$ ./test"; got != want {
+		t.Errorf("the second run is %q, want %q", got, want)
 	}
 }

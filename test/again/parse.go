@@ -1,9 +1,6 @@
 package main
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"regexp"
 	"strings"
 )
@@ -54,58 +51,4 @@ func parse(log string) (failures []failure) {
 		}
 	}
 	return failures
-}
-
-// inBubble reports whether a test runs in a synctest bubble, itself or by a function of
-// its package that it calls.
-func inBubble(files []string, test string) (bool, error) {
-	type function struct {
-		bubble bool
-		calls  []string
-	}
-	functions := map[string]*function{}
-	for _, path := range files {
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-		if err != nil {
-			return false, err
-		}
-		for _, d := range file.Decls {
-			decl, ok := d.(*ast.FuncDecl)
-			if !ok || decl.Recv != nil || decl.Body == nil {
-				continue
-			}
-			f := &function{}
-			functions[decl.Name.Name] = f
-			ast.Inspect(decl.Body, func(n ast.Node) bool {
-				switch n := n.(type) {
-				case *ast.SelectorExpr:
-					if x, ok := n.X.(*ast.Ident); ok && x.Name == "synctest" {
-						f.bubble = true
-					}
-				case *ast.Ident:
-					f.calls = append(f.calls, n.Name)
-				}
-				return true
-			})
-		}
-	}
-	seen := map[string]bool{}
-	var look func(name string) bool
-	look = func(name string) bool {
-		f := functions[name]
-		if f == nil || seen[name] {
-			return false
-		}
-		seen[name] = true
-		if f.bubble {
-			return true
-		}
-		for _, c := range f.calls {
-			if look(c) {
-				return true
-			}
-		}
-		return false
-	}
-	return look(test), nil
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/test/suite"
 )
 
 // spy is a test that remembers whether it has failed.
@@ -46,6 +48,7 @@ func TestLogSeesControlCharacters(t *testing.T) {
 }
 
 func TestLoopsAreEnded(t *testing.T) {
+	suite.Processes(t)
 	if os.Getenv("BOUNDS_LOOP") != "" {
 		watch(t.Name(), 10*time.Millisecond)
 		for {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/test/suite"
 )
 
 func TestVisitNewerIncludesProcessesStartedMeanwhile(t *testing.T) {
@@ -94,6 +96,7 @@ func TestConcurrentFindsShareOneSearch(t *testing.T) {
 }
 
 func TestSearchFindsProcessesStartedMeanwhile(t *testing.T) {
+	suite.Processes(t)
 	if _, ok := lastPid(); !ok {
 		t.Skip("this kernel does not report the last number")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/test/suite"
 )
 
 func TestMain(m *testing.M) {
@@ -48,6 +49,7 @@ func withoutCapability(t *testing.T, capability uint, f func()) {
 
 // In a container the agent may be root without CAP_SYS_RESOURCE.
 func TestLimitsOfAnotherUserWithoutCapability(t *testing.T) {
+	suite.Processes(t)
 	withoutCapability(t, unix.CAP_SYS_RESOURCE, func() {
 		s, out := bounded(t, all, `id -u; cat /proc/self/limits; echo "$A" "$1"`, "x y")
 		s.Dir, s.User, s.Env = "/", nobody, append(s.Env, "A=b c")

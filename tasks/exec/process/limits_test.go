@@ -58,6 +58,7 @@ func TestLimitsHoldFromTheFirstInstruction(t *testing.T) {
 }
 
 func TestLimitsBindChildProcesses(t *testing.T) {
+	suite.Processes(t)
 	for _, c := range []struct {
 		name  string
 		limit process.Limits
@@ -131,6 +132,7 @@ func TestOutputIsCutAtLimit(t *testing.T) {
 
 // Tracing the start of a program must change nothing that it notices.
 func TestLimitsDoNotChangeHowProgramsRun(t *testing.T) {
+	suite.Processes(t)
 	eachNet(t, func(t *testing.T, nets *process.Nets, u *process.User) {
 		if u != nil {
 			t.Skip("see TestLimitsOfAnotherUser")
@@ -247,6 +249,7 @@ func runPrivileged(t *testing.T, dir string) {
 }
 
 func TestLimitsOfAnotherUser(t *testing.T) {
+	suite.Processes(t)
 	if os.Getuid() != 0 {
 		t.Skip("only root can run programs as another user")
 	}
@@ -266,6 +269,7 @@ func TestLimitsOfAnotherUser(t *testing.T) {
 
 // The test stops tasks at random moments of their start.
 func TestStopDuringStartLeavesNoProcess(t *testing.T) {
+	suite.Processes(t)
 	eachNet(t, func(t *testing.T, nets *process.Nets, u *process.User) {
 		if u != nil {
 			return

@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/suite"
 )
 
 const (
@@ -104,6 +105,7 @@ func TestInputsReturnUnchangedWithoutRoot(t *testing.T) {
 // reports whether this is that run.
 func asNobody(t *testing.T, arg string) bool {
 	t.Helper()
+	suite.Processes(t)
 	if os.Getenv("WORKDIR_TEST_USER") != "" {
 		return true
 	}

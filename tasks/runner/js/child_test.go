@@ -42,6 +42,7 @@ var unboundedScripts = []struct{ name, source, want string }{
 }
 
 func TestUnboundedScriptEndsOnlyItsChild(t *testing.T) {
+	suite.Processes(t)
 	needLimits(t)
 	lowMemory := js.NewInChild(js.Config{MemoryBytes: 128 << 20})
 	defer lowMemory.Close()
@@ -73,6 +74,7 @@ var longSteps = map[string]string{
 }
 
 func TestLongStepsAreStopped(t *testing.T) {
+	suite.Processes(t)
 	for name, source := range longSteps {
 		for _, c := range []struct {
 			reason tasks.StopReason
@@ -105,6 +107,7 @@ func TestLongStepsAreStopped(t *testing.T) {
 
 // The compiler evaluates constant expressions, and cannot be interrupted.
 func TestCompilingIsStopped(t *testing.T) {
+	suite.Processes(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	out := inChild.Run(ctx, &tasks.Attempt{Task: &tasks.Task{Source: "10n**10n**9n"}})
@@ -116,6 +119,7 @@ func TestCompilingIsStopped(t *testing.T) {
 func TestManyShortScripts(t *testing.T) { withEachRunner(t, testManyShortScripts) }
 
 func testManyShortScripts(t *testing.T, r *js.Runner) {
+	suite.Processes(t)
 	var wg sync.WaitGroup
 	for g := range 8 {
 		wg.Go(func() {
@@ -143,6 +147,7 @@ func TestScriptsRunWithMinimumMemory(t *testing.T) {
 }
 
 func TestCloseEndsScripts(t *testing.T) {
+	suite.Processes(t)
 	r := js.NewInChild(js.Config{})
 	out := r.Run(t.Context(), &tasks.Attempt{
 		Task:   &tasks.Task{Source: "()=>{ console.log(); while(1){} }"},

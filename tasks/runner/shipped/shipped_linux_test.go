@@ -28,6 +28,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/function"
+	"github.com/scagent/scagent/test/suite"
 )
 
 // The test binary is the shipped program, and do is its function.
@@ -217,6 +218,7 @@ func runs(pid string) bool {
 }
 
 func TestProcessIsReusedUnlessBusy(t *testing.T) {
+	suite.Processes(t)
 	f := newFixture(t)
 	first := f.call("pid")
 	if second := f.call("pid"); second != first {
@@ -283,6 +285,7 @@ func TestVersionsRunSideBySide(t *testing.T) {
 }
 
 func TestProgramIsCopiedOnce(t *testing.T) {
+	suite.Processes(t)
 	f := newFixture(t)
 	var opened atomic.Int32
 	run := func(in string) {
@@ -308,6 +311,7 @@ func TestProgramIsCopiedOnce(t *testing.T) {
 }
 
 func TestProgramThatCannotStartBlamesWorker(t *testing.T) {
+	suite.Processes(t)
 	unfetched, forged := attempt("v1", "pid"), attempt("v1", "pid")
 	unfetched.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) { return nil, io.ErrClosedPipe }
 	forged.Open = attempt("v2", "pid").Open
@@ -343,6 +347,7 @@ func TestLogAndOutputReachAgent(t *testing.T) {
 }
 
 func TestDeadlineReachesFunction(t *testing.T) {
+	suite.Processes(t)
 	f := newFixture(t)
 	pid := f.call("pid")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Hour)
@@ -370,6 +375,7 @@ func TestCancelReachesFunction(t *testing.T) {
 }
 
 func TestLateCancelSparesNextCall(t *testing.T) {
+	suite.Processes(t)
 	f := newFixture(t)
 	for i := range 200 {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -392,6 +398,7 @@ func TestFunctionThatIgnoresContextIsKilled(t *testing.T) {
 }
 
 func TestErrorKeepsItsProperties(t *testing.T) {
+	suite.Processes(t)
 	f := newFixture(t)
 	pid := f.call("pid")
 	r := tasks.Result{State: tasks.StateFailed, Outcome: f.Run(t.Context(), attempt("v1", "fail"))}
@@ -406,6 +413,7 @@ func TestErrorKeepsItsProperties(t *testing.T) {
 }
 
 func TestCrashEndsOnlyItsProcess(t *testing.T) {
+	suite.Processes(t)
 	lost := []byte{byte(tasks.Busy), 0, 0, 0, 0}
 	f := newFixture(t)
 	f.call("pid")
@@ -467,6 +475,7 @@ func TestLargeArgumentAndResult(t *testing.T) {
 }
 
 func TestKilledAgentLeavesNoProcess(t *testing.T) {
+	suite.Processes(t)
 	agent := exec.Command("/proc/self/exe")
 	agent.Env = []string{agentEnv + "=" + t.TempDir()}
 	out, err := agent.StdoutPipe()
