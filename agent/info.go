@@ -51,6 +51,7 @@ func (a *Agent) Info() api.Info {
 	for _, q := range a.idle {
 		i.QueuesAside = append(i.QueuesAside, q.why)
 	}
+	i.StaleSecretFile = a.rotation.staleFile()
 	i.SocketMode, i.SocketGroup = a.home.Access()
 	return i
 }

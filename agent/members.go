@@ -170,6 +170,7 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 			return alone
 		},
 	}
+	d.StaleSecretFile = a.rotation.staleFile()
 	out, err := d.Diagnose(ctx, addrs)
 	if a.ctx.Err() != nil {
 		err = ErrClosed

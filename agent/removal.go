@@ -278,6 +278,17 @@ func (r *removals) withdraws(c secret.Chain) bool {
 	return len(r.state.Grants) > 0 && r.state.withdraws(c)
 }
 
+// hasAdopted reports whether this node has adopted a removal. r may be nil.
+func (r *removals) hasAdopted() bool {
+	if r == nil {
+		return false
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.state.Grants) > 0
+}
+
 // newest returns the secret of the last removal. There must be one.
 func (r *removals) newest() *secret.Secret {
 	r.mu.Lock()

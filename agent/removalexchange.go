@@ -30,6 +30,8 @@ const (
 type exchange struct {
 	Claims secret.Claims `json:"claims"`          // of the sender
 	Grant  *grant        `json:"grant,omitempty"` // for the receiver
+
+	FileProblem string `json:"file_problem,omitempty"` // only in answers, see api.KnownHost
 }
 
 // message returns what this node sends to a node with some claims.
@@ -62,9 +64,12 @@ func (r *removals) serve(w http.ResponseWriter, req *http.Request) {
 		r.consider(node, in.Grant)
 	}
 
+	out := r.message(node, in.Claims)
+	out.FileProblem = r.rotation.fileProblem()
+
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	_ = json.NewEncoder(w).Encode(r.message(node, in.Claims)) // an error means that the client is gone
+	_ = json.NewEncoder(w).Encode(out) // an error means that the client is gone
 }
 
 // recognizes reports whether a node is a known member or an heir.

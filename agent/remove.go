@@ -198,6 +198,10 @@ func (a *Agent) applyRemoval(plan *api.Removal) error {
 	for i, h := range plan.Stay {
 		_, confirmed := answers[h.ID].Claims[next.Cluster()]
 		plan.Stay[i].Updated = confirmed || h.ID == a.id.id
+		plan.Stay[i].FileProblem = answers[h.ID].FileProblem
+		if h.ID == a.id.id {
+			plan.Stay[i].FileProblem = a.rotation.fileProblem()
+		}
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/agent/internal/reach"
@@ -51,6 +52,8 @@ type rotation struct {
 
 	mu   sync.Mutex // serializes changes of the secrets, and guards read
 	read string     // changes with the file
+
+	fileErr atomic.Pointer[error] // why the last write of the file has failed; nil: it has not
 
 	// Only watch uses the fields below.
 	toldEnd    time.Time // the end of a certificate that was logged
@@ -113,6 +116,7 @@ func (r *rotation) watch() {
 		due := r.announced.Take() // once per tick, however many messages arrive
 		if r.leader == nil {
 			r.reload()
+			r.repairFile()
 		}
 
 		n := r.conns.Pool.Stats().Refused[membership.RefusedUnknownKey]
@@ -232,7 +236,7 @@ func (r *rotation) renewCertificates() {
 func (r *rotation) keepLocked() {
 	chain := r.conns.Keys.History()
 	if b, err := os.ReadFile(r.file); err != nil || !bytes.Equal(b, chain.Text()) {
-		if err := chain.Save(r.file); err != nil {
+		if err := r.saveFileLocked(chain); err != nil {
 			r.conns.Logger.Printf("[WARN] agent: the new secret is stored only in the state directory: err=%q", err)
 		}
 	}

@@ -58,6 +58,7 @@ func runRemove(ctx context.Context, e *Env, cl *client.Client, o *removeOptions,
 	}
 
 	noteOutdated(e, done.Stay, "copy the secret file of this host there (or the output of: scagent secret token), and start the agent again")
+	noteStaleFiles(e, done.Stay)
 	noteJobsOfRemoved(ctx, e, cl, done.Removed)
 
 	silent := hostNames(done.Stay, func(h api.KnownHost) bool { return h.Present && !h.Updated && !h.Outdated })
@@ -94,6 +95,8 @@ func prospectOfHost(h api.KnownHost) string {
 // outcomeOfHost says what a removal has done for a host that stays.
 func outcomeOfHost(h api.KnownHost) string {
 	switch {
+	case h.Updated && h.FileProblem != "":
+		return "uses the new secret, but its secret file is not updated"
 	case h.Updated && h.Token:
 		return "has the new worker token"
 	case h.Updated:
@@ -120,6 +123,15 @@ func formatRemoval(r *api.Removal, removed string, state func(api.KnownHost) str
 func noteOutdated(e *Env, hosts []api.KnownHost, remedy string) {
 	if names := hostNames(hosts, func(h api.KnownHost) bool { return h.Outdated }); names != "" {
 		e.note("members of an older version cannot receive the new secret: %s; %s", names, remedy)
+	}
+}
+
+// noteStaleFiles names the members that could not write the new secret to their files.
+func noteStaleFiles(e *Env, hosts []api.KnownHost) {
+	for _, h := range hosts {
+		if h.Updated && h.FileProblem != "" {
+			e.note("%s has the new secret only in its state directory: %s; let its agent write the secret file, or replace that file", clean(h.Name), clean(h.FileProblem))
+		}
 	}
 }
 

@@ -46,7 +46,7 @@ func checkSecretOperands(operands []string, now bool) error {
 	return nil
 }
 
-// runSecret makes, shows and replaces the cluster's secret. It only reads and writes files: a
+// runSecret makes, shows and replaces the cluster's secret. It changes only files: a
 // running agent notices that its file has changed.
 func runSecret(e *Env, o *secretOptions, operands []string) (int, error) {
 	path, err := secretPath(o.file, e.Getenv)
@@ -55,6 +55,9 @@ func runSecret(e *Env, o *secretOptions, operands []string) (int, error) {
 	}
 	if operands[0] == "new" {
 		return exitOK, newSecret(e, path)
+	}
+	if err := checkSecretInForce(e, path); err != nil {
+		return 0, err
 	}
 	chain, err := secret.Load(path)
 	if err != nil {

@@ -37,6 +37,7 @@ const (
 	CauseDraining    Cause = "draining"       // the worker rejects new tasks since scagent drain
 	CauseUnavailable Cause = "unavailable"    // the worker was set unavailable
 	CauseKeepers     Cause = "keepers"        // the keepers have no majority, or one is away or lacks something
+	CauseSecretFile  Cause = "secret-file"    // the secret file still has the secret from before a removal
 )
 
 // Finding is a problem that keeps nodes from seeing each other or from getting work.

@@ -30,6 +30,14 @@ type KnownHost struct {
 	Token    bool   `json:"token,omitempty"`    // it has proved a worker token, and gets only a token
 	Outdated bool   `json:"outdated,omitempty"` // its version cannot receive the new secret
 	Updated  bool   `json:"updated,omitempty"`  // it has confirmed that it has the new secret
+
+	FileProblem string `json:"file_problem,omitempty"` // why its secret file does not have the new secret
+}
+
+// StaleSecretFile is a secret file that still has the secret from before a removal.
+type StaleSecretFile struct {
+	Path  string `json:"path"`
+	Cause string `json:"cause"`
 }
 
 // remove shuts hosts out of the pool.

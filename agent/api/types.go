@@ -44,6 +44,9 @@ type Info struct {
 	// QueuesAside has a sentence for each queue in the state directory that this agent does
 	// not run: the number of tasks, the reason, and the remedy.
 	QueuesAside []string `json:"queues_aside,omitempty"`
+
+	// StaleSecretFile is set while the agent ignores its secret file.
+	StaleSecretFile *StaleSecretFile `json:"stale_secret_file,omitempty"`
 }
 
 // Member is a line of GET /v1/members.

@@ -47,6 +47,8 @@ type Doctor struct {
 	Iface   string       // for announcements; empty: all
 	Keepers func(context.Context) api.Keepers
 	Machine bool // the network is that of this host, and not one for tests
+
+	StaleSecretFile *api.StaleSecretFile // nil: the file is in order
 }
 
 // Diagnose finds out why nodes do not see each other or get no work. It connects to the nodes at the
@@ -87,6 +89,7 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 			return foreign
 		})
 	}
+	unresolved = append(unresolved, d.staleSecretFile()...)
 	out.Findings = append(out.Findings, Sort(append(unresolved, Judge(here, peers)...))...)
 	out.Checked = append(d.checked(here, peers), out.Checked...)
 	return out, nil

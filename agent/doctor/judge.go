@@ -76,7 +76,7 @@ var order = []api.Cause{
 	api.CauseNoAgent, api.CausePortTaken, api.CauseLoopback, api.CauseNoNetwork, api.CauseName, api.CauseFarAway, api.CauseCertificate, api.CauseSecretHere,
 	api.CauseSecretThere, api.CauseSecret, api.CauseVersion, api.CauseUDP, api.CauseTCP, api.CauseMTU, api.CauseClock, api.CauseNotRunning, api.CauseNoHost,
 	api.CauseStranger, api.CauseCluster, api.CauseMulticast, api.CauseAlone, api.CauseStateGone, fitness.DiskFull, fitness.InodesFull, fitness.NoExec,
-	fitness.NotWritable, fitness.NoProcesses, fitness.NoLimits, api.CauseDraining, api.CauseUnavailable, api.CauseKeepers,
+	fitness.NotWritable, fitness.NoProcesses, fitness.NoLimits, api.CauseDraining, api.CauseUnavailable, api.CauseKeepers, api.CauseSecretFile,
 }
 
 // Sort puts the most important findings first, and keeps one for each cause and node.

@@ -1,0 +1,40 @@
+package command
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/test/apitest"
+)
+
+func TestSecretRefusesFileThatAgentIgnores(t *testing.T) {
+	stale := filepath.Join(t.TempDir(), "stale")
+	other := filepath.Join(t.TempDir(), "other")
+	old := secret.Chain{{Secret: secret.New()}}
+	for _, path := range []string{stale, other} {
+		if err := old.Save(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	b := apitest.New(t, script)
+	b.Self.StaleSecretFile = &api.StaleSecretFile{Path: stale, Cause: "read-only file system"}
+	addr := serve(t, api.NewHandler(b, api.Options{}))
+
+	for _, verb := range []string{"rotate", "rotate -now", "token", "show"} {
+		for path, want := range map[string]int{stale: 1, other: 0} {
+			con := newConsole("")
+			con.env["SCAGENT_ADDR"] = addr
+			status := Run(&con.Env, append(strings.Fields("secret "+verb), "-secret-file", path))
+			if status != want || strings.Contains(con.err.String(), "read-only") != (want == 1) {
+				t.Errorf("secret %s of %s = %d, want %d: %s", verb, path, status, want, con.err.String())
+			}
+		}
+	}
+	if now, err := secret.Load(stale); err != nil || !now.Equal(old) {
+		t.Errorf("the stale file has changed: %v", err)
+	}
+}
