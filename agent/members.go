@@ -64,6 +64,8 @@ func (a *Agent) onEvent(e membership.Event) {
 	switch {
 	case m.Status.Present() && m.Has(membership.RoleWorker):
 		a.master.Update(workerOf(m))
+	case !m.Status.Present() && a.wasRemoved(m.ID):
+		a.master.Expel(m.ID)
 	case m.Status == membership.Left && listed:
 		a.master.Depart(m.ID)
 	default:
@@ -171,6 +173,9 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 		},
 	}
 	d.StaleSecretFile = a.rotation.staleFile()
+	if len(a.rotation.removals.removedHosts()) > 0 {
+		d.RemovedAt = a.removals.removedAt
+	}
 	out, err := d.Diagnose(ctx, addrs)
 	if a.ctx.Err() != nil {
 		err = ErrClosed

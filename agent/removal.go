@@ -42,6 +42,7 @@ type removals struct {
 	path     string // of the state
 	rotation *rotation
 	conns    *reach.Connector
+	expel    func(id string) // see Agent.expel
 
 	making     sync.Mutex     // serializes the removals that this node makes
 	notAdopted rate.Sometimes // limits a log line that each check would repeat
@@ -161,6 +162,7 @@ func (r *removals) noteMembers(ctx context.Context) {
 			continue
 		}
 
+		delete(r.state.Removed, m.ID)
 		changed = changed || old.Name != m.Name || !slices.Equal(old.Addrs, m.Endpoints)
 		r.state.Known[m.ID] = knownMember{
 			Name:      m.Name,
@@ -323,6 +325,9 @@ func (r *removals) adopt(g grant) error {
 	}
 	r.rotation.keepLocked()
 	r.rotation.disconnect()
+	for _, id := range g.Removal.Removed {
+		r.expel(id)
+	}
 
 	r.conns.Logger.Printf("[INFO] agent: hosts were removed, and the secret was replaced: removed=%q by=%q", g.Removal.Removed, g.Removal.Maker)
 	return nil

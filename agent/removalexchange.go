@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -31,7 +32,12 @@ type exchange struct {
 	Claims secret.Claims `json:"claims"`          // of the sender
 	Grant  *grant        `json:"grant,omitempty"` // for the receiver
 
-	FileProblem string `json:"file_problem,omitempty"` // only in answers, see api.KnownHost
+	WantKnown bool `json:"want_known,omitempty"` // the request asks for Known
+
+	// Only answers have the fields below.
+	Known       []api.KnownHost `json:"known,omitempty"`        // the members whose keys the sender knows
+	Refusal     string          `json:"refusal,omitempty"`      // why the sender has not adopted the grant of the request
+	FileProblem string          `json:"file_problem,omitempty"` // see api.KnownHost
 }
 
 // message returns what this node sends to a node with some claims.
@@ -60,12 +66,19 @@ func (r *removals) serve(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "the request cannot be read", http.StatusBadRequest)
 		return
 	}
+	var refusal error
 	if r.applies(in.Grant, r.bases()) {
-		r.consider(node, in.Grant)
+		refusal = r.consider(node, in.Grant)
 	}
 
 	out := r.message(node, in.Claims)
 	out.FileProblem = r.rotation.fileProblem()
+	if refusal != nil {
+		out.Refusal = refusal.Error()
+	}
+	if in.WantKnown {
+		out.Known = r.lastingHosts()
+	}
 
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
@@ -99,15 +112,17 @@ func (r *removals) hasKey(node string) bool {
 	return isHeir
 }
 
-// consider handles a grant that a member has sent.
-func (r *removals) consider(from string, g *grant) {
+// consider handles a grant that a member has sent. The error is for that member.
+func (r *removals) consider(from string, g *grant) error {
 	if r.isAway() {
-		r.catchUp(map[string]*grant{from: g})
-		return
+		return r.catchUp(map[string]*grant{from: g})
 	}
-	if err := r.adopt(*g); err != nil {
+
+	err := r.adopt(*g)
+	if err != nil {
 		r.conns.Logger.Printf("[WARN] agent: a removal was not adopted: from=%s err=%q", from, err)
 	}
+	return err
 }
 
 // send makes one exchange with a known member.
@@ -212,8 +227,8 @@ func (r *removals) reachable() (ids []string) {
 }
 
 // catchUp asks the known members for removals, and adopts the one that most of them have. offered has the grants
-// that have already arrived, by sender.
-func (r *removals) catchUp(offered map[string]*grant) {
+// that have already arrived, by sender. catchUp logs its error.
+func (r *removals) catchUp(offered map[string]*grant) error {
 	offers := map[string]*grant{}
 	maps.Copy(offers, offered)
 	answers := forEachNode(pickNodes(r.reachable(), maxWitnesses), func(id string) (exchange, error) {
@@ -233,7 +248,7 @@ func (r *removals) catchUp(offered map[string]*grant) {
 	r.away = len(offers) > 0 || r.countAlive() <= 1
 	r.mu.Unlock()
 	if len(offers) == 0 {
-		return
+		return nil
 	}
 
 	g, err := mostWitnessed(offers)
@@ -243,6 +258,7 @@ func (r *removals) catchUp(offered map[string]*grant) {
 	if err != nil {
 		r.notAdopted.Do(func() { r.conns.Logger.Printf("[ERR] agent: a removal was not adopted: err=%q", err) })
 	}
+	return err
 }
 
 // mostWitnessed returns the grant whose removal more members have than any other. It prefers a whole secret to its

@@ -29,6 +29,8 @@ const (
 type removalState struct {
 	Known  map[string]knownMember `json:"known"`            // by id, without this node
 	Grants []grant                `json:"grants,omitempty"` // the adopted removals, the oldest first
+	// Removed has the known members that removals have shut out, by id, until they are let in again.
+	Removed map[string]knownMember `json:"removed,omitempty"`
 	// Withdrawn has the public ids of the secrets that removals have replaced on this node.
 	Withdrawn []string `json:"withdrawn,omitempty"`
 
@@ -140,6 +142,14 @@ func (s *removalState) after(g grant, old secret.Chain) removalState {
 		Known:     maps.Clone(s.Known),
 		Grants:    append(slices.Clone(s.Grants), g),
 		Withdrawn: slices.Clone(s.Withdrawn),
+	}
+
+	next.Removed = map[string]knownMember{}
+	maps.Copy(next.Removed, s.Removed)
+	for _, id := range g.Removal.Removed {
+		if m, ok := s.Known[id]; ok {
+			next.Removed[id] = m
+		}
 	}
 
 	maps.DeleteFunc(next.Known, func(id string, m knownMember) bool {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -57,7 +58,9 @@ func (a *Agent) planRemoval(ctx context.Context, req api.RemoveRequest) (api.Rem
 	hosts := a.knownHosts(ctx)
 	for _, name := range req.Hosts {
 		h, err := a.findHost(hosts, name)
-		if err != nil {
+		if earlier, ok := a.findRemoved(hosts, name); ok {
+			h = earlier
+		} else if err != nil {
 			return plan, err
 		}
 		if !hasKnownHost(plan.Removed, h.ID) {
@@ -75,7 +78,14 @@ func (a *Agent) planRemoval(ctx context.Context, req api.RemoveRequest) (api.Rem
 	if err := a.checkKeepersStay(ctx, &plan); err != nil {
 		return plan, err
 	}
+
+	var wg sync.WaitGroup
+	if !plan.Repeated() {
+		stay := slices.Clone(plan.Stay)
+		wg.Go(func() { plan.LeftOut = a.findLeftOut(ctx, hosts, stay) })
+	}
 	a.markTokens(ctx, plan.Stay)
+	wg.Wait()
 	return plan, ctx.Err()
 }
 
@@ -91,10 +101,8 @@ func (a *Agent) knownHosts(ctx context.Context) []api.KnownHost {
 	hosts := []api.KnownHost{{ID: self.ID, Name: self.Name, Addr: self.AddrPort.String(), Present: true, LastSeen: api.Time{Time: time.Now()}}}
 	for id, m := range a.removals.known() {
 		listed, _ := a.pool.Member(id)
-		h := api.KnownHost{ID: id, Name: m.Name, Present: listed.Status.Present(), LastSeen: api.Time{Time: m.Seen}, Outdated: m.Outdated}
-		if len(m.Addrs) > 0 {
-			h.Addr = m.Addrs[0].String()
-		}
+		h := m.host(id)
+		h.Present = listed.Status.Present()
 		hosts = append(hosts, h)
 	}
 
@@ -173,16 +181,18 @@ func (a *Agent) markTokens(ctx context.Context, hosts []api.KnownHost) {
 // applyRemoval replaces the secret of this node, and sends the new one to the hosts that stay. It marks those that
 // confirm it. The others fetch it later.
 func (a *Agent) applyRemoval(plan *api.Removal) error {
-	var removed, present []string
+	if plan.Repeated() {
+		a.deliver(plan.Stay, true) // a member without the new secret counts as failed by now
+		return nil
+	}
+
+	var removed []string
 	var heirs []secret.Heir
 	for _, h := range plan.Removed {
 		removed = append(removed, h.ID)
 	}
 	for _, h := range plan.Stay {
 		heirs = append(heirs, secret.Heir{Node: h.ID, TokenOnly: h.Token})
-		if h.Present && !h.Outdated && h.ID != a.id.id {
-			present = append(present, h.ID)
-		}
 	}
 
 	removal, next, err := a.access.Keys.Chain().Remove(a.id.id, removed, heirs)
@@ -193,15 +203,6 @@ func (a *Agent) applyRemoval(plan *api.Removal) error {
 		return err
 	}
 
-	// The delivery goes on if the client disconnects.
-	answers := forEachNode(present, func(id string) (exchange, error) { return a.removals.visit(a.ctx, id) })
-	for i, h := range plan.Stay {
-		_, confirmed := answers[h.ID].Claims[next.Cluster()]
-		plan.Stay[i].Updated = confirmed || h.ID == a.id.id
-		plan.Stay[i].FileProblem = answers[h.ID].FileProblem
-		if h.ID == a.id.id {
-			plan.Stay[i].FileProblem = a.rotation.fileProblem()
-		}
-	}
+	a.deliver(plan.Stay, false)
 	return nil
 }

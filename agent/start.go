@@ -178,6 +178,7 @@ func (a *Agent) openPort(ctx context.Context) error {
 	a.rotation.pki, a.rotation.conns, a.rotation.recheck = a.cfg.PKI, a.conns, func() { a.hub.Recheck() }
 	a.rotation.disconnect = a.closeRejected
 	a.removals.conns = a.conns
+	a.removals.expel = a.expel
 	return nil
 }
 

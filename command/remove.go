@@ -42,7 +42,7 @@ func runRemove(ctx context.Context, e *Env, cl *client.Client, o *removeOptions,
 		return 0, err
 	}
 
-	if !o.yes {
+	if !o.yes && !plan.Repeated() {
 		if err := confirmRemoval(e, &plan); err != nil {
 			return 0, err
 		}
@@ -59,19 +59,43 @@ func runRemove(ctx context.Context, e *Env, cl *client.Client, o *removeOptions,
 
 	noteOutdated(e, done.Stay, "copy the secret file of this host there (or the output of: scagent secret token), and start the agent again")
 	noteStaleFiles(e, done.Stay)
+	noteLeftOut(e, done.LeftOut, "if it shall stay, copy the secret file of this host there")
 	noteJobsOfRemoved(ctx, e, cl, done.Removed)
 
-	silent := hostNames(done.Stay, func(h api.KnownHost) bool { return h.Present && !h.Updated && !h.Outdated })
-	if silent != "" {
-		return 0, fmt.Errorf("the secret is replaced, but these members have not confirmed it, and accept the old one until they fetch it: %s; see: scagent members", silent)
+	if done.Repeated() {
+		e.note("%s is removed already; the secret stays as it is", hostNames(done.Removed, func(api.KnownHost) bool { return true }))
+	} else {
+		e.note("open invitations end on each host that gets the new secret; a host that has joined and not yet started its agent must be invited again")
 	}
-	return exitOK, nil
+	return exitOK, checkConfirmed(done.Stay)
+}
+
+// checkConfirmed returns an error that names the members that were asked and have not confirmed the new secret.
+func checkConfirmed(hosts []api.KnownHost) error {
+	var causes []string
+	for _, h := range hosts {
+		if h.Problem != "" {
+			causes = append(causes, fmt.Sprintf("%s (%s)", clean(h.Name), clean(h.Problem)))
+		}
+	}
+	if len(causes) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the secret is replaced, but these members have not confirmed it: %s; to ask them again, repeat this command", strings.Join(causes, ", "))
+}
+
+// noteLeftOut names the hosts that only other members know.
+func noteLeftOut(e *Env, hosts []api.KnownHost, remedy string) {
+	for _, h := range hosts {
+		e.note("%s does not get the new secret: %s knows it, but this host does not; %s", clean(h.Name), clean(h.KnownTo), remedy)
+	}
 }
 
 // confirmRemoval shows the plan, and returns an error unless the user accepts it.
 func confirmRemoval(e *Env, plan *api.Removal) error {
 	fmt.Fprint(e.Stderr, formatRemoval(plan, "will be removed", prospectOfHost))
 	noteOutdated(e, plan.Stay, "upgrade them first, or copy the new secret file there afterwards")
+	noteLeftOut(e, plan.LeftOut, "if it shall stay, run this command on a host that knows it")
 
 	if !e.InTerminal || !e.confirm("Do you recognize all hosts that get the new secret, and remove the others?") {
 		return errors.New("nothing was changed; to remove the hosts without a question, add: -yes")
@@ -101,7 +125,7 @@ func outcomeOfHost(h api.KnownHost) string {
 		return "has the new worker token"
 	case h.Updated:
 		return "has the new secret"
-	case h.Present && !h.Outdated:
+	case h.Problem != "":
 		return "has not confirmed"
 	}
 	return prospectOfHost(h)
@@ -111,7 +135,11 @@ func outcomeOfHost(h api.KnownHost) string {
 func formatRemoval(r *api.Removal, removed string, state func(api.KnownHost) string) string {
 	t := table{{"NAME", "ID", "ADDRESS", "STATE"}}
 	for _, h := range r.Removed {
-		t = append(t, []string{clean(h.Name), h.ID, h.Addr, removed})
+		text := removed
+		if h.RemovedBefore {
+			text = "removed already"
+		}
+		t = append(t, []string{clean(h.Name), h.ID, h.Addr, text})
 	}
 	for _, h := range r.Stay {
 		t = append(t, []string{clean(h.Name), h.ID, h.Addr, state(h)})

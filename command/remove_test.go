@@ -24,7 +24,9 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 		{"declined", "laptop", "n\n", false, 1, false, []string{"[y/N]", "nothing was changed"}},
 		{"confirmed", "laptop", "y\n", false, 0, true, []string{"on its return", "has the new secret"}},
 		{"yes", "-yes laptop", "", false, 0, true, []string{"a job of laptop: backup; to end it: scagent cancel", "old; copy the secret file"}},
-		{"unconfirmed member", "-yes laptop", "", true, 1, true, []string{"until they fetch it: nas"}},
+		{"unconfirmed member", "-yes laptop", "", true, 1, true, []string{"not confirmed it: nas (disk full)"}},
+		{"repeated", "gone", "", false, 0, true, []string{"laptop is removed already"}},
+		{"warnings", "-yes laptop", "", false, 0, true, []string{"tv does not get the new secret: nas knows it", "only in its state directory: read-only", "must be invited again"}},
 		{"no host", "-yes", "", false, 2, false, []string{"at least one host"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -33,10 +35,15 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 				if !r.DryRun {
 					applied <- r
 				}
+				problem := ""
+				if c.silent {
+					problem = "disk full"
+				}
 				return api.Removal{
-					Removed: []api.KnownHost{{ID: "id-laptop", Name: "laptop"}},
+					LeftOut: []api.KnownHost{{Name: "tv", KnownTo: "nas"}},
+					Removed: []api.KnownHost{{ID: "id-laptop", Name: "laptop", RemovedBefore: c.line == "gone"}},
 					Stay: []api.KnownHost{
-						{ID: "id-nas", Name: "nas", Present: true, Updated: !r.DryRun && !c.silent},
+						{ID: "id-nas", Name: "nas", Present: true, Updated: !r.DryRun && !c.silent, Problem: problem, FileProblem: "read-only"},
 						{ID: "id-old", Name: "old", Present: true, Outdated: true},
 						{ID: "id-pi", Name: "pi"},
 					},

@@ -1,6 +1,9 @@
 package api
 
-import "net/http"
+import (
+	"net/http"
+	"slices"
+)
 
 // CodeCannotRemove is the code of the errors of POST /v1/remove.
 const CodeCannotRemove = "cannot_remove"
@@ -18,6 +21,13 @@ type RemoveRequest struct {
 type Removal struct {
 	Removed []KnownHost `json:"removed"`
 	Stay    []KnownHost `json:"stay"`
+	// LeftOut has the hosts that only other members know. They do not get the new secret.
+	LeftOut []KnownHost `json:"left_out,omitempty"`
+}
+
+// Repeated reports whether all hosts were removed before, so that the secret stays as it is.
+func (r *Removal) Repeated() bool {
+	return !slices.ContainsFunc(r.Removed, func(h KnownHost) bool { return !h.RemovedBefore })
 }
 
 // KnownHost is a host of a Removal.
@@ -31,7 +41,10 @@ type KnownHost struct {
 	Outdated bool   `json:"outdated,omitempty"` // its version cannot receive the new secret
 	Updated  bool   `json:"updated,omitempty"`  // it has confirmed that it has the new secret
 
-	FileProblem string `json:"file_problem,omitempty"` // why its secret file does not have the new secret
+	RemovedBefore bool   `json:"removed_before,omitempty"` // an earlier removal has shut it out
+	KnownTo       string `json:"known_to,omitempty"`       // in Removal.LeftOut: the name of a member that knows it
+	Problem       string `json:"problem,omitempty"`        // why it has not confirmed, if it was asked
+	FileProblem   string `json:"file_problem,omitempty"`   // why its secret file does not have the new secret
 }
 
 // StaleSecretFile is a secret file that still has the secret from before a removal.

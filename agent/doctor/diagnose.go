@@ -49,6 +49,8 @@ type Doctor struct {
 	Machine bool // the network is that of this host, and not one for tests
 
 	StaleSecretFile *api.StaleSecretFile // nil: the file is in order
+	// RemovedAt returns the name of the removed host at an address. It is nil if no host was removed.
+	RemovedAt func(context.Context, netip.AddrPort) (name string, ok bool)
 }
 
 // Diagnose finds out why nodes do not see each other or get no work. It connects to the nodes at the
@@ -65,6 +67,8 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	wake.Wait(ctx, time.After(time.Until(d.Started.Add(settleTime))))
 	here := d.examineHere(ctx)
 	peers, unresolved := d.suspects(ctx, addrs, here.Others == 0)
+	peers, removed := d.withoutRemoved(ctx, peers)
+	out.Checked = append(out.Checked, removed...)
 	var wg sync.WaitGroup
 	for i := range peers {
 		wg.Go(func() { d.examine(ctx, &peers[i]) })
@@ -91,6 +95,7 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 	}
 	unresolved = append(unresolved, d.staleSecretFile()...)
 	out.Findings = append(out.Findings, Sort(append(unresolved, Judge(here, peers)...))...)
+	d.warnOfRemoved(out.Findings)
 	out.Checked = append(d.checked(here, peers), out.Checked...)
 	return out, nil
 }

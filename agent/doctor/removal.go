@@ -1,7 +1,14 @@
 package doctor
 
 import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
 )
 
 // staleSecretFile returns the finding for a file that has the secret from before a removal, if there is one.
@@ -12,4 +19,55 @@ func (d *Doctor) staleSecretFile() []api.Finding {
 	}
 	return []api.Finding{finding(api.CauseSecretFile, "let the agent write the file, or put the secret file of another member in its place",
 		"%s still has the secret from before scagent remove, and the new one is only in the state directory: %s", f.Path, f.Cause)}
+}
+
+// withoutRemoved drops the hosts that scagent remove has shut out, because they are no fault. It returns a line
+// for each.
+func (d *Doctor) withoutRemoved(ctx context.Context, peers []Peer) (others []Peer, lines []string) {
+	if d.RemovedAt == nil {
+		return peers, nil
+	}
+
+	names := make([]string, len(peers))
+	removed := make([]bool, len(peers))
+	var wg sync.WaitGroup
+	for i, p := range peers {
+		if !p.Member {
+			wg.Go(func() { names[i], removed[i] = d.RemovedAt(ctx, d.withZone(p.At)) })
+		}
+	}
+	wg.Wait()
+
+	for i, p := range peers {
+		line := fmt.Sprintf("%s was removed from the pool, and must not get the secret", tasks.Clean(names[i]))
+		switch {
+		case !removed[i]:
+			others = append(others, p)
+		case !slices.Contains(lines, line):
+			lines = append(lines, line)
+		}
+	}
+	return others, lines
+}
+
+// withZone adds the interface to a link-local address from which an announcement has come.
+func (d *Doctor) withZone(at netip.AddrPort) netip.AddrPort {
+	if d.Beacon == nil {
+		return at
+	}
+	for _, s := range d.Beacon.Sightings() {
+		if s.From.WithZone("") == at.Addr() {
+			return netip.AddrPortFrom(s.From, at.Port())
+		}
+	}
+	return at
+}
+
+// warnOfRemoved adds a warning to each advice to share the secret, because a removed host is not always recognized.
+func (d *Doctor) warnOfRemoved(findings []api.Finding) {
+	for i, f := range findings {
+		if d.RemovedAt != nil && f.Cause == api.CauseSecret {
+			findings[i].Remedy = "if it is a host that was removed, do nothing; otherwise " + f.Remedy
+		}
+	}
 }

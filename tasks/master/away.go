@@ -37,6 +37,8 @@ func (t *task) maxWait(w *worker) time.Duration {
 	o := t.run.Options
 	giveUp := o.GiveUp
 	switch {
+	case w.expelled:
+		return 0
 	case giveUp != 0:
 	case len(t.run.followers) > 0 && !o.Detached && !w.stopped:
 		giveUp = followedGiveUp
@@ -82,6 +84,9 @@ func (w *worker) unreachable(cause error) {
 
 // failOverdue ends the bound tasks that have waited long enough for w.
 func (w *worker) failOverdue(cause error) {
+	if w.expelled {
+		cause = errExpelled
+	}
 	for t := range tasksOf(w.Queue()) {
 		if t.overdue(w) {
 			t.failUnscheduled(tasks.NeverReached, fmt.Sprintf("waited %v for worker %q: %v", t.waited(w).Round(time.Second), w.Info.Name, cause))

@@ -1,0 +1,76 @@
+package agent
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/agent/secret"
+)
+
+// removedHosts returns the hosts that were removed and not let in again, by id. r may be nil.
+func (r *removals) removedHosts() map[string]knownMember {
+	if r == nil {
+		return nil
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.state.Removed)
+}
+
+// wasRemoved reports whether a removal has shut a node out.
+func (a *Agent) wasRemoved(id string) bool {
+	if a.host != nil { // the member pool
+		return a.host.wasRemoved(id)
+	}
+	_, removed := a.rotation.removals.removedHosts()[id]
+	return removed
+}
+
+// expel takes a removed host off the list of members, and ends the tasks that only it may run.
+func (a *Agent) expel(id string) {
+	a.pool.Expel(id)
+	a.master.Expel(id)
+}
+
+// removedAt returns the name of the removed host at an address. The key of the node there decides. If no node
+// answers, the last addresses of the removed hosts decide.
+func (r *removals) removedAt(ctx context.Context, at netip.AddrPort) (name string, ok bool) {
+	removed := r.removedHosts()
+	if len(removed) == 0 {
+		return "", false
+	}
+
+	if id := r.keyHolderAt(ctx, at); id != "" {
+		m, ok := removed[id]
+		return m.Name, ok
+	}
+	for _, m := range removed {
+		if slices.Contains(m.Addrs, at) {
+			return m.Name, true
+		}
+	}
+	return "", false
+}
+
+// keyHolderAt returns the id in the certificate of the node at an address, or "". It breaks off the handshake, so
+// the id is not proved, and serves only for a diagnosis.
+func (r *removals) keyHolderAt(ctx context.Context, at netip.AddrPort) (id string) {
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout/2)
+	defer cancel()
+
+	config := r.conns.Keys.KeyOnlyClient("")
+	config.VerifyConnection = func(cs tls.ConnectionState) error {
+		id, _ = secret.KeyHolder(&cs) // empty after an error
+		return errors.New("only the certificate is needed")
+	}
+	if conn, err := r.conns.Port.DialAs(ctx, port.SortHTTP, at.String(), config); err == nil {
+		conn.Close()
+	}
+	return id
+}

@@ -1,0 +1,38 @@
+package master
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+)
+
+var errExpelled = errors.New("the host was removed from the pool")
+
+// Expel is Remove for a worker that was shut out of the pool. No task waits for it, and it does not count as missing.
+func (m *Master) Expel(node string) {
+	m.Remove(node)
+
+	m.mu.Lock()
+	defer m.scheduleAndUnlock()
+
+	w := m.workers[node]
+	if w == nil || m.closed {
+		return
+	}
+	w.expelled = true
+	w.goneAt = time.Time{}
+
+	for t := range tasksOf(w.Tasks()) {
+		sent := t.Step > schedule.Recording && t.Step != schedule.Ending
+		if sent && t.Bound != nil && t.Stop == 0 && !t.restarting() {
+			t.end(tasks.StateLost, &tasks.Outcome{Code: tasks.Lost, Text: fmt.Sprintf("worker %q: %v", w.Info.Name, errExpelled)})
+		}
+	}
+	if w.link == nil { // otherwise the end of the link leads here
+		w.lose(errExpelled)
+		w.unreachable(errExpelled)
+	}
+}
