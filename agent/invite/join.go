@@ -37,7 +37,7 @@ type Dial = func(ctx context.Context, addr string) (net.Conn, error)
 // the list of that node. Join returns the name of the inviting node, and keeps its addresses for Seeds.
 func (c *Code) Join(name, file string, dial Dial) (pool string, err error) {
 	if _, err := os.Lstat(file); err == nil {
-		return "", fmt.Errorf("there is a secret in %s already; if it is of no use, move it away", file)
+		return c.joinAgain(name, file, dial)
 	}
 
 	// Both files are written first, so that a host that cannot store the secret does not use up the invitation.

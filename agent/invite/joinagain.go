@@ -1,0 +1,37 @@
+package invite
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/scagent/scagent/agent/secret"
+)
+
+// joinAgain is Join for a host that has a secret file. It changes nothing, and succeeds if this invitation has
+// written the file and the inviting node still accepts its secret.
+func (c *Code) joinAgain(name, file string, dial Dial) (pool string, err error) {
+	exists := fmt.Errorf("there is a secret in %s already; if it is of no use, move it away", file)
+
+	guest, _ := os.ReadFile(file + guestSuffix) // missing without an earlier attempt
+	id, guestKey, _ := strings.Cut(strings.TrimSpace(string(guest)), " ")
+	_, noSeeds := os.Lstat(file + seedsSuffix) // a failed attempt removes them
+	if id != c.ID() || guestKey == "" || noSeeds != nil {
+		return "", exists
+	}
+
+	stored, err := secret.Load(file)
+	if err != nil {
+		return "", exists
+	}
+
+	// The same guest key does not count as a further use.
+	chain, pool, err := c.redeem(name, guestKey, dial)
+	if err != nil {
+		return "", fmt.Errorf("this host has joined with the code before, and has a secret in %s, but the inviting host does not confirm it: %w", file, err)
+	}
+	if !chain.Has(stored.Current()) || !c.Grants(stored.Current()) {
+		return "", exists
+	}
+	return pool, nil
+}
