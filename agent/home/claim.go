@@ -13,6 +13,8 @@ import (
 // maxN is the highest number of an agent. It limits how many agents one user can run on a host.
 const maxN = 10_000
 
+func isAgentNumber(n int) bool { return 1 <= n && n <= maxN }
+
 // Options configure a Home. The zero Options are the defaults.
 type Options struct {
 	StateDir string // the state directory itself, in place of a numbered one
@@ -41,10 +43,12 @@ func Claim(o Options) (*Home, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	dir, err := claimDir(env, o.Group != "")
 	if err != nil {
 		return nil, err
 	}
+
 	h := &Home{group: o.Group, gid: gid, env: env, dir: dir}
 	if o.StateDir != "" {
 		err = h.take(&o, o.StateDir, 1, maxN)
@@ -66,10 +70,15 @@ func (e *Env) CheckGroup(group string) (gid int, err error) {
 	if group == "" {
 		return -1, nil
 	}
-	if gid, err = groupID(group); err == nil && e.UID != 0 && !InGroup(gid) {
-		err = cannotGive(group)
+
+	gid, err = groupID(group)
+	if err != nil {
+		return gid, err
 	}
-	return gid, err
+	if e.UID != 0 && !InGroup(gid) {
+		return gid, cannotGive(group)
+	}
+	return gid, nil
 }
 
 // takeNumbered reserves one of the user's state directories: the one that the owner had before,
@@ -79,15 +88,19 @@ func (h *Home) takeNumbered(o *Options) error {
 	if base == "" {
 		return errors.New("HOME is not set, so there is no place for the agent's state; set HOME or give -state-dir")
 	}
+
 	inUse := func(err error) bool { return errors.Is(err, errLocked) || errors.Is(err, errNumber) }
 	for _, n := range ownedBy(base, o) {
 		if err := h.take(o, filepath.Join(base, strconv.Itoa(n)), n, maxN); !inUse(err) {
 			return err
 		}
 	}
+
+	// Without such a directory, the state directory and the socket get the same number.
 	for n := 1; n <= maxN; n++ {
 		err := h.take(o, filepath.Join(base, strconv.Itoa(n)), n, n)
-		if queue := (*queueError)(nil); errors.As(err, &queue) {
+		var queue *queueError
+		if errors.As(err, &queue) {
 			h.Passed = append(h.Passed, err)
 		} else if !inUse(err) {
 			return err
@@ -105,10 +118,13 @@ func (h *Home) take(o *Options, stateDir string, n, last int) (err error) {
 			h.releaseLocks()
 		}
 	}()
+
 	if h.number, h.n, err = takeNumber(h.dir, n, last); err != nil {
 		return err
 	}
-	h.N, h.Socket = h.n, h.socket()
+	h.N = h.n
+	h.Socket = h.socket()
+
 	err = h.lockState()
 	if errors.Is(err, errLocked) {
 		return fmt.Errorf("the state directory %s %w by another agent; give this one its own with -state-dir", h.StateDir, err)
@@ -116,6 +132,7 @@ func (h *Home) take(o *Options, stateDir string, n, last int) (err error) {
 	if err != nil {
 		return fmt.Errorf("the state directory %s cannot be used (%w); make it writable for this user, or give another with -state-dir", h.StateDir, Cause(err))
 	}
+
 	if err := h.takeOwnership(o); err != nil {
 		return err
 	}
@@ -156,9 +173,11 @@ func (h *Home) lockState() error {
 		return err
 	}
 	h.StateDir = dir
+
 	if err := makeDirs(dir, h.env.stateMode()); err != nil {
 		return err
 	}
+
 	if h.stateInfo, err = os.Stat(dir); err != nil {
 		return err
 	}
@@ -191,6 +210,7 @@ func Temporary(parent string) (*Home, error) {
 	if err != nil {
 		return nil, fmt.Errorf("no place for a temporary state directory: %w; set TMPDIR to a writable directory", err)
 	}
+
 	h := &Home{StateDir: dir, env: OSEnv()}
 	if err := os.Chmod(dir, h.env.stateMode()); err != nil {
 		return nil, fmt.Errorf("temporary state directory: %w", err)
@@ -200,8 +220,9 @@ func Temporary(parent string) (*Home, error) {
 
 // Cause returns err without the path, for messages that name it already.
 func Cause(err error) error {
-	if p := (*fs.PathError)(nil); errors.As(err, &p) {
-		return p.Err
+	var pathErr *fs.PathError
+	if errors.As(err, &pathErr) {
+		return pathErr.Err
 	}
 	return err
 }

@@ -36,11 +36,10 @@
 // # Clients
 //
 // Find returns the agent with the lowest number of the same user and network namespace, also where
-// XDG_RUNTIME_DIR is not set, as in cron. If there is
-// none, it returns root's agent, provided that the client may open its socket. If agents exist but
-// the client can use none of them, the error says why. A client starts
-// a master of its own only if there is no agent at all (ErrNoAgent). FindHTTP returns the agent
-// that serves its API at a URL.
+// XDG_RUNTIME_DIR is not set, as in cron. If there is none, it returns root's agent, provided that
+// the client may open its socket. If agents exist but the client can use none of them, the error
+// says why. A client starts a master of its own only if there is no agent at all (ErrNoAgent).
+// FindHTTP returns the agent that serves its API at a URL.
 //
 // A socket can pass to another agent between Find and a connection. Dialer therefore checks the
 // network namespace of the agent after each connect, before the client sends anything.

@@ -40,18 +40,28 @@ func (e *Env) runtimeDirs(uid int) []string {
 		}
 		return nil
 	}
+
 	if uid == 0 {
-		dirs := []string{e.systemDir()}
-		if own := dirs[0] + "-root"; isDir(own) || e.UID == 0 && isService(dirs[0]) {
-			dirs = append(dirs, own)
-		}
-		return dirs
+		return e.rootDirs()
 	}
+
 	dirs := []string{e.Root + "/tmp/scagent-" + strconv.Itoa(uid)}
 	if d := e.Getenv("XDG_RUNTIME_DIR"); uid == e.UID && filepath.IsAbs(d) {
 		dirs = append([]string{filepath.Join(d, "scagent")}, dirs...)
 	}
 	return dirs
+}
+
+// rootDirs is runtimeDirs for root, which has a second directory if the first belongs to a service.
+func (e *Env) rootDirs() []string {
+	system := e.systemDir()
+	own := system + "-root"
+
+	needsOwn := isDir(own) || e.UID == 0 && isService(system)
+	if needsOwn {
+		return []string{system, own}
+	}
+	return []string{system}
 }
 
 // searchedDirs returns runtimeDirs and the usual place of XDG_RUNTIME_DIR, which is not set in cron,
@@ -98,19 +108,26 @@ func (e *Env) stateBase() string {
 		}
 		return ""
 	}
+
 	if e.UID == 0 {
 		return e.Root + "/var/lib/scagent"
 	}
+
 	base := ""
 	if d := e.Getenv("XDG_STATE_HOME"); filepath.IsAbs(d) {
 		base = filepath.Join(d, "scagent")
 	} else if d := e.Getenv("HOME"); filepath.IsAbs(d) {
 		base = filepath.Join(d, ".local", "state", "scagent")
 	}
+
 	// STATE_DIRECTORY is the directory that systemd makes for a service. A directory that
 	// already existed in the usual place takes precedence.
-	if d, _, _ := strings.Cut(e.Getenv("STATE_DIRECTORY"), ":"); filepath.IsAbs(d) && (base == "" || !isDir(base)) {
-		return d
+	service, _, _ := strings.Cut(e.Getenv("STATE_DIRECTORY"), ":")
+	if !filepath.IsAbs(service) {
+		return base
+	}
+	if base == "" || !isDir(base) {
+		return service
 	}
 	return base
 }
@@ -122,17 +139,19 @@ func claimDir(env *Env, shared bool) (string, error) {
 	if len(dirs) == 0 {
 		return "", errors.New("LOCALAPPDATA is not set, so there is no place for the agent's socket; set it")
 	}
+
 	dir := dirs[0]
+	last := dirs[len(dirs)-1]
 	system := env.systemDir()
 	switch {
 	case env.UID == 0:
-		dir = dirs[len(dirs)-1] // the first may belong to a service
+		dir = last // the first may belong to a service
 	case checkDir(system, env.UID) == nil:
 		return system, os.Chmod(system, 0o755) // a service manager made it for this user
 	case shared:
-		dir = dirs[len(dirs)-1] // other users cannot pass through XDG_RUNTIME_DIR
+		dir = last // other users cannot pass through XDG_RUNTIME_DIR
 	case len(dirs) > 1 && checkDir(filepath.Dir(dir), env.UID) != nil:
-		dir = dirs[1] // XDG_RUNTIME_DIR is missing, or belongs to another user, as after su
+		dir = last // XDG_RUNTIME_DIR is missing, or belongs to another user, as after su
 	}
 	return dir, makeRuntimeDir(env, dir, shared)
 }
@@ -149,11 +168,13 @@ func makeRuntimeDir(env *Env, dir string, shared bool) error {
 	case shared:
 		mode = 0o711
 	}
+
 	err := os.Mkdir(dir, mode)
 	made := err == nil
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return noPlace(err)
 	}
+
 	if err := checkDir(dir, env.UID); err != nil {
 		return err
 	}
@@ -177,12 +198,14 @@ func makeDirs(dir string, mode fs.FileMode) error {
 		}
 		err = os.Mkdir(dir, mode)
 	}
+
 	if errors.Is(err, fs.ErrExist) {
 		return nil // if it is not a directory, its first use fails
 	}
 	if err != nil {
 		return err
 	}
+
 	if err := os.Chmod(dir, mode); err != nil {
 		return err
 	}
@@ -198,6 +221,7 @@ func checkDir(dir string, uid int) error {
 	if err != nil {
 		return noPlace(err)
 	}
+
 	owner, _, owned := FileOwner(fi)
 	switch perm := fi.Mode().Perm(); {
 	case !fi.IsDir():

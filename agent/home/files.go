@@ -19,6 +19,7 @@ func ReadFile(path string, max int64) ([]byte, fs.FileInfo, error) {
 		return nil, nil, err
 	}
 	defer f.Close()
+
 	fi, err := f.Stat()
 	if err != nil {
 		return nil, nil, err
@@ -26,6 +27,7 @@ func ReadFile(path string, max int64) ([]byte, fs.FileInfo, error) {
 	if !fi.Mode().IsRegular() {
 		return nil, nil, &fs.PathError{Op: "open", Path: path, Err: errors.New("not a regular file")}
 	}
+
 	b, err := io.ReadAll(io.LimitReader(f, max))
 	return b, fi, err
 }
@@ -65,23 +67,32 @@ func replaceFile(path string, b []byte, mode fs.FileMode, keep bool) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(b)
-	if err == nil {
-		err = f.Chmod(mode)
-	}
-	if err == nil && keep {
-		err = keepOwner(path, f)
-	}
-	if err == nil {
-		err = f.Sync()
-	}
+
+	err = fillFile(f, b, mode, keep, path)
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = os.Rename(f.Name(), path)
 	}
+
 	if err != nil {
 		os.Remove(f.Name())
 	}
 	return err
+}
+
+// fillFile writes and syncs the file that will replace path. With keep it gets the owner of the old one.
+func fillFile(f *os.File, b []byte, mode fs.FileMode, keep bool, path string) error {
+	if _, err := f.Write(b); err != nil {
+		return err
+	}
+	if err := f.Chmod(mode); err != nil {
+		return err
+	}
+	if keep {
+		if err := keepOwner(path, f); err != nil {
+			return err
+		}
+	}
+	return f.Sync()
 }
 
 // InGroup reports whether this process is in a group.
@@ -100,6 +111,7 @@ func keepOwner(old string, f *os.File) error {
 	if err != nil {
 		return err
 	}
+
 	if uid, gid, ok := FileOwner(fi); ok && uid != os.Geteuid() {
 		return f.Chown(uid, gid)
 	}

@@ -70,25 +70,29 @@ func (e *Env) Find() (*Agent, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var others []Agent
 	var denied *NoAccessError
 	for _, a := range e.agents() {
-		eligible := e.mayBeInNetNS(a, ns)
-		switch {
-		case !eligible:
+		if eligible := e.mayBeInNetNS(a, ns); !eligible {
 			others = append(others, a)
-		case !errors.Is(e.MayOpen(a.Socket), fs.ErrPermission):
+			continue
+		}
+		if err := e.MayOpen(a.Socket); !errors.Is(err, fs.ErrPermission) {
 			return &a, nil
-		case denied == nil:
+		}
+		if denied == nil {
 			denied = NoAccess(a.Socket)
 		}
 	}
+
 	switch {
 	case denied != nil:
 		return nil, denied
 	case len(others) > 0:
 		return nil, cannotUse(others)
 	}
+
 	var tried []string
 	for _, uid := range e.users() {
 		tried = append(tried, e.searchedDirs(uid)...)
@@ -111,6 +115,7 @@ func (e *Env) FindHTTP(urls ...string) (*Agent, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	all := e.agents()
 	for _, u := range urls {
 		i := slices.IndexFunc(all, func(a Agent) bool { return a.Up && a.NetNS == ns && a.HTTP == u })
@@ -146,17 +151,23 @@ func (e *Env) agents() (all []Agent) {
 // to: no agent uses one, and anyone could have made the socket. The system's directory may belong
 // to any user, because only root can give it away.
 func agentsIn(dir string, uid int, system string) []Agent {
-	if checkDir(dir, uid) != nil && (dir != system || checkDir(dir, anyUser) != nil) {
+	err := checkDir(dir, uid)
+	if err != nil && dir == system {
+		err = checkDir(dir, anyUser)
+	}
+	if err != nil {
 		return nil
 	}
+
 	entries, _ := os.ReadDir(dir) // a directory that cannot be read has no agents for this user
 	var live []Agent
 	for _, e := range entries {
 		number, ok := strings.CutSuffix(e.Name(), ".lock")
 		n, err := strconv.Atoi(number)
-		if !ok || err != nil || n < 1 || n > maxN {
+		if !ok || err != nil || !isAgentNumber(n) {
 			continue
 		}
+
 		a := Agent{N: n, UID: uid, Socket: filepath.Join(dir, number+".sock")}
 		a.Up = ReadJSON(filepath.Join(dir, number+".json"), &a.Announcement)
 		held, err := locked(filepath.Join(dir, e.Name()))

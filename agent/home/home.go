@@ -75,12 +75,15 @@ func (h *Home) Listen() (*Listener, error) {
 	if h.Socket == "" {
 		return nil, errors.New("a temporary home has no socket")
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	l, err := h.listen()
 	if err != nil {
 		return nil, err
 	}
+
 	h.listener = &Listener{path: h.Where, uid: h.env.UID, gid: h.gid}
 	h.listener.socket.Store(l)
 	return h.listener, nil
@@ -122,15 +125,22 @@ func (h *Home) Announce(a Announcement) error {
 	if h.N == 0 {
 		return nil
 	}
+
 	ns, err := h.env.NetNS()
 	if err != nil {
 		return err
 	}
-	a.Pid, a.NetNS, a.Group, a.StateDir, a.StartedAt = os.Getpid(), ns, h.group, h.StateDir, time.Now().UTC()
+
+	a.Pid = os.Getpid()
+	a.NetNS = ns
+	a.Group = h.group
+	a.StateDir = h.StateDir
+	a.StartedAt = time.Now().UTC()
 	b, err := json.Marshal(a)
 	if err != nil {
 		return err
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.announced = append(b, '\n')
@@ -156,10 +166,12 @@ func (h *Home) Path(name string) string { return filepath.Join(h.StateDir, name)
 func (h *Home) Release() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	var errs []error
 	if h.number != nil && h.number.check() == nil { // otherwise the files belong to another agent
 		errs = append(errs, os.RemoveAll(h.announcement()), os.RemoveAll(h.socket()))
 	}
+
 	h.releaseLocks()
 	if h.N == 0 && h.stateInfo == nil { // see Temporary
 		errs = append(errs, os.RemoveAll(h.StateDir))
@@ -170,5 +182,6 @@ func (h *Home) Release() error {
 func (h *Home) releaseLocks() {
 	h.number.release()
 	h.state.release()
-	h.number, h.state = nil, nil
+	h.number = nil
+	h.state = nil
 }

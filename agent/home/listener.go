@@ -36,6 +36,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		p, err := peerOf(c, l.gid >= 0)
 		switch {
 		case errors.Is(err, errNoPeers):
@@ -43,6 +44,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 		case err == nil && l.admits(p):
 			return &conn{UnixConn: c, user: sync.OnceValue(func() string { return userName(p.uid) })}, nil
 		}
+
 		l.refused.Add(1)
 		c.Close()
 	}
@@ -67,13 +69,15 @@ func (l *Listener) replace(by *net.UnixListener) {
 	old := l.socket.Swap(by)
 	old.SetUnlinkOnClose(false) // the name belongs to the new socket
 	old.Close()
+
 	if l.closed.Load() { // Close may have closed only the old one
 		by.Close()
 	}
 }
 
 func (l *Listener) admits(p peer) bool {
-	return p.uid == 0 || p.uid == l.uid || l.gid >= 0 && slices.Contains(p.gids, uint32(l.gid))
+	inGroup := l.gid >= 0 && slices.Contains(p.gids, uint32(l.gid))
+	return p.uid == 0 || p.uid == l.uid || inGroup
 }
 
 // conn is a connection of a known user.
@@ -109,6 +113,7 @@ func peerOf(c *net.UnixConn, groups bool) (p peer, err error) {
 	if err != nil {
 		return p, err
 	}
+
 	cerr := raw.Control(func(fd uintptr) { p, err = socketPeer(int(fd), groups) })
 	return p, cmp.Or(err, cerr)
 }

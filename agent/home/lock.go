@@ -35,6 +35,7 @@ func (l *lock) check() error {
 	if err != nil {
 		return err
 	}
+
 	there, err := os.Lstat(l.f.Name())
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(mine, there) {
 		return errRemoved
@@ -53,11 +54,13 @@ func tryLock(path string) (*lock, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	err = lockFile(f)
 	if err == nil {
 		fmt.Fprintf(f, "%-10d %s\n", os.Getpid(), pidScope()) // of constant length, so that it fits on a full disk
 		return &lock{f}, nil
 	}
+
 	f.Close()
 	if errors.Is(err, errLocked) {
 		return nil, err
@@ -72,6 +75,7 @@ func locked(path string) (bool, error) {
 		return false, err
 	}
 	defer f.Close()
+
 	err = checkLock(f)
 	if err == nil || errors.Is(err, errLocked) {
 		return err != nil, nil
@@ -102,11 +106,17 @@ func takeLock(path string) (*lock, error) {
 // pidScope.
 func holderGone(path string) bool {
 	b, err := os.ReadFile(path)
-	f := strings.Fields(string(b))
-	if err != nil || len(f) == 0 || len(f) > 1 && f[1] != pidScope() {
+	fields := strings.Fields(string(b))
+	if err != nil || len(fields) == 0 {
 		return false
 	}
-	pid, err := strconv.Atoi(f[0])
+
+	pidText, scope := fields[0], fields[1:]
+	if len(scope) > 0 && scope[0] != pidScope() {
+		return false
+	}
+
+	pid, err := strconv.Atoi(pidText)
 	return err == nil && pid > 0 && gone(pid)
 }
 

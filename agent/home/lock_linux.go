@@ -46,5 +46,9 @@ func gone(pid int) bool {
 		return errors.Is(err, fs.ErrNotExist)
 	}
 	i := bytes.LastIndexByte(stat, ')') // ends the name, which may contain anything
-	return i >= 0 && i+2 < len(stat) && bytes.IndexByte([]byte("ZX"), stat[i+2]) >= 0
+	state := i + len(") ")
+	if i < 0 || state >= len(stat) {
+		return false
+	}
+	return stat[state] == 'Z' || stat[state] == 'X'
 }

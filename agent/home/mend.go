@@ -29,12 +29,17 @@ func (h *Home) Mend() (made bool, err error) {
 	if h.number == nil || h.state == nil {
 		return false, nil // temporary, or released
 	}
+
 	if err := h.mendState(); err != nil {
 		return false, fmt.Errorf("%w: %s: %w", ErrStateGone, h.StateDir, Cause(err))
 	}
-	if h.unrecorded != nil && WriteOwner(h.StateDir, *h.unrecorded) == nil {
-		h.unrecorded = nil
+
+	if h.unrecorded != nil {
+		if err := WriteOwner(h.StateDir, *h.unrecorded); err == nil {
+			h.unrecorded = nil
+		}
 	}
+
 	if err := h.number.check(); err != nil {
 		if !errors.Is(err, errRemoved) {
 			return false, err
@@ -44,6 +49,7 @@ func (h *Home) Mend() (made bool, err error) {
 		}
 		made = true
 	}
+
 	if h.listener != nil && missing(h.socket()) {
 		l, err := h.listen()
 		if err != nil {
@@ -52,6 +58,7 @@ func (h *Home) Mend() (made bool, err error) {
 		h.listener.replace(l)
 		made = true
 	}
+
 	if h.announced != nil && missing(h.announcement()) {
 		written, err := h.writeAnnouncement()
 		return made || written, err
@@ -68,6 +75,7 @@ func (h *Home) Watch(ctx context.Context, tick func() <-chan time.Time, journal 
 		if restored {
 			logger.Printf("[INFO] agent: restored the socket and the files by which commands find this agent: socket=%s", h.Where())
 		}
+
 		if err == nil && missing(journal) {
 			err = fmt.Errorf("%w: %s has no journal any more", ErrStateGone, h.StateDir)
 		}
@@ -75,6 +83,7 @@ func (h *Home) Watch(ctx context.Context, tick func() <-chan time.Time, journal 
 			gone(err)
 			continue
 		}
+
 		gone(nil)
 		text := fmt.Sprint(err)
 		if err != nil && text != logged {
@@ -90,6 +99,7 @@ func (h *Home) mendState() error {
 	if !errors.Is(err, errRemoved) {
 		return err
 	}
+
 	now, err := os.Stat(h.StateDir)
 	if err != nil {
 		return err
@@ -97,10 +107,12 @@ func (h *Home) mendState() error {
 	if !os.SameFile(now, h.stateInfo) {
 		return errRemoved
 	}
+
 	l, err := tryLock(h.Path("lock"))
 	if err != nil {
 		return err
 	}
+
 	h.state.release()
 	h.state = l
 	return nil
@@ -118,6 +130,7 @@ func (h *Home) mendNumber() error {
 	if err := makeRuntimeDir(h.env, h.dir, h.gid >= 0); err != nil {
 		return err
 	}
+
 	l, n, err := takeNumber(h.dir, h.n, h.n)
 	if errors.Is(err, errNumber) {
 		l, n, err = takeNumber(h.dir, 1, maxN)
@@ -125,8 +138,10 @@ func (h *Home) mendNumber() error {
 	if err != nil {
 		return err
 	}
+
 	h.number.release()
-	h.number, h.n = l, n
+	h.number = l
+	h.n = n
 	return h.clear() // no client uses what is left there
 }
 

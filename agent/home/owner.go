@@ -52,16 +52,21 @@ func ownedBy(base string, o *Options) (numbers []int) {
 	if o.Owner == nil {
 		return nil
 	}
+
 	entries, _ := os.ReadDir(base) // after an error, base does not exist yet, or its first use by Claim fails
 	for _, e := range entries {
 		n, err := strconv.Atoi(e.Name())
-		if err != nil || n < 1 || n > maxN || strconv.Itoa(n) != e.Name() {
+		if err != nil || !isAgentNumber(n) {
+			continue
+		}
+		if strconv.Itoa(n) != e.Name() { // such as 01
 			continue
 		}
 		if was, ok := ReadOwner(filepath.Join(base, e.Name())); ok && was == *o.Owner {
 			numbers = append(numbers, n)
 		}
 	}
+
 	slices.Sort(numbers)
 	if o.Distance != nil {
 		distance := map[int]int{}
@@ -96,20 +101,24 @@ func (h *Home) takeOwnership(o *Options) error {
 	if o.Owner == nil {
 		return nil
 	}
+
 	was, ok := ReadOwner(h.StateDir)
 	if ok && was == *o.Owner {
 		return nil // a file of a newer version stays as it is
 	}
+
 	moved := ok && was.Cluster != o.Owner.Cluster
 	if moved && o.Queued != nil {
 		if n, err := o.Queued(h.StateDir); n > 0 || err != nil {
-			return &queueError{h.StateDir, was.Cluster, n, err}
+			return &queueError{stateDir: h.StateDir, cluster: was.Cluster, n: n, err: err}
 		}
 	}
+
 	h.Moved = moved && o.StateDir == ""
 	err := WriteOwner(h.StateDir, *o.Owner)
 	if journal.NoSpace(err) { // Mend tries again
-		h.unrecorded, err = o.Owner, nil
+		h.unrecorded = o.Owner
+		err = nil
 	}
 	return err
 }

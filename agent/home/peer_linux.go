@@ -20,9 +20,11 @@ func socketPeer(fd int, groups bool) (peer, error) {
 	if !groups {
 		return p, nil
 	}
+
 	more, err := peerGroups(fd)
 	if errors.Is(err, unix.ENOPROTOOPT) { // gVisor
-		more, err = groupsOf(p.uid), nil
+		more = groupsOf(p.uid)
+		err = nil
 	}
 	p.gids = append(p.gids, more...)
 	return p, err

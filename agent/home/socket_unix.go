@@ -12,8 +12,9 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/scagent/scagent/tasks/exec/account"
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/exec/account"
 )
 
 const noFollow = unix.O_NOFOLLOW
@@ -45,29 +46,34 @@ func listen(path string, gid int) (*net.UnixListener, error) {
 	if err := os.Chmod(dir, 0o700); err != nil { // whatever the umask
 		return nil, err
 	}
+
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path + bindSuffix, Net: "unix"})
 	if err != nil {
 		return nil, err
 	}
 	l.SetUnlinkOnClose(false) // its name changes
-	mode := fs.FileMode(0o600)
-	if gid >= 0 {
-		mode = 0o660
-		if cerr := os.Chown(path+bindSuffix, -1, gid); cerr != nil {
-			err = fmt.Errorf("%w: %w", errNotGiven, cerr)
-		}
-	}
-	if err == nil {
-		err = os.Chmod(path+bindSuffix, mode)
-	}
-	if err == nil {
-		err = os.Rename(path+bindSuffix, path)
-	}
-	if err != nil {
+
+	if err := publishSocket(path+bindSuffix, path, gid); err != nil {
 		l.Close()
 		return nil, err
 	}
 	return l, nil
+}
+
+// publishSocket gives a socket its group and its mode, and then moves it to its path.
+func publishSocket(from, to string, gid int) error {
+	mode := fs.FileMode(0o600)
+	if gid >= 0 {
+		mode = 0o660
+		if err := os.Chown(from, -1, gid); err != nil {
+			return fmt.Errorf("%w: %w", errNotGiven, err)
+		}
+	}
+
+	if err := os.Chmod(from, mode); err != nil {
+		return err
+	}
+	return os.Rename(from, to)
 }
 
 // groupID returns the number of a group. The group may be a number without a name.
@@ -76,6 +82,7 @@ func groupID(group string) (int, error) {
 	if g, err := account.Group(group); err == nil {
 		number = g.Gid
 	}
+
 	// 31 bits, because the largest number of 32 bits means "no change" to chown(2).
 	n, err := strconv.ParseUint(number, 10, 31)
 	if err != nil {
@@ -90,6 +97,7 @@ func socketGroup(path string) string {
 	if err != nil || fi.Mode().Perm()&0o020 == 0 {
 		return ""
 	}
+
 	_, gid, _ := FileOwner(fi)
 	number := strconv.Itoa(gid)
 	if g, err := account.Group(number); err == nil {

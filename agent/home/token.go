@@ -13,6 +13,9 @@ import (
 // agent, so that scripts that read it continue to work.
 const tokenName = "api-token"
 
+// tokenBytes is the number of random bytes in a token. The file has them as hexadecimal digits.
+const tokenBytes = 32
+
 // Token returns the token of the API over TCP and the path of its file, which it creates if
 // necessary. Only the agent's user can read the file.
 func (h *Home) Token() (token, path string, err error) {
@@ -21,7 +24,8 @@ func (h *Home) Token() (token, path string, err error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return token, path, err
 	}
-	b := make([]byte, 32)
+
+	b := make([]byte, tokenBytes)
 	rand.Read(b) // never fails
 	token = hex.EncodeToString(b)
 	if err := WriteFile(path, []byte(token+"\n"), 0o600); err != nil {
@@ -40,8 +44,9 @@ func ReadToken(path string) (string, error) {
 		return "", fmt.Errorf("other users can access the token in %s (mode %04o): remove the file and restart the agent, which makes another, or if nobody has read it run: chmod 600 %s",
 			path, fi.Mode().Perm(), path)
 	}
+
 	token := strings.TrimSpace(string(b))
-	if len(token) != 64 || strings.Trim(token, "0123456789abcdef") != "" {
+	if len(token) != hex.EncodedLen(tokenBytes) || strings.Trim(token, "0123456789abcdef") != "" {
 		return "", fmt.Errorf("there is no token in %s; want 64 hexadecimal digits: remove the file and restart the agent, which makes another", path)
 	}
 	return token, nil
