@@ -24,16 +24,36 @@ var nsswitch = "/etc/nsswitch.conf"
 // timeout bounds the wait for a directory service.
 const timeout = 10 * time.Second
 
+// Indexes of the fields of an entry. That of a user is name:password:uid:gid:about:home:shell, and that
+// of a group is name:password:gid:members.
+const (
+	fieldName      = 0
+	fieldID        = 2
+	fieldUserGroup = 3
+	fieldAbout     = 4
+	fieldHome      = 5
+
+	minUserFields  = 7
+	minGroupFields = 3
+)
+
 // User returns the user with a name or a numeric id.
 func User(name string) (*user.User, error) {
 	if u := find(name, user.Lookup, user.LookupId); u != nil {
 		return u, nil
 	}
-	f := entry("passwd", name, 7) // name:password:uid:gid:about:home:shell
+
+	f := entry("passwd", name, minUserFields)
 	if f == nil {
 		return nil, fmt.Errorf("there is no user %.64q on this host", name)
 	}
-	return &user.User{Username: f[0], Uid: f[2], Gid: f[3], Name: f[4], HomeDir: f[5]}, nil
+	return &user.User{
+		Username: f[fieldName],
+		Uid:      f[fieldID],
+		Gid:      f[fieldUserGroup],
+		Name:     f[fieldAbout],
+		HomeDir:  f[fieldHome],
+	}, nil
 }
 
 // Group returns the group with a name or a numeric id.
@@ -41,11 +61,12 @@ func Group(name string) (*user.Group, error) {
 	if g := find(name, user.LookupGroup, user.LookupGroupId); g != nil {
 		return g, nil
 	}
-	f := entry("group", name, 3) // name:password:gid:members
+
+	f := entry("group", name, minGroupFields)
 	if f == nil {
 		return nil, fmt.Errorf("there is no group %.64q on this host", name)
 	}
-	return &user.Group{Name: f[0], Gid: f[2]}, nil
+	return &user.Group{Name: f[fieldName], Gid: f[fieldID]}, nil
 }
 
 // find looks for an account by its name, and then by its numeric id.
@@ -63,13 +84,17 @@ func find[T any](name string, byName, byID func(string) (*T, error)) *T {
 // GroupIDs returns the ids of all groups of a user, including the primary group.
 func GroupIDs(u *user.User) (gids []uint32, err error) {
 	ids, err := u.GroupIds()
-	conf, e := os.ReadFile(nsswitch)
-	complete := err == nil && (errors.Is(e, fs.ErrNotExist) || e == nil && groupsInFiles(string(conf)))
+
+	conf, confErr := os.ReadFile(nsswitch)
+	onlyFiles := errors.Is(confErr, fs.ErrNotExist) || confErr == nil && groupsInFiles(string(conf))
+	complete := err == nil && onlyFiles
 	if !complete {
 		if out := run("id", "-G", "--", u.Username); out != "" {
-			ids, err = append(ids, strings.Fields(out)...), nil
+			ids = append(ids, strings.Fields(out)...)
+			err = nil
 		}
 	}
+
 	for _, id := range ids {
 		if n, e := strconv.ParseUint(id, 10, 32); e == nil && !slices.Contains(gids, uint32(n)) {
 			gids = append(gids, uint32(n))
@@ -87,6 +112,7 @@ func groupsInFiles(conf string) bool {
 		if name = strings.TrimSpace(name); name != "group" && name != "initgroups" {
 			continue
 		}
+
 		for _, s := range strings.Fields(sources) {
 			if s != "files" && s != "systemd" && !strings.ContainsAny(s, "[]=") {
 				return false
@@ -107,12 +133,16 @@ func entry(database, key string, n int) []string {
 	if key == "" || strings.HasPrefix(key, "-") || strings.ContainsAny(key, ":\n") {
 		return nil
 	}
+
 	line, _, _ := strings.Cut(run("getent", database, key), "\n")
 	f := strings.Split(line, ":")
-	if len(f) < n || !isNumber(f[2]) {
+	if len(f) < n || !isNumber(f[fieldID]) {
 		return nil
 	}
-	if strings.Trim(key, "0123456789") == "" && f[2] != key && f[0] != key { // getent truncates large numbers
+
+	// getent truncates large numbers, and then finds another account.
+	allDigits := strings.Trim(key, "0123456789") == ""
+	if allDigits && f[fieldID] != key && f[fieldName] != key {
 		return nil
 	}
 	return f
@@ -122,6 +152,7 @@ func entry(database, key string, n int) []string {
 func run(program string, args ...string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+
 	out, err := exec.CommandContext(ctx, program, args...).Output()
 	if err != nil {
 		return ""
