@@ -30,6 +30,7 @@ func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
 	if ctx.Err() != nil {
 		return process.Failure(ctx, ctx.Err())
 	}
+
 	closing := tasks.Outcome{Code: tasks.Cancelled, Text: "stopped: the agent is closing"}
 	c, err := p.get(g, call.Attempt)
 	if err != nil && p.ctx.Err() != nil {
@@ -40,6 +41,7 @@ func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
 		return process.Failure(ctx, fmt.Errorf("start %s: %w", g.Name, err))
 	}
 	defer p.put(c)
+
 	r, err := c.call(ctx, call)
 	output := c.takeOutput()
 	switch {
@@ -58,7 +60,8 @@ func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
 	case c.exit.Stopped != 0 && c.ready:
 		return tasks.Outcome{Code: tasks.Cancelled, Text: errKill.Error()}
 	}
-	out := g.Crashed(&Crash{c.exit, string(output), c.ready})
+
+	out := g.Crashed(&Crash{Exit: c.exit, Output: string(output), Ready: c.ready})
 	if out.Code != tasks.Failed { // its text is the whole reason
 		write(call.Attempt.Stderr, output)
 	}
@@ -66,7 +69,12 @@ func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
 }
 
 func (r *Result) outcome() tasks.Outcome {
-	out := tasks.Outcome{Code: r.Code, Text: tasks.Clean(tasks.Cut(r.Text, MaxTextBytes)), Value: r.Value, Encoding: r.Encoding}
+	out := tasks.Outcome{
+		Code:     r.Code,
+		Text:     tasks.Clean(tasks.Cut(r.Text, MaxTextBytes)),
+		Value:    r.Value,
+		Encoding: r.Encoding,
+	}
 	if r.Final {
 		out.Fault = tasks.FaultFinal
 	}
@@ -83,21 +91,26 @@ func write(w io.Writer, b []byte) {
 // call returns the result of a call. When it returns, the process can be called again, or has exited.
 func (c *proc) call(ctx context.Context, call *Call) (r *Result, err error) {
 	c.calls++
-	sent, done, unwatched := make(chan struct{}), make(chan struct{}), make(chan struct{})
+
+	sent := make(chan struct{})
+	done := make(chan struct{})
+	unwatched := make(chan struct{})
 	watcher := time.AfterFunc(watchDelay, func() {
 		defer close(unwatched)
 		c.watch(ctx, call, sent, done)
 	})
+
 	defer func() { // also after a panic in a writer
 		close(done)
 		if !watcher.Stop() {
 			<-unwatched // a later stop would hit the next call
 		}
-		if r == nil || r.Spent || r.Code == tasks.Panic || c.calls == c.program.MaxCalls {
+		if !c.reusableAfter(r) {
 			c.kill()
 			<-c.exited
 		}
 	}()
+
 	if !c.ready {
 		err = c.awaitReady()
 	}
@@ -111,10 +124,19 @@ func (c *proc) call(ctx context.Context, call *Call) (r *Result, err error) {
 	return c.await(call)
 }
 
+// reusableAfter reports whether the process may be called again after a result, which is nil if the call had none.
+func (c *proc) reusableAfter(r *Result) bool {
+	if r == nil || r.Spent || r.Code == tasks.Panic {
+		return false
+	}
+	return c.calls != c.program.MaxCalls
+}
+
 // await passes the output of a call on, and returns its result.
 func (c *proc) await(call *Call) (*Result, error) {
 	for {
-		switch kind, body, err := receive(c.answers, c.program.MaxFrameBytes); {
+		kind, body, err := receive(c.answers, c.program.MaxFrameBytes)
+		switch {
 		case err != nil:
 			return nil, err
 		case kind == stdoutFrame:
@@ -140,20 +162,24 @@ func (c *proc) watch(ctx context.Context, call *Call, sent, done <-chan struct{}
 		return
 	case <-ctx.Done():
 	}
+
 	reason := process.Reason(ctx)
 	if reason == tasks.StopKill {
 		c.kill()
 	}
+
 	late := time.AfterFunc(call.Grace, c.kill)
 	<-sent
 	if reason != tasks.StopTimeout || !c.program.OwnTimeout {
 		send(c.in, stopFrame, []byte{byte(reason)}) // fails if the process has exited
 	}
+
 	select {
 	case <-done:
 	case <-call.Attempt.Kill:
 		c.kill()
 	}
+
 	if !late.Stop() {
 		c.kill() // the timer may not have done so yet, and the process must not be called again
 	}

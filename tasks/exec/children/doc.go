@@ -1,4 +1,4 @@
-// Package pool makes calls in child processes, which are reused and can be killed. JavaScript (package js/child) and
+// Package children makes calls in child processes, which are reused and can be killed. JavaScript (package js/child) and
 // shipped programs (package shipped) run in them. The agent uses a Pool, and the child calls Serve.
 //
 // # The life of a process

@@ -35,12 +35,23 @@ type Result struct {
 	Spent    bool // the process must not be called again
 }
 
-// resultHeadBytes is the size of Code, Encoding, Final and Spent. Text follows after its length, and Value is the rest.
-const resultHeadBytes = 4
+// The offsets in the body of a resultFrame. Text follows the head after its length, and Value is the rest.
+const (
+	codeOffset      = 0
+	encodingOffset  = 1
+	finalOffset     = 2
+	spentOffset     = 3
+	resultHeadBytes = 4
+)
 
 // encode returns the body of a resultFrame. With tasks.Pack, its two ends would take 6 µs.
 func (r *Result) encode() []byte {
-	head := []byte{byte(r.Code), byte(r.Encoding), byte(protowire.EncodeBool(r.Final)), byte(protowire.EncodeBool(r.Spent))}
+	head := []byte{
+		codeOffset:     byte(r.Code),
+		encodingOffset: byte(r.Encoding),
+		finalOffset:    byte(protowire.EncodeBool(r.Final)),
+		spentOffset:    byte(protowire.EncodeBool(r.Spent)),
+	}
 	return append(protowire.AppendString(head, r.Text), r.Value...)
 }
 
@@ -50,8 +61,16 @@ func (g *Program) result(body []byte) (*Result, error) {
 	if n < 0 {
 		return nil, violation("an invalid frame: the result is incomplete")
 	}
-	r := &Result{Code: tasks.Code(body[0]), Encoding: tasks.Encoding(body[1]), Final: body[2] != 0, Spent: body[3] != 0, Text: text}
+
+	r := &Result{
+		Code:     tasks.Code(body[codeOffset]),
+		Encoding: tasks.Encoding(body[encodingOffset]),
+		Final:    body[finalOffset] != 0,
+		Spent:    body[spentOffset] != 0,
+		Text:     text,
+	}
 	r.Value = append(r.Value, body[resultHeadBytes+n:]...) // nil if it is empty
+
 	if err := g.Check(r); err != nil {
 		return nil, violation(err.Error())
 	}
@@ -65,8 +84,12 @@ func (v violation) Error() string { return string(v) }
 
 // send writes a frame with one call of Write, so that frames of several goroutines do not mix.
 func send(to io.Writer, kind byte, body []byte) error {
-	head := append(make([]byte, 0, headBytes+len(body)), kind)
-	_, err := to.Write(append(binary.BigEndian.AppendUint32(head, uint32(len(body))), body...))
+	frame := make([]byte, 0, headBytes+len(body))
+	frame = append(frame, kind)
+	frame = binary.BigEndian.AppendUint32(frame, uint32(len(body)))
+	frame = append(frame, body...)
+
+	_, err := to.Write(frame)
 	return err
 }
 
@@ -76,10 +99,12 @@ func receive(from *bufio.Reader, limit uint32) (kind byte, body []byte, err erro
 	if err != nil {
 		return 0, nil, err
 	}
+
 	size := binary.BigEndian.Uint32(head[1:])
 	if size > limit {
 		return 0, nil, violation(fmt.Sprintf("a frame of %d bytes", size))
 	}
+
 	frame := make([]byte, headBytes+size)
 	_, err = io.ReadFull(from, frame)
 	return frame[0], frame[headBytes:], err

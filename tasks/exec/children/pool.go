@@ -66,6 +66,7 @@ func (p *Pool) Close() {
 	p.mu.Lock()
 	p.cancel(errKill)
 	p.mu.Unlock()
+
 	p.wg.Wait()
 }
 
@@ -73,12 +74,14 @@ func (p *Pool) Close() {
 func (p *Pool) get(g *Program, a *tasks.Attempt) (c *proc, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if last := len(g.idle) - 1; last >= 0 {
 		c = g.idle[last]
 		g.idle = slices.Delete(g.idle, last, last+1)
 	} else if c, err = p.startLocked(g, a); err != nil {
 		return nil, err
 	}
+
 	if g.Spare && len(g.idle) == 0 {
 		if spare, err := p.startLocked(g, a); err == nil { // otherwise the next call reports the error
 			g.idle = append(g.idle, spare)
@@ -91,10 +94,12 @@ func (p *Pool) get(g *Program, a *tasks.Attempt) (c *proc, err error) {
 func (p *Pool) put(c *proc) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if c.ctx.Err() != nil {
 		c.close()
 		return
 	}
+
 	c.program.idle = append(c.program.idle, c)
 	c.expiry.Reset(MaxIdle)
 }
@@ -103,6 +108,7 @@ func (p *Pool) put(c *proc) {
 func (p *Pool) retire(c *proc) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	g := c.program
 	spare := g.Spare && len(g.idle) == 1 && c.ctx.Err() == nil
 	if i := slices.Index(g.idle, c); i >= 0 && !spare {

@@ -47,20 +47,35 @@ func (p *Pool) startLocked(g *Program, a *tasks.Attempt) (*proc, error) {
 		closeAll(theirIn, in, out, theirOut)
 		return nil, err
 	}
-	c := &proc{program: g, in: in, out: out, answers: bufio.NewReader(out), printed: io.Discard, exited: make(chan struct{})}
+
+	c := &proc{
+		program: g,
+		in:      in,
+		out:     out,
+		answers: bufio.NewReader(out),
+		printed: io.Discard,
+		exited:  make(chan struct{}),
+	}
 	c.ctx, c.cancel = context.WithCancelCause(p.ctx)
 	c.expiry = time.AfterFunc(MaxIdle, func() { p.retire(c) })
 	if g.Output != nil {
 		c.printed = g.Output(a)
 	}
+
 	spec := g.Spec
-	spec.Env, spec.Dir, spec.Resident = append([]string{}, spec.Env...), "/", true // windows takes nil for the agent's environment
-	spec.Stdin, spec.Stdout, spec.Stderr = theirIn, theirOut, c
+	spec.Env = append([]string{}, spec.Env...) // windows takes nil for the agent's environment
+	spec.Dir = "/"
+	spec.Resident = true
+	spec.Stdin = theirIn
+	spec.Stdout = theirOut
+	spec.Stderr = c
+
 	p.wg.Go(func() {
 		c.exit, c.err = process.Run(c.ctx, &spec)
 		c.kill()
 		p.retire(c)
 		closeAll(theirIn, theirOut)
+
 		deadline := time.Now().Add(time.Second) // a descendant that was not found may still have the pipes
 		in.SetDeadline(deadline)
 		out.SetDeadline(deadline)
@@ -90,12 +105,14 @@ func (c *proc) awaitReady() error {
 	if d := c.program.StartTimeout; d > 0 {
 		defer time.AfterFunc(d, c.kill).Stop()
 	}
+
 	for {
 		line, err := c.answers.ReadSlice('\n')
 		if string(line) == readyLine {
 			c.ready = true
 			return nil
 		}
+
 		if string(line) != "\n" { // Serve ends the line before readyLine
 			c.Write(line)
 		}
@@ -117,6 +134,7 @@ func (c *proc) Write(b []byte) (int, error) {
 func (c *proc) takeOutput() (b []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b, c.output = c.output, nil
+	b = c.output
+	c.output = nil
 	return b
 }

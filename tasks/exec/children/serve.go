@@ -36,15 +36,18 @@ type server struct {
 // read reads frames and makes the calls. During a long call another goroutine continues to read, and this one ends.
 func (s *server) read() {
 	for {
-		switch kind, body, err := receive(s.in, math.MaxInt32); {
+		kind, body, err := receive(s.in, math.MaxInt32)
+		switch {
 		case err == nil && kind == stopFrame && len(body) > 0:
 			s.stop(&tasks.StopError{Reason: tasks.StopReason(body[0])})
 		case err == nil && kind == callFrame:
 			ctx, stop := context.WithCancelCause(context.Background())
 			s.stop = stop
+
 			successor := time.AfterFunc(watchDelay, s.read)
 			s.call(ctx, body)
 			stop(nil)
+
 			if !successor.Stop() {
 				return
 			}
