@@ -43,10 +43,13 @@ func Room(c *workdir.Config, was string) string {
 	if err != nil {
 		return Fit // Try finds the reason
 	}
-	bytes, inodes := min(minBytes, u.Total/minPart), min(minInodes, u.InodesTotal/minPart)
+
+	bytes := min(minBytes, u.Total/minPart)
+	inodes := min(minInodes, u.InodesTotal/minPart)
 	if was != Fit {
 		bytes, inodes = 2*bytes, 2*inodes
 	}
+
 	switch {
 	case u.Free <= bytes && u.Total > 0:
 		return DiskFull
@@ -70,15 +73,26 @@ func Try(ctx context.Context, c *workdir.Config) string {
 	case err != nil:
 		return NotWritable
 	}
-	spec := process.Spec{Argv: []string{"/bin/sh", "-c", ":"}, Dir: c.Root, Nets: c.Nets, User: c.User, Limits: c.Limits}
+
+	spec := process.Spec{
+		Argv:   []string{"/bin/sh", "-c", ":"},
+		Dir:    c.Root,
+		Nets:   c.Nets,
+		User:   c.User,
+		Limits: c.Limits,
+	}
 	if runtime.GOOS == "windows" {
 		spec.Argv = []string{"cmd", "/C", "rem"}
 	}
 	_, err = process.Run(ctx, &spec)
+
 	var start *process.Error
-	if ctx.Err() != nil || !errors.As(err, &start) || start.Code != tasks.Internal && start.Code != tasks.Busy {
+	machineFault := errors.As(err, &start) && (start.Code == tasks.Internal || start.Code == tasks.Busy)
+	if ctx.Err() != nil || !machineFault {
 		return Fit // also if there is no shell, since tasks may run other programs
 	}
+
+	// A second try without the limits shows whether they are the cause.
 	if c.Limits != (process.Limits{}) {
 		spec.Limits = process.Limits{}
 		if _, err = process.Run(ctx, &spec); err == nil {
