@@ -28,11 +28,13 @@ func withholdFiles() {
 	if err != nil {
 		return
 	}
+
 	for _, n := range names {
 		fd, err := strconv.Atoi(n.Name())
 		if err != nil || fd <= 2 {
 			continue
 		}
+
 		// Files that a Go program has opened itself are closed on exec already.
 		if flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0); err == nil && flags&unix.FD_CLOEXEC == 0 {
 			unix.CloseOnExec(fd)

@@ -40,6 +40,7 @@ func Serve(helpers map[string]func() int) {
 	if os.Args[0] != ownName || len(os.Args) != 2 {
 		return
 	}
+
 	if name, ok := strings.CutPrefix(os.Args[1], prefix); ok && helpers[name] != nil {
 		Offer(helpers)
 		os.Exit(helpers[name]())
@@ -64,7 +65,12 @@ func Command(name string) (*exec.Cmd, error) {
 	if helpers == nil || (*helpers)[name] == nil {
 		return nil, ErrUnavailable
 	}
-	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{ownName, prefix + name}, Env: []string{}} // also if the file was replaced
+
+	cmd := &exec.Cmd{
+		Path: "/proc/self/exe",
+		Args: []string{ownName, prefix + name},
+		Env:  []string{},
+	} // also if the file was replaced
 	if runtime.GOOS != "linux" {
 		cmd.Path, cmd.Err = os.Executable()
 	}
