@@ -46,6 +46,7 @@ func broodBrand(dir string) brand {
 // programs of u can get. An error says why there can be no brands.
 func openBrand(dir string, u *User) (brand, error) {
 	procDir() // while files are available; after an error it is opened later
+
 	err := mayLimit(u)
 	if err == nil {
 		return brand{limit: broodBrand(dir).limit}, nil
@@ -53,6 +54,7 @@ func openBrand(dir string, u *User) (brand, error) {
 	if u == nil {
 		return brand{}, fmt.Errorf("brands: %w", err)
 	}
+
 	b, groupErr := openGroupBrand(dir, u)
 	if groupErr != nil {
 		return brand{}, fmt.Errorf("brands: %w; %w", err, groupErr)
@@ -65,6 +67,7 @@ func openGroupBrand(dir string, u *User) (brand, error) {
 	b := brand{group: broodBrand(dir).group}
 	attr := syscall.SysProcAttr{Credential: u.Credential()}
 	b.use(&attr)
+
 	if err := tryStart(&attr); err != nil {
 		return brand{}, fmt.Errorf("programs cannot be started in group %d: %w", b.group, err)
 	}
@@ -78,20 +81,30 @@ func mayLimit(u *User) error {
 	if err := unix.Prlimit(0, unix.RLIMIT_LOCKS, nil, &own); err != nil {
 		return os.NewSyscallError("prlimit", err)
 	}
+
 	if own.Max != unix.RLIM_INFINITY {
 		return fmt.Errorf("RLIMIT_LOCKS is bounded here, by %d", own.Max)
 	}
-	if u != nil && (int(u.UID) != os.Getuid() || int(u.GID) != os.Getgid()) { // see prlimit(2)
-		hdr := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
-		var data [2]unix.CapUserData
-		if unix.Capget(&hdr, &data[0]) != nil || data[0].Effective&(1<<unix.CAP_SYS_RESOURCE) == 0 {
-			return errors.New("the limits of other users' processes cannot be set without CAP_SYS_RESOURCE")
-		}
+
+	isOtherUser := u != nil && (int(u.UID) != os.Getuid() || int(u.GID) != os.Getgid())
+	if isOtherUser && !hasCapSysResource() { // see prlimit(2)
+		return errors.New("the limits of other users' processes cannot be set without CAP_SYS_RESOURCE")
 	}
+
 	if !mayTrace(u.Credential()) {
 		return errors.New("programs may not be traced here")
 	}
 	return nil
+}
+
+// hasCapSysResource reports whether this process has the capability CAP_SYS_RESOURCE.
+func hasCapSysResource() bool {
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var sets [2]unix.CapUserData // capabilities 0 to 31, and 32 to 63
+	low := &sets[0]
+
+	err := unix.Capget(&header, low)
+	return err == nil && low.Effective&(1<<unix.CAP_SYS_RESOURCE) != 0
 }
 
 // mayTrace reports whether a program can be started traced.

@@ -21,9 +21,11 @@ func waitExit(pid int) {
 		return
 	}
 	defer unix.Close(kq)
+
 	var ev [1]unix.Kevent_t
 	unix.SetKevent(&ev[0], pid, unix.EVFILT_PROC, unix.EV_ADD|unix.EV_ONESHOT)
 	ev[0].Fflags = unix.NOTE_EXIT
+
 	uninterrupted(func() error {
 		_, err := unix.Kevent(kq, ev[:], ev[:], nil) // ESRCH: it has exited already
 		return err

@@ -58,16 +58,20 @@ func openCgroups() (*cgroups, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cgroups: %w", err)
 	}
+
 	removeDead(base)
+
 	dir, lock, err := makeLocked(base)
 	if err != nil {
 		return nil, fmt.Errorf("cgroups: %w", err)
 	}
+
 	c := &cgroups{dir: dir, lock: lock}
 	if err := c.try(); err != nil {
 		c.close()
 		return nil, fmt.Errorf("cgroups: %s: %w", dir, err)
 	}
+
 	controlMemory(base, dir)
 	return c, nil
 }
@@ -83,19 +87,28 @@ func controlMemory(base, dir string) {
 	if controllers, _ := os.ReadFile(base + "/cgroup.controllers"); !bytes.Contains(controllers, []byte("memory")) {
 		return
 	}
+
 	enable := func(dir string) error {
 		return os.WriteFile(dir+"/cgroup.subtree_control", []byte("+memory"), 0)
 	}
-	if enable(base) != nil {
+
+	if err := enable(base); err != nil {
 		self := strconv.Itoa(os.Getpid())
-		if procs, _ := os.ReadFile(base + "/cgroup.procs"); string(procs) != self+"\n" || !delegated(base) {
+		procs, _ := os.ReadFile(base + "/cgroup.procs")
+		alone := string(procs) == self+"\n"
+		if !alone || !delegated(base) {
 			return
 		}
+
 		os.Mkdir(base+"/"+agentCgroup, 0o755) // an error: it exists, or the next line fails
-		if os.WriteFile(base+"/"+agentCgroup+"/cgroup.procs", []byte(self), 0) != nil || enable(base) != nil {
+		if err := os.WriteFile(base+"/"+agentCgroup+"/cgroup.procs", []byte(self), 0); err != nil {
+			return
+		}
+		if err := enable(base); err != nil {
 			return
 		}
 	}
+
 	enable(dir)
 }
 
@@ -144,6 +157,7 @@ func (c *cgroups) try() error {
 	}
 	defer os.Remove(g.path)
 	defer g.closeFiles()
+
 	var attr syscall.SysProcAttr
 	g.use(&attr)
 	if err := tryStart(&attr); err != nil {
@@ -158,13 +172,18 @@ func (c *cgroups) close() error {
 	if c == nil {
 		return nil
 	}
+
 	c.mu.Lock()
-	free, lock := c.free, c.lock
-	c.free, c.lock = nil, nil
+	free := c.free
+	lock := c.lock
+	c.free = nil
+	c.lock = nil
 	c.mu.Unlock()
+
 	for _, g := range free {
 		g.closeFiles()
 	}
+
 	err := removeCgroup(c.dir)
 	lock.Close()
 	return err
@@ -175,6 +194,7 @@ func (c *cgroups) acquire() *cgroup {
 	if c == nil {
 		return nil
 	}
+
 	c.mu.Lock()
 	if n := len(c.free); n > 0 {
 		defer c.mu.Unlock()
@@ -182,9 +202,11 @@ func (c *cgroups) acquire() *cgroup {
 		c.free = c.free[:n-1]
 		return g
 	}
+
 	c.made++
 	path := fmt.Sprintf("%s/%d", c.dir, c.made)
 	c.mu.Unlock()
+
 	g, _ := newCgroup(path) // an error: the pool is closed, or the machine is out of something
 	return g
 }
@@ -197,15 +219,18 @@ func (c *cgroups) release(g *cgroup) {
 	if g == nil {
 		return
 	}
+
 	if !g.awaitEmpty(dyingWait) {
 		g.kill()
 	}
+
 	c.mu.Lock()
 	reuse := c.lock != nil && !g.spent
 	if reuse {
 		c.free = append(c.free, g)
 	}
 	c.mu.Unlock()
+
 	if !reuse {
 		g.closeFiles()
 		os.Remove(g.path) // an error: the kernel holds a process in it; close tries again
@@ -217,26 +242,35 @@ func newCgroup(path string) (*cgroup, error) {
 	if err := os.Mkdir(path, 0o755); err != nil {
 		return nil, err
 	}
+
 	g, err := openCgroup(path)
 	if err != nil {
 		os.Remove(path)
 	}
+
 	os.WriteFile(path+"/memory.oom.group", []byte("1"), 0) // an error: its memory is not controlled
 	return g, err
 }
 
 // openCgroup opens the files of a cgroup.
-func openCgroup(path string) (g *cgroup, err error) {
-	g = &cgroup{path: path}
-	if g.dir, err = os.Open(path); err == nil {
-		if g.killer, err = os.OpenFile(path+"/cgroup.kill", os.O_WRONLY, 0); err == nil {
-			if g.events, err = os.Open(path + "/cgroup.events"); err == nil {
-				return g, nil
-			}
-		}
+func openCgroup(path string) (*cgroup, error) {
+	g := &cgroup{path: path}
+	if err := g.openFiles(); err != nil {
+		g.closeFiles()
+		return nil, err
 	}
-	g.closeFiles()
-	return nil, err
+	return g, nil
+}
+
+func (g *cgroup) openFiles() (err error) {
+	if g.dir, err = os.Open(g.path); err != nil {
+		return err
+	}
+	if g.killer, err = os.OpenFile(g.path+"/cgroup.kill", os.O_WRONLY, 0); err != nil {
+		return err
+	}
+	g.events, err = os.Open(g.path + "/cgroup.events")
+	return err
 }
 
 func (g *cgroup) closeFiles() {
@@ -248,7 +282,8 @@ func (g *cgroup) closeFiles() {
 // use makes a process start in the cgroup.
 func (g *cgroup) use(attr *syscall.SysProcAttr) {
 	if g != nil {
-		attr.UseCgroupFD, attr.CgroupFD = true, int(g.dir.Fd())
+		attr.UseCgroupFD = true
+		attr.CgroupFD = int(g.dir.Fd())
 	}
 }
 
@@ -258,9 +293,11 @@ func (g *cgroup) kill() (names []string) {
 	if g == nil {
 		return nil
 	}
+
 	for _, pid := range g.processes() {
 		names = append(names, programOf(pid))
 	}
+
 	g.spent = true
 	if _, err := unix.Pwrite(int(g.killer.Fd()), []byte("1"), 0); err == nil {
 		g.awaitEmpty(time.Second)
@@ -273,6 +310,7 @@ func (g *cgroup) removed() bool {
 	if g == nil {
 		return false
 	}
+
 	_, err := os.Stat(g.path)
 	g.spent = g.spent || err != nil
 	return err != nil
@@ -301,6 +339,7 @@ func (g *cgroup) awaitEmpty(limit time.Duration) bool {
 		if left <= 0 {
 			return false
 		}
+
 		unix.Poll([]unix.PollFd{{Fd: int32(g.events.Fd()), Events: unix.POLLPRI}}, int(left.Milliseconds())+1)
 	}
 	return true
@@ -312,12 +351,19 @@ func ownCgroup() (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	mounts, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {
 		return "", err
 	}
 	return findCgroup(string(self), string(mounts))
 }
+
+// Indexes of the fields of a line of mountinfo, see proc_pid_mountinfo(5).
+const (
+	mountRoot  = 3
+	mountPoint = 4
+)
 
 // findCgroup finds the directory of a version 2 cgroup. Its path is in a line "0::/path" of
 // /proc/self/cgroup, and the mount point in mountinfo.
@@ -327,17 +373,20 @@ func findCgroup(self, mounts string) (string, error) {
 		return "", errors.New("this system has no cgroups of version 2")
 	}
 	path, _, _ = strings.Cut(path, "\n")
+
 	for line := range strings.Lines(mounts) {
 		front, back, _ := strings.Cut(line, " - ")
 		fields := strings.Fields(front)
-		if !strings.HasPrefix(back, "cgroup2 ") || len(fields) < 5 {
+		if !strings.HasPrefix(back, "cgroup2 ") || len(fields) <= mountPoint {
 			continue
 		}
-		rel, err := filepath.Rel(fields[3], path)
+
+		rel, err := filepath.Rel(fields[mountRoot], path)
 		if err == nil && filepath.IsLocal(rel) {
-			return filepath.Join(fields[4], rel), nil
+			return filepath.Join(fields[mountPoint], rel), nil
 		}
 	}
+
 	return "", errors.New("no file system of cgroups version 2 is mounted for this process")
 }
 
@@ -357,6 +406,7 @@ func lockDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		f.Close()
 		return nil, err
@@ -372,10 +422,12 @@ func removeCgroup(dir string) error {
 		g.kill()
 		g.closeFiles()
 	}
+
 	subs, _ := filepath.Glob(dir + "/*/cgroup.procs")
 	for _, s := range subs {
 		err = errors.Join(err, removeCgroup(filepath.Dir(s)))
 	}
+
 	rerr := os.Remove(dir)
 	if errors.Is(rerr, fs.ErrNotExist) {
 		return nil

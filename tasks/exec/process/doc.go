@@ -81,7 +81,7 @@
 // its file (set-user-ID, file capabilities). For such a program a shell is traced instead, which
 // then executes the program. If the agent may not limit another user's processes
 // (CAP_SYS_RESOURCE), or may not trace, a helper process limits itself and then executes the
-// program.
+// program. Tracing comes first, because it needs no helper program between the agent and the task.
 //
 // # Orphans
 //

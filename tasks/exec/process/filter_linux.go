@@ -42,7 +42,8 @@ func newFilter(marks []string, b brand) *filter {
 func (p *proc) filter() *filter {
 	f := newFilter(p.s.Marks, p.tracking.brand)
 	if p.tracking.cgroup != nil {
-		f.pool, f.group = poolOf(p.tracking.nets.cgroups.dir), p.pid
+		f.pool = poolOf(p.tracking.nets.cgroups.dir)
+		f.group = p.pid
 	}
 	return f
 }
@@ -88,12 +89,15 @@ func (f *filter) matches(p *subject) bool {
 		if strings.Contains(cgroup, f.pool) || f.isManaged(p.pid, cgroup) {
 			return false
 		}
+
+		// A child of a process that was caught belongs to the task too.
 		if len(f.caught) > 0 {
 			if parent, _ := strconv.Atoi(statOf(p.pid)[statParent]); f.caught[parent] != nil {
 				return true
 			}
 		}
 	}
+
 	if f.brand.limit != 0 {
 		switch limit, exists := p.limit(); {
 		case !exists:
@@ -104,9 +108,12 @@ func (f *filter) matches(p *subject) bool {
 			return false // another program of the brood
 		}
 	}
-	if f.brand.group != 0 && slices.ContainsFunc(p.groups(), func(g uint32) bool { return g&^uint32(f.mask) == f.brand.group }) {
+
+	hasBrand := func(group uint32) bool { return group&^uint32(f.mask) == f.brand.group }
+	if f.brand.group != 0 && slices.ContainsFunc(p.groups(), hasBrand) {
 		return true
 	}
+
 	for _, m := range f.marks {
 		if !bytes.Contains(p.env(), m) {
 			return false
@@ -123,6 +130,7 @@ func (f *filter) isManaged(pid int, cgroup string) bool {
 	if !strings.HasSuffix(unit, ".scope") || strings.HasPrefix(unit, "session-") {
 		return false
 	}
+
 	group, _ := unix.Getpgid(pid)
 	return group != f.group
 }

@@ -33,9 +33,12 @@ type finder func(*filter) []int
 // rise. So after a short run only a few processes can be descendants, and /proc need not be read.
 func findNewer(pid int, started time.Time) finder {
 	return func(f *filter) (found []int) {
-		complete := time.Since(started) <= shortRun() && visitNewer(pid, lastPid, func(n int) {
-			// Most have ended, or are other tasks. Reading the cgroup of a process is slow.
-			if !isMain(n) && unix.Kill(n, 0) != unix.ESRCH && (f.pool == "" || !startedHere(n)) && f.matches(newSubject(n)) {
+		if time.Since(started) > shortRun() {
+			return findAll(f)
+		}
+
+		complete := visitNewer(pid, lastPid, func(n int) {
+			if f.mayMatch(n) && f.matches(newSubject(n)) {
 				found = append(found, n)
 			}
 		})
@@ -46,6 +49,18 @@ func findNewer(pid int, started time.Time) finder {
 	}
 }
 
+// mayMatch makes the cheap checks before matches, because reading the cgroup of a process is slow.
+// Most new processes have ended, or are other tasks.
+func (f *filter) mayMatch(pid int) bool {
+	if isMain(pid) {
+		return false
+	}
+	if err := unix.Kill(pid, 0); err == unix.ESRCH {
+		return false
+	}
+	return f.pool == "" || !startedHere(pid)
+}
+
 // others returns the running processes of the task besides the main one, which has exited. It reports
 // whether it found none at all. A dead one may have left a child that the search missed.
 func (p *proc) others() (running []int, alone bool) {
@@ -53,6 +68,7 @@ func (p *proc) others() (running []int, alone bool) {
 	if f := p.filter(); !f.empty() {
 		found = append(found, findNewer(p.pid, p.ex.Started)(f)...)
 	}
+
 	found = slices.DeleteFunc(found, func(pid int) bool { return pid == p.pid })
 	alone = len(found) == 0
 	return slices.DeleteFunc(found, func(pid int) bool { return dead(&os.Process{Pid: pid}) }), alone
@@ -81,6 +97,7 @@ func visitNewer(after int, last func() (int, bool), visit func(pid int)) bool {
 		if n == after {
 			return true
 		}
+
 		for ; after < n; after++ {
 			visit(after + 1)
 		}
@@ -98,11 +115,13 @@ func lastPid() (int, bool) {
 	if err != nil {
 		return 0, false
 	}
+
 	var b [32]byte
 	n, err := unix.Pread(fd, b[:], 0)
 	if err != nil {
 		return 0, false
 	}
+
 	pid, err := strconv.Atoi(string(bytes.TrimSpace(b[:n])))
 	return pid, err == nil
 }
@@ -136,6 +155,7 @@ func (s *searchQueue) find(f *filter) []int {
 
 	s.turn.Lock()
 	defer s.turn.Unlock()
+
 	if !q.done {
 		s.mu.Lock()
 		queries := s.waiting
@@ -154,11 +174,13 @@ func (s search) run(list func() []int) {
 	for _, pid := range list() {
 		s.visit(pid)
 	}
+
 	// Processes that started meanwhile are not in the list. If a program forks and exits over
 	// and over, they may be its only ones.
 	if ok {
 		visitNewer(before, lastPid, s.visit) // false: too many, which the next search has to find
 	}
+
 	for _, q := range s {
 		q.done = true
 	}
@@ -183,10 +205,12 @@ var procPosition sync.Mutex
 func processes() []int {
 	procPosition.Lock()
 	defer procPosition.Unlock()
+
 	proc, err := procDir()
 	if err != nil {
 		return nil
 	}
+
 	proc.Seek(0, io.SeekStart)
 	names, _ := proc.Readdirnames(-1)
 	return parsePIDs(names)

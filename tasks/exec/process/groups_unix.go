@@ -31,10 +31,12 @@ func (n *Nets) openGroups() error {
 	if err != nil {
 		return err
 	}
+
 	if err := os.Remove(f.Name()); err != nil {
 		f.Close()
 		return err
 	}
+
 	n.groups = &groupTable{file: f}
 	n.brood.Groups = f
 	return nil
@@ -44,12 +46,15 @@ func (g *groupTable) acquire() int {
 	if g == nil {
 		return 0
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if len(g.free) == 0 {
 		g.last++
 		return g.last
 	}
+
 	n := g.free[len(g.free)-1]
 	g.free = g.free[:len(g.free)-1]
 	return n
@@ -59,6 +64,7 @@ func (g *groupTable) release(n int) {
 	if n == 0 {
 		return
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.free = append(g.free, n)
@@ -77,6 +83,7 @@ func killGroups(f *os.File) {
 	if f == nil {
 		return
 	}
+
 	b, _ := io.ReadAll(io.NewSectionReader(f, 0, 1<<30))
 	for ; len(b) >= groupBytes; b = b[groupBytes:] {
 		if pgid := int(binary.LittleEndian.Uint64(b)); pgid > 1 {

@@ -33,6 +33,7 @@ func (b *Brood) Kill() {
 			lock.Close()
 		}
 	}
+
 	killGroups(b.Groups)
 	b.filter().kill(findAll)
 }
@@ -58,13 +59,16 @@ func (f *filter) kill(find finder) (names []string) {
 	if f.empty() {
 		return nil
 	}
+
 	for range killPasses {
 		caught := f.suspend(find)
 		for pid, p := range caught {
 			names = append(names, programOf(pid))
 			p.Signal(unix.SIGKILL)
 		}
-		end, stuck := time.Now().Add(killPatience), false
+
+		end := time.Now().Add(killPatience)
+		stuck := false
 		for _, p := range caught {
 			for !stuck && !dead(p) {
 				time.Sleep(killPoll)
@@ -72,6 +76,7 @@ func (f *filter) kill(find finder) (names []string) {
 			}
 			p.Release()
 		}
+
 		if len(caught) == 0 || stuck {
 			break
 		}
@@ -82,8 +87,10 @@ func (f *filter) kill(find finder) (names []string) {
 // suspend suspends the selected processes, until a search finds no more that run. Killing them
 // one by one would give the others time to start new ones.
 func (f *filter) suspend(find finder) map[int]*os.Process {
-	caught, gone := make(map[int]*os.Process), make(map[int]bool)
+	caught := make(map[int]*os.Process)
+	gone := make(map[int]bool)
 	f.caught = caught
+
 	for range killPasses {
 		more := false
 		for _, pid := range find(f) {
@@ -94,12 +101,13 @@ func (f *filter) suspend(find finder) map[int]*os.Process {
 				p.Release()
 				delete(caught, pid)
 			}
+
 			if pid == os.Getpid() {
 				continue
 			}
+
 			p, _ := os.FindProcess(pid) // there are no errors on unix
-			// The process id may have been reused before p was opened, so p is checked again.
-			if dead(p) || !f.matches(newSubject(pid)) || p.Signal(unix.SIGSTOP) != nil {
+			if stopped := f.stopIfSelected(p); !stopped {
 				// It may have left a child, so another search follows. Searches find a dead process
 				// until it is reaped, so only the first find counts.
 				more = more || !gone[pid]
@@ -107,9 +115,11 @@ func (f *filter) suspend(find finder) map[int]*os.Process {
 				p.Release()
 				continue
 			}
+
 			caught[pid] = p
 			more = true
 		}
+
 		if !more {
 			break
 		}
@@ -117,10 +127,24 @@ func (f *filter) suspend(find finder) map[int]*os.Process {
 	return caught
 }
 
+// stopIfSelected suspends a process, and reports whether it did. The process id may have been reused
+// before p was opened, so p is checked again.
+func (f *filter) stopIfSelected(p *os.Process) bool {
+	if dead(p) || !f.matches(newSubject(p.Pid)) {
+		return false
+	}
+	return p.Signal(unix.SIGSTOP) == nil
+}
+
 // dead reports whether all threads of a process have ended. If the agent can open no more files,
 // dead reports false until the process is reaped.
 func dead(p *os.Process) bool {
-	f := statOf(p.Pid)
-	return (f[statState] == "Z" || f[statState] == "X") && f[statThreads] == "1" ||
-		errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone)
+	stat := statOf(p.Pid)
+	exited := stat[statState] == "Z" || stat[statState] == "X"
+	if exited && stat[statThreads] == "1" {
+		return true
+	}
+
+	err := p.Signal(syscall.Signal(0))
+	return errors.Is(err, os.ErrProcessDone)
 }

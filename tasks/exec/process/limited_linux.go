@@ -38,24 +38,31 @@ func startByHelper(path string, argv []string, attr *syscall.ProcAttr, l *Limits
 	if err != nil {
 		return 0, err
 	}
+
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return 0, os.NewSyscallError("socketpair", err)
 	}
-	ours, theirs := os.NewFile(uintptr(pair[0]), "order"), os.NewFile(uintptr(pair[1]), "order")
+	ours := os.NewFile(uintptr(pair[0]), "order")
+	theirs := os.NewFile(uintptr(pair[1]), "order")
 	defer ours.Close()
+
 	own := *attr
-	own.Env, own.Files = cmd.Env, append(attr.Files[:3:3], theirs.Fd())
+	own.Env = cmd.Env
+	own.Files = append(attr.Files[:orderFile:orderFile], theirs.Fd())
 	pid, err = startPlain(cmd.Path, cmd.Args, &own)
 	theirs.Close()
 	if err != nil {
 		return 0, err
 	}
+
+	// The socket ends without an answer if the helper has executed the program.
 	ours.Write(order) // an error: the helper has ended, so there is a status
 	failure, _ := io.ReadAll(ours)
 	if len(failure) == 0 {
 		return pid, nil
 	}
+
 	reapChild(pid, nil)
 	if n, err := strconv.Atoi(string(failure)); err == nil {
 		return 0, syscall.Errno(n)
@@ -66,15 +73,9 @@ func startByHelper(path string, argv []string, attr *syscall.ProcAttr, l *Limits
 // LimitedMain is the main function of the helper process. It returns only if the program
 // cannot be executed.
 func LimitedMain() int {
-	var o limitedOrder
 	socket := os.NewFile(orderFile, "order")
-	err := json.NewDecoder(socket).Decode(&o)
-	if err == nil {
-		err = o.Limits.apply(0, brand{})
-	}
-	if err == nil {
-		err = syscall.Exec(o.Path, o.Argv, o.Env)
-	}
+	err := executeOrder(socket)
+
 	text := err.Error()
 	if errno := syscall.Errno(0); errors.As(err, &errno) {
 		text = strconv.Itoa(int(errno))
@@ -83,8 +84,20 @@ func LimitedMain() int {
 	return 126
 }
 
+// executeOrder reads a limitedOrder and executes its program. It returns only with an error.
+func executeOrder(socket io.Reader) error {
+	var order limitedOrder
+	if err := json.NewDecoder(socket).Decode(&order); err != nil {
+		return err
+	}
+	if err := order.Limits.apply(0, brand{}); err != nil {
+		return err
+	}
+	return syscall.Exec(order.Path, order.Argv, order.Env)
+}
+
 // notAllowed reports whether the agent may not set the limits of the program.
 func notAllowed(err error) bool {
-	call := (*os.SyscallError)(nil)
+	var call *os.SyscallError
 	return errors.As(err, &call) && errors.Is(err, unix.EPERM) && strings.Contains("prlimit ptrace", call.Syscall)
 }

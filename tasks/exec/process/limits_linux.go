@@ -18,10 +18,12 @@ func startLimited(path string, argv []string, attr *syscall.ProcAttr, l *Limits,
 	if l.none() && b.limit == 0 {
 		return startPlain(path, argv, attr)
 	}
+
 	pid, err = startBranded(path, argv, attr, l, b)
 	if !notAllowed(err) {
 		return pid, err
 	}
+
 	if pid, err := startByHelper(path, argv, attr, l); !errors.Is(err, helper.ErrUnavailable) {
 		return pid, err
 	}
@@ -34,8 +36,10 @@ func startBranded(path string, argv []string, attr *syscall.ProcAttr, l *Limits,
 	if privileged(absolute(attr.Dir, path)) {
 		// A traced program would not gain its rights. So a shell is traced, which then
 		// executes the program with the same limits.
-		path, argv = "/bin/sh", append([]string{"sh", "-c", `exec "$0" "$@"`, path}, argv[1:]...)
+		argv = append([]string{"sh", "-c", `exec "$0" "$@"`, path}, argv[1:]...)
+		path = "/bin/sh"
 	}
+
 	pid, err = startTraced(path, argv, attr, func(pid int) error { return l.apply(pid, b) })
 	if err == syscall.EPERM && !mayTrace(attr.Sys.Credential) {
 		if l.none() {
@@ -57,13 +61,16 @@ func startTraced(path string, argv []string, attr *syscall.ProcAttr, prepare fun
 	// All calls of ptrace must come from the thread that started the program.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+
 	sys := *attr.Sys
 	sys.Ptrace = true
 	traced := *attr
 	traced.Sys = &sys
+
 	if pid, err = startPlain(path, argv, &traced); err != nil {
 		return 0, err
 	}
+
 	if err := prepareTraced(pid, prepare); err != nil {
 		unix.Kill(pid, unix.SIGKILL)
 		reapChild(pid, nil)
@@ -88,11 +95,13 @@ func prepareTraced(pid int, prepare func(pid int) error) error {
 	if info.Code != trapped {
 		return nil
 	}
+
 	// If the agent is killed now, the SIGTRAP that stopped the program ends it: it never
 	// runs without limits.
 	if err := prepare(pid); err != nil && !errors.Is(err, unix.ESRCH) {
 		return err
 	}
+
 	if err := unix.PtraceDetach(pid); err != unix.ESRCH {
 		return os.NewSyscallError("ptrace", err)
 	}
@@ -107,6 +116,7 @@ func (l *Limits) apply(pid int, b brand) error {
 	if l.none() {
 		return nil
 	}
+
 	for _, one := range []struct {
 		resource int
 		max      int64
@@ -120,6 +130,7 @@ func (l *Limits) apply(pid int, b brand) error {
 		if one.max == 0 && one.resource != unix.RLIMIT_CORE {
 			continue
 		}
+
 		var has unix.Rlimit
 		err := unix.Prlimit(pid, one.resource, nil, &has)
 		if err == nil {
@@ -133,12 +144,15 @@ func (l *Limits) apply(pid int, b brand) error {
 	return nil
 }
 
-// privileged reports whether a program gains rights that the user who starts it lacks.
+// privileged reports whether a program gains rights from its file: set-user-ID, set-group-ID or capabilities.
 func privileged(path string) bool {
 	var st unix.Stat_t
-	if unix.Stat(path, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG {
+	if err := unix.Stat(path, &st); err != nil || st.Mode&unix.S_IFMT != unix.S_IFREG {
 		return false
 	}
+
 	n, err := unix.Getxattr(path, "security.capability", nil)
-	return st.Mode&(unix.S_ISUID|unix.S_ISGID) != 0 || err == nil && n > 0
+	hasCapabilities := err == nil && n > 0
+	setsID := st.Mode&(unix.S_ISUID|unix.S_ISGID) != 0
+	return setsID || hasCapabilities
 }

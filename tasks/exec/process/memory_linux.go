@@ -16,8 +16,8 @@ import (
 
 // How often the memory of a program is read: soon after the start, then less often.
 const (
-	firstLook = 2 * time.Millisecond
-	lastLook  = 100 * time.Millisecond
+	firstSampleDelay  = 2 * time.Millisecond
+	maxSampleInterval = 100 * time.Millisecond
 )
 
 // memory finds the peak memory of a program. The value that the kernel reports includes the
@@ -37,7 +37,8 @@ func (m *memory) begin() {
 	if unix.Getrusage(unix.RUSAGE_SELF, &ru) == nil {
 		m.agent = ru.Maxrss
 	}
-	m.interval = firstLook
+
+	m.interval = firstSampleDelay
 	m.sampleTimer = time.NewTimer(m.interval)
 }
 
@@ -55,7 +56,8 @@ func (m *memory) sample(pid int) {
 		kb, _ := strconv.ParseInt(f[0], 10, 64)
 		m.largest = max(m.largest, kb)
 	}
-	m.interval = min(4*m.interval, lastLook)
+
+	m.interval = min(4*m.interval, maxSampleInterval)
 	m.sampleTimer.Reset(m.interval)
 }
 
@@ -73,6 +75,7 @@ func (g *cgroup) limitMemory(bytes int64) {
 	if g == nil || bytes == 0 {
 		return
 	}
+
 	g.spent = true
 	os.WriteFile(g.path+"/memory.max", strconv.AppendInt(nil, bytes, 10), 0)
 	os.WriteFile(g.path+"/memory.swap.max", []byte("0"), 0)
@@ -82,17 +85,20 @@ var outOfMemory = text.MustCompile(`(?m)^oom_kill [1-9]`)
 
 // noteOutOfMemory adds to the exit of a program that failed whether the kernel has killed processes in g for lack of memory.
 func (g *cgroup) noteOutOfMemory(ex *Exit, limit int64) {
-	if g == nil || ex.Stopped != 0 || ex.Status == 0 && ex.Signal == "" {
+	succeeded := ex.Status == 0 && ex.Signal == ""
+	if g == nil || ex.Stopped != 0 || succeeded {
 		return
 	}
 	if events, _ := os.ReadFile(g.path + "/memory.events"); !outOfMemory.Match(events) {
 		return
 	}
+
 	g.spent = true                               // its counters never go back
-	b, _ := os.ReadFile(g.path + "/memory.peak") // older kernels lack it
+	b, _ := os.ReadFile(g.path + "/memory.peak") // older kernels do not have it
 	peak, _ := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64)
 	peak = cmp.Or(peak, ex.MaxRSS, limit)
 	size := func(n int64) string { return tasks.Resources{tasks.Memory: n}.Amount(tasks.Memory) }
+
 	if limit > 0 { // the peak of g may be that of an earlier program
 		ex.OutOfMemory = fmt.Sprintf("its limit is %s, its peak was %s; set more, such as -need memory=%s", size(limit), size(min(peak, limit)), size(2*limit))
 	} else {

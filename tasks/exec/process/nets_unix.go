@@ -40,6 +40,7 @@ func OpenNets(b Brood, u *User, logger *log.Logger) (*Nets, error) {
 			return nil, err
 		}
 	}
+
 	n.startReaper()
 	return n, nil
 }
@@ -65,15 +66,21 @@ func (n *Nets) Brood() Brood { return n.brood }
 // Close kills task processes that still run. The caller must wait until every Run has
 // returned. Close may be called twice.
 func (n *Nets) Close() error {
-	if n == nil || n.closed.Swap(true) {
+	if n == nil {
 		return nil
 	}
+	if wasClosed := n.closed.Swap(true); wasClosed {
+		return nil
+	}
+
 	err := n.cgroups.close()
 	if n.used.Load() {
 		n.brood.filter().kill(findAll)
 	}
+
 	n.stopReaper()
 	n.reaper.Wait()
+
 	if n.groups != nil {
 		err = errors.Join(err, n.groups.file.Close())
 	}
@@ -94,6 +101,7 @@ func (n *Nets) acquire() tracking {
 		n = new(Nets)
 	}
 	n.used.Store(true)
+
 	h := tracking{nets: n, cgroup: n.cgroups.acquire(), number: n.groups.acquire()}
 	h.brand = n.brand.of(h.number)
 	return h
@@ -105,12 +113,13 @@ func (h *tracking) use(attr *syscall.SysProcAttr) {
 	h.brand.use(attr)
 }
 
-// lost reports whether another process has removed the cgroup. The program is then tracked
+// dropLostCgroup reports whether another process has removed the cgroup. The program is then tracked
 // without one.
-func (h *tracking) lost() bool {
+func (h *tracking) dropLostCgroup() bool {
 	if !h.cgroup.removed() {
 		return false
 	}
+
 	h.nets.cgroups.release(h.cgroup)
 	h.cgroup = nil
 	return true

@@ -32,8 +32,13 @@ func ReapOrphans(ctx context.Context) { reapOrphans(ctx, func(int) bool { return
 // getsOrphans reports whether the kernel gives this process those whose parents have died. It gives
 // them to process 1, which in a container may be the agent, or to a child subreaper.
 func getsOrphans() bool {
+	if os.Getpid() == 1 {
+		return true
+	}
+
 	var subreaper int32
-	return os.Getpid() == 1 || unix.Prctl(unix.PR_GET_CHILD_SUBREAPER, uintptr(unsafe.Pointer(&subreaper)), 0, 0, 0) == nil && subreaper != 0
+	err := unix.Prctl(unix.PR_GET_CHILD_SUBREAPER, uintptr(unsafe.Pointer(&subreaper)), 0, 0, 0)
+	return err == nil && subreaper != 0
 }
 
 // reapOrphans reaps dead orphans until ctx ends, and then a last time. It returns at once if another
@@ -44,19 +49,23 @@ func reapOrphans(ctx context.Context, ofTask func(pid int) bool) {
 	if !getsOrphans() {
 		return
 	}
+
 	died := make(chan os.Signal, 1)
 	signal.Notify(died, unix.SIGCHLD)
 	defer signal.Stop(died)
+
 	for last := false; !last; {
 		select {
 		case <-ctx.Done():
 		case <-died:
 		}
+
 		select {
 		case <-ctx.Done():
 			last = true
 		case <-time.After(orphanWait):
 		}
+
 		reapDead(ofTask)
 	}
 }
@@ -67,12 +76,14 @@ func reapDead(ofTask func(pid int) bool) {
 		f := statOf(pid)
 		return f[statState] != "Z" || f[statParent] != self
 	})
+
 	mains.starting.Lock() // main processes that were started before the search are in started now
 	dead = slices.DeleteFunc(dead, isMain)
 	mains.starting.Unlock()
 	if len(dead) == 0 {
 		return
 	}
+
 	own, known := awaited() // after the search, for the same reason
 	for _, pid := range dead {
 		if !own[pid] && (known || ofTask(pid)) {
@@ -88,6 +99,7 @@ func awaited() (pids map[int]bool, known bool) {
 	if p, err := os.FindProcess(self); err == nil { // opens a pidfd too, if package os uses them
 		defer p.Release()
 	}
+
 	files, _ := filepath.Glob("/proc/self/fd/*")
 	pids = map[int]bool{}
 	for _, file := range files {
@@ -98,6 +110,7 @@ func awaited() (pids map[int]bool, known bool) {
 			}
 		}
 	}
+
 	return pids, pids[self]
 }
 
@@ -105,6 +118,7 @@ func awaited() (pids map[int]bool, known bool) {
 func startMain(path string, argv []string, attr *syscall.ProcAttr, l *Limits, b brand) (int, error) {
 	mains.starting.RLock()
 	defer mains.starting.RUnlock()
+
 	pid, err := startLimited(path, argv, attr, l, b)
 	if err == nil {
 		mains.started.Store(pid, true)
@@ -121,7 +135,8 @@ func isMain(pid int) bool {
 // startedHere reports whether pid is a child of this process, and cannot be an orphan. For a main process that is true
 // from its fork on, and isMain only after its exec.
 func startedHere(pid int) bool {
-	return unix.Waitid(unix.P_PID, pid, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) == nil && !getsOrphans()
+	err := unix.Waitid(unix.P_PID, pid, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil)
+	return err == nil && !getsOrphans()
 }
 
 // forgetMain removes a main process that was reaped.
@@ -133,6 +148,7 @@ func (n *Nets) contains(pid int) bool {
 	if n.cgroups != nil {
 		return strings.Contains(cgroupOf(pid), poolOf(n.cgroups.dir))
 	}
+
 	f := n.brood.filter()
 	f.marks = nil // a dead process has no environment
 	return f.matches(newSubject(pid))

@@ -14,10 +14,16 @@ import (
 // context that Run was given.
 func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 	out := tasks.Outcome{
-		Signal: ex.Signal, Started: ex.Started, Finished: ex.Finished,
-		User: ex.User, System: ex.System, MaxRSS: ex.MaxRSS,
-		StdoutBytes: ex.StdoutBytes, StderrBytes: ex.StderrBytes,
+		Signal:      ex.Signal,
+		Started:     ex.Started,
+		Finished:    ex.Finished,
+		User:        ex.User,
+		System:      ex.System,
+		MaxRSS:      ex.MaxRSS,
+		StdoutBytes: ex.StdoutBytes,
+		StderrBytes: ex.StderrBytes,
 	}
+
 	switch {
 	case ex.Stopped != 0:
 		out.Code, out.Text = stopped(ctx, ex.Stopped)
@@ -25,20 +31,27 @@ func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 			out.Text += ", before it was started"
 		}
 	case ex.Signal != "":
-		out.Code, out.Text = tasks.Signalled, "killed by "+ex.Signal
+		out.Code = tasks.Signalled
+		out.Text = "killed by " + ex.Signal
 	case ex.Status != 0:
-		out.Code, out.Exit, out.Text = tasks.Exit, ex.Status, fmt.Sprintf("exit status %d", ex.Status)
+		out.Code = tasks.Exit
+		out.Exit = ex.Status
+		out.Text = fmt.Sprintf("exit status %d", ex.Status)
 	case len(ex.Left) > 0:
 		out.Text = tasks.KilledText + strings.Join(ex.Left, ", ") +
 			"; to keep such a process, start it with a service manager, for example with systemd-run"
 	}
+
 	if ex.OutOfMemory != "" {
 		out.Text = tasks.OutOfMemoryText + ex.OutOfMemory
 	}
+
 	out.Fault = tasks.Blame(out.Code, true)
 	if ex.OutputCut {
 		if out.Code == tasks.OK {
-			out.Code, out.Fault = tasks.Failed, tasks.FaultTask // a reader of the output must not believe that it is complete
+			// A reader of the output must not believe that it is complete.
+			out.Code = tasks.Failed
+			out.Fault = tasks.FaultTask
 		}
 		out.Text = strings.TrimPrefix(out.Text+"; it wrote more than this worker's limit, and the rest was dropped", "; ")
 	}
@@ -75,7 +88,10 @@ func blamed(out tasks.Outcome) tasks.Outcome {
 // Exhausted reports whether err means that the machine, or the agent, has run out of
 // files, processes or memory, which others may release soon.
 func Exhausted(err error) bool {
-	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.ENOMEM)
+	return errors.Is(err, syscall.EMFILE) ||
+		errors.Is(err, syscall.ENFILE) ||
+		errors.Is(err, syscall.EAGAIN) ||
+		errors.Is(err, syscall.ENOMEM)
 }
 
 // Reason returns why ctx, which has ended, asks to stop: the reason of its
@@ -97,6 +113,7 @@ func stopped(ctx context.Context, reason tasks.StopReason) (tasks.Code, string) 
 	if reason != tasks.StopTimeout {
 		return tasks.Cancelled, (&tasks.StopError{Reason: reason}).Error()
 	}
+
 	var stop *tasks.StopError
 	if errors.As(context.Cause(ctx), &stop) {
 		return tasks.Timeout, stop.Error()

@@ -19,10 +19,13 @@ func (o *output) Write(b []byte) (int, error) {
 	if o.w == nil {
 		return n, nil
 	}
+
 	if o.limit > 0 && o.written > o.limit {
 		o.cut = true
-		b = b[:max(int64(n)-(o.written-o.limit), 0)]
+		excess := o.written - o.limit
+		b = b[:max(int64(n)-excess, 0)]
 	}
+
 	if len(b) > 0 {
 		if _, err := o.w.Write(b); err != nil {
 			o.w = nil

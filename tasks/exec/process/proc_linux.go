@@ -73,6 +73,7 @@ func limitOf(pid int) (limit uint64, ok bool) {
 	case unix.ESRCH:
 		return 0, false
 	}
+
 	// Another user's process: the file may be readable all the same.
 	if f := fieldsOf(pid, "limits", "Max file locks"); len(f) > 0 {
 		limit, _ = strconv.ParseUint(f[0], 10, 64) // an error: unlimited
@@ -103,11 +104,15 @@ func environOf(pid int) []byte {
 		if err == nil && len(env) > 0 {
 			return append([]byte{0}, env...)
 		}
-		f, before := statOf(pid), place
+
+		f := statOf(pid)
+		before := place
 		place = f[statEnvStart] + "-" + f[statEnvEnd]
 		noMemory := f[statMemory] == "" || f[statMemory] == "0" // it has ended, or is a kernel thread
 		executing := f[statEnvEnd] == "0" || place != before    // or did so between the two looks
-		if err != nil || noMemory || !executing || time.Now().After(end) {
+
+		mayAppear := err == nil && !noMemory && executing
+		if !mayAppear || time.Now().After(end) {
 			return nil
 		}
 	}

@@ -180,9 +180,11 @@ func Run(ctx context.Context, s *Spec) (Exit, error) {
 		return Exit{NotStarted: true, Stopped: tasks.StopKill}, nil
 	default:
 	}
+
 	if len(s.Argv) == 0 || s.Argv[0] == "" {
 		return Exit{}, &Error{Code: tasks.BadInput, Text: "no program was given"}
 	}
+
 	return run(ctx, s)
 }
 

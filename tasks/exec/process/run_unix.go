@@ -56,6 +56,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 		s.closeStdin()
 		return Exit{}, err
 	}
+
 	if !p.endsSoon() {
 		p.streams.copyOutput()
 		exited := make(chan struct{})
@@ -71,32 +72,48 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	if p.ex.Finished.Sub(p.ex.Started) < shortProgram {
 		p.tracking.nets.shortWaits.Store(waitsAfterShort)
 	}
+
 	p.streams.closeStdin()
-	alone := true
-	if p.ex.Stopped != 0 {
-		p.killAll()
-	} else {
-		alone = p.awaitOthers(ctx)
-		if !alone && p.tracking.cgroup != nil {
-			p.killFound() // before the group, which may have their parents
-		}
-		p.killGroup()
-	}
+	alone := p.endOthers(ctx)
 	p.reap()
-	if !p.streams.wait(cmp.Or(s.Linger, DefaultLinger) - time.Since(p.ex.Finished)) {
+
+	// A process outside of the group may still hold the output open.
+	linger := cmp.Or(s.Linger, DefaultLinger) - time.Since(p.ex.Finished)
+	if ended := p.streams.wait(linger); !ended {
 		p.killTree()
 		p.streams.cut()
 	}
-	stdout, stderr := &p.streams.out[0], &p.streams.out[1]
-	p.ex.StdoutBytes, p.ex.StderrBytes = stdout.written, stderr.written
+
+	stdout := &p.streams.out[stdoutStream]
+	stderr := &p.streams.out[stderrStream]
+	p.ex.StdoutBytes = stdout.written
+	p.ex.StderrBytes = stderr.written
 	p.ex.OutputCut = stdout.cut || stderr.cut
+
 	if !alone {
 		p.killTree()
 	}
+
 	p.noteLeft()
 	p.tracking.cgroup.noteOutOfMemory(&p.ex, s.MemoryBytes)
 	p.tracking.release()
 	return p.ex, nil
+}
+
+// endOthers ends the other processes of the task, after the main one has exited. It returns false if
+// the task ended by itself and may have left processes outside of its group.
+func (p *proc) endOthers(ctx context.Context) (alone bool) {
+	if p.ex.Stopped != 0 {
+		p.killAll()
+		return true
+	}
+
+	alone = p.awaitOthers(ctx)
+	if !alone && p.tracking.cgroup != nil {
+		p.killFound() // before the group, which may have their parents
+	}
+	p.killGroup()
+	return alone
 }
 
 // endsSoon reports whether the program and its output end within shortProgram. It only waits if a recent program was
@@ -123,6 +140,7 @@ func (p *proc) awaitOthers(ctx context.Context) bool {
 			p.noteGroup(running)
 			return false
 		}
+
 		select {
 		case <-time.After(min(wait, left)):
 		case <-ctx.Done():
@@ -140,23 +158,36 @@ func (p *proc) start(path string) error {
 		return startError(p.s, path, err)
 	}
 	p.streams = streams
+
 	attr := &syscall.ProcAttr{Dir: p.s.Dir, Env: p.s.Env, Files: files[:]}
 	p.tracking = p.s.Nets.acquire()
 	p.ex.Started = time.Now()
 	for {
-		attr.Sys = &syscall.SysProcAttr{Setpgid: !hasTerminal(), Setsid: hasTerminal(), Credential: p.s.User.Credential()}
+		attr.Sys = &syscall.SysProcAttr{
+			Setpgid:    !hasTerminal(),
+			Setsid:     hasTerminal(),
+			Credential: p.s.User.Credential(),
+		}
 		p.tracking.use(attr.Sys)
 		p.tracking.cgroup.limitMemory(p.s.MemoryBytes)
-		if p.pid, err = p.launch(path, attr); err == nil || !p.tracking.lost() {
+
+		// If another process has removed the cgroup, the program is started without one.
+		p.pid, err = p.launch(path, attr)
+		if err == nil {
+			break
+		}
+		if dropped := p.tracking.dropLostCgroup(); !dropped {
 			break
 		}
 	}
+
 	streams.closeTheirs()
 	if err != nil {
 		p.tracking.release()
 		streams.abort()
 		return startError(p.s, path, err)
 	}
+
 	if !p.s.Resident {
 		p.memory.begin()
 	}
@@ -190,7 +221,8 @@ func (p *proc) launch(path string, attr *syscall.ProcAttr) (pid int, err error) 
 
 // waitOrStop waits until the program has exited, and stops it when ctx ends or Kill closes.
 func (p *proc) waitOrStop(ctx context.Context, exited <-chan struct{}) {
-	done, kill := ctx.Done(), p.s.Kill
+	done := ctx.Done()
+	kill := p.s.Kill
 	var signals []syscall.Signal // still to be sent
 	var next <-chan time.Time
 	for {
@@ -204,16 +236,21 @@ func (p *proc) waitOrStop(ctx context.Context, exited <-chan struct{}) {
 		case <-next:
 		case <-done:
 			reason = Reason(ctx)
-			done, signals = nil, signalsFor(reason)
+			done = nil
+			signals = signalsFor(reason)
 		case <-kill:
 			reason = cmp.Or(reason, tasks.StopKill)
-			done, kill, signals = nil, nil, signalsFor(tasks.StopKill)
+			done = nil
+			kill = nil
+			signals = signalsFor(tasks.StopKill)
 		}
+
 		select {
 		case <-exited: // by itself, at the same moment
 			return
 		default:
 		}
+
 		p.ex.Stopped = reason
 		sig := signals[0]
 		signals = signals[1:]
@@ -222,6 +259,7 @@ func (p *proc) waitOrStop(ctx context.Context, exited <-chan struct{}) {
 			next = nil
 			continue
 		}
+
 		p.signalGroup(sig)
 		next = time.After(cmp.Or(p.s.Grace, DefaultGrace))
 	}
@@ -229,14 +267,13 @@ func (p *proc) waitOrStop(ctx context.Context, exited <-chan struct{}) {
 
 // signalsFor returns the signals that stop a program, with a grace between them.
 func signalsFor(reason tasks.StopReason) []syscall.Signal {
-	all := []syscall.Signal{unix.SIGINT, unix.SIGTERM, unix.SIGKILL}
 	switch reason {
 	case tasks.StopInterrupt:
-		return all
+		return []syscall.Signal{unix.SIGINT, unix.SIGTERM, unix.SIGKILL}
 	case tasks.StopKill:
-		return all[2:]
+		return []syscall.Signal{unix.SIGKILL}
 	}
-	return all[1:]
+	return []syscall.Signal{unix.SIGTERM, unix.SIGKILL}
 }
 
 // killGroup kills the process group. It must not be called after the main process is reaped,
@@ -271,6 +308,7 @@ func (p *proc) noteLeft() {
 	if p.ex.Stopped != 0 {
 		return
 	}
+
 	slices.Sort(p.killed)
 	p.ex.Left = slices.Compact(p.killed)
 	if more := len(p.ex.Left) - maxLeft; more > 0 {
@@ -285,10 +323,17 @@ func (p *proc) reap() {
 	var ru syscall.Rusage
 	ws := reapChild(p.pid, &ru)
 	forgetMain(p.pid)
-	p.ex.Signal, p.ex.Status = SignalOf(ws), max(0, ws.ExitStatus())
-	p.ex.User, p.ex.System = time.Duration(ru.Utime.Nano()), time.Duration(ru.Stime.Nano())
+
+	p.ex.Signal = SignalOf(ws)
+	p.ex.Status = max(0, ws.ExitStatus())
+	p.ex.User = time.Duration(ru.Utime.Nano())
+	p.ex.System = time.Duration(ru.Stime.Nano())
 	p.ex.MaxRSS = p.memory.peak(int64(ru.Maxrss))
-	for wait := 100 * time.Microsecond; wait < goneWait && unix.Kill(-p.pid, 0) == nil; wait *= 2 {
+
+	for wait := 100 * time.Microsecond; wait < goneWait; wait *= 2 {
+		if err := unix.Kill(-p.pid, 0); err != nil {
+			return
+		}
 		time.Sleep(wait)
 	}
 }

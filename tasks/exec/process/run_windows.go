@@ -23,18 +23,32 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	if err != nil {
 		return Exit{}, err
 	}
-	stdout, stderr := &output{w: s.Stdout, limit: s.Limits.Output}, &output{w: s.Stderr, limit: s.Limits.Output}
-	cmd := &exec.Cmd{Path: path, Args: s.Argv, Env: s.Env, Dir: s.Dir, Stdin: s.Stdin, Stdout: stdout, Stderr: stderr,
-		WaitDelay: cmp.Or(s.Linger, DefaultLinger), SysProcAttr: &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP}}
+
+	stdout := &output{w: s.Stdout, limit: s.Limits.Output}
+	stderr := &output{w: s.Stderr, limit: s.Limits.Output}
+	cmd := &exec.Cmd{
+		Path:        path,
+		Args:        s.Argv,
+		Env:         s.Env,
+		Dir:         s.Dir,
+		Stdin:       s.Stdin,
+		Stdout:      stdout,
+		Stderr:      stderr,
+		WaitDelay:   cmp.Or(s.Linger, DefaultLinger),
+		SysProcAttr: &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP},
+	}
+
 	ex := Exit{Started: time.Now()}
 	if err := cmd.Start(); err != nil {
 		return Exit{}, &Error{Code: tasks.NotExecutable, Err: err, Text: fmt.Sprintf("%s: %v", path, err)}
 	}
+
 	exited := make(chan struct{})
 	go func() {
 		defer close(exited)
 		cmd.Wait() // cmd.ProcessState has the result
 	}()
+
 	select {
 	case <-exited:
 	case <-ctx.Done():
@@ -46,11 +60,16 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 		cmd.Process.Kill() // an error: it has just exited
 		<-exited
 	}
+
 	s.closeStdin()
 	ex.Finished = time.Now()
+
 	st := cmd.ProcessState
-	ex.Status, ex.User, ex.System = st.ExitCode(), st.UserTime(), st.SystemTime()
-	ex.StdoutBytes, ex.StderrBytes = stdout.written, stderr.written
+	ex.Status = st.ExitCode()
+	ex.User = st.UserTime()
+	ex.System = st.SystemTime()
+	ex.StdoutBytes = stdout.written
+	ex.StderrBytes = stderr.written
 	ex.OutputCut = stdout.cut || stderr.cut
 	return ex, nil
 }
@@ -67,6 +86,7 @@ func lookup(s *Spec) (string, error) {
 	} else if filepath.IsAbs(name) {
 		dirs = []string{""}
 	}
+
 	var err error
 	for _, dir := range dirs {
 		var path string

@@ -20,15 +20,18 @@ import (
 // execute. The agent may execute more programs than that user, so each match is tried,
 // as execvp(3) does.
 func (p *proc) startFromPath() error {
-	name, path := cmp.Or(p.s.Path, p.s.Argv[0]), ""
+	name := cmp.Or(p.s.Path, p.s.Argv[0])
 	if strings.Contains(name, "/") {
 		return p.start(name)
 	}
+
+	var path string
 	for _, e := range p.s.Env {
 		if v, ok := strings.CutPrefix(e, "PATH="); ok {
 			path = v
 		}
 	}
+
 	var denied, notExecutable error
 	for dir := range strings.SplitSeq(path, ":") {
 		file := cmp.Or(dir, ".") + "/" + name
@@ -37,18 +40,27 @@ func (p *proc) startFromPath() error {
 			continue
 		}
 		if unix.Access(at, unix.X_OK) != nil {
-			notExecutable = &Error{Code: tasks.NotExecutable, Err: unix.EACCES,
-				Text: fmt.Sprintf("%s: permission denied: the file is not executable", file)}
+			notExecutable = &Error{
+				Code: tasks.NotExecutable,
+				Err:  unix.EACCES,
+				Text: fmt.Sprintf("%s: permission denied: the file is not executable", file),
+			}
 			continue
 		}
+
 		err := p.start(file)
 		if !errors.Is(err, unix.EACCES) {
 			return err
 		}
 		denied = cmp.Or(denied, err)
 	}
-	return cmp.Or(denied, notExecutable, error(&Error{Code: tasks.NotFound, Err: unix.ENOENT,
-		Text: fmt.Sprintf("%s: no such program in the PATH of the task, %q", name, path)}))
+
+	var notFound error = &Error{
+		Code: tasks.NotFound,
+		Err:  unix.ENOENT,
+		Text: fmt.Sprintf("%s: no such program in the PATH of the task, %q", name, path),
+	}
+	return cmp.Or(denied, notExecutable, notFound)
 }
 
 // absolute returns the absolute form of a path that is relative to dir.
@@ -72,40 +84,56 @@ func startError(s *Spec, path string, err error) error {
 	e := &Error{Err: err}
 	if st, err := os.Stat(s.Dir); s.Dir != "" && (err != nil || !st.IsDir()) {
 		e.Fault = tasks.FaultStart
-		e.Code, e.Text = tasks.BadInput, fmt.Sprintf("directory %s: there is no such directory here", s.Dir)
+		e.Code = tasks.BadInput
+		e.Text = fmt.Sprintf("directory %s: there is no such directory here", s.Dir)
 		return e
 	}
+
 	at := absolute(s.Dir, path)
 	st, serr := os.Stat(at)
-	if errors.Is(err, syscall.EACCES) && at != path && serr == nil && st.Mode()&0o111 == 0 {
+	noExecuteBits := serr == nil && st.Mode()&0o111 == 0
+	isRelative := at != path
+	if errors.Is(err, syscall.EACCES) && isRelative && noExecuteBits {
 		e.Fault = tasks.FaultTask // the file came with the task, and is executable on no worker
 	}
-	call := (*os.SyscallError)(nil)
+
+	var call *os.SyscallError
 	switch {
 	case errors.As(err, &call) && call.Syscall == "prlimit":
-		e.Code, e.Text = tasks.Internal, fmt.Sprintf("start %s: this agent may not limit processes of another user (%v); give it CAP_SYS_RESOURCE, or run it as that user", path, err)
+		e.Code = tasks.Internal
+		e.Text = fmt.Sprintf("start %s: this agent may not limit processes of another user (%v); give it CAP_SYS_RESOURCE, or run it as that user", path, err)
 	case errors.As(err, &call) && call.Syscall == "ptrace":
-		e.Code, e.Text = tasks.Internal, fmt.Sprintf("start %s: limits cannot be set where programs may not be traced (%v)", path, err)
+		e.Code = tasks.Internal
+		e.Text = fmt.Sprintf("start %s: limits cannot be set where programs may not be traced (%v)", path, err)
 	case errors.Is(err, syscall.ENOENT) && serr == nil:
-		e.Code, e.Text = tasks.NotExecutable, path+": the interpreter that it names is not here"
+		e.Code = tasks.NotExecutable
+		e.Text = path + ": the interpreter that it names is not here"
 	case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ENOTDIR):
-		e.Code, e.Text = tasks.NotFound, path+": no such program"
+		e.Code = tasks.NotFound
+		e.Text = path + ": no such program"
 	case serr == nil && st.IsDir():
-		e.Code, e.Text = tasks.NotExecutable, path+": is a directory, not a program"
+		e.Code = tasks.NotExecutable
+		e.Text = path + ": is a directory, not a program"
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
-		e.Code, e.Text = tasks.NotExecutable, path+": permission denied: the file, its directory or the file system does not allow to execute it"
+		e.Code = tasks.NotExecutable
+		e.Text = path + ": permission denied: the file, its directory or the file system does not allow to execute it"
 	case errors.Is(err, syscall.ENOEXEC):
-		e.Code, e.Text = tasks.NotExecutable, path+": neither a program for this machine nor a script with a #! line"
+		e.Code = tasks.NotExecutable
+		e.Text = path + ": neither a program for this machine nor a script with a #! line"
 	case errors.Is(err, syscall.E2BIG):
 		e.Fault = tasks.FaultTask
-		e.Code, e.Text = tasks.NotExecutable, path+": the arguments and environment are too long for this system; send them as standard input or a file"
+		e.Code = tasks.NotExecutable
+		e.Text = path + ": the arguments and environment are too long for this system; send them as standard input or a file"
 	case errors.Is(err, syscall.EINVAL), errors.Is(err, syscall.ELOOP), errors.Is(err, syscall.ENAMETOOLONG),
 		errors.Is(err, syscall.ETXTBSY):
-		e.Code, e.Text = tasks.NotExecutable, fmt.Sprintf("%s: %v", path, err)
+		e.Code = tasks.NotExecutable
+		e.Text = fmt.Sprintf("%s: %v", path, err)
 	case Exhausted(err):
-		e.Code, e.Text = tasks.Busy, fmt.Sprintf("start %s: %v: this machine is out of processes, files or memory", path, err)
+		e.Code = tasks.Busy
+		e.Text = fmt.Sprintf("start %s: %v: this machine is out of processes, files or memory", path, err)
 	default:
-		e.Code, e.Text = tasks.Internal, fmt.Sprintf("start %s: %v", path, err)
+		e.Code = tasks.Internal
+		e.Text = fmt.Sprintf("start %s: %v", path, err)
 	}
 	return e
 }

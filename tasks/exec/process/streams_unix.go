@@ -20,6 +20,12 @@ const (
 	tailBytes = 1 << 20
 )
 
+// Indexes of streams.out.
+const (
+	stdoutStream = iota
+	stderrStream
+)
+
 var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
 
 // devNull replaces streams that the caller does not need. All programs share it.
@@ -50,34 +56,69 @@ func openStreams(s *Spec) (_ *streams, files [3]uintptr, err error) {
 	if err != nil {
 		return nil, files, err
 	}
+
 	st := &streams{s: s}
 	files = [3]uintptr{uintptr(null), uintptr(null), uintptr(null)}
-	var ends [2]int
-	switch in := s.Stdin.(type) {
-	case nil:
-	case *os.File:
-		files[0] = in.Fd()
-	default:
-		if ends, err = blockingPipe(); err == nil {
-			files[0], st.stdin, st.theirs = uintptr(ends[0]), watched(ends[1]), append(st.theirs, ends[0])
-		}
-	}
-	for i, w := range []io.Writer{s.Stdout, s.Stderr} {
-		if i == 0 && s.Resident {
-			files[1] = w.(*os.File).Fd()
-		} else if w != nil && err == nil {
-			if ends, err = blockingPipe(); err == nil {
-				st.out[i] = stream{output: output{w: w, limit: s.Limits.Output}, fd: ends[0]}
-				files[i+1], st.pipes, st.theirs = uintptr(ends[1]), append(st.pipes, &st.out[i]), append(st.theirs, ends[1])
-			}
-		}
-	}
-	if err != nil {
+	if err := st.connect(&files); err != nil {
 		st.closeTheirs()
 		st.abort()
 		return nil, files, os.NewSyscallError("pipe", err)
 	}
 	return st, files, nil
+}
+
+// connect sets those of the program's standard files that the Spec needs.
+func (st *streams) connect(files *[3]uintptr) (err error) {
+	switch in := st.s.Stdin.(type) {
+	case nil:
+	case *os.File:
+		files[unix.Stdin] = in.Fd()
+	default:
+		if files[unix.Stdin], err = st.pipeStdin(); err != nil {
+			return err
+		}
+	}
+
+	switch {
+	case st.s.Resident:
+		files[unix.Stdout] = st.s.Stdout.(*os.File).Fd()
+	case st.s.Stdout != nil:
+		if files[unix.Stdout], err = st.pipeOutput(&st.out[stdoutStream], st.s.Stdout); err != nil {
+			return err
+		}
+	}
+
+	if st.s.Stderr != nil {
+		files[unix.Stderr], err = st.pipeOutput(&st.out[stderrStream], st.s.Stderr)
+	}
+	return err
+}
+
+// pipeStdin makes the pipe of the standard input, and returns the program's end.
+func (st *streams) pipeStdin() (uintptr, error) {
+	ends, err := blockingPipe()
+	if err != nil {
+		return 0, err
+	}
+	readEnd, writeEnd := ends[0], ends[1]
+
+	st.stdin = watched(writeEnd)
+	st.theirs = append(st.theirs, readEnd)
+	return uintptr(readEnd), nil
+}
+
+// pipeOutput makes the pipe of out, which is copied to w, and returns the program's end.
+func (st *streams) pipeOutput(out *stream, w io.Writer) (uintptr, error) {
+	ends, err := blockingPipe()
+	if err != nil {
+		return 0, err
+	}
+	readEnd, writeEnd := ends[0], ends[1]
+
+	*out = stream{output: output{w: w, limit: st.s.Limits.Output}, fd: readEnd}
+	st.pipes = append(st.pipes, out)
+	st.theirs = append(st.theirs, writeEnd)
+	return uintptr(writeEnd), nil
 }
 
 // watched returns an end of a pipe as a file that blocks no thread, and that has deadlines.
@@ -116,7 +157,8 @@ func (st *streams) outputEnded() bool {
 func (st *streams) copyOutput() {
 	st.copying = true
 	for _, out := range st.pipes {
-		out.f, out.done = watched(out.fd), make(chan struct{})
+		out.f = watched(out.fd)
+		out.done = make(chan struct{})
 		go out.copy()
 	}
 }
@@ -126,6 +168,7 @@ func (st *streams) copyStdin() {
 	if st.stdin == nil {
 		return
 	}
+
 	st.copied = make(chan struct{})
 	go func() {
 		defer close(st.copied)
@@ -153,6 +196,7 @@ func (st *streams) wait(d time.Duration) bool {
 		}
 		return true
 	}
+
 	t := time.NewTimer(d)
 	defer t.Stop()
 	for _, out := range st.pipes {
@@ -181,6 +225,7 @@ func (o *stream) copy() {
 	defer close(o.done)
 	defer buffers.Put(buf)
 	defer o.f.Close()
+
 	_, err := io.CopyBuffer(o, struct{ io.Reader }{o.f}, buf[:]) // a *os.File would use a buffer of its own
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		o.tail()
@@ -191,6 +236,7 @@ func (o *stream) copy() {
 func (o *stream) tail() {
 	buf := buffers.Get().(*[bufferBytes]byte)
 	defer buffers.Put(buf)
+
 	for left := tailBytes; left > 0; {
 		n, err := unix.Read(o.fd, buf[:])
 		if err == unix.EINTR {
@@ -199,6 +245,7 @@ func (o *stream) tail() {
 		if n <= 0 {
 			return
 		}
+
 		o.Write(buf[:n])
 		left -= n
 	}

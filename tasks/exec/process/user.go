@@ -14,14 +14,17 @@ func LookupUser(name string) (*User, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	uid, err1 := strconv.ParseUint(u.Uid, 10, 32)
 	gid, err2 := strconv.ParseUint(u.Gid, 10, 32)
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, fmt.Errorf("user %.64q: this system has no numbers for users", name)
 	}
+
 	groups, err := account.GroupIDs(u)
 	if err != nil {
 		return nil, fmt.Errorf("user %.64q: cannot look up the groups: %w", name, err)
 	}
+
 	return &User{Name: u.Username, UID: uint32(uid), GID: uint32(gid), Groups: groups}, nil
 }

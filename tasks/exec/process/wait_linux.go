@@ -18,6 +18,7 @@ func exitsWithin(pid int, d time.Duration) bool {
 		return false
 	}
 	defer unix.Close(fd)
+
 	exit := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
 	left := unix.NsecToTimespec(int64(d)) // the kernel counts it down
 	uninterrupted(func() error {
