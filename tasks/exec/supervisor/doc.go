@@ -1,6 +1,9 @@
 // Package supervisor makes sure that no process and no directory of an agent's tasks remains
 // when the agent has ended, or was killed.
 //
+// Each agent that is a worker or has hooks has a supervisor process, which ps shows as
+// "scagent __supervisor". The processes of hooks count as those of tasks here.
+//
 // # While the agent runs
 //
 // Open makes a new directory below Config.Root, for the work directories of this start of the

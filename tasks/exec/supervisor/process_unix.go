@@ -38,24 +38,29 @@ func (s *Supervisor) startChild() (wait func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	b := s.nets.Brood()
 	text, err := json.Marshal(order{Brood: b, Groups: b.Groups != nil, Remove: s.cfg.Remove})
 	if err != nil {
 		return nil, err
 	}
+
 	r, w, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
+
 	cmd.Dir = "/"
 	cmd.Env = append(cmd.Env, "GOMAXPROCS=1", "GOGC=20") // it has almost nothing to do
 	cmd.ExtraFiles = []*os.File{r}
 	if b.Groups != nil {
 		cmd.ExtraFiles = append(cmd.ExtraFiles, b.Groups)
 	}
+
 	// In its own session it survives signals to the agent's session or process group.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+
 	// The order is written before the start, since the agent may be killed just after it. Tasks
 	// may already run, if this process replaces another. The order fits into the pipe.
 	w.Write(append(text, '\n')) // an error: the process finds the pipe empty, and exits
@@ -63,6 +68,7 @@ func (s *Supervisor) startChild() (wait func() error, err error) {
 		w.Close()
 		return nil, err
 	}
+
 	return func() error {
 		defer w.Close()
 		defer context.AfterFunc(s.ctx, func() { cmd.Process.Kill() })()
@@ -74,6 +80,7 @@ func (s *Supervisor) startChild() (wait func() error, err error) {
 func Main() int {
 	process.Unbrand()
 	signal.Ignore(unix.SIGINT, unix.SIGTERM, unix.SIGHUP, unix.SIGQUIT, unix.SIGUSR1, unix.SIGUSR2)
+
 	pipe := bufio.NewReader(os.NewFile(pipeFile, "pipe"))
 	var o order
 	line, err := pipe.ReadBytes('\n')
@@ -83,8 +90,10 @@ func Main() int {
 	if o.Groups {
 		o.Brood.Groups = os.NewFile(groupsFile, "groups")
 	}
+
 	debug.FreeOSMemory()
 	pipe.ReadByte() // waits for the end of the pipe
+
 	o.Brood.Kill()
 	o.Brood.Groups.Close()                                // NFS and libfuse do not remove open files; an error: there is none
 	workdir.RemoveRoot(context.Background(), o.Brood.Dir) // an error: the next start tries again

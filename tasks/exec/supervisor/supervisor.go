@@ -26,7 +26,10 @@ const (
 	// record is the name of the file with the process.Brood of an agent, in the agent's directory.
 	record = ".brood"
 	// The supervisor process is started again after firstPause. The pause doubles each time.
-	firstPause, lastPause = 100 * time.Millisecond, time.Minute
+	firstPause = 100 * time.Millisecond
+	lastPause  = time.Minute
+	// reserveDirs is the number of directories in Config.Reserve.
+	reserveDirs = 4
 )
 
 // Config configures a Supervisor.
@@ -68,11 +71,18 @@ type Supervisor struct {
 func Open(cfg Config) (*Supervisor, error) {
 	s := &Supervisor{cfg: cfg}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+
 	dead, err := s.killDead()
 	if err == nil {
 		err = s.makeDir()
 	}
-	if journal.NoSpace(err) && os.RemoveAll(cfg.Reserve) == nil {
+
+	// On a full disk, the reserve makes room first, and then the directories of dead agents.
+	reserveFreed := false
+	if journal.NoSpace(err) {
+		reserveFreed = os.RemoveAll(cfg.Reserve) == nil
+	}
+	if reserveFreed {
 		err = s.makeDir()
 	} else {
 		s.reserve()
@@ -81,6 +91,7 @@ func Open(cfg Config) (*Supervisor, error) {
 		s.removeDead(dead) // so that the agent starts even if they fill the disk
 		err = s.makeDir()
 	}
+
 	if err != nil {
 		err = fmt.Errorf("work directories: %w", err)
 	} else if cfg.Helper {
@@ -89,16 +100,18 @@ func Open(cfg Config) (*Supervisor, error) {
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+
 	s.wg.Go(func() { s.removeDead(dead) })
 	return s, nil
 }
 
 // reserve makes the directories in Config.Reserve, as far as there is room.
 func (s *Supervisor) reserve() {
-	for i := range 4 {
-		if s.cfg.Reserve != "" {
-			os.MkdirAll(filepath.Join(s.cfg.Reserve, strconv.Itoa(i)), 0o700)
-		}
+	if s.cfg.Reserve == "" {
+		return
+	}
+	for i := range reserveDirs {
+		os.MkdirAll(filepath.Join(s.cfg.Reserve, strconv.Itoa(i)), 0o700)
 	}
 }
 
@@ -120,6 +133,7 @@ func (s *Supervisor) killDead() (dead []os.DirEntry, err error) {
 	if dead, err = os.ReadDir(s.cfg.Root); err != nil {
 		return nil, err
 	}
+
 	for _, d := range dead {
 		b := broodOf(filepath.Join(s.cfg.Root, d.Name()))
 		b.Kill()
@@ -136,13 +150,16 @@ func (s *Supervisor) makeDir() (err error) {
 	if err := workdir.MakeRoot(s.dir); err != nil {
 		return err
 	}
+
 	mark := workdir.Mark
 	if s.cfg.Mark != nil {
 		mark = s.cfg.Mark
 	}
-	if s.nets, err = process.OpenNets(process.Brood{Dir: s.dir, Mark: mark(s.dir)}, s.cfg.User, s.cfg.Logger); err != nil {
+	brood := process.Brood{Dir: s.dir, Mark: mark(s.dir)}
+	if s.nets, err = process.OpenNets(brood, s.cfg.User, s.cfg.Logger); err != nil {
 		return err
 	}
+
 	text, err := json.Marshal(s.nets.Brood())
 	if err != nil {
 		return err
@@ -158,11 +175,17 @@ func (s *Supervisor) makeDir() (err error) {
 // another directory: the directory was copied, and the agent of the original may still run, even
 // on this host.
 func broodOf(dir string) process.Brood {
-	var b process.Brood
-	if text, err := os.ReadFile(filepath.Join(dir, record)); err == nil && json.Unmarshal(text, &b) == nil && b.Dir == dir {
-		return b
+	unrecorded := process.Brood{Dir: dir, Mark: workdir.Mark(dir)}
+	text, err := os.ReadFile(filepath.Join(dir, record))
+	if err != nil {
+		return unrecorded
 	}
-	return process.Brood{Dir: dir, Mark: workdir.Mark(dir)}
+
+	var b process.Brood
+	if err := json.Unmarshal(text, &b); err != nil || b.Dir != dir {
+		return unrecorded
+	}
+	return b
 }
 
 // Dir returns the directory for the work directories of this agent.
@@ -181,6 +204,7 @@ func (s *Supervisor) startFirst() error {
 	case err != nil:
 		return fmt.Errorf("start the supervisor process: %w", err)
 	}
+
 	s.wg.Go(func() { s.keepRunning(wait) })
 	return nil
 }
@@ -195,11 +219,13 @@ func (s *Supervisor) keepRunning(wait func() error) {
 			}
 			s.cfg.Logger.Printf("[WARN] supervisor: the supervisor process has ended and is started again: in=%s err=%q", pause, fmt.Sprint(err))
 		}
+
 		select {
 		case <-s.ctx.Done():
 			return
 		case <-time.After(pause):
 		}
+
 		var err error
 		if wait, err = s.startChild(); err != nil {
 			s.cfg.Logger.Printf("[WARN] supervisor: the supervisor process cannot be started: err=%q", err)
@@ -211,19 +237,22 @@ func (s *Supervisor) keepRunning(wait func() error) {
 // and ends the supervisor process. The caller must wait until every process.Run has returned.
 // Close may be called twice.
 func (s *Supervisor) Close() error {
-	if s.closed.Swap(true) {
+	if wasClosed := s.closed.Swap(true); wasClosed {
 		return nil
 	}
+
 	err := s.nets.Close()
 	var left error
 	if s.dir != "" {
 		left = workdir.RemoveRoot(context.Background(), s.dir)
 	}
+
 	s.cancel() // kills the supervisor process, which would kill and remove the same
 	s.wg.Wait()
 	if left != nil { // NFS and libfuse do not remove files that the supervisor process had open
 		left = workdir.RemoveRoot(context.Background(), s.dir)
 	}
+
 	s.reserve()
 	return errors.Join(err, left)
 }
