@@ -15,6 +15,7 @@ func asUser(u *process.User, do func() error) error {
 	if u == nil {
 		return do()
 	}
+
 	done := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread() // without an unlock, so that the thread ends with the goroutine
@@ -37,8 +38,11 @@ func takeRights(u *process.User) error {
 	if err := unix.Setgroups(groups); err != nil {
 		return fmt.Errorf("setgroups: %w", err)
 	}
+
 	unix.SetfsgidRetGid(int(u.GID))
 	unix.SetfsuidRetUid(int(u.UID)) // this also takes root's right to read everything
+
+	// These calls report no errors, so the ids are read back.
 	gid, _ := unix.SetfsgidRetGid(-1)
 	uid, _ := unix.SetfsuidRetUid(-1)
 	if uint32(gid) != u.GID || uint32(uid) != u.UID {

@@ -44,6 +44,7 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 			return out
 		}
 	}
+
 	var d *Dir
 	var err error
 	if s := cfg.Spares; s != nil && !hasInputs(a.Task) {
@@ -56,16 +57,21 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 	if err != nil {
 		return unready(ctx, err)
 	}
+
 	defer func() {
 		if err := d.Remove(); err != nil && out.Text == "" {
 			out.Text = err.Error()
 		}
 	}()
-	if d.cfg, d.link = cfg, cfg.Shortcut.link(d.base, d.link); d.spare != nil {
+
+	d.cfg = cfg
+	d.link = cfg.Shortcut.link(d.base, d.link)
+	if d.spare != nil {
 		d.spare.dir.link = d.link
 	} else {
 		defer os.Remove(d.link) // fails if the directory has no link
 	}
+
 	s, err := cfg.fill(ctx, d, a)
 	if err != nil {
 		return unready(ctx, err)
@@ -73,15 +79,19 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 	if c, ok := s.Stdin.(io.Closer); ok {
 		defer c.Close()
 	}
+
 	var in stdinStream
 	if a.Task.StdinStream != "" {
 		in.ReadCloser = s.Stdin.(io.ReadCloser) // of Attempt.Open
 		s.Stdin = &in
 	}
+
 	out = do(d, s)
 	if err := in.broken(); err != nil && out.Code == tasks.OK {
-		out.Code, out.Text = tasks.Failed, err.Error()
+		out.Code = tasks.Failed
+		out.Text = err.Error()
 	}
+
 	d.ran = s
 	d.CollectInto(ctx, a, &out)
 	return out
@@ -136,21 +146,35 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 	if err != nil {
 		return nil, err
 	}
+
 	if err := d.Place(ctx, a); err != nil {
 		return nil, err
 	}
+
 	stdin, err := Stdin(ctx, a)
 	if err != nil {
 		return nil, err
 	}
+
 	argv := a.Task.Argv
 	if line := a.Task.Shell; line != "" {
 		argv = process.Shell(line)
 	}
 	return &process.Spec{
-		Argv: argv, Env: env, Dir: cmp.Or(a.Task.Dir, d.Path()), Stdin: stdin, Stdout: a.Stdout, Stderr: a.Stderr,
-		Marks: Marks(a), MemoryBytes: a.MemoryBytes, Kill: a.Kill, Nets: c.Nets, User: c.User, Limits: c.Limits,
-		Grace: cmp.Or(a.Task.Grace, c.Grace), GraceForGroup: a.Task.Grace > 0,
+		Argv:          argv,
+		Env:           env,
+		Dir:           cmp.Or(a.Task.Dir, d.Path()),
+		Stdin:         stdin,
+		Stdout:        a.Stdout,
+		Stderr:        a.Stderr,
+		Marks:         Marks(a),
+		MemoryBytes:   a.MemoryBytes,
+		Kill:          a.Kill,
+		Nets:          c.Nets,
+		User:          c.User,
+		Limits:        c.Limits,
+		Grace:         cmp.Or(a.Task.Grace, c.Grace),
+		GraceForGroup: a.Task.Grace > 0,
 	}, nil
 }
 
@@ -181,17 +205,23 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 	default:
 		return
 	}
+
 	got, err := d.Collect(ctx, a)
 	out.Outputs = got.Files
 	if out.Code != tasks.OK {
 		return
 	}
+
 	switch {
 	case err != nil:
 		failed := process.Failure(ctx, err)
-		out.Code, out.Text, out.Fault = failed.Code, failed.Text, tasks.Blame(failed.Code, true)
+		out.Code = failed.Code
+		out.Text = failed.Text
+		out.Fault = tasks.Blame(failed.Code, true)
 	case len(got.Missing) > 0:
-		out.Code, out.Text, out.Fault = tasks.Failed, got.Text(), tasks.FaultTask
+		out.Code = tasks.Failed
+		out.Text = got.Text()
+		out.Fault = tasks.FaultTask
 	case got.Text() != "":
 		out.Text = strings.TrimSuffix(got.Text()+"; "+out.Text, "; ")
 	}

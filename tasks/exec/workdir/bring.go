@@ -29,13 +29,16 @@ type taskDirCopier struct {
 // copyFromTaskDir copies the outputs that are missing in the work directory from Task.Dir, and finds them again.
 // It does so with the rights of the task's user, since the agent may read more files.
 func (c *collector) copyFromTaskDir() error {
-	ran, missing := c.dir.ran, c.out.Missing
+	ran := c.dir.ran
+	missing := c.out.Missing
 	if ran == nil || c.a.Task.Dir == "" || len(missing) == 0 {
 		return nil
 	}
+
 	if err := asUser(ran.User, func() error { return c.copyFrom(ran.Dir, missing) }); err != nil {
 		return cmp.Or(context.Cause(c.ctx), internal("copy outputs from "+ran.Dir, err))
 	}
+
 	c.out.Missing = nil
 	for _, pattern := range missing {
 		if err := c.find(pattern); err != nil {
@@ -51,12 +54,20 @@ func (c *collector) copyFrom(dir string, patterns []string) error {
 		return nil // the task has removed it: nothing matches
 	}
 	defer from.Close()
-	b := &taskDirCopier{collector: c, from: from, later: tree.NewUnpacker(c.root), seen: map[string]bool{}}
+
+	b := &taskDirCopier{
+		collector: c,
+		from:      from,
+		later:     tree.NewUnpacker(c.root),
+		seen:      map[string]bool{},
+	}
 	if b.work, err = c.root.Stat("."); err != nil {
 		return err
 	}
+
 	for _, b.pattern = range patterns {
-		if err := (&tree.Glob{Stat: b.stat, List: b.list, Found: b.add}).Match(b.pattern); err != nil {
+		glob := tree.Glob{Stat: b.stat, List: b.list, Found: b.add}
+		if err := glob.Match(b.pattern); err != nil {
 			return err
 		}
 	}
@@ -75,6 +86,7 @@ func (b *taskDirCopier) list(dir string) ([]fs.DirEntry, error) {
 	if b.ctx.Err() != nil {
 		return nil, context.Cause(b.ctx)
 	}
+
 	dir += "/." // opening a pipe fails then, and does not block
 	if st, err := b.from.Stat(filepath.FromSlash(dir)); err != nil || os.SameFile(st, b.work) {
 		return nil, err
@@ -103,9 +115,11 @@ func (b *taskDirCopier) add(name string, mode fs.FileMode) error {
 		return nil
 	}
 	b.seen[name] = true
+
 	if err := tree.MkdirAll(b.root, path.Dir(name)); err != nil {
 		return err
 	}
+
 	switch mode.Type() {
 	case 0:
 		return b.addFile(name)
@@ -123,6 +137,7 @@ func (b *taskDirCopier) addDir(name string) error {
 	if err != nil {
 		return nil
 	}
+
 	entries, err := b.list(name)
 	if b.ctx.Err() != nil {
 		return context.Cause(b.ctx)
@@ -131,10 +146,12 @@ func (b *taskDirCopier) addDir(name string) error {
 		b.leaveOut(name, unreadable)
 		return nil
 	}
+
 	if err := tree.MkdirAll(b.root, name); err != nil {
 		return err
 	}
 	b.later.Later(tree.Entry{Name: name, Mode: st.Mode(), ModTime: st.ModTime()})
+
 	for _, e := range entries {
 		if err := b.add(path.Join(name, e.Name()), e.Type()); err != nil {
 			return err
@@ -164,11 +181,13 @@ func (b *taskDirCopier) addFile(name string) error {
 		return nil
 	}
 	defer f.Close()
+
 	st, err := f.Stat()
 	if err != nil || !st.Mode().IsRegular() {
 		b.leaveOut(name, irregular)
 		return nil
 	}
+
 	defer context.AfterFunc(b.ctx, func() { f.Close() })()
 	size := cmp.Or(st.Size(), math.MaxInt64) // it may grow; those of /proc have no size
 	b.later.Later(tree.Entry{Name: name, ModTime: st.ModTime()})

@@ -77,28 +77,43 @@ func (c *Collected) Text() string {
 // because the agent can read files that the task cannot. No process of the task may run
 // any more.
 //
-// The error is an *process.Error, or the cause of ctx if that has ended. Collect returns the files
+// The error is a *process.Error, or the cause of ctx if that has ended. Collect returns the files
 // that it has collected before the error, too.
 func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) {
 	root, err := d.open()
 	if err != nil {
 		return Collected{}, err
 	}
+
 	c := &collector{
-		ctx: ctx, a: a, dir: d, root: root, found: make(map[string]bool), opened: make(map[string]fs.FileMode),
-		check: tasks.CheckName, inside: leadsInside, maxNotes: maxNotes, maxFiles: MaxOutputs,
+		ctx:      ctx,
+		a:        a,
+		dir:      d,
+		root:     root,
+		found:    make(map[string]bool),
+		opened:   make(map[string]fs.FileMode),
+		check:    tasks.CheckName,
+		inside:   leadsInside,
+		maxNotes: maxNotes,
+		maxFiles: MaxOutputs,
 	}
 	if a.Task.PackOutputs {
-		c.check, c.inside, c.maxNotes, c.maxFiles = tasks.CheckPath, tree.LeadsInside, maxPackedNotes, math.MaxInt
+		c.check = tasks.CheckPath
+		c.inside = tree.LeadsInside
+		c.maxNotes = maxPackedNotes
+		c.maxFiles = math.MaxInt
 	}
+
 	for _, pattern := range a.Task.AllOutputs() {
 		if err := c.find(pattern); err != nil {
 			return c.out, err
 		}
 	}
-	if err = c.copyFromTaskDir(); err == nil {
-		err = c.keepAll()
+
+	if err := c.copyFromTaskDir(); err != nil {
+		return c.out, err
 	}
+	err = c.keepAll()
 	return c.out, err
 }
 
@@ -143,15 +158,18 @@ func (c *collector) keepAll() (err error) {
 	if len(c.items) == 0 && !c.a.Task.PackOutputs {
 		return nil
 	}
+
 	if c.parent, c.work, err = c.dir.openParent(); err != nil {
 		return err
 	}
 	defer c.parent.Close()
+
 	c.stage = filepath.Base(c.dir.base) + ".out"
 	if err := c.parent.Mkdir(c.stage, 0o700); err != nil {
 		return internal("collect outputs", err)
 	}
 	defer c.parent.RemoveAll(c.stage)
+
 	if c.a.Task.PackOutputs {
 		return c.pack()
 	}
@@ -160,10 +178,12 @@ func (c *collector) keepAll() (err error) {
 	for i := range c.items {
 		parents[path.Dir(c.items[i].name)] = true
 	}
+
 	for i, it := range c.items {
 		if c.ctx.Err() != nil {
 			return context.Cause(c.ctx)
 		}
+
 		out := tasks.OutputFile{Name: it.name, Mode: uint32(it.mode)}
 		switch it.mode.Type() {
 		case fs.ModeDir:
@@ -192,7 +212,8 @@ var errOtherUser = errors.New("belongs to another user")
 // keepFile moves item i, a file, to the staging directory and hands it to a.Keep. It checks
 // the file there, where the task's user cannot replace it.
 func (c *collector) keepFile(out *tasks.OutputFile, i int) error {
-	from, staged := filepath.Join(c.work, filepath.FromSlash(out.Name)), filepath.Join(c.stage, strconv.Itoa(i))
+	from := filepath.Join(c.work, filepath.FromSlash(out.Name))
+	staged := filepath.Join(c.stage, strconv.Itoa(i))
 	err := c.parent.Rename(from, staged)
 	if errors.Is(err, fs.ErrPermission) { // the file is in a read-only directory
 		if err := c.parent.Chmod(filepath.Dir(from), 0o700); err != nil {
@@ -203,6 +224,7 @@ func (c *collector) keepFile(out *tasks.OutputFile, i int) error {
 	if err != nil {
 		return err
 	}
+
 	st, err := c.parent.Lstat(staged)
 	switch {
 	case err != nil:
@@ -212,11 +234,13 @@ func (c *collector) keepFile(out *tasks.OutputFile, i int) error {
 	case !ownedBy(st, c.dir.user):
 		return errOtherUser
 	}
+
 	if st.Mode()&0o400 == 0 { // the task may have removed the right to read it
 		if err := c.parent.Chmod(staged, st.Mode().Perm()|0o400); err != nil {
 			return err
 		}
 	}
+
 	out.Mode = uint32(st.Mode().Perm())
 	out.Content, err = c.keep(staged)
 	return err
@@ -237,6 +261,7 @@ func readDir(root *os.Root, name string) ([]fs.DirEntry, error) {
 		return nil, err
 	}
 	defer f.Close()
+
 	entries, err := f.ReadDir(-1)
 	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
 	return entries, err

@@ -64,12 +64,14 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 			env = append(env, name+"="+value)
 		}
 	}
+
 	set("PATH", cmp.Or(os.Getenv("PATH"), defaultPath))
 	for _, name := range inherited {
 		if v, ok := os.LookupEnv(name); ok {
 			set(name, v)
 		}
 	}
+
 	set("USER", d.account())
 	set("LOGNAME", d.account())
 	set("HOME", d.Home())
@@ -81,6 +83,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 		set("TMP", d.Tmp())
 	}
 	set("PYTHONUNBUFFERED", "1") // otherwise a python program that is stopped loses its last output
+
 	env = append(env, Marks(a)...)
 	set("SCAGENT_RUN_ID", a.Run.String())
 	set("SCAGENT_NODE", a.Node)
@@ -88,6 +91,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
 	set("SCAGENT_SLOT", strconv.Itoa(a.Slot))
 	set(workdirName, d.path)
+
 	for _, key := range []string{tasks.TraceParent, tasks.TraceState} {
 		if value := a.Task.Metadata[key]; value != "" && !strings.ContainsRune(value, 0) {
 			set(strings.ToUpper(key), value)
@@ -96,6 +100,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	for name, value := range a.Env {
 		set(name, value)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(a.Task.Env)) {
 		if strings.HasPrefix(name, ownPrefix) {
 			return nil, process.BadInput("env %s: names that begin with %s are set by scagent; choose another", name, ownPrefix)

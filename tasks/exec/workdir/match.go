@@ -26,8 +26,10 @@ func (c *collector) find(pattern string) error {
 	if err := tasks.CheckPath(pattern); err != nil {
 		return process.BadInput("output: %v", err)
 	}
+
 	before := c.matches
-	err := (&tree.Glob{Stat: c.stat, List: c.list, Found: c.add}).Match(pattern)
+	glob := tree.Glob{Stat: c.stat, List: c.list, Found: c.add}
+	err := glob.Match(pattern)
 	switch {
 	case c.ctx.Err() != nil:
 		return context.Cause(c.ctx)
@@ -66,6 +68,7 @@ func (c *collector) add(name string, mode fs.FileMode) error {
 	if !mode.IsDir() {
 		return c.addItem(item{name: name, mode: mode})
 	}
+
 	var entries []fs.DirEntry
 	st, err := c.stat(name)
 	if err == nil {
@@ -81,6 +84,7 @@ func (c *collector) add(name string, mode fs.FileMode) error {
 		c.note("output %q: cannot be read", tasks.Shorten(name, 80))
 		return nil
 	}
+
 	for _, e := range entries {
 		if err := c.add(path.Join(name, e.Name()), e.Type()); err != nil {
 			return err
@@ -108,21 +112,26 @@ func (c *collector) addItem(it item) error {
 		c.note("output %q is not a regular file: left out", tasks.Shorten(it.name, 80))
 		return nil
 	}
+
 	if err := c.check(it.name); err != nil {
 		c.note("an output is left out: %v", err)
 		return nil
 	}
+
 	c.matches++
 	if c.found[it.name] {
 		return nil
 	}
+
 	c.found[it.name] = true
 	it.mode &= fs.ModeType | fs.ModePerm
 	c.items = append(c.items, it)
 	if !it.mode.IsDir() {
 		c.files++
 	}
-	if max(c.files, len(c.items)-c.files) > c.maxFiles {
+
+	dirs := len(c.items) - c.files
+	if max(c.files, dirs) > c.maxFiles {
 		return process.BadInput("the outputs are more than %d files or directories; pack them into an archive", MaxOutputs)
 	}
 	return nil
@@ -135,6 +144,7 @@ func (c *collector) target(name string) string {
 	if err != nil {
 		return ""
 	}
+
 	dir := path.Dir(name)
 	if filepath.IsAbs(target) {
 		if target, err = filepath.Rel(filepath.Join(c.dir.path, filepath.FromSlash(dir)), target); err != nil {
@@ -142,9 +152,11 @@ func (c *collector) target(name string) string {
 		}
 	}
 	target = filepath.ToSlash(target)
+
 	if !c.inside(name, target) {
 		return ""
 	}
+
 	// The target may be below another link, which leads outside. Then Stat returns an error.
 	if _, err := c.root.Stat(filepath.FromSlash(dir + "/" + target)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return ""

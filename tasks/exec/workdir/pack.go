@@ -27,6 +27,7 @@ func (c *collector) pack() error {
 		return internal("collect outputs", err)
 	}
 	defer f.Close()
+
 	b := bufio.NewWriterSize(f, 256<<10)
 	p := &treePacker{collector: c, w: tree.NewWriter(b), linked: tree.Links{}}
 	for i := range c.items {
@@ -37,6 +38,7 @@ func (c *collector) pack() error {
 			return internal(fmt.Sprintf("output %q", tasks.Shorten(c.items[i].name, 80)), err)
 		}
 	}
+
 	notes := c.out.lines()
 	if c.out.unnoted > 0 {
 		notes = append(notes, fmt.Sprintf("%d more outputs were left out", c.out.unnoted))
@@ -44,6 +46,7 @@ func (c *collector) pack() error {
 	for _, n := range notes {
 		p.w.Note(n) // an error: b.Flush returns it again
 	}
+
 	out := tasks.OutputFile{Name: ".", Mode: tasks.TreeMode}
 	if err = errors.Join(p.w.Close(), b.Flush(), f.Close()); err == nil {
 		out.Content, err = c.keep(name)
@@ -51,6 +54,7 @@ func (c *collector) pack() error {
 	if err != nil {
 		return internal("collect outputs", err)
 	}
+
 	c.out.Files = append(c.out.Files, out)
 	return nil
 }
@@ -82,12 +86,22 @@ func (p *treePacker) add(it *item, i int) error {
 	return p.w.Add(e)
 }
 
+// staysApart reports whether a file becomes an output of its own. Only a tree can describe holes, hard
+// links and unusual names.
+func staysApart(name string, st fs.FileInfo) bool {
+	if st.Size() < apartBytes {
+		return false
+	}
+	return !tree.HasHoles(st) && tasks.CheckName(name) == nil && !tree.Linked(st)
+}
+
 func (p *treePacker) addFile(e *tree.Entry, i int) error {
 	f, before, err := p.openFile(filepath.FromSlash(e.Name))
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+
 	st, err := f.Stat()
 	switch {
 	case err != nil:
@@ -98,15 +112,20 @@ func (p *treePacker) addFile(e *tree.Entry, i int) error {
 		p.note("output %q belongs to another user: left out", tasks.Shorten(e.Name, 80))
 		return nil
 	}
-	e.Mode, e.ModTime, e.Size = st.Mode().Perm(), st.ModTime(), st.Size()
+
+	e.Mode = st.Mode().Perm()
+	e.ModTime = st.ModTime()
+	e.Size = st.Size()
 	if before != nil {
 		e.Mode = before.Mode().Perm()
 	}
+
 	e.Same = p.linked.First(st, e.Name)
 	if e.Same != "" {
 		return p.w.Add(e)
 	}
-	if st.Size() >= apartBytes && !tree.HasHoles(st) && tasks.CheckName(e.Name) == nil && !tree.Linked(st) {
+
+	if staysApart(e.Name, st) {
 		out := tasks.OutputFile{Name: e.Name}
 		if err := p.keepFile(&out, i); err != nil {
 			return err
@@ -116,6 +135,7 @@ func (p *treePacker) addFile(e *tree.Entry, i int) error {
 		e.Apart = true
 		return p.w.Add(e)
 	}
+
 	changed, err := p.w.File(e, f)
 	if changed {
 		p.note("output %q got shorter while it was collected: its end is zeros", tasks.Shorten(e.Name, 80))
@@ -131,11 +151,13 @@ func (p *treePacker) openFile(name string) (f *os.File, before fs.FileInfo, err 
 	if !errors.Is(err, fs.ErrPermission) {
 		return f, nil, err
 	}
-	if before, err = p.root.Lstat(name); err == nil {
-		err = p.root.Chmod(name, before.Mode().Perm()|0o400)
+
+	if before, err = p.root.Lstat(name); err != nil {
+		return nil, before, err
 	}
-	if err == nil {
-		f, err = p.root.OpenFile(name, flags, 0)
+	if err := p.root.Chmod(name, before.Mode().Perm()|0o400); err != nil {
+		return nil, before, err
 	}
+	f, err = p.root.OpenFile(name, flags, 0)
 	return f, before, err
 }

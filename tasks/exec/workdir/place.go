@@ -31,12 +31,13 @@ const defaultMode = 0o644
 // files, so that no file is written through a link. A link must lead to a path inside the
 // directory, which need not exist.
 //
-// The error is an *process.Error, or the cause of ctx if that has ended.
+// The error is a *process.Error, or the cause of ctx if that has ended.
 func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	root, err := d.open()
 	if err != nil {
 		return err
 	}
+
 	u := tree.NewUnpacker(root)
 	u.Outside = true // a task can make such links too
 	var returning []string
@@ -48,16 +49,20 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	if err := unpack(ctx, a, u); err != nil {
 		return err
 	}
+
 	var links []*tasks.Input
 	for i := range a.Task.Inputs {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+
 		in := &a.Task.Inputs[i]
 		if err := tasks.CheckName(in.Name); err != nil {
 			return process.BadInput("input: %v", err)
 		}
-		name, mode := path.Clean(in.Name), fs.FileMode(in.Mode)
+
+		name := path.Clean(in.Name)
+		mode := fs.FileMode(in.Mode)
 		switch mode.Type() {
 		case 0:
 			if !in.ModTime.IsZero() {
@@ -76,6 +81,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 			return err
 		}
 	}
+
 	if err := putLinks(root, links); err != nil {
 		return err
 	}
@@ -85,7 +91,8 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 
 	d.placed = rememberInputs(root, a.Task, returning)
 
-	if to := d.cfg.User; to != nil && (d.user == nil || hasInputs(a.Task)) { // an unchanged directory is given only once
+	needsOwner := d.user == nil || hasInputs(a.Task) // an unchanged directory is given only once
+	if to := d.cfg.User; to != nil && needsOwner {
 		return d.Give(int(to.UID), int(to.GID))
 	}
 	return nil
@@ -98,15 +105,18 @@ func unpack(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker) error {
 	if a.Task.Tree == nil {
 		return nil
 	}
+
 	r, err := openContent(ctx, a, a.Task.Tree, "the input directory")
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+
 	err = u.Unpack(ctx, r, ".")
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+
 	awaitForks()
 	return treeError(err)
 }
@@ -145,6 +155,7 @@ func Stdin(ctx context.Context, a *tasks.Attempt) (io.Reader, error) {
 	if a.Task.StdinStream != "" {
 		c = &tasks.Content{Blob: a.Task.StdinStream, Size: tasks.StreamSize}
 	}
+
 	if a.Stdin != nil || c == nil {
 		return a.Stdin, nil
 	}
@@ -166,10 +177,12 @@ func putDir(root *os.Root, name string, in *tasks.Input) error {
 // through another.
 func putLinks(root *os.Root, links []*tasks.Input) error {
 	for _, in := range links {
-		name, target := path.Clean(in.Name), string(in.Inline)
+		name := path.Clean(in.Name)
+		target := string(in.Inline)
 		if !leadsInside(name, target) {
 			return process.BadInput("input %q is a symbolic link to %.80q, which is not inside the work directory", tasks.Shorten(name, 80), target)
 		}
+
 		err := tree.MkdirAll(root, path.Dir(name))
 		if err == nil {
 			err = root.Symlink(filepath.FromSlash(target), filepath.FromSlash(name))
@@ -178,6 +191,7 @@ func putLinks(root *os.Root, links []*tasks.Input) error {
 			return placeError(name, err)
 		}
 	}
+
 	for _, in := range links {
 		if _, err := root.Stat(filepath.FromSlash(path.Clean(in.Name))); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return process.BadInput("input %q is a symbolic link that leads out of the work directory, or nowhere", tasks.Shorten(in.Name, 80))
@@ -200,9 +214,11 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 		return err
 	}
 	defer from.Close()
+
 	if err := tree.MkdirAll(root, path.Dir(name)); err != nil {
 		return placeError(name, err)
 	}
+
 	mode := cmp.Or(fs.FileMode(in.Mode), defaultMode).Perm()
 	n, err := d.write(root, filepath.FromSlash(name), mode, from)
 	if err != nil {
@@ -211,6 +227,7 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 	if n != in.Len() {
 		return internal(what, fmt.Errorf("has %d bytes; want %d", n, in.Len()))
 	}
+
 	if mode&0o111 != 0 {
 		awaitForks()
 	}
@@ -250,15 +267,19 @@ func (d *Dir) write(root *os.Root, name string, mode fs.FileMode, from io.Reader
 			return settle(root, name, mode)
 		}
 	}
+
 	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return 0, err
 	}
+
 	n, err := io.Copy(f, from)
 	if err == nil {
 		err = f.Chmod(mode) // exactly, whatever the umask
 	}
-	return n, cmp.Or(err, f.Close())
+
+	closeErr := f.Close()
+	return n, cmp.Or(err, closeErr)
 }
 
 // settle gives the file at arriving its own name and mode, and returns its size.
@@ -270,7 +291,9 @@ func settle(root *os.Root, name string, mode fs.FileMode) (int64, error) {
 	if err == nil {
 		err = root.Link(arriving, name)
 	}
-	if err = cmp.Or(err, root.Remove(arriving)); err != nil {
+
+	removeErr := root.Remove(arriving) // also after an error, so that the name is free again
+	if err = cmp.Or(err, removeErr); err != nil {
 		return 0, err
 	}
 	return st.Size(), nil

@@ -34,16 +34,19 @@ func (d *Dir) Remove() error {
 		*d = Dir{}
 		return sp.giveBack()
 	}
+
 	if d.path == "" { // it was given back
 		return nil
 	}
+
 	var err error
 	if d.hasElsewhere {
 		err = remove(d.base + elsewhere)
 	}
+
 	// Most tasks leave no files, so their directories can be removed without listing them.
 	syscall.Rmdir(d.Tmp())
-	if syscall.Rmdir(d.path) == nil {
+	if err := syscall.Rmdir(d.path); err == nil {
 		return err
 	}
 	return errors.Join(err, RemoveAll(d.path))
@@ -56,6 +59,7 @@ func RemoveRoot(ctx context.Context, root string) error {
 	if st, err := os.Lstat(root); err != nil || !st.IsDir() {
 		return RemoveAll(root)
 	}
+
 	dirs, err := os.ReadDir(root)
 	errs := []error{err}
 	for _, e := range dirs {
@@ -117,18 +121,22 @@ func (r *remover) remove(dir *os.Root, at, name string, depth int) error {
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+
 	sub := openDir(dir, name)
 	if sub == nil {
 		return err
 	}
 	defer sub.Close()
+
 	at = path.Join(at, name)
 	switch depth {
 	case 0:
-		r.top, at = sub, "."
+		r.top = sub
+		at = "."
 	case maxRemoveDepth:
 		return r.top.Rename(filepath.FromSlash(at), rand.Text()) // moved up to top, where empty finds it
 	}
+
 	left := r.empty(sub, at, depth+1)
 	if err := dir.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return cmp.Or(left, err)
@@ -145,6 +153,7 @@ func (r *remover) empty(dir *os.Root, at string, depth int) error {
 		if err != nil {
 			return err
 		}
+
 		removed := false
 		var left error
 		for err == nil {
@@ -157,6 +166,7 @@ func (r *remover) empty(dir *os.Root, at string, depth int) error {
 			}
 		}
 		list.Close()
+
 		if !removed {
 			return left
 		}
@@ -171,9 +181,11 @@ func openDir(parent *os.Root, name string) *os.Root {
 	if err != nil || !st.IsDir() {
 		return nil
 	}
+
 	if st.Mode()&0o700 != 0o700 {
 		parent.Chmod(name, 0o700) // an error: the next steps fail
 	}
+
 	dir, err := parent.OpenRoot(name)
 	if err != nil {
 		return nil

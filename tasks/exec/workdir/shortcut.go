@@ -41,15 +41,20 @@ func (s *Shortcut) link(to, old string) string {
 	if s == nil || runtime.GOOS == "windows" {
 		return ""
 	}
+
 	s.mu.Lock()
 	err := s.open()
 	s.last++
 	link := s.path + "/" + strconv.Itoa(s.last)
 	s.mu.Unlock()
+
 	if target, _ := os.Readlink(old); err == nil && target == to {
 		return old
 	}
-	if err != nil || os.Symlink(to, link) != nil {
+	if err != nil {
+		return ""
+	}
+	if err := os.Symlink(to, link); err != nil {
 		return ""
 	}
 	return link
@@ -67,6 +72,7 @@ func (s *Shortcut) open() error {
 		s.dir.Close()
 		s.dir = nil
 	}
+
 	RemoveAll(s.path) // an error: Mkdir fails
 	if err := os.Mkdir(s.path, 0o700); err != nil {
 		return err
@@ -74,6 +80,7 @@ func (s *Shortcut) open() error {
 	if err := os.Chmod(s.path, 0o711); err != nil { // tasks may run as another user
 		return err
 	}
+
 	dir, err := os.Open(s.path)
 	if err == nil {
 		lockShared(dir)

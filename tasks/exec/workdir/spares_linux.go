@@ -58,6 +58,7 @@ func (s *Spares) lend() *Dir {
 		sp = s.idle[i]
 		s.idle = slices.Delete(s.idle, i, i+1)
 	}
+
 	more := sp == nil && s.total < s.attempts
 	if more {
 		s.total++
@@ -72,10 +73,12 @@ func (s *Spares) lend() *Dir {
 	if sp == nil {
 		return nil
 	}
+
 	if !sp.unchanged() {
 		sp.giveBack() // an error: it is removed with root
 		return nil
 	}
+
 	d := sp.dir
 	d.spare = sp
 	return &d
@@ -89,6 +92,7 @@ func (s *Spares) make(n int) *spare {
 	if err != nil {
 		return nil
 	}
+
 	if s.user != nil {
 		err = sp.dir.Give(int(s.user.UID), int(s.user.GID))
 	}
@@ -96,10 +100,12 @@ func (s *Spares) make(n int) *spare {
 		sp.made = time.Now()
 		sp.state, err = sp.readState()
 	}
+
 	if err != nil {
 		sp.dir.Remove()
 		return nil
 	}
+
 	sp.dir.Close()
 	return sp
 }
@@ -145,6 +151,7 @@ func (sp *spare) giveBack() error {
 		sp.of.addIdle(sp)
 		return nil
 	}
+
 	sp.of.addIdle(nil)
 	os.Remove(sp.dir.link) // fails if the directory has no link
 	return RemoveAll(sp.dir.path)

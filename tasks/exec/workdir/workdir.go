@@ -40,19 +40,23 @@ func Create(root string, a *tasks.Attempt) (*Dir, error) {
 	if err != nil {
 		return nil, internal("work directory", err)
 	}
+
 	path := filepath.Join(root, fmt.Sprintf("%s-%d", a.ID, a.N))
 	d := &Dir{path: path, base: path, cfg: &Config{}}
 	err = d.make()
+
 	if errors.Is(err, fs.ErrNotExist) {
 		if err = MakeRoot(root); err == nil {
 			err = d.make()
 		}
 	}
+
 	if errors.Is(err, fs.ErrExist) { // a dead agent has left it, or another agent uses root
 		d.path += "-" + rand.Text()[:10]
 		d.base = d.path
 		err = d.make()
 	}
+
 	if err != nil {
 		return nil, internal("work directory", err)
 	}
@@ -64,6 +68,7 @@ func (d *Dir) make() error {
 	if err := os.Mkdir(d.path, 0o700); err != nil {
 		return err
 	}
+
 	err := os.Mkdir(d.Tmp(), 0o700)
 	if err != nil {
 		os.Remove(d.path)
@@ -96,11 +101,18 @@ func (d *Dir) Tmp() string { return filepath.Join(d.base, tmpName) }
 // TMPDIR stay where they are. Sub must be called before a process of the task
 // runs. The caller closes the result, and removes d.
 func (d *Dir) Sub(name string) (*Dir, error) {
-	sub := &Dir{path: filepath.Join(d.path, name), base: d.base, user: d.user, cfg: d.cfg, link: d.link}
+	sub := &Dir{
+		path: filepath.Join(d.path, name),
+		base: d.base,
+		user: d.user,
+		cfg:  d.cfg,
+		link: d.link,
+	}
 	root, err := d.open()
 	if err != nil {
 		return nil, err
 	}
+
 	if sub.root, err = root.OpenRoot(name); err != nil {
 		return nil, internal("work directory", err)
 	}
@@ -134,10 +146,12 @@ func (d *Dir) openParent() (parent *os.Root, work string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
+
 	above := filepath.Dir(d.base)
 	if parent, err = os.OpenRoot(above); err != nil {
 		return nil, "", internal("work directory", err)
 	}
+
 	work, relErr := filepath.Rel(above, d.path)
 	opened, err := root.Stat(".")
 	there, thereErr := parent.Lstat(work)
@@ -167,9 +181,13 @@ func (d *Dir) Give(uid, gid int) error {
 
 func give(dir *os.Root, uid, gid int) error {
 	entries, err := readDir(dir, ".")
-	if err = cmp.Or(err, dir.Lchown(".", uid, gid)); err != nil {
+	if err != nil {
 		return err
 	}
+	if err := dir.Lchown(".", uid, gid); err != nil {
+		return err
+	}
+
 	for _, e := range entries {
 		if !e.IsDir() {
 			if err := dir.Lchown(e.Name(), uid, gid); err != nil {
@@ -177,6 +195,7 @@ func give(dir *os.Root, uid, gid int) error {
 			}
 			continue
 		}
+
 		sub, err := dir.OpenRoot(e.Name())
 		if err != nil {
 			return err
