@@ -35,6 +35,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	if err != nil {
 		return process.Failure(ctx, process.BadInput("%v", err))
 	}
+
 	t.Inputs = append(slices.Clip(t.Inputs), tasks.Input{Name: name, Mode: 0o700, Content: *t.Content})
 	at := *a
 	at.Task = &t
@@ -50,11 +51,13 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
+
 	argv := choose(name, head, t.Interpreter)
 	if argv == nil {
-		return tasks.Outcome{Code: tasks.BadInput, Fault: tasks.FaultTask, Text: fmt.Sprintf(
-			"%.80s: its interpreter is not known: it has no #! line and no known extension; name its interpreter with -interpreter", name)}
+		text := fmt.Sprintf("%.80s: its interpreter is not known: it has no #! line and no known extension; name its interpreter with -interpreter", name)
+		return tasks.Outcome{Code: tasks.BadInput, Fault: tasks.FaultTask, Text: text}
 	}
+
 	at := "./" + name // relative, so that messages of the program are the same on every worker
 	if t.Dir != "" {
 		at = filepath.Join(d.Path(), name)
@@ -63,11 +66,12 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 	if len(argv) > 0 {
 		s.Argv[0] = localName(argv[0])
 	}
+
 	ex, err := process.Run(ctx, s)
 	var start *process.Error
 	if len(argv) > 0 && errors.As(err, &start) && start.Code == tasks.NotFound {
-		return tasks.Outcome{Code: tasks.NotFound, Exit: start.Status(), Fault: tasks.FaultStart, Text: fmt.Sprintf(
-			"%.80s needs %.200q, which this worker does not have; install it there, or choose another with -interpreter", name, s.Argv[0])}
+		text := fmt.Sprintf("%.80s needs %.200q, which this worker does not have; install it there, or choose another with -interpreter", name, s.Argv[0])
+		return tasks.Outcome{Code: tasks.NotFound, Exit: start.Status(), Fault: tasks.FaultStart, Text: text}
 	}
 	if err != nil {
 		return process.Failure(ctx, err)
@@ -112,6 +116,7 @@ func readHead(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 	if c.Blob == "" {
 		return c.Inline[:min(len(c.Inline), HeadBytes)], nil
 	}
+
 	f, err := a.Open(ctx, c)
 	if err != nil {
 		return nil, err

@@ -13,10 +13,24 @@ const HeadBytes = 512
 
 // extensions are the commands for files without a #! line, by extension in lower case.
 var extensions = map[string][]string{
-	".js": {"node"}, ".mjs": {"node"}, ".cjs": {"node"},
-	".py": {"python3"}, ".rb": {"ruby"}, ".pl": {"perl"}, ".php": {"php"}, ".lua": {"lua"}, ".r": {"Rscript"}, ".jl": {"julia"}, ".tcl": {"tclsh"},
-	".sh": {"sh"}, ".bash": {"bash"}, ".zsh": {"zsh"}, ".ksh": {"ksh"}, ".fish": {"fish"},
-	".awk": {"awk", "-f"}, ".ps1": {"pwsh", "-File"},
+	".js":   {"node"},
+	".mjs":  {"node"},
+	".cjs":  {"node"},
+	".py":   {"python3"},
+	".rb":   {"ruby"},
+	".pl":   {"perl"},
+	".php":  {"php"},
+	".lua":  {"lua"},
+	".r":    {"Rscript"},
+	".jl":   {"julia"},
+	".tcl":  {"tclsh"},
+	".sh":   {"sh"},
+	".bash": {"bash"},
+	".zsh":  {"zsh"},
+	".ksh":  {"ksh"},
+	".fish": {"fish"},
+	".awk":  {"awk", "-f"},
+	".ps1":  {"pwsh", "-File"},
 }
 
 // known are the interpreters that workers announce if they have them, see membership/facts.
@@ -36,6 +50,7 @@ func Interpreter(name string, head []byte, interpreter string) (string, bool) {
 	if len(argv) == 0 {
 		return "", false
 	}
+
 	program := argv[0]
 	if dir, base := path.Split(program); slices.Contains(usual, path.Clean(dir)) {
 		program = base
@@ -64,8 +79,10 @@ func shebang(head []byte) []string {
 	if !ok {
 		return nil
 	}
+
 	line, _, _ = bytes.Cut(line[:min(len(line), HeadBytes)], []byte("\n"))
-	program, rest, _ := strings.Cut(strings.TrimSpace(strings.ReplaceAll(string(line), "\t", " ")), " ")
+	trimmed := strings.TrimSpace(strings.ReplaceAll(string(line), "\t", " "))
+	program, rest, _ := strings.Cut(trimmed, " ")
 	rest = strings.TrimSpace(rest)
 	switch {
 	case program == "":
@@ -75,19 +92,31 @@ func shebang(head []byte) []string {
 	case path.Base(program) != "env" || strings.ContainsAny(rest, `"'\$`):
 		return []string{program, rest}
 	}
+
 	words := strings.Fields(rest)
 	if words[0] == "-S" {
 		words = words[1:]
 	}
-	if len(words) > 0 && !strings.HasPrefix(words[0], "-") && !strings.Contains(words[0], "=") {
+	beginsWithProgram := len(words) > 0 && !strings.HasPrefix(words[0], "-") && !strings.Contains(words[0], "=")
+	if beginsWithProgram {
 		return words // env would only look the program up in the PATH
 	}
 	return append([]string{program}, strings.Fields(rest)...)
 }
 
+// programMagics are the first bytes of programs.
+var programMagics = []string{
+	"\x7fELF",
+	"\xcf\xfa\xed\xfe", // Mach-O, 64 bits
+	"\xce\xfa\xed\xfe", // Mach-O, 32 bits
+	"\xca\xfe\xba\xbe", // Mach-O, universal
+}
+
 // native reports whether the file is a program: ELF, Mach-O or, on windows, PE.
 func native(head []byte) bool {
 	begins := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
-	return slices.ContainsFunc([]string{"\x7fELF", "\xcf\xfa\xed\xfe", "\xce\xfa\xed\xfe", "\xca\xfe\xba\xbe"}, begins) ||
-		runtime.GOOS == "windows" && begins("MZ")
+	if slices.ContainsFunc(programMagics, begins) {
+		return true
+	}
+	return runtime.GOOS == "windows" && begins("MZ")
 }
