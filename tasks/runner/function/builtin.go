@@ -25,6 +25,7 @@ func echo(_ context.Context, _ *tasks.Attempt, args []byte, enc tasks.Encoding) 
 	if enc != tasks.JSON || len(args) == 0 {
 		return args, nil
 	}
+
 	var list []json.RawMessage
 	if err := json.Unmarshal(args, &list); err != nil {
 		return nil, &tasks.BadArgsError{Err: err}

@@ -43,7 +43,9 @@ func (r *Registry) Register(f tasks.Registered) error {
 	if f == nil {
 		return errors.New("function: got nil; make a function with tasks.NewFunc")
 	}
-	name, h := f.FuncName(), f.Handler()
+
+	name := f.FuncName()
+	h := f.Handler()
 	switch {
 	case name == "":
 		return errors.New("function: the name is empty")
@@ -54,6 +56,7 @@ func (r *Registry) Register(f tasks.Registered) error {
 	case h == nil:
 		return fmt.Errorf("function %q: it has no Go function; only nodes that call it, and do not run it, may pass nil to tasks.NewFunc", name)
 	}
+
 	if _, exists := r.funcs.LoadOrStore(name, h); exists {
 		return fmt.Errorf("function %q is registered already", name)
 	}
@@ -72,27 +75,38 @@ func (r *Registry) Names() (names []string) {
 // Run calls the function that the task names. It returns when the function has returned.
 func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome) {
 	defer func() { out.Text = tasks.OneLine(out.Text, MaxTextBytes) }()
+
 	t := a.Task
 	h, ok := r.funcs.Load(t.Name)
 	if !ok {
-		return tasks.Outcome{Code: tasks.NoFunction, Fault: tasks.FaultStart, Text: fmt.Sprintf("no function %.80q is registered on this worker", t.Name)}
+		return tasks.Outcome{
+			Code:  tasks.NoFunction,
+			Fault: tasks.FaultStart,
+			Text:  fmt.Sprintf("no function %.80q is registered on this worker", t.Name),
+		}
 	}
 	if ctx.Err() != nil {
 		return stopped(ctx, nil)
 	}
+
 	args, err := Packed(ctx, a)
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
-	enc, handler := tasks.Msgpack, h.(tasks.Handler)
+
+	enc := tasks.Msgpack
 	if args == nil {
-		args, enc = list(t), tasks.JSON
+		args = list(t)
+		enc = tasks.JSON
 	}
+
+	handler := h.(tasks.Handler)
 	for _, m := range slices.Backward(r.Middleware) {
 		if IsUsers(t.Name) {
 			handler = m.Around(handler)
 		}
 	}
+
 	value, err, panicked := call(ctx, a, handler, args, enc)
 	switch {
 	case panicked:
@@ -102,8 +116,10 @@ func (r *Registry) Run(ctx context.Context, a *tasks.Attempt) (out tasks.Outcome
 	case err != nil:
 		return tasks.FailureOf(err)
 	case len(value) > tasks.MaxLargeValueBytes:
-		return tasks.Outcome{Code: tasks.Failed, Text: fmt.Sprintf("the result of %s takes %d bytes, at most %d; return less, or write a file",
-			t.Name, len(value), tasks.MaxLargeValueBytes)}
+		return tasks.Outcome{
+			Code: tasks.Failed,
+			Text: fmt.Sprintf("the result of %s takes %d bytes, at most %d; return less, or write a file", t.Name, len(value), tasks.MaxLargeValueBytes),
+		}
 	case len(value) > 0:
 		return tasks.Outcome{Value: value, Encoding: enc}
 	}
@@ -119,6 +135,7 @@ func Packed(ctx context.Context, a *tasks.Attempt) (b []byte, err error) {
 	if size := a.Task.Content.Size; size > tasks.MaxLargeValueBytes {
 		return nil, fmt.Errorf("arguments of %s: they take %d bytes, at most %d", a.Task.Name, size, tasks.MaxLargeValueBytes)
 	}
+
 	r, err := a.Open(ctx, a.Task.Content)
 	if err == nil {
 		defer r.Close()
@@ -135,11 +152,13 @@ func list(t *tasks.Task) []byte {
 	if len(t.Args) == 0 {
 		return nil
 	}
+
 	var b []byte
 	for _, arg := range t.Args {
 		b = append(append(b, ','), arg...)
 	}
-	b[0] = '['
+
+	b[0] = '[' // in place of the first comma
 	return append(b, ']')
 }
 
@@ -148,7 +167,8 @@ func list(t *tasks.Task) []byte {
 func call(ctx context.Context, a *tasks.Attempt, h tasks.Handler, args []byte, enc tasks.Encoding) (value []byte, err error, panicked bool) {
 	defer func() {
 		if p := recover(); p != nil {
-			err, panicked = fmt.Errorf("panic: %v", p), true
+			err = fmt.Errorf("panic: %v", p)
+			panicked = true
 			if a.Stderr != nil {
 				fmt.Fprintf(a.Stderr, "%v\n\n%s", err, debug.Stack()) // fails if nobody reads the output
 			}
