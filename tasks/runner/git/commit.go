@@ -15,15 +15,18 @@ func (j *job) commit(m *mirror, ref string) (string, error) {
 	if ref == "HEAD" {
 		ref = ""
 	}
+
 	if id, err := j.withoutFetch(m, ref); id != "" || err != nil {
 		return id, err
 	}
+
 	asked := time.Now()
 	lock, err := j.lock(m)
 	if err != nil {
 		return "", err
 	}
 	defer lock.Unlock()
+
 	if id, err := j.withoutFetch(m, ref); id != "" || err != nil { // another attempt has fetched it
 		return id, err
 	}
@@ -32,6 +35,7 @@ func (j *job) commit(m *mirror, ref string) (string, error) {
 			return j.afterFailure(m, ref, err)
 		}
 	}
+
 	id, err := j.resolve(m, ref)
 	if id == "" && err == nil && fullID(ref) {
 		id, err = j.fetchID(m, ref)
@@ -77,12 +81,15 @@ func (j *job) afterFailure(m *mirror, ref string, err error) (string, error) {
 	if !errors.As(err, &failed) {
 		return "", err
 	}
+
 	explained := failed.explain(m.url)
 	if explained == error(failed) && m.exists() {
 		failed.hint = "; should the mirror here be broken, remove " + m.dir
 	}
-	if tag := "refs/tags/" + strings.TrimPrefix(ref, "refs/tags/"); ref != "" && failed.unreachable() && m.exists() {
-		if id, err := j.ask(m, tag); err == nil && id != "" {
+
+	tag := "refs/tags/" + strings.TrimPrefix(ref, "refs/tags/")
+	if ref != "" && failed.unreachable() && m.exists() {
+		if id, err := j.firstCommit(m, tag); err == nil && id != "" {
 			fmt.Fprintf(j.a.Stderr, "scagent: %v; tag %s is used as it was fetched before\n", explained, ref)
 			return id, nil
 		}
@@ -96,28 +103,41 @@ func (j *job) resolve(m *mirror, ref string) (string, error) {
 	case !m.exists():
 		return "", nil
 	case ref == "":
-		return j.ask(m, headRef)
+		return j.firstCommit(m, headRef)
 	case fullID(ref):
-		return j.ask(m, ref)
+		return j.firstCommit(m, ref)
 	}
+
 	names := []string{"refs/tags/" + ref, "refs/heads/" + ref}
-	if strings.HasPrefix(ref, "refs/tags/") || strings.HasPrefix(ref, "refs/heads/") || len(ref) <= 64 && abbrevID.MatchString(ref) {
+	qualified := strings.HasPrefix(ref, "refs/tags/") || strings.HasPrefix(ref, "refs/heads/")
+	mayBeID := len(ref) <= sha256Digits && abbrevID.MatchString(ref)
+	if qualified || mayBeID {
 		names = append(names, ref)
 	}
-	return j.ask(m, names...)
+	return j.firstCommit(m, names...)
 }
 
-// ask returns the commit of the first name that the mirror has, or "".
-func (j *job) ask(m *mirror, names ...string) (string, error) {
-	out, err := j.git(schemeFile, strings.Join(names, "^{commit}\n")+"^{commit}\n", "-C", m.dir, "cat-file", "--batch-check")
+// firstCommit returns the commit of the first name that the mirror has, or "".
+func (j *job) firstCommit(m *mirror, names ...string) (string, error) {
+	queries := strings.Join(names, "^{commit}\n") + "^{commit}\n"
+	out, err := j.git(schemeFile, queries, "-C", m.dir, "cat-file", "--batch-check")
 	if err != nil {
 		return "", err
 	}
+
+	// A line is "ID TYPE SIZE", "QUERY missing" or "QUERY ambiguous".
 	for line := range strings.Lines(out) {
-		if f := strings.Fields(line); len(f) == 3 && f[1] == "commit" && fullID(f[0]) {
-			return f[0], nil
-		} else if len(f) == 2 && f[1] == "ambiguous" {
-			return "", process.BadInput("repository %.200s: several commits begin with %s; write more of the id", m.url, strings.TrimSuffix(f[0], "^{commit}"))
+		fields := strings.Fields(line)
+		if len(fields) < 2 {
+			continue
+		}
+
+		subject, answer := fields[0], fields[1]
+		switch {
+		case len(fields) == 3 && answer == "commit" && fullID(subject):
+			return subject, nil
+		case len(fields) == 2 && answer == "ambiguous":
+			return "", process.BadInput("repository %.200s: several commits begin with %s; write more of the id", m.url, strings.TrimSuffix(subject, "^{commit}"))
 		}
 	}
 	return "", nil

@@ -17,7 +17,7 @@ func (e *outcomeError) Error() string { return e.Text }
 
 func (e *outcomeError) Outcome() tasks.Outcome { return tasks.Outcome(*e) }
 
-// notFound is the error for a program that this worker lacks.
+// notFound is the error for a program that this worker does not have.
 func notFound(format string, a ...any) error {
 	return &process.Error{Code: tasks.NotFound, Text: fmt.Sprintf(format, a...)}
 }
@@ -59,6 +59,7 @@ func (e *gitError) line() string {
 		}
 		last = cmp.Or(l, last)
 	}
+
 	switch {
 	case last == "" && e.signal != "":
 		return "killed by " + e.signal
@@ -68,13 +69,30 @@ func (e *gitError) line() string {
 	return tasks.OneLine(last, 300)
 }
 
+// The messages of git, curl and ssh, in lower case, by their cause.
+var (
+	networkMessages = []string{
+		"could not resolve", "unable to look up", "temporary failure in name resolution", "name or service not known",
+		"failed to connect", "couldn't connect", "could not connect", "unable to connect", "connection refused",
+		"connection timed out", "operation timed out", "timed out",
+		"network is unreachable", "no route to host", "connection reset", "operation too slow",
+		"unexpected disconnect", "early eof", "the remote end hung up",
+		"returned error: 5", "recv failure", "empty reply", "connection closed by",
+	}
+	authenticationMessages = []string{
+		"could not read username", "could not read password", "terminal prompts disabled", "authentication failed",
+		"permission denied (", "host key verification failed",
+		"returned error: 401", "returned error: 403", "access denied",
+	}
+	noRepositoryMessages = []string{
+		"repository not found", "does not appear to be a git repository", "' not found", "does not exist",
+		"no such file or directory", "returned error: 404", "not valid: is this a git repository",
+		"repository not exported", "access denied or repository not exported",
+	}
+)
+
 // unreachable reports whether the cause is the network, and not the repository.
-func (e *gitError) unreachable() bool {
-	return e.says("could not resolve", "unable to look up", "temporary failure in name resolution", "name or service not known",
-		"failed to connect", "couldn't connect", "could not connect", "unable to connect", "connection refused", "connection timed out", "operation timed out", "timed out",
-		"network is unreachable", "no route to host", "connection reset", "operation too slow", "unexpected disconnect", "early eof",
-		"the remote end hung up", "returned error: 5", "recv failure", "empty reply", "connection closed by")
-}
+func (e *gitError) unreachable() bool { return e.says(networkMessages...) }
 
 // explain returns an error that says what is wrong with the repository, or e itself if its cause
 // is not known. e is the error of a fetch.
@@ -82,13 +100,15 @@ func (e *gitError) explain(url string) error {
 	switch {
 	case e.says("cannot run ssh", "ssh: not found", "ssh: command not found"):
 		return notFound("repository %.200s: ssh is not on this worker; install it, or use an https URL", url)
-	case !e.says("repository not exported") && e.says("could not read username", "could not read password", "terminal prompts disabled", "authentication failed",
-		"permission denied (", "host key verification failed", "returned error: 401", "returned error: 403", "access denied"):
-		return &process.Error{Code: tasks.BadInput, Fault: tasks.FaultStart, // another worker may have a key
-			Text: fmt.Sprintf("repository %.200s: there is none, or it needs authentication: %s; give this worker access by an ssh key, and use an ssh URL", url, e.line())}
+	case !e.says("repository not exported") && e.says(authenticationMessages...):
+		return &process.Error{
+			Code:  tasks.BadInput,
+			Fault: tasks.FaultStart, // another worker may have a key
+			Text:  fmt.Sprintf("repository %.200s: there is none, or it needs authentication: %s; give this worker access by an ssh key, and use an ssh URL", url, e.line()),
+		}
 	case e.says("returned error: 3"):
 		return process.BadInput("repository %.200s: the server redirects, which is not followed: %s; give the URL that it redirects to", url, e.line())
-	case e.says("repository not found", "does not appear to be a git repository", "' not found", "does not exist", "no such file or directory", "returned error: 404", "not valid: is this a git repository", "repository not exported", "access denied or repository not exported"):
+	case e.says(noRepositoryMessages...):
 		return process.BadInput("repository %.200s: there is no such repository: %s", url, e.line())
 	case e.unreachable():
 		return &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("repository %.200s: cannot be reached from this worker: %s", url, e.line())}

@@ -48,11 +48,13 @@ func writeConfiguration(home string) error {
 	if b, err := os.ReadFile(filepath.Join(home, name)); err == nil && string(b) == configuration {
 		return nil
 	}
+
 	root, err := os.OpenRoot(home)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
+
 	u := tree.NewUnpacker(root)
 	u.Replace = true
 	err = u.File(name, 0o644, strings.NewReader(configuration), int64(len(configuration)))
@@ -90,25 +92,42 @@ func (j *job) gitIn(dir string, args ...string) (string, error) {
 func (j *job) git(scheme, stdin string, args ...string) (string, error) {
 	cfg := &j.r.cfg
 	env := []string{
-		"LC_ALL=C", "SCAGENT_WORKDIR=" + j.dir.Path(), "HOME=" + j.r.gitHome(), "TMPDIR=" + j.dir.Tmp(),
-		"GIT_CONFIG_NOSYSTEM=1", "GIT_TERMINAL_PROMPT=0", "GIT_ALLOW_PROTOCOL=" + scheme,
-		"GIT_SSH_COMMAND=ssh -oBatchMode=yes -oConnectTimeout=20", "GIT_SSH_VARIANT=ssh", "GIT_LFS_SKIP_SMUDGE=1",
+		"LC_ALL=C",
+		"SCAGENT_WORKDIR=" + j.dir.Path(),
+		"HOME=" + j.r.gitHome(),
+		"TMPDIR=" + j.dir.Tmp(),
+		"GIT_CONFIG_NOSYSTEM=1",
+		"GIT_TERMINAL_PROMPT=0",
+		"GIT_ALLOW_PROTOCOL=" + scheme,
+		"GIT_SSH_COMMAND=ssh -oBatchMode=yes -oConnectTimeout=20",
+		"GIT_SSH_VARIANT=ssh",
+		"GIT_LFS_SKIP_SMUDGE=1",
 	}
 	for _, name := range fromAgent {
 		if v, ok := os.LookupEnv(name); ok {
 			env = append(env, name+"="+v)
 		}
 	}
+
 	var stdout strings.Builder
 	var stderr tail
 	s := &process.Spec{
-		Argv: append([]string{cfg.Git}, args...), Env: append(env, workdir.Marks(j.a)...), Dir: j.dir.Home(),
-		Stdout: &stdout, Stderr: &stderr, Marks: workdir.Marks(j.a), Kill: j.a.Kill,
-		Grace: cfg.Grace, Nets: cfg.Nets, User: cfg.User, Limits: process.Limits{Output: maxOutputBytes},
+		Argv:   append([]string{cfg.Git}, args...),
+		Env:    append(env, workdir.Marks(j.a)...),
+		Dir:    j.dir.Home(),
+		Stdout: &stdout,
+		Stderr: &stderr,
+		Marks:  workdir.Marks(j.a),
+		Kill:   j.a.Kill,
+		Grace:  cfg.Grace,
+		Nets:   cfg.Nets,
+		User:   cfg.User,
+		Limits: process.Limits{Output: maxOutputBytes},
 	}
 	if stdin != "" {
 		s.Stdin = strings.NewReader(stdin)
 	}
+
 	ex, err := process.Run(j.ctx, s)
 	var start *process.Error
 	switch {

@@ -3,7 +3,6 @@ package git
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -53,13 +52,17 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
+
 	at := *a
 	if t.Dir == "" { // the inputs go into the work tree, and the outputs come from there
 		bare := *t
-		bare.Inputs, bare.Tree = nil, nil
-		bare.Outputs, bare.OutputsAlways = nil, nil
+		bare.Inputs = nil
+		bare.Tree = nil
+		bare.Outputs = nil
+		bare.OutputsAlways = nil
 		at.Task = &bare
 	}
+
 	return workdir.Run(ctx, &r.cfg.Config, &at, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		j := &job{r: r, ctx: ctx, a: a, dir: d}
 		out, err := j.run(url, s)
@@ -74,14 +77,16 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 // not allowed.
 func (r *Runner) check(t *tasks.Task) (string, error) {
 	url, err := URL(t.URL)
-	if err == nil {
-		err = checkRef(t.Ref)
-	}
-	if err == nil && slices.ContainsFunc(slices.Concat(t.Pre, t.Post), func(argv []string) bool { return len(argv) == 0 || argv[0] == "" }) {
-		err = errors.New("a command of pre or post is empty; want the program to run")
-	}
 	if err != nil {
 		return "", process.BadInput("%v", err)
+	}
+	if err := checkRef(t.Ref); err != nil {
+		return "", process.BadInput("%v", err)
+	}
+
+	isEmpty := func(argv []string) bool { return len(argv) == 0 || argv[0] == "" }
+	if slices.ContainsFunc(slices.Concat(t.Pre, t.Post), isEmpty) {
+		return "", process.BadInput("a command of pre or post is empty; want the program to run")
 	}
 	return url, r.allowed(url)
 }
@@ -92,15 +97,17 @@ func (r *Runner) allowed(url string) error {
 	if err != nil {
 		return process.BadInput("repository %s: %v", quote(url), err)
 	}
+
 	refuse := func(code, what string) error {
 		return &process.Error{Code: tasks.Refused, Text: fmt.Sprintf("%s: repository %.200q: this worker clones none %s", code, url, what)}
 	}
+	namesHost := func(allowed string) bool { return isHost(allowed, host) }
 	switch {
 	case s == schemeFile && !r.cfg.AllowFile:
 		return refuse("git_file_not_allowed", "of its own files")
 	case len(r.cfg.Schemes) > 0 && !slices.Contains(r.cfg.Schemes, s):
 		return refuse("git_scheme_not_allowed", "over "+s)
-	case len(r.cfg.Hosts) > 0 && s != schemeFile && !slices.ContainsFunc(r.cfg.Hosts, func(h string) bool { return isHost(h, host) }):
+	case len(r.cfg.Hosts) > 0 && s != schemeFile && !slices.ContainsFunc(r.cfg.Hosts, namesHost):
 		return refuse("git_host_not_allowed", "from "+host)
 	}
 	return nil
@@ -109,14 +116,16 @@ func (r *Runner) allowed(url string) error {
 // isHost reports whether allowed, an element of Config.Hosts, stands for the host.
 func isHost(allowed, host string) bool {
 	if below, ok := strings.CutPrefix(allowed, "*."); ok {
-		return len(host) > len(below)+1 && strings.EqualFold(host[len(host)-len(below)-1:], "."+below)
+		suffix := "." + below
+		return len(host) > len(suffix) && strings.EqualFold(host[len(host)-len(suffix):], suffix)
 	}
 	return strings.EqualFold(allowed, host)
 }
 
 // run checks the task's repository out and runs the commands in it.
 func (j *job) run(url string, s *process.Spec) (out tasks.Outcome, err error) {
-	t, name := j.a.Task, repoName(url)
+	t := j.a.Task
+	name := repoName(url)
 	s.Dir = filepath.Join(j.dir.Path(), name)
 	if t.Dir != "" {
 		s.Dir = filepath.Join(t.Dir, name+"-"+filepath.Base(j.dir.Path()))
@@ -124,12 +133,14 @@ func (j *job) run(url string, s *process.Spec) (out tasks.Outcome, err error) {
 			return out, err
 		}
 	}
+
 	if err := j.checkout(url, t.Ref, s.Dir, 1); err != nil {
 		return out, err
 	}
 	if t.Dir != "" {
 		return j.commands(s), nil
 	}
+
 	tree, err := j.dir.Sub(name)
 	if err != nil {
 		return out, err
@@ -141,6 +152,7 @@ func (j *job) run(url string, s *process.Spec) (out tasks.Outcome, err error) {
 	if s.Env, err = tree.Env(j.a); err != nil {
 		return out, err
 	}
+
 	out = j.commands(s)
 	tree.CollectInto(j.ctx, j.a, &out)
 	return out, nil

@@ -21,7 +21,8 @@ const lockPoll = 50 * time.Millisecond
 // lockOf returns the lock of the mirror whose directory has the given name. Its file is opened for
 // writing, because NFS locks no other.
 func (r *Runner) lockOf(name string) *flock.Flock {
-	return flock.New(filepath.Join(r.cfg.MirrorRoot, strings.TrimSuffix(name, ".git")+".lock"), flock.SetFlag(os.O_RDWR|os.O_CREATE))
+	path := filepath.Join(r.cfg.MirrorRoot, strings.TrimSuffix(name, ".git")+".lock")
+	return flock.New(path, flock.SetFlag(os.O_RDWR|os.O_CREATE))
 }
 
 // lock waits until no other attempt, of this agent or another, updates the mirror.

@@ -61,28 +61,34 @@ func (r *Runner) mirror(url string) (*mirror, error) {
 	if err := r.makeDirs(); err != nil {
 		return nil, &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("mirrors: %v", err)}
 	}
+
 	sum := sha256.Sum256([]byte(url))
+	dir := filepath.Join(r.repositories(), hex.EncodeToString(sum[:16])+".git")
 	scheme, _, err := parse(url)
-	return &mirror{url, scheme, filepath.Join(r.repositories(), hex.EncodeToString(sum[:16])+".git")}, err
+	return &mirror{url: url, scheme: scheme, dir: dir}, err
 }
 
 // makeDirs makes the directories above the mirrors, and the configuration of git.
 func (r *Runner) makeDirs() error {
-	repos, home := r.repositories(), r.gitHome()
-	err := workdir.MakeRoot(r.cfg.MirrorRoot)
-	if err == nil {
-		err = os.MkdirAll(repos, 0o700)
+	if err := workdir.MakeRoot(r.cfg.MirrorRoot); err != nil {
+		return err
 	}
-	if u := r.cfg.User; err == nil && u != nil {
-		err = os.Lchown(repos, int(u.UID), int(u.GID))
+
+	repos := r.repositories()
+	if err := os.MkdirAll(repos, 0o700); err != nil {
+		return err
 	}
-	if err == nil {
-		err = os.MkdirAll(home, 0o755)
+	if u := r.cfg.User; u != nil {
+		if err := os.Lchown(repos, int(u.UID), int(u.GID)); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		err = os.Chmod(home, 0o755) // whatever the umask
+
+	home := r.gitHome()
+	if err := os.MkdirAll(home, 0o755); err != nil {
+		return err
 	}
-	if err != nil {
+	if err := os.Chmod(home, 0o755); err != nil { // whatever the umask
 		return err
 	}
 	return writeConfiguration(home)
@@ -97,6 +103,7 @@ func (j *job) update(m *mirror) error {
 		return err
 	}
 	defer root.Close()
+
 	name := filepath.Base(m.dir)
 	if m.exists() {
 		if _, err := root.Lstat(filepath.Join(name, fetching)); err == nil {
@@ -104,11 +111,14 @@ func (j *job) update(m *mirror) error {
 		}
 		return j.refresh(m, root, name)
 	}
+
+	// A new mirror gets its name only after the first fetch has succeeded.
 	fresh := name + freshSuffix
 	if err := root.RemoveAll(fresh); err != nil { // of an attempt that was killed
 		return err
 	}
 	defer root.RemoveAll(fresh)
+
 	if _, err := j.git(schemeFile, "", "init", "--quiet", "--bare", noTemplate(), m.dir+freshSuffix); err != nil {
 		return err
 	}
@@ -127,12 +137,15 @@ func (j *job) refresh(m *mirror, root *os.Root, name string) error {
 		return err
 	}
 	f.Close()
+
 	err = j.fetchAll(m, filepath.Join(filepath.Dir(m.dir), name))
 	if err == nil {
 		root.Rename(mark, filepath.Join(name, fetched)) // an error: the next attempt fetches again
 		return nil
 	}
-	if failed := (*gitError)(nil); errors.As(err, &failed) && failed.signal == "" {
+
+	var failed *gitError
+	if errors.As(err, &failed) && failed.signal == "" {
 		root.Remove(mark) // an error: the next update calls clean without need
 	}
 	return err
@@ -146,12 +159,14 @@ func (r *Runner) Clear() {
 		return // there are no mirrors yet
 	}
 	defer root.Close()
+
 	entries, _ := fs.ReadDir(root.FS(), ".")
 	for _, e := range entries {
 		name, fresh := strings.CutSuffix(e.Name(), freshSuffix)
 		if _, err := root.Lstat(filepath.Join(name, fetching)); !fresh && err != nil {
 			continue
 		}
+
 		lock := r.lockOf(name)
 		if locked, _ := lock.TryLock(); locked {
 			if fresh {
@@ -172,13 +187,16 @@ func clean(root *os.Root, name string) {
 		return
 	}
 	defer dir.Close()
+
 	fs.WalkDir(dir.FS(), ".", func(p string, e fs.DirEntry, err error) error {
 		part := strings.HasPrefix(p, "objects/") && strings.HasPrefix(e.Name(), "tmp_") // below refs, it is the name of a ref
-		if err == nil && !e.IsDir() && (strings.HasSuffix(p, ".lock") || part) {
+		leftOver := strings.HasSuffix(p, ".lock") || part
+		if err == nil && !e.IsDir() && leftOver {
 			dir.Remove(filepath.FromSlash(p)) // an error: git reports the file
 		}
 		return nil
 	})
+
 	dir.Remove(fetching)
 }
 
@@ -186,7 +204,10 @@ func clean(root *os.Root, name string) {
 func (j *job) fetchAll(m *mirror, dir string) error {
 	refs := []string{"+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"}
 	err := j.fetch(m, dir, append(refs, "+HEAD:"+headRef)...)
-	if failed := (*gitError)(nil); errors.As(err, &failed) && failed.says("couldn't find remote ref head") {
+
+	// The HEAD of a repository may lead nowhere.
+	var failed *gitError
+	if errors.As(err, &failed) && failed.says("couldn't find remote ref head") {
 		if err = j.fetch(m, dir, refs...); err == nil {
 			_, err = j.gitIn(dir, "update-ref", "-d", headRef)
 		}
@@ -199,6 +220,7 @@ func (j *job) fetch(m *mirror, dir string, refs ...string) error {
 	if c := j.r.cfg.Credentials; c != "" && m.scheme == "https" {
 		args = append(args, "-c", "credential.helper="+c)
 	}
+
 	args = append(args, "fetch", "--quiet", "--no-tags", "--prune", "--no-recurse-submodules", "--", m.url)
 	_, err := j.git(m.scheme, "", append(args, refs...)...)
 	return err

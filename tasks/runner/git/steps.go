@@ -22,12 +22,14 @@ func (j *job) commands(s *process.Spec) tasks.Outcome {
 	if _, own := t.Env["GIT_TERMINAL_PROMPT"]; !own {
 		s.Env = append(s.Env, "GIT_TERMINAL_PROMPT=0") // nobody can answer
 	}
+
 	var sum tasks.Outcome
 	for _, argv := range t.Pre {
 		if out := j.step(&sum, s, stagePre, argv); out.Code != tasks.OK {
 			return merge(out, &sum)
 		}
 	}
+
 	out := j.step(&sum, s, stageCmd, s.Argv)
 	for _, argv := range t.Post {
 		if j.ctx.Err() != nil {
@@ -48,12 +50,15 @@ func (j *job) step(sum *tasks.Outcome, s *process.Spec, stage string, argv []str
 	if stage != stageCmd {
 		one.Stdin = nil
 	}
+
 	ex, err := process.Run(j.ctx, &one)
-	out, step := ex.Outcome(j.ctx), tasks.Step{Stage: stage, Command: asTyped(argv), Exit: ex.Status, Signal: ex.Signal}
+	out := ex.Outcome(j.ctx)
+	step := tasks.Step{Stage: stage, Command: asTyped(argv), Exit: ex.Status, Signal: ex.Signal}
 	if err != nil {
 		out = process.Failure(j.ctx, err)
 		step.Exit = max(out.Exit, 126) // not 0, because it has not succeeded
 	}
+
 	if !ex.NotStarted {
 		sum.Steps = append(sum.Steps, step)
 	}
@@ -62,6 +67,7 @@ func (j *job) step(sum *tasks.Outcome, s *process.Spec, stage string, argv []str
 	sum.MaxRSS = max(sum.MaxRSS, ex.MaxRSS)
 	sum.StdoutBytes += ex.StdoutBytes
 	sum.StderrBytes += ex.StderrBytes
+
 	if stage != stageCmd && out.Text != "" && ex.Stopped == 0 {
 		out.Text = fmt.Sprintf("%s %.100q: %s", stage, step.Command, out.Text)
 	}
@@ -77,7 +83,12 @@ func merge(out tasks.Outcome, sum *tasks.Outcome) tasks.Outcome {
 			out.Code = tasks.Internal
 		}
 	}
-	sum.Code, sum.Exit, sum.Signal, sum.Text, sum.Fault = out.Code, out.Exit, out.Signal, out.Text, out.Fault
+
+	sum.Code = out.Code
+	sum.Exit = out.Exit
+	sum.Signal = out.Signal
+	sum.Text = out.Text
+	sum.Fault = out.Fault
 	return *sum
 }
 
@@ -87,6 +98,7 @@ func asTyped(argv []string) string {
 	if len(argv) == 3 && argv[1] == "-c" && path.Base(argv[0]) == "sh" {
 		return argv[2]
 	}
+
 	words := make([]string, len(argv))
 	for i, w := range argv {
 		words[i] = tasks.QuoteWord(w)

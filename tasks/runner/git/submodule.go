@@ -30,6 +30,7 @@ func (j *job) submodules(url, tree string, depth int) error {
 	if err != nil {
 		return err
 	}
+
 	for _, s := range subs {
 		j.subs++
 		if j.subs > maxSubmodules || depth > maxSubmoduleDepth {
@@ -49,11 +50,12 @@ func (j *job) submodule(url, tree string, s *submodule, depth int) error {
 	if err := j.checkout(url, s.commit, filepath.Join(tree, filepath.FromSlash(s.path)), depth+1); err != nil {
 		return err
 	}
+
 	// The task's commands may call git submodule, which reads these settings.
-	_, err := j.gitIn(tree, "config", s.section+".active", "true")
-	if err == nil {
-		_, err = j.gitIn(tree, "config", s.section+".url", url)
+	if _, err := j.gitIn(tree, "config", s.section+".active", "true"); err != nil {
+		return err
 	}
+	_, err := j.gitIn(tree, "config", s.section+".url", url)
 	return err
 }
 
@@ -64,10 +66,12 @@ func submoduleError(path string, err error) error {
 	if !errors.As(err, &o) {
 		return err
 	}
+
 	out := outcomeError(o.Outcome())
 	if out.Code == tasks.Cancelled || out.Code == tasks.Timeout {
 		return err
 	}
+
 	const remedy = "; leave it out with -no-submodules"
 	out.Text = fmt.Sprintf("submodule %.100q: %s%s", path, strings.TrimSuffix(out.Text, remedy), remedy)
 	return &out
@@ -82,31 +86,56 @@ func (j *job) listSubmodules(tree string) ([]submodule, error) {
 	if out, err = j.gitIn(tree, "config", "--blob", "HEAD:.gitmodules", "-z", "--list"); err != nil {
 		return nil, err
 	}
-	settings := map[string]string{}
+
+	settings := submoduleSettings{}
 	for entry := range strings.SplitSeq(out, "\x00") {
 		if key, value, _ := strings.Cut(entry, "\n"); strings.HasPrefix(key, "submodule.") {
 			settings[key] = value
 		}
 	}
+
 	if out, err = j.gitIn(tree, "ls-files", "-s", "-z"); err != nil {
 		return nil, err
 	}
 	var subs []submodule
 	for entry := range strings.SplitSeq(out, "\x00") {
+		// An entry is "MODE ID STAGE\tPATH".
 		object, at, _ := strings.Cut(entry, "\t")
-		f := strings.Fields(object)
-		if len(f) != 3 || f[0] != "160000" || tasks.CheckPath(at) != nil {
+		fields := strings.Fields(object)
+		if len(fields) != 3 {
 			continue
 		}
-		for key, value := range settings {
-			section, isPath := strings.CutSuffix(key, ".path")
-			if isPath && section != "submodule" && path.Clean(value) == at && settings[section+".url"] != "" && settings[section+".update"] != "none" {
-				subs = append(subs, submodule{section, at, settings[section+".url"], f[1]})
-				break
-			}
+		mode, commit := fields[0], fields[1]
+		if mode != submoduleMode || tasks.CheckPath(at) != nil {
+			continue
+		}
+
+		if section, ok := settings.sectionAt(at); ok {
+			subs = append(subs, submodule{section: section, path: at, url: settings[section+".url"], commit: commit})
 		}
 	}
 	return subs, nil
+}
+
+// submoduleMode is the mode of a submodule in the index.
+const submoduleMode = "160000"
+
+// submoduleSettings are the values in .gitmodules, by keys such as submodule.NAME.path.
+type submoduleSettings map[string]string
+
+// sectionAt returns the section of the submodule at a path. It reports false if no submodule is to be
+// checked out there.
+func (s submoduleSettings) sectionAt(at string) (string, bool) {
+	for key, value := range s {
+		section, isPath := strings.CutSuffix(key, ".path")
+		if !isPath || section == "submodule" || path.Clean(value) != at {
+			continue
+		}
+		if s[section+".url"] != "" && s[section+".update"] != "none" {
+			return section, true
+		}
+	}
+	return "", false
 }
 
 // relativeURL returns the URL of a submodule, which may be relative to that of its
@@ -115,6 +144,7 @@ func relativeURL(base, s string) string {
 	if !strings.HasPrefix(s, "./") && !strings.HasPrefix(s, "../") {
 		return s
 	}
+
 	base = strings.TrimRight(base, "/")
 	separator := "/"
 	for {
@@ -122,15 +152,18 @@ func relativeURL(base, s string) string {
 			s = rest
 			continue
 		}
+
 		rest, ok := strings.CutPrefix(s, "../")
 		if !ok {
 			return base + separator + s
 		}
 		s = rest
+
 		i := strings.LastIndexAny(base, "/:")
 		if i < 0 {
 			return s
 		}
-		base, separator = base[:i], base[i:i+1]
+		separator = base[i : i+1]
+		base = base[:i]
 	}
 }

@@ -64,7 +64,7 @@ func parse(s string) (scheme, host string, err error) {
 		err = errors.New("is missing; want a URL, or USER/REPO")
 	case len(s) > maxURLBytes:
 		err = fmt.Errorf("has %d bytes, at most %d", len(s), maxURLBytes)
-	case !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool { return unicode.IsControl(r) || unicode.Is(unicode.Zl, r) }):
+	case !utf8.ValidString(s) || strings.ContainsFunc(s, isControl):
 		err = errors.New("has control characters or is not UTF-8")
 	case s[0] == '-':
 		err = errors.New("begins with -, as options do")
@@ -73,12 +73,22 @@ func parse(s string) (scheme, host string, err error) {
 	case strings.Contains(s, "://"):
 		return parseURL(s)
 	default:
-		if m := scpLike.FindStringSubmatch(s); m != nil && m[2][0] != '-' {
-			return "ssh", m[1], nil
+		if m := scpLike.FindStringSubmatch(s); m != nil {
+			if host, path := m[1], m[2]; !strings.HasPrefix(path, "-") {
+				return "ssh", host, nil
+			}
 		}
 		err = errors.New("is not understood; want USER/REPO, a URL with https, http, ssh, git or file, HOST:PATH, or an absolute path")
 	}
 	return "", "", err
+}
+
+func isControl(r rune) bool { return unicode.IsControl(r) || unicode.Is(unicode.Zl, r) }
+
+// safeHost reports whether neither ssh nor a shell can interpret a host as something else.
+func safeHost(host string) bool {
+	isSpecial := func(r rune) bool { return r <= ' ' || strings.ContainsRune(`"'\`+"`$;&|<>", r) }
+	return !strings.HasPrefix(host, "-") && !strings.ContainsFunc(host, isSpecial)
 }
 
 func parseURL(s string) (scheme, host string, err error) {
@@ -86,6 +96,7 @@ func parseURL(s string) (scheme, host string, err error) {
 	if err != nil {
 		return "", "", errors.Unwrap(err)
 	}
+
 	host = u.Hostname()
 	_, password := u.User.Password()
 	switch file := u.Scheme == schemeFile; {
@@ -97,7 +108,7 @@ func parseURL(s string) (scheme, host string, err error) {
 		err = errors.New("names no file; want file:// and an absolute path")
 	case !file && host == "":
 		err = errors.New("has no host")
-	case !file && (host[0] == '-' || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || strings.ContainsRune(`"'\`+"`$;&|<>", r) })):
+	case !file && !safeHost(host):
 		err = errors.New("has an invalid host")
 	case password || u.User != nil && u.Scheme != "ssh":
 		err = errors.New("has credentials, which everyone who sees the task would see; use ssh with a key of the worker's")
@@ -115,23 +126,42 @@ const maxRefBytes = 4000
 // checkRef returns an error if ref cannot be the name of a branch, tag or commit, by the rules of
 // git check-ref-format. An empty ref stands for the HEAD of the repository.
 func checkRef(ref string) error {
-	if ref == "" {
+	if ref == "" || validRef(ref) {
 		return nil
 	}
-	bad := len(ref) > maxRefBytes || ref[0] == '-' || ref == "@" || strings.HasSuffix(ref, ".") || strings.Contains(ref, "..") || strings.Contains(ref, "@{") ||
-		strings.ContainsAny(ref, " ~^:?*[\\\x7f") || strings.ContainsFunc(ref, func(r rune) bool { return r < ' ' })
-	for part := range strings.SplitSeq(ref, "/") {
-		bad = bad || part == "" || part[0] == '.' || strings.HasSuffix(part, ".lock")
-	}
-	if bad {
-		return fmt.Errorf("ref %s: want a branch, a tag or a commit; git allows no such name, see: git help check-ref-format", quote(ref))
-	}
-	return nil
+	return fmt.Errorf("ref %s: want a branch, a tag or a commit; git allows no such name, see: git help check-ref-format", quote(ref))
 }
+
+// validRef reports whether git allows a name.
+func validRef(ref string) bool {
+	switch {
+	case len(ref) > maxRefBytes, ref == "@":
+		return false
+	case strings.HasPrefix(ref, "-"), strings.HasSuffix(ref, "."):
+		return false
+	case strings.Contains(ref, ".."), strings.Contains(ref, "@{"):
+		return false
+	case strings.ContainsAny(ref, " ~^:?*[\\\x7f"), strings.ContainsFunc(ref, func(r rune) bool { return r < ' ' }):
+		return false
+	}
+
+	for part := range strings.SplitSeq(ref, "/") {
+		if part == "" || strings.HasPrefix(part, ".") || strings.HasSuffix(part, ".lock") {
+			return false
+		}
+	}
+	return true
+}
+
+// The lengths of a complete commit id.
+const (
+	sha1Digits   = 40
+	sha256Digits = 64
+)
 
 // fullID reports whether ref is a complete commit id.
 func fullID(ref string) bool {
-	return (len(ref) == 40 || len(ref) == 64) && abbrevID.MatchString(ref)
+	return (len(ref) == sha1Digits || len(ref) == sha256Digits) && abbrevID.MatchString(ref)
 }
 
 // repoName returns the name of a directory for a clone of the repository.

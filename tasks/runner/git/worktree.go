@@ -21,6 +21,7 @@ func (j *job) checkout(url, ref, tree string, depth int) error {
 	if err != nil {
 		return err
 	}
+
 	if err := j.workTree(m, commit, tree); err != nil || j.a.Task.NoSubmodules {
 		return err
 	}
@@ -34,16 +35,17 @@ func (j *job) workTree(m *mirror, commit, tree string) error {
 	if errors.As(err, &failed) && failed.says("could not create") {
 		return process.BadInput("dir %s: no directory for the repository can be made there: %s", filepath.Dir(tree), failed.line())
 	}
-	if err == nil {
-		_, err = j.gitIn(tree, "config", "remote.origin.url", m.url)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = j.gitIn(tree, "checkout", "--quiet", "--detach", "--no-recurse-submodules", commit, "--")
+
+	if _, err := j.gitIn(tree, "config", "remote.origin.url", m.url); err != nil {
+		return err
 	}
-	if err == nil {
-		err = j.largeFiles(m, tree)
+	if _, err := j.gitIn(tree, "checkout", "--quiet", "--detach", "--no-recurse-submodules", commit, "--"); err != nil {
+		return err
 	}
-	return err
+	return j.largeFiles(m, tree)
 }
 
 // largeFiles replaces the pointers of Git LFS with the contents of the files. It leaves the
@@ -54,12 +56,18 @@ func (j *job) largeFiles(m *mirror, tree string) error {
 	if err != nil || pointers == "" {
 		return err
 	}
+
 	reason := "the policy of this worker bounds the hosts that git may ask"
 	if len(j.r.cfg.Hosts) == 0 {
 		// Without all three filters, git-lfs considers itself not installed: it fetches the
 		// files, leaves the pointers, and exits with 0.
-		const clean, smudge, process = "filter.lfs.clean=git-lfs clean -- %f", "filter.lfs.smudge=git-lfs smudge -- %f", "filter.lfs.process=git-lfs filter-process"
-		_, err = j.git(m.scheme, "", "-C", tree, "-c", clean, "-c", smudge, "-c", process, "-c", "filter.lfs.required=true", "lfs", "pull")
+		_, err = j.git(m.scheme, "", "-C", tree,
+			"-c", "filter.lfs.clean=git-lfs clean -- %f",
+			"-c", "filter.lfs.smudge=git-lfs smudge -- %f",
+			"-c", "filter.lfs.process=git-lfs filter-process",
+			"-c", "filter.lfs.required=true",
+			"lfs", "pull")
+
 		var failed *gitError
 		switch {
 		case !errors.As(err, &failed):
@@ -70,6 +78,7 @@ func (j *job) largeFiles(m *mirror, tree string) error {
 			reason = failed.line()
 		}
 	}
+
 	fmt.Fprintf(j.a.Stderr, "scagent: %d large files (LFS) remain pointers: %s\n", strings.Count(pointers, "\x00"), reason)
 	return nil
 }
