@@ -21,13 +21,17 @@ func (c *cache) get(source string) (*Program, error) {
 	c.mu.Lock()
 	compile := c.results[source]
 	if compile == nil {
-		if c.results == nil || len(c.results) == maxPrograms || c.bytes+len(source) > maxSourceBytes {
-			c.results, c.bytes = make(map[string]func() (*Program, error)), 0
+		full := len(c.results) == maxPrograms || c.bytes+len(source) > maxSourceBytes
+		if c.results == nil || full {
+			c.results = make(map[string]func() (*Program, error))
+			c.bytes = 0
 		}
+
 		compile = sync.OnceValues(func() (*Program, error) { return Compile(source) })
 		c.results[source] = compile
 		c.bytes += len(source)
 	}
 	c.mu.Unlock()
+
 	return compile()
 }

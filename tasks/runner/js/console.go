@@ -21,6 +21,7 @@ func (e *evaluation) defineConsole() {
 		} else {
 			v = e.newConsole()
 		}
+
 		// This fails if the script has frozen its globals. Then each use creates a new console.
 		_ = global.DefineDataProperty("console", v, goja.FLAG_TRUE, goja.FLAG_TRUE, goja.FLAG_FALSE)
 		return v
@@ -40,6 +41,7 @@ func (e *evaluation) newConsole() *goja.Object {
 			c.Set(name, v)
 		}
 	}
+
 	method(func(args []goja.Value) { e.print(e.stdout, "", args) }, "log", "info", "debug")
 	method(func(args []goja.Value) { e.print(e.stderr, "", args) }, "error", "warn")
 	method(e.trace, "trace")
@@ -106,6 +108,7 @@ func (e *evaluation) directives(format string, args []goja.Value) (string, []goj
 		case len(args) == 0:
 			return d
 		}
+
 		v := args[0]
 		args = args[1:]
 		return e.directive(d[1], v)
@@ -149,10 +152,12 @@ func (e *evaluation) number(d byte, v goja.Value) string {
 	case d == 'd':
 		return primitive(v.ToNumber())
 	}
+
 	name := "parseFloat"
 	if d == 'i' {
 		name = "parseInt"
 	}
+
 	parse, ok := goja.AssertFunction(e.rt.Get(name))
 	if !ok {
 		return "NaN"

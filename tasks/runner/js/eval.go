@@ -29,14 +29,14 @@ const MaxCalls = 2048
 // eval evaluates a script, which was compiled to p, until it has ended or ctx ends. Output is dropped where a
 // writer is nil, and errors of Write are ignored.
 //
-// eval sets Code, Text, Value and
-// Encoding of the outcome. The code is OK, Failed, BadInput, or Panic for a defect
-// of the engine. If ctx has ended, it is Timeout or Cancelled, even if the script
-// has a result.
+// eval sets Code, Text, Value and Encoding of the outcome. The code is OK, Failed, BadInput, or Panic
+// for a defect of the engine. If ctx has ended, it is Timeout or Cancelled, even if the script has a
+// result.
 func eval(ctx context.Context, p *Program, s *child.Script, stdout, stderr io.Writer) (out tasks.Outcome) {
 	if ctx.Err() != nil {
 		return stopped(ctx)
 	}
+
 	e := newEvaluation(p, s.Seed, stdout, stderr)
 	defer context.AfterFunc(ctx, func() { e.rt.Interrupt(context.Cause(ctx)) })() // a late interrupt does no harm: no other script uses rt
 	defer func() {
@@ -44,6 +44,7 @@ func eval(ctx context.Context, p *Program, s *child.Script, stdout, stderr io.Wr
 			out = panicked(p, e.stderr)
 		}
 	}()
+
 	value, err := e.run(p, s.Args)
 	switch {
 	case ctx.Err() != nil:
@@ -65,6 +66,7 @@ func panicked(p any, stderr io.Writer) tasks.Outcome {
 	if slices.Contains(tooLong, text) {
 		return tasks.Outcome{Code: tasks.Failed, Text: "RangeError: a string or a list is too long"}
 	}
+
 	out := tasks.Outcome{Code: tasks.Panic, Text: oneLine("panic: " + text)}
 	if stderr != nil {
 		fmt.Fprintf(stderr, "%s\n\n%s", out.Text, debug.Stack())
@@ -75,7 +77,7 @@ func panicked(p any, stderr io.Writer) tasks.Outcome {
 // stopped returns the outcome of an evaluation whose context has ended.
 func stopped(ctx context.Context) tasks.Outcome { return process.Failure(ctx, ctx.Err()) }
 
-// evaluation is the state of one call of Eval. Only its goroutine uses it.
+// evaluation is the state of one call of eval. Only its goroutine uses it.
 type evaluation struct {
 	rt             *goja.Runtime
 	shift          int // see Program
@@ -94,6 +96,7 @@ func newEvaluation(p *Program, seed [2]uint64, stdout, stderr io.Writer) *evalua
 
 		rejected: map[*goja.Promise]int{},
 	}
+
 	e.rt.SetMaxCallStackSize(MaxCalls)
 	e.rt.SetParserOptions(parser.WithDisableSourceMaps)
 	e.rt.SetRandSource(rand.New(rand.NewPCG(seed[0], seed[1])).Float64)
@@ -108,6 +111,7 @@ func (e *evaluation) run(p *Program, list []json.RawMessage) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	v, err := e.rt.RunProgram(p.code)
 	if err != nil {
 		return nil, err
@@ -119,12 +123,14 @@ func (e *evaluation) run(p *Program, list []json.RawMessage) ([]byte, error) {
 	} else if len(args) > 0 {
 		return nil, process.BadInput("the source is %s and not a function: it takes no arguments", kindOf(v))
 	}
+
 	if v, err = e.await(v); err != nil {
 		return nil, err
 	}
 	if err := e.unhandled(); err != nil {
 		return nil, err
 	}
+
 	var value []byte
 	err = e.try(func() (err error) {
 		value, err = encodeResult(e.rt, v)
@@ -139,6 +145,7 @@ func (e *evaluation) arguments(list []json.RawMessage) ([]goja.Value, error) {
 	if len(list) == 0 {
 		return nil, nil
 	}
+
 	parse, _ := goja.AssertFunction(e.rt.Get("JSON").ToObject(e.rt).Get("parse"))
 	args := make([]goja.Value, len(list))
 	for i, text := range list {
@@ -163,6 +170,7 @@ func (e *evaluation) await(v goja.Value) (goja.Value, error) {
 	if !ok || o.ExportType() != promiseType {
 		return v, nil
 	}
+
 	p := o.Export().(*goja.Promise)
 	switch p.State() {
 	case goja.PromiseStateFulfilled:
@@ -188,7 +196,9 @@ func (e *evaluation) unhandled() error {
 	if len(e.rejected) == 0 {
 		return nil
 	}
-	first := slices.MinFunc(slices.Collect(maps.Keys(e.rejected)), func(p, q *goja.Promise) int { return e.rejected[p] - e.rejected[q] })
+
+	byOrder := func(p, q *goja.Promise) int { return e.rejected[p] - e.rejected[q] }
+	first := slices.MinFunc(slices.Collect(maps.Keys(e.rejected)), byOrder)
 	return &rejection{reason: first.Result(), unhandled: true}
 }
 
@@ -214,6 +224,7 @@ func (e *evaluation) failure(err error) tasks.Outcome {
 	if bad, ok := err.(*process.Error); ok {
 		return tasks.Outcome{Code: bad.Code, Text: oneLine(bad.Text)}
 	}
+
 	line, stack := e.describe(err)
 	if stack != "" {
 		io.WriteString(e.stderr, stack)

@@ -45,18 +45,24 @@ func Compile(source string) (p *Program, err error) {
 			p, err = nil, errors.New(oneLine(fmt.Sprintf("the source cannot be compiled: %v", r)))
 		}
 	}()
+
 	if err := checkNesting(source); err != nil {
 		return nil, err
 	}
+
 	p, asExpression := compileExpression(source)
 	if asExpression == nil {
 		return p, nil
 	}
+
 	p, asProgram := compileProgram(source)
-	switch {
-	case asProgram == nil:
+	if asProgram == nil {
 		return p, nil
-	case cmp.Or(asExpression.Line-asProgram.Line, asExpression.Column-asProgram.Column) > 0: // the later error belongs to the form that the user meant
+	}
+
+	// The later error belongs to the form that the user meant.
+	order := cmp.Or(asExpression.Line-asProgram.Line, asExpression.Column-asProgram.Column)
+	if order > 0 {
 		return nil, explain(source, asExpression)
 	}
 	return nil, explain(source, asProgram)
@@ -71,12 +77,17 @@ func compileExpression(source string) (*Program, *SyntaxError) {
 	if err != nil {
 		switch lines := 1 + strings.Count(source, "\n"); {
 		case err.Line > lines: // in after
-			err = &SyntaxError{Line: lines, Column: len(source) - strings.LastIndexByte(source, '\n'), Text: "Unexpected end of input"}
+			err = &SyntaxError{
+				Line:   lines,
+				Column: len(source) - strings.LastIndexByte(source, '\n'),
+				Text:   "Unexpected end of input",
+			}
 		case err.Line == 1:
 			err.Column -= len(before)
 		}
 		return nil, err
 	}
+
 	if statement, ok := tree.Body[0].(*ast.ExpressionStatement); ok && len(tree.Body) == 1 {
 		list, ok := statement.Expression.(*ast.ArrayLiteral)
 		if ok && len(list.Value) == 1 && isExpression(list.Value[0]) {
@@ -110,6 +121,7 @@ func parse(text string) (*ast.Program, *SyntaxError) {
 	if err == nil {
 		return tree, nil
 	}
+
 	var list parser.ErrorList
 	if errors.As(err, &list) && len(list) > 0 {
 		return nil, at(list[0].Position, list[0].Message)
@@ -122,10 +134,12 @@ func compileTree(tree *ast.Program, shift int) (*Program, *SyntaxError) {
 	if failed == nil {
 		return &Program{code: code, shift: shift}, nil
 	}
+
 	var syntax *goja.CompilerSyntaxError
 	if !errors.As(failed, &syntax) || syntax.File == nil {
 		return nil, at(file.Position{Line: 1, Column: 1}, failed.Error())
 	}
+
 	err := at(syntax.File.Position(syntax.Offset), syntax.Message)
 	if err.Line == 1 {
 		err.Column -= shift
@@ -140,17 +154,25 @@ func at(p file.Position, text string) *SyntaxError {
 // checkNesting returns an error if brackets nest deeper than maxNesting. It also counts
 // the brackets in strings, because real sources stay far below the limit.
 func checkNesting(source string) error {
-	depth, line, start := 0, 1, 0
+	depth := 0
+	line := 1
+	start := 0
 	for i := range len(source) {
 		switch source[i] {
 		case '(', '[', '{':
-			if depth++; depth > maxNesting {
-				return &SyntaxError{Line: line, Column: i - start + 1, Text: fmt.Sprintf("brackets nest more than %d deep", maxNesting)}
+			depth++
+			if depth > maxNesting {
+				return &SyntaxError{
+					Line:   line,
+					Column: i - start + 1,
+					Text:   fmt.Sprintf("brackets nest more than %d deep", maxNesting),
+				}
 			}
 		case ')', ']', '}':
 			depth = max(depth-1, 0)
 		case '\n':
-			line, start = line+1, i+1
+			line = line + 1
+			start = i + 1
 		}
 	}
 	return nil

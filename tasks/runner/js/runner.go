@@ -24,7 +24,8 @@ type Runner struct {
 // New returns a Runner. It evaluates scripts in child processes if the program
 // offers Child as a helper with the name Helper, see package helper.
 func New(cfg Config) *Runner {
-	cfg.Helper, cfg.MemoryBytes = Helper, cmp.Or(cfg.MemoryBytes, DefaultMemoryBytes)
+	cfg.Helper = Helper
+	cfg.MemoryBytes = cmp.Or(cfg.MemoryBytes, DefaultMemoryBytes)
 	children, _ := child.New(cfg) // fails if the program offers no helper
 	return &Runner{children: children}
 }

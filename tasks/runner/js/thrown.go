@@ -34,7 +34,8 @@ func (e *evaluation) describe(err error) (line, stack string) {
 	var head, frames string
 	switch err := err.(type) { // not errors.As, because unwrapping an Exception runs code of the script
 	case *goja.StackOverflowError:
-		head, frames = fmt.Sprintf("RangeError: calls nest more than %d deep", MaxCalls), e.frames(err.Stack())
+		head = fmt.Sprintf("RangeError: calls nest more than %d deep", MaxCalls)
+		frames = e.frames(err.Stack())
 	case *goja.Exception:
 		head, frames = e.thrown(err.Value(), err.Stack())
 	case *rejection:
@@ -45,6 +46,7 @@ func (e *evaluation) describe(err error) (line, stack string) {
 	default:
 		return oneLine(err.Error()), ""
 	}
+
 	line = oneLine(head)
 	if at := position.FindStringSubmatch(frames); at != nil {
 		line += " (at line " + at[1] + ")"
@@ -57,17 +59,27 @@ func (e *evaluation) describe(err error) (line, stack string) {
 func (e *evaluation) thrown(v goja.Value, stack []goja.StackFrame) (head, frames string) {
 	if isError(v) {
 		var text string
-		if err := e.try(func() error { text = e.errorText(v.(*goja.Object)); return nil }); err != nil {
+		err := e.try(func() error {
+			text = e.errorText(v.(*goja.Object))
+			return nil
+		})
+		if err != nil {
 			return "an error that throws when it is read", e.frames(stack)
 		}
+
 		head, frames, ok := strings.Cut(text, frameStart)
 		if ok {
 			frames = frameStart[1:] + frames + "\n"
 		}
 		return head, frames
 	}
+
 	var text []byte
-	if err := e.try(func() error { text = show(e, v); return nil }); err != nil {
+	err := e.try(func() error {
+		text = show(e, v)
+		return nil
+	})
+	if err != nil {
 		text = []byte(kindOf(v))
 	}
 	return "thrown: " + string(text), e.frames(stack)
@@ -85,6 +97,7 @@ func (e *evaluation) errorText(o *goja.Object) string {
 	if !ok {
 		return hint(o.String())
 	}
+
 	head, frames, ok := strings.Cut(e.tidy(s.String()), frameStart)
 	if !ok {
 		return hint(head)
@@ -118,16 +131,19 @@ var (
 // tidy converts a stack of the engine to the form of Node.
 func (e *evaluation) tidy(stack string) string {
 	lines := strings.Split(strings.TrimRight(stack, "\n"), "\n")
-	kept, frames := lines[:0], 0
+	kept := lines[:0]
+	frames := 0
 	for _, l := range lines {
 		if at, ok := strings.CutPrefix(l, "\tat "); ok {
-			if frames++; frames > maxFrames {
+			frames++
+			if frames > maxFrames {
 				continue
 			}
 			l = "    at " + frame.ReplaceAllStringFunc(at, e.place)
 		}
 		kept = append(kept, l)
 	}
+
 	if frames > maxFrames {
 		kept = append(kept, fmt.Sprintf("    ... and %d more", frames-maxFrames))
 	}
@@ -138,22 +154,36 @@ func (e *evaluation) tidy(stack string) string {
 // the column, see Program.shift.
 func (e *evaluation) place(s string) string {
 	m := frame.FindStringSubmatch(s)
+	file, line := m[1], m[2]
 	column, _ := strconv.Atoi(m[3])
-	if m[2] == "1" && strings.TrimPrefix(m[1], "(") == fileName {
+
+	if line == "1" && strings.TrimPrefix(file, "(") == fileName {
 		column = max(column-e.shift, 1)
 	}
-	return m[1] + ":" + m[2] + ":" + strconv.Itoa(column)
+	return file + ":" + line + ":" + strconv.Itoa(column)
 }
 
 // absent are names that scripts for Node or browsers use, with the feature that is missing here.
 var absent = map[string]string{
-	"require": "modules", "module": "modules", "exports": "modules",
-	"process": "processes", "Buffer": "Buffer; use Uint8Array",
-	"setTimeout": "timers", "setInterval": "timers", "setImmediate": "timers", "queueMicrotask": "timers",
-	"clearTimeout": "timers", "clearInterval": "timers", "clearImmediate": "timers",
-	"fetch": "network", "XMLHttpRequest": "network", "WebSocket": "network",
-	"window": "browser", "document": "browser",
-	"import": "modules", "export": "modules",
+	"require":        "modules",
+	"module":         "modules",
+	"exports":        "modules",
+	"process":        "processes",
+	"Buffer":         "Buffer; use Uint8Array",
+	"setTimeout":     "timers",
+	"setInterval":    "timers",
+	"setImmediate":   "timers",
+	"queueMicrotask": "timers",
+	"clearTimeout":   "timers",
+	"clearInterval":  "timers",
+	"clearImmediate": "timers",
+	"fetch":          "network",
+	"XMLHttpRequest": "network",
+	"WebSocket":      "network",
+	"window":         "browser",
+	"document":       "browser",
+	"import":         "modules",
+	"export":         "modules",
 }
 
 // hint explains the error for an undefined name if Node or browsers define it.
@@ -170,6 +200,7 @@ func explain(source string, err *SyntaxError) *SyntaxError {
 	if err.Line > len(lines) || err.Column < 1 || err.Column > len(lines[err.Line-1]) {
 		return err
 	}
+
 	for _, word := range []string{"import", "export"} {
 		if strings.HasPrefix(lines[err.Line-1][err.Column-1:], word) {
 			err.Text = fmt.Sprintf("%s is not available in scagent's js: it has no %s", word, absent[word])

@@ -80,10 +80,14 @@ func (e *encoder) put(key string, v goja.Value) (present bool, err error) {
 	if err := e.bounded(); err != nil {
 		return false, err
 	}
+
 	o, isObject := v.(*goja.Object)
-	if isObject && e.show != nil && e.special(o) {
-		return true, nil
+	if isObject && e.show != nil {
+		if appended := e.special(o); appended {
+			return true, nil
+		}
 	}
+
 	if isObject || v != nil && goja.IsBigInt(v) {
 		if f, ok := goja.AssertFunction(v.ToObject(e.rt).Get("toJSON")); ok {
 			if v, err = f(v, e.rt.ToValue(key)); err != nil {
@@ -92,6 +96,7 @@ func (e *encoder) put(key string, v goja.Value) (present bool, err error) {
 			o, isObject = v.(*goja.Object)
 		}
 	}
+
 	if isObject {
 		switch o.ClassName() {
 		case "Number":
@@ -140,6 +145,7 @@ func (e *encoder) object(key string, o *goja.Object) (present bool, err error) {
 	if _, ok := goja.AssertFunction(o); ok {
 		return false, nil // with e.show, special has appended it
 	}
+
 	switch circular := slices.ContainsFunc(e.path, func(l level) bool { return l.of == o }); {
 	case circular && e.show == nil:
 		return false, e.unfit(key, errCircular)
@@ -152,7 +158,8 @@ func (e *encoder) object(key string, o *goja.Object) (present bool, err error) {
 		e.buf = append(e.buf, "[...]"...)
 		return true, nil
 	}
-	e.path = append(e.path, level{key, o})
+
+	e.path = append(e.path, level{key: key, of: o})
 	if isArray(o) {
 		err = e.list(o)
 	} else {
@@ -169,6 +176,7 @@ func (e *encoder) list(o *goja.Object) error {
 		if i > 0 {
 			e.buf = append(e.buf, ',')
 		}
+
 		key := strconv.FormatInt(i, 10)
 		present, err := e.put(key, o.Get(key))
 		if err != nil {
@@ -178,6 +186,7 @@ func (e *encoder) list(o *goja.Object) error {
 			e.buf = append(e.buf, "null"...)
 		}
 	}
+
 	e.buf = append(e.buf, ']')
 	return e.bounded()
 }
@@ -190,6 +199,7 @@ func (e *encoder) members(o *goja.Object) error {
 		if !first {
 			e.buf = append(e.buf, ',')
 		}
+
 		e.buf = append(appendQuoted(e.buf, key), ':')
 		present, err := e.put(key, o.Get(key))
 		if err != nil {
@@ -201,6 +211,7 @@ func (e *encoder) members(o *goja.Object) error {
 		}
 		first = false
 	}
+
 	e.buf = append(e.buf, '}')
 	return e.bounded()
 }
@@ -215,6 +226,7 @@ func (e *encoder) special(o *goja.Object) bool {
 		e.buf = append(e.buf, ']')
 		return true
 	}
+
 	switch {
 	case isError(o):
 		e.buf = append(e.buf, e.show.errorText(o)...)
@@ -223,10 +235,13 @@ func (e *encoder) special(o *goja.Object) bool {
 		e.buf = append(e.buf, o.String()...)
 		return true
 	}
+
 	if tag, ok := o.GetSymbol(goja.SymToStringTag).(goja.String); ok {
 		switch name := tag.String(); name {
 		case "Map", "Set", "WeakMap", "WeakSet", "Promise": // {} in JSON
-			e.buf = append(append(append(e.buf, '['), name...), ']')
+			e.buf = append(e.buf, '[')
+			e.buf = append(e.buf, name...)
+			e.buf = append(e.buf, ']')
 			return true
 		}
 	}
@@ -238,6 +253,7 @@ func (e *encoder) unfit(key string, err error) error {
 	if len(e.path) == 0 {
 		return err
 	}
+
 	keys := make([]string, 0, len(e.path))
 	for _, l := range e.path[1:] {
 		keys = append(keys, l.key)
