@@ -30,6 +30,7 @@ func (cfg Config) crashed(c *children.Crash) tasks.Outcome {
 	case c.Signal != "":
 		return tasks.Outcome{Code: tasks.Signalled, Signal: c.Signal, Text: "the script's process was killed by " + c.Signal}
 	}
+
 	text := "the script's process ended: " + state
 	if _, after, ok := strings.Cut("\n"+c.Output, "\nfatal error: "); ok {
 		text, _, _ = strings.Cut(after, "\n")

@@ -4,11 +4,11 @@
 // the process has to end. Here that is a child process of the agent: the same
 // program, started as a helper (see package helper). The package does not know the
 // JavaScript engine: Serve, the main function of a child, gets the function that
-// evaluates scripts.
+// evaluates scripts. ps shows a child as "scagent __js".
 //
 // # The life of a child
 //
-// Package pool starts, reuses and stops the children. The first call starts a child, which takes some 10 ms. From then on
+// Package children starts, reuses and stops the children. The first call starts a child, which takes some 10 ms. From then on
 // the pool keeps one idle child more than are in use, so that a call does not have to wait for a start, not even after a
 // child was killed. A child is replaced after 10,000 calls, and if after a script it uses 64 MiB more than at its start,
 // or half of the memory limit of scripts.

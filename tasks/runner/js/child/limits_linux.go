@@ -19,14 +19,21 @@ import (
 func limitResources(memoryBytes int64) error {
 	helper.CloseInherited()
 	os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // fails if there is no /proc
+
 	data, err := dataBytes()
 	if err != nil {
 		return err
 	}
-	for _, l := range []struct {
+
+	limits := []struct {
 		resource int
 		n        uint64
-	}{{unix.RLIMIT_DATA, data + uint64(memoryBytes)}, {unix.RLIMIT_CORE, 0}, {unix.RLIMIT_NOFILE, 0}} {
+	}{
+		{unix.RLIMIT_DATA, data + uint64(memoryBytes)},
+		{unix.RLIMIT_CORE, 0},
+		{unix.RLIMIT_NOFILE, 0},
+	}
+	for _, l := range limits {
 		if err := unix.Setrlimit(l.resource, &unix.Rlimit{Cur: l.n, Max: l.n}); err != nil {
 			return os.NewSyscallError("setrlimit", err)
 		}
@@ -46,6 +53,7 @@ func dataBytes() (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	_, after, _ := strings.Cut(string(b), "VmData:")
 	var kib uint64
 	if _, err := fmt.Sscan(after, &kib); err != nil {
@@ -66,8 +74,10 @@ func starved(c *children.Crash, memoryBytes int64) bool {
 	if m == nil {
 		return false
 	}
+
 	addr, err := strconv.ParseUint(m[1], 16, 64)
-	return err == nil && addr < nearNil || c.MaxRSS >= memoryBytes/2 // MaxRSS also counts the memory of the agent at the start of the process
+	usedNil := err == nil && addr < nearNil
+	return usedNil || c.MaxRSS >= memoryBytes/2 // MaxRSS also counts the memory of the agent at the start of the process
 }
 
 // nearNil is larger than any offset in the structures that the collector allocates.

@@ -55,25 +55,41 @@ func New(cfg Config) (*Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Pool{cfg.Pool, children.Program{
-		Name:          "the script's process",
-		Spec:          process.Spec{Path: cmd.Path, Argv: cmd.Args, Env: []string{fmt.Sprint(memoryEnv, "=", cfg.MemoryBytes)}, User: cfg.User},
-		MaxFrameBytes: maxFrameBytes, MaxCalls: maxCalls, Spare: true, StartTimeout: startTimeout, Check: check, Crashed: cfg.crashed,
-	}}, nil
+
+	program := children.Program{
+		Name: "the script's process",
+		Spec: process.Spec{
+			Path: cmd.Path,
+			Argv: cmd.Args,
+			Env:  []string{fmt.Sprint(memoryEnv, "=", cfg.MemoryBytes)},
+			User: cfg.User,
+		},
+		MaxFrameBytes: maxFrameBytes,
+		MaxCalls:      maxCalls,
+		Spare:         true,
+		StartTimeout:  startTimeout,
+		Check:         check,
+		Crashed:       cfg.crashed,
+	}
+	return &Pool{Pool: cfg.Pool, program: program}, nil
 }
 
 // Call evaluates a script for an attempt in a child. It returns when nothing of the script runs any more.
 func (p *Pool) Call(ctx context.Context, a *tasks.Attempt, s *Script) tasks.Outcome {
 	input, _ := tasks.Pack(s) // cannot fail for these fields
 	if len(input) > maxFrameBytes {
-		return tasks.Outcome{Code: tasks.BadInput, Text: fmt.Sprintf("the source and its arguments take %d bytes, at most %d; send data as files", len(input), maxFrameBytes)}
+		return tasks.Outcome{
+			Code: tasks.BadInput,
+			Text: fmt.Sprintf("the source and its arguments take %d bytes, at most %d; send data as files", len(input), maxFrameBytes),
+		}
 	}
 	return p.Pool.Call(ctx, &p.program, &children.Call{Attempt: a, Stdout: a.Stdout, Input: input, Grace: answerTimeout})
 }
 
 // check accepts only the results that a script can have.
 func check(r *children.Result) error {
-	switch failures := []tasks.Code{tasks.Failed, tasks.BadInput, tasks.Panic, tasks.Cancelled}; {
+	failures := []tasks.Code{tasks.Failed, tasks.BadInput, tasks.Panic, tasks.Cancelled}
+	switch {
 	case slices.Contains(failures, r.Code) && r.Value == nil && r.Encoding == tasks.NoValue:
 	case r.Code != tasks.OK:
 		return fmt.Errorf("a result of code %s", r.Code)

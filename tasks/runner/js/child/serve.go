@@ -43,10 +43,13 @@ func Serve(start func() Evaluate) int {
 		fmt.Fprintln(os.Stderr, "scagent starts this command itself, to run scripts")
 		return 2
 	}
+
 	os.Clearenv()
-	in, out := stdio(os.Stdin), stdio(os.Stdout)
+	in := stdio(os.Stdin)
+	out := stdio(os.Stdout)
 	runtime.GOMAXPROCS(maxProcs)
 	debug.SetMaxStack(maxStack)
+
 	evaluate := start()
 	_, _ = time.Now().Zone() // reads the time zone's file while files can be opened
 	atStart := memoryInUse()
@@ -54,14 +57,23 @@ func Serve(start func() Evaluate) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 2
 	}
+
 	// Near this limit the garbage collector works harder.
 	debug.SetMemoryLimit(int64(atStart) + memoryBytes/4*3)
+
 	children.Serve(in, out, func(ctx context.Context, input []byte, stdout, stderr io.Writer) children.Result {
 		var s Script
 		tasks.Unpack(input, &s) // the agent is the same program, and has packed a Script
 		o := evaluate(ctx, &s, pieces{stdout}, pieces{stderr})
+
 		spent := memoryInUse() > atStart+min(maxHeld, uint64(memoryBytes)/2)
-		return children.Result{Code: o.Code, Text: o.Text, Value: o.Value, Encoding: o.Encoding, Spent: spent}
+		return children.Result{
+			Code:     o.Code,
+			Text:     o.Text,
+			Value:    o.Value,
+			Encoding: o.Encoding,
+			Spent:    spent,
+		}
 	})
 	return 0
 }
@@ -81,5 +93,6 @@ func (w pieces) Write(p []byte) (int, error) {
 func memoryInUse() uint64 {
 	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(s)
-	return s[0].Value.Uint64() - s[1].Value.Uint64()
+	total, released := s[0].Value.Uint64(), s[1].Value.Uint64()
+	return total - released
 }
