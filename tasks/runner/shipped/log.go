@@ -24,7 +24,10 @@ type lines struct {
 }
 
 func (l *lines) Write(b []byte) (int, error) {
-	if l.line = append(l.line, b...); bytes.HasSuffix(b, []byte("\n")) || len(l.line) > maxLineBytes { // the runtime prints word by word
+	l.line = append(l.line, b...)
+
+	// The runtime prints word by word.
+	if bytes.HasSuffix(b, []byte("\n")) || len(l.line) > maxLineBytes {
 		l.logger.Printf("[INFO] worker: output of a shipped program: program=%.12s text=%.*q", l.hash, maxLineBytes, bytes.TrimSpace(l.line))
 		l.line = nil
 	}
@@ -42,12 +45,14 @@ func (r records) Write(record []byte) (int, error) {
 	if err := d.Decode(&fields); err != nil || r.to == nil {
 		return len(record), err
 	}
+
 	var attrs []any
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		if key != slog.TimeKey && key != slog.LevelKey && key != slog.MessageKey {
 			attrs = append(attrs, key, fields[key])
 		}
 	}
+
 	var level slog.Level
 	level.UnmarshalText(fmt.Append(nil, fields[slog.LevelKey])) // after an error it is Info
 	r.to.Log(context.Background(), level, tasks.Clean(fmt.Sprint(fields[slog.MessageKey])), attrs...)

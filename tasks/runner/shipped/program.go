@@ -38,15 +38,23 @@ type program struct {
 
 func newProgram(hash string, cfg *workdir.Config, logger *log.Logger) *program {
 	path := filepath.Join(cfg.Root, "program-"+hash)
-	return &program{hash: hash, path: path, installing: make(chan struct{}, 1), Program: children.Program{
-		Name:          "the program",
-		Spec:          process.Spec{Argv: []string{path, argument}, Nets: cfg.Nets, User: cfg.User, Limits: cfg.Limits},
-		MaxFrameBytes: maxFrameBytes, OwnTimeout: true, Check: check, Crashed: crashed,
-		Output: func(a *tasks.Attempt) io.Writer {
-			logger.Printf("[INFO] worker: a shipped program starts: program=%.12s function=%q node=%s name=%q", hash, a.Task.Name, a.CallerID, a.Caller)
-			return &lines{logger: logger, hash: hash}
+	return &program{
+		hash:       hash,
+		path:       path,
+		installing: make(chan struct{}, 1),
+		Program: children.Program{
+			Name:          "the program",
+			Spec:          process.Spec{Argv: []string{path, argument}, Nets: cfg.Nets, User: cfg.User, Limits: cfg.Limits},
+			MaxFrameBytes: maxFrameBytes,
+			OwnTimeout:    true,
+			Check:         check,
+			Crashed:       crashed,
+			Output: func(a *tasks.Attempt) io.Writer {
+				logger.Printf("[INFO] worker: a shipped program starts: program=%.12s function=%q node=%s name=%q", hash, a.Task.Name, a.CallerID, a.Caller)
+				return &lines{logger: logger, hash: hash}
+			},
 		},
-	}}
+	}
 }
 
 // install copies the program to its file, unless that was done.
@@ -60,23 +68,28 @@ func (g *program) install(ctx context.Context, a *tasks.Attempt, c *tasks.Conten
 	if g.installed {
 		return nil
 	}
+
 	from, err := a.Open(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
+
 	to, err := os.OpenFile(g.path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o700)
 	if err != nil {
 		return err
 	}
+
 	sum := sha256.New() // the store does not check it for the first user, and the file serves all masters
-	if _, err = io.Copy(to, io.TeeReader(from, sum)); err == nil && hex.EncodeToString(sum.Sum(nil)) != g.hash {
+	_, err = io.Copy(to, io.TeeReader(from, sum))
+	if err == nil && hex.EncodeToString(sum.Sum(nil)) != g.hash {
 		err = errors.New("it does not have the hash that the task names")
 	}
 	if err = errors.Join(err, to.Chmod(0o711), to.Close()); err != nil {
 		os.Remove(g.path)
 		return err
 	}
+
 	g.installed = true
 	return nil
 }
@@ -101,5 +114,9 @@ func crashed(c *children.Crash) tasks.Outcome {
 	if m := runtimeError.FindStringSubmatch(c.Output); m != nil {
 		return tasks.Outcome{Code: tasks.Panic, Text: "panic: " + tasks.OneLine(m[1], function.MaxTextBytes)}
 	}
-	return tasks.Outcome{Code: tasks.Exit, Exit: c.Status, Text: fmt.Sprintf("the program ended with exit status %d before the function had returned", c.Status)}
+	return tasks.Outcome{
+		Code: tasks.Exit,
+		Exit: c.Status,
+		Text: fmt.Sprintf("the program ended with exit status %d before the function had returned", c.Status),
+	}
 }

@@ -29,7 +29,13 @@ type Runner struct {
 
 // New returns a Runner. Its programs are files in cfg.Root.
 func New(cfg workdir.Config, processes *children.Pool, registered *function.Registry, logger *log.Logger) *Runner {
-	return &Runner{registered: registered, cfg: cfg, logger: logger, processes: processes, programs: map[string]*program{}}
+	return &Runner{
+		registered: registered,
+		cfg:        cfg,
+		logger:     logger,
+		processes:  processes,
+		programs:   map[string]*program{},
+	}
 }
 
 // Close removes the programs. The caller closes the pool first.
@@ -47,17 +53,24 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	if a.Task.Ship == "" {
 		return r.registered.Run(ctx, a)
 	}
+
 	content := &a.Task.Inputs[0].Content // the worker has checked the task
 	g := r.acquire(content.Blob)
 	defer r.release(g)
 	if err := g.install(ctx, a, content); err != nil {
 		return process.Failure(ctx, fmt.Errorf("the program of %s: %w", a.Task.Name, err))
 	}
+
 	input, err := packRequest(ctx, a)
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
-	return r.processes.Call(ctx, &g.Program, &children.Call{Attempt: a, Stdout: records{a.Logger}, Input: input, Grace: cmp.Or(a.Task.Grace, r.cfg.Grace)})
+	return r.processes.Call(ctx, &g.Program, &children.Call{
+		Attempt: a,
+		Stdout:  records{a.Logger},
+		Input:   input,
+		Grace:   cmp.Or(a.Task.Grace, r.cfg.Grace),
+	})
 }
 
 // acquire returns the program with a hash for one call. The caller must call release.

@@ -36,8 +36,20 @@ func packRequest(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &request{Function: a.Task.Name, Packed: packed, Args: a.Task.Args, Metadata: a.Task.Metadata, Env: a.Env,
-		Task: a.ID[:], Run: a.Run[:], Attempt: a.N, Node: a.Node, Caller: a.Caller, CallerID: a.CallerID}
+
+	r := &request{
+		Function: a.Task.Name,
+		Packed:   packed,
+		Args:     a.Task.Args,
+		Metadata: a.Task.Metadata,
+		Env:      a.Env,
+		Task:     a.ID[:],
+		Run:      a.Run[:],
+		Attempt:  a.N,
+		Node:     a.Node,
+		Caller:   a.Caller,
+		CallerID: a.CallerID,
+	}
 	if deadline, ok := ctx.Deadline(); ok {
 		r.Timeout = max(1, time.Until(deadline))
 	}
@@ -50,6 +62,7 @@ func Serve(functions *function.Registry) {
 	if len(os.Args) != 2 || os.Args[1] != argument {
 		return
 	}
+
 	in, out, err := takeStreams()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "the program cannot serve its functions:", err)
@@ -67,6 +80,7 @@ func (h handler) call(ctx context.Context, input []byte, stdout, stderr io.Write
 	if err := tasks.Unpack(input, &r); err != nil {
 		return children.Result{Code: tasks.BadInput, Text: err.Error()}
 	}
+
 	if r.Timeout != 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, r.Timeout, &tasks.StopError{Reason: tasks.StopTimeout, After: r.Timeout})
@@ -76,10 +90,32 @@ func (h handler) call(ctx context.Context, input []byte, stdout, stderr io.Write
 		os.Setenv(name, value)
 		defer os.Unsetenv(name)
 	}
+
 	logger := slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	task := &tasks.Task{
+		Kind:      tasks.Function,
+		Name:      r.Function,
+		Packed:    r.Packed,
+		Args:      r.Args,
+		Metadata:  r.Metadata,
+		FileValue: true,
+	}
 	o := h.functions.Run(ctx, &tasks.Attempt{
-		Task: &tasks.Task{Kind: tasks.Function, Name: r.Function, Packed: r.Packed, Args: r.Args, Metadata: r.Metadata, FileValue: true},
-		ID:   tasks.ID(r.Task), Run: tasks.ID(r.Run), N: r.Attempt, Node: r.Node, Caller: r.Caller, CallerID: r.CallerID, Logger: logger, Stderr: stderr,
+		Task:     task,
+		ID:       tasks.ID(r.Task),
+		Run:      tasks.ID(r.Run),
+		N:        r.Attempt,
+		Node:     r.Node,
+		Caller:   r.Caller,
+		CallerID: r.CallerID,
+		Logger:   logger,
+		Stderr:   stderr,
 	})
-	return children.Result{Code: o.Code, Final: o.Fault == tasks.FaultFinal, Text: o.Text, Value: o.Value, Encoding: o.Encoding}
+	return children.Result{
+		Code:     o.Code,
+		Final:    o.Fault == tasks.FaultFinal,
+		Text:     o.Text,
+		Value:    o.Value,
+		Encoding: o.Encoding,
+	}
 }
