@@ -55,6 +55,7 @@ func (w *Worker) forgetLocked(a *attempt) {
 	for i := range a.files {
 		w.cfg.Release(&a.files[i])
 	}
+
 	a.discardOutput()
 	w.unstoreLocked(a)
 	delete(w.attempts, a.key)
@@ -120,8 +121,8 @@ func (a *attempt) stopLocked(r tasks.StopReason) {
 	}
 }
 
-// patience returns how long a is kept without a link to its master.
-func (w *Worker) patience(a *attempt) time.Duration {
+// keepTime returns how long a is kept without a link to its master.
+func (w *Worker) keepTime(a *attempt) time.Duration {
 	switch {
 	case a.stored != nil && len(a.files) == 0: // files may take much room
 		return max(0, a.stored.since+w.cfg.Retain-w.cfg.Clock.Now())
@@ -136,11 +137,14 @@ func (w *Worker) patience(a *attempt) time.Duration {
 // expireLocked starts the timer that drops a, unless its master connects again in time.
 func (w *Worker) expireLocked(a *attempt) {
 	a.stopExpiry()
+
 	var timer *time.Timer
-	timer = time.AfterFunc(w.patience(a), func() {
+	timer = time.AfterFunc(w.keepTime(a), func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if a.link == nil && w.attempts[a.key] == a && a.expire == timer { // otherwise it has started meanwhile
+
+		current := w.attempts[a.key] == a && a.expire == timer // otherwise it has started meanwhile
+		if a.link == nil && current {
 			w.cfg.History.Add(history.Event{Name: history.LeaseLost, Task: a.key.Task, N: a.key.N, What: history.ByWorker})
 			w.cfg.Logger.Printf("[WARN] worker: master is gone, attempt given up: task=%s attempt=%d", a.key.Task, a.key.N)
 			w.dropLocked(a)

@@ -33,10 +33,11 @@ var (
 // causeOf is the rule for a task that runs when its agent is stopped. programs are the stoppers among its
 // processes, and age is how long it has run.
 func causeOf(t *tasks.Task, programs []string, age time.Duration) cause {
+	runsPrograms := t.Kind == tasks.Command || t.Kind == tasks.File || t.Kind == tasks.Git
 	switch {
 	case len(programs) > 0:
 		return theCause
-	case t.Bound && age < suspectAge && (t.Kind == tasks.Command || t.Kind == tasks.File || t.Kind == tasks.Git):
+	case t.Bound && age < suspectAge && runsPrograms:
 		return maybeTheCause
 	}
 	return notTheCause
@@ -47,6 +48,7 @@ func causeOf(t *tasks.Task, programs []string, age time.Duration) cause {
 // Drain would wait for them in vain. Package managers do not wait, and must not be interrupted.
 func (w *Worker) BeginStop() {
 	running := w.cfg.Running(stoppers)
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.draining = true
@@ -54,17 +56,21 @@ func (w *Worker) BeginStop() {
 		if a.phase != wire.Running || a.stopReason != 0 {
 			continue
 		}
+
 		programs := running[a.key.Task.String()]
 		if len(a.task.Argv) > 0 { // the service manager may have ended the processes together with the agent
 			if main := filepath.Base(a.task.Argv[0]); slices.Contains(stoppers, main) && !slices.Contains(programs, main) {
 				programs = append(programs, main)
 			}
 		}
-		if a.cause = causeOf(&a.task, programs, time.Since(a.began)); a.cause != theCause {
+		a.cause = causeOf(&a.task, programs, time.Since(a.began))
+		if a.cause != theCause {
 			continue
 		}
+
 		w.cfg.Logger.Printf("[INFO] worker: a task stops this agent: task=%s programs=%q", a.key.Task, programs)
-		if !slices.ContainsFunc(programs, func(p string) bool { return slices.Contains(packageManagers, p) }) {
+		isPackageManager := func(program string) bool { return slices.Contains(packageManagers, program) }
+		if !slices.ContainsFunc(programs, isPackageManager) {
 			a.stopped.Store(true)
 			a.stopLocked(tasks.StopCancel)
 		}

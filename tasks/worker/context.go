@@ -27,17 +27,21 @@ func (c *runContext) standard() context.Context {
 	if c.ctx != nil {
 		return c.ctx
 	}
+
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
+
 	if !c.deadline.IsZero() {
 		inner, cancel := context.WithDeadlineCause(c.ctx, c.deadline, &tasks.StopError{Reason: tasks.StopTimeout, After: c.timeout})
 		outer := c.cancel
-		c.ctx, c.cancel = inner, func(cause error) {
+		c.ctx = inner
+		c.cancel = func(cause error) {
 			if !timedOut(cause) { // at the deadline inner ends by itself, with context.DeadlineExceeded
 				outer(cause)
 				cancel()
 			}
 		}
 	}
+
 	if c.cause != nil {
 		c.cancel(c.cause)
 	}
@@ -51,6 +55,7 @@ func (c *runContext) stop(cause error) {
 	if c.cause != nil {
 		return
 	}
+
 	c.cause = cause
 	if c.cancel != nil {
 		c.cancel(cause)

@@ -6,6 +6,11 @@
 // see output. Its outcome is kept until the master has acknowledged it. The slots stay in use
 // until the runner has returned.
 //
+// The worker does not know where a task came from. It checks the task against its policy
+// (Config.Check) before it accepts an attempt. Each master counts resources such as GPUs for its
+// own tasks, and the worker counts them again for all masters. The master gets a start message only
+// if the attempt still runs after a millisecond.
+//
 // # When a link breaks
 //
 // Attempts continue. On the next link, the master names the attempts that it still wants, and
@@ -38,5 +43,6 @@
 // # Goroutines
 //
 // Each running attempt has a goroutine, which afterwards runs the next queued attempt. Messages are
-// handled on the goroutine of their link, and never block.
+// handled on the goroutine of their link, and never block. Close waits for all goroutines, except for a
+// runner that ignores its context. Its error then names the task.
 package worker

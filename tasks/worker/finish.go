@@ -20,17 +20,29 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 
 	w.mu.Lock()
 	w.stats.ended(a.task.Kind, o)
+
 	if w.cfg.History.On() {
 		why := o.Code
 		if o.Fault == tasks.FaultStart {
 			why = tasks.Busy
 		}
-		w.cfg.History.Add(history.Event{Name: history.Finished, Task: a.key.Task, N: a.key.N, Hash: history.Hash(o), Why: why.String()})
+		w.cfg.History.Add(history.Event{
+			Name: history.Finished,
+			Task: a.key.Task,
+			N:    a.key.N,
+			Hash: history.Hash(o),
+			Why:  why.String(),
+		})
 	}
-	a.phase, a.result, a.files = wire.Finished, result, files
+
+	a.phase = wire.Finished
+	a.result = result
+	a.files = files
+
 	if a.stall != nil {
 		a.stall.Stop()
 	}
+
 	switch {
 	case record == nil || a.abandoned || w.closed:
 	case len(files) > 0:
@@ -38,7 +50,21 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	default:
 		w.storeLocked(a, record)
 	}
-	unsent := false
+
+	unsent := w.deliverLocked(a)
+	l := a.link
+	next := w.leaveLocked(a)
+	w.mu.Unlock()
+
+	if unsent {
+		w.report(a, l)
+	}
+	return next
+}
+
+// deliverLocked sends the outcome of an attempt that has ended, if that is possible now. It reports
+// whether output must be sent first. The caller then calls report, without the lock.
+func (w *Worker) deliverLocked(a *attempt) (unsent bool) {
 	switch {
 	case a.abandoned || w.closed:
 		if !a.abandoned && a.link != nil {
@@ -50,15 +76,9 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	case a.out.Load().sent():
 		a.sendOutcomeLocked(a.link)
 	default:
-		unsent = true
+		return true
 	}
-	l := a.link
-	next := w.leaveLocked(a)
-	w.mu.Unlock()
-	if unsent {
-		w.report(a, l)
-	}
-	return next
+	return false
 }
 
 // complete sets the fields of an outcome that the runner does not set. If the attempt was stopped
@@ -67,25 +87,37 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	if o.Finished.IsZero() {
 		o.Finished = time.Now()
 	}
-	if a.stopped.Load() && o.Code == tasks.Cancelled || terminated(o) && w.endsSoon() {
+
+	stoppedWithWorker := a.stopped.Load() && o.Code == tasks.Cancelled
+	if terminated(o) {
+		stoppedWithWorker = w.endsSoon() // may wait
+	}
+	if stoppedWithWorker {
 		w.interrupted(a, o)
 	}
+
 	if o.Fault == tasks.FaultUnknown {
 		o.Fault = tasks.Blame(o.Code, true)
 	}
+
 	if o.Fault == tasks.FaultStart && (o.Code == tasks.Internal || o.Code == tasks.Busy) {
 		w.cfg.Unable()
 	}
 	if len(o.Value) > tasks.MaxValueBytes {
 		w.fileValue(o)
 	}
+
 	o.StdoutBytes, o.StderrBytes = a.out.Load().totals()
 }
 
 // terminated reports whether a program was ended by a SIGTERM from elsewhere. An attempt that this
 // worker stopped has another code.
 func terminated(o *tasks.Outcome) bool {
-	return o.Code == tasks.Signalled && o.Signal == "SIGTERM" || o.Code == tasks.Exit && o.Exit == 128+15
+	const shellStatus = 128 + 15 // of a shell whose child process got SIGTERM
+
+	bySignal := o.Code == tasks.Signalled && o.Signal == "SIGTERM"
+	byStatus := o.Code == tasks.Exit && o.Exit == shellStatus
+	return bySignal || byStatus
 }
 
 // A service manager may send SIGTERM to the agent and to all programs of its tasks at the same
@@ -112,12 +144,18 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 	w.mu.Lock()
 	cause := a.cause
 	w.mu.Unlock()
-	code, fault, text := tasks.Busy, tasks.FaultStopped, "worker stopped"
+
+	code := tasks.Busy
+	fault := tasks.FaultStopped
+	text := "worker stopped"
 	switch {
 	case cause == theCause:
-		code, fault, text = tasks.OK, tasks.FaultRestart, "it stopped its worker's agent"
+		code = tasks.OK
+		fault = tasks.FaultRestart
+		text = "it stopped its worker's agent"
 	case cause == maybeTheCause:
-		code, fault = tasks.Lost, tasks.FaultFinal
+		code = tasks.Lost
+		fault = tasks.FaultFinal
 		text = fmt.Sprintf("its worker's agent was stopped less than %v after it had begun; it may be the cause, and is not started again", suspectAge)
 	case a.atMostOnce:
 		code = tasks.Stopped
@@ -132,8 +170,17 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 		saved = nil
 	}
 
-	*o = tasks.Outcome{Code: code, Fault: fault, Text: text, Outputs: saved, Started: o.Started, Finished: o.Finished,
-		User: o.User, System: o.System, MaxRSS: o.MaxRSS}
+	*o = tasks.Outcome{
+		Code:     code,
+		Fault:    fault,
+		Text:     text,
+		Outputs:  saved,
+		Started:  o.Started,
+		Finished: o.Finished,
+		User:     o.User,
+		System:   o.System,
+		MaxRSS:   o.MaxRSS,
+	}
 }
 
 // fileValue stores the value of a function as a file, since it is too large for a message.
@@ -141,7 +188,12 @@ func (w *Worker) fileValue(o *tasks.Outcome) {
 	c, err := w.cfg.Store(o.Value)
 	o.Value = nil
 	if err != nil {
-		*o = tasks.Outcome{Code: tasks.Internal, Text: fmt.Sprintf("the result cannot be kept: %v", err), Started: o.Started, Finished: o.Finished}
+		*o = tasks.Outcome{
+			Code:     tasks.Internal,
+			Text:     fmt.Sprintf("the result cannot be kept: %v", err),
+			Started:  o.Started,
+			Finished: o.Finished,
+		}
 		return
 	}
 	o.Outputs = []tasks.OutputFile{{Name: tasks.ValueFile, Content: c}}
@@ -155,8 +207,12 @@ func (w *Worker) encode(k wire.Key, o *tasks.Outcome) (wire.Result, []tasks.Cont
 		for i := range o.Outputs {
 			w.cfg.Release(&o.Outputs[i].Content)
 		}
-		*o = tasks.Outcome{Code: tasks.Internal, Started: o.Started, Finished: o.Finished,
-			Text: fmt.Sprintf("the result does not fit into a message: %d files, %d bytes of value; pack the files into an archive", len(o.Outputs), len(o.Value))}
+		*o = tasks.Outcome{
+			Code:     tasks.Internal,
+			Started:  o.Started,
+			Finished: o.Finished,
+			Text:     fmt.Sprintf("the result does not fit into a message: %d files, %d bytes of value; pack the files into an archive", len(o.Outputs), len(o.Value)),
+		}
 		r, _ = wire.NewResult(k, o)
 		return r, nil
 	}
@@ -177,6 +233,7 @@ func filesOf(o *tasks.Outcome) (files []tasks.Content) {
 // outcome on l.
 func (w *Worker) report(a *attempt, l *wire.Link) {
 	a.out.Load().send()
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if a.link == l && a.phase == wire.Finished && w.attempts[a.key] == a {
@@ -201,6 +258,7 @@ func (w *Worker) audit(a *attempt, o *tasks.Outcome) {
 	if a.task.Kind == tasks.Function {
 		return
 	}
+
 	end := "ok"
 	switch {
 	case o.Fault == tasks.FaultStopped, o.Fault == tasks.FaultRestart:
@@ -208,6 +266,7 @@ func (w *Worker) audit(a *attempt, o *tasks.Outcome) {
 	case o.Code != tasks.OK:
 		end = o.Code.String()
 	}
+
 	switch {
 	case o.Fault == tasks.FaultRestart: // it has no exit status
 	case o.Signal != "":
@@ -215,6 +274,7 @@ func (w *Worker) audit(a *attempt, o *tasks.Outcome) {
 	case a.task.Kind != tasks.JS && (o.Code == tasks.OK || o.Exit != 0):
 		end += " exit=" + strconv.Itoa(o.Exit)
 	}
+
 	w.cfg.Logger.Printf("[INFO] worker: attempt ended: task=%s attempt=%d node=%s name=%q by=%q kind=%s command=%q user=%q took=%s reason=%s",
 		a.key.Task, a.key.N, a.master, a.masterName, a.task.By, a.task.Kind, a.task.Line(), w.cfg.User, o.Finished.Sub(o.Started).Round(time.Millisecond), end)
 }

@@ -22,23 +22,37 @@ func (w *Worker) attemptOfLocked(l *wire.Link, k wire.Key) *attempt {
 func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 	master := l.Peer()
 	a := &attempt{
-		w: w, key: o.Key, timeout: o.Timeout, atMostOnce: o.AtMostOnce, durable: o.Durable, link: l,
-		run: o.Run, index: o.Index, slots: int(int32(o.Slots)), master: master.Node, masterName: master.Name,
+		w:          w,
+		key:        o.Key,
+		timeout:    o.Timeout,
+		atMostOnce: o.AtMostOnce,
+		durable:    o.Durable,
+		link:       l,
+		run:        o.Run,
+		index:      o.Index,
+		slots:      int(int32(o.Slots)),
+		master:     master.Node,
+		masterName: master.Name,
 	}
+
 	if w.cfg.History.On() {
 		a.spec = history.HashBytes(o.Spec)
 	}
+
 	var err error
 	if a.task, err = wire.DecodeTask(o.Spec); err == nil {
 		err = a.task.Runnable()
 	}
-	a.needs, a.whole = tasks.NeedsOf(a.task.Need, a.slots), a.slots == tasks.AllSlots
+
+	a.needs = tasks.NeedsOf(a.task.Need, a.slots)
+	a.whole = a.slots == tasks.AllSlots
 	if a.task.Kind != tasks.Function || a.task.UsesSlot || a.needs != nil { // other functions are too quick for this
 		a.share = &share{env: w.cfg.Env}
 	}
 	if w.cfg.MaxGrace > 0 {
 		a.task.Grace = min(a.task.Grace, w.cfg.MaxGrace)
 	}
+
 	w.mu.Lock()
 	starts := w.acceptLocked(l, a, err)
 	if starts {
@@ -46,6 +60,7 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 		defer w.wg.Done()
 	}
 	w.mu.Unlock()
+
 	if starts { // without the lock, since a short task ends almost at once, and then needs the lock
 		w.start(a)
 	}
@@ -62,6 +77,7 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 		}
 		return false
 	}
+
 	switch {
 	case a.whole:
 		a.slots = w.cfg.Slots
@@ -70,11 +86,13 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 	case a.slots < 1:
 		err = fmt.Errorf("it takes %d slots", a.slots)
 	}
+
 	slotsFree := a.slots <= w.cfg.Slots-w.busy && w.queue.len() == 0 && a.needs == nil
 	if code, text := w.refusalLocked(a, slotsFree, err); code != tasks.OK {
 		w.rejectLocked(l, a.key, code, text)
 		return false
 	}
+
 	w.attempts[a.key] = a
 	if !slotsFree {
 		a.phase = wire.Queued
@@ -86,6 +104,7 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 		}
 		return false
 	}
+
 	starts = w.enterLocked(a)
 	w.reportBusyLocked()
 	return starts
@@ -93,7 +112,8 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 
 // refusalLocked returns why the worker does not accept a, or OK.
 func (w *Worker) refusalLocked(a *attempt, slotsFree bool, err error) (tasks.Code, string) {
-	switch unfit := w.unfitLocked(a); {
+	unfit := w.unfitLocked(a)
+	switch {
 	case w.draining:
 		return tasks.Draining, "the worker is draining"
 	case unfit != "":
@@ -103,6 +123,7 @@ func (w *Worker) refusalLocked(a *attempt, slotsFree bool, err error) (tasks.Cod
 	case err != nil:
 		return tasks.Refused, fmt.Sprintf("the task cannot be read: %v", err)
 	}
+
 	if err := w.cfg.Check(&a.task); err != nil {
 		return tasks.Refused, err.Error()
 	}
@@ -154,6 +175,7 @@ func (w *Worker) Ack(l *wire.Link, ks []wire.Key) {
 func (w *Worker) Recall(l *wire.Link, ks []wire.Key) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	var back []wire.Key
 	for _, k := range ks {
 		if a := w.attemptOfLocked(l, k); a != nil && a.phase == wire.Queued {
@@ -169,6 +191,7 @@ func (w *Worker) Recall(l *wire.Link, ks []wire.Key) {
 func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	a := w.attemptOfLocked(l, k)
 	switch {
 	case a == nil:
@@ -194,6 +217,7 @@ func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	states := make([]wire.AttemptState, len(held))
 	wanted := make(map[wire.Key]bool, len(held))
 	for i, h := range held {
@@ -205,6 +229,7 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 		}
 	}
 	l.SendState(states)
+
 	for _, a := range w.attempts {
 		switch {
 		case a.master != l.Peer().Node || wanted[a.key]:
@@ -214,6 +239,7 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 			w.dropLocked(a)
 		}
 	}
+
 	for _, h := range held {
 		if a := w.attemptOfLocked(l, h.Key); a != nil && !a.abandoned {
 			w.resumeLocked(a, l, h)
@@ -239,6 +265,7 @@ func (w *Worker) replyLocked(a *attempt, l *wire.Link) {
 	case wire.Running:
 		l.SendStarted(a.key)
 	}
+
 	switch {
 	case !a.out.Load().sent():
 		w.wg.Go(func() { w.report(a, l) })

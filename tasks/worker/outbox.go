@@ -61,10 +61,22 @@ type outbox struct {
 // recordOf returns the record for an attempt that has ended with o. It returns nil if the
 // outcome must not be stored.
 func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) []byte {
-	if w.cfg.Journal == nil || !a.durable || len(files) > 0 && w.cfg.Sync == nil {
+	if w.cfg.Journal == nil || !a.durable {
 		return nil
 	}
-	rec := outcomeRecord{Task: a.key.Task, N: a.key.N, Master: a.master, At: time.Now().UnixNano(), Clock: max(1, w.cfg.Clock.Now()), Outcome: wire.AppendOutcome(nil, o), Fault: o.Fault}
+	if len(files) > 0 && w.cfg.Sync == nil {
+		return nil
+	}
+
+	rec := outcomeRecord{
+		Task:    a.key.Task,
+		N:       a.key.N,
+		Master:  a.master,
+		At:      time.Now().UnixNano(),
+		Clock:   max(1, w.cfg.Clock.Now()),
+		Outcome: wire.AppendOutcome(nil, o),
+		Fault:   o.Fault,
+	}
 	rec.From, rec.Output = a.out.Load().record()
 	return rec.encode()
 }
@@ -73,12 +85,16 @@ func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) [
 // waiting for the write, because the outcome is safe as soon as the master has it.
 func (w *Worker) storeLocked(a *attempt, record []byte) {
 	b := &w.outbox
-	b.add(a, &stored{b.newest + 1, len(record), w.cfg.Clock.Now()})
-	w.cfg.Journal.Try(func(err error) { w.written(a, err) }, journal.Record{Kind: kindOutcome, ID: recordID(b.newest), Value: record})
+	b.add(a, &stored{number: b.newest + 1, size: len(record), since: w.cfg.Clock.Now()})
+	entry := journal.Record{Kind: kindOutcome, ID: recordID(b.newest), Value: record}
+	w.cfg.Journal.Try(func(err error) { w.written(a, err) }, entry)
+
+	// The oldest outcomes leave while the outbox is above its bounds.
 	for len(b.attempts) > w.cfg.MaxRetained || b.bytes > w.cfg.MaxRetainedBytes {
 		for b.attempts[b.oldest] == nil {
 			b.oldest++
 		}
+
 		old := b.attempts[b.oldest]
 		if old.link != nil { // it is being sent, from memory
 			w.unstoreLocked(old)
@@ -96,10 +112,11 @@ const storeFilesAfter = time.Second
 // storeWithFiles writes the files of an attempt to the disk, and then its record.
 func (w *Worker) storeWithFiles(a *attempt, record []byte) {
 	for i := range a.files {
-		if w.cfg.Sync(&a.files[i]) != nil { // usually the ack has removed it
+		if err := w.cfg.Sync(&a.files[i]); err != nil { // usually the ack has removed it
 			return
 		}
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.attempts[a.key] == a {
@@ -115,13 +132,16 @@ func (w *Worker) written(a *attempt, err error) {
 	if w.closed {
 		return
 	}
+
 	if err != nil && !w.outbox.failing {
 		w.cfg.Logger.Printf("[WARN] worker: outcomes do not survive a restart of this agent until they can be written: cause=%q", err)
 	}
+
 	w.outbox.failing = err != nil
 	if err == nil || a.stored == nil {
 		return
 	}
+
 	w.outbox.remove(a)
 	if a.link == nil {
 		w.expireLocked(a)
@@ -132,7 +152,8 @@ func (b *outbox) add(a *attempt, s *stored) {
 	if len(b.attempts) == 0 {
 		b.oldest = s.number
 	}
-	a.stored, b.newest = s, s.number
+	a.stored = s
+	b.newest = s.number
 	b.attempts[s.number] = a
 	b.bytes += s.size
 }
@@ -156,7 +177,7 @@ func (w *Worker) unstoreLocked(a *attempt) {
 func (w *Worker) restoreLocked() error {
 	var dated []journal.Record
 	err := w.cfg.Journal.Scan(kindOutcome, tasks.ID{}, func(id tasks.ID, b []byte) error {
-		n := binary.BigEndian.Uint64(id[len(id)-8:])
+		n := recordNumber(id)
 		var rec outcomeRecord
 		a, err := w.revive(&rec, b)
 		if err != nil {
@@ -164,16 +185,19 @@ func (w *Worker) restoreLocked() error {
 			w.outbox.newest = max(w.outbox.newest, n)
 			return nil
 		}
+
 		if rec.Clock == 0 { // At may come from a wrong wall clock, so the retention begins now
 			rec.Clock = max(1, w.cfg.Clock.Now())
 			b = rec.encode()
 			dated = append(dated, journal.Record{Kind: kindOutcome, ID: id, Value: b})
 		}
+
 		w.cfg.Clock.Advance(rec.Clock)
-		w.outbox.add(a, &stored{n, len(b), rec.Clock})
+		w.outbox.add(a, &stored{number: n, size: len(b), since: rec.Clock})
 		w.attempts[a.key] = a
 		return nil
 	})
+
 	for _, r := range dated {
 		w.cfg.Journal.Write(func(error) {}, r)
 	}
@@ -188,18 +212,29 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 	if err := rec.decode(b); err != nil {
 		return nil, err
 	}
+
 	var o tasks.Outcome
-	if !wire.DecodeOutcome(rec.Outcome, &o) {
+	if ok := wire.DecodeOutcome(rec.Outcome, &o); !ok {
 		return nil, errRecord
 	}
-	if o.Fault = rec.Fault; o.Fault == tasks.FaultRestart {
+	o.Fault = rec.Fault
+	if o.Fault == tasks.FaultRestart {
 		o.Fault = tasks.FaultUnknown // this agent is back
 	}
-	a := &attempt{w: w, key: wire.Key{Task: rec.Task, N: rec.N}, master: rec.Master, durable: true, phase: wire.Finished, files: filesOf(&o)}
+
+	a := &attempt{
+		w:       w,
+		key:     wire.Key{Task: rec.Task, N: rec.N},
+		master:  rec.Master,
+		durable: true,
+		phase:   wire.Finished,
+		files:   filesOf(&o),
+	}
 	for i := range a.files {
 		w.cfg.Hold(&a.files[i])
 	}
 	a.out.Store(restoredOutput(a.key, rec.From, rec.Output))
+
 	var err error
 	a.result, err = wire.NewResult(a.key, &o)
 	return a, err
@@ -225,3 +260,6 @@ func recordID(n uint64) (id tasks.ID) {
 	binary.BigEndian.PutUint64(id[len(id)-8:], n)
 	return id
 }
+
+// recordNumber is the reverse of recordID.
+func recordNumber(id tasks.ID) uint64 { return binary.BigEndian.Uint64(id[len(id)-8:]) }

@@ -51,7 +51,9 @@ func newOutput(k wire.Key, l *wire.Link, discarded bool) *output {
 // restoredOutput returns the output of an attempt that has ended, from an offset on.
 func restoredOutput(k wire.Key, from uint64, pieces []piece) *output {
 	o := newOutput(k, nil, false)
-	o.taken, o.written, o.kept = from, from, pieces
+	o.taken = from
+	o.written = from
+	o.kept = pieces
 	for _, p := range pieces {
 		o.written += uint64(len(p.B))
 	}
@@ -75,7 +77,9 @@ func (o *output) sent() bool {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return len(o.kept) == 0 || o.link != nil && o.next >= len(o.kept) && !o.blocked
+
+	allPassed := o.link != nil && o.next >= len(o.kept) && !o.blocked
+	return len(o.kept) == 0 || allPassed
 }
 
 // stalled reports whether the window is full and the master has acknowledged nothing since the
@@ -86,10 +90,14 @@ func (o *output) stalled() bool {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	before := o.before
 	o.before = o.taken
-	return o.written-o.taken >= wire.Window && o.taken == before
+	return o.fullLocked() && o.taken == before
 }
+
+// fullLocked reports whether a writer must wait for an acknowledgement.
+func (o *output) fullLocked() bool { return o.written-o.taken >= wire.Window }
 
 func (o *output) totals() (stdout, stderr int64) {
 	if o == nil {
@@ -104,7 +112,8 @@ func (o *output) totals() (stdout, stderr int64) {
 func (o *output) write(s wire.Stream, p []byte) (int, error) {
 	n := len(p)
 	for len(p) > 0 {
-		p = p[o.put(s, p):]
+		kept := o.put(s, p)
+		p = p[kept:]
 		o.send()
 	}
 	return n, nil
@@ -114,15 +123,18 @@ func (o *output) write(s wire.Stream, p []byte) (int, error) {
 func (o *output) put(s wire.Stream, p []byte) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for !o.discarded && o.written-o.taken >= wire.Window {
+
+	for !o.discarded && o.fullLocked() {
 		o.changed.Wait()
 	}
+
 	if o.discarded {
 		o.byStream[s] += int64(len(p))
 		return len(p)
 	}
+
 	n := min(len(p), maxPiece, int(wire.Window-(o.written-o.taken)))
-	o.kept = append(o.kept, piece{s, bytes.Clone(p[:n])})
+	o.kept = append(o.kept, piece{Stream: s, B: bytes.Clone(p[:n])})
 	o.written += uint64(n)
 	o.byStream[s] += int64(n)
 	return n
@@ -133,6 +145,7 @@ func (o *output) send() {
 	if o == nil {
 		return
 	}
+
 	o.sending.Lock()
 	defer o.sending.Unlock()
 	for {
@@ -142,10 +155,13 @@ func (o *output) send() {
 			o.mu.Unlock()
 			return
 		}
-		l, p := o.link, o.kept[o.next]
+
+		l := o.link
+		p := o.kept[o.next]
 		o.next++
 		o.mu.Unlock()
-		if l.SendOutput(o.key, p.Stream, p.B) != nil {
+
+		if err := l.SendOutput(o.key, p.Stream, p.B); err != nil {
 			o.detach(l) // it is down; resume sends the piece again
 		}
 	}
@@ -169,9 +185,11 @@ func (o *output) advanceLocked(to uint64) {
 		p := &o.kept[0]
 		n := min(uint64(len(p.B)), to-o.taken)
 		o.taken += n
-		if p.B = p.B[n:]; len(p.B) > 0 {
+		p.B = p.B[n:]
+		if len(p.B) > 0 {
 			return
 		}
+
 		o.kept[0] = piece{}
 		o.kept = o.kept[1:]
 		o.next = max(0, o.next-1)
@@ -209,17 +227,21 @@ func (o *output) resume(l *wire.Link, received, taken uint64) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	o.link = l
 	o.advanceLocked(taken)
+
+	// The pieces that the master has received are not sent again.
 	at := o.taken
 	for o.next = 0; o.next < len(o.kept) && at < received; o.next++ {
 		p := o.kept[o.next]
 		if n := received - at; n < uint64(len(p.B)) { // the master has part of this piece
-			o.kept = slices.Insert(o.kept, o.next+1, piece{p.Stream, p.B[n:]})
+			o.kept = slices.Insert(o.kept, o.next+1, piece{Stream: p.Stream, B: p.B[n:]})
 			o.kept[o.next].B = p.B[:n]
 		}
 		at += uint64(len(o.kept[o.next].B))
 	}
+
 	o.changed.Broadcast()
 }
 
@@ -230,6 +252,9 @@ func (o *output) discard() {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.discarded, o.kept, o.next, o.taken = true, nil, 0, o.written
+	o.discarded = true
+	o.kept = nil
+	o.next = 0
+	o.taken = o.written
 	o.changed.Broadcast()
 }

@@ -20,6 +20,7 @@ func (q *queue) len() int { return q.n }
 func (q *queue) push(a *attempt) {
 	q.n++
 	q.needy += min(1, len(a.needs))
+
 	for _, l := range q.masters {
 		if l.master == a.master {
 			l.waiting = append(l.waiting, a)
@@ -33,10 +34,14 @@ func (q *queue) push(a *attempt) {
 // needs more than the free slots. Smaller attempts do not overtake it, since it could then wait
 // for ever.
 func (q *queue) pop(free int) *attempt {
-	if q.n == 0 || q.masters[0].waiting[0].slots > free {
+	if q.n == 0 {
 		return nil
 	}
+
 	a := q.masters[0].waiting[0]
+	if a.slots > free {
+		return nil
+	}
 	q.take(a)
 	return a
 }
@@ -66,12 +71,14 @@ func (q *queue) remove(a *attempt) {
 		if l.master != a.master {
 			continue
 		}
+
 		if j := slices.Index(l.waiting, a); j >= 0 {
 			q.n--
 			q.needy -= min(1, len(a.needs))
 			copy(l.waiting[1:], l.waiting[:j]) // it is mostly the first of many
 			l.waiting[0] = nil
-			if l.waiting = l.waiting[1:]; len(l.waiting) == 0 {
+			l.waiting = l.waiting[1:]
+			if len(l.waiting) == 0 {
 				q.masters = slices.Delete(q.masters, i, i+1)
 			}
 		}

@@ -43,7 +43,9 @@ type share struct {
 func (w *Worker) SetResources(have tasks.Resources, units map[string][]Unit) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.resources.have, w.resources.units = have, units
+
+	w.resources.have = have
+	w.resources.units = units
 	w.rejectUnfitLocked()
 }
 
@@ -69,35 +71,47 @@ func (r *resources) take(a *attempt) {
 	if s == nil {
 		return
 	}
+
 	if a.slots > 0 {
-		for s.slot = 1; r.taken[unitKey{"", s.slot}]; {
+		s.slot = 1
+		for r.taken[unitKey{number: s.slot}] {
 			s.slot++
 		}
-		r.hold(s, unitKey{"", s.slot})
+		r.hold(s, unitKey{number: s.slot})
 	}
+
 	if a.task.UsesSlot {
 		a.task, _ = a.task.WithSlot(s.slot)
 	}
-	if a.needs == nil {
-		return
+
+	if a.needs != nil {
+		r.takeNeeds(s, a.needs)
 	}
-	r.used.Add(a.needs, 1)
+}
+
+// takeNeeds adds units of resources to s, and the variables that name them.
+func (r *resources) takeNeeds(s *share, needs tasks.Resources) {
+	r.used.Add(needs, 1)
+
 	lists := map[string][]string{}
-	for name, amount := range a.needs {
+	for name, amount := range needs {
 		variable := "SCAGENT_RESOURCE_" + strings.ToUpper(name)
 		if name == tasks.Memory {
-			s.memoryBytes, lists[variable] = amount, []string{strconv.FormatInt(amount, 10)}
+			s.memoryBytes = amount
+			lists[variable] = []string{strconv.FormatInt(amount, 10)}
 		}
 		if name == tasks.Memory || name == tasks.Beside {
 			continue
 		}
+
 		for _, u := range r.freeUnits(name)[:amount] {
 			r.hold(s, unitKey{name, u.Number})
 			lists[variable] = append(lists[variable], strconv.Itoa(u.Number))
 			lists[u.Variable] = append(lists[u.Variable], u.Value)
 		}
 	}
-	delete(lists, "")
+
+	delete(lists, "") // of units without a variable
 	s.env = withLists(s.env, lists)
 }
 
@@ -112,7 +126,8 @@ func withLists(env map[string]string, lists map[string][]string) map[string]stri
 }
 
 func (r *resources) hold(s *share, k unitKey) {
-	r.taken[k], s.units = true, append(s.units, k)
+	r.taken[k] = true
+	s.units = append(s.units, k)
 }
 
 // freeUnits returns the units of a resource that no attempt has.
@@ -129,6 +144,7 @@ func (r *resources) release(a *attempt) {
 	if a.share == nil {
 		return
 	}
+
 	r.used.Add(a.needs, -1)
 	for _, k := range a.share.units {
 		delete(r.taken, k)

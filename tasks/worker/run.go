@@ -31,16 +31,29 @@ func (w *Worker) readyLocked(a *attempt) {
 		w.expireLocked(a)
 	}
 	if w.cfg.History.On() {
-		w.cfg.History.Add(history.Event{Name: history.Started, Task: a.key.Task, Run: a.run, N: a.key.N, Kind: a.task.Kind, Spec: a.spec, Slots: a.slots})
+		w.cfg.History.Add(history.Event{
+			Name:  history.Started,
+			Task:  a.key.Task,
+			Run:   a.run,
+			N:     a.key.N,
+			Kind:  a.task.Kind,
+			Spec:  a.spec,
+			Slots: a.slots,
+		})
 	}
+
 	if w.cfg.Received != nil {
 		w.cfg.Received(a.master, a.link, a.key, a.run, a.task.Kind)
 	}
-	if w.fresh = append(w.fresh, a); len(w.fresh) == 1 {
+
+	w.fresh = append(w.fresh, a)
+	if len(w.fresh) == 1 {
 		w.started.Reset(startedDelay)
 	}
+
 	if a.task.Kind != tasks.Function || a.task.Ship != "" {
-		a.kill, a.began = make(chan struct{}), time.Now()
+		a.kill = make(chan struct{})
+		a.began = time.Now()
 	}
 }
 
@@ -53,6 +66,7 @@ func (w *Worker) sendStarted() {
 			a.link.SendStarted(a.key)
 		}
 	}
+
 	clear(w.fresh)
 	w.fresh = w.fresh[:0]
 }
@@ -71,20 +85,34 @@ func (w *Worker) start(a *attempt) {
 func (w *Worker) runAll(a *attempt) {
 	defer func() {
 		if a != nil { // the runner has ended this goroutine (runtime.Goexit), so another one continues
-			w.start(w.finish(a, &tasks.Outcome{Code: tasks.Panic, Text: "panic: the function ended its goroutine", Started: time.Now()}))
+			outcome := &tasks.Outcome{Code: tasks.Panic, Text: "panic: the function ended its goroutine", Started: time.Now()}
+			w.start(w.finish(a, outcome))
 		}
 	}()
+
 	var forRunner tasks.Attempt
 	for a != nil {
-		if a = w.run(a, &forRunner); a == nil && w.hasIdle.CompareAndSwap(false, true) {
+		a = w.run(a, &forRunner)
+		if a == nil {
 			forRunner = tasks.Attempt{} // so that the task does not stay in memory
-			select {
-			case a = <-w.handover:
-			case <-w.quit:
-			}
-			w.hasIdle.Store(false)
+			a = w.awaitHandover()
 		}
 	}
+}
+
+// awaitHandover makes the calling goroutine the idle one, and returns the next attempt from start. It
+// returns nil at once if another goroutine is idle, and after Close.
+func (w *Worker) awaitHandover() (a *attempt) {
+	if first := w.hasIdle.CompareAndSwap(false, true); !first {
+		return nil
+	}
+
+	select {
+	case a = <-w.handover:
+	case <-w.quit:
+	}
+	w.hasIdle.Store(false)
+	return a
 }
 
 // ended is the cause of the context of an attempt whose runner has returned.
@@ -94,16 +122,20 @@ var ended error = &tasks.StopError{Reason: tasks.StopSuperfluous}
 // the attempt in forRunner, which the next run on this goroutine uses again.
 func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 	defer a.ctx.stop(ended)
+
 	d := a.timeout
 	if m := w.cfg.MaxRun; m > 0 && (d <= 0 || d > m) {
 		d = m
 	}
+
 	started := time.Now()
 	if d > 0 {
-		a.ctx.deadline, a.ctx.timeout = started.Add(d), d
+		a.ctx.deadline = started.Add(d)
+		a.ctx.timeout = d
 		timer := time.AfterFunc(d, func() { a.timeUp(d) })
 		defer timer.Stop()
 	}
+
 	o := w.callRunner(&a.ctx, a, forRunner)
 	o.Started = cmp.Or(o.Started, started)
 	return w.finish(a, &o)
@@ -112,15 +144,33 @@ func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 // callRunner calls the runner of the task's kind. A panic of the runner fails the attempt.
 func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt) (o tasks.Outcome) {
 	*at = tasks.Attempt{
-		Task: &a.task, ID: a.key.Task, Run: a.run, N: a.key.N, Index: int(a.index), Slots: a.slots, Env: w.cfg.Env,
-		Node: w.cfg.Name, Caller: a.masterName, CallerID: a.master, Logger: w.cfg.Slog, Stdout: (*stdout)(a), Stderr: (*stderr)(a), Kill: a.kill,
+		Task:     &a.task,
+		ID:       a.key.Task,
+		Run:      a.run,
+		N:        a.key.N,
+		Index:    int(a.index),
+		Slots:    a.slots,
+		Env:      w.cfg.Env,
+		Node:     w.cfg.Name,
+		Caller:   a.masterName,
+		CallerID: a.master,
+		Logger:   w.cfg.Slog,
+		Stdout:   (*stdout)(a),
+		Stderr:   (*stderr)(a),
+		Kill:     a.kill,
 	}
+
 	if s := a.share; s != nil {
-		at.Slot, at.Env, at.MemoryBytes = s.slot, s.env, s.memoryBytes
+		at.Slot = s.slot
+		at.Env = s.env
+		at.MemoryBytes = s.memoryBytes
 	}
-	if a.task.Kind != tasks.Function || a.task.Content != nil || a.task.Ship != "" { // small functions have no files, and end before this is allocated
+
+	// Small functions have no files, and end before this is allocated.
+	if a.task.Kind != tasks.Function || a.task.Content != nil || a.task.Ship != "" {
 		at.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) { return w.open(ctx, a.master, c) }
 	}
+
 	if a.task.Kind != tasks.Function {
 		room := int64(maxInlineOutputs)
 		at.Keep = func(path string) (tasks.Content, error) {
@@ -129,6 +179,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt) 
 			return c, err
 		}
 	}
+
 	if a.task.Stdin != nil {
 		in, err := w.open(ctx, a.master, a.task.Stdin)
 		if err != nil {
@@ -137,9 +188,11 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt) 
 		defer in.Close()
 		at.Stdin = in
 	}
+
 	if err := w.cfg.CheckDir(&a.task); err != nil {
 		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: err.Error()}
 	}
+
 	defer func() {
 		if r := recover(); r != nil {
 			w.cfg.Logger.Printf("[ERR] worker: runner panicked: task=%s kind=%s panic=%q stack=%q", a.key.Task, a.task.Kind, fmt.Sprint(r), debug.Stack())

@@ -13,6 +13,7 @@ func (w *Worker) SetSlots(n int) error {
 	if n < 1 {
 		return fmt.Errorf("worker: Slots is %d; want at least 1", n)
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.cfg.Slots = n
@@ -26,6 +27,7 @@ func (w *Worker) rejectUnfitLocked() {
 		if a.phase != wire.Queued {
 			continue
 		}
+
 		if a.whole {
 			a.slots = w.cfg.Slots
 		}
@@ -33,6 +35,7 @@ func (w *Worker) rejectUnfitLocked() {
 			w.rejectQueuedLocked(a, tasks.Refused, why)
 		}
 	}
+
 	if a := w.fillLocked(); a != nil {
 		w.start(a)
 	}
@@ -53,10 +56,12 @@ func (w *Worker) enterLocked(a *attempt) (starts bool) {
 	w.busy += a.slots
 	w.holders++
 	w.resources.take(a)
+
 	if !a.atMostOnce {
 		w.readyLocked(a)
 		return true
 	}
+
 	a.phase = wire.AwaitingGrant
 	if a.link != nil {
 		a.link.SendAccept(a.key, false)
@@ -69,6 +74,7 @@ func (w *Worker) leaveLocked(a *attempt) (first *attempt) {
 	w.busy -= a.slots
 	w.holders--
 	w.resources.release(a)
+
 	if w.holders == 0 {
 		w.changed.Broadcast()
 	}
@@ -83,14 +89,17 @@ func (w *Worker) fillLocked() (first *attempt) {
 		if next == nil {
 			break
 		}
+
+		starts := w.enterLocked(next)
 		switch {
-		case !w.enterLocked(next):
+		case !starts:
 		case first == nil:
 			first = next
 		default:
 			w.start(next)
 		}
 	}
+
 	w.reportBusyLocked()
 	return first
 }
@@ -102,6 +111,7 @@ func (w *Worker) nextLocked() *attempt {
 	if w.queue.needy == 0 {
 		return w.queue.pop(free)
 	}
+
 	awaited := tasks.Resources{}
 	for a := range w.queue.each {
 		hasNeeds := w.resources.free(a, awaited)
@@ -109,6 +119,7 @@ func (w *Worker) nextLocked() *attempt {
 			w.queue.take(a)
 			return a
 		}
+
 		if hasNeeds {
 			free = 0
 		}

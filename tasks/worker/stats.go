@@ -34,6 +34,7 @@ func (c *counters) ended(k tasks.Kind, o *tasks.Outcome) {
 		times = new(histogram.Times)
 		c.ran[Ending{k, o.Code}] = times
 	}
+
 	times.Add(o.Finished.Sub(o.Started))
 	c.outputBytes += uint64(o.StdoutBytes + o.StderrBytes)
 }
@@ -42,7 +43,12 @@ func (c *counters) ended(k tasks.Kind, o *tasks.Outcome) {
 func (w *Worker) Stats() Stats {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := Stats{map[Ending]histogram.Times{}, maps.Clone(w.stats.rejected), w.stats.outputBytes}
+
+	s := Stats{
+		Ran:         map[Ending]histogram.Times{},
+		Rejected:    maps.Clone(w.stats.rejected),
+		OutputBytes: w.stats.outputBytes,
+	}
 	for e, times := range w.stats.ran {
 		s.Ran[e] = *times
 	}

@@ -153,15 +153,24 @@ type Worker struct {
 
 // New returns a Worker with the outcomes of its journal. It starts nothing.
 func New(cfg Config) (*Worker, error) {
-	w := &Worker{cfg: cfg, attempts: map[wire.Key]*attempt{}, handover: make(chan *attempt), quit: make(chan struct{})}
+	w := &Worker{
+		cfg:      cfg,
+		attempts: map[wire.Key]*attempt{},
+		handover: make(chan *attempt),
+		quit:     make(chan struct{}),
+	}
 	w.changed.L = &w.mu
-	w.resources.used, w.resources.taken = tasks.Resources{}, map[unitKey]bool{}
+	w.resources.used = tasks.Resources{}
+	w.resources.taken = map[unitKey]bool{}
 	w.stats = counters{ran: map[Ending]*histogram.Times{}, rejected: map[tasks.Code]uint64{}}
+
 	w.started = time.AfterFunc(time.Hour, w.sendStarted)
 	w.started.Stop()
+
 	if w.cfg.Clock == nil {
 		w.cfg.Clock = uptime.New()
 	}
+
 	if cfg.Journal != nil {
 		w.outbox.attempts = map[uint64]*attempt{}
 		w.mu.Lock()
@@ -177,7 +186,12 @@ func New(cfg Config) (*Worker, error) {
 func (w *Worker) Load() wire.Load {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return wire.Load{Slots: uint32(w.cfg.Slots), Busy: uint32(w.busy), Queued: uint32(w.queue.len()), Draining: w.draining}
+	return wire.Load{
+		Slots:    uint32(w.cfg.Slots),
+		Busy:     uint32(w.busy),
+		Queued:   uint32(w.queue.len()),
+		Draining: w.draining,
+	}
 }
 
 // Drain stops accepting attempts and rejects the queued ones. It returns when all attempts
@@ -186,10 +200,12 @@ func (w *Worker) Load() wire.Load {
 func (w *Worker) Drain(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.draining = true
 	for _, a := range slices.Collect(w.queue.each) {
 		w.rejectQueuedLocked(a, tasks.Draining, "the worker is draining")
 	}
+
 	defer context.AfterFunc(ctx, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -198,6 +214,7 @@ func (w *Worker) Drain(ctx context.Context) error {
 	for !w.drainedLocked() && w.draining && ctx.Err() == nil {
 		w.changed.Wait()
 	}
+
 	switch {
 	case !w.draining:
 		return ErrResumed
@@ -242,18 +259,23 @@ func (w *Worker) Resume() {
 func (w *Worker) Close(ctx context.Context) error {
 	w.mu.Lock()
 	w.started.Stop()
+
 	if !w.closed {
 		close(w.quit)
 	}
-	w.closed, w.draining = true, true
+	w.closed = true
+	w.draining = true
+
 	for _, a := range w.attempts {
 		a.stopExpiry()
 		if a.phase == wire.Running && a.stopReason == 0 {
 			a.stopped.Store(true) // the master gets this outcome if there is still a link
 		}
+
 		a.abandoned = !a.stopped.Load() || a.link == nil
 		a.stopLocked(tasks.StopKill)
 		a.discardOutput()
+
 		if a.phase == wire.AwaitingGrant {
 			w.leaveLocked(a)
 		}
@@ -261,16 +283,21 @@ func (w *Worker) Close(ctx context.Context) error {
 			delete(w.attempts, a.key)
 		}
 	}
+
 	w.queue = queue{}
 	w.mu.Unlock()
 
 	done := make(chan struct{})
-	go func() { w.wg.Wait(); close(done) }()
+	go func() {
+		w.wg.Wait()
+		close(done)
+	}()
 	select {
 	case <-done:
 		return nil
 	case <-ctx.Done():
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var stuck []string
@@ -287,6 +314,7 @@ func (w *Worker) Outcomes() int { return w.OutcomesFor(func(string) bool { retur
 func (w *Worker) OutcomesFor(master func(node string) bool) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	n := 0
 	for _, a := range w.attempts {
 		if a.phase == wire.Finished && master(a.master) {
