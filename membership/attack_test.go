@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 // These tests attack a pool without a secret from a host that can reach it. Attacks that
@@ -48,10 +50,10 @@ func TestForgedDeadMessagesAreRefuted(t *testing.T) {
 		leave       bool // Node == From
 	}{
 		{"A1: highest incarnation", math.MaxUint32, false},
-		{"A1: at the limit", maxAccusedIncarnation, false},
+		{"A1: at the limit", guard.MaxAccusedIncarnation, false},
 		{"A2: leave message", 1000, true},
 		{"A2: leave message with the highest incarnation", math.MaxUint32, true},
-		{"A2: leave message at the limit", maxAccusedIncarnation, true},
+		{"A2: leave message at the limit", guard.MaxAccusedIncarnation, true},
 		{"A3: accusation", 1000, false},
 	} {
 		for _, way := range []string{"packet", "stream"} {
@@ -60,7 +62,7 @@ func TestForgedDeadMessagesAreRefuted(t *testing.T) {
 					l := newLab(t)
 					nodes := l.pool(5, nil)
 					s := l.outsider()
-					a := wireAccusation{c.incarnation, nodes[3].name(), gossipName(testID(77), "1")}
+					a := wireAccusation{c.incarnation, nodes[3].name(), guard.Name(testID(77), "1")}
 					state := wireState{Name: a.Node, Addr: []byte{10, 0, 0, 4}, Port: DefaultPort, Meta: []byte("x"),
 						Incarnation: c.incarnation, State: stateDead, Vsn: goodVsn}
 					if c.leave {
@@ -68,7 +70,7 @@ func TestForgedDeadMessagesAreRefuted(t *testing.T) {
 					}
 					for range 3 {
 						if way == "packet" {
-							s.send(nodes[0], labelled(wire(msgDead, a)))
+							s.send(nodes[0], labelled(wire(guard.MsgDead, a)))
 						} else {
 							s.dial(nodes[0]).Write(labelled(pushPull(nil, state)))
 						}
@@ -92,7 +94,7 @@ func TestForgedLeaveMessageHasNoEffect(t *testing.T) {
 		l := newLab(t)
 		nodes := l.pool(4, nil)
 		bye := userMessage{typ: mailLeave, from: nodes[3].name(), id: messageID{1}, payload: []byte(nodes[3].name())}
-		l.outsider().send(nodes[0], labelled(append([]byte{byte(msgUser)}, bye.encode()...)))
+		l.outsider().send(nodes[0], labelled(append([]byte{byte(guard.MsgUser)}, bye.encode()...)))
 		during(t, 30*time.Second, "it stays alive", func() bool { return allSee(nodes, 4) && nodes[0].status(testID(3)) == Alive })
 	})
 }
@@ -108,7 +110,7 @@ func TestCompressedPacketsAreRejected(t *testing.T) {
 			w := lzw.NewWriter(&packed, lzw.LSB, 8)
 			w.Write(make([]byte, n))
 			w.Close()
-			return wire(msgCompress, wireCompress{0, packed.Bytes()})
+			return wire(guard.MsgCompress, wireCompress{0, packed.Bytes()})
 		}
 		large, small := bomb(39<<20), bomb(1000)
 		for range 5 {
@@ -140,10 +142,10 @@ func TestStreamsWithHugeLengthsAreRejected(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		for range 10 {
 			for _, b := range [][]byte{
-				wire(msgPushPull, wireHeader{Nodes: 1 << 20}),
-				wire(msgPushPull, wireHeader{UserStateLen: 20 << 20}),
-				wire(msgUser, wireUserHeader{20 << 20}),
-				{byte(msgEncrypt), 0x01, 0x3f, 0xff, 0xff},
+				wire(guard.MsgPushPull, wireHeader{Nodes: 1 << 20}),
+				wire(guard.MsgPushPull, wireHeader{UserStateLen: 20 << 20}),
+				wire(guard.MsgUser, wireUserHeader{20 << 20}),
+				{byte(guard.MsgEncrypt), 0x01, 0x3f, 0xff, 0xff},
 			} {
 				c := s.dial(nodes[0])
 				c.Write(labelled(b))
@@ -175,13 +177,13 @@ func TestSlowStreamsAreClosed(t *testing.T) {
 			open = append(open, c)
 		}
 		time.Sleep(100 * time.Millisecond)
-		if n := nodes[0].Stats().Streams; n > maxUnreadPerSource+2 {
+		if n := nodes[0].Stats().Streams; n > guard.MaxUnreadPerSource+2 {
 			t.Errorf("%d open streams of one host", n)
 		}
 		if _, err := nodes[1].Join(t.Context(), testIP(0)); err != nil {
 			t.Errorf("Join during the attack: %v", err)
 		}
-		time.Sleep(streamHeaderTimeout)
+		time.Sleep(guard.StreamHeaderTimeout)
 		for i, c := range open {
 			c.SetReadDeadline(time.Now().Add(time.Second))
 			if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -190,7 +192,7 @@ func TestSlowStreamsAreClosed(t *testing.T) {
 		}
 		// A stream with a valid start that then sends a byte a second.
 		c := s.dial(nodes[0])
-		c.Write(labelled(wire(msgPushPull, wireHeader{Nodes: 100})))
+		c.Write(labelled(wire(guard.MsgPushPull, wireHeader{Nodes: 100})))
 		began := time.Now()
 		var err error
 		for _, b := range bytes.Repeat(msgpack(goodState()), 3) {
@@ -216,7 +218,7 @@ func TestInvalidMemberDoesNotPreventJoins(t *testing.T) {
 		l := newLab(t)
 		nodes := l.pool(2, nil)
 		s := l.outsider()
-		evil := wireAlive{1, gossipName(testID(66), "1"), gossipIP(testID(66)), DefaultPort, goldenMetas()["digest.hex"].encode(), goodVsn}
+		evil := wireAlive{1, guard.Name(testID(66), "1"), gossipIP(testID(66)), DefaultPort, goldenMetas()["digest.hex"].encode(), goodVsn}
 		at := func(endpoint string) func(*wireAlive) {
 			m := goldenMetas()["digest.hex"]
 			m.endpoints = []netip.AddrPort{netip.MustParseAddrPort(endpoint)}
@@ -234,7 +236,7 @@ func TestInvalidMemberDoesNotPreventJoins(t *testing.T) {
 			func(a *wireAlive) { a.Node = "evil" },
 		} {
 			bad := edited(evil, edit)
-			s.send(nodes[0], labelled(wire(msgAlive, bad)))
+			s.send(nodes[0], labelled(wire(guard.MsgAlive, bad)))
 			c := s.dial(nodes[0])
 			c.Write(labelled(pushPull(nil, wireState{Name: bad.Node, Addr: bad.Addr, Port: bad.Port, Meta: bad.Meta,
 				Incarnation: 1, State: stateAlive, Vsn: bad.Vsn})))
@@ -284,12 +286,12 @@ func TestNodesSendNothingToThirdParties(t *testing.T) {
 		defer victim.Close()
 		s := l.outsider()
 		at := []byte{10, 8, 8, 8}
-		me := gossipName(testID(66), "1")
-		s.send(nodes[0], labelled(wire(msgPing, wirePing{1, nodes[0].name(), at, DefaultPort, me})))
-		s.send(nodes[0], labelled(wire(msgPing, wirePing{1, nodes[0].name(), at, DefaultPort, nodes[1].name()})))
-		s.send(nodes[0], labelled(wire(msgIndirectPing, wireIndirectPing{1, at, DefaultPort, me, true, nil, 0, me})))
-		s.send(nodes[0], labelled(wire(msgIndirectPing, wireIndirectPing{1, at, DefaultPort, nodes[1].name(), true, nil, 0, me})))
-		s.send(nodes[0], labelled(wire(msgIndirectPing, wireIndirectPing{1, gossipIP(nodes[1].name()), DefaultPort, nodes[1].name(), true, at, DefaultPort, me})))
+		me := guard.Name(testID(66), "1")
+		s.send(nodes[0], labelled(wire(guard.MsgPing, wirePing{1, nodes[0].name(), at, DefaultPort, me})))
+		s.send(nodes[0], labelled(wire(guard.MsgPing, wirePing{1, nodes[0].name(), at, DefaultPort, nodes[1].name()})))
+		s.send(nodes[0], labelled(wire(guard.MsgIndirectPing, wireIndirectPing{1, at, DefaultPort, me, true, nil, 0, me})))
+		s.send(nodes[0], labelled(wire(guard.MsgIndirectPing, wireIndirectPing{1, at, DefaultPort, nodes[1].name(), true, nil, 0, me})))
+		s.send(nodes[0], labelled(wire(guard.MsgIndirectPing, wireIndirectPing{1, gossipIP(nodes[1].name()), DefaultPort, nodes[1].name(), true, at, DefaultPort, me})))
 		victim.SetReadDeadline(time.Now().Add(20 * time.Second))
 		if n, from, err := victim.ReadFrom(make([]byte, 2000)); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("the third party received %d bytes from %v, %v", n, from, err)
@@ -311,7 +313,7 @@ func TestMalformedUserMessagesAreDropped(t *testing.T) {
 		for _, k := range []mailType{0, mailDirect, mailBroadcast, mailLeave, mailLatest, 5, 255} {
 			for n := range 256 {
 				for _, b := range [][]byte{bytes.Repeat([]byte{'a'}, n), make([]byte, 400)} {
-					s.send(nodes[0], labelled(append([]byte{byte(msgUser), byte(k), byte(n)}, b...)))
+					s.send(nodes[0], labelled(append([]byte{byte(guard.MsgUser), byte(k), byte(n)}, b...)))
 					sent++
 				}
 			}
@@ -363,7 +365,7 @@ func TestFloodIsRateLimited(t *testing.T) {
 		l := newLab(t)
 		nodes := l.pool(4, nil)
 		s := l.outsider()
-		junk := labelled(wire(msgAck, wireAck{SeqNo: 1}))
+		junk := labelled(wire(guard.MsgAck, wireAck{SeqNo: 1}))
 		for began := time.Now(); time.Since(began) < 20*time.Second; time.Sleep(10 * time.Millisecond) {
 			for range 50 { // 5000 a second
 				s.send(nodes[0], junk)
@@ -403,10 +405,10 @@ func TestMaliciousSeedIsRejected(t *testing.T) {
 		l := newLab(t)
 		n := l.start(0, nil)
 		for _, answer := range [][]byte{
-			wire(msgPushPull, wireHeader{Nodes: 1 << 20}),
-			wire(msgCompress, wireCompress{0, make([]byte, 1000)}),
+			wire(guard.MsgPushPull, wireHeader{Nodes: 1 << 20}),
+			wire(guard.MsgCompress, wireCompress{0, make([]byte, 1000)}),
 			pushPull(nil, edited(goodState(), func(s *wireState) { s.Vsn = []byte{1, 5, 2, 200, 250, 200} })),
-			wire(msgErr, struct{ Error string }{"\x1b[2J"}),
+			wire(guard.MsgErr, struct{ Error string }{"\x1b[2J"}),
 			nil,
 		} {
 			listener, packets, err := l.net.Host("10.7.7.7").Listen(t.Context(), "10.7.7.7:44201")
@@ -447,8 +449,8 @@ func TestHighestIncarnationDoesNotBlockNode(t *testing.T) {
 		l := newLab(t)
 		nodes := l.pool(3, nil)
 		s := l.outsider()
-		forged := wireAlive{maxAnnouncedIncarnation, nodes[1].name(), []byte{10, 0, 0, 2}, DefaultPort, goldenMetas()["digest.hex"].encode(), goodVsn}
-		s.send(nodes[0], labelled(wire(msgAlive, forged)))
+		forged := wireAlive{guard.MaxAnnouncedIncarnation, nodes[1].name(), []byte{10, 0, 0, 2}, DefaultPort, goldenMetas()["digest.hex"].encode(), goodVsn}
+		s.send(nodes[0], labelled(wire(guard.MsgAlive, forged)))
 		time.Sleep(10 * time.Second)
 		late := l.start(3, func(c *Config) { c.Seeds = []string{testIP(1)} })
 		within(t, 10*time.Second, "another node can join the victim", func() bool { return late.present() == 4 })

@@ -13,10 +13,14 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/seal"
 )
 
@@ -33,6 +37,7 @@ const (
 	MaxVersionBytes = 32
 
 	maxClusterBytes = 64
+	maxNameBytes    = 64 // of Config.Name
 )
 
 // Profiles for Config.Profile.
@@ -206,11 +211,11 @@ func (c *Config) Validate() error {
 }
 
 func (c *Config) check() error {
-	if !validID(c.ID) {
-		return fmt.Errorf("config: ID is %q; want %d characters of lower-case base32", c.ID, idChars)
+	if !guard.ValidID(c.ID) {
+		return fmt.Errorf("config: ID is %q; want %d characters of lower-case base32", c.ID, guard.IDChars)
 	}
-	if !validBoot(c.Boot) {
-		return fmt.Errorf("config: Boot is %q; want 1 to %d digits and lower-case letters", c.Boot, maxBootChars)
+	if !guard.ValidBoot(c.Boot) {
+		return fmt.Errorf("config: Boot is %q; want 1 to %d digits and lower-case letters", c.Boot, guard.MaxBootChars)
 	}
 	if c.Name == "" {
 		return errors.New("config: Name is empty; want a display name, such as the host's")
@@ -259,7 +264,7 @@ func (c *Config) memberlist() (*memberlist.Config, error) {
 		m.GossipInterval = 200 * time.Millisecond
 		m.GossipNodes = 8
 	}
-	m.Name = gossipName(c.ID, c.Boot)
+	m.Name = guard.Name(c.ID, c.Boot)
 	m.Label = c.label()
 	m.RequireNodeNames = true
 	m.EnableCompression = false // the guard rejects compressed messages
@@ -285,6 +290,19 @@ func checkHostAddr(a netip.AddrPort) error {
 		return errors.New("not the address of a host")
 	case a.Port() == 0:
 		return errors.New("port 0")
+	}
+	return nil
+}
+
+// checkText returns an error if s is too long, is not UTF-8 or has unprintable characters.
+func checkText(field, s string, maxBytes int) error {
+	switch {
+	case len(s) > maxBytes:
+		return fmt.Errorf("%s is %d bytes; want at most %d", field, len(s), maxBytes)
+	case !utf8.ValidString(s):
+		return fmt.Errorf("%s is %q; want UTF-8", field, s)
+	case strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return fmt.Errorf("%s is %q; want printable characters only", field, s)
 	}
 	return nil
 }

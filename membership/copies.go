@@ -3,6 +3,8 @@ package membership
 import (
 	"slices"
 	"time"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 // If a state directory is copied to another host, for example within a disk image, several live
@@ -42,4 +44,4 @@ func (p *Pool) Copies() []Member {
 }
 
 // OlderBoot reports whether boot a of a node identifies an earlier start than boot b.
-func OlderBoot(a, b string) bool { return compareBoots(a, b) < 0 }
+func OlderBoot(a, b string) bool { return guard.CompareBoots(a, b) < 0 }

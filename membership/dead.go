@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -45,7 +46,7 @@ func (t *transport) refusedRecently(name string) bool {
 // memberlist sends a packet.
 func (p *Pool) reportDead(name string, incarnation uint32) {
 	packet := &memberlist.Packet{
-		Buf: encodeMessage(p.transport.guard.label, msgDead, accusation{incarnation, name, p.roster.self}), Timestamp: time.Now(),
+		Buf: p.transport.guard.DeadPacket(name, p.roster.self, incarnation), Timestamp: time.Now(),
 		From: net.UDPAddrFromAddrPort(p.transport.self),
 	}
 	p.spawn(func() {
@@ -74,7 +75,7 @@ func (p *Pool) probeOthers() {
 		for _, m := range others[:min(len(others), probeBatch)] {
 			seen[m.ID] = true
 			wg.Go(func() {
-				if name := gossipName(m.ID, m.Boot); p.isDead(name, GossipAddr(m.ID)) {
+				if name := guard.Name(m.ID, m.Boot); p.isDead(name, GossipAddr(m.ID)) {
 					dead.Add(1)
 					proc, _ := p.processOf(name)
 					p.reportDead(name, proc.aliveIncarnation)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 func TestKilledProcessFailsSoon(t *testing.T) {
@@ -67,7 +69,7 @@ func TestMemberReportedDeadWhileAliveReturns(t *testing.T) {
 		l := newLab(t)
 		nodes := l.pool(5, nil)
 		time.Sleep(5 * time.Second)
-		nodes[0].reportDead(gossipName(testID(3), "1"), 1)
+		nodes[0].reportDead(guard.Name(testID(3), "1"), 1)
 		within(t, time.Second, "it is dead", func() bool { return nodes[0].status(testID(3)) == Failed })
 		within(t, 5*time.Second, "it is back everywhere", func() bool { return allSee(nodes, 5) })
 	})

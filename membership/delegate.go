@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 // delegate implements memberlist's callbacks. memberlist holds its lock during most of them, so they
@@ -42,7 +44,7 @@ func (d *delegate) MergeRemoteState(b []byte, _ bool) {
 	}
 	names, ok := decodeRemoved(b)
 	if !ok {
-		d.pool.counters.add(reasonStreamForm)
+		d.pool.counters.Add(guard.ReasonStreamForm)
 		return
 	}
 	d.pool.mergeRemoved(names)
@@ -56,27 +58,27 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	}
 	m, err := decodeMeta(n.Meta)
 	if err != nil {
-		p.counters.add(reasonMeta)
+		p.counters.Add(guard.ReasonMeta)
 		return err
 	}
-	if addrPort(n.Addr, n.Port) != GossipAddr(n.Name[:idChars]) {
-		return p.reject(reasonAddress)
+	if guard.AddrPort(n.Addr, n.Port) != GossipAddr(n.Name[:guard.IDChars]) {
+		return p.reject(guard.ReasonAddress)
 	}
 	if _, err := p.usableEndpoints(m.endpoints); err != nil {
-		p.counters.add(reasonAddress)
+		p.counters.Add(guard.ReasonAddress)
 		return err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if proc := p.roster.find(n.Name); p.roster.numAlive >= MaxMembers-1 && (proc == nil || !proc.alive) {
-		return p.reject(reasonFull)
+		return p.reject(guard.ReasonFull)
 	}
 	return nil
 }
 
 // reject counts a rejection and returns it.
-func (p *Pool) reject(r reason) error {
-	p.counters.add(r)
+func (p *Pool) reject(r guard.Reason) error {
+	p.counters.Add(r)
 	return r
 }
 
@@ -95,7 +97,7 @@ func (p *Pool) checkAddr(at netip.AddrPort) error {
 }
 
 // NotifyConflict counts announcements of a known process with another address.
-func (d *delegate) NotifyConflict(_, _ *memberlist.Node) { d.pool.counters.add(reasonConflict) }
+func (d *delegate) NotifyConflict(_, _ *memberlist.Node) { d.pool.counters.Add(guard.ReasonConflict) }
 
 // NotifyJoin handles a member that joined or came back.
 func (d *delegate) NotifyJoin(n *memberlist.Node) {
@@ -115,7 +117,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 	}
 	d.pool.changeRoster(func(r *roster) {
 		if old := r.find(n.Name); old != nil && !slices.Equal(old.meta.endpoints, m.endpoints) {
-			d.pool.transport.sources.Forget(TagOf(n.Name[:idChars]))
+			d.pool.transport.sources.Forget(TagOf(n.Name[:guard.IDChars]))
 		}
 		r.update(n.Name, m)
 	})
@@ -131,12 +133,12 @@ func (d *delegate) NotifyLeave(n *memberlist.Node) {
 
 // observe receives state changes from the guard: suspicions that memberlist has accepted and
 // announcements of live processes that it is about to read. from is the suspecting process.
-func (p *Pool) observe(k messageType, name, from string, incarnation uint32) {
-	if k == msgSuspect && from == p.roster.self && p.transport.refusedRecently(name) {
+func (p *Pool) observe(k guard.MessageType, name, from string, incarnation uint32) {
+	if k == guard.MsgSuspect && from == p.roster.self && p.transport.refusedRecently(name) {
 		p.reportDead(name, incarnation)
 	}
 	p.changeRoster(func(r *roster) {
-		if k == msgSuspect {
+		if k == guard.MsgSuspect {
 			r.markSuspect(name, incarnation)
 		} else {
 			r.clearSuspicion(name, incarnation)

@@ -9,6 +9,8 @@ import (
 	"io"
 	"net"
 	"net/netip"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 // The methods in this file help to find out why a member is missing.
@@ -27,7 +29,7 @@ func (p *Pool) Ping(node string) error {
 	}
 	var err error
 	for range 2 {
-		if _, err = p.list.Ping(gossipName(m.ID, m.Boot), net.UDPAddrFromAddrPort(GossipAddr(m.ID))); err == nil {
+		if _, err = p.list.Ping(guard.Name(m.ID, m.Boot), net.UDPAddrFromAddrPort(GossipAddr(m.ID))); err == nil {
 			return nil
 		}
 	}
@@ -56,7 +58,7 @@ func (p *Pool) CheckCluster(ctx context.Context, at netip.AddrPort) error {
 	if err, found := p.incompatible.Get(at, versionRetryDelay); found {
 		return err
 	}
-	if answers, err := p.answersPushPull(ctx, at, p.transport.guard.label); answers || err != nil {
+	if answers, err := p.answersPushPull(ctx, at, p.transport.guard.Label); answers || err != nil {
 		return err
 	}
 	return cmp.Or(p.askVersion(at), ErrCluster)
@@ -72,7 +74,7 @@ func (p *Pool) hasSecret(at netip.AddrPort) bool {
 // ask sends a request to the node at an address, and returns at most limit bytes of the answer. It is no error if
 // the node closes the connection instead.
 func (p *Pool) ask(ctx context.Context, at netip.AddrPort, request []byte, limit int64) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, streamHeaderTimeout)
+	ctx, cancel := context.WithTimeout(ctx, guard.StreamHeaderTimeout)
 	defer cancel()
 	c, err := p.config.Dial(ctx, "", at.String())
 	if err != nil {
@@ -92,6 +94,6 @@ func (p *Pool) ask(ctx context.Context, at netip.AddrPort, request []byte, limit
 
 // answersPushPull reports whether the node at an address answers a push/pull without members, after a label.
 func (p *Pool) answersPushPull(ctx context.Context, at netip.AddrPort, label []byte) (bool, error) {
-	answer, err := p.ask(ctx, at, encodeMessage(label, msgPushPull, pushPullHeader{}), 1)
-	return bytes.Equal(answer, []byte{byte(msgPushPull)}), err
+	answer, err := p.ask(ctx, at, guard.EmptyPushPull(label), 1)
+	return bytes.Equal(answer, []byte{byte(guard.MsgPushPull)}), err
 }

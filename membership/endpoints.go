@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/packet"
 )
 
@@ -106,7 +107,7 @@ func (p *Pool) Endpoints(id string) ([]netip.AddrPort, error) {
 	if !ok {
 		return nil, fmt.Errorf("node %s is not a member", id)
 	}
-	if list := p.endpointsOf(gossipName(m.ID, m.Boot)); len(list) > 0 {
+	if list := p.endpointsOf(guard.Name(m.ID, m.Boot)); len(list) > 0 {
 		return list, nil
 	}
 	list, err := p.usableEndpoints(m.Endpoints)
@@ -193,7 +194,7 @@ func (p *Pool) endpointsOf(name string) []netip.AddrPort {
 	if !slices.Equal(now, first) {
 		more, _ = p.usableEndpoints(first)
 	}
-	if node, _, ok := splitGossipName(name); ok {
+	if node, _, ok := guard.SplitName(name); ok {
 		more = append(more, p.AnsweredAt(node)...)
 	}
 	for _, e := range more {

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/test/memnet"
 )
 
@@ -288,7 +289,7 @@ func TestForgedAddressDoesNotPartitionMember(t *testing.T) {
 		nodes := l.pool(4, sealedWith(gossipKey(1)))
 		m := goldenMetas()["digest.hex"]
 		m.endpoints = []netip.AddrPort{netip.MustParseAddrPort("10.66.6.6:44201")}
-		forged := wire(msgAlive, wireAlive{1 << 20, nodes[1].name(), gossipIP(nodes[1].name()), DefaultPort, m.encode(), goodVsn})
+		forged := wire(guard.MsgAlive, wireAlive{1 << 20, nodes[1].name(), gossipIP(nodes[1].name()), DefaultPort, m.encode(), goodVsn})
 		in, s := sealerWithKey(1), l.outsider()
 		for _, n := range []*node{nodes[0], nodes[2], nodes[3]} {
 			s.send(n, in.Seal(nil, labelled(forged), GossipAddr(n.config.ID)))

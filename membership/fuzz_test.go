@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/test/bounds"
 )
 
@@ -39,7 +40,7 @@ func FuzzUserMessage(f *testing.F) {
 		}
 		for _, name := range []string{l.from, string(l.payload)} {
 			if name == l.from || l.typ == mailLeave {
-				if id, _, _ := strings.Cut(name, "."); !validID(id) || strings.ContainsAny(name, "\n\x1b/ ") {
+				if id, _, _ := strings.Cut(name, "."); !guard.ValidID(id) || strings.ContainsAny(name, "\n\x1b/ ") {
 					t.Errorf("%x names %q", b, name)
 				}
 			}
@@ -126,7 +127,7 @@ func FuzzPeersFile(f *testing.F) {
 			return
 		}
 		for id, p := range ps.byID {
-			if !validID(id) || id == config.ID || checkEndpoints(p.addrs) != nil || p.present || p.seen.After(time.Now()) {
+			if !guard.ValidID(id) || id == config.ID || checkEndpoints(p.addrs) != nil || p.present || p.seen.After(time.Now()) {
 				t.Errorf("peer %q: %+v", id, p)
 			}
 		}

@@ -1,9 +1,7 @@
 package membership
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"log"
@@ -16,8 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/go-msgpack/v2/codec"
-
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/test/bounds"
 	"github.com/scagent/scagent/test/memnet"
 )
@@ -76,8 +73,8 @@ func (n *node) received() []string {
 
 func testID(i int) string {
 	const letters = "abcdefghijklmnopqrstuvwxyz234567"
-	b := []byte(strings.Repeat("a", idChars))
-	for at := idChars - 1; i > 0; at-- {
+	b := []byte(strings.Repeat("a", guard.IDChars))
+	for at := guard.IDChars - 1; i > 0; at-- {
 		b[at] = letters[i%32]
 		i /= 32
 	}
@@ -133,7 +130,7 @@ func (l *lab) prepare(i int, edit func(*Config)) *node {
 	c.OnMessage = func(from string, msg []byte) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.messages = append(n.messages, from[idChars-2:]+" "+string(msg))
+		n.messages = append(n.messages, from[guard.IDChars-2:]+" "+string(msg))
 	}
 	c.Logger = testLogger(l.t)
 	if edit != nil {
@@ -254,96 +251,6 @@ func (n *node) status(id string) Status {
 	}
 	return m.Status
 }
-
-// memberlist's messages, for encoding them in tests.
-type (
-	wirePing struct {
-		SeqNo      uint32
-		Node       string
-		SourceAddr []byte `codec:",omitempty"`
-		SourcePort uint16 `codec:",omitempty"`
-		SourceNode string `codec:",omitempty"`
-	}
-	wireIndirectPing struct {
-		SeqNo      uint32
-		Target     []byte
-		Port       uint16
-		Node       string
-		Nack       bool
-		SourceAddr []byte `codec:",omitempty"`
-		SourcePort uint16 `codec:",omitempty"`
-		SourceNode string `codec:",omitempty"`
-	}
-	wireAck struct {
-		SeqNo   uint32
-		Payload []byte
-	}
-	wireNack       struct{ SeqNo uint32 }
-	wireAccusation struct {
-		Incarnation uint32
-		Node, From  string
-	}
-	wireAlive struct {
-		Incarnation uint32
-		Node        string
-		Addr        []byte
-		Port        uint16
-		Meta        []byte
-		Vsn         []uint8
-	}
-	wireHeader struct {
-		Nodes        int
-		UserStateLen int
-		Join         bool
-	}
-	wireUserHeader struct{ UserMsgLen int }
-	wireState      struct {
-		Name        string
-		Addr        []byte
-		Port        uint16
-		Meta        []byte
-		Incarnation uint32
-		State       int
-		Vsn         []uint8
-	}
-	wireCompress struct {
-		Algo uint8
-		Buf  []byte
-	}
-)
-
-// The states of a node in a push/pull.
-const (
-	stateAlive = iota
-	stateSuspect
-	stateDead
-	stateLeft
-)
-
-func msgpack(v any) []byte {
-	var b bytes.Buffer
-	if err := codec.NewEncoder(&b, &codec.MsgpackHandle{}).Encode(v); err != nil {
-		panic(err)
-	}
-	return b.Bytes()
-}
-
-func wire(k messageType, v any) []byte { return append([]byte{byte(k)}, msgpack(v)...) }
-
-func compound(parts ...[]byte) []byte {
-	b := []byte{byte(msgCompound), byte(len(parts))}
-	for _, p := range parts {
-		b = binary.BigEndian.AppendUint16(b, uint16(len(p)))
-	}
-	return append(b, bytes.Join(parts, nil)...)
-}
-
-func labelled(b []byte) []byte {
-	label := (&Config{Cluster: "default"}).label()
-	return append(append([]byte{byte(msgLabel), byte(len(label))}, label...), b...)
-}
-
-var goodVsn = []uint8{1, 5, 2, 1, 1, 1}
 
 // outsider is a host outside the pool that sends arbitrary data.
 type outsider struct {

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/time/rate"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 // Limits on logged lines from memberlist.
@@ -40,7 +42,7 @@ func (g *gossipLog) Write(line []byte) (int, error) {
 	}
 	// The first text concerns other clusters and versions, which are counted and reported elsewhere.
 	// The second one is logged once per member, see udp.go.
-	if strings.Contains(text, reasonLabel.Error()) || strings.Contains(text, "over TCP but UDP probes failed") {
+	if strings.Contains(text, guard.ReasonLabel.Error()) || strings.Contains(text, "over TCP but UDP probes failed") {
 		level = "[DEBUG]"
 	}
 	if !g.limit.Allow() {

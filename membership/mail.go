@@ -13,6 +13,7 @@ import (
 	lru "github.com/hashicorp/golang-lru"
 	"github.com/hashicorp/memberlist"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -100,7 +101,7 @@ func (m *mail) receive(b []byte) {
 	p := m.pool
 	msg, ok := decodeUserMessage(slices.Clone(b))
 	if !ok {
-		p.counters.add(reasonMessage)
+		p.counters.Add(guard.ReasonMessage)
 		return
 	}
 	switch msg.typ {
@@ -130,7 +131,7 @@ func (m *mail) receive(b []byte) {
 		return
 	}
 	if !wake.TryPut(m.inbox, msg) {
-		p.counters.add(reasonMessageQueue)
+		p.counters.Add(guard.ReasonMessageQueue)
 	}
 }
 
@@ -141,7 +142,7 @@ func (m *mail) deliver() {
 		case <-m.pool.ctx.Done():
 			return
 		case msg := <-m.inbox:
-			m.pool.config.OnMessage(msg.from[:idChars], msg.payload)
+			m.pool.config.OnMessage(msg.from[:guard.IDChars], msg.payload)
 		}
 	}
 }
@@ -175,7 +176,7 @@ func (p *Pool) Send(node string, msg []byte) error {
 func (p *Pool) sendMessage(m *Member, msg *userMessage) error {
 	at := GossipAddr(m.ID)
 	to := &memberlist.Node{
-		Name: gossipName(m.ID, m.Boot), Addr: at.Addr().AsSlice(), Port: at.Port(),
+		Name: guard.Name(m.ID, m.Boot), Addr: at.Addr().AsSlice(), Port: at.Port(),
 		PMax: memberlist.ProtocolVersionMax, // makes memberlist add a checksum
 	}
 	if series, _ := p.tcpOnly.Get(to.Name, Forever); series.blocked {

@@ -3,32 +3,12 @@ package membership
 import (
 	"errors"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/packet"
 )
 
-// This file lists the numbers of all messages in gossip: memberlist's, this package's, and those that
-// mark relayed packets.
-
-// messageType is the first byte of a memberlist message.
-type messageType byte
-
-const (
-	msgPing         messageType = 0
-	msgIndirectPing messageType = 1
-	msgAck          messageType = 2
-	msgSuspect      messageType = 3
-	msgAlive        messageType = 4
-	msgDead         messageType = 5
-	msgPushPull     messageType = 6
-	msgCompound     messageType = 7
-	msgUser         messageType = 8 // contains a userMessage
-	msgCompress     messageType = 9
-	msgEncrypt      messageType = 10
-	msgNack         messageType = 11
-	msgCRC          messageType = 12
-	msgErr          messageType = 13
-	msgLabel        messageType = 244
-)
+// This file lists the numbers of this package's messages in gossip, and those that mark relayed packets.
+// Package guard lists the numbers of memberlist's messages.
 
 // mailType is the first byte of a user message:
 //
@@ -95,7 +75,7 @@ func decodeUserMessage(b []byte) (m userMessage, ok bool) {
 	default:
 		return userMessage{}, false
 	}
-	if r.Bad || !validGossipName(m.from) || m.typ == mailLeave && !validGossipName(string(r.Rest)) {
+	if r.Bad || !guard.ValidName(m.from) || m.typ == mailLeave && !guard.ValidName(string(r.Rest)) {
 		return userMessage{}, false
 	}
 	m.payload = r.Rest

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 func TestSend(t *testing.T) {
@@ -81,7 +83,7 @@ func TestFullInboxDropsAndCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
 		n := l.prepare(0, nil) // mail.deliver does not run yet
-		msg := (&userMessage{typ: mailDirect, from: gossipName(testID(1), "1"), payload: []byte("x")}).encode()
+		msg := (&userMessage{typ: mailDirect, from: guard.Name(testID(1), "1"), payload: []byte("x")}).encode()
 		for range maxInbox + 5 {
 			n.mail.receive(msg)
 		}

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -172,7 +173,7 @@ func (ps *peers) load() error {
 	defer ps.mu.Unlock()
 	for _, s := range content.Peers[:min(len(content.Peers), MaxMembers)] {
 		addrs := append([]netip.AddrPort{s.Addr}, s.Also...)
-		if age := newest.Sub(s.Seen); validID(s.ID) && s.ID != ps.config.ID && checkEndpoints(addrs) == nil && age <= ps.config.RejoinTTL {
+		if age := newest.Sub(s.Seen); guard.ValidID(s.ID) && s.ID != ps.config.ID && checkEndpoints(addrs) == nil && age <= ps.config.RejoinTTL {
 			ps.byID[s.ID] = &peer{addrs: addrs, seen: now.Add(-age)}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -39,7 +40,7 @@ type Pool struct {
 	peers     *peers
 	seeds     atomic.Pointer[[]seed] // see SetSeeds
 	transport *transport
-	counters  counters
+	counters  guard.Counters
 
 	joins, joinErrors atomic.Uint64
 	twin              atomic.Bool                   // see Stats.Twin
@@ -77,7 +78,7 @@ func New(c Config) (*Pool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("membership: %w", err)
 	}
-	self := gossipName(c.ID, c.Boot)
+	self := guard.Name(c.ID, c.Boot)
 	p := &Pool{
 		config: c, log: c.Logger, view: newView(), roster: newRoster(self),
 		rosterChanged: wake.New(), memberJoined: wake.New(), trySeeds: wake.New(),
@@ -88,10 +89,7 @@ func New(c Config) (*Pool, error) {
 	seeds, _ := parseSeeds(c.Seeds) // complete has checked the seeds and the profile
 	p.seeds.Store(&seeds)
 	p.gossip, _ = c.memberlist()
-	g := newGuard(p.gossip, p.isAlive, p.observe)
-	g.oldLabel, g.onOldVersion = oldLabel(c.Cluster), p.noteOldVersion
-	g.oldVersionReply = fmt.Sprintf("%q runs scagent %s, which is incompatible with this version; install it here too", c.Name, c.Version)
-	p.transport = newTransport(p, p.gossip.TCPTimeout, g)
+	p.transport = newTransport(p, p.gossip.TCPTimeout, p.newGuard())
 	d := &delegate{p}
 	p.gossip.Transport, p.gossip.Logger = p.transport, newGossipLog(c.Logger)
 	p.gossip.Delegate, p.gossip.Events, p.gossip.Alive, p.gossip.Conflict, p.gossip.Ping = d, d, d, d, d
@@ -104,6 +102,23 @@ func New(c Config) (*Pool, error) {
 	p.notifier = newNotifier(p.view, c.OnEvent)
 	p.refresh(c.ID)
 	return p, nil
+}
+
+// newGuard returns the guard for the input of p.gossip.
+func (p *Pool) newGuard() *guard.Guard {
+	c := &p.config
+	return &guard.Guard{
+		Label:           guard.LabelHeader(p.gossip.Label),
+		Versions:        p.gossip.BuildVsnArray(),
+		MaxStreamNodes:  MaxMembers * 5 / 4, // includes nodes that died recently
+		AddrOf:          GossipAddr,
+		IsMember:        p.isAlive,
+		OnPing:          func(string, netip.AddrPort) {}, // the transport of a pool without a secret replaces it
+		OnState:         p.observe,
+		OldLabel:        oldLabel(c.Cluster),
+		OldVersionReply: fmt.Sprintf("%q runs scagent %s, which is incompatible with this version; install it here too", c.Name, c.Version),
+		OnOldVersion:    p.noteOldVersion,
+	}
 }
 
 // Start starts gossip and the search for other members. It does not wait for the first

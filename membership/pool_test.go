@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 func TestNodesSeeEachOther(t *testing.T) {
@@ -297,9 +299,9 @@ func TestConfigErrors(t *testing.T) {
 			{"unknown role", `"boss"`, func(c *Config) { c.Roles = []Role{"boss"} }},
 			{"slots", "Slots is -1", func(c *Config) { c.Slots = -1 }},
 			{"no listener", "Listener", func(c *Config) { c.Listener = nil }},
-			{"no address", "Advertise:", func(c *Config) { c.Advertise = addrPort(nil, 1) }},
-			{"unspecified address", "Advertise:", func(c *Config) { c.Advertise = addrPort(make([]byte, 4), 1) }},
-			{"no port", "port 0", func(c *Config) { c.Advertise = addrPort([]byte{10, 0, 0, 1}, 0) }},
+			{"no address", "Advertise:", func(c *Config) { c.Advertise = guard.AddrPort(nil, 1) }},
+			{"unspecified address", "Advertise:", func(c *Config) { c.Advertise = guard.AddrPort(make([]byte, 4), 1) }},
+			{"no port", "port 0", func(c *Config) { c.Advertise = guard.AddrPort([]byte{10, 0, 0, 1}, 0) }},
 			{"seed", `seed "a b"`, func(c *Config) { c.Seeds = []string{"a b"} }},
 			{"profile", `Profile is "x"`, func(c *Config) { c.Profile = "x" }},
 			{"document", "must be JSON", func(c *Config) { c.Document.Data = []byte("{") }},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/seal"
 )
 
@@ -97,7 +98,7 @@ func (p *Pool) sendToRelays(relays [][8]byte, to [8]byte, packet []byte) {
 func (p *Pool) sendPacket(to [8]byte, packet []byte) {
 	id, _ := p.NodeOf(to)
 	if proc, ok := p.currentProcess(id); ok {
-		if at, _, ok := p.transport.route(gossipName(id, proc.boot), addrOfTag(to)); ok {
+		if at, _, ok := p.transport.route(guard.Name(id, proc.boot), addrOfTag(to)); ok {
 			p.transport.write(packet, at)
 		}
 	}
@@ -129,10 +130,10 @@ func (p *Pool) TakeRelayed(packet []byte) {
 func (t *transport) mayForward(to [8]byte, packet []byte) bool {
 	_, err := t.forwardSealer.Open(nil, packet, addrOfTag(to))
 	if err == nil {
-		err = t.forwardLimits.allow(addrOfTag(seal.SenderOf(packet)), time.Now())
+		err = t.forwardLimits.Allow(addrOfTag(seal.SenderOf(packet)), time.Now())
 	}
 	if err != nil {
-		t.pool.counters.add(reasonRelay)
+		t.pool.counters.Add(guard.ReasonRelay)
 	}
 	return err == nil
 }

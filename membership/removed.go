@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/packet"
 )
 
@@ -44,7 +45,7 @@ func decodeRemoved(b []byte) (names []string, ok bool) {
 			section := &packet.Reader{Rest: r.Bytes(uint64(binary.BigEndian.Uint16(size)))}
 			for kind == sectionRemoved && len(section.Rest) > 0 {
 				name := section.Text()
-				if !validGossipName(name) || len(names) == maxRemoved {
+				if !guard.ValidName(name) || len(names) == maxRemoved {
 					return nil, false
 				}
 				names = append(names, name)
@@ -63,7 +64,7 @@ func (r *roster) removed() []string {
 	for id, list := range r.nodes {
 		for _, p := range list {
 			if !p.listed() {
-				removedAt[gossipName(id, p.boot)] = p.removedAt
+				removedAt[guard.Name(id, p.boot)] = p.removedAt
 			}
 		}
 	}
@@ -100,7 +101,7 @@ func (p *Pool) ForceLeave(node string) (Member, error) {
 	if err != nil {
 		return Member{}, err
 	}
-	name := gossipName(m.ID, m.Boot)
+	name := guard.Name(m.ID, m.Boot)
 	p.changeRoster(func(r *roster) { r.markRemoved(name, time.Now()) })
 	p.mail.broadcast(p.newMessage(mailLeave, []byte(name)).encode())
 	for p.view.get(m.ID) == m && p.sleep(time.Millisecond) { // wait until Members no longer lists it

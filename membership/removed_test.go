@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 // kill stops a node without Leave and waits until the others list it as failed.
@@ -119,13 +121,13 @@ func TestFailedMemberIsRetriedAfterItLeavesTheList(t *testing.T) {
 
 func TestStaleGossipDoesNotRestoreRemovedMember(t *testing.T) {
 	now, m := time.Now(), goldenMetas()["digest.hex"]
-	name := gossipName(testID(1), "1")
+	name := guard.Name(testID(1), "1")
 	for _, c := range []struct {
 		name  string
 		alive time.Duration
 		want  bool
 	}{{"alive again only until gossip reports its death", 10 * time.Second, false}, {"alive again for an hour", time.Hour, true}} {
-		r := newRoster(gossipName(testID(9), "1"))
+		r := newRoster(guard.Name(testID(9), "1"))
 		r.markAlive(name, m, now)
 		r.markDead(name, now)
 		r.markRemoved(name, now)
@@ -144,7 +146,7 @@ func TestStaleGossipDoesNotRestoreRemovedMember(t *testing.T) {
 }
 
 func TestPushPullUserStateFormat(t *testing.T) {
-	names := []string{gossipName(testID(1), "1"), gossipName(testID(2), "zz")}
+	names := []string{guard.Name(testID(1), "1"), guard.Name(testID(2), "zz")}
 	const golden = "01" + "003b" +
 		"1c" + "61616161616161616161616161616161616161616161616161622e31" +
 		"1d" + "61616161616161616161616161616161616161616161616161632e7a7a"
@@ -163,7 +165,7 @@ func TestPushPullUserStateFormat(t *testing.T) {
 	}
 	many := make([]string, 10*maxRemoved)
 	for i := range many {
-		many[i] = gossipName(testID(i), "1234567890")
+		many[i] = guard.Name(testID(i), "1234567890")
 	}
 	if got, ok := decodeRemoved(encodeRemoved(many)); !ok || len(got) != maxRemoved {
 		t.Errorf("encoded %[2]d of %[1]d removed members, want %[3]d", len(many), len(got), maxRemoved)
@@ -171,7 +173,7 @@ func TestPushPullUserStateFormat(t *testing.T) {
 }
 
 func FuzzRemoved(f *testing.F) {
-	f.Add(encodeRemoved([]string{gossipName(testID(1), "1")}))
+	f.Add(encodeRemoved([]string{guard.Name(testID(1), "1")}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		names, ok := decodeRemoved(b)
 		if again, same := decodeRemoved(encodeRemoved(names)); ok && (!same || !slices.Equal(again, names)) {

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 // leaveWindow is the longest time between a node's leave message and memberlist's report
@@ -94,7 +96,7 @@ const latestTTL = 10 * time.Second
 
 // find returns the process with the given name in gossip, or nil.
 func (r *roster) find(name string) *process {
-	id, boot, ok := splitGossipName(name)
+	id, boot, ok := guard.SplitName(name)
 	if !ok {
 		return nil
 	}
@@ -108,7 +110,7 @@ func (r *roster) find(name string) *process {
 
 // markAlive records that a process joined or came back.
 func (r *roster) markAlive(name string, m *meta, now time.Time) {
-	id, boot, ok := splitGossipName(name)
+	id, boot, ok := guard.SplitName(name)
 	if !ok || name == r.self {
 		return
 	}
@@ -117,7 +119,7 @@ func (r *roster) markAlive(name string, m *meta, now time.Time) {
 		p = &process{id: id, boot: boot, leaveAt: r.earlyLeaves[name]}
 		delete(r.earlyLeaves, name)
 		list := append(r.nodes[id], p)
-		slices.SortFunc(list, func(a, b *process) int { return compareBoots(a.boot, b.boot) })
+		slices.SortFunc(list, func(a, b *process) int { return guard.CompareBoots(a.boot, b.boot) })
 		r.nodes[id], r.tags[TagOf(id)] = list, id
 	}
 	if !p.alive {
@@ -214,7 +216,7 @@ func (r *roster) clearSuspicion(name string, incarnation uint32) {
 	}
 }
 
-func (r *roster) markDirty(name string) { r.dirty[name[:idChars]] = struct{}{} }
+func (r *roster) markDirty(name string) { r.dirty[name[:guard.IDChars]] = struct{}{} }
 
 // current returns the process that represents a node: usually its newest boot. An older boot that
 // is alive on another host takes precedence: either the newer one runs with a copy of the state
@@ -309,5 +311,5 @@ func excessAbsent(absent map[string]time.Time) []string {
 // explains.
 func (r *roster) hasTwin(now time.Time) bool {
 	twin := func(p *process) bool { return p.alive && now.Sub(p.since) > olderBootDelay }
-	return slices.ContainsFunc(r.nodes[r.self[:idChars]], twin)
+	return slices.ContainsFunc(r.nodes[r.self[:guard.IDChars]], twin)
 }

@@ -10,18 +10,20 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 func TestBootsCompareAsNumbers(t *testing.T) {
 	inOrder := []string{"0", "1", "9", "a", "z", "10", "z9", "100", "zzzzzzzzzz"}
 	for i, a := range inOrder {
 		for j, b := range inOrder {
-			if got := compareBoots(a, b); got < 0 != (i < j) || got == 0 != (i == j) {
-				t.Errorf("compareBoots(%q, %q) = %d", a, b, got)
+			if got := guard.CompareBoots(a, b); got < 0 != (i < j) || got == 0 != (i == j) {
+				t.Errorf("guard.CompareBoots(%q, %q) = %d", a, b, got)
 			}
 		}
 	}
-	if compareBoots("01", "1") == 0 {
+	if guard.CompareBoots("01", "1") == 0 {
 		t.Error("boots with different leading zeros compare as equal")
 	}
 }
@@ -30,7 +32,7 @@ func TestNewestBootRepresentsNode(t *testing.T) {
 	now := time.Now()
 	m := goldenMetas()["digest.hex"]
 	id := testID(1)
-	old, young := gossipName(id, "5"), gossipName(id, "6")
+	old, young := guard.Name(id, "5"), guard.Name(id, "6")
 	status := func(r *roster) string {
 		p := r.current(id, now)
 		if p == nil {
@@ -59,7 +61,7 @@ func TestNewestBootRepresentsNode(t *testing.T) {
 		{"suspicion, refuted", func(r *roster) { r.markSuspect(young, 4); r.clearSuspicion(young, 5) }, "6 alive"},
 		{"suspicion, not refuted", func(r *roster) { r.markSuspect(young, 4); r.clearSuspicion(young, 4) }, "6 suspect"},
 	} {
-		r := newRoster(gossipName(testID(9), "1"))
+		r := newRoster(guard.Name(testID(9), "1"))
 		r.markAlive(young, m, now)
 		r.markAlive(old, m, now) // gossip is unordered
 		if r.numAlive != 2 {
@@ -76,7 +78,7 @@ func TestNewestBootRepresentsNode(t *testing.T) {
 func TestLeaveMessageMayPrecedeJoin(t *testing.T) {
 	now := time.Now()
 	m := goldenMetas()["digest.hex"]
-	name := gossipName(testID(1), "1")
+	name := guard.Name(testID(1), "1")
 	for _, c := range []struct {
 		name string
 		do   func(*roster)
@@ -101,16 +103,16 @@ func TestLeaveMessageMayPrecedeJoin(t *testing.T) {
 			r.markDead(name, now)
 		}, Failed},
 	} {
-		r := newRoster(gossipName(testID(9), "1"))
+		r := newRoster(guard.Name(testID(9), "1"))
 		r.markLeaving(name, now)
 		c.do(r)
 		if p := r.find(name); p == nil || p.status() != c.want {
 			t.Errorf("%s: %+v, want %s", c.name, p, c.want)
 		}
 	}
-	r := newRoster(gossipName(testID(9), "1"))
+	r := newRoster(guard.Name(testID(9), "1"))
 	for i := range 2 * maxEarlyLeaves {
-		r.markLeaving(gossipName(testID(i), "1"), now)
+		r.markLeaving(guard.Name(testID(i), "1"), now)
 	}
 	if len(r.earlyLeaves) > maxEarlyLeaves {
 		t.Errorf("%d leave messages of unknown processes are kept, want at most %d", len(r.earlyLeaves), maxEarlyLeaves)
@@ -120,16 +122,16 @@ func TestLeaveMessageMayPrecedeJoin(t *testing.T) {
 func TestRosterExpiresDeadProcesses(t *testing.T) {
 	now := time.Now()
 	m := goldenMetas()["digest.hex"]
-	r := newRoster(gossipName(testID(9), "1"))
+	r := newRoster(guard.Name(testID(9), "1"))
 	for i := range 5 {
-		name := gossipName(testID(i), "1")
+		name := guard.Name(testID(i), "1")
 		r.markAlive(name, m, now)
 		r.markAlive(name, m, now)
 	}
 	r.markAlive(r.self, m, now)
 	r.markAlive("nonsense", m, now)
 	for i := range 4 {
-		name := gossipName(testID(i), "1")
+		name := guard.Name(testID(i), "1")
 		if i < 2 {
 			r.markLeaving(name, now)
 		}
@@ -145,7 +147,7 @@ func TestRosterExpiresDeadProcesses(t *testing.T) {
 		t.Errorf("%d kept, %d changed after two minutes; want 3, 2", len(r.nodes), len(r.dirty))
 	}
 	r.expire(now.Add(2*time.Hour), time.Minute, time.Hour)
-	if len(r.nodes) != 1 || r.find(gossipName(testID(4), "1")) == nil {
+	if len(r.nodes) != 1 || r.find(guard.Name(testID(4), "1")) == nil {
 		t.Errorf("%d kept after two hours, want the live one", len(r.nodes))
 	}
 }
@@ -157,7 +159,7 @@ func TestMembersAreBounded(t *testing.T) {
 		about := goldenMetas()["digest.hex"].encode()
 		node := func(i int) *memberlist.Node {
 			return &memberlist.Node{
-				Name: gossipName(testID(i), "1"), Addr: gossipIP(testID(i)), Port: DefaultPort,
+				Name: guard.Name(testID(i), "1"), Addr: gossipIP(testID(i)), Port: DefaultPort,
 				Meta: about,
 			}
 		}
@@ -168,7 +170,7 @@ func TestMembersAreBounded(t *testing.T) {
 			}
 			d.NotifyJoin(n)
 		}
-		if err := d.NotifyAlive(node(20000)); !errors.Is(err, reasonFull) {
+		if err := d.NotifyAlive(node(20000)); !errors.Is(err, guard.ReasonFull) {
 			t.Errorf("a member above the limit: %v", err)
 		}
 		if err := d.NotifyAlive(node(7)); err != nil {
@@ -184,14 +186,14 @@ func TestInvalidAnnouncementsAreIgnored(t *testing.T) {
 		for _, c := range []struct {
 			name string
 			edit func(*memberlist.Node)
-			want reason
+			want guard.Reason
 		}{
 			{"none", func(*memberlist.Node) {}, ""},
-			{"metadata", func(n *memberlist.Node) { n.Meta = make([]byte, 513) }, reasonMeta},
-			{"address of 3 bytes", func(n *memberlist.Node) { n.Addr = []byte{1, 2, 3} }, reasonAddress},
-			{"no address", func(n *memberlist.Node) { n.Addr = nil }, reasonAddress},
-			{"another node's address", func(n *memberlist.Node) { n.Addr = gossipIP(bob) }, reasonAddress},
-			{"port", func(n *memberlist.Node) { n.Port = 0 }, reasonAddress},
+			{"metadata", func(n *memberlist.Node) { n.Meta = make([]byte, 513) }, guard.ReasonMeta},
+			{"address of 3 bytes", func(n *memberlist.Node) { n.Addr = []byte{1, 2, 3} }, guard.ReasonAddress},
+			{"no address", func(n *memberlist.Node) { n.Addr = nil }, guard.ReasonAddress},
+			{"another node's address", func(n *memberlist.Node) { n.Addr = gossipIP(bob) }, guard.ReasonAddress},
+			{"port", func(n *memberlist.Node) { n.Port = 0 }, guard.ReasonAddress},
 		} {
 			a := goodAlive()
 			n := &memberlist.Node{Name: a.Node, Addr: a.Addr, Port: a.Port, Meta: a.Meta}
@@ -255,29 +257,15 @@ func BenchmarkMembers(b *testing.B) {
 	}
 }
 
-func BenchmarkGuardPacket(b *testing.B) {
-	g := testGuard(b)
-	alive := wire(msgAlive, goodAlive())
-	packet := labelled(compound(alive, alive, alive, wire(msgPing, wirePing{1, bob, gossipIP(alice), 44201, alice})))
-	from := netip.MustParseAddrPort("10.0.0.1:44201")
-	b.SetBytes(int64(len(packet)))
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := g.checkPacket(packet, from); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
 // The number of remembered absent members is limited to the size of a pool.
 func TestAbsentMembersAreBounded(t *testing.T) {
 	now := time.Now()
 	m := goldenMetas()["digest.hex"]
-	r := newRoster(gossipName(testID(0), "1"))
+	r := newRoster(guard.Name(testID(0), "1"))
 	ps := newPeers(&Config{RejoinTTL: time.Hour})
 	const count = MaxMembers + 100
 	for i := range count {
-		name, at := gossipName(testID(i+1), "1"), now.Add(time.Duration(i)*time.Millisecond)
+		name, at := guard.Name(testID(i+1), "1"), now.Add(time.Duration(i)*time.Millisecond)
 		r.markAlive(name, m, at)
 		ps.update(&Member{ID: testID(i + 1), AddrPort: here, Endpoints: []netip.AddrPort{here}, Status: Alive}, at)
 		r.markDead(name, at)
@@ -295,7 +283,7 @@ func TestAbsentMembersAreBounded(t *testing.T) {
 	}
 	for i := range count {
 		kept := i >= count-MaxMembers // the last to leave
-		if p, pr := r.find(gossipName(testID(i+1), "1")), ps.byID[testID(i+1)]; (p != nil) != kept || (pr != nil) != kept {
+		if p, pr := r.find(guard.Name(testID(i+1), "1")), ps.byID[testID(i+1)]; (p != nil) != kept || (pr != nil) != kept {
 			t.Fatalf("of %d absent members, number %d is kept as member: %t, as peer: %t; want %t", count, i, p != nil, pr != nil, kept)
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 // sourceTTL is how long a node's last source address remains valid for packets to it.
@@ -68,7 +70,7 @@ func (t *transport) route(name string, to netip.AddrPort) (at netip.AddrPort, he
 
 // dialAddress opens a stream to a memberlist address.
 func (t *transport) dialAddress(ctx context.Context, addr memberlist.Address) (net.Conn, error) {
-	node, _, _ := splitGossipName(addr.Name) // empty when joining by address
+	node, _, _ := guard.SplitName(addr.Name) // empty when joining by address
 	p, dial := t.pool, t.pool.config.Dial
 	to, err := netip.ParseAddrPort(addr.Addr)
 	if err != nil || !isGossipAddr(to) {

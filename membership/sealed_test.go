@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/seal"
 )
 
@@ -82,15 +83,15 @@ func TestSealedPoolDropsPacketsWithoutKey(t *testing.T) {
 		s := l.outsider()
 		wrong := seal.New(testID(77), 1, func() []seal.Key { return []seal.Key{gossipKey(2)} })
 		forged := seal.New(testID(77), 1, func() []seal.Key { return []seal.Key{{Tag: gossipKey(1).Tag, Secret: [32]byte{9}}} })
-		dead := wireAccusation{1000, nodes[3].name(), gossipName(testID(77), "1")}
+		dead := wireAccusation{1000, nodes[3].name(), guard.Name(testID(77), "1")}
 		leave := wireAccusation{1<<32 - 1, nodes[3].name(), nodes[3].name()}
 		alive := wireAlive{1, "evil\n\x1b[2J", []byte{10, 9, 9, 9}, 44201, make([]byte, 4000)[:1000], []byte{1, 5, 2, 200, 250, 200}}
 		sent := 0
 		for _, b := range [][]byte{
-			wire(msgDead, dead), wire(msgDead, leave), wire(msgSuspect, dead), wire(msgAlive, alive),
-			wire(msgPing, wirePing{1, nodes[0].name(), []byte{10, 0, 0, 9}, 22, nodes[1].name()}),
-			wire(msgIndirectPing, wireIndirectPing{1, []byte{10, 0, 0, 9}, 22, nodes[1].name(), true, nil, 0, nodes[1].name()}),
-			compound(wire(msgDead, dead)), append([]byte{byte(msgCompress)}, make([]byte, 1200)...), {0}, {byte(msgEncrypt), 1, 2, 3},
+			wire(guard.MsgDead, dead), wire(guard.MsgDead, leave), wire(guard.MsgSuspect, dead), wire(guard.MsgAlive, alive),
+			wire(guard.MsgPing, wirePing{1, nodes[0].name(), []byte{10, 0, 0, 9}, 22, nodes[1].name()}),
+			wire(guard.MsgIndirectPing, wireIndirectPing{1, []byte{10, 0, 0, 9}, 22, nodes[1].name(), true, nil, 0, nodes[1].name()}),
+			compound(wire(guard.MsgDead, dead)), append([]byte{byte(guard.MsgCompress)}, make([]byte, 1200)...), {0}, {byte(guard.MsgEncrypt), 1, 2, 3},
 		} {
 			b = labelled(b)
 			if len(b) > 1300 {
@@ -120,9 +121,9 @@ func TestInsidersCannotCrashNodes(t *testing.T) {
 		nodes := l.pool(3, sealedWith(gossipKey(1)))
 		s, in := l.outsider(), sealerWithKey(1)
 		for _, body := range [][]byte{
-			{byte(msgEncrypt)}, {byte(msgEncrypt), 0, 0, 0, 0}, append([]byte{byte(msgEncrypt), 0, 0, 0, 45, 1}, make([]byte, 44)...),
-			append([]byte{byte(msgEncrypt), 0, 0, 0, 45, 0}, make([]byte, 44)...), {byte(msgCompound), 255}, {byte(msgCompress)}, {},
-			wire(msgAlive, wireAlive{1, nodes[1].name(), nil, 0, nil, []byte{1, 5}}), wire(msgDead, wireAccusation{1<<32 - 1, nodes[1].name(), nodes[2].name()}),
+			{byte(guard.MsgEncrypt)}, {byte(guard.MsgEncrypt), 0, 0, 0, 0}, append([]byte{byte(guard.MsgEncrypt), 0, 0, 0, 45, 1}, make([]byte, 44)...),
+			append([]byte{byte(guard.MsgEncrypt), 0, 0, 0, 45, 0}, make([]byte, 44)...), {byte(guard.MsgCompound), 255}, {byte(guard.MsgCompress)}, {},
+			wire(guard.MsgAlive, wireAlive{1, nodes[1].name(), nil, 0, nil, []byte{1, 5}}), wire(guard.MsgDead, wireAccusation{1<<32 - 1, nodes[1].name(), nodes[2].name()}),
 		} {
 			s.send(nodes[0], in.Seal(nil, labelled(body), GossipAddr(nodes[0].config.ID)))
 			s.send(nodes[0], in.Seal(nil, body, GossipAddr(nodes[0].config.ID)))
@@ -143,7 +144,7 @@ func TestReplayedLeaveMessageIsDropped(t *testing.T) {
 		l := newLab(t)
 		nodes := l.pool(3, sealedWith(gossipKey(1)))
 		old := sealerWithKey(1)
-		captured := old.Seal(nil, labelled(wire(msgDead, wireAccusation{1, nodes[2].name(), nodes[2].name()})), GossipAddr(nodes[0].config.ID))
+		captured := old.Seal(nil, labelled(wire(guard.MsgDead, wireAccusation{1, nodes[2].name(), nodes[2].name()})), GossipAddr(nodes[0].config.ID))
 		s := l.outsider()
 		s.send(nodes[0], captured)
 		s.send(nodes[0], captured)
@@ -151,9 +152,9 @@ func TestReplayedLeaveMessageIsDropped(t *testing.T) {
 		if got := nodes[0].Stats().Refused["packet_replayed"]; got != 1 {
 			t.Errorf("%d packets were rejected as replayed, want 1", got)
 		}
-		s.send(nodes[0], sealerWithKey(2).Seal(nil, labelled(wire(msgAck, wireAck{SeqNo: 1})), GossipAddr(nodes[0].config.ID)))
+		s.send(nodes[0], sealerWithKey(2).Seal(nil, labelled(wire(guard.MsgAck, wireAck{SeqNo: 1})), GossipAddr(nodes[0].config.ID)))
 		time.Sleep(time.Second)
-		s.send(nodes[0], old.Seal(nil, labelled(wire(msgDead, wireAccusation{1, nodes[2].name(), nodes[2].name()})), GossipAddr(nodes[0].config.ID)))
+		s.send(nodes[0], old.Seal(nil, labelled(wire(guard.MsgDead, wireAccusation{1, nodes[2].name(), nodes[2].name()})), GossipAddr(nodes[0].config.ID)))
 		checkUndisturbed(t, nodes, 20*time.Second, time.Second)
 		if got := nodes[0].Stats().Refused["packet_replayed"]; got != 2 {
 			t.Errorf("%d packets were rejected as replayed, want 2, including that of an older session", got)
@@ -167,7 +168,7 @@ func TestPacketForAnotherMemberIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
 		nodes := l.pool(3, sealedWith(gossipKey(1)))
-		captured := sealerWithKey(1).Seal(nil, labelled(wire(msgAck, wireAck{SeqNo: 1})), GossipAddr(nodes[0].config.ID))
+		captured := sealerWithKey(1).Seal(nil, labelled(wire(guard.MsgAck, wireAck{SeqNo: 1})), GossipAddr(nodes[0].config.ID))
 		s := l.outsider()
 		for _, n := range nodes {
 			s.send(n, captured)

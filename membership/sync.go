@@ -3,6 +3,7 @@ package membership
 import (
 	"time"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -57,6 +58,6 @@ func growth(n int) int {
 func (p *Pool) syncOnce() {
 	if others := p.Others(); len(others) > 0 {
 		m := others[0]
-		p.pushPull(gossipName(m.ID, m.Boot), GossipAddr(m.ID)) // failures are counted; the next push/pull makes up for them
+		p.pushPull(guard.Name(m.ID, m.Boot), GossipAddr(m.ID)) // failures are counted; the next push/pull makes up for them
 	}
 }

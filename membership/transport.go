@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/seal"
 	"github.com/scagent/scagent/membership/wake"
 )
@@ -25,18 +26,18 @@ type transport struct {
 	sources sources
 	self    netip.AddrPort // GossipAddr of this node
 	timeout time.Duration  // for a whole stream
-	guard   *guard
+	guard   *guard.Guard
 
-	sealer *seal.Sealer // nil: packets are not sealed
-	limits *limiter     // of received packets
+	sealer *seal.Sealer   // nil: packets are not sealed
+	limits *guard.Limiter // of received packets
 
 	// The same for packets that this node forwards to others.
 	forwardSealer *seal.Sealer
-	forwardLimits *limiter
+	forwardLimits *guard.Limiter
 
 	packetCh chan *memberlist.Packet // unbuffered: the kernel queues packets
 	streamCh chan net.Conn           // unbuffered
-	streams  *streamLimiter
+	streams  *guard.StreamLimiter
 	refused  Recent[string, struct{}] // processes, by name in gossip, that refused a connection
 
 	packetsIn, packetsOut atomic.Uint64
@@ -46,19 +47,19 @@ type transport struct {
 
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
 
-func newTransport(p *Pool, timeout time.Duration, g *guard) *transport {
+func newTransport(p *Pool, timeout time.Duration, g *guard.Guard) *transport {
 	c := &p.config
 	t := &transport{
 		pool: p, self: GossipAddr(c.ID), timeout: timeout, guard: g,
-		packetCh: make(chan *memberlist.Packet), streamCh: make(chan net.Conn), streams: newStreamLimiter(),
-		limits: newLimiter(), forwardLimits: newLimiter(),
+		packetCh: make(chan *memberlist.Packet), streamCh: make(chan net.Conn), streams: guard.NewStreamLimiter(g, &p.counters),
+		limits: guard.NewLimiter(), forwardLimits: guard.NewLimiter(),
 	}
 	if c.GossipKeys != nil {
 		t.sealer = seal.New(c.ID, session(c.Boot), c.GossipKeys)
 		t.forwardSealer = seal.New(c.ID, 0, c.GossipKeys)
 	} else {
-		g.onPing = func(name string, source netip.AddrPort) {
-			t.recordSource(TagOf(name[:idChars]), source)
+		g.OnPing = func(name string, source netip.AddrPort) {
+			t.recordSource(TagOf(name[:guard.IDChars]), source)
 		}
 	}
 	return t
@@ -79,13 +80,13 @@ func (t *transport) unseal(b []byte) ([]byte, error) {
 	b, err := t.sealer.Open(nil, b, t.self)
 	switch {
 	case errors.Is(err, seal.ErrUnknownKey):
-		return nil, reasonUnknownKey
+		return nil, guard.ReasonUnknownKey
 	case errors.Is(err, seal.ErrForged):
-		return nil, reasonForged
+		return nil, guard.ReasonForged
 	case errors.Is(err, seal.ErrReplayed):
-		return nil, reasonReplayed
+		return nil, guard.ReasonReplayed
 	case err != nil:
-		return nil, reasonUnsealed
+		return nil, guard.ReasonUnsealed
 	}
 	return b, nil
 }
@@ -97,7 +98,7 @@ func (t *transport) start() {
 }
 
 func (t *transport) readPackets() {
-	buf := make([]byte, maxPacketBytes+1) // the extra byte reveals packets that are too long
+	buf := make([]byte, guard.MaxPacketBytes+1) // the extra byte reveals packets that are too long
 	for t.pool.ctx.Err() == nil {
 		n, from, err := t.pool.config.Packets.ReadFrom(buf)
 		if err != nil {
@@ -115,7 +116,7 @@ func (t *transport) readPackets() {
 		case mayBeRelayed && b[0] == packetForwarded:
 			t.receive(b[1:], netip.AddrPort{})
 		default:
-			t.receive(b, sourceOf(from))
+			t.receive(b, guard.SourceOf(from))
 		}
 	}
 }
@@ -130,55 +131,42 @@ func (t *transport) receive(packet []byte, source netip.AddrPort) {
 	b, err := t.unseal(packet)
 	relayed := !source.IsValid() && t.sealer != nil
 	switch {
-	case relayed && err == reasonReplayed:
-		err = reasonCopy // another copy arrived earlier
+	case relayed && err == guard.ReasonReplayed:
+		err = guard.ReasonCopy // another copy arrived earlier
 	case relayed && err == nil:
 		source = addrOfTag(seal.SenderOf(packet))
 	case err == nil && t.sealer != nil:
 		t.recordSource(seal.SenderOf(packet), source)
 	}
 	if err == nil {
-		err = t.limits.allow(source, now)
+		err = t.limits.Allow(source, now)
 	}
 	if err == nil {
-		b, err = t.guard.checkPacket(b, source)
+		b, err = t.guard.CheckPacket(b, source)
 	}
 	if err != nil {
-		why, _ := err.(reason) // each of these errors is one
-		t.pool.counters.add(why)
+		why, _ := err.(guard.Reason) // each of these errors is one
+		t.pool.counters.Add(why)
 		return
 	}
 	wake.Put(t.pool.ctx, t.packetCh, &memberlist.Packet{Buf: b, From: net.UDPAddrFromAddrPort(source), Timestamp: now})
 }
 
 func (t *transport) accept() {
-	for t.pool.ctx.Err() == nil && wake.Put(t.pool.ctx, t.streams.slots, struct{}{}) {
+	for t.pool.ctx.Err() == nil && t.streams.Acquire(t.pool.ctx) {
 		c, err := t.pool.config.Listener.Accept()
 		if err != nil {
-			<-t.streams.slots
+			t.streams.Release()
 			t.pool.sleep(errorPause)
 			continue
 		}
-		s := t.guarded(c, false, t.timeout)
+		s := t.streams.Accepted(t.pool.ctx, c, t.timeout)
 		if s == nil {
-			t.pool.counters.add(reasonStreams)
+			t.pool.counters.Add(guard.ReasonStreams)
 		} else if !wake.Put(t.pool.ctx, t.streamCh, net.Conn(s)) {
 			s.Close()
 		}
 	}
-}
-
-// guarded returns a connection as a stream that closes itself after lifetime. If the limits allow no further stream, it
-// closes the connection and returns nil.
-func (t *transport) guarded(c net.Conn, dialed bool, lifetime time.Duration) *stream {
-	s := newStream(c, t.guard, &t.pool.counters, dialed)
-	s.onClosed = func() { t.streams.remove(s) }
-	s.limit(lifetime)
-	if !t.streams.add(t.pool.ctx, s) {
-		s.Close()
-		return nil
-	}
-	return s
 }
 
 // errorPause is the wait after a socket error, such as too many open files.
@@ -201,7 +189,7 @@ func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 	if err != nil {
 		return time.Time{}, fmt.Errorf("send a packet: %w", err)
 	}
-	t.guard.reportSuspicions(b)
+	t.guard.ReportSuspicions(b)
 	at, heard, known := to, true, true
 	if isGossipAddr(to) {
 		at, heard, known = t.route(addr.Name, to)
@@ -256,11 +244,11 @@ func (t *transport) DialAddressTimeout(addr memberlist.Address, timeout time.Dur
 	if err != nil {
 		return nil, err
 	}
-	s := t.guarded(c, true, t.timeout-time.Since(began))
+	s := t.streams.Dialed(t.pool.ctx, c, t.timeout-time.Since(began))
 	if s == nil {
 		return nil, net.ErrClosed
 	}
-	s.onAck = func() { t.pool.answeredOverTCP(addr.Name) }
+	s.OnAck = func() { t.pool.answeredOverTCP(addr.Name) }
 	return s, nil
 }
 
@@ -268,18 +256,10 @@ func (t *transport) DialAddressTimeout(addr memberlist.Address, timeout time.Dur
 // must have ended.
 func (t *transport) Shutdown() error {
 	err := errors.Join(t.pool.config.Listener.Close(), t.pool.config.Packets.Close())
-	t.streams.closeAll()
+	t.streams.CloseAll()
 	t.wg.Wait()
 	if errors.Is(err, net.ErrClosed) {
 		err = nil
 	}
 	return err
-}
-
-// sourceOf returns the normalized form of a. It is invalid if a is not the address of a TCP or UDP socket.
-func sourceOf(a net.Addr) netip.AddrPort {
-	if a, ok := a.(interface{ AddrPort() netip.AddrPort }); ok {
-		return Normalize(a.AddrPort())
-	}
-	return netip.AddrPort{}
 }

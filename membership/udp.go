@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -32,7 +33,7 @@ type tcpOnly struct {
 // answeredOverTCP records that a process answered a probe over TCP but not over UDP. It logs once if UDP to the
 // process is blocked.
 func (p *Pool) answeredOverTCP(name string) {
-	id, _, ok := splitGossipName(name)
+	id, _, ok := guard.SplitName(name)
 	if !ok {
 		return
 	}
@@ -76,7 +77,7 @@ func (d *delegate) AckPayload() []byte { return nil }
 func (d *delegate) NotifyPingComplete(n *memberlist.Node, took time.Duration, _ []byte) {
 	d.pool.tcpOnly.Forget(n.Name)
 
-	if id, _, ok := splitGossipName(n.Name); ok {
+	if id, _, ok := guard.SplitName(n.Name); ok {
 		d.pool.NoteRoundTrip(id, took)
 	}
 }

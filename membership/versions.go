@@ -1,12 +1,12 @@
 package membership
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"net/netip"
 	"time"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 // Version 1 of gossip, used by the first releases, identified nodes by address. Version 2 is incompatible
@@ -20,10 +20,7 @@ const versionRetryDelay = 30 * time.Second
 var ErrVersion = errors.New("an incompatible version of scagent")
 
 // oldLabel returns the start of packets and streams of version 1.
-func oldLabel(cluster string) []byte {
-	text := "scagent/" + cluster
-	return append([]byte{byte(msgLabel), byte(len(text))}, text...)
-}
+func oldLabel(cluster string) []byte { return guard.LabelHeader("scagent/" + cluster) }
 
 // noteVersion records the error for a node of another version, which is not contacted again for
 // versionRetryDelay. It logs the error once for each address. what is what this node has done.
@@ -44,24 +41,8 @@ func (p *Pool) noteOldVersion(from netip.AddrPort) {
 // askVersion determines whether the node at an address, which closed the connection, runs version 1. It
 // sends a push/pull of that version without any members. It returns nil if the node does not answer.
 func (p *Pool) askVersion(at netip.AddrPort) error {
-	if answers, _ := p.answersPushPull(p.ctx, at, p.transport.guard.oldLabel); !answers {
+	if answers, _ := p.answersPushPull(p.ctx, at, p.transport.guard.OldLabel); !answers {
 		return nil
 	}
 	return fmt.Errorf("the node at %v runs %w; install %s there too", at, ErrVersion, p.config.Version)
-}
-
-// rejectOld answers a push/pull of version 1 with an error message, which appears in the other node's log.
-func (s *stream) rejectOld() {
-	s.Conn.SetDeadline(time.Now().Add(time.Second))
-	s.Conn.Write(encodeMessage(nil, msgErr, errorReply{s.guard.oldVersionReply}))
-	if c, ok := s.Conn.(interface{ CloseWrite() error }); ok { // closing with unread input would reset the connection
-		c.CloseWrite()
-	}
-	io.CopyN(io.Discard, s.in, maxStreamStateBytes)
-}
-
-// isOldPushPull reports whether a stream starts with a push/pull of version 1.
-func (g *guard) isOldPushPull(b []byte) bool {
-	rest, ok := bytes.CutPrefix(b, g.oldLabel)
-	return ok && len(g.oldLabel) > 0 && len(rest) > 0 && messageType(rest[0]) == msgPushPull
 }

@@ -10,6 +10,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"github.com/scagent/scagent/membership/internal/guard"
 )
 
 func TestOldVersionNodeReceivesRejectionReason(t *testing.T) {
@@ -20,10 +24,12 @@ func TestOldVersionNodeReceivesRejectionReason(t *testing.T) {
 		defer c.Close()
 		c.Write(append(oldLabel("default"), pushPull(nil)...))
 		answer, _ := io.ReadAll(c)
-		if len(answer) == 0 || messageType(answer[0]) != msgErr || !bytes.Contains(answer, []byte(`"n000" runs scagent v1.2.3`)) {
+		if len(answer) == 0 || guard.MessageType(answer[0]) != guard.MsgErr || !bytes.Contains(answer, []byte(`"n000" runs scagent v1.2.3`)) {
 			t.Fatalf("the response is %q", answer)
 		}
-		if n, err := parse(answer[1:], &errorReply{}); err != nil || n != len(answer)-1 {
+		d := codec.NewDecoderBytes(answer[1:], &codec.MsgpackHandle{})
+		err := d.Decode(&struct{ Error string }{})
+		if n := d.NumBytesRead(); err != nil || n != len(answer)-1 {
 			t.Errorf("the response is not a valid memberlist message: %d of %d bytes, %v", n, len(answer)-1, err)
 		}
 	})
@@ -48,7 +54,7 @@ func startOldNode(t *testing.T, l *lab, ip string, meta []byte) (dials *atomic.I
 			label := make([]byte, len(oldLabel("default")))
 			io.ReadFull(c, label)
 			if bytes.Equal(label, oldLabel("default")) {
-				c.Write(pushPull(nil, wireState{Name: gossipName(testID(9), "1"), Addr: net.ParseIP(ip).To4(), Port: DefaultPort, Meta: meta, Incarnation: 1, Vsn: goodVsn}))
+				c.Write(pushPull(nil, wireState{Name: guard.Name(testID(9), "1"), Addr: net.ParseIP(ip).To4(), Port: DefaultPort, Meta: meta, Incarnation: 1, Vsn: goodVsn}))
 			}
 			c.Close()
 		}

@@ -52,8 +52,8 @@ func TestArrows(t *testing.T) {
 		rel := filepath.ToSlash(strings.TrimPrefix(path, "../"))
 		dir := filepath.ToSlash(filepath.Dir(rel))
 		for _, imp := range imports(t, path) {
-			if imp == onlyMembership && dir != "membership" {
-				t.Errorf("%s imports %s: only membership does", rel, imp)
+			if imp == onlyMembership && dir != "membership" && dir != "membership/internal/guard" {
+				t.Errorf("%s imports %s: only membership and its guard do", rel, imp)
 			}
 			for _, r := range rules {
 				if dir != r.in && !strings.HasPrefix(dir, r.in+"/") || slices.Contains(r.except, filepath.Base(rel)) {

@@ -1,4 +1,4 @@
-package membership
+package guard
 
 import (
 	"bytes"
@@ -32,7 +32,7 @@ func goodState() wireState {
 }
 
 func pushPull(state []byte, nodes ...wireState) []byte {
-	b := wire(msgPushPull, wireHeader{Nodes: len(nodes), UserStateLen: len(state), Join: true})
+	b := wire(MsgPushPull, wireHeader{Nodes: len(nodes), UserStateLen: len(state), Join: true})
 	for _, n := range nodes {
 		b = append(b, msgpack(n)...)
 	}
@@ -40,19 +40,19 @@ func pushPull(state []byte, nodes ...wireState) []byte {
 }
 
 // readGuarded reads b through a guarded stream and returns the output.
-func readGuarded(t testing.TB, b []byte, dialed bool, readers ...func(io.Reader) io.Reader) (out []byte, refused reason, err error) {
+func readGuarded(t testing.TB, b []byte, dialed bool, readers ...func(io.Reader) io.Reader) (out []byte, refused Reason, err error) {
 	t.Helper()
 	var r io.Reader = bytes.NewReader(b)
 	for _, wrap := range readers {
 		r = wrap(r)
 	}
-	var n counters
-	s := newStream(&fakeConn{Reader: r}, testGuard(t), &n, dialed)
+	var n Counters
+	s := newStream(&fakeConn{Reader: r}, testGuard(), &n, dialed)
 	s.limit(time.Minute)
 	defer s.Close()
 	out, err = io.ReadAll(s)
 	for r := range n.by {
-		refused = reason(r)
+		refused = Reason(r)
 	}
 	return out, refused, err
 }
@@ -60,13 +60,13 @@ func readGuarded(t testing.TB, b []byte, dialed bool, readers ...func(io.Reader)
 func TestStreams(t *testing.T) {
 	node := goodState()
 	dead := edited(node, func(s *wireState) { s.State, s.Name = stateDead, bob })
-	ping := wire(msgPing, wirePing{1, bob, gossipIP(alice), 44201, alice})
-	const none = reason("")
+	ping := wire(MsgPing, wirePing{1, bob, gossipIP(alice), 44201, alice})
+	const none = Reason("")
 	for _, c := range []struct {
 		name   string
 		b      []byte
 		dialed bool
-		want   reason
+		want   Reason
 	}{
 		{"push/pull", labelled(pushPull(nil, node, dead)), false, none},
 		{"push/pull with many nodes", labelled(pushPull(nil, slices.Repeat([]wireState{node}, 1000)...)), false, none},
@@ -74,32 +74,32 @@ func TestStreams(t *testing.T) {
 		{"push/pull without nodes", labelled(pushPull(nil)), false, none},
 		{"ping", labelled(ping), false, none},
 		{"response: push/pull", pushPull(nil, node), true, none},
-		{"response: ack", wire(msgAck, wireAck{SeqNo: 1}), true, none},
-		{"response: error", wire(msgErr, struct{ Error string }{"no"}), true, none},
+		{"response: ack", wire(MsgAck, wireAck{SeqNo: 1}), true, none},
+		{"response: error", wire(MsgErr, struct{ Error string }{"no"}), true, none},
 
 		{"empty", nil, false, none},
 		{"label only", labelled(nil), false, none},
-		{"no label", pushPull(nil, node), false, reasonLabel},
-		{"other label", append([]byte{244, 3, 'x', 'y', 'z'}, ping...), false, reasonLabel},
-		{"HTTP", []byte("GET / HTTP/1.1\r\n\r\n"), false, reasonLabel},
-		{"compressed", labelled(wire(msgCompress, wireCompress{})), false, reasonType},
-		{"encrypted", labelled([]byte{10, 1, 0x3f, 0xff, 0xff}), false, reasonType},
-		{"user message of 20 MiB", labelled(wire(msgUser, wireUserHeader{20 << 20})), false, reasonStreamLimits},
-		{"unexpected ack", labelled(wire(msgAck, wireAck{})), false, reasonType},
-		{"response: compressed", wire(msgCompress, wireCompress{}), true, reasonType},
-		{"response: user message", wire(msgUser, wireUserHeader{1}), true, reasonType},
-		{"nodes: a million", labelled(wire(msgPushPull, wireHeader{Nodes: 1 << 20})), false, reasonStreamLimits},
-		{"nodes: 2^63", labelled([]byte("\x06\x83\xa4Join\xc3\xa5Nodes\xcf\x80\x00\x00\x00\x00\x00\x00\x00\xacUserStateLen\x00")), false, reasonStreamForm},
-		{"nodes: -1", labelled(wire(msgPushPull, wireHeader{Nodes: -1})), false, reasonStreamForm},
-		{"response: a million nodes", wire(msgPushPull, wireHeader{Nodes: 1 << 20}), true, reasonStreamLimits},
-		{"state: 20 MiB", labelled(wire(msgPushPull, wireHeader{UserStateLen: 20 << 20})), false, reasonStreamLimits},
-		{"state: -1", labelled(wire(msgPushPull, wireHeader{UserStateLen: -1})), false, reasonStreamForm},
-		{"node: versions", labelled(pushPull(nil, node, edited(node, func(s *wireState) { s.Vsn = []byte{1, 5, 2, 200, 250, 200} }))), false, reasonVersion},
-		{"node: name", labelled(pushPull(nil, edited(node, func(s *wireState) { s.Name = "evil\x1b[2J" }))), false, reasonName},
-		{"node: huge metadata", labelled(pushPull(nil, edited(node, func(s *wireState) { s.Meta = make([]byte, 60000) }))), false, reasonStreamForm},
-		{"node: state", labelled(pushPull(nil, edited(node, func(s *wireState) { s.State = 4 }))), false, reasonStreamForm},
-		{"node: lists in lists", append(labelled(wire(msgPushPull, wireHeader{Nodes: 1})), append([]byte("\x87\xa4Name"), bytes.Repeat([]byte{0x91}, 2000)...)...), false, reasonStreamForm},
-		{"node: not a map", append(labelled(wire(msgPushPull, wireHeader{Nodes: 1})), 0x93, 1, 2, 3), false, reasonStreamForm},
+		{"no label", pushPull(nil, node), false, ReasonLabel},
+		{"other label", append([]byte{244, 3, 'x', 'y', 'z'}, ping...), false, ReasonLabel},
+		{"HTTP", []byte("GET / HTTP/1.1\r\n\r\n"), false, ReasonLabel},
+		{"compressed", labelled(wire(MsgCompress, wireCompress{})), false, ReasonType},
+		{"encrypted", labelled([]byte{10, 1, 0x3f, 0xff, 0xff}), false, ReasonType},
+		{"user message of 20 MiB", labelled(wire(MsgUser, wireUserHeader{20 << 20})), false, ReasonStreamLimits},
+		{"unexpected ack", labelled(wire(MsgAck, wireAck{})), false, ReasonType},
+		{"response: compressed", wire(MsgCompress, wireCompress{}), true, ReasonType},
+		{"response: user message", wire(MsgUser, wireUserHeader{1}), true, ReasonType},
+		{"nodes: a million", labelled(wire(MsgPushPull, wireHeader{Nodes: 1 << 20})), false, ReasonStreamLimits},
+		{"nodes: 2^63", labelled([]byte("\x06\x83\xa4Join\xc3\xa5Nodes\xcf\x80\x00\x00\x00\x00\x00\x00\x00\xacUserStateLen\x00")), false, ReasonStreamForm},
+		{"nodes: -1", labelled(wire(MsgPushPull, wireHeader{Nodes: -1})), false, ReasonStreamForm},
+		{"response: a million nodes", wire(MsgPushPull, wireHeader{Nodes: 1 << 20}), true, ReasonStreamLimits},
+		{"state: 20 MiB", labelled(wire(MsgPushPull, wireHeader{UserStateLen: 20 << 20})), false, ReasonStreamLimits},
+		{"state: -1", labelled(wire(MsgPushPull, wireHeader{UserStateLen: -1})), false, ReasonStreamForm},
+		{"node: versions", labelled(pushPull(nil, node, edited(node, func(s *wireState) { s.Vsn = []byte{1, 5, 2, 200, 250, 200} }))), false, ReasonVersion},
+		{"node: name", labelled(pushPull(nil, edited(node, func(s *wireState) { s.Name = "evil\x1b[2J" }))), false, ReasonName},
+		{"node: huge metadata", labelled(pushPull(nil, edited(node, func(s *wireState) { s.Meta = make([]byte, 60000) }))), false, ReasonStreamForm},
+		{"node: state", labelled(pushPull(nil, edited(node, func(s *wireState) { s.State = 4 }))), false, ReasonStreamForm},
+		{"node: lists in lists", append(labelled(wire(MsgPushPull, wireHeader{Nodes: 1})), append([]byte("\x87\xa4Name"), bytes.Repeat([]byte{0x91}, 2000)...)...), false, ReasonStreamForm},
+		{"node: not a map", append(labelled(wire(MsgPushPull, wireHeader{Nodes: 1})), 0x93, 1, 2, 3), false, ReasonStreamForm},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			out, refused, err := readGuarded(t, c.b, c.dialed)
@@ -115,7 +115,7 @@ func TestStreams(t *testing.T) {
 				t.Errorf("byte by byte: rejected for %v after %d bytes, at once: %d bytes", refused, len(slow), len(out))
 			}
 			// Input after the message is not read.
-			if c.want == none && len(out) > len(testGuard(t).label) {
+			if c.want == none && len(out) > len(testGuard().Label) {
 				if more, _, _ := readGuarded(t, append(slices.Clone(c.b), "more"...), c.dialed); !bytes.Equal(more, out) {
 					t.Errorf("%d bytes were read after the message", len(more)-len(out))
 				}
@@ -154,8 +154,8 @@ func TestInvalidPushPullEntriesAreNeutralized(t *testing.T) {
 func FuzzStream(f *testing.F) {
 	f.Add(labelled(pushPull([]byte("abc"), goodState(), goodState())), false)
 	f.Add(pushPull(nil, goodState()), true)
-	f.Add(wire(msgAck, wireAck{SeqNo: 1}), true)
-	f.Add(labelled(wire(msgPing, wirePing{1, bob, gossipIP(alice), 44201, alice})), false)
+	f.Add(wire(MsgAck, wireAck{SeqNo: 1}), true)
+	f.Add(labelled(wire(MsgPing, wirePing{1, bob, gossipIP(alice), 44201, alice})), false)
 	f.Fuzz(func(t *testing.T, b []byte, dialed bool) {
 		bounds.Input(t, b)
 		defer bounds.Check(t)()

@@ -1,4 +1,4 @@
-package membership
+package guard
 
 import (
 	"bufio"
@@ -16,21 +16,20 @@ import (
 const (
 	maxStreams          = 64 // accepted streams
 	maxStreamsPerSource = 32 // accepted streams per address, except loopback
-	maxUnreadPerSource  = 8  // of these, streams that have not received a first message
+	MaxUnreadPerSource  = 8  // of these, streams that have not received a first message
 	maxStreamBytes      = 24 << 20
-	maxStreamNodes      = MaxMembers * 5 / 4 // includes nodes that died recently
 	maxStreamStateBytes = 1 << 20
-	streamHeaderTimeout = 3 * time.Second
+	StreamHeaderTimeout = 3 * time.Second
 	streamBufferBytes   = 4096 // larger than any message, and any node of a push/pull
 )
 
-// stream is a connection for memberlist. Read returns only checked messages, so memberlist allocates
+// Stream is a connection for memberlist. Read returns only checked messages, so memberlist allocates
 // nothing for unchecked input. A stream carries one message in each direction; Read returns io.EOF after
 // it. Only the memberlist goroutine that handles the stream calls Read.
-type stream struct {
+type Stream struct {
 	net.Conn
-	guard    *guard
-	counters *counters
+	guard    *Guard
+	counters *Counters
 
 	in      *bufio.Reader
 	checked bytes.Buffer     // checked but not read yet
@@ -44,33 +43,33 @@ type stream struct {
 	until    time.Time   // end of the stream's lifetime
 	started  atomic.Bool // the first message has arrived
 	onClosed func()      // called once, at the end
-	onAck    func()      // called for an ack
+	OnAck    func()      // called for an ack
 
 	once sync.Once
 }
 
 // newStream returns c with the guard's checks. The caller must call limit before Close.
-func newStream(c net.Conn, g *guard, n *counters, dialed bool) *stream {
-	return &stream{
+func newStream(c net.Conn, g *Guard, n *Counters, dialed bool) *Stream {
+	return &Stream{
 		Conn: c, guard: g, counters: n, dialed: dialed, in: bufio.NewReaderSize(c, streamBufferBytes),
-		onClosed: func() {}, onAck: func() {},
+		onClosed: func() {}, OnAck: func() {},
 	}
 }
 
 // limit closes the stream after lifetime. It closes an accepted stream earlier if the first message
-// does not arrive within streamHeaderTimeout. It is called once, before the stream is shared.
-func (s *stream) limit(lifetime time.Duration) {
+// does not arrive within StreamHeaderTimeout. It is called once, before the stream is shared.
+func (s *Stream) limit(lifetime time.Duration) {
 	s.until = time.Now().Add(lifetime)
 	if !s.dialed {
-		lifetime = min(lifetime, streamHeaderTimeout)
+		lifetime = min(lifetime, StreamHeaderTimeout)
 	}
 	s.expiry = time.AfterFunc(lifetime, func() {
-		s.counters.add(reasonStreamSlow)
+		s.counters.Add(ReasonStreamSlow)
 		s.Conn.Close() // the reader notices and closes s
 	})
 }
 
-func (s *stream) Close() error {
+func (s *Stream) Close() error {
 	var err error
 	s.once.Do(func() {
 		s.expiry.Stop()
@@ -81,7 +80,7 @@ func (s *stream) Close() error {
 }
 
 // Read returns checked bytes.
-func (s *stream) Read(b []byte) (int, error) {
+func (s *Stream) Read(b []byte) (int, error) {
 	if s.checked.Len() == 0 && s.err == nil {
 		switch {
 		case !s.dialed && s.total == 0:
@@ -93,8 +92,8 @@ func (s *stream) Read(b []byte) (int, error) {
 		default:
 			return s.state.Read(b) // its length has been checked
 		}
-		if why, rejected := s.err.(reason); rejected {
-			s.counters.add(why)
+		if why, rejected := s.err.(Reason); rejected {
+			s.counters.Add(why)
 			s.Close()
 		}
 	}
@@ -105,24 +104,24 @@ func (s *stream) Read(b []byte) (int, error) {
 }
 
 // checkLabel checks the beginning of an accepted stream.
-func (s *stream) checkLabel() error {
-	b, err := s.in.Peek(len(s.guard.label))
+func (s *Stream) checkLabel() error {
+	b, err := s.in.Peek(len(s.guard.Label))
 	if s.guard.isOldPushPull(b) {
-		s.guard.onOldVersion(sourceOf(s.Conn.RemoteAddr()))
+		s.guard.OnOldVersion(SourceOf(s.Conn.RemoteAddr()))
 		s.rejectOld()
 	}
-	if !bytes.HasPrefix(s.guard.label, b) {
-		return reasonLabel
+	if !bytes.HasPrefix(s.guard.Label, b) {
+		return ReasonLabel
 	}
 	if err != nil {
 		return err
 	}
 	s.in.Discard(len(b))
-	return s.pass(s.guard.label)
+	return s.pass(s.guard.Label)
 }
 
 // checkFirst checks the first message. The accepted types depend on which side opened the stream.
-func (s *stream) checkFirst() error {
+func (s *Stream) checkFirst() error {
 	first, err := s.in.ReadByte()
 	if err != nil {
 		return err
@@ -130,32 +129,32 @@ func (s *stream) checkFirst() error {
 	var m any
 	var header pushPullHeader
 	var user userHeader
-	k := messageType(first)
+	k := MessageType(first)
 	switch {
-	case k == msgPushPull:
+	case k == MsgPushPull:
 		m = &header
-	case k == msgPing && !s.dialed:
+	case k == MsgPing && !s.dialed:
 		m = &ping{}
-	case k == msgAck && s.dialed:
+	case k == MsgAck && s.dialed:
 		m = &ack{}
-	case k == msgErr && s.dialed:
+	case k == MsgErr && s.dialed:
 		m = &errorReply{}
-	case k == msgUser && !s.dialed: // sent over TCP if UDP is blocked
+	case k == MsgUser && !s.dialed: // sent over TCP if UDP is blocked
 		m = &user
 	default: // such as compressed or encrypted messages
-		return reasonType
+		return ReasonType
 	}
 	switch err := s.next(m); {
 	case err != nil:
 		return err
 	case min(header.Nodes, header.UserStateLen, user.UserMsgLen) < 0:
-		return reasonStreamForm
-	case header.Nodes > maxStreamNodes || header.UserStateLen > maxStreamStateBytes || user.UserMsgLen > maxPacketBytes:
-		return reasonStreamLimits
+		return ReasonStreamForm
+	case header.Nodes > s.guard.MaxStreamNodes || header.UserStateLen > maxStreamStateBytes || user.UserMsgLen > MaxPacketBytes:
+		return ReasonStreamLimits
 	}
 	s.nodes, s.state = header.Nodes, io.LimitedReader{R: s.in, N: int64(header.UserStateLen + user.UserMsgLen)}
-	if k == msgAck {
-		s.onAck()
+	if k == MsgAck {
+		s.OnAck()
 	}
 	if !s.dialed {
 		s.expiry.Reset(time.Until(s.until))
@@ -165,7 +164,7 @@ func (s *stream) checkFirst() error {
 }
 
 // checkNode checks one node of a push/pull.
-func (s *stream) checkNode() error {
+func (s *Stream) checkNode() error {
 	var m nodeState
 	if err := s.next(&m); err != nil {
 		return err
@@ -179,12 +178,12 @@ func (s *stream) checkNode() error {
 
 // checkState checks the entry of a node in a push/pull. It corrects an incarnation above the limit, because a
 // single forged entry must not prevent the exchange of the others.
-func (g *guard) checkState(m *nodeState) error {
+func (g *Guard) checkState(m *nodeState) error {
 	switch m.State {
 	case memberlist.StateAlive:
 		// After a forged announcement with the highest accepted incarnation, the victim itself announces a
 		// higher one, and all its push/pulls contain it.
-		if m.Incarnation > maxAnnouncedIncarnation {
+		if m.Incarnation > MaxAnnouncedIncarnation {
 			m.Incarnation = 1
 		}
 		return g.acceptAlive(m.Name, &m.nodeFields)
@@ -192,16 +191,16 @@ func (g *guard) checkState(m *nodeState) error {
 		m.State = memberlist.StateDead
 	case memberlist.StateSuspect, memberlist.StateDead:
 	default:
-		return reasonStreamForm
+		return ReasonStreamForm
 	}
-	if m.Incarnation > maxAccusedIncarnation {
+	if m.Incarnation > MaxAccusedIncarnation {
 		m.Incarnation = 0 // the accusation then has no effect
 	}
 	return g.checkAlive(m.Name, &m.nodeFields)
 }
 
 // next reads the map of a message into m. It blocks until the message is complete.
-func (s *stream) next(m any) error {
+func (s *Stream) next(m any) error {
 	for have := 0; have < streamBufferBytes; {
 		if _, err := s.in.Peek(have + 1); err != nil {
 			return err
@@ -217,14 +216,14 @@ func (s *stream) next(m any) error {
 		}
 		have = len(b)
 	}
-	return reasonStreamForm
+	return ReasonStreamForm
 }
 
 // pass appends bytes to those that Read returns.
-func (s *stream) pass(b []byte) error {
+func (s *Stream) pass(b []byte) error {
 	s.total += len(b)
 	if s.total > maxStreamBytes {
-		return reasonStreamLimits
+		return ReasonStreamLimits
 	}
 	s.checked.Write(b)
 	return nil

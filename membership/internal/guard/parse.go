@@ -1,4 +1,4 @@
-package membership
+package guard
 
 import (
 	"encoding/binary"
@@ -73,7 +73,7 @@ func parse(b []byte, m any) (n int, err error) {
 	}
 	checked := encodeFields(m)
 	if len(checked) != d.NumBytesRead() {
-		return 0, reasonForm
+		return 0, ReasonForm
 	}
 	return copy(b, checked), nil
 }
@@ -85,7 +85,7 @@ func encodeFields(m any) (b []byte) {
 }
 
 // encodeMessage returns a message after a label, which may be empty.
-func encodeMessage(label []byte, k messageType, m any) []byte {
+func encodeMessage(label []byte, k MessageType, m any) []byte {
 	return slices.Concat(label, []byte{byte(k)}, encodeFields(m))
 }
 
@@ -93,14 +93,14 @@ func encodeMessage(label []byte, k messageType, m any) []byte {
 // lengths and the parts themselves, and nothing else.
 func compoundParts(b []byte, each func(part []byte) error) error {
 	if len(b) < 1 || len(b) < 1+2*int(b[0]) {
-		return reasonForm
+		return ReasonForm
 	}
 	n := int(b[0])
 	lengths, parts := b[1:1+2*n], b[1+2*n:]
 	for i := range n {
 		size := int(binary.BigEndian.Uint16(lengths[2*i:]))
 		if size > len(parts) {
-			return reasonForm
+			return ReasonForm
 		}
 		if err := each(parts[:size:size]); err != nil {
 			return err
@@ -108,7 +108,17 @@ func compoundParts(b []byte, each func(part []byte) error) error {
 		parts = parts[size:]
 	}
 	if n == 0 || len(parts) > 0 {
-		return reasonForm
+		return ReasonForm
 	}
 	return nil
+}
+
+// DeadPacket returns a packet in which the process from declares the process node dead.
+func (g *Guard) DeadPacket(node, from string, incarnation uint32) []byte {
+	return encodeMessage(g.Label, MsgDead, accusation{incarnation, node, from})
+}
+
+// EmptyPushPull returns the start of a stream that requests a push/pull and names no nodes.
+func EmptyPushPull(label []byte) []byte {
+	return encodeMessage(label, MsgPushPull, pushPullHeader{})
 }

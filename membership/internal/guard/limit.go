@@ -1,4 +1,4 @@
-package membership
+package guard
 
 import (
 	"net/netip"
@@ -17,21 +17,21 @@ const (
 	maxSources  = 8192 // remembered; the one silent for longest is forgotten
 )
 
-// limiter limits the rate of packets, per source and in total. A source is an address with port, so
+// Limiter limits the rate of packets, per source and in total. A source is an address with port, so
 // that each of many nodes behind one address has its own limit.
-type limiter struct {
+type Limiter struct {
 	total *rate.Limiter
 
 	sources *lru.Cache // a *rate.Limiter for each address
 }
 
-func newLimiter() *limiter {
+func NewLimiter() *Limiter {
 	sources, _ := lru.New(maxSources) // fails only without a size
-	return &limiter{total: rate.NewLimiter(totalRate, totalBurst), sources: sources}
+	return &Limiter{total: rate.NewLimiter(totalRate, totalBurst), sources: sources}
 }
 
-// allow counts a packet. It returns a rejection if the packet exceeds a limit.
-func (l *limiter) allow(from netip.AddrPort, now time.Time) error {
+// Allow counts a packet. It returns a rejection if the packet exceeds a limit.
+func (l *Limiter) Allow(from netip.AddrPort, now time.Time) error {
 	source, known := l.sources.Get(from)
 	if !known {
 		source = rate.NewLimiter(sourceRate, sourceBurst)
@@ -39,10 +39,10 @@ func (l *limiter) allow(from netip.AddrPort, now time.Time) error {
 	}
 	// The source's own limit comes first, so that its excess does not use up the total.
 	if !source.(*rate.Limiter).AllowN(now, 1) {
-		return reasonRate
+		return ReasonRate
 	}
 	if !l.total.AllowN(now, 1) {
-		return reasonTotalRate
+		return ReasonTotalRate
 	}
 	return nil
 }

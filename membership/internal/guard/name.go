@@ -1,0 +1,45 @@
+package guard
+
+import (
+	"cmp"
+	"strings"
+)
+
+const (
+	IDChars      = 26
+	MaxBootChars = 10
+)
+
+// A name in gossip is "<id>.<boot>", so every start of a node has its own name. Restarts,
+// copied disks and hosts with equal names therefore cause no name conflicts in memberlist.
+// A replayed leave message affects only a process that is gone.
+
+func Name(id, boot string) string { return id + "." + boot }
+
+// SplitName returns the parts of a name in gossip. ok is false if name is invalid.
+func SplitName(name string) (id, boot string, ok bool) {
+	if len(name) <= IDChars || name[IDChars] != '.' {
+		return "", "", false
+	}
+	id, boot = name[:IDChars], name[IDChars+1:]
+	return id, boot, ValidID(id) && ValidBoot(boot)
+}
+
+func ValidName(name string) bool {
+	_, _, ok := SplitName(name)
+	return ok
+}
+
+func ValidID(s string) bool {
+	return len(s) == IDChars && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz234567") == "" // Trim stops at any other character
+}
+
+func ValidBoot(s string) bool {
+	return len(s) > 0 && len(s) <= MaxBootChars && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789") == ""
+}
+
+// CompareBoots compares boots as base-36 numbers.
+func CompareBoots(a, b string) int {
+	na, nb := strings.TrimLeft(a, "0"), strings.TrimLeft(b, "0")
+	return cmp.Or(cmp.Compare(len(na), len(nb)), strings.Compare(na, nb), strings.Compare(a, b))
+}

@@ -1,0 +1,174 @@
+package guard
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"net/netip"
+	"reflect"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+)
+
+const (
+	minPacketBytes = 2
+	MaxPacketBytes = 1500
+)
+
+// Limits on incarnations. An accusation is a message that another node is suspect or dead. That node refutes it
+// by announcing the incarnation of the accusation plus one. The limit for announcements is therefore higher, so
+// that every accepted accusation can be refuted. The limits also prevent incarnations from wrapping around.
+const (
+	MaxAccusedIncarnation   = 1 << 31
+	MaxAnnouncedIncarnation = 1<<31 + 1<<30
+)
+
+// CheckPacket checks a packet from a source. It returns the bytes for memberlist, which share memory
+// with b, or a rejection.
+//
+// It changes a packet in two ways. First, it verifies and removes the checksum. Second, it turns memberlist's
+// leave messages into accusations by another node. Leave messages can be forged, and the victim could not refute
+// them, because memberlist does not gossip to nodes that left. It can refute an accusation. Nodes that really
+// leave announce it in a user message.
+func (g *Guard) CheckPacket(b []byte, from netip.AddrPort) ([]byte, error) {
+	if len(b) < minPacketBytes || len(b) > MaxPacketBytes {
+		return nil, ReasonSize
+	}
+	body, ok := bytes.CutPrefix(b, g.Label)
+	if !ok {
+		return nil, ReasonLabel
+	}
+	if len(body) >= 5 && MessageType(body[0]) == MsgCRC {
+		if crc32.ChecksumIEEE(body[5:]) != binary.BigEndian.Uint32(body[1:]) {
+			return nil, ReasonChecksum
+		}
+		n := copy(body, body[5:])
+		body = body[:n]
+	}
+	if err := eachMessage(body, func(m []byte) error { return g.checkMessage(m, from) }); err != nil {
+		return nil, err
+	}
+	return b[:len(g.Label)+len(body)], nil
+}
+
+// eachMessage calls each for the parts of a compound message, or else for the message itself.
+func eachMessage(b []byte, each func([]byte) error) error {
+	if len(b) > 0 && MessageType(b[0]) == MsgCompound {
+		return compoundParts(b[1:], each)
+	}
+	return each(b)
+}
+
+// packetMessages has the types of the messages that packets may contain, except user messages.
+var packetMessages = map[MessageType]reflect.Type{
+	MsgPing: reflect.TypeFor[ping](), MsgIndirectPing: reflect.TypeFor[indirectPing](), MsgAck: reflect.TypeFor[ack](), MsgNack: reflect.TypeFor[nack](),
+	MsgSuspect: reflect.TypeFor[accusation](), MsgDead: reflect.TypeFor[accusation](), MsgAlive: reflect.TypeFor[alive](),
+}
+
+// checkMessage checks a message that is not a compound message.
+func (g *Guard) checkMessage(b []byte, from netip.AddrPort) error {
+	if len(b) == 0 {
+		return ReasonForm
+	}
+	k := MessageType(b[0])
+	if k == MsgUser {
+		return nil // checked by decodeUserMessage
+	}
+	if packetMessages[k] == nil {
+		return ReasonType
+	}
+	m := reflect.New(packetMessages[k]).Interface()
+	if n, err := parse(b[1:], m); err != nil || 1+n < len(b) {
+		return ReasonForm
+	}
+	switch m := m.(type) {
+	case *ping:
+		return g.checkPing(m, from)
+	case *indirectPing:
+		// The target must be a member, so that a node cannot be made to ping third parties.
+		if !ValidName(m.Node) || !g.IsMember(m.Node) || AddrPort(m.Target, m.Port) != g.AddrOf(m.Node[:IDChars]) {
+			return ReasonTarget
+		}
+		return g.checkPing(&m.ping, from)
+	case *accusation:
+		if m.Incarnation > MaxAccusedIncarnation {
+			return ReasonIncarnation
+		}
+		if !ValidName(m.Node) || !ValidName(m.From) {
+			return ReasonName
+		}
+		if k == MsgDead && m.Node == m.From {
+			m.From = otherName(m.From)
+			copy(b[1:], encodeFields(m))
+		}
+	case *alive:
+		return g.acceptAlive(m.Node, &m.nodeFields)
+	}
+	return nil
+}
+
+// checkPing ensures that the ack goes to the sender's address in gossip.
+func (g *Guard) checkPing(m *ping, from netip.AddrPort) error {
+	if !ValidName(m.Node) || !ValidName(m.SourceNode) {
+		return ReasonName
+	}
+	if AddrPort(m.SourceAddr, m.SourcePort) != g.AddrOf(m.SourceNode[:IDChars]) {
+		return ReasonSource
+	}
+	g.OnPing(m.SourceNode, from)
+	return nil
+}
+
+// checkAlive checks the announcement of a live node. NotifyAlive checks the metadata and the addresses.
+func (g *Guard) checkAlive(name string, m *nodeFields) error {
+	switch {
+	case m.Incarnation > MaxAnnouncedIncarnation:
+		return ReasonIncarnation
+	case !ValidName(name):
+		return ReasonName
+	case !bytes.Equal(m.Vsn, g.Versions):
+		return ReasonVersion
+	case m.Port == 0: // memberlist would replace it
+		return ReasonAddress
+	}
+	return nil
+}
+
+// acceptAlive checks an announcement, and reports it before memberlist reads it.
+func (g *Guard) acceptAlive(name string, m *nodeFields) error {
+	err := g.checkAlive(name, m)
+	if err == nil {
+		g.OnState(MsgAlive, name, "", m.Incarnation)
+	}
+	return err
+}
+
+// otherName returns a name of the same length that belongs to no node.
+func otherName(name string) string {
+	if name[0] == 'a' {
+		return "b" + name[1:]
+	}
+	return "a" + name[1:]
+}
+
+// ReportSuspicions reports the suspicions in a packet that memberlist sends. memberlist has no callback for
+// suspicions, but it retransmits those that it has accepted.
+//
+// The end of a suspicion is reported by acceptAlive, when an announcement with a higher incarnation arrives.
+// memberlist accepts every such announcement, but does not always retransmit it: a broadcast in its queue can
+// replace an unrelated one of the same length.
+func (g *Guard) ReportSuspicions(b []byte) {
+	body, _ := bytes.CutPrefix(b, g.Label)
+	if len(body) >= 5 && MessageType(body[0]) == MsgCRC {
+		body = body[5:]
+	}
+	eachMessage(body, func(part []byte) error { // never fails for memberlist's own packets
+		if len(part) > 0 && MessageType(part[0]) == MsgSuspect {
+			var m accusation
+			if codec.NewDecoderBytes(part[1:], msgpackHandle).Decode(&m) == nil {
+				g.OnState(MsgSuspect, m.Node, m.From, m.Incarnation)
+			}
+		}
+		return nil
+	})
+}
