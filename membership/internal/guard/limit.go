@@ -37,6 +37,7 @@ func (l *Limiter) Allow(from netip.AddrPort, now time.Time) error {
 		source = rate.NewLimiter(sourceRate, sourceBurst)
 		l.sources.Add(from, source)
 	}
+
 	// The source's own limit comes first, so that its excess does not use up the total.
 	if !source.(*rate.Limiter).AllowN(now, 1) {
 		return ReasonRate

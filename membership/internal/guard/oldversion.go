@@ -10,6 +10,7 @@ import (
 func (s *Stream) rejectOld() {
 	s.Conn.SetDeadline(time.Now().Add(time.Second))
 	s.Conn.Write(encodeMessage(nil, MsgErr, errorReply{s.guard.OldVersionReply}))
+
 	if c, ok := s.Conn.(interface{ CloseWrite() error }); ok { // closing with unread input would reset the connection
 		c.CloseWrite()
 	}

@@ -38,17 +38,26 @@ func (g *Guard) CheckPacket(b []byte, from netip.AddrPort) ([]byte, error) {
 	if !ok {
 		return nil, ReasonLabel
 	}
-	if len(body) >= 5 && MessageType(body[0]) == MsgCRC {
-		if crc32.ChecksumIEEE(body[5:]) != binary.BigEndian.Uint32(body[1:]) {
+
+	if hasChecksum(body) {
+		if crc32.ChecksumIEEE(body[checksumBytes:]) != binary.BigEndian.Uint32(body[1:]) {
 			return nil, ReasonChecksum
 		}
-		n := copy(body, body[5:])
+		n := copy(body, body[checksumBytes:])
 		body = body[:n]
 	}
+
 	if err := eachMessage(body, func(m []byte) error { return g.checkMessage(m, from) }); err != nil {
 		return nil, err
 	}
 	return b[:len(g.Label)+len(body)], nil
+}
+
+// checksumBytes is the size of the type MsgCRC and the checksum after it.
+const checksumBytes = 5
+
+func hasChecksum(body []byte) bool {
+	return len(body) >= checksumBytes && MessageType(body[0]) == MsgCRC
 }
 
 // eachMessage calls each for the parts of a compound message, or else for the message itself.
@@ -61,8 +70,13 @@ func eachMessage(b []byte, each func([]byte) error) error {
 
 // packetMessages has the types of the messages that packets may contain, except user messages.
 var packetMessages = map[MessageType]reflect.Type{
-	MsgPing: reflect.TypeFor[ping](), MsgIndirectPing: reflect.TypeFor[indirectPing](), MsgAck: reflect.TypeFor[ack](), MsgNack: reflect.TypeFor[nack](),
-	MsgSuspect: reflect.TypeFor[accusation](), MsgDead: reflect.TypeFor[accusation](), MsgAlive: reflect.TypeFor[alive](),
+	MsgPing:         reflect.TypeFor[ping](),
+	MsgIndirectPing: reflect.TypeFor[indirectPing](),
+	MsgAck:          reflect.TypeFor[ack](),
+	MsgNack:         reflect.TypeFor[nack](),
+	MsgSuspect:      reflect.TypeFor[accusation](),
+	MsgDead:         reflect.TypeFor[accusation](),
+	MsgAlive:        reflect.TypeFor[alive](),
 }
 
 // checkMessage checks a message that is not a compound message.
@@ -70,17 +84,20 @@ func (g *Guard) checkMessage(b []byte, from netip.AddrPort) error {
 	if len(b) == 0 {
 		return ReasonForm
 	}
+
 	k := MessageType(b[0])
 	if k == MsgUser {
-		return nil // checked by decodeUserMessage
+		return nil // the receiver of user messages checks it
 	}
 	if packetMessages[k] == nil {
 		return ReasonType
 	}
+
 	m := reflect.New(packetMessages[k]).Interface()
 	if n, err := parse(b[1:], m); err != nil || 1+n < len(b) {
 		return ReasonForm
 	}
+
 	switch m := m.(type) {
 	case *ping:
 		return g.checkPing(m, from)
@@ -97,6 +114,7 @@ func (g *Guard) checkMessage(b []byte, from netip.AddrPort) error {
 		if !ValidName(m.Node) || !ValidName(m.From) {
 			return ReasonName
 		}
+
 		if k == MsgDead && m.Node == m.From {
 			m.From = otherName(m.From)
 			copy(b[1:], encodeFields(m))
@@ -115,6 +133,7 @@ func (g *Guard) checkPing(m *ping, from netip.AddrPort) error {
 	if AddrPort(m.SourceAddr, m.SourcePort) != g.AddrOf(m.SourceNode[:IDChars]) {
 		return ReasonSource
 	}
+
 	g.OnPing(m.SourceNode, from)
 	return nil
 }
@@ -159,13 +178,14 @@ func otherName(name string) string {
 // replace an unrelated one of the same length.
 func (g *Guard) ReportSuspicions(b []byte) {
 	body, _ := bytes.CutPrefix(b, g.Label)
-	if len(body) >= 5 && MessageType(body[0]) == MsgCRC {
-		body = body[5:]
+	if hasChecksum(body) {
+		body = body[checksumBytes:]
 	}
+
 	eachMessage(body, func(part []byte) error { // never fails for memberlist's own packets
 		if len(part) > 0 && MessageType(part[0]) == MsgSuspect {
 			var m accusation
-			if codec.NewDecoderBytes(part[1:], msgpackHandle).Decode(&m) == nil {
+			if err := codec.NewDecoderBytes(part[1:], msgpackHandle).Decode(&m); err == nil {
 				g.OnState(MsgSuspect, m.Node, m.From, m.Incarnation)
 			}
 		}

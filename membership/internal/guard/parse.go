@@ -58,7 +58,8 @@ type (
 // msgpackHandle rejects unknown fields, and allocates little memory for a length that the input only announces.
 var msgpackHandle = func() *codec.MsgpackHandle {
 	h := &codec.MsgpackHandle{}
-	h.ErrorIfNoField, h.MaxInitLen = true, memberlist.MetaMaxSize
+	h.ErrorIfNoField = true
+	h.MaxInitLen = memberlist.MetaMaxSize
 	return h
 }()
 
@@ -71,6 +72,7 @@ func parse(b []byte, m any) (n int, err error) {
 	if err := d.Decode(m); err != nil {
 		return 0, err
 	}
+
 	checked := encodeFields(m)
 	if len(checked) != d.NumBytesRead() {
 		return 0, ReasonForm
@@ -92,11 +94,15 @@ func encodeMessage(label []byte, k MessageType, m any) []byte {
 // compoundParts calls each for the parts of a compound message. b holds the number of parts, their
 // lengths and the parts themselves, and nothing else.
 func compoundParts(b []byte, each func(part []byte) error) error {
-	if len(b) < 1 || len(b) < 1+2*int(b[0]) {
+	if len(b) == 0 {
 		return ReasonForm
 	}
-	n := int(b[0])
-	lengths, parts := b[1:1+2*n], b[1+2*n:]
+	n, rest := int(b[0]), b[1:]
+	if len(rest) < 2*n {
+		return ReasonForm
+	}
+	lengths, parts := rest[:2*n], rest[2*n:]
+
 	for i := range n {
 		size := int(binary.BigEndian.Uint16(lengths[2*i:]))
 		if size > len(parts) {
@@ -107,6 +113,7 @@ func compoundParts(b []byte, each func(part []byte) error) error {
 		}
 		parts = parts[size:]
 	}
+
 	if n == 0 || len(parts) > 0 {
 		return ReasonForm
 	}

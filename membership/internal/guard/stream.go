@@ -51,8 +51,13 @@ type Stream struct {
 // newStream returns c with the guard's checks. The caller must call limit before Close.
 func newStream(c net.Conn, g *Guard, n *Counters, dialed bool) *Stream {
 	return &Stream{
-		Conn: c, guard: g, counters: n, dialed: dialed, in: bufio.NewReaderSize(c, streamBufferBytes),
-		onClosed: func() {}, OnAck: func() {},
+		Conn:     c,
+		guard:    g,
+		counters: n,
+		dialed:   dialed,
+		in:       bufio.NewReaderSize(c, streamBufferBytes),
+		onClosed: func() {},
+		OnAck:    func() {},
 	}
 }
 
@@ -63,6 +68,7 @@ func (s *Stream) limit(lifetime time.Duration) {
 	if !s.dialed {
 		lifetime = min(lifetime, StreamHeaderTimeout)
 	}
+
 	s.expiry = time.AfterFunc(lifetime, func() {
 		s.counters.Add(ReasonStreamSlow)
 		s.Conn.Close() // the reader notices and closes s
@@ -92,11 +98,13 @@ func (s *Stream) Read(b []byte) (int, error) {
 		default:
 			return s.state.Read(b) // its length has been checked
 		}
+
 		if why, rejected := s.err.(Reason); rejected {
 			s.counters.Add(why)
 			s.Close()
 		}
 	}
+
 	if s.err != nil {
 		return 0, s.err
 	}
@@ -110,12 +118,14 @@ func (s *Stream) checkLabel() error {
 		s.guard.OnOldVersion(SourceOf(s.Conn.RemoteAddr()))
 		s.rejectOld()
 	}
+
 	if !bytes.HasPrefix(s.guard.Label, b) {
 		return ReasonLabel
 	}
 	if err != nil {
 		return err
 	}
+
 	s.in.Discard(len(b))
 	return s.pass(s.guard.Label)
 }
@@ -126,6 +136,7 @@ func (s *Stream) checkFirst() error {
 	if err != nil {
 		return err
 	}
+
 	var m any
 	var header pushPullHeader
 	var user userHeader
@@ -144,15 +155,23 @@ func (s *Stream) checkFirst() error {
 	default: // such as compressed or encrypted messages
 		return ReasonType
 	}
-	switch err := s.next(m); {
-	case err != nil:
+
+	if err := s.next(m); err != nil {
 		return err
+	}
+
+	// memberlist allocates what the headers announce.
+	switch {
 	case min(header.Nodes, header.UserStateLen, user.UserMsgLen) < 0:
 		return ReasonStreamForm
-	case header.Nodes > s.guard.MaxStreamNodes || header.UserStateLen > maxStreamStateBytes || user.UserMsgLen > MaxPacketBytes:
+	case header.Nodes > s.guard.MaxStreamNodes,
+		header.UserStateLen > maxStreamStateBytes,
+		user.UserMsgLen > MaxPacketBytes:
 		return ReasonStreamLimits
 	}
-	s.nodes, s.state = header.Nodes, io.LimitedReader{R: s.in, N: int64(header.UserStateLen + user.UserMsgLen)}
+
+	s.nodes = header.Nodes
+	s.state = io.LimitedReader{R: s.in, N: int64(header.UserStateLen + user.UserMsgLen)}
 	if k == MsgAck {
 		s.OnAck()
 	}
@@ -172,6 +191,7 @@ func (s *Stream) checkNode() error {
 	if err := s.guard.checkState(&m); err != nil {
 		return err
 	}
+
 	s.nodes--
 	return s.pass(encodeFields(&m))
 }
@@ -193,6 +213,7 @@ func (g *Guard) checkState(m *nodeState) error {
 	default:
 		return ReasonStreamForm
 	}
+
 	if m.Incarnation > MaxAccusedIncarnation {
 		m.Incarnation = 0 // the accusation then has no effect
 	}
@@ -205,6 +226,7 @@ func (s *Stream) next(m any) error {
 		if _, err := s.in.Peek(have + 1); err != nil {
 			return err
 		}
+
 		b, _ := s.in.Peek(s.in.Buffered()) // all that has arrived
 		n, err := parse(b, m)
 		if err == nil {
@@ -225,6 +247,7 @@ func (s *Stream) pass(b []byte) error {
 	if s.total > maxStreamBytes {
 		return ReasonStreamLimits
 	}
+
 	s.checked.Write(b)
 	return nil
 }

@@ -70,8 +70,10 @@ func (l *StreamLimiter) track(ctx context.Context, s *Stream, lifetime time.Dura
 // ended.
 func (l *StreamLimiter) add(ctx context.Context, s *Stream) bool {
 	from := SourceOf(s.RemoteAddr()).Addr()
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	accepted, unread := 0, 0
 	for other, addr := range l.open {
 		if other.dialed || addr != from {
@@ -82,9 +84,13 @@ func (l *StreamLimiter) add(ctx context.Context, s *Stream) bool {
 			unread++
 		}
 	}
-	if ctx.Err() != nil || !s.dialed && !from.IsLoopback() && (accepted >= maxStreamsPerSource || unread >= MaxUnreadPerSource) {
+
+	limited := !s.dialed && !from.IsLoopback()
+	full := accepted >= maxStreamsPerSource || unread >= MaxUnreadPerSource
+	if ctx.Err() != nil || limited && full {
 		return false
 	}
+
 	l.open[s] = from
 	return true
 }
@@ -94,6 +100,7 @@ func (l *StreamLimiter) remove(s *Stream) {
 	if !s.dialed {
 		l.Release()
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.open, s)
@@ -104,6 +111,7 @@ func (l *StreamLimiter) CloseAll() {
 	l.mu.Lock()
 	all := slices.Collect(maps.Keys(l.open))
 	l.mu.Unlock()
+
 	for _, s := range all {
 		s.Close()
 	}
