@@ -54,6 +54,15 @@ const (
 	gcmBytes    = 16
 )
 
+// Offsets of the fields of an announcement that is not sealed.
+const (
+	versionOffset = 4
+	flagsOffset   = 5
+	tagOffset     = 6
+	seqOffset     = 14
+	portOffset    = 22
+)
+
 // MaxBytes is the maximum size of an announcement.
 const MaxBytes = 512
 
@@ -128,16 +137,19 @@ func (c *codec) encode(a *announcement) []byte {
 	if a.hello {
 		flags |= flagHello
 	}
+
 	b := make([]byte, 0, MaxBytes)
 	b = append(b, magic...)
 	b = append(b, version, flags)
 	b = append(b, c.tag[:]...)
+
 	b = binary.BigEndian.AppendUint64(b, a.seq)
 	b = binary.BigEndian.AppendUint16(b, a.addr.Port())
 	b = packet.AppendText(b, a.addr.Addr().AsSlice())
 	b = packet.AppendText(b, a.node)
 	b = packet.AppendText(b, a.boot)
 	b = packet.AppendText(b, a.name)
+
 	if c.sealed() {
 		b = newSealKeys(c.keys()[0]).seal(b)
 	}
@@ -148,20 +160,22 @@ func (c *codec) encode(a *announcement) []byte {
 func (c *codec) decode(b []byte) (announcement, error) {
 	var a announcement
 	switch {
-	case len(b) > MaxBytes || len(b) < headerBytes || string(b[:4]) != magic:
+	case len(b) > MaxBytes || len(b) < headerBytes || string(b[:len(magic)]) != magic:
 		return a, errMalformed
-	case b[4] != version:
+	case b[versionOffset] != version:
 		return a, errVersion
-	case [tagBytes]byte(b[6:14]) != c.tag:
+	case [tagBytes]byte(b[tagOffset:outerBytes]) != c.tag:
 		return a, errOtherCluster
 	}
-	flags := b[5]
-	if (flags&flagSealed != 0) != c.sealed() {
+
+	if isSealed(b) != c.sealed() {
 		return a, errWrongKey
 	}
+
 	if !c.sealed() {
 		return parse(b)
 	}
+
 	for _, k := range c.keys() {
 		if plain, ok := newSealKeys(k).open(b); ok {
 			return parse(plain)
@@ -170,18 +184,26 @@ func (c *codec) decode(b []byte) (announcement, error) {
 	return a, errWrongKey
 }
 
+// isSealed reports whether an announcement of at least headerBytes has flagSealed.
+func isSealed(b []byte) bool { return b[flagsOffset]&flagSealed != 0 }
+
 // parse parses an announcement that is not sealed, or has been opened.
 func parse(b []byte) (announcement, error) {
 	if len(b) < headerBytes {
 		return announcement{}, errMalformed
 	}
+
 	r := &packet.Reader{Rest: b[headerBytes:]}
 	ip, ok := netip.AddrFromSlice(r.Bytes(uint64(r.Byte())))
 	a := announcement{
-		addr: netip.AddrPortFrom(ip, binary.BigEndian.Uint16(b[22:])),
-		node: r.Text(), boot: r.Text(), name: r.Text(),
-		seq: binary.BigEndian.Uint64(b[14:]), hello: b[5]&flagHello != 0,
+		addr:  netip.AddrPortFrom(ip, binary.BigEndian.Uint16(b[portOffset:])),
+		node:  r.Text(),
+		boot:  r.Text(),
+		name:  r.Text(),
+		seq:   binary.BigEndian.Uint64(b[seqOffset:]),
+		hello: b[flagsOffset]&flagHello != 0,
 	}
+
 	if r.Bad || !ok || ip.Is4In6() || a.check() != nil {
 		return announcement{}, errMalformed
 	}
@@ -196,13 +218,14 @@ type sealKeys struct {
 
 func newSealKeys(key []byte) sealKeys {
 	k := seal.Expand(key, sealText, 64)
-	return sealKeys{seal.NewGCM(k[:32]), k[32:]}
+	return sealKeys{aead: seal.NewGCM(k[:32]), nonceKey: k[32:]}
 }
 
 func (s sealKeys) seal(b []byte) []byte {
 	h := hmac.New(sha256.New, s.nonceKey)
 	h.Write(b)
 	nonce := h.Sum(nil)[:nonceBytes]
+
 	sealed := append(make([]byte, 0, MaxBytes), b[:outerBytes]...)
 	return s.aead.Seal(append(sealed, nonce...), nonce, b[outerBytes:], b[:outerBytes])
 }
@@ -211,7 +234,10 @@ func (s sealKeys) open(b []byte) ([]byte, bool) {
 	if len(b) < outerBytes+nonceBytes+gcmBytes {
 		return nil, false
 	}
-	outer, nonce, rest := b[:outerBytes], b[outerBytes:outerBytes+nonceBytes], b[outerBytes+nonceBytes:]
+
+	outer := b[:outerBytes]
+	nonce := b[outerBytes : outerBytes+nonceBytes]
+	rest := b[outerBytes+nonceBytes:]
 	plain, err := s.aead.Open(append(make([]byte, 0, MaxBytes), outer...), nonce, rest, outer)
 	return plain, err == nil
 }

@@ -121,10 +121,12 @@ func New(cfg Config) (*Beacon, error) {
 	}
 	cfg.Interfaces = slices.Clone(cfg.Interfaces)
 	cfg.Addr = membership.Normalize(cfg.Addr)
+
 	own := announcement{node: cfg.Node, boot: cfg.Boot, name: cfg.Name, addr: cfg.Addr}
 	if err := own.check(); err != nil {
 		return nil, fmt.Errorf("beacon: %w", err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Beacon{
 		cfg:         cfg,
@@ -144,15 +146,24 @@ func (b *Beacon) Start(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("beacon: start: %w", err)
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.ctx.Err() != nil {
 		return ErrClosed
 	}
-	conn, err := b.cfg.Network.Open(Options{Addr: b.own.addr, Interfaces: b.cfg.Interfaces, Prefer: b.cfg.Prefer, Logger: b.cfg.Logger})
+
+	conn, err := b.cfg.Network.Open(Options{
+		Addr:       b.own.addr,
+		Interfaces: b.cfg.Interfaces,
+		Prefer:     b.cfg.Prefer,
+		Logger:     b.cfg.Logger,
+	})
 	if err != nil {
 		return fmt.Errorf("beacon: %w", err)
 	}
+
 	b.wg.Go(func() { b.run(conn) })
 	return nil
 }
@@ -163,6 +174,7 @@ func (b *Beacon) Close() error {
 	b.mu.Lock() // a call of Start may be starting them
 	b.cancel()
 	b.mu.Unlock()
+
 	b.wg.Wait()
 	return nil
 }
@@ -185,11 +197,13 @@ func (b *Beacon) count(n *uint64) {
 func (b *Beacon) SetAddr(addr netip.AddrPort) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	own := b.own
 	own.addr = membership.Normalize(addr)
 	if err := own.check(); err != nil {
 		return fmt.Errorf("beacon: %w", err)
 	}
+
 	if own != b.own {
 		b.own = own
 		b.addrChanged.Send()
@@ -213,6 +227,7 @@ func randomInterval() time.Duration {
 // run announces and listens until Close.
 func (b *Beacon) run(conn Conn) {
 	defer conn.Close()
+
 	recv := newReceiver(b, conn.OnLink)
 	var (
 		step     int // index into startDelays; len(startDelays) after the start, or once another member was heard
@@ -221,21 +236,27 @@ func (b *Beacon) run(conn Conn) {
 		maps     = time.NewTimer(0)
 		mapUntil = time.Now().Add(mapsAtStart)
 	)
+
 	for {
 		select {
 		case <-b.ctx.Done():
 			return
+
 		case <-b.addrChanged:
 			step = 0
 			announce.Reset(startDelays[0])
+
 		case <-announce.C:
-			failed = b.send(conn, step < len(startDelays) || b.cfg.Members() == 1, failed)
+			hello := step < len(startDelays) || b.cfg.Members() == 1
+			failed = b.send(conn, hello, failed)
+
 			step++
 			if step < len(startDelays) {
 				announce.Reset(startDelays[step])
 			} else {
 				announce.Reset(randomInterval())
 			}
+
 		case p := <-conn.Receive():
 			switch recv.receive(p) {
 			case fromMember:
@@ -251,6 +272,7 @@ func (b *Beacon) run(conn Conn) {
 				}
 				mapUntil = now.Add(mapsAfterReader)
 			}
+
 		case <-maps.C:
 			if !time.Now().After(mapUntil) {
 				b.sendMap(conn)
@@ -266,12 +288,14 @@ func (b *Beacon) send(conn Conn, hello, failedBefore bool) bool {
 	b.own.seq++
 	a := b.own
 	b.mu.Unlock()
+
 	a.hello = hello
 	err := conn.Send(b.codec.encode(&a))
 	if err == nil {
 		b.count(&b.stats.Sent)
 		return false
 	}
+
 	b.count(&b.stats.SendErrors)
 	if !failedBefore {
 		b.cfg.Logger.Printf("[WARN] beacon: not announced, will try again: error=%q", err)

@@ -36,22 +36,25 @@ type external struct {
 // because a host on two networks is heard twice. It returns false if there was no room for some services.
 func (b *Beacon) updateExternals(all []External, from netip.Addr) bool {
 	now := time.Now()
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	maps.DeleteFunc(b.externals, func(_ string, e external) bool { return !now.Before(e.until) })
-	room := true
+
+	allFit := true
 	for _, e := range all {
 		e.Addr = netip.AddrPortFrom(from, portOf(e.Data))
 		old, known := b.externals[e.ID]
 		switch {
-		case known && old.Addr.Addr() != from:
+		case known && old.Addr.Addr() != from: // the id belongs to another address
 		case !known && len(b.externals) >= maxExternals:
-			room = false
+			allFit = false
 		default:
 			b.externals[e.ID] = external{e, now.Add(mapTTL)}
 		}
 	}
-	return room
+	return allFit
 }
 
 // portOf returns the port field of a service's data, or 0.
@@ -67,13 +70,16 @@ func portOf(data json.RawMessage) uint16 {
 func (b *Beacon) Externals() []External {
 	now := time.Now()
 	b.mu.Lock()
+
 	defer b.mu.Unlock()
+
 	all := make([]External, 0, len(b.externals))
 	for _, e := range b.externals {
 		if now.Before(e.until) {
 			all = append(all, e.External)
 		}
 	}
+
 	slices.SortFunc(all, func(a, b External) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }

@@ -15,10 +15,12 @@ func (b *Beacon) sendMap(conn Conn) {
 	if b.codec.sealed() || b.cfg.Services == nil {
 		return
 	}
+
 	services := b.cfg.Services()
 	if len(services) == 0 {
 		return // an empty map would mean that this host only listens
 	}
+
 	d, err := encodeMap(b.cfg.Node, services)
 	if err == nil {
 		err = conn.Send(d)

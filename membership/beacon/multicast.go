@@ -49,6 +49,7 @@ func (m multicast) Open(o Options) (Conn, error) {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.view.Store(&view{})
 	c.sockets.Store(&map[socketKey]*socket{})
+
 	c.rescan()
 	c.wg.Go(c.rescanLoop)
 	return c, nil
@@ -81,12 +82,12 @@ type view struct {
 	prefixes []netip.Prefix // of the used interfaces
 }
 
-func (v *view) local(ip netip.Addr) bool { return ip.IsLoopback() || v.own[ip.WithZone("")] }
+func (v *view) isLocal(ip netip.Addr) bool { return ip.IsLoopback() || v.own[ip.WithZone("")] }
 
 // OnLink implements Conn.
 func (c *multicastConn) OnLink(ip netip.Addr) bool {
 	v := c.view.Load()
-	return v.local(ip) || slices.ContainsFunc(v.prefixes, func(p netip.Prefix) bool { return p.Contains(ip) })
+	return v.isLocal(ip) || slices.ContainsFunc(v.prefixes, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
 // Receive implements Conn.
@@ -101,7 +102,8 @@ func (c *multicastConn) Close() error {
 
 // Send implements Conn.
 func (c *multicastConn) Send(b []byte) error {
-	sent, err := false, errors.New("no interface can multicast")
+	sent := false
+	err := errors.New("no interface can multicast")
 	for _, s := range *c.sockets.Load() {
 		if e := s.send(b); e == nil {
 			sent = true
@@ -109,6 +111,7 @@ func (c *multicastConn) Send(b []byte) error {
 			err = e
 		}
 	}
+
 	if sent {
 		return nil
 	}
@@ -130,6 +133,7 @@ func (c *multicastConn) rescan() {
 		c.warn("list interfaces", err)
 		return
 	}
+
 	v := &view{own: make(map[netip.Addr]bool)}
 	var want []socketKey
 	for _, ifi := range interfaces {
@@ -137,19 +141,24 @@ func (c *multicastConn) rescan() {
 		if err != nil || ifi.Flags&net.FlagUp == 0 {
 			continue
 		}
+
 		prefixes := prefixesOf(addrs)
 		for _, p := range prefixes {
 			v.own[p.Addr()] = true
 		}
+
 		if len(c.options.Interfaces) == 0 || slices.Contains(c.options.Interfaces, ifi.Name) {
 			v.prefixes = append(v.prefixes, prefixes...)
 			want = append(want, socketsOf(&ifi, prefixes)...)
 		}
 	}
 	c.view.Store(v)
-	if !slices.ContainsFunc(want, func(k socketKey) bool { return len(c.options.Interfaces) > 0 || !k.src.IsLoopback() }) {
+
+	reachesOthers := func(k socketKey) bool { return len(c.options.Interfaces) > 0 || !k.src.IsLoopback() }
+	if !slices.ContainsFunc(want, reachesOthers) {
 		c.warn("reach other hosts", errors.New("no network interface can multicast"))
 	}
+
 	c.setSockets(c.options.choose(want))
 }
 
@@ -181,6 +190,7 @@ func socketsOf(ifi *net.Interface, prefixes []netip.Prefix) []socketKey {
 	if !loopback && ifi.Flags&net.FlagMulticast == 0 {
 		return nil
 	}
+
 	var keys []socketKey
 	add := func(usable func(netip.Addr) bool) {
 		if i := slices.IndexFunc(prefixes, func(p netip.Prefix) bool { return usable(p.Addr()) }); i >= 0 {
@@ -196,12 +206,14 @@ func socketsOf(ifi *net.Interface, prefixes []netip.Prefix) []socketKey {
 
 // setSockets opens missing sockets, reopens broken ones and closes those that are not in want.
 func (c *multicastConn) setSockets(want []socketKey) {
-	old, next := *c.sockets.Load(), make(map[socketKey]*socket, len(want))
+	old := *c.sockets.Load()
+	next := make(map[socketKey]*socket, len(want))
 	for _, k := range want {
 		if s := old[k]; s != nil && !s.broken.Load() {
 			next[k] = s
 			continue
 		}
+
 		s, err := openSocket(k, c.port)
 		if err != nil {
 			c.warn("multicast on "+k.name, err)
@@ -210,6 +222,7 @@ func (c *multicastConn) setSockets(want []socketKey) {
 		next[k] = s
 		c.wg.Go(func() { c.read(s) })
 	}
+
 	c.sockets.Store(&next)
 	for k, s := range old {
 		if next[k] != s {
@@ -236,13 +249,15 @@ func (c *multicastConn) read(s *socket) {
 			s.broken.Store(true) // unless s was closed on purpose, the next rescan reopens it
 			return
 		}
+
 		if !from.IsValid() {
 			continue
 		}
+
 		if !isMap(buf[:n]) {
 			n = min(n, MaxBytes+1)
 		}
-		p := Packet{Data: slices.Clone(buf[:n]), From: from, TTL: ttl, Local: c.view.Load().local(from)}
+		p := Packet{Data: slices.Clone(buf[:n]), From: from, TTL: ttl, Local: c.view.Load().isLocal(from)}
 		if !wake.Put(c.ctx, c.in, p) {
 			return
 		}

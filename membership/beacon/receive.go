@@ -39,6 +39,14 @@ type lastAnnouncement struct {
 	reported time.Time // last report to OnStranger
 }
 
+// supersedes reports whether l is still remembered and at least as new as a.
+func (l *lastAnnouncement) supersedes(a *announcement, now time.Time) bool {
+	if now.Sub(l.at) >= nodeTTL {
+		return false
+	}
+	return membership.OlderBoot(a.boot, l.boot) || a.boot == l.boot && a.seq <= l.seq
+}
+
 func newReceiver(b *Beacon, onLink func(netip.Addr) bool) *receiver {
 	nodes, _ := simplelru.NewLRU(maxRemembered, nil) // fails only without a size
 	return &receiver{
@@ -64,14 +72,17 @@ const (
 func (r *receiver) receive(p Packet) outcome {
 	b := r.b
 	b.count(&b.stats.Received)
+
 	trusted := b.codec.sealed()
 	p.From = p.From.Unmap()
 	if !trusted && isMap(p.Data) {
 		return r.receiveMap(p)
 	}
-	if p.TTL != 0 && p.TTL != 255 || !trusted && !r.onLinkAddr(p.From) {
+	routed := p.TTL != 0 && p.TTL != sendTTL
+	if routed || !trusted && !r.onLinkAddr(p.From) {
 		return b.drop(&b.stats.OffLink)
 	}
+
 	a, err := b.codec.decode(p.Data)
 	if err != nil {
 		return b.reject(p, err)
@@ -80,36 +91,52 @@ func (r *receiver) receive(p Packet) outcome {
 		r.receiveOwnID(&a, p.From)
 		return ignored
 	}
+
 	addr, ok := r.joinAddr(a.addr, p, trusted)
 	if !ok {
 		return b.drop(&b.stats.NoAddress)
 	}
+
+	return r.receiveOther(&a, p.From, addr)
+}
+
+// receiveOther handles a valid announcement of another node, which can be joined at addr.
+func (r *receiver) receiveOther(a *announcement, from netip.Addr, addr netip.AddrPort) outcome {
+	b := r.b
 	now := time.Now()
+
 	var l *lastAnnouncement
 	if last, ok := r.nodes.Get(a.node); ok {
 		l = last.(*lastAnnouncement)
 	}
-	if l != nil && now.Sub(l.at) < nodeTTL && (membership.OlderBoot(a.boot, l.boot) || a.boot == l.boot && a.seq <= l.seq) {
+	if l != nil && l.supersedes(a, now) {
 		return b.drop(&b.stats.Replayed)
 	}
+
 	known := b.cfg.Known(a.node)
 	if !known {
-		b.addSighting(Sighting{Kind: Stranger, From: p.From, Node: a.node, Name: a.name, Addr: addr})
+		b.addSighting(Sighting{Kind: Stranger, From: from, Node: a.node, Name: a.name, Addr: addr})
 	}
+
 	report := !known && (l == nil || now.Sub(l.reported) >= reportInterval)
 	if report && !r.limit.AllowN(now, 1) {
 		return b.drop(&b.stats.Limited)
 	}
+
 	if l == nil {
 		l = new(lastAnnouncement)
 		r.nodes.Add(a.node, l)
 	}
-	l.boot, l.seq, l.at = a.boot, a.seq, now
+	l.boot = a.boot
+	l.seq = a.seq
+	l.at = now
+
 	if report {
 		delay := r.reportDelay()
 		l.reported = now.Add(delay)
 		r.reportLater(Heard{Node: a.node, Name: a.name, Addr: addr}, delay)
 	}
+
 	if !known {
 		return ignored
 	}
@@ -135,6 +162,7 @@ func (r *receiver) receiveMap(p Packet) outcome {
 	if !r.maps.Allow() {
 		return b.drop(&b.stats.Limited)
 	}
+
 	all, external, err := decodeMap(p.Data)
 	if err != nil {
 		return b.drop(&b.stats.Malformed)
@@ -142,6 +170,7 @@ func (r *receiver) receiveMap(p Packet) outcome {
 	if !external {
 		return ignored
 	}
+
 	if !b.updateExternals(all, p.From) {
 		b.count(&b.stats.Limited)
 	}
@@ -162,6 +191,7 @@ func (r *receiver) receiveOwnID(a *announcement, from netip.Addr) {
 		}
 		return
 	}
+
 	r.b.count(&r.b.stats.Conflicts)
 	if !r.conflict {
 		r.conflict = true
@@ -173,7 +203,9 @@ func (r *receiver) receiveOwnID(a *announcement, from netip.Addr) {
 // joinAddr returns the address at which a node that advertises addr can be joined from here: its source address, or an
 // address on the link. If the announcement is authenticated, any address is accepted.
 func (r *receiver) joinAddr(addr netip.AddrPort, p Packet, trusted bool) (netip.AddrPort, bool) {
-	ip, source := addr.Addr(), netip.AddrPortFrom(p.From, addr.Port())
+	ip := addr.Addr()
+	source := netip.AddrPortFrom(p.From, addr.Port())
+
 	switch {
 	case ip == p.From.WithZone(""):
 		return source, true

@@ -52,6 +52,7 @@ func encodeMap(node string, services []Service) ([]byte, error) {
 		}
 		all[w.ID] = w
 	}
+
 	b, err := json.Marshal(all)
 	if err != nil || len(b) > maxSentMapBytes {
 		for _, w := range all {
@@ -59,6 +60,7 @@ func encodeMap(node string, services []Service) ([]byte, error) {
 		}
 		b, err = json.Marshal(all)
 	}
+
 	if err == nil && len(b) > maxSentMapBytes {
 		err = fmt.Errorf("the services take %d bytes without their data, at most %d", len(b), maxSentMapBytes)
 	}
@@ -73,10 +75,12 @@ func decodeMap(b []byte) (all []External, external bool, err error) {
 	if len(b) > MaxMapBytes || !isMap(b) || !utf8.Valid(b) {
 		return nil, false, errNotMap
 	}
+
 	var m map[string]*wireService
 	if json.Unmarshal(b, &m) != nil {
 		return nil, false, errNotMap
 	}
+
 	for id, s := range m {
 		switch {
 		case s == nil || !isServiceText(id) || !isServiceText(s.Name):

@@ -42,6 +42,7 @@ func (b *Beacon) Sightings() []Sighting {
 	now := time.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	list := slices.DeleteFunc(slices.Clone(b.sightings), func(s Sighting) bool { return now.Sub(s.At) >= sightingAge })
 	slices.SortStableFunc(list, func(a, b Sighting) int { return cmp.Or(a.From.Compare(b.From), cmp.Compare(a.Node, b.Node)) })
 	return list
@@ -53,9 +54,13 @@ func (b *Beacon) addSighting(s Sighting) {
 	s.At = time.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	b.sightings = slices.DeleteFunc(b.sightings, func(o Sighting) bool {
-		return o.From == s.From && o.Node == s.Node && o.Kind == s.Kind || s.At.Sub(o.At) >= sightingAge
+		replaced := o.From == s.From && o.Node == s.Node && o.Kind == s.Kind
+		expired := s.At.Sub(o.At) >= sightingAge
+		return replaced || expired
 	})
+
 	if len(b.sightings) == maxSightings {
 		b.sightings = slices.Delete(b.sightings, 0, 1)
 	}
@@ -67,12 +72,17 @@ func (b *Beacon) reject(p Packet, err error) outcome {
 	if errors.Is(err, errMalformed) {
 		return b.drop(&b.stats.Malformed)
 	}
-	s, counter, sealed := Sighting{From: p.From}, &b.stats.Unsigned, p.Data[5]&flagSealed != 0
+
+	s := Sighting{From: p.From}
+	counter := &b.stats.Unsigned
+	sealed := isSealed(p.Data)
 	switch {
 	case errors.Is(err, errVersion):
-		s.Kind, counter = OtherVersion, &b.stats.Version
+		s.Kind = OtherVersion
+		counter = &b.stats.Version
 	case errors.Is(err, errOtherCluster):
-		s.Kind, counter = OtherCluster, &b.stats.Foreign
+		s.Kind = OtherCluster
+		counter = &b.stats.Foreign
 	case !b.codec.sealed():
 		s.Kind = SecretThere
 	case !sealed:
@@ -80,10 +90,14 @@ func (b *Beacon) reject(p Packet, err error) outcome {
 	default:
 		s.Kind = OtherSecret
 	}
+
 	if s.Kind != OtherVersion && !sealed {
 		a, _ := parse(p.Data) // empty after an error
-		s.Node, s.Name, s.Addr = a.node, a.name, a.addr
+		s.Node = a.node
+		s.Name = a.name
+		s.Addr = a.addr
 	}
+
 	b.addSighting(s)
 	return b.drop(counter)
 }

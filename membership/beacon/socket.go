@@ -1,7 +1,6 @@
 package beacon
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -11,6 +10,9 @@ import (
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
 )
+
+// sendTTL is the TTL or hop limit of sent datagrams. A received one with a lower value has passed a router.
+const sendTTL = 255
 
 // socket sends to and receives from one group on one interface.
 type socket struct {
@@ -29,10 +31,12 @@ func openSocket(k socketKey, port uint16) (*socket, error) {
 		ip, zone = Group6, k.name
 	}
 	group := net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip.WithZone(zone), port))
+
 	conn, err := listenGroup(k, group)
 	if err != nil {
 		return nil, err
 	}
+
 	s := &socket{key: k, conn: conn, group: group}
 	if err := s.join(); err != nil {
 		conn.Close()
@@ -50,17 +54,30 @@ func (s *socket) join() error {
 		SetMulticastInterface(*net.Interface) error
 		SetMulticastLoopback(bool) error
 	}
+
 	var err error
 	if s.key.src.Is4() {
 		s.v4 = ipv4.NewPacketConn(s.conn)
 		_ = s.v4.SetControlMessage(ipv4.FlagTTL|ipv4.FlagInterface, true)
-		conn, err = s.v4, s.v4.SetMulticastTTL(255)
+		conn = s.v4
+		err = s.v4.SetMulticastTTL(sendTTL)
 	} else {
 		s.v6 = ipv6.NewPacketConn(s.conn)
 		_ = s.v6.SetControlMessage(ipv6.FlagHopLimit|ipv6.FlagInterface, true)
-		conn, err = s.v6, s.v6.SetMulticastHopLimit(255)
+		conn = s.v6
+		err = s.v6.SetMulticastHopLimit(sendTTL)
 	}
-	if err = cmp.Or(err, conn.JoinGroup(ifi, s.group), conn.SetMulticastInterface(ifi), conn.SetMulticastLoopback(true)); err != nil {
+
+	if err == nil {
+		err = conn.JoinGroup(ifi, s.group)
+	}
+	if err == nil {
+		err = conn.SetMulticastInterface(ifi)
+	}
+	if err == nil {
+		err = conn.SetMulticastLoopback(true)
+	}
+	if err != nil {
 		return fmt.Errorf("join %v from %v: %w", s.group, s.key.src, err)
 	}
 	return nil
@@ -71,6 +88,7 @@ func (s *socket) send(b []byte) error {
 	if err := s.conn.SetWriteDeadline(time.Now().Add(sendTimeout)); err != nil {
 		return err
 	}
+
 	var err error
 	if s.v4 != nil {
 		_, err = s.v4.WriteTo(b, &ipv4.ControlMessage{Src: s.key.src.AsSlice(), IfIndex: s.key.index}, s.group)
@@ -87,16 +105,20 @@ func (s *socket) receive(b []byte) (n int, from netip.Addr, ttl int, err error) 
 	index := 0
 	if s.v4 != nil {
 		var cm *ipv4.ControlMessage
-		if n, cm, src, err = s.v4.ReadFrom(b); cm != nil {
+		n, cm, src, err = s.v4.ReadFrom(b)
+		if cm != nil {
 			ttl, index = cm.TTL, cm.IfIndex
 		}
 	} else {
 		var cm *ipv6.ControlMessage
-		if n, cm, src, err = s.v6.ReadFrom(b); cm != nil {
+		n, cm, src, err = s.v6.ReadFrom(b)
+		if cm != nil {
 			ttl, index = cm.HopLimit, cm.IfIndex
 		}
 	}
-	if u, ok := src.(*net.UDPAddr); ok && err == nil && (index == 0 || index == s.key.index) {
+
+	ownInterface := index == 0 || index == s.key.index
+	if u, ok := src.(*net.UDPAddr); ok && err == nil && ownInterface {
 		from = u.AddrPort().Addr().Unmap()
 	}
 	return n, from, ttl, err

@@ -20,9 +20,11 @@ func listenGroup(k socketKey, group *net.UDPAddr) (net.PacketConn, error) {
 		family = unix.AF_INET
 		addr = &unix.SockaddrInet4{Port: group.Port, Addr: Group4.As4()}
 	}
+
 	fail := func(what string, err error) (net.PacketConn, error) {
 		return nil, fmt.Errorf("%s for %v: %w", what, group, err)
 	}
+
 	syscall.ForkLock.RLock() // darwin cannot create a close-on-exec socket in one step
 	fd, err := unix.Socket(family, unix.SOCK_DGRAM, 0)
 	if err == nil {
@@ -32,12 +34,15 @@ func listenGroup(k socketKey, group *net.UDPAddr) (net.PacketConn, error) {
 	if err != nil {
 		return fail("socket", err)
 	}
+
 	f := os.NewFile(uintptr(fd), "beacon")
 	defer f.Close() // FilePacketConn duplicates it
+
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
 		return fail("set SO_REUSEADDR", err)
 	}
 	setGroupOptions(fd, family)
+
 	if err := unix.Bind(fd, addr); err != nil {
 		return fail("bind", err)
 	}
