@@ -20,10 +20,19 @@ const MaxAnswerBytes = 16 << 20
 // empty, the tracker uses the request's source address. baseURL is http://host:port or https://host:port. ctx
 // bounds the whole exchange. A nil client means http.DefaultClient.
 func Announce(ctx context.Context, client *http.Client, baseURL string, h Host) (Hosts, error) {
-	body := announcement{Port: &h.Port, Roles: h.Roles, Data: h.Data, ID: h.ID, Name: h.Name, Available: &h.Available, Slots: h.Slots}
+	body := announcement{
+		Port:      &h.Port,
+		Roles:     h.Roles,
+		Data:      h.Data,
+		ID:        h.ID,
+		Name:      h.Name,
+		Available: &h.Available,
+		Slots:     h.Slots,
+	}
 	if h.Addr != "" {
 		body.Addr = &h.Addr
 	}
+
 	b, err := json.Marshal(&body)
 	if err != nil {
 		return Hosts{}, fmt.Errorf("announce to tracker: data is not JSON: %w", err)
@@ -31,6 +40,7 @@ func Announce(ctx context.Context, client *http.Client, baseURL string, h Host) 
 	if len(b) > MaxBodyBytes || len(h.Data) > MaxDataBytes {
 		return Hosts{}, fmt.Errorf("announce to tracker: data takes %d bytes, at most %d", len(h.Data), MaxDataBytes)
 	}
+
 	return exchange(ctx, client, http.MethodPost, baseURL, b)
 }
 
@@ -41,13 +51,17 @@ func List(ctx context.Context, client *http.Client, baseURL string) (Hosts, erro
 
 func exchange(ctx context.Context, client *http.Client, method, baseURL string, body []byte) (Hosts, error) {
 	u, err := url.Parse(baseURL)
-	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Host == "" {
 		return Hosts{}, fmt.Errorf("tracker %q: want http://host:port or https://host:port", baseURL)
 	}
-	u.RawQuery, u.Fragment = "", ""
+
+	u.RawQuery = ""
+	u.Fragment = ""
 	if !strings.HasSuffix(u.Path, Path) {
 		u = u.JoinPath(Path)
 	}
+
 	hosts, err := roundTrip(ctx, client, method, u.String(), body)
 	if err != nil {
 		return Hosts{}, fmt.Errorf("tracker %s: %w", u.Redacted(), err)
@@ -64,6 +78,7 @@ func roundTrip(ctx context.Context, client *http.Client, method, target string, 
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
+
 	c := *cmp.Or(client, http.DefaultClient)
 	c.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	resp, err := c.Do(req)
@@ -74,6 +89,7 @@ func roundTrip(ctx context.Context, client *http.Client, method, target string, 
 		return Hosts{}, err
 	}
 	defer resp.Body.Close()
+
 	b, err := io.ReadAll(io.LimitReader(resp.Body, MaxAnswerBytes+1))
 	switch {
 	case err != nil:
@@ -103,6 +119,7 @@ func parseHosts(b []byte, contentType string) (Hosts, error) {
 		Masters *[]json.RawMessage `json:"masters"`
 		Workers *[]json.RawMessage `json:"workers"`
 	}
+
 	if err := json.Unmarshal(b, &lists); err != nil || lists.Masters == nil || lists.Workers == nil {
 		return Hosts{}, fmt.Errorf("the answer (%.60q) is not a list of masters and workers; is that a tracker?", contentType)
 	}

@@ -51,8 +51,12 @@ func NewHandler(cfg Config) *Handler {
 		cfg.Members = func() []Host { return nil }
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, log.New(io.Discard, "", 0))
+
 	return &Handler{
-		cfg: cfg, origin: http.NewCrossOriginProtection(), full: rate.Sometimes{Interval: time.Minute}, listed: make(map[string]*lastSeen),
+		cfg:    cfg,
+		origin: http.NewCrossOriginProtection(),
+		full:   rate.Sometimes{Interval: time.Minute},
+		listed: make(map[string]*lastSeen),
 	}
 }
 
@@ -91,24 +95,33 @@ func (h *Handler) announce(w http.ResponseWriter, r *http.Request, parse func([]
 		fail(w, http.StatusForbidden, "cross_origin", "a page of another site may not announce hosts")
 		return
 	}
+
 	if e := r.Header.Get("Content-Encoding"); e != "" && !strings.EqualFold(e, "identity") {
 		fail(w, http.StatusUnsupportedMediaType, "bad_encoding", fmt.Sprintf("the body is encoded as %.20q; send it plain", e))
 		return
 	}
+
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxBodyBytes))
 	if big := (*http.MaxBytesError)(nil); errors.As(err, &big) {
 		fail(w, http.StatusRequestEntityTooLarge, "too_large", fmt.Sprintf("the body is more than %d bytes", MaxBodyBytes))
 		return
-	} else if err != nil {
+	}
+	if err != nil {
 		fail(w, http.StatusBadRequest, "bad_request", "the body ended early")
 		return
 	}
-	switch entries, err := parse(body, sourceOf(r)); {
-	case errors.Is(err, errNotJSON):
+
+	entries, err := parse(body, sourceOf(r))
+	if errors.Is(err, errNotJSON) {
 		fail(w, http.StatusBadRequest, "bad_json", err.Error())
-	case err != nil:
+		return
+	}
+	if err != nil {
 		fail(w, http.StatusBadRequest, code, err.Error())
-	case h.put(w, entries...):
+		return
+	}
+
+	if stored := h.put(w, entries...); stored {
 		list(w)
 	}
 }
@@ -135,6 +148,7 @@ func (h *Handler) put(w http.ResponseWriter, all ...*entry) bool {
 			h.cfg.Logger.Printf("[DEBUG] tracker: host announced: addr=%q roles=%q name=%q external=%t", e.host.HostPort(), e.host.Roles, e.host.Name, e.host.External)
 		}
 	}
+
 	if full != nil {
 		w.Header().Set("Retry-After", "3")
 		fail(w, http.StatusServiceUnavailable, "full", full.Error())
@@ -151,14 +165,16 @@ func sourceOf(r *http.Request) netip.AddrPort {
 // list streams the hosts, so that concurrent requests do not each hold a copy of a long list.
 func (h *Handler) list(w http.ResponseWriter) {
 	members, taken, announced := h.hosts()
-	out := answer(w)
-	hosts := func(role string) {
+	out := startJSON(w)
+
+	writeHosts := func(role string) {
 		sep := ""
 		put := func(b []byte) {
 			out.WriteString(sep)
 			out.Write(b)
 			sep = ","
 		}
+
 		for i := range members {
 			if m := &members[i]; m.is(role) {
 				if b, err := encode(m); err == nil {
@@ -166,16 +182,18 @@ func (h *Handler) list(w http.ResponseWriter) {
 				}
 			}
 		}
+
 		for _, e := range announced {
 			if e.host.is(role) && !taken[e.host.HostPort()] {
 				put(e.json)
 			}
 		}
 	}
+
 	out.WriteString(`{"masters":[`)
-	hosts(Master)
+	writeHosts(Master)
 	out.WriteString(`],"workers":[`)
-	hosts(Worker)
+	writeHosts(Worker)
 	out.WriteString("]}\n")
 	out.Flush() // fails only if the client is gone
 }
@@ -195,19 +213,25 @@ const departureTTL = 4500 * time.Millisecond
 func (h *Handler) services() []service {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	members, taken, announced := h.hosts()
 	var all []service
 	live := make(map[string]bool)
 	add := func(services []service) {
 		for _, s := range services {
-			if !live[s.ID] {
-				live[s.ID] = true
-				all = append(all, s)
-				s.Data, s.Available = nil, false
-				h.listed[s.ID] = &lastSeen{service: s}
+			if live[s.ID] {
+				continue
 			}
+			live[s.ID] = true
+			all = append(all, s)
+
+			// Remember the form in which the service is listed after its departure.
+			s.Data = nil
+			s.Available = false
+			h.listed[s.ID] = &lastSeen{service: s}
 		}
 	}
+
 	for i := range members {
 		add(members[i].services())
 	}
@@ -216,6 +240,8 @@ func (h *Handler) services() []service {
 			add(e.services())
 		}
 	}
+
+	// Add the services that have departed recently, and forget the others.
 	now := time.Now()
 	for id, s := range h.listed {
 		if live[id] {
@@ -234,7 +260,8 @@ func (h *Handler) services() []service {
 // listServices writes the map of services.
 func (h *Handler) listServices(w http.ResponseWriter) {
 	all := h.services()
-	out := answer(w)
+
+	out := startJSON(w)
 	out.WriteString("{")
 	sep := ""
 	for i := range all {
@@ -242,12 +269,14 @@ func (h *Handler) listServices(w http.ResponseWriter) {
 		if len(s.Data) == 0 {
 			s.Data = json.RawMessage("{}")
 		}
+
 		id, _ := packet.JSON(s.ID) // a string: never fails
 		if b, err := packet.JSON(s); err == nil {
 			fmt.Fprintf(out, "%s%s:%s", sep, id, b)
 			sep = ","
 		}
 	}
+
 	out.WriteString("}\n")
 	out.Flush() // fails only if the client is gone
 }
@@ -262,8 +291,8 @@ func (h *Handler) hosts() (members []Host, taken map[string]bool, announced []*e
 	return members, taken, h.table.live()
 }
 
-// answer sets the headers of a JSON response and returns a writer for its body.
-func answer(w http.ResponseWriter) *bufio.Writer {
+// startJSON sets the headers of a JSON response and returns a writer for its body.
+func startJSON(w http.ResponseWriter) *bufio.Writer {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	return bufio.NewWriter(w)
@@ -281,8 +310,10 @@ func encode(h *Host) ([]byte, error) {
 // fail sends an error response.
 func fail(w http.ResponseWriter, status int, code, message string) {
 	var e errorBody
-	e.Error.Code, e.Error.Message = code, message
+	e.Error.Code = code
+	e.Error.Message = message
 	b, _ := json.Marshal(e) // two strings: never fails
+
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	w.Write(append(b, '\n'))

@@ -58,6 +58,7 @@ func (h *Host) Validate() error {
 	if err := checkAddr(h.Addr); err != nil {
 		return err
 	}
+
 	switch {
 	case h.Port < 1 || h.Port > 65535:
 		return fmt.Errorf("port is %d; want 1 to 65535", h.Port)
@@ -68,11 +69,13 @@ func (h *Host) Validate() error {
 	case len(h.Roles) > 3:
 		return fmt.Errorf("roles has %d entries; want at most 3", len(h.Roles))
 	}
+
 	for _, r := range h.Roles {
 		if r != Master && r != Worker && r != Tracker {
 			return fmt.Errorf("role is %.40q; want worker, master or tracker", r)
 		}
 	}
+
 	return cmp.Or(checkText("name", h.Name), checkText("id", h.ID))
 }
 
@@ -97,6 +100,7 @@ func checkAddr(s string) error {
 		}
 		return nil
 	}
+
 	if !isHostName(s) {
 		return fmt.Errorf("addr is %.80q; want an IP address or a host name", s)
 	}
@@ -112,15 +116,25 @@ func isHostName(s string) bool {
 	if len(s) > maxAddrBytes {
 		return false
 	}
+
 	labels := strings.Split(s, ".")
 	for _, l := range labels {
-		// Trim stops at any other character.
-		if l == "" || len(l) > 63 || strings.Trim(l, "-") != l || strings.Trim(l, labelChars) != "" {
+		if !isLabel(l) {
 			return false
 		}
 	}
+
 	end := strings.ToLower(labels[len(labels)-1])
 	_, err := strconv.ParseUint(strings.TrimPrefix(end, "0x"), 16, 64)
 	numeric := strings.Trim(end, "0123456789") == "" || strings.HasPrefix(end, "0x") && (err == nil || end == "0x")
 	return !numeric
+}
+
+// isLabel reports whether s is a valid part of a host name between dots.
+func isLabel(s string) bool {
+	if s == "" || len(s) > 63 {
+		return false
+	}
+	hyphenAtEdge := strings.Trim(s, "-") != s
+	return !hyphenAtEdge && strings.Trim(s, labelChars) == "" // Trim stops at any other character
 }

@@ -46,22 +46,35 @@ func parseHost(body []byte, source string) (Host, error) {
 	if err := decodeObject(body, &a); err != nil {
 		return Host{}, err
 	}
-	h := Host{Addr: source, ID: a.ID, Name: a.Name, Roles: a.Roles, Available: a.Available == nil || *a.Available, Slots: a.Slots, Data: compactData(a.Data)}
+
+	h := Host{
+		Addr:      source,
+		ID:        a.ID,
+		Name:      a.Name,
+		Roles:     a.Roles,
+		Available: a.Available == nil || *a.Available,
+		Slots:     a.Slots,
+		Data:      compactData(a.Data),
+	}
+
 	if a.Role != "" {
 		h.Roles = append(h.Roles, a.Role)
 	}
 	slices.Sort(h.Roles)
 	h.Roles = slices.Compact(h.Roles)
+
 	switch {
 	case a.Addr != nil:
 		h.Addr = canonical(*a.Addr)
 	case source == "":
 		return Host{}, errors.New("addr is missing, and the request came from no address; want an IP address or a host name")
 	}
+
 	if a.Port == nil {
 		return Host{}, errors.New("port is missing; want 1 to 65535")
 	}
 	h.Port = *a.Port
+
 	if err := h.Validate(); err != nil {
 		return Host{}, err
 	}
@@ -100,11 +113,13 @@ func decodeObject(body []byte, v any) error {
 	case first != '{':
 		return fmt.Errorf("%w: it starts with %q", errNotJSON, first)
 	}
+
 	err := json.Unmarshal(body, v)
 	if e := (*json.UnmarshalTypeError)(nil); errors.As(err, &e) {
 		field, _, _ := strings.Cut(e.Field, ".")
 		return fmt.Errorf("%s is a %.40s; want %s", field, e.Value, fieldTypes[field])
-	} else if err != nil {
+	}
+	if err != nil {
 		return fmt.Errorf("%w: %w", errNotJSON, err)
 	}
 	return nil

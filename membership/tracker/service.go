@@ -47,7 +47,13 @@ func (h *Host) services() []service {
 	id := cmp.Or(h.ID, h.HostPort())
 	all := make([]service, len(h.Roles))
 	for i, role := range h.Roles {
-		all[i] = service{ID: role + ":" + id, Name: role, Data: h.Data, Available: h.Available, Rinfo: newRinfo(h.Addr, h.Port)}
+		all[i] = service{
+			ID:        role + ":" + id,
+			Name:      role,
+			Data:      h.Data,
+			Available: h.Available,
+			Rinfo:     newRinfo(h.Addr, h.Port),
+		}
 	}
 	return all
 }
@@ -80,6 +86,7 @@ func parseServices(body []byte, source netip.AddrPort) ([]*entry, error) {
 	if len(a.Services) > 0 && !source.IsValid() {
 		return nil, errors.New("the request came from no address; services are announced over TCP")
 	}
+
 	all := make([]*entry, 0, len(a.Services))
 	for id, s := range a.Services {
 		e, err := s.entry(id, source)
@@ -88,6 +95,7 @@ func parseServices(body []byte, source netip.AddrPort) ([]*entry, error) {
 		}
 		all = append(all, e)
 	}
+
 	slices.SortFunc(all, func(a, b *entry) int { return strings.Compare(a.key, b.key) })
 	return all, nil
 }
@@ -103,14 +111,26 @@ func (s *announcedService) entry(id string, source netip.AddrPort) (*entry, erro
 	case id == "" || objectProperties[id]:
 		return nil, errors.New("the id is empty or a property of every JavaScript object; want another id")
 	}
-	h := Host{Addr: source.Addr().String(), Port: int(source.Port()), ID: id, Name: s.Name, Data: compactData(s.Data), Available: s.Available, External: true}
+
+	h := Host{
+		Addr:      source.Addr().String(),
+		Port:      int(source.Port()),
+		ID:        id,
+		Name:      s.Name,
+		Data:      compactData(s.Data),
+		Available: s.Available,
+		External:  true,
+	}
 	if slices.Contains([]string{Master, Worker, Tracker}, s.Name) {
 		h.Roles = []string{s.Name}
 	}
+
 	var d struct{ Port int }
-	if json.Unmarshal(h.Data, &d) == nil && d.Port >= 1 && d.Port <= 65535 {
+	err := json.Unmarshal(h.Data, &d)
+	if err == nil && d.Port >= 1 && d.Port <= 65535 {
 		h.Port = d.Port
 	}
+
 	if err := h.Validate(); err != nil {
 		return nil, err
 	}

@@ -44,9 +44,13 @@ func (t *table) add(e *entry) (isNew bool, err error) {
 	if e.json, err = encode(h); err != nil {
 		return false, fmt.Errorf("encode host: %w", err)
 	}
+
 	t.expire(e.seen)
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
+	// Check the limits as they would be after the change.
 	old := t.byKey[e.key]
 	data := t.data + len(h.Data)
 	if old != nil {
@@ -58,6 +62,7 @@ func (t *table) add(e *entry) (isNew bool, err error) {
 	case data > MaxTotalDataBytes:
 		return false, fmt.Errorf("the data of all announced hosts would exceed %d bytes; try again later, or with less data", MaxTotalDataBytes)
 	}
+
 	if old != nil {
 		t.order.Remove(old)
 	}
@@ -72,8 +77,10 @@ func (t *table) add(e *entry) (isNew bool, err error) {
 // live returns the entries that have not expired, the oldest first.
 func (t *table) live() []*entry {
 	t.expire(time.Now())
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	all := make([]*entry, 0, t.order.Len())
 	for el := t.order.Front(); el != nil; el = el.Next() {
 		all = append(all, el.Value.(*entry))
@@ -85,6 +92,7 @@ func (t *table) live() []*entry {
 func (t *table) expire(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	for el := t.order.Front(); el != nil && now.Sub(el.Value.(*entry).seen) >= TTL; el = t.order.Front() {
 		e := t.order.Remove(el).(*entry)
 		delete(t.byKey, e.key)
