@@ -31,18 +31,21 @@ type Facts struct {
 // Collect determines the facts. Those that fail, for example because ctx ends, keep their zero values.
 func Collect(ctx context.Context) Facts {
 	f := Facts{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: CPUs()}
+
 	if m, err := mem.VirtualMemoryWithContext(ctx); err == nil {
 		f.Memory = m.Total
 	}
 	if l := readLimits("/"); l.memory > 0 && l.memory < f.Memory {
 		f.Memory = l.memory
 	}
+
 	if name, err := os.Hostname(); err == nil {
 		f.Hostname = clean(name)
 	}
 	if k, err := host.KernelVersionWithContext(ctx); err == nil {
 		f.Kernel = clean(k)
 	}
+
 	name, release := osRelease("/")
 	if name == "" { // gopsutil would run lsb_release on Linux, which slows each start
 		name, _, release, _ = host.PlatformInformationWithContext(ctx) // both stay empty after an error
@@ -76,5 +79,6 @@ func clean(s string) string {
 		}
 		return r
 	}, strings.ToValidUTF8(s, ""))
+
 	return strings.ToValidUTF8(s[:min(len(s), maxTextBytes)], "") // the cut may split a character
 }

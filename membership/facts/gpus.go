@@ -34,18 +34,27 @@ var (
 func GPUs(root fs.FS) (gpus []GPU) {
 	nvidia, _ := fs.Glob(root, "proc/driver/nvidia/gpus/*/information") // fails only for a bad pattern
 	devices, _ := fs.Glob(root, "dev/nvidia[0-9]*")
+
 	for _, name := range nvidia {
 		b, err := fs.ReadFile(root, name)
-		minor := nvidiaMinor.FindSubmatch(b)
-		if err != nil || nvidiaExcluded.Match(b) || len(devices) > 0 && minor != nil && !slices.Contains(devices, "dev/nvidia"+string(minor[1])) {
-			continue // a container lists all GPUs of its host, and has devices only for its own
+		if err != nil || nvidiaExcluded.Match(b) {
+			continue
 		}
+
+		// A container lists all GPUs of its host, and has devices only for its own.
+		minor := nvidiaMinor.FindSubmatch(b)
+		if len(devices) > 0 && minor != nil && !slices.Contains(devices, "dev/nvidia"+string(minor[1])) {
+			continue
+		}
+
 		g := GPU{Number: len(gpus), Variable: CUDADevices, Value: strconv.Itoa(len(gpus)), path: name}
 		if uuid := nvidiaUUID.FindSubmatch(b); uuid != nil { // the driver knows it from the first use on
 			g.Value = string(uuid[1])
 		}
 		gpus = append(gpus, g)
 	}
+
+	// The driver of AMD numbers its nodes without gaps.
 	for node, first := 0, len(gpus); ; node++ {
 		name := path.Join("sys/class/kfd/kfd/topology/nodes", strconv.Itoa(node), "properties")
 		if _, err := fs.Stat(root, name); err != nil {
@@ -60,6 +69,11 @@ func GPUs(root fs.FS) (gpus []GPU) {
 // Works reports whether the driver still describes a GPU of GPUs. It forgets the UUID of one that has fallen off the bus.
 func (g *GPU) Works(root fs.FS) bool {
 	b, err := fs.ReadFile(root, g.path)
-	_, notNumber := strconv.Atoi(g.Value)
-	return err == nil && (notNumber == nil || nvidiaUUID.Match(b))
+	if err != nil {
+		return false
+	}
+
+	_, err = strconv.Atoi(g.Value)
+	selectedByNumber := err == nil
+	return selectedByNumber || nvidiaUUID.Match(b)
 }
