@@ -58,6 +58,14 @@ const (
 	windowWords = 16   // of 64 counters each
 )
 
+// Offsets of the fields of the header.
+const (
+	tagOffset     = 1
+	senderOffset  = 5
+	sessionOffset = 13
+	counterOffset = 21
+)
+
 // The errors of Sealer.Open.
 var (
 	ErrMalformed  = errors.New("not a sealed datagram")
@@ -97,7 +105,13 @@ type sender struct {
 func New(node string, session uint64, keys func() []Key) *Sealer {
 	senders, _ := simplelru.NewLRU(maxSenders, nil) // fails only without a size
 	sum := sha256.Sum256([]byte(node))
-	s := &Sealer{sender: [8]byte(sum[:8]), session: session, keys: keys, senders: senders}
+	s := &Sealer{
+		sender:  [8]byte(sum[:8]),
+		session: session,
+		keys:    keys,
+		senders: senders,
+	}
+
 	var start [8]byte
 	rand.Read(start[:])
 	s.counter.Store(binary.BigEndian.Uint64(start[:]) >> 2) // leaves room before it overflows
@@ -162,6 +176,7 @@ func (s *Sealer) Seal(dst, plain []byte, to netip.AddrPort) []byte {
 	aead := s.out.withKey(key, s.sender, s.session)
 	s.out = aead
 	s.mu.Unlock()
+
 	at := len(dst)
 	dst = append(dst, version)
 	dst = append(dst, key.Tag[:]...)
@@ -169,7 +184,8 @@ func (s *Sealer) Seal(dst, plain []byte, to netip.AddrPort) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, s.session)
 	dst = binary.BigEndian.AppendUint64(dst, s.counter.Add(1))
 	header := dst[at : at+headerBytes : at+headerBytes]
-	nonce := newNonce(header[21:])
+
+	nonce := newNonce(header[counterOffset:])
 	return aead.Seal(dst, nonce[:], plain, additionalData(header, to))
 }
 
@@ -180,17 +196,21 @@ func (s *Sealer) Open(dst, sealed []byte, at netip.AddrPort) ([]byte, error) {
 		return dst, ErrMalformed
 	}
 	header := sealed[:headerBytes]
+
 	keys := s.keys()
-	i := slices.IndexFunc(keys, func(k Key) bool { return k.Tag == [4]byte(header[1:5]) })
+	i := slices.IndexFunc(keys, func(k Key) bool { return k.Tag == [4]byte(header[tagOffset:senderOffset]) })
 	if i < 0 {
 		return dst, ErrUnknownKey
 	}
 	key := &keys[i]
-	id := [8]byte(header[5:13])
-	session, counter := binary.BigEndian.Uint64(header[13:]), binary.BigEndian.Uint64(header[21:])
+
+	id := [8]byte(header[senderOffset:sessionOffset])
+	session := binary.BigEndian.Uint64(header[sessionOffset:])
+	counter := binary.BigEndian.Uint64(header[counterOffset:])
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	var from *sender
 	if known, ok := s.senders.Peek(id); ok {
 		from = known.(*sender)
@@ -201,8 +221,9 @@ func (s *Sealer) Open(dst, sealed []byte, at netip.AddrPort) ([]byte, error) {
 	if from == nil || session > from.session {
 		from = &sender{session: session, counters: packet.NewWindow(windowWords)}
 	}
+
 	aead := from.cipher.withKey(key, id, session)
-	nonce := newNonce(header[21:])
+	nonce := newNonce(header[counterOffset:])
 	plain, err := aead.Open(dst, nonce[:], sealed[headerBytes:], additionalData(header, at))
 	if err != nil {
 		return dst, ErrForged
@@ -216,4 +237,4 @@ func (s *Sealer) Open(dst, sealed []byte, at netip.AddrPort) ([]byte, error) {
 
 // SenderOf returns the sender field of a datagram that Open has accepted: the start of SHA-256 of the
 // sender's id.
-func SenderOf(sealed []byte) [8]byte { return [8]byte(sealed[5:13]) }
+func SenderOf(sealed []byte) [8]byte { return [8]byte(sealed[senderOffset:sessionOffset]) }
