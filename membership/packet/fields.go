@@ -14,7 +14,10 @@ type Reader struct {
 }
 
 // Fail reports an error in the message.
-func (r *Reader) Fail() { r.Bad, r.Rest = true, nil }
+func (r *Reader) Fail() {
+	r.Bad = true
+	r.Rest = nil
+}
 
 // Bytes reads n bytes.
 func (r *Reader) Bytes(n uint64) []byte {
@@ -22,6 +25,7 @@ func (r *Reader) Bytes(n uint64) []byte {
 		r.Fail()
 		return nil
 	}
+
 	b := r.Rest[:n:n]
 	r.Rest = r.Rest[n:]
 	return b
@@ -42,6 +46,7 @@ func (r *Reader) Number(limit uint64) uint64 {
 		r.Fail()
 		return 0
 	}
+
 	r.Rest = r.Rest[n:]
 	return v
 }

@@ -25,10 +25,12 @@ func (w *Window) Seen(n uint64) bool {
 
 // Add records a number that is not old.
 func (w *Window) Add(n uint64) {
+	// Clear the words that the window moves over.
 	size := uint64(len(w.bits))
 	for i := w.highest/64 + 1; i <= n/64 && i <= w.highest/64+size; i++ {
 		w.bits[i%size] = 0
 	}
+
 	w.highest = max(w.highest, n)
 	word, bit := w.place(n)
 	*word |= bit
