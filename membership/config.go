@@ -169,11 +169,17 @@ func DefaultConfig() Config {
 // complete returns a checked copy of c with defaults for missing fields.
 func (c Config) complete() (Config, error) {
 	d := DefaultConfig()
-	c.Cluster, c.Profile, c.Resolver = cmp.Or(c.Cluster, d.Cluster), cmp.Or(c.Profile, d.Profile), cmp.Or(c.Resolver, d.Resolver)
-	c.LeftTTL, c.FailedTTL, c.RejoinTTL = cmp.Or(c.LeftTTL, d.LeftTTL), cmp.Or(c.FailedTTL, d.FailedTTL), cmp.Or(c.RejoinTTL, d.RejoinTTL)
+	c.Cluster = cmp.Or(c.Cluster, d.Cluster)
+	c.Profile = cmp.Or(c.Profile, d.Profile)
+	c.Resolver = cmp.Or(c.Resolver, d.Resolver)
+	c.LeftTTL = cmp.Or(c.LeftTTL, d.LeftTTL)
+	c.FailedTTL = cmp.Or(c.FailedTTL, d.FailedTTL)
+	c.RejoinTTL = cmp.Or(c.RejoinTTL, d.RejoinTTL)
 	c.Logger = cmp.Or(c.Logger, log.New(io.Discard, "", 0))
+
 	c.Roles = slices.Clone(c.Roles)
 	c.Seeds = slices.Clone(c.Seeds)
+
 	if len(c.Endpoints) == 0 {
 		c.Endpoints = []netip.AddrPort{c.Advertise}
 	}
@@ -185,10 +191,15 @@ func (c Config) complete() (Config, error) {
 // empty, Cluster, Version, Roles, Slots, Document, Seeds and Profile. New checks all
 // fields.
 func (c *Config) Validate() error {
-	if err := errors.Join(checkText("Name", c.Name, maxNameBytes), checkText("Cluster", c.Cluster, maxClusterBytes),
-		checkText("Version", c.Version, MaxVersionBytes)); err != nil {
+	err := errors.Join(
+		checkText("Name", c.Name, maxNameBytes),
+		checkText("Cluster", c.Cluster, maxClusterBytes),
+		checkText("Version", c.Version, MaxVersionBytes),
+	)
+	if err != nil {
 		return fmt.Errorf("config: %w", err)
 	}
+
 	if len(c.Roles) == 0 {
 		return errors.New("config: Roles is empty; want at least one of worker, master, tracker")
 	}
@@ -197,16 +208,18 @@ func (c *Config) Validate() error {
 			return fmt.Errorf("config: Roles has %q; want worker, master or tracker", r)
 		}
 	}
+
 	if c.Slots < 0 || c.Slots > maxSlots {
 		return fmt.Errorf("config: Slots is %d; want 0 to %d", c.Slots, maxSlots)
 	}
+
 	if _, err := c.Document.encode(); err != nil {
 		return fmt.Errorf("config: Document: %w", err)
 	}
 	if _, err := parseSeeds(c.Seeds); err != nil {
 		return err
 	}
-	_, err := c.memberlist()
+	_, err = c.memberlist()
 	return err
 }
 
@@ -220,12 +233,16 @@ func (c *Config) check() error {
 	if c.Name == "" {
 		return errors.New("config: Name is empty; want a display name, such as the host's")
 	}
-	if c.Listener == nil || c.Packets == nil || c.Dial == nil || c.DialNode == nil || c.HTTP == nil {
+
+	canReceive := c.Listener != nil && c.Packets != nil
+	canConnect := c.Dial != nil && c.DialNode != nil && c.HTTP != nil
+	if !canReceive || !canConnect {
 		return errors.New("config: Listener, Packets, Dial, DialNode or HTTP is missing; want all five")
 	}
 	if err := checkEndpoints(c.Endpoints); err != nil {
 		return fmt.Errorf("config: Advertise: %w; want the address at which others reach this node", err)
 	}
+
 	if c.LeftTTL < 0 || c.FailedTTL < 0 || c.RejoinTTL < 0 {
 		return fmt.Errorf("config: LeftTTL is %v, FailedTTL is %v, RejoinTTL is %v; want all above 0", c.LeftTTL, c.FailedTTL, c.RejoinTTL)
 	}
@@ -257,6 +274,7 @@ func (c *Config) memberlist() (*memberlist.Config, error) {
 	default:
 		return nil, fmt.Errorf("config: Profile is %q; want %s, %s or %s", c.Profile, ProfileLAN, ProfileWAN, ProfileLocal)
 	}
+
 	if c.Profile != ProfileWAN {
 		// Gossip to more nodes than memberlist's LAN default: metadata is large here, so a
 		// packet holds only about two announcements. Idle nodes send nothing, so this costs
@@ -264,6 +282,7 @@ func (c *Config) memberlist() (*memberlist.Config, error) {
 		m.GossipInterval = 200 * time.Millisecond
 		m.GossipNodes = 8
 	}
+
 	m.Name = guard.Name(c.ID, c.Boot)
 	m.Label = c.label()
 	m.RequireNodeNames = true
@@ -271,10 +290,16 @@ func (c *Config) memberlist() (*memberlist.Config, error) {
 	if c.GossipKeys != nil {
 		m.UDPBufferSize -= seal.Overhead + relayHeaderBytes
 	}
+
 	m.DeadNodeReclaimTime = 5 * time.Second
-	m.DelegateProtocolMin, m.DelegateProtocolMax, m.DelegateProtocolVersion = 1, 1, 1
+	m.DelegateProtocolMin = 1
+	m.DelegateProtocolMax = 1
+	m.DelegateProtocolVersion = 1
+
 	at := GossipAddr(c.ID)
-	m.BindPort, m.AdvertiseAddr, m.AdvertisePort = int(at.Port()), at.Addr().String(), int(at.Port())
+	m.BindPort = int(at.Port())
+	m.AdvertiseAddr = at.Addr().String()
+	m.AdvertisePort = int(at.Port())
 	return m, nil
 }
 

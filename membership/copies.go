@@ -19,7 +19,9 @@ const copyAge = 2 * time.Second
 // returned as a Member with the shared id. For the id of this node, Copies returns all other
 // processes, even if this node is the copy.
 func (p *Pool) Copies() []Member {
-	now, ownEndpoints := time.Now(), p.ownEndpoints()
+	now := time.Now()
+	ownEndpoints := p.ownEndpoints()
+
 	var found []process
 	p.mu.Lock()
 	for id, list := range p.roster.nodes {
@@ -28,13 +30,17 @@ func (p *Pool) Copies() []Member {
 		if !own {
 			endpoints = p.roster.current(id, now).meta.endpoints
 		}
+
 		for _, proc := range list {
-			if proc.alive && !proc.suspect && !proc.meta.traits.Has(Replicated) && !slices.Equal(proc.meta.endpoints, endpoints) && (own || now.Sub(proc.since) >= copyAge) {
+			runsElsewhere := proc.status() == Alive && !slices.Equal(proc.meta.endpoints, endpoints)
+			oldEnough := own || now.Sub(proc.since) >= copyAge
+			if runsElsewhere && oldEnough && !proc.meta.traits.Has(Replicated) {
 				found = append(found, *proc)
 			}
 		}
 	}
 	p.mu.Unlock()
+
 	list := make([]Member, len(found))
 	for i, f := range found {
 		list[i] = *p.memberOf(&f)

@@ -35,8 +35,8 @@ func (t *transport) noteRefusal(name string, err error) {
 	}
 }
 
-// refusedRecently reports whether a process refused the last connection, and forgets that.
-func (t *transport) refusedRecently(name string) bool {
+// takeRefusal reports whether a process refused the last connection, and forgets that.
+func (t *transport) takeRefusal(name string) bool {
 	_, refused := t.refused.Get(name, refusedDialTTL)
 	t.refused.Forget(name)
 	return refused
@@ -46,9 +46,11 @@ func (t *transport) refusedRecently(name string) bool {
 // memberlist sends a packet.
 func (p *Pool) reportDead(name string, incarnation uint32) {
 	packet := &memberlist.Packet{
-		Buf: p.transport.guard.DeadPacket(name, p.roster.self, incarnation), Timestamp: time.Now(),
-		From: net.UDPAddrFromAddrPort(p.transport.self),
+		Buf:       p.transport.guard.DeadPacket(name, p.roster.self, incarnation),
+		Timestamp: time.Now(),
+		From:      net.UDPAddrFromAddrPort(p.transport.self),
 	}
+
 	p.spawn(func() {
 		p.log.Printf("[INFO] membership: suspect refuses connections, reported dead: node=%s", quote(name))
 		if wake.Put(p.ctx, p.transport.packetCh, packet) {
@@ -67,15 +69,18 @@ func (p *Pool) probeOthers() {
 		return
 	}
 	defer p.probing.Store(false)
+
 	seen := map[string]bool{}
 	for {
 		others := slices.DeleteFunc(p.Others(), func(m *Member) bool { return seen[m.ID] })
+
 		var wg sync.WaitGroup
 		var dead atomic.Int32
 		for _, m := range others[:min(len(others), probeBatch)] {
 			seen[m.ID] = true
 			wg.Go(func() {
-				if name := guard.Name(m.ID, m.Boot); p.isDead(name, GossipAddr(m.ID)) {
+				name := guard.Name(m.ID, m.Boot)
+				if gone := p.isDead(name, GossipAddr(m.ID)); gone {
 					dead.Add(1)
 					proc, _ := p.processOf(name)
 					p.reportDead(name, proc.aliveIncarnation)
@@ -83,6 +88,7 @@ func (p *Pool) probeOthers() {
 			})
 		}
 		wg.Wait()
+
 		if dead.Load() == 0 || p.ctx.Err() != nil {
 			return
 		}
@@ -94,6 +100,7 @@ func (p *Pool) isDead(name string, at netip.AddrPort) bool {
 	if _, err := p.list.Ping(name, net.UDPAddrFromAddrPort(at)); err == nil {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(p.ctx, time.Second)
 	defer cancel()
 	c, err := p.transport.dialAddress(ctx, memberlist.Address{Name: name, Addr: at.String()})

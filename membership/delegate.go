@@ -42,6 +42,7 @@ func (d *delegate) MergeRemoteState(b []byte, _ bool) {
 	if len(b) == 0 {
 		return
 	}
+
 	names, ok := decodeRemoved(b)
 	if !ok {
 		d.pool.counters.Add(guard.ReasonStreamForm)
@@ -56,11 +57,13 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	if n.Name == p.roster.self { // self never changes, so this needs no lock
 		return nil // memberlist itself refutes false claims about this node
 	}
+
 	m, err := decodeMeta(n.Meta)
 	if err != nil {
 		p.counters.Add(guard.ReasonMeta)
 		return err
 	}
+
 	if guard.AddrPort(n.Addr, n.Port) != GossipAddr(n.Name[:guard.IDChars]) {
 		return p.reject(guard.ReasonAddress)
 	}
@@ -68,9 +71,13 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 		p.counters.Add(guard.ReasonAddress)
 		return err
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if proc := p.roster.find(n.Name); p.roster.numAlive >= MaxMembers-1 && (proc == nil || !proc.alive) {
+
+	proc := p.roster.find(n.Name)
+	isNew := proc == nil || !proc.alive
+	if isNew && p.roster.numAlive >= MaxMembers-1 {
 		return p.reject(guard.ReasonFull)
 	}
 	return nil
@@ -105,6 +112,7 @@ func (d *delegate) NotifyJoin(n *memberlist.Node) {
 	if err != nil {
 		return // NotifyAlive has validated other members, so this is our own metadata
 	}
+
 	d.pool.changeRoster(func(r *roster) { r.markAlive(n.Name, m, time.Now()) })
 	d.pool.memberJoined.Send()
 }
@@ -115,6 +123,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 	if err != nil {
 		return
 	}
+
 	d.pool.changeRoster(func(r *roster) {
 		if old := r.find(n.Name); old != nil && !slices.Equal(old.meta.endpoints, m.endpoints) {
 			d.pool.transport.sources.Forget(TagOf(n.Name[:guard.IDChars]))
@@ -134,9 +143,12 @@ func (d *delegate) NotifyLeave(n *memberlist.Node) {
 // observe receives state changes from the guard: suspicions that memberlist has accepted and
 // announcements of live processes that it is about to read. from is the suspecting process.
 func (p *Pool) observe(k guard.MessageType, name, from string, incarnation uint32) {
-	if k == guard.MsgSuspect && from == p.roster.self && p.transport.refusedRecently(name) {
-		p.reportDead(name, incarnation)
+	if k == guard.MsgSuspect && from == p.roster.self {
+		if refused := p.transport.takeRefusal(name); refused {
+			p.reportDead(name, incarnation)
+		}
 	}
+
 	p.changeRoster(func(r *roster) {
 		if k == guard.MsgSuspect {
 			r.markSuspect(name, incarnation)

@@ -27,9 +27,11 @@ func (p *Pool) Ping(node string) error {
 	if !p.running() {
 		return fmt.Errorf("ping %q: %w", node, ErrNotRunning)
 	}
+
 	var err error
 	for range 2 {
-		if _, err = p.list.Ping(guard.Name(m.ID, m.Boot), net.UDPAddrFromAddrPort(GossipAddr(m.ID))); err == nil {
+		_, err = p.list.Ping(guard.Name(m.ID, m.Boot), net.UDPAddrFromAddrPort(GossipAddr(m.ID)))
+		if err == nil {
 			return nil
 		}
 	}
@@ -58,7 +60,9 @@ func (p *Pool) CheckCluster(ctx context.Context, at netip.AddrPort) error {
 	if err, found := p.incompatible.Get(at, versionRetryDelay); found {
 		return err
 	}
-	if answers, err := p.answersPushPull(ctx, at, p.transport.guard.Label); answers || err != nil {
+
+	answers, err := p.answersPushPull(ctx, at, p.transport.guard.Label)
+	if answers || err != nil {
 		return err
 	}
 	return cmp.Or(p.askVersion(at), ErrCluster)
@@ -67,7 +71,8 @@ func (p *Pool) CheckCluster(ctx context.Context, at netip.AddrPort) error {
 // hasSecret reports whether the node at an address, which closed the connection, belongs to a pool with a
 // secret. Such a node answers plain HTTP with an error that says so.
 func (p *Pool) hasSecret(at netip.AddrPort) bool {
-	answer, _ := p.ask(p.ctx, at, fmt.Appendf(nil, "GET /scagent/v1/node HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n", at), 4<<10)
+	request := fmt.Appendf(nil, "GET /scagent/v1/node HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n", at)
+	answer, _ := p.ask(p.ctx, at, request, 4<<10)
 	return bytes.HasPrefix(answer, []byte("HTTP/1.1 400 ")) && bytes.Contains(answer, []byte("this pool has a secret"))
 }
 
@@ -76,15 +81,18 @@ func (p *Pool) hasSecret(at netip.AddrPort) bool {
 func (p *Pool) ask(ctx context.Context, at netip.AddrPort, request []byte, limit int64) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, guard.StreamHeaderTimeout)
 	defer cancel()
+
 	c, err := p.config.Dial(ctx, "", at.String())
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
 	context.AfterFunc(ctx, func() { c.Close() })
+
 	if _, err := c.Write(request); err != nil {
 		return nil, err
 	}
+
 	answer, err := io.ReadAll(io.LimitReader(c, limit))
 	if err == nil || closedByPeer(err) {
 		return answer, nil

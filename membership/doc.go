@@ -38,6 +38,15 @@
 // fetch the document over HTTP from its owner (Pool.DocumentHandler). Each member fetches only a few documents at a
 // time and delays its requests randomly. Until it has the document, Member.DocumentKnown is false.
 //
+// # Addresses and relays
+//
+// The address of a node in memberlist derives from its id and never changes. Its real endpoints are in its metadata
+// (endpoints.go), and route.go chooses among them. In a pool with a secret, a packet also goes through relays if
+// nothing has come directly from its receiver for 30 s (relay.go). The receiver drops the second copy as a replay.
+//
+// The Pool estimates the round trip to each member as the median of the last three measurements. Callers add
+// Pool.TravelTime, six such round trips, to their short time limits.
+//
 // # Joining and rejoining
 //
 // A node tries its seeds until they answer, without a time limit, and again when it is alone. It also tries to reach
@@ -51,7 +60,7 @@
 // # Trust
 //
 // Without a secret, any host that can send packets to a node can impersonate any member, unless a layer below this
-// package prevents it. This package limits the damage. The guard parses all packets and streams, including
+// package prevents it. This package limits the damage. Package guard parses all packets and streams, including
 // responses, before memberlist does. It passes on only what memberlist itself would send, within limits. It rejects
 // compressed, encrypted and nested messages, numbers that would overflow, lengths of gigabytes, and requests that
 // would make this node send packets to third parties. The victim of a forged death message refutes it within a

@@ -53,6 +53,7 @@ func (d Document) encode() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode document: data and facts must be JSON: %w", err)
 	}
+
 	if len(b) > MaxDocumentBytes {
 		return nil, fmt.Errorf("%w: %d bytes as JSON, at most %d; shorten the node's data",
 			ErrDocumentTooLarge, len(b), MaxDocumentBytes)
@@ -104,11 +105,13 @@ func (p *Pool) DocumentHandler() http.Handler {
 			http.Error(w, "only GET", http.StatusMethodNotAllowed)
 			return
 		}
+
 		encoded := p.local.about.Load().json
 		if r.URL.Path != documentPath+digestOf(encoded).String() {
 			http.Error(w, "no such document here; it may have changed", http.StatusNotFound)
 			return
 		}
+
 		h := w.Header()
 		h.Set("Content-Type", "application/json")
 		h.Set("Content-Length", strconv.Itoa(len(encoded)))

@@ -42,7 +42,8 @@ func tagOfAddr(a netip.AddrPort) [8]byte {
 func appendEndpoints(b []byte, endpoints []netip.AddrPort) []byte {
 	b = append(b, byte(len(endpoints)))
 	for _, e := range endpoints {
-		b = binary.BigEndian.AppendUint16(packet.AppendText(b, e.Addr().AsSlice()), e.Port())
+		b = packet.AppendText(b, e.Addr().AsSlice())
+		b = binary.BigEndian.AppendUint16(b, e.Port())
 	}
 	return b
 }
@@ -53,6 +54,7 @@ func readEndpoints(r *packet.Reader) (list []netip.AddrPort) {
 	if n == 0 || n > MaxEndpoints {
 		r.Fail()
 	}
+
 	for range n {
 		ip, ok := netip.AddrFromSlice(r.Bytes(uint64(r.Byte())))
 		port := r.Bytes(2)
@@ -85,9 +87,12 @@ func (p *Pool) SetEndpoints(list []netip.AddrPort) error {
 	if err := checkEndpoints(list); err != nil {
 		return fmt.Errorf("membership: %w", err)
 	}
-	if !p.changeMeta(func(m *meta) { m.endpoints = list }) {
+
+	changed := p.changeMeta(func(m *meta) { m.endpoints = list })
+	if !changed {
 		return nil
 	}
+
 	p.log.Printf("[INFO] membership: addresses of this node changed: addrs=%v", list)
 	p.changeRoster(func(r *roster) { // the preferred endpoint of each member may change
 		for id := range r.nodes {
@@ -107,9 +112,11 @@ func (p *Pool) Endpoints(id string) ([]netip.AddrPort, error) {
 	if !ok {
 		return nil, fmt.Errorf("node %s is not a member", id)
 	}
+
 	if list := p.endpointsOf(guard.Name(m.ID, m.Boot)); len(list) > 0 {
 		return list, nil
 	}
+
 	list, err := p.usableEndpoints(m.Endpoints)
 	if len(list) == 0 && err == nil {
 		err = errUnreachable
@@ -154,11 +161,14 @@ func (p *Pool) usableEndpoints(endpoints []netip.AddrPort) ([]netip.AddrPort, er
 	if len(list) == 0 {
 		return nil, err
 	}
+
 	own := p.ownEndpoints()
 	list = slices.DeleteFunc(list, func(e netip.AddrPort) bool { return slices.Contains(own, e) })
+
 	if rank := p.config.Rank; rank != nil && len(list) > 1 {
-		if can := slices.DeleteFunc(slices.Clone(list), func(e netip.AddrPort) bool { return rank(e.Addr()) < 0 }); len(can) > 0 {
-			list = can
+		reachable := slices.DeleteFunc(slices.Clone(list), func(e netip.AddrPort) bool { return rank(e.Addr()) < 0 })
+		if len(reachable) > 0 {
+			list = reachable
 		}
 		slices.SortStableFunc(list, func(a, b netip.AddrPort) int { return rank(a.Addr()) - rank(b.Addr()) })
 	}
@@ -188,15 +198,17 @@ func (p *Pool) addrOf(name string) (netip.AddrPort, bool) {
 // those at which it answered when this node joined.
 func (p *Pool) endpointsOf(name string) []netip.AddrPort {
 	proc, _ := p.processOf(name)
-	now, first := proc.meta.endpoints, proc.firstEndpoints
-	list, _ := p.usableEndpoints(now)
+	latest, first := proc.meta.endpoints, proc.firstEndpoints
+	list, _ := p.usableEndpoints(latest)
+
 	var more []netip.AddrPort
-	if !slices.Equal(now, first) {
+	if !slices.Equal(latest, first) {
 		more, _ = p.usableEndpoints(first)
 	}
 	if node, _, ok := guard.SplitName(name); ok {
 		more = append(more, p.AnsweredAt(node)...)
 	}
+
 	for _, e := range more {
 		if !slices.Contains(list, e) {
 			list = append(list, e)

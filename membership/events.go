@@ -22,7 +22,7 @@ const (
 )
 
 // roleEvents holds the events for a role becoming available and unavailable, by index into roles.
-var roleEvents = [...][2]EventType{
+var roleEvents = [...]struct{ available, unavailable EventType }{
 	{WorkerAvailable, WorkerUnavailable},
 	{MasterAvailable, MasterUnavailable},
 	{TrackerAvailable, TrackerUnavailable},
@@ -59,6 +59,7 @@ func (n *notifier) changed(id string) {
 		n.queue = append(n.queue, id)
 	}
 	n.mu.Unlock()
+
 	n.wake.Send()
 }
 
@@ -69,6 +70,7 @@ func (n *notifier) run(ctx context.Context) {
 		ids := n.queue
 		n.queue = nil
 		n.mu.Unlock()
+
 		for _, id := range ids {
 			for _, e := range n.compare(id) {
 				if ctx.Err() != nil {
@@ -86,10 +88,12 @@ func (n *notifier) compare(id string) []Event {
 	if was == nil && now == nil {
 		return nil
 	}
+
 	if now == nil {
 		delete(n.reported, id)
 		return roleChanges(was, was.afterEnd())
 	}
+
 	n.reported[id] = now
 	if was == nil {
 		if events := roleChanges(&Member{}, now); len(events) > 0 || now.removed {
@@ -97,11 +101,14 @@ func (n *notifier) compare(id string) []Event {
 		}
 		return []Event{{MemberUpdate, *now}}
 	}
+
 	if was.Boot != now.Boot { // a restarted node first loses the roles of its old process
 		return append(roleChanges(was, was.afterEnd()), roleChanges(was.afterEnd(), now)...)
 	}
+
 	events := roleChanges(was, now)
-	if len(events) == 0 && was != now && (!now.removed || was.Status != now.Status) {
+	updated := was != now && (!now.removed || was.Status != now.Status)
+	if len(events) == 0 && updated {
 		events = append(events, Event{MemberUpdate, *now})
 	}
 	return events
@@ -121,9 +128,9 @@ func roleChanges(was, now *Member) []Event {
 	for i, r := range roles {
 		switch before, after := was.offers(r), now.offers(r); {
 		case !before && after:
-			events = append(events, Event{roleEvents[i][0], *now})
+			events = append(events, Event{roleEvents[i].available, *now})
 		case before && !after:
-			events = append(events, Event{roleEvents[i][1], *now})
+			events = append(events, Event{roleEvents[i].unavailable, *now})
 		}
 	}
 	return events

@@ -61,9 +61,11 @@ func (d *documents) get(m *meta) *Document {
 	d.mu.Lock()
 	have, ok := d.cached[m.digest]
 	d.mu.Unlock()
+
 	if ok || m.packed == nil {
 		return have.document
 	}
+
 	doc, _ := d.load(m.digest, inflater(m.packed)) // after an error it is fetched
 	return doc
 }
@@ -78,8 +80,10 @@ func (d *documents) load(key digest, r io.Reader) (*Document, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.bytes+len(encoded) > maxCacheBytes {
 		return nil, fmt.Errorf("documents of all members exceed %d bytes", maxCacheBytes)
 	}
@@ -93,6 +97,7 @@ func (d *documents) load(key digest, r io.Reader) (*Document, error) {
 func (d *documents) request(key digest, id string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.requested[key] == nil {
 		d.requested[key] = make(map[string]struct{})
 		d.pool.wg.Go(func() { d.fetchLoop(key) }) // viewLoop still runs, so Close waits for this too
@@ -106,11 +111,16 @@ func (d *documents) fetchLoop(key digest) {
 	// time that grows with the pool.
 	spread := min(50*time.Millisecond+time.Duration(p.numAlive())*2*time.Millisecond, 1500*time.Millisecond)
 	wait := rand.N(spread)
+
 	for backoff := minFetchBackoff; p.sleep(wait); backoff = min(2*backoff, maxFetchBackoff) {
 		owner, ok := d.owner(key)
-		if !ok || !wake.Put(p.ctx, d.slots, struct{}{}) {
+		if !ok {
 			return
 		}
+		if !wake.Put(p.ctx, d.slots, struct{}{}) {
+			return
+		}
+
 		err := d.fetch(key, owner)
 		<-d.slots
 		if err == nil {
@@ -118,6 +128,7 @@ func (d *documents) fetchLoop(key digest) {
 			d.finish(key)
 			return
 		}
+
 		d.errors.Add(1)
 		p.log.Printf("[DEBUG] membership: document not fetched: node=%s digest=%s error=%s",
 			owner, key, quote(err.Error()))
@@ -126,10 +137,11 @@ func (d *documents) fetchLoop(key digest) {
 }
 
 // owner returns the id of a member that announces a document. If no member does, it removes
-// the document from wanted.
+// the document from requested.
 func (d *documents) owner(key digest) (string, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	for id := range d.requested[key] { // the random order spreads retries over the members
 		if proc, _ := d.pool.currentProcess(id); proc.alive && proc.meta.digest == key {
 			return id, true
@@ -152,6 +164,7 @@ func (d *documents) finish(key digest) {
 func (d *documents) fetch(key digest, owner string) error {
 	ctx, cancel := context.WithTimeout(d.pool.ctx, fetchTimeout)
 	defer cancel()
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+owner+documentPath+key.String(), nil)
 	if err != nil {
 		return err
@@ -162,6 +175,7 @@ func (d *documents) fetch(key digest, owner string) error {
 		return err
 	}
 	defer resp.Body.Close()
+
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("status %d", resp.StatusCode)
 	}
@@ -173,10 +187,12 @@ func (d *documents) fetch(key digest, owner string) error {
 func (d *documents) trim(now time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if now.Sub(d.trimmed) < trimInterval {
 		return
 	}
 	d.trimmed = now
+
 	used := make(map[digest]struct{})
 	d.pool.mu.Lock()
 	for _, list := range d.pool.roster.nodes {
@@ -185,6 +201,7 @@ func (d *documents) trim(now time.Time) {
 		}
 	}
 	d.pool.mu.Unlock()
+
 	for key, k := range d.cached {
 		if _, ok := used[key]; !ok {
 			delete(d.cached, key)

@@ -24,10 +24,12 @@ func (p *Pool) Join(ctx context.Context, addrs ...string) (int, error) {
 	if !p.running() {
 		return 0, fmt.Errorf("join: %w", ErrNotRunning)
 	}
+
 	seeds, err := parseSeeds(addrs)
 	if err != nil {
 		return 0, fmt.Errorf("join: %w", err)
 	}
+
 	var targets []netip.AddrPort
 	var errs error
 	for _, sd := range seeds {
@@ -35,6 +37,7 @@ func (p *Pool) Join(ctx context.Context, addrs ...string) (int, error) {
 		errs = errors.Join(errs, err)
 		targets = append(targets, found...)
 	}
+
 	n, err := p.join(ctx, targets)
 	if n > 0 {
 		return n, nil
@@ -50,6 +53,7 @@ func (p *Pool) join(ctx context.Context, targets []netip.AddrPort) (int, error) 
 	started := 0
 	own := p.ownEndpoints()
 	var errs error
+
 	for _, t := range targets {
 		if slices.Contains(own, t) {
 			continue
@@ -58,6 +62,7 @@ func (p *Pool) join(ctx context.Context, targets []netip.AddrPort) (int, error) 
 			errs = errors.Join(errs, err)
 			continue
 		}
+
 		if !wake.Put(ctx, slots, struct{}{}) {
 			return 0, ctx.Err()
 		}
@@ -70,6 +75,8 @@ func (p *Pool) join(ctx context.Context, targets []netip.AddrPort) (int, error) 
 			return 0, ErrNotRunning
 		}
 	}
+
+	// Collect the answers.
 	n := 0
 	for range started {
 		select {
@@ -106,6 +113,7 @@ func (p *Pool) pushPull(name string, at netip.AddrPort) error {
 		}
 		return fmt.Errorf("%v did not answer as a member of cluster %q: %s", at, p.config.Cluster, p.joinFailure(at, err))
 	}
+
 	p.joins.Add(1)
 	return nil
 }
@@ -117,8 +125,11 @@ func (p *Pool) joinFailure(at netip.AddrPort, err error) string {
 		_, text, _ = strings.Cut(one, ": ") // the address
 	}
 	text = strings.Join(strings.Fields(text), " ")
-	if closedByPeer(err) && p.config.GossipKeys == nil && p.hasSecret(at) {
-		text += "; that pool has a secret, which this node needs too"
+
+	if closedByPeer(err) && p.config.GossipKeys == nil {
+		if secret := p.hasSecret(at); secret {
+			text += "; that pool has a secret, which this node needs too"
+		}
 	}
 	return text
 }
@@ -126,5 +137,6 @@ func (p *Pool) joinFailure(at netip.AddrPort, err error) string {
 // closedByPeer reports whether an error from memberlist was caused by the peer closing the connection.
 func closedByPeer(err error) bool {
 	text := strings.TrimSpace(err.Error())
-	return slices.ContainsFunc([]error{syscall.ECONNRESET, syscall.EPIPE, io.EOF}, func(e error) bool { return strings.HasSuffix(text, e.Error()) })
+	closing := []error{syscall.ECONNRESET, syscall.EPIPE, io.EOF}
+	return slices.ContainsFunc(closing, func(e error) bool { return strings.HasSuffix(text, e.Error()) })
 }

@@ -38,8 +38,13 @@ type localMeta struct {
 func newLocal(c *Config) (*local, error) {
 	l := &local{changed: wake.New(), busyChanged: wake.New()}
 	l.about.Store(&localMeta{meta: meta{
-		available: c.Available, traits: c.Traits, roles: roleBits(c.Roles), slots: c.Slots,
-		name: c.Name, version: c.Version, endpoints: c.Endpoints,
+		available: c.Available,
+		traits:    c.Traits,
+		roles:     roleBits(c.Roles),
+		slots:     c.Slots,
+		name:      c.Name,
+		version:   c.Version,
+		endpoints: c.Endpoints,
 	}})
 	return l, l.setDocument(c.Document)
 }
@@ -49,18 +54,23 @@ func (l *local) setDocument(d Document) error {
 	if err != nil {
 		return err
 	}
+
 	// Decode it again, so that this node's own Member equals the one that other members have.
 	own, err := decodeDocument(encoded)
 	if err != nil {
 		return err
 	}
 	packed := deflate(encoded)
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now := *l.about.Load()
-	now.document, now.json = *own, encoded
-	now.packed, now.digest = packed, digestOf(encoded)
-	l.about.Store(&now)
+
+	next := *l.about.Load()
+	next.document = *own
+	next.json = encoded
+	next.packed = packed
+	next.digest = digestOf(encoded)
+	l.about.Store(&next)
 	return nil
 }
 
@@ -68,11 +78,21 @@ func (l *local) setDocument(d Document) error {
 func (l *local) update(edit func(*meta)) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	was, m := l.about.Load(), *l.about.Load()
+
+	was := l.about.Load()
+	m := *was
 	edit(&m.meta)
 	l.about.Store(&m)
-	return m.available != was.available || m.busy != was.busy || m.slots != was.slots || m.reason != was.reason ||
-		m.load != was.load || m.closed != was.closed || m.traits != was.traits || !slices.Equal(m.relays, was.relays) || !slices.Equal(m.endpoints, was.endpoints)
+
+	return m.available != was.available ||
+		m.busy != was.busy ||
+		m.slots != was.slots ||
+		m.reason != was.reason ||
+		m.load != was.load ||
+		m.closed != was.closed ||
+		m.traits != was.traits ||
+		!slices.Equal(m.relays, was.relays) ||
+		!slices.Equal(m.endpoints, was.endpoints)
 }
 
 // SetDocument replaces this node's document. Other members see it within about two seconds. It
@@ -91,7 +111,10 @@ func (p *Pool) SetAvailable(available bool, reason string) {
 	if !validReason(reason) {
 		reason = ""
 	}
-	p.changeMeta(func(m *meta) { m.available, m.reason = available, reason })
+	p.changeMeta(func(m *meta) {
+		m.available = available
+		m.reason = reason
+	})
 }
 
 // SetLoad sets the load of the host. Each change is gossiped, so callers should omit small ones.
@@ -100,7 +123,8 @@ func (p *Pool) SetLoad(l Load) { p.changeMeta(func(m *meta) { m.load = l }) }
 // SetBusy sets how many of this node's slots are in use. It may be called for every change: others
 // see only values that last half a second, at most about once a second.
 func (p *Pool) SetBusy(slots int) {
-	if p.local.update(func(m *meta) { m.busy = max(0, min(slots, maxSlots)) }) {
+	changed := p.local.update(func(m *meta) { m.busy = max(0, min(slots, maxSlots)) })
+	if changed {
 		p.showSelf()
 		p.local.busyChanged.Send()
 	}
@@ -152,6 +176,7 @@ func (p *Pool) announceLoop() {
 				continue
 			}
 		}
+
 		next := time.Now().Add(updateInterval)
 		announced = p.local.about.Load().busy
 		// UpdateNode returns when the update has been sent as often as gossip requires. A timeout

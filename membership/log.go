@@ -36,15 +36,18 @@ var logLevel = regexp.MustCompile(`^\[(DEBUG|INFO|WARN|ERR|ERROR)\]`)
 func (g *gossipLog) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
 	level := logLevel.FindString(text)
-	level, text = cmp.Or(level, "[INFO]"), strings.TrimSpace(text[len(level):])
+	text = strings.TrimSpace(text[len(level):])
+	level = cmp.Or(level, "[INFO]")
 	if level == "[ERR]" || level == "[ERROR]" {
 		level = "[WARN]" // concerns one peer or packet and needs no operator
 	}
+
 	// The first text concerns other clusters and versions, which are counted and reported elsewhere.
 	// The second one is logged once per member, see udp.go.
 	if strings.Contains(text, guard.ReasonLabel.Error()) || strings.Contains(text, "over TCP but UDP probes failed") {
 		level = "[DEBUG]"
 	}
+
 	if !g.limit.Allow() {
 		g.missed++
 		return len(line), nil
@@ -53,6 +56,7 @@ func (g *gossipLog) Write(line []byte) (int, error) {
 		g.logger.Printf("[WARN] membership: lines of the gossip log dropped: lines=%d", g.missed)
 		g.missed = 0
 	}
+
 	g.logger.Printf("%s membership: gossip: text=%s", level, quote(strings.TrimPrefix(text, "memberlist: ")))
 	return len(line), nil
 }

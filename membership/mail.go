@@ -46,6 +46,7 @@ func newMail(p *Pool) *mail {
 		inbox:  make(chan userMessage, maxInbox),
 		seen:   seen,
 	}
+
 	// A queue restarts its numbering when its only broadcast is replaced. Two broadcasts may then have the
 	// same number, and one of them is lost. This one fits into no packet, so it stays in the queue.
 	m.latest.QueueBroadcast(newBroadcast(make([]byte, 1<<16)))
@@ -104,6 +105,8 @@ func (m *mail) receive(b []byte) {
 		p.counters.Add(guard.ReasonMessage)
 		return
 	}
+
+	// Gossip passes on a broadcast the first time that it arrives.
 	switch msg.typ {
 	case mailDirect:
 	case mailLatest:
@@ -115,11 +118,12 @@ func (m *mail) receive(b []byte) {
 		}
 		m.putLatest(&msg)
 	default:
-		if !m.markSeen(msg.id) {
+		if isNew := m.markSeen(msg.id); !isNew {
 			return
 		}
 		m.broadcast(msg.encode())
 	}
+
 	if msg.typ == mailLeave {
 		p.changeRoster(func(r *roster) {
 			if name := string(msg.payload); name == msg.from {
@@ -130,6 +134,7 @@ func (m *mail) receive(b []byte) {
 		})
 		return
 	}
+
 	if !wake.TryPut(m.inbox, msg) {
 		p.counters.Add(guard.ReasonMessageQueue)
 	}
@@ -163,6 +168,7 @@ func (p *Pool) Send(node string, msg []byte) error {
 	if len(msg) > MaxSendBytes {
 		return fmt.Errorf("%w: %d bytes, at most %d", ErrMessageTooLarge, len(msg), MaxSendBytes)
 	}
+
 	m := p.view.get(node)
 	if m == nil {
 		return fmt.Errorf("send to %q: %w", node, ErrUnknownMember)
@@ -176,9 +182,12 @@ func (p *Pool) Send(node string, msg []byte) error {
 func (p *Pool) sendMessage(m *Member, msg *userMessage) error {
 	at := GossipAddr(m.ID)
 	to := &memberlist.Node{
-		Name: guard.Name(m.ID, m.Boot), Addr: at.Addr().AsSlice(), Port: at.Port(),
+		Name: guard.Name(m.ID, m.Boot),
+		Addr: at.Addr().AsSlice(),
+		Port: at.Port(),
 		PMax: memberlist.ProtocolVersionMax, // makes memberlist add a checksum
 	}
+
 	if series, _ := p.tcpOnly.Get(to.Name, Forever); series.blocked {
 		p.sendOverTCP(to, msg.encode())
 		return nil
@@ -215,6 +224,7 @@ func (p *Pool) sendLeave() error {
 	for _, m := range others[:min(len(others), maxLeaveRecipients)] {
 		p.sendMessage(m, leave) // if it is lost, gossip still delivers the message
 	}
+
 	ctx, cancel := context.WithTimeout(p.ctx, leaveTimeout)
 	defer cancel()
 	if err := p.list.Leave(leaveTimeout); err != nil {
@@ -236,6 +246,7 @@ func (p *Pool) BroadcastLatest(msg []byte) error {
 	if err := p.checkBroadcast(msg); err != nil {
 		return err
 	}
+
 	m := &userMessage{typ: mailLatest, from: p.roster.self, payload: msg}
 	binary.BigEndian.PutUint64(m.id[:], p.mail.version.Add(1))
 	p.mail.putLatest(m)

@@ -67,7 +67,9 @@ func (m *userMessage) encode() []byte {
 
 func decodeUserMessage(b []byte) (m userMessage, ok bool) {
 	r := &packet.Reader{Rest: b}
-	m.typ, m.from = mailType(r.Byte()), r.Text()
+	m.typ = mailType(r.Byte())
+	m.from = r.Text()
+
 	switch m.typ {
 	case mailDirect:
 	case mailBroadcast, mailLeave, mailLatest:
@@ -75,7 +77,11 @@ func decodeUserMessage(b []byte) (m userMessage, ok bool) {
 	default:
 		return userMessage{}, false
 	}
-	if r.Bad || !guard.ValidName(m.from) || m.typ == mailLeave && !guard.ValidName(string(r.Rest)) {
+
+	if r.Bad || !guard.ValidName(m.from) {
+		return userMessage{}, false
+	}
+	if m.typ == mailLeave && !guard.ValidName(string(r.Rest)) {
 		return userMessage{}, false
 	}
 	m.payload = r.Rest

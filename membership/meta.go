@@ -85,21 +85,30 @@ func (m *meta) encode() []byte {
 	if m.closed {
 		flags |= metaClosed
 	}
+
 	b = append(b, metaFormat, flags, m.roles)
 	b = binary.AppendUvarint(b, uint64(m.slots))
 	b = binary.AppendUvarint(b, uint64(m.busy))
-	b = packet.AppendText(packet.AppendText(b, m.name), m.version)
-	b = append(append(b, documentByDigest), m.digest[:]...)
+	b = packet.AppendText(b, m.name)
+	b = packet.AppendText(b, m.version)
+	b = append(b, documentByDigest)
+	b = append(b, m.digest[:]...)
 	b = packet.AppendText(b, m.reason)
+
 	b = binary.AppendUvarint(b, hundredths(m.load.Average))
 	b = binary.AppendUvarint(b, min(m.load.FreeMemory>>20, maxLoadValue))
 	b = binary.AppendUvarint(b, hundredths(m.load.Others))
-	b = append(appendEndpoints(b, m.endpoints), byte(len(m.relays)))
+
+	b = appendEndpoints(b, m.endpoints)
+	b = append(b, byte(len(m.relays)))
 	for _, tag := range m.relays {
 		b = append(b, tag[:]...)
 	}
+
+	// The length of the document needs at most 2 bytes.
 	if n := len(m.packed); n > 0 && len(b)+2+n <= memberlist.MetaMaxSize {
-		b = append(binary.AppendUvarint(b, uint64(n)), m.packed...)
+		b = binary.AppendUvarint(b, uint64(n))
+		b = append(b, m.packed...)
 	}
 	return b
 }
@@ -122,13 +131,25 @@ func decodeMeta(b []byte) (*meta, error) {
 	if len(b) < 3 {
 		return nil, fmt.Errorf("%w: %d bytes are too short", errBadMeta, len(b))
 	}
-	if b[0] != metaFormat {
-		return nil, fmt.Errorf("%w: format %d; this version of scagent knows %d", errBadMeta, b[0], metaFormat)
+
+	format, flags, roleFlags := b[0], b[1], b[2]
+	if format != metaFormat {
+		return nil, fmt.Errorf("%w: format %d; this version of scagent knows %d", errBadMeta, format, metaFormat)
 	}
-	m := &meta{available: b[1]&metaAvailable != 0, closed: b[1]&metaClosed != 0, traits: Traits(b[1]) & allTraits, roles: b[2] & (1<<len(roles) - 1)}
+
+	m := &meta{
+		available: flags&metaAvailable != 0,
+		closed:    flags&metaClosed != 0,
+		traits:    Traits(flags) & allTraits,
+		roles:     roleFlags & (1<<len(roles) - 1),
+	}
+
 	r := &packet.Reader{Rest: b[3:]}
-	m.slots, m.busy = int(r.Number(maxSlots)), int(r.Number(maxSlots))
-	m.name, m.version = r.Text(), r.Text()
+	m.slots = int(r.Number(maxSlots))
+	m.busy = int(r.Number(maxSlots))
+	m.name = r.Text()
+	m.version = r.Text()
+
 	if r.Byte() != documentByDigest {
 		r.Fail()
 	}
@@ -136,12 +157,18 @@ func decodeMeta(b []byte) (*meta, error) {
 	if reason := r.Text(); validReason(reason) {
 		m.reason = reason
 	}
-	m.load = Load{Average: float64(r.Number(maxLoadValue)) / 100, FreeMemory: r.Number(maxLoadValue) << 20, Others: float64(r.Number(maxLoadValue)) / 100}
+
+	m.load = Load{
+		Average:    float64(r.Number(maxLoadValue)) / 100,
+		FreeMemory: r.Number(maxLoadValue) << 20,
+		Others:     float64(r.Number(maxLoadValue)) / 100,
+	}
 	m.endpoints = readEndpoints(r)
 	m.relays = readRelays(r)
 	if len(r.Rest) > 0 { // otherwise the document did not fit
 		m.packed = append(m.packed, r.Bytes(r.Number(memberlist.MetaMaxSize))...)
 	}
+
 	if r.Bad {
 		return nil, fmt.Errorf("%w: a field is missing or out of range", errBadMeta)
 	}
@@ -159,6 +186,7 @@ func readRelays(r *packet.Reader) (tags [][8]byte) {
 	if n > MaxRelays {
 		r.Fail()
 	}
+
 	for range n {
 		if tag := r.Bytes(8); tag != nil {
 			tags = append(tags, [8]byte(tag))

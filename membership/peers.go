@@ -56,6 +56,7 @@ func newPeers(c *Config) *peers {
 func (ps *peers) update(m *Member, now time.Time) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+
 	pr := ps.byID[m.ID]
 	switch {
 	case m.Status == Left:
@@ -72,8 +73,10 @@ func (ps *peers) update(m *Member, now time.Time) {
 		if pr == nil || !pr.present {
 			return
 		}
-		pr.present, pr.seen = false, now
+		pr.present = false
+		pr.seen = now
 	}
+
 	ps.changed.Send()
 }
 
@@ -84,6 +87,8 @@ func (ps *peers) update(m *Member, now time.Time) {
 func (ps *peers) nextTargets(n int, present map[netip.AddrPort]bool, now time.Time) []netip.AddrPort {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+
+	// Forget the peers that have been absent for too long, or are too many.
 	seen := make(map[string]time.Time)
 	for id, pr := range ps.byID {
 		switch {
@@ -100,6 +105,8 @@ func (ps *peers) nextTargets(n int, present map[netip.AddrPort]bool, now time.Ti
 		delete(seen, id)
 		ps.changed.Send()
 	}
+
+	// Skip the peers at whose address a member is present.
 	var away []*peer
 	for id := range seen {
 		pr := ps.byID[id]
@@ -110,6 +117,8 @@ func (ps *peers) nextTargets(n int, present map[netip.AddrPort]bool, now time.Ti
 	if len(away) == 0 {
 		return nil
 	}
+
+	// Choose the longest overdue peers.
 	due := slices.DeleteFunc(slices.Clone(away), func(pr *peer) bool { return now.Before(pr.next) })
 	shuffle(due)
 	slices.SortStableFunc(due, func(a, b *peer) int { return a.next.Compare(b.next) })
@@ -117,11 +126,13 @@ func (ps *peers) nextTargets(n int, present map[netip.AddrPort]bool, now time.Ti
 	if len(due) < n {
 		due = append(due, away[rand.IntN(len(away))])
 	}
+
 	addrs := make([]netip.AddrPort, 0, len(due))
 	for _, pr := range due {
 		if slices.Contains(addrs, pr.addrs[0]) {
 			continue
 		}
+
 		// If the peer answers, update replaces it and so resets the backoff.
 		pr.backoff = max(minRejoinBackoff, min(2*pr.backoff, maxRejoinBackoff))
 		pr.next = now.Add(jitter(pr.backoff))
@@ -155,6 +166,7 @@ func (ps *peers) load() error {
 	if err != nil {
 		return err
 	}
+
 	var content peersFile
 	if err := json.Unmarshal(b, &content); err != nil {
 		return fmt.Errorf("read %s: %w", ps.config.PeersFile, err)
@@ -162,6 +174,7 @@ func (ps *peers) load() error {
 	if content.Version != 1 {
 		return fmt.Errorf("read %s: version %d; this version of scagent knows 1", ps.config.PeersFile, content.Version)
 	}
+
 	now := time.Now()
 	var newest time.Time
 	for _, s := range content.Peers {
@@ -169,11 +182,15 @@ func (ps *peers) load() error {
 			newest = s.Seen
 		}
 	}
+
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+
 	for _, s := range content.Peers[:min(len(content.Peers), MaxMembers)] {
 		addrs := append([]netip.AddrPort{s.Addr}, s.Also...)
-		if age := newest.Sub(s.Seen); guard.ValidID(s.ID) && s.ID != ps.config.ID && checkEndpoints(addrs) == nil && age <= ps.config.RejoinTTL {
+		age := newest.Sub(s.Seen)
+		valid := guard.ValidID(s.ID) && checkEndpoints(addrs) == nil
+		if valid && s.ID != ps.config.ID && age <= ps.config.RejoinTTL {
 			ps.byID[s.ID] = &peer{addrs: addrs, seen: now.Add(-age)}
 		}
 	}
@@ -185,6 +202,7 @@ func (ps *peers) save() error {
 	if ps.config.PeersFile == "" {
 		return nil
 	}
+
 	now := time.Now()
 	content := peersFile{Version: 1, Peers: []savedPeer{}}
 	ps.mu.Lock()
@@ -193,9 +211,15 @@ func (ps *peers) save() error {
 			pr.seen = now
 		}
 		seen := now.Add(-now.Sub(pr.seen)) // Sub uses the monotonic clock; the wall clock may have been set since
-		content.Peers = append(content.Peers, savedPeer{ID: id, Addr: pr.addrs[0], Also: pr.addrs[1:], Seen: seen.UTC().Truncate(time.Second)})
+		content.Peers = append(content.Peers, savedPeer{
+			ID:   id,
+			Addr: pr.addrs[0],
+			Also: pr.addrs[1:],
+			Seen: seen.UTC().Truncate(time.Second),
+		})
 	}
 	ps.mu.Unlock()
+
 	slices.SortFunc(content.Peers, func(a, b savedPeer) int { return cmp.Compare(a.ID, b.ID) })
 	b, err := json.MarshalIndent(content, "", " ")
 	if err != nil {
@@ -214,6 +238,7 @@ func (p *Pool) savePeers() {
 // rejoinLoop tries to reach absent peers, and saves the peers when they change.
 func (p *Pool) rejoinLoop() {
 	p.rejoin(startPeers)
+
 	again := time.NewTimer(jitter(rejoinInterval))
 	var save <-chan time.Time // nil unless a change must be saved
 	for {
@@ -237,7 +262,8 @@ func (p *Pool) rejoinLoop() {
 // rejoin tries up to n absent peers.
 func (p *Pool) rejoin(n int) {
 	targets := p.peers.nextTargets(n, p.presentAddrs(), time.Now())
-	if found, _ := p.join(p.ctx, targets); found > 0 { // failures are expected
+	found, _ := p.join(p.ctx, targets) // failures are expected
+	if found > 0 {
 		p.log.Printf("[INFO] membership: found absent members: answered=%d members=%d", found, p.numAlive()+1)
 	}
 }

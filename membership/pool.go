@@ -78,28 +78,43 @@ func New(c Config) (*Pool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("membership: %w", err)
 	}
+
 	self := guard.Name(c.ID, c.Boot)
 	p := &Pool{
-		config: c, log: c.Logger, view: newView(), roster: newRoster(self),
-		rosterChanged: wake.New(), memberJoined: wake.New(), trySeeds: wake.New(),
+		config:        c,
+		log:           c.Logger,
+		view:          newView(),
+		roster:        newRoster(self),
+		rosterChanged: wake.New(),
+		memberJoined:  wake.New(),
+		trySeeds:      wake.New(),
+		tcpSlots:      make(chan struct{}, maxTCPMessages),
+		lifecycle:     make(chan struct{}, 1),
 	}
 	if p.local, err = newLocal(&p.config); err != nil {
 		return nil, fmt.Errorf("membership: %w", err)
 	}
+
 	seeds, _ := parseSeeds(c.Seeds) // complete has checked the seeds and the profile
 	p.seeds.Store(&seeds)
 	p.gossip, _ = c.memberlist()
 	p.transport = newTransport(p, p.gossip.TCPTimeout, p.newGuard())
+	p.gossip.Transport = p.transport
+	p.gossip.Logger = newGossipLog(c.Logger)
+
 	d := &delegate{p}
-	p.gossip.Transport, p.gossip.Logger = p.transport, newGossipLog(c.Logger)
-	p.gossip.Delegate, p.gossip.Events, p.gossip.Alive, p.gossip.Conflict, p.gossip.Ping = d, d, d, d, d
-	p.tcpSlots = make(chan struct{}, maxTCPMessages)
+	p.gossip.Delegate = d
+	p.gossip.Events = d
+	p.gossip.Alive = d
+	p.gossip.Conflict = d
+	p.gossip.Ping = d
+
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	p.lifecycle = make(chan struct{}, 1)
 	p.docs = newDocuments(p)
 	p.mail = newMail(p)
 	p.peers = newPeers(&p.config)
 	p.notifier = newNotifier(p.view, c.OnEvent)
+
 	p.refresh(c.ID)
 	return p, nil
 }
@@ -127,15 +142,19 @@ func (p *Pool) Start(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("membership: start: %w", err)
 	}
+
 	p.lifecycle <- struct{}{}
 	defer func() { <-p.lifecycle }()
+
 	if p.phase.Load() != phaseNew {
 		return errors.New("membership: start: already started or closed")
 	}
+
 	if err := p.peers.load(); err != nil {
 		// The seeds and the beacon can still find the pool.
 		p.log.Printf("[WARN] membership: peers file not read: error=%s", quote(err.Error()))
 	}
+
 	list, err := memberlist.Create(p.gossip)
 	if err != nil {
 		p.cancel()
@@ -144,6 +163,7 @@ func (p *Pool) Start(ctx context.Context) error {
 		return fmt.Errorf("membership: start gossip: %w", err)
 	}
 	p.list = list
+
 	p.transport.start()
 	p.wg.Go(p.viewLoop)
 	p.wg.Go(p.announceLoop)
@@ -152,6 +172,7 @@ func (p *Pool) Start(ctx context.Context) error {
 	p.wg.Go(p.rejoinLoop)
 	p.wg.Go(func() { p.notifier.run(p.ctx) })
 	p.wg.Go(p.mail.deliver)
+
 	p.phase.Store(phaseRunning)
 	p.log.Printf("[INFO] membership: started: id=%s boot=%s name=%s addr=%s cluster=%s",
 		p.config.ID, p.config.Boot, quote(p.config.Name), p.config.Endpoints[0], quote(p.config.Cluster))
@@ -171,6 +192,7 @@ func (p *Pool) Leave(ctx context.Context) error {
 		defer func() { <-p.lifecycle }()
 		done <- p.leave()
 	}()
+
 	select {
 	case err := <-done:
 		return err
@@ -186,6 +208,7 @@ func (p *Pool) leave() error {
 	case phaseLeft, phaseClosed:
 		return nil
 	}
+
 	p.phase.Store(phaseLeaving)
 	err := p.sendLeave()
 	p.phase.Store(phaseLeft)
@@ -198,10 +221,12 @@ func (p *Pool) leave() error {
 func (p *Pool) Close() error {
 	p.lifecycle <- struct{}{}
 	defer func() { <-p.lifecycle }()
+
 	p.mu.Lock() // so that spawn starts no goroutine after Wait
 	was := p.phase.Swap(phaseClosed)
 	p.mu.Unlock()
 	p.cancel()
+
 	switch was {
 	case phaseNew:
 		p.config.Listener.Close()
@@ -210,6 +235,7 @@ func (p *Pool) Close() error {
 	case phaseClosed:
 		return nil
 	}
+
 	err := p.list.Shutdown()
 	p.wg.Wait()
 	p.gossip.Logger.SetOutput(io.Discard) // memberlist's probes run a little longer and cannot be waited for
@@ -241,6 +267,7 @@ func (p *Pool) changeRoster(change func(r *roster)) {
 	change(p.roster)
 	dirty := len(p.roster.dirty) > 0
 	p.mu.Unlock()
+
 	if dirty {
 		p.rosterChanged.Send()
 	}
@@ -257,6 +284,7 @@ func (p *Pool) numAlive() int {
 func (p *Pool) spawn(f func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.phase.Load() == phaseClosed || p.list == nil {
 		return false
 	}

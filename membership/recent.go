@@ -28,9 +28,11 @@ func (r *Recent[K, V]) Put(key K, value V) { r.PutOnce(key, value, 0) }
 func (r *Recent[K, V]) PutOnce(key K, value V, age time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if e, ok := r.entries[key]; ok && time.Since(e.at) < age {
 		return false
 	}
+
 	if r.entries == nil || len(r.entries) > 2*MaxMembers {
 		r.entries = make(map[K]recentEntry[V])
 	}
@@ -42,6 +44,7 @@ func (r *Recent[K, V]) PutOnce(key K, value V, age time.Duration) bool {
 func (r *Recent[K, V]) Get(key K, age time.Duration) (value V, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	e, ok := r.entries[key]
 	if !ok || time.Since(e.at) >= age {
 		return value, false

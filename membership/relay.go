@@ -55,6 +55,7 @@ func (p *Pool) NodeOf(tag [8]byte) (string, bool) {
 	if tag == tagOfAddr(p.transport.self) {
 		return p.config.ID, true
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	id, ok := p.roster.tags[tag]
@@ -81,8 +82,9 @@ func (p *Pool) relay(to [8]byte, packet []byte) {
 	if _, hears := p.transport.sources.Get(anyNode, sourceTTL); hears && !closed {
 		return
 	}
+
 	p.config.Relays.Deliver(to, packet)
-	if !p.config.Relays.Send(to, packet) {
+	if sent := p.config.Relays.Send(to, packet); !sent {
 		p.sendToRelays(relays, to, packet)
 	}
 }
@@ -110,9 +112,14 @@ func (p *Pool) PassOn(to [8]byte, packet []byte) {
 		p.TakeRelayed(packet)
 		return
 	}
-	if !p.transport.mayForward(to, packet) || p.config.Relays.Deliver(to, packet) {
+
+	if allowed := p.transport.mayForward(to, packet); !allowed {
 		return
 	}
+	if delivered := p.config.Relays.Deliver(to, packet); delivered {
+		return
+	}
+
 	if relays, _ := p.relaysOf(to); len(relays) > 0 {
 		p.sendToRelays(relays, to, packet)
 		return
@@ -144,6 +151,7 @@ func (p *Pool) RelaysOf(node string) (ids []string) {
 	if node != p.config.ID {
 		tags, _ = p.relaysOf(TagOf(node))
 	}
+
 	for _, tag := range tags {
 		if id, ok := p.NodeOf(tag); ok {
 			ids = append(ids, id)

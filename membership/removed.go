@@ -26,20 +26,25 @@ import (
 // maxRemoved bounds the names in a push/pull. The newest removals take precedence.
 const maxRemoved = 256
 
+// sectionHeaderBytes is the size of a section's type and length.
+const sectionHeaderBytes = 3
+
 func encodeRemoved(names []string) []byte {
 	if len(names) == 0 {
 		return nil
 	}
+
 	b := []byte{sectionRemoved, 0, 0}
 	for _, n := range names[:min(len(names), maxRemoved)] {
 		b = packet.AppendText(b, n)
 	}
-	binary.BigEndian.PutUint16(b[1:], uint16(len(b)-3))
+	binary.BigEndian.PutUint16(b[1:], uint16(len(b)-sectionHeaderBytes))
 	return b
 }
 
 func decodeRemoved(b []byte) (names []string, ok bool) {
-	for r := (&packet.Reader{Rest: b}); len(r.Rest) > 0; {
+	r := &packet.Reader{Rest: b}
+	for len(r.Rest) > 0 {
 		kind := r.Byte()
 		if size := r.Bytes(2); size != nil {
 			section := &packet.Reader{Rest: r.Bytes(uint64(binary.BigEndian.Uint16(size)))}
@@ -97,15 +102,23 @@ func (p *Pool) ForceLeave(node string) (Member, error) {
 	if !p.running() {
 		return Member{}, fmt.Errorf("force %q to leave: %w", node, ErrNotRunning)
 	}
+
 	m, err := p.findAbsent(node)
 	if err != nil {
 		return Member{}, err
 	}
+
 	name := guard.Name(m.ID, m.Boot)
 	p.changeRoster(func(r *roster) { r.markRemoved(name, time.Now()) })
 	p.mail.broadcast(p.newMessage(mailLeave, []byte(name)).encode())
-	for p.view.get(m.ID) == m && p.sleep(time.Millisecond) { // wait until Members no longer lists it
+
+	// Wait until Members no longer lists it.
+	for p.view.get(m.ID) == m {
+		if !p.sleep(time.Millisecond) {
+			break
+		}
 	}
+
 	p.log.Printf("[INFO] membership: removed an absent member: id=%s name=%s status=%s", m.ID, quote(m.Name), m.Status)
 	return *m, nil
 }
@@ -125,9 +138,12 @@ func (p *Pool) findAbsent(node string) (*Member, error) {
 			absent = append(absent, m)
 		}
 	}
-	if failed := slices.DeleteFunc(slices.Clone(absent), func(m *Member) bool { return m.Status != Failed }); len(failed) > 0 {
+
+	failed := slices.DeleteFunc(slices.Clone(absent), func(m *Member) bool { return m.Status != Failed })
+	if len(failed) > 0 {
 		absent = failed // members that left expire soon, so they do not make the name ambiguous
 	}
+
 	switch {
 	case len(absent) == 1:
 		return absent[0], nil

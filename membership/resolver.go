@@ -18,14 +18,16 @@ func (r systemResolver) LookupNetIP(ctx context.Context, network, host string) (
 	if err == nil || strings.HasPrefix(host, "-") {
 		return ips, err
 	}
-	out, failed := exec.CommandContext(ctx, "getent", "ahosts", host).Output()
-	if failed != nil {
+
+	out, getentErr := exec.CommandContext(ctx, "getent", "ahosts", host).Output()
+	if getentErr != nil {
 		return nil, err
 	}
+
 	for line := range strings.Lines(string(out)) { // an address, a kind of socket, and perhaps the name
 		text, _, _ := strings.Cut(line, " ")
-		ip, bad := netip.ParseAddr(text)
-		if bad == nil && ip.Zone() == "" && !slices.Contains(ips, ip) {
+		ip, parseErr := netip.ParseAddr(text)
+		if parseErr == nil && ip.Zone() == "" && !slices.Contains(ips, ip) {
 			ips = append(ips, ip)
 		}
 	}

@@ -74,8 +74,11 @@ const maxEarlyLeaves = 1024
 
 func newRoster(self string) *roster {
 	return &roster{
-		nodes: make(map[string][]*process), self: self,
-		dirty: make(map[string]struct{}), tags: make(map[[8]byte]string), earlyLeaves: make(map[string]time.Time),
+		nodes:       make(map[string][]*process),
+		self:        self,
+		dirty:       make(map[string]struct{}),
+		tags:        make(map[[8]byte]string),
+		earlyLeaves: make(map[string]time.Time),
 	}
 }
 
@@ -85,10 +88,15 @@ func newRoster(self string) *roster {
 // a forged version must not block later messages for good.
 func (r *roster) acceptLatest(name string, version uint64, now time.Time) bool {
 	p := r.find(name)
-	if p == nil || !p.alive || version <= p.latestVersion && now.Sub(p.latestAt) < latestTTL {
+	if p == nil || !p.alive {
 		return false
 	}
-	p.latestVersion, p.latestAt = version, now
+	if version <= p.latestVersion && now.Sub(p.latestAt) < latestTTL {
+		return false
+	}
+
+	p.latestVersion = version
+	p.latestAt = now
 	return true
 }
 
@@ -114,25 +122,32 @@ func (r *roster) markAlive(name string, m *meta, now time.Time) {
 	if !ok || name == r.self {
 		return
 	}
+
 	p := r.find(name)
 	if p == nil {
 		p = &process{id: id, boot: boot, leaveAt: r.earlyLeaves[name]}
 		delete(r.earlyLeaves, name)
 		list := append(r.nodes[id], p)
 		slices.SortFunc(list, func(a, b *process) int { return guard.CompareBoots(a.boot, b.boot) })
-		r.nodes[id], r.tags[TagOf(id)] = list, id
+		r.nodes[id] = list
+		r.tags[TagOf(id)] = id
 	}
+
 	if !p.alive {
 		r.numAlive++
-		p.alive, p.since = true, now
+		p.alive = true
+		p.since = now
 	}
+
 	p.meta = m
 	if p.firstEndpoints == nil {
 		p.firstEndpoints = m.endpoints
 	}
+
 	p.suspect = false
 	if p.left { // the leave message was forged, or the process came back
-		p.left, p.leaveAt = false, time.Time{}
+		p.left = false
+		p.leaveAt = time.Time{}
 	}
 	r.dirty[id] = struct{}{}
 }
@@ -151,14 +166,21 @@ func (r *roster) markDead(name string, now time.Time) {
 	if p == nil || !p.alive {
 		return
 	}
+
 	r.numAlive--
 	if now.Sub(p.removedAt) > leaveWindow && now.Sub(p.since) > leaveWindow {
 		// It had come back after its removal. A shorter life was stale gossip from a member that
 		// did not know of its death.
 		p.removedAt = time.Time{}
 	}
-	p.alive, p.suspect, p.since = false, false, now
-	p.left = !p.removedAt.IsZero() || !p.leaveAt.IsZero() && now.Sub(p.leaveAt) <= leaveWindow
+
+	p.alive = false
+	p.suspect = false
+	p.since = now
+
+	removed := !p.removedAt.IsZero()
+	announcedLeave := !p.leaveAt.IsZero() && now.Sub(p.leaveAt) <= leaveWindow
+	p.left = removed || announcedLeave
 	r.markDirty(name)
 }
 
@@ -173,9 +195,11 @@ func (r *roster) markLeaving(name string, now time.Time) {
 		}
 		return
 	}
+
 	p.leaveAt = now
 	if !p.alive && !p.left {
-		p.left, p.since = true, now
+		p.left = true
+		p.since = now
 		r.markDirty(name)
 	}
 }
@@ -188,19 +212,25 @@ func (r *roster) markRemoved(name string, now time.Time) {
 	if p == nil || !p.listed() {
 		return
 	}
+
 	p.removedAt = now
 	if !p.alive {
-		p.left, p.since = true, now
+		p.left = true
+		p.since = now
 		r.markDirty(name)
 	}
 }
 
 // markSuspect records that memberlist suspects a process.
 func (r *roster) markSuspect(name string, incarnation uint32) {
-	if p := r.find(name); p != nil && p.alive && !p.suspect && incarnation >= p.aliveIncarnation {
-		p.suspect, p.suspectIncarnation = true, incarnation
-		r.markDirty(name)
+	p := r.find(name)
+	if p == nil || p.status() != Alive || incarnation < p.aliveIncarnation {
+		return
 	}
+
+	p.suspect = true
+	p.suspectIncarnation = incarnation
+	r.markDirty(name)
 }
 
 // clearSuspicion ends a suspicion if the process is alive in a higher incarnation.
@@ -209,6 +239,7 @@ func (r *roster) clearSuspicion(name string, incarnation uint32) {
 	if p == nil {
 		return
 	}
+
 	p.aliveIncarnation = max(p.aliveIncarnation, incarnation)
 	if p.suspect && incarnation > p.suspectIncarnation {
 		p.suspect = false
@@ -226,18 +257,24 @@ func (r *roster) current(id string, now time.Time) *process {
 	if len(list) == 0 {
 		return nil
 	}
+
 	newest := list[len(list)-1]
 	if newest.meta.traits.Has(Replicated) {
 		return newest
 	}
+
+	// An older boot on another host takes precedence.
 	for _, p := range list[:len(list)-1] {
 		if p.alive && !p.suspect && !p.meta.isOnHostOf(newest.meta) {
 			return p
 		}
 	}
+
 	if newest.alive || newest.left || now.Sub(newest.since) <= olderBootDelay {
 		return newest
 	}
+
+	// The newest boot failed long ago, so a live older one represents the node.
 	for _, p := range slices.Backward(list) {
 		if p.alive {
 			return p
@@ -256,6 +293,7 @@ func (m *meta) isOnHostOf(other *meta) bool {
 // dirty if its current process may have changed merely because time has passed.
 func (r *roster) expire(now time.Time, leftTTL, failedTTL time.Duration) {
 	maps.DeleteFunc(r.earlyLeaves, func(_ string, at time.Time) bool { return now.Sub(at) > leaveWindow })
+
 	absent := make(map[string]time.Time)
 	for id, list := range r.nodes {
 		newest := list[len(list)-1]
@@ -271,6 +309,7 @@ func (r *roster) expire(now time.Time, leftTTL, failedTTL time.Duration) {
 				return now.Sub(p.since) > failedTTL
 			}
 		})
+
 		if len(list) > 1 || len(kept) == 0 {
 			r.dirty[id] = struct{}{}
 		}
@@ -283,6 +322,7 @@ func (r *roster) expire(now time.Time, leftTTL, failedTTL time.Duration) {
 			}
 		}
 	}
+
 	for _, id := range excessAbsent(absent) {
 		r.forget(id)
 		r.dirty[id] = struct{}{}

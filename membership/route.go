@@ -62,6 +62,7 @@ func (t *transport) route(name string, to netip.AddrPort) (at netip.AddrPort, he
 	if fresh && t.sealer != nil {
 		return from, true, true
 	}
+
 	if at, ok := t.pool.addrOf(name); ok && !slices.Contains(t.pool.ownEndpoints(), at) {
 		return at, false, true
 	}
@@ -71,11 +72,13 @@ func (t *transport) route(name string, to netip.AddrPort) (at netip.AddrPort, he
 // dialAddress opens a stream to a memberlist address.
 func (t *transport) dialAddress(ctx context.Context, addr memberlist.Address) (net.Conn, error) {
 	node, _, _ := guard.SplitName(addr.Name) // empty when joining by address
-	p, dial := t.pool, t.pool.config.Dial
+	p := t.pool
+	dial := p.config.Dial
 	to, err := netip.ParseAddrPort(addr.Addr)
 	if err != nil || !isGossipAddr(to) {
 		return dial(ctx, node, addr.Addr)
 	}
+
 	if _, closed := p.relaysOf(tagOfAddr(to)); closed {
 		c, err := p.config.DialNode(ctx, node)
 		if err != nil {
@@ -83,6 +86,7 @@ func (t *transport) dialAddress(ctx context.Context, addr memberlist.Address) (n
 		}
 		return c, nil
 	}
+
 	list := p.endpointsOf(addr.Name)
 	if len(list) == 0 {
 		return nil, fmt.Errorf("%s: %w", quote(addr.Name), errUnreachable)
@@ -96,7 +100,8 @@ const dialStagger = 150 * time.Millisecond
 // DialAny dials the endpoints of a node and returns the first connection. It tries the next endpoint when
 // one fails or takes more than 150 ms. The error is syscall.ECONNREFUSED only if all endpoints refused.
 func DialAny(ctx context.Context, endpoints []netip.AddrPort, dial func(ctx context.Context, addr string) (net.Conn, error)) (net.Conn, error) {
-	return DialFirst(ctx, endpoints, dialStagger, func(ctx context.Context, at netip.AddrPort) (net.Conn, error) { return dial(ctx, at.String()) })
+	dialEndpoint := func(ctx context.Context, at netip.AddrPort) (net.Conn, error) { return dial(ctx, at.String()) }
+	return DialFirst(ctx, endpoints, dialStagger, dialEndpoint)
 }
 
 // DialFirst is DialAny for any kind of endpoint. It tries the next one after wait.
@@ -104,26 +109,32 @@ func DialFirst[T any](ctx context.Context, list []T, wait time.Duration, dial fu
 	if len(list) == 1 {
 		return dial(ctx, list[0])
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	type answer struct {
 		c   net.Conn
 		err error
 	}
+
 	answers := make(chan answer)
 	var failed, refused error
-	next, open := 0, 0
+	next := 0 // index of the next endpoint to try
+	open := 0 // dials without an answer
 	for {
 		var later <-chan time.Time
 		if next < len(list) {
 			at := list[next]
-			next, open = next+1, open+1
+			next++
+			open++
 			go func() {
 				c, err := dial(ctx, at)
 				answers <- answer{c, err}
 			}()
 			later = time.After(wait)
 		}
+
 		select {
 		case a := <-answers:
 			open--
@@ -144,6 +155,7 @@ func DialFirst[T any](ctx context.Context, list []T, wait time.Duration, dial fu
 			}
 		case <-later:
 		}
+
 		if next == len(list) && open == 0 {
 			return nil, cmp.Or(failed, refused, errUnreachable)
 		}

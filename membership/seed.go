@@ -41,22 +41,27 @@ func parseSeed(s string) (seed, error) {
 	bad := func(why string) (seed, error) {
 		return seed{}, fmt.Errorf("seed %q: %s; want host, host:port, [v6]:port, srv:NAME or http://tracker:port", s, why)
 	}
+
 	sd := seed{kind: seedHost, text: s, port: DefaultPort}
 	if name, ok := strings.CutPrefix(s, "srv:"); ok {
 		if name == "" || strings.ContainsAny(name, invalidHostChars+":%") {
 			return bad("no name of a service record")
 		}
-		sd.kind, sd.host = seedSRV, name
+		sd.kind = seedSRV
+		sd.host = name
 		return sd, nil
 	}
+
 	if strings.Contains(s, "://") {
 		u, err := url.Parse(s)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+		if !isHTTP || u.Host == "" {
 			return bad("not a URL of a tracker")
 		}
 		sd.kind = seedURL
 		return sd, nil
 	}
+
 	sd.host = s
 	if ip, err := netip.ParseAddr(strings.Trim(s, "[]")); err == nil {
 		sd.host = ip.String()
@@ -69,8 +74,10 @@ func parseSeed(s string) (seed, error) {
 		if err != nil || n == 0 {
 			return bad("port is not 1 to 65535")
 		}
-		sd.host, sd.port = host, uint16(n)
+		sd.host = host
+		sd.port = uint16(n)
 	}
+
 	if sd.host == "" || strings.ContainsAny(sd.host, invalidHostChars) {
 		return bad("no host")
 	}
@@ -84,6 +91,7 @@ func parseSeed(s string) (seed, error) {
 func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
+
 	var (
 		hosts []seed
 		addrs []netip.AddrPort
@@ -98,6 +106,7 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 		if err != nil {
 			return nil, fmt.Errorf("seed %q: %w", sd.text, err)
 		}
+
 		shuffle(listed)
 		for _, h := range listed[:min(len(listed), maxSeedAddrs)] {
 			host, err := parseSeed(h)
@@ -107,6 +116,7 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 			}
 			hosts = append(hosts, host)
 		}
+
 	case seedSRV:
 		_, records, err := p.config.Resolver.LookupSRV(ctx, "", "", sd.host)
 		if err != nil {
@@ -115,10 +125,12 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 		for _, r := range records[:min(len(records), maxSeedAddrs)] {
 			hosts = append(hosts, seed{text: sd.text, host: strings.TrimSuffix(r.Target, "."), port: r.Port})
 		}
+
 	default:
 		if ip, err := netip.ParseAddr(sd.host); err == nil {
 			return []netip.AddrPort{netip.AddrPortFrom(ip.Unmap(), sd.port)}, nil
 		}
+
 		ips, err := p.config.Resolver.LookupNetIP(ctx, "ip", sd.host)
 		if err != nil {
 			return nil, fmt.Errorf("seed %q: %w", sd.text, err)
@@ -127,11 +139,14 @@ func (p *Pool) resolve(ctx context.Context, sd seed) ([]netip.AddrPort, error) {
 			addrs = append(addrs, netip.AddrPortFrom(ip.Unmap().WithZone(""), sd.port))
 		}
 	}
+
+	// Trackers and SRV records yield hosts, which need resolving in turn.
 	for _, h := range hosts {
 		found, err := p.resolve(ctx, h)
 		errs = errors.Join(errs, err)
 		addrs = append(addrs, found...)
 	}
+
 	if len(addrs) > 0 {
 		errs = nil
 	}

@@ -28,6 +28,7 @@ func (p *Pool) SetSeeds(addrs []string) error {
 	if !p.running() {
 		return fmt.Errorf("membership: seeds: %w", ErrNotRunning)
 	}
+
 	p.seeds.Store(&seeds)
 	p.trySeeds.Send()
 	return nil
@@ -41,6 +42,7 @@ func (p *Pool) seedLoop() {
 		for _, sd := range *p.seeds.Load() {
 			wg.Go(func() { p.followSeed(round, sd) })
 		}
+
 		wake.Wait(p.ctx, p.trySeeds)
 		cancel()
 		wg.Wait()
@@ -51,13 +53,15 @@ func (p *Pool) seedLoop() {
 // to time, because another host may have replaced it, or its name may resolve to hosts in separate pools.
 func (p *Pool) followSeed(ctx context.Context, sd seed) {
 	var backoff time.Duration
-	for answered := false; ctx.Err() == nil; {
+	answered := false
+	for ctx.Err() == nil {
 		before := p.numAlive()
 		found, err := p.trySeed(ctx, sd)
 		if found && (!answered || p.numAlive() > before) {
 			p.log.Printf("[INFO] membership: joined: seed=%s members=%d", quote(sd.text), p.numAlive()+1)
 		}
 		answered = answered || found
+
 		wait := jitter(seedRecheckInterval)
 		if !answered || p.numAlive() == 0 { // also if this node has rejected the members at the seed
 			backoff = max(minSeedBackoff, min(2*backoff, maxSeedBackoff))
@@ -66,6 +70,7 @@ func (p *Pool) followSeed(ctx context.Context, sd seed) {
 			}
 			wait = jitter(backoff)
 		}
+
 		if !answered && err != nil && ctx.Err() == nil {
 			p.log.Printf("[WARN] membership: seed did not answer, will try again: seed=%s in=%s error=%s",
 				quote(sd.text), wait.Round(time.Millisecond), quote(err.Error()))
@@ -79,6 +84,7 @@ func (p *Pool) followSeed(ctx context.Context, sd seed) {
 func (p *Pool) trySeed(ctx context.Context, sd seed) (answered bool, err error) {
 	addrs, err := p.resolve(ctx, sd)
 	present := p.presentAddrs()
+
 	others := slices.DeleteFunc(slices.Clone(addrs), func(a netip.AddrPort) bool { return present[a] })
 	shuffle(others)
 	n, joinErr := p.join(ctx, others[:min(len(others), maxSeedAddrs)])

@@ -19,20 +19,25 @@ func (p *Pool) syncLoop() {
 		for quiet := idleSyncs; ; {
 			n := p.numAlive()
 			synced = min(synced, n)
+
 			var wait time.Duration
 			switch {
 			case n-synced >= growth(synced):
 				// Larger pools need more push/pulls, spread over more time.
-				wait, quiet = min(100*time.Millisecond+time.Duration(n)*time.Millisecond, 3*time.Second), 0
+				wait = min(100*time.Millisecond+time.Duration(n)*time.Millisecond, 3*time.Second)
+				quiet = 0
 			case n > synced && quiet < idleSyncs:
-				wait, quiet = time.Second, 0 // for the last members to join
+				wait = time.Second // for the last members to join
+				quiet = 0
 			default:
 				wait = time.Second
 				quiet++
 			}
+
 			if quiet > idleSyncs {
 				break
 			}
+
 			if !p.sleep(jitter(wait)) {
 				return
 			}

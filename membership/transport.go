@@ -50,10 +50,17 @@ var _ memberlist.NodeAwareTransport = (*transport)(nil)
 func newTransport(p *Pool, timeout time.Duration, g *guard.Guard) *transport {
 	c := &p.config
 	t := &transport{
-		pool: p, self: GossipAddr(c.ID), timeout: timeout, guard: g,
-		packetCh: make(chan *memberlist.Packet), streamCh: make(chan net.Conn), streams: guard.NewStreamLimiter(g, &p.counters),
-		limits: guard.NewLimiter(), forwardLimits: guard.NewLimiter(),
+		pool:          p,
+		self:          GossipAddr(c.ID),
+		timeout:       timeout,
+		guard:         g,
+		packetCh:      make(chan *memberlist.Packet),
+		streamCh:      make(chan net.Conn),
+		streams:       guard.NewStreamLimiter(g, &p.counters),
+		limits:        guard.NewLimiter(),
+		forwardLimits: guard.NewLimiter(),
 	}
+
 	if c.GossipKeys != nil {
 		t.sealer = seal.New(c.ID, session(c.Boot), c.GossipKeys)
 		t.forwardSealer = seal.New(c.ID, 0, c.GossipKeys)
@@ -77,6 +84,7 @@ func (t *transport) unseal(b []byte) ([]byte, error) {
 	if t.sealer == nil {
 		return bytes.Clone(b), nil
 	}
+
 	b, err := t.sealer.Open(nil, b, t.self)
 	switch {
 	case errors.Is(err, seal.ErrUnknownKey):
@@ -106,11 +114,13 @@ func (t *transport) readPackets() {
 			continue
 		}
 		t.packetsIn.Add(1)
+
 		b := buf[:n]
 		mayBeRelayed := t.sealer != nil && n > relayHeaderBytes
 		switch {
 		case mayBeRelayed && b[0] == packetForClient:
-			if to, packet := [8]byte(b[1:]), b[relayHeaderBytes:]; t.mayForward(to, packet) {
+			to, packet := [8]byte(b[1:]), b[relayHeaderBytes:]
+			if allowed := t.mayForward(to, packet); allowed {
 				t.pool.config.Relays.Deliver(to, packet)
 			}
 		case mayBeRelayed && b[0] == packetForwarded:
@@ -125,6 +135,7 @@ func (t *transport) readPackets() {
 // source.
 func (t *transport) receive(packet []byte, source netip.AddrPort) {
 	now := time.Now()
+
 	// Unseal before the rate limit: source addresses can be forged, and packets from outside
 	// the pool must not use up a member's limit. Rejecting a bad seal costs little more than
 	// receiving the packet.
@@ -138,6 +149,7 @@ func (t *transport) receive(packet []byte, source netip.AddrPort) {
 	case err == nil && t.sealer != nil:
 		t.recordSource(seal.SenderOf(packet), source)
 	}
+
 	if err == nil {
 		err = t.limits.Allow(source, now)
 	}
@@ -149,21 +161,29 @@ func (t *transport) receive(packet []byte, source netip.AddrPort) {
 		t.pool.counters.Add(why)
 		return
 	}
+
 	wake.Put(t.pool.ctx, t.packetCh, &memberlist.Packet{Buf: b, From: net.UDPAddrFromAddrPort(source), Timestamp: now})
 }
 
 func (t *transport) accept() {
-	for t.pool.ctx.Err() == nil && t.streams.Acquire(t.pool.ctx) {
+	for t.pool.ctx.Err() == nil {
+		if !t.streams.Acquire(t.pool.ctx) {
+			return
+		}
+
 		c, err := t.pool.config.Listener.Accept()
 		if err != nil {
 			t.streams.Release()
 			t.pool.sleep(errorPause)
 			continue
 		}
+
 		s := t.streams.Accepted(t.pool.ctx, c, t.timeout)
 		if s == nil {
 			t.pool.counters.Add(guard.ReasonStreams)
-		} else if !wake.Put(t.pool.ctx, t.streamCh, net.Conn(s)) {
+			continue
+		}
+		if !wake.Put(t.pool.ctx, t.streamCh, net.Conn(s)) {
 			s.Close()
 		}
 	}
@@ -190,10 +210,12 @@ func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 		return time.Time{}, fmt.Errorf("send a packet: %w", err)
 	}
 	t.guard.ReportSuspicions(b)
+
 	at, heard, known := to, true, true
 	if isGossipAddr(to) {
 		at, heard, known = t.route(addr.Name, to)
 	}
+
 	t.packetsOut.Add(1)
 	if t.sealer != nil {
 		b = t.sealer.Seal(make([]byte, 0, len(b)+seal.Overhead), b, to)
@@ -201,6 +223,7 @@ func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 	if known {
 		err = t.write(b, at)
 	}
+
 	if !heard && t.sealer != nil {
 		for _, also := range t.pool.answersOf(tagOfAddr(to)) {
 			if also != at {
@@ -239,11 +262,13 @@ func (t *transport) DialAddressTimeout(addr memberlist.Address, timeout time.Dur
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(t.pool.ctx, min(timeout, t.timeout))
 	defer cancel()
+
 	c, err := t.dialAddress(ctx, addr)
 	t.noteRefusal(addr.Name, err)
 	if err != nil {
 		return nil, err
 	}
+
 	s := t.streams.Dialed(t.pool.ctx, c, t.timeout-time.Since(began))
 	if s == nil {
 		return nil, net.ErrClosed

@@ -37,17 +37,20 @@ func (p *Pool) answeredOverTCP(name string) {
 	if !ok {
 		return
 	}
+
 	series, known := p.tcpOnly.Get(name, Forever)
 	if !known {
 		series.since = time.Now()
 	}
 	series.probes++
-	was := series.blocked
-	series.blocked = was || series.probes >= minTCPProbes && time.Since(series.since) >= minTCPTime
+	wasBlocked := series.blocked
+	longEnough := series.probes >= minTCPProbes && time.Since(series.since) >= minTCPTime
+	series.blocked = wasBlocked || longEnough
 	p.tcpOnly.Put(name, series)
-	if was || !series.blocked {
+	if wasBlocked || !series.blocked {
 		return
 	}
+
 	at, _ := p.addrOf(name)
 	who := id
 	if m := p.view.get(id); m != nil {
@@ -61,6 +64,7 @@ func (p *Pool) sendOverTCP(to *memberlist.Node, b []byte) {
 	if !wake.TryPut(p.tcpSlots, struct{}{}) {
 		return
 	}
+
 	sending := p.spawn(func() {
 		p.list.SendReliable(to, b) // like a packet, the message may be lost
 		<-p.tcpSlots

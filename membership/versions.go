@@ -41,7 +41,8 @@ func (p *Pool) noteOldVersion(from netip.AddrPort) {
 // askVersion determines whether the node at an address, which closed the connection, runs version 1. It
 // sends a push/pull of that version without any members. It returns nil if the node does not answer.
 func (p *Pool) askVersion(at netip.AddrPort) error {
-	if answers, _ := p.answersPushPull(p.ctx, at, p.transport.guard.OldLabel); !answers {
+	answers, _ := p.answersPushPull(p.ctx, at, p.transport.guard.OldLabel)
+	if !answers {
 		return nil
 	}
 	return fmt.Errorf("the node at %v runs %w; install %s there too", at, ErrVersion, p.config.Version)

@@ -35,9 +35,13 @@ func (v *view) get(id string) *Member {
 func (v *view) set(id string, m *Member) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if old := v.byID[id]; old == m || old != nil && m != nil && equalMembers(old, m) {
+
+	old := v.byID[id]
+	equal := old != nil && m != nil && equalMembers(old, m)
+	if old == m || equal {
 		return false
 	}
+
 	if m == nil {
 		delete(v.byID, id)
 	} else {
@@ -51,6 +55,7 @@ func (v *view) set(id string, m *Member) bool {
 func (v *view) members() []*Member {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
 	if v.sorted == nil {
 		v.sorted = make([]*Member, 0, len(v.byID))
 		for _, m := range v.byID {
@@ -64,10 +69,23 @@ func (v *view) members() []*Member {
 }
 
 func equalMembers(a, b *Member) bool {
-	return a.Boot == b.Boot && a.Name == b.Name && a.AddrPort == b.AddrPort && slices.Equal(a.Endpoints, b.Endpoints) &&
-		a.Status == b.Status && a.Available == b.Available && a.Closed == b.Closed && a.Relayed == b.Relayed &&
-		a.Reason == b.Reason && a.Traits == b.Traits && a.Load == b.Load && a.Slots == b.Slots && a.Busy == b.Busy && a.Version == b.Version &&
-		a.DocumentKnown == b.DocumentKnown && a.digest == b.digest && a.removed == b.removed &&
+	return a.Boot == b.Boot &&
+		a.Name == b.Name &&
+		a.AddrPort == b.AddrPort &&
+		slices.Equal(a.Endpoints, b.Endpoints) &&
+		a.Status == b.Status &&
+		a.Available == b.Available &&
+		a.Closed == b.Closed &&
+		a.Relayed == b.Relayed &&
+		a.Reason == b.Reason &&
+		a.Traits == b.Traits &&
+		a.Load == b.Load &&
+		a.Slots == b.Slots &&
+		a.Busy == b.Busy &&
+		a.Version == b.Version &&
+		a.DocumentKnown == b.DocumentKnown &&
+		a.digest == b.digest &&
+		a.removed == b.removed &&
 		slices.Equal(a.Roles, b.Roles)
 }
 
@@ -85,10 +103,12 @@ func (p *Pool) viewLoop() {
 		case <-tick:
 			p.expire()
 		}
+
 		p.mu.Lock()
 		dirty := p.roster.dirty
 		p.roster.dirty = make(map[string]struct{})
 		p.mu.Unlock()
+
 		for id := range dirty {
 			p.refresh(id)
 		}
@@ -109,14 +129,17 @@ func (p *Pool) refresh(id string) {
 // expire removes expired members and documents.
 func (p *Pool) expire() {
 	now := time.Now()
+
 	p.mu.Lock()
 	p.roster.expire(now, p.config.LeftTTL, p.config.FailedTTL)
 	twin := p.roster.hasTwin(now)
 	p.mu.Unlock()
+
 	if twin && !p.twin.Swap(true) {
 		p.log.Printf("[ERR] membership: another process runs with this node's id; " +
 			"give each node a state directory of its own")
 	}
+
 	p.docs.trim(now)
 }
 
@@ -125,10 +148,12 @@ func (p *Pool) currentMember(id string) *Member {
 	if id == p.config.ID {
 		return p.selfMember()
 	}
+
 	proc, ok := p.currentProcess(id)
 	if !ok {
 		return nil
 	}
+
 	m := p.memberOf(&proc)
 	if !m.DocumentKnown && m.Status.Present() {
 		p.docs.request(m.digest, id)
@@ -148,36 +173,59 @@ func (p *Pool) currentProcess(id string) (process, bool) {
 
 // memberOf returns a process as a Member. It must be a copy, because Pool.mu is not held.
 func (p *Pool) memberOf(proc *process) *Member {
-	m := &Member{ID: proc.id, Boot: proc.boot, Status: proc.status(), Since: proc.since, removed: !proc.listed()}
-	m.AddrPort = p.bestEndpoint(proc.meta)
+	m := &Member{
+		ID:       proc.id,
+		Boot:     proc.boot,
+		Status:   proc.status(),
+		Since:    proc.since,
+		AddrPort: p.bestEndpoint(proc.meta),
+		removed:  !proc.listed(),
+	}
 	m.setMeta(proc.meta)
+
 	if d := p.docs.get(proc.meta); d != nil {
-		m.Document, m.DocumentKnown = *d, true
+		m.Document = *d
+		m.DocumentKnown = true
 	}
 	return m
 }
 
 func (p *Pool) selfMember() *Member {
 	m := &Member{
-		ID: p.config.ID, Boot: p.config.Boot,
-		Status: Alive, DocumentKnown: true, Self: true,
+		ID:            p.config.ID,
+		Boot:          p.config.Boot,
+		Status:        Alive,
+		DocumentKnown: true,
+		Self:          true,
 	}
 	if p.phase.Load() >= phaseLeft {
 		m.Status = Left
 	}
+
 	about := p.local.about.Load()
 	m.setMeta(&about.meta)
-	m.AddrPort, m.Document = about.endpoints[0], about.document
+	m.AddrPort = about.endpoints[0]
+	m.Document = about.document
 	return m
 }
 
 // setMeta copies the fields that metadata carries.
 func (m *Member) setMeta(about *meta) {
-	m.Name, m.Version, m.Roles = about.name, about.version, rolesOf(about.roles)
-	m.Available, m.Slots, m.Busy = about.available, about.slots, about.busy
+	m.Name = about.name
+	m.Version = about.version
+	m.Roles = rolesOf(about.roles)
 	m.Traits = about.traits
-	m.Reason, m.Load, m.Closed, m.Relayed = about.reason, about.load, about.closed, len(about.relays) > 0
-	m.Endpoints, m.digest = about.endpoints, about.digest
+	m.digest = about.digest
+
+	m.Available = about.available
+	m.Reason = about.reason
+	m.Slots = about.slots
+	m.Busy = about.busy
+	m.Load = about.load
+
+	m.Endpoints = about.endpoints
+	m.Closed = about.closed
+	m.Relayed = len(about.relays) > 0
 }
 
 // Members returns all members, this node included, sorted by name and then id.
