@@ -29,6 +29,7 @@ func OwnAddrs(bound netip.Addr, name string, max int) ([]netip.Addr, error) {
 	if bound.IsValid() && !bound.IsUnspecified() {
 		return []netip.Addr{bound.Unmap()}, nil
 	}
+
 	interfaces, err := readIfaces()
 	if err != nil {
 		return nil, err
@@ -49,23 +50,30 @@ func ownAddrs(bound netip.Addr, name string, max int, interfaces []iface, routes
 	if err != nil {
 		return nil, err
 	}
+
 	list := []netip.Addr{best}
 	if best.IsLoopback() {
 		return list, nil
 	}
+
 	lan, others := selectIfaces(interfaces, name)
-	isLoopback := func(i iface) bool { return i.kind == "loopback" }
-	var last []netip.Addr
-	for _, group := range [][]iface{slices.DeleteFunc(slices.Clone(lan), isLoopback), others, slices.DeleteFunc(lan, func(i iface) bool { return !isLoopback(i) })} {
+	cards := slices.DeleteFunc(slices.Clone(lan), func(i iface) bool { return i.kind == "loopback" })
+	loopbacks := slices.DeleteFunc(lan, func(i iface) bool { return i.kind != "loopback" })
+
+	// In each group, one address of each interface comes before those of its further networks.
+	for _, group := range [][]iface{cards, others, loopbacks} {
+		var further []netip.Addr
 		for _, ipv6 := range families(bound) {
 			for _, i := range group {
 				if all := i.networks(ipv6); len(all) > 0 {
-					list, last = append(list, all[0]), append(last, all[1:]...)
+					list = append(list, all[0])
+					further = append(further, all[1:]...)
 				}
 			}
 		}
-		list, last = append(list, last...), nil
+		list = append(list, further...)
 	}
+
 	var unique []netip.Addr
 	for _, a := range list {
 		if !slices.Contains(unique, a) {
@@ -88,6 +96,7 @@ func families(bound netip.Addr) []bool {
 func chooseAddr(bound netip.Addr, name string, interfaces []iface, routes []route) (netip.Addr, error) {
 	lan, others := selectIfaces(interfaces, name)
 	want := netip.Addr.IsPrivate
+
 	if name != "" {
 		if len(lan) == 0 {
 			var up []string
@@ -98,8 +107,10 @@ func chooseAddr(bound netip.Addr, name string, interfaces []iface, routes []rout
 			}
 			return netip.Addr{}, fmt.Errorf("interface %q is not up or does not exist; up are: %s", name, strings.Join(up, ", "))
 		}
-		routes, want = nil, netip.Addr.IsGlobalUnicast
+		routes = nil
+		want = netip.Addr.IsGlobalUnicast
 	}
+
 	preference := func(r route) uint64 {
 		if r.ipv6 {
 			return 1<<32 + r.metric
@@ -107,19 +118,24 @@ func chooseAddr(bound netip.Addr, name string, interfaces []iface, routes []rout
 		return r.metric
 	}
 	routes = slices.SortedStableFunc(slices.Values(routes), func(a, b route) int { return cmp.Compare(preference(a), preference(b)) })
+
+	// In each group, the interface of a default route comes first.
 	for _, group := range [][]iface{lan, others} {
 		for _, r := range routes {
 			through := slices.DeleteFunc(slices.Clone(group), func(i iface) bool { return i.name != r.iface })
-			if a, ok := firstAddr(bound, through, func(a netip.Addr) bool { return a.Is6() == r.ipv6 && a.IsGlobalUnicast() }); ok {
+			usable := func(a netip.Addr) bool { return a.Is6() == r.ipv6 && a.IsGlobalUnicast() }
+			if a, ok := firstAddr(bound, through, usable); ok {
 				return a, nil
 			}
 		}
+
 		for _, want := range []func(netip.Addr) bool{want, isLinkLocal4} {
 			if a, ok := firstAddr(bound, group, want); ok {
 				return a, nil
 			}
 		}
 	}
+
 	if a, ok := firstAddr(bound, lan, netip.Addr.IsLoopback); ok {
 		return a, nil
 	}

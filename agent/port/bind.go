@@ -14,21 +14,25 @@ import (
 // port. "[::]" includes IPv4. hasPort reports whether s has a port. If it does, the caller should
 // set Config.Strict.
 func ParseBind(s string) (bind netip.AddrPort, hasPort bool, err error) {
-	host, number := s, uint16(DefaultNumber)
+	host := s
+	number := uint16(DefaultNumber)
 	if i := strings.LastIndexByte(s, ':'); i >= 0 && portFollows(s, i) {
-		host, hasPort = s[:i], true
+		host = s[:i]
+		hasPort = true
 		n, err := strconv.ParseUint(s[i+1:], 10, 16)
 		if err != nil {
 			return bind, false, fmt.Errorf("bind address %q: port %q is not a number from 0 to 65535", s, s[i+1:])
 		}
 		number = uint16(n)
 	}
+
 	if inner, ok := strings.CutPrefix(host, "["); ok {
 		host, ok = strings.CutSuffix(inner, "]")
 		if !ok || !strings.Contains(host, ":") {
 			return bind, false, fmt.Errorf("bind address %q: brackets belong around an IPv6 address, as in [::]:%d", s, DefaultNumber)
 		}
 	}
+
 	addr := netip.IPv6Unspecified()
 	if host != "" {
 		if addr, err = netip.ParseAddr(host); err != nil {
@@ -36,6 +40,7 @@ func ParseBind(s string) (bind netip.AddrPort, hasPort bool, err error) {
 				"or 0.0.0.0 or [::] for all of them, optionally with :PORT", s, host)
 		}
 	}
+
 	addr = addr.Unmap()
 	if addr.IsMulticast() || addr == netip.AddrFrom4([4]byte{255, 255, 255, 255}) {
 		return bind, false, fmt.Errorf("bind address %q is a multicast or broadcast address; want an IP address of this host", s)
@@ -64,6 +69,7 @@ func explain(bind netip.AddrPort, err error) error {
 	if op := (*net.OpError)(nil); errors.As(err, &op) && strings.HasPrefix(op.Net, "udp") {
 		what = "UDP " + what
 	}
+
 	switch {
 	case isTaken(err):
 		return &bindError{what + " is taken by another program; choose another port with -bind, or leave the port out", err}

@@ -56,8 +56,10 @@ func (p *Port) ExpectTwo(t Token) *Expected { return p.expect(t, 2) }
 
 func (p *Port) expect(t Token, n int) *Expected {
 	e := &Expected{Token: t, port: p, conn: make(chan net.Conn, n), left: n}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.expected[t] != nil {
 		return nil
 	}
@@ -76,6 +78,7 @@ func (e *Expected) Close() {
 		delete(e.port.expected, e.Token)
 	}
 	e.port.mu.Unlock()
+
 	dropAll(e.conn)
 }
 
@@ -83,10 +86,12 @@ func (e *Expected) Close() {
 func (p *Port) claim(c net.Conn, t Token) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	e := p.expected[t]
 	if e == nil {
 		return false
 	}
+
 	e.left--
 	if e.left == 0 {
 		delete(p.expected, t)
@@ -104,6 +109,7 @@ func readToken(c net.Conn) (t Token, err error) {
 	if string(b[:]) != callPreamble {
 		return t, errNoToken
 	}
+
 	_, err = io.ReadFull(c, t[:])
 	return t, err
 }
@@ -116,6 +122,7 @@ func (p *Port) DialToken(ctx context.Context, addr string, t Token) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
+
 	if _, err := c.Write(append([]byte(callPreamble), t[:]...)); err != nil {
 		drop(c)
 		return nil, err
@@ -127,6 +134,7 @@ func (p *Port) DialToken(ctx context.Context, addr string, t Token) (net.Conn, e
 func (p *Port) Admit(c net.Conn) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.ctx.Err() != nil {
 		drop(c)
 		return net.ErrClosed

@@ -37,20 +37,24 @@ func NewCrowd(limit, perSource int) *Crowd {
 // Enter closes that one, and Leave will return true for it.
 func (s *Crowd) Enter(c net.Conn) (Reason, bool) {
 	source := addrPortOf(c.RemoteAddr()).Addr().Unmap()
+
 	var expelled net.Conn
 	defer func() { // after mu is unlocked
 		if expelled != nil {
 			drop(expelled)
 		}
 	}()
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	same := 0
 	for _, p := range s.places {
 		if p.source == source {
 			same++
 		}
 	}
+
 	switch {
 	case s.closed:
 		return RefusedClosed, false
@@ -62,13 +66,15 @@ func (s *Crowd) Enter(c net.Conn) (Reason, bool) {
 		s.places = slices.Delete(s.places, i, i+1)
 		s.expelled[expelled] = true
 	}
+
 	s.places = append(s.places, place{c, source})
 	return 0, true
 }
 
 // oldestOfLargestSource returns the index of the oldest connection of the source that has the most.
 func oldestOfLargestSource(places []place) int {
-	count, most := map[netip.Addr]int{}, 0
+	count := map[netip.Addr]int{}
+	most := 0
 	for _, p := range places {
 		count[p.source]++
 		most = max(most, count[p.source])
@@ -80,6 +86,7 @@ func oldestOfLargestSource(places []place) int {
 func (s *Crowd) Leave(c net.Conn) (expelled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.places = slices.DeleteFunc(s.places, func(p place) bool { return p.conn == c })
 	expelled = s.expelled[c]
 	delete(s.expelled, c)
@@ -92,6 +99,7 @@ func (s *Crowd) Close() {
 	s.closed = true
 	places := slices.Clone(s.places)
 	s.mu.Unlock()
+
 	for _, p := range places {
 		drop(p.conn)
 	}

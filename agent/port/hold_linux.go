@@ -29,6 +29,7 @@ func reservePort(ctx context.Context, number uint16) net.PacketConn {
 	if err != nil {
 		return nil
 	}
+
 	if raw, err := c.(*net.UDPConn).SyscallConn(); err == nil {
 		raw.Control(func(fd uintptr) { unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 0) })
 	}

@@ -55,15 +55,19 @@ var notCards = []string{
 // Of the names that IsVirtual knows, only br- is judged by the kind: Docker names its bridges br-
 // and a number, and other software uses names such as br-lan or br-ex.
 func namesOnLAN(all []iface) map[string]bool {
-	lan, kinds := make(map[string]bool), make(map[string]string)
+	lan := make(map[string]bool)
+	kinds := make(map[string]string)
 	for _, i := range all {
 		kinds[i.name] = i.kind
 	}
+
 	add := func(name string) {
-		if name != "" && (!IsVirtual(name) || strings.HasPrefix(name, "br-") && kinds[name] != "") {
+		judgedByKind := strings.HasPrefix(name, "br-") && kinds[name] != ""
+		if name != "" && (!IsVirtual(name) || judgedByKind) {
 			lan[name] = true
 		}
 	}
+
 	addAll := func(counts func(iface) bool) {
 		for _, i := range all {
 			if counts(i) {
@@ -71,6 +75,7 @@ func namesOnLAN(all []iface) map[string]bool {
 			}
 		}
 	}
+
 	isCard := func(i iface) bool { return !i.tunnel && !slices.Contains(notCards, i.kind) }
 	isVeth := func(i iface) bool { return i.kind == "veth" || i.kind == "netkit" }
 	isBridge := func(name string) bool { return kinds[name] == "bridge" || kinds[name] == "openvswitch" }
@@ -82,7 +87,9 @@ func namesOnLAN(all []iface) map[string]bool {
 	if len(lan) == 0 { // its own veth is on a bridge too
 		addAll(isVeth)
 	}
+
 	addAll(func(i iface) bool { return i.gateway && isBridge(i.name) })
+
 	for n := -1; n < len(lan); { // each round adds a layer, such as a bond, its VLAN, and a bridge with that
 		n = len(lan)
 		for _, i := range all {
@@ -94,6 +101,7 @@ func namesOnLAN(all []iface) map[string]bool {
 			}
 		}
 	}
+
 	addAll(func(i iface) bool { return i.kind == "loopback" || i.kind == "dummy" }) // only this host is there
 	return lan
 }
@@ -131,6 +139,7 @@ func InterfaceOf(a netip.Addr) string {
 func Cards() []string {
 	all, _ := readIfaces() // after an error none are known
 	lan := namesOnLAN(all)
+
 	var cards []string
 	for _, i := range all {
 		if lan[i.name] && i.mac != "" {
@@ -162,16 +171,23 @@ func readIfaces() ([]iface, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list network interfaces: %w", err)
 	}
+
 	routes := defaultRoutes()
 	list := make([]iface, len(all))
 	for n, i := range all {
-		known := iface{name: i.Name, mac: i.HardwareAddr.String(), down: i.Flags&net.FlagUp == 0, tunnel: len(i.HardwareAddr) == 0}
+		known := iface{
+			name:   i.Name,
+			mac:    i.HardwareAddr.String(),
+			down:   i.Flags&net.FlagUp == 0,
+			tunnel: len(i.HardwareAddr) == 0,
+		}
 		if i.Flags&net.FlagLoopback != 0 {
 			known.kind = "loopback"
 		}
 		known.gateway = slices.ContainsFunc(routes, func(r route) bool {
 			return r.iface == i.Name && r.ipv6 == routes[0].ipv6 // IPv4 if possible: a container can announce itself as a router of IPv6
 		})
+
 		var addrs []net.Addr
 		if !known.down {
 			addrs, _ = i.Addrs() // after an error it has just disappeared

@@ -15,21 +15,26 @@ import (
 // It uses netlink, because /sys may show the interfaces of another namespace.
 func addKinds(list []iface) ([]iface, error) {
 	table, err := syscall.NetlinkRIB(syscall.RTM_GETLINK, syscall.AF_UNSPEC)
-	messages, err2 := syscall.ParseNetlinkMessage(table)
-	if err := errors.Join(err, err2); err != nil {
+	messages, parseErr := syscall.ParseNetlinkMessage(table)
+	if err := errors.Join(err, parseErr); err != nil {
 		return nil, fmt.Errorf("list the kinds of the network interfaces: %w", err)
 	}
+
 	links := make(map[string]map[uint16]string) // attributes by name
 	names := make(map[string]string)            // by the index, in the bytes of the kernel
 	for _, m := range messages {
 		if m.Header.Type == syscall.RTM_NEWLINK {
 			link := attributes(m.Data[syscall.SizeofIfInfomsg:])
 			name := strings.TrimRight(link[unix.IFLA_IFNAME], "\x00")
-			links[name], names[string(m.Data[4:8])] = link, name
+			index := string(m.Data[4:8]) // ifi_index of struct ifinfomsg
+			links[name] = link
+			names[index] = name
 		}
 	}
+
 	for n := range list {
-		i, link := &list[n], links[list[n].name]
+		i := &list[n]
+		link := links[i.name]
 		info := attributes([]byte(link[unix.IFLA_LINKINFO]))
 		i.kind = cmp.Or(strings.TrimRight(info[unix.IFLA_INFO_KIND], "\x00"), i.kind)
 		i.master = names[link[unix.IFLA_MASTER]]
@@ -37,6 +42,7 @@ func addKinds(list []iface) ([]iface, error) {
 			i.underlying = names[link[unix.IFLA_LINK]]
 		}
 	}
+
 	return slices.DeleteFunc(list, func(i iface) bool { return links[i.name] == nil }), nil
 }
 

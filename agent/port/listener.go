@@ -25,9 +25,11 @@ func newListener(addr net.Addr) *listener {
 func (l *listener) push(c net.Conn) (Reason, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if l.ctx.Err() != nil {
 		return RefusedClosed, false
 	}
+
 	select {
 	case l.queue <- c:
 		return 0, true
@@ -50,6 +52,7 @@ func (l *listener) Accept() (net.Conn, error) {
 func (l *listener) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	l.close()
 	dropAll(l.queue)
 	return nil

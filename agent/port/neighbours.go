@@ -48,17 +48,17 @@ func NewNeighbours(iface string) *Neighbours {
 // Has reports whether a is on a network of this host.
 func (n *Neighbours) Has(a netip.Addr) bool {
 	a = a.Unmap()
-	return a.IsLoopback() || n.within(neighboursAge).has(a) || n.within(neighboursRetry).has(a)
+	return a.IsLoopback() || n.recent(neighboursAge).has(a) || n.recent(neighboursRetry).has(a)
 }
 
 // IsLink reports whether the named interface leads to one of the networks.
 func (n *Neighbours) IsLink(name string) bool {
-	return slices.Contains(n.within(neighboursRetry).links, name)
+	return slices.Contains(n.recent(neighboursRetry).links, name)
 }
 
 // HasFamily reports whether this host has a global address of the family of a.
 func (n *Neighbours) HasFamily(a netip.Addr) bool {
-	return slices.ContainsFunc(n.within(neighboursRetry).own, func(own netip.Addr) bool {
+	return slices.ContainsFunc(n.recent(neighboursRetry).own, func(own netip.Addr) bool {
 		return own.Is4() == a.Unmap().Is4() && own.IsGlobalUnicast()
 	})
 }
@@ -79,7 +79,7 @@ func notOnNetwork(a netip.Addr) error {
 // must be loopback or on one of the networks.
 func (n *Neighbours) CheckOwn(a netip.Addr) error {
 	a = a.Unmap().WithZone("")
-	if a.IsLoopback() || n.within(neighboursRetry).attached(a) {
+	if a.IsLoopback() || n.recent(neighboursRetry).attached(a) {
 		return nil
 	}
 	return notOnNetwork(a)
@@ -89,7 +89,7 @@ func (n *Neighbours) CheckOwn(a netip.Addr) error {
 // which every link has. The text is empty if this host has no neighbours.
 func (n *Neighbours) Networks() string {
 	var text []string
-	for _, p := range n.within(neighboursRetry).prefixes {
+	for _, p := range n.recent(neighboursRetry).prefixes {
 		if !p.Addr().Is6() || !p.Addr().IsLinkLocalUnicast() {
 			text = append(text, p.String())
 		}
@@ -111,21 +111,26 @@ func (h *neighbourhood) attached(a netip.Addr) bool {
 
 func isLocal(a netip.Addr) bool { return a.IsPrivate() || a.IsLinkLocalUnicast() }
 
-// within returns a neighbourhood that is not older than age. If the interfaces cannot be read, it
+// recent returns a neighbourhood that is not older than age. If the interfaces cannot be read, it
 // has the contents of the last one.
-func (n *Neighbours) within(age time.Duration) *neighbourhood {
-	old, now := n.state.Load(), time.Now()
+func (n *Neighbours) recent(age time.Duration) *neighbourhood {
+	old := n.state.Load()
+	now := time.Now()
 	if old != nil && now.Sub(old.at) <= age {
 		return old
 	}
+
 	h := &neighbourhood{at: now}
 	all, err := n.read()
 	if err != nil && old != nil {
-		h.own, h.prefixes, h.links = old.own, old.prefixes, old.links
+		h.own = old.own
+		h.prefixes = old.prefixes
+		h.links = old.links
 	}
 	for _, i := range all {
 		h.own = append(h.own, i.addrs...)
 	}
+
 	lan, _ := selectIfaces(all, n.iface)
 	for _, i := range lan {
 		h.links = append(h.links, i.name)
@@ -135,6 +140,7 @@ func (n *Neighbours) within(age time.Duration) *neighbourhood {
 			}
 		}
 	}
+
 	n.state.Store(h)
 	return h
 }

@@ -44,6 +44,7 @@ func (machine) Listen(ctx context.Context, addr string) (net.Listener, net.Packe
 	if err != nil {
 		return nil, nil, fmt.Errorf("listen on %q: want ip:port", addr)
 	}
+
 	for try := 1; ; try++ {
 		tcp, packets, err := listenPair(ctx, ap)
 		if ap.Addr() == netip.IPv6Unspecified() && errors.Is(err, errNoIPv6) {
@@ -63,10 +64,12 @@ func listenPair(ctx context.Context, ap netip.AddrPort) (net.Listener, net.Packe
 		KeepAliveConfig: net.KeepAliveConfig{Enable: true},
 	}
 	config.SetMultipathTCP(false) // its sockets do not save the SYN, and the agent needs only one path
+
 	tcp, err := config.Listen(ctx, family("tcp", ap.Addr()), ap.String())
 	if err != nil {
 		return nil, nil, err
 	}
+
 	packets, err := listenUDP(ctx, netip.AddrPortFrom(ap.Addr(), addrPortOf(tcp.Addr()).Port()))
 	if err != nil {
 		tcp.Close()
@@ -84,6 +87,7 @@ func listenUDP(ctx context.Context, ap netip.AddrPort) (net.PacketConn, error) {
 			if ap.Addr().Is4() && loopback.Is6() {
 				continue // ap does not include it
 			}
+
 			c, err := (&net.ListenConfig{}).ListenPacket(ctx, family("udp", loopback), netip.AddrPortFrom(loopback, ap.Port()).String())
 			if err == nil {
 				c.Close()
@@ -93,6 +97,7 @@ func listenUDP(ctx context.Context, ap netip.AddrPort) (net.PacketConn, error) {
 		}
 		options = sharedPacketOptions
 	}
+
 	config := net.ListenConfig{Control: control(options)}
 	c, err := config.ListenPacket(ctx, family("udp", ap.Addr()), ap.String())
 	if err != nil {
@@ -130,14 +135,21 @@ func listenOptions(fd uintptr, ipv6 bool) error {
 }
 
 func packetOptions(fd uintptr, ipv6 bool) error {
-	return cmp.Or(ownGroupsOnly(int(fd), ipv6), tellHops(int(fd), ipv6), setHops(fd, ipv6))
+	if err := ownGroupsOnly(int(fd), ipv6); err != nil {
+		return err
+	}
+	if err := reportHops(int(fd), ipv6); err != nil {
+		return err
+	}
+	return setHops(fd, ipv6)
 }
 
 // control adapts a function that sets socket options to package net. ipv6 is the family of the
 // socket, which may still be used for IPv4.
 func control(set func(fd uintptr, ipv6 bool) error) func(string, string, syscall.RawConn) error {
 	return func(network, _ string, raw syscall.RawConn) (err error) {
-		cerr := raw.Control(func(fd uintptr) { err = set(fd, network[len(network)-1] == '6') })
+		ipv6 := network[len(network)-1] == '6'
+		cerr := raw.Control(func(fd uintptr) { err = set(fd, ipv6) })
 		return cmp.Or(cerr, err)
 	}
 }

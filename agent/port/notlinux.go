@@ -16,7 +16,7 @@ func ownGroupsOnly(int, bool) error { return nil }
 
 func saveSYN(int) {}
 
-func tellHops(int, bool) error { return nil }
+func reportHops(int, bool) error { return nil }
 
 const controlBytes = 1
 

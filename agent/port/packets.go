@@ -38,6 +38,7 @@ func (f *packetFilter) read(b []byte) (n int, from netip.AddrPort, hops int, err
 		n, from, err := f.PacketConn.ReadFrom(b)
 		return n, addrPortOf(from), fullHops, err
 	}
+
 	var control [controlBytes]byte
 	n, size, _, from, err := u.ReadMsgUDPAddrPort(b, control[:])
 	return n, from, packetHops(control[:max(size, 0)]), err

@@ -21,6 +21,7 @@ func firstByte(c net.Conn) (byte, net.Conn, error) {
 	if err != nil {
 		return 0, c, err
 	}
+
 	var b [1]byte
 	var n int
 	var peekErr error
@@ -32,6 +33,7 @@ func firstByte(c net.Conn) (byte, net.Conn, error) {
 			}
 		}
 	})
+
 	switch {
 	case err != nil:
 		return 0, c, err

@@ -100,10 +100,12 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 	config.Network = cmp.Or(config.Network, Machine)
 	config.Logger = cmp.Or(config.Logger, log.New(io.Discard, "", 0))
 	config.FirstByteTimeout = cmp.Or(config.FirstByteTimeout, 5*time.Second)
+
 	bind, _, err := ParseBind(config.Bind)
 	if err != nil {
 		return nil, err
 	}
+
 	tcp, packets, err := config.listen(ctx, bind)
 	if isTaken(err) && !config.Strict && bind.Port() != 0 {
 		free := netip.AddrPortFrom(bind.Addr(), 0)
@@ -115,6 +117,7 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 	if err != nil {
 		return nil, explain(bind, err)
 	}
+
 	p := &Port{
 		config:    config,
 		tcp:       tcp,
@@ -128,20 +131,30 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 	for i := range p.listeners {
 		p.listeners[i] = newListener(tcp.Addr())
 	}
-	if config.Network == Machine && bind.Addr().IsUnspecified() && config.TLS != nil && config.OptionalTLS == nil {
+
+	hasSecret := config.TLS != nil && config.OptionalTLS == nil
+	if config.Network == Machine && bind.Addr().IsUnspecified() && hasSecret {
 		p.reserved = reservePort(ctx, p.Addr().Port())
 	}
+
 	p.wg.Go(p.accept)
 	return p, nil
 }
 
 // listen opens the sockets. It tries again for the time of Patience.
 func (c *Config) listen(ctx context.Context, bind netip.AddrPort) (net.Listener, net.PacketConn, error) {
-	for until := time.Now().Add(c.Patience); ; {
+	until := time.Now().Add(c.Patience)
+	for {
 		tcp, packets, err := c.Network.Listen(ctx, bind.String())
-		if !c.Strict || !isTaken(err) || time.Now().After(until) || c.isServed(ctx, bind) {
+		if !c.Strict || !isTaken(err) || time.Now().After(until) {
 			return tcp, packets, err
 		}
+
+		// A program that listens there will not release the port soon.
+		if served := c.isServed(ctx, bind); served {
+			return tcp, packets, err
+		}
+
 		c.Logger.Printf("[WARN] port: taken by a connection of another program; trying again: addr=%s until=%s", bind, until.Format(time.TimeOnly))
 		select {
 		case <-time.After(5 * time.Second):
@@ -156,6 +169,7 @@ func (c *Config) isServed(ctx context.Context, at netip.AddrPort) bool {
 	if at.Addr().IsUnspecified() {
 		at = netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), at.Port())
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	conn, err := c.Network.Dial(ctx, at.String())
@@ -183,7 +197,12 @@ func (p *Port) Packets() net.PacketConn {
 	if p.config.Allow == nil && !p.config.DirectOnly {
 		return p.packets
 	}
-	return &packetFilter{p.packets, p.config.Allow, p.config.DirectOnly, &p.counts}
+	return &packetFilter{
+		PacketConn: p.packets,
+		allow:      p.config.Allow,
+		direct:     p.config.DirectOnly,
+		counts:     &p.counts,
+	}
 }
 
 // Dial connects to addr, "ip:port", over TCP. The caller owns the connection, and its first byte
@@ -205,6 +224,7 @@ func (p *Port) Close() (failed error) {
 	p.mu.Lock()
 	p.cancel()
 	p.mu.Unlock()
+
 	if p.reserved != nil {
 		p.reserved.Close()
 	}
@@ -213,6 +233,7 @@ func (p *Port) Close() (failed error) {
 			failed = errors.Join(failed, err)
 		}
 	}
+
 	p.strangers.Close()
 	for _, l := range p.listeners {
 		l.Close()

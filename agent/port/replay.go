@@ -13,6 +13,7 @@ func readFirst(c net.Conn) (byte, net.Conn, error) {
 	if _, err := io.ReadFull(c, b[:]); err != nil {
 		return 0, c, err
 	}
+
 	r := &replay{Conn: c, first: b[0]}
 	r.pending.Store(true)
 	return b[0], r, nil

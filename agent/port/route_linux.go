@@ -43,9 +43,11 @@ func parseRoutes(text string, c columns) []route {
 		if len(f) <= max(c.mask, c.iface) || strings.Trim(f[c.destination]+f[c.mask], "0") != "" {
 			continue
 		}
-		flags, err := strconv.ParseUint(f[c.flags], 16, 32)
-		metric, err2 := strconv.ParseUint(f[c.metric], c.metricBase, 32)
-		if err == nil && err2 == nil && flags&routeUp != 0 && flags&routeReject == 0 {
+
+		flags, flagsErr := strconv.ParseUint(f[c.flags], 16, 32)
+		metric, metricErr := strconv.ParseUint(f[c.metric], c.metricBase, 32)
+		usable := flags&routeUp != 0 && flags&routeReject == 0
+		if flagsErr == nil && metricErr == nil && usable {
 			routes = append(routes, route{iface: f[c.iface], ipv6: c.ipv6, metric: metric})
 		}
 	}

@@ -30,8 +30,8 @@ func saveSYN(fd int) {
 // controlBytes is room for the control messages of a packet, which contain its TTL twice.
 const controlBytes = 64
 
-// tellHops makes the system report the TTL or hop limit of each packet.
-func tellHops(fd int, ipv6 bool) error {
+// reportHops makes the system report the TTL or hop limit of each packet.
+func reportHops(fd int, ipv6 bool) error {
 	err := unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVTTL, 1)
 	if ipv6 {
 		err = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT, 1)
@@ -47,7 +47,10 @@ func packetHops(control []byte) int {
 		if err != nil {
 			break
 		}
-		if len(data) >= 4 && (h.Level == unix.IPPROTO_IP && h.Type == unix.IP_TTL || h.Level == unix.IPPROTO_IPV6 && h.Type == unix.IPV6_HOPLIMIT) {
+
+		isTTL := h.Level == unix.IPPROTO_IP && h.Type == unix.IP_TTL
+		isHopLimit := h.Level == unix.IPPROTO_IPV6 && h.Type == unix.IPV6_HOPLIMIT
+		if len(data) >= 4 && (isTTL || isHopLimit) {
 			return int(*(*int32)(unsafe.Pointer(&data[0])))
 		}
 		control = rest
@@ -64,16 +67,19 @@ func ArrivalHops(c net.Conn) (hops int, known bool) {
 	if !ok {
 		return 0, false
 	}
+
 	var headers [120]byte // IP and TCP headers, each at most 60 bytes with their options
 	n, err := getsockopt(tcp, unix.IPPROTO_TCP, unix.TCP_SAVED_SYN, headers[:])
 	if err != nil || n < 20 {
 		return 0, false
 	}
-	switch headers[0] >> 4 {
+
+	const ttlOffset, hopLimitOffset = 8, 7 // in the headers of IPv4 and IPv6
+	switch version := headers[0] >> 4; version {
 	case 4:
-		return int(headers[8]), true
+		return int(headers[ttlOffset]), true
 	case 6:
-		return int(headers[7]), true
+		return int(headers[hopLimitOffset]), true
 	}
 	return 0, false
 }
@@ -86,6 +92,7 @@ func synIsMissing(c net.Conn) bool {
 	if !ok {
 		return false
 	}
+
 	var on [4]byte
 	n, err := getsockopt(tcp, unix.IPPROTO_TCP, unix.TCP_SAVE_SYN, on[:])
 	return err == nil && n == len(on) && on != [4]byte{}
@@ -108,6 +115,7 @@ func getsockopt(c syscall.Conn, level, option int, into []byte) (n int, err erro
 	if err != nil {
 		return 0, err
 	}
+
 	size := uint32(len(into))
 	err = raw.Control(func(fd uintptr) {
 		_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, fd, uintptr(level), uintptr(option),

@@ -70,12 +70,14 @@ func (p *Port) accept() {
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
+
 		// Most likely no file descriptor is free. The connection waits in the system's queue, and
 		// trying again at once would only use CPU time.
 		p.counts.acceptErrors.Add(1)
 		if pause == 0 {
 			p.config.Logger.Printf("[WARN] port: cannot accept, trying again: err=%q", err)
 		}
+
 		pause = min(max(2*pause, 5*time.Millisecond), longest)
 		select {
 		case <-time.After(pause):
@@ -102,11 +104,13 @@ func (p *Port) admit(c net.Conn) {
 // to the Expected that waits for it.
 func (p *Port) sort(c net.Conn) {
 	sorted, sort, token, err := p.identify(c)
+
 	_, secured := sorted.(*tls.Conn)
 	plain := err == nil && p.config.TLS != nil && p.config.OptionalTLS == nil && !secured && sort != SortCalled
 	if plain {
 		p.refusePlain(sorted, sort) // before Leave, because the answer takes a moment
 	}
+
 	expelled := p.strangers.Leave(c)
 	switch {
 	case plain: // closed by refusePlain
@@ -119,7 +123,7 @@ func (p *Port) sort(c net.Conn) {
 	case sort == SortTLS:
 		p.refuse(c, RefusedTLS)
 	case sort == SortCalled:
-		if !p.claim(sorted, token) {
+		if claimed := p.claim(sorted, token); !claimed {
 			p.refuse(c, RefusedToken)
 		}
 	default:
@@ -136,10 +140,12 @@ func (p *Port) identify(c net.Conn) (sorted net.Conn, sort Sort, token Token, er
 	if err := c.SetReadDeadline(time.Now().Add(p.config.FirstByteTimeout)); err != nil {
 		return c, sort, token, err
 	}
+
 	first, sorted, err := firstByte(c)
 	if err != nil {
 		return c, sort, token, err
 	}
+
 	sort = sortOf(first)
 	p.counts.sorted[sort].Add(1)
 	if sort == SortCalled {
@@ -148,12 +154,19 @@ func (p *Port) identify(c net.Conn) (sorted net.Conn, sort Sort, token Token, er
 	if err == nil {
 		err = c.SetReadDeadline(time.Time{})
 	}
-	if err == nil && sort == SortTLS && p.config.TLS != nil && (p.config.OptionalTLS == nil || p.config.OptionalTLS()) {
-		if sorted, sort, err = p.handshake(sorted); err == nil {
+
+	if err == nil && sort == SortTLS && p.config.acceptsTLS() {
+		sorted, sort, err = p.handshake(sorted)
+		if err == nil {
 			p.counts.sorted[sort].Add(1)
 		}
 	}
 	return sorted, sort, token, err
+}
+
+// acceptsTLS reports whether a connection may begin a TLS handshake now.
+func (c *Config) acceptsTLS() bool {
+	return c.TLS != nil && (c.OptionalTLS == nil || c.OptionalTLS())
 }
 
 // reasonOf returns the reason to refuse a connection that identify could not identify.
@@ -173,7 +186,10 @@ func reasonOf(sort Sort, err error) Reason {
 // returns true, except while a flood of connections may be the cause, see synIsMissing.
 func isDirect(c net.Conn) bool {
 	hops, known := ArrivalHops(c)
-	return known && hops == fullHops || !known && !synIsMissing(c)
+	if known {
+		return hops == fullHops
+	}
+	return !synIsMissing(c)
 }
 
 // refuse closes c at once and counts the reason.

@@ -45,10 +45,12 @@ func (p *Port) Secure(ctx context.Context, sort Sort, c net.Conn, client *tls.Co
 	if client == nil {
 		return c, nil
 	}
+
 	if want := []string{sort.ALPN()}; !slices.Equal(client.NextProtos, want) {
 		client = client.Clone()
 		client.NextProtos = want
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, p.config.FirstByteTimeout)
 	defer cancel()
 	s := tls.Client(c, client)
@@ -76,6 +78,7 @@ func (e *HandshakeError) Unwrap() error { return e.Err }
 func (p *Port) handshake(c net.Conn) (net.Conn, Sort, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), p.config.FirstByteTimeout)
 	defer cancel()
+
 	s := tls.Server(c, p.config.TLS)
 	if err := s.HandshakeContext(ctx); err != nil {
 		p.warnStranger(c, err)
@@ -91,12 +94,21 @@ const plainHTTP = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConne
 // set up a node with another secret or without one. warnStranger limits the number of lines, and
 // does not log connections that were closed or fell silent.
 func (p *Port) warnStranger(c net.Conn, err error) {
-	if p.config.OptionalTLS != nil || isTimeout(err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, net.ErrClosed) {
+	if p.config.OptionalTLS != nil || isTimeout(err) || isHangUp(err) {
 		return
 	}
+
 	p.unproved.Do(func() {
 		p.config.Logger.Printf("[WARN] port: connection refused, because it does not prove that it has the secret: from=%s err=%q", c.RemoteAddr(), err)
 	})
+}
+
+// isHangUp reports whether err means that one side closed the connection.
+func isHangUp(err error) bool {
+	return errors.Is(err, io.EOF) ||
+		errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, syscall.ECONNRESET) ||
+		errors.Is(err, net.ErrClosed)
 }
 
 // refusePlain closes a connection without TLS. HTTP clients get an answer.
@@ -106,6 +118,7 @@ func (p *Port) refusePlain(c net.Conn, sort Sort) {
 		p.refuse(c, RefusedPlain)
 		return
 	}
+
 	p.counts.refused[RefusedPlain].Add(1)
 	c.SetDeadline(time.Now().Add(time.Second))
 	io.WriteString(c, plainHTTP)
