@@ -1,7 +1,6 @@
 package bus
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,10 +97,14 @@ type Stats struct {
 // New returns a Bus. Start starts it.
 func New(cfg Config) *Bus {
 	b := &Bus{
-		cfg: cfg, began: time.Now(), limit: rate.NewLimiter(sendRate, sendBurst),
-		news: wake.New(), newcomer: wake.New(),
-		pulls: make(chan struct{}, maxPulls), answers: make(chan struct{}, maxAnswers),
-		streams: make(map[string]*stream),
+		cfg:      cfg,
+		began:    time.Now(),
+		limit:    rate.NewLimiter(sendRate, sendBurst),
+		news:     wake.New(),
+		newcomer: wake.New(),
+		pulls:    make(chan struct{}, maxPulls),
+		answers:  make(chan struct{}, maxAnswers),
+		streams:  make(map[string]*stream),
 	}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	return b
@@ -133,11 +136,14 @@ func (b *Bus) SendAll(ctx context.Context, name string, d Data) error {
 	if err := b.admit(ctx, name, d, 1+b.cfg.Count()); err != nil {
 		return err
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.ctx.Err() != nil {
 		return ErrClosed
 	}
+
 	lamport := b.lamport.Add(1)
 	b.log.add(item{lamport: lamport, at: time.Now(), name: name, data: d})
 	b.stats.SentToAll++
@@ -151,12 +157,17 @@ func (b *Bus) admit(ctx context.Context, name string, d Data, nodes int) error {
 	if d.Len() > MaxDataBytes {
 		return fmt.Errorf("%w: %d bytes, at most %d; send a file with a task, or a name under which it can be fetched", ErrTooLarge, d.Len(), MaxDataBytes)
 	}
-	if err := cmp.Or(CheckName(name), ctx.Err()); err != nil { // before any wait, so the rate is not the reason
+	if err := CheckName(name); err != nil {
 		return err
 	}
+	if err := ctx.Err(); err != nil { // before any wait, so the rate is not the reason
+		return err
+	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(b.ctx, cancel)()
+
 	for cost := max(minCost, d.Len()) * nodes; cost > 0; cost -= sendBurst {
 		if err := b.limit.WaitN(ctx, min(cost, sendBurst)); err != nil {
 			if b.ctx.Err() != nil {
@@ -172,6 +183,7 @@ func (b *Bus) admit(ctx context.Context, name string, d Data, nodes int) error {
 // node may have missed, and requests the node's events that are missing here.
 func (b *Bus) Greet(node string) {
 	b.newcomer.Send()
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if s := b.streams[node]; s != nil {

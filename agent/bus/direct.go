@@ -41,7 +41,10 @@ type direct struct {
 	item       item
 }
 
-const directVersion = 1
+const (
+	directVersion = 1
+	flagRequest   = 1
+)
 
 const clockHeader = "Scagent-Lamport"
 
@@ -49,11 +52,14 @@ const clockHeader = "Scagent-Lamport"
 const maxDirectBytes = MaxDataBytes + 1024
 
 func (e *direct) encode(now time.Time) []byte {
-	b := []byte{directVersion, 0}
+	var flags byte
 	if e.request {
-		b[1] = 1
+		flags = flagRequest
 	}
-	b = packet.AppendText(packet.AppendText(b, e.from), e.boot)
+
+	b := []byte{directVersion, flags}
+	b = packet.AppendText(b, e.from)
+	b = packet.AppendText(b, e.boot)
 	b = binary.AppendUvarint(b, e.number)
 	b = binary.AppendUvarint(b, e.after)
 	b = binary.AppendUvarint(b, uint64(e.patience.Milliseconds()))
@@ -62,9 +68,20 @@ func (e *direct) encode(now time.Time) []byte {
 
 func decodeDirect(b []byte) (direct, error) {
 	r := newReader(b)
-	version, flags := r.Byte(), r.Byte()
-	e := direct{request: flags == 1, from: r.Text(), boot: r.Text(), number: r.uvarint(), after: r.uvarint(), patience: r.age(), item: r.item()}
-	if version != directVersion || flags > 1 || e.item.seq != 0 || e.number == 0 {
+	version := r.Byte()
+	flags := r.Byte()
+	e := direct{
+		request:  flags == flagRequest,
+		from:     r.Text(),
+		boot:     r.Text(),
+		number:   r.uvarint(),
+		after:    r.uvarint(),
+		patience: r.age(),
+		item:     r.item(),
+	}
+
+	knownFormat := version == directVersion && flags <= flagRequest
+	if !knownFormat || e.item.seq != 0 || e.number == 0 {
 		r.Fail()
 	}
 	return e, r.end()
@@ -93,6 +110,7 @@ func (b *Bus) SendTo(ctx context.Context, to []Peer, name string, d Data) ([]Res
 	if err != nil {
 		return nil, err
 	}
+
 	all := make([]Result, 0, len(to))
 	for r := range results {
 		all = append(all, r)
@@ -111,32 +129,46 @@ func (b *Bus) post(ctx context.Context, to []Peer, name string, d Data, request 
 	if err := b.admit(ctx, name, d, len(to)); err != nil {
 		return nil, err
 	}
+
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		deadline = time.Now().Add(DefaultPatience)
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.ctx.Err() != nil {
 		cancel()
 		return nil, ErrClosed
 	}
+
 	b.direct++
 	b.stats.SentDirect++
 	now := time.Now()
-	e := direct{request: request, from: b.cfg.Self.ID, boot: b.cfg.Self.Boot, number: b.direct, after: b.log.last,
-		patience: time.Until(deadline), item: item{lamport: b.lamport.Add(1), at: now, name: name, data: d}}
+	e := direct{
+		request:  request,
+		from:     b.cfg.Self.ID,
+		boot:     b.cfg.Self.Boot,
+		number:   b.direct,
+		after:    b.log.last,
+		patience: time.Until(deadline),
+		item:     item{lamport: b.lamport.Add(1), at: now, name: name, data: d},
+	}
 	body := e.encode(now)
+
 	results := make(chan Result, len(to))
 	limit := maxPosts
 	if request { // each may wait long for its reply
 		limit = len(to)
 	}
+
 	b.wg.Go(func() {
 		defer close(results)
 		defer cancel()
 		defer context.AfterFunc(b.ctx, cancel)()
+
 		var posts errgroup.Group
 		posts.SetLimit(limit)
 		for _, p := range to {
@@ -144,8 +176,11 @@ func (b *Bus) post(ctx context.Context, to []Peer, name string, d Data, request 
 				r := Result{Peer: p}
 				if p.ID != b.cfg.Self.ID {
 					r.Data, r.Err = b.postOne(ctx, p, body, request)
-				} else if r.Data, r.Err = b.receive(ctx, &e); r.Err != nil && ctx.Err() != nil {
-					r.Err = tooLate(ctx, now, request)
+				} else {
+					r.Data, r.Err = b.receive(ctx, &e)
+					if r.Err != nil && ctx.Err() != nil {
+						r.Err = tooLate(ctx, now, request)
+					}
 				}
 				results <- r
 				return nil
@@ -163,16 +198,19 @@ func (b *Bus) postOne(ctx context.Context, p Peer, body []byte, request bool) (D
 	began := time.Now()
 	present, cancel := b.cfg.While(ctx, p.ID)
 	defer cancel()
+
 	var err error
 	for broken := 0; broken < 2 && present.Err() == nil; {
 		var d Data
-		if d, err = b.postOnce(present, p, body); !errors.Is(err, errBroken) {
+		d, err = b.postOnce(present, p, body)
+		if !errors.Is(err, errBroken) {
 			return d, err
 		}
 		if !errors.Is(err, context.DeadlineExceeded) {
 			broken++
 		}
 	}
+
 	switch {
 	case b.ctx.Err() != nil:
 		err = ErrClosed
@@ -212,11 +250,13 @@ func (b *Bus) exchange(ctx context.Context, method, target string, body []byte, 
 		return nil, nil, err
 	}
 	req.Header.Set("Content-Type", contentType)
+
 	res, err := b.cfg.Client.Do(req)
 	if err != nil {
 		return nil, nil, errors.Unwrap(err) // a *url.Error, whose URL has no information for people
 	}
 	defer res.Body.Close()
+
 	answer, err := io.ReadAll(io.LimitReader(res.Body, limit))
 	return res, answer, err
 }
@@ -226,9 +266,11 @@ func (b *Bus) postOnce(ctx context.Context, p Peer, body []byte) (Data, error) {
 	if err != nil {
 		return Data{}, fmt.Errorf("%w: %w", errBroken, err)
 	}
+
 	if lamport, err := strconv.ParseUint(res.Header.Get(clockHeader), 10, 64); err == nil {
 		b.lamport.advance(lamport)
 	}
+
 	text := strings.TrimSpace(fmt.Sprintf("%.500s", answer))
 	switch res.StatusCode {
 	case http.StatusOK:

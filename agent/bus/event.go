@@ -69,7 +69,8 @@ func (it *item) appendHead(b []byte, now time.Time) []byte {
 	b = binary.AppendUvarint(b, uint64(max(0, now.Sub(it.at).Milliseconds())))
 	b = binary.AppendUvarint(b, it.seq)
 	b = binary.AppendUvarint(b, it.lamport)
-	b = append(packet.AppendText(b, it.name), byte(it.data.encoding))
+	b = packet.AppendText(b, it.name)
+	b = append(b, byte(it.data.encoding))
 	return binary.AppendUvarint(b, uint64(len(it.data.bytes)))
 }
 
@@ -86,9 +87,10 @@ func (r *reader) uvarint() uint64 { return r.Number(math.MaxUint64) }
 func (r *reader) data() Data {
 	e := Encoding(r.Byte())
 	b := r.Bytes(r.uvarint())
-	if e > Msgpack || len(b) > MaxDataBytes || e == None && len(b) > 0 || e == JSON && !json.Valid(b) {
+	if !e.allows(b) {
 		r.Fail()
 	}
+
 	if r.Bad || e == None {
 		return Data{}
 	}
@@ -102,7 +104,13 @@ func (r *reader) age() time.Duration {
 
 // item reads an event. Its time is by the clock of this node.
 func (r *reader) item() item {
-	it := item{at: time.Now().Add(-r.age()), seq: r.uvarint(), lamport: r.uvarint(), name: r.Text(), data: r.data()}
+	it := item{
+		at:      time.Now().Add(-r.age()),
+		seq:     r.uvarint(),
+		lamport: r.uvarint(),
+		name:    r.Text(),
+		data:    r.data(),
+	}
 	if !r.Bad && CheckName(it.name) != nil {
 		r.Fail()
 	}
@@ -170,6 +178,7 @@ func (p Pattern) Match(name string) bool {
 		if pattern == "**" {
 			return true
 		}
+
 		want, restWant, moreWant := strings.Cut(pattern, ".")
 		got, rest, more := strings.Cut(name, ".")
 		if want != "*" && want != got || moreWant != more {
@@ -198,6 +207,21 @@ const (
 	Msgpack Encoding = 2
 )
 
+// allows reports whether received data may have this encoding. It does not decode msgpack.
+func (e Encoding) allows(b []byte) bool {
+	if len(b) > MaxDataBytes {
+		return false
+	}
+
+	switch e {
+	case None:
+		return len(b) == 0
+	case JSON:
+		return json.Valid(b)
+	}
+	return e == Msgpack
+}
+
 // ErrNoData is returned when the zero Data is decoded.
 var ErrNoData = errors.New("the event carries no data")
 
@@ -212,6 +236,7 @@ func Pack(v any) (Data, error) {
 	case json.RawMessage:
 		return FromJSON(v)
 	}
+
 	b, err := tasks.Pack(v)
 	return Data{Msgpack, b}, err
 }
@@ -221,6 +246,7 @@ func FromJSON(b []byte) (Data, error) {
 	if len(b) == 0 {
 		return Data{}, nil
 	}
+
 	var buf bytes.Buffer
 	if err := json.Compact(&buf, b); err != nil {
 		return Data{}, fmt.Errorf("the data is not JSON: %w", err)
@@ -230,7 +256,9 @@ func FromJSON(b []byte) (Data, error) {
 
 // append appends the encoding, the length and the bytes.
 func (d *Data) append(b []byte) []byte {
-	return append(binary.AppendUvarint(append(b, byte(d.encoding)), uint64(len(d.bytes))), d.bytes...)
+	b = append(b, byte(d.encoding))
+	b = binary.AppendUvarint(b, uint64(len(d.bytes)))
+	return append(b, d.bytes...)
 }
 
 // Len returns the size in bytes.

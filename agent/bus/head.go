@@ -47,6 +47,7 @@ func (h *head) append(b []byte, now time.Time) []byte {
 	b = binary.AppendUvarint(b, h.last)
 	b = binary.AppendUvarint(b, h.lamport)
 	b = binary.AppendUvarint(b, uint64(max(0, h.quiet.Milliseconds()))) // as a uint64, a negative time would be very long
+
 	b = append(b, byte(len(h.items)))
 	for i := range h.items {
 		b = append(h.items[i].appendHead(b, now), h.items[i].data.bytes...)
@@ -60,7 +61,12 @@ func decodeHead(b []byte) (h head, err error) {
 	if r.Byte() != headVersion {
 		r.Fail()
 	}
-	h.boot, h.last, h.lamport, h.quiet = r.Text(), r.uvarint(), r.uvarint(), r.age()
+
+	h.boot = r.Text()
+	h.last = r.uvarint()
+	h.lamport = r.uvarint()
+	h.quiet = r.age()
+
 	n := uint64(r.Byte())
 	if n > h.last || h.last == 0 {
 		r.Fail()
@@ -80,7 +86,9 @@ func (b *Bus) announce() {
 	var pending []Peer // nodes that have not received the newest head directly, the next ones first
 	var sent time.Time
 	var repeats []time.Duration
-	wait, repeatAt := logAge, time.Now().Add(logAge)
+	wait := logAge
+	repeatAt := time.Now().Add(logAge)
+
 	for {
 		grown := false
 		select {
@@ -95,24 +103,34 @@ func (b *Bus) announce() {
 			}
 		case <-time.After(wait):
 		}
-		if early := headInterval - time.Since(sent); early > 0 && !wake.Wait(b.ctx, time.After(early)) {
-			return
+
+		// Heads are at least headInterval apart.
+		if early := headInterval - time.Since(sent); early > 0 {
+			if !wake.Wait(b.ctx, time.After(early)) {
+				return
+			}
 		}
+
 		grown = b.news.Take() || grown // the next head includes it
 		sent = time.Now()
 		if grown {
-			repeats, pending = headAgain, inOrder(b.cfg.Peers(), pending)
+			repeats = headAgain
+			pending = inOrder(b.cfg.Peers(), pending)
 		}
+
 		gossip := grown || !sent.Before(repeatAt)
 		if gossip {
 			repeatAt = sent.Add(logAge) // then the log is empty
 			if len(repeats) > 0 {
-				repeatAt, repeats = sent.Add(repeats[0]), repeats[1:]
+				repeatAt = sent.Add(repeats[0])
+				repeats = repeats[1:]
 			}
 		}
+
 		n := min(headPackets, len(pending))
 		b.sendHead(gossip, pending[:n])
 		pending = pending[n:]
+
 		wait = time.Until(repeatAt)
 		if len(pending) > 0 {
 			wait = headInterval
@@ -127,6 +145,7 @@ func inOrder(all, pending []Peer) []Peer {
 	for i, p := range pending {
 		place[p.ID] = i - len(pending)
 	}
+
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	slices.SortStableFunc(all, func(p, q Peer) int { return place[p.ID] - place[q.ID] })
 	return all
@@ -144,6 +163,7 @@ func (b *Bus) sendHead(gossip bool, to []Peer) {
 	if empty {
 		return
 	}
+
 	msg := h.append(nil, now)
 	if gossip {
 		if err := b.cfg.Gossip(msg); err != nil {
@@ -160,8 +180,10 @@ func (b *Bus) Hear(from string, msg []byte) {
 	h, err := decodeHead(slices.Clone(msg))
 	s := b.streamOf(from, h.boot)
 	p, _ := b.cfg.Peer(from)
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if err != nil {
 		b.stats.Malformed++
 		return
@@ -169,11 +191,14 @@ func (b *Bus) Hear(from string, msg []byte) {
 	if s == nil || s != b.streams[from] {
 		return // gossip has not announced this start yet; the sender repeats the head
 	}
+
 	b.lamport.advance(h.lamport)
 	s.head = max(s.head, h.last)
 	if s.next == 0 && h.quiet > b.maxAge(p) {
 		s.next = h.last + 1 - uint64(len(h.items)) // the earlier events are from before this node knew the sender
 	}
+
+	// Deliver the events that continue the stream. A pull fetches those after a gap.
 	for i := range h.items {
 		switch it := &h.items[i]; {
 		case s.next == 0 || it.seq < s.next:
@@ -183,7 +208,8 @@ func (b *Bus) Hear(from string, msg []byte) {
 			b.deliverLocked(s, it)
 		}
 	}
-	s.wakeDirect()
+
+	s.wakeDirectLocked()
 	b.pullLocked(s, false)
 }
 
@@ -204,7 +230,9 @@ type outLog struct {
 // add adds an event with the next number.
 func (l *outLog) add(it item) {
 	l.last++
-	it.seq, it.size = l.last, 24+len(it.name)+len(it.data.bytes)
+	it.seq = l.last
+	it.size = 24 + len(it.name) + len(it.data.bytes)
+
 	l.items = append(l.items, it)
 	l.bytes += it.size
 	l.trim(it.at)
@@ -213,11 +241,17 @@ func (l *outLog) add(it item) {
 // trim removes the events that are beyond a limit.
 func (l *outLog) trim(now time.Time) {
 	n := 0
-	for n < len(l.items) && (len(l.items)-n > logEvents || now.Sub(l.items[n].at) > logAge || l.bytes > logBytes) {
+	for n < len(l.items) {
+		tooMany := len(l.items)-n > logEvents
+		tooOld := now.Sub(l.items[n].at) > logAge
+		if !tooMany && !tooOld && l.bytes <= logBytes {
+			break
+		}
 		l.bytes -= l.items[n].size
 		l.items[n] = item{}
 		n++
 	}
+
 	l.items = l.items[n:] // append moves the rest when the array is full
 	if len(l.items) == 0 {
 		l.items = nil
@@ -237,6 +271,7 @@ func (l *outLog) since(now time.Time, from uint64, age time.Duration, limit int)
 	for i < len(l.items) && now.Sub(l.items[i].at) > age {
 		i++
 	}
+
 	end := i
 	for end < len(l.items) && (end == i || limit >= l.items[end].size) {
 		limit -= l.items[end].size
@@ -253,6 +288,7 @@ func (l *outLog) tail(now time.Time, limit int) (newest []item, quiet time.Durat
 		i--
 		limit -= l.items[i].size
 	}
+
 	quiet = logAge
 	if i > 0 {
 		quiet = min(quiet, now.Sub(l.items[i-1].at))

@@ -49,16 +49,20 @@ func (b *Bus) serveLog(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this node has restarted", http.StatusGone)
 		return
 	}
+
 	now := time.Now()
 	b.mu.Lock()
 	b.log.trim(now)
-	items, last := b.log.since(now, from, time.Duration(age)*time.Millisecond, pullBytes), b.log.last
+	items := b.log.since(now, from, time.Duration(age)*time.Millisecond, pullBytes)
+	last := b.log.last
 	b.mu.Unlock()
+
 	first := last + 1
 	if len(items) > 0 {
 		first = items[0].seq
 	}
 	head := binary.AppendUvarint(binary.AppendUvarint(nil, first), last)
+
 	// The answer shares the data with the log, because many nodes may request it at once.
 	parts := net.Buffers{head}
 	size := len(head)
@@ -67,6 +71,7 @@ func (b *Bus) serveLog(w http.ResponseWriter, r *http.Request) {
 		parts = append(parts, head, items[i].data.bytes)
 		size += len(head) + items[i].data.Len()
 	}
+
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(size))
 	parts.WriteTo(w) // after an error, the other node requests it again
@@ -78,28 +83,34 @@ const contentType = "application/octet-stream"
 
 // serveEvent receives a direct event.
 func (b *Bus) serveEvent(w http.ResponseWriter, r *http.Request, sender string) {
-	if r.Header.Get("Content-Type") != contentType || r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
+	fromBrowser := r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != ""
+	if r.Header.Get("Content-Type") != contentType || fromBrowser {
 		http.Error(w, "want "+contentType+", and not from a browser", http.StatusForbidden)
 		return
 	}
+
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxDirectBytes))
 	if err != nil {
 		http.Error(w, "the event is incomplete or too large", http.StatusBadRequest)
 		return
 	}
+
 	e, err := decodeDirect(body)
-	if err != nil || e.from == b.cfg.Self.ID || sender != "" && sender != e.from {
+	wrongSender := e.from == b.cfg.Self.ID || sender != "" && sender != e.from
+	if err != nil || wrongSender {
 		b.mu.Lock()
 		b.stats.Malformed++
 		b.mu.Unlock()
 		http.Error(w, errMalformed.Error(), http.StatusBadRequest)
 		return
 	}
+
 	// The server's limit is for the body. A reply may need more time.
 	http.NewResponseController(w).SetReadDeadline(time.Time{})
 	ctx, cancel := context.WithTimeout(r.Context(), min(e.patience, maxPatience))
 	defer cancel()
 	defer context.AfterFunc(b.ctx, cancel)()
+
 	d, err := b.receive(ctx, &e)
 	w.Header().Set(clockHeader, strconv.FormatUint(b.lamport.Load(), 10))
 	if err != nil {
@@ -116,19 +127,24 @@ func (b *Bus) serveEvent(w http.ResponseWriter, r *http.Request, sender string) 
 		http.Error(w, err.Error(), status)
 		return
 	}
+
 	w.Header().Set("Content-Type", contentType)
 	w.Write(d.append(nil)) // an error means that the sender is gone
 }
 
 // receive delivers a direct event, and answers it if it is a request.
 func (b *Bus) receive(ctx context.Context, e *direct) (Data, error) {
-	if e.from != b.cfg.Self.ID && !b.awaitEarlier(ctx, e.from, e.boot, e.after) {
-		return Data{}, errUnknown
+	if e.from != b.cfg.Self.ID {
+		if arrived := b.awaitEarlier(ctx, e.from, e.boot, e.after); !arrived {
+			return Data{}, errUnknown
+		}
 	}
+
 	event := Event{Name: e.item.name, From: e.from, Lamport: e.item.lamport, Data: e.item.data, Request: e.request}
 	if err := b.deliver(e, event); err != nil || !e.request {
 		return Data{}, err
 	}
+
 	d, err := b.answer(ctx, event)
 	switch {
 	case err == nil && d.Len() > MaxDataBytes:
@@ -144,9 +160,11 @@ func (b *Bus) receive(ctx context.Context, e *direct) (Data, error) {
 func (b *Bus) deliver(e *direct, event Event) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.ctx.Err() != nil {
 		return ErrClosed
 	}
+
 	if e.from != b.cfg.Self.ID {
 		switch s := b.streams[e.from]; {
 		case s == nil || s.peer.Boot != e.boot:
@@ -162,6 +180,7 @@ func (b *Bus) deliver(e *direct, event Event) error {
 		}
 		b.stats.Received++
 	}
+
 	b.lamport.advance(event.Lamport)
 	b.cfg.Deliver(event)
 	return nil
@@ -173,12 +192,14 @@ func (b *Bus) answer(ctx context.Context, e Event) (Data, error) {
 	if !wake.TryPut(b.answers, struct{}{}) {
 		return Data{}, ErrBusy
 	}
+
 	done := make(chan Result, 1)
 	go func() { // Close does not wait for it, because it may ignore ctx
 		defer func() { <-b.answers }()
 		d, err := b.cfg.Answer(ctx, e)
 		done <- Result{Data: d, Err: err}
 	}()
+
 	select {
 	case r := <-done:
 		return r.Data, r.Err

@@ -63,10 +63,12 @@ func (b *Bus) maxAge(p Peer) time.Duration { return min(p.Known, time.Since(b.be
 func (b *Bus) streamOf(node, boot string) *stream {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	p, ok := b.cfg.Peer(node)
 	if !ok || p.Boot != boot {
 		return nil
 	}
+
 	s := b.streams[p.ID]
 	if s == nil || s.peer.Boot != p.Boot {
 		if s == nil && len(b.streams) >= maxStreams {
@@ -81,8 +83,8 @@ func (b *Bus) streamOf(node, boot string) *stream {
 	return s
 }
 
-// wakeDirect wakes the direct events that wait for earlier ones. Bus.mu must be held.
-func (s *stream) wakeDirect() {
+// wakeDirectLocked wakes the direct events that wait for earlier ones. Bus.mu must be held.
+func (s *stream) wakeDirectLocked() {
 	if s.advanced != nil {
 		close(s.advanced)
 		s.advanced = nil
@@ -102,9 +104,11 @@ func (s *stream) missing() bool { return s.next <= s.head }
 // pullLocked starts to request events from the sender if some are missing, or if the sender has
 // not confirmed its head.
 func (b *Bus) pullLocked(s *stream, urgent bool) {
-	if !s.missing() && s.confirmed || b.ctx.Err() != nil {
+	complete := !s.missing() && s.confirmed
+	if complete || b.ctx.Err() != nil {
 		return
 	}
+
 	s.urgent = s.urgent || urgent
 	if s.pulling {
 		s.wake.Send()
@@ -118,9 +122,11 @@ func (b *Bus) pullLocked(s *stream, urgent bool) {
 func (b *Bus) pull(s *stream) {
 	ctx, cancel := b.cfg.While(b.ctx, s.peer.ID)
 	defer cancel()
-	for again := pullAgain; ; {
+	again := pullAgain
+	for {
 		b.awaitTurn(ctx, s)
 		err := b.pullOnce(ctx, s)
+
 		b.mu.Lock()
 		b.stats.Pulls++
 		if err != nil {
@@ -129,6 +135,7 @@ func (b *Bus) pull(s *stream) {
 		s.pulling = (s.missing() || !s.confirmed) && ctx.Err() == nil && b.streams[s.peer.ID] == s
 		pulling := s.pulling
 		b.mu.Unlock()
+
 		if !pulling {
 			return
 		}
@@ -136,6 +143,7 @@ func (b *Bus) pull(s *stream) {
 			again = pullAgain
 			continue
 		}
+
 		b.cfg.Logger.Printf("[DEBUG] bus: events not fetched: node=%s err=%q", s.peer.ID, err)
 		wake.Wait(ctx, time.After(again/2+rand.N(again/2+1)))
 		again = min(2*again, pullSlow)
@@ -150,12 +158,14 @@ func (b *Bus) awaitTurn(ctx context.Context, s *stream) {
 	began := time.Now()
 	for {
 		b.mu.Lock()
-		urgent, wait := s.urgent, turn
+		urgent := s.urgent
+		wait := turn
 		if !s.missing() {
 			wait += turn * time.Duration(confirmSpread/spread)
 		}
 		s.urgent = false
 		b.mu.Unlock()
+
 		wait -= time.Since(began)
 		if urgent || wait <= 0 {
 			return
@@ -176,11 +186,14 @@ func (b *Bus) pullOnce(ctx context.Context, s *stream) error {
 		return ctx.Err()
 	}
 	defer func() { <-b.pulls }()
+
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
+
 	b.mu.Lock()
 	from, head := s.next, s.head
 	b.mu.Unlock()
+
 	url := fmt.Sprintf("http://%s%slog?boot=%s&from=%d", s.peer.ID, Path, s.peer.Boot, from)
 	if from == 0 {
 		p, ok := b.cfg.Peer(s.peer.ID)
@@ -189,6 +202,7 @@ func (b *Bus) pullOnce(ctx context.Context, s *stream) error {
 		}
 		url += fmt.Sprintf("&age=%d", b.maxAge(p).Milliseconds())
 	}
+
 	res, body, err := b.exchange(ctx, http.MethodGet, url, nil, 2*MaxDataBytes)
 	if err != nil {
 		return err
@@ -209,6 +223,7 @@ func (b *Bus) pullOnce(ctx context.Context, s *stream) error {
 func (b *Bus) deliverAnswer(s *stream, from, head uint64, body []byte) error {
 	r := newReader(body)
 	first, last := r.uvarint(), r.uvarint()
+
 	var items []item
 	for len(r.Rest) > 0 {
 		it := r.item()
@@ -220,10 +235,19 @@ func (b *Bus) deliverAnswer(s *stream, from, head uint64, body []byte) error {
 		}
 		items = append(items, it)
 	}
+
 	n := uint64(len(items))
+	consistent := first != 0 && first+n <= last+1
+	if n > 0 {
+		consistent = consistent && first >= from
+	} else {
+		consistent = consistent && first == last+1
+	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if r.Bad || first == 0 || first+n > last+1 || n > 0 && first < from || n == 0 && first != last+1 {
+
+	if r.Bad || !consistent {
 		b.stats.Malformed++
 		return errMalformed
 	}
@@ -231,27 +255,32 @@ func (b *Bus) deliverAnswer(s *stream, from, head uint64, body []byte) error {
 		return nil // the sender has restarted
 	}
 	if from > last+1 { // the first head was forged
-		s.next, s.head = 0, last
+		s.next = 0
+		s.head = last
 		return nil
 	}
+
 	s.confirmed = true
 	s.next = cmp.Or(s.next, first)
 	if n == 0 && s.head == head { // the head was forged
 		s.head = last
 	}
 	s.head = max(s.head, last)
+
+	// Report the events that the sender no longer has.
 	if first > s.next {
 		missed := first - s.next
 		s.next = first
 		b.stats.Missed += missed
 		b.cfg.Deliver(Event{From: s.peer.ID, Missed: missed})
 	}
+
 	for i := range items {
 		if items[i].seq == s.next {
 			b.deliverLocked(s, &items[i])
 		}
 	}
-	s.wakeDirect()
+	s.wakeDirectLocked()
 	return nil
 }
 
@@ -263,8 +292,10 @@ func (b *Bus) awaitEarlier(ctx context.Context, node, boot string, seq uint64) b
 	if s == nil {
 		return false
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	s.head = max(s.head, seq)
 	for first := true; s.next <= seq && (first || s.missing()); first = false {
 		if s.advanced == nil {

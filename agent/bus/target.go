@@ -22,6 +22,7 @@ func Select(present []*membership.Member, to tasks.Target) (peers []Peer, err er
 	if err != nil {
 		return nil, err
 	}
+
 	chosen := present
 	if len(to.On) > 0 {
 		chosen, err = named(present, to.On)
@@ -31,6 +32,7 @@ func Select(present []*membership.Member, to tasks.Target) (peers []Peer, err er
 	if err != nil {
 		return nil, err
 	}
+
 	for _, m := range chosen {
 		if !slices.Contains(except, m) {
 			peers = append(peers, PeerOf(m))
@@ -47,6 +49,7 @@ func Check(event string, to tasks.Target) error {
 	if err := CheckName(event); err != nil {
 		return err
 	}
+
 	switch {
 	case slices.Contains(reserved, event):
 		return fmt.Errorf("%w: %q is reserved for the events of agents; choose another name", ErrBadName, event)
@@ -55,6 +58,7 @@ func Check(event string, to tasks.Target) error {
 	case !to.All && len(to.On) == 0 && to.Where == "":
 		return fmt.Errorf("%w: it is empty; want tasks.All, On or Where", tasks.ErrBadTarget)
 	}
+
 	if to.Where != "" {
 		if _, err := query.Compile(to.Where); err != nil {
 			return fmt.Errorf("%w: where: %v", tasks.ErrBadTarget, err)
@@ -70,13 +74,16 @@ func named(present []*membership.Member, names []string) (found []*membership.Me
 		var last *membership.Member
 		for _, m := range present {
 			if m.ID == name {
-				ids, last = []string{m.ID}, m
+				ids = []string{m.ID}
+				last = m
 				break
 			}
 			if m.Name == name {
-				ids, last = append(ids, m.ID), m
+				ids = append(ids, m.ID)
+				last = m
 			}
 		}
+
 		switch {
 		case last == nil:
 			return nil, fmt.Errorf("%w: %q is not in the pool; see scagent members", ErrNoMatch, name)
@@ -95,17 +102,26 @@ func matching(present []*membership.Member, where string) (found []*membership.M
 	if err != nil {
 		return nil, err
 	}
+
 	nodes := make([]query.Node, len(present))
 	for i, m := range present {
-		nodes[i] = query.Node{Name: m.Name, Slots: m.Slots, Free: max(0, m.Slots-m.Busy), Known: m.DocumentKnown,
-			Data: query.Decode(m.Document.Data), Facts: query.Decode(m.Document.Facts)}
+		nodes[i] = query.Node{
+			Name:  m.Name,
+			Slots: m.Slots,
+			Free:  max(0, m.Slots-m.Busy),
+			Known: m.DocumentKnown,
+			Data:  query.Decode(m.Document.Data),
+			Facts: query.Decode(m.Document.Facts),
+		}
 		for _, r := range m.Roles {
 			nodes[i].Role = append(nodes[i].Role, string(r))
 		}
+
 		if q.Match(&nodes[i]) {
 			found = append(found, m)
 		}
 	}
+
 	if len(found) == 0 {
 		return nil, fmt.Errorf("%w: %s", ErrNoMatch, q.Explain("member", nodes))
 	}
