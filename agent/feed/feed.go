@@ -67,7 +67,14 @@ type Feed[E any] struct {
 // with an unlisted name are delivered only to subscribers that have a pattern for them.
 func New[E any](head func(*E) Head, setHead func(*E, Head), unlisted ...string) *Feed[E] {
 	n := uint64(time.Now().UnixMilli())
-	return &Feed[E]{first: n, next: n, head: head, setHead: setHead, unlisted: unlisted, subs: map[*Subscription[E]]struct{}{}}
+	return &Feed[E]{
+		first:    n,
+		next:     n,
+		head:     head,
+		setHead:  setHead,
+		unlisted: unlisted,
+		subs:     map[*Subscription[E]]struct{}{},
+	}
 }
 
 // Append adds an event, and sets its number and, unless it has one, its time. It never blocks and
@@ -76,18 +83,23 @@ func (f *Feed[E]) Append(e E) {
 	it := &item[E]{event: e}
 	it.Head = f.head(&it.event)
 	it.Time = cmp.Or(it.Time, time.Now())
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if f.closed {
 		return
 	}
+
 	it.Seq = f.next
 	f.setHead(&it.event, it.Head)
 	f.next++
+
 	for f.remembered.full(it) {
 		f.remembered.pop()
 	}
 	f.remembered.push(it)
+
 	for s := range f.subs {
 		s.addLocked(it)
 	}
@@ -97,6 +109,7 @@ func (f *Feed[E]) Append(e E) {
 func (f *Feed[E]) Wants(name string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	for s := range f.subs {
 		if s.wants(name) {
 			return true
@@ -118,8 +131,11 @@ func (f *Feed[E]) Last() uint64 {
 // some of these events are forgotten, or if the number is not from this Feed.
 func (f *Feed[E]) Subscribe(after uint64, patterns ...bus.Pattern) *Subscription[E] {
 	s := &Subscription[E]{f: f, patterns: slices.Clone(patterns), wake: wake.New()}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
+	// A reader that resumes outside the remembered events starts at the oldest one.
 	oldest := f.next - uint64(len(f.remembered.events))
 	if after+1 < oldest || after >= f.next {
 		if after != 0 {
@@ -128,6 +144,7 @@ func (f *Feed[E]) Subscribe(after uint64, patterns ...bus.Pattern) *Subscription
 		}
 		after = oldest - 1
 	}
+
 	for _, e := range f.remembered.events[after+1-oldest:] {
 		s.addLocked(e)
 	}
@@ -139,6 +156,7 @@ func (f *Feed[E]) Subscribe(after uint64, patterns ...bus.Pattern) *Subscription
 func (f *Feed[E]) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	f.closed = true
 	for s := range f.subs {
 		s.wake.Send()
@@ -169,6 +187,7 @@ func (s *Subscription[E]) addLocked(e *item[E]) {
 	if !s.wants(e.Name) {
 		return
 	}
+
 	for s.waiting.full(e) {
 		old := s.waiting.pop()
 		s.lost.upTo = old.Seq
@@ -179,6 +198,7 @@ func (s *Subscription[E]) addLocked(e *item[E]) {
 			s.lost.n++
 		}
 	}
+
 	s.waiting.push(e)
 	if len(s.waiting.events) == 1 { // otherwise the reader does not wait, or will find a token
 		s.wake.Send()
@@ -199,7 +219,8 @@ func (s *Subscription[E]) wants(name string) bool {
 // ErrClosed after the last event, or the cause of ctx.
 func (s *Subscription[E]) Next(ctx context.Context) (E, error) {
 	for {
-		if e, ok, err := s.poll(); ok || err != nil {
+		e, ok, err := s.poll()
+		if ok || err != nil {
 			return e, err
 		}
 		if !wake.Wait(ctx, s.wake) {
@@ -212,6 +233,7 @@ func (s *Subscription[E]) Next(ctx context.Context) (E, error) {
 func (s *Subscription[E]) poll() (e E, ok bool, err error) {
 	s.f.mu.Lock()
 	defer s.f.mu.Unlock()
+
 	switch {
 	case s.lost.upTo != 0:
 		h := Head{Seq: s.lost.upTo, Time: time.Now(), Name: Missed}
@@ -233,6 +255,7 @@ func (s *Subscription[E]) poll() (e E, ok bool, err error) {
 func (s *Subscription[E]) Close() {
 	s.f.mu.Lock()
 	defer s.f.mu.Unlock()
+
 	delete(s.f.subs, s)
 	s.waiting = queue[E]{}
 }
