@@ -29,7 +29,7 @@ func inherited(environ []string) []string {
 	return slices.DeleteFunc(slices.Clone(environ), func(e string) bool { return strings.HasPrefix(e, ownPrefix) })
 }
 
-// eventEnv returns the variables that describe an event, without those that the event lacks.
+// eventEnv returns the variables that describe an event, without those that do not apply.
 // asked means that the sender receives the output as a reply.
 func eventEnv(e *api.Event, asked bool) []string {
 	var env []string
@@ -37,10 +37,12 @@ func eventEnv(e *api.Event, asked bool) []string {
 		// No command can be started with a NUL in its environment.
 		env = append(env, ownPrefix+name+"="+strings.ReplaceAll(value, "\x00", ""))
 	}
+
 	set("EVENT", e.Event)
 	set("EVENT_SEQ", strconv.FormatUint(e.Seq, 10))
 	at, _ := e.Time.MarshalText() // it has no error
 	set("EVENT_TIME", string(at))
+
 	if e.FromID != "" {
 		set("EVENT_FROM", e.From)
 		set("EVENT_FROM_ID", e.FromID)
@@ -49,11 +51,13 @@ func eventEnv(e *api.Event, asked bool) []string {
 	if asked {
 		set("EVENT_REQUEST", "1")
 	}
+
 	if e.Data.Len() > 0 {
 		if b, err := e.Data.MarshalJSON(); err == nil && len(b) <= maxDataBytes {
 			set("EVENT_DATA", string(b))
 		}
 	}
+
 	if m := e.Member; m != nil {
 		set("MEMBER_NAME", m.Name)
 		set("MEMBER_ID", m.ID)
@@ -61,6 +65,7 @@ func eventEnv(e *api.Event, asked bool) []string {
 		set("MEMBER_STATUS", m.Status)
 		set("MEMBER_ROLES", strings.Join(m.Roles, ","))
 	}
+
 	if t := e.Task; t != nil {
 		set("TASK_ID", t.ID.String())
 		set("TASK_RUN_ID", t.Run.String())

@@ -60,7 +60,12 @@ type Config struct {
 
 // DefaultConfig returns a Config without hooks, source, mark and logger.
 func DefaultConfig() Config {
-	return Config{Timeout: DefaultTimeout, Grace: 2 * time.Second, MaxRunning: 8, EnvNow: func() []string { return nil }}
+	return Config{
+		Timeout:    DefaultTimeout,
+		Grace:      2 * time.Second,
+		MaxRunning: 8,
+		EnvNow:     func() []string { return nil },
+	}
 }
 
 // Stats are counts since the start.
@@ -101,13 +106,23 @@ func New(cfg Config) (*Hooks, error) {
 	if cfg.Timeout <= 0 {
 		return nil, fmt.Errorf("hook: Timeout is %v; want above 0", cfg.Timeout)
 	}
-	h := &Hooks{cfg: cfg, environ: inherited(cfg.Environ),
-		events: make(chan struct{}, cfg.MaxRunning), requests: make(chan struct{}, cfg.MaxRunning)}
+
+	h := &Hooks{
+		cfg:      cfg,
+		environ:  inherited(cfg.Environ),
+		events:   make(chan struct{}, cfg.MaxRunning),
+		requests: make(chan struct{}, cfg.MaxRunning),
+	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
+
 	for _, hook := range cfg.Hooks {
 		h.runners = append(h.runners, &runner{
-			h: h, Hook: hook, name: hook.name(),
-			lines: rate.NewLimiter(lineRate, lineBurst), warnings: rate.NewLimiter(warningRate, warningBurst), warned: map[reason]bool{},
+			h:        h,
+			Hook:     hook,
+			name:     hook.name(),
+			lines:    rate.NewLimiter(lineRate, lineBurst),
+			warnings: rate.NewLimiter(warningRate, warningBurst),
+			warned:   map[reason]bool{},
 		})
 	}
 	return h, nil
@@ -117,6 +132,7 @@ func New(cfg Config) (*Hooks, error) {
 func (h *Hooks) Start() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	if h.ctx.Err() != nil {
 		return
 	}
@@ -137,8 +153,14 @@ func (h *Hooks) Close() {
 
 // Stats returns the counters.
 func (h *Hooks) Stats() Stats {
-	return Stats{Runs: h.runs.Load(), Failed: h.failed.Load(), TimedOut: h.timedOut.Load(),
-		Missed: h.missed.Load(), Busy: h.busy.Load(), Dropped: h.dropped.Load()}
+	return Stats{
+		Runs:     h.runs.Load(),
+		Failed:   h.failed.Load(),
+		TimedOut: h.timedOut.Load(),
+		Missed:   h.missed.Load(),
+		Busy:     h.busy.Load(),
+		Dropped:  h.dropped.Load(),
+	}
 }
 
 // answerer returns the hook that answers requests with a name, or nil.
@@ -172,6 +194,7 @@ func (h Hook) Check() error {
 	if _, err := bus.ParsePattern(string(h.Pattern)); err != nil {
 		return err
 	}
+
 	switch {
 	case strings.TrimSpace(h.Command) == "":
 		return errors.New("there is no command; want NAME=COMMAND, such as workerAvailable=./script")
@@ -207,6 +230,7 @@ func (g *Group) Hooks() *Hooks { return g.current.Load() }
 func (g *Group) Set(cfg Config, sc supervisor.Config) (err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	var next *Hooks
 	if len(cfg.Hooks) > 0 {
 		if g.supervisor == nil {
@@ -214,11 +238,14 @@ func (g *Group) Set(cfg Config, sc supervisor.Config) (err error) {
 				return fmt.Errorf("hooks: %w", err)
 			}
 		}
-		cfg.Mark, cfg.Nets = Mark(g.supervisor.Dir()), g.supervisor.Nets()
+
+		cfg.Mark = Mark(g.supervisor.Dir())
+		cfg.Nets = g.supervisor.Nets()
 		if next, err = New(cfg); err != nil {
 			return err
 		}
 	}
+
 	if old := g.current.Swap(next); old != nil {
 		old.Close()
 	}

@@ -34,19 +34,22 @@ type output struct {
 
 	hold bool // lines are kept until end
 
-	mu      sync.Mutex  // guards the fields below; not held over I/O
-	held    [][2]string // streams and lines
-	left    int         // bytes that may still be logged
-	dropped int64       // bytes that were not logged
-	lines   int         // lines above lineRate, which were not logged
+	mu      sync.Mutex // guards the fields below; not held over I/O
+	held    []heldLine // lines that are kept until end
+	left    int        // bytes that may still be logged
+	dropped int64      // bytes that were not logged
+	lines   int        // lines above lineRate, which were not logged
 }
+
+// heldLine is a line of output with the name of its stream.
+type heldLine struct{ stream, text string }
 
 // end logs the lines that were kept, if wanted. The command must have ended.
 func (o *output) end(wanted bool) {
 	o.hold = false
 	if wanted {
 		for _, l := range o.held {
-			o.line(l[0], l[1])
+			o.line(l.stream, l.text)
 		}
 	}
 }
@@ -55,6 +58,7 @@ func (o *output) end(wanted bool) {
 func (o *output) reserve(n int) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	logged := min(n, o.left)
 	o.left -= logged
 	o.dropped += int64(n - logged)
@@ -67,11 +71,13 @@ func (o *output) line(stream, line string) {
 	if logged {
 		o.r.h.cfg.Logger.Printf("[INFO] hook: output: hook=%s event=%q stream=%s text=%q", o.r.name, o.event, stream, line)
 	}
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	switch {
 	case o.hold:
-		o.held = append(o.held, [2]string{stream, line})
+		o.held = append(o.held, heldLine{stream: stream, text: line})
 	case !logged:
 		o.lines++
 	}
@@ -89,6 +95,7 @@ type stream struct {
 func (s *stream) Write(b []byte) (int, error) {
 	logged := s.o.reserve(len(b))
 	s.add(b[:logged])
+
 	for rest := len(b) - logged; rest > 0; rest -= floodBytes {
 		s.o.slow.WaitN(s.o.ctx, min(rest, floodBytes)) // an error means that the run must end, and need not wait
 	}
@@ -104,6 +111,7 @@ func (s *stream) add(b []byte) {
 		if complete {
 			b = b[1:]
 		}
+
 		if complete || len(s.partial) == lineBytes {
 			s.flush()
 		}

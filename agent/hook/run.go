@@ -68,13 +68,17 @@ func (r *runner) follow(events Source) {
 			}
 			return
 		}
+
 		if e.Event == api.EventMissed {
 			r.h.missed.Add(max(e.Missed, 1))
 			r.warn(missed, "events came faster than the command runs, and the oldest were lost", "missed="+strconv.FormatUint(e.Missed, 10))
 		}
-		if !r.Pattern.Match(e.Event) || e.Request && r.h.answerer(e.Event) == r {
+
+		answeredHere := e.Request && r.h.answerer(e.Event) == r // Answer runs the command for it
+		if !r.Pattern.Match(e.Event) || answeredHere {
 			continue
 		}
+
 		if !wake.Put(r.h.ctx, r.h.events, struct{}{}) {
 			return
 		}
@@ -90,17 +94,28 @@ func (r *runner) follow(events Source) {
 func (r *runner) run(ctx context.Context, e *api.Event, reply *reply) error {
 	ctx, cancel := context.WithTimeout(ctx, r.h.cfg.Timeout)
 	defer cancel()
-	out := &output{r: r, event: e.Event, ctx: ctx, hold: r.failing(), left: outputBytes, slow: rate.NewLimiter(floodBytes, floodBytes)}
-	stdout, stderr := &stream{o: out, name: "stdout"}, &stream{o: out, name: "stderr"}
+
+	out := &output{
+		r:     r,
+		event: e.Event,
+		ctx:   ctx,
+		hold:  r.failing(),
+		left:  outputBytes,
+		slow:  rate.NewLimiter(floodBytes, floodBytes),
+	}
+	stdout := &stream{o: out, name: "stdout"}
+	stderr := &stream{o: out, name: "stderr"}
 	var w io.Writer = stdout
 	if reply != nil {
 		w = reply
 	}
+
 	begin := time.Now()
 	f := r.execute(ctx, e, reply != nil, w, stderr)
 	stdout.flush()
 	stderr.flush()
 	r.ended(f, out, stderr.first)
+
 	if f == nil {
 		r.h.cfg.Logger.Printf("[DEBUG] hook: done: hook=%s event=%q took=%s", r.name, e.Event, time.Since(begin))
 		return nil
@@ -117,15 +132,25 @@ func (r *runner) execute(ctx context.Context, e *api.Event, asked bool, stdout, 
 	if err != nil {
 		return &failure{notEncoded, "the event cannot be written as JSON: " + err.Error()}
 	}
+
 	mark := r.h.cfg.Mark + strconv.FormatUint(r.h.runs.Add(1), 10)
 	s := &process.Spec{
-		Argv: process.Shell(r.Command), Dir: r.h.cfg.Dir, Env: slices.Concat(r.h.environ, r.h.cfg.EnvNow(), eventEnv(e, asked), []string{mark}), Marks: []string{mark},
-		Stdin: bytes.NewReader(append(in, '\n')), Stdout: stdout, Stderr: stderr, Grace: r.h.cfg.Grace, Nets: r.h.cfg.Nets,
+		Argv:   process.Shell(r.Command),
+		Dir:    r.h.cfg.Dir,
+		Env:    slices.Concat(r.h.environ, r.h.cfg.EnvNow(), eventEnv(e, asked), []string{mark}),
+		Marks:  []string{mark},
+		Stdin:  bytes.NewReader(append(in, '\n')),
+		Stdout: stdout,
+		Stderr: stderr,
+		Grace:  r.h.cfg.Grace,
+		Nets:   r.h.cfg.Nets,
 	}
+
 	end, _ := ctx.Deadline()
 	limit := time.Until(end)
 	ex, err := process.Run(ctx, s)
 	cause := context.Cause(ctx)
+
 	switch {
 	case err != nil:
 		return &failure{notStarted, err.Error()}
@@ -153,7 +178,8 @@ func (r *runner) failing() bool {
 // ended counts a run, and logs what has changed since the run before. first is the first line of
 // standard error.
 func (r *runner) ended(f *failure, out *output, first string) {
-	event, warned := fmt.Sprintf("event=%q", out.event), false
+	event := fmt.Sprintf("event=%q", out.event)
+	warned := false
 	if f != nil && f.reason != "" {
 		r.h.failed.Add(1)
 		if f.reason == timedOut {
@@ -161,8 +187,10 @@ func (r *runner) ended(f *failure, out *output, first string) {
 		}
 		warned = r.warn(f.reason, "the command failed; no further failure is logged until it succeeds", fmt.Sprintf("%s err=%q stderr=%q", event, f.text, first))
 	}
+
 	out.end(warned || f == nil)
 	r.h.dropped.Add(uint64(out.dropped))
+
 	flood := out.dropped > 0 || out.lines > 0
 	if f == nil {
 		r.mu.Lock()
@@ -178,13 +206,14 @@ func (r *runner) ended(f *failure, out *output, first string) {
 // whether it did.
 func (r *runner) warn(why reason, text, facts string) bool {
 	r.mu.Lock()
-	now := !r.warned[why] && r.warnings.Allow()
-	r.warned[why] = r.warned[why] || now
+	allowed := !r.warned[why] && r.warnings.Allow()
+	r.warned[why] = r.warned[why] || allowed
 	r.mu.Unlock()
-	if now {
+
+	if allowed {
 		r.h.cfg.Logger.Printf("[WARN] hook: %s: hook=%s %s", text, r.name, facts)
 	}
-	return now
+	return allowed
 }
 
 // MaxReplyBytes is the largest reply.
@@ -201,6 +230,7 @@ func (h *Hooks) Answer(ctx context.Context, e api.Event) (bus.Data, bool, error)
 	if r == nil {
 		return bus.Data{}, false, nil
 	}
+
 	h.mu.Lock()
 	if h.ctx.Err() != nil {
 		h.mu.Unlock()
@@ -209,14 +239,17 @@ func (h *Hooks) Answer(ctx context.Context, e api.Event) (bus.Data, bool, error)
 	h.wg.Add(1)
 	h.mu.Unlock()
 	defer h.wg.Done()
+
 	if !wake.TryPut(h.requests, struct{}{}) {
 		h.busy.Add(1)
 		return bus.Data{}, true, bus.ErrBusy
 	}
 	defer func() { <-h.requests }()
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(h.ctx, func() { cancel(ErrClosed) })()
+
 	out := &reply{tooLarge: func() { cancel(errors.Join(errTooLarge, &tasks.StopError{Reason: tasks.StopKill})) }}
 	if err := r.run(ctx, &e, out); err != nil {
 		return bus.Data{}, true, fmt.Errorf("the hook failed: %w", err)
@@ -230,10 +263,12 @@ func replyData(b []byte) (bus.Data, error) {
 	if len(bytes.TrimSpace(b)) > 0 && json.Valid(b) {
 		return bus.FromJSON(b)
 	}
+
 	text := strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r")
 	if text == "" {
 		return bus.Data{}, nil
 	}
+
 	quoted, err := json.Marshal(text)
 	if err == nil && len(quoted) > MaxReplyBytes {
 		err = fmt.Errorf("%w once it is JSON", errTooLarge)
