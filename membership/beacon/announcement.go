@@ -204,7 +204,8 @@ func parse(b []byte) (announcement, error) {
 		hello: b[flagsOffset]&flagHello != 0,
 	}
 
-	if r.Bad || !ok || ip.Is4In6() || a.check() != nil {
+	validIP := ok && !ip.Is4In6()
+	if r.Bad || !validIP || a.check() != nil {
 		return announcement{}, errMalformed
 	}
 	return a, nil
