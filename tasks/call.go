@@ -57,11 +57,17 @@ func (o *CallOptions) platform() string {
 // Options returns the options of a submission with the same meaning.
 func (o *CallOptions) Options() Options {
 	to := DefaultOptions()
-	to.Timeout, to.Retry, to.Priority = o.Timeout, o.Retry, o.Priority
+	to.Timeout = o.Timeout
+	to.Retry = o.Retry
+	to.Priority = o.Priority
 	to.Need = o.Need
-	to.RetryWait, to.Slots, to.WaitWorkers = cmp.Or(o.RetryWait, to.RetryWait), cmp.Or(o.Slots, to.Slots), cmp.Or(o.WaitWorkers, to.WaitWorkers)
+	to.RetryWait = cmp.Or(o.RetryWait, to.RetryWait)
+	to.Slots = cmp.Or(o.Slots, to.Slots)
+	to.WaitWorkers = cmp.Or(o.WaitWorkers, to.WaitWorkers)
+
 	if o.AtMostOnce {
-		to.Attempts, to.Retry = 1, 0
+		to.Attempts = 1
+		to.Retry = 0
 	}
 	return to
 }
@@ -72,11 +78,18 @@ func (o *CallOptions) Options() Options {
 func (f Func[In, Out]) With(o CallOptions) Func[In, Out] {
 	if old := f.options; old != nil {
 		o = CallOptions{
-			Timeout: cmp.Or(o.Timeout, old.Timeout), Retry: cmp.Or(o.Retry, old.Retry), RetryWait: cmp.Or(o.RetryWait, old.RetryWait),
-			AtMostOnce: o.AtMostOnce || old.AtMostOnce, Slots: cmp.Or(o.Slots, old.Slots), Need: cmp.Or(o.Need, old.Need),
-			Priority: cmp.Or(o.Priority, old.Priority), WaitWorkers: cmp.Or(o.WaitWorkers, old.WaitWorkers), Ship: o.Ship || old.Ship,
+			Timeout:     cmp.Or(o.Timeout, old.Timeout),
+			Retry:       cmp.Or(o.Retry, old.Retry),
+			RetryWait:   cmp.Or(o.RetryWait, old.RetryWait),
+			AtMostOnce:  o.AtMostOnce || old.AtMostOnce,
+			Slots:       cmp.Or(o.Slots, old.Slots),
+			Need:        cmp.Or(o.Need, old.Need),
+			Priority:    cmp.Or(o.Priority, old.Priority),
+			WaitWorkers: cmp.Or(o.WaitWorkers, old.WaitWorkers),
+			Ship:        o.Ship || old.Ship,
 		}
 	}
+
 	f.options = &o
 	return f
 }
@@ -89,20 +102,26 @@ func (f Func[In, Out]) With(o CallOptions) Func[In, Out] {
 func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In) (Out, error) {
 	var zero Out
 	t, err := f.Task(in)
-	if err := cmp.Or(err, checkAgent(c)); err != nil {
+	if err != nil {
 		return zero, err
 	}
+	if err := checkAgent(c); err != nil {
+		return zero, err
+	}
+
 	if target.Where != "" && target.N == 0 && len(target.On) == 0 {
 		target.N = 1 // any one of the matching workers
 	}
 	if target.Several() {
 		return zero, fmt.Errorf("%w: Call is for one worker; submit f.Task(in) to reach several", ErrBadTarget)
 	}
+
 	var res Result
-	switch oc, ok := c.(OptionsCaller); {
+	oc, takesOptions := c.(OptionsCaller)
+	switch {
 	case f.options == nil:
 		res, err = c.Call(ctx, t, target)
-	case ok:
+	case takesOptions:
 		res, err = oc.CallWith(ctx, t, target, f.options.Options())
 	default:
 		err = fmt.Errorf("%w: a %T accepts no options", ErrBadOptions, c)
@@ -110,6 +129,7 @@ func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In)
 	if err != nil {
 		return zero, err
 	}
+
 	return f.Result(&res)
 }
 
@@ -117,7 +137,9 @@ func (f Func[In, Out]) Call(ctx context.Context, c Caller, target Target, in In)
 var errNoAgent = rejection("the agent is nil; a shipped function has no agent, and cannot call other functions")
 
 func checkAgent(a any) error {
-	if v := reflect.ValueOf(a); a == nil || v.Kind() == reflect.Pointer && v.IsNil() {
+	v := reflect.ValueOf(a)
+	isNilPointer := v.Kind() == reflect.Pointer && v.IsNil()
+	if a == nil || isNilPointer {
 		return errNoAgent
 	}
 	return nil

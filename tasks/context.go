@@ -20,13 +20,22 @@ type Info struct {
 type infoKey struct{}
 
 func withInfo(ctx context.Context, a *Attempt) context.Context {
-	i := Info{Task: a.ID, Run: a.Run, Attempt: a.N, Node: a.Node, Caller: a.Caller, CallerID: a.CallerID, Logger: a.Logger}
+	i := Info{
+		Task:     a.ID,
+		Run:      a.Run,
+		Attempt:  a.N,
+		Node:     a.Node,
+		Caller:   a.Caller,
+		CallerID: a.CallerID,
+		Logger:   a.Logger,
+	}
 	if a.Task != nil {
 		i.Function = a.Task.Name
 		if len(a.Task.Metadata) > 0 && Metadata(ctx) == nil { // otherwise a middleware has it, and may have changed it
 			ctx = WithMetadata(ctx, a.Task.Metadata)
 		}
 	}
+
 	return &infoContext{ctx, i}
 }
 
@@ -50,6 +59,7 @@ func FromContext(ctx context.Context) Info {
 	if i.Logger == nil {
 		i.Logger = slog.Default()
 	}
+
 	if ok {
 		i.Logger = i.Logger.With("task", i.Task.String(), "attempt", i.Attempt, "caller", i.Caller)
 	}
@@ -70,6 +80,7 @@ func WithMetadata(ctx context.Context, more map[string]string) context.Context {
 	if len(more) == 0 {
 		return ctx
 	}
+
 	all := map[string]string{}
 	maps.Copy(all, Metadata(ctx))
 	maps.Copy(all, more)

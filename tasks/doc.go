@@ -1,4 +1,4 @@
-// Package tasks defines tasks, their submission and their results.
+// Package tasks defines tasks, their submission and their results. It is no part of the stable API.
 //
 // A Task is a unit of work: a command, a file, a git repository, a registered
 // Go function or a JavaScript function. A Submission adds a Target, which
@@ -12,12 +12,18 @@
 //
 // The packages below this one transport and run tasks:
 //
-//	tasks/query    the expressions that select workers
-//	tasks/wire     frames and links between nodes
-//	tasks/master   queues, choice of a worker, retries, results
-//	tasks/worker   slots, attempts, output
-//	tasks/runner   one package for each kind of task
-//	tasks/store/blob     contents that are too large to travel inside a task
+//	tasks/query     the expressions that select workers
+//	tasks/policy    the limits that a worker sets
+//	tasks/wire      frames and links between nodes
+//	tasks/schedule  the choice of a worker, without I/O
+//	tasks/master    submissions, attempts, retries, results
+//	tasks/worker    slots, attempts, output
+//	tasks/runner    one package for each kind of task
+//	tasks/exec      what runners share: processes, work directories, accounts
+//	tasks/store     journals, large contents, trees of files, streams
+//	tasks/syntax    what users type: times, replacement strings, text files
+//	tasks/observe   histories and histograms
+//	tasks/original  the task objects of strongloop/supercluster
 //
 // None of them knows about members or gossip. To them a node is an id and a
 // function that dials it.

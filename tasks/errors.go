@@ -59,8 +59,28 @@ const (
 	Stopped       Code = 19 // the worker was stopped while it ran an at-most-once task
 )
 
-var codeNames = []string{"", "exit", "signal", "timeout", "cancelled", "not_found", "not_executable", "failed", "panic",
-	"refused", "never_reached", "lost", "no_match", "no_function", "bad_input", "internal", "busy", "draining", "poison", "worker_stopped"}
+var codeNames = []string{
+	OK:            "",
+	Exit:          "exit",
+	Signalled:     "signal",
+	Timeout:       "timeout",
+	Cancelled:     "cancelled",
+	NotFound:      "not_found",
+	NotExecutable: "not_executable",
+	Failed:        "failed",
+	Panic:         "panic",
+	Refused:       "refused",
+	NeverReached:  "never_reached",
+	Lost:          "lost",
+	NoMatch:       "no_match",
+	NoFunction:    "no_function",
+	BadInput:      "bad_input",
+	Internal:      "internal",
+	Busy:          "busy",
+	Draining:      "draining",
+	Poison:        "poison",
+	Stopped:       "worker_stopped",
+}
 
 // String returns the stable word for the code, which the API uses.
 func (c Code) String() string {
@@ -122,6 +142,7 @@ func (e *RunError) Error() string {
 	if e.Worker != "" {
 		name += fmt.Sprintf(" on %q", e.Worker)
 	}
+
 	if e.Cause != nil {
 		name += ": " + e.Cause.Error()
 	}
@@ -131,31 +152,44 @@ func (e *RunError) Error() string {
 // Unwrap returns ErrNeverStarted, ErrFailed or ErrOutcomeUnknown, and then
 // ErrTimeout or ErrCancelled, a *CodedError and the Cause, where they apply.
 func (e *RunError) Unwrap() []error {
-	errs := []error{ErrFailed}
+	errs := []error{e.outcome()}
+
 	switch e.Code {
-	case Refused, NeverReached, NoMatch, NoFunction, Busy, Draining:
-		errs[0] = ErrNeverStarted
-	case Lost, Poison:
-		errs[0] = ErrOutcomeUnknown
 	case Timeout:
 		errs = append(errs, ErrTimeout)
 	case Cancelled:
-		if e.Attempt == 0 {
-			errs[0] = ErrNeverStarted
-		}
 		errs = append(errs, ErrCancelled)
 	}
-	errs[0] = cmp.Or(e.class, errs[0])
+
 	if e.coded != nil {
 		errs = append(errs, e.coded)
 	}
 	if e.Cause != nil {
-		if errs[0] == ErrFailed {
-			errs[0] = ErrOutcomeUnknown
-		}
 		errs = append(errs, e.Cause)
 	}
 	return errs
+}
+
+// outcome returns ErrNeverStarted, ErrFailed or ErrOutcomeUnknown.
+func (e *RunError) outcome() error {
+	class := ErrFailed
+	switch e.Code {
+	case Refused, NeverReached, NoMatch, NoFunction, Busy, Draining:
+		class = ErrNeverStarted
+	case Lost, Poison:
+		class = ErrOutcomeUnknown
+	case Cancelled:
+		if e.Attempt == 0 {
+			class = ErrNeverStarted
+		}
+	}
+	class = cmp.Or(e.class, class)
+
+	// A caller that stopped waiting has not seen the end of the task.
+	if e.Cause != nil && class == ErrFailed {
+		return ErrOutcomeUnknown
+	}
+	return class
 }
 
 // Fault says what caused the failure of an attempt. The runner sets it, once for each failure.

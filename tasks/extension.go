@@ -28,9 +28,11 @@ type extension struct {
 
 func newExtension[W, R any](number int, write func(W) ([]byte, error), read func(R, []byte) error) *extension {
 	return &extension{
-		number, reflect.TypeFor[W](), reflect.TypeFor[R](),
-		func(v any) ([]byte, error) { return write(v.(W)) },
-		func(v any, b []byte) error { return read(v.(R), b) },
+		number: number,
+		writer: reflect.TypeFor[W](),
+		reader: reflect.TypeFor[R](),
+		write:  func(v any) ([]byte, error) { return write(v.(W)) },
+		read:   func(v any, b []byte) error { return read(v.(R), b) },
 	}
 }
 
@@ -67,6 +69,7 @@ func pointerTo(v reflect.Value) any {
 	if v.CanAddr() {
 		return v.Addr().Interface()
 	}
+
 	p := reflect.New(v.Type())
 	p.Elem().Set(v)
 	return p.Interface()

@@ -60,13 +60,16 @@ func Coded(code string, err error, details any) error {
 	if err == nil {
 		return nil
 	}
+
 	b, jsonErr := json.Marshal(details)
 	if jsonErr != nil || len(code)+len(b) > maxDetailsBytes {
-		b, err = nil, fmt.Errorf("%w (its details were dropped: they are not JSON, or above 64 KiB)", err)
+		b = nil
+		err = fmt.Errorf("%w (its details were dropped: they are not JSON, or above 64 KiB)", err)
 	}
 	if details == nil {
 		b = nil
 	}
+
 	return &CodedError{Code: Cut(code, maxDetailsBytes), Details: b, Err: err}
 }
 
@@ -86,10 +89,14 @@ func FailureOf(err error) Outcome {
 	if IsNoRetry(err) || out.Code == BadInput {
 		out.Fault = FaultFinal
 	}
-	coded, retry := &CodedError{}, retryAfter{}
+
+	coded := &CodedError{}
 	isCoded := errors.As(err, &coded)
-	if errors.As(err, &retry) || isCoded {
-		out.Value, _ = json.Marshal(failure{coded.Code, coded.Details, retry.delay.Seconds()}) // without valid details the value is empty
+	retry := retryAfter{}
+	hasDelay := errors.As(err, &retry)
+	if isCoded || hasDelay {
+		f := failure{Code: coded.Code, Details: coded.Details, RetryAfterSeconds: retry.delay.Seconds()}
+		out.Value, _ = json.Marshal(f) // without valid details the value is empty
 		out.Encoding = JSON
 	}
 	return out
@@ -108,5 +115,6 @@ const maxRetryAfter = 365 * 24 * time.Hour
 
 // RetryAfter returns the delay of an error of RetryAfter, or 0.
 func (o *Outcome) RetryAfter() time.Duration {
-	return time.Duration(max(0, min(o.failure().RetryAfterSeconds, maxRetryAfter.Seconds())) * float64(time.Second))
+	seconds := max(0, min(o.failure().RetryAfterSeconds, maxRetryAfter.Seconds()))
+	return time.Duration(seconds * float64(time.Second))
 }

@@ -47,7 +47,13 @@ func (f Func[In, Out]) Task(in In) (Task, error) {
 	if err != nil {
 		return Task{}, fmt.Errorf("%w: arguments of %s: %w", ErrBadTask, f.name, err)
 	}
-	return Task{Kind: Function, Name: f.name, Packed: b, FileValue: true, Ship: f.options.platform()}, nil
+	return Task{
+		Kind:      Function,
+		Name:      f.name,
+		Packed:    b,
+		FileValue: true,
+		Ship:      f.options.platform(),
+	}, nil
 }
 
 // Result returns the function's result from the result of its task.
@@ -56,6 +62,7 @@ func (f Func[In, Out]) Result(r *Result) (Out, error) {
 	if err := r.Err(); err != nil {
 		return out, err
 	}
+
 	value, err := r.value()
 	switch {
 	case err != nil || r.Encoding == NoValue:
@@ -64,6 +71,7 @@ func (f Func[In, Out]) Result(r *Result) (Out, error) {
 	default:
 		err = Unpack(value, &out)
 	}
+
 	if err != nil {
 		return out, fmt.Errorf("result of %s: %w", f.name, err)
 	}
@@ -80,6 +88,7 @@ func (f Func[In, Out]) Handler() Handler {
 		if err := decodeArgs(args, enc, &in); err != nil {
 			return nil, &BadArgsError{Err: fmt.Errorf("arguments of %s: %w", f.name, err)}
 		}
+
 		if a != nil {
 			ctx = withInfo(ctx, a)
 		}
@@ -87,6 +96,7 @@ func (f Func[In, Out]) Handler() Handler {
 		if err != nil {
 			return nil, err
 		}
+
 		if enc == JSON {
 			return json.Marshal(out)
 		}
@@ -106,12 +116,14 @@ func decodeArgs(b []byte, enc Encoding, in any) error {
 	if enc != JSON {
 		return Unpack(b, in)
 	}
+
 	var args []json.RawMessage
 	if len(b) > 0 {
 		if err := json.Unmarshal(b, &args); err != nil {
 			return err
 		}
 	}
+
 	switch len(args) {
 	case 0:
 		return nil

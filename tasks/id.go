@@ -42,7 +42,9 @@ func (id ID) String() string { return idEncoding.EncodeToString(id[:]) }
 
 // Time returns when the ID was made, to the millisecond.
 func (id ID) Time() time.Time {
-	return time.UnixMilli(int64(binary.BigEndian.Uint64(id[3:]) & (1<<48 - 1)))
+	// The time is in the six bytes behind the owner, so they end this word.
+	word := binary.BigEndian.Uint64(id[ownerBytes-2:])
+	return time.UnixMilli(int64(word & (1<<48 - 1)))
 }
 
 // IsZero reports whether the ID names nothing.
@@ -125,8 +127,9 @@ func NewIDs(node string) (*IDs, error) {
 	if len(node) < ownerChars {
 		return nil, fmt.Errorf("node id is %q; want at least %d characters of base32", node, ownerChars)
 	}
+
 	var owner [8]byte
-	if _, err := idEncoding.Decode(owner[3:], []byte(node[:ownerChars])); err != nil {
+	if _, err := idEncoding.Decode(owner[len(owner)-ownerBytes:], []byte(node[:ownerChars])); err != nil {
 		return nil, fmt.Errorf("node id %q: %w", node, err)
 	}
 	return &IDs{owner: binary.BigEndian.Uint64(owner[:])}, nil
@@ -136,10 +139,12 @@ func NewIDs(node string) (*IDs, error) {
 // before a restart, because its clock may have been set back since.
 func (s *IDs) Past(id ID) {
 	ms := uint64(id.Time().UnixMilli())
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ms >= s.last {
-		s.last, s.tail = ms+1, 0
+		s.last = ms + 1
+		s.tail = 0
 	}
 }
 
@@ -152,13 +157,19 @@ func (s *IDs) Take(n int) ID { return s.TakeAt(n, time.Now()) }
 // TakeAt is Take for a caller that has just read the clock.
 func (s *IDs) TakeAt(n int, at time.Time) ID {
 	now := uint64(at.UnixMilli())
+
 	s.mu.Lock()
 	if now > s.last {
 		var r [8]byte
 		rand.Read(r[:]) // never fails, see crypto/rand
-		s.last, s.tail = now, binary.BigEndian.Uint64(r[:])>>26
-	} else if s.tail++; s.tail+uint64(n-1) > maxTail {
-		s.last, s.tail = s.last+1, 0
+		s.last = now
+		s.tail = binary.BigEndian.Uint64(r[:]) >> 26 // 38 bits, which leaves room to count up
+	} else {
+		s.tail++
+		if s.tail+uint64(n-1) > maxTail { // borrow the next millisecond
+			s.last++
+			s.tail = 0
+		}
 	}
 	ms, tail := s.last, s.tail
 	s.tail += uint64(n - 1)

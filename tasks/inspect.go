@@ -15,10 +15,11 @@ type obstacle struct {
 // obstacleIn returns an error that names a part of v that cannot be encoded, or nil. With try it
 // also calls the methods with which types encode themselves, to find the one that fails.
 func obstacleIn(v any, try bool) error {
-	o := inspection{try: try}.look(reflect.ValueOf(v))
+	o := inspection{try: try}.find(reflect.ValueOf(v))
 	if o == nil {
 		return nil
 	}
+
 	t := reflect.TypeOf(v)
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -37,12 +38,22 @@ type inspection struct {
 // maxInspected bounds the depth of an inspection, because a value may contain itself.
 const maxInspected = 1000
 
-func (in inspection) look(v reflect.Value) *obstacle {
+func (in inspection) find(v reflect.Value) *obstacle {
 	t := v.Type()
-	if in.depth++; in.depth > maxInspected || !in.try && !in.inInterface && !planOf(t).dynamic {
+	in.depth++
+	if in.depth > maxInspected {
 		return nil
 	}
+
+	// For most types, the plan alone shows that all values can be encoded.
+	dependsOnValue := in.try || in.inInterface || planOf(t).dynamic
+	if !dependsOnValue {
+		return nil
+	}
+
 	because := func(format string, a ...any) *obstacle { return &obstacle{why: fmt.Sprintf(format, a...)} }
+
+	// A type that encodes itself hides its parts.
 	switch x := extensionOf(t); {
 	case x == nil:
 	case in.inInterface && x.number != 0:
@@ -59,11 +70,13 @@ func (in inspection) look(v reflect.Value) *obstacle {
 	default:
 		return nil
 	}
+
 	switch t.Kind() {
 	case reflect.Pointer:
 		if !v.IsNil() {
-			return in.look(v.Elem())
+			return in.find(v.Elem())
 		}
+
 	case reflect.Interface:
 		switch {
 		case v.IsNil():
@@ -71,40 +84,47 @@ func (in inspection) look(v reflect.Value) *obstacle {
 			return because("is of type %v, and an interface with methods cannot be decoded; declare the field with a concrete type, or send the value as text", t)
 		default:
 			in.inInterface = true
-			return in.look(v.Elem())
+			return in.find(v.Elem())
 		}
+
 	case reflect.Slice, reflect.Array:
 		if isBasic(t.Elem()) {
 			return nil
 		}
+
 		for i := range v.Len() {
-			if o := in.look(v.Index(i)); o != nil {
+			if o := in.find(v.Index(i)); o != nil {
 				return o.below(fmt.Sprintf("[%d]", i))
 			}
 		}
+
 	case reflect.Map:
 		for i := v.MapRange(); i.Next(); {
-			o := in.look(i.Key())
+			o := in.find(i.Key())
 			if o == nil {
-				o = in.look(i.Value())
+				o = in.find(i.Value())
 			}
 			if o != nil {
 				return o.below(fmt.Sprintf("[%v]", i.Key()))
 			}
 		}
+
 	case reflect.Struct:
 		if isOpaque(t) && !v.IsZero() {
 			return because("is a %v, which has no exported fields and cannot encode itself: give it MarshalJSON and UnmarshalJSON, or MarshalText and UnmarshalText", t)
 		}
+
 		for f := range encodedFields(t) {
-			if o := in.look(v.FieldByIndex(f.Index)); o != nil {
+			if o := in.find(v.FieldByIndex(f.Index)); o != nil {
 				return o.below("." + f.Name)
 			}
 		}
+
 	case reflect.Func, reflect.Chan:
 		if !v.IsNil() {
 			return because("is a %v, which cannot travel", t)
 		}
+
 	case reflect.UnsafePointer, reflect.Complex64, reflect.Complex128:
 		return because("is a %v, which cannot travel", t)
 	}

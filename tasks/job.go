@@ -48,12 +48,14 @@ type Job[Out any] struct {
 func (f Func[In, Out]) Enqueue(ctx context.Context, q Queue, in In, o JobOptions) (Job[Out], error) {
 	job := f.Job(q, ID{})
 	t, err := f.JobTask(in, &o)
-	if err == nil {
-		err = checkAgent(q)
+	if err != nil {
+		return job, err
 	}
-	if err == nil {
-		job.ID, job.Duplicate, err = q.Enqueue(ctx, t, o)
+	if err := checkAgent(q); err != nil {
+		return job, err
 	}
+
+	job.ID, job.Duplicate, err = q.Enqueue(ctx, t, o)
 	return job, err
 }
 
@@ -61,11 +63,17 @@ func (f Func[In, Out]) Enqueue(ctx context.Context, q Queue, in In, o JobOptions
 func (f Func[In, Out]) JobTask(in In, o *JobOptions) (Task, error) {
 	f = f.With(o.CallOptions)
 	o.CallOptions = *f.options
+
 	b, err := json.Marshal(in)
 	if err != nil {
 		return Task{}, fmt.Errorf("%w: arguments of %s: %w", ErrBadTask, f.name, err)
 	}
-	return Task{Kind: Function, Name: f.name, Args: []json.RawMessage{b}, Ship: f.options.platform()}, nil
+	return Task{
+		Kind: Function,
+		Name: f.name,
+		Args: []json.RawMessage{b},
+		Ship: f.options.platform(),
+	}, nil
 }
 
 // Job returns a job of this function by its ID, for example after a restart.
@@ -101,9 +109,15 @@ func (t Target) OneWorker() (Target, error) {
 	if slices.ContainsFunc(t.On, IsNamePattern) || t.Force {
 		return t, fmt.Errorf("%w: a job takes neither patterns of names nor Force; use Where", ErrBadTarget)
 	}
+
 	if len(t.On) > 0 {
 		names, _ := json.Marshal(t.On) // cannot fail for strings
 		t.Where = "name in " + string(names)
 	}
-	return Target{Where: t.Where, N: 1, Prefer: t.Prefer, Except: t.Except}, nil
+	return Target{
+		Where:  t.Where,
+		N:      1,
+		Prefer: t.Prefer,
+		Except: t.Except,
+	}, nil
 }

@@ -75,13 +75,15 @@ func repository(url string) string {
 	url, _, _ = strings.Cut(url, "?")
 	url = strings.TrimSuffix(strings.TrimRight(url, "/"), ".git")
 	if _, rest, ok := strings.Cut(url, "://"); ok {
-		if _, rest, ok = strings.Cut(rest, "/"); !ok {
+		_, rest, hasPath := strings.Cut(rest, "/")
+		if !hasPath {
 			return "repository"
 		}
 		url = rest
 	} else if _, rest, ok := strings.Cut(url, ":"); ok { // host:path
 		url = rest
 	}
+
 	owner, name := path.Split(url)
 	return path.Join(path.Base(owner), name)
 }
@@ -102,8 +104,10 @@ func joinWords(words []string, quote func(string) string) string {
 // QuoteWord returns s as one word for sh.
 func QuoteWord(s string) string {
 	special := func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("_@%+=:,./-", r)
+		alphanumeric := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9'
+		return !alphanumeric && !strings.ContainsRune("_@%+=:,./-", r)
 	}
+
 	if s != "" && !strings.ContainsFunc(s, special) {
 		return s
 	}
@@ -115,15 +119,19 @@ func QuoteWord(s string) string {
 func Line(s string) string {
 	plain := len(s) <= MaxLineBytes
 	for i := 0; plain && i < len(s); i++ {
-		plain = s[i] > ' ' && s[i] < 0x7f || s[i] == ' ' && i > 0 && s[i-1] != ' '
+		visible := s[i] > ' ' && s[i] < 0x7f
+		singleSpace := s[i] == ' ' && i > 0 && s[i-1] != ' '
+		plain = visible || singleSpace
 	}
 	if plain { // the usual case
 		return strings.TrimSuffix(s, " ")
 	}
+
 	blank := func(r rune) bool { return r == ' ' || r == utf8.RuneError || !unicode.IsPrint(r) }
 	s = strings.TrimRightFunc(s, blank)
 	begin := s[:min(len(s), 4*MaxLineBytes)] // s may be a whole script
 	line := strings.Join(strings.FieldsFunc(begin, blank), " ")
+
 	if len(line) <= MaxLineBytes && len(begin) == len(s) {
 		return line
 	}
@@ -172,6 +180,7 @@ func Cut(s string, most int) string {
 	if len(s) <= most {
 		return s
 	}
+
 	end := most
 	for end > max(0, most-utf8.UTFMax) && !utf8.RuneStart(s[end]) {
 		end--

@@ -15,18 +15,26 @@ func NameMatches(pattern, name string) bool {
 	if i < 0 || pattern == name {
 		return pattern == name
 	}
+
 	name, ok := strings.CutPrefix(name, pattern[:i])
 	if !ok {
 		return false
 	}
-	list, rest := "", pattern[i+1:]
-	if pattern[i] == '*' {
+
+	wildcard := pattern[i]
+	rest := pattern[i+1:]
+	list := ""
+	switch wildcard {
+	case '*':
 		rest = strings.TrimLeft(rest, "*")
-	} else if pattern[i] == '[' {
+	case '[':
 		list, rest, _ = strings.Cut(rest, "]")
 	}
+
+	// Try each length for the part of the name that the wildcard stands for.
 	for n := range len(name) + 1 {
-		if (pattern[i] == '*' || pattern[i] == '?' && n == 1 || isListed(name[:n], list)) && NameMatches(rest, name[n:]) {
+		covered := wildcard == '*' || wildcard == '?' && n == 1 || isListed(name[:n], list)
+		if covered && NameMatches(rest, name[n:]) {
 			return true
 		}
 	}
@@ -36,14 +44,25 @@ func NameMatches(pattern, name string) bool {
 // isListed reports whether digits are a number of a list such as 1-3,7.
 func isListed(digits, list string) bool {
 	n, err := strconv.ParseUint(digits, 10, 32)
+	if err != nil {
+		return false
+	}
+
 	for part := range strings.SplitSeq(list, ",") {
 		first, last, isRange := strings.Cut(part, "-")
 		if !isRange {
 			last = first
 		}
+
 		low, errLow := strconv.ParseUint(first, 10, 32)
 		high, errHigh := strconv.ParseUint(last, 10, 32)
-		if err == nil && errLow == nil && errHigh == nil && low <= n && n <= high && len(digits) == max(len(first), len(strconv.FormatUint(n, 10))) {
+		if errLow != nil || errHigh != nil {
+			continue
+		}
+
+		inRange := low <= n && n <= high
+		width := max(len(first), len(strconv.FormatUint(n, 10)))
+		if inRange && len(digits) == width {
 			return true
 		}
 	}

@@ -32,67 +32,76 @@ func planOf(t reflect.Type) *plan {
 	if p, ok := plans.Load(t); ok {
 		return p.(*plan)
 	}
+
 	p := &plan{format: plain}
-	s := survey{plan: p, seen: map[reflect.Type]bool{}, own: map[reflect.Type]*extension{}}
-	s.look(t)
+	pl := planner{plan: p, seen: map[reflect.Type]bool{}, own: map[reflect.Type]*extension{}}
+	pl.visit(t)
+
 	p.empty = t.Kind() == reflect.Struct && t.NumField() == 0 && extensionOf(t) == nil
 	if p.structMaps && t.Kind() == reflect.Struct {
-		p.fields = fieldsOf(t, s.renamed)
+		p.fields = fieldsOf(t, pl.renamed)
 	}
-	if len(s.own) > 0 || s.renamed {
+
+	if len(pl.own) > 0 || pl.renamed {
 		h := newHandle(textKeys)
-		for t, x := range s.own {
+		for t, x := range pl.own {
 			if err := h.SetBytesExt(t, uint64(x.number), x); err != nil {
 				panic(err) // it never fails for a named type
 			}
 		}
-		if s.renamed {
+
+		if pl.renamed {
 			// Older versions used other names of fields. Decoding must fail for these names, so that
 			// unpack tries the plain format.
-			h.TypeInfos, h.ErrorIfNoField = codec.NewTypeInfos([]string{"json"}), true
+			h.TypeInfos = codec.NewTypeInfos([]string{"json"})
+			h.ErrorIfNoField = true
 		}
 		p.format = newFormat(h)
 	}
-	was, _ := plans.LoadOrStore(t, p)
-	return was.(*plan)
+
+	stored, _ := plans.LoadOrStore(t, p)
+	return stored.(*plan)
 }
 
-// survey makes the plan of a type from all types that its values can contain.
-type survey struct {
+// planner makes the plan of a type from all types that its values can contain.
+type planner struct {
 	*plan
 	seen    map[reflect.Type]bool
 	own     map[reflect.Type]*extension // of types that need one
 	renamed bool                        // a field has different names for go-msgpack and encoding/json
 }
 
-func (s *survey) look(t reflect.Type) {
-	if s.seen[t] {
+func (pl *planner) visit(t reflect.Type) {
+	if pl.seen[t] {
 		return
 	}
-	s.seen[t] = true
+	pl.seen[t] = true
+
 	if x := extensionOf(t); x != nil {
 		if x.number != 0 {
-			s.own[t] = x
+			pl.own[t] = x
 		}
 		return
 	}
+
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array:
-		s.look(t.Elem())
+		pl.visit(t.Elem())
 	case reflect.Map:
-		s.structMaps = s.structMaps || t.Elem().Kind() == reflect.Struct && t.Elem() != reflect.TypeFor[time.Time]()
-		s.look(t.Key())
-		s.look(t.Elem())
+		ofStructs := t.Elem().Kind() == reflect.Struct && t.Elem() != reflect.TypeFor[time.Time]()
+		pl.structMaps = pl.structMaps || ofStructs
+		pl.visit(t.Key())
+		pl.visit(t.Elem())
 	case reflect.Struct:
-		s.dynamic = s.dynamic || isOpaque(t)
+		pl.dynamic = pl.dynamic || isOpaque(t)
 		for f := range encodedFields(t) {
 			if tag, ok := f.Tag.Lookup("codec"); ok && fieldName(f, tag) != fieldName(f, f.Tag.Get("json")) {
-				s.renamed = true
+				pl.renamed = true
 			}
-			s.look(f.Type)
+			pl.visit(f.Type)
 		}
 	case reflect.Interface, reflect.Func, reflect.Chan, reflect.UnsafePointer, reflect.Complex64, reflect.Complex128:
-		s.dynamic = true
+		pl.dynamic = true
 	}
 }
 
@@ -100,7 +109,8 @@ func (s *survey) look(t reflect.Type) {
 // do so only if something would be lost otherwise.
 func extensionOf(t reflect.Type) *extension {
 	x := ownExtension(t)
-	if x != nil && (x.number == jsonExtension || x.number == textExtension) && !loses(t, map[reflect.Type]bool{}) {
+	isTextual := x != nil && (x.number == jsonExtension || x.number == textExtension)
+	if isTextual && !losesData(t, map[reflect.Type]bool{}) {
 		return nil
 	}
 	return x
@@ -111,6 +121,7 @@ func ownExtension(t reflect.Type) *extension {
 	if t.PkgPath() == "" || t.Kind() == reflect.Interface { // it has no methods of its own
 		return nil
 	}
+
 	p := reflect.PointerTo(t)
 	for _, x := range extensions {
 		if p.Implements(x.writer) && p.Implements(x.reader) {
@@ -120,21 +131,28 @@ func ownExtension(t reflect.Type) *extension {
 	return nil
 }
 
-// loses reports whether a value of t would lose a part without an extension. Parts that encode themselves are
+// losesData reports whether a value of t would lose a part without an extension. Parts that encode themselves are
 // not lost. The caller passes an empty map as seen.
-func loses(t reflect.Type, seen map[reflect.Type]bool) bool {
+func losesData(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || len(seen) > 0 && ownExtension(t) != nil {
 		return false
 	}
 	seen[t] = true
+
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return loses(t.Elem(), seen)
+		return losesData(t.Elem(), seen)
 	case reflect.Map:
-		return loses(t.Key(), seen) || loses(t.Elem(), seen)
+		return losesData(t.Key(), seen) || losesData(t.Elem(), seen)
 	case reflect.Struct:
 		for i := range t.NumField() {
-			if f := t.Field(i); f.Name != "_" && (!f.IsExported() && !f.Anonymous || loses(f.Type, seen)) {
+			f := t.Field(i)
+			if f.Name == "_" {
+				continue
+			}
+
+			hidden := !f.IsExported() && !f.Anonymous
+			if hidden || losesData(f.Type, seen) {
 				return true
 			}
 		}
@@ -151,7 +169,13 @@ func encodedFields(t reflect.Type) iter.Seq[reflect.StructField] {
 	return func(yield func(reflect.StructField) bool) {
 		for i := range t.NumField() {
 			f := t.Field(i)
-			if (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" && f.Tag.Get("codec") != "-" && !yield(f) {
+			visible := f.IsExported() || f.Anonymous
+			excluded := f.Tag.Get("json") == "-" || f.Tag.Get("codec") == "-"
+			if !visible || excluded {
+				continue
+			}
+
+			if !yield(f) {
 				return
 			}
 		}
@@ -180,7 +204,10 @@ func fieldsOf(t reflect.Type, byJSON bool) map[string][]int {
 		if !ok || byJSON {
 			tag = f.Tag.Get("json")
 		}
-		if f.IsExported() && tag != "-" && (!f.Anonymous || !strings.HasPrefix(tag, ",") && tag != "") {
+
+		// The fields of an embedded struct without a name stand in its place.
+		flattened := f.Anonymous && (tag == "" || strings.HasPrefix(tag, ","))
+		if f.IsExported() && tag != "-" && !flattened {
 			fields[fieldName(f, tag)] = f.Index
 		}
 	}

@@ -38,6 +38,11 @@ const MaxBeside = 16
 // maxUnits bounds a resource other than Memory.
 const maxUnits = 4096
 
+// isValidMemory reports whether bytes is an amount of Memory: 0, or from 1 MiB to 1 EiB.
+func isValidMemory(bytes uint64) bool {
+	return bytes == 0 || bytes >= 1<<20 && bytes <= 1<<60
+}
+
 // Resources has amounts by name: those that a host has, or that a task needs.
 type Resources map[string]int64
 
@@ -51,14 +56,17 @@ func ParseResources(text string) (r Resources, err error) {
 		if name == Memory {
 			n, err = humanize.ParseBytes(amount)
 		}
+
 		switch {
 		case !resourceName.MatchString(name):
 			return nil, errors.New("want NAME=N with a name of small letters, digits and _, such as gpu=1")
-		case name == Memory && (err != nil || n > 1<<60 || n > 0 && n < 1<<20):
+		case name == Memory && (err != nil || !isValidMemory(n)):
 			return nil, errors.New("want at least 1MiB of memory, such as memory=8GB or memory=512MiB")
 		case name != Memory && (err != nil || n > maxUnits):
 			return nil, fmt.Errorf("want %s=N with a number from 0 to %d", name, maxUnits)
-		case r == nil:
+		}
+
+		if r == nil {
 			r = Resources{}
 		}
 		r[name] = int64(n)
@@ -73,6 +81,7 @@ func NeedsOf(need string, slots int) Resources {
 	if len(r) == 0 {
 		r = nil
 	}
+
 	if slots == NoSlot {
 		with := Resources{Beside: 1}
 		with.Add(r, 1)
@@ -136,17 +145,28 @@ func (t Task) WithSlot(slot int) (_ Task, changed bool) {
 		changed = changed || strings.Contains(s, SlotMark)
 		return strings.ReplaceAll(s, SlotMark, number)
 	}
-	t.Shell, t.Dir, t.Argv, t.Args, t.Env = fill(t.Shell), fill(t.Dir), slices.Clone(t.Argv), slices.Clone(t.Args), maps.Clone(t.Env)
+
+	t.Shell = fill(t.Shell)
+	t.Dir = fill(t.Dir)
+
+	// Other copies of the task share the lists and the map.
+	t.Argv = slices.Clone(t.Argv)
+	t.Args = slices.Clone(t.Args)
+	t.Env = maps.Clone(t.Env)
+
 	for i, s := range t.Argv {
 		t.Argv[i] = fill(s)
 	}
+
 	for i, arg := range t.Args {
 		if string(arg) == `"`+SlotMark+`"` && t.Kind != File {
 			t.Args[i] = json.RawMessage(fill(SlotMark))
 		}
 	}
+
 	for name, s := range t.Env {
 		t.Env[name] = fill(s)
 	}
+
 	return t, changed
 }

@@ -132,10 +132,13 @@ type Result struct {
 // Said returns the last line of the standard error of a program that failed, for people. It is
 // empty if there is none, or if the task ended otherwise.
 func (r *Result) Said() string {
-	if r.LastLine != "" || r.State != StateFailed || r.Code != Exit && r.Code != Signalled {
+	programFailed := r.State == StateFailed && (r.Code == Exit || r.Code == Signalled)
+	if r.LastLine != "" || !programFailed {
 		return r.LastLine
 	}
-	text := bytes.TrimSpace(colours.ReplaceAll(r.Stderr[max(0, len(r.Stderr)-maxSaidBytes):], nil))
+
+	tail := r.Stderr[max(0, len(r.Stderr)-maxSaidBytes):]
+	text := bytes.TrimSpace(colours.ReplaceAll(tail, nil))
 	text = text[bytes.LastIndexByte(text, '\n')+1:]
 	if n := len(text) - MaxLineBytes/2; n > 0 { // the end of a long message says most
 		text = append([]byte("…"), text[n:]...)
@@ -168,10 +171,20 @@ func (r *Result) Err() error {
 	if r.State == StateDone {
 		return nil
 	}
-	e := &RunError{Task: r.ID, Worker: r.Worker, Attempt: r.Attempt, Code: r.Code, Exit: r.Exit, Text: r.Text}
+
+	e := &RunError{
+		Task:    r.ID,
+		Worker:  r.Worker,
+		Attempt: r.Attempt,
+		Code:    r.Code,
+		Exit:    r.Exit,
+		Text:    r.Text,
+	}
+
 	switch f := r.failure(); {
 	case r.State == StateQueued || r.State == StateRunning:
-		e.class, e.Text = ErrOutcomeUnknown, "it has not ended, and is "+string(r.State)
+		e.class = ErrOutcomeUnknown
+		e.Text = "it has not ended, and is " + string(r.State)
 	case r.Kind == Function && r.Code == BadInput && len(r.Past) == 0:
 		e.class = ErrNeverStarted
 	case f.Code != "":

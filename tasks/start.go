@@ -42,6 +42,10 @@ type Pace struct {
 	Halt  Halt
 }
 
+func (p *Pace) hasNegativeField() bool {
+	return p.Limit < 0 || p.Share < 0 || p.Pause < 0
+}
+
 // AtOnce returns how many tasks of a run may run at once.
 func (p *Pace) AtOnce(tasks int) int {
 	switch {
@@ -68,14 +72,18 @@ func ParseHalt(s string) (h Halt, err error) {
 	if s == "never" {
 		return h, nil
 	}
+
 	when, rest, _ := strings.Cut(s, ",")
 	what, number, _ := strings.Cut(rest, "=")
-	h.Now, h.What = when == "now", what
-	h.Count, h.Percent, err = ParseShare(number)
-	if when != "now" && when != "soon" || what != "fail" && what != "success" && what != "done" || err != nil || h.Percent > 100 {
+	count, percent, err := ParseShare(number)
+
+	validWhen := when == "now" || when == "soon"
+	validWhat := what == "fail" || what == "success" || what == "done"
+	validNumber := err == nil && percent <= 100
+	if !validWhen || !validWhat || !validNumber {
 		return Halt{}, errors.New("want never, or a condition such as now,fail=1, soon,fail=10%, now,success=1 or soon,done=5")
 	}
-	return h, nil
+	return Halt{Now: when == "now", What: what, Count: count, Percent: percent}, nil
 }
 
 // ParseShare reads N or N%. One of the results is 0.
@@ -101,8 +109,10 @@ const (
 func (h Halt) Reached(failed, ended, total int) string {
 	limit := h.Count
 	if h.Percent > 0 && total >= 0 {
+		// The share is rounded up, in two parts so that the product cannot overflow.
 		limit = max(1, total/100*h.Percent+(total%100*h.Percent+99)/100)
 	}
+
 	switch {
 	case limit == 0:
 	case h.What == "success" && ended-failed >= limit:

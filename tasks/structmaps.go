@@ -22,14 +22,17 @@ func (f *format) unpackStructMaps(b []byte, v any) error {
 	if to.IsNil() {
 		return fmt.Errorf("decode into %T: want a pointer that is not nil", v)
 	}
+
 	// SetMapIndex panics if a key is not comparable.
 	return recovered("decode into", to.Type(), func() error { return f.decodeValue(b, to.Elem(), 0) })
 }
 
 func (f *format) decodeValue(b []byte, v reflect.Value, depth int) error {
 	t := v.Type()
+	isNil := len(b) == 1 && b[0] == nilValue
+	isMissing := len(b) == 0 && depth > 0
 	switch {
-	case len(b) == 0 && depth > 0, len(b) == 1 && b[0] == 0xc0: // nil
+	case isNil || isMissing:
 		v.SetZero()
 		return nil
 	case !planOf(t).structMaps:
@@ -37,32 +40,38 @@ func (f *format) decodeValue(b []byte, v reflect.Value, depth int) error {
 	case depth > maxInspected:
 		return errNested
 	}
+
 	depth++
 	switch t.Kind() {
 	case reflect.Pointer:
 		v.Set(reflect.New(t.Elem()))
 		return f.decodeValue(b, v.Elem(), depth)
+
 	case reflect.Slice, reflect.Array:
 		var list []codec.Raw
 		if err := f.unpack(b, &list); err != nil {
 			return err
 		}
+
 		if t.Kind() == reflect.Slice {
 			v.Set(reflect.MakeSlice(t, len(list), len(list)))
 		}
 		if len(list) != v.Len() {
 			return fmt.Errorf("decode into %v: got %d elements", t, len(list))
 		}
+
 		for i, e := range list {
 			if err := f.decodeValue(e, v.Index(i), depth); err != nil {
 				return err
 			}
 		}
+
 	case reflect.Map:
 		elements := reflect.New(reflect.MapOf(t.Key(), rawType))
 		if err := f.unpack(b, elements.Interface()); err != nil {
 			return err
 		}
+
 		v.Set(reflect.MakeMap(t))
 		for i := elements.Elem().MapRange(); i.Next(); {
 			e := reflect.New(t.Elem()).Elem()
@@ -71,11 +80,13 @@ func (f *format) decodeValue(b []byte, v reflect.Value, depth int) error {
 			}
 			v.SetMapIndex(i.Key(), e)
 		}
+
 	default: // a struct, since no other kind contains maps of structs
 		var fields map[string]codec.Raw
 		if err := f.unpack(b, &fields); err != nil {
 			return err
 		}
+
 		for name, e := range fields {
 			index, ok := planOf(t).fields[name]
 			if !ok && f.handle.ErrorIfNoField {
@@ -84,6 +95,7 @@ func (f *format) decodeValue(b []byte, v reflect.Value, depth int) error {
 			if !ok {
 				continue
 			}
+
 			if err := f.decodeValue(e, fieldOf(v, index), depth); err != nil {
 				return err
 			}

@@ -1,7 +1,6 @@
 package tasks
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -45,19 +44,25 @@ func (t Target) Several() bool {
 
 // One reports whether the target is any one of the workers that match.
 func (t Target) One() bool {
-	return len(t.On) == 0 && !t.All && t.Percent == 0 && (t.N == 1 || t.N == 0 && t.Where == "")
+	if len(t.On) > 0 || t.All || t.Percent != 0 {
+		return false
+	}
+	return t.N == 1 || t.N == 0 && t.Where == ""
 }
 
 // Validate returns an error if fields of t contradict each other.
 func (t Target) Validate() error {
+	hasNumber := t.N > 0 || t.Percent > 0
+	shareInRange := t.Percent >= 0 && t.Percent <= 100
+
 	switch {
 	case t.All && (len(t.On) > 0 || t.Where != ""):
 		return fmt.Errorf("%w: all excludes on and where; want one of the three", ErrBadTarget)
-	case len(t.On) > 0 && (t.Where != "" || t.N > 0 || t.Percent > 0):
+	case len(t.On) > 0 && (t.Where != "" || hasNumber):
 		return fmt.Errorf("%w: on excludes where and n; it already names the workers", ErrBadTarget)
 	case t.N < 0:
 		return fmt.Errorf("%w: n is %d; want at least 1, or 0 for every match", ErrBadTarget, t.N)
-	case t.Percent < 0 || t.Percent > 100 || t.Percent > 0 && t.N > 0:
+	case !shareInRange || t.Percent > 0 && t.N > 0:
 		return fmt.Errorf("%w: the share is %d%%; want 1 to 100, without n", ErrBadTarget, t.Percent)
 	case t.Force && len(t.On) == 0:
 		return fmt.Errorf("%w: force reaches unavailable workers by name only; add on", ErrBadTarget)
@@ -143,7 +148,12 @@ const DefaultGiveUp = 10 * time.Minute
 
 // DefaultOptions returns the options of a submission without flags.
 func DefaultOptions() Options {
-	return Options{Attempts: DefaultAttempts, Slots: 1, RetryWait: 100 * time.Millisecond, WaitWorkers: 10 * time.Second}
+	return Options{
+		Attempts:    DefaultAttempts,
+		Slots:       1,
+		RetryWait:   100 * time.Millisecond,
+		WaitWorkers: 10 * time.Second,
+	}
 }
 
 // Search returns the condition of a run that halts after a number of successes, or nil for other runs.
@@ -167,6 +177,7 @@ func (o Options) Validate() error {
 	if _, err := ParseResources(o.Need); err != nil {
 		return fmt.Errorf("%w: need is %.80q; %w", ErrBadOptions, o.Need, err)
 	}
+
 	switch {
 	case o.Name != Line(o.Name):
 		return fmt.Errorf("%w: name is %.80q; want one line of at most %d bytes, without spaces at its ends or two in a row", ErrBadOptions, o.Name, MaxLineBytes)
@@ -192,7 +203,7 @@ func (o Options) Validate() error {
 		return fmt.Errorf("%w: grace is %v; want 0 or more", ErrBadOptions, o.Grace)
 	case len(o.Key) > MaxLineBytes:
 		return fmt.Errorf("%w: key has %d bytes; want at most %d", ErrBadOptions, len(o.Key), MaxLineBytes)
-	case o.Pace != nil && (o.Pace.Limit < 0 || o.Pace.Share < 0 || o.Pace.Pause < 0):
+	case o.Pace != nil && o.Pace.hasNegativeField():
 		return fmt.Errorf("%w: the limit of tasks or their pause is below 0", ErrBadOptions)
 	case o.Ephemeral && (o.Start != nil || o.Key != ""):
 		return fmt.Errorf("%w: an ephemeral task starts at once, and has no key; leave out ephemeral", ErrBadOptions)
@@ -224,5 +235,11 @@ type Submission struct {
 
 // Validate checks the task, the target and the options.
 func (s *Submission) Validate() error {
-	return cmp.Or(s.Task.Validate(), s.Target.Validate(), s.Options.Validate())
+	if err := s.Task.Validate(); err != nil {
+		return err
+	}
+	if err := s.Target.Validate(); err != nil {
+		return err
+	}
+	return s.Options.Validate()
 }

@@ -1,7 +1,6 @@
 package tasks
 
 import (
-	"cmp"
 	"fmt"
 	"io/fs"
 	"path"
@@ -21,9 +20,16 @@ func bad(format string, a ...any) error {
 // kind of t does not use, or whose value prevents the task from running on any worker. The
 // error wraps ErrBadTask and names the field.
 func (t *Task) Validate() error {
-	if err := cmp.Or(t.checkKind(), t.checkFields(), t.checkArgs()); err != nil {
+	if err := t.checkKind(); err != nil {
 		return err
 	}
+	if err := t.checkFields(); err != nil {
+		return err
+	}
+	if err := t.checkArgs(); err != nil {
+		return err
+	}
+
 	if t.InputText != Line(t.InputText) {
 		return bad("input_text is %.80q; want one line of at most %d bytes", t.InputText, MaxLineBytes)
 	}
@@ -35,12 +41,18 @@ func (t *Task) Validate() error {
 	if t.By != Line(t.By) {
 		return bad("the submitting user is %.80q; want one line of at most %d bytes", t.By, MaxLineBytes)
 	}
+
 	return t.checkValues()
 }
 
 // Runnable is the part of Validate that workers repeat. It allows fields that the kind does
 // not use, because tasks of earlier versions may have them.
-func (t *Task) Runnable() error { return cmp.Or(t.checkKind(), t.checkValues()) }
+func (t *Task) Runnable() error {
+	if err := t.checkKind(); err != nil {
+		return err
+	}
+	return t.checkValues()
+}
 
 func (t *Task) checkKind() error {
 	const kinds = "want one of command, file, git, function, js"
@@ -59,7 +71,7 @@ func (t *Task) checkFields() error {
 	// The fields that only some kinds use. The table is local and has plain values: with
 	// functions or reflection, t would move to the heap, which takes a noticeable part of the
 	// time of a short task.
-	for _, f := range []struct {
+	fields := []struct {
 		set      bool
 		kinds    string // that use it
 		required bool   // by the only kind that uses it
@@ -80,7 +92,9 @@ func (t *Task) checkFields() error {
 		{t.NoSubmodules, "git", false, "no_submodules"},
 		{len(t.JobInputs) > 0, "command, file, git", false, "job_inputs"},
 		{t.Source != "", "js", true, "source"},
-	} {
+	}
+
+	for _, f := range fields {
 		switch {
 		case f.set && !strings.Contains(f.kinds, string(t.Kind)):
 			return bad("task.%s means nothing for a %s, only for %s; leave it out", f.name, t.Kind, f.kinds)
@@ -102,6 +116,7 @@ func (t *Task) checkArgs() error {
 			return bad("task.args[%d] is %.80s; the arguments of a file are strings", i, a)
 		}
 	}
+
 	if size > MaxValueBytes {
 		return bad("task.args take %d bytes, at most %d; send them as an input file", size, MaxValueBytes)
 	}
@@ -123,7 +138,17 @@ func (t *Task) checkValues() error {
 			return bad("task.ship needs one input, the blob of the program")
 		}
 	}
-	return cmp.Or(t.checkCommand(), t.checkContents(), t.checkInputs(), t.checkOutputs())
+
+	if err := t.checkCommand(); err != nil {
+		return err
+	}
+	if err := t.checkContents(); err != nil {
+		return err
+	}
+	if err := t.checkInputs(); err != nil {
+		return err
+	}
+	return t.checkOutputs()
 }
 
 func (t *Task) checkCommand() error {
@@ -135,9 +160,11 @@ func (t *Task) checkCommand() error {
 			return bad("argv[%d] %v", i, err)
 		}
 	}
+
 	if err := checkText(t.Shell); err != nil {
 		return bad("shell %v", err)
 	}
+
 	for k, v := range t.Env {
 		if !envName.MatchString(k) {
 			return bad("env has the name %q; want letters, digits and _", k)
@@ -146,6 +173,7 @@ func (t *Task) checkCommand() error {
 			return bad("env %s %v", k, err)
 		}
 	}
+
 	if t.Dir != "" && (!filepath.IsAbs(t.Dir) || strings.ContainsRune(t.Dir, 0)) {
 		return bad("dir is %q; want an absolute path on the worker", t.Dir)
 	}
@@ -164,14 +192,20 @@ func checkText(s string) error {
 }
 
 func (t *Task) checkContents() error {
-	for _, c := range [...]struct {
+	contents := [...]struct {
 		name    string
 		content *Content
-	}{{"stdin", t.Stdin}, {"content", t.Content}, {"tree", t.Tree}} {
+	}{
+		{"stdin", t.Stdin},
+		{"content", t.Content},
+		{"tree", t.Tree},
+	}
+	for _, c := range contents {
 		if err := c.content.validate(); err != nil {
 			return bad("%s %v", c.name, err)
 		}
 	}
+
 	if t.StdinStream != "" && (t.Stdin != nil || !IsHash(t.StdinStream)) {
 		return bad("stdin_stream is %.80q; want 64 hexadecimal digits, and no other standard input", t.StdinStream)
 	}
@@ -194,19 +228,25 @@ func (t *Task) checkInputs() error {
 	if len(t.Inputs) > MaxInputs {
 		return bad("inputs has %d files; want at most %d, pack them into an archive", len(t.Inputs), MaxInputs)
 	}
+
 	seen := map[string]bool{}
 	for i := range t.Inputs {
 		in := &t.Inputs[i]
 		if err := CheckName(in.Name); err != nil {
 			return bad("inputs[%d]: %v", i, err)
 		}
+
 		if seen[path.Clean(in.Name)] {
 			return bad("inputs[%d]: the name %q appears twice", i, in.Name)
 		}
 		seen[path.Clean(in.Name)] = true
-		if in.Mode&^FileModes != 0 || fs.FileMode(in.Mode).Type() == fs.ModeDir|fs.ModeSymlink {
+
+		unknownBits := in.Mode&^FileModes != 0
+		twoTypes := fs.FileMode(in.Mode).Type() == fs.ModeDir|fs.ModeSymlink
+		if unknownBits || twoTypes {
 			return bad("inputs[%d]: mode is %s; want permission bits of a file, a directory or a symbolic link", i, fs.FileMode(in.Mode))
 		}
+
 		if err := in.validate(); err != nil {
 			return bad("inputs[%d]: content %v", i, err)
 		}
@@ -258,6 +298,7 @@ func CheckPath(name string) error {
 	case !filepath.IsLocal(filepath.FromSlash(name)):
 		return fmt.Errorf("the file name %.200q leaves the work directory; want a relative path inside it", name)
 	}
+
 	if n := strings.Count(name, "/") + 1; n > MaxNameParts {
 		return fmt.Errorf("the file name %.40q… is %d directories deep, at most %d; pack it into an archive", name, n, MaxNameParts)
 	}

@@ -40,10 +40,15 @@ func newHandle(mapType reflect.Type) *codec.MsgpackHandle {
 }
 
 func newFormat(h *codec.MsgpackHandle) *format {
+	newPacker := func() any {
+		return &packer{e: codec.NewEncoderBytes(new([]byte), h), buf: make([]byte, 0, 256)}
+	}
+	newUnpacker := func() any { return codec.NewDecoderBytes([]byte{}, h) }
+
 	return &format{
 		handle:    h,
-		packers:   sync.Pool{New: func() any { return &packer{codec.NewEncoderBytes(new([]byte), h), make([]byte, 0, 256)} }},
-		unpackers: sync.Pool{New: func() any { return codec.NewDecoderBytes([]byte{}, h) }},
+		packers:   sync.Pool{New: newPacker},
+		unpackers: sync.Pool{New: newUnpacker},
 	}
 }
 
@@ -52,8 +57,11 @@ var (
 	toAnyKeys = newFormat(newHandle(anyKeys))  // for maps whose keys are not text
 )
 
-// emptyValue is a map without entries in msgpack.
-const emptyValue = 0x80
+// Values of msgpack that take one byte.
+const (
+	emptyValue = 0x80 // a map without entries
+	nilValue   = 0xc0
+)
 
 // Pack encodes v as msgpack. Types that encode themselves (MarshalBinary, MarshalJSON,
 // MarshalText) and messages of protobuf do so. Unexported fields are left out, as in
@@ -62,6 +70,7 @@ func Pack(v any) ([]byte, error) {
 	if v == nil {
 		return plain.pack(v)
 	}
+
 	p := planOf(reflect.TypeOf(v))
 	if p.empty {
 		return []byte{emptyValue}, nil
@@ -71,6 +80,7 @@ func Pack(v any) ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	b, err := p.format.pack(v)
 	if err != nil {
 		if why := obstacleIn(v, true); why != nil {
@@ -83,7 +93,11 @@ func Pack(v any) ([]byte, error) {
 // Unpack decodes the result of Pack into v, a pointer.
 func Unpack(b []byte, v any) error {
 	err := unpack(b, v)
-	if t := reflect.TypeOf(v); err != nil && t != nil && t.Kind() == reflect.Pointer {
+	if err == nil {
+		return nil
+	}
+
+	if t := reflect.TypeOf(v); t != nil && t.Kind() == reflect.Pointer {
 		return fmt.Errorf("%s does not fit into %v: %w", kindOf(b), t.Elem(), err)
 	}
 	return err
@@ -116,14 +130,17 @@ func unpack(b []byte, v any) error {
 	if t == nil || t.Kind() != reflect.Pointer {
 		return plain.unpack(b, v) // the error says what is wrong with v
 	}
+
 	p := planOf(t.Elem())
 	if p.empty && len(b) == 1 && b[0] == emptyValue {
 		return nil
 	}
+
 	err := p.decode(p.format, b, v)
 	if err == nil || p.format == plain {
 		return err
 	}
+
 	// The first versions encoded all values in the plain format.
 	if to := reflect.ValueOf(v); !to.IsNil() {
 		older := reflect.New(t.Elem())
@@ -151,6 +168,7 @@ func (f *format) pack(v any) ([]byte, error) {
 	if err := recovered("encode", reflect.TypeOf(v), func() error { return p.e.Encode(v) }); err != nil {
 		return nil, err
 	}
+
 	b := bytes.Clone(p.buf)
 	if cap(p.buf) <= maxPackerBytes {
 		f.packers.Put(p)
@@ -162,11 +180,13 @@ func (f *format) unpack(b []byte, v any) error {
 	if b == nil {
 		b = []byte{} // with nil the decoder would keep its last input
 	}
+
 	d := f.unpackers.Get().(*codec.Decoder)
 	d.ResetBytes(b)
 	if err := recovered("decode into", reflect.TypeOf(v), func() error { return d.Decode(v) }); err != nil {
 		return err
 	}
+
 	d.ResetBytes([]byte{}) // so that b can be freed
 	f.unpackers.Put(d)
 	return nil

@@ -16,6 +16,7 @@ func JSONWord(s string) json.RawMessage {
 		b, _ := encodeJSON(s) // encoding a string never fails
 		return b
 	}
+
 	b := []byte{'"'}
 	for i := range len(s) {
 		switch c := s[i]; {
@@ -38,13 +39,15 @@ func Word(arg json.RawMessage) (string, error) {
 	if !isUTF8 { // package json accepts only UTF-8, so decode each byte as a character of Latin-1
 		arg, _ = charmap.ISO8859_1.NewDecoder().Bytes(arg)
 	}
+
 	var s *string
-	if json.Unmarshal(arg, &s) != nil || s == nil {
+	if err := json.Unmarshal(arg, &s); err != nil || s == nil {
 		return "", errNoString
 	}
 	if isUTF8 {
 		return *s, nil
 	}
+
 	word, err := charmap.ISO8859_1.NewEncoder().String(*s)
 	if err != nil {
 		return "", errNoString
