@@ -30,7 +30,8 @@ type dialing struct {
 // finish passes the outcome to the callers of Connect. Only the first call has an effect.
 func (d *dialing) finish(l *Link, err error) {
 	d.once.Do(func() {
-		d.link, d.err = l, err
+		d.link = l
+		d.err = err
 		close(d.done)
 	})
 }
@@ -44,7 +45,8 @@ func (h *Hub) Connect(ctx context.Context, node string) (*Link, error) {
 	if d != nil {
 		select {
 		case <-d.done:
-			l, err = d.link, d.err
+			l = d.link
+			err = d.err
 		case <-ctx.Done():
 			h.giveUp(d)
 			err = context.Cause(ctx)
@@ -53,6 +55,7 @@ func (h *Hub) Connect(ctx context.Context, node string) (*Link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to node %q: %w", node, err)
 	}
+
 	return l.wait(ctx)
 }
 
@@ -63,6 +66,7 @@ func (l *Link) wait(ctx context.Context) (*Link, error) {
 	case <-ctx.Done():
 		return nil, fmt.Errorf("connect to node %q: %w", l.peer.Node, context.Cause(ctx))
 	}
+
 	if err := l.Err(); err != nil {
 		return nil, err
 	}
@@ -83,7 +87,9 @@ func (l *Link) usable() bool {
 func (h *Hub) linkOrDial(node string) (*Link, *dialing, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	l, d := h.links[node], h.dials[node]
+
+	l := h.links[node]
+	d := h.dials[node]
 	switch {
 	case l != nil && l.Err() == nil:
 		return l, nil, nil
@@ -99,8 +105,14 @@ func (h *Hub) linkOrDial(node string) (*Link, *dialing, error) {
 	case l == nil && len(h.links) >= h.cfg.MaxLinks:
 		return nil, nil, fmt.Errorf("%w: %d here", ErrTooManyLinks, h.cfg.MaxLinks)
 	}
+
 	ctx, cancel := context.WithTimeout(h.ctx, dialTimeout)
-	d = &dialing{node: node, cancel: cancel, done: make(chan struct{}), callers: 1}
+	d = &dialing{
+		node:    node,
+		cancel:  cancel,
+		done:    make(chan struct{}),
+		callers: 1,
+	}
 	h.dials[node] = d
 	h.wg.Go(func() { h.dial(ctx, d) })
 	return nil, d, nil
@@ -110,6 +122,7 @@ func (h *Hub) linkOrDial(node string) (*Link, *dialing, error) {
 func (h *Hub) giveUp(d *dialing) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	d.callers--
 	if d.callers == 0 && h.dials[d.node] == d {
 		d.cancel()
@@ -120,6 +133,7 @@ func (h *Hub) giveUp(d *dialing) {
 // dial opens a connection to the node, does the handshake and runs the link.
 func (h *Hub) dial(ctx context.Context, d *dialing) {
 	defer d.cancel()
+
 	l, err := h.open(ctx, d)
 	if errors.Is(err, ErrCollision) {
 		// The other node has already sent the hello of its own dial. Wait for that link.
@@ -129,11 +143,13 @@ func (h *Hub) dial(ctx context.Context, d *dialing) {
 		case <-time.After(handshakeTimeout):
 		}
 	}
+
 	h.mu.Lock()
 	if h.dials[d.node] == d {
 		delete(h.dials, d.node)
 	}
 	h.mu.Unlock()
+
 	d.finish(l, err)
 	if l != nil {
 		l.run()
@@ -145,10 +161,12 @@ func (h *Hub) open(ctx context.Context, d *dialing) (*Link, error) {
 	if d.node == h.cfg.Self.Node {
 		return h.openSelf()
 	}
+
 	conn, err := h.cfg.Dial(ctx, d.node)
 	if err != nil {
 		return nil, cause(ctx, err)
 	}
+
 	h.mu.Lock()
 	if ctx.Err() != nil { // also after addLocked has accepted a link of the node
 		h.mu.Unlock()
@@ -165,9 +183,11 @@ func (h *Hub) open(ctx context.Context, d *dialing) (*Link, error) {
 	if err == nil {
 		err = h.check(conn, peer)
 	}
-	if !stop() && err == nil {
+	interrupted := !stop()
+	if interrupted && err == nil {
 		err = ctx.Err()
 	}
+
 	h.mu.Lock()
 	d.greeted = false
 	var l *Link
@@ -175,10 +195,12 @@ func (h *Hub) open(ctx context.Context, d *dialing) (*Link, error) {
 		l, err = h.addLocked(conn, peer, true)
 	}
 	h.mu.Unlock()
+
 	if err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("at %s: %w", conn.RemoteAddr(), cause(ctx, err))
 	}
+
 	h.dialed.Add(1)
 	return l, nil
 }
@@ -205,13 +227,14 @@ func (h *Hub) listen() {
 // receive starts the handshake for an accepted connection.
 func (h *Hub) receive(conn net.Conn) {
 	h.mu.Lock()
-	ok := !h.closed && h.handshakes < maxHandshakes
-	if ok {
+	admitted := !h.closed && h.handshakes < maxHandshakes
+	if admitted {
 		h.handshakes++
 		h.wg.Go(func() { h.answer(conn) })
 	}
 	h.mu.Unlock()
-	if !ok {
+
+	if !admitted {
 		h.refused.Add(1)
 		conn.Close()
 	}
@@ -223,6 +246,7 @@ func (h *Hub) answer(conn net.Conn) {
 	stop := context.AfterFunc(h.ctx, func() { hangUp(conn) })
 	peer, err := h.readDialer(conn)
 	stop()
+
 	h.mu.Lock()
 	h.handshakes--
 	var l *Link
@@ -232,14 +256,17 @@ func (h *Hub) answer(conn net.Conn) {
 		l, err = h.addLocked(conn, peer, false)
 	}
 	h.mu.Unlock()
+
 	if err != nil {
 		h.refuse(conn, err)
 		return
 	}
+
 	h.accepted.Add(1)
 	if _, err := conn.Write(appendHello(nil, self)); err != nil {
 		l.fail(fmt.Errorf("link to node %q: %w", peer.Name, err))
 	}
+
 	l.run()
 }
 
@@ -248,11 +275,14 @@ func (h *Hub) readDialer(conn net.Conn) (*hello, error) {
 	if err := readPreamble(conn); err != nil {
 		return nil, err
 	}
+
 	peer, err := readHello(conn)
 	if err != nil {
 		return nil, err
 	}
-	if err := peer.checkCompatible(&hello{Hello: h.cfg.Self, min: minVersion, max: maxVersion}); err != nil {
+
+	self := &hello{Hello: h.cfg.Self, min: minVersion, max: maxVersion}
+	if err := peer.checkCompatible(self); err != nil {
 		return nil, err
 	}
 	return peer, h.check(conn, peer)
@@ -261,10 +291,12 @@ func (h *Hub) readDialer(conn net.Conn) (*hello, error) {
 // refuse closes a connection. If the dialer speaks the protocol, it receives the reason.
 func (h *Hub) refuse(conn net.Conn, err error) {
 	h.refused.Add(1)
+
 	if !errors.Is(err, ErrNotALink) {
 		conn.Write(appendClose(nil, err)) // best effort; the connection is closed anyway
 	}
 	conn.Close()
+
 	if !errors.Is(err, ErrCollision) {
 		h.logf("DEBUG", "link refused: addr=%s error=%q", conn.RemoteAddr(), err)
 	}
@@ -272,7 +304,12 @@ func (h *Hub) refuse(conn net.Conn, err error) {
 
 // nextHello returns the next hello of this node.
 func (h *Hub) nextHello() *hello {
-	return &hello{Hello: h.cfg.Self, min: minVersion, max: maxVersion, serial: h.serial.Add(1)}
+	return &hello{
+		Hello:  h.cfg.Self,
+		min:    minVersion,
+		max:    maxVersion,
+		serial: h.serial.Add(1),
+	}
 }
 
 // addLocked creates the link to the peer, which replaces an older link. It returns ErrCollision if both
@@ -281,20 +318,28 @@ func (h *Hub) nextHello() *hello {
 //     that has not sent its hello yet may never reach the other node, so addLocked ends it.
 //   - The peer sent this hello before that of the older link, which stays.
 func (h *Hub) addLocked(conn net.Conn, peer *hello, dialed bool) (*Link, error) {
-	old, d := h.links[peer.Node], h.dials[peer.Node]
+	old := h.links[peer.Node]
+	d := h.dials[peer.Node]
+	ownHelloSent := !dialed && d != nil && d.greeted
+	oldIsUp := old != nil && old.Err() == nil
+	helloIsStale := oldIsUp && old.peer.Boot == peer.Boot && old.peer.serial > peer.serial
+
 	switch {
-	case !dialed && d != nil && d.greeted && h.cfg.Self.Node < peer.Node:
+	case ownHelloSent && h.cfg.Self.Node < peer.Node:
 		return nil, ErrCollision
 	case h.closed:
 		return nil, ErrClosed
-	case old != nil && old.Err() == nil && old.peer.Boot == peer.Boot && old.peer.serial > peer.serial:
+	case helloIsStale:
 		return nil, ErrCollision
 	case old == nil && len(h.links) >= h.cfg.MaxLinks:
 		return nil, fmt.Errorf("%w: %d at %q", ErrTooManyLinks, h.cfg.MaxLinks, h.cfg.Self.Name)
 	}
+
 	l := newLink(h, conn, peer, dialed)
 	h.links[peer.Node] = l
 	l.prev = old
+
+	// The callers that wait for this node's own dial get the accepted link.
 	if d != nil && !dialed {
 		delete(h.dials, peer.Node)
 		d.finish(l, nil)
@@ -314,14 +359,20 @@ func (h *Hub) addLocked(conn net.Conn, peer *hello, dialed bool) (*Link, error) 
 func (h *Hub) openSelf() (*Link, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	if h.closed {
 		return nil, ErrClosed
 	}
+
 	a, b := net.Pipe()
-	near, far := newLink(h, a, h.nextHello(), true), newLink(h, b, h.nextHello(), false)
-	near.peer.rights, far.peer.rights = AllRights, AllRights
+	near := newLink(h, a, h.nextHello(), true)
+	far := newLink(h, b, h.nextHello(), false)
+	near.peer.rights = AllRights
+	far.peer.rights = AllRights
 	far.workerEnd = true
-	near.prev, h.links[h.cfg.Self.Node] = h.links[h.cfg.Self.Node], near
+
+	near.prev = h.links[h.cfg.Self.Node]
+	h.links[h.cfg.Self.Node] = near
 	h.wg.Go(far.run)
 	return near, nil
 }

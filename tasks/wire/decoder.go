@@ -15,7 +15,10 @@ type decoder struct {
 }
 
 // fail marks the body as malformed.
-func (d *decoder) fail() { d.b, d.bad = nil, true }
+func (d *decoder) fail() {
+	d.b = nil
+	d.bad = true
+}
 
 // done reports whether all values were valid and the whole body was read.
 func (d *decoder) done() bool { return !d.bad && len(d.b) == 0 }

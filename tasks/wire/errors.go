@@ -62,7 +62,8 @@ var closeCodes = [256]error{
 
 // codeOf returns the number of err, or 1 if it has none.
 func codeOf(err error) byte {
-	return byte(max(1, slices.IndexFunc(closeCodes[:], func(e error) bool { return errors.Is(err, e) })))
+	code := slices.IndexFunc(closeCodes[:], func(e error) bool { return errors.Is(err, e) })
+	return byte(max(1, code))
 }
 
 // PeerError is the reason that the other node gave when it rejected or closed the link.
@@ -82,7 +83,9 @@ func (e *PeerError) Unwrap() error { return cmp.Or(closeCodes[e.Code], ErrPeerCl
 
 func appendClose(b []byte, err error) []byte {
 	b, at := begin(b, typeClose)
-	return end(append(append(b, codeOf(err)), tasks.Cut(err.Error(), MaxTextBytes)...), at)
+	b = append(b, codeOf(err))
+	b = append(b, tasks.Cut(err.Error(), MaxTextBytes)...)
+	return end(b, at)
 }
 
 func decodeClose(b []byte) error {

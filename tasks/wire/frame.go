@@ -36,6 +36,19 @@ const (
 	outputBytes = 32 << 10 // most output in one frame
 )
 
+// The flags of an offer.
+const (
+	flagAtMostOnce = 1 << 0
+	flagDurable    = 1 << 1
+	offerFlags     = flagAtMostOnce | flagDurable
+)
+
+// The flags of a ping.
+const (
+	flagAnswerNow = 1 << 0
+	flagDraining  = 1 << 1
+)
+
 // frameType is the fifth byte of a frame. New types get new numbers; a number never changes its
 // meaning.
 type frameType uint8
@@ -186,6 +199,11 @@ func end(b []byte, body int) []byte {
 	return b
 }
 
+// decodeHeader reads the type of a frame and the length of its body. b has at least headerBytes.
+func decodeHeader(b []byte) (t frameType, bodyBytes uint32) {
+	return frameType(b[headerBytes-1]), binary.BigEndian.Uint32(b)
+}
+
 func appendKey(b []byte, k Key) []byte {
 	return binary.BigEndian.AppendUint32(append(b, k.Task[:]...), k.N)
 }
@@ -193,7 +211,9 @@ func appendKey(b []byte, k Key) []byte {
 // appendKeyed appends a frame that has a key and a value.
 func appendKeyed(b []byte, t frameType, k Key, value ...byte) []byte {
 	b, at := begin(b, t)
-	return end(append(appendKey(b, k), value...), at)
+	b = appendKey(b, k)
+	b = append(b, value...)
+	return end(b, at)
 }
 
 func appendOffer(b []byte, o *Offer) []byte {
@@ -203,7 +223,7 @@ func appendOffer(b []byte, o *Offer) []byte {
 	b = binary.BigEndian.AppendUint32(b, o.Index)
 	b = binary.BigEndian.AppendUint32(b, o.Slots)
 	b = binary.BigEndian.AppendUint16(b, uint16(o.Priority))
-	b = append(b, boolByte(o.AtMostOnce)|boolByte(o.Durable)<<1)
+	b = append(b, flagIf(o.AtMostOnce, flagAtMostOnce)|flagIf(o.Durable, flagDurable))
 	b = binary.BigEndian.AppendUint64(b, uint64(max(o.Timeout, 0)))
 	return end(append(b, o.Spec...), at)
 }
@@ -215,11 +235,13 @@ func decodeOffer(b []byte, o *Offer) bool {
 	o.Index = d.u32()
 	o.Slots = d.u32()
 	o.Priority = int16(d.u16())
-	f := d.u8()
-	o.AtMostOnce, o.Durable = f&1 != 0, f&2 != 0
+	flags := d.u8()
+	o.AtMostOnce = flags&flagAtMostOnce != 0
+	o.Durable = flags&flagDurable != 0
 	o.Timeout = time.Duration(d.u64())
 	o.Spec = d.b
-	return !d.bad && f <= 3 && o.Timeout >= 0
+
+	return !d.bad && flags&^offerFlags == 0 && o.Timeout >= 0
 }
 
 func appendOutput(b []byte, k Key, s Stream, out []byte) []byte {
@@ -233,6 +255,7 @@ func appendList[T any](b []byte, t frameType, list []T, appendElement func([]byt
 	for {
 		part := list[:min(len(list), listItems)]
 		list = list[len(part):]
+
 		var at int
 		b, at = begin(b, t)
 		b = append(b, boolByte(len(list) > 0))
@@ -240,6 +263,7 @@ func appendList[T any](b []byte, t frameType, list []T, appendElement func([]byt
 			b = appendElement(b, v)
 		}
 		b = end(b, at)
+
 		if len(list) == 0 {
 			return b
 		}
@@ -247,11 +271,14 @@ func appendList[T any](b []byte, t frameType, list []T, appendElement func([]byt
 }
 
 func appendState(b []byte, s AttemptState) []byte {
-	return binary.BigEndian.AppendUint64(append(appendKey(b, s.Key), byte(s.State)), s.From)
+	b = appendKey(b, s.Key)
+	b = append(b, byte(s.State))
+	return binary.BigEndian.AppendUint64(b, s.From)
 }
 
 func appendHeld(b []byte, h Held) []byte {
-	b = binary.BigEndian.AppendUint64(appendKey(b, h.Key), h.Received)
+	b = appendKey(b, h.Key)
+	b = binary.BigEndian.AppendUint64(b, h.Received)
 	return binary.BigEndian.AppendUint64(b, h.Taken)
 }
 
@@ -273,16 +300,28 @@ func appendPing(b []byte, p *ping) []byte {
 	b = binary.BigEndian.AppendUint32(b, p.load.Slots)
 	b = binary.BigEndian.AppendUint32(b, p.load.Busy)
 	b = binary.BigEndian.AppendUint32(b, p.load.Queued)
-	return end(append(b, boolByte(p.answerNow)|boolByte(p.load.Draining)<<1), at)
+	b = append(b, flagIf(p.answerNow, flagAnswerNow)|flagIf(p.load.Draining, flagDraining))
+	return end(b, at)
 }
 
 func decodePing(b []byte, p *ping) bool {
 	d := decoder{b: b}
-	p.stamp, p.echo, p.echoAge = d.u64(), d.u64(), d.u64()
-	p.load.Slots, p.load.Busy, p.load.Queued = d.u32(), d.u32(), d.u32()
-	f := d.u8()
-	p.answerNow, p.load.Draining = f&1 != 0, f&2 != 0
+	p.stamp = d.u64()
+	p.echo = d.u64()
+	p.echoAge = d.u64()
+	p.load.Slots = d.u32()
+	p.load.Busy = d.u32()
+	p.load.Queued = d.u32()
+	flags := d.u8()
+	p.answerNow = flags&flagAnswerNow != 0
+	p.load.Draining = flags&flagDraining != 0
+
 	return d.done() && p.stamp != 0
+}
+
+// flagIf returns flag if set is true, and else 0.
+func flagIf(set bool, flag byte) byte {
+	return boolByte(set) * flag
 }
 
 func boolByte(v bool) byte {

@@ -34,10 +34,17 @@ const maxHelloText = 1000
 
 // validate returns an error for an invalid field.
 func (h *Hello) validate() error {
-	for _, f := range [...]struct {
+	fields := [...]struct {
 		name, value string
 		required    bool
-	}{{"cluster", h.Cluster, true}, {"node", h.Node, true}, {"boot", h.Boot, true}, {"name", h.Name, false}} {
+	}{
+		{"cluster", h.Cluster, true},
+		{"node", h.Node, true},
+		{"boot", h.Boot, true},
+		{"name", h.Name, false},
+	}
+
+	for _, f := range fields {
 		switch {
 		case f.value == "" && f.required:
 			return fmt.Errorf("%s is empty; want a word", f.name)
@@ -61,7 +68,8 @@ type hello struct {
 
 func appendHello(b []byte, h *hello) []byte {
 	b, at := begin(b, typeHello)
-	b = binary.BigEndian.AppendUint64(append(b, h.min, h.max), h.serial)
+	b = append(b, h.min, h.max)
+	b = binary.BigEndian.AppendUint64(b, h.serial)
 	for _, s := range [...]string{h.Cluster, h.Node, h.Boot, h.Name} {
 		b = appendBytes(b, s)
 	}
@@ -72,7 +80,11 @@ func appendHello(b []byte, h *hello) []byte {
 func decodeHello(b []byte) (*hello, error) {
 	d := decoder{b: b}
 	h := &hello{min: d.u8(), max: d.u8(), serial: d.u64()}
-	h.Cluster, h.Node, h.Boot, h.Name = d.text(), d.text(), d.text(), d.text()
+	h.Cluster = d.text()
+	h.Node = d.text()
+	h.Boot = d.text()
+	h.Name = d.text()
+
 	if d.bad {
 		return nil, fmt.Errorf("%w: hello is cut off", ErrMalformed)
 	}
@@ -88,10 +100,13 @@ func readHello(r io.Reader) (*hello, error) {
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, err
 	}
-	t, n := frameType(head[4]), binary.BigEndian.Uint32(head[:])
-	if n > MaxHelloBytes || (t != typeHello && t != typeClose) {
+
+	t, n := decodeHeader(head[:])
+	ofHandshake := t == typeHello || t == typeClose
+	if n > MaxHelloBytes || !ofHandshake {
 		return nil, fmt.Errorf("%w: it answered %q", ErrNotALink, head)
 	}
+
 	body := make([]byte, n)
 	if _, err := io.ReadFull(r, body); err != nil {
 		return nil, err
@@ -134,6 +149,7 @@ func greet(conn net.Conn, self *hello, node string) (*hello, error) {
 	if _, err := conn.Write(appendHello([]byte(Preamble), self)); err != nil {
 		return nil, err
 	}
+
 	h, err := readHello(conn)
 	switch {
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
@@ -141,6 +157,7 @@ func greet(conn net.Conn, self *hello, node string) (*hello, error) {
 	case err != nil:
 		return nil, err
 	}
+
 	if err := h.checkCompatible(self); err != nil {
 		return nil, err
 	}

@@ -127,12 +127,14 @@ func NewHub(cfg Config) (*Hub, error) {
 		cfg.Load = func() Load { return Load{} }
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, log.New(io.Discard, "", 0))
+
 	if err := cfg.Self.validate(); err != nil {
 		return nil, fmt.Errorf("config: Self: %w", err)
 	}
 	if cfg.Lease < 2*cfg.KeepAlive {
 		return nil, fmt.Errorf("config: Lease is %v; want at least twice KeepAlive, %v", cfg.Lease, 2*cfg.KeepAlive)
 	}
+
 	h := &Hub{
 		cfg:   cfg,
 		epoch: time.Now().Add(-1), // so that no stamp is 0
@@ -147,9 +149,11 @@ func NewHub(cfg Config) (*Hub, error) {
 func (h *Hub) Start() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	if h.started || h.closed {
 		return
 	}
+
 	h.started = true
 	if h.cfg.Listener != nil {
 		h.wg.Go(h.listen)
@@ -170,6 +174,7 @@ func (h *Hub) Get(node string) *Link {
 // Stats returns the current counters.
 func (h *Hub) Stats() HubStats {
 	var s HubStats
+
 	h.mu.Lock()
 	for _, l := range h.links {
 		if l.usable() {
@@ -177,10 +182,19 @@ func (h *Hub) Stats() HubStats {
 		}
 	}
 	h.mu.Unlock()
-	s.Accepted, s.Dialed = h.accepted.Load(), h.dialed.Load()
-	s.Refused, s.Malformed, s.Forbidden = h.refused.Load(), h.malformed.Load(), h.forbidden.Load()
+
+	s.Accepted = h.accepted.Load()
+	s.Dialed = h.dialed.Load()
+	s.Refused = h.refused.Load()
+	s.Malformed = h.malformed.Load()
+	s.Forbidden = h.forbidden.Load()
 	t := &h.traffic
-	s.Traffic = Traffic{t.framesIn.Load(), t.bytesIn.Load(), t.framesOut.Load(), t.bytesOut.Load()}
+	s.Traffic = Traffic{
+		FramesIn:  t.framesIn.Load(),
+		BytesIn:   t.bytesIn.Load(),
+		FramesOut: t.framesOut.Load(),
+		BytesOut:  t.bytesOut.Load(),
+	}
 	return s
 }
 
@@ -193,13 +207,17 @@ func (h *Hub) Close() error {
 	h.closed = true
 	links := slices.Collect(maps.Values(h.links))
 	h.mu.Unlock()
+
 	h.cancel(ErrClosed)
+
 	var err error
 	if first && h.cfg.Listener != nil {
-		if err = h.cfg.Listener.Close(); errors.Is(err, net.ErrClosed) {
+		err = h.cfg.Listener.Close()
+		if errors.Is(err, net.ErrClosed) {
 			err = nil
 		}
 	}
+
 	for _, l := range links {
 		l.Close(ErrClosed)
 	}

@@ -82,19 +82,29 @@ type Link struct {
 
 func newLink(h *Hub, conn net.Conn, peer *hello, dialed bool) *Link {
 	l := &Link{
-		hub: h, conn: conn, peer: *peer, dialed: dialed,
-		ready: make(chan struct{}), ended: make(chan struct{}),
-		withOutput: make(map[Key]struct{}), traffic: new(counters),
-		pingDue: true, // the first ping goes out at once
+		hub:        h,
+		conn:       conn,
+		peer:       *peer,
+		dialed:     dialed,
+		ready:      make(chan struct{}),
+		ended:      make(chan struct{}),
+		withOutput: make(map[Key]struct{}),
+		traffic:    new(counters),
+		pingDue:    true, // the first ping goes out at once
 	}
-	l.work.L, l.room.L = &l.mu, &l.mu
+	l.work.L = &l.mu
+	l.room.L = &l.mu
 	if c, ok := conn.(*net.TCPConn); ok {
 		l.raw, _ = c.SyscallConn() // an error means that it is already closed
 	}
+
 	now := h.now()
 	l.heard.Store(int64(now))
-	l.ticked, l.seen, l.lastPing = now, int64(now), now
+	l.ticked = now
+	l.seen = int64(now)
+	l.lastPing = now
 	l.ticker = time.AfterFunc(time.Hour, l.tick) // run sets the time
+
 	if peer.Node != h.cfg.Self.Node {
 		l.traffic = &h.traffic
 	}
@@ -129,12 +139,15 @@ func (l *Link) LastHeard() time.Time { return l.hub.epoch.Add(time.Duration(l.he
 // *PeerError. A nil err stands for ErrClosed.
 func (l *Link) Close(err error) {
 	err = cmp.Or(err, ErrClosed)
+
 	l.mu.Lock()
 	if l.err == nil {
-		l.err, l.closing = err, err
+		l.err = err
+		l.closing = err
 		l.conn.SetDeadline(time.Now().Add(goodbyeTimeout))
 	}
 	l.mu.Unlock()
+
 	l.work.Signal()
 	l.room.Broadcast()
 }
@@ -144,8 +157,10 @@ func (l *Link) fail(err error) {
 	l.mu.Lock()
 	l.err = cmp.Or(l.err, err)
 	l.closing = nil
-	l.control, l.bulk = nil, bytes.Buffer{}
+	l.control = nil
+	l.bulk = bytes.Buffer{}
 	l.mu.Unlock()
+
 	hangUp(l.conn)
 	l.work.Signal()
 	l.room.Broadcast()
@@ -178,24 +193,31 @@ func (l *Link) run() {
 	}
 	l.mu.Unlock()
 	tune(l.conn)
+
+	// The link that this one replaces must be down before this one is up.
 	if l.prev != nil {
 		l.prev.fail(fmt.Errorf("link to node %q: %w", l.peer.Name, ErrReplaced))
 		<-l.prev.ended
 		l.prev = nil
 	}
-	h, peer := l.hub, &l.peer
+
+	h := l.hub
+	peer := &l.peer
 	if !l.workerEnd {
 		h.logf("INFO", "link up: node=%s name=%q boot=%s addr=%s dialed=%t", peer.Node, peer.Name, peer.Boot, l.RemoteAddr(), l.dialed)
 		h.cfg.Events.Up(l)
 	}
 	close(l.ready)
+
 	l.ticker.Reset(h.cfg.KeepAlive / 4)
 	defer l.ticker.Stop()
+
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
 		l.write()
 	}()
+
 	err := l.read()
 	if h.countViolation(err) {
 		l.Close(err) // the other node logs the reason
@@ -203,11 +225,13 @@ func (l *Link) run() {
 	}
 	l.fail(fmt.Errorf("link to node %q: %w", l.peer.Name, err))
 	<-written
+
 	h.logf("INFO", "link down: node=%s name=%q boot=%s error=%q", peer.Node, peer.Name, peer.Boot, l.Err())
 	h.cfg.Events.Down(l, l.Err())
 	if h.cfg.Worker != nil {
 		h.cfg.Worker.LinkDown(l)
 	}
+
 	h.mu.Lock()
 	if h.links[peer.Node] == l {
 		delete(h.links, peer.Node)
@@ -218,33 +242,50 @@ func (l *Link) run() {
 
 // tick closes a silent link and sends the regular ping. It repeats that until the link is down.
 func (l *Link) tick() {
-	cfg, now := &l.hub.cfg, l.hub.now()
+	cfg := &l.hub.cfg
+	now := l.hub.now()
 	// A longer step means that this process or the machine was suspended. The other node was not
 	// silent during that time.
 	step := min(now-l.ticked, cfg.KeepAlive/2)
 	l.ticked = now
 	l.silent += step
 	if heard := l.heard.Load(); heard != l.seen {
-		l.seen, l.silent = heard, 0
+		l.seen = heard
+		l.silent = 0
 	}
+
 	switch {
 	case l.Err() != nil:
 		return
-	case l.silent >= cfg.Lease && (l.silent >= slowLeases*cfg.Lease || !hostAnswers(l.conn, 2*cfg.KeepAlive)):
+	case l.peerIsGone():
 		l.fail(fmt.Errorf("link to node %q: %w for %v", l.peer.Name, ErrSilent, l.silent.Round(cfg.KeepAlive)))
 		return
 	case now-l.lastPing >= cfg.KeepAlive:
 		l.lastPing = now
 		l.SendLoad()
 	}
+
 	l.ticker.Reset(cfg.KeepAlive / 4)
+}
+
+// peerIsGone reports whether the other node has been silent for too long. After one lease it asks the kernel
+// whether the other host still answers. Only tick calls it.
+func (l *Link) peerIsGone() bool {
+	cfg := &l.hub.cfg
+	switch {
+	case l.silent < cfg.Lease:
+		return false
+	case l.silent >= slowLeases*cfg.Lease:
+		return true
+	}
+	return !hostAnswers(l.conn, 2*cfg.KeepAlive)
 }
 
 // countViolation counts err if it is about a malformed or forbidden frame, and reports whether it is.
 func (h *Hub) countViolation(err error) bool {
-	var said *PeerError
+	var peerErr *PeerError
 	switch {
-	case errors.As(err, &said): // the other node closed the link
+	case errors.As(err, &peerErr): // the other node closed the link
 		return false
 	case errors.Is(err, ErrForbidden):
 		h.forbidden.Add(1)

@@ -11,7 +11,9 @@ import (
 // separate frame, because older masters skip unknown frames but reject a result with more fields.
 func appendResult(b []byte, k Key, o *tasks.Outcome) []byte {
 	b, at := begin(b, typeResult)
-	return end(AppendOutcome(appendKey(b, k), o), at)
+	b = appendKey(b, k)
+	b = AppendOutcome(b, o)
+	return end(b, at)
 }
 
 // AppendOutcome appends the encoding of o for links and journals, without its fault. Times
@@ -29,9 +31,14 @@ func AppendOutcome(b []byte, o *tasks.Outcome) []byte {
 	b = appendBytes(b, o.Signal)
 	b = appendBytes(b, o.Text)
 	b = appendBytes(b, o.Value)
-	b = appendCounted(b, o.Outputs, func(b []byte, f tasks.OutputFile) []byte { return appendFile(b, f.Name, f.Mode, &f.Content) })
+
+	b = appendCounted(b, o.Outputs, func(b []byte, f tasks.OutputFile) []byte {
+		return appendFile(b, f.Name, f.Mode, &f.Content)
+	})
 	return appendCounted(b, o.Steps, func(b []byte, s tasks.Step) []byte {
-		b = binary.AppendVarint(appendBytes(appendBytes(b, s.Stage), s.Command), int64(s.Exit))
+		b = appendBytes(b, s.Stage)
+		b = appendBytes(b, s.Command)
+		b = binary.AppendVarint(b, int64(s.Exit))
 		return appendBytes(b, s.Signal)
 	})
 }
@@ -60,6 +67,7 @@ func DecodeOutcome(b []byte, o *tasks.Outcome) bool {
 	o.Signal = d.text()
 	o.Text = d.text()
 	o.Value = d.bytes()
+
 	o.Outputs = list(d, minFileBytes, func() tasks.OutputFile {
 		return tasks.OutputFile{Name: d.text(), Mode: d.mode(), Content: d.content()}
 	})

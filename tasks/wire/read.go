@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"encoding/binary"
 	"fmt"
 	"io"
 	"time"
@@ -20,61 +19,75 @@ const (
 // a header announces.
 func (l *Link) read() error {
 	var (
-		buf   = make([]byte, minReadBytes)
-		w     int // buf[:w] has the received bytes that are not handled yet
-		small int // reads in a row that needed little of buf
+		buf    = make([]byte, minReadBytes)
+		filled int // buf[:filled] has the received bytes that are not handled yet
+		small  int // reads in a row that needed little of buf
 	)
 	for {
-		n, err := l.conn.Read(buf[w:])
+		n, err := l.conn.Read(buf[filled:])
 		if n > 0 {
 			l.heard.Store(int64(l.hub.now()))
 			l.traffic.bytesIn.Add(uint64(n))
 		}
-		w += n
-		r, herr := l.handleAll(buf[:w])
-		if herr != nil {
-			return herr
+		filled += n
+
+		// Frames that arrived with an error are still handled.
+		handled, frameErr := l.handleAll(buf[:filled])
+		if frameErr != nil {
+			return frameErr
 		}
-		if err == io.EOF && r < w {
+		if err == io.EOF && handled < filled {
 			err = io.ErrUnexpectedEOF
 		}
 		if err != nil {
 			return err
 		}
+
+		// Adapt the size of the buffer to the traffic.
 		size := len(buf)
 		switch {
-		case w == size && (r == 0 || size < maxReadBytes):
+		case filled == size && (handled == 0 || size < maxReadBytes):
 			size *= 2
-		case w > size/8:
+		case filled > size/8:
 			small = 0
 		case size > minReadBytes:
-			if small++; small == shrinkAfter {
-				size, small = size/2, 0
+			small++
+			if small == shrinkAfter {
+				size /= 2
+				small = 0
 			}
 		}
-		left := buf[r:w]
+
+		// Move the incomplete frame to the front.
+		left := buf[handled:filled]
 		if size != len(buf) {
 			buf = make([]byte, size)
 		}
-		w = copy(buf, left)
+		filled = copy(buf, left)
+
 	}
 }
 
 // handleAll handles the complete frames in b, and returns the total length of those that it handled.
 func (l *Link) handleAll(b []byte) (int, error) {
-	r, frames := 0, uint64(0)
+	r := 0
+	frames := uint64(0)
 	defer func() { l.traffic.framesIn.Add(frames) }()
+
 	for len(b)-r >= headerBytes {
-		n := int64(binary.BigEndian.Uint32(b[r:]))
+		t, n := decodeHeader(b[r:])
 		if n > MaxFrameBytes {
 			return r, fmt.Errorf("%w: %d bytes announced, at most %d", ErrFrameTooLarge, n, MaxFrameBytes)
 		}
-		body, next := r+headerBytes, r+headerBytes+int(n)
+
+		body := r + headerBytes
+		next := body + int(n)
 		if next > len(b) {
 			break
 		}
+
 		frames++
-		if err := l.handle(frameType(b[r+4]), b[body:next:next]); err != nil {
+		if err := l.handle(t, b[body:next:next]); err != nil {
 			return r, err
 		}
 		r = next
@@ -85,13 +98,18 @@ func (l *Link) handleAll(b []byte) (int, error) {
 // handle checks that the other node may send a frame, decodes it and calls its handler. It
 // ignores frames for a role that this node does not have, and frames of unknown types.
 func (l *Link) handle(t frameType, b []byte) error {
-	right, size, cfg := frameTypes[t].right, frameTypes[t].bytes, &l.hub.cfg
+	cfg := &l.hub.cfg
+	right := frameTypes[t].right
+	size := frameTypes[t].bytes
+	wrongSize := size != 0 && len(b) != size
+	interruptsList := l.listType != 0 && t != l.listType
+
 	ok := true
 	switch {
 	case right&^l.peer.rights != 0:
 		return fmt.Errorf("%w: node %q may not send frames of type %d; a worker token does not let it submit tasks", ErrForbidden, l.peer.Name, t)
-	case size != 0 && len(b) != size, t == typeHello, l.listType != 0 && t != l.listType:
-		ok = false // a hello after the handshake, or a frame between those of a list
+	case wrongSize, interruptsList, t == typeHello: // a hello belongs to the handshake
+		ok = false
 	case right == 0: // an unknown type
 	case right == Submit && cfg.Worker != nil:
 		ok = l.handleFromMaster(t, b, cfg.Worker)
@@ -106,6 +124,7 @@ func (l *Link) handle(t frameType, b []byte) error {
 			cfg.Called(l.peer.Node, [callBytes]byte(b))
 		}
 	}
+
 	if !ok {
 		return fmt.Errorf("%w: type %d, %d bytes", ErrMalformed, t, len(b))
 	}
@@ -153,6 +172,7 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		if !decodeResult(b, &k, &l.outcome) {
 			return false
 		}
+
 		l.outcome.Fault = tasks.FaultUnknown
 		if l.fault.key == k {
 			l.outcome.Fault = l.fault.cause
@@ -160,7 +180,7 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		l.fault = fault{}
 		to.Result(l, k, &l.outcome)
 	case typeFault:
-		l.fault = fault{d.key(), tasks.Fault(d.u8())}
+		l.fault = fault{key: d.key(), cause: tasks.Fault(d.u8())}
 	case typeStarted:
 		to.Started(l, d.key())
 	case typeAccept:
@@ -202,9 +222,11 @@ func stateOf(d decoder) AttemptState {
 func receiveList[T any](l *Link, t frameType, b []byte, size int, list *[]T, decode func(decoder) T, handle func(*Link, []T)) bool {
 	d := decoder{b: b}
 	more := d.flag()
-	if d.bad || len(d.b)%size != 0 || len(*list)+len(d.b)/size > MaxListKeys {
+	tooMany := len(*list)+len(d.b)/size > MaxListKeys
+	if d.bad || len(d.b)%size != 0 || tooMany {
 		return false
 	}
+
 	for len(d.b) > 0 {
 		*list = append(*list, decode(decoder{b: d.next(size)}))
 	}
@@ -212,6 +234,7 @@ func receiveList[T any](l *Link, t frameType, b []byte, size int, list *[]T, dec
 		l.listType = t
 		return true
 	}
+
 	l.listType = 0
 	handle(l, *list)
 	*list = reuse(*list)
@@ -233,19 +256,24 @@ func (l *Link) handlePing(b []byte) bool {
 	if !decodePing(b, &p) {
 		return false
 	}
+
 	now := l.hub.now()
-	if p.echo != 0 && p.echo <= uint64(now) && p.echoAge <= uint64(now)-p.echo {
+	validEcho := p.echo != 0 && p.echo <= uint64(now) && p.echoAge <= uint64(now)-p.echo
+	if validEcho {
 		rtt := max(now-time.Duration(p.echo+p.echoAge), 1)
 		if old := l.RTT(); old != 0 {
 			rtt = old + (rtt-old)/8 // as TCP does, RFC 6298
 		}
 		l.rtt.Store(int64(rtt))
 	}
+
 	l.mu.Lock()
-	l.echo, l.echoAt = p.stamp, now
+	l.echo = p.stamp
+	l.echoAt = now
 	l.echoed = l.echoed || p.echo != 0
 	l.pingDue = l.pingDue || p.answerNow
 	l.mu.Unlock()
+
 	l.work.Signal()
 	l.hub.cfg.Events.Load(l, p.load)
 	return true

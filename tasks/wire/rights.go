@@ -61,6 +61,7 @@ func (h *Hub) check(conn net.Conn, peer *hello) error {
 	if h.cfg.Check == nil {
 		return nil
 	}
+
 	r, err := h.cfg.Check(conn, peer.Hello)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrForbidden, err)
@@ -75,11 +76,14 @@ func (h *Hub) Recheck() {
 	h.mu.Lock()
 	links := slices.Collect(maps.Values(h.links))
 	h.mu.Unlock()
+
 	for _, l := range links {
 		if l.peer.Node == h.cfg.Self.Node || l.Err() != nil {
 			continue
 		}
-		if r, err := h.cfg.Check(l.conn, l.peer.Hello); err != nil || r|Member != l.peer.rights {
+
+		granted, err := h.cfg.Check(l.conn, l.peer.Hello)
+		if err != nil || granted|Member != l.peer.rights {
 			l.fail(fmt.Errorf("%w: the node is no longer accepted, or has other rights now", ErrForbidden))
 		}
 	}

@@ -15,16 +15,16 @@ const (
 
 // send queues the control frame that add appends.
 func (l *Link) send(add func(control []byte) []byte) error {
-	if err := l.lock(); err != nil {
+	if err := l.beginSend(); err != nil {
 		return err
 	}
 	l.control = add(l.control)
-	return l.unlock()
+	return l.endSend()
 }
 
-// lock acquires mu, so that the caller can queue a frame. It returns an error, and does not hold mu,
+// beginSend acquires mu, so that the caller can queue a frame. It returns an error, and does not hold mu,
 // if the link is down.
-func (l *Link) lock() error {
+func (l *Link) beginSend() error {
 	l.mu.Lock()
 	if err := l.err; err != nil {
 		l.mu.Unlock()
@@ -33,13 +33,17 @@ func (l *Link) lock() error {
 	return nil
 }
 
-// unlock releases mu after the caller has queued a frame, and has the frame written. It closes the
+// endSend releases mu after the caller has queued a frame, and has the frame written. It closes the
 // link if too much is pending.
-func (l *Link) unlock() error {
+func (l *Link) endSend() error {
 	l.traffic.framesOut.Add(1)
 	tooMuch := len(l.control)+l.bulk.Len()+l.writing > maxControlBytes
-	done := !tooMuch && l.mayWriteDirectly() && l.writeDirectly()
+	done := false
+	if !tooMuch && l.mayWriteDirectlyLocked() {
+		done = l.writeDirectlyLocked()
+	}
 	l.mu.Unlock()
+
 	if done {
 		return nil
 	}
@@ -83,14 +87,16 @@ const (
 // collected and written behind other frames, at the latest with the next ping. They are written at
 // once if there are many, or if the worker has to keep many bytes until they arrive.
 func (l *Link) SendAck(k Key, weight int) error {
-	if err := l.lock(); err != nil {
+	if err := l.beginSend(); err != nil {
 		return err
 	}
+
 	l.acks = append(l.acks, k)
 	l.weight += weight
 	flush := len(l.acks) >= maxAcks || l.weight >= maxAckWeight
 	l.flushAcks = l.flushAcks || flush
 	l.mu.Unlock()
+
 	if flush {
 		l.work.Signal()
 	}
@@ -105,26 +111,33 @@ const (
 	directBytes = 512
 )
 
-// mayWriteDirectly reports whether the sender writes its frame itself. This saves a switch between
+// mayWriteDirectlyLocked reports whether the sender writes its frame itself. This saves a switch between
 // goroutines when the other node waits for this one frame. The caller holds mu.
-func (l *Link) mayWriteDirectly() bool {
-	return l.waiting && !l.directWrite && l.raw != nil && len(l.control) <= bulkBatch && l.bulk.Len() == 0 && !l.pingDue &&
-		l.last <= directBytes && l.hub.now()-l.wrote > directAfter
+func (l *Link) mayWriteDirectlyLocked() bool {
+	writerIsIdle := l.waiting && !l.directWrite
+	onlyControl := len(l.control) <= bulkBatch && l.bulk.Len() == 0 && !l.pingDue
+	if !writerIsIdle || !onlyControl || l.raw == nil {
+		return false
+	}
+	return l.last <= directBytes && l.hub.now()-l.wrote > directAfter
 }
 
-// writeDirectly writes the pending frames as far as the socket accepts them at once. It reports
+// writeDirectlyLocked writes the pending frames as far as the socket accepts them at once. It reports
 // whether nothing is left for the writer. The caller holds mu, which is released during the write.
-func (l *Link) writeDirectly() (done bool) {
+func (l *Link) writeDirectlyLocked() (done bool) {
 	l.directWrite = true
-	batch := l.takeControl()
+	batch := l.takeControlLocked()
 	l.mu.Unlock()
+
 	n := writeNow(l.raw, batch)
 	l.mu.Lock()
 	l.directWrite = false
-	l.wrote, l.last = l.hub.now(), len(batch)
+	l.wrote = l.hub.now()
+	l.last = len(batch)
 	l.writes++
 	l.directWrites++
 	l.traffic.bytesOut.Add(uint64(n))
+
 	switch {
 	case l.err != nil && l.closing == nil: // the link has failed, and its frames are dropped
 	case n < len(batch):
@@ -132,7 +145,7 @@ func (l *Link) writeDirectly() (done bool) {
 	case cap(batch) <= maxKeepBytes && l.spare == nil:
 		l.spare = batch[:0]
 	}
-	return !l.pending()
+	return !l.pendingLocked()
 }
 
 // SendStarted says that the attempt runs. It arrives before the attempt's output.
@@ -155,7 +168,8 @@ func (l *Link) SendAccept(k Key, queued bool) error {
 
 // SendReject says why this node cannot run the attempt. Text beyond MaxTextBytes is cut off.
 func (l *Link) SendReject(k Key, c tasks.Code, text string) error {
-	return l.sendKeyed(typeReject, k, append([]byte{byte(c)}, tasks.Cut(text, MaxTextBytes)...)...)
+	value := append([]byte{byte(c)}, tasks.Cut(text, MaxTextBytes)...)
+	return l.sendKeyed(typeReject, k, value...)
 }
 
 // SendRecall asks for attempts that have not started. The handler of the other node receives the
@@ -195,27 +209,29 @@ func NewResult(k Key, o *tasks.Outcome) (Result, error) {
 	if o.Fault != tasks.FaultUnknown {
 		frame = appendKeyed(frame, typeFault, k, byte(o.Fault))
 	}
+
 	at := len(frame) + headerBytes
 	frame = appendResult(frame, k, o)
 	if n := len(frame) - at; n > MaxFrameBytes {
 		return Result{}, fmt.Errorf("%w: a result of %d bytes, at most %d", ErrFrameTooLarge, n, MaxFrameBytes)
 	}
-	return Result{k, frame}, nil
+	return Result{key: k, frame: frame}, nil
 }
 
 // SendResult says how the attempt ended. It does not wait. The result is queued among the control
 // frames, or behind the output of the attempt if some of that is still pending.
 func (l *Link) SendResult(r Result) error {
-	if err := l.lock(); err != nil {
+	if err := l.beginSend(); err != nil {
 		return err
 	}
+
 	if _, ok := l.withOutput[r.key]; ok {
 		delete(l.withOutput, r.key)
 		l.bulk.Write(r.frame)
 	} else {
 		l.control = append(l.control, r.frame...)
 	}
-	return l.unlock()
+	return l.endSend()
 }
 
 // SendOutput sends output of the attempt in order, in pieces of at most 32 KiB. While 256 KiB
@@ -225,6 +241,7 @@ func (l *Link) SendOutput(k Key, s Stream, b []byte) error {
 	for len(b) > 0 {
 		piece := b[:min(len(b), outputBytes)]
 		b = b[len(piece):]
+
 		l.mu.Lock()
 		for l.err == nil && l.bulk.Len()+len(piece) > maxBulkBytes {
 			l.room.Wait()
@@ -233,10 +250,11 @@ func (l *Link) SendOutput(k Key, s Stream, b []byte) error {
 			l.mu.Unlock()
 			return err
 		}
+
 		l.withOutput[k] = struct{}{}
 		l.bulk.Grow(headerBytes + keyBytes + 1 + len(piece))
 		l.bulk.Write(appendOutput(l.bulk.AvailableBuffer(), k, s, piece))
-		if err := l.unlock(); err != nil {
+		if err := l.endSend(); err != nil {
 			return err
 		}
 	}

@@ -77,6 +77,7 @@ const (
 // specs. AppendTask checks nothing. DecodeTask rejects a spec longer than tasks.MaxSpecBytes.
 func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = append(b, specVersion)
+
 	b = textField(b, fieldKind, string(t.Kind))
 	b = textField(b, fieldName, t.Name)
 	if len(t.Packed) > 0 {
@@ -88,12 +89,14 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	if t.Kind != tasks.Function {
 		b = contentField(b, fieldContent, t.Content)
 	}
+
 	b = textField(b, fieldInterpreter, t.Interpreter)
 	b = textField(b, fieldURL, t.URL)
 	b = textField(b, fieldRef, t.Ref)
 	b = listField(b, fieldPre, t.Pre, appendTexts)
 	b = listField(b, fieldPost, t.Post, appendTexts)
 	b = textField(b, fieldSource, t.Source)
+
 	b = mapField(b, fieldEnv, t.Env)
 	b = textField(b, fieldDir, t.Dir)
 	b = contentField(b, fieldStdin, t.Stdin)
@@ -103,20 +106,34 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = listField(b, fieldOutputs, t.AllOutputs(), appendBytes[string])
 	b = contentField(b, fieldTree, t.Tree)
 	b = textField(b, fieldStdinStream, t.StdinStream)
+
 	if t.Kind == tasks.Function {
 		b = contentField(b, fieldArguments, t.Content)
 	}
-	b = flagField(textField(b, fieldNeed, t.Need), fieldUsesSlot, t.UsesSlot)
+	b = textField(b, fieldNeed, t.Need)
+	b = flagField(b, fieldUsesSlot, t.UsesSlot)
 	b = textField(b, fieldShip, t.Ship)
-	if slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return !in.ModTime.IsZero() }) {
-		b = listField(b, fieldInputTimes, t.Inputs, func(b []byte, in tasks.Input) []byte { return appendTime(b, in.ModTime) })
+
+	return appendOptionalFields(b, t)
+}
+
+// appendOptionalFields appends the fields from fieldOptional on.
+func appendOptionalFields(b []byte, t *tasks.Task) []byte {
+	hasTime := func(in tasks.Input) bool { return !in.ModTime.IsZero() }
+	if slices.ContainsFunc(t.Inputs, hasTime) {
+		b = listField(b, fieldInputTimes, t.Inputs, func(b []byte, in tasks.Input) []byte {
+			return appendTime(b, in.ModTime)
+		})
 	}
+
 	b = flagField(b, fieldPackOutputs, t.PackOutputs)
 	b = flagField(b, fieldNoSubmodules, t.NoSubmodules)
-	b = textField(textField(b, fieldInputText, t.InputText), fieldBy, t.By)
+	b = textField(b, fieldInputText, t.InputText)
+	b = textField(b, fieldBy, t.By)
 	b = flagField(b, fieldFileValue, t.FileValue)
 	b = flagField(b, fieldAwaited, t.Awaited)
 	b = flagField(b, fieldBound, t.Bound)
+
 	if t.Origin != nil {
 		origin, _ := json.Marshal(t.Origin) // it has only texts
 		b = appendBytes(append(b, fieldOrigin), origin)
@@ -124,7 +141,11 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	if t.Grace > 0 {
 		b = appendBytes(append(b, fieldGrace), appendNonNegative(nil, int64(t.Grace)))
 	}
-	b = listField(b, fieldJobInputs, t.JobInputs, func(b []byte, in tasks.JobInput) []byte { return appendBytes(append(b, in.Job[:]...), in.Pattern) })
+
+	b = listField(b, fieldJobInputs, t.JobInputs, func(b []byte, in tasks.JobInput) []byte {
+		b = append(b, in.Job[:]...)
+		return appendBytes(b, in.Pattern)
+	})
 	b = mapField(b, fieldMetadata, t.Metadata)
 	if n := len(t.OutputsAlways); n > 0 {
 		b = appendBytes(append(b, fieldAlways), binary.AppendUvarint(nil, uint64(n)))
@@ -138,25 +159,29 @@ func DecodeTask(b []byte) (tasks.Task, error) {
 	if len(b) > tasks.MaxSpecBytes {
 		return tasks.Task{}, fmt.Errorf("%w: %d bytes, at most %d; send large contents by hash", ErrBadSpec, len(b), tasks.MaxSpecBytes)
 	}
+
 	d := decoder{b: b}
 	if v := d.u8(); d.bad || v != specVersion {
 		return tasks.Task{}, fmt.Errorf("%w: version %d, want %d; the submitter runs another scagent", ErrBadSpec, v, specVersion)
 	}
+
 	var t tasks.Task
 	for last := byte(0); len(d.b) > 0; {
 		field := d.u8()
 		f := decoder{b: d.bytes()}
-		switch {
-		case d.bad || field <= last:
+
+		if d.bad || field <= last {
 			return tasks.Task{}, fmt.Errorf("%w: field %d is cut off or out of order", ErrBadSpec, field)
-		case !f.taskField(&t, field):
-			if field >= fieldOptional {
-				break
-			}
+		}
+
+		known := f.taskField(&t, field)
+		switch {
+		case !known && field < fieldOptional:
 			return tasks.Task{}, fmt.Errorf("%w: field %d is not known; the submitter runs a newer scagent", ErrBadSpec, field)
-		case !f.done():
+		case known && !f.done():
 			return tasks.Task{}, fmt.Errorf("%w: field %d is damaged", ErrBadSpec, field)
 		}
+
 		last = field
 	}
 	return t, nil
@@ -167,6 +192,7 @@ func DecodeTask(b []byte) (tasks.Task, error) {
 func DecodeLine(spec []byte) (line, input string) {
 	d := decoder{b: spec}
 	d.u8() // the version
+
 	var t tasks.Task
 	for len(d.b) > 0 {
 		field := d.u8()
@@ -289,7 +315,7 @@ func (d *decoder) splitOutputs(t *tasks.Task) {
 // origin decodes an Origin. It is a function of its own so that the task stays on the stack.
 func (d *decoder) origin() *tasks.Origin {
 	o := &tasks.Origin{}
-	if json.Unmarshal(d.restBytes(), o) != nil {
+	if err := json.Unmarshal(d.restBytes(), o); err != nil {
 		d.fail()
 	}
 	return o
@@ -324,7 +350,12 @@ func mapField(b []byte, field byte, m map[string]string) []byte {
 	if len(m) == 0 {
 		return b
 	}
-	return listField(b, field, slices.Sorted(maps.Keys(m)), func(b []byte, k string) []byte { return appendBytes(appendBytes(b, k), m[k]) })
+
+	names := slices.Sorted(maps.Keys(m))
+	return listField(b, field, names, func(b []byte, name string) []byte {
+		b = appendBytes(b, name)
+		return appendBytes(b, m[name])
+	})
 }
 
 func contentField(b []byte, field byte, c *tasks.Content) []byte {
@@ -346,11 +377,15 @@ func appendCounted[T any](b []byte, l []T, add func([]byte, T) []byte) []byte {
 func appendTexts(b []byte, l []string) []byte { return appendCounted(b, l, appendBytes[string]) }
 
 func appendFile(b []byte, name string, mode uint32, c *tasks.Content) []byte {
-	return appendContent(binary.AppendUvarint(appendBytes(b, name), uint64(mode)), c)
+	b = appendBytes(b, name)
+	b = binary.AppendUvarint(b, uint64(mode))
+	return appendContent(b, c)
 }
 
 func appendContent(b []byte, c *tasks.Content) []byte {
-	return appendNonNegative(appendBytes(appendBytes(b, c.Inline), c.Blob), c.Size)
+	b = appendBytes(b, c.Inline)
+	b = appendBytes(b, c.Blob)
+	return appendNonNegative(b, c.Size)
 }
 
 // content reads a content whose bytes alias the body.
@@ -390,12 +425,15 @@ func (d *decoder) texts() []string { return list(d, 1, d.text) }
 func (d *decoder) env() map[string]string {
 	n := d.count(2)
 	env := make(map[string]string, n)
-	for last, i := "", 0; i < n; i++ {
+
+	last := ""
+	for i := range n {
 		k := d.text()
 		if i > 0 && k <= last {
 			d.fail()
 		}
-		env[k], last = d.text(), k
+		env[k] = d.text()
+		last = k
 	}
 	return env
 }
@@ -406,6 +444,7 @@ func list[T any](d *decoder, size int, elem func() T) []T {
 	if n == 0 {
 		return nil
 	}
+
 	l := make([]T, n)
 	for i := range l {
 		l[i] = elem()

@@ -22,7 +22,12 @@ func tune(conn net.Conn) {
 func hostAnswers(conn net.Conn, within time.Duration) (answers bool) {
 	control(conn, func(fd int) {
 		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-		answers = err == nil && (info.Unacked == 0 || time.Duration(info.Last_ack_recv)*time.Millisecond < within)
+		if err != nil {
+			return
+		}
+
+		sinceAck := time.Duration(info.Last_ack_recv) * time.Millisecond
+		answers = info.Unacked == 0 || sinceAck < within
 	})
 	return answers
 }

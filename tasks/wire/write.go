@@ -2,7 +2,6 @@ package wire
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -32,14 +31,17 @@ func (l *Link) write() {
 			l.goodbye(batch)
 			return
 		}
+
 		if err := l.put(batch); err != nil {
 			l.fail(err)
 			return
 		}
+
 		l.mu.Lock()
 		l.traffic.bytesOut.Add(uint64(len(batch)))
 		l.writing = 0
-		l.wrote, l.last = l.hub.now(), len(batch)
+		l.wrote = l.hub.now()
+		l.last = len(batch)
 		if cap(batch) <= maxKeepBytes && l.err == nil {
 			l.spare = batch[:0]
 		}
@@ -52,12 +54,14 @@ func (l *Link) write() {
 func (l *Link) next() (batch []byte, p *ping, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	l.waiting = true
-	for l.directWrite || !l.pending() {
+	for l.directWrite || !l.pendingLocked() {
 		l.work.Wait()
 	}
 	l.waiting = false
-	batch = l.takeControl()
+
+	batch = l.takeControlLocked()
 	if l.err != nil {
 		if l.closing != nil {
 			batch = append(batch, l.bulk.Bytes()...)
@@ -65,46 +69,54 @@ func (l *Link) next() (batch []byte, p *ping, ok bool) {
 		}
 		return batch, nil, false
 	}
-	batch = l.takeBulk(batch)
+
+	batch = l.takeBulkLocked(batch)
 	l.writing = len(batch)
 	if l.pingDue {
-		p = l.nextPing()
+		p = l.nextPingLocked()
 	}
 	return batch, p, true
 }
 
-// pending reports whether the writer has work. The caller holds mu.
-func (l *Link) pending() bool {
+// pendingLocked reports whether the writer has work. The caller holds mu.
+func (l *Link) pendingLocked() bool {
 	return l.err != nil || len(l.control) > 0 || l.flushAcks || l.bulk.Len() > 0 || l.pingDue
 }
 
-// takeControl removes and returns the pending control frames and acks. The caller holds mu.
-func (l *Link) takeControl() []byte {
+// takeControlLocked removes and returns the pending control frames and acks. The caller holds mu.
+func (l *Link) takeControlLocked() []byte {
 	if len(l.acks) > 0 {
 		l.control = appendList(l.control, typeAck, l.acks, appendKey)
-		l.acks, l.flushAcks, l.weight = reuse(l.acks), false, 0
+		l.acks = reuse(l.acks)
+		l.flushAcks = false
+		l.weight = 0
 		l.traffic.framesOut.Add(1)
 	}
+
 	batch := l.control
-	l.control, l.spare = l.spare, nil
+	l.control = l.spare
+	l.spare = nil
 	return batch
 }
 
-// takeBulk moves complete frames from bulk to the end of batch: at most bulkBatch, or one longer
+// takeBulkLocked moves complete frames from bulk to the end of batch: at most bulkBatch, or one longer
 // frame. The batch must already have all pending control frames, so that a Started is written before
 // the output. The caller holds mu.
-func (l *Link) takeBulk(batch []byte) []byte {
+func (l *Link) takeBulkLocked(batch []byte) []byte {
 	if l.bulk.Len() == 0 {
 		return batch
 	}
+
 	for size := 0; l.bulk.Len() > 0; {
-		n := headerBytes + int(binary.BigEndian.Uint32(l.bulk.Bytes()))
+		_, bodyBytes := decodeHeader(l.bulk.Bytes())
+		n := headerBytes + int(bodyBytes)
 		if size > 0 && size+n > bulkBatch {
 			break
 		}
 		size += n
 		batch = append(batch, l.bulk.Next(n)...)
 	}
+
 	if l.bulk.Len() == 0 {
 		clear(l.withOutput)
 	}
@@ -112,16 +124,18 @@ func (l *Link) takeBulk(batch []byte) []byte {
 	return batch
 }
 
-// nextPing returns the ping that is due. It also releases large buffers, which a busy link soon has
+// nextPingLocked returns the ping that is due. It also releases large buffers, which a busy link soon has
 // again. The caller holds mu.
-func (l *Link) nextPing() *ping {
+func (l *Link) nextPingLocked() *ping {
 	l.pingDue = false
+
 	now := l.hub.now()
 	p := &ping{stamp: uint64(now), echo: l.echo, answerNow: !l.echoed}
 	if l.echo != 0 {
 		p.echoAge = uint64(now - l.echoAt)
 		l.echo = 0
 	}
+
 	if cap(l.control) > keepBytes && len(l.control) == 0 {
 		l.control = nil
 	}
@@ -138,6 +152,7 @@ func (l *Link) put(b []byte) error {
 	if l.raw == nil {
 		size = writeBytesTLS
 	}
+
 	for len(b) > 0 {
 		l.mu.Lock()
 		l.writes++
@@ -145,6 +160,7 @@ func (l *Link) put(b []byte) error {
 			l.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 		}
 		l.mu.Unlock()
+
 		n, err := l.conn.Write(b[:min(len(b), size)])
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			err = fmt.Errorf("%w: it accepted no data for %v", ErrSlowPeer, writeTimeout)
@@ -161,11 +177,21 @@ func (l *Link) put(b []byte) error {
 // half of the connection. The reader ends when the other node hangs up. A link that failed
 // has no last batch.
 func (l *Link) goodbye(batch []byte) {
-	if len(batch) == 0 || l.put(batch) != nil {
+	if len(batch) == 0 {
 		l.conn.Close()
 		return
 	}
-	if c, ok := l.conn.(interface{ CloseWrite() error }); !ok || c.CloseWrite() != nil {
+	if err := l.put(batch); err != nil {
+		l.conn.Close()
+		return
+	}
+
+	c, ok := l.conn.(interface{ CloseWrite() error })
+	if !ok {
+		l.conn.Close()
+		return
+	}
+	if err := c.CloseWrite(); err != nil {
 		l.conn.Close()
 	}
 }
