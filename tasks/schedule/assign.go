@@ -4,10 +4,12 @@ import "github.com/scagent/scagent/tasks"
 
 // Queue queues t. again means that t was queued before, and returns to its place.
 func (s *Scheduler) Queue(t *Task, again bool) {
-	g, q := t.Group, t.queue()
+	g := t.Group
+	q := t.queue()
 	if !again && (q.n == 0 || t.Class.key.group.IsZero()) {
 		g.turn = max(g.turn, s.turn+1) // behind the groups that wait
 	}
+
 	q.add(t, again)
 	if t.Bound != nil {
 		s.Wake(t.Bound)
@@ -62,9 +64,11 @@ func (s *Scheduler) holds(t *Task) bool {
 // dequeue removes t from its queue.
 func (s *Scheduler) dequeue(t *Task) {
 	t.queue().remove(t)
+
 	if t.Class.saver == nil {
 		return
 	}
+
 	for _, w := range s.workers { // earlier savers of the class may still save their room for t
 		if w != nil && (w == t.Class.saver || w.savesFor == t) {
 			s.Wake(w)
@@ -79,10 +83,12 @@ func (s *Scheduler) Release(t *Task) {
 		s.dequeue(t)
 	}
 	s.Wake(t.Bound) // it may be kept for t alone
+
 	w := t.Worker
 	if w == nil {
 		return
 	}
+
 	if t.Step != Ending { // otherwise the room is already free
 		s.use(w, t, -1)
 	}
@@ -90,7 +96,9 @@ func (s *Scheduler) Release(t *Task) {
 	if w.waits == t {
 		w.waits = nil
 	}
-	t.Worker, t.Step = nil, NoAttempt
+
+	t.Worker = nil
+	t.Step = NoAttempt
 	if t.Group.Apart[w.ID] == t {
 		delete(t.Group.Apart, w.ID)
 	}
@@ -108,23 +116,32 @@ func (s *Scheduler) SetApart(t *Task, worker string) {
 	s.wakeClass(t.Class) // the others may now return to workers on which they failed
 }
 
-// open reports whether w gets tasks that other workers may run too.
-func (s *Scheduler) open(w *Worker) bool { return w.Listed && !w.Draining && !s.paused(w) }
+// isOpen reports whether w gets tasks that other workers may run too.
+func (s *Scheduler) isOpen(w *Worker) bool { return w.Listed && !w.Draining && !s.paused(w) }
 
 func (s *Scheduler) paused(w *Worker) bool { return s.Held || s.now.Before(w.PausedUntil) }
 
 // mayRun reports whether w may run t, apart from its room.
 func (s *Scheduler) mayRun(t *Task, w *Worker) bool {
-	if s.holds(t) || !s.open(w) || !t.Class.fits[w.index].now || s.Avoids(t, w) {
+	if s.holds(t) || !s.isOpen(w) {
 		return false
 	}
-	return s.passes(t, w)
+	if !t.Class.fits[w.index].now || s.Avoids(t, w) {
+		return false
+	}
+	return s.mayPass(t, w)
 }
 
-// passes reports whether t may get the room of w although w saves that for another task.
-func (s *Scheduler) passes(t *Task, w *Worker) bool {
+// mayPass reports whether t may get the room of w although w saves that for another task.
+func (s *Scheduler) mayPass(t *Task, w *Worker) bool {
 	first := w.savesFor
-	return first == nil || first == t || t.before(first) || s.special && !t.Class.delays(first, w) || s.saved(w) == nil
+	switch {
+	case first == nil, first == t, t.before(first):
+		return true
+	case s.special && !t.Class.delays(first, w):
+		return true
+	}
+	return s.savedFor(w) == nil
 }
 
 // fill assigns tasks to w while it has room. If none are left, it recalls tasks that wait elsewhere.
@@ -145,7 +162,9 @@ func (s *Scheduler) fill(w *Worker) {
 			s.assign(t, w)
 			continue
 		}
-		w.savesFor, saving = t, true
+
+		w.savesFor = t
+		saving = true
 		if t.Bound == nil {
 			t.Class.saver = w
 		}
@@ -153,12 +172,14 @@ func (s *Scheduler) fill(w *Worker) {
 			return
 		}
 	}
+
 	if !w.ready {
 		w.ready = true
 		for _, c := range s.classes {
 			c.makeReady(w)
 		}
 	}
+
 	s.recallFor(w)
 }
 
@@ -169,13 +190,14 @@ func (s *Scheduler) next(w *Worker, saving bool) *Task {
 	if saving && next != nil {
 		next = s.passingBound(w)
 	}
+
 	for _, c := range s.classes {
 		for t := range s.front(c) {
 			if next != nil && !t.before(next) {
 				break
 			}
 			if s.mayRun(t, w) {
-				if w.hasRoom(c) || !saving && s.saves(w, t) {
+				if w.hasRoom(c) || !saving && s.shouldSave(w, t) {
 					next = t
 				}
 				break
@@ -191,7 +213,7 @@ func (s *Scheduler) nextBound(w *Worker) *Task {
 		return nil
 	}
 	t := w.queue.first()
-	for t != nil && w.Listed && t.Class.TooLarge(w) != "" && (w.Info.Known || !t.Class.special()) {
+	for t != nil && w.neverFits(t.Class) {
 		s.dequeue(t)
 		s.act(Action{Kind: Refuse, Task: t, Worker: w})
 		t = w.queue.first()
@@ -199,35 +221,58 @@ func (s *Scheduler) nextBound(w *Worker) *Task {
 	return t
 }
 
+// neverFits reports whether it is certain that w has too little for a task of c. The resources of a worker are known
+// only with its document.
+func (w *Worker) neverFits(c *Class) bool {
+	certain := w.Listed && (w.Info.Known || !c.special())
+	return certain && c.TooLarge(w) != ""
+}
+
 // passingBound returns the first of the tasks that only w may run, that has room and may pass.
 func (s *Scheduler) passingBound(w *Worker) *Task {
 	n := 0
 	for t := range w.queue.each() {
-		if w.hasRoom(t.Class) && t.Class.TooLarge(w) == "" && s.passes(t, w) {
+		if w.hasRoom(t.Class) && t.Class.TooLarge(w) == "" && s.mayPass(t, w) {
 			return t
 		}
-		if n++; n > maxSkipped {
+		n++
+		if n > maxSkipped {
 			break
 		}
 	}
 	return nil
 }
 
-// saves reports whether w should save its free room for t, which needs more. Otherwise small tasks could take each
+// shouldSave reports whether w should save its free room for t, which needs more. Otherwise small tasks could take each
 // slot that becomes free, and t would wait for ever. Only one worker does this for a class.
-func (s *Scheduler) saves(w *Worker, t *Task) bool {
-	c, o := t.Class, t.Class.saver
+func (s *Scheduler) shouldSave(w *Worker, t *Task) bool {
+	c := t.Class
 	if c.key.slots == tasks.NoSlot && c.key.need == "" { // it is first in line, and gets the next place for such tasks
 		return false
 	}
-	crowded := w.usedSlots() > w.Info.Slots // short tasks wait at w, so no slot would ever be free
-	return (w.usedSlots() < w.Info.Slots || crowded) && (o == nil || o == w || o.savesFor != t || s.saved(o) == nil)
+
+	// A worker with more tasks than slots saves too: short tasks wait there, so no slot would ever be free.
+	if w.usedSlots() == w.Info.Slots {
+		return false
+	}
+
+	other := c.saver
+	if other == nil || other == w {
+		return true
+	}
+	return other.savesFor != t || s.savedFor(other) == nil
 }
 
-// saved returns the task for which w saves its free room, or nil.
-func (s *Scheduler) saved(w *Worker) *Task {
+// savedFor returns the task for which w saves its free room, or nil.
+func (s *Scheduler) savedFor(w *Worker) *Task {
 	t := w.savesFor
-	if t != nil && (!t.queued || t.queue().first() != t || t.Class.TooLarge(w) != "" || !s.mayRun(t, w)) { // it may have failed on w since
+	if t == nil {
+		return nil
+	}
+
+	// The task may have left the front of its queue since, or have failed on w.
+	isFirst := t.queued && t.queue().first() == t
+	if !isFirst || t.Class.TooLarge(w) != "" || !s.mayRun(t, w) {
 		w.savesFor = nil
 	}
 	return w.savesFor
@@ -275,16 +320,19 @@ func (s *Scheduler) pick(t *Task) (best *Worker) {
 	if left > maxCompared && c.prefer == nil {
 		left = 2
 	}
+
 	for i := len(c.ready) - 1; i >= 0 && left > 0; i-- {
 		c.swapReady(i, s.Random.IntN(i+1))
 		w := c.ready[i]
-		if !s.open(w) || !w.hasRoom(c) {
+		if !s.isOpen(w) || !w.hasRoom(c) {
 			c.unready(w)
 			continue
 		}
+
 		if !s.mayRun(t, w) {
 			continue
 		}
+
 		left--
 		if best == nil || c.prefers(w, best) {
 			best = w

@@ -52,6 +52,7 @@ func (s *Scheduler) Avoids(t *Task, w *Worker) bool {
 	if !s.restricted(t) {
 		return false
 	}
+
 	a := t.avoided[w.ID]
 	switch {
 	case t.Elsewhere(w.ID), a == Refused:
@@ -59,8 +60,10 @@ func (s *Scheduler) Avoids(t *Task, w *Worker) bool {
 	case a > 0 && s.HasWorker(t, a, nil):
 		return true
 	}
+
 	b := s.limitOf(t)
-	return b.limits(w) && !b.allows(w, s.now) && s.HasWorker(t, Failed, nil)
+	mustPause := b.limits(w) && !b.allows(w, s.now)
+	return mustPause && s.HasWorker(t, Failed, nil)
 }
 
 // Elsewhere reports whether t must not go to a worker because another task of its group is there.
@@ -77,7 +80,9 @@ func (s *Scheduler) HasWorker(t *Task, why Aversion, not *Worker) bool {
 	if !s.restricted(t) && (not == nil || !c.fits[not.index].idle) {
 		return c.matching > 0
 	}
-	b, left := s.limitOf(t), c.matching
+
+	b := s.limitOf(t)
+	left := c.matching
 	for _, w := range s.workers {
 		if left == 0 {
 			return false
@@ -86,8 +91,15 @@ func (s *Scheduler) HasWorker(t *Task, why Aversion, not *Worker) bool {
 			continue
 		}
 		left--
+
+		if w == not || t.Elsewhere(w.ID) {
+			continue
+		}
+
 		a := t.avoided[w.ID]
-		if w != not && !t.Elsewhere(w.ID) && (a == 0 || a < why) && (why != Failed || !b.limits(w)) {
+		avoided := a != 0 && a >= why
+		limited := why == Failed && b.limits(w)
+		if !avoided && !limited {
 			return true
 		}
 	}

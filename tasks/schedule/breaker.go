@@ -69,11 +69,11 @@ func (b *breaker) limits(w *Worker) bool {
 
 // allows reports whether w, which is limited, can get a task of the program now.
 func (b *breaker) allows(w *Worker, now time.Time) bool {
-	return !now.Before(b.workers[w].pausedUntil) && len(b.on(w)) == 0
+	return !now.Before(b.workers[w].pausedUntil) && len(b.tasksOn(w)) == 0
 }
 
-// on returns the tasks on w that run the program.
-func (b *breaker) on(w *Worker) (ts []*Task) {
+// tasksOn returns the tasks on w that run the program.
+func (b *breaker) tasksOn(w *Worker) (ts []*Task) {
 	for t := range w.Tasks() {
 		if t.Step != Ending && b.covers(t) {
 			ts = append(ts, t)
@@ -87,10 +87,18 @@ func (b *breaker) covers(t *Task) bool { return t.Program != nil && *t.Program =
 
 // Count updates the breaker of t's program with the outcome of t's attempt, which its worker still has.
 func (s *Scheduler) Count(t *Task, o *tasks.Outcome, now time.Time) {
-	ok, w := o.Code == tasks.OK, t.Worker
-	if t.Program == nil || w == nil || o.Code == tasks.Cancelled || o.Code == tasks.Internal && o.Fault == tasks.FaultUnknown { // an internal error may come from the master's node
+	w := t.Worker
+	if t.Program == nil || w == nil {
 		return
 	}
+
+	// An internal error without a fault may come from the master's node.
+	unclear := o.Code == tasks.Internal && o.Fault == tasks.FaultUnknown
+	if o.Code == tasks.Cancelled || unclear {
+		return
+	}
+
+	ok := o.Code == tasks.OK
 	b := s.breakers[*t.Program]
 	if b == nil {
 		if ok {
@@ -100,14 +108,17 @@ func (s *Scheduler) Count(t *Task, o *tasks.Outcome, now time.Time) {
 		s.breakers[b.program] = b
 	}
 	b.last = now
+
 	r := b.workers[w]
 	if r == nil {
 		r = &outcomes{}
 		b.workers[w] = r
 	}
 	if r.done+r.failed >= maxOutcomes {
-		r.done, r.failed = r.done/2, r.failed/2
+		r.done /= 2
+		r.failed /= 2
 	}
+
 	if ok {
 		if r.streak >= minStreak {
 			b.failing--
@@ -120,6 +131,7 @@ func (s *Scheduler) Count(t *Task, o *tasks.Outcome, now time.Time) {
 		}
 		return
 	}
+
 	b.cause = causeOf(o)
 	s.countFailure(b, r, t)
 }
@@ -130,13 +142,17 @@ func (s *Scheduler) countFailure(b *breaker, r *outcomes, t *Task) {
 		r.pausedUntil = b.last.Add(r.pause)
 		s.act(Action{Kind: Wait, Worker: t.Worker, For: r.pause})
 	}
+
 	r.failed++
 	r.failedAt[r.streak%minStreak] = StampOf(b.last)
 	r.streak++
 	if r.streak == minStreak {
 		b.failing++
 	}
-	if r.streak >= minStreak && r.streak&(r.streak-1) == 0 { // only at powers of two, because the comparison may check all attempts
+
+	// The comparison may check all attempts, so it runs only at powers of two.
+	isPowerOfTwo := r.streak&(r.streak-1) == 0
+	if r.streak >= minStreak && isPowerOfTwo {
 		s.compare(b, t)
 	}
 }
@@ -150,14 +166,18 @@ func (s *Scheduler) compare(b *breaker, t *Task) {
 			done += r.done
 		}
 	}
+
 	for w, r := range b.workers {
 		if r.streak < minStreak {
 			continue
 		}
+
 		done := done
 		if done == 0 {
 			done = s.survivors(b, w)
 		}
+
+		// share estimates how often the program fails on the other workers.
 		share := (float64(failed-r.failed) + 0.5) / float64(done+failed-r.failed+1)
 		if done == 0 || math.Pow(share, float64(r.streak)) > maxChance {
 			s.lift(b, w)
@@ -176,7 +196,7 @@ func (s *Scheduler) survivors(b *breaker, w *Worker) int {
 		if o == nil || o == w {
 			continue
 		}
-		for _, t := range b.on(o) {
+		for _, t := range b.tasksOn(o) {
 			if t.Step == Started && t.StartedAt <= since {
 				n++
 			}
@@ -188,10 +208,19 @@ func (s *Scheduler) survivors(b *breaker, w *Worker) int {
 // limit limits w, and recalls the tasks of the program that wait there. t is the task that ended last.
 func (s *Scheduler) limit(b *breaker, w *Worker, t *Task) {
 	r := b.workers[w]
-	r.limited, r.pause = true, 0
+	r.limited = true
+	r.pause = 0
 	b.limited++
+
 	text := fmt.Sprintf("%s: %d of %d tasks failed (%q: %s); it gets one at a time", w.Info.Name, r.failed, r.failed+r.done, b.program, b.cause)
-	a := Action{Kind: Limit, Worker: w, Program: b.program, Text: text, Tasks: []*Task{t}}
+	a := Action{
+		Kind:    Limit,
+		Worker:  w,
+		Program: b.program,
+		Text:    text,
+		Tasks:   []*Task{t},
+	}
+
 	seen := map[*Group]bool{t.Group: true}
 	for _, c := range s.classes {
 		for t := range c.queue.each() {
@@ -204,14 +233,16 @@ func (s *Scheduler) limit(b *breaker, w *Worker, t *Task) {
 			}
 		}
 	}
+
 	s.act(a)
-	s.recall(w, slices.DeleteFunc(b.on(w), func(t *Task) bool { return !t.waits() }))
+	s.recall(w, slices.DeleteFunc(b.tasksOn(w), func(t *Task) bool { return !t.waits() }))
 }
 
 // lift ends the limit of w.
 func (s *Scheduler) lift(b *breaker, w *Worker) {
 	if r := b.workers[w]; r.limited {
-		r.limited, r.pausedUntil = false, time.Time{}
+		r.limited = false
+		r.pausedUntil = time.Time{}
 		b.limited--
 		s.act(Action{Kind: Lift, Worker: w, Program: b.program})
 		s.Wake(w)
@@ -257,6 +288,7 @@ func causeOf(o *tasks.Outcome) string {
 	case tasks.Timeout:
 		return "timeout"
 	}
+
 	if o.Text == "" {
 		return o.Code.String()
 	}

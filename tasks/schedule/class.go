@@ -66,10 +66,22 @@ const maxIdleClasses = 16
 // keyOf returns the key for a submission. group is as for Scheduler.Class.
 func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	t := &sub.Target
-	k := key{group: group, kind: sub.Task.Kind, where: t.Where, prefer: t.Prefer, force: t.Force, once: sub.Options.AtMostOnce(), slots: sub.Options.Slots, need: sub.Options.Need, usesSlot: sub.Task.UsesSlot}
-	k.interpreters, k.except = strings.Join(sub.Needs, "\x00"), strings.Join(t.Except, "\x00")
+	k := key{
+		group:    group,
+		kind:     sub.Task.Kind,
+		where:    t.Where,
+		prefer:   t.Prefer,
+		force:    t.Force,
+		once:     sub.Options.AtMostOnce(),
+		slots:    sub.Options.Slots,
+		need:     sub.Options.Need,
+		usesSlot: sub.Task.UsesSlot,
+	}
+	k.interpreters = strings.Join(sub.Needs, "\x00")
+	k.except = strings.Join(t.Except, "\x00")
 	if sub.Task.Kind == tasks.Function {
-		k.function, k.ship = sub.Task.Name, sub.Task.Ship
+		k.function = sub.Task.Name
+		k.ship = sub.Task.Ship
 	}
 	if t.N > 0 { // otherwise there is a task for each worker that the target names
 		k.only = strings.Join(t.On, "\x00")
@@ -88,17 +100,21 @@ func (s *Scheduler) Class(sub *tasks.Submission, group tasks.ID) (*Class, error)
 		s.latest = c
 		return c, nil
 	}
+
 	c, err := newClass(k, sub)
 	if err != nil {
 		return nil, err
 	}
-	s.usesFree, s.special = s.usesFree || c.usesFree, s.special || c.resources != nil
+
+	s.usesFree = s.usesFree || c.usesFree
+	s.special = s.special || c.resources != nil
 	if s.idle >= maxIdleClasses {
 		s.removeIdle()
 	}
 	s.classes = append(s.classes, c)
 	s.byKey[k] = c
 	s.idle++
+
 	for _, w := range s.workers {
 		if w != nil {
 			s.refit(c, w)
@@ -110,17 +126,26 @@ func (s *Scheduler) Class(sub *tasks.Submission, group tasks.ID) (*Class, error)
 // newClass returns a class with compiled queries.
 func newClass(k key, sub *tasks.Submission) (c *Class, err error) {
 	t := &sub.Target
-	c = &Class{key: k, needs: sub.Needs, resources: tasks.NeedsOf(k.need, k.slots), except: t.Except, usesFree: strings.Contains(t.Where+t.Prefer, "free")}
+	c = &Class{
+		key:       k,
+		needs:     sub.Needs,
+		resources: tasks.NeedsOf(k.need, k.slots),
+		except:    t.Except,
+		usesFree:  strings.Contains(t.Where+t.Prefer, "free"),
+	}
 	if k.only != "" {
 		c.only = t.On
 	}
+
 	if t.Where != "" {
-		if c.where, err = query.Compile(t.Where); err != nil {
+		c.where, err = query.Compile(t.Where)
+		if err != nil {
 			return nil, fmt.Errorf("%w: where: %w", tasks.ErrBadTarget, err)
 		}
 	}
 	if t.Prefer != "" {
-		if c.prefer, err = query.CompilePreference(t.Prefer); err != nil {
+		c.prefer, err = query.CompilePreference(t.Prefer)
+		if err != nil {
 			return nil, fmt.Errorf("%w: prefer: %w", tasks.ErrBadTarget, err)
 		}
 	}
@@ -160,9 +185,11 @@ func (s *Scheduler) refit(c *Class, w *Worker) {
 	for w.index >= len(c.fits) {
 		c.fits = append(c.fits, fit{})
 	}
+
 	f := &c.fits[w.index]
 	was := *f
-	f.now, f.score = false, 0
+	f.now = false
+	f.score = 0
 	if w.Listed {
 		f.now, f.score = c.evaluate(w, w.free())
 	}
@@ -170,16 +197,20 @@ func (s *Scheduler) refit(c *Class, w *Worker) {
 	if c.usesFree && w.Listed && !f.now {
 		f.idle, _ = c.evaluate(w, w.Info.Slots)
 	}
+
 	switch {
 	case f.idle && !was.idle:
 		c.matching++
 	case !f.idle && was.idle:
-		c.matching, c.LostMatch = c.matching-1, s.now
+		c.matching--
+		c.LostMatch = s.now
 		s.wakeClass(c) // its tasks may now return to workers on which they failed
 	}
+
 	if c.usesFree && f.now && !was.now {
 		s.act(Action{Kind: Match, Worker: w})
 	}
+
 	if f.now {
 		c.makeReady(w)
 	} else {
@@ -192,6 +223,7 @@ func (c *Class) evaluate(w *Worker, free int) (bool, float64) {
 	if c.Lacks(w) != "" || c.TooLarge(w) != "" {
 		return false, 0
 	}
+
 	w.node.Free = free
 	if c.where != nil && !c.where.Match(&w.node) {
 		return false, 0
@@ -216,6 +248,7 @@ func (c *Class) unready(w *Worker) {
 	if i < 0 {
 		return
 	}
+
 	last := len(c.ready) - 1
 	c.swapReady(int(i), last)
 	c.ready[last] = nil
@@ -236,6 +269,7 @@ func (c *Class) Observe(o *tasks.Outcome) {
 	if o.Started.IsZero() {
 		return // it never ran
 	}
+
 	d := max(1, o.Finished.Sub(o.Started))
 	if c.typicalRun == 0 {
 		c.typicalRun = d

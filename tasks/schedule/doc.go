@@ -24,8 +24,15 @@
 //     depends neither on the number of workers nor on the length of the queue.
 //   - room.go: the room of a worker, with more tasks than slots if they are short.
 //   - needs.go: resources such as GPUs, and tasks with no slot or all.
-//   - assign.go: who gets what, and the room that is reserved for a task with several slots.
+//   - assign.go: the choice of a task and a worker, and the room that is reserved for a task with several slots.
 //   - recall.go: tasks that wait at one worker while another has room.
 //   - avoid.go, breaker.go: workers on which a task, or its program, fails.
 //   - why.go: the reason why a task waits.
+//
+// # Reasons for waiting
+//
+// A new reason belongs in Class.Lacks if a worker does not match the task. The scheduler then also keeps the task away
+// from the worker, and submit -dry-run shows the text. It belongs in Scheduler.why if the worker matches and has no
+// room. Package master adds the reasons that are no decision of the scheduler, such as a worker that is not reached.
+// All that the scheduler knows of a worker's host is in tasks.Worker.
 package schedule

@@ -26,6 +26,7 @@ func (c *Class) TooLarge(w *Worker) string {
 	if !c.special() {
 		return ""
 	}
+
 	switch name := w.Info.Resources.Lacks(c.resources); {
 	case w.Info.Resources == nil:
 		return "too old for -need, -slots 0, -slots all and {%}"
@@ -40,18 +41,23 @@ func (c *Class) TooLarge(w *Worker) string {
 	}
 }
 
-// lacksNow returns a resource of which w has too little free for a task of c, or "".
-func (w *Worker) lacksNow(c *Class) string { return w.Info.Resources.Lacks(c.resources, w.resources) }
+// missingResource returns a resource of which w has too little free for a task of c, or "".
+func (w *Worker) missingResource(c *Class) string {
+	return w.Info.Resources.Lacks(c.resources, w.resources)
+}
 
 // delays reports whether a task of c would take something for which the task t waits at w. While t lacks a resource,
 // others may use the slots.
 func (c *Class) delays(t *Task, w *Worker) bool {
 	for name, n := range c.resources {
-		if needed := t.Class.resources[name]; needed > 0 && w.resources[name]+n+needed > w.Info.Resources[name] {
+		needed := t.Class.resources[name]
+		if needed > 0 && w.resources[name]+n+needed > w.Info.Resources[name] {
 			return true
 		}
 	}
-	return c.key.slots != tasks.NoSlot && t.Class.key.slots != tasks.NoSlot && w.lacksNow(t.Class) == ""
+
+	bothTakeSlots := c.key.slots != tasks.NoSlot && t.Class.key.slots != tasks.NoSlot
+	return bothTakeSlots && w.missingResource(t.Class) == ""
 }
 
 // maxHolders is how many tasks WaitsFor names.
@@ -59,18 +65,21 @@ const maxHolders = 4
 
 // WaitsFor returns which resource a task of c lacks on w and which tasks have it, or "" if it lacks none.
 func (c *Class) WaitsFor(w *Worker) string {
-	name := w.lacksNow(c)
+	name := w.missingResource(c)
 	if name == "" {
 		return ""
 	}
+
 	var holders []string
 	for t := range w.Tasks() {
 		if t.Class.resources[name] > 0 && t.Step != Ending {
 			holders = append(holders, t.ID.Short())
 		}
 	}
+
 	if len(holders) > maxHolders {
 		holders = append(holders[:maxHolders], "…")
 	}
-	return fmt.Sprintf("waits for %s: %s of %s in use on %s by %s", name, w.resources.Amount(name), w.Info.Resources.Amount(name), w.Info.Name, strings.Join(holders, ", "))
+	return fmt.Sprintf("waits for %s: %s of %s in use on %s by %s",
+		name, w.resources.Amount(name), w.Info.Resources.Amount(name), w.Info.Name, strings.Join(holders, ", "))
 }

@@ -17,15 +17,19 @@ type list struct {
 func (l *list) insert(t, behind *Task) {
 	t.prev = behind
 	if behind == nil {
-		t.next, l.first = l.first, t
+		t.next = l.first
+		l.first = t
 	} else {
-		t.next, behind.next = behind.next, t
+		t.next = behind.next
+		behind.next = t
 	}
+
 	if t.next == nil {
 		l.last = t
 	} else {
 		t.next.prev = t
 	}
+
 	l.n++
 	l.bytes += len(t.Spec)
 }
@@ -36,12 +40,15 @@ func (l *list) remove(t *Task) {
 	} else {
 		t.prev.next = t.next
 	}
+
 	if t.next == nil {
 		l.last = t.prev
 	} else {
 		t.next.prev = t.prev
 	}
-	t.prev, t.next = nil, nil
+
+	t.prev = nil
+	t.next = nil
 	l.n--
 	l.bytes -= len(t.Spec)
 }
@@ -80,6 +87,19 @@ func (q *queue) find(priority int) (int, bool) {
 	return slices.BinarySearchFunc(q.levels, priority, func(l level, p int) int { return cmp.Compare(l.priority, p) })
 }
 
+// lastOlderThan returns the task behind which t belongs by its age, or nil for the front. It passes at most maxPassed tasks.
+func (l *list) lastOlderThan(t *Task) (last *Task) {
+	passed := 0
+	for o := l.first; o != nil && passed < maxPassed; o = o.next {
+		if o.ID.Compare(t.ID) >= 0 {
+			break
+		}
+		last = o
+		passed++
+	}
+	return last
+}
+
 // add adds t behind all tasks of its priority or, if it was in the queue before, at the place that its age gives it.
 func (q *queue) add(t *Task, again bool) {
 	priority := t.Group.priority()
@@ -87,14 +107,13 @@ func (q *queue) add(t *Task, again bool) {
 	if !there {
 		q.levels = slices.Insert(q.levels, i, level{priority: priority})
 	}
+
 	l := &q.levels[i]
 	behind := l.last
 	if again {
-		behind = nil
-		for o, n := l.first, 0; o != nil && o.ID.Compare(t.ID) < 0 && n < maxPassed; o, n = o.next, n+1 {
-			behind = o
-		}
+		behind = l.lastOlderThan(t)
 	}
+
 	l.insert(t, behind)
 	t.queued = true
 	q.n++

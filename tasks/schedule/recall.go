@@ -28,6 +28,8 @@ func (s *Scheduler) SetLoad(w *Worker, slots int) {
 func (s *Scheduler) Report(w *Worker, slots int, now time.Time) {
 	s.SetLoad(w, slots)
 	s.Returned(w) // in case the answer to a recall was lost with a link
+
+	// The worker is stalled if the same task still waits first in line.
 	t := w.tasks.first
 	for t != nil && !t.waits() {
 		t = t.next
@@ -35,14 +37,17 @@ func (s *Scheduler) Report(w *Worker, slots int, now time.Time) {
 	switch {
 	case t == nil || t != w.waits:
 		delete(s.stalled, w)
-		w.waits, w.waitsSince = t, now
+		w.waits = t
+		w.waitsSince = now
 	case now.Sub(w.waitsSince) >= stalledAfter:
 		s.stalled[w] = t
 	}
+
 	s.Wake(w)
 	if _, crowded := s.crowded[w]; !crowded || w.others == 0 {
 		return
 	}
+
 	for _, o := range s.workers {
 		if o != nil && o.usedSlots()+o.others < o.Info.Slots {
 			s.Wake(o)
@@ -71,9 +76,13 @@ func (s *Scheduler) Returned(from *Worker) {
 // recallFor recalls tasks that w could start at once.
 func (s *Scheduler) recallFor(w *Worker) {
 	free := w.Info.Slots - w.usedSlots() - w.others
-	if free <= 0 || len(s.crowded) == 0 || w.awaitsRecall || !s.open(w) || s.saved(w) != nil {
+	if free <= 0 || len(s.crowded) == 0 || w.awaitsRecall {
 		return
 	}
+	if !s.isOpen(w) || s.savedFor(w) != nil {
+		return
+	}
+
 	for from := range s.crowded {
 		if free <= 0 {
 			return
@@ -85,7 +94,12 @@ func (s *Scheduler) recallFor(w *Worker) {
 // recallOlder recalls the tasks that wait at stalled workers if they go before t, which w gets now.
 func (s *Scheduler) recallOlder(w *Worker, t *Task) {
 	for from, first := range s.stalled {
-		if first.before(t) && s.recallFrom(from, w, math.MaxInt) > 0 {
+		if !first.before(t) {
+			continue
+		}
+
+		taken := s.recallFrom(from, w, math.MaxInt)
+		if taken > 0 {
 			delete(s.stalled, from)
 			from.PausedUntil = s.now.Add(stalledPause)
 			s.act(Action{Kind: Wait, Worker: from, For: stalledPause})
@@ -100,18 +114,26 @@ func (s *Scheduler) recallFrom(from, w *Worker, free int) (taken int) {
 	if free <= 0 || from == w || !from.Linked {
 		return 0
 	}
+
 	now := uint32(s.now.Unix())
 	var ts []*Task
 	for t := from.tasks.last; t != nil && taken < free; t = t.prev {
-		if t.waits() && t.recalledAt != now && t.Class.slotsOn(w) <= free-taken && s.mayRun(t, w) && w.hasRoom(t.Class) {
+		movable := t.waits() && t.recalledAt != now
+		if !movable || t.Class.slotsOn(w) > free-taken {
+			continue
+		}
+
+		if s.mayRun(t, w) && w.hasRoom(t.Class) {
 			t.recalledAt = now
 			ts = append(ts, t)
 			taken += max(1, t.Class.slotsOn(w))
 		}
 	}
+
 	if taken > 0 {
 		s.recall(from, ts)
-		w.awaitsRecall, from.recalledFor = true, append(from.recalledFor, w)
+		w.awaitsRecall = true
+		from.recalledFor = append(from.recalledFor, w)
 	}
 	return taken
 }

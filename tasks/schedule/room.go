@@ -19,11 +19,14 @@ const (
 // hasRoom reports whether w can get one more task of c.
 func (w *Worker) hasRoom(c *Class) bool {
 	switch {
-	case w.tasks.bytes > maxSpecBytes || c.resources != nil && w.lacksNow(c) != "":
+	case w.tasks.bytes > maxSpecBytes:
+		return false
+	case c.resources != nil && w.missingResource(c) != "":
 		return false
 	case c.key.slots == tasks.NoSlot:
 		return true
 	}
+
 	slots := c.slotsOn(w)
 	return w.whole == 0 && w.slots+slots <= w.Info.Slots+slots*w.ahead(c)
 }
@@ -32,18 +35,27 @@ func (w *Worker) hasRoom(c *Class) bool {
 // never waits for the next. It is 0 for long tasks, which other workers may be able to start earlier, and for
 // at-most-once tasks, since each of them waits for a grant.
 func (w *Worker) ahead(c *Class) int {
-	if c.typicalRun == 0 || c.key.once || c.key.need != "" || c.key.slots < 0 || !w.Linked {
+	if c.typicalRun == 0 || !w.Linked {
 		return 0
 	}
+
+	needsOnlySlots := c.key.need == "" && c.key.slots >= 0
+	if c.key.once || !needsOnlySlots {
+		return 0
+	}
+
 	trip := w.RTT + 500*time.Microsecond
 	slots := int64(w.Info.Slots)
 	n := slots * int64(2*trip) / int64(max(c.typicalRun, leastRun))
-	if n < slots/8+1 && c.typicalRun > 20*trip {
+	isLong := n < slots/8+1 && c.typicalRun > 20*trip
+	if isLong {
 		return 0
 	}
+
 	// A worker gets no more than its share of the tasks. Otherwise some would have to be recalled for workers that
 	// run out of tasks.
-	return int(min(n, 1+int64(min(c.tasks, maxAhead)/max(1, c.matching))))
+	share := min(c.tasks, maxAhead) / max(1, c.matching)
+	return int(min(n, 1+int64(share)))
 }
 
 // usedSlots returns how many slots the tasks of w take.
@@ -77,6 +89,7 @@ func (s *Scheduler) roomChanged(w *Worker) {
 	} else {
 		delete(s.crowded, w)
 	}
+
 	if !s.usesFree {
 		return
 	}

@@ -35,9 +35,12 @@ type Scheduler struct {
 // New returns a Scheduler without workers.
 func New() *Scheduler {
 	return &Scheduler{
-		Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		byKey:  map[key]*Class{}, breakers: map[string]*breaker{},
-		held: map[*Group]struct{}{}, crowded: map[*Worker]struct{}{}, stalled: map[*Worker]*Task{},
+		Random:   rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		byKey:    map[key]*Class{},
+		breakers: map[string]*breaker{},
+		held:     map[*Group]struct{}{},
+		crowded:  map[*Worker]struct{}{},
+		stalled:  map[*Worker]*Task{},
 	}
 }
 
@@ -81,6 +84,7 @@ func (s *Scheduler) Actions(now time.Time) iter.Seq[Action] {
 				s.decide()
 			}
 		}
+
 		clear(s.actions)
 		s.actions = s.actions[:0]
 	}
@@ -90,22 +94,28 @@ func (s *Scheduler) Actions(now time.Time) iter.Seq[Action] {
 // classes.
 func (s *Scheduler) decide() {
 	for {
-		if n := len(s.dueWorkers) - 1; n >= 0 {
-			w := s.dueWorkers[n]
-			s.dueWorkers[n] = nil
-			s.dueWorkers = s.dueWorkers[:n]
+		switch {
+		case len(s.dueWorkers) > 0:
+			w := pop(&s.dueWorkers)
 			w.due = false
 			s.fill(w)
-		} else if n := len(s.dueClasses) - 1; n >= 0 {
-			c := s.dueClasses[n]
-			s.dueClasses[n] = nil
-			s.dueClasses = s.dueClasses[:n]
+		case len(s.dueClasses) > 0:
+			c := pop(&s.dueClasses)
 			c.due = false
 			s.place(c)
-		} else {
+		default:
 			return
 		}
 	}
+}
+
+// pop removes and returns the last element of a stack that is not empty.
+func pop[T any](stack *[]*T) *T {
+	last := len(*stack) - 1
+	top := (*stack)[last]
+	(*stack)[last] = nil
+	*stack = (*stack)[:last]
+	return top
 }
 
 func (s *Scheduler) act(a Action) { s.actions = append(s.actions, a) }

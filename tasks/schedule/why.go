@@ -41,6 +41,7 @@ func (c *Class) Lacks(w *Worker) string {
 	case k.ship == "" && k.function != "" && !slices.Contains(w.Info.Functions, k.function):
 		return fmt.Sprintf("without function %q", k.function)
 	}
+
 	for _, i := range c.needs {
 		if !slices.Contains(w.Info.Interpreters, i) {
 			return "without interpreter " + i
@@ -63,6 +64,7 @@ func (c *Class) Judge(w *Worker) (matches bool, why string) {
 	if c.where == nil {
 		return true, "matches"
 	}
+
 	w.node.Free = w.free()
 	return c.where.Match(&w.node), c.where.Why(&w.node)
 }
@@ -72,6 +74,7 @@ func (s *Scheduler) Explain(c *Class) string {
 	var asked []query.Node
 	lacking := map[string]int{}
 	n := 0
+
 	for _, w := range s.workers {
 		if w == nil || !w.Listed {
 			continue
@@ -84,18 +87,22 @@ func (s *Scheduler) Explain(c *Class) string {
 			asked = append(asked, w.node)
 		}
 	}
+
 	if n == 0 {
 		return "there are no workers; start `scagent agent` on some host, or -join where they are"
 	}
+
 	var parts []string
 	for why, k := range lacking {
 		verb := tasks.Plural(k, "is", "are")
 		if rest, ok := strings.CutPrefix(why, "with "); ok {
-			verb, why = tasks.Plural(k, "has", "have"), rest
+			verb = tasks.Plural(k, "has", "have")
+			why = rest
 		}
 		parts = append(parts, fmt.Sprintf("%d %s %s", k, verb, why))
 	}
 	sort.Strings(parts)
+
 	if len(asked) > 0 && c.where != nil {
 		text := c.where.Explain("worker", asked)
 		if len(parts) == 0 {
@@ -124,6 +131,7 @@ func (s *Scheduler) why(t *Task) string {
 	c := t.Class
 	n, avoided := 0, 0 // workers that match: those that t can go to, and those that it avoids
 	lacking := ""
+
 	for _, w := range s.workers {
 		switch {
 		case w == nil || !c.fits[w.index].idle || t.Elsewhere(w.ID):
@@ -134,6 +142,7 @@ func (s *Scheduler) why(t *Task) string {
 			lacking = cmp.Or(lacking, c.WaitsFor(w))
 		}
 	}
+
 	const failed = "on which it, or its program, has failed"
 	switch {
 	case n+avoided == 0 && t.Group.Apart != nil:
@@ -143,6 +152,7 @@ func (s *Scheduler) why(t *Task) string {
 	case n == 0:
 		return fmt.Sprintf("%d %s, %s", avoided, tasks.Plural(avoided, "worker matches", "workers match"), failed)
 	}
+
 	text := fmt.Sprintf("%d %s, ", n, tasks.Plural(n, "worker matches", "workers match"))
 	switch {
 	case lacking != "" && n > 1:
@@ -156,6 +166,7 @@ func (s *Scheduler) why(t *Task) string {
 	default:
 		text += "all slots busy"
 	}
+
 	if avoided > 0 {
 		text += fmt.Sprintf("; %d more, %s", avoided, failed)
 	}

@@ -35,7 +35,7 @@ type Worker struct {
 	others       int             // slots that tasks of other masters use or wait for, as of its last report
 	due          bool            // in Scheduler.dueWorkers
 	ready        bool            // in Class.ready of each class that it matches
-	savesFor     *Task           // see saved
+	savesFor     *Task           // see savedFor
 
 	waits      *Task // the first task that waited there at its last report
 	waitsSince time.Time
@@ -51,7 +51,9 @@ func (s *Scheduler) Add(w *Worker) {
 		w.index = len(s.workers)
 		s.workers = append(s.workers, nil)
 	}
-	s.workers[w.index], w.resources = w, tasks.Resources{}
+
+	s.workers[w.index] = w
+	w.resources = tasks.Resources{}
 	s.Changed(w)
 }
 
@@ -71,29 +73,42 @@ func (s *Scheduler) Update(w *Worker, info tasks.Worker) (changed bool) {
 		w.Draining = false
 		s.forgetFailures(w)
 	}
+
 	load := old.Busy
-	old.Busy, old.Others = info.Busy, info.Others
+	old.Busy = info.Busy
+	old.Others = info.Others
 	same := w.Listed && reflect.DeepEqual(old, info)
-	w.Info, w.Listed = info, true
+	w.Info = info
+	w.Listed = true
 	if !w.Linked {
 		s.SetLoad(w, info.Busy)
 	}
+
 	if same && (!s.usesFree || info.Busy == load) {
 		return false
 	}
+
 	if !bytes.Equal(old.Data, info.Data) {
 		w.node.Data = query.Decode(info.Data)
 	}
 	if !bytes.Equal(old.Facts, info.Facts) {
 		w.node.Facts = query.Decode(info.Facts)
 	}
+
 	s.Changed(w)
 	return true
 }
 
 // Changed is called after a change of w.
 func (s *Scheduler) Changed(w *Worker) {
-	w.node = query.Node{Name: w.Info.Name, Role: w.Info.Roles, Slots: w.Info.Slots, Known: w.Info.Known, Data: w.node.Data, Facts: w.node.Facts}
+	w.node = query.Node{
+		Name:  w.Info.Name,
+		Role:  w.Info.Roles,
+		Slots: w.Info.Slots,
+		Known: w.Info.Known,
+		Data:  w.node.Data,
+		Facts: w.node.Facts,
+	}
 	for _, c := range s.classes {
 		s.refit(c, w)
 	}
@@ -111,7 +126,9 @@ func (w *Worker) Len() (assigned, queued int) { return w.tasks.n, w.queue.n }
 
 // Named reports whether a list has the name or id of w, or a pattern for its name.
 func (w *Worker) Named(list []string) bool {
-	return slices.ContainsFunc(list, func(name string) bool { return name == w.Info.ID || tasks.NameMatches(name, w.Info.Name) })
+	return slices.ContainsFunc(list, func(name string) bool {
+		return name == w.Info.ID || tasks.NameMatches(name, w.Info.Name)
+	})
 }
 
 // SortWorkers sorts workers by name.
