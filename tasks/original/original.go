@@ -1,5 +1,7 @@
 // Package original converts the task objects of strongloop/supercluster, the predecessor
-// of scagent, to tasks. It accepts the objects unchanged:
+// of scagent, to tasks. It is no part of the stable API.
+//
+// It accepts the objects unchanged:
 //
 //	{"type":"file","fileName":"exFile.js","args":["--port",9997]}
 //
@@ -79,49 +81,80 @@ func task(b []byte, open func(string) (tasks.Content, error)) (t tasks.Task, err
 	if err := d.Decode(&o); err != nil {
 		return t, err
 	}
+
 	if _, err := d.Token(); err != io.EOF {
 		return t, errors.New("want one object, but more text follows it")
 	}
+
 	switch o.Type {
 	case "file":
-		if o.FileName == "" {
-			return t, errors.New("a task of type file needs fileName")
-		}
-		t.Kind, t.Name = tasks.File, filepath.Base(o.FileName)
-		words, err := words(o.Args)
-		if err != nil {
-			return t, err
-		}
-		for _, w := range words {
-			t.Args = append(t.Args, tasks.JSONWord(w))
-		}
-		c, err := open(o.FileName)
-		t.Content = &c
-		return t, err
+		return o.fileTask(open)
 	case "github":
-		if o.User == "" || o.Repo == "" {
-			return t, errors.New("a task of type github needs user and repo")
-		}
-		base := strings.TrimSuffix(cmp.Or(o.GitBase, GitHub), "/") + "/"
-		t.Kind, t.URL, t.Dir = tasks.Git, base+o.User+"/"+o.Repo, o.Dir
-		if t.Argv, err = o.Cmds.Cmd.argv(); err != nil {
-			return t, fmt.Errorf("cmds.cmd: %w", err)
-		}
-		if t.Pre, err = argvs(o.Cmds.Pre); err != nil {
-			return t, fmt.Errorf("cmds.pre: %w", err)
-		}
-		if t.Post, err = argvs(o.Cmds.Post); err != nil {
-			return t, fmt.Errorf("cmds.post: %w", err)
-		}
-		return t, nil
+		return o.gitTask()
 	case "function":
-		if o.Func == "" {
-			return t, errors.New("a task of type function needs func, its source")
-		}
-		t.Kind, t.Source, t.Args = tasks.JS, o.Func, o.Args
-		return t, nil
+		return o.jsTask()
 	}
 	return t, fmt.Errorf("type is %.40q; want file, github or function", o.Type)
+}
+
+// fileTask converts an object of type file.
+func (o *object) fileTask(open func(string) (tasks.Content, error)) (tasks.Task, error) {
+	if o.FileName == "" {
+		return tasks.Task{}, errors.New("a task of type file needs fileName")
+	}
+
+	args, err := words(o.Args)
+	if err != nil {
+		return tasks.Task{}, err
+	}
+	content, err := open(o.FileName)
+	if err != nil {
+		return tasks.Task{}, err
+	}
+
+	t := tasks.Task{Kind: tasks.File, Name: filepath.Base(o.FileName), Content: &content}
+	for _, arg := range args {
+		t.Args = append(t.Args, tasks.JSONWord(arg))
+	}
+	return t, nil
+}
+
+// gitTask converts an object of type github.
+func (o *object) gitTask() (tasks.Task, error) {
+	if o.User == "" || o.Repo == "" {
+		return tasks.Task{}, errors.New("a task of type github needs user and repo")
+	}
+
+	argv, err := o.Cmds.Cmd.argv()
+	if err != nil {
+		return tasks.Task{}, fmt.Errorf("cmds.cmd: %w", err)
+	}
+	pre, err := argvs(o.Cmds.Pre)
+	if err != nil {
+		return tasks.Task{}, fmt.Errorf("cmds.pre: %w", err)
+	}
+	post, err := argvs(o.Cmds.Post)
+	if err != nil {
+		return tasks.Task{}, fmt.Errorf("cmds.post: %w", err)
+	}
+
+	base := strings.TrimSuffix(cmp.Or(o.GitBase, GitHub), "/") + "/"
+	return tasks.Task{
+		Kind: tasks.Git,
+		URL:  base + o.User + "/" + o.Repo,
+		Dir:  o.Dir,
+		Argv: argv,
+		Pre:  pre,
+		Post: post,
+	}, nil
+}
+
+// jsTask converts an object of type function.
+func (o *object) jsTask() (tasks.Task, error) {
+	if o.Func == "" {
+		return tasks.Task{}, errors.New("a task of type function needs func, its source")
+	}
+	return tasks.Task{Kind: tasks.JS, Source: o.Func, Args: o.Args}, nil
 }
 
 func argvs(cs []command) ([][]string, error) {
@@ -185,11 +218,13 @@ func ReadFile(name string, limit int64) ([]byte, error) {
 	case !st.Mode().IsRegular():
 		return nil, fmt.Errorf("fileName %.200q is not a regular file", name)
 	}
+
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
+
 	b, err := io.ReadAll(io.LimitReader(f, limit+1)) // not the size of st, which is 0 for files in /proc
 	if err == nil && int64(len(b)) > limit {
 		err = fmt.Errorf("fileName %.200q has more than %d bytes; send it as a task of kind file with a blob", name, limit)
