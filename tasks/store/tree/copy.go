@@ -26,10 +26,11 @@ func CopyEntries(w *Writer, r *Reader, keep func(name string) bool) error {
 		for _, s := range r.spans {
 			h.Data = append(h.Data, s.at, s.n)
 		}
+
 		if err := w.head(h); err != nil {
 			return err
 		}
-		if _, err := io.CopyBuffer(only{w.w}, r, w.buf); err != nil {
+		if _, err := io.CopyBuffer(writeOnly{w.w}, r, w.buf); err != nil {
 			return err
 		}
 	}

@@ -47,6 +47,7 @@ func (g *Glob) matchAny(dir string, elems []string) error {
 	case rest[0] == "**":
 		return g.matchAny(dir, rest)
 	}
+
 	if err := g.match(dir, rest); err != nil {
 		return err
 	}
@@ -63,6 +64,7 @@ func (g *Glob) matchEntries(dir, elem string, rest []string) error {
 		if strings.HasPrefix(e.Name(), ".") && !strings.HasPrefix(elem, ".") {
 			continue
 		}
+
 		ok, err := path.Match(elem, e.Name())
 		if err != nil {
 			return err
@@ -107,7 +109,8 @@ func Matched(patterns []string, name string) int {
 
 // Matches reports whether a pattern matches the path of a file, or of a directory above it.
 func Matches(pattern, name string) bool {
-	return matches(append(strings.Split(path.Clean(pattern), "/"), "**"), strings.Split(name, "/"))
+	elems := append(strings.Split(path.Clean(pattern), "/"), "**")
+	return matches(elems, strings.Split(name, "/"))
 }
 
 func matches(elems, parts []string) bool {

@@ -21,6 +21,7 @@ func dataSpans(f *os.File, size int64) []span {
 	if err != nil || !HasHoles(st) {
 		return nil
 	}
+
 	spans := []span{}
 	for at := int64(0); at < size; {
 		from, err := f.Seek(at, unix.SEEK_DATA)
@@ -33,13 +34,15 @@ func dataSpans(f *os.File, size int64) []span {
 		if from >= size {
 			break
 		}
+
 		to, err := f.Seek(from, unix.SEEK_HOLE)
 		if err != nil {
 			return nil
 		}
 		at = min(to, size)
-		spans = append(spans, span{from, at - from})
+		spans = append(spans, span{at: from, n: at - from})
 	}
+
 	if len(spans) == 1 && spans[0].n == size {
 		return nil
 	}

@@ -71,14 +71,22 @@ func (p *Packer) Add(file, name string) error {
 
 // kinds describes the kinds of files that a tree cannot have.
 var kinds = map[fs.FileMode]string{
-	fs.ModeNamedPipe: "a named pipe", fs.ModeSocket: "a socket",
-	fs.ModeDevice: "a device", fs.ModeDevice | fs.ModeCharDevice: "a device",
+	fs.ModeNamedPipe:                  "a named pipe",
+	fs.ModeSocket:                     "a socket",
+	fs.ModeDevice:                     "a device",
+	fs.ModeDevice | fs.ModeCharDevice: "a device",
 }
 
 // add adds a file. Its path is below, relative to the packed directory, whose name in the tree is
 // top.
 func (p *Packer) add(file, below, top string, st fs.FileInfo) error {
-	e := &Entry{Name: path.Join(top, below), Mode: st.Mode() & (fs.ModeType | fs.ModePerm), ModTime: st.ModTime(), Size: st.Size()}
+	e := &Entry{
+		Name:    path.Join(top, below),
+		Mode:    st.Mode() & (fs.ModeType | fs.ModePerm),
+		ModTime: st.ModTime(),
+		Size:    st.Size(),
+	}
+
 	switch e.Mode.Type() {
 	case 0:
 		return p.file(file, e, st)
@@ -97,25 +105,33 @@ func (p *Packer) dir(file, below, top string, e *Entry, st fs.FileInfo) error {
 			return err
 		}
 	}
+
 	entries, err := os.ReadDir(file)
 	if err != nil {
 		return err
 	}
+
 	p.above = append(p.above, st)
 	defer func() { p.above = p.above[:len(p.above)-1] }()
+
 	for _, d := range entries {
 		name := path.Join(below, d.Name())
-		if Excluded(p.Exclude, name) || p.Skip != nil && p.Skip(filepath.Join(file, d.Name()), path.Join(top, name)) {
+		child := filepath.Join(file, d.Name())
+		if Excluded(p.Exclude, name) {
 			continue
 		}
+		if p.Skip != nil && p.Skip(child, path.Join(top, name)) {
+			continue
+		}
+
 		st, err := d.Info()
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // removed meanwhile
 		}
-		if err == nil {
-			err = p.add(filepath.Join(file, d.Name()), name, top, st)
-		}
 		if err != nil {
+			return err
+		}
+		if err := p.add(child, name, top, st); err != nil {
 			return err
 		}
 	}
@@ -129,8 +145,10 @@ func Excluded(patterns []string, below string) bool {
 		what := path.Base(below)
 		x = strings.TrimSuffix(x, "/")
 		if strings.Contains(x, "/") {
-			x, what = strings.TrimPrefix(x, "/"), below
+			x = strings.TrimPrefix(x, "/")
+			what = below
 		}
+
 		if ok, _ := path.Match(x, what); ok { // there is no error: the caller has checked the patterns
 			return true
 		}
@@ -147,9 +165,10 @@ func (p *Packer) link(file, below, top string, e *Entry) error {
 	if LeadsInside(below, e.Target) {
 		return p.w.Add(e)
 	}
+
 	if p.CopyOutside {
 		st, err := os.Stat(file)
-		if err == nil && !slices.ContainsFunc(p.above, func(dir fs.FileInfo) bool { return os.SameFile(dir, st) }) {
+		if err == nil && !p.isAbove(st) {
 			return p.add(file, below, top, st)
 		}
 	}
@@ -157,24 +176,34 @@ func (p *Packer) link(file, below, top string, e *Entry) error {
 	return p.w.Add(e)
 }
 
+// isAbove reports whether a file is one of the directories above the current file. A copy of it would never end.
+func (p *Packer) isAbove(st fs.FileInfo) bool {
+	return slices.ContainsFunc(p.above, func(dir fs.FileInfo) bool { return os.SameFile(dir, st) })
+}
+
 func (p *Packer) file(file string, e *Entry, st fs.FileInfo) error {
 	e.Same = p.seen.First(st, e.Name)
-	e.Apart = e.Same == "" && p.Apart != nil && p.Apart(file, e.Name, st)
+	if e.Same == "" && p.Apart != nil {
+		e.Apart = p.Apart(file, e.Name, st)
+	}
 	if e.Same != "" || e.Apart {
 		return p.w.Add(e)
 	}
+
 	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe may have replaced it
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+
 	now, err := f.Stat()
-	if err == nil && !now.Mode().IsRegular() {
-		err = fmt.Errorf("%s was replaced while it was read", file)
-	}
 	if err != nil {
 		return err
 	}
+	if !now.Mode().IsRegular() {
+		return fmt.Errorf("%s was replaced while it was read", file)
+	}
+
 	e.Size = now.Size()
 	changed, err := p.w.File(e, f)
 	if changed {

@@ -48,9 +48,12 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 	bad := func(format string, a ...any) (Entry, string, error) {
 		return Entry{}, "", fmt.Errorf("%w: %s", ErrBad, fmt.Sprintf(format, a...))
 	}
-	if _, err := io.CopyBuffer(only{io.Discard}, struct{ io.Reader }{r}, r.buf); err != nil { // skips unread content
+
+	// Skip the unread content of the previous entry.
+	if _, err := io.CopyBuffer(writeOnly{io.Discard}, struct{ io.Reader }{r}, r.buf); err != nil {
 		return bad("%v", err)
 	}
+
 	n, err := binary.ReadUvarint(r.r)
 	switch {
 	case err != nil:
@@ -60,6 +63,7 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 	case n > maxHeadBytes:
 		return bad("an entry has a head of %d bytes", n)
 	}
+
 	b := r.buf
 	if n > uint64(len(b)) {
 		b = make([]byte, n)
@@ -67,6 +71,7 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 	if _, err := io.ReadFull(r.r, b[:n]); err != nil {
 		return bad("it has no end")
 	}
+
 	var h head
 	if err := tasks.Unpack(b[:n], &h); err != nil {
 		return bad("%v", err)
@@ -74,11 +79,21 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 	if h.Note != "" {
 		return e, h.Note, nil
 	}
-	e = Entry{Name: h.Name, Target: h.Target, Same: h.Same, Mode: fs.FileMode(h.Mode) & (fs.ModeType | fs.ModePerm),
-		ModTime: time.Unix(h.Seconds, h.Nanoseconds), Size: h.Size, Apart: h.Apart, Change: h.Change}
+
+	e = Entry{
+		Name:    h.Name,
+		Target:  h.Target,
+		Same:    h.Same,
+		Mode:    fs.FileMode(h.Mode) & (fs.ModeType | fs.ModePerm),
+		ModTime: time.Unix(h.Seconds, h.Nanoseconds),
+		Size:    h.Size,
+		Apart:   h.Apart,
+		Change:  h.Change,
+	}
 	if err := tasks.CheckPath(e.Name); err != nil {
 		return bad("%v", err)
 	}
+
 	kind := e.Mode.Type()
 	switch {
 	case kind != 0 && kind != fs.ModeDir && kind != fs.ModeSymlink:
@@ -90,10 +105,12 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 			return bad("%v", err)
 		}
 	}
+
 	r.spans = nil
 	if kind != 0 || e.Same != "" || e.Apart {
 		return e, "", nil
 	}
+
 	r.left = e.Size
 	if h.Holes {
 		r.spans, r.left = spansOf(h.Data, e.Size)
@@ -110,13 +127,16 @@ func (r *Reader) File(e *Entry) io.Reader {
 	if r.spans == nil {
 		return r
 	}
+
 	var parts []io.Reader
 	end := int64(0)
 	for _, s := range r.spans {
 		parts = append(parts, io.LimitReader(zeros{}, s.at-end), io.LimitReader(r, s.n))
 		end = s.at + s.n
 	}
-	return io.MultiReader(append(parts, io.LimitReader(zeros{}, e.Size-end))...)
+
+	parts = append(parts, io.LimitReader(zeros{}, e.Size-end))
+	return io.MultiReader(parts...)
 }
 
 // spansOf returns the parts of a file that have data, and their total size n. data has their
@@ -125,11 +145,18 @@ func spansOf(data []int64, size int64) (spans []span, n int64) {
 	spans = make([]span, 0, len(data)/2)
 	for end := int64(0); len(data) > 1; data = data[2:] {
 		at, length := data[0], data[1]
-		if at < end || length < 0 || length > math.MaxInt64-at || at+length > size {
+		if at < end || length < 0 {
 			return nil, -1
 		}
-		spans, end, n = append(spans, span{at, length}), at+length, n+length
+		if length > math.MaxInt64-at || at+length > size {
+			return nil, -1
+		}
+
+		spans = append(spans, span{at: at, n: length})
+		end = at + length
+		n += length
 	}
+
 	if len(data) > 0 {
 		return nil, -1
 	}

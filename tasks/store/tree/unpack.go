@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -89,6 +88,7 @@ func (u *Unpacker) Unpack(ctx context.Context, r io.Reader, sub string) error {
 			u.notes = append(u.notes, note)
 			continue
 		}
+
 		if u.Each != nil {
 			u.Each(&e)
 		}
@@ -125,10 +125,12 @@ func (u *Unpacker) link(e *Entry) error {
 	if err != nil {
 		return err
 	}
+
 	name := path.Base(e.Name)
 	if !u.Outside && !LeadsInside(e.Name, e.Target) {
 		return fmt.Errorf("it is a symbolic link to %.200q, outside", e.Target)
 	}
+
 	if u.Replace {
 		d.root.Remove(name) // an error: Symlink fails too
 	}
@@ -140,18 +142,18 @@ func (u *Unpacker) link(e *Entry) error {
 
 // File writes a file of size bytes that travels apart from its tree.
 func (u *Unpacker) File(name string, mode fs.FileMode, from io.Reader, size int64) error {
-	e := &Entry{Name: name, Mode: mode.Perm()}
-	err := tasks.CheckPath(name)
-	if err == nil {
-		err = u.write(e, func(f *os.File) error {
-			n, err := io.Copy(f, io.LimitReader(from, size+1))
-			if err == nil && n != size {
-				err = fmt.Errorf("its size is not the announced %d bytes", size)
-			}
-			return err
-		})
+	if err := tasks.CheckPath(name); err != nil {
+		return &PathError{name, err}
 	}
-	if err != nil {
+
+	fill := func(f *os.File) error {
+		n, err := io.Copy(f, io.LimitReader(from, size+1))
+		if err == nil && n != size {
+			err = fmt.Errorf("its size is not the announced %d bytes", size)
+		}
+		return err
+	}
+	if err := u.write(&Entry{Name: name, Mode: mode.Perm()}, fill); err != nil {
 		return &PathError{name, err}
 	}
 	return nil
@@ -180,6 +182,8 @@ func (u *Unpacker) create(e *Entry, fill func(*os.File) error) error {
 	if err != nil {
 		return err
 	}
+
+	// A file that replaces another is written under a temporary name, so that it arrives whole.
 	name := path.Base(e.Name)
 	as := name
 	if u.Replace {
@@ -189,11 +193,15 @@ func (u *Unpacker) create(e *Entry, fill func(*os.File) error) error {
 	if err != nil {
 		return err
 	}
+
 	err = fill(f)
 	if err == nil {
 		err = f.Chmod(e.Mode) // exactly, whatever the umask
 	}
-	if err = cmp.Or(err, f.Close()); err == nil && u.Replace {
+	if closeErr := f.Close(); err == nil {
+		err = closeErr
+	}
+	if err == nil && u.Replace {
 		err = d.root.Rename(as, name)
 	}
 	if err != nil {
@@ -206,7 +214,7 @@ func (u *Unpacker) create(e *Entry, fill func(*os.File) error) error {
 // content writes the content of the current entry to f.
 func (r *Reader) content(f *os.File, e *Entry) error {
 	if r.spans == nil {
-		_, err := io.CopyBuffer(only{f}, struct{ io.Reader }{r}, r.buf)
+		_, err := io.CopyBuffer(writeOnly{f}, struct{ io.Reader }{r}, r.buf)
 		return err
 	}
 	for _, s := range r.spans {
@@ -225,6 +233,7 @@ func (u *Unpacker) enter(dir string) (*directory, error) {
 	if u.at != nil && u.at.name == dir {
 		return u.at, nil
 	}
+
 	name := filepath.FromSlash(dir + "/.") // with the dot, opening a pipe fails and does not block
 	root, err := u.root.OpenRoot(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -240,11 +249,13 @@ func (u *Unpacker) enter(dir string) (*directory, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	file, err := root.Open(".")
 	if err != nil {
 		root.Close()
 		return nil, err
 	}
+
 	u.at.close()
 	u.at = &directory{name: dir, root: root, file: file}
 	return u.at, nil
@@ -260,6 +271,7 @@ func MkdirAll(root *os.Root, dir string) error {
 	if st, err := root.Stat(name); err == nil && st.IsDir() {
 		return nil
 	}
+
 	if err := MkdirAll(root, path.Dir(dir)); err != nil {
 		return err
 	}
@@ -327,6 +339,7 @@ func (u *Unpacker) finish(e *Entry) error {
 	if err != nil {
 		return err
 	}
+
 	switch name := filepath.FromSlash(e.Name); {
 	case e.Same != "":
 		if u.Replace {
@@ -334,9 +347,11 @@ func (u *Unpacker) finish(e *Entry) error {
 		}
 		return u.root.Link(filepath.FromSlash(e.Same), name)
 	case e.Mode.IsDir():
-		err = u.root.Chmod(name, e.Mode.Perm())
+		if err := u.root.Chmod(name, e.Mode.Perm()); err != nil {
+			return err
+		}
 	}
-	return cmp.Or(err, d.setTime(path.Base(e.Name), e.ModTime))
+	return d.setTime(path.Base(e.Name), e.ModTime)
 }
 
 // LeadsInside reports whether target, the text of the symbolic link name, leads to a path

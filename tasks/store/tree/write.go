@@ -60,7 +60,7 @@ type Writer struct {
 const bufBytes = 64 << 10
 
 // NewWriter returns a Writer that writes to w, which should be buffered.
-func NewWriter(w io.Writer) *Writer { return &Writer{w, make([]byte, bufBytes)} }
+func NewWriter(w io.Writer) *Writer { return &Writer{w: w, buf: make([]byte, bufBytes)} }
 
 // Close ends the tree. It does not close the underlying writer.
 func (w *Writer) Close() error {
@@ -69,8 +69,17 @@ func (w *Writer) Close() error {
 }
 
 func (e *Entry) head() *head {
-	return &head{Name: e.Name, Target: e.Target, Same: e.Same, Mode: uint32(e.Mode & (fs.ModeType | fs.ModePerm)),
-		Seconds: e.ModTime.Unix(), Nanoseconds: int64(e.ModTime.Nanosecond()), Size: e.Size, Apart: e.Apart, Change: e.Change}
+	return &head{
+		Name:        e.Name,
+		Target:      e.Target,
+		Same:        e.Same,
+		Mode:        uint32(e.Mode & (fs.ModeType | fs.ModePerm)),
+		Seconds:     e.ModTime.Unix(),
+		Nanoseconds: int64(e.ModTime.Nanosecond()),
+		Size:        e.Size,
+		Apart:       e.Apart,
+		Change:      e.Change,
+	}
 }
 
 func (w *Writer) head(h *head) error {
@@ -78,7 +87,9 @@ func (w *Writer) head(h *head) error {
 	if err != nil {
 		return err
 	}
-	_, err = w.w.Write(append(binary.AppendUvarint(w.buf[:0], uint64(len(b))), b...))
+
+	length := binary.AppendUvarint(w.buf[:0], uint64(len(b)))
+	_, err = w.w.Write(append(length, b...))
 	return err
 }
 
@@ -99,16 +110,18 @@ func (w *Writer) File(e *Entry, f *os.File) (changed bool, err error) {
 		h.Data = append(h.Data, s.at, s.n)
 	}
 	if !h.Holes {
-		spans = []span{{0, e.Size}}
+		spans = []span{{at: 0, n: e.Size}}
 	}
 	if err := w.head(h); err != nil {
 		return false, err
 	}
+
 	for _, s := range spans {
-		n, err := io.CopyBuffer(only{w.w}, io.NewSectionReader(f, s.at, s.n), w.buf)
+		n, err := io.CopyBuffer(writeOnly{w.w}, io.NewSectionReader(f, s.at, s.n), w.buf)
 		if err != nil {
 			return false, err
 		}
+
 		if n < s.n {
 			changed = true
 			if _, err := io.CopyN(w.w, zeros{}, s.n-n); err != nil {
@@ -119,8 +132,8 @@ func (w *Writer) File(e *Entry, f *os.File) (changed bool, err error) {
 	return changed, nil
 }
 
-// only hides the ReadFrom method of a writer, since ReadFrom would allocate a buffer of its own.
-type only struct{ io.Writer }
+// writeOnly hides the ReadFrom method of a writer, since ReadFrom would allocate a buffer of its own.
+type writeOnly struct{ io.Writer }
 
 type zeros struct{}
 
@@ -140,7 +153,9 @@ func joinSpans(spans []span) []span {
 	for near := int64(64 << 10); len(spans) > maxSpans; near *= 2 {
 		joined := spans[:1]
 		for _, s := range spans[1:] {
-			if last := &joined[len(joined)-1]; s.at-(last.at+last.n) < near {
+			last := &joined[len(joined)-1]
+			gap := s.at - (last.at + last.n)
+			if gap < near {
 				last.n = s.at + s.n - last.at
 			} else {
 				joined = append(joined, s)
