@@ -29,6 +29,7 @@ func (e *env) pass(u *unknown, k kind) any {
 	if e.check == nil || u.kind == k {
 		return u
 	}
+
 	typed := *u
 	typed.kind = k
 	return &typed
@@ -69,6 +70,7 @@ func (e *env) eval(n ast.Node) any {
 		c.terms++
 		c.depth++
 		defer func() { c.depth-- }()
+
 		switch {
 		case c.terms > MaxTerms:
 			return e.fail(n, tooManyTerms)
@@ -76,10 +78,12 @@ func (e *env) eval(n ast.Node) any {
 			return e.fail(n, "nested more than %d levels deep; simplify it", MaxDepth)
 		}
 	}
+
 	e.steps--
 	if e.steps < 0 {
 		return &unknown{cause: exhausted, node: n}
 	}
+
 	switch n := n.(type) {
 	case *ast.NilNode:
 		return nil
@@ -147,10 +151,12 @@ func (e *env) name(n *ast.IdentifierNode) any {
 		}
 		return e.read(e.n.Facts, n)
 	}
+
 	name := shorten(n.Value, 40)
-	instead := map[string]string{"roles": "role", "null": "nil", "none": "nil"}[strings.ToLower(name)]
-	if strings.Contains(" name role data facts slots free true false nil ", " "+strings.ToLower(name)+" ") {
-		instead = strings.ToLower(name)
+	lower := strings.ToLower(name)
+	instead := map[string]string{"roles": "role", "null": "nil", "none": "nil"}[lower]
+	if strings.Contains(" name role data facts slots free true false nil ", " "+lower+" ") {
+		instead = lower
 	}
 	if instead != "" {
 		return e.fail(n, "unknown name %s; write %s", name, instead)
@@ -160,13 +166,15 @@ func (e *env) name(n *ast.IdentifierNode) any {
 
 // read returns the value of x, which is in a document or a list.
 func (e *env) read(x any, n ast.Node) any {
-	v, ok := fromJSON(x)
 	if u, is := x.(*unknown); is {
 		return u
 	}
+
+	v, ok := fromJSON(x)
 	if !ok {
 		return &unknown{cause: outOfRange, node: n}
 	}
+
 	if s, ok := v.(string); ok {
 		e.steps -= len(s) / charsPerStep
 	}
@@ -186,7 +194,8 @@ func (e *env) pointer(n *ast.PointerNode) any {
 
 // member returns a field of an object or an item of a list. Negative indexes count from the end.
 func (e *env) member(n *ast.MemberNode) any {
-	base, key := e.chain(n.Node), e.eval(n.Property)
+	base := e.chain(n.Node)
+	key := e.eval(n.Property)
 	if u := firstUnknown(base); u != nil {
 		if u.cause == missing {
 			return &unknown{cause: missing, node: n}
@@ -196,6 +205,7 @@ func (e *env) member(n *ast.MemberNode) any {
 	if u := firstUnknown(key); u != nil {
 		return e.pass(u, "")
 	}
+
 	var x any
 	ok := false
 	switch base := base.(type) {
@@ -217,6 +227,7 @@ func (e *env) member(n *ast.MemberNode) any {
 	default:
 		e.fail(n, "%s is %s and has no fields", n.Node, kindOf(base))
 	}
+
 	if !ok {
 		return &unknown{cause: missing, node: n}
 	}
@@ -253,6 +264,7 @@ func (e *env) junction(n *ast.BinaryNode, stop bool) any {
 	if a == stop && e.check == nil {
 		return a
 	}
+
 	b := e.as(isBool, n.Right)
 	if u := firstUnknown(a); u != nil && b != stop {
 		return e.pass(u, isBool)
@@ -266,6 +278,7 @@ func (e *env) conditional(n *ast.ConditionalNode) any {
 	if e.check != nil {
 		return common(e.eval(n.Exp1), e.eval(n.Exp2), n)
 	}
+
 	switch v {
 	case true:
 		return e.eval(n.Exp1)
@@ -290,6 +303,7 @@ func (e *env) array(n *ast.ArrayNode) any {
 	for i, node := range n.Nodes {
 		items[i] = e.eval(node)
 	}
+
 	if u := firstUnknown(items...); u != nil {
 		return e.pass(u, isList)
 	}

@@ -39,6 +39,7 @@ func (q *Query) Explain(what string, nodes []Node) string {
 	if len(nodes) == 0 {
 		return "there are no " + what + "s"
 	}
+
 	// Nodes have the same reason if both the clause and its value are equal.
 	type obstacle struct {
 		clause ast.Node
@@ -47,12 +48,14 @@ func (q *Query) Explain(what string, nodes []Node) string {
 	count := map[obstacle]int{}
 	var order []obstacle // as found
 	matches := 0
+
 	for i := range nodes {
 		clause, u := q.obstacle(&nodes[i])
 		if clause == nil {
 			matches++
 			continue
 		}
+
 		o := obstacle{clause: clause}
 		switch {
 		case u != nil && u.cause == notFetched:
@@ -60,10 +63,12 @@ func (q *Query) Explain(what string, nodes []Node) string {
 		case u != nil:
 			o.why = *u
 		}
-		if count[o]++; count[o] == 1 {
+		count[o]++
+		if count[o] == 1 {
 			order = append(order, o)
 		}
 	}
+
 	head := fmt.Sprintf("%d of %d %ss match", matches, len(nodes), what)
 	if len(nodes) == 1 {
 		head = fmt.Sprintf("%d of 1 %s matches", matches, what)
@@ -71,6 +76,7 @@ func (q *Query) Explain(what string, nodes []Node) string {
 	if matches == len(nodes) {
 		return head
 	}
+
 	slices.SortStableFunc(order, func(a, b obstacle) int { return count[b] - count[a] })
 	var reasons []string
 	rest := len(nodes) - matches
@@ -80,6 +86,7 @@ func (q *Query) Explain(what string, nodes []Node) string {
 			reasons = append(reasons, fmt.Sprintf("%d for other reasons", rest))
 			break
 		}
+
 		rest -= n
 		if o.clause == nil {
 			reasons = append(reasons, plural(n, "1 document", "%d documents")+" not fetched yet")
@@ -106,6 +113,7 @@ func (q *Query) obstacle(n *Node) (clause ast.Node, why *unknown) {
 		if v == true {
 			continue
 		}
+
 		why := firstUnknown(v)
 		if why != nil && why.cause == exhausted {
 			why.node = clause
@@ -197,6 +205,7 @@ func (r *reader) visit(n ast.Node) {
 func (q *Query) readings(clause ast.Node, n *Node) string {
 	var r reader
 	r.visit(clause)
+
 	var all []string
 	e := q.on(n)
 	for _, field := range r.fields {
@@ -204,6 +213,7 @@ func (q *Query) readings(clause ast.Node, n *Node) string {
 		if firstUnknown(v) != nil {
 			continue
 		}
+
 		is := source(field) + " is " + show(v)
 		if !slices.Contains(all, is) {
 			all = append(all, is)
@@ -212,6 +222,7 @@ func (q *Query) readings(clause ast.Node, n *Node) string {
 			break
 		}
 	}
+
 	if len(all) == 0 {
 		return ""
 	}
@@ -226,6 +237,7 @@ func show(v any) string {
 	if v == nil {
 		return "nil"
 	}
+
 	b, err := json.Marshal(v)
 	if err != nil {
 		return string(kindOf(v))

@@ -26,6 +26,7 @@ func (e *env) call(n *ast.CallNode) any {
 	case len(n.Arguments) != 1 || !isPath(n.Arguments[0]):
 		return e.fail(n, "has wants one field; write has(data.gpu)")
 	}
+
 	u := firstUnknown(e.eval(n.Arguments[0]))
 	if u != nil && u.cause != missing {
 		return e.pass(u, isBool)
@@ -62,7 +63,11 @@ func (e *env) builtin(n *ast.BuiltinNode) any {
 
 // single evaluates a function of one value.
 func (e *env) single(n *ast.BuiltinNode, argument ast.Node) any {
-	changes := map[string]func(string) string{"lower": strings.ToLower, "upper": strings.ToUpper, "trim": strings.TrimSpace}
+	changes := map[string]func(string) string{
+		"lower": strings.ToLower,
+		"upper": strings.ToUpper,
+		"trim":  strings.TrimSpace,
+	}
 	if change := changes[n.Name]; change != nil {
 		v := e.as(isText, argument)
 		if s, ok := v.(string); ok {
@@ -70,6 +75,7 @@ func (e *env) single(n *ast.BuiltinNode, argument ast.Node) any {
 		}
 		return e.pass(v.(*unknown), isText)
 	}
+
 	v := e.eval(argument)
 	if u := firstUnknown(v); u != nil && u.kind == "" {
 		return e.pass(u, isNumber)
@@ -77,8 +83,11 @@ func (e *env) single(n *ast.BuiltinNode, argument ast.Node) any {
 	if n.Name == "len" {
 		return e.length(v, argument)
 	}
+
+	// int and float also read the text of a number.
 	if s, ok := v.(string); ok && n.Name != "abs" {
-		if v, ok = parseNumber(strings.TrimSpace(s)); !ok {
+		v, ok = parseNumber(strings.TrimSpace(s))
+		if !ok {
 			return &unknown{cause: notNumeric, node: argument}
 		}
 	}
@@ -88,6 +97,7 @@ func (e *env) single(n *ast.BuiltinNode, argument ast.Node) any {
 	if u := firstUnknown(v); u != nil {
 		return u
 	}
+
 	f, fraction := v.(float64)
 	switch {
 	case n.Name == "abs" && toFloat(v) < 0:
@@ -110,6 +120,7 @@ func (e *env) length(v any, argument ast.Node) any {
 	case map[string]any:
 		return int64(len(v))
 	}
+
 	switch k := kindOf(v); k {
 	case isText, isList, isObject:
 		return e.pass(v.(*unknown), isNumber)
@@ -124,12 +135,14 @@ func (e *env) extreme(n *ast.BuiltinNode) any {
 	if len(n.Arguments) == 0 {
 		return e.fail(n, "%s wants numbers or a list of them", n.Name)
 	}
+
 	var best any
 	for _, argument := range n.Arguments {
 		v := e.eval(argument)
-		if u := firstUnknown(v); u != nil && (u.kind == "" || u.kind == isNumber || u.kind == isList) {
+		if u := firstUnknown(v); u != nil && u.mayHaveNumbers() {
 			return e.pass(u, isNumber)
 		}
+
 		numbers, isItems := v.([]any)
 		if k := kindOf(v); !isItems && k != isNumber {
 			e.fail(argument, "%s is %s, and a number or a list of them is needed here", argument, k)
@@ -138,6 +151,7 @@ func (e *env) extreme(n *ast.BuiltinNode) any {
 		if !isItems {
 			numbers = []any{v}
 		}
+
 		for _, x := range numbers {
 			e.steps--
 			x, ok := fromJSON(x)
@@ -146,11 +160,12 @@ func (e *env) extreme(n *ast.BuiltinNode) any {
 				return &unknown{cause: outOfRange, node: argument}
 			case kindOf(x) != isNumber:
 				return &unknown{cause: badItem, node: argument}
-			case best == nil || compare(x, best) > 0 == (n.Name == "max"):
+			case best == nil || (compare(x, best) > 0) == (n.Name == "max"):
 				best = x
 			}
 		}
 	}
+
 	if best == nil { // of an empty list
 		return &unknown{cause: missing, node: n}
 	}
@@ -160,6 +175,26 @@ func (e *env) extreme(n *ast.BuiltinNode) any {
 	return best
 }
 
+// mayHaveNumbers reports whether the unknown value can be a number or a list of numbers.
+func (u *unknown) mayHaveNumbers() bool {
+	return u.kind == "" || u.kind == isNumber || u.kind == isList
+}
+
+// spoils reports whether an item with the unknown value makes the whole result of a function of a list unknown.
+func (u *unknown) spoils(function string) bool {
+	if u.cause == exhausted {
+		return true
+	}
+
+	switch function {
+	case "map", "sum":
+		return true
+	case "count", "filter":
+		return undecided(u)
+	}
+	return false
+}
+
 // overItems evaluates a function of a list and a term for each item.
 func (e *env) overItems(n *ast.BuiltinNode) any {
 	body := ast.Node(&ast.PointerNode{}) // count and sum use # if there is no term
@@ -167,53 +202,65 @@ func (e *env) overItems(n *ast.BuiltinNode) any {
 	if len(n.Arguments) > 1 {
 		body = n.Arguments[1].(*ast.PredicateNode).Node // as the parser makes it
 	}
+
 	each := func() any { return e.as(isBool, body) }
 	result := isBool
 	switch n.Name {
 	case "map":
-		each, result = func() any { return e.eval(body) }, isList
+		each = func() any { return e.eval(body) }
+		result = isList
 	case "sum":
-		each, result = func() any { return e.as(isNumber, body) }, isNumber
+		each = func() any { return e.as(isNumber, body) }
+		result = isNumber
 	case "filter":
 		result = isList
 	case "count":
 		result = isNumber
 	}
+
 	list := e.as(isList, n.Arguments[0])
 	item, index := e.item, e.index // of the function around this one
 	defer func() { e.item, e.index = item, index }()
+
+	// While the source is checked, the term is evaluated once, for an item of any kind.
 	if e.check != nil {
 		u := &unknown{cause: notFetched, node: n}
 		e.item = u
 		each()
 		return e.pass(u, result)
 	}
+
 	items, ok := list.([]any)
 	if !ok {
 		return list
 	}
+
 	var chosen []any   // items for which the term is true
 	var doubt *unknown // the first item for which it is unknown
 	total := any(int64(0))
 	for i, x := range items {
-		e.item, e.index = x, i
+		e.item = x
+		e.index = i
 		v := each()
 		u := firstUnknown(v)
 		if u != nil && doubt == nil {
 			doubt = u
 		}
+
 		switch {
-		case u != nil && (u.cause == exhausted || n.Name == "map" || n.Name == "sum" || undecided(u) && (n.Name == "count" || n.Name == "filter")):
+		case u != nil && u.spoils(n.Name):
 			return u
 		case n.Name == "map":
 			chosen = append(chosen, v)
 		case n.Name == "sum":
-			if total = calculate("+", total, v, n); firstUnknown(total) != nil {
+			total = calculate("+", total, v, n)
+			if firstUnknown(total) != nil {
 				return total
 			}
 		case v == true:
 			chosen = append(chosen, x)
 		}
+
 		switch { // the answer is certain
 		case v == true && n.Name == "any", v == false && n.Name == "all":
 			return v
@@ -221,6 +268,7 @@ func (e *env) overItems(n *ast.BuiltinNode) any {
 			return false
 		}
 	}
+
 	switch n.Name {
 	case "map", "filter":
 		return chosen
@@ -232,5 +280,8 @@ func (e *env) overItems(n *ast.BuiltinNode) any {
 	if doubt != nil {
 		return doubt
 	}
-	return n.Name == "all" || n.Name == "none" || n.Name == "one" && len(chosen) == 1
+	if n.Name == "one" {
+		return len(chosen) == 1
+	}
+	return n.Name == "all" || n.Name == "none"
 }

@@ -16,14 +16,18 @@ func (e *env) binary(n *ast.BinaryNode) any {
 	if isAnd(op) || isOr(op) {
 		return e.junction(n, isOr(op))
 	}
-	if u, ok := n.Left.(*ast.UnaryNode); ok && isNot(u) && !strings.Contains("+-**/%^??..", op) {
+
+	isComparison := !strings.Contains("+-**/%^??..", op)
+	if u, ok := n.Left.(*ast.UnaryNode); ok && isNot(u) && isComparison {
 		what := source(&ast.BinaryNode{Operator: op, Left: u.Node, Right: n.Right})
 		return e.fail(u, "%s binds tighter than %s; write %s(%s)", u.Operator, op, strings.Replace(u.Operator, "not", "not ", 1), what)
 	}
+
 	a := e.chain(n.Left)
 	if op == "??" {
 		return e.coalesce(n, a)
 	}
+
 	b := e.eval(n.Right)
 	switch op {
 	case "+", "-", "*", "/", "%", "**", "^":
@@ -47,6 +51,7 @@ func (e *env) coalesce(n *ast.BinaryNode, a any) any {
 	if e.check != nil {
 		return common(a, e.eval(n.Right), n)
 	}
+
 	if u := firstUnknown(a); a == nil || u != nil && u.cause == missing {
 		return e.eval(n.Right)
 	}
@@ -63,9 +68,12 @@ func (e *env) result(b bool, n ast.Node) any {
 
 func (e *env) equality(n *ast.BinaryNode, a, b any) any {
 	k, l := kindOf(a), kindOf(b)
-	if k != l && k != "" && l != "" && k != isNull && l != isNull {
+	bothKnown := k != "" && l != ""
+	hasNull := k == isNull || l == isNull
+	if bothKnown && !hasNull && k != l {
 		e.fail(n, "%s is %s and %s is %s, so they are never equal", n.Left, k, n.Right, l)
 	}
+
 	if u := firstUnknown(a, b); u != nil {
 		return e.pass(u, isBool)
 	}
@@ -85,22 +93,35 @@ func (e *env) order(n *ast.BinaryNode, a, b any) any {
 	case k != l && k != "" && l != "":
 		e.fail(n, "%s is %s and %s is %s; %s compares two numbers or two strings", n.Left, k, n.Right, l, n.Operator)
 	}
+
 	if u := firstUnknown(a, b); u != nil {
 		return e.pass(u, isBool)
 	}
-	_, literal := n.Left.(*ast.StringNode)
-	_, literal2 := n.Left.(*ast.IntegerNode)
+
+	// A mismatch names the right operand if the left one is a literal.
+	_, isString := n.Left.(*ast.StringNode)
+	_, isInteger := n.Left.(*ast.IntegerNode)
+	leftIsLiteral := isString || isInteger
 	switch {
 	case k == l && isOrdered(k):
-	case !isOrdered(l) && isOrdered(k), isOrdered(k) && (literal || literal2):
+	case isOrdered(k) && (!isOrdered(l) || leftIsLiteral):
 		return &unknown{cause: mismatch, node: n.Right, got: l, want: k}
 	case isOrdered(l):
 		return &unknown{cause: mismatch, node: n.Left, got: k, want: l}
 	default:
 		return &unknown{cause: mismatch, node: n.Left, got: k, want: isNumber}
 	}
+
 	c := compare(a, b)
-	return c < 0 && n.Operator[0] == '<' || c > 0 && n.Operator[0] == '>' || c == 0 && len(n.Operator) == 2
+	switch n.Operator {
+	case "<":
+		return c < 0
+	case "<=":
+		return c <= 0
+	case ">":
+		return c > 0
+	}
+	return c >= 0
 }
 
 // in looks for a value in a list, or for a key in an object.
@@ -112,19 +133,22 @@ func (e *env) in(n *ast.BinaryNode, a, b any) any {
 	default:
 		e.fail(n, "%s is %s; in wants a list or an object", n.Right, k)
 	}
+
 	if u := firstUnknown(a, b); u != nil {
 		return e.pass(u, isBool)
 	}
+
 	switch b := b.(type) {
 	case map[string]any:
 		key, ok := a.(string)
 		if !ok {
 			return e.wrong(n.Left, kindOf(a), isText)
 		}
-		_, is := b[key]
-		return is
+		_, found := b[key]
+		return found
 	case []any:
-		return e.result(slices.ContainsFunc(b, func(item any) bool { return e.steps < 0 || e.equal(a, item) }), n)
+		found := slices.ContainsFunc(b, func(item any) bool { return e.steps < 0 || e.equal(a, item) })
+		return e.result(found, n)
 	}
 	return &unknown{cause: mismatch, node: n.Right, got: kindOf(b), want: isList}
 }
@@ -134,20 +158,28 @@ func (e *env) texts(n *ast.BinaryNode, a, b any) any {
 	if k := kindOf(a); k == isList {
 		e.fail(n, `%s is %s; %s compares strings, for lists write "x" in %s`, n.Left, k, n.Operator, n.Left)
 	}
-	for _, operand := range []struct {
+
+	sides := []struct {
 		node ast.Node
 		v    any
-	}{{n.Left, a}, {n.Right, b}} {
+	}{
+		{n.Left, a},
+		{n.Right, b},
+	}
+	for _, operand := range sides {
 		if k := kindOf(operand.v); k != isText && k != "" {
 			return e.wrong(operand.node, k, isText)
 		}
 	}
+
 	if n.Operator == "matches" {
 		return e.matches(n, a, b)
 	}
+
 	if u := firstUnknown(a, b); u != nil {
 		return e.pass(u, isBool)
 	}
+
 	s, t := a.(string), b.(string)
 	switch n.Operator {
 	case "contains":
@@ -162,21 +194,25 @@ func (e *env) texts(n *ast.BinaryNode, a, b any) any {
 func (e *env) arithmetic(n *ast.BinaryNode, a, b any) any {
 	k, l := kindOf(a), kindOf(b)
 	want := isNumber
-	if n.Operator == "+" && (k == isText || k == "" && l == isText) {
+	hasText := k == isText || k == "" && l == isText
+	if n.Operator == "+" && hasText {
 		want = isText
 	}
+
 	switch {
 	case k != want && k != "":
 		return e.wrong(n.Left, k, want)
 	case l != want && l != "":
 		return e.wrong(n.Right, l, want)
 	}
+
 	if u := firstUnknown(a, b); u != nil {
 		if k == "" && l == "" && n.Operator == "+" {
 			want = ""
 		}
 		return e.pass(u, want)
 	}
+
 	if want == isText {
 		return a.(string) + b.(string)
 	}

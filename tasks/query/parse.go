@@ -31,6 +31,7 @@ func parse(src string) (ast.Node, error) {
 	case strings.TrimSpace(src) == "":
 		return nil, errors.New(`query: empty; write a condition such as data.gpu == "a100"`)
 	}
+
 	tree, err := parser.Parse(src)
 	if err != nil {
 		var at *file.Error
@@ -67,17 +68,19 @@ var token = regexp.MustCompile(`^unexpected token \w+\("(.*)"\)$`)
 
 // explainSyntax adds a remedy to a message of the parser.
 func explainSyntax(m string) string {
-	if t := token.FindStringSubmatch(m); t != nil {
-		switch t[1] {
+	if match := token.FindStringSubmatch(m); match != nil {
+		unexpected := match[1]
+		switch unexpected {
 		case "=":
 			return `unexpected "="; write == to compare`
 		case "&":
 			return `unexpected "&"; write "and" or "&&"`
 		case ")", "]", "}":
-			return fmt.Sprintf("unexpected %q; it closes nothing, or a value is missing before it", t[1])
+			return fmt.Sprintf("unexpected %q; it closes nothing, or a value is missing before it", unexpected)
 		}
-		return fmt.Sprintf(`unexpected "%s"; join conditions with "and" or "or", and put strings in quotes`, shorten(t[1], 40))
+		return fmt.Sprintf(`unexpected "%s"; join conditions with "and" or "or", and put strings in quotes`, shorten(unexpected, 40))
 	}
+
 	switch {
 	case m == "unexpected token EOF", m == "unexpected end of expression":
 		return "unexpected end: a value or a closing bracket is missing"

@@ -30,10 +30,12 @@ func compilePattern(s string) (*pattern, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	size := patternSize(tree)
 	if size > maxPatternSize {
 		return nil, errPatternSize
 	}
+
 	re, err := regexp.Compile(s)
 	if err != nil {
 		return nil, err
@@ -68,9 +70,11 @@ func (e *env) matches(n *ast.BinaryNode, a, b any) any {
 		}
 		e.patterns[n] = p
 	}
+
 	if u := firstUnknown(a, b); u != nil {
 		return e.pass(u, isBool)
 	}
+
 	if p == nil {
 		source := b.(string)
 		e.steps -= 200 * len(source)
@@ -82,9 +86,12 @@ func (e *env) matches(n *ast.BinaryNode, a, b any) any {
 			return &unknown{cause: badPattern, node: n.Right}
 		}
 	}
-	if p != nil { // in the worst case, the time of a search is linear in the length of the text and in the size of the pattern
+
+	// In the worst case, the time of a search is linear in the length of the text and in the size of the pattern.
+	if p != nil {
 		e.steps -= p.size*10 + len(a.(string))*p.size/4
 	}
+
 	if e.steps < 0 {
 		return &unknown{cause: exhausted, node: n}
 	}

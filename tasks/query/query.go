@@ -36,12 +36,14 @@ type check struct {
 // compile checks src. want is the kind that it must have; empty: any.
 func compile(src string, want kind) (c *compiled, k kind, err error) {
 	c = &compiled{source: src, patterns: map[ast.Node]*pattern{}}
-	if c.root, err = parse(src); err != nil {
+	c.root, err = parse(src)
+	if err != nil {
 		return nil, "", err
 	}
+
 	e := &env{n: &Node{}, steps: maxSteps, patterns: c.patterns, check: &check{source: src}}
-	v := e.eval(c.root)
-	if k = kindOf(v); want != "" && k != want && k != "" {
+	k = kindOf(e.eval(c.root))
+	if want != "" && k != want && k != "" {
 		e.wrong(c.root, k, want)
 	}
 	return c, k, e.check.err
@@ -76,11 +78,13 @@ type Preference struct{ *compiled }
 // CompilePreference compiles src, which must be boolean or a number.
 func CompilePreference(src string) (*Preference, error) {
 	c, k, err := compile(src, "")
-	if err == nil && k != "" && k != isBool && k != isNumber {
-		err = errorAt(src, c.root.Location().From, fmt.Sprintf("%s is %s; a preference wants a number or a condition", source(c.root), k))
-	}
 	if err != nil {
 		return nil, err
+	}
+
+	if k != "" && k != isBool && k != isNumber {
+		what := fmt.Sprintf("%s is %s; a preference wants a number or a condition", source(c.root), k)
+		return nil, errorAt(src, c.root.Location().From, what)
 	}
 	return &Preference{c}, nil
 }

@@ -91,8 +91,9 @@ func firstUnknown(values ...any) *unknown {
 func Decode(document []byte) any {
 	d := json.NewDecoder(bytes.NewReader(document))
 	d.UseNumber() // a float64 cannot hold every integer
+
 	var x any
-	if d.Decode(&x) != nil {
+	if err := d.Decode(&x); err != nil {
 		return nil
 	}
 	return x
@@ -120,7 +121,7 @@ func numberOf(f float64) (v any, ok bool) {
 	if f == math.Trunc(f) && math.Abs(f) <= exact {
 		return int64(f), true
 	}
-	return f, f-f == 0
+	return f, !math.IsInf(f, 0) && !math.IsNaN(f)
 }
 
 // parseNumber parses a JSON number.
@@ -147,9 +148,10 @@ func compare(a, b any) int {
 	if s, ok := a.(string); ok {
 		return strings.Compare(s, b.(string))
 	}
-	i, whole := a.(int64)
-	j, whole2 := b.(int64)
-	if whole && whole2 {
+
+	i, aIsWhole := a.(int64)
+	j, bIsWhole := b.(int64)
+	if aIsWhole && bIsWhole {
 		return cmp.Compare(i, j)
 	}
 	return exact(a).Cmp(exact(b))
@@ -166,11 +168,16 @@ func exact(number any) *big.Float {
 // e.steps is negative afterwards.
 func (e *env) equal(x, y any) bool {
 	e.steps--
-	a, ok := fromJSON(x)
-	b, ok2 := fromJSON(y)
-	if !ok || !ok2 || e.steps < 0 || kindOf(a) != kindOf(b) {
+	if e.steps < 0 {
 		return false
 	}
+
+	a, aIsValid := fromJSON(x)
+	b, bIsValid := fromJSON(y)
+	if !aIsValid || !bIsValid || kindOf(a) != kindOf(b) {
+		return false
+	}
+
 	switch a := a.(type) {
 	case int64, float64:
 		return compare(a, b) == 0
@@ -188,9 +195,10 @@ func calculate(op string, a, b any, node ast.Node) any {
 	if y == 0 && (op == "/" || op == "%") {
 		return &unknown{cause: divByZero, node: node}
 	}
-	i, whole := a.(int64)
-	j, whole2 := b.(int64)
-	if whole && whole2 && strings.Contains("+-*%", op) {
+
+	i, aIsWhole := a.(int64)
+	j, bIsWhole := b.(int64)
+	if aIsWhole && bIsWhole && strings.Contains("+-*%", op) {
 		r := new(big.Int)
 		switch p, q := big.NewInt(i), big.NewInt(j); op {
 		case "+":
@@ -202,11 +210,13 @@ func calculate(op string, a, b any, node ast.Node) any {
 		case "%":
 			r.Rem(p, q)
 		}
+
 		if !r.IsInt64() {
 			return &unknown{cause: outOfRange, node: node}
 		}
 		return r.Int64()
 	}
+
 	switch op {
 	case "+":
 		x += y
@@ -221,6 +231,7 @@ func calculate(op string, a, b any, node ast.Node) any {
 	default: // ** and ^
 		x = math.Pow(x, y)
 	}
+
 	v, ok := numberOf(x)
 	if !ok {
 		return &unknown{cause: outOfRange, node: node}
