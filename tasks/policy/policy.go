@@ -118,6 +118,7 @@ func Load(path string) (Policy, error) {
 	if err != nil {
 		return Policy{}, err
 	}
+
 	p, err := Parse(b)
 	if err != nil {
 		return Policy{}, fmt.Errorf("%s: %w", path, err)
@@ -130,6 +131,7 @@ func Parse(b []byte) (Policy, error) {
 	if len(b) > MaxFileBytes {
 		return Policy{}, fmt.Errorf("more than %d bytes", MaxFileBytes)
 	}
+
 	var p Policy
 	d, err := decode(b, &p)
 	if err != nil {
@@ -154,19 +156,25 @@ func (p *Policy) Validate() error {
 			return fmt.Errorf("kinds: %.40q is not a kind; want command, file, git, js or function", k)
 		}
 	}
+
 	l := &p.Limits
 	for name, seconds := range map[string]float64{"wall_seconds": l.WallSeconds, "grace_seconds": l.GraceSeconds} {
 		if !(seconds >= 0 && seconds <= 1e9) { // also rejects NaN
 			return fmt.Errorf("limits: %s is %v; want 0 to 1e9", name, seconds)
 		}
 	}
-	for _, n := range []struct {
+
+	counts := []struct {
 		name         string
 		value, least int64
 	}{
-		{"memory_bytes", l.MemoryBytes, 16 << 20}, {"processes", l.Processes, 1}, {"open_files", l.OpenFiles, 16},
-		{"file_bytes", l.FileBytes, 1}, {"output_bytes", l.OutputBytes, 1},
-	} {
+		{"memory_bytes", l.MemoryBytes, 16 << 20},
+		{"processes", l.Processes, 1},
+		{"open_files", l.OpenFiles, 16},
+		{"file_bytes", l.FileBytes, 1},
+		{"output_bytes", l.OutputBytes, 1},
+	}
+	for _, n := range counts {
 		switch {
 		case n.value != 0 && n.value < n.least:
 			return fmt.Errorf("limits: %s is %d; want 0 for none, or at least %d", n.name, n.value, n.least)
@@ -174,18 +182,22 @@ func (p *Policy) Validate() error {
 			return fmt.Errorf("limits: %s needs linux", n.name)
 		}
 	}
+
 	for _, s := range p.Git.Schemes {
 		if !slices.Contains([]string{"https", "http", "ssh", "git", "file"}, s) {
 			return fmt.Errorf("git: scheme %.40q; want https, http, ssh, git or file", s)
 		}
 	}
+
 	for _, d := range p.Dirs {
 		if !filepath.IsAbs(d) {
 			return fmt.Errorf("dirs: %.80q is not an absolute path", d)
 		}
 	}
+
 	for _, n := range slices.Concat(p.Env.Allow, p.Env.Refuse) {
-		if n == "" || strings.Contains(strings.TrimSuffix(n, "*"), "*") || strings.ContainsAny(n, "=\x00") {
+		innerStar := strings.Contains(strings.TrimSuffix(n, "*"), "*")
+		if n == "" || innerStar || strings.ContainsAny(n, "=\x00") {
 			return fmt.Errorf("env: %.40q is not a name; want the name of a variable, or the beginning of names followed by *", n)
 		}
 	}
@@ -204,11 +216,14 @@ func (p *Policy) Check(t *tasks.Task) error {
 	if t.Ship != "" && !p.Allows(tasks.File) {
 		return &Refusal{KindNotAllowed, "this worker runs no tasks of kind file, and so no shipped programs"}
 	}
+
 	for name := range t.Env {
-		if len(p.Env.Allow) > 0 && !matches(p.Env.Allow, name) || matches(p.Env.Refuse, name) {
+		allowed := len(p.Env.Allow) == 0 || matches(p.Env.Allow, name)
+		if !allowed || matches(p.Env.Refuse, name) {
 			return &Refusal{EnvNotAllowed, fmt.Sprintf("this worker lets no task set the variable %.80q", name)}
 		}
 	}
+
 	return p.checkDir(t.Dir, filepath.Clean)
 }
 
@@ -228,6 +243,7 @@ func (p *Policy) checkDir(dir string, resolve func(string) string) error {
 	if dir == "" || len(p.Dirs) == 0 {
 		return nil
 	}
+
 	for _, d := range p.Dirs {
 		rel, err := filepath.Rel(resolve(d), resolve(dir))
 		if err == nil && (rel == "." || filepath.IsLocal(rel)) {
