@@ -14,7 +14,8 @@ func JSONSyntax(b []byte) (line int, err error) {
 	b = bytes.TrimRight(b, " \t\r\n")
 
 	var syntax *json.SyntaxError
-	if !errors.As(json.Unmarshal(b, new(json.RawMessage)), &syntax) {
+	err = json.Unmarshal(b, new(json.RawMessage))
+	if !errors.As(err, &syntax) {
 		return 0, nil
 	}
 	return Line(b, int(syntax.Offset)-1), syntax

@@ -44,9 +44,11 @@ func NewReader(r io.Reader) (io.Reader, Mark) {
 		if string(first) != m.bytes[:1] {
 			continue
 		}
-		if head, _ := b.Peek(len(m.bytes)); string(head) != m.bytes {
+		head, _ := b.Peek(len(m.bytes))
+		if string(head) != m.bytes {
 			continue
 		}
+
 		b.Discard(len(m.bytes)) // they are buffered
 		if m.mark == UTF8 {
 			return b, UTF8
@@ -65,6 +67,7 @@ func Read(r io.Reader, name string, limit int64) ([]byte, error) {
 	case int64(len(raw)) > limit:
 		return nil, fmt.Errorf("%s has more than %d bytes", name, limit)
 	}
+
 	b, err := Decode(raw)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
@@ -89,6 +92,7 @@ func Decode(raw []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if err := Check(b, mark); err != nil {
 		return nil, fmt.Errorf("line %d %w", Line(b, firstBad(b, mark)), err)
 	}
@@ -120,6 +124,7 @@ func firstBad(b []byte, mark Mark) int {
 	if mark == UTF16LE || mark == UTF16BE { // the decoder replaces invalid UTF-16 by U+FFFD
 		return bytes.Index(b, []byte("\uFFFD"))
 	}
+
 	for i := 0; i < len(b); {
 		r, n := utf8.DecodeRune(b[i:])
 		if r == utf8.RuneError && n == 1 {
@@ -131,4 +136,7 @@ func firstBad(b []byte, mark Mark) int {
 }
 
 // Line returns the number of the line with b[at]. The first line is 1.
-func Line(b []byte, at int) int { return 1 + bytes.Count(b[:min(max(at, 0), len(b))], []byte("\n")) }
+func Line(b []byte, at int) int {
+	at = min(max(at, 0), len(b))
+	return 1 + bytes.Count(b[:at], []byte("\n"))
+}
