@@ -42,6 +42,7 @@ func (w Word) Fill(in *Input, quote func(string) string) string {
 	if len(w) == 1 && w[0].Of == nil {
 		return w[0].Text
 	}
+
 	var b strings.Builder
 	for _, p := range w {
 		if p.Of == nil {
@@ -92,7 +93,11 @@ var Modifiers = []struct {
 	Suffix string
 	Of     func(value string) string
 }{
-	{"", AsIs}, {".", withoutExt}, {"/", baseName}, {"//", dirName}, {"/.", func(s string) string { return withoutExt(baseName(s)) }},
+	{"", AsIs},
+	{".", withoutExt},
+	{"/", baseName},
+	{"//", dirName},
+	{"/.", func(s string) string { return withoutExt(baseName(s)) }},
 }
 
 // maxReplacementBytes is the longest text between the braces of a replacement string.
@@ -117,17 +122,19 @@ func AllValues(in *Input) []string {
 // Parse returns the parts of a text.
 func (r *Parser) Parse(s string) Word {
 	var w Word
-	text := 0 // where it begins
+	start := 0 // of the text after the last replacement string
 	for i := range s {
-		if i < text {
+		if i < start {
 			continue
 		}
 		if of, n := r.parseAt(s[i:]); n > 0 {
-			w = append(w, Part{Text: s[text:i]}, Part{Of: of})
-			text = i + n
+			w = append(w, Part{Text: s[start:i]}, Part{Of: of})
+			start = i + n
 		}
 	}
-	w = append(w, Part{Text: s[text:]})
+
+	w = append(w, Part{Text: s[start:]})
+
 	return slices.DeleteFunc(w, func(p Part) bool { return p.Of == nil && p.Text == "" })
 }
 
@@ -161,6 +168,7 @@ func (r *Parser) parseAt(s string) (of func(*Input) []string, length int) {
 	if r.Whole != "" && strings.HasPrefix(s, r.Whole) {
 		return AllValues, len(r.Whole)
 	}
+
 	inner, ok := strings.CutPrefix(s, r.Left)
 	if !ok || r.Left == "" {
 		return nil, 0
@@ -169,7 +177,9 @@ func (r *Parser) parseAt(s string) (of func(*Input) []string, length int) {
 	if !ok {
 		return nil, 0
 	}
-	if of = r.valuesFor(inner); of == nil {
+
+	of = r.valuesFor(inner)
+	if of == nil {
 		return nil, 0
 	}
 	return of, len(r.Left) + len(inner) + len(r.Right)
@@ -183,6 +193,7 @@ func (r *Parser) valuesFor(text string) func(*Input) []string {
 	if text == "#" {
 		return func(in *Input) []string { return []string{strconv.Itoa(in.Seq)} }
 	}
+
 	for _, m := range Modifiers {
 		name, ok := strings.CutSuffix(text, m.Suffix)
 		if !ok {
@@ -216,7 +227,10 @@ func (r *Parser) valueIndex(name string) int {
 	if n := slices.Index(r.Names, name); n >= 0 {
 		return n
 	}
-	if n, err := strconv.Atoi(name); err == nil && n > 0 && n <= r.Width && strconv.Itoa(n) == name {
+
+	n, err := strconv.Atoi(name)
+	isPlainNumber := err == nil && strconv.Itoa(n) == name // without a sign or leading zeros
+	if isPlainNumber && n > 0 && n <= r.Width {
 		return n - 1
 	}
 	return -1
