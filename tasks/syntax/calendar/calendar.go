@@ -79,10 +79,13 @@ type Schedule struct {
 // Parse reads a duration or the fields of cron. The schedule begins at origin, and intervals count from it.
 func Parse(text, zone string, origin time.Time) (s *Schedule, err error) {
 	s = &Schedule{}
-	if s.origin, err = In(origin, zone); err != nil {
+	s.origin, err = In(origin, zone)
+	if err != nil {
 		return nil, err
 	}
-	if s.interval, err = time.ParseDuration(text); err == nil {
+
+	s.interval, err = time.ParseDuration(text)
+	if err == nil {
 		if s.interval < time.Second {
 			return nil, errors.New("want at least 1s between two times")
 		}
