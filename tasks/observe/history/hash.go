@@ -23,6 +23,7 @@ func HashBytes(b []byte) string {
 func Hash(o *tasks.Outcome) string {
 	b := make([]byte, 0, 256)
 	text := func(s string) { b = append(binary.AppendUvarint(b, uint64(len(s))), s...) }
+
 	b = append(b, byte(o.Code), byte(o.Encoding))
 	b = binary.AppendVarint(b, int64(o.Exit))
 	text(o.Signal)
@@ -31,6 +32,7 @@ func Hash(o *tasks.Outcome) string {
 	b = append(b, o.Value...)
 	b = binary.AppendVarint(b, o.StdoutBytes)
 	b = binary.AppendVarint(b, o.StderrBytes)
+
 	b = binary.AppendUvarint(b, uint64(len(o.Outputs)))
 	for i := range o.Outputs {
 		f := &o.Outputs[i]
@@ -41,6 +43,7 @@ func Hash(o *tasks.Outcome) string {
 			b = append(b, f.Inline...)
 		}
 	}
+
 	b = binary.AppendUvarint(b, uint64(len(o.Steps)))
 	for _, s := range o.Steps {
 		text(s.Stage)

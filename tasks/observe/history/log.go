@@ -51,6 +51,7 @@ func Open(path string, logger *log.Logger, first Event) (*Log, error) {
 		f.Close()
 		return nil, fmt.Errorf("history: %w", err)
 	}
+
 	first.Host = hostID()
 	return start(f, logger, hostClock, first), nil
 }
@@ -61,10 +62,15 @@ func endLine(f *os.File) error {
 	if err != nil || fi.Size() == 0 {
 		return err
 	}
+
 	last := make([]byte, 1)
-	if _, err := f.ReadAt(last, fi.Size()-1); err != nil || last[0] == '\n' {
+	if _, err := f.ReadAt(last, fi.Size()-1); err != nil {
 		return err
 	}
+	if last[0] == '\n' {
+		return nil
+	}
+
 	_, err = f.WriteString("\n")
 	return err
 }
@@ -77,7 +83,17 @@ func New(w io.Writer, first Event) *Log {
 }
 
 func start(w io.Writer, logger *log.Logger, clock func() int64, first Event) *Log {
-	l := &Log{node: first.Node, boot: first.Boot, clock: clock, w: w, logger: logger, done: make(chan struct{}), closing: make(chan struct{}), pending: make(chan Event, MaxPending)}
+	l := &Log{
+		node:    first.Node,
+		boot:    first.Boot,
+		clock:   clock,
+		w:       w,
+		logger:  logger,
+		done:    make(chan struct{}),
+		closing: make(chan struct{}),
+		pending: make(chan Event, MaxPending),
+	}
+
 	first.Name = Booted
 	l.Add(first)
 	go l.write()
@@ -102,12 +118,15 @@ func (l *Log) add(e *Event) {
 	if l.closed {
 		return
 	}
+
 	e.Wall = time.Now().UnixNano()
 	e.Mono = e.Wall
 	if l.clock != nil {
 		e.Mono = l.clock()
 	}
-	e.Node, e.Boot = l.node, l.boot
+
+	e.Node = l.node
+	e.Boot = l.boot
 	l.pending <- *e
 	if e.Name == Stopped {
 		l.closed = true
@@ -122,6 +141,7 @@ func (l *Log) Close() error {
 	if l == nil {
 		return nil
 	}
+
 	l.closeOnce.Do(func() { close(l.closing) })
 	l.Add(Event{Name: Stopped})
 	<-l.done
@@ -131,6 +151,7 @@ func (l *Log) Close() error {
 // write is the goroutine that writes the pending events.
 func (l *Log) write() {
 	defer close(l.done)
+
 	var buf bytes.Buffer
 	lines := json.NewEncoder(&buf)
 	for e := range l.pending {
@@ -142,9 +163,11 @@ func (l *Log) write() {
 			l.err = l.flush(&buf)
 		}
 	}
+
 	if l.err != nil {
 		l.err = fmt.Errorf("history: the last %d bytes were not written: %w", buf.Len(), l.err)
 	}
+
 	if c, ok := l.w.(io.Closer); ok {
 		if err := c.Close(); err != nil && l.err == nil {
 			l.err = fmt.Errorf("history: %w", err)
@@ -159,6 +182,7 @@ func (l *Log) flush(buf *bytes.Buffer) error {
 		if err == nil {
 			return nil
 		}
+
 		if !logged {
 			l.logger.Printf("[ERR] history: write failed, will retry; the agent blocks when %d events are pending: err=%q", MaxPending, err)
 		}
