@@ -70,6 +70,7 @@ func (s *Store) getLocked(name string) (*stream, error) {
 	if s.closed {
 		return nil, ErrBroken
 	}
+
 	st := s.streams[name]
 	if st == nil {
 		st = &stream{changed: sync.NewCond(&s.mu)}
@@ -97,8 +98,10 @@ func (s *Store) expireLater(name string, st *stream) {
 func (s *Store) dropLocked(name string) {
 	st := s.streams[name]
 	delete(s.streams, name)
+
 	if !st.ended {
-		st.ended, st.err = true, ErrBroken
+		st.ended = true
+		st.err = ErrBroken
 	}
 	if st.file != nil {
 		st.file.Close()
@@ -128,7 +131,8 @@ func (s *Store) Release(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if st := s.streams[name]; st != nil {
-		if st.tasks--; st.tasks <= 0 {
+		st.tasks--
+		if st.tasks <= 0 {
 			s.dropLocked(name)
 		}
 	}
@@ -141,34 +145,50 @@ func (s *Store) Has(name string) bool {
 	return s.streams[name] != nil
 }
 
+// begin returns a stream with a new file, for its only writer.
+func (s *Store) begin(name string) (*stream, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	st, err := s.getLocked(name)
+	if err != nil {
+		return nil, err
+	}
+	if st.file != nil {
+		return nil, fmt.Errorf("stream %s already has a writer", name)
+	}
+
+	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+		return nil, err
+	}
+	st.file, err = os.CreateTemp(s.dir, "")
+	if err != nil {
+		return nil, err
+	}
+	os.Remove(st.file.Name()) // fails on Windows, where Close removes it with the directory
+	return st, nil
+}
+
 // Write copies r into a stream, until r ends or no task needs the stream any more. A stream can
 // be written only once.
 func (s *Store) Write(ctx context.Context, name string, r io.Reader) error {
-	s.mu.Lock()
-	st, err := s.getLocked(name)
-	if err == nil && st.file != nil {
-		err = fmt.Errorf("stream %s already has a writer", name)
-	}
-	if err == nil {
-		err = os.MkdirAll(s.dir, 0o700)
-	}
-	if err == nil {
-		if st.file, err = os.CreateTemp(s.dir, ""); err == nil {
-			os.Remove(st.file.Name()) // fails on Windows, where Close removes it with the directory
-		}
-	}
-	s.mu.Unlock()
+	st, err := s.begin(name)
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { s.wake(st) })()
+
+	stop := context.AfterFunc(ctx, func() { s.wake(st) })
+	defer stop()
+
 	// The struct hides a WriteTo of r, which could write more than maxAhead at once.
-	_, err = io.CopyBuffer(&writer{ctx, s, st}, struct{ io.Reader }{r}, make([]byte, bufBytes))
+	_, err = io.CopyBuffer(&writer{ctx: ctx, s: s, st: st}, struct{ io.Reader }{r}, make([]byte, bufBytes))
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if st.ended { // no task needs it
 		return nil
 	}
+
 	st.ended = true
 	if err != nil {
 		st.err = fmt.Errorf("%w: %w", ErrBroken, err)
@@ -192,6 +212,7 @@ func (w *writer) Write(b []byte) (int, error) {
 	if err != nil {
 		return n, err
 	}
+
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
 	w.st.size += int64(n)
@@ -209,6 +230,7 @@ func (w *writer) waitForReaders() error {
 		}
 		w.st.changed.Wait()
 	}
+
 	if w.st.ended {
 		return ErrBroken
 	}
@@ -224,6 +246,7 @@ func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	if st == nil {
 		return nil, fmt.Errorf("%w: the agent does not have it any more", ErrBroken)
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	context.AfterFunc(ctx, func() { s.wake(st) })
 	return &reader{ctx: ctx, cancel: cancel, s: s, st: st}, nil
@@ -248,10 +271,12 @@ func (r *reader) Read(p []byte) (int, error) {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
 	st := r.st
+
 	var deadline time.Time // for the writer to begin
 	if st.file == nil {
 		deadline = time.Now().Add(startTimeout)
-		defer time.AfterFunc(startTimeout, func() { r.s.wake(st) }).Stop()
+		timer := time.AfterFunc(startTimeout, func() { r.s.wake(st) })
+		defer timer.Stop()
 	}
 	for r.at == st.size && !st.ended && r.ctx.Err() == nil {
 		if st.file == nil && !time.Now().Before(deadline) {
@@ -259,6 +284,7 @@ func (r *reader) Read(p []byte) (int, error) {
 		}
 		st.changed.Wait()
 	}
+
 	switch {
 	case r.ctx.Err() != nil:
 		return 0, context.Cause(r.ctx)
@@ -267,6 +293,7 @@ func (r *reader) Read(p []byte) (int, error) {
 		if n > 0 {
 			err = nil
 		}
+
 		r.at += int64(n)
 		if r.at > st.read {
 			st.read = r.at
