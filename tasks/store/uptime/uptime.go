@@ -29,7 +29,8 @@ const (
 	// master and the worker use the kinds below 32.
 	kindTotal journal.Kind = 32
 	// version is the first byte of that record. The total in nanoseconds follows, 8 bytes.
-	version = 1
+	version     = 1
+	recordBytes = 1 + 8
 	// saveInterval bounds the time that is lost when the agent is killed.
 	saveInterval = 10 * time.Minute
 )
@@ -61,11 +62,12 @@ func Open(j Journal) (*Clock, error) {
 	case errors.Is(err, journal.ErrNone):
 	case err != nil:
 		return nil, fmt.Errorf("journal: total uptime: %w", err)
-	case len(b) != 9 || b[0] != version:
+	case len(b) != recordBytes || b[0] != version:
 		return nil, errors.New("journal: total uptime: not a record of this version of scagent")
 	default:
 		c.before.Store(int64(binary.BigEndian.Uint64(b[1:])))
 	}
+
 	c.journal = j
 	c.mu.Lock()
 	defer c.mu.Unlock()
