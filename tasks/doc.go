@@ -1,4 +1,4 @@
-// Package tasks defines tasks, their submission and their results. It is no part of the stable API.
+// Package tasks defines tasks, their submission and their results.
 //
 // A Task is a unit of work: a command, a file, a git repository, a registered
 // Go function or a JavaScript function. A Submission adds a Target, which

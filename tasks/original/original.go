@@ -1,5 +1,5 @@
 // Package original converts the task objects of strongloop/supercluster, the predecessor
-// of scagent, to tasks. It is no part of the stable API.
+// of scagent, to tasks.
 //
 // It accepts the objects unchanged:
 //
