@@ -22,7 +22,9 @@ import (
 func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, error) {
 	f := &jobFiles{blobs: j.a.contents.Blobs, client: j.a.local.client}
 	err := f.addAllOfEnded(ctx, id)
-	if errors.Is(err, blob.ErrNotFound) {
+	if errors.Is(err, blob.ErrDamaged) {
+		err = fmt.Errorf("%w: %v", tasks.ErrBadTask, err)
+	} else if errors.Is(err, blob.ErrNotFound) {
 		err = fmt.Errorf("%w: its files are gone, because they were fetched before; run that job again", tasks.ErrBadTask)
 	}
 	return f.named(), err
@@ -181,7 +183,7 @@ func (c *taskCopier) addOutput(ctx context.Context, out *api.OutputStatus) error
 func (c *taskCopier) addFile(ctx context.Context, out *api.OutputStatus) error {
 	in := tasks.Input{Mode: out.Mode, Content: tasks.Content{Blob: out.Blob, Size: out.Size}}
 	if out.Blob != "" {
-		if err := c.blobs.Hold(out.Blob); err == nil { // this node has it
+		if err := c.holdIntact(out.Blob); err == nil {
 			c.add(out.FullName(), in)
 			return nil
 		}
@@ -193,6 +195,16 @@ func (c *taskCopier) addFile(ctx context.Context, out *api.OutputStatus) error {
 	}
 	defer content.Close()
 	return c.copy(ctx, out.FullName(), in, content)
+}
+
+// holdIntact holds a blob if this node has it, and if it matches its hash.
+func (c *taskCopier) holdIntact(hash string) error {
+	f, _, err := c.blobs.Get(hash)
+	if err != nil {
+		return err
+	}
+	f.Close()
+	return c.blobs.Hold(hash)
 }
 
 // addTree adds the files and links of a tree.

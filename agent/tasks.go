@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/runner/file"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // ErrNotMaster is returned by submissions to an agent without the role master.
@@ -287,6 +288,9 @@ func (q *queue) DropBlob(hash string) { q.contents.Blobs.Withdraw(hash) }
 // OpenBlob opens content by its hash.
 func (q *queue) OpenBlob(hash string) (io.ReadSeekCloser, int64, error) {
 	f, size, err := q.contents.Blobs.Get(hash)
+	if errors.Is(err, blob.ErrDamaged) { // the caller names the file
+		return nil, 0, err
+	}
 	if err != nil {
 		return nil, 0, fmt.Errorf("blob %s: %w", hash, err)
 	}

@@ -37,6 +37,7 @@ const (
 	CodeUnknownTask  = "unknown_task"
 	CodeOwnerAway    = "owner_away"
 	CodeUnknownBlob  = "unknown_blob"
+	CodeDamagedBlob  = "damaged_blob"
 	CodeDataTooLarge = "data_too_large"
 	CodeTooLarge     = "too_large"
 	CodeDiskFull     = "disk_full"
@@ -82,6 +83,7 @@ var sentinels = []struct {
 	{master.ErrClosed, CodeClosing, http.StatusServiceUnavailable},
 	{membership.ErrNotRunning, CodeClosing, http.StatusServiceUnavailable},
 	{membership.ErrDocumentTooLarge, CodeDataTooLarge, http.StatusRequestEntityTooLarge},
+	{blob.ErrDamaged, CodeDamagedBlob, http.StatusGone}, // must precede blob.ErrNotFound, which such errors also wrap
 	{blob.ErrNotFound, CodeUnknownBlob, http.StatusNotFound},
 	{blob.ErrTooLarge, CodeTooLarge, http.StatusRequestEntityTooLarge},
 	{blob.ErrFull, CodeDiskFull, http.StatusInsufficientStorage},

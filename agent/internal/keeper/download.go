@@ -34,7 +34,7 @@ type misfit struct {
 // download copies a file from another keeper, unless the disk has no room for it.
 func (r *replica) download(node, hash string) error {
 	f := r.files
-	if f.store.Has(hash) {
+	if f.store.Has(hash) && !f.isDamaged(hash) {
 		return nil
 	}
 

@@ -208,6 +208,7 @@ func (r *replica) fetch(node, hash string) error {
 func (r *replica) tendFiles() {
 	for wake.Wait(r.ctx, time.After(fetchInterval)) {
 		r.fetchAll(r.ctx)
+		r.repairAll()
 		r.files.forgetMisfits()
 		r.files.removeSpare(r.leader.Load() != raft.None)
 	}

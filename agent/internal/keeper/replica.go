@@ -125,7 +125,11 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 		r.node.Campaign() // the only voter need not wait
 	}
 	r.files, err = openFiles(r.cfg.Dir, j, r.noteFailedWrite)
-	return err
+	if err != nil {
+		return err
+	}
+	r.files.store.SetRepair(r.repair)
+	return nil
 }
 
 func (r *replica) close() {

@@ -8,6 +8,7 @@ import (
 	"crypto/subtle"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // Path is the prefix of the routes of Keeper.Handler.
@@ -177,7 +179,10 @@ func (b *steadyBody) Read(p []byte) (n int, err error) {
 }
 
 func (r *replica) serveFile(w http.ResponseWriter, req *http.Request) error {
-	f, size, err := r.files.store.Get(req.PathValue("hash"))
+	f, size, err := r.files.store.GetUnrepaired(req.PathValue("hash")) // two keepers must not wait for each other
+	if errors.Is(err, blob.ErrCorrupt) || errors.Is(err, blob.ErrDamaged) {
+		return fmt.Errorf("%w: its copy is damaged", blob.ErrNotFound)
+	}
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,12 @@
 //     ServeHTTP first compare it with its hash. So a forged blob only reaches callers that fetch from
 //     the forger.
 //
+// # Damage
+//
+// Get compares a blob with its hash again if the size or time of its file has changed, or if the last
+// comparison is older than a minute. A damaged blob is replaced (SetRepair) or removed (ErrDamaged).
+// The receiver of ServeHTTP checks the data itself, so that compares only a changed file that can be replaced.
+//
 // # Peers
 //
 // A Report names peers: other nodes that download the same blob. Fetch takes the marks from the sender,

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 )
 
 // Blobs are copied in pieces. A second goroutine hashes them, and is at most maxQueuedPieces behind.
@@ -168,6 +169,8 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 		return nil, s.writeError(err)
 	}
 	in.path = ""
+	file, _ := os.Stat(e.path) // after an error, the first use hashes the blob
+	e.compared = comparison{at: time.Now(), file: file}
 
 	s.mu.Lock()
 	old := s.blobs[hash]

@@ -48,7 +48,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.passOn(w, r, hash)
 		return
 	}
-	f, e, err := s.get(hash)
+	f, e, err := s.get(hash, trustOfSender)
 	if errors.Is(err, ErrNotFound) {
 		http.Error(w, "no such blob", http.StatusNotFound)
 		return

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -51,7 +50,8 @@ type Store struct {
 	// create creates a temporary file, unlink removes a file; tests replace them.
 	create   func(dir, pattern string) (*os.File, error)
 	unlink   func(path string) error
-	makeRoom func(bytes int64) bool // see SetRoom; nil if no space can be freed
+	makeRoom func(bytes int64) bool  // see SetRoom; nil if no space can be freed
+	repair   func(hash string) error // see SetRepair; nil if damaged blobs are removed
 
 	// mu guards the fields below. Except in Open, it is not held over I/O.
 	mu       sync.Mutex
@@ -61,6 +61,7 @@ type Store struct {
 	cached   int64                // total size of the fetched blobs
 	unused   list.List            // hashes of the fetched blobs that nobody holds, the most recently used one last
 	fetching map[string]*transfer // by hash
+	damaged  map[string]bool      // hashes of blobs that were found damaged, and have not arrived again
 	removing []string             // paths from removeLaterLocked that may still exist
 	removed  *sync.Cond           // on mu; signals that removing is empty
 
@@ -85,8 +86,10 @@ type entry struct {
 	source   string                 // constant: host that an unverified blob came from; empty: a previous agent
 	marks    func() ([]byte, error) // returns the marks; set once the blob is verified
 	passed   bool                   // another node has opened the file through passOn, so no task may change it
+	damaged  bool                   // it waits for repair, see SetRepair
 
 	verifying sync.Mutex // held while the blob is hashed, so that concurrent callers share the work
+	compared  comparison // guarded by verifying
 }
 
 // Open returns the Store of a directory, which it creates if needed with mode 0700. While the fetched
@@ -94,7 +97,7 @@ type entry struct {
 // stands for DefaultCacheBytes.
 func Open(dir string, cacheBytes int64) (*Store, error) {
 	s := &Store{dir: dir, grace: Grace, cache: cacheBytes, create: os.CreateTemp, unlink: os.Remove,
-		blobs: make(map[string]*entry), fetching: make(map[string]*transfer)}
+		blobs: make(map[string]*entry), fetching: make(map[string]*transfer), damaged: make(map[string]bool)}
 	s.removed = sync.NewCond(&s.mu)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.mu.Lock()
@@ -185,60 +188,37 @@ func (s *Store) closed() bool { return s.ctx.Err() != nil }
 
 // Get opens a blob. The file stays readable until it is closed, even if the blob is removed.
 func (s *Store) Get(hash string) (*os.File, int64, error) {
-	f, e, err := s.get(hash)
+	f, e, err := s.get(hash, trustTime)
 	if err != nil {
 		return nil, 0, err
 	}
 	return f, e.size, nil
 }
 
-// get opens a blob, and verifies it first if that has not been done.
-func (s *Store) get(hash string) (*os.File, *entry, error) {
+// open opens a blob, and verifies it first.
+func (s *Store) open(hash string, trust time.Duration) (*os.File, *entry, error) {
 	s.mu.Lock()
 	e := s.blobs[hash]
 	missing := e == nil || e.staged && e.holds == 0 // see loadStagedLocked
 	s.mu.Unlock()
 	if missing {
-		return nil, nil, notFound(hash)
+		return nil, nil, s.missing(hash)
 	}
 	f, err := os.Open(e.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if !s.drop(hash, e) {
-			return s.get(hash) // the blob was removed meanwhile, and perhaps stored again
+			return s.open(hash, trust) // the blob was removed meanwhile, and perhaps stored again
 		}
 		return nil, nil, notFound(hash)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("blob: %w", err)
 	}
-	if err := s.verify(hash, e, f); err != nil {
+	if err := s.verify(hash, e, f, trust); err != nil {
 		f.Close()
 		return nil, nil, err
 	}
 	return f, e, nil
-}
-
-// verify compares a blob with its hash unless that has been done, and removes it if it does not match.
-func (s *Store) verify(hash string, e *entry, f *os.File) error {
-	e.verifying.Lock()
-	defer e.verifying.Unlock()
-	if e.verified { // only this function changes it
-		return nil
-	}
-	sums := newSums(true)
-	if err := sums.read(s.ctx, io.NewSectionReader(f, 0, e.size+1)); err != nil {
-		return fmt.Errorf("blob %s: %w", hash, err)
-	}
-	if sums.hash() != hash {
-		if s.drop(hash, e) {
-			os.Remove(e.path)
-		}
-		return notFound(hash)
-	}
-	s.mu.Lock()
-	e.verified, e.marks = true, sums.known()
-	s.mu.Unlock()
-	return nil
 }
 
 // Sync writes a blob to disk, so that it survives a crash of the machine.
@@ -282,6 +262,7 @@ func (s *Store) drop(hash string, e *entry) bool {
 
 func (s *Store) addLocked(hash string, e *entry) {
 	s.blobs[hash] = e
+	delete(s.damaged, hash)
 	if e.cached {
 		s.cached += e.size
 	}

@@ -1,0 +1,57 @@
+package keeper
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// A file that no longer matches its hash stays in the store until another keeper has sent an intact one. So the leader
+// keeps it in the list, and the other keepers keep their copies.
+
+// isDamaged reports whether a file waits for repair.
+func (f *files) isDamaged(hash string) bool { return slices.Contains(f.store.Damaged(), hash) }
+
+// repair replaces a damaged file by that of another keeper. It removes the file if all have answered that they lack it.
+func (r *replica) repair(hash string) error {
+	var silent error
+	for _, h := range r.others() {
+		_, err, _ := r.files.fetching.Do(hash, func() (any, error) { return nil, r.download(h.Node, hash) })
+		if err == nil {
+			r.logf("WARN", "a damaged file was replaced by that of another keeper; check this disk: blob=%s from=%q", hash, h.Name)
+			return r.files.store.Sync(hash)
+		}
+		if !errors.Is(err, blob.ErrNotFound) {
+			silent = fmt.Errorf("the file is damaged on the keeper %s, and %s has not sent its copy: %v; try again, or see: scagent keep",
+				r.cfg.Self.Name, r.nameOf(h), err)
+		}
+	}
+	if silent != nil {
+		return silent
+	}
+
+	r.logf("WARN", "a file is damaged, and no other keeper has it; check this disk: blob=%s", hash)
+	r.files.dropDamaged(hash)
+	return nil
+}
+
+// dropDamaged removes a damaged file, which is then missing.
+func (f *files) dropDamaged(hash string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.store.DropDamaged(hash) {
+		delete(f.held, hash)
+		f.noteLocked(hash)
+	}
+}
+
+// repairAll tries once to repair each damaged file.
+func (r *replica) repairAll() {
+	for _, hash := range r.files.store.Damaged() {
+		if err := r.repair(hash); err != nil {
+			r.logf("DEBUG", "a file was not repaired: blob=%s err=%q", hash, err)
+		}
+	}
+}

@@ -1,0 +1,170 @@
+package blob
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"time"
+)
+
+// trustTime is how long Get relies on the last comparison of a blob with its hash, unless the file has changed. So a
+// result that is fetched at once, or a file that many tasks name, is not hashed for each use.
+const trustTime = time.Minute
+
+// trustOfSender is trustTime for ServeHTTP, whose receiver compares the data with the marks.
+const trustOfSender time.Duration = math.MaxInt64
+
+// ErrDamaged: a blob no longer matched its hash, and was removed. Errors that wrap it also wrap ErrNotFound.
+var ErrDamaged = errors.New("the file was damaged on the disk of its agent, and no intact copy is left")
+
+// comparison describes the last time that a blob was hashed.
+type comparison struct {
+	at   time.Time
+	file fs.FileInfo // nil if it is unknown
+}
+
+// covers reports whether a file has the size and the time that it had in the comparison.
+func (c comparison) covers(file fs.FileInfo) bool {
+	return c.file != nil && c.file.Size() == file.Size() && c.file.ModTime().Equal(file.ModTime())
+}
+
+// damageError wraps ErrDamaged and ErrNotFound.
+type damageError struct{}
+
+func (damageError) Error() string   { return ErrDamaged.Error() + "; run its job again" }
+func (damageError) Unwrap() []error { return []error{ErrDamaged, ErrNotFound} }
+
+// SetRepair names a function that replaces a damaged blob by Put. The store then keeps a damaged blob with its holds
+// until that happens, or until DropDamaged. SetRepair must be called before the store is used.
+func (s *Store) SetRepair(repair func(hash string) error) { s.repair = repair }
+
+// GetUnrepaired is Get that returns ErrCorrupt instead of calling the function of SetRepair.
+func (s *Store) GetUnrepaired(hash string) (*os.File, int64, error) {
+	f, e, err := s.open(hash, trustTime)
+	if err != nil {
+		return nil, 0, err
+	}
+	return f, e.size, nil
+}
+
+// get is open that has a damaged blob repaired.
+func (s *Store) get(hash string, trust time.Duration) (*os.File, *entry, error) {
+	f, e, err := s.open(hash, trust)
+	if !errors.Is(err, ErrCorrupt) {
+		return f, e, err
+	}
+
+	if err := s.repair(hash); err != nil {
+		return nil, nil, err
+	}
+	return s.open(hash, trust)
+}
+
+// verify compares a blob with its hash, unless that was done within trust and the file has not changed since.
+func (s *Store) verify(hash string, e *entry, f *os.File, trust time.Duration) error {
+	if e.staged { // it has no hash
+		return nil
+	}
+	e.verifying.Lock()
+	defer e.verifying.Unlock()
+
+	leftToReceiver := trust == trustOfSender && s.repair == nil
+	if e.verified && leftToReceiver {
+		return nil
+	}
+
+	file, err := f.Stat()
+	if err != nil {
+		return fmt.Errorf("blob %s: %w", hash, err)
+	}
+	unchanged := e.compared.covers(file)
+	if unchanged && e.damaged {
+		return ErrCorrupt
+	}
+	if unchanged && e.verified && time.Since(e.compared.at) < trust {
+		return nil
+	}
+
+	sums := newSums(true)
+	if err := sums.read(s.ctx, io.NewSectionReader(f, 0, e.size+1)); err != nil {
+		return fmt.Errorf("blob %s: %w", hash, err)
+	}
+	e.compared = comparison{at: time.Now(), file: file}
+	if sums.hash() != hash {
+		return s.noteDamage(hash, e)
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e.verified = true
+	e.damaged = false
+	e.marks = sums.known()
+	return nil
+}
+
+// noteDamage marks a blob for repair, or removes it. It returns the error for the caller that wants the blob.
+func (s *Store) noteDamage(hash string, e *entry) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.repair != nil {
+		e.verified = false // so commit replaces it
+		e.damaged = true
+		s.damaged[hash] = true
+		return ErrCorrupt
+	}
+
+	if s.blobs[hash] == e {
+		s.dropDamagedLocked(hash, e)
+		s.mu.Unlock()
+		s.remove(e.path)
+		s.mu.Lock()
+	}
+	return damageError{}
+}
+
+// dropDamagedLocked removes e from the index, and records the reason. The caller removes the file.
+func (s *Store) dropDamagedLocked(hash string, e *entry) {
+	if !e.cached { // its sender still has it
+		s.damaged[hash] = true
+	}
+	s.dropLocked(hash, e)
+}
+
+// missing returns the error for a blob that the store does not have.
+func (s *Store) missing(hash string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.damaged[hash] {
+		return damageError{}
+	}
+	return notFound(hash)
+}
+
+// Damaged returns the hashes of the blobs that wait for repair.
+func (s *Store) Damaged() (hashes []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for hash := range s.damaged {
+		if e := s.blobs[hash]; e != nil && e.damaged {
+			hashes = append(hashes, hash)
+		}
+	}
+	return hashes
+}
+
+// DropDamaged removes a blob that waits for repair, with its holds. It reports whether there was one.
+func (s *Store) DropDamaged(hash string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.blobs[hash]
+	if e == nil || !e.damaged || s.closed() {
+		return false
+	}
+
+	s.dropDamagedLocked(hash, e)
+	s.removeLaterLocked(e.path)
+	return true
+}
