@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/scagent/scagent/agent/home"
@@ -26,6 +27,14 @@ func checkJournalOperands(operands []string) error {
 // runJournal checks or repairs the journal of an agent that does not run. It only reads and writes
 // files.
 func runJournal(e *Env, _ *noOptions, operands []string) (int, error) {
+	if owner := ownerOfKeeperDir(operands[1]); owner != "" && operands[0] == "salvage" {
+		h, err := home.Claim(home.Options{StateDir: owner})
+		if err != nil {
+			return 0, err
+		}
+		defer h.Release()
+	}
+
 	h, err := home.Claim(home.Options{StateDir: operands[1]})
 	if err != nil {
 		return 0, err
@@ -45,6 +54,20 @@ func runJournal(e *Env, _ *noOptions, operands []string) (int, error) {
 		}
 	}
 	return status, err
+}
+
+// ownerOfKeeperDir returns the state directory in which dir is the copy of a keeper, or "". The agent locks only that.
+func ownerOfKeeperDir(dir string) string {
+	dir, _ = filepath.Abs(dir) // after an error, Claim reports it
+	if target, err := filepath.EvalSymlinks(dir); err == nil && filepath.Base(dir) != "pool" {
+		dir = target
+	}
+
+	_, err := os.Stat(filepath.Join(filepath.Dir(dir), "lock"))
+	if err != nil || filepath.Base(dir) != "pool" {
+		return ""
+	}
+	return filepath.Dir(dir)
 }
 
 func printReport(e *Env, r *journal.Report) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -55,4 +56,19 @@ func TestJournalCheckAndSalvage(t *testing.T) {
 	}
 	run(0, "the files as they were are in", "salvage", dir)
 	run(0, "9 records of node n", "check", dir)
+}
+
+func TestSalvageRefusesCopyOfKeeperWhoseAgentRuns(t *testing.T) {
+	state := t.TempDir()
+	running, err := home.Claim(home.Options{StateDir: state})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer running.Release()
+
+	c := newConsole("")
+	status := Run(&c.Env, []string{"journal", "salvage", filepath.Join(state, "pool")})
+	if said := c.err.String(); status != 1 || strings.Contains(said, "no journal") {
+		t.Errorf("salvage = %d, %q; want 1, because the state directory is in use", status, said)
+	}
 }

@@ -31,6 +31,7 @@ const (
 const (
 	reasonRecovered = "another keeper was recovered without it"
 	reasonDamaged   = "it is damaged"
+	reasonSalvaged  = "it was salvaged, and may lack jobs"
 	reasonRestored  = "it is older than it was, as after a restore from a backup"
 	reasonNoState   = "it has files but no records"
 )
@@ -87,7 +88,10 @@ func (k *Keeper) makeAsideDir(reason string) (string, error) {
 // makeWay removes the replica for the leader of an epoch, or sets it aside if that leader may lack some of its jobs. The
 // caller holds k.changing.
 func (k *Keeper) makeWay(epoch uint64) error {
-	if k.fault.Load() != nil {
+	if f := k.fault.Load(); f != nil {
+		if errors.Is(f.err, errSalvaged) {
+			return k.setAside(reasonSalvaged)
+		}
 		return k.setAside(reasonDamaged)
 	}
 
@@ -106,7 +110,7 @@ func (k *Keeper) makeWay(epoch uint64) error {
 // either. The caller holds k.changing.
 func (k *Keeper) discardStateless() error {
 	files, _ := os.ReadDir(filepath.Join(k.cfg.Dir, blobsDir)) // a missing directory has no files
-	if len(files) > 0 {
+	if len(files) > 0 || journal.WasSalvaged(k.journalDir()) {
 		return k.setAside(reasonNoState)
 	}
 	return k.remove()

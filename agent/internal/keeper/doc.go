@@ -29,7 +29,8 @@
 // which others leave. The same happens to a keeper that has lost its disk, or was restored from a backup.
 //
 // A replica that may have the only copy of a job is never deleted, but set aside (aside.go). So is a damaged one, when a
-// leader replaces it (fault.go). Two sets of keepers that meet both go on, and reports name them (sets.go).
+// leader replaces it (fault.go), and a salvaged one (salvaged.go). A keeper that starts without its replica stays a
+// keeper (nocopy.go). Two sets of keepers that meet both go on, and reports name them (sets.go).
 //
 // # Slow lines
 //

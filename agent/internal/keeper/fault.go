@@ -32,9 +32,17 @@ type fault struct {
 	err error
 }
 
+// describe returns the reason without the advice of the journal, which does not fit a keeper.
+func (f *fault) describe() string {
+	if damage := journal.DamageIn(f.err); damage != "" {
+		return fmt.Sprintf("%v: %s", journal.ErrDamaged, damage)
+	}
+	return f.err.Error()
+}
+
 // isLoss reports whether an error means that only a new copy can mend the replica.
 func isLoss(err error) bool {
-	return errors.Is(err, journal.ErrDamaged) || errors.Is(err, errRemoved)
+	return errors.Is(err, journal.ErrDamaged) || errors.Is(err, errRemoved) || errors.Is(err, errSalvaged)
 }
 
 // setFault records why the replica is not open. The caller holds k.changing.
@@ -102,7 +110,8 @@ func (k *Keeper) watch(r *replica) {
 // describeCopy sets the fields of a status that do not depend on an open replica.
 func (k *Keeper) describeCopy(s *status) {
 	_, err := os.Stat(k.cfg.Dir)
-	s.HasCopy = err == nil
+	s.Gone = k.hasLostCopy()
+	s.HasCopy = err == nil || s.Gone // so that no host forgets the keepers
 	s.Aside = k.copiesAside()
 	s.Displaced = k.displacedNodes()
 	if k.cfg.Remembered != nil {
@@ -115,10 +124,12 @@ func (k *Keeper) describeCopy(s *status) {
 	}
 	s.HasCopy = true
 	s.Lost = isLoss(f.err)
-	s.Failure = f.err.Error()
+	s.Failure = f.describe()
 	switch {
 	case errors.Is(f.err, errRemoved):
 		s.Remedy = "restore the directory from a backup if you have one, and restart its agent"
+	case errors.Is(f.err, errSalvaged):
+		s.Remedy = "to go on with the jobs that it has, run scagent keep -recover on " + k.cfg.Self.Name
 	case s.Lost:
 		s.Remedy = "stop its agent, and restore a backup or run: scagent journal salvage " + k.cfg.Dir
 	default:
@@ -128,23 +139,21 @@ func (k *Keeper) describeCopy(s *status) {
 
 // faultProblem returns the problem of keepers without a leader if one has a fault, or "".
 func (v *view) faultProblem(hosts []Host) string {
-	var faults, working []string
+	var faults []string
 	remedy := ""
 	for _, h := range hosts {
 		s := v.statuses[h.Node]
 		if s.Remedy != "" {
 			faults = append(faults, fmt.Sprintf("the copy of the keeper %s cannot be used: %s", h.Name, strings.ReplaceAll(s.Failure, ";", ",")))
 			remedy = s.Remedy
-		} else {
-			working = append(working, h.Name)
 		}
 	}
 
 	if v.Leads || len(faults) == 0 {
 		return ""
 	}
-	if len(working) > 0 { // a repaired copy could vote although it has forgotten entries
-		remedy = fmt.Sprintf("it gets a new one when a majority of the keepers works, so start the agent on %s, or run on one that is left: scagent keep -recover", strings.Join(working, " and "))
+	if others := v.copiesOf(hosts).remedy(); others != "" { // a repaired copy may lack jobs
+		remedy = others
 	}
 	return strings.Join(faults, ", and ") + "; " + remedy
 }

@@ -66,6 +66,8 @@ type Keeper struct {
 	replica atomic.Pointer[replica] // nil: this host is no keeper, or it has a fault
 	fault   atomic.Pointer[fault]   // not nil: this host is a keeper whose replica cannot be used
 
+	startedEmpty atomic.Bool // this host has had no replica since its start, see hasLostCopy
+
 	changing sync.Mutex     // is held while the replica is opened, closed or removed
 	stateDir fs.FileInfo    // the parent of Config.Dir at the start; guarded by changing
 	wg       sync.WaitGroup // goroutines that watch or remove the replica
@@ -78,6 +80,9 @@ type Keeper struct {
 func New(cfg Config) *Keeper {
 	k := &Keeper{cfg: cfg}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
+
+	_, err := os.Stat(cfg.Dir)
+	k.startedEmpty.Store(errors.Is(err, fs.ErrNotExist))
 	return k
 }
 
@@ -98,8 +103,9 @@ func (k *Keeper) Start() error {
 	if err != nil {
 		return fmt.Errorf("keeper: %w", err)
 	}
-	err = k.open(prepare)
+	err = k.openStored(prepare)
 	if errors.Is(err, errNoState) {
+		k.startedEmpty.Store(true)
 		return k.discardStateless()
 	}
 	if err == nil {
@@ -132,6 +138,7 @@ func (k *Keeper) open(prepare func(*storage) error) error {
 		return err
 	}
 	k.replica.Store(r)
+	k.startedEmpty.Store(false)
 	k.fault.Store(nil)
 	k.cfg.Announce(true)
 	k.wg.Go(func() { k.watch(r) })

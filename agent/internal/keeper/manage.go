@@ -173,14 +173,17 @@ func (k *Keeper) Recover(ctx context.Context) error {
 	k.changing.Lock()
 	defer k.changing.Unlock()
 	if f := k.fault.Load(); f != nil {
-		return fmt.Errorf("the copy of this host cannot be used: %w; see: scagent keep", f.err)
+		if errors.Is(f.err, errSalvaged) {
+			return k.open(k.recoverSalvaged)
+		}
+		return fmt.Errorf("the copy of this host cannot be used: %s; see: scagent keep", f.describe())
 	}
 	r := k.replica.Load()
 	if r == nil {
 		return errors.New("this host is no keeper; run this on one that is left, see: scagent keep")
 	}
 	if last, _ := r.LastIndex(); last == 0 || last < r.current().Whole {
-		return errors.New("this host has only a part of the jobs, because it was still receiving them; run this on another keeper")
+		return errPartial
 	}
 	k.closeReplica()
 	return k.open(func(s *storage) error { return s.recover(k.cfg.Self) })

@@ -11,7 +11,6 @@ import (
 	"log"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -69,7 +68,7 @@ type replica struct {
 
 func openReplica(k *Keeper, prepare func(*storage) error) (r *replica, err error) {
 	jc := journal.DefaultConfig()
-	jc.Dir, jc.Node, jc.Logger = filepath.Join(k.cfg.Dir, "journal", Name), Name, k.cfg.Logger
+	jc.Dir, jc.Node, jc.Logger = k.journalDir(), Name, k.cfg.Logger
 	jc.FileBytes = 2 * maxEntryBytes // a file of its own would cost each large entry two more syncs
 	j, err := journal.Open(jc)
 	if err != nil {

@@ -32,7 +32,8 @@ type status struct {
 	FreeBytes   int64 // on its disk
 	RetainBytes int64 // how much it would keep of ended jobs
 
-	HasCopy    bool            // it has a replica, which may not be open
+	HasCopy    bool            // it has a replica, which may not be open or may be Gone
+	Gone       bool            // see Keeper.hasLostCopy
 	Lost       bool            // its replica is damaged or removed
 	Remedy     string          // for a replica that is not open, if no other keeper has a copy
 	Aside      []api.CopyAside // on its disk
@@ -233,6 +234,8 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 		case s.err != nil:
 			row.State, away = api.KeeperAway, append(away, h.Name)
 		case ledOutOfReach && s.Follows == silentLeader.Node: // it is a follower
+		case !v.Leads && v.hasNoCopy(h):
+			row.Lacks, here = "the copy of the jobs", append(here, h.Name)
 		case !v.Leads:
 			row.Lacks, here = cmp.Or(s.Failure, "a leader"), append(here, h.Name)
 		case h.Node == leader:

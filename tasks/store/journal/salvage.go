@@ -122,7 +122,7 @@ func view(dir, dbDir string, look func(Reader) error) error {
 // change a journal that is intact. In a journal of format 1, a record may have an older value
 // afterwards, or may be back although it was deleted.
 //
-// No process may have the journal open. If Salvage is interrupted, it can be called again.
+// No process may have the journal open. If Salvage is interrupted, it can be called again. See also WasSalvaged.
 func Salvage(dir string) (Report, error) {
 	r, err := Check(dir)
 	if !errors.Is(err, ErrDamaged) {
@@ -148,6 +148,9 @@ func rebuild(dir string, r *Report) error {
 	format, missing := formatOf(dir)
 	if missing != nil && !errors.Is(missing, ErrDamaged) {
 		return missing
+	}
+	if err := markSalvaged(dir); err != nil {
+		return err
 	}
 	_, err := build(dir, r.Node, func(b *builder) error {
 		switch {

@@ -1,0 +1,82 @@
+package keeper
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// hasLostCopy reports whether this host has started without a replica, although it remembers that it is a keeper. The
+// pool then still has keepers, until the user restores the replica or forces the member pool to leave.
+func (k *Keeper) hasLostCopy() bool {
+	return k.startedEmpty.Load() && k.cfg.Remembered != nil && hasNode(k.cfg.Remembered(), k.cfg.Self.Node)
+}
+
+// hasNoCopy reports whether a keeper has answered that it has no replica.
+func (v *view) hasNoCopy(h Host) bool {
+	s := v.statuses[h.Node]
+	isMember := v.memberOn(h.Node).ID != 0
+	return s.Gone || isMember && s.err == nil && !s.HasCopy && s.Pool == ""
+}
+
+// copies has the names of keepers by the state of their replicas.
+type copies struct {
+	none    []string
+	faulty  []string
+	working []string
+	unknown []string // they do not answer
+}
+
+func (v *view) copiesOf(hosts []Host) (c copies) {
+	for _, h := range hosts {
+		switch s := v.statuses[h.Node]; {
+		case s.err != nil:
+			c.unknown = append(c.unknown, h.Name)
+		case v.hasNoCopy(h):
+			c.none = append(c.none, h.Name)
+		case s.Remedy != "":
+			c.faulty = append(c.faulty, h.Name)
+		default:
+			c.working = append(c.working, h.Name)
+		}
+	}
+	return c
+}
+
+// remedy returns the way to a leader if a keeper has a working replica, or may have one. Otherwise it returns "".
+func (c copies) remedy() string {
+	unusable := len(c.none) + len(c.faulty)
+	others := len(c.working) + len(c.unknown)
+	start := "start the agent on " + strings.Join(c.unknown, " and ")
+
+	switch {
+	case others == 0:
+		return ""
+	case len(c.working) == 0 && others > unusable:
+		return start
+	case len(c.working) == 0:
+		return start + ", and run scagent keep -recover there"
+	case others <= unusable:
+		return "run scagent keep -recover on " + c.working[0]
+	case len(c.unknown) > 0:
+		return start + ", or, if that is lost for good, run scagent keep -recover on " + c.working[0]
+	}
+	return "a new copy follows when " + strings.Join(c.working, " and ") + " have a leader; if that lasts, see: scagent doctor"
+}
+
+// noCopyProblem returns the problem of keepers without a leader if some have no replica, or "".
+func (v *view) noCopyProblem(hosts []Host) string {
+	c := v.copiesOf(hosts)
+	if v.Leads || len(c.none) == 0 || 2*len(c.working) > len(hosts) {
+		return ""
+	}
+
+	n := len(c.none)
+	names := strings.Join(c.none, " and ")
+	if remedy := c.remedy(); remedy != "" {
+		return fmt.Sprintf("%s %s no copy; %s", names, tasks.Plural(n, "has", "have"), remedy)
+	}
+	return fmt.Sprintf("%s %s; restore %s, or run scagent force-leave %s, which forgets the jobs",
+		names, tasks.Plural(n, "has lost its copy", "have lost their copies"), tasks.Plural(n, "it", "one"), Name)
+}

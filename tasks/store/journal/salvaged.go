@@ -1,0 +1,47 @@
+package journal
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// salvagedFile marks a journal that Salvage has rebuilt.
+const salvagedFile = "salvaged"
+
+// markSalvaged writes the mark. That precedes the new database, so that a crash leaves none without it.
+func markSalvaged(dir string) error {
+	const text = "scagent journal salvage has rebuilt this journal, so it may lack records.\n"
+	if err := writeFile(filepath.Join(dir, salvagedFile), []byte(text)); err != nil {
+		return err
+	}
+	return syncDir(dir)
+}
+
+// WasSalvaged reports whether Salvage has rebuilt a journal since the last AcceptSalvaged. It may then lack records.
+func WasSalvaged(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, salvagedFile))
+	return err == nil
+}
+
+// AcceptSalvaged records that the owner of a journal goes on without the records that Salvage has lost.
+func AcceptSalvaged(dir string) error {
+	err := os.Remove(filepath.Join(dir, salvagedFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return syncDir(dir)
+}
+
+// DamageIn returns the description of the damage in an error, without the advice. It returns "" for other errors.
+func DamageIn(err error) string {
+	var d damaged
+	if !errors.As(err, &d) {
+		return ""
+	}
+	return string(d)
+}
