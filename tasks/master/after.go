@@ -193,6 +193,9 @@ func (r *Run) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
 	r.extra.start.why = why
 	g, ctx := errgroup.WithContext(ctx)
 	for i, id := range jobs {
+		if !slices.Contains(r.extra.start.Met, id) {
+			why[i] = "it waits for " + id.Short() + unansweredText
+		}
 		g.Go(func() error { return r.awaitJob(ctx, id, &why[i]) })
 	}
 	r.m.mu.Unlock()

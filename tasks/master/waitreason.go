@@ -20,6 +20,10 @@ func (f *Follower) Notify() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
 	f.noticeTimer = f.m.after(explainAfter, func() {
+		if !f.closed && f.run.awaitsFirstAnswer() {
+			f.noticeTimer.Reset(explainAfter)
+			return
+		}
 		f.noticeProgress(false)
 		if f.run.begun || f.run.ended > 0 {
 			return
