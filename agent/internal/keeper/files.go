@@ -327,7 +327,7 @@ func (t *Term) store(m member, hash string) error {
 		return t.Blobs().Sync(hash)
 	}
 	if err := t.r.call(t.ctx, http.MethodPost, m.Node, "files/"+hash, nil, nil); err != nil {
-		return fmt.Errorf("%s: %w", m.Name, err)
+		return errorOn(t.r.nameOf(m.Host), err)
 	}
 	return nil
 }

@@ -162,7 +162,7 @@ func (v *view) lacks(h Host) string {
 	case s.Failure != "":
 		return "a working copy: " + s.Failure
 	case s.FreeBytes < minFreeBytes:
-		return fmt.Sprintf("disk space: %d bytes are free; free some space there", s.FreeBytes)
+		return fmt.Sprintf("%s: %d bytes are free; free some space there", lacksSpace, s.FreeBytes)
 	case s.ID != v.memberOn(h.Node).ID || s.Last == 0:
 		return "the copy of the jobs"
 	case s.Index < v.Index:

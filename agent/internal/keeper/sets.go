@@ -87,6 +87,9 @@ func (v *view) setsProblem() string {
 
 // addCopies completes a report with what concerns whole copies: faults, further sets, and copies that were set aside.
 func (k *Keeper) addCopies(ctx context.Context, report *api.Keepers, v *view, hosts []Host) {
+	if problem := v.fullProblem(hosts); problem != "" && !strings.Contains(report.Problem, lacksSpace) {
+		report.Problem = strings.TrimPrefix(report.Problem+"; "+problem, "; ")
+	}
 	if problem := v.noCopyProblem(hosts); problem != "" {
 		report.Problem = problem
 	}
