@@ -78,7 +78,8 @@ func (v *view) setsProblem() string {
 	}
 
 	last := v.sets[len(v.sets)-1]
-	remedy := fmt.Sprintf("new jobs go to the first, so wait for the jobs of the last or cancel them, and then run on %s: scagent keep -none", last.names[0])
+	remedy := fmt.Sprintf("new jobs go to the first; to end either set, wait for its jobs or cancel them, and then run on %s for the first or on %s for the last: scagent keep -none",
+		v.sets[0].names[0], last.names[0])
 	if !last.runs {
 		remedy = fmt.Sprintf("start the other keepers of the last, see scagent keep on %s, and then end it there with: scagent keep -none", last.names[0])
 	}
