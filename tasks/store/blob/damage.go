@@ -168,3 +168,18 @@ func (s *Store) DropDamaged(hash string) bool {
 	s.removeLaterLocked(e.path)
 	return true
 }
+
+// checkHeld verifies a blob as Get does. After damage, it releases the hold of the caller and returns an error.
+func (s *Store) checkHeld(hash string) error {
+	f, _, err := s.GetUnrepaired(hash)
+	switch {
+	case err == nil:
+		f.Close()
+	case errors.Is(err, ErrDamaged): // the hold was removed with the blob
+		return err
+	case errors.Is(err, ErrCorrupt):
+		s.Release(hash)
+		return err
+	}
+	return nil // Store.held reports other errors
+}

@@ -27,8 +27,9 @@
 //
 // # Damage
 //
-// Get compares a blob with its hash again if the size or time of its file has changed, or if the last
-// comparison is older than a minute. A damaged blob is replaced (SetRepair) or removed (ErrDamaged).
+// Get, and Fetch outside the cache, compare a blob with its hash again if the size or time of its file
+// has changed, or if the last comparison is older than a minute.
+// A damaged blob is replaced (SetRepair) or removed (ErrDamaged).
 // The receiver of ServeHTTP checks the data itself, so that compares only a changed file that can be replaced.
 //
 // # Peers

@@ -37,7 +37,13 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 		e := s.blobs[hash]
 		if e != nil && (e.verified || e.source == u.Host) {
 			s.holdLocked(hash, e, 1)
+			isOriginal := e.verified && !e.cached
 			s.mu.Unlock()
+			if isOriginal { // no download has checked it, as when a master gives a task to its own worker
+				if err := s.checkHeld(hash); err != nil {
+					return nil, err
+				}
+			}
 			if h, err := s.held(hash, e); !errors.Is(err, ErrNotFound) {
 				return h, err
 			}
