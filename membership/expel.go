@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -20,13 +21,13 @@ func (p *Pool) Expel(id string) {
 		return
 	}
 
-	var deaths []accusation
+	var deaths [][]byte
 	p.changeRoster(func(r *roster) {
 		for _, proc := range r.nodes[id] {
-			name := gossipName(id, proc.boot)
+			name := guard.Name(id, proc.boot)
 			if proc.alive {
 				incarnation := max(proc.aliveIncarnation, proc.suspectIncarnation) + expelMargin
-				deaths = append(deaths, accusation{incarnation, name, r.self})
+				deaths = append(deaths, p.transport.guard.DeadPacket(name, r.self, incarnation))
 			}
 			r.markRemoved(name, time.Now())
 		}
@@ -34,7 +35,7 @@ func (p *Pool) Expel(id string) {
 
 	for _, death := range deaths {
 		wake.Put(p.ctx, p.transport.packetCh, &memberlist.Packet{
-			Buf:       encodeMessage(p.transport.guard.label, msgDead, death),
+			Buf:       death,
 			From:      net.UDPAddrFromAddrPort(p.transport.self),
 			Timestamp: time.Now(),
 		})
