@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -50,7 +51,18 @@ func (r *Run) MissingAtStart() (missing []Missing, start time.Time, err error) {
 		return nil, time.Time{}, nil
 	}
 	rec, err := r.loadStartRecord()
-	return rec.Missing, rec.Selected.Time(), err
+	for _, a := range rec.Missing {
+		missing = append(missing, Missing(a))
+	}
+	return missing, rec.Selected.Time(), err
+}
+
+// missingRecords returns missing workers in the form that the journal stores.
+func missingRecords(missing []Missing) (records []record.Missing) {
+	for _, a := range missing {
+		records = append(records, record.Missing(a))
+	}
+	return records
 }
 
 // withoutBound removes the workers that get a task all the same. That task waits for its worker, and has a result.

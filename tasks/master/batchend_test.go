@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -158,7 +159,7 @@ func TestWhichBatchesCountAsInterrupted(t *testing.T) {
 type withoutTotals struct{ Journal }
 
 func (j withoutTotals) Write(done func(error), rs ...journal.Record) {
-	if !slices.ContainsFunc(rs, func(r journal.Record) bool { return r.Kind == kindTotals }) {
+	if !slices.ContainsFunc(rs, func(r journal.Record) bool { return r.Kind == record.KindTotals }) {
 		j.Journal.Write(done, rs...)
 	}
 }

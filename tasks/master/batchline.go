@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -17,7 +18,7 @@ func lineOf(spec []byte) string {
 
 // lineOfTotals returns the Line of an ended run. Totals that are not Verbatim may have {} for any word that resembled
 // the first input, so the command of the first task replaces such a line.
-func (m *Master) lineOfTotals(run tasks.ID, totals *totalsRecord) string {
+func (m *Master) lineOfTotals(run tasks.ID, totals *record.Totals) string {
 	if totals.Verbatim || !totals.Stored || !strings.Contains(totals.Line, "{}") {
 		return totals.Line
 	}
@@ -25,7 +26,7 @@ func (m *Master) lineOfTotals(run tasks.ID, totals *totalsRecord) string {
 	var first tasks.ID
 	m.mu.Lock()
 	if item := m.retention.byID[run]; item != nil && len(item.blocks) > 0 {
-		first = item.blocks[0].first
+		first = item.blocks[0].First
 	}
 	m.mu.Unlock()
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -56,13 +57,13 @@ func TestGuessedCommandInTotalsIsNotShown(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.m.syncJournal()
 
-		totals, err := readRecord[totalsRecord](b.m.cfg.Journal, kindTotals, id)
+		totals, err := record.Read[record.Totals](b.m.cfg.Journal, record.KindTotals, id)
 		if err != nil {
 			t.Fatal(err)
 		}
 		totals.Line = "echo {}"
 		totals.Verbatim = false
-		b.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindTotals, ID: id, Value: encodeRecord(totals)})
+		b.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindTotals, ID: id, Value: record.Encode(totals)})
 		b.m.syncJournal()
 
 		b.killMaster()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
 // Files that a durable task names are on disk before it is accepted, and files that it made before it
@@ -155,7 +156,7 @@ func TestCancelDuringFetchIsOnDisk(t *testing.T) {
 			t.Errorf("%s after %d starts, want cancelled after the first", r.State, c.of(id))
 		}
 		synctest.Wait()
-		if n := countRecords(b.journal, kindCancel); n != 0 {
+		if n := countRecords(b.journal, record.KindCancel); n != 0 {
 			t.Errorf("the journal has %d cancellations of tasks that have ended", n)
 		}
 	})

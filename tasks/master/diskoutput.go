@@ -1,6 +1,9 @@
 package master
 
-import "github.com/scagent/scagent/tasks"
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
+)
 
 // A run or a follower may refer to thousands of ended tasks that have left Master.tasks, each with 1
 // MiB of output. So this output is only on disk, and is read for one task at a time.
@@ -10,28 +13,13 @@ const minUnloadBytes = 4 << 10
 
 // unloadOutput removes the output of t, which has ended, from memory if it is in the journal.
 func (t *task) unloadOutput() {
-	if t.outputOnDisk || !t.resumes() || t.result == nil || outputBytes(t.result) < minUnloadBytes {
+	if t.outputOnDisk || !t.resumes() || t.result == nil || output.Bytes(t.result) < minUnloadBytes {
 		return
 	}
-	t.outputOnDisk, t.result = true, withoutOutput(t.result)
+	t.outputOnDisk, t.result = true, output.Strip(t.result)
 	if t.output != nil {
-		t.output.result = nil
+		t.output.Unload()
 	}
-}
-
-// withoutOutput returns a copy of a result without output, values and contents of files. It counts
-// the removed output as cut.
-func withoutOutput(r *tasks.Result) *tasks.Result {
-	c := *r
-	c.StdoutCut += int64(len(r.Stdout))
-	c.StderrCut += int64(len(r.Stderr))
-	c.Stdout, c.Stderr, c.Order, c.Value = nil, nil, nil, nil
-	c.Outputs = make([]tasks.OutputFile, len(r.Outputs))
-	for i, f := range r.Outputs {
-		f.Inline = nil
-		c.Outputs[i] = f
-	}
-	return &c
 }
 
 // answer returns the result in a snapshot for a client. If its output is on disk, it reads the result from there. The

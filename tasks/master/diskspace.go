@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -101,7 +102,7 @@ func (m *Master) watchRoomLocked() {
 // were already pending at the last check, and the journal has still not written them.
 func (m *Master) checkRoom() {
 	pending := m.pendingEnds()
-	probe := demand{records: []journal.Record{{Kind: kindFetched}}} // a record that changes nothing
+	probe := demand{records: []journal.Record{{Kind: record.KindFetched}}} // a record that changes nothing
 	var err error
 	select {
 	case err = <-m.tryRecords(probe.records):

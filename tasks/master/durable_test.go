@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -240,8 +241,8 @@ func TestEndedTasksSurviveRestart(t *testing.T) {
 			t.Errorf("after a day the error is %v, want ErrUnknown", err)
 		}
 		synctest.Wait()
-		for k := kindRun; k <= kindFetched; k++ {
-			if n := countRecords(b.journal, k); n != 0 && k != kindIndexed {
+		for k := record.KindRun; k <= record.KindFetched; k++ {
+			if n := countRecords(b.journal, k); n != 0 && k != record.KindIndexed {
 				t.Errorf("after a day the journal has %d records of kind %d, want none", n, k)
 			}
 		}

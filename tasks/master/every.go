@@ -230,7 +230,7 @@ func (b *Batch) addCopy(ctx context.Context, id tasks.ID, changes Changes) error
 		return err
 	}
 
-	kind, needs := t.Kind, block.needs(n)
+	kind, needs := t.Kind, block.NeedsOf(n)
 	if changes.Input != nil {
 		if err := changes.Input(block.Indexes[n], &t); err != nil {
 			return err

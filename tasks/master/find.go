@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -36,12 +37,12 @@ func (m *Master) FindID(e tasks.Ending) ([]tasks.ID, error) {
 	for id := range eachID(blocks) {
 		check(id)
 	}
-	s := scanner{Reader: m.cfg.Journal}
-	for _, k := range []journal.Kind{kindEnd, kindRun} {
-		for id := range s.ids(k, tasks.ID{}) {
+	s := record.Scanner{Reader: m.cfg.Journal}
+	for _, k := range []journal.Kind{record.KindEnd, record.KindRun} {
+		for id := range s.AllIDs(k, tasks.ID{}) {
 			check(id)
 		}
 	}
 	ids := slices.SortedFunc(maps.Keys(found), tasks.ID.Compare)
-	return ids[:min(len(ids), maxFound)], s.err
+	return ids[:min(len(ids), maxFound)], s.Err
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -73,14 +75,14 @@ const maxPastBytes = 1 << 20
 type cursor struct {
 	t             *task
 	attempt       uint32
-	offset        uint64         // the follower has the output of the attempt up to this offset
-	backlog       []chunk        // output from before the task was followed, returned first
-	previous      *attemptOutput // output of attempt, if a newer attempt was sent before all of it was read; else nil
-	queued        bool           // in Follower.queue
-	startTold     bool           // Next has returned the start of attempt
-	done          bool           // Next has returned the result
-	backlogOnDisk bool           // backlog has yet to be read from disk
-	loaded        *tasks.Result  // the result with its output, read from disk; nil if that is in memory
+	offset        uint64          // the follower has the output of the attempt up to this offset
+	backlog       []output.Chunk  // output from before the task was followed, returned first
+	previous      *output.Attempt // output of attempt, if a newer attempt was sent before all of it was read; else nil
+	queued        bool            // in Follower.queue
+	startTold     bool            // Next has returned the start of attempt
+	done          bool            // Next has returned the result
+	backlogOnDisk bool            // backlog has yet to be read from disk
+	loaded        *tasks.Result   // the result with its output, read from disk; nil if that is in memory
 }
 
 // followers are the followers of a run. Master.mu guards them.
@@ -102,7 +104,7 @@ func (fs followers) wake(t *task) {
 
 // read returns the offset in t's output up to which all followers have read.
 func (fs followers) read(t *task) uint64 {
-	offset := t.output.received
+	offset := t.output.Received
 	for f := range fs {
 		switch c := f.cursors[t]; {
 		case c == nil || f.muted:
@@ -149,10 +151,10 @@ func (r *Run) followLocked(ts []*task, all bool) *Follower {
 func (f *Follower) watchLocked(t *task) {
 	c := &cursor{t: t, attempt: t.attempt}
 	f.cursors[t] = c
-	if o := t.currentOutput(); o != nil && o.received > 0 {
-		c.offset, c.backlogOnDisk = o.received, t.outputOnDisk
+	if o := t.currentOutput(); o != nil && o.Received > 0 {
+		c.offset, c.backlogOnDisk = o.Received, t.outputOnDisk
 		if !f.muted {
-			c.backlog = o.backlog()
+			c.backlog = o.Backlog()
 		}
 	}
 	if t.attempt > 0 || t.state().Final() {
@@ -168,15 +170,15 @@ func (f *Follower) loadPast(block taskBlock) {
 		f.past.synced = true
 	}
 	var read []*task
-	ended, err := endedInBlock(m.cfg.Journal, block.first, block.n)
-	for size := int64(0); n < block.n && size < maxPastBytes; n++ {
-		if ended[block.first.Plus(n)] != block.loaded {
+	ended, err := record.Ended(m.cfg.Journal, block.Span)
+	for size := int64(0); n < block.Len && size < maxPastBytes; n++ {
+		if ended[block.First.Plus(n)] != block.loaded {
 			continue
 		}
-		r, number, unread := m.loadTask(block.first.Plus(n))
+		r, number, unread := m.loadTask(block.First.Plus(n))
 		if err = cmp.Or(err, unread); unread == nil && (number < f.past.known || !block.loaded) {
 			read = append(read, f.run.endedTask(r))
-			size += outputBytes(r)
+			size += output.Bytes(r)
 		}
 	}
 	if err != nil { // Run.Results cannot return it
@@ -188,7 +190,7 @@ func (f *Follower) loadPast(block taskBlock) {
 		err = cmp.Or(err, tasks.ErrUnknown)
 	}
 	f.past.err = cmp.Or(f.past.err, err)
-	if f.past.next = n; n == block.n {
+	if f.past.next = n; n == block.Len {
 		f.past.blocks, f.past.next = f.past.blocks[1:], 0
 	}
 	for _, t := range read {
@@ -203,7 +205,7 @@ func (f *Follower) loadOutput(c *cursor) {
 	defer f.m.mu.Unlock()
 	c.loaded = r
 	if c.backlogOnDisk && !f.muted {
-		c.backlog = backlogOf(r)
+		c.backlog = output.BacklogOf(r)
 	}
 	c.backlogOnDisk = false
 }
@@ -313,7 +315,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	c.enter()
 	if c.attempt != t.attempt {
 		if !f.muted {
-			if p := c.nextOfPrevious(); p.data != nil {
+			if p := c.nextOfPrevious(); p.Data != nil {
 				e.Attempt = c.attempt
 				return e.withOutput(p), true
 			}
@@ -335,13 +337,13 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 		c.backlog = c.backlog[1:]
 		return e.withOutput(p), true
 	}
-	if o := t.currentOutput(); o != nil && c.offset < o.received && !f.muted && !f.closed {
-		if p := o.after(c.offset); p.data != nil {
-			c.offset = p.offset + uint64(len(p.data))
+	if o := t.currentOutput(); o != nil && c.offset < o.Received && !f.muted && !f.closed {
+		if p := o.After(c.offset); p.Data != nil {
+			c.offset = p.Offset + uint64(len(p.Data))
 			t.updateWindow()
 			return e.withOutput(p), true
 		}
-		c.offset = o.received
+		c.offset = o.Received
 	}
 	if !t.state().Final() {
 		return Event{}, false
@@ -365,33 +367,33 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 }
 
 // withOutput returns e as an EventOutput with the bytes of a chunk.
-func (e Event) withOutput(c chunk) Event {
-	e.Type, e.Stream, e.Output, e.Cut = EventOutput, c.stream, c.data, c.cut
+func (e Event) withOutput(c output.Chunk) Event {
+	e.Type, e.Stream, e.Output, e.Cut = EventOutput, c.Stream, c.Data, c.Cut
 	return e
 }
 
 // enter moves a cursor that has read no output yet to the attempt that has written the present output
 // of the task. This attempt may be over by now.
 func (c *cursor) enter() {
-	if o := c.t.output; o != nil && c.attempt < o.attempt && c.offset == 0 && c.previous == nil {
-		c.attempt, c.startTold = o.attempt, false
+	if o := c.t.output; o != nil && c.attempt < o.N && c.offset == 0 && c.previous == nil {
+		c.attempt, c.startTold = o.N, false
 	}
 }
 
 // nextOfPrevious returns the next unread output of the cursor's attempt after a newer
 // attempt was sent. EventAgain follows when all of it was read.
-func (c *cursor) nextOfPrevious() chunk {
+func (c *cursor) nextOfPrevious() output.Chunk {
 	if len(c.backlog) > 0 {
 		p := c.backlog[0]
 		c.backlog = c.backlog[1:]
 		return p
 	}
 	o := cmp.Or(c.previous, c.t.output)
-	if o == nil || o.attempt != c.attempt {
-		return chunk{}
+	if o == nil || o.N != c.attempt {
+		return output.Chunk{}
 	}
-	p := o.after(c.offset)
-	c.offset = max(c.offset, p.offset+uint64(len(p.data)))
+	p := o.After(c.offset)
+	c.offset = max(c.offset, p.Offset+uint64(len(p.Data)))
 	return p
 }
 

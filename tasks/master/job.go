@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 )
 
 // Job is a run together with the rounds that have repeated its tasks, or one task of such a run. It looks like the
@@ -99,7 +100,7 @@ func (j *Job) addRound(r *Run) {
 	next := &round{Run: r, blocks: r.taskIDs(), firstNew: j.size}
 	for _, block := range next.blocks {
 		next.offsets = append(next.offsets, next.count)
-		next.count += block.n
+		next.count += block.Len
 	}
 
 	if len(j.rounds) > 0 {
@@ -120,18 +121,18 @@ func (r *Run) taskIDs() (blocks []taskBlock) {
 		return slices.Clone(r.batch.stored.item.blocks)
 	}
 	for _, t := range r.tasks {
-		blocks = append(blocks, taskBlock{first: t.ID, n: 1})
+		blocks = append(blocks, taskBlock{Span: record.Span{First: t.ID, Len: 1}})
 	}
 	return blocks
 }
 
 // numberOf returns how many tasks the round has before the task with an id.
 func (r *round) numberOf(id tasks.ID) (n int, found bool) {
-	i, found := slices.BinarySearchFunc(r.blocks, id, func(b taskBlock, id tasks.ID) int { return b.compare(id) })
+	i, found := slices.BinarySearchFunc(r.blocks, id, func(b taskBlock, id tasks.ID) int { return b.Compare(id) })
 	if !found {
 		return 0, false
 	}
-	inBlock, _ := r.blocks[i].has(id)
+	inBlock, _ := r.blocks[i].Position(id)
 	return r.offsets[i] + inBlock, true
 }
 
@@ -141,7 +142,7 @@ func (r *round) taskID(n int) tasks.ID {
 	if !begins {
 		i--
 	}
-	return r.blocks[i].first.Plus(n - r.offsets[i])
+	return r.blocks[i].First.Plus(n - r.offsets[i])
 }
 
 // position returns the position in the job of the round's task n.

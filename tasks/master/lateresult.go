@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -14,7 +15,7 @@ import (
 // lateOutput is the output of a lost attempt. The worker sends it again on each new link,
 // from the first byte that it still has.
 type lateOutput struct {
-	attemptOutput
+	output.Attempt
 	link *wire.Link
 }
 
@@ -33,14 +34,14 @@ func (t *task) addLateOutput(l *wire.Link, k wire.Key, s wire.Stream, b []byte) 
 	which := lostAttempt{k.N, l.Peer().Node}
 	o := t.extra.late[which]
 	if o == nil || o.link != l {
-		o = &lateOutput{attemptOutput: attemptOutput{attempt: k.N}, link: l}
+		o = &lateOutput{Attempt: output.Attempt{N: k.N}, link: l}
 		if t.extra.late == nil {
 			t.extra.late = map[lostAttempt]*lateOutput{}
 		}
 		t.extra.late[which] = o
 	}
-	if o.received <= wire.Window {
-		o.add(s, b, true)
+	if o.Received <= wire.Window {
+		o.Add(s, b, true)
 	}
 }
 
@@ -54,7 +55,7 @@ func (t *task) handleLate(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 		m.cfg.Logger.Printf("[DEBUG] tasks: result of an attempt that the node never had: task=%s attempt=%d node=%s", t.ID, k.N, l.Peer().Node)
 		return
 	}
-	output, complete := t.takeLateOutput(l, k, uint64(o.StdoutBytes+o.StderrBytes))
+	written, complete := t.takeLateOutput(l, k, uint64(o.StdoutBytes+o.StderrBytes))
 	w := m.workers[l.Peer().Node]
 	taken := t.Elsewhere(l.Peer().Node) // another task of the run has gone to w meanwhile
 	if o.Code != tasks.OK || t.run.Options.AtMostOnce() || hasFiles(o) || taken || !complete || t.Step == schedule.Ending {
@@ -69,7 +70,7 @@ func (t *task) handleLate(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 	}
 	t.adoptAttempt(k.N)
 	m.sched.Release(&t.Task)
-	t.attempt, t.output, t.extra.resultFrom = k.N, output, w
+	t.attempt, t.output, t.extra.resultFrom = k.N, written, w
 	m.sched.SetApart(&t.Task, l.Peer().Node)
 	t.updateWindow()
 	t.end(tasks.StateDone, o)
@@ -77,17 +78,17 @@ func (t *task) handleLate(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 
 // takeLateOutput removes and returns the output of a lost attempt. wrote is its full size in bytes.
 // It also returns whether the output is complete and no other attempt has written any.
-func (t *task) takeLateOutput(l *wire.Link, k wire.Key, wrote uint64) (o *attemptOutput, complete bool) {
+func (t *task) takeLateOutput(l *wire.Link, k wire.Key, wrote uint64) (o *output.Attempt, complete bool) {
 	which := lostAttempt{k.N, l.Peer().Node}
 	late := t.extra.late[which]
 	delete(t.extra.late, which)
 	switch {
-	case t.output != nil && t.output.received > 0 && t.output.attempt != k.N:
+	case t.output != nil && t.output.Received > 0 && t.output.N != k.N:
 		return nil, false
-	case t.output != nil && t.output.received == wrote:
+	case t.output != nil && t.output.Received == wrote:
 		return t.output, true
-	case late != nil && late.link == l && late.received == wrote:
-		return &late.attemptOutput, true
+	case late != nil && late.link == l && late.Received == wrote:
+		return &late.Attempt, true
 	}
 	return nil, wrote == 0
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -166,17 +167,17 @@ func (m *Master) nextLocked(from tasks.ID, l *listing, n int) []*task {
 
 // listEnded lists ended tasks in the journal.
 func (m *Master) listEnded(l *listing) (rs []*tasks.Result) {
-	s := scanner{Reader: m.cfg.Journal}
+	s := record.Scanner{Reader: m.cfg.Journal}
 	for _, id := range endedIDs(&s, l) {
 		r, _, err := m.loadTask(id)
 		if err == nil {
 			rs = append(rs, trimForList(r))
-		} else if !errors.Is(err, tasks.ErrUnknown) && !errors.Is(err, errRecord) { // otherwise removed meanwhile, or from another version
-			s.note(err)
+		} else if !errors.Is(err, tasks.ErrUnknown) && !errors.Is(err, record.ErrFormat) { // otherwise removed meanwhile, or from another version
+			s.Note(err)
 		}
 	}
-	if s.err != nil {
-		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", s.err)
+	if s.Err != nil {
+		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", s.Err)
 	}
 	return rs
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/suite"
 )
@@ -140,7 +141,7 @@ func TestIndexOfEarlierVersionIsBuilt(t *testing.T) {
 		b.awaitFinal([]tasks.ID{b.submit(cmd("x", tasks.Any())).Tasks()[0].ID})
 		id := b.submit(cmd("fail", tasks.Any())).Tasks()[0].ID
 		b.awaitFinal([]tasks.ID{id})
-		b.journal.Write(func(error) {}, journal.Record{Kind: kindFailed, ID: id}, journal.Record{Kind: kindIndexed})
+		b.journal.Write(func(error) {}, journal.Record{Kind: record.KindFailed, ID: id}, journal.Record{Kind: record.KindIndexed})
 		b.killMaster()
 		b.restartMaster()
 		b.m.syncJournal()
@@ -149,7 +150,7 @@ func TestIndexOfEarlierVersionIsBuilt(t *testing.T) {
 		}
 		time.Sleep(2 * time.Hour)
 		b.m.syncJournal()
-		if n, m := countRecords(b.journal, kindEnd), countRecords(b.journal, kindFailed); n != 0 || m != 0 {
+		if n, m := countRecords(b.journal, record.KindEnd), countRecords(b.journal, record.KindFailed); n != 0 || m != 0 {
 			t.Errorf("%d ends and %d marks are left, want none", n, m)
 		}
 	})

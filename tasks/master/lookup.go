@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -105,15 +107,15 @@ func (m *Master) Follow(id tasks.ID) (*Follower, error) {
 
 // loadTask reads a task from the journal. For an ended task of a block, number says how many tasks of its run ended before.
 func (m *Master) loadTask(id tasks.ID) (r *tasks.Result, number uint32, err error) {
-	b, err := m.cfg.Journal.Get(kindEnd, id)
+	b, err := m.cfg.Journal.Get(record.KindEnd, id)
 	switch {
 	case errors.Is(err, journal.ErrNone):
 		r, err = m.waitingResult(id)
 	case err != nil:
-	case b[0] != storedVersion:
-		r, _, err = decodeEnd(id, b)
+	case b[0] != record.StoredVersion:
+		r, _, err = record.DecodeEnd(id, b)
 	default:
-		if r, number, err = decodeStoredEnd(id, b); err == nil {
+		if r, number, err = record.DecodeStoredEnd(id, b); err == nil {
 			err = m.completeResult(r)
 		}
 	}
@@ -125,8 +127,8 @@ func (m *Master) loadTask(id tasks.ID) (r *tasks.Result, number uint32, err erro
 
 // loadRun reads an ended run from the journal.
 func (m *Master) loadRun(id tasks.ID) (*Run, error) {
-	rec, err := readRecord[runRecord](m.cfg.Journal, kindRun, id)
-	if errors.Is(err, errRecord) {
+	rec, err := record.Read[record.Run](m.cfg.Journal, record.KindRun, id)
+	if errors.Is(err, record.ErrFormat) {
 		return nil, fmt.Errorf("run %s: %w", id, err)
 	} else if err != nil {
 		return nil, unknown(err)
@@ -153,11 +155,11 @@ func unknown(err error) error {
 }
 
 // endedBatch returns a durable batch that has ended, from its totals. For others, the error is ErrUnknown.
-func (m *Master) endedBatch(id tasks.ID, rec *runRecord) (*Run, error) {
-	totals, err := readRecord[totalsRecord](m.cfg.Journal, kindTotals, id)
+func (m *Master) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
+	totals, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
 	if errors.Is(err, journal.ErrNone) { // a batch that has just ended, such as by a restart, may have left memory before they are written
 		m.syncJournal()
-		totals, err = readRecord[totalsRecord](m.cfg.Journal, kindTotals, id)
+		totals, err = record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
 	}
 	if err == nil {
 		totals.Line = m.lineOfTotals(id, totals)
@@ -170,7 +172,7 @@ func (m *Master) endedBatch(id tasks.ID, rec *runRecord) (*Run, error) {
 	}
 	b := m.newBatch(id, rec.Target, rec.Options, true)
 	m.retention.byID[id] = item
-	b.progress = progress{totals.counts(), totals.Line, totals.StartedAt, totals.FinishedAt}
+	b.progress = progress{countsOf(totals), totals.Line, totals.StartedAt, totals.FinishedAt}
 	b.sealed, b.count, b.ended = true, uint32(b.counts.Tasks()), uint32(b.counts.Tasks())
 	b.stored = &storedTasks{item: item, stopped: true, known: b.count}
 	b.interrupted, b.attended, b.limit = totals.Interrupted, false, rec.Limit
@@ -180,7 +182,7 @@ func (m *Master) endedBatch(id tasks.ID, rec *runRecord) (*Run, error) {
 
 // endedTask returns a task of r with its result.
 func (r *Run) endedTask(res *tasks.Result) *task {
-	t := &task{run: r, result: res, index: uint32(res.Index), attempt: res.Attempt, output: outputOf(res)}
+	t := &task{run: r, result: res, index: uint32(res.Index), attempt: res.Attempt, output: output.Of(res)}
 	t.ID, t.Group = res.ID, &r.Group
 	t.Owner = t
 	return t

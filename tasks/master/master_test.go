@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
 )
 
 func TestTaskRunsAndReturnsResult(t *testing.T) {
@@ -357,8 +358,8 @@ func TestBlockedFollowerBlocksOnlyItsTask(t *testing.T) {
 				t.Fatal(err)
 			}
 			got += len(e.Output)
-			if e.Type == EventResult && (len(e.Result.Stdout) != maxHeadBytes+maxTailBytes || e.Result.StdoutCut != 10<<20-maxHeadBytes-maxTailBytes) {
-				t.Errorf("kept %d bytes and cut %d, want %d kept and the rest cut", len(e.Result.Stdout), e.Result.StdoutCut, maxHeadBytes+maxTailBytes)
+			if e.Type == EventResult && (len(e.Result.Stdout) != output.MaxHeadBytes+output.MaxTailBytes || e.Result.StdoutCut != 10<<20-output.MaxHeadBytes-output.MaxTailBytes) {
+				t.Errorf("kept %d bytes and cut %d, want %d kept and the rest cut", len(e.Result.Stdout), e.Result.StdoutCut, output.MaxHeadBytes+output.MaxTailBytes)
 			}
 		}
 		if got != 10<<20 {

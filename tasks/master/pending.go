@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
@@ -27,27 +29,9 @@ const (
 	settleTime = 5 * time.Second
 )
 
-// startRecord is the progress of a run that is or was pending. It is a part of its runRecord.
-type startRecord struct {
-	Pending  bool
-	Released schedule.Stamp // when it ceased to be pending
-	Met      []tasks.ID     // the jobs for which it no longer waits
-	Files    []jobFiles     // held until the run has ended
-
-	// Only runs with a Start whose tasks are bound have these two fields.
-	Selected schedule.Stamp `codec:",omitempty"` // when its workers were selected
-	Missing  []Missing      `codec:",omitempty"` // at that time
-
-	// Only schedules have the fields below.
-	Last       schedule.Stamp // the last time that was run or left out
-	LastRun    tasks.ID
-	LastResult string // empty until that run has ended
-	LeftOut    int
-}
-
 // start is the state of a run that is or was pending. Master.mu guards it.
 type start struct {
-	startRecord
+	record.Start
 	sub  tasks.Submission // of a batch: its target and options
 	spec []byte           // of sub
 	why  []string         // what it waits for; only empty texts: for workers
@@ -64,16 +48,16 @@ type start struct {
 func (r *Run) pending() bool { return r.extra != nil && r.extra.start != nil && r.extra.start.Pending }
 
 // startRecord returns the part of the record of r, or nil.
-func (r *Run) startRecord() *startRecord {
+func (r *Run) startRecord() *record.Start {
 	if r.extra == nil || r.extra.start == nil {
 		return nil
 	}
-	return &r.extra.start.startRecord
+	return &r.extra.start.Start
 }
 
 // loadStartRecord returns a copy of the progress of a run with a Start, from memory or from the journal.
-func (r *Run) loadStartRecord() (startRecord, error) {
-	var rec startRecord
+func (r *Run) loadStartRecord() (record.Start, error) {
+	var rec record.Start
 	r.m.mu.Lock()
 	inMemory := r.startRecord()
 	if inMemory != nil {
@@ -84,7 +68,7 @@ func (r *Run) loadStartRecord() (startRecord, error) {
 		return rec, nil
 	}
 
-	stored, err := readRecord[runRecord](r.m.cfg.Journal, kindRun, r.id)
+	stored, err := record.Read[record.Run](r.m.cfg.Journal, record.KindRun, r.id)
 	if err != nil || stored.Start == nil {
 		return rec, unknown(err)
 	}
@@ -92,10 +76,10 @@ func (r *Run) loadStartRecord() (startRecord, error) {
 }
 
 // setStartLocked gives a new or restored run its state. rec may be nil.
-func (r *Run) setStartLocked(rec *startRecord, s *tasks.Submission, spec []byte) {
+func (r *Run) setStartLocked(rec *record.Start, s *tasks.Submission, spec []byte) {
 	if rec != nil {
-		r.allocExtra().start = &start{startRecord: *rec, sub: *s, spec: spec, end: func() {}}
-		eachJobFile(rec.Files, r.m.cfg.Hold)
+		r.allocExtra().start = &start{Start: *rec, sub: *s, spec: spec, end: func() {}}
+		jobfiles.EachContent(rec.Files, r.m.cfg.Hold)
 	}
 }
 
@@ -104,7 +88,7 @@ func (r *Run) endStartLocked() {
 	if r.startRecord() != nil && r.sealed && r.ended == r.count {
 		st := r.extra.start
 		st.end()
-		eachJobFile(st.Files, r.m.cfg.Release)
+		jobfiles.EachContent(st.Files, r.m.cfg.Release)
 		st.Files = nil
 	}
 }
@@ -116,7 +100,7 @@ func (r *Run) saveStartLocked() {
 	case r.batch != nil:
 		r.m.cfg.Journal.Write(func(error) {}, r.batch.runRecord())
 	default:
-		r.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindRun, ID: r.id, Value: r.encodeSubmission(&r.extra.start.sub, r.extra.start.spec)})
+		r.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindRun, ID: r.id, Value: r.encodeSubmission(&r.extra.start.sub, r.extra.start.spec)})
 	}
 }
 
@@ -211,7 +195,7 @@ func (r *Run) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, error
 
 	if s.Options.Start != nil {
 		r.extra.start.Selected = schedule.StampOf(time.Now())
-		r.extra.start.Missing = withoutBound(m.missingLocked(&s, class), sel.bound)
+		r.extra.start.Missing = missingRecords(withoutBound(m.missingLocked(&s, class), sel.bound))
 	}
 	return sel.bound, err
 }

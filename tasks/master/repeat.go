@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -54,7 +55,7 @@ func (r *Run) planRetry(id tasks.ID) (*retryPlan, error) {
 	for position := range j.positionsOf(id) {
 		newest := j.newestAt(position)
 		res, err := j.m.Task(newest)
-		if errors.Is(err, errRecord) && r.batch != nil {
+		if errors.Is(err, record.ErrFormat) && r.batch != nil {
 			j.m.cfg.Logger.Printf("[ERR] tasks: a task cannot be read, and is not repeated: task=%s err=%q", newest, err)
 			continue
 		}
@@ -110,7 +111,7 @@ func (p *retryPlan) newestRound() *round {
 }
 
 // options returns the options of the retry. before is the record of its newest round.
-func (p *retryPlan) options(before *runRecord) tasks.Options {
+func (p *retryPlan) options(before *record.Run) tasks.Options {
 	o := before.Options
 	o.Expect = 0
 	o.ExpectAll = false
@@ -146,7 +147,7 @@ func (p *retryPlan) options(before *runRecord) tasks.Options {
 // remainingOrder returns the conditions of a run that count when it runs again, or nil. A success that it has seen is
 // final, unless it takes files. A job of AfterAny may be open again, so a round waits for it once more. No retry waits for
 // a time.
-func remainingOrder(rec *runRecord, isRound bool) *tasks.Start {
+func remainingOrder(rec *record.Run, isRound bool) *tasks.Start {
 	before := rec.Options.Start
 	if before == nil {
 		return nil
@@ -203,7 +204,7 @@ func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err
 	if err != nil {
 		return s, err
 	}
-	if s, err = before.submission(); err != nil {
+	if s, err = before.Submission(); err != nil {
 		return s, fmt.Errorf("run %s: %w", r.id, err)
 	}
 
@@ -215,8 +216,8 @@ func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err
 }
 
 // recordOfRun reads the submission of a run.
-func (m *Master) recordOfRun(id tasks.ID) (*runRecord, error) {
-	rec, err := readRecord[runRecord](m.cfg.Journal, kindRun, id)
+func (m *Master) recordOfRun(id tasks.ID) (*record.Run, error) {
+	rec, err := record.Read[record.Run](m.cfg.Journal, record.KindRun, id)
 	if errors.Is(err, journal.ErrNone) {
 		return nil, ErrNoSubmission
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -21,7 +22,7 @@ func (t *task) awaitRestart() {
 	if t.resumes() {
 		rec := t.attemptRecord()
 		rec.Granted = true
-		t.run.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindAttempt, ID: t.ID, Value: encodeRecord(&rec)})
+		t.run.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindAttempt, ID: t.ID, Value: record.Encode(&rec)})
 	}
 }
 

@@ -8,19 +8,20 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/tasks/wire"
 )
 
 // restore is the state while New, which holds the lock, reads the journal.
 type restore struct {
-	scanner
+	record.Scanner
 	m          *Master
 	ends       map[tasks.ID]bool // ended tasks; the value is true until their run is found
 	fetched    map[tasks.ID]bool // tasks whose files were fetched, until their run is found
-	attempts   map[tasks.ID]attemptRecord
+	attempts   map[tasks.ID]record.Attempt
 	stops      map[tasks.ID]tasks.StopReason
 	states     map[tasks.State][]tasks.ID // for the history, by final state; "": not ended
 	unreadable map[tasks.ID]bool          // tasks and runs with a record that cannot be read
@@ -42,14 +43,14 @@ func (rs *restore) logRecovered() {
 // restoreLocked restores the tasks of earlier starts. It assigns tasks with an attempt to the worker
 // that had it, which Resume dials. It queues the other tasks that have not ended.
 func (m *Master) restoreLocked() error {
-	rs := restore{scanner: scanner{Reader: m.cfg.Journal}, m: m, states: map[tasks.State][]tasks.ID{}, unreadable: map[tasks.ID]bool{}, fetched: map[tasks.ID]bool{}}
+	rs := restore{Scanner: record.Scanner{Reader: m.cfg.Journal}, m: m, states: map[tasks.State][]tasks.ID{}, unreadable: map[tasks.ID]bool{}, fetched: map[tasks.ID]bool{}}
 	rs.readBlocks()
 	rs.readEnds()
-	for id := range rs.ids(kindFetched, tasks.ID{}) {
+	for id := range rs.AllIDs(record.KindFetched, tasks.ID{}) {
 		rs.fetched[id] = true
 	}
-	rs.attempts = readOpen[attemptRecord](&rs, kindAttempt)
-	rs.stops = readOpen[tasks.StopReason](&rs, kindCancel)
+	rs.attempts = readOpen[record.Attempt](&rs, record.KindAttempt)
+	rs.stops = readOpen[tasks.StopReason](&rs, record.KindCancel)
 	if err := rs.restoreRuns(); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
@@ -74,11 +75,11 @@ func (rs *restore) removeOrphans() {
 	var orphans []journal.Record
 	for id, orphan := range rs.ends {
 		if orphan {
-			orphans = appendEndRemoval(orphans, id)
+			orphans = record.AppendEndRemoval(orphans, id)
 		}
 	}
 	for id := range rs.fetched {
-		orphans = append(orphans, journal.Record{Kind: kindFetched, ID: id})
+		orphans = append(orphans, journal.Record{Kind: record.KindFetched, ID: id})
 	}
 	for part := range slices.Chunk(orphans, 1000) {
 		rs.m.cfg.Journal.Write(func(error) {}, part...)
@@ -95,9 +96,9 @@ func (rs *restore) removeOrphans() {
 // readOpen decodes all records of a kind that only tasks without an end have, and marks their blocks as active.
 func readOpen[T any](rs *restore, k journal.Kind) map[tasks.ID]T {
 	all := map[tasks.ID]T{}
-	for id, b := range rs.records(k, tasks.ID{}) {
+	for id, b := range rs.Records(k, tasks.ID{}) {
 		var v T
-		if err := decodeRecord(b, &v); err != nil {
+		if err := record.Decode(b, &v); err != nil {
 			rs.unreadable[id] = true // whether the task runs is unknown
 			continue
 		}
@@ -111,24 +112,24 @@ func readOpen[T any](rs *restore, k journal.Kind) map[tasks.ID]T {
 
 // restoreRuns restores all runs, unless the other records could not be read.
 func (rs *restore) restoreRuns() error {
-	for id, b := range rs.records(kindRun, tasks.ID{}) {
-		if rs.err != nil {
+	for id, b := range rs.Records(record.KindRun, tasks.ID{}) {
+		if rs.Err != nil {
 			break
 		}
-		if err := rs.restoreRecord(id, b); errors.Is(err, errRecord) {
+		if err := rs.restoreRecord(id, b); errors.Is(err, record.ErrFormat) {
 			rs.unreadable[id] = true
 			rs.m.cfg.Logger.Printf("[WARN] tasks: a run stays on disk and is ignored, since another version of scagent wrote it: run=%s", id)
 		} else if err != nil {
 			return fmt.Errorf("run %s: %w", id, err)
 		}
 	}
-	return rs.err
+	return rs.Err
 }
 
 // restoreRecord restores the run of a record, and adds it to its job if it is a round.
 func (rs *restore) restoreRecord(id tasks.ID, b []byte) error {
-	var rec runRecord
-	if err := decodeRecord(b, &rec); err != nil {
+	var rec record.Run
+	if err := record.Decode(b, &rec); err != nil {
 		return err
 	}
 	if err := rs.restoreRun(id, &rec, len(b)); err != nil {
@@ -139,13 +140,13 @@ func (rs *restore) restoreRecord(id tasks.ID, b []byte) error {
 }
 
 // restoreRun restores a run from a record of size bytes. If the run has ended, it only adds it to the retention.
-func (rs *restore) restoreRun(id tasks.ID, rec *runRecord, size int) error {
+func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 	m := rs.m
 	open := 0
 	for _, tr := range rec.Tasks {
 		m.ids.Past(tr.ID)
 		if rs.unreadable[tr.ID] {
-			return errRecord
+			return record.ErrFormat
 		}
 		if !rs.ends[tr.ID] {
 			open++
@@ -164,7 +165,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *runRecord, size int) error {
 	if err != nil {
 		return err
 	}
-	s, err := rec.submission()
+	s, err := rec.Submission()
 	if err != nil {
 		return err
 	}
@@ -181,7 +182,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *runRecord, size int) error {
 	defer m.sched.Leave(c)
 	r.Options = m.latest.shareOptions(&s.Options)
 	if rec.Pending {
-		rec.Start = &startRecord{Pending: true}
+		rec.Start = &record.Start{Pending: true}
 	}
 	r.setStartLocked(rec.Start, &s, rec.Spec)
 	for i, t := range r.tasks {
@@ -237,7 +238,7 @@ func (rs *restore) restoreTask(t *task) {
 
 // rebuild makes a run from its record of size bytes, and marks its tasks as found. at is the
 // time of Config.Clock when its last task ended.
-func (rs *restore) rebuild(id tasks.ID, rec *runRecord, size int) (r *Run, at time.Duration, err error) {
+func (rs *restore) rebuild(id tasks.ID, rec *record.Run, size int) (r *Run, at time.Duration, err error) {
 	m := rs.m
 	r, at, err = m.rebuildRun(id, rec, func(id tasks.ID) bool { return rs.ends[id] })
 	if err != nil {
@@ -265,7 +266,7 @@ func (rs *restore) rebuild(id tasks.ID, rec *runRecord, size int) (r *Run, at ti
 
 // restoreEnded adds an ended run to the retention. It reads the results only if the journal has
 // no totals of the run.
-func (rs *restore) restoreEnded(id tasks.ID, rec *runRecord, size int) error {
+func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 	m := rs.m
 	var e *retainedItem
 	if !m.cfg.History.On() { // the history needs the state of each task
@@ -276,7 +277,7 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *runRecord, size int) error {
 		if err != nil {
 			return err
 		}
-		if s, err := rec.submission(); err == nil && slices.ContainsFunc(r.tasks, func(t *task) bool { return t.state() != tasks.StateDone }) {
+		if s, err := rec.Submission(); err == nil && slices.ContainsFunc(r.tasks, func(t *task) bool { return t.state() != tasks.StateDone }) {
 			r.allocExtra().inputs = contents(&s.Task)
 		}
 		e = newRetainedItem(r, at)
@@ -295,7 +296,7 @@ func (rs *restore) retain(e *retainedItem) {
 	if rs.fetched[e.id] {
 		delete(rs.fetched, e.id)
 		e.unfetched = false
-		if from, err := readRecord[time.Duration](rs.Reader, kindFetched, e.id); err == nil { // earlier versions stored no time
+		if from, err := record.Read[time.Duration](rs.Reader, record.KindFetched, e.id); err == nil { // earlier versions stored no time
 			e.endedAt = max(e.endedAt, *from)
 		}
 	}
@@ -305,8 +306,8 @@ func (rs *restore) retain(e *retainedItem) {
 }
 
 // endedFromTotals makes the item of an ended run from its totals, or returns nil if there are none.
-func (rs *restore) endedFromTotals(id tasks.ID, rec *runRecord) *retainedItem {
-	t, err := readRecord[totalsRecord](rs.Reader, kindTotals, id)
+func (rs *restore) endedFromTotals(id tasks.ID, rec *record.Run) *retainedItem {
+	t, err := record.Read[record.Totals](rs.Reader, record.KindTotals, id)
 	if err != nil || t.Clock == 0 {
 		return nil
 	}
@@ -333,13 +334,13 @@ func (rs *restore) endedFromTotals(id tasks.ID, rec *runRecord) *retainedItem {
 }
 
 // applyTotals sets what the totals of an ended run say about its item.
-func (e *retainedItem) applyTotals(t *totalsRecord) {
+func (e *retainedItem) applyTotals(t *record.Totals) {
 	e.endedAt, e.bytes, e.unfetched = t.Clock, t.Bytes, t.Unfetched
 	e.hasFailed = t.Failed+t.Cancelled+t.Lost > 0
 }
 
 // restoreAttempt assigns t to the worker of its newest attempt, unless that is over.
-func (t *task) restoreAttempt(a *attemptRecord) {
+func (t *task) restoreAttempt(a *record.Attempt) {
 	t.attempt, t.starts, t.retries = a.N, a.Starts, a.Retries
 	if len(a.Past) > 0 {
 		t.allocExtra().past = a.Past
@@ -378,19 +379,10 @@ func (m *Master) restoredWorkerLocked(node, name string) *worker {
 	return w
 }
 
-// submission returns the recorded submission.
-func (rec *runRecord) submission() (tasks.Submission, error) {
-	t, err := wire.DecodeTask(rec.Spec)
-	if err != nil {
-		err = fmt.Errorf("%w: %w", errRecord, err)
-	}
-	return tasks.Submission{Task: t, Target: rec.Target, Options: rec.Options, Needs: rec.Needs}, err
-}
-
 // rebuildRun makes a run from its record and the results of its tasks. ended saves reads: it returns
 // false for tasks that are known to have no result. at is the time of Config.Clock when the last task
 // ended. Output of more than a few KiB stays on disk.
-func (m *Master) rebuildRun(id tasks.ID, rec *runRecord, ended func(tasks.ID) bool) (r *Run, at time.Duration, err error) {
+func (m *Master) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) bool) (r *Run, at time.Duration, err error) {
 	r = &Run{m: m, id: id, several: rec.Target.Several(), sealed: true, durable: true, Group: schedule.Group{Options: &rec.Options}, count: uint32(len(rec.Tasks)), inMemory: uint32(len(rec.Tasks))}
 	r.tasks = make([]*task, len(rec.Tasks))
 	batch := make([]task, len(rec.Tasks))
@@ -402,7 +394,7 @@ func (m *Master) rebuildRun(id tasks.ID, rec *runRecord, ended func(tasks.ID) bo
 		if !ended(tr.ID) {
 			continue
 		}
-		b, err := m.cfg.Journal.Get(kindEnd, tr.ID)
+		b, err := m.cfg.Journal.Get(record.KindEnd, tr.ID)
 		if errors.Is(err, journal.ErrNone) {
 			continue
 		}
@@ -410,14 +402,14 @@ func (m *Master) rebuildRun(id tasks.ID, rec *runRecord, ended func(tasks.ID) bo
 			return nil, 0, err
 		}
 		var clock time.Duration
-		if t.result, clock, err = decodeEnd(tr.ID, b); err != nil {
+		if t.result, clock, err = record.DecodeEnd(tr.ID, b); err != nil {
 			return nil, 0, err
 		}
 		m.setValueLoader(t.result)
 		at = max(at, clock)
 		r.blocks += blocks(len(b))
 		t.attempt = t.result.Attempt
-		t.output = outputOf(t.result)
+		t.output = output.Of(t.result)
 		r.ended++
 		r.addEnded(t)
 		t.unloadOutput()

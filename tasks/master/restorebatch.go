@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -22,13 +23,13 @@ type restoredBlock struct {
 
 // readBlocks reads the blocks.
 func (rs *restore) readBlocks() {
-	for id, b := range rs.records(kindBlock, tasks.ID{}) {
-		var rec blockRecord
-		if err := decodeRecord(b, &rec); err != nil {
-			rs.note(fmt.Errorf("tasks from %s on: %w", id, err))
+	for id, b := range rs.Records(record.KindBlock, tasks.ID{}) {
+		var rec record.Block
+		if err := record.Decode(b, &rec); err != nil {
+			rs.Note(fmt.Errorf("tasks from %s on: %w", id, err))
 			return
 		}
-		block := &restoredBlock{taskBlock: taskBlock{first: id, n: len(rec.Specs), inputs: rec.Inputs}, run: rec.Run}
+		block := &restoredBlock{taskBlock: taskBlock{Span: record.Span{First: id, Len: len(rec.Specs)}, inputs: rec.Inputs}, run: rec.Run}
 		block.line = lineOf(rec.Specs[0])
 		rs.blocks = append(rs.blocks, block)
 		rs.m.ids.Past(id.Plus(blockTasks))
@@ -37,7 +38,7 @@ func (rs *restore) readBlocks() {
 
 // blockOf returns the block that has the task, or nil.
 func (rs *restore) blockOf(id tasks.ID) *restoredBlock {
-	i, found := slices.BinarySearchFunc(rs.blocks, id, func(b *restoredBlock, id tasks.ID) int { return b.compare(id) })
+	i, found := slices.BinarySearchFunc(rs.blocks, id, func(b *restoredBlock, id tasks.ID) int { return b.Compare(id) })
 	if !found {
 		return nil
 	}
@@ -47,15 +48,15 @@ func (rs *restore) blockOf(id tasks.ID) *restoredBlock {
 // readEnds counts the ends of the tasks in blocks, and notes those of other tasks in rs.ends.
 func (rs *restore) readEnds() {
 	rs.ends = map[tasks.ID]bool{}
-	for id := range rs.ids(kindEnd, tasks.ID{}) {
+	for id := range rs.AllIDs(record.KindEnd, tasks.ID{}) {
 		if b := rs.blockOf(id); b != nil {
 			b.ended.Done++
 		} else {
 			rs.ends[id] = true
 		}
 	}
-	for state, kind := range stateKinds {
-		for id := range rs.ids(kind, tasks.ID{}) {
+	for state, kind := range record.StateKinds {
+		for id := range rs.AllIDs(kind, tasks.ID{}) {
 			if b := rs.blockOf(id); b != nil {
 				b.ended.move(tasks.StateDone, state)
 			}
@@ -65,7 +66,7 @@ func (rs *restore) readEnds() {
 
 // restoreBatch restores a durable batch. The tasks of a detached one continue. An attended one is interrupted, unless it
 // has ended.
-func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
+func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	m := rs.m
 	b := m.newBatch(id, rec.Target, rec.Options, true)
 	b.sealed, b.firstStart, b.limit = true, rec.QueuedAt, max(1, rec.Limit)
@@ -77,7 +78,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
 		}
 	}
 	s.known = s.ends
-	totals, err := readRecord[totalsRecord](rs.Reader, kindTotals, id)
+	totals, err := record.Read[record.Totals](rs.Reader, record.KindTotals, id)
 	if err == nil {
 		rs.addRecovered(b, true)
 		s.item.keepInputs()
@@ -101,12 +102,12 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
 	m.addRun(b.Run)
 	b.setStartLocked(rec.Start, &b.common, nil)
 	for i, block := range s.item.blocks {
-		if !rs.blockOf(block.first).active {
+		if !rs.blockOf(block.First).active {
 			continue
 		}
-		record, ended, err := m.readBlock(block.first)
+		stored, ended, err := m.readBlock(block.First)
 		if err == nil {
-			err = b.enterBlockLocked(i, record, ended, rs.restoreTask)
+			err = b.enterBlockLocked(i, stored, ended, rs.restoreTask)
 		}
 		if err != nil {
 			return err
@@ -123,7 +124,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *runRecord, size int) error {
 // addBlock adds a block to a batch that is restored.
 func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	s, n := b.stored, r.ended.Tasks()
-	r.found, r.loaded = true, n == r.n
+	r.found, r.loaded = true, n == r.Len
 	if r.loaded {
 		r.inputs = nil
 	}
@@ -131,22 +132,22 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	for i := range r.inputs {
 		rs.m.cfg.Hold(&r.inputs[i])
 	}
-	for id, value := range rs.records(kindFiles, r.first.Plus(-1)) {
-		if r.compare(id) != 0 {
+	for id, value := range rs.Records(record.KindFiles, r.First.Plus(-1)) {
+		if r.Compare(id) != 0 {
 			break
 		}
-		var files []fileRecord
-		rs.note(decodeRecord(value, &files))
+		var files []record.File
+		rs.Note(record.Decode(value, &files))
 		for _, f := range files {
-			rs.m.cfg.Hold(f.content())
+			rs.m.cfg.Hold(f.Content())
 			s.item.addFile(id, f)
 		}
 	}
 	s.item.blocks = append(s.item.blocks, r.taskBlock)
-	b.count += uint32(r.n)
+	b.count += uint32(r.Len)
 	b.ended += uint32(n)
 	s.ends += uint32(n)
-	for _, state := range finalStates {
+	for _, state := range record.FinalStates {
 		*b.counts.of(state) += *r.ended.of(state)
 	}
 	b.line = cmp.Or(b.line, r.line)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -73,7 +74,7 @@ type retainedItem struct {
 	recordBytes    int64         // on disk, without the files; set when the retention gets the item
 	why            string        // why the master has cancelled the tasks of a batch that have no result, if it has
 	// files are held until the item is removed. A task without files has no entry.
-	files map[tasks.ID][]fileRecord
+	files map[tasks.ID][]record.File
 }
 
 // forever is later than any time of Config.Clock.
@@ -81,19 +82,19 @@ const forever = time.Duration(math.MaxInt64)
 
 // addOutputs adds the files that a task made.
 func (e *retainedItem) addOutputs(id tasks.ID, files []tasks.OutputFile) {
-	eachFile(files, func(c *tasks.Content) { e.addFile(id, fileRecord{Blob: c.Blob, Size: c.Size}) })
+	eachFile(files, func(c *tasks.Content) { e.addFile(id, record.File{Blob: c.Blob, Size: c.Size}) })
 }
 
 // addInputs adds contents that a task needs when it is run again.
 func (e *retainedItem) addInputs(id tasks.ID, inputs ...*tasks.Content) {
 	for _, c := range inputs {
-		e.addFile(id, fileRecord{Blob: c.Blob, Size: c.Size, Input: true})
+		e.addFile(id, record.File{Blob: c.Blob, Size: c.Size, Input: true})
 	}
 }
 
-func (e *retainedItem) addFile(id tasks.ID, f fileRecord) {
+func (e *retainedItem) addFile(id tasks.ID, f record.File) {
 	if e.files == nil {
-		e.files = map[tasks.ID][]fileRecord{}
+		e.files = map[tasks.ID][]record.File{}
 	}
 	e.hadFiles = true
 	e.files[id] = append(e.files[id], f)
@@ -104,7 +105,7 @@ func (e *retainedItem) addFile(id tasks.ID, f fileRecord) {
 func (e *retainedItem) eachFile(do func(*tasks.Content)) {
 	for _, files := range e.files {
 		for _, f := range files {
-			do(f.content())
+			do(f.Content())
 		}
 	}
 }
@@ -113,7 +114,7 @@ func (e *retainedItem) eachFile(do func(*tasks.Content)) {
 func (e *retainedItem) keepInputs() {
 	for i, block := range e.blocks {
 		for _, c := range block.inputs {
-			e.addInputs(block.first, &c)
+			e.addInputs(block.First, &c)
 		}
 		e.blocks[i].inputs = nil
 	}
@@ -338,11 +339,11 @@ func (s *retention) remove(e *retainedItem) {
 	if s.cfg.History.On() {
 		s.cfg.History.Add(history.Event{Name: history.Forgotten, Tasks: e.forgotten()})
 	}
-	gone := []journal.Record{{Kind: kindRun, ID: e.id}, {Kind: kindTotals, ID: e.id}, {Kind: kindFetched, ID: e.id}}
+	gone := []journal.Record{{Kind: record.KindRun, ID: e.id}, {Kind: record.KindTotals, ID: e.id}, {Kind: record.KindFetched, ID: e.id}}
 	for _, id := range e.tasks {
-		gone = appendEndRemoval(gone, id)
+		gone = record.AppendEndRemoval(gone, id)
 		if e.hadFiles {
-			gone = append(gone, journal.Record{Kind: kindFetched, ID: id})
+			gone = append(gone, journal.Record{Kind: record.KindFetched, ID: id})
 		}
 	}
 	s.cfg.Journal.Write(func(error) {}, gone...) // after an error the next start finds and removes them
@@ -355,11 +356,11 @@ func (s *retention) removeFiles(item, id tasks.ID) {
 	if e == nil {
 		return
 	}
-	inputs := slices.DeleteFunc(e.files[id], func(f fileRecord) bool {
+	inputs := slices.DeleteFunc(e.files[id], func(f record.File) bool {
 		if f.Input {
 			return false
 		}
-		s.cfg.Discard(f.content())
+		s.cfg.Discard(f.Content())
 		e.bytes -= f.Size
 		if e.endedAt > 0 { // otherwise no total has the item
 			s.bytes -= f.Size
@@ -380,7 +381,7 @@ func (s *retention) removeFiles(item, id tasks.ID) {
 	}
 	switch {
 	case e.blocks != nil:
-		s.cfg.Journal.Write(func(error) {}, filesRecord(id, e.files[id]))
+		s.cfg.Journal.Write(func(error) {}, record.ForFiles(id, e.files[id]))
 	case e.durable:
 		s.recordFetched(id, 0)
 	}
@@ -405,18 +406,10 @@ func (s *retention) fetched(e *retainedItem) {
 	s.recordFetched(e.id, e.endedAt)
 }
 
-// filesRecord returns the record of the files that are kept for a task of a block. Without files, it removes the record.
-func filesRecord(id tasks.ID, files []fileRecord) journal.Record {
-	if files == nil {
-		return journal.Record{Kind: kindFiles, ID: id}
-	}
-	return journal.Record{Kind: kindFiles, ID: id, Value: encodeRecord(files)}
-}
-
 // recordFetched writes to the journal that the files of a task or a run were removed, so that the next start
 // does not look for them. For a run, from is the time of Config.Clock from which its age counts.
 func (s *retention) recordFetched(id tasks.ID, from time.Duration) {
-	s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindFetched, ID: id, Value: encodeRecord(from)})
+	s.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindFetched, ID: id, Value: record.Encode(from)})
 }
 
 // SetRetain changes Config.Retain, MaxRetained and RetainBytes, and removes at once what

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/bounds"
 	"github.com/scagent/scagent/test/suite"
@@ -492,7 +494,7 @@ func TestDropFilesRemovesFilesOnce(t *testing.T) {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			for k, rs := range p.records {
-				if len(rs) > 0 && k != kindIndexed {
+				if len(rs) > 0 && k != record.KindIndexed {
 					t.Errorf("after a day %d records of kind %d are left", len(rs), k)
 				}
 			}
@@ -557,7 +559,7 @@ func TestRestartSkipsLongResults(t *testing.T) {
 		b.killMaster()
 		p.read = nil
 		b.restartMaster()
-		if n := p.read[kindEnd]; n != 0 {
+		if n := p.read[record.KindEnd]; n != 0 {
 			t.Errorf("a start reads %d results of 100 KiB, want none", n)
 		}
 		if r := &b.m.retention; r.retainedTotal != was.retainedTotal || r.good.items[1].endedAt != at || held != 1 {
@@ -643,7 +645,7 @@ func TestEndedTasksUnloadOutput(t *testing.T) {
 			defer b.m.mu.Unlock()
 			for _, t := range run.tasks {
 				if t.result != nil {
-					n += outputBytes(t.result)
+					n += output.Bytes(t.result)
 				}
 			}
 			return n

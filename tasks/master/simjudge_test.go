@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/check/verify"
 )
@@ -216,7 +217,7 @@ func (w *world) checkLeftovers() {
 				n += len(e.tasks)
 			}
 			for _, b := range e.blocks {
-				ended, err := endedInBlock(s.journal, b.first, b.n)
+				ended, err := record.Ended(s.journal, b.Span)
 				if err != nil {
 					w.wrong("master %s: %v", s.name, err)
 				}
@@ -227,10 +228,10 @@ func (w *world) checkLeftovers() {
 			w.wrong("master %s: %d tasks with %d bytes are retained, and it counts %d with %d", s.name, all, bytes, m.retention.tasks, m.retention.bytes)
 		}
 		m.mu.Unlock()
-		if n := s.journal.Len(kindAttempt) + s.journal.Len(kindCancel); n != 0 {
+		if n := s.journal.Len(record.KindAttempt) + s.journal.Len(record.KindCancel); n != 0 {
 			w.wrong("master %s: %d records of attempts and cancellations are left", s.name, n)
 		}
-		if have := s.journal.Len(kindEnd); have != n {
+		if have := s.journal.Len(record.KindEnd); have != n {
 			w.wrong("master %s: the journal has %d ends, and %d tasks are retained", s.name, have, n)
 		}
 	}
@@ -250,7 +251,7 @@ func (w *world) checkRestart() {
 			w.wrong("master %s lists %d tasks, and %d after a restart", s.name, len(before), len(after))
 		}
 		for i := range min(len(before), len(after)) {
-			if a, b := &before[i], &after[i]; a.ID != b.ID || !bytes.Equal(encodeEnd(a, 0), encodeEnd(b, 0)) {
+			if a, b := &before[i], &after[i]; a.ID != b.ID || !bytes.Equal(record.EncodeEnd(a, 0), record.EncodeEnd(b, 0)) {
 				w.wrong("master %s says\n%+v\nand after a restart\n%+v", s.name, *a, *b)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/test/suite"
 )
 
@@ -398,7 +399,7 @@ func TestRestoredRunHaltsRunningTasks(t *testing.T) {
 // Versions that ignore these options would start all tasks at once.
 func TestRecordWithStartOrPaceHasLaterVersion(t *testing.T) {
 	for _, o := range []tasks.Options{{Start: &tasks.Start{Every: "1h"}}, {Pace: &tasks.Pace{Limit: 1}}} {
-		if b := (&runRecord{Options: o}).encode(recordVersion); b[0] <= storedVersion || decodeRecord(b, &runRecord{}) != nil {
+		if b := (&record.Run{Options: o}).Encode(record.Version); b[0] <= record.StoredVersion || record.Decode(b, &record.Run{}) != nil {
 			t.Errorf("the record with %+v has version %d, or cannot be read", o, b[0])
 		}
 	}
@@ -415,7 +416,7 @@ func TestDuplicateBatchLeavesNoRecord(t *testing.T) {
 		}
 		second.Cancel(tasks.StopCancel) // as the API does after each error
 		time.Sleep(time.Minute)
-		if _, err := b.journal.Get(kindRun, second.ID()); err == nil {
+		if _, err := b.journal.Get(record.KindRun, second.ID()); err == nil {
 			t.Error("the duplicate has a record, which would take the key at the next start")
 		}
 	})

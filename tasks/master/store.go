@@ -6,6 +6,7 @@ import (
 	"github.com/google/btree"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
@@ -120,16 +121,7 @@ func (s *store) forget(t *task) {
 }
 
 // weight returns the memory that t, which has ended, takes.
-func (t *task) weight() int64 { return endedOverhead + outputBytes(t.result) }
-
-// outputBytes returns the size of the output and values inside a result.
-func outputBytes(r *tasks.Result) int64 {
-	n := len(r.Stdout) + len(r.Stderr) + len(r.Order) + len(r.Value)
-	for i := range r.Outputs {
-		n += len(r.Outputs[i].Inline)
-	}
-	return int64(n)
-}
+func (t *task) weight() int64 { return endedOverhead + output.Bytes(t.result) }
 
 // sortedTasks is a set of tasks in the order of their ids. Master.mu guards it.
 type sortedTasks struct{ *btree.BTreeG[*task] }

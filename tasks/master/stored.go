@@ -2,7 +2,6 @@ package master
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -30,32 +31,15 @@ const (
 
 // taskBlock has tasks with consecutive ids.
 type taskBlock struct {
-	first  tasks.ID
-	n      int
+	record.Span
 	loaded bool            // its tasks that have not ended are in memory
 	inputs []tasks.Content // held until it is loaded
-}
-
-// compare returns -1 if the block is before the task with the id, 0 if it has the task, and 1 if it is behind it.
-func (b *taskBlock) compare(id tasks.ID) int {
-	if id.Compare(b.first.Plus(b.n)) >= 0 {
-		return -1
-	}
-	return max(0, b.first.Compare(id))
-}
-
-// has reports whether the block has the task with the id, and at which position.
-func (b *taskBlock) has(id tasks.ID) (position int, ok bool) {
-	if b.compare(id) != 0 {
-		return 0, false
-	}
-	return int(binary.BigEndian.Uint64(id[8:]) - binary.BigEndian.Uint64(b.first[8:])), true
 }
 
 // storedTasks has the tasks of a durable batch. Master.mu guards it.
 type storedTasks struct {
 	item    *retainedItem    // of the run, with the blocks
-	last    blockRecord      // the last block
+	last    record.Block     // the last block
 	bytes   int              // of its specs
 	written int              // how many of its tasks are in the journal
 	ends    uint32           // how many ends were recorded
@@ -88,8 +72,8 @@ func (b *Batch) store(index uint32, t *tasks.Task, spec []byte, needs []string) 
 	s := b.stored
 	if s.full(spec) {
 		b.flush()
-		s.last, s.bytes, s.written = blockRecord{Run: b.id, Name: b.Options.Name, QueuedAt: schedule.StampOf(time.Now())}, 0, 0
-		s.item.blocks = append(s.item.blocks, taskBlock{first: b.m.ids.Take(blockTasks), loaded: !b.Options.Detached})
+		s.last, s.bytes, s.written = record.Block{Run: b.id, Name: b.Options.Name, QueuedAt: schedule.StampOf(time.Now())}, 0, 0
+		s.item.blocks = append(s.item.blocks, taskBlock{Span: record.Span{First: b.m.ids.Take(blockTasks)}, loaded: !b.Options.Detached})
 		if !b.Options.Detached {
 			b.m.after(flushInterval, b.flush)
 		}
@@ -110,8 +94,8 @@ func (b *Batch) store(index uint32, t *tasks.Task, spec []byte, needs []string) 
 			block.inputs = r.Inputs
 		}
 	}
-	block.n++
-	return block.first.Plus(block.n - 1)
+	block.Len++
+	return block.First.Plus(block.Len - 1)
 }
 
 // unwritten returns a record with the tasks of the last block, or none if the journal has them all.
@@ -120,9 +104,9 @@ func (s *storedTasks) unwritten() []journal.Record {
 		return nil
 	}
 	s.written = len(s.last.Specs)
-	value := s.last.encode()
+	value := s.last.Encode()
 	s.item.bytes += int64(blocks(len(value))) * blockBytes
-	return []journal.Record{{Kind: kindBlock, ID: s.lastBlock().first, Value: value}}
+	return []journal.Record{{Kind: record.KindBlock, ID: s.lastBlock().First, Value: value}}
 }
 
 // flush writes the tasks of the last block, and the ends that were left for later.
@@ -157,10 +141,10 @@ func (b *Batch) recordLater(t *task, r *tasks.Result, rs []journal.Record) {
 // endRecords returns the records that the journal gets when a task of the batch ends.
 func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
 	if b.attended && r.State == tasks.StateDone && int64(b.blocks)*blockBytes > b.m.cfg.RetainBytes/2 {
-		r = withoutOutput(r) // the client has it, and a run that goes on must not fill the disk
+		r = output.Strip(r) // the client has it, and a run that goes on must not fill the disk
 		r.Outputs = nil
 	}
-	rs := endRecords(r, encodeStoredEnd(r, b.stored.ends), t.resumes())
+	rs := record.ForEnd(r, record.EncodeStoredEnd(r, b.stored.ends), t.resumes())
 	b.stored.ends++
 	if item := b.stored.item; b.Options.Detached && len(r.Outputs) > 0 && !item.unfetched {
 		item.unfetched = true
@@ -172,18 +156,18 @@ func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
 		kept.addInputs(t.ID, t.extra.contents...)
 	}
 	if kept.hadFiles {
-		rs = append(rs, filesRecord(t.ID, kept.files[t.ID]))
+		rs = append(rs, record.ForFiles(t.ID, kept.files[t.ID]))
 	}
 	return rs
 }
 
 // runRecord returns the record of a durable batch.
 func (b *Batch) runRecord() journal.Record {
-	return journal.Record{Kind: kindRun, ID: b.id, Value: (&runRecord{
+	return journal.Record{Kind: record.KindRun, ID: b.id, Value: (&record.Run{
 		Target: b.common.Target, Options: b.common.Options, QueuedAt: schedule.StampOf(b.id.Time()),
 		Start: b.startRecord(), Stored: true, Limit: b.limit, Complete: b.sealed && !b.interrupted, Stopped: b.stored.stopped, Why: b.stored.item.why,
 		Unfetched: b.stored.item.unfetched,
-	}).encode(storedVersion)}
+	}).Encode(record.StoredVersion)}
 }
 
 // addDetachedLocked adds a task to a detached batch. It releases the lock while a full block is written.
@@ -312,10 +296,10 @@ func (m *Master) removeBlocks(blocks []taskBlock) {
 	}
 	m.wg.Go(func() {
 		for _, b := range blocks {
-			gone := []journal.Record{{Kind: kindBlock, ID: b.first}}
-			for n := range b.n {
-				gone = appendEndRemoval(gone, b.first.Plus(n))
-				gone = append(gone, journal.Record{Kind: kindFiles, ID: b.first.Plus(n)})
+			gone := []journal.Record{{Kind: record.KindBlock, ID: b.First}}
+			for n := range b.Len {
+				gone = record.AppendEndRemoval(gone, b.First.Plus(n))
+				gone = append(gone, journal.Record{Kind: record.KindFiles, ID: b.First.Plus(n)})
 			}
 			done := make(chan struct{})
 			m.cfg.Journal.Write(func(error) { close(done) }, gone...)
@@ -326,4 +310,13 @@ func (m *Master) removeBlocks(blocks []taskBlock) {
 			}
 		}
 	})
+}
+
+// spansOf returns the ranges of ids that blocks have.
+func spansOf(blocks []taskBlock) []record.Span {
+	spans := make([]record.Span, len(blocks))
+	for i, b := range blocks {
+		spans[i] = b.Span
+	}
+	return spans
 }

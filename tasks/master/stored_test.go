@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/suite"
 )
@@ -121,7 +122,7 @@ func TestWaitingTasksTakeLittleDiskSpace(t *testing.T) {
 			t.Fatal(err)
 		}
 		size := 0
-		err := b.m.cfg.Journal.Scan(kindBlock, tasks.ID{}, func(_ tasks.ID, block []byte) error {
+		err := b.m.cfg.Journal.Scan(record.KindBlock, tasks.ID{}, func(_ tasks.ID, block []byte) error {
 			size += len(block)
 			return nil
 		})
@@ -328,7 +329,7 @@ func TestQueueOfDetachedBatchIsRead(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		q, err := ReadQueue(b.journal)
-		if last := batch.stored.lastBlock(); err != nil || q.Tasks < blockTasks || q.Tasks >= 2*blockTasks || !q.Has(batch.ID()) || !q.Has(last.first) {
+		if last := batch.stored.lastBlock(); err != nil || q.Tasks < blockTasks || q.Tasks >= 2*blockTasks || !q.Has(batch.ID()) || !q.Has(last.First) {
 			t.Errorf("the queue has %d tasks, %v", q.Tasks, err)
 		}
 	})
@@ -481,7 +482,7 @@ func runWithDamagedResult(t *testing.T, b *cluster) (run, damaged tasks.ID) {
 	damaged = slices.Collect(batch.Results(t.Context()))[9].ID
 	b.killMaster()
 	b.restartMaster()
-	b.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: kindEnd, ID: damaged, Value: []byte{storedVersion}})
+	b.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindEnd, ID: damaged, Value: []byte{record.StoredVersion}})
 	b.m.syncJournal()
 	return batch.ID(), damaged
 }

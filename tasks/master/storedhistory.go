@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 )
 
@@ -44,8 +45,8 @@ func (rs *restore) addRecovered(b *Batch, over bool) {
 	}
 	for id := range eachID(b.stored.item.blocks) {
 		var state tasks.State
-		if value, err := rs.m.cfg.Journal.Get(kindEnd, id); err == nil {
-			if r, _, err := decodeStoredEnd(id, value); err == nil {
+		if value, err := rs.m.cfg.Journal.Get(record.KindEnd, id); err == nil {
+			if r, _, err := record.DecodeStoredEnd(id, value); err == nil {
 				state = r.State
 			}
 		} else if over {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -224,8 +225,8 @@ func (m *Master) recentRuns(limit int) map[*Run]bool {
 
 // endedRuns returns the newest ended runs from the journal, except those in seen.
 func (m *Master) endedRuns(limit int, seen map[tasks.ID]bool) (list []Summary) {
-	scan := scanner{Reader: m.cfg.Journal}
-	for id := range scan.idsBefore(kindRun, tasks.ID{}) {
+	scan := record.Scanner{Reader: m.cfg.Journal}
+	for id := range scan.IDsDownFrom(record.KindRun, tasks.ID{}) {
 		if len(list) >= limit {
 			break
 		}
@@ -235,11 +236,11 @@ func (m *Master) endedRuns(limit int, seen map[tasks.ID]bool) (list []Summary) {
 		if s, err := m.loadSummary(id); err == nil {
 			list = append(list, s)
 		} else if !errors.Is(err, tasks.ErrUnknown) { // otherwise it was removed, or has not ended
-			scan.note(err)
+			scan.Note(err)
 		}
 	}
-	if scan.err != nil {
-		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", scan.err)
+	if scan.Err != nil {
+		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", scan.Err)
 	}
 	return list
 }
@@ -249,7 +250,7 @@ const maxEndsBytes = 16 << 10
 
 // record returns the totals of an ended run for the journal, so that lists need not read its results.
 func (s Summary) record(e *retainedItem) journal.Record {
-	rec := totalsRecord{
+	rec := record.Totals{
 		Name: s.Name, Line: s.Line, Several: s.Several, Done: s.Done, Failed: s.Failed, Cancelled: s.Cancelled, Lost: s.Lost,
 		QueuedAt: schedule.StampOf(s.QueuedAt), StartedAt: schedule.StampOf(s.StartedAt), FinishedAt: schedule.StampOf(s.FinishedAt),
 		Clock: e.endedAt, Bytes: e.bytes, Interrupted: s.Interrupted, Stored: e.blocks != nil, Unfetched: e.unfetched,
@@ -262,13 +263,13 @@ func (s Summary) record(e *retainedItem) journal.Record {
 			rec.Files = append(rec.Files, f)
 		}
 	}
-	return journal.Record{Kind: kindTotals, ID: s.Run, Value: encodeRecord(&rec)}
+	return journal.Record{Kind: record.KindTotals, ID: s.Run, Value: record.Encode(&rec)}
 }
 
 // loadSummary returns the summary of a run that has no task in the lists. Such a run has ended, or is a batch whose
 // next block is being read.
 func (m *Master) loadSummary(id tasks.ID) (Summary, error) {
-	rec, err := readRecord[totalsRecord](m.cfg.Journal, kindTotals, id)
+	rec, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
 	switch {
 	case errors.Is(err, journal.ErrNone), err == nil && !rec.Stored && rec.Done+rec.Failed+rec.Cancelled+rec.Lost == 1: // Summary.Only needs the result of a single task
 		r, err := m.Run(id)
@@ -279,12 +280,13 @@ func (m *Master) loadSummary(id tasks.ID) (Summary, error) {
 	case err != nil:
 		return Summary{}, fmt.Errorf("totals of run %s: %w", id, err)
 	}
-	return Summary{Run: id, Name: rec.Name, Line: m.lineOfTotals(id, rec), Several: rec.Several, Interrupted: rec.Interrupted, Counts: rec.counts(),
+	return Summary{Run: id, Name: rec.Name, Line: m.lineOfTotals(id, rec), Several: rec.Several, Interrupted: rec.Interrupted, Counts: countsOf(rec),
 		Search: rec.Found, Found: rec.Found, RetryOf: m.retryOf(id),
 		QueuedAt: rec.QueuedAt.Time(), StartedAt: rec.StartedAt.Time(), FinishedAt: rec.FinishedAt.Time()}, nil
 }
 
-func (rec *totalsRecord) counts() Counts {
+// countsOf returns the counts in the totals of an ended run.
+func countsOf(rec *record.Totals) Counts {
 	return Counts{Done: rec.Done, Failed: rec.Failed, Cancelled: rec.Cancelled, Lost: rec.Lost}
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	running "github.com/scagent/scagent/tasks/worker"
 )
@@ -85,7 +86,7 @@ func TestJournalOfEarlierVersionIsRestored(t *testing.T) {
 // A record of another version stays on disk, and the master starts without it. It may belong to a running
 // task, so nothing of its run is started.
 func TestUnreadableRunIsIgnored(t *testing.T) {
-	for _, kind := range []journal.Kind{kindRun, kindAttempt, kindEnd, kindCancel} {
+	for _, kind := range []journal.Kind{record.KindRun, record.KindAttempt, record.KindEnd, record.KindCancel} {
 		t.Run(fmt.Sprint(kind), func(t *testing.T) {
 			var tally startCounter
 			withJournals(t, 1, tally.run(time.Minute), func(t *testing.T, b *cluster) {
@@ -93,12 +94,12 @@ func TestUnreadableRunIsIgnored(t *testing.T) {
 				b.killMaster()
 				task := newer.Tasks()[0].ID
 				id := task
-				if kind == kindRun {
+				if kind == record.KindRun {
 					id = newer.ID()
 				}
-				record := []byte{deflatedVersion + 1, 1, 2, 3}
+				value := []byte{record.DeflatedVersion + 1, 1, 2, 3}
 				j := b.openJournal(b.dir, nodeID("m"))
-				j.Write(func(error) {}, journal.Record{Kind: kind, ID: id, Value: record})
+				j.Write(func(error) {}, journal.Record{Kind: kind, ID: id, Value: value})
 				if err := j.Close(); err != nil {
 					t.Fatal(err)
 				}
@@ -112,7 +113,7 @@ func TestUnreadableRunIsIgnored(t *testing.T) {
 				if n := len(b.m.List(tasks.ID{}, nil, 100)); n != 1 {
 					t.Errorf("%d tasks are listed, want one", n)
 				}
-				if v, err := b.journal.Get(kind, id); err != nil || string(v) != string(record) {
+				if v, err := b.journal.Get(kind, id); err != nil || string(v) != string(value) {
 					t.Errorf("the record is %v, %v; want it as it was", v, err)
 				}
 			})

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
-	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -45,7 +45,7 @@ func (b *Batch) loadNext() {
 
 // loadLocked brings a block into memory. It releases the lock while it reads.
 func (b *Batch) loadLocked(i int) error {
-	first := b.stored.item.blocks[i].first
+	first := b.stored.item.blocks[i].First
 	b.m.mu.Unlock()
 	rec, ended, err := b.m.readBlock(first)
 	b.m.mu.Lock()
@@ -62,7 +62,7 @@ func (b *Batch) loadLocked(i int) error {
 // loadTaskLocked brings the task with the id into memory if it waits. It releases the lock while it reads.
 func (m *Master) loadTaskLocked(id tasks.ID) error {
 	for _, b := range m.waitingBatchesLocked() {
-		if i := slices.IndexFunc(b.stored.item.blocks, func(t taskBlock) bool { return !t.loaded && t.compare(id) == 0 }); i >= 0 {
+		if i := slices.IndexFunc(b.stored.item.blocks, func(t taskBlock) bool { return !t.loaded && t.Compare(id) == 0 }); i >= 0 {
 			return b.loadLocked(i)
 		}
 	}
@@ -82,25 +82,16 @@ func (m *Master) waitingBatchesLocked() (batches []*Batch) {
 }
 
 // readBlock reads a block from the journal, and finds out which of its tasks have ended.
-func (m *Master) readBlock(first tasks.ID) (rec *blockRecord, ended map[tasks.ID]bool, err error) {
-	if rec, err = readRecord[blockRecord](m.cfg.Journal, kindBlock, first); err != nil {
+func (m *Master) readBlock(first tasks.ID) (rec *record.Block, ended map[tasks.ID]bool, err error) {
+	if rec, err = record.Read[record.Block](m.cfg.Journal, record.KindBlock, first); err != nil {
 		return nil, nil, err
 	}
-	ended, err = endedInBlock(m.cfg.Journal, first, len(rec.Specs))
+	ended, err = record.Ended(m.cfg.Journal, record.Span{First: first, Len: len(rec.Specs)})
 	return rec, ended, err
 }
 
-// endedInBlock returns which of n tasks have ended.
-func endedInBlock(j journal.Reader, first tasks.ID, n int) (map[tasks.ID]bool, error) {
-	ended, s := map[tasks.ID]bool{}, scanner{Reader: j}
-	for id := range s.marked(kindEnd, []taskBlock{{first: first, n: n}}) {
-		ended[id] = true
-	}
-	return ended, s.err
-}
-
 // enterBlockLocked makes tasks of a block. start queues a task, or continues it.
-func (b *Batch) enterBlockLocked(i int, rec *blockRecord, ended map[tasks.ID]bool, start func(*task)) error {
+func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bool, start func(*task)) error {
 	m, s := b.m, b.stored
 	block := &s.item.blocks[i]
 	if m.closed || s.stopped || block.loaded {
@@ -108,7 +99,7 @@ func (b *Batch) enterBlockLocked(i int, rec *blockRecord, ended map[tasks.ID]boo
 	}
 	block.loaded = true
 	for n, spec := range rec.Specs {
-		id := block.first.Plus(n)
+		id := block.First.Plus(n)
 		if ended[id] {
 			continue
 		}
@@ -116,7 +107,7 @@ func (b *Batch) enterBlockLocked(i int, rec *blockRecord, ended map[tasks.ID]boo
 		if err != nil {
 			return err
 		}
-		sub := b.submissionOf(&what, rec.needs(n))
+		sub := b.submissionOf(&what, rec.NeedsOf(n))
 		c, err := m.sched.Class(&sub, b.id)
 		if err != nil {
 			return err
@@ -166,35 +157,35 @@ func (b *Batch) stopWaitingLocked() int {
 }
 
 // blockOf returns the block that has a task, and the position of the task in it.
-func (m *Master) blockOf(id tasks.ID) (rec *blockRecord, position int, err error) {
+func (m *Master) blockOf(id tasks.ID) (rec *record.Block, position int, err error) {
 	if last := m.lastRead.Load(); last != nil {
-		if n, ok := last.has(id); ok {
+		if n, ok := last.Position(id); ok {
 			return last.rec, n, nil
 		}
 	}
-	s := scanner{Reader: m.cfg.Journal}
-	for first := range s.idsBefore(kindBlock, id.Plus(1)) {
-		if rec, err = readRecord[blockRecord](s.Reader, kindBlock, first); err != nil {
+	s := record.Scanner{Reader: m.cfg.Journal}
+	for first := range s.IDsDownFrom(record.KindBlock, id.Plus(1)) {
+		if rec, err = record.Read[record.Block](s.Reader, record.KindBlock, first); err != nil {
 			return nil, 0, unknown(err)
 		}
-		read := &cachedBlock{taskBlock{first: first, n: len(rec.Specs)}, rec}
-		if n, ok := read.has(id); ok {
+		read := &cachedBlock{record.Span{First: first, Len: len(rec.Specs)}, rec}
+		if n, ok := read.Position(id); ok {
 			m.lastRead.Store(read)
 			return rec, n, nil
 		}
 		break // earlier blocks cannot have it
 	}
-	return nil, 0, cmp.Or(s.err, tasks.ErrUnknown)
+	return nil, 0, cmp.Or(s.Err, tasks.ErrUnknown)
 }
 
 // cachedBlock is the block that was read last. Lists read several of its tasks in a row.
 type cachedBlock struct {
-	taskBlock
-	rec *blockRecord
+	record.Span
+	rec *record.Block
 }
 
 // taskInBlock is blockOf with the decoded task.
-func (m *Master) taskInBlock(id tasks.ID) (t tasks.Task, rec *blockRecord, position int, err error) {
+func (m *Master) taskInBlock(id tasks.ID) (t tasks.Task, rec *record.Block, position int, err error) {
 	if rec, position, err = m.blockOf(id); err == nil {
 		t, err = wire.DecodeTask(rec.Specs[position])
 	}
@@ -241,16 +232,16 @@ func (m *Master) listWaiting(l *listing) (rs []*tasks.Result) {
 		blocks = append(blocks, b.stored.notLoaded()...)
 	}
 	m.mu.Unlock()
-	slices.SortFunc(blocks, func(a, b taskBlock) int { return a.first.Compare(b.first) })
+	slices.SortFunc(blocks, func(a, b taskBlock) int { return a.First.Compare(b.First) })
 	if l.newest {
 		slices.Reverse(blocks)
 	}
 	for _, block := range blocks {
-		for n := range block.n {
+		for n := range block.Len {
 			if l.newest {
-				n = block.n - 1 - n
+				n = block.Len - 1 - n
 			}
-			id := block.first.Plus(n)
+			id := block.First.Plus(n)
 			if !l.includes(id) {
 				continue
 			}
@@ -275,8 +266,8 @@ func (s *storedTasks) notLoaded() []taskBlock {
 func eachID(blocks []taskBlock) iter.Seq[tasks.ID] {
 	return func(yield func(tasks.ID) bool) {
 		for _, b := range blocks {
-			for n := range b.n {
-				if !yield(b.first.Plus(n)) {
+			for n := range b.Len {
+				if !yield(b.First.Plus(n)) {
 					return
 				}
 			}
@@ -322,9 +313,9 @@ func (b *Batch) notable() (rs []tasks.Result) {
 	for _, a := range m.snapshots(running[:min(len(running), maxNotable)], nil) {
 		rs = append(rs, *trimForList(a.Result))
 	}
-	s := scanner{Reader: m.cfg.Journal} // after an error, the list is short
-	for _, kind := range stateKinds {
-		for id := range s.marked(kind, blocks) {
+	s := record.Scanner{Reader: m.cfg.Journal} // after an error, the list is short
+	for _, kind := range record.StateKinds {
+		for id := range s.Marked(kind, spansOf(blocks)) {
 			if len(rs) == maxNotable {
 				break
 			}
@@ -335,18 +326,4 @@ func (b *Batch) notable() (rs []tasks.Result) {
 	}
 	slices.SortFunc(rs, func(a, b tasks.Result) int { return cmp.Compare(a.Index, b.Index) })
 	return rs
-}
-
-// marked yields the tasks in blocks that have a record of a kind.
-func (s *scanner) marked(kind journal.Kind, blocks []taskBlock) iter.Seq[tasks.ID] {
-	return func(yield func(tasks.ID) bool) {
-		for id := range s.ids(kind, blocks[0].first.Plus(-1)) {
-			for len(blocks) > 0 && blocks[0].compare(id) < 0 {
-				blocks = blocks[1:]
-			}
-			if len(blocks) == 0 || blocks[0].compare(id) == 0 && !yield(id) {
-				return
-			}
-		}
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/test/suite"
 )
@@ -61,7 +62,7 @@ type blockedReads struct {
 }
 
 func (j blockedReads) Get(k journal.Kind, id tasks.ID) ([]byte, error) {
-	if k == kindBlock {
+	if k == record.KindBlock {
 		<-j.open
 	}
 	return j.Journal.Get(k, id)

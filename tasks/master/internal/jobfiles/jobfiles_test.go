@@ -1,4 +1,4 @@
-package master
+package jobfiles
 
 import (
 	"slices"
@@ -9,23 +9,23 @@ import (
 )
 
 // filesOfJob returns the files of a job. Each is described as NAME or NAME=GIVEN. Their content is the text of content.
-func filesOfJob(job byte, content string, described ...string) jobFiles {
-	j := jobFiles{Job: tasks.ID{15: job}}
+func filesOfJob(job byte, content string, described ...string) Set {
+	j := Set{Job: tasks.ID{15: job}}
 	for _, d := range slices.Sorted(slices.Values(described)) {
 		name, given, _ := strings.Cut(d, "=")
-		j.Files = append(j.Files, JobFile{Input: tasks.Input{Name: name, Content: tasks.Content{Inline: []byte(content)}}, Given: given})
+		j.Files = append(j.Files, File{Input: tasks.Input{Name: name, Content: tasks.Content{Inline: []byte(content)}}, Given: given})
 	}
 	return j
 }
 
 // takeFiles gives a task the files of jobs that match patterns, and returns the names of its inputs or the error.
-func takeFiles(t tasks.Task, jobs []jobFiles, patterns ...string) string {
+func takeFiles(t tasks.Task, jobs []Set, patterns ...string) string {
 	for _, j := range jobs {
 		for _, p := range patterns {
 			t.JobInputs = append(t.JobInputs, tasks.JobInput{Job: j.Job, Pattern: p})
 		}
 	}
-	if err := addJobFiles(&t, jobs); err != nil {
+	if err := AddTo(&t, jobs); err != nil {
 		return err.Error()
 	}
 
@@ -51,7 +51,7 @@ func TestPatternMatchesNamesThatTasksGave(t *testing.T) {
 		"**/report": "n1/report n2/report.failed sub/report",
 		"*.failed":  "half.txt.failed",
 	} {
-		if got := takeFiles(tasks.Task{}, []jobFiles{job}, pattern); got != want {
+		if got := takeFiles(tasks.Task{}, []Set{job}, pattern); got != want {
 			t.Errorf("%s selects %q, want %q", pattern, got, want)
 		}
 	}
@@ -63,15 +63,15 @@ func TestFilesWithEqualNamesAreErrorThatNamesThem(t *testing.T) {
 	local := `a file that was sent with the task and "a" of ` + north.Job.Short() + ` both get the name "a"`
 	for name, c := range map[string]struct {
 		task    tasks.Task
-		jobs    []jobFiles
+		jobs    []Set
 		pattern string
 		want    string
 	}{
-		"two jobs":      {jobs: []jobFiles{north, south}, pattern: "a", want: both + ` both get the name "a"`},
-		"several names": {jobs: []jobFiles{north, south}, pattern: "*", want: both + ` get the same name; the names that collide are "a", "b"`},
-		"one job":       {jobs: []jobFiles{{Files: slices.Concat(filesOfJob(1, "x", "1/a=a").Files, filesOfJob(1, "y", "1/a").Files)}}, pattern: "*", want: `both get the name "1/a"`},
-		"local file":    {task: tasks.Task{Inputs: []tasks.Input{{Name: "./a"}}}, jobs: []jobFiles{north}, pattern: "*", want: local},
-		"script":        {task: tasks.Task{Kind: tasks.File, Name: "a"}, jobs: []jobFiles{north}, pattern: "*", want: local},
+		"two jobs":      {jobs: []Set{north, south}, pattern: "a", want: both + ` both get the name "a"`},
+		"several names": {jobs: []Set{north, south}, pattern: "*", want: both + ` get the same name; the names that collide are "a", "b"`},
+		"one job":       {jobs: []Set{{Files: slices.Concat(filesOfJob(1, "x", "1/a=a").Files, filesOfJob(1, "y", "1/a").Files)}}, pattern: "*", want: `both get the name "1/a"`},
+		"local file":    {task: tasks.Task{Inputs: []tasks.Input{{Name: "./a"}}}, jobs: []Set{north}, pattern: "*", want: local},
+		"script":        {task: tasks.Task{Kind: tasks.File, Name: "a"}, jobs: []Set{north}, pattern: "*", want: local},
 	} {
 		if got := takeFiles(c.task, c.jobs, c.pattern); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q in it", name, got, c.want)
@@ -80,18 +80,18 @@ func TestFilesWithEqualNamesAreErrorThatNamesThem(t *testing.T) {
 }
 
 func TestEqualFilesArriveOnce(t *testing.T) {
-	jobs := []jobFiles{filesOfJob(1, "same", "a"), filesOfJob(2, "same", "a", "b")}
+	jobs := []Set{filesOfJob(1, "same", "a"), filesOfJob(2, "same", "a", "b")}
 	if got := takeFiles(tasks.Task{}, jobs, "a", "*"); got != "a b" {
 		t.Errorf("the task gets %q, want a and b", got)
 	}
 }
 
 func TestPatternWithoutFilesSaysWhatJobMade(t *testing.T) {
-	for want, job := range map[string]jobFiles{
+	for want, job := range map[string]Set{
 		"has made no files,": filesOfJob(1, ""),
 		`no file that matches "x"; it has made "a", "b", "c", "d", "e" and 2 more`: filesOfJob(1, "", "a", "b", "c", "d", "e", "f", "g"),
 	} {
-		if got := takeFiles(tasks.Task{}, []jobFiles{job}, "x"); !strings.Contains(got, want) {
+		if got := takeFiles(tasks.Task{}, []Set{job}, "x"); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q in it", got, want)
 		}
 	}
@@ -105,11 +105,15 @@ func TestRecordKeepsFilesOfEarlierJob(t *testing.T) {
 	old := released{Files: []tasks.Input{{Name: "1/a", Content: tasks.Content{Blob: "hash", Size: 3}}}}
 	now := filesOfJob(1, "", "1/a=a")
 	for pattern, stored := range map[string]any{"*/a": &old, "a": &now} {
-		var read jobFiles
-		if err := decodeRecord(encodeRecord(stored), &read); err != nil {
+		var read Set
+		packed, err := tasks.Pack(stored)
+		if err != nil {
 			t.Fatal(err)
 		}
-		if got := takeFiles(tasks.Task{}, []jobFiles{read}, pattern); got != "1/a" {
+		if err := tasks.Unpack(packed, &read); err != nil {
+			t.Fatal(err)
+		}
+		if got := takeFiles(tasks.Task{}, []Set{read}, pattern); got != "1/a" {
 			t.Errorf("%s selects %q of %+v, want 1/a", pattern, got, read)
 		}
 		if stored == &old && read.Files[0].Blob != "hash" {
@@ -119,7 +123,7 @@ func TestRecordKeepsFilesOfEarlierJob(t *testing.T) {
 }
 
 func TestPatternWithNameSaysThatFilesCannotBeRenamed(t *testing.T) {
-	got := takeFiles(tasks.Task{}, []jobFiles{filesOfJob(1, "", "x")}, "x:one")
+	got := takeFiles(tasks.Task{}, []Set{filesOfJob(1, "", "x")}, "x:one")
 	if want := "files of jobs cannot be renamed"; !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q in it", got, want)
 	}

@@ -1,0 +1,213 @@
+// Package jobfiles selects the files of earlier jobs that a task gets as inputs.
+//
+// The journal stores the exported fields of File and Set by their names, see package record.
+package jobfiles
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// File is a file of an earlier job. Its Name is its path in the work directory of a later task.
+type File struct {
+	tasks.Input
+	// Given is the path that its task gave it. It is empty if that equals Name. They differ for a file in the directory of
+	// its task, and for a file of a failed task.
+	Given string `codec:",omitempty"`
+}
+
+func (f *File) givenName() string { return cmp.Or(f.Given, f.Name) }
+
+// Set has the files of an earlier job, in the order of their names. It is not safe for concurrent use.
+type Set struct {
+	Job   tasks.ID
+	Files []File
+
+	byGiven []*File // Files in the order of their given names; nil until a task needs it
+}
+
+// EachContent calls do with each content that the files of jobs name by hash.
+func EachContent(jobs []Set, do func(*tasks.Content)) {
+	for _, j := range jobs {
+		for _, c := range j.Contents() {
+			do(c)
+		}
+	}
+}
+
+// Contents returns the contents that the files name by hash.
+func (j *Set) Contents() (all []*tasks.Content) {
+	for i := range j.Files {
+		if j.Files[i].Blob != "" {
+			all = append(all, &j.Files[i].Content)
+		}
+	}
+	return all
+}
+
+// AddTo replaces the JobInputs of a task by the files that they select. It returns an error if a pattern selects
+// none, or if different files would get the same name. The worker rejects a name that the Tree of the task has too.
+func AddTo(t *tasks.Task, jobs []Set) error {
+	names := newInputNames(t)
+	for _, in := range t.JobInputs {
+		job := &jobs[slices.IndexFunc(jobs, func(j Set) bool { return j.Job == in.Job })]
+		files := job.matching(in.Pattern)
+		if len(files) == 0 {
+			return job.noMatch(in.Pattern)
+		}
+
+		for _, f := range files {
+			isNew := names.claim(job.Job, f)
+			if isNew {
+				t.Inputs = append(t.Inputs, f.Input)
+			}
+		}
+	}
+
+	t.JobInputs = nil
+	return names.err()
+}
+
+// matching returns the files that match a pattern, or are below a directory that does.
+//
+// A pattern is meant for the names that the tasks gave. It also selects files by their names in the work directory, such
+// as n1/report or a.txt.failed, if it has a slash or selects nothing else. So n* does not select all files of the worker n1.
+func (j *Set) matching(pattern string) []*File {
+	files := j.withGivenName(pattern)
+	if len(files) > 0 && !strings.Contains(path.Clean(pattern), "/") {
+		return files
+	}
+
+	for _, f := range j.withName(pattern) {
+		if !tree.Matches(pattern, f.givenName()) {
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
+// withGivenName returns the files whose given names match a pattern.
+func (j *Set) withGivenName(pattern string) (files []*File) {
+	if j.byGiven == nil {
+		for i := range j.Files {
+			j.byGiven = append(j.byGiven, &j.Files[i])
+		}
+		slices.SortStableFunc(j.byGiven, func(a, b *File) int { return strings.Compare(a.givenName(), b.givenName()) })
+	}
+
+	for _, i := range matchSorted(j.byGiven, (*File).givenName, pattern) {
+		files = append(files, j.byGiven[i])
+	}
+	return files
+}
+
+// withName returns the files whose names in the work directory match a pattern.
+func (j *Set) withName(pattern string) (files []*File) {
+	for _, i := range matchSorted(j.Files, func(f File) string { return f.Name }, pattern) {
+		files = append(files, &j.Files[i])
+	}
+	return files
+}
+
+// matchSorted returns the positions of the elements whose names match a pattern. The list is sorted by these names, so
+// that each task of a large map reads only the names that begin like its pattern.
+func matchSorted[E any](list []E, name func(E) string, pattern string) (positions []int) {
+	prefix := path.Clean(pattern)
+	prefix = prefix[:strings.IndexAny(prefix+"*", `*?[\`)]
+	first, _ := slices.BinarySearchFunc(list, prefix, func(e E, s string) int { return strings.Compare(name(e), s) })
+
+	for i := first; i < len(list) && strings.HasPrefix(name(list[i]), prefix); i++ {
+		if tree.Matches(pattern, name(list[i])) {
+			positions = append(positions, i)
+		}
+	}
+	return positions
+}
+
+// noMatch returns the error for a pattern that selects no file.
+func (j *Set) noMatch(pattern string) error {
+	if len(j.Files) == 0 {
+		return fmt.Errorf("%s has made no files, so none matches %q; a job keeps the files that match its -out", j.Job.Short(), pattern)
+	}
+
+	var names tree.NameList
+	for i := range j.Files[:min(len(j.Files), tree.MaxListedNames)] {
+		names.Add(j.Files[i].Name)
+	}
+	names.Count = len(j.Files)
+
+	advice := ""
+	if strings.Contains(pattern, ":") {
+		advice = "; files of jobs cannot be renamed, so leave out :NAME"
+	}
+	return fmt.Errorf("%s has made no file that matches %q; it has made %s%s", j.Job.Short(), pattern, names, advice)
+}
+
+// inputNames finds files that would get the same name in the work directory of a task.
+type inputNames struct {
+	owners  map[string]nameOwner
+	clashes tree.NameList
+	between string // the owners of the first of the clashes
+}
+
+// nameOwner is a file of a job. The zero nameOwner stands for a file that was sent with the task.
+type nameOwner struct {
+	job  tasks.ID
+	file *File
+}
+
+func (o nameOwner) String() string {
+	if o.file == nil {
+		return "a file that was sent with the task"
+	}
+	return fmt.Sprintf("%.200q of %s", o.file.givenName(), o.job.Short())
+}
+
+// newInputNames returns the names of the files that were sent with a task.
+func newInputNames(t *tasks.Task) *inputNames {
+	n := &inputNames{owners: map[string]nameOwner{}}
+	for i := range t.Inputs {
+		n.owners[path.Clean(t.Inputs[i].Name)] = nameOwner{}
+	}
+	if t.Kind == tasks.File {
+		n.owners[path.Clean(t.Name)] = nameOwner{}
+	}
+	return n
+}
+
+// claim gives a file of a job its name, and reports whether the name was free. A second file with the same content is no clash.
+func (n *inputNames) claim(job tasks.ID, f *File) bool {
+	first, taken := n.owners[f.Name]
+	if !taken {
+		n.owners[f.Name] = nameOwner{job, f}
+		return true
+	}
+	if first.file != nil && first.file.Blob == f.Blob && bytes.Equal(first.file.Inline, f.Inline) {
+		return false
+	}
+
+	if n.clashes.Count == 0 {
+		n.between = fmt.Sprintf("%s and %s", first, nameOwner{job, f})
+	}
+	n.clashes.Add(f.Name)
+	return false
+}
+
+// err returns an error if there are clashes.
+func (n *inputNames) err() error {
+	const remedy = "give the files different names, or narrow the patterns of -in"
+	switch n.clashes.Count {
+	case 0:
+		return nil
+	case 1:
+		return fmt.Errorf("%s both get the name %s; %s", n.between, n.clashes, remedy)
+	}
+	return fmt.Errorf("%s get the same name; the names that collide are %s; %s", n.between, n.clashes, remedy)
+}

@@ -1,0 +1,123 @@
+// Package output stores what an attempt writes to standard output and standard error.
+//
+// An Attempt keeps the first and the last part of each stream for the result (headtail.go), and the order in which the
+// streams were written (order.go). For followers it also keeps every byte until all of them have read it.
+//
+// The package does no I/O and has no locks. The caller serializes all calls.
+package output
+
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// Attempt is the output of one attempt: head and tail of each stream for the result,
+// and every byte that a follower has not read yet. Offsets count the bytes of both streams
+// together, in the order of their arrival.
+type Attempt struct {
+	N        uint32
+	streams  [3]headTail // by wire.Stream
+	order    order
+	result   *tasks.Result // instead of streams and order, once the task has ended
+	Received uint64        // bytes that arrived
+	Read     uint64        // how many of them all followers have read
+	Credited uint64        // how many of them no longer count against the worker's window
+	chunks   []Chunk       // the bytes from the offset read on
+}
+
+// Chunk is a part of a stream.
+type Chunk struct {
+	Offset uint64
+	Stream wire.Stream
+	Data   []byte
+	Cut    int64 // bytes missing inside data; if not 0, data is the head and tail of a stream
+}
+
+// Of returns the output in the result of an ended task, or nil if there is none.
+func Of(r *tasks.Result) *Attempt {
+	n := uint64(len(r.Stdout) + len(r.Stderr))
+	if n == 0 {
+		return nil
+	}
+	return &Attempt{Received: n, Read: n, result: r}
+}
+
+// Store copies the stored output to a result.
+func (o *Attempt) Store(r *tasks.Result) {
+	r.Order = o.order.encode(&o.streams)
+	r.Stdout, r.StdoutCut = o.streams[wire.Stdout].bytes()
+	r.Stderr, r.StderrCut = o.streams[wire.Stderr].bytes()
+}
+
+// Backlog returns the stored output in the order in which it was written.
+func (o *Attempt) Backlog() []Chunk {
+	r := o.result
+	if r == nil {
+		r = &tasks.Result{}
+		o.Store(r)
+	}
+	return BacklogOf(r)
+}
+
+// Add appends bytes that arrived. They are also stored as a chunk if followed is set.
+func (o *Attempt) Add(s wire.Stream, b []byte, followed bool) {
+	if s != wire.Stdout && s != wire.Stderr {
+		return
+	}
+	o.streams[s].add(b)
+	o.order.add(s, b)
+	if followed {
+		o.chunks = append(o.chunks, Chunk{Offset: o.Received, Stream: s, Data: append([]byte(nil), b...)})
+	}
+	o.Received += uint64(len(b))
+}
+
+// SkipTo is called after a restart of this node, which has lost the output before offset. The lost
+// bytes count as cut from standard output, because their stream is unknown.
+func (o *Attempt) SkipTo(offset uint64) {
+	if offset <= o.Received {
+		return
+	}
+	o.streams[wire.Stdout].skip(offset - o.Received)
+	o.order.last[1][0] += offset - o.Received
+	o.Received, o.Read, o.Credited = offset, offset, offset
+}
+
+// After returns the chunk with the byte at an offset, without the bytes before it. The data of the
+// chunk is nil if there is no such byte.
+func (o *Attempt) After(offset uint64) Chunk {
+	for _, c := range o.chunks {
+		if end := c.Offset + uint64(len(c.Data)); offset < end {
+			if offset > c.Offset {
+				c.Data, c.Offset = c.Data[offset-c.Offset:], offset
+			}
+			return c
+		}
+	}
+	return Chunk{}
+}
+
+// MarkRead drops the chunks before an offset, which all followers have read.
+func (o *Attempt) MarkRead(offset uint64) {
+	o.Read = max(o.Read, offset)
+	i := 0
+	for i < len(o.chunks) && o.chunks[i].Offset+uint64(len(o.chunks[i].Data)) <= o.Read {
+		o.chunks[i] = Chunk{}
+		i++
+	}
+	o.chunks = o.chunks[i:]
+}
+
+// Finish copies the stored output to the result of the task, and frees the buffers.
+func (o *Attempt) Finish(r *tasks.Result) {
+	o.Store(r)
+	o.result = r
+	o.streams = [3]headTail{}
+	o.order = order{}
+}
+
+// Unload drops the reference to the result, whose output is now only on disk.
+func (o *Attempt) Unload() { o.result = nil }
+
+// End returns the offset behind the last byte of the chunk.
+func (c Chunk) End() uint64 { return c.Offset + uint64(len(c.Data)) }

@@ -1,0 +1,57 @@
+package output
+
+// The result of a task has the first and the last bytes of each stream.
+const (
+	MaxHeadBytes = 64 << 10
+	MaxTailBytes = 960 << 10
+)
+
+// headTail holds the first and the last bytes of one stream.
+type headTail struct {
+	head       []byte
+	tail       []byte // a ring once it has maxTailBytes
+	oldest     int    // index of the ring's oldest byte
+	cut        int64  // bytes dropped between head and tail
+	headClosed bool   // the bytes after head were lost, so head must not grow
+}
+
+// skip counts n bytes that were lost.
+func (s *headTail) skip(n uint64) {
+	if len(s.tail) == 0 {
+		s.headClosed = true
+	}
+	s.cut += int64(n)
+}
+
+// add appends output.
+func (s *headTail) add(b []byte) {
+	if n := min(len(b), MaxHeadBytes-len(s.head)); n > 0 && !s.headClosed {
+		s.head = append(s.head, b[:n]...)
+		b = b[n:]
+	}
+	if n := len(b) - MaxTailBytes; n > 0 {
+		s.cut += int64(n)
+		b = b[n:]
+	}
+	if n := min(len(b), MaxTailBytes-len(s.tail)); n > 0 {
+		s.tail = append(s.tail, b[:n]...)
+		b = b[n:]
+	}
+	for len(b) > 0 {
+		n := copy(s.tail[s.oldest:], b)
+		s.oldest = (s.oldest + n) % len(s.tail)
+		s.cut += int64(n)
+		b = b[n:]
+	}
+}
+
+// bytes returns head and tail joined, and the number of bytes cut between them.
+func (s *headTail) bytes() ([]byte, int64) {
+	if len(s.tail) == 0 {
+		return s.head, s.cut
+	}
+	b := make([]byte, 0, len(s.head)+len(s.tail))
+	b = append(b, s.head...)
+	b = append(b, s.tail[s.oldest:]...)
+	return append(b, s.tail[:s.oldest]...), s.cut
+}

@@ -1,0 +1,86 @@
+// Package record defines what a master stores in its journal, and reads it back.
+//
+// Each record has a kind and an id (record.go). Its value is a version byte and a struct in msgpack. The names of the
+// fields are a part of the format: fields may be added, but not renamed or removed.
+//
+//   - run.go: a submission, the progress of its start, and its totals once it has ended
+//   - block.go: the tasks of a durable batch
+//   - attempt.go: the newest attempt of a task, with the attempts before it
+//   - end.go: results
+//   - index.go: the index of the tasks that ended without success
+//
+// A Scanner walks the records of one kind. ReadQueue counts the open tasks in a journal that no master uses.
+package record
+
+import (
+	"bytes"
+	"compress/flate"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// Kinds of journal records, with the ids that they are stored by. New kinds get new numbers. Those
+// from 16 on belong to package worker, and those from 32 on to package uptime.
+const (
+	KindRun     journal.Kind = 1 // by run: the submission
+	KindAttempt journal.Kind = 2 // by task: its newest attempt, until the task has ended
+	KindEnd     journal.Kind = 3 // by task: its result
+	KindCancel  journal.Kind = 4 // by task: the reason why it is to be stopped
+
+	// By task: it has ended in this state. These records are empty. Successful tasks have none.
+	KindFailed    journal.Kind = 5
+	KindCancelled journal.Kind = 6
+	KindLost      journal.Kind = 7
+
+	KindTotals  journal.Kind = 8  // by ended run: see totalsRecord
+	KindIndexed journal.Kind = 9  // by the zero ID: the journal has kinds 5 to 7 for all ended tasks
+	KindFetched journal.Kind = 10 // by task or run: the files that it made were fetched and removed, see recordFetched
+
+	KindBlock journal.Kind = 11 // by its first task: see blockRecord
+	KindFiles journal.Kind = 12 // by task of a block: the files that are kept for it, see fileRecord
+)
+
+// recordVersion is the first byte of each record. The struct follows in msgpack; fields may be added.
+// The record of a durable batch and the ends of its tasks have storedVersion: versions of scagent that do not know blocks
+// then leave the batch on disk. The record of a run with a Start or a Pace has startVersion, because versions that do not
+// know these would start all its tasks at once. So has that of a run with needs, no slot or all slots. A record with
+// deflatedVersion has its struct in the format of package flate.
+const (
+	Version         = 1
+	StoredVersion   = 2
+	startVersion    = 3
+	DeflatedVersion = 4
+)
+
+var ErrFormat = errors.New("not a record of this version of scagent")
+
+func Encode(v any) []byte { return encodeVersion(Version, v) }
+
+func encodeVersion(version byte, v any) []byte {
+	b, err := tasks.Pack(v)
+	if err != nil {
+		panic(fmt.Sprintf("master: %v", err)) // cannot happen with these structs
+	}
+	return append([]byte{version}, b...)
+}
+
+func Decode(b []byte, v any) (err error) {
+	if len(b) == 0 || b[0] < Version || b[0] > DeflatedVersion {
+		return ErrFormat
+	}
+	packed := b[1:]
+	if b[0] == DeflatedVersion {
+		packed, err = io.ReadAll(flate.NewReader(bytes.NewReader(packed)))
+	}
+	if err == nil {
+		err = tasks.Unpack(packed, v)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrFormat, err)
+	}
+	return nil
+}

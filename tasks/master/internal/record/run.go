@@ -1,0 +1,118 @@
+package record
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// Run is a submission.
+type Run struct {
+	Spec     []byte
+	Target   tasks.Target
+	Options  tasks.Options
+	Needs    []string
+	QueuedAt schedule.Stamp
+	Tasks    []Task
+
+	Start   *Start `codec:",omitempty"` // nil: the run was never pending
+	Pending bool   `codec:",omitempty"` // earlier versions wrote it in place of Start
+	Why     string `codec:",omitempty"` // see retainedItem.why
+	// Stored: the tasks of the run are in blocks, and the fields Spec, Needs and Tasks are empty.
+	Stored bool `codec:",omitempty"`
+	Limit  int  `codec:",omitempty"` // see Batch.Limit
+	// Complete: the client has sent all tasks. If an attended run is not complete, a restart has ended it.
+	Complete bool `codec:",omitempty"`
+	// Stopped: those tasks of the run were cancelled that have no result.
+	Stopped   bool `codec:",omitempty"`
+	Unfetched bool `codec:",omitempty"` // see retainedItem; the totals replace it
+}
+
+// Task is one task of a run. Its position in runRecord.Tasks is its index.
+type Task struct {
+	ID     tasks.ID
+	Worker string // id of the worker that the task is bound to; empty: none
+	Name   string // of that worker
+}
+
+// Encode returns the record with a version, or with a later one if its options need that.
+func (rec *Run) Encode(version byte) []byte {
+	if o := &rec.Options; o.Start != nil || o.Pace != nil || o.Need != "" || o.Slots < 0 {
+		version = startVersion
+	}
+	return encodeVersion(version, rec)
+}
+
+// Submission returns the recorded submission.
+func (rec *Run) Submission() (tasks.Submission, error) {
+	t, err := wire.DecodeTask(rec.Spec)
+	if err != nil {
+		err = fmt.Errorf("%w: %w", ErrFormat, err)
+	}
+	return tasks.Submission{Task: t, Target: rec.Target, Options: rec.Options, Needs: rec.Needs}, err
+}
+
+// Start is the progress of a run that is or was pending. It is a part of its runRecord.
+type Start struct {
+	Pending  bool
+	Released schedule.Stamp // when it ceased to be pending
+	Met      []tasks.ID     // the jobs for which it no longer waits
+	Files    []jobfiles.Set // held until the run has ended
+
+	// Only runs with a Start whose tasks are bound have these two fields.
+	Selected schedule.Stamp `codec:",omitempty"` // when its workers were selected
+	Missing  []Missing      `codec:",omitempty"` // at that time
+
+	// Only schedules have the fields below.
+	Last       schedule.Stamp // the last time that was run or left out
+	LastRun    tasks.ID
+	LastResult string // empty until that run has ended
+	LeftOut    int
+}
+
+// Missing is a worker that had failed or left when a run selected its workers.
+type Missing struct {
+	ID, Name string
+	Left     bool // in an orderly way
+	At       time.Time
+}
+
+// Totals has the Summary of an ended run and the data of its retainedItem. A run with a single
+// task has no totalsRecord if the result of this task is short.
+type Totals struct {
+	Name, Line                      string
+	Several                         bool
+	Done, Failed, Cancelled, Lost   int
+	QueuedAt, StartedAt, FinishedAt schedule.Stamp
+	Clock                           time.Duration // of the last task, see endRecord
+	Bytes                           int64         // size of its records
+	Files                           []File        // files of its tasks whose contents are not inside the results
+	Interrupted                     bool          `codec:",omitempty"` // see Summary
+	Stored                          bool          `codec:",omitempty"` // see runRecord
+	Unfetched                       bool          `codec:",omitempty"` // see retainedItem
+	AllRead                         bool          `codec:",omitempty"` // see Batch
+	Found                           bool          `codec:",omitempty"` // see Summary
+	Verbatim                        bool          `codec:",omitempty"` // Line is no guess, see lineOfTotals
+}
+
+type File struct {
+	Index uint32 // of the task, unless the record belongs to it
+	Blob  string
+	Size  int64
+	Input bool `codec:",omitempty"` // the task needs it when it is run again; otherwise the task has made it
+}
+
+func (f File) Content() *tasks.Content { return &tasks.Content{Blob: f.Blob, Size: f.Size} }
+
+// ForFiles returns the record of the files that are kept for a task of a block. Without files, it removes the record.
+func ForFiles(id tasks.ID, files []File) journal.Record {
+	if files == nil {
+		return journal.Record{Kind: KindFiles, ID: id}
+	}
+	return journal.Record{Kind: KindFiles, ID: id, Value: Encode(files)}
+}
