@@ -33,7 +33,6 @@ import (
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/observe/history"
-	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
@@ -240,18 +239,12 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	mc.Announce = func(run tasks.ID, nodes []string) bool { return a.conns.Announce(run, nodes) }
 	mc.History, mc.HoldNew, mc.Jobs = a.history, true, otherJobs{a}
 	mc.TravelTime = otherJobs{a}.travelTime
-	mc.Fetch, mc.Load, mc.Hold, mc.Release, mc.Sync = a.contents.Receive, a.contents.Value, a.contents.Hold, a.contents.Release, a.contents.Sync
+	mc.Contents = masterContents{Store: a.contents, term: a.term}
 	mc.Name = a.cfg.Name
-	mc.Progress = a.contents.Progress
-	mc.Full = func(err error) bool { return errors.Is(err, blob.ErrFull) }
 	mc.Failed = func(node string) bool {
 		m, ok := a.pool.Member(node)
 		return ok && m.Status == membership.Failed
 	}
-	blobs := a.contents.Blobs
-	mc.Discard = func(c *tasks.Content) { blobs.Discard(c.Blob) } // no client will read this output
-	mc.Gone = func(c tasks.Content) bool { return !blobs.Has(c.Blob) }
-	mc.Reclaim, mc.Settle = blobs.Shrink, blobs.Settle
 	mc.Clock, mc.RetainBytes = a.clock, cmp.Or(a.cfg.RetainBytes, math.MaxInt64)
 	mc.Changed = func(r tasks.Result) {
 		st := api.BriefOf(&r)
@@ -268,9 +261,8 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	}
 	if a.term != nil {
 		mc.Journal, mc.Retain, mc.MaxRetained = a.term, a.cfg.Retain, a.cfg.RetainTasks
-		mc.Sync = func(c *tasks.Content) error { return a.term.Sync(c.Blob) }
 	} else {
-		blobs.SetRoom(func(n int64) bool { return a.master.MakeRoom(n) })
+		a.contents.Blobs.SetRoom(func(n int64) bool { return a.master.MakeRoom(n) })
 	}
 	if a.master, err = master.New(mc); err != nil {
 		return err

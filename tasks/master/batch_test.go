@@ -311,8 +311,8 @@ func TestDropKeepsRunningTasks(t *testing.T) {
 func TestBatchHoldsContentsUntilSealed(t *testing.T) {
 	inBubble(t, 1, echoRunner, func(t *testing.T, b *cluster) {
 		holds := map[string]int{}
-		b.m.cfg.Hold = func(c *tasks.Content) { holds[c.Blob]++ }
-		b.m.cfg.Release = func(c *tasks.Content) { holds[c.Blob]-- }
+		contentsOf(&b.m.cfg).hold = func(c *tasks.Content) { holds[c.Blob]++ }
+		contentsOf(&b.m.cfg).release = func(c *tasks.Content) { holds[c.Blob]-- }
 		batch, err := b.m.OpenBatch(tasks.Any(), tasks.DefaultOptions(), 0)
 		if err != nil {
 			t.Fatal(err)

@@ -91,7 +91,7 @@ func TestAttendedTaskHoldsInputUntilItsEndIsOnDisk(t *testing.T) {
 			mu.Unlock()
 		}
 	}, func(cfg *Config) {
-		cfg.Release = func(c *tasks.Content) {
+		contentsOf(cfg).release = func(c *tasks.Content) {
 			mu.Lock()
 			defer mu.Unlock()
 			released = append(released, c.Blob)
@@ -301,8 +301,8 @@ func TestRestoredBatchReleasesNoInputThatWasGone(t *testing.T) {
 		var released []string // the master calls Discard under its lock
 		b.change = func(c *Config) {
 			c.Journal = blockedReads{c.Journal, open}
-			c.Gone = func(c tasks.Content) bool { return c.Blob == gone }
-			c.Discard = func(c *tasks.Content) { released = append(released, c.Blob) }
+			contentsOf(c).gone = func(c tasks.Content) bool { return c.Blob == gone }
+			contentsOf(c).discard = func(c *tasks.Content) { released = append(released, c.Blob) }
 		}
 		b.restartMaster()
 		mustRun(t, b.m, batch.ID()).Cancel(tasks.StopCancel)

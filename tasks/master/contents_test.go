@@ -26,9 +26,9 @@ func TestFilesAreOnDiskBeforeTheJournalNamesThem(t *testing.T) {
 			return func(c *tasks.Content) { mu.Lock(); held[c.Blob] += n; mu.Unlock() }
 		}
 		b.change = func(cfg *Config) {
-			cfg.Hold, cfg.Release = hold(1), hold(-1)
-			cfg.Fetch = func(_ context.Context, _ string, c *tasks.Content) error { hold(1)(c); return nil }
-			cfg.Sync = func(c *tasks.Content) error {
+			contentsOf(cfg).hold, contentsOf(cfg).release = hold(1), hold(-1)
+			contentsOf(cfg).fetch = func(_ context.Context, _ string, c *tasks.Content) error { hold(1)(c); return nil }
+			contentsOf(cfg).sync = func(c *tasks.Content) error {
 				mu.Lock()
 				defer mu.Unlock()
 				if c.Size == 0 {
@@ -76,8 +76,8 @@ func TestRetryReleasesFiles(t *testing.T) {
 			held[c.Blob] += n
 		}
 		b.change = func(cfg *Config) {
-			cfg.Fetch = func(_ context.Context, _ string, c *tasks.Content) error { count(c, 1); return nil }
-			cfg.Release = func(c *tasks.Content) { count(c, -1) }
+			contentsOf(cfg).fetch = func(_ context.Context, _ string, c *tasks.Content) error { count(c, 1); return nil }
+			contentsOf(cfg).release = func(c *tasks.Content) { count(c, -1) }
 		}
 		b.killMaster()
 		b.restartMaster()
@@ -101,7 +101,7 @@ func TestFilesAreLostIfWorkerRestartsDuringFetch(t *testing.T) {
 	withJournals(t, 1, writes, func(t *testing.T, b *cluster) {
 		fetched := make(chan struct{})
 		b.change = func(cfg *Config) {
-			cfg.Fetch = func(context.Context, string, *tasks.Content) error {
+			contentsOf(cfg).fetch = func(context.Context, string, *tasks.Content) error {
 				<-fetched
 				return errors.New("no such blob")
 			}
@@ -136,7 +136,7 @@ func TestCancelDuringFetchIsOnDisk(t *testing.T) {
 	writes := c.making(time.Second)
 	withJournals(t, 1, writes, func(t *testing.T, b *cluster) {
 		b.change = func(cfg *Config) {
-			cfg.Fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
+			contentsOf(cfg).fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
 				<-ctx.Done()
 				return ctx.Err()
 			}
@@ -167,7 +167,7 @@ func TestCancelEndsFetch(t *testing.T) {
 	var c startCounter
 	inBubble(t, 1, c.making(time.Second), func(t *testing.T, b *cluster) {
 		b.change = func(cfg *Config) {
-			cfg.Fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
+			contentsOf(cfg).fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
 				<-ctx.Done()
 				return ctx.Err()
 			}
@@ -209,7 +209,7 @@ func TestWaitForFilesOfDeadWorker(t *testing.T) {
 				var fetches atomic.Int32
 				ended := make(chan struct{})
 				b.change = func(cfg *Config) {
-					cfg.Fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
+					contentsOf(cfg).fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
 						if fetches.Add(1) > 1 {
 							return nil
 						}
@@ -251,7 +251,7 @@ func TestNextStartFetchesFilesAfterClose(t *testing.T) {
 	withJournals(t, 1, writes, func(t *testing.T, b *cluster) {
 		var fetches atomic.Int32
 		b.change = func(cfg *Config) {
-			cfg.Fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
+			contentsOf(cfg).fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
 				fetches.Add(1)
 				return ctx.Err()
 			}
@@ -282,7 +282,7 @@ func TestFetchesPerWorkerAreBounded(t *testing.T) {
 		var mu sync.Mutex
 		now, most := 0, 0
 		b.change = func(cfg *Config) {
-			cfg.Fetch = func(context.Context, string, *tasks.Content) error {
+			contentsOf(cfg).fetch = func(context.Context, string, *tasks.Content) error {
 				mu.Lock()
 				now++
 				most = max(most, now)
@@ -331,9 +331,9 @@ func TestFetchWaitsForDiskSpace(t *testing.T) {
 			}, func(t *testing.T, b *cluster) {
 				begin := time.Now()
 				b.change = func(cfg *Config) {
-					cfg.Full = func(err error) bool { return errors.Is(err, full) }
-					cfg.Sync = func(*tasks.Content) error { return nil }
-					cfg.Fetch = func(_ context.Context, _ string, c *tasks.Content) error {
+					contentsOf(cfg).full = func(err error) bool { return errors.Is(err, full) }
+					contentsOf(cfg).sync = func(*tasks.Content) error { return nil }
+					contentsOf(cfg).fetch = func(_ context.Context, _ string, c *tasks.Content) error {
 						switch {
 						case c.Blob == "staged-2" && time.Since(begin) < time.Hour:
 							return full

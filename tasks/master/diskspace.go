@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -53,7 +52,7 @@ func (m *Master) makeRoom(d demand) bool {
 	m.mu.Unlock()
 
 	s := m.shortage(d)
-	made := m.cfg.Reclaim(min(max(s.Bytes, minRoom), maxReclaim)) > 0
+	made := m.cfg.Contents.Reclaim(min(max(s.Bytes, minRoom), maxReclaim)) > 0
 	if !made {
 		m.mu.Lock()
 		made = m.removeForLocked(s, d.endBytes > 0)
@@ -62,7 +61,7 @@ func (m *Master) makeRoom(d demand) bool {
 	if made {
 		m.room.count.Add(1)
 	}
-	m.cfg.Settle()
+	m.cfg.Contents.Settle()
 	return made
 }
 
@@ -159,15 +158,9 @@ func (t *task) noticeNoRoom(cause error) {
 	t.run.noticeLocked("room", fmt.Sprintf("waiting: the task has run, and the disk of the agent has no room for what it made: %v", cause))
 }
 
-// filesSize returns the size of the files that are to be fetched.
-func filesSize(files []tasks.OutputFile) (n int64) {
-	eachFile(files, func(c *tasks.Content) { n += c.Size })
-	return n
-}
-
 // isFull reports whether err says that the disk has no room for a file.
 func (m *Master) isFull(err error) bool {
-	return err != nil && m.cfg.Full != nil && m.cfg.Full(err)
+	return err != nil && m.cfg.Contents.Full(err)
 }
 
 // hostName returns the name of the master's host for messages about its disk.

@@ -47,25 +47,11 @@ func (m *Master) DropFiles(id tasks.ID) error {
 	case t.run.batch != nil, t.run.ended == t.run.count:
 		m.retention.removeFiles(t.run.id, id)
 	case !t.filesGone() && hasFiles(&t.result.Outcome): // other tasks of the run go on, so the retention does not have it yet
-		eachFile(t.result.Outputs, m.cfg.Discard)
+		eachFile(t.result.Outputs, m.cfg.Contents.Discard)
 		t.allocExtra().filesFetched = true
 		m.retention.recordFetched(id, 0)
 	}
 	return nil
-}
-
-// hasFiles reports whether an attempt made files whose contents are not inside its outcome.
-func hasFiles(o *tasks.Outcome) bool {
-	return slices.ContainsFunc(o.Outputs, func(f tasks.OutputFile) bool { return f.Blob != "" })
-}
-
-// eachFile calls do with the files whose contents are not inside the result.
-func eachFile(files []tasks.OutputFile, do func(*tasks.Content)) {
-	for i := range files {
-		if files[i].Blob != "" {
-			do(&files[i].Content)
-		}
-	}
 }
 
 // filesGone reports whether the files that t made were fetched and removed.
@@ -75,7 +61,7 @@ func (t *task) filesGone() bool { return t.extra != nil && t.extra.filesFetched 
 func (m *Master) setValueLoader(r *tasks.Result) {
 	if c := r.ValueContent(r.Kind); c != nil {
 		c := *c
-		r.Load = func() ([]byte, error) { return m.cfg.Load(&c) }
+		r.Load = func() ([]byte, error) { return m.cfg.Contents.Load(&c) }
 	}
 }
 
@@ -83,8 +69,8 @@ func (m *Master) setValueLoader(r *tasks.Result) {
 // task, and releases the file.
 func (m *Master) loadValue(k tasks.Kind, o *tasks.Outcome) (err error) {
 	if c := o.ValueContent(k); c != nil {
-		o.Value, err = m.cfg.Load(c)
-		m.cfg.Release(c)
+		o.Value, err = m.cfg.Contents.Load(c)
+		m.cfg.Contents.Release(c)
 		o.Outputs = nil
 	}
 	return err
@@ -96,7 +82,7 @@ const progressInterval = time.Second
 // noticeProgress sends the follower a notice about the input that is being transferred, and repeats that
 // while the run has inputs and goes on. shown tells whether the last notice described a transfer.
 func (f *Follower) noticeProgress(shown bool) {
-	if f.closed || f.m.cfg.Progress == nil {
+	if f.closed {
 		return
 	}
 	i := slices.IndexFunc(f.run.tasks, func(t *task) bool { return t.extra != nil && len(t.extra.contents) > 0 })
@@ -105,7 +91,7 @@ func (f *Follower) noticeProgress(shown bool) {
 	}
 	text := ""
 	for _, c := range f.run.tasks[i].extra.contents {
-		text = cmp.Or(text, f.m.cfg.Progress(c))
+		text = cmp.Or(text, f.m.cfg.Contents.Progress(c))
 	}
 	if text != "" || shown {
 		f.notices = append(f.notices, tasks.ProgressText+text)

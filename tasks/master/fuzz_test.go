@@ -263,7 +263,7 @@ func runSession(t *testing.T, b []byte) {
 		s.t, s.cluster = t, cluster
 		m := cluster.m
 		m.cfg.Changed = s.changed
-		m.cfg.Fetch = func(ctx context.Context, _ string, c *tasks.Content) error {
+		contentsOf(&m.cfg).fetch = func(ctx context.Context, _ string, c *tasks.Content) error {
 			select {
 			case <-time.After(time.Second):
 			case <-ctx.Done():

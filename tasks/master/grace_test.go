@@ -32,7 +32,7 @@ func savesState(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 // startSaving starts a task of savesState, and returns when it has run for two seconds.
 func (b *cluster) startSaving(change func(*tasks.Options)) tasks.ID {
 	b.change = func(cfg *Config) {
-		cfg.Fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
+		contentsOf(cfg).fetch = func(ctx context.Context, _ string, _ *tasks.Content) error {
 			select {
 			case <-time.After(transferTime):
 				return nil

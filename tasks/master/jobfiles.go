@@ -36,7 +36,7 @@ func (r *Run) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
 		err = ctx.Err()
 	}
 	if err != nil {
-		jobfiles.EachContent([]jobfiles.Set{taken}, m.cfg.Release)
+		jobfiles.EachContent([]jobfiles.Set{taken}, m.cfg.Contents.Release)
 		return err
 	}
 	r.extra.start.Files = append(r.extra.start.Files, taken)

@@ -15,15 +15,15 @@ import (
 func (b *cluster) fillDisk(reclaimable bool) {
 	var freed atomic.Bool
 	b.change = func(cfg *Config) {
-		cfg.Full = func(err error) bool { return errors.Is(err, errNoRoom) }
-		cfg.Fetch = func(context.Context, string, *tasks.Content) error {
+		contentsOf(cfg).full = func(err error) bool { return errors.Is(err, errNoRoom) }
+		contentsOf(cfg).fetch = func(context.Context, string, *tasks.Content) error {
 			if freed.Load() {
 				return nil
 			}
 			return errNoRoom
 		}
 		if reclaimable {
-			cfg.Reclaim = func(n int64) int64 {
+			contentsOf(cfg).reclaim = func(n int64) int64 {
 				freed.Store(true)
 				return n
 			}

@@ -79,7 +79,7 @@ func (r *Run) loadStartRecord() (record.Start, error) {
 func (r *Run) setStartLocked(rec *record.Start, s *tasks.Submission, spec []byte) {
 	if rec != nil {
 		r.allocExtra().start = &start{Start: *rec, sub: *s, spec: spec, end: func() {}}
-		jobfiles.EachContent(rec.Files, r.m.cfg.Hold)
+		jobfiles.EachContent(rec.Files, r.m.cfg.Contents.Hold)
 	}
 }
 
@@ -88,7 +88,7 @@ func (r *Run) endStartLocked() {
 	if r.startRecord() != nil && r.sealed && r.ended == r.count {
 		st := r.extra.start
 		st.end()
-		jobfiles.EachContent(st.Files, r.m.cfg.Release)
+		jobfiles.EachContent(st.Files, r.m.cfg.Contents.Release)
 		st.Files = nil
 	}
 }

@@ -157,7 +157,7 @@ func TestTaskMovesIfWorkerFailsDuringFetch(t *testing.T) {
 		return o
 	}, func(t *testing.T, b *cluster) {
 		var run *Run
-		b.m.cfg.Fetch = func(ctx context.Context, node string, c *tasks.Content) error {
+		contentsOf(&b.m.cfg).fetch = func(ctx context.Context, node string, c *tasks.Content) error {
 			time.Sleep(5 * time.Second)
 			return errors.New("connection refused")
 		}

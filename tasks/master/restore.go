@@ -190,12 +190,12 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 		m.tasks[t.ID] = t
 		if t.result != nil {
 			if !t.filesGone() {
-				eachFile(t.result.Outputs, m.cfg.Hold)
+				eachFile(t.result.Outputs, m.cfg.Contents.Hold)
 			}
 			if t.result.State != tasks.StateDone && r.allocExtra().inputs == nil {
 				r.extra.inputs = contents(&s.Task)
 				for _, c := range r.extra.inputs {
-					m.cfg.Hold(c)
+					m.cfg.Contents.Hold(c)
 				}
 			}
 			m.keepEnded(t)
@@ -286,7 +286,7 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 			m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e))
 		}
 	}
-	e.eachFile(m.cfg.Hold)
+	e.eachFile(m.cfg.Contents.Hold)
 	rs.retain(e)
 	return nil
 }

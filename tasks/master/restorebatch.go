@@ -128,9 +128,9 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	if r.loaded {
 		r.inputs = nil
 	}
-	r.inputs = slices.DeleteFunc(r.inputs, rs.m.cfg.Gone) // of tasks that are done; their release would end the hold of a later run
+	r.inputs = slices.DeleteFunc(r.inputs, rs.m.cfg.Contents.Gone) // of tasks that are done; their release would end the hold of a later run
 	for i := range r.inputs {
-		rs.m.cfg.Hold(&r.inputs[i])
+		rs.m.cfg.Contents.Hold(&r.inputs[i])
 	}
 	for id, value := range rs.Records(record.KindFiles, r.First.Plus(-1)) {
 		if r.Compare(id) != 0 {
@@ -139,7 +139,7 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 		var files []record.File
 		rs.Note(record.Decode(value, &files))
 		for _, f := range files {
-			rs.m.cfg.Hold(f.Content())
+			rs.m.cfg.Contents.Hold(f.Content())
 			s.item.addFile(id, f)
 		}
 	}

@@ -195,7 +195,7 @@ func (t *task) keepFiles() {
 		t.run.extra.inputs, inputs = inputs, nil
 	}
 	for _, c := range inputs {
-		t.run.m.cfg.Release(c)
+		t.run.m.cfg.Contents.Release(c)
 	}
 }
 
@@ -332,7 +332,7 @@ func (s *retention) remove(e *retainedItem) {
 	}
 	s.m.forgetItem(e)
 	s.m.keys.forget(e.id)
-	e.eachFile(s.cfg.Discard)
+	e.eachFile(s.cfg.Contents.Discard)
 	if !e.durable {
 		return
 	}
@@ -360,7 +360,7 @@ func (s *retention) removeFiles(item, id tasks.ID) {
 		if f.Input {
 			return false
 		}
-		s.cfg.Discard(f.Content())
+		s.cfg.Contents.Discard(f.Content())
 		e.bytes -= f.Size
 		if e.endedAt > 0 { // otherwise no total has the item
 			s.bytes -= f.Size

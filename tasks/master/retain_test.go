@@ -279,9 +279,9 @@ func (c *smallStore) config(cfg *Config) {
 		c.room += c.held[f.Blob]
 		delete(c.held, f.Blob)
 	}
-	cfg.Full = func(err error) bool { return errors.Is(err, errNoRoom) }
-	cfg.Release, cfg.Discard = drop, drop
-	cfg.Fetch = func(_ context.Context, _ string, f *tasks.Content) error {
+	contentsOf(cfg).full = func(err error) bool { return errors.Is(err, errNoRoom) }
+	contentsOf(cfg).release, contentsOf(cfg).discard = drop, drop
+	contentsOf(cfg).fetch = func(_ context.Context, _ string, f *tasks.Content) error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if f.Size > c.room {
@@ -483,7 +483,7 @@ func TestDropFilesRemovesFilesOnce(t *testing.T) {
 			before := b.change
 			b.change = func(cfg *Config) {
 				before(cfg)
-				cfg.Hold = func(*tasks.Content) { held++ }
+				contentsOf(cfg).hold = func(*tasks.Content) { held++ }
 			}
 			b.killMaster()
 			b.restartMaster()
@@ -554,7 +554,7 @@ func TestRestartSkipsLongResults(t *testing.T) {
 		before := b.change
 		b.change = func(cfg *Config) {
 			before(cfg)
-			cfg.Hold = func(*tasks.Content) { held++ }
+			contentsOf(cfg).hold = func(*tasks.Content) { held++ }
 		}
 		b.killMaster()
 		p.read = nil

@@ -108,7 +108,7 @@ func (s *store) forgetItem(e *retainedItem) {
 // forget removes t. It releases the files of an ephemeral task; other files stay with the retention.
 func (s *store) forget(t *task) {
 	if t.result != nil && t.run.Options.Ephemeral {
-		eachFile(t.result.Outputs, s.cfg.Release)
+		eachFile(t.result.Outputs, s.cfg.Contents.Release)
 	}
 	t.unloadOutput()
 	if !t.durable() && !t.run.Options.Ephemeral {

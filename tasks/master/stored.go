@@ -90,7 +90,7 @@ func (b *Batch) store(index uint32, t *tasks.Task, spec []byte, needs []string) 
 		}
 		r.Inputs = append(r.Inputs, *c)
 		if !block.loaded {
-			b.m.cfg.Hold(c)
+			b.m.cfg.Contents.Hold(c)
 			block.inputs = r.Inputs
 		}
 	}
@@ -116,7 +116,7 @@ func (b *Batch) flush() {
 	if len(rs) > 0 {
 		b.m.cfg.Journal.Write(func(error) {
 			for _, c := range inputs {
-				b.m.cfg.Release(c)
+				b.m.cfg.Contents.Release(c)
 			}
 		}, rs...)
 	}
@@ -256,7 +256,7 @@ func (m *Master) syncAll(cs []*tasks.Content) error {
 	g.SetLimit(maxSyncs)
 	for _, c := range cs {
 		if ctx.Err() == nil {
-			g.Go(func() error { return m.cfg.Sync(c) })
+			g.Go(func() error { return m.cfg.Contents.Sync(c) })
 		}
 	}
 	return cmp.Or(g.Wait(), m.ctx.Err())
@@ -284,7 +284,7 @@ func (b *Batch) discardLocked() {
 	b.releaseContentsLocked()
 	item := b.stored.item
 	item.keepInputs()
-	item.eachFile(b.m.cfg.Release) // no task has run, so these are the inputs
+	item.eachFile(b.m.cfg.Contents.Release) // no task has run, so these are the inputs
 	delete(b.m.retention.byID, b.id)
 	b.m.removeBlocks(item.blocks)
 }

@@ -460,7 +460,7 @@ func TestFetchedBatchKeepsOnlyInputsOfFailures(t *testing.T) {
 		before := b.change
 		b.change = func(cfg *Config) {
 			before(cfg)
-			cfg.Hold = func(f *tasks.Content) { held = append(held, f.Blob) }
+			contentsOf(cfg).hold = func(f *tasks.Content) { held = append(held, f.Blob) }
 		}
 		b.killMaster()
 		b.restartMaster()

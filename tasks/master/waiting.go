@@ -121,7 +121,7 @@ func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bo
 		start(t)
 	}
 	for c := range block.inputs { // the tasks hold them
-		m.cfg.Release(&block.inputs[c])
+		m.cfg.Contents.Release(&block.inputs[c])
 	}
 	block.inputs = nil
 	return nil

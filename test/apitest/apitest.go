@@ -99,13 +99,7 @@ func newBackend(t testing.TB, run Run, j master.Journal) *Backend {
 	c := &cluster{t: t, net: memnet.New(), addrs: map[string]string{}}
 	cfg := master.DefaultConfig()
 	cfg.Node, cfg.Links = nodeID("m"), c
-	cfg.Hold = func(c *tasks.Content) { store.Hold(c.Blob) }
-	cfg.Release = func(c *tasks.Content) { store.Release(c.Blob) }
-	cfg.Discard = func(c *tasks.Content) { store.Discard(c.Blob) }
-	cfg.Fetch = func(_ context.Context, _ string, c *tasks.Content) error { // a Run has put it into Store
-		defer store.Withdraw(c.Blob)
-		return store.Hold(c.Blob)
-	}
+	cfg.Contents = contents{store: store}
 	cfg.Journal = j
 	cfg.Changed = func(r tasks.Result) {
 		s := api.BriefOf(&r)

@@ -222,14 +222,23 @@ func (l *links) Connect(ctx context.Context, node string) (*wire.Link, error) {
 	return l.hub.Connect(ctx, node)
 }
 
+// termContents keeps the contents of a master in the blobs of a Term.
+type termContents struct {
+	master.NoContents
+	term *Term
+}
+
+func (s termContents) Hold(c *tasks.Content)       { s.term.Blobs().Hold(c.Blob) }
+func (s termContents) Release(c *tasks.Content)    { s.term.Blobs().Release(c.Blob) }
+func (s termContents) Discard(c *tasks.Content)    { s.Release(c) }
+func (s termContents) Sync(c *tasks.Content) error { return s.term.Sync(c.Blob) }
+
 // runPool runs a master on a Term. A host that is cut off from the keepers still reaches the workers.
 func (w *world) runPool(ctx context.Context, h *host, t *Term) error {
-	l, blobs, machine := &links{}, t.Blobs(), w.net.Host(h.ip())
+	l, machine := &links{}, w.net.Host(h.ip())
 	cfg := master.DefaultConfig()
 	cfg.Node, cfg.Links, cfg.Journal, cfg.Logger = t.Node(), l, t, log.New(h, "", 0)
-	cfg.Hold = func(c *tasks.Content) { blobs.Hold(c.Blob) }
-	cfg.Release = func(c *tasks.Content) { blobs.Release(c.Blob) }
-	cfg.Sync = func(c *tasks.Content) error { return t.Sync(c.Blob) }
+	cfg.Contents = termContents{term: t}
 	m, err := master.New(cfg)
 	if err != nil {
 		return err

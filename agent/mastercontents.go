@@ -1,0 +1,36 @@
+package agent
+
+import (
+	"context"
+	"errors"
+
+	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/keeper"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// masterContents is the master.Contents of an agent. Hold, Release and Progress are those of the Store.
+type masterContents struct {
+	*content.Store
+	term *keeper.Term // nil unless the agent is the member pool
+}
+
+func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content) error {
+	return m.Receive(ctx, node, c)
+}
+
+// Sync has the keepers store a content of the member pool, and the local disk any other.
+func (m masterContents) Sync(c *tasks.Content) error {
+	if m.term != nil {
+		return m.term.Sync(c.Blob)
+	}
+	return m.Store.Sync(c)
+}
+
+func (m masterContents) Load(c *tasks.Content) ([]byte, error) { return m.Value(c) }
+func (m masterContents) Discard(c *tasks.Content)              { m.Blobs.Discard(c.Blob) }
+func (m masterContents) Gone(c tasks.Content) bool             { return !m.Blobs.Has(c.Blob) }
+func (m masterContents) Full(err error) bool                   { return errors.Is(err, blob.ErrFull) }
+func (m masterContents) Reclaim(n int64) int64                 { return m.Blobs.Shrink(n) }
+func (m masterContents) Settle()                               { m.Blobs.Settle() }

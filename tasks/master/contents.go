@@ -1,0 +1,96 @@
+package master
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Contents is the store of the files that tasks name by hash: their inputs and their outputs.
+//
+// Hold, Release, Discard, Gone, Progress and Full may be called with the Master's lock held, so they must not call the Master.
+type Contents interface {
+	// Fetch copies content from a worker to this node, and holds it.
+	Fetch(ctx context.Context, node string, c *tasks.Content) error
+	// Load returns content that Fetch has copied to this node.
+	Load(c *tasks.Content) ([]byte, error)
+	// Sync has the disk store content that a task in the journal names.
+	Sync(c *tasks.Content) error
+	// Progress describes the transfers of content to workers, or returns "". It must not block.
+	Progress(c *tasks.Content) string
+
+	// Hold protects content that a task names.
+	Hold(c *tasks.Content)
+	// Release ends the protection of one Hold or Fetch.
+	Release(c *tasks.Content)
+	// Discard is called in place of Release for files that tasks made and that are not needed any more.
+	Discard(c *tasks.Content)
+	// Gone reports whether this node no longer has a content.
+	Gone(c tasks.Content) bool
+
+	// Full reports whether an error of Fetch means that the disk is full, in which case Fetch is called again later.
+	Full(err error) bool
+	// Reclaim removes unneeded contents, such as those of a cache, until it has freed n bytes. It returns how many it freed.
+	Reclaim(n int64) int64
+	// Settle waits until removed contents no longer take space on the disk.
+	Settle()
+}
+
+// NoContents is the Contents of a node that keeps no files. Fetch and Load fail, and the other methods do nothing.
+// A type that needs only some methods of Contents can embed it.
+type NoContents struct{}
+
+var errNoContents = errors.New("this agent keeps no files")
+
+func (NoContents) Fetch(context.Context, string, *tasks.Content) error { return errNoContents }
+func (NoContents) Load(*tasks.Content) ([]byte, error)                 { return nil, errNoContents }
+func (NoContents) Sync(*tasks.Content) error                           { return nil }
+func (NoContents) Progress(*tasks.Content) string                      { return "" }
+func (NoContents) Hold(*tasks.Content)                                 {}
+func (NoContents) Release(*tasks.Content)                              {}
+func (NoContents) Discard(*tasks.Content)                              {}
+func (NoContents) Gone(tasks.Content) bool                             { return false }
+func (NoContents) Full(error) bool                                     { return false }
+func (NoContents) Reclaim(int64) int64                                 { return 0 }
+func (NoContents) Settle()                                             {}
+
+// contents returns the contents that t names by hash.
+func contents(t *tasks.Task) []*tasks.Content {
+	var cs []*tasks.Content
+	for _, c := range []*tasks.Content{t.Stdin, t.Content, t.Tree} {
+		if c != nil && c.Blob != "" {
+			cs = append(cs, c)
+		}
+	}
+	if t.StdinStream != "" {
+		cs = append(cs, &tasks.Content{Blob: t.StdinStream, Size: tasks.StreamSize})
+	}
+	for i := range t.Inputs {
+		if t.Inputs[i].Blob != "" {
+			cs = append(cs, &t.Inputs[i].Content)
+		}
+	}
+	return cs
+}
+
+// hasFiles reports whether an attempt made files whose contents are not inside its outcome.
+func hasFiles(o *tasks.Outcome) bool {
+	return slices.ContainsFunc(o.Outputs, func(f tasks.OutputFile) bool { return f.Blob != "" })
+}
+
+// eachFile calls do with the files whose contents are not inside the result.
+func eachFile(files []tasks.OutputFile, do func(*tasks.Content)) {
+	for i := range files {
+		if files[i].Blob != "" {
+			do(&files[i].Content)
+		}
+	}
+}
+
+// filesSize returns the size of the files that are to be fetched.
+func filesSize(files []tasks.OutputFile) (n int64) {
+	eachFile(files, func(c *tasks.Content) { n += c.Size })
+	return n
+}
