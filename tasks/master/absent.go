@@ -1,13 +1,11 @@
 package master
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 )
@@ -79,38 +77,6 @@ func (w *worker) missing() bool {
 		return !w.goneAt.IsZero() && w.m.cfg.Failed(w.ID)
 	}
 	return time.Since(w.goneAt) <= absentAge
-}
-
-// missingLocked returns the missing workers that match the target, in the order of their names. A
-// worker is not missing if a present worker has the same name.
-func (m *Master) missingLocked(s *tasks.Submission, c *schedule.Class) (missing []Missing) {
-	t := &s.Target
-	if len(t.On) == 0 && (t.N > 0 || t.Percent > 0 || !t.All && t.Where == "") {
-		return nil // any worker will do
-	}
-	present := map[string]bool{}
-	for _, w := range m.workers {
-		present[w.Info.Name] = present[w.Info.Name] || w.Listed
-	}
-	for _, w := range m.workers {
-		matches := w.Named(t.On) || len(t.On) == 0 && c.Matches(&w.Worker)
-		if !present[w.Info.Name] && matches && w.missing() {
-			missing = append(missing, Missing{w.ID, w.Info.Name, w.left, w.goneAt})
-		}
-	}
-	slices.SortFunc(missing, func(a, b Missing) int { return strings.Compare(a.Name, b.Name) })
-	return missing
-}
-
-// missingByName returns the missing worker with the name or id, or nil. A task can wait for it.
-func (m *Master) missingByName(name string) *schedule.Worker {
-	for _, w := range m.workers {
-		if w.Named([]string{name}) && w.missing() {
-			w.unreachableSince = cmp.Or(w.unreachableSince, time.Now())
-			return &w.Worker
-		}
-	}
-	return nil
 }
 
 // joinMissing returns one line with all missing workers.

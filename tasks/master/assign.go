@@ -13,11 +13,11 @@ import (
 // scheduleAndUnlock ends a change under the lock.
 func (m *Master) scheduleAndUnlock() {
 	defer m.mu.Unlock()
-	m.schedule()
+	m.scheduleLocked()
 }
 
-// schedule carries out what the scheduler decides after the changes under the lock.
-func (m *Master) schedule() {
+// scheduleLocked carries out what the scheduler decides after the changes under the lock.
+func (m *Master) scheduleLocked() {
 	now := m.now
 	m.now = time.Time{}
 	if m.closed || !m.sched.Due() {
@@ -57,7 +57,7 @@ func (m *Master) schedule() {
 		case schedule.Wait:
 			m.after(a.For, w.resume)
 		case schedule.Match:
-			m.workersChanged.ring()
+			m.roster.changed.ring()
 		case schedule.Forget:
 			w.forget()
 		}
@@ -92,18 +92,18 @@ func (t *task) sendOffer() {
 	}
 	t.run.m.stats.Attempts++
 	if t.output != nil {
-		t.newOutput()
+		t.run.followers.newOutput(t)
 		t.run.followers.wake(t)
 	}
 	t.addHistory(history.Offered)
 	w.link.SendOffer(&wire.Offer{
 		Key: t.key(), Run: t.run.id, Index: t.index, Slots: uint32(opt.Slots), Priority: int16(opt.Priority),
-		Timeout: t.run.timeout(), AtMostOnce: opt.AtMostOnce(), Durable: t.resumes(), Spec: spec,
+		Timeout: t.run.timeoutLocked(), AtMostOnce: opt.AtMostOnce(), Durable: t.resumes(), Spec: spec,
 	})
 }
 
-// timeout returns how long an attempt that is sent now may run; 0 is without limit.
-func (r *Run) timeout() time.Duration {
+// timeoutLocked returns how long an attempt that is sent now may run; 0 is without limit.
+func (r *Run) timeoutLocked() time.Duration {
 	d := r.Options.Timeout
 	if r.extra != nil && !r.extra.deadline.IsZero() {
 		left := max(time.Until(r.extra.deadline), 1)
@@ -118,7 +118,7 @@ func (r *Run) timeout() time.Duration {
 func (m *Master) Load(l *wire.Link, ld wire.Load) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
-	w := m.workers[l.Peer().Node]
+	w := m.roster.workers[l.Peer().Node]
 	if w == nil || w.link != l {
 		return
 	}
@@ -135,7 +135,7 @@ func (m *Master) GivenBack(l *wire.Link, ks []wire.Key) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
 	for _, k := range ks {
-		t := m.attempt(l, k)
+		t := m.store.attempt(l, k)
 		if t == nil || t.Step >= schedule.Granting {
 			continue
 		}
@@ -144,7 +144,7 @@ func (m *Master) GivenBack(l *wire.Link, ks []wire.Key) {
 		t.undoStart()
 		t.requeue()
 	}
-	if w := m.workers[l.Peer().Node]; w != nil {
+	if w := m.roster.workers[l.Peer().Node]; w != nil {
 		m.sched.Returned(&w.Worker)
 	}
 }

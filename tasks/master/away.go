@@ -32,33 +32,6 @@ var (
 	errDraining = errors.New("it is draining, and takes no new tasks")
 )
 
-// maxWait returns how long t waits for w while that is away.
-func (t *task) maxWait(w *worker) time.Duration {
-	o := t.run.Options
-	giveUp := o.GiveUp
-	switch {
-	case w.expelled:
-		return 0
-	case giveUp != 0:
-	case len(t.run.followers) > 0 && !o.Detached && !w.stopped:
-		giveUp = followedGiveUp
-	default:
-		giveUp = tasks.DefaultGiveUp
-	}
-	if (t.StartedAt != 0 || o.Detached) && !t.run.isCall {
-		return giveUp
-	}
-	return min(o.WaitWorkers, giveUp)
-}
-
-// overdue reports whether t has waited long enough for w, which is away.
-func (t *task) overdue(w *worker) bool { return t.waited(w) >= t.maxWait(w) }
-
-// waited returns how long t has waited for w, which is away.
-func (t *task) waited(w *worker) time.Duration {
-	return min(time.Since(w.awaySince()), time.Since(t.waitingSince()))
-}
-
 // unreachable handles a failed dial. Assigned tasks go back to their queues, where
 // bound ones wait for w.
 func (w *worker) unreachable(cause error) {
@@ -88,8 +61,8 @@ func (w *worker) failOverdue(cause error) {
 		cause = errExpelled
 	}
 	for t := range tasksOf(w.Queue()) {
-		if t.overdue(w) {
-			t.failUnscheduled(tasks.NeverReached, fmt.Sprintf("waited %v for worker %q: %v", t.waited(w).Round(time.Second), w.Info.Name, cause))
+		if s := (stranded{t, w}); s.overdue() {
+			t.failUnscheduled(tasks.NeverReached, fmt.Sprintf("waited %v for worker %q: %v", s.waited().Round(time.Second), w.Info.Name, cause))
 		}
 	}
 }
@@ -108,53 +81,17 @@ func (w *worker) lose(cause error) {
 // loseAttempts gives up the attempts that were sent to w, except those that may continue there.
 func (w *worker) loseAttempts(cause error) {
 	for t := range tasksOf(w.Tasks()) {
+		s := stranded{t, w}
 		switch {
-		case t.Step == schedule.Ending && t.fasterElsewhere():
+		case t.Step == schedule.Ending && s.fasterElsewhere():
 			t.extra.stopFetch()
 		case t.Step <= schedule.Recording, t.Step == schedule.Ending:
-		case !t.mayContinue(cause):
+		case !s.mayContinue(cause):
 			t.attemptLost(cause)
-		case t.timedOut():
+		case s.timedOut():
 			t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.Timeout, Text: fmt.Sprintf("timed out after %v while its worker %q was not reachable", t.run.Options.Timeout, w.Info.Name)})
 		}
 	}
-}
-
-// mayContinue reports whether the master keeps the attempt of t, whose worker is away because
-// of cause. It does so if this worker may still run the attempt, and no other worker can run t. An
-// at-most-once attempt cannot continue, because its worker stops it at the end of the lease.
-func (t *task) mayContinue(cause error) bool {
-	w := t.worker()
-	switch {
-	case w.link == nil && t.restarting():
-		return !t.overdue(w)
-	case w.link == nil && t.stopping():
-		return t.maySendSavedFiles(cause)
-	case w.link != nil, t.Stop != 0, t.run.Options.AtMostOnce(), agentEnded(cause), errors.Is(cause, errUnstable), t.overdue(w):
-		return false
-	}
-	return t.Bound != nil || !t.run.m.sched.HasWorker(&t.Task, schedule.Refused, t.Worker)
-}
-
-// fasterElsewhere reports whether the master stops waiting for the files of t, whose worker is away. It does so
-// if another worker can repeat t, and the wait has taken as long as the attempt and its transfer.
-func (t *task) fasterElsewhere() bool {
-	w := t.worker()
-	stalled := w.link == nil && t.extra != nil && t.extra.stopFetch != nil && time.Since(w.awaySince()) >= w.awaySince().Sub(t.extra.begunAt)
-	repeatable := t.Bound == nil && !t.stopping() && int(t.starts)-int(t.retries) < t.run.Options.Attempts
-	return stalled && repeatable && t.run.m.sched.HasWorker(&t.Task, schedule.Refused, t.Worker)
-}
-
-// timedOut reports whether the worker of t, which is away, has stopped the attempt by now, and
-// the time for its saved files is over.
-func (t *task) timedOut() bool {
-	limit := t.run.Options.Timeout
-	if limit == 0 || t.restarting() || t.StartedAt == 0 {
-		return false
-	}
-
-	late := time.Since(t.StartedAt.Time()) - limit
-	return late > 0 && late > t.timeToSave()
 }
 
 // watchAway checks the tasks of w periodically until w has a link. since is when w became silent.
@@ -181,7 +118,7 @@ func (w *worker) watchAway(since time.Time) {
 			w.pause(watchInterval / 2) // what it loses goes elsewhere; the pause ends before the next, so that it is dialled
 			w.loseAttempts(w.dialErr)
 			for t := range tasksOf(w.Tasks()) {
-				if t.Step == schedule.Assigned && t.bound() != nil && t.overdue(w) {
+				if t.Step == schedule.Assigned && t.bound() != nil && (stranded{t, w}).overdue() {
 					t.requeue() // failOverdue only ends queued tasks
 				}
 			}

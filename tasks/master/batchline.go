@@ -30,7 +30,7 @@ func (m *Master) lineOfTotals(run tasks.ID, totals *record.Totals) string {
 	}
 	m.mu.Unlock()
 
-	t, _, _, err := m.taskInBlock(first)
+	t, _, _, err := m.blocks.task(first)
 	if err != nil { // the run is being removed, or is damaged
 		return totals.Line
 	}

@@ -43,7 +43,7 @@ func (m *Master) Call(ctx context.Context, s *tasks.Submission) (tasks.Result, e
 			if err != nil {
 				return tasks.Result{}, err
 			}
-			return *m.answer(rs[0]), nil
+			return *m.resultFor(rs[0]), nil
 		case <-check:
 			check = m.checkCall(r, &matched)
 		case <-ctx.Done():

@@ -22,9 +22,9 @@ func (t *task) unloadOutput() {
 	}
 }
 
-// answer returns the result in a snapshot for a client. If its output is on disk, it reads the result from there. The
+// resultFor returns the result in a snapshot for a client. If its output is on disk, it reads the result from there. The
 // caller does not hold the lock.
-func (m *Master) answer(a snapshot) *tasks.Result {
+func (m *Master) resultFor(a snapshot) *tasks.Result {
 	if a.outputOnDisk {
 		full, _, err := m.loadTask(a.ID)
 		if err != nil { // it was removed from the disk
@@ -34,4 +34,14 @@ func (m *Master) answer(a snapshot) *tasks.Result {
 	}
 	m.historyAnswered(a.Result)
 	return a.Result
+}
+
+// currentOutput returns the output of the newest attempt of t, or nil if it wrote nothing.
+// Until that attempt was sent, t.output belongs to the attempt before, whose late result
+// may still count.
+func (t *task) currentOutput() *output.Attempt {
+	if t.output == nil || t.output.N != t.attempt && !t.state().Final() {
+		return nil
+	}
+	return t.output
 }

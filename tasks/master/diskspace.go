@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -28,51 +29,56 @@ const (
 
 // room frees disk space by removing ended tasks.
 type room struct {
-	token       chan struct{} // has a token while space is freed
-	count       atomic.Uint64 // how often space was freed
-	removedAt   time.Time     // when ended tasks were last removed; guarded by Master.mu
-	watching    bool          // checkRoom runs or will run; guarded by Master.mu
-	pendingEnds []*task       // tasks whose ends were not yet written at the last check; guarded by Master.mu
+	m     *Master       // constant
+	token chan struct{} // has a token while space is freed
+	count atomic.Uint64 // how often space was freed
+
+	// guarded by Master.mu
+	removedAt   time.Time // when ended tasks were last removed
+	watching    bool      // check runs or will run
+	pendingEnds []*task   // tasks whose ends were not yet written at the last check
 }
 
 // MakeRoom frees space for n bytes of files: first it removes unneeded contents, then the oldest ended tasks. It removes
 // no task if the files do not fit even then. It reports whether it freed any space.
-func (m *Master) MakeRoom(n int64) bool { return m.makeRoom(demand{fileBytes: n}) }
+func (m *Master) MakeRoom(n int64) bool { return m.room.free(demand{fileBytes: n}) }
 
-// makeRoom is MakeRoom for any demand.
-func (m *Master) makeRoom(d demand) bool {
-	before := m.room.count.Load()
-	m.room.token <- struct{}{}
-	defer func() { <-m.room.token }()
+// free is MakeRoom for any demand.
+func (rm *room) free(d demand) bool {
+	m := rm.m
+	before := rm.count.Load()
+	rm.token <- struct{}{}
+	defer func() { <-rm.token }()
 	m.mu.Lock()
-	if m.room.count.Load() != before || m.closed { // another call freed space meanwhile, which may be enough for both
+	if rm.count.Load() != before || m.closed { // another call freed space meanwhile, which may be enough for both
 		defer m.mu.Unlock()
 		return !m.closed
 	}
 	m.mu.Unlock()
 
-	s := m.shortage(d)
+	s := rm.shortage(d)
 	made := m.cfg.Contents.Reclaim(min(max(s.Bytes, minRoom), maxReclaim)) > 0
 	if !made {
 		m.mu.Lock()
-		made = m.removeForLocked(s, d.endBytes > 0)
+		made = rm.removeForLocked(s, d.endBytes > 0)
 		m.mu.Unlock()
 	}
 	if made {
-		m.room.count.Add(1)
+		rm.count.Add(1)
 	}
 	m.cfg.Contents.Settle()
 	return made
 }
 
-// tryLocked stores records that the journal may refuse. If it is full, ended tasks are removed to make
+// storeLocked stores records that the journal may refuse. If it is full, ended tasks are removed to make
 // room. It releases the lock until the records are stored or refused.
-func (m *Master) tryLocked(rs ...journal.Record) error {
+func (rm *room) storeLocked(rs ...journal.Record) error {
+	m := rm.m
 	stored := m.tryRecords(rs) // called under the lock, so that later records are written after these
 	m.mu.Unlock()
 	defer m.mu.Lock()
 	err := <-stored
-	for errors.Is(err, journal.ErrFull) && m.makeRoom(demand{records: rs, cause: err}) {
+	for errors.Is(err, journal.ErrFull) && rm.free(demand{records: rs, cause: err}) {
 		for begin := time.Now(); ; time.Sleep(journalRetryTime / 15) {
 			if err = <-m.tryRecords(rs); !errors.Is(err, journal.ErrFull) || time.Since(begin) >= journalRetryTime {
 				break
@@ -89,18 +95,19 @@ func (m *Master) tryRecords(rs []journal.Record) <-chan error {
 	return stored
 }
 
-// watchRoomLocked checks after a while that the journal can write the ends of tasks.
-func (m *Master) watchRoomLocked() {
-	if !m.room.watching {
-		m.room.watching = true
-		m.after(roomWatchInterval, func() { m.wg.Go(m.checkRoom) })
+// watchLocked checks after a while that the journal can write the ends of tasks.
+func (rm *room) watchLocked() {
+	if !rm.watching {
+		rm.watching = true
+		rm.m.after(roomWatchInterval, func() { rm.m.wg.Go(rm.check) })
 	}
 }
 
-// checkRoom frees space if the journal refuses records. It also does so if the ends of some tasks
+// check frees space if the journal refuses records. It also does so if the ends of some tasks
 // were already pending at the last check, and the journal has still not written them.
-func (m *Master) checkRoom() {
-	pending := m.pendingEnds()
+func (rm *room) check() {
+	m := rm.m
+	pending := rm.unwrittenEnds()
 	probe := demand{records: []journal.Record{{Kind: record.KindFetched}}} // a record that changes nothing
 	var err error
 	select {
@@ -109,35 +116,36 @@ func (m *Master) checkRoom() {
 		return
 	}
 	m.mu.Lock()
-	stuck := stillEnding(m.room.pendingEnds)
+	stuck := stillEndingLocked(rm.pendingEnds)
 	for _, t := range stuck {
 		probe.endBytes = max(probe.endBytes, minRoom, int64(t.run.blocks)*blockBytes)
 	}
 	m.mu.Unlock()
 	probe.cause = err
 	full := errors.Is(err, journal.ErrFull) || len(stuck) > 0
-	made := full && m.makeRoom(probe)
+	made := full && rm.free(probe)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if full && !made {
-		for _, t := range stillEnding(stuck) {
+		for _, t := range stillEndingLocked(stuck) {
 			t.noticeNoRoom(cmp.Or(err, journal.ErrFull))
 		}
 	}
-	m.room.pendingEnds = stillEnding(pending)
-	m.room.watching = false
-	if full || len(m.room.pendingEnds) > 0 {
-		m.watchRoomLocked()
+	rm.pendingEnds = stillEndingLocked(pending)
+	rm.watching = false
+	if full || len(rm.pendingEnds) > 0 {
+		rm.watchLocked()
 	}
 }
 
-// stillEnding returns the tasks in ts whose ends are not in the journal yet.
-func stillEnding(ts []*task) []*task {
+// stillEndingLocked returns the tasks in ts whose ends are not in the journal yet.
+func stillEndingLocked(ts []*task) []*task {
 	return slices.DeleteFunc(slices.Clone(ts), func(t *task) bool { return t.Step != schedule.Ending })
 }
 
-// pendingEnds returns tasks whose ends are being written. It checks at most auditTasks tasks.
-func (m *Master) pendingEnds() (ts []*task) {
+// unwrittenEnds returns tasks whose ends are being written. It checks at most auditTasks tasks.
+func (rm *room) unwrittenEnds() (ts []*task) {
+	m := rm.m
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	looked := 0
@@ -158,10 +166,51 @@ func (t *task) noticeNoRoom(cause error) {
 	t.run.noticeLocked("room", fmt.Sprintf("waiting: the task has run, and the disk of the agent has no room for what it made: %v", cause))
 }
 
-// isFull reports whether err says that the disk has no room for a file.
-func (m *Master) isFull(err error) bool {
-	return err != nil && m.cfg.Contents.Full(err)
-}
-
 // hostName returns the name of the master's host for messages about its disk.
 func (m *Master) hostName() string { return cmp.Or(m.cfg.Name, "the agent") }
+
+// shortage returns what must be freed for a demand.
+func (rm *room) shortage(d demand) journal.Shortage {
+	j, measured := rm.m.cfg.Journal.(measuredJournal)
+	if !measured {
+		return journal.Shortage{Bytes: d.bytes()}
+	}
+
+	s := j.Shortage(d.records, d.fileBytes)
+	writeFailed := d.fileBytes > 0 || journal.NoSpace(d.cause)
+	switch {
+	case d.endBytes > 0:
+		// Removals of records would wait behind the ends, so only files help.
+		isOnlySlow := !writeFailed && s.Bytes <= s.Reserved
+		s.Exempt = s.Exempt || isOnlySlow
+		s.Bytes = d.endBytes
+		s.MinValueBytes = math.MaxInt32
+	case d.hasRun && s.Bytes > s.Reserved:
+		s.Bytes -= s.Reserved
+	case s.Bytes == 0 && !writeFailed: // the journal has not noticed yet that there is room again
+		s.Exempt = true
+	case d.hasRun, s.Bytes == 0: // the free space does not show the cause, such as a quota
+		s.Bytes = d.bytes()
+	}
+	return s
+}
+
+// removeForLocked removes ended runs if that ends a shortage, and reports whether it did. With partial, it also
+// removes them if they free less than is missing.
+func (rm *room) removeForLocked(s journal.Shortage, partial bool) bool {
+	m := rm.m
+	awaitsSpace := time.Since(rm.removedAt) < s.Delay
+	if s.Exempt || awaitsSpace {
+		return false
+	}
+	removable := m.retention.removableBytes(s.MinValueBytes)
+	if removable == 0 || removable < s.Bytes && !partial {
+		return false
+	}
+
+	ids, freed := m.retention.evict(max(s.Bytes, minRoom, m.retention.bytes/8), s.MinValueBytes)
+	rm.removedAt = time.Now()
+	m.cfg.Logger.Printf("[WARN] tasks: removed ended jobs, because the disk is full: jobs=%d bytes=%d missing_bytes=%d ids=%s",
+		len(ids), freed, s.Bytes, firstIDs(ids))
+	return true
+}

@@ -133,9 +133,9 @@ func BenchmarkEndRunWithFullRetention(b *testing.B) {
 		return r
 	}
 	for range m.cfg.MaxRetained {
-		ended().retainIfEnded()
+		ended().retainIfEndedLocked()
 	}
 	for b.Loop() {
-		ended().retainIfEnded()
+		ended().retainIfEndedLocked()
 	}
 }

@@ -501,9 +501,9 @@ func TestAuditRequeuesStuckTask(t *testing.T) {
 		b.m.mu.Lock()
 		t1 := run.tasks[0]
 		b.m.sched.Release(&t1.Task)
-		b.m.auditLocked()
+		b.m.auditor.auditLocked()
 		stuck := b.m.stats.Stuck
-		b.m.auditLocked()
+		b.m.auditor.auditLocked()
 		if stuck != 1 || b.m.stats.Stuck != 1 {
 			t.Errorf("the audit counts %d, and then %d, want 1 and no more", stuck, b.m.stats.Stuck)
 		}

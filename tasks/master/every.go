@@ -19,8 +19,9 @@ import (
 const maxAhead = 24 * time.Hour
 
 // repeatLocked runs a schedule until ctx ends. It releases the lock while it waits.
-func (r *Run) repeatLocked(ctx context.Context, when *tasks.Start) error {
-	m, st := r.m, r.extra.start
+func (st *start) repeatLocked(ctx context.Context, when *tasks.Start) error {
+	r := st.run
+	m := st.m
 	if when.At.IsZero() { // the submission is not one of its times
 		st.Last = cmp.Or(st.Last, schedule.StampOf(r.id.Time()))
 	}
@@ -31,11 +32,11 @@ func (r *Run) repeatLocked(ctx context.Context, when *tasks.Start) error {
 	st.times = times
 
 	for {
-		if err := r.takeTurnLocked(ctx); err != nil {
+		if err := st.takeTurnLocked(ctx); err != nil {
 			return err
 		}
-		changed, wait := r.stepLocked(ctx)
-		st.endTurn()
+		changed, wait := st.stepLocked(ctx)
+		st.endTurnLocked()
 
 		if wait == 0 {
 			continue
@@ -48,10 +49,9 @@ func (r *Run) repeatLocked(ctx context.Context, when *tasks.Start) error {
 
 // takeTurnLocked waits until no other goroutine checks or starts a run of the schedule. It releases the lock while it
 // waits. After a success, the caller must call endTurn.
-func (r *Run) takeTurnLocked(ctx context.Context) error {
-	st := r.extra.start
+func (st *start) takeTurnLocked(ctx context.Context) error {
 	for st.turnTaken {
-		if err := r.m.waitLocked(ctx, &st.turnEnded, forever); err != nil {
+		if err := st.m.waitLocked(ctx, &st.turnEnded, forever); err != nil {
 			return err
 		}
 	}
@@ -63,53 +63,52 @@ func (r *Run) takeTurnLocked(ctx context.Context) error {
 	return nil
 }
 
-func (st *start) endTurn() {
+func (st *start) endTurnLocked() {
 	st.turnTaken = false
 	st.turnEnded.ring()
 }
 
 // stepLocked checks the last run of a schedule, and starts the next one if that is due. It returns how long the schedule
 // may sleep, and the bell that wakes it earlier. It releases the lock meanwhile.
-func (r *Run) stepLocked(ctx context.Context) (changed *bell, wait time.Duration) {
-	m, st := r.m, r.extra.start
+func (st *start) stepLocked(ctx context.Context) (changed *bell, wait time.Duration) {
+	m := st.m
 	now := m.cfg.Now()
 	if st.Last.Time().After(now.Add(maxAhead)) {
 		st.Last = schedule.StampOf(now)
 	}
 
 	changed = &st.ranNow
-	if st.awaitsResult() {
-		changed = cmp.Or(r.checkLastRunLocked(ctx, now), changed)
+	if st.awaitsResultLocked() {
+		changed = cmp.Or(st.checkLastRunLocked(ctx, now), changed)
 	}
 
-	due := r.describeLocked()
+	due := st.describeLocked()
 	if now.Before(due) {
 		return changed, min(due.Sub(now), clockInterval)
 	}
 
 	// Times that were missed run once.
-	if _, err := r.submitCopyLocked(ctx, now, Changes{}); err != nil {
+	if _, err := st.submitCopyLocked(ctx, now, Changes{}); err != nil {
 		if ctx.Err() == nil {
-			m.cfg.Logger.Printf("[WARN] tasks: a schedule cannot start a run, and tries again: schedule=%s err=%q", r.id, err)
+			m.cfg.Logger.Printf("[WARN] tasks: a schedule cannot start a run, and tries again: schedule=%s err=%q", st.run.id, err)
 		}
 		return &st.ranNow, clockInterval
 	}
 	return nil, 0
 }
 
-// awaitsResult reports whether a schedule has started a run whose end it has not noted yet.
-func (st *start) awaitsResult() bool { return !st.LastRun.IsZero() && st.LastResult == "" }
+// awaitsResultLocked reports whether a schedule has started a run whose end it has not noted yet.
+func (st *start) awaitsResultLocked() bool { return !st.LastRun.IsZero() && st.LastResult == "" }
 
 // describeLocked updates the text that lists show for a schedule, and returns its next time.
-func (r *Run) describeLocked() (due time.Time) {
-	st := r.extra.start
+func (st *start) describeLocked() (due time.Time) {
 	due = st.times.Next(st.Last.Time())
-	st.why = []string{st.describe(r.Options.Start.Every, due)}
+	st.why = []string{st.textLocked(st.run.Options.Start.Every, due)}
 	return due
 }
 
-// describe returns the state of a schedule for lists.
-func (st *start) describe(every string, next time.Time) string {
+// textLocked returns the state of a schedule for lists.
+func (st *start) textLocked(every string, next time.Time) string {
 	text := fmt.Sprintf("every %s: next at %s", every, calendar.Format(next))
 	if !st.LastRun.IsZero() {
 		text += fmt.Sprintf("; last %s %s", st.LastRun.Short(), cmp.Or(st.LastResult, "has not ended"))
@@ -122,9 +121,10 @@ func (st *start) describe(every string, next time.Time) string {
 
 // checkLastRunLocked leaves out the times at which the last run of a schedule went on. It notes the result if that run has
 // ended, and otherwise returns its bell. It releases the lock meanwhile.
-func (r *Run) checkLastRunLocked(ctx context.Context, now time.Time) *bell {
-	m, st, times := r.m, r.extra.start, r.extra.start.times
-	last, changed, err := m.watchJobLocked(ctx, st.LastRun)
+func (st *start) checkLastRunLocked(ctx context.Context, now time.Time) *bell {
+	m := st.m
+	times := st.times
+	last, changed, err := m.conditions.watchJobLocked(ctx, st.LastRun)
 	if !last.Open() {
 		now = m.cfg.Now().Add(-time.Since(last.FinishedAt))
 	}
@@ -142,44 +142,44 @@ func (r *Run) checkLastRunLocked(ctx context.Context, now time.Time) *bell {
 		st.LastResult = "failed"
 		if m.cfg.Jobs != nil {
 			m.mu.Unlock()
-			m.cfg.Jobs.ScheduleFailed(r.id, last, m.firstFailure(last.Run, st.sub.Target))
+			m.cfg.Jobs.ScheduleFailed(st.run.id, last, m.firstFailure(last.Run, st.sub.Target))
 			m.mu.Lock()
 		}
 	}
-	r.saveStartLocked()
+	st.saveLocked()
 	return nil
 }
 
 // submitCopyLocked starts a run of a schedule. at is zero for a run outside its times. It releases the lock meanwhile.
-func (r *Run) submitCopyLocked(ctx context.Context, at time.Time, changes Changes) (*Run, error) {
-	m := r.m
-	when := &tasks.Start{At: at, Schedule: r.id}
-	s := r.extra.start.sub
+func (st *start) submitCopyLocked(ctx context.Context, at time.Time, changes Changes) (*Run, error) {
+	m := st.m
+	when := &tasks.Start{At: at, Schedule: st.run.id}
+	s := st.sub
 
 	m.mu.Unlock()
-	run, err := r.submitCopy(ctx, s, when, changes)
+	run, err := st.submitCopy(ctx, s, when, changes)
 	m.mu.Lock()
 	if err != nil {
 		return nil, err
 	}
 
 	m.noteCopyLocked(run.id, when)
-	r.saveStartLocked()
+	st.saveLocked()
 	return run, nil
 }
 
 // submitCopy submits s, the submission of a schedule, as one of its runs.
-func (r *Run) submitCopy(ctx context.Context, s tasks.Submission, when *tasks.Start, changes Changes) (*Run, error) {
+func (st *start) submitCopy(ctx context.Context, s tasks.Submission, when *tasks.Start, changes Changes) (*Run, error) {
 	if err := changes.applyToRun(&s); err != nil {
 		return nil, err
 	}
 	s.Options.Key = ""
 	s.Options.Start = when
 
-	if r.batch != nil {
-		return r.batch.submitTasksAgain(ctx, s, changes)
+	if st.run.batch != nil {
+		return st.run.batch.submitTasksAgain(ctx, s, changes)
 	}
-	return r.m.Submit(ctx, s)
+	return st.m.Submit(ctx, s)
 }
 
 // noteCopyLocked tells a schedule of a run that it has started. when is the Start of any run, or nil.
@@ -187,8 +187,8 @@ func (m *Master) noteCopyLocked(run tasks.ID, when *tasks.Start) {
 	if when == nil {
 		return
 	}
-	r := m.run(when.Schedule)
-	if r == nil || !r.pending() || r.extra.start.LastRun.Compare(run) >= 0 {
+	r := m.store.run(when.Schedule)
+	if r == nil || !r.pendingLocked() || r.extra.start.LastRun.Compare(run) >= 0 {
 		return
 	}
 
@@ -225,7 +225,7 @@ func (b *Batch) submitTasksAgain(ctx context.Context, s tasks.Submission, change
 
 // addCopy adds a copy of a task of another durable batch.
 func (b *Batch) addCopy(ctx context.Context, id tasks.ID, changes Changes) error {
-	t, block, n, err := b.m.taskInBlock(id)
+	t, block, n, err := b.m.blocks.task(id)
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ func (m *Master) Expel(node string) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
 
-	w := m.workers[node]
+	w := m.roster.workers[node]
 	if w == nil || m.closed {
 		return
 	}

@@ -32,7 +32,7 @@ func (m *Master) DropFiles(id tasks.ID) error {
 		if err != nil {
 			return err
 		}
-		run := m.run(r.Run)
+		run := m.store.run(r.Run)
 		if run == nil || r.Index >= len(run.tasks) {
 			m.retention.removeFiles(r.Run, id)
 			return nil
@@ -65,23 +65,12 @@ func (m *Master) setValueLoader(r *tasks.Result) {
 	}
 }
 
-// loadValue reads the value of a function that arrived as a file into the outcome of an ephemeral
-// task, and releases the file.
-func (m *Master) loadValue(k tasks.Kind, o *tasks.Outcome) (err error) {
-	if c := o.ValueContent(k); c != nil {
-		o.Value, err = m.cfg.Contents.Load(c)
-		m.cfg.Contents.Release(c)
-		o.Outputs = nil
-	}
-	return err
-}
-
 // progressInterval is the time between two notices about the transfer of an input.
 const progressInterval = time.Second
 
-// noticeProgress sends the follower a notice about the input that is being transferred, and repeats that
+// noticeProgressLocked sends the follower a notice about the input that is being transferred, and repeats that
 // while the run has inputs and goes on. shown tells whether the last notice described a transfer.
-func (f *Follower) noticeProgress(shown bool) {
+func (f *Follower) noticeProgressLocked(shown bool) {
 	if f.closed {
 		return
 	}
@@ -97,5 +86,5 @@ func (f *Follower) noticeProgress(shown bool) {
 		f.notices = append(f.notices, tasks.ProgressText+text)
 		f.changed.ring()
 	}
-	f.noticeTimer = f.m.after(progressInterval, func() { f.noticeProgress(text != "") })
+	f.noticeTimer = f.m.after(progressInterval, func() { f.noticeProgressLocked(text != "") })
 }

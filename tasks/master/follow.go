@@ -79,42 +79,10 @@ type cursor struct {
 	backlog       []output.Chunk  // output from before the task was followed, returned first
 	previous      *output.Attempt // output of attempt, if a newer attempt was sent before all of it was read; else nil
 	queued        bool            // in Follower.queue
-	startTold     bool            // Next has returned the start of attempt
+	startReturned bool            // Next has returned the start of attempt
 	done          bool            // Next has returned the result
 	backlogOnDisk bool            // backlog has yet to be read from disk
 	loaded        *tasks.Result   // the result with its output, read from disk; nil if that is in memory
-}
-
-// followers are the followers of a run. Master.mu guards them.
-type followers map[*Follower]struct{}
-
-// wake tells the followers that there are new events of t.
-func (fs followers) wake(t *task) {
-	for f := range fs {
-		c := f.cursors[t]
-		if c == nil && f.all && t.run.batch != nil {
-			c = &cursor{t: t, attempt: t.attempt}
-			f.cursors[t] = c
-		}
-		if c != nil {
-			f.wakeLocked(c)
-		}
-	}
-}
-
-// read returns the offset in t's output up to which all followers have read.
-func (fs followers) read(t *task) uint64 {
-	offset := t.output.Received
-	for f := range fs {
-		switch c := f.cursors[t]; {
-		case c == nil || f.muted:
-		case c.attempt != t.attempt: // still in an earlier attempt
-			return 0
-		default:
-			offset = min(offset, c.offset)
-		}
-	}
-	return offset
 }
 
 // followLocked attaches a new follower to the tasks ts of the run. Of their earlier output, it gets
@@ -130,7 +98,7 @@ func (r *Run) followLocked(ts []*task, all bool) *Follower {
 		}
 	}
 	if past {
-		b.flush()
+		b.flushLocked()
 		f.left, f.past.known = int(r.count), b.stored.known
 		for _, block := range b.stored.item.blocks {
 			block.loaded = true
@@ -200,7 +168,7 @@ func (f *Follower) loadPast(block taskBlock) {
 
 // loadOutput reads the result of a task whose output is on disk.
 func (f *Follower) loadOutput(c *cursor) {
-	r := f.m.answer(snapshot{c.t.result, true})
+	r := f.m.resultFor(snapshot{c.t.result, true})
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
 	c.loaded = r
@@ -217,7 +185,7 @@ func (f *Follower) Mute() {
 	f.muted = true
 	for t, c := range f.cursors {
 		c.backlog, c.previous = nil, nil
-		t.updateWindow()
+		t.run.followers.updateWindow(t)
 	}
 }
 
@@ -240,7 +208,7 @@ func (r *Run) noticeLocked(key, text string) {
 		if f.noticeTimer == nil {
 			continue
 		}
-		if r.allocExtra().noticed == nil {
+		if r.allocExtraLocked().noticed == nil {
 			r.extra.noticed = map[string]bool{}
 		}
 		r.extra.noticed[key] = true
@@ -312,7 +280,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	case t.worker() != nil:
 		e.Worker, e.WorkerID = t.worker().Info.Name, t.worker().Info.ID
 	}
-	c.enter()
+	c.joinNewestOutput()
 	if c.attempt != t.attempt {
 		if !f.muted {
 			if p := c.nextOfPrevious(); p.Data != nil {
@@ -321,14 +289,14 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 			}
 		}
 		again := c.offset > 0
-		c.attempt, c.offset, c.startTold, c.previous = t.attempt, 0, false, nil
+		c.attempt, c.offset, c.startReturned, c.previous = t.attempt, 0, false, nil
 		if again {
 			e.Type = EventAgain
 			return e, true
 		}
 	}
-	if !c.startTold && (t.state() == tasks.StateRunning || t.state().Final() && t.result.Attempt > 0) {
-		c.startTold = true
+	if !c.startReturned && (t.state() == tasks.StateRunning || t.state().Final() && t.result.Attempt > 0) {
+		c.startReturned = true
 		e.Type = EventStarted
 		return e, true
 	}
@@ -340,7 +308,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	if o := t.currentOutput(); o != nil && c.offset < o.Received && !f.muted && !f.closed {
 		if p := o.After(c.offset); p.Data != nil {
 			c.offset = p.Offset + uint64(len(p.Data))
-			t.updateWindow()
+			t.run.followers.updateWindow(t)
 			return e.withOutput(p), true
 		}
 		c.offset = o.Received
@@ -372,11 +340,11 @@ func (e Event) withOutput(c output.Chunk) Event {
 	return e
 }
 
-// enter moves a cursor that has read no output yet to the attempt that has written the present output
+// joinNewestOutput moves a cursor that has read no output yet to the attempt that has written the present output
 // of the task. This attempt may be over by now.
-func (c *cursor) enter() {
+func (c *cursor) joinNewestOutput() {
 	if o := c.t.output; o != nil && c.attempt < o.N && c.offset == 0 && c.previous == nil {
-		c.attempt, c.startTold = o.N, false
+		c.attempt, c.startReturned = o.N, false
 	}
 }
 
@@ -415,7 +383,7 @@ func (f *Follower) Close() {
 	}
 	ended := 0
 	for t := range f.cursors {
-		t.updateWindow()
+		t.run.followers.updateWindow(t)
 		if t.state().Final() {
 			ended++
 			if !t.durable() {

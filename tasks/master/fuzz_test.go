@@ -296,7 +296,7 @@ func runSession(t *testing.T, b []byte) {
 		time.Sleep(2 * time.Minute) // longer than any timeout here
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		for _, w := range m.workers {
+		for _, w := range m.roster.workers {
 			if !w.missing() {
 				t.Errorf("worker %q is kept", w.Info.Name)
 			}

@@ -6,7 +6,7 @@ func (m *Master) Hold(why string) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
 	m.held, m.sched.Held = why, why != ""
-	for _, w := range m.workers {
+	for _, w := range m.roster.workers {
 		m.sched.Wake(&w.Worker)
 	}
 }
@@ -28,7 +28,7 @@ func (m *Master) Keeps() (open, unfetched int) {
 func (m *Master) Unsettled() (sent, memory int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, w := range m.workers {
+	for _, w := range m.roster.workers {
 		assigned, _ := w.Len()
 		sent += assigned
 	}

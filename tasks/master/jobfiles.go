@@ -17,9 +17,9 @@ type JobFile = jobfiles.File
 // maxJobFiles bounds the files of a job that another takes. The record of that run lists them.
 const maxJobFiles = 100_000
 
-// takeFilesLocked gets the files of an ended job for r, whose tasks know it by id. It releases the lock meanwhile.
-func (r *Run) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
-	m := r.m
+// takeFilesLocked gets the files of an ended job for the run, whose tasks know it by id. It releases the lock meanwhile.
+func (st *start) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
+	m := st.m
 	m.mu.Unlock()
 	files, err := m.cfg.Jobs.Files(ctx, from)
 	slices.SortFunc(files, func(a, b JobFile) int { return strings.Compare(a.Name, b.Name) })
@@ -27,7 +27,7 @@ func (r *Run) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
 	if len(files) > maxJobFiles {
 		err = fmt.Errorf("%w: it has made %d files, and another job takes at most %d", tasks.ErrBadTask, len(files), maxJobFiles)
 	}
-	if err == nil && r.durable {
+	if err == nil && st.run.durable {
 		err = m.syncAll(taken.Contents())
 	}
 
@@ -39,13 +39,13 @@ func (r *Run) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
 		jobfiles.EachContent([]jobfiles.Set{taken}, m.cfg.Contents.Release)
 		return err
 	}
-	r.extra.start.Files = append(r.extra.start.Files, taken)
+	st.Files = append(st.Files, taken)
 	return nil
 }
 
 // offeredSpec returns the spec of t for its worker: with the files of earlier jobs as inputs.
 func (t *task) offeredSpec() ([]byte, error) {
-	rec := t.run.startRecord()
+	rec := t.run.startRecordLocked()
 	if rec == nil || len(rec.Files) == 0 {
 		return t.Spec, nil
 	}

@@ -3,6 +3,7 @@ package master
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -14,8 +15,11 @@ type DuplicateError struct{ Run *Run }
 func (e *DuplicateError) Error() string { return tasks.ErrDuplicate.Error() + ": " + e.Run.id.String() }
 func (e *DuplicateError) Unwrap() error { return tasks.ErrDuplicate }
 
-// keys has the keys of runs, see tasks.Options.Key. Master.mu guards it.
+// keys rejects duplicate submissions, see tasks.Options.Key.
 type keys struct {
+	m *Master // constant
+
+	// guarded by Master.mu
 	runs     map[string]tasks.ID // the newest run of each key
 	ofRun    map[tasks.ID]string
 	claimed  map[claim]bool
@@ -28,34 +32,34 @@ type claim struct {
 	job tasks.ID
 }
 
-// set makes a run that of a key, which may be empty.
-func (k *keys) set(key string, run tasks.ID) {
+// setLocked makes a run that of a key, which may be empty.
+func (k *keys) setLocked(key string, run tasks.ID) {
 	if key != "" {
 		delete(k.ofRun, k.runs[key])
 		k.runs[key], k.ofRun[run] = run, key
 	}
 }
 
-// forget frees the key of a run that was removed.
-func (k *keys) forget(run tasks.ID) {
+// forgetLocked frees the key of a run that was removed.
+func (k *keys) forgetLocked(run tasks.ID) {
 	if key, ok := k.ofRun[run]; ok {
 		delete(k.ofRun, run)
 		delete(k.runs, key)
 	}
 }
 
-// withKey calls submit unless the key in the options belongs to another job that has not ended, or has succeeded. It
+// submit calls submit unless the key in the options belongs to another job that has not ended, or has succeeded. It
 // also rejects a round if its job has got another one meanwhile. Submissions with one key take turns, as do the rounds
 // of one job.
-func (m *Master) withKey(ctx context.Context, o *tasks.Options, submit func() (*Run, error)) (*Run, error) {
+func (k *keys) submit(ctx context.Context, o *tasks.Options, submit func() (*Run, error)) (*Run, error) {
 	if o.Round != nil {
-		release, err := m.claim(ctx, claim{job: o.Round.Job})
+		release, err := k.claim(ctx, claim{job: o.Round.Job})
 		if err != nil {
 			return nil, err
 		}
 		defer release()
 
-		if err := m.checkRound(o.Round); err != nil {
+		if err := k.checkRound(o.Round); err != nil {
 			return nil, err
 		}
 	}
@@ -63,13 +67,13 @@ func (m *Master) withKey(ctx context.Context, o *tasks.Options, submit func() (*
 		return submit()
 	}
 
-	release, err := m.claim(ctx, claim{key: o.Key})
+	release, err := k.claim(ctx, claim{key: o.Key})
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 
-	holder, err := m.keyHolder(o)
+	holder, err := k.holder(o)
 	if err != nil {
 		return nil, err
 	}
@@ -79,37 +83,39 @@ func (m *Master) withKey(ctx context.Context, o *tasks.Options, submit func() (*
 
 	r, err := submit()
 	if err == nil {
-		m.mu.Lock()
-		m.keys.set(o.Key, r.id)
-		m.mu.Unlock()
+		k.m.mu.Lock()
+		k.setLocked(o.Key, r.id)
+		k.m.mu.Unlock()
 	}
 	return r, err
 }
 
 // claim waits until no other submission has a claim, and takes it.
-func (m *Master) claim(ctx context.Context, c claim) (release func(), err error) {
+func (k *keys) claim(ctx context.Context, c claim) (release func(), err error) {
+	m := k.m
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	for m.keys.claimed[c] {
-		if err := m.waitLocked(ctx, &m.keys.released, forever); err != nil {
+	for k.claimed[c] {
+		if err := m.waitLocked(ctx, &k.released, forever); err != nil {
 			return nil, err
 		}
 	}
-	m.keys.claimed[c] = true
+	k.claimed[c] = true
 
 	return func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		delete(m.keys.claimed, c)
-		m.keys.released.ring()
+		delete(k.claimed, c)
+		k.released.ring()
 	}, nil
 }
 
-// keyHolder returns the newest run of the job that keeps a submission from using its key, or nil.
-func (m *Master) keyHolder(o *tasks.Options) (*Run, error) {
+// holder returns the newest run of the job that keeps a submission from using its key, or nil.
+func (k *keys) holder(o *tasks.Options) (*Run, error) {
+	m := k.m
 	m.mu.Lock()
-	newest := m.keys.runs[o.Key]
+	newest := k.runs[o.Key]
 	m.mu.Unlock()
 
 	r, err := m.Run(newest)
@@ -137,4 +143,16 @@ func ignoreUnknown(err error) error {
 		return nil
 	}
 	return err
+}
+
+// checkRound returns an error if another retry of the job was accepted since this one was prepared.
+func (k *keys) checkRound(round *tasks.Round) error {
+	m := k.m
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if len(m.retried.runsOf(round.Job)) == round.Number {
+		return nil
+	}
+	return fmt.Errorf("%w: %s was retried or removed meanwhile; see: scagent status %[2]s", ErrNothingToRepeat, round.Job)
 }

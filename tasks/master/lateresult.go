@@ -19,30 +19,61 @@ type lateOutput struct {
 	link *wire.Link
 }
 
-// lostOn reports whether the node at the other end of l had attempt k of t, which is lost. Any
-// node can guess the ids of tasks, so results of other nodes are ignored.
-func (t *task) lostOn(l *wire.Link, k wire.Key) bool {
-	return t.extra != nil && slices.Contains(t.extra.lost, lostAttempt{k.N, l.Peer().Node})
+// lostAttempt is an attempt whose worker was lost.
+type lostAttempt struct {
+	attempt uint32
+	node    string // id of the worker
 }
 
-// addLateOutput stores the output of a lost attempt. A worker sends at most
-// wire.Window bytes of it.
-func (t *task) addLateOutput(l *wire.Link, k wire.Key, s wire.Stream, b []byte) {
-	if t.state().Final() || !t.lostOn(l, k) {
+// lostAttempts has the lost attempts of a task, whose workers may still send output and results. Master.mu guards it.
+type lostAttempts struct {
+	list []lostAttempt
+	late map[lostAttempt]*lateOutput // the output that they have sent since
+}
+
+// has reports whether the node at the other end of l had attempt k, which is lost. Any
+// node can guess the ids of tasks, so results of other nodes are ignored.
+func (la *lostAttempts) has(l *wire.Link, k wire.Key) bool {
+	return slices.Contains(la.list, lostAttempt{k.N, l.Peer().Node})
+}
+
+// addOutput stores the output of a lost attempt. A worker sends at most wire.Window bytes of it.
+func (la *lostAttempts) addOutput(l *wire.Link, k wire.Key, s wire.Stream, b []byte) {
+	if !la.has(l, k) {
 		return
 	}
+
 	which := lostAttempt{k.N, l.Peer().Node}
-	o := t.extra.late[which]
+	o := la.late[which]
 	if o == nil || o.link != l {
 		o = &lateOutput{Attempt: output.Attempt{N: k.N}, link: l}
-		if t.extra.late == nil {
-			t.extra.late = map[lostAttempt]*lateOutput{}
+		if la.late == nil {
+			la.late = map[lostAttempt]*lateOutput{}
 		}
-		t.extra.late[which] = o
+		la.late[which] = o
 	}
+
 	if o.Received <= wire.Window {
 		o.Add(s, b, true)
 	}
+}
+
+// takeOutput removes and returns the output of a lost attempt. wrote is its full size in bytes, and current is the output
+// that the task has, or nil. It also returns whether the output is complete and no other attempt has written any.
+func (la *lostAttempts) takeOutput(l *wire.Link, k wire.Key, wrote uint64, current *output.Attempt) (o *output.Attempt, complete bool) {
+	which := lostAttempt{k.N, l.Peer().Node}
+	late := la.late[which]
+	delete(la.late, which)
+
+	switch {
+	case current != nil && current.Received > 0 && current.N != k.N:
+		return nil, false
+	case current != nil && current.Received == wrote:
+		return current, true
+	case late != nil && late.link == l && late.Received == wrote:
+		return &late.Attempt, true
+	}
+	return nil, wrote == 0
 }
 
 // handleLate handles the result of a lost attempt. A success ends the task, because another
@@ -51,12 +82,12 @@ func (t *task) addLateOutput(l *wire.Link, k wire.Key, s wire.Stream, b []byte) 
 func (t *task) handleLate(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 	m := t.run.m
 	defer func() { t.ack(l, k, weigh(o)) }()
-	if !t.lostOn(l, k) {
+	if t.extra == nil || !t.extra.lost.has(l, k) {
 		m.cfg.Logger.Printf("[DEBUG] tasks: result of an attempt that the node never had: task=%s attempt=%d node=%s", t.ID, k.N, l.Peer().Node)
 		return
 	}
-	written, complete := t.takeLateOutput(l, k, uint64(o.StdoutBytes+o.StderrBytes))
-	w := m.workers[l.Peer().Node]
+	written, complete := t.extra.lost.takeOutput(l, k, uint64(o.StdoutBytes+o.StderrBytes), t.output)
+	w := m.roster.workers[l.Peer().Node]
 	taken := t.Elsewhere(l.Peer().Node) // another task of the run has gone to w meanwhile
 	if o.Code != tasks.OK || t.run.Options.AtMostOnce() || hasFiles(o) || taken || !complete || t.Step == schedule.Ending {
 		m.cfg.Logger.Printf("[INFO] tasks: late result dropped: task=%s attempt=%d current=%d", t.ID, k.N, t.attempt)
@@ -72,23 +103,6 @@ func (t *task) handleLate(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 	m.sched.Release(&t.Task)
 	t.attempt, t.output, t.extra.resultFrom = k.N, written, w
 	m.sched.SetApart(&t.Task, l.Peer().Node)
-	t.updateWindow()
+	t.run.followers.updateWindow(t)
 	t.end(tasks.StateDone, o)
-}
-
-// takeLateOutput removes and returns the output of a lost attempt. wrote is its full size in bytes.
-// It also returns whether the output is complete and no other attempt has written any.
-func (t *task) takeLateOutput(l *wire.Link, k wire.Key, wrote uint64) (o *output.Attempt, complete bool) {
-	which := lostAttempt{k.N, l.Peer().Node}
-	late := t.extra.late[which]
-	delete(t.extra.late, which)
-	switch {
-	case t.output != nil && t.output.Received > 0 && t.output.N != k.N:
-		return nil, false
-	case t.output != nil && t.output.Received == wrote:
-		return t.output, true
-	case late != nil && late.link == l && late.Received == wrote:
-		return &late.Attempt, true
-	}
-	return nil, wrote == 0
 }

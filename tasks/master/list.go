@@ -36,22 +36,26 @@ func (t *task) moveState(was, is tasks.State) {
 // With states, it only returns tasks in one of these states. The results have no output, values and
 // files; Task returns those.
 func (m *Master) List(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return m.list(&listing{after: after, states: states, limit: limit})
+	l := listing{m: m, after: after, states: states, limit: limit}
+	return l.results()
 }
 
 // Newest is List, but it returns the last limit tasks instead of the first.
 func (m *Master) Newest(after tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return m.list(&listing{after: after, states: states, limit: limit, newest: true})
+	l := listing{m: m, after: after, states: states, limit: limit, newest: true}
+	return l.results()
 }
 
 // Before is Newest for the tasks before the given id (zero: all tasks).
 func (m *Master) Before(before tasks.ID, states []tasks.State, limit int) []tasks.Result {
-	return m.list(&listing{before: before, states: states, limit: limit, newest: true})
+	l := listing{m: m, before: before, states: states, limit: limit, newest: true}
+	return l.results()
 }
 
 // listing is the query of a list. Its cost depends on what it returns, not on how many tasks are in
 // other states.
 type listing struct {
+	m      *Master
 	after  tasks.ID
 	states []tasks.State
 	limit  int
@@ -89,14 +93,15 @@ func sortAndLimit[T any](l *listing, list []T, id func(T) tasks.ID) []T {
 	return list[:min(len(list), l.limit)]
 }
 
-func (m *Master) list(l *listing) []tasks.Result {
+// results returns the tasks that the listing asks for, in order of submission.
+func (l *listing) results() []tasks.Result {
 	if l.limit <= 0 {
 		return nil
 	}
 	// This order misses no task: one that ends after the first list was made is in the second.
-	waiting := m.listWaiting(l)
-	open := m.listInMemory(l)
-	ended := m.listEnded(l)
+	waiting := l.waiting()
+	open := l.inMemory()
+	ended := l.ended()
 	rs := sortAndLimit(l, slices.Concat(ended, open, waiting), func(r *tasks.Result) tasks.ID { return r.ID })
 	if l.newest {
 		slices.Reverse(rs)
@@ -125,12 +130,13 @@ func (m *Master) walkPages(o sortedTasks, each func(*task) bool) {
 	}
 }
 
-// listInMemory lists tasks that have not ended, and others that are not in the journal.
-func (m *Master) listInMemory(l *listing) (rs []*tasks.Result) {
+// inMemory lists tasks that have not ended, and others that are not in the journal.
+func (l *listing) inMemory() (rs []*tasks.Result) {
+	m := l.m
 	waits := map[*schedule.Class]string{}
 	for from := l.from(); len(rs) < l.limit; {
 		m.mu.Lock()
-		ts := m.nextLocked(from, l, min(pageTasks, l.limit-len(rs)))
+		ts := l.nextLocked(from, min(pageTasks, l.limit-len(rs)))
 		m.mu.Unlock()
 		if len(ts) == 0 {
 			break
@@ -144,11 +150,11 @@ func (m *Master) listInMemory(l *listing) (rs []*tasks.Result) {
 }
 
 // nextLocked returns the next n tasks after from that l wants.
-func (m *Master) nextLocked(from tasks.ID, l *listing, n int) []*task {
+func (l *listing) nextLocked(from tasks.ID, n int) []*task {
 	var ts []*task
-	for i := range m.lists {
+	for i := range l.m.lists {
 		had := len(ts)
-		m.lists[i].walk(from, l.newest, func(t *task) bool {
+		l.m.lists[i].walk(from, l.newest, func(t *task) bool {
 			if !l.includes(t.ID) {
 				return false
 			}
@@ -165,8 +171,9 @@ func (m *Master) nextLocked(from tasks.ID, l *listing, n int) []*task {
 	return sortAndLimit(&next, ts, func(t *task) tasks.ID { return t.ID })
 }
 
-// listEnded lists ended tasks in the journal.
-func (m *Master) listEnded(l *listing) (rs []*tasks.Result) {
+// ended lists ended tasks in the journal.
+func (l *listing) ended() (rs []*tasks.Result) {
+	m := l.m
 	s := record.Scanner{Reader: m.cfg.Journal}
 	for _, id := range endedIDs(&s, l) {
 		r, _, err := m.loadTask(id)
@@ -214,4 +221,41 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]string) []snaps
 		}
 	}
 	return all
+}
+
+// waiting lists waiting tasks.
+func (l *listing) waiting() (rs []*tasks.Result) {
+	m := l.m
+	if !l.wants(tasks.StateQueued) {
+		return nil
+	}
+	var blocks []taskBlock
+	m.mu.Lock()
+	for _, b := range m.waitingBatchesLocked() {
+		blocks = append(blocks, b.stored.notLoaded()...)
+	}
+	m.mu.Unlock()
+	slices.SortFunc(blocks, func(a, b taskBlock) int { return a.First.Compare(b.First) })
+	if l.newest {
+		slices.Reverse(blocks)
+	}
+	for _, block := range blocks {
+		for n := range block.Len {
+			if l.newest {
+				n = block.Len - 1 - n
+			}
+			id := block.First.Plus(n)
+			if !l.includes(id) {
+				continue
+			}
+			r, _, err := m.loadTask(id) // after a restart, some tasks of a block may have ended
+			if err == nil && r.State == tasks.StateQueued {
+				rs = append(rs, r)
+			}
+			if err != nil || len(rs) == l.limit {
+				return rs
+			}
+		}
+	}
+	return rs
 }

@@ -21,7 +21,7 @@ func (m *Master) Task(id tasks.ID) (tasks.Result, error) {
 	if t != nil {
 		a := m.snapshots([]*task{t}, nil)[0]
 		if !a.outputOnDisk {
-			return *m.answer(a), nil
+			return *m.resultFor(a), nil
 		}
 	}
 	r, _, err := m.loadTask(id)
@@ -44,7 +44,7 @@ func (m *Master) historyAnswered(r *tasks.Result) {
 // is in neither.
 func (m *Master) Run(id tasks.ID) (*Run, error) {
 	m.mu.Lock()
-	r := m.run(id)
+	r := m.store.run(id)
 	m.mu.Unlock()
 	if r != nil {
 		return r, nil
@@ -69,7 +69,7 @@ func (m *Master) runOf(id tasks.ID) (r *Run, only *tasks.Result, err error) {
 // findLocked looks up an id. For the id of a run, it returns the run and its tasks in memory. For the id of a task, it
 // returns the run and only that task. It releases the lock while it reads the journal.
 func (m *Master) findLocked(id tasks.ID) (*Run, []*task, error) {
-	if r := m.run(id); r != nil {
+	if r := m.store.run(id); r != nil {
 		return r, r.tasksLocked(), nil
 	}
 	if err := m.loadTaskLocked(id); err != nil {
@@ -116,7 +116,7 @@ func (m *Master) loadTask(id tasks.ID) (r *tasks.Result, number uint32, err erro
 		r, _, err = record.DecodeEnd(id, b)
 	default:
 		if r, number, err = record.DecodeStoredEnd(id, b); err == nil {
-			err = m.completeResult(r)
+			err = m.blocks.complete(r)
 		}
 	}
 	if err == nil {
@@ -170,7 +170,7 @@ func (m *Master) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	if err != nil || item == nil || item.endedAt == 0 {
 		return nil, cmp.Or(unknown(err), tasks.ErrUnknown)
 	}
-	b := m.newBatch(id, rec.Target, rec.Options, true)
+	b := m.newBatchLocked(id, rec.Target, rec.Options, true)
 	m.retention.byID[id] = item
 	b.progress = progress{countsOf(totals), totals.Line, totals.StartedAt, totals.FinishedAt}
 	b.sealed, b.count, b.ended = true, uint32(b.counts.Tasks()), uint32(b.counts.Tasks())

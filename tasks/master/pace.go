@@ -14,19 +14,19 @@ type pacing struct {
 	resting int     // places that are free after a pause
 }
 
-// paced reports whether new tasks of r wait for advanceLocked.
-func (r *Run) paced() bool {
-	return r.Options.Pace != nil || r.pending() || r.durable && r.batch != nil && !r.attended
+// pacedLocked reports whether new tasks of r wait for advanceLocked.
+func (r *Run) pacedLocked() bool {
+	return r.Options.Pace != nil || r.pendingLocked() || r.durable && r.batch != nil && !r.attended
 }
 
 // start queues a new task, or leaves that to advanceLocked.
 func (t *task) start() {
-	t.tell()
-	if !t.run.paced() {
+	t.notify()
+	if !t.run.pacedLocked() {
 		t.enqueue(false)
 		return
 	}
-	p := &t.run.allocExtra().pacing
+	p := &t.run.allocExtraLocked().pacing
 	t.backingOff, p.later, p.held = true, append(p.later, t), p.held+1
 	if w := t.bound(); w != nil {
 		w.refs++
@@ -47,7 +47,7 @@ func (t *task) unhold() {
 
 // advanceLocked queues as many held tasks as r allows, or halts it.
 func (r *Run) advanceLocked() {
-	if r.extra == nil || r.pending() || r.haltsLocked() {
+	if r.extra == nil || r.pendingLocked() || r.haltsLocked() {
 		return
 	}
 	p, limit, waiting := &r.extra.pacing, math.MaxInt, 0
@@ -70,7 +70,7 @@ func (r *Run) advanceLocked() {
 // restLocked keeps the place of a task that has ended free for the pause of its run.
 func (r *Run) restLocked(t *task) {
 	if pace := r.Options.Pace; pace != nil && pace.Pause > 0 && t.attempt > 0 {
-		r.allocExtra().resting++
+		r.allocExtraLocked().resting++
 		r.m.after(pace.Pause, func() {
 			r.extra.resting--
 			r.advanceLocked()

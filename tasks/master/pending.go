@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -29,8 +28,12 @@ const (
 	settleTime = 5 * time.Second
 )
 
-// start is the state of a run that is or was pending. Master.mu guards it.
+// start waits for the conditions of a pending run, and then releases its tasks. For a schedule it starts the runs.
 type start struct {
+	m   *Master // constant
+	run *Run    // constant
+
+	// guarded by Master.mu
 	record.Start
 	sub  tasks.Submission // of a batch: its target and options
 	spec []byte           // of sub
@@ -44,11 +47,13 @@ type start struct {
 	ranNow    bell // RunNow has started a run
 }
 
-// pending reports whether the tasks of r must not be queued yet.
-func (r *Run) pending() bool { return r.extra != nil && r.extra.start != nil && r.extra.start.Pending }
+// pendingLocked reports whether the tasks of r must not be queued yet.
+func (r *Run) pendingLocked() bool {
+	return r.extra != nil && r.extra.start != nil && r.extra.start.Pending
+}
 
-// startRecord returns the part of the record of r, or nil.
-func (r *Run) startRecord() *record.Start {
+// startRecordLocked returns the part of the record of r, or nil.
+func (r *Run) startRecordLocked() *record.Start {
 	if r.extra == nil || r.extra.start == nil {
 		return nil
 	}
@@ -59,7 +64,7 @@ func (r *Run) startRecord() *record.Start {
 func (r *Run) loadStartRecord() (record.Start, error) {
 	var rec record.Start
 	r.m.mu.Lock()
-	inMemory := r.startRecord()
+	inMemory := r.startRecordLocked()
 	if inMemory != nil {
 		rec = *inMemory
 	}
@@ -78,14 +83,14 @@ func (r *Run) loadStartRecord() (record.Start, error) {
 // setStartLocked gives a new or restored run its state. rec may be nil.
 func (r *Run) setStartLocked(rec *record.Start, s *tasks.Submission, spec []byte) {
 	if rec != nil {
-		r.allocExtra().start = &start{Start: *rec, sub: *s, spec: spec, end: func() {}}
+		r.allocExtraLocked().start = &start{m: r.m, run: r, Start: *rec, sub: *s, spec: spec, end: func() {}}
 		jobfiles.EachContent(rec.Files, r.m.cfg.Contents.Hold)
 	}
 }
 
 // endStartLocked ends the waiting of a run that has ended, and releases the files of other jobs.
 func (r *Run) endStartLocked() {
-	if r.startRecord() != nil && r.sealed && r.ended == r.count {
+	if r.startRecordLocked() != nil && r.sealed && r.ended == r.count {
 		st := r.extra.start
 		st.end()
 		jobfiles.EachContent(st.Files, r.m.cfg.Contents.Release)
@@ -93,23 +98,24 @@ func (r *Run) endStartLocked() {
 	}
 }
 
-// saveStartLocked writes the record of r. Attempts are written later, and so after it.
-func (r *Run) saveStartLocked() {
+// saveLocked writes the record of the run. Attempts are written later, and so after it.
+func (st *start) saveLocked() {
+	r := st.run
 	switch {
-	case !r.durable || r.m.closed || r.stopped():
+	case !r.durable || st.m.closed || r.stoppedLocked():
 	case r.batch != nil:
-		r.m.cfg.Journal.Write(func(error) {}, r.batch.runRecord())
+		st.m.cfg.Journal.Write(func(error) {}, r.batch.runRecordLocked())
 	default:
-		r.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindRun, ID: r.id, Value: r.encodeSubmission(&r.extra.start.sub, r.extra.start.spec)})
+		st.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindRun, ID: r.id, Value: r.encodeSubmissionLocked(&st.sub, st.spec)})
 	}
 }
 
 // beginLocked queues the tasks of a new or restored run that may start, or starts the goroutine of a pending one.
 func (r *Run) beginLocked() {
 	if r.Options.Pace != nil {
-		r.allocExtra() // a restored run may have no held tasks, and must still halt
+		r.allocExtraLocked() // a restored run may have no held tasks, and must still halt
 	}
-	if !r.pending() {
+	if !r.pendingLocked() {
 		r.advanceLocked()
 		return
 	}
@@ -121,44 +127,44 @@ func (r *Run) beginLocked() {
 		m.mu.Lock()
 		defer m.scheduleAndUnlock()
 		r.endStartLocked() // it may have been cancelled while it was accepted
-		workers, err := r.awaitStartLocked(ctx)
+		workers, err := r.extra.start.awaitLocked(ctx)
 		switch {
-		case m.closed || ctx.Err() != nil || r.stopped(): // the next start continues, or the run was cancelled
+		case m.closed || ctx.Err() != nil || r.stoppedLocked(): // the next start continues, or the run was cancelled
 		case errors.Is(err, tasks.ErrNoMatch) || errors.Is(err, tasks.ErrBadTarget):
-			r.saveStartLocked()
+			r.extra.start.saveLocked()
 			r.tasks[0].failUnscheduled(tasks.NeverReached, err.Error())
 		case err != nil:
 			r.extra.cancelText = tasks.NotStartedPrefix + err.Error()
 			r.cancelLocked(tasks.StopCancel)
 		default:
-			r.releaseLocked(workers)
+			r.extra.start.releaseLocked(workers)
 		}
 	})
 }
 
-// stopped reports whether all tasks of r are to be stopped. They may not have ended yet.
-func (r *Run) stopped() bool {
+// stoppedLocked reports whether all tasks of r are to be stopped. They may not have ended yet.
+func (r *Run) stoppedLocked() bool {
 	if r.batch != nil {
 		return r.sealed && r.ended == r.count || r.batch.stored != nil && r.batch.stored.stopped
 	}
 	return !slices.ContainsFunc(r.tasks, func(t *task) bool { return t.Stop == 0 })
 }
 
-// awaitStartLocked returns when r may start, with the workers of a target that binds tasks. It releases the lock while it
+// awaitLocked returns when the run may start, with the workers of a target that binds tasks. It releases the lock while it
 // waits.
-func (r *Run) awaitStartLocked(ctx context.Context) ([]*schedule.Worker, error) {
-	st := r.extra.start
+func (st *start) awaitLocked(ctx context.Context) ([]*schedule.Worker, error) {
+	r := st.run
 	if when := r.Options.Start; when != nil {
-		if err := r.awaitJobsLocked(ctx, slices.Concat(when.After, when.AfterAny)); err != nil {
+		if err := st.awaitJobsLocked(ctx, slices.Concat(when.After, when.AfterAny)); err != nil {
 			return nil, err
 		}
 		if when.Every != "" {
-			return nil, r.repeatLocked(ctx, when)
+			return nil, st.repeatLocked(ctx, when)
 		}
-		for now := r.m.cfg.Now; now().Before(when.At); {
+		for now := st.m.cfg.Now; now().Before(when.At); {
 			at, _ := calendar.In(when.At, when.Zone) // the text names its zone in any case
 			st.why = []string{"it starts at " + calendar.Format(at)}
-			if err := r.m.waitLocked(ctx, &bell{}, min(when.At.Sub(now()), clockInterval)); err != nil {
+			if err := st.m.waitLocked(ctx, &bell{}, min(when.At.Sub(now()), clockInterval)); err != nil {
 				return nil, err
 			}
 		}
@@ -167,7 +173,7 @@ func (r *Run) awaitStartLocked(ctx context.Context) ([]*schedule.Worker, error) 
 	if r.batch != nil || !bindsTasks(st.sub.Target) || r.tasks[0].Bound != nil || ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	return r.awaitWorkersLocked(ctx)
+	return st.awaitWorkersLocked(ctx)
 }
 
 // bindsTasks reports whether each task of a target is for a certain worker.
@@ -175,34 +181,35 @@ func bindsTasks(t tasks.Target) bool { return !t.One() && t.N == 0 }
 
 // awaitWorkersLocked resolves the target of a pending run. Hosts often start together, so it looks again a moment
 // after a match that it had to wait for. It releases the lock while it waits.
-func (r *Run) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, error) {
-	m, class, s, began := r.m, r.tasks[0].Class, r.extra.start.sub, time.Now()
+func (st *start) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, error) {
+	m, class, s, began := st.m, st.run.tasks[0].Class, st.sub, time.Now()
 	m.sched.Enter(class) // the task may be cancelled meanwhile
 	defer m.sched.Leave(class)
 	s.Options.Unmatched, s.WaitAtMost = false, 0
 	if s.Options.Start == nil { // it has waited since its submission
-		s.WaitAtMost = max(m.cfg.Grace, s.Options.WaitWorkers-time.Since(r.id.Time()))
+		s.WaitAtMost = max(m.cfg.Grace, s.Options.WaitWorkers-time.Since(st.run.id.Time()))
 	}
 	if isOfSchedule(&s.Options) {
 		s.Options.WaitWorkers = max(scheduledWait(&s.Options), m.graceLeftLocked(s.Options.Start.Schedule))
 	}
 
-	sel, err := m.waitForWorkersLocked(ctx, &s, class)
+	sel, err := m.roster.awaitLocked(ctx, &s, class)
 	if err == nil && (s.Options.Start == nil || time.Since(began) > m.cfg.DocumentWait || time.Since(m.resumedAt) < settleTime) {
 		m.waitLocked(ctx, &bell{}, m.cfg.DocumentWait) // the caller checks ctx
-		sel, err = m.waitForWorkersLocked(ctx, &s, class)
+		sel, err = m.roster.awaitLocked(ctx, &s, class)
 	}
 
 	if s.Options.Start != nil {
-		r.extra.start.Selected = schedule.StampOf(time.Now())
-		r.extra.start.Missing = missingRecords(withoutBound(m.missingLocked(&s, class), sel.bound))
+		st.Selected = schedule.StampOf(time.Now())
+		st.Missing = missingRecords(withoutBound(m.roster.missingLocked(&s, class), sel.bound))
 	}
 	return sel.bound, err
 }
 
-// releaseLocked ends the pending of r. If there are workers, each gets a task.
-func (r *Run) releaseLocked(workers []*schedule.Worker) {
-	m, st := r.m, r.extra.start
+// releaseLocked ends the pending of the run. If there are workers, each gets a task.
+func (st *start) releaseLocked(workers []*schedule.Worker) {
+	r := st.run
+	m := st.m
 	for i, w := range workers {
 		if i == 0 {
 			r.tasks[0].Bound = w
@@ -220,10 +227,10 @@ func (r *Run) releaseLocked(workers []*schedule.Worker) {
 				f.watchLocked(t)
 			}
 		}
-		m.addRun(r)
+		m.store.addRun(r)
 	}
 	st.Pending, st.Released = false, schedule.StampOf(time.Now())
-	r.saveStartLocked()
+	st.saveLocked()
 	r.advanceLocked()
 }
 
@@ -240,38 +247,8 @@ func (t *task) pendingReason() string {
 
 // waitingSince returns since when t waits for a worker.
 func (t *task) waitingSince() time.Time {
-	if rec := t.run.startRecord(); rec != nil {
+	if rec := t.run.startRecordLocked(); rec != nil {
 		return max(t.queuedAt, rec.Released).Time()
 	}
 	return t.queuedAt.Time()
-}
-
-// prepareStart checks and completes the Start of options. t is the task, which is empty for a batch.
-func (m *Master) prepareStart(ctx context.Context, o *tasks.Options, t *tasks.Task) error {
-	if o.Start == nil {
-		return checkJobInputs(nil, t)
-	}
-
-	when := *o.Start
-	if o.Round != nil {
-		when.AfterAny = m.withoutRemovedJobs(ctx, when.AfterAny, when.Files)
-	}
-	jobs := slices.Concat(when.After, when.AfterAny)
-	when.Files = slices.DeleteFunc(slices.Clone(jobs), func(id tasks.ID) bool {
-		return !slices.Contains(o.Start.Files, id) && !slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return in.Job == id })
-	})
-	o.Start, o.Unmatched = &when, true
-	if when.Every != "" {
-		when.ExactZone = true
-		if _, err := calendar.Parse(when.Every, when.Zone, time.Now()); err != nil {
-			return fmt.Errorf("%w: every is %.80q; %w", tasks.ErrBadOptions, when.Every, err)
-		}
-		if len(when.Files) > 0 {
-			return fmt.Errorf("%w: a schedule cannot take files of other jobs; send them with it", tasks.ErrBadOptions)
-		}
-	}
-	if err := cmp.Or(checkJobInputs(&when, t), m.checkJobs(ctx, jobs)); err != nil {
-		return err
-	}
-	return m.checkRetryCanStart(ctx, o)
 }

@@ -251,7 +251,7 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	}
 
 	m.mu.Lock()
-	r.batch.flush()
+	r.batch.flushLocked()
 	m.mu.Unlock()
 	m.syncJournal() // the journal has all its blocks then
 
@@ -279,7 +279,7 @@ func (p *retryPlan) repetition() (*Repetition, error) {
 	again.Options = p.options(before)
 	again.Tasks = func(yield func(uint32, tasks.Task) bool) {
 		for _, planned := range p.tasks {
-			t, block, n, err := m.taskInBlock(planned.id)
+			t, block, n, err := m.blocks.task(planned.id)
 			if err == nil && !m.keepsBatch(block.Run) {
 				err = tasks.ErrUnknown
 			}

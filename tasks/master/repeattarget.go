@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/schedule"
 )
 
 // TargetChange has what replaces parts of the target of a job in a retry. Empty fields replace nothing.
@@ -129,7 +128,7 @@ func (p *retryPlan) unboundTarget(t tasks.Target, workers []taskWorker) tasks.Ta
 // moveTasks returns the worker of each task by a changed target. A task stays on its worker if the target has it.
 // Otherwise it moves to a worker of the target that has no task of the job. Without such a worker it leaves the plan.
 func (p *retryPlan) moveTasks(s *tasks.Submission, change *TargetChange, workers []taskWorker) (on []string, err error) {
-	allowed, err := p.job.m.allowedWorkers(*s, change, workers)
+	allowed, err := p.job.m.roster.allowed(*s, change, workers)
 	if err != nil {
 		return nil, err
 	}
@@ -156,60 +155,6 @@ func (p *retryPlan) moveTasks(s *tasks.Submission, change *TargetChange, workers
 	}
 	p.tasks = kept
 	return on, nil
-}
-
-// allowedWorkers returns the ids of the workers that a changed target allows. If the change only excludes workers,
-// these are the present workers of the job without the excluded ones.
-func (m *Master) allowedWorkers(s tasks.Submission, change *TargetChange, present []taskWorker) (ids []string, err error) {
-	s.Target = change.Apply(tasks.Target{Except: s.Target.Except, Force: s.Target.Force})
-	s.Options.Detached = true
-	s.Options.Expect = 0
-	s.Options.ExpectAll = false
-	if err := s.Target.Validate(); err != nil {
-		return nil, err
-	}
-
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	var found []*schedule.Worker
-	if change.selects() {
-		if found, err = m.selectWorkersLocked(&s); err != nil {
-			return nil, err
-		}
-	} else {
-		for _, w := range present {
-			found = append(found, m.knownWorkerLocked(w.id))
-		}
-	}
-
-	for _, w := range found {
-		if !w.Named(s.Target.Except) {
-			ids = append(ids, w.ID)
-		}
-	}
-	return ids, nil
-}
-
-// selectWorkersLocked returns the workers that the target of a submission selects now.
-func (m *Master) selectWorkersLocked(s *tasks.Submission) ([]*schedule.Worker, error) {
-	c, err := m.sched.Class(s, tasks.ID{})
-	if err != nil {
-		return nil, err
-	}
-	m.sched.Enter(c)
-	defer m.sched.Leave(c)
-
-	selected, _, err := m.resolveTargetLocked(s, c)
-	return selected.bound, err
-}
-
-// knownWorkerLocked returns a worker by its id. For one that the master has forgotten, only the id is set.
-func (m *Master) knownWorkerLocked(id string) *schedule.Worker {
-	if w := m.workers[id]; w != nil {
-		return &w.Worker
-	}
-	return &schedule.Worker{ID: id, Info: tasks.Worker{ID: id}}
 }
 
 // String returns the change as the options of the command line.

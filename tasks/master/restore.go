@@ -62,7 +62,7 @@ func (m *Master) restoreLocked() error {
 	}
 	for _, b := range rs.over {
 		b.stopWaitingLocked()
-		b.retainIfEnded()
+		b.retainIfEndedLocked()
 	}
 	m.retention.expire()
 	rs.logRecovered()
@@ -90,7 +90,7 @@ func (rs *restore) removeOrphans() {
 			blocks = append(blocks, b.taskBlock)
 		}
 	}
-	rs.m.removeBlocks(blocks)
+	rs.m.retention.removeBlocks(blocks)
 }
 
 // readOpen decodes all records of a kind that only tasks without an end have, and marks their blocks as active.
@@ -153,7 +153,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 		}
 	}
 	m.ids.Past(id)
-	m.keys.set(rec.Options.Key, id)
+	m.keys.setLocked(rec.Options.Key, id)
 	m.noteCopyLocked(id, rec.Options.Start)
 	if rec.Stored {
 		return rs.restoreBatch(id, rec, size)
@@ -180,7 +180,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 	}
 	m.sched.Enter(c) // keeps the class if all its tasks end here
 	defer m.sched.Leave(c)
-	r.Options = m.latest.shareOptions(&s.Options)
+	r.Options = m.intake.latest.shareOptions(&s.Options)
 	if rec.Pending {
 		rec.Start = &record.Start{Pending: true}
 	}
@@ -192,13 +192,13 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 			if !t.filesGone() {
 				eachFile(t.result.Outputs, m.cfg.Contents.Hold)
 			}
-			if t.result.State != tasks.StateDone && r.allocExtra().inputs == nil {
+			if t.result.State != tasks.StateDone && r.allocExtraLocked().inputs == nil {
 				r.extra.inputs = contents(&s.Task)
 				for _, c := range r.extra.inputs {
 					m.cfg.Contents.Hold(c)
 				}
 			}
-			m.keepEnded(t)
+			m.store.keepEnded(t)
 			if t.result.WorkerID != "" {
 				m.sched.SetApart(&t.Task, t.result.WorkerID)
 			}
@@ -209,11 +209,11 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 		t.Spec = rec.Spec
 		t.describe(&s.Task)
 		if w := rec.Tasks[i].Worker; w != "" {
-			t.Bound = &m.restoredWorkerLocked(w, rec.Tasks[i].Name).Worker
+			t.Bound = &m.roster.restoredLocked(w, rec.Tasks[i].Name).Worker
 		}
 		rs.restoreTask(t)
 	}
-	m.addRun(r)
+	m.store.addRun(r)
 	r.beginLocked()
 	return nil
 }
@@ -223,13 +223,13 @@ func (rs *restore) restoreTask(t *task) {
 	t.Stop = rs.stops[t.ID]
 	a, sent := rs.attempts[t.ID]
 	if sent {
-		t.restoreAttempt(&a)
+		rs.restoreAttempt(t, &a)
 	}
 	switch {
 	case sent && !a.Over:
 	case t.Stop != 0:
 		t.cancel(t.Stop)
-	case !sent && t.run.paced():
+	case !sent && t.run.pacedLocked():
 		t.start()
 	default:
 		t.enqueue(false)
@@ -244,7 +244,7 @@ func (rs *restore) rebuild(id tasks.ID, rec *record.Run, size int) (r *Run, at t
 	if err != nil {
 		return nil, 0, err
 	}
-	r.blocks += blocks(size)
+	r.blocks += recordBlocks(size)
 	m.cfg.Clock.Advance(at)
 	for _, t := range r.tasks {
 		state := t.state()
@@ -278,9 +278,9 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 			return err
 		}
 		if s, err := rec.Submission(); err == nil && slices.ContainsFunc(r.tasks, func(t *task) bool { return t.state() != tasks.StateDone }) {
-			r.allocExtra().inputs = contents(&s.Task)
+			r.allocExtraLocked().inputs = contents(&s.Task)
 		}
-		e = newRetainedItem(r, at)
+		e = newRetainedItemLocked(r, at)
 		if e.endedAt == 0 { // an earlier version only stored wall clock times, which may be wrong
 			e.endedAt = max(1, m.cfg.Clock.Now())
 			m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e))
@@ -340,7 +340,7 @@ func (e *retainedItem) applyTotals(t *record.Totals) {
 }
 
 // restoreAttempt assigns t to the worker of its newest attempt, unless that is over.
-func (t *task) restoreAttempt(a *record.Attempt) {
+func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
 	t.attempt, t.starts, t.retries = a.N, a.Starts, a.Retries
 	if len(a.Past) > 0 {
 		t.allocExtra().past = a.Past
@@ -354,7 +354,7 @@ func (t *task) restoreAttempt(a *record.Attempt) {
 			t.Avoid(id, schedule.Failed)
 		}
 		for _, l := range a.Lost {
-			t.extra.lost = append(t.extra.lost, lostAttempt{l.N, l.Node})
+			t.extra.lost.list = append(t.extra.lost.list, lostAttempt{l.N, l.Node})
 		}
 	}
 	if a.Over {
@@ -363,20 +363,13 @@ func (t *task) restoreAttempt(a *record.Attempt) {
 	if a.Restarting {
 		t.allocExtra().restarting = true
 	}
-	w := t.run.m.restoredWorkerLocked(a.Worker, a.Name)
+	w := rs.m.roster.restoredLocked(a.Worker, a.Name)
 	w.boot = max(w.boot, a.Boot) // an earlier start of the agent cannot have the newest attempt
 	t.Step = schedule.Offered
 	if a.Granted {
 		t.Step = schedule.Granted
 	}
-	t.run.m.sched.Take(&t.Task, &w.Worker)
-}
-
-// restoredWorkerLocked returns the worker of a restored task, which may not be connected yet.
-func (m *Master) restoredWorkerLocked(node, name string) *worker {
-	w := m.worker(node)
-	w.Info.Name = cmp.Or(w.Info.Name, name)
-	return w
+	rs.m.sched.Take(&t.Task, &w.Worker)
 }
 
 // rebuildRun makes a run from its record and the results of its tasks. ended saves reads: it returns
@@ -407,11 +400,11 @@ func (m *Master) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) b
 		}
 		m.setValueLoader(t.result)
 		at = max(at, clock)
-		r.blocks += blocks(len(b))
+		r.blocks += recordBlocks(len(b))
 		t.attempt = t.result.Attempt
 		t.output = output.Of(t.result)
 		r.ended++
-		r.addEnded(t)
+		r.addEndedLocked(t)
 		t.unloadOutput()
 	}
 	return r, at, nil
@@ -433,8 +426,8 @@ func (m *Master) Resume() {
 		}
 	}
 	m.early = nil
-	m.workersChanged.ring()
-	for _, w := range m.workers {
+	m.roster.changed.ring()
+	for _, w := range m.roster.workers {
 		assigned, queued := w.Len()
 		persistent := queued > 0 // no other worker can run bound tasks
 		switch {
@@ -445,7 +438,7 @@ func (m *Master) Resume() {
 			w.dial()
 		}
 	}
-	m.audit = time.AfterFunc(auditInterval, m.auditRepeatedly)
+	m.auditor.timer = time.AfterFunc(auditInterval, m.auditor.run)
 }
 
 // mayHaveAttempts reports whether w may have received any of its attempts.

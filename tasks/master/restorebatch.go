@@ -68,10 +68,10 @@ func (rs *restore) readEnds() {
 // has ended.
 func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	m := rs.m
-	b := m.newBatch(id, rec.Target, rec.Options, true)
+	b := m.newBatchLocked(id, rec.Target, rec.Options, true)
 	b.sealed, b.firstStart, b.limit = true, rec.QueuedAt, max(1, rec.Limit)
 	s := b.stored
-	s.item.bytes, s.item.why, s.item.unfetched = int64(blocks(size))*blockBytes, rec.Why, rec.Unfetched
+	s.item.bytes, s.item.why, s.item.unfetched = int64(recordBlocks(size))*blockBytes, rec.Why, rec.Unfetched
 	for _, r := range rs.blocks {
 		if r.run == id {
 			rs.addBlock(b, r)
@@ -99,13 +99,13 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		rs.over = append(rs.over, b)
 		return nil
 	}
-	m.addRun(b.Run)
+	m.store.addRun(b.Run)
 	b.setStartLocked(rec.Start, &b.common, nil)
 	for i, block := range s.item.blocks {
 		if !rs.blockOf(block.First).active {
 			continue
 		}
-		stored, ended, err := m.readBlock(block.First)
+		stored, ended, err := m.blocks.read(block.First)
 		if err == nil {
 			err = b.enterBlockLocked(i, stored, ended, rs.restoreTask)
 		}
@@ -116,7 +116,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	if rec.Stopped {
 		b.stopWaitingLocked()
 	}
-	b.loadNext()
+	b.loadNextLocked()
 	b.beginLocked()
 	return nil
 }

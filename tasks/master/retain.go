@@ -24,8 +24,8 @@ const unfetchedAge = 7 * 24 * time.Hour
 // blockBytes is the unit in which the size of journal records is counted.
 const blockBytes = 64
 
-// blocks returns the approximate size on disk of a record with n bytes, key included, in blockBytes.
-func blocks(n int) uint32 { return uint32(2 + n/blockBytes) }
+// recordBlocks returns the approximate size on disk of a record with n bytes, key included, in blockBytes.
+func recordBlocks(n int) uint32 { return uint32(2 + n/blockBytes) }
 
 // retention bounds the age, number and size of ended tasks on disk. Its items are the ended runs in
 // the journal, and the ended tasks outside the journal that have files. Master.mu guards it.
@@ -120,8 +120,8 @@ func (e *retainedItem) keepInputs() {
 	}
 }
 
-// newRetainedItem returns the item for r, whose last task ended at a time of Config.Clock.
-func newRetainedItem(r *Run, at time.Duration) *retainedItem {
+// newRetainedItemLocked returns the item for r, whose last task ended at a time of Config.Clock.
+func newRetainedItemLocked(r *Run, at time.Duration) *retainedItem {
 	e := &retainedItem{id: r.id, durable: true, tasks: make([]tasks.ID, 0, len(r.tasks)), endedAt: at, bytes: int64(r.blocks) * blockBytes}
 	if r.extra != nil {
 		e.addInputs(r.tasks[0].ID, r.extra.inputs...)
@@ -150,8 +150,8 @@ func (e *retainedItem) protection(delivered time.Duration) time.Duration {
 	return 0
 }
 
-// retainIfEnded hands r to the retention if it is durable and has ended, unless the retention has it.
-func (r *Run) retainIfEnded() {
+// retainIfEndedLocked hands r to the retention if it is durable and has ended, unless the retention has it.
+func (r *Run) retainIfEndedLocked() {
 	r.endStartLocked()
 	m, b := r.m, r.batch
 	if !r.durable || !r.sealed || r.ended < r.count || b != nil && b.stored.item.endedAt != 0 {
@@ -160,14 +160,14 @@ func (r *Run) retainIfEnded() {
 	var e *retainedItem
 	now := max(1, m.cfg.Clock.Now())
 	if b != nil {
-		b.flush()
+		b.flushLocked()
 		e = b.stored.item
 		e.endedAt, e.hasFailed = now, b.counts.Done < int(b.count)
 		e.bytes += int64(b.blocks) * blockBytes
 		b.lastEnd = cmp.Or(b.lastEnd, schedule.StampOf(time.Now())) // it may have no tasks
-		m.cfg.Journal.Write(func(error) {}, b.runRecord(), r.summaryLocked().record(e))
+		m.cfg.Journal.Write(func(error) {}, b.runRecordLocked(), r.summaryLocked().record(e))
 	} else {
-		e = newRetainedItem(r, now)
+		e = newRetainedItemLocked(r, now)
 		if r.count > 1 || int64(r.blocks)*blockBytes > maxEndsBytes { // lists would have to read several results or a large one
 			m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e)) // after an error, lists read the results
 		}
@@ -180,7 +180,7 @@ func (r *Run) retainIfEnded() {
 }
 
 // keepFiles keeps the files that t, which has ended, has made, and those that it needs when it is run again.
-func (t *task) keepFiles() {
+func (s *retention) keepFiles(t *task) {
 	var inputs []*tasks.Content
 	if t.extra != nil && t.result.State != tasks.StateDone {
 		inputs, t.extra.contents = t.extra.contents, nil
@@ -191,17 +191,16 @@ func (t *task) keepFiles() {
 		b.stored.item.addInputs(t.ID, inputs...)
 		return
 	}
-	if len(inputs) > 0 && t.run.allocExtra().inputs == nil { // all tasks of the run have the same
+	if len(inputs) > 0 && t.run.allocExtraLocked().inputs == nil { // all tasks of the run have the same
 		t.run.extra.inputs, inputs = inputs, nil
 	}
 	for _, c := range inputs {
-		t.run.m.cfg.Contents.Release(c)
+		s.cfg.Contents.Release(c)
 	}
 }
 
-// retainFiles hands the files of t, which has ended outside the journal, to the retention.
-func (t *task) retainFiles() {
-	s := &t.run.m.retention
+// addFilesOf adds the files of t, which has ended outside the journal.
+func (s *retention) addFilesOf(t *task) {
 	e := &retainedItem{id: t.ID, endedAt: s.cfg.Clock.Now(), protectedUntil: forever}
 	e.hasFailed = t.state() != tasks.StateDone
 	e.addOutputs(t.ID, t.result.Outputs)
@@ -269,7 +268,7 @@ func (s *retention) expire() {
 		}
 	}
 	all := func(e *retainedItem) bool { return e != s.newest }
-	maxRecordBytes := s.m.maxRecordBytes()
+	maxRecordBytes := s.m.retention.maxRecordBytes()
 	for s.tasks > s.cfg.MaxRetained || s.bytes > s.cfg.RetainBytes || s.recordBytes > maxRecordBytes {
 		first, then := &s.good, &s.failed
 		if s.failed.tasks > s.cfg.MaxRetained/2 || s.failed.bytes > s.cfg.RetainBytes/2 || s.failed.recordBytes > maxRecordBytes/2 {
@@ -330,8 +329,8 @@ func (s *retention) remove(e *retainedItem) {
 	if s.newest == e {
 		s.newest = nil
 	}
-	s.m.forgetItem(e)
-	s.m.keys.forget(e.id)
+	s.m.store.forgetItem(e)
+	s.m.keys.forgetLocked(e.id)
 	e.eachFile(s.cfg.Contents.Discard)
 	if !e.durable {
 		return
@@ -347,7 +346,7 @@ func (s *retention) remove(e *retainedItem) {
 		}
 	}
 	s.cfg.Journal.Write(func(error) {}, gone...) // after an error the next start finds and removes them
-	s.m.removeBlocks(e.blocks)
+	s.m.retention.removeBlocks(e.blocks)
 }
 
 // removeFiles removes the files that one task of an item made. It does nothing if there are none.
@@ -419,4 +418,36 @@ func (m *Master) SetRetain(age time.Duration, tasks int, bytes int64) {
 	defer m.mu.Unlock()
 	m.cfg.Retain, m.cfg.MaxRetained, m.cfg.RetainBytes = age, tasks, bytes
 	m.retention.expire()
+}
+
+// removeBlocks removes blocks and the ends of their tasks from the journal.
+func (s *retention) removeBlocks(blocks []taskBlock) {
+	m := s.m
+	if m.closed || len(blocks) == 0 { // the next start removes them
+		return
+	}
+	m.wg.Go(func() {
+		for _, b := range blocks {
+			gone := []journal.Record{{Kind: record.KindBlock, ID: b.First}}
+			for n := range b.Len {
+				gone = record.AppendEndRemoval(gone, b.First.Plus(n))
+				gone = append(gone, journal.Record{Kind: record.KindFiles, ID: b.First.Plus(n)})
+			}
+			done := make(chan struct{})
+			s.cfg.Journal.Write(func(error) { close(done) }, gone...)
+			select {
+			case <-done:
+			case <-m.ctx.Done(): // the next start removes the rest
+				return
+			}
+		}
+	})
+}
+
+// maxRecordBytes returns how many bytes the records of ended tasks may have.
+func (s *retention) maxRecordBytes() int64 {
+	if j, measured := s.cfg.Journal.(measuredJournal); measured {
+		return j.MaxRetainedBytes()
+	}
+	return math.MaxInt64
 }

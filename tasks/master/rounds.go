@@ -2,7 +2,6 @@ package master
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -44,17 +43,6 @@ func (m *Master) retryOf(run tasks.ID) tasks.ID {
 	return m.retried.retryOf(run)
 }
 
-// checkRound returns an error if another retry of the job was accepted since this one was prepared.
-func (m *Master) checkRound(round *tasks.Round) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	if len(m.retried.runsOf(round.Job)) == round.Number {
-		return nil
-	}
-	return fmt.Errorf("%w: %s was retried or removed meanwhile; see: scagent status %[2]s", ErrNothingToRepeat, round.Job)
-}
-
 // acceptRoundLocked adds a new run to its job if it is a round. If that job is the last run of a schedule, the schedule
 // waits for its result once more.
 func (m *Master) acceptRoundLocked(r *Run) {
@@ -64,11 +52,11 @@ func (m *Master) acceptRoundLocked(r *Run) {
 	}
 	m.addRoundLocked(r.id, round)
 
-	s := m.run(round.Schedule)
-	if s != nil && s.pending() && s.extra.start.LastRun == round.Job {
+	s := m.store.run(round.Schedule)
+	if s != nil && s.pendingLocked() && s.extra.start.LastRun == round.Job {
 		s.extra.start.LastResult = ""
 		s.extra.start.ranNow.ring()
-		s.saveStartLocked()
+		s.extra.start.saveLocked()
 	}
 }
 
@@ -105,7 +93,7 @@ func (m *Master) isOpenLocked(run tasks.ID) bool {
 	if item := m.retention.byID[run]; item != nil {
 		return item.endedAt == 0
 	}
-	r := m.run(run)
+	r := m.store.run(run)
 	return r != nil && r.ended < r.count
 }
 

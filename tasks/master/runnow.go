@@ -59,48 +59,49 @@ func (r *Run) RunNow(ctx context.Context, changes Changes) (*Run, error) {
 		return nil, ErrNoSchedule
 	}
 	st := r.extra.start
-	if err := r.awaitTimesLocked(ctx); err != nil {
+	if err := st.awaitTimesLocked(ctx); err != nil {
 		return nil, err
 	}
 
-	if err := r.takeTurnLocked(ctx); err != nil {
+	if err := st.takeTurnLocked(ctx); err != nil {
 		return nil, err
 	}
-	defer st.endTurn()
+	defer st.endTurnLocked()
 
 	// The result of the last run is reported before the new run replaces it.
-	if st.awaitsResult() {
-		r.checkLastRunLocked(ctx, m.cfg.Now())
+	if st.awaitsResultLocked() {
+		st.checkLastRunLocked(ctx, m.cfg.Now())
 	}
 	switch {
 	case !r.isActiveScheduleLocked(): // it was cancelled meanwhile
 		return nil, ErrNoSchedule
-	case st.awaitsResult():
+	case st.awaitsResultLocked():
 		return nil, fmt.Errorf("%w: its last run has not ended; wait for it, or stop it: scagent cancel %s", ErrNotNow, st.LastRun.Short())
 	}
 
-	run, err := r.submitCopyLocked(ctx, time.Time{}, changes)
-	r.describeLocked()
+	run, err := st.submitCopyLocked(ctx, time.Time{}, changes)
+	st.describeLocked()
 	st.ranNow.ring()
 	return run, err
 }
 
-func (r *Run) isActiveScheduleLocked() bool { return r.Every() != "" && r.pending() && !r.stopped() }
+func (r *Run) isActiveScheduleLocked() bool {
+	return r.Every() != "" && r.pendingLocked() && !r.stoppedLocked()
+}
 
 // awaitTimesLocked returns when the goroutine of a schedule has begun to keep its times. That takes a moment after a
 // submission or a restart. The error is ErrNotNow if the schedule waits for another job. It releases the lock while it waits.
-func (r *Run) awaitTimesLocked(ctx context.Context) error {
+func (st *start) awaitTimesLocked(ctx context.Context) error {
 	const pollInterval = 10 * time.Millisecond
 
-	st := r.extra.start
 	for st.times == nil {
-		if !r.isActiveScheduleLocked() {
+		if !st.run.isActiveScheduleLocked() {
 			return ErrNoSchedule
 		}
 		if why := cmp.Or(st.why...); why != "" {
 			return fmt.Errorf("%w: %s; try again when that job has ended", ErrNotNow, why)
 		}
-		if err := r.m.waitLocked(ctx, &bell{}, pollInterval); err != nil {
+		if err := st.m.waitLocked(ctx, &bell{}, pollInterval); err != nil {
 			return err
 		}
 	}

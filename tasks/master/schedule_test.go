@@ -216,7 +216,7 @@ func TestCreditIsBoundedByBytes(t *testing.T) {
 			runs = append(runs, b.submit(tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Argv: big}, Options: tasks.DefaultOptions()}))
 			b.m.mu.Lock()
 			offered := 0
-			for t := range b.m.workers[b.workers["w1"].id].Tasks() {
+			for t := range b.m.roster.workers[b.workers["w1"].id].Tasks() {
 				offered += len(t.Spec)
 			}
 			b.m.mu.Unlock()

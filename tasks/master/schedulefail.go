@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/schedule"
 )
 
 // A schedule leaves out its times while its last run has not ended. So a run of a schedule does not wait days for a
@@ -47,25 +46,6 @@ func (m *Master) graceLeftLocked(id tasks.ID) time.Duration {
 	return max(0, m.cfg.Grace-time.Since(m.resumedAt))
 }
 
-// missesItsTime reports whether t belongs to a run of a schedule, and has waited long enough for a worker that matches.
-// Held tasks count too: otherwise a run with -j 1 would lose only one task in each audit.
-func (t *task) missesItsTime() bool {
-	r := t.run
-	waits := t.Queued() || t.isHeld() && t.Step != schedule.Ending
-	if !isOfSchedule(r.Options) || r.pending() || !waits || t.Bound != nil {
-		return false
-	}
-
-	since, wait := t.waitingSince(), scheduledWait(r.Options)
-	if lost := t.Class.LostMatch; !lost.Before(since) { // the worker is away, and WaitWorkers is for a first one
-		since = lost
-		wait = max(wait, cmp.Or(r.Options.GiveUp, tasks.DefaultGiveUp))
-	}
-
-	overdue := time.Since(since) > wait && r.m.graceLeftLocked(r.Options.Start.Schedule) == 0
-	return overdue && !r.m.sched.HasWorker(&t.Task, schedule.Refused, nil)
-}
-
 // firstFailure describes the first task of a run that has ended without success. target is that of the run.
 func (m *Master) firstFailure(run tasks.ID, target tasks.Target) Failure {
 	_, results, _ := m.Overview(run) // a run that was removed meanwhile has no results
@@ -81,27 +61,10 @@ func (m *Master) firstFailure(run tasks.ID, target tasks.Target) Failure {
 	}
 
 	names := target.On
-	what, _, _, err := m.taskInBlock(first.ID) // only the tasks of a batch are in blocks
+	what, _, _, err := m.blocks.task(first.ID) // only the tasks of a batch are in blocks
 	if err == nil && what.Origin != nil && what.Origin.On != "" {
 		names = []string{what.Origin.On}
 	}
-	failure.Host = strings.Join(m.unusable(names), ",")
+	failure.Host = strings.Join(m.roster.unusable(names), ",")
 	return failure
-}
-
-// unusable returns the names for which no worker accepts tasks. If there is a worker for each name, it returns all.
-func (m *Master) unusable(names []string) []string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	workers := m.listedLocked()
-	lacking := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return slices.ContainsFunc(workers, func(w *schedule.Worker) bool {
-			return w.Named([]string{name}) && w.Info.Available && !w.Draining
-		})
-	})
-	if len(lacking) == 0 {
-		return names
-	}
-	return lacking
 }

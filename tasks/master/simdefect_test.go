@@ -63,7 +63,7 @@ func (w *world) checkIdleWorkers() {
 func (w *world) checkIdleWorker(m *Master, i int, sw *simWorker, seen map[pair]time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	to := m.workers[sw.id]
+	to := m.roster.workers[sw.id]
 	if to == nil {
 		return
 	}

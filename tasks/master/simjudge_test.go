@@ -205,7 +205,7 @@ func (w *world) checkLeftovers() {
 		m := s.m
 		m.mu.Lock()
 		m.checkLeftoversLocked(w)
-		for _, sw := range m.workers {
+		for _, sw := range m.roster.workers {
 			if sw.refs != 0 || sw.dialling {
 				w.wrong("master %s: worker %s is pinned %d times, dialling %t", s.name, sw.Info.Name, sw.refs, sw.dialling)
 			}

@@ -117,7 +117,7 @@ func (s *store) forget(t *task) {
 	s.lists[listOf(t.state())].Delete(t)
 	delete(s.tasks, t.ID)
 	t.run.inMemory--
-	t.run.forgetIfEnded()
+	t.run.forgetIfEndedLocked()
 }
 
 // weight returns the memory that t, which has ended, takes.

@@ -51,8 +51,8 @@ type storedTasks struct {
 	stopped bool // the waiting tasks were cancelled
 }
 
-// newStored returns the storedTasks of a run.
-func (m *Master) newStored(run tasks.ID) *storedTasks {
+// newStoredLocked returns the storedTasks of a run.
+func (m *Master) newStoredLocked(run tasks.ID) *storedTasks {
 	s := &storedTasks{item: &retainedItem{id: run, blocks: []taskBlock{}, durable: true, protectedUntil: forever}}
 	m.retention.byID[run] = s.item
 	return s
@@ -67,15 +67,15 @@ func (s *storedTasks) full(spec []byte) bool {
 	return n == 0 || n == blockTasks || s.bytes+len(spec) > blockSpecs || n >= leastBlock && n == s.written
 }
 
-// store adds a task to the last block, and returns its id.
-func (b *Batch) store(index uint32, t *tasks.Task, spec []byte, needs []string) tasks.ID {
+// storeLocked adds a task to the last block, and returns its id.
+func (b *Batch) storeLocked(index uint32, t *tasks.Task, spec []byte, needs []string) tasks.ID {
 	s := b.stored
 	if s.full(spec) {
-		b.flush()
+		b.flushLocked()
 		s.last, s.bytes, s.written = record.Block{Run: b.id, Name: b.Options.Name, QueuedAt: schedule.StampOf(time.Now())}, 0, 0
 		s.item.blocks = append(s.item.blocks, taskBlock{Span: record.Span{First: b.m.ids.Take(blockTasks)}, loaded: !b.Options.Detached})
 		if !b.Options.Detached {
-			b.m.after(flushInterval, b.flush)
+			b.m.after(flushInterval, b.flushLocked)
 		}
 	}
 	r, block := &s.last, s.lastBlock()
@@ -105,12 +105,12 @@ func (s *storedTasks) unwritten() []journal.Record {
 	}
 	s.written = len(s.last.Specs)
 	value := s.last.Encode()
-	s.item.bytes += int64(blocks(len(value))) * blockBytes
+	s.item.bytes += int64(recordBlocks(len(value))) * blockBytes
 	return []journal.Record{{Kind: record.KindBlock, ID: s.lastBlock().First, Value: value}}
 }
 
-// flush writes the tasks of the last block, and the ends that were left for later.
-func (b *Batch) flush() {
+// flushLocked writes the tasks of the last block, and the ends that were left for later.
+func (b *Batch) flushLocked() {
 	rs, inputs := append(b.stored.unwritten(), b.stored.later...), b.stored.inputs
 	b.stored.later, b.stored.inputs = nil, nil
 	if len(rs) > 0 {
@@ -122,24 +122,24 @@ func (b *Batch) flush() {
 	}
 }
 
-// recordLater writes the end of a task of an attended batch within a second. The client that sees the end before has the
+// recordLaterLocked writes the end of a task of an attended batch within a second. The client that sees the end before has the
 // result itself.
-func (b *Batch) recordLater(t *task, r *tasks.Result, rs []journal.Record) {
+func (b *Batch) recordLaterLocked(t *task, r *tasks.Result, rs []journal.Record) {
 	s := b.stored
 	if t.extra != nil && r.State == tasks.StateDone { // keepFiles keeps those of other tasks
 		s.inputs, t.extra.contents = append(s.inputs, t.extra.contents...), nil
 	}
 	if len(s.later) == 0 {
-		b.m.after(flushInterval, b.flush)
+		b.m.after(flushInterval, b.flushLocked)
 	}
 	s.later = append(s.later, rs...)
 	if len(s.later) >= blockTasks {
-		b.flush()
+		b.flushLocked()
 	}
 }
 
-// endRecords returns the records that the journal gets when a task of the batch ends.
-func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
+// endRecordsLocked returns the records that the journal gets when a task of the batch ends.
+func (b *Batch) endRecordsLocked(t *task, r *tasks.Result) []journal.Record {
 	if b.attended && r.State == tasks.StateDone && int64(b.blocks)*blockBytes > b.m.cfg.RetainBytes/2 {
 		r = output.Strip(r) // the client has it, and a run that goes on must not fill the disk
 		r.Outputs = nil
@@ -148,7 +148,7 @@ func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
 	b.stored.ends++
 	if item := b.stored.item; b.Options.Detached && len(r.Outputs) > 0 && !item.unfetched {
 		item.unfetched = true
-		rs = append(rs, b.runRecord())
+		rs = append(rs, b.runRecordLocked())
 	}
 	var kept retainedItem
 	kept.addOutputs(t.ID, r.Outputs)
@@ -161,11 +161,11 @@ func (b *Batch) endRecords(t *task, r *tasks.Result) []journal.Record {
 	return rs
 }
 
-// runRecord returns the record of a durable batch.
-func (b *Batch) runRecord() journal.Record {
+// runRecordLocked returns the record of a durable batch.
+func (b *Batch) runRecordLocked() journal.Record {
 	return journal.Record{Kind: record.KindRun, ID: b.id, Value: (&record.Run{
 		Target: b.common.Target, Options: b.common.Options, QueuedAt: schedule.StampOf(b.id.Time()),
-		Start: b.startRecord(), Stored: true, Limit: b.limit, Complete: b.sealed && !b.interrupted, Stopped: b.stored.stopped, Why: b.stored.item.why,
+		Start: b.startRecordLocked(), Stored: true, Limit: b.limit, Complete: b.sealed && !b.interrupted, Stopped: b.stored.stopped, Why: b.stored.item.why,
 		Unfetched: b.stored.item.unfetched,
 	}).Encode(record.StoredVersion)}
 }
@@ -180,13 +180,13 @@ func (b *Batch) addDetachedLocked(index int64, t *tasks.Task, spec []byte, needs
 	}
 	if s := b.stored; s.full(spec) {
 		if rs := s.unwritten(); rs != nil {
-			err = b.m.tryLocked(rs...)
+			err = b.m.room.storeLocked(rs...)
 		}
 	}
 	if err != nil {
 		return id, fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
 	}
-	id = b.store(uint32(index), t, spec, needs)
+	id = b.storeLocked(uint32(index), t, spec, needs)
 	b.count++
 	b.stored.waiting++
 	if b.line == "" {
@@ -198,7 +198,7 @@ func (b *Batch) addDetachedLocked(index int64, t *tasks.Task, spec []byte, needs
 // Commit seals the batch. If it is detached, its tasks start as soon as all of them are on disk. After an error, none of
 // them is left. The error is a *DuplicateError if its key belongs to another run.
 func (b *Batch) Commit() error {
-	_, err := b.m.withKey(b.m.ctx, b.Options, func() (*Run, error) { return b.Run, b.commit() })
+	_, err := b.m.keys.submit(b.m.ctx, b.Options, func() (*Run, error) { return b.Run, b.commit() })
 	if errors.Is(err, tasks.ErrDuplicate) || errors.Is(err, ErrNothingToRepeat) {
 		b.Cancel(tasks.StopCancel)
 	}
@@ -210,9 +210,9 @@ func (b *Batch) commit() error {
 	err := b.syncInputs()
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
-	if b.uncommitted() {
+	if b.uncommittedLocked() {
 		if err == nil {
-			err = m.tryLocked(append(b.stored.unwritten(), b.runRecord())...)
+			err = m.room.storeLocked(append(b.stored.unwritten(), b.runRecordLocked())...)
 		}
 		if err != nil {
 			b.discardLocked()
@@ -223,12 +223,12 @@ func (b *Batch) commit() error {
 		m.mu.Lock()
 		b.counts.Queued += b.stored.waiting
 		m.waiting += b.stored.waiting
-		m.addRun(b.Run)
+		m.store.addRun(b.Run)
 		m.acceptRoundLocked(b.Run)
 		defer b.beginLocked()
 	}
 	b.sealLocked()
-	b.loadNext()
+	b.loadNextLocked()
 	return nil
 }
 
@@ -239,7 +239,7 @@ const maxSyncs = 16
 func (b *Batch) syncInputs() error {
 	inputs := map[string]*tasks.Content{}
 	b.m.mu.Lock()
-	if b.uncommitted() {
+	if b.uncommittedLocked() {
 		for _, block := range b.stored.item.blocks {
 			for i := range block.inputs {
 				inputs[block.inputs[i].Blob] = &block.inputs[i]
@@ -262,14 +262,14 @@ func (m *Master) syncAll(cs []*tasks.Content) error {
 	return cmp.Or(g.Wait(), m.ctx.Err())
 }
 
-// uncommitted reports whether b is detached, and can still be discarded.
-func (b *Batch) uncommitted() bool {
+// uncommittedLocked reports whether b is detached, and can still be discarded.
+func (b *Batch) uncommittedLocked() bool {
 	return b.stored != nil && b.Options.Detached && !b.sealed
 }
 
 // stopLocked seals the batch, and cancels the waiting tasks. It returns how many.
 func (b *Batch) stopLocked() int {
-	if b.uncommitted() {
+	if b.uncommittedLocked() {
 		b.discardLocked()
 		return int(b.count)
 	}
@@ -286,30 +286,7 @@ func (b *Batch) discardLocked() {
 	item.keepInputs()
 	item.eachFile(b.m.cfg.Contents.Release) // no task has run, so these are the inputs
 	delete(b.m.retention.byID, b.id)
-	b.m.removeBlocks(item.blocks)
-}
-
-// removeBlocks removes blocks and the ends of their tasks from the journal.
-func (m *Master) removeBlocks(blocks []taskBlock) {
-	if m.closed || len(blocks) == 0 { // the next start removes them
-		return
-	}
-	m.wg.Go(func() {
-		for _, b := range blocks {
-			gone := []journal.Record{{Kind: record.KindBlock, ID: b.First}}
-			for n := range b.Len {
-				gone = record.AppendEndRemoval(gone, b.First.Plus(n))
-				gone = append(gone, journal.Record{Kind: record.KindFiles, ID: b.First.Plus(n)})
-			}
-			done := make(chan struct{})
-			m.cfg.Journal.Write(func(error) { close(done) }, gone...)
-			select {
-			case <-done:
-			case <-m.ctx.Done(): // the next start removes the rest
-				return
-			}
-		}
-	})
+	b.m.retention.removeBlocks(item.blocks)
 }
 
 // spansOf returns the ranges of ids that blocks have.

@@ -15,7 +15,7 @@ func (b *Batch) addCommitted() {
 		return
 	}
 	for id := range eachID(b.stored.item.blocks) {
-		what, rec, n, err := b.m.taskInBlock(id)
+		what, rec, n, err := b.m.blocks.task(id)
 		if err != nil {
 			continue // the checker reports that the task is unknown
 		}
@@ -27,8 +27,8 @@ func (b *Batch) addCommitted() {
 // neverStarted is the outcome of tasks that were cancelled before they started.
 var neverStarted = tasks.Outcome{Code: tasks.Cancelled, Text: "cancelled before it started"}
 
-// addStopped adds to the history that waiting tasks were cancelled.
-func (b *Batch) addStopped(blocks []taskBlock) {
+// addStoppedLocked adds to the history that waiting tasks were cancelled.
+func (b *Batch) addStoppedLocked(blocks []taskBlock) {
 	h := b.m.cfg.History
 	if !h.On() {
 		return

@@ -138,7 +138,7 @@ func (r *Run) summaryLocked() Summary {
 			s.Waits = t.waitReason(nil)
 		}
 	} else if left := s.Running; left > 0 {
-		for t := range r.tasksIn(r.m.lists[1]) {
+		for t := range r.tasksInLocked(r.m.lists[1]) {
 			if left--; !t.stopping() || left == 0 {
 				s.Stopping = t.stopping()
 				break
@@ -308,7 +308,7 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 	s := r.summarize()
 	if s.Waits != "" {
 		m.mu.Lock()
-		if t := r.queuedLocked(); t != nil && !r.pending() {
+		if t := r.queuedLocked(); t != nil && !r.pendingLocked() {
 			s.Waits += t.slotsHeldBy()
 		}
 		m.mu.Unlock()
@@ -333,7 +333,7 @@ func (r *Run) overviewTasks(all bool) (rs []tasks.Result) {
 	if all || r.batch == nil {
 		ts = r.tasksLocked()
 	} else {
-		ts = r.byIndex(m.lists[1:])
+		ts = r.byIndexLocked(m.lists[1:])
 	}
 	m.mu.Unlock()
 	for _, a := range m.snapshots(ts, map[*schedule.Class]string{}) {

@@ -8,8 +8,8 @@ import (
 // unansweredText ends the reason of a pending run until the first question about a job has an answer or has failed.
 const unansweredText = ", whose agent has not answered yet"
 
-// awaitsFirstAnswer reports whether r does not know yet why it waits for a job.
-func (r *Run) awaitsFirstAnswer() bool {
+// awaitsFirstAnswerLocked reports whether r does not know yet why it waits for a job.
+func (r *Run) awaitsFirstAnswerLocked() bool {
 	isUnanswered := func(why string) bool { return strings.HasSuffix(why, unansweredText) }
-	return r.pending() && r.ended == 0 && slices.ContainsFunc(r.extra.start.why, isUnanswered)
+	return r.pendingLocked() && r.ended == 0 && slices.ContainsFunc(r.extra.start.why, isUnanswered)
 }

@@ -21,10 +21,10 @@ const (
 	leastLoaded = 2000   // tasks in memory that each of them may have
 )
 
-// loadNext brings the next block into memory if the batch has few tasks there.
-func (b *Batch) loadNext() {
+// loadNextLocked brings the next block into memory if the batch has few tasks there.
+func (b *Batch) loadNextLocked() {
 	s := b.stored
-	if s == nil || s.waiting == 0 || s.loading || b.m.closed || b.uncommitted() || int(b.count-b.ended)-s.waiting >= max(leastLoaded, loadedTasks/len(b.m.runs)) {
+	if s == nil || s.waiting == 0 || s.loading || b.m.closed || b.uncommittedLocked() || int(b.count-b.ended)-s.waiting >= max(leastLoaded, loadedTasks/len(b.m.runs)) {
 		return
 	}
 	s.loading = true
@@ -36,10 +36,10 @@ func (b *Batch) loadNext() {
 		s.loading = false
 		if err != nil {
 			b.m.cfg.Logger.Printf("[ERR] tasks: waiting tasks cannot be read, and are tried again: run=%s err=%q", b.id, err)
-			b.m.after(roomInterval, b.loadNext)
+			b.m.after(roomInterval, b.loadNextLocked)
 			return
 		}
-		b.loadNext()
+		b.loadNextLocked()
 	})
 }
 
@@ -47,14 +47,14 @@ func (b *Batch) loadNext() {
 func (b *Batch) loadLocked(i int) error {
 	first := b.stored.item.blocks[i].First
 	b.m.mu.Unlock()
-	rec, ended, err := b.m.readBlock(first)
+	rec, ended, err := b.m.blocks.read(first)
 	b.m.mu.Lock()
 	if err != nil {
 		return err
 	}
-	defer b.m.schedule()
+	defer b.m.scheduleLocked()
 	err = b.enterBlockLocked(i, rec, ended, (*task).start)
-	slices.SortFunc(b.allocExtra().later, compareTasks) // loadTaskLocked may have loaded a later block
+	slices.SortFunc(b.allocExtraLocked().later, compareTasks) // loadTaskLocked may have loaded a later block
 	b.advanceLocked()
 	return err
 }
@@ -79,15 +79,6 @@ func (m *Master) waitingBatchesLocked() (batches []*Batch) {
 		}
 	}
 	return batches
-}
-
-// readBlock reads a block from the journal, and finds out which of its tasks have ended.
-func (m *Master) readBlock(first tasks.ID) (rec *record.Block, ended map[tasks.ID]bool, err error) {
-	if rec, err = record.Read[record.Block](m.cfg.Journal, record.KindBlock, first); err != nil {
-		return nil, nil, err
-	}
-	ended, err = record.Ended(m.cfg.Journal, record.Span{First: first, Len: len(rec.Specs)})
-	return rec, ended, err
 }
 
 // enterBlockLocked makes tasks of a block. start queues a task, or continues it.
@@ -134,16 +125,16 @@ func (b *Batch) stopWaitingLocked() int {
 		return 0
 	}
 	n := s.waiting
-	s.stopped, s.waiting, s.item.why = true, 0, cmp.Or(s.item.why, b.allocExtra().cancelText)
+	s.stopped, s.waiting, s.item.why = true, 0, cmp.Or(s.item.why, b.allocExtraLocked().cancelText)
 	b.m.waiting -= n
 	b.counts.Queued -= n
 	b.counts.Cancelled += n
 	b.lastEnd = schedule.StampOf(time.Now())
 	b.ended += uint32(n)
 	never := s.notLoaded()
-	b.addStopped(never)
+	b.addStoppedLocked(never)
 	s.item.keepInputs()
-	b.m.cfg.Journal.Write(func(error) {}, b.runRecord())
+	b.m.cfg.Journal.Write(func(error) {}, b.runRecordLocked())
 	for f := range b.followers {
 		if f.all {
 			f.past.blocks = append(f.past.blocks, never...)
@@ -151,62 +142,16 @@ func (b *Batch) stopWaitingLocked() int {
 		}
 	}
 	b.taskEnded.ring()
-	b.retainIfEnded()
-	b.forgetIfEnded()
+	b.retainIfEndedLocked()
+	b.forgetIfEndedLocked()
 	return n
-}
-
-// blockOf returns the block that has a task, and the position of the task in it.
-func (m *Master) blockOf(id tasks.ID) (rec *record.Block, position int, err error) {
-	if last := m.lastRead.Load(); last != nil {
-		if n, ok := last.Position(id); ok {
-			return last.rec, n, nil
-		}
-	}
-	s := record.Scanner{Reader: m.cfg.Journal}
-	for first := range s.IDsDownFrom(record.KindBlock, id.Plus(1)) {
-		if rec, err = record.Read[record.Block](s.Reader, record.KindBlock, first); err != nil {
-			return nil, 0, unknown(err)
-		}
-		read := &cachedBlock{record.Span{First: first, Len: len(rec.Specs)}, rec}
-		if n, ok := read.Position(id); ok {
-			m.lastRead.Store(read)
-			return rec, n, nil
-		}
-		break // earlier blocks cannot have it
-	}
-	return nil, 0, cmp.Or(s.Err, tasks.ErrUnknown)
-}
-
-// cachedBlock is the block that was read last. Lists read several of its tasks in a row.
-type cachedBlock struct {
-	record.Span
-	rec *record.Block
-}
-
-// taskInBlock is blockOf with the decoded task.
-func (m *Master) taskInBlock(id tasks.ID) (t tasks.Task, rec *record.Block, position int, err error) {
-	if rec, position, err = m.blockOf(id); err == nil {
-		t, err = wire.DecodeTask(rec.Specs[position])
-	}
-	return t, rec, position, err
-}
-
-// completeResult adds to a result what only the block of the task says.
-func (m *Master) completeResult(r *tasks.Result) error {
-	what, rec, n, err := m.taskInBlock(r.ID)
-	if err == nil {
-		r.Run, r.Index, r.QueuedAt, r.Name = rec.Run, int(rec.Indexes[n]), rec.QueuedAt.Time(), rec.Name
-		r.Kind, r.Line, r.Input, r.Origin = what.Kind, what.Line(), what.InputText, originOf(rec.Specs[n], &r.Outcome)
-	}
-	return err
 }
 
 // waitingResult returns the result of a task that is in no memory and has no end: it waits, or was cancelled before it
 // started.
 func (m *Master) waitingResult(id tasks.ID) (*tasks.Result, error) {
 	r := &tasks.Result{ID: id, State: tasks.StateQueued, Waits: "other tasks of its run are first"}
-	if err := m.completeResult(r); err != nil {
+	if err := m.blocks.complete(r); err != nil {
 		return nil, err
 	}
 	m.mu.Lock()
@@ -219,42 +164,6 @@ func (m *Master) waitingResult(id tasks.ID) (*tasks.Result, error) {
 		r.Text = cmp.Or(m.retention.byID[r.Run].why, r.Text)
 	}
 	return r, nil
-}
-
-// listWaiting lists waiting tasks.
-func (m *Master) listWaiting(l *listing) (rs []*tasks.Result) {
-	if !l.wants(tasks.StateQueued) {
-		return nil
-	}
-	var blocks []taskBlock
-	m.mu.Lock()
-	for _, b := range m.waitingBatchesLocked() {
-		blocks = append(blocks, b.stored.notLoaded()...)
-	}
-	m.mu.Unlock()
-	slices.SortFunc(blocks, func(a, b taskBlock) int { return a.First.Compare(b.First) })
-	if l.newest {
-		slices.Reverse(blocks)
-	}
-	for _, block := range blocks {
-		for n := range block.Len {
-			if l.newest {
-				n = block.Len - 1 - n
-			}
-			id := block.First.Plus(n)
-			if !l.includes(id) {
-				continue
-			}
-			r, _, err := m.loadTask(id) // after a restart, some tasks of a block may have ended
-			if err == nil && r.State == tasks.StateQueued {
-				rs = append(rs, r)
-			}
-			if err != nil || len(rs) == l.limit {
-				return rs
-			}
-		}
-	}
-	return rs
 }
 
 // notLoaded returns the blocks that were not loaded.
@@ -308,7 +217,7 @@ func (b *Batch) followResults(ctx context.Context) iter.Seq[tasks.Result] {
 func (b *Batch) notable() (rs []tasks.Result) {
 	m := b.m
 	m.mu.Lock()
-	running, blocks := slices.Collect(b.tasksIn(m.lists[1])), slices.Clone(b.stored.item.blocks)
+	running, blocks := slices.Collect(b.tasksInLocked(m.lists[1])), slices.Clone(b.stored.item.blocks)
 	m.mu.Unlock()
 	for _, a := range m.snapshots(running[:min(len(running), maxNotable)], nil) {
 		rs = append(rs, *trimForList(a.Result))

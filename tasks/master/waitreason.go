@@ -20,11 +20,12 @@ func (f *Follower) Notify() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
 	f.noticeTimer = f.m.after(explainAfter, func() {
-		if !f.closed && f.run.awaitsFirstAnswer() {
+		if !f.closed && f.run.awaitsFirstAnswerLocked() {
 			f.noticeTimer.Reset(explainAfter)
 			return
 		}
-		f.noticeProgress(false)
+
+		f.noticeProgressLocked(false)
 		if f.run.begun || f.run.ended > 0 {
 			return
 		}
@@ -49,7 +50,7 @@ func (t *task) waitReason(known map[*schedule.Class]string) string {
 		return tasks.FilesWaitText + t.run.m.hostName()
 	case t.state() != tasks.StateQueued || t.Step == schedule.Ending || t.run.accepting:
 		return ""
-	case t.run.pending():
+	case t.run.pendingLocked():
 		return t.pendingReason()
 	case w == nil && t.run.extra != nil && t.run.extra.noRoom > 0:
 		return "the disk of the agent has no room for the files of this run; scagent fetch makes room"

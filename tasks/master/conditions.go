@@ -1,0 +1,213 @@
+package master
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
+)
+
+// conditions checks the jobs that a submission waits for, and reads their states. The jobs may belong to other nodes.
+// The waiting itself is the job of each run's start (after.go).
+type conditions struct {
+	m *Master // constant
+}
+
+const (
+	// askInterval is the time between two questions about a job of another node.
+	askInterval = 2 * time.Second
+	// maxAskTimeout bounds askTimeout.
+	maxAskTimeout = 15 * time.Second
+)
+
+// ErrBlocked is returned for a retry that would wait for an unsuccessful job. It wraps tasks.ErrBadOptions.
+var ErrBlocked error = refusal("the job cannot start")
+
+// checkJobInputs returns an error if t takes files that its run does not get. when may be nil.
+func checkJobInputs(when *tasks.Start, t *tasks.Task) error {
+	if slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return when == nil || !slices.Contains(when.Files, in.Job) }) {
+		return fmt.Errorf("%w: job_inputs names a job that is not in after, or for a batch not in files_of", tasks.ErrBadTask)
+	}
+	return nil
+}
+
+// checkSuccess returns an error if the job with an id has not succeeded and cannot, unless it is retried.
+func (s *Summary) checkSuccess(id tasks.ID) error {
+	bad := s.Unsuccessful()
+	switch {
+	case s.Found || s.Search && s.Open():
+		return nil
+	case bad > 0:
+		return fmt.Errorf("%s, of which %d %s did not end with 0", id.Short(), bad, tasks.Plural(bad, "task", "tasks"))
+	case s.Interrupted:
+		return fmt.Errorf("%s, which was interrupted", id.Short())
+	}
+	return nil
+}
+
+// prepare checks and completes the Start of options. t is the task, which is empty for a batch.
+func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Task) error {
+	if o.Start == nil {
+		return checkJobInputs(nil, t)
+	}
+
+	when := *o.Start
+	if o.Round != nil {
+		when.AfterAny = cn.withoutRemovedJobs(ctx, when.AfterAny, when.Files)
+	}
+	jobs := slices.Concat(when.After, when.AfterAny)
+	when.Files = slices.DeleteFunc(slices.Clone(jobs), func(id tasks.ID) bool {
+		return !slices.Contains(o.Start.Files, id) && !slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return in.Job == id })
+	})
+	o.Start, o.Unmatched = &when, true
+	if when.Every != "" {
+		when.ExactZone = true
+		if _, err := calendar.Parse(when.Every, when.Zone, time.Now()); err != nil {
+			return fmt.Errorf("%w: every is %.80q; %w", tasks.ErrBadOptions, when.Every, err)
+		}
+		if len(when.Files) > 0 {
+			return fmt.Errorf("%w: a schedule cannot take files of other jobs; send them with it", tasks.ErrBadOptions)
+		}
+	}
+	if err := cmp.Or(checkJobInputs(&when, t), cn.checkJobs(ctx, jobs)); err != nil {
+		return err
+	}
+	return cn.checkRetryCanStart(ctx, o)
+}
+
+// askTimeout returns how long a submission waits for the states of jobs. Their owners are asked in turn.
+func (cn *conditions) askTimeout(jobs []tasks.ID) time.Duration {
+	if cn.m.cfg.TravelTime == nil {
+		return askInterval
+	}
+
+	timeout := askInterval
+	for _, id := range jobs {
+		timeout += cn.m.cfg.TravelTime(id)
+	}
+	return min(timeout, maxAskTimeout)
+}
+
+// checkJobs returns an error if a job that a submission names was removed. Its owner may be away.
+func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) error {
+	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(jobs))
+	defer cancel()
+	for _, id := range jobs {
+		if _, err := cn.job(ctx, id); errors.Is(err, tasks.ErrUnknown) {
+			return fmt.Errorf("%w: the job waits for %s, which its agent does not know, or has removed; see: scagent tasks", tasks.ErrBadOptions, id)
+		}
+	}
+	return nil
+}
+
+// withoutRemovedJobs returns jobs without those that were removed, and so have ended. It keeps those in needed.
+func (cn *conditions) withoutRemovedJobs(ctx context.Context, jobs, needed []tasks.ID) []tasks.ID {
+	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(jobs))
+	defer cancel()
+
+	return slices.DeleteFunc(slices.Clone(jobs), func(id tasks.ID) bool {
+		_, err := cn.job(ctx, id)
+		return errors.Is(err, tasks.ErrUnknown) && !slices.Contains(needed, id)
+	})
+}
+
+// checkRetryCanStart returns an error if a retry would be cancelled at once, because it waits for the success of a job
+// that has not succeeded. A job whose owner does not answer is no error.
+func (cn *conditions) checkRetryCanStart(ctx context.Context, o *tasks.Options) error {
+	if o.Round == nil {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(o.Start.After))
+	defer cancel()
+	cn.m.mu.Lock()
+	defer cn.m.mu.Unlock()
+
+	for _, id := range o.Start.After {
+		_, s, _, _ := cn.watchConditionLocked(ctx, id)
+		if err := s.checkSuccess(id); err != nil {
+			return fmt.Errorf("%w: it waits for %w; repeat both: scagent retry %s %s", ErrBlocked, err, id, o.Round.Job)
+		}
+	}
+	return nil
+}
+
+// job returns the state of a job, round or task of any node. The first id of a job stands for its retries too.
+func (cn *conditions) job(ctx context.Context, id tasks.ID) (Summary, error) {
+	m := cn.m
+	if !strings.HasPrefix(m.cfg.Node, id.Owner()) && m.cfg.Jobs != nil {
+		return m.cfg.Jobs.State(ctx, id)
+	}
+
+	r, only, err := m.runOf(id)
+	if err == nil {
+		var j *Job
+		if j, err = r.Job(id); j != nil {
+			return j.Summary()
+		}
+	}
+
+	switch {
+	case only != nil:
+		s, _, err := m.overviewOfTask(id)
+		return s, err
+	case err != nil:
+		return Summary{}, err
+	}
+	return r.summarize(), nil
+}
+
+// watchJobLocked is job with a bell that rings when the state may have changed. Only open jobs in memory have a bell, and
+// their summary may have only the counts. It releases the lock while it reads other jobs.
+func (cn *conditions) watchJobLocked(ctx context.Context, id tasks.ID) (Summary, *bell, error) {
+	m := cn.m
+	if r := m.store.run(id); r != nil && r.ended < r.count && m.retried[id] == nil {
+		return Summary{Counts: r.countsLocked(), Search: r.Options.Search() != nil}, &r.taskEnded, nil
+	}
+	if t := m.tasks[id]; t != nil && !t.state().Final() {
+		return Summary{Counts: Counts{Queued: 1}}, &t.run.taskEnded, nil
+	}
+
+	m.mu.Unlock()
+	s, err := cn.job(ctx, id)
+	m.mu.Lock()
+
+	if s.Open() {
+		return s, cn.bellOfOpenRoundLocked(s.Run), err
+	}
+	return s, nil, err
+}
+
+// bellOfOpenRoundLocked returns the bell of the only open run in the job of a run. It returns nil if that job has no open
+// run on this node, or several.
+func (cn *conditions) bellOfOpenRoundLocked(run tasks.ID) *bell {
+	var open []*Run
+	for _, id := range cn.m.retried.runsOf(run) {
+		if r := cn.m.store.run(id); r != nil && r.ended < r.count {
+			open = append(open, r)
+		}
+	}
+
+	if len(open) != 1 {
+		return nil
+	}
+	return &open[0].taskEnded
+}
+
+// watchConditionLocked is watchJobLocked for the id in a condition. Later rounds may make up for an unsuccessful round,
+// so it looks at the whole job then. It returns the id that it has looked at.
+func (cn *conditions) watchConditionLocked(ctx context.Context, id tasks.ID) (tasks.ID, Summary, *bell, error) {
+	s, changed, err := cn.watchJobLocked(ctx, id)
+	if err != nil || s.RetryOf.IsZero() || s.Unsuccessful() == 0 {
+		return id, s, changed, err
+	}
+
+	whole, changed, err := cn.watchJobLocked(ctx, s.RetryOf)
+	return s.RetryOf, whole, changed, err
+}

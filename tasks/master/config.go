@@ -1,0 +1,122 @@
+package master
+
+import (
+	"context"
+	"io"
+	"log"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/store/uptime"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// Links opens and finds the links to workers. *wire.Hub implements it.
+type Links interface {
+	Connect(ctx context.Context, node string) (*wire.Link, error)
+}
+
+// Config configures a Master. Start from DefaultConfig; New copies it.
+type Config struct {
+	Node  string // id of this node, the owner of the tasks
+	Name  string // of this node, for messages; may be empty
+	Links Links
+
+	// Announce asks nodes by gossip to dial this one for a run. It must not block. It
+	// returns false if they were not asked; they are dialled then. Default: it returns
+	// false.
+	Announce func(run tasks.ID, nodes []string) bool
+	// AnnounceWait is how long announced nodes have to dial this one before they are
+	// dialled. Default: 150ms.
+	AnnounceWait time.Duration
+
+	// Contents stores the inputs and outputs that tasks name by hash. Default: NoContents.
+	Contents Contents
+
+	// Failed reports whether the pool still lists a worker as failed. Submissions that would have reached it
+	// name it as long as it does. It must not block. Default: it returns true.
+	Failed func(node string) bool
+
+	// Lease is how long a worker may be silent before its attempts are lost. Default: 3s.
+	Lease time.Duration
+	// ReachTimeout has no effect.
+	//
+	// Deprecated: tasks.Options.GiveUp and WaitWorkers limit how long a task waits for a
+	// certain worker.
+	ReachTimeout time.Duration
+	// DocumentWait is how long a submission waits for documents of members that were not
+	// fetched yet. Default: 2s.
+	DocumentWait time.Duration
+
+	// MaxQueued bounds the number of tasks that have not ended. Submissions beyond it
+	// fail with ErrFull. Default: 2,000,000.
+	MaxQueued int
+	// MaxKept and MaxKeptBytes bound the number of ended tasks in memory and the size of
+	// their results. The oldest are removed first; those in the Journal are then read
+	// from there. Default: 10,000 and 32 MiB.
+	MaxKept      int
+	MaxKeptBytes int64
+
+	// Journal stores tasks on disk, except ephemeral ones and those of a batch that is not durable. Stored tasks
+	// continue after a restart, except those of a batch that is not detached. An ended run is removed when it is older than Retain, and
+	// the oldest are removed while there are more than MaxRetained ended tasks, while they
+	// and their files take more than RetainBytes, or when the disk is full. Default: none;
+	// 24h, 100,000 and 10 GiB.
+	Journal     Journal
+	Retain      time.Duration
+	MaxRetained int
+	RetainBytes int64
+	// Clock measures the age of ended tasks. Default: one that goes on from the latest time
+	// in the Journal.
+	Clock *uptime.Clock
+	// Grace is how long workers have after a restart to reconnect with their attempts.
+	// Default: 30s.
+	Grace time.Duration
+
+	// HoldNew makes submissions wait for Resume, as they wait for workers. The agent may have to give
+	// its queue away until then, and they must not be in it.
+	HoldNew bool
+
+	// History records the events of all tasks for a checker. It may be nil.
+	History *history.Log
+
+	// Changed is called with each new state of a task, in order, unless the task is
+	// ephemeral. It is called with the Master's lock held, so it must neither block nor
+	// call the Master.
+	Changed func(tasks.Result)
+
+	// Jobs may be nil if no job waits for one of another node, or takes files of another.
+	Jobs Jobs
+	// TravelTime returns what the distance of the owner of a job adds to the time limit of Jobs.State. It may be nil.
+	TravelTime func(job tasks.ID) time.Duration
+	// Now returns the time of the wall clock, for jobs that start at a time. Default: time.Now.
+	Now func() time.Time
+	// RestoreZone corrects the zone of a stored schedule without tasks.Start.ExactZone, see calendar.RestoreZone.
+	// Default: the stored zone applies.
+	RestoreZone func(stored string, submitted time.Time) string
+
+	Logger *log.Logger
+}
+
+// DefaultConfig returns the defaults.
+func DefaultConfig() Config {
+	return Config{
+		AnnounceWait: 150 * time.Millisecond,
+		Lease:        3 * time.Second,
+		DocumentWait: 2 * time.Second,
+		MaxQueued:    2_000_000,
+		MaxKept:      10_000,
+		MaxKeptBytes: 32 << 20,
+		Retain:       24 * time.Hour,
+		MaxRetained:  100_000,
+		RetainBytes:  10 << 30,
+		Grace:        30 * time.Second,
+		Announce:     func(tasks.ID, []string) bool { return false },
+		Failed:       func(string) bool { return true },
+		Contents:     NoContents{},
+		Now:          func() time.Time { return time.Now().Round(0) },
+		Changed:      func(tasks.Result) {},
+		Logger:       log.New(io.Discard, "", 0),
+	}
+}

@@ -1,0 +1,212 @@
+package master
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// maxFetches bounds the attempts of one worker whose files are fetched at the same time.
+const maxFetches = 8
+
+// outputFetch copies the files that an attempt made to this node, and then ends or retries the task. The worker keeps
+// the files until the ack.
+type outputFetch struct {
+	m       *Master
+	t       *task
+	w       *worker
+	key     wire.Key // of the attempt
+	boot    string   // the start of the agent that has the files
+	outcome tasks.Outcome
+}
+
+// startFetchLocked starts the goroutine that fetches the files in o, the outcome of the current attempt of t.
+func startFetchLocked(t *task, l *wire.Link, o tasks.Outcome) {
+	m := t.run.m
+	if m.closed { // the worker sends the result again to the next start
+		return
+	}
+
+	f := &outputFetch{m: m, t: t, w: t.worker(), key: t.key(), boot: l.Peer().Boot, outcome: o}
+	m.sched.Free(&t.Task)
+
+	ctx, cancel := context.WithCancel(m.ctx)
+	extra := t.allocExtra()
+	extra.stopFetch = cancel
+	extra.fetchesSaved = o.Code == tasks.Cancelled || o.Code == tasks.Timeout
+	extra.begunAt = time.Now().Add(o.Started.Sub(o.Finished))
+
+	m.wg.Go(func() {
+		defer cancel()
+		f.run(ctx)
+	})
+}
+
+func (f *outputFetch) run(ctx context.Context) {
+	f.w.fetching <- struct{}{}
+	err := f.fetchWhenRoom(ctx)
+	<-f.w.fetching
+
+	if err == nil && f.t.run.Options.Ephemeral {
+		err = f.loadValue()
+	}
+
+	f.m.mu.Lock()
+	defer f.m.scheduleAndUnlock()
+	f.finishLocked(ctx, err)
+}
+
+// finishLocked hands the outcome to the task. err is the error of the transfer.
+func (f *outputFetch) finishLocked(ctx context.Context, err error) {
+	t, w := f.t, f.w
+	if t.state().Final() || !f.isCurrentLocked() {
+		return
+	}
+
+	if err != nil {
+		givenUp := ctx.Err() != nil && t.Stop == 0 // by loseAttempts
+		if !f.isAvailableLocked() || givenUp {
+			t.attemptLost(cmp.Or(w.dialErr, err))
+			return
+		}
+		f.outcome = f.failureLocked(err)
+	}
+
+	t.handleOutcome(&f.outcome)
+	if w.link != nil {
+		t.ack(w.link, f.key, wire.MaxFrameBytes)
+	}
+}
+
+// isCurrentLocked reports whether the task still waits for these files.
+func (f *outputFetch) isCurrentLocked() bool {
+	return !f.m.closed && f.t.Step == schedule.Ending && f.t.attempt == f.key.N
+}
+
+// isAvailableLocked reports whether the agent that has the files is connected.
+func (f *outputFetch) isAvailableLocked() bool { return f.w.link != nil && f.w.boot == f.boot }
+
+// failureLocked returns the outcome of an attempt whose files could not be fetched.
+func (f *outputFetch) failureLocked(err error) tasks.Outcome {
+	o := tasks.Outcome{Code: tasks.Internal, Text: err.Error(), Started: f.outcome.Started, Finished: f.outcome.Finished}
+	if f.t.Stop == 0 {
+		return o
+	}
+
+	o.Code = tasks.Cancelled
+	o.Text = "cancelled while its files were fetched: " + o.Text
+	if f.m.cfg.Contents.Full(err) {
+		o.Text = tasks.FilesDroppedText + f.m.hostName()
+	}
+	return o
+}
+
+// fetchWhenRoom fetches the files. While the disk is full, it removes ended tasks or waits for space. It gives up when
+// the worker no longer has the files, or when ctx ends because the task is cancelled.
+func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
+	m, t := f.m, f.t
+	files := f.outcome.Outputs
+
+	waits := false
+	defer func() {
+		if waits {
+			m.mu.Lock()
+			defer m.scheduleAndUnlock()
+			f.waitForRoomLocked(-1)
+		}
+	}()
+
+	for {
+		named := slices.Clone(files) // fetching replaces names by hashes
+		err := f.fetchFiles(ctx, named)
+		if err == nil {
+			copy(files, named)
+			return nil
+		}
+		if !m.cfg.Contents.Full(err) {
+			return err
+		}
+
+		made := m.room.free(demand{fileBytes: filesSize(files), hasRun: true})
+		if !made && !waits {
+			waits = true
+			m.mu.Lock()
+			f.waitForRoomLocked(1)
+			m.mu.Unlock()
+			m.cfg.Logger.Printf("[WARN] tasks: files of a task wait for room: task=%s cause=%q", t.ID, err)
+		}
+		if !made {
+			select {
+			case <-time.After(roomInterval):
+			case <-ctx.Done():
+			}
+		}
+
+		m.mu.Lock()
+		mayRetry := t.Stop == 0 || made && ctx.Err() == nil // a cancelled task uses freed space, but waits for none
+		wanted := f.isCurrentLocked() && f.isAvailableLocked() && mayRetry
+		if wanted && !made {
+			t.noticeNoRoom(err)
+		}
+		m.mu.Unlock()
+
+		if !wanted {
+			return err
+		}
+	}
+}
+
+// waitForRoomLocked adds n to the number of tasks whose files wait for room. While there are any, the next tasks of the
+// run wait.
+func (f *outputFetch) waitForRoomLocked(n int) {
+	t := f.t
+	e := t.run.allocExtraLocked()
+	e.noRoom += n
+	t.allocExtra().waitsForRoom = n > 0
+	f.m.sched.Hold(&t.run.Group, t.Class, e.noRoom > 0)
+}
+
+// fetchFiles fetches the files whose contents are named by hash, all or none. It also syncs files of
+// a durable task to the disk.
+func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) error {
+	store := f.m.cfg.Contents
+	for i := range files {
+		c := &files[i].Content
+		if c.Blob == "" {
+			continue
+		}
+
+		err := store.Fetch(ctx, f.w.ID, c)
+		if err == nil && f.t.run.durable {
+			if err = store.Sync(c); err != nil {
+				store.Release(c)
+			}
+		}
+		if err != nil {
+			eachFile(files[:i], store.Release)
+			return fmt.Errorf("output %q: %w", files[i].Name, err)
+		}
+	}
+	return nil
+}
+
+// loadValue reads the value of a function that arrived as a file into the outcome of an ephemeral
+// task, and releases the file.
+func (f *outputFetch) loadValue() (err error) {
+	o := &f.outcome
+	c := o.ValueContent(f.t.Class.Kind())
+	if c == nil {
+		return nil
+	}
+
+	o.Value, err = f.m.cfg.Contents.Load(c)
+	f.m.cfg.Contents.Release(c)
+	o.Outputs = nil
+	return err
+}

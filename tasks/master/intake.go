@@ -1,0 +1,310 @@
+package master
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// intake makes runs of submissions. It prepares each one without the lock, admits it when there are workers for it,
+// accepts all of them into the journal, and then queues their tasks.
+type intake struct {
+	m *Master // constant
+
+	// guarded by Master.mu
+	latest     latest
+	journalOff bool // the journal refuses submissions
+}
+
+// submission is a tasks.Submission while the master makes a run of it.
+type submission struct {
+	*tasks.Submission
+	spec   []byte
+	unique tasks.ID // see schedule.Scheduler.Class
+	class  *schedule.Class
+	selection
+	run *Run
+}
+
+// submitAll accepts all submissions or none. It calls beforeLocked with each run, before a task of it
+// starts. bad is the index of the submission that caused an error, or -1.
+func (in *intake) submitAll(ctx context.Context, news []submission, beforeLocked func(*Run)) (bad int, err error) {
+	m := in.m
+	for i := range news {
+		if err := in.prepare(ctx, &news[i]); err != nil {
+			return i, err
+		}
+	}
+	m.mu.Lock()
+	defer m.scheduleAndUnlock()
+	admitted := 0
+	defer func() {
+		for _, n := range news[:admitted] {
+			m.sched.Leave(n.class)
+		}
+	}()
+	for i := range news {
+		if err := in.admitLocked(ctx, &news[i]); err != nil {
+			for _, n := range news[:i] {
+				in.discardLocked(n)
+			}
+			return i, err
+		}
+		admitted++
+	}
+	if err := in.acceptLocked(news); err != nil {
+		return -1, err
+	}
+	for _, n := range news {
+		m.acceptRoundLocked(n.run)
+		beforeLocked(n.run)
+		in.queueRunLocked(n.run, n.bound)
+	}
+	return -1, nil
+}
+
+// prepare does the part of a submission that needs no lock.
+func (in *intake) prepare(ctx context.Context, n *submission) error {
+	m := in.m
+	if err := n.Validate(); err != nil {
+		return err
+	}
+	if err := m.conditions.prepare(ctx, &n.Options, &n.Task); err != nil {
+		return err
+	}
+	n.Task.Bound, n.Task.Grace, n.Task.Need = bindsTasks(n.Target), n.Options.Grace, n.Options.Need
+	if n.Target.N > 1 {
+		n.unique = m.ids.Next()
+	}
+	if m.isDurable(&n.Options) {
+		for _, c := range contents(&n.Task) {
+			if err := m.cfg.Contents.Sync(c); err != nil {
+				return fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
+			}
+		}
+	}
+	var err error
+	n.spec, err = specOf(&n.Task)
+	return err
+}
+
+// admitLocked waits until there are workers for a submission, and then makes its run. It releases the
+// lock while it waits. After a success, the caller must leave n.class.
+func (in *intake) admitLocked(ctx context.Context, n *submission) error {
+	m := in.m
+	c, err := m.sched.Class(n.Submission, n.unique)
+	if err != nil {
+		return err
+	}
+	n.class = c
+	m.sched.Enter(c) // keeps the class while the lock is released
+	switch {
+	case n.Options.Start == nil:
+		n.selection, err = m.roster.awaitLocked(ctx, n.Submission, c)
+	case n.Options.Round != nil && len(n.Target.On) > 0: // each task repeats that of one worker, also if it never starts
+		n.selection, err = m.roster.awaitLocked(ctx, n.Submission, c)
+		n.pending = true
+	default:
+		n.selection, err = selection{count: max(1, n.Target.N), pending: true}, m.roster.checkPendingLocked(ctx, n.Submission)
+	}
+	if err == nil {
+		err = in.checkFullLocked(n.count)
+	}
+	if err != nil {
+		m.sched.Leave(c)
+		return err
+	}
+	n.run = in.newRunLocked(n)
+	if n.pending {
+		n.run.setStartLocked(&record.Start{Pending: true}, n.Submission, n.spec)
+	}
+	if missing := m.roster.missingLocked(n.Submission, c); len(missing) > 0 {
+		n.run.allocExtraLocked().missing = missing
+	}
+	m.cfg.History.Add(history.Event{Name: history.Submit, Run: n.run.id})
+	return nil
+}
+
+// checkFullLocked returns ErrFull if there is no room for n more tasks.
+func (in *intake) checkFullLocked(n int) error {
+	m := in.m
+	if m.figures.open()+n > m.cfg.MaxQueued {
+		return fmt.Errorf("%w: %d have not ended; wait for some", tasks.ErrFull, m.figures.open())
+	}
+	return nil
+}
+
+// newRunLocked makes the run of a submission, and its tasks.
+func (in *intake) newRunLocked(s *submission) *Run {
+	m := in.m
+	now := time.Now()
+	r := &Run{m: m, id: m.ids.TakeAt(1, now), several: s.Target.Several(), sealed: true, durable: m.isDurable(&s.Options), accepting: true, Group: schedule.Group{Options: in.latest.shareOptions(&s.Options)}}
+	if !s.Deadline.IsZero() {
+		r.allocExtraLocked().deadline = s.Deadline
+	}
+	if s.Target.N > 1 {
+		r.Apart = map[string]*schedule.Task{}
+	}
+	batch := make([]task, s.count)
+	r.tasks = r.one[:]
+	if s.count != 1 {
+		r.tasks = make([]*task, s.count)
+	}
+	for i := range batch {
+		t := &batch[i]
+		if s.bound != nil {
+			t.Bound = s.bound[i]
+		}
+		r.tasks[i] = t
+		t.ID, t.index = m.ids.TakeAt(1, now), uint32(i)
+		r.addTaskLocked(s.class, t, &s.Task, s.spec, now)
+	}
+	if !s.Options.Ephemeral {
+		m.store.addRun(r)
+	}
+	return r
+}
+
+// acceptLocked accepts new runs, all or none: it writes the durable ones to the journal, and adds all
+// to the history. It releases the lock meanwhile. After an error it has removed all of them.
+func (in *intake) acceptLocked(news []submission) error {
+	var records []journal.Record
+	for _, n := range news {
+		if n.run.durable {
+			value := n.run.encodeSubmissionLocked(n.Submission, n.spec)
+			n.run.blocks += recordBlocks(len(value))
+			records = append(records, journal.Record{Kind: record.KindRun, ID: n.run.id, Value: value})
+		}
+	}
+	if len(records) > 0 {
+		if err := in.journalRunsLocked(news, records); err != nil {
+			err = fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
+			for _, n := range news {
+				in.m.cfg.History.Add(history.Event{Name: history.Refused, Run: n.run.id, Why: err.Error()})
+				in.discardLocked(n)
+			}
+			return err
+		}
+	}
+	for _, n := range news {
+		n.run.accepting = false
+		in.m.retention.delivered(n.run.id) // it may have been cancelled meanwhile, and have ended
+		in.historySubmittedLocked(n)
+	}
+	return nil
+}
+
+// journalRunsLocked writes the records of new runs.
+func (in *intake) journalRunsLocked(news []submission, records []journal.Record) error {
+	m := in.m
+	pin := func(d int) { // keeps the workers of bound tasks in memory
+		for _, n := range news {
+			for _, w := range n.bound {
+				ownerOf(w).refs += d
+				m.sched.Wake(w)
+			}
+		}
+	}
+	pin(1)
+	err := m.room.storeLocked(records...)
+	pin(-1)
+	in.setJournalOffLocked(err)
+	if err == nil && m.cfg.History.On() {
+		for _, n := range news {
+			for _, t := range n.run.tasks {
+				m.cfg.History.Add(history.Event{Name: history.Journaled, Task: t.ID, What: history.TheTask})
+			}
+		}
+	}
+	return err
+}
+
+// setJournalOffLocked adds an event to the history when the journal begins or ceases to refuse new
+// runs. err is the journal's answer to the last ones.
+func (in *intake) setJournalOffLocked(err error) {
+	if err != nil && !in.journalOff {
+		in.m.cfg.History.Add(history.Event{Name: history.JournalOff, Why: err.Error()})
+	} else if err == nil && in.journalOff {
+		in.m.cfg.History.Add(history.Event{Name: history.JournalOn})
+	}
+	in.journalOff = err != nil
+}
+
+// discardLocked removes a new run that no client knows.
+func (in *intake) discardLocked(n submission) {
+	m := in.m
+	for _, t := range n.run.tasks {
+		if t.Step == schedule.Ending || t.state().Final() { // it was cancelled meanwhile
+			continue
+		}
+		m.stats.Submitted--
+		m.sched.Leave(t.Class)
+		t.releaseContents()
+		delete(m.tasks, t.ID)
+		t.moveState(t.state(), "")
+	}
+	delete(m.runs, n.run.id)
+	m.retention.delivered(n.run.id) // it may have been cancelled, and have ended
+}
+
+// historySubmittedLocked adds to the history that a client gets the ids of the run and its tasks.
+func (in *intake) historySubmittedLocked(n submission) {
+	m := in.m
+	if !m.cfg.History.On() {
+		return
+	}
+	r := n.run
+	if n.bound != nil {
+		e := history.Event{Name: history.Targets, Run: r.id}
+		for _, w := range n.bound {
+			e.Workers = append(e.Workers, w.ID)
+		}
+		m.cfg.History.Add(e)
+	}
+	for _, t := range r.tasks {
+		m.cfg.History.Add(t.submittedEvent())
+	}
+}
+
+// queueRunLocked queues the tasks of a new run, as far as they may start. bound has their workers, if they are bound.
+func (in *intake) queueRunLocked(r *Run, bound []*schedule.Worker) {
+	for _, t := range r.tasks {
+		if t.Step == schedule.NoAttempt && !t.state().Final() { // otherwise it was cancelled meanwhile
+			t.start()
+		}
+	}
+	r.beginLocked()
+	if len(bound) > 1 {
+		in.m.roster.announceLocked(r.id, bound)
+	}
+}
+
+// latest has the options and the program of the last submission. Equal ones in a row share one copy, since there may
+// be millions of runs. Master.mu guards it.
+type latest struct {
+	options *tasks.Options
+	program *string
+}
+
+func (l *latest) shareOptions(o *tasks.Options) *tasks.Options {
+	if l.options == nil || *l.options != *o {
+		c := *o
+		l.options = &c
+	}
+	return l.options
+}
+
+func (l *latest) shareProgram(name string) *string {
+	if l.program == nil || *l.program != name {
+		c := strings.Clone(name) // so that the whole command does not stay in memory
+		l.program = &c
+	}
+	return l.program
+}

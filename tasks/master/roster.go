@@ -1,0 +1,178 @@
+package master
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// roster has the workers that the master knows, and resolves the targets of submissions with them (target.go).
+type roster struct {
+	m *Master // constant
+
+	// guarded by Master.mu
+	workers map[string]*worker // by id
+	changed bell               // rings for submissions that wait for workers
+}
+
+// digits matches one digit.
+var digits = text.MustCompile(`[0-9]`)
+
+// ensureLocked returns the worker with an id, and makes it if there is none.
+func (ro *roster) ensureLocked(node string) *worker {
+	w := ro.workers[node]
+	if w == nil {
+		w = &worker{m: ro.m, fetching: make(chan struct{}, maxFetches)}
+		w.ID, w.Owner, w.Info.ID = node, w, node
+		ro.workers[node] = w
+		ro.m.sched.Add(&w.Worker)
+	}
+	return w
+}
+
+// restoredLocked returns the worker of a restored task, which may not be connected yet.
+func (ro *roster) restoredLocked(node, name string) *worker {
+	w := ro.ensureLocked(node)
+	w.Info.Name = cmp.Or(w.Info.Name, name)
+	return w
+}
+
+// knownLocked returns a worker by its id. For one that the master has forgotten, only the id is set.
+func (ro *roster) knownLocked(id string) *schedule.Worker {
+	if w := ro.workers[id]; w != nil {
+		return &w.Worker
+	}
+	return &schedule.Worker{ID: id, Info: tasks.Worker{ID: id}}
+}
+
+// listedLocked returns the workers in the pool, in the order of their names.
+func (ro *roster) listedLocked() (ws []*schedule.Worker) {
+	for _, w := range ro.workers {
+		if w.Listed {
+			ws = append(ws, &w.Worker)
+		}
+	}
+	schedule.SortWorkers(ws)
+	return ws
+}
+
+// missingLocked returns the missing workers that match the target, in the order of their names. A
+// worker is not missing if a present worker has the same name.
+func (ro *roster) missingLocked(s *tasks.Submission, c *schedule.Class) (missing []Missing) {
+	t := &s.Target
+	if len(t.On) == 0 && (t.N > 0 || t.Percent > 0 || !t.All && t.Where == "") {
+		return nil // any worker will do
+	}
+	present := map[string]bool{}
+	for _, w := range ro.workers {
+		present[w.Info.Name] = present[w.Info.Name] || w.Listed
+	}
+	for _, w := range ro.workers {
+		matches := w.Named(t.On) || len(t.On) == 0 && c.Matches(&w.Worker)
+		if !present[w.Info.Name] && matches && w.missing() {
+			missing = append(missing, Missing{w.ID, w.Info.Name, w.left, w.goneAt})
+		}
+	}
+	slices.SortFunc(missing, func(a, b Missing) int { return strings.Compare(a.Name, b.Name) })
+	return missing
+}
+
+// missingByNameLocked returns the missing worker with the name or id, or nil. A task can wait for it.
+func (ro *roster) missingByNameLocked(name string) *schedule.Worker {
+	for _, w := range ro.workers {
+		if w.Named([]string{name}) && w.missing() {
+			w.unreachableSince = cmp.Or(w.unreachableSince, time.Now())
+			return &w.Worker
+		}
+	}
+	return nil
+}
+
+// unusable returns the names for which no worker accepts tasks. If there is a worker for each name, it returns all.
+func (ro *roster) unusable(names []string) []string {
+	ro.m.mu.Lock()
+	defer ro.m.mu.Unlock()
+
+	workers := ro.listedLocked()
+	lacking := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return slices.ContainsFunc(workers, func(w *schedule.Worker) bool {
+			return w.Named([]string{name}) && w.Info.Available && !w.Draining
+		})
+	})
+	if len(lacking) == 0 {
+		return names
+	}
+	return lacking
+}
+
+// checkNamesLocked returns an error for a name that no worker has, or had.
+func (ro *roster) checkNamesLocked(names []string) error {
+	known := map[string]bool{}
+	for _, w := range ro.workers {
+		known[w.Info.Name], known[w.ID] = true, true
+	}
+	for _, name := range names {
+		if !known[name] && !tasks.IsNamePattern(name) {
+			return fmt.Errorf("%w: no worker is named %q; %s", tasks.ErrNoMatch, name, ro.suggestNameLocked(name))
+		}
+	}
+	return nil
+}
+
+// suggestNameLocked returns a hint for a name that no worker has.
+func (ro *roster) suggestNameLocked(name string) string {
+	var names []string
+	for _, w := range ro.listedLocked() {
+		names = append(names, w.Info.Name)
+	}
+	if len(names) == 0 {
+		return "there are no workers"
+	}
+	// Names that only differ in their digits are a series, and no typing error.
+	if near := text.Nearest(name, names); near != "" && len(name) > 3 && slices.Equal(digits.FindAllString(near, -1), digits.FindAllString(name, -1)) {
+		return "did you mean " + near + "?"
+	}
+	more := ""
+	if len(names) > 20 {
+		names, more = names[:20], ", …"
+	}
+	return "there " + tasks.Plural(len(names), "is ", "are ") + strings.Join(names, ", ") + more
+}
+
+// announceLocked asks workers without a link to dial this node. After a while it dials those that
+// have not done so. So a run for a thousand nodes needs one broadcast, and not a thousand dials at
+// once.
+func (ro *roster) announceLocked(run tasks.ID, bound []*schedule.Worker) {
+	m := ro.m
+	var ws []*worker
+	var nodes []string
+	for _, b := range bound {
+		if w := ownerOf(b); w.link == nil && !w.dialling && w.ID != m.cfg.Node {
+			ws, nodes = append(ws, w), append(nodes, w.ID)
+		}
+	}
+	if len(ws) == 0 || !m.cfg.Announce(run, nodes) {
+		return
+	}
+	for _, w := range ws {
+		w.dialling = true
+	}
+	m.after(m.cfg.AnnounceWait, func() {
+		for _, w := range ws {
+			w.dialling = false
+			if w.link != nil {
+				continue
+			}
+			if assigned, _ := w.Len(); assigned > 0 {
+				w.dial()
+			}
+			m.sched.Wake(&w.Worker)
+		}
+	})
+}

@@ -1,0 +1,243 @@
+package master
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+)
+
+// selection is the result of resolving a target: the tasks go to certain workers, or to any that match.
+type selection struct {
+	bound   []*schedule.Worker // nil: any that match
+	count   int                // number of tasks
+	pending bool               // the run does not start yet, see pending.go
+}
+
+// awaitLocked resolves the target, and waits for workers if there are too few. It releases
+// the lock while it waits.
+func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *schedule.Class) (selection, error) {
+	m := ro.m
+	var start time.Time
+	for {
+		if m.closed {
+			return selection{}, ErrClosed
+		}
+		held := m.cfg.HoldNew && !m.resumed
+		if !held && s.Target.One() && s.Options.Expect <= 1 && c.Matched() {
+			return selection{count: 1}, nil
+		}
+		sel, provisional, err := ro.resolveLocked(s, c)
+		switch o := &s.Options; {
+		case err == nil || !o.Unmatched || held || len(s.Target.On) > 0:
+		case s.Target.N > 0 || s.Target.One():
+			return selection{count: max(1, s.Target.N)}, nil
+		case o.Expect == 0 && !o.ExpectAll && !o.Ephemeral:
+			return selection{count: 1, pending: true}, nil
+		}
+		if held {
+			err = fmt.Errorf("%w yet: the agent first looks for another host with its state directory", tasks.ErrNoMatch)
+		}
+		start = cmp.Or(start, time.Now())
+		since := time.Since(start)
+		if err == nil && (!provisional || since >= m.cfg.DocumentWait) {
+			return sel, nil
+		}
+		wait := s.Options.WaitWorkers
+		if s.WaitAtMost > 0 {
+			wait = min(wait, s.WaitAtMost)
+		}
+		wait -= since
+		if err == nil {
+			wait = m.cfg.DocumentWait - since
+		}
+		if wait <= 0 {
+			return selection{}, err
+		}
+		if err := m.waitLocked(ctx, &ro.changed, wait); err != nil {
+			return selection{}, err
+		}
+	}
+}
+
+// checkPendingLocked is waitForWorkersLocked for a submission whose workers are selected later. It waits only for Resume.
+func (ro *roster) checkPendingLocked(ctx context.Context, s *tasks.Submission) (err error) {
+	m := ro.m
+	for err == nil && (m.closed || m.cfg.HoldNew && !m.resumed) {
+		err = m.waitLocked(ctx, &ro.changed, forever)
+	}
+	if err == nil && s.Options.Start.Schedule.IsZero() {
+		err = ro.checkNamesLocked(s.Target.On)
+	}
+	return err
+}
+
+// resolveLocked resolves a target with the present workers. The result is provisional if the
+// documents of some workers have not arrived yet, and could change it.
+func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class) (sel selection, provisional bool, err error) {
+	if len(s.Target.On) > 0 && s.Target.N == 0 {
+		sel.bound, err = ro.namedLocked(s, c)
+		sel.count = len(sel.bound)
+		return sel, false, err
+	}
+	match := ro.m.sched.Matching(c)
+	if s.Options.ExpectAll {
+		if missing := ro.missingLocked(s, c); len(missing) > 0 {
+			return sel, false, fmt.Errorf("%w: all are expected; %s", tasks.ErrNoMatch, joinMissing(missing))
+		}
+	}
+	for _, w := range ro.workers {
+		if w.Listed && !w.Info.Known && w.Info.Available && !slices.Contains(match, &w.Worker) {
+			provisional = true
+			break
+		}
+	}
+	want := max(1, s.Options.Expect)
+	if len(match) < want {
+		if len(match) == 0 {
+			return sel, provisional, fmt.Errorf("%w: %s", tasks.ErrNoMatch, ro.m.sched.Explain(c))
+		}
+		return sel, provisional, fmt.Errorf("%w: %d %s and %d are expected", tasks.ErrNoMatch, len(match), tasks.Plural(len(match), "worker matches", "workers match"), want)
+	}
+	switch {
+	case s.Target.N > 0:
+		sel.count = min(s.Target.N, len(match))
+		provisional = provisional && len(match) < s.Target.N
+	case s.Target.Percent > 0:
+		rand.Shuffle(len(match), func(i, j int) { match[i], match[j] = match[j], match[i] })
+		slices.SortStableFunc(match, func(a, b *schedule.Worker) int { return cmp.Compare(c.Score(b), c.Score(a)) })
+		match = match[:(len(match)*s.Target.Percent+99)/100]
+		fallthrough
+	case s.Target.All || s.Target.Where != "":
+		schedule.SortWorkers(match)
+		sel.bound, sel.count = match, len(match)
+	default:
+		sel.count, provisional = 1, false
+	}
+	return sel, provisional, nil
+}
+
+// namedLocked returns the workers that the target names.
+func (ro *roster) namedLocked(s *tasks.Submission, c *schedule.Class) ([]*schedule.Worker, error) {
+	var ws []*schedule.Worker
+	names := ro.expandNamesLocked(&s.Target)
+	if len(names) == 0 {
+		return nil, fmt.Errorf("%w: no worker has a name such as %q; %s", tasks.ErrNoMatch, strings.Join(s.Target.On, ","), ro.suggestNameLocked(""))
+	}
+	for _, name := range names {
+		var found []*schedule.Worker
+		for _, w := range ro.workers {
+			if w.Listed && (w.Info.Name == name || w.Info.ID == name) {
+				found = append(found, &w.Worker)
+			}
+		}
+		if len(found) == 0 && s.Options.Detached {
+			if w := ro.missingByNameLocked(name); w != nil {
+				found = append(found, w)
+			}
+		}
+		switch {
+		case len(found) == 0:
+			if missing := ro.missingLocked(&tasks.Submission{Target: tasks.On(name)}, nil); len(missing) > 0 {
+				return nil, fmt.Errorf("%w: %s", tasks.ErrNoMatch, missing[0])
+			}
+			return nil, fmt.Errorf("%w: no worker is named %q; %s", tasks.ErrNoMatch, name, ro.suggestNameLocked(name))
+		case len(found) > 1:
+			schedule.SortWorkers(found)
+			var ids []string
+			for _, w := range found {
+				ids = append(ids, w.Info.ID)
+			}
+			return nil, fmt.Errorf("%w: %d workers are named %q; use one of their ids: %s", tasks.ErrBadTarget, len(found), name, strings.Join(ids, " "))
+		}
+		w := found[0]
+		if matches, why := c.Judge(w); !matches && w.Listed {
+			if strings.HasPrefix(why, schedule.Unavailable) {
+				why += "; -force runs it there all the same"
+			}
+			verb := "is"
+			if rest, ok := strings.CutPrefix(why, "with "); ok {
+				verb, why = "has", rest
+			}
+			return nil, fmt.Errorf("%w: worker %q %s %s", tasks.ErrNoMatch, w.Info.Name, verb, why)
+		}
+		if !slices.Contains(ws, w) {
+			ws = append(ws, w)
+		}
+	}
+	return ws, nil
+}
+
+// expandNamesLocked returns the names of a target, with the ids of the workers that match in place of each pattern.
+func (ro *roster) expandNamesLocked(t *tasks.Target) (names []string) {
+	for _, name := range t.On {
+		if !tasks.IsNamePattern(name) {
+			names = append(names, name)
+			continue
+		}
+		var found []*schedule.Worker
+		for _, w := range ro.workers {
+			if w.Listed && w.Named([]string{name}) && !w.Named(t.Except) {
+				found = append(found, &w.Worker)
+			}
+		}
+		schedule.SortWorkers(found)
+		for _, w := range found {
+			names = append(names, w.ID)
+		}
+	}
+	return names
+}
+
+// selectLocked returns the workers that the target of a submission selects now.
+func (ro *roster) selectLocked(s *tasks.Submission) ([]*schedule.Worker, error) {
+	m := ro.m
+	c, err := m.sched.Class(s, tasks.ID{})
+	if err != nil {
+		return nil, err
+	}
+	m.sched.Enter(c)
+	defer m.sched.Leave(c)
+
+	selected, _, err := ro.resolveLocked(s, c)
+	return selected.bound, err
+}
+
+// allowed returns the ids of the workers that a changed target allows. If the change only excludes workers,
+// these are the present workers of the job without the excluded ones.
+func (ro *roster) allowed(s tasks.Submission, change *TargetChange, present []taskWorker) (ids []string, err error) {
+	s.Target = change.Apply(tasks.Target{Except: s.Target.Except, Force: s.Target.Force})
+	s.Options.Detached = true
+	s.Options.Expect = 0
+	s.Options.ExpectAll = false
+	if err := s.Target.Validate(); err != nil {
+		return nil, err
+	}
+
+	ro.m.mu.Lock()
+	defer ro.m.mu.Unlock()
+
+	var found []*schedule.Worker
+	if change.selects() {
+		if found, err = ro.selectLocked(&s); err != nil {
+			return nil, err
+		}
+	} else {
+		for _, w := range present {
+			found = append(found, ro.knownLocked(w.id))
+		}
+	}
+
+	for _, w := range found {
+		if !w.Named(s.Target.Except) {
+			ids = append(ids, w.ID)
+		}
+	}
+	return ids, nil
+}
