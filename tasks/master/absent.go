@@ -48,6 +48,7 @@ func (r *Run) MissingAtStart() (missing []Missing, start time.Time, err error) {
 	if r.Options.Start == nil {
 		return nil, time.Time{}, nil
 	}
+
 	rec, err := r.loadStartRecord()
 	for _, a := range rec.Missing {
 		missing = append(missing, Missing(a))
@@ -73,10 +74,13 @@ func withoutBound(missing []Missing, bound []*schedule.Worker) []Missing {
 // missing reports whether w is no longer a member, and counts as missing: as long as the pool lists it as failed, or
 // for absentAge after it left.
 func (w *worker) missing() bool {
-	if w.goneAt.IsZero() || !w.left {
-		return !w.goneAt.IsZero() && w.m.cfg.Failed(w.ID)
+	switch {
+	case w.goneAt.IsZero():
+		return false
+	case w.left:
+		return time.Since(w.goneAt) <= absentAge
 	}
-	return time.Since(w.goneAt) <= absentAge
+	return w.m.cfg.Failed(w.ID)
 }
 
 // joinMissing returns one line with all missing workers.

@@ -28,6 +28,7 @@ type Jobs interface {
 func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
 	why := make([]string, len(jobs))
 	st.why = why
+
 	g, ctx := errgroup.WithContext(ctx)
 	for i, id := range jobs {
 		if !slices.Contains(st.Met, id) {
@@ -35,6 +36,7 @@ func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
 		}
 		g.Go(func() error { return st.awaitJob(ctx, id, &why[i]) })
 	}
+
 	st.m.mu.Unlock()
 	defer st.m.mu.Lock()
 	return g.Wait()
@@ -44,29 +46,38 @@ func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
 func (st *start) awaitJob(ctx context.Context, id tasks.ID, why *string) error {
 	m := st.m
 	when := st.run.Options.Start
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	for !slices.Contains(st.Met, id) {
 		watched, s, changed, err := m.conditions.watchConditionLocked(ctx, id)
 		if failure := s.checkSuccess(id); failure != nil && slices.Contains(when.After, id) {
 			return fmt.Errorf("it waited for %w", failure)
 		}
+
 		if err == nil && !s.Open() && slices.Contains(when.Files, id) {
 			err = st.takeFilesLocked(ctx, id, watched)
 		}
-		switch *why = "it waits for " + id.Short(); {
+
+		*why = "it waits for " + id.Short()
+		switch {
 		case errors.Is(err, tasks.ErrUnknown) || errors.Is(err, tasks.ErrBadTask):
 			return fmt.Errorf("it waited for %s: %w", id.Short(), err)
 		case err != nil:
 			*why += ": " + err.Error()
 		case !s.Open():
-			st.Met, *why = append(st.Met, id), ""
+			st.Met = append(st.Met, id)
+			*why = ""
 			st.saveLocked()
 			return nil
 		}
+
+		// A job without a bell belongs to another node, and is polled.
 		atMost := clockInterval
 		if changed == nil {
-			changed, atMost = &bell{}, askInterval
+			changed = &bell{}
+			atMost = askInterval
 		}
 		if err := m.waitLocked(ctx, changed, atMost); err != nil {
 			return err

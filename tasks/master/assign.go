@@ -23,9 +23,11 @@ func (m *Master) scheduleLocked() {
 	if m.closed || !m.sched.Due() {
 		return
 	}
+
 	if now.IsZero() {
 		now = time.Now()
 	}
+
 	for a := range m.sched.Actions(now) {
 		w := ownerOf(a.Worker)
 		switch a.Kind {
@@ -67,6 +69,7 @@ func (m *Master) scheduleLocked() {
 // offer makes a new attempt of t on its worker.
 func (t *task) offer() {
 	t.attempt++
+
 	if t.resumes() {
 		t.recordAttempt(schedule.Recording, t.sendOffer)
 	} else {
@@ -81,24 +84,35 @@ func (t *task) sendOffer() {
 		t.Step = schedule.Assigned
 		return
 	}
+
 	spec, err := t.offeredSpec()
 	if err != nil {
 		t.failUnscheduled(tasks.BadInput, err.Error())
 		return
 	}
+
 	t.Step = schedule.Offered
 	if !opt.AtMostOnce() {
 		t.starts++ // from here on it may start
 	}
 	t.run.m.stats.Attempts++
+
 	if t.output != nil {
 		t.run.followers.newOutput(t)
 		t.run.followers.wake(t)
 	}
+
 	t.addHistory(history.Offered)
 	w.link.SendOffer(&wire.Offer{
-		Key: t.key(), Run: t.run.id, Index: t.index, Slots: uint32(opt.Slots), Priority: int16(opt.Priority),
-		Timeout: t.run.timeoutLocked(), AtMostOnce: opt.AtMostOnce(), Durable: t.resumes(), Spec: spec,
+		Key:        t.key(),
+		Run:        t.run.id,
+		Index:      t.index,
+		Slots:      uint32(opt.Slots),
+		Priority:   int16(opt.Priority),
+		Timeout:    t.run.timeoutLocked(),
+		AtMostOnce: opt.AtMostOnce(),
+		Durable:    t.resumes(),
+		Spec:       spec,
 	})
 }
 
@@ -118,14 +132,17 @@ func (r *Run) timeoutLocked() time.Duration {
 func (m *Master) Load(l *wire.Link, ld wire.Load) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
+
 	w := m.roster.workers[l.Peer().Node]
 	if w == nil || w.link != l {
 		return
 	}
+
 	all := int(ld.Busy + ld.Queued)
 	if ld.Queued > 0 { // a queued task may need several slots
 		all = max(all, w.Info.Slots+1)
 	}
+
 	w.setDraining(ld.Draining)
 	m.sched.Report(&w.Worker, all, time.Now())
 }
@@ -134,16 +151,19 @@ func (m *Master) Load(l *wire.Link, ld wire.Load) {
 func (m *Master) GivenBack(l *wire.Link, ks []wire.Key) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
+
 	for _, k := range ks {
 		t := m.store.attempt(l, k)
 		if t == nil || t.Step >= schedule.Granting {
 			continue
 		}
+
 		m.stats.Recalled++
 		t.addHistory(history.GivenBack)
 		t.undoStart()
 		t.requeue()
 	}
+
 	if w := m.roster.workers[l.Peer().Node]; w != nil {
 		m.sched.Returned(&w.Worker)
 	}

@@ -36,17 +36,21 @@ var (
 // bound ones wait for w.
 func (w *worker) unreachable(cause error) {
 	now := time.Now()
-	w.unreachableSince, w.dialErr = cmp.Or(w.unreachableSince, now), cause
+	w.unreachableSince = cmp.Or(w.unreachableSince, now)
+	w.dialErr = cause
 	if now.Sub(w.warnedAt) >= time.Minute {
 		w.warnedAt = now
 		w.m.cfg.Logger.Printf("[WARN] tasks: worker not reached: worker=%s cause=%q", w.Info.Name, cause)
 	}
+
 	for t := range tasksOf(w.Tasks()) {
 		if t.Step == schedule.Assigned || t.Step == schedule.Recording {
 			t.requeue()
 		}
 	}
 	w.failOverdue(cause)
+
+	// The pause grows with the time for which w has been away.
 	atMost := 10 * time.Second
 	if assigned, queued := w.Len(); assigned+queued > 0 {
 		atMost = awayInterval
@@ -74,6 +78,7 @@ func (w *worker) lose(cause error) {
 	if w.link == nil && w.unreachableSince.IsZero() {
 		w.unreachableSince = time.Now()
 	}
+
 	w.loseAttempts(cause)
 	w.pause(250 * time.Millisecond)
 }
@@ -89,7 +94,8 @@ func (w *worker) loseAttempts(cause error) {
 		case !s.mayContinue(cause):
 			t.attemptLost(cause)
 		case s.timedOut():
-			t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.Timeout, Text: fmt.Sprintf("timed out after %v while its worker %q was not reachable", t.run.Options.Timeout, w.Info.Name)})
+			text := fmt.Sprintf("timed out after %v while its worker %q was not reachable", t.run.Options.Timeout, w.Info.Name)
+			t.end(tasks.StateFailed, &tasks.Outcome{Code: tasks.Timeout, Text: text})
 		}
 	}
 }
@@ -100,6 +106,7 @@ func (w *worker) watchAway(since time.Time) {
 	if w.watching {
 		return
 	}
+
 	w.watching = true
 	w.m.after(watchInterval, func() {
 		w.watching = false
@@ -111,9 +118,11 @@ func (w *worker) watchAway(since time.Time) {
 			w.silentSince = time.Time{}
 			return
 		}
+
 		if time.Since(w.silentSince) >= awayNoticeAfter {
 			w.noticeAway()
 		}
+
 		if w.dialErr != nil {
 			w.pause(watchInterval / 2) // what it loses goes elsewhere; the pause ends before the next, so that it is dialled
 			w.loseAttempts(w.dialErr)
@@ -124,13 +133,16 @@ func (w *worker) watchAway(since time.Time) {
 			}
 			w.failOverdue(w.dialErr)
 		}
+
 		w.watchAway(w.silentSince)
 	})
 }
 
 // noticeAway tells followers that their tasks wait for w.
 func (w *worker) noticeAway() {
-	key, text := fmt.Sprintf("away %s %d", w.ID, w.linkCount), w.Info.Name+" is not reachable; waiting"
+	key := fmt.Sprintf("away %s %d", w.ID, w.linkCount)
+	text := w.Info.Name + " is not reachable; waiting"
+
 	for t := range tasksOf(w.Tasks()) {
 		if t.bound() != nil || t.Step > schedule.Recording {
 			t.run.noticeLocked(key, text)
@@ -159,12 +171,14 @@ func (w *worker) agentStopped() {
 // requeueInterrupted queues t again after its worker was stopped.
 func (t *task) requeueInterrupted() {
 	t.run.m.cfg.Logger.Printf("[INFO] tasks: attempt interrupted, its worker was stopped: task=%s attempt=%d worker=%s", t.ID, t.attempt, t.worker().Info.Name)
+
 	if t.starts > 0 && (t.Step >= schedule.Granted || !t.run.Options.AtMostOnce()) {
 		t.starts--
 	}
 	if t.Step >= schedule.Started {
 		t.addPast(&tasks.Outcome{Code: tasks.Lost, Text: "its worker's agent was stopped"})
 	}
+
 	t.recordRetry()
 	t.requeue()
 }
@@ -174,6 +188,7 @@ func (w *worker) setDraining(draining bool) {
 	if w.Draining == draining {
 		return
 	}
+
 	w.Draining = draining
 	switch {
 	case draining && w.unreachableSince.IsZero():
@@ -182,5 +197,6 @@ func (w *worker) setDraining(draining bool) {
 	case !draining && w.link != nil:
 		w.unreachableSince = time.Time{}
 	}
+
 	w.m.sched.Changed(&w.Worker)
 }

@@ -21,12 +21,15 @@ func (m *Master) waitLocked(ctx context.Context, b *bell, atMost time.Duration) 
 	if m.closed {
 		return ErrClosed
 	}
+
 	if b.c == nil {
 		b.c = make(chan struct{})
 	}
 	rung := b.c
+
 	m.mu.Unlock()
 	defer m.mu.Lock()
+
 	var over <-chan time.Time
 	if atMost != forever {
 		over = time.After(atMost)
@@ -37,6 +40,7 @@ func (m *Master) waitLocked(ctx context.Context, b *bell, atMost time.Duration) 
 	case <-m.ctx.Done():
 	case <-ctx.Done():
 	}
+
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -37,22 +37,26 @@ func (br *blockReader) find(id tasks.ID) (rec *record.Block, position int, err e
 			return last.rec, n, nil
 		}
 	}
+
+	// Only the last block that begins at or before id can have the task.
 	s := record.Scanner{Reader: br.cfg.Journal}
 	for first := range s.IDsDownFrom(record.KindBlock, id.Plus(1)) {
 		if rec, err = record.Read[record.Block](s.Reader, record.KindBlock, first); err != nil {
 			return nil, 0, unknown(err)
 		}
+
 		read := &cachedBlock{record.Span{First: first, Len: len(rec.Specs)}, rec}
 		if n, ok := read.Position(id); ok {
 			br.last.Store(read)
 			return rec, n, nil
 		}
-		break // earlier blocks cannot have it
+		break
 	}
+
 	return nil, 0, cmp.Or(s.Err, tasks.ErrUnknown)
 }
 
-// task is blockOf with the decoded task.
+// task is find with the decoded task.
 func (br *blockReader) task(id tasks.ID) (t tasks.Task, rec *record.Block, position int, err error) {
 	if rec, position, err = br.find(id); err == nil {
 		t, err = wire.DecodeTask(rec.Specs[position])
@@ -63,9 +67,17 @@ func (br *blockReader) task(id tasks.ID) (t tasks.Task, rec *record.Block, posit
 // complete adds to a result what only the block of the task says.
 func (br *blockReader) complete(r *tasks.Result) error {
 	what, rec, n, err := br.task(r.ID)
-	if err == nil {
-		r.Run, r.Index, r.QueuedAt, r.Name = rec.Run, int(rec.Indexes[n]), rec.QueuedAt.Time(), rec.Name
-		r.Kind, r.Line, r.Input, r.Origin = what.Kind, what.Line(), what.InputText, originOf(rec.Specs[n], &r.Outcome)
+	if err != nil {
+		return err
 	}
-	return err
+
+	r.Run = rec.Run
+	r.Index = int(rec.Indexes[n])
+	r.QueuedAt = rec.QueuedAt.Time()
+	r.Name = rec.Name
+	r.Kind = what.Kind
+	r.Line = what.Line()
+	r.Input = what.InputText
+	r.Origin = originOf(rec.Specs[n], &r.Outcome)
+	return nil
 }

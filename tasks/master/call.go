@@ -13,15 +13,18 @@ import (
 // Call submits an ephemeral task for one worker and waits for its result. If ctx ends first, it
 // cancels the task and returns a *tasks.RunError with the cause.
 func (m *Master) Call(ctx context.Context, s *tasks.Submission) (tasks.Result, error) {
-	s.Options.Ephemeral, s.Task.Awaited = true, true
+	s.Options.Ephemeral = true
+	s.Task.Awaited = true
 	if ctx.Err() != nil && m.ctx.Err() == nil {
 		return tasks.Result{}, &tasks.RunError{Code: tasks.NeverReached, Text: "it was not sent", Cause: contextError(ctx)}
 	}
 	s.Deadline, _ = ctx.Deadline()
+
 	var ended, check chan struct{}
 	r, err := m.submit(ctx, s, func(r *Run) {
 		ended = make(chan struct{})
-		r.taskEnded.c, r.isCall = ended, true
+		r.taskEnded.c = ended
+		r.isCall = true
 		check = m.nextSecondLocked()
 	})
 	switch {
@@ -30,7 +33,8 @@ func (m *Master) Call(ctx context.Context, s *tasks.Submission) (tasks.Result, e
 	case err != nil:
 		return tasks.Result{}, err
 	}
-	matched := time.Now()
+
+	c := call{run: r, matchedAt: time.Now()}
 	for {
 		select {
 		case <-ended: // also when the master is closed
@@ -39,15 +43,16 @@ func (m *Master) Call(ctx context.Context, s *tasks.Submission) (tasks.Result, e
 				m.historyAnswered(res)
 				return callResult(ctx, res)
 			}
+
 			rs, err := r.next(ctx, 0)
 			if err != nil {
 				return tasks.Result{}, err
 			}
 			return *m.resultFor(rs[0]), nil
 		case <-check:
-			check = m.checkCall(r, &matched)
+			check = c.check()
 		case <-ctx.Done():
-			return m.abandon(ctx, r)
+			return c.abandon(ctx)
 		}
 	}
 }
@@ -76,27 +81,45 @@ func callResult(ctx context.Context, r *tasks.Result) (tasks.Result, error) {
 	if r.Code != tasks.Timeout || !ok || time.Now().Before(deadline) {
 		return *r, nil
 	}
-	e := &tasks.RunError{Task: r.ID, Worker: r.Worker, Attempt: r.Attempt, Code: r.Code, Text: r.Text, Cause: context.DeadlineExceeded}
+
+	e := &tasks.RunError{
+		Task:    r.ID,
+		Worker:  r.Worker,
+		Attempt: r.Attempt,
+		Code:    r.Code,
+		Text:    r.Text,
+		Cause:   context.DeadlineExceeded,
+	}
 	if ctx.Err() != nil {
 		e.Cause = contextError(ctx)
 	}
 	return tasks.Result{}, e
 }
 
+// call is the state of a Call while it waits for its result. Only the goroutine of the caller uses it.
+type call struct {
+	run       *Run
+	matchedAt time.Time // when a worker last matched the task
+}
+
 // abandon cancels the task of a call whose context has ended, and returns an error that says how far
 // the task got. If there is a result by now, it returns that.
-func (m *Master) abandon(ctx context.Context, r *Run) (tasks.Result, error) {
+func (c *call) abandon(ctx context.Context) (tasks.Result, error) {
+	r, m := c.run, c.run.m
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
+
 	t := r.tasks[0]
 	if t.state().Final() {
 		return callResult(ctx, t.result)
 	}
+
 	cause := contextError(ctx)
 	code, reason := tasks.Cancelled, tasks.StopCancel
 	if errors.Is(cause, context.DeadlineExceeded) {
 		code, reason = tasks.Timeout, tasks.StopTimeout
 	}
+
 	e := &tasks.RunError{Task: t.ID, Cause: cause}
 	if t.worker() != nil {
 		e.Worker = t.worker().Info.Name
@@ -104,6 +127,7 @@ func (m *Master) abandon(ctx context.Context, r *Run) (tasks.Result, error) {
 	if t.starts > 0 {
 		e.Attempt = t.attempt
 	}
+
 	switch {
 	case t.Step >= schedule.Started:
 		e.Code, e.Text = code, "it was running, and was told to stop"
@@ -119,6 +143,7 @@ func (m *Master) abandon(ctx context.Context, r *Run) (tasks.Result, error) {
 	default:
 		e.Code, e.Text = tasks.Lost, "it was sent to the worker, and may have run"
 	}
+
 	r.cancelLocked(reason)
 	return tasks.Result{}, e
 }
@@ -126,23 +151,27 @@ func (m *Master) abandon(ctx context.Context, r *Run) (tasks.Result, error) {
 // unschedulableInterval is the time between checks whether a worker still matches a call.
 const unschedulableInterval = time.Second
 
-// checkCall ends the call of r if no worker matches it any more. It first waits for a new worker, at most
-// Options.WaitWorkers. since is when it began to wait. The next check is due when next is closed.
-func (m *Master) checkCall(r *Run, since *time.Time) (next chan struct{}) {
+// check ends the call if no worker matches it any more. It first waits for a new worker, at most
+// Options.WaitWorkers. The next check is due when next is closed.
+func (c *call) check() (next chan struct{}) {
+	r, m := c.run, c.run.m
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
+
 	next = m.nextSecondLocked()
 	t := r.tasks[0]
 	if !t.Queued() || t.Bound != nil || m.sched.HasWorker(&t.Task, schedule.Refused, nil) {
-		*since = time.Now()
+		c.matchedAt = time.Now()
 		return next
 	}
-	if time.Since(*since) < r.Options.WaitWorkers {
+	if time.Since(c.matchedAt) < r.Options.WaitWorkers {
 		return next
 	}
+
 	text := m.sched.Explain(t.Class)
 	if t.extra != nil && t.extra.lostOn != "" {
-		t.end(tasks.StateLost, &tasks.Outcome{Code: tasks.Lost, Text: fmt.Sprintf("worker %q was lost while it may have run it; %s", t.extra.lostOn, text)})
+		text = fmt.Sprintf("worker %q was lost while it may have run it; %s", t.extra.lostOn, text)
+		t.end(tasks.StateLost, &tasks.Outcome{Code: tasks.Lost, Text: text})
 		return next
 	}
 	t.failUnscheduled(tasks.NeverReached, text)

@@ -1,7 +1,6 @@
 package master
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +30,8 @@ var ErrBlocked error = refusal("the job cannot start")
 
 // checkJobInputs returns an error if t takes files that its run does not get. when may be nil.
 func checkJobInputs(when *tasks.Start, t *tasks.Task) error {
-	if slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return when == nil || !slices.Contains(when.Files, in.Job) }) {
+	isMissing := func(in tasks.JobInput) bool { return when == nil || !slices.Contains(when.Files, in.Job) }
+	if slices.ContainsFunc(t.JobInputs, isMissing) {
 		return fmt.Errorf("%w: job_inputs names a job that is not in after, or for a batch not in files_of", tasks.ErrBadTask)
 	}
 	return nil
@@ -61,11 +61,16 @@ func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Ta
 	if o.Round != nil {
 		when.AfterAny = cn.withoutRemovedJobs(ctx, when.AfterAny, when.Files)
 	}
+
+	// The run takes the files of a job if its options or its task name that job.
 	jobs := slices.Concat(when.After, when.AfterAny)
 	when.Files = slices.DeleteFunc(slices.Clone(jobs), func(id tasks.ID) bool {
-		return !slices.Contains(o.Start.Files, id) && !slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return in.Job == id })
+		isInput := slices.ContainsFunc(t.JobInputs, func(in tasks.JobInput) bool { return in.Job == id })
+		return !slices.Contains(o.Start.Files, id) && !isInput
 	})
-	o.Start, o.Unmatched = &when, true
+	o.Start = &when
+	o.Unmatched = true
+
 	if when.Every != "" {
 		when.ExactZone = true
 		if _, err := calendar.Parse(when.Every, when.Zone, time.Now()); err != nil {
@@ -75,7 +80,11 @@ func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Ta
 			return fmt.Errorf("%w: a schedule cannot take files of other jobs; send them with it", tasks.ErrBadOptions)
 		}
 	}
-	if err := cmp.Or(checkJobInputs(&when, t), cn.checkJobs(ctx, jobs)); err != nil {
+
+	if err := checkJobInputs(&when, t); err != nil {
+		return err
+	}
+	if err := cn.checkJobs(ctx, jobs); err != nil {
 		return err
 	}
 	return cn.checkRetryCanStart(ctx, o)
@@ -98,6 +107,7 @@ func (cn *conditions) askTimeout(jobs []tasks.ID) time.Duration {
 func (cn *conditions) checkJobs(ctx context.Context, jobs []tasks.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, cn.askTimeout(jobs))
 	defer cancel()
+
 	for _, id := range jobs {
 		if _, err := cn.job(ctx, id); errors.Is(err, tasks.ErrUnknown) {
 			return fmt.Errorf("%w: the job waits for %s, which its agent does not know, or has removed; see: scagent tasks", tasks.ErrBadOptions, id)

@@ -16,7 +16,9 @@ func (t *task) unloadOutput() {
 	if t.outputOnDisk || !t.resumes() || t.result == nil || output.Bytes(t.result) < minUnloadBytes {
 		return
 	}
-	t.outputOnDisk, t.result = true, output.Strip(t.result)
+
+	t.outputOnDisk = true
+	t.result = output.Strip(t.result)
 	if t.output != nil {
 		t.output.Unload()
 	}
@@ -32,6 +34,7 @@ func (m *Master) resultFor(a snapshot) *tasks.Result {
 		}
 		a.Result = full
 	}
+
 	m.historyAnswered(a.Result)
 	return a.Result
 }

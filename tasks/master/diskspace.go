@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -49,6 +48,7 @@ func (rm *room) free(d demand) bool {
 	before := rm.count.Load()
 	rm.token <- struct{}{}
 	defer func() { <-rm.token }()
+
 	m.mu.Lock()
 	if rm.count.Load() != before || m.closed { // another call freed space meanwhile, which may be enough for both
 		defer m.mu.Unlock()
@@ -63,6 +63,7 @@ func (rm *room) free(d demand) bool {
 		made = rm.removeForLocked(s, d.endBytes > 0)
 		m.mu.Unlock()
 	}
+
 	if made {
 		rm.count.Add(1)
 	}
@@ -75,17 +76,31 @@ func (rm *room) free(d demand) bool {
 func (rm *room) storeLocked(rs ...journal.Record) error {
 	m := rm.m
 	stored := m.tryRecords(rs) // called under the lock, so that later records are written after these
+
 	m.mu.Unlock()
 	defer m.mu.Lock()
+
 	err := <-stored
-	for errors.Is(err, journal.ErrFull) && rm.free(demand{records: rs, cause: err}) {
-		for begin := time.Now(); ; time.Sleep(journalRetryTime / 15) {
-			if err = <-m.tryRecords(rs); !errors.Is(err, journal.ErrFull) || time.Since(begin) >= journalRetryTime {
-				break
-			}
+	for errors.Is(err, journal.ErrFull) {
+		made := rm.free(demand{records: rs, cause: err})
+		if !made {
+			break
 		}
+		err = rm.storeAgain(rs)
 	}
 	return err
+}
+
+// storeAgain offers records to the journal until that has noticed the free space, or journalRetryTime is over.
+func (rm *room) storeAgain(rs []journal.Record) error {
+	begin := time.Now()
+	for {
+		err := <-rm.m.tryRecords(rs)
+		if !errors.Is(err, journal.ErrFull) || time.Since(begin) >= journalRetryTime {
+			return err
+		}
+		time.Sleep(journalRetryTime / 15)
+	}
 }
 
 // tryRecords has the journal store or refuse records.
@@ -108,29 +123,39 @@ func (rm *room) watchLocked() {
 func (rm *room) check() {
 	m := rm.m
 	pending := rm.unwrittenEnds()
-	probe := demand{records: []journal.Record{{Kind: record.KindFetched}}} // a record that changes nothing
+
+	// The probe is a record that changes nothing.
+	probe := demand{records: []journal.Record{{Kind: record.KindFetched}}}
 	var err error
 	select {
 	case err = <-m.tryRecords(probe.records):
 	case <-m.ctx.Done():
 		return
 	}
+
 	m.mu.Lock()
 	stuck := stillEndingLocked(rm.pendingEnds)
 	for _, t := range stuck {
 		probe.endBytes = max(probe.endBytes, minRoom, int64(t.run.blocks)*blockBytes)
 	}
 	m.mu.Unlock()
+
 	probe.cause = err
 	full := errors.Is(err, journal.ErrFull) || len(stuck) > 0
-	made := full && rm.free(probe)
+	made := false
+	if full {
+		made = rm.free(probe)
+	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if full && !made {
 		for _, t := range stillEndingLocked(stuck) {
 			t.noticeNoRoom(cmp.Or(err, journal.ErrFull))
 		}
 	}
+
 	rm.pendingEnds = stillEndingLocked(pending)
 	rm.watching = false
 	if full || len(rm.pendingEnds) > 0 {
@@ -148,10 +173,11 @@ func (rm *room) unwrittenEnds() (ts []*task) {
 	m := rm.m
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	looked := 0
+
+	checked := 0
 	for _, t := range m.tasks {
-		looked++
-		if looked > auditTasks {
+		checked++
+		if checked > auditTasks {
 			break
 		}
 		if t.Step == schedule.Ending && t.endRecorded {
@@ -168,49 +194,3 @@ func (t *task) noticeNoRoom(cause error) {
 
 // hostName returns the name of the master's host for messages about its disk.
 func (m *Master) hostName() string { return cmp.Or(m.cfg.Name, "the agent") }
-
-// shortage returns what must be freed for a demand.
-func (rm *room) shortage(d demand) journal.Shortage {
-	j, measured := rm.m.cfg.Journal.(measuredJournal)
-	if !measured {
-		return journal.Shortage{Bytes: d.bytes()}
-	}
-
-	s := j.Shortage(d.records, d.fileBytes)
-	writeFailed := d.fileBytes > 0 || journal.NoSpace(d.cause)
-	switch {
-	case d.endBytes > 0:
-		// Removals of records would wait behind the ends, so only files help.
-		isOnlySlow := !writeFailed && s.Bytes <= s.Reserved
-		s.Exempt = s.Exempt || isOnlySlow
-		s.Bytes = d.endBytes
-		s.MinValueBytes = math.MaxInt32
-	case d.hasRun && s.Bytes > s.Reserved:
-		s.Bytes -= s.Reserved
-	case s.Bytes == 0 && !writeFailed: // the journal has not noticed yet that there is room again
-		s.Exempt = true
-	case d.hasRun, s.Bytes == 0: // the free space does not show the cause, such as a quota
-		s.Bytes = d.bytes()
-	}
-	return s
-}
-
-// removeForLocked removes ended runs if that ends a shortage, and reports whether it did. With partial, it also
-// removes them if they free less than is missing.
-func (rm *room) removeForLocked(s journal.Shortage, partial bool) bool {
-	m := rm.m
-	awaitsSpace := time.Since(rm.removedAt) < s.Delay
-	if s.Exempt || awaitsSpace {
-		return false
-	}
-	removable := m.retention.removableBytes(s.MinValueBytes)
-	if removable == 0 || removable < s.Bytes && !partial {
-		return false
-	}
-
-	ids, freed := m.retention.evict(max(s.Bytes, minRoom, m.retention.bytes/8), s.MinValueBytes)
-	rm.removedAt = time.Now()
-	m.cfg.Logger.Printf("[WARN] tasks: removed ended jobs, because the disk is full: jobs=%d bytes=%d missing_bytes=%d ids=%s",
-		len(ids), freed, s.Bytes, firstIDs(ids))
-	return true
-}

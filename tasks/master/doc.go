@@ -2,7 +2,7 @@
 //
 // Each task belongs to the master that it was submitted to. Only this master changes the state of the
 // task, so masters need not agree with each other. A submission becomes a Run with one or more tasks
-// (submit.go).
+// (submit.go, intake.go).
 //
 // A retry is a further Run, a round of the first one (repeat.go). A Job shows them together (job.go).
 //
@@ -20,6 +20,12 @@
 // if the agent was restarted, or if the worker stays silent past the lease. Their tasks then go to
 // other workers. The first final result counts.
 //
+// A result of a lost attempt still counts, unless the task has ended, another attempt has written output, some of its
+// output is missing, or it has failed (lateresult.go). If no other worker can run a task, its attempt stays with a
+// silent worker (stranded.go). Links that break soon after they opened are dialled with growing delays, and after the
+// ninth such break the attempts are lost. A worker that only gossip reports as dead keeps its attempts, and gets no
+// new tasks.
+//
 // An at-most-once task is offered, accepted and granted before it starts. Without the grant it cannot
 // have run.
 //
@@ -31,20 +37,36 @@
 // forget the result. While a task waits for such a write, its step is recording, granting or
 // ending. Ephemeral tasks are not written, nor are those of a Batch without Options.Durable.
 //
-// New reads the journal (restore.go). Resume then dials the workers that had attempts, which
+// Package internal/record has the formats. New reads the journal (restore.go). Resume then dials the workers that had attempts, which
 // continue. Ended tasks leave memory first (store.go) and the disk later (retain.go).
+// A full disk removes them early (diskspace.go), and lookup.go reads those that have left memory.
 //
 // # Output
 //
-// A result has the first and the last part of each output stream (output.go). A Follower gets every
-// byte (follow.go). If it stops reading, only the attempts that it follows have to wait.
+// A result has the first and the last part of each output stream (package internal/output). A
+// Follower gets every byte (follow.go).
+// If it stops reading, only the attempts that it follows have to wait.
+//
+// # Parts
+//
+// Master has the exported methods, and connects parts that have one job each:
+//
+//   - intake makes runs of submissions, and keys rejects duplicates.
+//   - conditions checks the jobs that a submission names. The start of each pending run waits for them.
+//   - roster has the workers, and resolves targets (target.go). stranded decides how long a task waits for a
+//     worker that is away.
+//   - store has the tasks in memory, retention has the ended runs on disk, and blockReader reads the tasks of batches.
+//   - outputFetch copies the files of an attempt, and room frees space for them.
+//   - followers hands the output of a run to its readers.
+//   - auditor finds tasks that wait in vain.
 //
 // # Locking
 //
-// Master.mu guards the state of the whole package. All methods of the types that it guards, such as task
-// and worker, need it, as do Master.worker, Master.schedule and functions whose name ends in Locked. Run,
-// Batch and Follower have methods of both kinds. A function that changes what the scheduler knows calls
-// Master.schedule before it releases the lock, mostly by Master.scheduleAndUnlock. Messages are sent under
-// the lock, since a link buffers them and never blocks. Anything that can block, such as dialling and fetching
-// files, runs in a goroutine; Close waits for these.
+// Master.mu guards the state of the whole package. A function whose caller must hold it has a name that ends in
+// Locked. Some types, such as task and worker, are never used without the lock. Their comments say "Master.mu guards
+// it", and their methods leave out the suffix.
+//
+// A function that changes what the scheduler knows calls Master.scheduleLocked before it releases the lock, mostly by
+// Master.scheduleAndUnlock. Messages are sent under the lock, since a link buffers them and never blocks. Anything that
+// can block, such as dialling and fetching files, runs in a goroutine; Close waits for these.
 package master

@@ -22,9 +22,11 @@ const maxAhead = 24 * time.Hour
 func (st *start) repeatLocked(ctx context.Context, when *tasks.Start) error {
 	r := st.run
 	m := st.m
+
 	if when.At.IsZero() { // the submission is not one of its times
 		st.Last = cmp.Or(st.Last, schedule.StampOf(r.id.Time()))
 	}
+
 	times, err := calendar.Parse(when.Every, r.scheduleZone(when), cmp.Or(when.At, r.id.Time()))
 	if err != nil {
 		return err
@@ -48,7 +50,7 @@ func (st *start) repeatLocked(ctx context.Context, when *tasks.Start) error {
 }
 
 // takeTurnLocked waits until no other goroutine checks or starts a run of the schedule. It releases the lock while it
-// waits. After a success, the caller must call endTurn.
+// waits. After a success, the caller must call endTurnLocked.
 func (st *start) takeTurnLocked(ctx context.Context) error {
 	for st.turnTaken {
 		if err := st.m.waitLocked(ctx, &st.turnEnded, forever); err != nil {
@@ -128,9 +130,12 @@ func (st *start) checkLastRunLocked(ctx context.Context, now time.Time) *bell {
 	if !last.Open() {
 		now = m.cfg.Now().Add(-time.Since(last.FinishedAt))
 	}
+
 	for due := times.Next(st.Last.Time()); !due.After(now); due = times.Next(due) {
-		st.Last, st.LeftOut = schedule.StampOf(due), st.LeftOut+1
+		st.Last = schedule.StampOf(due)
+		st.LeftOut = st.LeftOut + 1
 	}
+
 	switch {
 	case last.Open():
 		return changed
@@ -146,6 +151,7 @@ func (st *start) checkLastRunLocked(ctx context.Context, now time.Time) *bell {
 			m.mu.Lock()
 		}
 	}
+
 	st.saveLocked()
 	return nil
 }

@@ -41,12 +41,15 @@ func (c *figures) open() int { return c.Queued + c.Running }
 
 // end counts a task that has ended.
 func (c *figures) end(r *tasks.Result) {
-	if e := (Ending{r.Kind, r.State, r.Code}); c.lastEnded == nil || e != c.last {
+	e := Ending{r.Kind, r.State, r.Code}
+	if c.lastEnded == nil || e != c.last {
 		if c.ended[e] == nil {
 			c.ended[e] = new(Ended)
 		}
-		c.last, c.lastEnded = e, c.ended[e]
+		c.last = e
+		c.lastEnded = c.ended[e]
 	}
+
 	c.lastEnded.Tasks++
 	ran := time.Duration(0)
 	if r.Attempt > 0 {
@@ -62,7 +65,11 @@ func (c *figures) end(r *tasks.Result) {
 func (m *Master) Figures() Figures {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	c := Figures{Queued: m.figures.Queued + m.waiting, Running: m.figures.Running, Ended: make(map[Ending]Ended, len(m.figures.ended))}
+	c := Figures{
+		Queued:  m.figures.Queued + m.waiting,
+		Running: m.figures.Running,
+		Ended:   make(map[Ending]Ended, len(m.figures.ended)),
+	}
 	for e, n := range m.figures.ended {
 		c.Ended[e] = *n
 	}

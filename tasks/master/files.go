@@ -14,16 +14,19 @@ import (
 func (m *Master) DropFiles(id tasks.ID) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if e := m.retention.byID[id]; e != nil && e.durable {
-		if e.endedAt == 0 {
-			return fmt.Errorf("%w: run %s has not ended; its files can be removed when it has", tasks.ErrBadOptions, id)
-		}
-		m.retention.fetched(e)
-		return nil
-	} else if e != nil { // a task outside the journal, which may have left memory
+
+	switch e := m.retention.byID[id]; {
+	case e == nil:
+	case !e.durable: // a task outside the journal, which may have left memory
 		m.retention.removeFiles(id, id)
 		return nil
+	case e.endedAt == 0:
+		return fmt.Errorf("%w: run %s has not ended; its files can be removed when it has", tasks.ErrBadOptions, id)
+	default:
+		m.retention.fetched(e)
+		return nil
 	}
+
 	t := m.tasks[id]
 	if t == nil { // the task may have left memory before its run
 		m.mu.Unlock()
@@ -32,6 +35,7 @@ func (m *Master) DropFiles(id tasks.ID) error {
 		if err != nil {
 			return err
 		}
+
 		run := m.store.run(r.Run)
 		if run == nil || r.Index >= len(run.tasks) {
 			m.retention.removeFiles(r.Run, id)
@@ -39,6 +43,7 @@ func (m *Master) DropFiles(id tasks.ID) error {
 		}
 		t = run.tasks[r.Index]
 	}
+
 	switch {
 	case !t.state().Final():
 		return fmt.Errorf("%w: task %s has not ended; its files can be removed when it has", tasks.ErrBadOptions, id)
@@ -74,10 +79,12 @@ func (f *Follower) noticeProgressLocked(shown bool) {
 	if f.closed {
 		return
 	}
+
 	i := slices.IndexFunc(f.run.tasks, func(t *task) bool { return t.extra != nil && len(t.extra.contents) > 0 })
 	if i < 0 {
 		return
 	}
+
 	text := ""
 	for _, c := range f.run.tasks[i].extra.contents {
 		text = cmp.Or(text, f.m.cfg.Contents.Progress(c))
@@ -86,5 +93,6 @@ func (f *Follower) noticeProgressLocked(shown bool) {
 		f.notices = append(f.notices, tasks.ProgressText+text)
 		f.changed.ring()
 	}
+
 	f.noticeTimer = f.m.after(progressInterval, func() { f.noticeProgressLocked(text != "") })
 }

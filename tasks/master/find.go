@@ -21,6 +21,7 @@ func (m *Master) FindID(e tasks.Ending) ([]tasks.ID, error) {
 			found[id] = true
 		}
 	}
+
 	for _, list := range m.lists {
 		m.walkPages(list, func(t *task) bool {
 			check(t.ID)
@@ -28,7 +29,9 @@ func (m *Master) FindID(e tasks.Ending) ([]tasks.ID, error) {
 			return true
 		})
 	}
-	var blocks []taskBlock // tasks that wait, or were cancelled while they waited, have no records of their own
+
+	// Tasks that wait, or were cancelled while they waited, have no records of their own.
+	var blocks []taskBlock
 	m.mu.Lock()
 	for _, item := range m.retention.byID {
 		blocks = append(blocks, item.blocks...)
@@ -37,12 +40,14 @@ func (m *Master) FindID(e tasks.Ending) ([]tasks.ID, error) {
 	for id := range eachID(blocks) {
 		check(id)
 	}
+
 	s := record.Scanner{Reader: m.cfg.Journal}
 	for _, k := range []journal.Kind{record.KindEnd, record.KindRun} {
 		for id := range s.AllIDs(k, tasks.ID{}) {
 			check(id)
 		}
 	}
+
 	ids := slices.SortedFunc(maps.Keys(found), tasks.ID.Compare)
 	return ids[:min(len(ids), maxFound)], s.Err
 }

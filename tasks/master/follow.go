@@ -71,7 +71,7 @@ type pastTasks struct {
 // maxPastBytes is the size from which no more results are read from the journal until these were returned.
 const maxPastBytes = 1 << 20
 
-// cursor is the position of a follower in the events of one task.
+// cursor is the position of a follower in the events of one task. Master.mu guards it.
 type cursor struct {
 	t             *task
 	attempt       uint32
@@ -90,6 +90,7 @@ type cursor struct {
 // present tasks.
 func (r *Run) followLocked(ts []*task, all bool) *Follower {
 	f := &Follower{m: r.m, run: r, all: all, left: len(ts), cursors: make(map[*task]*cursor, len(ts))}
+
 	b := r.batch
 	past := all && b != nil && b.stored != nil // the journal has the tasks that have ended
 	for _, t := range ts {
@@ -97,9 +98,11 @@ func (r *Run) followLocked(ts []*task, all bool) *Follower {
 			f.watchLocked(t)
 		}
 	}
+
 	if past {
 		b.flushLocked()
-		f.left, f.past.known = int(r.count), b.stored.known
+		f.left = int(r.count)
+		f.past.known = b.stored.known
 		for _, block := range b.stored.item.blocks {
 			block.loaded = true
 			f.past.blocks = append(f.past.blocks, block)
@@ -108,6 +111,7 @@ func (r *Run) followLocked(ts []*task, all bool) *Follower {
 			f.past.blocks = append(f.past.blocks, b.stored.notLoaded()...)
 		}
 	}
+
 	if r.followers == nil {
 		r.followers = followers{}
 	}
@@ -119,12 +123,15 @@ func (r *Run) followLocked(ts []*task, all bool) *Follower {
 func (f *Follower) watchLocked(t *task) {
 	c := &cursor{t: t, attempt: t.attempt}
 	f.cursors[t] = c
+
 	if o := t.currentOutput(); o != nil && o.Received > 0 {
-		c.offset, c.backlogOnDisk = o.Received, t.outputOnDisk
+		c.offset = o.Received
+		c.backlogOnDisk = t.outputOnDisk
 		if !f.muted {
 			c.backlog = o.Backlog()
 		}
 	}
+
 	if t.attempt > 0 || t.state().Final() {
 		f.wakeLocked(c)
 	}
@@ -132,35 +139,49 @@ func (f *Follower) watchLocked(t *task) {
 
 // loadPast reads results of the first block from the journal.
 func (f *Follower) loadPast(block taskBlock) {
-	m, n := f.m, f.past.next
+	m := f.m
+	n := f.past.next
 	if !f.past.synced {
 		m.syncJournal()
 		f.past.synced = true
 	}
+
 	var read []*task
 	ended, err := record.Ended(m.cfg.Journal, block.Span)
 	for size := int64(0); n < block.Len && size < maxPastBytes; n++ {
 		if ended[block.First.Plus(n)] != block.loaded {
 			continue
 		}
-		r, number, unread := m.loadTask(block.First.Plus(n))
-		if err = cmp.Or(err, unread); unread == nil && (number < f.past.known || !block.loaded) {
+
+		r, number, readErr := m.loadTask(block.First.Plus(n))
+		if readErr != nil {
+			err = cmp.Or(err, readErr)
+			continue
+		}
+		if number < f.past.known || !block.loaded {
 			read = append(read, f.run.endedTask(r))
 			size += output.Bytes(r)
 		}
 	}
+
 	if err != nil { // Run.Results cannot return it
 		m.cfg.Logger.Printf("[ERR] tasks: results cannot be read: run=%s err=%q", f.run.id, err)
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if m.retention.byID[f.run.id] == nil { // it was removed, so results may be missing
 		err = cmp.Or(err, tasks.ErrUnknown)
 	}
 	f.past.err = cmp.Or(f.past.err, err)
-	if f.past.next = n; n == block.Len {
-		f.past.blocks, f.past.next = f.past.blocks[1:], 0
+
+	f.past.next = n
+	if n == block.Len {
+		f.past.blocks = f.past.blocks[1:]
+		f.past.next = 0
 	}
+
 	for _, t := range read {
 		f.watchLocked(t)
 	}
@@ -171,6 +192,7 @@ func (f *Follower) loadOutput(c *cursor) {
 	r := f.m.resultFor(snapshot{c.t.result, true})
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
+
 	c.loaded = r
 	if c.backlogOnDisk && !f.muted {
 		c.backlog = output.BacklogOf(r)
@@ -182,6 +204,7 @@ func (f *Follower) loadOutput(c *cursor) {
 func (f *Follower) Mute() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
+
 	f.muted = true
 	for t, c := range f.cursors {
 		c.backlog, c.previous = nil, nil
@@ -204,10 +227,12 @@ func (r *Run) noticeLocked(key, text string) {
 	if r.extra != nil && r.extra.noticed[key] {
 		return
 	}
+
 	for f := range r.followers {
 		if f.noticeTimer == nil {
 			continue
 		}
+
 		if r.allocExtraLocked().noticed == nil {
 			r.extra.noticed = map[string]bool{}
 		}
@@ -239,6 +264,7 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 			f.notices = f.notices[1:]
 			return e, nil, nil
 		}
+
 		for len(f.queue) > 0 {
 			c := f.queue[0]
 			if c.t.outputOnDisk && !c.done && c.loaded == nil {
@@ -251,14 +277,18 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 				}
 				return e, nil, nil
 			}
+
 			c.queued = false
 			f.queue = f.queue[1:]
 		}
+
 		if len(f.past.blocks) > 0 && !f.m.closed {
 			block := f.past.blocks[0]
 			return e, func() { f.loadPast(block) }, nil
 		}
-		if f.past.err != nil || f.left == 0 && (!f.all || f.run.sealed) {
+
+		complete := f.left == 0 && (!f.all || f.run.sealed)
+		if f.past.err != nil || complete {
 			return e, nil, cmp.Or(f.past.err, io.EOF)
 		}
 		if err := f.m.waitLocked(ctx, &f.changed, forever); err != nil {
@@ -273,6 +303,7 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	if c.done {
 		return Event{}, false
 	}
+
 	e := Event{Task: t.ID, Index: int(t.index), Attempt: t.attempt}
 	switch {
 	case t.result != nil:
@@ -280,6 +311,8 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	case t.worker() != nil:
 		e.Worker, e.WorkerID = t.worker().Info.Name, t.worker().Info.ID
 	}
+
+	// The rest of an earlier attempt comes first.
 	c.joinNewestOutput()
 	if c.attempt != t.attempt {
 		if !f.muted {
@@ -289,17 +322,24 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 			}
 		}
 		again := c.offset > 0
-		c.attempt, c.offset, c.startReturned, c.previous = t.attempt, 0, false, nil
+		c.attempt = t.attempt
+		c.offset = 0
+		c.startReturned = false
+		c.previous = nil
 		if again {
 			e.Type = EventAgain
 			return e, true
 		}
 	}
-	if !c.startReturned && (t.state() == tasks.StateRunning || t.state().Final() && t.result.Attempt > 0) {
+
+	hasStarted := t.state() == tasks.StateRunning || t.state().Final() && t.result.Attempt > 0
+	if hasStarted && !c.startReturned {
 		c.startReturned = true
 		e.Type = EventStarted
 		return e, true
 	}
+
+	// The stored output comes before the output that has arrived since.
 	if len(c.backlog) > 0 {
 		p := c.backlog[0]
 		c.backlog = c.backlog[1:]
@@ -307,17 +347,27 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 	}
 	if o := t.currentOutput(); o != nil && c.offset < o.Received && !f.muted && !f.closed {
 		if p := o.After(c.offset); p.Data != nil {
-			c.offset = p.Offset + uint64(len(p.Data))
+			c.offset = p.End()
 			t.run.followers.updateWindow(t)
 			return e.withOutput(p), true
 		}
 		c.offset = o.Received
 	}
+
 	if !t.state().Final() {
 		return Event{}, false
 	}
+	e.Type = EventResult
+	e.Result = f.takeResultLocked(c)
+	return e, true
+}
+
+// takeResultLocked returns the result of an ended task, and ends its cursor.
+func (f *Follower) takeResultLocked(c *cursor) *tasks.Result {
+	t := c.t
 	c.done = true
 	f.left--
+
 	if b := t.run.batch; b != nil {
 		delete(f.cursors, t)
 		if b.consumer == f {
@@ -325,18 +375,21 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 			f.m.retention.delivered(t.ID)
 		}
 	}
-	e.Type, e.Result = EventResult, t.result
-	if c.loaded != nil {
-		e.Result, c.loaded = c.loaded, nil
-	} else {
-		f.m.historyAnswered(e.Result)
+
+	if r := c.loaded; r != nil {
+		c.loaded = nil
+		return r
 	}
-	return e, true
+	f.m.historyAnswered(t.result)
+	return t.result
 }
 
 // withOutput returns e as an EventOutput with the bytes of a chunk.
 func (e Event) withOutput(c output.Chunk) Event {
-	e.Type, e.Stream, e.Output, e.Cut = EventOutput, c.Stream, c.Data, c.Cut
+	e.Type = EventOutput
+	e.Stream = c.Stream
+	e.Output = c.Data
+	e.Cut = c.Cut
 	return e
 }
 
@@ -344,7 +397,8 @@ func (e Event) withOutput(c output.Chunk) Event {
 // of the task. This attempt may be over by now.
 func (c *cursor) joinNewestOutput() {
 	if o := c.t.output; o != nil && c.attempt < o.N && c.offset == 0 && c.previous == nil {
-		c.attempt, c.startReturned = o.N, false
+		c.attempt = o.N
+		c.startReturned = false
 	}
 }
 
@@ -356,12 +410,14 @@ func (c *cursor) nextOfPrevious() output.Chunk {
 		c.backlog = c.backlog[1:]
 		return p
 	}
+
 	o := cmp.Or(c.previous, c.t.output)
 	if o == nil || o.N != c.attempt {
 		return output.Chunk{}
 	}
+
 	p := o.After(c.offset)
-	c.offset = max(c.offset, p.Offset+uint64(len(p.Data)))
+	c.offset = max(c.offset, p.End())
 	return p
 }
 
@@ -370,17 +426,21 @@ func (c *cursor) nextOfPrevious() output.Chunk {
 func (f *Follower) Close() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
+
 	if f.closed {
 		return
 	}
+
 	f.closed = true
 	if f.noticeTimer != nil {
 		f.noticeTimer.Stop()
 	}
+
 	delete(f.run.followers, f)
 	if len(f.run.followers) == 0 {
 		f.m.retention.delivered(f.run.id)
 	}
+
 	ended := 0
 	for t := range f.cursors {
 		t.run.followers.updateWindow(t)
@@ -391,6 +451,7 @@ func (f *Follower) Close() {
 			}
 		}
 	}
+
 	if b := f.run.batch; b != nil && b.consumer == f { // the remaining results count as taken
 		b.consumer = nil
 		b.takenLocked(ended)

@@ -17,10 +17,13 @@ func (fs followers) newOutput(t *task) {
 		if c == nil || f.muted {
 			continue
 		}
-		if c.joinNewestOutput(); c.attempt == t.output.N && c.offset < t.output.Received {
+
+		c.joinNewestOutput()
+		if c.attempt == t.output.N && c.offset < t.output.Received {
 			c.previous = t.output
 		}
 	}
+
 	t.output = &output.Attempt{N: t.attempt}
 }
 
@@ -32,14 +35,18 @@ func (fs followers) updateWindow(t *task) {
 		return
 	}
 	o.MarkRead(fs.read(t))
+
 	least := uint64(wire.Window / 4)
 	if t.resumes() {
 		// The worker keeps what is not credited, and sends it again to a restarted master.
 		least = wire.Window * 3 / 4
 	}
-	if n := o.Read - o.Credited; n >= least && t.worker() != nil && t.worker().link != nil && t.Step > schedule.Recording {
+
+	w := t.worker()
+	reachable := w != nil && w.link != nil && t.Step > schedule.Recording
+	if n := o.Read - o.Credited; n >= least && reachable {
 		o.Credited = o.Read
-		t.worker().link.SendWindow(t.key(), uint32(n))
+		w.link.SendWindow(t.key(), uint32(n))
 	}
 }
 

@@ -5,7 +5,9 @@ package master
 func (m *Master) Hold(why string) {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
-	m.held, m.sched.Held = why, why != ""
+
+	m.held = why
+	m.sched.Held = why != ""
 	for _, w := range m.roster.workers {
 		m.sched.Wake(&w.Worker)
 	}
@@ -15,6 +17,7 @@ func (m *Master) Hold(why string) {
 func (m *Master) Keeps() (open, unfetched int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	for _, e := range m.retention.byID {
 		if e.unfetched {
 			unfetched++
@@ -28,12 +31,15 @@ func (m *Master) Keeps() (open, unfetched int) {
 func (m *Master) Unsettled() (sent, memory int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	for _, w := range m.roster.workers {
 		assigned, _ := w.Len()
 		sent += assigned
 	}
+
 	for _, r := range m.runs {
-		if (!r.durable || r.attended) && (!r.sealed || r.ended < r.count) {
+		survives := r.durable && !r.attended
+		if !survives && !r.hasEndedLocked() {
 			memory++
 		}
 	}

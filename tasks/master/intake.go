@@ -42,14 +42,17 @@ func (in *intake) submitAll(ctx context.Context, news []submission, beforeLocked
 			return i, err
 		}
 	}
+
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
+
 	admitted := 0
 	defer func() {
 		for _, n := range news[:admitted] {
 			m.sched.Leave(n.class)
 		}
 	}()
+
 	for i := range news {
 		if err := in.admitLocked(ctx, &news[i]); err != nil {
 			for _, n := range news[:i] {
@@ -59,9 +62,11 @@ func (in *intake) submitAll(ctx context.Context, news []submission, beforeLocked
 		}
 		admitted++
 	}
+
 	if err := in.acceptLocked(news); err != nil {
 		return -1, err
 	}
+
 	for _, n := range news {
 		m.acceptRoundLocked(n.run)
 		beforeLocked(n.run)
@@ -79,10 +84,14 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 	if err := m.conditions.prepare(ctx, &n.Options, &n.Task); err != nil {
 		return err
 	}
-	n.Task.Bound, n.Task.Grace, n.Task.Need = bindsTasks(n.Target), n.Options.Grace, n.Options.Need
+
+	n.Task.Bound = bindsTasks(n.Target)
+	n.Task.Grace = n.Options.Grace
+	n.Task.Need = n.Options.Need
 	if n.Target.N > 1 {
 		n.unique = m.ids.Next()
 	}
+
 	if m.isDurable(&n.Options) {
 		for _, c := range contents(&n.Task) {
 			if err := m.cfg.Contents.Sync(c); err != nil {
@@ -90,6 +99,7 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 			}
 		}
 	}
+
 	var err error
 	n.spec, err = specOf(&n.Task)
 	return err
@@ -105,6 +115,7 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	}
 	n.class = c
 	m.sched.Enter(c) // keeps the class while the lock is released
+
 	switch {
 	case n.Options.Start == nil:
 		n.selection, err = m.roster.awaitLocked(ctx, n.Submission, c)
@@ -112,7 +123,8 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 		n.selection, err = m.roster.awaitLocked(ctx, n.Submission, c)
 		n.pending = true
 	default:
-		n.selection, err = selection{count: max(1, n.Target.N), pending: true}, m.roster.checkPendingLocked(ctx, n.Submission)
+		n.selection = selection{count: max(1, n.Target.N), pending: true}
+		err = m.roster.checkPendingLocked(ctx, n.Submission)
 	}
 	if err == nil {
 		err = in.checkFullLocked(n.count)
@@ -121,6 +133,7 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 		m.sched.Leave(c)
 		return err
 	}
+
 	n.run = in.newRunLocked(n)
 	if n.pending {
 		n.run.setStartLocked(&record.Start{Pending: true}, n.Submission, n.spec)
@@ -128,6 +141,7 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	if missing := m.roster.missingLocked(n.Submission, c); len(missing) > 0 {
 		n.run.allocExtraLocked().missing = missing
 	}
+
 	m.cfg.History.Add(history.Event{Name: history.Submit, Run: n.run.id})
 	return nil
 }
@@ -145,13 +159,22 @@ func (in *intake) checkFullLocked(n int) error {
 func (in *intake) newRunLocked(s *submission) *Run {
 	m := in.m
 	now := time.Now()
-	r := &Run{m: m, id: m.ids.TakeAt(1, now), several: s.Target.Several(), sealed: true, durable: m.isDurable(&s.Options), accepting: true, Group: schedule.Group{Options: in.latest.shareOptions(&s.Options)}}
+	r := &Run{
+		m:         m,
+		id:        m.ids.TakeAt(1, now),
+		several:   s.Target.Several(),
+		sealed:    true,
+		durable:   m.isDurable(&s.Options),
+		accepting: true,
+		Group:     schedule.Group{Options: in.latest.shareOptions(&s.Options)},
+	}
 	if !s.Deadline.IsZero() {
 		r.allocExtraLocked().deadline = s.Deadline
 	}
 	if s.Target.N > 1 {
 		r.Apart = map[string]*schedule.Task{}
 	}
+
 	batch := make([]task, s.count)
 	r.tasks = r.one[:]
 	if s.count != 1 {
@@ -163,9 +186,11 @@ func (in *intake) newRunLocked(s *submission) *Run {
 			t.Bound = s.bound[i]
 		}
 		r.tasks[i] = t
-		t.ID, t.index = m.ids.TakeAt(1, now), uint32(i)
+		t.ID = m.ids.TakeAt(1, now)
+		t.index = uint32(i)
 		r.addTaskLocked(s.class, t, &s.Task, s.spec, now)
 	}
+
 	if !s.Options.Ephemeral {
 		m.store.addRun(r)
 	}
@@ -183,6 +208,7 @@ func (in *intake) acceptLocked(news []submission) error {
 			records = append(records, journal.Record{Kind: record.KindRun, ID: n.run.id, Value: value})
 		}
 	}
+
 	if len(records) > 0 {
 		if err := in.journalRunsLocked(news, records); err != nil {
 			err = fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
@@ -193,6 +219,7 @@ func (in *intake) acceptLocked(news []submission) error {
 			return err
 		}
 	}
+
 	for _, n := range news {
 		n.run.accepting = false
 		in.m.retention.delivered(n.run.id) // it may have been cancelled meanwhile, and have ended
@@ -212,10 +239,12 @@ func (in *intake) journalRunsLocked(news []submission, records []journal.Record)
 			}
 		}
 	}
+
 	pin(1)
 	err := m.room.storeLocked(records...)
 	pin(-1)
 	in.setJournalOffLocked(err)
+
 	if err == nil && m.cfg.History.On() {
 		for _, n := range news {
 			for _, t := range n.run.tasks {
@@ -244,12 +273,14 @@ func (in *intake) discardLocked(n submission) {
 		if t.Step == schedule.Ending || t.state().Final() { // it was cancelled meanwhile
 			continue
 		}
+
 		m.stats.Submitted--
 		m.sched.Leave(t.Class)
 		t.releaseContents()
 		delete(m.tasks, t.ID)
 		t.moveState(t.state(), "")
 	}
+
 	delete(m.runs, n.run.id)
 	m.retention.delivered(n.run.id) // it may have been cancelled, and have ended
 }
@@ -260,6 +291,7 @@ func (in *intake) historySubmittedLocked(n submission) {
 	if !m.cfg.History.On() {
 		return
 	}
+
 	r := n.run
 	if n.bound != nil {
 		e := history.Event{Name: history.Targets, Run: r.id}
@@ -268,6 +300,7 @@ func (in *intake) historySubmittedLocked(n submission) {
 		}
 		m.cfg.History.Add(e)
 	}
+
 	for _, t := range r.tasks {
 		m.cfg.History.Add(t.submittedEvent())
 	}
@@ -280,6 +313,7 @@ func (in *intake) queueRunLocked(r *Run, bound []*schedule.Worker) {
 			t.start()
 		}
 	}
+
 	r.beginLocked()
 	if len(bound) > 1 {
 		in.m.roster.announceLocked(r.id, bound)

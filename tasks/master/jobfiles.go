@@ -20,8 +20,10 @@ const maxJobFiles = 100_000
 // takeFilesLocked gets the files of an ended job for the run, whose tasks know it by id. It releases the lock meanwhile.
 func (st *start) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
 	m := st.m
+
 	m.mu.Unlock()
 	files, err := m.cfg.Jobs.Files(ctx, from)
+
 	slices.SortFunc(files, func(a, b JobFile) int { return strings.Compare(a.Name, b.Name) })
 	taken := jobfiles.Set{Job: id, Files: files}
 	if len(files) > maxJobFiles {
@@ -39,6 +41,7 @@ func (st *start) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
 		jobfiles.EachContent([]jobfiles.Set{taken}, m.cfg.Contents.Release)
 		return err
 	}
+
 	st.Files = append(st.Files, taken)
 	return nil
 }

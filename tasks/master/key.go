@@ -36,7 +36,8 @@ type claim struct {
 func (k *keys) setLocked(key string, run tasks.ID) {
 	if key != "" {
 		delete(k.ofRun, k.runs[key])
-		k.runs[key], k.ofRun[run] = run, key
+		k.runs[key] = run
+		k.ofRun[run] = key
 	}
 }
 

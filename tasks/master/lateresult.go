@@ -82,26 +82,33 @@ func (la *lostAttempts) takeOutput(l *wire.Link, k wire.Key, wrote uint64, curre
 func (t *task) handleLate(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 	m := t.run.m
 	defer func() { t.ack(l, k, weigh(o)) }()
+
 	if t.extra == nil || !t.extra.lost.has(l, k) {
 		m.cfg.Logger.Printf("[DEBUG] tasks: result of an attempt that the node never had: task=%s attempt=%d node=%s", t.ID, k.N, l.Peer().Node)
 		return
 	}
+
 	written, complete := t.extra.lost.takeOutput(l, k, uint64(o.StdoutBytes+o.StderrBytes), t.output)
 	w := m.roster.workers[l.Peer().Node]
 	taken := t.Elsewhere(l.Peer().Node) // another task of the run has gone to w meanwhile
-	if o.Code != tasks.OK || t.run.Options.AtMostOnce() || hasFiles(o) || taken || !complete || t.Step == schedule.Ending {
+	usable := o.Code == tasks.OK && !t.run.Options.AtMostOnce() && !hasFiles(o) && complete
+	if !usable || taken || t.Step == schedule.Ending {
 		m.cfg.Logger.Printf("[INFO] tasks: late result dropped: task=%s attempt=%d current=%d", t.ID, k.N, t.attempt)
 		if t.Step != schedule.Ending && k.N == t.attempt { // no other attempt was sent, and the worker forgets this one
 			t.recordRetry()
 		}
 		return
 	}
+
 	if t.worker() != nil && t.worker().link != nil && t.Step > schedule.Recording {
 		t.worker().link.SendCancel(t.key(), tasks.StopSuperfluous)
 	}
+
 	t.adoptAttempt(k.N)
 	m.sched.Release(&t.Task)
-	t.attempt, t.output, t.extra.resultFrom = k.N, written, w
+	t.attempt = k.N
+	t.output = written
+	t.extra.resultFrom = w
 	m.sched.SetApart(&t.Task, l.Peer().Node)
 	t.run.followers.updateWindow(t)
 	t.end(tasks.StateDone, o)

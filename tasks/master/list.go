@@ -21,12 +21,15 @@ func (t *task) moveState(was, is tasks.State) {
 	if t.run.Options.Ephemeral {
 		return
 	}
+
 	if was != "" {
 		m.lists[listOf(was)].Delete(t)
 	}
-	if is != "" && !(is.Final() && t.resumes()) {
+	onlyJournalLists := is.Final() && t.resumes()
+	if is != "" && !onlyJournalLists {
 		m.lists[listOf(is)].ReplaceOrInsert(t)
 	}
+
 	if t.run.batch != nil {
 		t.run.batch.moved(t, was, is)
 	}
@@ -55,7 +58,8 @@ func (m *Master) Before(before tasks.ID, states []tasks.State, limit int) []task
 // listing is the query of a list. Its cost depends on what it returns, not on how many tasks are in
 // other states.
 type listing struct {
-	m      *Master
+	m *Master
+
 	after  tasks.ID
 	states []tasks.State
 	limit  int
@@ -89,6 +93,7 @@ func sortAndLimit[T any](l *listing, list []T, id func(T) tasks.ID) []T {
 		}
 		return id(a).Compare(id(b))
 	})
+
 	list = slices.CompactFunc(list, func(a, b T) bool { return id(a) == id(b) })
 	return list[:min(len(list), l.limit)]
 }
@@ -98,14 +103,17 @@ func (l *listing) results() []tasks.Result {
 	if l.limit <= 0 {
 		return nil
 	}
+
 	// This order misses no task: one that ends after the first list was made is in the second.
 	waiting := l.waiting()
 	open := l.inMemory()
 	ended := l.ended()
+
 	rs := sortAndLimit(l, slices.Concat(ended, open, waiting), func(r *tasks.Result) tasks.ID { return r.ID })
 	if l.newest {
 		slices.Reverse(rs)
 	}
+
 	list := make([]tasks.Result, len(rs))
 	for i, r := range rs {
 		list[i] = *trimForList(r)
@@ -119,10 +127,12 @@ func (m *Master) walkPages(o sortedTasks, each func(*task) bool) {
 	for from, more := (tasks.ID{}), true; more; {
 		n := 0
 		more = false
+
 		m.mu.Lock()
 		o.walk(from, true, func(t *task) bool {
 			n++
-			from, more = t.ID, each(t)
+			from = t.ID
+			more = each(t)
 			return more && n < 4*pageTasks
 		})
 		more = more && n == 4*pageTasks
@@ -141,6 +151,7 @@ func (l *listing) inMemory() (rs []*tasks.Result) {
 		if len(ts) == 0 {
 			break
 		}
+
 		from = ts[len(ts)-1].ID
 		for _, a := range m.snapshots(ts, waits) {
 			rs = append(rs, a.Result)
@@ -159,7 +170,7 @@ func (l *listing) nextLocked(from tasks.ID, n int) []*task {
 				return false
 			}
 			if !l.wants(t.state()) {
-				return i == listOf(tasks.StateDone) // the others are in another state too
+				return i == endedList // the others are in another state too
 			}
 			if !t.run.accepting {
 				ts = append(ts, t)
@@ -167,6 +178,7 @@ func (l *listing) nextLocked(from tasks.ID, n int) []*task {
 			return len(ts)-had < n
 		})
 	}
+
 	next := listing{newest: l.newest, limit: n}
 	return sortAndLimit(&next, ts, func(t *task) tasks.ID { return t.ID })
 }
@@ -183,6 +195,7 @@ func (l *listing) ended() (rs []*tasks.Result) {
 			s.Note(err)
 		}
 	}
+
 	if s.Err != nil {
 		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", s.Err)
 	}
@@ -192,7 +205,15 @@ func (l *listing) ended() (rs []*tasks.Result) {
 // trimForList removes the parts of a result that lists do not show, and returns r.
 func trimForList(r *tasks.Result) *tasks.Result {
 	r.LastLine = r.Said()
-	r.Stdout, r.Stderr, r.Order, r.Value, r.Load, r.Outputs, r.Steps, r.Past, r.Origin = nil, nil, nil, nil, nil, nil, nil, nil, nil
+	r.Stdout = nil
+	r.Stderr = nil
+	r.Order = nil
+	r.Value = nil
+	r.Load = nil
+	r.Outputs = nil
+	r.Steps = nil
+	r.Past = nil
+	r.Origin = nil
 	return r
 }
 
@@ -204,18 +225,26 @@ type snapshot struct {
 
 // snapshots returns the states of tasks. waits, which may be nil, is that of schedule.Scheduler.Why.
 func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]string) []snapshot {
-	all, specs := make([]snapshot, len(ts)), make([][]byte, len(ts))
+	all := make([]snapshot, len(ts))
+	specs := make([][]byte, len(ts))
+
 	m.mu.Lock()
 	for i, t := range ts {
 		r := t.resultSoFar()
 		all[i] = snapshot{&r, t.outputOnDisk}
 		if t.result == nil {
-			all[i].Name, all[i].Past, specs[i] = t.run.Options.Name, t.past(), t.Spec
-			all[i].Waits, all[i].Timeout, all[i].Stopping = t.waitReason(waits), t.run.Options.Timeout, t.stopping()
+			all[i].Name = t.run.Options.Name
+			all[i].Past = t.past()
+			specs[i] = t.Spec
+			all[i].Waits = t.waitReason(waits)
+			all[i].Timeout = t.run.Options.Timeout
+			all[i].Stopping = t.stopping()
 		}
 	}
 	m.mu.Unlock()
-	for i, spec := range specs { // this takes time
+
+	// Decoding takes time, so it runs without the lock.
+	for i, spec := range specs {
 		if spec != nil {
 			all[i].Line, all[i].Input = wire.DecodeLine(spec)
 		}
@@ -229,16 +258,19 @@ func (l *listing) waiting() (rs []*tasks.Result) {
 	if !l.wants(tasks.StateQueued) {
 		return nil
 	}
+
 	var blocks []taskBlock
 	m.mu.Lock()
 	for _, b := range m.waitingBatchesLocked() {
 		blocks = append(blocks, b.stored.notLoaded()...)
 	}
 	m.mu.Unlock()
+
 	slices.SortFunc(blocks, func(a, b taskBlock) int { return a.First.Compare(b.First) })
 	if l.newest {
 		slices.Reverse(blocks)
 	}
+
 	for _, block := range blocks {
 		for n := range block.Len {
 			if l.newest {
@@ -248,6 +280,7 @@ func (l *listing) waiting() (rs []*tasks.Result) {
 			if !l.includes(id) {
 				continue
 			}
+
 			r, _, err := m.loadTask(id) // after a restart, some tasks of a block may have ended
 			if err == nil && r.State == tasks.StateQueued {
 				rs = append(rs, r)

@@ -18,12 +18,14 @@ func (m *Master) Task(id tasks.ID) (tasks.Result, error) {
 	m.mu.Lock()
 	t := m.tasks[id]
 	m.mu.Unlock()
+
 	if t != nil {
 		a := m.snapshots([]*task{t}, nil)[0]
 		if !a.outputOnDisk {
 			return *m.resultFor(a), nil
 		}
 	}
+
 	r, _, err := m.loadTask(id)
 	if err != nil {
 		return tasks.Result{}, err
@@ -58,6 +60,7 @@ func (m *Master) runOf(id tasks.ID) (r *Run, only *tasks.Result, err error) {
 	if r, err = m.Run(id); !errors.Is(err, tasks.ErrUnknown) {
 		return r, nil, err
 	}
+
 	t, err := m.Task(id)
 	if err != nil {
 		return nil, nil, err
@@ -72,15 +75,18 @@ func (m *Master) findLocked(id tasks.ID) (*Run, []*task, error) {
 	if r := m.store.run(id); r != nil {
 		return r, r.tasksLocked(), nil
 	}
+
 	if err := m.loadTaskLocked(id); err != nil {
 		return nil, nil, err
 	}
 	if t := m.tasks[id]; t != nil {
 		return t.run, []*task{t}, nil
 	}
+
 	m.mu.Unlock()
 	r, only, err := m.runOf(id) // it has left memory
 	m.mu.Lock()
+
 	switch {
 	case err != nil:
 		return nil, nil, err
@@ -98,6 +104,7 @@ func (m *Master) findLocked(id tasks.ID) (*Run, []*task, error) {
 func (m *Master) Follow(id tasks.ID) (*Follower, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	r, ts, err := m.findLocked(id)
 	if err != nil {
 		return nil, err
@@ -119,6 +126,7 @@ func (m *Master) loadTask(id tasks.ID) (r *tasks.Result, number uint32, err erro
 			err = m.blocks.complete(r)
 		}
 	}
+
 	if err == nil {
 		m.setValueLoader(r)
 	}
@@ -133,9 +141,11 @@ func (m *Master) loadRun(id tasks.ID) (*Run, error) {
 	} else if err != nil {
 		return nil, unknown(err)
 	}
+
 	if rec.Stored {
 		return m.endedBatch(id, rec)
 	}
+
 	r, _, err := m.rebuildRun(id, rec, func(tasks.ID) bool { return true })
 	if err != nil {
 		return nil, err
@@ -164,18 +174,25 @@ func (m *Master) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	if err == nil {
 		totals.Line = m.lineOfTotals(id, totals)
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	item := m.retention.byID[id]
 	if err != nil || item == nil || item.endedAt == 0 {
 		return nil, cmp.Or(unknown(err), tasks.ErrUnknown)
 	}
+
 	b := m.newBatchLocked(id, rec.Target, rec.Options, true)
 	m.retention.byID[id] = item
-	b.progress = progress{countsOf(totals), totals.Line, totals.StartedAt, totals.FinishedAt}
-	b.sealed, b.count, b.ended = true, uint32(b.counts.Tasks()), uint32(b.counts.Tasks())
+	b.progress = progress{counts: countsOf(totals), line: totals.Line, firstStart: totals.StartedAt, lastEnd: totals.FinishedAt}
+	b.sealed = true
+	b.count = uint32(b.counts.Tasks())
+	b.ended = uint32(b.counts.Tasks())
 	b.stored = &storedTasks{item: item, stopped: true, known: b.count}
-	b.interrupted, b.attended, b.limit = totals.Interrupted, false, rec.Limit
+	b.interrupted = totals.Interrupted
+	b.attended = false
+	b.limit = rec.Limit
 	b.allRead = totals.AllRead
 	return b.Run, nil
 }
@@ -183,7 +200,8 @@ func (m *Master) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 // endedTask returns a task of r with its result.
 func (r *Run) endedTask(res *tasks.Result) *task {
 	t := &task{run: r, result: res, index: uint32(res.Index), attempt: res.Attempt, output: output.Of(res)}
-	t.ID, t.Group = res.ID, &r.Group
+	t.ID = res.ID
+	t.Group = &r.Group
 	t.Owner = t
 	return t
 }

@@ -26,8 +26,11 @@ func (t *task) start() {
 		t.enqueue(false)
 		return
 	}
+
 	p := &t.run.allocExtraLocked().pacing
-	t.backingOff, p.later, p.held = true, append(p.later, t), p.held+1
+	t.backingOff = true
+	p.later = append(p.later, t)
+	p.held = p.held + 1
 	if w := t.bound(); w != nil {
 		w.refs++
 	}
@@ -47,19 +50,29 @@ func (t *task) unhold() {
 
 // advanceLocked queues as many held tasks as r allows, or halts it.
 func (r *Run) advanceLocked() {
-	if r.extra == nil || r.pendingLocked() || r.haltsLocked() {
+	if r.extra == nil || r.pendingLocked() {
 		return
 	}
-	p, limit, waiting := &r.extra.pacing, math.MaxInt, 0
+	if halted := r.haltsLocked(); halted {
+		return
+	}
+
+	p := &r.extra.pacing
+	limit := math.MaxInt
+	waiting := 0
 	if r.durable && r.batch != nil && !r.attended {
-		limit, waiting = r.batch.limit, r.batch.stored.waiting
+		limit = r.batch.limit
+		waiting = r.batch.stored.waiting
 	}
 	if pace := r.Options.Pace; pace != nil {
 		limit = min(limit, pace.AtOnce(int(r.count)))
 	}
-	for len(p.later) > 0 && int(r.count-r.ended)-waiting-p.held+p.resting < limit {
+
+	placesTaken := func() int { return int(r.count-r.ended) - waiting - p.held + p.resting }
+	for len(p.later) > 0 && placesTaken() < limit {
 		t := p.later[0]
-		p.later[0], p.later = nil, p.later[1:]
+		p.later[0] = nil
+		p.later = p.later[1:]
 		if t.isHeld() {
 			t.unhold()
 			t.enqueue(false)
@@ -84,13 +97,17 @@ func (r *Run) haltsLocked() bool {
 	if pace == nil || pace.Halt == (tasks.Halt{}) || r.extra.cancelText != "" {
 		return r.extra.cancelText != ""
 	}
+
 	c, total := r.countsLocked(), -1
 	if r.sealed {
 		total = int(r.count)
 	}
-	if r.extra.cancelText = pace.Halt.Reached(c.Failed+c.Lost, c.Failed+c.Lost+c.Done, total); r.extra.cancelText == "" {
+	failed := c.Failed + c.Lost
+	r.extra.cancelText = pace.Halt.Reached(failed, failed+c.Done, total)
+	if r.extra.cancelText == "" {
 		return false
 	}
+
 	r.m.after(0, func() { // the end of a task is not complete yet
 		if pace.Halt.Now {
 			r.cancelLocked(tasks.StopCancel)

@@ -15,14 +15,25 @@ func (t *task) addPast(o *tasks.Outcome) {
 	if t.worker() == nil || t.run.Options.Ephemeral {
 		return
 	}
-	p := record.Past{N: t.attempt, Worker: t.worker().ID, Name: t.worker().Info.Name, Started: schedule.StampOf(o.Started), Ended: schedule.StampOf(o.Finished),
-		Code: o.Code, Exit: o.Exit, Signal: o.Signal, Text: tasks.Line(o.Text)}
+
+	p := record.Past{
+		N:       t.attempt,
+		Worker:  t.worker().ID,
+		Name:    t.worker().Info.Name,
+		Started: schedule.StampOf(o.Started),
+		Ended:   schedule.StampOf(o.Finished),
+		Code:    o.Code,
+		Exit:    o.Exit,
+		Signal:  o.Signal,
+		Text:    tasks.Line(o.Text),
+	}
 	if p.Ended == 0 { // the attempt was lost
 		p.Ended = schedule.StampOf(time.Now())
 		if t.Step == schedule.Started {
 			p.Started = t.StartedAt
 		}
 	}
+
 	extra := t.allocExtra()
 	if len(extra.past) == tasks.MaxPast {
 		extra.past = slices.Clone(extra.past[1:])

@@ -90,7 +90,7 @@ func (r *Run) setStartLocked(rec *record.Start, s *tasks.Submission, spec []byte
 
 // endStartLocked ends the waiting of a run that has ended, and releases the files of other jobs.
 func (r *Run) endStartLocked() {
-	if r.startRecordLocked() != nil && r.sealed && r.ended == r.count {
+	if r.startRecordLocked() != nil && r.hasEndedLocked() {
 		st := r.extra.start
 		st.end()
 		jobfiles.EachContent(st.Files, r.m.cfg.Contents.Release)
@@ -115,37 +115,47 @@ func (r *Run) beginLocked() {
 	if r.Options.Pace != nil {
 		r.allocExtraLocked() // a restored run may have no held tasks, and must still halt
 	}
+
 	if !r.pendingLocked() {
 		r.advanceLocked()
 		return
 	}
-	m := r.m
-	ctx, cancel := context.WithCancel(m.ctx)
-	r.extra.start.end = cancel
-	m.wg.Go(func() {
+
+	st := r.extra.start
+	ctx, cancel := context.WithCancel(r.m.ctx)
+	st.end = cancel
+	r.m.wg.Go(func() {
 		defer cancel()
-		m.mu.Lock()
-		defer m.scheduleAndUnlock()
-		r.endStartLocked() // it may have been cancelled while it was accepted
-		workers, err := r.extra.start.awaitLocked(ctx)
-		switch {
-		case m.closed || ctx.Err() != nil || r.stoppedLocked(): // the next start continues, or the run was cancelled
-		case errors.Is(err, tasks.ErrNoMatch) || errors.Is(err, tasks.ErrBadTarget):
-			r.extra.start.saveLocked()
-			r.tasks[0].failUnscheduled(tasks.NeverReached, err.Error())
-		case err != nil:
-			r.extra.cancelText = tasks.NotStartedPrefix + err.Error()
-			r.cancelLocked(tasks.StopCancel)
-		default:
-			r.extra.start.releaseLocked(workers)
-		}
+		st.awaitAndRelease(ctx)
 	})
+}
+
+// awaitAndRelease is the goroutine of a pending run. It releases the tasks, or ends them if they can never start.
+func (st *start) awaitAndRelease(ctx context.Context) {
+	m, r := st.m, st.run
+	m.mu.Lock()
+	defer m.scheduleAndUnlock()
+
+	r.endStartLocked() // it may have been cancelled while it was accepted
+	workers, err := st.awaitLocked(ctx)
+
+	switch {
+	case m.closed || ctx.Err() != nil || r.stoppedLocked(): // the next start continues, or the run was cancelled
+	case errors.Is(err, tasks.ErrNoMatch) || errors.Is(err, tasks.ErrBadTarget):
+		st.saveLocked()
+		r.tasks[0].failUnscheduled(tasks.NeverReached, err.Error())
+	case err != nil:
+		r.extra.cancelText = tasks.NotStartedPrefix + err.Error()
+		r.cancelLocked(tasks.StopCancel)
+	default:
+		st.releaseLocked(workers)
+	}
 }
 
 // stoppedLocked reports whether all tasks of r are to be stopped. They may not have ended yet.
 func (r *Run) stoppedLocked() bool {
 	if r.batch != nil {
-		return r.sealed && r.ended == r.count || r.batch.stored != nil && r.batch.stored.stopped
+		return r.hasEndedLocked() || r.batch.stored != nil && r.batch.stored.stopped
 	}
 	return !slices.ContainsFunc(r.tasks, func(t *task) bool { return t.Stop == 0 })
 }
@@ -169,8 +179,10 @@ func (st *start) awaitLocked(ctx context.Context) ([]*schedule.Worker, error) {
 			}
 		}
 	}
+
 	st.why = nil
-	if r.batch != nil || !bindsTasks(st.sub.Target) || r.tasks[0].Bound != nil || ctx.Err() != nil {
+	needsWorkers := r.batch == nil && bindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
+	if !needsWorkers || ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	return st.awaitWorkersLocked(ctx)
@@ -182,10 +194,16 @@ func bindsTasks(t tasks.Target) bool { return !t.One() && t.N == 0 }
 // awaitWorkersLocked resolves the target of a pending run. Hosts often start together, so it looks again a moment
 // after a match that it had to wait for. It releases the lock while it waits.
 func (st *start) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, error) {
-	m, class, s, began := st.m, st.run.tasks[0].Class, st.sub, time.Now()
+	m := st.m
+	class := st.run.tasks[0].Class
+	s := st.sub
+	began := time.Now()
+
 	m.sched.Enter(class) // the task may be cancelled meanwhile
 	defer m.sched.Leave(class)
-	s.Options.Unmatched, s.WaitAtMost = false, 0
+
+	s.Options.Unmatched = false
+	s.WaitAtMost = 0
 	if s.Options.Start == nil { // it has waited since its submission
 		s.WaitAtMost = max(m.cfg.Grace, s.Options.WaitWorkers-time.Since(st.run.id.Time()))
 	}
@@ -194,7 +212,8 @@ func (st *start) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, er
 	}
 
 	sel, err := m.roster.awaitLocked(ctx, &s, class)
-	if err == nil && (s.Options.Start == nil || time.Since(began) > m.cfg.DocumentWait || time.Since(m.resumedAt) < settleTime) {
+	moreMayCome := s.Options.Start == nil || time.Since(began) > m.cfg.DocumentWait || time.Since(m.resumedAt) < settleTime
+	if err == nil && moreMayCome {
 		m.waitLocked(ctx, &bell{}, m.cfg.DocumentWait) // the caller checks ctx
 		sel, err = m.roster.awaitLocked(ctx, &s, class)
 	}
@@ -216,11 +235,14 @@ func (st *start) releaseLocked(workers []*schedule.Worker) {
 			ownerOf(w).refs++ // see task.start
 			continue
 		}
+
 		t := &task{index: r.count}
-		t.ID, t.Bound = m.ids.Next(), w
+		t.ID = m.ids.Next()
+		t.Bound = w
 		r.tasks = append(r.tasks, t)
 		r.addTaskLocked(r.tasks[0].Class, t, &st.sub.Task, st.spec, time.Now())
 		m.cfg.History.Add(t.submittedEvent())
+
 		t.start()
 		for f := range r.followers {
 			if f.all {
@@ -229,7 +251,9 @@ func (st *start) releaseLocked(workers []*schedule.Worker) {
 		}
 		m.store.addRun(r)
 	}
-	st.Pending, st.Released = false, schedule.StampOf(time.Now())
+
+	st.Pending = false
+	st.Released = schedule.StampOf(time.Now())
 	st.saveLocked()
 	r.advanceLocked()
 }

@@ -35,10 +35,12 @@ func programIn(words []string) string {
 	if len(words) == 0 {
 		return ""
 	}
+
 	name := path.Base(words[0])
 	if !slices.Contains(interpreters, strings.TrimRight(name, "0123456789.")) {
 		return words[0]
 	}
+
 	for i, w := range words[1:] {
 		if w == "-c" && len(words) > i+2 && strings.HasSuffix(name, "sh") {
 			return programIn(strings.Fields(words[i+2]))

@@ -18,6 +18,7 @@ func (t *task) awaitRestart() {
 	if t.restarting() {
 		return
 	}
+
 	t.allocExtra().restarting = true
 	if t.resumes() {
 		rec := t.attemptRecord()
@@ -35,5 +36,7 @@ func (t *task) endRestart(cause error) {
 		t.end(tasks.StateDone, &tasks.Outcome{Text: "it stopped its worker's agent"})
 		return
 	}
-	t.end(tasks.StateLost, &tasks.Outcome{Code: tasks.Lost, Text: fmt.Sprintf("it stopped the agent of its worker %q, which did not come back: %v", t.worker().Info.Name, cause)})
+
+	text := fmt.Sprintf("it stopped the agent of its worker %q, which did not come back: %v", t.worker().Info.Name, cause)
+	t.end(tasks.StateLost, &tasks.Outcome{Code: tasks.Lost, Text: text})
 }

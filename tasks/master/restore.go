@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// restore is the state while New, which holds the lock, reads the journal.
+// restore is the state while New reads the journal. Master.mu guards it.
 type restore struct {
 	record.Scanner
 	m          *Master
@@ -43,7 +43,14 @@ func (rs *restore) logRecovered() {
 // restoreLocked restores the tasks of earlier starts. It assigns tasks with an attempt to the worker
 // that had it, which Resume dials. It queues the other tasks that have not ended.
 func (m *Master) restoreLocked() error {
-	rs := restore{Scanner: record.Scanner{Reader: m.cfg.Journal}, m: m, states: map[tasks.State][]tasks.ID{}, unreadable: map[tasks.ID]bool{}, fetched: map[tasks.ID]bool{}}
+	rs := restore{
+		Scanner:    record.Scanner{Reader: m.cfg.Journal},
+		m:          m,
+		states:     map[tasks.State][]tasks.ID{},
+		unreadable: map[tasks.ID]bool{},
+		fetched:    map[tasks.ID]bool{},
+	}
+
 	rs.readBlocks()
 	rs.readEnds()
 	for id := range rs.AllIDs(record.KindFetched, tasks.ID{}) {
@@ -51,12 +58,14 @@ func (m *Master) restoreLocked() error {
 	}
 	rs.attempts = readOpen[record.Attempt](&rs, record.KindAttempt)
 	rs.stops = readOpen[tasks.StopReason](&rs, record.KindCancel)
+
 	if err := rs.restoreRuns(); err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
 	if len(rs.unreadable) == 0 {
 		rs.removeOrphans()
 	}
+
 	for _, q := range []*retainedQueue{&m.retention.good, &m.retention.failed} {
 		slices.SortFunc(q.items, func(a, b *retainedItem) int { return cmp.Compare(a.endedAt, b.endedAt) })
 	}
@@ -64,6 +73,7 @@ func (m *Master) restoreLocked() error {
 		b.stopWaitingLocked()
 		b.retainIfEndedLocked()
 	}
+
 	m.retention.expire()
 	rs.logRecovered()
 	return nil
@@ -84,6 +94,7 @@ func (rs *restore) removeOrphans() {
 	for part := range slices.Chunk(orphans, 1000) {
 		rs.m.cfg.Journal.Write(func(error) {}, part...)
 	}
+
 	var blocks []taskBlock
 	for _, b := range rs.blocks {
 		if !b.found {
@@ -102,6 +113,7 @@ func readOpen[T any](rs *restore, k journal.Kind) map[tasks.ID]T {
 			rs.unreadable[id] = true // whether the task runs is unknown
 			continue
 		}
+
 		all[id] = v
 		if block := rs.blockOf(id); block != nil {
 			block.active = true
@@ -116,6 +128,7 @@ func (rs *restore) restoreRuns() error {
 		if rs.Err != nil {
 			break
 		}
+
 		if err := rs.restoreRecord(id, b); errors.Is(err, record.ErrFormat) {
 			rs.unreadable[id] = true
 			rs.m.cfg.Logger.Printf("[WARN] tasks: a run stays on disk and is ignored, since another version of scagent wrote it: run=%s", id)
@@ -152,15 +165,18 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 			open++
 		}
 	}
+
 	m.ids.Past(id)
 	m.keys.setLocked(rec.Options.Key, id)
 	m.noteCopyLocked(id, rec.Options.Start)
+
 	if rec.Stored {
 		return rs.restoreBatch(id, rec, size)
 	}
 	if open == 0 {
 		return rs.restoreEnded(id, rec, size)
 	}
+
 	r, _, err := rs.rebuild(id, rec, size)
 	if err != nil {
 		return err
@@ -172,38 +188,31 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 	s.Options.Detached = true // the client that waited for the start is gone
 	unique := tasks.ID{}
 	if s.Target.N > 1 {
-		unique, r.Apart = id, map[string]*schedule.Task{}
+		unique = id
+		r.Apart = map[string]*schedule.Task{}
 	}
+
 	c, err := m.sched.Class(&s, unique)
 	if err != nil {
 		return err
 	}
 	m.sched.Enter(c) // keeps the class if all its tasks end here
 	defer m.sched.Leave(c)
+
 	r.Options = m.intake.latest.shareOptions(&s.Options)
 	if rec.Pending {
 		rec.Start = &record.Start{Pending: true}
 	}
 	r.setStartLocked(rec.Start, &s, rec.Spec)
+
 	for i, t := range r.tasks {
 		t.Class = c
 		m.tasks[t.ID] = t
 		if t.result != nil {
-			if !t.filesGone() {
-				eachFile(t.result.Outputs, m.cfg.Contents.Hold)
-			}
-			if t.result.State != tasks.StateDone && r.allocExtraLocked().inputs == nil {
-				r.extra.inputs = contents(&s.Task)
-				for _, c := range r.extra.inputs {
-					m.cfg.Contents.Hold(c)
-				}
-			}
-			m.store.keepEnded(t)
-			if t.result.WorkerID != "" {
-				m.sched.SetApart(&t.Task, t.result.WorkerID)
-			}
+			rs.restoreResult(t, &s.Task)
 			continue
 		}
+
 		m.sched.Enter(c)
 		t.moveState("", t.state())
 		t.Spec = rec.Spec
@@ -213,9 +222,31 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 		}
 		rs.restoreTask(t)
 	}
+
 	m.store.addRun(r)
 	r.beginLocked()
 	return nil
+}
+
+// restoreResult keeps an ended task of an open run in memory, and holds its files. what is the task as it was submitted.
+func (rs *restore) restoreResult(t *task, what *tasks.Task) {
+	m, r := rs.m, t.run
+	if !t.filesGone() {
+		eachFile(t.result.Outputs, m.cfg.Contents.Hold)
+	}
+
+	// An unsuccessful task may be run again. All tasks of the run have the same inputs.
+	if t.result.State != tasks.StateDone && r.allocExtraLocked().inputs == nil {
+		r.extra.inputs = contents(what)
+		for _, c := range r.extra.inputs {
+			m.cfg.Contents.Hold(c)
+		}
+	}
+
+	m.store.keepEnded(t)
+	if t.result.WorkerID != "" {
+		m.sched.SetApart(&t.Task, t.result.WorkerID)
+	}
 }
 
 // restoreTask continues a task that has not ended.
@@ -225,6 +256,7 @@ func (rs *restore) restoreTask(t *task) {
 	if sent {
 		rs.restoreAttempt(t, &a)
 	}
+
 	switch {
 	case sent && !a.Over:
 	case t.Stop != 0:
@@ -244,8 +276,10 @@ func (rs *restore) rebuild(id tasks.ID, rec *record.Run, size int) (r *Run, at t
 	if err != nil {
 		return nil, 0, err
 	}
+
 	r.blocks += recordBlocks(size)
 	m.cfg.Clock.Advance(at)
+
 	for _, t := range r.tasks {
 		state := t.state()
 		if !state.Final() {
@@ -253,6 +287,7 @@ func (rs *restore) rebuild(id tasks.ID, rec *record.Run, size int) (r *Run, at t
 		} else {
 			rs.ends[t.ID] = false
 		}
+
 		if rs.fetched[t.ID] {
 			delete(rs.fetched, t.ID)
 			t.allocExtra().filesFetched = true
@@ -272,20 +307,24 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 	if !m.cfg.History.On() { // the history needs the state of each task
 		e = rs.endedFromTotals(id, rec)
 	}
+
 	if e == nil {
 		r, at, err := rs.rebuild(id, rec, size)
 		if err != nil {
 			return err
 		}
-		if s, err := rec.Submission(); err == nil && slices.ContainsFunc(r.tasks, func(t *task) bool { return t.state() != tasks.StateDone }) {
+		hasFailed := slices.ContainsFunc(r.tasks, func(t *task) bool { return t.state() != tasks.StateDone })
+		if s, err := rec.Submission(); err == nil && hasFailed {
 			r.allocExtraLocked().inputs = contents(&s.Task)
 		}
+
 		e = newRetainedItemLocked(r, at)
 		if e.endedAt == 0 { // an earlier version only stored wall clock times, which may be wrong
 			e.endedAt = max(1, m.cfg.Clock.Now())
 			m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e))
 		}
 	}
+
 	e.eachFile(m.cfg.Contents.Hold)
 	rs.retain(e)
 	return nil
@@ -300,6 +339,7 @@ func (rs *restore) retain(e *retainedItem) {
 			e.endedAt = max(e.endedAt, *from)
 		}
 	}
+
 	rs.m.cfg.Clock.Advance(e.endedAt)
 	e.protectedUntil = e.protection(e.endedAt)
 	rs.m.retention.restore(e)
@@ -311,11 +351,13 @@ func (rs *restore) endedFromTotals(id tasks.ID, rec *record.Run) *retainedItem {
 	if err != nil || t.Clock == 0 {
 		return nil
 	}
+
 	e := &retainedItem{id: id, durable: true, tasks: make([]tasks.ID, len(rec.Tasks))}
 	e.applyTotals(t)
 	for i, tr := range rec.Tasks {
 		e.tasks[i] = tr.ID
 	}
+
 	for _, f := range t.Files {
 		if int(f.Index) >= len(e.tasks) {
 			return nil
@@ -326,6 +368,7 @@ func (rs *restore) endedFromTotals(id tasks.ID, rec *record.Run) *retainedItem {
 			e.addFile(id, f)
 		}
 	}
+
 	for _, id := range e.tasks {
 		rs.ends[id] = false
 		delete(rs.fetched, id)
@@ -335,18 +378,24 @@ func (rs *restore) endedFromTotals(id tasks.ID, rec *record.Run) *retainedItem {
 
 // applyTotals sets what the totals of an ended run say about its item.
 func (e *retainedItem) applyTotals(t *record.Totals) {
-	e.endedAt, e.bytes, e.unfetched = t.Clock, t.Bytes, t.Unfetched
+	e.endedAt = t.Clock
+	e.bytes = t.Bytes
+	e.unfetched = t.Unfetched
 	e.hasFailed = t.Failed+t.Cancelled+t.Lost > 0
 }
 
 // restoreAttempt assigns t to the worker of its newest attempt, unless that is over.
 func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
-	t.attempt, t.starts, t.retries = a.N, a.Starts, a.Retries
+	t.attempt = a.N
+	t.starts = a.Starts
+	t.retries = a.Retries
 	if len(a.Past) > 0 {
 		t.allocExtra().past = a.Past
 	}
+
 	if len(a.Lost)+len(a.Unable)+len(a.Failed) > 0 || a.Deaths > 0 {
-		t.allocExtra().deaths, t.extra.failedAt = a.Deaths, time.Now()
+		t.allocExtra().deaths = a.Deaths
+		t.extra.failedAt = time.Now()
 		for _, id := range a.Unable {
 			t.Avoid(id, schedule.Unable)
 		}
@@ -357,12 +406,14 @@ func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
 			t.extra.lost.list = append(t.extra.lost.list, lostAttempt{l.N, l.Node})
 		}
 	}
+
 	if a.Over {
 		return
 	}
 	if a.Restarting {
 		t.allocExtra().restarting = true
 	}
+
 	w := rs.m.roster.restoredLocked(a.Worker, a.Name)
 	w.boot = max(w.boot, a.Boot) // an earlier start of the agent cannot have the newest attempt
 	t.Step = schedule.Offered
@@ -376,17 +427,32 @@ func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
 // false for tasks that are known to have no result. at is the time of Config.Clock when the last task
 // ended. Output of more than a few KiB stays on disk.
 func (m *Master) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) bool) (r *Run, at time.Duration, err error) {
-	r = &Run{m: m, id: id, several: rec.Target.Several(), sealed: true, durable: true, Group: schedule.Group{Options: &rec.Options}, count: uint32(len(rec.Tasks)), inMemory: uint32(len(rec.Tasks))}
+	r = &Run{
+		m:        m,
+		id:       id,
+		several:  rec.Target.Several(),
+		sealed:   true,
+		durable:  true,
+		Group:    schedule.Group{Options: &rec.Options},
+		count:    uint32(len(rec.Tasks)),
+		inMemory: uint32(len(rec.Tasks)),
+	}
+
 	r.tasks = make([]*task, len(rec.Tasks))
 	batch := make([]task, len(rec.Tasks))
 	for i, tr := range rec.Tasks {
 		t := &batch[i]
 		r.tasks[i] = t
-		t.ID, t.run, t.index, t.queuedAt = tr.ID, r, uint32(i), rec.QueuedAt
-		t.Owner, t.Group = t, &r.Group
+		t.ID = tr.ID
+		t.run = r
+		t.index = uint32(i)
+		t.queuedAt = rec.QueuedAt
+		t.Owner = t
+		t.Group = &r.Group
 		if !ended(tr.ID) {
 			continue
 		}
+
 		b, err := m.cfg.Journal.Get(record.KindEnd, tr.ID)
 		if errors.Is(err, journal.ErrNone) {
 			continue
@@ -394,10 +460,12 @@ func (m *Master) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) b
 		if err != nil {
 			return nil, 0, err
 		}
+
 		var clock time.Duration
 		if t.result, clock, err = record.DecodeEnd(tr.ID, b); err != nil {
 			return nil, 0, err
 		}
+
 		m.setValueLoader(t.result)
 		at = max(at, clock)
 		r.blocks += recordBlocks(len(b))
@@ -415,11 +483,15 @@ func (m *Master) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) b
 func (m *Master) Resume() {
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
+
 	if m.closed {
 		return
 	}
+
 	until := time.Now().Add(m.cfg.Grace)
-	m.resumed, m.resumedAt = true, time.Now()
+	m.resumed = true
+	m.resumedAt = time.Now()
+
 	for _, l := range m.early {
 		if l.Err() == nil { // otherwise Down was called, or is about to be
 			m.upLocked(l)
@@ -427,6 +499,7 @@ func (m *Master) Resume() {
 	}
 	m.early = nil
 	m.roster.changed.ring()
+
 	for _, w := range m.roster.workers {
 		assigned, queued := w.Len()
 		persistent := queued > 0 // no other worker can run bound tasks
@@ -438,6 +511,7 @@ func (m *Master) Resume() {
 			w.dial()
 		}
 	}
+
 	m.auditor.timer = time.AfterFunc(auditInterval, m.auditor.run)
 }
 

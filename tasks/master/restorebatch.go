@@ -29,6 +29,7 @@ func (rs *restore) readBlocks() {
 			rs.Note(fmt.Errorf("tasks from %s on: %w", id, err))
 			return
 		}
+
 		block := &restoredBlock{taskBlock: taskBlock{Span: record.Span{First: id, Len: len(rec.Specs)}, inputs: rec.Inputs}, run: rec.Run}
 		block.line = lineOf(rec.Specs[0])
 		rs.blocks = append(rs.blocks, block)
@@ -55,6 +56,7 @@ func (rs *restore) readEnds() {
 			rs.ends[id] = true
 		}
 	}
+
 	for state, kind := range record.StateKinds {
 		for id := range rs.AllIDs(kind, tasks.ID{}) {
 			if b := rs.blockOf(id); b != nil {
@@ -69,15 +71,22 @@ func (rs *restore) readEnds() {
 func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	m := rs.m
 	b := m.newBatchLocked(id, rec.Target, rec.Options, true)
-	b.sealed, b.firstStart, b.limit = true, rec.QueuedAt, max(1, rec.Limit)
+	b.sealed = true
+	b.firstStart = rec.QueuedAt
+	b.limit = max(1, rec.Limit)
+
 	s := b.stored
-	s.item.bytes, s.item.why, s.item.unfetched = int64(recordBlocks(size))*blockBytes, rec.Why, rec.Unfetched
+	s.item.bytes = int64(recordBlocks(size)) * blockBytes
+	s.item.why = rec.Why
+	s.item.unfetched = rec.Unfetched
 	for _, r := range rs.blocks {
 		if r.run == id {
 			rs.addBlock(b, r)
 		}
 	}
 	s.known = s.ends
+
+	// Only a batch that has ended has totals.
 	totals, err := record.Read[record.Totals](rs.Reader, record.KindTotals, id)
 	if err == nil {
 		rs.addRecovered(b, true)
@@ -90,6 +99,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	if !errors.Is(err, journal.ErrNone) {
 		return err
 	}
+
 	rs.addRecovered(b, b.attended)
 	s.waiting = int(b.count - b.ended)
 	b.counts.Queued = s.waiting
@@ -99,8 +109,11 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		rs.over = append(rs.over, b)
 		return nil
 	}
+
 	m.store.addRun(b.Run)
 	b.setStartLocked(rec.Start, &b.common, nil)
+
+	// Blocks with attempts or stops come into memory at once.
 	for i, block := range s.item.blocks {
 		if !rs.blockOf(block.First).active {
 			continue
@@ -113,6 +126,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 			return err
 		}
 	}
+
 	if rec.Stopped {
 		b.stopWaitingLocked()
 	}
@@ -123,8 +137,10 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 
 // addBlock adds a block to a batch that is restored.
 func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
-	s, n := b.stored, r.ended.Tasks()
-	r.found, r.loaded = true, n == r.Len
+	s := b.stored
+	n := r.ended.Tasks()
+	r.found = true
+	r.loaded = n == r.Len
 	if r.loaded {
 		r.inputs = nil
 	}
@@ -132,6 +148,7 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 	for i := range r.inputs {
 		rs.m.cfg.Contents.Hold(&r.inputs[i])
 	}
+
 	for id, value := range rs.Records(record.KindFiles, r.First.Plus(-1)) {
 		if r.Compare(id) != 0 {
 			break
@@ -143,6 +160,7 @@ func (rs *restore) addBlock(b *Batch, r *restoredBlock) {
 			s.item.addFile(id, f)
 		}
 	}
+
 	s.item.blocks = append(s.item.blocks, r.taskBlock)
 	b.count += uint32(r.Len)
 	b.ended += uint32(n)

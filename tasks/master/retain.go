@@ -57,7 +57,12 @@ func (t *retainedTotal) add(e *retainedItem, sign int) {
 	t.recordBytes += int64(sign) * e.recordBytes
 }
 
-// retainedItem is an item of the retention: a run, or a task outside the journal. A run leaves the
+// exceeds reports whether any of the figures is above its limit.
+func (t *retainedTotal) exceeds(limit retainedTotal) bool {
+	return t.tasks > limit.tasks || t.bytes > limit.bytes || t.recordBytes > limit.recordBytes
+}
+
+// retainedItem is an item of the retention: a run, or a task outside the journal. Master.mu guards it. A run leaves the
 // journal as a whole. If only the end of one of its tasks were removed, the next start would run this
 // task again.
 type retainedItem struct {
@@ -96,6 +101,7 @@ func (e *retainedItem) addFile(id tasks.ID, f record.File) {
 	if e.files == nil {
 		e.files = map[tasks.ID][]record.File{}
 	}
+
 	e.hadFiles = true
 	e.files[id] = append(e.files[id], f)
 	e.bytes += f.Size
@@ -122,10 +128,17 @@ func (e *retainedItem) keepInputs() {
 
 // newRetainedItemLocked returns the item for r, whose last task ended at a time of Config.Clock.
 func newRetainedItemLocked(r *Run, at time.Duration) *retainedItem {
-	e := &retainedItem{id: r.id, durable: true, tasks: make([]tasks.ID, 0, len(r.tasks)), endedAt: at, bytes: int64(r.blocks) * blockBytes}
+	e := &retainedItem{
+		id:      r.id,
+		durable: true,
+		tasks:   make([]tasks.ID, 0, len(r.tasks)),
+		endedAt: at,
+		bytes:   int64(r.blocks) * blockBytes,
+	}
 	if r.extra != nil {
 		e.addInputs(r.tasks[0].ID, r.extra.inputs...)
 	}
+
 	for _, t := range r.tasks {
 		e.tasks = append(e.tasks, t.ID)
 		e.hasFailed = e.hasFailed || t.state() != tasks.StateDone
@@ -154,15 +167,18 @@ func (e *retainedItem) protection(delivered time.Duration) time.Duration {
 func (r *Run) retainIfEndedLocked() {
 	r.endStartLocked()
 	m, b := r.m, r.batch
-	if !r.durable || !r.sealed || r.ended < r.count || b != nil && b.stored.item.endedAt != 0 {
+	isRetained := r.durable && b != nil && b.stored.item.endedAt != 0
+	if !r.durable || !r.hasEndedLocked() || isRetained {
 		return
 	}
+
 	var e *retainedItem
 	now := max(1, m.cfg.Clock.Now())
 	if b != nil {
 		b.flushLocked()
 		e = b.stored.item
-		e.endedAt, e.hasFailed = now, b.counts.Done < int(b.count)
+		e.endedAt = now
+		e.hasFailed = b.counts.Done < int(b.count)
 		e.bytes += int64(b.blocks) * blockBytes
 		b.lastEnd = cmp.Or(b.lastEnd, schedule.StampOf(time.Now())) // it may have no tasks
 		m.cfg.Journal.Write(func(error) {}, b.runRecordLocked(), r.summaryLocked().record(e))
@@ -172,6 +188,7 @@ func (r *Run) retainIfEndedLocked() {
 			m.cfg.Journal.Write(func(error) {}, r.summaryLocked().record(e)) // after an error, lists read the results
 		}
 	}
+
 	e.protectedUntil = e.protection(now)
 	if r.accepting || len(r.followers) > 0 { // the record of the run may not be written yet, and followers may read from disk
 		e.protectedUntil = forever
@@ -183,16 +200,20 @@ func (r *Run) retainIfEndedLocked() {
 func (s *retention) keepFiles(t *task) {
 	var inputs []*tasks.Content
 	if t.extra != nil && t.result.State != tasks.StateDone {
-		inputs, t.extra.contents = t.extra.contents, nil
+		inputs = t.extra.contents
+		t.extra.contents = nil
 	}
+
 	if b := t.run.batch; b != nil {
 		b.stored.known++
 		b.stored.item.addOutputs(t.ID, t.result.Outputs)
 		b.stored.item.addInputs(t.ID, inputs...)
 		return
 	}
+
 	if len(inputs) > 0 && t.run.allocExtraLocked().inputs == nil { // all tasks of the run have the same
-		t.run.extra.inputs, inputs = inputs, nil
+		t.run.extra.inputs = inputs
+		inputs = nil
 	}
 	for _, c := range inputs {
 		s.cfg.Contents.Release(c)
@@ -207,6 +228,7 @@ func (s *retention) addFilesOf(t *task) {
 	if len(e.files) == 0 {
 		return
 	}
+
 	if t.run.batch == nil && len(t.run.followers) == 0 {
 		e.protectedUntil = e.endedAt + fetchGrace
 	}
@@ -253,6 +275,7 @@ func (s *retention) delivered(id tasks.ID) {
 	if e == nil || e.blocks != nil && e.endedAt == 0 { // a batch that has not ended
 		return
 	}
+
 	e.protectedUntil = e.protection(s.cfg.Clock.Now())
 	if e.protectedUntil == 0 && e.blocks == nil {
 		delete(s.byID, id)
@@ -263,18 +286,27 @@ func (s *retention) delivered(id tasks.ID) {
 // unless those with failures take more than half of the room. The newest item stays.
 func (s *retention) expire() {
 	now := s.cfg.Clock.Now()
+	tooOld := func(e *retainedItem) bool { return now-e.endedAt > s.cfg.Retain }
 	for _, q := range []*retainedQueue{&s.good, &s.failed} {
-		for s.removeOldest(q, now, func(e *retainedItem) bool { return now-e.endedAt > s.cfg.Retain }) {
+		for removed := true; removed; {
+			removed = s.removeOldest(q, now, tooOld)
 		}
 	}
-	all := func(e *retainedItem) bool { return e != s.newest }
-	maxRecordBytes := s.m.retention.maxRecordBytes()
-	for s.tasks > s.cfg.MaxRetained || s.bytes > s.cfg.RetainBytes || s.recordBytes > maxRecordBytes {
+
+	notNewest := func(e *retainedItem) bool { return e != s.newest }
+	limit := retainedTotal{tasks: s.cfg.MaxRetained, bytes: s.cfg.RetainBytes, recordBytes: s.maxRecordBytes()}
+	half := retainedTotal{tasks: limit.tasks / 2, bytes: limit.bytes / 2, recordBytes: limit.recordBytes / 2}
+	for s.exceeds(limit) {
 		first, then := &s.good, &s.failed
-		if s.failed.tasks > s.cfg.MaxRetained/2 || s.failed.bytes > s.cfg.RetainBytes/2 || s.failed.recordBytes > maxRecordBytes/2 {
+		if s.failed.exceeds(half) {
 			first, then = then, first
 		}
-		if !s.removeOldest(first, now, all) && !s.removeOldest(then, now, all) {
+
+		removed := s.removeOldest(first, now, notNewest)
+		if !removed {
+			removed = s.removeOldest(then, now, notNewest)
+		}
+		if !removed {
 			return
 		}
 	}
@@ -286,6 +318,7 @@ func (s *retention) removeOldest(q *retainedQueue, now time.Duration, mayGo func
 	if i < 0 || !mayGo(q.items[i]) {
 		return false
 	}
+
 	e := q.items[i]
 	copy(q.items[1:], q.items[:i]) // the rest may be 100,000 items
 	q.items[0] = nil
@@ -304,6 +337,7 @@ func (s *retention) evict(n int64, minValueBytes int) (ids []tasks.ID, freed int
 			if freed >= n || !s.mayRemove(e, now) {
 				return false
 			}
+
 			gain := s.freedBy(e, minValueBytes)
 			if gain == 0 {
 				return false
@@ -329,15 +363,18 @@ func (s *retention) remove(e *retainedItem) {
 	if s.newest == e {
 		s.newest = nil
 	}
+
 	s.m.store.forgetItem(e)
 	s.m.keys.forgetLocked(e.id)
 	e.eachFile(s.cfg.Contents.Discard)
 	if !e.durable {
 		return
 	}
+
 	if s.cfg.History.On() {
 		s.cfg.History.Add(history.Event{Name: history.Forgotten, Tasks: e.forgotten()})
 	}
+
 	gone := []journal.Record{{Kind: record.KindRun, ID: e.id}, {Kind: record.KindTotals, ID: e.id}, {Kind: record.KindFetched, ID: e.id}}
 	for _, id := range e.tasks {
 		gone = record.AppendEndRemoval(gone, id)
@@ -346,7 +383,7 @@ func (s *retention) remove(e *retainedItem) {
 		}
 	}
 	s.cfg.Journal.Write(func(error) {}, gone...) // after an error the next start finds and removes them
-	s.m.retention.removeBlocks(e.blocks)
+	s.removeBlocks(e.blocks)
 }
 
 // removeFiles removes the files that one task of an item made. It does nothing if there are none.
@@ -355,10 +392,12 @@ func (s *retention) removeFiles(item, id tasks.ID) {
 	if e == nil {
 		return
 	}
+
 	inputs := slices.DeleteFunc(e.files[id], func(f record.File) bool {
 		if f.Input {
 			return false
 		}
+
 		s.cfg.Contents.Discard(f.Content())
 		e.bytes -= f.Size
 		if e.endedAt > 0 { // otherwise no total has the item
@@ -367,17 +406,22 @@ func (s *retention) removeFiles(item, id tasks.ID) {
 		}
 		return true
 	})
+
 	if len(inputs) == len(e.files[id]) {
 		return
 	}
-	if e.files[id] = inputs; len(inputs) == 0 {
+
+	e.files[id] = inputs
+	if len(inputs) == 0 {
 		delete(e.files, id)
 	}
+
 	e.unfetched = e.unfetched && len(e.tasks) != 1
 	if len(e.files) == 0 && !e.unfetched && e.protectedUntil != forever && e.blocks == nil {
 		e.protectedUntil = 0
 		delete(s.byID, e.id)
 	}
+
 	switch {
 	case e.blocks != nil:
 		s.cfg.Journal.Write(func(error) {}, record.ForFiles(id, e.files[id]))
@@ -396,9 +440,11 @@ func (s *retention) fetched(e *retainedItem) {
 		i := slices.Index(q.items, e)
 		q.items = append(slices.Delete(q.items, i, i+1), e)
 	}
+
 	for _, id := range slices.SortedFunc(maps.Keys(e.files), tasks.ID.Compare) { // the journal is fastest in this order
 		s.removeFiles(e.id, id)
 	}
+
 	if e.protectedUntil != forever {
 		e.protectedUntil = 0
 	}
@@ -416,7 +462,10 @@ func (s *retention) recordFetched(id tasks.ID, from time.Duration) {
 func (m *Master) SetRetain(age time.Duration, tasks int, bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.cfg.Retain, m.cfg.MaxRetained, m.cfg.RetainBytes = age, tasks, bytes
+
+	m.cfg.Retain = age
+	m.cfg.MaxRetained = tasks
+	m.cfg.RetainBytes = bytes
 	m.retention.expire()
 }
 
@@ -426,6 +475,7 @@ func (s *retention) removeBlocks(blocks []taskBlock) {
 	if m.closed || len(blocks) == 0 { // the next start removes them
 		return
 	}
+
 	m.wg.Go(func() {
 		for _, b := range blocks {
 			gone := []journal.Record{{Kind: record.KindBlock, ID: b.First}}
@@ -433,6 +483,7 @@ func (s *retention) removeBlocks(blocks []taskBlock) {
 				gone = record.AppendEndRemoval(gone, b.First.Plus(n))
 				gone = append(gone, journal.Record{Kind: record.KindFiles, ID: b.First.Plus(n)})
 			}
+
 			done := make(chan struct{})
 			s.cfg.Journal.Write(func(error) { close(done) }, gone...)
 			select {

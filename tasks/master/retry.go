@@ -34,6 +34,7 @@ func (t *task) requeueWithBackoff(n int) {
 		t.requeue()
 		return
 	}
+
 	rest := min(50*time.Millisecond<<min(n, 20), maxBackoff)
 	t.requeueAfter(time.Duration(t.run.m.sched.Random.Int64N(int64(rest))))
 }
@@ -47,6 +48,7 @@ func (t *task) requeueAfter(d time.Duration) {
 	if t.Bound != nil {
 		t.bound().refs++ // keeps the worker in memory
 	}
+
 	m.after(d, func() {
 		if t.Bound != nil {
 			t.bound().refs--
@@ -66,6 +68,7 @@ func (t *task) requeue() {
 		t.end(tasks.StateCancelled, &neverStarted)
 		return
 	}
+
 	t.setState(tasks.StateQueued)
 	t.enqueue(true)
 }
@@ -75,6 +78,7 @@ func (t *task) requeue() {
 func (t *task) requeueBusy() {
 	t.run.m.stats.Rejected++
 	t.starts = max(t.starts, 1) - 1
+
 	extra := t.allocExtra()
 	extra.rejects++
 	t.worker().pause(200 * time.Millisecond)
@@ -89,17 +93,21 @@ func (t *task) retryElsewhere(o *tasks.Outcome) bool {
 	if t.Bound != nil {
 		return false
 	}
-	w, extra := t.Worker, t.allocExtra()
+
+	w := t.Worker
+	extra := t.allocExtra()
 	extra.failedAt = time.Now()
 	t.Avoid(w.ID, schedule.Unable)
 	if extra.moves >= maxMoves || !m.sched.HasWorker(&t.Task, schedule.Unable, nil) {
 		return false
 	}
+
 	extra.moves++
 	m.stats.Moved++
 	t.addPast(o)
 	t.starts = max(t.starts, 1) - 1
 	m.cfg.Logger.Printf("[INFO] tasks: attempt moves, its worker could not start it: task=%s attempt=%d worker=%s", t.ID, t.attempt, w.Info.Name)
+
 	t.recordRetry()
 	t.requeue()
 	return true
@@ -117,11 +125,13 @@ func (t *task) retryFailed(asked time.Duration) {
 			t.Avoid(t.Worker.ID, schedule.Failed)
 		}
 	}
+
 	t.recordRetry()
 	if asked > 0 {
 		t.requeueAfter(asked)
 		return
 	}
+
 	first := t.run.Options.RetryWait
 	if first == 0 {
 		t.requeueWithBackoff(int(t.retries) - 1)

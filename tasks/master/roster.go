@@ -29,7 +29,9 @@ func (ro *roster) ensureLocked(node string) *worker {
 	w := ro.workers[node]
 	if w == nil {
 		w = &worker{m: ro.m, fetching: make(chan struct{}, maxFetches)}
-		w.ID, w.Owner, w.Info.ID = node, w, node
+		w.ID = node
+		w.Owner = w
+		w.Info.ID = node
 		ro.workers[node] = w
 		ro.m.sched.Add(&w.Worker)
 	}
@@ -66,17 +68,20 @@ func (ro *roster) listedLocked() (ws []*schedule.Worker) {
 // worker is not missing if a present worker has the same name.
 func (ro *roster) missingLocked(s *tasks.Submission, c *schedule.Class) (missing []Missing) {
 	t := &s.Target
-	if len(t.On) == 0 && (t.N > 0 || t.Percent > 0 || !t.All && t.Where == "") {
-		return nil // any worker will do
+	anyWorkerWillDo := len(t.On) == 0 && (t.N > 0 || t.Percent > 0 || !t.All && t.Where == "")
+	if anyWorkerWillDo {
+		return nil
 	}
+
 	present := map[string]bool{}
 	for _, w := range ro.workers {
 		present[w.Info.Name] = present[w.Info.Name] || w.Listed
 	}
+
 	for _, w := range ro.workers {
 		matches := w.Named(t.On) || len(t.On) == 0 && c.Matches(&w.Worker)
 		if !present[w.Info.Name] && matches && w.missing() {
-			missing = append(missing, Missing{w.ID, w.Info.Name, w.left, w.goneAt})
+			missing = append(missing, Missing{ID: w.ID, Name: w.Info.Name, Left: w.left, At: w.goneAt})
 		}
 	}
 	slices.SortFunc(missing, func(a, b Missing) int { return strings.Compare(a.Name, b.Name) })
@@ -100,23 +105,26 @@ func (ro *roster) unusable(names []string) []string {
 	defer ro.m.mu.Unlock()
 
 	workers := ro.listedLocked()
-	lacking := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+	unserved := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return slices.ContainsFunc(workers, func(w *schedule.Worker) bool {
 			return w.Named([]string{name}) && w.Info.Available && !w.Draining
 		})
 	})
-	if len(lacking) == 0 {
+
+	if len(unserved) == 0 {
 		return names
 	}
-	return lacking
+	return unserved
 }
 
 // checkNamesLocked returns an error for a name that no worker has, or had.
 func (ro *roster) checkNamesLocked(names []string) error {
 	known := map[string]bool{}
 	for _, w := range ro.workers {
-		known[w.Info.Name], known[w.ID] = true, true
+		known[w.Info.Name] = true
+		known[w.ID] = true
 	}
+
 	for _, name := range names {
 		if !known[name] && !tasks.IsNamePattern(name) {
 			return fmt.Errorf("%w: no worker is named %q; %s", tasks.ErrNoMatch, name, ro.suggestNameLocked(name))
@@ -134,13 +142,18 @@ func (ro *roster) suggestNameLocked(name string) string {
 	if len(names) == 0 {
 		return "there are no workers"
 	}
+
 	// Names that only differ in their digits are a series, and no typing error.
-	if near := text.Nearest(name, names); near != "" && len(name) > 3 && slices.Equal(digits.FindAllString(near, -1), digits.FindAllString(name, -1)) {
+	near := text.Nearest(name, names)
+	sameDigits := slices.Equal(digits.FindAllString(near, -1), digits.FindAllString(name, -1))
+	if near != "" && len(name) > 3 && sameDigits {
 		return "did you mean " + near + "?"
 	}
+
 	more := ""
 	if len(names) > 20 {
-		names, more = names[:20], ", …"
+		names = names[:20]
+		more = ", …"
 	}
 	return "there " + tasks.Plural(len(names), "is ", "are ") + strings.Join(names, ", ") + more
 }
@@ -154,12 +167,15 @@ func (ro *roster) announceLocked(run tasks.ID, bound []*schedule.Worker) {
 	var nodes []string
 	for _, b := range bound {
 		if w := ownerOf(b); w.link == nil && !w.dialling && w.ID != m.cfg.Node {
-			ws, nodes = append(ws, w), append(nodes, w.ID)
+			ws = append(ws, w)
+			nodes = append(nodes, w.ID)
 		}
 	}
+
 	if len(ws) == 0 || !m.cfg.Announce(run, nodes) {
 		return
 	}
+
 	for _, w := range ws {
 		w.dialling = true
 	}

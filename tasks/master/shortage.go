@@ -1,7 +1,9 @@
 package master
 
 import (
+	"math"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -77,4 +79,50 @@ func (s *retention) freedBy(e *retainedItem, minValueBytes int) (n int64) {
 		}
 	}
 	return n
+}
+
+// shortage returns what must be freed for a demand.
+func (rm *room) shortage(d demand) journal.Shortage {
+	j, measured := rm.m.cfg.Journal.(measuredJournal)
+	if !measured {
+		return journal.Shortage{Bytes: d.bytes()}
+	}
+
+	s := j.Shortage(d.records, d.fileBytes)
+	writeFailed := d.fileBytes > 0 || journal.NoSpace(d.cause)
+	switch {
+	case d.endBytes > 0:
+		// Removals of records would wait behind the ends, so only files help.
+		isOnlySlow := !writeFailed && s.Bytes <= s.Reserved
+		s.Exempt = s.Exempt || isOnlySlow
+		s.Bytes = d.endBytes
+		s.MinValueBytes = math.MaxInt32
+	case d.hasRun && s.Bytes > s.Reserved:
+		s.Bytes -= s.Reserved
+	case s.Bytes == 0 && !writeFailed: // the journal has not noticed yet that there is room again
+		s.Exempt = true
+	case d.hasRun, s.Bytes == 0: // the free space does not show the cause, such as a quota
+		s.Bytes = d.bytes()
+	}
+	return s
+}
+
+// removeForLocked removes ended runs if that ends a shortage, and reports whether it did. With partial, it also
+// removes them if they free less than is missing.
+func (rm *room) removeForLocked(s journal.Shortage, partial bool) bool {
+	m := rm.m
+	awaitsSpace := time.Since(rm.removedAt) < s.Delay
+	if s.Exempt || awaitsSpace {
+		return false
+	}
+	removable := m.retention.removableBytes(s.MinValueBytes)
+	if removable == 0 || removable < s.Bytes && !partial {
+		return false
+	}
+
+	ids, freed := m.retention.evict(max(s.Bytes, minRoom, m.retention.bytes/8), s.MinValueBytes)
+	rm.removedAt = time.Now()
+	m.cfg.Logger.Printf("[WARN] tasks: removed ended jobs, because the disk is full: jobs=%d bytes=%d missing_bytes=%d ids=%s",
+		len(ids), freed, s.Bytes, firstIDs(ids))
+	return true
 }

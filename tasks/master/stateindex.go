@@ -14,6 +14,7 @@ func (l *listing) idsOf(s *record.Scanner, k journal.Kind, from tasks.ID, n int)
 	if l.newest {
 		walk = s.IDsDownFrom
 	}
+
 	for id := range walk(k, from) {
 		if len(ids) == n || !l.includes(id) {
 			break
@@ -51,6 +52,7 @@ func unmarkedIDs(s *record.Scanner, l *listing) (ids []tasks.ID) {
 		if s.Err != nil || len(ended) == 0 {
 			break
 		}
+
 		from = ended[len(ended)-1]
 		ids = append(ids, slices.DeleteFunc(ended, func(id tasks.ID) bool { return slices.Contains(unwanted, id) })...)
 	}

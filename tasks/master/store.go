@@ -27,7 +27,12 @@ type store struct {
 }
 
 func newStore(cfg *Config) store {
-	return store{cfg: cfg, tasks: map[tasks.ID]*task{}, runs: map[tasks.ID]*Run{}, lists: [3]sortedTasks{newSortedTasks(), newSortedTasks(), newSortedTasks()}}
+	return store{
+		cfg:   cfg,
+		tasks: map[tasks.ID]*task{},
+		runs:  map[tasks.ID]*Run{},
+		lists: [3]sortedTasks{newSortedTasks(), newSortedTasks(), newSortedTasks()},
+	}
 }
 
 // addRun adds r, whose tasks are in the store.
@@ -52,21 +57,31 @@ func (s *store) run(id tasks.ID) *Run {
 // Otherwise it returns nil.
 func (s *store) attempt(l *wire.Link, k wire.Key) *task {
 	t := s.tasks[k.Task]
-	if t == nil || t.attempt != k.N || t.Worker == nil || t.Worker.ID != l.Peer().Node || t.Step <= schedule.Recording {
+	if t == nil || t.attempt != k.N || t.Step <= schedule.Recording {
+		return nil
+	}
+	if t.Worker == nil || t.Worker.ID != l.Peer().Node {
 		return nil
 	}
 	return t
 }
 
+// Indexes of store.lists.
+const (
+	queuedList = iota
+	runningList
+	endedList
+)
+
 // listOf returns the index in store.lists of the tasks in a state.
 func listOf(s tasks.State) int {
 	switch s {
 	case tasks.StateQueued:
-		return 0
+		return queuedList
 	case tasks.StateRunning:
-		return 1
+		return runningList
 	}
-	return 2
+	return endedList
 }
 
 // endedOverhead is the memory of an ended task apart from its output and value.
@@ -78,8 +93,10 @@ func (s *store) keepEnded(t *task) {
 		s.forget(t)
 		return
 	}
+
 	s.ended = append(s.ended, t)
 	s.endedBytes += t.weight()
+
 	n := 0
 	for n < len(s.ended)-1 && (len(s.ended)-n > s.cfg.MaxKept || s.endedBytes > s.cfg.MaxKeptBytes) {
 		s.endedBytes -= s.ended[n].weight()
@@ -95,6 +112,7 @@ func (s *store) forgetItem(e *retainedItem) {
 	if e.blocks == nil && !slices.ContainsFunc(e.tasks, func(id tasks.ID) bool { return s.tasks[id] != nil }) {
 		return
 	}
+
 	s.ended = slices.DeleteFunc(s.ended, func(t *task) bool {
 		if t.run.id != e.id && t.ID != e.id {
 			return false
@@ -111,9 +129,11 @@ func (s *store) forget(t *task) {
 		eachFile(t.result.Outputs, s.cfg.Contents.Release)
 	}
 	t.unloadOutput()
+
 	if !t.durable() && !t.run.Options.Ephemeral {
 		s.cfg.History.Add(history.Event{Name: history.Forgotten, Tasks: []tasks.ID{t.ID}})
 	}
+
 	s.lists[listOf(t.state())].Delete(t)
 	delete(s.tasks, t.ID)
 	t.run.inMemory--
@@ -141,6 +161,7 @@ func compareTasks(a, b *task) int { return a.ID.Compare(b.ID) }
 func (o sortedTasks) walk(from tasks.ID, down bool, each func(*task) bool) {
 	pivot := &task{}
 	pivot.ID = from
+
 	others := func(t *task) bool { return t.ID == from || each(t) }
 	switch {
 	case !down:

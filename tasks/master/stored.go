@@ -1,7 +1,6 @@
 package master
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -64,7 +63,8 @@ func (s *storedTasks) lastBlock() *taskBlock { return &s.item.blocks[len(s.item.
 // full reports whether the next task begins a block.
 func (s *storedTasks) full(spec []byte) bool {
 	n := len(s.last.Specs)
-	return n == 0 || n == blockTasks || s.bytes+len(spec) > blockSpecs || n >= leastBlock && n == s.written
+	isFinished := n >= leastBlock && n == s.written
+	return n == 0 || n == blockTasks || s.bytes+len(spec) > blockSpecs || isFinished
 }
 
 // storeLocked adds a task to the last block, and returns its id.
@@ -72,18 +72,25 @@ func (b *Batch) storeLocked(index uint32, t *tasks.Task, spec []byte, needs []st
 	s := b.stored
 	if s.full(spec) {
 		b.flushLocked()
-		s.last, s.bytes, s.written = record.Block{Run: b.id, Name: b.Options.Name, QueuedAt: schedule.StampOf(time.Now())}, 0, 0
+		s.last = record.Block{Run: b.id, Name: b.Options.Name, QueuedAt: schedule.StampOf(time.Now())}
+		s.bytes = 0
+		s.written = 0
 		s.item.blocks = append(s.item.blocks, taskBlock{Span: record.Span{First: b.m.ids.Take(blockTasks)}, loaded: !b.Options.Detached})
 		if !b.Options.Detached {
 			b.m.after(flushInterval, b.flushLocked)
 		}
 	}
-	r, block := &s.last, s.lastBlock()
-	r.Indexes, r.Specs, s.bytes = append(r.Indexes, index), append(r.Specs, spec), s.bytes+len(spec)
+
+	r := &s.last
+	block := s.lastBlock()
+	r.Indexes = append(r.Indexes, index)
+	r.Specs = append(r.Specs, spec)
+	s.bytes = s.bytes + len(spec)
 	if len(needs) > 0 {
 		r.Needs = append(r.Needs, make([][]string, len(r.Specs)-len(r.Needs))...)
 		r.Needs[len(r.Needs)-1] = needs
 	}
+
 	for _, c := range contents(t) {
 		if slices.ContainsFunc(r.Inputs, func(o tasks.Content) bool { return o.Blob == c.Blob }) {
 			continue
@@ -94,6 +101,7 @@ func (b *Batch) storeLocked(index uint32, t *tasks.Task, spec []byte, needs []st
 			block.inputs = r.Inputs
 		}
 	}
+
 	block.Len++
 	return block.First.Plus(block.Len - 1)
 }
@@ -103,6 +111,7 @@ func (s *storedTasks) unwritten() []journal.Record {
 	if s.written == len(s.last.Specs) {
 		return nil
 	}
+
 	s.written = len(s.last.Specs)
 	value := s.last.Encode()
 	s.item.bytes += int64(recordBlocks(len(value))) * blockBytes
@@ -111,8 +120,11 @@ func (s *storedTasks) unwritten() []journal.Record {
 
 // flushLocked writes the tasks of the last block, and the ends that were left for later.
 func (b *Batch) flushLocked() {
-	rs, inputs := append(b.stored.unwritten(), b.stored.later...), b.stored.inputs
-	b.stored.later, b.stored.inputs = nil, nil
+	rs := append(b.stored.unwritten(), b.stored.later...)
+	inputs := b.stored.inputs
+	b.stored.later = nil
+	b.stored.inputs = nil
+
 	if len(rs) > 0 {
 		b.m.cfg.Journal.Write(func(error) {
 			for _, c := range inputs {
@@ -127,8 +139,10 @@ func (b *Batch) flushLocked() {
 func (b *Batch) recordLaterLocked(t *task, r *tasks.Result, rs []journal.Record) {
 	s := b.stored
 	if t.extra != nil && r.State == tasks.StateDone { // keepFiles keeps those of other tasks
-		s.inputs, t.extra.contents = append(s.inputs, t.extra.contents...), nil
+		s.inputs = append(s.inputs, t.extra.contents...)
+		t.extra.contents = nil
 	}
+
 	if len(s.later) == 0 {
 		b.m.after(flushInterval, b.flushLocked)
 	}
@@ -140,16 +154,19 @@ func (b *Batch) recordLaterLocked(t *task, r *tasks.Result, rs []journal.Record)
 
 // endRecordsLocked returns the records that the journal gets when a task of the batch ends.
 func (b *Batch) endRecordsLocked(t *task, r *tasks.Result) []journal.Record {
-	if b.attended && r.State == tasks.StateDone && int64(b.blocks)*blockBytes > b.m.cfg.RetainBytes/2 {
+	fillsRetention := b.attended && int64(b.blocks)*blockBytes > b.m.cfg.RetainBytes/2
+	if fillsRetention && r.State == tasks.StateDone {
 		r = output.Strip(r) // the client has it, and a run that goes on must not fill the disk
 		r.Outputs = nil
 	}
+
 	rs := record.ForEnd(r, record.EncodeStoredEnd(r, b.stored.ends), t.resumes())
 	b.stored.ends++
 	if item := b.stored.item; b.Options.Detached && len(r.Outputs) > 0 && !item.unfetched {
 		item.unfetched = true
 		rs = append(rs, b.runRecordLocked())
 	}
+
 	var kept retainedItem
 	kept.addOutputs(t.ID, r.Outputs)
 	if t.extra != nil && r.State != tasks.StateDone {
@@ -163,11 +180,19 @@ func (b *Batch) endRecordsLocked(t *task, r *tasks.Result) []journal.Record {
 
 // runRecordLocked returns the record of a durable batch.
 func (b *Batch) runRecordLocked() journal.Record {
-	return journal.Record{Kind: record.KindRun, ID: b.id, Value: (&record.Run{
-		Target: b.common.Target, Options: b.common.Options, QueuedAt: schedule.StampOf(b.id.Time()),
-		Start: b.startRecordLocked(), Stored: true, Limit: b.limit, Complete: b.sealed && !b.interrupted, Stopped: b.stored.stopped, Why: b.stored.item.why,
+	rec := record.Run{
+		Target:    b.common.Target,
+		Options:   b.common.Options,
+		QueuedAt:  schedule.StampOf(b.id.Time()),
+		Start:     b.startRecordLocked(),
+		Stored:    true,
+		Limit:     b.limit,
+		Complete:  b.sealed && !b.interrupted,
+		Stopped:   b.stored.stopped,
+		Why:       b.stored.item.why,
 		Unfetched: b.stored.item.unfetched,
-	}).Encode(record.StoredVersion)}
+	}
+	return journal.Record{Kind: record.KindRun, ID: b.id, Value: rec.Encode(record.StoredVersion)}
 }
 
 // addDetachedLocked adds a task to a detached batch. It releases the lock while a full block is written.
@@ -175,9 +200,11 @@ func (b *Batch) addDetachedLocked(index int64, t *tasks.Task, spec []byte, needs
 	if b.sealed {
 		return id, tasks.ErrSealed
 	}
+
 	if index < 0 {
 		index = int64(b.count)
 	}
+
 	if s := b.stored; s.full(spec) {
 		if rs := s.unwritten(); rs != nil {
 			err = b.m.room.storeLocked(rs...)
@@ -186,6 +213,7 @@ func (b *Batch) addDetachedLocked(index int64, t *tasks.Task, spec []byte, needs
 	if err != nil {
 		return id, fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
 	}
+
 	id = b.storeLocked(uint32(index), t, spec, needs)
 	b.count++
 	b.stored.waiting++
@@ -208,8 +236,10 @@ func (b *Batch) Commit() error {
 func (b *Batch) commit() error {
 	m := b.m
 	err := b.syncInputs()
+
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
+
 	if b.uncommittedLocked() {
 		if err == nil {
 			err = m.room.storeLocked(append(b.stored.unwritten(), b.runRecordLocked())...)
@@ -218,15 +248,18 @@ func (b *Batch) commit() error {
 			b.discardLocked()
 			return fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
 		}
+
 		m.mu.Unlock()
 		b.addCommitted()
 		m.mu.Lock()
+
 		b.counts.Queued += b.stored.waiting
 		m.waiting += b.stored.waiting
 		m.store.addRun(b.Run)
 		m.acceptRoundLocked(b.Run)
 		defer b.beginLocked()
 	}
+
 	b.sealLocked()
 	b.loadNextLocked()
 	return nil
@@ -238,6 +271,7 @@ const maxSyncs = 16
 // syncInputs has the disk store the contents of a batch that is not committed yet.
 func (b *Batch) syncInputs() error {
 	inputs := map[string]*tasks.Content{}
+
 	b.m.mu.Lock()
 	if b.uncommittedLocked() {
 		for _, block := range b.stored.item.blocks {
@@ -247,6 +281,7 @@ func (b *Batch) syncInputs() error {
 		}
 	}
 	b.m.mu.Unlock()
+
 	return b.m.syncAll(slices.Collect(maps.Values(inputs)))
 }
 
@@ -259,7 +294,11 @@ func (m *Master) syncAll(cs []*tasks.Content) error {
 			g.Go(func() error { return m.cfg.Contents.Sync(c) })
 		}
 	}
-	return cmp.Or(g.Wait(), m.ctx.Err())
+
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	return m.ctx.Err()
 }
 
 // uncommittedLocked reports whether b is detached, and can still be discarded.
@@ -273,6 +312,7 @@ func (b *Batch) stopLocked() int {
 		b.discardLocked()
 		return int(b.count)
 	}
+
 	b.interrupted = b.interrupted || b.attended && !b.sealed
 	b.sealLocked()
 	return b.stopWaitingLocked()
@@ -280,8 +320,10 @@ func (b *Batch) stopLocked() int {
 
 // discardLocked removes an uncommitted batch.
 func (b *Batch) discardLocked() {
-	b.sealed, b.stored.waiting = true, 0 // another Cancel finds nothing to record
+	b.sealed = true
+	b.stored.waiting = 0 // another Cancel finds nothing to record
 	b.releaseContentsLocked()
+
 	item := b.stored.item
 	item.keepInputs()
 	item.eachFile(b.m.cfg.Contents.Release) // no task has run, so these are the inputs

@@ -14,13 +14,22 @@ func (b *Batch) addCommitted() {
 	if !h.On() {
 		return
 	}
+
 	for id := range eachID(b.stored.item.blocks) {
 		what, rec, n, err := b.m.blocks.task(id)
 		if err != nil {
 			continue // the checker reports that the task is unknown
 		}
+
 		h.Add(history.Event{Name: history.Journaled, Task: id, What: history.TheTask})
-		h.Add(history.Event{Name: history.Submitted, Task: id, Run: b.id, Kind: what.Kind, Spec: history.HashBytes(rec.Specs[n]), AtMostOnce: b.Options.AtMostOnce()})
+		h.Add(history.Event{
+			Name:       history.Submitted,
+			Task:       id,
+			Run:        b.id,
+			Kind:       what.Kind,
+			Spec:       history.HashBytes(rec.Specs[n]),
+			AtMostOnce: b.Options.AtMostOnce(),
+		})
 	}
 }
 
@@ -33,8 +42,15 @@ func (b *Batch) addStoppedLocked(blocks []taskBlock) {
 	if !h.On() {
 		return
 	}
+
 	for id := range eachID(blocks) {
-		h.Add(history.Event{Name: history.Ended, Task: id, State: tasks.StateCancelled, Why: neverStarted.Code.String(), Hash: history.Hash(&neverStarted)})
+		h.Add(history.Event{
+			Name:  history.Ended,
+			Task:  id,
+			State: tasks.StateCancelled,
+			Why:   neverStarted.Code.String(),
+			Hash:  history.Hash(&neverStarted),
+		})
 	}
 }
 
@@ -43,6 +59,7 @@ func (rs *restore) addRecovered(b *Batch, over bool) {
 	if !rs.m.cfg.History.On() {
 		return
 	}
+
 	for id := range eachID(b.stored.item.blocks) {
 		var state tasks.State
 		if value, err := rs.m.cfg.Journal.Get(record.KindEnd, id); err == nil {

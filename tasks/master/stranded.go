@@ -31,6 +31,7 @@ func (s stranded) maxWait() time.Duration {
 	default:
 		giveUp = tasks.DefaultGiveUp
 	}
+
 	if (t.StartedAt != 0 || o.Detached) && !t.run.isCall {
 		return giveUp
 	}
@@ -67,7 +68,8 @@ func (s stranded) mayContinue(cause error) bool {
 func (s stranded) fasterElsewhere() bool {
 	t := s.t
 	w := s.w
-	stalled := w.link == nil && t.extra != nil && t.extra.stopFetch != nil && time.Since(w.awaySince()) >= w.awaySince().Sub(t.extra.begunAt)
+	fetches := t.extra != nil && t.extra.stopFetch != nil
+	stalled := w.link == nil && fetches && time.Since(w.awaySince()) >= w.awaySince().Sub(t.extra.begunAt)
 	repeatable := t.Bound == nil && !t.stopping() && int(t.starts)-int(t.retries) < t.run.Options.Attempts
 	return stalled && repeatable && t.run.m.sched.HasWorker(&t.Task, schedule.Refused, t.Worker)
 }

@@ -110,6 +110,7 @@ func (b *progress) moved(t *task, was, is tasks.State) {
 	if was == "" && b.line == "" {
 		b.line = lineOf(t.Spec)
 	}
+
 	b.counts.move(was, is)
 	if is != tasks.StateQueued && b.firstStart == 0 {
 		b.firstStart = t.StartedAt
@@ -121,30 +122,45 @@ func (b *progress) moved(t *task, was, is tasks.State) {
 
 // summaryLocked returns the summary of a run. It lacks the Line if no task has ended.
 func (r *Run) summaryLocked() Summary {
-	s := Summary{Run: r.id, Name: r.Options.Name, From: r.Options.From, Several: r.several, Growing: !r.sealed, QueuedAt: r.id.Time()}
+	s := Summary{
+		Run:      r.id,
+		Name:     r.Options.Name,
+		From:     r.Options.From,
+		Several:  r.several,
+		Growing:  !r.sealed,
+		QueuedAt: r.id.Time(),
+	}
 	if b := r.batch; b != nil {
-		s.Counts, s.Line, s.StartedAt, s.FinishedAt, s.Interrupted = b.counts, b.line, b.firstStart.Time(), b.lastEnd.Time(), b.interrupted
+		s.Counts = b.counts
+		s.Line = b.line
+		s.StartedAt = b.firstStart.Time()
+		s.FinishedAt = b.lastEnd.Time()
+		s.Interrupted = b.interrupted
 		s.allRead = b.allRead
 	} else {
-		s.addTasks(r)
+		s.addTasksLocked(r)
 	}
+
 	s.setSearch(r.Options)
 	s.RetryOf = r.m.retried.retryOf(r.id)
 	if s.Open() {
 		s.FinishedAt = time.Time{}
 	}
+
 	if s.Queued > 0 {
 		if t := r.queuedLocked(); t != nil {
 			s.Waits = t.waitReason(nil)
 		}
 	} else if left := s.Running; left > 0 {
-		for t := range r.tasksInLocked(r.m.lists[1]) {
-			if left--; !t.stopping() || left == 0 {
+		for t := range r.tasksInLocked(r.m.lists[runningList]) {
+			left--
+			if !t.stopping() || left == 0 {
 				s.Stopping = t.stopping()
 				break
 			}
 		}
 	}
+
 	if r.extra != nil && r.extra.noRoom > 0 {
 		s.Waits = tasks.FilesWaitText + r.m.hostName()
 	}
@@ -154,13 +170,15 @@ func (r *Run) summaryLocked() Summary {
 // stopping reports whether t was cancelled. A task that was only dropped may run to its end.
 func (t *task) stopping() bool { return t.Stop != 0 && !t.dropped }
 
-// addTasks adds the tasks of r, which is no batch, to the summary.
-func (s *Summary) addTasks(r *Run) {
+// addTasksLocked adds the tasks of r, which is no batch, to the summary.
+func (s *Summary) addTasksLocked(r *Run) {
 	for _, t := range r.tasks {
 		*s.of(t.state())++
+
 		started := t.StartedAt.Time()
 		if t.result != nil {
-			s.Line, started = t.result.Line, t.result.Started
+			s.Line = t.result.Line
+			started = t.result.Started
 			if t.result.FinishedAt.After(s.FinishedAt) {
 				s.FinishedAt = t.result.FinishedAt
 			}
@@ -174,8 +192,10 @@ func (s *Summary) addTasks(r *Run) {
 // summarize returns the summary of a run in memory.
 func (r *Run) summarize() Summary {
 	r.m.mu.Lock()
-	s, ts := r.summaryLocked(), r.tasks
+	s := r.summaryLocked()
+	ts := r.tasks
 	r.m.mu.Unlock()
+
 	if r.batch == nil {
 		first := r.m.snapshots(ts[:1], nil)[0].Result
 		s.Line = first.Line
@@ -200,12 +220,14 @@ func (m *Master) Runs(limit int) []Summary {
 			ended = append(ended, s)
 		}
 	}
+
 	newest := func(n int, list []Summary) []Summary {
 		slices.SortFunc(list, func(a, b Summary) int { return a.Run.Compare(b.Run) })
 		return list[max(0, len(list)-n):]
 	}
 	room := max(0, limit-len(open))
-	return newest(limit, append(open, newest(room, append(ended, m.endedRuns(room, seen)...))...))
+	ended = append(ended, m.endedRuns(room, seen)...)
+	return newest(limit, append(open, newest(room, ended)...))
 }
 
 // recentRuns returns the newest runs that have not ended, and ended runs that are only in memory.
@@ -215,7 +237,8 @@ func (m *Master) recentRuns(limit int) map[*Run]bool {
 		seen := map[*Run]bool{}
 		m.walkPages(list, func(t *task) bool {
 			if !t.run.accepting {
-				seen[t.run], runs[t.run] = true, true
+				seen[t.run] = true
+				runs[t.run] = true
 			}
 			return len(seen) < limit
 		})
@@ -233,12 +256,14 @@ func (m *Master) endedRuns(limit int, seen map[tasks.ID]bool) (list []Summary) {
 		if seen[id] {
 			continue
 		}
+
 		if s, err := m.loadSummary(id); err == nil {
 			list = append(list, s)
 		} else if !errors.Is(err, tasks.ErrUnknown) { // otherwise it was removed, or has not ended
 			scan.Note(err)
 		}
 	}
+
 	if scan.Err != nil {
 		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", scan.Err)
 	}
@@ -251,11 +276,26 @@ const maxEndsBytes = 16 << 10
 // record returns the totals of an ended run for the journal, so that lists need not read its results.
 func (s Summary) record(e *retainedItem) journal.Record {
 	rec := record.Totals{
-		Name: s.Name, Line: s.Line, Several: s.Several, Done: s.Done, Failed: s.Failed, Cancelled: s.Cancelled, Lost: s.Lost,
-		QueuedAt: schedule.StampOf(s.QueuedAt), StartedAt: schedule.StampOf(s.StartedAt), FinishedAt: schedule.StampOf(s.FinishedAt),
-		Clock: e.endedAt, Bytes: e.bytes, Interrupted: s.Interrupted, Stored: e.blocks != nil, Unfetched: e.unfetched,
-		Found: s.Found, AllRead: s.allRead, Verbatim: true,
+		Name:        s.Name,
+		Line:        s.Line,
+		Several:     s.Several,
+		Done:        s.Done,
+		Failed:      s.Failed,
+		Cancelled:   s.Cancelled,
+		Lost:        s.Lost,
+		QueuedAt:    schedule.StampOf(s.QueuedAt),
+		StartedAt:   schedule.StampOf(s.StartedAt),
+		FinishedAt:  schedule.StampOf(s.FinishedAt),
+		Clock:       e.endedAt,
+		Bytes:       e.bytes,
+		Interrupted: s.Interrupted,
+		Stored:      e.blocks != nil,
+		Unfetched:   e.unfetched,
+		Found:       s.Found,
+		AllRead:     s.allRead,
+		Verbatim:    true,
 	}
+
 	e.eachFile(func(c *tasks.Content) { rec.Bytes -= c.Size })
 	for i, id := range e.tasks { // the files of tasks in blocks have records of their own
 		for _, f := range e.files[id] {
@@ -270,8 +310,9 @@ func (s Summary) record(e *retainedItem) journal.Record {
 // next block is being read.
 func (m *Master) loadSummary(id tasks.ID) (Summary, error) {
 	rec, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
+	isSingle := err == nil && !rec.Stored && rec.Done+rec.Failed+rec.Cancelled+rec.Lost == 1
 	switch {
-	case errors.Is(err, journal.ErrNone), err == nil && !rec.Stored && rec.Done+rec.Failed+rec.Cancelled+rec.Lost == 1: // Summary.Only needs the result of a single task
+	case errors.Is(err, journal.ErrNone), isSingle: // Summary.Only needs the result of a single task
 		r, err := m.Run(id)
 		if err != nil {
 			return Summary{}, err
@@ -280,9 +321,21 @@ func (m *Master) loadSummary(id tasks.ID) (Summary, error) {
 	case err != nil:
 		return Summary{}, fmt.Errorf("totals of run %s: %w", id, err)
 	}
-	return Summary{Run: id, Name: rec.Name, Line: m.lineOfTotals(id, rec), Several: rec.Several, Interrupted: rec.Interrupted, Counts: countsOf(rec),
-		Search: rec.Found, Found: rec.Found, RetryOf: m.retryOf(id),
-		QueuedAt: rec.QueuedAt.Time(), StartedAt: rec.StartedAt.Time(), FinishedAt: rec.FinishedAt.Time()}, nil
+
+	return Summary{
+		Run:         id,
+		Name:        rec.Name,
+		Line:        m.lineOfTotals(id, rec),
+		Several:     rec.Several,
+		Interrupted: rec.Interrupted,
+		Counts:      countsOf(rec),
+		Search:      rec.Found,
+		Found:       rec.Found,
+		RetryOf:     m.retryOf(id),
+		QueuedAt:    rec.QueuedAt.Time(),
+		StartedAt:   rec.StartedAt.Time(),
+		FinishedAt:  rec.FinishedAt.Time(),
+	}, nil
 }
 
 // countsOf returns the counts in the totals of an ended run.
@@ -305,6 +358,7 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 	if err != nil {
 		return Summary{}, nil, err
 	}
+
 	s := r.summarize()
 	if s.Waits != "" {
 		m.mu.Lock()
@@ -328,16 +382,19 @@ func (r *Run) overviewTasks(all bool) (rs []tasks.Result) {
 		}
 		return rs
 	}
+
 	m.mu.Lock()
 	var ts []*task
 	if all || r.batch == nil {
 		ts = r.tasksLocked()
 	} else {
-		ts = r.byIndexLocked(m.lists[1:])
+		ts = r.byIndexLocked(m.lists[runningList:])
 	}
 	m.mu.Unlock()
+
 	for _, a := range m.snapshots(ts, map[*schedule.Class]string{}) {
-		if len(rs) < maxNotable && (all || a.State != tasks.StateQueued && a.State != tasks.StateDone) {
+		isNotable := a.State != tasks.StateQueued && a.State != tasks.StateDone
+		if len(rs) < maxNotable && (all || isNotable) {
 			rs = append(rs, *trimForList(a.Result))
 		}
 	}
@@ -350,7 +407,18 @@ func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {
 		return Summary{}, nil, err
 	}
 	trimForList(&r)
-	s := Summary{Run: r.Run, Name: r.Name, Line: r.Line, QueuedAt: r.QueuedAt, StartedAt: r.Started, FinishedAt: r.FinishedAt, Waits: r.Waits, Stopping: r.Stopping, Only: &r}
+
+	s := Summary{
+		Run:        r.Run,
+		Name:       r.Name,
+		Line:       r.Line,
+		QueuedAt:   r.QueuedAt,
+		StartedAt:  r.Started,
+		FinishedAt: r.FinishedAt,
+		Waits:      r.Waits,
+		Stopping:   r.Stopping,
+		Only:       &r,
+	}
 	*s.of(r.State)++
 	s.RetryOf = m.retryOf(r.Run)
 	return s, []tasks.Result{r}, nil

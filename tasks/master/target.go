@@ -29,11 +29,15 @@ func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *sched
 		if m.closed {
 			return selection{}, ErrClosed
 		}
+
 		held := m.cfg.HoldNew && !m.resumed
 		if !held && s.Target.One() && s.Options.Expect <= 1 && c.Matched() {
 			return selection{count: 1}, nil
 		}
+
 		sel, provisional, err := ro.resolveLocked(s, c)
+
+		// With Options.Unmatched, a submission is accepted although no worker matches yet.
 		switch o := &s.Options; {
 		case err == nil || !o.Unmatched || held || len(s.Target.On) > 0:
 		case s.Target.N > 0 || s.Target.One():
@@ -44,11 +48,13 @@ func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *sched
 		if held {
 			err = fmt.Errorf("%w yet: the agent first looks for another host with its state directory", tasks.ErrNoMatch)
 		}
+
 		start = cmp.Or(start, time.Now())
 		since := time.Since(start)
 		if err == nil && (!provisional || since >= m.cfg.DocumentWait) {
 			return sel, nil
 		}
+
 		wait := s.Options.WaitWorkers
 		if s.WaitAtMost > 0 {
 			wait = min(wait, s.WaitAtMost)
@@ -66,7 +72,7 @@ func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *sched
 	}
 }
 
-// checkPendingLocked is waitForWorkersLocked for a submission whose workers are selected later. It waits only for Resume.
+// checkPendingLocked is awaitLocked for a submission whose workers are selected later. It waits only for Resume.
 func (ro *roster) checkPendingLocked(ctx context.Context, s *tasks.Submission) (err error) {
 	m := ro.m
 	for err == nil && (m.closed || m.cfg.HoldNew && !m.resumed) {
@@ -86,18 +92,22 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class) (sel sel
 		sel.count = len(sel.bound)
 		return sel, false, err
 	}
+
 	match := ro.m.sched.Matching(c)
 	if s.Options.ExpectAll {
 		if missing := ro.missingLocked(s, c); len(missing) > 0 {
 			return sel, false, fmt.Errorf("%w: all are expected; %s", tasks.ErrNoMatch, joinMissing(missing))
 		}
 	}
+
+	// A worker whose document has not arrived may match too.
 	for _, w := range ro.workers {
 		if w.Listed && !w.Info.Known && w.Info.Available && !slices.Contains(match, &w.Worker) {
 			provisional = true
 			break
 		}
 	}
+
 	want := max(1, s.Options.Expect)
 	if len(match) < want {
 		if len(match) == 0 {
@@ -105,6 +115,7 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class) (sel sel
 		}
 		return sel, provisional, fmt.Errorf("%w: %d %s and %d are expected", tasks.ErrNoMatch, len(match), tasks.Plural(len(match), "worker matches", "workers match"), want)
 	}
+
 	switch {
 	case s.Target.N > 0:
 		sel.count = min(s.Target.N, len(match))
@@ -116,62 +127,80 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class) (sel sel
 		fallthrough
 	case s.Target.All || s.Target.Where != "":
 		schedule.SortWorkers(match)
-		sel.bound, sel.count = match, len(match)
+		sel.bound = match
+		sel.count = len(match)
 	default:
-		sel.count, provisional = 1, false
+		sel.count = 1
+		provisional = false
 	}
 	return sel, provisional, nil
 }
 
 // namedLocked returns the workers that the target names.
 func (ro *roster) namedLocked(s *tasks.Submission, c *schedule.Class) ([]*schedule.Worker, error) {
-	var ws []*schedule.Worker
 	names := ro.expandNamesLocked(&s.Target)
 	if len(names) == 0 {
 		return nil, fmt.Errorf("%w: no worker has a name such as %q; %s", tasks.ErrNoMatch, strings.Join(s.Target.On, ","), ro.suggestNameLocked(""))
 	}
+
+	var ws []*schedule.Worker
 	for _, name := range names {
-		var found []*schedule.Worker
-		for _, w := range ro.workers {
-			if w.Listed && (w.Info.Name == name || w.Info.ID == name) {
-				found = append(found, &w.Worker)
-			}
+		w, err := ro.byNameLocked(name, s.Options.Detached)
+		if err != nil {
+			return nil, err
 		}
-		if len(found) == 0 && s.Options.Detached {
-			if w := ro.missingByNameLocked(name); w != nil {
-				found = append(found, w)
-			}
-		}
-		switch {
-		case len(found) == 0:
-			if missing := ro.missingLocked(&tasks.Submission{Target: tasks.On(name)}, nil); len(missing) > 0 {
-				return nil, fmt.Errorf("%w: %s", tasks.ErrNoMatch, missing[0])
-			}
-			return nil, fmt.Errorf("%w: no worker is named %q; %s", tasks.ErrNoMatch, name, ro.suggestNameLocked(name))
-		case len(found) > 1:
-			schedule.SortWorkers(found)
-			var ids []string
-			for _, w := range found {
-				ids = append(ids, w.Info.ID)
-			}
-			return nil, fmt.Errorf("%w: %d workers are named %q; use one of their ids: %s", tasks.ErrBadTarget, len(found), name, strings.Join(ids, " "))
-		}
-		w := found[0]
 		if matches, why := c.Judge(w); !matches && w.Listed {
-			if strings.HasPrefix(why, schedule.Unavailable) {
-				why += "; -force runs it there all the same"
-			}
-			verb := "is"
-			if rest, ok := strings.CutPrefix(why, "with "); ok {
-				verb, why = "has", rest
-			}
-			return nil, fmt.Errorf("%w: worker %q %s %s", tasks.ErrNoMatch, w.Info.Name, verb, why)
+			return nil, errMismatch(w, why)
 		}
 		if !slices.Contains(ws, w) {
 			ws = append(ws, w)
 		}
 	}
 	return ws, nil
+}
+
+// byNameLocked returns the only worker with a name or id. With orMissing, that may be a missing worker.
+func (ro *roster) byNameLocked(name string, orMissing bool) (*schedule.Worker, error) {
+	var found []*schedule.Worker
+	for _, w := range ro.workers {
+		if w.Listed && (w.Info.Name == name || w.Info.ID == name) {
+			found = append(found, &w.Worker)
+		}
+	}
+	if len(found) == 0 && orMissing {
+		if w := ro.missingByNameLocked(name); w != nil {
+			found = append(found, w)
+		}
+	}
+
+	switch {
+	case len(found) == 0:
+		if missing := ro.missingLocked(&tasks.Submission{Target: tasks.On(name)}, nil); len(missing) > 0 {
+			return nil, fmt.Errorf("%w: %s", tasks.ErrNoMatch, missing[0])
+		}
+		return nil, fmt.Errorf("%w: no worker is named %q; %s", tasks.ErrNoMatch, name, ro.suggestNameLocked(name))
+	case len(found) > 1:
+		schedule.SortWorkers(found)
+		var ids []string
+		for _, w := range found {
+			ids = append(ids, w.Info.ID)
+		}
+		return nil, fmt.Errorf("%w: %d workers are named %q; use one of their ids: %s", tasks.ErrBadTarget, len(found), name, strings.Join(ids, " "))
+	}
+	return found[0], nil
+}
+
+// errMismatch returns the error for a named worker that cannot run the task. why is the verdict of schedule.Class.Judge.
+func errMismatch(w *schedule.Worker, why string) error {
+	if strings.HasPrefix(why, schedule.Unavailable) {
+		why += "; -force runs it there all the same"
+	}
+
+	verb := "is"
+	if rest, ok := strings.CutPrefix(why, "with "); ok {
+		verb, why = "has", rest
+	}
+	return fmt.Errorf("%w: worker %q %s %s", tasks.ErrNoMatch, w.Info.Name, verb, why)
 }
 
 // expandNamesLocked returns the names of a target, with the ids of the workers that match in place of each pattern.
@@ -181,12 +210,14 @@ func (ro *roster) expandNamesLocked(t *tasks.Target) (names []string) {
 			names = append(names, name)
 			continue
 		}
+
 		var found []*schedule.Worker
 		for _, w := range ro.workers {
 			if w.Listed && w.Named([]string{name}) && !w.Named(t.Except) {
 				found = append(found, &w.Worker)
 			}
 		}
+
 		schedule.SortWorkers(found)
 		for _, w := range found {
 			names = append(names, w.ID)

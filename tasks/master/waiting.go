@@ -24,14 +24,20 @@ const (
 // loadNextLocked brings the next block into memory if the batch has few tasks there.
 func (b *Batch) loadNextLocked() {
 	s := b.stored
-	if s == nil || s.waiting == 0 || s.loading || b.m.closed || b.uncommittedLocked() || int(b.count-b.ended)-s.waiting >= max(leastLoaded, loadedTasks/len(b.m.runs)) {
+	if s == nil || s.waiting == 0 || s.loading || b.m.closed || b.uncommittedLocked() {
 		return
 	}
+	inMemory := int(b.count-b.ended) - s.waiting
+	if inMemory >= max(leastLoaded, loadedTasks/len(b.m.runs)) {
+		return
+	}
+
 	s.loading = true
 	i := slices.IndexFunc(s.item.blocks, func(t taskBlock) bool { return !t.loaded })
 	b.m.wg.Go(func() {
 		b.m.mu.Lock()
 		defer b.m.mu.Unlock()
+
 		err := b.loadLocked(i)
 		s.loading = false
 		if err != nil {
@@ -46,12 +52,14 @@ func (b *Batch) loadNextLocked() {
 // loadLocked brings a block into memory. It releases the lock while it reads.
 func (b *Batch) loadLocked(i int) error {
 	first := b.stored.item.blocks[i].First
+
 	b.m.mu.Unlock()
 	rec, ended, err := b.m.blocks.read(first)
 	b.m.mu.Lock()
 	if err != nil {
 		return err
 	}
+
 	defer b.m.scheduleLocked()
 	err = b.enterBlockLocked(i, rec, ended, (*task).start)
 	slices.SortFunc(b.allocExtraLocked().later, compareTasks) // loadTaskLocked may have loaded a later block
@@ -62,7 +70,8 @@ func (b *Batch) loadLocked(i int) error {
 // loadTaskLocked brings the task with the id into memory if it waits. It releases the lock while it reads.
 func (m *Master) loadTaskLocked(id tasks.ID) error {
 	for _, b := range m.waitingBatchesLocked() {
-		if i := slices.IndexFunc(b.stored.item.blocks, func(t taskBlock) bool { return !t.loaded && t.Compare(id) == 0 }); i >= 0 {
+		i := slices.IndexFunc(b.stored.item.blocks, func(t taskBlock) bool { return !t.loaded && t.Compare(id) == 0 })
+		if i >= 0 {
 			return b.loadLocked(i)
 		}
 	}
@@ -88,12 +97,14 @@ func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bo
 	if m.closed || s.stopped || block.loaded {
 		return nil
 	}
+
 	block.loaded = true
 	for n, spec := range rec.Specs {
 		id := block.First.Plus(n)
 		if ended[id] {
 			continue
 		}
+
 		what, err := wire.DecodeTask(spec)
 		if err != nil {
 			return err
@@ -103,14 +114,17 @@ func (b *Batch) enterBlockLocked(i int, rec *record.Block, ended map[tasks.ID]bo
 		if err != nil {
 			return err
 		}
+
 		s.waiting--
 		m.waiting--
 		b.counts.Queued--
+
 		t := &task{index: rec.Indexes[n], queuedAt: rec.QueuedAt}
 		t.ID = id
 		b.enterLocked(c, t, &what, spec)
 		start(t)
 	}
+
 	for c := range block.inputs { // the tasks hold them
 		m.cfg.Contents.Release(&block.inputs[c])
 	}
@@ -124,23 +138,29 @@ func (b *Batch) stopWaitingLocked() int {
 	if s == nil || s.waiting == 0 {
 		return 0
 	}
+
 	n := s.waiting
-	s.stopped, s.waiting, s.item.why = true, 0, cmp.Or(s.item.why, b.allocExtraLocked().cancelText)
+	s.stopped = true
+	s.waiting = 0
+	s.item.why = cmp.Or(s.item.why, b.allocExtraLocked().cancelText)
 	b.m.waiting -= n
 	b.counts.Queued -= n
 	b.counts.Cancelled += n
 	b.lastEnd = schedule.StampOf(time.Now())
 	b.ended += uint32(n)
+
 	never := s.notLoaded()
 	b.addStoppedLocked(never)
 	s.item.keepInputs()
 	b.m.cfg.Journal.Write(func(error) {}, b.runRecordLocked())
+
 	for f := range b.followers {
 		if f.all {
 			f.past.blocks = append(f.past.blocks, never...)
 			f.changed.ring()
 		}
 	}
+
 	b.taskEnded.ring()
 	b.retainIfEndedLocked()
 	b.forgetIfEndedLocked()
@@ -154,13 +174,17 @@ func (m *Master) waitingResult(id tasks.ID) (*tasks.Result, error) {
 	if err := m.blocks.complete(r); err != nil {
 		return nil, err
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if m.retention.byID[r.Run] == nil { // it is being removed
 		return nil, tasks.ErrUnknown
 	}
 	if run := m.runs[r.Run]; run == nil || run.batch.stored.stopped {
-		r.State, r.Waits, r.Outcome = tasks.StateCancelled, "", neverStarted
+		r.State = tasks.StateCancelled
+		r.Waits = ""
+		r.Outcome = neverStarted
 		r.Text = cmp.Or(m.retention.byID[r.Run].why, r.Text)
 	}
 	return r, nil
@@ -189,6 +213,7 @@ func (b *Batch) eachStored(yield func(tasks.Result) bool) {
 	b.m.mu.Lock()
 	blocks := slices.Clone(b.stored.item.blocks)
 	b.m.mu.Unlock()
+
 	for id := range eachID(blocks) {
 		r, err := b.m.Task(id)
 		if err == nil && !yield(r) {
@@ -204,6 +229,7 @@ func (b *Batch) followResults(ctx context.Context) iter.Seq[tasks.Result] {
 		f := b.followLocked(b.tasksLocked(), true)
 		b.m.mu.Unlock()
 		defer f.Close()
+
 		for {
 			e, err := f.Next(ctx)
 			if err != nil || e.Type == EventResult && !yield(*e.Result) {
@@ -217,11 +243,14 @@ func (b *Batch) followResults(ctx context.Context) iter.Seq[tasks.Result] {
 func (b *Batch) notable() (rs []tasks.Result) {
 	m := b.m
 	m.mu.Lock()
-	running, blocks := slices.Collect(b.tasksInLocked(m.lists[1])), slices.Clone(b.stored.item.blocks)
+	running := slices.Collect(b.tasksInLocked(m.lists[runningList]))
+	blocks := slices.Clone(b.stored.item.blocks)
 	m.mu.Unlock()
+
 	for _, a := range m.snapshots(running[:min(len(running), maxNotable)], nil) {
 		rs = append(rs, *trimForList(a.Result))
 	}
+
 	s := record.Scanner{Reader: m.cfg.Journal} // after an error, the list is short
 	for _, kind := range record.StateKinds {
 		for id := range s.Marked(kind, spansOf(blocks)) {
@@ -233,6 +262,7 @@ func (b *Batch) notable() (rs []tasks.Result) {
 			}
 		}
 	}
+
 	slices.SortFunc(rs, func(a, b tasks.Result) int { return cmp.Compare(a.Index, b.Index) })
 	return rs
 }

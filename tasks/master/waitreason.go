@@ -19,6 +19,7 @@ const explainAfter = 2 * time.Second
 func (f *Follower) Notify() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
+
 	f.noticeTimer = f.m.after(explainAfter, func() {
 		if !f.closed && f.run.awaitsFirstAnswerLocked() {
 			f.noticeTimer.Reset(explainAfter)
@@ -29,6 +30,7 @@ func (f *Follower) Notify() {
 		if f.run.begun || f.run.ended > 0 {
 			return
 		}
+
 		t := f.m.sched.First(f.run.id)
 		if len(f.run.tasks) > 0 {
 			t = &f.run.tasks[0].Task
@@ -36,6 +38,7 @@ func (f *Follower) Notify() {
 		if t == nil {
 			return
 		}
+
 		if why := taskOf(t).waitReason(nil); why != "" {
 			f.run.noticeLocked("wait", "waiting: "+why)
 		}
@@ -69,6 +72,7 @@ func (t *task) waitReason(known map[*schedule.Class]string) string {
 	case t.Bound == nil:
 		return t.run.m.sched.Why(&t.Task, known)
 	}
+
 	w = t.bound()
 	why := cmp.Or(t.Class.WaitsFor(&w.Worker), "all slots busy")
 	switch {
@@ -94,6 +98,7 @@ func (t *task) slotsHeldBy() string {
 			}
 		}
 	}
+
 	runs := slices.SortedFunc(maps.Keys(held), func(a, b *Run) int { return cmp.Or(held[b]-held[a], a.id.Compare(b.id)) })
 	text := ""
 	for _, r := range runs[:min(len(runs), 2)] {

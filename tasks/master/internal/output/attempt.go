@@ -64,6 +64,7 @@ func (o *Attempt) Add(s wire.Stream, b []byte, followed bool) {
 	if s != wire.Stdout && s != wire.Stderr {
 		return
 	}
+
 	o.streams[s].add(b)
 	o.order.add(s, b)
 	if followed {
@@ -78,18 +79,22 @@ func (o *Attempt) SkipTo(offset uint64) {
 	if offset <= o.Received {
 		return
 	}
+
 	o.streams[wire.Stdout].skip(offset - o.Received)
-	o.order.last[1][0] += offset - o.Received
-	o.Received, o.Read, o.Credited = offset, offset, offset
+	o.order.last[newer][stdout] += offset - o.Received
+	o.Received = offset
+	o.Read = offset
+	o.Credited = offset
 }
 
 // After returns the chunk with the byte at an offset, without the bytes before it. The data of the
 // chunk is nil if there is no such byte.
 func (o *Attempt) After(offset uint64) Chunk {
 	for _, c := range o.chunks {
-		if end := c.Offset + uint64(len(c.Data)); offset < end {
+		if offset < c.End() {
 			if offset > c.Offset {
-				c.Data, c.Offset = c.Data[offset-c.Offset:], offset
+				c.Data = c.Data[offset-c.Offset:]
+				c.Offset = offset
 			}
 			return c
 		}
@@ -100,8 +105,9 @@ func (o *Attempt) After(offset uint64) Chunk {
 // MarkRead drops the chunks before an offset, which all followers have read.
 func (o *Attempt) MarkRead(offset uint64) {
 	o.Read = max(o.Read, offset)
+
 	i := 0
-	for i < len(o.chunks) && o.chunks[i].Offset+uint64(len(o.chunks[i].Data)) <= o.Read {
+	for i < len(o.chunks) && o.chunks[i].End() <= o.Read {
 		o.chunks[i] = Chunk{}
 		i++
 	}

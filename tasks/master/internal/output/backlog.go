@@ -5,7 +5,7 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// storedStream is the part of a stream in a result that backlogOf has not returned yet.
+// storedStream is the part of a stream in a result that BacklogOf has not returned yet.
 type storedStream struct {
 	stream wire.Stream
 	b      []byte
@@ -21,11 +21,13 @@ func BacklogOf(r *tasks.Result) (cs []Chunk) {
 	if len(order) > 0 {
 		heads = order.turn()
 	}
+
 	streams := [2]storedStream{
-		{wire.Stdout, r.Stdout, heads[0], uint64(max(0, r.StdoutCut)), r.StdoutCut},
-		{wire.Stderr, r.Stderr, heads[1], uint64(max(0, r.StderrCut)), r.StderrCut},
+		{stream: wire.Stdout, b: r.Stdout, head: heads[stdout], gap: uint64(max(0, r.StdoutCut)), cut: r.StdoutCut},
+		{stream: wire.Stderr, b: r.Stderr, head: heads[stderr], gap: uint64(max(0, r.StderrCut)), cut: r.StderrCut},
 	}
-	for len(streams[0].b)+len(streams[1].b) > 0 {
+
+	for len(streams[stdout].b)+len(streams[stderr].b) > 0 {
 		t := order.turn()
 		for i := range streams {
 			if c := streams[i].take(t[i]); len(c.Data) > 0 {
@@ -38,6 +40,7 @@ func BacklogOf(r *tasks.Result) (cs []Chunk) {
 
 // take returns what is stored of the next n bytes.
 func (s *storedStream) take(n uint64) Chunk {
+	// The n bytes come from the head, then from the gap, and then from the tail.
 	size := min(n, s.head)
 	s.head -= size
 	n -= size
@@ -49,11 +52,13 @@ func (s *storedStream) take(n uint64) Chunk {
 	if s.head == 0 && s.gap == 0 {
 		size += n
 	}
+
 	size = min(size, uint64(len(s.b)))
 	c := Chunk{Stream: s.stream, Data: s.b[:size:size]}
 	s.b = s.b[size:]
 	if s.gap == 0 && size > 0 {
-		c.Cut, s.cut = s.cut, 0
+		c.Cut = s.cut
+		s.cut = 0
 	}
 	return c
 }

@@ -9,7 +9,7 @@ const (
 // headTail holds the first and the last bytes of one stream.
 type headTail struct {
 	head       []byte
-	tail       []byte // a ring once it has maxTailBytes
+	tail       []byte // a ring once it has MaxTailBytes
 	oldest     int    // index of the ring's oldest byte
 	cut        int64  // bytes dropped between head and tail
 	headClosed bool   // the bytes after head were lost, so head must not grow
@@ -29,6 +29,8 @@ func (s *headTail) add(b []byte) {
 		s.head = append(s.head, b[:n]...)
 		b = b[n:]
 	}
+
+	// Only the last bytes of a large write can stay.
 	if n := len(b) - MaxTailBytes; n > 0 {
 		s.cut += int64(n)
 		b = b[n:]
@@ -37,6 +39,8 @@ func (s *headTail) add(b []byte) {
 		s.tail = append(s.tail, b[:n]...)
 		b = b[n:]
 	}
+
+	// The tail is full, so new bytes replace the oldest.
 	for len(b) > 0 {
 		n := copy(s.tail[s.oldest:], b)
 		s.oldest = (s.oldest + n) % len(s.tail)
@@ -50,6 +54,7 @@ func (s *headTail) bytes() ([]byte, int64) {
 	if len(s.tail) == 0 {
 		return s.head, s.cut
 	}
+
 	b := make([]byte, 0, len(s.head)+len(s.tail))
 	b = append(b, s.head...)
 	b = append(b, s.tail[s.oldest:]...)

@@ -17,7 +17,11 @@ func Strip(r *tasks.Result) *tasks.Result {
 	c := *r
 	c.StdoutCut += int64(len(r.Stdout))
 	c.StderrCut += int64(len(r.Stderr))
-	c.Stdout, c.Stderr, c.Order, c.Value = nil, nil, nil, nil
+	c.Stdout = nil
+	c.Stderr = nil
+	c.Order = nil
+	c.Value = nil
+
 	c.Outputs = make([]tasks.OutputFile, len(r.Outputs))
 	for i, f := range r.Outputs {
 		f.Inline = nil

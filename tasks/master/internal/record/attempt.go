@@ -20,10 +20,11 @@ type Attempt struct {
 	Unable  []string // ids of workers that could not start it
 	Failed  []string // ids of workers on which it failed
 	Past    []Past
-	// Restarting: it stopped its worker's agent, see awaitRestart.
+	// Restarting: it stopped its worker's agent.
 	Restarting bool
 }
 
+// Lost is an attempt whose worker was lost.
 type Lost struct {
 	N    uint32
 	Node string
@@ -42,16 +43,34 @@ type Past struct {
 // PastAttempts returns the past attempts in the form that results have.
 func PastAttempts(records []Past) (past []tasks.PastAttempt) {
 	for _, p := range records {
-		past = append(past, tasks.PastAttempt{N: p.N, Worker: p.Name, WorkerID: p.Worker, Started: p.Started.Time(), Ended: p.Ended.Time(),
-			Code: p.Code, Exit: p.Exit, Signal: p.Signal, Text: p.Text})
+		past = append(past, tasks.PastAttempt{
+			N:        p.N,
+			Worker:   p.Name,
+			WorkerID: p.Worker,
+			Started:  p.Started.Time(),
+			Ended:    p.Ended.Time(),
+			Code:     p.Code,
+			Exit:     p.Exit,
+			Signal:   p.Signal,
+			Text:     p.Text,
+		})
 	}
 	return past
 }
 
 func pastRecords(past []tasks.PastAttempt) (records []Past) {
 	for _, p := range past {
-		records = append(records, Past{N: p.N, Worker: p.WorkerID, Name: p.Worker, Started: schedule.StampOf(p.Started), Ended: schedule.StampOf(p.Ended),
-			Code: p.Code, Exit: p.Exit, Signal: p.Signal, Text: p.Text})
+		records = append(records, Past{
+			N:       p.N,
+			Worker:  p.WorkerID,
+			Name:    p.Worker,
+			Started: schedule.StampOf(p.Started),
+			Ended:   schedule.StampOf(p.Ended),
+			Code:    p.Code,
+			Exit:    p.Exit,
+			Signal:  p.Signal,
+			Text:    p.Text,
+		})
 	}
 	return records
 }

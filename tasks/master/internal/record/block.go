@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
-// Block has up to blockTasks tasks of a run. Their ids follow the id of the record.
+// Block has consecutive tasks of a run. Their ids follow the id of the record.
 type Block struct {
 	Run      tasks.ID
 	Name     string // of the run
@@ -21,7 +21,7 @@ type Block struct {
 	Inputs   []tasks.Content // contents that the tasks name
 }
 
-// leastDeflated is the size from which a blockRecord is compressed. Its specs are mostly the same.
+// leastDeflated is the size from which a Block is compressed. Its specs are mostly the same.
 const leastDeflated = 8 << 10
 
 var deflaters = sync.Pool{New: func() any {
@@ -29,13 +29,17 @@ var deflaters = sync.Pool{New: func() any {
 	return w
 }}
 
+// Encode returns the value of the record, which is compressed if it is large.
 func (b *Block) Encode() []byte {
 	plain := Encode(b)
 	if len(plain) < leastDeflated {
 		return plain
 	}
-	out, w := bytes.NewBuffer([]byte{DeflatedVersion}), deflaters.Get().(*flate.Writer)
+
+	out := bytes.NewBuffer([]byte{DeflatedVersion})
+	w := deflaters.Get().(*flate.Writer)
 	defer deflaters.Put(w)
+
 	w.Reset(out)
 	w.Write(plain[1:]) // a buffer returns no errors
 	w.Close()

@@ -26,7 +26,7 @@ type endRecord struct {
 	StdoutCut, StderrCut int64
 	Name, Line, Input    string
 	Past                 []Past
-	Clock                time.Duration // the time by Config.Clock when the task ended
+	Clock                time.Duration // the time by master.Config.Clock when the task ended
 	Order                []byte        // see tasks.Result
 	Origin               *tasks.Origin `codec:",omitempty"`
 }
@@ -52,12 +52,16 @@ type storedEnd struct {
 // FinalStates has the states in which a task ends. New ones are appended.
 var FinalStates = []tasks.State{tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
 
+// nodeIDBytes is the length of the id of a node before its encoding.
+const nodeIDBytes = 16
+
 // nodeIDs is the encoding of the ids of nodes.
 var nodeIDs = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
 // packNode returns the bytes that the id of a node encodes. For other texts it returns the text.
 func packNode(id string) []byte {
-	if b, err := nodeIDs.DecodeString(id); err == nil && len(b) == 16 && nodeIDs.EncodeToString(b) == id {
+	b, err := nodeIDs.DecodeString(id)
+	if err == nil && len(b) == nodeIDBytes && nodeIDs.EncodeToString(b) == id {
 		return b
 	}
 	return []byte(id)
@@ -65,56 +69,119 @@ func packNode(id string) []byte {
 
 // unpackNode is the reverse of packNode.
 func unpackNode(b []byte) string {
-	if len(b) == 16 {
+	if len(b) == nodeIDBytes {
 		return nodeIDs.EncodeToString(b)
 	}
 	return string(b)
 }
 
-// EncodeEnd returns the endRecord of a task that ended at a time of Config.Clock.
+// EncodeEnd returns the endRecord of a task that ended at a time of master.Config.Clock.
 func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 	return Encode(&endRecord{
-		Run: r.Run, Index: uint32(r.Index), Kind: r.Kind, State: r.State, Worker: r.Worker, WorkerID: r.WorkerID, Attempt: r.Attempt,
-		QueuedAt: schedule.StampOf(r.QueuedAt), FinishedAt: schedule.StampOf(r.FinishedAt), Outcome: wire.AppendOutcome(nil, &r.Outcome), Fault: r.Fault,
-		Stdout: r.Stdout, Stderr: r.Stderr, StdoutCut: r.StdoutCut, StderrCut: r.StderrCut,
-		Name: r.Name, Line: r.Line, Input: r.Input, Past: pastRecords(r.Past), Clock: clock, Order: r.Order, Origin: r.Origin,
+		Run:        r.Run,
+		Index:      uint32(r.Index),
+		Kind:       r.Kind,
+		State:      r.State,
+		Worker:     r.Worker,
+		WorkerID:   r.WorkerID,
+		Attempt:    r.Attempt,
+		QueuedAt:   schedule.StampOf(r.QueuedAt),
+		FinishedAt: schedule.StampOf(r.FinishedAt),
+		Outcome:    wire.AppendOutcome(nil, &r.Outcome),
+		Fault:      r.Fault,
+		Stdout:     r.Stdout,
+		Stderr:     r.Stderr,
+		StdoutCut:  r.StdoutCut,
+		StderrCut:  r.StderrCut,
+		Name:       r.Name,
+		Line:       r.Line,
+		Input:      r.Input,
+		Past:       pastRecords(r.Past),
+		Clock:      clock,
+		Order:      r.Order,
+		Origin:     r.Origin,
 	})
 }
 
 // EncodeStoredEnd returns the storedEnd of a task.
 func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 	return encodeVersion(StoredVersion, &storedEnd{
-		Number: number, State: uint8(slices.Index(FinalStates, r.State)), Worker: r.Worker, WorkerID: packNode(r.WorkerID), Attempt: r.Attempt, FinishedAt: schedule.StampOf(r.FinishedAt),
-		Outcome: wire.AppendOutcome(nil, &r.Outcome), Fault: r.Fault, Stdout: r.Stdout, Stderr: r.Stderr, StdoutCut: r.StdoutCut, StderrCut: r.StderrCut,
-		Order: r.Order, Past: pastRecords(r.Past),
+		Number:     number,
+		State:      uint8(slices.Index(FinalStates, r.State)),
+		Worker:     r.Worker,
+		WorkerID:   packNode(r.WorkerID),
+		Attempt:    r.Attempt,
+		FinishedAt: schedule.StampOf(r.FinishedAt),
+		Outcome:    wire.AppendOutcome(nil, &r.Outcome),
+		Fault:      r.Fault,
+		Stdout:     r.Stdout,
+		Stderr:     r.Stderr,
+		StdoutCut:  r.StdoutCut,
+		StderrCut:  r.StderrCut,
+		Order:      r.Order,
+		Past:       pastRecords(r.Past),
 	})
 }
 
-// DecodeStoredEnd returns the result in a storedEnd, which completeResult completes.
+// DecodeStoredEnd returns the result in a storedEnd. The block of the task has the rest.
 func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err error) {
 	var e storedEnd
-	r = &tasks.Result{ID: id}
-	if err = tasks.Unpack(b[1:], &e); err != nil || !wire.DecodeOutcome(e.Outcome, &r.Outcome) || int(e.State) >= len(FinalStates) {
+	if err := tasks.Unpack(b[1:], &e); err != nil || int(e.State) >= len(FinalStates) {
 		return nil, 0, fmt.Errorf("result of task %s: %w", id, ErrFormat)
 	}
-	r.State, r.Worker, r.WorkerID, r.Attempt, r.FinishedAt, r.Fault = FinalStates[e.State], e.Worker, unpackNode(e.WorkerID), e.Attempt, e.FinishedAt.Time(), e.Fault
-	r.Stdout, r.Stderr, r.StdoutCut, r.StderrCut, r.Order, r.Past = e.Stdout, e.Stderr, e.StdoutCut, e.StderrCut, e.Order, PastAttempts(e.Past)
+
+	r = &tasks.Result{ID: id}
+	if ok := wire.DecodeOutcome(e.Outcome, &r.Outcome); !ok {
+		return nil, 0, fmt.Errorf("result of task %s: %w", id, ErrFormat)
+	}
+
+	r.State = FinalStates[e.State]
+	r.Worker = e.Worker
+	r.WorkerID = unpackNode(e.WorkerID)
+	r.Attempt = e.Attempt
+	r.FinishedAt = e.FinishedAt.Time()
+	r.Fault = e.Fault
+	r.Stdout = e.Stdout
+	r.Stderr = e.Stderr
+	r.StdoutCut = e.StdoutCut
+	r.StderrCut = e.StderrCut
+	r.Order = e.Order
+	r.Past = PastAttempts(e.Past)
 	return r, e.Number, nil
 }
 
-// DecodeEnd returns the result in an endRecord, and the time of Config.Clock when the task ended.
+// DecodeEnd returns the result in an endRecord, and the time of master.Config.Clock when the task ended.
 func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 	var e endRecord
 	if err := Decode(b, &e); err != nil {
 		return nil, 0, fmt.Errorf("result of task %s: %w", id, err)
 	}
+
 	r := &tasks.Result{
-		ID: id, Run: e.Run, Index: int(e.Index), Kind: e.Kind, State: e.State, Worker: e.Worker, WorkerID: e.WorkerID, Attempt: e.Attempt,
-		QueuedAt: e.QueuedAt.Time(), FinishedAt: e.FinishedAt.Time(), Stdout: e.Stdout, Stderr: e.Stderr, StdoutCut: e.StdoutCut, StderrCut: e.StderrCut,
-		Name: e.Name, Line: e.Line, Input: e.Input, Past: PastAttempts(e.Past), Order: e.Order, Origin: e.Origin,
+		ID:         id,
+		Run:        e.Run,
+		Index:      int(e.Index),
+		Kind:       e.Kind,
+		State:      e.State,
+		Worker:     e.Worker,
+		WorkerID:   e.WorkerID,
+		Attempt:    e.Attempt,
+		QueuedAt:   e.QueuedAt.Time(),
+		FinishedAt: e.FinishedAt.Time(),
+		Stdout:     e.Stdout,
+		Stderr:     e.Stderr,
+		StdoutCut:  e.StdoutCut,
+		StderrCut:  e.StderrCut,
+		Name:       e.Name,
+		Line:       e.Line,
+		Input:      e.Input,
+		Past:       PastAttempts(e.Past),
+		Order:      e.Order,
+		Origin:     e.Origin,
 	}
 	r.Fault = e.Fault
-	if !wire.DecodeOutcome(e.Outcome, &r.Outcome) || !r.State.Final() {
+
+	if ok := wire.DecodeOutcome(e.Outcome, &r.Outcome); !ok || !r.State.Final() {
 		return nil, 0, fmt.Errorf("result of task %s: %w", id, ErrFormat)
 	}
 	return r, e.Clock, nil

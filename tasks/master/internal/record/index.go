@@ -41,6 +41,7 @@ func IndexEnds(j Journal) error {
 	if _, err := j.Get(KindIndexed, tasks.ID{}); !errors.Is(err, journal.ErrNone) {
 		return err
 	}
+
 	var index []journal.Record
 	s := Scanner{Reader: j}
 	for id, b := range s.Records(KindEnd, tasks.ID{}) {
@@ -52,6 +53,7 @@ func IndexEnds(j Journal) error {
 	if s.Err != nil {
 		return s.Err
 	}
+
 	index = append(index, journal.Record{Kind: KindIndexed, Value: []byte{}})
 	for part := range slices.Chunk(index, 1000) {
 		j.Write(func(error) {}, part...) // after an error, the next start builds it again

@@ -1,7 +1,6 @@
 package record
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,24 +25,32 @@ func (q *Queue) Has(id tasks.ID) bool {
 // ReadQueue reads the tasks that have not ended from a journal that no master uses. It does not
 // change the journal.
 func ReadQueue(j journal.Reader) (Queue, error) {
-	q, s := Queue{ids: map[tasks.ID]bool{}}, Scanner{Reader: j}
+	q := Queue{ids: map[tasks.ID]bool{}}
+	s := Scanner{Reader: j}
 	detached := map[tasks.ID]bool{}
+
 	for run, b := range s.Records(KindRun, tasks.ID{}) {
 		var rec Run
 		if err := Decode(b, &rec); err != nil {
 			return q, fmt.Errorf("journal: run %s: %w", run, err)
 		}
+
 		detached[run] = rec.Stored && rec.Options.Detached && !rec.Stopped
 		for _, t := range rec.Tasks {
 			if _, err := j.Get(KindEnd, t.ID); errors.Is(err, journal.ErrNone) {
 				q.Tasks++
-				q.ids[t.ID], q.ids[run] = true, true
+				q.ids[t.ID] = true
+				q.ids[run] = true
 			} else {
 				s.Note(err)
 			}
 		}
 	}
-	if err := cmp.Or(s.Err, q.readBlocks(j, detached)); err != nil {
+
+	if s.Err != nil {
+		return q, fmt.Errorf("journal: %w", s.Err)
+	}
+	if err := q.readBlocks(j, detached); err != nil {
 		return q, fmt.Errorf("journal: %w", err)
 	}
 	return q, nil
@@ -56,6 +63,7 @@ func (q *Queue) readBlocks(j journal.Reader, detached map[tasks.ID]bool) error {
 		if err := Decode(b, &rec); err != nil || !detached[rec.Run] {
 			return err
 		}
+
 		ended, err := Ended(j, Span{First: first, Len: len(rec.Specs)})
 		if open := len(rec.Specs) - len(ended); open > 0 {
 			q.Tasks += open

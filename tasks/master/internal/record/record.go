@@ -36,19 +36,19 @@ const (
 	KindCancelled journal.Kind = 6
 	KindLost      journal.Kind = 7
 
-	KindTotals  journal.Kind = 8  // by ended run: see totalsRecord
+	KindTotals  journal.Kind = 8  // by ended run: see Totals
 	KindIndexed journal.Kind = 9  // by the zero ID: the journal has kinds 5 to 7 for all ended tasks
-	KindFetched journal.Kind = 10 // by task or run: the files that it made were fetched and removed, see recordFetched
+	KindFetched journal.Kind = 10 // by task or run: the files that it made were fetched and removed
 
-	KindBlock journal.Kind = 11 // by its first task: see blockRecord
-	KindFiles journal.Kind = 12 // by task of a block: the files that are kept for it, see fileRecord
+	KindBlock journal.Kind = 11 // by its first task: see Block
+	KindFiles journal.Kind = 12 // by task of a block: the files that are kept for it, see File
 )
 
-// recordVersion is the first byte of each record. The struct follows in msgpack; fields may be added.
-// The record of a durable batch and the ends of its tasks have storedVersion: versions of scagent that do not know blocks
+// Version is the first byte of each record. The struct follows in msgpack; fields may be added.
+// The record of a durable batch and the ends of its tasks have StoredVersion: versions of scagent that do not know blocks
 // then leave the batch on disk. The record of a run with a Start or a Pace has startVersion, because versions that do not
 // know these would start all its tasks at once. So has that of a run with needs, no slot or all slots. A record with
-// deflatedVersion has its struct in the format of package flate.
+// DeflatedVersion has its struct in the format of package flate.
 const (
 	Version         = 1
 	StoredVersion   = 2
@@ -56,8 +56,10 @@ const (
 	DeflatedVersion = 4
 )
 
+// ErrFormat is the error for a record that is damaged, or that a later version wrote.
 var ErrFormat = errors.New("not a record of this version of scagent")
 
+// Encode returns the value of a record with the version Version.
 func Encode(v any) []byte { return encodeVersion(Version, v) }
 
 func encodeVersion(version byte, v any) []byte {
@@ -68,10 +70,12 @@ func encodeVersion(version byte, v any) []byte {
 	return append([]byte{version}, b...)
 }
 
+// Decode reads the value of a record into v. The error wraps ErrFormat.
 func Decode(b []byte, v any) (err error) {
 	if len(b) == 0 || b[0] < Version || b[0] > DeflatedVersion {
 		return ErrFormat
 	}
+
 	packed := b[1:]
 	if b[0] == DeflatedVersion {
 		packed, err = io.ReadAll(flate.NewReader(bytes.NewReader(packed)))

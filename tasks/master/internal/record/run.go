@@ -22,18 +22,18 @@ type Run struct {
 
 	Start   *Start `codec:",omitempty"` // nil: the run was never pending
 	Pending bool   `codec:",omitempty"` // earlier versions wrote it in place of Start
-	Why     string `codec:",omitempty"` // see retainedItem.why
+	Why     string `codec:",omitempty"` // why the master has cancelled the tasks that have no result
 	// Stored: the tasks of the run are in blocks, and the fields Spec, Needs and Tasks are empty.
 	Stored bool `codec:",omitempty"`
-	Limit  int  `codec:",omitempty"` // see Batch.Limit
+	Limit  int  `codec:",omitempty"` // see master.Batch.Limit
 	// Complete: the client has sent all tasks. If an attended run is not complete, a restart has ended it.
 	Complete bool `codec:",omitempty"`
 	// Stopped: those tasks of the run were cancelled that have no result.
 	Stopped   bool `codec:",omitempty"`
-	Unfetched bool `codec:",omitempty"` // see retainedItem; the totals replace it
+	Unfetched bool `codec:",omitempty"` // its files were not fetched yet; the totals replace it
 }
 
-// Task is one task of a run. Its position in runRecord.Tasks is its index.
+// Task is one task of a run. Its position in Run.Tasks is its index.
 type Task struct {
 	ID     tasks.ID
 	Worker string // id of the worker that the task is bound to; empty: none
@@ -57,7 +57,7 @@ func (rec *Run) Submission() (tasks.Submission, error) {
 	return tasks.Submission{Task: t, Target: rec.Target, Options: rec.Options, Needs: rec.Needs}, err
 }
 
-// Start is the progress of a run that is or was pending. It is a part of its runRecord.
+// Start is the progress of a run that is or was pending. It is a part of its Run.
 type Start struct {
 	Pending  bool
 	Released schedule.Stamp // when it ceased to be pending
@@ -82,8 +82,8 @@ type Missing struct {
 	At       time.Time
 }
 
-// Totals has the Summary of an ended run and the data of its retainedItem. A run with a single
-// task has no totalsRecord if the result of this task is short.
+// Totals has the Summary of an ended run and the data of its retention. A run with a single
+// task has no Totals if the result of this task is short.
 type Totals struct {
 	Name, Line                      string
 	Several                         bool
@@ -92,14 +92,15 @@ type Totals struct {
 	Clock                           time.Duration // of the last task, see endRecord
 	Bytes                           int64         // size of its records
 	Files                           []File        // files of its tasks whose contents are not inside the results
-	Interrupted                     bool          `codec:",omitempty"` // see Summary
-	Stored                          bool          `codec:",omitempty"` // see runRecord
-	Unfetched                       bool          `codec:",omitempty"` // see retainedItem
-	AllRead                         bool          `codec:",omitempty"` // see Batch
-	Found                           bool          `codec:",omitempty"` // see Summary
-	Verbatim                        bool          `codec:",omitempty"` // Line is no guess, see lineOfTotals
+	Interrupted                     bool          `codec:",omitempty"` // see master.Summary
+	Stored                          bool          `codec:",omitempty"` // see Run
+	Unfetched                       bool          `codec:",omitempty"` // its files were not fetched yet
+	AllRead                         bool          `codec:",omitempty"` // see master.Batch
+	Found                           bool          `codec:",omitempty"` // see master.Summary
+	Verbatim                        bool          `codec:",omitempty"` // Line is no guess from the first input
 }
 
+// File is a file that is kept for an ended task.
 type File struct {
 	Index uint32 // of the task, unless the record belongs to it
 	Blob  string
@@ -107,6 +108,7 @@ type File struct {
 	Input bool `codec:",omitempty"` // the task needs it when it is run again; otherwise the task has made it
 }
 
+// Content returns the content that f names.
 func (f File) Content() *tasks.Content { return &tasks.Content{Blob: f.Blob, Size: f.Size} }
 
 // ForFiles returns the record of the files that are kept for a task of a block. Without files, it removes the record.

@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// Scanner reads a journal with iterators. An iterator ends at an error, and err keeps the first one.
+// Scanner reads a journal with iterators. An iterator ends at an error, and Err keeps the first one.
 type Scanner struct {
 	journal.Reader
 	Err error
@@ -21,7 +21,7 @@ func (s *Scanner) Records(k journal.Kind, after tasks.ID) iter.Seq2[tasks.ID, []
 	}
 }
 
-// AllIDs is records without the values.
+// AllIDs is Records without the values.
 func (s *Scanner) AllIDs(k journal.Kind, after tasks.ID) iter.Seq[tasks.ID] {
 	return func(yield func(tasks.ID) bool) {
 		s.Note(s.IDs(k, after, func(id tasks.ID) error { return stopUnless(yield(id)) }))
@@ -78,7 +78,8 @@ func (s *Scanner) Marked(kind journal.Kind, spans []Span) iter.Seq[tasks.ID] {
 
 // Ended returns which tasks of a span have ended.
 func Ended(j journal.Reader, span Span) (map[tasks.ID]bool, error) {
-	ended, s := map[tasks.ID]bool{}, Scanner{Reader: j}
+	ended := map[tasks.ID]bool{}
+	s := Scanner{Reader: j}
 	for id := range s.Marked(KindEnd, []Span{span}) {
 		ended[id] = true
 	}
