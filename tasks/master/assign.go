@@ -71,7 +71,7 @@ func (t *task) offer() {
 	t.attempt++
 
 	if t.resumes() {
-		t.recordAttempt(schedule.Recording, t.sendOffer)
+		t.run.m.recorder.attemptLocked(t, schedule.Recording, t.sendOffer)
 	} else {
 		t.sendOffer()
 	}

@@ -64,6 +64,7 @@ func (w *worker) failOverdue(cause error) {
 	if w.expelled {
 		cause = errExpelled
 	}
+
 	for t := range tasksOf(w.Queue()) {
 		if s := (stranded{t, w}); s.overdue() {
 			t.failUnscheduled(tasks.NeverReached, fmt.Sprintf("waited %v for worker %q: %v", s.waited().Round(time.Second), w.Info.Name, cause))
@@ -179,7 +180,7 @@ func (t *task) requeueInterrupted() {
 		t.addPast(&tasks.Outcome{Code: tasks.Lost, Text: "its worker's agent was stopped"})
 	}
 
-	t.recordRetry()
+	t.run.m.recorder.retryLocked(t)
 	t.requeue()
 }
 

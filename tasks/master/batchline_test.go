@@ -55,7 +55,7 @@ func TestGuessedCommandInTotalsIsNotShown(t *testing.T) {
 	withJournals(t, 1, numberRunner, func(t *testing.T, b *cluster) {
 		id := commitWithCommand(t, b.m, "")
 		time.Sleep(time.Minute)
-		b.m.syncJournal()
+		b.m.recorder.sync()
 
 		totals, err := record.Read[record.Totals](b.m.cfg.Journal, record.KindTotals, id)
 		if err != nil {
@@ -64,7 +64,7 @@ func TestGuessedCommandInTotalsIsNotShown(t *testing.T) {
 		totals.Line = "echo {}"
 		totals.Verbatim = false
 		b.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindTotals, ID: id, Value: record.Encode(totals)})
-		b.m.syncJournal()
+		b.m.recorder.sync()
 
 		b.killMaster()
 		b.restartMaster()

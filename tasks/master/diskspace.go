@@ -75,7 +75,7 @@ func (rm *room) free(d demand) bool {
 // room. It releases the lock until the records are stored or refused.
 func (rm *room) storeLocked(rs ...journal.Record) error {
 	m := rm.m
-	stored := m.tryRecords(rs) // called under the lock, so that later records are written after these
+	stored := m.recorder.try(rs) // called under the lock, so that later records are written after these
 
 	m.mu.Unlock()
 	defer m.mu.Lock()
@@ -95,19 +95,12 @@ func (rm *room) storeLocked(rs ...journal.Record) error {
 func (rm *room) storeAgain(rs []journal.Record) error {
 	begin := time.Now()
 	for {
-		err := <-rm.m.tryRecords(rs)
+		err := <-rm.m.recorder.try(rs)
 		if !errors.Is(err, journal.ErrFull) || time.Since(begin) >= journalRetryTime {
 			return err
 		}
 		time.Sleep(journalRetryTime / 15)
 	}
-}
-
-// tryRecords has the journal store or refuse records.
-func (m *Master) tryRecords(rs []journal.Record) <-chan error {
-	stored := make(chan error, 1)
-	m.cfg.Journal.Try(func(err error) { stored <- err }, rs...)
-	return stored
 }
 
 // watchLocked checks after a while that the journal can write the ends of tasks.
@@ -128,7 +121,7 @@ func (rm *room) check() {
 	probe := demand{records: []journal.Record{{Kind: record.KindFetched}}}
 	var err error
 	select {
-	case err = <-m.tryRecords(probe.records):
+	case err = <-m.recorder.try(probe.records):
 	case <-m.ctx.Done():
 		return
 	}

@@ -39,7 +39,7 @@
 //
 // Package internal/record has the formats. New reads the journal (restore.go). Resume then dials the workers that had attempts, which
 // continue. Ended tasks leave memory first (store.go) and the disk later (retain.go).
-// A full disk removes them early (diskspace.go), and lookup.go reads those that have left memory.
+// A full disk removes them early (diskspace.go), and archive.go reads those that have left memory.
 //
 // # Output
 //
@@ -55,7 +55,8 @@
 //   - conditions checks the jobs that a submission names. The start of each pending run waits for them.
 //   - roster has the workers, and resolves targets (target.go). stranded decides how long a task waits for a
 //     worker that is away.
-//   - store has the tasks in memory, retention has the ended runs on disk, and blockReader reads the tasks of batches.
+//   - store has the tasks in memory, and recorder writes their progress to the journal.
+//   - retention bounds the ended runs on disk. archive reads them, and blockReader reads the tasks of batches.
 //   - outputFetch copies the files of an attempt, and room frees space for them.
 //   - followers hands the output of a run to its readers.
 //   - auditor finds tasks that wait in vain.

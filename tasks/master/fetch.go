@@ -80,7 +80,7 @@ func (f *outputFetch) finishLocked(ctx context.Context, err error) {
 
 	t.handleOutcome(&f.outcome)
 	if w.link != nil {
-		t.ack(w.link, f.key, wire.MaxFrameBytes)
+		f.m.recorder.ackLocked(t, w.link, f.key, wire.MaxFrameBytes)
 	}
 }
 

@@ -30,7 +30,7 @@ func (m *Master) DropFiles(id tasks.ID) error {
 	t := m.tasks[id]
 	if t == nil { // the task may have left memory before its run
 		m.mu.Unlock()
-		r, _, err := m.loadTask(id)
+		r, _, err := m.archive.task(id)
 		m.mu.Lock()
 		if err != nil {
 			return err

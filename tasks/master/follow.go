@@ -142,7 +142,7 @@ func (f *Follower) loadPast(block taskBlock) {
 	m := f.m
 	n := f.past.next
 	if !f.past.synced {
-		m.syncJournal()
+		m.recorder.sync()
 		f.past.synced = true
 	}
 
@@ -153,7 +153,7 @@ func (f *Follower) loadPast(block taskBlock) {
 			continue
 		}
 
-		r, number, readErr := m.loadTask(block.First.Plus(n))
+		r, number, readErr := m.archive.task(block.First.Plus(n))
 		if readErr != nil {
 			err = cmp.Or(err, readErr)
 			continue

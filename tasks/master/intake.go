@@ -92,7 +92,7 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 		n.unique = m.ids.Next()
 	}
 
-	if m.isDurable(&n.Options) {
+	if m.recorder.isDurable(&n.Options) {
 		for _, c := range contents(&n.Task) {
 			if err := m.cfg.Contents.Sync(c); err != nil {
 				return fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
@@ -164,7 +164,7 @@ func (in *intake) newRunLocked(s *submission) *Run {
 		id:        m.ids.TakeAt(1, now),
 		several:   s.Target.Several(),
 		sealed:    true,
-		durable:   m.isDurable(&s.Options),
+		durable:   m.recorder.isDurable(&s.Options),
 		accepting: true,
 		Group:     schedule.Group{Options: in.latest.shareOptions(&s.Options)},
 	}

@@ -81,7 +81,7 @@ func (la *lostAttempts) takeOutput(l *wire.Link, k wire.Key, wrote uint64, curre
 // attempt has written output.
 func (t *task) handleLate(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 	m := t.run.m
-	defer func() { t.ack(l, k, weigh(o)) }()
+	defer func() { m.recorder.ackLocked(t, l, k, weigh(o)) }()
 
 	if t.extra == nil || !t.extra.lost.has(l, k) {
 		m.cfg.Logger.Printf("[DEBUG] tasks: result of an attempt that the node never had: task=%s attempt=%d node=%s", t.ID, k.N, l.Peer().Node)
@@ -95,7 +95,7 @@ func (t *task) handleLate(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 	if !usable || taken || t.Step == schedule.Ending {
 		m.cfg.Logger.Printf("[INFO] tasks: late result dropped: task=%s attempt=%d current=%d", t.ID, k.N, t.attempt)
 		if t.Step != schedule.Ending && k.N == t.attempt { // no other attempt was sent, and the worker forgets this one
-			t.recordRetry()
+			m.recorder.retryLocked(t)
 		}
 		return
 	}

@@ -188,7 +188,7 @@ func (l *listing) ended() (rs []*tasks.Result) {
 	m := l.m
 	s := record.Scanner{Reader: m.cfg.Journal}
 	for _, id := range endedIDs(&s, l) {
-		r, _, err := m.loadTask(id)
+		r, _, err := m.archive.task(id)
 		if err == nil {
 			rs = append(rs, trimForList(r))
 		} else if !errors.Is(err, tasks.ErrUnknown) && !errors.Is(err, record.ErrFormat) { // otherwise removed meanwhile, or from another version
@@ -281,7 +281,7 @@ func (l *listing) waiting() (rs []*tasks.Result) {
 				continue
 			}
 
-			r, _, err := m.loadTask(id) // after a restart, some tasks of a block may have ended
+			r, _, err := m.archive.task(id) // after a restart, some tasks of a block may have ended
 			if err == nil && r.State == tasks.StateQueued {
 				rs = append(rs, r)
 			}

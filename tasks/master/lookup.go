@@ -1,15 +1,11 @@
 package master
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
-	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
-	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // Task returns the state of a task and, once it has ended, its result. It returns
@@ -26,7 +22,7 @@ func (m *Master) Task(id tasks.ID) (tasks.Result, error) {
 		}
 	}
 
-	r, _, err := m.loadTask(id)
+	r, _, err := m.archive.task(id)
 	if err != nil {
 		return tasks.Result{}, err
 	}
@@ -51,7 +47,7 @@ func (m *Master) Run(id tasks.ID) (*Run, error) {
 	if r != nil {
 		return r, nil
 	}
-	return m.loadRun(id)
+	return m.archive.run(id)
 }
 
 // runOf returns the run with the id or, if there is none, the task with the id and its run. It also returns the task
@@ -110,91 +106,6 @@ func (m *Master) Follow(id tasks.ID) (*Follower, error) {
 		return nil, err
 	}
 	return r.followLocked(ts, r.id == id), nil
-}
-
-// loadTask reads a task from the journal. For an ended task of a block, number says how many tasks of its run ended before.
-func (m *Master) loadTask(id tasks.ID) (r *tasks.Result, number uint32, err error) {
-	b, err := m.cfg.Journal.Get(record.KindEnd, id)
-	switch {
-	case errors.Is(err, journal.ErrNone):
-		r, err = m.waitingResult(id)
-	case err != nil:
-	case b[0] != record.StoredVersion:
-		r, _, err = record.DecodeEnd(id, b)
-	default:
-		if r, number, err = record.DecodeStoredEnd(id, b); err == nil {
-			err = m.blocks.complete(r)
-		}
-	}
-
-	if err == nil {
-		m.setValueLoader(r)
-	}
-	return r, number, err
-}
-
-// loadRun reads an ended run from the journal.
-func (m *Master) loadRun(id tasks.ID) (*Run, error) {
-	rec, err := record.Read[record.Run](m.cfg.Journal, record.KindRun, id)
-	if errors.Is(err, record.ErrFormat) {
-		return nil, fmt.Errorf("run %s: %w", id, err)
-	} else if err != nil {
-		return nil, unknown(err)
-	}
-
-	if rec.Stored {
-		return m.endedBatch(id, rec)
-	}
-
-	r, _, err := m.rebuildRun(id, rec, func(tasks.ID) bool { return true })
-	if err != nil {
-		return nil, err
-	}
-	if r.ended < r.count { // it has not ended, or is just being removed
-		return nil, tasks.ErrUnknown
-	}
-	return r, nil
-}
-
-// unknown maps a missing record to ErrUnknown.
-func unknown(err error) error {
-	if errors.Is(err, journal.ErrNone) {
-		return tasks.ErrUnknown
-	}
-	return err
-}
-
-// endedBatch returns a durable batch that has ended, from its totals. For others, the error is ErrUnknown.
-func (m *Master) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
-	totals, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
-	if errors.Is(err, journal.ErrNone) { // a batch that has just ended, such as by a restart, may have left memory before they are written
-		m.syncJournal()
-		totals, err = record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
-	}
-	if err == nil {
-		totals.Line = m.lineOfTotals(id, totals)
-	}
-
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	item := m.retention.byID[id]
-	if err != nil || item == nil || item.endedAt == 0 {
-		return nil, cmp.Or(unknown(err), tasks.ErrUnknown)
-	}
-
-	b := m.newBatchLocked(id, rec.Target, rec.Options, true)
-	m.retention.byID[id] = item
-	b.progress = progress{counts: countsOf(totals), line: totals.Line, firstStart: totals.StartedAt, lastEnd: totals.FinishedAt}
-	b.sealed = true
-	b.count = uint32(b.counts.Tasks())
-	b.ended = uint32(b.counts.Tasks())
-	b.stored = &storedTasks{item: item, stopped: true, known: b.count}
-	b.interrupted = totals.Interrupted
-	b.attended = false
-	b.limit = rec.Limit
-	b.allRead = totals.AllRead
-	return b.Run, nil
 }
 
 // endedTask returns a task of r with its result.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/store/journal"
 )
 
 // ErrNoSubmission is returned by Repeat if the journal does not have the submission. It never has one
@@ -200,7 +199,7 @@ func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err
 		return s, errNothingFailed(id)
 	}
 
-	before, err := r.m.recordOfRun(p.newestRound().id)
+	before, err := r.m.archive.submission(p.newestRound().id)
 	if err != nil {
 		return s, err
 	}
@@ -213,18 +212,6 @@ func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err
 	}
 	s.Options = p.options(before)
 	return s, nil
-}
-
-// recordOfRun reads the submission of a run.
-func (m *Master) recordOfRun(id tasks.ID) (*record.Run, error) {
-	rec, err := record.Read[record.Run](m.cfg.Journal, record.KindRun, id)
-	if errors.Is(err, journal.ErrNone) {
-		return nil, ErrNoSubmission
-	}
-	if err != nil {
-		return nil, fmt.Errorf("run %s: %w", id, err)
-	}
-	return rec, nil
 }
 
 // Repetition is what is needed to run tasks of a durable batch once more.
@@ -253,7 +240,7 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	m.mu.Lock()
 	r.batch.flushLocked()
 	m.mu.Unlock()
-	m.syncJournal() // the journal has all its blocks then
+	m.recorder.sync() // the journal has all its blocks then
 
 	p, err := r.planRetry(id)
 	if err != nil {
@@ -269,7 +256,7 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 // repetition returns the tasks of a plan for a batch.
 func (p *retryPlan) repetition() (*Repetition, error) {
 	m := p.job.m
-	before, err := m.recordOfRun(p.newestRound().id)
+	before, err := m.archive.submission(p.newestRound().id)
 	if err != nil {
 		return nil, err
 	}
@@ -280,7 +267,7 @@ func (p *retryPlan) repetition() (*Repetition, error) {
 	again.Tasks = func(yield func(uint32, tasks.Task) bool) {
 		for _, planned := range p.tasks {
 			t, block, n, err := m.blocks.task(planned.id)
-			if err == nil && !m.keepsBatch(block.Run) {
+			if err == nil && !m.archive.keepsBatch(block.Run) {
 				err = tasks.ErrUnknown
 			}
 			if err != nil {
@@ -293,11 +280,4 @@ func (p *retryPlan) repetition() (*Repetition, error) {
 		}
 	}
 	return again, nil
-}
-
-// keepsBatch reports whether a durable batch was not removed. Its blocks stay readable for a moment after that.
-func (m *Master) keepsBatch(run tasks.ID) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.retention.byID[run] != nil
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
@@ -272,7 +271,7 @@ func (rs *restore) restoreTask(t *task) {
 // time of Config.Clock when its last task ended.
 func (rs *restore) rebuild(id tasks.ID, rec *record.Run, size int) (r *Run, at time.Duration, err error) {
 	m := rs.m
-	r, at, err = m.rebuildRun(id, rec, func(id tasks.ID) bool { return rs.ends[id] })
+	r, at, err = m.archive.rebuildRun(id, rec, func(id tasks.ID) bool { return rs.ends[id] })
 	if err != nil {
 		return nil, 0, err
 	}
@@ -421,61 +420,6 @@ func (rs *restore) restoreAttempt(t *task, a *record.Attempt) {
 		t.Step = schedule.Granted
 	}
 	rs.m.sched.Take(&t.Task, &w.Worker)
-}
-
-// rebuildRun makes a run from its record and the results of its tasks. ended saves reads: it returns
-// false for tasks that are known to have no result. at is the time of Config.Clock when the last task
-// ended. Output of more than a few KiB stays on disk.
-func (m *Master) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) bool) (r *Run, at time.Duration, err error) {
-	r = &Run{
-		m:        m,
-		id:       id,
-		several:  rec.Target.Several(),
-		sealed:   true,
-		durable:  true,
-		Group:    schedule.Group{Options: &rec.Options},
-		count:    uint32(len(rec.Tasks)),
-		inMemory: uint32(len(rec.Tasks)),
-	}
-
-	r.tasks = make([]*task, len(rec.Tasks))
-	batch := make([]task, len(rec.Tasks))
-	for i, tr := range rec.Tasks {
-		t := &batch[i]
-		r.tasks[i] = t
-		t.ID = tr.ID
-		t.run = r
-		t.index = uint32(i)
-		t.queuedAt = rec.QueuedAt
-		t.Owner = t
-		t.Group = &r.Group
-		if !ended(tr.ID) {
-			continue
-		}
-
-		b, err := m.cfg.Journal.Get(record.KindEnd, tr.ID)
-		if errors.Is(err, journal.ErrNone) {
-			continue
-		}
-		if err != nil {
-			return nil, 0, err
-		}
-
-		var clock time.Duration
-		if t.result, clock, err = record.DecodeEnd(tr.ID, b); err != nil {
-			return nil, 0, err
-		}
-
-		m.setValueLoader(t.result)
-		at = max(at, clock)
-		r.blocks += recordBlocks(len(b))
-		t.attempt = t.result.Attempt
-		t.output = output.Of(t.result)
-		r.ended++
-		r.addEndedLocked(t)
-		t.unloadOutput()
-	}
-	return r, at, nil
 }
 
 // Resume starts to dial workers. Those with restored attempts or bound tasks have Config.Grace to

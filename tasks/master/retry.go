@@ -82,7 +82,7 @@ func (t *task) requeueBusy() {
 	extra := t.allocExtra()
 	extra.rejects++
 	t.worker().pause(200 * time.Millisecond)
-	t.recordRetry()
+	t.run.m.recorder.retryLocked(t)
 	t.requeueWithBackoff(extra.rejects - 1)
 }
 
@@ -108,7 +108,7 @@ func (t *task) retryElsewhere(o *tasks.Outcome) bool {
 	t.starts = max(t.starts, 1) - 1
 	m.cfg.Logger.Printf("[INFO] tasks: attempt moves, its worker could not start it: task=%s attempt=%d worker=%s", t.ID, t.attempt, w.Info.Name)
 
-	t.recordRetry()
+	m.recorder.retryLocked(t)
 	t.requeue()
 	return true
 }
@@ -126,7 +126,7 @@ func (t *task) retryFailed(asked time.Duration) {
 		}
 	}
 
-	t.recordRetry()
+	m.recorder.retryLocked(t)
 	if asked > 0 {
 		t.requeueAfter(asked)
 		return

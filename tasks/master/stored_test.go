@@ -483,7 +483,7 @@ func runWithDamagedResult(t *testing.T, b *cluster) (run, damaged tasks.ID) {
 	b.killMaster()
 	b.restartMaster()
 	b.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindEnd, ID: damaged, Value: []byte{record.StoredVersion}})
-	b.m.syncJournal()
+	b.m.recorder.sync()
 	return batch.ID(), damaged
 }
 

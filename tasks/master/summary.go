@@ -2,7 +2,6 @@ package master
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -226,7 +225,7 @@ func (m *Master) Runs(limit int) []Summary {
 		return list[max(0, len(list)-n):]
 	}
 	room := max(0, limit-len(open))
-	ended = append(ended, m.endedRuns(room, seen)...)
+	ended = append(ended, m.archive.endedRuns(room, seen)...)
 	return newest(limit, append(open, newest(room, ended)...))
 }
 
@@ -244,30 +243,6 @@ func (m *Master) recentRuns(limit int) map[*Run]bool {
 		})
 	}
 	return runs
-}
-
-// endedRuns returns the newest ended runs from the journal, except those in seen.
-func (m *Master) endedRuns(limit int, seen map[tasks.ID]bool) (list []Summary) {
-	scan := record.Scanner{Reader: m.cfg.Journal}
-	for id := range scan.IDsDownFrom(record.KindRun, tasks.ID{}) {
-		if len(list) >= limit {
-			break
-		}
-		if seen[id] {
-			continue
-		}
-
-		if s, err := m.loadSummary(id); err == nil {
-			list = append(list, s)
-		} else if !errors.Is(err, tasks.ErrUnknown) { // otherwise it was removed, or has not ended
-			scan.Note(err)
-		}
-	}
-
-	if scan.Err != nil {
-		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", scan.Err)
-	}
-	return list
 }
 
 // maxEndsBytes is the largest size of the records of a run with one task that needs no totals.
@@ -304,38 +279,6 @@ func (s Summary) record(e *retainedItem) journal.Record {
 		}
 	}
 	return journal.Record{Kind: record.KindTotals, ID: s.Run, Value: record.Encode(&rec)}
-}
-
-// loadSummary returns the summary of a run that has no task in the lists. Such a run has ended, or is a batch whose
-// next block is being read.
-func (m *Master) loadSummary(id tasks.ID) (Summary, error) {
-	rec, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
-	isSingle := err == nil && !rec.Stored && rec.Done+rec.Failed+rec.Cancelled+rec.Lost == 1
-	switch {
-	case errors.Is(err, journal.ErrNone), isSingle: // Summary.Only needs the result of a single task
-		r, err := m.Run(id)
-		if err != nil {
-			return Summary{}, err
-		}
-		return r.summarize(), nil
-	case err != nil:
-		return Summary{}, fmt.Errorf("totals of run %s: %w", id, err)
-	}
-
-	return Summary{
-		Run:         id,
-		Name:        rec.Name,
-		Line:        m.lineOfTotals(id, rec),
-		Several:     rec.Several,
-		Interrupted: rec.Interrupted,
-		Counts:      countsOf(rec),
-		Search:      rec.Found,
-		Found:       rec.Found,
-		RetryOf:     m.retryOf(id),
-		QueuedAt:    rec.QueuedAt.Time(),
-		StartedAt:   rec.StartedAt.Time(),
-		FinishedAt:  rec.FinishedAt.Time(),
-	}, nil
 }
 
 // countsOf returns the counts in the totals of an ended run.

@@ -167,29 +167,6 @@ func (b *Batch) stopWaitingLocked() int {
 	return n
 }
 
-// waitingResult returns the result of a task that is in no memory and has no end: it waits, or was cancelled before it
-// started.
-func (m *Master) waitingResult(id tasks.ID) (*tasks.Result, error) {
-	r := &tasks.Result{ID: id, State: tasks.StateQueued, Waits: "other tasks of its run are first"}
-	if err := m.blocks.complete(r); err != nil {
-		return nil, err
-	}
-
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	if m.retention.byID[r.Run] == nil { // it is being removed
-		return nil, tasks.ErrUnknown
-	}
-	if run := m.runs[r.Run]; run == nil || run.batch.stored.stopped {
-		r.State = tasks.StateCancelled
-		r.Waits = ""
-		r.Outcome = neverStarted
-		r.Text = cmp.Or(m.retention.byID[r.Run].why, r.Text)
-	}
-	return r, nil
-}
-
 // notLoaded returns the blocks that were not loaded.
 func (s *storedTasks) notLoaded() []taskBlock {
 	return slices.DeleteFunc(slices.Clone(s.item.blocks), func(b taskBlock) bool { return b.loaded })
@@ -257,7 +234,7 @@ func (b *Batch) notable() (rs []tasks.Result) {
 			if len(rs) == maxNotable {
 				break
 			}
-			if r, _, err := m.loadTask(id); err == nil {
+			if r, _, err := m.archive.task(id); err == nil {
 				rs = append(rs, *trimForList(r))
 			}
 		}

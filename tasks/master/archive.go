@@ -1,0 +1,287 @@
+package master
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// archive reads tasks and runs that are not in memory from the journal. Its methods are called without the lock, except
+// that New calls rebuildRun with it.
+type archive struct {
+	m *Master // constant
+}
+
+// unknown maps a missing record to ErrUnknown.
+func unknown(err error) error {
+	if errors.Is(err, journal.ErrNone) {
+		return tasks.ErrUnknown
+	}
+	return err
+}
+
+// task reads a task from the journal. For an ended task of a block, number says how many tasks of its run ended before.
+func (ar *archive) task(id tasks.ID) (r *tasks.Result, number uint32, err error) {
+	m := ar.m
+	b, err := m.cfg.Journal.Get(record.KindEnd, id)
+	switch {
+	case errors.Is(err, journal.ErrNone):
+		r, err = ar.waitingResult(id)
+	case err != nil:
+	case b[0] != record.StoredVersion:
+		r, _, err = record.DecodeEnd(id, b)
+	default:
+		if r, number, err = record.DecodeStoredEnd(id, b); err == nil {
+			err = m.blocks.complete(r)
+		}
+	}
+
+	if err == nil {
+		m.setValueLoader(r)
+	}
+	return r, number, err
+}
+
+// run reads an ended run from the journal.
+func (ar *archive) run(id tasks.ID) (*Run, error) {
+	rec, err := record.Read[record.Run](ar.m.cfg.Journal, record.KindRun, id)
+	if errors.Is(err, record.ErrFormat) {
+		return nil, fmt.Errorf("run %s: %w", id, err)
+	} else if err != nil {
+		return nil, unknown(err)
+	}
+
+	if rec.Stored {
+		return ar.endedBatch(id, rec)
+	}
+
+	r, _, err := ar.rebuildRun(id, rec, func(tasks.ID) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	if r.ended < r.count { // it has not ended, or is just being removed
+		return nil, tasks.ErrUnknown
+	}
+	return r, nil
+}
+
+// endedBatch returns a durable batch that has ended, from its totals. For others, the error is ErrUnknown.
+func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
+	m := ar.m
+	totals, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
+	if errors.Is(err, journal.ErrNone) { // a batch that has just ended, such as by a restart, may have left memory before they are written
+		m.recorder.sync()
+		totals, err = record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
+	}
+	if err == nil {
+		totals.Line = ar.lineOfTotals(id, totals)
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	item := m.retention.byID[id]
+	if err != nil || item == nil || item.endedAt == 0 {
+		return nil, cmp.Or(unknown(err), tasks.ErrUnknown)
+	}
+
+	b := m.newBatchLocked(id, rec.Target, rec.Options, true)
+	m.retention.byID[id] = item
+	b.progress = progress{counts: countsOf(totals), line: totals.Line, firstStart: totals.StartedAt, lastEnd: totals.FinishedAt}
+	b.sealed = true
+	b.count = uint32(b.counts.Tasks())
+	b.ended = uint32(b.counts.Tasks())
+	b.stored = &storedTasks{item: item, stopped: true, known: b.count}
+	b.interrupted = totals.Interrupted
+	b.attended = false
+	b.limit = rec.Limit
+	b.allRead = totals.AllRead
+	return b.Run, nil
+}
+
+// waitingResult returns the result of a task that is in no memory and has no end: it waits, or was cancelled before it
+// started.
+func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
+	m := ar.m
+	r := &tasks.Result{ID: id, State: tasks.StateQueued, Waits: "other tasks of its run are first"}
+	if err := m.blocks.complete(r); err != nil {
+		return nil, err
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if m.retention.byID[r.Run] == nil { // it is being removed
+		return nil, tasks.ErrUnknown
+	}
+	if run := m.runs[r.Run]; run == nil || run.batch.stored.stopped {
+		r.State = tasks.StateCancelled
+		r.Waits = ""
+		r.Outcome = neverStarted
+		r.Text = cmp.Or(m.retention.byID[r.Run].why, r.Text)
+	}
+	return r, nil
+}
+
+// rebuildRun makes a run from its record and the results of its tasks. ended saves reads: it returns
+// false for tasks that are known to have no result. at is the time of Config.Clock when the last task
+// ended. Output of more than a few KiB stays on disk. No other goroutine knows the run yet, so it needs no lock.
+func (ar *archive) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID) bool) (r *Run, at time.Duration, err error) {
+	m := ar.m
+	r = &Run{
+		m:        m,
+		id:       id,
+		several:  rec.Target.Several(),
+		sealed:   true,
+		durable:  true,
+		Group:    schedule.Group{Options: &rec.Options},
+		count:    uint32(len(rec.Tasks)),
+		inMemory: uint32(len(rec.Tasks)),
+	}
+
+	r.tasks = make([]*task, len(rec.Tasks))
+	batch := make([]task, len(rec.Tasks))
+	for i, tr := range rec.Tasks {
+		t := &batch[i]
+		r.tasks[i] = t
+		t.ID = tr.ID
+		t.run = r
+		t.index = uint32(i)
+		t.queuedAt = rec.QueuedAt
+		t.Owner = t
+		t.Group = &r.Group
+		if !ended(tr.ID) {
+			continue
+		}
+
+		b, err := m.cfg.Journal.Get(record.KindEnd, tr.ID)
+		if errors.Is(err, journal.ErrNone) {
+			continue
+		}
+		if err != nil {
+			return nil, 0, err
+		}
+
+		var clock time.Duration
+		if t.result, clock, err = record.DecodeEnd(tr.ID, b); err != nil {
+			return nil, 0, err
+		}
+
+		m.setValueLoader(t.result)
+		at = max(at, clock)
+		r.blocks += recordBlocks(len(b))
+		t.attempt = t.result.Attempt
+		t.output = output.Of(t.result)
+		r.ended++
+		r.addEndedLocked(t)
+		t.unloadOutput()
+	}
+	return r, at, nil
+}
+
+// summary returns the summary of a run that has no task in the lists. Such a run has ended, or is a batch whose
+// next block is being read.
+func (ar *archive) summary(id tasks.ID) (Summary, error) {
+	m := ar.m
+	rec, err := record.Read[record.Totals](m.cfg.Journal, record.KindTotals, id)
+	isSingle := err == nil && !rec.Stored && rec.Done+rec.Failed+rec.Cancelled+rec.Lost == 1
+	switch {
+	case errors.Is(err, journal.ErrNone), isSingle: // Summary.Only needs the result of a single task
+		r, err := m.Run(id)
+		if err != nil {
+			return Summary{}, err
+		}
+		return r.summarize(), nil
+	case err != nil:
+		return Summary{}, fmt.Errorf("totals of run %s: %w", id, err)
+	}
+
+	return Summary{
+		Run:         id,
+		Name:        rec.Name,
+		Line:        ar.lineOfTotals(id, rec),
+		Several:     rec.Several,
+		Interrupted: rec.Interrupted,
+		Counts:      countsOf(rec),
+		Search:      rec.Found,
+		Found:       rec.Found,
+		RetryOf:     m.retryOf(id),
+		QueuedAt:    rec.QueuedAt.Time(),
+		StartedAt:   rec.StartedAt.Time(),
+		FinishedAt:  rec.FinishedAt.Time(),
+	}, nil
+}
+
+// endedRuns returns the newest ended runs from the journal, except those in seen.
+func (ar *archive) endedRuns(limit int, seen map[tasks.ID]bool) (list []Summary) {
+	scan := record.Scanner{Reader: ar.m.cfg.Journal}
+	for id := range scan.IDsDownFrom(record.KindRun, tasks.ID{}) {
+		if len(list) >= limit {
+			break
+		}
+		if seen[id] {
+			continue
+		}
+
+		if s, err := ar.summary(id); err == nil {
+			list = append(list, s)
+		} else if !errors.Is(err, tasks.ErrUnknown) { // otherwise it was removed, or has not ended
+			scan.Note(err)
+		}
+	}
+
+	if scan.Err != nil {
+		ar.m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", scan.Err)
+	}
+	return list
+}
+
+// lineOfTotals returns the Line of an ended run. Totals that are not Verbatim may have {} for any word that resembled
+// the first input, so the command of the first task replaces such a line.
+func (ar *archive) lineOfTotals(run tasks.ID, totals *record.Totals) string {
+	m := ar.m
+	if totals.Verbatim || !totals.Stored || !strings.Contains(totals.Line, "{}") {
+		return totals.Line
+	}
+
+	var first tasks.ID
+	m.mu.Lock()
+	if item := m.retention.byID[run]; item != nil && len(item.blocks) > 0 {
+		first = item.blocks[0].First
+	}
+	m.mu.Unlock()
+
+	t, _, _, err := m.blocks.task(first)
+	if err != nil { // the run is being removed, or is damaged
+		return totals.Line
+	}
+	return t.Line()
+}
+
+// submission reads the submission of a run.
+func (ar *archive) submission(id tasks.ID) (*record.Run, error) {
+	rec, err := record.Read[record.Run](ar.m.cfg.Journal, record.KindRun, id)
+	if errors.Is(err, journal.ErrNone) {
+		return nil, ErrNoSubmission
+	}
+	if err != nil {
+		return nil, fmt.Errorf("run %s: %w", id, err)
+	}
+	return rec, nil
+}
+
+// keepsBatch reports whether a durable batch was not removed. Its blocks stay readable for a moment after that.
+func (ar *archive) keepsBatch(run tasks.ID) bool {
+	m := ar.m
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.retention.byID[run] != nil
+}
