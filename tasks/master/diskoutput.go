@@ -13,7 +13,10 @@ const minUnloadBytes = 4 << 10
 
 // unloadOutput removes the output of t, which has ended, from memory if it is in the journal.
 func (t *task) unloadOutput() {
-	if t.outputOnDisk || !t.resumes() || t.result == nil || output.Bytes(t.result) < minUnloadBytes {
+	if t.outputOnDisk || t.result == nil {
+		return
+	}
+	if !t.resumes() || output.Bytes(t.result) < minUnloadBytes {
 		return
 	}
 

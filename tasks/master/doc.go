@@ -37,15 +37,17 @@
 // forget the result. While a task waits for such a write, its step is recording, granting or
 // ending. Ephemeral tasks are not written, nor are those of a Batch without Options.Durable.
 //
-// Package internal/record has the formats. New reads the journal (restore.go). Resume then dials the workers that had attempts, which
-// continue. Ended tasks leave memory first (store.go) and the disk later (retain.go).
+// Package internal/record has the formats. New reads the journal (restore.go). Resume then dials the
+// workers that had attempts, which continue.
+//
+// Ended tasks leave memory first (store.go) and the disk later (retain.go).
 // A full disk removes them early (diskspace.go), and archive.go reads those that have left memory.
 //
 // # Output
 //
 // A result has the first and the last part of each output stream (package internal/output). A
-// Follower gets every byte (follow.go).
-// If it stops reading, only the attempts that it follows have to wait.
+// Follower gets every byte (follow.go). If it stops reading, only the attempts that it follows have
+// to wait.
 //
 // # Parts
 //

@@ -345,7 +345,9 @@ func (f *Follower) nextEventLocked(c *cursor) (Event, bool) {
 		c.backlog = c.backlog[1:]
 		return e.withOutput(p), true
 	}
-	if o := t.currentOutput(); o != nil && c.offset < o.Received && !f.muted && !f.closed {
+
+	wantsOutput := !f.muted && !f.closed
+	if o := t.currentOutput(); wantsOutput && o != nil && c.offset < o.Received {
 		if p := o.After(c.offset); p.Data != nil {
 			c.offset = p.End()
 			t.run.followers.updateWindow(t)
@@ -396,7 +398,8 @@ func (e Event) withOutput(c output.Chunk) Event {
 // joinNewestOutput moves a cursor that has read no output yet to the attempt that has written the present output
 // of the task. This attempt may be over by now.
 func (c *cursor) joinNewestOutput() {
-	if o := c.t.output; o != nil && c.attempt < o.N && c.offset == 0 && c.previous == nil {
+	hasReadNothing := c.offset == 0 && c.previous == nil
+	if o := c.t.output; hasReadNothing && o != nil && c.attempt < o.N {
 		c.attempt = o.N
 		c.startReturned = false
 	}

@@ -45,3 +45,6 @@ func (m *Master) Unsettled() (sent, memory int) {
 	}
 	return sent, memory
 }
+
+// holdsNewLocked reports whether submissions wait for Resume, see Config.HoldNew.
+func (m *Master) holdsNewLocked() bool { return m.cfg.HoldNew && !m.resumed }

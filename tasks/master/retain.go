@@ -417,7 +417,8 @@ func (s *retention) removeFiles(item, id tasks.ID) {
 	}
 
 	e.unfetched = e.unfetched && len(e.tasks) != 1
-	if len(e.files) == 0 && !e.unfetched && e.protectedUntil != forever && e.blocks == nil {
+	needsProtection := len(e.files) > 0 || e.unfetched || e.protectedUntil == forever
+	if !needsProtection && e.blocks == nil {
 		e.protectedUntil = 0
 		delete(s.byID, e.id)
 	}

@@ -166,7 +166,7 @@ func (ro *roster) announceLocked(run tasks.ID, bound []*schedule.Worker) {
 	var ws []*worker
 	var nodes []string
 	for _, b := range bound {
-		if w := ownerOf(b); w.link == nil && !w.dialling && w.ID != m.cfg.Node {
+		if w := ownerOf(b); w.isIdle() && w.ID != m.cfg.Node {
 			ws = append(ws, w)
 			nodes = append(nodes, w.ID)
 		}

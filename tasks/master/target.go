@@ -30,8 +30,9 @@ func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *sched
 			return selection{}, ErrClosed
 		}
 
-		held := m.cfg.HoldNew && !m.resumed
-		if !held && s.Target.One() && s.Options.Expect <= 1 && c.Matched() {
+		held := m.holdsNewLocked()
+		anyOneWillDo := s.Target.One() && s.Options.Expect <= 1
+		if !held && anyOneWillDo && c.Matched() {
 			return selection{count: 1}, nil
 		}
 
@@ -75,7 +76,7 @@ func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *sched
 // checkPendingLocked is awaitLocked for a submission whose workers are selected later. It waits only for Resume.
 func (ro *roster) checkPendingLocked(ctx context.Context, s *tasks.Submission) (err error) {
 	m := ro.m
-	for err == nil && (m.closed || m.cfg.HoldNew && !m.resumed) {
+	for err == nil && (m.closed || m.holdsNewLocked()) {
 		err = m.waitLocked(ctx, &ro.changed, forever)
 	}
 	if err == nil && s.Options.Start.Schedule.IsZero() {
@@ -102,7 +103,8 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class) (sel sel
 
 	// A worker whose document has not arrived may match too.
 	for _, w := range ro.workers {
-		if w.Listed && !w.Info.Known && w.Info.Available && !slices.Contains(match, &w.Worker) {
+		awaitsDocument := w.Listed && !w.Info.Known && w.Info.Available
+		if awaitsDocument && !slices.Contains(match, &w.Worker) {
 			provisional = true
 			break
 		}

@@ -24,7 +24,10 @@ const (
 // loadNextLocked brings the next block into memory if the batch has few tasks there.
 func (b *Batch) loadNextLocked() {
 	s := b.stored
-	if s == nil || s.waiting == 0 || s.loading || b.m.closed || b.uncommittedLocked() {
+	if s == nil || s.waiting == 0 || s.loading {
+		return
+	}
+	if b.m.closed || b.uncommittedLocked() {
 		return
 	}
 	inMemory := int(b.count-b.ended) - s.waiting

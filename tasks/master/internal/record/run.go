@@ -42,7 +42,9 @@ type Task struct {
 
 // Encode returns the record with a version, or with a later one if its options need that.
 func (rec *Run) Encode(version byte) []byte {
-	if o := &rec.Options; o.Start != nil || o.Pace != nil || o.Need != "" || o.Slots < 0 {
+	o := &rec.Options
+	limitsStart := o.Start != nil || o.Pace != nil || o.Need != "" || o.Slots < 0
+	if limitsStart {
 		version = startVersion
 	}
 	return encodeVersion(version, rec)
