@@ -64,6 +64,7 @@ func (a *Access) MayDial(addr string) error {
 	if a.LAN == nil {
 		return nil
 	}
+
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
 		return fmt.Errorf("dial %s: want ip:port", addr)
@@ -81,6 +82,7 @@ func (a *Access) CheckSeeds(addrs []string) error {
 		if a.Secured() && strings.HasPrefix(strings.ToLower(s), "http://") {
 			return fmt.Errorf("join %s: a pool with a secret talks to trackers only over TLS; use https", s)
 		}
+
 		host := s
 		if h, _, err := net.SplitHostPort(s); err == nil {
 			host = h
@@ -99,7 +101,8 @@ func (a *Access) ConfigurePort(c *port.Config) {
 	if a.Secured() {
 		c.TLS = a.Keys.Server(port.SortGossip.ALPN(), port.SortLink.ALPN(), port.SortHTTP.ALPN())
 	} else if a.LAN != nil {
-		c.Allow, c.DirectOnly = a.LAN.Has, true
+		c.Allow = a.LAN.Has
+		c.DirectOnly = true
 	}
 }
 
@@ -118,6 +121,7 @@ func (a *Access) LinkRights(c net.Conn, node string) (wire.Rights, error) {
 	if !a.Secured() {
 		return wire.AllRights, nil
 	}
+
 	p, err := a.Keys.PeerOf(c)
 	switch {
 	case err != nil:

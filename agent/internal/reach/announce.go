@@ -23,6 +23,7 @@ import (
 //	17      16    first 16 bytes of the master's node id, decoded from base32
 //	33      5·n   first 5 bytes of the id of each addressed node; n = 0: every worker
 const (
+	announceMaster = 17 // offset of the master's id
 	announceHead   = 33
 	announceNodes  = 180                   // per message, which must stay below 1,000 bytes
 	announceDirect = 64                    // up to this many nodes get one packet each
@@ -39,6 +40,7 @@ func (c *Connector) Announce(run [16]byte, nodes []string) bool {
 	if time.Since(c.started) < announceAge {
 		return false
 	}
+
 	send := func(msg []byte, _ []string) error { return c.Pool.Broadcast(msg) }
 	parts := slices.Chunk(nodes, announceNodes)
 	switch {
@@ -48,10 +50,11 @@ func (c *Connector) Announce(run [16]byte, nodes []string) bool {
 	case len(nodes) > 4*announceNodes: // some needless dials cost less than many broadcasts
 		parts = slices.Values([][]string{nil})
 	}
+
 	for part := range parts {
 		msg := slices.Concat([]byte{MessageAnnounce}, run[:], nodeBytes(c.ID, 16))
 		for _, n := range part {
-			msg = append(msg, nodeBytes(n, 5)...)
+			msg = append(msg, nodeBytes(n, nodePrefixBytes)...)
 		}
 		if err := send(msg, part); err != nil {
 			c.Logger.Printf("[DEBUG] agent: announcement not sent: err=%q", err)
@@ -66,8 +69,9 @@ func (c *Connector) onAnnouncement(msg []byte) {
 	if !c.Pool.Self().Has(membership.RoleWorker) || !c.isAddressed(msg[announceHead:]) {
 		return
 	}
+
 	for m := range c.Pool.Present() {
-		if !m.Self && bytes.Equal(nodeBytes(m.ID, 16), msg[17:announceHead]) {
+		if !m.Self && bytes.Equal(nodeBytes(m.ID, 16), msg[announceMaster:announceHead]) {
 			c.spawn(func(ctx context.Context) { c.dialAnnounced(ctx, m.ID) }) // the master dials the worker itself after a while
 			return
 		}
@@ -79,6 +83,7 @@ func (c *Connector) spawn(f func(context.Context)) bool {
 	if !wake.TryPut(c.dials, struct{}{}) {
 		return false
 	}
+
 	c.wg.Go(func() {
 		defer func() { <-c.dials }()
 		ctx, cancel := context.WithTimeout(c.Context, Timeout)
@@ -92,9 +97,14 @@ func (c *Connector) spawn(f func(context.Context)) bool {
 // the master limits how many it accepts, so a rejected dial is retried.
 func (c *Connector) dialAnnounced(ctx context.Context, node string) {
 	err := c.Link(ctx, node)
-	for i := 1; err != nil && i < announceTries && wake.Wait(ctx, time.After(announceAgain/2+rand.N(announceAgain))); i++ {
+	for try := 1; err != nil && try < announceTries; try++ {
+		pause := announceAgain/2 + rand.N(announceAgain)
+		if !wake.Wait(ctx, time.After(pause)) {
+			break
+		}
 		err = c.Link(ctx, node)
 	}
+
 	if err != nil {
 		c.Logger.Printf("[DEBUG] agent: announced master not reached: node=%s err=%q", node, err)
 	}
@@ -104,7 +114,9 @@ func (c *Connector) dialAnnounced(ctx context.Context, node string) {
 // node repeats its announcement.
 func (c *Connector) JoinStranger(h beacon.Heard) {
 	c.spawn(func(ctx context.Context) {
-		if _, err := c.Pool.Join(ctx, h.Addr.String()); err != nil && c.Context.Err() == nil && !errors.Is(err, membership.ErrVersion) { // the pool itself logs ErrVersion
+		_, err := c.Pool.Join(ctx, h.Addr.String())
+		needsNoLog := c.Context.Err() != nil || errors.Is(err, membership.ErrVersion) // the pool itself logs ErrVersion
+		if err != nil && !needsNoLog {
 			c.notJoined.Do(func() {
 				c.Logger.Printf("[WARN] agent: a node that announced itself was not joined: name=%q addr=%s err=%q", h.Name, h.Addr, fmt.Sprint(err))
 			})

@@ -23,8 +23,9 @@ const (
 	framePacket = 1
 	frameIdle   = 2
 
-	frameHead = 3
-	tagBytes  = 8
+	lengthBytes = 2
+	frameHead   = lengthBytes + 1 // with the type
+	tagBytes    = 8
 
 	maxFrame    = 4<<10 - 2       // larger than any packet; a longer frame ends the connection
 	maxQueued   = 64              // frames that wait for a slow connection; further ones replace the oldest
@@ -48,9 +49,13 @@ func newCarrier(c net.Conn, dropped *atomic.Uint64) *carrier {
 
 // send queues a packet, and never waits.
 func (c *carrier) send(to [8]byte, packet []byte) {
-	f := make([]byte, 2, frameHead+tagBytes+len(packet))
+	f := make([]byte, lengthBytes, frameHead+tagBytes+len(packet))
 	binary.BigEndian.PutUint16(f, uint16(1+tagBytes+len(packet)))
-	f = append(append(append(f, framePacket), to[:]...), packet...)
+	f = append(f, framePacket)
+	f = append(f, to[:]...)
+	f = append(f, packet...)
+
+	// A full queue drops its oldest frame.
 	for !wake.TryPut(c.queue, f) {
 		select {
 		case <-c.queue:
@@ -70,6 +75,7 @@ func (c *carrier) write(ended <-chan struct{}) {
 		case <-ended:
 			return
 		}
+
 		c.conn.SetWriteDeadline(time.Now().Add(silentAfter))
 		if _, err := c.conn.Write(f); err != nil {
 			c.conn.Close() // ends read
@@ -83,7 +89,9 @@ func (c *carrier) run(in *bufio.Reader, handle func(to [8]byte, packet []byte)) 
 	ended := make(chan struct{})
 	var writer sync.WaitGroup
 	writer.Go(func() { c.write(ended) })
+
 	err := c.read(in, handle)
+
 	close(ended)
 	c.conn.Close()
 	writer.Wait()
@@ -93,7 +101,7 @@ func (c *carrier) run(in *bufio.Reader, handle func(to [8]byte, packet []byte)) 
 func (c *carrier) read(in *bufio.Reader, handle func(to [8]byte, packet []byte)) error {
 	for {
 		c.conn.SetReadDeadline(time.Now().Add(silentAfter))
-		head, err := in.Peek(2)
+		head, err := in.Peek(lengthBytes)
 		if err != nil {
 			return err
 		}
@@ -101,16 +109,18 @@ func (c *carrier) read(in *bufio.Reader, handle func(to [8]byte, packet []byte))
 		if n == 0 || n > maxFrame {
 			return errFrame
 		}
-		f, err := in.Peek(2 + n)
+
+		f, err := in.Peek(lengthBytes + n)
 		if err != nil {
 			return err
 		}
-		if f[2] == framePacket {
+
+		if frameType := f[lengthBytes]; frameType == framePacket {
 			if n <= 1+tagBytes {
 				return errFrame
 			}
 			handle([8]byte(f[frameHead:]), f[frameHead+tagBytes:])
 		}
-		in.Discard(2 + n)
+		in.Discard(lengthBytes + n)
 	}
 }

@@ -77,24 +77,61 @@ type Connector struct {
 
 // NewConnector returns a Connector.
 func NewConnector(cfg ConnectorConfig) *Connector {
-	c := &Connector{ConnectorConfig: cfg, started: time.Now(), dials: make(chan struct{}, maxDials), notJoined: rate.Sometimes{First: 10, Interval: 10 * time.Second}}
+	c := &Connector{
+		ConnectorConfig: cfg,
+		started:         time.Now(),
+		dials:           make(chan struct{}, maxDials),
+		notJoined:       rate.Sometimes{First: 10, Interval: 10 * time.Second},
+	}
 	c.Dialer = New(Config{
-		Dial: c.dialDirect, Secure: c.secure, Expect: cfg.Port.Expect, Ask: c.ask, Answer: c.answer, Spawn: c.spawn, Closed: c.isClosed, Logger: cfg.Logger,
-		Meet: c.meet, Relayed: func(node string) bool { return c.Secured() && len(c.relaysFor(node)) > 0 },
+		Dial:       c.dialDirect,
+		Secure:     c.secure,
+		Expect:     cfg.Port.Expect,
+		Ask:        c.ask,
+		Answer:     c.answer,
+		Spawn:      c.spawn,
+		Closed:     c.isClosed,
+		Relayed:    func(node string) bool { return c.Secured() && len(c.relaysFor(node)) > 0 },
+		Meet:       c.meet,
 		TravelTime: c.TravelTime,
+		Logger:     cfg.Logger,
 	})
+
 	c.tether = &Tether{conns: c, relays: map[string]*carrier{}}
 	if cfg.Keys != nil && cfg.Relays {
 		c.Relay = NewRelay(cfg.Port, func(to [8]byte, packet []byte) { c.Pool.PassOn(to, packet) })
 	}
-	c.Client = &http.Client{Transport: &http.Transport{DialContext: c.DialHTTP, MaxIdleConnsPerHost: 4, MaxResponseHeaderBytes: 8 << 10, DisableCompression: true}}
-	c.Bulk = &http.Client{Transport: &blob.Bulk{Dial: func(ctx context.Context, node string) (net.Conn, error) { return c.Dial(ctx, port.SortHTTP, node) }}}
-	c.Submitters = &http.Client{Transport: &http.Transport{
-		DialContext: c.dialSubmitter, ResponseHeaderTimeout: submitterTimeout, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: time.Minute, DisableCompression: true,
-	}}
-	c.Keepers = &http.Transport{DialContext: c.dialSubmitter, MaxIdleConnsPerHost: 32, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: time.Minute, DisableCompression: true}
-	c.Trackers = c.newTrackerClient()
+
+	c.makeClients()
 	return c
+}
+
+// makeClients sets the HTTP clients.
+func (c *Connector) makeClients() {
+	c.Client = &http.Client{Transport: &http.Transport{
+		DialContext:            c.DialHTTP,
+		MaxIdleConnsPerHost:    4,
+		MaxResponseHeaderBytes: 8 << 10,
+		DisableCompression:     true,
+	}}
+	c.Bulk = &http.Client{Transport: &blob.Bulk{
+		Dial: func(ctx context.Context, node string) (net.Conn, error) { return c.Dial(ctx, port.SortHTTP, node) },
+	}}
+	c.Submitters = &http.Client{Transport: &http.Transport{
+		DialContext:            c.dialSubmitter,
+		ResponseHeaderTimeout:  submitterTimeout,
+		MaxResponseHeaderBytes: 16 << 10,
+		IdleConnTimeout:        time.Minute,
+		DisableCompression:     true,
+	}}
+	c.Keepers = &http.Transport{
+		DialContext:            c.dialSubmitter,
+		MaxIdleConnsPerHost:    32,
+		MaxResponseHeaderBytes: 16 << 10,
+		IdleConnTimeout:        time.Minute,
+		DisableCompression:     true,
+	}
+	c.Trackers = c.newTrackerClient()
 }
 
 // Beat returns a channel that is ready at the next multiple of d since the start. The periodic checks of an
@@ -140,6 +177,7 @@ func (c *Connector) DialAt(ctx context.Context, sort port.Sort, node, addr strin
 	if err != nil {
 		return nil, err
 	}
+
 	if !c.Secured() { // otherwise secure measures, which also proves that the node has answered
 		c.noteRoundTrip(node, began)
 		return conn, nil
@@ -153,6 +191,7 @@ func (c *Connector) secure(ctx context.Context, sort port.Sort, node string, con
 	began := time.Now()
 	conn, err := c.Port.Secure(ctx, sort, conn, config)
 	c.sessions.add(conn)
+
 	if err == nil && config != nil { // the handshake takes one round trip, also through a relay
 		c.noteRoundTrip(node, began)
 	}
@@ -175,7 +214,9 @@ func (c *Connector) dialDirect(ctx context.Context, sort port.Sort, node string)
 	if err != nil {
 		return nil, err
 	}
-	return membership.DialAny(ctx, at, func(ctx context.Context, addr string) (net.Conn, error) { return c.DialAt(ctx, sort, node, addr) })
+	return membership.DialAny(ctx, at, func(ctx context.Context, addr string) (net.Conn, error) {
+		return c.DialAt(ctx, sort, node, addr)
+	})
 }
 
 // DialHTTP opens a connection for HTTP to a node. It is the DialContext of transports whose hosts are
@@ -201,11 +242,13 @@ func (c *Connector) AskTracker(ctx context.Context, url string) (addrs []string,
 	if err != nil {
 		return nil, err
 	}
+
 	for _, h := range slices.Concat(hosts.Masters, hosts.Workers) {
 		if h.ID != c.ID && !h.External {
 			addrs = append(addrs, h.HostPort())
 		}
 	}
+
 	slices.Sort(addrs)
 	return slices.Compact(addrs), nil
 }
@@ -218,10 +261,12 @@ const submitterTimeout = 10 * time.Second
 func (c *Connector) dialSubmitter(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, submitterTimeout)
 	defer cancel()
+
 	conn, err := c.DialHTTP(ctx, network, addr)
 	if err != nil || c.Keys == nil {
 		return conn, err
 	}
+
 	p, err := c.Keys.PeerOf(conn)
 	if err == nil && !p.Submit {
 		err = errors.New("it has a worker token")
@@ -238,6 +283,7 @@ func (c *Connector) dialSubmitter(ctx context.Context, network, addr string) (ne
 func (c *Connector) newTrackerClient() *http.Client {
 	d := &net.Dialer{Control: func(_, addr string, _ syscall.RawConn) error { return c.MayDial(addr) }} // names are already resolved
 	t := &http.Transport{DialContext: d.DialContext, IdleConnTimeout: time.Minute}
+
 	if c.Keys != nil {
 		t.DialTLSContext = func(ctx context.Context, _, addr string) (net.Conn, error) {
 			conn, err := d.DialContext(ctx, "tcp", addr)
@@ -261,6 +307,7 @@ func (c *Connector) Request(ctx context.Context, client *http.Client, method, no
 		return nil, err
 	}
 	req.Header.Set(api.AskerHeader, c.ID)
+
 	res, err := client.Do(req)
 	if err == nil && res.StatusCode >= http.StatusMultipleChoices {
 		res.Body.Close()
@@ -288,6 +335,7 @@ func (c *Connector) Sender(r *http.Request) (m membership.Member, ok bool) {
 	if c.Keys == nil {
 		node = r.Header.Get(api.AskerHeader)
 	}
+
 	m, ok = c.Pool.Member(node)
 	return m, ok && !m.Self && m.Status.Present()
 }
@@ -300,16 +348,25 @@ const presenceInterval = time.Second
 func (c *Connector) WhilePresent(ctx context.Context, node string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	first, _ := c.Pool.Member(node)
+
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer cancel()
 		defer context.AfterFunc(c.Context, cancel)()
-		for present := true; present && wake.Wait(ctx, time.After(presenceInterval)); {
+
+		for wake.Wait(ctx, time.After(presenceInterval)) {
 			m, _ := c.Pool.Member(node)
-			present = m.Status.Present() && (m.Boot == first.Boot || !first.Traits.Has(membership.Replicated))
+			moved := first.Traits.Has(membership.Replicated) && m.Boot != first.Boot
+			if moved || !m.Status.Present() {
+				return
+			}
 		}
 	})
-	return ctx, func() { cancel(); wg.Wait() }
+
+	return ctx, func() {
+		cancel()
+		wg.Wait()
+	}
 }
 
 // answer opens the connection that a node has requested.

@@ -14,4 +14,15 @@
 //
 // A Connector combines these parts for a node. Access decides which hosts may connect to the node, and a
 // Server serves them at its port. Members test for each other whether connections arrive (probe.go).
+//
+// # Relays
+//
+// Only pools with a secret have relays. The metadata of a node names its two relays, and trackers are
+// preferred. TLS runs from end to end, so a relay cannot read the connections that it joins (meet.go).
+//
+// # Addresses and time limits
+//
+// The Connector reads the network interfaces every 5 s and announces changes (endpoints.go). It measures
+// the round trip to a member by the TLS handshake of each connection, or by the TCP handshake without a
+// secret. Its time limits grow with that distance, see membership.Pool.TravelTime.
 package reach

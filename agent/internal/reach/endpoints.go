@@ -22,11 +22,13 @@ func (c *Connector) Endpoints() (list []netip.AddrPort, alone, err error) {
 	if c.Advertise.IsValid() {
 		return []netip.AddrPort{c.Advertise}, nil, nil
 	}
+
 	bound := c.Port.Addr()
 	own, err := port.OwnAddrs(bound.Addr(), c.Iface, membership.MaxEndpoints)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	for _, addr := range own {
 		if c.LAN != nil {
 			if why := c.LAN.CheckOwn(addr); why != nil {
@@ -39,8 +41,10 @@ func (c *Connector) Endpoints() (list []netip.AddrPort, alone, err error) {
 	if c.LAN == nil {
 		list = c.outside.Load().with(list)
 	}
+
 	if len(list) == 0 { // no other host can be reached
-		return []netip.AddrPort{netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), bound.Port())}, alone, nil
+		loopback := netip.AddrFrom4([4]byte{127, 0, 0, 1})
+		return []netip.AddrPort{netip.AddrPortFrom(loopback, bound.Port())}, alone, nil
 	}
 	return list, nil, nil
 }
@@ -52,11 +56,13 @@ func (c *Connector) FirstEndpoints() ([]netip.AddrPort, error) {
 	if err != nil || c.LAN == nil {
 		return list, err
 	}
+
 	if c.Advertise.IsValid() {
 		if err := c.LAN.CheckOwn(list[0].Addr()); err != nil {
 			return nil, fmt.Errorf("-advertise: %w", err)
 		}
 	}
+
 	if alone != nil {
 		if !c.Port.Addr().Addr().IsUnspecified() {
 			return nil, fmt.Errorf("-bind: %w", alone)
@@ -89,6 +95,7 @@ func (c *Connector) Follow(b *beacon.Beacon) {
 		if err != nil || list[0].Addr().IsLoopback() || slices.Equal(list, c.Pool.Self().Endpoints) {
 			continue // without a network no member would get the update, and the address may come back
 		}
+
 		if err := c.Pool.SetEndpoints(list); err != nil {
 			c.Logger.Printf("[WARN] agent: addresses not announced: addrs=%v err=%q", list, err)
 			continue

@@ -41,12 +41,15 @@ const (
 //	1       16    token, see port.ExpectTwo
 //	17      5     first 5 bytes of the id of the addressed node
 //	22      8     tag of the relay
-const meetLength = 30
+const (
+	meetRelay  = 22 // offset of the tag
+	meetLength = 30
+)
 
 // meeting returns the message that asks a node to connect to a relay.
 func meeting(t port.Token, node, relay string) []byte {
 	tag := membership.TagOf(relay)
-	return slices.Concat([]byte{MessageMeet}, t[:], nodeBytes(node, 5), tag[:])
+	return slices.Concat([]byte{MessageMeet}, t[:], nodeBytes(node, nodePrefixBytes), tag[:])
 }
 
 // Deliver is part of membership.Relays.
@@ -64,6 +67,7 @@ func (c *Connector) relays() []string {
 		t := membership.TagOf(node)
 		return binary.BigEndian.Uint64(t[:])
 	}
+
 	order := map[string]uint64{}
 	for m := range c.Pool.Present() {
 		if m.Self || m.Closed || m.Relayed {
@@ -74,6 +78,7 @@ func (c *Connector) relays() []string {
 			order[m.ID] |= 1 << 63
 		}
 	}
+
 	return slices.SortedFunc(maps.Keys(order), func(x, y string) int { return cmp.Compare(order[x], order[y]) })
 }
 
@@ -81,10 +86,12 @@ func (c *Connector) relays() []string {
 func (c *Connector) connectRelay(ctx context.Context, node string) (net.Conn, *bufio.Reader, error) {
 	ctx, cancel := context.WithTimeout(ctx, relayTimeout+c.TravelTime(node))
 	defer cancel()
+
 	conn, err := c.dialDirect(ctx, port.SortHTTP, node)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	until, _ := ctx.Deadline()
 	conn.SetDeadline(until)
 	in, err := upgrade(conn, node)
@@ -105,6 +112,7 @@ func upgrade(conn net.Conn, node string) (*bufio.Reader, error) {
 	if _, err := fmt.Fprintf(conn, request, node); err != nil {
 		return nil, err
 	}
+
 	in := bufio.NewReader(conn)
 	res, err := http.ReadResponse(in, nil)
 	if err == nil && res.StatusCode != http.StatusSwitchingProtocols {
@@ -124,17 +132,20 @@ func (c *Connector) ServeRelay(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, ErrFull.Error(), http.StatusServiceUnavailable)
 		return
 	}
+
 	conn, rw, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
+
 	conn.SetDeadline(time.Now().Add(time.Second))
 	if _, err := io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\n"+upgradeHeaders); err != nil {
 		conn.Close()
 		return
 	}
 	conn.SetDeadline(time.Time{})
+
 	c.Relay.Serve(membership.TagOf(c.Proven(r)), conn, rw.Reader)
 }
 
@@ -146,10 +157,12 @@ func (c *Connector) ServeMeeting(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "want a token of 32 hexadecimal digits", http.StatusBadRequest)
 		return
 	}
+
 	if err := c.Relay.Join(c.Proven(r), port.Token(b)); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
+
 	if m, ok := c.Pool.Member(r.FormValue("node")); ok {
 		c.Pool.Send(m.ID, meeting(port.Token(b), m.ID, c.ID))
 	}
@@ -165,22 +178,35 @@ func (c *Connector) relaysFor(node string) []string {
 			list = append(list, id)
 		}
 	}
+
 	if m, ok := c.Pool.Member(node); ok && len(list) == 0 && c.isForeign(&m) {
-		for _, id := range c.relays() {
-			r, ok := c.Pool.Member(id)
-			if ok && !c.isForeign(&r) && slices.ContainsFunc(r.Endpoints, func(e netip.AddrPort) bool { return e.Addr().Is4() == m.Endpoints[0].Addr().Is4() }) {
-				if list = append(list, id); len(list) == membership.MaxRelays {
-					break
-				}
-			}
-		}
+		list = c.dualStackRelays(&m)
 	}
 	return slices.DeleteFunc(list, func(id string) bool { return id == c.ID || id == node })
 }
 
+// dualStackRelays returns the first relays that have an address of this host's family and one of the member's.
+func (c *Connector) dualStackRelays(m *membership.Member) (list []string) {
+	inMembersFamily := func(e netip.AddrPort) bool { return e.Addr().Is4() == m.Endpoints[0].Addr().Is4() }
+
+	for _, id := range c.relays() {
+		r, ok := c.Pool.Member(id)
+		if !ok || c.isForeign(&r) || !slices.ContainsFunc(r.Endpoints, inMembersFamily) {
+			continue
+		}
+
+		list = append(list, id)
+		if len(list) == membership.MaxRelays {
+			break
+		}
+	}
+	return list
+}
+
 // isForeign reports whether a member has only addresses of a family that this host lacks.
 func (c *Connector) isForeign(m *membership.Member) bool {
-	return c.Nearby != nil && len(m.Endpoints) > 0 && !slices.ContainsFunc(m.Endpoints, func(e netip.AddrPort) bool { return c.Rank(e.Addr()) >= 0 })
+	reachable := func(e netip.AddrPort) bool { return c.Rank(e.Addr()) >= 0 }
+	return c.Nearby != nil && len(m.Endpoints) > 0 && !slices.ContainsFunc(m.Endpoints, reachable)
 }
 
 // meet connects to a member through a relay.
@@ -189,6 +215,7 @@ func (c *Connector) meet(ctx context.Context, sort port.Sort, node string) (net.
 	if len(list) == 0 {
 		return nil, fmt.Errorf("node %s has no relay any more", node)
 	}
+
 	return membership.DialFirst(ctx, list, nextRelay, func(ctx context.Context, relay string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, relayDialTimeout+max(c.TravelTime(relay), c.TravelTime(node)))
 		defer cancel()
@@ -203,12 +230,14 @@ func (c *Connector) meetAt(ctx context.Context, sort port.Sort, node, relay stri
 		return nil, err
 	}
 	res.Body.Close()
+
 	msg := meeting(t, node, relay)
 	ask := func() { c.Pool.Send(node, msg) } // repeated, because a message may get lost
 	ask()
 	for i := range 2 {
 		defer time.AfterFunc(time.Duration(i+1)*300*time.Millisecond, ask).Stop()
 	}
+
 	conn, err := c.dialToken(ctx, relay, t)
 	if err != nil {
 		return nil, err

@@ -21,7 +21,14 @@ const (
 //	0       1     type, MessageCall
 //	1       16    token, see port.Expect
 //	17      5     first 5 bytes of the id of the addressed node
-const callLength = 22
+const (
+	callToken  = 1  // offset, also in a meeting
+	callNode   = 17 // offset, also in a meeting
+	callLength = 22
+)
+
+// nodePrefixBytes is the number of bytes of a node id by which a message addresses the node.
+const nodePrefixBytes = 5
 
 // Handle handles a gossip user message of another node. It does not block. It counts
 // messages that are malformed or of an unknown type.
@@ -33,15 +40,16 @@ func (c *Connector) Handle(from string, msg []byte) {
 		c.Rotated()
 	case msg[0] == MessageBus:
 		c.Heard(from, msg[1:])
-	case msg[0] == MessageAnnounce && len(msg) >= announceHead && (len(msg)-announceHead)%5 == 0:
+	case msg[0] == MessageAnnounce && len(msg) >= announceHead && (len(msg)-announceHead)%nodePrefixBytes == 0:
 		c.onAnnouncement(msg)
 	case msg[0] == MessageCall && len(msg) == callLength:
-		if c.isAddressed(msg[17:]) {
-			c.Called(from, port.Token(msg[1:]))
+		if c.isAddressed(msg[callNode:]) {
+			c.Called(from, port.Token(msg[callToken:]))
 		}
 	case msg[0] == MessageMeet && len(msg) == meetLength:
-		if relay, ok := c.Pool.NodeOf([8]byte(msg[22:])); ok && c.isAddressed(msg[17:22]) {
-			c.Called(relay, port.Token(msg[1:]))
+		relay, ok := c.Pool.NodeOf([8]byte(msg[meetRelay:]))
+		if ok && c.isAddressed(msg[callNode:meetRelay]) {
+			c.Called(relay, port.Token(msg[callToken:]))
 		}
 	default:
 		c.BadMessages.Add(1)
@@ -51,9 +59,9 @@ func (c *Connector) Handle(from string, msg []byte) {
 // isAddressed reports whether a list of node prefixes contains this node. An empty list addresses every
 // node.
 func (c *Connector) isAddressed(list []byte) bool {
-	own := string(nodeBytes(c.ID, 5))
-	for i := 0; i < len(list); i += 5 {
-		if string(list[i:i+5]) == own {
+	own := string(nodeBytes(c.ID, nodePrefixBytes))
+	for i := 0; i < len(list); i += nodePrefixBytes {
+		if string(list[i:i+nodePrefixBytes]) == own {
 			return true
 		}
 	}
@@ -76,7 +84,9 @@ func (c *Connector) ask(node string, t port.Token, try int) {
 	if try == 0 && c.Call(node, t) {
 		return
 	}
-	msg := append(append([]byte{MessageCall}, t[:]...), nodeBytes(node, 5)...)
+
+	msg := append([]byte{MessageCall}, t[:]...)
+	msg = append(msg, nodeBytes(node, nodePrefixBytes)...)
 	m, ok := c.Pool.Member(node)
 	var err error
 	switch {

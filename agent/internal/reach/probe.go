@@ -27,7 +27,7 @@ const (
 	ProbePath = "/scagent/v1/reach"
 
 	probeTimeout  = time.Second      // for each connection attempt
-	probeLook     = time.Second      // between two checks of whether a test is due
+	probeCheck    = time.Second      // between two checks of whether a test is due
 	probeAgain    = time.Hour        // between two tests of a node that can be reached
 	probeClosed   = time.Minute      // between two tests of a node that cannot
 	probePatience = 10 * time.Second // shortest time between two tests of a node
@@ -48,6 +48,7 @@ type probeAnswer struct {
 func (c *Connector) Identify(ctx context.Context, node string, at netip.AddrPort) (a doctor.Answer, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, identifyTimeout+c.TravelTime(node))
 	defer cancel()
+
 	a = c.Asker(node).Ask(ctx, at)
 	return a, a.What == doctor.Node && a.ID == node
 }
@@ -73,18 +74,24 @@ func (c *Connector) ServeProbe(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this node does not know the member that asks", http.StatusNotFound)
 		return
 	}
+
 	defer c.probing.Add(-1)
 	if c.probing.Add(1) > maxProbes || !c.probed.PutOnce(m.ID, struct{}{}, probePatience) {
 		http.Error(w, "too many tests; try again later", http.StatusTooManyRequests)
 		return
 	}
+
 	list := append(c.Pool.AnsweredAt(m.ID), m.Endpoints...)
 	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		list = append(list, netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), m.Endpoints[0].Port()))
 	}
 	slices.SortFunc(list, netip.AddrPort.Compare)
 	own := c.Pool.Self().Endpoints
-	list = slices.DeleteFunc(slices.Compact(list), func(at netip.AddrPort) bool { return !mayProbe(at.Addr()) || slices.Contains(own, at) })
+	list = slices.DeleteFunc(slices.Compact(list), func(at netip.AddrPort) bool {
+		return !mayProbe(at.Addr()) || slices.Contains(own, at)
+	})
+
+	// Each address at which the node does not answer is cleared.
 	var wg sync.WaitGroup
 	for i, at := range list {
 		wg.Go(func() {
@@ -96,6 +103,7 @@ func (c *Connector) ServeProbe(w http.ResponseWriter, r *http.Request) {
 		})
 	}
 	wg.Wait()
+
 	open := slices.DeleteFunc(list, func(at netip.AddrPort) bool { return !at.IsValid() })
 	w.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(w).Encode(probeAnswer{Open: open})
@@ -112,33 +120,46 @@ func mayProbe(a netip.Addr) bool { return a.IsGlobalUnicast() && a != metadata6 
 // connected to relays.
 func (c *Connector) Watch() {
 	defer c.tether.Want(false)
+
 	var tested []netip.AddrPort // addresses in the last test
 	var next time.Time          // time of the next test if the addresses have not changed
 	var last time.Time
 	failures := 0
-	look := probeLook
-	for wake.Wait(c.Context, c.Beat(look)) {
+	interval := probeCheck
+
+	for wake.Wait(c.Context, c.Beat(interval)) {
 		own := c.Pool.Self().Endpoints
 		same := slices.Equal(own, tested)
-		if look = probeLook; own[0].Addr().IsLoopback() || same && failures == 0 || time.Since(c.started) > time.Minute {
-			look = followInterval // no test is due soon
+		offline := own[0].Addr().IsLoopback()
+
+		interval = probeCheck
+		settled := same && failures == 0
+		if offline || settled || time.Since(c.started) > time.Minute {
+			interval = followInterval // no test is due soon
 		}
-		if own[0].Addr().IsLoopback() || c.Present() < 2 || time.Since(last) < probePatience || same && time.Now().Before(next) {
+
+		tooEarly := time.Since(last) < probePatience || same && time.Now().Before(next)
+		if offline || c.Present() < 2 || tooEarly {
 			continue
 		}
+
 		last = time.Now()
 		found := c.requestProbes()
 		switch {
 		case found.asked == 0:
 			continue
 		case len(found.open) > 0:
-			failures, next = 0, last.Add(probeAgain)
+			failures = 0
+			next = last.Add(probeAgain)
 			c.setOutside(own, found.open)
 		case !same:
-			failures, next = 1, last
+			failures = 1
+			next = last
 		default:
-			failures, next = failures+1, last.Add(probeClosed)
+			failures++
+			next = last.Add(probeClosed)
 		}
+
 		tested = own
 		c.tether.Want(c.Secured() && failures > 0) // a needless relay for some seconds does no harm
 		if failures == 0 || failures >= probeFailures {
@@ -159,7 +180,7 @@ type probed struct {
 func (c *Connector) requestProbes() probed {
 	others := c.Pool.Others()
 	isNear := func(m *membership.Member) bool { return c.Nearby == nil || c.Nearby.Has(m.AddrPort.Addr()) } // a test network counts as one
-	value := func(m *membership.Member) (n int) {
+	preference := func(m *membership.Member) (n int) {
 		if m.Closed || m.Relayed {
 			n -= 4 // asked last, because it takes longer
 		}
@@ -171,12 +192,14 @@ func (c *Connector) requestProbes() probed {
 		}
 		return n
 	}
-	slices.SortStableFunc(others, func(x, y *membership.Member) int { return value(y) - value(x) })
+	slices.SortStableFunc(others, func(x, y *membership.Member) int { return preference(y) - preference(x) })
+
 	var near, far probed
 	for _, m := range others[:min(len(others), maxProbeTries)] {
 		if near.asked+far.asked == 2 {
 			break
 		}
+
 		found := &far
 		if isNear(m) {
 			found = &near
@@ -186,6 +209,7 @@ func (c *Connector) requestProbes() probed {
 			found.open = append(found.open, list...)
 		}
 	}
+
 	if far.asked == 0 {
 		return near
 	}
@@ -196,11 +220,13 @@ func (c *Connector) requestProbe(node string) ([]netip.AddrPort, error) {
 	travel := 2 * c.TravelTime(node) // for this request, and for that of the node
 	ctx, cancel := context.WithTimeout(c.Context, 3*probeTimeout+travel)
 	defer cancel()
+
 	res, err := c.Request(ctx, c.Client, http.MethodPost, node, ProbePath)
 	if err != nil {
 		return nil, err
 	}
 	defer res.Body.Close()
+
 	var answer probeAnswer
 	err = json.NewDecoder(io.LimitReader(res.Body, 4<<10)).Decode(&answer)
 	return answer.Open, err
@@ -223,9 +249,11 @@ func (c *Connector) setOutside(own, open []netip.AddrPort) {
 // setClosed tells the pool whether other nodes can connect to this one. When they no longer can, it
 // logs the remedy.
 func (c *Connector) setClosed(closed bool, at netip.AddrPort) {
-	if !c.Pool.SetClosed(closed) || !closed {
+	changed := c.Pool.SetClosed(closed)
+	if !changed || !closed {
 		return
 	}
+
 	instead := "members that also accept no connections reach it through relays"
 	if c.Keys == nil {
 		instead = "members that also accept no connections cannot reach it, because relays need a secret (scagent secret new)"
@@ -234,5 +262,6 @@ func (c *Connector) setClosed(closed bool, at netip.AddrPort) {
 	if open != "" {
 		open = ", e.g. " + open
 	}
+
 	c.Logger.Printf("[WARN] agent: others cannot connect to %s, and ask this node to connect to them instead; %s; to change that, open port %d there for TCP and UDP%s", at, instead, at.Port(), open)
 }

@@ -94,12 +94,14 @@ func New(cfg Config) *Dialer {
 func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Conn, error) {
 	travel := d.cfg.TravelTime(node)
 	ctx, cancel := context.WithTimeoutCause(ctx, Timeout+travel, errTimeout{Timeout + travel})
+
 	type result struct {
 		way  way
 		conn net.Conn
 		err  error
 	}
-	results, pending := make(chan result, 2), 0
+	results := make(chan result, 2)
+	pending := 0
 	try := func(w way, dial func(context.Context, port.Sort, string) (net.Conn, error)) {
 		pending++
 		go func() {
@@ -107,6 +109,8 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 			results <- result{w, c, err}
 		}()
 	}
+
+	// The ways that have lost the race close their connections.
 	defer func() {
 		cancel()
 		for ; pending > 0; pending-- {
@@ -117,6 +121,8 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 	}()
 
 	try(byDial, d.cfg.Dial)
+
+	// The way that worked last time starts at once.
 	last, _ := d.ways.Get(node, membership.Forever)
 	var (
 		expected *port.Expected
@@ -133,6 +139,7 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 	if last == byRelay {
 		meet.Reset(0)
 	}
+
 	for {
 		select {
 		case r := <-results:
@@ -141,25 +148,30 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 				d.remember(node, r.way)
 				return r.conn, nil
 			}
+
 			if r.way == byRelay {
 				d.cfg.Logger.Printf("[DEBUG] reach: not connected through a relay: node=%s err=%q", node, r.err)
 				failed = cmp.Or(failed, r.err)
 				giveUp = time.After(afterError + travel)
 				continue
 			}
+
 			var patience time.Duration
-			if patience, failed = d.afterDial(node, last, r.err); patience == 0 {
+			patience, failed = d.afterDial(node, last, r.err)
+			if patience == 0 {
 				return nil, failed
 			}
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
 			}
+
 			if patience < Timeout { // otherwise ctx ends first
 				giveUp = time.After(patience + travel)
 			}
 			if expected == nil {
 				ask.Reset(0)
 			}
+
 		case <-ask.C:
 			if expected == nil {
 				expected = d.cfg.Expect()
@@ -167,9 +179,11 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 				called = expected.Conn()
 			}
 			d.cfg.Ask(node, expected.Token, asked)
-			if asked++; asked < maxAsks {
+			asked++
+			if asked < maxAsks {
 				ask.Reset(askAgain)
 			}
+
 		case c := <-called:
 			c, err := d.cfg.Secure(ctx, sort, node, c)
 			if err != nil {
@@ -177,12 +191,14 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 			}
 			d.remember(node, byCall)
 			return c, nil
+
 		case <-meet.C:
 			if !d.cfg.Relayed(node) { // this can change at any time
 				meet.Reset(meetAfter)
 				continue
 			}
 			try(byRelay, d.cfg.Meet)
+
 		case <-giveUp:
 			return nil, failed
 		case <-ctx.Done():
@@ -237,6 +253,7 @@ func unanswered(err error) bool {
 func (d *Dialer) remember(node string, w way) {
 	old, _ := d.ways.Get(node, membership.Forever)
 	d.ways.Put(node, w)
+
 	switch {
 	case w == old:
 	case w == byCall:
@@ -256,6 +273,7 @@ func (d *Dialer) Called(node string, t port.Token) {
 	if !d.answered.PutOnce(t, struct{}{}, Timeout) {
 		return
 	}
+
 	started := d.cfg.Spawn(func(ctx context.Context) {
 		if err := d.cfg.Answer(ctx, node, t); err != nil {
 			d.cfg.Logger.Printf("[DEBUG] reach: cannot open the connection that a node requested: node=%s err=%q", node, err)

@@ -69,6 +69,7 @@ func (r *Relay) Full() bool {
 // least 4 KiB. Serve does not wait.
 func (r *Relay) Serve(tag [8]byte, c net.Conn, in *bufio.Reader) {
 	client := newCarrier(c, &r.dropped)
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	old := r.clients[tag]
@@ -76,6 +77,7 @@ func (r *Relay) Serve(tag [8]byte, c net.Conn, in *bufio.Reader) {
 		c.Close()
 		return
 	}
+
 	if old != nil {
 		old.conn.Close()
 	}
@@ -99,6 +101,7 @@ func (r *Relay) Deliver(to [8]byte, packet []byte) bool {
 	if client == nil {
 		return false
 	}
+
 	client.send(to, packet)
 	r.delivered.Add(1)
 	return true
@@ -108,21 +111,26 @@ func (r *Relay) Deliver(to [8]byte, packet []byte) bool {
 func (r *Relay) Join(node string, t port.Token) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if r.ctx.Err() != nil || r.pairs >= maxJoined || r.asked[node] >= maxJoinedOfOne {
 		return ErrFull
 	}
+
 	expected := r.port.ExpectTwo(t)
 	if expected == nil {
 		return errors.New("the token is in use")
 	}
+
 	r.pairs++
 	r.asked[node]++
 	r.wg.Go(func() {
 		r.join(expected)
+
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.pairs--
-		if r.asked[node]--; r.asked[node] == 0 {
+		r.asked[node]--
+		if r.asked[node] == 0 {
 			delete(r.asked, node)
 		}
 	})
@@ -132,6 +140,7 @@ func (r *Relay) Join(node string, t port.Token) error {
 func (r *Relay) join(expected *port.Expected) {
 	ctx, cancel := context.WithTimeout(r.ctx, meetTimeout)
 	defer cancel()
+
 	var pair [2]net.Conn
 	for i := range pair {
 		select {
@@ -142,18 +151,20 @@ func (r *Relay) join(expected *port.Expected) {
 			return
 		}
 	}
+
 	r.joined.Add(1)
 	defer context.AfterFunc(r.ctx, func() {
 		pair[0].Close()
 		pair[1].Close()
 	})()
+
 	var wg sync.WaitGroup
 	for i := range pair {
 		wg.Go(func() {
 			from, to := pair[i], pair[1-i]
 			n, err := io.Copy(to, from) // by the kernel, where both are TCP
 			r.carried.Add(uint64(n))
-			if w, ok := to.(interface{ CloseWrite() error }); err != nil || !ok || w.CloseWrite() != nil {
+			if err != nil || !closeWrite(to) {
 				to.Close()
 				from.Close()
 			}
@@ -162,13 +173,23 @@ func (r *Relay) join(expected *port.Expected) {
 	wg.Wait()
 }
 
+// closeWrite ends the sending direction of a connection, and reports whether that was possible.
+func closeWrite(c net.Conn) bool {
+	w, ok := c.(interface{ CloseWrite() error })
+	return ok && w.CloseWrite() == nil
+}
+
 // Stats returns the current counts.
 func (r *Relay) Stats() RelayStats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return RelayStats{
-		Clients: len(r.clients), Pairs: r.pairs,
-		Delivered: r.delivered.Load(), Dropped: r.dropped.Load(), Joined: r.joined.Load(), Bytes: r.carried.Load(),
+		Clients:   len(r.clients),
+		Pairs:     r.pairs,
+		Delivered: r.delivered.Load(),
+		Dropped:   r.dropped.Load(),
+		Joined:    r.joined.Load(),
+		Bytes:     r.carried.Load(),
 	}
 }
 

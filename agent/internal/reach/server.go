@@ -52,9 +52,14 @@ func (s *Server) HTTP() *http.Server {
 	if s.Access.Secured() {
 		s.crowd = port.NewCrowd(maxSecuredGuests, maxSecuredGuestsPerSource)
 	}
+
 	return &http.Server{
-		Handler: &s.mux, ConnState: s.watchGuests,
-		ReadTimeout: 30 * time.Second, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
+		Handler:           &s.mux,
+		ConnState:         s.watchGuests,
+		ReadTimeout:       30 * time.Second,
+		ReadHeaderTimeout: 5 * time.Second,
+		IdleTimeout:       time.Minute,
+		MaxHeaderBytes:    16 << 10,
 	}
 }
 
@@ -96,6 +101,7 @@ func (s *Server) Handle(pattern string, to Caller, h http.HandlerFunc) {
 			if err != nil && to == Anyone {
 				err = s.Access.Keys.CheckRequest(r, &s.nonces)
 			}
+
 			switch {
 			case err != nil:
 				s.Refused.Add(1)
@@ -108,6 +114,7 @@ func (s *Server) Handle(pattern string, to Caller, h http.HandlerFunc) {
 				return
 			}
 		}
+
 		h(w, r)
 	})
 }

@@ -52,7 +52,9 @@ func (t *Tether) Want(yes bool) {
 // keep maintains the connection to one relay, and replaces it when it ends.
 func (t *Tether) keep(ctx context.Context) {
 	for ctx.Err() == nil {
-		if node := t.choose(); node == "" || !t.serve(ctx, node) {
+		node := t.choose()
+		served := node != "" && t.serve(ctx, node)
+		if !served {
 			wake.Wait(ctx, time.After(relayCheck))
 		}
 	}
@@ -61,6 +63,7 @@ func (t *Tether) keep(ctx context.Context) {
 // choose returns the node to connect to, or "" if no node can be reached now.
 func (t *Tether) choose() string {
 	nodes := t.conns.relays()
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, node := range nodes {
@@ -80,10 +83,12 @@ func (t *Tether) serve(ctx context.Context, node string) bool {
 		return false
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
+
 	c := newCarrier(conn, &t.lost)
 	t.set(node, c)
 	err = c.run(in, func(_ [8]byte, packet []byte) { t.conns.Pool.TakeRelayed(packet) })
 	t.set(node, nil)
+
 	if t.conns.Context.Err() == nil {
 		t.conns.Logger.Printf("[DEBUG] reach: the connection to a relay has ended: node=%s err=%q", node, err)
 	}
@@ -94,6 +99,7 @@ func (t *Tether) serve(ctx context.Context, node string) bool {
 func (t *Tether) set(node string, c *carrier) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	t.relays[node] = c
 	t.tried.Put(node, struct{}{})
 	if c == nil {
