@@ -51,19 +51,31 @@ type chains struct {
 func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left int64) (peers []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.byHash, func(_ string, rs []*receiver) bool { return !slices.ContainsFunc(rs, (*receiver).active) })
+
+	maps.DeleteFunc(c.byHash, func(_ string, rs []*receiver) bool {
+		return !slices.ContainsFunc(rs, (*receiver).active)
+	})
+
+	// A node that was silent goes to the end of the chain.
 	chain := slices.DeleteFunc(c.byHash[hash], func(r *receiver) bool { return r.node == m.ID && !r.active() })
 	i := slices.IndexFunc(chain, func(r *receiver) bool { return r.node == m.ID })
 	if i < 0 {
-		i, chain = len(chain), append(chain, &receiver{node: m.ID, size: left, began: time.Now()})
+		i = len(chain)
+		chain = append(chain, &receiver{node: m.ID, size: left, began: time.Now()})
 	}
 	c.byHash[hash] = chain
-	if chain[i].left, chain[i].seen = left, time.Now(); !m.Closed && !m.Relayed {
+
+	chain[i].left = left
+	chain[i].seen = time.Now()
+	if !m.Closed && !m.Relayed {
 		chain[i].addr = from
 	}
+
+	// The sources are the latest predecessors in the same subnet, then those at the same site.
 	for _, network := range networksOf(from) {
 		for _, r := range slices.Backward(chain[:i]) {
-			if len(peers) < maxPeers && r.active() && network.Contains(r.addr) && !slices.Contains(peers, r.node) {
+			isSource := r.active() && network.Contains(r.addr)
+			if isSource && len(peers) < maxPeers && !slices.Contains(peers, r.node) {
 				peers = append(peers, r.node)
 			}
 		}
@@ -76,6 +88,7 @@ func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left i
 func (s *Store) Progress(c *tasks.Content) string {
 	s.chains.mu.Lock()
 	defer s.chains.mu.Unlock()
+
 	var done, active int
 	var left, speed float64
 	for _, r := range s.chains.byHash[c.Blob] {
@@ -83,13 +96,18 @@ func (s *Store) Progress(c *tasks.Content) string {
 			done++
 		} else if r.active() {
 			active++
-			left, speed = max(left, float64(r.left)), max(speed, float64(r.size-r.left)/max(r.seen.Sub(r.began).Seconds(), 1))
+			seconds := max(r.seen.Sub(r.began).Seconds(), 1)
+			left = max(left, float64(r.left))
+			speed = max(speed, float64(r.size-r.left)/seconds)
 		}
 	}
+
 	if speed == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d of %d hosts done, %.1f MB/s, %v left", done, done+active, speed/1e6, time.Duration(left/speed+1)*time.Second)
+
+	remaining := time.Duration(left/speed+1) * time.Second
+	return fmt.Sprintf("%d of %d hosts done, %.1f MB/s, %v left", done, done+active, speed/1e6, remaining)
 }
 
 // networksOf returns the usual prefixes of the subnet and of the site that have an address.
@@ -105,6 +123,7 @@ func networksOf(a netip.Addr) []netip.Prefix {
 func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string) {
 	m, known := s.Sender(r)
 	left, err := strconv.ParseUint(r.URL.Query().Get("left"), 10, 63)
+
 	switch {
 	case !known || !tasks.IsHash(hash) || !s.Blobs.Has(hash):
 		http.Error(w, "no such blob or member", http.StatusNotFound)
@@ -112,7 +131,8 @@ func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string)
 		http.Error(w, "want left=BYTES", http.StatusBadRequest)
 	default:
 		from, _ := netip.ParseAddrPort(r.RemoteAddr) // an invalid address is in no network
-		io.WriteString(w, strings.Join(s.chains.note(hash, &m, from.Addr().Unmap().WithZone(""), int64(left)), "\n"))
+		peers := s.chains.note(hash, &m, from.Addr().Unmap().WithZone(""), int64(left))
+		io.WriteString(w, strings.Join(peers, "\n"))
 	}
 }
 
@@ -121,11 +141,14 @@ func (s *Store) reporter(node, hash string) blob.Report {
 	return func(ctx context.Context, left int64) (peers []string) {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 		defer cancel()
-		res, err := s.Request(ctx, s.Client, http.MethodPost, node, fmt.Sprintf("%s%s%s?left=%d", Path, hash, receiversPath, left))
+
+		path := fmt.Sprintf("%s%s%s?left=%d", Path, hash, receiversPath, left)
+		res, err := s.Request(ctx, s.Client, http.MethodPost, node, path)
 		if err != nil {
 			return nil
 		}
 		defer res.Body.Close()
+
 		ids, _ := io.ReadAll(io.LimitReader(res.Body, 256))
 		for id := range strings.FieldsSeq(string(ids)) {
 			peers = append(peers, "http://"+url.PathEscape(id)+Path+hash)

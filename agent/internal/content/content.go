@@ -7,6 +7,8 @@
 //
 // Workers that download the same input form a chain: each gets it from the one that began before it.
 // They report to the master's node, which has their order and knows their progress.
+// A worker reports once a second, and the first answer names its sources. It passes on each chunk that
+// matches the mark of the master's node.
 package content
 
 import (
@@ -51,10 +53,15 @@ type Store struct {
 
 // Open opens the stores of a state directory, except Blobs if that is set.
 func (s *Store) Open(stateDir string, cacheBytes int64) (err error) {
-	s.borrowed, s.chains.byHash = s.Blobs != nil, map[string][]*receiver{}
-	if s.Streams, err = stream.Open(filepath.Join(stateDir, "streams")); err == nil && !s.borrowed {
-		s.Blobs, err = blob.Open(filepath.Join(stateDir, "blobs"), cacheBytes)
+	s.borrowed = s.Blobs != nil
+	s.chains.byHash = map[string][]*receiver{}
+
+	s.Streams, err = stream.Open(filepath.Join(stateDir, "streams"))
+	if err != nil || s.borrowed {
+		return err
 	}
+
+	s.Blobs, err = blob.Open(filepath.Join(stateDir, "blobs"), cacheBytes)
 	return err
 }
 
@@ -75,6 +82,7 @@ func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content) (io.Re
 	if c.Size == tasks.StreamSize {
 		return s.openStream(ctx, node, c.Blob)
 	}
+
 	client, url := s.at(node, c)
 	f, err := s.Blobs.Fetch(ctx, client, url, c.Blob, c.Size, s.reporter(node, c.Blob))
 	if err != nil {
@@ -97,6 +105,7 @@ func (s *Store) openStream(ctx context.Context, node, name string) (io.ReadClose
 	if node == s.Node {
 		return s.Streams.Open(ctx, name)
 	}
+
 	res, err := s.Request(ctx, s.Client, http.MethodGet, node, Path+name)
 	if err != nil {
 		return nil, err
@@ -115,6 +124,7 @@ func (s *Store) Keep(path string, inline int64) (tasks.Content, error) {
 	if int64(len(b)) <= inline {
 		return tasks.Content{Inline: b}, nil
 	}
+
 	name, size, err := s.Blobs.Stage(path)
 	return tasks.Content{Blob: name, Size: size}, err
 }
@@ -130,6 +140,7 @@ func (s *Store) Value(c *tasks.Content) ([]byte, error) {
 	if c.Size > tasks.MaxLargeValueBytes {
 		return nil, fmt.Errorf("the result takes %d bytes, at most %d", c.Size, tasks.MaxLargeValueBytes)
 	}
+
 	f, _, err := s.Blobs.Get(c.Blob)
 	if err != nil {
 		return nil, fmt.Errorf("the result is no longer stored: %w", err)
@@ -141,10 +152,13 @@ func (s *Store) Value(c *tasks.Content) ([]byte, error) {
 // Receive fetches an output file from the worker, holds it, and sets its hash.
 func (s *Store) Receive(ctx context.Context, node string, c *tasks.Content) error {
 	hash, size, err := s.receive(ctx, node, c)
-	if err == nil {
-		c.Blob, c.Size = hash, size
+	if err != nil {
+		return err
 	}
-	return err
+
+	c.Blob = hash
+	c.Size = size
+	return nil
 }
 
 func (s *Store) receive(ctx context.Context, node string, c *tasks.Content) (hash string, size int64, err error) {
@@ -156,6 +170,7 @@ func (s *Store) receive(ctx context.Context, node string, c *tasks.Content) (has
 		defer f.Close()
 		return s.Blobs.Take(ctx, f, MaxBytes)
 	}
+
 	client, url := s.at(node, c)
 	hash, err = s.Blobs.Receive(ctx, client, url, c.Size)
 	return hash, c.Size, err
@@ -197,16 +212,19 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.serveReport(w, r, hash)
 		return
 	}
+
 	if r.Method != http.MethodGet || !s.Streams.Has(name) {
 		s.Blobs.ServeHTTP(w, r)
 		return
 	}
+
 	in, err := s.Streams.Open(r.Context(), name)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusNotFound)
 		return
 	}
 	defer in.Close()
+
 	w.Header().Set("Content-Type", "application/octet-stream")
 	Copy(w, in)
 }
@@ -216,14 +234,21 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func Copy(w http.ResponseWriter, from io.Reader) {
 	rc := http.NewResponseController(w)
 	rc.SetWriteDeadline(time.Time{}) // no deadline: a stream takes as long as its tasks
-	b, n := make([]byte, 64<<10), 0
+
+	b := make([]byte, 64<<10)
+	n := 0
 	for {
 		// The first iteration sends the head. An error means that the client is gone.
-		if _, err := w.Write(b[:n]); err != nil || rc.Flush() != nil {
+		if _, err := w.Write(b[:n]); err != nil {
 			return
 		}
+		if err := rc.Flush(); err != nil {
+			return
+		}
+
 		var err error
-		switch n, err = from.Read(b); {
+		n, err = from.Read(b)
+		switch {
 		case n > 0: // the next Read returns the error again
 		case err == io.EOF:
 			return
