@@ -26,7 +26,10 @@ func gauge(name string, value uint64, help string) counter {
 // group returns the counters of one metric with a label.
 func group[K comparable](name, label string, counts map[K]uint64, help string) (list []counter) {
 	for k, n := range counts {
-		list = append(list, counter{name: name, kind: prometheus.CounterValue, value: n, help: help, label: label, word: fmt.Sprint(k)})
+		c := count(name, n, help)
+		c.label = label
+		c.word = fmt.Sprint(k)
+		list = append(list, c)
 	}
 	return list
 }
@@ -44,7 +47,11 @@ func (p *Parts) Counters() map[string]uint64 {
 }
 
 func (p *Parts) counters() []counter {
-	o, g, h, b := p.Conns.Port.Stats(), p.Conns.Pool.Stats(), p.Hub.Stats(), p.Bus.Stats()
+	o := p.Conns.Port.Stats()
+	g := p.Conns.Pool.Stats()
+	h := p.Hub.Stats()
+	b := p.Bus.Stats()
+
 	list := []counter{
 		gauge("links", uint64(h.Links), "Links that are up, that of this node to itself included."),
 		count("links_accepted", h.Accepted, "Links that other nodes opened."),
@@ -72,14 +79,17 @@ func (p *Parts) counters() []counter {
 		count("port_packets_dropped", o.PacketsDropped, "Packets dropped because they arrived faster than the agent read them."),
 		count("port_accept_errors", o.AcceptErrors, "Connections that could not be accepted."),
 	}
+
 	list = append(list, taskCounters(p.Master.Stats())...)
 	list = append(list, group("port_connections", "kind", o.Sorted, "Connections to the node's port, by protocol.")...)
 	list = append(list, group("port_refused", "reason", o.Refused, "Connections to the node's port that were refused.")...)
 	list = append(list, group("port_packets_refused", "reason", o.PacketsRefused, "Packets to the node's port that were refused.")...)
 	list = append(list, group("gossip_refused", "reason", withAllGossipReasons(g.Refused), "Gossip that was refused or dropped.")...)
+
 	if p.Socket != nil {
 		list = append(list, count("api_refused_peers", p.Socket.Refused(), "Connections to the API's socket from users that may not use it."))
 	}
+
 	if p.Conns.Relay != nil {
 		s := p.Conns.Relay.Stats()
 		list = append(list,
@@ -91,6 +101,7 @@ func (p *Parts) counters() []counter {
 			count("relay_packets_dropped", s.Dropped, "Packets of gossip that this relay has dropped."),
 		)
 	}
+
 	if hooks := p.Hooks.Hooks(); hooks != nil {
 		s := hooks.Stats()
 		list = append(list,
@@ -102,14 +113,16 @@ func (p *Parts) counters() []counter {
 			count("hook_output_dropped_bytes", s.Dropped, "Bytes of output of hooks that were dropped."),
 		)
 	}
+
 	if p.Beacon != nil {
 		s := p.Beacon.Stats()
+		refused := s.OffLink + s.Malformed + s.Version + s.Foreign + s.Unsigned + s.Conflicts + s.NoAddress + s.Replayed + s.Limited
 		list = append(list,
 			count("beacon_sent", s.Sent, "Multicast announcements sent."),
 			count("beacon_received", s.Received, "Multicast announcements received."),
 			count("beacon_strangers", s.Strangers, "Multicast announcements of nodes that were not in the pool."),
 			count("beacon_send_errors", s.SendErrors, "Multicast announcements that could not be sent."),
-			count("beacon_refused", s.OffLink+s.Malformed+s.Version+s.Foreign+s.Unsigned+s.Conflicts+s.NoAddress+s.Replayed+s.Limited, "Multicast announcements that were refused."),
+			count("beacon_refused", refused, "Multicast announcements that were refused."),
 		)
 	}
 	return list

@@ -101,11 +101,12 @@ func (p collector) Collect(out chan<- prometheus.Metric) {
 	if all := p.recentKeepers(); all != nil && len(all.Keepers) > 0 {
 		p.sendKeepers(s, all)
 	}
-	h, b := p.Hub.Stats(), p.Blobs.Stats()
-	for way, n := range map[string][2]uint64{"in": {h.BytesIn, h.FramesIn}, "out": {h.BytesOut, h.FramesOut}} {
-		s.counter("link_bytes", "Bytes on links to other nodes.", float64(n[0]), labels{"direction": way})
-		s.counter("link_frames", "Frames on links to other nodes.", float64(n[1]), labels{"direction": way})
-	}
+
+	links := p.Hub.Stats()
+	s.linkTraffic("in", links.BytesIn, links.FramesIn)
+	s.linkTraffic("out", links.BytesOut, links.FramesOut)
+
+	b := p.Blobs.Stats()
 	s.gauge("store_contents", "Contents in the store: inputs and outputs of tasks, and the cache.", float64(b.Blobs), nil)
 	s.gauge("store_contents_in_use", "Contents in the store that tasks need.", float64(b.Held), nil)
 	s.gauge("store_bytes", "Bytes of the contents in the store.", float64(b.Bytes), nil)
@@ -128,6 +129,13 @@ func (s sender) describe(name, help string, l labels) *prometheus.Desc {
 	maps.Copy(all, s.common)
 	maps.Copy(all, l)
 	return prometheus.NewDesc("scagent_"+name, help, nil, all)
+}
+
+// linkTraffic sends the traffic of all links in one direction.
+func (s sender) linkTraffic(direction string, bytes, frames uint64) {
+	l := labels{"direction": direction}
+	s.counter("link_bytes", "Bytes on links to other nodes.", float64(bytes), l)
+	s.counter("link_frames", "Frames on links to other nodes.", float64(frames), l)
 }
 
 // counters sends the counters that are metrics.
@@ -171,20 +179,24 @@ func (s sender) times(name, help string, h *histogram.Times, l labels) {
 
 func (p *Parts) sendPool(s sender) {
 	s.gauge("build_info", "The version of the agent and its cluster; the value is always 1.", 1, labels{"version": p.Version, "cluster": p.Cluster})
+
 	g := p.Conns.Pool.Stats()
 	for _, status := range []membership.Status{membership.Alive, membership.Suspect, membership.Failed, membership.Left} {
 		s.gauge("members", "Members of the pool that this node knows, itself included.", float64(g.Members[status]), labels{"status": string(status)})
 	}
 	s.gauge("gossip_health_score", "Trouble of this node's own gossip: 0 is healthy, and from 3 on it may wrongly count others as failed.", float64(g.HealthScore), nil)
 	s.gauge("gossip_streams", "Streams of gossip that other members have open.", float64(g.Streams), nil)
+
 	if p.PKI != nil {
 		end, _ := p.PKI.Ends()
 		s.gauge("certificate_end_timestamp_seconds", "When this node's certificate ends, with -tls-cert.", float64(end.Unix()), nil)
 	}
+
 	slots, busy := 0, 0
 	for m := range p.Conns.Pool.Present() {
 		if m.Has(membership.RoleWorker) && m.Available {
-			slots, busy = slots+m.Slots, busy+m.Busy
+			slots += m.Slots
+			busy += m.Busy
 		}
 	}
 	s.gauge("pool_slots", "Slots of all available workers that are present in the pool.", float64(slots), nil)
@@ -201,6 +213,7 @@ func (p *Parts) recentKeepers() *api.Keepers {
 		p.lastKeepers.Store(&k)
 		return nil, nil
 	})
+
 	select {
 	case <-answered:
 	case <-time.After(keepersPatience):
@@ -220,6 +233,7 @@ func (p *Parts) sendKeepers(s sender, all *api.Keepers) {
 			s.gauge("keeper_free_bytes", "Free space on the disk of this keeper.", float64(k.FreeBytes), nil)
 		}
 	}
+
 	if all.Majority {
 		majority = 1
 	}
@@ -231,16 +245,19 @@ func (p *Parts) sendKeepers(s sender, all *api.Keepers) {
 func (p *Parts) isKeeper() bool { return p.Conns.Pool.Self().Traits.Has(membership.Keeper) }
 
 func (p *Parts) sendWorker(s sender) {
-	l, n := p.Worker.Load(), p.Worker.Stats()
+	l := p.Worker.Load()
+	n := p.Worker.Stats()
 	available := 0.0
 	if p.Conns.Pool.Self().Available {
 		available = 1
 	}
+
 	s.gauge("slots", "Attempts that this worker runs at once.", float64(l.Slots), nil)
 	s.gauge("slots_busy", "Slots of this worker that are in use.", float64(l.Busy), nil)
 	s.gauge("available", "1 if this worker accepts new tasks, otherwise 0.", available, nil)
 	s.gauge("worker_queue_length", "Attempts that wait for a slot on this worker.", float64(l.Queued), nil)
 	s.counter("task_output_bytes", "Bytes that ended attempts on this worker wrote to standard output and standard error.", float64(n.OutputBytes), nil)
+
 	for code, n := range withAllRejections(n.Rejected) {
 		s.counter("worker_attempts_rejected", "Attempts that this worker rejected.", float64(n), labels{"reason": reasonOf(code)})
 	}
@@ -283,6 +300,7 @@ func NewServer(metrics http.Handler) *http.Server {
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("there is no %s %.200q here; want GET %s", r.Method, r.URL.Path, Path), http.StatusNotFound)
 	})
+
 	s := api.NewServer(mux)
 	s.WriteTimeout = writeTimeout
 	return s
@@ -291,9 +309,11 @@ func NewServer(metrics http.Handler) *http.Server {
 // Listen listens at ADDR:PORT, or at all addresses of this host if ADDR is empty.
 func Listen(ctx context.Context, addr string) (net.Listener, error) {
 	_, port, err := net.SplitHostPort(addr)
-	if _, perr := strconv.ParseUint(port, 10, 16); err != nil || perr != nil {
+	_, portErr := strconv.ParseUint(port, 10, 16)
+	if err != nil || portErr != nil {
 		return nil, fmt.Errorf("-metrics is %.100q; want ADDR:PORT, such as 127.0.0.1:9464, or :9464 for all addresses", addr)
 	}
+
 	l, err := api.Listen(ctx, "tcp", addr, maxConns)
 	if err != nil {
 		return nil, fmt.Errorf("-metrics: %w", err)
