@@ -44,6 +44,7 @@ func NodeID(pub crypto.PublicKey) (string, error) {
 		}
 		b = der
 	}
+
 	sum := sha256.Sum256(b)
 	return Base32.EncodeToString(sum[:])[:26], nil
 }
@@ -60,6 +61,12 @@ type authority struct {
 	cert *x509.Certificate // only the fields for checks and for issuing; see Root for a whole certificate
 }
 
+// Indexes in the result of makeAuthorities.
+const (
+	masterAuthority = iota
+	workerAuthority
+)
+
 // makeAuthorities returns the authorities of a secret: that for masters, then that for workers.
 func (s *Secret) makeAuthorities() [2]authority {
 	of := func(role string, pub ed25519.PublicKey) authority {
@@ -68,23 +75,34 @@ func (s *Secret) makeAuthorities() [2]authority {
 		if err != nil {
 			panic(err) // only for text that is not ASCII
 		}
+
 		key := sha256.Sum256(pub) // as x509.CreateCertificate makes the id of a root that has none
 		return authority{role, &x509.Certificate{
-			Raw:     append([]byte(role), pub...), // certificate pools compare this field
-			Version: 3, Subject: subject, RawSubject: raw,
-			PublicKey: pub, PublicKeyAlgorithm: x509.Ed25519, SubjectKeyId: key[:20],
-			BasicConstraintsValid: true, IsCA: true, KeyUsage: x509.KeyUsageCertSign,
+			Raw:                   append([]byte(role), pub...), // certificate pools compare this field
+			Version:               3,
+			Subject:               subject,
+			RawSubject:            raw,
+			PublicKey:             pub,
+			PublicKeyAlgorithm:    x509.Ed25519,
+			SubjectKeyId:          key[:20],
+			BasicConstraintsValid: true,
+			IsCA:                  true,
+			KeyUsage:              x509.KeyUsageCertSign,
 		}}
 	}
-	return [2]authority{of(roleMaster, s.masterPub), of(roleWorker, s.workerKey.Public().(ed25519.PublicKey))}
+
+	return [2]authority{
+		masterAuthority: of(roleMaster, s.masterPub),
+		workerAuthority: of(roleWorker, s.workerKey.Public().(ed25519.PublicKey)),
+	}
 }
 
 // issuer returns the authority that certifies nodes with the secret, and its key.
 func (s *Secret) issuer() (authority, ed25519.PrivateKey) {
 	if s.Full() {
-		return s.authorities()[0], s.masterKey
+		return s.authorities()[masterAuthority], s.masterKey
 	}
-	return s.authorities()[1], s.workerKey
+	return s.authorities()[workerAuthority], s.workerKey
 }
 
 // Root returns the root certificate in DER, which is the same at each call. Other programs, such as
@@ -93,9 +111,12 @@ func (s *Secret) Root() ([]byte, error) {
 	if !s.Full() {
 		return nil, errors.New("a worker token cannot make the root certificate; take it from where the whole secret is")
 	}
+
 	a, key := s.issuer()
 	t := *a.cert
-	t.SerialNumber, t.NotBefore, t.NotAfter = big.NewInt(1), notBefore, notAfter
+	t.SerialNumber = big.NewInt(1)
+	t.NotBefore = notBefore
+	t.NotAfter = notAfter
 	return x509.CreateCertificate(rand.Reader, &t, &t, s.masterPub, key)
 }
 
@@ -105,16 +126,19 @@ func (s *Secret) certificate(key ed25519.PrivateKey, hosts []string) (*tls.Certi
 	pub := key.Public().(ed25519.PublicKey)
 	node, _ := NodeID(pub) // never fails for Ed25519
 	a, issuer := s.issuer()
+
 	serial := sha256.Sum256(append(pub, s.cluster[:]...))
 	t := &x509.Certificate{
-		SerialNumber: new(big.Int).SetBytes(serial[:16]),
-		Subject:      pkix.Name{CommonName: "scagent node " + node},
-		NotBefore:    notBefore, NotAfter: notAfter,
+		SerialNumber:          new(big.Int).SetBytes(serial[:16]),
+		Subject:               pkix.Name{CommonName: "scagent node " + node},
+		NotBefore:             notBefore,
+		NotAfter:              notAfter,
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
 		BasicConstraintsValid: true,
 		URIs:                  []*url.URL{nodeURI(s.Cluster(), a.role, node)},
 	}
+
 	for _, h := range hosts {
 		if a, err := netip.ParseAddr(h); err == nil {
 			t.IPAddresses = append(t.IPAddresses, net.IP(a.AsSlice()))
@@ -122,6 +146,7 @@ func (s *Secret) certificate(key ed25519.PrivateKey, hosts []string) (*tls.Certi
 			t.DNSNames = append(t.DNSNames, h)
 		}
 	}
+
 	der, err := x509.CreateCertificate(rand.Reader, t, a.cert, pub, issuer)
 	if err != nil {
 		return nil, fmt.Errorf("issue the node's certificate: %w", err)
@@ -147,10 +172,12 @@ func (s *Secret) verify(leaf *x509.Certificate) (Peer, error) {
 	if err != nil {
 		return Peer{}, err
 	}
+
 	for _, a := range s.authorities() {
 		if leaf.CheckSignatureFrom(a.cert) != nil {
 			continue
 		}
+
 		want := nodeURI(s.Cluster(), a.role, node).String()
 		if len(leaf.URIs) != 1 || leaf.URIs[0].String() != want || leaf.IsCA {
 			return Peer{}, errors.New("its certificate does not name the node that it is for")

@@ -54,6 +54,7 @@ func (c Chain) Rotate(now time.Time, grace time.Duration) (Chain, error) {
 	if !c.Current().Full() {
 		return nil, errors.New("this is a worker token; rotate where the whole secret is")
 	}
+
 	next := Chain{{Secret: New()}, {Secret: c[0].Secret, Until: now.Add(grace)}}
 	for _, e := range c[1:] {
 		if grace == 0 && e.Until.After(now) {
@@ -79,12 +80,16 @@ func (c Chain) Merge(d Chain) Chain {
 	if common < 0 {
 		return c
 	}
+
 	newer, older := c, d
 	same := c.Current().cluster == d.Current().cluster
 	follows := c.Has(d.Current()) || d.Has(c.Current())
-	if d.Has(c.Current()) && !same || !follows && bytes.Compare(d.Current().cluster[:], c.Current().cluster[:]) < 0 {
+	replacedByD := d.Has(c.Current()) && !same
+	losesTie := !follows && bytes.Compare(d.Current().cluster[:], c.Current().cluster[:]) < 0
+	if replacedByD || losesTie {
 		newer, older = d, c
 	}
+
 	merged := slices.Clone(newer)
 	for _, e := range older {
 		i := merged.index(e.Secret)
@@ -95,12 +100,14 @@ func (c Chain) Merge(d Chain) Chain {
 			merged[i].Until = e.Until
 		}
 	}
+
 	end := merged[merged.index(c[common].Secret)].Until
 	for i := range merged[1:] {
 		if e := &merged[1+i]; e.Until.IsZero() { // the losing one of two new secrets
 			e.Until = end
 		}
 	}
+
 	slices.SortStableFunc(merged[1:], func(a, b Entry) int { return b.Until.Compare(a.Until) })
 	return merged[:min(len(merged), maxLines)]
 }
@@ -146,6 +153,7 @@ func ParseChain(b []byte) (Chain, error) {
 	if len(b) > maxFileBytes {
 		return nil, fmt.Errorf("this is no secret: %d bytes, want at most %d", len(b), maxFileBytes)
 	}
+
 	var c Chain
 	n := 0
 	for line := range strings.Lines(string(b)) {
@@ -154,11 +162,13 @@ func ParseChain(b []byte) (Chain, error) {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
+
 		text, until, replaced := strings.Cut(line, " until ")
 		s, err := Parse(text)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", n, err)
 		}
+
 		e := Entry{Secret: s}
 		switch {
 		case replaced && len(c) == 0:
@@ -170,11 +180,13 @@ func ParseChain(b []byte) (Chain, error) {
 		case len(c) > 0:
 			return nil, fmt.Errorf("line %d: a second secret needs the time until which it is accepted, as in: sck1-… until 2026-11-25T09:00:00Z", n)
 		}
+
 		if len(c) == maxLines {
 			return nil, fmt.Errorf("line %d: more than %d secrets", n, maxLines)
 		}
 		c = append(c, e)
 	}
+
 	if len(c) == 0 {
 		_, err := Parse("")
 		return nil, err
@@ -199,6 +211,7 @@ func load(path string) (Chain, error) {
 	if err := checkAccess(path, fi); err != nil {
 		return nil, err
 	}
+
 	if b, err = text.Decode(b); err != nil {
 		return nil, fmt.Errorf("this is no secret: %w", err)
 	}
@@ -209,7 +222,9 @@ func load(path string) (Chain, error) {
 // another user. On systems without owners, the access lists of the directory protect the file.
 func checkAccess(path string, fi fs.FileInfo) error {
 	uid, gid, ok := home.FileOwner(fi)
-	self, perm := os.Geteuid(), fi.Mode().Perm()
+	self := os.Geteuid()
+	perm := fi.Mode().Perm()
+
 	switch {
 	case !ok:
 		return nil
@@ -247,8 +262,11 @@ func Find(flag string, getenv func(string) string) string {
 	if path := cmp.Or(flag, getenv("SCAGENT_SECRET_FILE")); path != "" {
 		return path
 	}
+
 	path := DefaultPath(getenv)
-	if _, err := os.Lstat(path); path == "" || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+	_, err := os.Lstat(path)
+	missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+	if path == "" || missing {
 		return ""
 	}
 	return path
@@ -261,6 +279,7 @@ func DefaultPath(getenv func(string) string) string {
 	if os.Geteuid() == 0 {
 		return "/etc/scagent/secret"
 	}
+
 	base := getenv("XDG_CONFIG_HOME")
 	if base == "" && getenv("HOME") != "" {
 		base = filepath.Join(getenv("HOME"), ".config")

@@ -1,5 +1,6 @@
 // Package secret implements the secret of a cluster and everything derived from it: the keys of
 // gossip and beacons, the certificates of nodes, and the signatures of HTTP requests.
+// It is no part of the stable API.
 //
 // # Texts
 //
@@ -42,8 +43,8 @@
 // A Keyring has the current secret and the replaced ones that are still accepted. In TLS, each side
 // shows a certificate that the other can verify. The server name that a client sends contains the
 // cluster ids of its secrets, and the server sends the names of its authorities. Gossip is
-// encrypted with the old key for ten seconds, in which all members learn the new one. Chain.Merge resolves the conflict when two hosts
-// replace the secret at the same time.
+// encrypted with the old key for ten seconds, in which all members learn the new one. Chain.Merge
+// resolves the conflict when two hosts replace the secret at the same time.
 //
 // While the old secret is accepted, its holders can fetch the new one. Nodes that were off during
 // the change do so. To lock somebody out, replace the secret without this grace period.

@@ -61,6 +61,7 @@ func NewKeyring(c Config) (*Keyring, error) {
 	if len(c.Chain) == 0 {
 		return nil, errors.New("the keyring has no secret")
 	}
+
 	k := &Keyring{key: c.Key, pki: c.PKI, hosts: c.Hosts, now: time.Now, leader: c.Leader}
 	if k.pki != nil {
 		k.node = k.pki.own.Load().node
@@ -83,6 +84,7 @@ func (k *Keyring) setState(st *state, old *Secret) error {
 		if i > 0 && e.expired(now) {
 			continue
 		}
+
 		if k.pki == nil {
 			cert, err := e.Secret.certificate(k.key, nil)
 			if err != nil {
@@ -90,10 +92,13 @@ func (k *Keyring) setState(st *state, old *Secret) error {
 			}
 			st.certs = append(st.certs, cert)
 		}
+
 		st.chain = append(st.chain, e)
 		st.gossip = append(st.gossip, seal.Key{Tag: e.Secret.tag, Secret: e.Secret.gossip})
 		st.beacon = append(st.beacon, e.Secret.discovery[:])
 	}
+
+	// The keys that encrypt move to the front.
 	i := 0
 	if now.Before(st.until) {
 		i = max(0, st.chain.index(old))
@@ -101,6 +106,7 @@ func (k *Keyring) setState(st *state, old *Secret) error {
 	st.seal = st.chain[i].Secret
 	st.gossip[0], st.gossip[i] = st.gossip[i], st.gossip[0]
 	st.beacon[0], st.beacon[i] = st.beacon[i], st.beacon[0]
+
 	k.state.Store(st)
 	return nil
 }
@@ -125,8 +131,10 @@ func (k *Keyring) current() *state {
 	if sealed && !slices.ContainsFunc(st.chain, func(e Entry) bool { return e.expired(now) }) {
 		return st
 	}
+
 	k.mu.Lock()
 	defer k.mu.Unlock()
+
 	st = k.state.Load()
 	if err := k.set(st.all, st.seal, st.until); err != nil {
 		return st // does not happen: these certificates were issued before
@@ -175,6 +183,7 @@ func (k *Keyring) Reload(c Chain) (bool, error) { return k.change(c, Chain.Reloa
 func (k *Keyring) change(c Chain, merge func(_, c Chain) Chain) (bool, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+
 	st := k.state.Load()
 	if len(c) == 0 {
 		return false, nil
@@ -182,11 +191,13 @@ func (k *Keyring) change(c Chain, merge func(_, c Chain) Chain) (bool, error) {
 	if !st.all.Current().Full() {
 		c = c.Tokens()
 	}
+
 	merged := merge(st.all, c)
+	isToken := func(e Entry) bool { return !e.Secret.Full() }
 	switch {
 	case merged.Equal(st.all):
 		return false, nil
-	case st.all.Current().Full() && slices.ContainsFunc(merged, func(e Entry) bool { return !e.Secret.Full() }):
+	case st.all.Current().Full() && slices.ContainsFunc(merged, isToken):
 		return false, errors.New("the new secret is a worker token, the current one is not")
 	}
 	return true, k.set(merged, st.seal, k.now().Add(learnTime))

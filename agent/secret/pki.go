@@ -42,6 +42,7 @@ func LoadPKI(ca, cert, key string) (*PKI, error) {
 	if ca == "" || cert == "" || key == "" {
 		return nil, errors.New("-tls-ca, -tls-cert and -tls-key belong together; give all three or none")
 	}
+
 	p := &PKI{files: [3]string{ca, cert, key}}
 	c, err := p.load()
 	p.own.Store(c)
@@ -52,6 +53,7 @@ func LoadPKI(ca, cert, key string) (*PKI, error) {
 func (p *PKI) load() (*certificates, error) {
 	ca, cert, key := p.files[0], p.files[1], p.files[2]
 	c := &certificates{read: Modified(p.files[:]...), roots: x509.NewCertPool()}
+
 	pem, err := os.ReadFile(ca)
 	if err != nil {
 		return nil, fmt.Errorf("-tls-ca: %w", err)
@@ -59,6 +61,7 @@ func (p *PKI) load() (*certificates, error) {
 	if !c.roots.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("-tls-ca: %s has no certificate in PEM", ca)
 	}
+
 	st, err := os.Stat(key)
 	if err != nil {
 		return nil, fmt.Errorf("-tls-key: %w", err)
@@ -66,6 +69,7 @@ func (p *PKI) load() (*certificates, error) {
 	if err := checkAccess(key, st); err != nil {
 		return nil, fmt.Errorf("-tls-key: %s: %w", key, err)
 	}
+
 	if c.cert, err = tls.LoadX509KeyPair(cert, key); err != nil {
 		return nil, fmt.Errorf("-tls-cert, -tls-key: %w", err)
 	}
@@ -74,6 +78,7 @@ func (p *PKI) load() (*certificates, error) {
 			c.chain = append(c.chain, x)
 		}
 	}
+
 	peer, err := c.verify(c.chain, time.Now())
 	if err != nil {
 		return nil, fmt.Errorf("-tls-cert: %s is not valid under -tls-ca: %w", cert, err)
@@ -99,6 +104,7 @@ func (p *PKI) Reload() (bool, error) {
 	if Modified(p.files[:]...) == p.own.Load().read {
 		return false, nil
 	}
+
 	c, err := p.load()
 	switch {
 	case err != nil:
@@ -106,6 +112,7 @@ func (p *PKI) Reload() (bool, error) {
 	case c.node != p.own.Load().node:
 		return false, fmt.Errorf("-tls-cert: %s has another key, and thus another node id; restart the agent to use it", p.files[1])
 	}
+
 	p.own.Store(c)
 	return true, nil
 }
@@ -115,7 +122,9 @@ func (p *PKI) Reload() (bool, error) {
 func (p *PKI) Ends() (end, warn time.Time) {
 	for _, c := range p.own.Load().chain {
 		if end.IsZero() || c.NotAfter.Before(end) {
-			end, warn = c.NotAfter, c.NotAfter.Add(-min(c.NotAfter.Sub(c.NotBefore)/5, 7*24*time.Hour))
+			notice := min(c.NotAfter.Sub(c.NotBefore)/5, 7*24*time.Hour)
+			end = c.NotAfter
+			warn = end.Add(-notice)
 		}
 	}
 	return end, warn
@@ -123,13 +132,22 @@ func (p *PKI) Ends() (end, warn time.Time) {
 
 // verify checks a chain of certificates, its leaf first, as of a time.
 func (p *certificates) verify(chain []*x509.Certificate, at time.Time) (Peer, error) {
-	leaf, between := chain[0], x509.NewCertPool()
+	leaf := chain[0]
+	between := x509.NewCertPool()
 	for _, c := range chain[1:] {
 		between.AddCert(c)
 	}
+
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth} {
-		_, err := leaf.Verify(x509.VerifyOptions{Roots: p.roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{use}, CurrentTime: at})
-		if expired := (x509.CertificateInvalidError{}); errors.As(err, &expired) && expired.Reason == x509.Expired {
+		_, err := leaf.Verify(x509.VerifyOptions{
+			Roots:         p.roots,
+			Intermediates: between,
+			KeyUsages:     []x509.ExtKeyUsage{use},
+			CurrentTime:   at,
+		})
+
+		var expired x509.CertificateInvalidError
+		if errors.As(err, &expired) && expired.Reason == x509.Expired {
 			c := expired.Cert
 			return Peer{}, fmt.Errorf("the certificate of %s is valid from %s to %s: %w", c.Subject, c.NotBefore.Format(time.RFC3339), c.NotAfter.Format(time.RFC3339), err)
 		}
@@ -137,6 +155,7 @@ func (p *certificates) verify(chain []*x509.Certificate, at time.Time) (Peer, er
 			return Peer{}, err
 		}
 	}
+
 	node, err := NodeID(leaf.PublicKey)
 	return Peer{Node: node, Submit: !slices.Contains(leaf.Subject.OrganizationalUnit, WorkerUnit)}, err
 }

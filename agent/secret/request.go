@@ -42,7 +42,10 @@ const (
 func (s *Secret) SignRequest(method, pathQuery string, body []byte, now time.Time) string {
 	var nonce [nonceBytes]byte
 	rand.Read(nonce[:])
-	ts, n, sum := strconv.FormatInt(now.Unix(), 10), hex.EncodeToString(nonce[:]), bodySum(body)
+
+	ts := strconv.FormatInt(now.Unix(), 10)
+	n := hex.EncodeToString(nonce[:])
+	sum := bodySum(body)
 	return fmt.Sprintf("%s ts=%s,nonce=%s,body=%s,sig=%x", scheme, ts, n, sum, s.signature(method, pathQuery, ts, n, sum))
 }
 
@@ -67,9 +70,13 @@ type Nonces struct {
 func (n *Nonces) take(nonce string, now time.Time) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	if now.Sub(n.since) > 2*requestAge+time.Second { // no request is valid for longer
-		n.seen, n.old, n.since = map[string]bool{}, n.seen, now
+		n.old = n.seen
+		n.seen = map[string]bool{}
+		n.since = now
 	}
+
 	if n.seen[nonce] || n.old[nonce] || len(n.seen) >= maxNonces {
 		return false
 	}
@@ -84,6 +91,7 @@ func (k *Keyring) CheckRequest(r *http.Request, nonces *Nonces) error {
 	if !strings.EqualFold(kind, scheme) {
 		return errors.New("want a node's certificate, or a signed request: see scagent secret header")
 	}
+
 	fields := map[string]string{}
 	for _, f := range strings.Split(rest, ",") {
 		name, value, _ := strings.Cut(strings.TrimSpace(f), "=")
@@ -92,21 +100,26 @@ func (k *Keyring) CheckRequest(r *http.Request, nonces *Nonces) error {
 		}
 		fields[name] = value
 	}
-	ts, err := strconv.ParseInt(fields["ts"], 10, 64)
-	sig, err2 := hex.DecodeString(fields["sig"])
-	if nonce, err3 := hex.DecodeString(fields["nonce"]); err != nil || err2 != nil || err3 != nil || len(nonce) != nonceBytes {
+
+	ts, tsErr := strconv.ParseInt(fields["ts"], 10, 64)
+	sig, sigErr := hex.DecodeString(fields["sig"])
+	nonce, nonceErr := hex.DecodeString(fields["nonce"])
+	if tsErr != nil || sigErr != nil || nonceErr != nil || len(nonce) != nonceBytes {
 		return errHeader
 	}
+
 	now := k.now()
 	if age := now.Sub(time.Unix(ts, 0)); age > requestAge || age < -requestAge {
 		return fmt.Errorf("the request was signed %v from now, want at most %v: set the clocks, and sign again", age.Round(time.Second), requestAge)
 	}
+
 	signed := slices.ContainsFunc(k.current().chain, func(e Entry) bool {
 		return hmac.Equal(sig, e.Secret.signature(r.Method, r.URL.RequestURI(), fields["ts"], fields["nonce"], fields["body"]))
 	})
 	if !signed {
 		return errors.New("the signature is wrong; sign with this cluster's secret")
 	}
+
 	body, err := io.ReadAll(io.LimitReader(r.Body, MaxSignedBytes+1))
 	if err != nil || len(body) > MaxSignedBytes {
 		return fmt.Errorf("the body cannot be read, or has more than %d bytes", MaxSignedBytes)
@@ -115,6 +128,7 @@ func (k *Keyring) CheckRequest(r *http.Request, nonces *Nonces) error {
 	if bodySum(body) != fields["body"] {
 		return errors.New("the body is not the one that was signed; give it to scagent secret header too")
 	}
+
 	if !nonces.take(fields["nonce"], now) {
 		return errors.New("a request with this signature was already accepted, or too many were signed lately; sign each request again")
 	}

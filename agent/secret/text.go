@@ -53,6 +53,7 @@ func New() *Secret {
 func fromSeed(seed []byte) *Secret {
 	s := &Secret{seed: seed}
 	s.authorities = sync.OnceValue(s.makeAuthorities)
+
 	derive := func(to []byte, info string) {
 		key, err := hkdf.Key(sha256.New, seed, []byte("scagent/v1"), info, len(to))
 		if err != nil {
@@ -60,14 +61,17 @@ func fromSeed(seed []byte) *Secret {
 		}
 		copy(to, key)
 	}
+
 	derive(s.cluster[:], "cluster-id")
 	derive(s.gossip[:], "gossip")
 	derive(s.tag[:], "gossip-tag")
 	derive(s.discovery[:], "discovery")
+
 	var ca [ed25519.SeedSize]byte
 	derive(ca[:], "ca/master")
 	s.masterKey = ed25519.NewKeyFromSeed(ca[:])
 	s.masterPub = s.masterKey.Public().(ed25519.PublicKey)
+
 	derive(ca[:], "ca/worker")
 	s.workerKey = ed25519.NewKeyFromSeed(ca[:])
 	return s
@@ -79,7 +83,8 @@ func (s *Secret) Full() bool { return s.seed != nil }
 // Token returns the worker token of a secret. A token returns itself.
 func (s *Secret) Token() *Secret {
 	t := *s
-	t.seed, t.masterKey = nil, nil
+	t.seed = nil
+	t.masterKey = nil
 	return &t
 }
 
@@ -119,11 +124,16 @@ func Parse(text string) (*Secret, error) {
 	if text == "" {
 		return nil, errors.New("the secret is empty; make one with: scagent secret new")
 	}
-	for _, form := range []struct {
+
+	forms := []struct {
 		prefix, name string
 		bytes        int
 		secret       func([]byte) *Secret
-	}{{fullPrefix, "the secret", seedBytes, fromSeed}, {workerPrefix, "the worker token", tokenBytes, fromToken}} {
+	}{
+		{fullPrefix, "the secret", seedBytes, fromSeed},
+		{workerPrefix, "the worker token", tokenBytes, fromToken},
+	}
+	for _, form := range forms {
 		if body, ok := strings.CutPrefix(text, form.prefix); ok {
 			b, err := decode(body, form.bytes)
 			if err != nil {
@@ -138,6 +148,7 @@ func Parse(text string) (*Secret, error) {
 func fromToken(b []byte) *Secret {
 	s := &Secret{}
 	s.authorities = sync.OnceValue(s.makeAuthorities)
+
 	for _, part := range [][]byte{s.cluster[:], s.gossip[:], s.tag[:], s.discovery[:]} {
 		b = b[copy(part, b):]
 	}
@@ -163,6 +174,7 @@ func decode(text string, n int) ([]byte, error) {
 	if len(body) != want || len(sum) != checkChars {
 		return nil, fmt.Errorf("has the wrong length: %d characters after its prefix, want %d; copy it again", len(text), want+1+checkChars)
 	}
+
 	b, err := Base32.DecodeString(body)
 	if err != nil || Checksum(b)[:checkChars] != sum || Base32.EncodeToString(b) != body {
 		return nil, errors.New("has a typing error: its checksum is wrong; copy it again")

@@ -44,6 +44,7 @@ func (k *Keyring) Server(protocols ...string) *tls.Config {
 		if err != nil {
 			return nil, err
 		}
+
 		c := newConfig(protocols...)
 		c.Certificates = []tls.Certificate{*cert}
 		c.ClientCAs = k.authorities(st)
@@ -52,6 +53,7 @@ func (k *Keyring) Server(protocols ...string) *tls.Config {
 			c.ClientAuth = tls.RequestClientCert
 			c.NextProtos = []string{"http/1.1"} // the only protocol without a certificate
 		}
+
 		c.VerifyConnection = func(cs tls.ConnectionState) error {
 			if len(cs.PeerCertificates) == 0 {
 				return nil // an HTTP client
@@ -74,6 +76,7 @@ func (k *Keyring) certFor(st *state, hello *tls.ClientHelloInfo) (*tls.Certifica
 			return k.certificate(st, i), nil
 		}
 	}
+
 	hosts := k.hostsFor(hello)
 	if k.pki != nil || len(hosts) == 0 {
 		return k.certificate(st, 0), nil
@@ -90,9 +93,11 @@ func (k *Keyring) hostsFor(hello *tls.ClientHelloInfo) (hosts []string) {
 			hosts = append(hosts, at.Addr().Unmap().WithZone("").String())
 		}
 	}
+
 	for _, h := range k.hosts {
 		_, err := netip.ParseAddr(h)
-		if isAddr := err == nil; isAddr && hello.ServerName == "" || strings.EqualFold(h, hello.ServerName) {
+		isAddr := err == nil
+		if isAddr && hello.ServerName == "" || strings.EqualFold(h, hello.ServerName) {
 			hosts = append(hosts, h)
 		}
 	}
@@ -104,6 +109,7 @@ func (k *Keyring) authorities(st *state) *x509.CertPool {
 	if k.pki != nil {
 		return k.pki.own.Load().roots
 	}
+
 	p := x509.NewCertPool()
 	for _, e := range st.chain {
 		for _, a := range e.Secret.authorities() {
@@ -119,6 +125,7 @@ func (k *Keyring) Client(protocol, node string) *tls.Config {
 	st := k.current()
 	c := newConfig(protocol)
 	c.ServerName = st.chain.serverName()
+
 	c.GetClientCertificate = func(info *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		accepted := slices.IndexFunc(st.chain, func(e Entry) bool {
 			a, _ := e.Secret.issuer()
@@ -126,6 +133,7 @@ func (k *Keyring) Client(protocol, node string) *tls.Config {
 		})
 		return k.certificate(st, max(0, accepted)), nil // the server rejects any other with a reason
 	}
+
 	// The key identifies the server, not its name. Therefore VerifyConnection replaces the standard
 	// verification.
 	c.InsecureSkipVerify = true
@@ -144,6 +152,7 @@ func (k *Keyring) verify(cs tls.ConnectionState) (Peer, error) {
 	if len(cs.PeerCertificates) == 0 {
 		return Peer{}, errors.New("it has no certificate")
 	}
+
 	if k.pki != nil {
 		at := k.now()
 		for _, c := range cs.PeerCertificates {
@@ -153,6 +162,7 @@ func (k *Keyring) verify(cs tls.ConnectionState) (Peer, error) {
 		}
 		return k.pki.own.Load().verify(cs.PeerCertificates, at)
 	}
+
 	for _, e := range k.current().chain {
 		peer, err := e.Secret.verify(cs.PeerCertificates[0])
 		if !errors.Is(err, errStranger) {
