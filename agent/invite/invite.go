@@ -1,6 +1,6 @@
 // Package invite lets hosts join a secured pool by a code that a user copies. Scagent invite makes an
 // invitation on one node. The other host proves to that node that it has the key of the code, and gets the
-// secret of the pool.
+// secret of the pool. It is no part of the stable API.
 package invite
 
 import (
@@ -39,6 +39,7 @@ func (c *Code) Text() string {
 	if c.Worker {
 		rights = 1
 	}
+
 	at := strings.Join(c.Addrs, ",")
 	body := c.Node + secret.Base32.EncodeToString(append(append(c.Key[:], rights), c.Cluster...))
 	return prefix + body + secret.Checksum([]byte(body+at)) + "@" + at
@@ -57,10 +58,20 @@ func IsCode(text string) bool { return strings.HasPrefix(strings.ToLower(text), 
 func Parse(text string) (*Code, error) {
 	head, at, _ := strings.Cut(strings.ToLower(strings.TrimSpace(text)), "@")
 	body, ok := strings.CutPrefix(head, prefix)
+
+	// The body has the node id, the encoded key, rights and cluster, and the checksum.
 	end := max(len(body)-checkChars, 0)
 	rest, err := secret.Base32.DecodeString(body[min(nodeChars, end):end])
-	if !ok || err != nil || len(rest) <= keyBytes || secret.Checksum([]byte(body[:end]+at)) != body[end:] {
+	checksumMatches := secret.Checksum([]byte(body[:end]+at)) == body[end:]
+	if !ok || err != nil || len(rest) <= keyBytes || !checksumMatches {
 		return nil, errors.New("the invitation is cut off or has a typing error; copy the whole line of scagent invite again")
 	}
-	return &Code{Node: body[:nodeChars], Key: [keyBytes]byte(rest), Worker: rest[keyBytes] == 1, Cluster: string(rest[keyBytes+1:]), Addrs: strings.Split(at, ",")}, nil
+
+	return &Code{
+		Node:    body[:nodeChars],
+		Key:     [keyBytes]byte(rest),
+		Worker:  rest[keyBytes] == 1,
+		Cluster: string(rest[keyBytes+1:]),
+		Addrs:   strings.Split(at, ","),
+	}, nil
 }
