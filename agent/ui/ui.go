@@ -1,5 +1,5 @@
 // Package ui serves the web page of an agent. The page gets all data from the local API, see package
-// api.
+// api. It is no part of the stable API.
 //
 // The files are HTML, CSS and ES modules, served without a build step. They load nothing from other
 // sites. Begin to read at page/main.js.
@@ -24,7 +24,10 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect
 
 // types are the media types of the files. They do not depend on the tables of the host.
 var types = map[string]string{
-	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
+	".html": "text/html; charset=utf-8",
+	".css":  "text/css; charset=utf-8",
+	".js":   "text/javascript; charset=utf-8",
+	".svg":  "image/svg+xml",
 }
 
 // Handler serves the page at / and its files below /page/. They contain no data of the agent.
@@ -36,6 +39,7 @@ func Handler() http.Handler {
 			http.Error(w, "the page has no such file", http.StatusNotFound)
 			return
 		}
+
 		w.Header().Set("Content-Type", types[path.Ext(name)])
 		w.Header().Set("Content-Security-Policy", policy)
 		w.Write(b) // an error means that the browser is gone
