@@ -88,6 +88,7 @@ func (a *Asker) ask(ctx context.Context, at netip.AddrPort, ballast int) Answer 
 			return Answer{What: NotAllowed, Err: err}
 		}
 	}
+
 	c, err := a.dial(ctx, at)
 	if err != nil {
 		return notReached(err)
@@ -95,6 +96,7 @@ func (a *Asker) ask(ctx context.Context, at netip.AddrPort, ballast int) Answer 
 	if a.Secure == nil {
 		return request(ctx, c, at, ballast)
 	}
+
 	s, err := a.Secure(ctx, c)
 	if err != nil {
 		c.Close()
@@ -104,10 +106,13 @@ func (a *Asker) ask(ctx context.Context, at netip.AddrPort, ballast int) Answer 
 			return answer
 		}
 	}
+
 	var invalid x509.CertificateInvalidError
 	if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
 		return Answer{What: Expired, Err: err}
 	}
+
+	// A request without TLS shows whether the node has another secret or none.
 	if c, err = a.dial(ctx, at); err != nil {
 		return notReached(err)
 	}
@@ -146,10 +151,12 @@ func notReached(err error) Answer {
 func request(ctx context.Context, c net.Conn, at netip.AddrPort, ballast int) Answer {
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
+
 	c.SetDeadline(time.Now().Add(answerTimeout))
 	text := fmt.Sprintf("GET %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\nX-Ballast: %s\r\n\r\n", NodePath, at, strings.Repeat("x", ballast))
 	io.WriteString(c, text) // after an error, reading fails too
 	res, err := http.ReadResponse(bufio.NewReader(c), nil)
+
 	var timeout net.Error
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
@@ -160,6 +167,7 @@ func request(ctx context.Context, c net.Conn, at netip.AddrPort, ballast int) An
 		return Answer{What: NotAgent, Err: err}
 	}
 	defer res.Body.Close()
+
 	now := time.Now()
 	body, _ := io.ReadAll(io.LimitReader(res.Body, 4<<10)) // an incomplete body is checked below
 	var node Process
@@ -169,9 +177,11 @@ func request(ctx context.Context, c net.Conn, at netip.AddrPort, ballast int) An
 	case res.StatusCode != http.StatusOK || json.Unmarshal(body, &node) != nil || node.ID == "":
 		return Answer{What: NotAgent, Err: fmt.Errorf("it answers %.80q", res.Status)}
 	}
+
 	answer := Answer{What: Node, Process: node}
 	if date, err := http.ParseTime(res.Header.Get("Date")); err == nil {
-		answer.Ahead, answer.Dated = date.Sub(now).Round(time.Second), true
+		answer.Ahead = date.Sub(now).Round(time.Second)
+		answer.Dated = true
 	}
 	return answer
 }

@@ -62,28 +62,37 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 			return out, err
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
 	wake.Wait(ctx, time.After(time.Until(d.Started.Add(settleTime))))
+
 	here := d.examineHere(ctx)
 	peers, unresolved := d.suspects(ctx, addrs, here.Others == 0)
 	peers, removed := d.withoutRemoved(ctx, peers)
 	out.Checked = append(out.Checked, removed...)
+
 	var wg sync.WaitGroup
 	for i := range peers {
 		wg.Go(func() { d.examine(ctx, &peers[i]) })
 	}
 	keepers := d.Keepers(ctx)
 	wg.Wait()
+
 	if keepers.Problem != "" {
 		text, remedy, _ := strings.Cut(keepers.Problem, "; ")
-		unresolved = append(unresolved, api.Finding{Cause: api.CauseKeepers, Text: text, Remedy: cmp.Or(remedy, "see what each lacks with: scagent keep")})
+		unresolved = append(unresolved, api.Finding{
+			Cause:  api.CauseKeepers,
+			Text:   text,
+			Remedy: cmp.Or(remedy, "see what each lacks with: scagent keep"),
+		})
 	} else if len(keepers.Keepers) > 0 {
 		out.Checked = append(out.Checked, fmt.Sprintf("%s; each needs the port after that of its agent too, %d by default", keepers.Summary(), port.DefaultNumber+1))
 	}
 	for _, aside := range keepers.SetAside {
 		out.Checked = append(out.Checked, aside.String())
 	}
+
 	if here.Others > 0 { // other clusters on the same network are not a problem then
 		peers = slices.DeleteFunc(peers, func(p Peer) bool {
 			foreign := p.Heard == beacon.OtherCluster && !p.Asked
@@ -93,6 +102,7 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 			return foreign
 		})
 	}
+
 	unresolved = append(unresolved, d.staleSecretFile()...)
 	out.Findings = append(out.Findings, Sort(append(unresolved, Judge(here, peers)...))...)
 	d.warnOfRemoved(out.Findings)
@@ -102,9 +112,13 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 
 // examineHere returns the state of this node.
 func (d *Doctor) examineHere(ctx context.Context) *Here {
-	h, self := d.Here, d.Pool.Self()
-	h.PKI, h.Loopback, h.Closed = d.PKI != nil, self.AddrPort.Addr().IsLoopback(), self.Closed
+	self := d.Pool.Self()
+	h := d.Here
+	h.PKI = d.PKI != nil
+	h.Loopback = self.AddrPort.Addr().IsLoopback()
+	h.Closed = self.Closed
 	h.Others = len(d.Pool.Others())
+
 	if d.PKI != nil {
 		if end, warn := d.PKI.Ends(); time.Now().After(warn) {
 			h.CertificateEnd = end
@@ -113,6 +127,7 @@ func (d *Doctor) examineHere(ctx context.Context) *Here {
 	if h.Loopback && !h.Bound {
 		h.Far = d.Far()
 	}
+
 	if d.Beacon != nil {
 		s := d.Beacon.Stats()
 		h.Mute = d.Machine && !canMulticast(d.Iface)
@@ -121,6 +136,7 @@ func (d *Doctor) examineHere(ctx context.Context) *Here {
 	if h.Deaf || h.Closed {
 		h.Open = OpenPort(ctx, h.Port)
 	}
+
 	d.Health.describe(&h)
 	return &h
 }
@@ -143,16 +159,21 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 			return
 		}
 		if i := slices.IndexFunc(peers, func(o Peer) bool { return o.At == p.At }); i >= 0 {
-			if peers[i].Heard = max(peers[i].Heard, p.Heard); p.Member { // the announcement is older
-				peers[i].Member, peers[i].Heard, peers[i].Reason = true, 0, p.Reason
+			peers[i].Heard = max(peers[i].Heard, p.Heard)
+			if p.Member { // the announcement is older
+				peers[i].Member = true
+				peers[i].Heard = 0
+				peers[i].Reason = p.Reason
 			}
 			peers[i].Name = cmp.Or(peers[i].Name, p.Name)
 			return
 		}
 		peers = append(peers, p)
 	}
+
 	members := d.Pool.Members()
 	rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+
 	asked := len(addrs)
 	if alone {
 		addrs = slices.Concat(addrs, d.Join)
@@ -160,17 +181,25 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 	for i, s := range addrs {
 		found, err := d.Pool.Resolve(ctx, s)
 		if err != nil || len(found) == 0 {
-			unresolved = append(unresolved, api.Finding{Cause: api.CauseName, Text: fmt.Sprintf("%s leads to no address: %v", s, err), Remedy: "correct the name, or give an address"})
+			unresolved = append(unresolved, api.Finding{
+				Cause:  api.CauseName,
+				Text:   fmt.Sprintf("%s leads to no address: %v", s, err),
+				Remedy: "correct the name, or give an address",
+			})
 		}
+
 		for _, at := range found[:min(len(found), maxExamined)] {
 			var p Peer
-			if n := slices.IndexFunc(members, func(m membership.Member) bool { return !m.Self && slices.Contains(m.Endpoints, at) }); n >= 0 {
+			isAt := func(m membership.Member) bool { return !m.Self && slices.Contains(m.Endpoints, at) }
+			if n := slices.IndexFunc(members, isAt); n >= 0 {
 				p = suspectOf(&members[n])
 			}
-			p.At, p.Asked = at, i < asked
+			p.At = at
+			p.Asked = i < asked
 			add(p)
 		}
 	}
+
 	if d.Beacon != nil {
 		n := 0
 		for _, s := range d.Beacon.Sightings() {
@@ -187,10 +216,12 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 			}
 		}
 	}
+
 	examined := map[bool]int{} // present and failed members
 	for i := range members {
 		m := &members[i]
-		if m.Self || m.Status == membership.Left || m.Closed || m.Relayed { // members that accept no connections are reached in other ways
+		reachedOtherwise := m.Closed || m.Relayed // it accepts no connections
+		if m.Self || m.Status == membership.Left || reachedOtherwise {
 			continue
 		}
 		present := m.Status.Present()
@@ -205,8 +236,12 @@ func (d *Doctor) suspects(ctx context.Context, addrs []string, alone bool) (peer
 // suspectOf returns a member as a node to examine.
 func suspectOf(m *membership.Member) Peer {
 	return Peer{
-		At: m.AddrPort, Name: m.Name, Reason: m.Reason,
-		Member: m.Status.Present(), Failed: m.Status == membership.Failed, Pool: m.Traits.Has(membership.Replicated),
+		At:     m.AddrPort,
+		Name:   m.Name,
+		Reason: m.Reason,
+		Member: m.Status.Present(),
+		Failed: m.Status == membership.Failed,
+		Pool:   m.Traits.Has(membership.Replicated),
 	}
 }
 
@@ -219,26 +254,34 @@ func (d *Doctor) examine(ctx context.Context, p *Peer) {
 	if p.Answer.What == NotAllowed {
 		return
 	}
+
 	if d.Machine { // test networks have no ICMP
 		p.MTU = PathMTU(ctx, p.At.Addr())
 	}
 	if p.Answer.What != Node {
 		return
 	}
+
 	p.Name = cmp.Or(p.Name, p.Answer.Name)
 	p.Heard = min(p.Heard, beacon.Stranger) // it may have restarted since
-	if p.MTU == 0 && !d.Asker.Large(ctx, p.At) && ctx.Err() == nil {
-		p.MTU = minMTU
+
+	if p.MTU == 0 {
+		answered := d.Asker.Large(ctx, p.At)
+		if !answered && ctx.Err() == nil {
+			p.MTU = minMTU
+		}
 	}
 	if p.MTU > 0 {
 		p.NIC = interfaceTo(p.At)
 	}
+
 	m, ok := d.Pool.Member(p.Answer.ID)
 	switch {
 	case ok && m.Self: // the address leads back to this node
 		*p = Peer{At: p.At, Name: p.Name, Member: true}
 	case ok && m.Status.Present():
-		p.Member, p.UDP = true, d.Pool.Ping(m.ID)
+		p.Member = true
+		p.UDP = d.Pool.Ping(m.ID)
 	default:
 		p.Cluster = d.Pool.CheckCluster(ctx, p.At)
 	}
@@ -262,12 +305,14 @@ func interfaceTo(at netip.AddrPort) string {
 // checked lists what was examined.
 func (d *Doctor) checked(h *Here, peers []Peer) []string {
 	list := []string{fmt.Sprintf("this node: its address %s, its firewall, its disk and whether it takes tasks", d.Pool.Self().AddrPort)}
+
 	members := 0
 	for i := range peers {
 		if peers[i].Member {
 			members++
 		}
 	}
+
 	if h.Others > 0 {
 		list = append(list, fmt.Sprintf("%d of %d other members: TCP, UDP, large packets and clocks", members, h.Others))
 	}

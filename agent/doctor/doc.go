@@ -1,4 +1,5 @@
 // Package doctor finds out why a node does not see another one, or gets no work.
+// It is no part of the stable API.
 //
 // An Asker connects to an address and identifies the program there (ask.go). PathMTU measures
 // whether packets of the size of gossip reach a host (path.go). OpenPort returns the command that

@@ -35,6 +35,7 @@ var thisHost = host{
 	run: func(ctx context.Context, args ...string) (string, bool) {
 		ctx, cancel := context.WithTimeout(ctx, toolTimeout)
 		defer cancel()
+
 		cmd := exec.CommandContext(ctx, find(args[0]), args[1:]...)
 		cmd.WaitDelay = time.Second
 		out, err := cmd.Output()
@@ -72,6 +73,7 @@ func (h *host) openPort(ctx context.Context, port uint16) string {
 	default:
 		return ""
 	}
+
 	if h.has("ufw") && strings.Contains("\n"+h.read("/etc/ufw/ufw.conf"), "\nENABLED=yes") {
 		return ufw(port)
 	}
@@ -85,6 +87,7 @@ func (h *host) openPort(ctx context.Context, port uint16) string {
 			return nft(chains, port)
 		}
 	}
+
 	switch {
 	case h.has("iptables"):
 		return openings(port, "iptables -I INPUT -p %s --dport %d -j ACCEPT", " && ")
@@ -112,15 +115,18 @@ func (h *host) closedChains(ctx context.Context) (chains []string) {
 	if !ok || json.Unmarshal([]byte(out), &rules) != nil {
 		return nil
 	}
+
 	strict := map[string]bool{} // chains with rules that may drop packets
 	for _, r := range rules.Nftables {
 		if r.Rule != nil && mayDrop.Match(r.Rule.Expr) {
 			strict[r.Rule.Family+" "+r.Rule.Table+" "+r.Rule.Chain] = true
 		}
 	}
+
 	for _, r := range rules.Nftables {
 		if c := r.Chain; c != nil && c.Hook == "input" && (c.Family == "inet" || c.Family == "ip") {
-			if name := c.Family + " " + c.Table + " " + c.Name; c.Policy == "drop" || strict[name] {
+			name := c.Family + " " + c.Table + " " + c.Name
+			if c.Policy == "drop" || strict[name] {
 				chains = append(chains, name)
 			}
 		}

@@ -68,7 +68,8 @@ func (h *Health) SetAvailable(available bool) {
 		if available && h.draining && h.Worker != nil {
 			h.Worker.Resume()
 		}
-		h.available, h.draining = available, h.draining && !available
+		h.available = available
+		h.draining = h.draining && !available
 	})
 }
 
@@ -125,8 +126,11 @@ func (h *Health) CheckState() error {
 func (h *Health) change(edit func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	edit()
-	wanted, why := h.available && !h.draining, h.unfit
+
+	wanted := h.available && !h.draining
+	why := h.unfit
 	if h.stateErr != nil {
 		why = string(api.CauseStateGone)
 	}
@@ -141,8 +145,13 @@ func (h *Health) change(edit func()) {
 func (h *Health) describe(here *Here) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	here.Worker, here.Dir = h.Worker != nil, h.Fitness.Root
-	here.Unfit, here.StateGone, here.Draining, here.Unavailable = h.unfit, h.stateErr, h.draining, !h.available
+
+	here.Worker = h.Worker != nil
+	here.Dir = h.Fitness.Root
+	here.Unfit = h.unfit
+	here.StateGone = h.stateErr
+	here.Draining = h.draining
+	here.Unavailable = !h.available
 }
 
 // NoteBusy makes WatchBusy tell the pool how many slots are in use. It does not block.
@@ -171,22 +180,32 @@ type Beat func(d time.Duration) <-chan time.Time
 func (h *Health) WatchFitness(ctx context.Context, beat Beat, shrink func(bytes int64) int64) {
 	room, tried := fitness.Fit, fitness.Fit
 	var last time.Time // start of the last test program
+	try := func() {
+		tried = fitness.Try(ctx, &h.Fitness)
+		last = time.Now()
+	}
+
 	for begun := false; ; begun = true {
-		if room = fitness.Room(&h.Fitness, room); room == fitness.DiskFull {
+		room = fitness.Room(&h.Fitness, room)
+		if room == fitness.DiskFull {
 			shrink(cacheStep)
 		}
-		if last.IsZero() && begun || tried != fitness.Fit && time.Since(last) >= tryEvery {
-			tried, last = fitness.Try(ctx, &h.Fitness), time.Now()
+
+		firstIsDue := last.IsZero() && begun
+		retryIsDue := tried != fitness.Fit && time.Since(last) >= tryEvery
+		if firstIsDue || retryIsDue {
+			try()
 		}
 		if ctx.Err() != nil {
 			return
 		}
 		h.SetUnfit(cmp.Or(room, tried))
+
 		select {
 		case <-beat(roomEvery):
 		case <-h.unable:
 			if time.Since(last) >= time.Second {
-				tried, last = fitness.Try(ctx, &h.Fitness), time.Now()
+				try()
 			}
 		case <-ctx.Done():
 			return
@@ -198,28 +217,31 @@ func (h *Health) WatchFitness(ctx context.Context, beat Beat, shrink func(bytes 
 // masters know about them. Their share of the load is estimated as the mean number of busy slots,
 // over a minute like the load itself.
 func (h *Health) WatchLoad(ctx context.Context, beat Beat, host facts.Facts) {
-	cpus, own := float64(host.CPUs), 0.0
-	var told membership.Load
+	cpus := float64(host.CPUs)
+	own := 0.0
+	var announced membership.Load
+
 	for ok := true; ok; ok = wake.Wait(ctx, beat(loadEvery)) {
 		average, free := facts.Load(ctx)
 		own += (float64(h.Worker.Load().Busy) - own) * (1 - math.Exp(-loadEvery.Seconds()/60))
-		told = membership.Load{
-			Average:    damp(told.Average, average, max(cpus/4, 0.5, told.Average/4)),
-			FreeMemory: uint64(damp(float64(told.FreeMemory), float64(free), float64(host.Memory)/16)),
-			Others:     damp(told.Others, max(0, average-own)/cpus, max(0.25, told.Others/4)),
+
+		announced = membership.Load{
+			Average:    damp(announced.Average, average, max(cpus/4, 0.5, announced.Average/4)),
+			FreeMemory: uint64(damp(float64(announced.FreeMemory), float64(free), float64(host.Memory)/16)),
+			Others:     damp(announced.Others, max(0, average-own)/cpus, max(0.25, announced.Others/4)),
 		}
-		h.Pool.SetLoad(told)
+		h.Pool.SetLoad(announced)
 	}
 }
 
 // damp returns the value to announce. That is the last announced value while v differs from it by
 // less than a step, otherwise v in whole steps. So a busy host does not gossip about every change.
-func damp(told, v, step float64) float64 {
+func damp(announced, v, step float64) float64 {
 	switch {
 	case step <= 0:
 		return v
-	case math.Abs(v-told) < step:
-		return told
+	case math.Abs(v-announced) < step:
+		return announced
 	}
 	return math.Round(v/step) * step
 }

@@ -82,7 +82,8 @@ var order = []api.Cause{
 // Sort puts the most important findings first, and keeps one for each cause and node.
 func Sort(list []api.Finding) []api.Finding {
 	slices.SortStableFunc(list, func(a, b api.Finding) int {
-		return cmp.Or(cmp.Compare(slices.Index(order, a.Cause), slices.Index(order, b.Cause)), cmp.Compare(a.Addr, b.Addr))
+		byCause := cmp.Compare(slices.Index(order, a.Cause), slices.Index(order, b.Cause))
+		return cmp.Or(byCause, cmp.Compare(a.Addr, b.Addr))
 	})
 	return slices.CompactFunc(list, func(a, b api.Finding) bool { return a.Cause == b.Cause && a.Addr == b.Addr })
 }
@@ -109,6 +110,7 @@ func Judge(h *Here, peers []Peer) []api.Finding {
 			}
 		}
 	}
+
 	if h.Others == 0 && len(list) == 0 {
 		list = append(list, h.alone())
 	}
@@ -132,10 +134,12 @@ func (h *Here) network() (list []api.Finding) {
 		list = append(list, finding(api.CauseNoNetwork, "bring up its network interface (see: ip address), or name a member: scagent join ADDR",
 			"this host has no network on which agents can look for each other"))
 	}
+
 	if !h.CertificateEnd.IsZero() {
 		list = append(list, finding(api.CauseCertificate, "renew it in the file of -tls-cert; the agent reads the file when it changes",
 			"this node's certificate is valid until %s; after that, other nodes reject this one", h.CertificateEnd.Format(time.RFC3339)))
 	}
+
 	remedy := "open the port"
 	if h.Open == "" {
 		remedy = fmt.Sprintf("open port %d for TCP and UDP in the firewall of this host", h.Port)
@@ -145,6 +149,7 @@ func (h *Here) network() (list []api.Finding) {
 		f.Command = h.Open
 		list = append(list, f)
 	}
+
 	if h.Deaf && !h.Loopback {
 		closed(api.CauseUDP, "the firewall of this host drops UDP packets to port %d, so the agent receives no announcements", beacon.Port)
 	}
@@ -244,6 +249,8 @@ func unreached(p *Peer) api.Finding {
 // blocked returns the finding for a node that this one can connect to, if other traffic or the
 // clocks keep the two apart.
 func (h *Here) blocked(p *Peer) api.Finding {
+	expectsAnnouncements := h.Multicast && !h.Deaf && !h.Loopback
+
 	switch {
 	case errors.Is(p.Cluster, membership.ErrVersion):
 		return finding(api.CauseVersion, h.sameVersion(), "%s", reason(p.Cluster))
@@ -261,7 +268,7 @@ func (h *Here) blocked(p *Peer) api.Finding {
 			which = "behind"
 		}
 		return finding(api.CauseClock, "set the clock of the host that is wrong: timedatectl set-ntp true", "the clock of %s is %s %s this host's", p, p.Answer.Ahead.Abs(), which)
-	case !p.Member && p.Answer.What == Node && p.Heard == 0 && h.Multicast && !h.Deaf && !h.Loopback:
+	case !p.Member && p.Answer.What == Node && p.Heard == 0 && expectsAnnouncements:
 		f := finding(api.CauseMulticast, "name it, now and with -join at each start", "%s is in this cluster, but its announcements do not arrive: the network between the two does not pass multicast", p)
 		f.Command = "scagent join " + p.At.String()
 		return f
@@ -289,6 +296,7 @@ func (h *Here) work() (list []api.Finding) {
 	if f := unfit(h.Unfit, "this node", "with "+h.Dir); f.Cause != "" {
 		list = append(list, f)
 	}
+
 	if h.Worker && (h.Draining || h.Unavailable) {
 		f := finding(api.CauseUnavailable, "set it available again", "this node was set unavailable, and gets no tasks")
 		if h.Draining {

@@ -34,22 +34,27 @@ func PathMTU(ctx context.Context, to netip.Addr) (largest int) {
 		return 0
 	}
 	defer c.conn.Close()
+
 	var id [ident]byte
 	rand.Read(id[:])
+
 	answered := map[int]bool{} // by size
 	for try := 0; try < echoTries && largest < GossipBytes && ctx.Err() == nil; try++ {
 		for i, n := range sizes {
-			if !answered[n] && (try > 0 || i == 0 || n == GossipBytes) { // the sizes between are needed only if the largest is lost
+			needed := try > 0 || i == 0 || n == GossipBytes // the sizes between are needed only if the largest is lost
+			if needed && !answered[n] {
 				c.send(n, append(id[:], make([]byte, n-icmpBytes-ident)...)) // after an error the answer is missing
 			}
 		}
+
 		c.conn.SetReadDeadline(time.Now().Add(echoWait))
 		for largest < GossipBytes && ctx.Err() == nil {
 			n, err := c.receive(id[:])
 			if err != nil {
 				break
 			}
-			answered[n], largest = true, max(largest, n)
+			answered[n] = true
+			largest = max(largest, n)
 		}
 	}
 	return largest
@@ -65,16 +70,20 @@ type echoes struct {
 // openICMP opens a raw socket, which needs root, or else one that some systems allow to all users.
 func openICMP(to netip.Addr) (*echoes, error) {
 	e := &echoes{request: ipv4.ICMPTypeEcho, reply: ipv4.ICMPTypeEchoReply}
-	networks, any := [2]string{"ip4:icmp", "udp4"}, "0.0.0.0"
+	rawNetwork, userNetwork := "ip4:icmp", "udp4"
+	anyAddr := "0.0.0.0"
 	if to.Is6() {
 		e.request, e.reply = ipv6.ICMPTypeEchoRequest, ipv6.ICMPTypeEchoReply
-		networks, any = [2]string{"ip6:ipv6-icmp", "udp6"}, "::"
+		rawNetwork, userNetwork = "ip6:ipv6-icmp", "udp6"
+		anyAddr = "::"
 	}
+
 	var err error
 	e.to = &net.IPAddr{IP: to.AsSlice(), Zone: to.Zone()}
-	if e.conn, err = icmp.ListenPacket(networks[0], any); err != nil {
+	e.conn, err = icmp.ListenPacket(rawNetwork, anyAddr)
+	if err != nil {
 		e.to = &net.UDPAddr{IP: to.AsSlice(), Zone: to.Zone()}
-		e.conn, err = icmp.ListenPacket(networks[1], any)
+		e.conn, err = icmp.ListenPacket(userNetwork, anyAddr)
 	}
 	return e, err
 }
@@ -95,6 +104,7 @@ func (e *echoes) receive(id []byte) (size int, err error) {
 	if err != nil {
 		return 0, err
 	}
+
 	if m, err := icmp.ParseMessage(e.reply.Protocol(), b[:n]); err == nil && m.Type == e.reply {
 		if echo, ok := m.Body.(*icmp.Echo); ok && bytes.HasPrefix(echo.Data, id) {
 			return echo.Seq, nil
