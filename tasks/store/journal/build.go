@@ -16,7 +16,12 @@ const lockWait = time.Second
 // openDB opens a verified or an empty database. bbolt finds the free pages when it opens the file,
 // and does not store a list of them.
 func openDB(path string, readOnly bool) (*bbolt.DB, error) {
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockWait, FreelistType: bbolt.FreelistMapType, NoFreelistSync: true, ReadOnly: readOnly})
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{
+		Timeout:        lockWait,
+		FreelistType:   bbolt.FreelistMapType,
+		NoFreelistSync: true,
+		ReadOnly:       readOnly,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
@@ -45,10 +50,12 @@ func createDB(path string, fill func(db *bbolt.DB) error) error {
 	if err := os.RemoveAll(path); err != nil {
 		return err
 	}
+
 	db, err := openDB(path, false)
 	if err != nil {
 		return err
 	}
+
 	db.NoSync = true
 	if err = fill(db); err == nil {
 		err = db.Sync()
@@ -70,6 +77,7 @@ func build(dir, node string, fill func(b *builder) error) (head, error) {
 		}
 		return b.flush()
 	})
+
 	if err == nil {
 		err = place(tmp, path)
 	}
@@ -82,7 +90,8 @@ func build(dir, node string, fill func(b *builder) error) (head, error) {
 // put adds a record, or deletes it if record is nil.
 func (b *builder) put(k key, record []byte) error {
 	b.batch = append(b.batch, pair{k, record})
-	if b.bytes += keySize + len(record); b.bytes < buildBytes {
+	b.bytes += keySize + len(record)
+	if b.bytes < buildBytes {
 		return nil
 	}
 	return b.flush()
@@ -96,8 +105,10 @@ func (b *builder) flush() error {
 		}
 		return err
 	})
+
 	clear(b.batch)
-	b.batch, b.bytes = b.batch[:0], 0
+	b.batch = b.batch[:0]
+	b.bytes = 0
 	return err
 }
 
@@ -124,15 +135,18 @@ func writePairs(tx *bbolt.Tx, h head, pairs []pair) (*tally, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	records, err := tx.CreateBucketIfNotExists(recordsBucket)
 	if err != nil {
 		return nil, err
 	}
 	records.FillPercent = 0.9 // dense pages, because most new ids are higher than all others
+
 	t := &tally{head: h, files: make(map[sum]int)}
 	for i := range pairs {
 		k, value := pairs[i].key, pairs[i].record
 		t.written += int(recordCost) + len(value)
+
 		if old := records.Get(k[:]); old != nil {
 			r, err := parseRecord(k[:], old)
 			if err != nil {
@@ -140,6 +154,7 @@ func writePairs(tx *bbolt.Tx, h head, pairs []pair) (*tally, error) {
 			}
 			t.add(&r, -1)
 		}
+
 		if value == nil {
 			err = records.Delete(k[:])
 		} else {
@@ -153,5 +168,6 @@ func writePairs(tx *bbolt.Tx, h head, pairs []pair) (*tally, error) {
 			return nil, err
 		}
 	}
+
 	return t, about.Put(headKey, t.head.marshal())
 }

@@ -27,11 +27,13 @@ func (w *writer) commit(limit int64) {
 	if len(calls) == 0 {
 		return
 	}
+
 	if err := w.store(calls); err != nil {
 		w.todo = slices.Concat(calls, w.todo)
 		w.fail(err)
 		return
 	}
+
 	for _, c := range calls {
 		c.done(nil)
 	}
@@ -42,13 +44,16 @@ func (w *writer) commit(limit int64) {
 func (w *writer) nextGroup(limit int64) []call {
 	calls := make([]call, 0, len(w.todo))
 	var size, files int64
-	space, fileSpace := int64(-1), int64(0) // -1: not checked yet
+	space := int64(-1) // not checked yet
+	var fileSpace int64
+
 	for len(w.todo) > 0 {
 		c := &w.todo[0]
 		n, f, err := w.size(c)
 		if err == nil && len(calls) > 0 && size+n > limit {
 			break
 		}
+
 		if err == nil && !c.must {
 			err = w.checkMappable(size + n)
 		}
@@ -63,12 +68,15 @@ func (w *writer) nextGroup(limit int64) []call {
 				err = w.low
 			}
 		}
+
 		if err != nil {
 			c.done(err)
 		} else {
-			size, files = size+n, files+f
+			size += n
+			files += f
 			calls = append(calls, *c)
 		}
+
 		*c = call{}
 		w.todo = w.todo[1:]
 	}
@@ -82,6 +90,7 @@ func (w *writer) size(c *call) (records, files int64, err error) {
 		if r.Kind == 0 {
 			return 0, 0, fmt.Errorf("%w: kind 0; kinds begin with 1", ErrBad)
 		}
+
 		n := int64(len(r.Value))
 		if len(r.Value) > w.cfg.FileBytes {
 			files += n
@@ -89,6 +98,7 @@ func (w *writer) size(c *call) (records, files int64, err error) {
 		}
 		records += recordCost + n
 	}
+
 	if records > maxCall {
 		return 0, 0, fmt.Errorf("%w: the records of one call have %d bytes; want at most %d", ErrBad, records, maxCall)
 	}
@@ -101,6 +111,7 @@ func (w *writer) store(calls []call) error {
 	if err == nil && len(pairs) > 0 {
 		err = w.write(pairs)
 	}
+
 	if err != nil {
 		for _, h := range created {
 			os.Remove(valuePath(w.cfg.Dir, h)) // if this fails, the next Open removes it
@@ -127,6 +138,7 @@ func (w *writer) encode(calls []call) (pairs []pair, created []sum, err error) {
 				}
 				form, contents = formFile, fileOf(h, len(r.Value))
 			}
+
 			if r.Value != nil {
 				p.record = newRecord(p.key, form, contents)
 			}
@@ -152,21 +164,25 @@ func (w *writer) write(pairs []pair) error {
 			return err
 		})
 	})
+
 	if err != nil && !w.unchanged() {
 		return syncError{err} // the records are there although the write failed
 	}
 	if err != nil {
 		return markSync(err)
 	}
+
 	w.head = t.head
 	for f, d := range t.files {
-		if w.files[f] += d; w.files[f] == 0 {
+		w.files[f] += d
+		if w.files[f] == 0 {
 			delete(w.files, f)
 			w.view.Lock()
 			os.Remove(valuePath(w.cfg.Dir, f))
 			w.view.Unlock()
 		}
 	}
+
 	w.measure()
 	w.touched(t.written)
 	return nil
@@ -186,7 +202,11 @@ func (w *writer) unchanged() bool {
 
 // measure updates the size of the database and of its free pages.
 func (w *writer) measure() {
-	w.db.View(func(tx *bbolt.Tx) error { w.bytes = tx.Size(); return nil })
+	w.db.View(func(tx *bbolt.Tx) error {
+		w.bytes = tx.Size()
+		return nil
+	})
+
 	s := w.db.Stats()
 	w.spare = int64(s.FreePageN+s.PendingPageN) * int64(w.db.Info().PageSize)
 	w.spareBytes.Store(w.spare)

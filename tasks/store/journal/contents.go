@@ -69,6 +69,7 @@ func readContents(dir string, hashes bool, each func(key, value []byte) error) (
 		case !bytes.Equal(bucket, recordsBucket):
 			return nil
 		}
+
 		r, err := parseRecord(k, value)
 		if err != nil {
 			return err
@@ -80,6 +81,7 @@ func readContents(dir string, hashes bool, each func(key, value []byte) error) (
 				}
 			}
 		}
+
 		c.add(&r, 1)
 		if each != nil {
 			return each(k, value)
@@ -92,10 +94,13 @@ func readContents(dir string, hashes bool, each func(key, value []byte) error) (
 	if err != nil {
 		return nil, err
 	}
-	c.bytes, c.findings = p.size, p.findings
+
+	c.bytes = p.size
+	c.findings = p.findings
 	if c.stored != nil {
 		c.node = c.stored.node
 	}
+
 	switch {
 	case len(c.damage) > 0:
 	case c.stored == nil:
@@ -130,10 +135,12 @@ func leftovers(dir string, named map[sum]int) (paths []string, err error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
+
 		for _, e := range entries {
 			h, isValue := valueName(e.Name())
 			_, isSegment := segmentNumber1(e.Name())
-			if isSegment || strings.HasSuffix(e.Name(), tmpSuffix) || sub == valuesDir && (!isValue || named[h] == 0) {
+			unusedValue := sub == valuesDir && (!isValue || named[h] == 0)
+			if isSegment || unusedValue || strings.HasSuffix(e.Name(), tmpSuffix) {
 				paths = append(paths, filepath.Join(dir, sub, e.Name()))
 			}
 		}

@@ -1,5 +1,6 @@
 // Package journal stores records that must survive a crash. A record is identified by its kind and a
 // tasks.ID. The package does not know what a record contains, or when it can be deleted.
+// It is no part of the stable API.
 //
 // # Storage
 //

@@ -46,6 +46,7 @@ func readValue(dir string, h sum) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if sha256.Sum256(b) != h {
 		return nil, damage(path, "its %d bytes do not have the hash in its name", len(b))
 	}
@@ -58,6 +59,7 @@ func checkValue(dir string, h sum, size int64, hashes bool) error {
 		_, err := readValue(dir, h)
 		return err
 	}
+
 	path := valuePath(dir, h)
 	st, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -76,11 +78,13 @@ func writeFile(path string, b []byte) error {
 	if err != nil {
 		return err
 	}
+
 	if _, err = f.Write(b); err == nil {
 		if err = f.Sync(); err != nil {
 			err = syncError{err}
 		}
 	}
+
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = place(tmp, path)
 	}
@@ -95,9 +99,12 @@ func place(tmp, path string) error {
 	if err := os.Rename(tmp, path); err != nil {
 		return err
 	}
-	if err := syncDir(filepath.Dir(path)); noDescriptor(err) {
+
+	err := syncDir(filepath.Dir(path))
+	if noDescriptor(err) {
 		return err // the directory could not be opened, so no sync has failed
-	} else if err != nil {
+	}
+	if err != nil {
 		return syncError{err}
 	}
 	return nil
@@ -124,7 +131,8 @@ func (e syncError) Unwrap() error { return e.error }
 func markSync(err error) error {
 	var path *fs.PathError
 	var number syscall.Errno
-	if errors.As(err, &path) && path.Op != "sync" || !errors.As(err, &number) || number == syscall.EINTR {
+	otherOperation := errors.As(err, &path) && path.Op != "sync"
+	if otherOperation || !errors.As(err, &number) || number == syscall.EINTR {
 		return err
 	}
 	return syncError{err}
@@ -134,5 +142,10 @@ func markSync(err error) error {
 // because bbolt has no error value for a file that cannot grow.
 func temporary(err error) bool {
 	var s syncError
-	return !errors.As(err, &s) && (NoSpace(err) || noDescriptor(err) || errors.Is(err, syscall.EINTR) || strings.HasPrefix(err.Error(), "file resize error"))
+	if errors.As(err, &s) {
+		return false
+	}
+
+	cannotGrow := strings.HasPrefix(err.Error(), "file resize error")
+	return NoSpace(err) || noDescriptor(err) || errors.Is(err, syscall.EINTR) || cannotGrow
 }

@@ -118,6 +118,7 @@ func openLog1(dir string) (*log1, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	l := &log1{dir: dir, node: ownerOf(dir)}
 	var base uint32
 	for _, path := range paths {
@@ -132,9 +133,11 @@ func openLog1(dir string) (*log1, error) {
 		base = max(base, s.base)
 		l.segments = append(l.segments, s)
 	}
+
 	if l.node == "" {
 		return nil, fmt.Errorf("all headers of segments in %s are damaged, and the file %q does not name the node that owns the journal: no record can be saved", dir, aboutFile)
 	}
+
 	slices.SortStableFunc(l.segments, func(a, b segment1) int { return cmp.Compare(a.number, b.number) })
 	for i := range l.segments { // the newest base is in a header or in a record
 		err := l.segments[i].each(func(e *entry1) error {
@@ -147,6 +150,7 @@ func openLog1(dir string) (*log1, error) {
 			return nil, err
 		}
 	}
+
 	l.segments = slices.DeleteFunc(l.segments, func(s segment1) bool {
 		if s.intact && s.node != l.node {
 			l.note("%s: it belongs to node %q, not %q", s.path, s.node, l.node)
@@ -154,6 +158,7 @@ func openLog1(dir string) (*log1, error) {
 		}
 		return s.number < base // its removal was interrupted
 	})
+
 	if len(l.segments) > 0 && base > 0 && l.segments[0].number > base {
 		l.note("%s: the previous segment is missing", l.segments[0].path)
 	}
@@ -167,12 +172,14 @@ func (l *log1) header(path string) (s segment1, err error) {
 		return s, err
 	}
 	defer f.Close()
+
 	st, err := f.Stat()
 	if err != nil {
 		return s, err
 	}
 	number, _ := segmentNumber1(filepath.Base(path))
 	s = segment1{path: path, number: number, size: st.Size()}
+
 	b := make([]byte, header1+groupHeader1)
 	n, _ := f.ReadAt(b, 0)
 	switch {
@@ -184,6 +191,7 @@ func (l *log1) header(path string) (s segment1, err error) {
 		s.mark = [8]byte(b[header1:])
 		return s, nil
 	}
+
 	if v := binary.BigEndian.Uint32(b[8:]); v != 1 {
 		return s, fmt.Errorf("%s: %w", path, newerVersion(int(v)))
 	}
@@ -191,8 +199,12 @@ func (l *log1) header(path string) (s segment1, err error) {
 		l.note("%s: the header is that of segment %d", path, of)
 		s.number = of
 	}
-	s.base, s.first, s.intact = binary.BigEndian.Uint32(b[20:]), binary.BigEndian.Uint64(b[24:]), true
-	s.mark, s.before = [8]byte(b[32:]), [8]byte(b[40:])
+
+	s.intact = true
+	s.base = binary.BigEndian.Uint32(b[20:])
+	s.first = binary.BigEndian.Uint64(b[24:])
+	s.mark = [8]byte(b[32:])
+	s.before = [8]byte(b[40:])
 	s.node = string(b[49 : 49+min(int(b[48]), header1-49)])
 	return s, nil
 }
@@ -210,11 +222,18 @@ func parseEntry1(b []byte) (e entry1, size int, ok bool) {
 	if len(b) < recordHeader1 {
 		return e, 0, false
 	}
+
 	n := uint64(binary.BigEndian.Uint32(b[4:])) + recordHeader1
 	if n > uint64(len(b)) || binary.BigEndian.Uint32(b) != crc32.Checksum(b[4:n], castagnoli) {
 		return e, 0, false
 	}
-	e = entry1{op: b[16], key: keyOf(Kind(b[17]), tasks.ID(b[18:34])), seq: binary.BigEndian.Uint64(b[8:]), value: b[recordHeader1:n]}
+
+	e = entry1{
+		seq:   binary.BigEndian.Uint64(b[8:]),
+		op:    b[16],
+		key:   keyOf(Kind(b[17]), tasks.ID(b[18:34])),
+		value: b[recordHeader1:n],
+	}
 	return e, int(n), true
 }
 
@@ -266,6 +285,7 @@ func (s *segment1) each(do func(*entry1) error, torn func(b []byte, at, bad int)
 	if err != nil {
 		return err
 	}
+
 	for at := min(header1, len(b)); at < len(b); {
 		size, ok := group1(b[at:], s.mark)
 		end := at + size
@@ -275,8 +295,10 @@ func (s *segment1) each(do func(*entry1) error, torn func(b []byte, at, bad int)
 				end = at + 1 + i
 			}
 		}
+
 		es, bad := entries1(b[at:end])
-		if (!ok || bad > 0 || at+size > len(b)) && torn(b[:end], at, bad) {
+		isDamaged := !ok || bad > 0 || at+size > len(b)
+		if isDamaged && torn(b[:end], at, bad) {
 			es = nil
 		}
 		for i := range es {
@@ -294,12 +316,14 @@ func (s *segment1) each(do func(*entry1) error, torn func(b []byte, at, bad int)
 func (l *log1) replay(do func(*entry1) error) error {
 	var next uint64 // sequence number
 	var sealed bool // the segment says that another one follows
+
 	for i := range l.segments {
 		s := &l.segments[i]
 		last := i == len(l.segments)-1 || i == len(l.segments)-2 && l.segments[i+1].size == header1
 		if i > 0 && s.intact && l.segments[i-1].intact && s.before != l.segments[i-1].mark {
 			l.note("%s: it does not continue %s", s.path, l.segments[i-1].path)
 		}
+
 		next = cmp.Or(next, s.first)
 		sealed = false
 		err := s.each(func(e *entry1) error {
@@ -310,7 +334,8 @@ func (l *log1) replay(do func(*entry1) error) error {
 			if e.seq > next {
 				l.gaps = append(l.gaps, Gap{next, e.seq - 1})
 			}
-			next, sealed = e.seq+1, e.op == opSeal1
+			next = e.seq + 1
+			sealed = e.op == opSeal1
 			return do(e)
 		}, func(b []byte, at, bad int) bool {
 			if last && int64(len(b)) == s.size && torn1(b[at:], s.mark, at, bad) {
@@ -324,6 +349,7 @@ func (l *log1) replay(do func(*entry1) error) error {
 			return err
 		}
 	}
+
 	if sealed {
 		l.note("%s: the next segment is missing", l.segments[len(l.segments)-1].path)
 	}
@@ -341,6 +367,7 @@ func torn1(b []byte, mark [8]byte, at, bad int) bool {
 	if len(b) < groupHeader1 {
 		return bytes.HasPrefix(mark[:], b[:min(len(b), len(mark))]) || missing1(b, at, 0, len(b))
 	}
+
 	size, ok := group1(b, mark)
 	switch {
 	case !ok:
@@ -348,6 +375,7 @@ func torn1(b []byte, mark [8]byte, at, bad int) bool {
 	case size > len(b):
 		return true
 	}
+
 	long := recordHeader1
 	if n := len(b) - bad; n >= recordHeader1 {
 		long = int(min(recordHeader1+uint64(binary.BigEndian.Uint32(b[bad+4:])), uint64(n)))

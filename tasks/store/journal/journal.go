@@ -72,8 +72,13 @@ type Config struct {
 
 // DefaultConfig returns a Config that lacks Dir and Node.
 func DefaultConfig() Config {
-	return Config{MinFree: 16 << 20, FileBytes: 64 << 10, Logger: log.New(io.Discard, "", 0), shrinkBytes: 32 << 20,
-		mappedBytes: defaultMappedBytes()}
+	return Config{
+		MinFree:     16 << 20,
+		FileBytes:   64 << 10,
+		Logger:      log.New(io.Discard, "", 0),
+		shrinkBytes: 32 << 20,
+		mappedBytes: defaultMappedBytes(),
+	}
 }
 
 // Journal is an open journal. It is safe for concurrent use.
@@ -104,6 +109,7 @@ func Open(cfg Config) (*Journal, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
+
 	go j.run()
 	return j, nil
 }
@@ -113,6 +119,7 @@ func open(cfg Config) (*Journal, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+
 	for _, dir := range []string{cfg.Dir, filepath.Join(cfg.Dir, valuesDir)} {
 		if err := MakeDirs(dir); err != nil {
 			return nil, err
@@ -121,6 +128,7 @@ func open(cfg Config) (*Journal, error) {
 			return nil, err
 		}
 	}
+
 	switch format {
 	case 0:
 		_, err = build(cfg.Dir, cfg.Node, func(*builder) error { return fulldisk.Check(cfg.Dir) })
@@ -130,6 +138,7 @@ func open(cfg Config) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c, err := readIntact(cfg.Dir, false)
 	if err != nil {
 		return nil, err
@@ -140,13 +149,20 @@ func open(cfg Config) (*Journal, error) {
 	if err := finish(cfg.Dir, cfg.Node, c.files); err != nil {
 		return nil, err
 	}
+
 	var db *bbolt.DB
 	path := filepath.Join(cfg.Dir, dbFile)
 	releasePagesWhile(path, func() { db, err = openDB(path, false) }) // bbolt reads all pages, in search of the free ones
 	if err != nil {
 		return nil, err
 	}
-	j := &Journal{cfg: cfg, reader: reader{dir: cfg.Dir, db: db}, wake: make(chan struct{}, 1), ended: make(chan struct{})}
+
+	j := &Journal{
+		cfg:    cfg,
+		reader: reader{dir: cfg.Dir, db: db},
+		wake:   make(chan struct{}, 1),
+		ended:  make(chan struct{}),
+	}
 	j.writer = writer{Journal: j, head: c.head, files: c.files}
 	j.writer.measure()
 	releasePages(db)
@@ -164,10 +180,12 @@ func formatOf(dir string) (int, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return 0, err
 	}
+
 	has := func(name string) bool {
 		_, err := os.Lstat(filepath.Join(dir, name))
 		return !errors.Is(err, fs.ErrNotExist)
 	}
+
 	switch {
 	case has(dbFile) && (has(newerSegment) || len(segments) == 0): // otherwise the conversion to the database was interrupted
 		return version, nil
@@ -196,6 +214,7 @@ func finish(dir, node string, named map[sum]int) error {
 			return err
 		}
 	}
+
 	unused, err := leftovers(dir, named)
 	if err != nil {
 		return err
@@ -214,6 +233,7 @@ func (j *Journal) Close() error {
 	j.mu.Lock()
 	j.closing = true
 	j.mu.Unlock()
+
 	j.signal()
 	<-j.ended
 	return j.writer.closeErr

@@ -15,8 +15,14 @@ func migrate(cfg *Config) error {
 	if l.node != cfg.Node {
 		return cmp.Or(l.err(), otherNode(cfg, l.node))
 	}
+
 	cfg.Logger.Printf("[INFO] journal: converting to format %d: dir=%s bytes=%d", version, cfg.Dir, l.bytes)
-	_, err = build(cfg.Dir, l.node, func(b *builder) error { return cmp.Or(l.salvage(b), l.err()) })
+	_, err = build(cfg.Dir, l.node, func(b *builder) error {
+		if err := l.salvage(b); err != nil {
+			return err
+		}
+		return l.err()
+	})
 	if err == nil && l.torn > 0 {
 		cfg.Logger.Printf("[WARN] journal: omitted an incomplete write: dir=%s bytes=%d", cfg.Dir, l.torn)
 	}
@@ -30,6 +36,7 @@ func (l *log1) salvage(b *builder) error {
 		if e.op != opPut1 && e.op != opDelete1 && e.op != opFile1 {
 			return nil
 		}
+
 		delete(missing, e.key)
 		var record []byte // nil deletes the record
 		switch e.op {
@@ -45,6 +52,7 @@ func (l *log1) salvage(b *builder) error {
 		}
 		return b.put(e.key, record)
 	})
+
 	for _, path := range missing {
 		l.note("%s: the file is missing", path)
 	}

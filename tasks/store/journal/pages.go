@@ -34,9 +34,27 @@ const (
 
 	branchPage = 1
 	leafPage   = 2
+	metaPage   = 4
 
 	boltMagic   = 0xED0CDAED
 	boltVersion = 2
+)
+
+// Offsets in the header of a page.
+const (
+	pageFlagsAt   = 8
+	pageCountAt   = 10
+	pageFurtherAt = 12
+)
+
+// Offsets in pages 0 and 1, after the header.
+const (
+	metaVersionAt  = 4
+	metaPageSizeAt = 8
+	metaRootAt     = 16
+	metaEndAt      = 40
+	metaTxAt       = 48
+	metaSumAt      = 56
 )
 
 var native = binary.NativeEndian
@@ -69,10 +87,12 @@ func readPages(path string, each func(bucket, key, value []byte) error) (*pages,
 		return nil, err
 	}
 	defer f.Close()
+
 	st, err := f.Stat()
 	if err != nil {
 		return nil, err
 	}
+
 	p := &pages{path: path, file: f, size: st.Size(), each: each}
 	if err := p.meta(); err != nil {
 		return nil, err
@@ -80,6 +100,7 @@ func readPages(path string, each func(bucket, key, value []byte) error) (*pages,
 	if p.page == 0 {
 		return p, nil
 	}
+
 	p.seen = make([]bool, p.end)
 	return p, p.walk(p.root, bounds{}, p.bucket)
 }
@@ -90,23 +111,32 @@ func (p *pages) meta() error {
 	var newest uint64
 	for n := range uint64(2) {
 		b := make([]byte, pageHeader+metaSize)
-		if _, err := p.file.ReadAt(b, int64(n)*cmp.Or(p.page, int64(os.Getpagesize()))); err != nil && !errors.Is(err, io.EOF) {
+		at := int64(n) * cmp.Or(p.page, int64(os.Getpagesize()))
+		if _, err := p.file.ReadAt(b, at); err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
+
 		m := b[pageHeader:]
 		h := fnv.New64a()
-		h.Write(m[:56])
+		h.Write(m[:metaSumAt])
 		switch {
-		case native.Uint32(m) != boltMagic, native.Uint32(m[4:]) != boltVersion, h.Sum64() != native.Uint64(m[56:]):
+		case native.Uint32(m) != boltMagic,
+			native.Uint32(m[metaVersionAt:]) != boltVersion,
+			h.Sum64() != native.Uint64(m[metaSumAt:]):
 			p.note(n, "the page is corrupt")
 			continue
-		case native.Uint64(b) != n || native.Uint16(b[8:]) != 4:
+		case native.Uint64(b) != n || native.Uint16(b[pageFlagsAt:]) != metaPage:
 			p.note(n, "the header is corrupt")
 		}
-		if tx := native.Uint64(m[48:]); p.page == 0 || tx > newest {
-			newest, p.page, p.root, p.end = tx, int64(native.Uint32(m[8:])), native.Uint64(m[16:]), native.Uint64(m[40:])
+
+		if tx := native.Uint64(m[metaTxAt:]); p.page == 0 || tx > newest {
+			newest = tx
+			p.page = int64(native.Uint32(m[metaPageSizeAt:]))
+			p.root = native.Uint64(m[metaRootAt:])
+			p.end = native.Uint64(m[metaEndAt:])
 		}
 	}
+
 	if most := uint64(p.size / max(p.page, 1)); p.end > most {
 		p.note(most, "the file ends here, and %d pages are missing", p.end-most)
 		p.end = most
@@ -137,6 +167,7 @@ func (p *pages) walk(id uint64, within bounds, leaf leafElement) error {
 	if b == nil || err != nil {
 		return err
 	}
+
 	defer func() { p.free = append(p.free, b[:p.page]) }()
 	return p.visit(id, "", b, within, leaf)
 }
@@ -148,14 +179,16 @@ func (p *pages) visit(id uint64, prefix string, b []byte, within bounds, leaf le
 	if corrupt != "" {
 		p.note(id, "%s%s", prefix, corrupt)
 	}
+
 	for i := range es {
 		e := &es[i]
 		if !within.contain(e.key) || i > 0 && bytes.Compare(es[i-1].key, e.key) >= 0 {
 			p.note(id, "%skey %d of %d is not in order", prefix, i+1, len(es))
 			continue
 		}
+
 		var err error
-		if native.Uint16(b[8:]) == branchPage {
+		if native.Uint16(b[pageFlagsAt:]) == branchPage {
 			below := bounds{e.key, within.high}
 			if i+1 < len(es) {
 				below.high = es[i+1].key
@@ -177,6 +210,7 @@ func (p *pages) read(id uint64) ([]byte, error) {
 		p.note(id, "another page names this one, which does not exist")
 		return nil, nil
 	}
+
 	var b []byte
 	if n := len(p.free); n > 0 {
 		b, p.free = p.free[n-1], p.free[:n-1]
@@ -186,11 +220,15 @@ func (p *pages) read(id uint64) ([]byte, error) {
 	if _, err := p.file.ReadAt(b, int64(id)*p.page); err != nil {
 		return nil, err
 	}
-	more := uint64(native.Uint32(b[12:]))
-	if flags := native.Uint16(b[8:]); native.Uint64(b) != id || flags != branchPage && flags != leafPage || more >= p.end-id {
+
+	more := uint64(native.Uint32(b[pageFurtherAt:]))
+	flags := native.Uint16(b[pageFlagsAt:])
+	inTree := flags == branchPage || flags == leafPage
+	if native.Uint64(b) != id || !inTree || more >= p.end-id {
 		p.note(id, "the header is corrupt")
 		return nil, nil
 	}
+
 	for n := id; n <= id+more; n++ {
 		if p.seen[n] {
 			p.note(n, "two pages name this one")
@@ -198,6 +236,7 @@ func (p *pages) read(id uint64) ([]byte, error) {
 		}
 		p.seen[n] = true
 	}
+
 	if more > 0 {
 		b = append(b, make([]byte, int64(more)*p.page)...)
 		if _, err := p.file.ReadAt(b[p.page:], int64(id+1)*p.page); err != nil {
@@ -210,25 +249,32 @@ func (p *pages) read(id uint64) ([]byte, error) {
 // elements returns the elements of a page up to the first corrupt one, which it describes. The keys
 // and values follow each other without gaps.
 func elements(b []byte) (es []element, corrupt string) {
-	count := int(native.Uint16(b[10:]))
+	count := int(native.Uint16(b[pageCountAt:]))
 	next := pageHeader + count*elementSize
 	if next > len(b) {
 		return nil, "the header is corrupt"
 	}
+
 	es = make([]element, 0, count)
 	for i := range count {
 		at := pageHeader + i*elementSize
 		var e element
 		var position, keys, values uint64
-		if native.Uint16(b[8:]) == branchPage {
-			position, keys, e.page = uint64(native.Uint32(b[at:])), uint64(native.Uint32(b[at+4:])), native.Uint64(b[at+8:])
+		if native.Uint16(b[pageFlagsAt:]) == branchPage {
+			position = uint64(native.Uint32(b[at:]))
+			keys = uint64(native.Uint32(b[at+4:]))
+			e.page = native.Uint64(b[at+8:])
 		} else {
-			e.flags, position = native.Uint32(b[at:]), uint64(native.Uint32(b[at+4:]))
-			keys, values = uint64(native.Uint32(b[at+8:])), uint64(native.Uint32(b[at+12:]))
+			e.flags = native.Uint32(b[at:])
+			position = uint64(native.Uint32(b[at+4:]))
+			keys = uint64(native.Uint32(b[at+8:]))
+			values = uint64(native.Uint32(b[at+12:]))
 		}
+
 		if uint64(at)+position != uint64(next) || keys == 0 || uint64(next)+keys+values > uint64(len(b)) {
 			return es, fmt.Sprintf("element %d of %d is corrupt", i+1, count)
 		}
+
 		e.key = b[next : next+int(keys)]
 		next += int(keys)
 		e.value = b[next : next+int(values)]
@@ -244,6 +290,7 @@ func (p *pages) bucket(page uint64, e *element) error {
 		p.note(page, "%q is not a bucket", e.key)
 		return nil
 	}
+
 	leaf := func(page uint64, in *element) error {
 		if in.flags != 0 {
 			p.note(page, "a record has the mark of a bucket")
@@ -258,11 +305,13 @@ func (p *pages) bucket(page uint64, e *element) error {
 		}
 		return nil
 	}
+
 	if root := native.Uint64(e.value); root != 0 {
 		return p.walk(root, bounds{}, leaf)
 	}
+
 	b := e.value[16:]
-	if len(b) < pageHeader || native.Uint16(b[8:]) != leafPage {
+	if len(b) < pageHeader || native.Uint16(b[pageFlagsAt:]) != leafPage {
 		p.note(page, "the bucket %q is corrupt", e.key)
 		return nil
 	}

@@ -48,7 +48,8 @@ const neighbourBytes = 64 << 10
 
 // touched adds to the estimate of the bytes that are mapped into memory, after a transaction.
 func (r *reader) touched(n int) {
-	if r.mapped.Add(int64(n+neighbourBytes)) > maxMapped {
+	mapped := r.mapped.Add(int64(n + neighbourBytes))
+	if mapped > maxMapped {
 		r.mapped.Store(0)
 		r.view.RLock()
 		defer r.view.RUnlock()
@@ -72,6 +73,7 @@ func guarded(f func() error) (err error) {
 func (r *reader) read(f func(*bbolt.Bucket) error) error {
 	r.view.RLock()
 	defer r.view.RUnlock()
+
 	err := guarded(func() error {
 		return r.db.View(func(tx *bbolt.Tx) error {
 			if last := r.last.Load(); last != nil && last.id == tx.ID() {
@@ -98,6 +100,7 @@ func (r *reader) Get(k Kind, id tasks.ID) (value []byte, err error) {
 		value, err = r.value(key, b)
 		return err
 	})
+
 	r.touched(len(value))
 	return value, err
 }
@@ -153,18 +156,22 @@ func (r *reader) walk(k Kind, from key, down, values bool, each func(*pair) erro
 	for {
 		clear(batch)
 		batch = batch[:0]
+
 		err := r.read(func(records *bbolt.Bucket) error {
-			c, size := records.Cursor(), 0
+			c := records.Cursor()
 			next := c.Next
 			if down {
 				next = c.Prev
 			}
+
 			at, v := c.Seek(from[:])
 			if down && at == nil {
 				at, v = c.Last()
 			} else if down || bytes.Equal(at, from[:]) {
 				at, v = next()
 			}
+
+			size := 0
 			for ; at != nil && at[0] == byte(k) && len(batch) < walkRecords && size < walkBytes; at, v = next() {
 				p := pair{key: key(at)}
 				if values {
@@ -185,6 +192,7 @@ func (r *reader) walk(k Kind, from key, down, values bool, each func(*pair) erro
 		if err != nil || len(batch) == 0 {
 			return err
 		}
+
 		passed := 0
 		for i := range batch {
 			passed += int(recordCost) + len(batch[i].record)
@@ -192,6 +200,7 @@ func (r *reader) walk(k Kind, from key, down, values bool, each func(*pair) erro
 				return err
 			}
 		}
+
 		from = batch[len(batch)-1].key
 		r.touched(passed)
 	}

@@ -77,6 +77,7 @@ func parseRecord(key, b []byte) (r record, err error) {
 	if len(key) != keySize || key[0] == 0 || len(b) < recordHeader {
 		return r, errRecord
 	}
+
 	r = record{form: b[0], sum: binary.BigEndian.Uint32(b[1:]), contents: b[recordHeader:]}
 	if r.sum != checksum(key, b) || r.form == formFile && len(r.contents) != fileContents {
 		return r, errRecord
@@ -101,8 +102,16 @@ type head struct {
 	node        string
 }
 
+// Offsets in a marshalled head, which begins with the checksum of the rest.
+const (
+	headVersionAt = 4
+	headCountAt   = 5
+	headSumsAt    = 13
+	headNodeAt    = 21
+)
+
 func (h *head) marshal() []byte {
-	b := append(make([]byte, 4, 64), version)
+	b := append(make([]byte, headVersionAt, 64), version)
 	b = binary.BigEndian.AppendUint64(b, h.count)
 	b = binary.BigEndian.AppendUint64(b, h.sums)
 	b = append(b, h.node...)
@@ -111,16 +120,23 @@ func (h *head) marshal() []byte {
 }
 
 // sealHead sets the checksum of a marshalled head.
-func sealHead(b []byte) { binary.BigEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli)) }
+func sealHead(b []byte) {
+	binary.BigEndian.PutUint32(b, crc32.Checksum(b[headVersionAt:], castagnoli))
+}
 
 func parseHead(b []byte) (h head, err error) {
-	if len(b) < 5 || binary.BigEndian.Uint32(b) != crc32.Checksum(b[4:], castagnoli) {
+	if len(b) <= headVersionAt || binary.BigEndian.Uint32(b) != crc32.Checksum(b[headVersionAt:], castagnoli) {
 		return h, damaged("the description of the journal is corrupt")
 	}
-	if b[4] != version || len(b) < 21 {
-		return h, newerVersion(int(b[4]))
+	if b[headVersionAt] != version || len(b) < headNodeAt {
+		return h, newerVersion(int(b[headVersionAt]))
 	}
-	return head{binary.BigEndian.Uint64(b[5:]), binary.BigEndian.Uint64(b[13:]), string(b[21:])}, nil
+
+	return head{
+		count: binary.BigEndian.Uint64(b[headCountAt:]),
+		sums:  binary.BigEndian.Uint64(b[headSumsAt:]),
+		node:  string(b[headNodeAt:]),
+	}, nil
 }
 
 func newerVersion(v int) error {

@@ -52,10 +52,12 @@ func check(dir string) (Report, error) {
 	case format == 1:
 		return copyOf(dir, func(string, *log1) error { return nil })
 	}
+
 	c, err := readContents(dir, true, nil)
 	if err != nil {
 		return Report{}, err
 	}
+
 	r := Report{Node: c.node, Records: int(c.count), Bytes: c.bytes, Segments: 1, Damage: c.damage}
 	if c.stored == nil {
 		r.Node = ownerOf(dir)
@@ -70,22 +72,33 @@ func copyOf(dir string, use func(copied string, l *log1) error) (r Report, err e
 	if err != nil {
 		return r, err
 	}
+
 	tmp, err := os.MkdirTemp("", "scagent-journal-")
 	if err != nil {
 		return r, err
 	}
 	defer os.RemoveAll(tmp)
+
 	h, err := build(tmp, l.node, l.salvage)
 	if err != nil {
 		return r, err
 	}
-	r = Report{Node: l.node, Records: int(h.count), Bytes: l.bytes, Segments: len(l.segments), Torn: l.torn, Damage: l.damage, Gaps: l.gaps}
+
+	r = Report{
+		Node:     l.node,
+		Records:  int(h.count),
+		Bytes:    l.bytes,
+		Segments: len(l.segments),
+		Torn:     l.torn,
+		Damage:   l.damage,
+		Gaps:     l.gaps,
+	}
 	return r, use(tmp, l)
 }
 
-// View calls look with the records of a journal that no process has open, and changes nothing.
+// View calls use with the records of a journal that no process has open, and changes nothing.
 // Without a journal, the error wraps fs.ErrNotExist.
-func View(dir string, look func(Reader) error) error {
+func View(dir string, use func(Reader) error) error {
 	format, err := formatOf(dir)
 	switch {
 	case err != nil:
@@ -94,27 +107,28 @@ func View(dir string, look func(Reader) error) error {
 			if err := l.err(); err != nil {
 				return err
 			}
-			return view(dir, tmp, look)
+			return view(dir, tmp, use)
 		})
 	default:
 		if _, err = readIntact(dir, false); err == nil {
-			err = view(dir, dir, look)
+			err = view(dir, dir, use)
 		}
 	}
+
 	if err != nil {
 		err = fmt.Errorf("read journal: %w", err)
 	}
 	return err
 }
 
-// view calls look with the database in dbDir, whose value files are in dir.
-func view(dir, dbDir string, look func(Reader) error) error {
+// view calls use with the database in dbDir, whose value files are in dir.
+func view(dir, dbDir string, use func(Reader) error) error {
 	db, err := openDB(filepath.Join(dbDir, dbFile), true)
 	if err != nil {
 		return err
 	}
 	defer db.Close()
-	return look(&reader{dir: dir, db: db})
+	return use(&reader{dir: dir, db: db})
 }
 
 // Salvage repairs a damaged journal, so that it opens again. It writes the intact records to a new
@@ -131,6 +145,7 @@ func Salvage(dir string) (Report, error) {
 	if r.Node == "" {
 		return r, fmt.Errorf("salvage journal: %w, and neither it nor the file %q names its node, so nothing can be saved", ErrDamaged, aboutFile)
 	}
+
 	if r.Kept, err = copyAll(dir); err == nil {
 		err = rebuild(dir, &r)
 	}
@@ -149,9 +164,11 @@ func rebuild(dir string, r *Report) error {
 	if missing != nil && !errors.Is(missing, ErrDamaged) {
 		return missing
 	}
+
 	if err := markSalvaged(dir); err != nil {
 		return err
 	}
+
 	_, err := build(dir, r.Node, func(b *builder) error {
 		switch {
 		case missing != nil: // there is no database
@@ -169,11 +186,16 @@ func rebuild(dir string, r *Report) error {
 	if err != nil {
 		return err
 	}
+
 	c, err := readIntact(dir, true)
 	if err != nil {
 		return err
 	}
-	r.Records, r.Bytes, r.Segments, r.Torn = int(c.count), c.bytes, 1, 0
+
+	r.Records = int(c.count)
+	r.Bytes = c.bytes
+	r.Segments = 1
+	r.Torn = 0
 	return finish(dir, r.Node, c.files)
 }
 
@@ -183,6 +205,7 @@ func copyAll(from string) (dir string, err error) {
 	if err := os.MkdirAll(filepath.Join(dir, valuesDir), 0o700); err != nil {
 		return "", err
 	}
+
 	for _, sub := range []string{"", valuesDir} {
 		entries, err := os.ReadDir(filepath.Join(from, sub))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -197,6 +220,7 @@ func copyAll(from string) (dir string, err error) {
 			}
 		}
 	}
+
 	for _, d := range []string{filepath.Join(dir, valuesDir), dir, from} {
 		if err := syncDir(d); err != nil {
 			return "", err
@@ -207,9 +231,10 @@ func copyAll(from string) (dir string, err error) {
 
 // link creates a hard link, or a copy if the file system has no links.
 func link(from, to string) error {
-	if os.Link(from, to) == nil {
+	if err := os.Link(from, to); err == nil {
 		return nil
 	}
+
 	b, err := os.ReadFile(from)
 	if err != nil {
 		return err

@@ -17,13 +17,19 @@ const shrinkInterval = time.Minute
 // Config.shrinkBytes. bbolt reuses free pages, but never shortens its file. Windows cannot replace
 // an open file.
 func (w *writer) shrink() {
-	if runtime.GOOS == "windows" || w.failed != nil || w.full != nil || w.spare < w.cfg.shrinkBytes || w.spare < w.bytes*3/4 || time.Since(w.shrunk) < shrinkInterval {
+	if runtime.GOOS == "windows" || w.failed != nil || w.full != nil {
 		return
 	}
+	mostlyFree := w.spare >= w.cfg.shrinkBytes && w.spare >= w.bytes*3/4
+	if !mostlyFree || time.Since(w.shrunk) < shrinkInterval {
+		return
+	}
+
 	w.shrunk = time.Now()
 	if FreeBytes(w.cfg.Dir) < w.bytes-w.spare+w.cfg.MinFree {
 		return
 	}
+
 	path := filepath.Join(w.cfg.Dir, dbFile)
 	tmp := path + tmpSuffix
 	err := createDB(tmp, func(db *bbolt.DB) error {
@@ -36,6 +42,7 @@ func (w *writer) shrink() {
 		os.Remove(tmp)
 		w.cfg.Logger.Printf("[WARN] journal: cannot shorten the database: file=%s error=%q", path, err)
 	}
+
 	w.measure()
 }
 
@@ -45,6 +52,7 @@ func (w *writer) replaceDB(tmp, path string) error {
 	if err != nil {
 		return err
 	}
+
 	if err := place(tmp, path); err != nil {
 		db.Close()
 		if _, serr := os.Stat(tmp); serr == nil {
@@ -53,6 +61,7 @@ func (w *writer) replaceDB(tmp, path string) error {
 		w.fail(fmt.Errorf("shorten the database: %w", syncError{err}))
 		return err
 	}
+
 	w.view.Lock()
 	old := w.db
 	w.db = db

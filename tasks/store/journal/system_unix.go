@@ -23,10 +23,13 @@ func syncDir(dir string) error {
 		return err
 	}
 	defer d.Close()
-	if err := d.Sync(); !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.ENOTSUP) && !errors.Is(err, unix.ENOSYS) {
-		return err
+
+	err = d.Sync()
+	unsupported := errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.ENOSYS)
+	if unsupported {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // NoSpace reports whether the disk is full, or a limit is reached: a quota, or the size of a file.
@@ -55,14 +58,20 @@ func release(at, size uintptr) error {
 func releasePagesWhile(path string, open func()) {
 	path, _ = filepath.Abs(path) // after an error, no mapping has the path
 	path, _ = filepath.EvalSymlinks(path)
+
 	done := make(chan struct{})
-	go func() { defer close(done); open() }()
+	go func() {
+		defer close(done)
+		open()
+	}()
+
 	for {
 		select {
 		case <-done:
 			return
 		case <-time.After(5 * time.Millisecond):
 		}
+
 		maps, _ := os.ReadFile("/proc/self/maps")
 		for line := range strings.Lines(string(maps)) {
 			var from, to uintptr

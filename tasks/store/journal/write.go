@@ -38,6 +38,7 @@ func (j *Journal) add(c call) {
 		j.queue = append(j.queue, c)
 	}
 	j.mu.Unlock()
+
 	if closing {
 		go c.done(ErrClosed)
 		return
@@ -75,23 +76,28 @@ type writer struct {
 func (j *Journal) run() {
 	defer close(j.ended)
 	w := &j.writer
+
 	for {
 		closing := w.receive()
 		limit := int64(maxGroup)
 		if w.lacksSpace() && (closing || !time.Now().Before(w.nextCheck)) {
 			w.space()
-			w.full, limit = nil, 1 // begin with a single call, which needs the least space
+			w.full = nil
+			limit = 1 // begin with a single call, which needs the least space
 		}
+
 		for len(w.todo) > 0 && w.full == nil && w.failed == nil {
 			w.commit(limit)
 			w.shrink()
 			limit = maxGroup
 		}
+
 		if err := cmp.Or(w.failed, w.full); err != nil {
 			w.reject(err, w.failed != nil)
 		} else {
 			w.logRejecting()
 		}
+
 		if closing {
 			w.end()
 			return
@@ -112,9 +118,11 @@ func (w *writer) receive() (closing bool) {
 		w.queue = w.queue[:0]
 		closing = w.closing
 		w.mu.Unlock()
+
 		if received || closing {
 			return closing
 		}
+
 		var timeout <-chan time.Time
 		if w.lacksSpace() {
 			timeout = time.After(time.Until(w.nextCheck))
@@ -135,6 +143,7 @@ func (w *writer) end() {
 		w.reject(err, true)
 	}
 	w.closeErr = cmp.Or(err, w.failed)
+
 	w.view.Lock()
 	w.db.Close() // an error loses nothing, because all records are synced
 	w.view.Unlock()
@@ -186,6 +195,7 @@ func (w *writer) space() (records, files int64) {
 	if w.low != nil && time.Now().Before(w.nextCheck) {
 		return 0, 0
 	}
+
 	files = min(FreeBytes(w.cfg.Dir), math.MaxInt64-w.spare) - w.cfg.MinFree
 	records = files + w.spare
 	w.setLow(records < 0, files)
@@ -199,6 +209,7 @@ func (w *writer) setLow(low bool, files int64) {
 		w.low = fmt.Errorf("%w: %d bytes are free on the disk of %s, of which %d are reserved for tasks that already run; free some space there",
 			ErrFull, files+w.cfg.MinFree, w.cfg.Dir, w.cfg.MinFree)
 	}
+
 	w.nextCheck = time.Now().Add(retryInterval)
 	w.logRejecting()
 }
