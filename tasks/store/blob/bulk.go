@@ -30,22 +30,27 @@ func (t *Bulk) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	stop := context.AfterFunc(req.Context(), func() { conn.Close() })
 	limited := &io.LimitedReader{R: conn, N: maxHeaderBytes}
 	body := &bulkBody{conn: conn, r: bufio.NewReader(limited), stop: stop}
+
 	sent := req.Clone(req.Context())
 	sent.Close = true
 	if err := sent.Write(conn); err != nil {
 		body.Close()
 		return nil, err
 	}
+
 	resp, err := http.ReadResponse(body.r, req)
 	if err != nil {
 		body.Close()
 		return nil, err
 	}
+
 	limited.N = math.MaxInt64
-	body.body, body.plain = resp.Body, resp.ContentLength >= 0
+	body.body = resp.Body
+	body.plain = resp.ContentLength >= 0
 	resp.Body = body
 	return resp, nil
 }
@@ -78,6 +83,7 @@ func (b *bulkBody) moveTo(f *os.File, n int64) (int64, error) {
 	if err != nil {
 		return buffered, err
 	}
+
 	moved, err := io.CopyN(f, b.conn, n-buffered)
 	return buffered + moved, err
 }

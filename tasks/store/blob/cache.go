@@ -23,6 +23,7 @@ func (s *Store) uncacheLocked(e *entry) {
 	if !e.cached {
 		return
 	}
+
 	e.cached = false
 	s.cached -= e.size
 	if e.unused != nil {
@@ -68,13 +69,16 @@ func (h *Held) MoveTo(path string) (bool, error) {
 	if _, err := os.Lstat(path); err == nil {
 		return false, &fs.PathError{Op: "move blob", Path: path, Err: fs.ErrExist}
 	}
+
 	s, e := h.s, h.e
 	from, err := os.Open(h.Name())
 	if err != nil {
 		return false, err
 	}
+
 	s.mu.Lock()
-	moved := !s.closed() && e != nil && !e.verified && !e.passed && e.holds == 1 && s.blobs[h.hash] == e
+	untouched := e != nil && !e.verified && !e.passed && e.holds == 1
+	moved := !s.closed() && untouched && s.blobs[h.hash] == e
 	copied := moved && e.size <= s.cache
 	if moved {
 		s.dropLocked(h.hash, e)
@@ -89,14 +93,19 @@ func (h *Held) MoveTo(path string) (bool, error) {
 		})
 	}
 	s.mu.Unlock()
+
 	if !copied {
 		from.Close()
 	}
-	if moved && os.Rename(e.path, path) != nil { // path is on another file system
-		s.remove(e.path)
-		moved = false
+	if !moved {
+		return false, nil
 	}
-	return moved, nil
+
+	if err := os.Rename(e.path, path); err != nil { // path is on another file system
+		s.remove(e.path)
+		return false, nil
+	}
+	return true, nil
 }
 
 // fill makes the cache copy of a blob whose file was moved to a task. If that fails, the next Fetch
@@ -104,11 +113,13 @@ func (h *Held) MoveTo(path string) (bool, error) {
 func (s *Store) fill(hash string, from io.Reader, t *transfer) {
 	s.filling.Lock()
 	defer s.filling.Unlock()
+
 	in, err := s.begin("")
 	if err != nil {
 		return
 	}
 	defer in.discard()
+
 	if err := in.copy(s.ctx, from, t.size); err == nil && in.sums.hash() == hash {
 		in.commit(hash, t.entry)
 	}

@@ -68,6 +68,7 @@ func (s *Store) verify(hash string, e *entry, f *os.File, trust time.Duration) e
 	if e.staged { // it has no hash
 		return nil
 	}
+
 	e.verifying.Lock()
 	defer e.verifying.Unlock()
 
@@ -80,6 +81,7 @@ func (s *Store) verify(hash string, e *entry, f *os.File, trust time.Duration) e
 	if err != nil {
 		return fmt.Errorf("blob %s: %w", hash, err)
 	}
+
 	unchanged := e.compared.covers(file)
 	if unchanged && e.damaged {
 		return ErrCorrupt
@@ -92,6 +94,7 @@ func (s *Store) verify(hash string, e *entry, f *os.File, trust time.Duration) e
 	if err := sums.read(s.ctx, io.NewSectionReader(f, 0, e.size+1)); err != nil {
 		return fmt.Errorf("blob %s: %w", hash, err)
 	}
+
 	e.compared = comparison{at: time.Now(), file: file}
 	if sums.hash() != hash {
 		return s.noteDamage(hash, e)
@@ -109,6 +112,7 @@ func (s *Store) verify(hash string, e *entry, f *os.File, trust time.Duration) e
 func (s *Store) noteDamage(hash string, e *entry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.repair != nil {
 		e.verified = false // so commit replaces it
 		e.damaged = true
@@ -159,6 +163,7 @@ func (s *Store) Damaged() (hashes []string) {
 func (s *Store) DropDamaged(hash string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	e := s.blobs[hash]
 	if e == nil || !e.damaged || s.closed() {
 		return false

@@ -1,5 +1,6 @@
 // Package blob stores contents that are too large to travel inside a task. A blob is a file that is
 // named by the hex SHA-256 of its contents.
+// It is no part of the stable API.
 //
 // A Store owns one directory. Put stores a blob from a reader. Fetch and Receive download one from
 // the Store of another node over HTTP. A blob appears only when it is complete. Get opens a blob,

@@ -48,23 +48,35 @@ type download struct {
 
 // beginDownload opens the part that an earlier download has left, or creates an empty file.
 func (s *Store) beginDownload(client *http.Client, from, name string, size int64) (d *download, err error) {
-	d = &download{inbound: s.takePart(name), client: *client, from: from, name: name, total: size}
+	d = &download{
+		inbound: s.takePart(name),
+		client:  *client,
+		from:    from,
+		name:    name,
+		total:   size,
+	}
 	d.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	if d.inbound == nil {
 		if d.inbound, err = s.begin(name + "-"); err != nil {
 			return nil, err
 		}
 	}
-	d.sums.compared, d.sums.matched = crc32.Size, func(int64) {}
+
+	d.sums.compared = crc32.Size
+	d.sums.matched = func(int64) {}
 	return d, nil
 }
 
 // takePart opens the part of a blob that the store has, and removes it from the index. It returns nil if there is no part.
 func (s *Store) takePart(name string) *inbound {
 	e := s.lookup(incoming + name)
-	if e == nil || !s.drop(incoming+name, e) {
+	if e == nil {
 		return nil
 	}
+	if dropped := s.drop(incoming+name, e); !dropped {
+		return nil
+	}
+
 	f, err := os.OpenFile(e.path, os.O_RDWR, 0)
 	if err != nil {
 		return nil
@@ -74,9 +86,12 @@ func (s *Store) takePart(name string) *inbound {
 
 // end closes the file. After an error that may pass, the store keeps the data for Grace.
 func (d *download) end(err error) {
-	s, key := d.s, incoming+d.name
+	s := d.s
+	key := incoming + d.name
+	mayPass := err != nil && !final(err)
+
 	s.mu.Lock()
-	if err != nil && !final(err) && d.f != nil && d.size >= chunkBytes && s.blobs[key] == nil {
+	if mayPass && d.f != nil && d.size >= chunkBytes && s.blobs[key] == nil {
 		e := &entry{path: d.path, size: d.size}
 		s.startGraceLocked(key, e)
 		s.addLocked(key, e)
@@ -91,6 +106,7 @@ func (d *download) askMarks(ctx context.Context) error {
 	err := d.retry(ctx, func() error {
 		return d.request(ctx, http.MethodGet, d.from+marksPath, 0, func(_ context.Context, resp *http.Response, _ *time.Timer) error {
 			size := (d.total/chunkBytes + 1) * markBytes
+
 			marks, err := io.ReadAll(io.LimitReader(resp.Body, min(size+1, maxMarksBytes)))
 			if err == nil && int64(len(marks)) != size {
 				return fmt.Errorf("%w: want %d bytes of marks, got %d", ErrCorrupt, size, len(marks))
@@ -99,6 +115,7 @@ func (d *download) askMarks(ctx context.Context) error {
 			return err
 		})
 	})
+
 	if errors.Is(err, ErrNotFound) {
 		d.sums.want = nil
 		return nil
@@ -118,6 +135,7 @@ func (d *download) run(ctx context.Context, peers []string) error {
 			return err
 		}
 	}
+
 	for _, peer := range peers {
 		err := d.receive(ctx, peer+checkedPath)
 		if err == nil || errors.Is(err, ErrFull) {
@@ -127,6 +145,7 @@ func (d *download) run(ctx context.Context, peers []string) error {
 			return err
 		}
 	}
+
 	return d.retry(ctx, func() error { return d.receive(ctx, d.from) })
 }
 
@@ -134,8 +153,11 @@ func (d *download) run(ctx context.Context, peers []string) error {
 func (d *download) rewind() error {
 	d.sums.rewind()
 	d.size = d.sums.size
-	_, err := d.f.Seek(d.size, io.SeekStart)
-	if err = cmp.Or(err, d.f.Truncate(d.size)); err != nil {
+
+	if _, err := d.f.Seek(d.size, io.SeekStart); err != nil {
+		return d.s.writeError(err)
+	}
+	if err := d.f.Truncate(d.size); err != nil {
 		return d.s.writeError(err)
 	}
 	return nil
@@ -151,6 +173,7 @@ func (d *download) checkSum(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if got := fmt.Sprintf("%08x", d.sums.crc); got != d.senderSum {
 		return fmt.Errorf("fetch blob from %s: %w: want checksum %.8q, got %q", d.from, ErrCorrupt, d.senderSum, got)
 	}
@@ -159,7 +182,9 @@ func (d *download) checkSum(ctx context.Context) error {
 
 // retry repeats a request to the sender until it succeeds, or the download has to give up.
 func (d *download) retry(ctx context.Context, request func() error) error {
-	for tries, since := 0, time.Now(); ; {
+	tries := 0
+	since := time.Now()
+	for {
 		before := d.size
 		err := request()
 		switch {
@@ -170,12 +195,15 @@ func (d *download) retry(ctx context.Context, request func() error) error {
 		case final(err):
 			return fmt.Errorf("fetch blob from %s: %w", d.from, err)
 		case d.size > before || errors.Is(err, errRoomMade):
-			tries, since = 0, time.Now()
+			tries = 0
+			since = time.Now()
 		}
+
 		tries++
 		if tries >= fetchTries && (d.size < chunkBytes || time.Since(since) >= fetchIdle) {
 			return fmt.Errorf("fetch blob from %s: gave up at %d of %d bytes: %w", d.from, d.size, d.total, err)
 		}
+
 		select {
 		case <-time.After(fetchBackoff << (min(tries, fetchTries) - 1)):
 		case <-ctx.Done():
@@ -191,6 +219,7 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	defer cancel(nil)
 	idle := time.AfterFunc(fetchIdle, func() { cancel(fmt.Errorf("no data for %v", fetchIdle)) })
 	defer idle.Stop()
+
 	req, err := http.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errPermanent, err)
@@ -199,11 +228,13 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	if at > 0 {
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", at))
 	}
+
 	resp, err := d.client.Do(req)
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
 	defer resp.Body.Close()
+
 	switch {
 	case resp.StatusCode == http.StatusOK && at == 0:
 	case resp.StatusCode == http.StatusPartialContent && strings.HasPrefix(resp.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", at)):
@@ -214,6 +245,7 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	default:
 		return fmt.Errorf("%w: the answer was %s", errPermanent, resp.Status)
 	}
+
 	d.senderSum = resp.Header.Get(sumHeader)
 	if err := read(ctx, resp, idle); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
@@ -226,6 +258,7 @@ func (d *download) receive(ctx context.Context, url string) (err error) {
 	if d.size < d.total || d.total == 0 {
 		err = d.request(ctx, http.MethodGet, url, d.size, d.readBody)
 	}
+
 	switch {
 	case errors.Is(err, ErrTooLarge):
 		return fmt.Errorf("%w: got more than %d bytes", ErrCorrupt, d.total)
@@ -242,11 +275,15 @@ func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time
 	if n := resp.ContentLength; n >= 0 && d.size+n != d.total {
 		return fmt.Errorf("%w: want %d bytes, got %d", ErrCorrupt, d.total, d.size+n)
 	}
+
 	// A copied piece is hashed while the next one arrives. A queue would gain a twentieth, and double the memory.
-	queued, next := 0, func() (func(), error) { return d.copyPiece(resp.Body, downloadPieceBytes, d.total) }
+	queued := 0
+	next := func() (func(), error) { return d.copyPiece(resp.Body, downloadPieceBytes, d.total) }
 	if b, ok := resp.Body.(*bulkBody); ok && b.canMove() && d.sums.sha != nil {
-		queued, next = maxQueuedMoves, func() (func(), error) { return d.movePiece(b) }
+		queued = maxQueuedMoves
+		next = func() (func(), error) { return d.movePiece(b) }
 	}
+
 	return d.pump(ctx, d.total, queued, func() (func(), error) {
 		idle.Reset(fetchIdle)
 		defer idle.Stop()
@@ -267,7 +304,9 @@ const (
 func (d *download) movePiece(b *bulkBody) (add func(), err error) {
 	at := d.size
 	n, err := b.moveTo(d.f, min(downloadPieceBytes-at%downloadPieceBytes, d.total-at))
-	switch d.size += n; {
+	d.size += n
+
+	switch {
 	case d.size == d.total:
 		err = io.EOF
 	case err == io.EOF:
@@ -277,8 +316,9 @@ func (d *download) movePiece(b *bulkBody) (add func(), err error) {
 	case isFull(err):
 		err = d.s.writeError(err)
 	}
+
 	return func() {
-		if d.sums.read(context.Background(), io.NewSectionReader(d.f, at, n)) != nil {
+		if err := d.sums.read(context.Background(), io.NewSectionReader(d.f, at, n)); err != nil {
 			d.sums.bad.Store(true)
 		}
 	}, err

@@ -28,17 +28,21 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 	if err != nil || u.Host == "" || !tasks.IsHash(hash) || size < 0 {
 		return nil, fmt.Errorf("blob %.64q of %d bytes from %.200q: invalid hash, size or URL", hash, size, from)
 	}
+
 	for {
 		s.mu.Lock()
 		if s.closed() {
 			s.mu.Unlock()
 			return nil, ErrClosed
 		}
+
+		// The store has the blob, and this caller may use it.
 		e := s.blobs[hash]
 		if e != nil && (e.verified || e.source == u.Host) {
 			s.holdLocked(hash, e, 1)
 			isOriginal := e.verified && !e.cached
 			s.mu.Unlock()
+
 			if isOriginal { // no download has checked it, as when a master gives a task to its own worker
 				if err := s.checkHeld(hash); err != nil {
 					return nil, err
@@ -49,6 +53,8 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 			}
 			continue
 		}
+
+		// Otherwise this call waits for a download, verifies the blob, or downloads it.
 		t := s.fetching[hash]
 		inProgress := t != nil
 		if !inProgress && e == nil {
@@ -88,8 +94,10 @@ func (s *Store) held(hash string, e *entry) (*Held, error) {
 	if err == nil {
 		return &Held{File: f, s: s, hash: hash, e: e}, nil
 	}
+
 	gone := errors.Is(err, fs.ErrNotExist)
-	if !gone || !s.drop(hash, e) {
+	dropped := gone && s.drop(hash, e)
+	if !dropped {
 		s.Release(hash)
 	}
 	if gone {
@@ -105,15 +113,18 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 		return nil, err
 	}
 	defer func() { d.end(err) }()
+
 	if t.size > chunkBytes {
 		if err := d.askMarks(ctx); err != nil {
 			return nil, err
 		}
 	}
+
 	var peers []string
 	if d.sums.want != nil && report != nil {
 		peers = s.join(ctx, t, d.path, report)
 	}
+
 	// The checksum is enough for data that comes from the host that also names the hash.
 	verified := d.sums.want == nil || len(peers) > 0 || d.size > 0
 	if verified {
@@ -122,12 +133,14 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 		d.sums.sha = nil
 	}
 	d.sums.matched = func(size int64) { s.advance(t, size) }
+
 	if err := d.run(ctx, peers); err != nil {
 		return nil, err
 	}
 	if verified && d.sums.hash() != hash {
 		return nil, fmt.Errorf("fetch blob from %s: %w: want %s, got %s", from, ErrCorrupt, hash, d.sums.hash())
 	}
+
 	t.entry.verified = verified
 	return d.commit(hash, t.entry)
 }
@@ -140,6 +153,7 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 		return "", err
 	}
 	defer func() { d.end(err) }()
+
 	if d.size > 0 { // else the download does not wait until the sender has read the file
 		err = d.askMarks(ctx)
 	}
@@ -152,6 +166,7 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 	if err != nil {
 		return "", err
 	}
+
 	hash = d.sums.hash()
 	_, err = d.commit(hash, &entry{holds: 1, verified: true})
 	return hash, err

@@ -43,6 +43,7 @@ func (s *Store) Release(hash string) {
 	if e == nil || e.holds == 0 {
 		return
 	}
+
 	s.holdLocked(hash, e, -1)
 	switch {
 	case e.holds > 0 || s.closed():
@@ -95,6 +96,7 @@ func (s *Store) expireLocked(hash string, e *entry) {
 	if e == nil || s.closed() {
 		return
 	}
+
 	e.since = time.Time{}
 	if e.holds == 0 {
 		s.dropLocked(hash, e)
@@ -111,6 +113,7 @@ func (s *Store) Withdraw(hash string) {
 	if e == nil || e.puts == 0 {
 		return
 	}
+
 	e.puts--
 	if e.puts == 0 {
 		s.expireLocked(hash, e)
@@ -121,6 +124,7 @@ func (s *Store) Withdraw(hash string) {
 // hold it or have put it within Grace.
 func (s *Store) Discard(hash string) {
 	s.Release(hash)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e := s.blobs[hash]; e != nil && e.holds == 0 && e.puts == 0 && !e.cached {

@@ -30,7 +30,12 @@ type transfer struct {
 }
 
 func (s *Store) addTransferLocked(hash string, size int64, e *entry) *transfer {
-	s.fetching[hash] = &transfer{size: size, entry: e, done: make(chan struct{}), grown: make(chan struct{})}
+	s.fetching[hash] = &transfer{
+		size:  size,
+		entry: e,
+		done:  make(chan struct{}),
+		grown: make(chan struct{}),
+	}
 	return s.fetching[hash]
 }
 
@@ -46,7 +51,8 @@ func (s *Store) advance(t *transfer, checked int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	close(t.grown)
-	t.checked, t.grown = checked, make(chan struct{})
+	t.checked = checked
+	t.grown = make(chan struct{})
 }
 
 func (s *Store) progress(t *transfer) (checked int64, grown <-chan struct{}) {
@@ -63,6 +69,7 @@ func (s *Store) join(ctx context.Context, t *transfer, path string, report Repor
 		s.wg.Go(func() { s.keepReporting(t, report) })
 	}
 	s.mu.Unlock()
+
 	return report(ctx, t.size)
 }
 
@@ -75,6 +82,7 @@ func (s *Store) keepReporting(t *transfer, report Report) {
 		case <-s.ctx.Done():
 			return
 		}
+
 		checked, _ := s.progress(t)
 		report(s.ctx, t.size-checked)
 	}
@@ -89,23 +97,31 @@ func (s *Store) passOn(w http.ResponseWriter, r *http.Request, hash string) {
 		return
 	}
 	defer f.Close()
+
 	var at int64
 	fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &at) // without such a range, all is sent
 	if _, err := f.Seek(at, io.SeekStart); err != nil || at >= t.size {
 		http.Error(w, "the range is outside the blob", http.StatusRequestedRangeNotSatisfiable)
 		return
 	}
+
 	w.Header().Set("Content-Length", strconv.FormatInt(t.size-at, 10))
 	if at > 0 {
 		w.Header().Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", at, t.size-1, t.size))
 		w.WriteHeader(http.StatusPartialContent)
 	}
+
 	for ended := false; ; {
 		checked, grown := s.progress(t)
 		n, err := io.CopyN(w, f, max(0, checked-at))
-		if at += n; err != nil || at == t.size || ended || http.NewResponseController(w).Flush() != nil {
+		at += n
+		if err != nil || at == t.size || ended {
 			return
 		}
+		if err := http.NewResponseController(w).Flush(); err != nil {
+			return
+		}
+
 		select {
 		case <-grown:
 		case <-t.done:
@@ -128,9 +144,11 @@ func (s *Store) openChecked(ctx context.Context, hash string) (*os.File, *transf
 			s.mu.Unlock()
 			return nil, nil, notFound(hash)
 		}
+
 		t.entry.passed = true
 		name := t.name
 		s.mu.Unlock()
+
 		f, err := os.OpenInRoot(s.dir, name) // unlike Open, this lets Windows rename the file
 		if err == nil || t.done == nil {
 			return f, t, err

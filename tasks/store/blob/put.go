@@ -45,6 +45,7 @@ func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (ha
 		return "", 0, err
 	}
 	defer in.discard()
+
 	in.source = newPutReader(ctx, r)
 	if err := in.copy(ctx, in.source, limit); err != nil {
 		if errors.Is(err, ErrTooLarge) {
@@ -52,6 +53,7 @@ func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (ha
 		}
 		return "", 0, err
 	}
+
 	hash = in.sums.hash()
 	_, err = in.commit(hash, e)
 	return hash, in.size, err
@@ -73,6 +75,7 @@ func (s *Store) begin(prefix string) (*inbound, error) {
 	if s.closed() {
 		return nil, ErrClosed
 	}
+
 	f, err := s.create(s.dir, incoming+prefix)
 	if err != nil {
 		return nil, s.writeError(err)
@@ -96,6 +99,7 @@ func (in *inbound) copyPiece(r io.Reader, size, limit int64) (add func(), err er
 		b, err = b[:0], failed
 	}
 	in.size += int64(len(b))
+
 	return func() {
 		in.sums.add(b)
 		pieces.Put(&b)
@@ -114,16 +118,19 @@ func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func(
 			add()
 		}
 	})
+
 	for ctx.Err() == nil && !in.sums.bad.Load() {
 		if in.size > 0 && in.size%reserveBytes == 0 {
 			reserve(in.f, in.size, min(reserveBytes, limit-in.size))
 		}
+
 		add, err := next()
 		if in.sums.sha == nil {
 			add() // the checksum alone takes less time than waking another thread for it
 		} else {
 			queue <- add
 		}
+
 		if err == io.EOF {
 			return nil
 		}
@@ -149,22 +156,27 @@ func readPiece(r io.Reader, size int64) (b []byte, err error) {
 // If the store has the blob already, commit adds the holds to that one and drops the new file.
 func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 	s := in.s
-	err := cmp.Or(in.f.Truncate(in.size), in.f.Close()) // frees the space that was reserved beyond the end
+	truncateErr := in.f.Truncate(in.size) // frees the space that was reserved beyond the end
+	closeErr := in.f.Close()
 	in.f = nil
-	if err != nil {
+	if err := cmp.Or(truncateErr, closeErr); err != nil {
 		return nil, s.writeError(err)
 	}
+
 	s.mu.Lock()
 	if s.closed() {
 		s.mu.Unlock()
 		return nil, ErrClosed
 	}
 	s.lastN++
-	e.path, e.size, e.marks = filepath.Join(s.dir, hash+"-"+strconv.FormatUint(s.lastN, 10)), in.size, in.sums.known()
+	e.path = filepath.Join(s.dir, hash+"-"+strconv.FormatUint(s.lastN, 10))
+	e.size = in.size
+	e.marks = in.sums.known()
 	if e.cached {
 		e.path += cached
 	}
 	s.mu.Unlock()
+
 	if err := os.Rename(in.path, e.path); err != nil {
 		return nil, s.writeError(err)
 	}
@@ -180,9 +192,13 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 		s.remove(e.path)
 		return old, nil
 	}
+
+	// The new file replaces an unverified one, and inherits its holds.
 	var gone []string
 	if old != nil {
-		e.holds, e.puts, e.cached = e.holds+old.holds, e.puts+old.puts, e.cached && old.cached
+		e.holds += old.holds
+		e.puts += old.puts
+		e.cached = e.cached && old.cached
 		s.dropLocked(hash, old)
 		gone = append(gone, old.path)
 	}
@@ -190,6 +206,7 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 	s.addLocked(hash, e)
 	gone = append(gone, s.trimLocked(s.cache)...)
 	s.mu.Unlock()
+
 	s.remove(gone...)
 	return e, nil
 }

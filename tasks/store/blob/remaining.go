@@ -24,6 +24,7 @@ func SizeOf(r io.Reader) int64 {
 	if !ok {
 		return 0
 	}
+
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {
 		return 0
@@ -67,6 +68,7 @@ func (p *putReader) remaining() (n int64, known bool) {
 	if p.size > 0 && p.read <= p.size {
 		return p.size - p.read, true
 	}
+
 	if p.err == nil {
 		_, p.err = io.CopyN(&p.ahead, p.r, maxReadAhead-int64(p.ahead.Len()))
 	}

@@ -19,11 +19,14 @@ func (s *Store) Shrink(n int64) (freed int64) {
 	if s.closed() {
 		return 0
 	}
+
 	before := s.cached
 	s.removeLaterLocked(s.trimLocked(before - n)...)
 	freed = before - s.cached
+
 	for key, e := range s.blobs {
-		if freed < n && e.holds == 0 && (isPart(key) || e.staged) {
+		isLeftover := e.holds == 0 && (isPart(key) || e.staged)
+		if freed < n && isLeftover {
 			freed += e.size
 			s.expireLocked(key, e)
 		}
@@ -39,6 +42,7 @@ func (in *inbound) write(b []byte, rest int64) error {
 		if err == nil {
 			return nil
 		}
+
 		b = b[n:]
 		if !isFull(err) || !in.s.roomFor(in.needs(b, rest)) {
 			return in.s.writeError(err)

@@ -36,6 +36,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "want GET or HEAD", http.StatusMethodNotAllowed)
 		return
 	}
+
 	hash, ok := strings.CutPrefix(path.Clean(r.URL.Path), Path)
 	hash, onlyMarks := strings.CutSuffix(hash, marksPath)
 	hash, checked := strings.CutSuffix(hash, checkedPath)
@@ -43,11 +44,13 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "want "+Path+" and 64 lower-case hexadecimal digits", http.StatusNotFound)
 		return
 	}
+
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if checked {
 		s.passOn(w, r, hash)
 		return
 	}
+
 	f, e, err := s.get(hash, trustOfSender)
 	if errors.Is(err, ErrNotFound) {
 		http.Error(w, "no such blob", http.StatusNotFound)
@@ -58,6 +61,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer f.Close()
+
 	s.mu.Lock()
 	compute := e.marks
 	later := e.staged && e.size >= BulkBytes && r.Method == http.MethodGet && !onlyMarks
@@ -65,6 +69,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.wg.Go(func() { compute() })
 	}
 	s.mu.Unlock()
+
 	var body io.ReadSeeker = f
 	if !later {
 		marks, err := compute()
@@ -72,11 +77,13 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, "the blob cannot be read", http.StatusInternalServerError)
 			return
 		}
-		w.Header().Set(sumHeader, hex.EncodeToString(marks[len(marks)-markBytes:][:crc32.Size]))
+		lastMark := marks[len(marks)-markBytes:]
+		w.Header().Set(sumHeader, hex.EncodeToString(lastMark[:crc32.Size]))
 		if onlyMarks {
 			body = bytes.NewReader(marks)
 		}
 	}
+
 	w.Header().Set("ETag", `"`+hash+`"`)
 	http.ServeContent(w, r, "", time.Time{}, body)
 }

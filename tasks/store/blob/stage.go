@@ -28,8 +28,9 @@ func (s *Store) Stage(path string) (name string, size int64, err error) {
 	if !st.Mode().IsRegular() {
 		return "", 0, fmt.Errorf("blob store: %s is not a regular file", path)
 	}
+
 	return s.stage(st.Size(), func(to string) error {
-		if os.Rename(path, to) == nil {
+		if err := os.Rename(path, to); err == nil {
 			return nil
 		}
 		if err := copyFile(path, to); err != nil {
@@ -49,14 +50,17 @@ func (s *Store) stage(size int64, create func(path string) error) (string, int64
 	if s.closed() {
 		return "", 0, ErrClosed
 	}
+
 	var b [32]byte
 	rand.Read(b[:])
 	name := hex.EncodeToString(b[:])
 	path := filepath.Join(s.dir, staged+name)
+
 	if err := create(path); err != nil {
 		os.Remove(path)
 		return "", 0, s.writeError(err)
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.addStagedLocked(name, size).holds = 1
@@ -65,8 +69,13 @@ func (s *Store) stage(size int64, create func(path string) error) (string, int64
 
 func (s *Store) addStagedLocked(name string, size int64) *entry {
 	path := filepath.Join(s.dir, staged+name)
-	e := &entry{path: path, size: size, verified: true, staged: true,
-		marks: sync.OnceValues(func() ([]byte, error) { return s.marksOf(path) })}
+	e := &entry{
+		path:     path,
+		size:     size,
+		verified: true,
+		staged:   true,
+		marks:    sync.OnceValues(func() ([]byte, error) { return s.marksOf(path) }),
+	}
 	s.addLocked(name, e)
 	return e
 }
@@ -75,12 +84,14 @@ func (s *Store) addStagedLocked(name string, size int64) *entry {
 // damaged it. So it is served only while it is held, and a caller holds it again only if it has called Sync.
 func (s *Store) loadStagedLocked(name string, f fs.DirEntry) error {
 	st, err := f.Info()
-	if err == nil {
-		e := s.addStagedLocked(name, st.Size())
-		s.startGraceLocked(name, e)
-		e.since = time.Time{} // Release removes it
+	if err != nil {
+		return err
 	}
-	return err
+
+	e := s.addStagedLocked(name, st.Size())
+	s.startGraceLocked(name, e)
+	e.since = time.Time{} // Release removes it
+	return nil
 }
 
 func copyFile(from, to string) error {
@@ -89,10 +100,12 @@ func copyFile(from, to string) error {
 		return err
 	}
 	defer r.Close()
+
 	w, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
+
 	_, err = io.Copy(w, r)
 	return errors.Join(err, w.Close())
 }

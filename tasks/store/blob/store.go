@@ -96,16 +96,26 @@ type entry struct {
 // blobs have more than cacheBytes in total, those that nobody holds are removed. A negative cacheBytes
 // stands for DefaultCacheBytes.
 func Open(dir string, cacheBytes int64) (*Store, error) {
-	s := &Store{dir: dir, grace: Grace, cache: cacheBytes, create: os.CreateTemp, unlink: os.Remove,
-		blobs: make(map[string]*entry), fetching: make(map[string]*transfer), damaged: make(map[string]bool)}
+	s := &Store{
+		dir:      dir,
+		grace:    Grace,
+		cache:    cacheBytes,
+		create:   os.CreateTemp,
+		unlink:   os.Remove,
+		blobs:    make(map[string]*entry),
+		fetching: make(map[string]*transfer),
+		damaged:  make(map[string]bool),
+	}
 	s.removed = sync.NewCond(&s.mu)
 	s.ctx, s.stop = context.WithCancel(context.Background())
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.loadLocked(); err != nil {
 		s.stop()
 		return nil, fmt.Errorf("blob store: %w", err)
 	}
+
 	if s.cache < 0 {
 		s.cache = DefaultCacheBytes(dir)
 	}
@@ -121,6 +131,7 @@ func (s *Store) loadLocked() error {
 	if err := os.Chmod(s.dir, 0o700); err != nil {
 		return err
 	}
+
 	files, err := os.ReadDir(s.dir)
 	if err != nil {
 		return err
@@ -130,6 +141,7 @@ func (s *Store) loadLocked() error {
 			return err
 		}
 	}
+
 	byAge := func(a, b string) int { return s.blobs[a].since.Compare(s.blobs[b].since) }
 	for _, hash := range slices.SortedFunc(maps.Keys(s.blobs), byAge) {
 		if e := s.blobs[hash]; e.unused != nil {
@@ -145,6 +157,7 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	name, part := strings.CutPrefix(name, incoming)
 	hash, number, _ := strings.Cut(name, "-")
 	n, err := strconv.ParseUint(number, 10, 63)
+
 	if name, ok := strings.CutPrefix(name, staged); ok && tasks.IsHash(name) {
 		return s.loadStagedLocked(name, f)
 	}
@@ -154,16 +167,20 @@ func (s *Store) loadFileLocked(f fs.DirEntry) error {
 	if !tasks.IsHash(hash) || err != nil || !f.Type().IsRegular() {
 		return nil // not a file of a Store
 	}
+
 	if part {
-		hash, n = incoming+hash, 0
+		hash = incoming + hash
+		n = 0
 	}
 	if s.blobs[hash] != nil {
 		return os.Remove(path)
 	}
+
 	st, err := f.Info()
 	if err != nil {
 		return err
 	}
+
 	s.lastN = max(s.lastN, n)
 	e := &entry{path: path, size: st.Size(), cached: fetched}
 	s.startGraceLocked(hash, e)
@@ -179,6 +196,7 @@ func (s *Store) Close() error {
 	s.mu.Lock()
 	s.stop()
 	s.mu.Unlock()
+
 	s.wg.Wait()
 	s.Settle()
 	return nil
@@ -204,9 +222,10 @@ func (s *Store) open(hash string, trust time.Duration) (*os.File, *entry, error)
 	if missing {
 		return nil, nil, s.missing(hash)
 	}
+
 	f, err := os.Open(e.path)
 	if errors.Is(err, fs.ErrNotExist) {
-		if !s.drop(hash, e) {
+		if dropped := s.drop(hash, e); !dropped {
 			return s.open(hash, trust) // the blob was removed meanwhile, and perhaps stored again
 		}
 		return nil, nil, notFound(hash)
@@ -214,6 +233,7 @@ func (s *Store) open(hash string, trust time.Duration) (*os.File, *entry, error)
 	if err != nil {
 		return nil, nil, fmt.Errorf("blob: %w", err)
 	}
+
 	if err := s.verify(hash, e, f, trust); err != nil {
 		f.Close()
 		return nil, nil, err
@@ -242,8 +262,10 @@ func syncPath(path string) error {
 	if err != nil {
 		return err
 	}
+
 	err = f.Sync()
-	if f.Close(); err != nil && runtime.GOOS == "windows" {
+	f.Close()
+	if err != nil && runtime.GOOS == "windows" {
 		return nil // Windows cannot sync a file that is open for reading
 	}
 	return err
@@ -289,6 +311,7 @@ type Stats struct {
 func (s *Store) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	st := Stats{Blobs: len(s.blobs), Fetched: s.fetched}
 	for _, e := range s.blobs {
 		st.Bytes += e.size

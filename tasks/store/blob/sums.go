@@ -77,7 +77,9 @@ func (s *sums) add(b []byte) {
 		if s.sha != nil {
 			s.sha.Write(b[:n])
 		}
-		s.size, b = s.size+int64(n), b[n:]
+		s.size += int64(n)
+		b = b[n:]
+
 		if s.size%chunkBytes == 0 && s.check() {
 			s.marks = append(s.marks, s.mark()...)
 		}
@@ -93,6 +95,7 @@ func (s *sums) check() bool {
 		s.bad.Store(true)
 		return false
 	}
+
 	s.good = s.clone()
 	s.matched(s.size)
 	return true
@@ -111,6 +114,7 @@ func (s *sums) read(ctx context.Context, r io.Reader) error {
 		b, err := readPiece(r, pieceBytes)
 		s.add(b)
 		pieces.Put(&b)
+
 		if err == io.EOF {
 			return nil
 		}
@@ -135,6 +139,7 @@ func (s *Store) marksOf(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+
 	sums := newSums(false)
 	if err := sums.read(s.ctx, f); err != nil {
 		return nil, err
