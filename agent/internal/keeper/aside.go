@@ -184,7 +184,7 @@ func (k *Keeper) collectAside(ctx context.Context, v *view) (copies []api.CopyAs
 			former = append(former, Host{Node: node})
 		}
 	}
-	for _, s := range k.look(ctx, view{}, former).statuses {
+	for _, s := range k.collectStatuses(ctx, view{}, former).statuses {
 		copies = append(copies, s.Aside...)
 	}
 

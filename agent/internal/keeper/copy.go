@@ -30,11 +30,13 @@ func (r *replica) sendCopy(node string, m raftpb.Message, h *hold) {
 	body, w := io.Pipe()
 	defer body.Close()
 	r.wg.Go(func() { w.CloseWithError(r.writeCopy(protoio.NewDelimitedWriter(w), &m, h)) })
+
 	outcome := raft.SnapshotFinish
 	if err := r.call(r.ctx, http.MethodPost, node, "copy", body, nil); err != nil {
 		r.logf("DEBUG", "a copy was not sent: node=%s err=%q", node, err)
 		outcome = raft.SnapshotFailure
 	}
+
 	r.post(func() {
 		r.tail.copyEnded(m.To, h, outcome)
 		r.node.ReportSnapshot(m.To, outcome)
@@ -49,9 +51,11 @@ func (r *replica) writeCopy(frames protoio.Writer, m *raftpb.Message, h *hold) e
 		h.sentBytes.Add(int64(len(part)))
 		return frames.WriteMsg(&raftpb.Entry{Index: r.current().Index, Data: part})
 	}
+
 	if err := frames.WriteMsg(m); err != nil {
 		return err
 	}
+
 	err := eachRecord(r.journal, func(record journal.Record) (err error) {
 		if len(part) >= partBytes {
 			err = flush()
@@ -74,6 +78,7 @@ func eachRecord(j journal.Reader, f func(journal.Record) error) (err error) {
 		each := func(id tasks.ID, value []byte) error {
 			return f(journal.Record{Kind: kind, ID: id, Value: append([]byte{}, value...)})
 		}
+
 		var value []byte
 		if value, err = j.Get(kind, tasks.ID{}); err == nil { // Scan begins after this ID
 			err = each(tasks.ID{}, value)
@@ -97,6 +102,7 @@ func (r *replica) acceptCopy(node string, m raftpb.Message, frames protoio.Reade
 			return err
 		}
 	}
+
 	r.step(node, m)
 	return nil
 }
@@ -107,6 +113,7 @@ func (r *replica) readCopy(frames protoio.Reader) error {
 		kind journal.Kind
 		id   tasks.ID
 	}
+
 	r.awaitApplied()
 	stale := map[key]bool{}
 	err := eachRecord(r.journal, func(record journal.Record) error {
@@ -116,25 +123,33 @@ func (r *replica) readCopy(frames protoio.Reader) error {
 	if err != nil {
 		return err
 	}
-	for st, last := r.current(), false; !last; {
+
+	st := r.current()
+	for last := false; !last; {
 		var part raftpb.Entry
 		if err := frames.ReadMsg(&part); err != nil {
 			return fmt.Errorf("the copy is cut off: %w", err)
 		}
+
 		rs, err := decodeRecords(part.Data)
 		if err != nil {
 			r.halt(err) // as for an entry of the log
 			return err
 		}
+
 		st.Whole = max(st.Whole, part.Index)
 		for _, record := range rs {
 			delete(stale, key{record.Kind, record.ID})
 		}
-		if last = len(rs) == 0; last {
+
+		// The last part removes the records that the copy did not have.
+		last = len(rs) == 0
+		if last {
 			for k := range stale {
 				rs = append(rs, journal.Record{Kind: k.kind, ID: k.id})
 			}
 		}
+
 		for some := range slices.Chunk(rs, maxRecordsAtOnce) {
 			if err := <-r.setState(st, some...); err != nil {
 				return err

@@ -54,9 +54,15 @@ func (r *replica) download(node, hash string) error {
 	if last.err == nil {
 		r.logf("WARN", "this keeper has no room for a file, and fetches it when there is some: blob=%s err=%q", hash, err)
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.misfits[hash] = misfit{err: err, room: room, at: time.Now(), pause: min(max(2*last.pause, minRoomPause), maxRoomPause)}
+	f.misfits[hash] = misfit{
+		err:   err,
+		room:  room,
+		at:    time.Now(),
+		pause: min(max(2*last.pause, minRoomPause), maxRoomPause),
+	}
 	return err
 }
 
@@ -64,6 +70,7 @@ func (r *replica) download(node, hash string) error {
 func (r *replica) downloadWithin(node, hash string, room int64) error {
 	ctx, cancel := r.cfg.WhilePresent(r.ctx, node)
 	defer cancel()
+
 	peers := r.keepers
 	peers.Header = peers.Header.Clone()
 	peers.Header.Set(roomHeader, strconv.FormatInt(room, 10))

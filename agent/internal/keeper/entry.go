@@ -26,11 +26,14 @@ var (
 )
 
 func appendRecord(b []byte, r journal.Record) []byte {
-	b = append(append(b, byte(r.Kind)), r.ID[:]...)
+	b = append(b, byte(r.Kind))
+	b = append(b, r.ID[:]...)
 	if r.Value == nil {
 		return append(b, 0)
 	}
-	return append(binary.AppendUvarint(b, 1+uint64(len(r.Value))), r.Value...)
+
+	b = binary.AppendUvarint(b, 1+uint64(len(r.Value)))
+	return append(b, r.Value...)
 }
 
 // decodeRecords returns the records of an entry. Their values are parts of b.
@@ -41,19 +44,23 @@ func decodeRecords(b []byte) (rs []journal.Record, err error) {
 	if b[0] != format {
 		return nil, fmt.Errorf("%w: the format is %d, and this version reads %d", errNewerFormat, b[0], format)
 	}
+
 	const head = 1 + len(tasks.ID{})
 	for b = b[1:]; len(b) > 0; {
 		if len(b) <= head || b[0] == 0 || journal.Kind(b[0]) >= kindState {
 			return nil, errBadEntry
 		}
 		r := journal.Record{Kind: journal.Kind(b[0]), ID: tasks.ID(b[1:head])}
+
 		size, n := binary.Uvarint(b[head:])
 		if n <= 0 || size > uint64(len(b)-head-n)+1 {
 			return nil, errBadEntry
 		}
+
 		b = b[head+n:]
 		if size > 0 {
-			r.Value, b = b[:size-1:size-1], b[size-1:]
+			r.Value = b[: size-1 : size-1]
+			b = b[size-1:]
 		}
 		rs = append(rs, r)
 	}

@@ -122,6 +122,7 @@ func (k *Keeper) describeCopy(s *status) {
 	if f == nil {
 		return
 	}
+
 	s.HasCopy = true
 	s.Lost = isLoss(f.err)
 	s.Failure = f.describe()

@@ -58,11 +58,17 @@ func fileID(hash string) (id tasks.ID) {
 
 // openFiles opens the files of a replica. It calls full when n more bytes of a file do not fit on the disk.
 func openFiles(dir string, j journal.Reader, full func(n int64)) (f *files, err error) {
-	f = &files{listed: map[tasks.ID]string{}, missing: map[string]bool{}, held: map[string]bool{}, spare: map[string]time.Time{}}
-	f.misfits = map[string]misfit{}
+	f = &files{
+		listed:  map[tasks.ID]string{},
+		missing: map[string]bool{},
+		held:    map[string]bool{},
+		spare:   map[string]time.Time{},
+		misfits: map[string]misfit{},
+	}
 	if f.store, err = blob.Open(filepath.Join(dir, "blobs"), 0); err != nil {
 		return nil, err
 	}
+
 	f.store.SetRoom(func(n int64) bool {
 		f.mu.Lock()
 		m := f.master
@@ -73,6 +79,7 @@ func openFiles(dir string, j journal.Reader, full func(n int64)) (f *files, err 
 		full(n)
 		return false
 	})
+
 	f.follow()
 	err = j.Scan(kindFile, tasks.ID{}, func(id tasks.ID, hash []byte) error {
 		f.apply([]journal.Record{{Kind: kindFile, ID: id, Value: hash}})
@@ -89,12 +96,15 @@ func openFiles(dir string, j journal.Reader, full func(n int64)) (f *files, err 
 func (f *files) apply(rs []journal.Record) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	for _, r := range rs {
 		if r.Kind != kindFile {
 			continue
 		}
+
 		hash := cmp.Or(string(r.Value), f.listed[r.ID])
-		if f.listed[r.ID] = hash; r.Value == nil {
+		f.listed[r.ID] = hash
+		if r.Value == nil {
 			delete(f.listed, r.ID)
 		}
 		if f.master == nil || f.missing[hash] || f.held[hash] {
@@ -107,9 +117,12 @@ func (f *files) apply(rs []journal.Record) {
 func (f *files) noteLocked(hash string) {
 	delete(f.missing, hash)
 	delete(f.spare, hash)
+
 	_, listed := f.listed[fileID(hash)]
-	if f.held[hash] || f.store.Hold(hash) == nil {
-		if f.held[hash] = true; !listed {
+	held := f.held[hash] || f.store.Hold(hash) == nil
+	if held {
+		f.held[hash] = true
+		if !listed {
 			f.spare[hash] = time.Now()
 		}
 	} else if listed {
@@ -150,6 +163,7 @@ func (f *files) lead(ctx context.Context, m Master) {
 	if ctx.Err() != nil {
 		return
 	}
+
 	f.master = m
 	for hash := range f.held {
 		f.store.Release(hash)
@@ -181,12 +195,14 @@ func (t *Term) sweep() {
 	f := t.r.files
 	f.mu.Lock()
 	defer f.mu.Unlock() // a file that comes back meanwhile is listed after this write
+
 	var rs []journal.Record
 	for id, hash := range f.listed {
 		if f.master != nil && !f.missing[hash] && !f.store.Has(hash) {
 			rs = append(rs, journal.Record{Kind: kindFile, ID: id})
 		}
 	}
+
 	if len(rs) > 0 {
 		t.Write(func(error) {}, rs...)
 	}
@@ -198,6 +214,7 @@ func (r *replica) fetch(node, hash string) error {
 	if err != nil {
 		return err
 	}
+
 	r.files.mu.Lock()
 	r.files.noteLocked(hash)
 	r.files.mu.Unlock()
@@ -217,11 +234,15 @@ func (r *replica) tendFiles() {
 // fetchAll asks the other keepers once for each missing file. The leader removes a file from the list if all of them
 // have answered that they lack it too.
 func (r *replica) fetchAll(ctx context.Context) {
-	missing, answered := r.files.lacking(), true
+	missing := r.files.lacking()
+	answered := true
 	for _, h := range r.others() {
-		answered = r.fetchFrom(ctx, h.Node, missing) == nil && answered
+		if err := r.fetchFrom(ctx, h.Node, missing); err != nil {
+			answered = false
+		}
 		missing = slices.DeleteFunc(missing, r.files.store.Has)
 	}
+
 	if t := r.term.Load(); t != nil && answered {
 		for _, hash := range slices.DeleteFunc(missing, r.files.store.Has) {
 			r.logf("WARN", "no keeper has a file of a job: blob=%s", hash)
@@ -283,13 +304,18 @@ func hasNode(hosts []Host, node string) bool {
 // The error wraps blob.ErrFull if disks are full.
 func (t *Term) Sync(hash string) (err error) {
 	for range maxSyncTries {
-		if err = t.spread(hash); err == nil {
+		err = t.spread(hash)
+		if err == nil {
 			t.r.files.mu.Lock()
 			defer t.r.files.mu.Unlock() // see sweep
 			t.Write(func(error) {}, journal.Record{Kind: kindFile, ID: fileID(hash), Value: []byte(hash)})
 			return nil
 		}
-		if errors.Is(err, blob.ErrFull) || !wake.Wait(t.ctx, time.After(fetchInterval)) {
+
+		if errors.Is(err, blob.ErrFull) {
+			break
+		}
+		if !wake.Wait(t.ctx, time.After(fetchInterval)) {
 			break
 		}
 	}
@@ -302,11 +328,13 @@ func (t *Term) spread(hash string) (err error) {
 		id  uint64
 		err error
 	}
+
 	st := t.r.current()
 	answers := make(chan answer, len(st.Members))
 	for _, m := range st.Members {
 		t.r.wg.Go(func() { answers <- answer{m.ID, t.store(m, hash)} })
 	}
+
 	has := map[uint64]bool{}
 	for range st.Members {
 		a := <-answers

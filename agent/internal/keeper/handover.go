@@ -42,7 +42,7 @@ func (t *Term) handOver() bool {
 		return false
 	}
 
-	v := t.look(t.ctx)
+	v := t.inspectKeepers(t.ctx)
 	own := t.r.freeBytes()
 	next, free := v.roomiestVoter(t.r.ID)
 	isBetter := overQuota || free-handOverMargin >= own || t.r.fileWithoutRoom() != ""
@@ -59,7 +59,7 @@ func (t *Term) handOver() bool {
 func (v *view) roomiestVoter(except uint64) (best member, free int64) {
 	for _, id := range v.Conf.Voters {
 		m := v.member(id)
-		qualifies := id != except && hasNode(v.Wanted, m.Node) && v.lacks(m.Host) == ""
+		qualifies := id != except && hasNode(v.Wanted, m.Node) && v.deficiency(m.Host) == ""
 		if s := v.statuses[m.Node]; qualifies && s.FreeBytes > free {
 			best = m
 			free = s.FreeBytes

@@ -133,10 +133,12 @@ func (k *Keeper) open(prepare func(*storage) error) error {
 	if err := k.ctx.Err(); err != nil {
 		return err
 	}
+
 	r, err := openReplica(k, prepare)
 	if err != nil {
 		return err
 	}
+
 	k.replica.Store(r)
 	k.startedEmpty.Store(false)
 	k.fault.Store(nil)
@@ -159,6 +161,7 @@ func (k *Keeper) remove() error {
 	k.closeReplica()
 	k.fault.Store(nil)
 	k.cfg.Announce(false)
+
 	if err := os.Rename(k.cfg.Dir, k.cfg.Dir+removedSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -169,7 +172,10 @@ func (k *Keeper) remove() error {
 // open, because the agent starts or stops, must not be taken for a lost one. The caller holds k.changing.
 func (k *Keeper) checkReplace(id uint64) error {
 	_, err := os.Stat(k.cfg.Dir)
-	if r := k.replica.Load(); r != nil && r.ID == id || id == 0 && errors.Is(err, fs.ErrNotExist) {
+	onDisk := !errors.Is(err, fs.ErrNotExist)
+	r := k.replica.Load()
+	isOpen := r != nil && r.ID == id
+	if isOpen || id == 0 && !onDisk {
 		return k.ctx.Err()
 	}
 	return errors.New("the host has become a keeper meanwhile, or its agent is starting or stopping; try again")

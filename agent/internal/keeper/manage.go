@@ -51,6 +51,7 @@ func (k *Keeper) Set(ctx context.Context, s Settings) error {
 	case leader == "":
 		return errors.New(report.Problem)
 	}
+
 	_, err := askHost(ctx, k, leader, "change", k.serveChange, req)
 	return err
 }
@@ -64,6 +65,7 @@ func (k *Keeper) serveChange(ctx context.Context, req changeRequest) (none struc
 	if req.First {
 		return none, k.begin(req.Settings)
 	}
+
 	var t *Term
 	if r := k.replica.Load(); r != nil {
 		t = r.term.Load()
@@ -71,6 +73,7 @@ func (k *Keeper) serveChange(ctx context.Context, req changeRequest) (none struc
 	if t == nil || t.Ended() {
 		return none, errNotLeader
 	}
+
 	if len(req.Wanted) == 0 {
 		t.set(&t.ending, errors.New("the keepers are ending; try again"))
 		if err := t.checkEnd(ctx); err != nil {
@@ -78,6 +81,7 @@ func (k *Keeper) serveChange(ctx context.Context, req changeRequest) (none struc
 			return none, err
 		}
 	}
+
 	err = t.changeSettings(func(s *Settings) {
 		req.Boot = s.Boot
 		*s = req.Settings
@@ -95,14 +99,18 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 	if err := CheckCount(len(s.Wanted)); err != nil {
 		return err
 	}
+
 	own := k.status()
 	wake.Until(ctx, joinPatience/100, joinPatience, func() bool {
-		return !slices.ContainsFunc(s.Wanted, func(h Host) bool { return !k.cfg.Alive(h.Node) && !hasNode(own.Wanted, h.Node) })
+		isUnknown := func(h Host) bool { return !k.cfg.Alive(h.Node) && !hasNode(own.Wanted, h.Node) }
+		return !slices.ContainsFunc(s.Wanted, isUnknown)
 	})
-	statuses := k.look(ctx, view{}, s.Wanted).statuses
+
+	statuses := k.collectStatuses(ctx, view{}, s.Wanted).statuses
 	var limits []int64
 	for _, h := range s.Wanted {
-		st, need := statuses[h.Node], 2*minFreeBytes+own.FileBytes
+		st := statuses[h.Node]
+		need := 2*minFreeBytes + own.FileBytes
 		switch {
 		case st.err != nil && hasNode(own.Wanted, h.Node): // it stays, and may come back
 			continue
@@ -115,6 +123,7 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 		}
 		limits = append(limits, st.RetainBytes)
 	}
+
 	if len(limits) == 0 {
 		return errors.New("none of these hosts answers; name one that is in the pool")
 	}
@@ -128,15 +137,23 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 func (k *Keeper) begin(s Settings) error {
 	k.changing.Lock()
 	defer k.changing.Unlock()
+
 	if err := k.checkReplace(0); err != nil || len(s.Wanted) == 0 {
 		return err
 	}
+
 	key := make([]byte, ed25519.SeedSize)
 	rand.Read(key) // never fails, see crypto/rand
 	first := member{ID: 1, Host: k.cfg.Self}
 	return k.create(state{
 		identity: identity{ID: first.ID, Key: key},
-		position: position{Index: 1, Term: 1, Conf: raftpb.ConfState{Voters: []uint64{first.ID}}, Members: []member{first}, Settings: s},
+		position: position{
+			Index:    1,
+			Term:     1,
+			Conf:     raftpb.ConfState{Voters: []uint64{first.ID}},
+			Members:  []member{first},
+			Settings: s,
+		},
 	})
 }
 
@@ -146,6 +163,7 @@ func (t *Term) checkEnd(ctx context.Context) error {
 	if m == nil {
 		return errNotLeader
 	}
+
 	switch open, unfetched := (*m).Keeps(); {
 	case open > 0:
 		return fmt.Errorf("the keepers have %d %s that %s not ended; wait, or cancel %s: scagent tasks",
@@ -153,7 +171,8 @@ func (t *Term) checkEnd(ctx context.Context) error {
 	case unfetched > 0:
 		return fmt.Errorf("the keepers have the files of %d %s; get them with: scagent fetch ID", unfetched, tasks.Plural(unfetched, "run", "runs"))
 	}
-	v := t.look(ctx)
+
+	v := t.inspectKeepers(ctx)
 	for _, m := range v.Members {
 		if v.statuses[m.Node].err != nil {
 			return fmt.Errorf("the keeper %s is away, and would not learn of the end; start its agent, or first run: scagent keep %s", t.r.nameOf(m.Host), t.r.cfg.Self.Name)
@@ -170,14 +189,17 @@ func (k *Keeper) Recover(ctx context.Context) error {
 	if _, leader := k.report(ctx); leader != "" {
 		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all that shall keep: scagent keep HOST HOST HOST")
 	}
+
 	k.changing.Lock()
 	defer k.changing.Unlock()
+
 	if f := k.fault.Load(); f != nil {
 		if errors.Is(f.err, errSalvaged) {
 			return k.open(k.recoverSalvaged)
 		}
 		return fmt.Errorf("the copy of this host cannot be used: %s; see: scagent keep", f.describe())
 	}
+
 	r := k.replica.Load()
 	if r == nil {
 		return errors.New("this host is no keeper; run this on one that is left, see: scagent keep")
@@ -185,6 +207,7 @@ func (k *Keeper) Recover(ctx context.Context) error {
 	if last, _ := r.LastIndex(); last == 0 || last < r.current().Whole {
 		return errPartial
 	}
+
 	k.closeReplica()
 	return k.open(func(s *storage) error { return s.recover(k.cfg.Self) })
 }
@@ -192,21 +215,31 @@ func (k *Keeper) Recover(ctx context.Context) error {
 // recover applies all entries, which may have been committed, and makes the host the only member.
 func (s *storage) recover(self Host) error {
 	entries, err := s.storedEntries()
-	st := s.current()
-	for _, e := range entries {
-		rs := []journal.Record{{Kind: kindEntry, ID: entryID(e.Index)}}
-		if err == nil && e.Type == raftpb.EntryNormal {
-			rs, err = st.applyRecords(rs, e.Data)
-		}
-		if st.Index, st.Term = e.Index, e.Term; err == nil {
-			err = <-s.setState(st, rs...)
-		}
-	}
 	if err != nil {
 		return err
 	}
+
+	st := s.current()
+	for _, e := range entries {
+		rs := []journal.Record{{Kind: kindEntry, ID: entryID(e.Index)}}
+		if e.Type == raftpb.EntryNormal {
+			if rs, err = st.applyRecords(rs, e.Data); err != nil {
+				return err
+			}
+		}
+
+		st.Index = e.Index
+		st.Term = e.Term
+		if err := <-s.setState(st, rs...); err != nil {
+			return err
+		}
+	}
+
 	now := time.Now().UnixMilli() // if two survivors recover, the later one wins, and they do not remove each other
-	st.Epoch, st.Boot = max(st.Epoch+1, uint64(now)), max(st.Boot, now)+recoveredBoot
-	st.Conf, st.Members, st.Wanted = raftpb.ConfState{Voters: []uint64{st.ID}}, []member{{st.ID, self}}, []Host{self}
+	st.Epoch = max(st.Epoch+1, uint64(now))
+	st.Boot = max(st.Boot, now) + recoveredBoot
+	st.Conf = raftpb.ConfState{Voters: []uint64{st.ID}}
+	st.Members = []member{{st.ID, self}}
+	st.Wanted = []Host{self}
 	return <-s.setState(st)
 }

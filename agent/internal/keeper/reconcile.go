@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// reconcileInterval is the time between two looks of the leader at the keepers.
+	// reconcileInterval is the time between two inspections of the keepers by the leader.
 	reconcileInterval = 500 * time.Millisecond
 	// sweepRounds is after how many of these it looks for files that are not needed.
 	sweepRounds = 10
@@ -30,16 +30,18 @@ const (
 // reconcile changes the members until they are the wanted hosts.
 func (t *Term) reconcile() {
 	for round := 0; !t.Ended(); round++ {
-		v := t.look(t.ctx)
+		v := t.inspectKeepers(t.ctx)
 		t.checkSpace(v)
 		t.noteSpace(v)
 		t.handOver()
+
 		if err := t.takeStep(v); err != nil {
 			t.r.logf("DEBUG", "the keepers were not changed: err=%q", err)
 		}
 		if round%sweepRounds == 0 {
 			t.sweep()
 		}
+
 		if !wake.Wait(t.ctx, time.After(reconcileInterval)) {
 			return
 		}
@@ -57,6 +59,7 @@ func (t *Term) checkSpace(v *view) {
 		}
 		return s.err == nil && s.FreeBytes >= minFreeBytes
 	}
+
 	if v.majority(hasSpace) {
 		err = nil
 	}
@@ -68,10 +71,12 @@ func (t *Term) takeStep(v *view) error {
 	if len(v.Conf.VotersOutgoing) > 0 { // Raft completes the last change
 		return nil
 	}
+
 	var target []uint64
 	var errs error
 	for _, h := range v.Wanted {
-		m, s := v.memberOn(h.Node), v.statuses[h.Node]
+		m := v.memberOn(h.Node)
+		s := v.statuses[h.Node]
 		switch {
 		case s.err == nil && (m.ID == 0 || s.ID != m.ID):
 			err := t.adopt(v, h)
@@ -86,6 +91,7 @@ func (t *Term) takeStep(v *view) error {
 	if len(target) < len(v.Wanted) {
 		return errs
 	}
+
 	if changes := v.changesTo(target); len(changes) > 0 {
 		return t.change(raftpb.ConfChangeV2{Changes: changes})
 	}
@@ -98,15 +104,19 @@ func (t *Term) adopt(v *view, h Host) error {
 	if err := t.assign(v, h.Node, m.ID); err != nil {
 		return errors.Join(err, t.commit()) // the host may have got it, and accepts another only from a later index
 	}
+
 	t.r.logf("INFO", "a host becomes a keeper: name=%q", h.Name)
 	b, _ := json.Marshal(m) // cannot fail for these fields
-	return t.change(raftpb.ConfChangeV2{Context: b, Changes: []raftpb.ConfChangeSingle{{Type: raftpb.ConfChangeAddLearnerNode, NodeID: m.ID}}})
+	return t.change(raftpb.ConfChangeV2{
+		Context: b,
+		Changes: []raftpb.ConfChangeSingle{{Type: raftpb.ConfChangeAddLearnerNode, NodeID: m.ID}},
+	})
 }
 
 // changesTo returns the changes that make the target the only members, and all of them voters. It returns none until
 // the new voters and a majority of the target lack nothing.
 func (v *view) changesTo(target []uint64) (changes []raftpb.ConfChangeSingle) {
-	complete := func(id uint64) bool { return v.lacks(v.member(id).Host) == "" }
+	complete := func(id uint64) bool { return v.deficiency(v.member(id).Host) == "" }
 	for _, m := range v.Members {
 		switch {
 		case !slices.Contains(target, m.ID):
@@ -118,7 +128,9 @@ func (v *view) changesTo(target []uint64) (changes []raftpb.ConfChangeSingle) {
 			changes = append(changes, raftpb.ConfChangeSingle{Type: raftpb.ConfChangeAddNode, NodeID: m.ID})
 		}
 	}
-	if next := (position{Conf: raftpb.ConfState{Voters: target}}); !next.majority(complete) {
+
+	next := position{Conf: raftpb.ConfState{Voters: target}}
+	if !next.majority(complete) {
 		return nil
 	}
 	return changes
@@ -140,7 +152,7 @@ func (t *Term) change(c raftpb.ConfChangeV2) error {
 
 // dismiss tells former keepers to remove their copies, once no keeper needs a file of theirs.
 func (t *Term) dismiss(v *view) (err error) {
-	needed := slices.ContainsFunc(v.Wanted, func(h Host) bool { return v.lacks(h) != "" })
+	needed := slices.ContainsFunc(v.Wanted, func(h Host) bool { return v.deficiency(h) != "" })
 	for node, s := range v.statuses {
 		if v.memberOn(node).ID != 0 {
 			continue
@@ -168,7 +180,11 @@ type assignment struct {
 func (t *Term) assign(v *view, node string, id uint64) error {
 	ctx, cancel := context.WithTimeout(t.ctx, 5*sendTimeout)
 	defer cancel()
-	a := assignment{identity{ID: id, Key: t.r.Key, Epoch: t.r.Epoch, Since: v.Index}, v.statuses[node].ID}
+
+	a := assignment{
+		identity: identity{ID: id, Key: t.r.Key, Epoch: t.r.Epoch, Since: v.Index},
+		Replaces: v.statuses[node].ID,
+	}
 	return api.Peers{Transport: t.r.cfg.Transport}.Call(ctx, http.MethodPost, node, Path+"assign", a, nil)
 }
 

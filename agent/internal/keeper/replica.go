@@ -68,20 +68,30 @@ type replica struct {
 
 func openReplica(k *Keeper, prepare func(*storage) error) (r *replica, err error) {
 	jc := journal.DefaultConfig()
-	jc.Dir, jc.Node, jc.Logger = k.journalDir(), Name, k.cfg.Logger
+	jc.Dir = k.journalDir()
+	jc.Node = Name
+	jc.Logger = k.cfg.Logger
 	jc.FileBytes = 2 * maxEntryBytes // a file of its own would cost each large entry two more syncs
 	j, err := journal.Open(jc)
 	if err != nil {
 		return nil, err
 	}
-	r = &replica{Keeper: k, work: make(chan func(), 1024), busy: wake.New(), leading: make(chan struct{}, 1),
-		senders: map[uint64]string{}, peers: map[string]peer{}}
+
+	r = &replica{
+		Keeper:  k,
+		work:    make(chan func(), 1024),
+		busy:    wake.New(),
+		leading: make(chan struct{}, 1),
+		senders: map[uint64]string{},
+		peers:   map[string]peer{},
+	}
 	r.ctx, r.fail = context.WithCancelCause(k.ctx)
 	if err := r.open(j, prepare); err != nil {
 		r.fail(err)
 		j.Close()
 		return nil, err
 	}
+
 	r.wg.Go(r.run)
 	r.wg.Go(r.tendFiles)
 	return r, nil
@@ -102,6 +112,7 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 	if err := r.load(); err != nil {
 		return err
 	}
+
 	st := r.current()
 	r.identity = st.identity
 	r.keepers = api.Peers{Transport: r.cfg.Transport, Header: http.Header{proofHeader: {r.proof()}}}
@@ -111,11 +122,21 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 	if r.pool, err = secret.NodeID(ed25519.NewKeyFromSeed(r.Key).Public()); err != nil {
 		return err
 	}
+
 	r.node, err = raft.NewRawNode(&raft.Config{
-		ID: r.ID, Storage: r.storage, Applied: st.Index, ElectionTick: electionTicks, HeartbeatTick: 1,
-		MaxSizePerMsg: maxEntryBytes, MaxInflightMsgs: 256, MaxInflightBytes: 4 * maxEntryBytes,
-		CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
-		Logger: &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
+		ID:                        r.ID,
+		Storage:                   r.storage,
+		Applied:                   st.Index,
+		ElectionTick:              electionTicks,
+		HeartbeatTick:             1,
+		MaxSizePerMsg:             maxEntryBytes,
+		MaxInflightMsgs:           256,
+		MaxInflightBytes:          4 * maxEntryBytes,
+		CheckQuorum:               true,
+		PreVote:                   true,
+		DisableProposalForwarding: true,
+		StepDownOnRemoval:         true,
+		Logger:                    &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
 	})
 	if err != nil {
 		return err
@@ -123,6 +144,7 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 	if slices.Equal(st.Conf.Voters, []uint64{r.ID}) {
 		r.node.Campaign() // the only voter need not wait
 	}
+
 	r.files, err = openFiles(r.cfg.Dir, j, r.noteFailedWrite)
 	if err != nil {
 		return err
@@ -166,11 +188,13 @@ func (r *replica) run() {
 	tick := time.NewTimer(tickInterval)
 	defer r.stepDown()
 	r.endIfUnwanted()
+
 	for r.ctx.Err() == nil {
 		if err := r.advance(); err != nil {
 			r.halt(err)
 			return
 		}
+
 		select {
 		case <-r.ctx.Done():
 		case <-tick.C:
@@ -193,9 +217,11 @@ func (r *replica) advance() error {
 	if t := r.term.Load(); t != nil {
 		t.propose()
 	}
+
 	if !r.node.HasReady() {
 		return nil
 	}
+
 	rd := r.node.Ready()
 	rd.Messages = r.abstain(rd.Messages)
 	isAppend := func(m raftpb.Message) bool { return m.Type == raftpb.MsgApp }
@@ -204,6 +230,7 @@ func (r *replica) advance() error {
 			r.send(m)
 		}
 	}
+
 	if err := r.saveWatched(&rd); err != nil {
 		return err
 	}
@@ -212,11 +239,13 @@ func (r *replica) advance() error {
 			return err
 		}
 	}
+
 	for _, m := range rd.Messages {
 		if !isAppend(m) {
 			r.send(m)
 		}
 	}
+
 	if err := r.apply(rd.CommittedEntries); err != nil {
 		return err
 	}
@@ -238,12 +267,15 @@ func (r *replica) followRole() {
 	s := r.node.BasicStatus()
 	r.leader.Store(s.Lead)
 	leads := s.RaftState == raft.StateLeader
+
 	t := r.term.Load()
-	if t != nil && (!leads || t.number != s.Term || t.ctx.Err() != nil) {
+	isOver := t != nil && (!leads || t.number != s.Term || t.ctx.Err() != nil)
+	if isOver {
 		r.logf("INFO", "this keeper no longer leads")
 		r.stepDown()
 		t = nil
 	}
+
 	if t == nil && leads {
 		r.logf("INFO", "this keeper leads: term=%d", s.Term)
 		t = newTerm(r, s.Term)
@@ -263,6 +295,7 @@ func (r *replica) apply(entries []raftpb.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
+
 	st := r.current()
 	rs := removeEntries(nil, st.Index, entries[len(entries)-1].Index)
 	for _, e := range entries {
@@ -275,14 +308,18 @@ func (r *replica) apply(entries []raftpb.Entry) error {
 		if err != nil {
 			return fmt.Errorf("entry %d: %w", e.Index, err)
 		}
-		st.Index, st.Term = e.Index, e.Term
+		st.Index = e.Index
+		st.Term = e.Term
 	}
+
 	r.files.apply(rs)
 	r.setState(st, rs...)
+
 	for i := range entries {
 		r.tail.count(&entries[i])
 	}
 	r.trimTail() // after the state, which is the snapshot for dropped entries
+
 	if t := r.term.Load(); t != nil {
 		t.committed(entries)
 	}
@@ -310,6 +347,7 @@ func (r *replica) applyConf(p *position, data []byte) error {
 	if err := change.Unmarshal(data); err != nil {
 		return err
 	}
+
 	members := slices.Clone(p.Members)
 	if len(change.Context) > 0 {
 		members = append(members, member{})
@@ -317,6 +355,7 @@ func (r *replica) applyConf(p *position, data []byte) error {
 			return err
 		}
 	}
+
 	p.Conf = *r.node.ApplyConfChange(change)
 	ids := slices.Concat(p.Conf.Voters, p.Conf.VotersOutgoing, p.Conf.Learners)
 	p.Members = slices.DeleteFunc(members, func(m member) bool { return !slices.Contains(ids, m.ID) })
@@ -335,13 +374,17 @@ func (r *replica) step(node string, m raftpb.Message) {
 	if m.To != r.ID || r.ctx.Err() != nil {
 		return
 	}
+
 	// The leader commits only what this replica has confirmed in its term. A replica that has forgotten
 	// that could also vote twice.
-	if last, _ := r.LastIndex(); m.Type == raftpb.MsgHeartbeat && m.Commit > 0 && (m.Commit > last || m.Term > r.vote.Term) {
+	last, _ := r.LastIndex()
+	hasForgotten := m.Commit > 0 && (m.Commit > last || m.Term > r.vote.Term)
+	if m.Type == raftpb.MsgHeartbeat && hasForgotten {
 		r.fail(errors.New("its copy is older than it was; was it restored from a backup?"))
 		r.retireRestored(r)
 		return
 	}
+
 	r.senders[m.From] = node
 	r.node.Step(m) // an error means that the sender is no member, or that the message is for the leader
 }

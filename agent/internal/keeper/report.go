@@ -63,23 +63,32 @@ func (k *Keeper) status() status {
 	dir := filepath.Dir(k.cfg.Dir)
 	s := status{Format: format, FreeBytes: k.cfg.FreeBytes(dir), RetainBytes: blob.DefaultCacheBytes(dir)}
 	k.describeCopy(&s)
+
 	r := k.replica.Load()
 	if r == nil {
 		return s
 	}
-	s.Pool, s.ID, s.Epoch, s.position = r.pool, r.ID, r.Epoch, r.current().position // before the files, which it may have listed
+
+	s.Pool = r.pool
+	s.ID = r.ID
+	s.Epoch = r.Epoch
+	s.position = r.current().position // before the files, which it may have listed
 	s.Last, _ = r.LastIndex()
 	s.Follows = s.member(r.leader.Load()).Node
-	s.MissingFiles, s.FileBytes = len(r.files.lacking()), r.files.store.Stats().Bytes
+	s.MissingFiles = len(r.files.lacking())
+	s.FileBytes = r.files.store.Stats().Bytes
 	s.MaxRecordBytes = journal.MaxRetainedBytes()
 	s.NoRoom = r.fileWithoutRoom()
 	if err := context.Cause(r.ctx); err != nil {
 		s.Failure = err.Error()
 	}
+
 	if t := r.term.Load(); t != nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		s.Leads, s.Runs, s.Lacking = true, t.master.Load() != nil, t.lacking
+		s.Leads = true
+		s.Runs = t.master.Load() != nil
+		s.Lacking = t.lacking
 		if t.problem != nil {
 			s.Problem = fmt.Sprintf("the member pool does not start on %s: %v", k.cfg.Self.Name, t.problem)
 		}
@@ -100,19 +109,21 @@ func (k *Keeper) serveStatus(ctx context.Context, index uint64) (status, error) 
 type view struct {
 	status
 	statuses map[string]status // by node
-	sets     []keeperSet       // only of survey
+	sets     []keeperSet       // only of findLeader
 }
 
-// look asks hosts for their status, see serveStatus. It skips hosts that have not answered before.
-func (k *Keeper) look(ctx context.Context, v view, hosts []Host) *view {
+// collectStatuses asks hosts for their status, see serveStatus. It skips hosts that have not answered before.
+func (k *Keeper) collectStatuses(ctx context.Context, v view, hosts []Host) *view {
 	answers := make([]status, len(hosts))
 	var wg sync.WaitGroup
 	for i, h := range hosts {
-		if answers[i].err = v.statuses[h.Node].err; answers[i].err == nil {
+		answers[i].err = v.statuses[h.Node].err
+		if answers[i].err == nil {
 			wg.Go(func() { answers[i] = k.statusOf(ctx, h.Node, v.Index) })
 		}
 	}
 	wg.Wait()
+
 	v.statuses = map[string]status{}
 	for i, h := range hosts {
 		v.statuses[h.Node] = answers[i]
@@ -127,21 +138,24 @@ func (k *Keeper) statusOf(ctx context.Context, node string, index uint64) (s sta
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout+k.travelTime(node))
 	defer cancel()
+
 	s, err := askHost(ctx, k, node, "status", k.serveStatus, index)
 	s.err = err
 	return s
 }
 
-// look asks all hosts that are or were keepers, and notes since when each lacks something.
-func (t *Term) look(ctx context.Context) *view {
+// inspectKeepers asks all hosts that are or were keepers, and notes since when each lacks something.
+func (t *Term) inspectKeepers(ctx context.Context) *view {
 	own := status{Pool: t.r.pool, position: t.r.current().position}
 	hosts := uniqueHosts(own.hosts(), t.r.cfg.Announced())
-	v := t.r.look(ctx, view{status: own}, hosts)
+	v := t.r.collectStatuses(ctx, view{status: own}, hosts)
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	lacking := map[string]time.Time{}
 	for _, h := range hosts {
-		if v.lacks(h) != "" {
+		if v.deficiency(h) != "" {
 			lacking[h.Node] = cmp.Or(t.lacking[h.Node], time.Now())
 		}
 	}
@@ -149,8 +163,8 @@ func (t *Term) look(ctx context.Context) *view {
 	return v
 }
 
-// lacks returns what a host lacks to be a full copy, or "".
-func (v *view) lacks(h Host) string {
+// deficiency returns what a host lacks to be a full copy, or "".
+func (v *view) deficiency(h Host) string {
 	s := v.statuses[h.Node]
 	switch {
 	case errors.Is(s.err, context.DeadlineExceeded):
@@ -184,19 +198,20 @@ func (k *Keeper) Report(ctx context.Context) api.Keepers {
 	return report
 }
 
-// survey asks the keepers. It returns the view and the node of the leader, or without a leader the view of the newest
-// replica.
-func (k *Keeper) survey(ctx context.Context) (v *view, hosts []Host, leader string) {
+// findLeader asks the keepers. It returns the view and the node of the leader, or without a leader the view of the
+// newest replica.
+func (k *Keeper) findLeader(ctx context.Context) (v *view, hosts []Host, leader string) {
 	announced := k.cfg.Announced()
-	v = k.look(ctx, view{}, announced)
+	v = k.collectStatuses(ctx, view{}, announced)
 	v.chooseSet(announced, k.cfg.Self.Node)
 	leader = v.adoptNewest()
-	if hosts = v.hosts(); len(hosts) == 0 {
+	hosts = v.hosts()
+	if len(hosts) == 0 {
 		hosts = announced
 	}
 
-	v = k.look(ctx, *v, hosts)
-	if leader == "" { // an election may have ended while the first look waited for the old leader
+	v = k.collectStatuses(ctx, *v, hosts)
+	if leader == "" { // an election may have ended while the first request waited for the old leader
 		leader = v.adoptNewest()
 	}
 	return v, hosts, leader
@@ -206,10 +221,18 @@ func (k *Keeper) survey(ctx context.Context) (v *view, hosts []Host, leader stri
 // of the newest replica.
 func (v *view) adoptNewest() (leader string) {
 	for node, s := range v.statuses {
-		if s.Leads && s.Epoch >= v.Epoch && (s.Epoch > v.Epoch || !v.Leads || s.Index > v.Index) {
-			v.status, leader = s, node
-		} else if s.Epoch > v.Epoch || s.Epoch == v.Epoch && !v.Leads && s.Last > v.Last {
-			v.status, leader = s, ""
+		newerEpoch := s.Epoch > v.Epoch
+		sameEpoch := s.Epoch == v.Epoch
+		betterLeader := s.Leads && (newerEpoch || sameEpoch && (!v.Leads || s.Index > v.Index))
+		newerReplica := newerEpoch || sameEpoch && !v.Leads && s.Last > v.Last
+
+		switch {
+		case betterLeader:
+			v.status = s
+			leader = node
+		case newerReplica:
+			v.status = s
+			leader = ""
 		}
 	}
 	return leader
@@ -217,7 +240,7 @@ func (v *view) adoptNewest() (leader string) {
 
 // report returns the report, and the node of the leader if there is one.
 func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
-	v, hosts, leader := k.survey(ctx)
+	v, hosts, leader := k.findLeader(ctx)
 	hosts = k.withCurrentNames(hosts)
 	silentLeader, followers := v.silentLeader(hosts)
 	ledOutOfReach := !v.Leads && len(followers) > 0
@@ -226,23 +249,38 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 	var away, here []string
 	problems := []string{v.Problem}
 	for _, h := range hosts {
-		s, since := v.statuses[h.Node], v.Lacking[h.Node]
-		row := api.Keeper{ID: h.Node, Name: h.Name, State: api.KeeperFollower, Lacks: v.lacks(h), LastEntry: s.Last, MissingFiles: s.MissingFiles, FreeBytes: s.FreeBytes}
+		s := v.statuses[h.Node]
+		since := v.Lacking[h.Node]
+		row := api.Keeper{
+			ID:           h.Node,
+			Name:         h.Name,
+			State:        api.KeeperFollower,
+			Lacks:        v.deficiency(h),
+			LastEntry:    s.Last,
+			MissingFiles: s.MissingFiles,
+			FreeBytes:    s.FreeBytes,
+		}
+
 		switch {
 		case v.Leads && !hasNode(v.Wanted, h.Node):
 			row.State = api.KeeperLeaving
 		case s.err != nil:
-			row.State, away = api.KeeperAway, append(away, h.Name)
+			row.State = api.KeeperAway
+			away = append(away, h.Name)
 		case ledOutOfReach && s.Follows == silentLeader.Node: // it is a follower
 		case !v.Leads && v.hasNoCopy(h):
-			row.Lacks, here = "the copy of the jobs", append(here, h.Name)
+			row.Lacks = "the copy of the jobs"
+			here = append(here, h.Name)
 		case !v.Leads:
-			row.Lacks, here = cmp.Or(s.Failure, "a leader"), append(here, h.Name)
+			row.Lacks = cmp.Or(s.Failure, "a leader")
+			here = append(here, h.Name)
 		case h.Node == leader:
 			row.State = api.KeeperLeader
 		case !slices.Contains(v.Conf.Voters, s.ID), len(v.Conf.VotersOutgoing) > 0 && !slices.Contains(v.Conf.VotersOutgoing, s.ID):
-			row.State, row.Lacks = api.KeeperJoining, cmp.Or(row.Lacks, "a vote")
+			row.State = api.KeeperJoining
+			row.Lacks = cmp.Or(row.Lacks, "a vote")
 		}
+
 		if row.Lacks != "" && !since.IsZero() {
 			row.Since = &api.Time{Time: since}
 		}
@@ -253,6 +291,7 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 		}
 		report.Keepers = append(report.Keepers, row)
 	}
+
 	switch {
 	case v.Leads || len(hosts) == 0:
 		report.Problem = strings.TrimPrefix(strings.Join(problems, "; "), "; ")

@@ -70,6 +70,7 @@ func (t *Term) Shortage(rs []journal.Record, fileBytes int64) journal.Shortage {
 	if missing <= 0 {
 		return journal.Shortage{Exempt: true}
 	}
+
 	s := journal.Shortage{Bytes: missing, Reserved: min(missing, minFreeBytes-logReserveBytes), MinValueBytes: 2 * maxEntryBytes}
 	if len(free) > 1 {
 		s.Delay = removalDelay

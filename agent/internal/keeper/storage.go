@@ -109,8 +109,14 @@ type storage struct {
 }
 
 func newStorage(j *journal.Journal, stop func(error)) (*storage, error) {
-	s := &storage{MemoryStorage: raft.NewMemoryStorage(), journal: j, stop: stop, applied: make(chan struct{})}
+	s := &storage{
+		MemoryStorage: raft.NewMemoryStorage(),
+		journal:       j,
+		stop:          stop,
+		applied:       make(chan struct{}),
+	}
 	close(s.applied)
+
 	b, err := j.Get(kindState, tasks.ID{})
 	if err == nil {
 		err = json.Unmarshal(b, &s.state)
@@ -145,12 +151,17 @@ func (s *storage) awaitApplied() {
 // setState replaces the state, and writes it together with records. The channel gets the result.
 func (s *storage) setState(st state, rs ...journal.Record) <-chan error {
 	b, _ := json.Marshal(&st) // cannot fail for these fields
-	applied, result := make(chan struct{}), make(chan error, 1)
+	applied := make(chan struct{})
+	result := make(chan error, 1)
+
 	s.mu.Lock()
-	s.state, s.applied = st, applied
+	s.state = st
+	s.applied = applied
 	s.mu.Unlock()
+
 	s.journal.Write(func(err error) {
-		if result <- err; err != nil {
+		result <- err
+		if err != nil {
 			s.stop(err) // later entries must not be applied without these
 		}
 		close(applied)
@@ -175,14 +186,18 @@ func (s *storage) load() error {
 	if st.ID == 0 {
 		return errNoState
 	}
+
 	if st.Index > 0 {
 		s.ApplySnapshot(st.snapshot()) // fails only for an older one
 	}
+
 	entries, err := s.storedEntries()
 	if err != nil {
 		return err
 	}
-	s.vote.Term, s.vote.Commit = max(s.vote.Term, st.Term), max(s.vote.Commit, st.Index)
+
+	s.vote.Term = max(s.vote.Term, st.Term)
+	s.vote.Commit = max(s.vote.Commit, st.Index)
 	return errors.Join(s.Append(entries), s.SetHardState(s.vote))
 }
 
@@ -224,6 +239,7 @@ func (s *storage) save(rd *raft.Ready) error {
 	if !rd.MustSync {
 		return nil
 	}
+
 	vote, _ := s.vote.Marshal() // messages of Raft always marshal
 	rs := []journal.Record{{Kind: kindVote, Value: vote}}
 	for i := range rd.Entries {
@@ -234,6 +250,7 @@ func (s *storage) save(rd *raft.Ready) error {
 		last, _ := s.LastIndex()
 		rs = removeEntries(rs, rd.Entries[n-1].Index, last)
 	}
+
 	result := make(chan error, 1)
 	s.journal.Write(func(err error) { result <- err }, rs...) // waits while the disk is full, until the journal is closed
 	if err := <-result; err != nil {
@@ -247,6 +264,7 @@ func (s *storage) saveSnapshot(snap raftpb.Snapshot) error {
 	st := s.current()
 	last, _ := s.LastIndex()
 	rs := removeEntries(nil, st.Index, last)
+
 	st.position = position{}
 	if err := json.Unmarshal(snap.Data, &st.position); err != nil {
 		return fmt.Errorf("snapshot: %w", err)

@@ -76,10 +76,12 @@ func newTerm(r *replica, number uint64) *Term {
 func (t *Term) lead() {
 	t.r.leading <- struct{}{}
 	defer func() { <-t.r.leading }()
-	defer t.commit()       // waits for the goroutines of reportLocked
-	if t.commit() != nil { // all earlier entries are applied when this one is
+
+	defer t.commit()                   // waits for the goroutines of reportLocked
+	if err := t.commit(); err != nil { // all earlier entries are applied when this one is
 		return
 	}
+
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(t.reconcile)
@@ -96,7 +98,8 @@ func (t *Term) lead() {
 // runPool starts the member pool with a new boot, and returns when it has ended.
 func (t *Term) runPool() error {
 	t.r.fetchAll(t.ctx)
-	if t.handOver() { // a master would report the files that have not fit here as lost
+	handedOver := t.handOver()
+	if handedOver { // a master would report the files that have not fit here as lost
 		wake.Wait(t.ctx, time.After(leadRetry))
 	}
 	if t.ctx.Err() != nil {
@@ -104,9 +107,17 @@ func (t *Term) runPool() error {
 	}
 
 	err := t.changeSettings(func(s *Settings) { s.Boot = max(s.Boot+1, time.Now().UnixMilli()) })
-	if err := cmp.Or(err, os.RemoveAll(t.TempDir()), os.Mkdir(t.TempDir(), 0o700)); err != nil {
+	if err != nil {
 		return err
 	}
+
+	if err := os.RemoveAll(t.TempDir()); err != nil {
+		return err
+	}
+	if err := os.Mkdir(t.TempDir(), 0o700); err != nil {
+		return err
+	}
+
 	t.r.awaitApplied() // the entries of earlier Terms
 	t.r.files.forgetMaster()
 	defer t.r.files.follow()
@@ -152,6 +163,7 @@ func (t *Term) Blobs() *blob.Store { return t.r.files.store }
 func (t *Term) changeSettings(change func(*Settings)) error {
 	t.changing.Lock()
 	defer t.changing.Unlock()
+
 	s := t.Settings()
 	change(&s)
 	b, _ := json.Marshal(&s) // cannot fail for these fields
@@ -175,6 +187,7 @@ func (t *Term) Try(done func(error), rs ...journal.Record) { t.add(write{done, r
 func (t *Term) add(w write, mayReject bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	switch err := cmp.Or(t.ending, t.full); {
 	case err != nil && mayReject:
 		t.reportLocked(err, w)
@@ -189,7 +202,8 @@ func (t *Term) add(w write, mayReject bool) {
 // reportLocked calls the functions of writes, after those of earlier calls. Raft does not wait for them, because they
 // take the lock of the master.
 func (t *Term) reportLocked(err error, writes ...write) {
-	before, reported := t.reported, make(chan struct{})
+	before := t.reported
+	reported := make(chan struct{})
 	t.reported = reported
 	go func() {
 		defer close(reported)
@@ -204,14 +218,17 @@ func (t *Term) reportLocked(err error, writes ...write) {
 func (t *Term) propose() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	for len(t.queue) > 0 {
-		data, n := []byte{format}, 0
+		data := []byte{format}
+		n := 0
 		for ; n < len(t.queue) && len(data) < maxEntryBytes; n++ {
 			for _, r := range t.queue[n].records {
 				data = appendRecord(data, r)
 			}
 		}
-		if t.r.node.Propose(data) != nil { // this host hands the lead over, or is no member any more
+
+		if err := t.r.node.Propose(data); err != nil { // this host hands the lead over, or is no member any more
 			return
 		}
 		t.proposed = append(t.proposed, t.queue[:n:n])
@@ -223,8 +240,11 @@ func (t *Term) propose() {
 func (t *Term) committed(entries []raftpb.Entry) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	for _, e := range entries {
-		if !t.aborted && e.Term == t.number && e.Index > t.after && e.Type == raftpb.EntryNormal && len(e.Data) > 0 {
+		ofThisTerm := e.Term == t.number && e.Index > t.after
+		hasWrites := e.Type == raftpb.EntryNormal && len(e.Data) > 0
+		if !t.aborted && ofThisTerm && hasWrites {
 			t.noteUnwrittenLocked(t.proposed[0])
 			t.reportLocked(nil, t.proposed[0]...)
 			t.proposed[0] = nil
@@ -237,13 +257,16 @@ func (t *Term) committed(entries []raftpb.Entry) {
 func (t *Term) abort() {
 	t.end()
 	t.r.files.follow()
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	t.aborted = true
 	for _, writes := range append(t.proposed, t.queue) {
 		t.reportLocked(ErrDeposed, writes...)
 	}
-	t.proposed, t.queue = nil, nil
+	t.proposed = nil
+	t.queue = nil
 }
 
 // Get is journal.Journal.Get.

@@ -65,6 +65,7 @@ func withJSON[In, Out any](f func(context.Context, In) (Out, error)) api.Func {
 		if err := json.NewDecoder(http.MaxBytesReader(w, req.Body, maxJSONBytes)).Decode(&in); err != nil {
 			return err
 		}
+
 		out, err := f(req.Context(), in)
 		if err == nil {
 			json.NewEncoder(w).Encode(out) // an error means that the client is gone
@@ -128,7 +129,11 @@ func (r *replica) serveMessages(w http.ResponseWriter, req *http.Request) error 
 	}
 
 	node := r.cfg.Sender(req)
-	body := &steadyBody{body: req.Body, control: http.NewResponseController(w), limit: silenceLimit + r.travelTime(node)}
+	body := &steadyBody{
+		body:    req.Body,
+		control: http.NewResponseController(w),
+		limit:   silenceLimit + r.travelTime(node),
+	}
 	frames := protoio.NewDelimitedReader(body, maxFrameBytes)
 
 	for {
@@ -187,6 +192,7 @@ func (r *replica) serveFile(w http.ResponseWriter, req *http.Request) error {
 		return err
 	}
 	defer f.Close()
+
 	if err := checkRoom(req, size); err != nil {
 		return err
 	}
