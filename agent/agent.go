@@ -102,11 +102,7 @@ func New(cfg Config) (*Agent, error) {
 	a.logger = cfg.Logger
 	a.queue = queue{lifetime: &a.lifetime, cfg: &a.cfg, access: &a.access}
 	a.events = events{lifetime: &a.lifetime, feed: api.NewFeed()}
-	a.local.options = api.Options{
-		Ready: a.Ready, Metrics: metricsHandler(&a.parts, a.Ready), Elsewhere: a.elsewhere, Keeping: a, Owners: a.runningOwners,
-		Remove:  a.remove,
-		Refused: func() { a.parts.APIRefused.Add(1) },
-	}
+	a.local.options = a.apiOptions()
 	return a, nil
 }
 

@@ -29,8 +29,8 @@
 //
 // # The local API
 //
-// Agent is the backend of the local HTTP API (agent/api). Its deprecated methods are only
-// for that.
+// An adapter (backend.go) makes an Agent the backend of the local HTTP API (agent/api). The deprecated
+// methods of Agent exist only for that API. New methods of this kind belong to the adapter.
 //
 // # Trust
 //

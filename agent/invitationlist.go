@@ -90,8 +90,8 @@ func (a *Agent) bindStoredInvitations() {
 	}
 }
 
-// Invitations returns the open invitations of this node, see client.Client.Invitations.
-func (a *Agent) Invitations() ([]api.OpenInvitation, error) {
+// listInvitations returns the open invitations of this node, see client.Client.Invitations.
+func (a *Agent) listInvitations() ([]api.OpenInvitation, error) {
 	list := []api.OpenInvitation{}
 	if a.invitations.unable != nil {
 		return list, nil
@@ -112,8 +112,8 @@ func (a *Agent) Invitations() ([]api.OpenInvitation, error) {
 	return list, nil
 }
 
-// WithdrawInvitation ends an open invitation of this node, see client.Client.WithdrawInvitation.
-func (a *Agent) WithdrawInvitation(id string) (withdrawn api.OpenInvitation, err error) {
+// withdrawInvitation ends an open invitation of this node, see client.Client.WithdrawInvitation.
+func (a *Agent) withdrawInvitation(id string) (withdrawn api.OpenInvitation, err error) {
 	if a.invitations.unable != nil {
 		return withdrawn, api.UnknownInvitation(id)
 	}

@@ -16,6 +16,9 @@ import (
 	"github.com/scagent/scagent/agent/ui"
 )
 
+// homeEvery is how often the agent checks its socket and its state directory. Only tests change it.
+var homeEvery = 3 * time.Second
+
 // localAPI has the listeners of the local API. Its fields are constant from Start on.
 type localAPI struct {
 	options api.Options    // of the API on the socket; constant from New on
@@ -76,7 +79,7 @@ func (a *Agent) openAPI(context.Context) (err error) {
 		}
 		o := a.local.options
 		o.Token, o.Hosts, o.Page = a.local.token, api.Hosts(bound), ui.Handler()
-		a.serve(a.local.tcp, api.NewServer(api.NewHandler(a, o)))
+		a.serve(a.local.tcp, api.NewServer(api.NewHandler(backend{a}, o)))
 	}
 	return a.home.Announce(home.Announcement{ID: a.id.id, Name: a.name, HTTP: a.local.url, TokenFile: a.local.tokenFile, SecretFile: cmp.Or(a.cfg.SecretFile, a.cfg.NewSecretFile)})
 }
@@ -84,7 +87,7 @@ func (a *Agent) openAPI(context.Context) (err error) {
 // APIHandler returns the local API, for programs that serve it elsewhere than on the
 // agent's socket, or that use it through client.ForHandler of package agent/client.
 // Every client that can reach it can run tasks.
-func (a *Agent) APIHandler() http.Handler { return api.NewHandler(a, a.local.options) }
+func (a *Agent) APIHandler() http.Handler { return api.NewHandler(backend{a}, a.local.options) }
 
 // Page returns the web page and its API, for a server of the program that has a login of its own. The server passes
 // the requests for all paths below prefix:
@@ -95,7 +98,8 @@ func (a *Agent) APIHandler() http.Handler { return api.NewHandler(a, a.local.opt
 func (a *Agent) Page(prefix string) http.Handler {
 	o := a.local.options
 	o.Page, o.BehindLogin = ui.Handler(), true
-	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), api.NewHandler(a, o))
+	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), api.NewHandler(backend{a}, o))
 }
 
+// Released programs may pass an Agent to api.NewHandler.
 var _ api.Backend = (*Agent)(nil)

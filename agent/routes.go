@@ -24,9 +24,9 @@ func (a *Agent) publicServer() *http.Server {
 	s.Handle("/scagent/v1/document/", reach.Members, a.pool.DocumentHandler().ServeHTTP)
 	s.Handle(bus.Path, reach.Members, a.bus.Handler(a.conns.Proven).ServeHTTP)
 	if a.term != nil {
-		s.Handle(api.PoolPrefix, reach.Submitters, a.owners.PoolHandler(a, a.Ready).ServeHTTP)
+		s.Handle(api.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.Ready).ServeHTTP)
 	} else {
-		owned := a.owners.Handler(a).ServeHTTP
+		owned := a.owners.Handler(backend{a}).ServeHTTP
 		s.Handle(api.OwnedTasks, reach.Submitters, owned)
 		s.Handle(api.OwnedRuns, reach.Submitters, owned)
 	}

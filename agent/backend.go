@@ -1,0 +1,30 @@
+package agent
+
+import "github.com/scagent/scagent/agent/api"
+
+// backend is the agent as the local API sees it. Methods that only the API needs belong here, so that they do not
+// become part of the Go API of Agent.
+type backend struct{ *Agent }
+
+var _ api.Backend = backend{}
+
+// Invitations serves GET /v1/invitations.
+func (b backend) Invitations() ([]api.OpenInvitation, error) { return b.listInvitations() }
+
+// WithdrawInvitation serves DELETE /v1/invitations/{id}.
+func (b backend) WithdrawInvitation(id string) (api.OpenInvitation, error) {
+	return b.withdrawInvitation(id)
+}
+
+// apiOptions returns the options of the API on the socket.
+func (a *Agent) apiOptions() api.Options {
+	return api.Options{
+		Ready:     a.Ready,
+		Metrics:   metricsHandler(&a.parts, a.Ready),
+		Elsewhere: a.elsewhere,
+		Keeping:   a,
+		Owners:    a.runningOwners,
+		Remove:    a.remove,
+		Refused:   func() { a.parts.APIRefused.Add(1) },
+	}
+}

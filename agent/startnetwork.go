@@ -1,0 +1,145 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/scagent/scagent/agent/doctor"
+	"github.com/scagent/scagent/agent/internal/metrics"
+	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/membership"
+)
+
+// onRealNetwork reports whether the agent uses the network of its host, and not one of a test.
+func (c *Config) onRealNetwork() bool { return c.Network == port.Machine }
+
+// listenHTTP opens the port of Config.HTTP. openAPI starts its server.
+func (a *Agent) listenHTTP(ctx context.Context) error {
+	if a.cfg.HTTP == "" {
+		return nil
+	}
+	return a.local.listen(ctx, a.cfg.HTTP, a.home)
+}
+
+// serveMetrics serves the metrics on the port of Config.Metrics.
+func (a *Agent) serveMetrics(ctx context.Context) error {
+	if a.cfg.Metrics == "" {
+		return nil
+	}
+
+	l, err := metrics.Listen(ctx, a.cfg.Metrics)
+	if err != nil {
+		return err
+	}
+
+	a.serve(l, metrics.NewServer(metricsHandler(&a.parts, a.Ready)))
+	a.cfg.Logger.Printf("[INFO] agent: metrics are served: url=http://%s%s", l.Addr(), metrics.Path)
+	return nil
+}
+
+// openPort opens the port for other nodes.
+func (a *Agent) openPort(ctx context.Context) error {
+	bind, portGiven, err := port.ParseBind(a.cfg.Bind)
+	if err != nil {
+		return err
+	}
+
+	cfg := port.Config{
+		Bind:    bind.String(),
+		Network: a.cfg.Network,
+		Logger:  a.cfg.Logger,
+		Strict:  portGiven && a.term == nil,
+	}
+
+	// Other nodes expect a tracker at its port.
+	if a.cfg.has(membership.RoleTracker) {
+		cfg.Strict = true
+		cfg.Patience = time.Minute
+	}
+
+	// Invited hosts need TLS, also in an open pool.
+	a.access.ConfigurePort(&cfg)
+	if !a.access.Secured() && a.invitations.keys != nil {
+		cfg.OptionalTLS = a.settings.awaitsGuests
+		cfg.TLS = a.invitations.keys.Server(port.SortHTTP.ALPN())
+	}
+
+	a.port, err = port.Open(ctx, cfg)
+	return err
+}
+
+// openConnector creates the connector to other nodes, and passes it to the parts that New has created.
+func (a *Agent) openConnector(context.Context) error {
+	a.conns = reach.NewConnector(a.connectorConfig())
+
+	a.copies.home = a.home
+	a.copies.conns = a.conns
+	a.copies.pki = a.cfg.PKI != nil
+	a.copies.self = doctor.Process{ID: a.id.id, Boot: a.id.boot, Name: a.name}
+
+	a.rotation.pki = a.cfg.PKI
+	a.rotation.conns = a.conns
+	a.rotation.recheck = func() { a.hub.Recheck() }
+	a.rotation.disconnect = a.closeRejected
+
+	a.removals.conns = a.conns
+	a.removals.expel = a.expel
+	return nil
+}
+
+// connectorConfig returns the configuration of the connector. Its callbacks use the bus and the hub, which open later.
+func (a *Agent) connectorConfig() reach.ConnectorConfig {
+	shortLived := a.cfg.Temporary && a.cfg.onRealNetwork()
+	cfg := reach.ConnectorConfig{
+		Context: a.ctx,
+		ID:      a.id.id,
+		Port:    a.port,
+		Access:  a.access,
+		Iface:   a.cfg.Iface,
+		Logger:  a.cfg.Logger,
+		Relays:  !a.cfg.NoRelay && !shortLived,
+		Rotated: a.rotation.announced.Send,
+		Heard:   func(from string, msg []byte) { a.bus.Hear(from, msg) },
+		Call: func(node string, t port.Token) bool {
+			link := a.hub.Get(node)
+			if link == nil {
+				return false
+			}
+			return link.SendCall(t) == nil
+		},
+		Link: func(ctx context.Context, node string) error {
+			_, err := a.hub.Connect(ctx, node)
+			return err
+		},
+	}
+
+	if a.cfg.Advertise != "" {
+		cfg.Advertise, _ = a.cfg.advertise(a.port.Addr()) // New has checked it
+	}
+	if a.cfg.onRealNetwork() {
+		cfg.Nearby = cmp.Or(a.access.LAN, port.NewNeighbours(a.cfg.Iface))
+	}
+	return cfg
+}
+
+// watchNetwork follows the addresses of the host, and tests whether other nodes can connect to it.
+func (a *Agent) watchNetwork(context.Context) error {
+	if !a.cfg.onRealNetwork() {
+		return nil
+	}
+
+	if !a.hasFixedAddress() {
+		a.wg.Go(func() { a.conns.Follow(a.beacon) })
+	}
+	if !a.cfg.Temporary || a.term != nil {
+		a.wg.Go(a.conns.Watch)
+	}
+	return nil
+}
+
+// hasFixedAddress reports whether the configuration names the address at which other nodes connect.
+func (a *Agent) hasFixedAddress() bool {
+	return a.cfg.Advertise != "" || !a.port.Addr().Addr().IsUnspecified()
+}

@@ -1,0 +1,88 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/scagent/scagent/agent/doctor"
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/history"
+)
+
+// openHome claims the state directory.
+func (a *Agent) openHome(context.Context) (err error) {
+	switch {
+	case a.term != nil:
+		a.home, err = home.Temporary(a.term.TempDir())
+	case a.cfg.Temporary:
+		a.home, err = home.Temporary("")
+	case a.unlisted:
+		a.home, err = home.Unlisted(a.cfg.StateDir)
+	default:
+		a.home, err = home.Claim(home.Options{
+			StateDir: a.cfg.StateDir,
+			Group:    a.cfg.APIGroup,
+			Owner:    &home.Owner{Cluster: a.cfg.Cluster, Name: a.cfg.Name},
+			Distance: distance,
+			Queued:   queued,
+		})
+	}
+	return err
+}
+
+// openIdentity sets the id and the name of the node.
+func (a *Agent) openIdentity(context.Context) (err error) {
+	if a.term != nil {
+		a.id = poolIdentity(a.term)
+	} else {
+		a.id, err = loadIdentity(a.home.StateDir)
+	}
+	if err != nil {
+		return err
+	}
+
+	a.name = cmp.Or(a.cfg.Name, hostName(a.home.N))
+	return nil
+}
+
+// restoreSettings restores the values that were set at run time before this start.
+func (a *Agent) restoreSettings(context.Context) (err error) {
+	keep := a.cfg.KeepSettings && !a.cfg.Temporary
+	a.settings, err = openSettings(a.home, keep, a.cfg.Data, a.cfg.Logger)
+	if err != nil {
+		return err
+	}
+
+	available := a.settings.Available
+	if available == nil {
+		return nil
+	}
+
+	a.health = doctor.NewHealth(*available)
+	if !*available && a.cfg.has(membership.RoleWorker) {
+		a.cfg.Logger.Printf("[WARN] agent: this worker gets no tasks, because it was set unavailable before this start; to change that: scagent available on")
+	}
+	return nil
+}
+
+// openHistory opens the file of Config.History.
+func (a *Agent) openHistory(context.Context) (err error) {
+	if a.cfg.History == "" {
+		return nil
+	}
+
+	first := history.Event{Node: a.id.id, Boot: a.id.boot}
+	if a.cfg.has(membership.RoleWorker) {
+		first.Slots = a.cfg.Slots
+		for _, k := range []tasks.Kind{tasks.Command, tasks.File, tasks.Function, tasks.Git, tasks.JS} {
+			if a.cfg.Policy.Allows(k) {
+				first.Kinds = append(first.Kinds, k)
+			}
+		}
+	}
+
+	a.history, err = history.Open(a.cfg.History, a.cfg.Logger, first)
+	return err
+}

@@ -1,0 +1,288 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"net"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/facts"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/uptime"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/wire"
+	"github.com/scagent/scagent/tasks/worker"
+)
+
+// openContents opens the store of the files of tasks.
+func (a *Agent) openContents(context.Context) (err error) {
+	a.contents = &content.Store{
+		Node:    a.id.id,
+		Client:  a.conns.Client,
+		Bulk:    a.conns.Bulk,
+		Request: a.conns.Request,
+		Sender:  a.conns.Sender,
+		Logger:  a.cfg.Logger,
+	}
+
+	// The member pool has its files and its clock with the keepers.
+	if a.term != nil {
+		a.contents.Blobs = a.term.Blobs()
+		if a.clock, err = uptime.Open(a.term); err != nil {
+			return err
+		}
+	}
+
+	return a.contents.Open(a.home.StateDir, a.cfg.CacheBytes)
+}
+
+// openJournal opens the journal of tasks, and its clock.
+func (a *Agent) openJournal(context.Context) (err error) {
+	if a.cfg.Temporary {
+		return nil
+	}
+
+	// Each node id has its own journal, because Config.PKI can give the agent another id.
+	cfg := journal.DefaultConfig()
+	cfg.Dir = filepath.Join(a.home.Path("journal"), a.id.id)
+	cfg.Node = a.id.id
+	cfg.Logger = a.cfg.Logger
+
+	a.parts.Journal = cfg.Dir
+	if a.journal, err = journal.Open(cfg); err != nil {
+		return err
+	}
+
+	a.clock, err = uptime.Open(a.journal)
+	return err
+}
+
+// openWorker creates the runners and the worker, if the agent has that role.
+func (a *Agent) openWorker(context.Context) (err error) {
+	if !a.cfg.has(membership.RoleWorker) {
+		a.wg.Go(func() { process.ReapOrphans(a.ctx) }) // in a worker the supervisor does this
+		return nil
+	}
+
+	a.runners, err = openRunners(&a.cfg, a.home, a.runAs, a.access.Secured(), a.functions)
+	if err != nil {
+		return err
+	}
+	a.wg.Go(a.runners.clear)
+	a.document.Kinds = a.runners.kinds()
+	a.health.Fitness = a.runners.work
+
+	a.worker, err = worker.New(a.workerConfig())
+	return err
+}
+
+func (a *Agent) workerConfig() worker.Config {
+	cfg := worker.DefaultConfig()
+	cfg.Name = a.name
+	cfg.Slots = a.cfg.Slots
+	cfg.Lease = a.cfg.Lease
+	cfg.Logger = a.cfg.Logger
+	cfg.Slog = a.cfg.Slog
+	cfg.Runners = a.runners.byKind
+	cfg.User = nameOf(a.runAs)
+
+	// The policy of this host.
+	cfg.Check = a.cfg.Policy.Check
+	cfg.CheckDir = a.cfg.Policy.CheckDir
+	cfg.MaxRun = a.cfg.Policy.Limits.Wall()
+	cfg.MaxGrace = a.cfg.Policy.Limits.Grace()
+	if a.cfg.Policy.HideGPUs {
+		cfg.Env = map[string]string{facts.CUDADevices: "", facts.ROCmDevices: ""}
+	}
+
+	// The records of attempts.
+	if a.journal != nil {
+		cfg.Journal = a.journal
+		cfg.Clock = a.clock
+	}
+	cfg.History = a.history
+	cfg.Received = a.received
+
+	// The inputs and outputs of tasks.
+	cfg.Open = a.contents.Fetch
+	cfg.Keep = a.contents.Keep
+	cfg.Store = a.contents.KeepValue
+	cfg.Release = a.contents.Release
+	cfg.Sync = a.contents.Sync
+	cfg.Hold = a.contents.Hold
+
+	// The health of the worker.
+	cfg.Busy = a.health.NoteBusy
+	cfg.Unable = a.health.NoteUnable
+	cfg.Running = workdir.Running
+	return cfg
+}
+
+// openMaster creates the master. An agent without the role has one too, which gets no tasks.
+func (a *Agent) openMaster(context.Context) (err error) {
+	a.queue.health = a.health
+	if a.term == nil {
+		a.contents.Blobs.SetRoom(func(n int64) bool { return a.master.MakeRoom(n) })
+	}
+
+	mc := a.masterConfig()
+	if a.master, err = master.New(mc); err != nil {
+		return err
+	}
+
+	a.master.SetRetain(mc.Retain, mc.MaxRetained, retainBytes(a.cfg.RetainBytes, a.master, a.home))
+	return nil
+}
+
+func (a *Agent) masterConfig() master.Config {
+	mc := master.DefaultConfig()
+	mc.Node = a.id.id
+	mc.Name = a.cfg.Name
+	mc.Lease = a.cfg.Lease
+	mc.Logger = a.cfg.Logger
+	mc.History = a.history
+	mc.HoldNew = true
+	mc.Jobs = otherJobs{a}
+	mc.Contents = masterContents{Store: a.contents, term: a.term}
+	mc.Changed = a.publishTask
+
+	// Other nodes. The hub and the pool open after the master.
+	mc.Links = links(func(ctx context.Context, node string) (*wire.Link, error) { return a.hub.Connect(ctx, node) })
+	mc.Announce = func(run tasks.ID, nodes []string) bool { return a.conns.Announce(run, nodes) }
+	mc.TravelTime = otherJobs{a}.travelTime
+	mc.Failed = func(node string) bool {
+		m, ok := a.pool.Member(node)
+		return ok && m.Status == membership.Failed
+	}
+
+	// The stored tasks.
+	mc.Clock = a.clock
+	mc.RetainBytes = cmp.Or(a.cfg.RetainBytes, math.MaxInt64)
+	switch {
+	case a.term != nil:
+		mc.Journal = a.term
+	case a.journal != nil && a.cfg.has(membership.RoleMaster):
+		mc.Journal = a.journal
+	}
+	if mc.Journal != nil {
+		mc.Retain = a.cfg.Retain
+		mc.MaxRetained = a.cfg.RetainTasks
+	}
+	if a.term == nil { // the schedules of keepers come from other hosts
+		mc.RestoreZone = calendar.RestoreZone
+	}
+	return mc
+}
+
+// links is the hub as the master uses it. It is needed because the hub is created after the master.
+type links func(ctx context.Context, node string) (*wire.Link, error)
+
+func (l links) Connect(ctx context.Context, node string) (*wire.Link, error) { return l(ctx, node) }
+
+// publishTask adds the change of a task to the feed of events.
+func (a *Agent) publishTask(r tasks.Result) {
+	status := api.BriefOf(&r)
+	a.feed.Append(api.Event{Event: api.EventTask, Task: &status})
+
+	if r.State.Final() && a.feed.Wants(api.EventComplete) {
+		a.feed.Append(api.Event{Event: api.EventComplete, Task: &status})
+	}
+}
+
+// openOwners prepares the requests for the tasks of other nodes. It also creates the keeper, if this node can be one.
+func (a *Agent) openOwners(context.Context) error {
+	a.owners = &api.Owners{
+		Self:         a.id.id,
+		Master:       a.master,
+		Members:      a.Members,
+		Transport:    a.conns.Submitters.Transport,
+		WhilePresent: a.conns.WhilePresent,
+		Sender:       a.conns.Sender,
+		MayAsk:       a.access.CheckSubmit,
+		Pool:         api.Peers{Transport: a.conns.Keepers},
+		TravelTime:   a.conns.TravelTime,
+	}
+
+	hasWholeSecret := a.access.Secured() && a.access.Submits() && a.cfg.PKI == nil
+	if !hasWholeSecret || a.term != nil {
+		return nil
+	}
+
+	a.keeperMemory = a.openKeeperMemory()
+	a.keeper = a.newKeeper()
+	a.owners.Keeping = a
+	a.owners.RemembersKeepers = a.keeperMemory.hasKeepers
+	return nil
+}
+
+// findIdleQueues finds the queued tasks in the state directory that this agent does not run.
+func (a *Agent) findIdleQueues(context.Context) error {
+	if a.journal == nil {
+		return nil
+	}
+
+	// why stays empty if the agent runs its own queue.
+	why := ""
+	switch a.checkMaster() {
+	case ErrWorkerToken:
+		why = "the agent has a worker token, or a certificate that says the same; start it with the whole secret, or with another certificate"
+	case ErrNotMaster:
+		roles := append(words[string](a.cfg.Roles), string(membership.RoleMaster))
+		why = "the agent does not have the role master; start it with -role " + strings.Join(roles, ",")
+	}
+
+	a.findIdle(a.home, a.id.id, a.journal, why, a.cfg.Logger)
+	return nil
+}
+
+// openHub creates the hub, which has the links to other nodes.
+func (a *Agent) openHub(context.Context) (err error) {
+	cfg := wire.Config{
+		Self:     wire.Hello{Node: a.id.id, Boot: a.id.boot, Cluster: a.cfg.Cluster, Name: a.name},
+		Listener: a.port.Links(),
+		Lease:    a.cfg.Lease,
+		Logger:   a.cfg.Logger,
+		Check:    a.checkLink,
+		Dial: func(ctx context.Context, node string) (net.Conn, error) {
+			return a.conns.Dial(ctx, port.SortLink, node)
+		},
+		Called: func(node string, token [16]byte) { a.conns.Called(node, token) },
+	}
+
+	// Without a master there is nothing to submit, and a worker token does not allow a master's frames.
+	if a.cfg.has(membership.RoleMaster) {
+		cfg.Master = a.master
+		cfg.Events = a.master
+	}
+	if a.worker != nil {
+		cfg.Worker = a.worker
+		cfg.Load = a.worker.Load
+	}
+
+	a.hub, err = wire.NewHub(cfg)
+	return err
+}
+
+// checkLink returns the rights of the node at the other end of a new link, or the reason to reject it.
+func (a *Agent) checkLink(c net.Conn, peer wire.Hello) (wire.Rights, error) {
+	rights, err := a.access.LinkRights(c, peer.Node)
+	if err != nil {
+		return 0, err
+	}
+
+	member, _ := a.pool.Member(peer.Node)
+	if err := a.copies.checkPeer(c, peer); err != nil {
+		return rights, err
+	}
+	return rights, a.fence.check(peer, &member)
+}
