@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/metrics"
 	"github.com/scagent/scagent/agent/internal/reach"
@@ -63,7 +64,7 @@ type Agent struct {
 	copies      copies       // nodes with the identity of this one
 	invitations invitations
 	runAs       *process.User  // user that tasks run as; nil: the agent's own
-	runners     *runners       // nil without the role worker
+	runners     *host.Runners  // nil without the role worker
 	worker      *worker.Worker // nil without the role
 	health      *doctor.Health
 	hub         *wire.Hub
@@ -289,7 +290,7 @@ func (a *Agent) Close() error {
 	}
 	errs = append(errs, closeOpen(a.port))
 	a.wg.Wait()
-	errs = append(errs, a.runners.close())
+	errs = append(errs, a.runners.Close())
 	defer func() { a.history.Close() }() // errors are logged
 	if a.clock != nil {
 		a.clock.Close()

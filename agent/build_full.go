@@ -10,8 +10,3 @@ const small = false
 const scriptsHelper = js.Helper
 
 var scriptsMain = js.Child
-
-// scripts returns the runner of JavaScript.
-func (r *runners) scripts() *js.Runner {
-	return js.New(js.Config{Pool: r.processes, User: r.work.User, MemoryBytes: r.work.Limits.Memory})
-}

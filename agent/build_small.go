@@ -2,12 +2,10 @@
 
 package agent
 
-import "github.com/scagent/scagent/tasks/worker"
-
 // These declarations replace those of build_full.go, so that the program does not import the engine for JavaScript.
 
-const small, scriptsHelper = true, ""
+const small = true
+
+const scriptsHelper = ""
 
 var scriptsMain func() int
-
-func (r *runners) scripts() worker.Runner { return nil }

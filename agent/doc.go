@@ -23,7 +23,7 @@
 //
 // Some methods of Agent belong to embedded types: queue has the tasks that were submitted
 // here (tasks.go), and events those of the pool (events.go). Both share its state
-// (lifetime.go). Other types watch over a part: the document (resources.go), the secret
+// (lifetime.go). Other types watch over a part: the document (document.go), the secret
 // (rotation.go), and copies of the state directory (copied.go). invitation.go lets hosts in,
 // and changes an open pool into a secured one. remove.go and removal.go shut hosts out.
 //

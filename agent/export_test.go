@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -113,9 +114,9 @@ func (a *Agent) PoolBlob(ctx context.Context, hash string) (io.ReadCloser, error
 
 // ReadGPUsFrom makes agents that start afterwards look for GPUs below a directory.
 func ReadGPUsFrom(dir string) (undo func()) {
-	old := hostFiles
-	hostFiles = os.DirFS(dir)
-	return func() { hostFiles = old }
+	old := host.Files
+	host.Files = os.DirFS(dir)
+	return func() { host.Files = old }
 }
 
 // ShipFile changes the file that agents read as their program.

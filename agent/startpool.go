@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
@@ -26,8 +27,8 @@ func (a *Agent) openPool(ctx context.Context) error {
 	}
 
 	hostFacts := facts.Collect(ctx)
-	resources := newHostResources(&a.cfg, hostFacts, a.home.StateDir, a.worker)
-	resources.describe(&a.document.Document)
+	resources := host.FindResources(a.hostConfig(), hostFacts, a.worker)
+	resources.Describe(&a.document.Document)
 	a.completeDocument()
 
 	if a.pool, err = membership.New(a.membershipConfig(addrs)); err != nil {
@@ -163,9 +164,9 @@ func (a *Agent) askTracker(ctx context.Context, url string) ([]string, error) {
 }
 
 // watchWorker keeps the pool informed about the worker and its host.
-func (a *Agent) watchWorker(resources *hostResources, hostFacts facts.Facts) {
+func (a *Agent) watchWorker(resources *host.Resources, hostFacts facts.Facts) {
 	a.wg.Go(func() { a.health.WatchBusy(a.ctx) })
-	a.wg.Go(func() { resources.watch(a.conns, &a.document) })
+	a.wg.Go(func() { a.watchResources(resources) })
 
 	if a.cfg.onRealNetwork() { // a test network has no machine
 		a.wg.Go(func() { a.health.WatchFitness(a.ctx, a.conns.Beat, a.contents.Blobs.Shrink) })

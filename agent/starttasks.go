@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/facts"
@@ -74,16 +75,28 @@ func (a *Agent) openWorker(context.Context) (err error) {
 		return nil
 	}
 
-	a.runners, err = openRunners(&a.cfg, a.home, a.runAs, a.access.Secured(), a.functions)
+	a.runners, err = host.OpenRunners(a.hostConfig(), a.runAs, a.access.Secured(), a.functions)
 	if err != nil {
 		return err
 	}
-	a.wg.Go(a.runners.clear)
-	a.document.Kinds = a.runners.kinds()
-	a.health.Fitness = a.runners.work
+	a.wg.Go(a.runners.ClearMirrors)
+	a.document.Kinds = words[string](a.runners.Kinds())
+	a.health.Fitness = a.runners.Work
 
 	a.worker, err = worker.New(a.workerConfig())
 	return err
+}
+
+func (a *Agent) hostConfig() *host.Config {
+	return &host.Config{
+		Home:      a.home,
+		Temporary: a.cfg.Temporary,
+		Network:   a.cfg.Network,
+		Policy:    &a.cfg.Policy,
+		Grace:     a.cfg.Grace,
+		Resources: a.cfg.Resources,
+		Logger:    a.cfg.Logger,
+	}
 }
 
 func (a *Agent) workerConfig() worker.Config {
@@ -93,7 +106,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.Lease = a.cfg.Lease
 	cfg.Logger = a.cfg.Logger
 	cfg.Slog = a.cfg.Slog
-	cfg.Runners = a.runners.byKind
+	cfg.Runners = a.runners.ByKind
 	cfg.User = nameOf(a.runAs)
 
 	// The policy of this host.

@@ -1,0 +1,45 @@
+package agent
+
+import (
+	"reflect"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/internal/host"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/wake"
+)
+
+// ownDocument is the document of this node.
+type ownDocument struct {
+	membership.Document                  // of the start
+	pool                *membership.Pool // has the current one
+	mu                  sync.Mutex       // serializes change
+}
+
+// change announces a changed document. It does not wait for the network.
+func (d *ownDocument) change(edit func(*membership.Document)) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	before := d.pool.Self().Document
+	after := before
+	edit(&after)
+
+	if reflect.DeepEqual(after, before) {
+		return nil
+	}
+	return d.pool.SetDocument(after)
+}
+
+// resourcesInterval is how often a worker checks its GPUs and the free space on its disk.
+const resourcesInterval = 15 * time.Second
+
+// watchResources announces changes of the host until the agent ends.
+func (a *Agent) watchResources(resources *host.Resources) {
+	for wake.Wait(a.ctx, a.conns.Beat(resourcesInterval)) {
+		if err := a.document.change(resources.Describe); err != nil {
+			a.cfg.Logger.Printf("[WARN] agent: a change of this host is not announced: err=%q", err)
+		}
+	}
+}

@@ -1,0 +1,28 @@
+// Package host provides what a worker offers on its machine: a runner for each kind of task that the
+// policy allows (Runners), and the memory, GPUs and other resources that tasks can ask for (Resources).
+package host
+
+import (
+	"log"
+	"time"
+
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/policy"
+)
+
+// Config has the part of an agent's configuration that concerns its machine.
+type Config struct {
+	Home      *home.Home
+	Temporary bool // the state directory is removed when the agent ends
+
+	// Network is port.Machine, or the network of a test. The latter has no machine to measure.
+	Network port.Network
+
+	Policy    *policy.Policy
+	Grace     time.Duration   // the default time for a stopped task to end
+	Resources tasks.Resources // set by the user; they replace the amounts that are found
+
+	Logger *log.Logger
+}

@@ -1,0 +1,96 @@
+package host
+
+import (
+	"encoding/json"
+	"io/fs"
+	"maps"
+	"os"
+	"strconv"
+
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/facts"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/worker"
+)
+
+// Files is the file system in which drivers describe GPUs. Only tests change it.
+var Files = os.DirFS("/")
+
+// Resources finds what a worker has beside its slots. Its methods must not be called concurrently.
+type Resources struct {
+	cfg    *Config
+	files  fs.FS
+	facts  facts.Facts
+	worker *worker.Worker // nil without the role
+	gpus   []facts.GPU    // at the start
+}
+
+// FindResources finds the GPUs of the host. w is nil in an agent without the role worker.
+func FindResources(cfg *Config, host facts.Facts, w *worker.Worker) *Resources {
+	r := &Resources{cfg: cfg, files: Files, facts: host, worker: w}
+
+	r.gpus = facts.GPUs(r.files)
+	if n, isSet := cfg.Resources[tasks.GPU]; isSet {
+		r.gpus = r.gpus[:min(len(r.gpus), int(n))]
+	}
+	return r
+}
+
+// Describe sets the facts and resources in a document, and gives the resources to the worker.
+func (r *Resources) Describe(d *membership.Document) {
+	r.updateFreeDisk()
+	d.Facts, _ = json.Marshal(r.facts) // cannot fail for these fields
+
+	if r.worker == nil {
+		return
+	}
+
+	have, gpus := r.current()
+	if was := d.Resources[tasks.GPU]; have[tasks.GPU] < was {
+		r.cfg.Logger.Printf("[ERR] agent: a GPU is gone, and tasks get only the others: before=%d now=%d", was, have[tasks.GPU])
+	}
+
+	d.Resources = have
+	r.worker.SetResources(have, map[string][]worker.Unit{tasks.GPU: gpus})
+}
+
+// updateFreeDisk measures the free space. It ignores changes of up to a tenth, because each change goes to all members.
+func (r *Resources) updateFreeDisk() {
+	if r.cfg.Network != port.Machine {
+		return
+	}
+
+	announced := r.facts.FreeDisk
+	free := uint64(journal.FreeBytes(r.cfg.Home.StateDir))
+	change := max(free, announced) - min(free, announced)
+	if change > announced/10 {
+		r.facts.FreeDisk = free
+	}
+}
+
+// current returns the resources without the GPUs that have failed.
+func (r *Resources) current() (have tasks.Resources, gpus []worker.Unit) {
+	have = tasks.Resources{tasks.Memory: int64(r.facts.Memory)}
+	maps.Copy(have, r.cfg.Resources)
+
+	for _, g := range r.gpus {
+		if g.Works(r.files) {
+			gpus = append(gpus, worker.Unit{Number: g.Number, Variable: g.Variable, Value: g.Value})
+		}
+	}
+
+	// The user may know of more GPUs than were found.
+	for n := len(r.gpus); n < int(have[tasks.GPU]); n++ {
+		gpus = append(gpus, worker.Unit{Number: n, Variable: facts.CUDADevices, Value: strconv.Itoa(n)})
+	}
+	have[tasks.GPU] = int64(len(gpus))
+	maps.DeleteFunc(have, func(_ string, n int64) bool { return n == 0 })
+
+	have[tasks.Beside] = tasks.MaxBeside
+	if r.cfg.Policy.SlotRequired {
+		have[tasks.Beside] = 0
+	}
+	return have, gpus
+}

@@ -1,0 +1,131 @@
+package host
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/supervisor"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/runner/command"
+	"github.com/scagent/scagent/tasks/runner/file"
+	"github.com/scagent/scagent/tasks/runner/function"
+	"github.com/scagent/scagent/tasks/runner/git"
+	"github.com/scagent/scagent/tasks/runner/shipped"
+	"github.com/scagent/scagent/tasks/worker"
+)
+
+// Runners run the tasks of a worker.
+type Runners struct {
+	ByKind map[tasks.Kind]worker.Runner // the runners that the policy allows
+	Work   workdir.Config               // of the work directories
+
+	supervisor *supervisor.Supervisor
+	processes  *children.Pool // of scripts and shipped programs
+	functions  *shipped.Runner
+	git        *git.Runner
+}
+
+// OpenRunners opens the supervisor, and creates a runner for each kind of task. Tasks run as user, or as
+// the agent's own user if that is nil. secured says that the pool has a secret or certificates.
+func OpenRunners(cfg *Config, user *process.User, secured bool, functions *function.Registry) (*Runners, error) {
+	r := &Runners{processes: children.New()}
+
+	var err error
+	if r.supervisor, err = supervisor.Open(supervisorConfig(cfg, user)); err != nil {
+		return nil, err
+	}
+
+	r.Work = workConfig(cfg, r.supervisor, user)
+	r.git = git.New(gitConfig(cfg, r.Work, secured))
+	r.functions = shipped.New(r.Work, r.processes, functions, cfg.Logger)
+
+	r.ByKind = map[tasks.Kind]worker.Runner{
+		tasks.Command:  command.New(r.Work),
+		tasks.File:     file.New(r.Work),
+		tasks.Git:      r.git,
+		tasks.Function: r.functions,
+		tasks.JS:       r.scripts(),
+	}
+	if host, ok := cfg.Network.(programHost); ok {
+		r.ByKind[tasks.Command] = &hostRunner{host, r.Work}
+	}
+
+	maps.DeleteFunc(r.ByKind, func(k tasks.Kind, run worker.Runner) bool { return run == nil || !cfg.Policy.Allows(k) })
+	return r, nil
+}
+
+func supervisorConfig(cfg *Config, user *process.User) supervisor.Config {
+	sc := supervisor.Config{
+		Root:   cfg.Home.Path("work"),
+		User:   user,
+		Logger: cfg.Logger,
+		Helper: cfg.Network == port.Machine, // with a test network, waiting for a process would stop the clock
+	}
+
+	if cfg.Temporary {
+		sc.Remove = cfg.Home.StateDir
+	} else {
+		sc.Reserve = cfg.Home.Path("reserve")
+	}
+	return sc
+}
+
+func workConfig(cfg *Config, s *supervisor.Supervisor, user *process.User) workdir.Config {
+	limits := &cfg.Policy.Limits
+	longestGrace := cmp.Or(limits.Grace(), cfg.Grace)
+	root := s.Dir()
+
+	return workdir.Config{
+		Root:  root,
+		Grace: min(cfg.Grace, longestGrace),
+		Nets:  s.Nets(),
+		User:  user,
+		Limits: process.Limits{
+			Memory:    limits.MemoryBytes,
+			Processes: limits.Processes,
+			OpenFiles: limits.OpenFiles,
+			FileBytes: limits.FileBytes,
+			Output:    limits.OutputBytes,
+		},
+		Spares:   workdir.NewSpares(root, user),
+		Shortcut: workdir.NewShortcut(root),
+	}
+}
+
+func gitConfig(cfg *Config, work workdir.Config, secured bool) git.Config {
+	gc := git.Config{
+		Config:     work,
+		MirrorRoot: cfg.Home.Path("git"),
+		AllowFile:  cfg.Policy.Allows(tasks.Command), // tasks that run commands can read the files anyway
+		Schemes:    cfg.Policy.Git.Schemes,
+		Hosts:      cfg.Policy.Git.Hosts,
+	}
+
+	// Without a secret every host on the LAN could use the credentials.
+	if secured {
+		gc.Credentials = cfg.Policy.Git.Credentials
+	}
+	return gc
+}
+
+// Kinds returns the kinds of tasks that the worker runs, sorted.
+func (r *Runners) Kinds() []tasks.Kind { return slices.Sorted(maps.Keys(r.ByKind)) }
+
+// ClearMirrors removes old mirrors of git repositories.
+func (r *Runners) ClearMirrors() { r.git.Clear() }
+
+// Close ends the processes of the runners. It does nothing if r is nil.
+func (r *Runners) Close() error {
+	if r == nil {
+		return nil
+	}
+
+	r.processes.Close()
+	r.functions.Close()
+	return r.supervisor.Close()
+}
