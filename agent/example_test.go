@@ -109,3 +109,33 @@ func ExampleAgent_OpenBatch() {
 	fmt.Println(sum)
 	// Output: 332833500
 }
+
+func ExampleEvery() {
+	cleanUp := tasks.NewFunc("clean-up", func(_ context.Context, olderThanDays int) (removed int, err error) {
+		return 0, nil
+	})
+
+	ctx := context.Background()
+	a, err := agent.New(alone()) // in a program: agent.EmbeddedConfig()
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := a.Handle(cleanUp); err != nil {
+		log.Fatal(err)
+	}
+	if err := a.Start(ctx); err != nil {
+		log.Fatal(err)
+	}
+	defer a.Stop(ctx)
+
+	// The pool calls cleanUp(30) at 03:00 every night.
+	first, err := agent.Every(ctx, a, "nightly", "0 3 * * *", cleanUp, 30, tasks.JobOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	// A program repeats the call at each start. An unchanged schedule keeps its id.
+	second, err := agent.Every(ctx, a, "nightly", "0 3 * * *", cleanUp, 30, tasks.JobOptions{})
+	fmt.Println(second == first, err)
+	// Output: true <nil>
+}
