@@ -75,6 +75,7 @@ func Loopback(t testing.TB, n int, opts ...any) *Cluster {
 
 func start(t testing.TB, network *memnet.Network, n int, opts []any) *Cluster {
 	t.Helper()
+
 	c := &Cluster{Net: network, name: "test-" + rand.Text()[:12]}
 	for _, o := range opts {
 		switch o := o.(type) {
@@ -90,6 +91,7 @@ func start(t testing.TB, network *memnet.Network, n int, opts []any) *Cluster {
 			t.Fatalf("agenttest: an option is a %T; want an agenttest.Option or an agenttest.Setup", o)
 		}
 	}
+
 	t.Cleanup(c.close)
 	for range n {
 		c.Add(t)
@@ -109,10 +111,12 @@ func (c *Cluster) Host(i int) string {
 // Add starts another agent and returns its number.
 func (c *Cluster) Add(t testing.TB) int {
 	t.Helper()
+
 	c.mu.Lock()
 	i := len(c.agents) + 1
 	c.agents = append(c.agents, nil)
 	c.mu.Unlock()
+
 	c.Restart(t, i)
 	return i
 }
@@ -121,21 +125,31 @@ func (c *Cluster) Add(t testing.TB) int {
 // same name, and in memory the same address, but another node id, except with KeepState.
 func (c *Cluster) Restart(t testing.TB, i int) {
 	t.Helper()
+
 	cfg := agent.DefaultConfig()
-	cfg.Name, cfg.Cluster, cfg.Temporary, cfg.Multicast = fmt.Sprintf("n%d", i), c.name, true, false
-	cfg.Slots, cfg.TellsTrust = 2, true
+	cfg.Name = fmt.Sprintf("n%d", i)
+	cfg.Cluster = c.name
+	cfg.Temporary = true
+	cfg.Multicast = false
+	cfg.Slots = 2
+	cfg.TellsTrust = true
 	cfg.Logger = log.New(logTo{t, cfg.Name}, "", 0)
+
 	cfg.Bind = c.Host(i) + ":0"
 	if c.Net != nil {
 		cfg.Bind = c.Host(i) + ":44201"
 		cfg.Network = c.Net.Host(c.Host(i))
 	}
-	if others := slices.DeleteFunc(c.running(), func(a *agent.Agent) bool { return a == c.Agent(i) }); len(others) > 0 {
+
+	others := slices.DeleteFunc(c.running(), func(a *agent.Agent) bool { return a == c.Agent(i) })
+	if len(others) > 0 {
 		cfg.Join = []string{others[0].Self().AddrPort.String()}
 	}
+
 	for _, f := range c.options {
 		f(i, &cfg)
 	}
+
 	a, err := agent.New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -143,9 +157,11 @@ func (c *Cluster) Restart(t testing.TB, i int) {
 	for _, f := range c.setups {
 		f(i, a)
 	}
+
 	if err := a.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	c.mu.Lock()
 	c.agents[i-1] = a
 	c.mu.Unlock()
@@ -179,6 +195,7 @@ func (c *Cluster) Kill(i int) {
 	a := c.agents[i-1]
 	c.agents[i-1] = nil
 	c.mu.Unlock()
+
 	if c.Net != nil {
 		c.Net.Host(c.Host(i)).Kill()
 	}
@@ -205,17 +222,19 @@ func (c *Cluster) WaitMembers(t testing.TB) {
 	t.Helper()
 	want := len(c.running())
 	deadline := time.Now().Add(time.Minute)
+
 	for i := 1; i <= c.Len(); i++ {
-		for a := c.Agent(i); a != nil; {
-			n := 0
-			for _, m := range a.Members() {
-				if m.Status == membership.Alive && m.DocumentKnown {
-					n++
-				}
-			}
+		a := c.Agent(i)
+		if a == nil {
+			continue
+		}
+
+		for {
+			n := countAlive(a)
 			if n >= want {
 				break
 			}
+
 			if time.Now().After(deadline) {
 				t.Fatalf("agent n%d sees %d of %d members alive after a minute: %v", i, n, want, a.Members())
 			}
@@ -224,12 +243,23 @@ func (c *Cluster) WaitMembers(t testing.TB) {
 	}
 }
 
+// countAlive returns the number of members that an agent sees as alive, and whose documents it knows.
+func countAlive(a *agent.Agent) (n int) {
+	for _, m := range a.Members() {
+		if m.Status == membership.Alive && m.DocumentKnown {
+			n++
+		}
+	}
+	return n
+}
+
 func (c *Cluster) close() {
 	var wg sync.WaitGroup
 	for _, a := range c.running() {
 		wg.Go(func() { a.Close() })
 	}
 	wg.Wait()
+
 	if inBubble() {
 		time.Sleep(probeTime)
 	}

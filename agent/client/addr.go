@@ -40,6 +40,7 @@ func parseURL(addr string) (u *url.URL, tcp netip.AddrPort, err error) {
 	if err != nil {
 		return nil, tcp, err
 	}
+
 	tcp, err = api.ParseTCP(u.Host)
 	if errors.Is(err, api.ErrNotLoopback) {
 		err = fmt.Errorf("agent address %q is not on this host, and the token must not leave this host; run the command there, or forward a port: ssh -L PORT:127.0.0.1:PORT HOST, and %s", addr, tokenFileVariable)
@@ -72,10 +73,12 @@ func findToken(host string, tcp netip.AddrPort) (token, netip.AddrPort, error) {
 		}
 		return token{text: text, source: path}, tcp, nil
 	}
+
 	urls := []string{"http://" + tcp.String()}
 	if strings.EqualFold(host, "localhost") {
 		urls = append(urls, fmt.Sprintf("http://[::1]:%d", tcp.Port()))
 	}
+
 	a, err := home.FindHTTP(urls...)
 	if errors.Is(err, home.ErrNoAgent) {
 		return token{why: fmt.Errorf("no agent of this user or of root has announced this address; name the file with the token in %s", tokenFileVariable)}, tcp, nil
@@ -83,9 +86,11 @@ func findToken(host string, tcp netip.AddrPort) (token, netip.AddrPort, error) {
 	if err != nil {
 		return token{}, tcp, err
 	}
+
 	if tcp, err = netip.ParseAddrPort(strings.TrimPrefix(a.HTTP, "http://")); err != nil {
 		return token{}, tcp, err
 	}
+
 	text, err := home.ReadToken(a.TokenFile)
 	if errors.Is(err, os.ErrPermission) {
 		err = fmt.Errorf("only the user of that agent may read %s; use the agent's socket, -addr unix://%s, or name a file with the token in %s", a.TokenFile, a.Socket, tokenFileVariable)

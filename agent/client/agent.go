@@ -112,6 +112,7 @@ func (c *Client) Bench(ctx context.Context, r api.BenchRequest, each func(api.Fi
 		case l.Figure == nil:
 			return fmt.Errorf("the agent at %s sent a line without a figure; does it run another version?", c.addr)
 		}
+
 		if err := each(*l.Figure); err != nil {
 			return err
 		}

@@ -32,7 +32,11 @@ func (c *Client) OpenBatch(ctx context.Context, r api.BatchRequest) (*Batch, err
 	if err := in.add(r); err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { in.Close() })() // net/http waits until its read of in returns, even after ctx has ended
+
+	// net/http waits until its read of in returns, even after ctx has ended.
+	stop := context.AfterFunc(ctx, func() { in.Close() })
+	defer stop()
+
 	s, err := c.stream(ctx, http.MethodPost, "/v1/batches", nil, in)
 	if err != nil {
 		in.Close() // ends that read
@@ -45,15 +49,21 @@ func (c *Client) OpenBatch(ctx context.Context, r api.BatchRequest) (*Batch, err
 // on the disk of the agent. If add returns an error, or ctx ends, none of them is left.
 func (c *Client) HandOver(ctx context.Context, r api.BatchRequest, add func(send func(task any) error) error) (s api.Submitted, err error) {
 	r.Detached = true
+
 	in := newLines()
 	in.head = r
 	defer in.Close()
 	if err := in.add(r); err != nil {
 		return s, err
 	}
-	defer context.AfterFunc(ctx, func() { in.end(context.Cause(ctx)) })()
+
+	stop := context.AfterFunc(ctx, func() { in.end(context.Cause(ctx)) })
+	defer stop()
+
 	go func() { in.end(add(in.add)) }() // nothing waits for it: add may read from a terminal
 	s, err = ask[api.Submitted](ctx, c, http.MethodPost, "/v1/batches", nil, in)
+
+	// If the body ended early, its cause explains the error best.
 	if cause := context.Cause(in.open); err != nil && cause != nil && !errors.Is(cause, ErrBatchEnded) {
 		err = cause
 	}
@@ -102,9 +112,13 @@ func newLines() *lines {
 
 func (l *lines) add(v any) error {
 	line, err := json.Marshal(v)
-	if err := cmp.Or(err, context.Cause(l.open)); err != nil {
+	if err != nil {
 		return err
 	}
+	if err := context.Cause(l.open); err != nil {
+		return err
+	}
+
 	select {
 	case l.queue <- append(line, '\n'):
 		return nil
@@ -132,9 +146,11 @@ func (l *lines) Read(p []byte) (int, error) {
 		case <-l.open.Done():
 		}
 	}
+
 	for l.buf.Len() < len(p) && len(l.queue) > 0 {
 		l.buf.Write(<-l.queue)
 	}
+
 	if err := context.Cause(l.open); err != nil && err != ErrBatchEnded {
 		return 0, err
 	}

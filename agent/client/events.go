@@ -42,10 +42,12 @@ func (c *Client) Events(ctx context.Context, after uint64, patterns ...bus.Patte
 	if after != 0 {
 		q.Set("after", strconv.FormatUint(after, 10))
 	}
+
 	resp, err := c.do(ctx, http.MethodGet, "/v1/events", q, nil)
 	if err != nil {
 		return nil, err
 	}
+
 	s := &EventStream{c: c, ctx: ctx, body: resp.Body, lines: bufio.NewScanner(resp.Body)}
 	s.lines.Buffer(nil, maxEventBytes)
 	return s, nil
@@ -60,11 +62,13 @@ func (s *EventStream) Next() (api.Event, error) {
 		if !ok {
 			continue // a comment, or the number or name, which the data has too
 		}
+
 		if err := json.Unmarshal([]byte(data), &e); err != nil {
 			return e, fmt.Errorf("the agent at %s sent an event that cannot be read: %w", s.c.addr, err)
 		}
 		return e, nil
 	}
+
 	if err := s.lines.Err(); err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return e, s.c.failed(s.ctx, err)
 	}

@@ -17,6 +17,7 @@ const ThisProcess = "this process"
 func ForHandler(h http.Handler) *Client {
 	l := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
 	srv := api.NewServer(h)
+
 	var wg sync.WaitGroup // the accept loop, and the connections, each with its handler
 	srv.ConnState = func(_ net.Conn, s http.ConnState) {
 		switch s {
@@ -27,6 +28,7 @@ func ForHandler(h http.Handler) *Client {
 		}
 	}
 	wg.Go(func() { srv.Serve(l) }) // returns when the server is closed
+
 	c := NewDial(ThisProcess, l.dial)
 	c.stop = func() {
 		srv.Close()

@@ -27,10 +27,12 @@ func (c *Client) Proxy() http.Handler {
 	if err != nil {
 		panic("client: its own URL cannot be read: " + err.Error())
 	}
+
 	return &httputil.ReverseProxy{
 		Transport: c.http.Transport,
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(base)
+
 			// The API on a socket rejects requests of browsers.
 			for name := range r.Out.Header {
 				if strings.HasPrefix(name, "Sec-") {
@@ -40,6 +42,7 @@ func (c *Client) Proxy() http.Handler {
 			for _, name := range []string{"Origin", "Referer", "Cookie", "Authorization"} {
 				r.Out.Header.Del(name)
 			}
+
 			if c.token.text != "" {
 				r.Out.Header.Set("Authorization", "Bearer "+c.token.text)
 			}
@@ -53,7 +56,9 @@ func (c *Client) Proxy() http.Handler {
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(http.StatusBadGateway)
-			json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: api.CodeNoAgent, Message: c.failed(r.Context(), err).Error()}})
+
+			noAgent := &api.Error{Code: api.CodeNoAgent, Message: c.failed(r.Context(), err).Error()}
+			json.NewEncoder(w).Encode(api.ErrorBody{Error: noAgent})
 		},
 		ErrorLog: log.New(io.Discard, "", 0), // of streams that end with the agent
 	}

@@ -27,6 +27,7 @@ func (c *Client) stream(ctx context.Context, method, path string, query url.Valu
 	if err != nil {
 		return nil, err
 	}
+
 	s := &Stream{c: c, ctx: ctx, body: resp.Body, dec: json.NewDecoder(resp.Body)}
 	e, err := s.Next()
 	switch {
@@ -39,6 +40,7 @@ func (c *Client) stream(ctx context.Context, method, path string, query url.Valu
 		s.Close()
 		return nil, err
 	}
+
 	s.submitted = *e.Submitted
 	return s, nil
 }
@@ -50,7 +52,8 @@ func (s *Stream) Submitted() api.Submitted { return s.submitted }
 // stream early, the error is an *api.Error with the reason.
 func (s *Stream) Next() (api.StreamEvent, error) {
 	var e api.StreamEvent
-	switch err := s.dec.Decode(&e); {
+	err := s.dec.Decode(&e)
+	switch {
 	case err == io.EOF:
 		return e, io.EOF
 	case err != nil:

@@ -54,6 +54,7 @@ func (c *Client) Tasks(ctx context.Context, f Filter) ([]api.TaskStatus, error) 
 	if f.Newest {
 		q.Set("newest", "1")
 	}
+
 	if f.After.IsZero() { // a caller that asks for later tasks wants those of retries too
 		return askAboutJob[[]api.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
 	}
@@ -101,9 +102,13 @@ func (c *Client) Task(ctx context.Context, id tasks.ID) (api.TaskStatus, error) 
 	if err != nil {
 		return api.TaskStatus{}, err
 	}
+
 	if out.ID.IsZero() {
-		return api.TaskStatus{}, &api.Error{Code: api.CodeUnknownTask, Status: http.StatusNotFound,
-			Message: fmt.Sprintf("%s is a run of %d tasks, not a task", id, len(out.Tasks))}
+		return api.TaskStatus{}, &api.Error{
+			Code:    api.CodeUnknownTask,
+			Status:  http.StatusNotFound,
+			Message: fmt.Sprintf("%s is a run of %d tasks, not a task", id, len(out.Tasks)),
+		}
 	}
 	return out.TaskStatus, nil
 }
@@ -115,6 +120,7 @@ func (c *Client) RunTasks(ctx context.Context, id tasks.ID) (api.RunStatus, erro
 	if err != nil {
 		return api.RunStatus{}, err
 	}
+
 	if out.ID.IsZero() {
 		return api.RunStatus{Run: out.Run, Several: out.Several, Tasks: out.Tasks}, nil
 	}
@@ -157,6 +163,7 @@ func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow 
 	if follow {
 		q.Set("follow", "1")
 	}
+
 	return inJobView(c, q, func(q url.Values) (io.ReadCloser, error) {
 		return c.open(ctx, "/v1/tasks/"+id.String()+"/output", q)
 	})

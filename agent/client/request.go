@@ -1,0 +1,238 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/home"
+)
+
+const (
+	// maxAnswerBytes limits an answer that is decoded as a whole.
+	maxAnswerBytes = 256 << 20
+	// maxErrorBytes limits how much of an error is read.
+	maxErrorBytes = 64 << 10
+)
+
+// addresses are sent in a header, see Diagnose.
+type addresses []string
+
+// do sends a request and returns the answer if its status is a success. body is nil, addresses, an
+// io.Reader, the lines of a batch, or a value that is sent as JSON.
+func (c *Client) do(ctx context.Context, method, path string, query url.Values, body any) (*http.Response, error) {
+	req, err := c.newRequest(ctx, method, path, query, body)
+	if err != nil {
+		return nil, err
+	}
+
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return nil, c.failed(ctx, err)
+	}
+
+	if c.incomplete != nil && resp.Header.Get(api.IncompleteHeader) != "" {
+		(*c.incomplete)()
+	}
+	if resp.StatusCode < 200 || resp.StatusCode > 299 {
+		defer resp.Body.Close()
+		return nil, c.refused(resp)
+	}
+	return resp, nil
+}
+
+// newRequest returns the request for the arguments of do.
+func (c *Client) newRequest(ctx context.Context, method, path string, query url.Values, body any) (*http.Request, error) {
+	header := http.Header{}
+	r, err := encodeBody(body, header)
+	if err != nil {
+		return nil, err
+	}
+
+	if c.sources != "" && method == http.MethodPost {
+		header.Set(api.SourcesHeader, c.sources)
+	}
+	if c.notices {
+		header.Set(api.NoticesHeader, "1")
+	}
+	if c.token.text != "" {
+		header.Set("Authorization", "Bearer "+c.token.text)
+	}
+
+	target := c.base + path
+	if len(query) > 0 {
+		target += "?" + query.Encode()
+	}
+
+	req, err := http.NewRequestWithContext(ctx, method, target, r)
+	if err != nil {
+		return nil, err
+	}
+	req.Header = header
+	return req, nil
+}
+
+// encodeBody returns the bytes of a body of do, or nil, and sets the headers that belong to it.
+func encodeBody(body any, header http.Header) (io.Reader, error) {
+	var r io.Reader
+	switch b := body.(type) {
+	case nil:
+	case addresses:
+		if len(b) > 0 {
+			header.Set(api.AddrsHeader, strings.Join(b, ","))
+		}
+	case byteRange:
+		header.Set("Range", string(b))
+	case *lines:
+		r = b
+		header.Set("Content-Type", api.NDJSON)
+		if b.head.Command != "" {
+			header.Set(api.CommandHeader, url.PathEscape(b.head.Command))
+		}
+		if b.head.ClientHalt != "" {
+			header.Set(api.ClientHaltHeader, b.head.ClientHalt)
+		}
+	case upload:
+		r = b
+		header.Set("Content-Type", "application/octet-stream")
+		header.Set(api.SizeHeader, strconv.FormatInt(b.size, 10))
+	case io.Reader:
+		r = b
+		header.Set("Content-Type", "application/octet-stream")
+	default:
+		var j bytes.Buffer
+		e := json.NewEncoder(&j)
+		e.SetEscapeHTML(false) // the escapes of < would take six times as many bytes
+		if err := e.Encode(body); err != nil {
+			return nil, fmt.Errorf("encode the request: %w", err)
+		}
+		r = &j
+		header.Set("Content-Type", "application/json")
+	}
+
+	// Older agents reject unknown JSON fields, and ignore unknown headers.
+	if s, ok := body.(api.SubmitRequest); ok {
+		if s.Wait > 0 {
+			header.Set(api.WaitHeader, s.Wait.String())
+		}
+		if s.Unmatched {
+			header.Set(api.UnmatchedHeader, "1")
+		}
+	}
+	return r, nil
+}
+
+// failed returns the error of a request or an answer that was interrupted, in one line.
+func (c *Client) failed(ctx context.Context, err error) error {
+	var none *NoAnswerError
+	var denied *home.NoAccessError
+
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case errors.As(err, &none):
+		return none
+	case errors.As(err, &denied):
+		return denied
+	}
+
+	var urlErr *url.Error
+	if errors.As(err, &urlErr) {
+		err = urlErr.Err
+	}
+	return fmt.Errorf("the agent at %s hung up: %w", c.addr, err)
+}
+
+// refused returns the error that an answer contains.
+func (c *Client) refused(resp *http.Response) error {
+	b, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes)) // an incomplete error does not parse
+
+	var e api.ErrorBody
+	err := json.Unmarshal(b, &e)
+	if err != nil || e.Error == nil || e.Error.Message == "" {
+		return fmt.Errorf("the program at %s is not an agent: %s", c.addr, resp.Status)
+	}
+	e.Error.Status = resp.StatusCode
+
+	if e.Error.Code != api.CodeUnauthorized {
+		return e.Error
+	}
+
+	// The client knows better than the agent why it has no valid token.
+	switch {
+	case c.token.text != "":
+		e.Error.Message = fmt.Sprintf("the agent at %s rejects the token in %s; does it belong to another agent?", c.addr, c.token.source)
+	case c.token.why != nil:
+		e.Error.Message = fmt.Sprintf("the agent at %s requires a token, which was not found: %v", c.addr, c.token.why)
+	}
+	return e.Error
+}
+
+// call sends a request whose answer is not needed.
+func (c *Client) call(ctx context.Context, method, path string, body any) error {
+	resp, err := c.do(ctx, method, path, nil, body)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+
+	// Only a connection whose answer was read can be reused.
+	if _, err := io.Copy(io.Discard, io.LimitReader(resp.Body, maxErrorBytes)); err != nil {
+		return c.failed(ctx, err)
+	}
+	return nil
+}
+
+// ask sends a request and decodes the answer.
+func ask[T any](ctx context.Context, c *Client, method, path string, query url.Values, body any) (answer T, err error) {
+	resp, err := c.do(ctx, method, path, query, body)
+	if err != nil {
+		return answer, err
+	}
+	defer resp.Body.Close()
+
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswerBytes)).Decode(&answer); err != nil {
+		return answer, c.failed(ctx, err)
+	}
+	return answer, nil
+}
+
+// askEach sends a request and yields the values of the answer as they arrive. It ends after an
+// error.
+func askEach[T any](ctx context.Context, c *Client, path string, body any) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		var none T
+		resp, err := c.do(ctx, http.MethodPost, path, nil, body)
+		if err != nil {
+			yield(none, err)
+			return
+		}
+		defer resp.Body.Close()
+
+		d := json.NewDecoder(resp.Body)
+		for {
+			var v T
+			err := d.Decode(&v)
+			if err == io.EOF {
+				return
+			}
+			if err != nil {
+				err = c.failed(ctx, err)
+			}
+
+			more := yield(v, err)
+			if !more || err != nil {
+				return
+			}
+		}
+	}
+}
