@@ -36,24 +36,28 @@ func (a *Agent) openAccess(context.Context) (err error) {
 	if a.access, err = a.cfg.access(); err != nil {
 		return err
 	}
+
 	if a.cfg.SecretFile != "" {
 		if a.access.Keys, err = a.openKeys(); err != nil {
 			return err
 		}
 		a.id.id = a.access.Keys.Node() // with Config.PKI, it comes from the key of the certificate
 	}
+
 	if !a.access.Submits() { // a worker token
 		a.cfg.Roles = slices.DeleteFunc(slices.Clone(a.cfg.Roles), func(r membership.Role) bool { return r == membership.RoleMaster })
 		if len(a.cfg.Roles) == 0 {
 			return ErrWorkerToken
 		}
 	}
+
 	if err := a.access.CheckSeeds(a.cfg.Join); err != nil {
 		return err
 	}
 	if err := a.openInvitations(); err != nil {
 		return err
 	}
+
 	if a.cfg.has(membership.RoleWorker) {
 		a.runAs, err = a.cfg.taskUser(a.home.StateDir, a.settings.OpenPool.RunAs)
 	}
@@ -91,16 +95,21 @@ const nobody = "nobody"
 // taskUser returns the user that tasks run as, or nil for the agent's own. before is the user in the open
 // pool that the node was in, if any.
 func (c *Config) taskUser(stateDir, before string) (*process.User, error) {
-	name, root, secured := c.Policy.RunAs, os.Geteuid() == 0, c.SecretFile != ""
+	root := os.Geteuid() == 0
+	secured := c.SecretFile != ""
+
+	name := c.Policy.RunAs
 	if name == "" && secured {
 		name = before
 	}
 	if name == "" {
-		if !root || secured || c.Network != port.Machine || slices.Equal(c.Policy.Kinds, []tasks.Kind{tasks.Function}) { // these start no process
+		startsNoProcess := slices.Equal(c.Policy.Kinds, []tasks.Kind{tasks.Function})
+		if !root || secured || !c.onRealNetwork() || startsNoProcess {
 			return nil, nil
 		}
 		name = nobody
 	}
+
 	u, err := process.LookupUser(name)
 	switch {
 	case err != nil && c.Policy.RunAs == "":
@@ -122,6 +131,7 @@ func checkPassable(dir string, u *process.User) error {
 	if err != nil {
 		return err
 	}
+
 	for {
 		st, err := os.Stat(dir)
 		switch {
@@ -132,6 +142,7 @@ func checkPassable(dir string, u *process.User) error {
 			return fmt.Errorf("tasks run as user %s, who cannot pass through %s to the work directories; "+
 				"run: chmod o+x %s, or choose another place with -state-dir, or another user with -run-as", u.Name, dir, dir)
 		}
+
 		up := filepath.Dir(dir)
 		if up == dir {
 			return nil

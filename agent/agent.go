@@ -91,15 +91,24 @@ func New(cfg Config) (*Agent, error) {
 		return nil, err
 	}
 	cfg.Logger, cfg.Slog = loggers(cfg.Logger, cfg.Slog)
+
 	a := &Agent{
-		cfg: cfg, functions: function.NewRegistry(), opened: make(chan struct{}), done: make(chan struct{}),
-		health: doctor.NewHealth(!cfg.Unavailable), settings: &keptSettings{},
-		copies: copies{known: map[netip.AddrPort]bool{}}, rotation: rotation{announced: wake.New()},
+		cfg:       cfg,
+		functions: function.NewRegistry(),
+		opened:    make(chan struct{}),
+		done:      make(chan struct{}),
+		health:    doctor.NewHealth(!cfg.Unavailable),
+		settings:  &keptSettings{},
+		copies:    copies{known: map[netip.AddrPort]bool{}},
+		rotation:  rotation{announced: wake.New()},
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
+
 	if cfg.Temporary && cfg.StateDir != "" {
-		a.cfg.Temporary, a.unlisted = false, true
+		a.cfg.Temporary = false
+		a.unlisted = true
 	}
+
 	a.logger = cfg.Logger
 	a.queue = queue{lifetime: &a.lifetime, cfg: &a.cfg, access: &a.access}
 	a.events = events{lifetime: &a.lifetime, feed: api.NewFeed()}
@@ -116,9 +125,13 @@ func (a *Agent) Start(ctx context.Context) error {
 	if !a.state.CompareAndSwap(fresh, starting) {
 		return errors.New("agent: Start was called twice")
 	}
+
+	// Close interrupts the start.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(a.ctx, cancel)()
+	stop := context.AfterFunc(a.ctx, cancel)
+	defer stop()
+
 	err := a.open(ctx)
 	close(a.opened)
 	if err != nil && a.state.Load() == starting {
@@ -128,7 +141,9 @@ func (a *Agent) Start(ctx context.Context) error {
 	if !a.state.CompareAndSwap(starting, up) { // Close was called during the start, and closes the parts now
 		return ErrClosed
 	}
-	if !a.cfg.TellsTrust && slices.ContainsFunc(a.document.Kinds, func(k string) bool { return k != string(tasks.Function) }) {
+
+	runsForeignCode := slices.ContainsFunc(a.document.Kinds, func(k string) bool { return k != string(tasks.Function) })
+	if runsForeignCode && !a.cfg.TellsTrust {
 		warnTrust(a.cfg.Logger, a.Info().Trust)
 	}
 	return nil
@@ -146,6 +161,7 @@ func (a *Agent) Handle(fs ...tasks.Registered) error {
 	if a.state.Load() != fresh {
 		return errors.New("agent: Handle was called after Start")
 	}
+
 	for _, f := range fs {
 		if err := a.functions.Register(f); err != nil {
 			return err
@@ -170,6 +186,7 @@ func (a *Agent) SetAvailable(available bool) error {
 	if err := a.running(); err != nil {
 		return err
 	}
+
 	return a.settings.change(func(s *settings) error {
 		a.health.SetAvailable(available)
 		s.Available = &available
@@ -218,6 +235,7 @@ func (a *Agent) Leave(ctx context.Context) error {
 	if err := a.running(); err != nil {
 		return err
 	}
+
 	a.history.Add(history.Event{Name: history.Stopping})
 	err := a.pool.Leave(ctx)
 	a.left.Do(func() { close(a.done) })
@@ -233,11 +251,14 @@ const stopTimeout = time.Second
 // The error is that of Close.
 func (a *Agent) Stop(ctx context.Context) error {
 	a.BeginStop()
-	if a.Drain(ctx) != nil && a.running() == nil {
+
+	err := a.Drain(ctx)
+	if err != nil && a.running() == nil {
 		end, cancel := context.WithTimeout(context.Background(), stopTimeout+a.LongestGrace())
 		a.Interrupt(end) // Close kills the tasks that are left
 		cancel()
 	}
+
 	bye, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	a.Leave(bye) // members that miss the announcement detect the failure
@@ -265,6 +286,8 @@ func (a *Agent) Close() error {
 	if a.keeper != nil {
 		a.keeper.Close()
 	}
+
+	// Events and requests end first.
 	a.feed.Close() // ends the event streams, which would delay the shutdown of the servers
 	if a.bus != nil {
 		a.bus.Close()
@@ -273,6 +296,8 @@ func (a *Agent) Close() error {
 	a.closeServers()
 	closeOpen(a.local.tcp) // a failed start may have opened it without a server
 	errs = append(errs, closeOpen(a.beacon))
+
+	// Tasks.
 	if a.master != nil {
 		a.master.Close()
 	}
@@ -284,11 +309,15 @@ func (a *Agent) Close() error {
 		errs = append(errs, a.worker.Close(ctx))
 		cancel()
 	}
+
+	// Connections to other nodes.
 	errs = append(errs, closeOpen(a.hub), closeOpen(a.pool))
 	if a.conns != nil {
 		a.conns.Close()
 	}
 	errs = append(errs, closeOpen(a.port))
+
+	// Files close when no goroutine uses them any more.
 	a.wg.Wait()
 	errs = append(errs, a.runners.Close())
 	defer func() { a.history.Close() }() // errors are logged
@@ -296,6 +325,7 @@ func (a *Agent) Close() error {
 		a.clock.Close()
 	}
 	errs = append(errs, closeOpen(a.journal), closeOpen(a.contents))
+
 	if a.home != nil {
 		if a.Copied() {
 			errs = append(errs, a.copies.move())

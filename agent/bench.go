@@ -53,15 +53,18 @@ func (a *Agent) Bench(ctx context.Context, r api.BenchRequest, report func(api.F
 	if err := a.maySubmit(); err != nil {
 		return err
 	}
+
 	if !a.benching.CompareAndSwap(false, true) {
 		return ErrBenching
 	}
 	defer a.benching.Store(false)
+
 	if len(r.Only) == 0 {
 		r.Only = api.BenchGroups
 	}
 	r.Inflight = cmp.Or(r.Inflight, api.DefaultBenchInflight)
 	r.Size = cmp.Or(r.Size, api.DefaultBenchSizeBytes)
+
 	b := &bench{a: a, r: r, report: report, others: map[tasks.Kind]bool{}}
 	groups := slices.DeleteFunc([]benchGroup{
 		{api.BenchLatency, noop, b.latency},
@@ -70,11 +73,13 @@ func (a *Agent) Bench(ctx context.Context, r api.BenchRequest, report func(api.F
 		{api.BenchPayload, nothing, b.payload},
 		{api.BenchFanout, noop, b.fanout},
 	}, func(g benchGroup) bool { return !slices.Contains(r.Only, g.name) })
+
 	for _, g := range groups { // otherwise the bench would fail only when it reaches a figure without a worker
 		if err := b.findWorkers(ctx, g.task); err != nil {
 			return err
 		}
 	}
+
 	for _, g := range groups {
 		err := g.measure(ctx)
 		var failed *tasks.RunError
@@ -119,6 +124,7 @@ func (b *bench) findWorkers(ctx context.Context, t *tasks.Task) error {
 	if _, found := b.others[t.Kind]; found {
 		return nil
 	}
+
 	choices, err := b.a.DryRun(ctx, b.submission(t, b.all()))
 	if errors.Is(err, tasks.ErrNoMatch) && len(b.others) > 0 {
 		err = fmt.Errorf("%w; ask only for latency, throughput and fanout, which need no commands", err)
@@ -126,6 +132,7 @@ func (b *bench) findWorkers(ctx context.Context, t *tasks.Task) error {
 	if err != nil {
 		return err
 	}
+
 	b.others[t.Kind] = slices.ContainsFunc(choices, func(c master.Choice) bool { return c.Takes && c.Worker.ID != b.a.id.id })
 	return nil
 }
@@ -154,13 +161,20 @@ func (b *bench) submission(t *tasks.Task, target tasks.Target) tasks.Submission 
 // sample returns the results of once, sorted. If n is 0, it ends after the maximum number of calls, or
 // when the duration within has passed.
 func sample(n, most int, within time.Duration, once func() (time.Duration, error)) (all []time.Duration, err error) {
-	for start := time.Now(); len(all) < cmp.Or(n, most) && (n > 0 || len(all) == 0 || time.Since(start) < within); {
+	start := time.Now()
+	for len(all) < cmp.Or(n, most) {
+		timeIsUp := n <= 0 && len(all) > 0 && time.Since(start) >= within
+		if timeIsUp {
+			break
+		}
+
 		d, err := once()
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, d)
 	}
+
 	slices.Sort(all)
 	return all, nil
 }
@@ -172,15 +186,18 @@ func (b *bench) figure(metric string, value float64, unit string, n int) error {
 // call measures a task on one worker, and drops the files that it returns. If outputBytes is above 0, the
 // task must return one file of at least that size.
 func (b *bench) call(ctx context.Context, t *tasks.Task, outputBytes int64) (time.Duration, error) {
-	target, start := b.one(t.Kind), time.Now()
+	target := b.one(t.Kind)
+	start := time.Now()
 	res, err := b.a.Call(ctx, *t, target)
 	took := time.Since(start)
 	if err != nil {
 		return 0, err
 	}
+
 	for _, o := range res.Outputs {
 		b.a.contents.Blobs.Expire(o.Blob)
 	}
+
 	if res.Err() == nil && outputBytes > 0 && (len(res.Outputs) != 1 || res.Outputs[0].Len() < outputBytes) {
 		return 0, fmt.Errorf("%q did not return a file of %d bytes", t.Shell, outputBytes)
 	}
@@ -193,10 +210,12 @@ func (b *bench) latency(ctx context.Context) error {
 	if _, err := sample(0, maxBenchCalls, benchWarmUp, call); err != nil {
 		return err
 	}
+
 	all, err := sample(b.r.N, maxBenchCalls, benchTime, call)
 	if err != nil {
 		return err
 	}
+
 	for _, p := range []int{50, 99} {
 		us := float64(percentile(all, p)) / float64(time.Microsecond)
 		if err := b.figure(fmt.Sprintf("noop_latency_p%d", p), us, "us", len(all)); err != nil {
@@ -216,10 +235,14 @@ func (b *bench) throughput(ctx context.Context, metric string, t *tasks.Task) er
 	if _, _, err := b.pump(ctx, t, b.r.Inflight, benchWarmUp); err != nil {
 		return err
 	}
-	n, within := b.r.N, time.Duration(0)
+
+	n := b.r.N
+	var within time.Duration
 	if n == 0 {
-		n, within = api.MaxBenchN, benchTime
+		n = api.MaxBenchN
+		within = benchTime
 	}
+
 	n, took, err := b.pump(ctx, t, n, within)
 	if err != nil {
 		return err
@@ -235,6 +258,7 @@ func (b *bench) pump(ctx context.Context, t *tasks.Task, n int, within time.Dura
 	if err != nil {
 		return 0, 0, err
 	}
+
 	start := time.Now()
 	adding, cancel := context.WithCancel(ctx)
 	added := make(chan error, 1)
@@ -246,6 +270,7 @@ func (b *bench) pump(ctx context.Context, t *tasks.Task, n int, within time.Dura
 		}
 		added <- err
 	}()
+
 	over := false
 	stop := sync.OnceValue(func() error {
 		cancel()
@@ -254,18 +279,26 @@ func (b *bench) pump(ctx context.Context, t *tasks.Task, n int, within time.Dura
 		return err
 	})
 	defer stop()
+
 	for res := range batch.Results(ctx) {
 		if over {
 			continue // until all tasks have stopped
 		}
-		if err = res.Err(); err == nil {
-			ended, took = ended+1, time.Since(start)
+
+		err = res.Err()
+		if err == nil {
+			ended++
+			took = time.Since(start)
 		}
-		if over = err != nil || within > 0 && took >= within; over {
+
+		over = err != nil || (within > 0 && took >= within)
+		if over {
 			stop()
 		}
 	}
-	if addErr := stop(); err == nil && !over {
+
+	addErr := stop()
+	if err == nil && !over {
 		err = addErr
 	}
 	if ctx.Err() != nil {
@@ -282,6 +315,7 @@ func (b *bench) fanout(ctx context.Context) error {
 		if err != nil {
 			return 0, err
 		}
+
 		rs, err := run.Wait(ctx)
 		took := time.Since(start)
 		for i := range rs {
@@ -292,9 +326,11 @@ func (b *bench) fanout(ctx context.Context) error {
 		}
 		return took, err
 	}
+
 	if _, err := sample(3, 0, 0, once); err != nil { // the first run opens links
 		return err
 	}
+
 	all, err := sample(b.r.N, maxBenchFanouts, benchRoundTime, once)
 	if err != nil {
 		return err
@@ -311,6 +347,7 @@ func (b *bench) payload(ctx context.Context) error {
 		}
 		return b.figure(metric, float64(b.r.Size)/1e6/percentile(all, 50).Seconds(), "MB/s", len(all))
 	}
+
 	if err := measure("payload_in", b.payloadIn); err != nil {
 		return err
 	}
@@ -327,6 +364,7 @@ func (b *bench) payloadIn(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	defer b.a.contents.Blobs.Expire(hash)
+
 	t := *nothing
 	t.Inputs = []tasks.Input{{Name: benchPayload, Content: tasks.Content{Blob: hash, Size: size}}}
 	return b.call(ctx, &t, 0)

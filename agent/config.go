@@ -215,6 +215,7 @@ func (c *Config) check() error {
 	case c.Temporary && c.APIGroup != "":
 		return fmt.Errorf("agent: APIGroup is %q, but an agent with Temporary has no socket; leave one of them out", c.APIGroup)
 	}
+
 	if c.HTTP != "" {
 		if _, err := api.ParseTCP(c.HTTP); errors.Is(err, api.ErrNotLoopback) {
 			return fmt.Errorf("-http is %q: %w, and the API is for this host alone; want 127.0.0.1:PORT, and from elsewhere: ssh -L PORT:127.0.0.1:PORT HOST", c.HTTP, err)
@@ -222,11 +223,13 @@ func (c *Config) check() error {
 			return fmt.Errorf("-http is %q; %w", c.HTTP, err)
 		}
 	}
+
 	for _, h := range c.Hooks {
 		if err := h.Check(); err != nil {
 			return fmt.Errorf("agent: hook %q: %w", h, err)
 		}
 	}
+
 	if _, _, err := port.ParseBind(c.Bind); err != nil {
 		return err
 	}
@@ -241,6 +244,7 @@ func (c *Config) check() error {
 			return err
 		}
 	}
+
 	m := c.poolConfig()
 	if err := m.Validate(); err != nil {
 		return fmt.Errorf("agent: %w", err)
@@ -251,8 +255,15 @@ func (c *Config) check() error {
 // poolConfig returns the configuration of the pool. openPool adds what is known only at the start.
 func (c *Config) poolConfig() membership.Config {
 	m := membership.DefaultConfig()
-	m.Name, m.Cluster, m.Version, m.Profile, m.Seeds, m.Logger = c.Name, c.Cluster, gossipVersion(c.Version), c.Profile, c.Join, c.Logger
-	m.Roles, m.Document.Data = c.Roles, c.Data
+	m.Name = c.Name
+	m.Cluster = c.Cluster
+	m.Version = gossipVersion(c.Version)
+	m.Profile = c.Profile
+	m.Seeds = c.Join
+	m.Logger = c.Logger
+	m.Roles = c.Roles
+	m.Document.Data = c.Data
+
 	if c.has(membership.RoleWorker) {
 		m.Slots = c.Slots
 	}
@@ -267,6 +278,7 @@ func hostName(n int) string {
 	if err != nil || h == "" {
 		h = "node"
 	}
+
 	h = h[:min(len(h), 56)]
 	if n > 1 {
 		return fmt.Sprintf("%s-%d", h, n)
@@ -280,6 +292,7 @@ func (c *Config) advertise(bound netip.AddrPort) (netip.AddrPort, error) {
 	if err != nil || strings.HasPrefix(c.Advertise, ":") || hasPort && at.Port() == 0 {
 		return at, fmt.Errorf("advertise address %q: want ADDR or ADDR:PORT with an IP address, and a port from 1 to 65535", c.Advertise)
 	}
+
 	if !hasPort {
 		at = netip.AddrPortFrom(at.Addr(), bound.Port())
 	}
@@ -292,20 +305,29 @@ func (c *Config) CheckHost() error {
 	if err := c.check(); err != nil {
 		return err
 	}
+
 	access, err := c.access()
-	if err == nil && c.SecretFile != "" {
-		_, err = secret.Load(c.SecretFile)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = access.CheckSeeds(c.Join)
+	if c.SecretFile != "" {
+		if _, err := secret.Load(c.SecretFile); err != nil {
+			return err
+		}
 	}
-	if err == nil && c.has(membership.RoleWorker) && (c.SecretFile == "" || c.Policy.RunAs != "") {
+	if err := access.CheckSeeds(c.Join); err != nil {
+		return err
+	}
+
+	maySwitchUser := c.SecretFile == "" || c.Policy.RunAs != ""
+	if c.has(membership.RoleWorker) && maySwitchUser {
 		// Without StateDir the agent creates a directory that its tasks can reach.
-		_, err = c.taskUser(cmp.Or(c.StateDir, "/"), "")
+		if _, err := c.taskUser(cmp.Or(c.StateDir, "/"), ""); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		_, err = home.OSEnv().CheckGroup(c.APIGroup)
-	}
+
+	_, err = home.OSEnv().CheckGroup(c.APIGroup)
 	return err
 }
 
@@ -316,6 +338,7 @@ func (a *Agent) SetJoin(addrs []string) error {
 	if err := a.running(); err != nil {
 		return err
 	}
+
 	if err := a.access.CheckSeeds(addrs); err != nil {
 		return err
 	}
@@ -328,9 +351,11 @@ func (a *Agent) SetSlots(n int) error {
 	if err := a.running(); err != nil {
 		return err
 	}
+
 	if a.worker == nil {
 		return nil
 	}
+
 	if err := a.worker.SetSlots(n); err != nil {
 		return err
 	}
@@ -345,6 +370,7 @@ func (a *Agent) SetRetain(age time.Duration, tasks int, bytes int64) error {
 	if age <= 0 || tasks < 1 || bytes < 0 {
 		return fmt.Errorf("agent: Retain is %v, RetainTasks %d and RetainBytes %d; want the first two above 0", age, tasks, bytes)
 	}
+
 	if a.journal != nil && a.cfg.has(membership.RoleMaster) { // only masters keep tasks on disk
 		a.master.SetRetain(age, tasks, retainBytes(bytes, a.master, a.home))
 	}

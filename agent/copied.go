@@ -38,14 +38,14 @@ var ErrCopied = errors.New("the state directory was a copy, and has a new identi
 // An agent whose state directory comes from another host searches the pool for that host. Until then
 // it does not run the tasks in the directory, and accepts no others. Only tests change the variables.
 var (
-	lookAlone = 10 * time.Second // search time without other members
-	lookAmong = 3 * time.Second  // search time after the first other member was found
+	searchTimeAlone  = 10 * time.Second // search time without other members
+	searchTimeInPool = 3 * time.Second  // search time after the first other member was found
 )
 
 const (
-	lookFirst  = 500 * time.Millisecond // part of the search before the agent is up
-	lookEvery  = 250 * time.Millisecond
-	watchEvery = 3 * time.Second
+	searchTimeAtStart = 500 * time.Millisecond // part of the search before the agent is up
+	searchInterval    = 250 * time.Millisecond
+	watchEvery        = 3 * time.Second
 )
 
 // copies finds other nodes with the identity of this one. Its fields are constant from the start on.
@@ -79,27 +79,32 @@ func (c *copies) confirm() {
 	if before, _ := readHostID(c.home.StateDir); reflect.DeepEqual(before, now) {
 		return
 	}
+
 	if err := home.WriteJSON(c.home.Path(hostFile), now); err != nil {
 		c.conns.Logger.Printf("[WARN] agent: the next start may look for another host with this state directory: err=%q", fmt.Sprint(err))
 	}
 }
 
-// lookForOriginal searches the pool for a live node with this node's identity, for a time that is
+// searchOriginal searches the pool for a live node with this node's identity, for a time that is
 // shorter once there are other members.
-func (c *copies) lookForOriginal(ctx context.Context, alone time.Duration) error {
+func (c *copies) searchOriginal(ctx context.Context, alone time.Duration) error {
 	began := time.Now()
 	var among time.Time
 	for {
 		if err := c.check(ctx); err != nil {
 			return err
 		}
+
 		if among.IsZero() && c.conns.Present() > 1 {
 			among = time.Now()
 		}
-		if time.Since(began) >= alone || !among.IsZero() && time.Since(among) >= lookAmong {
+		searchedAlone := time.Since(began) >= alone
+		searchedPool := !among.IsZero() && time.Since(among) >= searchTimeInPool
+		if searchedAlone || searchedPool {
 			return nil
 		}
-		if !wake.Wait(ctx, time.After(lookEvery)) {
+
+		if !wake.Wait(ctx, time.After(searchInterval)) {
 			return ctx.Err()
 		}
 	}
@@ -119,10 +124,12 @@ func (c *copies) check(ctx context.Context) error {
 		if m.ID != c.self.ID || c.known[m.AddrPort] {
 			continue
 		}
+
 		other, ok := c.conns.Identify(ctx, m.ID, m.AddrPort)
 		if !ok { // the other node is gone, or this one cannot reach it
 			continue
 		}
+
 		c.known[m.AddrPort] = true // log it once
 		switch {
 		case other.Boot == c.self.Boot: // another address of this host
@@ -134,11 +141,13 @@ func (c *copies) check(ctx context.Context) error {
 			c.conns.Logger.Printf("[ERR] agent: another host has the same certificate; give each host its own: name=%q addr=%s", other.Name, m.AddrPort)
 			continue
 		}
+
 		dir := c.home.Path("copy-of-" + c.self.ID)
 		if _, err := os.Lstat(dir); err == nil { // from an earlier copy
 			dir += "-" + c.self.Boot
 		}
 		c.dir.Store(&dir)
+
 		c.conns.Logger.Printf("[WARN] agent: the state directory is a copy of that of %q at %s, which runs: this node takes a new identity, and does not run the copied queue. "+
 			"To adopt that queue, once the other host is gone for good: scagent agent -state-dir %s", other.Name, m.AddrPort, dir)
 		return ErrCopied
@@ -154,6 +163,7 @@ func (c *copies) move() error {
 	if o, ok := home.ReadOwner(c.home.StateDir); ok && err == nil {
 		err = home.WriteOwner(dir, o) // the cluster of the queue
 	}
+
 	for _, name := range []string{"host", "journal", "blobs", keeperDir, "boot", "node.key"} { // the key last: the rest is useless without it
 		if err == nil {
 			err = os.Rename(c.home.Path(name), filepath.Join(dir, name))
@@ -162,6 +172,7 @@ func (c *copies) move() error {
 			err = nil
 		}
 	}
+
 	if err != nil {
 		return fmt.Errorf("move the copied state: %w", err)
 	}
@@ -171,11 +182,17 @@ func (c *copies) move() error {
 // checkPeer rejects the link of a node that has the identity of a live node on another host.
 func (c *copies) checkPeer(conn net.Conn, peer wire.Hello) error {
 	m, ok := c.conns.Pool.Member(peer.Node)
-	if !ok || !m.Status.Present() || m.Traits.Has(membership.Replicated) || !membership.OlderBoot(m.Boot, peer.Boot) {
+	laterBootOfLiveHost := ok && m.Status.Present() && !m.Traits.Has(membership.Replicated) && membership.OlderBoot(m.Boot, peer.Boot)
+	if !laterBootOfLiveHost {
 		return nil
 	}
+
 	from, err := netip.ParseAddrPort(conn.RemoteAddr().String())
-	if err != nil || slices.ContainsFunc(m.Endpoints, func(e netip.AddrPort) bool { return e.Addr() == from.Addr().Unmap() }) { // the node has restarted
+	if err != nil {
+		return nil
+	}
+	restarted := slices.ContainsFunc(m.Endpoints, func(e netip.AddrPort) bool { return e.Addr() == from.Addr().Unmap() })
+	if restarted {
 		return nil
 	}
 	return fmt.Errorf("%q at %s has the same identity and runs; the state directory was copied", m.Name, m.AddrPort)
@@ -203,6 +220,7 @@ func (a *Agent) openQueue(ctx context.Context) error {
 		a.master.Resume()
 		return nil
 	}
+
 	run := func() {
 		a.copies.confirm()
 		a.master.Resume()
@@ -213,21 +231,26 @@ func (a *Agent) openQueue(ctx context.Context) error {
 			a.cfg.Logger.Printf("[ERR] agent: this host cannot keep the jobs of the pool: err=%q", err)
 		}
 	}
+
 	moved := a.copies.moved()
 	if moved {
 		a.cfg.Logger.Printf("[INFO] agent: the state directory comes from another host, so its tasks wait while that host is looked for in the pool: dir=%s", a.home.StateDir)
-		if err := a.copies.lookForOriginal(ctx, lookFirst); err != nil {
+		if err := a.copies.searchOriginal(ctx, searchTimeAtStart); err != nil {
 			a.pool.Leave(ctx)
 			return err
 		}
 	}
+
 	a.hub.Start()
 	if !moved {
 		run()
 	}
+
 	a.wg.Go(func() {
-		if moved && a.copies.lookForOriginal(a.ctx, lookAlone) == nil {
-			run()
+		if moved {
+			if err := a.copies.searchOriginal(a.ctx, searchTimeAlone); err == nil {
+				run()
+			}
 		}
 		a.copies.watch(a.ctx)
 		a.end() // does nothing after Close
@@ -238,7 +261,7 @@ func (a *Agent) openQueue(ctx context.Context) error {
 // end leaves the pool, so that the program closes the agent.
 func (a *Agent) end() {
 	for errors.Is(a.Leave(a.ctx), ErrNotStarted) {
-		time.Sleep(lookEvery)
+		time.Sleep(searchInterval)
 	}
 }
 
@@ -265,6 +288,7 @@ func hostIDOf(stateDir string) hostID {
 		fmt.Fprintf(sum, "%q ", b)
 	}
 	fmt.Fprintf(sum, "%q", stateDir)
+
 	name, _ := os.Hostname()
 	return hostID{Machine: hex.EncodeToString(sum.Sum(nil)[:16]), Name: name, Cards: port.Cards()}
 }
@@ -287,6 +311,7 @@ func readHostID(stateDir string) (h hostID, ok bool) {
 func distance(stateDir string) (d int) {
 	before, _ := readHostID(stateDir)
 	now := hostIDOf(stateDir)
+
 	if before.Name != now.Name {
 		d = 2
 	}

@@ -28,6 +28,7 @@ func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (
 	if err != nil {
 		return id, false, err
 	}
+
 	s, err := a.local.client.Submit(ctx, req)
 	return s.Run, s.Duplicate, err
 }
@@ -38,19 +39,37 @@ func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOption
 	if _, err := a.queue.prepare(tasks.WithMetadata(ctx, o.Metadata), &s); err != nil { // arguments in JSON need no clean-up
 		return r, err
 	}
+
 	options := o.Options()
 	if err := options.Validate(); err != nil {
 		return r, err
 	}
+
 	need, _ := tasks.ParseResources(o.Need) // Validate has checked it
-	slots, retryWait, wait := max(0, options.Slots), options.RetryWait.Seconds(), cmp.Or(o.WaitWorkers, tasks.DetachedWait).Seconds()
-	r = api.SubmitRequest{Task: api.TaskSpec{Task: s.Task}, Unmatched: true, Options: api.OptionsSpec{
-		TimeoutSeconds: o.Timeout.Seconds(), Attempts: &options.Attempts, Retry: options.Retry, RetryWaitSeconds: &retryWait, Priority: o.Priority,
-		Slots: &slots, AllSlots: o.Slots == tasks.AllSlots, Need: &need, WaitWorkersSeconds: &wait, Key: o.Key,
-	}}
+	slots := max(0, options.Slots)
+	retryWait := options.RetryWait.Seconds()
+	wait := cmp.Or(o.WaitWorkers, tasks.DetachedWait).Seconds()
+	r = api.SubmitRequest{
+		Task:      api.TaskSpec{Task: s.Task},
+		Unmatched: true,
+		Options: api.OptionsSpec{
+			TimeoutSeconds:     o.Timeout.Seconds(),
+			Attempts:           &options.Attempts,
+			Retry:              options.Retry,
+			RetryWaitSeconds:   &retryWait,
+			Priority:           o.Priority,
+			Slots:              &slots,
+			AllSlots:           o.Slots == tasks.AllSlots,
+			Need:               &need,
+			WaitWorkersSeconds: &wait,
+			Key:                o.Key,
+		},
+	}
+
 	if delay := time.Until(o.At); delay > 0 { // the API would reject a date that has passed when the request arrives
 		r.Options.At = "+" + delay.String()
 	}
+
 	r.Target, err = o.Target.OneWorker()
 	return r, err
 }
@@ -64,21 +83,49 @@ func (a *Agent) Await(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 		if err := a.running(); err != nil {
 			return tasks.Result{}, err
 		}
+
 		s, err := firstResult(ctx, a.local.client, id)
-		if err == nil && s.State == tasks.StateDone && s.Error != "" { // its value is lost
-			return tasks.Result{}, errors.New(s.Error)
-		}
 		if err == nil {
-			return tasks.Result{ID: s.ID, Run: s.Run, Kind: s.Kind, State: s.State, Worker: s.Worker, WorkerID: s.WorkerID, Attempt: s.Attempt,
-				Outcome: tasks.Outcome{Code: s.Reason, Exit: s.ExitCode, Text: s.Error, Value: s.Result, Encoding: tasks.JSON}}, nil
+			return resultOf(s)
 		}
-		if e := (*api.Error)(nil); errors.As(err, &e) && e.Status < http.StatusInternalServerError {
+
+		// A rejected request would be rejected again.
+		var rejected *api.Error
+		if errors.As(err, &rejected) && rejected.Status < http.StatusInternalServerError {
 			return tasks.Result{}, err
 		}
-		if a.running() == nil && !wake.Wait(ctx, time.After(awaitRetry)) {
+
+		if err := a.running(); err != nil {
+			return tasks.Result{}, err
+		}
+		if !wake.Wait(ctx, time.After(awaitRetry)) {
 			return tasks.Result{}, ctx.Err()
 		}
 	}
+}
+
+// resultOf returns the result of a job that has ended.
+func resultOf(s *api.TaskStatus) (tasks.Result, error) {
+	if s.State == tasks.StateDone && s.Error != "" { // its value is lost
+		return tasks.Result{}, errors.New(s.Error)
+	}
+
+	return tasks.Result{
+		ID:       s.ID,
+		Run:      s.Run,
+		Kind:     s.Kind,
+		State:    s.State,
+		Worker:   s.Worker,
+		WorkerID: s.WorkerID,
+		Attempt:  s.Attempt,
+		Outcome: tasks.Outcome{
+			Code:     s.Reason,
+			Exit:     s.ExitCode,
+			Text:     s.Error,
+			Value:    s.Result,
+			Encoding: tasks.JSON,
+		},
+	}, nil
 }
 
 // Peek implements tasks.Queue. Programs use tasks.Job.Status.
@@ -102,6 +149,7 @@ func firstResult(ctx context.Context, c *client.Client, run tasks.ID) (*api.Task
 		return nil, err
 	}
 	defer events.Close()
+
 	for {
 		e, err := events.Next()
 		if err != nil || e.Result != nil {
@@ -121,16 +169,22 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	if name == "" || schedule == "" || o.Key != "" {
 		return tasks.ID{}, fmt.Errorf("%w: Every needs a name, a schedule such as 15m, and no Key; the name makes the schedule unique", tasks.ErrBadOptions)
 	}
+
 	t, err := f.JobTask(in, &o)
 	if err != nil {
 		return tasks.ID{}, err
 	}
+
 	o.Key = "every/" + name
 	req, err := a.jobRequest(ctx, t, &o)
 	if err != nil {
 		return tasks.ID{}, err
 	}
-	req.Options.Every, req.Task.Task.Metadata = schedule, o.Metadata // the trace of ctx is not that of the later calls
+
+	req.Options.Every = schedule
+	req.Task.Task.Metadata = o.Metadata // the trace of ctx is not that of the later calls
+
+	// The name ends with a digest of the request, so that a later call detects any change.
 	same := req
 	same.Options.At = o.At.Format(time.RFC3339Nano) // the delay differs at each start
 	what, _ := json.Marshal(same)                   // cannot fail for these fields
@@ -143,15 +197,22 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 		a.cfg.Logger.Printf("[WARN] agent: a schedule may run at other times than intended: name=%s err=%q", name, warning)
 	}
 
-	for c := a.local.client; ; {
+	return ensureSchedule(ctx, a.local.client, req)
+}
+
+// ensureSchedule submits a schedule. A schedule with the same key stays if it has the same name, and is replaced otherwise.
+func ensureSchedule(ctx context.Context, c *client.Client, req api.SubmitRequest) (tasks.ID, error) {
+	for {
 		s, err := c.Submit(ctx, req)
 		if err != nil || !s.Duplicate {
 			return s.Run, err
 		}
+
 		old, err := c.Run(ctx, s.Run)
 		if err != nil || old.Name == req.Options.Name {
 			return s.Run, err
 		}
+
 		if _, err := c.Cancel(ctx, s.Run, tasks.StopCancel); err != nil {
 			return tasks.ID{}, err
 		}

@@ -103,7 +103,9 @@ type events struct {
 
 // open connects the bus to the pool and to the event feed.
 func (s *events) open(self bus.Peer, c *reach.Connector) {
-	s.self, s.pool = self, c.Pool
+	s.self = self
+	s.pool = c.Pool
+
 	s.bus = bus.New(bus.Config{
 		Self:   s.self,
 		Gossip: func(msg []byte) error { return c.Pool.BroadcastLatest(append([]byte{reach.MessageBus}, msg...)) },
@@ -148,6 +150,7 @@ func (s *events) Send(ctx context.Context, to tasks.Target, event string, data a
 	if err == nil && len(failed) > 0 {
 		err = &SendError{failed}
 	}
+
 	if err != nil {
 		return fmt.Errorf("send %s: %w", event, err)
 	}
@@ -160,6 +163,7 @@ func (s *events) Feed() *api.Feed { return s.feed }
 // Deprecated: use Send.
 func (s *events) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, error) {
 	nodes, failed, err := s.send(ctx, *cmp.Or(r.Target, &tasks.Target{All: true}), r.Event, r.Data)
+
 	out := api.Sent{Sent: nodes - len(failed)}
 	for i := range failed {
 		out.Failed = append(out.Failed, failed[i].forAPI())
@@ -173,13 +177,16 @@ func (s *events) send(ctx context.Context, to tasks.Target, event string, d bus.
 	if err != nil {
 		return 0, nil, err
 	}
+
 	if to.All && len(to.Except) == 0 {
 		return len(hosts), nil, s.bus.SendAll(ctx, event, d)
 	}
+
 	peers, err := bus.Select(hosts, to)
 	if err != nil {
 		return 0, nil, err
 	}
+
 	results, err := s.bus.SendTo(ctx, peers, event, d)
 	for _, r := range results {
 		if r.Err != nil {
@@ -191,7 +198,10 @@ func (s *events) send(ctx context.Context, to tasks.Target, event string, d bus.
 
 // hosts returns the members that can receive events, or an error if the event cannot be sent to the target.
 func (s *events) hosts(to tasks.Target, event string) ([]*membership.Member, error) {
-	if err := cmp.Or(s.running(), bus.Check(event, to)); err != nil {
+	if err := s.running(); err != nil {
+		return nil, err
+	}
+	if err := bus.Check(event, to); err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(slices.Collect(s.pool.Present()), func(m *membership.Member) bool { return m.Traits.Has(membership.Replicated) }), nil
@@ -216,10 +226,12 @@ func (s *events) RequestEvent(ctx context.Context, r api.SendRequest, reply func
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
+
 	replies, err := s.request(ctx, *cmp.Or(r.Target, &tasks.Target{All: true}), r.Event, r.Data)
 	if err != nil {
 		return err
 	}
+
 	for rep := range replies {
 		if err := reply(rep.forAPI()); err != nil {
 			return err
@@ -229,21 +241,28 @@ func (s *events) RequestEvent(ctx context.Context, r api.SendRequest, reply func
 }
 
 func (s *events) request(ctx context.Context, to tasks.Target, event string, data any) (iter.Seq[Reply], error) {
-	d, packErr := bus.Pack(data)
-	hosts, err := s.hosts(to, event)
-	if err := cmp.Or(packErr, err); err != nil {
+	d, err := bus.Pack(data)
+	if err != nil {
 		return nil, err
 	}
+
+	hosts, err := s.hosts(to, event)
+	if err != nil {
+		return nil, err
+	}
+
 	peers, err := bus.Select(hosts, to)
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	results, err := s.bus.Request(ctx, peers, event, d)
 	if err != nil {
 		cancel()
 		return nil, err
 	}
+
 	return func(yield func(Reply) bool) {
 		defer cancel()
 		for r := range results {
@@ -265,8 +284,10 @@ func (s *events) Events(ctx context.Context, patterns ...string) (iter.Seq[Event
 			return nil, err
 		}
 	}
+
 	sub := s.feed.Subscribe(s.feed.Last(), ps...)
 	stop := context.AfterFunc(ctx, sub.Close) // also if the caller never ranges over the events
+
 	return func(yield func(Event) bool) {
 		defer stop()
 		defer sub.Close()
@@ -296,6 +317,7 @@ func (s *events) On(pattern string, f func(Event)) (stop func(), err error) {
 		cancel()
 		return nil, err
 	}
+
 	go func() { // Close does not wait for it, because f may have called Close
 		for e := range list {
 			if ctx.Err() != nil {
@@ -336,10 +358,12 @@ func (s *events) Answer(pattern string, f func(context.Context, Event) (any, err
 	if err != nil {
 		return nil, err
 	}
+
 	a := &answerer{p, f}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.answerers = append(s.answerers, a)
+
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -351,21 +375,29 @@ func (s *events) Answer(pattern string, f func(context.Context, Event) (any, err
 func (s *events) answer(ctx context.Context, request bus.Event) (bus.Data, error) {
 	e := s.event(request)
 	e.Time = api.Time{Time: time.Now()}
+
 	s.mu.Lock()
 	answerers := s.answerers
 	s.mu.Unlock()
+
 	for _, a := range answerers {
 		if !a.pattern.Match(e.Event) {
 			continue
 		}
+
 		var v any
 		var err error
 		panicked := s.guard("Answer", e.Event, func() { v, err = a.answer(ctx, e) })
-		if err := cmp.Or(panicked, err); err != nil {
+		if panicked != nil {
+			return bus.Data{}, panicked
+		}
+		if err != nil {
 			return bus.Data{}, err
 		}
 		return bus.Pack(v)
 	}
+
+	// Hooks answer only if no function of the program does.
 	if h := s.hooks.Hooks(); h != nil {
 		if d, answered, err := h.Answer(ctx, e); answered {
 			return d, err
@@ -376,7 +408,16 @@ func (s *events) answer(ctx context.Context, request bus.Event) (bus.Data, error
 
 // event returns an event of the bus as the feed has it.
 func (s *events) event(e bus.Event) api.Event {
-	out := api.Event{Event: e.Name, From: s.self.Name, FromID: e.From, Lamport: e.Lamport, Request: e.Request, Missed: e.Missed, Data: &e.Data}
+	out := api.Event{
+		Event:   e.Name,
+		From:    s.self.Name,
+		FromID:  e.From,
+		Lamport: e.Lamport,
+		Request: e.Request,
+		Missed:  e.Missed,
+		Data:    &e.Data,
+	}
+
 	if e.From != s.self.ID {
 		m, _ := s.pool.Member(e.From) // the name is empty if the member has just left
 		out.From = m.Name
@@ -393,11 +434,20 @@ func (s *events) received(master string, l *wire.Link, k wire.Key, run tasks.ID,
 	if !s.feed.Wants(api.EventReceived) {
 		return
 	}
+
 	m, _ := s.pool.Member(master)
 	if m.Name == "" && l != nil {
 		m.Name = l.Peer().Name // gossip about it has not arrived yet
 	}
-	st := api.BriefOf(&tasks.Result{ID: k.Task, Run: run, Worker: s.self.Name, Kind: kind, State: tasks.StateRunning, Attempt: k.N})
+
+	st := api.BriefOf(&tasks.Result{
+		ID:      k.Task,
+		Run:     run,
+		Worker:  s.self.Name,
+		Kind:    kind,
+		State:   tasks.StateRunning,
+		Attempt: k.N,
+	})
 	s.feed.Append(api.Event{Event: api.EventReceived, Task: &st, From: m.Name, FromID: master})
 }
 

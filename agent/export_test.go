@@ -87,9 +87,9 @@ func LookAtHomeEvery(d time.Duration) (undo func()) {
 
 // LookForOriginal changes how long agents look for the host that their state directory comes from.
 func LookForOriginal(d time.Duration) (undo func()) {
-	alone, among := lookAlone, lookAmong
-	lookAlone, lookAmong = d, d
-	return func() { lookAlone, lookAmong = alone, among }
+	alone, among := searchTimeAlone, searchTimeInPool
+	searchTimeAlone, searchTimeInPool = d, d
+	return func() { searchTimeAlone, searchTimeInPool = alone, among }
 }
 
 // MergeData merges data that was set at run time with a changed configuration.

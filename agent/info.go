@@ -25,22 +25,48 @@ func (a *Agent) Info() api.Info {
 	self := a.pool.Self()
 	_, draining := a.health.Wanted()
 	securing, _ := a.invitations.waits.Load().(string) // nil unless it began
+
 	i := api.Info{
-		ID: a.id.id, Name: a.name, Version: a.cfg.Version, Cluster: a.cfg.Cluster, Roles: words[string](a.cfg.Roles), Kinds: words[tasks.Kind](a.document.Kinds), Functions: words[string](a.document.Functions),
-		Addr: self.AddrPort.String(), Bind: a.port.Addr().String(), Posture: a.access.Posture(),
-		Slots: self.Slots, Available: self.Available, Draining: draining, Securing: securing,
-		Pid: os.Getpid(), StateDir: a.home.StateDir, Socket: a.home.Where(), HTTP: a.local.url, TokenFile: a.local.tokenFile, StartedAt: a.started.UTC(), Goroutines: runtime.NumGoroutine(),
+		ID:         a.id.id,
+		Name:       a.name,
+		Version:    a.cfg.Version,
+		Cluster:    a.cfg.Cluster,
+		Roles:      words[string](a.cfg.Roles),
+		Kinds:      words[tasks.Kind](a.document.Kinds),
+		Functions:  words[string](a.document.Functions),
+		Addr:       self.AddrPort.String(),
+		Bind:       a.port.Addr().String(),
+		Posture:    a.access.Posture(),
+		Slots:      self.Slots,
+		Available:  self.Available,
+		Draining:   draining,
+		Securing:   securing,
+		Pid:        os.Getpid(),
+		StateDir:   a.home.StateDir,
+		Socket:     a.home.Where(),
+		HTTP:       a.local.url,
+		TokenFile:  a.local.tokenFile,
+		StartedAt:  a.started.UTC(),
+		Goroutines: runtime.NumGoroutine(),
 		Limits: map[string]int64{
-			"spec_bytes": tasks.MaxSpecBytes, "inline_bytes": tasks.MaxInlineBytes, "value_bytes": tasks.MaxValueBytes,
-			"argument_bytes": tasks.MaxArgvBytes, "document_bytes": membership.MaxDocumentBytes,
+			"spec_bytes":     tasks.MaxSpecBytes,
+			"inline_bytes":   tasks.MaxInlineBytes,
+			"value_bytes":    tasks.MaxValueBytes,
+			"argument_bytes": tasks.MaxArgvBytes,
+			"document_bytes": membership.MaxDocumentBytes,
 		},
 		Counters: a.parts.Counters(),
 		Policy:   a.cfg.Policy,
 	}
-	i.Policy.Kinds, i.Policy.RunAs = []tasks.Kind{}, "" // of the worker, written out
+
+	// The policy names the kinds and the user of the worker, also if they are the defaults.
+	i.Policy.Kinds = []tasks.Kind{}
+	i.Policy.RunAs = ""
 	i.Trust = a.conns.Admitted(a.cfg.PKI != nil)
 	if a.worker != nil {
-		i.Policy.Kinds, i.Policy.RunAs, i.Busy = i.Kinds, nameOf(a.runAs), int(a.worker.Load().Busy)
+		i.Policy.Kinds = i.Kinds
+		i.Policy.RunAs = nameOf(a.runAs)
+		i.Busy = int(a.worker.Load().Busy)
 		i.Trust += a.document.mayRun(a.runAs)
 	} else {
 		i.Trust += " may be in the pool; this node runs no tasks of others"
@@ -48,9 +74,11 @@ func (a *Agent) Info() api.Info {
 	if !a.access.Secured() && a.invitations.keys != nil {
 		i.Trust += "; to admit only hosts that you invite: scagent invite"
 	}
+
 	for _, q := range a.idle {
 		i.QueuesAside = append(i.QueuesAside, q.why)
 	}
+
 	i.StaleSecretFile = a.rotation.staleFile()
 	i.SocketMode, i.SocketGroup = a.home.Access()
 	return i

@@ -15,11 +15,26 @@ type otherJobs struct{ a *Agent }
 
 func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, error) {
 	r, err := j.a.local.client.Run(ctx, id)
-	if e := (*api.Error)(nil); errors.As(err, &e) && e.Code == api.CodeOwnerAway {
-		err = errors.New(e.Message) // also if no member is known by that id: it may have been away for long
+	var rejected *api.Error
+	if errors.As(err, &rejected) && rejected.Code == api.CodeOwnerAway {
+		err = errors.New(rejected.Message) // also if no member is known by that id: it may have been away for long
 	}
-	counts := master.Counts{Queued: r.Queued, Running: r.Running, Done: r.Done, Failed: r.Failed, Cancelled: r.Cancelled, Lost: r.Lost}
-	return master.Summary{Counts: counts, Growing: r.Growing, Interrupted: r.Interrupted, Search: r.Search, Found: r.Found, RetryOf: r.RetryOf}, err
+
+	return master.Summary{
+		Counts: master.Counts{
+			Queued:    r.Queued,
+			Running:   r.Running,
+			Done:      r.Done,
+			Failed:    r.Failed,
+			Cancelled: r.Cancelled,
+			Lost:      r.Lost,
+		},
+		Growing:     r.Growing,
+		Interrupted: r.Interrupted,
+		Search:      r.Search,
+		Found:       r.Found,
+		RetryOf:     r.RetryOf,
+	}, err
 }
 
 // travelTime returns what the distance of the owner of a job adds to time limits.

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -31,15 +30,20 @@ const endPatience = 10 * time.Second
 // newKeeper returns the part of the agent that can be a keeper, and asks the keepers.
 func (a *Agent) newKeeper() *keeper.Keeper {
 	return keeper.New(keeper.Config{
-		Dir: a.home.Path(keeperDir), Self: keeper.Host{Node: a.id.id, Name: a.name}, Logger: a.cfg.Logger,
-		Transport: a.conns.Keepers, Sender: a.conns.Proven, WhilePresent: a.conns.WhilePresent, FreeBytes: journal.FreeBytes,
-		TravelTime: a.conns.TravelTime,
-		Alive:      a.isAlive,
-		Announce:   func(keeps bool) { a.pool.SetTrait(membership.Keeper, keeps) },
-		Announced:  a.knownKeepers,
-		Remembered: a.keeperMemory.hosts,
-		Cluster:    a.cfg.Cluster,
-		Lead:       a.runPool,
+		Dir:          a.home.Path(keeperDir),
+		Self:         keeper.Host{Node: a.id.id, Name: a.name},
+		Logger:       a.cfg.Logger,
+		Transport:    a.conns.Keepers,
+		Sender:       a.conns.Proven,
+		WhilePresent: a.conns.WhilePresent,
+		FreeBytes:    journal.FreeBytes,
+		TravelTime:   a.conns.TravelTime,
+		Alive:        a.isAlive,
+		Announce:     func(keeps bool) { a.pool.SetTrait(membership.Keeper, keeps) },
+		Announced:    a.knownKeepers,
+		Remembered:   a.keeperMemory.hosts,
+		Cluster:      a.cfg.Cluster,
+		Lead:         a.runPool,
 	})
 }
 
@@ -56,6 +60,7 @@ func (a *Agent) knownKeepers() (hosts []keeper.Host) {
 	if _, kept := api.PoolOf(members); kept {
 		hosts = announcedKeepers(members)
 	}
+
 	if slices.ContainsFunc(members, isPresentForKeepers) {
 		return hosts
 	}
@@ -74,9 +79,13 @@ func (a *Agent) Keepers(ctx context.Context) api.Keepers {
 // Keep names the keepers, ends them, or lets this host go on alone. It returns when the keepers have the request on
 // disk. New keepers then get their copies, see Keepers.
 func (a *Agent) Keep(ctx context.Context, r api.KeepRequest) error {
-	if err := cmp.Or(a.running(), a.access.CheckSubmit()); err != nil {
+	if err := a.running(); err != nil {
 		return err
 	}
+	if err := a.access.CheckSubmit(); err != nil {
+		return err
+	}
+
 	if err := a.keep(ctx, r); err != nil {
 		return &api.Error{Code: api.CodeCannotKeep, Message: tasks.Clean(err.Error()), Status: http.StatusConflict}
 	}
@@ -102,6 +111,7 @@ func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
 	if err := a.keeper.Set(ctx, s); err != nil || !r.None {
 		return err
 	}
+
 	wake.Until(ctx, membersInterval, endPatience, func() bool { return a.keepersHaveEnded(setsBefore) })
 	return nil
 }
@@ -125,6 +135,7 @@ func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Ho
 	if err := keeper.CheckCount(len(names)); err != nil {
 		return nil, err
 	}
+
 	var old []string
 	for _, m := range members {
 		switch {
@@ -138,10 +149,14 @@ func keeperHosts(members []membership.Member, names []string) (hosts []keeper.Ho
 	if len(old) > 0 {
 		return nil, fmt.Errorf("keepers need this version of scagent on all members; upgrade %s", strings.Join(old, ", "))
 	}
+
 	for _, name := range names {
 		found := slices.DeleteFunc(slices.Clone(members), func(m membership.Member) bool {
-			return m.ID != name && m.Name != name || m.Traits.Has(membership.Replicated) || !m.Status.Present() && !m.Traits.Has(membership.Keeper)
+			named := m.ID == name || m.Name == name
+			canKeep := m.Status.Present() || m.Traits.Has(membership.Keeper)
+			return !named || !canKeep || m.Traits.Has(membership.Replicated)
 		})
+
 		if len(found) > 1 { // a host that was installed again, or two with one name
 			found = slices.DeleteFunc(found, func(m membership.Member) bool { return m.Status != membership.Alive })
 		}
@@ -164,14 +179,18 @@ func (a *Agent) runPool(ctx context.Context, t *keeper.Term) error {
 	if err != nil {
 		return err
 	}
-	p.term, p.host = t, a
+	p.term = t
+	p.host = a
+
 	if err := p.Start(ctx); err != nil {
 		return err
 	}
+
 	t.Started(p.master)
 	a.parts.PoolMaster.Store(p.master)
 	defer a.parts.PoolMaster.Store(nil)
 	a.cfg.Logger.Printf("[INFO] agent: this host runs the member pool: addr=%s", p.port.Addr())
+
 	<-ctx.Done()
 	if t.Ended() {
 		bye, cancel := context.WithTimeout(context.Background(), stopTimeout)
@@ -184,10 +203,26 @@ func (a *Agent) runPool(ctx context.Context, t *keeper.Term) error {
 // poolAgentConfig returns the configuration of the member pool. It has the port after that of this agent.
 func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
 	c := DefaultConfig()
-	c.Name, c.Roles, c.Temporary, c.Multicast, c.NoRelay = keeper.Name, []membership.Role{membership.RoleMaster}, true, false, true
-	c.Cluster, c.Version, c.Profile, c.Lease, c.SecretFile = a.cfg.Cluster, a.cfg.Version, a.cfg.Profile, a.cfg.Lease, a.cfg.SecretFile
-	c.Network, c.Iface, c.Logger = a.cfg.Network, a.cfg.Iface, a.cfg.Logger
-	c.Retain, c.RetainTasks, c.RetainBytes = s.Retain, s.RetainTasks, s.RetainBytes
+	c.Name = keeper.Name
+	c.Roles = []membership.Role{membership.RoleMaster}
+	c.Temporary = true
+	c.Multicast = false
+	c.NoRelay = true
+
+	c.Cluster = a.cfg.Cluster
+	c.Version = a.cfg.Version
+	c.Profile = a.cfg.Profile
+	c.Lease = a.cfg.Lease
+	c.SecretFile = a.cfg.SecretFile
+	c.Network = a.cfg.Network
+	c.Iface = a.cfg.Iface
+	c.Logger = a.cfg.Logger
+
+	c.Retain = s.Retain
+	c.RetainTasks = s.RetainTasks
+	c.RetainBytes = s.RetainBytes
+
+	// It listens on the port after that of its host.
 	own := a.port.Addr()
 	c.Bind = netip.AddrPortFrom(own.Addr(), own.Port()+1).String()
 	if at, _ := a.cfg.advertise(own); a.cfg.Advertise != "" { // New has checked it
@@ -196,6 +231,8 @@ func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
 			c.Advertise = netip.AddrPortFrom(at.Addr(), at.Port()+1).String()
 		}
 	}
+
+	// It joins the pool through its host.
 	c.Join = []string{own.String()}
 	if own.Addr().IsUnspecified() {
 		c.Join = []string{netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), own.Port()).String()}
@@ -217,14 +254,17 @@ type fence struct {
 
 // check returns an error if a newer boot of the peer is known. m is the peer as a member, if it is one.
 func (f *fence) check(peer wire.Hello, m *membership.Member) error {
-	if peer.Name != keeper.Name || m.ID != "" && !m.Traits.Has(membership.Replicated) {
+	isOrdinaryMember := m.ID != "" && !m.Traits.Has(membership.Replicated)
+	if peer.Name != keeper.Name || isOrdinaryMember {
 		return nil
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if membership.OlderBoot(peer.Boot, m.Boot) || membership.OlderBoot(peer.Boot, f.boots[peer.Node]) {
 		return errors.New("another keeper leads now")
 	}
+
 	if f.boots == nil {
 		f.boots = map[string]string{}
 	}

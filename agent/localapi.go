@@ -36,9 +36,11 @@ func (l *localAPI) listen(ctx context.Context, at string, h *home.Home) error {
 	if err != nil {
 		return err
 	}
+
 	if l.token, l.tokenFile, err = h.Token(); err != nil {
 		return fmt.Errorf("-http: %w", err)
 	}
+
 	if l.tcp, err = api.ListenTCP(ctx, addr); err != nil {
 		return fmt.Errorf("-http: %w", err)
 	}
@@ -59,29 +61,75 @@ func (l *localAPI) environ(h *home.Home) []string {
 
 // openAPI serves the local API on the agent's socket and on the port of Config.HTTP, and
 // announces both to clients on this host.
-func (a *Agent) openAPI(context.Context) (err error) {
-	p := &a.parts // for Info and the metrics
-	p.Version, p.Cluster, p.PKI, p.Hooks = a.cfg.Version, a.cfg.Cluster, a.cfg.PKI, &a.hooks
-	p.Conns, p.Public, p.Beacon, p.Bus, p.Hub = a.conns, &a.public, a.beacon, a.bus, a.hub
-	p.Master, p.Worker, p.Blobs, p.Keepers = a.master, a.worker, a.contents.Blobs, a.Keepers
+func (a *Agent) openAPI(context.Context) error {
+	a.collectParts()
+
 	if a.home.Socket != "" {
-		if p.Socket, err = a.home.Listen(); err != nil {
+		if err := a.serveSocket(); err != nil {
 			return err
 		}
-		a.serve(p.Socket, api.NewServer(a.APIHandler()))
-		tick := func() <-chan time.Time { return a.conns.Beat(homeEvery) }
-		a.wg.Go(func() { a.home.Watch(a.ctx, tick, p.Journal, a.health.SetStateError, a.cfg.Logger) })
 	}
 	if a.local.tcp != nil {
-		bound, err := netip.ParseAddrPort(a.local.tcp.Addr().String())
-		if err != nil {
+		if err := a.serveTCP(); err != nil {
 			return err
 		}
-		o := a.local.options
-		o.Token, o.Hosts, o.Page = a.local.token, api.Hosts(bound), ui.Handler()
-		a.serve(a.local.tcp, api.NewServer(api.NewHandler(backend{a}, o)))
 	}
-	return a.home.Announce(home.Announcement{ID: a.id.id, Name: a.name, HTTP: a.local.url, TokenFile: a.local.tokenFile, SecretFile: cmp.Or(a.cfg.SecretFile, a.cfg.NewSecretFile)})
+
+	return a.home.Announce(home.Announcement{
+		ID:         a.id.id,
+		Name:       a.name,
+		HTTP:       a.local.url,
+		TokenFile:  a.local.tokenFile,
+		SecretFile: cmp.Or(a.cfg.SecretFile, a.cfg.NewSecretFile),
+	})
+}
+
+// collectParts passes the open parts to Info and the metrics.
+func (a *Agent) collectParts() {
+	p := &a.parts
+	p.Version = a.cfg.Version
+	p.Cluster = a.cfg.Cluster
+	p.PKI = a.cfg.PKI
+	p.Hooks = &a.hooks
+
+	p.Conns = a.conns
+	p.Public = &a.public
+	p.Beacon = a.beacon
+	p.Bus = a.bus
+	p.Hub = a.hub
+
+	p.Master = a.master
+	p.Worker = a.worker
+	p.Blobs = a.contents.Blobs
+	p.Keepers = a.Keepers
+}
+
+// serveSocket serves the API on the socket, and watches the socket and the state directory.
+func (a *Agent) serveSocket() (err error) {
+	if a.parts.Socket, err = a.home.Listen(); err != nil {
+		return err
+	}
+	a.serve(a.parts.Socket, api.NewServer(a.APIHandler()))
+
+	tick := func() <-chan time.Time { return a.conns.Beat(homeEvery) }
+	a.wg.Go(func() { a.home.Watch(a.ctx, tick, a.parts.Journal, a.health.SetStateError, a.cfg.Logger) })
+	return nil
+}
+
+// serveTCP serves the API and the web page on the port of Config.HTTP.
+func (a *Agent) serveTCP() error {
+	bound, err := netip.ParseAddrPort(a.local.tcp.Addr().String())
+	if err != nil {
+		return err
+	}
+
+	o := a.local.options
+	o.Token = a.local.token
+	o.Hosts = api.Hosts(bound)
+	o.Page = ui.Handler()
+
+	a.serve(a.local.tcp, api.NewServer(api.NewHandler(backend{a}, o)))
+	return nil
 }
 
 // APIHandler returns the local API, for programs that serve it elsewhere than on the
@@ -97,7 +145,8 @@ func (a *Agent) APIHandler() http.Handler { return api.NewHandler(backend{a}, a.
 // The handler asks for no token: every client that can reach it can run tasks. It rejects pages of other sites.
 func (a *Agent) Page(prefix string) http.Handler {
 	o := a.local.options
-	o.Page, o.BehindLogin = ui.Handler(), true
+	o.Page = ui.Handler()
+	o.BehindLogin = true
 	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), api.NewHandler(backend{a}, o))
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/doctor"
-	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -34,6 +33,7 @@ func (a *Agent) AwaitMembers(ctx context.Context, n int) error {
 		if err := a.running(); err != nil {
 			return err
 		}
+
 		known := 0
 		for m := range a.pool.Present() {
 			if m.DocumentKnown {
@@ -43,6 +43,7 @@ func (a *Agent) AwaitMembers(ctx context.Context, n int) error {
 		if known >= n {
 			return nil
 		}
+
 		if !wake.Wait(ctx, time.After(membersInterval)) {
 			return fmt.Errorf("the pool still has fewer than %d members: %w", n, context.Cause(ctx))
 		}
@@ -71,6 +72,7 @@ func (a *Agent) onEvent(e membership.Event) {
 	default:
 		a.master.Remove(m.ID)
 	}
+
 	if !m.Status.Present() {
 		a.conns.Forget(m.ID)
 	}
@@ -78,6 +80,7 @@ func (a *Agent) onEvent(e membership.Event) {
 		a.conns.Forget(m.ID)
 		a.conns.CloseIdle()
 	}
+
 	if a.keeperMemory != nil {
 		a.keeperMemory.notice(m)
 	}
@@ -87,6 +90,7 @@ func (a *Agent) onEvent(e membership.Event) {
 	if !m.Self && m.Status.Present() && e.Type != membership.MemberUpdate {
 		a.bus.Greet(m.ID)
 	}
+
 	am := a.directory.Member(m)
 	a.feed.Append(api.Event{Event: string(e.Type), Member: &am})
 	if a.cfg.OnEvent != nil {
@@ -98,7 +102,8 @@ func (a *Agent) onEvent(e membership.Event) {
 func changeOf(m *membership.Member) (e history.Event, ok bool) {
 	e = history.Event{Name: history.MemberUp, Peer: m.ID}
 	if !m.Status.Present() {
-		e.Name, e.What = history.MemberDown, history.MemberFailed
+		e.Name = history.MemberDown
+		e.What = history.MemberFailed
 	}
 	if m.Status == membership.Left {
 		e.What = history.MemberLeft
@@ -109,10 +114,23 @@ func changeOf(m *membership.Member) (e history.Event, ok bool) {
 // workerOf returns what the master needs to know of a member.
 func workerOf(m *membership.Member) tasks.Worker {
 	return tasks.Worker{
-		ID: m.ID, Boot: m.Boot, Name: m.Name, Slots: m.Slots, Busy: m.Busy, Available: m.Available,
-		Reason: m.Reason, Others: m.Load.Others, Data: m.Document.Data, Facts: api.FactsOf(m), Known: m.DocumentKnown,
-		Functions: m.Document.Functions, Interpreters: m.Document.Interpreters, Resources: m.Document.Resources, Ships: m.Document.Ships,
-		Roles: words[string](m.Roles), Kinds: words[tasks.Kind](m.Document.Kinds),
+		ID:           m.ID,
+		Boot:         m.Boot,
+		Name:         m.Name,
+		Slots:        m.Slots,
+		Busy:         m.Busy,
+		Available:    m.Available,
+		Reason:       m.Reason,
+		Others:       m.Load.Others,
+		Data:         m.Document.Data,
+		Facts:        api.FactsOf(m),
+		Known:        m.DocumentKnown,
+		Functions:    m.Document.Functions,
+		Interpreters: m.Document.Interpreters,
+		Resources:    m.Document.Resources,
+		Ships:        m.Document.Ships,
+		Roles:        words[string](m.Roles),
+		Kinds:        words[tasks.Kind](m.Document.Kinds),
 	}
 }
 
@@ -136,6 +154,7 @@ func (a *Agent) ForceLeave(node string) (api.Member, error) {
 	if err := a.running(); err != nil {
 		return api.Member{}, err
 	}
+
 	m, err := a.pool.ForceLeave(node)
 	if a.keeperMemory != nil && errors.Is(err, membership.ErrUnknownMember) { // this host may only remember the member pool
 		if pool, ok := a.keeperMemory.forget(node); ok {
@@ -145,6 +164,7 @@ func (a *Agent) ForceLeave(node string) (api.Member, error) {
 	if err != nil {
 		return api.Member{}, err
 	}
+
 	if a.keeperMemory != nil {
 		a.keeperMemory.forget(m.ID)
 	}
@@ -159,14 +179,30 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 	if err := a.running(); err != nil {
 		return api.Diagnosis{Findings: []api.Finding{}, Checked: []string{}}, err
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(a.ctx, cancel)()
+	stop := context.AfterFunc(a.ctx, cancel)
+	defer stop()
+
 	d := doctor.Doctor{
-		Here: doctor.Here{Port: a.port.Addr().Port(), Cluster: a.cfg.Cluster, Version: a.cfg.Version,
-			Bound: !a.port.Addr().Addr().IsUnspecified() || a.cfg.Advertise != "", Multicast: a.beacon != nil},
-		Started: a.started, Health: a.health, Pool: a.pool, Beacon: a.beacon, Asker: a.conns.Asker(""), PKI: a.cfg.PKI,
-		Keepers: a.Keepers, Join: a.cfg.Join, Iface: a.cfg.Iface, Machine: a.cfg.Network == port.Machine,
+		Here: doctor.Here{
+			Port:      a.port.Addr().Port(),
+			Cluster:   a.cfg.Cluster,
+			Version:   a.cfg.Version,
+			Bound:     a.hasFixedAddress(),
+			Multicast: a.beacon != nil,
+		},
+		Started: a.started,
+		Health:  a.health,
+		Pool:    a.pool,
+		Beacon:  a.beacon,
+		Asker:   a.conns.Asker(""),
+		PKI:     a.cfg.PKI,
+		Keepers: a.Keepers,
+		Join:    a.cfg.Join,
+		Iface:   a.cfg.Iface,
+		Machine: a.cfg.onRealNetwork(),
 		Far: func() error {
 			_, alone, _ := a.conns.Endpoints()
 			return alone

@@ -18,11 +18,15 @@ import (
 func (a *Agent) publicServer() *http.Server {
 	s := &a.public
 	s.Access = a.access
+
+	// Files, documents and events.
 	s.Handle(content.Path, reach.Members, a.contents.ServeHTTP)
 	s.Handle("GET "+doctor.NodePath, reach.Members, a.copies.serveProcess)
 	s.Handle("POST "+reach.ProbePath, reach.Members, a.conns.ServeProbe)
 	s.Handle("/scagent/v1/document/", reach.Members, a.pool.DocumentHandler().ServeHTTP)
 	s.Handle(bus.Path, reach.Members, a.bus.Handler(a.conns.Proven).ServeHTTP)
+
+	// Tasks of this node, and the copies of keepers.
 	if a.term != nil {
 		s.Handle(api.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.Ready).ServeHTTP)
 	} else {
@@ -33,6 +37,8 @@ func (a *Agent) publicServer() *http.Server {
 	if a.keeper != nil {
 		s.Handle(keeper.Path, reach.Submitters, a.keeper.Handler().ServeHTTP)
 	}
+
+	// The secret.
 	if a.invitations.keys != nil {
 		s.Handle("POST "+invite.Path, reach.Invited, a.serveInvitation)
 	}
@@ -42,6 +48,8 @@ func (a *Agent) publicServer() *http.Server {
 	if a.rotation.removals != nil {
 		s.Handle("POST "+removalPath, reach.Invited, a.removals.serve)
 	}
+
+	// Help for other nodes to find and reach each other.
 	if a.conns.Relay != nil {
 		s.Handle("POST "+reach.RelayPath, reach.Members, a.conns.ServeRelay)
 		s.Handle("POST "+reach.MeetPath+"{token}", reach.Members, a.conns.ServeMeeting)

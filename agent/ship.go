@@ -37,6 +37,7 @@ func RunShipped(fs ...tasks.Registered) {
 		}
 		shippable.Store(f.FuncName(), true)
 	}
+
 	shipped.Serve(functions)
 }
 
@@ -54,6 +55,7 @@ func (p *ownProgram) attach(ctx context.Context, blobs *blob.Store, t *tasks.Tas
 	if _, ok := shippable.Load(t.Name); !ok {
 		return fmt.Errorf("%w: the program would run its whole main on each worker to call %s; pass the function to agent.RunShipped first thing in main", tasks.ErrBadOptions, t.Name)
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.input == nil {
@@ -68,11 +70,13 @@ func storeProgram(ctx context.Context, blobs *blob.Store) ([]tasks.Input, error)
 	if runtime.GOOS != "linux" {
 		return nil, fmt.Errorf("%w: only programs for linux can be shipped; start the program on each host, with Agent.Handle", tasks.ErrBadOptions)
 	}
+
 	f, err := os.Open(programFile)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
+
 	header, err := elf.NewFile(f)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", programFile, err)
@@ -80,6 +84,7 @@ func storeProgram(ctx context.Context, blobs *blob.Store) ([]tasks.Input, error)
 	if slices.ContainsFunc(header.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
 		return nil, fmt.Errorf("%w: this program needs a C library, which workers may lack; build it with CGO_ENABLED=0", tasks.ErrBadOptions)
 	}
+
 	hash, size, err := blobs.Take(ctx, f, MaxBlobBytes)
 	if err != nil {
 		return nil, err

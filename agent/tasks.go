@@ -80,6 +80,7 @@ func (q *queue) SubmitMany(ctx context.Context, ss []tasks.Submission) ([]*maste
 	if err := q.maySubmit(); err != nil {
 		return nil, err
 	}
+
 	ss = slices.Clone(ss)
 	for i := range ss {
 		done, err := q.prepare(ctx, &ss[i])
@@ -88,6 +89,7 @@ func (q *queue) SubmitMany(ctx context.Context, ss []tasks.Submission) ([]*maste
 		}
 		defer done()
 	}
+
 	return q.master.SubmitMany(ctx, ss)
 }
 
@@ -132,10 +134,12 @@ func (b *Batch) AddAt(ctx context.Context, index uint32, t *tasks.Task) (tasks.I
 
 // prepare is Agent.prepare for one task of the batch. It copies only the few tasks that it changes.
 func (b *Batch) prepare(ctx context.Context, t *tasks.Task) (ready *tasks.Task, needs []string, done func(), err error) {
-	if len(t.Packed) <= tasks.MaxValueBytes && t.Ship == "" && b.q.cfg.Propagate == nil && tasks.Metadata(ctx) == nil {
+	needsNoCopy := len(t.Packed) <= tasks.MaxValueBytes && t.Ship == "" && b.q.cfg.Propagate == nil && tasks.Metadata(ctx) == nil
+	if needsNoCopy {
 		needs, err = b.q.needs(t)
 		return t, needs, noDone, err
 	}
+
 	s := tasks.Submission{Task: *t}
 	done, err = b.q.prepare(ctx, &s)
 	return &s.Task, s.Needs, done, err
@@ -147,6 +151,7 @@ func (q *queue) OpenBatch(target tasks.Target, options tasks.Options, limit int)
 	if err := q.maySubmit(); err != nil {
 		return nil, err
 	}
+
 	b, err := q.master.OpenBatch(target, options, limit)
 	if err != nil {
 		return nil, err
@@ -159,6 +164,7 @@ func (q *queue) OpenBatchFollowed(target tasks.Target, options tasks.Options, li
 	if err := q.maySubmit(); err != nil {
 		return nil, nil, err
 	}
+
 	b, f, err := q.master.OpenBatchFollowed(target, options, limit)
 	if err != nil {
 		return nil, nil, err
@@ -184,7 +190,10 @@ func (q *queue) CallWith(ctx context.Context, t tasks.Task, target tasks.Target,
 		*s = tasks.Submission{} // the master keeps no reference to it after the call
 		submissions.Put(s)
 	}()
-	s.Task, s.Target, s.Options = t, target, o
+
+	s.Task = t
+	s.Target = target
+	s.Options = o
 	done, err := q.prepare(ctx, s)
 	if err != nil && ctx.Err() != nil {
 		return q.master.Call(ctx, s) // returns the cause of ctx without sending
@@ -193,6 +202,7 @@ func (q *queue) CallWith(ctx context.Context, t tasks.Task, target tasks.Target,
 		return tasks.Result{}, err
 	}
 	defer done()
+
 	return q.master.Call(ctx, s)
 }
 
@@ -208,30 +218,41 @@ func (q *queue) prepare(ctx context.Context, s *tasks.Submission) (done func(), 
 	if err := q.maySubmit(); err != nil {
 		return nil, err
 	}
+
 	s.Task.Metadata = q.metadata(ctx, s.Task.Metadata)
 	if s.Task.Kind == tasks.Function {
-		if err := q.program.attach(ctx, q.contents.Blobs, &s.Task); err != nil {
-			return nil, err
-		}
-		s.Task.FileValue = true
-		if len(s.Task.Packed) <= tasks.MaxValueBytes {
-			return noDone, nil
-		}
-		if n := len(s.Task.Packed); n > tasks.MaxLargeValueBytes {
-			return nil, fmt.Errorf("%w: the arguments of %s take %d bytes, at most %d", tasks.ErrBadTask, s.Task.Name, n, tasks.MaxLargeValueBytes)
-		}
-		hash, size, err := q.PutBlob(ctx, bytes.NewReader(s.Task.Packed))
-		if err != nil {
-			return nil, err
-		}
-		s.Task.Packed, s.Task.Content = nil, &tasks.Content{Blob: hash, Size: size}
-		return func() { q.DropBlob(hash) }, nil
+		return q.prepareCall(ctx, &s.Task)
 	}
+
 	needs, err := q.needs(&s.Task)
 	if len(needs) > 0 {
 		s.Needs = append(slices.Clone(s.Needs), needs...)
 	}
 	return noDone, err
+}
+
+// prepareCall is prepare for the call of a function.
+func (q *queue) prepareCall(ctx context.Context, t *tasks.Task) (done func(), err error) {
+	if err := q.program.attach(ctx, q.contents.Blobs, t); err != nil {
+		return nil, err
+	}
+
+	t.FileValue = true
+	if len(t.Packed) <= tasks.MaxValueBytes {
+		return noDone, nil
+	}
+	if n := len(t.Packed); n > tasks.MaxLargeValueBytes {
+		return nil, fmt.Errorf("%w: the arguments of %s take %d bytes, at most %d", tasks.ErrBadTask, t.Name, n, tasks.MaxLargeValueBytes)
+	}
+
+	// Large arguments travel as a blob.
+	hash, size, err := q.PutBlob(ctx, bytes.NewReader(t.Packed))
+	if err != nil {
+		return nil, err
+	}
+	t.Packed = nil
+	t.Content = &tasks.Content{Blob: hash, Size: size}
+	return func() { q.DropBlob(hash) }, nil
 }
 
 // metadata returns the metadata of a task with that of ctx.
@@ -240,6 +261,7 @@ func (q *queue) metadata(ctx context.Context, own map[string]string) map[string]
 	if inherited == nil && q.cfg.Propagate == nil {
 		return own
 	}
+
 	all := map[string]string{}
 	maps.Copy(all, inherited)
 	if q.cfg.Propagate != nil {
@@ -255,6 +277,7 @@ func (q *queue) needs(t *tasks.Task) ([]string, error) {
 	if t.Kind != tasks.File || t.Content == nil {
 		return nil, nil
 	}
+
 	head := t.Content.Inline
 	if t.Content.Blob != "" {
 		f, _, err := q.contents.Blobs.Get(t.Content.Blob)
@@ -266,6 +289,7 @@ func (q *queue) needs(t *tasks.Task) ([]string, error) {
 			return nil, err
 		}
 	}
+
 	if name, ok := file.Interpreter(t.Name, head, t.Interpreter); ok {
 		return []string{name}, nil
 	}
@@ -330,6 +354,7 @@ func (q *queue) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (
 	if err := q.running(); err != nil {
 		return false, err
 	}
+
 	if err := q.idle.explain(id, tasks.ErrUnknown); !errors.Is(err, tasks.ErrUnknown) {
 		return true, err // the task is in a queue that no agent runs
 	}

@@ -38,9 +38,11 @@ func gossipVersion(v string) string {
 		cut   = "~"
 		tail  = len("0123456789ab+dirty")
 	)
+
 	if len(v) <= limit {
 		return v
 	}
+
 	v = pseudoVersion.ReplaceAllString(v, "$1")
 	if len(v) <= limit {
 		return v
