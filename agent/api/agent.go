@@ -38,6 +38,7 @@ func (h *handler) setData(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
 	return answer(w, struct{}{}, h.b.SetData(data))
 }
 
@@ -54,6 +55,7 @@ func (h *handler) join(r *http.Request, req JoinRequest) (any, error) {
 		pool, err := h.b.JoinInvited(req.Code, req.Now)
 		return Joined{1, pool}, err
 	}
+
 	if len(req.Addrs) == 0 {
 		return nil, badRequest("addrs is missing; want a list of addresses such as 10.0.0.7:44201")
 	}
@@ -107,11 +109,13 @@ func (h *handler) getBlob(w http.ResponseWriter, r *http.Request) error {
 	if !tasks.IsHash(hash) {
 		return badHash(hash)
 	}
+
 	f, _, err := h.b.OpenBlob(hash)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+
 	w.Header().Set("ETag", `"`+hash+`"`)
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Disposition", "attachment")
@@ -126,6 +130,7 @@ func (h *handler) file(w http.ResponseWriter, r *http.Request, id tasks.ID) erro
 	if err != nil {
 		return h.unknown(id, err)
 	}
+
 	if tasks.IsHash(hash) && !made {
 		return &Error{CodeUnknownBlob, "task " + id.String() + " has made no file with this hash", http.StatusNotFound}
 	}
@@ -159,6 +164,7 @@ func (h *handler) dropBlob(w http.ResponseWriter, r *http.Request) error {
 	if err := noBody(r); err != nil {
 		return err
 	}
+
 	h.b.DropBlob(hash)
 	return answer(w, struct{}{}, nil)
 }

@@ -32,13 +32,17 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	if err := h.checkType(r, NDJSON); err != nil {
 		return err
 	}
+
 	rc := http.NewResponseController(w)
 	// An error does no harm: either the connection is full duplex anyway, or the client gets
 	// its answer after it has sent everything.
 	rc.EnableFullDuplex()
+
 	// If the body is not read completely, net/http may read the rest after this
 	// function has returned, and panics when it waits for the next request.
 	w.Header().Set("Connection", "close")
+
+	// The head is read twice, because the whole body may go on to the keepers.
 	var begin bytes.Buffer
 	req, options, err := newBatchInput(io.TeeReader(r.Body, &begin), h.b).head(r.Context())
 	if err != nil {
@@ -50,37 +54,58 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	if options.ClientHalt, err = clientHalt(r); err != nil {
 		return err
 	}
+
 	body := io.MultiReader(&begin, r.Body)
 	if req.Detached && !options.Ephemeral {
 		if forwarded, err := h.o.Owners().submitToPool(w, r, req.Options.Keep, func() io.Reader { return body }); forwarded {
 			return err
 		}
 	}
+
 	in := newBatchInput(body, h.b)
 	in.next() // the head once more
-	options.Durable, options.Detached, options.Unmatched = !options.Ephemeral, req.Detached, req.Detached
+
+	options.Durable = !options.Ephemeral
+	options.Detached = req.Detached
+	options.Unmatched = req.Detached
 	options.Sources = sourcesOf(r, "")
+
 	b, f, err := h.b.APIBatch(req.Target, options, req.Limit)
 	if err != nil {
 		return err
 	}
-	first := Submitted{Run: b.ID(), From: options.From, Several: true, Tasks: []SubmittedTask{}, TakesInputText: true}
+
+	first := Submitted{
+		Run:            b.ID(),
+		From:           options.From,
+		Several:        true,
+		Tasks:          []SubmittedTask{},
+		TakesInputText: true,
+	}
 	if f == nil {
 		err := handOver(b, in.add(r.Context(), b))
-		if same := (*master.DuplicateError)(nil); errors.As(err, &same) {
+		var same *master.DuplicateError
+		if errors.As(err, &same) {
 			first, err = accepted(same.Run, err)
 		}
 		return answer(w, first, err)
 	}
 	defer f.Close()
+
 	if r.Header.Get(NoticesHeader) != "" {
 		f.Notify()
 	}
+	followBatch(w, r, b, f, in, first, req.Kept)
+	return nil
+}
 
+// followBatch adds the tasks of the body to a batch while it writes the events of the batch. kept is BatchRequest.Kept.
+func followBatch(w http.ResponseWriter, r *http.Request, b Batch, f *master.Follower, in *batchInput, first Submitted, kept bool) {
 	cutShort := func() {}
 	if full, ok := b.(fullBatch); ok {
 		cutShort = full.CutShort
 	}
+
 	ctx, cancel := context.WithCancel(r.Context())
 	failed, fail := context.WithCancelCause(ctx) // also ends with an error in the input
 	added := make(chan struct{})                 // closed when all tasks were added, or one was rejected
@@ -96,13 +121,16 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 		// Closing a connection with unread data would lose the answer.
 		io.Copy(io.Discard, r.Body)
 	}()
-	s := batchStream{eventStream: newEventStream(w, f, batchBeat), ctx: ctx, failed: failed, kept: req.Kept}
+
+	s := batchStream{eventStream: newEventStream(w, f, batchBeat), ctx: ctx, failed: failed, kept: kept}
 	patience := batchBeat // how long to wait for the end of the body
-	if !s.run(first, in) {
+	complete := s.run(first, in)
+	if !complete {
 		cutShort() // the client is gone
 		b.Cancel(tasks.StopCancel)
 		patience = 0
 	}
+
 	select {
 	case <-added:
 	default:
@@ -110,10 +138,10 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 			s.end(tasks.ErrSealed)
 		}
 	}
-	rc.SetReadDeadline(time.Now().Add(patience))
+
+	http.NewResponseController(w).SetReadDeadline(time.Now().Add(patience))
 	cancel()
 	<-read
-	return nil
 }
 
 // typedCommand returns the command in the CommandHeader of a request; it may be empty.
@@ -169,6 +197,7 @@ func (in *batchInput) next() ([]byte, error) {
 	if in.lines.Scan() {
 		return in.lines.Bytes(), nil
 	}
+
 	switch err := in.lines.Err(); {
 	case err == nil:
 		return nil, io.EOF
@@ -186,6 +215,7 @@ func (in *batchInput) head(ctx context.Context) (req BatchRequest, options tasks
 	if err != nil && err != io.EOF {
 		return req, options, err
 	}
+
 	if err := unmarshal(line, &req); err != nil {
 		return req, options, err
 	}
@@ -203,6 +233,7 @@ func (in *batchInput) add(ctx context.Context, b Batch) error {
 		case err != nil:
 			return err
 		}
+
 		var bt batchBody
 		if err := unmarshal(line, &bt, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
 			return err
@@ -210,6 +241,7 @@ func (in *batchInput) add(ctx context.Context, b Batch) error {
 		if bt.Index != nil {
 			in.index = *bt.Index
 		}
+
 		t, err := bt.task()
 		if err != nil {
 			return err
@@ -218,12 +250,14 @@ func (in *batchInput) add(ctx context.Context, b Batch) error {
 			return err
 		}
 		t.By = userOf(ctx)
+
 		if first {
 			b.Hold(&t) // the other tasks mostly use the same contents
 		}
 		if _, err := b.AddAt(ctx, in.index, &t); err != nil {
 			return err
 		}
+
 		in.index++
 		in.open.Add(1)
 	}
@@ -246,30 +280,39 @@ func (s *batchStream) run(first Submitted, in *batchInput) bool {
 		if s.errorSent {
 			wait = s.ctx
 		}
-		ev, none := s.next(wait)
+
+		ev, nextErr := s.next(wait)
 		var out StreamEvent
 		switch {
-		case none == nil:
-			if ev.Type == master.EventStarted || s.kept && ev.Type != master.EventResult && ev.Type != master.EventNotice {
+		case nextErr == nil:
+			isResultOrNotice := ev.Type == master.EventResult || ev.Type == master.EventNotice
+			if ev.Type == master.EventStarted || (s.kept && !isResultOrNotice) {
 				continue
 			}
-			if r := ev.Result; r != nil && in.open.Add(-1) > manyOpen && r.StdoutBytes+r.StderrBytes < littleOutput {
-				s.pause = gatherTime
+
+			if r := ev.Result; r != nil {
+				stillOpen := in.open.Add(-1)
+				if stillOpen > manyOpen && r.StdoutBytes+r.StderrBytes < littleOutput {
+					s.pause = gatherTime
+				}
 			}
-			if out = streamEvent(&ev); out.Result != nil && !s.kept {
+
+			out = streamEvent(&ev)
+			if out.Result != nil && !s.kept {
 				out.Result.dropOutput()
 			}
 		case !s.errorSent && s.failed.Err() != nil && s.ctx.Err() == nil:
 			s.errorSent = true
 			out = StreamEvent{Type: StreamError, Index: int(in.index), Error: ErrorOf(context.Cause(s.failed))}
-		case none == io.EOF:
+		case nextErr == io.EOF:
 			return s.flush() == nil
 		default:
 			if s.ctx.Err() == nil { // the agent ends
-				s.end(none)
+				s.end(nextErr)
 			}
 			return false
 		}
+
 		err = s.Encode(out)
 	}
 	return false

@@ -63,6 +63,7 @@ func (r *BenchRequest) Check() error {
 			return badRequest("only has %.80q; want some of %s", o, strings.Join(BenchGroups, ", "))
 		}
 	}
+
 	switch {
 	case r.N < 0 || r.N > MaxBenchN:
 		return badRequest("n is %d; want 1 to %d, or 0 for as many as fit into a second or two", r.N, MaxBenchN)
@@ -71,6 +72,7 @@ func (r *BenchRequest) Check() error {
 	case r.Size < 0 || r.Size > MaxBenchSize:
 		return badRequest("size is %d; want 1 to %d bytes, or 0 for %d", r.Size, int64(MaxBenchSize), DefaultBenchSizeBytes)
 	}
+
 	if r.Where != "" {
 		if _, err := query.Compile(r.Where); err != nil {
 			return badRequest("where: %v", err)
@@ -85,9 +87,13 @@ func (h *handler) bench(w http.ResponseWriter, r *http.Request) error {
 	if err := h.decode(w, r, maxSmallBody, &req); err != nil {
 		return err
 	}
-	rc, e, begun := http.NewResponseController(w), encoder(w), false
+
+	rc := http.NewResponseController(w)
 	rc.SetWriteDeadline(time.Time{}) // a figure can take long
 	w.Header().Set("Content-Type", NDJSON)
+
+	e := encoder(w)
+	begun := false
 	err := h.b.Bench(r.Context(), req, func(f Figure) error {
 		begun = true
 		if err := e.Encode(BenchLine{Figure: &f}); err != nil {
@@ -98,6 +104,8 @@ func (h *handler) bench(w http.ResponseWriter, r *http.Request) error {
 	if err == nil || !begun {
 		return err
 	}
+
+	// The status was sent, so the error is the last line.
 	if r.Context().Err() == nil {
 		e.Encode(BenchLine{Error: ErrorOf(err)}) // an error means that the client is gone
 	}

@@ -38,6 +38,7 @@ func splitBytes(t *tasks.Task) (b taskBytes) {
 	t.OutputsAlways, b.AlwaysBase64 = splitList(t.OutputsAlways)
 	t.Pre, b.PreBase64 = splitLists(t.Pre)
 	t.Post, b.PostBase64 = splitLists(t.Post)
+
 	if slices.ContainsFunc(slices.Collect(maps.Values(t.Env)), isOdd) {
 		b.EnvBase64 = map[string][]byte{}
 		for k, v := range t.Env {
@@ -45,6 +46,7 @@ func splitBytes(t *tasks.Task) (b taskBytes) {
 		}
 		t.Env = nil
 	}
+
 	if t.Kind == tasks.File && slices.ContainsFunc(t.Args, func(a json.RawMessage) bool { return !utf8.Valid(a) }) {
 		b.ArgsBase64 = each(t.Args, func(a json.RawMessage) []byte {
 			word, _ := tasks.Word(a) // Validate reports invalid words
@@ -80,6 +82,7 @@ func joinField[Text, Bytes any](name string, field *Text, version Bytes, convert
 	if !reflect.ValueOf(*field).IsZero() {
 		return badTask("task.%s and task.%[1]s_base64 are both there; want one of the two", name)
 	}
+
 	*field = convert(version)
 	return nil
 }

@@ -36,16 +36,21 @@ func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submi
 	if !isOriginal && err == nil {
 		req, err = ParseRequest(body)
 	}
-	if err == nil {
-		s.Task, s.Target = req.Task.Task, req.Target
-		s.Options, err = req.Options.options(ctx)
+	if err != nil {
+		return s, req.Options, err
 	}
-	if err == nil {
-		err = (&converter{ctx: ctx, b: b}).settle(&s.Task)
+
+	s.Task = req.Task.Task
+	s.Target = req.Target
+	if s.Options, err = req.Options.options(ctx); err != nil {
+		return s, req.Options, err
 	}
-	if err == nil {
-		err = s.Validate()
+
+	if err := (&converter{ctx: ctx, b: b}).settle(&s.Task); err != nil {
+		return s, req.Options, err
 	}
+
+	err = s.Validate()
 	return s, req.Options, err
 }
 
@@ -56,7 +61,9 @@ func ParseRequest(body []byte) (r SubmitRequest, err error) {
 	if err := unmarshal(body, &b, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
 		return r, err
 	}
-	r.Target, r.Options = b.Target, b.Options
+
+	r.Target = b.Target
+	r.Options = b.Options
 	r.Task.Task, err = b.Task.task()
 	return r, err
 }
@@ -72,6 +79,7 @@ func (o *OptionsSpec) options(ctx context.Context) (tasks.Options, error) {
 	if s := senderOf(ctx); s != nil {
 		opt.From = s.node
 	}
+
 	if o.Keep != "" && o.Keep != KeepHere {
 		return opt, fmt.Errorf("%w: options.keep is %.40q; want %s, or nothing", tasks.ErrBadOptions, o.Keep, KeepHere)
 	}
@@ -83,9 +91,15 @@ func (o *OptionsSpec) options(ctx context.Context) (tasks.Options, error) {
 
 // change returns opt with the options that are set in o.
 func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
-	opt.Name, opt.Retry, opt.Priority, opt.Expect = cmp.Or(o.Name, opt.Name), cmp.Or(o.Retry, opt.Retry), cmp.Or(o.Priority, opt.Priority), cmp.Or(o.Expect, opt.Expect)
-	opt.ExpectAll, opt.Ephemeral = o.ExpectAll || opt.ExpectAll, o.Ephemeral || opt.Ephemeral
-	opt.Attempts, opt.Slots = *cmp.Or(o.Attempts, &opt.Attempts), *cmp.Or(o.Slots, &opt.Slots)
+	opt.Name = cmp.Or(o.Name, opt.Name)
+	opt.Retry = cmp.Or(o.Retry, opt.Retry)
+	opt.Priority = cmp.Or(o.Priority, opt.Priority)
+	opt.Expect = cmp.Or(o.Expect, opt.Expect)
+	opt.ExpectAll = o.ExpectAll || opt.ExpectAll
+	opt.Ephemeral = o.Ephemeral || opt.Ephemeral
+	opt.Attempts = *cmp.Or(o.Attempts, &opt.Attempts)
+
+	opt.Slots = *cmp.Or(o.Slots, &opt.Slots)
 	switch {
 	case o.AllSlots:
 		opt.Slots = tasks.AllSlots
@@ -94,9 +108,11 @@ func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
 	case opt.Slots == 0:
 		opt.Slots = tasks.NoSlot
 	}
+
 	if o.Need != nil {
 		opt.Need = o.Need.String()
 	}
+
 	for _, d := range []struct {
 		field   string
 		seconds *float64
@@ -108,7 +124,8 @@ func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
 		{"grace_seconds", o.GraceSeconds, &opt.Grace},
 		{"wait_workers_seconds", o.WaitWorkersSeconds, &opt.WaitWorkers},
 	} {
-		if d.seconds == nil || d.to == &opt.Timeout && *d.seconds == 0 {
+		absent := d.seconds == nil || (d.to == &opt.Timeout && *d.seconds == 0)
+		if absent {
 			continue
 		}
 		if !(*d.seconds >= 0 && *d.seconds <= maxSeconds) { // also rejects NaN
@@ -116,6 +133,7 @@ func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
 		}
 		*d.to = time.Duration(math.Ceil(*d.seconds * float64(time.Second))) // a very short time must not become 0
 	}
+
 	if o.GiveUpSeconds != nil {
 		opt.GiveUp = max(opt.GiveUp, 1) // 0 would mean the default
 	}
@@ -129,9 +147,11 @@ func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
 // whether it is one. The agent reads a file that the object names, so the name must be absolute.
 func originalRequest(body []byte) (r SubmitRequest, is bool, err error) {
 	var form map[string]json.RawMessage
-	if json.Unmarshal(body, &form) != nil || !original.Is(form["task"]) {
+	err = json.Unmarshal(body, &form)
+	if err != nil || !original.Is(form["task"]) {
 		return r, false, nil
 	}
+
 	var rest struct {
 		Task    json.RawMessage `json:"task"`
 		Target  tasks.Target    `json:"target"`
@@ -140,7 +160,9 @@ func originalRequest(body []byte) (r SubmitRequest, is bool, err error) {
 	if err := unmarshal(body, &rest, "task"); err != nil {
 		return r, true, err
 	}
-	r.Target, r.Options = rest.Target, rest.Options
+
+	r.Target = rest.Target
+	r.Options = rest.Options
 	r.Task.Task, err = original.Task(rest.Task, func(name string) (tasks.Content, error) {
 		if !filepath.IsAbs(name) {
 			return tasks.Content{}, fmt.Errorf("fileName is %.200q; want an absolute path here", name)
@@ -160,19 +182,26 @@ type converter struct {
 
 // settle moves contents that are too large to blobs, and checks the blobs that the task refers to.
 func (c *converter) settle(t *tasks.Task) error {
-	err := cmp.Or(
-		c.content(t.Content, "task.content_base64", "task.blob"),
-		c.content(t.Stdin, "task.stdin_base64", "task.stdin_blob"),
-		c.content(t.Tree, "task.tree_base64", "task.tree_blob"),
-	)
+	if err := c.content(t.Content, "task.content_base64", "task.blob"); err != nil {
+		return err
+	}
+	if err := c.content(t.Stdin, "task.stdin_base64", "task.stdin_blob"); err != nil {
+		return err
+	}
+	if err := c.content(t.Tree, "task.tree_base64", "task.tree_blob"); err != nil {
+		return err
+	}
+
 	if len(t.Inputs) > tasks.MaxInputs {
-		return err // Validate rejects them
+		return nil // Validate rejects them
 	}
-	for i := 0; err == nil && i < len(t.Inputs); i++ {
+	for i := range t.Inputs {
 		at := fmt.Sprintf("task.inputs[%d].", i)
-		err = c.content(&t.Inputs[i].Content, at+"content_base64", at+"blob")
+		if err := c.content(&t.Inputs[i].Content, at+"content_base64", at+"blob"); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // content is settle for one content. The client sent it in one of the two fields.
@@ -186,6 +215,7 @@ func (c *converter) content(to *tasks.Content, field, blobField string) error {
 		c.inline += len(to.Inline)
 		return nil
 	}
+
 	hash, size, err := c.b.PutBlob(c.ctx, bytes.NewReader(to.Inline))
 	if err != nil {
 		return fmt.Errorf("store %s: %w", field, err)
@@ -199,18 +229,21 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 	if !tasks.IsHash(to.Blob) {
 		return badTask("%s is %.80q; want the 64 hexadecimal digits that PUT /v1/blobs answered", field, to.Blob)
 	}
+
 	f, size, err := c.b.OpenBlob(to.Blob)
 	if s := senderOf(c.ctx); s != nil && errors.Is(err, blob.ErrNotFound) {
 		if err = s.copyBlob(c.ctx, c.b, to.Blob); err == nil {
 			f, size, err = c.b.OpenBlob(to.Blob)
 		}
 	}
+
 	if errors.Is(err, blob.ErrNotFound) {
 		return &Error{CodeUnknownBlob, fmt.Sprintf("%s is %s, which this agent does not have (any more); send it with PUT /v1/blobs first", field, to.Blob), http.StatusBadRequest}
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", field, err)
 	}
+
 	f.Close()
 	to.Size = size
 	return nil

@@ -50,6 +50,7 @@ func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) 
 	if err := h.checkType(r, "application/json"); err != nil {
 		return nil, err
 	}
+
 	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	var large *http.MaxBytesError
 	if err != nil && !errors.As(err, &large) {
@@ -65,6 +66,7 @@ func (h *handler) checkType(r *http.Request, want string) error {
 	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
 		return &Error{CodeBadType, fmt.Sprintf("Content-Encoding is %q; send the body as it is", e), http.StatusUnsupportedMediaType}
 	}
+
 	t := r.Header.Get("Content-Type")
 	curl := len(h.o.Hosts) == 0 && !h.o.BehindLogin
 	kind, _, err := mime.ParseMediaType(t)
@@ -87,6 +89,7 @@ func unmarshal(body []byte, v any, free ...string) error {
 	if !utf8.Valid(body) {
 		return badRequest("the body is not UTF-8")
 	}
+
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
@@ -95,6 +98,7 @@ func unmarshal(body []byte, v any, free ...string) error {
 	if _, err := d.Token(); err != io.EOF {
 		return badRequest("the body goes on after its JSON value; want one value")
 	}
+
 	return walker{free: free}.walk(body)
 }
 
@@ -198,6 +202,7 @@ func (w walker) value(at *place) error {
 	if err != nil {
 		return badRequest("the body is not JSON: %v", err)
 	}
+
 	switch tok := tok.(type) {
 	case json.Delim:
 		at.free = at.free || slices.Contains(w.free, at.key)
@@ -228,16 +233,19 @@ func (w walker) object(in *place) error {
 		if err != nil {
 			return badRequest("the body is not JSON: %v", err)
 		}
+
 		key, _ := tok.(string) // keys are always strings
 		at := &place{in: in, key: key, index: -1, free: in.free}
 		if seen[key] {
 			return badRequest("the field %.200q occurs twice", at)
 		}
 		seen[key] = true
+
 		// encoding/json ignores the case of field names.
 		if !w.base64 && !at.free && !fieldName.MatchString(key) {
 			return badRequest("unknown field %.200q; fields are in lower case", at)
 		}
+
 		if err := w.value(at); err != nil {
 			return err
 		}

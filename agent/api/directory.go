@@ -30,14 +30,29 @@ func (d *Directory) Members() []Member {
 // Member returns a member as the API shows it.
 func (d *Directory) Member(m *membership.Member) Member {
 	out := Member{
-		ID: m.ID, Name: m.Name, Addr: m.AddrPort.Addr().String(), Port: int(m.AddrPort.Port()), Status: string(m.Status),
-		Available: m.Available, Slots: m.Slots, Busy: m.Busy, Data: object(m.Document.Data), Facts: object(FactsOf(m)), Reason: m.Reason,
-		Version: m.Version, Self: m.Self, Closed: m.Closed, Keeper: m.Traits.Has(membership.Keeper), Roles: rolesOf(m),
+		ID:        m.ID,
+		Name:      m.Name,
+		Addr:      m.AddrPort.Addr().String(),
+		Port:      int(m.AddrPort.Port()),
+		Status:    string(m.Status),
+		Available: m.Available,
+		Slots:     m.Slots,
+		Busy:      m.Busy,
+		Data:      object(m.Document.Data),
+		Facts:     object(FactsOf(m)),
+		Reason:    m.Reason,
+		Version:   m.Version,
+		Self:      m.Self,
+		Closed:    m.Closed,
+		Keeper:    m.Traits.Has(membership.Keeper),
+		Roles:     rolesOf(m),
 	}
+
 	if len(m.Document.Resources) > 0 {
 		out.Resources = maps.Clone(m.Document.Resources)
 		delete(out.Resources, tasks.Beside)
 	}
+
 	if relays := d.Pool.RelaysOf(m.ID); m.Relayed && len(relays) > 0 {
 		relay, _ := d.Pool.Member(relays[0])
 		out.Relay = relay.Name
@@ -100,31 +115,56 @@ func (d *Directory) Hosts() (hosts []tracker.Host) {
 func (d *Directory) Externals() (list []Member) {
 	seen := map[string]bool{}
 	for _, m := range d.Pool.Members() {
-		seen[m.ID], seen[m.AddrPort.String()] = true, true
+		seen[m.ID] = true
+		seen[m.AddrPort.String()] = true
 	}
+
 	add := func(m Member, addr string) {
 		if seen[m.ID] || seen[addr] {
 			return
 		}
 		seen[m.ID] = true
-		m.Status, m.Data, m.Facts = string(membership.External), object(m.Data), object(nil)
+		m.Status = string(membership.External)
+		m.Data = object(m.Data)
+		m.Facts = object(nil)
 		list = append(list, m)
 	}
+
 	if d.Tracker != nil {
 		for _, h := range d.Tracker.Announced() {
 			id := cmp.Or(h.ID, h.HostPort())
-			add(Member{ID: id, Name: cmp.Or(h.Name, id), Addr: h.Addr, Port: h.Port, Roles: append([]string{}, h.Roles...), Data: h.Data, Available: h.Available, Slots: h.Slots}, h.HostPort())
+			m := Member{
+				ID:        id,
+				Name:      cmp.Or(h.Name, id),
+				Addr:      h.Addr,
+				Port:      h.Port,
+				Roles:     append([]string{}, h.Roles...),
+				Data:      h.Data,
+				Available: h.Available,
+				Slots:     h.Slots,
+			}
+			add(m, h.HostPort())
 		}
 	}
+
 	if d.Beacon != nil {
 		for _, e := range d.Beacon.Externals() {
-			m := Member{ID: e.ID, Name: e.Name, Addr: e.Addr.Addr().String(), Port: int(e.Addr.Port()), Roles: []string{}, Data: e.Data, Available: e.Available}
+			m := Member{
+				ID:        e.ID,
+				Name:      e.Name,
+				Addr:      e.Addr.Addr().String(),
+				Port:      int(e.Addr.Port()),
+				Roles:     []string{},
+				Data:      e.Data,
+				Available: e.Available,
+			}
 			if r := membership.Role(e.Name); r == membership.RoleWorker || r == membership.RoleMaster || r == membership.RoleTracker {
 				m.Roles = append(m.Roles, e.Name)
 			}
 			add(m, e.Addr.String())
 		}
 	}
+
 	slices.SortFunc(list, func(x, y Member) int { return cmp.Or(cmp.Compare(x.Name, y.Name), cmp.Compare(x.ID, y.ID)) })
 	return list
 }

@@ -33,6 +33,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
 	last := cmp.Or(r.Header.Get("Last-Event-ID"), q.Get("after"))
 	feed := h.b.Feed()
 	after := feed.Last()
@@ -41,30 +42,38 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 			return badRequest("the last event is %.80q; want its number", last)
 		}
 	}
+
 	select {
 	case h.watchers <- struct{}{}:
 		defer func() { <-h.watchers }()
 	default:
 		return &Error{CodeTooMany, fmt.Sprintf("%d clients already read events; stop one", maxWatchers), http.StatusServiceUnavailable}
 	}
+
 	sub := feed.Subscribe(after, patterns...)
 	defer sub.Close()
+
 	w.Header().Set("Content-Type", "text/event-stream")
 	rc := http.NewResponseController(w)
 	send := func(format string, a ...any) bool {
 		rc.SetWriteDeadline(time.Now().Add(watchWrite)) // best effort: not every connection has a deadline
 		_, err := fmt.Fprintf(w, format, a...)
-		return err == nil && rc.Flush() == nil
+		if err != nil {
+			return false
+		}
+		return rc.Flush() == nil
 	}
+
 	var data bytes.Buffer
 	for ok := send(": events follow\n\n"); ok; {
 		idle, cancel := context.WithTimeoutCause(r.Context(), watchIdle, errIdle)
 		e, err := sub.Next(idle)
 		cancel()
+
 		switch {
 		case err == nil:
 			data.Reset()
-			if encoder(&data).Encode(e) != nil { // its data has no form in JSON, such as a NaN
+			if err := encoder(&data).Encode(e); err != nil { // its data has no form in JSON, such as a NaN
 				e = Event{Seq: e.Seq, Time: e.Time, Event: EventMissed, Missed: 1}
 				encoder(&data).Encode(e) // cannot fail for this event
 			}
@@ -83,10 +92,12 @@ func parsePatterns(q url.Values) ([]bus.Pattern, error) {
 	if !q.Has("event") {
 		return nil, nil
 	}
+
 	words := strings.Split(q.Get("event"), ",")
 	if len(words) > maxPatterns {
 		return nil, badRequest("event has %d patterns; want at most %d", len(words), maxPatterns)
 	}
+
 	patterns := make([]bus.Pattern, len(words))
 	for i, word := range words {
 		var err error

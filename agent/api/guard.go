@@ -19,6 +19,7 @@ func (h *handler) guard(r *http.Request) (proven bool, err error) {
 	if err := h.checkOrigin(r); err != nil {
 		return proven, err
 	}
+
 	if !proven && !h.isOpen(r.URL.Path) {
 		return false, &Error{CodeUnauthorized, "the token is missing or wrong; send the token of this agent in one header, Authorization: Bearer TOKEN", http.StatusUnauthorized}
 	}
@@ -34,16 +35,21 @@ func (h *handler) checkOrigin(r *http.Request) error {
 	if len(h.o.Hosts) > 0 && !slices.Contains(h.o.Hosts, r.Host) {
 		return &Error{CodeBadHost, fmt.Sprintf("the Host is %.80q; want %s", r.Host, strings.Join(h.o.Hosts, " or ")), http.StatusMisdirectedRequest}
 	}
+
 	// Without Hosts the request came over a unix socket, which no browser uses.
 	// Behind a login, a proxy may change the Host; http.CrossOriginProtection checks the Origin there, see newMux.
 	for _, o := range r.Header.Values("Origin") {
-		if !h.o.BehindLogin && (len(h.o.Hosts) == 0 || o != "http://"+r.Host) {
+		ownOrigin := len(h.o.Hosts) > 0 && o == "http://"+r.Host
+		if !h.o.BehindLogin && !ownOrigin {
 			return crossSite(fmt.Sprintf("whose Origin is %.80q", o))
 		}
 	}
+
 	for _, site := range r.Header.Values("Sec-Fetch-Site") {
 		linked := h.o.BehindLogin && r.URL.Path == "/" // the login may be on another site
-		if len(h.o.Hosts) == 0 && !h.o.BehindLogin || site != "same-origin" && site != "none" && !linked {
+		overSocket := len(h.o.Hosts) == 0 && !h.o.BehindLogin
+		ownSite := site == "same-origin" || site == "none"
+		if overSocket || !(ownSite || linked) {
 			return crossSite(fmt.Sprintf("whose Sec-Fetch-Site is %.80q", site))
 		}
 	}
@@ -60,10 +66,12 @@ func (h *handler) hasToken(r *http.Request) bool {
 	if h.o.Token == "" {
 		return true
 	}
+
 	sent := r.Header.Values("Authorization")
 	if len(sent) != 1 {
 		return false
 	}
+
 	scheme, token, _ := strings.Cut(sent[0], " ")
 	return strings.EqualFold(scheme, "Bearer") && subtle.ConstantTimeCompare([]byte(token), []byte(h.o.Token)) == 1
 }

@@ -139,6 +139,7 @@ func (h *handler) owned() []route {
 			return f(w, r, id)
 		})
 	}
+
 	return []route{
 		{"GET", "/v1/tasks/{id}", owner(h.task), []string{JobParameter}},
 		{"GET", "/v1/tasks/{id}/output", owner(h.output), []string{"stream", "follow", JobParameter}},
@@ -177,6 +178,7 @@ func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.H
 	if h.o.Codes == nil {
 		h.o.Codes = &Codes{}
 	}
+
 	h.served = sync.OnceValue(func() http.Handler { return newMux(routes(h), rest) })
 	return h
 }
@@ -186,6 +188,7 @@ func newMux(routes []route, rest http.Handler) http.Handler {
 	if rest == nil {
 		rest = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { writeError(w, notFound(r)) })
 	}
+
 	paths := map[string]map[string]route{} // pattern, method
 	for _, rt := range routes {
 		if paths[rt.pattern] == nil {
@@ -193,6 +196,7 @@ func newMux(routes []route, rest http.Handler) http.Handler {
 		}
 		paths[rt.pattern][rt.method] = rt
 	}
+
 	mux := http.NewServeMux()
 	for pattern, methods := range paths {
 		mux.Handle(pattern, Func(func(w http.ResponseWriter, r *http.Request) error {
@@ -207,6 +211,7 @@ func newMux(routes []route, rest http.Handler) http.Handler {
 		}))
 	}
 	mux.Handle("/", rest)
+
 	// A second check behind the guard, for browser requests that change something.
 	p := http.NewCrossOriginProtection()
 	p.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { writeError(w, crossSite("of another site")) }))
@@ -229,6 +234,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	hd.Set("Cache-Control", "no-store")
 	hd.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
 	hd.Set("Referrer-Policy", "no-referrer")
+
 	proven, err := h.guard(r)
 	if !proven {
 		// A client without the token must not keep a connection busy, neither with an
@@ -241,6 +247,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
+
 	if p := r.URL.Path; p == "" || path.Clean(p) != p {
 		writeError(w, notFound(r)) // the mux would redirect
 		return
@@ -255,6 +262,7 @@ func checkQuery(r *http.Request, names []string) error {
 	if err != nil {
 		return badRequest("the query cannot be read: %v", err)
 	}
+
 	for name, values := range q {
 		if !slices.Contains(names, name) {
 			if len(names) == 0 {
@@ -314,6 +322,7 @@ func withBody[T any](h *handler, f func(r *http.Request, req T) (any, error)) Fu
 		if err := h.decode(w, r, maxSmallBody, &req); err != nil {
 			return err
 		}
+
 		v, err := f(r, req)
 		return answer(w, v, err)
 	}

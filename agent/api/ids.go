@@ -14,10 +14,12 @@ func (h *handler) parseID(ctx context.Context, s string) (tasks.ID, error) {
 	if id, err := tasks.ParseID(s); err == nil {
 		return id, nil
 	}
+
 	e, err := tasks.ParseEnding(s)
 	if err != nil {
 		return tasks.ID{}, err
 	}
+
 	ids, err := h.b.FindID(e)
 	if err != nil {
 		return tasks.ID{}, err

@@ -216,6 +216,7 @@ func (h *handler) summaryOfJob(first tasks.ID) (RunSummary, error) {
 	if err != nil {
 		return RunSummary{}, err
 	}
+
 	out := summaryOf(s)
 	out.Retries = optionalIDs(job.Parts()[1:])
 	out.BlockedBy = optionalIDs(job.BlockedBy())

@@ -84,12 +84,14 @@ func (h *handler) keepers(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) keep(r *http.Request, req KeepRequest) (any, error) {
-	switch hosts := len(req.Hosts) > 0; {
+	hosts := len(req.Hosts) > 0
+	switch {
 	case h.o.Keeping == nil:
 		return nil, notFound(r)
 	case req.None && req.Recover, hosts == (req.None || req.Recover):
 		return nil, badRequest("want exactly one of hosts, none and recover")
 	}
+
 	if err := h.o.Keeping.Keep(r.Context(), req); err != nil {
 		return nil, err
 	}

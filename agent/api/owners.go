@@ -67,10 +67,12 @@ func (o *Owners) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) 
 			return true, err
 		}
 	}
+
 	owners, known := OwnersOf(o.Members(), id)
 	if strings.HasPrefix(o.Self, id.Owner()) && (len(owners) == 0 || o.knows(id)) {
 		return false, nil
 	}
+
 	if len(owners) == 0 {
 		status := http.StatusNotFound
 		if known {
@@ -78,6 +80,7 @@ func (o *Owners) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) 
 		}
 		return true, o.away(id, status, notInPool)
 	}
+
 	if err := o.MayAsk(); err != nil {
 		return true, err
 	}
@@ -135,13 +138,19 @@ func (o *Owners) Ask(w http.ResponseWriter, r *http.Request, owners []string, id
 			return err
 		}
 	}
+
 	for i, node := range owners {
+		last := i == len(owners)-1
+
 		var done bool
-		if done, err = o.ask(w, r, o.Transport, bytes.NewReader(body), node, i == len(owners)-1); done {
+		done, err = o.ask(w, r, o.Transport, bytes.NewReader(body), node, last)
+		if done {
 			return nil
 		}
 	}
-	if e := (*Error)(nil); errors.As(err, &e) {
+
+	var e *Error
+	if errors.As(err, &e) {
 		return o.away(id, e.Status, e.Message)
 	}
 	return err
@@ -153,6 +162,7 @@ func (o *Owners) Ask(w http.ResponseWriter, r *http.Request, owners []string, id
 func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripper, body io.Reader, node string, last bool) (done bool, err error) {
 	ctx, cancel := o.WhilePresent(r.Context(), node)
 	defer cancel()
+
 	target := "http://" + node + ownedPrefix + r.URL.EscapedPath()
 	if r.URL.RawQuery != "" {
 		target += "?" + r.URL.RawQuery
@@ -161,6 +171,7 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 	if err != nil {
 		return false, err
 	}
+
 	// No other header is forwarded, above all not the client's token.
 	req.Header.Set(AskerHeader, o.Self)
 	for _, name := range []string{"Content-Type", WaitHeader, UnmatchedHeader, NoticesHeader, CommandHeader, SourcesHeader} {
@@ -174,6 +185,7 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 	if r.Method == http.MethodPost {
 		req.Header.Set(userHeader, url.QueryEscape(userOf(r.Context())))
 	}
+
 	res, err := via.RoundTrip(req)
 	if err != nil && ctx.Err() != nil && r.Context().Err() == nil {
 		return false, &Error{CodeOwnerAway, notInPool, http.StatusServiceUnavailable}
@@ -182,6 +194,7 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 		return false, &Error{CodeOwnerAway, fmt.Sprintf("does not answer: %v", err), http.StatusServiceUnavailable}
 	}
 	defer res.Body.Close()
+
 	switch {
 	case res.StatusCode == http.StatusNotFound && !last:
 		return false, nil
@@ -189,6 +202,7 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 	case res.StatusCode >= 300 && res.Header.Get("Content-Type") != "application/json":
 		return false, &Error{CodeOwnerAway, fmt.Sprintf("answers %s; is its scagent older than this one?", res.Status), http.StatusBadGateway}
 	}
+
 	for _, name := range forwardedHeaders {
 		if v := res.Header.Get(name); v != "" {
 			w.Header().Set(name, v)
@@ -210,12 +224,14 @@ func (o *Owners) serve(routes http.Handler) http.Handler {
 			http.Error(w, "there is a body; want none", http.StatusBadRequest)
 			return
 		}
+
 		if m, ok := o.Sender(r); ok {
 			// A task waits for its followers, but must not wait for a node that is gone.
 			rc := http.NewResponseController(w)
 			ctx, cancel := o.WhilePresent(r.Context(), m.ID)
 			defer cancel()
-			defer context.AfterFunc(ctx, func() { rc.SetWriteDeadline(time.Now()) })()
+			stop := context.AfterFunc(ctx, func() { rc.SetWriteDeadline(time.Now()) })
+			defer stop()
 			r = r.WithContext(ctx)
 		}
 		h.ServeHTTP(w, r)

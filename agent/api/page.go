@@ -67,8 +67,10 @@ func (c *Codes) New(user *int) string { return c.add(CodeRequest{User: user}) }
 func (c *Codes) add(req CodeRequest) string {
 	code := rand.Text()
 	now := time.Now()
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	maps.DeleteFunc(c.codes, func(_ string, o offer) bool { return !now.Before(o.until) })
 	if c.codes == nil || len(c.codes) >= maxCodes {
 		c.codes = map[string]offer{}
@@ -84,13 +86,17 @@ func (c *Codes) take(r *http.Request, code string, download bool) (offer, error)
 	o, ok := c.codes[code]
 	delete(c.codes, code)
 	c.mu.Unlock()
-	if !ok || !time.Now().Before(o.until) || download != (o.Blob != "") {
+
+	valid := ok && time.Now().Before(o.until)
+	isForDownload := o.Blob != ""
+	if !valid || download != isForDownload {
 		remedy := "run scagent ui again"
 		if download {
 			remedy = "choose the file on the page again"
 		}
 		return o, &Error{CodeUnauthorized, "the code is not known, was used, or is older than a minute; " + remedy, http.StatusUnauthorized}
 	}
+
 	if o.User == nil {
 		return o, nil
 	}
@@ -105,6 +111,7 @@ func (h *handler) pageRoutes() []route {
 	if h.o.Page == nil {
 		return nil
 	}
+
 	page := func(w http.ResponseWriter, r *http.Request) error {
 		h.o.Page.ServeHTTP(w, r)
 		return nil
@@ -142,8 +149,10 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request) error {
 		h.o.Refused()
 		return err
 	}
+
 	http.NewResponseController(w).SetReadDeadline(time.Time{}) // the limit for clients without the token would end a long download
 	w.Header().Set("Content-Disposition", "attachment")
+
 	r = r.Clone(r.Context())
 	r.URL = &url.URL{Path: "/v1/tasks/" + o.Task.String() + "/files/" + o.Blob}
 	h.served().ServeHTTP(w, r)

@@ -19,16 +19,25 @@ func peerUser(r *http.Request) (int, error) {
 	if !ok {
 		return 0, errors.New("the connection has no address")
 	}
+
 	client, err := netip.ParseAddrPort(r.RemoteAddr)
 	server, serverErr := netip.ParseAddrPort(local.String())
 	if err := errors.Join(err, serverErr); err != nil {
 		return 0, err
 	}
+
+	// The columns of a table of sockets.
+	const localColumn, remoteColumn, uidColumn = 1, 2, 7
+
 	for table, bytes := range map[string]int{"/proc/self/net/tcp": 4, "/proc/self/net/tcp6": 16} {
 		text, _ := os.ReadFile(table) // IPv6 may be missing
 		for line := range strings.Lines(string(text)) {
-			if w := strings.Fields(line); len(w) > 7 && w[1] == kernelAddr(client, bytes) && w[2] == kernelAddr(server, bytes) {
-				return strconv.Atoi(w[7])
+			w := strings.Fields(line)
+			if len(w) <= uidColumn {
+				continue
+			}
+			if w[localColumn] == kernelAddr(client, bytes) && w[remoteColumn] == kernelAddr(server, bytes) {
+				return strconv.Atoi(w[uidColumn])
 			}
 		}
 	}

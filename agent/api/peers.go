@@ -29,19 +29,23 @@ func (p Peers) Call(ctx context.Context, method, node, path string, in, out any)
 	if !isReader && in != nil {
 		body = jsonBody(in)
 	}
+
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+node+path, body)
 	if err != nil {
 		return err
 	}
 	maps.Copy(req.Header, p.Header)
+
 	res, err := p.Transport.RoundTrip(req)
 	if err != nil {
 		return err
 	}
 	defer res.Body.Close()
+
 	if read, ok := out.(func(io.Reader) error); ok && res.StatusCode == http.StatusOK {
 		return read(answerBody{res.Body, res.ContentLength})
 	}
+
 	b, err := io.ReadAll(io.LimitReader(res.Body, maxPeerBytes))
 	switch {
 	case res.StatusCode != http.StatusOK:

@@ -38,13 +38,26 @@ const (
 
 // awaitPool returns the id of the member pool as soon as it answers, or "" if the pool has no keepers.
 func (o *Owners) awaitPool(ctx context.Context) (node string, err error) {
-	settled := o.Keeping == nil || wake.Until(ctx, poolPatience/80, o.leaderPatience(), func() bool {
+	if o.Keeping == nil {
+		return "", nil
+	}
+
+	settled := wake.Until(ctx, poolPatience/80, o.leaderPatience(), func() bool {
 		pool, kept := o.poolOf(o.Members())
-		if kept && pool.Status.Present() && o.get(ctx, pool.ID, "/v1/ready", poolTimeout, nil) == nil {
-			node = pool.ID
+		if !kept {
+			return true
 		}
-		return !kept || node != ""
+		if !pool.Status.Present() {
+			return false
+		}
+
+		if err := o.get(ctx, pool.ID, "/v1/ready", poolTimeout, nil); err != nil {
+			return false
+		}
+		node = pool.ID
+		return true
 	})
+
 	if !settled {
 		keepers := o.Keeping.Keepers(ctx)
 		return "", errors.New(keepers.WhyNoJobs())
@@ -64,6 +77,7 @@ func (o *Owners) submitToPool(w http.ResponseWriter, r *http.Request, keep strin
 	if o == nil || keep == KeepHere {
 		return false, nil
 	}
+
 	pool, err := o.awaitPool(r.Context())
 	if err != nil {
 		return true, &Error{CodeNoMajority, fmt.Sprintf("the job was not accepted: %v; to keep it on this host, add: -keep here", err), http.StatusServiceUnavailable}
@@ -71,6 +85,7 @@ func (o *Owners) submitToPool(w http.ResponseWriter, r *http.Request, keep strin
 	if pool == "" {
 		return false, nil
 	}
+
 	if _, err := o.ask(w, r, o.Pool.Transport, body(), pool, true); err != nil {
 		return true, &Error{CodeNoMajority, "the leader of the keepers has stopped answering this host, and they may have the job all the same; see: scagent tasks", http.StatusServiceUnavailable}
 	}
@@ -137,10 +152,12 @@ func (o *Owners) PoolHandler(b Backend, ready func() bool) http.Handler {
 	served := o.serve(newHandler(b, Options{Ready: ready}, (*handler).pooled, nil))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, known := o.Sender(r)
-		if !ready() || !known && r.URL.Path == PoolPrefix+"ready" { // a node that has just joined waits, see awaitPool
+		senderIsNew := !known && r.URL.Path == PoolPrefix+"ready" // a node that has just joined waits, see awaitPool
+		if !ready() || senderIsNew {
 			writeError(w, errNotUp)
 			return
 		}
+
 		user, _ := url.QueryUnescape(r.Header.Get(userHeader)) // an invalid one is unknown
 		s := &sender{node: m.ID, user: user, peers: o.Pool}
 		defer func() {
@@ -148,6 +165,7 @@ func (o *Owners) PoolHandler(b Backend, ready func() bool) http.Handler {
 				b.DropBlob(hash)
 			}
 		}()
+
 		http.NewResponseController(w).SetReadDeadline(time.Time{}) // the inputs of a run come as they are read
 		served.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), userKey{}, s)))
 	})

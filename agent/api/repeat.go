@@ -200,7 +200,8 @@ func (h *handler) retryBatch(w http.ResponseWriter, r *http.Request, again *mast
 	err = handOver(b, h.addRepeated(r.Context(), b, again, c))
 
 	first := Submitted{Run: b.ID(), From: s.Options.From, Several: true, Tasks: []SubmittedTask{}}
-	if same := (*master.DuplicateError)(nil); errors.As(err, &same) {
+	var same *master.DuplicateError
+	if errors.As(err, &same) {
 		first, err = accepted(same.Run, err)
 	}
 	return answer(w, first, err)
@@ -264,12 +265,18 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string) {
 	if argv == nil {
 		return
 	}
+
 	in, names := inputOf(t, index)
 	if t.Kind != tasks.Git { // its command has a repository
 		t.Kind = tasks.Command
 	}
-	t.Shell, t.Name, t.Source = "", "", ""
-	t.Argv, t.Args, t.Content = nil, nil, nil
+	t.Shell = ""
+	t.Name = ""
+	t.Source = ""
+	t.Argv = nil
+	t.Args = nil
+	t.Content = nil
+
 	takesInput := t.Origin != nil && t.Origin.Separate
 	r := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: names}
 	for _, s := range argv {
@@ -280,5 +287,6 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string) {
 	if !takesInput {
 		t.Argv = append(t.Argv, replacement.AllValues(in)...)
 	}
+
 	t.UsesSlot = t.UsesSlot || slices.ContainsFunc(argv, func(s string) bool { return strings.Contains(s, tasks.SlotMark) })
 }

@@ -16,6 +16,7 @@ func readLimit(q url.Values) (int, error) {
 	if v == "" {
 		return defaultListed, nil
 	}
+
 	limit, err := strconv.Atoi(v)
 	if err != nil || limit < 1 || limit > maxListed {
 		return 0, badRequest("limit is %.80q; want 1 to %d", v, maxListed)
@@ -31,6 +32,7 @@ func (h *handler) runs(w http.ResponseWriter, r *http.Request) error {
 
 	all := append(h.ownRuns(r, limit), listOfPool[RunSummary](w, r, h.o.Owners(), "/v1/runs", r.URL.Query())...)
 	all = byAge(all, func(s *RunSummary) tasks.ID { return s.Run })
+
 	excess := len(all) - limit
 	all = slices.DeleteFunc(all, func(s RunSummary) bool { // ended runs make room first
 		if s.FinishedAt == nil || excess <= 0 {
@@ -66,20 +68,40 @@ func (h *handler) run(w http.ResponseWriter, r *http.Request, id tasks.ID) error
 	if err != nil {
 		return h.unknown(id, err)
 	}
+
 	overview := RunOverview{RunSummary: summaryOf(s), Tasks: each(rs, briefOf)}
 	if job != nil {
 		overview.Retries = optionalIDs(job.Parts()[1:])
 	}
+
 	err = h.describeStart(id, &overview)
 	return answer(w, overview, err)
 }
 
 func summaryOf(s master.Summary) RunSummary {
 	out := RunSummary{
-		Run: s.Run, From: s.From, Name: s.Name, Command: s.Line, Several: s.Several, Growing: s.Growing, Interrupted: s.Interrupted, Stopping: s.Stopping, Count: s.Tasks(),
-		Queued: s.Queued, Running: s.Running, Done: s.Done, Failed: s.Failed, Cancelled: s.Cancelled, Lost: s.Lost,
-		Waits: s.Waits, QueuedAt: timeOf(s.QueuedAt), StartedAt: timeOf(s.StartedAt), FinishedAt: timeOf(s.FinishedAt),
-		Search: s.Search, Found: s.Found, RetryOf: s.RetryOf,
+		Run:         s.Run,
+		From:        s.From,
+		Name:        s.Name,
+		Command:     s.Line,
+		Several:     s.Several,
+		Growing:     s.Growing,
+		Interrupted: s.Interrupted,
+		Stopping:    s.Stopping,
+		Count:       s.Tasks(),
+		Queued:      s.Queued,
+		Running:     s.Running,
+		Done:        s.Done,
+		Failed:      s.Failed,
+		Cancelled:   s.Cancelled,
+		Lost:        s.Lost,
+		Waits:       s.Waits,
+		QueuedAt:    timeOf(s.QueuedAt),
+		StartedAt:   timeOf(s.StartedAt),
+		FinishedAt:  timeOf(s.FinishedAt),
+		Search:      s.Search,
+		Found:       s.Found,
+		RetryOf:     s.RetryOf,
 	}
 	if s.Only != nil {
 		t := BriefOf(s.Only)

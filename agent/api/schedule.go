@@ -86,10 +86,12 @@ func (h *handler) retrySchedule(w http.ResponseWriter, r *http.Request, id tasks
 	if c.dryRun {
 		return false, nil
 	}
+
 	s, _, err := h.b.Overview(id)
 	if err != nil {
 		return false, nil // the caller meets the same error, and explains it
 	}
+
 	summary := summaryOf(s)
 	schedule := h.findSchedule(id, &summary)
 	if schedule == nil {

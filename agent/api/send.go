@@ -16,15 +16,17 @@ func (h *handler) sendEvent(w http.ResponseWriter, r *http.Request) error {
 	var req SendRequest
 	err := h.decode(w, r, maxEventBody, &req, "data")
 	var large *http.MaxBytesError
-	if errors.As(err, &large) || err == nil && req.Data.Len() > MaxEventDataBytes {
+	tooLarge := errors.As(err, &large) || (err == nil && req.Data.Len() > MaxEventDataBytes)
+	if tooLarge {
 		return &Error{CodeTooLarge, "the data of an event is larger than 1 MiB; send large contents as inputs of a task", http.StatusRequestEntityTooLarge}
-	}
-	if err == nil {
-		err = req.check()
 	}
 	if err != nil {
 		return err
 	}
+	if err := req.check(); err != nil {
+		return err
+	}
+
 	if req.Request {
 		return h.requestEvent(w, r, req)
 	}
@@ -37,9 +39,11 @@ func (r *SendRequest) check() error {
 	t := cmp.Or(r.Target, &tasks.Target{})
 	t.All = t.All || len(t.On) == 0 && t.Where == ""
 	r.Target = t
+
 	if err := bus.Check(r.Event, *t); err != nil {
 		return err
 	}
+
 	switch s := r.TimeoutSeconds; {
 	case s != 0 && !r.Request:
 		return badRequest("timeout_seconds is %v without request; only a request waits for replies", s)
@@ -53,13 +57,17 @@ func (r *SendRequest) check() error {
 
 // requestEvent writes each reply as a line as soon as it arrives. It ends when the client is gone.
 func (h *handler) requestEvent(w http.ResponseWriter, r *http.Request, req SendRequest) error {
-	rc, e, begun := http.NewResponseController(w), encoder(w), false
+	rc := http.NewResponseController(w)
+	e := encoder(w)
+	begun := false
 	w.Header().Set("Content-Type", NDJSON)
+
 	err := h.b.RequestEvent(r.Context(), req, func(reply Reply) error {
 		begun = true
 		rc.SetWriteDeadline(time.Now().Add(watchWrite)) // best effort: not every connection has a deadline
 		err := e.Encode(reply)
-		if invalid := (*json.MarshalerError)(nil); errors.As(err, &invalid) {
+		var invalid *json.MarshalerError
+		if errors.As(err, &invalid) {
 			err = e.Encode(Reply{ID: reply.ID, Name: reply.Name, Error: "its reply cannot be written as JSON: " + tasks.Clean(invalid.Err.Error())})
 		}
 		if err != nil {
@@ -67,6 +75,7 @@ func (h *handler) requestEvent(w http.ResponseWriter, r *http.Request, req SendR
 		}
 		return rc.Flush()
 	})
+
 	if err != nil && (begun || r.Context().Err() != nil) { // the client is gone, or the agent ends and cuts the client off
 		panic(http.ErrAbortHandler)
 	}

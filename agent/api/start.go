@@ -12,23 +12,36 @@ import (
 // setJob sets when a job starts, its pace and its key.
 func (o *OptionsSpec) setJob(opt *tasks.Options) (err error) {
 	none := new([]tasks.ID)
-	when := &tasks.Start{After: *cmp.Or(o.After, none), AfterAny: *cmp.Or(o.AfterAny, none), Files: *cmp.Or(o.FilesOf, none), Every: o.Every}
+	when := &tasks.Start{
+		After:    *cmp.Or(o.After, none),
+		AfterAny: *cmp.Or(o.AfterAny, none),
+		Files:    *cmp.Or(o.FilesOf, none),
+		Every:    o.Every,
+	}
 	if o.At != "" {
 		if when.At, err = calendar.ParseTime(o.At, o.Zone, time.Now()); err != nil {
 			return fmt.Errorf("%w: at is %.80q; %w", tasks.ErrBadOptions, o.At, err)
 		}
 	}
+
 	if len(when.After)+len(when.AfterAny)+len(o.At)+len(o.Every) > 0 {
 		o.Zone = cmp.Or(o.Zone, calendar.LocalZone()) // the request may go on to the keepers
-		opt.Start, when.Zone = when, o.Zone
+		when.Zone = o.Zone
+		opt.Start = when
 	}
-	pace := tasks.Pace{Limit: o.AtOnce, Share: o.AtOncePercent, Pause: time.Duration(min(o.PauseSeconds, maxSeconds) * float64(time.Second))}
+
+	pace := tasks.Pace{
+		Limit: o.AtOnce,
+		Share: o.AtOncePercent,
+		Pause: time.Duration(min(o.PauseSeconds, maxSeconds) * float64(time.Second)),
+	}
 	if pace.Halt, err = tasks.ParseHalt(cmp.Or(o.Halt, "never")); err != nil {
 		return fmt.Errorf("%w: options.halt is %.80q; %w", tasks.ErrBadOptions, o.Halt, err)
 	}
 	if pace != (tasks.Pace{}) {
 		opt.Pace = &pace
 	}
+
 	opt.Key = o.Key
 	return nil
 }

@@ -17,6 +17,7 @@ func StatusOf(r *tasks.Result) TaskStatus {
 	s := BriefOf(r)
 	s.Stdout, s.StdoutBase64 = splitOutput(r.Stdout)
 	s.Stderr, s.StderrBase64 = splitOutput(r.Stderr)
+
 	v, err := r.JSONValue()
 	if err == nil && (!json.Valid(v) || !utf8.Valid(v)) { // json.Valid accepts any bytes inside strings
 		err = fmt.Errorf("it is not JSON")
@@ -26,15 +27,23 @@ func StatusOf(r *tasks.Result) TaskStatus {
 	} else if s.Error == "" {
 		s.Error = tasks.Clean(fmt.Sprintf("the result cannot be shown: %v", err))
 	}
+
 	for i := range r.Outputs {
 		if r.Load != nil { // the output is the large result of a function, see JSONValue
 			break
 		}
 		o := &r.Outputs[i]
-		out := OutputStatus{Mode: o.Mode & uint32(fs.ModePerm), Type: FileType(fs.FileMode(o.Mode)), Size: o.Len(), ContentBase64: o.Inline, Blob: o.Blob}
+		out := OutputStatus{
+			Mode:          o.Mode & uint32(fs.ModePerm),
+			Type:          FileType(fs.FileMode(o.Mode)),
+			Size:          o.Len(),
+			ContentBase64: o.Inline,
+			Blob:          o.Blob,
+		}
 		out.SetName(o.Name)
 		s.Outputs = append(s.Outputs, out)
 	}
+
 	s.Origin = r.Origin
 	s.Attempts = attemptsOf(r, &s)
 	for _, st := range r.Steps {
@@ -73,20 +82,46 @@ func BriefOf(r *tasks.Result) TaskStatus {
 	if !r.Finished.IsZero() {
 		finished = r.Finished // from the same clock as Started
 	}
-	text, notice := r.Text, ""
+
+	// The text of a task without a failure is a notice.
+	var text, notice string
 	if r.Code == tasks.OK {
-		text, notice = "", r.Text
+		notice = r.Text
+	} else {
+		text = r.Text
 	}
+
 	return TaskStatus{
-		ID: r.ID, Run: r.Run, Retry: r.Retry, Index: r.Index,
-		Worker: r.Worker, WorkerID: r.WorkerID,
-		Kind: r.Kind, State: r.State, Reason: r.Code,
-		ExitCode: r.Exit, Code: r.Exit, Signal: r.Signal,
-		StdoutCutBytes: r.StdoutCut, StderrCutBytes: r.StderrCut,
-		Error: text, Notice: notice, Attempt: r.Attempt, Waits: r.Waits, Stopping: r.Stopping, TimeoutSeconds: r.Timeout.Seconds(),
-		QueuedAt: timeOf(r.QueuedAt), StartedAt: timeOf(r.Started), FinishedAt: timeOf(finished),
-		Name: r.Name, Command: r.Line, Input: r.Input, LastLine: r.Said(),
-		UserSeconds: r.User.Seconds(), SystemSeconds: r.System.Seconds(), MaxRSSBytes: r.MaxRSS,
+		ID:             r.ID,
+		Run:            r.Run,
+		Retry:          r.Retry,
+		Index:          r.Index,
+		Worker:         r.Worker,
+		WorkerID:       r.WorkerID,
+		Kind:           r.Kind,
+		State:          r.State,
+		Reason:         r.Code,
+		ExitCode:       r.Exit,
+		Code:           r.Exit,
+		Signal:         r.Signal,
+		StdoutCutBytes: r.StdoutCut,
+		StderrCutBytes: r.StderrCut,
+		Error:          text,
+		Notice:         notice,
+		Attempt:        r.Attempt,
+		Waits:          r.Waits,
+		Stopping:       r.Stopping,
+		TimeoutSeconds: r.Timeout.Seconds(),
+		QueuedAt:       timeOf(r.QueuedAt),
+		StartedAt:      timeOf(r.Started),
+		FinishedAt:     timeOf(finished),
+		Name:           r.Name,
+		Command:        r.Line,
+		Input:          r.Input,
+		LastLine:       r.Said(),
+		UserSeconds:    r.User.Seconds(),
+		SystemSeconds:  r.System.Seconds(),
+		MaxRSSBytes:    r.MaxRSS,
 	}
 }
 
@@ -97,16 +132,37 @@ func attemptsOf(r *tasks.Result, s *TaskStatus) (list []AttemptStatus) {
 	if len(r.Past) == 0 {
 		return nil
 	}
+
 	current := r.Attempt > 0
 	for _, p := range r.Past {
 		current = current && p.N != r.Attempt
-		list = append(list, AttemptStatus{Attempt: p.N, Worker: p.Worker, WorkerID: p.WorkerID, Reason: p.Code, ExitCode: p.Exit, Signal: p.Signal, Error: p.Text,
-			StartedAt: timeOf(p.Started), FinishedAt: timeOf(p.Ended)})
+		list = append(list, AttemptStatus{
+			Attempt:    p.N,
+			Worker:     p.Worker,
+			WorkerID:   p.WorkerID,
+			Reason:     p.Code,
+			ExitCode:   p.Exit,
+			Signal:     p.Signal,
+			Error:      p.Text,
+			StartedAt:  timeOf(p.Started),
+			FinishedAt: timeOf(p.Ended),
+		})
 	}
+
 	if current && r.State != tasks.StateQueued {
-		list = append(list, AttemptStatus{Attempt: r.Attempt, Worker: r.Worker, WorkerID: r.WorkerID, Reason: r.Code, ExitCode: r.Exit, Signal: r.Signal, Error: r.Text,
-			StartedAt: s.StartedAt, FinishedAt: s.FinishedAt})
+		list = append(list, AttemptStatus{
+			Attempt:    r.Attempt,
+			Worker:     r.Worker,
+			WorkerID:   r.WorkerID,
+			Reason:     r.Code,
+			ExitCode:   r.Exit,
+			Signal:     r.Signal,
+			Error:      r.Text,
+			StartedAt:  s.StartedAt,
+			FinishedAt: s.FinishedAt,
+		})
 	}
+
 	slices.SortFunc(list, func(a, b AttemptStatus) int { return cmp.Compare(a.Attempt, b.Attempt) })
 	return list
 }

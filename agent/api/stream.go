@@ -74,12 +74,15 @@ func (s *eventStream) next(ctx context.Context) (master.Event, error) {
 	if err == nil || err == io.EOF {
 		return ev, err
 	}
+
 	for {
 		if err := s.flush(); err != nil {
 			return ev, err
 		}
+
 		time.Sleep(s.pause)
 		s.pause = 0
+
 		beat, cancel := context.WithTimeout(ctx, s.beat)
 		ev, err := s.f.Next(beat)
 		cancel()
@@ -96,9 +99,11 @@ func (s *eventStream) run(r *http.Request, first Submitted, past bool) {
 	if past {
 		ctx = noWait
 	}
-	if s.begin(first) != nil {
+
+	if err := s.begin(first); err != nil {
 		return
 	}
+
 	for {
 		ev, err := s.next(ctx)
 		switch {
@@ -110,7 +115,9 @@ func (s *eventStream) run(r *http.Request, first Submitted, past bool) {
 		case err != nil:
 			s.end(err)
 			return
-		case s.Encode(streamEvent(&ev)) != nil:
+		}
+
+		if err := s.Encode(streamEvent(&ev)); err != nil {
 			return
 		}
 	}
@@ -123,10 +130,21 @@ var streamTypes = map[master.EventType]string{
 var streamNames = map[wire.Stream]string{wire.Stdout: "stdout", wire.Stderr: "stderr"}
 
 func streamEvent(ev *master.Event) StreamEvent {
-	s := StreamEvent{Type: streamTypes[ev.Type], Task: ev.Task, Retry: ev.Retry, Index: ev.Index, Worker: ev.Worker, WorkerID: ev.WorkerID, Attempt: ev.Attempt, Text: ev.Text}
+	s := StreamEvent{
+		Type:     streamTypes[ev.Type],
+		Task:     ev.Task,
+		Retry:    ev.Retry,
+		Index:    ev.Index,
+		Worker:   ev.Worker,
+		WorkerID: ev.WorkerID,
+		Attempt:  ev.Attempt,
+		Text:     ev.Text,
+	}
 	switch ev.Type {
 	case master.EventOutput:
-		s.Stream, s.DataBase64, s.CutBytes = streamNames[ev.Stream], ev.Output, ev.Cut
+		s.Stream = streamNames[ev.Stream]
+		s.DataBase64 = ev.Output
+		s.CutBytes = ev.Cut
 	case master.EventResult:
 		st := StatusOf(ev.Result)
 		s.Result = &st
@@ -136,7 +154,8 @@ func streamEvent(ev *master.Event) StreamEvent {
 
 func (h *handler) runEvents(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	q := r.URL.Query()
-	follow, output := isOn(q, "follow", true), isOn(q, "output", true)
+	follow := isOn(q, "follow", true)
+	output := isOn(q, "output", true)
 	if wantsJob(r) {
 		job, err := h.jobOf(id)
 		if err != nil {
@@ -156,16 +175,19 @@ func (h *handler) runEvents(w http.ResponseWriter, r *http.Request, id tasks.ID)
 		return h.unknown(id, err)
 	}
 	defer f.Close()
+
 	first, err := h.submitted(id)
 	if err != nil {
 		return h.unknown(id, err)
 	}
+
 	if !output {
 		f.Mute()
 	}
 	if !follow && output { // tasks do not wait for a client that reads stored events
 		f.Close()
 	}
+
 	newEventStream(w, f, noBeat).run(r, first, !follow)
 	return nil
 }
@@ -176,13 +198,16 @@ func (h *handler) submitted(id tasks.ID) (Submitted, error) {
 	if err == nil {
 		return submitted(run), nil
 	}
+
 	t, err := h.b.Task(id)
 	if err != nil {
 		return Submitted{}, err
 	}
+
 	s := Submitted{Run: t.Run, Tasks: []SubmittedTask{{ID: t.ID, Worker: t.Worker}}}
 	if run, err := h.b.Run(t.Run); err == nil {
-		s.Several, s.InBatch = run.Several(), run.FromInputs()
+		s.Several = run.Several()
+		s.InBatch = run.FromInputs()
 		s.JobSeveral = retriesSeveral(run)
 		s.Schedule = run.Every() != "" && !s.InBatch
 	}
@@ -199,7 +224,9 @@ func (h *handler) output(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	default:
 		return badRequest("stream is %.80q; want stdout or stderr", v)
 	}
-	if s, ts, err := h.b.Overview(id); err == nil { // the id of a run with one task stands for that task
+
+	// The id of a run with one task stands for that task.
+	if s, ts, err := h.b.Overview(id); err == nil {
 		switch {
 		case len(ts) == 0:
 			return badRequest("%s is a run of %d tasks; want the id of a task", id, s.Tasks())
@@ -208,6 +235,7 @@ func (h *handler) output(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 		}
 		id = ts[0].ID
 	}
+
 	id, err := h.newestTask(r, id)
 	if err != nil {
 		return err
@@ -216,6 +244,7 @@ func (h *handler) output(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	if err != nil {
 		return h.unknown(id, err)
 	}
+
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if res.State.Final() {
 		b, cut := res.Stdout, res.StdoutCut
@@ -226,22 +255,27 @@ func (h *handler) output(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 		w.Write(b) // an error means that the client is gone
 		return nil
 	}
+
 	f, err := h.b.Follow(id)
 	if err != nil {
 		return h.unknown(id, err)
 	}
 	defer f.Close()
+
 	if isOn(q, "follow", false) {
 		copyOutput(r.Context(), w, f, from)
 		return nil
 	}
+
 	var stored []byte
 	cut := int64(0)
 	for ev, err := f.Next(noWait); err == nil; ev, err = f.Next(noWait) {
 		if ev.Type == master.EventOutput && ev.Stream == from {
-			stored, cut = append(stored, ev.Output...), cut+ev.Cut
+			stored = append(stored, ev.Output...)
+			cut += ev.Cut
 		}
 	}
+
 	w.Header().Set("Scagent-Cut-Bytes", strconv.FormatInt(cut, 10))
 	w.Write(stored)
 	return nil
@@ -252,6 +286,7 @@ func copyOutput(ctx context.Context, w http.ResponseWriter, f *master.Follower, 
 	rc := http.NewResponseController(w)
 	rc.SetWriteDeadline(time.Time{})
 	rc.Flush() // sends the headers; later writes return errors
+
 	for {
 		ev, err := f.Next(ctx)
 		if err != nil {
@@ -260,7 +295,11 @@ func copyOutput(ctx context.Context, w http.ResponseWriter, f *master.Follower, 
 		if ev.Type != master.EventOutput || ev.Stream != from {
 			continue
 		}
-		if _, err := w.Write(ev.Output); err != nil || rc.Flush() != nil {
+
+		if _, err := w.Write(ev.Output); err != nil {
+			return
+		}
+		if err := rc.Flush(); err != nil {
 			return
 		}
 	}

@@ -12,9 +12,11 @@ func (h *handler) putStream(w http.ResponseWriter, r *http.Request) error {
 	if !tasks.IsHash(name) {
 		return badRequest("the stream is %.80q; want 64 random hexadecimal digits", name)
 	}
+
 	rc := http.NewResponseController(w)
 	rc.EnableFullDuplex() // see batch
 	w.Header().Set("Connection", "close")
+
 	body := &bodyReader{r: r.Body}
 	err := h.b.PutStream(r.Context(), name, body)
 	if body.err != nil {

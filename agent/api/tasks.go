@@ -23,10 +23,12 @@ const (
 
 func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	follow, dry := isOn(q, "follow", false), isOn(q, "dry_run", false)
+	follow := isOn(q, "follow", false)
+	dry := isOn(q, "dry_run", false)
 	if follow && dry {
 		return badRequest("follow and dry_run exclude each other; a dry run starts nothing")
 	}
+
 	body, err := h.readJSON(w, r, maxTaskBody)
 	if err != nil {
 		return err
@@ -35,44 +37,59 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if (!follow || options.Key != "") && !dry && !s.Options.Ephemeral && s.Task.StdinStream == "" { // a key holds for the whole pool
-		forwarded, err := h.o.Owners().submitToPool(w, r, options.Keep, func() io.Reader { return jsonBody(submitBody{bodyOf(&s.Task), s.Target, options}) })
+
+	forKeepers := !follow || options.Key != "" // a key holds for the whole pool
+	storable := !s.Options.Ephemeral && s.Task.StdinStream == ""
+	if forKeepers && storable && !dry {
+		forwardedBody := func() io.Reader { return jsonBody(submitBody{bodyOf(&s.Task), s.Target, options}) }
+		forwarded, err := h.o.Owners().submitToPool(w, r, options.Keep, forwardedBody)
 		if forwarded {
 			return err
 		}
 	}
+
 	if v := r.Header.Get(WaitHeader); v != "" {
 		if s.WaitAtMost, err = time.ParseDuration(v); err != nil || s.WaitAtMost <= 0 {
 			return badRequest("the header %s is %.80q; want a duration above 0, such as 500ms", WaitHeader, v)
 		}
 	}
-	s.Options.Detached, s.Options.Unmatched = !follow, !follow && r.Header.Get(UnmatchedHeader) != ""
+
+	s.Options.Detached = !follow
+	s.Options.Unmatched = !follow && r.Header.Get(UnmatchedHeader) != ""
 	s.Task.By = userOf(r.Context())
 	s.Options.Sources = sourcesOf(r, "")
+
 	switch {
 	case dry:
 		return h.dryRun(w, r, s)
 	case follow:
-		run, f, err := h.b.SubmitFollowed(r.Context(), s)
-		first, err := accepted(run, err)
-		if err != nil {
-			if f != nil {
-				f.Close()
-			}
-			return err
-		}
-		if first.Duplicate && first.Run != run.ID() {
-			f.Close()
-			return h.followDuplicate(w, r, first)
-		}
-		defer f.Close()
-		if r.Header.Get(NoticesHeader) != "" {
-			f.Notify()
-		}
-		newEventStream(w, f, noBeat).run(r, first, false)
-		return nil
+		return h.submitFollowed(w, r, s)
 	}
 	return h.submitDetached(w, r, s)
+}
+
+// submitFollowed submits a task, and answers with the events of its run.
+func (h *handler) submitFollowed(w http.ResponseWriter, r *http.Request, s tasks.Submission) error {
+	run, f, err := h.b.SubmitFollowed(r.Context(), s)
+	first, err := accepted(run, err)
+	if err != nil {
+		if f != nil {
+			f.Close()
+		}
+		return err
+	}
+
+	if first.Duplicate && first.Run != run.ID() {
+		f.Close()
+		return h.followDuplicate(w, r, first)
+	}
+	defer f.Close()
+
+	if r.Header.Get(NoticesHeader) != "" {
+		f.Notify()
+	}
+	newEventStream(w, f, noBeat).run(r, first, false)
+	return nil
 }
 
 // submitDetached submits tasks that do not depend on the client.
@@ -106,11 +123,13 @@ func submitted(run *master.Run) Submitted {
 	if !run.FromInputs() { // these can be millions
 		rs = run.Tasks()
 	}
+
 	s := Submitted{Run: run.ID(), Several: run.Several(), From: run.Options.From, Tasks: make([]SubmittedTask, len(rs))}
 	s.Schedule = run.Every() != ""
 	for i := range rs {
 		s.Tasks[i] = SubmittedTask{ID: rs[i].ID, Worker: rs[i].Worker}
 	}
+
 	s.JobSeveral = retriesSeveral(run)
 	s.Search = run.Options.Search() != nil
 	for _, a := range run.Missing() {
@@ -124,6 +143,7 @@ func (h *handler) dryRun(w http.ResponseWriter, r *http.Request, s tasks.Submiss
 	if err != nil && !errors.Is(err, tasks.ErrNoMatch) {
 		return err
 	}
+
 	out := DryRun{Workers: each(choices, func(c master.Choice) DryRunWorker {
 		return DryRunWorker{ID: c.Worker.ID, Name: c.Worker.Name, Takes: c.Takes, Why: c.Why}
 	})}
@@ -145,17 +165,21 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 			states = append(states, tasks.State(word))
 		}
 	}
+
 	limit, err := readLimit(q)
 	if err != nil {
 		return err
 	}
+
 	var after tasks.ID
 	if v := q.Get("after"); v != "" {
 		if after, err = h.parseID(r.Context(), v); err != nil {
 			return err
 		}
 	}
-	last, list := isOn(q, "newest", false), h.b.Tasks
+
+	last := isOn(q, "newest", false)
+	list := h.b.Tasks
 	if last {
 		list = h.b.NewestTasks
 	}
@@ -168,6 +192,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 		}
 		list = h.b.TasksBefore
 	}
+
 	for _, name := range []string{"after", "before"} {
 		if q.Get(name) != "" {
 			q.Set(name, after.String())
@@ -183,6 +208,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	default:
 		own = h.pageOfJobs(states, limit, func(states []tasks.State, n int) []tasks.Result { return list(after, states, n) })
 	}
+
 	kept := listOfPool[TaskStatus](w, r, h.o.Owners(), "/v1/tasks", q)
 	all := byAge(append(own, kept...), func(t *TaskStatus) tasks.ID { return t.ID })
 	if last {
@@ -204,6 +230,7 @@ func (h *handler) task(w http.ResponseWriter, r *http.Request, id tasks.ID) erro
 	if err == nil {
 		return answer(w, StatusOf(&res), nil)
 	}
+
 	run, runErr := h.b.Run(id)
 	if runErr != nil {
 		return h.unknown(id, err)
@@ -226,6 +253,7 @@ func writeRun(w http.ResponseWriter, run *master.Run, results iter.Seq[tasks.Res
 	head, _ := json.Marshal(RunStatus{Run: run.ID(), Several: run.Several(), Tasks: []TaskStatus{}}) // cannot fail for these fields
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusOK)
+
 	e := encoder(w)
 	w.Write(head[:len(head)-len("]}")]) // errors: the client is gone
 	first := true
@@ -234,7 +262,7 @@ func writeRun(w http.ResponseWriter, run *master.Run, results iter.Seq[tasks.Res
 			io.WriteString(w, ",")
 		}
 		first = false
-		if e.Encode(StatusOf(&res)) != nil {
+		if err := e.Encode(StatusOf(&res)); err != nil {
 			return
 		}
 	}

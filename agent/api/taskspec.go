@@ -59,9 +59,15 @@ func bodyOf(t *tasks.Task) taskBody {
 	b.ContentBase64, b.Blob = fieldsOf(t.Content)
 	b.StdinBase64, b.StdinBlob = fieldsOf(t.Stdin)
 	b.TreeBase64, b.TreeBlob = fieldsOf(t.Tree)
+
 	for i := range t.Inputs {
 		in := &t.Inputs[i]
-		spec := InputSpec{Mode: in.Mode & uint32(fs.ModePerm), Type: FileType(fs.FileMode(in.Mode)), ContentBase64: in.Inline, Blob: in.Blob}
+		spec := InputSpec{
+			Mode:          in.Mode & uint32(fs.ModePerm),
+			Type:          FileType(fs.FileMode(in.Mode)),
+			ContentBase64: in.Inline,
+			Blob:          in.Blob,
+		}
 		spec.Name, spec.NameBase64 = splitText(in.Name)
 		if !in.ModTime.IsZero() {
 			spec.ModTime = &Time{in.ModTime}
@@ -89,6 +95,7 @@ func (b *taskBody) task() (tasks.Task, error) {
 	if err != nil {
 		return t, err
 	}
+
 	if t.Content, err = contentOf(b.ContentBase64, b.Blob, "task.content_base64", "task.blob"); err != nil {
 		return t, err
 	}
@@ -96,18 +103,22 @@ func (b *taskBody) task() (tasks.Task, error) {
 		return t, badTask("task.content_base64 and task.blob are not for functions; leave them out")
 	}
 	t.FileValue = t.Kind == tasks.Function
+
 	if t.Stdin, err = contentOf(b.StdinBase64, b.StdinBlob, "task.stdin_base64", "task.stdin_blob"); err != nil {
 		return t, err
 	}
 	if t.Tree, err = contentOf(b.TreeBase64, b.TreeBlob, "task.tree_base64", "task.tree_blob"); err != nil {
 		return t, err
 	}
+
 	for i := range b.Inputs {
-		in, at := &b.Inputs[i], fmt.Sprintf("task.inputs[%d].", i)
+		in := &b.Inputs[i]
+		at := fmt.Sprintf("task.inputs[%d].", i)
 		c, err := contentOf(&in.ContentBase64, in.Blob, at+"content_base64", at+"blob")
 		if err != nil {
 			return t, err
 		}
+
 		mode := in.Mode
 		switch in.Type {
 		case "":
@@ -118,6 +129,7 @@ func (b *taskBody) task() (tasks.Task, error) {
 		default:
 			return t, badTask("%stype is %.40q; want %s or %s, or nothing for a file", at, in.Type, TypeDir, TypeSymlink)
 		}
+
 		to := tasks.Input{Name: in.Name, Mode: mode, Content: *c}
 		if in.NameBase64 != nil {
 			to.Name = string(in.NameBase64)
@@ -136,6 +148,7 @@ func contentOf(inline *[]byte, hash, field, blobField string) (*tasks.Content, e
 	if inline == nil && hash == "" {
 		return nil, nil
 	}
+
 	c := &tasks.Content{Blob: hash}
 	if inline != nil {
 		c.Inline = *inline
