@@ -41,7 +41,7 @@ func (a *Agent) openAccess(context.Context) (err error) {
 		if a.access.Keys, err = a.openKeys(); err != nil {
 			return err
 		}
-		a.id.id = a.access.Keys.Node() // with Config.PKI, it comes from the key of the certificate
+		a.id.ID = a.access.Keys.Node() // with Config.PKI, it comes from the key of the certificate
 	}
 
 	if !a.access.Submits() { // a worker token
@@ -78,7 +78,7 @@ func (a *Agent) openKeys() (*secret.Keyring, error) {
 		}
 		a.rotation.removals = &a.removals
 	}
-	return a.rotation.open(&a.cfg, a.id.key, a.name)
+	return a.rotation.open(&a.cfg, a.id.Key, a.name)
 }
 
 // closeRejected closes all connections whose secret is no longer accepted.

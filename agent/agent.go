@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/metrics"
 	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
@@ -44,7 +45,7 @@ type Agent struct {
 	// The parts, constant from Start on. Each is nil until it is open, so that Close can be
 	// called at any time.
 	home    *home.Home
-	id      identity
+	id      state.Identity
 	name    string
 	port    *port.Port
 	conns   *reach.Connector // to members
@@ -72,7 +73,7 @@ type Agent struct {
 	document    ownDocument
 	directory   api.Directory
 	beacon      *beacon.Beacon // nil without Config.Multicast
-	settings    *keptSettings
+	settings    *state.Settings
 	public      reach.Server // for other hosts
 	local       localAPI
 	started     time.Time
@@ -98,7 +99,7 @@ func New(cfg Config) (*Agent, error) {
 		opened:    make(chan struct{}),
 		done:      make(chan struct{}),
 		health:    doctor.NewHealth(!cfg.Unavailable),
-		settings:  &keptSettings{},
+		settings:  &state.Settings{},
 		copies:    copies{known: map[netip.AddrPort]bool{}},
 		rotation:  rotation{announced: wake.New()},
 	}
@@ -187,7 +188,7 @@ func (a *Agent) SetAvailable(available bool) error {
 		return err
 	}
 
-	return a.settings.change(func(s *settings) error {
+	return a.settings.Change(func(s *state.Values) error {
 		a.health.SetAvailable(available)
 		s.Available = &available
 		return nil

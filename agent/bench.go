@@ -133,7 +133,7 @@ func (b *bench) findWorkers(ctx context.Context, t *tasks.Task) error {
 		return err
 	}
 
-	b.others[t.Kind] = slices.ContainsFunc(choices, func(c master.Choice) bool { return c.Takes && c.Worker.ID != b.a.id.id })
+	b.others[t.Kind] = slices.ContainsFunc(choices, func(c master.Choice) bool { return c.Takes && c.Worker.ID != b.a.id.ID })
 	return nil
 }
 
@@ -147,7 +147,7 @@ func (b *bench) all() tasks.Target {
 func (b *bench) one(k tasks.Kind) tasks.Target {
 	t := tasks.Target{Where: b.r.Where, N: 1}
 	if b.others[k] {
-		t.Except = []string{b.a.id.id}
+		t.Except = []string{b.a.id.ID}
 	}
 	return t
 }

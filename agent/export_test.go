@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -93,10 +94,10 @@ func LookForOriginal(d time.Duration) (undo func()) {
 }
 
 // MergeData merges data that was set at run time with a changed configuration.
-var MergeData = mergeData
+var MergeData = state.MergeData
 
 // Relays returns the ids of the relays of the agent.
-func (a *Agent) Relays() []string { return a.pool.RelaysOf(a.id.id) }
+func (a *Agent) Relays() []string { return a.pool.RelaysOf(a.id.ID) }
 
 // WatchReach starts the test whether others can connect to the agent, which agents on a
 // test network do not run.

@@ -27,7 +27,7 @@ func (a *Agent) Info() api.Info {
 	securing, _ := a.invitations.waits.Load().(string) // nil unless it began
 
 	i := api.Info{
-		ID:         a.id.id,
+		ID:         a.id.ID,
 		Name:       a.name,
 		Version:    a.cfg.Version,
 		Cluster:    a.cfg.Cluster,
@@ -75,10 +75,7 @@ func (a *Agent) Info() api.Info {
 		i.Trust += "; to admit only hosts that you invite: scagent invite"
 	}
 
-	for _, q := range a.idle {
-		i.QueuesAside = append(i.QueuesAside, q.why)
-	}
-
+	i.QueuesAside = a.idle.Reasons()
 	i.StaleSecretFile = a.rotation.staleFile()
 	i.SocketMode, i.SocketGroup = a.home.Access()
 	return i

@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -43,22 +44,15 @@ func (a *Agent) openInvitations() (err error) {
 		i.unable = errors.New("this pool has its own authority, and scagent cannot issue its certificates; make one for the new host, and copy the secret")
 	case a.cfg.Insecure:
 		i.unable = errors.New("this agent accepts everybody; start it again without -insecure")
-	case a.settings.path == "" || !a.access.Secured() && a.cfg.NewSecretFile == "":
+	case !a.settings.Stored() || (!a.access.Secured() && a.cfg.NewSecretFile == ""):
 		i.unable = errors.New("a Go program runs this agent; its owner must start it again with a secret, see Config.SecretFile and: scagent secret new")
 	case a.access.Secured():
 		i.keys = a.access.Keys
 		a.bindStoredInvitations()
 	default:
-		i.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: a.id.key})
+		i.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: a.id.Key})
 	}
 	return err
-}
-
-// awaitsGuests reports whether a host may still come with an invitation.
-func (k *keptSettings) awaitsGuests() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.List.Any()
 }
 
 // checkInvitations returns the reason why this node cannot invite hosts, or cannot be invited.
@@ -67,7 +61,7 @@ func (a *Agent) checkInvitations() error {
 		return a.invitations.unable
 	}
 	for _, other := range home.Running() {
-		if other.ID != a.id.id && other.SecretFile == a.cfg.NewSecretFile {
+		if other.ID != a.id.ID && other.SecretFile == a.cfg.NewSecretFile {
 			return fmt.Errorf("the agent %q on this host reads %s too; stop it first, or start it with -secret-file and another file", other.Name, other.SecretFile)
 		}
 	}
@@ -133,7 +127,7 @@ func (a *Agent) Invite(r api.InviteRequest) (api.Invitation, error) {
 	}
 
 	until := time.Now().Add(time.Duration(r.Seconds) * time.Second)
-	c := invite.Code{Node: a.id.id, Worker: r.Worker, Cluster: a.cfg.Cluster}
+	c := invite.Code{Node: a.id.ID, Worker: r.Worker, Cluster: a.cfg.Cluster}
 	err := a.changeInvitations(func(l *invite.List, chain secret.Chain) error {
 		c.Key = l.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker}, chain)
 		return nil
@@ -207,13 +201,6 @@ func (a *Agent) unsettled() (waits string, lost bool) {
 	return fmt.Sprintf("tasks that run here (%d), tasks of this host (%d), runs of scagent map (%d)", here, sent, memory), memory > 0
 }
 
-// openPool is what a secured node keeps of the open pool that it was in.
-type openPool struct {
-	RunAs   string       `json:"run_as,omitempty"` // the user of its tasks, unless the policy names one
-	Members []api.Member `json:"members"`
-	Left    time.Time    `json:"left"` // when this node left that pool
-}
-
 // uninvited returns the members of the open pool that have not joined the secured one.
 func (a *Agent) uninvited() []api.Member {
 	if !a.access.Secured() || time.Since(a.settings.OpenPool.Left) > keepUninvited {
@@ -225,9 +212,9 @@ func (a *Agent) uninvited() []api.Member {
 	})
 }
 
-// leaveOpenPool keeps the openPool for the next start, and ends the agent.
+// leaveOpenPool keeps a state.OpenPool for the next start, and ends the agent.
 func (a *Agent) leaveOpenPool() {
-	p := openPool{Left: time.Now()}
+	p := state.OpenPool{Left: time.Now()}
 	if a.runAs != nil {
 		p.RunAs = a.runAs.Name
 	}
@@ -237,7 +224,7 @@ func (a *Agent) leaveOpenPool() {
 		am.Reason = "it was in the open pool, and is not invited yet; run there what this prints: scagent invite"
 		p.Members = append(p.Members, am)
 	}
-	err := a.settings.change(func(s *settings) error {
+	err := a.settings.Change(func(s *state.Values) error {
 		s.OpenPool = p
 		return nil
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership/wake"
@@ -56,7 +57,7 @@ func (a *Agent) awaitSecretFile() {
 func (a *Agent) changeInvitations(apply func(*invite.List, secret.Chain) error) error {
 	a.awaitSecretFile()
 
-	return a.settings.change(func(s *settings) error {
+	return a.settings.Change(func(s *state.Values) error {
 		chain, err := a.invitationSecrets()
 		if err != nil {
 			return err
@@ -73,19 +74,12 @@ func (a *Agent) bindStoredInvitations() {
 	// A file with a single secret does not show what it has replaced. Its age decides then.
 	history := a.access.Keys.History()
 	fi, err := os.Stat(a.cfg.SecretFile)
-	fileIsNewer := err != nil || fi.ModTime().After(a.settings.written)
+	fileIsNewer := err != nil || fi.ModTime().After(a.settings.WrittenAt())
 	if len(history) == 1 && fileIsNewer {
 		history = nil
 	}
 
-	a.settings.mu.Lock()
-	defer a.settings.mu.Unlock()
-
-	changed := a.settings.Bind(history)
-	if !changed {
-		return
-	}
-	if err := a.settings.save(); err != nil {
+	if err := a.settings.BindInvitations(history); err != nil {
 		a.cfg.Logger.Printf("[WARN] agent: the secret of the open invitations is not stored: err=%q", err)
 	}
 }
@@ -103,12 +97,11 @@ func (a *Agent) listInvitations() ([]api.OpenInvitation, error) {
 		return nil, err
 	}
 
-	a.settings.mu.Lock()
-	defer a.settings.mu.Unlock()
-
-	for _, i := range a.settings.Open(chain) {
-		list = append(list, describeInvitation(&i, chain))
-	}
+	a.settings.View(func(s *state.Values) {
+		for _, i := range s.Open(chain) {
+			list = append(list, describeInvitation(&i, chain))
+		}
+	})
 	return list, nil
 }
 

@@ -40,7 +40,7 @@ func (a *Agent) JoinInvited(text string, now bool) (pool string, err error) {
 // redeem stores the secret of a code for the next start of an open agent, unless the agent has done that already.
 func (a *Agent) redeem(code *invite.Code) (pool string, err error) {
 	earlier := a.invitations.redeemed.Load()
-	own := code.Node == a.id.id
+	own := code.Node == a.id.ID
 	hasSecret := earlier != nil || a.invitations.waits.Load() != nil
 
 	switch err := a.checkInvitations(); {
@@ -93,7 +93,7 @@ func (a *Agent) confirmJoined(code *invite.Code) (pool string, err error) {
 // checkAcceptedBy returns an error unless a node accepts the secret of this one now. The list of members cannot
 // show that, because it changes only some time after a secret was replaced.
 func (a *Agent) checkAcceptedBy(node string) error {
-	if node == a.id.id {
+	if node == a.id.ID {
 		return nil
 	}
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/keeper"
+	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -31,7 +32,7 @@ const endPatience = 10 * time.Second
 func (a *Agent) newKeeper() *keeper.Keeper {
 	return keeper.New(keeper.Config{
 		Dir:          a.home.Path(keeperDir),
-		Self:         keeper.Host{Node: a.id.id, Name: a.name},
+		Self:         keeper.Host{Node: a.id.ID, Name: a.name},
 		Logger:       a.cfg.Logger,
 		Transport:    a.conns.Keepers,
 		Sender:       a.conns.Proven,
@@ -241,8 +242,8 @@ func (a *Agent) poolAgentConfig(s keeper.Settings) Config {
 }
 
 // poolIdentity returns the identity of the member pool.
-func poolIdentity(t *keeper.Term) identity {
-	return identity{key: ed25519.NewKeyFromSeed(t.Key()), id: t.Node(), boot: t.Boot()}
+func poolIdentity(t *keeper.Term) state.Identity {
+	return state.Identity{Key: ed25519.NewKeyFromSeed(t.Key()), ID: t.Node(), Boot: t.Boot()}
 }
 
 // fence rejects links of a member pool that a later one has replaced. A leader that was paused could otherwise still

@@ -76,7 +76,7 @@ func (a *Agent) openAPI(context.Context) error {
 	}
 
 	return a.home.Announce(home.Announcement{
-		ID:         a.id.id,
+		ID:         a.id.ID,
 		Name:       a.name,
 		HTTP:       a.local.url,
 		TokenFile:  a.local.tokenFile,

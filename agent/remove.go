@@ -69,7 +69,7 @@ func (a *Agent) planRemoval(ctx context.Context, req api.RemoveRequest) (api.Rem
 	}
 
 	for _, h := range hosts {
-		confirmed := len(req.Stay) == 0 || slices.Contains(req.Stay, h.ID) || h.ID == a.id.id
+		confirmed := len(req.Stay) == 0 || slices.Contains(req.Stay, h.ID) || h.ID == a.id.ID
 		if confirmed && !hasKnownHost(plan.Removed, h.ID) {
 			plan.Stay = append(plan.Stay, h)
 		}
@@ -131,7 +131,7 @@ func (a *Agent) findHost(hosts []api.KnownHost, name string) (api.KnownHost, err
 		return api.KnownHost{}, fmt.Errorf("this host knows no member %q; see: scagent members, or shut out all holders of the secret with: scagent secret rotate -now", name)
 	case len(found) > 1:
 		return api.KnownHost{}, fmt.Errorf("several hosts are named %q; name those to remove by their ids: %v", name, ids)
-	case found[0].ID == a.id.id:
+	case found[0].ID == a.id.ID:
 		return api.KnownHost{}, fmt.Errorf("%s is this host, which would know the new secret; run the command on a host that stays", name)
 	}
 	return found[0], nil
@@ -166,7 +166,7 @@ func (a *Agent) checkKeepersStay(ctx context.Context, plan *api.Removal) error {
 func (a *Agent) markTokens(ctx context.Context, hosts []api.KnownHost) {
 	var present []string
 	for _, h := range hosts {
-		if h.Present && h.ID != a.id.id {
+		if h.Present && h.ID != a.id.ID {
 			present = append(present, h.ID)
 		}
 	}
@@ -195,7 +195,7 @@ func (a *Agent) applyRemoval(plan *api.Removal) error {
 		heirs = append(heirs, secret.Heir{Node: h.ID, TokenOnly: h.Token})
 	}
 
-	removal, next, err := a.access.Keys.Chain().Remove(a.id.id, removed, heirs)
+	removal, next, err := a.access.Keys.Chain().Remove(a.id.ID, removed, heirs)
 	if err != nil {
 		return err
 	}

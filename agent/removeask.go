@@ -56,7 +56,7 @@ func (r *removals) lastingHosts() (hosts []api.KnownHost) {
 func (a *Agent) findLeftOut(ctx context.Context, known, stay []api.KnownHost) (leftOut []api.KnownHost) {
 	var witnesses []string
 	for _, h := range stay {
-		if h.Present && !h.Outdated && h.ID != a.id.id {
+		if h.Present && !h.Outdated && h.ID != a.id.ID {
 			witnesses = append(witnesses, h.ID)
 		}
 	}
@@ -91,7 +91,7 @@ func (a *Agent) deliver(hosts []api.KnownHost, absentToo bool) {
 	for i := range hosts {
 		h := &hosts[i]
 		switch {
-		case h.ID == a.id.id:
+		case h.ID == a.id.ID:
 			h.Updated = true
 			h.FileProblem = a.rotation.fileProblem()
 		case !h.Outdated && (h.Present || absentToo):

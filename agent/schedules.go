@@ -26,7 +26,7 @@ type ScheduleFailure struct {
 }
 
 func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary, first master.Failure) {
-	to := tasks.On(j.a.id.id)
+	to := tasks.On(j.a.id.ID)
 	if j.a.term != nil {
 		to = tasks.Where(`"master" in role`)
 	}

@@ -63,7 +63,7 @@ func (a *Agent) open(ctx context.Context) error {
 // openHooks starts the commands that receive events.
 func (a *Agent) openHooks(context.Context) error {
 	a.hookEnv = func() []string {
-		return append(a.local.environ(a.home), "SCAGENT_NODE="+a.name, "SCAGENT_NODE_ID="+a.id.id)
+		return append(a.local.environ(a.home), "SCAGENT_NODE="+a.name, "SCAGENT_NODE_ID="+a.id.ID)
 	}
 	a.hookSupervisor = supervisor.Config{
 		Root:   a.home.Path("hooks"),

@@ -62,7 +62,7 @@ func (a *Agent) openPort(ctx context.Context) error {
 	// Invited hosts need TLS, also in an open pool.
 	a.access.ConfigurePort(&cfg)
 	if !a.access.Secured() && a.invitations.keys != nil {
-		cfg.OptionalTLS = a.settings.awaitsGuests
+		cfg.OptionalTLS = a.settings.AwaitsGuests
 		cfg.TLS = a.invitations.keys.Server(port.SortHTTP.ALPN())
 	}
 
@@ -77,7 +77,7 @@ func (a *Agent) openConnector(context.Context) error {
 	a.copies.home = a.home
 	a.copies.conns = a.conns
 	a.copies.pki = a.cfg.PKI != nil
-	a.copies.self = doctor.Process{ID: a.id.id, Boot: a.id.boot, Name: a.name}
+	a.copies.self = doctor.Process{ID: a.id.ID, Boot: a.id.Boot, Name: a.name}
 
 	a.rotation.pki = a.cfg.PKI
 	a.rotation.conns = a.conns
@@ -94,7 +94,7 @@ func (a *Agent) connectorConfig() reach.ConnectorConfig {
 	shortLived := a.cfg.Temporary && a.cfg.onRealNetwork()
 	cfg := reach.ConnectorConfig{
 		Context: a.ctx,
-		ID:      a.id.id,
+		ID:      a.id.ID,
 		Port:    a.port,
 		Access:  a.access,
 		Iface:   a.cfg.Iface,

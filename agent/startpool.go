@@ -39,7 +39,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 	a.conns.Pool = a.pool
 	a.directory.Pool = a.pool
 	a.document.pool = a.pool
-	a.events.open(bus.Peer{ID: a.id.id, Name: a.name, Boot: a.id.boot}, a.conns)
+	a.events.open(bus.Peer{ID: a.id.ID, Name: a.name, Boot: a.id.Boot}, a.conns)
 	a.health.Pool = a.pool
 	a.health.Worker = a.worker
 	a.health.Logger = a.cfg.Logger
@@ -86,8 +86,8 @@ func (a *Agent) membershipConfig(addrs []netip.AddrPort) membership.Config {
 	cfg.Seeds = invite.Seeds(cfg.Seeds, a.cfg.SecretFile)
 
 	// This node as other members see it.
-	cfg.ID = a.id.id
-	cfg.Boot = a.id.boot
+	cfg.ID = a.id.ID
+	cfg.Boot = a.id.Boot
 	cfg.Name = a.name
 	cfg.Document = a.document.Document
 	cfg.Traits = a.traits()
@@ -204,8 +204,8 @@ func (a *Agent) openBeacon(ctx context.Context) (err error) {
 func (a *Agent) beaconConfig() beacon.Config {
 	cfg := beacon.Config{
 		Cluster: a.cfg.Cluster,
-		Node:    a.id.id,
-		Boot:    a.id.boot,
+		Node:    a.id.ID,
+		Boot:    a.id.Boot,
 		Name:    a.name,
 		Addr:    a.pool.Self().AddrPort,
 		Network: a.cfg.BeaconNetwork,

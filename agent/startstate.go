@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
@@ -26,7 +27,7 @@ func (a *Agent) openHome(context.Context) (err error) {
 			Group:    a.cfg.APIGroup,
 			Owner:    &home.Owner{Cluster: a.cfg.Cluster, Name: a.cfg.Name},
 			Distance: distance,
-			Queued:   queued,
+			Queued:   state.CountQueued,
 		})
 	}
 	return err
@@ -37,7 +38,7 @@ func (a *Agent) openIdentity(context.Context) (err error) {
 	if a.term != nil {
 		a.id = poolIdentity(a.term)
 	} else {
-		a.id, err = loadIdentity(a.home.StateDir)
+		a.id, err = state.LoadIdentity(a.home.StateDir)
 	}
 	if err != nil {
 		return err
@@ -50,7 +51,7 @@ func (a *Agent) openIdentity(context.Context) (err error) {
 // restoreSettings restores the values that were set at run time before this start.
 func (a *Agent) restoreSettings(context.Context) (err error) {
 	keep := a.cfg.KeepSettings && !a.cfg.Temporary
-	a.settings, err = openSettings(a.home, keep, a.cfg.Data, a.cfg.Logger)
+	a.settings, err = state.OpenSettings(a.home, keep, a.cfg.Data, a.cfg.Logger)
 	if err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func (a *Agent) openHistory(context.Context) (err error) {
 		return nil
 	}
 
-	first := history.Event{Node: a.id.id, Boot: a.id.boot}
+	first := history.Event{Node: a.id.ID, Boot: a.id.Boot}
 	if a.cfg.has(membership.RoleWorker) {
 		first.Slots = a.cfg.Slots
 		for _, k := range []tasks.Kind{tasks.Command, tasks.File, tasks.Function, tasks.Git, tasks.JS} {

@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/host"
+	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/facts"
@@ -28,7 +29,7 @@ import (
 // openContents opens the store of the files of tasks.
 func (a *Agent) openContents(context.Context) (err error) {
 	a.contents = &content.Store{
-		Node:    a.id.id,
+		Node:    a.id.ID,
 		Client:  a.conns.Client,
 		Bulk:    a.conns.Bulk,
 		Request: a.conns.Request,
@@ -55,8 +56,8 @@ func (a *Agent) openJournal(context.Context) (err error) {
 
 	// Each node id has its own journal, because Config.PKI can give the agent another id.
 	cfg := journal.DefaultConfig()
-	cfg.Dir = filepath.Join(a.home.Path("journal"), a.id.id)
-	cfg.Node = a.id.id
+	cfg.Dir = filepath.Join(a.home.Path("journal"), a.id.ID)
+	cfg.Node = a.id.ID
 	cfg.Logger = a.cfg.Logger
 
 	a.parts.Journal = cfg.Dir
@@ -159,7 +160,7 @@ func (a *Agent) openMaster(context.Context) (err error) {
 
 func (a *Agent) masterConfig() master.Config {
 	mc := master.DefaultConfig()
-	mc.Node = a.id.id
+	mc.Node = a.id.ID
 	mc.Name = a.cfg.Name
 	mc.Lease = a.cfg.Lease
 	mc.Logger = a.cfg.Logger
@@ -215,7 +216,7 @@ func (a *Agent) publishTask(r tasks.Result) {
 // openOwners prepares the requests for the tasks of other nodes. It also creates the keeper, if this node can be one.
 func (a *Agent) openOwners(context.Context) error {
 	a.owners = &api.Owners{
-		Self:         a.id.id,
+		Self:         a.id.ID,
 		Master:       a.master,
 		Members:      a.Members,
 		Transport:    a.conns.Submitters.Transport,
@@ -254,14 +255,14 @@ func (a *Agent) findIdleQueues(context.Context) error {
 		why = "the agent does not have the role master; start it with -role " + strings.Join(roles, ",")
 	}
 
-	a.findIdle(a.home, a.id.id, a.journal, why, a.cfg.Logger)
+	a.idle = state.FindIdleQueues(a.home, a.id.ID, a.journal, why, a.cfg.Logger)
 	return nil
 }
 
 // openHub creates the hub, which has the links to other nodes.
 func (a *Agent) openHub(context.Context) (err error) {
 	cfg := wire.Config{
-		Self:     wire.Hello{Node: a.id.id, Boot: a.id.boot, Cluster: a.cfg.Cluster, Name: a.name},
+		Self:     wire.Hello{Node: a.id.ID, Boot: a.id.Boot, Cluster: a.cfg.Cluster, Name: a.name},
 		Listener: a.port.Links(),
 		Lease:    a.cfg.Lease,
 		Logger:   a.cfg.Logger,

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
@@ -42,7 +43,7 @@ type queue struct {
 	owners   *api.Owners // of tasks of other nodes
 	contents *content.Store
 	program  ownProgram
-	idle     idleQueues // queues in the state directory that this agent does not run
+	idle     state.IdleQueues // queues in the state directory that this agent does not run
 }
 
 // maySubmit returns an error if the agent is not up, or must not submit tasks.
@@ -346,7 +347,7 @@ func lookUp[T any](q *queue, id tasks.ID, ask func(*master.Master, tasks.ID) (T,
 		return found, err
 	}
 	found, err = ask(q.master, id)
-	return found, q.idle.explain(id, err)
+	return found, q.idle.Explain(id, err)
 }
 
 // elsewhere forwards a request about a task or run of another node to its owner, see api.Options.
@@ -355,7 +356,7 @@ func (q *queue) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (
 		return false, err
 	}
 
-	if err := q.idle.explain(id, tasks.ErrUnknown); !errors.Is(err, tasks.ErrUnknown) {
+	if err := q.idle.Explain(id, tasks.ErrUnknown); !errors.Is(err, tasks.ErrUnknown) {
 		return true, err // the task is in a queue that no agent runs
 	}
 	return q.owners.Elsewhere(w, r, id)

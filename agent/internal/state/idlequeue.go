@@ -1,4 +1,4 @@
-package agent
+package state
 
 import (
 	"errors"
@@ -27,20 +27,31 @@ type idleQueue struct {
 	why string // a sentence with the reason and the remedy
 }
 
-type idleQueues []idleQueue
+// IdleQueues are the queues in a state directory that its agent does not run.
+type IdleQueues []idleQueue
 
 // add adds the queue of a state directory if it has tasks. why is the reason and the remedy.
-func (qs *idleQueues) add(stateDir string, q master.KeptQueue, why string) {
+func (qs *IdleQueues) add(stateDir string, q master.KeptQueue, why string) {
 	if q.Tasks == 0 {
 		return
 	}
-	what, do := tasks.Plural(q.Tasks, "task", "tasks"), tasks.Plural(q.Tasks, "does", "do")
+
+	what := tasks.Plural(q.Tasks, "task", "tasks")
+	do := tasks.Plural(q.Tasks, "does", "do")
 	*qs = append(*qs, idleQueue{q, fmt.Sprintf("%d queued %s in %s %s not run: %s", q.Tasks, what, stateDir, do, why)})
 }
 
-// explain replaces tasks.ErrUnknown for a task in an idle queue by an error that
+// Reasons returns a sentence for each queue: the number of its tasks, the reason, and the remedy.
+func (qs IdleQueues) Reasons() (list []string) {
+	for _, q := range qs {
+		list = append(list, q.why)
+	}
+	return list
+}
+
+// Explain replaces tasks.ErrUnknown for a task in an idle queue by an error that
 // says how to run it. It returns other errors as they are.
-func (qs idleQueues) explain(id tasks.ID, err error) error {
+func (qs IdleQueues) Explain(id tasks.ID, err error) error {
 	for i := range qs {
 		if errors.Is(err, tasks.ErrUnknown) && qs[i].Has(id) {
 			return &api.Error{Code: api.CodeOwnerAway, Status: http.StatusServiceUnavailable, Message: fmt.Sprintf("task %s waits: %s", id, qs[i].why)}
@@ -55,24 +66,28 @@ func readQueues(stateDir, open string) (map[string]master.KeptQueue, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
+
 	queues := map[string]master.KeptQueue{}
 	for _, e := range entries {
 		if !e.IsDir() || e.Name() == open {
 			continue
 		}
+
 		readErr := journal.View(filepath.Join(stateDir, "journal", e.Name()), func(r journal.Reader) (err error) {
 			queues[e.Name()], err = master.ReadQueue(r)
 			return err
 		})
-		if readErr != nil && (errors.Is(readErr, journal.ErrDamaged) || !errors.Is(readErr, fs.ErrNotExist)) {
+
+		absent := errors.Is(readErr, fs.ErrNotExist) && !errors.Is(readErr, journal.ErrDamaged)
+		if readErr != nil && !absent {
 			err = errors.Join(err, fmt.Errorf("journal of node %s: %w", e.Name(), readErr))
 		}
 	}
 	return queues, err
 }
 
-// queued returns the number of queued tasks in a state directory that no agent uses.
-func queued(stateDir string) (n int, err error) {
+// CountQueued returns the number of queued tasks in a state directory that no agent uses.
+func CountQueued(stateDir string) (n int, err error) {
 	queues, err := readQueues(stateDir, "")
 	for _, q := range queues {
 		n += q.Tasks
@@ -80,27 +95,31 @@ func queued(stateDir string) (n int, err error) {
 	return n, err
 }
 
-// findIdle finds and logs the queues that the agent of a node does not run. own is the journal of its own
+// FindIdleQueues finds and logs the queues that the agent of a node does not run. own is the journal of its own
 // queue; why says why that does not run either, or is empty.
-func (q *queue) findIdle(h *home.Home, node string, own journal.Reader, why string, logger *log.Logger) {
+func FindIdleQueues(h *home.Home, node string, own journal.Reader, why string, logger *log.Logger) (idle IdleQueues) {
 	for _, err := range h.Passed {
 		logger.Printf("[WARN] agent: this agent does not use a free state directory, because %v", err)
 	}
+
 	queues, err := readQueues(h.StateDir, node)
 	for other, kept := range queues {
-		q.idle.add(h.StateDir, kept, fmt.Sprintf("they were submitted to node %s, but the agent has another key now, and is node %s. "+
+		idle.add(h.StateDir, kept, fmt.Sprintf("they were submitted to node %s, but the agent has another key now, and is node %s. "+
 			"To run them, start the agent with the old key (the file node.key in the state directory, or -tls-key). Otherwise submit them again, and remove %s",
 			other, node, filepath.Join(h.Path("journal"), other)))
 	}
+
 	if why != "" {
 		kept, ownErr := master.ReadQueue(own)
-		q.idle.add(h.StateDir, kept, why)
+		idle.add(h.StateDir, kept, why)
 		err = errors.Join(err, ownErr)
 	}
+
 	if err != nil {
 		logger.Printf("[WARN] agent: cannot read all journals, which may have queued tasks: err=%q", fmt.Sprint(err))
 	}
-	for _, idle := range q.idle {
-		logger.Printf("[WARN] agent: %s", idle.why)
+	for _, q := range idle {
+		logger.Printf("[WARN] agent: %s", q.why)
 	}
+	return idle
 }

@@ -1,4 +1,4 @@
-package agent
+package state
 
 import (
 	"crypto/ed25519"
@@ -17,23 +17,23 @@ import (
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
-// identity identifies a node. The id is the hash of a key that stays in the state
+// Identity identifies a node. The id is the hash of a key that stays in the state
 // directory; the boot grows with each start.
-type identity struct {
-	key  ed25519.PrivateKey
-	id   string // 26 characters of base32
-	boot string // base 36
+type Identity struct {
+	Key  ed25519.PrivateKey
+	ID   string // 26 characters of base32
+	Boot string // base 36
 }
 
-// loadIdentity reads the node's key, or creates it at the first start, and begins a new boot.
-func loadIdentity(dir string) (i identity, err error) {
-	if i.key, err = loadKey(filepath.Join(dir, "node.key")); err != nil {
+// LoadIdentity reads the node's key, or creates it at the first start, and begins a new boot.
+func LoadIdentity(dir string) (i Identity, err error) {
+	if i.Key, err = loadKey(filepath.Join(dir, "node.key")); err != nil {
 		return i, err
 	}
-	if i.id, err = secret.NodeID(i.key.Public()); err != nil {
+	if i.ID, err = secret.NodeID(i.Key.Public()); err != nil {
 		return i, err
 	}
-	i.boot, err = nextBoot(filepath.Join(dir, "boot"))
+	i.Boot, err = nextBoot(filepath.Join(dir, "boot"))
 	return i, err
 }
 
@@ -47,6 +47,7 @@ func loadKey(path string) (ed25519.PrivateKey, error) {
 	if err != nil {
 		return nil, fmt.Errorf("node key: %w", err)
 	}
+
 	if len(seed) != ed25519.SeedSize {
 		return nil, fmt.Errorf("node key %s has %d bytes, want %d; move it away, and the node gets a new id", path, len(seed), ed25519.SeedSize)
 	}
@@ -61,6 +62,7 @@ func nextBoot(path string) (string, error) {
 			now = last + 1
 		}
 	}
+
 	boot := strconv.FormatInt(now, 36)
 	err := home.WriteFile(path, []byte(boot+"\n"), 0o600)
 	if journal.NoSpace(err) { // most file systems can still overwrite a file, and on others the clock makes the next boot larger
