@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -66,19 +67,26 @@ func (a *Agent) openAccess(context.Context) (err error) {
 
 // openKeys returns the keyring of a node with a secret.
 func (a *Agent) openKeys() (*secret.Keyring, error) {
-	a.rotation.file = a.cfg.SecretFile
-	a.rotation.kept = a.home.Path("secret")
+	a.rotation.File = a.cfg.SecretFile
+	a.rotation.Copy = a.home.Path("secret")
+	a.rotation.PKI = a.cfg.PKI
 
 	switch {
 	case a.host != nil:
-		a.rotation.leader = a.host.access.Keys
+		a.rotation.Leader = a.host.access.Keys
 	case a.cfg.PKI == nil:
 		if err := a.removals.open(a.home.Path(removalsFile), &a.rotation); err != nil {
 			return nil, err
 		}
-		a.rotation.removals = &a.removals
+		a.rotation.Removals = &a.removals
 	}
-	return a.rotation.open(&a.cfg, a.id.Key, a.name)
+
+	hosts := []string{a.name, "localhost"}
+	if a.cfg.Advertise != "" {
+		addr, _ := a.cfg.advertise(netip.AddrPort{}) // New has checked it
+		hosts = append(hosts, addr.Addr().String())
+	}
+	return a.rotation.Open(a.id.Key, hosts)
 }
 
 // closeRejected closes all connections whose secret is no longer accepted.

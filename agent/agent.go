@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/metrics"
 	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
@@ -59,10 +60,10 @@ type Agent struct {
 	term         *keeper.Term // not nil in the member pool, see runPool
 	host         *Agent       // that runs the member pool
 
-	access      reach.Access // who may connect to this node
-	rotation    rotation     // of the secret
-	removals    removals     // of hosts
-	copies      copies       // nodes with the identity of this one
+	access      reach.Access      // who may connect to this node
+	rotation    rotation.Rotation // of the secret
+	removals    removals          // of hosts
+	copies      copies            // nodes with the identity of this one
 	invitations invitations
 	runAs       *process.User  // user that tasks run as; nil: the agent's own
 	runners     *host.Runners  // nil without the role worker
@@ -101,7 +102,7 @@ func New(cfg Config) (*Agent, error) {
 		health:    doctor.NewHealth(!cfg.Unavailable),
 		settings:  &state.Settings{},
 		copies:    copies{known: map[netip.AddrPort]bool{}},
-		rotation:  rotation{announced: wake.New()},
+		rotation:  rotation.Rotation{Announced: wake.New()},
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 

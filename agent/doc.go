@@ -24,8 +24,9 @@
 // Some methods of Agent belong to embedded types: queue has the tasks that were submitted
 // here (tasks.go), and events those of the pool (events.go). Both share its state
 // (lifetime.go). Other types watch over a part: the document (document.go), the secret
-// (rotation.go), and copies of the state directory (copied.go). invitation.go lets hosts in,
+// (agent/internal/rotation), and copies of the state directory (copied.go). invitation.go lets hosts in,
 // and changes an open pool into a secured one. remove.go and removal.go shut hosts out.
+// agent/internal/state has the identity and the settings, and agent/internal/host the runners and resources.
 //
 // # The local API
 //

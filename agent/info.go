@@ -76,7 +76,7 @@ func (a *Agent) Info() api.Info {
 	}
 
 	i.QueuesAside = a.idle.Reasons()
-	i.StaleSecretFile = a.rotation.staleFile()
+	i.StaleSecretFile = a.rotation.StaleFile()
 	i.SocketMode, i.SocketGroup = a.home.Access()
 	return i
 }

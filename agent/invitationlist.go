@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
@@ -39,10 +40,10 @@ func (a *Agent) awaitSecretFile() {
 	}
 	file, err := secret.Load(a.cfg.SecretFile)
 	if err != nil {
-		return // rotation.watch logs it
+		return // rotation.Watch logs it
 	}
 
-	for range 2 * secretInterval / secretFilePoll {
+	for range 2 * rotation.Interval / secretFilePoll {
 		known := a.access.Keys.History()
 		fileIsNewer := file.Has(known.Current()) && !known.Has(file.Current())
 		if !fileIsNewer {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
@@ -97,12 +98,12 @@ func (a *Agent) checkAcceptedBy(node string) error {
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(a.ctx, 2*secretTimeout)
+	ctx, cancel := context.WithTimeout(a.ctx, 2*rotation.Timeout)
 	defer cancel()
 
 	// An idle connection could date from a secret that this node has replaced since.
 	fresh := &http.Client{Transport: &http.Transport{DialContext: a.conns.DialHTTP, DisableKeepAlives: true}}
-	res, err := a.conns.Request(ctx, fresh, http.MethodHead, node, secretPath)
+	res, err := a.conns.Request(ctx, fresh, http.MethodHead, node, rotation.Path)
 	if err != nil {
 		return err
 	}

@@ -208,8 +208,8 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 			return alone
 		},
 	}
-	d.StaleSecretFile = a.rotation.staleFile()
-	if len(a.rotation.removals.removedHosts()) > 0 {
+	d.StaleSecretFile = a.rotation.StaleFile()
+	if len(a.removals.removedHosts()) > 0 {
 		d.RemovedAt = a.removals.removedAt
 	}
 	out, err := d.Diagnose(ctx, addrs)

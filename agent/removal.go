@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -40,14 +41,14 @@ const (
 // removals makes, adopts and passes on removals. Its first fields are constant from the start on.
 type removals struct {
 	path     string // of the state
-	rotation *rotation
+	rotation *rotation.Rotation
 	conns    *reach.Connector
 	expel    func(id string) // see Agent.expel
 
 	making     sync.Mutex     // serializes the removals that this node makes
 	notAdopted rate.Sometimes // limits a log line that each check would repeat
 
-	// mu guards the fields below. It is held while the state is written. Lock order: rotation.mu, then mu.
+	// mu guards the fields below. It is held while the state is written. Lock order: that of the rotation, then mu.
 	mu      sync.Mutex
 	state   removalState
 	away    bool      // this node may have missed a removal
@@ -56,7 +57,7 @@ type removals struct {
 }
 
 // open reads the state.
-func (r *removals) open(path string, rot *rotation) (err error) {
+func (r *removals) open(path string, rot *rotation.Rotation) (err error) {
 	r.path = path
 	r.rotation = rot
 	r.notAdopted.Interval = time.Minute
@@ -96,7 +97,7 @@ func (r *removals) watch() {
 		}
 		r.unlistRemoved()
 
-		if !wake.Wait(r.conns.Context, r.conns.Beat(secretInterval)) {
+		if !wake.Wait(r.conns.Context, r.conns.Beat(rotation.Interval)) {
 			return
 		}
 	}
@@ -260,8 +261,8 @@ func (r *removals) saveLocked() {
 	}
 }
 
-// noteRotation records that another member has changed the current secret.
-func (r *removals) noteRotation(from, to *secret.Secret) {
+// NoteRotation records that another member has changed the current secret.
+func (r *removals) NoteRotation(from, to *secret.Secret) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -269,30 +270,22 @@ func (r *removals) noteRotation(from, to *secret.Secret) {
 	r.saveLocked()
 }
 
-// withdraws reports whether a removal has replaced a secret of the chain. r may be nil.
-func (r *removals) withdraws(c secret.Chain) bool {
-	if r == nil {
-		return false
-	}
-
+// Withdraws reports whether a removal has replaced a secret of the chain.
+func (r *removals) Withdraws(c secret.Chain) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.state.Grants) > 0 && r.state.withdraws(c)
 }
 
-// hasAdopted reports whether this node has adopted a removal. r may be nil.
-func (r *removals) hasAdopted() bool {
-	if r == nil {
-		return false
-	}
-
+// HasAdopted reports whether this node has adopted a removal.
+func (r *removals) HasAdopted() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.state.Grants) > 0
 }
 
-// newest returns the secret of the last removal. There must be one.
-func (r *removals) newest() *secret.Secret {
+// Newest returns the secret of the last removal. There must be one.
+func (r *removals) Newest() *secret.Secret {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.state.Grants[len(r.state.Grants)-1].Secret.Secret
@@ -317,20 +310,14 @@ func (r *removals) applies(g *grant, bases secret.Chain) bool {
 
 // adopt replaces all secrets of this node by that of a grant. After an error nothing has changed.
 func (r *removals) adopt(g grant) error {
-	r.rotation.mu.Lock()
-	defer r.rotation.mu.Unlock()
+	install := func() error { return r.store(g) }
 
-	if err := r.store(g); err != nil {
-		return err
-	}
-	r.rotation.keepLocked()
-	r.rotation.disconnect()
-	for _, id := range g.Removal.Removed {
-		r.expel(id)
-	}
-
-	r.conns.Logger.Printf("[INFO] agent: hosts were removed, and the secret was replaced: removed=%q by=%q", g.Removal.Removed, g.Removal.Maker)
-	return nil
+	return r.rotation.Replace(install, func() {
+		for _, id := range g.Removal.Removed {
+			r.expel(id)
+		}
+		r.conns.Logger.Printf("[INFO] agent: hosts were removed, and the secret was replaced: removed=%q by=%q", g.Removal.Removed, g.Removal.Maker)
+	})
 }
 
 // store writes a grant to the state, and then gives its secret to the keyring.

@@ -72,7 +72,7 @@ func (r *removals) serve(w http.ResponseWriter, req *http.Request) {
 	}
 
 	out := r.message(node, in.Claims)
-	out.FileProblem = r.rotation.fileProblem()
+	out.FileProblem = r.rotation.FileProblem()
 	if refusal != nil {
 		out.Refusal = refusal.Error()
 	}

@@ -93,7 +93,7 @@ func (a *Agent) deliver(hosts []api.KnownHost, absentToo bool) {
 		switch {
 		case h.ID == a.id.ID:
 			h.Updated = true
-			h.FileProblem = a.rotation.fileProblem()
+			h.FileProblem = a.rotation.FileProblem()
 		case !h.Outdated && (h.Present || absentToo):
 			visited[h.ID] = h
 			ids = append(ids, h.ID)

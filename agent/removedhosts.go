@@ -12,12 +12,8 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 )
 
-// removedHosts returns the hosts that were removed and not let in again, by id. r may be nil.
+// removedHosts returns the hosts that were removed and not let in again, by id.
 func (r *removals) removedHosts() map[string]knownMember {
-	if r == nil {
-		return nil
-	}
-
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return maps.Clone(r.state.Removed)
@@ -28,7 +24,7 @@ func (a *Agent) wasRemoved(id string) bool {
 	if a.host != nil { // the member pool
 		return a.host.wasRemoved(id)
 	}
-	_, removed := a.rotation.removals.removedHosts()[id]
+	_, removed := a.removals.removedHosts()[id]
 	return removed
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
@@ -43,9 +44,9 @@ func (a *Agent) publicServer() *http.Server {
 		s.Handle("POST "+invite.Path, reach.Invited, a.serveInvitation)
 	}
 	if a.access.Secured() {
-		s.Handle("GET "+secretPath, reach.Members, a.rotation.serve)
+		s.Handle("GET "+rotation.Path, reach.Members, a.rotation.Serve)
 	}
-	if a.rotation.removals != nil {
+	if a.rotation.Removals != nil {
 		s.Handle("POST "+removalPath, reach.Invited, a.removals.serve)
 	}
 

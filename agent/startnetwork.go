@@ -79,10 +79,9 @@ func (a *Agent) openConnector(context.Context) error {
 	a.copies.pki = a.cfg.PKI != nil
 	a.copies.self = doctor.Process{ID: a.id.ID, Boot: a.id.Boot, Name: a.name}
 
-	a.rotation.pki = a.cfg.PKI
-	a.rotation.conns = a.conns
-	a.rotation.recheck = func() { a.hub.Recheck() }
-	a.rotation.disconnect = a.closeRejected
+	a.rotation.Conns = a.conns
+	a.rotation.Recheck = func() { a.hub.Recheck() }
+	a.rotation.Disconnect = a.closeRejected
 
 	a.removals.conns = a.conns
 	a.removals.expel = a.expel
@@ -100,7 +99,7 @@ func (a *Agent) connectorConfig() reach.ConnectorConfig {
 		Iface:   a.cfg.Iface,
 		Logger:  a.cfg.Logger,
 		Relays:  !a.cfg.NoRelay && !shortLived,
-		Rotated: a.rotation.announced.Send,
+		Rotated: a.rotation.Announced.Send,
 		Heard:   func(from string, msg []byte) { a.bus.Hear(from, msg) },
 		Call: func(node string, t port.Token) bool {
 			link := a.hub.Get(node)

@@ -1,4 +1,4 @@
-package agent
+package rotation
 
 import (
 	"path/filepath"
@@ -11,17 +11,17 @@ import (
 // each rotation of it, because it cannot tell that rotation from one of the removed host.
 
 // fileIsStale reports whether the file has a secret that a removed host knows.
-func (r *rotation) fileIsStale() bool {
-	if !r.removals.hasAdopted() {
+func (r *Rotation) fileIsStale() bool {
+	if r.Removals == nil || !r.Removals.HasAdopted() {
 		return false
 	}
-	c, err := secret.Load(r.file)
-	return err == nil && r.removals.withdraws(c)
+	c, err := secret.Load(r.File)
+	return err == nil && r.withdrawn(c)
 }
 
 // saveFileLocked writes the secrets to the file, and remembers the cause of a failure.
-func (r *rotation) saveFileLocked(chain secret.Chain) error {
-	err := chain.Save(r.file)
+func (r *Rotation) saveFileLocked(chain secret.Chain) error {
+	err := chain.Save(r.File)
 	if err != nil {
 		r.fileErr.Store(&err)
 		return err
@@ -31,27 +31,27 @@ func (r *rotation) saveFileLocked(chain secret.Chain) error {
 }
 
 // repairFile replaces a stale file. After a failure, the next check tries again.
-func (r *rotation) repairFile() {
+func (r *Rotation) repairFile() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	if !r.fileIsStale() {
 		return
 	}
-	if err := r.saveFileLocked(r.conns.Keys.History()); err != nil {
+	if err := r.saveFileLocked(r.Conns.Keys.History()); err != nil {
 		return
 	}
-	r.conns.Logger.Printf("[WARN] agent: the file had a secret that a removed host knows, and now has the one in force: file=%s", r.file)
+	r.Conns.Logger.Printf("[WARN] agent: the file had a secret that a removed host knows, and now has the one in force: file=%s", r.File)
 }
 
-// staleFile describes the file if it is stale. Otherwise it returns nil.
-func (r *rotation) staleFile() *api.StaleSecretFile {
+// StaleFile describes the file if it is stale. Otherwise it returns nil.
+func (r *Rotation) StaleFile() *api.StaleSecretFile {
 	if !r.fileIsStale() {
 		return nil
 	}
 
-	stale := &api.StaleSecretFile{Path: r.file, Cause: "the agent has not written it yet"}
-	if path, err := filepath.Abs(r.file); err == nil {
+	stale := &api.StaleSecretFile{Path: r.File, Cause: "the agent has not written it yet"}
+	if path, err := filepath.Abs(r.File); err == nil {
 		stale.Path = path
 	}
 	if err := r.fileErr.Load(); err != nil {
@@ -60,15 +60,15 @@ func (r *rotation) staleFile() *api.StaleSecretFile {
 	return stale
 }
 
-// fileProblem returns why the file does not have the current secret, or "" if no write has failed.
-func (r *rotation) fileProblem() string {
+// FileProblem returns why the file does not have the current secret, or "" if no write has failed.
+func (r *Rotation) FileProblem() string {
 	failure := r.fileErr.Load()
 	if failure == nil {
 		return ""
 	}
 
-	c, err := secret.Load(r.file)
-	if err == nil && c.Has(r.conns.Keys.Chain().Current()) { // the user has replaced the file
+	c, err := secret.Load(r.File)
+	if err == nil && c.Has(r.Conns.Keys.Chain().Current()) { // the user has replaced the file
 		return ""
 	}
 	return (*failure).Error()

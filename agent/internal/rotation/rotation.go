@@ -1,0 +1,341 @@
+package rotation
+
+import (
+	"bytes"
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/wake"
+)
+
+const (
+	// Path is the route on the port of an agent that Serve answers.
+	Path = "/scagent/v1/secret"
+	// Interval is the time between two checks of the secret file.
+	Interval = 2 * time.Second
+	// Timeout bounds a request for the secrets of another member.
+	Timeout = 5 * time.Second
+
+	askInterval    = time.Minute // between two requests for a newer secret if there is no sign of one
+	maxAnswerBytes = 16 << 10
+)
+
+// Removals has the removals of hosts that this node has adopted. Each of them has replaced the secret.
+type Removals interface {
+	// HasAdopted reports whether there is any removal.
+	HasAdopted() bool
+	// Withdraws reports whether a removal has replaced a secret of the chain.
+	Withdraws(c secret.Chain) bool
+	// Newest returns the secret of the last removal. There must be one.
+	Newest() *secret.Secret
+	// NoteRotation records a rotation that this node has learned from another member.
+	NoteRotation(from, to *secret.Secret)
+}
+
+// Rotation keeps the secret of an agent up to date. Its exported fields are constant from the start of the agent on.
+type Rotation struct {
+	// Open needs these fields.
+	File     string          // with the secret
+	Copy     string          // in the state directory, with replacements that this node learned from the pool
+	PKI      *secret.PKI     // nil without certificates of the user's own authority
+	Removals Removals        // nil with PKI, and for the member pool
+	Leader   *secret.Keyring // of the host of the member pool, which has no secrets of its own; nil for other nodes
+
+	// The other methods need these too.
+	Conns      *reach.Connector
+	Recheck    func()      // closes links whose secret is no longer accepted
+	Disconnect func()      // closes all connections whose secret is no longer accepted
+	Announced  wake.Signal // a member has announced a newer secret
+
+	mu   sync.Mutex // serializes changes of the secrets, and guards read
+	read string     // changes with the file
+
+	fileErr atomic.Pointer[error] // why the last write of the file has failed; nil: it has not
+
+	// Only Watch uses the fields below.
+	loggedEnd       time.Time // the end of a certificate that was logged
+	loggedReloadErr string    // why new certificates cannot be used, as it was logged
+}
+
+// Open returns the keyring of the node with a key. hosts are the names and addresses for its certificate.
+func (r *Rotation) Open(key ed25519.PrivateKey, hosts []string) (*secret.Keyring, error) {
+	chain, err := r.load()
+	if err != nil {
+		return nil, err
+	}
+	return secret.NewKeyring(secret.Config{Chain: chain, Key: key, PKI: r.PKI, Hosts: hosts, Leader: r.Leader})
+}
+
+// Replace calls install, which replaces all secrets in the keyring, while no other change is in progress. Unless that
+// fails, it stores the new secret, closes the connections with older ones, and calls done.
+func (r *Rotation) Replace(install func() error, done func()) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if err := install(); err != nil {
+		return err
+	}
+
+	r.keepLocked()
+	r.Disconnect()
+	done()
+	return nil
+}
+
+// withdrawn reports whether a removal has replaced a secret of the chain.
+func (r *Rotation) withdrawn(c secret.Chain) bool {
+	return r.Removals != nil && r.Removals.Withdraws(c)
+}
+
+// load reads the file with the secret. If the state directory has a replacement for that secret, load
+// returns it too.
+func (r *Rotation) load() (secret.Chain, error) {
+	if r.Leader != nil {
+		return r.Leader.History(), nil
+	}
+
+	r.read = secret.Modified(r.File) // read first, so that a concurrent change is noticed later
+	chain, err := secret.Load(r.File)
+	if err != nil {
+		return nil, err
+	}
+
+	kept, err := secret.Load(r.Copy)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return nil, fmt.Errorf("%w; move it away if the one in %s is right", err, r.File)
+	case r.withdrawn(chain): // the agent may not write to the file
+		chain = kept
+	case kept.Has(chain.Current()) && kept.Current().Full() == chain.Current().Full():
+		chain = kept.Reload(chain)
+	}
+
+	if r.withdrawn(chain) { // the agent ended before it had written the files
+		return secret.Chain{{Secret: r.Removals.Newest()}}, nil
+	}
+	return chain, nil
+}
+
+// Watch looks for a newer secret until the agent ends: in the file, and on other
+// members when there is a sign of one.
+func (r *Rotation) Watch() {
+	var (
+		refused uint64 // packets encrypted with unknown keys
+		asked   = time.Now()
+		inPool  = false
+		chain   = r.Conns.Keys.Chain()
+	)
+	for wake.Wait(r.Conns.Context, r.Conns.Beat(Interval)) {
+		r.renewCertificates()
+		due := r.Announced.Take() // once per tick, however many messages arrive
+		if r.Leader == nil {
+			r.reload()
+			r.repairFile()
+		}
+
+		n := r.Conns.Pool.Stats().Refused[membership.RefusedUnknownKey]
+		wasInPool := inPool
+		inPool = r.Conns.Present() > 1
+		due = due || n > refused || time.Since(asked) > askInterval || inPool != wasInPool
+		refused = n
+
+		if due && inPool && r.Leader == nil {
+			asked = time.Now()
+			r.learn()
+		}
+
+		before := chain
+		chain = r.Conns.Keys.Chain()
+		if slices.ContainsFunc(before, func(e secret.Entry) bool { return !chain.Has(e.Secret) }) {
+			r.Conns.Logger.Print("[INFO] agent: a replaced secret is no longer accepted")
+			r.Recheck()
+		}
+		if !r.Conns.Keys.History().Has(before.Current()) { // a removal
+			r.Disconnect()
+		}
+	}
+}
+
+// reload merges the secrets of the file if it has changed.
+func (r *Rotation) reload() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	modified := secret.Modified(r.File)
+	if modified == r.read {
+		return
+	}
+	r.read = modified
+
+	c, err := secret.Load(r.File)
+	if err != nil {
+		r.Conns.Logger.Printf("[ERR] agent: the secret cannot be read again, and the old one stays in force: err=%q", err)
+		return
+	}
+	if r.withdrawn(c) {
+		r.Conns.Logger.Printf("[WARN] agent: the file has a secret that a removed host knows, and the agent ignores it: file=%s", r.File)
+		return
+	}
+
+	r.mergeLocked(c, r.File, r.Conns.Keys.Reload)
+	if !r.Conns.Keys.Chain().Has(c.Current()) {
+		r.Conns.Logger.Printf("[WARN] agent: the file has another secret, which does not replace the one in force; the agent will use it from the next start on: file=%s", r.File)
+	}
+}
+
+// learn merges the secrets of another member.
+func (r *Rotation) learn() {
+	old := r.Conns.Keys.Chain().Current()
+	c, from, err := r.ask()
+	if err != nil {
+		r.Conns.Logger.Printf("[DEBUG] agent: no member returned its secret: err=%q", err)
+		return
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if !r.Conns.Keys.Chain().Current().Equal(old) { // the member may have been removed meanwhile
+		return
+	}
+	r.mergeLocked(c, from, r.Conns.Keys.Replace)
+
+	if current := r.Conns.Keys.Chain().Current(); r.Removals != nil && !current.Equal(old) {
+		r.Removals.NoteRotation(old, current)
+	}
+}
+
+// mergeLocked merges a chain into the accepted secrets. If that changes them, it stores and announces them.
+func (r *Rotation) mergeLocked(c secret.Chain, from string, merge func(secret.Chain) (bool, error)) {
+	old := r.Conns.Keys.Chain().Current()
+	ok, err := merge(c)
+	if err != nil {
+		r.Conns.Logger.Printf("[WARN] agent: a newer secret was rejected: from=%s err=%q", from, err)
+	}
+	if !ok {
+		return
+	}
+
+	r.keepLocked()
+	if r.Conns.Keys.Chain().Current().Equal(old) {
+		r.Conns.Logger.Printf("[INFO] agent: the list of replaced secrets has changed: from=%s", from)
+	} else {
+		r.Conns.Logger.Printf("[INFO] agent: the secret was replaced: from=%s old_until=%s", from, r.Conns.Keys.History()[1].Until.Format(time.RFC3339))
+	}
+	if err := r.Conns.Pool.Broadcast([]byte{reach.MessageRotated}); err != nil {
+		r.Conns.Logger.Printf("[WARN] agent: the new secret was not announced: err=%q", err)
+	}
+}
+
+// renewCertificates reads the certificates of Config.PKI again if their files have changed, and logs a
+// warning when their end is near.
+func (r *Rotation) renewCertificates() {
+	if r.PKI == nil {
+		return
+	}
+
+	changed, err := r.PKI.Reload()
+	end, warn := r.PKI.Ends()
+	if changed {
+		r.Conns.Logger.Printf("[INFO] agent: new certificates are in use: until=%s", end.Format(time.RFC3339))
+	}
+
+	if text := fmt.Sprint(err); err != nil && text != r.loggedReloadErr {
+		r.loggedReloadErr = text
+		r.Conns.Logger.Printf("[WARN] agent: the new certificates cannot be used, and the old ones stay: until=%s err=%q", end.Format(time.RFC3339), err)
+	}
+
+	if time.Now().After(warn) && !end.Equal(r.loggedEnd) {
+		r.loggedEnd = end
+		r.Conns.Logger.Printf("[WARN] agent: this node's certificate ends, and then other nodes reject this one; renew the file of -tls-cert: until=%s", end.Format(time.RFC3339))
+	}
+}
+
+// keepLocked stores the secrets for the next start: in the configured file if the agent may
+// write to it, and in the state directory.
+func (r *Rotation) keepLocked() {
+	chain := r.Conns.Keys.History()
+	if b, err := os.ReadFile(r.File); err != nil || !bytes.Equal(b, chain.Text()) {
+		if err := r.saveFileLocked(chain); err != nil {
+			r.Conns.Logger.Printf("[WARN] agent: the new secret is stored only in the state directory: err=%q", err)
+		}
+	}
+
+	if err := chain.Save(r.Copy); err != nil {
+		r.Conns.Logger.Printf("[ERR] agent: the new secret cannot be stored, and the agent may not find the pool after a restart: err=%q", err)
+	}
+	r.read = secret.Modified(r.File)
+}
+
+// ask fetches the secrets of a random member that may submit. It asks masters first, because other
+// members may have worker tokens.
+func (r *Rotation) ask() (chain secret.Chain, from string, err error) {
+	var members []*membership.Member
+	for _, m := range r.Conns.Pool.Others() {
+		if m.Has(membership.RoleMaster) {
+			members = slices.Insert(members, 0, m)
+		} else {
+			members = append(members, m)
+		}
+	}
+
+	err = errors.New("there is no other member")
+	for _, m := range members[:min(len(members), 3)] {
+		if chain, err = r.fetch(m.ID); err == nil {
+			return chain, m.Name, nil
+		}
+	}
+	return nil, "", err
+}
+
+// fetch fetches the secrets of a node. The node must prove that it may submit, because a node with a
+// worker token must not be able to replace the secret.
+func (r *Rotation) fetch(node string) (secret.Chain, error) {
+	ctx, cancel := context.WithTimeout(r.Conns.Context, Timeout)
+	defer cancel()
+
+	res, err := r.Conns.Request(ctx, r.Conns.Submitters, http.MethodGet, node, Path)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+
+	b, err := io.ReadAll(io.LimitReader(res.Body, maxAnswerBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	return secret.ParseChain(b)
+}
+
+// Serve serves Path to members: the secrets to nodes that may submit, and worker
+// tokens to the others. Nodes reject the answer of a node that has only a token itself.
+func (r *Rotation) Serve(w http.ResponseWriter, req *http.Request) {
+	peer, err := r.Conns.Keys.PeerOfTLS(req.TLS)
+	if err != nil { // does not happen: authorized has checked it
+		http.Error(w, "want a node's certificate", http.StatusForbidden)
+		return
+	}
+
+	chain := r.Conns.Keys.Chain()
+	if !peer.Submit {
+		chain = chain.Tokens()
+	}
+
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.Header().Set("Cache-Control", "no-store")
+	_, _ = w.Write(chain.Text()) // an error means that the client is gone
+}
