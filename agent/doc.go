@@ -28,12 +28,30 @@
 // and changes an open pool into a secured one. remove.go and removal.go shut hosts out.
 // agent/internal/state has the identity and the settings, and agent/internal/host the runners and resources.
 //
+// # Start and end
+//
+// start.go lists the steps of a start, from the state directory up to the hooks. Close closes the parts
+// from the top down, and each part ends its own goroutines. Only three kinds of user code can outlive
+// Close: a runner that ignores its context, an answer to an event, and a function of On.
+//
+// # Jobs and keepers
+//
+// Func.Enqueue and Every submit through the local API inside the process (enqueue.go), so their jobs
+// reach the keepers as those of the command line do.
+//
+// The keepers run a further member together, named pool. It is an ordinary Agent with the role master,
+// whose journal and files agent/internal/keeper replicates. The leader starts it inside its own process
+// (keepers.go), so masters and workers see a new leader as a restart of that member.
+//
 // # The local API
 //
 // An adapter (backend.go) makes an Agent the backend of the local HTTP API (agent/api). The deprecated
 // methods of Agent exist only for that API. New methods of this kind belong to the adapter.
 //
 // # Trust
+//
+// access.go sets the rules for connections at the start. routes.go lists the routes of the port, each
+// with the nodes that may call it.
 //
 // An agent without a secret runs the tasks of every host on its network. Info has a
 // sentence about who may run tasks, and as which user.

@@ -454,8 +454,12 @@ func (s *events) received(master string, l *wire.Link, k wire.Key, run tasks.ID,
 // setHooks replaces the hooks by some that run for the events after the given number.
 func (s *events) setHooks(hooks []hook.Hook, timeout time.Duration, after uint64) error {
 	hc := hook.DefaultConfig()
-	hc.Hooks, hc.Timeout, hc.Logger = hooks, timeout, s.logger
+	hc.Hooks = hooks
+	hc.Timeout = timeout
+	hc.Logger = s.logger
 	hc.Subscribe = func(p bus.Pattern) hook.Source { return s.feed.Subscribe(after, p) }
-	hc.Environ, hc.EnvNow = os.Environ(), s.hookEnv
+	hc.Environ = os.Environ()
+	hc.EnvNow = s.hookEnv
+
 	return s.hooks.Set(hc, s.hookSupervisor)
 }

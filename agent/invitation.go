@@ -39,7 +39,9 @@ type invitations struct {
 // openInvitations sets the keys of the invitations, or the reason why there can be none.
 func (a *Agent) openInvitations() (err error) {
 	a.invitations.secured = wake.New()
-	switch i := &a.invitations; {
+
+	i := &a.invitations
+	switch {
 	case a.cfg.PKI != nil:
 		i.unable = errors.New("this pool has its own authority, and scagent cannot issue its certificates; make one for the new host, and copy the secret")
 	case a.cfg.Insecure:
@@ -60,6 +62,7 @@ func (a *Agent) checkInvitations() error {
 	if a.invitations.unable != nil || a.access.Secured() {
 		return a.invitations.unable
 	}
+
 	for _, other := range home.Running() {
 		if other.ID != a.id.ID && other.SecretFile == a.cfg.NewSecretFile {
 			return fmt.Errorf("the agent %q on this host reads %s too; stop it first, or start it with -secret-file and another file", other.Name, other.SecretFile)
@@ -73,6 +76,7 @@ func (a *Agent) serveInvitation(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 4<<10)
 	name := r.PostFormValue("name")
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
+
 	chain, err := a.admit(r, from)
 	if err != nil {
 		a.public.Refused.Add(1)
@@ -80,6 +84,7 @@ func (a *Agent) serveInvitation(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
 	}
+
 	a.cfg.Logger.Printf("[INFO] agent: an invited host gets the secret: name=%q from=%s worker=%t", name, from, !chain.Current().Full())
 	w.Header().Set(invite.NameHeader, a.name)
 	if _, err = w.Write(chain.Text()); err == nil {
@@ -157,18 +162,25 @@ func (i *invitations) secure(now bool) {
 // interrupted, and starts and sends no others meanwhile. Then it ends the agent, and the program starts it again
 // in the secured pool, with the same identity and queue.
 func (a *Agent) secure() {
-	i, held := &a.invitations, false
+	i := &a.invitations
+	held := false
 	wake.Wait(a.ctx, i.secured)
+
 	for a.ctx.Err() == nil {
 		waits, lost := a.unsettled()
-		if before, _ := i.waits.Swap(waits).(string); before == "" && waits != "" {
+		before, _ := i.waits.Swap(waits).(string)
+		if before == "" && waits != "" {
 			a.cfg.Logger.Printf("[INFO] agent: this host joins the secured pool when these have ended: %s", waits)
 		}
-		if i.interrupts.Load() || held && waits == "" { // otherwise a task could still start
+
+		// Without the hold, a task could still start.
+		settled := held && waits == ""
+		if settled || i.interrupts.Load() {
 			i.ready.Store(true)
 			a.leaveOpenPool()
 			return
 		}
+
 		ctx, cancel := context.WithTimeout(a.ctx, secureInterval)
 		if !lost {
 			a.master.Hold("this host joins a secured pool first")
@@ -179,6 +191,7 @@ func (a *Agent) secure() {
 			a.health.SetAvailable(available)
 		}
 		held = !lost
+
 		<-ctx.Done()
 		cancel()
 	}
@@ -194,6 +207,7 @@ func (a *Agent) unsettled() (waits string, lost bool) {
 			return ok && m.Status != membership.Left
 		})
 	}
+
 	sent, memory := a.master.Unsettled()
 	if here+sent+memory == 0 {
 		return "", false
@@ -206,6 +220,7 @@ func (a *Agent) uninvited() []api.Member {
 	if !a.access.Secured() || time.Since(a.settings.OpenPool.Left) > keepUninvited {
 		return nil
 	}
+
 	return slices.DeleteFunc(slices.Clone(a.settings.OpenPool.Members), func(m api.Member) bool {
 		_, joined := a.pool.Member(m.ID)
 		return joined
@@ -218,12 +233,15 @@ func (a *Agent) leaveOpenPool() {
 	if a.runAs != nil {
 		p.RunAs = a.runAs.Name
 	}
+
 	for m := range a.pool.Present() { // uninvited excludes this node
 		am := a.directory.Member(m)
-		am.Status, am.Available = string(membership.Left), false
+		am.Status = string(membership.Left)
+		am.Available = false
 		am.Reason = "it was in the open pool, and is not invited yet; run there what this prints: scagent invite"
 		p.Members = append(p.Members, am)
 	}
+
 	err := a.settings.Change(func(s *state.Values) error {
 		s.OpenPool = p
 		return nil
@@ -231,6 +249,7 @@ func (a *Agent) leaveOpenPool() {
 	if err != nil {
 		a.cfg.Logger.Printf("[WARN] agent: the user of the tasks and the members of the open pool are not kept: err=%q", err)
 	}
+
 	ctx, cancel := context.WithTimeout(a.ctx, stopTimeout)
 	defer cancel()
 	a.Interrupt(ctx)

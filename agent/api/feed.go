@@ -32,7 +32,10 @@ func headOf(e *Event) feed.Head {
 }
 
 func setHead(e *Event, h feed.Head) {
-	e.Seq, e.Time, e.Event, e.Missed = h.Seq, Time{h.Time}, h.Name, h.Missed
+	e.Seq = h.Seq
+	e.Time = Time{h.Time}
+	e.Event = h.Name
+	e.Missed = h.Missed
 	if e.Data == nil {
 		e.Data = new(bus.Data)
 	}

@@ -187,5 +187,8 @@ func timeOf(t time.Time) *Time {
 
 // dropOutput removes the kept output.
 func (s *TaskStatus) dropOutput() {
-	s.Stdout, s.StdoutBase64, s.Stderr, s.StderrBase64 = nil, nil, nil, nil
+	s.Stdout = nil
+	s.StdoutBase64 = nil
+	s.Stderr = nil
+	s.StderrBase64 = nil
 }
