@@ -3,12 +3,14 @@ package command
 import (
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 func TestAgentStartErrorNamesReason(t *testing.T) {
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	status := Run(&c.Env, []string{"agent", "-state-dir", t.TempDir(), "-no-multicast", "-bind", "here:there"})
-	if out := c.err.String(); status != 1 || strings.Count(out, "\n") != 1 || !strings.Contains(out, "here:there") {
+	if out := c.Err.String(); status != 1 || strings.Count(out, "\n") != 1 || !strings.Contains(out, "here:there") {
 		t.Errorf("agent = %d, %q; want 1 and a line that names the address", status, out)
 	}
 }

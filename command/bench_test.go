@@ -10,14 +10,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 // newBench returns an agent that reports the given figures, and the last request to it.
 func newBench(t *testing.T, err error, fs ...api.Figure) (addr string, asked *api.BenchRequest) {
 	t.Helper()
-	b, addr := newAgent(t, script)
+	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	asked = &api.BenchRequest{}
 	b.OnBench = func(_ context.Context, r api.BenchRequest, report func(api.Figure) error) error {
 		*asked = r
@@ -35,7 +35,7 @@ func TestBenchPrintsFigures(t *testing.T) {
 	fs := []api.Figure{{Metric: "noop_latency_p50", Value: 61.237, Unit: "us", N: 20000}, {Metric: "noop_throughput", Value: 343694.44, Unit: "tasks/s", N: 687645},
 		{Metric: "payload_in", Value: 712.5, Unit: "MB/s", N: 3}, {Metric: "fanout_p50", Value: 0.101, Unit: "ms", N: 200}, {Metric: "of\x1blater", Value: 1, Unit: "x", N: 1}}
 	addr, asked := newBench(t, nil, fs...)
-	newConsole("").want(t, []string{"bench", "-addr", addr}, 0, ""+
+	cmdtest.NewConsole("").Want(t, []string{"bench", "-addr", addr}, 0, ""+
 		"METRIC                   VALUE  UNIT           N  WHAT\n"+
 		"noop_latency_p50          61.2  us         20000  a function that does nothing, one call at a time: the median\n"+
 		"noop_throughput         343694  tasks/s   687645  the same, 1000 under way at once\n"+
@@ -45,7 +45,7 @@ func TestBenchPrintsFigures(t *testing.T) {
 	if asked.N != 0 || asked.Inflight != 1000 || asked.Size != 64<<20 || len(asked.Only) != 0 || asked.Where != "" {
 		t.Errorf("without options the agent is asked for %+v", *asked)
 	}
-	newConsole("").want(t, []string{"bench", "-addr", addr, "-json"}, 0, `{"metric":"noop_latency_p50","value":61.237,"unit":"us","n":20000}
+	cmdtest.NewConsole("").Want(t, []string{"bench", "-addr", addr, "-json"}, 0, `{"metric":"noop_latency_p50","value":61.237,"unit":"us","n":20000}
 {"metric":"noop_throughput","value":343694.44,"unit":"tasks/s","n":687645}
 {"metric":"payload_in","value":712.5,"unit":"MB/s","n":3}
 {"metric":"fanout_p50","value":0.101,"unit":"ms","n":200}
@@ -55,7 +55,7 @@ func TestBenchPrintsFigures(t *testing.T) {
 
 func TestBenchRequestFromFlags(t *testing.T) {
 	addr, asked := newBench(t, nil)
-	newConsole("").want(t, []string{"bench", "-addr", addr, "-only", "latency,fanout", "-only=command", "-n", "7", "-inflight", "8", "-size", "3GiB", "-where", "slots > 1"}, 0, "", "")
+	cmdtest.NewConsole("").Want(t, []string{"bench", "-addr", addr, "-only", "latency,fanout", "-only=command", "-n", "7", "-inflight", "8", "-size", "3GiB", "-where", "slots > 1"}, 0, "", "")
 	if got, _ := json.Marshal(asked); string(got) != `{"only":["latency","fanout","command"],"n":7,"inflight":8,"size":3221225472,"where":"slots \u003e 1"}` {
 		t.Errorf("the agent is asked for %s", got)
 	}
@@ -64,19 +64,19 @@ func TestBenchRequestFromFlags(t *testing.T) {
 func TestBenchErrors(t *testing.T) {
 	full := &api.Error{Code: api.CodeTooMany, Message: "another one measures", Status: http.StatusServiceUnavailable}
 	addr, _ := newBench(t, full)
-	newConsole("").want(t, []string{"bench", "-addr", addr}, 1, "", "scagent: another one measures\n")
+	cmdtest.NewConsole("").Want(t, []string{"bench", "-addr", addr}, 1, "", "scagent: another one measures\n")
 	// After figures, the error is in the stream.
 	addr, _ = newBench(t, errors.New("payload: a task\nfailed"), api.Figure{Metric: "fanout_p50", Value: 1, Unit: "ms", N: 1})
-	newConsole("").want(t, []string{"bench", "-addr", addr, "-json"}, 1, `{"metric":"fanout_p50","value":1,"unit":"ms","n":1}`+"\n", "scagent: payload: a task failed\n")
+	cmdtest.NewConsole("").Want(t, []string{"bench", "-addr", addr, "-json"}, 1, `{"metric":"fanout_p50","value":1,"unit":"ms","n":1}`+"\n", "scagent: payload: a task failed\n")
 	// An agent that dies must not look like the end of the figures.
-	addr = serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	addr = cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Write([]byte(`{"metric":"fanout_p50","value":1,"unit":"ms","n":1}` + "\n"))
 		http.NewResponseController(w).Flush()
 		panic(http.ErrAbortHandler)
 	}))
-	c := newConsole("")
-	if status := Run(&c.Env, []string{"bench", "-addr", addr, "-json"}); status != 1 || !strings.Contains(c.err.String(), "hung up") {
-		t.Errorf("an agent that hangs up: status %d, %q; want 1 and that it did", status, c.err.String())
+	c := cmdtest.NewConsole("")
+	if status := Run(&c.Env, []string{"bench", "-addr", addr, "-json"}); status != 1 || !strings.Contains(c.Err.String(), "hung up") {
+		t.Errorf("an agent that hangs up: status %d, %q; want 1 and that it did", status, c.Err.String())
 	}
 }
 
@@ -98,24 +98,15 @@ func TestBenchUsageErrors(t *testing.T) {
 		"-where ((":                    "where: query: column 2: unexpected end: a value or a closing bracket is missing",
 		"now":                          `unexpected argument "now"; want none`,
 	} {
-		c := newConsole("")
-		if status := Run(&c.Env, append([]string{"bench"}, strings.Fields(args)...)); status != 2 || !strings.HasPrefix(c.err.String(), "scagent bench: "+want) || strings.Count(c.err.String(), "\n") != 1 || c.out.String() != "" {
-			t.Errorf("bench %s = %d, %q, %q; want 2 and %q", args, status, c.out.String(), c.err.String(), want)
-		}
-	}
-}
-
-func TestSizeValueRoundTrip(t *testing.T) {
-	for _, s := range []string{"1", "1023", "1KiB", "1000000", "64MiB", "1GiB", "1025KiB"} {
-		var v sizeValue
-		if err := v.Set(s); err != nil || v.String() != s {
-			t.Errorf("-size %s is shown as %s, %v", s, v.String(), err)
+		c := cmdtest.NewConsole("")
+		if status := Run(&c.Env, append([]string{"bench"}, strings.Fields(args)...)); status != 2 || !strings.HasPrefix(c.Err.String(), "scagent bench: "+want) || strings.Count(c.Err.String(), "\n") != 1 || c.Out.String() != "" {
+			t.Errorf("bench %s = %d, %q, %q; want 2 and %q", args, status, c.Out.String(), c.Err.String(), want)
 		}
 	}
 }
 
 func TestBenchEndsOnSignal(t *testing.T) {
-	b, addr := newAgent(t, script)
+	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	began, ended := make(chan struct{}), make(chan error, 1)
 	b.OnBench = func(ctx context.Context, _ api.BenchRequest, report func(api.Figure) error) error {
 		close(began)
@@ -123,39 +114,15 @@ func TestBenchEndsOnSignal(t *testing.T) {
 		ended <- ctx.Err()
 		return ctx.Err()
 	}
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	go func() {
 		<-began
-		c.signals <- os.Interrupt
+		c.SignalQueue <- os.Interrupt
 	}()
-	c.want(t, []string{"bench", "-addr", addr}, 1, "", "scagent: interrupted\n")
+	c.Want(t, []string{"bench", "-addr", addr}, 1, "", "scagent: interrupted\n")
 	select {
 	case <-ended:
 	case <-time.After(time.Minute):
 		t.Error("the agent measures on when its client is gone")
-	}
-}
-
-// TestBenchWithoutAgent measures with the agent that bench starts if none runs.
-func TestBenchWithoutAgent(t *testing.T) {
-	pool := agenttest.Loopback(t, 2)
-	pool.WaitMembers(t)
-	con := newConsole("")
-	l := &localStart{wait: 10 * time.Second, settle: settleTime}
-	l.join, l.cluster, l.bind, l.noMulticast = []string{pool.Agent(1).Self().AddrPort.String()}, pool.Agent(1).Info().Cluster, "127.0.0.1", true
-	cl, leave, err := startLocal(t.Context(), &con.Env, l)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer leave()
-	o, err := parsed(benchFlags, []string{"-n", "10", "-inflight", "3", "-size", "128KiB", "-json"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := printFigures(t.Context(), &con.Env, cl, o); err != nil {
-		t.Fatal(err)
-	}
-	if n := strings.Count(con.out.String(), "\n"); n != 7 {
-		t.Errorf("%d figures, want 7:\n%s", n, con.out.String())
 	}
 }

@@ -5,12 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 )
 
 func TestCancelledTaskIsStoppingUntilItEnds(t *testing.T) {
 	end := make(chan struct{})
-	b, addr := newAgent(t, func(context.Context, *tasks.Attempt) tasks.Outcome {
+	b, addr := cmdtest.NewAgent(t, func(context.Context, *tasks.Attempt) tasks.Outcome {
 		<-end
 		return tasks.Outcome{}
 	})
@@ -22,9 +23,9 @@ func TestCancelledTaskIsStoppingUntilItEnds(t *testing.T) {
 	a.run("status "+task, 0, "Time limit:  1h30m\n")
 	a.run("tasks -state running", 0, "  time limit 1h30m\n")
 
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	c.ErrTerminal = true
-	c.want(t, []string{"cancel", "-addr", addr, task}, 0, "", "scagent: cancelled 1 task; 1 is stopping, see: scagent tasks\n")
+	c.Want(t, []string{"cancel", "-addr", addr, task}, 0, "", "scagent: cancelled 1 task; 1 is stopping, see: scagent tasks\n")
 	a.run("status "+task, 0, "running, stopping\n")
 	a.run("status -json "+task, 0, `"stopping":true`)
 	a.run("tasks -state running", 0, "  stopping\n")

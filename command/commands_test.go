@@ -5,17 +5,19 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/printable"
 )
 
 func TestEveryCommandHasHelp(t *testing.T) {
 	for _, c := range commands() {
 		for _, flag := range []string{"-h", "-help", "--help"} {
-			env := newConsole("")
+			env := cmdtest.NewConsole("")
 			status := Run(&env.Env, []string{c.name, flag})
-			out := env.out.String()
-			if status != 0 || env.err.String() != "" || !strings.HasPrefix(out, "Usage: scagent "+c.name) ||
+			out := env.Out.String()
+			if status != 0 || env.Err.String() != "" || !strings.HasPrefix(out, "Usage: scagent "+c.name) ||
 				!strings.Contains(out, "\nExit status: ") || !strings.Contains(out, "\nExample:\n") {
-				t.Errorf("scagent %s %s = %d\nstdout: %s\nstderr: %s", c.name, flag, status, out, env.err.String())
+				t.Errorf("scagent %s %s = %d\nstdout: %s\nstderr: %s", c.name, flag, status, out, env.Err.String())
 			}
 			for _, line := range strings.Split(out, "\n") {
 				if len([]rune(line)) > 120 {
@@ -30,9 +32,9 @@ func TestEveryCommandHasHelp(t *testing.T) {
 }
 
 func TestRunWithoutCommandIsUsageError(t *testing.T) {
-	newConsole("").want(t, nil, 2, "", overview())
-	newConsole("").want(t, []string{"-h"}, 0, overview(), "")
-	newConsole("").want(t, []string{"help"}, 0, overview(), "")
+	cmdtest.NewConsole("").Want(t, nil, 2, "", overview())
+	cmdtest.NewConsole("").Want(t, []string{"-h"}, 0, overview(), "")
+	cmdtest.NewConsole("").Want(t, []string{"help"}, 0, overview(), "")
 }
 
 func TestUnknownCommands(t *testing.T) {
@@ -44,7 +46,7 @@ func TestUnknownCommands(t *testing.T) {
 		"two words":    "scagent: unknown command \"two words\"; see: scagent help, and to run a program elsewhere: scagent submit two words\n",
 		"evil\x1b[2J!": "scagent: unknown command \"evil\\x1b[2J!\"; see: scagent help, and to run a program elsewhere: scagent submit evil\\x1b[2J!\n",
 	} {
-		newConsole("").want(t, []string{arg}, 2, "", want)
+		cmdtest.NewConsole("").Want(t, []string{arg}, 2, "", want)
 	}
 }
 
@@ -72,14 +74,14 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		{"agent -on-event a*=b", 2, "scagent agent: -on-event is \"a*=b\"; not the name of an event: \"a*\"; * stands for a whole part, and ** for one or more at the end, as in build.* and build.** (see: scagent agent -h)\n"},
 		{"agent -hook-timeout 0s", 2, "scagent agent: -hook-timeout is 0s; want above 0 (see: scagent agent -h)\n"},
 	} {
-		newConsole("").want(t, strings.Fields(c.args), c.status, "", c.want)
+		cmdtest.NewConsole("").Want(t, strings.Fields(c.args), c.status, "", c.want)
 	}
 }
 
 func TestHelpTopics(t *testing.T) {
 	for _, name := range topicNames() {
 		text, _ := topic(name)
-		newConsole("").want(t, []string{"help", name}, 0, text, "")
+		cmdtest.NewConsole("").Want(t, []string{"help", name}, 0, text, "")
 		for line := range strings.SplitSeq(text, "\n") {
 			if len([]rune(line)) > 110 {
 				t.Errorf("topic %s has a line of more than 110 characters: %s", name, line)
@@ -87,14 +89,14 @@ func TestHelpTopics(t *testing.T) {
 		}
 	}
 	join, _ := findCommand("join")
-	newConsole("").want(t, []string{"help", "join"}, 0, join.manual().String(), "")
+	cmdtest.NewConsole("").Want(t, []string{"help", "join"}, 0, join.manual().String(), "")
 }
 
 func TestVersionIsPrinted(t *testing.T) {
 	for _, arg := range []string{"version", "-version", "--version", "-v"} {
-		c := newConsole("")
-		if status := Run(&c.Env, []string{arg}); status != 0 || !strings.HasPrefix(c.out.String(), "scagent "+agent.Version()+" (go") {
-			t.Errorf("scagent %s = %d, %q", arg, status, c.out.String())
+		c := cmdtest.NewConsole("")
+		if status := Run(&c.Env, []string{arg}); status != 0 || !strings.HasPrefix(c.Out.String(), "scagent "+agent.Version()+" (go") {
+			t.Errorf("scagent %s = %d, %q", arg, status, c.Out.String())
 		}
 	}
 }
@@ -109,16 +111,8 @@ func TestCleanEscapesControlCharacters(t *testing.T) {
 		"bidi\u202eevil":  `bidi\u202eevil`,
 		"":                "",
 	} {
-		if got := clean(in); got != want {
+		if got := printable.Text(in); got != want {
 			t.Errorf("clean(%q) = %q, want %q", in, got, want)
 		}
-	}
-}
-
-func TestTableAlignsCleanCells(t *testing.T) {
-	got := table{{"NAME", "X", "Y"}, {"名前", "1", "a"}, {"n\n1", "100", ""}}.String()
-	want := "NAME  X    Y\n名前    1    a\nn\\n1  100  \n"
-	if got != want {
-		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }

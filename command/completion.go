@@ -14,7 +14,13 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/top"
+	"github.com/scagent/scagent/tasks"
 )
 
 // The scripts get the candidates from "scagent completion words", so that they always match the
@@ -24,19 +30,19 @@ import (
 var completionFiles embed.FS
 
 // runCompletion prints the script of a shell, or the candidates for it.
-func runCompletion(e *Env, args []string) (int, error) {
+func runCompletion(e *cmdutil.Env, args []string) (int, error) {
 	if len(args) > 1 && args[0] == "words" {
-		return exitOK, e.write(e.completeFor(args[1], args[2:]))
+		return cmdutil.ExitOK, e.Write(completeFor(e, args[1], args[2:]))
 	}
-	operands, err := newFlags(noFlags, nil).parse(args)
+	operands, err := cmdflag.New(cmdutil.NoFlags, nil).Parse(args)
 	if err != nil {
-		return 0, usageError{err}
+		return 0, cmdutil.UsageError{Err: err}
 	}
 	script, err := completionFiles.ReadFile("completion/scagent." + strings.Join(operands, " "))
 	if err != nil {
-		return 0, usageError{errors.New("want bash, zsh or fish")}
+		return 0, cmdutil.UsageError{Err: errors.New("want bash, zsh or fish")}
 	}
-	return exitOK, e.write(string(script))
+	return cmdutil.ExitOK, e.Write(string(script))
 }
 
 // candidate is a possible word at the cursor.
@@ -53,12 +59,12 @@ var (
 
 // candidatesOf returns a candidate for each word.
 func candidatesOf(words ...string) []candidate {
-	return each(words, func(w string) candidate { return candidate{word: w} })
+	return lists.Map(words, func(w string) candidate { return candidate{word: w} })
 }
 
 // completeFor returns the answer for a shell. Each candidate is a line: the word, a tab and its
 // description. The line of an open candidate ends with a tab and "+".
-func (e *Env) completeFor(shell string, words []string) string {
+func completeFor(e *cmdutil.Env, shell string, words []string) string {
 	if shell == "bash" {
 		words = rejoinWords(words)
 	}
@@ -67,12 +73,12 @@ func (e *Env) completeFor(shell string, words []string) string {
 	}
 	last := words[len(words)-1]
 	var b strings.Builder
-	for _, k := range e.complete(words) {
+	for _, k := range completeWords(e, words) {
 		if k.byShell {
 			b.WriteString(k.word + "\n")
 			continue
 		}
-		if !strings.HasPrefix(k.word, last) || strings.ContainsAny(k.word, "\t\n") || clean(k.word) != k.word { // another node may have chosen the word
+		if !strings.HasPrefix(k.word, last) || strings.ContainsAny(k.word, "\t\n") || printable.Text(k.word) != k.word { // another node may have chosen the word
 			continue
 		}
 		if i := strings.LastIndexAny(last, "="); shell == "bash" && i >= 0 {
@@ -81,7 +87,7 @@ func (e *Env) completeFor(shell string, words []string) string {
 				continue
 			}
 		}
-		b.WriteString(k.word + "\t" + clean(k.about) + textIf(k.open && shell != "fish", "\t+") + "\n")
+		b.WriteString(k.word + "\t" + printable.Text(k.about) + render.If(k.open && shell != "fish", "\t+") + "\n")
 	}
 	return b.String()
 }
@@ -99,8 +105,8 @@ func rejoinWords(words []string) []string {
 	return out
 }
 
-// complete returns the possible words in place of the last one.
-func (e *Env) complete(words []string) []candidate {
+// completeWords returns the possible words in place of the last one.
+func completeWords(e *cmdutil.Env, words []string) []candidate {
 	last := words[len(words)-1]
 	if len(words) == 1 {
 		return commandCandidates()
@@ -110,12 +116,12 @@ func (e *Env) complete(words []string) []candidate {
 		return nil
 	}
 	if c.name == "config" && len(words) > 2 && words[1] == "show" {
-		return e.complete(append([]string{"agent"}, words[2:]...)) // with the same options
+		return completeWords(e, append([]string{"agent"}, words[2:]...)) // with the same options
 	}
 	name, page := c.name, c.manual()
 	ask := &agentValues{env: e}
 	before := words[1 : len(words)-1]
-	operands, err := page.Flags.scan(before, func(fl *flag.Flag, value string) error {
+	operands, err := page.Flags.Scan(before, func(fl *flag.Flag, value string) error {
 		if fl != nil && fl.Name == "addr" {
 			ask.addr = value
 		}
@@ -123,7 +129,7 @@ func (e *Env) complete(words []string) []candidate {
 	})
 	runs := strings.Contains(page.Usage, "COMMAND [ARG") // the operands are another command line
 	dashes := slices.Contains(before, "--")
-	var open noValueError
+	var open cmdflag.NoValueError
 	switch {
 	case errors.As(err, &open): // the last word is its value
 		return ask.completeValue(name, optionOf(open.Flag), "", last)
@@ -138,23 +144,23 @@ func (e *Env) complete(words []string) []candidate {
 	if !joined {
 		return options(&page, last)
 	}
-	if fl := page.Flags.fs.Lookup(strings.TrimLeft(head, "-")); fl != nil {
+	if fl := page.Flags.Std.Lookup(strings.TrimLeft(head, "-")); fl != nil {
 		return ask.completeValue(name, optionOf(fl), head+"=", value)
 	}
 	return nil
 }
 
 func commandCandidates() []candidate {
-	return each(commands(), func(c subcommand) candidate { return candidate{word: c.name, about: c.synopsis} })
+	return lists.Map(commands(), func(c subcommand) candidate { return candidate{word: c.name, about: c.synopsis} })
 }
 
 // options returns the flags of a command, with as many dashes as were typed.
 func options(m *manual, last string) []candidate {
-	dash := "-" + textIf(strings.HasPrefix(last, "--"), "-")
+	dash := "-" + render.If(strings.HasPrefix(last, "--"), "-")
 	list := []candidate{{word: dash + "help", about: "print the help of the command"}}
 	for _, g := range m.Flags.Groups {
 		for _, fl := range g.Flags {
-			list = append(list, candidate{word: dash + fl.Name, about: shorten(optionOf(fl).Text, 80)})
+			list = append(list, candidate{word: dash + fl.Name, about: tasks.Shorten(optionOf(fl).Text, 80)})
 		}
 	}
 	return list
@@ -168,12 +174,12 @@ const listedIDs = 50
 
 // agentValues completes values that only the agent knows. Without an agent it offers none.
 type agentValues struct {
-	env  *Env
+	env  *cmdutil.Env
 	addr string
 }
 
 func (a *agentValues) withClient(f func(ctx context.Context, c *client.Client)) {
-	c, err := a.env.connect(&common{addr: a.addr})
+	c, err := a.env.Connect(&cmdutil.Common{Addr: a.addr})
 	if err != nil {
 		return
 	}
@@ -230,7 +236,7 @@ func (a *agentValues) completeOperand(name string, m *manual, n int, last string
 	switch {
 	case name == "help":
 		about := func(t manual) candidate { return candidate{word: t.Name, about: t.Synopsis} }
-		return append(commandCandidates(), each(topics(), about)...)
+		return append(commandCandidates(), lists.Map(topics(), about)...)
 	case name == "force-leave":
 		for _, m := range a.members() {
 			if n == 0 && m.Status == "failed" {
@@ -277,7 +283,7 @@ func (a *agentValues) runIDs(open bool, typed string) (list []candidate) {
 			if typed != "" && !strings.HasPrefix(word, typed) {
 				word = id.String()
 			}
-			list = append(list, candidate{word: word, about: string(top.StateOf(&r)) + "  " + shorten(cmp.Or(r.Name, r.Command), 60)})
+			list = append(list, candidate{word: word, about: string(top.StateOf(&r)) + "  " + tasks.Shorten(cmp.Or(r.Name, r.Command), 60)})
 		}
 	})
 	return list

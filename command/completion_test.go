@@ -10,21 +10,22 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 // offered returns the words that "scagent completion words" offers for the last of args, without
 // their descriptions.
 func offered(t *testing.T, shell, addr string, args ...string) []string {
 	t.Helper()
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	if addr != "" {
 		args = slices.Insert(slices.Clone(args), 1, "-addr", addr)
 	}
-	if status := Run(&c.Env, append([]string{"completion", "words", shell}, args...)); status != 0 || c.err.String() != "" {
-		t.Errorf("completion of %q = %d, %s; want it silent", args, status, c.err.String())
+	if status := Run(&c.Env, append([]string{"completion", "words", shell}, args...)); status != 0 || c.Err.String() != "" {
+		t.Errorf("completion of %q = %d, %s; want it silent", args, status, c.Err.String())
 	}
 	var list []string
-	for line := range strings.Lines(c.out.String()) {
+	for line := range strings.Lines(c.Out.String()) {
 		word, _, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
 		list = append(list, word)
 	}
@@ -41,17 +42,17 @@ func split(line string) []string {
 }
 
 func TestCompletionFromAgent(t *testing.T) {
-	b, addr := newAgent(t, script)
+	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	b.Pool = []api.Member{
 		{ID: "a", Name: "n1", Status: "alive", Self: true, Data: json.RawMessage(`{"gpu":1}`)},
 		{ID: "b", Name: "n2", Status: "alive", Data: json.RawMessage(`{"rack":1}`)},
 		{ID: "c", Name: "n3", Status: "failed"}, {ID: "d", Name: "evil\x1b[2J", Status: "alive"},
 	}
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	if status := Run(&c.Env, []string{"submit", "-detach", "-addr", addr, "hostname"}); status != 0 {
-		t.Fatalf("submit = %d, %s", status, c.err.String())
+		t.Fatalf("submit = %d, %s", status, c.Err.String())
 	}
-	id := strings.TrimSpace(c.out.String())
+	id := strings.TrimSpace(c.Out.String())
 	short := id[len(id)-8:]
 	for _, c := range []struct {
 		shell, args string // * is an empty word

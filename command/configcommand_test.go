@@ -2,31 +2,30 @@ package command
 
 import (
 	"encoding/json"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 // checkedConfig runs "scagent config" with an empty home directory.
 func checkedConfig(t *testing.T, env map[string]string, args ...string) (status int, stdout, stderr string) {
 	t.Helper()
-	c := newConsole("")
-	c.env["HOME"], c.env["XDG_CONFIG_HOME"] = t.TempDir(), ""
+	c := cmdtest.NewConsole("")
+	c.Vars["HOME"], c.Vars["XDG_CONFIG_HOME"] = t.TempDir(), ""
 	for k, v := range env {
-		c.env[k] = v
+		c.Vars[k] = v
 	}
 	status = Run(&c.Env, append([]string{"config"}, args...))
-	return status, c.out.String(), c.err.String()
+	return status, c.Out.String(), c.Err.String()
 }
 
 func TestConfigCheckReportsEveryMistakeWithLine(t *testing.T) {
-	good := writeFile(t, "good.json", `{"_comment": "this node", "slots": 2, "data": {"gpu": "a100"}}`)
+	good := cmdtest.WriteFile(t, "good.json", `{"_comment": "this node", "slots": 2, "data": {"gpu": "a100"}}`)
 	if status, out, said := checkedConfig(t, nil, "check", good); status != 0 || out != "an agent would start with "+good+"\n" || said != "" {
 		t.Errorf("check of a good file = %d, %q, %q", status, out, said)
 	}
-	bad := writeFile(t, "bad.json", "{\n\"slots\": \"x\",\n\"profile\": \"moon\",\n\"lease\": \"1ms\",\n\"run-as\": \"no-such-user\",\n\"name\": \"n1\"}")
+	bad := cmdtest.WriteFile(t, "bad.json", "{\n\"slots\": \"x\",\n\"profile\": \"moon\",\n\"lease\": \"1ms\",\n\"run-as\": \"no-such-user\",\n\"name\": \"n1\"}")
 	status, out, said := checkedConfig(t, map[string]string{"SCAGENT_SLOTS": "3"}, "check", bad)
 	if status != 1 || out != "" || strings.Count(said, "\n") != 4 {
 		t.Errorf("check of a bad file = %d, %q, %q; want 1 and a line for each of four mistakes", status, out, said)
@@ -45,7 +44,7 @@ func TestConfigCheckReportsEveryMistakeWithLine(t *testing.T) {
 		"{\n\"slot\": 1}":            `:2: unknown key "slot"; did you mean "slots"?`,
 		"{\n\"name\": \"x\"\n\"a\"}": ":3: ",
 	} {
-		file := writeFile(t, "c.json", content)
+		file := cmdtest.WriteFile(t, "c.json", content)
 		if status, _, said := checkedConfig(t, nil, "check", file); status != 1 || !strings.HasPrefix(said, "scagent: "+file+want) || strings.Count(said, "\n") != 1 {
 			t.Errorf("check of %s = %d, %q; want 1 and %s", content, status, said, want)
 		}
@@ -56,7 +55,7 @@ func TestConfigCheckReportsEveryMistakeWithLine(t *testing.T) {
 }
 
 func TestConfigShowPrintsValidConfiguration(t *testing.T) {
-	file := writeFile(t, "c.json", "{\n\"name\": \"file\",\n\"cluster\": \"file\",\n\"join\": [\"127.0.0.1:7\"],\n\"data\": \"\\\"text\\\"\"}")
+	file := cmdtest.WriteFile(t, "c.json", "{\n\"name\": \"file\",\n\"cluster\": \"file\",\n\"join\": [\"127.0.0.1:7\"],\n\"data\": \"\\\"text\\\"\"}")
 	vars := map[string]string{"SCAGENT_CLUSTER": "env"}
 	status, out, said := checkedConfig(t, vars, "show", "-config", file, "-slots", "3")
 	if status != 0 || said != "" {
@@ -81,7 +80,7 @@ func TestConfigShowPrintsValidConfiguration(t *testing.T) {
 			t.Errorf("%s is from %q, want %q", key, shown.From[key], want)
 		}
 	}
-	again := writeFile(t, "again.json", out)
+	again := cmdtest.WriteFile(t, "again.json", out)
 	if status, _, said := checkedConfig(t, nil, "check", again); status != 0 {
 		t.Errorf("config check of what show printed = %d, %s", status, said)
 	}
@@ -89,32 +88,5 @@ func TestConfigShowPrintsValidConfiguration(t *testing.T) {
 	before, _, _ := strings.Cut(out, `"_from"`)
 	if after, _, _ := strings.Cut(second, `"_from"`); after != before {
 		t.Errorf("config show of its own output:\n%s\nwant\n%s", after, before)
-	}
-}
-
-func TestDefaultConfigFile(t *testing.T) {
-	there := writeFile(t, "config.json", "{}")
-	for _, c := range []struct {
-		name  string
-		named []string
-		path  string
-		want  []string
-	}{
-		{"it is there", nil, there, []string{there}},
-		{"another is named", []string{"x.json"}, there, []string{"x.json"}},
-		{"it is not there", nil, there + "x", nil},
-		{"its directory is a file", nil, filepath.Join(there, "config.json"), nil},
-		{"there is no home", nil, "", nil},
-	} {
-		if got := configPaths(c.named, c.path); !slices.Equal(got, c.want) {
-			t.Errorf("%s: an agent reads %q, want %q", c.name, got, c.want)
-		}
-	}
-	want := "/home/x/.config/scagent/config.json"
-	if os.Geteuid() == 0 {
-		want = "/etc/scagent/config.json"
-	}
-	if got := defaultConfigPath(env("HOME=/home/x")); got != want {
-		t.Errorf("the default file is %q, want %q", got, want)
 	}
 }

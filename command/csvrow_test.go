@@ -3,6 +3,8 @@ package command
 import (
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 func TestTablesKeepTheirCells(t *testing.T) {
@@ -24,39 +26,31 @@ func TestTablesKeepTheirCells(t *testing.T) {
 		{"quote without an end in a long table", ",", "\"" + strings.Repeat(strings.Repeat("a", 999)+"\n", 600), "", "line 1 has a quote that is not closed within"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			out, said := dryRunOf(t, strings.NewReader(c.table), "-colsep", c.separator, "run")
+			out, said := cmdtest.DryRunOf(t, strings.NewReader(c.table), "-colsep", c.separator, "run")
 
 			got := strings.NewReplacer("run ", "", "\n", "|").Replace(out)
 			if got != c.want {
 				t.Errorf("the rows are %s, want %s", got, c.want)
 			}
-			wantMessage(t, said, c.said)
+			cmdtest.WantMessage(t, said, c.said)
 		})
 	}
 }
 
-// wantMessage checks that standard error contains a text, or is empty if the text is.
-func wantMessage(t *testing.T, said, want string) {
-	t.Helper()
-	if !strings.Contains(said, want) || want == "" && said != "" {
-		t.Errorf("standard error is %q, want %q", said, want)
-	}
-}
-
 func TestTitleAboveHeaderGetsWarning(t *testing.T) {
-	_, said := dryRunOf(t, strings.NewReader("Report,\nid,name\n1,a\n"), "-header", "-colsep", ",", "x", "{name}")
-	wantMessage(t, said, `"name" is not a column, but a cell of input 1`)
+	_, said := cmdtest.DryRunOf(t, strings.NewReader("Report,\nid,name\n1,a\n"), "-header", "-colsep", ",", "x", "{name}")
+	cmdtest.WantMessage(t, said, `"name" is not a column, but a cell of input 1`)
 }
 
 func TestEmptyRowsCanBeOmitted(t *testing.T) {
-	out, said := dryRunOf(t, strings.NewReader(",\nn,v\n,\n1,\n"), "-r", "-header", "-colsep", ",", "x", "{n}")
+	out, said := cmdtest.DryRunOf(t, strings.NewReader(",\nn,v\n,\n1,\n"), "-r", "-header", "-colsep", ",", "x", "{n}")
 	if out != "x 1\n" || said != "" {
 		t.Errorf("map -r prints %q and says %q, want only the row with a value", out, said)
 	}
 }
 
 func TestQuotedInputWithLineBreakIsNotCut(t *testing.T) {
-	out, _ := dryRunOf(t, strings.NewReader("a\"\nb,c\x00"), "-0", "-colsep", ",", "x", "{2}")
+	out, _ := cmdtest.DryRunOf(t, strings.NewReader("a\"\nb,c\x00"), "-0", "-colsep", ",", "x", "{2}")
 	if out != "x c\n" {
 		t.Errorf("map -0 prints %q, want the second cell", out)
 	}
@@ -75,12 +69,12 @@ func TestWordThatResemblesColumnGetsWarning(t *testing.T) {
 	} {
 		t.Run(c.args, func(t *testing.T) {
 			args := append([]string{"-header"}, strings.Fields(c.args)...)
-			out, said := dryRunOf(t, strings.NewReader("Sample,Out Dir,id\ns,d,1\n"), args...)
+			out, said := cmdtest.DryRunOf(t, strings.NewReader("Sample,Out Dir,id\ns,d,1\n"), args...)
 
 			if out == "" {
 				t.Error("map has no task, want one despite the warning")
 			}
-			wantMessage(t, said, c.said)
+			cmdtest.WantMessage(t, said, c.said)
 		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/apitest"
 )
@@ -24,7 +25,7 @@ func leaveBig(b **apitest.Backend) apitest.Run {
 
 func TestAgentDropsDeliveredFiles(t *testing.T) {
 	var b *apitest.Backend
-	b, addr := newAgent(t, leaveBig(&b))
+	b, addr := cmdtest.NewAgent(t, leaveBig(&b))
 	t.Chdir(t.TempDir())
 	for _, name := range []string{"in", "a", "b"} {
 		if err := os.WriteFile(name, bytes.Repeat([]byte(name), tasks.MaxInlineBytes), 0o644); err != nil {
@@ -38,9 +39,9 @@ func TestAgentDropsDeliveredFiles(t *testing.T) {
 		{"map", "-out", "f", "f", ":::", "1", "2"},
 		{"map", "-in", "{}", "-in", "in", "-out", "{}.out", "{}.out", ":::", "a", "b"},
 	} {
-		con := newConsole("")
+		con := cmdtest.NewConsole("")
 		if status := Run(&con.Env, append([]string{args[0], "-addr", addr}, args[1:]...)); status != 0 {
-			t.Fatalf("%q = %d: %s", args, status, &con.err)
+			t.Fatalf("%q = %d: %s", args, status, &con.Err)
 		}
 		want := 0
 		if args[1] == "-in" && args[0] == "submit" {

@@ -27,6 +27,13 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/command/internal/admin"
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/command/internal/shellwords"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/tasks"
@@ -41,21 +48,21 @@ type demoOptions struct {
 	logLevel string
 }
 
-func demoFlags(o *demoOptions, f *flagSet) {
+func demoFlags(o *demoOptions, f *cmdflag.Set) {
 	o.logLevel = "WARN"
-	f.boolean(&o.keep, "keep", "keep the cluster running until ^C, and print how to use it")
-	f.choice(&o.logLevel, "log-level", "log `TRACE|DEBUG|INFO|WARN|ERR` and above to standard error")
+	f.Bool(&o.keep, "keep", "keep the cluster running until ^C, and print how to use it")
+	f.Choice(&o.logLevel, "log-level", "log `TRACE|DEBUG|INFO|WARN|ERR` and above to standard error")
 }
 
 // demo is a cluster inside this process, on real sockets of 127.0.0.1: a tracker, three workers
 // and a master. It has a random cluster name and uses no multicast, so it never joins a real pool.
 type demo struct {
-	env     *Env
+	env     *cmdutil.Env
 	dir     string // for files, and for the socket of the master's API
 	cluster string
 	logger  *log.Logger
 	agents  []*agent.Agent // the tracker, the workers, the master
-	summary table          // a line for each step
+	summary render.Table   // a line for each step
 	failed  bool           // a step has failed
 
 	secretFile string // empty: the pool is open
@@ -63,8 +70,8 @@ type demo struct {
 }
 
 // runDemo runs a small cluster inside this process.
-func runDemo(e *Env, o *demoOptions, _ []string) (int, error) {
-	ctx, stop := e.interruptible(context.Background())
+func runDemo(e *cmdutil.Env, o *demoOptions, _ []string) (int, error) {
+	ctx, stop := e.Interruptible(context.Background())
 	defer stop()
 	dir, err := os.MkdirTemp("", "scagent-demo-")
 	if err != nil {
@@ -72,18 +79,18 @@ func runDemo(e *Env, o *demoOptions, _ []string) (int, error) {
 	}
 	defer os.RemoveAll(dir)
 	d := &demo{env: e, dir: dir, cluster: "demo-" + rand.Text()[:16]}
-	d.logger, _ = newLogger(e.Stderr, o.logLevel)
+	d.logger, _ = agentcmd.NewLogger(e.Stderr, o.logLevel)
 	defer d.close()
 	bounded, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
 	d.run(bounded)
 	switch {
 	case d.failed:
-		return exitFailed, nil
+		return cmdutil.ExitFailed, nil
 	case !o.keep:
-		return exitOK, nil
+		return cmdutil.ExitOK, nil
 	}
-	return exitOK, keepDemo(ctx, e, d.addr())
+	return cmdutil.ExitOK, keepDemo(ctx, e, d.addr())
 }
 
 // close ends all agents.
@@ -99,7 +106,7 @@ func (d *demo) start(ctx context.Context, name string, role membership.Role, dat
 	cfg.Name, cfg.Roles, cfg.Data, cfg.Cluster, cfg.Logger = name, []membership.Role{role}, json.RawMessage(data), d.cluster, d.logger
 	cfg.Temporary, cfg.Multicast, cfg.Bind, cfg.Slots, cfg.TellsTrust = true, false, "127.0.0.1:0", 2, true
 	cfg.SecretFile = d.secretFile
-	cfg.Join = each(d.agents, func(a *agent.Agent) string { return a.Self().AddrPort.String() })
+	cfg.Join = lists.Map(d.agents, func(a *agent.Agent) string { return a.Self().AddrPort.String() })
 	a, err := agent.New(cfg)
 	if err == nil && role == membership.RoleWorker {
 		err = a.Handle(countWords)
@@ -152,12 +159,12 @@ var countWords = tasks.NewFunc("demo.words", func(_ context.Context, text string
 })
 
 // keepDemo serves the web page for the agent at an address, until ctx ends.
-func keepDemo(ctx context.Context, e *Env, addr string) error {
+func keepDemo(ctx context.Context, e *cmdutil.Env, addr string) error {
 	cl, err := client.New(addr)
 	if err != nil {
 		return err
 	}
-	pageAddress, stop, err := startPage(ctx, netip.MustParseAddrPort("127.0.0.1:0"), cl)
+	pageAddress, stop, err := admin.StartPage(ctx, netip.MustParseAddrPort("127.0.0.1:0"), cl)
 	if err != nil {
 		return err
 	}
@@ -189,10 +196,10 @@ var demoSteps = []struct {
 	{"a command on all workers", `submit -all -shell 'echo this is $SCAGENT_NODE'`, 0, `w1: this is w1\nw2: this is w2\nw3: this is w3`},
 	{"a command on some workers", `submit -where 'data.disk == "ssd" and facts.cpus >= 1' -- echo ssd here`, 0, `w1: ssd here\nw2: ssd here`},
 	{"a command that fails", `submit -on w2 -shell 'echo out; echo err >&2; exit 7'`, 7, `out`},
-	{"a command that is stopped when its time is up", `submit -timeout 300ms -shell 'echo started; exec sleep 60'`, exitTimeout, `started`},
+	{"a command that is stopped when its time is up", `submit -timeout 300ms -shell 'echo started; exec sleep 60'`, cmdutil.ExitTimeout, `started`},
 	{"a file in, and a result back", `submit -in DIR/in.txt -out out.txt -out-dir DIR -shell 'tr a-z A-Z < in.txt > out.txt'`, 0, ``},
 	{"that result as standard input", `submit -stdin -- cat`, 0, `SPREAD THE WORK`},
-	{"a query that matches nothing says why", `submit -wait-workers 0s -where 'data.gpu == "h100"' -- true`, exitOwn, ``},
+	{"a query that matches nothing says why", `submit -wait-workers 0s -where 'data.gpu == "h100"' -- true`, cmdutil.ExitOwn, ``},
 	{"a Go function on one worker", `submit -func demo.words '"many hands make light work"'`, 0, `5`},
 	{"a Go function on all workers", `submit -all -func demo.words '"one two three"'`, 0, `w1: 3\nw2: 3\nw3: 3`},
 	{"a Go function that returns an error", `submit -func demo.words '""'`, 1, ``},
@@ -237,12 +244,12 @@ func (d *demo) loseLeader(ctx context.Context) error {
 		return err
 	}
 	err := cmp.Or(
-		s.command(ctx, "submit -expect 3 -all -- true", exitOK, ``),
-		s.command(ctx, "keep w1 w2 w3", exitOK, `(?s).*w1 +leader.*`),
-		s.command(ctx, "map -detach -on w3 -array 1-8 -- sleep 0.2", exitOK, `\w+`))
+		s.command(ctx, "submit -expect 3 -all -- true", cmdutil.ExitOK, ``),
+		s.command(ctx, "keep w1 w2 w3", cmdutil.ExitOK, `(?s).*w1 +leader.*`),
+		s.command(ctx, "map -detach -on w3 -array 1-8 -- sleep 0.2", cmdutil.ExitOK, `\w+`))
 	fmt.Fprintln(d.env.Stdout, "the leader w1 is killed, and its state is removed")
 	s.agents[1].Close()
-	return cmp.Or(err, s.command(ctx, "wait "+s.printed, exitOK, ``))
+	return cmp.Or(err, s.command(ctx, "wait "+s.printed, cmdutil.ExitOK, ``))
 }
 
 // step runs a step of the demo and adds it to the summary.
@@ -276,7 +283,7 @@ func (d *demo) command(ctx context.Context, line string, status int, want string
 		defer result.Close()
 		e.Stdin = result
 	}
-	args := splitWords(strings.ReplaceAll(line, "DIR", d.dir))
+	args := shellwords.Split(strings.ReplaceAll(line, "DIR", d.dir))
 	got := Run(&e, slices.Insert(args, 1, "-addr", d.addr()))
 	d.printed = strings.TrimSuffix(out.String(), "\n")
 	lines := strings.Split(d.printed, "\n")

@@ -7,34 +7,35 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/suite"
 )
 
 func TestDemoSurvivesLossOfLeader(t *testing.T) {
 	suite.Long(t)
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	d := &demo{env: &c.Env, dir: t.TempDir(), cluster: "demo-" + rand.Text()}
 	if err := d.loseLeader(t.Context()); err != nil {
-		t.Errorf("%v\n%s%s", err, &c.out, &c.err)
+		t.Errorf("%v\n%s%s", err, &c.Out, &c.Err)
 	}
 }
 
 func TestDemoKeepServesPageAndAPI(t *testing.T) {
-	c := newConsole("")
-	_, addr := newAgent(t, script)
+	c := cmdtest.NewConsole("")
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	ended := make(chan error)
-	ctx, stop := c.interruptible(t.Context())
+	ctx, stop := c.Interruptible(t.Context())
 	defer stop()
 	go func() { ended <- keepDemo(ctx, &c.Env, addr) }()
-	waitFor(t, func() bool { return strings.Contains(c.out.String(), "scagent ui") })
-	signIn(t, regexp.MustCompile(`http\S+`).FindString(c.out.String()))
-	members := newConsole("")
-	_, shown, _ := strings.Cut(c.out.String(), "SCAGENT_ADDR=")
+	waitFor(t, func() bool { return strings.Contains(c.Out.String(), "scagent ui") })
+	signIn(t, regexp.MustCompile(`http\S+`).FindString(c.Out.String()))
+	members := cmdtest.NewConsole("")
+	_, shown, _ := strings.Cut(c.Out.String(), "SCAGENT_ADDR=")
 	shown, _, _ = strings.Cut(shown, "\n")
-	if status := Run(&members.Env, []string{"members", "-addr", shown}); status != 0 || !strings.Contains(members.out.String(), "master") {
-		t.Errorf("members = %d, %s%s; want those of the demo", status, members.out.String(), members.err.String())
+	if status := Run(&members.Env, []string{"members", "-addr", shown}); status != 0 || !strings.Contains(members.Out.String(), "master") {
+		t.Errorf("members = %d, %s%s; want those of the demo", status, members.Out.String(), members.Err.String())
 	}
-	c.signals <- os.Interrupt
+	c.SignalQueue <- os.Interrupt
 	if err := <-ended; err != nil {
 		t.Errorf("demo -keep = %v after ^C", err)
 	}

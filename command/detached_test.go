@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/test/apitest"
@@ -35,15 +37,15 @@ func fileScript(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 
 func TestDetachedMapIsFetchedAndRetried(t *testing.T) {
 	b := apitest.NewDurable(t, fileScript)
-	addr := serve(t, api.NewHandler(b, api.Options{}))
+	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
 	t.Chdir(t.TempDir())
 	run := func(want int, args ...string) (stdout, stderr string) {
 		t.Helper()
-		c := newConsole("")
+		c := cmdtest.NewConsole("")
 		if status := Run(&c.Env, append([]string{args[0], "-addr", addr}, args[1:]...)); status != want {
-			t.Fatalf("%v: status %d, want %d: %s", args, status, want, c.err.String())
+			t.Fatalf("%v: status %d, want %d: %s", args, status, want, c.Err.String())
 		}
-		return c.out.String(), c.err.String()
+		return c.Out.String(), c.Err.String()
 	}
 	id, _ := run(0, "map", "-detach", "-out", "{}.out:got/{}", "good", ":::", "a", "bad")
 	id = strings.TrimSpace(id)
@@ -86,10 +88,10 @@ func TestDetachedMapIsFetchedAndRetried(t *testing.T) {
 }
 
 func TestDetachedMapNeedsStateDirectory(t *testing.T) {
-	_, addr := newAgent(t, script)
-	c := newConsole("")
-	if status := Run(&c.Env, []string{"map", "-addr", addr, "-detach", "echo", ":::", "a"}); status != exitOwn || !strings.Contains(c.err.String(), "no state directory") {
-		t.Errorf("status %d, %q", status, c.err.String())
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	c := cmdtest.NewConsole("")
+	if status := Run(&c.Env, []string{"map", "-addr", addr, "-detach", "echo", ":::", "a"}); status != cmdutil.ExitOwn || !strings.Contains(c.Err.String(), "no state directory") {
+		t.Errorf("status %d, %q", status, c.Err.String())
 	}
 }
 
@@ -104,14 +106,14 @@ func TestRetryFillsInNewCommand(t *testing.T) {
 		ran <- strings.Join(a.Task.Argv, " ")
 		return o
 	})
-	addr := serve(t, api.NewHandler(b, api.Options{}))
+	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
 	run := func(stdin string, args ...string) string {
 		t.Helper()
-		c := newConsole(stdin)
+		c := cmdtest.NewConsole(stdin)
 		if status := Run(&c.Env, append([]string{args[0], "-addr", addr}, args[1:]...)); status != 0 {
-			t.Fatalf("%v: status %d: %s", args, status, c.err.String())
+			t.Fatalf("%v: status %d: %s", args, status, c.Err.String())
 		}
-		return strings.TrimSpace(c.out.String())
+		return strings.TrimSpace(c.Out.String())
 	}
 	for _, test := range []struct{ mapArgs, stdin, command, want string }{
 		{"bad ::: a", "", "x", "x a"},
@@ -133,41 +135,18 @@ func TestRetryFillsInNewCommand(t *testing.T) {
 	}
 }
 
-// A host that submitted a task does not choose where its files go on other hosts.
-func TestFetchStaysBelowDirectoryOnOtherHosts(t *testing.T) {
-	for _, test := range []struct{ flags, at, here, elsewhere string }{
-		{"", "a/b", "a/b", "a/b"},
-		{"", "../b", "../b", ""},
-		{"", "/etc/b", "/etc/b", ""},
-		{"-out-dir d", "/etc/b", "/etc/b", "etc/b"},
-		{"-out-dir d", "../../b", "../../b", "b"},
-		{"-out-dir d", "a/../../b", "a/../../b", "b"},
-	} {
-		o, err := parsed(fetchFlags, append(strings.Fields(test.flags), strings.Repeat("a", 26)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for here, want := range map[bool]string{true: test.here, false: test.elsewhere} {
-			got, err := (&fetcher{o: o, here: here}).allowed(filepath.FromSlash(test.at))
-			if got != filepath.FromSlash(want) || (err != nil) != (want == "") {
-				t.Errorf("here=%t, %q with %q goes to %q, %v; want %q", here, test.at, test.flags, got, err, want)
-			}
-		}
-	}
-}
-
 func TestFetchUsesDirectoryOfMap(t *testing.T) {
-	addr := serve(t, api.NewHandler(apitest.NewDurable(t, fileScript), api.Options{}))
+	addr := cmdtest.Serve(t, api.NewHandler(apitest.NewDurable(t, fileScript), api.Options{}))
 	t.Chdir(t.TempDir())
 	dir := t.TempDir()
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	if status := Run(&c.Env, []string{"map", "-addr", addr, "-detach", "-out", "*.out", "-out-dir", dir, "good", ":::", "a"}); status != 0 {
-		t.Fatal(c.err.String())
+		t.Fatal(c.Err.String())
 	}
-	id := strings.TrimSpace(c.out.String())
+	id := strings.TrimSpace(c.Out.String())
 	for _, args := range [][]string{{"wait", "-addr", addr, id}, {"fetch", "-addr", addr, id}} {
 		if status := Run(&c.Env, args); status != 0 {
-			t.Fatal(c.err.String())
+			t.Fatal(c.Err.String())
 		}
 	}
 	if _, err := os.Stat(filepath.Join(dir, "1", "a.out")); err != nil {
@@ -176,22 +155,22 @@ func TestFetchUsesDirectoryOfMap(t *testing.T) {
 }
 
 func TestFetchContinuesAfterPathThatCannotBeWritten(t *testing.T) {
-	addr := serve(t, api.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) (o tasks.Outcome) {
+	addr := cmdtest.Serve(t, api.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) (o tasks.Outcome) {
 		for _, name := range a.Task.Outputs {
 			o.Outputs = append(o.Outputs, tasks.OutputFile{Name: name, Mode: 0o644, Content: tasks.Content{Inline: []byte("x")}})
 		}
 		return o
 	}), api.Options{}))
 	t.Chdir(t.TempDir())
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	Run(&c.Env, []string{"map", "-addr", addr, "-detach", "-out", "{}.1:{}/1", "-out", "{}.2:rest/{}", "x", ":::", "a", "b", "c"})
-	id := strings.TrimSpace(c.out.String())
-	newConsole("").want(t, []string{"wait", "-addr", addr, id}, 0, "", "")
+	id := strings.TrimSpace(c.Out.String())
+	cmdtest.NewConsole("").Want(t, []string{"wait", "-addr", addr, id}, 0, "", "")
 	fetch := func(want int, message string, files ...string) {
 		t.Helper()
-		c := newConsole("")
-		if status := Run(&c.Env, []string{"fetch", "-addr", addr, id}); status != want || !strings.Contains(c.err.String(), message) {
-			t.Errorf("fetch = %d, %q; want %d, %q", status, c.err.String(), want, message)
+		c := cmdtest.NewConsole("")
+		if status := Run(&c.Env, []string{"fetch", "-addr", addr, id}); status != want || !strings.Contains(c.Err.String(), message) {
+			t.Errorf("fetch = %d, %q; want %d, %q", status, c.Err.String(), want, message)
 		}
 		for _, name := range files {
 			if _, err := os.Stat(name); err != nil {
@@ -210,7 +189,7 @@ func TestFetchContinuesAfterPathThatCannotBeWritten(t *testing.T) {
 // The status of the run has the errors, grouped by cause.
 func TestFetchOmitsTasksThatMadeNoFile(t *testing.T) {
 	const missing = `output "*.txt" was not made`
-	addr := serve(t, api.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	addr := cmdtest.Serve(t, api.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 		if a.Task.InputText == "good" {
 			return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "a.txt", Mode: 0o644, Content: tasks.Content{Inline: []byte("x")}}}}
 		}
@@ -222,11 +201,11 @@ func TestFetchOmitsTasksThatMadeNoFile(t *testing.T) {
 		return tasks.Outcome{Code: tasks.Failed, Text: missing, Outputs: []tasks.OutputFile{{Name: ".", Mode: uint32(fs.ModeIrregular), Content: tasks.Content{Inline: packed.Bytes()}}}}
 	}), api.Options{}))
 	t.Chdir(t.TempDir())
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	Run(&c.Env, []string{"map", "-addr", addr, "-detach", "-out", "*.txt", "x", ":::", "bad", "good", "worse"})
-	id := strings.TrimSpace(c.out.String())
-	Run(&newConsole("").Env, []string{"wait", "-addr", addr, id})
-	newConsole("").want(t, []string{"fetch", "-addr", addr, id}, 0, "", "scagent: fetched 1 file of 1 task\n")
+	id := strings.TrimSpace(c.Out.String())
+	Run(&cmdtest.NewConsole("").Env, []string{"wait", "-addr", addr, id})
+	cmdtest.NewConsole("").Want(t, []string{"fetch", "-addr", addr, id}, 0, "", "scagent: fetched 1 file of 1 task\n")
 }
 
 // fetchLab is an agent with a detached run of map, whose tasks make the large files a.out and b.out.
@@ -251,7 +230,7 @@ func newFetchLab(t *testing.T) *fetchLab {
 	})
 	t.Cleanup(l.release)
 	h := api.NewHandler(l, api.Options{})
-	l.addr = serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	l.addr = cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(w, r)
 		if strings.HasSuffix(r.URL.Path, "/events") && r.FormValue("follow") == "0" {
 			l.afterResults()
@@ -265,11 +244,11 @@ func newFetchLab(t *testing.T) *fetchLab {
 // call runs a command, checks its status and the end of its messages, and returns its output.
 func (l *fetchLab) call(status int, said string, args ...string) string {
 	l.t.Helper()
-	c := newConsole("")
-	if got := Run(&c.Env, append([]string{args[0], "-addr", l.addr}, args[1:]...)); got != status || !strings.HasSuffix(c.err.String(), said) {
-		l.t.Errorf("%q = %d, %q; want %d, %q", args, got, &c.err, status, said)
+	c := cmdtest.NewConsole("")
+	if got := Run(&c.Env, append([]string{args[0], "-addr", l.addr}, args[1:]...)); got != status || !strings.HasSuffix(c.Err.String(), said) {
+		l.t.Errorf("%q = %d, %q; want %d, %q", args, got, &c.Err, status, said)
 	}
-	return c.out.String()
+	return c.Out.String()
 }
 
 // done waits until n tasks are done, and returns them.
@@ -330,7 +309,7 @@ func TestSecondFetchSaysOnceThatFilesAreGone(t *testing.T) {
 	l.release()
 	l.done(2)
 	l.call(0, "", "fetch", l.run)
-	newConsole("").want(t, []string{"fetch", "-addr", l.addr, l.run}, 1, "",
+	cmdtest.NewConsole("").Want(t, []string{"fetch", "-addr", l.addr, l.run}, 1, "",
 		"scagent: the agent no longer has the files of 2 tasks; it removes them when they were fetched\n")
 }
 
@@ -338,15 +317,15 @@ func TestSecondFetchSaysOnceThatFilesAreGone(t *testing.T) {
 func TestDetachedTaskForUnknownWorkerFailsSoon(t *testing.T) {
 	h := api.NewHandler(apitest.NewDurable(t, fileScript), api.Options{})
 	var requests atomic.Int32
-	addr := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
 			requests.Add(1)
 		}
 		h.ServeHTTP(w, r)
 	}))
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	status := Run(&c.Env, []string{"submit", "-addr", addr, "-detach", "-on", "nobody", "true"})
-	if status == 0 || !strings.Contains(c.err.String(), `no worker is named "nobody"`) || requests.Load() > 2 {
-		t.Errorf("status %d after %d requests, %q; want an error after at most 2", status, requests.Load(), &c.err)
+	if status == 0 || !strings.Contains(c.Err.String(), `no worker is named "nobody"`) || requests.Load() > 2 {
+		t.Errorf("status %d after %d requests, %q; want an error after at most 2", status, requests.Load(), &c.Err)
 	}
 }

@@ -1,53 +1,46 @@
 // Package command is the command line of scagent: it parses arguments, calls an agent and prints
 // the answer.
 //
-// Main looks up the subcommand in the table of commands.go and runs its action. An action has
-// the flags of a command, which set a struct of options, and a function that gets the options and the
-// operands and returns an exit status or an error. subcommand.Run prints the error. Package agent/client
-// calls the agent of this host, and a format function turns the answer into text. An Env has the streams,
-// the environment variables and the terminal of the command.
+// Main looks up the subcommand in the table of commands.go and runs its action, a cmdutil.Action.
+// subcommand.Run prints the error of the action and chooses the exit status.
 //
-// simple.go has the commands that only call the agent.
+// # Packages
 //
-// # Flags and help
+// The commands are in packages below internal, with a file for each command:
 //
-// A flagSet (flags.go) wraps package flag: it also allows flags after operands, and groups them for
-// the help. The types of their values check what the user gives. -h, the manual page (man.go) and the
-// completion (completion.go) are made from the manual and the flags of a command (help.go). The texts of manuals are in help, those of "scagent help TOPIC" in topics, and the
-// templates of the manual page in man.
+//	agentcmd   agent, config; the agent that a command starts for itself
+//	submit     submit
+//	mapcmd     map, built on submit
+//	retry      retry, built on submit, mapcmd and jobs
+//	jobs       tasks, status, logs, wait, fetch, cancel
+//	admin      members, join, invite, keep, secret, event, doctor, ui and the other commands for a pool
+//	install    install
+//	top        the screen of top
+//
+// They share these packages, of which none imports a command:
+//
+//	transfer   uploads inputs and writes the files that tasks return
+//	follow     reads and prints the events of a run
+//	outcome    exit statuses and messages for tasks that have ended
+//	cmdutil    Env, Action, the common options, signals
+//	cmdflag    flags and the types of their values
+//	render, printable, shellwords, lists
+//	           helpers for text and slices
+//	cmdtest    helpers for tests
+//
+// This package has the commands that need the whole table: help, completion, man and demo. It has
+// version too. Its tests run whole command lines.
+//
+// # Help
+//
+// -h, the manual page (man.go) and the completion (completion.go) are made from the manual and the
+// flags of a command (help.go). The texts of manuals are in help, those of "scagent help TOPIC" in
+// topics, and the templates of the manual page in man.
 //
 // # Streams and exit statuses
 //
 // Only results go to standard output; messages, progress and errors go to standard error. A command
-// ends with 0, with 1 if it failed, or with 2 if it was called wrongly. exit.go has the other statuses, most
-// of them for submit, map and wait. clean escapes text from other nodes, so that it cannot control the
-// terminal. Only the output of tasks is printed unchanged.
-//
-// # Agent
-//
-// agentflags.go defines the options of an agent. config.go merges flags, environment and files, and
-// checks and shows the result. agent.go runs the agent: an agentProcess handles signals, reloads, the service
-// manager (notify.go) and the shutdown. logger.go formats the log.
-//
-// # Submit
-//
-// submitflags.go has the flags of submit. taskspec.go and content.go make the task with its files,
-// and the sender of submit.go, which map uses too, sends it. runstream.go reads the events of a run, and follow.go handles them for submit. A
-// printer formats the output (printer.go). outputs.go writes the files that come back, and interrupt.go
-// handles ^C.
-//
-// # Map
-//
-// map uses the code of submit. mapflags.go adds its flags; sources.go and inputtable.go read inputs, and
-// maptemplate.go makes a task from each. mapfeed.go sends the tasks, and maprun.go handles their events. joblog.go and resume.go implement -joblog and -resume.
-//
-// # Without an agent
-//
-// If no agent runs on this host, submit, map, members and bench start one in their own process, see
-// local.go.
-//
-// # Install
-//
-// install.go finds out what to install, and installhost.go runs commands on the hosts over ssh.
-// installlook.sh examines a host. A plan makes the script that installs, from installsteps.sh.
+// ends with 0, with 1 if it failed, or with 2 if it was called wrongly. cmdutil has the other
+// statuses, most of them for submit, map and wait. printable.Text escapes text from other nodes, so
+// that it cannot control the terminal. Only the output of tasks is printed unchanged.
 package command

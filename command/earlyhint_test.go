@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 func TestTimedJobGetsHintAtOnce(t *testing.T) {
@@ -38,11 +40,11 @@ func TestTimedJobGetsHintAtOnce(t *testing.T) {
 		"submit,-every,1h,-q,./backup":          "",
 		"map,-at,+1h,-in,{},gzip,{},:::,job.py": "",
 	} {
-		c, args := newConsole(""), strings.Split(line, ",")
+		c, args := cmdtest.NewConsole(""), strings.Split(line, ",")
 		status := Run(&c.Env, append([]string{args[0], "-addr", a.addr}, args[1:]...))
 
 		hints := ""
-		for l := range strings.Lines(c.err.String()) {
+		for l := range strings.Lines(c.Err.String()) {
 			if !strings.Contains(l, "keeps the job") {
 				hints += l
 			}

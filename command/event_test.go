@@ -12,13 +12,14 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 )
 
 // sentTo returns the address of an agent that accepts events, its last event as JSON, and a function
 // that sets its answer.
 func sentTo(t *testing.T) (last func() string, answer func(api.Sent, error), addr string) {
-	b, addr := newAgent(t, script)
+	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	text, sent := "nothing", api.Sent{Sent: 3}
 	var fails error
 	b.OnSend = func(_ context.Context, r api.SendRequest) (api.Sent, error) {
@@ -64,36 +65,36 @@ func TestEventRequestBody(t *testing.T) {
 		{"text of standard input", []string{"a", "-"}, "up 3 days", `{"event":"a","data":"up 3 days","target":{"all":true}}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			newConsole(c.stdin).want(t, append([]string{"event", "-addr", addr}, c.args...), 0, "", "")
+			cmdtest.NewConsole(c.stdin).Want(t, append([]string{"event", "-addr", addr}, c.args...), 0, "", "")
 			if last() != c.want {
 				t.Errorf("the agent was given %s, want %s", last(), c.want)
 			}
 		})
 	}
 	most := strings.Repeat("<", api.MaxEventDataBytes-2)
-	newConsole(most).want(t, []string{"event", "-addr", addr, "a", "-"}, 0, "", "")
-	newConsole(most+"<").want(t, []string{"event", "-addr", addr, "a", "-"}, 2, "",
+	cmdtest.NewConsole(most).Want(t, []string{"event", "-addr", addr, "a", "-"}, 0, "", "")
+	cmdtest.NewConsole(most+"<").Want(t, []string{"event", "-addr", addr, "a", "-"}, 2, "",
 		"scagent event: standard input has more than 1048576 bytes; an event carries no more (see: scagent event -h)\n")
 }
 
 func TestEventReportsUndelivered(t *testing.T) {
 	_, answer, addr := sentTo(t)
 	args := []string{"event", "-addr", addr, "-on", "n1,n2", "a"}
-	newConsole("").want(t, append(args, "-json"), 0, "{\"sent\":3}\n", "")
+	cmdtest.NewConsole("").Want(t, append(args, "-json"), 0, "{\"sent\":3}\n", "")
 	answer(api.Sent{Sent: 1, Failed: []api.Reply{
 		{Name: "nosuch", Error: "no member has this name"}, {ID: "aaaabbbbcc", Name: "n2", Error: "it does not answer\x1b"}, {ID: "ddddeeeeff", Name: "n2", Error: "gone"},
 	}}, nil)
 	why := "scagent: nosuch: no member has this name\nscagent: n2: it does not answer\\x1b\nscagent: n2-ddddeeee: gone\n"
-	newConsole("").want(t, args, 1, "", why)
-	newConsole("").want(t, append(args, "-q"), 1, "", why)
-	newConsole("").want(t, append(args, "-json"), 1, `{"sent":1,"failed":[{"id":"","name":"nosuch","error":"no member has this name"},`+
+	cmdtest.NewConsole("").Want(t, args, 1, "", why)
+	cmdtest.NewConsole("").Want(t, append(args, "-q"), 1, "", why)
+	cmdtest.NewConsole("").Want(t, append(args, "-json"), 1, `{"sent":1,"failed":[{"id":"","name":"nosuch","error":"no member has this name"},`+
 		`{"id":"aaaabbbbcc","name":"n2","error":"it does not answer\u001b"},{"id":"ddddeeeeff","name":"n2","error":"gone"}]}`+"\n", why)
 	answer(api.Sent{}, fmt.Errorf("%w: nobody is there", tasks.ErrNoMatch))
-	newConsole("").want(t, args, 1, "", "scagent: "+tasks.ErrNoMatch.Error()+": nobody is there\n")
+	cmdtest.NewConsole("").Want(t, args, 1, "", "scagent: "+tasks.ErrNoMatch.Error()+": nobody is there\n")
 }
 
 func TestEventRequestPrintsReplies(t *testing.T) {
-	b, addr := newAgent(t, script)
+	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	data := func(v any) bus.Data {
 		d, err := bus.Pack(v)
 		if err != nil {
@@ -122,8 +123,8 @@ func TestEventRequestPrintsReplies(t *testing.T) {
 	args := []string{"event", "-addr", addr, "-request", "load"}
 	why := "scagent: n2: it did not reply within 10s\n"
 	want = `{"event":"load","target":{"all":true},"request":true,"timeout_seconds":10}`
-	newConsole("").want(t, args, 1, "n1: {\"load\":0.5}\nn1-ddddeeee: \"text\\n\"\nn\\x1b3: null\n", why)
-	newConsole("").want(t, append(args, "-json"), 1, `{"id":"aaaabbbbcc","name":"n1","data":{"load":0.5}}
+	cmdtest.NewConsole("").Want(t, args, 1, "n1: {\"load\":0.5}\nn1-ddddeeee: \"text\\n\"\nn\\x1b3: null\n", why)
+	cmdtest.NewConsole("").Want(t, append(args, "-json"), 1, `{"id":"aaaabbbbcc","name":"n1","data":{"load":0.5}}
 {"id":"ccccddddee","name":"n2","error":"it did not reply within 10s"}
 {"id":"ddddeeeeff","name":"n1","data":"text\n"}
 {"id":"eeeeffffgg","name":"n\u001b3"}
@@ -131,44 +132,44 @@ func TestEventRequestPrintsReplies(t *testing.T) {
 
 	want = `{"event":"load","target":{"where":"true"},"request":true,"timeout_seconds":1.5}`
 	replies = replies[:1] // the flags decide about the form, not how many reply
-	newConsole("").want(t, append(args, "-where", "true", "-timeout", "1500ms"), 0, "n1: {\"load\":0.5}\n", "")
+	cmdtest.NewConsole("").Want(t, append(args, "-where", "true", "-timeout", "1500ms"), 0, "n1: {\"load\":0.5}\n", "")
 	want = `{"event":"load","target":{"on":["n1"]},"request":true,"timeout_seconds":10}`
-	newConsole("").want(t, append(args, "-on", "n1"), 0, "{\"load\":0.5}\n", "")
+	cmdtest.NewConsole("").Want(t, append(args, "-on", "n1"), 0, "{\"load\":0.5}\n", "")
 	replies = []api.Reply{{ID: "ccccddddee", Name: "n1", Error: "no handler for it"}}
-	newConsole("").want(t, append(args, "-on", "n1"), 1, "", "scagent: n1: no handler for it\n")
+	cmdtest.NewConsole("").Want(t, append(args, "-on", "n1"), 1, "", "scagent: n1: no handler for it\n")
 	b.OnRequest = func(context.Context, api.SendRequest, func(api.Reply) error) error {
 		return fmt.Errorf("%w: nobody", tasks.ErrNoMatch)
 	}
-	newConsole("").want(t, append(args, "-on", "n1"), 1, "", "scagent: "+tasks.ErrNoMatch.Error()+": nobody\n")
+	cmdtest.NewConsole("").Want(t, append(args, "-on", "n1"), 1, "", "scagent: "+tasks.ErrNoMatch.Error()+": nobody\n")
 }
 
 // TestEventRequestPrintsRepliesImmediately sends the second reply when the first was printed, and then
 // waits for ^C.
 func TestEventRequestPrintsRepliesImmediately(t *testing.T) {
-	b, addr := newAgent(t, script)
-	c := newConsole("")
+	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	c := cmdtest.NewConsole("")
 	b.OnRequest = func(ctx context.Context, _ api.SendRequest, reply func(api.Reply) error) error {
 		for i := range 2 {
 			if err := reply(api.Reply{Name: fmt.Sprint("n", i)}); err != nil {
 				return err
 			}
-			waitFor(t, func() bool { return strings.Count(c.out.String(), "\n") == i+1 })
+			waitFor(t, func() bool { return strings.Count(c.Out.String(), "\n") == i+1 })
 		}
-		c.signals <- os.Interrupt
+		c.SignalQueue <- os.Interrupt
 		<-ctx.Done()
 		return context.Cause(ctx)
 	}
-	c.want(t, []string{"event", "-addr", addr, "-request", "a"}, 130, "n0: null\nn1: null\n", "")
+	c.Want(t, []string{"event", "-addr", addr, "-request", "a"}, 130, "n0: null\nn1: null\n", "")
 	b.OnSend = func(ctx context.Context, _ api.SendRequest) (api.Sent, error) {
-		c.signals <- os.Interrupt
+		c.SignalQueue <- os.Interrupt
 		<-ctx.Done()
 		return api.Sent{}, context.Cause(ctx)
 	}
-	c.want(t, []string{"event", "-addr", addr, "a"}, 130, "n0: null\nn1: null\n", "")
+	c.Want(t, []string{"event", "-addr", addr, "a"}, 130, "n0: null\nn1: null\n", "")
 }
 
 func TestEventRequestStopsOnClosedStdout(t *testing.T) {
-	b, addr := newAgent(t, script)
+	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	stopped := make(chan struct{})
 	b.OnRequest = func(ctx context.Context, _ api.SendRequest, reply func(api.Reply) error) error {
 		reply(api.Reply{Name: "n1"})
@@ -176,10 +177,10 @@ func TestEventRequestStopsOnClosedStdout(t *testing.T) {
 		close(stopped)
 		return context.Cause(ctx)
 	}
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	c.Stdout = closedPipe{}
-	if status := Run(&c.Env, []string{"event", "-addr", addr, "-request", "a"}); status != 141 || c.err.String() != "" {
-		t.Errorf("event = %d, stderr %q; want 141 and nothing", status, c.err.String())
+	if status := Run(&c.Env, []string{"event", "-addr", addr, "-request", "a"}); status != 141 || c.Err.String() != "" {
+		t.Errorf("event = %d, stderr %q; want 141 and nothing", status, c.Err.String())
 	}
 	<-stopped
 }
@@ -214,10 +215,10 @@ func TestEventUsageErrors(t *testing.T) {
 		{[]string{"a", "@" + binary}, binary + ": line 1 is not UTF-8 (byte 0x80): it looks like a code page such as Windows-1252; save it as UTF-8"},
 		{[]string{"a", "\xff"}, "DATA is neither JSON nor text in UTF-8"},
 	} {
-		newConsole("").want(t, append([]string{"event"}, c.args...), 2, "", "scagent event: "+c.want+" (see: scagent event -h)\n")
+		cmdtest.NewConsole("").Want(t, append([]string{"event"}, c.args...), 2, "", "scagent event: "+c.want+" (see: scagent event -h)\n")
 	}
-	c := newConsole("")
-	if status := Run(&c.Env, []string{"event", "-where", "data.x ==", "a"}); status != 2 || !strings.HasPrefix(c.err.String(), "scagent event: -where: ") {
-		t.Errorf("event -where with no query = %d, %q", status, c.err.String())
+	c := cmdtest.NewConsole("")
+	if status := Run(&c.Env, []string{"event", "-where", "data.x ==", "a"}); status != 2 || !strings.HasPrefix(c.Err.String(), "scagent event: -where: ") {
+		t.Errorf("event -where with no query = %d, %q", status, c.Err.String())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 // leaderChange is an agent whose first answers on a path break off in the middle. The next request finds no leader.
@@ -66,7 +67,7 @@ func fetchLabBehind(t *testing.T, c *leaderChange) *fetchLab {
 	l.call(0, "", "fetch", "-out-dir", "whole", l.run, "*.out")
 
 	c.agent = api.NewHandler(l, api.Options{})
-	l.addr = serve(t, c)
+	l.addr = cmdtest.Serve(t, c)
 	return l
 }
 
@@ -100,19 +101,19 @@ func TestFetchWithoutNextLeaderFailsAndKeepsFiles(t *testing.T) {
 	c := &leaderChange{path: "/files/", breaks: 1, forGood: true}
 	l := fetchLabBehind(t, c)
 
-	e := newConsole("")
-	e.patience = 10 * time.Millisecond
+	e := cmdtest.NewConsole("")
+	e.Patience = 10 * time.Millisecond
 	status := Run(&e.Env, []string{"fetch", "-addr", l.addr, l.run})
-	if said := e.err.String(); status != 1 || strings.Count(said, "no leader") != 1 || !strings.Contains(said, "repeat it later") {
+	if said := e.Err.String(); status != 1 || strings.Count(said, "no leader") != 1 || !strings.Contains(said, "repeat it later") {
 		t.Errorf("fetch = %d, %q; want 1, with the reason once", status, said)
 	}
 
-	l.addr = serve(t, c.agent)
+	l.addr = cmdtest.Serve(t, c.agent)
 	l.call(0, "fetched 2 files of 2 tasks\n", "fetch", l.run)
 }
 
 func TestListWithoutJobsOfKeepersIsNotTakenForEmpty(t *testing.T) {
-	addr := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		if r.URL.Path != "/v1/runs" {
 			w.Write([]byte("{}"))
@@ -123,16 +124,16 @@ func TestListWithoutJobsOfKeepersIsNotTakenForEmpty(t *testing.T) {
 	}))
 
 	for line, want := range map[string]string{"tasks": "lacks the jobs of the keepers", "cancel -all": "nothing was cancelled"} {
-		e := newConsole("")
+		e := cmdtest.NewConsole("")
 		Run(&e.Env, append(strings.Fields(line), "-addr", addr))
-		if said := e.err.String(); !strings.Contains(said, want) || strings.Contains(said, "has no tasks") {
+		if said := e.Err.String(); !strings.Contains(said, want) || strings.Contains(said, "has no tasks") {
 			t.Errorf("%s says %q, want %q", line, said, want)
 		}
 	}
 }
 
 func TestTasksSaysThatWorkerTokenHidesJobsOfKeepers(t *testing.T) {
-	addr := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/v1/runs":
 			w.Write([]byte("[]"))
@@ -144,9 +145,9 @@ func TestTasksSaysThatWorkerTokenHidesJobsOfKeepers(t *testing.T) {
 		}
 	}))
 
-	e := newConsole("")
+	e := cmdtest.NewConsole("")
 	Run(&e.Env, []string{"tasks", "-addr", addr})
-	if said := e.err.String(); !strings.Contains(said, "the list lacks the jobs of the keepers: the token") {
+	if said := e.Err.String(); !strings.Contains(said, "the list lacks the jobs of the keepers: the token") {
 		t.Errorf("tasks says %q, want the reason for the gap", said)
 	}
 }

@@ -8,8 +8,10 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/transfer"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/test/apitest"
 )
 
@@ -37,7 +39,7 @@ func TestFetchSaysThatNoFilesWereMade(t *testing.T) {
 func TestSecondSubmitWithKeySaysThatFilesWereFetched(t *testing.T) {
 	l := newDurableLab(t, leaveBig)
 	l.call(0, "", "submit", "-key", "k", "-out", "f", "f")
-	l.call(exitOwn, "were fetched before, and the agent has removed them; to make them again, give another -key\n", "submit", "-key", "k", "-out", "f", "f")
+	l.call(cmdutil.ExitOwn, "were fetched before, and the agent has removed them; to make them again, give another -key\n", "submit", "-key", "k", "-out", "f", "f")
 }
 
 func TestSecondSubmitWithKeySaysThatNoFilesWereMade(t *testing.T) {
@@ -52,7 +54,7 @@ func TestSecondSubmitWithKeyBringsFilesFromOwnerOfJob(t *testing.T) {
 	l.call(0, "", "submit", "-q", "-detach", "-key", "k", "-out", "f", "f")
 
 	h := api.NewHandler(l, api.Options{})
-	l.addr = serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	l.addr = cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/v1/blobs/") {
 			r.URL.Path = "/v1/blobs/" + strings.Repeat("0", 64)
 		}
@@ -68,7 +70,7 @@ func TestSecondSubmitWithKeyBringsFilesFromOwnerOfJob(t *testing.T) {
 func newDurableLab(t *testing.T, run func(**apitest.Backend) apitest.Run) *fetchLab {
 	l := &fetchLab{t: t}
 	l.Backend = apitest.NewDurable(t, run(&l.Backend))
-	l.addr = serve(t, api.NewHandler(l, api.Options{}))
+	l.addr = cmdtest.Serve(t, api.NewHandler(l, api.Options{}))
 	t.Chdir(t.TempDir())
 	return l
 }
@@ -82,22 +84,10 @@ func TestFetchAndStatusSayThatFilesWereDropped(t *testing.T) {
 	})
 	id := strings.TrimSpace(l.call(0, "", "submit", "-q", "-detach", "-out", "f", "x"))
 
-	l.call(exitCancelled, "", "wait", id)
+	l.call(cmdutil.ExitCancelled, "", "wait", id)
 	l.call(1, dropped+"\n", "fetch", id)
 	if got := l.call(0, "", "status", id); !strings.Contains(got, dropped) {
 		t.Errorf("status prints %q, want %q in it", got, dropped)
-	}
-}
-
-func TestFetchOfCancelledOrRetriedJobDoesNotAdviseOut(t *testing.T) {
-	for want, run := range map[string]api.RunSummary{
-		"see how it ended": {Count: 1, Cancelled: 1},
-		"newest round":     {Count: 1, Done: 1, Retries: &[]tasks.ID{{}}},
-	} {
-		got := nothingFetched(tasks.ID{}, &run, nil, tree.NameList{}).Error()
-		if !strings.Contains(got, want) || strings.Contains(got, "-out") {
-			t.Errorf("got %q, want %q in it and no -out", got, want)
-		}
 	}
 }
 
@@ -105,19 +95,8 @@ func TestInputOfJobWithoutAfterGetsHint(t *testing.T) {
 	l := newDurableLab(t, withoutOutputs)
 	id := strings.TrimSpace(l.call(0, "", "submit", "-q", "-detach", "x"))
 
-	l.call(exitOwn, "add -after "+id+"\n", "submit", "-in", id+":x", "ls")
-	if got := explainMissingInput(inputFile{path: "measurements", name: "measurements"}, os.ErrNotExist); got != os.ErrNotExist {
+	l.call(cmdutil.ExitOwn, "add -after "+id+"\n", "submit", "-in", id+":x", "ls")
+	if got := transfer.ExplainMissingInput(transfer.InputFile{Path: "measurements", Name: "measurements"}, os.ErrNotExist); got != os.ErrNotExist {
 		t.Errorf("a plain file gets the error %q", got)
-	}
-}
-
-func TestListSaysThatFilesWaitForRoom(t *testing.T) {
-	const waits = tasks.FilesWaitText + "n1"
-	var list taskTable
-	list.task(&api.TaskStatus{State: tasks.StateRunning, TimeoutSeconds: 60, Waits: waits})
-	list.run(&api.RunSummary{Several: true, Count: 2, Running: 2, Waits: waits})
-
-	if got := list.String(); strings.Count(got, waits) != 2 {
-		t.Errorf("the list is %q, want %q in both rows", got, waits)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/test/apitest"
 )
@@ -20,9 +21,9 @@ func (r remover) ForceLeave(node string) (api.Member, error) {
 }
 
 func TestForceLeaveRemovesFailedMember(t *testing.T) {
-	addr := serve(t, api.NewHandler(remover{apitest.New(t, script)}, api.Options{}))
-	newConsole("").want(t, []string{"force-leave", "n2", "-addr", addr}, 0, "", "scagent: n2 (x2) is removed from the list of members\n")
-	newConsole("").want(t, []string{"force-leave", "-q", "n2", "-addr", addr}, 0, "", "")
-	newConsole("").want(t, []string{"force-leave", "n1", "-addr", addr}, 1, "", "scagent: member \"n1\" is not removed: it is alive; to remove it, run scagent leave on its host\n")
-	newConsole("").want(t, []string{"force-leave", "-addr", addr}, 2, "", "scagent force-leave: want the name or the id of one member (see: scagent force-leave -h)\n")
+	addr := cmdtest.Serve(t, api.NewHandler(remover{apitest.New(t, cmdtest.Script)}, api.Options{}))
+	cmdtest.NewConsole("").Want(t, []string{"force-leave", "n2", "-addr", addr}, 0, "", "scagent: n2 (x2) is removed from the list of members\n")
+	cmdtest.NewConsole("").Want(t, []string{"force-leave", "-q", "n2", "-addr", addr}, 0, "", "")
+	cmdtest.NewConsole("").Want(t, []string{"force-leave", "n1", "-addr", addr}, 1, "", "scagent: member \"n1\" is not removed: it is alive; to remove it, run scagent leave on its host\n")
+	cmdtest.NewConsole("").Want(t, []string{"force-leave", "-addr", addr}, 2, "", "scagent force-leave: want the name or the id of one member (see: scagent force-leave -h)\n")
 }

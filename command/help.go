@@ -9,6 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -18,7 +22,7 @@ type manual struct {
 	Name, Synopsis string
 	Usage          string // the forms of the command line, one a line
 	About          string // its purpose and behaviour
-	Flags          *flagSet
+	Flags          *cmdflag.Set
 	Exits          string // exit statuses
 	Example        string // one or more command lines
 }
@@ -32,7 +36,7 @@ func (c *subcommand) manual() manual {
 	usage, rest, _ := strings.Cut(strings.TrimPrefix(string(text), "Usage: "), "\n\n")
 	about, rest, _ := strings.Cut(rest, "\n\nExit status: ")
 	exits, example, _ := strings.Cut(strings.TrimSpace(rest), "\n\nExample:\n  ")
-	return manual{c.name, c.synopsis, strings.ReplaceAll(usage, "\n       ", "\n"), about, c.flags(), exits, strings.ReplaceAll(example, "\n  ", "\n")}
+	return manual{c.name, c.synopsis, strings.ReplaceAll(usage, "\n       ", "\n"), about, c.action.Flags(), exits, strings.ReplaceAll(example, "\n  ", "\n")}
 }
 
 // String is the text of -h.
@@ -62,10 +66,10 @@ func optionOf(fl *flag.Flag) option {
 		o.Text += " (default: " + def + ")"
 	}
 	switch v := fl.Value.(type) {
-	case *listValue:
-		o.allowed = v.allowed
-	case *textValue:
-		o.allowed = v.allowed
+	case *cmdflag.ListValue:
+		o.allowed = v.Allowed
+	case *cmdflag.TextValue:
+		o.allowed = v.Allowed
 	}
 	return o
 }
@@ -135,24 +139,24 @@ Commands:
 }
 
 // runHelp prints help on a command or a topic.
-func runHelp(e *Env, _ *noOptions, words []string) (int, error) {
+func runHelp(e *cmdutil.Env, _ *cmdutil.NoOptions, words []string) (int, error) {
 	switch {
 	case len(words) == 0:
-		return exitOK, e.write(overview())
+		return cmdutil.ExitOK, e.Write(overview())
 	case len(words) > 1:
-		return 0, usageError{errors.New("too many arguments; want one command or topic")}
+		return 0, cmdutil.UsageError{Err: errors.New("too many arguments; want one command or topic")}
 	}
 	if text, ok := topic(words[0]); ok {
-		return exitOK, e.write(text)
+		return cmdutil.ExitOK, e.Write(text)
 	}
 	if c, ok := findCommand(words[0]); ok {
-		return exitOK, e.write(c.Help())
+		return cmdutil.ExitOK, e.Write(c.Help())
 	}
 	hint := "topics are " + strings.Join(topicNames(), ", ")
 	if near := text.Nearest(words[0], append(commandNames(), topicNames()...)); near != "" {
 		hint = "did you mean " + near + "?"
 	}
-	return 0, usageError{fmt.Errorf("no help on %q; %s", shorten(words[0], 40), hint)}
+	return 0, cmdutil.UsageError{Err: fmt.Errorf("no help on %q; %s", tasks.Shorten(words[0], 40), hint)}
 }
 
 //go:embed topics/*.txt
@@ -166,12 +170,12 @@ func topic(name string) (text string, ok bool) {
 
 func topicNames() []string {
 	files, _ := topicFiles.ReadDir("topics") // sorted; embedded files are always readable
-	return each(files, func(f fs.DirEntry) string { return strings.TrimSuffix(f.Name(), ".txt") })
+	return lists.Map(files, func(f fs.DirEntry) string { return strings.TrimSuffix(f.Name(), ".txt") })
 }
 
 // topics returns the name, the title and the text of each topic.
 func topics() []manual {
-	return each(topicNames(), func(name string) manual {
+	return lists.Map(topicNames(), func(name string) manual {
 		text, _ := topic(name)
 		title, text, _ := strings.Cut(text, "\n")
 		return manual{Name: name, Synopsis: title, About: text}

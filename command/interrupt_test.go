@@ -3,14 +3,14 @@ package command
 import (
 	"context"
 	"net/http"
-	"os"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/apitest"
 )
@@ -37,7 +37,7 @@ func TestSIGTERMWithUnresponsiveAgent(t *testing.T) {
 			})
 			over := make(chan struct{})
 			h := api.NewHandler(b, api.Options{})
-			addr := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if strings.HasSuffix(r.URL.Path, c.hang) {
 					if c.hang != "/cancel" {
 						reached <- struct{}{}
@@ -48,48 +48,19 @@ func TestSIGTERMWithUnresponsiveAgent(t *testing.T) {
 				h.ServeHTTP(w, r)
 			}))
 			t.Cleanup(func() { close(over) })
-			con := newConsole("")
-			con.termAnswer = 50 * time.Millisecond
+			con := cmdtest.NewConsole("")
+			con.TermAnswer = 50 * time.Millisecond
 			go func() {
 				<-reached
-				con.signals <- syscall.SIGTERM
+				con.SignalQueue <- syscall.SIGTERM
 			}()
 			args := append(c.args, "-addr", addr, "sleep", "1000")
 			if c.args[0] == "map" {
 				args = append(args, ":::", "a")
 			}
-			if status := Run(&con.Env, args); status != exitCancelled || !strings.Contains(con.err.String(), c.want) {
-				t.Errorf("status %d, want %d, and on standard error %q:\n%s", status, exitCancelled, c.want, con.err.String())
+			if status := Run(&con.Env, args); status != cmdutil.ExitCancelled || !strings.Contains(con.Err.String(), c.want) {
+				t.Errorf("status %d, want %d, and on standard error %q:\n%s", status, cmdutil.ExitCancelled, c.want, con.Err.String())
 			}
 		})
-	}
-}
-
-func TestSignalDuringAnswerToSubmissionStopsRunOnce(t *testing.T) {
-	_, addr := newAgent(t, script)
-	for range 20 {
-		con := newConsole("")
-		interruptibly(&con.Env, func(_ context.Context, i *interrupter) (int, error) {
-			c, err := con.connect(&common{addr: addr})
-			if err != nil {
-				t.Fatal(err)
-			}
-			i.submitting(c)
-			var wg sync.WaitGroup
-			i.mu.Lock()
-			wg.Go(func() { i.submitted(tasks.ID{1}) })
-			time.Sleep(2 * time.Millisecond)
-			wg.Go(func() { i.signal(os.Interrupt) })
-			time.Sleep(2 * time.Millisecond)
-			i.mu.Unlock()
-			i.mu.Lock() // a mutex that has kept a waiter from it for a millisecond passes from one waiter to the next
-			time.Sleep(2 * time.Millisecond)
-			i.mu.Unlock()
-			wg.Wait()
-			return 0, nil
-		})
-		if n := strings.Count(con.err.String(), "stopping the tasks"); n != 1 {
-			t.Fatalf("the run was stopped %d times", n)
-		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/apitest"
 )
@@ -25,14 +27,14 @@ func durableLab(t *testing.T) *fetchLab {
 		return fileScript(ctx, a)
 	})
 	t.Chdir(t.TempDir())
-	return &fetchLab{Backend: b, t: t, addr: serve(t, api.NewHandler(b, api.Options{}))}
+	return &fetchLab{Backend: b, t: t, addr: cmdtest.Serve(t, api.NewHandler(b, api.Options{}))}
 }
 
 // startMap starts map with a pipe as its standard input.
-func (l *fetchLab) startMap(args ...string) (c *console, inputs io.Writer, status <-chan int) {
+func (l *fetchLab) startMap(args ...string) (c *cmdtest.Console, inputs io.Writer, status <-chan int) {
 	r, w := io.Pipe()
 	l.t.Cleanup(func() { w.Close() })
-	c, ended := newConsole(""), make(chan int, 1)
+	c, ended := cmdtest.NewConsole(""), make(chan int, 1)
 	c.Stdin = r
 	go func() { ended <- Run(&c.Env, append([]string{"map", "-addr", l.addr}, args...)) }()
 	return c, w, ended
@@ -44,13 +46,13 @@ func TestMapSaysThatItWasCancelledBetweenTwoInputs(t *testing.T) {
 	io.WriteString(inputs, "a\n")
 	run := l.done(1)[0].Run.String()
 	l.call(0, "", "cancel", run)
-	if got := <-status; got != exitCancelled || !strings.Contains(c.err.String(), "1 done, 0 failed, 0 cancelled, 0 never started, the rest was not read") {
-		t.Errorf("map = %d, %q; want %d and how far it came", got, &c.err, exitCancelled)
+	if got := <-status; got != cmdutil.ExitCancelled || !strings.Contains(c.Err.String(), "1 done, 0 failed, 0 cancelled, 0 never started, the rest was not read") {
+		t.Errorf("map = %d, %q; want %d and how far it came", got, &c.Err, cmdutil.ExitCancelled)
 	}
-	l.call(exitOwn, "was interrupted before its last input; run map for the rest\n", "wait", run)
-	c = newConsole("")
-	if Run(&c.Env, []string{"retry", "-addr", l.addr, run}); !strings.Contains(c.err.String(), "inputs that it had not read by then are not repeated") {
-		t.Errorf("retry says %q", &c.err)
+	l.call(cmdutil.ExitOwn, "was interrupted before its last input; run map for the rest\n", "wait", run)
+	c = cmdtest.NewConsole("")
+	if Run(&c.Env, []string{"retry", "-addr", l.addr, run}); !strings.Contains(c.Err.String(), "inputs that it had not read by then are not repeated") {
+		t.Errorf("retry says %q", &c.Err)
 	}
 }
 
@@ -60,18 +62,18 @@ func TestInputsThatAgentHasNotAcceptedCountAsNeverStarted(t *testing.T) {
 	for len(l.Tasks(tasks.ID{}, []tasks.State{tasks.StateRunning}, 1)) == 0 {
 		time.Sleep(time.Millisecond)
 	}
-	c.signals <- os.Interrupt
-	if got := <-status; got != exitCancelled || !strings.Contains(c.err.String(), "0 done, 0 failed, 1 cancelled, 3 never started") {
-		t.Errorf("map = %d, %q", got, &c.err)
+	c.SignalQueue <- os.Interrupt
+	if got := <-status; got != cmdutil.ExitCancelled || !strings.Contains(c.Err.String(), "0 done, 0 failed, 1 cancelled, 3 never started") {
+		t.Errorf("map = %d, %q", got, &c.Err)
 	}
 }
 
 func TestRetryRejectsZeroThatItWouldIgnore(t *testing.T) {
 	l := durableLab(t)
 	for _, flag := range []string{"-timeout", "-retry", "-priority"} {
-		c := newConsole("")
-		if got := Run(&c.Env, []string{"retry", "-addr", l.addr, flag, "0", "abcd"}); got == 0 || !strings.Contains(c.err.String(), flag+" 0 cannot replace") {
-			t.Errorf("retry %s 0 = %d, %q", flag, got, &c.err)
+		c := cmdtest.NewConsole("")
+		if got := Run(&c.Env, []string{"retry", "-addr", l.addr, flag, "0", "abcd"}); got == 0 || !strings.Contains(c.Err.String(), flag+" 0 cannot replace") {
+			t.Errorf("retry %s 0 = %d, %q", flag, got, &c.Err)
 		}
 	}
 }

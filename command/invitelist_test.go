@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/invite"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/apitest"
 )
 
@@ -27,28 +28,28 @@ func (b *inviter) WithdrawInvitation(id string) (api.OpenInvitation, error) {
 
 func TestInviteListsAndWithdraws(t *testing.T) {
 	code := invite.Code{Node: strings.Repeat("a", 26), Cluster: "default", Addrs: []string{"10.0.0.1:44201"}}
-	b := &inviter{Backend: apitest.New(t, script), open: []api.OpenInvitation{
+	b := &inviter{Backend: apitest.New(t, cmdtest.Script), open: []api.OpenInvitation{
 		{ID: "0000000a", Uses: 2, Used: 1, Worker: true, Hosts: []string{"pi (10.0.0.9)"}},
 		{ID: "0000000b", Uses: 1},
 		{ID: code.ID(), Uses: 1},
 	}}
-	addr := serve(t, api.NewHandler(b, api.Options{}))
+	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
 	with := func(args ...string) []string { return append([]string{"invite", "-addr", addr}, args...) }
 
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	Run(&c.Env, with("-list"))
-	if out := strings.Join(strings.Fields(c.out.String()), " "); !strings.Contains(out, "worker 1/2 pi (10.0.0.9) 0000000b") {
+	if out := strings.Join(strings.Fields(c.Out.String()), " "); !strings.Contains(out, "worker 1/2 pi (10.0.0.9) 0000000b") {
 		t.Errorf("invite -list prints %q; want the rights, uses and hosts of each invitation", out)
 	}
 
-	newConsole("").want(t, with("-withdraw", "0000000a", "typo"), 1, "",
+	cmdtest.NewConsole("").Want(t, with("-withdraw", "0000000a", "typo"), 1, "",
 		"scagent: this host has no open invitation \"typo\"; it has ended, or another host made it; see: scagent invite -list\n")
-	newConsole("").want(t, with("-withdraw", "-uses", "2"), 2, "",
+	cmdtest.NewConsole("").Want(t, with("-withdraw", "-uses", "2"), 2, "",
 		"scagent invite: -worker, -for and -uses are for a new invitation; leave them out with -list and -withdraw (see: scagent invite -h)\n")
-	newConsole("").want(t, with("-withdraw", "0000000a"), 0, "",
+	cmdtest.NewConsole("").Want(t, with("-withdraw", "0000000a"), 0, "",
 		"scagent: the invitation 0000000a is withdrawn; 1 host has used it and stays in the pool: pi (10.0.0.9)\n")
-	newConsole("").want(t, with("-withdraw", code.Text()), 0, "", "scagent: the invitation "+code.ID()+" is withdrawn\n")
-	newConsole("").want(t, with("-withdraw"), 0, "", "scagent: the invitation 0000000b is withdrawn\n")
-	newConsole("").want(t, with("-list"), 0, "", "scagent: this host has no open invitations\n")
-	newConsole("").want(t, with("-list", "-json"), 0, "[]\n", "")
+	cmdtest.NewConsole("").Want(t, with("-withdraw", code.Text()), 0, "", "scagent: the invitation "+code.ID()+" is withdrawn\n")
+	cmdtest.NewConsole("").Want(t, with("-withdraw"), 0, "", "scagent: the invitation 0000000b is withdrawn\n")
+	cmdtest.NewConsole("").Want(t, with("-list"), 0, "", "scagent: this host has no open invitations\n")
+	cmdtest.NewConsole("").Want(t, with("-list", "-json"), 0, "[]\n", "")
 }

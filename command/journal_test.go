@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -32,9 +33,9 @@ func TestJournalCheckAndSalvage(t *testing.T) {
 	}
 	run := func(status int, want string, args ...string) {
 		t.Helper()
-		c := newConsole("")
-		if got := Run(&c.Env, append([]string{"journal"}, args...)); got != status || !strings.Contains(c.out.String()+c.err.String(), want) {
-			t.Errorf("journal %q = %d, want %d and %q\n%s%s", args, got, status, want, c.out.String(), c.err.String())
+		c := cmdtest.NewConsole("")
+		if got := Run(&c.Env, append([]string{"journal"}, args...)); got != status || !strings.Contains(c.Out.String()+c.Err.String(), want) {
+			t.Errorf("journal %q = %d, want %d and %q\n%s%s", args, got, status, want, c.Out.String(), c.Err.String())
 		}
 	}
 	run(2, "want check or salvage", "check")
@@ -66,9 +67,9 @@ func TestSalvageRefusesCopyOfKeeperWhoseAgentRuns(t *testing.T) {
 	}
 	defer running.Release()
 
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	status := Run(&c.Env, []string{"journal", "salvage", filepath.Join(state, "pool")})
-	if said := c.err.String(); status != 1 || strings.Contains(said, "no journal") {
+	if said := c.Err.String(); status != 1 || strings.Contains(said, "no journal") {
 		t.Errorf("salvage = %d, %q; want 1, because the state directory is in use", status, said)
 	}
 }

@@ -6,6 +6,10 @@ import (
 	"slices"
 	"strings"
 	"text/template"
+
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
 )
 
 // The templates of the manual, for the macros of man(7) and for Markdown.
@@ -14,7 +18,7 @@ import (
 var manFiles embed.FS
 
 // runMan prints the manual of all commands and topics.
-func runMan(e *Env, asMarkdown *bool, _ []string) (int, error) {
+func runMan(e *cmdutil.Env, asMarkdown *bool, _ []string) (int, error) {
 	name, text := "roff.tmpl", roffText
 	if *asMarkdown {
 		name, text = "markdown.tmpl", markdownText
@@ -25,15 +29,15 @@ func runMan(e *Env, asMarkdown *bool, _ []string) (int, error) {
 	})
 	_, intro, _ := strings.Cut(overview(), "\n\n")
 	intro, _, _ = strings.Cut(intro, "\nCommands:\n")
-	manuals := each(commands(), func(c subcommand) manual { return c.manual() })
+	manuals := lists.Map(commands(), func(c subcommand) manual { return c.manual() })
 	var b strings.Builder
 	err := template.Must(t.ParseFS(manFiles, "man/"+name)).Execute(&b, map[string]any{
-		"Version": agentVersion(), "Intro": intro, "Commands": manuals, "Topics": topics(),
+		"Version": agentcmd.Version(), "Intro": intro, "Commands": manuals, "Topics": topics(),
 	})
 	if err != nil {
 		return 0, err
 	}
-	return exitOK, e.write(b.String())
+	return cmdutil.ExitOK, e.Write(b.String())
 }
 
 // markdownText escapes text.

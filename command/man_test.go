@@ -4,6 +4,10 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 func TestManualsAreComplete(t *testing.T) {
@@ -23,17 +27,17 @@ func TestHelpOfHelpListsTopics(t *testing.T) {
 
 func TestManualListsEveryCommandFlagAndTopic(t *testing.T) {
 	for _, args := range [][]string{{"man"}, {"man", "-markdown"}} {
-		c := newConsole("")
-		if status := Run(&c.Env, args); status != 0 || c.err.String() != "" {
-			t.Fatalf("%v = %d, %s", args, status, c.err.String())
+		c := cmdtest.NewConsole("")
+		if status := Run(&c.Env, args); status != 0 || c.Err.String() != "" {
+			t.Fatalf("%v = %d, %s", args, status, c.Err.String())
 		}
-		text := strings.ReplaceAll(c.out.String(), `\-`, "-")
+		text := strings.ReplaceAll(c.Out.String(), `\-`, "-")
 		for _, e := range commands() {
 			if !strings.Contains(text, "scagent "+e.name) {
 				t.Errorf("%v has nothing on %s", args, e.name)
 			}
 		}
-		for _, name := range newFlags(agentFlags, &agentOptions{}).names() {
+		for _, name := range cmdflag.New(agentcmd.Flags, &agentcmd.Options{}).Names() {
 			if !strings.Contains(text, "-"+name) {
 				t.Errorf("%v has nothing on -%s", args, name)
 			}
@@ -51,10 +55,10 @@ func TestManPageIsValidRoff(t *testing.T) {
 	if err != nil {
 		t.Skip("no groff here")
 	}
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	Run(&c.Env, []string{"man"})
 	cmd := exec.Command(groff, "-man", "-ww", "-Tutf8", "-rLL=100n")
-	cmd.Stdin = strings.NewReader(c.out.String())
+	cmd.Stdin = strings.NewReader(c.Out.String())
 	var said strings.Builder
 	cmd.Stderr = &said
 	out, err := cmd.Output()

@@ -3,10 +3,10 @@ package command
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -26,62 +26,25 @@ func pack(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 	return o
 }
 
-// enterDir makes a directory with files, and changes to it. The content of each file is its name.
-func enterDir(t *testing.T, names ...string) {
-	t.Helper()
-	t.Chdir(t.TempDir())
-	for _, n := range names {
-		if err := os.MkdirAll(filepath.Dir(n), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		write(t, n, n)
-	}
-}
-
-func write(t *testing.T, name, text string) {
-	t.Helper()
-	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func wantFiles(t *testing.T, want map[string]string) {
-	t.Helper()
-	for name, text := range want {
-		if b, err := os.ReadFile(name); err != nil || string(b) != text {
-			t.Errorf("%s is %q, %v; want %q", name, b, err, text)
-		}
-	}
-	err := filepath.WalkDir(".", func(path string, e os.DirEntry, err error) error {
-		if strings.HasPrefix(e.Name(), ".scagent-") {
-			t.Errorf("%s is left over", path)
-		}
-		return err
-	})
-	if err != nil {
-		t.Error(err)
-	}
-}
-
 func TestMapInputFiles(t *testing.T) {
-	_, addr := newAgent(t, pack)
-	enterDir(t, "logs/a b.log", "logs/[1]*.log", "ä/it's.log")
+	_, addr := cmdtest.NewAgent(t, pack)
+	cmdtest.EnterDir(t, "logs/a b.log", "logs/[1]*.log", "ä/it's.log")
 	args := []string{"map", "-addr", addr, "-env", "LEVEL={#}", "-in", "{}", "-out", "{}.gz", "--", "gzip", "{}", ":::", "logs/a b.log", "logs/[1]*.log", "ä/it's.log"}
-	newConsole("").want(t, args, 0, "", "")
-	wantFiles(t, map[string]string{"logs/a b.log.gz": "packed logs/a b.log1", "logs/[1]*.log.gz": "packed logs/[1]*.log2", "ä/it's.log.gz": "packed ä/it's.log3"})
-	newConsole("").want(t, append([]string{"map", "-out-dir", "to"}, args[1:]...), 0, "", "")
-	wantFiles(t, map[string]string{"to/ä/it's.log.gz": "packed ä/it's.log3"})
+	cmdtest.NewConsole("").Want(t, args, 0, "", "")
+	cmdtest.WantFiles(t, map[string]string{"logs/a b.log.gz": "packed logs/a b.log1", "logs/[1]*.log.gz": "packed logs/[1]*.log2", "ä/it's.log.gz": "packed ä/it's.log3"})
+	cmdtest.NewConsole("").Want(t, append([]string{"map", "-out-dir", "to"}, args[1:]...), 0, "", "")
+	cmdtest.WantFiles(t, map[string]string{"to/ä/it's.log.gz": "packed ä/it's.log3"})
 }
 
 func TestMapFileNames(t *testing.T) {
-	_, addr := newAgent(t, pack)
-	enterDir(t, "in/x:y.log")
+	_, addr := cmdtest.NewAgent(t, pack)
+	cmdtest.EnterDir(t, "in/x:y.log")
 	dir, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)
 	}
-	newConsole("").want(t, []string{"map", "-addr", addr, "-in", "{}:{/}", "-out", "{/}.gz:{}.gz", "gzip", "{/}", ":::", dir + "/in/x:y.log"}, 0, "", "")
-	wantFiles(t, map[string]string{"in/x:y.log.gz": "packed in/x:y.log"})
+	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-in", "{}:{/}", "-out", "{/}.gz:{}.gz", "gzip", "{/}", ":::", dir + "/in/x:y.log"}, 0, "", "")
+	cmdtest.WantFiles(t, map[string]string{"in/x:y.log.gz": "packed in/x:y.log"})
 }
 
 func TestInputIsAppendedUnlessPassedOtherwise(t *testing.T) {
@@ -99,29 +62,29 @@ func TestInputIsAppendedUnlessPassedOtherwise(t *testing.T) {
 	} {
 		t.Run(c.flags, func(t *testing.T) {
 			args := append([]string{"map", "-dry-run"}, strings.Fields(c.flags)...)
-			newConsole("").want(t, append(args, "x", ":::", "d/a"), 0, c.command+"\n", "")
+			cmdtest.NewConsole("").Want(t, append(args, "x", ":::", "d/a"), 0, c.command+"\n", "")
 		})
 	}
 }
 
 func TestMapStdinFiles(t *testing.T) {
-	_, addr := newAgent(t, script)
-	enterDir(t, "a", "b")
-	newConsole("").want(t, []string{"map", "-addr", addr, "-k", "-stdin", "{}", "cat", ":::", "a", "b"}, 0, "ab", "")
-	newConsole("").want(t, []string{"map", "-addr", addr, "-k", "-stdin", "a", "cat", ":::", "1", "2"}, 0, "aa", "")
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	cmdtest.EnterDir(t, "a", "b")
+	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-k", "-stdin", "{}", "cat", ":::", "a", "b"}, 0, "ab", "")
+	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-k", "-stdin", "a", "cat", ":::", "1", "2"}, 0, "aa", "")
 }
 
 func TestFailedTaskKeepsEarlierResult(t *testing.T) {
-	_, addr := newAgent(t, pack)
-	enterDir(t, "a", "a.gz")
-	newConsole("").want(t, []string{"map", "-addr", addr, "-on", "w1", "-in", "{}", "-out", "{}.gz", "gzip", "{}", "fail", ":::", "a"}, 1, "",
+	_, addr := cmdtest.NewAgent(t, pack)
+	cmdtest.EnterDir(t, "a", "a.gz")
+	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-on", "w1", "-in", "{}", "-out", "{}.gz", "gzip", "{}", "fail", ":::", "a"}, 1, "",
 		"scagent: input 1: its result, which may be incomplete, is in a.gz.failed\nscagent: input 1, \"a\", on w1: exit 1\n")
-	wantFiles(t, map[string]string{"a.gz": "a.gz", "a.gz.failed": "packed a"})
+	cmdtest.WantFiles(t, map[string]string{"a.gz": "a.gz", "a.gz.failed": "packed a"})
 }
 
 func TestMapRejectsFilesOutsideWorkDirectory(t *testing.T) {
-	_, addr := newAgent(t, pack)
-	enterDir(t, "a", "b")
+	_, addr := cmdtest.NewAgent(t, pack)
+	cmdtest.EnterDir(t, "a", "b")
 	for _, c := range []struct {
 		name, stderr string
 		status       int
@@ -137,18 +100,18 @@ func TestMapRejectsFilesOutsideWorkDirectory(t *testing.T) {
 			125, []string{"-out", "{}*:{}", "gzip", ":::", "a"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			newConsole("").want(t, append([]string{"map", "-addr", addr}, c.args...), c.status, "", c.stderr)
+			cmdtest.NewConsole("").Want(t, append([]string{"map", "-addr", addr}, c.args...), c.status, "", c.stderr)
 		})
 	}
-	wantFiles(t, map[string]string{"b.gz": "packed b", "x": "packed a"})
+	cmdtest.WantFiles(t, map[string]string{"b.gz": "packed b", "x": "packed a"})
 }
 
 func TestHintForMissingFiles(t *testing.T) {
-	_, addr := newAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 		a.Stderr.Write([]byte("cat: " + a.Task.Argv[1] + ": No such file or directory\n"))
 		return tasks.Outcome{Code: tasks.Exit, Exit: 1}
 	})
-	enterDir(t, "d/a", "b")
+	cmdtest.EnterDir(t, "d/a", "b")
 	for _, c := range []struct{ want, command string }{
 		{"d/a is a file here, and not on the worker; -in {} sends each task its own\n", "map -k cat ::: d/a"},
 		{"d/a is a file here, and not on the worker; -in d/{} sends each task its own\n", "map -k cat d/{} ::: a"},
@@ -165,15 +128,15 @@ func TestHintForMissingFiles(t *testing.T) {
 		{"", "submit cat c"},
 		{"", "submit -in b cat b"},
 	} {
-		con := newConsole("")
+		con := cmdtest.NewConsole("")
 		words := strings.Fields(c.command)
 		Run(&con.Env, append([]string{words[0], "-addr", addr}, words[1:]...))
-		_, got, _ := strings.Cut(con.err.String(), "scagent: ")
+		_, got, _ := strings.Cut(con.Err.String(), "scagent: ")
 		if line, _, ok := strings.Cut(got, "\n"); ok {
 			got = line + "\n"
 		}
 		if c.want == "" && strings.Contains(got, "here") || c.want != "" && got != c.want {
-			t.Errorf("%s says %q, want %q", c.command, con.err.String(), c.want)
+			t.Errorf("%s says %q, want %q", c.command, con.Err.String(), c.want)
 		}
 	}
 }

@@ -1,319 +1,34 @@
 package command
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
-// GNU parallel 20231122 gives the same results.
-func TestReplacementStrings(t *testing.T) {
-	for _, c := range []struct{ input, noExt, base, dir, baseNoExt string }{
-		{"a.tar.gz", "a.tar", "a.tar.gz", ".", "a.tar"},
-		{"d/e.f/a.b", "d/e.f/a", "a.b", "d/e.f", "a"},
-		{"d.e/a", "d.e/a", "a", "d.e", "a"},
-		{"/a", "/a", "a", "/", "a"},
-		{"d/", "d/", "", ".", ""},
-		{"/", "/", "", "/", ""},
-		{"//a", "//a", "a", "/", "a"},
-		{"d//a", "d//a", "a", "d", "a"},
-		{"../a/../b", "../a/../b", "b", "../a/..", "b"},
-		{".profile", "", ".profile", ".", ""},
-		{"a.", "a", "a.", ".", "a"},
-		{"", "", "", ".", ""},
-		{"ä b.c", "ä b", "ä b.c", ".", "ä b"},
-	} {
-		in := &mapInput{Text: c.input, Seq: 7}
-		want := fmt.Sprintf("%s|%s|%s|%s|%s|7|{x}{1}{", c.input, c.noExt, c.base, c.dir, c.baseNoExt)
-		if got := new(mapOptions).parseWord("{}|{.}|{/}|{//}|{/.}|{#}|{x}{1}{").Fill(in, asIs); got != want {
-			t.Errorf("%q is filled in as %q, want %q", c.input, got, want)
-		}
-	}
-}
-
-func TestTemplateLines(t *testing.T) {
-	for _, c := range []struct {
-		name     string
-		common   tasks.Task
-		operands []string
-		array    bool
-		input    string
-		line     string
-	}{
-		{"appended", tasks.Task{}, []string{"echo"}, false, "a b", "echo 'a b'"},
-		{"not appended to a number", tasks.Task{}, []string{"echo", "{#}"}, false, "x", "echo 7"},
-		{"number of -array", tasks.Task{}, []string{"echo"}, true, "x", "echo # x"},
-		{"filled in is not filled in again", tasks.Task{}, []string{"{}", "x{}{}"}, false, "{#}", "'{#}' 'x{#}{#}'"},
-		{"shell", tasks.Task{Shell: "cat {} | wc"}, nil, false, "it's", `cat 'it'\''s' | wc`},
-		{"shell, appended", tasks.Task{Shell: "cat"}, nil, false, "$(rm x)\n`y`", "cat '$(rm x)\n`y`'"},
-		{"shell, nothing", tasks.Task{Shell: "echo {}"}, nil, false, "", "echo ''"},
-		{"function", tasks.Task{Name: "f"}, []string{`{"a":"{}"}`, `"{#}"`}, false, `{"b": [1]}`, `-func f '{"a":"{}"}' '"{#}"' '{"b": [1]}'`},
-		{"function of a word", tasks.Task{Name: "f"}, []string{"{.}", "1"}, false, "007.x", `-func f '"007"' 1`},
-		{"source", tasks.Task{Source: "x"}, nil, false, "true", "-js true"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			o := &mapOptions{submitOptions: submitOptions{operands: c.operands}}
-			if c.array {
-				o.array = &array{}
-			}
-			if got := newTemplate(o, &c.common).line(&mapInput{Text: c.input, Seq: 7}); got != c.line {
-				t.Errorf("line = %s, want %s", got, c.line)
-			}
-		})
-	}
-}
-
-func TestArrayInputs(t *testing.T) {
-	for s, want := range map[string]string{
-		"1-3": "1 2 3", "5-5": "5", "0-10:5": "0 5 10", "1-4:2": "1 3", "7-9:100": "7",
-		"": "", "3": "", "1-": "", "-1": "", "-1-3": "", "3-1": "", "1-3:0": "", "1-3:-1": "", "1-3:": "", "a-b": "", "1-2-3": "", "1-9999999999": "", "+1-2": "",
-	} {
-		a, err := parseArray(s)
-		if err != nil {
-			if want != "" || strings.Contains(err.Error(), "\n") {
-				t.Errorf("parseArray(%q): %v", s, err)
-			}
-			continue
-		}
-		o := &mapOptions{array: &a, shape: shape{sources: make([]source, 1)}}
-		if err := o.openSources(nil, func(s string) { t.Errorf("%q", s) }); err != nil {
-			t.Fatal(err)
-		}
-		var got []string
-		for in, err := range o.table.inputs {
-			if err != nil || in.Seq != len(got)+1 || fmt.Sprint(in.Index) != in.Text {
-				t.Errorf("input %d of %q is %+v, %v", len(got)+1, s, in, err)
-			}
-			got = append(got, in.Text)
-		}
-		if n := o.table.total; strings.Join(got, " ") != want || n != len(got) {
-			t.Errorf("%q is %v, %d in all; want %q", s, got, n, want)
-		}
-	}
-}
-
-func TestMapUsageErrors(t *testing.T) {
-	for _, c := range []struct{ args, want string }{
-		{"", "there is nothing to run; want a command, -shell, -js or -func"},
-		{"::: a", "there is nothing to run; want a command, -shell, -js or -func"},
-		{"-all x", "-all is for submit; map gives each input to one worker"},
-		{"-detach -joblog l x", "-detach and -joblog exclude each other: the command prints only the id of the run"},
-		{"-all x", "-all is for submit; map gives each input to one worker"},
-		{"-n=2 x", "-n is for submit; map gives each input to one worker"},
-		{"-expect=2 x", "-expect is for submit; map gives each input to one worker"},
-		{"-shell a -func f", "-shell and -func exclude each other"},
-		{"-shell a b", `unexpected argument "b" after -shell; write ::: before the inputs`},
-		{"-func f word", `argument 1, "word", is neither JSON nor a replacement string; write ::: before the inputs`},
-		{"-array 1-2 -a f x", "-array and -a exclude each other"},
-		{"-array 1-2 x ::: y", "-array and ::: exclude each other"},
-		{"-a= x", "a name after -a is empty; want names of files"},
-		{"-a - x :::: -", "standard input occurs twice as a source of inputs; write - only once"},
-		{"-array 2-1 x", `-array is "2-1"; want a first number that is at most the last; there is nothing from 2 to 1`},
-		{"-0 x ::: y", "-0 goes with -a and standard input only"},
-		{"x :::+ y", ":::+ links to the inputs before it, and there are none; write it without the plus"},
-		{"x ::: y ::::", ":::: has no file after it; want names of files, or - for standard input"},
-		{"x :::: - :::: -", "standard input occurs twice as a source of inputs; write - only once"},
-		{"-colsep ( x", ""},
-		{"-colsep | x", `-colsep is "|"; want a regular expression that matches some text; a bar is written \|`},
-		{"-header : x", "-header has no value; leave out the colon"},
-		{"-N2 -array 1-4 x", "-array and -N exclude each other"},
-		{"-N -1 x", "-N is -1; want 0 to 1000000"},
-		{"-I= x", `-I is ""; want the text that stands for the input, such as ,, or []`},
-		{"-text x", "-text goes with -js and -func only"},
-		{"-dry-run -json x", "-dry-run and -json exclude each other"},
-		{"-func f {2} ::: 1", `argument 1, "{2}", is neither JSON nor a replacement string; write ::: before the inputs`},
-		{"-resume x", "-resume needs the -joblog of the earlier run"},
-		{"-j 0 x", `-j is "0"; want a number from 1, or a share such as 50%`},
-		{"-j 0% x", `-j is "0%"; want a number from 1, or a share such as 50%`},
-		{"-j 1000001 x", "-j is 1000001; want at most 1000000"},
-		{"-k -lb x", "-k excludes -lb and -json-stream, which print as things happen"},
-		{"-lb -json x", "-lb and -json exclude each other"},
-		{"-halt soon x", `-halt is "soon"; want never, or a condition such as now,fail=1, soon,fail=10%, now,success=1 or soon,done=5`},
-		{"-where ( x", ""},
-		{"-ressume x", "unknown flag -ressume; did you mean -resume?"},
-	} {
-		_, err := parsed(mapFlags, strings.Fields(c.args))
-		if err == nil || strings.Contains(err.Error(), "\n") || c.want != "" && err.Error() != c.want {
-			t.Errorf("map %s: %v; want %s", c.args, err, c.want)
-		}
-	}
-	newConsole("").want(t, []string{"map"}, 125, "", "scagent map: there is nothing to run; want a command, -shell, -js or -func (see: scagent map -h)\n")
-}
-
-func TestShareOfSlotsLimitsTasks(t *testing.T) {
-	b, addr := newAgent(t, mapScript) // two workers with two slots each
-	c, err := client.New(addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	choices, err := b.DryRun(t.Context(), tasks.Submission{Task: tasks.Task{Kind: tasks.Command, Argv: []string{"x"}}, Target: tasks.All(), Options: tasks.DefaultOptions()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, w := range choices {
-		b.Pool = append(b.Pool, api.Member{ID: w.Worker.ID, Name: w.Worker.Name, Slots: w.Worker.Slots})
-	}
-	for args, want := range map[string]int{
-		"-j 50%": 2, "-j75%": 3, "-j 1%": 1, "-j 50% -on w1,w9": 1, "-j 75% -slots 2": 1, "-j 7": 7, "-j 100%": maxOpenTasks, "-j 200%": maxOpenTasks,
-	} {
-		o, err := parsed(mapFlags, append(strings.Fields(args), "x"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := o.countSlots(t.Context(), c, &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}}); err != nil || o.limit() != want {
-			t.Errorf("map %s runs %d at once, %v; want %d", args, o.limit(), err, want)
-		}
-	}
-	newConsole("").want(t, []string{"map", "-addr", addr, "-j", "50%", "-k", "echo", ":::", "a", "b"}, 0, "ab", "")
-	newConsole("").want(t, []string{"map", "-addr", addr, "-j", "50%", "-on", "w9", "-wait-workers", "1ms", "echo", ":::", "a"}, 125, "",
-		"scagent: no worker matches: 0 of 2 workers match: 2 are not named\n")
-}
-
-func TestJoblogLines(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "log")
-	open := func(args ...string) *joblog {
-		t.Helper()
-		o, err := parsed(mapFlags, append(append([]string{"-joblog", file}, args...), "x"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		l, err := openJoblog(o, newTemplate(o, &tasks.Task{}))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { l.file.Close() })
-		return l
-	}
-	at := func(ms int64) *api.Time { return &api.Time{Time: time.UnixMilli(ms)} }
-	l := open()
-	for i, s := range []api.TaskStatus{
-		{State: tasks.StateDone, Worker: "n1", StartedAt: at(1700000000123), FinishedAt: at(1700000001623)},
-		{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 3, Worker: "a\tb"},
-		{State: tasks.StateFailed, Reason: tasks.Signalled, Signal: "SIGKILL"},
-		{State: tasks.StateFailed, Reason: tasks.Timeout},
-		{State: tasks.StateLost, Reason: tasks.Lost},
-	} {
-		l.add(&mapInput{Seq: i + 1}, "echo\n1", &s, 5)
-	}
-	if err := l.flush(); err != nil {
-		t.Fatal(err)
-	}
-	want := joblogHead +
-		"1\tn1\t1700000000.123\t     1.500\t0\t5\t0\t0\techo\x001\n" +
-		"2\ta\\tb\t0.000\t     0.000\t0\t5\t3\t0\techo\x001\n" +
-		"3\t\t0.000\t     0.000\t0\t5\t0\t9\techo\x001\n" +
-		"4\t\t0.000\t     0.000\t0\t5\t124\t0\techo\x001\n" +
-		"5\t\t0.000\t     0.000\t0\t5\t125\t0\techo\x001\n"
-	if b, err := os.ReadFile(file); err != nil || string(b) != want {
-		t.Errorf("the log is\n%s\nwant\n%s", b, want)
-	}
-
-	// The run was killed while it wrote the last line.
-	if err := os.WriteFile(file, []byte(want+"6\tn1\t0"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	l = open("-resume-failed")
-	l.add(&mapInput{Seq: 3}, "again", &api.TaskStatus{State: tasks.StateDone}, 0)
-	if err := l.flush(); err != nil {
-		t.Fatal(err)
-	}
-	if b, err := os.ReadFile(file); err != nil || string(b) != want+"3\t\t0.000\t     0.000\t0\t0\t0\t0\tagain\n" {
-		t.Errorf("the log is\n%s", b)
-	}
-
-	if err := os.WriteFile(file, []byte("something else\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	o, err := parsed(mapFlags, []string{"-joblog", file, "-resume", "x"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := openJoblog(o, newTemplate(o, &tasks.Task{})); err == nil || !strings.Contains(err.Error(), "line 1 is \"something else\"; want the columns") {
-		t.Errorf("a file that is no log: %v", err)
-	}
-	if b, _ := os.ReadFile(file); string(b) != "something else\n" {
-		t.Errorf("the file that is no log is %q now", b)
-	}
-}
-
 func TestMapExitStatus(t *testing.T) {
-	_, addr := newAgent(t, mapScript)
+	_, addr := cmdtest.NewAgent(t, cmdtest.MapScript)
 	for n, want := range map[int]int{0: 0, 1: 1, 100: 100, 101: 101, 300: 101} {
-		con := newConsole(strings.Repeat("1\n", n))
+		con := cmdtest.NewConsole(strings.Repeat("1\n", n))
 		if got := Run(&con.Env, []string{"map", "-addr", addr, "exit"}); got != want {
 			t.Errorf("%d failures: status %d, want %d", n, got, want)
 		}
 		// The failures have one cause, and so one line. Other lines may name a worker that fails everything.
-		if said := con.err.String(); strings.Count(said, "\n")-strings.Count(said, "it gets one at a time\n") != 1 {
+		if said := con.Err.String(); strings.Count(said, "\n")-strings.Count(said, "it gets one at a time\n") != 1 {
 			t.Errorf("%d failures: want one line about them, got:\n%s", n, said)
 		}
 	}
 }
 
-func TestInputTooLong(t *testing.T) {
-	for in, err := range new(mapOptions).readList("standard input", strings.NewReader("x\n"+strings.Repeat("y", maxInputBytes+2)), nil) {
-		if err != nil && err.Error() != fmt.Sprintf("input 2 of standard input is longer than %d bytes; send it as a file", maxInputBytes) || err == nil && in != "x" {
-			t.Errorf("input %+v, %v", in, err)
-		}
-	}
-}
-
-func TestBarLines(t *testing.T) {
-	for want, got := range map[string]string{
-		"[###############...............] 50/100, 2 failed, 5/s, 10s left": barLine(50, 2, 100, true, 10*time.Second),
-		"[##############################] 0/0":                             barLine(0, 0, 0, true, 0),
-		"50/60+, 100/s":                                                    barLine(50, 0, 60, false, time.Second/2),
-	} {
-		if got != want {
-			t.Errorf("bar is %q, want %q", got, want)
-		}
-	}
-}
-
-func TestWholePrinterKeepsOrder(t *testing.T) {
-	for keep, want := range map[bool]string{false: "c2a3b2", true: "a3b2c2"} {
-		con := newConsole("")
-		s := newStreams(&con.Env)
-		p := newWholePrinter(&rawPrinter{s}, keep)
-		out := func(index int, text string) {
-			p.event("w", &api.StreamEvent{Type: api.StreamOutput, Index: index, Stream: stdout, DataBase64: []byte(text)})
-		}
-		done := func(index int) {
-			p.event("w", &api.StreamEvent{Type: api.StreamResult, Index: index, Result: &api.TaskStatus{State: tasks.StateDone}})
-		}
-		out(0, "a")
-		out(2, "c")
-		out(0, "1")
-		p.event("w", &api.StreamEvent{Type: api.StreamAgain, Index: 0})
-		out(1, "b")
-		out(2, "2")
-		done(2)
-		out(0, "a3")
-		done(0)
-		out(1, "2")
-		done(1)
-		p.end()
-		if s.flush(); con.out.String() != want {
-			t.Errorf("keep %v: %q, want %q", keep, con.out.String(), want)
-		}
-	}
-}
-
 func TestFailuresAreGroupedByCause(t *testing.T) {
-	_, addr := newAgent(t, mapScript)
-	con := newConsole("")
+	_, addr := cmdtest.NewAgent(t, cmdtest.MapScript)
+	con := cmdtest.NewConsole("")
 	if got := Run(&con.Env, []string{"map", "-addr", addr, "-on", "w1", "exit", ":::", "1", "2", "1", "1", "1", "1", "1", "0"}); got != 7 {
 		t.Errorf("status %d, want 7", got)
 	}
-	lines := strings.SplitAfter(con.err.String(), "\n")
+	lines := strings.SplitAfter(con.Err.String(), "\n")
 	slices.Sort(lines)
 	if got, want := strings.Join(lines, ""), "scagent: 6 failed: exit 1, on w1: input 1, \"1\"; 3, \"1\"; 4, \"1\"; 5, \"1\"; 6, \"1\"; and 1 more\nscagent: input 2, \"2\", on w1: exit 2\n"; got != want {
 		t.Errorf("stderr is\n%swant\n%s", got, want)

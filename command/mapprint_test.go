@@ -1,10 +1,10 @@
 package command
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 func TestMapDryRun(t *testing.T) {
@@ -16,31 +16,9 @@ func TestMapDryRun(t *testing.T) {
 		{[]string{"-0", "-shell", "cat {}"}, "sh -c $'cat \\'a\\n\\'\\\\\\'\\'b\\\\\\''\ncat 'c d'\n"},
 		{[]string{"-0", "-func", "f"}, "-func f '\"a\\n'\\''b\\\\\"'\n-func f '\"c d\"'\n"},
 	} {
-		got, said := dryRunOf(t, strings.NewReader("a\n'b\\\x00c d"), c.args...)
+		got, said := cmdtest.DryRunOf(t, strings.NewReader("a\n'b\\\x00c d"), c.args...)
 		if got != c.want || said != "" {
 			t.Errorf("map -dry-run %q prints\n%swant\n%s%s", c.args, got, c.want, said)
 		}
-	}
-}
-
-func TestMapDryRunKeepsJoblog(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "log")
-	if got, said := dryRunOf(t, nil, "-resume", "-joblog", path, "echo", ":::", "a"); got != "echo a\n" || said != "" {
-		t.Errorf("without a log: %q, %q", got, said)
-	}
-	if _, err := os.Stat(path); err == nil {
-		t.Error("there is a log now")
-	}
-	log := joblogHead + "1\tw\t1.0\t0.1\t0\t0\t0\t0\techo a\n2\tw\t1.0"
-	if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for args, want := range map[string]string{"-resume echo ::: a b": "echo b\n", "echo ::: a b": "echo a\necho b\n"} {
-		if got, said := dryRunOf(t, nil, append([]string{"-joblog", path}, strings.Fields(args)...)...); got != want || said != "" {
-			t.Errorf("map -dry-run %s prints %q, want %q; %s", args, got, want, said)
-		}
-	}
-	if b, err := os.ReadFile(path); err != nil || string(b) != log {
-		t.Errorf("the log is %q now, %v", b, err)
 	}
 }

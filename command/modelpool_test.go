@@ -154,7 +154,7 @@ func (p *pool) scagent(args ...string) answer {
 		Getenv:  func(string) string { return "" },
 		Signals: func(bool) (<-chan os.Signal, func()) { return nil, func() {} },
 	}
-	env.UseAgent(func(string) (*client.Client, error) { return client.ForHandler(p.api), nil })
+	env.FindAgent = func(string) (*client.Client, error) { return client.ForHandler(p.api), nil }
 
 	status := command.Run(env, args)
 	return answer{status, stdout.String(), stderr.String()}

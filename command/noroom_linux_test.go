@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/apitest"
 )
@@ -50,11 +52,11 @@ func TestSubmitOntoFullDiskAdvisesFetch(t *testing.T) {
 	dir := smallDisk(t)
 	l := newDurableLab(t, leaveBigAndSmall)
 
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	status := Run(&c.Env, []string{"submit", "-addr", l.addr, "-out-dir", dir, "-out", "*", "big"})
-	_, id, advised := strings.Cut(c.err.String(), "scagent fetch -out-dir DIR ")
-	if status != exitOwn || !advised {
-		t.Fatalf("submit = %d, %q; want %d and the advice to fetch", status, &c.err, exitOwn)
+	_, id, advised := strings.Cut(c.Err.String(), "scagent fetch -out-dir DIR ")
+	if status != cmdutil.ExitOwn || !advised {
+		t.Fatalf("submit = %d, %q; want %d and the advice to fetch", status, &c.Err, cmdutil.ExitOwn)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "small")); err != nil {
 		t.Error(err)

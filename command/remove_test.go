@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/apitest"
 )
 
@@ -49,8 +50,8 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 					},
 				}, nil
 			}
-			h := api.NewHandler(apitest.New(t, script), api.Options{Remove: remove})
-			addr := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			h := api.NewHandler(apitest.New(t, cmdtest.Script), api.Options{Remove: remove})
+			addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if r.URL.Path != "/v1/runs" {
 					h.ServeHTTP(w, r)
 					return
@@ -59,11 +60,11 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 				json.NewEncoder(w).Encode([]api.RunSummary{{From: "id-laptop", Command: "backup"}, {From: "id-nas", Command: "unrelated"}})
 			}))
 
-			con := newConsole(c.typed)
+			con := cmdtest.NewConsole(c.typed)
 			con.InTerminal = c.typed != ""
 			status := Run(&con.Env, append([]string{"remove", "-addr", addr}, strings.Fields(c.line)...))
 
-			said := con.out.String() + con.err.String()
+			said := con.Out.String() + con.Err.String()
 			if status != c.status || strings.Contains(said, "unrelated") {
 				t.Errorf("exit status %d, want %d and no job of another host:\n%s", status, c.status, said)
 			}

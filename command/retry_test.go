@@ -15,6 +15,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/test/apitest"
@@ -105,17 +107,17 @@ func (u *retryUser) readBlob(hash string) io.Reader {
 // run runs a command line, checks its exit status, and returns its standard output.
 func (u *retryUser) run(status int, format string, a ...any) string {
 	u.t.Helper()
-	c := newConsole("")
-	c.findAgent = func(string) (*client.Client, error) {
+	c := cmdtest.NewConsole("")
+	c.FindAgent = func(string) (*client.Client, error) {
 		return client.ForHandler(api.NewHandler(u.backend, api.Options{})), nil
 	}
 
 	line := fmt.Sprintf(format, a...)
 	if got := Run(&c.Env, strings.Fields(line)); got != status {
-		u.t.Fatalf("scagent %s = %d, %q; want %d", line, got, c.err.String(), status)
+		u.t.Fatalf("scagent %s = %d, %q; want %d", line, got, c.Err.String(), status)
 	}
-	u.stderr = c.err.String()
-	return strings.TrimSpace(c.out.String())
+	u.stderr = c.Err.String()
+	return strings.TrimSpace(c.Out.String())
 }
 
 // failedJob submits a detached job, and waits for it to end with a status.
@@ -188,17 +190,17 @@ func TestCancelOfFirstIDStopsRound(t *testing.T) {
 		u.wantText("a retry while the last one runs", u.run(0, "retry %s", id), "")
 
 		u.run(0, "cancel %s", id)
-		u.run(exitCancelled, "wait %s", round)
+		u.run(cmdutil.ExitCancelled, "wait %s", round)
 	})
 }
 
 func TestRetryNamesJobsThatItBlocked(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		test := u.failedJob(3, "submit -detach fail")
-		deploy := u.failedJob(exitCancelled, "map -detach -after "+test+" good ::: 1 2")
-		report := u.failedJob(exitCancelled, "submit -detach -after "+deploy+" good")
+		deploy := u.failedJob(cmdutil.ExitCancelled, "map -detach -after "+test+" good ::: 1 2")
+		report := u.failedJob(cmdutil.ExitCancelled, "submit -detach -after "+deploy+" good")
 
-		u.run(exitFailed, "retry %s", deploy)
+		u.run(cmdutil.ExitFailed, "retry %s", deploy)
 		u.wantMessage("scagent retry " + test + " " + deploy)
 
 		start := time.Now()
@@ -247,7 +249,7 @@ func TestRetryLeavesTaskOfExcludedHostFailed(t *testing.T) {
 		u.wantText("the output", u.run(0, "retry -wait -except w1 %s -- good", id), "w2: w2")
 		u.run(1, "wait %s", id)
 
-		u.run(exitFailed, "retry -on w2 %s", id)
+		u.run(cmdutil.ExitFailed, "retry -on w2 %s", id)
 		u.wantMessage("no worker is left")
 	})
 }
@@ -338,7 +340,7 @@ func TestRetryWaitSaysWhyRoundWaits(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		id := u.failedJob(1, "map -detach fail ::: a")
 		time.AfterFunc(time.Minute, func() { u.backend.Cancel(u.backend.Runs(1)[0].Run, tasks.StopCancel) })
-		u.run(exitCancelled, "retry -wait -except w1,w2 %s", id)
+		u.run(cmdutil.ExitCancelled, "retry -wait -except w1,w2 %s", id)
 		u.wantMessage("waiting: ")
 
 		u.run(0, "retry -wait -on w1 %s -- good", id)
@@ -391,8 +393,8 @@ func TestRetryOfStoppingJobFails(t *testing.T) {
 		time.Sleep(time.Second)
 		u.run(0, "cancel %s", id)
 
-		u.run(exitFailed, "retry %s", id)
+		u.run(cmdutil.ExitFailed, "retry %s", id)
 		u.wantMessage("still stopping")
-		u.run(exitCancelled, "wait %s", id)
+		u.run(cmdutil.ExitCancelled, "wait %s", id)
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -17,7 +19,7 @@ func restarted(t *testing.T, before, after []api.StreamEvent) (addr, id string) 
 	run := tasks.ID{1, 2, 3}
 	ids := []tasks.ID{run.Follow(), run.Follow().Follow()}
 	var requests atomic.Int32
-	return serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n := requests.Add(1)
 		switch n {
 		case 2:
@@ -56,16 +58,16 @@ func TestWaitAndLogsSurviveAgentRestart(t *testing.T) {
 	done := func(index int) api.StreamEvent {
 		return api.StreamEvent{Type: api.StreamResult, Index: index, Attempt: 1}
 	}
-	before := []api.StreamEvent{output(0, 1, stdout, "one\ntw"), output(0, 1, stderr, "e\n"), output(1, 1, stdout, "x\n"), done(1)}
-	after := []api.StreamEvent{output(0, 1, stdout, "one\ntwo\n"), output(0, 1, stderr, "e\n"), output(0, 1, stdout, "three\n"), output(1, 1, stdout, "x\n"), done(1), done(0)}
+	before := []api.StreamEvent{output(0, 1, follow.Stdout, "one\ntw"), output(0, 1, follow.Stderr, "e\n"), output(1, 1, follow.Stdout, "x\n"), done(1)}
+	after := []api.StreamEvent{output(0, 1, follow.Stdout, "one\ntwo\n"), output(0, 1, follow.Stderr, "e\n"), output(0, 1, follow.Stdout, "three\n"), output(1, 1, follow.Stdout, "x\n"), done(1), done(0)}
 	addr, id := restarted(t, before, after)
-	newConsole("").want(t, []string{"logs", "-f", "-addr", addr, id}, 0, "w1: one\nw2: x\nw1: two\nw1: three\n", "w1: e\n")
+	cmdtest.NewConsole("").Want(t, []string{"logs", "-f", "-addr", addr, id}, 0, "w1: one\nw2: x\nw1: two\nw1: three\n", "w1: e\n")
 	addr, id = restarted(t, before, after)
-	newConsole("").want(t, []string{"wait", "-addr", addr, id}, 0, "", "")
+	cmdtest.NewConsole("").Want(t, []string{"wait", "-addr", addr, id}, 0, "", "")
 
 	// A new attempt that began meanwhile is reported, and the unfinished line of the old attempt is dropped.
-	after = []api.StreamEvent{output(0, 2, stdout, "again\n"), done(1)}
+	after = []api.StreamEvent{output(0, 2, follow.Stdout, "again\n"), done(1)}
 	after = append(after, api.StreamEvent{Type: api.StreamResult, Attempt: 2})
 	addr, id = restarted(t, before[:1], after)
-	newConsole("").want(t, []string{"logs", "-f", "-addr", addr, id}, 0, "w1: one\nw1: again\n", "scagent: w1: starts again, attempt 2; what it printed before is void\n")
+	cmdtest.NewConsole("").Want(t, []string{"logs", "-f", "-addr", addr, id}, 0, "w1: one\nw1: again\n", "scagent: w1: starts again, attempt 2; what it printed before is void\n")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/apitest"
 )
@@ -22,7 +23,7 @@ func reportScript(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 func TestScheduleIDLeadsToLastRun(t *testing.T) {
 	for _, line := range []string{"submit -every 1h -out report old 1", "map -every 1h -out report old ::: 1"} {
 		t.Chdir(t.TempDir())
-		a := jobAgent{t, serve(t, api.NewHandler(apitest.NewDurable(t, reportScript), api.Options{}))}
+		a := jobAgent{t, cmdtest.Serve(t, api.NewHandler(apitest.NewDurable(t, reportScript), api.Options{}))}
 		id := a.run(line, 0, "")
 		a.run("logs "+id, 1, "is a schedule that has not run yet")
 		a.run("fetch "+id, 1, "to run it now: scagent retry "+id)
@@ -53,8 +54,8 @@ func TestRetryOfScheduleRefusedWhileItsRunGoesOn(t *testing.T) {
 }
 
 func TestWaitAndStatusNameHostThatFailedBeforeStart(t *testing.T) {
-	backend := apitest.NewDurable(t, hostScript)
-	a := jobAgent{t, serve(t, api.NewHandler(backend, api.Options{}))}
+	backend := apitest.NewDurable(t, cmdtest.HostScript)
+	a := jobAgent{t, cmdtest.Serve(t, api.NewHandler(backend, api.Options{}))}
 	id := a.run("submit -every 1h -all x", 0, "")
 
 	backend.Update(tasks.Worker{ID: "gone", Name: "w3", Slots: 1, Available: true})

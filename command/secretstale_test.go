@@ -7,6 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/apitest"
 )
 
@@ -20,17 +21,17 @@ func TestSecretRefusesFileThatAgentIgnores(t *testing.T) {
 		}
 	}
 
-	b := apitest.New(t, script)
+	b := apitest.New(t, cmdtest.Script)
 	b.Self.StaleSecretFile = &api.StaleSecretFile{Path: stale, Cause: "read-only file system"}
-	addr := serve(t, api.NewHandler(b, api.Options{}))
+	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
 
 	for _, verb := range []string{"rotate", "rotate -now", "token", "show"} {
 		for path, want := range map[string]int{stale: 1, other: 0} {
-			con := newConsole("")
-			con.env["SCAGENT_ADDR"] = addr
+			con := cmdtest.NewConsole("")
+			con.Vars["SCAGENT_ADDR"] = addr
 			status := Run(&con.Env, append(strings.Fields("secret "+verb), "-secret-file", path))
-			if status != want || strings.Contains(con.err.String(), "read-only") != (want == 1) {
-				t.Errorf("secret %s of %s = %d, want %d: %s", verb, path, status, want, con.err.String())
+			if status != want || strings.Contains(con.Err.String(), "read-only") != (want == 1) {
+				t.Errorf("secret %s of %s = %d, want %d: %s", verb, path, status, want, con.Err.String())
 			}
 		}
 	}

@@ -4,24 +4,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
-
-// dryRunOf returns what map -dry-run prints.
-func dryRunOf(t *testing.T, stdin io.Reader, args ...string) (stdout, stderr string) {
-	t.Helper()
-	con := newConsole("")
-	con.Stdin = stdin
-	if status := Run(&con.Env, append([]string{"map", "-dry-run"}, args...)); status != 0 && con.err.String() == "" {
-		t.Errorf("map %q = %d without a message", args, status)
-	}
-	return con.out.String(), con.err.String()
-}
 
 // GNU parallel 20221122 gives the same results, except for a{4}, {} after -I, and blanks around names.
 func TestSourceCombinations(t *testing.T) {
@@ -60,7 +47,7 @@ func TestSourceCombinations(t *testing.T) {
 		{"-I ,, awk {} ,, x,, ::: a", "awk '{}' a xa|"},
 		{"-I [] echo [.] [/] {} [] ::: d/a.b", "echo d/a a.b '{}' d/a.b|"},
 	} {
-		if got, said := dryRunOf(t, strings.NewReader("in1\nin2\n"), strings.Fields(c.args)...); got != strings.ReplaceAll(c.want, "|", "\n") || said != "" {
+		if got, said := cmdtest.DryRunOf(t, strings.NewReader("in1\nin2\n"), strings.Fields(c.args)...); got != strings.ReplaceAll(c.want, "|", "\n") || said != "" {
 			t.Errorf("map %s prints\n%swant\n%s%s", c.args, got, strings.ReplaceAll(c.want, "|", "\n"), said)
 		}
 	}
@@ -72,24 +59,24 @@ func TestTerminalAsSourceIsAnnounced(t *testing.T) {
 		{"gzip ::: a.log", ""},
 		{"-array 1-2 gzip", ""},
 	} {
-		con := newConsole("")
+		con := cmdtest.NewConsole("")
 		con.InTerminal = true
 		Run(&con.Env, append([]string{"map", "-dry-run"}, strings.Fields(c.args)...))
-		if con.err.String() != c.want {
-			t.Errorf("map %s says %q, want %q", c.args, con.err.String(), c.want)
+		if con.Err.String() != c.want {
+			t.Errorf("map %s says %q, want %q", c.args, con.Err.String(), c.want)
 		}
 	}
 }
 
 func TestEachValueIsQuotedInShell(t *testing.T) {
-	got, said := dryRunOf(t, nil, "-shell", "echo {} >{2}", ":::", "a b", ":::", "c'd")
+	got, said := cmdtest.DryRunOf(t, nil, "-shell", "echo {} >{2}", ":::", "a b", ":::", "c'd")
 	if want := "echo 'a b' 'c'\\''d' >'c'\\''d'\n"; got != want || said != "" {
 		t.Errorf("the line is %s, want %s%s", got, want, said)
 	}
 }
 
 func TestEndlessFirstSource(t *testing.T) {
-	_, addr := newAgent(t, mapScript)
+	_, addr := cmdtest.NewAgent(t, cmdtest.MapScript)
 	r, w := io.Pipe()
 	defer r.Close()
 	go func() {
@@ -99,50 +86,11 @@ func TestEndlessFirstSource(t *testing.T) {
 			}
 		}
 	}()
-	con := newConsole("")
+	con := cmdtest.NewConsole("")
 	con.Stdin = r
 	status := Run(&con.Env, []string{"map", "-q", "-addr", addr, "-halt", "now,success=5", "show", "::::", "-", ":::", "a", "b"})
-	if out := con.out.String(); status != 0 || strings.Count(out, "\n") < 5 {
-		t.Errorf("status = %d, want 0 after 5 tasks: %s%s", status, out, con.err.String())
-	}
-}
-
-// TestCombinationsMemoryIsBounded has sources that are larger than the memory limit.
-func TestCombinationsMemoryIsBounded(t *testing.T) {
-	suite.Long(t)
-	var before, now runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&before)
-	file := filepath.Join(t.TempDir(), "inputs")
-	f, err := os.Create(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pad := strings.Repeat("x", 1000)
-	for i := range 100_000 {
-		fmt.Fprintln(f, i, pad)
-	}
-	f.Close()
-	o, err := parsed(mapFlags, []string{"x", ":::", "a", "b", "c", "::::", file})
-	if err == nil {
-		err = o.openSources(nil, nil)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	n, most := 0, uint64(0)
-	for in, err := range o.table.inputs {
-		if err != nil || in.Values[0] != string("abc"[n/100_000]) || !strings.HasPrefix(in.Values[1], fmt.Sprint(n%100_000)+" ") {
-			t.Fatalf("input %d is %.40q, %v", n, in.Values, err)
-		}
-		if n++; n%50_000 == 0 {
-			runtime.GC()
-			runtime.ReadMemStats(&now)
-			most = max(most, now.HeapAlloc)
-		}
-	}
-	if limit := before.HeapAlloc + 16<<20; n != 300_000 || most > limit {
-		t.Errorf("after %d inputs the heap was %d MiB, want at most %d", n, most>>20, limit>>20)
+	if out := con.Out.String(); status != 0 || strings.Count(out, "\n") < 5 {
+		t.Errorf("status = %d, want 0 after 5 tasks: %s%s", status, out, con.Err.String())
 	}
 }
 
@@ -150,7 +98,7 @@ func TestEmptySource(t *testing.T) {
 	for args, name := range map[string]string{
 		"x ::: a b :::: - ::: c": "standard input", "x ::: a b :::": "the command line", "x :::: - ::: a": "standard input", "x ::: a ::::+ -": "standard input",
 	} {
-		out, said := dryRunOf(t, strings.NewReader(""), strings.Fields(args)...)
+		out, said := cmdtest.DryRunOf(t, strings.NewReader(""), strings.Fields(args)...)
 		if want := "scagent: " + name + " has no inputs, so there is nothing to combine\n"; out != "" || said != want {
 			t.Errorf("map %s prints %q and says %q, want %q", args, out, said, want)
 		}
@@ -164,7 +112,7 @@ func TestUnevenColumnsWarning(t *testing.T) {
 		{"-header echo {a}", "", "", "scagent: standard input has no inputs; with -header the first is the name of its column\n"},
 		{"-header -func f {b}", "a\n1\n", "", "scagent: argument 1, \"{b}\", is neither JSON nor a replacement string; write ::: before the inputs\n"},
 	} {
-		if out, said := dryRunOf(t, strings.NewReader(c.stdin), strings.Fields(c.args)...); out != c.out || said != c.said {
+		if out, said := cmdtest.DryRunOf(t, strings.NewReader(c.stdin), strings.Fields(c.args)...); out != c.out || said != c.said {
 			t.Errorf("map %s prints %q and says %q, want %q and %q", c.args, out, said, c.out, c.said)
 		}
 	}

@@ -1,53 +1,35 @@
 package command
 
 import (
-	"context"
-	"io"
 	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/test/apitest"
 )
 
-// hostScript prints the name of its worker. It fails if its command is "fail" or that name, and "hang" runs until it is stopped.
-func hostScript(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
-	io.WriteString(a.Stdout, a.Node+"\n")
-	switch a.Task.Argv[0] {
-	case "hang":
-		<-ctx.Done()
-	case "grace":
-		io.WriteString(a.Stdout, a.Task.Grace.String())
-	case "fail", a.Node:
-		return tasks.Outcome{Code: tasks.Exit, Exit: 3, Text: "exit status 3"}
-	}
-	return tasks.Outcome{}
-}
-
-// jobAgent is an agent with a journal, whose workers run hostScript.
+// jobAgent is an agent with a journal, whose workers run HostScript.
 type jobAgent struct {
 	t    *testing.T
 	addr string
 }
 
 func newJobAgent(t *testing.T) jobAgent {
-	return jobAgent{t, serve(t, api.NewHandler(apitest.NewDurable(t, hostScript), api.Options{}))}
+	return jobAgent{t, cmdtest.Serve(t, api.NewHandler(apitest.NewDurable(t, cmdtest.HostScript), api.Options{}))}
 }
 
 // run runs a command line, checks its status and a part of its output, and returns standard output.
 func (a jobAgent) run(line string, status int, part string) string {
 	a.t.Helper()
-	c, args := newConsole(""), strings.Split(line, " ")
+	c, args := cmdtest.NewConsole(""), strings.Split(line, " ")
 	got := Run(&c.Env, append([]string{args[0], "-addr", a.addr}, args[1:]...))
-	if all := c.out.String() + c.err.String(); got != status || !strings.Contains(all, part) {
+	if all := c.Out.String() + c.Err.String(); got != status || !strings.Contains(all, part) {
 		a.t.Errorf("scagent %s = %d, %q; want %d, %q", line, got, all, status, part)
 	}
-	return strings.TrimSpace(c.out.String())
+	return strings.TrimSpace(c.Out.String())
 }
 
 func TestJobStartsAfterAnotherOrSaysWhyNot(t *testing.T) {
@@ -57,9 +39,9 @@ func TestJobStartsAfterAnotherOrSaysWhyNot(t *testing.T) {
 	a.run("submit -on w1 -after "+good[20:]+" -after-any "+bad+" x", 0, "w1\n")
 	a.run("map -on w2 -after "+good+" x ::: 1 2", 0, "w2\nw2\n")
 	why := "not started: it waited for " + bad[18:]
-	a.run("submit -after "+good+","+bad+" x", exitCancelled, why)
-	a.run("map -after "+bad+" x ::: 1 2", exitCancelled, why)
-	a.run("wait "+a.run("map -detach -after "+bad+" x ::: 1 2", 0, ""), exitCancelled, why)
+	a.run("submit -after "+good+","+bad+" x", cmdutil.ExitCancelled, why)
+	a.run("map -after "+bad+" x ::: 1 2", cmdutil.ExitCancelled, why)
+	a.run("wait "+a.run("map -detach -after "+bad+" x ::: 1 2", 0, ""), cmdutil.ExitCancelled, why)
 }
 
 func TestJobWithTimeIsDetachedListedAndCancelled(t *testing.T) {
@@ -73,7 +55,7 @@ func TestJobWithTimeIsDetachedListedAndCancelled(t *testing.T) {
 		waitFor(t, func() bool { return strings.Contains(a.run("status "+id, 0, ""), want) })
 		a.run("tasks", 0, want)
 		a.run("cancel "+id, 0, "cancelled 1 task")
-		a.run("wait "+id, exitCancelled, "cancelled")
+		a.run("wait "+id, cmdutil.ExitCancelled, "cancelled")
 	}
 }
 
@@ -92,23 +74,7 @@ func TestInvalidStartFlagError(t *testing.T) {
 
 		"map -wait-workers 0 -on {} x ::: w9": `no worker is named "w9"`,
 	} {
-		a.run(line, exitOwn, want)
-	}
-}
-
-func TestLastingJobNeedsAgent(t *testing.T) {
-	const id = "aaaaaaaaaaaaaaaaaaaaaaaaae"
-	for flag, want := range map[string]string{
-		"-at=+1h": "-at", "-every=1h": "-every", "-after=" + id: "-after", "-after-any=" + id: "-after-any",
-		"-key=k": "-key", "-detach": "-detach", "-detach=false": "", "-grace=1s": "",
-	} {
-		o, err := parsed(submitFlags, []string{flag, "x"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := o.lastingFlag(); got != want {
-			t.Errorf("with %s, the flag that needs an agent is %q, want %q", flag, got, want)
-		}
+		a.run(line, cmdutil.ExitOwn, want)
 	}
 }
 
@@ -145,29 +111,13 @@ func TestKeyReturnsEarlierJob(t *testing.T) {
 func TestSignalDoesNotCancelEarlierJobWithKey(t *testing.T) {
 	a := newJobAgent(t)
 	id := a.run("submit -detach -key k hang", 0, "")
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	go func() {
-		waitFor(t, func() bool { return strings.Contains(c.err.String(), "the same -key") })
-		c.signals <- os.Interrupt
+		waitFor(t, func() bool { return strings.Contains(c.Err.String(), "the same -key") })
+		c.SignalQueue <- os.Interrupt
 	}()
-	if status := Run(&c.Env, []string{"submit", "-addr", a.addr, "-key", "k", "hang"}); status != exitCancelled {
-		t.Errorf("status %d, want %d", status, exitCancelled)
+	if status := Run(&c.Env, []string{"submit", "-addr", a.addr, "-key", "k", "hang"}); status != cmdutil.ExitCancelled {
+		t.Errorf("status %d, want %d", status, cmdutil.ExitCancelled)
 	}
 	a.run("cancel "+id, 0, "cancelled 1 task")
-}
-
-func TestDetachedShareOfSlotsDoesNotWaitForDays(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := client.ForHandler(api.NewHandler(apitest.NewDurable(t, hostScript), api.Options{}))
-		defer c.Close()
-		o, err := parsed(mapFlags, []string{"-detach", "-j", "50%", "-where", `name == "w9"`, "x"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		if err := o.countSlots(ctx, c, &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}}); !hasCode(err, api.CodeNoMatch) {
-			t.Errorf("without a worker that matches: %v, want no_match within a minute", err)
-		}
-	})
 }

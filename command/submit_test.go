@@ -13,53 +13,12 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 )
 
-// script runs a task whose argv is "echo TEXT", "fail TEXT", "flaky TEXT",
-// "exit N", "cat", "read NAME" or "files".
-func script(_ context.Context, a *tasks.Attempt) tasks.Outcome {
-	if a.Task.Kind == tasks.Function {
-		if len(a.Task.Args) == 0 {
-			return tasks.Outcome{Code: tasks.Failed, Text: "no arguments"}
-		}
-		return tasks.Outcome{Value: a.Task.Args[0], Encoding: tasks.JSON}
-	}
-	argv := append(a.Task.Argv, "", "")
-	failure := tasks.Outcome{Code: tasks.Exit, Exit: 3, Text: "exit status 3"}
-	switch argv[0] {
-	case "echo /a*":
-		return tasks.Outcome{Code: tasks.NotFound, Exit: 127, Text: "echo /a*: no such program"}
-	case "echo":
-		io.WriteString(a.Stdout, argv[1])
-	case "fail":
-		io.WriteString(a.Stderr, argv[1])
-		return failure
-	case "flaky":
-		fmt.Fprintf(a.Stdout, "%s %d\n", argv[1], a.N)
-		if a.N == 1 {
-			return failure
-		}
-	case "exit":
-		fmt.Sscan(argv[1], &failure.Exit)
-		return failure
-	case "cat":
-		io.Copy(a.Stdout, a.Stdin)
-	case "read":
-		for i := range a.Task.Inputs {
-			in := &a.Task.Inputs[i]
-			fmt.Fprintf(a.Stdout, "%s %o %d\n", in.Name, in.Mode, in.Len())
-		}
-	case "remark":
-		return tasks.Outcome{Text: argv[1]}
-	case "files":
-		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "d/f", Mode: 0o640, Content: tasks.Content{Inline: []byte(a.Node), Size: int64(len(a.Node))}}}}
-	}
-	return tasks.Outcome{}
-}
-
 func TestSubmit(t *testing.T) {
-	_, addr := newAgent(t, script)
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	for _, c := range []struct {
 		name           string
 		args           []string
@@ -87,18 +46,18 @@ func TestSubmit(t *testing.T) {
 		{"flags of another case", []string{"-join", "10.0.0.1", "echo"}, 125, "", "scagent: -join is only where no agent runs, and one does at " + addr + "; leave it out, or stop it\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			newConsole("the input").want(t, append([]string{"submit", "-addr", addr}, c.args...), c.status, c.stdout, c.stderr)
+			cmdtest.NewConsole("the input").Want(t, append([]string{"submit", "-addr", addr}, c.args...), c.status, c.stdout, c.stderr)
 		})
 	}
 }
 
 func TestSubmitJSON(t *testing.T) {
-	_, addr := newAgent(t, script)
-	c := newConsole("")
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	c := cmdtest.NewConsole("")
 	if status := Run(&c.Env, []string{"submit", "-addr", addr, "-json", "-all", "fail", "e"}); status != 2 {
 		t.Errorf("status = %d, want 2", status)
 	}
-	lines := strings.Split(strings.TrimSpace(c.out.String()), "\n")
+	lines := strings.Split(strings.TrimSpace(c.Out.String()), "\n")
 	workers := map[string]bool{}
 	for _, line := range lines {
 		var s api.TaskStatus
@@ -116,16 +75,16 @@ func TestSubmitJSON(t *testing.T) {
 }
 
 func TestSubmitFiles(t *testing.T) {
-	_, addr := newAgent(t, script)
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	dir := t.TempDir()
 	big := filepath.Join(dir, "big")
 	if err := os.WriteFile(big, make([]byte, tasks.MaxInlineBytes+5), 0o754); err != nil {
 		t.Fatal(err)
 	}
-	newConsole("").want(t, []string{"submit", "-addr", addr, "-in", big + ":x/y", "read"}, 0, fmt.Sprintf("x/y 754 %d\n", tasks.MaxInlineBytes+5), "")
+	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "-in", big + ":x/y", "read"}, 0, fmt.Sprintf("x/y 754 %d\n", tasks.MaxInlineBytes+5), "")
 
-	newConsole("").want(t, []string{"submit", "-addr", addr, "-on", "w2", "-out", "d", "-out-dir", filepath.Join(dir, "one"), "files"}, 0, "", "")
-	newConsole("").want(t, []string{"submit", "-addr", addr, "-all", "-out", "d", "-out-dir", filepath.Join(dir, "all"), "files"}, 0, "", "")
+	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "-on", "w2", "-out", "d", "-out-dir", filepath.Join(dir, "one"), "files"}, 0, "", "")
+	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "-all", "-out", "d", "-out-dir", filepath.Join(dir, "all"), "files"}, 0, "", "")
 	for path, want := range map[string]string{"one/d/f": "w2", "all/w1/d/f": "w1", "all/w2/d/f": "w2"} {
 		if b, err := os.ReadFile(filepath.Join(dir, path)); err != nil || string(b) != want {
 			t.Errorf("%s = %q, %v; want %q", path, b, err, want)
@@ -133,19 +92,19 @@ func TestSubmitFiles(t *testing.T) {
 	}
 
 	// A file that cannot be written is an error of scagent's own.
-	c := newConsole("")
-	if status := Run(&c.Env, []string{"submit", "-addr", addr, "-out", "d", "-out-dir", filepath.Join(big, "no"), "files"}); status != 125 || c.err.String() == "" {
-		t.Errorf("status = %d, stderr %q; want 125 and why", status, c.err.String())
+	c := cmdtest.NewConsole("")
+	if status := Run(&c.Env, []string{"submit", "-addr", addr, "-out", "d", "-out-dir", filepath.Join(big, "no"), "files"}); status != 125 || c.Err.String() == "" {
+		t.Errorf("status = %d, stderr %q; want 125 and why", status, c.Err.String())
 	}
 }
 
 func TestSubmitDetached(t *testing.T) {
-	b, addr := newAgent(t, script)
-	c := newConsole("")
+	b, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	c := cmdtest.NewConsole("")
 	if status := Run(&c.Env, []string{"submit", "-addr", addr, "-detach", "echo"}); status != 0 {
-		t.Fatalf("status = %d: %s", status, c.err.String())
+		t.Fatalf("status = %d: %s", status, c.Err.String())
 	}
-	id, err := tasks.ParseID(strings.TrimSpace(c.out.String()))
+	id, err := tasks.ParseID(strings.TrimSpace(c.Out.String()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,14 +134,14 @@ func TestInterruptCancelsAndWaits(t *testing.T) {
 		reason tasks.StopReason
 	}{{os.Interrupt, tasks.StopInterrupt}, {syscall.SIGTERM, tasks.StopCancel}} {
 		started, reasons := make(chan struct{}, 2), make(chan error, 2)
-		_, addr := newAgent(t, sleeper(started, false, reasons))
-		con := newConsole("")
+		_, addr := cmdtest.NewAgent(t, sleeper(started, false, reasons))
+		con := cmdtest.NewConsole("")
 		go func() {
 			<-started
 			<-started
-			con.signals <- c.signal
+			con.SignalQueue <- c.signal
 		}()
-		con.want(t, []string{"submit", "-addr", addr, "-all", "-no-prefix", "x"}, 130, "up\nup\n",
+		con.Want(t, []string{"submit", "-addr", addr, "-all", "-no-prefix", "x"}, 130, "up\nup\n",
 			"scagent: stopping the tasks; ^C once more to kill them\nscagent: w1: cancelled\nscagent: w2: cancelled\n")
 		for range 2 {
 			if err := <-reasons; err.Error() != (&tasks.StopError{Reason: c.reason}).Error() {
@@ -194,24 +153,24 @@ func TestInterruptCancelsAndWaits(t *testing.T) {
 
 func TestSecondInterruptKillsAtOnce(t *testing.T) {
 	started, reasons := make(chan struct{}, 1), make(chan error, 1)
-	_, addr := newAgent(t, sleeper(started, true, reasons))
-	con := newConsole("")
+	_, addr := cmdtest.NewAgent(t, sleeper(started, true, reasons))
+	con := cmdtest.NewConsole("")
 	go func() {
 		<-started
-		con.signals <- os.Interrupt
+		con.SignalQueue <- os.Interrupt
 		<-reasons // the first has arrived
-		con.signals <- os.Interrupt
+		con.SignalQueue <- os.Interrupt
 	}()
-	if status := Run(&con.Env, []string{"submit", "-addr", addr, "-q", "x"}); status != 130 || con.err.String() != "" {
-		t.Errorf("status = %d, stderr %q; want 130 and nothing", status, con.err.String())
+	if status := Run(&con.Env, []string{"submit", "-addr", addr, "-q", "x"}); status != 130 || con.Err.String() != "" {
+		t.Errorf("status = %d, stderr %q; want 130 and nothing", status, con.Err.String())
 	}
 }
 
 func TestInterruptBeforeTheTaskIsSubmitted(t *testing.T) {
-	_, addr := newAgent(t, script)
-	con := newConsole("")
-	con.signals <- os.Interrupt
-	con.want(t, []string{"submit", "-addr", addr, "-on", "w9", "-wait-workers", "1h", "x"}, 130, "", "")
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	con := cmdtest.NewConsole("")
+	con.SignalQueue <- os.Interrupt
+	con.Want(t, []string{"submit", "-addr", addr, "-on", "w9", "-wait-workers", "1h", "x"}, 130, "", "")
 }
 
 // closedPipe is a standard output whose reader is gone.
@@ -223,10 +182,10 @@ func (closedPipe) Write([]byte) (int, error) {
 
 func TestSubmitCancelsOnClosedStdout(t *testing.T) {
 	started, reasons := make(chan struct{}, 1), make(chan error, 1)
-	b, addr := newAgent(t, sleeper(started, false, reasons))
-	con := newConsole("")
+	b, addr := cmdtest.NewAgent(t, sleeper(started, false, reasons))
+	con := cmdtest.NewConsole("")
 	con.Stdout = closedPipe{}
-	con.want(t, []string{"submit", "-addr", addr, "x"}, 141, "", "")
+	con.Want(t, []string{"submit", "-addr", addr, "x"}, 141, "", "")
 	rs := b.Tasks(tasks.ID{}, nil, 10)
 	if len(rs) != 1 || rs[0].State != tasks.StateCancelled {
 		t.Errorf("tasks %+v, want one that is cancelled", rs)
@@ -234,15 +193,15 @@ func TestSubmitCancelsOnClosedStdout(t *testing.T) {
 }
 
 func TestSubmitStdoutWriteError(t *testing.T) {
-	_, addr := newAgent(t, script)
-	con := newConsole("")
-	con.Stdout = order{new([]string), "", syscall.ENOSPC}
-	con.want(t, []string{"submit", "-addr", addr, "echo", "x"}, 125, "", "scagent: write standard output: no space left on device\n")
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	con := cmdtest.NewConsole("")
+	con.Stdout = cmdtest.WriteLog{Log: new([]string), Name: "", Err: syscall.ENOSPC}
+	con.Want(t, []string{"submit", "-addr", addr, "echo", "x"}, 125, "", "scagent: write standard output: no space left on device\n")
 }
 
 // All tasks of a run usually leave the same processes.
 func TestKilledProcessesAreNamedOnceInRun(t *testing.T) {
-	_, addr := newAgent(t, script)
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
 	killed := tasks.KilledText + "sleep"
 	for _, c := range []struct {
 		name  string
@@ -253,24 +212,24 @@ func TestKilledProcessesAreNamedOnceInRun(t *testing.T) {
 		{"map", []string{"map", "-addr", addr, "remark", killed, ":::", "1", "2", "3"}, 1},
 		{"another remark", []string{"submit", "-addr", addr, "-all", "remark", "output x is a socket"}, 2},
 	} {
-		con := newConsole("")
-		if status := Run(&con.Env, c.args); status != 0 || strings.Count(con.err.String(), "\n") != c.lines {
-			t.Errorf("%s = %d, %q; want %d lines", c.name, status, con.err.String(), c.lines)
+		con := cmdtest.NewConsole("")
+		if status := Run(&con.Env, c.args); status != 0 || strings.Count(con.Err.String(), "\n") != c.lines {
+			t.Errorf("%s = %d, %q; want %d lines", c.name, status, con.Err.String(), c.lines)
 		}
 	}
-	con := newConsole("")
+	con := cmdtest.NewConsole("")
 	Run(&con.Env, []string{"submit", "-addr", addr, "-detach", "-all", "remark", killed})
-	id := strings.TrimSpace(con.out.String())
+	id := strings.TrimSpace(con.Out.String())
 	Run(&con.Env, []string{"wait", "-addr", addr, id})
 	Run(&con.Env, []string{"status", "-addr", addr, id})
-	if strings.Count(con.out.String(), killed+"\n") != 1 {
-		t.Errorf("status prints %q, want one line about %q", con.out.String(), killed)
+	if strings.Count(con.Out.String(), killed+"\n") != 1 {
+		t.Errorf("status prints %q, want one line about %q", con.Out.String(), killed)
 	}
 }
 
 // The events of a real agent depend on the speed of its tasks.
 func TestRestartedTaskPrintsNotice(t *testing.T) {
-	addr := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		for _, e := range []api.StreamEvent{
 			{Type: api.StreamSubmitted, Submitted: &api.Submitted{Tasks: make([]api.SubmittedTask, 1)}},
 			{Type: api.StreamOutput, Worker: "w1", WorkerID: "a", Attempt: 1, Stream: "stdout", DataBase64: []byte("x 1\n")},
@@ -281,9 +240,9 @@ func TestRestartedTaskPrintsNotice(t *testing.T) {
 			json.NewEncoder(w).Encode(e)
 		}
 	}))
-	newConsole("").want(t, []string{"submit", "-addr", addr, "x"}, 0, "x 1\nx 2\n",
+	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "x"}, 0, "x 1\nx 2\n",
 		"scagent: w2: starts again, attempt 2; what it printed before is void\n")
-	newConsole("").want(t, []string{"submit", "-q", "-addr", addr, "x"}, 0, "x 1\nx 2\n", "")
+	cmdtest.NewConsole("").Want(t, []string{"submit", "-q", "-addr", addr, "x"}, 0, "x 1\nx 2\n", "")
 }
 
 // The stream ends when the agent dies.
@@ -292,18 +251,18 @@ func TestBrokenStreamIsReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	addr := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamSubmitted, Submitted: &api.Submitted{Run: id, Tasks: make([]api.SubmittedTask, 1)}})
 		json.NewEncoder(w).Encode(api.StreamEvent{Type: api.StreamOutput, Stream: "stdout", DataBase64: []byte("begun")})
 	}))
-	newConsole("").want(t, []string{"submit", "-addr", addr, "x"}, 125, "begun",
+	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "x"}, 125, "begun",
 		"scagent: the agent hung up; run "+id.String()+" may go on, see: scagent status "+id.String()+"\n")
 }
 
 func TestSubmitWithoutAgentAtAddress(t *testing.T) {
-	con := newConsole("")
+	con := cmdtest.NewConsole("")
 	status := Run(&con.Env, []string{"submit", "-addr", "unix:///nowhere/1.sock", "x"})
-	if want := "scagent: no agent answers at unix:///nowhere/1.sock"; status != 125 || !strings.HasPrefix(con.err.String(), want) {
-		t.Errorf("status = %d, stderr %q; want 125 and %q", status, con.err.String(), want)
+	if want := "scagent: no agent answers at unix:///nowhere/1.sock"; status != 125 || !strings.HasPrefix(con.Err.String(), want) {
+		t.Errorf("status = %d, stderr %q; want 125 and %q", status, con.Err.String(), want)
 	}
 }

@@ -3,6 +3,8 @@ package command
 import (
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 func TestShortRowsAndEqualNamesGetWarnings(t *testing.T) {
@@ -17,12 +19,12 @@ func TestShortRowsAndEqualNamesGetWarnings(t *testing.T) {
 		{"columns without names", "x {a}", "a,,\n1,2,3\n", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			out, said := dryRunOf(t, strings.NewReader(c.table), strings.Fields("-header -colsep , "+c.args)...)
+			out, said := cmdtest.DryRunOf(t, strings.NewReader(c.table), strings.Fields("-header -colsep , "+c.args)...)
 
 			if out == "" || strings.Count(said, "\n") > 1 {
 				t.Errorf("map prints %q and says %q, want tasks and at most one warning", out, said)
 			}
-			wantMessage(t, said, c.said)
+			cmdtest.WantMessage(t, said, c.said)
 		})
 	}
 }

@@ -1,14 +1,18 @@
 package command
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdtest"
+)
 
 func TestTopNeedsTerminal(t *testing.T) {
-	newConsole("").want(t, []string{"top"}, 2, "",
+	cmdtest.NewConsole("").Want(t, []string{"top"}, 2, "",
 		"scagent top: standard output is no terminal; use scagent members or scagent tasks, with -json for programs (see: scagent top -h)\n")
-	newConsole("").want(t, []string{"top", "-json"}, 2, "",
+	cmdtest.NewConsole("").Want(t, []string{"top", "-json"}, 2, "",
 		"scagent top: unknown flag -json; here it is scagent members -json or scagent tasks -json (see: scagent top -h)\n")
-	dumb := newConsole("")
-	dumb.Terminal, dumb.env["TERM"] = true, "dumb"
-	dumb.want(t, []string{"top"}, 2, "",
+	dumb := cmdtest.NewConsole("")
+	dumb.Terminal, dumb.Vars["TERM"] = true, "dumb"
+	dumb.Want(t, []string{"top"}, 2, "",
 		"scagent top: standard output is no terminal; use scagent members or scagent tasks, with -json for programs (see: scagent top -h)\n")
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/apitest"
 )
 
@@ -34,12 +35,12 @@ func signIn(t *testing.T, address string) (base, token string) {
 }
 
 func TestUIServesPageUntilInterrupted(t *testing.T) {
-	_, addr := newAgent(t, script)
-	c := newConsole("")
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	c := cmdtest.NewConsole("")
 	ended := make(chan int)
 	go func() { ended <- Run(&c.Env, []string{"ui", "-no-open", "-addr", addr}) }()
-	waitFor(t, func() bool { return strings.Contains(c.err.String(), "until ^C") })
-	base, token := signIn(t, c.out.String())
+	waitFor(t, func() bool { return strings.Contains(c.Err.String(), "until ^C") })
+	base, token := signIn(t, c.Out.String())
 	for _, try := range []struct {
 		path, token string
 		status      int
@@ -70,21 +71,21 @@ func TestUIServesPageUntilInterrupted(t *testing.T) {
 			t.Errorf("GET %s with token %q = %d %.200s; want %d and %s", try.path, try.token, resp.StatusCode, b, try.status, try.has)
 		}
 	}
-	c.signals <- os.Interrupt
+	c.SignalQueue <- os.Interrupt
 	if status := <-ended; status != 0 {
 		t.Errorf("ui = %d after ^C, want 0", status)
 	}
 }
 
 func TestUIWithoutAgent(t *testing.T) {
-	c := newConsole("")
-	if status := Run(&c.Env, []string{"ui", "-no-open", "-addr", "unix:///nowhere/1.sock"}); status != 1 || !strings.Contains(c.err.String(), "no agent answers") || c.out.String() != "" {
-		t.Errorf("ui = %d, %q, stdout %q; want 1 and that no agent answers", status, c.err.String(), c.out.String())
+	c := cmdtest.NewConsole("")
+	if status := Run(&c.Env, []string{"ui", "-no-open", "-addr", "unix:///nowhere/1.sock"}); status != 1 || !strings.Contains(c.Err.String(), "no agent answers") || c.Out.String() != "" {
+		t.Errorf("ui = %d, %q, stdout %q; want 1 and that no agent answers", status, c.Err.String(), c.Out.String())
 	}
-	b := apitest.New(t, script)
-	addr := serve(t, api.NewHandler(b, api.Options{}))
-	newConsole("").want(t, []string{"ui", "-http", "0.0.0.0:80", "-addr", addr}, 1, "", "scagent: -http is \"0.0.0.0:80\"; want 127.0.0.1:PORT\n")
-	newConsole("").want(t, []string{"ui", "x"}, 2, "", "scagent ui: unexpected argument \"x\"; want none (see: scagent ui -h)\n")
+	b := apitest.New(t, cmdtest.Script)
+	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
+	cmdtest.NewConsole("").Want(t, []string{"ui", "-http", "0.0.0.0:80", "-addr", addr}, 1, "", "scagent: -http is \"0.0.0.0:80\"; want 127.0.0.1:PORT\n")
+	cmdtest.NewConsole("").Want(t, []string{"ui", "x"}, 2, "", "scagent ui: unexpected argument \"x\"; want none (see: scagent ui -h)\n")
 }
 
 // TestUIOpensBrowser uses a browser that records its argument. Only this user may use the code in it,
@@ -99,9 +100,9 @@ func TestUIOpensBrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	_, addr := newAgent(t, script)
-	c := newConsole("")
-	c.env["DISPLAY"] = ":0"
+	_, addr := cmdtest.NewAgent(t, cmdtest.Script)
+	c := cmdtest.NewConsole("")
+	c.Vars["DISPLAY"] = ":0"
 	ended := make(chan int)
 	go func() { ended <- Run(&c.Env, []string{"ui", "-q", "-addr", addr}) }()
 	waitFor(t, func() bool { _, err := os.Stat(seen); return err == nil })
@@ -109,13 +110,13 @@ func TestUIOpensBrowser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(opened) == c.out.String() {
+	if string(opened) == c.Out.String() {
 		t.Error("the browser has the code that is printed, which is for anybody")
 	}
 	signIn(t, string(opened))
-	signIn(t, c.out.String())
-	c.signals <- os.Interrupt
-	if status := <-ended; status != 0 || c.err.String() != "" {
-		t.Errorf("ui = %d, stderr %q; want 0 and nothing", status, c.err.String())
+	signIn(t, c.Out.String())
+	c.SignalQueue <- os.Interrupt
+	if status := <-ended; status != 0 || c.Err.String() != "" {
+		t.Errorf("ui = %d, stderr %q; want 0 and nothing", status, c.Err.String())
 	}
 }

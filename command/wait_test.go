@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 )
 
 func TestWaitExitStatus(t *testing.T) {
-	_, addr := newAgent(t, withSleep(nil))
+	_, addr := cmdtest.NewAgent(t, cmdtest.WithSleep(nil))
 	one := func(args ...string) string {
 		t.Helper()
-		return submitMany(t, addr, 1, args...)[0]
+		return cmdtest.SubmitMany(t, addr, 1, args...)[0]
 	}
 	good, bad, worse := one("-on", "w1", "echo"), one("-on", "w1", "exit", "3"), one("-on", "w2", "exit", "4")
 	all := one("-all", "exit", "1")
@@ -39,15 +40,15 @@ func TestWaitExitStatus(t *testing.T) {
 			"scagent: no task or run aaaaaaaaaaaaaaaaaaaaaaaaae is known to the agent of node aaaaaaaa, which forgets the oldest\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			newConsole("").want(t, append([]string{"wait", "-addr", addr}, c.args...), c.status, "", c.stderr)
+			cmdtest.NewConsole("").Want(t, append([]string{"wait", "-addr", addr}, c.args...), c.status, "", c.stderr)
 		})
 	}
 
 	var run []string // a run and its tasks count once
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	Run(&c.Env, []string{"tasks", "-json", "-addr", addr})
 	var list []api.TaskStatus
-	if err := json.Unmarshal([]byte(c.out.String()), &list); err != nil {
+	if err := json.Unmarshal([]byte(c.Out.String()), &list); err != nil {
 		t.Fatal(err)
 	}
 	for _, k := range list {
@@ -55,13 +56,13 @@ func TestWaitExitStatus(t *testing.T) {
 			run = append(run, k.ID.String())
 		}
 	}
-	newConsole("").want(t, append([]string{"wait", "-q", "-addr", addr, all}, run...), 2, "", "")
+	cmdtest.NewConsole("").Want(t, append([]string{"wait", "-q", "-addr", addr, all}, run...), 2, "", "")
 
-	c = newConsole("")
+	c = cmdtest.NewConsole("")
 	if status := Run(&c.Env, []string{"wait", "-json", "-q", "-addr", addr, all, bad}); status != 3 {
-		t.Errorf("status %d, want 3: %s", status, c.err.String())
+		t.Errorf("status %d, want 3: %s", status, c.Err.String())
 	}
-	lines := strings.Split(strings.TrimSpace(c.out.String()), "\n")
+	lines := strings.Split(strings.TrimSpace(c.Out.String()), "\n")
 	for _, line := range lines {
 		var s api.TaskStatus
 		if err := json.Unmarshal([]byte(line), &s); err != nil || s.State != tasks.StateFailed || s.Stdout == nil {
@@ -71,44 +72,35 @@ func TestWaitExitStatus(t *testing.T) {
 	if len(lines) != 3 {
 		t.Errorf("%d lines, want 3", len(lines))
 	}
-	c = newConsole("")
+	c = cmdtest.NewConsole("")
 	c.Stdout = closedPipe{}
-	c.want(t, []string{"wait", "-json", "-addr", addr, bad}, 141, "", "")
+	c.Want(t, []string{"wait", "-json", "-addr", addr, bad}, 141, "", "")
 }
 
 func TestWaitInterruptAndTimeout(t *testing.T) {
 	started, reasons := make(chan struct{}, 1), make(chan error, 1)
-	b, addr := newAgent(t, withSleep(sleeper(started, false, reasons)))
-	id := submitMany(t, addr, 1, "-on", "w1", "sleep")[0]
+	b, addr := cmdtest.NewAgent(t, cmdtest.WithSleep(sleeper(started, false, reasons)))
+	id := cmdtest.SubmitMany(t, addr, 1, "-on", "w1", "sleep")[0]
 	<-started
 	waitRunning(t, b, id)
-	newConsole("").want(t, []string{"wait", "-timeout", "50ms", "-addr", addr, id}, 125, "", "scagent: not all tasks have ended after 50ms; they go on\n")
+	cmdtest.NewConsole("").Want(t, []string{"wait", "-timeout", "50ms", "-addr", addr, id}, 125, "", "scagent: not all tasks have ended after 50ms; they go on\n")
 
-	c := newConsole("")
-	c.signals <- os.Interrupt
-	c.want(t, []string{"wait", "-addr", addr, id}, 130, "", "")
+	c := cmdtest.NewConsole("")
+	c.SignalQueue <- os.Interrupt
+	c.Want(t, []string{"wait", "-addr", addr, id}, 130, "", "")
 	task, _ := tasks.ParseID(id)
 	if r, err := b.Task(task); err != nil || r.State != tasks.StateRunning {
 		t.Errorf("the task is %v, %v; want it running", r.State, err)
 	}
 
 	ended := make(chan int)
-	c = newConsole("")
+	c = cmdtest.NewConsole("")
 	go func() { ended <- Run(&c.Env, []string{"wait", "-addr", addr, id}) }()
-	newConsole("").want(t, []string{"cancel", "-q", "-addr", addr, id}, 0, "", "")
+	cmdtest.NewConsole("").Want(t, []string{"cancel", "-q", "-addr", addr, id}, 0, "", "")
 	<-reasons
-	if status := <-ended; status != 130 || c.err.String() != "scagent: w1: cancelled\n" {
-		t.Errorf("wait for a cancelled task = %d, %q; want 130", status, c.err.String())
+	if status := <-ended; status != 130 || c.Err.String() != "scagent: w1: cancelled\n" {
+		t.Errorf("wait for a cancelled task = %d, %q; want 130", status, c.Err.String())
 	}
-}
-
-// There are more ids than the command waits for at once.
-func TestWaitForMany(t *testing.T) {
-	_, addr := newAgent(t, withSleep(nil))
-	ids := submitMany(t, addr, maxWaits+20, "exit", "5")
-	newConsole("").want(t, append([]string{"wait", "-q", "-addr", addr}, ids...), maxWaits+20, "", "")
-	more := submitMany(t, addr, 30, "exit", "5")
-	newConsole("").want(t, append([]string{"wait", "-q", "-addr", addr}, append(ids, more...)...), 101, "", "")
 }
 
 // hangUp answers the first request about a run with the beginning of a stream and then hangs up. It answers
@@ -117,7 +109,7 @@ func hangUp(t *testing.T, code string) (addr, id string) {
 	t.Helper()
 	run := tasks.ID{1, 2, 3}
 	asked := false
-	return serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if asked {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			json.NewEncoder(w).Encode(api.ErrorBody{Error: &api.Error{Code: code, Message: "the owner is away"}})
@@ -135,15 +127,15 @@ func TestBrokenStreamErrors(t *testing.T) {
 		command []string
 		status  int
 	}{{[]string{"wait"}, 125}, {[]string{"logs", "-f"}, 1}, {[]string{"logs"}, 1}} {
-		soon := func() *console {
-			e := newConsole("")
-			e.patience = time.Millisecond
+		soon := func() *cmdtest.Console {
+			e := cmdtest.NewConsole("")
+			e.Patience = time.Millisecond
 			return e
 		}
 		addr, id := hangUp(t, api.CodeOwnerAway)
-		soon().want(t, append(c.command, "-addr", addr, id), c.status, "", "scagent: the owner is away\n")
+		soon().Want(t, append(c.command, "-addr", addr, id), c.status, "", "scagent: the owner is away\n")
 		addr, id = hangUp(t, api.CodeClosing)
-		soon().want(t, append(c.command, "-addr", addr, id), c.status, "",
+		soon().Want(t, append(c.command, "-addr", addr, id), c.status, "",
 			"scagent: the agent at "+addr+" hung up: unexpected EOF; run "+id+" may go on, see: scagent status "+id+"\n")
 	}
 }

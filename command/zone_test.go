@@ -3,6 +3,8 @@ package command
 import (
 	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 func TestUnknownZoneWarning(t *testing.T) {
@@ -13,9 +15,9 @@ func TestUnknownZoneWarning(t *testing.T) {
 	a.run("submit -at 2200-01-01T06:00 x", 0, warning)
 	a.run("map -every @daily x ::: 1", 0, warning)
 
-	c := newConsole("")
+	c := cmdtest.NewConsole("")
 	status := Run(&c.Env, []string{"submit", "-addr", a.addr, "-at", "+2h", "-every", "1h", "x"})
-	if status != 0 || strings.Contains(c.err.String(), "zone") {
-		t.Errorf("submit with durations = %d, %q; want no warning", status, c.err.String())
+	if status != 0 || strings.Contains(c.Err.String(), "zone") {
+		t.Errorf("submit with durations = %d, %q; want no warning", status, c.Err.String())
 	}
 }

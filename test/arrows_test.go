@@ -13,6 +13,18 @@ import (
 
 const module = "github.com/scagent/scagent/"
 
+// commandPackages implement commands.
+var commandPackages = []string{
+	module + "command/internal/admin",
+	module + "command/internal/agentcmd",
+	module + "command/internal/install",
+	module + "command/internal/jobs",
+	module + "command/internal/mapcmd",
+	module + "command/internal/retry",
+	module + "command/internal/submit",
+	module + "command/internal/top",
+}
+
 // rules lists what a package and those below it must not import. A path that ends in "!" stands for
 // that package alone.
 var rules = []struct {
@@ -39,7 +51,12 @@ var rules = []struct {
 	{in: "agent/ui", no: []string{module}, because: "the page is files, and a browser asks the API"},
 	{in: "agent", no: []string{module + "command", "github.com/mitchellh/cli"}, because: "an agent knows no flags and no terminals"},
 	{in: "command", no: []string{"github.com/hashicorp/memberlist", module + "tasks/wire", module + "tasks/worker"}, because: "commands go through agent/client"},
-	{in: "command", except: []string{"agent.go", "agentflags.go", "demo.go", "local.go"}, no: []string{module + "agent!"}, because: "only agent, demo and local start an agent, and its flags know what it takes"},
+	{in: "command", except: []string{"command/internal/agentcmd", "demo.go"}, no: []string{module + "agent!"}, because: "only agentcmd and demo start an agent"},
+	{in: "command/internal/cmdflag", no: commandPackages, because: "a shared package knows no command"},
+	{in: "command/internal/cmdutil", no: commandPackages, because: "a shared package knows no command"},
+	{in: "command/internal/outcome", no: commandPackages, because: "a shared package knows no command"},
+	{in: "command/internal/follow", no: commandPackages, because: "a shared package knows no command"},
+	{in: "command/internal/transfer", no: commandPackages, because: "a shared package knows no command"},
 }
 
 // TestArrows checks the directions of imports that docs/internals/architecture.md shows.
@@ -56,7 +73,8 @@ func TestArrows(t *testing.T) {
 				t.Errorf("%s imports %s: only membership and its guard do", rel, imp)
 			}
 			for _, r := range rules {
-				if dir != r.in && !strings.HasPrefix(dir, r.in+"/") || slices.Contains(r.except, filepath.Base(rel)) {
+				excepted := slices.Contains(r.except, filepath.Base(rel)) || slices.Contains(r.except, dir)
+				if dir != r.in && !strings.HasPrefix(dir, r.in+"/") || excepted {
 					continue
 				}
 				for _, no := range r.no {

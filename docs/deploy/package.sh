@@ -58,7 +58,7 @@ mkdir -p "$stage/share/doc/scagent"
 cp "$here/../operate/operations.md" "$here/../operate/security.md" "$stage/share/doc/scagent"
 cp "$here"/*.sh "$here/config.json" "$stage"
 for manager in service openrc; do
-	cp "$here/../../command/install.$manager" "$stage/scagent.$manager"
+	cp "$here/../../command/internal/install/install.$manager" "$stage/scagent.$manager"
 done
 
 export ARCH VERSION

@@ -1,0 +1,114 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/membership"
+)
+
+// DoctorCommand is "scagent doctor".
+var DoctorCommand = cmdutil.WithOptions(cmdutil.OnlyCommon(checkAddrs), runDoctor)
+
+func checkAddrs(addrs []string) error { return cmp.Or(lists.Map(addrs, membership.CheckSeed)...) }
+
+// runDoctor finds out why nodes do not see each other or get no work.
+func runDoctor(e *cmdutil.Env, o *cmdutil.Common, addrs []string) (int, error) {
+	found, err := diagnose(context.Background(), e, o, addrs)
+	if err != nil {
+		return 0, err
+	}
+	status := min(len(found.Findings), cmdutil.ExitFailed)
+	if o.JSON || status != cmdutil.ExitOK || !o.Quiet {
+		err = e.Print(o.JSON, found.Findings, formatDiagnosis(&found))
+	}
+	return status, err
+}
+
+// diagnose requests a diagnosis from the agent, or makes one itself if no agent runs.
+func diagnose(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, addrs []string) (found api.Diagnosis, err error) {
+	cl, err := e.Connect(o)
+	if err == nil {
+		defer cl.Close()
+		found, err = cl.Diagnose(ctx, addrs...)
+	}
+	// A killed agent leaves its socket, which does not answer.
+	if e.MayStart(o, err) || !e.HasChosenAgent(o) && errors.As(err, new(*client.NoAnswerError)) {
+		return diagnoseAlone(ctx, e, addrs)
+	}
+	return found, err
+}
+
+// formatDiagnosis returns two lines for each finding, or the list of what was examined.
+func formatDiagnosis(d *api.Diagnosis) string {
+	var b strings.Builder
+	for i := range d.Findings {
+		f := &d.Findings[i]
+		b.WriteString(printable.Text(f.Text) + "\n    " + printable.Text(agentcmd.Remedy(f)) + "\n")
+	}
+	if len(d.Findings) == 0 {
+		b.WriteString("Nothing was found. Examined:\n")
+		for _, c := range d.Checked {
+			b.WriteString("    " + printable.Text(c) + "\n")
+		}
+	}
+	return b.String()
+}
+
+// lookFor is how long diagnoseAlone waits for another member. A pool sends an announcement about every 3 s.
+const lookFor = 5 * time.Second
+
+// diagnoseAlone diagnoses with an agent that this command starts for itself.
+func diagnoseAlone(ctx context.Context, e *cmdutil.Env, addrs []string) (api.Diagnosis, error) {
+	list := []api.Finding{{Cause: api.CauseNoAgent, Text: "no agent runs on this host", Remedy: "start one", Command: "scagent agent"}}
+	if portTaken(ctx) {
+		list = append(list, api.Finding{Cause: api.CausePortTaken, Text: fmt.Sprintf("another program has port %d of this host", port.DefaultNumber),
+			Remedy: "stop it, or give the agent another port with -bind, which the others then need in -join", Command: fmt.Sprintf("ss -lntup 'sport = :%d'", port.DefaultNumber)})
+	}
+	found := api.Diagnosis{Checked: []string{}}
+	cl, leave, err := agentcmd.StartLocal(ctx, e, &agentcmd.LocalStart{LocalOptions: agentcmd.LocalOptions{Cluster: e.Getenv("SCAGENT_CLUSTER")}, Wait: lookFor, Settle: agentcmd.SettleTime, AwaitOthers: true})
+	if err != nil {
+		list[0].Text += ", and none can start: " + err.Error()
+		found.Findings = list
+		return found, nil
+	}
+	defer leave()
+	members, err := cl.Members(ctx)
+	if err == nil {
+		found, err = cl.Diagnose(ctx, addrs...)
+	}
+	if i := slices.IndexFunc(members, func(m api.Member) bool { return !m.Self && m.Status == "alive" }); i >= 0 {
+		list[0].Text += fmt.Sprintf("; %q at %s announces itself", members[i].Name, net.JoinHostPort(members[i].Addr, strconv.Itoa(members[i].Port)))
+	}
+	found.Findings = append(list, found.Findings...)
+	return found, err
+}
+
+// portTaken reports whether another program has the port of agents.
+func portTaken(ctx context.Context) bool {
+	at := net.JoinHostPort("", strconv.Itoa(port.DefaultNumber))
+	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", at)
+	if err == nil {
+		l.Close()
+		var c net.PacketConn
+		if c, err = (&net.ListenConfig{}).ListenPacket(ctx, "udp", at); err == nil {
+			c.Close()
+		}
+	}
+	return errors.Is(err, syscall.EADDRINUSE)
+}

@@ -1,0 +1,168 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// EventCommand is "scagent event".
+var EventCommand = cmdutil.WithOptions(eventFlags, runEvent)
+
+// maxEventFileBytes bounds a file with data, which may have spaces that are not sent.
+const maxEventFileBytes = 2 * api.MaxEventDataBytes
+
+// eventOptions are the arguments of event.
+type eventOptions struct {
+	cmdutil.Common
+	target  tasks.Target
+	timeout time.Duration
+	send    api.SendRequest
+}
+
+func eventFlags(o *eventOptions, f *cmdflag.Set) {
+	o.timeout = api.DefaultReplySeconds * time.Second
+	f.StartGroup("Receivers")
+	f.Bool(&o.target.All, "all", "all members, which is the default")
+	f.Words(&o.target.On, "on", "the members `NAME,…`, by name or id (repeatable)")
+	f.Text(&o.target.Where, "where", "the members that match `EXPR`, see: scagent help query")
+	f.Words(&o.target.Except, "except", "not the members `NAME,…` (repeatable)")
+	f.StartGroup("Replies")
+	f.Bool(&o.send.Request, "request", "wait for replies, and print them")
+	f.Duration(&o.timeout, "timeout", "wait for replies for at most `DURATION`")
+	o.Common.Define(f)
+	f.Finish = func(operands []string) error {
+		switch {
+		case f.IsSet("timeout") && !o.send.Request:
+			return errors.New("-timeout goes with -request only")
+		case o.timeout <= 0 || o.timeout > api.MaxReplySeconds*time.Second:
+			return fmt.Errorf("-timeout is %s; want more than 0, and at most %s", o.timeout, render.Duration(api.MaxReplySeconds*time.Second))
+		case len(operands) == 0:
+			return errors.New("want the name of the event")
+		case len(operands) > 2:
+			return fmt.Errorf("unexpected argument %q; want a name and data; put data with spaces in quotes", tasks.Shorten(operands[2], 80))
+		}
+		o.target.All = o.target.All || len(o.target.On) == 0 && o.target.Where == ""
+		o.send.Event, o.send.Target = operands[0], &o.target
+		if o.send.Request {
+			o.send.TimeoutSeconds = o.timeout.Seconds()
+		}
+		return cmp.Or(cmdflag.CheckWhere(f, o.target.Where), bus.Check(operands[0], o.target))
+	}
+}
+
+// eventData returns the data of an operand: JSON or text, @FILE, or - for standard input.
+func eventData(s string, stdin io.Reader) (d bus.Data, err error) {
+	source, content := "DATA", []byte(s)
+	if path, ok := strings.CutPrefix(s, "@"); ok {
+		source = path
+		content, err = text.ReadFile(path, maxEventFileBytes)
+	} else if s == "-" {
+		source = "standard input"
+		content, err = text.Read(stdin, source, maxEventFileBytes)
+	}
+	if err == nil && !utf8.Valid(content) { // only an argument can be invalid
+		err = fmt.Errorf("%s is neither JSON nor text in UTF-8", source)
+	}
+	if err != nil {
+		return d, err
+	}
+	d, err = bus.FromJSON(agentcmd.JsonValue(string(content)))
+	if err == nil && d.Len() > api.MaxEventDataBytes {
+		err = fmt.Errorf("%s has more than %d bytes; an event carries no more", source, api.MaxEventDataBytes)
+	}
+	return d, err
+}
+
+// runEvent sends an event on the bus.
+func runEvent(e *cmdutil.Env, o *eventOptions, operands []string) (status int, err error) {
+	if len(operands) == 2 {
+		if o.send.Data, err = eventData(operands[1], e.Stdin); err != nil {
+			return 0, cmdutil.UsageError{Err: err}
+		}
+	}
+	cl, err := e.Connect(&o.Common)
+	if err != nil {
+		return 0, err
+	}
+	defer cl.Close()
+	ctx, stop := e.Interruptible(context.Background())
+	defer stop()
+	send := sendEvent
+	if o.send.Request {
+		send = requestEvent
+	}
+	status, err = send(ctx, e, cl, o)
+	if errors.Is(err, cmdutil.ErrInterrupted) {
+		return cmdutil.ExitCancelled, nil
+	}
+	return status, err
+}
+
+// sendEvent sends the event, and lists the members that did not receive it.
+func sendEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventOptions) (int, error) {
+	sent, err := cl.SendEvent(ctx, o.send)
+	if err != nil {
+		return 0, err
+	}
+	if o.JSON {
+		err = e.WriteJSON(sent)
+	}
+	status := cmdutil.ExitOK
+	labels := follow.NewLabels(&api.Submitted{})
+	for _, r := range sent.Failed {
+		e.Note("%s: %s", printable.Text(labels.ForNode(r.Name, r.ID)), printable.Text(r.Error))
+		status = cmdutil.ExitFailed
+	}
+	return status, err
+}
+
+// requestEvent prints the replies on arrival, and lists the members that did not reply.
+func requestEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventOptions) (int, error) {
+	out, labels := follow.NewStreams(e), follow.NewLabels(&api.Submitted{})
+	lines := follow.NewLinePrinter(out, o.target.Several(), e.Color())
+	status, n := cmdutil.ExitOK, 0
+	for r, err := range cl.RequestEvent(ctx, o.send) {
+		if err != nil {
+			return 0, err
+		}
+		label := printable.Text(labels.ForNode(r.Name, r.ID))
+		switch {
+		case o.JSON:
+			json.NewEncoder(out.WriterOf(follow.Stdout)).Encode(r) // flush returns write errors
+		case r.Error == "":
+			b, err := r.Data.MarshalJSON()
+			if err != nil {
+				return 0, err
+			}
+			lines.PrintLine(label, n, follow.Stdout, b)
+		}
+		if r.Error != "" {
+			status = cmdutil.ExitFailed
+			out.Say("%s: %s", label, printable.Text(r.Error))
+		}
+		if err := out.Flush(); err != nil {
+			return 0, err
+		}
+		n++
+	}
+	return status, nil
+}

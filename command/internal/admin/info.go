@@ -1,0 +1,63 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+)
+
+// InfoCommand is "scagent info".
+var InfoCommand = cmdutil.WithAgent(cmdutil.OnlyCommon(cmdflag.NoOperands), runInfo)
+
+// runInfo shows this host's agent.
+func runInfo(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, _ []string) (int, error) {
+	info, err := cl.Info(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return cmdutil.ExitOK, e.Print(o.JSON, info, formatInfo(&info))
+}
+
+func formatInfo(i *api.Info) string {
+	b := &render.Fields{}
+	b.Add("Name", i.Name)
+	b.Add("Id", i.ID)
+	b.Add("Version", i.Version)
+	b.Add("Cluster", i.Cluster)
+	b.Add("Roles", strings.Join(i.Roles, ", "))
+	b.Add("Address", i.Addr)
+	b.Add("Bound to", i.Bind)
+	b.Add("Posture", i.Posture)
+	b.Add("Trust", i.Trust)
+	b.Add("Kinds", strings.Join(lists.Convert[string](i.Kinds), ", "))
+	policy, _ := json.Marshal(i.Policy) // cannot fail: it came as JSON
+	b.Add("Policy", string(policy))
+	b.Add("Functions", strings.Join(i.Functions, ", "))
+	b.Add("Slots", fmt.Sprintf("%d busy of %d", i.Busy, i.Slots))
+	b.Add("Available", render.YesNo(i.Available))
+	b.Add("Draining", render.If(i.Draining, "yes"))
+	b.Add("Pid", fmt.Sprint(i.Pid))
+	b.Add("State", i.StateDir)
+	b.Add("Socket", i.Socket+render.Prefixed(", mode ", i.SocketMode)+render.Prefixed(", group ", i.SocketGroup))
+	b.Add("HTTP", render.If(i.HTTP != "", i.HTTP+", token in "+i.TokenFile))
+	b.Add("Started", render.Time(&api.Time{Time: i.StartedAt}))
+	b.Add("Goroutines", fmt.Sprint(i.Goroutines))
+	for _, k := range slices.Sorted(maps.Keys(i.Limits)) {
+		b.Add("Limit "+printable.Text(k), fmt.Sprint(i.Limits[k]))
+	}
+	for _, k := range slices.Sorted(maps.Keys(i.Counters)) {
+		b.Add("Counter "+printable.Text(k), fmt.Sprint(i.Counters[k]))
+	}
+	return b.String()
+}

@@ -1,0 +1,78 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// InviteCommand is "scagent invite".
+var InviteCommand = cmdutil.WithAgent(inviteFlags, runInvite)
+
+const (
+	poolInterval    = 300 * time.Millisecond
+	patientLooks    = 10 // before a message about the cause of the delay
+	maxCodeFromFile = 4 << 10
+)
+
+// inviteOptions are the options of invite.
+type inviteOptions struct {
+	cmdutil.Common
+	api.InviteRequest
+	valid    time.Duration
+	list     bool
+	withdraw bool
+}
+
+func inviteFlags(o *inviteOptions, f *cmdflag.Set) {
+	o.valid, o.Uses = 10*time.Minute, 1
+	f.Bool(&o.Worker, "worker", "the other host may run tasks, but not submit any")
+	f.Duration(&o.valid, "for", "how long the invitation is valid, a `DURATION`")
+	f.Int(&o.Uses, "uses", "how many hosts may use it, a `NUMBER`")
+	f.Bool(&o.list, "list", "show the open invitations of this host")
+	f.Bool(&o.withdraw, "withdraw", "end the invitations with these IDs or CODEs, or else all of this host")
+	o.Common.Define(f)
+	f.Finish = func(operands []string) error {
+		if o.list || o.withdraw {
+			return checkListOrWithdraw(o, f, operands)
+		}
+		if o.Seconds = int(o.valid.Seconds()); o.Uses < 1 || o.Seconds < 1 {
+			return fmt.Errorf("-uses is %d and -for is %s; want at least 1 and 1s", o.Uses, render.Duration(o.valid))
+		}
+		return cmdflag.NoOperands(operands)
+	}
+}
+
+// runInvite makes, lists or withdraws invitations.
+func runInvite(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteOptions, operands []string) (int, error) {
+	switch {
+	case o.list:
+		return cmdutil.ExitOK, listInvitations(ctx, e, c, o)
+	case o.withdraw:
+		return cmdutil.ExitOK, withdrawInvitations(ctx, e, c, o, operands)
+	}
+
+	i, err := c.Invite(ctx, o.InviteRequest)
+	if err != nil {
+		return 0, err
+	}
+	return cmdutil.ExitOK, e.Print(o.JSON, i, fmt.Sprintf("On the other host, within %g minutes:\n  scagent join %s\n", o.valid.Minutes(), tasks.QuoteWord(i.Code)))
+}
+
+// readCode returns the code for an operand of join.
+func readCode(e *cmdutil.Env, operand string) string {
+	if operand != "-" {
+		return operand
+	}
+	b, _ := io.ReadAll(io.LimitReader(e.Stdin, maxCodeFromFile)) // invite.Parse notices what is missing
+	return strings.TrimPrefix(strings.TrimSpace(string(b)), "scagent join ")
+}

@@ -1,0 +1,138 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/invite"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// checkListOrWithdraw validates the options and operands of invite -list and invite -withdraw.
+func checkListOrWithdraw(o *inviteOptions, f *cmdflag.Set, operands []string) error {
+	switch {
+	case o.list && o.withdraw:
+		return errors.New("-list and -withdraw exclude each other; leave one out")
+	case len(f.Given("worker", "for", "uses")) > 0:
+		return errors.New("-worker, -for and -uses are for a new invitation; leave them out with -list and -withdraw")
+	case o.list:
+		return cmdflag.NoOperands(operands)
+	}
+	return nil
+}
+
+// openInvitations returns the open invitations of the agent.
+func openInvitations(ctx context.Context, c *client.Client) ([]api.OpenInvitation, error) {
+	list, err := c.Invitations(ctx)
+
+	var rejected *api.Error
+	if errors.As(err, &rejected) && rejected.Code == api.CodeBadMethod {
+		return nil, errors.New("the agent of this host is too old to list or withdraw invitations; start it again with this version")
+	}
+	return list, err
+}
+
+// listInvitations prints the open invitations of this host.
+func listInvitations(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteOptions) error {
+	list, err := openInvitations(ctx, c)
+	if err != nil {
+		return err
+	}
+	if len(list) == 0 {
+		return o.Report(e, list, "this host has no open invitations")
+	}
+
+	rows := render.Table{{"ID", "UNTIL", "RIGHTS", "USED", "HOSTS"}}
+	for _, i := range list {
+		rights := "all"
+		if i.Worker {
+			rights = "worker"
+		}
+		used := fmt.Sprintf("%d/%d", i.Used, i.Uses)
+		rows = append(rows, []string{i.ID, render.Time(&api.Time{Time: i.Until}), rights, used, strings.Join(i.Hosts, ", ")})
+	}
+	return e.Print(o.JSON, list, rows.String())
+}
+
+// withdrawInvitations ends the invitations that the operands name, or all of this host.
+func withdrawInvitations(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteOptions, operands []string) error {
+	open, err := openInvitations(ctx, c)
+	if err != nil {
+		return err
+	}
+	chosen, err := chooseInvitations(e, open, operands)
+	if err != nil {
+		return err
+	}
+	if len(chosen) == 0 {
+		return o.Report(e, chosen, "this host has no open invitations")
+	}
+
+	for n := range chosen {
+		i, err := c.WithdrawInvitation(ctx, chosen[n].ID)
+		if err != nil {
+			return err
+		}
+		chosen[n] = i
+
+		if !o.JSON {
+			e.Inform("the invitation %s is withdrawn%s", i.ID, guestsStay(&i))
+		}
+	}
+
+	if o.JSON {
+		return e.WriteJSON(chosen)
+	}
+	return nil
+}
+
+// guestsStay returns the end of the message about a withdrawn invitation that hosts have used.
+func guestsStay(i *api.OpenInvitation) string {
+	if i.Used == 0 {
+		return ""
+	}
+	count := fmt.Sprintf("; %d %s used it and %s in the pool", i.Used, tasks.Plural(i.Used, "host has", "hosts have"), tasks.Plural(i.Used, "stays", "stay"))
+	return count + render.Prefixed(": ", printable.Text(strings.Join(i.Hosts, ", ")))
+}
+
+// chooseInvitations returns the open invitations that the operands name. Without operands it returns all.
+func chooseInvitations(e *cmdutil.Env, open []api.OpenInvitation, operands []string) ([]api.OpenInvitation, error) {
+	if len(operands) == 0 {
+		return open, nil
+	}
+
+	named := map[string]bool{}
+	for _, operand := range operands {
+		id, err := invitationID(readCode(e, operand))
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(open, func(i api.OpenInvitation) bool { return i.ID == id }) {
+			return nil, api.UnknownInvitation(id)
+		}
+		named[id] = true
+	}
+	return slices.DeleteFunc(open, func(i api.OpenInvitation) bool { return !named[i.ID] }), nil
+}
+
+// invitationID returns the id for a text, which is an id or a code.
+func invitationID(text string) (string, error) {
+	if !invite.IsCode(text) {
+		return strings.ToLower(text), nil
+	}
+
+	code, err := invite.Parse(text)
+	if err != nil {
+		return "", err
+	}
+	return code.ID(), nil
+}

@@ -1,0 +1,110 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/invite"
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+)
+
+// JoinCommand is "scagent join".
+var JoinCommand = cmdutil.WithOptions(joinFlags, runJoin)
+
+// joinWithoutAgent stores the secret for the next agent.
+func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, error) {
+	code, badCode := invite.Parse(text)
+	file, err := secretPath("", e.Getenv)
+	if err := cmp.Or(badCode, err); err != nil {
+		return 0, err
+	}
+	name, _ := os.Hostname() // only for the log of the other host
+	pool, err := code.Join(name, file, port.Machine.Dial)
+	if err != nil {
+		return 0, err
+	}
+	start := "scagent agent"
+	if code.Cluster != "default" {
+		start += " -cluster " + tasks.QuoteWord(code.Cluster)
+	}
+	return cmdutil.ExitOK, o.Report(e, api.Joined{Joined: 1, Pool: pool}, "the secret of the pool of %s is in %s; no agent runs here yet, start one: %s", printable.Text(pool), file, start)
+}
+
+// joinInvited gives a code to the agent, and waits until the agent, which starts again, is in the pool of the invitation.
+func joinInvited(ctx context.Context, e *cmdutil.Env, c *client.Client, o *joinPoolOptions, code string) (int, error) {
+	pool, err := c.JoinInvited(ctx, code, o.now)
+	if err != nil {
+		return 0, err
+	}
+	for look := 0; ; look++ {
+		time.Sleep(poolInterval)
+		info, _ := c.Info(ctx) // without an answer it is empty
+		members, _ := c.Members(ctx)
+		members = slices.DeleteFunc(members, func(m api.Member) bool { return m.Status != "alive" })
+		if info.Posture == "secured" && len(members) > 1 {
+			return cmdutil.ExitOK, o.Report(e, api.Joined{Joined: 1, Pool: pool}, "%s belongs to the pool of %s now: %d members, all traffic encrypted; only hosts that were invited may run tasks",
+				printable.Text(info.Name), printable.Text(pool), len(members))
+		}
+		if look == patientLooks && !o.Quiet {
+			e.Note("waiting for %s; -now interrupts those of this host, and ^C ends only the waiting", cmp.Or(info.Securing, "running tasks of "+printable.Text(pool)))
+		}
+	}
+}
+
+// joinPoolOptions are the options of join.
+type joinPoolOptions struct {
+	cmdutil.Common
+	now     bool
+	invited bool // the operand is an invitation, or - for one on standard input
+}
+
+func joinFlags(o *joinPoolOptions, f *cmdflag.Set) {
+	f.Bool(&o.now, "now", "with a CODE: interrupt running tasks, which otherwise end first")
+	o.Common.Define(f)
+	f.Finish = func(operands []string) error {
+		o.invited = slices.ContainsFunc(operands, func(s string) bool { return s == "-" || invite.IsCode(s) })
+		switch {
+		case o.invited && len(operands) > 1:
+			return errors.New("an invitation stands alone; leave out the other operands")
+		case o.now && !o.invited:
+			return errors.New("-now goes with an invitation, see: scagent invite")
+		case len(operands) == 0:
+			return errors.New("want at least one address")
+		}
+		return nil
+	}
+}
+
+// runJoin makes the agent join a pool.
+func runJoin(e *cmdutil.Env, o *joinPoolOptions, addrs []string) (int, error) {
+	cl, err := e.Connect(&o.Common)
+	if o.invited && e.MayStart(&o.Common, err) {
+		return joinWithoutAgent(e, o, readCode(e, addrs[0]))
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer cl.Close()
+	if o.invited {
+		return joinInvited(context.Background(), e, cl, o, readCode(e, addrs[0]))
+	}
+	n, err := cl.Join(context.Background(), addrs...)
+	if err == nil && n == 0 {
+		err = fmt.Errorf("no member answered at %v", addrs)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return cmdutil.ExitOK, o.Report(e, map[string]int{"joined": n}, "joined at %d of %d %s", n, len(addrs), tasks.Plural(len(addrs), "address", "addresses"))
+}

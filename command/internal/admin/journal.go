@@ -1,0 +1,96 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/journal"
+)
+
+// JournalCommand is "scagent journal".
+var JournalCommand = cmdutil.WithOptions(journalFlags, runJournal)
+
+var journalVerbs = map[string]func(string) (journal.Report, error){"check": journal.Check, "salvage": journal.Salvage}
+
+func journalFlags(_ *cmdutil.NoOptions, f *cmdflag.Set) { f.Finish = checkJournalOperands }
+
+func checkJournalOperands(operands []string) error {
+	switch {
+	case len(operands) != 2:
+		return errors.New("want check or salvage, and the state directory of an agent")
+	case journalVerbs[operands[0]] == nil:
+		return fmt.Errorf("%q is unknown; want check or salvage", tasks.Shorten(operands[0], 40))
+	}
+	return nil
+}
+
+// runJournal checks or repairs the journal of an agent that does not run. It only reads and writes
+// files.
+func runJournal(e *cmdutil.Env, _ *cmdutil.NoOptions, operands []string) (int, error) {
+	if owner := ownerOfKeeperDir(operands[1]); owner != "" && operands[0] == "salvage" {
+		h, err := home.Claim(home.Options{StateDir: owner})
+		if err != nil {
+			return 0, err
+		}
+		defer h.Release()
+	}
+
+	h, err := home.Claim(home.Options{StateDir: operands[1]})
+	if err != nil {
+		return 0, err
+	}
+	defer h.Release()
+	// With other certificates an agent is another node, so there can be several journals.
+	dirs, err := filepath.Glob(filepath.Join(h.StateDir, "journal", "*"))
+	if err == nil && len(dirs) == 0 {
+		err = fmt.Errorf("there is no journal in %s", h.StateDir)
+	}
+	status := cmdutil.ExitOK
+	for _, dir := range dirs {
+		report, err := journalVerbs[operands[0]](dir)
+		printReport(e, &report)
+		if err != nil {
+			status = e.Fail(err)
+		}
+	}
+	return status, err
+}
+
+// ownerOfKeeperDir returns the state directory in which dir is the copy of a keeper, or "". The agent locks only that.
+func ownerOfKeeperDir(dir string) string {
+	dir, _ = filepath.Abs(dir) // after an error, Claim reports it
+	if target, err := filepath.EvalSymlinks(dir); err == nil && filepath.Base(dir) != "pool" {
+		dir = target
+	}
+
+	_, err := os.Stat(filepath.Join(filepath.Dir(dir), "lock"))
+	if err != nil || filepath.Base(dir) != "pool" {
+		return ""
+	}
+	return filepath.Dir(dir)
+}
+
+func printReport(e *cmdutil.Env, r *journal.Report) {
+	if r.Segments == 0 {
+		return
+	}
+	fmt.Fprintf(e.Stdout, "%d records of node %s in %d files, %d bytes\n", r.Records, r.Node, r.Segments, r.Bytes)
+	if r.Torn > 0 {
+		fmt.Fprintf(e.Stdout, "the last write is incomplete: %d bytes, which the next start removes\n", r.Torn)
+	}
+	for _, d := range r.Damage {
+		fmt.Fprintln(e.Stdout, d)
+	}
+	for _, g := range r.Gaps {
+		fmt.Fprintf(e.Stdout, "records %d to %d are missing\n", g.First, g.Last)
+	}
+	if r.Kept != "" {
+		fmt.Fprintf(e.Stdout, "the files as they were are in %s\n", r.Kept)
+	}
+}

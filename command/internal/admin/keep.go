@@ -1,0 +1,127 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+)
+
+// KeepCommand is "scagent keep".
+var KeepCommand = cmdutil.WithAgent(keepFlags, runKeep)
+
+// keepOptions are the parsed arguments of keep.
+type keepOptions struct {
+	cmdutil.Common
+	api.KeepRequest
+	yes  bool
+	wait time.Duration
+}
+
+func keepFlags(o *keepOptions, f *cmdflag.Set) {
+	o.wait = 5 * time.Minute
+	f.Bool(&o.None, "none", "end the keepers, if they have no open job and no file that was not fetched")
+	f.Bool(&o.Recover, "recover", "go on with this host as the only keeper, after the others were lost for good")
+	f.Bool(&o.yes, "yes", "with -recover, do not ask")
+	f.Duration(&o.wait, "wait", "wait up to `DURATION` until the keepers lack nothing")
+	o.Common.Define(f)
+	f.Finish = func(hosts []string) error {
+		o.Hosts = hosts
+		if o.None && o.Recover || len(hosts) > 0 && (o.None || o.Recover) {
+			return errors.New("names of hosts, -none and -recover exclude each other")
+		}
+		return nil
+	}
+}
+
+// runKeep lists or changes the keepers.
+func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOptions, _ []string) (int, error) {
+	k, err := cl.Keepers(ctx)
+	want := len(o.Hosts)
+	if cmdutil.HasCode(err, api.CodeNotFound) {
+		err = errors.New("the agent of this host is too old for keepers; start it again with this version of scagent")
+	} else if err == nil && o.Recover {
+		want, err = 1, o.confirmRecovery(ctx, e, cl, &k)
+	}
+	if err == nil && (want > 0 || o.None) {
+		k, err = cl.Keep(ctx, o.KeepRequest)
+	}
+	for end := time.Now().Add(o.wait); err == nil && want > 0 && !complete(&k, want) && time.Now().Before(end); {
+		time.Sleep(poolInterval)
+		k, err = cl.Keepers(ctx)
+	}
+	if err == nil {
+		err = e.Print(o.JSON, k, formatKeepers(k.Keepers))
+	}
+	for _, aside := range k.SetAside {
+		e.InformOf(aside.String())
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case k.Problem != "":
+		return 0, errors.New(k.Problem)
+	case want > 0 && !complete(&k, want):
+		return 0, fmt.Errorf("the change is not complete after %s, and goes on; see: scagent keep", render.Duration(o.wait))
+	case len(k.Keepers) == 0:
+		e.Inform("the pool has no keepers, so each job needs the host where it was submitted; name one or three with: scagent keep HOST…")
+	case len(k.Keepers) == 1:
+		e.Inform("there is one copy of the jobs, on %s; three keepers survive the loss of any host", printable.Text(k.Keepers[0].Name))
+	}
+	return cmdutil.ExitOK, nil
+}
+
+// complete reports whether there are n keepers that accept jobs and lack nothing.
+func complete(k *api.Keepers, n int) bool {
+	return k.Running && len(k.Keepers) == n && !slices.ContainsFunc(k.Keepers, func(h api.Keeper) bool { return h.Lacks != "" })
+}
+
+// confirmRecovery returns an error unless this host may go on alone, and the user accepts the loss.
+func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *client.Client, k *api.Keepers) error {
+	info, err := cl.Info(ctx)
+	i := slices.IndexFunc(k.Keepers, func(h api.Keeper) bool { return h.ID == info.ID })
+	switch {
+	case err != nil:
+		return err
+	case k.Majority:
+		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all that shall keep: scagent keep HOST HOST HOST")
+	case i < 0:
+		return errors.New("this host is no keeper; run this on one that is left, see: scagent keep")
+	}
+	loss := fmt.Sprintf("the last entry of %s is %d; jobs and results that only the other keepers have will be lost", printable.Text(info.Name), k.Keepers[i].LastEntry)
+	if o.yes {
+		e.InformOf(loss)
+	} else if !e.InTerminal || !e.Confirm(loss+". Go on alone?") {
+		return errors.New("nothing was changed: " + loss + "; to accept that, add: -yes")
+	}
+	return nil
+}
+
+// formatKeepers returns a table.
+func formatKeepers(keepers []api.Keeper) string {
+	t := render.Table{{"NAME", "STATE", "SINCE", "LACKS"}}
+	for _, h := range keepers {
+		since := "-"
+		if h.Since != nil {
+			since = h.Since.Local().Format(time.DateTime)
+		}
+		t = append(t, []string{h.Name, h.State, since, cmp.Or(h.Lacks, "nothing")})
+	}
+	return t.String()
+}
+
+// noteKeepers describes the keepers in a message, if the pool has any.
+func noteKeepers(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
+	if k, err := cl.Keepers(ctx); err == nil && len(k.Keepers) > 0 { // a list is complete without it
+		e.InformOf(k.Summary())
+	}
+}

@@ -1,0 +1,193 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/query"
+)
+
+// MembersCommand is "scagent members".
+var MembersCommand = cmdutil.WithOptions(membersFlags, runMembers)
+
+// watchEvery is the interval at which -watch looks for changes.
+const watchEvery = time.Second
+
+// membersOptions are the options of members.
+type membersOptions struct {
+	cmdutil.Common
+	where     *query.Query // nil: every member
+	roles     []string     // any of them; none: every member
+	statuses  []string     // any of them; none: every member
+	watch     bool
+	resources bool
+	wait      time.Duration
+	local     agentcmd.LocalOptions
+}
+
+func membersFlags(o *membersOptions, f *cmdflag.Set) {
+	o.wait = 3 * time.Second
+	f.Add(cmdflag.FuncValue(func(s string) (err error) { o.where, err = query.Compile(s); return err }), "where", "only members that match `EXPR`, see: scagent help query")
+	f.Words(&o.roles, "role", "only members with one of the roles `ROLE,…`", agentcmd.RoleNames...)
+	f.Words(&o.statuses, "status", "only members with one of the statuses `STATUS,…`", "alive", "suspect", "failed", "left", "external")
+	f.Bool(&o.resources, "resources", "print what tasks can need of each member: memory, GPUs and named resources")
+	f.Bool(&o.watch, "watch", "print the list again when it changes, until ^C")
+	o.Common.Define(f)
+	o.local.Define(f)
+	f.Duration(&o.wait, "wait", "look for other members for up to `DURATION`")
+}
+
+// runMembers lists the members of the pool.
+func runMembers(e *cmdutil.Env, o *membersOptions, _ []string) (int, error) {
+	ctx, stop := e.Interruptible(context.Background())
+	defer stop()
+	err := listMembers(ctx, e, o)
+	if errors.Is(err, cmdutil.ErrInterrupted) && o.watch {
+		err = nil
+	}
+	return cmdutil.ExitOK, err
+}
+
+// listMembers prints the members once, or with -watch at each change until ctx ends.
+func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
+	cl, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, &agentcmd.LocalStart{LocalOptions: o.local, Wait: o.wait, Settle: 2 * agentcmd.SettleTime, AwaitOthers: true})
+	if err != nil {
+		return err
+	}
+	defer leave()
+	temporary := cl.Addr() == client.ThisProcess // the agent ends with this command, so it is not listed
+	if temporary {
+		e.Inform("no agent runs here; this command joined the pool for a moment")
+	}
+	for last := ""; ; {
+		members, err := cl.Members(ctx)
+		if err != nil {
+			return err
+		}
+		if temporary {
+			members = slices.DeleteFunc(members, func(m api.Member) bool { return m.Self })
+		}
+		if text := o.format(o.selectMembers(members), e.Columns()); text != last {
+			if last != "" && !o.JSON {
+				err = e.Write(separator(e))
+			}
+			if err = cmp.Or(err, e.Write(text)); err != nil {
+				return err
+			}
+			if last == "" && !o.JSON && !o.Quiet && !temporary {
+				if info, err := cl.Info(ctx); err == nil && info.Trust != "" { // the list is complete without it
+					e.Note("on this node, %s", printable.Text(info.Trust))
+				}
+			}
+			if !o.JSON && !o.Quiet && slices.ContainsFunc(members, api.Member.OfKeepers) {
+				noteKeepers(e, ctx, cl)
+			}
+			last = text
+		}
+		if !o.watch {
+			return nil
+		}
+		if !wake.Wait(ctx, time.After(watchEvery)) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// separator is printed between two lists of -watch. On a terminal it clears the screen.
+func separator(e *cmdutil.Env) string {
+	if e.Color() {
+		return "\x1b[H\x1b[2J"
+	}
+	return "\n"
+}
+
+// selectMembers returns the members that match the options, sorted by name.
+func (o *membersOptions) selectMembers(members []api.Member) []api.Member {
+	picked := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool {
+		return len(o.statuses) > 0 && !slices.Contains(o.statuses, m.Status) ||
+			len(o.roles) > 0 && !slices.ContainsFunc(m.Roles, func(r string) bool { return slices.Contains(o.roles, r) }) ||
+			o.where != nil && !o.where.Match(queryNode(&m))
+	})
+	slices.SortStableFunc(picked, func(a, b api.Member) int {
+		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
+	})
+	return picked
+}
+
+// queryNode converts a member for a query.
+func queryNode(m *api.Member) *query.Node {
+	facts := query.Decode(m.Facts)
+	return &query.Node{Name: m.Name, Role: m.Roles, Data: query.Decode(m.Data), Facts: facts,
+		Slots: m.Slots, Free: max(0, m.Slots-m.Busy), Known: facts != nil}
+}
+
+func (o *membersOptions) format(members []api.Member, width int) string {
+	switch {
+	case o.JSON:
+		b, _ := json.Marshal(members) // cannot fail: they came as JSON
+		return string(b) + "\n"
+	case o.resources:
+		t := render.Table{{"NAME", "RESOURCES"}}
+		for _, m := range members {
+			t = append(t, []string{m.Name, cmp.Or(m.Resources.Rounded(), "-")})
+		}
+		return t.Within(width)
+	}
+	return formatMembers(members, width)
+}
+
+// formatMembers returns a table, and a line below it for each problem that needs a sentence.
+func formatMembers(members []api.Member, width int) string {
+	t := render.Table{{"NAME", "ADDRESS", "ROLES", "STATUS", "SLOTS", "AVAILABLE", "DATA"}}
+	notes := ""
+	for _, m := range members {
+		addr := net.JoinHostPort(m.Addr, strconv.Itoa(m.Port))
+		note := func(text string) { notes += printable.Text(fmt.Sprintf("%s at %s: %s", m.Name, addr, text)) + "\n" }
+		fits := !strings.Contains(m.Reason, " ") // into the table
+		slots, available := "-", "-"
+		if slices.Contains(m.Roles, "worker") {
+			slots, available = fmt.Sprintf("%d/%d", m.Busy, m.Slots), render.YesNo(m.Available)+render.If(!m.Available && fits, render.Prefixed(":", m.Reason))
+		}
+		t = append(t, []string{m.Name, addr, strings.Join(m.Roles, ","), m.Status, slots, available, cmp.Or(shortJSON(m.Data), "-")})
+		switch {
+		case m.Closed && m.Relay != "":
+			note(fmt.Sprintf("others cannot connect to it, and reach it through %s; for direct connections, open port %d there for TCP and UDP", m.Relay, m.Port))
+		case m.Closed:
+			note(fmt.Sprintf("others cannot connect to it, and ask it to connect to them; open port %d there for TCP and UDP", m.Port))
+		}
+		if !fits {
+			note(m.Reason)
+		}
+		if len(m.Resources) > 1 { // more than memory
+			note("has " + m.Resources.Rounded())
+		}
+	}
+	return t.Within(width) + notes
+}
+
+// shortJSON returns JSON for a cell of a table, or nothing if it has no content.
+func shortJSON(b json.RawMessage) string {
+	var out bytes.Buffer
+	if json.Compact(&out, b) != nil || out.String() == "null" || out.String() == "{}" {
+		return ""
+	}
+	return tasks.Shorten(out.String(), 100)
+}

@@ -1,0 +1,208 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// RemoveCommand is "scagent remove".
+var RemoveCommand = cmdutil.WithAgent(removeFlags, runRemove)
+
+// maxJobsOfRemoved is how many runs remove searches for jobs of the removed hosts. Open runs take precedence.
+const maxJobsOfRemoved = 1000
+
+// removeOptions are the parsed arguments of remove.
+type removeOptions struct {
+	cmdutil.Common
+	yes bool
+}
+
+func removeFlags(o *removeOptions, f *cmdflag.Set) {
+	f.Bool(&o.yes, "yes", "do not ask")
+	o.Common.Define(f)
+	f.Finish = func(hosts []string) error {
+		if len(hosts) == 0 {
+			return errors.New("want the name or the id of at least one host")
+		}
+		return nil
+	}
+}
+
+// runRemove shuts hosts out of the pool.
+func runRemove(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *removeOptions, hosts []string) (int, error) {
+	plan, err := cl.Remove(ctx, api.RemoveRequest{Hosts: hosts, DryRun: true})
+	if cmdutil.HasCode(err, api.CodeNotFound) {
+		return 0, errors.New("the agent of this host is too old to remove hosts; start it again with this version of scagent")
+	}
+	if err != nil {
+		return 0, err
+	}
+
+	if !o.yes && !plan.Repeated() {
+		if err := confirmRemoval(e, &plan); err != nil {
+			return 0, err
+		}
+	}
+
+	// The ids tie the removal to the list that the user has seen.
+	done, err := cl.Remove(ctx, api.RemoveRequest{Hosts: hostIDs(plan.Removed), Stay: hostIDs(plan.Stay)})
+	if err != nil {
+		return 0, err
+	}
+	if err := e.Print(o.JSON, done, formatRemoval(&done, "removed", outcomeOfHost)); err != nil {
+		return 0, err
+	}
+
+	noteOutdated(e, done.Stay, "copy the secret file of this host there (or the output of: scagent secret token), and start the agent again")
+	noteStaleFiles(e, done.Stay)
+	noteLeftOut(e, done.LeftOut, "if it shall stay, copy the secret file of this host there")
+	noteJobsOfRemoved(ctx, e, cl, done.Removed)
+
+	if done.Repeated() {
+		e.Note("%s is removed already; the secret stays as it is", hostNames(done.Removed, func(api.KnownHost) bool { return true }))
+	} else {
+		e.Note("open invitations end on each host that gets the new secret; a host that has joined and not yet started its agent must be invited again")
+	}
+	return cmdutil.ExitOK, checkConfirmed(done.Stay)
+}
+
+// checkConfirmed returns an error that names the members that were asked and have not confirmed the new secret.
+func checkConfirmed(hosts []api.KnownHost) error {
+	var causes []string
+	for _, h := range hosts {
+		if h.Problem != "" {
+			causes = append(causes, fmt.Sprintf("%s (%s)", printable.Text(h.Name), printable.Text(h.Problem)))
+		}
+	}
+	if len(causes) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the secret is replaced, but these members have not confirmed it: %s; to ask them again, repeat this command", strings.Join(causes, ", "))
+}
+
+// noteLeftOut names the hosts that only other members know.
+func noteLeftOut(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
+	for _, h := range hosts {
+		e.Note("%s does not get the new secret: %s knows it, but this host does not; %s", printable.Text(h.Name), printable.Text(h.KnownTo), remedy)
+	}
+}
+
+// confirmRemoval shows the plan, and returns an error unless the user accepts it.
+func confirmRemoval(e *cmdutil.Env, plan *api.Removal) error {
+	fmt.Fprint(e.Stderr, formatRemoval(plan, "will be removed", prospectOfHost))
+	noteOutdated(e, plan.Stay, "upgrade them first, or copy the new secret file there afterwards")
+	noteLeftOut(e, plan.LeftOut, "if it shall stay, run this command on a host that knows it")
+
+	if !e.InTerminal || !e.Confirm("Do you recognize all hosts that get the new secret, and remove the others?") {
+		return errors.New("nothing was changed; to remove the hosts without a question, add: -yes")
+	}
+	return nil
+}
+
+// prospectOfHost says what a removal will do for a host that stays.
+func prospectOfHost(h api.KnownHost) string {
+	switch {
+	case h.Outdated:
+		return "is cut off: older version"
+	case !h.Present:
+		return "gets the new secret on its return; last seen " + h.LastSeen.Local().Format(time.DateTime)
+	case h.Token:
+		return "gets the new worker token"
+	}
+	return "gets the new secret"
+}
+
+// outcomeOfHost says what a removal has done for a host that stays.
+func outcomeOfHost(h api.KnownHost) string {
+	switch {
+	case h.Updated && h.FileProblem != "":
+		return "uses the new secret, but its secret file is not updated"
+	case h.Updated && h.Token:
+		return "has the new worker token"
+	case h.Updated:
+		return "has the new secret"
+	case h.Problem != "":
+		return "has not confirmed"
+	}
+	return prospectOfHost(h)
+}
+
+// formatRemoval returns a table. removed is the state of the removed hosts, and state returns that of the others.
+func formatRemoval(r *api.Removal, removed string, state func(api.KnownHost) string) string {
+	t := render.Table{{"NAME", "ID", "ADDRESS", "STATE"}}
+	for _, h := range r.Removed {
+		text := removed
+		if h.RemovedBefore {
+			text = "removed already"
+		}
+		t = append(t, []string{printable.Text(h.Name), h.ID, h.Addr, text})
+	}
+	for _, h := range r.Stay {
+		t = append(t, []string{printable.Text(h.Name), h.ID, h.Addr, state(h)})
+	}
+	return t.String()
+}
+
+// noteOutdated names the members whose version cannot receive the new secret.
+func noteOutdated(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
+	if names := hostNames(hosts, func(h api.KnownHost) bool { return h.Outdated }); names != "" {
+		e.Note("members of an older version cannot receive the new secret: %s; %s", names, remedy)
+	}
+}
+
+// noteStaleFiles names the members that could not write the new secret to their files.
+func noteStaleFiles(e *cmdutil.Env, hosts []api.KnownHost) {
+	for _, h := range hosts {
+		if h.Updated && h.FileProblem != "" {
+			e.Note("%s has the new secret only in its state directory: %s; let its agent write the secret file, or replace that file", printable.Text(h.Name), printable.Text(h.FileProblem))
+		}
+	}
+}
+
+// noteJobsOfRemoved names the open jobs that the removed hosts have handed to the keepers.
+func noteJobsOfRemoved(ctx context.Context, e *cmdutil.Env, cl *client.Client, removed []api.KnownHost) {
+	runs, err := cl.Runs(ctx, maxJobsOfRemoved)
+	if err != nil {
+		e.Note("the jobs of the removed hosts cannot be listed: %s; see: scagent tasks", printable.Text(err.Error()))
+		return
+	}
+
+	for _, run := range runs {
+		i := slices.IndexFunc(removed, func(h api.KnownHost) bool { return h.ID == run.From })
+		if i >= 0 && run.FinishedAt == nil {
+			e.Note("the keepers go on with a job of %s: %s; to end it: scagent cancel %s", printable.Text(removed[i].Name), printable.Text(tasks.Shorten(run.Command, 60)), run.Run)
+		}
+	}
+
+	if k, err := cl.Keepers(ctx); err == nil && len(k.Keepers) > 0 && !k.Running {
+		e.Note("the keepers do not answer, so they may have further jobs of the removed hosts; see later: scagent tasks")
+	}
+}
+
+func hostIDs(hosts []api.KnownHost) []string {
+	return lists.Map(hosts, func(h api.KnownHost) string { return h.ID })
+}
+
+// hostNames returns the names of the hosts that match, with commas.
+func hostNames(hosts []api.KnownHost, match func(api.KnownHost) bool) string {
+	var names []string
+	for _, h := range hosts {
+		if match(h) {
+			names = append(names, printable.Text(h.Name))
+		}
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,38 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+)
+
+// staleCheckTimeout limits how long secret waits for an agent.
+const staleCheckTimeout = 3 * time.Second
+
+// checkSecretInForce returns an error if the agent of this host ignores the file, because a removal has replaced
+// its secret. Without an answer of an agent it returns nil.
+func checkSecretInForce(e *cmdutil.Env, path string) error {
+	cl, err := e.Find(e.Getenv("SCAGENT_ADDR"))
+	if err != nil {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), staleCheckTimeout)
+	defer cancel()
+	info, err := cl.Info(ctx)
+	if err != nil || info.StaleSecretFile == nil {
+		return nil
+	}
+
+	named, _ := os.Stat(path) // SameFile is false for a missing file
+	stale, _ := os.Stat(info.StaleSecretFile.Path)
+	if !os.SameFile(named, stale) {
+		return nil
+	}
+	return fmt.Errorf("%s still has the secret from before scagent remove, which is no longer valid (%s); "+
+		"let the agent write the file, which it tries every few seconds, and run this again", path, printable.Text(info.StaleSecretFile.Cause))
+}

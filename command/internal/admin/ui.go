@@ -1,0 +1,170 @@
+package admin
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/ui"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+)
+
+// UICommand is "scagent ui".
+var UICommand = cmdutil.WithAgent(uiFlags, runUI)
+
+// uiOptions are the options of ui.
+type uiOptions struct {
+	cmdutil.Common
+	noOpen bool
+	http   string
+}
+
+func uiFlags(o *uiOptions, f *cmdflag.Set) {
+	o.http = "127.0.0.1:0"
+	f.Bool(&o.noOpen, "no-open", "print the address without opening it")
+	f.Text(&o.http, "http", "serve the page at `ADDRESS`, 127.0.0.1:PORT; port 0 means any free port")
+	o.Common.Define(f)
+}
+
+// runUI prints the address of the agent's web page, and serves the page if the agent does not.
+func runUI(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *uiOptions, _ []string) (int, error) {
+	if !o.Flags.IsSet("http") {
+		if address := servedPage(ctx, cl); address != nil {
+			return cmdutil.ExitOK, showPage(e, o, address)
+		}
+	}
+	return cmdutil.ExitOK, servePage(ctx, e, o, cl)
+}
+
+// newAddress returns an address of the page that works once. If user is not nil, it works only for that user.
+type newAddress func(user *int) (string, error)
+
+// servedPage returns addresses of the page that the agent itself serves, or nil if it serves none or
+// this user may not read its token.
+func servedPage(ctx context.Context, cl *client.Client) newAddress {
+	info, err := cl.Info(ctx)
+	if err != nil || info.HTTP == "" {
+		return nil
+	}
+	direct, err := client.New(info.HTTP)
+	if err != nil {
+		return nil
+	}
+	if _, err := direct.PageCode(ctx, nil); err != nil {
+		return nil
+	}
+	return func(user *int) (string, error) {
+		code, err := direct.PageCode(ctx, user)
+		return api.PageURL(info.HTTP, code), err
+	}
+}
+
+// showPage prints an address of the page, and opens another one.
+func showPage(e *cmdutil.Env, o *uiOptions, address newAddress) error {
+	url, err := address(nil)
+	if err != nil {
+		return err
+	}
+	if err := e.Print(o.JSON, map[string]string{"url": url}, url+"\n"); err != nil || o.JSON || o.noOpen {
+		return err
+	}
+	if err := openPage(e, address); err != nil {
+		e.Inform("%v; open the address in a browser of this host within a minute", err)
+	}
+	return nil
+}
+
+// StartPage serves the page for an agent that does not, and forwards the requests of the page, until stop is called.
+func StartPage(ctx context.Context, addr netip.AddrPort, cl *client.Client) (address newAddress, stop func() error, err error) {
+	l, err := api.ListenTCP(ctx, addr)
+	if err != nil {
+		return nil, nil, err
+	}
+	bound, codes := netip.MustParseAddrPort(l.Addr().String()), &api.Codes{}
+	s := api.NewServer(api.NewGate(cl.Proxy(), api.Options{Token: rand.Text() + rand.Text(), Hosts: api.Hosts(bound), Page: ui.Handler(), Codes: codes}))
+	go s.Serve(l)
+	return func(user *int) (string, error) { return api.PageURL("http://"+bound.String(), codes.New(user)), nil }, s.Close, nil
+}
+
+// servePage serves the page until ^C.
+func servePage(ctx context.Context, e *cmdutil.Env, o *uiOptions, cl *client.Client) error {
+	addr, err := api.ParseTCP(o.http)
+	if err != nil {
+		return fmt.Errorf("-http is %q; want 127.0.0.1:PORT", o.http)
+	}
+	if _, err := cl.Info(ctx); err != nil { // checked before the address is printed
+		return err
+	}
+	address, stopPage, err := StartPage(ctx, addr, cl)
+	if err != nil {
+		return err
+	}
+	defer stopPage()
+	ctx, stop := e.Interruptible(ctx)
+	defer stop()
+	if err := showPage(e, o, address); err != nil {
+		return err
+	}
+	e.Inform("serving the page until ^C")
+	<-ctx.Done()
+	return nil
+}
+
+var errNoBrowser = errors.New("no browser was found here")
+
+// openPage opens the page in the user's browser. Other users can see the arguments of programs. Therefore, on
+// Linux the address works for this user alone, and on macOS the program gets it on standard input.
+func openPage(e *cmdutil.Env, address newAddress) error {
+	var command []string
+	var user *int
+	switch runtime.GOOS {
+	case "darwin":
+		command = []string{"osascript", "-"}
+	case "windows":
+		command = []string{"rundll32", "url.dll,FileProtocolHandler"}
+	case "linux":
+		command = opener(e)
+		uid := os.Getuid()
+		user = &uid
+	}
+	if command == nil {
+		return errNoBrowser
+	}
+	url, err := address(user)
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command(command[0], command[1:]...)
+	if runtime.GOOS == "darwin" {
+		cmd.Stdin = strings.NewReader("open location \"" + url + "\"\n")
+	} else {
+		cmd.Args = append(cmd.Args, url)
+	}
+	if err := cmd.Start(); err != nil {
+		return errNoBrowser
+	}
+	go cmd.Wait() // some openers run as long as the browser
+	return nil
+}
+
+// opener returns the command that opens a URL in a graphical browser, or nil.
+func opener(e *cmdutil.Env) []string {
+	if e.Getenv("DISPLAY") == "" && e.Getenv("WAYLAND_DISPLAY") == "" && e.Getenv("WSL_DISTRO_NAME") == "" {
+		return nil
+	}
+	for _, name := range []string{"xdg-open", "sensible-browser", "x-www-browser", "wslview"} {
+		if path, err := exec.LookPath(name); err == nil {
+			return []string{path}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,338 @@
+package agentcmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"maps"
+	"os"
+	"reflect"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/logutils"
+
+	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/doctor"
+	"github.com/scagent/scagent/agent/hook"
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+)
+
+// AgentCommand is "scagent agent".
+var AgentCommand = cmdutil.WithOwnParser(Flags, runAgent)
+
+const (
+	// interruptTimeout bounds the end of interrupted tasks when the agent stops, beyond their -grace. A service
+	// manager that the agent can notify waits longer than others: docker stop kills after 10 s, of which the
+	// default of -drain-timeout takes 7. The agent does not ask a manager for the time of -grace, so the manager caps it.
+	interruptTimeout        = 1500 * time.Millisecond
+	interruptTimeoutManaged = 8 * time.Second
+	// aloneAfter is the time without another member after which an agent logs what to try.
+	aloneAfter = 10 * time.Second
+)
+
+// runAgent runs an agent in the foreground.
+func runAgent(e *cmdutil.Env, args []string) (int, error) {
+	o, err := ParseAgent(args, e.Getenv)
+	if err != nil {
+		return 0, cmdutil.UsageError{Err: err}
+	}
+	signals, stop := e.Signals(true)
+	defer stop()
+	output := newLossy(e.Stderr) // the agent must not wait for a reader of its log
+	defer output.close()
+	e.Stderr = output
+	logger, filter := newAgentLogger(output, o)
+	agent.TuneHeap()
+	p := &agentProcess{env: e, logger: logger, filter: filter, options: o,
+		terminal:    e.HangsUp != nil && e.HangsUp(),
+		readOptions: func() (*Options, error) { return ParseAgent(args, e.Getenv) },
+		manager: newServiceManager(e.Getenv, func(err error) {
+			logger.Printf("[WARN] agent: cannot notify the service manager: err=%q", err)
+		})}
+	for again := true; again; {
+		if again, err = p.run(signals); err != nil {
+			return e.Fail(err), nil // printed here, because output is closed on return
+		}
+	}
+	return cmdutil.ExitOK, nil
+}
+
+// runningAgent is the part of agent.Agent that an agentProcess uses.
+type runningAgent interface {
+	api.Doctor
+	Info() api.Info
+	APIMembers() []api.Member
+	SetGivenData(json.RawMessage) error
+	SetJoin([]string) error
+	SetSlots(int) error
+	SetHooks([]hook.Hook, time.Duration) error
+	SetRetain(age time.Duration, tasks int, bytes int64) error
+	BeginStop()
+	LongestGrace() time.Duration
+	Drain(context.Context) error
+	Interrupt(context.Context) error
+	Leave(context.Context) error
+	Done() <-chan struct{} // closed when a client asked the agent to leave
+	StartsAgain() bool     // after Close
+	Close() error
+}
+
+// agentProcess handles signals, reloads, the service manager and the end of a running agent.
+type agentProcess struct {
+	env         *cmdutil.Env
+	agent       runningAgent
+	logger      *log.Logger
+	filter      *logutils.LevelFilter
+	options     *Options
+	readOptions func() (*Options, error)
+
+	terminal bool            // the process has a terminal, so SIGHUP means that it was closed
+	manager  *serviceManager // nil: the agent is not a service
+}
+
+// run runs an agent until a signal or a client stops it. again reports that the agent must
+// start again, with another identity or a new secret.
+func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
+	cfg, err := agentConfig(p.options, p.logger, p.env.Getenv) // it finds a new secret
+	if err != nil {
+		return false, err
+	}
+	a, err := agent.New(cfg)
+	if err != nil {
+		return false, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	endSignals := cmdutil.OnEach(signals, func(s os.Signal) {
+		if !p.isReload(s) {
+			cancel()
+		}
+	})
+	err = a.Start(ctx)
+	endSignals()
+	switch {
+	case ctx.Err() != nil: // stopped by a signal
+		if err == nil {
+			a.Close()
+		}
+		return false, nil
+	case errors.Is(err, agent.ErrCopied):
+		return true, nil
+	case err != nil:
+		return false, err
+	}
+	debug.FreeOSMemory() // else the memory for reading the journal stays allocated for minutes
+	p.agent = a
+	err = p.serve(signals)
+	return err == nil && a.StartsAgain(), err
+}
+
+// isReload reports whether a signal asks to read the configuration again. All others stop the agent.
+func (p *agentProcess) isReload(s os.Signal) bool { return s == syscall.SIGHUP && !p.terminal }
+
+// serve returns when the agent is closed.
+func (p *agentProcess) serve(signals <-chan os.Signal) error {
+	info := p.agent.Info()
+	fmt.Fprintln(p.env.Stderr, formatUp(&info, p.options.Bind))
+	stopNotifying := p.startNotifying()
+	alone := time.After(aloneAfter)
+	for stop := false; !stop; {
+		select {
+		case <-alone:
+			go p.warnIfAlone()
+		case <-p.agent.Done(): // it has left the pool, but tasks may still run
+			stop = true
+			if !p.agent.StartsAgain() {
+				defer endSupervisor(signals)
+			}
+		case s := <-signals:
+			if stop = !p.isReload(s); !stop {
+				p.manager.notify("RELOADING=1", fmt.Sprintf("MONOTONIC_USEC=%d", monotonic().Microseconds()))
+				p.reloadConfig()
+				p.manager.notify("READY=1")
+			}
+		}
+	}
+	stopNotifying()
+	return p.shutDown(signals)
+}
+
+// shutDown waits for running tasks, leaves the pool, and closes the agent. A signal ends the waiting, and
+// shutDown closes the agent at once.
+func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
+	p.notifyStopping()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	defer cmdutil.OnEach(signals, func(s os.Signal) {
+		if s != syscall.SIGHUP { // a closed terminal may send several
+			cancel()
+		}
+	})()
+	within := func(d time.Duration, do func(context.Context) error) error {
+		ctx, cancel := context.WithTimeout(ctx, d)
+		defer cancel()
+		return do(ctx)
+	}
+	p.agent.BeginStop()
+	if err := within(p.options.drainTimeout, p.agent.Drain); err != nil && ctx.Err() == nil {
+		p.logger.Printf("[WARN] agent: tasks still run after the drain timeout, and are interrupted to run elsewhere: timeout=%s", p.options.drainTimeout)
+		patience := interruptTimeout
+		if p.manager != nil {
+			patience = interruptTimeoutManaged
+		}
+		within(patience+p.agent.LongestGrace(), p.agent.Interrupt) // Close kills tasks that do not end
+	}
+	within(leaveTimeout, p.agent.Leave) // members that miss the message notice by themselves
+	return p.agent.Close()
+}
+
+// formatUp returns the line that an agent prints when it is up. bind is its option.
+func formatUp(i *api.Info, bind string) string {
+	parts := []string{fmt.Sprintf("scagent: agent %q is up at %s as %s", i.Name, i.Addr, strings.Join(i.Roles, ", "))}
+	if _, chosen, _ := port.ParseBind(bind); !chosen && !strings.HasSuffix(i.Addr, fmt.Sprintf(":%d", port.DefaultNumber)) {
+		parts = append(parts, fmt.Sprintf("port %d was taken, so -join needs the port too", port.DefaultNumber))
+	}
+	parts = append(parts, i.Trust)
+	if i.HTTP != "" {
+		parts = append(parts, fmt.Sprintf("HTTP at %s with the token in %s", i.HTTP, i.TokenFile))
+	}
+	if i.SocketGroup != "" {
+		parts = append(parts, fmt.Sprintf("members of the group %q may submit tasks", i.SocketGroup))
+	}
+	socket := cmp.Or(render.Prefixed("API at unix://", i.Socket), "no socket")
+	return printable.Text(strings.Join(append(parts, socket), "; "))
+}
+
+// warnIfAlone logs the most likely reason why there is no other member. The search for the reason can
+// take seconds. It ends when the agent is closed.
+func (p *agentProcess) warnIfAlone() {
+	if countOthers(p.agent.APIMembers()) > 0 {
+		return
+	}
+	found, err := p.agent.Diagnose(context.Background(), nil)
+	if err != nil || countOthers(p.agent.APIMembers()) > 0 {
+		return
+	}
+	why := "is another agent up? See: scagent doctor"
+	for i := range found.Findings {
+		if f := &found.Findings[i]; doctor.OfNetwork(f.Cause) {
+			why = printable.Text(f.Text + "; " + Remedy(f))
+			break
+		}
+	}
+	p.logger.Printf("[WARN] agent: no other member found in %s: %s", aloneAfter, why)
+}
+
+// countOthers counts the other members that have neither left nor failed.
+func countOthers(ms []api.Member) int {
+	n := 0
+	for _, m := range ms {
+		if !m.Self && m.Status != "left" && m.Status != "failed" {
+			n++
+		}
+	}
+	return n
+}
+
+// tunable is a part of the configuration that can change while the agent runs.
+type tunable struct {
+	keys  []string
+	apply func(p *agentProcess, o *Options) error
+}
+
+// tunables begins with the parts whose apply can fail, so that a failure leaves little to undo.
+var tunables = []tunable{
+	{[]string{"join"}, func(p *agentProcess, o *Options) error { return p.agent.SetJoin(o.Join) }},
+	{[]string{"data"}, func(p *agentProcess, o *Options) error { return p.agent.SetGivenData(o.Data) }},
+	{[]string{"slots"}, func(p *agentProcess, o *Options) error { return p.agent.SetSlots(o.Slots) }},
+	{[]string{"on-event", "hook-timeout"}, func(p *agentProcess, o *Options) error { return p.agent.SetHooks(o.Hooks, o.HookTimeout) }},
+	{[]string{"retain", "retain-tasks", "retain-bytes"}, func(p *agentProcess, o *Options) error {
+		return p.agent.SetRetain(o.Retain, o.RetainTasks, o.RetainBytes)
+	}},
+	{[]string{"log-level"}, func(p *agentProcess, o *Options) error {
+		p.filter.SetMinLevel(logutils.LogLevel(o.logLevel))
+		return nil
+	}},
+	{[]string{"drain-timeout"}, func(*agentProcess, *Options) error { return nil }}, // shutDown reads it from p.options
+}
+
+// values returns the values of all flags as text.
+func (o *Options) values() map[string]string {
+	values := map[string]string{}
+	o.flags.Std.VisitAll(func(f *flag.Flag) { values[f.Name] = f.Value.String() })
+	return values
+}
+
+// reloadConfig reads the configuration again and applies what can change while the agent runs. An
+// invalid configuration changes nothing.
+func (p *agentProcess) reloadConfig() {
+	var changed, waiting []string
+	o, err := p.readOptions()
+	if err == nil {
+		err = o.checkHost(p.logger, p.env.Getenv)
+	}
+	if err == nil {
+		changed, waiting, err = p.applyChanges(o)
+	}
+	if err != nil {
+		p.logger.Printf("[ERR] agent: configuration not read again, the old one stays: err=%q", err)
+		return
+	}
+	p.logger.Printf("[INFO] agent: configuration read again: changed=%s", cmp.Or(strings.Join(changed, ","), "nothing"))
+	if len(waiting) > 0 {
+		p.logger.Printf("[WARN] agent: the configuration has changes that need a restart of the agent: keys=%s", strings.Join(waiting, ","))
+	}
+}
+
+// applyChanges applies the differences between o and the options in force. It returns the keys that
+// changed, and those that need a restart.
+func (p *agentProcess) applyChanges(o *Options) (changed, waiting []string, err error) {
+	was, now := p.options.values(), o.values()
+	maps.Copy(was, p.options.inForce)
+	differs := func(key string) bool { return was[key] != now[key] }
+	var applied []tunable
+	for _, t := range tunables {
+		if !slices.ContainsFunc(t.keys, differs) {
+			continue
+		}
+		if err := t.apply(p, o); err != nil {
+			for _, done := range applied {
+				done.apply(p, p.options) // the old values, which were valid
+			}
+			return nil, nil, err
+		}
+		applied = append(applied, t)
+		for _, key := range t.keys {
+			if differs(key) {
+				changed = append(changed, key)
+				was[key] = now[key]
+			}
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(now)) {
+		if key != "config" && differs(key) {
+			waiting = append(waiting, key)
+		}
+	}
+	if !reflect.DeepEqual(p.options.Policy, o.Policy) && !slices.ContainsFunc([]string{"policy", "allow", "run-as"}, differs) {
+		waiting = append(waiting, "policy") // the contents of its file changed
+	}
+	o.inForce, o.Policy = was, p.options.Policy
+	p.options = o
+	return changed, waiting, nil
+}
+
+// Remedy returns the remedy for a finding, with its command.
+func Remedy(f *api.Finding) string { return render.JoinNonEmpty(": ", f.Remedy, f.Command) }

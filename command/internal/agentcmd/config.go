@@ -1,0 +1,386 @@
+package agentcmd
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"io/fs"
+	"log"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// ConfigCommand is "scagent config".
+var ConfigCommand = cmdutil.WithOwnParser(cmdutil.NoFlags, runConfig)
+
+// maxConfigBytes bounds a configuration file.
+const maxConfigBytes = 1 << 20
+
+// setting is a key of a configuration file.
+type setting struct {
+	file, key string // file is "FILE:LINE"
+	value     json.RawMessage
+}
+
+func (s setting) position() string { return s.file + ": " + s.key }
+
+// settings are the keys of configuration files, by the names of their flags.
+type settings map[string]setting
+
+// settingError is an error in the setting of a flag.
+type settingError struct{ flag, text string }
+
+func (e *settingError) Error() string { return e.text }
+
+// ParseAgent reads arguments, environment and files. Flags override the environment, which
+// overrides files, which override defaults. A reload calls it again.
+func ParseAgent(args []string, getenv func(string) string) (*Options, error) {
+	o, err := parseGiven(args, getenv)
+	if err != nil {
+		return nil, err
+	}
+	files, err := readSettings(configPaths(o.config, defaultConfigPath(getenv)), o.flags.Names())
+	if err != nil {
+		return nil, fmt.Errorf("-config: %w", err)
+	}
+	return files.explained(func(files settings) (*Options, error) { return files.options(args, getenv) })
+}
+
+// parseGiven reads arguments and environment.
+func parseGiven(args []string, getenv func(string) string) (*Options, error) {
+	o := &Options{from: map[string]string{}}
+	f := cmdflag.New(Flags, o)
+	if _, err := f.Parse(args); err != nil {
+		return nil, err
+	}
+	for _, name := range f.Names() {
+		env := envName(name)
+		if f.IsSet(name) {
+			o.from[name] = "flag -" + name
+		} else if value := getenv(env); value != "" {
+			o.from[name] = "environment " + env
+			if err := f.SetValue(env, name, value); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return o, nil
+}
+
+// envName returns the environment variable of an agent's flag.
+func envName(flag string) string {
+	return "SCAGENT_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// options returns the checked options from arguments, environment and these settings.
+func (all settings) options(args []string, getenv func(string) string) (*Options, error) {
+	o, err := parseGiven(args, getenv)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if o.from[name] != "" {
+			continue
+		}
+		o.from[name] = "file " + all[name].file
+		if err := setJSON(o.flags, name, all[name]); err != nil {
+			return nil, &settingError{name, err.Error()}
+		}
+	}
+	return o, o.Check()
+}
+
+// explained returns the result of try for all settings. If that is an error, explained adds the file and the line of its
+// cause: the setting without which try no longer returns this error, if there is one.
+func (all settings) explained(try func(settings) (*Options, error)) (*Options, error) {
+	o, err := try(all)
+	if err == nil || errors.As(err, new(*settingError)) {
+		return o, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		rest := maps.Clone(all)
+		delete(rest, name)
+		if _, other := try(rest); other != nil && other.Error() == err.Error() {
+			continue
+		}
+		where := all[name].position()
+		if text := strings.TrimPrefix(err.Error(), "-"); strings.HasPrefix(text, name+" ") || strings.HasPrefix(text, name+":") {
+			where = all[name].file
+		}
+		return nil, &settingError{name, where + ": " + err.Error()}
+	}
+	return nil, err
+}
+
+// defaultConfigPath returns the file that an agent reads without -config:
+// /etc/scagent/config.json for root, $XDG_CONFIG_HOME/scagent/config.json or
+// ~/.config/scagent/config.json for others. It is empty without a home directory.
+func defaultConfigPath(getenv func(string) string) string {
+	secretFile := secret.DefaultPath(getenv) // in the same directory
+	if secretFile == "" {
+		return ""
+	}
+	return filepath.Join(filepath.Dir(secretFile), "config.json")
+}
+
+// configPaths returns the files that an agent reads: the named ones, or else the default
+// file if it exists.
+func configPaths(named []string, path string) []string {
+	if len(named) > 0 {
+		return named
+	}
+	if _, err := os.Lstat(path); path == "" || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return nil
+	}
+	return []string{path}
+}
+
+// readSettings reads files, and the *.json files of directories. Later files override earlier
+// ones.
+func readSettings(paths, names []string) (settings, error) {
+	all := settings{}
+	for _, p := range paths {
+		files, err := configFiles(p)
+		if err != nil {
+			return nil, err
+		}
+		for _, file := range files {
+			b, err := text.ReadFile(file, maxConfigBytes)
+			if err == nil {
+				err = all.read(file, b, names)
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
+	}
+	return all, nil
+}
+
+// configFiles returns path, or if it is a directory, its *.json files by name.
+func configFiles(path string) ([]string, error) {
+	st, err := os.Stat(path)
+	if err != nil || !st.IsDir() {
+		return []string{path}, err
+	}
+	entries, err := os.ReadDir(path)
+	var files []string
+	for _, e := range entries {
+		if !e.IsDir() && filepath.Ext(e.Name()) == ".json" {
+			files = append(files, filepath.Join(path, e.Name()))
+		}
+	}
+	return files, err
+}
+
+// read adds the keys of one file. A key is the name of a flag, with - or _ between words. Keys
+// that begin with _ are comments.
+func (all settings) read(file string, b []byte, names []string) error {
+	dec := json.NewDecoder(bytes.NewReader(b))
+	at := func() string { return fmt.Sprintf("%s:%d", file, text.Line(b, int(dec.InputOffset()))) }
+	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
+		return fmt.Errorf("%s: want a JSON object", at())
+	}
+
+	// The decoder does not know the position of a syntax error.
+	objectErr := json.NewDecoder(bytes.NewReader(b)).Decode(new(json.RawMessage))
+	if line, err := text.JSONSyntax(b); err != nil {
+		if objectErr == nil {
+			err = errors.New("there is something after the object")
+		}
+		return fmt.Errorf("%s:%d: %w", file, line, err)
+	}
+
+	seen := map[string]bool{}
+	for dec.More() {
+		t, err := dec.Token()
+		if err != nil {
+			return fmt.Errorf("%s: %w", at(), err)
+		}
+		key := t.(string) // the decoder accepts only strings as keys
+		where, name := at(), strings.ReplaceAll(key, "_", "-")
+		var value json.RawMessage
+		comment := strings.HasPrefix(key, "_")
+		switch {
+		case comment:
+		case name == "config" || !slices.Contains(names, name):
+			hint := ""
+			if near := text.Nearest(name, names); near != "" && near != "config" {
+				hint = fmt.Sprintf("; did you mean %q?", near)
+			}
+			return fmt.Errorf("%s: unknown key %q%s", where, tasks.Shorten(key, 40), hint)
+		case seen[name]:
+			return fmt.Errorf("%s: the key %q occurs twice", where, key)
+		}
+		if err := dec.Decode(&value); err != nil {
+			return fmt.Errorf("%s: %s: %w", where, key, err)
+		}
+		if !comment {
+			seen[name], all[name] = true, setting{where, key, value}
+		}
+	}
+	return nil
+}
+
+// setJSON sets a flag to a JSON value: a string as on the command line, a number, true or
+// false, or for flags that can be repeated a list of those.
+func setJSON(f *cmdflag.Set, name string, s setting) error {
+	text := string(s.value)
+	value := f.Std.Lookup(name).Value
+	_, isData := value.(*DataValue)
+	_, isList := value.(*cmdflag.ListValue)
+	_, isResources := value.(cmdflag.ResourcesValue)
+	switch first := text[0]; { // settings.read has checked that the value is JSON
+	case first == '"':
+		json.Unmarshal(s.value, &text)
+	case isData: // any JSON
+	case first == '[' && (isList || isResources):
+		var list []json.RawMessage
+		json.Unmarshal(s.value, &list)
+		for _, v := range list {
+			if err := setJSON(f, name, setting{s.file, s.key, v}); err != nil {
+				return err
+			}
+		}
+		return nil
+	case strings.ContainsRune("[{n", rune(first)): // a list, an object or null
+		return fmt.Errorf("%s is %s; want one value", s.position(), tasks.Shorten(text, 80))
+	}
+	return f.SetValue(s.position(), name, text)
+}
+
+// runConfig checks or shows the configuration of an agent.
+func runConfig(e *cmdutil.Env, args []string) (int, error) {
+	if len(args) > 0 {
+		switch args[0] {
+		case "check":
+			paths, err := cmdflag.New(cmdutil.NoFlags, nil).Parse(args[1:])
+			if err != nil {
+				return 0, cmdutil.UsageError{Err: err}
+			}
+			return checkConfig(e, paths)
+		case "show":
+			o, err := ParseAgent(args[1:], e.Getenv)
+			if err != nil {
+				return 0, err
+			}
+			return cmdutil.ExitOK, e.Write(o.show(e.Getenv))
+		case "-h", "-help", "--help":
+			return 0, cmdflag.ErrHelp
+		}
+	}
+	return 0, cmdutil.UsageError{Err: errors.New("want check or show")}
+}
+
+// checkConfig prints every mistake in the configuration, each with its file, line and key.
+func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
+	getenv, names := e.Getenv, cmdflag.New(Flags, &Options{}).Names()
+	if len(paths) > 0 {
+		getenv = func(name string) string { // without the variables of flags, which would override the files
+			if slices.ContainsFunc(names, func(flag string) bool { return envName(flag) == name }) {
+				return ""
+			}
+			return e.Getenv(name)
+		}
+	} else {
+		if path := getenv(envName("config")); path != "" {
+			paths = []string{path}
+		}
+		paths = configPaths(paths, defaultConfigPath(getenv))
+	}
+	files, err := readSettings(paths, names)
+	if err != nil {
+		return 0, err
+	}
+	try := func(files settings) (*Options, error) {
+		o, err := files.options(nil, getenv)
+		if err != nil {
+			return nil, err
+		}
+		return o, o.checkHost(log.New(io.Discard, "", 0), getenv)
+	}
+	status := cmdutil.ExitOK
+	for _, err := files.explained(try); err != nil; _, err = files.explained(try) {
+		status = e.Fail(err)
+		var fault *settingError
+		if !errors.As(err, &fault) {
+			break
+		}
+		delete(files, fault.flag) // to find the next mistake
+	}
+	switch {
+	case status != cmdutil.ExitOK:
+		return status, nil
+	case len(paths) == 0:
+		return cmdutil.ExitOK, e.Write(fmt.Sprintf("there is no configuration file at %s: an agent would start with the defaults\n", cmp.Or(defaultConfigPath(getenv), "-")))
+	}
+	return cmdutil.ExitOK, e.Write(fmt.Sprintf("an agent would start with %s\n", printable.Text(strings.Join(paths, ", "))))
+}
+
+// checkHost returns an error if an agent with these options could not start on this host.
+func (o *Options) checkHost(logger *log.Logger, getenv func(string) string) error {
+	cfg, err := agentConfig(o, logger, getenv)
+	if err != nil {
+		return err
+	}
+	return cfg.CheckHost()
+}
+
+// show returns the options as a configuration file, with the source of each value.
+func (o *Options) show(getenv func(string) string) string {
+	if !o.Insecure {
+		o.SecretFile = secret.Find(o.SecretFile, getenv)
+	}
+	var keys, sources []string
+	for _, g := range o.flags.Groups {
+		for _, f := range g.Flags {
+			if value := jsonOf(f.Value); value != "" && f.Name != "config" {
+				keys = append(keys, fmt.Sprintf("  %q: %s", f.Name, value))
+				sources = append(sources, fmt.Sprintf("    %q: %s", f.Name, tasks.JSONWord(cmp.Or(o.from[f.Name], "default"))))
+			}
+		}
+	}
+	return "{\n" + strings.Join(keys, ",\n") + ",\n  \"_from\": {\n" + strings.Join(sources, ",\n") + "\n  }\n}\n"
+}
+
+// jsonOf returns the value of a flag as in a configuration file; empty: it has no value.
+func jsonOf(v flag.Value) string {
+	text := v.String()
+	switch v := v.(type) {
+	case *cmdflag.BoolValue, *cmdflag.IntValue:
+		return text
+	case *cmdflag.SizeValue:
+		if *v == 0 {
+			return ""
+		}
+	case *DataValue:
+		if !strings.HasPrefix(text, `"`) { // a string is quoted twice, as -data wants JSON
+			return text
+		}
+	case *cmdflag.ListValue:
+		words := lists.Map(*v.Values, func(w string) string { return string(tasks.JSONWord(w)) })
+		if words != nil {
+			return "[" + strings.Join(words, ", ") + "]"
+		}
+	}
+	if text == "" {
+		return ""
+	}
+	return string(tasks.JSONWord(text))
+}

@@ -1,0 +1,92 @@
+package agentcmd
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// maxDataFileBytes bounds a file with data; the agent's own limit is lower.
+const maxDataFileBytes = 1 << 20
+
+// DataValue is data about a node. Flags and arguments change it: KEY=VALUE sets a key, JSON or @FILE
+// replaces everything.
+type DataValue struct{ Raw json.RawMessage }
+
+// String returns the JSON.
+func (d *DataValue) String() string { return string(d.Raw) }
+
+// Set applies one argument.
+func (d *DataValue) Set(s string) error {
+	if !utf8.ValidString(s) {
+		return errors.New("it is not UTF-8; data about a node is text")
+	}
+	if path, ok := strings.CutPrefix(s, "@"); ok {
+		b, err := text.ReadFile(path, maxDataFileBytes)
+		if err != nil {
+			return err
+		}
+		return d.replace(b, path+" is not JSON")
+	}
+	if json.Valid([]byte(s)) {
+		return d.replace([]byte(s), "")
+	}
+	key, value, ok := strings.Cut(s, "=")
+	if !ok || key == "" || strings.ContainsAny(key[:1], `{["`) {
+		return errors.New("want KEY=VALUE, JSON or @FILE")
+	}
+	return d.merge(key, JsonValue(value))
+}
+
+func (d *DataValue) replace(b []byte, bad string) error {
+	if line, err := text.JSONSyntax(b); err != nil {
+		return fmt.Errorf("%s: line %d: %w", bad, line, err)
+	}
+
+	var out bytes.Buffer
+	if err := json.Compact(&out, b); err != nil {
+		return fmt.Errorf("%s: %w", bad, err)
+	}
+	d.Raw = out.Bytes()
+	return nil
+}
+
+// merge sets a key of the data, which must be an object or empty.
+func (d *DataValue) merge(key string, value json.RawMessage) error {
+	object := map[string]json.RawMessage{}
+	if len(d.Raw) > 0 && string(d.Raw) != "null" {
+		if err := json.Unmarshal(d.Raw, &object); err != nil {
+			return errors.New("the data is not an object, so it has no keys; replace it first, for example with '{}'")
+		}
+	}
+	object[key] = value
+	b, err := json.Marshal(object)
+	if err != nil {
+		return err
+	}
+	d.Raw = b
+	return nil
+}
+
+// JsonValue returns s if it is JSON, else s as a JSON string.
+func JsonValue(s string) json.RawMessage {
+	if json.Valid([]byte(s)) {
+		return json.RawMessage(s)
+	}
+	return tasks.JSONWord(s)
+}
+
+func (d *DataValue) Apply(changes []string) error {
+	for _, s := range changes {
+		if err := d.Set(s); err != nil {
+			return fmt.Errorf("%q: %w", tasks.Shorten(s, 80), err)
+		}
+	}
+	return nil
+}

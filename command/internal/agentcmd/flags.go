@@ -1,0 +1,146 @@
+package agentcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log"
+	"time"
+
+	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/hook"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/policy"
+)
+
+// Options are the options of an agent, from flags, environment and files. Options that are
+// not in agent.Config, or have another form there, have a field of their own.
+type Options struct {
+	agent.Config // complete after check and agentConfig
+
+	roles               []string
+	noMulticast         bool
+	relay               string
+	data                DataValue
+	drainTimeout        time.Duration
+	logLevel, logFormat string
+	config, onEvent     []string
+
+	tlsCA, tlsCert, tlsKey string
+	policyFile, runAs      string
+	allow                  []string
+
+	flags   *cmdflag.Set
+	from    map[string]string // the source of each value that is not a default, by flag
+	inForce map[string]string // the values that the running agent uses, if a reload changed some
+}
+
+var RoleNames = []string{"worker", "master", "tracker"}
+
+// Flags defines the flags.
+func Flags(o *Options, f *cmdflag.Set) {
+	o.Config = agent.DefaultConfig()
+	o.relay, o.logLevel, o.logFormat, o.drainTimeout = "on", "INFO", "text", 7*time.Second
+	o.flags = f
+	f.Text(&o.Name, "name", "`NAME` of this node (default: the host's name)")
+	f.Words(&o.roles, "role", "`ROLE,…` of worker, master and tracker (default: worker,master)", RoleNames...)
+	f.Text(&o.Cluster, "cluster", "`NAME` of the cluster; nodes of other clusters are ignored")
+	f.Add(&o.data, "data", "`KEY=VALUE | JSON | @FILE`: data about this node (repeatable)")
+	f.Add(cmdflag.ResourcesValue{To: &o.Resources}, "resource", "offer `NAME=N` of a resource that tasks ask for with -need, such as matlab=5. The memory and the GPUs of the host are found; gpu=0 hides them (repeatable)")
+	f.Int(&o.Slots, "slots", "run `N` tasks at once (default: the number of CPUs)")
+	f.List(&o.config, "config", "read `FILE|DIR` with the same options in JSON, see: scagent help config (repeatable; default: /etc/scagent/config.json for root, ~/.config/scagent/config.json for others, if it exists)")
+	f.Text(&o.StateDir, "state-dir", "keep state in `DIR` (default: /var/lib/scagent/N for root, else below the home directory)")
+
+	f.StartGroup("Network")
+	f.Text(&o.Bind, "bind", "listen at `ADDR[:PORT]` (default: [::]:44201, which is both address families, or a free port if that one is in use)")
+	f.Text(&o.Advertise, "advertise", "`ADDR[:PORT]` at which other nodes reach this one (default: the address of the default route's interface)")
+	f.Text(&o.Iface, "iface", "use the network interface `NAME`")
+	f.Words(&o.Join, "join", "join the pool at `ADDR`, and retry until it answers (repeatable)")
+	f.Bool(&o.noMulticast, "no-multicast", "do not look for other nodes by multicast")
+	f.Choice(&o.Profile, "profile", "timing of the pool: `lan|wan|local`")
+	f.Choice(&o.relay, "relay", "forward traffic between members that cannot connect to each other: `on|off`")
+	f.Duration(&o.Lease, "lease", "run the tasks of a worker elsewhere after `DURATION` without a message from it")
+
+	f.StartGroup("Trust")
+	f.Bool(&o.Insecure, "insecure", "go beyond the LAN without a secret")
+	f.Text(&o.SecretFile, "secret-file", "`FILE` with the cluster's secret, see: scagent help secret")
+	f.Text(&o.tlsCA, "tls-ca", "`FILE` with the authorities to trust, in place of the secret's (PEM)")
+	f.Text(&o.tlsCert, "tls-cert", "`FILE` with this node's certificate (PEM)")
+	f.Text(&o.tlsKey, "tls-key", "`FILE` with the key of that certificate (PEM)")
+	f.Words(&o.allow, "allow", "run only tasks of the kinds `KIND,…`: command, file, git, js, function", "command", "file", "git", "js", "function")
+	f.Text(&o.runAs, "run-as", "run tasks as `USER` (default for root without a secret: nobody)")
+	f.Text(&o.policyFile, "policy", "`FILE` with the limits for tasks on this node, see: scagent help policy")
+	f.Text(&o.APIGroup, "api-group", "let the members of `GROUP` use the API's socket, and thus run tasks as this agent")
+	f.Text(&o.HTTP, "http", "also serve the API and the web page at `127.0.0.1:PORT`, for clients with its token, see: scagent help trust")
+
+	f.StartGroup("Running")
+	f.List(&o.onEvent, "on-event", "run a shell command on this host for each event with a certain name, `NAME=COMMAND`, see: scagent help hooks (repeatable)")
+	f.Duration(&o.HookTimeout, "hook-timeout", "stop the command of -on-event after `DURATION`")
+	f.Choice(&o.logLevel, "log-level", "log `TRACE|DEBUG|INFO|WARN|ERR` and above to standard error")
+	f.Choice(&o.logFormat, "log-format", "write the log as `text|json|journald`")
+	f.Text(&o.Metrics, "metrics", "serve metrics of this node at `ADDR:PORT`, path /metrics, in the format of Prometheus")
+	f.Duration(&o.drainTimeout, "drain-timeout", "when the agent stops, wait up to `DURATION` for running tasks")
+	f.Duration(&o.Retain, "retain", "keep records of ended tasks on disk for `DURATION`")
+	f.Int(&o.RetainTasks, "retain-tasks", "keep records of at most `N` ended tasks")
+	f.Add((*cmdflag.SizeValue)(&o.RetainBytes), "retain-bytes", "keep at most `SIZE` of these records, with the files that the tasks made, such as 500MiB (default: a tenth of the free disk space, at most 10GiB)")
+	f.Text(&o.History, "history", "append the events of tasks to `FILE`, for checking; it grows without bound")
+}
+
+// Check validates the options that depend on each other, and copies them to o.Config.
+func (o *Options) Check() error {
+	for _, s := range o.onEvent {
+		h, err := hook.Parse(s)
+		if err != nil {
+			return fmt.Errorf("-on-event is %q; %w", tasks.Shorten(s, 80), err)
+		}
+		o.Hooks = append(o.Hooks, h)
+	}
+	tls := o.flags.Given("tls-ca", "tls-cert", "tls-key")
+	switch {
+	case o.HookTimeout <= 0:
+		return fmt.Errorf("-hook-timeout is %s; want above 0", o.HookTimeout)
+	case o.Slots < 1:
+		return fmt.Errorf("-slots is %d; want at least 1", o.Slots)
+	case o.Cluster == "":
+		return errors.New("-cluster is empty; want a name")
+	case o.Insecure && o.SecretFile != "":
+		return errors.New("-insecure and -secret-file exclude each other; leave one out")
+	case len(tls) == 1 || len(tls) == 2:
+		return errors.New("-tls-ca, -tls-cert and -tls-key belong together; give all three or none")
+	}
+	if len(o.roles) == 0 {
+		o.roles = lists.Convert[string](o.Roles)
+	}
+	o.Roles, o.Data = lists.Convert[membership.Role](o.roles), o.data.Raw
+	o.Multicast, o.NoRelay = !o.noMulticast, o.relay == "off"
+	o.KeepSettings, o.TellsTrust = true, true
+	return nil
+}
+
+// agentConfig returns the agent's configuration. It reads the policy and the certificates.
+func agentConfig(o *Options, logger *log.Logger, getenv func(string) string) (cfg agent.Config, err error) {
+	if o.policyFile != "" {
+		if o.Policy, err = policy.Load(o.policyFile); err != nil {
+			return cfg, fmt.Errorf("-policy: %w", err)
+		}
+	}
+	if len(o.allow) > 0 {
+		o.Policy.Kinds = lists.Convert[tasks.Kind](o.allow)
+	}
+	o.Policy.RunAs = cmp.Or(o.runAs, o.Policy.RunAs)
+	if o.tlsCA+o.tlsCert+o.tlsKey != "" {
+		if o.PKI, err = secret.LoadPKI(o.tlsCA, o.tlsCert, o.tlsKey); err != nil {
+			return cfg, err
+		}
+	}
+	cfg = o.Config
+	cfg.Logger, cfg.SecretFile = logger, secret.Find(o.SecretFile, getenv)
+	if cfg.SecretFile == "" {
+		cfg.NewSecretFile = secret.DefaultPath(getenv)
+	}
+	return cfg, nil
+}

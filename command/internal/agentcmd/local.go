@@ -1,0 +1,178 @@
+package agentcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/logutils"
+
+	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+)
+
+const (
+	// SettleTime is how long the list of members must be unchanged to count as complete.
+	SettleTime = 150 * time.Millisecond
+	// memberPoll is the interval at which the list is read.
+	memberPoll = 10 * time.Millisecond
+	// leaveTimeout bounds the message with which the agent leaves the pool.
+	leaveTimeout = 2 * time.Second
+	// reasonTimeout bounds the search for the reason why no member answered.
+	reasonTimeout = time.Second
+)
+
+// Version is the version of this program, for files that may not import package agent.
+func Version() string { return agent.Version() }
+
+// LocalStart configures the agent that a command starts for itself.
+type LocalStart struct {
+	LocalOptions
+	Wait        time.Duration // bounds the wait for the first other member
+	Settle      time.Duration // then the list of members must be unchanged for this long
+	AwaitOthers bool          // wait for other members even without -join, and continue without them
+	Refuse      error         // not nil: start no agent, and return this error
+}
+
+// StartLocal starts an agent in this process that submits tasks and runs none. It has no socket and leaves
+// nothing on disk. With -join, settle or look, StartLocal waits for other members before it returns. Otherwise
+// the submission waits for the workers that it needs. The caller must call leave.
+func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.Client, leave func(), err error) {
+	if o.NoMulticast && len(o.Join) == 0 {
+		return nil, nil, errors.New("-no-multicast finds nobody without -join; add the address of a member")
+	}
+	cfg := agent.DefaultConfig()
+	cfg.Roles, cfg.Temporary, cfg.Multicast = []membership.Role{membership.RoleMaster}, true, !o.NoMulticast
+	cfg.Join, cfg.Insecure, cfg.SecretFile = o.Join, o.insecure, secret.Find(o.secretFile, e.Getenv)
+	cfg.Bind, cfg.Advertise, cfg.Iface = anyPort(o.Bind), o.advertise, o.iface
+	cfg.Cluster = cmp.Or(o.Cluster, cfg.Cluster)
+	level := strings.ToUpper(e.Getenv("SCAGENT_LOG_LEVEL"))
+	if !slices.Contains(logLevels, logutils.LogLevel(level)) {
+		level = "ERR"
+	}
+	cfg.Logger, _ = NewLogger(e.Stderr, level)
+	a, err := agent.New(cfg)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := a.Start(ctx); err != nil {
+		return nil, nil, fmt.Errorf("no agent runs here, and joining the pool from this command failed: %w", err)
+	}
+	c = client.ForHandler(a.APIHandler())
+	leave = func() {
+		ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
+		defer cancel()
+		a.Leave(ctx) // members that miss the message notice by themselves
+		c.Close()
+		if err := a.Close(); err != nil {
+			cfg.Logger.Printf("[WARN] command: the agent of this command did not close cleanly: err=%q", err)
+		}
+	}
+	if len(o.Join) > 0 || o.Settle > 0 || o.AwaitOthers {
+		if err := o.awaitMembers(ctx, a); err != nil {
+			leave()
+			return nil, nil, err
+		}
+	}
+	return c, leave, nil
+}
+
+// anyPort returns bind with a free port if it names none. The usual port stays free for an agent
+// that may be started meanwhile.
+func anyPort(bind string) string {
+	if _, _, err := net.SplitHostPort(bind); err == nil {
+		return bind
+	}
+	return net.JoinHostPort(strings.Trim(bind, "[]"), "0")
+}
+
+// ConnectOrStart returns a client of this host's agent, or starts an agent if none runs. If an agent runs, a flag
+// of localFlags is an error. The caller must call leave.
+func ConnectOrStart(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, l *LocalStart) (c *client.Client, leave func(), err error) {
+	c, err = e.Connect(o)
+	switch {
+	case err == nil:
+		given := o.Flags.Given(localFlags...)
+		if len(given) == 0 {
+			return c, c.Close, nil
+		}
+		c.Close()
+		return nil, nil, fmt.Errorf("%s %s only where no agent runs, and one does at %s; leave %s out, or stop it",
+			strings.Join(given, " "), tasks.Plural(len(given), "is", "are"), c.Addr(), tasks.Plural(len(given), "it", "them"))
+	case !e.MayStart(o, err):
+		return nil, nil, err
+	case l.Refuse != nil:
+		return nil, nil, l.Refuse
+	}
+	return StartLocal(ctx, e, l)
+}
+
+// awaitMembers waits for the first other member, and then until their number settles.
+func (o *LocalStart) awaitMembers(ctx context.Context, a *agent.Agent) error {
+	timeout, tick := time.After(o.Wait), time.Tick(memberPoll)
+	count, since := 0, time.Now()
+	for {
+		select {
+		case <-tick:
+		case <-timeout:
+			if count == 0 && len(o.Join) > 0 {
+				return o.unanswered(ctx, a)
+			}
+			return nil // without members, submit reports what is missing
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		if n := countOthers(a.APIMembers()); n != count {
+			count, since = n, time.Now()
+		}
+		if count > 0 && time.Since(since) >= o.Settle {
+			return nil
+		}
+	}
+}
+
+// unanswered returns the error for -join without an answer, with the reason if there is one.
+func (o *LocalStart) unanswered(ctx context.Context, a *agent.Agent) error {
+	text := fmt.Sprintf("no agent runs here, and no member answered at %s within %s", strings.Join(o.Join, ", "), render.Duration(o.Wait))
+	ctx, cancel := context.WithTimeout(ctx, reasonTimeout)
+	defer cancel()
+	if _, err := a.Join(ctx, o.Join...); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%s: %s", text, strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	return errors.New(text + "; is an agent running there, and is its port 44201 (TCP and UDP) open?")
+}
+
+// LocalOptions configure the agent that a command starts where none runs.
+type LocalOptions struct {
+	Join                   []string
+	Cluster, secretFile    string
+	insecure               bool
+	Bind, advertise, iface string
+	NoMulticast            bool
+}
+
+// localFlags are the flags that apply only where no agent runs.
+var localFlags = []string{"join", "cluster", "secret-file", "insecure", "bind", "advertise", "iface", "no-multicast", "wait"}
+
+func (o *LocalOptions) Define(f *cmdflag.Set) {
+	f.StartGroup("Only where no agent runs")
+	f.Words(&o.Join, "join", "join the pool at `ADDR` (repeatable)")
+	f.Text(&o.Cluster, "cluster", "`NAME` of the cluster (default: default)")
+	f.Text(&o.secretFile, "secret-file", "`FILE` with the cluster's secret")
+	f.Bool(&o.insecure, "insecure", "go beyond the LAN without a secret")
+	f.Text(&o.Bind, "bind", "listen at `ADDR[:PORT]`")
+	f.Text(&o.advertise, "advertise", "`ADDR[:PORT]` at which other nodes reach this one")
+	f.Text(&o.iface, "iface", "use the network interface `NAME`")
+	f.Bool(&o.NoMulticast, "no-multicast", "do not look for other nodes by multicast")
+}

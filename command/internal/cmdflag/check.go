@@ -1,0 +1,32 @@
+package cmdflag
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/scagent/scagent/tasks/query"
+)
+
+// ParseAll returns the first error of parse for the operands.
+func ParseAll[T any](operands []string, parse func(string) (T, error)) error {
+	for _, s := range operands {
+		if _, err := parse(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckWhere checks the value of -where.
+func CheckWhere(f *Set, where string) error {
+	if !f.IsSet("where") {
+		return nil
+	}
+	if where == "" {
+		return errors.New("-where is empty; want an expression, or -all")
+	}
+	if _, err := query.Compile(where); err != nil {
+		return fmt.Errorf("-where: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,216 @@
+package cmdflag
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// ErrHelp is returned by parse when the arguments ask for help.
+var ErrHelp = errors.New("help was asked for")
+
+// Set is the flags of one command, in the order in which help lists them.
+type Set struct {
+	Std    *flag.FlagSet
+	Groups []Group
+	seen   map[string]bool // the flags that were given
+	// Mixed allows flags after operands. It is false where the operands are the
+	// command line of another program.
+	Mixed bool
+	// Finish checks the operands and the values after all flags were parsed. By default it accepts no operands.
+	Finish func(operands []string) error
+	// Rest gets the arguments after "--". If it is nil, they are operands.
+	Rest *[]string
+	// Others maps flag names of other programs to the flags of this command.
+	Others map[string]string
+}
+
+type Group struct {
+	Title string
+	Flags []*flag.Flag
+}
+
+// New returns the flags that define adds for the options o.
+func New[O any](define func(*O, *Set), o *O) *Set {
+	f := &Set{Std: flag.NewFlagSet("", flag.ContinueOnError), seen: map[string]bool{}, Mixed: true, Finish: NoOperands}
+	define(o, f)
+	return f
+}
+
+// StartGroup starts a new group in the help.
+func (f *Set) StartGroup(title string) { f.Groups = append(f.Groups, Group{Title: title}) }
+
+// Add defines a flag. Usage names the value in back quotes, as in package flag.
+func (f *Set) Add(v flag.Value, name, usage string) {
+	f.Std.Var(v, name, usage)
+	if len(f.Groups) == 0 {
+		f.StartGroup("Options")
+	}
+	g := &f.Groups[len(f.Groups)-1]
+	g.Flags = append(g.Flags, f.Std.Lookup(name))
+}
+
+func (f *Set) Bool(p *bool, name, usage string) { f.Add((*BoolValue)(p), name, usage) }
+
+func (f *Set) Int(p *int, name, usage string) { f.Add((*IntValue)(p), name, usage) }
+
+func (f *Set) Duration(p *time.Duration, name, usage string) {
+	f.Add((*durationValue)(p), name, usage)
+}
+
+func (f *Set) Text(p *string, name, usage string) { f.Add(&TextValue{p: p}, name, usage) }
+
+// List defines a flag that can be repeated.
+func (f *Set) List(p *[]string, name, usage string) { f.Add(&ListValue{Values: p}, name, usage) }
+
+// Words defines a flag that can be repeated and whose values are separated by commas. If allowed is not empty, the flag
+// accepts only these values.
+func (f *Set) Words(p *[]string, name, usage string, allowed ...string) {
+	f.Add(&ListValue{p, true, allowed}, name, usage)
+}
+
+// Choice defines a flag that allows only the words that usage lists, as in `on|off`.
+func (f *Set) Choice(p *string, name, usage string) {
+	words, _ := flag.UnquoteUsage(&flag.Flag{Usage: usage})
+	f.Add(&TextValue{p, strings.Split(words, "|")}, name, usage)
+}
+
+// IsSet reports whether the flag was given.
+func (f *Set) IsSet(name string) bool { return f.seen[name] }
+
+// Given returns which of names were given, with their dashes.
+func (f *Set) Given(names ...string) []string {
+	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !f.IsSet(n) })
+	return lists.Map(names, func(n string) string { return "-" + n })
+}
+
+// Names returns the names of all flags.
+func (f *Set) Names() []string {
+	var names []string
+	f.Std.VisitAll(func(fl *flag.Flag) { names = append(names, fl.Name) })
+	return names
+}
+
+// Parse parses args and returns the operands. The text of an error has one line. The error is ErrHelp if the arguments ask for help.
+func (f *Set) Parse(args []string) (operands []string, err error) {
+	operands, err = f.Scan(args, func(fl *flag.Flag, value string) error {
+		if fl == nil {
+			return f.unknown(value)
+		}
+		return f.SetValue("-"+fl.Name, fl.Name, value)
+	})
+	if err == nil {
+		err = f.Finish(operands)
+	}
+	return operands, err
+}
+
+// NoOperands returns an error if there are operands.
+func NoOperands(operands []string) error {
+	if len(operands) > 0 {
+		return fmt.Errorf("unexpected argument %q; want none", tasks.Shorten(operands[0], 80))
+	}
+	return nil
+}
+
+// NoValueError is the error for a flag whose value is missing at the end.
+type NoValueError struct{ *flag.Flag }
+
+func (e NoValueError) Error() string { return "flag -" + e.Name + " needs a value" }
+
+// Scan returns the operands of args, and calls set with each flag and its value. An unknown flag is nil, and its
+// value is the whole argument.
+func (f *Set) Scan(args []string, set func(fl *flag.Flag, value string) error) (operands []string, err error) {
+	for len(args) > 0 {
+		arg := args[0]
+		switch {
+		case arg == "--" && f.Rest != nil:
+			*f.Rest = args[1:]
+			return operands, nil
+		case arg == "--":
+			return append(operands, args[1:]...), nil
+		case len(arg) < 2 || arg[0] != '-':
+			if !f.Mixed {
+				return args, nil
+			}
+			operands, args = append(operands, arg), args[1:]
+			continue
+		}
+		args = args[1:]
+		name, value, ok := strings.Cut(strings.TrimPrefix(arg[1:], "-"), "=")
+		if name == "h" || name == "help" {
+			return nil, ErrHelp
+		}
+		fl := f.Std.Lookup(name)
+		if fl == nil && !ok {
+			fl, value = f.joined(name)
+			ok = fl != nil
+		}
+		switch {
+		case fl == nil:
+			value = arg
+		case ok:
+		case isSwitch(fl):
+			value = "true"
+		case len(args) == 0:
+			return operands, NoValueError{fl}
+		default:
+			value, args = args[0], args[1:]
+		}
+		if err := set(fl, value); err != nil {
+			return nil, err
+		}
+	}
+	return operands, nil
+}
+
+// isSwitch reports whether a flag needs no value.
+func isSwitch(fl *flag.Flag) bool {
+	_, ok := fl.Value.(interface{ IsBoolFlag() bool })
+	return ok
+}
+
+// joined splits a flag of one letter from the value behind it, as in -j4 and -I{}. A value that begins with a
+// letter needs a space, because -jsno is a misspelt flag.
+func (f *Set) joined(arg string) (*flag.Flag, string) {
+	if len(arg) < 2 || unicode.IsLetter(rune(arg[1])) {
+		return nil, ""
+	}
+	fl := f.Std.Lookup(arg[:1])
+	if fl == nil || isSwitch(fl) {
+		return nil, ""
+	}
+	return fl, arg[1:]
+}
+
+// SetValue gives the flag a value. An error begins with where, the source of the value.
+func (f *Set) SetValue(where, name, value string) error {
+	if err := f.Std.Set(name, value); err != nil {
+		return fmt.Errorf("%s is %q; %w", where, tasks.Shorten(value, 80), err)
+	}
+	f.seen[name] = true
+	return nil
+}
+
+func (f *Set) unknown(arg string) error {
+	message, _, _ := strings.Cut(arg, "=")
+	name := strings.TrimPrefix(message[1:], "-")
+	message = "unknown flag " + tasks.Shorten(message, 40)
+	switch near := text.Nearest(name, f.Names()); {
+	case f.Others[name] != "":
+		message += "; here it is " + f.Others[name]
+	case near != "":
+		message += "; did you mean -" + near + "?"
+	case !f.Mixed:
+		message += "; if it is not an option of scagent, write -- before it"
+	}
+	return errors.New(message)
+}

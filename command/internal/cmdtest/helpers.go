@@ -1,0 +1,401 @@
+package cmdtest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/test/apitest"
+)
+
+func WriteFile(t *testing.T, name, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func Getenv(pairs ...string) func(string) string {
+	return func(k string) string {
+		for _, p := range pairs {
+			if name, value, _ := strings.Cut(p, "="); name == k {
+				return value
+			}
+		}
+		return ""
+	}
+}
+
+// WantMessage checks that standard error contains a text, or is empty if the text is.
+func WantMessage(t *testing.T, said, want string) {
+	t.Helper()
+	if !strings.Contains(said, want) || want == "" && said != "" {
+		t.Errorf("standard error is %q, want %q", said, want)
+	}
+}
+
+// EditsMeanwhile returns a program that calls edit, as a user does while the task runs. Then it makes
+// its files.
+func EditsMeanwhile(edit func()) TaskBody {
+	edit = sync.OnceFunc(edit)
+	return func(_ context.Context, a *tasks.Attempt, dir string) tasks.Outcome {
+		time.Sleep(20 * time.Millisecond) // the times of files lag behind the clock
+		edit()
+		MakeFiles(a, dir)
+		return tasks.Outcome{}
+	}
+}
+
+// CheckMessage fails if the text of an error is empty, longer than 16 KiB or has several lines.
+func CheckMessage(t *testing.T, what string, err error) {
+	t.Helper()
+	if s := printable.Text(err.Error()); s == "" || strings.Contains(s, "\n") || len(s) > 16<<10 {
+		t.Errorf("%s: the error is %d bytes long: %.200q", what, len(s), s)
+	}
+}
+
+// Serve serves an API for the test and returns its address.
+func Serve(t *testing.T, h http.Handler) string {
+	t.Helper()
+	srv := httptest.NewServer(h)
+	t.Cleanup(srv.Close)
+	return srv.URL
+}
+
+// NewAgent returns an agent, whose two workers run tasks with run, and its address.
+func NewAgent(t *testing.T, run apitest.Run) (*apitest.Backend, string) {
+	t.Helper()
+	b := apitest.New(t, run)
+	return b, Serve(t, api.NewHandler(b, api.Options{}))
+}
+
+// Parsed returns the options that arguments set.
+func Parsed[O any](define func(*O, *cmdflag.Set), args []string) (*O, error) {
+	o := new(O)
+	_, err := cmdflag.New(define, o).Parse(args)
+	return o, err
+}
+
+// UTF16File returns an ASCII text as Windows saves it as "Unicode".
+func UTF16File(text string) string {
+	b := []byte("\xff\xfe")
+	for i := range len(text) {
+		b = append(b, text[i], 0)
+	}
+	return string(b)
+}
+
+// FakeKeepers gives its reports in turn, and repeats the last.
+type FakeKeepers struct {
+	mu       sync.Mutex
+	Reports  []api.Keepers
+	Requests []api.KeepRequest
+}
+
+func (f *FakeKeepers) Keepers(context.Context) api.Keepers {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	k := f.Reports[0]
+	if len(f.Reports) > 1 {
+		f.Reports = f.Reports[1:]
+	}
+	return k
+}
+
+func (f *FakeKeepers) Keep(_ context.Context, r api.KeepRequest) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.Requests = append(f.Requests, r)
+	return nil
+}
+
+// KeptAgent returns the address of the agent nas. It answers the GET requests in fixed with their values.
+func KeptAgent(t *testing.T, f *FakeKeepers, fixed map[string]any) string {
+	b := apitest.New(t, Script)
+	b.Self = api.Info{ID: "id-nas", Name: "nas"}
+	h := api.NewHandler(b, api.Options{Keeping: f})
+	return Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if v, ok := fixed[r.URL.Path]; ok {
+			w.Header().Set("Content-Type", "application/json")
+			json.NewEncoder(w).Encode(v)
+			return
+		}
+		h.ServeHTTP(w, r)
+	}))
+}
+
+var (
+	OneKeeper  = api.Keepers{Majority: true, Running: true, Keepers: []api.Keeper{{ID: "id-nas", Name: "nas", State: "leader"}}}
+	NoMajority = api.Keepers{Problem: "no majority; start pi", Keepers: []api.Keeper{
+		{ID: "id-nas", Name: "nas", State: "follower", Lacks: "a leader", LastEntry: 71},
+		{ID: "id-pi", Name: "pi", State: "away", Lacks: "an answer", Since: &api.Time{Time: time.Date(2026, 5, 4, 12, 0, 0, 0, time.Local)}},
+	}}
+)
+
+// WithSleep returns a runner for more commands than script has: "sleep" calls sleep, "hold TEXT" writes TEXT
+// and calls sleep, and "big N" writes N bytes.
+func WithSleep(sleep apitest.Run) apitest.Run {
+	return func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		if len(a.Task.Argv) > 0 {
+			switch a.Task.Argv[0] {
+			case "hold":
+				io.WriteString(a.Stdout, a.Task.Argv[1])
+				io.WriteString(a.Stderr, "e\n")
+				b := *a
+				b.Stdout = io.Discard
+				return sleep(ctx, &b)
+			case "sleep":
+				return sleep(ctx, a)
+			case "big":
+				n := 0
+				fmt.Sscan(a.Task.Argv[1], &n)
+				io.WriteString(a.Stdout, strings.Repeat("x", n))
+				return tasks.Outcome{}
+			}
+		}
+		return Script(ctx, a)
+	}
+}
+
+// MapScript is script with "index", which prints the task's index, and "show", which
+// prints its arguments.
+func MapScript(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	switch {
+	case a.Task.Shell != "":
+		fmt.Fprintln(a.Stdout, a.Task.Shell)
+		return tasks.Outcome{}
+	case len(a.Task.Argv) > 0 && a.Task.Argv[0] == "index":
+		fmt.Fprintln(a.Stdout, a.Index, a.Task.Argv[1:])
+		return tasks.Outcome{}
+	case slices.Equal(a.Task.Argv, []string{"exit", "0"}):
+		return tasks.Outcome{}
+	case len(a.Task.Argv) > 0 && a.Task.Argv[0] == "show":
+		fmt.Fprintf(a.Stdout, "%q\n", a.Task.Argv[1:])
+		return tasks.Outcome{}
+	}
+	return Script(ctx, a)
+}
+
+// EnterDir makes a directory with files, and changes to it. The content of each file is its name.
+func EnterDir(t *testing.T, names ...string) {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	for _, n := range names {
+		if err := os.MkdirAll(filepath.Dir(n), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		WriteText(t, n, n)
+	}
+}
+
+func WriteText(t *testing.T, name, text string) {
+	t.Helper()
+	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func WantFiles(t *testing.T, want map[string]string) {
+	t.Helper()
+	for name, text := range want {
+		if b, err := os.ReadFile(name); err != nil || string(b) != text {
+			t.Errorf("%s is %q, %v; want %q", name, b, err, text)
+		}
+	}
+	err := filepath.WalkDir(".", func(path string, e os.DirEntry, err error) error {
+		if strings.HasPrefix(e.Name(), ".scagent-") {
+			t.Errorf("%s is left over", path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// WriteLog logs the writes to both streams.
+type WriteLog struct {
+	Log  *[]string
+	Name string
+	Err  error
+}
+
+func (o WriteLog) Write(p []byte) (int, error) {
+	*o.Log = append(*o.Log, o.Name+string(p))
+	return len(p), o.Err
+}
+
+// TaskBody stands for the process of a task. dir is its work directory.
+type TaskBody func(ctx context.Context, a *tasks.Attempt, dir string) tasks.Outcome
+
+// ResultLab is an agent whose workers have real work directories.
+type ResultLab struct {
+	*apitest.Backend
+	T    *testing.T
+	Addr string
+}
+
+// NewResultLab starts the agent, and enters a directory with files, see EnterDir.
+func NewResultLab(t *testing.T, run TaskBody, files ...string) *ResultLab {
+	l := &ResultLab{T: t}
+	cfg := &workdir.Config{Root: t.TempDir()}
+	l.Backend = apitest.NewDurable(t, func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		a.Open = l.open
+		a.Keep = l.keep
+		return workdir.Run(ctx, cfg, a, func(d *workdir.Dir, _ *process.Spec) tasks.Outcome { return run(ctx, a, d.Path()) })
+	})
+	l.Addr = Serve(t, api.NewHandler(l, api.Options{}))
+	EnterDir(t, files...)
+	return l
+}
+
+func (l *ResultLab) open(_ context.Context, c *tasks.Content) (io.ReadCloser, error) {
+	f, _, err := l.OpenBlob(c.Blob)
+	return f, err
+}
+
+func (l *ResultLab) keep(path string) (tasks.Content, error) {
+	b, err := os.ReadFile(path)
+	if err != nil || len(b) < tasks.MaxInlineBytes {
+		return tasks.Content{Inline: b}, err
+	}
+	hash, size, err := l.Store.Put(context.Background(), bytes.NewReader(b), int64(len(b)))
+	return tasks.Content{Blob: hash, Size: size}, err
+}
+
+// Args returns the arguments of a command line, with the address of the agent.
+func (l *ResultLab) Args(line string) []string {
+	words := strings.Fields(line)
+	return append([]string{words[0], "-addr", l.Addr}, words[1:]...)
+}
+
+// RunLine runs a command line, and returns its output and its messages.
+func (l *ResultLab) RunLine(line string, status int) (stdout, stderr string) {
+	l.T.Helper()
+	c := NewConsole("")
+	if got := Run(&c.Env, l.Args(line)); got != status {
+		l.T.Fatalf("%s = %d, want %d: %s", line, got, status, &c.Err)
+	}
+	return strings.TrimSpace(c.Out.String()), c.Err.String()
+}
+
+// Deliver runs a command line of submit or map, with -detach followed by wait and fetch. It returns
+// the messages about files.
+func (l *ResultLab) Deliver(line string, status int) string {
+	l.T.Helper()
+	if !strings.Contains(line, "-detach") {
+		_, said := l.RunLine(line, status)
+		return said
+	}
+
+	id, _ := l.RunLine(line, 0)
+	l.RunLine("wait "+id, status)
+	_, said := l.RunLine("fetch "+id, 0)
+	return said
+}
+
+// MakeFiles makes the files that the arguments of a task name.
+func MakeFiles(a *tasks.Attempt, dir string) {
+	for _, name := range a.Task.Argv[1:] {
+		os.WriteFile(dir+"/"+name, []byte("new"), 0o644) // the test misses the file after an error
+	}
+}
+
+// DryRunOf returns what map -dry-run prints.
+func DryRunOf(t *testing.T, stdin io.Reader, args ...string) (stdout, stderr string) {
+	t.Helper()
+	con := NewConsole("")
+	con.Stdin = stdin
+	if status := Run(&con.Env, append([]string{"map", "-dry-run"}, args...)); status != 0 && con.Err.String() == "" {
+		t.Errorf("map %q = %d without a message", args, status)
+	}
+	return con.Out.String(), con.Err.String()
+}
+
+// HostScript prints the name of its worker. It fails if its command is "fail" or that name, and "hang" runs until it is stopped.
+func HostScript(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	io.WriteString(a.Stdout, a.Node+"\n")
+	switch a.Task.Argv[0] {
+	case "hang":
+		<-ctx.Done()
+	case "grace":
+		io.WriteString(a.Stdout, a.Task.Grace.String())
+	case "fail", a.Node:
+		return tasks.Outcome{Code: tasks.Exit, Exit: 3, Text: "exit status 3"}
+	}
+	return tasks.Outcome{}
+}
+
+// Script runs a task whose argv is "echo TEXT", "fail TEXT", "flaky TEXT",
+// "exit N", "cat", "read NAME" or "files".
+func Script(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	if a.Task.Kind == tasks.Function {
+		if len(a.Task.Args) == 0 {
+			return tasks.Outcome{Code: tasks.Failed, Text: "no arguments"}
+		}
+		return tasks.Outcome{Value: a.Task.Args[0], Encoding: tasks.JSON}
+	}
+	argv := append(a.Task.Argv, "", "")
+	failure := tasks.Outcome{Code: tasks.Exit, Exit: 3, Text: "exit status 3"}
+	switch argv[0] {
+	case "echo /a*":
+		return tasks.Outcome{Code: tasks.NotFound, Exit: 127, Text: "echo /a*: no such program"}
+	case "echo":
+		io.WriteString(a.Stdout, argv[1])
+	case "fail":
+		io.WriteString(a.Stderr, argv[1])
+		return failure
+	case "flaky":
+		fmt.Fprintf(a.Stdout, "%s %d\n", argv[1], a.N)
+		if a.N == 1 {
+			return failure
+		}
+	case "exit":
+		fmt.Sscan(argv[1], &failure.Exit)
+		return failure
+	case "cat":
+		io.Copy(a.Stdout, a.Stdin)
+	case "read":
+		for i := range a.Task.Inputs {
+			in := &a.Task.Inputs[i]
+			fmt.Fprintf(a.Stdout, "%s %o %d\n", in.Name, in.Mode, in.Len())
+		}
+	case "remark":
+		return tasks.Outcome{Text: argv[1]}
+	case "files":
+		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "d/f", Mode: 0o640, Content: tasks.Content{Inline: []byte(a.Node), Size: int64(len(a.Node))}}}}
+	}
+	return tasks.Outcome{}
+}
+
+// SubmitMany submits n tasks, one after the other, and returns their ids.
+func SubmitMany(t *testing.T, addr string, n int, args ...string) (ids []string) {
+	t.Helper()
+	for range n {
+		c := NewConsole("")
+		if status := Run(&c.Env, append([]string{"submit", "-addr", addr, "-detach"}, args...)); status != 0 {
+			t.Fatal(c.Err.String())
+		}
+		ids = append(ids, strings.TrimSpace(c.Out.String()))
+	}
+	return ids
+}

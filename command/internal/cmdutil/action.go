@@ -1,0 +1,76 @@
+package cmdutil
+
+import (
+	"context"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+)
+
+// UsageError is an error in the arguments of a command.
+type UsageError struct{ Err error }
+
+func (e UsageError) Error() string { return e.Err.Error() }
+
+func (e UsageError) Unwrap() error { return e.Err }
+
+// Action parses the arguments of a command and runs it.
+type Action struct {
+	Flags func() *cmdflag.Set // for the help
+	Run   func(e *Env, args []string) (status int, err error)
+}
+
+// WithOwnParser returns the action of a command that parses its arguments itself. define adds its flags.
+func WithOwnParser[O any](define func(*O, *cmdflag.Set), run func(e *Env, args []string) (int, error)) Action {
+	return Action{Flags: func() *cmdflag.Set { return cmdflag.New(define, new(O)) }, Run: run}
+}
+
+// WithOptions returns the action of a command whose options have the type O. define adds the flags
+// that set them.
+func WithOptions[O any](define func(*O, *cmdflag.Set), run func(e *Env, o *O, operands []string) (int, error)) Action {
+	return WithOwnParser(define, func(e *Env, args []string) (int, error) {
+		o := new(O)
+		operands, err := cmdflag.New(define, o).Parse(args)
+		if err != nil {
+			return 0, UsageError{Err: err}
+		}
+		if o, ok := any(o).(interface{ Shared() *Common }); ok {
+			e.Quiet = o.Shared().Quiet
+		}
+		return run(e, o, operands)
+	})
+}
+
+// WithAgent is WithOptions for a command that calls the agent. O has a field common.
+func WithAgent[O any, P interface {
+	*O
+	Shared() *Common
+}](define func(*O, *cmdflag.Set), run func(ctx context.Context, e *Env, cl *client.Client, o *O, operands []string) (int, error)) Action {
+	return WithOptions(define, func(e *Env, o *O, operands []string) (int, error) {
+		cl, err := e.Connect(P(o).Shared())
+		if err != nil {
+			return 0, err
+		}
+		defer cl.Close()
+		return run(context.Background(), e, cl, o, operands)
+	})
+}
+
+// OnlyCommon returns a function that defines the common flags alone. check validates the operands.
+func OnlyCommon(check func(operands []string) error) func(*Common, *cmdflag.Set) {
+	return func(o *Common, f *cmdflag.Set) {
+		f.Finish = check
+		o.Define(f)
+	}
+}
+
+// NoOptions are the options of a command that has none.
+type NoOptions struct{}
+
+// NoFlags defines no flags, and allows any operands.
+func NoFlags(_ *NoOptions, f *cmdflag.Set) { f.Finish = func([]string) error { return nil } }
+
+// OnlySwitch returns a function that defines a single switch.
+func OnlySwitch(name, usage string) func(*bool, *cmdflag.Set) {
+	return func(value *bool, f *cmdflag.Set) { f.Bool(value, name, usage) }
+}

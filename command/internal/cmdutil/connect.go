@@ -1,0 +1,34 @@
+package cmdutil
+
+import (
+	"errors"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/home"
+)
+
+// Connect finds the agent that a command uses.
+func (e *Env) Connect(o *Common) (*client.Client, error) {
+	c, err := e.Find(o.Addr)
+	if err != nil {
+		return nil, err
+	}
+	return c.ByJob(), nil // for all commands, the first id of a job stands for its retries too
+}
+
+// Find returns the client of an address, as client.Find does.
+func (e *Env) Find(addr string) (*client.Client, error) {
+	if e.FindAgent != nil {
+		return e.FindAgent(addr)
+	}
+	return client.Find(addr)
+}
+
+// MayStart reports whether a command may start an agent of its own after connect returned
+// err: no agent runs, and the user named none.
+func (e *Env) MayStart(o *Common, err error) bool {
+	return !e.HasChosenAgent(o) && errors.Is(err, home.ErrNoAgent)
+}
+
+// HasChosenAgent reports whether the user chose an agent.
+func (e *Env) HasChosenAgent(o *Common) bool { return o.Addr != "" || e.Getenv("SCAGENT_ADDR") != "" }

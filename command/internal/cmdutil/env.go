@@ -1,0 +1,139 @@
+package cmdutil
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/term"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/printable"
+)
+
+// Env is the environment of a command: its streams, its variables and its terminal.
+type Env struct {
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+	Getenv         func(string) string
+	// Terminal reports whether standard output is a terminal.
+	Terminal bool
+	// Width is the number of columns of that terminal; 0: unknown.
+	Width int
+	// InTerminal and ErrTerminal report whether standard input and standard error are terminals.
+	InTerminal, ErrTerminal bool
+	// Signals delivers the signals that ask to stop, until stop is called. With
+	// reload, it also delivers SIGHUP, which asks to read the configuration again.
+	Signals func(reload bool) (c <-chan os.Signal, stop func())
+	// HangsUp reports whether the process has a terminal, which sends SIGHUP when it is
+	// closed. nil: it has none.
+	HangsUp func() bool
+	// Exit ends the process when a command is blocked. nil: the command stays blocked.
+	Exit func(status int)
+
+	Quiet      bool          // -q was given
+	Patience   time.Duration // overrides RestartPatience unless 0
+	TermAnswer time.Duration // overrides TermAnswer unless 0
+
+	FindAgent func(addr string) (*client.Client, error) // overrides client.Find unless nil
+}
+
+// NewEnv returns the Env of this process.
+func NewEnv() *Env {
+	isTerminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
+	width, _, _ := term.GetSize(int(os.Stdout.Fd())) // 0 after an error
+	return &Env{
+		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv,
+		Terminal: isTerminal(os.Stdout), Width: width, InTerminal: isTerminal(os.Stdin), ErrTerminal: isTerminal(os.Stderr),
+		Signals: signals, HangsUp: hangsUp, Exit: os.Exit,
+	}
+}
+
+// Color reports whether escapes may be written to standard output.
+func (e *Env) Color() bool {
+	return e.Terminal && e.Getenv("NO_COLOR") == "" && e.Getenv("TERM") != "dumb"
+}
+
+// Note writes a message to standard error.
+func (e *Env) Note(format string, a ...any) {
+	fmt.Fprintf(e.Stderr, "scagent: "+format+"\n", a...)
+}
+
+// Inform is note, but writes nothing with -q.
+func (e *Env) Inform(format string, a ...any) {
+	if !e.Quiet {
+		e.Note(format, a...)
+	}
+}
+
+// InformOf is inform for a text that may come from another node.
+func (e *Env) InformOf(text string) { e.Inform("%s", printable.Text(text)) }
+
+// Confirm asks a question, and reports whether the answer is yes.
+func (e *Env) Confirm(question string) bool {
+	fmt.Fprint(e.Stderr, question+" [y/N] ")
+	answer, _ := bufio.NewReader(e.Stdin).ReadString('\n') // without an answer it is no
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	return answer == "y" || answer == "yes"
+}
+
+// ErrClosed is returned by write when the reader has closed standard output.
+var ErrClosed = errors.New("standard output is closed")
+
+// Write writes a result.
+func (e *Env) Write(text string) error {
+	_, err := io.WriteString(e.Stdout, text)
+	return WriteError("", err)
+}
+
+// WriteError returns ErrClosed if the reader of a pipe is gone, and any other error with a prefix.
+func WriteError(prefix string, err error) error {
+	switch {
+	case errors.Is(err, syscall.EPIPE):
+		return ErrClosed
+	case err != nil:
+		return fmt.Errorf("%s%w", prefix, err)
+	}
+	return nil
+}
+
+// Fail prints an error and returns the exit status. It prints nothing if standard output is
+// closed.
+func (e *Env) Fail(err error) int {
+	if errors.Is(err, ErrClosed) {
+		return ExitPipe
+	}
+	e.Note("%s", printable.Text(err.Error()))
+	return ExitFailed
+}
+
+// WriteJSON writes a result as one line of JSON.
+func (e *Env) WriteJSON(v any) error {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return e.Write(string(b) + "\n")
+}
+
+// Print writes a result as a line of JSON or as text.
+func (e *Env) Print(asJSON bool, v any, text string) error {
+	if asJSON {
+		return e.WriteJSON(v)
+	}
+	return e.Write(text)
+}
+
+// Columns is the largest width of a list; 0: no limit, for a file or another program.
+func (e *Env) Columns() int {
+	if !e.Terminal {
+		return 0
+	}
+	return max(e.Width, 1)
+}

@@ -1,0 +1,20 @@
+package cmdutil
+
+// Exit statuses of every command.
+const (
+	ExitOK     = 0
+	ExitFailed = 1
+	ExitUsage  = 2
+)
+
+// Exit statuses of submit, besides the task's own and 128+n for signal n.
+const (
+	ExitSeveralMax    = 100 // several targets: the largest number of failed tasks that is reported
+	ExitSeveralMore   = 101 // more than that
+	ExitTimeout       = 124
+	ExitOwn           = 125 // an error of scagent itself
+	ExitNotExecutable = 126
+	ExitNotFound      = 127
+	ExitCancelled     = 130
+	ExitPipe          = 141 // standard output is closed, as a shell reports SIGPIPE
+)

@@ -1,0 +1,29 @@
+//go:build unix
+
+package cmdutil
+
+import (
+	"os"
+	"os/signal"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// hangsUp reports whether the process has a terminal, which sends SIGHUP when it is closed. It
+// returns false if the process ignores SIGHUP, as after nohup.
+//
+// It also gives the terminal up, so that tasks need no session of their own to be kept off it, see
+// process.Run. Signals of the terminal, such as ^C, still arrive. The leader of a session cannot do
+// that without losing them, and keeps the terminal.
+func hangsUp() bool {
+	f, err := os.OpenFile("/dev/tty", os.O_RDWR|syscall.O_NOCTTY, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	if sid, err := unix.Getsid(0); err == nil && sid != os.Getpid() {
+		unix.IoctlSetInt(int(f.Fd()), unix.TIOCNOTTY, 0)
+	}
+	return !signal.Ignored(syscall.SIGHUP)
+}

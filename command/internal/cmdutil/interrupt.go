@@ -1,0 +1,215 @@
+package cmdutil
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+var ErrInterrupted = errors.New("interrupted")
+
+// Limits for the answer of an agent to a request to cancel.
+const (
+	CancelTimeout = 10 * time.Second
+	killTimeout   = 2 * time.Second
+)
+
+// Signals other than ^C usually come from a program, which does not send a second one. These
+// limits end the command without it.
+const (
+	// TermAnswer bounds the answer of the agent to a request.
+	termAnswer = 5 * time.Second
+	// termTimeout bounds the end of the tasks, beyond their -grace.
+	termTimeout = 20 * time.Second
+	// lastTimeout bounds the end of the command itself: writing to a reader that has stopped
+	// can block.
+	lastTimeout = 5 * time.Second
+)
+
+// Interrupter turns signals into requests to cancel a run. On the first signal the agent stops
+// the tasks, and the command waits for their results. The second signal ends the command, and kills the
+// tasks if it is ^C. Before the submission has begun, the first signal ends the command. The first ^C does not
+// abort a submission in progress, because its run could continue unnoticed. Another signal, such as SIGTERM,
+// aborts it if the agent does not answer within TermAnswer.
+type Interrupter struct {
+	env   *Env
+	abort context.CancelCauseFunc // ends the context that submit works with
+	wg    sync.WaitGroup          // requests to cancel
+	over  context.Context         // ends with the command
+
+	// mu guards the fields below; it is not held over I/O.
+	mu     sync.Mutex
+	client *client.Client // nil: the submission has not begun
+	run    tasks.ID       // zero: the agent has not accepted the submission
+	first  os.Signal
+	count  int           // received signals
+	grace  time.Duration // of -grace
+}
+
+// Interruptibly calls f with an interrupter. If f returns an error after a signal, the exit
+// status is ExitCancelled.
+func Interruptibly(e *Env, f func(ctx context.Context, stop *Interrupter) (int, error)) (int, error) {
+	ctx, abort := context.WithCancelCause(context.Background())
+	defer abort(nil)
+	over, end := context.WithCancel(context.Background())
+	defer end()
+	i := &Interrupter{env: e, abort: abort, over: over}
+	defer i.wg.Wait()
+	defer e.onSignal(i.signal)()
+	status, err := f(ctx, i)
+	if err != nil && i.Signalled() {
+		return ExitCancelled, nil
+	}
+	return status, err
+}
+
+// Submitting records that the submission begins. It returns false after a signal: then the
+// caller must not submit.
+func (i *Interrupter) Submitting(c *client.Client) bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.client = c
+	return i.count == 0
+}
+
+// AllowGrace makes the command wait longer for tasks that a signal has stopped.
+func (i *Interrupter) AllowGrace(grace time.Duration) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.grace = grace
+}
+
+// endWithin returns how long tasks may take to end after a signal other than ^C.
+func (i *Interrupter) endWithin() time.Duration {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return termTimeout + i.grace
+}
+
+// Submitted records the run, so that later signals can stop it. After an earlier signal it stops the run at once.
+func (i *Interrupter) Submitted(run tasks.ID) {
+	i.mu.Lock()
+	i.run = run
+	earlier := i.count > 0 // a later signal stops the run itself
+	i.mu.Unlock()
+	if earlier {
+		i.requestStop()
+	}
+}
+
+// Signalled reports whether a signal came.
+func (i *Interrupter) Signalled() bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.count > 0
+}
+
+func (i *Interrupter) signal(s os.Signal) {
+	i.mu.Lock()
+	i.count++
+	if i.count == 1 {
+		i.first = s
+	}
+	n, submitting, running := i.count, i.client != nil, !i.run.IsZero()
+	i.mu.Unlock()
+	if n == 1 && s != os.Interrupt {
+		i.runLater(i.answerWithin(), i.endIfUnanswered)
+		i.runLater(i.endWithin(), i.endLate)
+	}
+	switch {
+	case !submitting, n == 2 && !running:
+		i.endCommand()
+	case n == 1 && running:
+		i.requestStop()
+	case n == 2 && s != os.Interrupt: // timeout(1) and a closed terminal may send their signal twice
+		i.endCommand()
+	case n == 2:
+		err := i.cancel(tasks.StopKill, killTimeout)
+		i.endCommand()
+		i.sayNotStopped(err)
+	}
+}
+
+func (i *Interrupter) answerWithin() time.Duration { return cmp.Or(i.env.TermAnswer, termAnswer) }
+
+// runLater calls f later, unless the command has ended by then.
+func (i *Interrupter) runLater(d time.Duration, f func()) {
+	t := time.AfterFunc(d, f)
+	context.AfterFunc(i.over, func() { t.Stop() })
+}
+
+// endCommand ends the command at once.
+func (i *Interrupter) endCommand() {
+	i.abort(ErrInterrupted)
+	if i.env.Exit != nil {
+		i.runLater(lastTimeout, func() { i.env.Exit(ExitCancelled) })
+	}
+}
+
+// submittedRun returns the run, if the agent has accepted the submission.
+func (i *Interrupter) submittedRun() (run tasks.ID, ok bool) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.run, !i.run.IsZero()
+}
+
+// endIfUnanswered ends the command if the agent has not answered the submission.
+func (i *Interrupter) endIfUnanswered() {
+	if _, ok := i.submittedRun(); !ok {
+		i.env.Note("the agent does not answer, and may have the task; when it answers again, see: scagent tasks")
+		i.endCommand()
+	}
+}
+
+// endLate ends the command although cancelled tasks have not ended.
+func (i *Interrupter) endLate() {
+	i.endCommand()
+	if run, ok := i.submittedRun(); ok {
+		i.env.Note("not all tasks have ended within %s; see: scagent status %s", render.Duration(i.endWithin()), run)
+	}
+}
+
+// requestStop requests the agent to stop the run. The request runs in the background, because the
+// message can block until standard error is read.
+func (i *Interrupter) requestStop() {
+	reason, timeout := tasks.StopInterrupt, CancelTimeout
+	if i.first != os.Interrupt {
+		reason, timeout = tasks.StopCancel, i.answerWithin()
+	}
+	said := make(chan struct{})
+	i.wg.Go(func() {
+		err := i.cancel(reason, timeout)
+		if errors.Is(err, context.DeadlineExceeded) && i.first != os.Interrupt {
+			i.endCommand()
+		}
+		<-said
+		i.sayNotStopped(err)
+	})
+	i.env.Inform("stopping the tasks; ^C once more to kill them")
+	close(said)
+}
+
+// cancel requires that the run was submitted.
+func (i *Interrupter) cancel(reason tasks.StopReason, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	_, err := i.client.Cancel(ctx, i.run, reason)
+	return err
+}
+
+func (i *Interrupter) sayNotStopped(err error) {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		i.env.Note("cannot stop run %s: the agent does not answer", i.run)
+	case err != nil:
+		i.env.Note("cannot stop run %s: %s", i.run, printable.Text(err.Error()))
+	}
+}

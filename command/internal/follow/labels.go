@@ -1,0 +1,65 @@
+package follow
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Labels has the names under which the workers of a run are printed. If two of them have the same name,
+// the second one is printed with its id.
+type Labels struct {
+	tasks []api.SubmittedTask
+	owner map[string]string // by name: the id of the first worker with that name
+}
+
+func NewLabels(s *api.Submitted) *Labels {
+	return &Labels{tasks: s.Tasks, owner: map[string]string{}}
+}
+
+// ForEvent returns the label for the task of an event, safe to print.
+func (l *Labels) ForEvent(e *api.StreamEvent) string { return printable.Text(l.unescaped(e)) }
+
+func (l *Labels) unescaped(e *api.StreamEvent) string {
+	name, id := e.Worker, e.WorkerID
+	if e.Result != nil && name == "" {
+		name, id = e.Result.Worker, e.Result.WorkerID
+	}
+	if name == "" && e.Index >= 0 && e.Index < len(l.tasks) {
+		name = l.tasks[e.Index].Worker
+	}
+	if name == "" {
+		return fmt.Sprintf("task %d", e.Index+1)
+	}
+	return l.ForNode(name, id)
+}
+
+// ForNode returns the label of a node. The id may be empty if it is not known.
+func (l *Labels) ForNode(name, id string) string {
+	if id == "" {
+		return name
+	}
+	if owner, ok := l.owner[name]; !ok {
+		l.owner[name] = id
+	} else if owner != id {
+		return name + "-" + shortID(id)
+	}
+	return name
+}
+
+// Directory returns the name of a directory for the files of the task. It is always one element of a path,
+// because the worker chooses its own name.
+func (l *Labels) Directory(e *api.StreamEvent) string {
+	name := l.unescaped(e)
+	if name == ".." || strings.ContainsAny(name, `/\`) || !filepath.IsLocal(name) || tasks.CheckName(name) != nil {
+		return "worker-" + shortID(e.WorkerID)
+	}
+	return name
+}
+
+// shortID returns the beginning of a node's id, safe to print.
+func shortID(id string) string { return printable.Text(id[:min(8, len(id))]) }

@@ -1,0 +1,366 @@
+package follow
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"hash"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// Printer prints the events of a run. It is used by one goroutine.
+type Printer interface {
+	// Event prints an event. The label is the name of the task's worker, safe to print.
+	Event(label string, e *api.StreamEvent)
+	// End is called after the last event.
+	End()
+}
+
+// Format selects a printer.
+type Format struct {
+	JSON       bool // print each result as JSON
+	JSONStream bool // print each event as JSON
+	Several    bool // the target can be several workers
+	Fold       bool // print equal outputs once
+	Retries    bool // a task can have several attempts
+	NoPrefix   bool // lines do not begin with the name of their worker
+	Color      bool
+}
+
+// NewPrinter returns the printer for a format.
+func NewPrinter(f Format, s *Streams) Printer {
+	switch {
+	case f.JSON || f.JSONStream:
+		return NewJSONPrinter(s, f.JSONStream)
+	case !f.Several:
+		return NewRawPrinter(s)
+	case f.Fold:
+		return NewWholePrinter(newFoldPrinter(s, !f.NoPrefix), false)
+	case f.Retries:
+		return NewWholePrinter(NewLinePrinter(s, !f.NoPrefix, f.Color), false)
+	}
+	return NewLinePrinter(s, !f.NoPrefix, f.Color)
+}
+
+// NewRawPrinter returns a printer that passes the output of tasks on unchanged.
+func NewRawPrinter(s *Streams) Printer { return &rawPrinter{s} }
+
+// NewJSONPrinter returns a printer of results as JSON. With allEvents it prints the other events too.
+func NewJSONPrinter(s *Streams, allEvents bool) Printer {
+	return &jsonPrinter{json.NewEncoder(s.Out), allEvents}
+}
+
+// NewLinePrinter returns a printer of whole lines. With prefix, a line begins with the label of its task.
+func NewLinePrinter(s *Streams, prefix, color bool) *LinePrinter {
+	return &LinePrinter{s: s, prefix: prefix, color: color, tasks: map[int]*partials{}}
+}
+
+// returnedValue returns the result of a function as a line; nil for tasks of other kinds.
+func returnedValue(t *api.TaskStatus) []byte {
+	if t.State != tasks.StateDone || t.Kind != tasks.JS && t.Kind != tasks.Function {
+		return nil
+	}
+	if len(t.Result) == 0 {
+		return []byte("null\n")
+	}
+	return append(slices.Clip(t.Result), '\n')
+}
+
+// rawPrinter prints the output of one task unchanged.
+type rawPrinter struct{ s *Streams }
+
+func (p *rawPrinter) Event(_ string, e *api.StreamEvent) {
+	switch e.Type {
+	case api.StreamOutput:
+		p.s.WriterOf(e.Stream).Write(e.DataBase64)
+	case api.StreamResult:
+		p.s.WriterOf(Stdout).Write(returnedValue(e.Result))
+	}
+}
+
+func (p *rawPrinter) End() {}
+
+// jsonPrinter prints a line of JSON for each task or, with events, for each event.
+type jsonPrinter struct {
+	enc    *json.Encoder
+	events bool
+}
+
+func (p *jsonPrinter) Event(_ string, e *api.StreamEvent) {
+	// A write error shows when the stream is flushed.
+	switch {
+	case e.Type == api.StreamResult && !p.events:
+		p.enc.Encode(WithoutFiles(e.Result))
+	case e.Type == api.StreamResult:
+		c := *e
+		c.Result = WithoutFiles(e.Result)
+		p.enc.Encode(&c)
+	case p.events:
+		p.enc.Encode(e)
+	}
+}
+
+func (p *jsonPrinter) End() {}
+
+// WithoutFiles returns the task without the contents of its files, which are written to -out-dir.
+func WithoutFiles(t *api.TaskStatus) *api.TaskStatus {
+	c := *t
+	c.Outputs = slices.Clone(t.Outputs)
+	for i := range c.Outputs {
+		c.Outputs[i].ContentBase64 = nil
+	}
+	return &c
+}
+
+// MaxLineBytes is the longest line that is kept whole. A longer line is broken into several.
+const MaxLineBytes = 1 << 20
+
+// LinePrinter prints the output of several tasks in whole lines. With prefix, the name of the worker
+// precedes each line.
+type LinePrinter struct {
+	s      *Streams
+	prefix bool
+	color  bool
+	tasks  map[int]*partials // by index; tasks that have not ended
+}
+
+// partials are the unfinished last lines of a task.
+type partials struct {
+	label string
+	rest  [2][]byte // by StreamIndex
+}
+
+func (p *LinePrinter) Event(label string, e *api.StreamEvent) {
+	switch e.Type {
+	case api.StreamOutput:
+		p.printOutput(label, e.Index, e.Stream, e.DataBase64)
+	case api.StreamAgain:
+		delete(p.tasks, e.Index) // an unfinished line of a failed attempt
+	case api.StreamResult:
+		if t := p.tasks[e.Index]; t != nil {
+			p.printPartials(e.Index, t)
+		}
+		if v := returnedValue(e.Result); v != nil {
+			p.PrintLine(label, e.Index, Stdout, v)
+		}
+	}
+}
+
+// End prints the unfinished lines of tasks that have not ended.
+func (p *LinePrinter) End() {
+	for _, i := range slices.Sorted(maps.Keys(p.tasks)) {
+		p.printPartials(i, p.tasks[i])
+	}
+}
+
+// printPartials prints the unfinished last lines of a task.
+func (p *LinePrinter) printPartials(index int, t *partials) {
+	p.PrintLine(t.label, index, Stdout, t.rest[0])
+	p.PrintLine(t.label, index, Stderr, t.rest[1])
+	delete(p.tasks, index)
+}
+
+func (p *LinePrinter) printOutput(label string, index int, stream string, data []byte) {
+	t := lists.Entry(p.tasks, index)
+	t.label = label
+	rest := &t.rest[StreamIndex(stream)]
+	for len(data) > 0 {
+		n := bytes.IndexByte(data, '\n') + 1
+		if n == 0 {
+			n = min(len(data), MaxLineBytes-len(*rest))
+		}
+		*rest = append(*rest, data[:n]...)
+		if data[n-1] != '\n' && len(*rest) < MaxLineBytes {
+			return
+		}
+		p.PrintLine(label, index, stream, *rest)
+		*rest, data = (*rest)[:0], data[n:]
+	}
+}
+
+// PrintLine prints a line, and ends it if it has no line end. It prints nothing if the line is empty.
+func (p *LinePrinter) PrintLine(label string, index int, stream string, line []byte) {
+	if len(line) == 0 {
+		return
+	}
+	w, name := p.s.WriterOf(stream), p.name(label, index, stream)
+	if p.prefix && bytes.IndexByte(line, '\r') >= 0 {
+		w.WriteString(prefixLine(name, string(line)))
+	} else {
+		w.WriteString(name)
+		w.Write(line)
+	}
+	if line[len(line)-1] != '\n' {
+		w.WriteByte('\n')
+	}
+}
+
+// name returns the prefix of a line.
+func (p *LinePrinter) name(label string, index int, stream string) string {
+	switch {
+	case !p.prefix:
+		return ""
+	case p.color && stream == Stdout:
+		return fmt.Sprintf("\x1b[%dm%s:\x1b[0m ", 31+index%6, label)
+	}
+	return label + ": "
+}
+
+// lineStarts matches where a terminal begins to write a line.
+var lineStarts = text.MustCompile(`(^|\r)([^\r\n])`)
+
+// prefixLine returns a line with a name before it and after each of its carriage returns, because a
+// terminal overwrites the beginning of the line there.
+func prefixLine(name, line string) string {
+	if strings.Trim(line, "\r\n") == "" {
+		return name + line
+	}
+	return lineStarts.ReplaceAllString(line, "${1}"+strings.ReplaceAll(name, "$", "$$")+"${2}")
+}
+
+// WholePrinter holds the output of a task back until the task ends, and then gives the output
+// of the last attempt to the inner printer. With keep, tasks are printed in the order of their
+// indexes, which begin at 0 and have no gaps.
+type WholePrinter struct {
+	inner Printer
+	keep  bool
+	tasks map[int]*wholeTask // not printed yet
+	Next  int                // with keep: the index that is printed next
+}
+
+// wholeTask is a task that is not printed yet.
+type wholeTask struct {
+	spool  Spool
+	label  string
+	result *api.StreamEvent // nil: the task has not ended
+}
+
+func NewWholePrinter(inner Printer, keep bool) *WholePrinter {
+	return &WholePrinter{inner: inner, keep: keep, tasks: map[int]*wholeTask{}}
+}
+
+func (p *WholePrinter) Event(label string, e *api.StreamEvent) {
+	t := lists.Entry(p.tasks, e.Index)
+	switch e.Type {
+	case api.StreamOutput:
+		t.spool.Add(e.Stream, e.DataBase64)
+	case api.StreamAgain:
+		t.spool.Close()
+	case api.StreamResult:
+		t.label, t.result = label, e
+		if !p.keep {
+			p.print(e.Index, t)
+			return
+		}
+		for t := p.tasks[p.Next]; t != nil && t.result != nil; t = p.tasks[p.Next] {
+			p.print(p.Next, t)
+			p.Next++
+		}
+	}
+}
+
+// print gives a task that has ended to the inner printer.
+func (p *WholePrinter) print(index int, t *wholeTask) {
+	e := *t.result
+	e.Type = api.StreamOutput
+	t.spool.replay(func(stream string, data []byte) {
+		e.Stream, e.DataBase64 = stream, data
+		p.inner.Event(t.label, &e)
+	})
+	p.inner.Event(t.label, t.result)
+	t.spool.Close()
+	delete(p.tasks, index)
+}
+
+// End prints the ended tasks that were waiting for an earlier task.
+func (p *WholePrinter) End() {
+	for _, index := range slices.Sorted(maps.Keys(p.tasks)) {
+		if t := p.tasks[index]; t.result != nil {
+			p.print(index, t)
+		} else {
+			t.spool.Close()
+		}
+	}
+	p.inner.End()
+}
+
+// foldPrinter prints equal outputs once, after the names of the workers that wrote them.
+// It compares standard output and standard error separately, and prints at the end. All
+// events of a task must come before those of the next one, so it is the inner printer of a
+// WholePrinter.
+type foldPrinter struct {
+	lines  *LinePrinter
+	names  bool
+	task   map[string]*foldedOutput // output of the current task, by stream
+	groups map[string]*foldedOutput // by stream and checksum
+}
+
+// foldedOutput is what a task wrote to one stream, and the workers that wrote the same.
+type foldedOutput struct {
+	stream string
+	names  []string
+	spool  Spool
+	sum    hash.Hash
+}
+
+func newFoldPrinter(s *Streams, names bool) *foldPrinter {
+	return &foldPrinter{lines: NewLinePrinter(s, false, false), names: names, task: map[string]*foldedOutput{}, groups: map[string]*foldedOutput{}}
+}
+
+func (p *foldPrinter) Event(label string, e *api.StreamEvent) {
+	switch e.Type {
+	case api.StreamOutput:
+		p.add(e.Stream, e.DataBase64)
+	case api.StreamResult:
+		if v := returnedValue(e.Result); v != nil {
+			p.add(Stdout, v)
+		}
+		for stream, o := range p.task {
+			key := stream + string(o.sum.Sum(nil))
+			if first := p.groups[key]; first != nil {
+				o.spool.Close()
+				o = first
+			}
+			o.names = append(o.names, label)
+			p.groups[key] = o
+		}
+		clear(p.task)
+	}
+}
+
+func (p *foldPrinter) add(stream string, data []byte) {
+	o := p.task[stream]
+	if o == nil {
+		o = &foldedOutput{stream: stream, sum: sha256.New()}
+		p.task[stream] = o
+	}
+	o.sum.Write(data)
+	o.spool.Add(stream, data)
+}
+
+func (p *foldPrinter) End() {
+	groups := slices.Collect(maps.Values(p.groups))
+	for _, g := range groups {
+		slices.Sort(g.names)
+	}
+	slices.SortFunc(groups, func(a, b *foldedOutput) int { // standard output first
+		return cmp.Or(strings.Compare(b.stream, a.stream), slices.Compare(a.names, b.names))
+	})
+	for _, g := range groups {
+		if p.names {
+			p.lines.PrintLine("", 0, g.stream, []byte(strings.Join(g.names, ",")+":\n"))
+		}
+		g.spool.replay(func(stream string, data []byte) { p.lines.printOutput("", 0, stream, data) })
+		p.lines.End()
+		g.spool.Close()
+	}
+}

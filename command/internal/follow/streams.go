@@ -1,0 +1,106 @@
+package follow
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+)
+
+const (
+	Stdout = "stdout"
+	Stderr = "stderr"
+)
+
+// StreamIndex returns 1 for standard error, and otherwise 0.
+func StreamIndex(stream string) int { return max(0, slices.Index(streamNames, stream)) }
+
+var streamNames = []string{Stdout, Stderr}
+
+// Streams are standard output and standard error, both buffered. Text comes out in the order
+// in which it was written, also if it alternates between the two.
+type Streams struct {
+	Out, Err *bufio.Writer
+	last     *bufio.Writer // the one that was written to last
+	// Open reports whether the last line on the terminal has no line end yet.
+	Open bool
+	// Quiet makes note write nothing.
+	Quiet bool
+	// killed reports whether a remark about killed processes was written.
+	killed bool
+}
+
+func NewStreams(e *cmdutil.Env) *Streams {
+	s := &Streams{Quiet: e.Quiet}
+	s.Out = bufio.NewWriterSize(&shown{e.Stdout, &s.Open, e.Terminal}, 64<<10)
+	s.Err = bufio.NewWriterSize(&shown{e.Stderr, &s.Open, e.ErrTerminal}, 16<<10)
+	s.last = s.Out
+	return s
+}
+
+// shown records whether the last line on a terminal has ended.
+type shown struct {
+	w        io.Writer
+	open     *bool
+	terminal bool
+}
+
+func (s *shown) Write(b []byte) (int, error) {
+	if s.terminal && len(b) > 0 {
+		*s.open = b[len(b)-1] != '\n'
+	}
+	return s.w.Write(b)
+}
+
+// WriterOf returns the writer of a task's stream. Write errors show in flush.
+func (s *Streams) WriterOf(stream string) *bufio.Writer {
+	w := s.Out
+	if stream == Stderr {
+		w = s.Err
+	}
+	if w != s.last {
+		s.last.Flush() // the writer keeps its error, and flush returns it
+		s.last = w
+	}
+	return w
+}
+
+// Flush writes the buffered text. It returns the error of standard output only: an error of
+// standard error cannot be reported.
+func (s *Streams) Flush() error {
+	s.Err.Flush()
+	return cmdutil.WriteError("write standard output: ", s.Out.Flush())
+}
+
+// Say writes a message to standard error, in its place among the output of tasks.
+func (s *Streams) Say(format string, a ...any) {
+	fmt.Fprintf(s.WriterOf(Stderr), "scagent: "+format+"\n", a...)
+}
+
+// Note is say, but writes nothing with -q.
+func (s *Streams) Note(format string, a ...any) {
+	if !s.Quiet {
+		s.Say(format, a...)
+	}
+}
+
+// Remark writes the remark about a task that is done, if there is one. Only the first about killed
+// processes is written: all tasks of a run usually have the same.
+func (s *Streams) Remark(label, text string) {
+	killed := strings.HasPrefix(text, tasks.KilledText)
+	if text == "" || killed && s.killed {
+		return
+	}
+	s.killed = s.killed || killed
+	s.Note("%s: %s", label, printable.Text(text))
+}
+
+// NoteAgain reports a new attempt at a task whose earlier output was printed.
+func (s *Streams) NoteAgain(label string, attempt uint32) {
+	s.Note("%s: starts again, attempt %d; what it printed before is void", label, attempt)
+}

@@ -1,0 +1,447 @@
+package install
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// sshOptions make ssh fail instead of waiting for a password or for a dead host. Options of -ssh
+// come first and take precedence.
+var sshOptions = []string{"-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=15"}
+
+const (
+	sshFailed = 255 // exit status of ssh if ssh itself failed
+	agentDown = 3   // exit status of a plan's script if the agent does not come up
+)
+
+// logLines limits the lines of a log or of error messages that are shown.
+const logLines = 10
+
+// installer installs the same files on each host. Its fields are constant.
+type installer struct {
+	ssh        []string // the command
+	prefix     string   // of the program, for root
+	programs   []*program
+	secret     string // contents of the secret file; empty: none is installed
+	secretFile string
+	options    []string // of the agents
+}
+
+// installed is the result of an installation. With -json it is a line.
+type installed struct {
+	Host    string   `json:"host"`
+	Up      bool     `json:"up"`
+	Name    string   `json:"name"`
+	Version string   `json:"version"`
+	Addr    string   `json:"addr"`
+	Changed []string `json:"changed"` // any of program, secret and service
+	Error   string   `json:"error"`   // empty if the agent is up
+	Log     []string `json:"log"`     // last lines of the agent, or of the command that failed
+	Note    string   `json:"note"`
+}
+
+// String returns a line, and below it the log.
+func (r *installed) String() string {
+	text := r.Host + ": " + r.Error
+	if r.Up {
+		news := cmp.Or(render.Prefixed("new: ", strings.Join(r.Changed, ", ")), "nothing is new")
+		text = fmt.Sprintf("%s: agent %q is up at %s, version %s; %s", r.Host, r.Name, r.Addr, r.Version, render.JoinNonEmpty("; ", news, r.Note))
+	}
+	text = printable.Text(text) + render.If(len(r.Log) > 0, ":") + "\n"
+	for _, l := range r.Log {
+		text += "  " + printable.Text(l) + "\n"
+	}
+	return text
+}
+
+// lookScript returns lookScript for the prefix.
+func (in *installer) lookScript() string {
+	return strings.Replace(lookScript, "/usr/local", in.prefix, 1)
+}
+
+// install installs on one host.
+func (in *installer) install(ctx context.Context, host string) *installed {
+	r := &installed{Host: host, Changed: []string{}, Log: []string{}}
+	if err := in.installOn(ctx, r); err != nil {
+		r.Error = err.Error()
+	}
+	return r
+}
+
+func (in *installer) installOn(ctx context.Context, r *installed) error {
+	out, err := in.run(ctx, r, "sh", strings.NewReader(in.lookScript()))
+	if err != nil {
+		return err
+	}
+	f := parseFacts(out)
+	if f.system == "" || f.as == "" {
+		return errors.New("no POSIX shell answers there; install scagent by hand")
+	}
+	p, err := in.program(f.system)
+	if err != nil {
+		return err
+	}
+	pl, err := newPlan(f, p, in.prefix, in.secret, in.options)
+	if err != nil {
+		return err
+	}
+	if pl.newProgram {
+		file, err := os.Open(p.path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		if _, err := in.run(ctx, r, pl.upload(), file); err != nil {
+			return err
+		}
+	}
+	if out, err = in.run(ctx, r, pl.shell(), strings.NewReader(pl.script())); err != nil {
+		return err
+	}
+	if pl.as == "user" && pl.manager != "" {
+		r.Note = "installed for that user only, because it is not root and cannot use sudo without a password"
+	}
+	r.readOutput(out)
+	switch {
+	case r.Up:
+		return nil
+	case pl.manager == "":
+		return fmt.Errorf("the program is there, but no service manager was found to run it; start the agent with: %s",
+			shellLine(slices.Concat(in.ssh, []string{r.Host, "nohup " + shellLine(append([]string{pl.bin, "agent"}, in.options...)) + " >scagent.log 2>&1 </dev/null &"})))
+	}
+	return errors.New("the agent does not report that it is up; run there: scagent info")
+}
+
+// readOutput reads the output of a plan's script, which has the output of scagent info.
+func (r *installed) readOutput(out string) {
+	for _, line := range reported.FindAllStringSubmatch(out, -1) {
+		switch key, value := line[1], line[2]; key {
+		case "new":
+			r.Changed = append(r.Changed, value)
+		case "note":
+			r.Note += "; " + value
+		}
+	}
+	var info api.Info
+	for line := range strings.Lines(out) {
+		if strings.HasPrefix(line, "{") && json.Unmarshal([]byte(line), &info) == nil && info.ID != "" {
+			r.Up, r.Name, r.Version, r.Addr = true, info.Name, info.Version, info.Addr
+		}
+	}
+}
+
+// program returns the program for a host whose uname prints system.
+func (in *installer) program(system string) (*program, error) {
+	platform := platformOf(system)
+	var have []string
+	for _, p := range in.programs {
+		if p.platform == platform {
+			return p, nil
+		}
+		have = append(have, p.platform)
+	}
+	goos, arch, _ := strings.Cut(platform, "/")
+	file := "scagent-" + goos + "-" + arch
+	return nil, fmt.Errorf("it is %s, and the program here is for %s; in the source of scagent run: CGO_ENABLED=0 GOOS=%s GOARCH=%s go build -o %s . Then add: -binary %s",
+		platform, strings.Join(have, " and "), goos, arch, file, file)
+}
+
+// run runs a command line on the host of r, and returns its standard output.
+func (in *installer) run(ctx context.Context, r *installed, line string, stdin io.Reader) (string, error) {
+	if ctx.Err() != nil {
+		return "", context.Cause(ctx)
+	}
+	args := slices.Concat(in.ssh, sshOptions, []string{r.Host, line})
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.WaitDelay = time.Second // a ProxyCommand can outlive ssh
+	var stdout, stderr bytes.Buffer
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, &stdout, &stderr
+	err := cmd.Run()
+	var exit *exec.ExitError
+	switch {
+	case ctx.Err() != nil:
+		return "", context.Cause(ctx)
+	case errors.As(err, &exit):
+		return "", in.explain(r, exit.ExitCode(), stderr.String())
+	case cmd.ProcessState != nil && cmd.ProcessState.Success():
+		return stdout.String(), nil // err only means that the command did not read all of stdin
+	}
+	return "", err
+}
+
+// explain returns the error for a command that failed on the host of r, with the remedy. It copies
+// the end of stderr to the log of r, unless the error contains it.
+func (in *installer) explain(r *installed, status int, stderr string) error {
+	lines := slices.DeleteFunc(lists.Map(strings.Split(stderr, "\n"), strings.TrimSpace), func(line string) bool { return line == "" })
+	lines = lines[max(0, len(lines)-logLines):]
+	switch {
+	case status == sshFailed:
+		return in.explainSSH(r.Host, stderr, lines)
+	case status == agentDown && len(lines) == 0:
+		return errors.New("the agent does not come up, and has no log; run it there by hand to see why: scagent agent")
+	case strings.Contains(stderr, "Read-only file system"):
+		return fmt.Errorf("%s; for another directory add -prefix, such as: -prefix /opt", lines[0])
+	case status != agentDown && len(lines) < 2:
+		return fmt.Errorf("a command failed there with exit status %d: %s", status, append(lines, "it wrote no error")[0])
+	}
+	r.Log = lines
+	if status == agentDown {
+		return errors.New("the agent does not come up; the last lines of its log are")
+	}
+	return fmt.Errorf("a command failed there with exit status %d", status)
+}
+
+// explainSSH returns the error for a failure of ssh itself. lines are the last ones of stderr.
+func (in *installer) explainSSH(host, stderr string, lines []string) error {
+	byHand := shellLine(append(slices.Clone(in.ssh), host))
+	for _, known := range [][2]string{
+		{"IDENTIFICATION HAS CHANGED", "its host key is not the one that is known here; if the host was reinstalled, remove the old key with ssh-keygen -R, and connect once by hand: "},
+		{"Host key verification failed", "its host key is unknown here; connect once by hand to check and keep it: "},
+		{"Permission denied", "it accepts no key of yours; if your key has a passphrase, run ssh-add; otherwise give the host a key with ssh-copy-id, until this asks for nothing: "},
+	} {
+		if strings.Contains(stderr, known[0]) {
+			return errors.New(known[1] + byHand)
+		}
+	}
+	if len(lines) == 0 {
+		return errors.New("ssh failed without a message; try by hand: " + byHand)
+	}
+	return errors.New(lines[len(lines)-1])
+}
+
+// DryRun returns the commands for hosts as a shell script. It assumes that nothing is installed
+// there.
+func (in *installer) dryRun(hosts []string) string {
+	var b strings.Builder
+	b.WriteString(`# For hosts with systemd on which nothing is installed. On other hosts, steps that are done already are
+# left out; scagent install -h lists the files.
+`)
+	p := in.programs[0]
+	secret := render.If(in.secret != "", "(the secret in "+in.secretFile+")\n")
+	ssh := func(line string) string { // line has no characters that are special in double quotes
+		return shellLine(slices.Concat(in.ssh, sshOptions)) + ` "$host" "` + line + `"`
+	}
+	fmt.Fprintf(&b, `
+# Print the system of each host, and what is installed there.
+for host in %s; do
+%s <<'LOOK'
+%sLOOK
+done
+`, shellLine(hosts), ssh("sh"), in.lookScript())
+	for _, as := range []string{"root", "sudo"} {
+		those := slices.DeleteFunc(slices.Clone(hosts), func(h string) bool { return likelyUser(h) != as })
+		if len(those) == 0 {
+			continue
+		}
+		pl, err := newPlan(hostFacts{as: as, manager: systemd}, p, in.prefix, secret, in.options)
+		if err != nil { // impossible without a package
+			return err.Error()
+		}
+		fmt.Fprintf(&b, `
+# Copy the program, then install it and start the agent.
+for host in %s; do
+%s <%s
+%s <<'INSTALL'
+%sINSTALL
+done
+`, shellLine(those), ssh(pl.upload()), tasks.QuoteWord(p.path), ssh(pl.shell()), pl.script())
+	}
+	return b.String()
+}
+
+// likelyUser guesses from the name of a host how commands will run there: as root or with sudo.
+func likelyUser(host string) string {
+	user, _, named := strings.Cut(strings.TrimPrefix(host, "ssh://"), "@")
+	if named && user == "root" || !named && os.Geteuid() == 0 {
+		return "root"
+	}
+	return "sudo"
+}
+
+// isLoopback reports whether other hosts cannot use an address, ip:port.
+func isLoopback(addr string) bool {
+	a, err := netip.ParseAddrPort(addr)
+	return err != nil || a.Addr().IsLoopback() || a.Addr().IsUnspecified()
+}
+
+// lookScript prints the system of a host and the installed files, in lines that begin with
+// "scagent-install". It changes nothing. The script is in braces, so that the shell reads all of it before
+// it runs the first command. The script of a plan is in braces too.
+//
+//go:embed installlook.sh
+var lookScript string
+
+// Service managers.
+const (
+	systemd = "systemd"
+	openrc  = "openrc"
+)
+
+// hostFacts are the results of lookScript.
+type hostFacts struct {
+	system   string // output of uname -sm
+	as       string // how commands run there: root, sudo or user
+	manager  string // the service manager; empty: unknown
+	packaged bool   // a package of scagent is installed
+	version  string // of the installed program; empty: none
+}
+
+// reported matches the lines that a script of install has printed for this command, as a word and the rest. Login
+// shells may print other lines.
+var reported = text.MustCompile(`(?m)^scagent-install +(\S+) ?(.*?)[ \t\r]*$`)
+
+// parseFacts reads the output of lookScript.
+func parseFacts(out string) hostFacts {
+	facts := map[string]string{}
+	for _, line := range reported.FindAllStringSubmatch(out, -1) {
+		facts[line[1]] = line[2]
+	}
+	version, _, _ := strings.Cut(strings.TrimPrefix(facts["version"], "scagent "), " ") // scagent VERSION (…)
+	_, packaged := facts["packaged"]
+	return hostFacts{facts["system"], facts["as"], facts["manager"], packaged, version}
+}
+
+// plan has the files for a host. Their paths are absolute or relative to the home directory.
+type plan struct {
+	hostFacts
+	bin, secret, service    string
+	secretText, serviceText string // empty: the file is not written
+	newProgram              bool   // the program is copied
+}
+
+// newPlan returns the plan for a host. For root, the program is below prefix.
+func newPlan(f hostFacts, p *program, prefix, secretText string, options []string) (*plan, error) {
+	pl := &plan{hostFacts: f, bin: prefix + "/bin/scagent", secret: "/etc/scagent/secret", secretText: secretText, newProgram: !p.isSame(f.version)}
+	switch {
+	case f.as == "user":
+		pl.bin, pl.secret = ".local/bin/scagent", ".config/scagent/secret"
+	case f.packaged:
+		return nil, errors.New("a package of scagent is installed there; upgrade that package, or remove it and install again")
+	}
+	switch {
+	case f.manager == systemd && f.as == "user":
+		pl.service, pl.serviceText = ".config/systemd/user/scagent.service", systemdUnit("%h/"+pl.bin, options, true)
+	case f.manager == systemd:
+		pl.service, pl.serviceText = "/etc/systemd/system/scagent.service", systemdUnit(pl.bin, options, false)
+	case f.manager == openrc:
+		pl.service, pl.serviceText = "/etc/init.d/scagent", openrcScript(pl.bin, options)
+	}
+	return pl, nil
+}
+
+// shell returns the command that runs a script on the host.
+func (p *plan) shell() string {
+	if p.as == "sudo" {
+		return "sudo -n sh"
+	}
+	return "sh"
+}
+
+// upload returns the command that copies the program from standard input. Login shells other than
+// sh understand it too.
+func (p *plan) upload() string {
+	return fmt.Sprintf("%s -c 'mkdir -p %s && cat >%s.new'", p.shell(), path.Dir(p.bin), p.bin)
+}
+
+// installSteps has the functions of the scripts that install.
+//
+//go:embed installsteps.sh
+var installSteps string
+
+// script returns the script that installs new files, starts the agent and waits until it answers. At
+// the end it prints the output of scagent info, or the end of the agent's log to standard error.
+func (p *plan) script() string {
+	text := fmt.Sprintf("{\nas=%s manager=%s bin=%s\n%s", p.as, p.manager, p.bin, installSteps)
+	if p.newProgram {
+		text += "program\n"
+	}
+	if p.secretText != "" {
+		text += fmt.Sprintf("write %s 600 secret <<'END'\n%sEND\n", p.secret, p.secretText)
+	}
+	if p.serviceText != "" {
+		text += fmt.Sprintf("write %s %s service <<'END'\n%sEND\nstart\n", p.service, map[string]string{systemd: "644", openrc: "755"}[p.manager], p.serviceText)
+	}
+	return text + "} </dev/null\n"
+}
+
+// The services of the packages.
+//
+//go:embed install.service
+var serviceUnit string
+
+//go:embed install.openrc
+var openrcService string
+
+var (
+	// packageLines name files that only the packages have.
+	packageLines = text.MustCompile(`(?m)^Documentation=.*\n`)
+	// rootLines would move the state of a user's agent to ~/.config.
+	rootLines = text.MustCompile(`(?ms)^StateDirectory=.*?\n\n`)
+)
+
+// systemdUnit returns the unit for an agent with options, of root or of another user.
+func systemdUnit(bin string, options []string, user bool) string {
+	start := bin + " agent"
+	for _, o := range options {
+		start += " " + systemdQuote(o)
+	}
+	unit := packageLines.ReplaceAllString(serviceUnit, "")
+	if user {
+		unit = strings.Replace(rootLines.ReplaceAllString(unit, ""), "multi-user.target", "default.target", 1)
+	}
+	return "# scagent install overwrites this file. For settings of this host: systemctl edit scagent\n" +
+		strings.Replace(unit, "/usr/bin/scagent agent -config /etc/scagent/config.json", start, 1)
+}
+
+// plainWord matches words that need no quotes in a unit or in a shell.
+var plainWord = text.MustCompile(`^[A-Za-z0-9_./:,=@+-]+$`)
+
+// systemdQuote quotes a word for ExecStart, see systemd.service(5).
+func systemdQuote(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "$", "$$").Replace(word) + `"`
+}
+
+// shellLine quotes words for a shell.
+func shellLine(words []string) string {
+	return strings.Join(lists.Map(words, tasks.QuoteWord), " ")
+}
+
+// openrcScript returns the service of an agent for OpenRC. OpenRC splits command_args into words,
+// expands patterns in them and then evaluates them. Therefore options with special characters are
+// in variables.
+func openrcScript(bin string, options []string) string {
+	args, variables := "agent", ""
+	for i, o := range options {
+		if !plainWord.MatchString(o) {
+			variables += fmt.Sprintf("option%d=%s\n", i, tasks.QuoteWord(o))
+			o = fmt.Sprintf(`"$option%d"`, i)
+		}
+		args += " " + o
+	}
+	return strings.NewReplacer("openrc-run\n", "openrc-run\n# scagent install overwrites this file.\n",
+		"command=/usr/bin/scagent\n", "command="+bin+"\n"+variables,
+		"agent -config /etc/scagent/config.json", args).Replace(openrcService)
+}

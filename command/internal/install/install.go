@@ -1,0 +1,246 @@
+package install
+
+import (
+	"cmp"
+	"context"
+	"debug/buildinfo"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/shellwords"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Command is "scagent install".
+var Command = cmdutil.WithOptions(installFlags, runInstall)
+
+// poolTimeout bounds the request to this host's agent for the address of its pool.
+const poolTimeout = 5 * time.Second
+
+// installOptions are the arguments of install.
+type installOptions struct {
+	cmdutil.Common
+	hosts      []string // without duplicates
+	agent      []string // options of the agents; nil: see poolOptions
+	ssh        string
+	binaries   []string
+	prefix     string
+	secretFile string
+	noSecret   bool
+	parallel   int
+	dryRun     bool
+}
+
+func installFlags(o *installOptions, f *cmdflag.Set) {
+	o.parallel, o.ssh, o.prefix = 8, "ssh", "/usr/local"
+	f.Rest, f.Finish = &o.agent, o.check
+	f.Bool(&o.dryRun, "dry-run", "print the commands for each host, without connecting to it")
+	f.Int(&o.parallel, "j", "install on `N` hosts at once")
+	f.List(&o.binaries, "binary", "install `FILE` on hosts with the system and processor that it was built for (repeatable)")
+	f.Text(&o.prefix, "prefix", "install the program in `DIR`/bin instead of /usr/local/bin, for hosts with a read-only /usr")
+	f.Text(&o.secretFile, "secret-file", "install `FILE` as the secret (default: the secret of this host, see: scagent help secret)")
+	f.Bool(&o.noSecret, "no-secret", "install no secret; an existing one stays")
+	f.Text(&o.ssh, "ssh", "connect with `COMMAND`, such as 'ssh -F FILE'")
+	o.Common.Define(f)
+}
+
+func (o *installOptions) check(hosts []string) error {
+	for _, h := range hosts {
+		if h == "" || h[0] == '-' || strings.ContainsFunc(h, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }) {
+			return fmt.Errorf("%q is no host; want an argument of ssh, such as root@web1", tasks.Shorten(h, 80))
+		}
+		if !slices.Contains(o.hosts, h) {
+			o.hosts = append(o.hosts, h)
+		}
+	}
+	switch {
+	case len(o.hosts) == 0:
+		return errors.New("want at least one host")
+	case o.parallel < 1:
+		return fmt.Errorf("-j is %d; want at least 1", o.parallel)
+	case !path.IsAbs(o.prefix) || !plainWord.MatchString(o.prefix):
+		return fmt.Errorf("-prefix is %q; want an absolute path without special characters, such as /opt", o.prefix)
+	case len(shellwords.Split(o.ssh)) == 0:
+		return errors.New("-ssh is empty; want a command")
+	case o.noSecret && o.secretFile != "":
+		return errors.New("-no-secret and -secret-file exclude each other; leave one out")
+	}
+	if err := checkAgentOptions(o.agent); err != nil {
+		return fmt.Errorf("after --: %w", err)
+	}
+	return nil
+}
+
+// checkAgentOptions rejects options that no agent would start with. It does not read the named
+// files, which are on the hosts.
+func checkAgentOptions(args []string) error {
+	for _, a := range args {
+		if strings.ContainsFunc(a, unicode.IsControl) {
+			return fmt.Errorf("%q has a control character, which a service cannot pass on", tasks.Shorten(a, 80))
+		}
+	}
+	o := &agentcmd.Options{}
+	f := cmdflag.New(agentcmd.Flags, o)
+	f.Finish = func(rest []string) error { return cmp.Or(cmdflag.NoOperands(rest), o.Check()) }
+	f.Std.Lookup("data").Value = cmdflag.FuncValue(func(s string) error {
+		if strings.HasPrefix(s, "@") {
+			return nil
+		}
+		return (&agentcmd.DataValue{}).Set(s)
+	})
+	_, err := f.Parse(args)
+	return err
+}
+
+// runInstall installs and starts agents on other hosts, over ssh.
+func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
+	ctx, stop := e.Interruptible(context.Background())
+	defer stop()
+	in, err := newInstaller(ctx, e, o)
+	if err != nil {
+		return 0, err
+	}
+	if o.dryRun {
+		return cmdutil.ExitOK, e.Write(in.dryRun(o.hosts))
+	}
+	var mu sync.Mutex // guards up and standard output
+	up := 0
+	unwritten := cmdutil.InParallel(len(o.hosts), o.parallel, func(i int) error {
+		r := in.install(ctx, o.hosts[i])
+		mu.Lock()
+		defer mu.Unlock()
+		if r.Up {
+			up++
+		}
+		return e.Print(o.JSON, r, r.String())
+	})
+	if len(unwritten) > 0 {
+		return 0, unwritten[0]
+	}
+	e.Inform("the agent is up on %d of %d %s", up, len(o.hosts), tasks.Plural(len(o.hosts), "host", "hosts"))
+	if up < len(o.hosts) {
+		return cmdutil.ExitFailed, nil
+	}
+	return cmdutil.ExitOK, nil
+}
+
+// newInstaller reads the files to install.
+func newInstaller(ctx context.Context, e *cmdutil.Env, o *installOptions) (*installer, error) {
+	in := &installer{ssh: shellwords.Split(o.ssh), prefix: path.Clean(o.prefix), options: o.agent}
+	for _, path := range o.binaries {
+		p, err := readProgram(path)
+		if err != nil {
+			return nil, fmt.Errorf("-binary: %w", err)
+		}
+		in.programs = append(in.programs, p)
+	}
+	own, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find the file of this program: %w", err)
+	}
+	in.programs = append(in.programs, &program{own, runtime.GOOS + "/" + runtime.GOARCH, agentcmd.Version()})
+	if path := secret.Find(o.secretFile, e.Getenv); path != "" && !o.noSecret {
+		chain, err := secret.Load(path)
+		if err != nil {
+			return nil, err
+		}
+		in.secret, in.secretFile = string(chain.Text()), path
+	}
+	if o.agent == nil {
+		if in.options, err = poolOptions(ctx, e, o, in.secret != ""); err != nil {
+			return nil, err
+		}
+	}
+	return in, nil
+}
+
+// poolOptions returns the options with which agents on other hosts find the pool of this host's
+// agent. It returns none if no agent runs.
+func poolOptions(ctx context.Context, e *cmdutil.Env, o *installOptions, secured bool) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, poolTimeout)
+	defer cancel()
+	cl, err := e.Connect(&o.Common)
+	if e.MayStart(&o.Common, err) {
+		return nil, nil
+	}
+	var info api.Info
+	if err == nil {
+		defer cl.Close()
+		info, err = cl.Info(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the agent of this host does not return the address of its pool: %w; name a member after --, as in: -- -join ADDR", err)
+	}
+	return joinOptions(&info, secured), nil
+}
+
+// joinOptions returns the options with which agents on other hosts find the pool of an agent.
+// Without a secret, agents join only on their own networks, where they find the pool by multicast.
+func joinOptions(info *api.Info, secured bool) []string {
+	var options []string
+	if info.Cluster != "" && info.Cluster != "default" {
+		options = append(options, "-cluster", info.Cluster)
+	}
+	if secured && info.Posture == "secured" && !isLoopback(info.Addr) {
+		options = append(options, "-join", info.Addr)
+	}
+	return options
+}
+
+// mainPath is the import path of scagent.
+const mainPath = "github.com/scagent/scagent"
+
+// program is an executable file of scagent for one platform.
+type program struct {
+	path     string
+	platform string // GOOS/GOARCH
+	version  string
+}
+
+// readProgram reads the platform and the version of a file. Another program than scagent is an error.
+func readProgram(path string) (*program, error) {
+	info, err := buildinfo.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("%s is no program that Go built: %w", path, err)
+	}
+	if info.Path != mainPath {
+		return nil, fmt.Errorf("%s is another program: %s; want %s", path, info.Path, mainPath)
+	}
+	settings := map[string]string{}
+	for _, s := range info.Settings {
+		settings[s.Key] = s.Value
+	}
+	version := cmp.Or(strings.Trim(info.Main.Version, "()"), "devel") // Go writes (devel)
+	return &program{path, settings["GOOS"] + "/" + settings["GOARCH"], version}, nil
+}
+
+// isSame reports whether the program on a host, with this version, is the same. Different programs can have the same
+// version if they were built without one or with uncommitted changes.
+func (p *program) isSame(version string) bool {
+	return version == p.version && version != "devel" && !strings.HasSuffix(version, "+dirty")
+}
+
+// goArch maps the names of processors from uname to those of Go.
+var goArch = map[string]string{
+	"x86_64": "amd64", "amd64": "amd64", "i386": "386", "i686": "386", "aarch64": "arm64", "arm64": "arm64",
+	"armv6l": "arm", "armv7l": "arm", "armv8l": "arm", "riscv64": "riscv64", "ppc64le": "ppc64le", "s390x": "s390x", "loongarch64": "loong64",
+}
+
+// platformOf returns the platform, GOOS/GOARCH, for the output of uname -sm.
+func platformOf(uname string) string {
+	system, machine, _ := strings.Cut(strings.ToLower(strings.TrimSpace(uname)), " ")
+	return system + "/" + cmp.Or(goArch[machine], machine)
+}

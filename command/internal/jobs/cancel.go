@@ -1,0 +1,101 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// CancelCommand is "scagent cancel".
+var CancelCommand = cmdutil.WithAgent(cancelFlags, runCancel)
+
+// cancelOptions are the parsed arguments of cancel.
+type cancelOptions struct {
+	cmdutil.Common
+	all  bool
+	kill bool
+}
+
+func cancelFlags(o *cancelOptions, f *cmdflag.Set) {
+	f.Bool(&o.all, "all", "cancel everything that was submitted to this agent, on a terminal after a question")
+	f.Bool(&o.kill, "kill", "kill running tasks at once, without their -grace; their files do not come back")
+	o.Common.Define(f)
+	f.Finish = func(operands []string) error {
+		if !o.all {
+			return CheckIDs(operands)
+		}
+		return cmdflag.NoOperands(operands)
+	}
+}
+
+// runCancel stops tasks.
+func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancelOptions, ids []string) (int, error) {
+	if o.all {
+		var err error
+		if ids, err = openRuns(ctx, e, cl); err != nil {
+			return 0, err
+		}
+	}
+
+	reason, verb := tasks.StopCancel, "cancelled"
+	if o.kill {
+		reason, verb = tasks.StopKill, "killed"
+	}
+
+	stopped, running := 0, 0
+	status, err := eachID(ctx, e, cl, ids, func(id tasks.ID) error {
+		n, err := cl.Cancel(ctx, id, reason)
+		if n > 0 && e.ErrTerminal { // scripts get one line, whenever the tasks end
+			run, _ := cl.Run(ctx, id) // the tasks are cancelled all the same
+			running += run.Running
+		}
+		stopped += n
+		return err
+	})
+	if o.JSON || status == cmdutil.ExitOK && err == nil {
+		err = cmp.Or(err, o.Report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, tasks.Plural(stopped, "task", "tasks"),
+			render.If(running > 0, fmt.Sprintf("; %d %s stopping, see: scagent tasks", running, tasks.Plural(running, "is", "are")))))
+	}
+	return status, err
+}
+
+// openRuns returns the runs that were submitted here and have not ended. On a terminal it asks first whether to
+// cancel them.
+func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []string, err error) {
+	if k, _ := cl.Keepers(ctx); len(k.Keepers) > 0 && !k.Running { // older agents have no keepers
+		return nil, fmt.Errorf("nothing was cancelled: %s", k.WhyNoJobs())
+	}
+
+	incomplete := false
+	runs, err := cl.OnIncomplete(func() { incomplete = true }).Runs(ctx, maxListed)
+	if err != nil {
+		return nil, err
+	}
+	if incomplete {
+		return nil, errors.New("nothing was cancelled: the keepers have not answered this host; try again, or see: scagent keep")
+	}
+
+	info, err := cl.Info(ctx)
+	if err != nil {
+		return nil, err
+	}
+	runs = slices.DeleteFunc(runs, func(r api.RunSummary) bool { return r.FinishedAt != nil || r.From != "" && r.From != info.ID })
+	open := 0
+	for _, r := range runs {
+		ids = append(ids, r.Run.String())
+		open += r.Queued + r.Running
+	}
+	if e.InTerminal && len(runs) > 0 && !e.Confirm(fmt.Sprintf("cancel %d %s with %d %s?", len(runs), tasks.Plural(len(runs), "run", "runs"), open, tasks.Plural(open, "task", "tasks"))) {
+		return nil, errors.New("nothing was cancelled")
+	}
+	return ids, nil
+}

@@ -1,0 +1,189 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// FetchCommand is "scagent fetch".
+var FetchCommand = cmdutil.WithAgent(fetchFlags, runFetch)
+
+// FetchOptions are the parsed arguments of fetch.
+type FetchOptions struct {
+	cmdutil.Common
+	OutDir string
+}
+
+func fetchFlags(o *FetchOptions, f *cmdflag.Set) {
+	o.OutDir = "."
+	f.Text(&o.OutDir, "out-dir", "write the files below `DIR`")
+	o.Common.Define(f)
+	f.Finish = func(operands []string) error {
+		if err := CheckIDs(operands[:min(len(operands), 1)]); err != nil {
+			return err
+		}
+		for _, p := range operands[1:] {
+			if _, err := path.Match(p, ""); err != nil {
+				return fmt.Errorf("the pattern %q is wrong; want one such as *.gz", tasks.Shorten(p, 80))
+			}
+		}
+		return nil
+	}
+}
+
+// runFetch brings back the files that the tasks of a run or a task have made.
+func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOptions, operands []string) (int, error) {
+	id, err := FindID(ctx, cl, operands[0])
+	if err == nil {
+		id, err = lastRunOf(ctx, e, cl, id)
+	}
+	if err != nil {
+		return 0, err
+	}
+	before, err := cl.Run(ctx, id) // tasks that end later may be missing in the results
+	if err != nil {
+		return 0, err
+	}
+	stream, err := cl.Results(ctx, id)
+	if err != nil {
+		return 0, err
+	}
+	results := &transfer.ResumedResults{Resumer: &transfer.Resumer{Env: e, ID: id}, Client: cl, Stream: stream, Seen: map[tasks.ID]bool{}}
+	defer results.Close()
+
+	s := stream.Submitted()
+	f, err := NewFetcher(ctx, cl, o, id, &s, operands[1:])
+	if err != nil {
+		return 0, err
+	}
+	f.To.Resumer = results.Resumer
+
+	status, gone := cmdutil.ExitOK, 0
+	next := func() (api.StreamEvent, error) { return results.Next(ctx) }
+	err = follow.EachResult(next, func(event *api.StreamEvent) {
+		if err := f.Fetch(ctx, e, event); cmdutil.HasCode(err, api.CodeUnknownBlob) {
+			gone++
+		} else if err != nil {
+			status = e.Fail(err)
+		}
+	})
+	if gone > 0 && f.To.Moved > 0 && before.Retries != nil { // a fetch between two rounds has removed them
+		e.Inform("the files of %d %s were fetched before", gone, tasks.Plural(gone, "task", "tasks"))
+		gone = 0
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case gone > 0:
+		status = e.Fail(fmt.Errorf("the agent no longer has the files of %d %s; it removes them when they were fetched", gone, tasks.Plural(gone, "task", "tasks")))
+	case f.To.Moved+f.To.Kept == 0 && status == cmdutil.ExitOK:
+		return 0, transfer.NothingFetched(id, &before.RunSummary, f.To.Only, f.made)
+	case status == cmdutil.ExitOK && len(f.To.Only) == 0 && before.FinishedAt != nil && (id == s.Run || !s.Several):
+		cl.DropOutputs(ctx, s.Run) // after an error, the files stay
+	}
+	if f.To.Moved > 0 {
+		e.Inform("fetched %d %s of %d %s", f.To.Moved, tasks.Plural(f.To.Moved, "file", "files"), f.tasks, tasks.Plural(f.tasks, "task", "tasks"))
+	}
+	if before.FinishedAt == nil {
+		e.Note("%d of its tasks had not ended; fetch their files later", before.Queued+before.Running)
+	}
+	return status, nil
+}
+
+// Fetcher writes the files of tasks.
+type Fetcher struct {
+	o       *FetchOptions
+	To      transfer.ResultWriter
+	labels  *follow.Labels
+	several bool // the files of each task get a directory
+	here    bool // the tasks were submitted on this host
+
+	tasks int           // with files
+	made  tree.NameList // all files of the tasks, also those that no pattern selects
+}
+
+// NewFetcher returns the fetcher for a task or run. only has patterns of the wanted files; none: all.
+func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id tasks.ID, s *api.Submitted, only []string) (*Fetcher, error) {
+	info, err := cl.Info(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	return &Fetcher{
+		o:       o,
+		To:      transfer.ResultWriter{FileWriter: transfer.FileWriter{Client: cl, Dir: o.OutDir, Elsewhere: true}, Only: only, Swept: map[string]bool{}},
+		labels:  follow.NewLabels(s),
+		several: s.JobSeveral || s.Several && len(s.Tasks) > 0 && !s.InBatch,
+		here:    strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID,
+	}, nil
+}
+
+func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEvent) error {
+	t := event.Result
+	if dropped := outcome.DroppedFiles(t); dropped != "" {
+		return fmt.Errorf("task %s was cancelled, and %s", t.ID.Short(), dropped)
+	}
+	if len(t.Outputs) == 0 {
+		return nil
+	}
+	origin := cmp.Or(t.Origin, &tasks.Origin{}) // an older agent sends none
+	var places []transfer.Place
+	sub := "" // for files without a place
+	for name, at := range origin.Places {
+		switch at, err := f.allowed(at); {
+		case err != nil:
+			return err
+		case name == "":
+			sub = at
+		case filepath.IsAbs(at):
+			places = append(places, transfer.Place{Name: name, Here: at})
+		default:
+			places = append(places, transfer.Place{Name: name, Here: filepath.Join(f.o.OutDir, at)})
+		}
+	}
+	if f.several {
+		sub = filepath.Join(sub, f.labels.Directory(event))
+	}
+	before := f.To.Moved
+	notes, err := f.To.WritePlaces(ctx, t, places, sub, origin.Outputs)
+	for _, n := range transfer.NotesBeyondError(t, notes) {
+		e.Note("task %s: %s", t.ID.Short(), n)
+	}
+	for _, out := range t.Outputs { // the files of a tree have replaced it by now
+		if out.Type != api.TypeDir {
+			f.made.Add(out.FullName())
+		}
+	}
+	if f.To.Moved > before {
+		f.tasks++
+	}
+	return err
+}
+
+// allowed returns the path for a file that belongs to a path on the host that submitted its task. On other hosts the path
+// is always below -out-dir, since another host has chosen it.
+func (f *Fetcher) allowed(at string) (string, error) {
+	if f.here || filepath.IsLocal(at) {
+		return at, nil
+	}
+	if !f.o.Flags.IsSet("out-dir") {
+		return "", fmt.Errorf("a file belongs to %s on the host that submitted its task; fetch it there, or set -out-dir", printable.Text(at))
+	}
+	at = filepath.Join(string(filepath.Separator), strings.TrimPrefix(at, filepath.VolumeName(at))) // without any ..
+	return at[1:], nil
+}

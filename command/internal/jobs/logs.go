@@ -1,0 +1,231 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/top"
+	"github.com/scagent/scagent/tasks"
+)
+
+// LogsCommand is "scagent logs".
+var LogsCommand = cmdutil.WithAgent(logsFlags, runLogs)
+
+// LogsOptions are the parsed arguments of logs.
+type LogsOptions struct {
+	cmdutil.Common
+	follow   bool
+	Stream   string // stdout, stderr or both
+	noPrefix bool
+}
+
+func logsFlags(o *LogsOptions, f *cmdflag.Set) {
+	o.Stream = "both"
+	f.Bool(&o.follow, "f", "continue with new output until the tasks end")
+	f.Choice(&o.Stream, "stream", "print only one stream, or both: `stdout|stderr|both`")
+	f.Bool(&o.noPrefix, "no-prefix", "print no names before the lines of several tasks")
+	o.Common.Define(f)
+	f.Finish = func(operands []string) error {
+		if len(operands) != 1 {
+			return errors.New("want one id of a task or a run")
+		}
+		return CheckIDs(operands)
+	}
+}
+
+// runLogs prints the output of a task or a run until the stream ends, or with -f until the tasks end.
+func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOptions, operands []string) (int, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	id, err := FindID(ctx, cl, operands[0])
+	if err != nil {
+		return 0, err
+	}
+	open := cl.PeekRun
+	if o.follow {
+		open = cl.FollowRun
+	}
+	stream, id, err := openResults(ctx, e, cl, id, open)
+	if err != nil {
+		return 0, err
+	}
+	s := stream.Submitted()
+	l := &LogPrinter{Options: o, Labels: follow.NewLabels(&s), Out: follow.NewStreams(e), Tasks: map[int]*Logged{}}
+	format := follow.Format{
+		JSON:       o.JSON,
+		JSONStream: o.JSON,
+		Several:    s.Several && id == s.Run,
+		NoPrefix:   o.noPrefix,
+		Color:      e.Color(),
+	}
+	l.Printer = follow.NewPrinter(format, l.Out)
+	if s.Several && len(s.Tasks) == 0 && !o.JSON && !o.noPrefix { // a run of map
+		l.inputOf = func(task tasks.ID) string {
+			t, _ := cl.Task(ctx, task) // without an answer the label is the worker
+			return t.Input
+		}
+	}
+	next := stream.Next
+	if o.follow {
+		r := follow.NewRunStream(e, stream, id, open)
+		next = func() (api.StreamEvent, error) { return r.NextEvent(ctx) }
+	}
+	a := follow.StartReading(next, func() error { cancel(); return nil })
+	defer a.Close()
+	err = a.PrintAll(l.Event, l.Printer.End, l.Out.Flush)
+	switch {
+	case err != nil || errors.Is(a.Broken, io.EOF):
+		return cmdutil.ExitOK, err
+	case o.follow:
+		return 0, a.Broken
+	}
+	return 0, whyCut(ctx, cl, a.Broken, s.Run)
+}
+
+// LogPrinter prints the events of a run. After a restart of the agent it prints only output that is new.
+type LogPrinter struct {
+	Options *LogsOptions
+	Labels  *follow.Labels
+	Out     *follow.Streams
+	Printer follow.Printer
+	Tasks   map[int]*Logged       // by index
+	inputOf func(tasks.ID) string // nil: lines are labelled with the worker
+}
+
+// Logged is what was printed of a task.
+type Logged struct {
+	input   string   // of map; empty: not known
+	retry   tasks.ID // see api.StreamEvent
+	attempt uint32
+	started bool
+	ended   bool
+	printed [2]int64 // bytes of the attempt, by StreamIndex
+	arrived [2]int64 // bytes that came since the events were opened, by StreamIndex
+	output  bool     // there was output since then
+}
+
+func (l *LogPrinter) Event(e *api.StreamEvent) {
+	if e.Type == follow.Reopened {
+		for _, t := range l.Tasks {
+			t.arrived, t.output = [2]int64{}, false
+		}
+		return
+	}
+	t := lists.Entry(l.Tasks, e.Index)
+	if t.retry != e.Retry { // the task was repeated while the command followed its job
+		*t = Logged{retry: e.Retry}
+	}
+	if t.ended {
+		return // after a restart of the agent, the results come again
+	}
+	label := l.label(t, e)
+	if e.Type == api.StreamAgain || e.Attempt != t.attempt && t.printed != [2]int64{} {
+		l.Out.NoteAgain(label, e.Attempt)
+		*t = Logged{retry: e.Retry}
+		if e.Type != api.StreamAgain { // the stream was broken when that event came
+			again := *e
+			again.Type, again.Stream, again.DataBase64, again.Result = api.StreamAgain, "", nil, nil
+			l.Printer.Event(label, &again)
+		}
+	}
+	t.attempt = e.Attempt
+	switch e.Type {
+	case api.StreamOutput:
+		t.output = true
+		l.output(label, t, e)
+		return
+	case api.StreamStarted:
+		if t.started {
+			return
+		}
+		t.started = true
+	case api.StreamResult:
+		if e.Result == nil {
+			return // not about a task
+		}
+		t.ended = true
+		if !t.output { // the task ended before its agent started, and only the result has the output
+			for _, o := range top.KeptOutput(e) {
+				l.output(label, t, &o)
+			}
+		}
+		if !l.Options.JSON && !l.wants(follow.Stdout) {
+			c, t := *e, *e.Result
+			t.Kind = "" // else its value is printed to standard output
+			c.Result, e = &t, &c
+		}
+	}
+	l.Printer.Event(label, e)
+}
+
+// HasEnded reports whether the result of the task of an event was printed before.
+func (l *LogPrinter) HasEnded(e *api.StreamEvent) bool {
+	t := l.Tasks[e.Index]
+	return t != nil && t.ended && t.retry == e.Retry
+}
+
+// label returns the input of a task of map, and the worker of other tasks. Only results have the input, so for
+// output that comes earlier the agent is asked.
+func (l *LogPrinter) label(t *Logged, e *api.StreamEvent) string {
+	switch {
+	case l.inputOf == nil || t.input != "":
+	case e.Result != nil:
+		t.input = e.Result.Input
+	case e.Type != api.StreamStarted && !t.output:
+		t.input = l.inputOf(e.Task)
+	}
+	return cmp.Or(printable.Text(t.input), l.Labels.ForEvent(e))
+}
+
+// wants reports whether -stream selects the stream.
+func (l *LogPrinter) wants(stream string) bool {
+	return l.Options.Stream == "both" || l.Options.Stream == stream
+}
+
+// output prints the part of an event's output that was not printed before, and reports how much of
+// it the agent has not kept.
+func (l *LogPrinter) output(label string, t *Logged, e *api.StreamEvent) {
+	i := follow.StreamIndex(e.Stream)
+	t.arrived[i] += e.CutBytes + int64(len(e.DataBase64))
+	fresh := t.arrived[i] - t.printed[i]
+	if fresh <= 0 {
+		return
+	}
+	if had := int64(len(e.DataBase64)) - fresh; had > 0 {
+		rest := *e
+		rest.DataBase64, rest.CutBytes = e.DataBase64[had:], 0
+		e = &rest
+	}
+	t.printed[i] = t.arrived[i]
+	if !l.wants(e.Stream) {
+		return
+	}
+	l.Printer.Event(label, e)
+	if e.CutBytes > 0 {
+		l.Out.Note("%s: %d bytes of %s were cut out of the middle", label, e.CutBytes, printable.Text(e.Stream))
+	}
+}
+
+// whyTimeout is how long it may take to find out why a stream broke.
+const whyTimeout = 5 * time.Second
+
+// whyCut returns the error of a stream that broke. If the agent that owns the run has left the pool,
+// the error says so.
+func whyCut(ctx context.Context, c *client.Client, broken error, run tasks.ID) error {
+	ctx, cancel := context.WithTimeout(ctx, whyTimeout)
+	defer cancel()
+	if _, err := c.Run(ctx, run); cmdutil.HasCode(err, api.CodeOwnerAway) {
+		return err
+	}
+	return follow.CutShort(broken, run)
+}

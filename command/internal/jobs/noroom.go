@@ -1,0 +1,43 @@
+package jobs
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxRoomPause is the longest time between two requests of explainNoRoom.
+const maxRoomPause = 30 * time.Second
+
+// explainNoRoom says once that a job cannot end because the disk of its agent is full. It asks the agent from time
+// to time, since the stream of results has no notices.
+func (w *waiter) explainNoRoom(ctx context.Context, id tasks.ID) {
+	for pause := WaitUnsaid; ; pause = min(2*pause, maxRoomPause) {
+		if elapsed := wake.Wait(ctx, time.After(pause)); !elapsed {
+			return
+		}
+
+		run, err := w.client.Run(ctx, id)
+		if err != nil || !strings.HasPrefix(run.Waits, tasks.FilesWaitText) {
+			continue // the stream reports an agent that does not answer
+		}
+
+		w.mu.Lock()
+		w.env.Inform("waiting: %s: %s", id.Short(), printable.Text(run.Waits))
+		w.mu.Unlock()
+		return
+	}
+}
+
+const (
+	// WaitSlice is how long one request waits for workers.
+	WaitSlice = 500 * time.Millisecond
+	// WaitUnsaid is how long the command waits for workers before it says so.
+	WaitUnsaid = 2 * time.Second
+	// MaxWaitSeconds is the longest wait for workers, about 30 years.
+	MaxWaitSeconds = 1e9
+)

@@ -1,0 +1,148 @@
+package jobs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/command/internal/top"
+	"github.com/scagent/scagent/tasks"
+)
+
+// TaskTable is a table of tasks and runs. The line of a run with one task is about that task.
+type TaskTable struct {
+	Now   time.Time
+	Width int // largest width in characters; 0: no limit, as for output that programs read
+	rows  render.Table
+}
+
+func (t *TaskTable) Task(k *api.TaskStatus) {
+	t.add(k.ID, cmp.Or(k.Name, k.Command, string(k.Kind)), k.Input, string(k.State), k.Worker, k.QueuedAt, runTime(k, t.Now), Details(k))
+}
+
+func (t *TaskTable) run(r *api.RunSummary) {
+	if r.Task != nil && !r.Several {
+		t.Task(r.Task)
+		return
+	}
+	stalled := r.Running == 0 || strings.HasPrefix(r.Waits, tasks.FilesWaitText)
+	text := taskTotals(r, t.Now) + render.If(stalled, render.Prefixed("; ", r.Waits))
+	t.add(r.Run, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.Now), text)
+}
+
+func (t *TaskTable) add(id tasks.ID, command, input, state, worker string, queued *api.Time, took, details string) {
+	age := "-"
+	if queued != nil {
+		age = ageText(t.Now.Sub(queued.Time))
+	}
+	shown := id.Short()
+	if t.Width == 0 { // grep has to find the id that submit printed
+		shown = id.String()
+	}
+	row := []string{shown, command, input, state, worker, age, took, details}
+	t.rows = append(t.rows, lists.Map(row, func(cell string) string { return cmp.Or(cell, "-") }))
+}
+
+// String returns the table. Without inputs it has no column for them.
+func (t *TaskTable) String() string {
+	const input = 2
+	all := append(render.Table{{"ID", "COMMAND", "INPUT", "STATE", "WORKER", "AGE", "TOOK", "DETAILS"}}, t.rows...)
+	if !slices.ContainsFunc(t.rows, func(row []string) bool { return row[input] != "-" }) {
+		for i := range all {
+			all[i] = slices.Delete(all[i], input, input+1)
+		}
+	}
+	return all.Within(t.Width)
+}
+
+// Details returns what a task waits for, its time limit while it runs, or how it failed.
+func Details(k *api.TaskStatus) string {
+	text := cmp.Or(k.Waits, outcome.WhyCancelled(k))
+	switch {
+	case k.Stopping:
+		text = "stopping"
+	case k.State == tasks.StateRunning && k.TimeoutSeconds > 0 && k.Waits == "":
+		text = "time limit " + timeLimit(k)
+	case k.State.Final() && outcome.ExitStatus(k) != cmdutil.ExitOK && !outcome.Cancelled(k): // else the state says it
+		text = outcome.CauseAndLine(k)
+	}
+	if k.State == tasks.StateQueued || k.Attempt < 2 {
+		return text
+	}
+	return render.JoinNonEmpty(": ", fmt.Sprint("attempt ", k.Attempt), text)
+}
+
+// timeLimit returns the time limit of a task that has not ended; empty: it has none.
+func timeLimit(k *api.TaskStatus) string {
+	return render.If(k.TimeoutSeconds > 0, render.Duration(time.Duration(k.TimeoutSeconds*float64(time.Second)).Round(time.Microsecond)))
+}
+
+// taskTotals returns how many tasks of a run are in which state, and an estimate of the time left.
+func taskTotals(r *api.RunSummary, now time.Time) string {
+	parts := []string{fmt.Sprintf("%d/%d%s done", r.Done, r.Count, render.If(r.Growing, "+"))}
+	for _, p := range []struct {
+		n    int
+		word string
+	}{{r.Failed, "failed"}, {r.Lost, "lost"}, {r.Cancelled, "cancelled"}, {r.Running, "running"}} {
+		if p.n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", p.n, p.word))
+		}
+	}
+	parts = append(parts, render.If(r.Interrupted && !r.Found, "interrupted"), render.If(r.Stopping, "stopping"), render.If(r.Found, "found"))
+	if r.Retries != nil {
+		parts = append(parts, fmt.Sprintf("%d %s", len(*r.Retries), tasks.Plural(len(*r.Retries), "retry", "retries")))
+	}
+	ran, open := r.Done+r.Failed+r.Lost, r.Queued+r.Running
+	if ran > 0 && open > 0 && !r.Growing && !r.Stopping && r.StartedAt != nil {
+		since := now.Sub(r.StartedAt.Time)
+		left := time.Duration(float64(since) / float64(ran) * float64(open))
+		parts = append(parts, render.Duration(left.Round(time.Second))+" left")
+	}
+	return render.JoinNonEmpty(", ", parts...)
+}
+
+// ageText returns how long ago something was, in one unit.
+func ageText(d time.Duration) string {
+	d = max(0, d) // clocks of two hosts may differ
+	switch {
+	case d < time.Minute:
+		return fmt.Sprintf("%ds", d/time.Second)
+	case d < time.Hour:
+		return fmt.Sprintf("%dm", d/time.Minute)
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	}
+	return fmt.Sprintf("%dd", d/(24*time.Hour))
+}
+
+// runTime returns how long a task ran, or has run so far.
+func runTime(k *api.TaskStatus, now time.Time) string {
+	if k.FinishedAt == nil && k.State != tasks.StateRunning {
+		return "-"
+	}
+	return lasted(k.StartedAt, k.FinishedAt, now)
+}
+
+// lasted returns the time between two others. Without to, it lasts until now.
+func lasted(from, to *api.Time, now time.Time) string {
+	if from == nil {
+		return "-"
+	}
+	return durationText(cmp.Or(to, &api.Time{Time: now}).Sub(from.Time))
+}
+
+// durationText returns a duration for a table.
+func durationText(d time.Duration) string {
+	d = max(0, d) // clocks of two hosts may differ
+	if d < time.Minute {
+		return d.Round(time.Millisecond).String()
+	}
+	return render.Duration(d.Round(time.Second))
+}

@@ -1,0 +1,176 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/command/internal/top"
+	"github.com/scagent/scagent/tasks"
+)
+
+// StatusCommand is "scagent status".
+var StatusCommand = cmdutil.WithAgent(cmdutil.OnlyCommon(CheckIDs), runStatus)
+
+// runStatus shows tasks and runs.
+func runStatus(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, ids []string) (int, error) {
+	separator := ""
+	return eachID(ctx, e, cl, ids, func(id tasks.ID) error {
+		if o.JSON {
+			return printStatusJSON(ctx, e, cl, id)
+		}
+		text, err := statusText(ctx, cl, id, e.Columns())
+		if err != nil {
+			return err
+		}
+		text, separator = separator+text, "\n"
+		return e.Write(text)
+	})
+}
+
+// printStatusJSON prints all fields of a task, or of the tasks of a run.
+func printStatusJSON(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID) error {
+	run, err := cl.RunTasks(ctx, id)
+	switch {
+	case err != nil:
+		return err
+	case len(run.Tasks) == 1 && run.Tasks[0].ID == id: // the id of a task
+		return e.WriteJSON(&run.Tasks[0])
+	}
+	return e.WriteJSON(run)
+}
+
+// statusText returns the status of a task or of a run for people.
+func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) (string, error) {
+	run, err := cl.Run(ctx, id)
+	switch {
+	case err != nil:
+		return "", err
+	case run.Count != 1 || run.Several || len(run.Tasks) != 1:
+		return formatRun(&run, time.Now(), width), nil
+	}
+	t, err := cl.Task(ctx, run.Tasks[0].ID)
+	return formatTask(&t, time.Now(), width), err
+}
+
+// formatTask returns all fields of a task except its output.
+func formatTask(t *api.TaskStatus, now time.Time, width int) string {
+	b := &render.Fields{}
+	b.Add("Task", t.ID.String())
+	b.Add("Run", t.Run.String())
+	b.Add("Retry", render.If(!t.Retry.IsZero(), t.Retry.String()))
+	b.Add("Name", t.Name)
+	b.Add("Kind", string(t.Kind))
+	b.Add("Command", t.Command)
+	b.Add("Input", t.Input)
+	b.Add("State", string(t.State)+render.If(t.Stopping, ", stopping"))
+	if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
+		b.Add("Ended with", strings.TrimPrefix(outcome.FailureText(t), "timeout: "))
+		b.Add("Last line", t.LastLine) // of standard error
+	}
+	b.Add("Notice", t.Notice)
+	b.Add("Waits", t.Waits)
+	b.Add("Worker", t.Worker)
+	b.Add("Attempt", cmp.Or(render.If(t.Attempt > 0, fmt.Sprint(t.Attempt)), "none has started"))
+	b.Add("Queued", render.Time(t.QueuedAt))
+	b.Add("Started", render.Time(t.StartedAt))
+	b.Add("Time limit", timeLimit(t))
+	b.Add("Finished", render.Time(t.FinishedAt))
+	if t.StartedAt != nil && t.FinishedAt != nil {
+		b.Add("Took", t.FinishedAt.Sub(t.StartedAt.Time).Round(time.Millisecond).String())
+	}
+	if t.MaxRSSBytes > 0 {
+		b.Add("CPU", fmt.Sprintf("%.3fs user, %.3fs system", t.UserSeconds, t.SystemSeconds))
+		b.Add("Memory", fmt.Sprintf("%.1f MB at its peak", float64(t.MaxRSSBytes)/1e6))
+	}
+	if len(t.Result) > 0 && string(t.Result) != "null" {
+		b.Add("Result", tasks.Shorten(string(t.Result), 1000))
+	}
+	for _, f := range t.Outputs {
+		b.Add("File", fmt.Sprintf("%s (%d bytes)", f.Name, f.Size))
+	}
+	if len(t.Attempts) == 0 {
+		return b.String()
+	}
+	return b.String() + "\n" + formatAttempts(t, now).Within(width)
+}
+
+// formatAttempts returns a table of the attempts at a task.
+func formatAttempts(t *api.TaskStatus, now time.Time) render.Table {
+	list := render.Table{{"ATTEMPT", "WORKER", "STARTED", "TOOK", "ENDED WITH"}}
+	for i := range t.Attempts {
+		a := &t.Attempts[i]
+		k := api.TaskStatus{State: tasks.StateFailed, Reason: a.Reason, ExitCode: a.ExitCode, Signal: a.Signal, Error: a.Error, StartedAt: a.StartedAt, FinishedAt: a.FinishedAt}
+		ended := outcome.CauseOf(&k)
+		if a.Attempt == t.Attempt && a.FinishedAt == nil {
+			k.State, ended = tasks.StateRunning, "-"
+		} else if a.Reason == tasks.OK {
+			ended = "exit 0"
+		}
+		list = append(list, []string{fmt.Sprint(a.Attempt), cmp.Or(a.Worker, "-"), cmp.Or(render.Time(a.StartedAt), "-"), runTime(&k, now), ended})
+	}
+	return list
+}
+
+// maxShown limits the tasks in the status of a run. If a run has more, only running tasks are listed.
+const maxShown = 20
+
+// formatRun returns the progress of a run with several tasks, the reasons of failures, and the tasks.
+func formatRun(r *api.RunOverview, now time.Time, width int) string {
+	b := &render.Fields{}
+	b.Add("Run", r.Run.String())
+	b.Add("Retry of", render.If(!r.RetryOf.IsZero(), r.RetryOf.String()))
+	if r.Retries != nil {
+		b.Add("Retries", strings.Join(lists.Map(*r.Retries, tasks.ID.String), " "))
+	}
+	b.Add("Name", r.Name)
+	b.Add("Command", r.Command)
+	b.Add("State", string(top.StateOf(&r.RunSummary)))
+	b.Add("Tasks", taskTotals(&r.RunSummary, now))
+	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return k.Notice != "" }); i >= 0 {
+		b.Add("Notice", r.Tasks[i].Worker+": "+r.Tasks[i].Notice)
+	}
+	b.Add("Waits", r.Waits)
+	for _, m := range r.Missing {
+		b.Add("Missing", m.Text)
+	}
+	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return outcome.WhyCancelled(&k) != "" }); i >= 0 {
+		b.Add("Cancelled", outcome.WhyCancelled(&r.Tasks[i]))
+	}
+	b.Add("Queued", render.Time(r.QueuedAt))
+	b.Add("Started", render.Time(r.StartedAt))
+	b.Add("Finished", render.Time(r.FinishedAt))
+	if r.StartedAt != nil && r.FinishedAt != nil {
+		b.Add("Took", durationText(r.FinishedAt.Sub(r.StartedAt.Time)))
+	}
+	text := b.String()
+
+	failed := outcome.Summary{Of: "task", More: r.Failed + r.Lost}
+	list := TaskTable{Now: now, Width: width}
+	for i := range r.Tasks {
+		k := &r.Tasks[i]
+		if k.State == tasks.StateFailed || k.State == tasks.StateLost {
+			failed.More--
+			failed.Add(outcome.FailedTask(k), k.Worker, outcome.CauseAndLine(k))
+		}
+		if len(list.rows) < maxShown && (r.Count <= maxShown || k.State == tasks.StateRunning) {
+			list.Task(k)
+		}
+	}
+	if lines := failed.Lines(); len(lines) > 0 {
+		text += "\n" + strings.Join(lines, "\n") + "\n"
+	}
+	if len(list.rows) > 0 {
+		text += "\n" + list.String()
+	}
+	return text
+}

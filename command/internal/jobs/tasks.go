@@ -1,0 +1,170 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// TasksCommand is "scagent tasks".
+var TasksCommand = cmdutil.WithAgent(tasksFlags, runTasks)
+
+// maxListed is the largest number of tasks that an agent lists.
+const maxListed = 10_000
+
+// tasksOptions are the parsed arguments of tasks.
+type tasksOptions struct {
+	cmdutil.Common
+	states []string // empty: all, see pick
+	limit  int
+	after  string // an id, or the end of one; empty: list the newest tasks
+}
+
+func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
+	o.limit = 50
+	f.Words(&o.states, "state", "list only tasks in one of the states `STATE,…`: queued, running, done, failed, cancelled, lost", lists.Convert[string](states)...)
+	f.Int(&o.limit, "limit", "list at most `N` tasks or runs: the newest, or with -after the first")
+	f.Add(cmdflag.FuncValue(func(s string) error {
+		o.after = s
+		return CheckIDs([]string{s})
+	}), "after", "list only tasks that were submitted after the task `ID`")
+	o.Common.Define(f)
+	f.Finish = func(operands []string) error {
+		if o.limit < 1 || o.limit > maxListed {
+			return fmt.Errorf("-limit is %d; want 1 to %d", o.limit, maxListed)
+		}
+		return cmdflag.NoOperands(operands)
+	}
+}
+
+// states are in the order in which a task goes through them.
+var states = []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
+
+// listCut says that a list is not complete.
+const listCut = "the list ends after %d %s; -limit shows more"
+
+// runTasks lists runs or tasks.
+func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOptions, _ []string) (int, error) {
+	incomplete := false
+	cl = cl.OnIncomplete(func() { incomplete = true })
+
+	var list []api.TaskStatus
+	runs, known, err := o.runs(ctx, cl)
+	if len(runs) > o.limit {
+		ended := slices.IndexFunc(runs, func(r api.RunSummary) bool { return r.FinishedAt != nil })
+		runs = slices.Delete(runs, max(0, ended), max(0, ended)+1)
+		e.Inform(listCut, o.limit, tasks.Plural(o.limit, "run", "runs"))
+	}
+	if err == nil && !known {
+		list, err = o.selectTasks(ctx, cl)
+	}
+	if len(list) > o.limit {
+		last := o.limit // with -after, the first tasks are listed
+		if o.after == "" {
+			last = max(0, slices.IndexFunc(list, func(t api.TaskStatus) bool { return t.State.Final() }))
+		}
+		list = slices.Delete(list, last, last+1)
+		e.Inform(listCut, o.limit, tasks.Plural(o.limit, "task", "tasks"))
+	}
+	if err == nil && incomplete {
+		e.Note("the list lacks the jobs of the keepers, which have not answered this host")
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case !o.Quiet:
+		explainTasks(e, ctx, cl, len(runs)+len(list) == 0 && !o.JSON && !incomplete, o.states)
+		defer noteKeepersOfList(e, ctx, cl) // after the list, because a silent keeper delays it
+	}
+	if o.JSON {
+		return cmdutil.ExitOK, e.WriteJSON(list)
+	}
+	t := TaskTable{Now: time.Now(), Width: e.Columns()}
+	for i := range runs {
+		t.run(&runs[i])
+	}
+	for i := range list {
+		t.Task(&list[i])
+	}
+	return cmdutil.ExitOK, e.Write(t.String())
+}
+
+// noteKeepersOfList is noteKeepers for a list of jobs. It also says if this host must not list those of the keepers.
+func noteKeepersOfList(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
+	k, err := cl.Keepers(ctx)
+	switch {
+	case cmdutil.HasCode(err, api.CodeWorkerToken):
+		e.Note("the list lacks the jobs of the keepers: %v", err)
+	case err == nil && len(k.Keepers) > 0:
+		e.InformOf(k.Summary())
+	}
+}
+
+// request returns how many tasks or runs the agent is asked for. One more than the limit shows that the list is cut.
+func (o *tasksOptions) request() int { return min(o.limit+1, maxListed) }
+
+// explainTasks prints messages: that the list is empty, and that the agent has queued tasks on disk that it
+// does not run, and thus does not list.
+func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty bool, states []string) {
+	info, err := cl.Info(ctx)
+	if err != nil {
+		return // the list is complete without these messages
+	}
+	if empty && len(info.QueuesAside) == 0 {
+		e.Note("agent %q has no tasks%s", info.Name, render.Prefixed(" that are ", strings.Join(states, " or ")))
+	}
+	for _, text := range info.QueuesAside {
+		e.Note("%s", printable.Text(text))
+	}
+}
+
+// runs returns the runs to list. known is false if the options ask for tasks, or if the agent is too
+// old to list runs.
+func (o *tasksOptions) runs(ctx context.Context, cl *client.Client) (list []api.RunSummary, known bool, err error) {
+	if o.JSON || len(o.states) > 0 || o.after != "" {
+		return nil, false, nil
+	}
+	list, err = cl.Runs(ctx, o.request())
+	if cmdutil.HasCode(err, api.CodeNotFound) {
+		return nil, false, nil
+	}
+	return list, err == nil, err
+}
+
+// selectTasks returns the tasks to list, in the order of their submission.
+func (o *tasksOptions) selectTasks(ctx context.Context, cl *client.Client) ([]api.TaskStatus, error) {
+	if len(o.states) > 0 || o.after != "" {
+		f := client.Filter{States: lists.Convert[tasks.State](o.states), Limit: o.request(), Newest: o.after == ""}
+		if !f.Newest {
+			var err error
+			if f.After, err = FindID(ctx, cl, o.after); err != nil {
+				return nil, err
+			}
+		}
+		return cl.Tasks(ctx, f)
+	}
+	limit := o.request()
+	list, err := cl.Tasks(ctx, client.Filter{States: states[:2], Limit: limit, Newest: true})
+	if err != nil || len(list) == limit {
+		return list, err
+	}
+	ended, err := cl.Tasks(ctx, client.Filter{States: states[2:], Limit: limit - len(list), Newest: true})
+	if err != nil {
+		return nil, err
+	}
+	list = append(list, ended...)
+	slices.SortFunc(list, func(a, b api.TaskStatus) int { return a.ID.Compare(b.ID) })
+	// A task that ended between the two requests is in both lists.
+	return slices.CompactFunc(list, func(a, b api.TaskStatus) bool { return a.ID == b.ID }), nil
+}

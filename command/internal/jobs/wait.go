@@ -1,0 +1,193 @@
+package jobs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// WaitCommand is "scagent wait".
+var WaitCommand = cmdutil.WithAgent(waitFlags, runWait)
+
+// maxWaits is how many runs the command waits for at once, each on its own connection.
+// It waits for further runs when earlier ones have ended.
+const maxWaits = 64
+
+// waitOptions are the parsed arguments of wait.
+type waitOptions struct {
+	cmdutil.Common
+	timeout time.Duration // 0: none
+}
+
+func waitFlags(o *waitOptions, f *cmdflag.Set) {
+	f.Duration(&o.timeout, "timeout", "wait at most `DURATION` (default: no limit)")
+	o.Common.Define(f)
+	f.Finish = CheckIDs
+}
+
+// runWait waits for tasks.
+func runWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *waitOptions, operands []string) (int, error) {
+	ids, err := FindIDs(ctx, cl, operands)
+	if err != nil {
+		return 0, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	ctx, stop := e.Interruptible(ctx)
+	defer stop()
+	if o.timeout > 0 {
+		late := fmt.Errorf("not all tasks have ended after %s; they go on", render.Duration(o.timeout))
+		defer time.AfterFunc(o.timeout, func() { cancel(late) }).Stop()
+	}
+	w := &waiter{env: e, json: o.JSON, client: cl, cancel: cancel, out: follow.NewStreams(e), ids: ids, found: map[tasks.ID]bool{}, seen: map[tasks.ID]seenResult{}}
+	failed := w.awaitAll(ctx)
+	switch cause := context.Cause(ctx); {
+	case errors.Is(cause, cmdutil.ErrInterrupted):
+		return cmdutil.ExitCancelled, nil
+	case cause != nil:
+		return 0, cause
+	}
+	w.endings.Report(o.Quiet, e.Note)
+	status := w.endings.ExitStatus()
+	for _, err := range failed {
+		e.Fail(err)
+		status = cmdutil.ExitOwn
+	}
+	return status, nil
+}
+
+// waiter waits for runs.
+type waiter struct {
+	env    *cmdutil.Env
+	json   bool
+	client *client.Client
+	cancel context.CancelCauseFunc // ends all waiting
+	ids    []tasks.ID
+
+	// mu guards the fields below. It is held over writing to standard output.
+	mu      sync.Mutex
+	out     *follow.Streams
+	seen    map[tasks.ID]seenResult // by task
+	found   map[tasks.ID]bool       // searches that have had their successes; their results do not count
+	endings outcome.Endings
+	pass    int  // from 1, see awaitAll
+	recount bool // the endings have a result that does not count
+}
+
+// seenResult says which result of a task the waiter has seen last.
+type seenResult struct {
+	retry tasks.ID // see api.TaskStatus
+	pass  int
+}
+
+// awaitAll waits for all ids, and returns the errors. A failure does not count if a retry has replaced it meanwhile, or if
+// its job was a successful search. It then reads the results in a further pass.
+func (w *waiter) awaitAll(ctx context.Context) []error {
+	for {
+		w.pass++
+		w.recount = false
+		w.endings = outcome.Endings{Several: len(w.ids) > 1}
+
+		failed := cmdutil.InParallel(len(w.ids), maxWaits, func(i int) error { return w.awaitRun(ctx, i) })
+		if !w.recount || ctx.Err() != nil {
+			return failed
+		}
+	}
+}
+
+// awaitRun waits for w.ids[i], a run or a task.
+func (w *waiter) awaitRun(ctx context.Context, i int) error {
+	ids := w.ids
+	if w.hasFound(ids[i]) {
+		return nil
+	}
+
+	stream, err := w.client.AwaitRun(ctx, ids[i])
+	if err != nil {
+		return err
+	}
+	r := follow.NewRunStream(w.env, stream, ids[i], w.client.AwaitRun)
+	defer func() { r.Close() }()
+	defer cmdutil.Background(ctx, func(ctx context.Context) { w.explainNoRoom(ctx, ids[i]) })()
+
+	s := stream.Submitted()
+	if s.Several && s.Run == ids[i] {
+		w.mu.Lock()
+		w.endings.Several = true
+		if len(s.Tasks) == 0 {
+			w.endings.Causes = &outcome.Summary{Of: "task"}
+		}
+		w.mu.Unlock()
+	}
+	labels := follow.NewLabels(&s)
+	err = follow.EachResult(func() (api.StreamEvent, error) { return r.NextEvent(ctx) }, func(e *api.StreamEvent) {
+		if len(ids) == 1 {
+			w.countResult(labels.ForEvent(e), e.Index, e.Result)
+		} else {
+			w.countResult(e.Result.ID.String(), i, e.Result)
+		}
+	})
+	if w.pass == 1 {
+		w.noteMissing(ctx, ids[i], &s)
+	}
+	if err == nil && s.Search {
+		if run, _ := w.client.Run(ctx, ids[i]); run.Found {
+			w.setFound(ids[i])
+			return nil
+		}
+	}
+	if err == nil && len(s.Tasks) == 0 { // a run of map; an agent that is gone by now has sent all results
+		if run, _ := w.client.Run(ctx, ids[i]); run.Interrupted && run.Done == run.Count {
+			return fmt.Errorf("%s was interrupted before its last input; run map for the rest", ids[i].Short())
+		}
+	}
+	return err
+}
+
+func (w *waiter) hasFound(id tasks.ID) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.found[id]
+}
+
+func (w *waiter) setFound(id tasks.ID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.found[id] = true
+	w.recount = true
+}
+
+// countResult counts the result of a task, once. order is the position of its message among those about
+// failed tasks.
+func (w *waiter) countResult(label string, order int, t *api.TaskStatus) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	before, now := w.seen[t.ID], seenResult{retry: t.Retry, pass: w.pass}
+	if before == now {
+		return
+	}
+	w.seen[t.ID] = now
+	w.recount = w.recount || before.pass == w.pass
+	w.endings.Add(order, label, t, nil)
+
+	printed := before.pass > 0 && before.retry == t.Retry
+	if w.json && !printed {
+		json.NewEncoder(w.out.Out).Encode(follow.WithoutFiles(t)) // flush returns write errors
+	}
+	if err := w.out.Flush(); err != nil {
+		w.cancel(err)
+	}
+}

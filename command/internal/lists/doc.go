@@ -1,0 +1,2 @@
+// Package lists has the generic helpers for slices and maps that the standard library does not have.
+package lists

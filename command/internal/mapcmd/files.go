@@ -1,0 +1,350 @@
+package mapcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"os"
+	"path"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// perInput is the part of a task that differs between inputs, apart from its command line. It
+// comes from flags whose values have replacement strings.
+type perInput struct {
+	files   []inputPath // of -in FILE[:NAME]
+	results []inputPath // of -out FILE[:PATH]
+	env     map[string]replacement.Word
+	dir     replacement.Word // empty: as in all tasks
+	stdin   replacement.Word // empty: none
+	on      replacement.Word // the worker; empty: any of the target
+}
+
+// inputPath is a file or directory of an input that goes to the worker or comes back.
+type inputPath struct {
+	flag     string
+	From, To replacement.Word // to is the path on the other host; empty: the same path
+	grouped  bool             // from names a file for each of the inputs that -N gives a task
+	always   bool             // it is a result of -out-always
+}
+
+// resultFlag returns the name of the flag that has selected a result.
+func (f inputPath) resultFlag() string {
+	if f.always {
+		return "out-always"
+	}
+	return "out"
+}
+
+// rawFlag is the value of a flag that may have replacement strings.
+type rawFlag struct {
+	name, value string
+	set         func(string) error // takes a value without replacement strings
+}
+
+// readRaw reads the values of flags that may have replacement strings. The valid strings are known
+// when all flags were read, and those of columns when the sources are open.
+func (o *mapOptions) readRaw() error {
+	raw := o.raw
+	o.raw = nil
+	for _, r := range raw {
+		if err := o.readFlag(&r); err != nil {
+			return fmt.Errorf("-%s is %q; %w", r.name, tasks.Shorten(r.value, 80), err)
+		}
+	}
+	if i := slices.IndexFunc(o.Target.On, func(s string) bool { return o.parseWord(s).HasReplacement() }); i >= 0 {
+		if len(o.Target.On) > 1 {
+			return errors.New("-on with a replacement string names the one worker of each task; leave out the other names")
+		}
+		o.each.on, o.Target.On = o.parseWord(o.Target.On[i]), nil
+	}
+	if len(o.Outputs) > 0 && slices.ContainsFunc(o.each.results, inputPath.isPattern) {
+		return errors.New("-out has a pattern with a replacement string and one without, and a file may match both; give all of them one, or none")
+	}
+	return nil
+}
+
+func (o *mapOptions) readFlag(r *rawFlag) error {
+	if r.name == "in" && o.AddJobInput(r.value, o.parseWord) {
+		return nil
+	}
+	w := o.parseWord(r.value)
+	key, value, _ := strings.Cut(r.value, "=")
+	if r.name == "env" {
+		w = o.parseWord(value)
+	}
+	if !w.HasReplacement() {
+		return r.set(r.value)
+	}
+	switch r.name {
+	case "env":
+		if key == "" {
+			return r.set(r.value) // an error
+		}
+		o.each.env[key] = w
+	case "in":
+		o.each.files = append(o.each.files, o.newInputPath(r.value, w))
+	case "out", "out-always":
+		result := o.newInputPath(r.value, w)
+		result.always = r.name == "out-always"
+		if result.isPattern() && len(result.To) > 0 {
+			return errors.New("a pattern can match several files, which cannot all have the same path here; leave out the part after the colon")
+		}
+		o.each.results = append(o.each.results, result)
+	case "dir":
+		o.each.dir = w
+	case "stdin":
+		o.each.stdin = w
+	}
+	return nil
+}
+
+// isUsed reports whether tasks differ in more than the command line.
+func (p *perInput) isUsed() bool {
+	return len(p.files)+len(p.results)+len(p.env)+len(p.dir)+len(p.stdin)+len(p.on) > 0
+}
+
+// passesInput reports whether tasks get their input without an argument: as a file with a name of its own, or
+// whole in variables, the directory or the name of the worker. A file that keeps its path has to be named by the command.
+func (p *perInput) passesInput(width int) bool {
+	in, other := sampleInput(width, 1, 1), sampleInput(width, 2, 1)
+	sent := false
+	for _, f := range p.files {
+		if len(f.To) == 0 {
+			return false
+		}
+		sent = sent || f.From.Fill(in, asIs) != f.From.Fill(other, asIs)
+	}
+	text := p.dir.Fill(in, asIs) + " " + p.on.Fill(in, asIs)
+	for _, v := range p.env {
+		text += " " + v.Fill(in, asIs)
+	}
+	return sent || hasAll(text, in)
+}
+
+// newInputPath returns the path for the value of -in or -out, of which w is the parsed form.
+func (o *mapOptions) newInputPath(flag string, w replacement.Word) inputPath {
+	f := SplitPath(flag, w)
+	f.grouped = o.namesEachInput(f.From)
+	return f
+}
+
+// namesEachInput reports whether a word names a file for each of the inputs that -N gives a task.
+func (o *mapOptions) namesEachInput(w replacement.Word) bool {
+	if o.perTask < 2 {
+		return false
+	}
+	if w.IsReplacement() {
+		return true
+	}
+
+	// In the command, a word such as {}.tar is one name with all values. The flag then means that file too.
+	sample := sampleInput(o.width(), 1, 1)
+	name := w.Fill(sample, asIs)
+	return !slices.ContainsFunc(o.Operands, func(operand string) bool {
+		return strings.Contains(o.parseWord(operand).Fill(sample, asIs), name)
+	})
+}
+
+// taskJobInputs returns the files of earlier jobs for a task, which may have several inputs.
+func (o *mapOptions) taskJobInputs(in *replacement.Input) []tasks.JobInput {
+	var list []tasks.JobInput
+	for i, j := range o.JobInputs {
+		f := inputPath{From: j.Pattern, grouped: o.namesEachInput(j.Pattern)}
+		for _, single := range f.inputs(in) {
+			list = append(list, o.JobInputsOf(single)[i])
+		}
+	}
+	return list
+}
+
+// inputs returns an input for each file that the path names for a task.
+func (f inputPath) inputs(in *replacement.Input) []*replacement.Input {
+	switch {
+	case f.grouped && f.From.LacksValue(in):
+		return nil
+	case f.grouped || f.From.IsReplacement():
+		return f.From.Split(in)
+	}
+	return []*replacement.Input{in}
+}
+
+// eachFile yields each of the paths with the input of each file that it names for a task.
+func eachFile(paths []inputPath, in *replacement.Input) iter.Seq2[inputPath, *replacement.Input] {
+	return func(yield func(inputPath, *replacement.Input) bool) {
+		for _, f := range paths {
+			for _, single := range f.inputs(in) {
+				if !yield(f, single) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// SplitPath splits w, the value of a flag, at the last colon that is not part of an input.
+func SplitPath(flag string, w replacement.Word) inputPath {
+	for i, p := range slices.Backward(w) {
+		at := strings.LastIndexByte(p.Text, ':')
+		if at < 0 || runtime.GOOS == "windows" && i == 0 && at == 1 { // C:\…
+			continue
+		}
+		from, to := slices.Clone(w[:i]), w[i+1:]
+		if at > 0 {
+			from = append(from, replacement.Part{Text: p.Text[:at]})
+		}
+		if at+1 < len(p.Text) {
+			to = append(replacement.Word{{Text: p.Text[at+1:]}}, to...)
+		}
+		return inputPath{flag: flag, From: from, To: to}
+	}
+	return inputPath{flag: flag, From: w}
+}
+
+// isPattern reports whether from has a * or the like outside of its replacement strings.
+func (f inputPath) isPattern() bool {
+	return slices.ContainsFunc(f.From, func(p replacement.Part) bool { return strings.ContainsAny(p.Text, `*?[\`) })
+}
+
+// flagError is an error of a flag that is wrong for all inputs.
+type flagError struct{ error }
+
+// outsideError returns the error of a path that cannot exist in the work directory.
+func (p *perInput) outsideError(flag, path string) error {
+	var flags []string
+	for _, f := range p.files {
+		if len(f.To) == 0 {
+			flags = append(flags, fmt.Sprintf("-in '%s:%s'", f.flag, submit.WithBaseNames(f.flag)))
+		}
+	}
+	for _, r := range p.results {
+		if len(r.To) == 0 {
+			flags = append(flags, fmt.Sprintf("-%s '%s:%s'", r.resultFlag(), submit.WithBaseNames(r.flag), r.flag))
+		}
+	}
+	return flagError{fmt.Errorf("-%s: %s is outside of this directory, and so has no path in the work directory; give it one, also in the command: %s",
+		flag, tasks.Shorten(printable.Text(path), 200), strings.Join(flags, " "))}
+}
+
+// fillTask sets the part of a task that differs between inputs.
+func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions, to *transfer.Packer) error {
+	if len(p.env) > 0 {
+		t.Env = submit.WithEnv(t.Env, nil)
+		for k, v := range p.env {
+			t.Env[k] = v.Fill(in, asIs)
+		}
+	}
+	if len(p.dir) > 0 {
+		t.Dir = p.dir.Fill(in, asIs)
+		if !submit.IsAbsolute(t.Dir) {
+			return fmt.Errorf("-dir is %q; want an absolute path on the worker", t.Dir)
+		}
+	}
+	if len(p.stdin) > 0 {
+		t.Stdin = &tasks.Content{}
+		if _, err := to.PackFile(p.stdin.Fill(in, asIs), t.Stdin); err != nil {
+			if n := len(p.stdin.Split(in)); n > 1 {
+				return flagError{fmt.Errorf("-stdin takes one file, and the task has %d values; name one, as in -stdin {1}, or send all with -in {}", n)}
+			}
+			return fmt.Errorf("-stdin: %w", err)
+		}
+	}
+	if len(p.results) > 0 {
+		t.Outputs = slices.Clip(t.Outputs)
+		t.OutputsAlways = slices.Clip(t.OutputsAlways)
+		t.PackOutputs = true
+	}
+	for r, in := range eachFile(p.results, in) {
+		pattern := filepath.ToSlash(r.From.Fill(in, submit.PatternQuoter.Replace))
+		if err := tasks.CheckPath(pattern); err != nil {
+			if name := r.From.Fill(in, asIs); !submit.StaysInside(name) {
+				return p.outsideError(r.resultFlag(), name)
+			}
+			return fmt.Errorf("-%s: %w", r.resultFlag(), err)
+		}
+
+		if r.always {
+			t.OutputsAlways = append(t.OutputsAlways, pattern)
+		} else {
+			t.Outputs = append(t.Outputs, pattern)
+		}
+	}
+	return p.packFiles(t, in, o, to)
+}
+
+// packFiles packs the files of -in for an input.
+func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions, to *transfer.Packer) error {
+	if len(p.files) == 0 {
+		return nil
+	}
+	var files []transfer.InputFile
+	for f, in := range eachFile(p.files, in) {
+		file := transfer.InputFile{Path: f.From.Fill(in, asIs)}
+		file.Name = file.Path
+		if _, err := os.Lstat(file.Path); err != nil && f.isPattern() {
+			file.Pattern = filepath.ToSlash(f.From.Fill(in, submit.PatternQuoter.Replace))
+			dir, _ := submit.SplitPattern(file.Pattern)
+			file.Name = cmp.Or(dir, ".")
+		}
+		if len(f.To) > 0 {
+			file.Name = f.To.Fill(in, asIs)
+		}
+		if file.Path == "" {
+			return errors.New("-in: the name of the file is empty")
+		}
+		if !submit.StaysInside(file.Name) {
+			return p.outsideError("in", file.Name)
+		}
+		if file.Pattern == "" {
+			file.Name = path.Clean(filepath.ToSlash(file.Name))
+		}
+		files = append(files, file)
+	}
+	files, err := o.Expand(files)
+	if err != nil {
+		return fmt.Errorf("-in: %w", err)
+	}
+	t.Inputs = slices.Clip(t.Inputs)
+	if t.Tree != nil && (len(files) > transfer.MaxSeparateFiles || slices.ContainsFunc(files, submit.NeedsTree)) { // a task has one tree
+		t.Inputs, t.Tree = nil, nil
+		files = append(slices.Clip(o.Inputs), files...)
+	}
+	if err := o.Pack(t, files, to); err != nil {
+		return fmt.Errorf("-in: %w", err)
+	}
+	return t.Validate()
+}
+
+// resultPlaces returns the places of an input's results, except for results of patterns.
+func (p *perInput) resultPlaces(in *replacement.Input, outDir string) []transfer.Place {
+	var list []transfer.Place
+	seen := map[transfer.Place]bool{}
+	for r, in := range eachFile(p.results, in) {
+		if r.isPattern() {
+			continue
+		}
+		at := transfer.Place{Name: path.Clean(filepath.ToSlash(r.From.Fill(in, asIs)))}
+		at.Here = at.Name
+		if len(r.To) > 0 {
+			at.Here = r.To.Fill(in, asIs)
+		}
+		if !filepath.IsAbs(at.Here) {
+			at.Here = filepath.Join(outDir, filepath.FromSlash(at.Here))
+		}
+		if !seen[at] { // several values can name one file, as in {//}/sum
+			seen[at] = true
+			list = append(list, at)
+		}
+	}
+	return list
+}

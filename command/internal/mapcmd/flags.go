@@ -1,0 +1,279 @@
+package mapcmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// mapOptions are the parsed arguments of map. Fields of Options that map has no flags for are
+// zero.
+type mapOptions struct {
+	submit.Options
+
+	from  []string // -a
+	array *array
+	shape
+
+	null         bool
+	noEmpty      bool
+	keep         bool
+	lines        bool
+	bar          bool
+	joblog       string
+	resume       bool
+	resumeFailed bool
+
+	stdinFile string
+	raw       []rawFlag
+	each      perInput
+}
+
+// parallelFlags are flags of GNU parallel that have another name here, for error messages.
+var parallelFlags = map[string]string{
+	"arg-file": "-a", "null": "-0", "no-run-if-empty": "-r", "keep-order": "-k", "line-buffer": "-lb", "jobs": "-j", "P": "-j", "max-procs": "-j",
+	"retries": "-retry", "return": "-out", "trc": "-in and -out", "results": "-json", "tag": "-json", "link": ":::+", "transfer": "-in {}", "transferfile": "-in", "basefile": "-in",
+	"eta": "-bar", "progress": "-bar", "max-args": "-N", "S": "-on", "sshlogin": "-on", "wd": "-dir", "workdir": "-dir", "dryrun": "-dry-run",
+	"csv": "-colsep ,",
+}
+
+// notOfMap are the flags of submit that map rejects.
+var notOfMap = []string{"all", "one", "n", "expect", "fold", "no-prefix", "file", "git", "task"}
+
+func mapFlags(o *mapOptions, f *cmdflag.Set) {
+	o.Options.Defaults()
+	o.each.env = map[string]replacement.Word{}
+	f.Mixed = false
+	f.Others, f.Finish = parallelFlags, o.check
+
+	f.StartGroup("What to run, instead of a command")
+	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell; inputs in it are quoted")
+	f.Text(&o.JS, "js", "call the JavaScript function `SOURCE|@FILE`. An input that is JSON is passed as that value, any other input as a string. Whole numbers too large for JavaScript, such as 9007199254740993, are passed as strings too")
+	f.Text(&o.Function, "func", "call the Go function `NAME`. An input that is JSON is passed as that value, any other input as a string")
+	f.Bool(&o.asText, "text", "with -js or -func, pass all inputs as strings")
+
+	f.StartGroup("Inputs (default: the lines of standard input)")
+	f.List(&o.from, "a", "read inputs from `FILE` (repeatable; several are several sources, as after ::::)")
+	f.Bool(&o.null, "0", "inputs end with a NUL, not with a newline")
+	f.Bool(&o.noEmpty, "r", "leave out empty inputs, and rows of a table that have only empty cells")
+	f.Add(cmdflag.FuncValue(func(s string) error {
+		a, err := parseArray(s)
+		o.array = &a
+		return err
+	}), "array", "the inputs are the numbers `A-B[:STEP]`. Each is in SCAGENT_INDEX, and is not appended to the command. With -detach, a range or the combinations of several sources may give at most 10,000,000 tasks")
+	o.shape.define(f)
+
+	f.StartGroup("Output")
+	f.Bool(&o.keep, "k", "print outputs in the order of the inputs")
+	f.Bool(&o.lines, "lb", "print each line when it is written, not the whole output when a task ends")
+	f.Bool(&o.bar, "bar", "show the progress (default: on a terminal)")
+	f.Bool(&o.JSONStream, "json-stream", "print a line of JSON for each event")
+	f.Bool(&o.DryRun, "dry-run", "print the command line of each task, in order, and run nothing")
+
+	f.StartGroup("Resuming and halting")
+	f.Text(&o.joblog, "joblog", "write a line for each task that ended to `FILE`, in the columns of GNU parallel")
+	f.Bool(&o.resume, "resume", "skip inputs that are in the -joblog")
+	f.Bool(&o.resumeFailed, "resume-failed", "skip only inputs whose task ended with 0 according to the -joblog. The command may be corrected or replaced in between: if the log shows the same inputs, their numbers count, and results get their places again")
+	o.PaceFlags(f, "tasks")
+
+	f.StartGroup("Where (default: all workers)")
+	f.Words(&o.Target.On, "on", "on the workers `NAME,…`, by name, id or pattern (repeatable). With a replacement string, such as {}, each task goes to the worker that its input names")
+	f.Text(&o.Target.Where, "where", "on the workers that match `EXPR`, see: scagent help query")
+	o.ChooseFlags(f)
+
+	f.StartGroup("With")
+	o.WithFlags(f, "into a directory for each input, named by its number")
+	f.Text(&o.stdinFile, "stdin", "send `FILE` as the task's standard input")
+	for _, name := range []string{"in", "out", "out-always", "env", "dir", "stdin"} {
+		fl := f.Std.Lookup(name)
+		set := fl.Value.Set
+		fl.Value = cmdflag.FuncValue(func(s string) error {
+			o.raw = append(o.raw, rawFlag{name, s, set})
+			return nil
+		})
+	}
+
+	f.StartGroup("How")
+	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "limit the tasks that run at once, on all workers together, to `N|N%`, a number or a share of the slots that these workers have at the start. From 100% on there is no limit")
+	o.HowFlags(f)
+	o.DetachFlag(f)
+	o.StartFlags(f)
+
+	o.Common.Define(f)
+	o.Local.Define(f)
+	for _, n := range notOfMap {
+		f.Std.BoolFunc(n, "", func(string) error { return nil })
+	}
+}
+
+// followingFlags are flags of map for a command that follows its run.
+var followingFlags = []string{"k", "lb", "json-stream", "joblog", "resume", "resume-failed", "dry-run"}
+
+// check separates the command from its inputs, and rejects contradictions.
+func (o *mapOptions) check(operands []string) (err error) {
+	if bad := o.Flags.Given(notOfMap...); len(bad) > 0 {
+		return fmt.Errorf("%s is for submit; map gives each input to one worker", bad[0])
+	}
+	if o.Operands, o.sources, err = splitSources(operands, o.from); err != nil {
+		return err
+	}
+	if len(o.sources) == 0 {
+		o.sources = []source{{file: "-"}}
+	}
+	o.grouped = o.Flags.IsSet("N")
+	if o.header && o.colsep == nil {
+		o.colsep = tabs
+	}
+	if err := cmp.Or(o.checkTask(), o.CheckStart(), o.checkInputs()); err != nil {
+		return err
+	}
+	if o.colsep == nil { // else open does it
+		if err := o.readRaw(); err != nil {
+			return err
+		}
+	}
+	return o.CheckRest()
+}
+
+// checkTask checks that there is exactly one thing to run.
+func (o *mapOptions) checkTask() error {
+	kind, err := o.KindOf("-shell, -js or -func", "shell", "js", "func")
+	switch {
+	case err != nil || kind == "":
+		return err
+	case kind == "-shell" && len(o.Operands) > 0:
+		return fmt.Errorf("unexpected argument %q after -shell; write ::: before the inputs", tasks.Shorten(o.Operands[0], 80))
+	case kind == "-shell" || o.colsep != nil: // open checks them, when it knows the columns
+		return nil
+	}
+	return o.checkArgs()
+}
+
+// checkArgs checks that each argument of a function is JSON or a replacement string.
+func (o *mapOptions) checkArgs() error {
+	for i, a := range o.Operands {
+		if !json.Valid([]byte(a)) && !o.parseWord(a).IsReplacement() {
+			return fmt.Errorf("argument %d, %q, is neither JSON nor a replacement string; write ::: before the inputs", i+1, tasks.Shorten(a, 80))
+		}
+	}
+	return nil
+}
+
+func (o *mapOptions) checkInputs() error {
+	mark := o.sources[0].mark
+	files := o.array == nil && slices.ContainsFunc(o.sources, func(s source) bool { return s.file != "" })
+	switch {
+	case o.array != nil && mark != "":
+		return fmt.Errorf("-array and %s exclude each other", mark)
+	case o.null && !files:
+		return errors.New("-0 goes with -a and standard input only")
+	case (o.resume || o.resumeFailed) && o.joblog == "":
+		return errors.New("-resume needs the -joblog of the earlier run")
+	case o.AtOnce > master.MaxBatchLimit:
+		return fmt.Errorf("-j is %d; want at most %d", o.AtOnce, master.MaxBatchLimit)
+	case o.keep && (o.lines || o.JSONStream):
+		return errors.New("-k excludes -lb and -json-stream, which print as things happen")
+	case o.lines && (o.JSON || o.JSONStream):
+		return errors.New("-lb and -json exclude each other")
+	case o.Detach && len(o.Flags.Given(followingFlags...)) > 0:
+		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the run", o.LastingFlag(), o.Flags.Given(followingFlags...)[0])
+	case o.Key != "" && !o.Detach:
+		return errors.New("-key needs -detach, because a run that this command follows ends with it")
+	case o.DryRun && (o.JSON || o.JSONStream):
+		return errors.New("-dry-run and -json exclude each other")
+	}
+	return o.checkShape()
+}
+
+// How many tasks may be open without -j.
+const (
+	maxOpenTasks   = 10_000
+	maxOpenOrdered = 1000 // with -k, which keeps the outputs of tasks that wait for their turn
+)
+
+func (o *mapOptions) limit() int {
+	switch {
+	case o.AtOnce > 0:
+		return o.AtOnce
+	case o.keep:
+		return maxOpenOrdered
+	}
+	return maxOpenTasks
+}
+
+// countSlots replaces a share of the slots by a number. t is a task like those that will run.
+func (o *mapOptions) countSlots(ctx context.Context, c *client.Client, t *tasks.Task) error {
+	if o.AtOnceShare == 0 || o.AtOnceShare >= 100 {
+		return nil // workers never run more tasks than they have slots
+	}
+	target, on := o.Target, o.Target.On
+	target.On, target.Force = nil, false // a dry run would wait for each of these workers, and map needs only one
+	options := o.batch().Options
+	options.WaitWorkersSeconds = submit.InSeconds(o.RunOptions.WaitWorkers) // a detached job would wait for days
+	d, err := c.DryRun(ctx, api.SubmitRequest{Task: api.TaskSpec{Task: *t}, Target: target, Options: options})
+	if err == nil && d.Error != nil {
+		err = d.Error
+	}
+	if err != nil {
+		return err
+	}
+	members, err := c.Members(ctx)
+	slots := 0
+	for _, m := range members {
+		named := len(on) == 0 || slices.ContainsFunc(on, func(name string) bool { return name == m.ID || tasks.NameMatches(name, m.Name) })
+		if named && slices.ContainsFunc(d.Workers, func(w api.DryRunWorker) bool { return w.Takes && w.ID == m.ID }) {
+			slots += m.Slots
+		}
+	}
+	o.AtOnce = max(1, slots*o.AtOnceShare/100/max(1, o.RunOptions.Slots))
+	return err
+}
+
+// keepsOutput reports whether the agent sends the output of a task with its result only.
+func (o *mapOptions) keepsOutput() bool { return o.JSON && !o.JSONStream }
+
+// batch returns the request that opens the run.
+func (o *mapOptions) batch() api.BatchRequest {
+	r := api.BatchRequest{Target: o.Target, Limit: o.limit(), Kept: o.keepsOutput()}
+	o.SetOptions(&r.Options)
+	if len(o.JobInputs) > 0 {
+		r.Options.FilesOf = o.IDsOf(lists.Map(o.JobInputs, func(j submit.JobInput) string { return j.Job }))
+	}
+	if o.Pause > 0 {
+		r.Options.AtOnce = o.AtOnce
+	}
+	if o.Detach {
+		r.Options.Halt = o.HaltText
+	} else {
+		r.ClientHalt = o.HaltText
+	}
+	return r
+}
+
+// commonTask returns the part of the tasks that is the same for all inputs.
+func (o *mapOptions) commonTask(p *transfer.Packer) (*tasks.Task, error) {
+	t := &tasks.Task{}
+	if err := o.SetProgram(t, p); err != nil {
+		return nil, err
+	}
+	if o.stdinFile != "" {
+		t.Stdin = &tasks.Content{}
+		if _, err := p.PackFile(o.stdinFile, t.Stdin); err != nil {
+			return nil, fmt.Errorf("-stdin: %w", err)
+		}
+	}
+	return t, o.SetExtras(t, nil, p)
+}

@@ -1,0 +1,64 @@
+package mapcmd
+
+import (
+	"fmt"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/shellwords"
+	"github.com/scagent/scagent/command/internal/submit"
+)
+
+// sayEarlyHint prints the hint for a job of map, if there is one. first is its first input.
+func (m *mapper) sayEarlyHint(first *openJob) {
+	if !m.o.GetsEarlyHint() {
+		return
+	}
+
+	c := &submit.CommandWords{Outputs: first.outputs}
+	hasOwnFiles := len(m.o.each.files) > 0 || len(m.o.each.dir) > 0 || len(m.o.each.stdin) > 0
+	if !hasOwnFiles {
+		c.Words, c.Typed, c.How = m.hintWords(first)
+	}
+
+	if hint := m.o.EarlyHint(c); hint != "" {
+		m.Env.Inform("%s", hint)
+	}
+}
+
+// sayHint prints how to send a file that is missing on the worker of a map task.
+func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
+	if m.Hint.Said || m.template.name != "" {
+		return
+	}
+	if hint := submit.ShellHint(&m.o.Options, e.Result); hint != "" {
+		m.Hint.Said = true
+		m.Out.Note("%s", hint)
+		return
+	}
+	if len(m.o.each.files) > 0 {
+		return // each task was sent its own file, so another reason is likely
+	}
+	words, typed, how := m.hintWords(job)
+	m.Hint.Say(m.Out, e, words, typed, m.o.Inputs, how)
+}
+
+// hintWords returns the arguments of hinter.say for the task of an input.
+func (m *mapper) hintWords(job *openJob) (words, typed []string, how func(i int) string) {
+	words, each, typed := m.template.task(&job.Input).Argv, m.template.words, m.o.Operands
+	if m.template.common.Shell != "" {
+		words, each, typed = append(shellwords.Split(m.template.line(&job.Input)), job.Text), nil, nil
+	}
+	return words, typed, func(i int) string {
+		if words[i] != job.Text && (each == nil || !each[i].HasReplacement()) {
+			return submit.HowToSend(words[i])
+		}
+		flag := "{}"
+		if each != nil && i < len(m.o.Operands) {
+			flag = m.o.Operands[i]
+		}
+		if submit.StaysInside(words[i]) {
+			return "-in " + submit.QuoteFlag(flag) + " sends each task its own"
+		}
+		return fmt.Sprintf("-in %s sends each task its own, and the command has to say %s", submit.QuoteFlag(flag+":"+submit.WithBaseNames(flag)), submit.WithBaseNames(flag))
+	}
+}

@@ -1,0 +1,85 @@
+package mapcmd
+
+import "fmt"
+
+// maxDetachedTasks is the most tasks that a range or a product of sources may give a detached run. The agent stores all
+// of them before the first starts, each with about 200 bytes. A run that map follows stores no inputs, and has no limit.
+const maxDetachedTasks = 10_000_000
+
+// checkDetachedSize rejects a range or product with more than maxDetachedTasks tasks, before any task is sent.
+func (t *inputTable) checkDetachedSize() error {
+	isProduct := len(t.groups) > 1
+	if !t.o.Detach || t.o.array == nil && !isProduct {
+		return nil
+	}
+
+	maxRows := int64(maxDetachedTasks) * int64(max(1, t.o.perTask))
+	rows := int64(1)
+	tooMany := false
+	for _, group := range t.groups {
+		// One row more than fits is enough to know that the product is too large.
+		size, err := countRows(group, maxRows/rows+1)
+		if err != nil || size == 0 {
+			return err
+		}
+
+		if size > maxRows/rows {
+			tooMany = true // unless a later source is empty
+			size = maxRows / rows
+		}
+		rows *= size
+	}
+	if !tooMany {
+		return nil
+	}
+
+	subject := "-array gives"
+	if isProduct {
+		subject = "the combinations of the sources give"
+	}
+	return fmt.Errorf("%s more than %d tasks, the limit with %s, which stores them all on disk; split the inputs into several jobs, or let each task do more",
+		subject, maxDetachedTasks, t.o.LastingFlag())
+}
+
+// countRows returns the size of the shortest of linked lists, or most if that is less. Values that it reads are kept.
+func countRows(group []*valueList, most int64) (int64, error) {
+	for _, l := range group {
+		if l.size >= 0 {
+			most = min(most, int64(l.size))
+		}
+	}
+
+	// The lists are read in step, because one of them may be endless.
+	for rows := int64(0); rows < most; rows++ {
+		unknown := false
+		for _, l := range group {
+			if l.size >= 0 {
+				continue
+			}
+
+			unknown = true
+			found, err := l.readAhead(rows + 1)
+			if !found {
+				return rows, err
+			}
+		}
+		if !unknown {
+			break
+		}
+	}
+	return most, nil
+}
+
+// ReadAhead keeps the first n values of the list, and reports whether it has that many.
+func (l *valueList) readAhead(n int64) (bool, error) {
+	defer func(keep bool) { l.keep = keep }(l.keep)
+	l.keep = true
+
+	for int64(l.kept.Count) < n {
+		_, ok, err := l.next()
+		if !ok {
+			return false, err
+		}
+	}
+	return true, nil
+}

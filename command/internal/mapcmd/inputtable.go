@@ -1,0 +1,371 @@
+package mapcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// inputTable makes the inputs of tasks. With a single source, an input is one value of it. With several
+// sources or with -colsep, an input is a row: one value of each source, split into columns. With -N, an
+// input has the values of several rows.
+type inputTable struct {
+	o      *mapOptions
+	note   func(string) // receives messages about the lists
+	lists  []*valueList
+	groups [][]*valueList // the same lists; those of a group are linked
+	names  []string       // of the columns; nil: they have none
+	total  int            // tasks; -1: not known
+	format *rowFormat     // nil: there are no columns
+	stray  bool           // the message about quotes that are plain text was printed
+	ragged bool           // the message about rows longer than the first was printed
+
+	otherNames []string // words in braces that resemble no column
+}
+
+// newTable opens the sources, and reads what must be known before the first task. After an error the caller
+// must close the table.
+func newTable(o *mapOptions, stdin io.Reader, note func(string)) (*inputTable, error) {
+	t := &inputTable{o: o, note: note}
+	if o.colsep != nil {
+		t.format = newRowFormat(o.colsep)
+	}
+
+	for _, s := range o.sources {
+		l, err := o.openSource(&s, stdin, func(text string) { t.note(text) })
+		if err != nil {
+			return t, err
+		}
+		if !s.linked {
+			t.groups = append(t.groups, nil)
+		}
+		last := len(t.groups) - 1
+		t.groups[last] = append(t.groups[last], l)
+		t.lists = append(t.lists, l)
+	}
+	for i, group := range t.groups {
+		for _, l := range group {
+			if err := t.readColumns(l, i > 0); err != nil {
+				return t, err
+			}
+		}
+	}
+
+	t.warnOfEqualNames()
+
+	t.total = t.countTasks()
+	return t, t.checkDetachedSize()
+}
+
+// readColumns reads the names or the number of a list's columns, and the whole list if -halt needs its
+// size. again reports whether the list is read more than once.
+func (t *inputTable) readColumns(l *valueList, again bool) error {
+	l.keep = true
+	if t.o.colsep != nil {
+		first, ok, err := l.next()
+		if err != nil {
+			return err
+		}
+		columns := t.splitColumns(l, first)
+		l.width = len(columns)
+		if t.o.header {
+			if !ok {
+				return fmt.Errorf("%s has no inputs; with -header the first is the name of its column", l.name)
+			}
+			t.names = append(t.names, columns...)
+			l.kept.Close() // the header is no value
+			l.size = max(-1, l.size-1)
+		}
+	}
+	if t.o.Halt.Percent > 0 && l.size < 0 {
+		if err := l.readAll(); err != nil {
+			return err
+		}
+	}
+	l.keep = again
+	return nil
+}
+
+// countTasks returns how many tasks there will be, or -1.
+func (t *inputTable) countTasks() int {
+	rows := 1
+	for _, group := range t.groups {
+		size := math.MaxInt
+		for _, l := range group {
+			size = min(size, l.size)
+		}
+		if size < 0 || size > 0 && rows > math.MaxInt/size {
+			return -1
+		}
+		rows *= size
+	}
+	per := max(1, t.o.perTask)
+	return (rows + per - 1) / per
+}
+
+// splitColumns returns the columns of a value of a list.
+func (t *inputTable) splitColumns(l *valueList, value string) []string {
+	if t.format == nil {
+		return []string{value}
+	}
+
+	columns, state := t.format.split(value)
+	if state != quotesClosed && !t.stray {
+		t.stray = true
+		t.note(fmt.Sprintf("%s: the input %q has a cell that begins with a quote and does not end with one, so its quotes are plain text",
+			l.name, tasks.Shorten(value, 40)))
+	}
+	return columns
+}
+
+// inputs yields the inputs, one after the other; an error is the last.
+func (t *inputTable) inputs(yield func(replacement.Input, error) bool) {
+	defer t.close()
+	var in replacement.Input
+	rows, seq := 0, 0
+	give := func() bool {
+		done := in
+		if t.o.numbered() {
+			done.Text = strings.Join(in.Values, "\t")
+		}
+		if t.o.grouped && t.o.perTask == 0 {
+			done.Values, done.Columns = []string{}, nil
+		}
+		done.Seq, done.Index = seq+1, uint32(seq)
+		if t.o.array != nil {
+			done.Index = uint32(t.o.array.at(seq))
+		}
+		t.warnOfLateHeader(&done)
+		in, rows, seq = replacement.Input{}, 0, seq+1
+		return yield(done, nil)
+	}
+	_, err := t.combine(t.groups, make([][]string, 0, len(t.lists)), func(row [][]string) bool {
+		t.addRow(&in, row)
+		rows++
+		return rows < t.o.perTask || give()
+	})
+	if err != nil {
+		yield(replacement.Input{}, err)
+	} else if rows > 0 {
+		give()
+	}
+}
+
+// addRow appends the columns of a row to an input.
+func (t *inputTable) addRow(in *replacement.Input, row [][]string) {
+	if !t.o.numbered() {
+		in.Text = row[0][0]
+		return
+	}
+	for i, columns := range row {
+		in.Values = append(in.Values, columns...)
+		l := t.lists[i]
+		if len(columns) > l.width && !t.ragged {
+			t.ragged = true
+			t.note(fmt.Sprintf("%s: the input that begins with %q has %d columns, more than the first line; only {} has the others",
+				l.name, tasks.Shorten(columns[0], 40), len(columns)))
+		}
+		for c := range l.width {
+			in.Columns = append(in.Columns, columns[min(c, len(columns)):min(c+1, len(columns))])
+		}
+	}
+}
+
+// combine yields row followed by every combination of the groups: the columns of a value of each list. The last group
+// varies fastest. A row is valid until the next one. more is false if no further rows are wanted or possible.
+func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([][]string) bool) (more bool, err error) {
+	if len(groups) == 0 {
+		return yield(row), nil
+	}
+	for _, l := range groups[0] {
+		l.again = l.kept.Reader()
+	}
+	for begun := false; ; begun = true {
+		longer := row
+		for _, l := range groups[0] { // the shortest list ends the group
+			value, ok, err := l.next()
+			if err == nil && !ok && !begun && len(t.lists) > 1 {
+				t.note(l.name + " has no inputs, so there is nothing to combine")
+			}
+			if !ok {
+				return begun && err == nil, err
+			}
+			longer = append(longer, t.splitColumns(l, value))
+		}
+		if more, err := t.combine(groups[1:], longer, yield); !more {
+			return false, err
+		}
+	}
+}
+
+func (t *inputTable) close() {
+	for _, l := range t.lists {
+		l.close()
+	}
+}
+
+// shape describes how inputs are made of the values of the sources.
+type shape struct {
+	sources []source       // at least one
+	colsep  *regexp.Regexp // nil: there are no columns
+	header  bool
+	grouped bool // -N was given
+	perTask int  // -N
+	standIn string
+	asText  bool
+	table   *inputTable // made by open
+}
+
+// tabs is the separator of columns for -header without -colsep. Blanks around such columns are
+// part of them.
+var tabs = regexp.MustCompile(`\t`)
+
+func (o *shape) define(f *cmdflag.Set) {
+	f.Add(cmdflag.FuncValue(o.setColsep), "colsep", "split each input into the columns {1} {2} … where `REGEXP` matches. Blanks around columns are removed, and if REGEXP is one character also the quotes of CSV. A cell in quotes may contain that character and line breaks")
+	f.Bool(&o.header, "header", "the first input of each source has the names of its columns, to use as {NAME} {NAME.} and so on. Without -colsep, tabs separate columns. A word in braces that only resembles a name gets a warning")
+	f.Int(&o.perTask, "N", "give each task `COUNT` inputs, {1} to {COUNT}. -in {} and -out {}.gz then name a file for each of them. With 0, a task has one input, and the command does not contain it")
+	f.Add(cmdflag.FuncValue(o.setStandIn), "I", "use `STRING` instead of {}. Then all strings with braces are plain text. If STRING is a pair of brackets, as in -I [], there are also [.] [/] [1] and so on")
+}
+
+func (o *shape) setColsep(s string) error {
+	re, err := regexp.Compile(s)
+	switch {
+	case err != nil:
+		return fmt.Errorf("want a regular expression: %w", err)
+	case re.MatchString(""):
+		return errors.New(`want a regular expression that matches some text; a bar is written \|`)
+	}
+	o.colsep = re
+	return nil
+}
+
+func (o *shape) setStandIn(s string) error {
+	if s == "" {
+		return errors.New("want the text that stands for the input, such as ,, or []")
+	}
+	o.standIn = s
+	return nil
+}
+
+// numbered reports whether the values of an input have numbers, such as {1}.
+func (o *shape) numbered() bool { return len(o.sources) > 1 || o.colsep != nil || o.grouped }
+
+// appends reports whether the input is appended to a command without replacement strings. It is not if
+// the task gets the input in another way.
+func (o *mapOptions) appends() bool {
+	switch {
+	case len(o.each.stdin) > 0 || o.grouped && o.perTask == 0:
+		return false
+	case o.JS+o.Function != "":
+		return true
+	}
+	return o.array == nil && !o.each.passesInput(o.width())
+}
+
+// checkShape checks the flags of shape.
+func (o *mapOptions) checkShape() error {
+	more := o.Flags.Given("colsep", "header", "N")
+	switch {
+	case o.header && len(o.Operands) > 0 && o.Operands[0] == ":":
+		return errors.New("-header has no value; leave out the colon")
+	case o.array != nil && len(more) > 0:
+		return fmt.Errorf("-array and %s exclude each other", more[0])
+	case o.grouped && (o.perTask < 0 || o.perTask > master.MaxBatchLimit):
+		return fmt.Errorf("-N is %d; want 0 to %d", o.perTask, master.MaxBatchLimit)
+	case o.asText && o.JS == "" && o.Function == "":
+		return errors.New("-text goes with -js and -func only")
+	}
+	return nil
+}
+
+// openSources opens the sources of inputs. After that the names and numbers of the columns are known, and
+// word can be called.
+func (o *mapOptions) openSources(stdin io.Reader, note func(string)) (err error) {
+	if o.table, err = newTable(o, stdin, note); err != nil {
+		o.table.close()
+		return err
+	}
+
+	o.warnOfUnknownColumns(note)
+	if err := o.readRaw(); err != nil || o.JS+o.Function == "" {
+		return err
+	}
+	return o.checkArgs()
+}
+
+// width is how many numbered values the input of a task has.
+func (o *shape) width() int {
+	if !o.numbered() {
+		return 0
+	}
+	n := len(o.sources)
+	if o.table != nil {
+		for _, l := range o.table.lists {
+			n += l.width - 1
+		}
+	}
+	if o.grouped {
+		n *= o.perTask
+	}
+	return n
+}
+
+// parseWord parses a text with the replacement strings of these options. With -colsep and -header they
+// are known after open.
+func (o *mapOptions) parseWord(s string) replacement.Word { return o.parser().Parse(s) }
+
+// parser returns the parser for the replacement strings of these options.
+func (o *mapOptions) parser() *replacement.Parser {
+	r := &replacement.Parser{Left: "{", Right: "}", Width: o.width()}
+	if o.table != nil {
+		r.Names = o.table.names
+	}
+	if o.standIn != "" {
+		r.Whole, r.Left, r.Right = o.standIn, "", ""
+		if half := len(o.standIn) / 2; strings.Trim(o.standIn[:half], "([{<") == "" && strings.Trim(o.standIn[half:], ")]}>") == "" && half > 0 {
+			r.Left, r.Right = o.standIn[:half], o.standIn[half:]
+		}
+	}
+	return r
+}
+
+// array is the numbers of -array.
+type array struct{ from, to, step int }
+
+var arrayForm = text.MustCompile(`^(\d+)-(\d+)(?::(\d+))?$`)
+
+// parseArray reads A-B[:STEP].
+func parseArray(s string) (array, error) {
+	numbers := arrayForm.FindStringSubmatch(s)
+	if numbers == nil {
+		return array{}, errors.New("want A-B or A-B:STEP, in whole numbers")
+	}
+	var a array
+	a.from, _ = strconv.Atoi(numbers[1]) // the largest int if there are too many digits
+	a.to, _ = strconv.Atoi(numbers[2])
+	a.step, _ = strconv.Atoi(cmp.Or(numbers[3], "1"))
+	switch {
+	case a.from > a.to:
+		return a, fmt.Errorf("want a first number that is at most the last; there is nothing from %d to %d", a.from, a.to)
+	case a.step < 1:
+		return a, errors.New("want a step of at least 1")
+	case a.to > math.MaxInt32:
+		return a, fmt.Errorf("want numbers up to %d", math.MaxInt32)
+	}
+	return a, nil
+}
+
+func (a *array) count() int { return (a.to-a.from)/a.step + 1 }
+
+func (a *array) at(i int) int { return a.from + i*a.step }

@@ -1,0 +1,181 @@
+package mapcmd
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+const joblogHead = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand\n"
+
+// joblog is a file with a line for each task that ended, in the columns of GNU parallel. With
+// -resume, another run skips their inputs.
+type joblog struct {
+	file *os.File // nil without -joblog
+	out  *bufio.Writer
+	done *doneJobs
+	note func(string) // prints a message about the file
+}
+
+// openJoblog opens the file of -joblog. Without -resume the file is emptied, except with -dry-run, which
+// never changes it. Without a file, the joblog is empty and records nothing.
+func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
+	empty := &joblog{out: bufio.NewWriter(io.Discard), done: &doneJobs{}}
+	resume := o.resume || o.resumeFailed
+	if o.joblog == "" || o.DryRun && !resume {
+		return empty, nil
+	}
+	mode := os.O_RDWR | os.O_CREATE
+	switch {
+	case o.DryRun:
+		mode = os.O_RDONLY
+	case !resume:
+		mode |= os.O_TRUNC
+	}
+	f, err := os.OpenFile(o.joblog, mode, 0o666)
+	switch {
+	case o.DryRun && errors.Is(err, os.ErrNotExist):
+		return empty, nil
+	case err != nil:
+		return nil, fmt.Errorf("-joblog: %w", err)
+	}
+	l := &joblog{file: f, out: bufio.NewWriterSize(f, 64<<10), done: newDoneJobs(t, !o.resumeFailed)}
+	if o.DryRun {
+		l.out.Reset(io.Discard)
+	}
+	if err := l.read(o.DryRun); err != nil {
+		f.Close()
+		return nil, fmt.Errorf("-joblog %s: %w", o.joblog, err)
+	}
+
+	l.note = func(text string) { o.table.note("-joblog " + o.joblog + ": " + text) }
+	if l.done.edited == nil { // the lines of another script show only when they are compared with inputs
+		l.done.note = l.note
+	}
+	return l, nil
+}
+
+// noteSkipped prints how many inputs were skipped because another command has run them. It is called after the last input.
+func (l *joblog) noteSkipped() {
+	n := l.done.otherSkipped
+	if n == 0 {
+		return
+	}
+
+	l.note(fmt.Sprintf("it has another command, %q; %d %s skipped",
+		tasks.Shorten(l.done.otherCommand, 80), n, tasks.Plural(n, "input that is done there is", "inputs that are done there are")))
+}
+
+// read reads which inputs are done. Unless DryRun is set, it prepares the file for more lines.
+func (l *joblog) read(dryRun bool) error {
+	defer l.done.finish()
+	st, err := l.file.Stat()
+	if err != nil || !st.Mode().IsRegular() {
+		return err // nothing to read in a pipe
+	}
+	decoded, mark := text.NewReader(l.file)
+	if mark != text.None {
+		b, err := io.ReadAll(decoded)
+		if err = cmp.Or(err, text.Check(b, mark)); err == nil && !dryRun {
+			err = os.WriteFile(l.file.Name(), b, 0o666) // lines can only be added to UTF-8
+		}
+		if err != nil {
+			return err
+		}
+		decoded = bytes.NewReader(b)
+	}
+	whole, err := l.readLines(decoded)
+	if err != nil || dryRun {
+		return err
+	}
+	if err := l.file.Truncate(whole); err != nil {
+		return err
+	}
+	if _, err := l.file.Seek(whole, io.SeekStart); err != nil {
+		return err
+	}
+	if whole == 0 {
+		l.out.WriteString(joblogHead) // an error shows in flush
+	}
+	return nil
+}
+
+// readLines returns the size of all whole lines. If the last line has no line end, the run was killed
+// while it wrote the line, or an editor has saved the file so.
+func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
+	r := bufio.NewReader(text)
+	for n := 1; ; n++ {
+		line, err := r.ReadBytes('\n')
+		if err != nil && err != io.EOF {
+			return 0, err
+		}
+		text := strings.TrimRight(string(line), "\r\n")
+		if n == 1 && strings.Contains(text, "\r") { // the jobs would count as a part of the head
+			return 0, errors.New("line 1 has carriage returns inside, as if all lines ended as on old Macs; save it with other line ends")
+		}
+		if strings.TrimSpace(text) != "" && (n > 1 || !strings.HasPrefix(text, "Seq\t")) {
+			seq, ok, command, bad := parseJob(text)
+			switch {
+			case err == io.EOF && bad == nil:
+				l.done.addCut(text, command, ok)
+			case err == io.EOF && (n > 1 || strings.HasPrefix(joblogHead, text)):
+			case bad != nil:
+				return 0, fmt.Errorf("line %d %w", n, bad)
+			default:
+				l.done.add(seq, ok, command)
+			}
+		}
+		if err == io.EOF {
+			return whole, nil
+		}
+		whole += int64(len(line))
+	}
+}
+
+// parseJob returns the number of the input of a line, whether its task ended with 0, and the command.
+func parseJob(line string) (seq int, ok bool, command string, err error) {
+	f := strings.SplitN(line, "\t", 9)
+	if len(f) == 9 {
+		seq, err = strconv.Atoi(f[0])
+		exit, err2 := strconv.Atoi(f[6])
+		signal, err3 := strconv.Atoi(f[7])
+		if err == nil && err2 == nil && err3 == nil && seq > 0 {
+			return seq, exit == 0 && signal == 0, strings.ReplaceAll(f[8], "\x00", "\n"), nil
+		}
+	}
+	return 0, false, "", fmt.Errorf("is %q; want the columns of a joblog, as map writes it", tasks.Shorten(strings.TrimSpace(line), 40))
+}
+
+// add writes the line of a task that ended. received is how many bytes the task wrote.
+func (l *joblog) add(in *replacement.Input, line string, t *api.TaskStatus, received int64) {
+	start, took := 0.0, 0.0
+	if t.StartedAt != nil {
+		start = float64(t.StartedAt.UnixMicro()) / 1e6
+		if t.FinishedAt != nil {
+			took = t.FinishedAt.Sub(t.StartedAt.Time).Seconds()
+		}
+	}
+	exit, signal := outcome.ExitStatus(t), 0
+	if t.Reason == tasks.Signalled {
+		exit, signal = 0, outcome.SignalNumber(t.Signal)
+	}
+	host := strings.ReplaceAll(printable.Text(t.Worker), "\t", " ")
+	// As in GNU parallel, a NUL replaces each newline, so that a task has one line.
+	fmt.Fprintf(l.out, "%d\t%s\t%.3f\t%10.3f\t0\t%d\t%d\t%d\t%s\n", in.Seq, host, start, took, received, exit, signal, strings.ReplaceAll(line, "\n", "\x00"))
+}
+
+func (l *joblog) flush() error { return cmdutil.WriteError("-joblog: ", l.out.Flush()) }

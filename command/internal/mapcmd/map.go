@@ -1,0 +1,58 @@
+package mapcmd
+
+import (
+	"context"
+	"slices"
+
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/transfer"
+)
+
+// Command is "scagent map".
+var Command = cmdutil.WithOptions(mapFlags, runMap)
+
+// runMap runs a task for each input.
+func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
+	p := transfer.NewPacker(e.InformOf)
+	if e.InTerminal && o.array == nil && slices.ContainsFunc(o.sources, source.isStdin) {
+		p.Note("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
+	}
+	if err := o.openSources(e.Stdin, p.Note); err != nil {
+		return 0, err
+	}
+	common, err := o.commonTask(p)
+	if err != nil {
+		return 0, err
+	}
+	if o.DryRun {
+		return printLines(e, o, newTemplate(o, common))
+	}
+	return submit.WithSender(e, &o.Options, p, func(ctx context.Context, s *submit.Sender) (int, error) {
+		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
+		if err := o.countSlots(ctx, s.Client, m.template.task(sampleInput(o.width(), 1, 1))); err != nil {
+			return 0, err
+		}
+		if o.Detach {
+			return cmdutil.ExitOK, m.handOver(ctx)
+		}
+		return m.sendInputs(ctx)
+	})
+}
+
+// sendInputs runs a task for each input, and follows the run.
+func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
+	if m.log, err = openJoblog(m.o, m.template); err != nil {
+		return 0, err
+	}
+	defer m.log.file.Close() // run flushes it
+	if !m.Stop.Submitting(m.Client) {
+		return 0, cmdutil.ErrInterrupted
+	}
+	if m.batch, err = m.Client.OpenBatch(ctx, m.request()); err != nil {
+		return 0, err
+	}
+	defer m.batch.Close()
+	m.Stop.Submitted(m.batch.Submitted().Run)
+	return m.run(ctx)
+}

@@ -1,0 +1,75 @@
+package mapcmd
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// newMapPrinter returns the printer for the options of map.
+func newMapPrinter(o *mapOptions, s *follow.Streams) follow.Printer {
+	switch {
+	case o.JSONStream:
+		return follow.NewJSONPrinter(s, true)
+	case o.lines:
+		return follow.NewLinePrinter(s, false, false)
+	case o.JSON:
+		return follow.NewWholePrinter(follow.NewJSONPrinter(s, false), o.keep)
+	}
+	return follow.NewWholePrinter(follow.NewRawPrinter(s), o.keep)
+}
+
+// barEvery is how often the bar is drawn.
+const barEvery = 200 * time.Millisecond
+
+func newBar(e *cmdutil.Env, o *mapOptions) *follow.Bar {
+	if !o.bar && (o.Flags.IsSet("bar") || !e.ErrTerminal || o.Quiet || e.Getenv("TERM") == "dumb") {
+		return nil
+	}
+	return follow.StartBar(e.Stderr)
+}
+
+// printLines prints the command line of each task, for -dry-run.
+func printLines(e *cmdutil.Env, o *mapOptions, template *taskTemplate) (int, error) {
+	log, err := openJoblog(o, template)
+	if err != nil {
+		return 0, err
+	}
+	defer log.file.Close()
+	defer log.noteSkipped()
+	out := follow.NewStreams(e)
+	for in, readErr := range o.table.inputs {
+		if err = readErr; err != nil {
+			break
+		}
+		if skip, _ := log.done.skipOrNumber(&in); skip {
+			continue
+		}
+		if _, err := out.Out.WriteString(oneLine(template, &in) + "\n"); err != nil {
+			break // flush returns the same error
+		}
+	}
+	return cmdutil.ExitOK, cmp.Or(out.Flush(), err)
+}
+
+// oneLine returns the command of an input's task, without line breaks.
+func oneLine(template *taskTemplate, in *replacement.Input) string {
+	line := template.quoted(in, quoteOneLine)
+	if strings.Contains(line, "\n") { // of -shell
+		return "sh -c " + quoteOneLine(line)
+	}
+	return line
+}
+
+// quoteOneLine returns s as one word for a shell, without line breaks.
+func quoteOneLine(s string) string {
+	if !strings.Contains(s, "\n") {
+		return tasks.QuoteWord(s)
+	}
+	return "$'" + strings.NewReplacer(`\`, `\\`, "'", `\'`, "\n", `\n`).Replace(s) + "'"
+}

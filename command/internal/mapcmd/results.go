@@ -1,0 +1,34 @@
+package mapcmd
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/printable"
+)
+
+// writeFiles writes the files of an input's task. Those of -out without replacement strings get a directory.
+func (m *mapper) writeFiles(ctx context.Context, job *openJob, t *api.TaskStatus) (notes []string, err error) {
+	m.files.Always = job.always
+	m.files.Sent = job.sent
+
+	sub := strconv.Itoa(job.Seq)
+	if len(m.o.each.results) == 0 {
+		return m.files.Write(ctx, sub, t)
+	}
+	if len(m.o.Outputs) == 0 {
+		sub = ""
+	}
+	return m.files.WritePlaces(ctx, t, job.places, sub, job.outputs)
+}
+
+// noteSavedFiles says where the files of a cancelled task are, or why they could not be written.
+func (m *mapper) noteSavedFiles(job *openJob, notes []string, err error) {
+	for _, n := range notes {
+		m.Out.Note("input %d: %s", job.Seq, n)
+	}
+	if err != nil {
+		m.Out.Note("input %d: %s", job.Seq, printable.Text(err.Error()))
+	}
+}

@@ -1,0 +1,244 @@
+package mapcmd
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/command/internal/shellwords"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// foreignLines finds inputs by their number in the lines of a joblog that another command has written, for
+// -resume-failed. A joblog has command lines and no inputs. So a line belongs to the input with its number if it
+// contains that input, and differs from other lines only where it does.
+//
+// A line that the present command gives for some input is not foreign. If it differs, the list has changed.
+type foreignLines struct {
+	present *regexp.Regexp // matches the lines of the present command
+	grouped bool           // a task has several inputs
+	lines   []foreignLine  // the first foreign line of each number, in the order of the log
+	byNum   map[int]int    // indexes of lines
+}
+
+type foreignLine struct {
+	text string // the words, without the quotes of the shell
+	done bool   // the last task with this number ended with 0
+}
+
+// wildcard marks text that comes from an input. wordBreak separates words. Commands contain neither.
+const (
+	wildcard  = "\x01"
+	wordBreak = "\x00"
+)
+
+// scriptSeparators end a word in the script of a shell.
+const scriptSeparators = " \t\n;|&"
+
+func newForeignLines(t *taskTemplate) *foreignLines {
+	return &foreignLines{present: linePattern(t), grouped: t.grouped, byNum: map[int]int{}}
+}
+
+// filledIn matches what the replacement strings give for the input of linePattern.
+var filledIn = text.MustCompile(`\x01(?:[/.\t]\x01)*|2147483647`)
+
+// linePattern returns a pattern for the lines of all inputs. Each word of such a line follows a wordBreak.
+func linePattern(t *taskTemplate) *regexp.Regexp {
+	const value = wildcard + "/" + wildcard + "." + wildcard
+	in := &replacement.Input{Text: value, Seq: 2147483647}
+	for range t.width {
+		in.Values = append(in.Values, value)
+		in.Columns = append(in.Columns, []string{value})
+	}
+
+	line := t.line(in)
+	if t.name != "" { // the arguments of functions are JSON, with or without quotes
+		line = strings.NewReplacer(`"\u0001`, wildcard, `\u0001"`, wildcard, `\u0001`, wildcard).Replace(line)
+	}
+
+	var parts []string
+	for _, w := range shellwords.Split(line) {
+		w = filledIn.ReplaceAllString(w, wildcard)
+		literal := regexp.QuoteMeta(string([]rune(w))) // regexp reads each byte that is not UTF-8 as U+FFFD
+
+		switch {
+		case w == wildcard: // the last task of -N has fewer values
+			parts = append(parts, `(?:\x00[^\x00]*)?`)
+		case strings.ContainsAny(w, scriptSeparators): // "a; exit 1" in "echo a; exit 1" is more likely a script than an input
+			parts = append(parts, `\x00`+strings.ReplaceAll(literal, wildcard, `[^\x00`+scriptSeparators+`]*`))
+		default:
+			parts = append(parts, `\x00`+strings.ReplaceAll(literal, wildcard, `[^\x00]*`))
+		}
+	}
+
+	// Runs of optional words are one part, so that the size of the pattern does not grow with -N.
+	var pattern strings.Builder
+	for i, part := range parts {
+		repeats := i > 0 && part == parts[i-1] && strings.HasSuffix(part, ")?") && t.grouped
+		switch {
+		case !repeats:
+			pattern.WriteString(part)
+		case i+1 == len(parts) || parts[i+1] != part:
+			pattern.WriteString(`(?:\x00[^\x00]*)*`)
+		}
+	}
+
+	re, err := regexp.Compile("^" + pattern.String() + "$")
+	if err != nil { // it is too large
+		return regexp.MustCompile("")
+	}
+	return re
+}
+
+// add adds a line of the log. A number has one input throughout a log, so a later line changes only the result.
+func (f *foreignLines) add(seq int, ok bool, words []string) {
+	if i, known := f.byNum[seq]; known {
+		f.lines[i].done = ok
+		return
+	}
+	if f.present.MatchString(wordBreak + strings.Join(words, wordBreak)) {
+		return
+	}
+
+	f.byNum[seq] = len(f.lines)
+	f.lines = append(f.lines, foreignLine{text: strings.Join(words, " "), done: ok})
+}
+
+// find returns the foreign line with the number of an input, or nil. same reports whether it belongs to this input.
+func (f *foreignLines) find(in *replacement.Input) (line *foreignLine, same bool) {
+	i, known := f.byNum[in.Seq]
+	if !known {
+		return nil, false
+	}
+	line = &f.lines[i]
+
+	forms, complete := shownForms(line.text, in)
+	if len(forms) == 0 {
+		return line, false
+	}
+
+	fixed := fixedParts(line.text, slices.Concat(forms, []string{strconv.Itoa(in.Seq)}))
+	peers := f.peers(i)
+	alike := 0
+	for _, peer := range peers {
+		if hasParts(peer, fixed) {
+			alike++
+		}
+	}
+
+	if complete { // the other peers may be of a third command
+		return line, alike > 0 || len(peers) == 0
+	}
+	if f.grouped { // a value that the line lacks may be a new input
+		return line, false
+	}
+
+	// The old command has used only a part of the input. Text that all lines have is no evidence of that part.
+	varies := slices.ContainsFunc(peers, func(peer string) bool {
+		return slices.ContainsFunc(forms, func(form string) bool { return !containsToken(peer, form) })
+	})
+	return line, varies && alike == len(peers)
+}
+
+// peers returns a few other lines for a comparison. Neighbours are usually of the same run.
+func (f *foreignLines) peers(i int) []string {
+	var peers []string
+	for _, k := range []int{0, i - 1, i + 1, len(f.lines) - 1} {
+		if k >= 0 && k < len(f.lines) && f.lines[k].text != f.lines[i].text {
+			peers = append(peers, f.lines[k].text)
+		}
+	}
+	return peers
+}
+
+// shownForms returns the values of an input that a line contains, unchanged or as {.}, {/} and so on. complete reports
+// whether it contains all values unchanged.
+func shownForms(line string, in *replacement.Input) (forms []string, complete bool) {
+	complete = true
+	for _, value := range allValues(in) {
+		if value == "" {
+			continue
+		}
+
+		complete = complete && containsToken(line, value)
+		for _, m := range replacement.Modifiers {
+			form := m.Of(value)
+			if form != "" && form != "." && containsToken(line, form) {
+				forms = append(forms, form)
+			}
+		}
+	}
+	return forms, complete
+}
+
+// containsToken reports whether line contains text, other than inside a longer word or number.
+func containsToken(line, text string) bool { return containsApart(line, text, sameToken) }
+
+// containsApart reports whether line contains text at a place where it is not joined to the adjacent characters.
+func containsApart(line, text string, joined func(a, b rune) bool) bool {
+	first, _ := utf8.DecodeRuneInString(text)
+	last, _ := utf8.DecodeLastRuneInString(text)
+
+	for from := 0; ; {
+		i := strings.Index(line[from:], text)
+		if i < 0 {
+			return false
+		}
+
+		start := from + i
+		before, _ := utf8.DecodeLastRuneInString(line[:start])
+		after, _ := utf8.DecodeRuneInString(line[start+len(text):])
+		if !joined(before, first) && !joined(last, after) {
+			return true
+		}
+		from = start + 1
+	}
+}
+
+// sameToken reports whether two adjacent characters belong to one word or one number.
+func sameToken(a, b rune) bool {
+	return unicode.IsLetter(a) && unicode.IsLetter(b) || unicode.IsDigit(a) && unicode.IsDigit(b)
+}
+
+var adjacentWildcards = text.MustCompile(`\x01(?:[ \t]?\x01)+`)
+
+// fixedParts returns the text of a line before, between and after the forms.
+func fixedParts(line string, forms []string) []string {
+	slices.SortFunc(forms, func(a, b string) int { return len(b) - len(a) }) // a.txt before a
+
+	var pairs []string
+	for _, form := range forms {
+		pairs = append(pairs, form, wildcard)
+	}
+
+	line = strings.NewReplacer(pairs...).Replace(line)
+	return strings.Split(adjacentWildcards.ReplaceAllString(line, wildcard), wildcard)
+}
+
+// hasParts reports whether a line consists of at least two parts in their order, with any text between them.
+func hasParts(line string, parts []string) bool {
+	line, found := strings.CutPrefix(line, parts[0])
+	if !found {
+		return false
+	}
+
+	last := len(parts) - 1
+	for _, part := range parts[1:last] {
+		_, line, found = strings.Cut(line, part)
+		if !found {
+			return false
+		}
+	}
+	return strings.HasSuffix(line, parts[last])
+}
+
+// describe returns the message about a line that does not belong to the input with its number.
+func (l *foreignLine) describe(seq int) string {
+	return fmt.Sprintf("number %d has another command or input, %q; inputs that the log does not show run", seq, tasks.Shorten(l.text, 80))
+}

@@ -1,0 +1,346 @@
+package mapcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/top"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// mapper runs a task for each input. One goroutine reads the inputs and sends the tasks (feed),
+// another one handles all events and prints (run), and a third one draws the bar.
+type mapper struct {
+	*submit.Sender
+	o        *mapOptions
+	batch    *client.Batch
+	template *taskTemplate
+	log      *joblog
+	labels   *follow.Labels
+	printer  follow.Printer
+	bar      *follow.Bar
+	files    transfer.ResultWriter
+
+	feeding     context.Context // ends when no more inputs are needed
+	stopFeeding context.CancelFunc
+
+	// mu guards the fields below, and what run writes. The goroutine of run holds it while it handles an event.
+	mu           sync.Mutex
+	progress     sync.Cond // an event was handled, or no more inputs are needed
+	tally        outcome.Tally
+	ended        int
+	neverStarted int             // tasks that were cancelled before they started
+	summary      outcome.Summary // of failed inputs
+	halted       bool
+	cancelled    bool             // another client has stopped the run before its last input
+	refused      error            // why the agent accepts no more tasks
+	failed       error            // why files could not be written
+	openJobs     map[int]*openJob // by the index of the task
+	sent         int              // tasks
+	waitingBytes int64            // bytes of files whose tasks have not started
+	skipped      int              // inputs
+	allRead      bool             // all inputs were read
+	inputErr     error            // why the inputs could not be read or sent
+
+	// results has the hash of each result's path, of which there may be millions, and the number
+	// of its input. Only feed uses it.
+	results map[uint64]int32
+	seed    maphash.Seed
+}
+
+// openJob is an input whose task has not ended.
+type openJob struct {
+	replacement.Input
+	order    int              // among the sent tasks, from 0
+	received int64            // bytes that its last attempt wrote
+	files    int64            // bytes of its files that count as waiting
+	blobs    []string         // uploaded for it
+	outputs  []string         // patterns of its results
+	always   []string         // those of -out-always
+	sent     *tasks.Sent      // of its inputs
+	places   []transfer.Place // of its results
+}
+
+func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper {
+	m := &mapper{
+		Sender: s, o: o, template: template, labels: follow.NewLabels(&api.Submitted{}), printer: newMapPrinter(o, s.Out), bar: newBar(s.Env, o),
+		files:    transfer.ResultWriter{FileWriter: transfer.FileWriter{Client: s.Client, Dir: o.OutDir, Outputs: o.Outputs}, Swept: map[string]bool{}},
+		openJobs: map[int]*openJob{}, results: map[uint64]int32{}, seed: maphash.MakeSeed(),
+	}
+	m.progress.L, o.table.note = &m.mu, m.noteAtOnce
+	return m
+}
+
+// request returns the request that opens the run.
+func (m *mapper) request() api.BatchRequest {
+	r := m.o.batch()
+	r.Command = m.template.common.TypedLine()
+	return r
+}
+
+// run returns the exit status, or an error of scagent's own.
+func (m *mapper) run(ctx context.Context) (int, error) {
+	m.feeding, m.stopFeeding = context.WithCancel(context.Background())
+	a := follow.StartReading(func() (api.StreamEvent, error) {
+		e, err := m.batch.Next()
+		if e.Error != nil { // it is about one task, and event handles it
+			err = nil
+		}
+		return e, err
+	}, m.batch.Close)
+	// Nothing waits for feed: it can block on standard input after the last task has ended.
+	go m.feed(ctx)
+	defer a.Close()
+	defer m.locked(m.stopFeeding)
+
+	endBar := cmdutil.Background(ctx, func(ctx context.Context) {
+		for m.bar != nil && wake.Wait(ctx, time.After(barEvery)) {
+			m.locked(m.draw)
+		}
+	})
+	event := func(e *api.StreamEvent) { m.locked(func() { m.event(ctx, e) }) }
+	err := a.PrintAll(event, func() { m.locked(m.printer.End) }, m.flush)
+	endBar()
+	if err != nil {
+		m.stopFeeding()
+		a.CancelRun(m.Client, m.batch.Submitted().Run)
+		return 0, err
+	}
+	return m.close(a.Broken)
+}
+
+// locked calls f with mu held, and then wakes feed.
+func (m *mapper) locked(f func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f()
+	m.progress.Broadcast()
+}
+
+// isFull reports whether feed has to wait: with -k until an earlier task has been printed, with -halt and -j until an
+// earlier result has been counted, and otherwise until tasks with files have started.
+func (m *mapper) isFull() bool {
+	if m.o.keep && m.sent-m.printer.(*follow.WholePrinter).Next >= max(maxOpenOrdered, m.o.AtOnce) {
+		return true
+	}
+	return m.o.Halt.What != "" && len(m.openJobs) >= m.o.limit() || m.waitingBytes >= maxWaitingFiles
+}
+
+// flush writes the buffered text.
+func (m *mapper) flush() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.Out.Out.Buffered()+m.Out.Err.Buffered() > 0 {
+		m.bar.Clear()
+	}
+	return cmp.Or(m.log.flush(), m.Out.Flush())
+}
+
+func (m *mapper) draw() {
+	total, known := m.o.table.total-m.skipped, true
+	if m.o.table.total < 0 {
+		total, known = m.sent, m.allRead
+	}
+	if m.Out.Open { // the bar would replace this line
+		io.WriteString(m.Env.Stderr, "\n")
+		m.Out.Open = false
+	}
+	m.bar.Draw(m.ended, m.tally.Bad, total, known)
+}
+
+func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
+	if e.Type == api.StreamNotice {
+		m.Out.Note("%s", printable.Text(e.Text))
+		return
+	}
+	job := m.openJobs[e.Index]
+	if job != nil {
+		if e.Type == api.StreamResult {
+			defer delete(m.openJobs, e.Index) // not earlier, see isFull
+		}
+		m.waitingBytes -= job.files // after the first event, they no longer count as waiting
+		job.files = 0
+	}
+	if e.Error != nil {
+		m.rejected(job, e.Error)
+		return
+	}
+	if job == nil || e.Type == api.StreamResult && e.Result == nil {
+		return // not about a task that was sent
+	}
+	label := m.labels.ForEvent(e)
+	if !m.o.JSONStream {
+		e.Index = job.order // by which WholePrinter orders the tasks
+	}
+	switch e.Type {
+	case api.StreamOutput:
+		job.received += int64(len(e.DataBase64))
+	case api.StreamAgain:
+		job.received = 0
+		if m.o.lines {
+			m.Out.NoteAgain(fmt.Sprint("input ", job.Seq), e.Attempt)
+		}
+	case api.StreamResult:
+		m.result(ctx, label, job, e)
+		m.sayHint(job, e)
+		return
+	}
+	m.printer.Event(label, e)
+	m.Hint.Event(e)
+}
+
+// rejected handles an error for a task that the agent did not accept. ErrSealed is no failure: it means that
+// the run was stopped.
+func (m *mapper) rejected(job *openJob, err error) {
+	if errors.Is(err, tasks.ErrSealed) {
+		m.cancelled = !m.halted
+	} else {
+		if job != nil && !errors.Is(err, tasks.ErrNoMatch) {
+			err = fmt.Errorf("input %d, %q: %w", job.Seq, tasks.Shorten(job.Text, 80), err)
+		}
+		m.refused = err
+	}
+	m.stopFeeding()
+}
+
+// result handles the result of a task.
+func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.StreamEvent) {
+	t := e.Result
+	var notes []string
+	var err error
+	if len(m.o.Outputs)+len(m.o.each.results) > 0 {
+		m.mu.Unlock() // large files take long, and feed goes on meanwhile
+		notes, err = transfer.WriteResults(ctx, m.Client, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
+		m.mu.Lock()
+	}
+	m.printer.Event(label, e)
+	transfer.DropBlobs(m.Client, job.blobs)
+	m.ended++
+	if outcome.Cancelled(t) {
+		m.noteSavedFiles(job, notes, err)
+		if why := outcome.WhyCancelled(t); why != "" && m.tally.Cancelled == 0 {
+			m.Out.Note("%s", why)
+		}
+		if t.StartedAt == nil {
+			m.neverStarted++
+		}
+		if !m.halted {
+			m.tally.Add(t)
+		}
+		return
+	}
+	if err != nil {
+		m.failed = fmt.Errorf("input %d: %w", job.Seq, err)
+	}
+	m.Out.Remark(fmt.Sprint("input ", job.Seq), t.Notice)
+	for _, n := range notes {
+		m.Out.Note("input %d: %s", job.Seq, n)
+	}
+	if m.o.joblog != "" && err == nil { // -resume would skip an input whose files were not written
+		if m.o.keepsOutput() {
+			for _, o := range top.KeptOutput(e) {
+				job.received += o.CutBytes + int64(len(o.DataBase64))
+			}
+		}
+		m.log.add(&job.Input, m.template.line(&job.Input), t, job.received)
+	}
+	m.tally.Add(t)
+	if outcome.ExitStatus(t) != cmdutil.ExitOK {
+		m.summary.Add(outcome.FailedInput(&job.Input), label, outcome.CauseOf(t))
+	}
+	m.haltIfReached()
+}
+
+// haltIfReached stops the tasks when the condition of -halt has become true: all of them, or those that have not started.
+func (m *mapper) haltIfReached() {
+	if m.halted || m.o.Halt.Reached(m.tally.Bad, m.ended, m.o.table.total) == "" {
+		return
+	}
+	m.halted = true
+	m.stopFeeding()
+	ctx, cancel := context.WithTimeout(context.Background(), cmdutil.CancelTimeout)
+	defer cancel()
+	run := m.batch.Submitted().Run
+	var err error
+	if m.o.Halt.Now {
+		_, err = m.Client.Cancel(ctx, run, tasks.StopCancel)
+	} else {
+		_, err = m.Client.Drop(ctx, run)
+	}
+	if err != nil && !errors.Is(err, tasks.ErrUnknown) { // all its tasks have ended
+		m.Env.Note("cannot stop run %s: %s", run, printable.Text(err.Error()))
+	}
+}
+
+// stopped returns a message for a run that ended early: how many tasks ended, and how to continue. complete says that the
+// agent has sent all results, and so has not accepted the tasks that are still open.
+func (m *mapper) stopped(complete bool) string {
+	never, stopped, rest := m.neverStarted, m.tally.Cancelled-m.neverStarted+len(m.openJobs), ""
+	if complete {
+		never, stopped = never+len(m.openJobs), stopped-len(m.openJobs)
+	}
+	if total := m.o.table.total; total >= 0 {
+		never += total - m.skipped - m.sent
+	} else if !m.allRead {
+		rest = ", the rest was not read"
+	}
+	text := fmt.Sprintf("%d done, %d failed, %d cancelled, %d never started%s", m.ended-m.tally.Bad, m.tally.Bad-m.tally.Cancelled, stopped, never, rest)
+	if m.Stop.Signalled() && m.sent > 0 && m.Client.Addr() != client.ThisProcess { // else no agent keeps the run
+		text += fmt.Sprintf("; scagent retry %s repeats the submitted tasks that did not succeed", m.batch.Submitted().Run)
+	}
+	if m.o.joblog == "" {
+		return text + "; with -joblog FILE, another run can continue with -resume"
+	}
+	return text + "; the same command with -resume continues"
+}
+
+// close prints the last messages, and returns the exit status or an error of scagent's own. broken is
+// the error that ended the events.
+func (m *mapper) close(broken error) (int, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.bar != nil {
+		m.draw()
+		io.WriteString(m.Env.Stderr, "\n")
+	}
+	for _, l := range m.summary.Lines() {
+		m.Out.Note("%s", l)
+	}
+	if errors.Is(broken, io.EOF) {
+		broken = nil
+	}
+	if m.Stop.Signalled() || m.cancelled || broken != nil {
+		m.Out.Note("%s", m.stopped(broken == nil))
+	}
+	if m.halted {
+		m.Out.Note("%s", m.o.Halt.Reached(m.tally.Bad, m.ended, m.o.table.total))
+	}
+	m.Out.Flush() // standard error; a failure cannot be reported anywhere
+	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
+	case m.Stop.Signalled() || m.cancelled:
+		return cmdutil.ExitCancelled, nil
+	case err != nil:
+		return 0, err
+	case len(m.openJobs) > 0 && !m.halted && m.tally.Cancelled == 0:
+		return 0, errors.New("the agent hung up; the running tasks are cancelled")
+	case m.halted && m.o.Halt.What == "success":
+		return cmdutil.ExitOK, nil
+	}
+	return m.tally.ExitStatus(), nil
+}

@@ -1,0 +1,406 @@
+package mapcmd
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// source is a list of inputs, one of several that are combined.
+type source struct {
+	mark   string   // the word before it on the command line: :::, :::: or -a; empty if there is none
+	values []string // after :::; file is empty then
+	file   string   // after :::: or -a; - is standard input
+	linked bool     // to the source before it, value by value
+}
+
+func (s source) isStdin() bool { return s.file == "-" }
+
+// sourceMarks are the words that end the command.
+var sourceMarks = []string{":::", ":::+", "::::", "::::+"}
+
+// splitSources separates the command from the sources after it. As in GNU parallel, each file is
+// a source of its own, and those of -a are the first.
+func splitSources(args, files []string) (command []string, sources []source, err error) {
+	sources = lists.Map(files, func(file string) source { return source{mark: "-a", file: file} })
+	isMark := func(s string) bool { return slices.Contains(sourceMarks, s) }
+	first := slices.IndexFunc(args, isMark)
+	if first < 0 {
+		first = len(args)
+	}
+	for rest := args[first:]; len(rest) > 0; {
+		mark, linked := strings.CutSuffix(rest[0], "+")
+		values := rest[1:]
+		if next := slices.IndexFunc(values, isMark); next >= 0 {
+			values = values[:next]
+		}
+		switch {
+		case linked && len(sources) == 0:
+			return nil, nil, fmt.Errorf("%s links to the inputs before it, and there are none; write it without the plus", rest[0])
+		case mark == ":::":
+			sources = append(sources, source{mark: mark, values: values, linked: linked})
+		case len(values) == 0:
+			return nil, nil, fmt.Errorf("%s has no file after it; want names of files, or - for standard input", rest[0])
+		default:
+			for _, file := range values {
+				sources = append(sources, source{mark: mark, file: file, linked: linked})
+			}
+		}
+		rest = rest[1+len(values):]
+	}
+	stdins := 0
+	for _, s := range sources {
+		if s.isStdin() {
+			stdins++
+		}
+		if s.file == "" && s.mark != ":::" {
+			return nil, nil, fmt.Errorf("a name after %s is empty; want names of files", s.mark)
+		}
+	}
+	if stdins > 1 {
+		return nil, nil, errors.New("standard input occurs twice as a source of inputs; write - only once")
+	}
+	return args[:first], sources, nil
+}
+
+// valueList is an open source. Its values are read when they are needed. Where several sources are
+// combined, it can be read again.
+type valueList struct {
+	name  string   // for messages
+	file  *os.File // nil: standard input, or the values were on the command line
+	size  int      // how many values it has; -1: not known
+	width int      // how many columns
+
+	pull  func() (string, error, bool) // returns the next value that was never read
+	stop  func()                       // ends pull
+	keep  bool                         // values that are read are kept for another pass
+	kept  follow.Spool
+	again *bufio.Reader // the kept values that this pass has yet to return
+}
+
+// openSource opens a source of the command line.
+func (o *mapOptions) openSource(s *source, stdin io.Reader, note func(string)) (*valueList, error) {
+	l := &valueList{name: "the command line", width: 1, size: -1, again: new(follow.Spool).Reader()}
+	var valueAt func(i int) string // of a source on the command line
+	all := func(yield func(string, error) bool) {
+		short := o.newShortRows()
+		for i := range l.size {
+			if warning := short.check(valueAt(i)); warning != "" {
+				note(l.name + ": the input " + warning)
+			}
+			if !yield(valueAt(i), nil) {
+				return
+			}
+		}
+	}
+	switch {
+	case o.array != nil:
+		l.size, valueAt = o.array.count(), func(i int) string { return strconv.Itoa(o.array.at(i)) }
+	case s.file == "":
+		values := slices.DeleteFunc(slices.Clone(s.values), func(v string) bool { return v == "" && o.noEmpty })
+		l.size, valueAt = len(values), func(i int) string { return values[i] }
+	case s.isStdin():
+		l.name = "standard input"
+		all = o.readList(l.name, stdin, note)
+	default:
+		f, err := os.Open(s.file)
+		if err != nil && s.mark == "-a" {
+			err = fmt.Errorf("-a: %w", err)
+		}
+		if err != nil {
+			return nil, err
+		}
+		l.name, l.file = s.file, f
+		all = o.readList(l.name, f, note)
+	}
+	l.pull, l.stop = iter.Pull2(all)
+	return l, nil
+}
+
+// next returns the next value, if there is one. To begin another pass over the kept values, set again to their reader.
+func (l *valueList) next() (value string, ok bool, err error) {
+	if _, kept, err := follow.NextRecord(l.again); err != io.EOF {
+		return string(kept), err == nil, err
+	}
+	value, err, ok = l.pull()
+	if ok = ok && err == nil; ok && l.keep {
+		l.kept.Add(follow.Stdout, []byte(value))
+	}
+	return value, ok, err
+}
+
+// readAll keeps all values, and counts them.
+func (l *valueList) readAll() error {
+	for {
+		if _, ok, err := l.next(); !ok || err != nil {
+			l.size = l.kept.Count
+			return err
+		}
+	}
+}
+
+func (l *valueList) close() {
+	l.stop()
+	l.kept.Close()
+	l.file.Close() // a nil file can be closed
+}
+
+// maxInputBytes is the longest input. It travels inside a task.
+const maxInputBytes = 512 << 10
+
+// inputList reads inputs from a file. With null, inputs end with a NUL and are not changed.
+// Otherwise each line is an input, without what editors and spreadsheets add: a byte-order mark,
+// CRLF line ends, empty lines at the end, quotes.
+type inputList struct {
+	name string
+	r    io.Reader
+	o    *mapOptions
+	note func(string) // receives messages about lines that are changed or look like a mistake
+
+	rows     *rowJoiner // nil: each line is an input
+	mark     text.Mark
+	line     int // of the file, from 1
+	seq      int // of the last input, from 1
+	emptyAt  int // the line of the first of the empty lines
+	empty    int // preceding empty lines that were not yielded yet
+	crlf     bool
+	unquoted bool
+	said     map[string]bool // kinds of lines about which a message was printed
+}
+
+// readList yields the inputs of a file; an error is the last.
+func (o *mapOptions) readList(name string, r io.Reader, note func(string)) iter.Seq2[string, error] {
+	l := &inputList{name: name, r: r, o: o, note: note, said: map[string]bool{}}
+	if o.colsep != nil && !o.null {
+		l.rows = &rowJoiner{format: newRowFormat(o.colsep)}
+	}
+
+	return func(yield func(string, error) bool) {
+		if err := l.scan(yield); err != nil {
+			yield("", err)
+		}
+	}
+}
+
+// scan yields the inputs, and returns why they end early.
+func (l *inputList) scan(yield func(string, error) bool) error {
+	r := l.r
+	if !l.o.null {
+		b := bufio.NewReader(r)
+		r, l.mark = text.NewReader(b)
+		if err := l.peek(b); err != nil {
+			return err
+		}
+	}
+	s := bufio.NewScanner(r)
+	s.Buffer(nil, maxInputBytes+1)
+	s.Split(l.split)
+	short := l.o.newShortRows()
+	for s.Scan() {
+		l.line++
+		text, err := s.Text(), error(nil)
+		if !l.o.null {
+			text, err = l.clean(text)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: line %d %w", l.name, l.line, err)
+		}
+
+		text, complete, err := l.joinRow(text)
+		if err != nil {
+			return fmt.Errorf("%s: %w", l.name, err)
+		}
+		if !complete {
+			continue
+		}
+
+		if text == "" && (!l.o.null || l.o.noEmpty) {
+			if l.empty == 0 {
+				l.emptyAt = l.line
+			}
+			l.empty++
+			continue
+		}
+		if warning := short.check(text); warning != "" {
+			l.note(fmt.Sprintf("%s: %s: %s", l.name, l.placeOf(text), warning))
+		}
+		if !l.yieldEmpty(yield) || !yield(text, nil) {
+			return nil
+		}
+		l.seq++
+	}
+	switch err := s.Err(); {
+	case errors.Is(err, bufio.ErrTooLong):
+		return fmt.Errorf("input %d of %s is longer than %d bytes; send it as a file", l.seq+1, l.name, maxInputBytes)
+	case err != nil:
+		return fmt.Errorf("read %s: %w", l.name, err)
+	}
+
+	if l.rows != nil {
+		if err := l.rows.finish(); err != nil {
+			return fmt.Errorf("%s: %w", l.name, err)
+		}
+	}
+	l.summary()
+	return nil
+}
+
+// joinRow returns the input that ends with a line, unless a quoted cell continues on the next line.
+func (l *inputList) joinRow(line string) (input string, complete bool, err error) {
+	if l.rows == nil {
+		return line, true, nil
+	}
+
+	row, complete, err := l.rows.add(line, l.line)
+	if row == "" || !l.rows.format.isEmpty(row) {
+		return row, complete, err
+	}
+
+	if l.o.noEmpty {
+		return "", true, nil
+	}
+	l.noteOnce("cells", fmt.Sprintf("line %d has only empty cells; -r leaves out such lines", l.line))
+	return row, true, nil
+}
+
+// placeOf returns where the row that was read last begins.
+func (l *inputList) placeOf(row string) string {
+	if l.o.null {
+		return fmt.Sprintf("input %d", l.line)
+	}
+	return fmt.Sprintf("line %d", l.line-strings.Count(row, "\n"))
+}
+
+// peek rejects a NUL in the part of the file that has been read so far. The first lines of UTF-16
+// may have none, and must not run as tasks before a later line shows the encoding.
+func (l *inputList) peek(b *bufio.Reader) error {
+	if l.mark == text.UTF16LE || l.mark == text.UTF16BE {
+		return nil
+	}
+	head, _ := b.Peek(b.Buffered())
+	if i := bytes.IndexByte(head, 0); i >= 0 {
+		return fmt.Errorf("%s: line %d %w", l.name, text.Line(head, i), errNUL)
+	}
+	return nil
+}
+
+// errNUL continues a message that ends with the number of a line.
+var errNUL = errors.New("has a NUL: if inputs end with one, use -0; if this is UTF-16, save it as UTF-8")
+
+func (l *inputList) split(data []byte, last bool) (int, []byte, error) {
+	delimiter := byte('\n')
+	if l.o.null {
+		delimiter = 0
+	}
+	if i := bytes.IndexByte(data, delimiter); i >= 0 {
+		return i + 1, data[:i], nil
+	}
+	if last && len(data) > 0 {
+		return len(data), data, nil
+	}
+	return 0, nil, nil
+}
+
+// yieldEmpty yields the empty lines before a line with text.
+func (l *inputList) yieldEmpty(yield func(string, error) bool) bool {
+	n := l.empty
+	l.empty = 0
+	if l.o.noEmpty {
+		return true
+	}
+	if n > 0 {
+		l.noteOnce("empty", fmt.Sprintf("line %d is empty, and so is its input; -r leaves out such lines", l.emptyAt))
+	}
+	for ; n > 0; n-- {
+		if !yield("", nil) {
+			return false
+		}
+		l.seq++
+	}
+	return true
+}
+
+// clean returns the input of a line. The error continues a message that ends with the number of the
+// line.
+func (l *inputList) clean(content string) (string, error) {
+	line := strings.TrimRight(content, "\r")
+	l.crlf = l.crlf || line != content
+	switch {
+	case l.mark == text.None && strings.Contains(line, "\x00"):
+		return "", errNUL
+	case l.mark != text.None:
+		if err := text.Check([]byte(line), l.mark); err != nil {
+			return "", err
+		}
+	case !utf8.ValidString(line):
+		l.noteOnce("bytes", fmt.Sprintf("line %d is not UTF-8; its bytes are passed on as they are", l.line))
+	}
+	if strings.ContainsRune(line, '\r') {
+		return "", errors.New("has carriage returns inside, as if all lines ended as on old Macs; save it with other line ends, or end inputs with a NUL and use -0")
+	}
+	if line != strings.TrimRight(line, " \t") && l.o.colsep == nil {
+		l.noteOnce("spaces", fmt.Sprintf("line %d ends with a space, which is part of the input", l.line))
+	}
+	takesJSON := l.o.JS+l.o.Function != "" && !l.o.asText
+	if field, ok := quoted(line); ok && !takesJSON && l.o.colsep == nil {
+		if l.crlf || l.mark != text.None {
+			l.unquoted = true
+			return field, nil
+		}
+		l.noteOnce("quotes", fmt.Sprintf("line %d is in quotes, which are part of the input", l.line))
+	}
+	return line, nil
+}
+
+// quoted returns the text of a field that a spreadsheet has put into quotes.
+func quoted(line string) (string, bool) {
+	field := spreadsheetField.FindStringSubmatch(line)
+	if field == nil {
+		return "", false
+	}
+	return strings.ReplaceAll(field[1], `""`, `"`), true
+}
+
+var spreadsheetField = text.MustCompile(`^"((?:[^"]|"")*)"$`)
+
+// noteOnce prints a message about the first line of each kind.
+func (l *inputList) noteOnce(kind, text string) {
+	if !l.said[kind] {
+		l.said[kind] = true
+		l.note(l.name + ": " + text)
+	}
+}
+
+// summary reports which parts of the file were no inputs.
+func (l *inputList) summary() {
+	var parts []string
+	if l.mark != text.None {
+		parts = append(parts, "the byte-order mark of "+string(l.mark))
+	}
+	if l.crlf {
+		parts = append(parts, "CRLF line ends")
+	}
+	if l.unquoted {
+		parts = append(parts, "the quotes of a spreadsheet")
+	}
+	if l.empty > 0 && !l.o.noEmpty {
+		parts = append(parts, fmt.Sprintf("%d empty %s at the end", l.empty, tasks.Plural(l.empty, "line", "lines")))
+	}
+	if n := len(parts); n > 0 {
+		l.note(l.name + ": left out " + render.JoinNonEmpty(" and ", strings.Join(parts[:n-1], ", "), parts[n-1]))
+	}
+}

@@ -1,0 +1,162 @@
+package mapcmd
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+var (
+	allValues = replacement.AllValues
+	asIs      = replacement.AsIs
+)
+
+// taskTemplate makes the task of an input.
+type taskTemplate struct {
+	common  tasks.Task         // the part that is the same for all inputs
+	words   []replacement.Word // of the command, or the line of -shell, or the arguments of a function
+	name    string             // of the function, as the joblog shows it; empty for commands
+	named   bool               // the joblog shows the input in a comment, because the command does not have it
+	grouped bool               // a task has several inputs
+	asText  bool               // inputs of functions are strings
+	width   int                // how many numbered values an input has
+}
+
+// newTemplate returns the template for the operands of the command line. common is the part that is
+// the same for all inputs.
+func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
+	t, operands := *common, o.Operands
+	p := &taskTemplate{common: t, asText: o.asText, width: o.width(), grouped: o.perTask > 1}
+	switch {
+	case t.Shell != "":
+		operands = []string{t.Shell}
+	case t.Source != "":
+		p.name = "-js"
+	case t.Name != "":
+		p.name = "-func " + t.Name
+	}
+	found := false
+	for _, operand := range operands {
+		w := o.parseWord(operand)
+		if p.name != "" && !w.IsReplacement() {
+			w = replacement.Word{{Text: operand}} // JSON has braces of its own
+		}
+		found = found || w.HasReplacement()
+		p.words = append(p.words, w)
+	}
+	switch {
+	case found || !o.appends():
+	case t.Shell != "":
+		p.words[0] = append(p.words[0], replacement.Part{Text: " "}, replacement.Part{Of: allValues})
+	default:
+		p.words = append(p.words, replacement.Word{{Of: allValues}})
+	}
+	sample := p.task(sampleInput(p.width, 1, 1))
+	sample.Dir, sample.Env = o.each.dir.Fill(sampleInput(p.width, 1, 1), asIs), map[string]string{}
+	for name, w := range o.each.env {
+		sample.Env[name] = w.Fill(sampleInput(p.width, 1, 1), asIs)
+	}
+	_, p.common.UsesSlot = sample.WithSlot(1)
+	p.named = !p.shows() && (o.array != nil || o.grouped || o.each.isUsed())
+	return p
+}
+
+// task returns the task of an input.
+func (p *taskTemplate) task(in *replacement.Input) *tasks.Task {
+	t := p.common
+	switch {
+	case t.Shell != "":
+		t.Shell = p.words[0].Fill(in, quoteValue)
+	case p.name != "":
+		t.Args = p.args(in)
+	default:
+		t.Argv = make([]string, 0, len(p.words))
+		for _, w := range p.words {
+			t.Argv = append(t.Argv, w.Arguments(in)...)
+		}
+	}
+	return &t
+}
+
+// quoteValue quotes a value for sh. The number of the slot has no quotes, so that it works in $(({%} - 1)).
+func quoteValue(s string) string {
+	if s == tasks.SlotMark {
+		return s
+	}
+	return tasks.QuoteWord(s)
+}
+
+// args returns the arguments of a function.
+func (p *taskTemplate) args(in *replacement.Input) []json.RawMessage {
+	args := make([]json.RawMessage, 0, len(p.words))
+	for _, w := range p.words {
+		if !w.IsReplacement() {
+			args = append(args, json.RawMessage(w.Fill(in, asIs)))
+			continue
+		}
+		for _, v := range w.Arguments(in) {
+			if p.asText || !json.Valid([]byte(v)) || p.common.Source != "" && !fitsJS(v) {
+				args = append(args, tasks.JSONWord(v))
+			} else {
+				args = append(args, json.RawMessage(v))
+			}
+		}
+	}
+	return args
+}
+
+// fitsJS reports whether JavaScript can hold a JSON value. It has 64 bits for each number, which is too
+// little for some ids. Decimals fit: nobody expects them to be exact.
+func fitsJS(value string) bool {
+	number := strings.TrimSpace(value)
+	if !strings.ContainsAny(number[:1], "-0123456789") {
+		return true
+	}
+	f, err := strconv.ParseFloat(number, 64)
+	if err != nil || strings.ContainsAny(number, ".eE") {
+		return err == nil
+	}
+	again, err := json.Marshal(f)
+	return err == nil && string(again) == number && number != "-0"
+}
+
+// shows reports whether the command contains the whole input.
+func (p *taskTemplate) shows() bool {
+	in := sampleInput(p.width, 1, 1)
+	return hasAll(p.command(in), in)
+}
+
+// hasAll reports whether the text contains each value of an input.
+func hasAll(text string, in *replacement.Input) bool {
+	return !slices.ContainsFunc(allValues(in), func(v string) bool { return !strings.Contains(text, v) })
+}
+
+// line returns the command of an input's task as a line of the shell. If the command does not
+// contain the input, a comment does.
+func (p *taskTemplate) line(in *replacement.Input) string {
+	if p.named {
+		return p.command(in) + " # " + tasks.QuoteWord(in.Text)
+	}
+	return p.command(in)
+}
+
+func (p *taskTemplate) command(in *replacement.Input) string { return p.quoted(in, tasks.QuoteWord) }
+
+// quoted returns the command of an input's task, with each word quoted by quote.
+func (p *taskTemplate) quoted(in *replacement.Input, quote func(string) string) string {
+	t := p.task(in)
+	if t.Shell != "" {
+		return t.Shell
+	}
+	var words []string
+	if p.name != "" {
+		words = append(words, p.name)
+	}
+	words = append(words, lists.Map(t.Args, func(a json.RawMessage) string { return quote(string(a)) })...)
+	return strings.Join(append(words, lists.Map(t.Argv, quote)...), " ")
+}

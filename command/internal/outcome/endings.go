@@ -1,0 +1,72 @@
+package outcome
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Endings collects the ends of the tasks of a target, for the last messages and the exit status.
+type Endings struct {
+	Several bool // the target can be several workers
+	Tally   Tally
+	Last    *api.TaskStatus // the task that ended last; nil before the first
+	label   string          // of last
+	lines   []failure       // failed tasks; the name is the last message about the task
+	Causes  *Summary        // instead of lines, for a run of map, which can have thousands of failures
+}
+
+// Add adds the result of a task. Lines are printed in the order of index. err is an error that
+// occurred while the files of the task were written.
+func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
+	n.Last, n.label = t, label
+	n.Tally.Add(t)
+	switch {
+	case ExitStatus(t) != cmdutil.ExitOK && n.Causes != nil:
+		n.Causes.Add(FailedTask(t), t.Worker, CauseAndLine(t))
+	case ExitStatus(t) != cmdutil.ExitOK:
+		n.lines = append(n.lines, failure{index, label + ": " + FailureText(t)})
+	case err != nil:
+		n.Tally.Bad++
+		n.lines = append(n.lines, failure{index, label + ": " + printable.Text(err.Error())})
+	}
+}
+
+// Report prints the failed tasks and the reasons. For one target it prints only what the exit status
+// does not show.
+func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
+	switch {
+	case !n.Several:
+		if n.Last != nil && needsMessage(n.Last, quiet) {
+			say("%s: %s", n.label, FailureText(n.Last))
+		}
+	case !quiet:
+		slices.SortStableFunc(n.lines, func(a, b failure) int { return a.seq - b.seq })
+		for _, l := range n.lines {
+			say("%s", l.name)
+		}
+		if n.Causes != nil {
+			for _, l := range n.Causes.Lines() {
+				say("%s", l)
+			}
+		}
+	}
+}
+
+// needsMessage reports whether the exit status needs an explanation.
+func needsMessage(t *api.TaskStatus, quiet bool) bool {
+	status := ExitStatus(t)
+	return (t.Reason != tasks.Exit || strings.HasPrefix(t.Error, tasks.OutOfMemoryText)) && status != cmdutil.ExitOK && (!quiet || status == cmdutil.ExitOwn)
+}
+
+// ExitStatus returns the exit status of submit for the target.
+func (n *Endings) ExitStatus() int {
+	if n.Several || n.Last == nil {
+		return n.Tally.ExitStatus()
+	}
+	return ExitStatus(n.Last)
+}

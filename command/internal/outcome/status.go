@@ -1,0 +1,144 @@
+package outcome
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// reasons has the exit status and the text for a task that ended neither with a status of its own nor by a
+// signal. The default status is ExitOwn, and the default text that of tasks.Code.
+var reasons = map[tasks.Code]struct {
+	status int
+	words  string
+}{
+	tasks.Timeout:       {cmdutil.ExitTimeout, "timeout"},
+	tasks.NotExecutable: {cmdutil.ExitNotExecutable, "exit 126"},
+	tasks.NotFound:      {cmdutil.ExitNotFound, "exit 127"},
+	tasks.Failed:        {status: cmdutil.ExitFailed},
+	tasks.Panic:         {status: cmdutil.ExitFailed},
+	tasks.NeverReached:  {words: "never reached"},
+	tasks.NoMatch:       {words: "never reached"},
+	tasks.Refused:       {words: "refused"},
+	tasks.NoFunction:    {words: "refused"},
+	tasks.BadInput:      {words: "refused"},
+	tasks.Busy:          {words: "refused"},
+	tasks.Draining:      {words: "refused"},
+	tasks.Lost:          {words: "lost while running"},
+	tasks.Poison:        {words: "lost while running"},
+}
+
+// ExitStatus returns the exit status of submit for one target.
+func ExitStatus(t *api.TaskStatus) int {
+	switch {
+	case Cancelled(t):
+		return cmdutil.ExitCancelled
+	case t.Reason == tasks.OK && t.State == tasks.StateDone:
+		return cmdutil.ExitOK
+	case t.Reason == tasks.Exit && t.ExitCode >= 1 && t.ExitCode <= 255:
+		return t.ExitCode
+	case t.Reason == tasks.Exit:
+		return 255 // Windows has larger statuses
+	case t.Reason == tasks.Signalled:
+		return 128 + SignalNumber(t.Signal)
+	}
+	return cmp.Or(reasons[t.Reason].status, cmdutil.ExitOwn)
+}
+
+func Cancelled(t *api.TaskStatus) bool {
+	return t.State == tasks.StateCancelled || t.Reason == tasks.Cancelled
+}
+
+// WhyCancelled returns the reason if the agent has cancelled a task by the options of its run. It also says if the
+// files of a cancelled task were dropped.
+func WhyCancelled(t *api.TaskStatus) string {
+	if Cancelled(t) && (strings.HasPrefix(t.Error, tasks.HaltedPrefix) || strings.HasPrefix(t.Error, tasks.NotStartedPrefix)) {
+		return printable.Text(t.Error)
+	}
+	return DroppedFiles(t)
+}
+
+// Tally counts the failed tasks of a run with several targets.
+type Tally struct{ Good, Bad, Cancelled int }
+
+func (n *Tally) Add(t *api.TaskStatus) {
+	if Cancelled(t) && strings.HasPrefix(t.Error, tasks.HaltedPrefix) { // the failures that halted the run count
+		return
+	}
+	if ExitStatus(t) != cmdutil.ExitOK {
+		n.Bad++
+	} else {
+		n.Good++
+	}
+	if Cancelled(t) {
+		n.Cancelled++
+	}
+}
+
+// ExitStatus returns the exit status of submit for several targets.
+func (n *Tally) ExitStatus() int {
+	switch {
+	case n.Cancelled > 0:
+		return cmdutil.ExitCancelled
+	case n.Bad > cmdutil.ExitSeveralMax:
+		return cmdutil.ExitSeveralMore
+	}
+	return n.Bad
+}
+
+// FailureText returns a short text about how a failed task ended.
+func FailureText(t *api.TaskStatus) string {
+	words := cmp.Or(reasons[t.Reason].words, t.Reason.String())
+	switch {
+	case Cancelled(t):
+		return render.JoinNonEmpty(": ", "cancelled", WhyCancelled(t))
+	case strings.HasPrefix(t.Error, tasks.OutOfMemoryText):
+		return printable.Text(t.Error)
+	case t.Reason == tasks.Exit:
+		return "exit " + strconv.Itoa(t.ExitCode)
+	case t.Reason == tasks.Signalled:
+		return "signal " + printable.Text(t.Signal)
+	case strings.HasPrefix(t.Error, words):
+		return printable.Text(t.Error)
+	}
+	return render.JoinNonEmpty(": ", words, printable.Text(t.Error))
+}
+
+// signalNames are sorted by their numbers on Linux, from 1.
+var signalNames = []string{"HUP", "INT", "QUIT", "ILL", "TRAP", "ABRT", "BUS", "FPE", "KILL", "USR1", "SEGV", "USR2", "PIPE",
+	"ALRM", "TERM", "STKFLT", "CHLD", "CONT", "STOP", "TSTP", "TTIN", "TTOU", "URG", "XCPU", "XFSZ", "VTALRM", "PROF", "WINCH",
+	"IO", "PWR", "SYS"}
+
+// SignalNumber returns the number of a signal. It accepts a name such as SIGTERM, and Go's text for
+// a signal without a name, such as "signal 34". For others it returns 127, so that the exit status
+// is 255.
+func SignalNumber(name string) int {
+	name = cmp.Or(map[string]string{"SIGIOT": "SIGABRT", "SIGPOLL": "SIGIO"}[name], name)
+	if short, ok := strings.CutPrefix(name, "SIG"); ok {
+		if i := slices.Index(signalNames, short); i >= 0 {
+			return i + 1
+		}
+	}
+	if digits, ok := strings.CutPrefix(name, "signal "); ok {
+		if n, err := strconv.Atoi(digits); err == nil && n > 0 && n < 127 {
+			return n
+		}
+	}
+	return 127
+}
+
+// DroppedFiles returns the agent's statement that it had no room for the files of a cancelled task, or "".
+func DroppedFiles(t *api.TaskStatus) string {
+	at := strings.Index(t.Error, tasks.FilesDroppedText)
+	if at < 0 || !Cancelled(t) {
+		return ""
+	}
+	return printable.Text(t.Error[at:])
+}

@@ -1,0 +1,2 @@
+// Package render formats tables, times and optional parts of messages for a terminal.
+package render

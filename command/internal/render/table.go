@@ -1,0 +1,74 @@
+package render
+
+import (
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Table is rows of cells. The first row is the header.
+type Table [][]string
+
+// leastWidth is the smallest width to which tables are shortened.
+const leastWidth = 100
+
+// leastColumn has the headings of the columns that may be shortened, with their smallest widths.
+var leastColumn = map[string]int{"NAME": 24, "WORKER": 16, "COMMAND": 16, "INPUT": 10, "DETAILS": 30, "DATA": 20}
+
+// String aligns the columns and cleans the cells.
+func (t Table) String() string { return t.Within(0) }
+
+// Within is String for a terminal with a number of columns; 0: no limit. It shortens the widest columns until the lines
+// fit. A cell that is cut ends with "…".
+func (t Table) Within(columns int) string {
+	if len(t) == 0 {
+		return ""
+	}
+	widths, line := make([]int, len(t[0])), -2
+	for i := range widths {
+		for _, row := range t {
+			widths[i] = max(widths[i], utf8.RuneCountInString(printable.Text(row[i])))
+		}
+		line += widths[i] + 2
+	}
+	for ; columns > 0 && line > max(columns, leastWidth); line-- {
+		widest := -1
+		for i, n := range widths {
+			if least, may := leastColumn[t[0][i]]; may && n > least && (widest < 0 || n >= widths[widest]) {
+				widest = i
+			}
+		}
+		if widest < 0 {
+			break
+		}
+		widths[widest]--
+	}
+	var b strings.Builder
+	for _, row := range t {
+		for i, cell := range lists.Map(row, printable.Text) {
+			if utf8.RuneCountInString(cell) > widths[i] {
+				cell = tasks.Shorten(cell, widths[i]-1)
+			}
+			if i < len(row)-1 {
+				fmt.Fprintf(&b, "%-*s  ", widths[i], cell)
+			} else {
+				b.WriteString(cell + "\n")
+			}
+		}
+	}
+	return b.String()
+}
+
+// Fields are lines of a name and a value.
+type Fields struct{ Table }
+
+// Add adds a line unless the value is empty.
+func (f *Fields) Add(name, value string) {
+	if value != "" {
+		f.Table = append(f.Table, []string{name + ":", value})
+	}
+}

@@ -1,0 +1,64 @@
+package retry
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+)
+
+// blockedSearchLimit is how many of the newest jobs retry looks at for those that were cancelled because of others.
+const blockedSearchLimit = 2000
+
+// noteBlockedJobs names the jobs that were cancelled because of the retried ones, directly or through others.
+func (r *retrier) noteBlockedJobs(ctx context.Context, rounds []retried) {
+	jobs, _ := r.client.Runs(ctx, blockedSearchLimit) // the rounds have started all the same
+
+	var causes []tasks.ID // first runs
+	for i := range rounds {
+		causes = append(causes, firstRunOf(&rounds[i].job.RunSummary))
+	}
+
+	var short, whole []string
+	firstRuns := map[tasks.ID]tasks.ID{}
+	for i := range jobs { // the oldest first, so each job follows its causes
+		job := &jobs[i]
+		if job.BlockedBy == nil {
+			continue
+		}
+		isCause := func(id tasks.ID) bool { return slices.Contains(causes, r.firstRun(ctx, id, firstRuns)) }
+		if !slices.ContainsFunc(*job.BlockedBy, isCause) {
+			continue
+		}
+
+		causes = append(causes, job.Run)
+		short = append(short, listedID(job).Short())
+		whole = append(whole, listedID(job).String())
+	}
+
+	if len(whole) > 0 {
+		r.env.Note("%s %s cancelled because of this job; to repeat %s in order: scagent retry %s", strings.Join(short, ", "),
+			tasks.Plural(len(whole), "was", "were"), tasks.Plural(len(whole), "it", "them"), strings.Join(whole, " "))
+	}
+}
+
+// firstRun returns the first run of the job with an id, or the zero ID if it is unknown. known has earlier answers.
+func (r *retrier) firstRun(ctx context.Context, id tasks.ID, known map[tasks.ID]tasks.ID) tasks.ID {
+	first, ok := known[id]
+	if !ok {
+		job, _ := r.client.Run(ctx, id)
+		first = firstRunOf(&job.RunSummary)
+		known[id] = first
+	}
+	return first
+}
+
+// listedID returns the id that submit or map has printed for a job.
+func listedID(job *api.RunSummary) tasks.ID {
+	if job.Task != nil && !job.Several {
+		return job.Task.ID
+	}
+	return job.Run
+}

@@ -1,0 +1,201 @@
+package retry
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/mapcmd"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// addRetryInput reads a value of -in.
+func (o *retryOptions) addRetryInput(s string) error {
+	_, err := os.Lstat(s)
+	if err != nil && strings.Contains(s, "{") && strings.Contains(s, "}") {
+		o.perInputs = append(o.perInputs, s)
+		return nil
+	}
+	if job, _, found := strings.Cut(s, ":"); err != nil && found {
+		if _, notID := tasks.ParseID(job); notID == nil {
+			return errors.New("a retry takes the files of earlier jobs again by itself, and cannot take others; want a file of this host")
+		}
+	}
+	return o.AddInput(s)
+}
+
+// packFiles reads files and uploads the large ones. inline is how many bytes may travel inside the request.
+func (r *retrier) packFiles(ctx context.Context, files []transfer.InputFile, inline int64) (*api.RetryFiles, error) {
+	p := transfer.NewPacker(r.env.InformOf)
+	p.InlineLeft = inline
+	r.packers = append(r.packers, p)
+
+	files, err := r.o.Expand(files)
+	if err != nil {
+		return nil, fmt.Errorf("-in: %w", err)
+	}
+	var t tasks.Task
+	if err := r.o.Pack(&t, files, p); err != nil {
+		return nil, fmt.Errorf("-in: %w", err)
+	}
+	if err := p.SendUploads(ctx, r.client); err != nil {
+		return nil, err
+	}
+
+	r.sent = append(r.sent, files...)
+	return api.RetryFilesOf(&t), nil
+}
+
+// packPerInput packs the files of -in with replacement strings for each input.
+func (r *retrier) packPerInput(ctx context.Context, inputs []api.RetryInput) (map[uint32]*api.RetryFiles, error) {
+	if len(inputs) == 0 {
+		return nil, fmt.Errorf("-in %s: there is no such file, and replacement strings are for jobs of map", r.o.perInputs[0])
+	}
+
+	all := map[uint32]*api.RetryFiles{}
+	for i := range inputs {
+		files, err := filesOfInput(r.o.perInputs, &inputs[i])
+		if err != nil {
+			return nil, err
+		}
+		if all[inputs[i].Index], err = r.packFiles(ctx, files, 0); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// filesOfInput returns the files that values of -in with replacement strings name for an input.
+func filesOfInput(flags []string, input *api.RetryInput) (files []transfer.InputFile, err error) {
+	in := &replacement.Input{Text: strings.Join(input.Values, "\t"), Values: input.Values, Seq: input.Seq, Index: input.Index}
+	in.Columns = lists.Map(input.Values, func(v string) []string { return []string{v} })
+	parser := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: input.Names}
+
+	for _, flag := range flags {
+		f := mapcmd.SplitPath(flag, parser.Parse(flag))
+		paths := f.From.Arguments(in)
+		names := paths
+		if len(f.To) > 0 {
+			names = f.To.Arguments(in)
+		}
+		if len(names) != len(paths) {
+			return nil, errors.New("-in " + flag + " gives several files one name; use the same replacement string on both sides of the colon")
+		}
+
+		for i, name := range names {
+			if !submit.StaysInside(name) {
+				return nil, fmt.Errorf("-in: %s is outside of this directory; give it the name that it has in the job, as in: -in '%s:%s'",
+					printable.Text(name), flag, submit.WithBaseNames(flag))
+			}
+			files = append(files, transfer.InputFile{Path: paths[i], Name: path.Clean(filepath.ToSlash(name))})
+		}
+	}
+	return files, nil
+}
+
+// withoutDeletedFiles returns files, which may be nil, with the removal of those sent files that a directory of -in no
+// longer has.
+func (r *retrier) withoutDeletedFiles(files *api.RetryFiles, sent []api.SentFile) *api.RetryFiles {
+	if files == nil {
+		return nil
+	}
+
+	own := *files
+	for _, f := range sent {
+		if wasDeleted(&f) && r.wasSentAgain(f.Path) {
+			own.Remove = append(own.Remove, f.Name)
+		}
+	}
+	return &own
+}
+
+// wasDeleted reports whether a file that was sent with its directory is gone from this host.
+func wasDeleted(sent *api.SentFile) bool {
+	_, err := os.Lstat(filepath.FromSlash(sent.Path))
+	return sent.InTree && errors.Is(err, fs.ErrNotExist)
+}
+
+// maxChangedNamed is how many changed files a warning names.
+const maxChangedNamed = 3
+
+// warnOfChangedFiles says which files of a job differ here by now, and were not sent again.
+func (r *retrier) warnOfChangedFiles(job tasks.ID, sent []api.SentFile) {
+	var changed []string
+	for _, f := range sent {
+		if !r.wasSentAgain(f.Path) && (differsHere(&f) || wasDeleted(&f)) {
+			changed = append(changed, printable.Text(relativePath(f.Path)))
+		}
+	}
+	if len(changed) == 0 {
+		return
+	}
+
+	names := strings.Join(changed[:min(len(changed), maxChangedNamed)], ", ")
+	if more := len(changed) - maxChangedNamed; more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	r.env.Note("%s %s changed here, but the old %s with %s; to send the new %s, add -in to retry", names,
+		tasks.Plural(len(changed), "has", "have"), tasks.Plural(len(changed), "file runs", "files run"), job.Short(), tasks.Plural(len(changed), "one", "ones"))
+}
+
+// wasSentAgain reports whether -in has named a file, or a directory above it.
+func (r *retrier) wasSentAgain(file string) bool {
+	return slices.ContainsFunc(r.sent, func(in transfer.InputFile) bool {
+		at, _ := filepath.Abs(in.Path) // without it, the file counts as not sent
+		below, err := filepath.Rel(at, filepath.FromSlash(file))
+		return err == nil && filepath.IsLocal(below)
+	})
+}
+
+// differsHere reports whether this host has a file with other contents at the path of a sent one.
+func differsHere(sent *api.SentFile) bool {
+	name := filepath.FromSlash(sent.Path)
+	st, err := os.Stat(name)
+	if err != nil || !st.Mode().IsRegular() {
+		return false
+	}
+	if converted, _, _ := transfer.FromWindows(name); converted != nil { // -file sends such a script in another form
+		if sum := sha256.Sum256(converted); hex.EncodeToString(sum[:]) == sent.SHA256 {
+			return false
+		}
+	}
+	if st.Size() != sent.Size {
+		return true
+	}
+
+	f, err := os.Open(name)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+
+	sum := sha256.New()
+	_, err = io.Copy(sum, f)
+	return err == nil && hex.EncodeToString(sum.Sum(nil)) != sent.SHA256
+}
+
+// relativePath returns a path relative to the current directory if it is below that.
+func relativePath(file string) string {
+	file = filepath.FromSlash(file)
+	here, _ := os.Getwd() // without it, Rel fails
+	if below, err := filepath.Rel(here, file); err == nil && filepath.IsLocal(below) {
+		return below
+	}
+	return file
+}

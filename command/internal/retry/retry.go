@@ -1,0 +1,332 @@
+package retry
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Command is "scagent retry".
+var Command = cmdutil.WithAgent(retryFlags, runRetry)
+
+// retryOptions are the parsed arguments of retry. The operands in Options are the new command.
+type retryOptions struct {
+	submit.Options
+	wait      bool
+	perInputs []string // the values of -in that have replacement strings
+}
+
+func retryFlags(o *retryOptions, f *cmdflag.Set) {
+	o.Defaults()
+	f.Rest = &o.Operands
+	f.Others = map[string]string{"shell": "scagent retry ID -- sh -c LINE"}
+
+	f.Bool(&o.wait, "wait", "follow the round: print its output, write its files, and exit as map does")
+	f.Text(&o.OutDir, "out-dir", "with -wait, write the files below `DIR`")
+
+	f.StartGroup("Options that replace those of the job")
+	f.Add(cmdflag.FuncValue(o.addRetryInput), "in", "send `FILE|GLOB[:NAME]` as it is now, in place of the job's file of that name; for map also with {} (repeatable)")
+	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in (repeatable)")
+	f.Words(&o.Target.On, "on", "on the workers `NAME,…` (repeatable)")
+	f.Text(&o.Target.Where, "where", "on workers that match `EXPR`, see: scagent help query")
+	f.Words(&o.Target.Except, "except", "not on the workers `NAME,…` (repeatable)")
+	o.HowFlags(f)
+	o.Common.Define(f)
+
+	f.Finish = func(ids []string) error {
+		o.Target.On = submit.JoinLists(o.Target.On)
+		o.Target.Except = submit.JoinLists(o.Target.Except)
+		if slices.Equal(o.Target.On, []string{"{}"}) { // tasks stay with the hosts that their inputs name anyway
+			o.Target.On = nil
+		}
+
+		if err := o.checkZeros(); err != nil {
+			return err
+		}
+		if err := jobs.CheckIDs(ids); err != nil {
+			return fmt.Errorf("%w%s", err, render.If(len(ids) > 1, "; a new command follows --"))
+		}
+		return o.checkRetry(ids)
+	}
+}
+
+// checkZeros rejects values that the API reads as "not given".
+func (o *retryOptions) checkZeros() error {
+	isZero := map[string]bool{"timeout": o.RunOptions.Timeout == 0, "retry": o.RunOptions.Retry == 0, "priority": o.RunOptions.Priority == 0}
+	for name, zero := range isZero {
+		if zero && o.Flags.IsSet(name) {
+			return fmt.Errorf("-%s 0 cannot replace the value of the run; give another value, or submit the tasks again", name)
+		}
+	}
+	return nil
+}
+
+func (o *retryOptions) checkRetry(ids []string) error {
+	if o.Flags.IsSet("out-dir") && !o.wait {
+		return errors.New("-out-dir needs -wait; without it, get the files by: scagent fetch -out-dir DIR " + ids[0])
+	}
+	return cmp.Or(o.RunOptions.Validate(), o.Target.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where))
+}
+
+// runRetry runs the tasks of jobs that did not succeed once more.
+func runRetry(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (int, error) {
+	if !o.wait {
+		_, err := retryAll(ctx, e, cl, o, operands)
+		return cmdutil.ExitOK, err
+	}
+
+	status, err := cmdutil.Interruptibly(e, func(ctx context.Context, stop *cmdutil.Interrupter) (int, error) {
+		rounds, err := retryAll(ctx, e, cl, o, operands)
+		if err != nil {
+			return 0, err
+		}
+		return followRounds(ctx, e, cl, o, stop, rounds)
+	})
+	if err != nil && e.Fail(err) != cmdutil.ExitPipe {
+		return cmdutil.ExitOwn, nil
+	}
+	if err != nil {
+		return cmdutil.ExitPipe, nil
+	}
+	return status, nil
+}
+
+// retried is a job that retry has given a new round.
+type retried struct {
+	id    tasks.ID // as the user named it
+	job   api.RunOverview
+	round api.Submitted
+	next  tasks.ID // see retrier.nextID
+}
+
+// retryAll starts a round of each job, and prints the ids in the order of the operands. It begins with the oldest job,
+// because younger ones may wait for it. After an error it prints the ids of the rounds that it has started.
+func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, operands []string) (rounds []retried, err error) {
+	ids, err := jobs.FindIDs(ctx, cl, operands)
+	if err != nil {
+		return nil, err
+	}
+
+	described, err := describeJobs(ctx, cl, ids)
+	if err != nil {
+		return nil, err
+	}
+
+	r, err := newRetrier(ctx, e, cl, o)
+	if err != nil {
+		return nil, err
+	}
+	defer r.close()
+
+	var failed error
+	for _, j := range described {
+		var started bool
+		if started, failed = r.retry(ctx, &j); failed != nil {
+			break
+		}
+		if started {
+			rounds = append(rounds, j)
+		}
+	}
+
+	if err := r.report(ctx, ids, rounds); err != nil {
+		return nil, err
+	}
+	return rounds, failed
+}
+
+// describeJobs returns the jobs with some ids, the oldest first, and each id once.
+func describeJobs(ctx context.Context, cl *client.Client, ids []tasks.ID) (jobs []retried, err error) {
+	for i, id := range ids {
+		if slices.Contains(ids[:i], id) {
+			continue
+		}
+		job, err := cl.Run(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		jobs = append(jobs, retried{id: id, job: job})
+	}
+
+	slices.SortStableFunc(jobs, func(a, b retried) int { return firstRunOf(&a.job.RunSummary).CompareAge(firstRunOf(&b.job.RunSummary)) })
+	return jobs, nil
+}
+
+// firstRunOf returns the id of the first run of the job that a run or task belongs to.
+func firstRunOf(r *api.RunSummary) tasks.ID { return cmp.Or(r.RetryOf, r.Run) }
+
+// retrier starts rounds with the changes that the options ask for.
+type retrier struct {
+	env     *cmdutil.Env
+	client  *client.Client
+	o       *retryOptions
+	request api.RetryRequest
+	packers []*transfer.Packer   // have the uploads
+	sent    []transfer.InputFile // the files of -in
+}
+
+// newRetrier reads and uploads the files that are for all tasks.
+func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions) (*retrier, error) {
+	r := &retrier{env: e, client: cl, o: o}
+	r.request = api.RetryRequest{Argv: o.Operands, On: o.Target.On, Where: o.Target.Where, Except: o.Target.Except, RoundOnly: true}
+	o.SetOptions(&r.request.Options)
+	if len(o.Inputs) == 0 {
+		return r, nil
+	}
+
+	var err error
+	if r.request.Files, err = r.packFiles(ctx, o.Inputs, transfer.MaxInlineTotal); err != nil {
+		r.close()
+		return nil, err
+	}
+	r.client = cl.WithSources(submit.NamedSources(r.sent))
+	return r, nil
+}
+
+// close lets the agent remove the uploads when their tasks have ended.
+func (r *retrier) close() {
+	for _, p := range r.packers {
+		p.DropUploads(r.client)
+	}
+}
+
+// retry starts the next round of a job, unless there is nothing to repeat.
+func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err error) {
+	if j.job.Interrupted && !j.job.Found {
+		r.env.Note("%s was interrupted; inputs that it had not read by then are not repeated", j.id.Short())
+	}
+	if j.job.Stopping {
+		return false, fmt.Errorf("%s was cancelled and is still stopping; repeat it when it has ended: scagent wait %s; scagent retry %[2]s", j.id.Short(), j.id)
+	}
+	if why := whyNotRepeated(j); why != "" {
+		r.env.Note("%s, so there is nothing to repeat", why)
+		return false, nil
+	}
+
+	r.warnOfUnknownColumns(ctx, j.id)
+
+	request := r.request
+	preview, err := r.client.PreviewRetry(ctx, j.id, len(r.o.perInputs) > 0)
+	if len(r.o.perInputs) > 0 { // otherwise the preview only serves a warning, and older agents have none
+		if err != nil {
+			return false, explainOldOwner(err)
+		}
+		if request.TaskFiles, err = r.packPerInput(ctx, preview.Inputs); err != nil {
+			return false, err
+		}
+	}
+
+	request.Files = r.withoutDeletedFiles(request.Files, preview.Files)
+
+	j.round, err = r.client.Retry(ctx, j.id, request)
+	if cmdutil.HasCode(err, api.CodeNothingToRepeat) {
+		r.env.Note("%s", printable.Text(err.Error()))
+		return false, nil
+	}
+	if err != nil {
+		return false, explainOldOwner(err)
+	}
+	if j.round.Duplicate {
+		return false, fmt.Errorf("%s is not repeated: the later job %s has the same -key, and has not failed", j.id.Short(), submit.IDOf(&j.round).Short())
+	}
+
+	j.next = r.nextID(ctx, j)
+	if j.job.Schedule != nil && !jobs.IsActiveSchedule(&j.job) {
+		r.env.Note("%s is a schedule that was cancelled; it runs this once, and not at its times", j.id.Short())
+	}
+	if r.submittedHere(ctx, &j.round) {
+		r.warnOfChangedFiles(j.id, preview.Files)
+	}
+	return true, nil
+}
+
+// explainOldOwner replaces the error of an agent that does not know an option of the retry.
+func explainOldOwner(err error) error {
+	unknownField := cmdutil.HasCode(err, api.CodeBadRequest) && strings.Contains(err.Error(), "unknown field")
+	if unknownField || cmdutil.HasCode(err, api.CodeBadMethod) {
+		return errors.New("the agent that keeps the job is too old for -in, -on, -where and -except of retry; upgrade and restart it, or submit the job again")
+	}
+	return err
+}
+
+// nextID returns the id for wait and fetch. That of a schedule or of an earlier round does not lead to the new run, and
+// with an older agent no other id does.
+func (r *retrier) nextID(ctx context.Context, j *retried) tasks.ID {
+	round, err := r.client.Run(ctx, j.round.Run)
+	if err == nil && round.RetryOf == j.job.Run {
+		return j.id
+	}
+	return submit.IDOf(&j.round)
+}
+
+// whyNotRepeated returns the reason why a job needs no round, or "". For the id of a round, only the agent knows whether
+// later rounds have made up for it.
+func whyNotRepeated(j *retried) string {
+	job := &j.job.RunSummary
+	switch {
+	case jobs.IsActiveSchedule(&j.job):
+		return ""
+	case job.Found:
+		return j.id.Short() + " has found what it searched for"
+	case unsuccessful(job) > 0:
+		return ""
+	case job.Retries != nil && job.FinishedAt == nil:
+		return "the tasks of " + j.id.Short() + " that did not succeed are being repeated"
+	case job.Retries != nil:
+		return "each task of " + j.id.Short() + " has succeeded by now"
+	}
+	return "no task of " + j.id.Short() + " has ended without success"
+}
+
+// unsuccessful returns how many tasks of a run have ended without success.
+func unsuccessful(r *api.RunSummary) int { return r.Failed + r.Cancelled + r.Lost }
+
+// submittedHere reports whether this host has submitted the job of a round.
+func (r *retrier) submittedHere(ctx context.Context, round *api.Submitted) bool {
+	if round.From == "" {
+		return true
+	}
+	info, err := r.client.Info(ctx)
+	return err == nil && info.ID == round.From
+}
+
+// report prints the ids of the rounds, what to do next, and the jobs that still need a retry.
+func (r *retrier) report(ctx context.Context, ids []tasks.ID, rounds []retried) error {
+	inOrder := slices.SortedFunc(slices.Values(rounds), func(a, b retried) int {
+		return slices.Index(ids, a.id) - slices.Index(ids, b.id)
+	})
+
+	var named []string
+	for _, j := range inOrder {
+		named = append(named, j.next.String())
+		submit.NoteAccepted(r.env, &j.round)
+		if r.o.wait {
+			r.env.Inform("%s runs again as %s", j.id.Short(), submit.IDOf(&j.round))
+		} else if err := submit.PrintSubmitted(ctx, r.env, r.client, &r.o.Common, &j.round); err != nil {
+			return err
+		}
+	}
+	if len(rounds) == 0 || r.o.Quiet {
+		return nil
+	}
+
+	if !r.o.wait {
+		r.env.Inform("next: scagent wait %s, and for files: scagent fetch %s", strings.Join(named, " "), strings.Join(named, "; scagent fetch "))
+	}
+	r.noteBlockedJobs(ctx, rounds)
+	return nil
+}

@@ -1,0 +1,2 @@
+// Package shellwords splits a command line into words.
+package shellwords

@@ -1,0 +1,410 @@
+package submit
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/query"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// Options are the parsed arguments of submit. Parsing opens no file and asks no agent.
+type Options struct {
+	cmdutil.Common
+
+	// What to run: one of these, or a command, which is operands alone.
+	Shell, file, git, JS, Function, task string
+	Operands                             []string
+
+	ref         string // git
+	noSubs      bool
+	pre, post   []string
+	interpreter string
+
+	Target     tasks.Target
+	DryRun     bool
+	RunOptions tasks.Options
+
+	Inputs  []transfer.InputFile
+	Sent    *tasks.Sent // of the inputs that all tasks share; SetExtras sets it
+	links   string
+	Exclude []string
+	Outputs []string // of -out and -out-always
+	always  []string // those of -out-always
+	OutDir  string
+	env     map[string]string
+	stdin   bool
+	dir     string
+
+	need tasks.Resources
+	startOptions
+	Halt        tasks.Halt
+	HaltText    string
+	Pause       time.Duration
+	AtOnce      int // tasks that may run at the same time; 0: no limit
+	AtOnceShare int // the same in percent of the slots for map, and of the workers for submit; 0: not given
+
+	Detach     bool
+	keepAt     string // api.KeepHere, or empty
+	JSONStream bool
+	fold       bool
+	noPrefix   bool
+
+	Local agentcmd.LocalOptions
+}
+
+// targetFlags are the flags of tasks.Target.
+var targetFlags = []string{"on", "all", "where", "one", "n", "prefer", "except", "force"}
+
+func (o *Options) Defaults() {
+	o.RunOptions = tasks.DefaultOptions()
+	o.RunOptions.GiveUp = tasks.DefaultGiveUp
+	o.links, o.OutDir, o.env = "keep", ".", map[string]string{}
+}
+
+func Flags(o *Options, f *cmdflag.Set) {
+	o.Defaults()
+	f.Mixed = false
+
+	f.StartGroup("What to run, instead of a command")
+	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell")
+	f.Text(&o.file, "file", "send the file `PATH` and run it, by its #! line or its extension")
+	f.Text(&o.interpreter, "interpreter", "run the -file with `PROGRAM`")
+	f.Text(&o.git, "git", "run the command inside the repository `URL|USER/REPO`")
+	f.Text(&o.ref, "ref", "check out the branch, tag or commit `REF`")
+	f.Bool(&o.noSubs, "no-submodules", "do not fetch the submodules of the repository")
+	f.List(&o.pre, "pre", "run the shell `LINE` before the command (repeatable)")
+	f.List(&o.post, "post", "run the shell `LINE` after the command (repeatable)")
+	f.Text(&o.JS, "js", "run a JavaScript function, `SOURCE|@FILE`; arguments are JSON")
+	f.Text(&o.Function, "func", "call the Go function `NAME`; arguments are JSON")
+	f.Text(&o.task, "task", "submit the task object in `FILE`, - for standard input")
+
+	f.StartGroup("Where (default: any one worker)")
+	f.Words(&o.Target.On, "on", "on the workers `NAME,…`, by name or id, or by patterns such as web[1-20] and db* (repeatable)")
+	f.Bool(&o.Target.All, "all", "on all available workers")
+	f.Text(&o.Target.Where, "where", "on the workers that match `EXPR`, see: scagent help query")
+	one := false
+	f.Bool(&one, "one", "on only one of these workers")
+	f.Add(cmdflag.FuncValue(o.setCount), "n", "on only `N|N%` of these workers")
+	o.ChooseFlags(f)
+	f.Add(cmdflag.FuncValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match; all: fail if a worker that would match is listed as failed, or left in the last 10 minutes")
+	f.Bool(&o.DryRun, "dry-run", "only print which workers would get the task, and why the others would not")
+
+	f.StartGroup("With")
+	o.WithFlags(f, "for several targets into a directory for each worker")
+	var inputs []string // they may name jobs of a later -after
+	f.Std.Lookup("in").Value = cmdflag.FuncValue(func(s string) error { inputs = append(inputs, s); return nil })
+	f.Bool(&o.stdin, "stdin", "send standard input, also while the task runs")
+
+	f.StartGroup("How")
+	o.HowFlags(f)
+	o.DetachFlag(f)
+
+	f.StartGroup("Host by host, with several targets")
+	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "limit the hosts that run the task at once to `N|N%`; they start in the order of their names or of -on")
+	o.PaceFlags(f, "hosts")
+	o.StartFlags(f)
+
+	f.StartGroup("Output")
+	f.Bool(&o.JSONStream, "json-stream", "print a line of JSON for each event")
+	f.Bool(&o.fold, "fold", "with several targets, print equal outputs once")
+	f.Bool(&o.noPrefix, "no-prefix", "with several targets, print no names before lines")
+
+	o.Common.Define(f)
+	o.Local.Define(f)
+
+	f.Finish = func(operands []string) error {
+		if one {
+			if f.IsSet("n") {
+				return errors.New("-one and -n exclude each other")
+			}
+			o.Target.N = 1
+		} else if f.IsSet("n") && o.Target.N < 1 && o.Target.Percent == 0 {
+			return fmt.Errorf("-n is %d; want at least 1", o.Target.N)
+		}
+		o.Operands = operands
+		for _, in := range inputs {
+			if o.AddJobInput(in, func(s string) replacement.Word { return replacement.Word{{Text: s}} }) {
+				continue
+			}
+			if err := o.AddInput(in); err != nil {
+				return fmt.Errorf("-in is %q; %w", tasks.Shorten(in, 80), err)
+			}
+		}
+		return cmp.Or(o.checkKind(), o.CheckStart(), o.CheckRest())
+	}
+}
+
+// DetachFlag defines -detach and -keep.
+func (o *Options) DetachFlag(f *cmdflag.Set) {
+	f.Bool(&o.Detach, "detach", "print the id, and do not wait for the end; this host must stay on until then, unless the pool has keepers. Files of -out are kept for 7 days: scagent fetch ID")
+	f.Choice(&o.keepAt, "keep", "keep a detached job `here`, on this host, although the pool has keepers")
+}
+
+// ChooseFlags defines the flags of submit and map that choose among the workers.
+func (o *Options) ChooseFlags(f *cmdflag.Set) {
+	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true, or has a larger value")
+	f.Words(&o.Target.Except, "except", "not on the workers `NAME,…` (repeatable)")
+	f.Bool(&o.Target.Force, "force", "with -on, also on workers set unavailable")
+	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "wait up to `DURATION` for the first worker that matches")
+}
+
+// WithFlags defines the flags for a task's files, variables and directory. each says where the
+// files of several tasks go.
+func (o *Options) WithFlags(f *cmdflag.Set, each string) {
+	f.Add(cmdflag.FuncValue(o.AddInput), "in", "put a file or directory into the work directory, `FILE|GLOB[:NAME]`; quote a GLOB. With several files, NAME is a directory for them (repeatable)")
+	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in (repeatable)")
+	f.Choice(&o.links, "links", "`keep|copy` links that point out of a directory of -in; copy sends the files that they point to")
+	f.Add(cmdflag.FuncValue(o.addOutput), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). Those of a failed task get the ending .failed")
+	f.Add(cmdflag.FuncValue(o.addOutputAlways), "out-always", "as -out, but the files that match `GLOB` keep their names also if the task fails, as test reports should (repeatable)")
+	f.Text(&o.OutDir, "out-dir", "write these files into `DIR`, "+each)
+	f.Add(cmdflag.FuncValue(o.addEnv), "env", "set an environment variable, `K=V|K`; K alone gets its value from the environment of this command, so that lists of processes do not show it (repeatable)")
+	f.Add(cmdflag.FuncValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
+}
+
+// HowFlags defines the flags for retries, limits and priority.
+func (o *Options) HowFlags(f *cmdflag.Set) {
+	f.Duration(&o.RunOptions.Timeout, "timeout", "stop an attempt after `DURATION` (default: no limit)")
+	f.Duration(&o.RunOptions.Grace, "grace", "give a task that is stopped `DURATION` between SIGTERM and SIGKILL. ^C sends SIGINT first, so a task that saves must trap INT too (default: 5s)")
+	f.Int(&o.RunOptions.Attempts, "attempts", "start the task at most `N` times if workers are lost; with 1, a lost task is not started again")
+	f.Int(&o.RunOptions.Retry, "retry", "run a failed task again, up to `N` times")
+	f.Duration(&o.RunOptions.RetryWait, "retry-wait", "wait `DURATION` before the first retry, twice as long before the next, and so on")
+	f.Duration(&o.RunOptions.GiveUp, "give-up", "wait up to `DURATION` for a worker that is away, if no other may run the task; for one that failed the default is 1m, except with -detach")
+	f.Int(&o.RunOptions.Priority, "priority", "start tasks with a larger `N` first")
+	f.Add(cmdflag.FuncValue(o.setSlots), "slots", "use `N|all` slots of the worker; with 0 the task runs at once, beside all others (default: 1)")
+	f.Add(cmdflag.ResourcesValue{To: &o.need}, "need", "wait for `NAME=N` of a worker's resources and hold them, such as gpu=1 or memory=8GB (repeatable)")
+	f.Text(&o.RunOptions.Name, "name", "show `NAME` in lists instead of the command")
+}
+
+// KindOf returns which of the flags was given, with its dash; empty for a command. want lists the
+// flags in an error.
+func (o *Options) KindOf(want string, flags ...string) (string, error) {
+	given := o.Flags.Given(flags...)
+	switch {
+	case len(given) > 1:
+		return "", fmt.Errorf("%s exclude each other", strings.Join(given, " and "))
+	case len(given) == 1 && o.valueOf(given[0]) == "":
+		return "", fmt.Errorf("%s is empty", given[0])
+	case len(given) == 1:
+		return given[0], nil
+	case len(o.Operands) == 0:
+		return "", fmt.Errorf("there is nothing to run; want a command, %s", want)
+	case o.Operands[0] == "":
+		return "", errors.New("the command is empty; want the program to run")
+	}
+	return "", nil
+}
+
+// valueOf returns the value of a flag that is named with its dash.
+func (o *Options) valueOf(flag string) string {
+	return o.Flags.Std.Lookup(flag[1:]).Value.String()
+}
+
+// checkKind checks that there is exactly one thing to run.
+func (o *Options) checkKind() error {
+	kind, err := o.KindOf("-shell, -file, -git, -js, -func or -task", "shell", "file", "git", "js", "func", "task")
+	switch {
+	case err != nil:
+		return err
+	case kind == "-git" && len(o.Operands) == 0:
+		return errors.New("-git needs a command to run in the repository; write it after --")
+	case (kind == "-shell" || kind == "-task") && len(o.Operands) > 0:
+		return fmt.Errorf("unexpected argument %q after %s", tasks.Shorten(o.Operands[0], 80), kind)
+	}
+	if extra := o.Flags.Given("ref", "no-submodules", "pre", "post"); len(extra) > 0 && o.git == "" {
+		return fmt.Errorf("%s goes with -git only", extra[0])
+	}
+	if o.interpreter != "" && o.file == "" {
+		return errors.New("-interpreter goes with -file only")
+	}
+	if o.JS != "" || o.Function != "" {
+		for i, a := range o.Operands {
+			if !json.Valid([]byte(a)) {
+				return fmt.Errorf("argument %d, %q, is not JSON; a string is written '\"…\"'", i+1, tasks.Shorten(a, 80))
+			}
+		}
+	}
+	return nil
+}
+
+func (o *Options) CheckRest() error {
+	o.Target.On, o.Target.Except = JoinLists(o.Target.On), JoinLists(o.Target.Except)
+	if err := cmp.Or(o.checkText(), o.Target.Validate(), o.RunOptions.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where)); err != nil {
+		return err
+	}
+	if o.Target.Prefer != "" {
+		if _, err := query.CompilePreference(o.Target.Prefer); err != nil {
+			return fmt.Errorf("-prefer: %w", err)
+		}
+	}
+	for _, x := range o.Exclude {
+		if _, err := path.Match(x, ""); err != nil || strings.Trim(x, "/") == "" {
+			return fmt.Errorf("-exclude is %q; want a pattern such as node_modules or *.o", tasks.Shorten(x, 80))
+		}
+	}
+	if advice, sure := o.unquoted(); sure {
+		return errors.New(advice)
+	}
+	switch {
+	case o.Flags.IsSet("out-dir") && len(o.Flags.Given("out", "out-always")) == 0:
+		return errors.New("-out-dir needs -out, which selects the files to bring back")
+	case o.Detach && o.DryRun:
+		return errors.New("-detach and -dry-run exclude each other")
+	case o.fold && (o.JSON || o.JSONStream):
+		return errors.New("-fold and -json exclude each other")
+	case o.stdin && o.task == "-":
+		return errors.New("-stdin and -task - exclude each other: there is one standard input")
+	}
+	return nil
+}
+
+// JoinLists joins the names that were split at a comma inside of brackets, as in web[1-3,7].
+func JoinLists(parts []string) (names []string) {
+	for _, part := range parts {
+		if last := len(names) - 1; last >= 0 && strings.Count(names[last], "[") > strings.Count(names[last], "]") {
+			names[last] += "," + part
+		} else {
+			names = append(names, part)
+		}
+	}
+	return names
+}
+
+// checkText rejects values that are not UTF-8 where text is required. Arguments, variables and
+// file names may have any bytes.
+func (o *Options) checkText() error {
+	for _, flag := range o.Flags.Given("js", "func", "git", "interpreter", "where", "prefer", "on", "except") {
+		if v := o.valueOf(flag); !utf8.ValidString(v) {
+			return fmt.Errorf("%s is %q; want UTF-8", flag, tasks.Shorten(v, 80))
+		}
+	}
+	if o.JS != "" || o.Function != "" {
+		for i, a := range o.Operands {
+			if !utf8.ValidString(a) {
+				return fmt.Errorf("argument %d, %q, is not UTF-8, as JSON is", i+1, tasks.Shorten(a, 80))
+			}
+		}
+	}
+	return nil
+}
+
+// AddInput reads FILE[:NAME]. The last colon separates the two, unless a file has the whole text
+// as its name. Without a NAME, or with an empty one, the file keeps its own. FILE is a pattern if
+// there is no file of that name.
+func (o *Options) AddInput(s string) error {
+	in := transfer.InputFile{Path: s}
+	if i := strings.LastIndexByte(s, ':'); i >= len(filepath.VolumeName(s)) {
+		if _, err := os.Lstat(s); err != nil {
+			in.Path, in.Name = s[:i], s[i+1:]
+		}
+	}
+	if in.Path == "" {
+		return errors.New("want FILE or FILE:NAME")
+	}
+	if _, err := os.Lstat(in.Path); err != nil && tree.IsPattern(filepath.ToSlash(in.Path)) {
+		in.Pattern = filepath.ToSlash(in.Path)
+	} else {
+		in.Name = path.Clean(filepath.ToSlash(cmp.Or(in.Name, ownName(in.Path))))
+	}
+	if path.Clean(in.Name) == "." {
+		in.Name = "."
+	} else if err := tasks.CheckPath(in.Name); err != nil {
+		return err
+	}
+	if in.Pattern == "" && slices.ContainsFunc(o.Inputs, func(other transfer.InputFile) bool { return other.Name == in.Name }) {
+		return fmt.Errorf("the name %q occurs twice; give one file another name with FILE:NAME", in.Name)
+	}
+	o.Inputs = append(o.Inputs, in)
+	return nil
+}
+
+// ownName returns the last element of a path, and for .. the name of that directory.
+func ownName(file string) string {
+	if abs, err := filepath.Abs(file); err == nil && filepath.Base(file) == ".." {
+		file = abs
+	}
+	return filepath.Base(file)
+}
+
+// setCount reads -n.
+func (o *Options) setCount(s string) error {
+	if strings.HasSuffix(s, "%") {
+		return (&cmdflag.ShareValue{Count: &o.Target.N, Percent: &o.Target.Percent}).Set(s)
+	}
+	return (*cmdflag.IntValue)(&o.Target.N).Set(s)
+}
+
+// setSlots reads -slots.
+func (o *Options) setSlots(s string) error {
+	switch n, err := strconv.ParseUint(s, 10, 31); {
+	case s == "all":
+		o.RunOptions.Slots = tasks.AllSlots
+	case err != nil:
+		return errors.New("want a number from 0, or all")
+	default:
+		o.RunOptions.Slots = cmp.Or(int(n), tasks.NoSlot)
+	}
+	return nil
+}
+
+func (o *Options) addOutput(pattern string) error {
+	o.Outputs = append(o.Outputs, pattern)
+	return tasks.CheckPath(pattern)
+}
+
+func (o *Options) addOutputAlways(pattern string) error {
+	o.always = append(o.always, pattern)
+	return o.addOutput(pattern)
+}
+
+func (o *Options) setDir(dir string) error {
+	o.dir = dir
+	if dir != "" && !IsAbsolute(dir) {
+		return errors.New("want an absolute path on the worker")
+	}
+	return nil
+}
+
+func (o *Options) addEnv(s string) error {
+	k, v, ok := strings.Cut(s, "=")
+	if k == "" {
+		return errors.New("want NAME=VALUE, or the NAME of a variable that is set here")
+	}
+	if !ok {
+		if v, ok = os.LookupEnv(k); !ok {
+			return errors.New("there is no such variable here; want NAME=VALUE, or the NAME of one that is set")
+		}
+	}
+	o.env[k] = v
+	return nil
+}
+
+// expect reads -expect.
+func (o *Options) expect(s string) error {
+	o.RunOptions.Expect, o.RunOptions.ExpectAll = 0, s == "all"
+	if o.RunOptions.ExpectAll {
+		return nil
+	}
+	n, err := strconv.Atoi(s)
+	if err != nil || n < 0 {
+		return fmt.Errorf("%q is neither a number of workers nor all", s)
+	}
+	o.RunOptions.Expect = n
+	return nil
+}

@@ -1,0 +1,165 @@
+package submit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+// follower prints the events of a run that submit has started, and writes the files that its
+// tasks return.
+type follower struct {
+	*Sender
+	o       *Options
+	labels  *follow.Labels
+	printer follow.Printer
+	bar     *follow.Bar // the progress of an input
+
+	earlier bool // -key has selected an earlier job
+	kept    bool // the keepers have the job
+
+	ended   int // tasks
+	endings outcome.Endings
+	failed  error // why files could not be written
+}
+
+// run returns the exit status, or an error of scagent's own.
+func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) {
+	s := stream.Submitted()
+	f.earlier = s.Duplicate
+	f.kept = s.From != ""
+	a := follow.StartReading(stream.Next, stream.Close)
+	defer a.Close()
+	defer func() { f.bar.Clear() }() // a notice replaces f.bar
+	if err := a.PrintAll(func(e *api.StreamEvent) { f.event(ctx, e) }, f.printer.End, f.Out.Flush); err != nil {
+		if f.ended < len(s.Tasks) {
+			a.CancelRun(f.Client, s.Run)
+		}
+		return 0, err
+	}
+	if f.ended >= len(s.Tasks) {
+		f.endings.Report(f.o.Quiet, f.Out.Say)
+		if hint := ShellHint(f.o, f.endings.Last); hint != "" {
+			f.Out.Note("%s", hint)
+		}
+		f.Out.Flush() // standard error, whose errors cannot be reported
+	}
+	switch {
+	case f.Stop.Signalled():
+		return cmdutil.ExitCancelled, nil
+	case f.ended < len(s.Tasks):
+		return 0, follow.CutShort(a.Broken, s.Run)
+	case !f.endings.Several && f.failed != nil:
+		return 0, f.failed
+	case f.o.Halt.What == "success" && f.o.Halt.Reached(0, f.endings.Tally.Good, f.ended) != "":
+		return cmdutil.ExitOK, nil
+	}
+	return f.endings.ExitStatus(), nil
+}
+
+func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
+	label := f.labels.ForEvent(e)
+	f.bar.Clear()
+	switch e.Type {
+	case api.StreamNotice:
+		f.notice(printable.Text(e.Text))
+		return
+	case api.StreamAgain:
+		f.Out.NoteAgain(label, e.Attempt)
+	case api.StreamResult:
+		if e.Result != nil {
+			f.result(ctx, label, e)
+		}
+		return
+	}
+	f.printer.Event(label, e)
+	f.Hint.Event(e)
+}
+
+// notice prints a notice. Progress appears only on a terminal, in a line that the next event erases.
+func (f *follower) notice(text string) {
+	progress, ok := strings.CutPrefix(text, tasks.ProgressText)
+	if !ok {
+		f.Out.Note("%s", text)
+	} else if progress != "" && f.Env.ErrTerminal && !f.Out.Quiet && f.Env.Getenv("TERM") != "dumb" && f.Out.Flush() == nil && !f.Out.Open {
+		f.bar = follow.ShowProgress(f.Env.Stderr, "scagent: "+text)
+	}
+}
+
+// result handles the result of a task.
+func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent) {
+	var notes []string
+	var err error
+	if len(f.o.Outputs) > 0 {
+		sub := ""
+		if f.endings.Several {
+			sub = f.labels.Directory(e)
+		}
+		files := transfer.FileWriter{Client: f.Client, Dir: f.o.OutDir, Outputs: f.o.Outputs, Always: f.o.always, Sent: f.o.Sent, Elsewhere: f.earlier || f.kept}
+		notes, err = transfer.WriteResults(ctx, f.Client, e.Result, func() ([]string, error) { return files.Write(ctx, sub, e.Result) })
+		if f.earlier {
+			notes, err = transfer.ExplainEarlierFiles(e.Result, notes, err)
+		}
+		err = f.adviseFetch(e.Result, err)
+		f.failed = cmp.Or(err, f.failed)
+	}
+	f.printer.Event(label, e)
+	f.ended++
+	f.Out.Remark(label, e.Result.Notice)
+	f.endings.Add(e.Index, label, e.Result, err)
+	f.sayHint(e)
+	for _, n := range notes {
+		if f.endings.Several {
+			n = label + ": " + n
+		}
+		f.Out.Note("%s", n)
+	}
+}
+
+// adviseFetch adds to an error about a full disk how to get the files later. An agent in this process ends with the command.
+func (f *follower) adviseFetch(t *api.TaskStatus, err error) error {
+	var unfit *transfer.NoRoomError
+	if !errors.As(err, &unfit) || f.Client.Addr() == client.ThisProcess {
+		return err
+	}
+	return fmt.Errorf("%w; the agent still has the files: scagent fetch -out-dir DIR %s", err, t.ID)
+}
+
+// ShellHint returns advice if the user gave a whole shell line as the name of the program, or a pattern of
+// -in without quotes; else it is empty.
+func ShellHint(o *Options, t *api.TaskStatus) string {
+	if t.Reason != tasks.NotFound || t.Kind != tasks.Command {
+		return ""
+	}
+	if advice, _ := o.unquoted(); advice != "" {
+		return advice
+	}
+	if len(o.Operands) != 1 || !strings.ContainsAny(o.Operands[0], " |;&<>") {
+		return ""
+	}
+	return "this was taken as the name of one program; to run a shell line, use: -shell " + printable.Text(tasks.QuoteWord(o.Operands[0]))
+}
+
+// printFormat returns the format of the output. several reports whether the target can be several workers.
+func (o *Options) printFormat(several, color bool) follow.Format {
+	return follow.Format{
+		JSON:       o.JSON,
+		JSONStream: o.JSONStream,
+		Several:    several,
+		Fold:       o.fold,
+		Retries:    o.RunOptions.Retry > 0,
+		NoPrefix:   o.noPrefix,
+		Color:      color,
+	}
+}

@@ -1,0 +1,35 @@
+package submit
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/tasks"
+)
+
+func TestProgressIsOneLineOnATerminal(t *testing.T) {
+	const erase, line, other = "\r\x1b[K", "scagent: sending an input: ", "scagent: other\n"
+	for _, c := range []struct {
+		name, before, want string
+		env                cmdutil.Env
+	}{
+		{"terminal", "", line + "1" + erase + line + "2" + erase + other + line + "3" + erase, cmdutil.Env{ErrTerminal: true}},
+		{"after an unfinished line", "50%", "50%" + other + line + "3" + erase, cmdutil.Env{ErrTerminal: true}},
+		{"file", "", other, cmdutil.Env{}},
+		{"quiet", "", "", cmdutil.Env{ErrTerminal: true, Quiet: true}},
+	} {
+		var screen strings.Builder
+		c.env.Stdout, c.env.Stderr, c.env.Getenv = &screen, &screen, func(string) string { return "" }
+		f := &follower{Sender: &Sender{Env: &c.env, Out: follow.NewStreams(&c.env)}, labels: follow.NewLabels(&api.Submitted{})}
+		f.Out.WriterOf(follow.Stderr).WriteString(c.before)
+		for _, text := range []string{tasks.ProgressText + "1", tasks.ProgressText + "2", "other", tasks.ProgressText + "3", tasks.ProgressText} {
+			f.event(t.Context(), &api.StreamEvent{Type: api.StreamNotice, Text: text})
+		}
+		if f.Out.Flush(); screen.String() != c.want {
+			t.Errorf("%s: the output is %q, want %q", c.name, screen.String(), c.want)
+		}
+	}
+}

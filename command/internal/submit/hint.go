@@ -1,0 +1,148 @@
+package submit
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/shellwords"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// hinter detects tasks that failed because a file is missing on the worker: one that is here, or one
+// whose name only a shell would find. It reports only the first.
+type hinter struct {
+	Said  bool
+	tails map[int][]byte // the end of the standard error of tasks, by index
+}
+
+// maxTail limits the part of a task's standard error that is examined.
+const maxTail = 2 << 10
+
+// missingFile matches the error messages of programs about a missing file.
+var missingFile = text.MustCompile(`(?i)no such file|not found|not exist|cannot (find|open|access|stat|read)|can't (find|open|read)|could not (find|open|read)|unable to (find|open|read)|enoent`)
+
+// Event records the end of a task's standard error.
+func (h *hinter) Event(e *api.StreamEvent) {
+	if h.Said {
+		return
+	}
+	switch {
+	case e.Type == api.StreamOutput && e.Stream == follow.Stderr:
+		tail := append(h.tails[e.Index], e.DataBase64...)
+		h.tails[e.Index] = tail[max(0, len(tail)-maxTail):]
+	case e.Type == api.StreamAgain:
+		delete(h.tails, e.Index)
+	}
+}
+
+// forShell matches a word that a shell would replace by the names of files.
+var forShell = text.MustCompile(`[*?[]|^~(/|$)|\$\w`)
+
+// Say looks for the first word that is, according to the standard error of the task, missing on the worker, and that
+// is a local file or a pattern. It prints how to send it, for which how returns the flag, or how to use it as a
+// pattern. typed has the words of a command that no shell reads, as the user typed them.
+func (h *hinter) Say(out *follow.Streams, e *api.StreamEvent, words, typed []string, sent []transfer.InputFile, how func(i int) string) {
+	tail := h.tails[e.Index]
+	delete(h.tails, e.Index)
+	if tail == nil && e.Result.Stderr != nil { // with -json it is in the result
+		tail = []byte(*e.Result.Stderr)
+	}
+	if h.Said || outcome.ExitStatus(e.Result) == cmdutil.ExitOK || outcome.Cancelled(e.Result) {
+		return
+	}
+	for i, w := range words {
+		if w == "" || !isMissing(w, i == 0, e.Result, tail) {
+			continue
+		}
+		st, err := os.Stat(w)
+		switch {
+		case err == nil && (st.IsDir() || st.Mode().IsRegular()) && !isSent(w, sent):
+			out.Note("%s is a file here, and not on the worker; %s", printable.Text(tasks.Shorten(w, 200)), how(i))
+		case i < len(typed) && forShell.MatchString(typed[i]) && (e.Result.Reason == tasks.NotFound || strings.Contains(string(tail), w)):
+			out.Note("%s", howToExpand(typed, i))
+		default:
+			continue
+		}
+		h.Said, h.tails = true, nil
+		return
+	}
+}
+
+func isMissing(word string, program bool, t *api.TaskStatus, tail []byte) bool {
+	if program && t.Reason == tasks.NotFound {
+		return strings.Contains(word, "/")
+	}
+	return missingFile.Match(tail) && strings.Contains(string(tail), path.Base(word))
+}
+
+// isSent reports whether the task was sent a file with that name.
+func isSent(word string, sent []transfer.InputFile) bool {
+	return slices.ContainsFunc(sent, func(in transfer.InputFile) bool { return in.Name == path.Clean(word) })
+}
+
+// HowToSend returns the flag that sends a file under the name that the command uses.
+func HowToSend(file string) string {
+	name := path.Clean(filepath.ToSlash(file))
+	if !StaysInside(file) {
+		return fmt.Sprintf("-in %s sends it, and the command has to name it %s", tasks.QuoteWord(file), tasks.QuoteWord(path.Base(name)))
+	}
+	if strings.Contains(name, "/") {
+		name += ":" + name
+	}
+	return fmt.Sprintf("-in %s sends it", tasks.QuoteWord(name))
+}
+
+// literals matches the parts of a word that are quoted in a line in which a shell expands the others.
+var literals = text.MustCompile(`[^]*?[$~/{}]+`)
+
+// howToExpand returns a message about the pattern at a place in a command.
+func howToExpand(words []string, at int) string {
+	return fmt.Sprintf("no shell has expanded %s; %s", printable.Text(tasks.Shorten(words[at], 200)), asShellLine(words, at))
+}
+
+// asShellLine returns the advice to run a command in a shell that expands the pattern at a place. Other words may be
+// regular expressions, and stay quoted.
+func asShellLine(words []string, at int) string {
+	line := make([]string, len(words))
+	for i, w := range words {
+		line[i] = QuoteFlag(w)
+		if i == at || strings.HasPrefix(w, "~/") {
+			line[i] = literals.ReplaceAllStringFunc(w, tasks.QuoteWord)
+		}
+	}
+	return "to run a shell line, use: -shell " + printable.Text(tasks.QuoteWord(strings.Join(line, " ")))
+}
+
+// sayHint prints how to send a file that is missing on the worker, or to use a pattern there.
+func (f *follower) sayHint(e *api.StreamEvent) {
+	words, typed := f.o.Operands, f.o.Operands
+	if f.o.Shell != "" {
+		words = shellwords.Split(f.o.Shell)
+	}
+	if f.o.Shell != "" || f.o.file != "" {
+		typed = nil
+	}
+	if f.o.JS != "" || f.o.Function != "" || f.o.git != "" || ShellHint(f.o, e.Result) != "" { // run prints that one
+		return
+	}
+	f.Hint.Say(f.Out, e, words, typed, f.o.Inputs, func(i int) string { return HowToSend(words[i]) })
+}
+
+// QuoteFlag is tasks.QuoteWord for a text with replacement strings, whose braces need no quotes.
+func QuoteFlag(s string) string {
+	if bare := "x" + strings.NewReplacer("{", "", "}", "").Replace(s); tasks.QuoteWord(bare) == bare {
+		return s
+	}
+	return tasks.QuoteWord(s)
+}

@@ -1,0 +1,172 @@
+package submit
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// Expand replaces patterns by the files that match them. A file keeps its path below the part of the
+// pattern that names a directory.
+func (o *Options) Expand(all []transfer.InputFile) ([]transfer.InputFile, error) {
+	var list []transfer.InputFile
+	paths := map[string]string{} // by name
+	for _, in := range all {
+		found, err := o.matches(&in)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range found {
+			switch path, ok := paths[f.Name]; {
+			case !ok:
+				list = append(list, f)
+				paths[f.Name] = filepath.Clean(f.Path)
+			case path != filepath.Clean(f.Path):
+				return nil, fmt.Errorf("%s and %s both get the name %s; give one another with FILE:NAME", path, f.Path, f.Name)
+			}
+		}
+	}
+	return list, nil
+}
+
+// matches returns the files for which in stands.
+func (o *Options) matches(in *transfer.InputFile) ([]transfer.InputFile, error) {
+	if in.Pattern == "" {
+		return []transfer.InputFile{*in}, nil
+	}
+	dir, pattern := SplitPattern(in.Pattern)
+	at := func(name string) string { return filepath.Join(filepath.FromSlash(dir), filepath.FromSlash(name)) }
+	var found []transfer.InputFile
+	g := tree.Glob{
+		Stat: func(name string) (fs.FileInfo, error) { return os.Lstat(at(name)) },
+		List: func(sub string) ([]fs.DirEntry, error) {
+			entries, err := os.ReadDir(at(sub))
+			return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return tree.Excluded(o.Exclude, path.Join(sub, e.Name())) }), err
+		},
+		Found: func(name string, _ fs.FileMode) error {
+			if f := (transfer.InputFile{Path: at(name), Name: path.Join(in.Name, name)}); !o.isScript(f.Path, f.Name) {
+				found = append(found, f)
+			}
+			return nil
+		},
+	}
+	switch err := g.Match(pattern); {
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", tasks.Shorten(in.Pattern, 200), err)
+	case len(found) == 0:
+		return nil, fmt.Errorf("no file here matches %s", tasks.Shorten(in.Pattern, 200))
+	case len(found) == 1 && in.Name != "." && !strings.HasSuffix(in.Name, "/"):
+		found[0].Name = path.Clean(in.Name)
+	}
+	return found, nil
+}
+
+// escaped matches a character that is not special in a pattern.
+var escaped = text.MustCompile(`(?s)\\(.)`)
+
+// SplitPattern splits a pattern into the directory before its first element with special characters, and the
+// rest.
+func SplitPattern(pattern string) (dir, rest string) {
+	elems := strings.Split(pattern, "/")
+	i := slices.IndexFunc(elems, func(e string) bool { return tree.IsPattern(escaped.ReplaceAllString(e, "")) })
+	if i < 0 {
+		i = len(elems) - 1
+	}
+	if i > 0 {
+		dir = escaped.ReplaceAllString(strings.Join(elems[:i], "/"), "$1") + "/"
+	}
+	return dir, strings.Join(elems[i:], "/")
+}
+
+// unquoted returns advice if the command begins with a file that looks like one more for the last -in. Then
+// the shell has probably replaced a pattern by the names of several files, of which -in takes the first.
+// sure reports that the file is no program.
+func (o *Options) unquoted() (advice string, sure bool) {
+	if len(o.Inputs) == 0 || len(o.Operands) == 0 || o.file+o.git+o.JS+o.Function != "" {
+		return "", false
+	}
+	file, in := o.Operands[0], o.Inputs[len(o.Inputs)-1].Path
+	dir, ext := filepath.Dir(file), filepath.Ext(file)
+	alike := ext != "" && ext == filepath.Ext(in)
+	if _, err := os.Stat(file); err != nil || filepath.Dir(in) != dir || isSent(file, o.Inputs) || !alike && !slices.Contains(o.Operands, "--") {
+		return "", false
+	}
+	at, _ := filepath.Abs(file) // with a path, LookPath finds programs outside of PATH
+	_, err := exec.LookPath(at)
+	return fmt.Sprintf("%s is a file here, and was taken as the command; to send several files, quote the pattern: -in %s",
+		printable.Text(tasks.Shorten(file, 200)), printable.Text(tasks.QuoteWord(filepath.Join(dir, "*"+ext)))), alike && err != nil
+}
+
+// NeedsTree reports whether a file has to travel in the task's tree, because tasks.Input cannot describe
+// it: a directory, a file with holes, or a name that is not text.
+func NeedsTree(in transfer.InputFile) bool {
+	st, err := os.Stat(in.Path)
+	return err == nil && (st.IsDir() || tree.HasHoles(st) || tasks.CheckName(in.Name) != nil)
+}
+
+// Pack adds files and directories to the task.
+func (o *Options) Pack(t *tasks.Task, all []transfer.InputFile, p *transfer.Packer) error {
+	p.Inputs = append(p.Inputs, all...)
+
+	var inTree []transfer.InputFile
+	t.Inputs = slices.Grow(t.Inputs, len(all)) // p keeps pointers into it until all is sent
+	for _, in := range all {
+		st, err := os.Stat(in.Path)
+		switch {
+		case err != nil:
+			return transfer.ExplainMissingInput(in, err)
+		case !st.IsDir() && !st.Mode().IsRegular():
+			return fmt.Errorf("%s is not a regular file", in.Path)
+		case !st.IsDir() && in.Name == ".":
+			return fmt.Errorf("%s is a file, which cannot be named \".\"; want -in FILE:NAME", in.Path)
+		case NeedsTree(in) || len(all) > transfer.MaxSeparateFiles:
+			inTree = append(inTree, in)
+			continue
+		}
+		t.Inputs = append(t.Inputs, tasks.Input{Name: in.Name})
+		to := &t.Inputs[len(t.Inputs)-1]
+		if st, err = p.PackFile(in.Path, &to.Content); err != nil {
+			return err
+		}
+		to.Mode, to.ModTime = uint32(st.Mode().Perm()), st.ModTime()
+	}
+	if len(inTree) == 0 {
+		return nil
+	}
+	if t.Tree != nil {
+		return errors.New("the file of -task has a tree already; name its directories with -in too")
+	}
+	return p.PackTree(t, func(to *tree.Packer) error {
+		to.CopyOutside, to.Exclude = o.links == "copy", o.Exclude
+		to.Skip = o.isScript
+		for _, in := range inTree {
+			if err := to.Add(in.Path, in.Name); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// isScript reports whether a file below a directory of -in is the file of -file, which the worker writes
+// to the same place.
+func (o *Options) isScript(path, name string) bool {
+	if o.file == "" || name != filepath.Base(o.file) {
+		return false
+	}
+	a, err := os.Stat(path)
+	b, err2 := os.Stat(o.file)
+	return err == nil && err2 == nil && os.SameFile(a, b)
+}

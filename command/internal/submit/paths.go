@@ -1,0 +1,25 @@
+package submit
+
+import (
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// PatternQuoter makes a pattern that matches only the text itself.
+var PatternQuoter = strings.NewReplacer(`*`, `\*`, `?`, `\?`, `[`, `\[`, `\`, `\\`)
+
+// IsAbsolute reports whether a path is absolute here or on a worker.
+func IsAbsolute(name string) bool { return path.IsAbs(name) || filepath.IsAbs(name) }
+
+// StaysInside reports whether a path stays below the directory that it is relative to.
+func StaysInside(name string) bool {
+	return !IsAbsolute(name) && filepath.IsLocal(filepath.FromSlash(path.Clean(filepath.ToSlash(name))))
+}
+
+// WithBaseNames changes the value of a flag so that it stands for the names of files instead of their paths: it
+// replaces {} by {/}, and {.} by {/.}.
+func WithBaseNames(flag string) string {
+	file, _, _ := strings.Cut(flag, ":")
+	return strings.NewReplacer("{//}/", "", "{}", "{/}", "{.}", "{/.}").Replace(file)
+}

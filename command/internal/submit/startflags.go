@@ -1,0 +1,118 @@
+package submit
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// startOptions say when a job of submit or map starts.
+type startOptions struct {
+	after, afterAny []string // ids, or their ends
+	at, every, Key  string
+	JobInputs       []JobInput
+	jobs            map[string]tasks.ID // by their text, see findJobs
+}
+
+// JobInput is -in ID:PATTERN.
+type JobInput struct {
+	Job     string
+	Pattern replacement.Word
+}
+
+// LastingFlag returns a flag with which the job needs an agent beyond the command, or "". Flags that detach come first.
+func (o *Options) LastingFlag() string {
+	flags := o.Flags.Given("at", "every")
+	if o.Detach {
+		flags = append(flags, "-detach")
+	}
+	return cmp.Or(append(flags, o.Flags.Given("after", "after-any", "key")...)...)
+}
+
+// StartFlags defines the flags of startOptions.
+func (o *Options) StartFlags(f *cmdflag.Set) {
+	f.StartGroup("When")
+	f.Words(&o.after, "after", "start when the tasks or runs `ID,…` have ended with 0; if one has not, this job is cancelled. -in ID:GLOB gives it their files (repeatable)")
+	f.Words(&o.afterAny, "after-any", "start when the tasks or runs `ID,…` have ended in any way (repeatable)")
+	f.Text(&o.at, "at", "start at `TIME|+DURATION`, such as 22:00, 2026-12-24T06:00 or +2h, in the zone of this host. Includes -detach")
+	f.Text(&o.every, "every", "start again and again, `DURATION|'CRON'`, such as 15m or '0 2 * * 1-5'. A time is left out while the last run goes on. Includes -detach")
+	f.Text(&o.Key, "key", "run the job once: if a job with the same `KEY` waits, runs or has succeeded, use that one and submit nothing")
+}
+
+// CheckStart checks the flags of startOptions. The agent checks times and ids.
+func (o *Options) CheckStart() error {
+	for _, flag := range o.Flags.Given("at", "every", "key") {
+		if o.valueOf(flag) == "" {
+			return fmt.Errorf("%s is empty; give it a value, or leave it out", flag)
+		}
+	}
+	o.Detach = o.Detach || o.at != "" || o.every != ""
+	return nil
+}
+
+// WarnOfUnknownZone prints a warning if the times of a job are in a substitute for the zone of this host.
+func WarnOfUnknownZone(e *cmdutil.Env, job *api.OptionsSpec) {
+	if !calendar.DependsOnZone(job.At, job.Every) {
+		return
+	}
+
+	substitute, warning := calendar.FindLocalZone()
+	if warning != nil && job.Zone == substitute {
+		e.Note("%s", printable.Text(warning.Error()))
+	}
+}
+
+// AddJobInput takes a value of -in if it names files of an earlier job. parse reads replacement strings.
+func (o *Options) AddJobInput(value string, parse func(string) replacement.Word) (taken bool) {
+	job, pattern, found := strings.Cut(value, ":")
+	if !found || !slices.Contains(slices.Concat(o.after, o.afterAny), job) {
+		return false
+	}
+	o.JobInputs = append(o.JobInputs, JobInput{job, parse(filepath.ToSlash(pattern))})
+	return true
+}
+
+// findJobs completes the ids of -after and -after-any.
+func (o *Options) findJobs(ctx context.Context, c *client.Client) (err error) {
+	o.jobs = map[string]tasks.ID{}
+	for _, text := range slices.Concat(o.after, o.afterAny) {
+		if o.jobs[text], err = jobs.FindID(ctx, c, text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// JobInputsOf returns the files of earlier jobs for an input of map, or for the task of submit.
+func (o *Options) JobInputsOf(in *replacement.Input) []tasks.JobInput {
+	return lists.Map(o.JobInputs, func(j JobInput) tasks.JobInput {
+		return tasks.JobInput{Job: o.jobs[j.Job], Pattern: j.Pattern.Fill(in, PatternQuoter.Replace)}
+	})
+}
+
+// IDsOf returns the ids of jobs, after findJobs.
+func (o *Options) IDsOf(jobs []string) *[]tasks.ID {
+	ids := lists.Map(jobs, func(job string) tasks.ID { return o.jobs[job] })
+	return &ids
+}
+
+// PaceFlags defines -halt and -pause. what names the tasks.
+func (o *Options) PaceFlags(f *cmdflag.Set, what string) {
+	f.Add(cmdflag.FuncValue(func(s string) (err error) { o.HaltText = s; o.Halt, err = tasks.ParseHalt(s); return err }), "halt",
+		"start no more "+what+" after N failures, `now|soon,fail=N|N%`: now stops running tasks, soon lets them end. success=N and done=N count successful and ended tasks instead. N% is a share of all "+what+" (default: never)")
+	f.Duration(&o.Pause, "pause", "wait `DURATION` after the end of a task before the next starts in its place; without -j, one task runs at a time")
+}

@@ -1,0 +1,217 @@
+package submit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/command/internal/jobs"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Command is "scagent submit".
+var Command = cmdutil.WithOptions(Flags, runSubmit)
+
+// runSubmit runs a task on workers and waits for it.
+func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
+	p := transfer.NewPacker(e.InformOf)
+	req, err := o.request(e.Stdin, p)
+	if err != nil {
+		return 0, err
+	}
+	return WithSender(e, o, p, func(ctx context.Context, s *Sender) (int, error) {
+		o.SetOptions(&req.Options)
+		WarnOfUnknownZone(e, &req.Options)
+		if o.DryRun {
+			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)
+		}
+		t, options := &req.Task.Task, &req.Options
+		t.JobInputs = append(t.JobInputs, o.JobInputsOf(nil)...)
+		if o.Detach && o.OutDir != "." {
+			t.Origin = &tasks.Origin{Places: map[string]string{"": o.OutDir}}
+		}
+		options.AtOnce, options.AtOncePercent, options.Halt = cmp.Or(o.AtOnce, options.AtOnce), cmp.Or(o.AtOnceShare, options.AtOncePercent), cmp.Or(o.HaltText, options.Halt)
+		return s.sendRequest(ctx, o, req)
+	})
+}
+
+// Sender is what submit and map need to submit a run and to print its events.
+type Sender struct {
+	Env    *cmdutil.Env
+	Client *client.Client
+	Stop   *cmdutil.Interrupter
+	Packer *transfer.Packer // has the contents that all tasks share
+	Out    *follow.Streams
+	Hint   hinter
+}
+
+// WithSender calls send with a sender that uses this host's agent or, where none runs, an agent that it
+// starts for that time. Unless this is a dry run, the agent has the contents of p by then.
+func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(context.Context, *Sender) (int, error)) (int, error) {
+	l := agentcmd.LocalStart{LocalOptions: o.Local, Wait: o.RunOptions.WaitWorkers}
+	if o.Target.Several() || o.AtOnceShare > 0 {
+		l.Settle = agentcmd.SettleTime // half a list of members would miss workers and their slots
+	}
+	if flag := o.LastingFlag(); flag != "" {
+		l.Refuse = errors.New(flag + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
+	}
+	return cmdutil.Interruptibly(e, func(ctx context.Context, stop *cmdutil.Interrupter) (int, error) {
+		stop.AllowGrace(o.RunOptions.Grace)
+
+		c, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, &l)
+		if err != nil {
+			return 0, err
+		}
+		defer leave()
+		c = c.WithSources(o.fileSources())
+		c.Notify()
+		if err := o.findJobs(ctx, c); err != nil {
+			return 0, err
+		}
+		defer p.DropUploads(c)
+		if !o.DryRun {
+			if err := p.SendUploads(ctx, c); err != nil {
+				return 0, err
+			}
+		}
+		status, err := send(ctx, &Sender{e, c, stop, p, follow.NewStreams(e), hinter{Said: e.Quiet, tails: map[int][]byte{}}})
+		return status, explainOlderAgent(err)
+	})
+}
+
+// sendRequest submits the task, and follows it unless it is detached.
+func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitRequest) (int, error) {
+	if !s.Stop.Submitting(s.Client) {
+		return 0, cmdutil.ErrInterrupted
+	}
+	defer s.Packer.Stdin.SendRest(ctx, s.Client)()
+	req.Unmatched = req.Unmatched || o.Detach
+	var run api.Submitted
+	var stream *client.Stream // nil with -detach
+	err := s.awaitWorkers(req, func(r api.SubmitRequest) (err error) {
+		if o.Detach {
+			run, err = s.Client.Submit(ctx, r)
+		} else if stream, err = s.Client.SubmitFollow(ctx, r); err == nil {
+			run = stream.Submitted()
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		return 0, err
+	case run.Duplicate: // a signal ends this command, and does not stop the job of another
+		if !s.Stop.Submitting(nil) {
+			return cmdutil.ExitCancelled, nil
+		}
+	case !o.Detach:
+		s.Stop.Submitted(run.Run)
+		s.Packer.DropUploads(s.Client)
+	case s.Stop.Signalled():
+		s.Stop.Submitted(run.Run)
+		return cmdutil.ExitCancelled, nil
+	}
+	for _, w := range run.Missing { // they would be targets if they had not failed or left
+		s.Env.InformOf(w.Text)
+	}
+	NoteAccepted(s.Env, &run)
+	if o.Detach {
+		s.sayEarlyHint(o)
+		return cmdutil.ExitOK, PrintSubmitted(ctx, s.Env, s.Client, &o.Common, &run)
+	}
+	f := &follower{
+		Sender:  s,
+		o:       o,
+		labels:  follow.NewLabels(&run),
+		printer: follow.NewPrinter(o.printFormat(run.Several, s.Env.Color()), s.Out),
+		endings: outcome.Endings{Several: run.Several},
+	}
+	return f.run(ctx, stream)
+}
+
+// awaitWorkers calls submit until there are workers, or the wait for them is over. The requests are short,
+// because a signal ends the wait only between two of them: after an aborted request, the caller could not know
+// whether a run was submitted. A message says once why the command waits.
+func (s *Sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequest) error) error {
+	wait := tasks.DefaultOptions().WaitWorkers
+	if seconds := req.Options.WaitWorkersSeconds; seconds != nil {
+		if *seconds < 0 {
+			return submit(*req) // the agent rejects it
+		}
+		wait = time.Duration(min(*seconds, jobs.MaxWaitSeconds) * float64(time.Second))
+	}
+	if wait == tasks.DetachedWait { // the agent waits; only -on and -expect need workers now
+		wait = tasks.DefaultOptions().WaitWorkers
+		if len(req.Target.On) > 0 && req.Options.Expect == 0 && !req.Options.ExpectAll {
+			wait = 2 * jobs.WaitSlice // enough for a worker that is joining
+		}
+	}
+	start := time.Now()
+	for said := false; ; {
+		left := wait - time.Since(start)
+		r := *req
+		r.Wait = max(1, min(left, jobs.WaitSlice))
+		err := submit(r)
+		if err == nil || left <= jobs.WaitSlice || !cmdutil.HasCode(err, api.CodeNoMatch) || s.Stop.Signalled() {
+			return err
+		}
+		if !said && (time.Since(start) >= jobs.WaitUnsaid || req.Options.Need != nil) {
+			said = true
+			s.Env.InformOf("waiting: " + err.Error())
+		}
+	}
+}
+
+// NoteAccepted says if no worker matches a job, or if an earlier job stands for it.
+func NoteAccepted(e *cmdutil.Env, s *api.Submitted) {
+	if s.Unmatched != "" {
+		e.Inform("waiting: %s", printable.Text(s.Unmatched))
+	}
+	if s.Duplicate {
+		e.Inform("nothing was submitted: %s has the same -key", IDOf(s).Short())
+	}
+}
+
+// IDOf returns the id by which users know a job: that of its run, or of its only task.
+func IDOf(s *api.Submitted) tasks.ID {
+	if !s.Several && len(s.Tasks) == 1 {
+		return s.Tasks[0].ID
+	}
+	return s.Run
+}
+
+// PrintSubmitted prints the id of a detached job, and says which host must stay on unless the keepers have the job.
+func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, run *api.Submitted) error {
+	if err := e.Print(o.JSON, run, IDOf(run).String()+"\n"); err != nil || run.From != "" || o.Quiet {
+		return err
+	}
+	info, _ := cl.Info(ctx) // the job is accepted all the same
+	e.Note("%s keeps the job and must stay on until it ends; other hosts can keep jobs, see: scagent keep -h", cmp.Or(printable.Text(info.Name), "this host"))
+	return nil
+}
+
+// DryRun prints which workers would get the task.
+func dryRun(ctx context.Context, e *cmdutil.Env, o *Options, c *client.Client, req *api.SubmitRequest) error {
+	d, err := c.DryRun(ctx, *req)
+	if err != nil {
+		return err
+	}
+	t := render.Table{{"NAME", "TAKES", "WHY"}}
+	for _, w := range d.Workers {
+		t = append(t, []string{w.Name, render.YesNo(w.Takes), w.Why})
+	}
+	e.Print(o.JSON || o.JSONStream, d, t.Within(e.Columns()))
+	if d.Error != nil {
+		return d.Error
+	}
+	return nil
+}

@@ -1,0 +1,303 @@
+package submit
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/lists"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/original"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// request makes the request of submit, without the options of SetOptions. It reads files and the beginning of standard input, and
+// changes nothing anywhere. Large contents are left to p.send.
+func (o *Options) request(stdin io.Reader, p *transfer.Packer) (*api.SubmitRequest, error) {
+	r := &api.SubmitRequest{}
+	t := &r.Task.Task
+	if o.task != "" {
+		if err := readTaskFile(o.task, stdin, p, r); err != nil {
+			return nil, err
+		}
+	} else if err := o.SetProgram(t, p); err != nil {
+		return nil, err
+	}
+	if err := o.SetExtras(t, stdin, p); err != nil {
+		return nil, err
+	}
+	if len(o.Flags.Given(targetFlags...)) > 0 {
+		r.Target = o.Target
+	}
+	return r, nil
+}
+
+// SetProgram sets what the task runs.
+func (o *Options) SetProgram(t *tasks.Task, p *transfer.Packer) error {
+	switch {
+	case o.Shell != "":
+		t.Kind, t.Shell = tasks.Command, o.Shell
+	case o.file != "":
+		t.Kind, t.Name, t.Interpreter = tasks.File, filepath.Base(o.file), o.interpreter
+		t.Args = lists.Map(o.Operands, tasks.JSONWord)
+		t.Content = &tasks.Content{}
+		if err := p.PackScript(o.file, t.Content); err != nil {
+			return fmt.Errorf("-file: %w", err)
+		}
+	case o.git != "":
+		t.Kind, t.URL, t.Ref, t.Argv = tasks.Git, o.git, o.ref, o.Operands
+		t.NoSubmodules = o.noSubs
+		t.Pre, t.Post = shellLines(o.pre), shellLines(o.post)
+	case o.JS != "":
+		source, err := readSource(o.JS)
+		if err != nil {
+			return fmt.Errorf("-js: %w", err)
+		}
+		t.Kind, t.Source, t.Args = tasks.JS, source, rawArgs(o.Operands)
+	case o.Function != "":
+		t.Kind, t.Name, t.Args = tasks.Function, o.Function, rawArgs(o.Operands)
+	default:
+		t.Kind, t.Argv = tasks.Command, o.Operands
+	}
+	return nil
+}
+
+// SetExtras sets the files, variables and standard input of the task.
+func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) error {
+	if len(o.env) > 0 {
+		t.Env = WithEnv(t.Env, o.env)
+	}
+	t.Dir = cmp.Or(o.dir, t.Dir)
+	for _, pattern := range o.Outputs {
+		if !slices.Contains(o.always, pattern) {
+			t.Outputs = append(t.Outputs, pattern)
+		}
+	}
+	t.OutputsAlways = append(t.OutputsAlways, o.always...)
+	t.PackOutputs = t.PackOutputs || len(o.Outputs) > 0
+
+	begun := time.Now()
+	var err error
+	if o.Inputs, err = o.Expand(o.Inputs); err == nil {
+		err = o.Pack(t, o.Inputs, p)
+	}
+	if err != nil {
+		return fmt.Errorf("-in: %w", err)
+	}
+
+	sources := slices.Clip(o.Inputs)
+	if o.file != "" {
+		sources = append(sources, transfer.InputFile{Path: o.file, Name: t.Name})
+	}
+	o.Sent = transfer.SentFrom(begun, sources)
+	o.RecordSent(t, o.Sent)
+
+	if o.stdin {
+		if f, ok := stdin.(*os.File); ok && !o.Detach {
+			return p.PackStdin(f, t)
+		}
+		t.Stdin = &tasks.Content{} // read to its end: a detached command cannot send the rest later
+		return p.PackReader("standard input", stdin, t.Stdin)
+	}
+	return nil
+}
+
+// WithEnv returns the variables of env and more. Values of more take precedence.
+func WithEnv(env, more map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, env)
+	maps.Copy(all, more)
+	return all
+}
+
+// SetOptions sets the options that were given, after findJobs. The file of -task may have others.
+func (o *Options) SetOptions(s *api.OptionsSpec) {
+	given, slots := &o.RunOptions, max(0, o.RunOptions.Slots)
+	for name, set := range map[string]func(){
+		"name":         func() { s.Name = given.Name },
+		"keep":         func() { s.Keep = o.keepAt },
+		"timeout":      func() { s.TimeoutSeconds = given.Timeout.Seconds() },
+		"attempts":     func() { s.Attempts = &given.Attempts },
+		"retry":        func() { s.Retry = given.Retry },
+		"retry-wait":   func() { s.RetryWaitSeconds = InSeconds(given.RetryWait) },
+		"priority":     func() { s.Priority = given.Priority },
+		"slots":        func() { s.Slots, s.AllSlots = &slots, given.Slots == tasks.AllSlots },
+		"need":         func() { s.Need = &o.need },
+		"wait-workers": func() { s.WaitWorkersSeconds = InSeconds(given.WaitWorkers) },
+		"give-up":      func() { s.GiveUpSeconds = InSeconds(given.GiveUp) },
+		"grace":        func() { s.GraceSeconds = InSeconds(given.Grace) },
+		"pause":        func() { s.PauseSeconds = o.Pause.Seconds() },
+		"after":        func() { s.After = o.IDsOf(o.after) },
+		"after-any":    func() { s.AfterAny = o.IDsOf(o.afterAny) },
+		"at":           func() { s.At, s.Zone = o.at, cmp.Or(s.Zone, calendar.LocalZone()) },
+		"every":        func() { s.Every, s.Zone = o.every, cmp.Or(s.Zone, calendar.LocalZone()) },
+		"key":          func() { s.Key = o.Key },
+		"expect":       func() { s.Expect, s.ExpectAll = given.Expect, given.ExpectAll },
+	} {
+		if o.Flags.IsSet(name) {
+			set()
+		}
+	}
+	if o.Detach && s.WaitWorkersSeconds == nil {
+		s.WaitWorkersSeconds = InSeconds(tasks.DetachedWait)
+	}
+}
+
+// InSeconds returns a duration as options of the API have it.
+func InSeconds(d time.Duration) *float64 {
+	n := d.Seconds()
+	return &n
+}
+
+func rawArgs(args []string) []json.RawMessage {
+	return lists.Map(args, func(a string) json.RawMessage { return json.RawMessage(a) })
+}
+
+// shellLines returns the argument lists that run each line in a shell.
+func shellLines(lines []string) [][]string {
+	return lists.Map(lines, func(l string) []string { return []string{"sh", "-c", l} })
+}
+
+// readSource returns the JavaScript source s, or the content of the file for @FILE.
+func readSource(s string) (string, error) {
+	path, ok := strings.CutPrefix(s, "@")
+	if !ok {
+		return s, nil
+	}
+	b, err := text.ReadFile(path, tasks.MaxSpecBytes)
+	if err == nil && strings.TrimSpace(string(b)) == "" {
+		err = errors.New("the source is empty")
+	}
+	return string(b), err
+}
+
+// maxTaskFileBytes is the size of the largest file for -task.
+const maxTaskFileBytes = 64 << 20
+
+// readTaskFile reads the file of -task. It has one of these forms:
+//
+//	{"task": …, "target": …, "options": …}   the body of POST /v1/tasks
+//	{"kind": …}                              only the task of that body
+//	{"type": …}                              a task object of strongloop/supercluster
+func readTaskFile(path string, stdin io.Reader, p *transfer.Packer, r *api.SubmitRequest) error {
+	b, err := []byte(nil), error(nil)
+	if path == "-" {
+		b, err = text.Read(stdin, "standard input", maxTaskFileBytes)
+	} else {
+		b, err = text.ReadFile(path, maxTaskFileBytes)
+	}
+	if err != nil {
+		return fmt.Errorf("-task: %w", err)
+	}
+	var form struct {
+		Task json.RawMessage
+		Kind *string
+		Type *string
+	}
+	if err := json.Unmarshal(b, &form); err != nil {
+		return fmt.Errorf("-task: %s: want a JSON object: %w", path, atLine(b, err))
+	}
+	switch {
+	case form.Task != nil:
+		*r, err = api.ParseRequest(b)
+	case form.Kind != nil:
+		*r, err = api.ParseRequest(slices.Concat([]byte(`{"task":`), b, []byte("}")))
+	case form.Type != nil:
+		r.Task.Task, err = originalTask(b, filepath.Dir(path), p)
+	default:
+		err = errors.New(`want an object with "task" or "kind", or with "type" for a task of the original supercluster`)
+	}
+	if err != nil {
+		return fmt.Errorf("-task: %s: %w", path, err)
+	}
+	return nil
+}
+
+// originalTask converts a task object of strongloop/supercluster. Names of files in it are relative to dir.
+func originalTask(b []byte, dir string, p *transfer.Packer) (tasks.Task, error) {
+	var file string
+	t, err := original.Task(b, func(name string) (tasks.Content, error) {
+		file = name
+		if !filepath.IsAbs(name) {
+			file = filepath.Join(dir, name)
+		}
+		return tasks.Content{}, nil
+	})
+	if err == nil && file != "" {
+		err = p.PackScript(file, t.Content)
+	}
+	return t, err
+}
+
+// atLine adds the line of b to a syntax error of encoding/json.
+func atLine(b []byte, err error) error {
+	if line, syntax := text.JSONSyntax(b); syntax != nil {
+		return fmt.Errorf("line %d: %w", line, syntax)
+	}
+	return err
+}
+
+// explainOlderAgent replaces the error of an agent that does not know -out-always.
+func explainOlderAgent(err error) error {
+	if err == nil || !strings.Contains(err.Error(), `unknown field "outputs_always`) {
+		return err
+	}
+	return errors.New("-out-always needs a newer scagent on the agent that keeps the job; upgrade and restart that agent, or use -out")
+}
+
+// RecordSent records the sources of a detached task, for fetch. Other tasks do without, because the oldest agents
+// reject the record, and the command that follows a task has it in memory.
+func (o *Options) RecordSent(t *tasks.Task, sent *tasks.Sent) {
+	hasOutputs := len(t.AllOutputs()) > 0
+	if o.Detach && hasOutputs && len(sent.Sources) > 0 {
+		t.SetSent(sent)
+	}
+}
+
+// fileSources returns where the files of -in and -file are on this host. Files that keep their relative paths, as those of
+// -in {} do, are below the current directory. Without files it returns nil.
+func (o *Options) fileSources() tasks.Sources {
+	if !o.Flags.IsSet("in") && o.file == "" {
+		return nil
+	}
+
+	files := []transfer.InputFile{{Path: ".", Name: "."}}
+	for _, in := range o.Inputs {
+		if filepath.ToSlash(filepath.Clean(in.Path)) != in.Name {
+			files = append(files, in)
+		}
+	}
+	if o.file != "" {
+		files = append(files, transfer.InputFile{Path: o.file, Name: filepath.Base(o.file)})
+	}
+	return NamedSources(files)
+}
+
+// NamedSources returns the absolute paths of files by their names. It leaves out the last ones if they are too many.
+func NamedSources(files []transfer.InputFile) tasks.Sources {
+	sources := tasks.Sources{}
+	for _, f := range files {
+		abs, err := filepath.Abs(f.Path)
+		if err != nil {
+			continue
+		}
+
+		sources[f.Name] = filepath.ToSlash(abs)
+		if sources.String() == "" {
+			delete(sources, f.Name)
+			break
+		}
+	}
+	return sources
+}

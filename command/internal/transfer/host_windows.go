@@ -1,0 +1,9 @@
+package transfer
+
+import (
+	"io/fs"
+	"time"
+)
+
+// changeTime returns when the content of a file last changed. st is its state.
+func changeTime(_ string, st fs.FileInfo) time.Time { return st.ModTime() }

@@ -1,0 +1,249 @@
+package transfer
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// FileWriter writes the files of tasks below a directory. Workers choose the names, so nothing is
+// written outside of the directory, also not through a symbolic link.
+type FileWriter struct {
+	Client *client.Client
+	Dir    string
+	// Outputs are the patterns of -out. By them, results of failed tasks get names of their own, so that
+	// they replace no good ones. Without patterns all results keep their names.
+	Outputs []string
+	// Always are the patterns of -out-always. nil: those that the result has.
+	Always []string
+	// Sent says where the inputs come from. nil: as the result says.
+	Sent *tasks.Sent
+	// Elsewhere: the tasks may belong to another agent of the pool.
+	Elsewhere bool
+	// Resumer continues a file whose transfer breaks. nil: the break is an error.
+	Resumer *Resumer
+}
+
+// patternsOf returns the patterns that decide the names of a task's files. outputs are those of -out.
+func (w *FileWriter) patternsOf(t *api.TaskStatus, outputs []string) *tasks.Origin {
+	patterns := &tasks.Origin{Outputs: outputs, OutputsAlways: w.Always}
+	if w.Always == nil && t.Origin != nil {
+		patterns.OutputsAlways = t.Origin.OutputsAlways
+	}
+	return patterns
+}
+
+// failedNote tells where the result of a failed task is.
+func failedNote(file string) string {
+	return "its result, which may be incomplete, is in " + file
+}
+
+// WriteResults writes the files of a task with write, and has the agent remove them when all are complete.
+// If the agent does not remove them now, it does so when it forgets the task. The notes say which
+// files did not come back.
+func WriteResults(ctx context.Context, c *client.Client, t *api.TaskStatus, write func() ([]string, error)) ([]string, error) {
+	stored := slices.ContainsFunc(t.Outputs, func(f api.OutputStatus) bool { return f.Blob != "" })
+	notes, err := write()
+	if err == nil && stored {
+		ctx, cancel := context.WithTimeout(ctx, dropTimeout)
+		defer cancel()
+		c.DropOutputs(ctx, t.ID)
+	}
+	return NotesBeyondError(t, notes), err
+}
+
+// NotesBeyondError returns the notes on the files of a task that its error does not imply, ready to be printed.
+func NotesBeyondError(t *api.TaskStatus, notes []string) (said []string) {
+	for _, n := range notes {
+		if t.State == tasks.StateDone || !errorImplies(t, n) {
+			said = append(said, printable.Text(n))
+		}
+	}
+	return said
+}
+
+// errorImplies reports whether the error of a failed task contains a note, or is its cause. A missing file
+// of -out-always is always mentioned, because the file of an earlier run may be in its place.
+func errorImplies(t *api.TaskStatus, note string) bool {
+	if strings.Contains(t.Error, note) {
+		return true
+	}
+
+	namesPattern := func(pattern string) bool { return strings.Contains(note, strconv.Quote(pattern)) }
+	if t.Origin != nil && slices.ContainsFunc(t.Origin.OutputsAlways, namesPattern) {
+		return false
+	}
+	return strings.HasSuffix(note, " was not made")
+}
+
+// Write writes the files of a task into the directory, or into sub of it. In t.Outputs, a tree is
+// replaced by its files. The notes say what the worker left out of the tree, which edited files have
+// stayed, and where the results of a failed task are.
+func (w *FileWriter) Write(ctx context.Context, sub string, t *api.TaskStatus) (notes []string, err error) {
+	return w.writeGuarded(ctx, sub, t, newEditGuard(t, w.Sent))
+}
+
+// writeGuarded is write with the guard of the task.
+func (w *FileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskStatus, guard *editGuard) (notes []string, err error) {
+	files := t.Outputs
+	if len(files) == 0 {
+		return nil, nil
+	}
+	if err := os.MkdirAll(w.Dir, 0o777); err != nil {
+		return nil, err
+	}
+	root, err := os.OpenRoot(w.Dir)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+
+	var failed []string // results that get the ending of a failed task
+	as := func(name string) string { return name }
+	if len(w.Outputs) > 0 {
+		patterns := w.patternsOf(t, w.Outputs)
+		as = func(name string) string {
+			arrival := tree.ArrivalName(name, t.State, patterns)
+			if arrival != name {
+				failed = append(failed, name)
+			}
+			return arrival
+		}
+	}
+
+	held := &heldFiles{guard: guard, root: root, sub: sub, byName: map[string]string{}}
+	defer held.discard()
+	unpackedAs := func(name string) string { return cmp.Or(held.byName[name], as(name)) }
+
+	u := tree.NewUnpacker(root)
+	u.Replace = true
+
+	var unfit NoRoomError
+	current := "" // the file that is being written
+	u.Skip = func(err error) bool { return unfit.add(current, err) }
+
+	packed := slices.IndexFunc(files, func(f api.OutputStatus) bool { return f.Type == api.TypeTree })
+	if packed >= 0 {
+		t.Outputs = nil
+		u.Each = func(e *tree.Entry) {
+			o := api.OutputStatus{Mode: uint32(e.Mode.Perm()), Type: api.FileType(e.Mode), Size: e.Size}
+			o.SetName(e.Name)
+			t.Outputs = append(t.Outputs, o)
+
+			current = e.Name
+			held.hold(e, as(e.Name))
+			e.Name = unpackedAs(e.Name)
+			if e.Same != "" {
+				e.Same = unpackedAs(e.Same)
+			}
+		}
+		r, err := w.openContent(ctx, t.ID, &files[packed])
+		if err != nil {
+			return nil, err
+		}
+		defer r.Close()
+		if err := u.Unpack(ctx, bufio.NewReaderSize(r, 256<<10), path.Clean("./"+sub)); err != nil {
+			return nil, fmt.Errorf("write %s", printable.Text(err.Error()))
+		}
+		files = slices.Delete(files, packed, packed+1)
+	}
+	for i := range files {
+		current = files[i].FullName()
+		if err := w.writeFile(ctx, root, u, path.Join(sub, unpackedAs(path.Clean(files[i].FullName()))), t.ID, &files[i]); err != nil {
+			return nil, fmt.Errorf("write %s: %w", printable.Text(tasks.Shorten(files[i].FullName(), 200)), err)
+		}
+	}
+
+	kept, err := finishUnpacking(u, held)
+	if err != nil {
+		return nil, fmt.Errorf("write %s", printable.Text(err.Error()))
+	}
+
+	notes = append(u.Notes(), kept...)
+	failed = slices.DeleteFunc(failed, func(name string) bool { return slices.Contains(unfit.names, name) })
+	if len(failed) > 0 {
+		last := as(failed[len(failed)-1])
+		notes = append(notes, failedNote(filepath.Join(w.Dir, filepath.FromSlash(path.Join(sub, last)))))
+	}
+	if len(unfit.names) > 0 {
+		return notes, &unfit
+	}
+	return notes, nil
+}
+
+// finishUnpacking completes the files of a task, and returns the notes of held.
+func finishUnpacking(u *tree.Unpacker, held *heldFiles) (notes []string, err error) {
+	if err := u.FinishFiles(); err != nil {
+		return nil, err
+	}
+	if notes, err = held.settle(); err != nil {
+		return nil, err
+	}
+	return notes, u.Finish()
+}
+
+// openContent returns the content of a file.
+func (w *FileWriter) openContent(ctx context.Context, t tasks.ID, f *api.OutputStatus) (io.ReadCloser, error) {
+	switch {
+	case f.Blob == "":
+		return io.NopCloser(bytes.NewReader(f.ContentBase64)), nil
+	case w.Resumer != nil:
+		return w.Resumer.openFile(ctx, w.Client, t, f.Blob)
+	case w.Elsewhere:
+		return w.Client.GetFile(ctx, t, f.Blob)
+	}
+	return w.Client.GetBlob(ctx, f.Blob)
+}
+
+// WriteFile writes a file to the path name.
+func (w *FileWriter) writeFile(ctx context.Context, root *os.Root, u *tree.Unpacker, name string, t tasks.ID, f *api.OutputStatus) error {
+	if err := tasks.CheckName(f.FullName()); err != nil {
+		return err
+	}
+	switch f.Type {
+	case api.TypeDir:
+		u.Later(tree.Entry{Name: name, Mode: os.ModeDir | os.FileMode(f.Mode&0o777)}) // the mode may forbid to write there
+		return root.MkdirAll(filepath.FromSlash(name), 0o777)
+	case api.TypeSymlink:
+		return w.writeLink(root, name, f)
+	}
+	r, err := w.openContent(ctx, t, f)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	var at *tree.PathError
+	if err = u.File(name, os.FileMode(f.Mode&0o777), r, f.Size); errors.As(err, &at) {
+		err = at.Err // the caller names the file
+	}
+	return err
+}
+
+// writeLink makes a symbolic link, and rejects one that leads out of the task's files.
+func (w *FileWriter) writeLink(root *os.Root, name string, f *api.OutputStatus) error {
+	target := string(f.ContentBase64)
+	if path.IsAbs(target) || tasks.CheckName(path.Join(path.Dir(path.Clean(f.FullName())), target)) != nil {
+		return fmt.Errorf("it is a symbolic link to %s, outside", printable.Text(tasks.Shorten(target, 200)))
+	}
+	if err := root.MkdirAll(filepath.FromSlash(path.Dir(name)), 0o777); err != nil {
+		return err
+	}
+	root.Remove(filepath.FromSlash(name)) // an older link; if it stays, Symlink returns an error
+	return root.Symlink(filepath.FromSlash(target), filepath.FromSlash(name))
+}

@@ -1,0 +1,265 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// MaxInlineTotal limits the total size of the contents inside a task. It keeps a task with many small
+// files below tasks.MaxSpecBytes.
+const MaxInlineTotal = 256 << 10
+
+// Packer decides for each content of a task whether it travels inside the task or is uploaded first.
+type Packer struct {
+	InlineLeft int64       // bytes that may still travel inside the task
+	Inputs     []InputFile // the files and directories of -in that it has packed
+	Uploads    []upload
+	Uploaded   []string     // hashes of the uploaded contents
+	Size       int64        // their total size
+	Stdin      *LiveInput   // nil: no input is sent while the task runs
+	Note       func(string) // receives messages about changed content
+}
+
+func NewPacker(note func(string)) *Packer { return &Packer{InlineLeft: MaxInlineTotal, Note: note} }
+
+// upload is content that the agent must have before the task is submitted.
+type upload struct {
+	what string // for errors
+	Open func() (io.ReadCloser, error)
+	To   *tasks.Content // gets the hash
+	sent func()         // called when the content is packed or uploaded
+}
+
+// reserveInline reports whether n bytes may travel inside the task, and reserves the room for them.
+func (p *Packer) reserveInline(n int64) bool {
+	if n > tasks.MaxInlineBytes || n > p.InlineLeft {
+		return false
+	}
+	p.InlineLeft -= n
+	return true
+}
+
+// pack packs a small content into the task. Any other is opened again for its upload.
+func (p *Packer) pack(u upload) error {
+	r, err := u.Open()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	head, err := io.ReadAll(io.LimitReader(r, tasks.MaxInlineBytes+1))
+	if err != nil {
+		return err
+	}
+	if !p.reserveInline(int64(len(head))) {
+		p.Uploads = append(p.Uploads, u)
+		return nil
+	}
+	u.To.Inline = head
+	u.sent()
+	return nil
+}
+
+// PackFile packs a regular file into c.
+func (p *Packer) PackFile(path string, c *tasks.Content) (fs.FileInfo, error) {
+	st, err := os.Stat(path)
+	switch {
+	case err != nil: // pack returns a similar one
+	case st.IsDir():
+		return nil, fmt.Errorf("%s is a directory; want a regular file", path)
+	case !st.Mode().IsRegular():
+		return nil, fmt.Errorf("%s is not a regular file", path)
+	}
+	return st, p.pack(upload{what: path, Open: openFile(path), To: c, sent: func() {}})
+}
+
+func openFile(path string) func() (io.ReadCloser, error) {
+	return func() (io.ReadCloser, error) { return os.Open(path) }
+}
+
+// PackReader packs the content of r into c. If that is too large for the task, PackReader reads only the
+// beginning, and the upload reads the rest.
+func (p *Packer) PackReader(what string, r io.Reader, c *tasks.Content) error {
+	head, err := io.ReadAll(io.LimitReader(r, tasks.MaxInlineBytes+1))
+	if err != nil {
+		return fmt.Errorf("read %s: %w", what, err)
+	}
+	return p.pack(upload{what: what, To: c, sent: func() {}, Open: func() (io.ReadCloser, error) {
+		return io.NopCloser(io.MultiReader(bytes.NewReader(head), r)), nil
+	}})
+}
+
+// SendUploads uploads the contents that do not travel inside the task.
+func (p *Packer) SendUploads(ctx context.Context, c *client.Client) error {
+	for i := 0; i < len(p.Uploads); i++ { // the upload of a tree may add files
+		u := p.Uploads[i]
+		r, err := u.Open()
+		if err != nil {
+			return err
+		}
+		hash, size, err := c.PutBlob(ctx, r)
+		r.Close()
+		if err != nil {
+			return fmt.Errorf("send %s: %w", u.what, err)
+		}
+		u.To.Blob, u.To.Size = hash, size
+		p.Uploaded, p.Size = append(p.Uploaded, hash), p.Size+size
+		u.sent()
+	}
+	return nil
+}
+
+// dropTimeout bounds the requests that let the agent remove contents.
+const dropTimeout = 2 * time.Second
+
+// DropUploads lets the agent remove the uploaded contents once their tasks have ended. It is called when all of
+// these tasks are submitted.
+func (p *Packer) DropUploads(c *client.Client) {
+	DropBlobs(c, p.Uploaded)
+	p.Uploaded = nil
+}
+
+func DropBlobs(c *client.Client, hashes []string) {
+	if len(hashes) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), dropTimeout)
+	defer cancel()
+	for _, h := range hashes {
+		if c.DropBlob(ctx, h) != nil { // the agent removes them later by itself
+			return
+		}
+	}
+}
+
+// maxScriptBytes is the size of the largest file that is checked for the marks and line ends of Windows.
+const maxScriptBytes = 16 << 20
+
+// forUnix matches a script whose #! line names a shell or Python. They reject a byte-order mark or CRLF line ends,
+// at least in some places.
+var forUnix = text.MustCompile(`^#![ \t]*(\S*/)?(env[ \t]+((-\S*|\S*=\S*)[ \t]+)*(\S*/)?)?((ba|da|a|z|k|mk|fi|c|tc)?sh|python[0-9.]*)(\s|$)`)
+
+// PackScript packs the file of -file. A script for a shell or Python that was saved on Windows is converted as
+// dos2unix does it; other files are not changed.
+func (p *Packer) PackScript(file string, c *tasks.Content) error {
+	text, removed, err := FromWindows(file)
+	switch {
+	case err != nil:
+		return err
+	case text == nil:
+		_, err := p.PackFile(file, c)
+		return err
+	}
+	p.Note(file + ": left out " + removed + ", which its interpreter does not accept")
+	return p.PackReader(file, bytes.NewReader(text), c)
+}
+
+// FromWindows removes the marks and line ends of Windows from a script. It returns the new text and the
+// names of what it removed, or nil if the file needs no conversion.
+func FromWindows(file string) (script []byte, removed string, err error) {
+	st, err := os.Stat(file)
+	if err != nil || !st.Mode().IsRegular() || st.Size() > maxScriptBytes {
+		return nil, "", nil // packer.file returns the error
+	}
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		return nil, "", err
+	}
+	r, mark := text.NewReader(bytes.NewReader(raw))
+	script, err = io.ReadAll(r)
+	old := !bytes.Contains(script, []byte("\n")) && bytes.Contains(script, []byte("\r")) // as on old Macs
+	if old {
+		script = bytes.ReplaceAll(script, []byte("\r"), []byte("\n"))
+	}
+	if err != nil || !forUnix.Match(script) || text.Check(script, mark) != nil && mark != text.None {
+		return nil, "", err
+	}
+	var parts []string
+	if mark != text.None {
+		parts = append(parts, "the byte-order mark of "+string(mark))
+	}
+	if bytes.Contains(script, []byte("\r\n")) {
+		script = bytes.ReplaceAll(script, []byte("\r\n"), []byte("\n"))
+		parts = append(parts, "CRLF line ends")
+	}
+	if old {
+		parts = append(parts, "CR line ends")
+	}
+	if len(parts) == 0 {
+		return nil, "", nil
+	}
+	return script, strings.Join(parts, " and "), nil
+}
+
+// inputGrace is how long submit waits for the end of standard input. Input that has ended by then travels
+// inside the task, which workers of all versions support.
+const inputGrace = 200 * time.Millisecond
+
+// LiveInput is standard input that is sent while the task runs. A nil LiveInput sends nothing. The input comes through
+// a pipe, because a Read of a terminal can block forever, and has no deadline.
+type LiveInput struct {
+	name string
+	head []byte
+	pipe net.Conn
+	err  error // of standard input; read it after the pipe has ended
+}
+
+// PackStdin packs standard input that may not have ended.
+func (p *Packer) PackStdin(in *os.File, t *tasks.Task) (err error) {
+	r, w := net.Pipe()
+	l := &LiveInput{pipe: r}
+	go func() {
+		defer w.Close()
+		_, l.err = io.Copy(w, struct{ io.Reader }{in}) // File.WriteTo would wrap errors
+	}()
+	r.SetReadDeadline(time.Now().Add(inputGrace))
+	l.head, err = io.ReadAll(io.LimitReader(l, tasks.MaxInlineBytes+1))
+	switch {
+	case err == nil && p.reserveInline(int64(len(l.head))):
+		t.Stdin = &tasks.Content{Inline: l.head}
+		return nil
+	case err != nil && !errors.Is(err, os.ErrDeadlineExceeded):
+		return fmt.Errorf("read standard input: %w", err)
+	}
+	r.SetReadDeadline(time.Time{})
+	name := make([]byte, 32)
+	rand.Read(name)
+	l.name = hex.EncodeToString(name)
+	p.Stdin, t.StdinStream = l, l.name
+	return nil
+}
+
+// Read reads the input that follows head.
+func (l *LiveInput) Read(p []byte) (int, error) {
+	n, err := l.pipe.Read(p)
+	if err == io.EOF {
+		err = cmp.Or(l.err, err)
+	}
+	return n, err
+}
+
+// SendRest sends the input until the returned function is called. The task reports errors of the transfer.
+func (l *LiveInput) SendRest(ctx context.Context, c *client.Client) (end func()) {
+	if l == nil {
+		return func() {}
+	}
+	return cmdutil.Background(ctx, func(ctx context.Context) {
+		context.AfterFunc(ctx, func() { l.pipe.Close() }) // net/http waits for a Read that has begun
+		c.PutStream(ctx, l.name, io.MultiReader(bytes.NewReader(l.head), l))
+	})
+}

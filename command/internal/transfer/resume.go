@@ -1,0 +1,172 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Resumer repeats the requests of a fetch while the owner of the job is away, as during a change of the leader of the
+// keepers. Its patience is shared by the list and all files.
+type Resumer struct {
+	Env *cmdutil.Env
+	ID  tasks.ID
+
+	since  time.Time // of the first failure after the last progress
+	pause  time.Duration
+	noted  bool  // a message says that the command waits
+	gaveUp error // the failure with which the patience ended
+}
+
+// progress notes that new data has arrived.
+func (r *Resumer) progress() {
+	r.since = time.Time{}
+	r.pause = 0
+	r.noted = false
+}
+
+// backOff returns nil when it is time to repeat a request that has failed, and otherwise the error to report.
+func (r *Resumer) backOff(ctx context.Context, failure error) error {
+	if ctx.Err() != nil || !follow.Restarting(failure) {
+		return failure
+	}
+
+	r.since = cmp.Or(r.since, time.Now())
+	past := time.Since(r.since)
+	if past >= cmp.Or(r.Env.Patience, follow.RestartPatience) {
+		r.gaveUp = failure
+		return failure
+	}
+	if past >= follow.SayAfter && !r.noted {
+		r.noted = true
+		follow.NoteWaiting(r.Env, r.ID, failure)
+	}
+
+	if !wake.Wait(ctx, time.After(r.pause)) {
+		return context.Cause(ctx)
+	}
+	r.pause = min(max(2*r.pause, 50*time.Millisecond), time.Second)
+	return nil
+}
+
+// ResumedResults is the list of the results of a job. It continues after a break, and returns each result once.
+type ResumedResults struct {
+	*Resumer
+	Client *client.Client
+	Stream *client.Stream // nil after a break
+	Seen   map[tasks.ID]bool
+}
+
+// Next returns the next new result, or io.EOF after the last.
+func (l *ResumedResults) Next(ctx context.Context) (api.StreamEvent, error) {
+	for l.gaveUp == nil {
+		e, err := l.read(ctx)
+		switch {
+		case err == io.EOF: // a wrapped one is that of a broken connection
+			return e, io.EOF
+		case err != nil:
+			l.Close()
+			if err := l.backOff(ctx, err); err != nil {
+				return e, brokenList(err)
+			}
+		case e.Type == api.StreamResult && e.Result != nil && !l.Seen[e.Result.ID]:
+			l.Seen[e.Result.ID] = true
+			l.progress()
+			return e, nil
+		}
+	}
+	return api.StreamEvent{}, errors.New("the fetch is not complete; the files are kept, so repeat it later")
+}
+
+// brokenList returns an error that callers cannot mistake for the end of the list.
+func brokenList(err error) error {
+	if errors.Is(err, io.EOF) {
+		return errors.New(err.Error())
+	}
+	return err
+}
+
+// read returns the next event. After a break it starts again with the first.
+func (l *ResumedResults) read(ctx context.Context) (api.StreamEvent, error) {
+	if l.Stream == nil {
+		stream, err := l.Client.Results(ctx, l.ID)
+		if err != nil {
+			return api.StreamEvent{}, err
+		}
+		l.Stream = stream
+	}
+	return l.Stream.Next()
+}
+
+func (l *ResumedResults) Close() {
+	if l.Stream != nil {
+		l.Stream.Close()
+		l.Stream = nil
+	}
+}
+
+// resumedFile is a file of a task. After a break it continues at the first missing byte.
+type resumedFile struct {
+	*Resumer
+	open   func(offset int64) (io.ReadCloser, error)
+	ctx    context.Context
+	body   io.ReadCloser
+	offset int64
+}
+
+// openFile returns a file that a task has made.
+func (r *Resumer) openFile(ctx context.Context, cl *client.Client, task tasks.ID, hash string) (io.ReadCloser, error) {
+	f := &resumedFile{Resumer: r, ctx: ctx}
+	f.open = func(offset int64) (io.ReadCloser, error) { return cl.GetFileFrom(ctx, task, hash, offset) }
+	if err := f.connect(); err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// connect requests the rest of the file, until that succeeds or the patience ends.
+func (f *resumedFile) connect() error {
+	for {
+		body, err := f.open(f.offset)
+		if err == nil {
+			f.body = body
+			return nil
+		}
+		if err := f.backOff(f.ctx, err); err != nil {
+			return err
+		}
+	}
+}
+
+func (f *resumedFile) Read(p []byte) (int, error) {
+	for {
+		n, err := f.body.Read(p)
+		if n > 0 { // the next Read returns the error again
+			f.offset += int64(n)
+			f.progress()
+			return n, nil
+		}
+		if err == nil || err == io.EOF {
+			return 0, err
+		}
+
+		if err := f.backOff(f.ctx, err); err != nil {
+			return 0, err
+		}
+		f.body.Close()
+		if err := f.connect(); err != nil {
+			return 0, err
+		}
+	}
+}
+
+func (f *resumedFile) Close() error { return f.body.Close() }

@@ -1,0 +1,79 @@
+package transfer
+
+import (
+	"bufio"
+	"cmp"
+	"io"
+	"io/fs"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// minSeparateBytes is the smallest size of files in a directory that are uploaded separately, so that workers
+// can keep them for later tasks.
+const minSeparateBytes = 1 << 20
+
+// MaxSeparateFiles is how many files of -in travel each by itself. More are packed into the task's tree.
+const MaxSeparateFiles = 1000
+
+// packedTree is what Packer did not put into a tree.
+type packedTree struct {
+	notes []string // for the user
+	apart []*separateFile
+}
+
+// separateFile is a file that is uploaded separately.
+type separateFile struct {
+	path string
+	tasks.Input
+}
+
+// PackTree packs the task's tree; add adds the files to it. A large tree is packed again during the upload, so
+// that it is never in memory as a whole.
+func (p *Packer) PackTree(t *tasks.Task, add func(*tree.Packer) error) error {
+	t.Tree = &tasks.Content{}
+	var last *packedTree
+	open := func() (io.ReadCloser, error) {
+		packed := &packedTree{}
+		last = packed
+		r, w := io.Pipe()
+		go func() {
+			b := bufio.NewWriterSize(w, 256<<10)
+			w.CloseWithError(cmp.Or(packed.write(b, t, add), b.Flush()))
+		}()
+		return r, nil
+	}
+	return p.pack(upload{what: "the directories of -in", Open: open, To: t.Tree, sent: func() {
+		for _, n := range last.notes {
+			p.Note(n)
+		}
+		for _, f := range last.apart {
+			p.Uploads = append(p.Uploads, upload{what: f.path, Open: openFile(f.path), To: &f.Content, sent: func() { t.Inputs = append(t.Inputs, f.Input) }})
+		}
+	}})
+}
+
+func (k *packedTree) write(w io.Writer, t *tasks.Task, add func(*tree.Packer) error) error {
+	tw := tree.NewWriter(w)
+	to := tree.NewPacker(tw)
+	to.Note = func(s string) { k.notes = append(k.notes, s) }
+	to.Apart = func(path, name string, st fs.FileInfo) bool {
+		if st.Size() < minSeparateBytes || tree.HasHoles(st) || tasks.CheckName(name) != nil || len(t.Inputs)+len(k.apart) >= tasks.MaxInputs {
+			return false
+		}
+		k.apart = append(k.apart, &separateFile{path, tasks.Input{Name: name, Mode: uint32(st.Mode().Perm())}})
+		return true
+	}
+	if err := add(to); err != nil {
+		return err
+	}
+	return tw.Close()
+}
+
+// InputFile is a file or directory of -in, or a pattern for several.
+type InputFile struct {
+	Path    string // here
+	Name    string // in the work directory; "." is the work directory itself
+	Pattern string // if not empty, expand replaces this by the files that match it
+}

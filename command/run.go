@@ -1,0 +1,100 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/mitchellh/cli"
+
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// taskCommands are the commands whose exit status is that of tasks. For errors of scagent itself they
+// exit with ExitOwn.
+var taskCommands = []string{"submit", "map", "wait"}
+
+// Run runs the command, prints its error, and returns the exit status.
+func (c *subcommand) Run(args []string) int {
+	status, err := c.action.Run(c.env, args[1:]) // without the "--" of function Run
+	if errors.Is(err, cmdflag.ErrHelp) {
+		status, err = cmdutil.ExitOK, c.env.Write(c.Help())
+	}
+	switch {
+	case err == nil:
+		return status
+	case errors.As(err, new(cmdutil.UsageError)):
+		fmt.Fprintf(c.env.Stderr, "scagent %s: %s (see: scagent %s -h)\n", c.name, printable.Text(err.Error()), c.name)
+		status = cmdutil.ExitUsage
+	default:
+		status = c.env.Fail(err)
+	}
+	if status != cmdutil.ExitPipe && slices.Contains(taskCommands, c.name) {
+		return cmdutil.ExitOwn
+	}
+	return status
+}
+
+// Main runs the command line, without the program's name, and returns the exit
+// status of the process.
+func Main(args []string) int {
+	catchSIGPIPE()
+	fixUmask()
+	addShellToPath()
+	return Run(NewEnv(), args)
+}
+
+// catchSIGPIPE makes a write to a closed standard output return an error. Otherwise SIGPIPE would end
+// this process, and submit could not stop its tasks. SIGPIPE is not ignored, because the programs that
+// an agent starts would ignore it too.
+func catchSIGPIPE() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
+
+// Run runs a command line in an Env.
+func Run(env *Env, args []string) int {
+	if len(args) == 0 {
+		fmt.Fprint(env.Stderr, overview())
+		return cmdutil.ExitUsage
+	}
+	name, args := args[0], args[1:]
+	c, ok := findCommand(name)
+	if !ok {
+		env.Note("%s", unknownCommand(name))
+		return cmdutil.ExitUsage
+	}
+	if strings.HasPrefix(name, "-") {
+		args = nil
+	}
+	own := *env // the command may change it
+	c.env = &own
+	factory := func() (cli.Command, error) { return &c, nil }
+	// mitchellh/cli parses its own flags up to a "--". The "--" after the command's name makes
+	// it pass all further arguments to the command.
+	line := &cli.CLI{
+		Name: "scagent", Args: append([]string{c.name, "--"}, args...), Commands: map[string]cli.CommandFactory{c.name: factory},
+		HelpWriter: env.Stdout, ErrorWriter: env.Stderr,
+	}
+	status, err := line.Run()
+	if err != nil {
+		return env.Fail(err)
+	}
+	return status
+}
+
+func unknownCommand(name string) string {
+	short := tasks.Shorten(name, 40)
+	if strings.HasPrefix(name, "-") {
+		return fmt.Sprintf("unknown flag %s; flags come after a command's name, see: scagent help", printable.Text(short))
+	}
+	if near := text.Nearest(name, commandNames()); near != "" {
+		return fmt.Sprintf("unknown command %q; did you mean %s?", short, near)
+	}
+	return fmt.Sprintf("unknown command %q; see: scagent help, and to run a program elsewhere: scagent submit %s", short, printable.Text(short))
+}
