@@ -34,6 +34,7 @@ func WithOptions[O any](define func(*O, *cmdflag.Set), run func(e *Env, o *O, op
 		if err != nil {
 			return 0, UsageError{Err: err}
 		}
+
 		if o, ok := any(o).(interface{ Shared() *Common }); ok {
 			e.Quiet = o.Shared().Quiet
 		}
@@ -41,7 +42,7 @@ func WithOptions[O any](define func(*O, *cmdflag.Set), run func(e *Env, o *O, op
 	})
 }
 
-// WithAgent is WithOptions for a command that calls the agent. O has a field common.
+// WithAgent is WithOptions for a command that calls the agent. O embeds Common.
 func WithAgent[O any, P interface {
 	*O
 	Shared() *Common
@@ -52,6 +53,7 @@ func WithAgent[O any, P interface {
 			return 0, err
 		}
 		defer cl.Close()
+
 		return run(context.Background(), e, cl, o, operands)
 	})
 }

@@ -38,8 +38,8 @@ type Env struct {
 	Exit func(status int)
 
 	Quiet      bool          // -q was given
-	Patience   time.Duration // overrides RestartPatience unless 0
-	TermAnswer time.Duration // overrides TermAnswer unless 0
+	Patience   time.Duration // overrides follow.RestartPatience unless 0
+	TermAnswer time.Duration // overrides termAnswer unless 0
 
 	FindAgent func(addr string) (*client.Client, error) // overrides client.Find unless nil
 }
@@ -48,10 +48,19 @@ type Env struct {
 func NewEnv() *Env {
 	isTerminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 	width, _, _ := term.GetSize(int(os.Stdout.Fd())) // 0 after an error
+
 	return &Env{
-		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv,
-		Terminal: isTerminal(os.Stdout), Width: width, InTerminal: isTerminal(os.Stdin), ErrTerminal: isTerminal(os.Stderr),
-		Signals: signals, HangsUp: hangsUp, Exit: os.Exit,
+		Stdin:       os.Stdin,
+		Stdout:      os.Stdout,
+		Stderr:      os.Stderr,
+		Getenv:      os.Getenv,
+		Terminal:    isTerminal(os.Stdout),
+		Width:       width,
+		InTerminal:  isTerminal(os.Stdin),
+		ErrTerminal: isTerminal(os.Stderr),
+		Signals:     signals,
+		HangsUp:     hangsUp,
+		Exit:        os.Exit,
 	}
 }
 
@@ -65,14 +74,14 @@ func (e *Env) Note(format string, a ...any) {
 	fmt.Fprintf(e.Stderr, "scagent: "+format+"\n", a...)
 }
 
-// Inform is note, but writes nothing with -q.
+// Inform is Note, but writes nothing with -q.
 func (e *Env) Inform(format string, a ...any) {
 	if !e.Quiet {
 		e.Note(format, a...)
 	}
 }
 
-// InformOf is inform for a text that may come from another node.
+// InformOf is Inform for a text that may come from another node.
 func (e *Env) InformOf(text string) { e.Inform("%s", printable.Text(text)) }
 
 // Confirm asks a question, and reports whether the answer is yes.
@@ -83,7 +92,7 @@ func (e *Env) Confirm(question string) bool {
 	return answer == "y" || answer == "yes"
 }
 
-// ErrClosed is returned by write when the reader has closed standard output.
+// ErrClosed is returned by Write when the reader has closed standard output.
 var ErrClosed = errors.New("standard output is closed")
 
 // Write writes a result.

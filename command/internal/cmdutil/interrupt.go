@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
+// ErrInterrupted is the cause of a context that a signal has cancelled.
 var ErrInterrupted = errors.New("interrupted")
 
 // Limits for the answer of an agent to a request to cancel.
@@ -25,7 +26,7 @@ const (
 // Signals other than ^C usually come from a program, which does not send a second one. These
 // limits end the command without it.
 const (
-	// TermAnswer bounds the answer of the agent to a request.
+	// termAnswer bounds the answer of the agent to a request.
 	termAnswer = 5 * time.Second
 	// termTimeout bounds the end of the tasks, beyond their -grace.
 	termTimeout = 20 * time.Second
@@ -38,7 +39,7 @@ const (
 // the tasks, and the command waits for their results. The second signal ends the command, and kills the
 // tasks if it is ^C. Before the submission has begun, the first signal ends the command. The first ^C does not
 // abort a submission in progress, because its run could continue unnoticed. Another signal, such as SIGTERM,
-// aborts it if the agent does not answer within TermAnswer.
+// aborts it if the agent does not answer within termAnswer.
 type Interrupter struct {
 	env   *Env
 	abort context.CancelCauseFunc // ends the context that submit works with
@@ -61,9 +62,12 @@ func Interruptibly(e *Env, f func(ctx context.Context, stop *Interrupter) (int, 
 	defer abort(nil)
 	over, end := context.WithCancel(context.Background())
 	defer end()
+
 	i := &Interrupter{env: e, abort: abort, over: over}
 	defer i.wg.Wait()
-	defer e.onSignal(i.signal)()
+	stopListening := e.onSignal(i.signal)
+	defer stopListening()
+
 	status, err := f(ctx, i)
 	if err != nil && i.Signalled() {
 		return ExitCancelled, nil
@@ -100,6 +104,7 @@ func (i *Interrupter) Submitted(run tasks.ID) {
 	i.run = run
 	earlier := i.count > 0 // a later signal stops the run itself
 	i.mu.Unlock()
+
 	if earlier {
 		i.requestStop()
 	}
@@ -118,12 +123,16 @@ func (i *Interrupter) signal(s os.Signal) {
 	if i.count == 1 {
 		i.first = s
 	}
-	n, submitting, running := i.count, i.client != nil, !i.run.IsZero()
+	n := i.count
+	submitting := i.client != nil
+	running := !i.run.IsZero()
 	i.mu.Unlock()
+
 	if n == 1 && s != os.Interrupt {
 		i.runLater(i.answerWithin(), i.endIfUnanswered)
 		i.runLater(i.endWithin(), i.endLate)
 	}
+
 	switch {
 	case !submitting, n == 2 && !running:
 		i.endCommand()
@@ -184,6 +193,7 @@ func (i *Interrupter) requestStop() {
 	if i.first != os.Interrupt {
 		reason, timeout = tasks.StopCancel, i.answerWithin()
 	}
+
 	said := make(chan struct{})
 	i.wg.Go(func() {
 		err := i.cancel(reason, timeout)
@@ -193,6 +203,7 @@ func (i *Interrupter) requestStop() {
 		<-said
 		i.sayNotStopped(err)
 	})
+
 	i.env.Inform("stopping the tasks; ^C once more to kill them")
 	close(said)
 }
@@ -201,6 +212,7 @@ func (i *Interrupter) requestStop() {
 func (i *Interrupter) cancel(reason tasks.StopReason, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+
 	_, err := i.client.Cancel(ctx, i.run, reason)
 	return err
 }
