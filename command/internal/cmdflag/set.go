@@ -14,7 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// ErrHelp is returned by parse when the arguments ask for help.
+// ErrHelp is returned by Parse when the arguments ask for help.
 var ErrHelp = errors.New("help was asked for")
 
 // Set is the flags of one command, in the order in which help lists them.
@@ -33,6 +33,7 @@ type Set struct {
 	Others map[string]string
 }
 
+// Group is the flags that the help lists under one title.
 type Group struct {
 	Title string
 	Flags []*flag.Flag
@@ -40,7 +41,12 @@ type Group struct {
 
 // New returns the flags that define adds for the options o.
 func New[O any](define func(*O, *Set), o *O) *Set {
-	f := &Set{Std: flag.NewFlagSet("", flag.ContinueOnError), seen: map[string]bool{}, Mixed: true, Finish: NoOperands}
+	f := &Set{
+		Std:    flag.NewFlagSet("", flag.ContinueOnError),
+		seen:   map[string]bool{},
+		Mixed:  true,
+		Finish: NoOperands,
+	}
 	define(o, f)
 	return f
 }
@@ -51,6 +57,7 @@ func (f *Set) StartGroup(title string) { f.Groups = append(f.Groups, Group{Title
 // Add defines a flag. Usage names the value in back quotes, as in package flag.
 func (f *Set) Add(v flag.Value, name, usage string) {
 	f.Std.Var(v, name, usage)
+
 	if len(f.Groups) == 0 {
 		f.StartGroup("Options")
 	}
@@ -58,14 +65,18 @@ func (f *Set) Add(v flag.Value, name, usage string) {
 	g.Flags = append(g.Flags, f.Std.Lookup(name))
 }
 
+// Bool defines a switch.
 func (f *Set) Bool(p *bool, name, usage string) { f.Add((*BoolValue)(p), name, usage) }
 
+// Int defines a flag whose value is a whole number.
 func (f *Set) Int(p *int, name, usage string) { f.Add((*IntValue)(p), name, usage) }
 
+// Duration defines a flag whose value is a duration that is not negative.
 func (f *Set) Duration(p *time.Duration, name, usage string) {
 	f.Add((*durationValue)(p), name, usage)
 }
 
+// Text defines a flag that accepts any text.
 func (f *Set) Text(p *string, name, usage string) { f.Add(&TextValue{p: p}, name, usage) }
 
 // List defines a flag that can be repeated.
@@ -74,13 +85,13 @@ func (f *Set) List(p *[]string, name, usage string) { f.Add(&ListValue{Values: p
 // Words defines a flag that can be repeated and whose values are separated by commas. If allowed is not empty, the flag
 // accepts only these values.
 func (f *Set) Words(p *[]string, name, usage string, allowed ...string) {
-	f.Add(&ListValue{p, true, allowed}, name, usage)
+	f.Add(&ListValue{Values: p, split: true, Allowed: allowed}, name, usage)
 }
 
 // Choice defines a flag that allows only the words that usage lists, as in `on|off`.
 func (f *Set) Choice(p *string, name, usage string) {
 	words, _ := flag.UnquoteUsage(&flag.Flag{Usage: usage})
-	f.Add(&TextValue{p, strings.Split(words, "|")}, name, usage)
+	f.Add(&TextValue{p: p, Allowed: strings.Split(words, "|")}, name, usage)
 }
 
 // IsSet reports whether the flag was given.
@@ -141,23 +152,26 @@ func (f *Set) Scan(args []string, set func(fl *flag.Flag, value string) error) (
 			if !f.Mixed {
 				return args, nil
 			}
-			operands, args = append(operands, arg), args[1:]
+			operands = append(operands, arg)
+			args = args[1:]
 			continue
 		}
+
 		args = args[1:]
-		name, value, ok := strings.Cut(strings.TrimPrefix(arg[1:], "-"), "=")
+		name, value, hasValue := strings.Cut(strings.TrimPrefix(arg[1:], "-"), "=")
 		if name == "h" || name == "help" {
 			return nil, ErrHelp
 		}
+
 		fl := f.Std.Lookup(name)
-		if fl == nil && !ok {
+		if fl == nil && !hasValue {
 			fl, value = f.joined(name)
-			ok = fl != nil
+			hasValue = fl != nil
 		}
 		switch {
 		case fl == nil:
 			value = arg
-		case ok:
+		case hasValue:
 		case isSwitch(fl):
 			value = "true"
 		case len(args) == 0:
@@ -165,6 +179,7 @@ func (f *Set) Scan(args []string, set func(fl *flag.Flag, value string) error) (
 		default:
 			value, args = args[0], args[1:]
 		}
+
 		if err := set(fl, value); err != nil {
 			return nil, err
 		}
@@ -184,6 +199,7 @@ func (f *Set) joined(arg string) (*flag.Flag, string) {
 	if len(arg) < 2 || unicode.IsLetter(rune(arg[1])) {
 		return nil, ""
 	}
+
 	fl := f.Std.Lookup(arg[:1])
 	if fl == nil || isSwitch(fl) {
 		return nil, ""
@@ -196,6 +212,7 @@ func (f *Set) SetValue(where, name, value string) error {
 	if err := f.Std.Set(name, value); err != nil {
 		return fmt.Errorf("%s is %q; %w", where, tasks.Shorten(value, 80), err)
 	}
+
 	f.seen[name] = true
 	return nil
 }
@@ -204,6 +221,7 @@ func (f *Set) unknown(arg string) error {
 	message, _, _ := strings.Cut(arg, "=")
 	name := strings.TrimPrefix(message[1:], "-")
 	message = "unknown flag " + tasks.Shorten(message, 40)
+
 	switch near := text.Nearest(name, f.Names()); {
 	case f.Others[name] != "":
 		message += "; here it is " + f.Others[name]
