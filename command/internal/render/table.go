@@ -28,25 +28,12 @@ func (t Table) Within(columns int) string {
 	if len(t) == 0 {
 		return ""
 	}
-	widths, line := make([]int, len(t[0])), -2
-	for i := range widths {
-		for _, row := range t {
-			widths[i] = max(widths[i], utf8.RuneCountInString(printable.Text(row[i])))
-		}
-		line += widths[i] + 2
+
+	widths := t.widths()
+	if columns > 0 {
+		t.shrink(widths, max(columns, leastWidth))
 	}
-	for ; columns > 0 && line > max(columns, leastWidth); line-- {
-		widest := -1
-		for i, n := range widths {
-			if least, may := leastColumn[t[0][i]]; may && n > least && (widest < 0 || n >= widths[widest]) {
-				widest = i
-			}
-		}
-		if widest < 0 {
-			break
-		}
-		widths[widest]--
-	}
+
 	var b strings.Builder
 	for _, row := range t {
 		for i, cell := range lists.Map(row, printable.Text) {
@@ -61,6 +48,45 @@ func (t Table) Within(columns int) string {
 		}
 	}
 	return b.String()
+}
+
+// columnGap is the number of spaces between two columns.
+const columnGap = 2
+
+// widths returns the width of the longest cell in each column.
+func (t Table) widths() []int {
+	widths := make([]int, len(t[0]))
+	for i := range widths {
+		for _, row := range t {
+			widths[i] = max(widths[i], utf8.RuneCountInString(printable.Text(row[i])))
+		}
+	}
+	return widths
+}
+
+// shrink reduces the widest columns until a line has at most limit characters, or no column may shrink further.
+func (t Table) shrink(widths []int, limit int) {
+	line := -columnGap
+	for _, width := range widths {
+		line += width + columnGap
+	}
+
+	header := t[0]
+	for ; line > limit; line-- {
+		widest := -1
+		for i, width := range widths {
+			least, listed := leastColumn[header[i]]
+			mayShrink := listed && width > least
+			if mayShrink && (widest < 0 || width >= widths[widest]) {
+				widest = i
+			}
+		}
+		if widest < 0 {
+			return
+		}
+
+		widths[widest]--
+	}
 }
 
 // Fields are lines of a name and a value.
