@@ -61,6 +61,7 @@ func (a *ReadAhead) PrintAll(event func(*api.StreamEvent), end func(), flush fun
 			return err
 		}
 	}
+
 	end()
 	return flush()
 }
@@ -84,9 +85,11 @@ func EachResult(next func() (api.StreamEvent, error), f func(*api.StreamEvent)) 
 func (a *ReadAhead) CancelRun(c *client.Client, run tasks.ID) {
 	ctx, cancel := context.WithTimeout(context.Background(), pipeGrace)
 	defer cancel()
+
 	if _, err := c.Cancel(ctx, run, tasks.StopCancel); err != nil {
 		return
 	}
+
 	defer context.AfterFunc(ctx, func() { a.stop() })()
 	for range a.events {
 	}
@@ -118,7 +121,7 @@ const (
 // Reopened is the type of an event that RunStream adds: events before it may be repeated.
 const Reopened = "reopened"
 
-// RunStream is the stream of a run or a task. When the stream breaks, next opens it again,
+// RunStream is the stream of a run or a task. When the stream breaks, NextEvent opens it again,
 // because tasks survive a restart of their agent.
 type RunStream struct {
 	*client.Stream
@@ -141,7 +144,9 @@ func (r *RunStream) NextEvent(ctx context.Context) (api.StreamEvent, error) {
 	e, err := r.Next()
 	switch {
 	case err == nil:
-		r.since, r.waited, r.pause = time.Time{}, false, 0
+		r.since = time.Time{}
+		r.waited = false
+		r.pause = 0
 		if e.Type == api.StreamResult && e.Result != nil {
 			r.ended++
 		}
@@ -149,18 +154,22 @@ func (r *RunStream) NextEvent(ctx context.Context) (api.StreamEvent, error) {
 	case errors.Is(err, io.EOF) && r.ended >= len(r.Submitted().Tasks):
 		return e, io.EOF
 	}
+
 	return api.StreamEvent{Type: Reopened}, r.reopen(ctx, err)
 }
 
 // reopen opens the stream again. broken is the error of the old stream.
 func (r *RunStream) reopen(ctx context.Context, broken error) error {
-	run, patience := r.Submitted().Run, cmp.Or(r.env.Patience, RestartPatience)
+	run := r.Submitted().Run
+	patience := cmp.Or(r.env.Patience, RestartPatience)
 	r.since = cmp.Or(r.since, time.Now())
+
 	for {
 		if !wake.Wait(ctx, time.After(r.pause)) {
 			return context.Cause(ctx)
 		}
 		r.pause = min(max(2*r.pause, 50*time.Millisecond), time.Second)
+
 		s, err := r.open(ctx, r.id)
 		switch past := time.Since(r.since); {
 		case err == nil && past >= patience: // the stream breaks each time
@@ -168,9 +177,12 @@ func (r *RunStream) reopen(ctx context.Context, broken error) error {
 			return CutShort(broken, run)
 		case err == nil:
 			r.Close()
-			r.Stream, r.ended = s, 0
+			r.Stream = s
+			r.ended = 0
 			return nil
-		case ctx.Err() != nil || !Restarting(err) || past >= patience && cmdutil.HasCode(err, api.CodeOwnerAway):
+		case ctx.Err() != nil || !Restarting(err):
+			return err
+		case past >= patience && cmdutil.HasCode(err, api.CodeOwnerAway):
 			return err
 		case past >= patience:
 			return CutShort(broken, run)
