@@ -44,7 +44,10 @@ var RoleNames = []string{"worker", "master", "tracker"}
 // Flags defines the flags.
 func Flags(o *Options, f *cmdflag.Set) {
 	o.Config = agent.DefaultConfig()
-	o.relay, o.logLevel, o.logFormat, o.drainTimeout = "on", "INFO", "text", 7*time.Second
+	o.relay = "on"
+	o.logLevel = "INFO"
+	o.logFormat = "text"
+	o.drainTimeout = 7 * time.Second
 	o.flags = f
 	f.Text(&o.Name, "name", "`NAME` of this node (default: the host's name)")
 	f.Words(&o.roles, "role", "`ROLE,…` of worker, master and tracker (default: worker,master)", RoleNames...)

@@ -33,7 +33,7 @@ const (
 	reasonTimeout = time.Second
 )
 
-// Version is the version of this program, for files that may not import package agent.
+// Version returns the version of this program, for commands that may not import package agent.
 func Version() string { return agent.Version() }
 
 // LocalStart configures the agent that a command starts for itself.
@@ -46,22 +46,31 @@ type LocalStart struct {
 }
 
 // StartLocal starts an agent in this process that submits tasks and runs none. It has no socket and leaves
-// nothing on disk. With -join, settle or look, StartLocal waits for other members before it returns. Otherwise
+// nothing on disk. With -join, Settle or AwaitOthers, StartLocal waits for other members before it returns. Otherwise
 // the submission waits for the workers that it needs. The caller must call leave.
 func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.Client, leave func(), err error) {
 	if o.NoMulticast && len(o.Join) == 0 {
 		return nil, nil, errors.New("-no-multicast finds nobody without -join; add the address of a member")
 	}
+
 	cfg := agent.DefaultConfig()
-	cfg.Roles, cfg.Temporary, cfg.Multicast = []membership.Role{membership.RoleMaster}, true, !o.NoMulticast
-	cfg.Join, cfg.Insecure, cfg.SecretFile = o.Join, o.insecure, secret.Find(o.secretFile, e.Getenv)
-	cfg.Bind, cfg.Advertise, cfg.Iface = anyPort(o.Bind), o.advertise, o.iface
+	cfg.Roles = []membership.Role{membership.RoleMaster}
+	cfg.Temporary = true
+	cfg.Multicast = !o.NoMulticast
+	cfg.Join = o.Join
+	cfg.Insecure = o.insecure
+	cfg.SecretFile = secret.Find(o.secretFile, e.Getenv)
+	cfg.Bind = anyPort(o.Bind)
+	cfg.Advertise = o.advertise
+	cfg.Iface = o.iface
 	cfg.Cluster = cmp.Or(o.Cluster, cfg.Cluster)
+
 	level := strings.ToUpper(e.Getenv("SCAGENT_LOG_LEVEL"))
 	if !slices.Contains(logLevels, logutils.LogLevel(level)) {
 		level = "ERR"
 	}
 	cfg.Logger, _ = NewLogger(e.Stderr, level)
+
 	a, err := agent.New(cfg)
 	if err != nil {
 		return nil, nil, err
@@ -69,6 +78,7 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 	if err := a.Start(ctx); err != nil {
 		return nil, nil, fmt.Errorf("no agent runs here, and joining the pool from this command failed: %w", err)
 	}
+
 	c = client.ForHandler(a.APIHandler())
 	leave = func() {
 		ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
@@ -79,6 +89,7 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 			cfg.Logger.Printf("[WARN] command: the agent of this command did not close cleanly: err=%q", err)
 		}
 	}
+
 	if len(o.Join) > 0 || o.Settle > 0 || o.AwaitOthers {
 		if err := o.awaitMembers(ctx, a); err != nil {
 			leave()
@@ -107,6 +118,7 @@ func ConnectOrStart(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, l *L
 		if len(given) == 0 {
 			return c, c.Close, nil
 		}
+
 		c.Close()
 		return nil, nil, fmt.Errorf("%s %s only where no agent runs, and one does at %s; leave %s out, or stop it",
 			strings.Join(given, " "), tasks.Plural(len(given), "is", "are"), c.Addr(), tasks.Plural(len(given), "it", "them"))
@@ -120,8 +132,10 @@ func ConnectOrStart(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, l *L
 
 // awaitMembers waits for the first other member, and then until their number settles.
 func (o *LocalStart) awaitMembers(ctx context.Context, a *agent.Agent) error {
-	timeout, tick := time.After(o.Wait), time.Tick(memberPoll)
+	timeout := time.After(o.Wait)
+	tick := time.Tick(memberPoll)
 	count, since := 0, time.Now()
+
 	for {
 		select {
 		case <-tick:
@@ -133,6 +147,7 @@ func (o *LocalStart) awaitMembers(ctx context.Context, a *agent.Agent) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
+
 		if n := countOthers(a.APIMembers()); n != count {
 			count, since = n, time.Now()
 		}
@@ -145,6 +160,7 @@ func (o *LocalStart) awaitMembers(ctx context.Context, a *agent.Agent) error {
 // unanswered returns the error for -join without an answer, with the reason if there is one.
 func (o *LocalStart) unanswered(ctx context.Context, a *agent.Agent) error {
 	text := fmt.Sprintf("no agent runs here, and no member answered at %s within %s", strings.Join(o.Join, ", "), render.Duration(o.Wait))
+
 	ctx, cancel := context.WithTimeout(ctx, reasonTimeout)
 	defer cancel()
 	if _, err := a.Join(ctx, o.Join...); err != nil && !errors.Is(err, context.DeadlineExceeded) {
@@ -155,16 +171,20 @@ func (o *LocalStart) unanswered(ctx context.Context, a *agent.Agent) error {
 
 // LocalOptions configure the agent that a command starts where none runs.
 type LocalOptions struct {
-	Join                   []string
-	Cluster, secretFile    string
-	insecure               bool
-	Bind, advertise, iface string
-	NoMulticast            bool
+	Join        []string
+	Cluster     string
+	secretFile  string
+	insecure    bool
+	Bind        string
+	advertise   string
+	iface       string
+	NoMulticast bool
 }
 
 // localFlags are the flags that apply only where no agent runs.
 var localFlags = []string{"join", "cluster", "secret-file", "insecure", "bind", "advertise", "iface", "no-multicast", "wait"}
 
+// Define adds the flags that set o.
 func (o *LocalOptions) Define(f *cmdflag.Set) {
 	f.StartGroup("Only where no agent runs")
 	f.Words(&o.Join, "join", "join the pool at `ADDR` (repeatable)")
