@@ -145,7 +145,10 @@ func (r *installed) readOutput(out string) {
 	var info api.Info
 	for line := range strings.Lines(out) {
 		if strings.HasPrefix(line, "{") && json.Unmarshal([]byte(line), &info) == nil && info.ID != "" {
-			r.Up, r.Name, r.Version, r.Addr = true, info.Name, info.Version, info.Addr
+			r.Up = true
+			r.Name = info.Name
+			r.Version = info.Version
+			r.Addr = info.Addr
 		}
 	}
 }
@@ -175,7 +178,9 @@ func (in *installer) run(ctx context.Context, r *installed, line string, stdin i
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.WaitDelay = time.Second // a ProxyCommand can outlive ssh
 	var stdout, stderr bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, &stdout, &stderr
+	cmd.Stdin = stdin
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	err := cmd.Run()
 	var exit *exec.ExitError
 	switch {

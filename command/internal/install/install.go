@@ -45,7 +45,9 @@ type installOptions struct {
 }
 
 func installFlags(o *installOptions, f *cmdflag.Set) {
-	o.parallel, o.ssh, o.prefix = 8, "ssh", "/usr/local"
+	o.parallel = 8
+	o.ssh = "ssh"
+	o.prefix = "/usr/local"
 	f.Rest, f.Finish = &o.agent, o.check
 	f.Bool(&o.dryRun, "dry-run", "print the commands for each host, without connecting to it")
 	f.Int(&o.parallel, "j", "install on `N` hosts at once")
