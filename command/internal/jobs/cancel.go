@@ -61,9 +61,12 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 		stopped += n
 		return err
 	})
-	if o.JSON || status == cmdutil.ExitOK && err == nil {
-		err = cmp.Or(err, o.Report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, tasks.Plural(stopped, "task", "tasks"),
-			render.If(running > 0, fmt.Sprintf("; %d %s stopping, see: scagent tasks", running, tasks.Plural(running, "is", "are")))))
+
+	allCancelled := status == cmdutil.ExitOK && err == nil
+	if o.JSON || allCancelled { // -json reports the count also after an error
+		stopping := render.If(running > 0, fmt.Sprintf("; %d %s stopping, see: scagent tasks", running, tasks.Plural(running, "is", "are")))
+		reportErr := o.Report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, tasks.Plural(stopped, "task", "tasks"), stopping)
+		err = cmp.Or(err, reportErr)
 	}
 	return status, err
 }
@@ -88,13 +91,23 @@ func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []str
 	if err != nil {
 		return nil, err
 	}
-	runs = slices.DeleteFunc(runs, func(r api.RunSummary) bool { return r.FinishedAt != nil || r.From != "" && r.From != info.ID })
+	runs = slices.DeleteFunc(runs, func(r api.RunSummary) bool {
+		fromOtherHost := r.From != "" && r.From != info.ID
+		return r.FinishedAt != nil || fromOtherHost
+	})
+
 	open := 0
 	for _, r := range runs {
 		ids = append(ids, r.Run.String())
 		open += r.Queued + r.Running
 	}
-	if e.InTerminal && len(runs) > 0 && !e.Confirm(fmt.Sprintf("cancel %d %s with %d %s?", len(runs), tasks.Plural(len(runs), "run", "runs"), open, tasks.Plural(open, "task", "tasks"))) {
+
+	if !e.InTerminal || len(runs) == 0 {
+		return ids, nil
+	}
+
+	question := fmt.Sprintf("cancel %d %s with %d %s?", len(runs), tasks.Plural(len(runs), "run", "runs"), open, tasks.Plural(open, "task", "tasks"))
+	if confirmed := e.Confirm(question); !confirmed {
 		return nil, errors.New("nothing was cancelled")
 	}
 	return ids, nil

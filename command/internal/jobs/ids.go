@@ -46,6 +46,7 @@ func eachID(ctx context.Context, e *cmdutil.Env, cl *client.Client, operands []s
 			seen[id] = true
 			err = do(id)
 		}
+
 		switch {
 		case e != nil && errors.As(err, new(*api.Error)):
 			status = e.Fail(err)

@@ -47,10 +47,12 @@ func logsFlags(o *LogsOptions, f *cmdflag.Set) {
 func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOptions, operands []string) (int, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	id, err := FindID(ctx, cl, operands[0])
 	if err != nil {
 		return 0, err
 	}
+
 	open := cl.PeekRun
 	if o.follow {
 		open = cl.FollowRun
@@ -59,6 +61,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	if err != nil {
 		return 0, err
 	}
+
 	s := stream.Submitted()
 	l := &LogPrinter{Options: o, Labels: follow.NewLabels(&s), Out: follow.NewStreams(e), Tasks: map[int]*Logged{}}
 	format := follow.Format{
@@ -69,12 +72,15 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 		Color:      e.Color(),
 	}
 	l.Printer = follow.NewPrinter(format, l.Out)
-	if s.Several && len(s.Tasks) == 0 && !o.JSON && !o.noPrefix { // a run of map
+
+	isMap := s.Several && len(s.Tasks) == 0
+	if isMap && !o.JSON && !o.noPrefix {
 		l.inputOf = func(task tasks.ID) string {
 			t, _ := cl.Task(ctx, task) // without an answer the label is the worker
 			return t.Input
 		}
 	}
+
 	next := stream.Next
 	if o.follow {
 		r := follow.NewRunStream(e, stream, id, open)
@@ -82,6 +88,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	}
 	a := follow.StartReading(next, func() error { cancel(); return nil })
 	defer a.Close()
+
 	err = a.PrintAll(l.Event, l.Printer.End, l.Out.Flush)
 	switch {
 	case err != nil || errors.Is(a.Broken, io.EOF):
@@ -114,13 +121,16 @@ type Logged struct {
 	output  bool     // there was output since then
 }
 
+// Event prints the part of an event that is new.
 func (l *LogPrinter) Event(e *api.StreamEvent) {
 	if e.Type == follow.Reopened {
 		for _, t := range l.Tasks {
-			t.arrived, t.output = [2]int64{}, false
+			t.arrived = [2]int64{}
+			t.output = false
 		}
 		return
 	}
+
 	t := lists.Entry(l.Tasks, e.Index)
 	if t.retry != e.Retry { // the task was repeated while the command followed its job
 		*t = Logged{retry: e.Retry}
@@ -128,16 +138,22 @@ func (l *LogPrinter) Event(e *api.StreamEvent) {
 	if t.ended {
 		return // after a restart of the agent, the results come again
 	}
+
 	label := l.label(t, e)
-	if e.Type == api.StreamAgain || e.Attempt != t.attempt && t.printed != [2]int64{} {
+	printedOtherAttempt := e.Attempt != t.attempt && t.printed != [2]int64{}
+	if e.Type == api.StreamAgain || printedOtherAttempt {
 		l.Out.NoteAgain(label, e.Attempt)
 		*t = Logged{retry: e.Retry}
 		if e.Type != api.StreamAgain { // the stream was broken when that event came
 			again := *e
-			again.Type, again.Stream, again.DataBase64, again.Result = api.StreamAgain, "", nil, nil
+			again.Type = api.StreamAgain
+			again.Stream = ""
+			again.DataBase64 = nil
+			again.Result = nil
 			l.Printer.Event(label, &again)
 		}
 	}
+
 	t.attempt = e.Attempt
 	switch e.Type {
 	case api.StreamOutput:
@@ -160,11 +176,15 @@ func (l *LogPrinter) Event(e *api.StreamEvent) {
 			}
 		}
 		if !l.Options.JSON && !l.wants(follow.Stdout) {
-			c, t := *e, *e.Result
-			t.Kind = "" // else its value is printed to standard output
-			c.Result, e = &t, &c
+			result := *e.Result
+			result.Kind = "" // else its value is printed to standard output
+
+			event := *e
+			event.Result = &result
+			e = &event
 		}
 	}
+
 	l.Printer.Event(label, e)
 }
 
@@ -201,12 +221,15 @@ func (l *LogPrinter) output(label string, t *Logged, e *api.StreamEvent) {
 	if fresh <= 0 {
 		return
 	}
+
 	if had := int64(len(e.DataBase64)) - fresh; had > 0 {
 		rest := *e
-		rest.DataBase64, rest.CutBytes = e.DataBase64[had:], 0
+		rest.DataBase64 = e.DataBase64[had:]
+		rest.CutBytes = 0
 		e = &rest
 	}
 	t.printed[i] = t.arrived[i]
+
 	if !l.wants(e.Stream) {
 		return
 	}
@@ -224,6 +247,7 @@ const whyTimeout = 5 * time.Second
 func whyCut(ctx context.Context, c *client.Client, broken error, run tasks.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, whyTimeout)
 	defer cancel()
+
 	if _, err := c.Run(ctx, run); cmdutil.HasCode(err, api.CodeOwnerAway) {
 		return err
 	}

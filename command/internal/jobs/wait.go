@@ -43,6 +43,7 @@ func runWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *waitOpti
 	if err != nil {
 		return 0, err
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	ctx, stop := e.Interruptible(ctx)
@@ -51,7 +52,17 @@ func runWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *waitOpti
 		late := fmt.Errorf("not all tasks have ended after %s; they go on", render.Duration(o.timeout))
 		defer time.AfterFunc(o.timeout, func() { cancel(late) }).Stop()
 	}
-	w := &waiter{env: e, json: o.JSON, client: cl, cancel: cancel, out: follow.NewStreams(e), ids: ids, found: map[tasks.ID]bool{}, seen: map[tasks.ID]seenResult{}}
+
+	w := &waiter{
+		env:    e,
+		json:   o.JSON,
+		client: cl,
+		cancel: cancel,
+		out:    follow.NewStreams(e),
+		ids:    ids,
+		found:  map[tasks.ID]bool{},
+		seen:   map[tasks.ID]seenResult{},
+	}
 	failed := w.awaitAll(ctx)
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, cmdutil.ErrInterrupted):
@@ -59,6 +70,7 @@ func runWait(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *waitOpti
 	case cause != nil:
 		return 0, cause
 	}
+
 	w.endings.Report(o.Quiet, e.Note)
 	status := w.endings.ExitStatus()
 	for _, err := range failed {
@@ -120,7 +132,9 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	}
 	r := follow.NewRunStream(w.env, stream, ids[i], w.client.AwaitRun)
 	defer func() { r.Close() }()
-	defer cmdutil.Background(ctx, func(ctx context.Context) { w.explainNoRoom(ctx, ids[i]) })()
+
+	stopExplaining := cmdutil.Background(ctx, func(ctx context.Context) { w.explainNoRoom(ctx, ids[i]) })
+	defer stopExplaining()
 
 	s := stream.Submitted()
 	if s.Several && s.Run == ids[i] {
@@ -131,6 +145,7 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 		}
 		w.mu.Unlock()
 	}
+
 	labels := follow.NewLabels(&s)
 	err = follow.EachResult(func() (api.StreamEvent, error) { return r.NextEvent(ctx) }, func(e *api.StreamEvent) {
 		if len(ids) == 1 {
@@ -142,6 +157,7 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 	if w.pass == 1 {
 		w.noteMissing(ctx, ids[i], &s)
 	}
+
 	if err == nil && s.Search {
 		if run, _ := w.client.Run(ctx, ids[i]); run.Found {
 			w.setFound(ids[i])
