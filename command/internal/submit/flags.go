@@ -75,7 +75,9 @@ var targetFlags = []string{"on", "all", "where", "one", "n", "prefer", "except",
 func (o *Options) Defaults() {
 	o.RunOptions = tasks.DefaultOptions()
 	o.RunOptions.GiveUp = tasks.DefaultGiveUp
-	o.links, o.OutDir, o.env = "keep", ".", map[string]string{}
+	o.links = "keep"
+	o.OutDir = "."
+	o.env = map[string]string{}
 }
 
 func Flags(o *Options, f *cmdflag.Set) {

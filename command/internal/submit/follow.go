@@ -39,15 +39,18 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	s := stream.Submitted()
 	f.earlier = s.Duplicate
 	f.kept = s.From != ""
+
 	a := follow.StartReading(stream.Next, stream.Close)
 	defer a.Close()
 	defer func() { f.bar.Clear() }() // a notice replaces f.bar
+
 	if err := a.PrintAll(func(e *api.StreamEvent) { f.event(ctx, e) }, f.printer.End, f.Out.Flush); err != nil {
 		if f.ended < len(s.Tasks) {
 			a.CancelRun(f.Client, s.Run)
 		}
 		return 0, err
 	}
+
 	if f.ended >= len(s.Tasks) {
 		f.endings.Report(f.o.Quiet, f.Out.Say)
 		if hint := ShellHint(f.o, f.endings.Last); hint != "" {
@@ -55,6 +58,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 		}
 		f.Out.Flush() // standard error, whose errors cannot be reported
 	}
+
 	switch {
 	case f.Stop.Signalled():
 		return cmdutil.ExitCancelled, nil
@@ -71,6 +75,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
 	label := f.labels.ForEvent(e)
 	f.bar.Clear()
+
 	switch e.Type {
 	case api.StreamNotice:
 		f.notice(printable.Text(e.Text))
@@ -83,6 +88,7 @@ func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
 		}
 		return
 	}
+
 	f.printer.Event(label, e)
 	f.Hint.Event(e)
 }
@@ -92,9 +98,19 @@ func (f *follower) notice(text string) {
 	progress, ok := strings.CutPrefix(text, tasks.ProgressText)
 	if !ok {
 		f.Out.Note("%s", text)
-	} else if progress != "" && f.Env.ErrTerminal && !f.Out.Quiet && f.Env.Getenv("TERM") != "dumb" && f.Out.Flush() == nil && !f.Out.Open {
-		f.bar = follow.ShowProgress(f.Env.Stderr, "scagent: "+text)
+		return
 	}
+
+	canErase := f.Env.ErrTerminal && f.Env.Getenv("TERM") != "dumb"
+	if progress == "" || f.Out.Quiet || !canErase {
+		return
+	}
+
+	// The progress needs a line of its own, after the output so far.
+	if err := f.Out.Flush(); err != nil || f.Out.Open {
+		return
+	}
+	f.bar = follow.ShowProgress(f.Env.Stderr, "scagent: "+text)
 }
 
 // result handles the result of a task.
@@ -106,19 +122,30 @@ func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent)
 		if f.endings.Several {
 			sub = f.labels.Directory(e)
 		}
-		files := transfer.FileWriter{Client: f.Client, Dir: f.o.OutDir, Outputs: f.o.Outputs, Always: f.o.always, Sent: f.o.Sent, Elsewhere: f.earlier || f.kept}
+
+		files := transfer.FileWriter{
+			Client:    f.Client,
+			Dir:       f.o.OutDir,
+			Outputs:   f.o.Outputs,
+			Always:    f.o.always,
+			Sent:      f.o.Sent,
+			Elsewhere: f.earlier || f.kept,
+		}
 		notes, err = transfer.WriteResults(ctx, f.Client, e.Result, func() ([]string, error) { return files.Write(ctx, sub, e.Result) })
 		if f.earlier {
 			notes, err = transfer.ExplainEarlierFiles(e.Result, notes, err)
 		}
+
 		err = f.adviseFetch(e.Result, err)
 		f.failed = cmp.Or(err, f.failed)
 	}
+
 	f.printer.Event(label, e)
 	f.ended++
 	f.Out.Remark(label, e.Result.Notice)
 	f.endings.Add(e.Index, label, e.Result, err)
 	f.sayHint(e)
+
 	for _, n := range notes {
 		if f.endings.Several {
 			n = label + ": " + n
@@ -142,9 +169,11 @@ func ShellHint(o *Options, t *api.TaskStatus) string {
 	if t.Reason != tasks.NotFound || t.Kind != tasks.Command {
 		return ""
 	}
+
 	if advice, _ := o.unquoted(); advice != "" {
 		return advice
 	}
+
 	if len(o.Operands) != 1 || !strings.ContainsAny(o.Operands[0], " |;&<>") {
 		return ""
 	}

@@ -29,18 +29,23 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	return WithSender(e, o, p, func(ctx context.Context, s *Sender) (int, error) {
 		o.SetOptions(&req.Options)
 		WarnOfUnknownZone(e, &req.Options)
 		if o.DryRun {
 			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)
 		}
+
 		t, options := &req.Task.Task, &req.Options
 		t.JobInputs = append(t.JobInputs, o.JobInputsOf(nil)...)
 		if o.Detach && o.OutDir != "." {
 			t.Origin = &tasks.Origin{Places: map[string]string{"": o.OutDir}}
 		}
-		options.AtOnce, options.AtOncePercent, options.Halt = cmp.Or(o.AtOnce, options.AtOnce), cmp.Or(o.AtOnceShare, options.AtOncePercent), cmp.Or(o.HaltText, options.Halt)
+
+		options.AtOnce = cmp.Or(o.AtOnce, options.AtOnce)
+		options.AtOncePercent = cmp.Or(o.AtOnceShare, options.AtOncePercent)
+		options.Halt = cmp.Or(o.HaltText, options.Halt)
 		return s.sendRequest(ctx, o, req)
 	})
 }
@@ -65,6 +70,7 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 	if flag := o.LastingFlag(); flag != "" {
 		l.Refuse = errors.New(flag + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
 	}
+
 	return cmdutil.Interruptibly(e, func(ctx context.Context, stop *cmdutil.Interrupter) (int, error) {
 		stop.AllowGrace(o.RunOptions.Grace)
 
@@ -73,18 +79,28 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 			return 0, err
 		}
 		defer leave()
+
 		c = c.WithSources(o.fileSources())
 		c.Notify()
 		if err := o.findJobs(ctx, c); err != nil {
 			return 0, err
 		}
+
 		defer p.DropUploads(c)
 		if !o.DryRun {
 			if err := p.SendUploads(ctx, c); err != nil {
 				return 0, err
 			}
 		}
-		status, err := send(ctx, &Sender{e, c, stop, p, follow.NewStreams(e), hinter{Said: e.Quiet, tails: map[int][]byte{}}})
+
+		status, err := send(ctx, &Sender{
+			Env:    e,
+			Client: c,
+			Stop:   stop,
+			Packer: p,
+			Out:    follow.NewStreams(e),
+			Hint:   hinter{Said: e.Quiet, tails: map[int][]byte{}},
+		})
 		return status, explainOlderAgent(err)
 	})
 }
@@ -94,18 +110,25 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 	if !s.Stop.Submitting(s.Client) {
 		return 0, cmdutil.ErrInterrupted
 	}
-	defer s.Packer.Stdin.SendRest(ctx, s.Client)()
+	stopSending := s.Packer.Stdin.SendRest(ctx, s.Client)
+	defer stopSending()
+
 	req.Unmatched = req.Unmatched || o.Detach
 	var run api.Submitted
 	var stream *client.Stream // nil with -detach
 	err := s.awaitWorkers(req, func(r api.SubmitRequest) (err error) {
 		if o.Detach {
 			run, err = s.Client.Submit(ctx, r)
-		} else if stream, err = s.Client.SubmitFollow(ctx, r); err == nil {
+			return err
+		}
+
+		stream, err = s.Client.SubmitFollow(ctx, r)
+		if err == nil {
 			run = stream.Submitted()
 		}
 		return err
 	})
+
 	switch {
 	case err != nil:
 		return 0, err
@@ -120,14 +143,17 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 		s.Stop.Submitted(run.Run)
 		return cmdutil.ExitCancelled, nil
 	}
+
 	for _, w := range run.Missing { // they would be targets if they had not failed or left
 		s.Env.InformOf(w.Text)
 	}
 	NoteAccepted(s.Env, &run)
+
 	if o.Detach {
 		s.sayEarlyHint(o)
 		return cmdutil.ExitOK, PrintSubmitted(ctx, s.Env, s.Client, &o.Common, &run)
 	}
+
 	f := &follower{
 		Sender:  s,
 		o:       o,
@@ -149,21 +175,25 @@ func (s *Sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequ
 		}
 		wait = time.Duration(min(*seconds, jobs.MaxWaitSeconds) * float64(time.Second))
 	}
+
 	if wait == tasks.DetachedWait { // the agent waits; only -on and -expect need workers now
 		wait = tasks.DefaultOptions().WaitWorkers
 		if len(req.Target.On) > 0 && req.Options.Expect == 0 && !req.Options.ExpectAll {
 			wait = 2 * jobs.WaitSlice // enough for a worker that is joining
 		}
 	}
+
 	start := time.Now()
 	for said := false; ; {
 		left := wait - time.Since(start)
 		r := *req
 		r.Wait = max(1, min(left, jobs.WaitSlice))
+
 		err := submit(r)
 		if err == nil || left <= jobs.WaitSlice || !cmdutil.HasCode(err, api.CodeNoMatch) || s.Stop.Signalled() {
 			return err
 		}
+
 		if !said && (time.Since(start) >= jobs.WaitUnsaid || req.Options.Need != nil) {
 			said = true
 			s.Env.InformOf("waiting: " + err.Error())
@@ -191,25 +221,33 @@ func IDOf(s *api.Submitted) tasks.ID {
 
 // PrintSubmitted prints the id of a detached job, and says which host must stay on unless the keepers have the job.
 func PrintSubmitted(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, run *api.Submitted) error {
-	if err := e.Print(o.JSON, run, IDOf(run).String()+"\n"); err != nil || run.From != "" || o.Quiet {
+	if err := e.Print(o.JSON, run, IDOf(run).String()+"\n"); err != nil {
 		return err
 	}
+
+	keepersHaveJob := run.From != ""
+	if keepersHaveJob || o.Quiet {
+		return nil
+	}
+
 	info, _ := cl.Info(ctx) // the job is accepted all the same
 	e.Note("%s keeps the job and must stay on until it ends; other hosts can keep jobs, see: scagent keep -h", cmp.Or(printable.Text(info.Name), "this host"))
 	return nil
 }
 
-// DryRun prints which workers would get the task.
+// dryRun prints which workers would get the task.
 func dryRun(ctx context.Context, e *cmdutil.Env, o *Options, c *client.Client, req *api.SubmitRequest) error {
 	d, err := c.DryRun(ctx, *req)
 	if err != nil {
 		return err
 	}
+
 	t := render.Table{{"NAME", "TAKES", "WHY"}}
 	for _, w := range d.Workers {
 		t = append(t, []string{w.Name, render.YesNo(w.Takes), w.Why})
 	}
 	e.Print(o.JSON || o.JSONStream, d, t.Within(e.Columns()))
+
 	if d.Error != nil {
 		return d.Error
 	}

@@ -23,7 +23,7 @@ import (
 )
 
 // request makes the request of submit, without the options of SetOptions. It reads files and the beginning of standard input, and
-// changes nothing anywhere. Large contents are left to p.send.
+// changes nothing anywhere. Large contents are left to p.SendUploads.
 func (o *Options) request(stdin io.Reader, p *transfer.Packer) (*api.SubmitRequest, error) {
 	r := &api.SubmitRequest{}
 	t := &r.Task.Task
@@ -34,9 +34,11 @@ func (o *Options) request(stdin io.Reader, p *transfer.Packer) (*api.SubmitReque
 	} else if err := o.SetProgram(t, p); err != nil {
 		return nil, err
 	}
+
 	if err := o.SetExtras(t, stdin, p); err != nil {
 		return nil, err
 	}
+
 	if len(o.Flags.Given(targetFlags...)) > 0 {
 		r.Target = o.Target
 	}
@@ -47,28 +49,40 @@ func (o *Options) request(stdin io.Reader, p *transfer.Packer) (*api.SubmitReque
 func (o *Options) SetProgram(t *tasks.Task, p *transfer.Packer) error {
 	switch {
 	case o.Shell != "":
-		t.Kind, t.Shell = tasks.Command, o.Shell
+		t.Kind = tasks.Command
+		t.Shell = o.Shell
 	case o.file != "":
-		t.Kind, t.Name, t.Interpreter = tasks.File, filepath.Base(o.file), o.interpreter
+		t.Kind = tasks.File
+		t.Name = filepath.Base(o.file)
+		t.Interpreter = o.interpreter
 		t.Args = lists.Map(o.Operands, tasks.JSONWord)
 		t.Content = &tasks.Content{}
 		if err := p.PackScript(o.file, t.Content); err != nil {
 			return fmt.Errorf("-file: %w", err)
 		}
 	case o.git != "":
-		t.Kind, t.URL, t.Ref, t.Argv = tasks.Git, o.git, o.ref, o.Operands
+		t.Kind = tasks.Git
+		t.URL = o.git
+		t.Ref = o.ref
+		t.Argv = o.Operands
 		t.NoSubmodules = o.noSubs
-		t.Pre, t.Post = shellLines(o.pre), shellLines(o.post)
+		t.Pre = shellLines(o.pre)
+		t.Post = shellLines(o.post)
 	case o.JS != "":
 		source, err := readSource(o.JS)
 		if err != nil {
 			return fmt.Errorf("-js: %w", err)
 		}
-		t.Kind, t.Source, t.Args = tasks.JS, source, rawArgs(o.Operands)
+		t.Kind = tasks.JS
+		t.Source = source
+		t.Args = rawArgs(o.Operands)
 	case o.Function != "":
-		t.Kind, t.Name, t.Args = tasks.Function, o.Function, rawArgs(o.Operands)
+		t.Kind = tasks.Function
+		t.Name = o.Function
+		t.Args = rawArgs(o.Operands)
 	default:
-		t.Kind, t.Argv = tasks.Command, o.Operands
+		t.Kind = tasks.Command
+		t.Argv = o.Operands
 	}
 	return nil
 }
@@ -79,6 +93,7 @@ func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) 
 		t.Env = WithEnv(t.Env, o.env)
 	}
 	t.Dir = cmp.Or(o.dir, t.Dir)
+
 	for _, pattern := range o.Outputs {
 		if !slices.Contains(o.always, pattern) {
 			t.Outputs = append(t.Outputs, pattern)
@@ -123,8 +138,10 @@ func WithEnv(env, more map[string]string) map[string]string {
 
 // SetOptions sets the options that were given, after findJobs. The file of -task may have others.
 func (o *Options) SetOptions(s *api.OptionsSpec) {
-	given, slots := &o.RunOptions, max(0, o.RunOptions.Slots)
-	for name, set := range map[string]func(){
+	given := &o.RunOptions
+	slots := max(0, given.Slots)
+
+	setters := map[string]func(){
 		"name":         func() { s.Name = given.Name },
 		"keep":         func() { s.Keep = o.keepAt },
 		"timeout":      func() { s.TimeoutSeconds = given.Timeout.Seconds() },
@@ -144,11 +161,13 @@ func (o *Options) SetOptions(s *api.OptionsSpec) {
 		"every":        func() { s.Every, s.Zone = o.every, cmp.Or(s.Zone, calendar.LocalZone()) },
 		"key":          func() { s.Key = o.Key },
 		"expect":       func() { s.Expect, s.ExpectAll = given.Expect, given.ExpectAll },
-	} {
+	}
+	for name, set := range setters {
 		if o.Flags.IsSet(name) {
 			set()
 		}
 	}
+
 	if o.Detach && s.WaitWorkersSeconds == nil {
 		s.WaitWorkersSeconds = InSeconds(tasks.DetachedWait)
 	}
@@ -175,6 +194,7 @@ func readSource(s string) (string, error) {
 	if !ok {
 		return s, nil
 	}
+
 	b, err := text.ReadFile(path, tasks.MaxSpecBytes)
 	if err == nil && strings.TrimSpace(string(b)) == "" {
 		err = errors.New("the source is empty")
@@ -191,7 +211,8 @@ const maxTaskFileBytes = 64 << 20
 //	{"kind": …}                              only the task of that body
 //	{"type": …}                              a task object of strongloop/supercluster
 func readTaskFile(path string, stdin io.Reader, p *transfer.Packer, r *api.SubmitRequest) error {
-	b, err := []byte(nil), error(nil)
+	var b []byte
+	var err error
 	if path == "-" {
 		b, err = text.Read(stdin, "standard input", maxTaskFileBytes)
 	} else {
@@ -200,6 +221,7 @@ func readTaskFile(path string, stdin io.Reader, p *transfer.Packer, r *api.Submi
 	if err != nil {
 		return fmt.Errorf("-task: %w", err)
 	}
+
 	var form struct {
 		Task json.RawMessage
 		Kind *string
@@ -208,6 +230,7 @@ func readTaskFile(path string, stdin io.Reader, p *transfer.Packer, r *api.Submi
 	if err := json.Unmarshal(b, &form); err != nil {
 		return fmt.Errorf("-task: %s: want a JSON object: %w", path, atLine(b, err))
 	}
+
 	switch {
 	case form.Task != nil:
 		*r, err = api.ParseRequest(b)
@@ -234,6 +257,7 @@ func originalTask(b []byte, dir string, p *transfer.Packer) (tasks.Task, error) 
 		}
 		return tasks.Content{}, nil
 	})
+
 	if err == nil && file != "" {
 		err = p.PackScript(file, t.Content)
 	}
