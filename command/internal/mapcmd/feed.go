@@ -26,6 +26,7 @@ const maxWaitingFiles = 1 << 30
 func (m *mapper) feed(ctx context.Context) {
 	defer m.batch.Seal()
 	defer m.log.noteSkipped()
+
 	found := false // an input
 	for in, err := range m.o.table.inputs {
 		found = true
@@ -34,26 +35,31 @@ func (m *mapper) feed(ctx context.Context) {
 			more, err = m.sendInput(ctx, in)
 		}
 		if !more {
-			m.tell(func() { m.inputErr = err })
+			m.whenNotFull(func() { m.inputErr = err })
 			return
 		}
 	}
-	m.tell(func() { m.allRead = true })
-	if !found && !m.o.noEmpty && (len(m.o.sources) > 1 || m.o.sources[0].file != "") {
+
+	m.whenNotFull(func() { m.allRead = true })
+
+	namesSources := len(m.o.sources) > 1 || len(m.o.sources) == 1 && m.o.sources[0].file != ""
+	if !found && !m.o.noEmpty && namesSources {
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
 	}
 }
 
-// tell calls f with mu held, after it has waited while isFull. It returns false if no more inputs are needed.
-func (m *mapper) tell(f func()) (more bool) {
+// whenNotFull calls f with mu held, after it has waited while isFull. It returns false if no more inputs are needed.
+func (m *mapper) whenNotFull(f func()) (more bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	for m.isFull() && m.feeding.Err() == nil {
 		m.progress.Wait()
 	}
 	if m.feeding.Err() != nil || m.Stop.Signalled() {
 		return false
 	}
+
 	f()
 	return true
 }
@@ -62,26 +68,34 @@ func (m *mapper) tell(f func()) (more bool) {
 // needed. An error ends the reading of inputs.
 func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool, err error) {
 	if skip, line := m.log.done.skipOrNumber(&in); skip {
-		return m.tell(func() {
+		return m.whenNotFull(func() {
 			m.skipped++
 			m.log.out.WriteString(line) // an error shows in flush
 		}), nil
 	}
+
 	job := &openJob{Input: in}
 	t, err := m.inputTask(ctx, job)
 	switch {
 	case errors.As(err, new(flagError)):
 		return false, fmt.Errorf("input %d: %w", in.Seq, err)
 	case err != nil:
-		return m.tell(func() { m.countUnsent(&in, err) }), nil
+		return m.whenNotFull(func() { m.countUnsent(&in, err) }), nil
 	}
-	more = m.tell(func() {
+
+	more = m.whenNotFull(func() {
 		job.order = m.sent
 		m.openJobs[int(job.Index)] = job
 		m.waitingBytes += job.files
 		m.sent++
 	})
-	return more && m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: *t}}) == nil, nil
+	if !more {
+		return false, nil
+	}
+
+	// The stream of events reports why a task could not be added.
+	addErr := m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: *t}})
+	return addErr == nil, nil
 }
 
 // inputTask returns the task of an input. Files that do not travel inside it are uploaded. After a flagError, all other
@@ -91,6 +105,7 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 	if m.template.name != "" && !utf8.ValidString(in.Text) {
 		return nil, flagError{fmt.Errorf("%q is not UTF-8, as the arguments of functions are", tasks.Shorten(in.Text, 80))}
 	}
+
 	t := m.template.task(in)
 	job.places = m.o.each.resultPlaces(in, m.o.OutDir)
 	job.sent = m.o.Sent
@@ -102,7 +117,9 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 	if len(m.o.each.on) > 0 && m.o.each.on.Fill(in, asIs) == "" {
 		return nil, errors.New("-on names no worker for an empty input")
 	}
-	job.outputs, job.always = t.Outputs, t.OutputsAlways
+
+	job.outputs = t.Outputs
+	job.always = t.OutputsAlways
 	t.JobInputs = m.o.taskJobInputs(in)
 	m.describeInput(t, job)
 	return t, nil
@@ -112,13 +129,20 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
 	in := &job.Input
 	t.InputText = tasks.Line(in.Text)
-	origin := &tasks.Origin{Places: map[string]string{}, Names: m.o.table.names, Separate: !m.o.appends(), On: m.o.each.on.Fill(in, asIs)}
+
+	origin := &tasks.Origin{
+		Places:   map[string]string{},
+		Names:    m.o.table.names,
+		Separate: !m.o.appends(),
+		On:       m.o.each.on.Fill(in, asIs),
+	}
 	if in.Values != nil || t.InputText != in.Text {
 		origin.Values = allValues(in)
 	}
 	if in.Seq != int(in.Index)+1 {
 		origin.Seq = in.Seq
 	}
+
 	for _, p := range job.places {
 		if p.Here != filepath.FromSlash(p.Name) {
 			origin.Places[p.Name] = p.Here
@@ -127,7 +151,9 @@ func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
 	if len(m.o.Outputs) > 0 {
 		origin.Places[""] = filepath.Join(m.o.OutDir, strconv.Itoa(in.Seq))
 	}
-	if origin.Values != nil || len(origin.Places) > 0 || origin.Separate || origin.Seq != 0 || origin.On != "" {
+
+	isEmpty := origin.Values == nil && len(origin.Places) == 0 && !origin.Separate && origin.Seq == 0 && origin.On == ""
+	if !isEmpty {
 		t.Origin = origin
 	}
 }
@@ -143,11 +169,13 @@ func (m *mapper) packInput(ctx context.Context, t *tasks.Task, job *openJob) err
 	if err != nil {
 		return err
 	}
+
 	if err := p.SendUploads(ctx, m.Client); err != nil {
 		p.DropUploads(m.Client)
 		return err
 	}
-	job.files, job.blobs = p.Size, p.Uploaded
+	job.files = p.Size
+	job.blobs = p.Uploaded
 
 	job.sent = transfer.SentFrom(m.o.Sent.At, p.Inputs)
 	job.sent.Sources = append(job.sent.Sources, m.o.Sent.Sources...)

@@ -332,7 +332,9 @@ func (o *mapOptions) parser() *replacement.Parser {
 		r.Names = o.table.names
 	}
 	if o.standIn != "" {
-		r.Whole, r.Left, r.Right = o.standIn, "", ""
+		r.Whole = o.standIn
+		r.Left = ""
+		r.Right = ""
 		if half := len(o.standIn) / 2; strings.Trim(o.standIn[:half], "([{<") == "" && strings.Trim(o.standIn[half:], ")]}>") == "" && half > 0 {
 			r.Left, r.Right = o.standIn[:half], o.standIn[half:]
 		}

@@ -18,9 +18,11 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	if e.InTerminal && o.array == nil && slices.ContainsFunc(o.sources, source.isStdin) {
 		p.Note("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
 	}
+
 	if err := o.openSources(e.Stdin, p.Note); err != nil {
 		return 0, err
 	}
+
 	common, err := o.commonTask(p)
 	if err != nil {
 		return 0, err
@@ -28,6 +30,7 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	if o.DryRun {
 		return printLines(e, o, newTemplate(o, common))
 	}
+
 	return submit.WithSender(e, &o.Options, p, func(ctx context.Context, s *submit.Sender) (int, error) {
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
 		if err := o.countSlots(ctx, s.Client, m.template.task(sampleInput(o.width(), 1, 1))); err != nil {
@@ -46,6 +49,7 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 		return 0, err
 	}
 	defer m.log.file.Close() // run flushes it
+
 	if !m.Stop.Submitting(m.Client) {
 		return 0, cmdutil.ErrInterrupted
 	}
@@ -53,6 +57,7 @@ func (m *mapper) sendInputs(ctx context.Context) (status int, err error) {
 		return 0, err
 	}
 	defer m.batch.Close()
+
 	m.Stop.Submitted(m.batch.Submitted().Run)
 	return m.run(ctx)
 }

@@ -79,11 +79,23 @@ type openJob struct {
 
 func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper {
 	m := &mapper{
-		Sender: s, o: o, template: template, labels: follow.NewLabels(&api.Submitted{}), printer: newMapPrinter(o, s.Out), bar: newBar(s.Env, o),
-		files:    transfer.ResultWriter{FileWriter: transfer.FileWriter{Client: s.Client, Dir: o.OutDir, Outputs: o.Outputs}, Swept: map[string]bool{}},
-		openJobs: map[int]*openJob{}, results: map[uint64]int32{}, seed: maphash.MakeSeed(),
+		Sender:   s,
+		o:        o,
+		template: template,
+		labels:   follow.NewLabels(&api.Submitted{}),
+		printer:  newMapPrinter(o, s.Out),
+		bar:      newBar(s.Env, o),
+		files: transfer.ResultWriter{
+			FileWriter: transfer.FileWriter{Client: s.Client, Dir: o.OutDir, Outputs: o.Outputs},
+			Swept:      map[string]bool{},
+		},
+		openJobs: map[int]*openJob{},
+		results:  map[uint64]int32{},
+		seed:     maphash.MakeSeed(),
 	}
-	m.progress.L, o.table.note = &m.mu, m.noteAtOnce
+
+	m.progress.L = &m.mu
+	o.table.note = m.noteAtOnce
 	return m
 }
 
@@ -104,6 +116,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 		}
 		return e, err
 	}, m.batch.Close)
+
 	// Nothing waits for feed: it can block on standard input after the last task has ended.
 	go m.feed(ctx)
 	defer a.Close()
@@ -114,6 +127,7 @@ func (m *mapper) run(ctx context.Context) (int, error) {
 			m.locked(m.draw)
 		}
 	})
+
 	event := func(e *api.StreamEvent) { m.locked(func() { m.event(ctx, e) }) }
 	err := a.PrintAll(event, func() { m.locked(m.printer.End) }, m.flush)
 	endBar()
@@ -139,17 +153,24 @@ func (m *mapper) isFull() bool {
 	if m.o.keep && m.sent-m.printer.(*follow.WholePrinter).Next >= max(maxOpenOrdered, m.o.AtOnce) {
 		return true
 	}
-	return m.o.Halt.What != "" && len(m.openJobs) >= m.o.limit() || m.waitingBytes >= maxWaitingFiles
+
+	awaitsResults := m.o.Halt.What != "" && len(m.openJobs) >= m.o.limit()
+	return awaitsResults || m.waitingBytes >= maxWaitingFiles
 }
 
 // flush writes the buffered text.
 func (m *mapper) flush() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if m.Out.Out.Buffered()+m.Out.Err.Buffered() > 0 {
 		m.bar.Clear()
 	}
-	return cmp.Or(m.log.flush(), m.Out.Flush())
+
+	// The output is written also if the joblog cannot be.
+	logErr := m.log.flush()
+	outErr := m.Out.Flush()
+	return cmp.Or(logErr, outErr)
 }
 
 func (m *mapper) draw() {
@@ -157,6 +178,7 @@ func (m *mapper) draw() {
 	if m.o.table.total < 0 {
 		total, known = m.sent, m.allRead
 	}
+
 	if m.Out.Open { // the bar would replace this line
 		io.WriteString(m.Env.Stderr, "\n")
 		m.Out.Open = false
@@ -169,6 +191,7 @@ func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
 		m.Out.Note("%s", printable.Text(e.Text))
 		return
 	}
+
 	job := m.openJobs[e.Index]
 	if job != nil {
 		if e.Type == api.StreamResult {
@@ -177,6 +200,7 @@ func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
 		m.waitingBytes -= job.files // after the first event, they no longer count as waiting
 		job.files = 0
 	}
+
 	if e.Error != nil {
 		m.rejected(job, e.Error)
 		return
@@ -184,10 +208,12 @@ func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
 	if job == nil || e.Type == api.StreamResult && e.Result == nil {
 		return // not about a task that was sent
 	}
+
 	label := m.labels.ForEvent(e)
 	if !m.o.JSONStream {
 		e.Index = job.order // by which WholePrinter orders the tasks
 	}
+
 	switch e.Type {
 	case api.StreamOutput:
 		job.received += int64(len(e.DataBase64))
@@ -201,6 +227,7 @@ func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
 		m.sayHint(job, e)
 		return
 	}
+
 	m.printer.Event(label, e)
 	m.Hint.Event(e)
 }
@@ -229,6 +256,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 		notes, err = transfer.WriteResults(ctx, m.Client, t, func() ([]string, error) { return m.writeFiles(ctx, job, t) })
 		m.mu.Lock()
 	}
+
 	m.printer.Event(label, e)
 	transfer.DropBlobs(m.Client, job.blobs)
 	m.ended++
@@ -245,6 +273,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 		}
 		return
 	}
+
 	if err != nil {
 		m.failed = fmt.Errorf("input %d: %w", job.Seq, err)
 	}
@@ -252,6 +281,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 	for _, n := range notes {
 		m.Out.Note("input %d: %s", job.Seq, n)
 	}
+
 	if m.o.joblog != "" && err == nil { // -resume would skip an input whose files were not written
 		if m.o.keepsOutput() {
 			for _, o := range top.KeptOutput(e) {
@@ -260,6 +290,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 		}
 		m.log.add(&job.Input, m.template.line(&job.Input), t, job.received)
 	}
+
 	m.tally.Add(t)
 	if outcome.ExitStatus(t) != cmdutil.ExitOK {
 		m.summary.Add(outcome.FailedInput(&job.Input), label, outcome.CauseOf(t))
@@ -272,8 +303,10 @@ func (m *mapper) haltIfReached() {
 	if m.halted || m.o.Halt.Reached(m.tally.Bad, m.ended, m.o.table.total) == "" {
 		return
 	}
+
 	m.halted = true
 	m.stopFeeding()
+
 	ctx, cancel := context.WithTimeout(context.Background(), cmdutil.CancelTimeout)
 	defer cancel()
 	run := m.batch.Submitted().Run
@@ -283,6 +316,7 @@ func (m *mapper) haltIfReached() {
 	} else {
 		_, err = m.Client.Drop(ctx, run)
 	}
+
 	if err != nil && !errors.Is(err, tasks.ErrUnknown) { // all its tasks have ended
 		m.Env.Note("cannot stop run %s: %s", run, printable.Text(err.Error()))
 	}
@@ -291,19 +325,26 @@ func (m *mapper) haltIfReached() {
 // stopped returns a message for a run that ended early: how many tasks ended, and how to continue. complete says that the
 // agent has sent all results, and so has not accepted the tasks that are still open.
 func (m *mapper) stopped(complete bool) string {
-	never, stopped, rest := m.neverStarted, m.tally.Cancelled-m.neverStarted+len(m.openJobs), ""
+	never := m.neverStarted
+	stopped := m.tally.Cancelled - m.neverStarted
 	if complete {
-		never, stopped = never+len(m.openJobs), stopped-len(m.openJobs)
+		never += len(m.openJobs)
+	} else {
+		stopped += len(m.openJobs)
 	}
+
+	rest := ""
 	if total := m.o.table.total; total >= 0 {
 		never += total - m.skipped - m.sent
 	} else if !m.allRead {
 		rest = ", the rest was not read"
 	}
+
 	text := fmt.Sprintf("%d done, %d failed, %d cancelled, %d never started%s", m.ended-m.tally.Bad, m.tally.Bad-m.tally.Cancelled, stopped, never, rest)
 	if m.Stop.Signalled() && m.sent > 0 && m.Client.Addr() != client.ThisProcess { // else no agent keeps the run
 		text += fmt.Sprintf("; scagent retry %s repeats the submitted tasks that did not succeed", m.batch.Submitted().Run)
 	}
+
 	if m.o.joblog == "" {
 		return text + "; with -joblog FILE, another run can continue with -resume"
 	}
@@ -315,13 +356,16 @@ func (m *mapper) stopped(complete bool) string {
 func (m *mapper) close(broken error) (int, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if m.bar != nil {
 		m.draw()
 		io.WriteString(m.Env.Stderr, "\n")
 	}
+
 	for _, l := range m.summary.Lines() {
 		m.Out.Note("%s", l)
 	}
+
 	if errors.Is(broken, io.EOF) {
 		broken = nil
 	}
@@ -332,6 +376,7 @@ func (m *mapper) close(broken error) (int, error) {
 		m.Out.Note("%s", m.o.Halt.Reached(m.tally.Bad, m.ended, m.o.table.total))
 	}
 	m.Out.Flush() // standard error; a failure cannot be reported anywhere
+
 	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
 	case m.Stop.Signalled() || m.cancelled:
 		return cmdutil.ExitCancelled, nil
