@@ -80,7 +80,9 @@ func (m *model) storeAnswer(a *answer, now time.Time) {
 		return
 	}
 	if m.unreachable != "" {
-		m.unreachable, m.notice, m.noticeAt = "", "the agent answers again", now
+		m.unreachable = ""
+		m.notice = "the agent answers again"
+		m.noticeAt = now
 	}
 	if a.request.info {
 		m.info, m.known = a.info, true

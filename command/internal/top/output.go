@@ -317,8 +317,12 @@ func KeptOutput(e *api.StreamEvent) []api.StreamEvent {
 	t, out := e.Result, *e
 	out.Type, out.Result = api.StreamOutput, nil
 	err := out
-	out.Stream, out.DataBase64, out.CutBytes = "stdout", t.StdoutBase64, t.StdoutCutBytes
-	err.Stream, err.DataBase64, err.CutBytes = "stderr", t.StderrBase64, t.StderrCutBytes
+	out.Stream = "stdout"
+	out.DataBase64 = t.StdoutBase64
+	out.CutBytes = t.StdoutCutBytes
+	err.Stream = "stderr"
+	err.DataBase64 = t.StderrBase64
+	err.CutBytes = t.StderrCutBytes
 	if t.Stdout != nil {
 		out.DataBase64 = []byte(*t.Stdout)
 	}
