@@ -2,7 +2,6 @@ package command
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	_ "embed"
@@ -103,8 +102,16 @@ func (d *demo) close() {
 // start starts an agent that joins the others.
 func (d *demo) start(ctx context.Context, name string, role membership.Role, data string) (*agent.Agent, error) {
 	cfg := agent.DefaultConfig()
-	cfg.Name, cfg.Roles, cfg.Data, cfg.Cluster, cfg.Logger = name, []membership.Role{role}, json.RawMessage(data), d.cluster, d.logger
-	cfg.Temporary, cfg.Multicast, cfg.Bind, cfg.Slots, cfg.TellsTrust = true, false, "127.0.0.1:0", 2, true
+	cfg.Name = name
+	cfg.Roles = []membership.Role{role}
+	cfg.Data = json.RawMessage(data)
+	cfg.Cluster = d.cluster
+	cfg.Logger = d.logger
+	cfg.Temporary = true
+	cfg.Multicast = false
+	cfg.Bind = "127.0.0.1:0"
+	cfg.Slots = 2
+	cfg.TellsTrust = true
 	cfg.SecretFile = d.secretFile
 	cfg.Join = lists.Map(d.agents, func(a *agent.Agent) string { return a.Self().AddrPort.String() })
 	a, err := agent.New(cfg)
@@ -238,18 +245,37 @@ func (d *demo) run(ctx context.Context) {
 // loseLeader shows that a detached job survives the leader of the keepers. Keepers need a secret, so it starts a
 // second cluster. Its log is dropped, because warnings about the lost host are expected.
 func (d *demo) loseLeader(ctx context.Context) error {
-	s := &demo{env: d.env, dir: filepath.Join(d.dir, "kept"), cluster: d.cluster + "-kept", logger: log.New(io.Discard, "", 0), secretFile: filepath.Join(d.dir, "secret")}
+	s := &demo{
+		env:        d.env,
+		dir:        filepath.Join(d.dir, "kept"),
+		cluster:    d.cluster + "-kept",
+		logger:     log.New(io.Discard, "", 0),
+		secretFile: filepath.Join(d.dir, "secret"),
+	}
 	defer s.close()
-	if err := cmp.Or(secret.Chain{{Secret: secret.New()}}.Save(s.secretFile), s.startAll(ctx)); err != nil {
+
+	chain := secret.Chain{{Secret: secret.New()}}
+	if err := chain.Save(s.secretFile); err != nil {
 		return err
 	}
-	err := cmp.Or(
-		s.command(ctx, "submit -expect 3 -all -- true", cmdutil.ExitOK, ``),
-		s.command(ctx, "keep w1 w2 w3", cmdutil.ExitOK, `(?s).*w1 +leader.*`),
-		s.command(ctx, "map -detach -on w3 -array 1-8 -- sleep 0.2", cmdutil.ExitOK, `\w+`))
+	if err := s.startAll(ctx); err != nil {
+		return err
+	}
+
+	if err := s.command(ctx, "submit -expect 3 -all -- true", cmdutil.ExitOK, ``); err != nil {
+		return err
+	}
+	if err := s.command(ctx, "keep w1 w2 w3", cmdutil.ExitOK, `(?s).*w1 +leader.*`); err != nil {
+		return err
+	}
+	if err := s.command(ctx, "map -detach -on w3 -array 1-8 -- sleep 0.2", cmdutil.ExitOK, `\w+`); err != nil {
+		return err
+	}
+
 	fmt.Fprintln(d.env.Stdout, "the leader w1 is killed, and its state is removed")
 	s.agents[1].Close()
-	return cmp.Or(err, s.command(ctx, "wait "+s.printed, cmdutil.ExitOK, ``))
+
+	return s.command(ctx, "wait "+s.printed, cmdutil.ExitOK, ``)
 }
 
 // step runs a step of the demo and adds it to the summary.

@@ -87,9 +87,11 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 		}
 		if text := o.format(o.selectMembers(members), e.Columns()); text != last {
 			if last != "" && !o.JSON {
-				err = e.Write(separator(e))
+				if err := e.Write(separator(e)); err != nil {
+					return err
+				}
 			}
-			if err = cmp.Or(err, e.Write(text)); err != nil {
+			if err := e.Write(text); err != nil {
 				return err
 			}
 			if last == "" && !o.JSON && !o.Quiet && !temporary {
