@@ -36,19 +36,30 @@ func (c *subcommand) manual() manual {
 	usage, rest, _ := strings.Cut(strings.TrimPrefix(string(text), "Usage: "), "\n\n")
 	about, rest, _ := strings.Cut(rest, "\n\nExit status: ")
 	exits, example, _ := strings.Cut(strings.TrimSpace(rest), "\n\nExample:\n  ")
-	return manual{c.name, c.synopsis, strings.ReplaceAll(usage, "\n       ", "\n"), about, c.action.Flags(), exits, strings.ReplaceAll(example, "\n  ", "\n")}
+
+	return manual{
+		Name:     c.name,
+		Synopsis: c.synopsis,
+		Usage:    strings.ReplaceAll(usage, "\n       ", "\n"),
+		About:    about,
+		Flags:    c.action.Flags(),
+		Exits:    exits,
+		Example:  strings.ReplaceAll(example, "\n  ", "\n"),
+	}
 }
 
 // String is the text of -h.
 func (m manual) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Usage: %s\n\n%s\n", strings.ReplaceAll(m.Usage, "\n", "\n       "), m.About)
+
 	for _, g := range m.Flags.Groups {
 		fmt.Fprintf(&b, "\n%s:\n", g.Title)
 		for _, fl := range g.Flags {
 			b.WriteString(optionOf(fl).help())
 		}
 	}
+
 	fmt.Fprintf(&b, "\nExit status: %s\n\nExample:\n  %s\n", m.Exits, strings.ReplaceAll(m.Example, "\n", "\n  "))
 	return b.String()
 }
@@ -62,9 +73,12 @@ type option struct {
 func optionOf(fl *flag.Flag) option {
 	o := option{Name: fl.Name}
 	o.Value, o.Text = flag.UnquoteUsage(fl)
-	if def := fl.DefValue; !slices.Contains([]string{"", "false", "0", "0s"}, def) && !strings.Contains(o.Text, "(default") {
-		o.Text += " (default: " + def + ")"
+
+	defaultIsZero := slices.Contains([]string{"", "false", "0", "0s"}, fl.DefValue)
+	if !defaultIsZero && !strings.Contains(o.Text, "(default") {
+		o.Text += " (default: " + fl.DefValue + ")"
 	}
+
 	switch v := fl.Value.(type) {
 	case *cmdflag.ListValue:
 		o.allowed = v.Allowed
@@ -100,6 +114,7 @@ func (o option) help() string {
 	if len(head) > helpIndent-2 {
 		lines = append([]string{""}, lines...)
 	}
+
 	var b strings.Builder
 	for _, l := range lines {
 		b.WriteString(strings.TrimRight(fmt.Sprintf("%-*s%s", helpIndent, head, l), " ") + "\n")
@@ -114,7 +129,8 @@ func wrap(text string, width int) []string {
 	line := ""
 	for _, w := range strings.Fields(text) {
 		if line != "" && len(line)+1+len(w) > width {
-			lines, line = append(lines, line), ""
+			lines = append(lines, line)
+			line = ""
 		}
 		line = strings.TrimLeft(line+" "+w, " ")
 	}
@@ -131,9 +147,11 @@ other, and from any of them "scagent submit" runs work on one, some or all.
 
 Commands:
 `)
+
 	for _, c := range commands() {
 		fmt.Fprintf(&b, "  %-11s %s\n", c.name, c.synopsis)
 	}
+
 	fmt.Fprintf(&b, "\n\"scagent COMMAND -h\" and \"scagent help TOPIC\" say more. Topics: %s.\n", strings.Join(topicNames(), ", "))
 	return b.String()
 }
@@ -146,12 +164,14 @@ func runHelp(e *cmdutil.Env, _ *cmdutil.NoOptions, words []string) (int, error) 
 	case len(words) > 1:
 		return 0, cmdutil.UsageError{Err: errors.New("too many arguments; want one command or topic")}
 	}
+
 	if text, ok := topic(words[0]); ok {
 		return cmdutil.ExitOK, e.Write(text)
 	}
 	if c, ok := findCommand(words[0]); ok {
 		return cmdutil.ExitOK, e.Write(c.Help())
 	}
+
 	hint := "topics are " + strings.Join(topicNames(), ", ")
 	if near := text.Nearest(words[0], append(commandNames(), topicNames()...)); near != "" {
 		hint = "did you mean " + near + "?"

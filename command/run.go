@@ -28,6 +28,7 @@ func (c *subcommand) Run(args []string) int {
 	if errors.Is(err, cmdflag.ErrHelp) {
 		status, err = cmdutil.ExitOK, c.env.Write(c.Help())
 	}
+
 	switch {
 	case err == nil:
 		return status
@@ -37,6 +38,7 @@ func (c *subcommand) Run(args []string) int {
 	default:
 		status = c.env.Fail(err)
 	}
+
 	if status != cmdutil.ExitPipe && slices.Contains(taskCommands, c.name) {
 		return cmdutil.ExitOwn
 	}
@@ -49,6 +51,7 @@ func Main(args []string) int {
 	catchSIGPIPE()
 	fixUmask()
 	addShellToPath()
+
 	return Run(NewEnv(), args)
 }
 
@@ -63,24 +66,32 @@ func Run(env *Env, args []string) int {
 		fmt.Fprint(env.Stderr, overview())
 		return cmdutil.ExitUsage
 	}
+
 	name, args := args[0], args[1:]
 	c, ok := findCommand(name)
 	if !ok {
 		env.Note("%s", unknownCommand(name))
 		return cmdutil.ExitUsage
 	}
+
 	if strings.HasPrefix(name, "-") {
 		args = nil
 	}
+
 	own := *env // the command may change it
 	c.env = &own
-	factory := func() (cli.Command, error) { return &c, nil }
+
 	// mitchellh/cli parses its own flags up to a "--". The "--" after the command's name makes
 	// it pass all further arguments to the command.
+	factory := func() (cli.Command, error) { return &c, nil }
 	line := &cli.CLI{
-		Name: "scagent", Args: append([]string{c.name, "--"}, args...), Commands: map[string]cli.CommandFactory{c.name: factory},
-		HelpWriter: env.Stdout, ErrorWriter: env.Stderr,
+		Name:        "scagent",
+		Args:        append([]string{c.name, "--"}, args...),
+		Commands:    map[string]cli.CommandFactory{c.name: factory},
+		HelpWriter:  env.Stdout,
+		ErrorWriter: env.Stderr,
 	}
+
 	status, err := line.Run()
 	if err != nil {
 		return env.Fail(err)
@@ -93,6 +104,7 @@ func unknownCommand(name string) string {
 	if strings.HasPrefix(name, "-") {
 		return fmt.Sprintf("unknown flag %s; flags come after a command's name, see: scagent help", printable.Text(short))
 	}
+
 	if near := text.Nearest(name, commandNames()); near != "" {
 		return fmt.Sprintf("unknown command %q; did you mean %s?", short, near)
 	}
