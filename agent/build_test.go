@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // smallProgram prints what an agent does with each part that a small build lacks.

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // heard has the events that each agent of a cluster has received.

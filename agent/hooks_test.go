@@ -20,7 +20,7 @@ import (
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // withHooks gives the first agent hooks. In their commands $D is a directory.

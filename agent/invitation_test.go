@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // invitable starts agents that can change from an open to a secured pool.

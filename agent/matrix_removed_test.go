@@ -22,7 +22,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/test/beacontest"
+	"github.com/scagent/scagent/test/harness/beacontest"
 )
 
 // TestAccessMatrixAfterRemoval tries every door of the network with the credentials of a removed host. The local API

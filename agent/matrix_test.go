@@ -29,7 +29,7 @@ import (
 	"github.com/scagent/scagent/membership/seal"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/wire"
-	"github.com/scagent/scagent/test/beacontest"
+	"github.com/scagent/scagent/test/harness/beacontest"
 )
 
 // caller is a node with or without a secret.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Many agents in one process find each other, and a task for all of them returns as many results.

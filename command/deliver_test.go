@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/apitest"
+	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // leaveBig makes a file that is too large to travel inside the result.

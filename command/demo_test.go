@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestDemoSurvivesLossOfLeader(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/transfer"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/apitest"
+	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // withoutOutputs runs tasks that make no files.

@@ -7,7 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/test/apitest"
+	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // remover is an agent of which one member has failed.

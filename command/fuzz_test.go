@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // FuzzClean checks that cleaned text has only printable characters, and that clean does not change it

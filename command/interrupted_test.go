@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/apitest"
+	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 // durableLab is an agent with a journal, whose tasks are those of fileScript. The task for the input "hang" runs until it is

@@ -23,7 +23,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // incompressible returns a JSON string of about n bytes.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/internal/guard"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // FuzzUserMessage decodes user messages. An accepted message has a valid sender and encodes

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/internal/guard"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 	"github.com/scagent/scagent/test/memnet"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // FuzzParseID checks that ParseID accepts only the results of String, in lower or upper case.

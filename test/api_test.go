@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // person is a user of a host who is not root.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fails if the stable Go API differs incompatibly from that of the last release; see test/apicheck.
+# Fails if the stable Go API differs incompatibly from that of the last release; see test/tools/apicheck.
 # `test/apicheck.sh -v` also prints each incompatible change of the inner packages.
 # RELEASE=COMMIT compares with another release.
 set -euo pipefail
@@ -14,4 +14,4 @@ fi
 old=$(mktemp -d)
 trap 'rm -rf "$old"' EXIT
 git archive "$release" | tar -x -C "$old"
-go -C test/apicheck run . "$@" "$old" "$PWD"
+go -C test/tools/apicheck run . "$@" "$old" "$PWD"

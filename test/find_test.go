@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // TestThreeHosts covers the main use of the program. Three hosts on one network run an agent as

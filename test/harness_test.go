@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/hosts"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/hosts"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // patience is how long tests wait for events without a promised time. Only a test that fails waits

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // A hook can use the agent's API. It has the agent's environment, user and directory, and its

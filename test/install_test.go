@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // fakeSystemctl replaces systemctl and the service manager on hosts of these tests. It runs

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // canary is part of the names and data of a secured pool, which only its members may know.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestJavaScriptFunctionsRun(t *testing.T) {

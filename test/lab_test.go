@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/scagent/scagent/test/hosts"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/hosts"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // lab is a set of hosts.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // A task writes a line to its starts file for each attempt: the worker's name, the time and the

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // uninstalledPool is three plain agents on hosts of their own, and a fourth host with a program that they lack.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // A stranger on the network sends random bytes to the port of an agent, thousands of times, over

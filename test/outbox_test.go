@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Both agents of an at-most-once task are killed after it has ended and before its master knows

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // A large file is sent to a task, and another one is returned. The test compares both with their

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // authority is a certificate authority. It writes its certificates to files of the lab.

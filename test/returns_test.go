@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // A task is submitted to one agent. With its id, commands on another host can follow it, wait for

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // One host rotates the secret while tasks run between two hosts. A third host is paused meanwhile,

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // A pool without a secret is on one network. A host on another network, behind a router, sends it

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // apart creates hosts on separate networks, 10.77.1 and so on, all behind one router, which does

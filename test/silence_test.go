@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // silence drops all packets to and from a host, and informs no sender, as if a cable were pulled.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // sockets returns the sockets of a process to which others can connect or send, as the kernel lists

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // sentBytes returns how many bytes the first interface of the host has sent.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // TestSubmitEndsAsItsTaskDoes checks output and exit status for one target and for several.

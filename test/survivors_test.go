@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // survivors finds the processes of a test's tasks by their sleep time, which no other process uses.

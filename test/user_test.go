@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // An agent of root runs with and without a secret. Tasks of each kind that runs as a process print

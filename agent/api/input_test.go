@@ -12,8 +12,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/apitest"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/apitest"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 func TestBadBodies(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/test/apitest"
+	"github.com/scagent/scagent/test/harness/apitest"
 	"github.com/scagent/scagent/test/memnet"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // FuzzAnnouncement replaces the announcement of an agent by arbitrary text. Find must return that

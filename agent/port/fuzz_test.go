@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // FuzzParseBind checks that ParseBind returns only addresses that a host can have, and that it can

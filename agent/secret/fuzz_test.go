@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // fixed returns a secret that is the same in each run.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 func TestTextRoundTrip(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata")

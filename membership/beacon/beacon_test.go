@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/beacon"
-	"github.com/scagent/scagent/test/beacontest"
+	"github.com/scagent/scagent/test/harness/beacontest"
 )
 
 // pool records the members known to a test's nodes. Strangers reported to one of its

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/beacon"
-	"github.com/scagent/scagent/test/beacontest"
+	"github.com/scagent/scagent/test/harness/beacontest"
 )
 
 // discoveryMap returns a map of services in the format of sc-discovery's UDP client.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 func TestMapsAreAcceptedWithAnyTTL(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // here is the receiver's address in these tests.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // runBatch runs n tasks of a program as a batch. It returns how many were done, and the notices that the

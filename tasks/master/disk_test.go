@@ -13,7 +13,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // delayedJournal is a journal that writes nothing until flush is called.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/wire"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestFollowerGetsAllOutputOfSecondAttempt(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
-	"github.com/scagent/scagent/test/bounds"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/bounds"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // smallJournal is a journal in memory with little space. Removed records free theirs at once. Write waits

@@ -12,7 +12,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/wire"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // Ten tasks of ten seconds and ten thousand of ten milliseconds on eight slots take 25 s if no slot is ever

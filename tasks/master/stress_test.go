@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // ledger has what the tasks of a stress test did. The results of the master are compared with it.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // FuzzTask reads task objects. Each returned task must have a kind, and the fields that the kind needs.

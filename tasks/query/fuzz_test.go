@@ -7,7 +7,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // FuzzCompile checks that no source makes the compiler or a query panic or hang, and that Match, Why

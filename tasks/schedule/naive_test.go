@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // history is a random history of a master with a few workers. After each step, check compares the decisions of the

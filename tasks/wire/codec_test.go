@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 var update = flag.Bool("update", false, "write the golden files")

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // FuzzOutcome decodes the body of a result frame. A decoded outcome must stay the same when it is

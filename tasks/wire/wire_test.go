@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 	"github.com/scagent/scagent/test/memnet"
 )
 

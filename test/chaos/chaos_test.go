@@ -11,7 +11,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/chaos/cluster"
 	"github.com/scagent/scagent/test/check/histories"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // need skips the test if the machine lacks something that clusters need. If no test may be skipped,

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // FuzzDuration checks that accepted durations are not negative, and that their text has the same value.

@@ -12,7 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/apitest"
+	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 func TestSignalDuringAnswerToSubmissionStopsRunOnce(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // TestCombinationsMemoryIsBounded has sources that are larger than the memory limit.

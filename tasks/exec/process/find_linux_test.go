@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestVisitNewerIncludesProcessesStartedMeanwhile(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // sudo starts its program without the variables of the task.

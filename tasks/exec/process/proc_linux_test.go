@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // startSleep starts a process with an environment, and kills it at the end of the test.

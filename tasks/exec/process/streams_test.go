@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestStdin(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // outside checks that the files outside of a work directory do not change.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // FuzzInterpreter chooses the interpreter for files of any name and content. The result is

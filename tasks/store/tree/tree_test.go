@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/bounds"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // sample returns a tree with an entry of each kind.

@@ -18,7 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/test/chaos/fabric"
-	"github.com/scagent/scagent/test/hosts"
+	"github.com/scagent/scagent/test/harness/hosts"
 )
 
 // Config configures a Cluster.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/scagent/scagent/test/chaos/fabric"
 	"github.com/scagent/scagent/test/chaos/nemesis"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // patience is how long tests wait for events without a promised time.

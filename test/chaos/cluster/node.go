@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/scagent/scagent/test/hosts"
+	"github.com/scagent/scagent/test/harness/hosts"
 )
 
 // Node is a host and its agent, which may be running or not.

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"os"
 
-	"github.com/scagent/scagent/test/hosts"
+	"github.com/scagent/scagent/test/harness/hosts"
 	"golang.org/x/sys/unix"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/test/hosts"
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/hosts"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // pair returns a switch with two hosts, 10.79.0.1 and 10.79.0.2, at the ports one and two.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
-	"github.com/scagent/scagent/test/bounds"
 	"github.com/scagent/scagent/test/check/histories"
+	"github.com/scagent/scagent/test/harness/bounds"
 )
 
 // sane checks properties of every report.

@@ -3,8 +3,8 @@
 // Smalldisk runs many tasks through a master with a small disk, and fails if the master
 // refuses one, takes too much memory, or takes more and more:
 //
-//	go run ./test/smalldisk                                     a minute
-//	go run ./test/smalldisk -disk 500 -large 20000 -short 1000000   half an hour
+//	go run ./test/harness/smalldisk                                     a minute
+//	go run ./test/harness/smalldisk -disk 500 -large 20000 -short 1000000   half an hour
 //
 // The master and its worker are processes of their own. The disk is a tmpfs, for which the
 // program needs root; -dir takes a directory on another small disk instead. First come the

@@ -1,4 +1,4 @@
-module github.com/scagent/scagent/test/apicheck
+module github.com/scagent/scagent/test/tools/apicheck
 
 go 1.26.0
 

@@ -1,6 +1,6 @@
 // Command again runs `go test` for the gate, and gives failed tests with real processes a second run.
 //
-//	go run ./test/again [-report FILE] go test [FLAG...] PACKAGE...
+//	go run ./test/tools/again [-report FILE] go test [FLAG...] PACKAGE...
 //
 // Such a test declares itself by suite.Processes, because it can fail when the machine is busy. It runs once more by
 // itself, with the same flags. If it then passes, the status is 0, and its name and the log of its failure are appended to
@@ -18,7 +18,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/test/suite"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 const module = "github.com/scagent/scagent"

@@ -3,7 +3,7 @@
 // Shipbench compares shipped calls with calls of a registered function, between two processes of this host. It prints
 // the medians of several rounds, each with a new worker. Run it on an idle machine:
 //
-//	CGO_ENABLED=0 go run -ldflags='-s -w' ./test/shipbench
+//	CGO_ENABLED=0 go run -ldflags='-s -w' ./test/measure/shipbench
 package main
 
 import (

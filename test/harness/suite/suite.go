@@ -30,7 +30,7 @@ func Size(fast, all int) int {
 const ProcessesMark = "suite: this test runs real processes"
 
 // Processes declares that a test runs real processes, and so may fail because the machine is busy. The gate gives only
-// such tests a second run; see test/again. A function that starts processes for several tests calls it for them.
+// such tests a second run; see test/tools/again. A function that starts processes for several tests calls it for them.
 func Processes(t testing.TB) {
 	t.Helper()
 	t.Log(ProcessesMark)
