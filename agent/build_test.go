@@ -53,6 +53,7 @@ func main() {
 `
 
 func TestSmallBuildLacksScriptsAndMetrics(t *testing.T) {
+	suite.Processes(t)
 	suite.Long(t)
 	t.Parallel()
 	dir := t.TempDir()

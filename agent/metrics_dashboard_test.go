@@ -62,7 +62,7 @@ func TestDashboardUsesExistingMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		withSecret, _ := files(t, secret.New())
 		c := agenttest.New(t, 1, withSecret, agenttest.Option(func(_ int, cfg *agent.Config) { // an agent with a journal
-			cfg.StateDir, cfg.Temporary = dir, false
+			cfg.StateDir = dir
 		}))
 		s := tasks.Submission{Task: tasks.Task{Kind: tasks.Function, Name: function.Noop}, Target: tasks.Any(), Options: tasks.DefaultOptions()}
 		run, err := c.Agent(1).Submit(t.Context(), s)
@@ -75,6 +75,7 @@ func TestDashboardUsesExistingMetrics(t *testing.T) {
 		if err := c.Agent(1).Keep(t.Context(), api.KeepRequest{Hosts: []string{"n1"}}); err != nil {
 			t.Fatal(err)
 		}
+		(&keptPool{Cluster: c, t: t}).awaitKeepers(1)
 		text, _ := metricsOf(t, c.Agent(1))
 		for _, m := range regexp.MustCompile(`(?m)^# TYPE (\S+) (\S+)$`).FindAllStringSubmatch(text, -1) {
 			there[m[1]] = true

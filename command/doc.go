@@ -1,5 +1,5 @@
-// Package command is the command line of scagent: it parses arguments, calls an agent and prints
-// the answer.
+// Package command is the command line of scagent: it parses arguments, calls an agent and prints the answer. It is no
+// part of the stable API.
 //
 // Main looks up the subcommand in the table of commands.go and runs its action, a cmdutil.Action.
 // subcommand.Run prints the error of the action and chooses the exit status.

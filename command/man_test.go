@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestManualsAreComplete(t *testing.T) {
@@ -51,6 +52,7 @@ func TestManualListsEveryCommandFlagAndTopic(t *testing.T) {
 }
 
 func TestManPageIsValidRoff(t *testing.T) {
+	suite.Processes(t)
 	groff, err := exec.LookPath("groff")
 	if err != nil {
 		t.Skip("no groff here")

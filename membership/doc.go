@@ -1,4 +1,5 @@
-// Package membership maintains the list of nodes in a pool.
+// Package membership maintains the list of nodes in a pool. It is no part of the stable API, except for the types
+// that this exposes.
 //
 // A Pool represents this node's membership. It gossips with the other nodes through hashicorp/memberlist, which
 // no other package of this module imports, and presents them as Member values:

@@ -52,7 +52,7 @@ func (p *uninstalledPool) start(t *testing.T, args ...string) *process {
 func TestMillionShippedCallsSurviveKilledAgent(t *testing.T) {
 	suite.Long(t)
 	const calls = 1_000_000
-	pool := newUninstalledPool(t, "./million")
+	pool := newUninstalledPool(t, "./measure/million")
 	p := pool.start(t, "-calls", fmt.Sprint(calls), "-state-dir", t.TempDir())
 	const hung = 30 * time.Minute // a busy machine needs more than patience
 	eventually(t, hung, "the program prints a line", func() (bool, any) {

@@ -1,4 +1,5 @@
-// Package api is the agent's local HTTP API, for commands and scripts.
+// Package api is the agent's local HTTP API, for commands and scripts. It is no part of the stable API, except for
+// the types that this exposes.
 //
 // NewHandler returns an http.Handler for a Backend, which is the agent. All bodies
 // are JSON except output and blobs; types.go has the types of requests and answers.

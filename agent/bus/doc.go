@@ -1,4 +1,5 @@
-// Package bus sends events between the nodes of a pool.
+// Package bus sends events between the nodes of a pool. It is no part of the stable API, except for the types that
+// this exposes.
 //
 // An event has a name (see CheckName), the id of its sender, a Lamport time, and at most
 // 1 MiB of Data. It is for all members or for some, and can be a request, to which each

@@ -1,4 +1,5 @@
-// Package feed delivers events to any number of readers and never waits for one.
+// Package feed delivers events to any number of readers and never waits for one. It is no part of the stable API,
+// except for the types that this exposes.
 //
 // A Feed numbers its events and remembers the last ones, so that a reader that lost its connection
 // can resume. Each reader has a Subscription with a queue of its own. When the queue is full, the

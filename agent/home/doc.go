@@ -1,4 +1,5 @@
-// Package home decides where each agent of a host keeps its files, and finds running agents.
+// Package home decides where each agent of a host keeps its files, and finds running agents. It is no part of the
+// stable API.
 //
 // Several agents can run on a host, also for one user and in several network namespaces. Each has a
 // number: the lowest from 1 that no other agent of its user has. The number N names

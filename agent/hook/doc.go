@@ -1,4 +1,5 @@
-// Package hook runs commands when events happen.
+// Package hook runs commands when events happen. It is no part of the stable API, except for the types that this
+// exposes.
 //
 // A Hook is a pattern for the names of events and a command line for the shell. The command gets
 // the event as a line of JSON on its standard input, and the short parts of it in its environment

@@ -1,4 +1,4 @@
-// Package logline parses lines of the agent's log, such as
+// Package logline parses lines of the agent's log, such as It is no part of the stable API.
 //
 //	[INFO] membership: joined: seed="10.0.0.1" members=3
 //

@@ -1,4 +1,5 @@
-// Package port owns the address of an agent, and distributes the connections that arrive there.
+// Package port owns the address of an agent, and distributes the connections that arrive there. It is no part of the
+// stable API, except for the types that this exposes.
 //
 // An agent uses a single port number for TCP and UDP, so that a firewall needs only one rule. Open
 // binds both. The packages above get plain net.Listener and net.PacketConn values, and need not

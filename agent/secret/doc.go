@@ -1,6 +1,6 @@
-// Package secret implements the secret of a cluster and everything derived from it: the keys of
-// gossip and beacons, the certificates of nodes, and the signatures of HTTP requests.
-// It is no part of the stable API.
+// Package secret implements the secret of a cluster and everything derived from it: the keys of gossip and beacons,
+// the certificates of nodes, and the signatures of HTTP requests. It is no part of the stable API, except for the
+// types that this exposes.
 //
 // # Texts
 //

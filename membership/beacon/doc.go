@@ -1,4 +1,5 @@
-// Package beacon finds other agents on the local network by multicast.
+// Package beacon finds other agents on the local network by multicast. It is no part of the stable API, except for
+// the types that this exposes.
 //
 // A Beacon sends announcements to a multicast group and listens for those of others. It passes nodes of the same
 // cluster that are not in the pool yet to OnStranger. Joining them is up to the caller.

@@ -1,4 +1,4 @@
-// Package facts describes the machine on which an agent runs.
+// Package facts describes the machine on which an agent runs. It is no part of the stable API.
 //
 // Collect returns the facts that every node publishes in the pool. Tasks select workers by them, with queries
 // such as facts.os == "linux" and facts.cpus >= 8. Interpreters returns the installed script interpreters, so

@@ -1,5 +1,5 @@
-// Package seal encrypts and authenticates datagrams between the nodes of a pool with a secret, and rejects
-// replays.
+// Package seal encrypts and authenticates datagrams between the nodes of a pool with a secret, and rejects replays.
+// It is no part of the stable API.
 //
 // # Format
 //

@@ -1,5 +1,5 @@
-// Package tracker implements the HTTP API through which hosts find a pool without multicast, and its
-// client.
+// Package tracker implements the HTTP API through which hosts find a pool without multicast, and its client. It is no
+// part of the stable API.
 //
 // A tracker is a member of the pool at a well-known address. It lists the pool's members and the hosts
 // that have announced themselves. Any HTTP client can use it:

@@ -1,4 +1,4 @@
-// Package wake wakes goroutines that wait for news.
+// Package wake wakes goroutines that wait for news. It is no part of the stable API.
 package wake
 
 // Signal wakes the goroutine that receives from it. While nobody receives, several calls of Send count as one.

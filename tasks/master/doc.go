@@ -1,4 +1,5 @@
-// Package master queues tasks, assigns them to workers, retries them and keeps their results.
+// Package master queues tasks, assigns them to workers, retries them and keeps their results. It is no part of the
+// stable API, except for the types that this exposes.
 //
 // Each task belongs to the master that it was submitted to. Only this master changes the state of the
 // task, so masters need not agree with each other. A submission becomes a Run with one or more tasks

@@ -1,5 +1,5 @@
-// Package policy has the limits that a worker sets for tasks, whatever a master requests. They come
-// from a file and from flags on the worker's own host.
+// Package policy has the limits that a worker sets for tasks, whatever a master requests. They come from a file and
+// from flags on the worker's own host. It is no part of the stable API, except for the types that this exposes.
 //
 // The file is one JSON object. All keys are optional; without them everything is allowed and nothing
 // is limited. An unknown key is an error.

@@ -1,4 +1,4 @@
-// Package query implements the expressions that select workers.
+// Package query implements the expressions that select workers. It is no part of the stable API.
 //
 // A Query is compiled once from text, and then matched against many nodes:
 //

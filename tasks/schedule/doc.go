@@ -1,5 +1,5 @@
-// Package schedule decides which worker runs which task, and when. It does no I/O, starts no goroutines and reads
-// no clock.
+// Package schedule decides which worker runs which task, and when. It does no I/O, starts no goroutines and reads no
+// clock. It is no part of the stable API, except for the types that this exposes.
 //
 // The caller reports what happens: a worker changes (Scheduler.Update), a task is queued (Queue), leaves its worker
 // (Release) or has ended (Count). Then it carries out what Actions returns, such as the assignment of a task to a

@@ -1,4 +1,5 @@
-// Package wire carries tasks, their output and their results between nodes.
+// Package wire carries tasks, their output and their results between nodes. It is no part of the stable API, except
+// for the types that this exposes.
 //
 // Two nodes share one connection, the Link. Either node may open it. Both send offers and results
 // over it, because each can be a master of the other. The Hub holds all links of a node. It passes

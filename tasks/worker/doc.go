@@ -1,4 +1,5 @@
-// Package worker runs the attempts that masters offer to this node.
+// Package worker runs the attempts that masters offer to this node. It is no part of the stable API, except for the
+// types that this exposes.
 //
 // A Worker has slots. It starts an offered attempt at once if enough slots are free.
 // Otherwise the attempt waits in the queue of its master, and the queues of the masters take

@@ -1,4 +1,4 @@
-// Package account finds users and groups by name or numeric id.
+// Package account finds users and groups by name or numeric id. It is no part of the stable API.
 //
 // A static binary can read only /etc/passwd and /etc/group. For accounts from elsewhere, such as LDAP
 // or SSSD, this package runs the programs getent and id.

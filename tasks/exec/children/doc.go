@@ -1,5 +1,6 @@
-// Package children makes calls in child processes, which are reused and can be killed. JavaScript (package js/child) and
-// shipped programs (package shipped) run in them. The agent uses a Pool, and the child calls Serve.
+// Package children makes calls in child processes, which are reused and can be killed. JavaScript (package js/child)
+// and shipped programs (package shipped) run in them. The agent uses a Pool, and the child calls Serve. It is no part
+// of the stable API.
 //
 // # The life of a process
 //

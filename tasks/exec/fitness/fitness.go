@@ -1,5 +1,5 @@
-// Package fitness checks whether this machine can run tasks at all. An agent that is unfit
-// announces that it is unavailable, so that tasks do not fail here one after the other.
+// Package fitness checks whether this machine can run tasks at all. An agent that is unfit announces that it is
+// unavailable, so that tasks do not fail here one after the other. It is no part of the stable API.
 package fitness
 
 import (

@@ -1,4 +1,4 @@
-// Package helper starts the running program again, as a helper process.
+// Package helper starts the running program again, as a helper process. It is no part of the stable API.
 //
 // Some work needs a process other than the agent: evaluating JavaScript that may have to be
 // killed, and killing tasks when the agent has died. The program itself does this work, so that

@@ -1,4 +1,4 @@
-// Package process starts programs, and kills them with everything that they started.
+// Package process starts programs, and kills them with everything that they started. It is no part of the stable API.
 //
 // Run starts one program in a process group of its own, and keeps it off the terminal of this
 // process. It copies the output to the writers of the Spec, and returns when no process of the

@@ -1,5 +1,5 @@
-// Package supervisor makes sure that no process and no directory of an agent's tasks remains
-// when the agent has ended, or was killed.
+// Package supervisor makes sure that no process and no directory of an agent's tasks remains when the agent has
+// ended, or was killed. It is no part of the stable API.
 //
 // Each agent that is a worker or has hooks has a supervisor process, which ps shows as
 // "scagent __supervisor". The processes of hooks count as those of tasks here.

@@ -1,4 +1,4 @@
-// Package workdir gives each attempt a directory of its own.
+// Package workdir gives each attempt a directory of its own. It is no part of the stable API.
 //
 // The directory is new, of mode 0700, and removed when the attempt has ended:
 //

@@ -1,4 +1,4 @@
-// Package histogram counts durations in fixed buckets.
+// Package histogram counts durations in fixed buckets. It is no part of the stable API.
 package histogram
 
 import (

@@ -1,5 +1,5 @@
-// Package history records what happens to tasks, so that a checker can verify afterwards what
-// scagent guarantees.
+// Package history records what happens to tasks, so that a checker can verify afterwards what scagent guarantees. It
+// is no part of the stable API.
 //
 // A history is a file of JSON lines, one for each Event. An agent never reads a history: test/check
 // does, with package test/check/histories.

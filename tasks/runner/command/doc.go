@@ -1,5 +1,5 @@
-// Package command runs tasks of kind command: a program with its arguments, or a line for the
-// shell.
+// Package command runs tasks of kind command: a program with its arguments, or a line for the shell. It is no part of
+// the stable API.
 //
 // Each attempt has a new work directory and a clean environment (package workdir), and its own
 // process tree (package process). When Run returns, the processes have ended, the outputs are

@@ -1,4 +1,4 @@
-// Package file runs tasks of kind file: a script or program of the submitter.
+// Package file runs tasks of kind file: a script or program of the submitter. It is no part of the stable API.
 //
 // The file goes into the attempt's work directory under its base name, with mode
 // 0700, next to the task's inputs. It runs in that directory or in Task.Dir. The first

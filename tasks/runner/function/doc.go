@@ -1,5 +1,5 @@
-// Package function runs tasks of kind function: Go functions that the program
-// around the agent has registered by name.
+// Package function runs tasks of kind function: Go functions that the program around the agent has registered by
+// name. It is no part of the stable API.
 //
 // A function runs in the agent's own process. A panic in it becomes the error of
 // that attempt. Faults that the Go runtime cannot recover from (concurrent map

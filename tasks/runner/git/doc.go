@@ -1,5 +1,5 @@
-// Package git runs tasks of kind git: commands in a repository that is checked
-// out for them.
+// Package git runs tasks of kind git: commands in a repository that is checked out for them. It is no part of the
+// stable API.
 //
 // # Mirrors
 //

@@ -1,4 +1,4 @@
-// Package js runs tasks of kind js: the source of a JavaScript function.
+// Package js runs tasks of kind js: the source of a JavaScript function. It is no part of the stable API.
 //
 // # The source
 //

@@ -1,4 +1,5 @@
-// Package shipped runs Go functions of a program that has travelled with its call, see tasks.CallOptions.Ship.
+// Package shipped runs Go functions of a program that has travelled with its call, see tasks.CallOptions.Ship. It is
+// no part of the stable API.
 //
 // The worker copies the program from its cache to a file that only the agent can change, and starts a process of it for
 // each busy slot: with one argument, an empty environment, and the user and limits of other tasks. The process calls

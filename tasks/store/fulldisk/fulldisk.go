@@ -1,4 +1,5 @@
-// Package fulldisk lets a test fill the disk of a directory without a file system of its own.
+// Package fulldisk lets a test fill the disk of a directory without a file system of its own. It is no part of the
+// stable API.
 //
 // The journal and the blob store call Check before they write. Only tests call Fill.
 package fulldisk

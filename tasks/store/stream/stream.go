@@ -1,4 +1,5 @@
-// Package stream stores the standard input of a task that starts before the input is complete.
+// Package stream stores the standard input of a task that starts before the input is complete. It is no part of the
+// stable API.
 //
 // The writer of a stream chooses its name. A file keeps the whole stream until no task needs it,
 // so that each attempt can read it from the beginning. The writer blocks while it is far ahead of

@@ -1,4 +1,4 @@
-// Package tree packs directories into one stream and unpacks them on another host.
+// Package tree packs directories into one stream and unpacks them on another host. It is no part of the stable API.
 //
 // A tree is such a stream. It keeps modes, modification times, empty directories, symbolic and
 // hard links, the holes of files, and names, which may have any bytes. It drops owners, extended

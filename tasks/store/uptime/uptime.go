@@ -1,4 +1,4 @@
-// Package uptime measures the age of stored records.
+// Package uptime measures the age of stored records. It is no part of the stable API.
 //
 // A record that is kept for a day must not expire because NTP moves the wall clock, or because
 // the host boots in 1970. So its age counts only the time during which agents of its state

@@ -1,4 +1,5 @@
-// Package calendar reads the times at which jobs start: one time, an interval, or the five fields of cron.
+// Package calendar reads the times at which jobs start: one time, an interval, or the five fields of cron. It is no
+// part of the stable API.
 package calendar
 
 import (

@@ -1,5 +1,5 @@
 // Package replacement finds replacement strings, such as {} and {1/.}, in the words of a command, and fills in the
-// values of an input of scagent map.
+// values of an input of scagent map. It is no part of the stable API.
 package replacement
 
 import (

@@ -1,4 +1,4 @@
-// Package child evaluates scripts in child processes, which can be killed.
+// Package child evaluates scripts in child processes, which can be killed. It is no part of the stable API.
 //
 // A script can use all memory of its process, fill the stack or never return. Then
 // the process has to end. Here that is a child process of the agent: the same
