@@ -112,7 +112,8 @@ func (c *Config) taskUser(stateDir, before string) (*process.User, error) {
 	}
 	if name == "" {
 		startsNoProcess := slices.Equal(c.Policy.Kinds, []tasks.Kind{tasks.Function})
-		if !root || secured || !c.onRealNetwork() || startsNoProcess {
+		isExposedRoot := root && !secured && c.onRealNetwork()
+		if !isExposedRoot || startsNoProcess {
 			return nil, nil
 		}
 		name = nobody

@@ -198,7 +198,8 @@ func (b *bench) call(ctx context.Context, t *tasks.Task, outputBytes int64) (tim
 		b.a.contents.Blobs.Expire(o.Blob)
 	}
 
-	if res.Err() == nil && outputBytes > 0 && (len(res.Outputs) != 1 || res.Outputs[0].Len() < outputBytes) {
+	hasFile := len(res.Outputs) == 1 && res.Outputs[0].Len() >= outputBytes
+	if res.Err() == nil && outputBytes > 0 && !hasFile {
 		return 0, fmt.Errorf("%q did not return a file of %d bytes", t.Shell, outputBytes)
 	}
 	return took, res.Err()

@@ -289,7 +289,8 @@ func hostName(n int) string {
 // advertise returns the address of Advertise, with the port of the bound one if it names none.
 func (c *Config) advertise(bound netip.AddrPort) (netip.AddrPort, error) {
 	at, hasPort, err := port.ParseBind(c.Advertise)
-	if err != nil || strings.HasPrefix(c.Advertise, ":") || hasPort && at.Port() == 0 {
+	isIncomplete := strings.HasPrefix(c.Advertise, ":") || hasPort && at.Port() == 0
+	if err != nil || isIncomplete {
 		return at, fmt.Errorf("advertise address %q: want ADDR or ADDR:PORT with an IP address, and a port from 1 to 65535", c.Advertise)
 	}
 

@@ -66,7 +66,8 @@ func (a *Agent) openKeeperMemory() *keeperMemory {
 	}
 
 	m.path = a.home.Path(keeperMemoryFile)
-	if home.ReadJSON(m.path, &m.stored) && m.isOfThisPool(m.stored) {
+	isStored := home.ReadJSON(m.path, &m.stored)
+	if isStored && m.isOfThisPool(m.stored) {
 		m.known = m.stored
 	}
 	return m
@@ -115,7 +116,8 @@ func (m *keeperMemory) notice(member *membership.Member) {
 func (m *keeperMemory) watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		var again <-chan time.Time
-		if unsettled := m.update(ctx); unsettled {
+		unsettled := m.update(ctx)
+		if unsettled {
 			again = time.After(keeperMemoryRetry)
 		} else if m.hasKeepers() {
 			again = time.After(keeperMemoryInterval)
@@ -158,6 +160,7 @@ func (m *keeperMemory) learn(k *knownKeepers) {
 	ended := m.ended
 	m.ended = ""
 	m.mu.Unlock()
+
 	if ended == k.Pool || !m.isOfThisPool(*k) {
 		*k = knownKeepers{}
 	}
@@ -200,6 +203,7 @@ func (m *keeperMemory) change(edit func(*knownKeepers)) {
 	if len(k.Hosts) == 0 {
 		k = knownKeepers{}
 	}
+
 	m.mu.Lock()
 	m.known = k
 	m.mu.Unlock()

@@ -79,13 +79,14 @@ func (r *removals) watch() {
 		nowAlive := r.countAlive()
 		alone := nowAlive <= 1
 		away := r.updateAway(alone)
-		sign := nowRefused > refused || nowAlive < alive
+		hasSign := nowRefused > refused || nowAlive < alive // of a removal
+		mustCatchUp := !alone || hasSign || time.Since(asked) >= askAlone
 
 		switch {
-		case away && (!alone || sign || time.Since(asked) >= askAlone):
+		case away && mustCatchUp:
 			r.catchUp(nil)
 			asked = time.Now()
-		case sign || time.Since(asked) >= askAbsent:
+		case hasSign || time.Since(asked) >= askAbsent:
 			r.visitAbsent()
 			asked = time.Now()
 		}

@@ -66,6 +66,7 @@ func (r *removals) serve(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "the request cannot be read", http.StatusBadRequest)
 		return
 	}
+
 	var refusal error
 	if r.applies(in.Grant, r.bases()) {
 		refusal = r.consider(node, in.Grant)
@@ -247,6 +248,7 @@ func (r *removals) catchUp(offered map[string]*grant) error {
 	r.mu.Lock()
 	r.away = len(offers) > 0 || r.countAlive() <= 1
 	r.mu.Unlock()
+
 	if len(offers) == 0 {
 		return nil
 	}

@@ -98,7 +98,13 @@ func (a *Agent) knownHosts(ctx context.Context) []api.KnownHost {
 	a.removals.noteMembers(ctx)
 
 	self := a.pool.Self()
-	hosts := []api.KnownHost{{ID: self.ID, Name: self.Name, Addr: self.AddrPort.String(), Present: true, LastSeen: api.Time{Time: time.Now()}}}
+	hosts := []api.KnownHost{{
+		ID:       self.ID,
+		Name:     self.Name,
+		Addr:     self.AddrPort.String(),
+		Present:  true,
+		LastSeen: api.Time{Time: time.Now()},
+	}}
 	for id, m := range a.removals.known() {
 		listed, _ := a.pool.Member(id)
 		h := m.host(id)
@@ -124,8 +130,9 @@ func (a *Agent) findHost(hosts []api.KnownHost, name string) (api.KnownHost, err
 	}
 
 	pool, _ := api.PoolOf(a.pool.Members())
+	namesPool := pool.ID != "" && (name == pool.Name || name == pool.ID)
 	switch {
-	case len(found) == 0 && pool.ID != "" && (name == pool.Name || name == pool.ID):
+	case len(found) == 0 && namesPool:
 		return api.KnownHost{}, errors.New("the member pool is no host: the keepers run it; to end them: scagent keep -none")
 	case len(found) == 0:
 		return api.KnownHost{}, fmt.Errorf("this host knows no member %q; see: scagent members, or shut out all holders of the secret with: scagent secret rotate -now", name)
@@ -153,6 +160,7 @@ func (a *Agent) checkKeepersStay(ctx context.Context, plan *api.Removal) error {
 			return fmt.Errorf("%s is a keeper; first name keepers without it: scagent keep HOST…", h.Name)
 		}
 	}
+
 	for _, h := range plan.Stay {
 		if h.Outdated && isKeeper(h.ID) {
 			return fmt.Errorf("the keeper %s has an older version, which cannot receive the new secret; upgrade it first", h.Name)
