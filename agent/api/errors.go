@@ -103,11 +103,13 @@ func ErrorOf(err error) *Error {
 		}
 		return e
 	}
+
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
 		return &Error{CodeTooLarge, fmt.Sprintf("the body is larger than %d bytes; send large contents with PUT /v1/blobs", large.Limit),
 			http.StatusRequestEntityTooLarge}
 	}
+
 	for _, s := range sentinels {
 		if errors.Is(err, s.err) {
 			return &Error{s.code, tasks.Clean(err.Error()), s.status}
@@ -139,6 +141,7 @@ func writeError(w http.ResponseWriter, err error) {
 	case http.StatusUnauthorized:
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}
+
 	writeJSON(w, e.Status, ErrorBody{e})
 }
 

@@ -29,11 +29,13 @@ func ParseTCP(addr string) (netip.AddrPort, error) {
 	if err != nil || perr != nil {
 		return netip.AddrPort{}, errors.New("want 127.0.0.1:PORT, [::1]:PORT or localhost:PORT")
 	}
+
 	if strings.EqualFold(host, "localhost") {
 		host = "127.0.0.1"
 	}
 	ip, err := netip.ParseAddr(host)
-	if ip = ip.Unmap(); err != nil || !ip.IsLoopback() || ip.Zone() != "" {
+	ip = ip.Unmap()
+	if err != nil || !ip.IsLoopback() || ip.Zone() != "" {
 		return netip.AddrPort{}, ErrNotLoopback
 	}
 	return netip.AddrPortFrom(ip, uint16(n)), nil
@@ -63,6 +65,7 @@ func Hosts(bound netip.AddrPort) []string {
 	if own := bound.String(); !slices.Contains(hosts, own) {
 		hosts = append(hosts, own)
 	}
+
 	if port == "80" { // clients omit the default port
 		for _, h := range slices.Clone(hosts) {
 			hosts = append(hosts, strings.TrimSuffix(h, ":80"))
