@@ -124,7 +124,9 @@ func (h *host) closedChains(ctx context.Context) (chains []string) {
 	}
 
 	for _, r := range rules.Nftables {
-		if c := r.Chain; c != nil && c.Hook == "input" && (c.Family == "inet" || c.Family == "ip") {
+		c := r.Chain
+		filtersIPv4 := c != nil && (c.Family == "inet" || c.Family == "ip")
+		if filtersIPv4 && c.Hook == "input" {
 			name := c.Family + " " + c.Table + " " + c.Name
 			if c.Policy == "drop" || strict[name] {
 				chains = append(chains, name)

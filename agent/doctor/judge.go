@@ -250,6 +250,7 @@ func unreached(p *Peer) api.Finding {
 // clocks keep the two apart.
 func (h *Here) blocked(p *Peer) api.Finding {
 	expectsAnnouncements := h.Multicast && !h.Deaf && !h.Loopback
+	isUnheardNode := !p.Member && p.Answer.What == Node && p.Heard == 0
 
 	switch {
 	case errors.Is(p.Cluster, membership.ErrVersion):
@@ -268,7 +269,7 @@ func (h *Here) blocked(p *Peer) api.Finding {
 			which = "behind"
 		}
 		return finding(api.CauseClock, "set the clock of the host that is wrong: timedatectl set-ntp true", "the clock of %s is %s %s this host's", p, p.Answer.Ahead.Abs(), which)
-	case !p.Member && p.Answer.What == Node && p.Heard == 0 && expectsAnnouncements:
+	case isUnheardNode && expectsAnnouncements:
 		f := finding(api.CauseMulticast, "name it, now and with -join at each start", "%s is in this cluster, but its announcements do not arrive: the network between the two does not pass multicast", p)
 		f.Command = "scagent join " + p.At.String()
 		return f
