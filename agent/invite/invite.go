@@ -63,7 +63,8 @@ func Parse(text string) (*Code, error) {
 	end := max(len(body)-checkChars, 0)
 	rest, err := secret.Base32.DecodeString(body[min(nodeChars, end):end])
 	checksumMatches := secret.Checksum([]byte(body[:end]+at)) == body[end:]
-	if !ok || err != nil || len(rest) <= keyBytes || !checksumMatches {
+	isComplete := ok && err == nil && len(rest) > keyBytes
+	if !isComplete || !checksumMatches {
 		return nil, errors.New("the invitation is cut off or has a typing error; copy the whole line of scagent invite again")
 	}
 
