@@ -104,7 +104,8 @@ func (k *Keyring) CheckRequest(r *http.Request, nonces *Nonces) error {
 	ts, tsErr := strconv.ParseInt(fields["ts"], 10, 64)
 	sig, sigErr := hex.DecodeString(fields["sig"])
 	nonce, nonceErr := hex.DecodeString(fields["nonce"])
-	if tsErr != nil || sigErr != nil || nonceErr != nil || len(nonce) != nonceBytes {
+	areDecoded := tsErr == nil && sigErr == nil && nonceErr == nil
+	if !areDecoded || len(nonce) != nonceBytes {
 		return errHeader
 	}
 
