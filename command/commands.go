@@ -80,7 +80,15 @@ func findCommand(name string) (subcommand, bool) {
 }
 
 // aliases are other names of commands.
-var aliases = map[string]string{"ps": "tasks", "-h": "help", "-help": "help", "--help": "help", "-v": "version", "-version": "version", "--version": "version"}
+var aliases = map[string]string{
+	"ps":        "tasks",
+	"-h":        "help",
+	"-help":     "help",
+	"--help":    "help",
+	"-v":        "version",
+	"-version":  "version",
+	"--version": "version",
+}
 
 // Synopsis returns the purpose of the command, on one line.
 func (c *subcommand) Synopsis() string { return c.synopsis }

@@ -34,10 +34,12 @@ func runCompletion(e *cmdutil.Env, args []string) (int, error) {
 	if len(args) > 1 && args[0] == "words" {
 		return cmdutil.ExitOK, e.Write(completeFor(e, args[1], args[2:]))
 	}
+
 	operands, err := cmdflag.New(cmdutil.NoFlags, nil).Parse(args)
 	if err != nil {
 		return 0, cmdutil.UsageError{Err: err}
 	}
+
 	script, err := completionFiles.ReadFile("completion/scagent." + strings.Join(operands, " "))
 	if err != nil {
 		return 0, cmdutil.UsageError{Err: errors.New("want bash, zsh or fish")}
@@ -72,21 +74,26 @@ func completeFor(e *cmdutil.Env, shell string, words []string) string {
 		words = []string{""}
 	}
 	last := words[len(words)-1]
+
 	var b strings.Builder
 	for _, k := range completeWords(e, words) {
 		if k.byShell {
 			b.WriteString(k.word + "\n")
 			continue
 		}
-		if !strings.HasPrefix(k.word, last) || strings.ContainsAny(k.word, "\t\n") || printable.Text(k.word) != k.word { // another node may have chosen the word
+
+		isShowable := !strings.ContainsAny(k.word, "\t\n") && printable.Text(k.word) == k.word // another node may have chosen the word
+		if !strings.HasPrefix(k.word, last) || !isShowable {
 			continue
 		}
+
 		if i := strings.LastIndexAny(last, "="); shell == "bash" && i >= 0 {
 			k.word = k.word[i+1:]
 			if k.word == "" { // bash completes only the part after =
 				continue
 			}
 		}
+
 		b.WriteString(k.word + "\t" + printable.Text(k.about) + render.If(k.open && shell != "fish", "\t+") + "\n")
 	}
 	return b.String()
@@ -96,7 +103,9 @@ func completeFor(e *cmdutil.Env, shell string, words []string) string {
 func rejoinWords(words []string) []string {
 	var out []string
 	for i, w := range words {
-		if n := len(out); n > 0 && (w == "=" && i > 0 || strings.HasSuffix(out[n-1], "=") && words[i-1] == "=") {
+		n := len(out)
+		continuesWord := n > 0 && (w == "=" || strings.HasSuffix(out[n-1], "=") && words[i-1] == "=")
+		if continuesWord {
 			out[n-1] += w
 			continue
 		}
@@ -111,6 +120,7 @@ func completeWords(e *cmdutil.Env, words []string) []candidate {
 	if len(words) == 1 {
 		return commandCandidates()
 	}
+
 	c, ok := findCommand(words[0])
 	if !ok {
 		return nil
@@ -118,7 +128,9 @@ func completeWords(e *cmdutil.Env, words []string) []candidate {
 	if c.name == "config" && len(words) > 2 && words[1] == "show" {
 		return completeWords(e, append([]string{"agent"}, words[2:]...)) // with the same options
 	}
-	name, page := c.name, c.manual()
+
+	name := c.name
+	page := c.manual()
 	ask := &agentValues{env: e}
 	before := words[1 : len(words)-1]
 	operands, err := page.Flags.Scan(before, func(fl *flag.Flag, value string) error {
@@ -127,19 +139,24 @@ func completeWords(e *cmdutil.Env, words []string) []candidate {
 		}
 		return nil
 	})
-	runs := strings.Contains(page.Usage, "COMMAND [ARG") // the operands are another command line
-	dashes := slices.Contains(before, "--")
+
+	takesCommand := strings.Contains(page.Usage, "COMMAND [ARG") // the operands are another command line
+	afterDashes := slices.Contains(before, "--")
+	isOption := strings.HasPrefix(last, "-")
+	isOperand := afterDashes || !isOption
+
 	var open cmdflag.NoValueError
 	switch {
 	case errors.As(err, &open): // the last word is its value
 		return ask.completeValue(name, optionOf(open.Flag), "", last)
-	case runs && len(operands) == 0 && (dashes || !strings.HasPrefix(last, "-")):
+	case takesCommand && len(operands) == 0 && isOperand:
 		return shellCommands
-	case runs && len(operands) > 0 || dashes:
+	case takesCommand && len(operands) > 0 || afterDashes:
 		return shellFiles
-	case !strings.HasPrefix(last, "-"):
+	case !isOption:
 		return ask.completeOperand(name, &page, len(operands), last)
 	}
+
 	head, value, joined := strings.Cut(last, "=")
 	if !joined {
 		return options(&page, last)
@@ -184,6 +201,7 @@ func (a *agentValues) withClient(f func(ctx context.Context, c *client.Client)) 
 		return
 	}
 	defer c.Close()
+
 	ctx, cancel := context.WithTimeout(context.Background(), completionTimeout)
 	defer cancel()
 	f(ctx, c)
@@ -191,7 +209,9 @@ func (a *agentValues) withClient(f func(ctx context.Context, c *client.Client)) 
 
 // completeValue completes the value of a flag of a command. head is the text before it in the same word.
 func (a *agentValues) completeValue(name string, o option, head, value string) []candidate {
-	given, last := value[:strings.LastIndex(value, ",")+1], value[strings.LastIndex(value, ",")+1:]
+	lastStart := strings.LastIndex(value, ",") + 1
+	given, last := value[:lastStart], value[lastStart:]
+
 	var list []candidate
 	switch {
 	case o.allowed != nil:
@@ -214,6 +234,7 @@ func (a *agentValues) completeValue(name string, o option, head, value string) [
 	default:
 		return filesFor(o.Value)
 	}
+
 	list = slices.DeleteFunc(list, func(k candidate) bool { return strings.Contains(","+given, ","+k.word+",") })
 	for i := range list {
 		list[i].word = head + given + list[i].word
@@ -275,6 +296,7 @@ func (a *agentValues) runIDs(open bool, typed string) (list []candidate) {
 			if open && r.FinishedAt != nil {
 				continue
 			}
+
 			id := r.Run
 			if r.Task != nil && !r.Several {
 				id = r.Task.ID
@@ -283,6 +305,7 @@ func (a *agentValues) runIDs(open bool, typed string) (list []candidate) {
 			if typed != "" && !strings.HasPrefix(word, typed) {
 				word = id.String()
 			}
+
 			list = append(list, candidate{word: word, about: string(top.StateOf(&r)) + "  " + tasks.Shorten(cmp.Or(r.Name, r.Command), 60)})
 		}
 	})
@@ -298,6 +321,7 @@ func (a *agentValues) dataKeys(own bool, before, after string) (list []candidate
 			maps.Copy(keys, data)
 		}
 	}
+
 	for _, k := range slices.Sorted(maps.Keys(keys)) {
 		list = append(list, candidate{word: before + k + after, open: true})
 	}

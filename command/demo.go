@@ -72,17 +72,21 @@ type demo struct {
 func runDemo(e *cmdutil.Env, o *demoOptions, _ []string) (int, error) {
 	ctx, stop := e.Interruptible(context.Background())
 	defer stop()
+
 	dir, err := os.MkdirTemp("", "scagent-demo-")
 	if err != nil {
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
+
 	d := &demo{env: e, dir: dir, cluster: "demo-" + rand.Text()[:16]}
 	d.logger, _ = agentcmd.NewLogger(e.Stderr, o.logLevel)
 	defer d.close()
+
 	bounded, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
 	d.run(bounded)
+
 	switch {
 	case d.failed:
 		return cmdutil.ExitFailed, nil
@@ -114,6 +118,7 @@ func (d *demo) start(ctx context.Context, name string, role membership.Role, dat
 	cfg.TellsTrust = true
 	cfg.SecretFile = d.secretFile
 	cfg.Join = lists.Map(d.agents, func(a *agent.Agent) string { return a.Self().AddrPort.String() })
+
 	a, err := agent.New(cfg)
 	if err == nil && role == membership.RoleWorker {
 		err = a.Handle(countWords)
@@ -124,6 +129,7 @@ func (d *demo) start(ctx context.Context, name string, role membership.Role, dat
 	if err != nil {
 		return nil, err
 	}
+
 	d.agents = append(d.agents, a)
 	return a, nil
 }
@@ -133,15 +139,18 @@ func (d *demo) startAll(ctx context.Context) error {
 	if _, err := d.start(ctx, "tracker", membership.RoleTracker, ""); err != nil {
 		return err
 	}
+
 	for i, data := range []string{`{"zone":"north","disk":"ssd"}`, `{"zone":"south","disk":"ssd"}`, `{"zone":"south","disk":"nvme","gpu":"a100"}`} {
 		if _, err := d.start(ctx, fmt.Sprintf("w%d", i+1), membership.RoleWorker, data); err != nil {
 			return err
 		}
 	}
+
 	master, err := d.start(ctx, "master", membership.RoleMaster, "")
 	if err != nil {
 		return err
 	}
+
 	socket := strings.TrimPrefix(d.addr(), "unix://")
 	if err := os.MkdirAll(filepath.Dir(socket), 0o700); err != nil { // other users may read d.dir
 		return err
@@ -171,11 +180,13 @@ func keepDemo(ctx context.Context, e *cmdutil.Env, addr string) error {
 	if err != nil {
 		return err
 	}
+
 	pageAddress, stop, err := admin.StartPage(ctx, netip.MustParseAddrPort("127.0.0.1:0"), cl)
 	if err != nil {
 		return err
 	}
 	defer stop()
+
 	address, _ := pageAddress(nil)
 	fmt.Fprintf(e.Stdout, `
 The cluster stays up until ^C. In a browser of this host, within a minute:
@@ -223,9 +234,11 @@ func (d *demo) run(ctx context.Context) {
 	d.step("start a tracker, three workers and a master on 127.0.0.1", func() error { return d.startAll(ctx) })
 	d.step("make a few files and a git repository", func() error {
 		c := exec.CommandContext(ctx, "sh", "-c", demoFiles)
-		c.Dir, c.Stderr = d.dir, d.env.Stderr
+		c.Dir = d.dir
+		c.Stderr = d.env.Stderr
 		return c.Run()
 	})
+
 	if !d.failed {
 		for _, s := range demoSteps {
 			d.step(s.what, func() error { return d.command(ctx, s.line, s.status, s.want) })
@@ -239,6 +252,7 @@ func (d *demo) run(ctx context.Context) {
 		})
 		d.step("a detached job outlives the leader of three keepers", func() error { return d.loseLeader(ctx) })
 	}
+
 	fmt.Fprintf(d.env.Stdout, "\n%s", d.summary)
 }
 
@@ -281,11 +295,14 @@ func (d *demo) loseLeader(ctx context.Context) error {
 // step runs a step of the demo and adds it to the summary.
 func (d *demo) step(what string, do func() error) {
 	fmt.Fprintf(d.env.Stdout, "\n▸ %s\n", what)
-	start, verdict := time.Now(), "right"
+	start := time.Now()
+	verdict := "right"
 	err := do()
 	took := time.Since(start).Round(100 * time.Microsecond)
+
 	if err != nil {
-		d.failed, verdict = true, "WRONG: "+err.Error()
+		d.failed = true
+		verdict = "WRONG: " + err.Error()
 		fmt.Fprintln(d.env.Stdout, verdict)
 	}
 	d.summary = append(d.summary, []string{what, took.String(), verdict})
@@ -296,22 +313,27 @@ func (d *demo) command(ctx context.Context, line string, status int, want string
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+
 	fmt.Fprintf(d.env.Stdout, "$ scagent %s\n", line)
 	var out bytes.Buffer
 	e := *d.env
-	e.Stdout, e.Terminal = io.MultiWriter(d.env.Stdout, &out), false
+	e.Stdout = io.MultiWriter(d.env.Stdout, &out)
+	e.Terminal = false
 	e.Signals = func(bool) (<-chan os.Signal, func()) { // ctx ends at ^C too
 		c := make(chan os.Signal, 1)
 		stop := context.AfterFunc(ctx, func() { c <- syscall.SIGTERM })
 		return c, func() { stop() }
 	}
+
 	if result, err := os.Open(filepath.Join(d.dir, "out.txt")); err == nil {
 		defer result.Close()
 		e.Stdin = result
 	}
+
 	args := shellwords.Split(strings.ReplaceAll(line, "DIR", d.dir))
 	got := Run(&e, slices.Insert(args, 1, "-addr", d.addr()))
 	d.printed = strings.TrimSuffix(out.String(), "\n")
+
 	lines := strings.Split(d.printed, "\n")
 	slices.Sort(lines)
 	if text := strings.Join(lines, "\n"); got != status || !regexp.MustCompile("^"+want+"$").MatchString(text) {

@@ -23,16 +23,26 @@ func runMan(e *cmdutil.Env, asMarkdown *bool, _ []string) (int, error) {
 	if *asMarkdown {
 		name, text = "markdown.tmpl", markdownText
 	}
-	t := template.New(name).Funcs(template.FuncMap{"text": text, "blocks": blocks, "option": optionOf, "join": strings.Join, "fields": strings.Fields,
+	t := template.New(name).Funcs(template.FuncMap{
+		"text":    text,
+		"blocks":  blocks,
+		"option":  optionOf,
+		"join":    strings.Join,
+		"fields":  strings.Fields,
 		"lines":   func(s string) []string { return strings.Split(s, "\n") },
 		"capital": func(s string) string { return strings.ToUpper(s[:1]) + s[1:] },
 	})
+
 	_, intro, _ := strings.Cut(overview(), "\n\n")
 	intro, _, _ = strings.Cut(intro, "\nCommands:\n")
 	manuals := lists.Map(commands(), func(c subcommand) manual { return c.manual() })
+
 	var b strings.Builder
 	err := template.Must(t.ParseFS(manFiles, "man/"+name)).Execute(&b, map[string]any{
-		"Version": agentcmd.Version(), "Intro": intro, "Commands": manuals, "Topics": topics(),
+		"Version":  agentcmd.Version(),
+		"Intro":    intro,
+		"Commands": manuals,
+		"Topics":   topics(),
 	})
 	if err != nil {
 		return 0, err
@@ -53,6 +63,7 @@ func roffText(s string) string {
 	if strings.HasPrefix(s, ".") { // else the line would be a macro
 		b.WriteString(`\&`)
 	}
+
 	for _, r := range roffMarks.Replace(s) {
 		if r > '~' {
 			fmt.Fprintf(&b, `\[u%04X]`, r)
@@ -76,6 +87,7 @@ func blocks(text string) []block {
 	for part := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
 		lines := strings.Split(strings.Trim(part, "\n"), "\n")
 		table := len(lines) > 1 && slices.ContainsFunc(lines, func(l string) bool { return strings.Contains(strings.TrimLeft(l, " "), "  ") })
+
 		for i, l := range lines {
 			verbatim := table || strings.HasPrefix(l, "  ")
 			if i == 0 || list[len(list)-1].Verbatim != verbatim {
