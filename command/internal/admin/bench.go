@@ -32,7 +32,9 @@ type benchOptions struct {
 
 func benchFlags(o *benchOptions, f *cmdflag.Set) {
 	r := &o.request
-	r.Inflight, r.Size = api.DefaultBenchInflight, api.DefaultBenchSizeBytes
+	r.Inflight = api.DefaultBenchInflight
+	r.Size = api.DefaultBenchSizeBytes
+
 	f.Words(&r.Only, "only", "measure only `GROUP,…` of "+strings.Join(api.BenchGroups, ", "), api.BenchGroups...)
 	f.Int(&r.N, "n", "measure each figure with `N` tasks, and fanout with N runs; not for payloads (default: as many as fit into one or two seconds)")
 	f.Int(&r.Inflight, "inflight", "run `N` tasks at once for throughput and command")
@@ -40,6 +42,7 @@ func benchFlags(o *benchOptions, f *cmdflag.Set) {
 	f.Text(&r.Where, "where", "only workers that match `EXPR`, see: scagent help query")
 	o.Common.Define(f)
 	o.local.Define(f)
+
 	f.Finish = func(operands []string) error {
 		return cmp.Or(r.Check(), cmdflag.NoOperands(operands))
 	}
@@ -49,6 +52,7 @@ func benchFlags(o *benchOptions, f *cmdflag.Set) {
 func runBench(e *cmdutil.Env, o *benchOptions, _ []string) (int, error) {
 	ctx, stop := e.Interruptible(context.Background())
 	defer stop()
+
 	cl, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, &agentcmd.LocalStart{LocalOptions: o.local, Wait: benchWait, Settle: agentcmd.SettleTime})
 	if err != nil {
 		return 0, err

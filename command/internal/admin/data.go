@@ -18,9 +18,11 @@ func runData(ctx context.Context, e *cmdutil.Env, cl *client.Client, _ *cmdutil.
 	if err != nil {
 		return 0, err
 	}
+
 	if len(changes) == 0 {
 		return cmdutil.ExitOK, e.Write(string(raw) + "\n")
 	}
+
 	d := &agentcmd.DataValue{Raw: raw}
 	if err := d.Apply(changes); err != nil {
 		return 0, err
@@ -36,6 +38,7 @@ func ownData(ctx context.Context, cl *client.Client) (json.RawMessage, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, m := range members {
 		if m.Self && len(m.Data) > 0 {
 			return m.Data, nil

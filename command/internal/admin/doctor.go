@@ -33,6 +33,7 @@ func runDoctor(e *cmdutil.Env, o *cmdutil.Common, addrs []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	status := min(len(found.Findings), cmdutil.ExitFailed)
 	if o.JSON || status != cmdutil.ExitOK || !o.Quiet {
 		err = e.Print(o.JSON, found.Findings, formatDiagnosis(&found))
@@ -47,8 +48,10 @@ func diagnose(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, addrs []st
 		defer cl.Close()
 		found, err = cl.Diagnose(ctx, addrs...)
 	}
+
 	// A killed agent leaves its socket, which does not answer.
-	if e.MayStart(o, err) || !e.HasChosenAgent(o) && errors.As(err, new(*client.NoAnswerError)) {
+	hasNoAnswer := errors.As(err, new(*client.NoAnswerError))
+	if e.MayStart(o, err) || !e.HasChosenAgent(o) && hasNoAnswer {
 		return diagnoseAlone(ctx, e, addrs)
 	}
 	return found, err
@@ -70,28 +73,40 @@ func formatDiagnosis(d *api.Diagnosis) string {
 	return b.String()
 }
 
-// lookFor is how long diagnoseAlone waits for another member. A pool sends an announcement about every 3 s.
-const lookFor = 5 * time.Second
+// aloneWait is how long diagnoseAlone waits for another member. A pool sends an announcement about every 3 s.
+const aloneWait = 5 * time.Second
 
 // diagnoseAlone diagnoses with an agent that this command starts for itself.
 func diagnoseAlone(ctx context.Context, e *cmdutil.Env, addrs []string) (api.Diagnosis, error) {
 	list := []api.Finding{{Cause: api.CauseNoAgent, Text: "no agent runs on this host", Remedy: "start one", Command: "scagent agent"}}
 	if portTaken(ctx) {
-		list = append(list, api.Finding{Cause: api.CausePortTaken, Text: fmt.Sprintf("another program has port %d of this host", port.DefaultNumber),
-			Remedy: "stop it, or give the agent another port with -bind, which the others then need in -join", Command: fmt.Sprintf("ss -lntup 'sport = :%d'", port.DefaultNumber)})
+		list = append(list, api.Finding{
+			Cause:   api.CausePortTaken,
+			Text:    fmt.Sprintf("another program has port %d of this host", port.DefaultNumber),
+			Remedy:  "stop it, or give the agent another port with -bind, which the others then need in -join",
+			Command: fmt.Sprintf("ss -lntup 'sport = :%d'", port.DefaultNumber),
+		})
 	}
+
 	found := api.Diagnosis{Checked: []string{}}
-	cl, leave, err := agentcmd.StartLocal(ctx, e, &agentcmd.LocalStart{LocalOptions: agentcmd.LocalOptions{Cluster: e.Getenv("SCAGENT_CLUSTER")}, Wait: lookFor, Settle: agentcmd.SettleTime, AwaitOthers: true})
+	cl, leave, err := agentcmd.StartLocal(ctx, e, &agentcmd.LocalStart{
+		LocalOptions: agentcmd.LocalOptions{Cluster: e.Getenv("SCAGENT_CLUSTER")},
+		Wait:         aloneWait,
+		Settle:       agentcmd.SettleTime,
+		AwaitOthers:  true,
+	})
 	if err != nil {
 		list[0].Text += ", and none can start: " + err.Error()
 		found.Findings = list
 		return found, nil
 	}
 	defer leave()
+
 	members, err := cl.Members(ctx)
 	if err == nil {
 		found, err = cl.Diagnose(ctx, addrs...)
 	}
+
 	if i := slices.IndexFunc(members, func(m api.Member) bool { return !m.Self && m.Status == "alive" }); i >= 0 {
 		list[0].Text += fmt.Sprintf("; %q at %s announces itself", members[i].Name, net.JoinHostPort(members[i].Addr, strconv.Itoa(members[i].Port)))
 	}

@@ -40,6 +40,7 @@ type eventOptions struct {
 
 func eventFlags(o *eventOptions, f *cmdflag.Set) {
 	o.timeout = api.DefaultReplySeconds * time.Second
+
 	f.StartGroup("Receivers")
 	f.Bool(&o.target.All, "all", "all members, which is the default")
 	f.Words(&o.target.On, "on", "the members `NAME,…`, by name or id (repeatable)")
@@ -49,6 +50,7 @@ func eventFlags(o *eventOptions, f *cmdflag.Set) {
 	f.Bool(&o.send.Request, "request", "wait for replies, and print them")
 	f.Duration(&o.timeout, "timeout", "wait for replies for at most `DURATION`")
 	o.Common.Define(f)
+
 	f.Finish = func(operands []string) error {
 		switch {
 		case f.IsSet("timeout") && !o.send.Request:
@@ -60,8 +62,10 @@ func eventFlags(o *eventOptions, f *cmdflag.Set) {
 		case len(operands) > 2:
 			return fmt.Errorf("unexpected argument %q; want a name and data; put data with spaces in quotes", tasks.Shorten(operands[2], 80))
 		}
+
 		o.target.All = o.target.All || len(o.target.On) == 0 && o.target.Where == ""
-		o.send.Event, o.send.Target = operands[0], &o.target
+		o.send.Event = operands[0]
+		o.send.Target = &o.target
 		if o.send.Request {
 			o.send.TimeoutSeconds = o.timeout.Seconds()
 		}
@@ -79,12 +83,14 @@ func eventData(s string, stdin io.Reader) (d bus.Data, err error) {
 		source = "standard input"
 		content, err = text.Read(stdin, source, maxEventFileBytes)
 	}
+
 	if err == nil && !utf8.Valid(content) { // only an argument can be invalid
 		err = fmt.Errorf("%s is neither JSON nor text in UTF-8", source)
 	}
 	if err != nil {
 		return d, err
 	}
+
 	d, err = bus.FromJSON(agentcmd.JsonValue(string(content)))
 	if err == nil && d.Len() > api.MaxEventDataBytes {
 		err = fmt.Errorf("%s has more than %d bytes; an event carries no more", source, api.MaxEventDataBytes)
@@ -99,13 +105,16 @@ func runEvent(e *cmdutil.Env, o *eventOptions, operands []string) (status int, e
 			return 0, cmdutil.UsageError{Err: err}
 		}
 	}
+
 	cl, err := e.Connect(&o.Common)
 	if err != nil {
 		return 0, err
 	}
 	defer cl.Close()
+
 	ctx, stop := e.Interruptible(context.Background())
 	defer stop()
+
 	send := sendEvent
 	if o.send.Request {
 		send = requestEvent
@@ -126,6 +135,7 @@ func sendEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventO
 	if o.JSON {
 		err = e.WriteJSON(sent)
 	}
+
 	status := cmdutil.ExitOK
 	labels := follow.NewLabels(&api.Submitted{})
 	for _, r := range sent.Failed {
@@ -137,13 +147,17 @@ func sendEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventO
 
 // requestEvent prints the replies on arrival, and lists the members that did not reply.
 func requestEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventOptions) (int, error) {
-	out, labels := follow.NewStreams(e), follow.NewLabels(&api.Submitted{})
+	out := follow.NewStreams(e)
+	labels := follow.NewLabels(&api.Submitted{})
 	lines := follow.NewLinePrinter(out, o.target.Several(), e.Color())
-	status, n := cmdutil.ExitOK, 0
+	status := cmdutil.ExitOK
+	n := 0
+
 	for r, err := range cl.RequestEvent(ctx, o.send) {
 		if err != nil {
 			return 0, err
 		}
+
 		label := printable.Text(labels.ForNode(r.Name, r.ID))
 		switch {
 		case o.JSON:
@@ -155,6 +169,7 @@ func requestEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eve
 			}
 			lines.PrintLine(label, n, follow.Stdout, b)
 		}
+
 		if r.Error != "" {
 			status = cmdutil.ExitFailed
 			out.Say("%s: %s", label, printable.Text(r.Error))

@@ -41,18 +41,21 @@ func formatInfo(i *api.Info) string {
 	b.Add("Posture", i.Posture)
 	b.Add("Trust", i.Trust)
 	b.Add("Kinds", strings.Join(lists.Convert[string](i.Kinds), ", "))
+
 	policy, _ := json.Marshal(i.Policy) // cannot fail: it came as JSON
 	b.Add("Policy", string(policy))
 	b.Add("Functions", strings.Join(i.Functions, ", "))
 	b.Add("Slots", fmt.Sprintf("%d busy of %d", i.Busy, i.Slots))
 	b.Add("Available", render.YesNo(i.Available))
 	b.Add("Draining", render.If(i.Draining, "yes"))
+
 	b.Add("Pid", fmt.Sprint(i.Pid))
 	b.Add("State", i.StateDir)
 	b.Add("Socket", i.Socket+render.Prefixed(", mode ", i.SocketMode)+render.Prefixed(", group ", i.SocketGroup))
 	b.Add("HTTP", render.If(i.HTTP != "", i.HTTP+", token in "+i.TokenFile))
 	b.Add("Started", render.Time(&api.Time{Time: i.StartedAt}))
 	b.Add("Goroutines", fmt.Sprint(i.Goroutines))
+
 	for _, k := range slices.Sorted(maps.Keys(i.Limits)) {
 		b.Add("Limit "+printable.Text(k), fmt.Sprint(i.Limits[k]))
 	}

@@ -20,7 +20,7 @@ var InviteCommand = cmdutil.WithAgent(inviteFlags, runInvite)
 
 const (
 	poolInterval    = 300 * time.Millisecond
-	patientLooks    = 10 // before a message about the cause of the delay
+	patientPolls    = 10 // before a message about the cause of the delay
 	maxCodeFromFile = 4 << 10
 )
 
@@ -34,18 +34,23 @@ type inviteOptions struct {
 }
 
 func inviteFlags(o *inviteOptions, f *cmdflag.Set) {
-	o.valid, o.Uses = 10*time.Minute, 1
+	o.valid = 10 * time.Minute
+	o.Uses = 1
+
 	f.Bool(&o.Worker, "worker", "the other host may run tasks, but not submit any")
 	f.Duration(&o.valid, "for", "how long the invitation is valid, a `DURATION`")
 	f.Int(&o.Uses, "uses", "how many hosts may use it, a `NUMBER`")
 	f.Bool(&o.list, "list", "show the open invitations of this host")
 	f.Bool(&o.withdraw, "withdraw", "end the invitations with these IDs or CODEs, or else all of this host")
 	o.Common.Define(f)
+
 	f.Finish = func(operands []string) error {
 		if o.list || o.withdraw {
 			return checkListOrWithdraw(o, f, operands)
 		}
-		if o.Seconds = int(o.valid.Seconds()); o.Uses < 1 || o.Seconds < 1 {
+
+		o.Seconds = int(o.valid.Seconds())
+		if o.Uses < 1 || o.Seconds < 1 {
 			return fmt.Errorf("-uses is %d and -for is %s; want at least 1 and 1s", o.Uses, render.Duration(o.valid))
 		}
 		return cmdflag.NoOperands(operands)

@@ -29,11 +29,13 @@ func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, err
 	if err := cmp.Or(badCode, err); err != nil {
 		return 0, err
 	}
+
 	name, _ := os.Hostname() // only for the log of the other host
 	pool, err := code.Join(name, file, port.Machine.Dial)
 	if err != nil {
 		return 0, err
 	}
+
 	start := "scagent agent"
 	if code.Cluster != "default" {
 		start += " -cluster " + tasks.QuoteWord(code.Cluster)
@@ -47,16 +49,19 @@ func joinInvited(ctx context.Context, e *cmdutil.Env, c *client.Client, o *joinP
 	if err != nil {
 		return 0, err
 	}
-	for look := 0; ; look++ {
+
+	for poll := 0; ; poll++ {
 		time.Sleep(poolInterval)
 		info, _ := c.Info(ctx) // without an answer it is empty
 		members, _ := c.Members(ctx)
 		members = slices.DeleteFunc(members, func(m api.Member) bool { return m.Status != "alive" })
+
 		if info.Posture == "secured" && len(members) > 1 {
 			return cmdutil.ExitOK, o.Report(e, api.Joined{Joined: 1, Pool: pool}, "%s belongs to the pool of %s now: %d members, all traffic encrypted; only hosts that were invited may run tasks",
 				printable.Text(info.Name), printable.Text(pool), len(members))
 		}
-		if look == patientLooks && !o.Quiet {
+
+		if poll == patientPolls && !o.Quiet {
 			e.Note("waiting for %s; -now interrupts those of this host, and ^C ends only the waiting", cmp.Or(info.Securing, "running tasks of "+printable.Text(pool)))
 		}
 	}
@@ -96,9 +101,11 @@ func runJoin(e *cmdutil.Env, o *joinPoolOptions, addrs []string) (int, error) {
 		return 0, err
 	}
 	defer cl.Close()
+
 	if o.invited {
 		return joinInvited(context.Background(), e, cl, o, readCode(e, addrs[0]))
 	}
+
 	n, err := cl.Join(context.Background(), addrs...)
 	if err == nil && n == 0 {
 		err = fmt.Errorf("no member answered at %v", addrs)

@@ -33,7 +33,9 @@ func checkJournalOperands(operands []string) error {
 // runJournal checks or repairs the journal of an agent that does not run. It only reads and writes
 // files.
 func runJournal(e *cmdutil.Env, _ *cmdutil.NoOptions, operands []string) (int, error) {
-	if owner := ownerOfKeeperDir(operands[1]); owner != "" && operands[0] == "salvage" {
+	verb, stateDir := operands[0], operands[1]
+
+	if owner := ownerOfKeeperDir(stateDir); owner != "" && verb == "salvage" {
 		h, err := home.Claim(home.Options{StateDir: owner})
 		if err != nil {
 			return 0, err
@@ -41,19 +43,21 @@ func runJournal(e *cmdutil.Env, _ *cmdutil.NoOptions, operands []string) (int, e
 		defer h.Release()
 	}
 
-	h, err := home.Claim(home.Options{StateDir: operands[1]})
+	h, err := home.Claim(home.Options{StateDir: stateDir})
 	if err != nil {
 		return 0, err
 	}
 	defer h.Release()
+
 	// With other certificates an agent is another node, so there can be several journals.
 	dirs, err := filepath.Glob(filepath.Join(h.StateDir, "journal", "*"))
 	if err == nil && len(dirs) == 0 {
 		err = fmt.Errorf("there is no journal in %s", h.StateDir)
 	}
+
 	status := cmdutil.ExitOK
 	for _, dir := range dirs {
-		report, err := journalVerbs[operands[0]](dir)
+		report, err := journalVerbs[verb](dir)
 		printReport(e, &report)
 		if err != nil {
 			status = e.Fail(err)

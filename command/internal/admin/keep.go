@@ -34,9 +34,12 @@ func keepFlags(o *keepOptions, f *cmdflag.Set) {
 	f.Bool(&o.yes, "yes", "with -recover, do not ask")
 	f.Duration(&o.wait, "wait", "wait up to `DURATION` until the keepers lack nothing")
 	o.Common.Define(f)
+
 	f.Finish = func(hosts []string) error {
 		o.Hosts = hosts
-		if o.None && o.Recover || len(hosts) > 0 && (o.None || o.Recover) {
+		hasBothSwitches := o.None && o.Recover
+		hasHostsAndSwitch := len(hosts) > 0 && (o.None || o.Recover)
+		if hasBothSwitches || hasHostsAndSwitch {
 			return errors.New("names of hosts, -none and -recover exclude each other")
 		}
 		return nil
@@ -50,27 +53,34 @@ func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOpti
 	if cmdutil.HasCode(err, api.CodeNotFound) {
 		err = errors.New("the agent of this host is too old for keepers; start it again with this version of scagent")
 	} else if err == nil && o.Recover {
-		want, err = 1, o.confirmRecovery(ctx, e, cl, &k)
+		want = 1
+		err = o.confirmRecovery(ctx, e, cl, &k)
 	}
+
 	if err == nil && (want > 0 || o.None) {
 		k, err = cl.Keep(ctx, o.KeepRequest)
 	}
-	for end := time.Now().Add(o.wait); err == nil && want > 0 && !complete(&k, want) && time.Now().Before(end); {
+
+	isIncomplete := func() bool { return want > 0 && !complete(&k, want) }
+	end := time.Now().Add(o.wait)
+	for err == nil && isIncomplete() && time.Now().Before(end) {
 		time.Sleep(poolInterval)
 		k, err = cl.Keepers(ctx)
 	}
+
 	if err == nil {
 		err = e.Print(o.JSON, k, formatKeepers(k.Keepers))
 	}
 	for _, aside := range k.SetAside {
 		e.InformOf(aside.String())
 	}
+
 	switch {
 	case err != nil:
 		return 0, err
 	case k.Problem != "":
 		return 0, errors.New(k.Problem)
-	case want > 0 && !complete(&k, want):
+	case isIncomplete():
 		return 0, fmt.Errorf("the change is not complete after %s, and goes on; see: scagent keep", render.Duration(o.wait))
 	case len(k.Keepers) == 0:
 		e.Inform("the pool has no keepers, so each job needs the host where it was submitted; name one or three with: scagent keep HOST…")
@@ -97,6 +107,7 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 	case i < 0:
 		return errors.New("this host is no keeper; run this on one that is left, see: scagent keep")
 	}
+
 	loss := fmt.Sprintf("the last entry of %s is %d; jobs and results that only the other keepers have will be lost", printable.Text(info.Name), k.Keepers[i].LastEntry)
 	if o.yes {
 		e.InformOf(loss)

@@ -68,15 +68,22 @@ func runMembers(e *cmdutil.Env, o *membersOptions, _ []string) (int, error) {
 
 // listMembers prints the members once, or with -watch at each change until ctx ends.
 func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
-	cl, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, &agentcmd.LocalStart{LocalOptions: o.local, Wait: o.wait, Settle: 2 * agentcmd.SettleTime, AwaitOthers: true})
+	cl, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, &agentcmd.LocalStart{
+		LocalOptions: o.local,
+		Wait:         o.wait,
+		Settle:       2 * agentcmd.SettleTime,
+		AwaitOthers:  true,
+	})
 	if err != nil {
 		return err
 	}
 	defer leave()
+
 	temporary := cl.Addr() == client.ThisProcess // the agent ends with this command, so it is not listed
 	if temporary {
 		e.Inform("no agent runs here; this command joined the pool for a moment")
 	}
+
 	for last := ""; ; {
 		members, err := cl.Members(ctx)
 		if err != nil {
@@ -85,6 +92,7 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 		if temporary {
 			members = slices.DeleteFunc(members, func(m api.Member) bool { return m.Self })
 		}
+
 		if text := o.format(o.selectMembers(members), e.Columns()); text != last {
 			if last != "" && !o.JSON {
 				if err := e.Write(separator(e)); err != nil {
@@ -94,16 +102,19 @@ func listMembers(ctx context.Context, e *cmdutil.Env, o *membersOptions) error {
 			if err := e.Write(text); err != nil {
 				return err
 			}
-			if last == "" && !o.JSON && !o.Quiet && !temporary {
+
+			wantsNotes := !o.JSON && !o.Quiet
+			if wantsNotes && last == "" && !temporary {
 				if info, err := cl.Info(ctx); err == nil && info.Trust != "" { // the list is complete without it
 					e.Note("on this node, %s", printable.Text(info.Trust))
 				}
 			}
-			if !o.JSON && !o.Quiet && slices.ContainsFunc(members, api.Member.OfKeepers) {
+			if wantsNotes && slices.ContainsFunc(members, api.Member.OfKeepers) {
 				noteKeepers(e, ctx, cl)
 			}
 			last = text
 		}
+
 		if !o.watch {
 			return nil
 		}
@@ -124,10 +135,14 @@ func separator(e *cmdutil.Env) string {
 // selectMembers returns the members that match the options, sorted by name.
 func (o *membersOptions) selectMembers(members []api.Member) []api.Member {
 	picked := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool {
-		return len(o.statuses) > 0 && !slices.Contains(o.statuses, m.Status) ||
-			len(o.roles) > 0 && !slices.ContainsFunc(m.Roles, func(r string) bool { return slices.Contains(o.roles, r) }) ||
-			o.where != nil && !o.where.Match(queryNode(&m))
+		hasStatus := len(o.statuses) == 0 || slices.Contains(o.statuses, m.Status)
+		hasRole := len(o.roles) == 0 || slices.ContainsFunc(m.Roles, func(r string) bool { return slices.Contains(o.roles, r) })
+		if !hasStatus || !hasRole {
+			return true
+		}
+		return o.where != nil && !o.where.Match(queryNode(&m))
 	})
+
 	slices.SortStableFunc(picked, func(a, b api.Member) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))
 	})
@@ -137,8 +152,15 @@ func (o *membersOptions) selectMembers(members []api.Member) []api.Member {
 // queryNode converts a member for a query.
 func queryNode(m *api.Member) *query.Node {
 	facts := query.Decode(m.Facts)
-	return &query.Node{Name: m.Name, Role: m.Roles, Data: query.Decode(m.Data), Facts: facts,
-		Slots: m.Slots, Free: max(0, m.Slots-m.Busy), Known: facts != nil}
+	return &query.Node{
+		Name:  m.Name,
+		Role:  m.Roles,
+		Data:  query.Decode(m.Data),
+		Facts: facts,
+		Slots: m.Slots,
+		Free:  max(0, m.Slots-m.Busy),
+		Known: facts != nil,
+	}
 }
 
 func (o *membersOptions) format(members []api.Member, width int) string {
@@ -164,11 +186,14 @@ func formatMembers(members []api.Member, width int) string {
 		addr := net.JoinHostPort(m.Addr, strconv.Itoa(m.Port))
 		note := func(text string) { notes += printable.Text(fmt.Sprintf("%s at %s: %s", m.Name, addr, text)) + "\n" }
 		fits := !strings.Contains(m.Reason, " ") // into the table
+
 		slots, available := "-", "-"
 		if slices.Contains(m.Roles, "worker") {
-			slots, available = fmt.Sprintf("%d/%d", m.Busy, m.Slots), render.YesNo(m.Available)+render.If(!m.Available && fits, render.Prefixed(":", m.Reason))
+			slots = fmt.Sprintf("%d/%d", m.Busy, m.Slots)
+			available = render.YesNo(m.Available) + render.If(!m.Available && fits, render.Prefixed(":", m.Reason))
 		}
 		t = append(t, []string{m.Name, addr, strings.Join(m.Roles, ","), m.Status, slots, available, cmp.Or(shortJSON(m.Data), "-")})
+
 		switch {
 		case m.Closed && m.Relay != "":
 			note(fmt.Sprintf("others cannot connect to it, and reach it through %s; for direct connections, open port %d there for TCP and UDP", m.Relay, m.Port))

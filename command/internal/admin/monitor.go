@@ -28,6 +28,7 @@ func checkPatterns(patterns []string) error { return cmdflag.ParseAll(patterns, 
 func runMonitor(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmdutil.Common, patterns []string) (int, error) {
 	ctx, stop := e.Interruptible(ctx)
 	defer stop()
+
 	if err := printEvents(ctx, e, cl, o.JSON, lists.Convert[bus.Pattern](patterns)); !errors.Is(err, cmdutil.ErrInterrupted) {
 		return 0, err
 	}
@@ -43,6 +44,7 @@ func printEvents(ctx context.Context, e *cmdutil.Env, cl *client.Client, asJSON 
 		if err != nil {
 			return err
 		}
+
 		seen := last
 		for err == nil {
 			var ev api.Event
@@ -52,6 +54,7 @@ func printEvents(ctx context.Context, e *cmdutil.Env, cl *client.Client, asJSON 
 			}
 		}
 		stream.Close()
+
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
@@ -73,11 +76,13 @@ func formatEvent(ev *api.Event) string {
 		words = append(words, render.If(ev.Missed > 0, fmt.Sprint(ev.Missed)), tasks.Plural(int(ev.Missed), "event", "events"))
 	}
 	words = append(words, render.Prefixed("from ", ev.From), render.If(ev.Request, "(wants a reply)"))
+
 	if ev.Data.Len() > 0 {
 		if b, err := ev.Data.MarshalJSON(); err == nil { // it came as JSON
 			words = append(words, tasks.Shorten(string(b), maxEventData))
 		}
 	}
+
 	if m := ev.Member; m != nil {
 		words = append(words, m.Name, m.Status, strings.Join(m.Roles, ","), shortJSON(m.Data))
 	}
@@ -87,5 +92,6 @@ func formatEvent(ev *api.Event) string {
 			words = append(words, "("+outcome.FailureText(t)+")")
 		}
 	}
+
 	return printable.Text(render.JoinNonEmpty(" ", words...))
 }

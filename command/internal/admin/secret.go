@@ -62,6 +62,7 @@ func runSecret(e *cmdutil.Env, o *secretOptions, operands []string) (int, error)
 	if operands[0] == "new" {
 		return cmdutil.ExitOK, newSecret(e, path)
 	}
+
 	if err := checkSecretInForce(e, path); err != nil {
 		return 0, err
 	}
@@ -69,6 +70,7 @@ func runSecret(e *cmdutil.Env, o *secretOptions, operands []string) (int, error)
 	if err != nil {
 		return 0, err
 	}
+
 	if operands[0] == "rotate" {
 		return cmdutil.ExitOK, rotateSecret(e, path, chain, o.now)
 	}
@@ -104,6 +106,7 @@ func rotateSecret(e *cmdutil.Env, path string, chain secret.Chain, now bool) err
 	if now {
 		grace = 0
 	}
+
 	chain, err := chain.Rotate(time.Now(), grace)
 	if err != nil {
 		return err
@@ -111,6 +114,7 @@ func rotateSecret(e *cmdutil.Env, path string, chain secret.Chain, now bool) err
 	if err := chain.Save(path); err != nil {
 		return err
 	}
+
 	if now {
 		e.Note("a new secret is in %s, and the old one is no longer valid: copy the file (or its token, see scagent secret token) "+
 			"to the other nodes, which cannot connect until they have it", path)

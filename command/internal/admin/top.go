@@ -24,16 +24,19 @@ func runTop(e *cmdutil.Env, o *cmdutil.Common, _ []string) (int, error) {
 	if !e.Terminal || e.Getenv("TERM") == "dumb" {
 		return 0, cmdutil.UsageError{Err: errors.New("standard output is no terminal; use scagent members or scagent tasks, with -json for programs")}
 	}
+
 	connect := func() (*client.Client, error) { return e.Connect(o) }
 	cl, err := connect()
 	if err != nil {
 		return 0, err
 	}
 	defer cl.Close()
+
 	ctx := context.Background()
 	if _, err := cl.Info(ctx); err != nil { // once the screen is open, an error could not be printed
 		return 0, err
 	}
+
 	signals, stop := e.Signals(false)
 	defer stop()
 	screen, err := top.Open()

@@ -55,6 +55,7 @@ func servedPage(ctx context.Context, cl *client.Client) newAddress {
 	if err != nil || info.HTTP == "" {
 		return nil
 	}
+
 	direct, err := client.New(info.HTTP)
 	if err != nil {
 		return nil
@@ -62,6 +63,7 @@ func servedPage(ctx context.Context, cl *client.Client) newAddress {
 	if _, err := direct.PageCode(ctx, nil); err != nil {
 		return nil
 	}
+
 	return func(user *int) (string, error) {
 		code, err := direct.PageCode(ctx, user)
 		return api.PageURL(info.HTTP, code), err
@@ -74,9 +76,13 @@ func showPage(e *cmdutil.Env, o *uiOptions, address newAddress) error {
 	if err != nil {
 		return err
 	}
-	if err := e.Print(o.JSON, map[string]string{"url": url}, url+"\n"); err != nil || o.JSON || o.noOpen {
+	if err := e.Print(o.JSON, map[string]string{"url": url}, url+"\n"); err != nil {
 		return err
 	}
+	if o.JSON || o.noOpen {
+		return nil
+	}
+
 	if err := openPage(e, address); err != nil {
 		e.Inform("%v; open the address in a browser of this host within a minute", err)
 	}
@@ -89,10 +95,21 @@ func StartPage(ctx context.Context, addr netip.AddrPort, cl *client.Client) (add
 	if err != nil {
 		return nil, nil, err
 	}
-	bound, codes := netip.MustParseAddrPort(l.Addr().String()), &api.Codes{}
-	s := api.NewServer(api.NewGate(cl.Proxy(), api.Options{Token: rand.Text() + rand.Text(), Hosts: api.Hosts(bound), Page: ui.Handler(), Codes: codes}))
+
+	bound := netip.MustParseAddrPort(l.Addr().String())
+	codes := &api.Codes{}
+	s := api.NewServer(api.NewGate(cl.Proxy(), api.Options{
+		Token: rand.Text() + rand.Text(),
+		Hosts: api.Hosts(bound),
+		Page:  ui.Handler(),
+		Codes: codes,
+	}))
 	go s.Serve(l)
-	return func(user *int) (string, error) { return api.PageURL("http://"+bound.String(), codes.New(user)), nil }, s.Close, nil
+
+	address = func(user *int) (string, error) {
+		return api.PageURL("http://"+bound.String(), codes.New(user)), nil
+	}
+	return address, s.Close, nil
 }
 
 // servePage serves the page until ^C.
@@ -101,14 +118,17 @@ func servePage(ctx context.Context, e *cmdutil.Env, o *uiOptions, cl *client.Cli
 	if err != nil {
 		return fmt.Errorf("-http is %q; want 127.0.0.1:PORT", o.http)
 	}
+
 	if _, err := cl.Info(ctx); err != nil { // checked before the address is printed
 		return err
 	}
+
 	address, stopPage, err := StartPage(ctx, addr, cl)
 	if err != nil {
 		return err
 	}
 	defer stopPage()
+
 	ctx, stop := e.Interruptible(ctx)
 	defer stop()
 	if err := showPage(e, o, address); err != nil {
@@ -136,6 +156,7 @@ func openPage(e *cmdutil.Env, address newAddress) error {
 		uid := os.Getuid()
 		user = &uid
 	}
+
 	if command == nil {
 		return errNoBrowser
 	}
@@ -143,6 +164,7 @@ func openPage(e *cmdutil.Env, address newAddress) error {
 	if err != nil {
 		return err
 	}
+
 	cmd := exec.Command(command[0], command[1:]...)
 	if runtime.GOOS == "darwin" {
 		cmd.Stdin = strings.NewReader("open location \"" + url + "\"\n")
