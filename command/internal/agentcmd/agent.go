@@ -48,19 +48,28 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 	if err != nil {
 		return 0, cmdutil.UsageError{Err: err}
 	}
+
 	signals, stop := e.Signals(true)
 	defer stop()
+
 	output := newLossy(e.Stderr) // the agent must not wait for a reader of its log
 	defer output.close()
 	e.Stderr = output
 	logger, filter := newAgentLogger(output, o)
+
 	agent.TuneHeap()
-	p := &agentProcess{env: e, logger: logger, filter: filter, options: o,
+	p := &agentProcess{
+		env:         e,
+		logger:      logger,
+		filter:      filter,
+		options:     o,
 		terminal:    e.HangsUp != nil && e.HangsUp(),
 		readOptions: func() (*Options, error) { return ParseAgent(args, e.Getenv) },
 		manager: newServiceManager(e.Getenv, func(err error) {
 			logger.Printf("[WARN] agent: cannot notify the service manager: err=%q", err)
-		})}
+		}),
+	}
+
 	for again := true; again; {
 		if again, err = p.run(signals); err != nil {
 			return e.Fail(err), nil // printed here, because output is closed on return
@@ -113,6 +122,7 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 	if err != nil {
 		return false, err
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	endSignals := cmdutil.OnEach(signals, func(s os.Signal) {
@@ -122,6 +132,7 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 	})
 	err = a.Start(ctx)
 	endSignals()
+
 	switch {
 	case ctx.Err() != nil: // stopped by a signal
 		if err == nil {
@@ -133,6 +144,7 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 	case err != nil:
 		return false, err
 	}
+
 	debug.FreeOSMemory() // else the memory for reading the journal stays allocated for minutes
 	p.agent = a
 	err = p.serve(signals)
@@ -147,6 +159,7 @@ func (p *agentProcess) serve(signals <-chan os.Signal) error {
 	info := p.agent.Info()
 	fmt.Fprintln(p.env.Stderr, formatUp(&info, p.options.Bind))
 	stopNotifying := p.startNotifying()
+
 	alone := time.After(aloneAfter)
 	for stop := false; !stop; {
 		select {
@@ -158,13 +171,15 @@ func (p *agentProcess) serve(signals <-chan os.Signal) error {
 				defer endSupervisor(signals)
 			}
 		case s := <-signals:
-			if stop = !p.isReload(s); !stop {
+			stop = !p.isReload(s)
+			if !stop {
 				p.manager.notify("RELOADING=1", fmt.Sprintf("MONOTONIC_USEC=%d", monotonic().Microseconds()))
 				p.reloadConfig()
 				p.manager.notify("READY=1")
 			}
 		}
 	}
+
 	stopNotifying()
 	return p.shutDown(signals)
 }
@@ -173,6 +188,7 @@ func (p *agentProcess) serve(signals <-chan os.Signal) error {
 // shutDown closes the agent at once.
 func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 	p.notifyStopping()
+
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	defer cmdutil.OnEach(signals, func(s os.Signal) {
@@ -180,11 +196,13 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 			cancel()
 		}
 	})()
+
 	within := func(d time.Duration, do func(context.Context) error) error {
 		ctx, cancel := context.WithTimeout(ctx, d)
 		defer cancel()
 		return do(ctx)
 	}
+
 	p.agent.BeginStop()
 	if err := within(p.options.drainTimeout, p.agent.Drain); err != nil && ctx.Err() == nil {
 		p.logger.Printf("[WARN] agent: tasks still run after the drain timeout, and are interrupted to run elsewhere: timeout=%s", p.options.drainTimeout)
@@ -194,6 +212,7 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 		}
 		within(patience+p.agent.LongestGrace(), p.agent.Interrupt) // Close kills tasks that do not end
 	}
+
 	within(leaveTimeout, p.agent.Leave) // members that miss the message notice by themselves
 	return p.agent.Close()
 }
@@ -221,10 +240,12 @@ func (p *agentProcess) warnIfAlone() {
 	if countOthers(p.agent.APIMembers()) > 0 {
 		return
 	}
+
 	found, err := p.agent.Diagnose(context.Background(), nil)
 	if err != nil || countOthers(p.agent.APIMembers()) > 0 {
 		return
 	}
+
 	why := "is another agent up? See: scagent doctor"
 	for i := range found.Findings {
 		if f := &found.Findings[i]; doctor.OfNetwork(f.Cause) {
@@ -286,10 +307,12 @@ func (p *agentProcess) reloadConfig() {
 	if err == nil {
 		changed, waiting, err = p.applyChanges(o)
 	}
+
 	if err != nil {
 		p.logger.Printf("[ERR] agent: configuration not read again, the old one stays: err=%q", err)
 		return
 	}
+
 	p.logger.Printf("[INFO] agent: configuration read again: changed=%s", cmp.Or(strings.Join(changed, ","), "nothing"))
 	if len(waiting) > 0 {
 		p.logger.Printf("[WARN] agent: the configuration has changes that need a restart of the agent: keys=%s", strings.Join(waiting, ","))
@@ -299,9 +322,11 @@ func (p *agentProcess) reloadConfig() {
 // applyChanges applies the differences between o and the options in force. It returns the keys that
 // changed, and those that need a restart.
 func (p *agentProcess) applyChanges(o *Options) (changed, waiting []string, err error) {
-	was, now := p.options.values(), o.values()
+	was := p.options.values()
+	now := o.values()
 	maps.Copy(was, p.options.inForce)
 	differs := func(key string) bool { return was[key] != now[key] }
+
 	var applied []tunable
 	for _, t := range tunables {
 		if !slices.ContainsFunc(t.keys, differs) {
@@ -313,6 +338,7 @@ func (p *agentProcess) applyChanges(o *Options) (changed, waiting []string, err 
 			}
 			return nil, nil, err
 		}
+
 		applied = append(applied, t)
 		for _, key := range t.keys {
 			if differs(key) {
@@ -321,6 +347,7 @@ func (p *agentProcess) applyChanges(o *Options) (changed, waiting []string, err 
 			}
 		}
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(now)) {
 		if key != "config" && differs(key) {
 			waiting = append(waiting, key)
@@ -329,7 +356,9 @@ func (p *agentProcess) applyChanges(o *Options) (changed, waiting []string, err 
 	if !reflect.DeepEqual(p.options.Policy, o.Policy) && !slices.ContainsFunc([]string{"policy", "allow", "run-as"}, differs) {
 		waiting = append(waiting, "policy") // the contents of its file changed
 	}
-	o.inForce, o.Policy = was, p.options.Policy
+
+	o.inForce = was
+	o.Policy = p.options.Policy
 	p.options = o
 	return changed, waiting, nil
 }

@@ -69,6 +69,7 @@ func parseGiven(args []string, getenv func(string) string) (*Options, error) {
 	if _, err := f.Parse(args); err != nil {
 		return nil, err
 	}
+
 	for _, name := range f.Names() {
 		env := envName(name)
 		if f.IsSet(name) {
@@ -94,6 +95,7 @@ func (all settings) options(args []string, getenv func(string) string) (*Options
 	if err != nil {
 		return nil, err
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if o.from[name] != "" {
 			continue
@@ -113,12 +115,14 @@ func (all settings) explained(try func(settings) (*Options, error)) (*Options, e
 	if err == nil || errors.As(err, new(*settingError)) {
 		return o, err
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		rest := maps.Clone(all)
 		delete(rest, name)
 		if _, other := try(rest); other != nil && other.Error() == err.Error() {
 			continue
 		}
+
 		where := all[name].position()
 		if text := strings.TrimPrefix(err.Error(), "-"); strings.HasPrefix(text, name+" ") || strings.HasPrefix(text, name+":") {
 			where = all[name].file
@@ -179,6 +183,7 @@ func configFiles(path string) ([]string, error) {
 	if err != nil || !st.IsDir() {
 		return []string{path}, err
 	}
+
 	entries, err := os.ReadDir(path)
 	var files []string
 	for _, e := range entries {
@@ -213,10 +218,13 @@ func (all settings) read(file string, b []byte, names []string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", at(), err)
 		}
+
 		key := t.(string) // the decoder accepts only strings as keys
-		where, name := at(), strings.ReplaceAll(key, "_", "-")
+		where := at()
+		name := strings.ReplaceAll(key, "_", "-")
 		var value json.RawMessage
 		comment := strings.HasPrefix(key, "_")
+
 		switch {
 		case comment:
 		case name == "config" || !slices.Contains(names, name):
@@ -228,11 +236,13 @@ func (all settings) read(file string, b []byte, names []string) error {
 		case seen[name]:
 			return fmt.Errorf("%s: the key %q occurs twice", where, key)
 		}
+
 		if err := dec.Decode(&value); err != nil {
 			return fmt.Errorf("%s: %s: %w", where, key, err)
 		}
 		if !comment {
-			seen[name], all[name] = true, setting{where, key, value}
+			seen[name] = true
+			all[name] = setting{where, key, value}
 		}
 	}
 	return nil
@@ -290,7 +300,8 @@ func runConfig(e *cmdutil.Env, args []string) (int, error) {
 
 // checkConfig prints every mistake in the configuration, each with its file, line and key.
 func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
-	getenv, names := e.Getenv, cmdflag.New(Flags, &Options{}).Names()
+	getenv := e.Getenv
+	names := cmdflag.New(Flags, &Options{}).Names()
 	if len(paths) > 0 {
 		getenv = func(name string) string { // without the variables of flags, which would override the files
 			if slices.ContainsFunc(names, func(flag string) bool { return envName(flag) == name }) {
@@ -304,10 +315,12 @@ func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 		}
 		paths = configPaths(paths, defaultConfigPath(getenv))
 	}
+
 	files, err := readSettings(paths, names)
 	if err != nil {
 		return 0, err
 	}
+
 	try := func(files settings) (*Options, error) {
 		o, err := files.options(nil, getenv)
 		if err != nil {
@@ -315,6 +328,7 @@ func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 		}
 		return o, o.checkHost(log.New(io.Discard, "", 0), getenv)
 	}
+
 	status := cmdutil.ExitOK
 	for _, err := files.explained(try); err != nil; _, err = files.explained(try) {
 		status = e.Fail(err)
@@ -324,6 +338,7 @@ func checkConfig(e *cmdutil.Env, paths []string) (int, error) {
 		}
 		delete(files, fault.flag) // to find the next mistake
 	}
+
 	switch {
 	case status != cmdutil.ExitOK:
 		return status, nil
@@ -347,6 +362,7 @@ func (o *Options) show(getenv func(string) string) string {
 	if !o.Insecure {
 		o.SecretFile = secret.Find(o.SecretFile, getenv)
 	}
+
 	var keys, sources []string
 	for _, g := range o.flags.Groups {
 		for _, f := range g.Flags {

@@ -34,9 +34,11 @@ func (d *DataValue) Set(s string) error {
 		}
 		return d.replace(b, path+" is not JSON")
 	}
+
 	if json.Valid([]byte(s)) {
 		return d.replace([]byte(s), "")
 	}
+
 	key, value, ok := strings.Cut(s, "=")
 	if !ok || key == "" || strings.ContainsAny(key[:1], `{["`) {
 		return errors.New("want KEY=VALUE, JSON or @FILE")
@@ -65,6 +67,7 @@ func (d *DataValue) merge(key string, value json.RawMessage) error {
 			return errors.New("the data is not an object, so it has no keys; replace it first, for example with '{}'")
 		}
 	}
+
 	object[key] = value
 	b, err := json.Marshal(object)
 	if err != nil {

@@ -49,6 +49,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	o.logFormat = "text"
 	o.drainTimeout = 7 * time.Second
 	o.flags = f
+
 	f.Text(&o.Name, "name", "`NAME` of this node (default: the host's name)")
 	f.Words(&o.roles, "role", "`ROLE,…` of worker, master and tracker (default: worker,master)", RoleNames...)
 	f.Text(&o.Cluster, "cluster", "`NAME` of the cluster; nodes of other clusters are ignored")
@@ -102,6 +103,7 @@ func (o *Options) Check() error {
 		}
 		o.Hooks = append(o.Hooks, h)
 	}
+
 	tls := o.flags.Given("tls-ca", "tls-cert", "tls-key")
 	switch {
 	case o.HookTimeout <= 0:
@@ -115,12 +117,16 @@ func (o *Options) Check() error {
 	case len(tls) == 1 || len(tls) == 2:
 		return errors.New("-tls-ca, -tls-cert and -tls-key belong together; give all three or none")
 	}
+
 	if len(o.roles) == 0 {
 		o.roles = lists.Convert[string](o.Roles)
 	}
-	o.Roles, o.Data = lists.Convert[membership.Role](o.roles), o.data.Raw
-	o.Multicast, o.NoRelay = !o.noMulticast, o.relay == "off"
-	o.KeepSettings, o.TellsTrust = true, true
+	o.Roles = lists.Convert[membership.Role](o.roles)
+	o.Data = o.data.Raw
+	o.Multicast = !o.noMulticast
+	o.NoRelay = o.relay == "off"
+	o.KeepSettings = true
+	o.TellsTrust = true
 	return nil
 }
 
@@ -131,17 +137,21 @@ func agentConfig(o *Options, logger *log.Logger, getenv func(string) string) (cf
 			return cfg, fmt.Errorf("-policy: %w", err)
 		}
 	}
+
 	if len(o.allow) > 0 {
 		o.Policy.Kinds = lists.Convert[tasks.Kind](o.allow)
 	}
 	o.Policy.RunAs = cmp.Or(o.runAs, o.Policy.RunAs)
+
 	if o.tlsCA+o.tlsCert+o.tlsKey != "" {
 		if o.PKI, err = secret.LoadPKI(o.tlsCA, o.tlsCert, o.tlsKey); err != nil {
 			return cfg, err
 		}
 	}
+
 	cfg = o.Config
-	cfg.Logger, cfg.SecretFile = logger, secret.Find(o.SecretFile, getenv)
+	cfg.Logger = logger
+	cfg.SecretFile = secret.Find(o.SecretFile, getenv)
 	if cfg.SecretFile == "" {
 		cfg.NewSecretFile = secret.DefaultPath(getenv)
 	}

@@ -55,6 +55,7 @@ func newServiceManager(getenv func(string) string, warn func(error)) *serviceMan
 			warn(err)
 		}
 	}}
+
 	if pid := getenv("WATCHDOG_PID"); pid == "" || pid == strconv.Itoa(os.Getpid()) {
 		usec, _ := strconv.ParseInt(getenv("WATCHDOG_USEC"), 10, 64) // 0 without the variable
 		s.watchdog = time.Duration(max(usec, 0)) * time.Microsecond
@@ -91,17 +92,20 @@ func (p *agentProcess) notifyUp(ctx context.Context, joins bool) {
 	if ctx.Err() != nil {
 		return
 	}
+
 	info := p.agent.Info()
 	p.manager.notify("READY=1", fmt.Sprintf("STATUS=Up at %s as %s; %s", info.Addr, strings.Join(info.Roles, ", "), info.Trust))
 	if p.manager.watchdog == 0 {
 		return
 	}
+
 	every := p.manager.watchdog / 3
 	for tick := time.Tick(every); wake.Wait(ctx, tick); {
 		try, cancel := context.WithTimeout(ctx, every)
 		info := p.agent.Info()
 		err := p.manager.check(try, &info)
 		cancel()
+
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -139,6 +143,7 @@ func (p *agentProcess) notifyStopping() {
 	if p.agent.StartsAgain() { // the service continues
 		lines = []string{"STATUS=Starting again"}
 	}
+
 	need := p.options.drainTimeout + interruptTimeoutManaged + p.agent.LongestGrace() + leaveTimeout + closeTimeout
 	p.manager.notify(append(lines, fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", need.Microseconds()))...)
 }

@@ -24,6 +24,7 @@ func endSupervisor(signals <-chan os.Signal) {
 	if err != nil || string(name) != "supervise-daemo\n" { // the kernel cuts the name
 		return
 	}
+
 	unix.Kill(parent, unix.SIGTERM)
 	select {
 	case <-signals:
