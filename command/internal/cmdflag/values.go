@@ -105,6 +105,7 @@ func (v *SizeValue) Set(s string) error {
 		if !ok {
 			continue
 		}
+
 		n, err := strconv.ParseInt(digits, 10, 64)
 		if err != nil || n > (1<<62)/u.bytes || n < -(1<<62)/u.bytes {
 			break
@@ -152,6 +153,7 @@ func (v *ListValue) Set(s string) error {
 		*v.Values = append(*v.Values, s)
 		return nil
 	}
+
 	words := strings.Split(s, ",")
 	for i, w := range words {
 		words[i] = strings.TrimSpace(w)
@@ -162,6 +164,7 @@ func (v *ListValue) Set(s string) error {
 			return WantOneOf(v.Allowed)
 		}
 	}
+
 	*v.Values = append(*v.Values, words...)
 	return nil
 }
