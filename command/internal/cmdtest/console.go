@@ -43,7 +43,9 @@ func (b *Buffer) String() string {
 func NewConsole(stdin string) *Console {
 	c := &Console{Vars: map[string]string{}, SignalQueue: make(chan os.Signal, 4)}
 	c.Env = cmdutil.Env{
-		Stdin: strings.NewReader(stdin), Stdout: &c.Out, Stderr: &c.Err,
+		Stdin:   strings.NewReader(stdin),
+		Stdout:  &c.Out,
+		Stderr:  &c.Err,
 		Getenv:  func(k string) string { return c.Vars[k] },
 		Signals: func(bool) (<-chan os.Signal, func()) { return c.SignalQueue, func() {} },
 	}

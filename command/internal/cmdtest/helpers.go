@@ -221,6 +221,7 @@ func WantFiles(t *testing.T, want map[string]string) {
 			t.Errorf("%s is %q, %v; want %q", name, b, err, text)
 		}
 	}
+
 	err := filepath.WalkDir(".", func(path string, e os.DirEntry, err error) error {
 		if strings.HasPrefix(e.Name(), ".scagent-") {
 			t.Errorf("%s is left over", path)
@@ -354,8 +355,10 @@ func Script(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 		}
 		return tasks.Outcome{Value: a.Task.Args[0], Encoding: tasks.JSON}
 	}
+
 	argv := append(a.Task.Argv, "", "")
 	failure := tasks.Outcome{Code: tasks.Exit, Exit: 3, Text: "exit status 3"}
+
 	switch argv[0] {
 	case "echo /a*":
 		return tasks.Outcome{Code: tasks.NotFound, Exit: 127, Text: "echo /a*: no such program"}
