@@ -22,6 +22,7 @@ func hangsUp() bool {
 		return false
 	}
 	defer f.Close()
+
 	if sid, err := unix.Getsid(0); err == nil && sid != os.Getpid() {
 		unix.IoctlSetInt(int(f.Fd()), unix.TIOCNOTTY, 0)
 	}
