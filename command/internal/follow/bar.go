@@ -55,6 +55,7 @@ func barLine(ended, failed, total int, known bool, since time.Duration) string {
 	} else {
 		fmt.Fprintf(&b, "%d/%d+", ended, total)
 	}
+
 	if failed > 0 {
 		fmt.Fprintf(&b, ", %d failed", failed)
 	}

@@ -29,6 +29,7 @@ func (l *Labels) unescaped(e *api.StreamEvent) string {
 	if e.Result != nil && name == "" {
 		name, id = e.Result.Worker, e.Result.WorkerID
 	}
+
 	if name == "" && e.Index >= 0 && e.Index < len(l.tasks) {
 		name = l.tasks[e.Index].Worker
 	}
@@ -55,7 +56,8 @@ func (l *Labels) ForNode(name, id string) string {
 // because the worker chooses its own name.
 func (l *Labels) Directory(e *api.StreamEvent) string {
 	name := l.unescaped(e)
-	if name == ".." || strings.ContainsAny(name, `/\`) || !filepath.IsLocal(name) || tasks.CheckName(name) != nil {
+	isOneElement := name != ".." && !strings.ContainsAny(name, `/\`) && filepath.IsLocal(name)
+	if !isOneElement || tasks.CheckName(name) != nil {
 		return "worker-" + shortID(e.WorkerID)
 	}
 	return name

@@ -164,8 +164,8 @@ func (p *LinePrinter) End() {
 
 // printPartials prints the unfinished last lines of a task.
 func (p *LinePrinter) printPartials(index int, t *partials) {
-	p.PrintLine(t.label, index, Stdout, t.rest[0])
-	p.PrintLine(t.label, index, Stderr, t.rest[1])
+	p.PrintLine(t.label, index, Stdout, t.rest[StreamIndex(Stdout)])
+	p.PrintLine(t.label, index, Stderr, t.rest[StreamIndex(Stderr)])
 	delete(p.tasks, index)
 }
 
@@ -173,6 +173,7 @@ func (p *LinePrinter) printOutput(label string, index int, stream string, data [
 	t := lists.Entry(p.tasks, index)
 	t.label = label
 	rest := &t.rest[StreamIndex(stream)]
+
 	for len(data) > 0 {
 		n := bytes.IndexByte(data, '\n') + 1
 		if n == 0 {
@@ -182,8 +183,10 @@ func (p *LinePrinter) printOutput(label string, index int, stream string, data [
 		if data[n-1] != '\n' && len(*rest) < MaxLineBytes {
 			return
 		}
+
 		p.PrintLine(label, index, stream, *rest)
-		*rest, data = (*rest)[:0], data[n:]
+		*rest = (*rest)[:0]
+		data = data[n:]
 	}
 }
 
@@ -192,13 +195,16 @@ func (p *LinePrinter) PrintLine(label string, index int, stream string, line []b
 	if len(line) == 0 {
 		return
 	}
-	w, name := p.s.WriterOf(stream), p.name(label, index, stream)
+
+	w := p.s.WriterOf(stream)
+	name := p.name(label, index, stream)
 	if p.prefix && bytes.IndexByte(line, '\r') >= 0 {
 		w.WriteString(prefixLine(name, string(line)))
 	} else {
 		w.WriteString(name)
 		w.Write(line)
 	}
+
 	if line[len(line)-1] != '\n' {
 		w.WriteByte('\n')
 	}
@@ -256,11 +262,13 @@ func (p *WholePrinter) Event(label string, e *api.StreamEvent) {
 	case api.StreamAgain:
 		t.spool.Close()
 	case api.StreamResult:
-		t.label, t.result = label, e
+		t.label = label
+		t.result = e
 		if !p.keep {
 			p.print(e.Index, t)
 			return
 		}
+
 		for t := p.tasks[p.Next]; t != nil && t.result != nil; t = p.tasks[p.Next] {
 			p.print(p.Next, t)
 			p.Next++
@@ -273,9 +281,11 @@ func (p *WholePrinter) print(index int, t *wholeTask) {
 	e := *t.result
 	e.Type = api.StreamOutput
 	t.spool.replay(func(stream string, data []byte) {
-		e.Stream, e.DataBase64 = stream, data
+		e.Stream = stream
+		e.DataBase64 = data
 		p.inner.Event(t.label, &e)
 	})
+
 	p.inner.Event(t.label, t.result)
 	t.spool.Close()
 	delete(p.tasks, index)
@@ -313,7 +323,12 @@ type foldedOutput struct {
 }
 
 func newFoldPrinter(s *Streams, names bool) *foldPrinter {
-	return &foldPrinter{lines: NewLinePrinter(s, false, false), names: names, task: map[string]*foldedOutput{}, groups: map[string]*foldedOutput{}}
+	return &foldPrinter{
+		lines:  NewLinePrinter(s, false, false),
+		names:  names,
+		task:   map[string]*foldedOutput{},
+		groups: map[string]*foldedOutput{},
+	}
 }
 
 func (p *foldPrinter) Event(label string, e *api.StreamEvent) {
@@ -324,6 +339,7 @@ func (p *foldPrinter) Event(label string, e *api.StreamEvent) {
 		if v := returnedValue(e.Result); v != nil {
 			p.add(Stdout, v)
 		}
+
 		for stream, o := range p.task {
 			key := stream + string(o.sum.Sum(nil))
 			if first := p.groups[key]; first != nil {
@@ -355,6 +371,7 @@ func (p *foldPrinter) End() {
 	slices.SortFunc(groups, func(a, b *foldedOutput) int { // standard output first
 		return cmp.Or(strings.Compare(b.stream, a.stream), slices.Compare(a.names, b.names))
 	})
+
 	for _, g := range groups {
 		if p.names {
 			p.lines.PrintLine("", 0, g.stream, []byte(strings.Join(g.names, ",")+":\n"))

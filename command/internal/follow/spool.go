@@ -42,6 +42,7 @@ func (s *Spool) spill() error {
 		s.file = f
 		os.Remove(f.Name()) // Windows removes it in close only
 	}
+
 	if _, err := s.file.WriteAt(s.mem, s.size); err != nil {
 		return err
 	}

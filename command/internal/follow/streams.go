@@ -29,7 +29,7 @@ type Streams struct {
 	last     *bufio.Writer // the one that was written to last
 	// Open reports whether the last line on the terminal has no line end yet.
 	Open bool
-	// Quiet makes note write nothing.
+	// Quiet makes Note write nothing.
 	Quiet bool
 	// killed reports whether a remark about killed processes was written.
 	killed bool
@@ -57,7 +57,7 @@ func (s *shown) Write(b []byte) (int, error) {
 	return s.w.Write(b)
 }
 
-// WriterOf returns the writer of a task's stream. Write errors show in flush.
+// WriterOf returns the writer of a task's stream. Write errors show in Flush.
 func (s *Streams) WriterOf(stream string) *bufio.Writer {
 	w := s.Out
 	if stream == Stderr {
@@ -82,7 +82,7 @@ func (s *Streams) Say(format string, a ...any) {
 	fmt.Fprintf(s.WriterOf(Stderr), "scagent: "+format+"\n", a...)
 }
 
-// Note is say, but writes nothing with -q.
+// Note is Say, but writes nothing with -q.
 func (s *Streams) Note(format string, a ...any) {
 	if !s.Quiet {
 		s.Say(format, a...)
