@@ -67,6 +67,7 @@ func (r *installed) String() string {
 		news := cmp.Or(render.Prefixed("new: ", strings.Join(r.Changed, ", ")), "nothing is new")
 		text = fmt.Sprintf("%s: agent %q is up at %s, version %s; %s", r.Host, r.Name, r.Addr, r.Version, render.JoinNonEmpty("; ", news, r.Note))
 	}
+
 	text = printable.Text(text) + render.If(len(r.Log) > 0, ":") + "\n"
 	for _, l := range r.Log {
 		text += "  " + printable.Text(l) + "\n"
@@ -97,6 +98,7 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 	if f.system == "" || f.as == "" {
 		return errors.New("no POSIX shell answers there; install scagent by hand")
 	}
+
 	p, err := in.program(f.system)
 	if err != nil {
 		return err
@@ -105,6 +107,7 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 	if err != nil {
 		return err
 	}
+
 	if pl.newProgram {
 		file, err := os.Open(p.path)
 		if err != nil {
@@ -115,9 +118,11 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 			return err
 		}
 	}
+
 	if out, err = in.run(ctx, r, pl.shell(), strings.NewReader(pl.script())); err != nil {
 		return err
 	}
+
 	if pl.as == "user" && pl.manager != "" {
 		r.Note = "installed for that user only, because it is not root and cannot use sudo without a password"
 	}
@@ -126,8 +131,9 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 	case r.Up:
 		return nil
 	case pl.manager == "":
+		background := "nohup " + shellLine(append([]string{pl.bin, "agent"}, in.options...)) + " >scagent.log 2>&1 </dev/null &"
 		return fmt.Errorf("the program is there, but no service manager was found to run it; start the agent with: %s",
-			shellLine(slices.Concat(in.ssh, []string{r.Host, "nohup " + shellLine(append([]string{pl.bin, "agent"}, in.options...)) + " >scagent.log 2>&1 </dev/null &"})))
+			shellLine(slices.Concat(in.ssh, []string{r.Host, background})))
 	}
 	return errors.New("the agent does not report that it is up; run there: scagent info")
 }
@@ -142,6 +148,7 @@ func (r *installed) readOutput(out string) {
 			r.Note += "; " + value
 		}
 	}
+
 	var info api.Info
 	for line := range strings.Lines(out) {
 		if strings.HasPrefix(line, "{") && json.Unmarshal([]byte(line), &info) == nil && info.ID != "" {
@@ -163,6 +170,7 @@ func (in *installer) program(system string) (*program, error) {
 		}
 		have = append(have, p.platform)
 	}
+
 	goos, arch, _ := strings.Cut(platform, "/")
 	file := "scagent-" + goos + "-" + arch
 	return nil, fmt.Errorf("it is %s, and the program here is for %s; in the source of scagent run: CGO_ENABLED=0 GOOS=%s GOARCH=%s go build -o %s . Then add: -binary %s",
@@ -174,14 +182,17 @@ func (in *installer) run(ctx context.Context, r *installed, line string, stdin i
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}
+
 	args := slices.Concat(in.ssh, sshOptions, []string{r.Host, line})
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.WaitDelay = time.Second // a ProxyCommand can outlive ssh
+
 	var stdout, stderr bytes.Buffer
 	cmd.Stdin = stdin
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
 	err := cmd.Run()
+
 	var exit *exec.ExitError
 	switch {
 	case ctx.Err() != nil:
@@ -199,6 +210,7 @@ func (in *installer) run(ctx context.Context, r *installed, line string, stdin i
 func (in *installer) explain(r *installed, status int, stderr string) error {
 	lines := slices.DeleteFunc(lists.Map(strings.Split(stderr, "\n"), strings.TrimSpace), func(line string) bool { return line == "" })
 	lines = lines[max(0, len(lines)-logLines):]
+
 	switch {
 	case status == sshFailed:
 		return in.explainSSH(r.Host, stderr, lines)
@@ -209,6 +221,7 @@ func (in *installer) explain(r *installed, status int, stderr string) error {
 	case status != agentDown && len(lines) < 2:
 		return fmt.Errorf("a command failed there with exit status %d: %s", status, append(lines, "it wrote no error")[0])
 	}
+
 	r.Log = lines
 	if status == agentDown {
 		return errors.New("the agent does not come up; the last lines of its log are")
@@ -219,33 +232,36 @@ func (in *installer) explain(r *installed, status int, stderr string) error {
 // explainSSH returns the error for a failure of ssh itself. lines are the last ones of stderr.
 func (in *installer) explainSSH(host, stderr string, lines []string) error {
 	byHand := shellLine(append(slices.Clone(in.ssh), host))
-	for _, known := range [][2]string{
+	for _, known := range []struct{ message, remedy string }{
 		{"IDENTIFICATION HAS CHANGED", "its host key is not the one that is known here; if the host was reinstalled, remove the old key with ssh-keygen -R, and connect once by hand: "},
 		{"Host key verification failed", "its host key is unknown here; connect once by hand to check and keep it: "},
 		{"Permission denied", "it accepts no key of yours; if your key has a passphrase, run ssh-add; otherwise give the host a key with ssh-copy-id, until this asks for nothing: "},
 	} {
-		if strings.Contains(stderr, known[0]) {
-			return errors.New(known[1] + byHand)
+		if strings.Contains(stderr, known.message) {
+			return errors.New(known.remedy + byHand)
 		}
 	}
+
 	if len(lines) == 0 {
 		return errors.New("ssh failed without a message; try by hand: " + byHand)
 	}
 	return errors.New(lines[len(lines)-1])
 }
 
-// DryRun returns the commands for hosts as a shell script. It assumes that nothing is installed
+// dryRun returns the commands for hosts as a shell script. It assumes that nothing is installed
 // there.
 func (in *installer) dryRun(hosts []string) string {
 	var b strings.Builder
 	b.WriteString(`# For hosts with systemd on which nothing is installed. On other hosts, steps that are done already are
 # left out; scagent install -h lists the files.
 `)
+
 	p := in.programs[0]
 	secret := render.If(in.secret != "", "(the secret in "+in.secretFile+")\n")
 	ssh := func(line string) string { // line has no characters that are special in double quotes
 		return shellLine(slices.Concat(in.ssh, sshOptions)) + ` "$host" "` + line + `"`
 	}
+
 	fmt.Fprintf(&b, `
 # Print the system of each host, and what is installed there.
 for host in %s; do
@@ -253,6 +269,7 @@ for host in %s; do
 %sLOOK
 done
 `, shellLine(hosts), ssh("sh"), in.lookScript())
+
 	for _, as := range []string{"root", "sudo"} {
 		those := slices.DeleteFunc(slices.Clone(hosts), func(h string) bool { return likelyUser(h) != as })
 		if len(those) == 0 {
@@ -262,6 +279,7 @@ done
 		if err != nil { // impossible without a package
 			return err.Error()
 		}
+
 		fmt.Fprintf(&b, `
 # Copy the program, then install it and start the agent.
 for host in %s; do
@@ -277,7 +295,12 @@ done
 // likelyUser guesses from the name of a host how commands will run there: as root or with sudo.
 func likelyUser(host string) string {
 	user, _, named := strings.Cut(strings.TrimPrefix(host, "ssh://"), "@")
-	if named && user == "root" || !named && os.Geteuid() == 0 {
+	isRoot := user == "root"
+	if !named {
+		isRoot = os.Geteuid() == 0
+	}
+
+	if isRoot {
 		return "root"
 	}
 	return "sudo"
@@ -321,9 +344,16 @@ func parseFacts(out string) hostFacts {
 	for _, line := range reported.FindAllStringSubmatch(out, -1) {
 		facts[line[1]] = line[2]
 	}
+
 	version, _, _ := strings.Cut(strings.TrimPrefix(facts["version"], "scagent "), " ") // scagent VERSION (…)
 	_, packaged := facts["packaged"]
-	return hostFacts{facts["system"], facts["as"], facts["manager"], packaged, version}
+	return hostFacts{
+		system:   facts["system"],
+		as:       facts["as"],
+		manager:  facts["manager"],
+		packaged: packaged,
+		version:  version,
+	}
 }
 
 // plan has the files for a host. Their paths are absolute or relative to the home directory.
@@ -336,20 +366,31 @@ type plan struct {
 
 // newPlan returns the plan for a host. For root, the program is below prefix.
 func newPlan(f hostFacts, p *program, prefix, secretText string, options []string) (*plan, error) {
-	pl := &plan{hostFacts: f, bin: prefix + "/bin/scagent", secret: "/etc/scagent/secret", secretText: secretText, newProgram: !p.isSame(f.version)}
+	pl := &plan{
+		hostFacts:  f,
+		bin:        prefix + "/bin/scagent",
+		secret:     "/etc/scagent/secret",
+		secretText: secretText,
+		newProgram: !p.isSame(f.version),
+	}
 	switch {
 	case f.as == "user":
-		pl.bin, pl.secret = ".local/bin/scagent", ".config/scagent/secret"
+		pl.bin = ".local/bin/scagent"
+		pl.secret = ".config/scagent/secret"
 	case f.packaged:
 		return nil, errors.New("a package of scagent is installed there; upgrade that package, or remove it and install again")
 	}
+
 	switch {
 	case f.manager == systemd && f.as == "user":
-		pl.service, pl.serviceText = ".config/systemd/user/scagent.service", systemdUnit("%h/"+pl.bin, options, true)
+		pl.service = ".config/systemd/user/scagent.service"
+		pl.serviceText = systemdUnit("%h/"+pl.bin, options, true)
 	case f.manager == systemd:
-		pl.service, pl.serviceText = "/etc/systemd/system/scagent.service", systemdUnit(pl.bin, options, false)
+		pl.service = "/etc/systemd/system/scagent.service"
+		pl.serviceText = systemdUnit(pl.bin, options, false)
 	case f.manager == openrc:
-		pl.service, pl.serviceText = "/etc/init.d/scagent", openrcScript(pl.bin, options)
+		pl.service = "/etc/init.d/scagent"
+		pl.serviceText = openrcScript(pl.bin, options)
 	}
 	return pl, nil
 }
@@ -410,6 +451,7 @@ func systemdUnit(bin string, options []string, user bool) string {
 	for _, o := range options {
 		start += " " + systemdQuote(o)
 	}
+
 	unit := packageLines.ReplaceAllString(serviceUnit, "")
 	if user {
 		unit = strings.Replace(rootLines.ReplaceAllString(unit, ""), "multi-user.target", "default.target", 1)
@@ -438,7 +480,8 @@ func shellLine(words []string) string {
 // expands patterns in them and then evaluates them. Therefore options with special characters are
 // in variables.
 func openrcScript(bin string, options []string) string {
-	args, variables := "agent", ""
+	args := "agent"
+	variables := ""
 	for i, o := range options {
 		if !plainWord.MatchString(o) {
 			variables += fmt.Sprintf("option%d=%s\n", i, tasks.QuoteWord(o))
@@ -446,6 +489,7 @@ func openrcScript(bin string, options []string) string {
 		}
 		args += " " + o
 	}
+
 	return strings.NewReplacer("openrc-run\n", "openrc-run\n# scagent install overwrites this file.\n",
 		"command=/usr/bin/scagent\n", "command="+bin+"\n"+variables,
 		"agent -config /etc/scagent/config.json", args).Replace(openrcService)

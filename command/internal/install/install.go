@@ -48,7 +48,8 @@ func installFlags(o *installOptions, f *cmdflag.Set) {
 	o.parallel = 8
 	o.ssh = "ssh"
 	o.prefix = "/usr/local"
-	f.Rest, f.Finish = &o.agent, o.check
+	f.Rest = &o.agent
+	f.Finish = o.check
 	f.Bool(&o.dryRun, "dry-run", "print the commands for each host, without connecting to it")
 	f.Int(&o.parallel, "j", "install on `N` hosts at once")
 	f.List(&o.binaries, "binary", "install `FILE` on hosts with the system and processor that it was built for (repeatable)")
@@ -60,14 +61,16 @@ func installFlags(o *installOptions, f *cmdflag.Set) {
 }
 
 func (o *installOptions) check(hosts []string) error {
+	isOdd := func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }
 	for _, h := range hosts {
-		if h == "" || h[0] == '-' || strings.ContainsFunc(h, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }) {
+		if h == "" || strings.HasPrefix(h, "-") || strings.ContainsFunc(h, isOdd) {
 			return fmt.Errorf("%q is no host; want an argument of ssh, such as root@web1", tasks.Shorten(h, 80))
 		}
 		if !slices.Contains(o.hosts, h) {
 			o.hosts = append(o.hosts, h)
 		}
 	}
+
 	switch {
 	case len(o.hosts) == 0:
 		return errors.New("want at least one host")
@@ -80,6 +83,7 @@ func (o *installOptions) check(hosts []string) error {
 	case o.noSecret && o.secretFile != "":
 		return errors.New("-no-secret and -secret-file exclude each other; leave one out")
 	}
+
 	if err := checkAgentOptions(o.agent); err != nil {
 		return fmt.Errorf("after --: %w", err)
 	}
@@ -94,6 +98,7 @@ func checkAgentOptions(args []string) error {
 			return fmt.Errorf("%q has a control character, which a service cannot pass on", tasks.Shorten(a, 80))
 		}
 	}
+
 	o := &agentcmd.Options{}
 	f := cmdflag.New(agentcmd.Flags, o)
 	f.Finish = func(rest []string) error { return cmp.Or(cmdflag.NoOperands(rest), o.Check()) }
@@ -103,6 +108,7 @@ func checkAgentOptions(args []string) error {
 		}
 		return (&agentcmd.DataValue{}).Set(s)
 	})
+
 	_, err := f.Parse(args)
 	return err
 }
@@ -111,6 +117,7 @@ func checkAgentOptions(args []string) error {
 func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
 	ctx, stop := e.Interruptible(context.Background())
 	defer stop()
+
 	in, err := newInstaller(ctx, e, o)
 	if err != nil {
 		return 0, err
@@ -118,6 +125,7 @@ func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
 	if o.dryRun {
 		return cmdutil.ExitOK, e.Write(in.dryRun(o.hosts))
 	}
+
 	var mu sync.Mutex // guards up and standard output
 	up := 0
 	unwritten := cmdutil.InParallel(len(o.hosts), o.parallel, func(i int) error {
@@ -132,6 +140,7 @@ func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
 	if len(unwritten) > 0 {
 		return 0, unwritten[0]
 	}
+
 	e.Inform("the agent is up on %d of %d %s", up, len(o.hosts), tasks.Plural(len(o.hosts), "host", "hosts"))
 	if up < len(o.hosts) {
 		return cmdutil.ExitFailed, nil
@@ -149,18 +158,22 @@ func newInstaller(ctx context.Context, e *cmdutil.Env, o *installOptions) (*inst
 		}
 		in.programs = append(in.programs, p)
 	}
+
 	own, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("find the file of this program: %w", err)
 	}
-	in.programs = append(in.programs, &program{own, runtime.GOOS + "/" + runtime.GOARCH, agentcmd.Version()})
+	in.programs = append(in.programs, &program{path: own, platform: runtime.GOOS + "/" + runtime.GOARCH, version: agentcmd.Version()})
+
 	if path := secret.Find(o.secretFile, e.Getenv); path != "" && !o.noSecret {
 		chain, err := secret.Load(path)
 		if err != nil {
 			return nil, err
 		}
-		in.secret, in.secretFile = string(chain.Text()), path
+		in.secret = string(chain.Text())
+		in.secretFile = path
 	}
+
 	if o.agent == nil {
 		if in.options, err = poolOptions(ctx, e, o, in.secret != ""); err != nil {
 			return nil, err
@@ -174,10 +187,12 @@ func newInstaller(ctx context.Context, e *cmdutil.Env, o *installOptions) (*inst
 func poolOptions(ctx context.Context, e *cmdutil.Env, o *installOptions, secured bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, poolTimeout)
 	defer cancel()
+
 	cl, err := e.Connect(&o.Common)
 	if e.MayStart(&o.Common, err) {
 		return nil, nil
 	}
+
 	var info api.Info
 	if err == nil {
 		defer cl.Close()
@@ -221,12 +236,14 @@ func readProgram(path string) (*program, error) {
 	if info.Path != mainPath {
 		return nil, fmt.Errorf("%s is another program: %s; want %s", path, info.Path, mainPath)
 	}
+
 	settings := map[string]string{}
 	for _, s := range info.Settings {
 		settings[s.Key] = s.Value
 	}
+
 	version := cmp.Or(strings.Trim(info.Main.Version, "()"), "devel") // Go writes (devel)
-	return &program{path, settings["GOOS"] + "/" + settings["GOARCH"], version}, nil
+	return &program{path: path, platform: settings["GOOS"] + "/" + settings["GOARCH"], version: version}, nil
 }
 
 // isSame reports whether the program on a host, with this version, is the same. Different programs can have the same
