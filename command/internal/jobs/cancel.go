@@ -29,6 +29,7 @@ func cancelFlags(o *cancelOptions, f *cmdflag.Set) {
 	f.Bool(&o.all, "all", "cancel everything that was submitted to this agent, on a terminal after a question")
 	f.Bool(&o.kill, "kill", "kill running tasks at once, without their -grace; their files do not come back")
 	o.Common.Define(f)
+
 	f.Finish = func(operands []string) error {
 		if !o.all {
 			return CheckIDs(operands)

@@ -55,10 +55,12 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	if err != nil {
 		return 0, err
 	}
+
 	before, err := cl.Run(ctx, id) // tasks that end later may be missing in the results
 	if err != nil {
 		return 0, err
 	}
+
 	stream, err := cl.Results(ctx, id)
 	if err != nil {
 		return 0, err
@@ -73,7 +75,8 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	}
 	f.To.Resumer = results.Resumer
 
-	status, gone := cmdutil.ExitOK, 0
+	status := cmdutil.ExitOK
+	gone := 0
 	next := func() (api.StreamEvent, error) { return results.Next(ctx) }
 	err = follow.EachResult(next, func(event *api.StreamEvent) {
 		if err := f.Fetch(ctx, e, event); cmdutil.HasCode(err, api.CodeUnknownBlob) {
@@ -82,10 +85,13 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 			status = e.Fail(err)
 		}
 	})
+
 	if gone > 0 && f.To.Moved > 0 && before.Retries != nil { // a fetch between two rounds has removed them
 		e.Inform("the files of %d %s were fetched before", gone, tasks.Plural(gone, "task", "tasks"))
 		gone = 0
 	}
+
+	isWholeRun := len(f.To.Only) == 0 && (id == s.Run || !s.Several)
 	switch {
 	case err != nil:
 		return 0, err
@@ -93,9 +99,10 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		status = e.Fail(fmt.Errorf("the agent no longer has the files of %d %s; it removes them when they were fetched", gone, tasks.Plural(gone, "task", "tasks")))
 	case f.To.Moved+f.To.Kept == 0 && status == cmdutil.ExitOK:
 		return 0, transfer.NothingFetched(id, &before.RunSummary, f.To.Only, f.made)
-	case status == cmdutil.ExitOK && len(f.To.Only) == 0 && before.FinishedAt != nil && (id == s.Run || !s.Several):
+	case status == cmdutil.ExitOK && isWholeRun && before.FinishedAt != nil:
 		cl.DropOutputs(ctx, s.Run) // after an error, the files stay
 	}
+
 	if f.To.Moved > 0 {
 		e.Inform("fetched %d %s of %d %s", f.To.Moved, tasks.Plural(f.To.Moved, "file", "files"), f.tasks, tasks.Plural(f.tasks, "task", "tasks"))
 	}
@@ -141,6 +148,7 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 	if len(t.Outputs) == 0 {
 		return nil
 	}
+
 	origin := cmp.Or(t.Origin, &tasks.Origin{}) // an older agent sends none
 	var places []transfer.Place
 	sub := "" // for files without a place
@@ -159,11 +167,13 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 	if f.several {
 		sub = filepath.Join(sub, f.labels.Directory(event))
 	}
+
 	before := f.To.Moved
 	notes, err := f.To.WritePlaces(ctx, t, places, sub, origin.Outputs)
 	for _, n := range transfer.NotesBeyondError(t, notes) {
 		e.Note("task %s: %s", t.ID.Short(), n)
 	}
+
 	for _, out := range t.Outputs { // the files of a tree have replaced it by now
 		if out.Type != api.TypeDir {
 			f.made.Add(out.FullName())

@@ -35,6 +35,7 @@ func logsFlags(o *LogsOptions, f *cmdflag.Set) {
 	f.Choice(&o.Stream, "stream", "print only one stream, or both: `stdout|stderr|both`")
 	f.Bool(&o.noPrefix, "no-prefix", "print no names before the lines of several tasks")
 	o.Common.Define(f)
+
 	f.Finish = func(operands []string) error {
 		if len(operands) != 1 {
 			return errors.New("want one id of a task or a run")

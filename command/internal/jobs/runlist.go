@@ -32,6 +32,7 @@ func (t *TaskTable) run(r *api.RunSummary) {
 		t.Task(r.Task)
 		return
 	}
+
 	stalled := r.Running == 0 || strings.HasPrefix(r.Waits, tasks.FilesWaitText)
 	text := taskTotals(r, t.Now) + render.If(stalled, render.Prefixed("; ", r.Waits))
 	t.add(r.Run, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.Now), text)
@@ -42,6 +43,7 @@ func (t *TaskTable) add(id tasks.ID, command, input, state, worker string, queue
 	if queued != nil {
 		age = ageText(t.Now.Sub(queued.Time))
 	}
+
 	shown := id.Short()
 	if t.Width == 0 { // grep has to find the id that submit printed
 		shown = id.String()
@@ -73,6 +75,7 @@ func Details(k *api.TaskStatus) string {
 	case k.State.Final() && outcome.ExitStatus(k) != cmdutil.ExitOK && !outcome.Cancelled(k): // else the state says it
 		text = outcome.CauseAndLine(k)
 	}
+
 	if k.State == tasks.StateQueued || k.Attempt < 2 {
 		return text
 	}
@@ -95,12 +98,16 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 			parts = append(parts, fmt.Sprintf("%d %s", p.n, p.word))
 		}
 	}
+
 	parts = append(parts, render.If(r.Interrupted && !r.Found, "interrupted"), render.If(r.Stopping, "stopping"), render.If(r.Found, "found"))
 	if r.Retries != nil {
 		parts = append(parts, fmt.Sprintf("%d %s", len(*r.Retries), tasks.Plural(len(*r.Retries), "retry", "retries")))
 	}
-	ran, open := r.Done+r.Failed+r.Lost, r.Queued+r.Running
-	if ran > 0 && open > 0 && !r.Growing && !r.Stopping && r.StartedAt != nil {
+
+	ran := r.Done + r.Failed + r.Lost
+	open := r.Queued + r.Running
+	isUnderWay := r.StartedAt != nil && ran > 0 && open > 0
+	if isUnderWay && !r.Growing && !r.Stopping {
 		since := now.Sub(r.StartedAt.Time)
 		left := time.Duration(float64(since) / float64(ran) * float64(open))
 		parts = append(parts, render.Duration(left.Round(time.Second))+" left")

@@ -32,6 +32,7 @@ func runStatus(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cmduti
 		if err != nil {
 			return err
 		}
+
 		text, separator = separator+text, "\n"
 		return e.Write(text)
 	})
@@ -58,6 +59,7 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 	case run.Count != 1 || run.Several || len(run.Tasks) != 1:
 		return formatRun(&run, time.Now(), width), nil
 	}
+
 	t, err := cl.Task(ctx, run.Tasks[0].ID)
 	return formatTask(&t, time.Now(), width), err
 }
@@ -73,10 +75,12 @@ func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 	b.Add("Command", t.Command)
 	b.Add("Input", t.Input)
 	b.Add("State", string(t.State)+render.If(t.Stopping, ", stopping"))
+
 	if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
 		b.Add("Ended with", strings.TrimPrefix(outcome.FailureText(t), "timeout: "))
 		b.Add("Last line", t.LastLine) // of standard error
 	}
+
 	b.Add("Notice", t.Notice)
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
@@ -85,6 +89,7 @@ func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 	b.Add("Started", render.Time(t.StartedAt))
 	b.Add("Time limit", timeLimit(t))
 	b.Add("Finished", render.Time(t.FinishedAt))
+
 	if t.StartedAt != nil && t.FinishedAt != nil {
 		b.Add("Took", t.FinishedAt.Sub(t.StartedAt.Time).Round(time.Millisecond).String())
 	}
@@ -92,12 +97,14 @@ func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 		b.Add("CPU", fmt.Sprintf("%.3fs user, %.3fs system", t.UserSeconds, t.SystemSeconds))
 		b.Add("Memory", fmt.Sprintf("%.1f MB at its peak", float64(t.MaxRSSBytes)/1e6))
 	}
+
 	if len(t.Result) > 0 && string(t.Result) != "null" {
 		b.Add("Result", tasks.Shorten(string(t.Result), 1000))
 	}
 	for _, f := range t.Outputs {
 		b.Add("File", fmt.Sprintf("%s (%d bytes)", f.Name, f.Size))
 	}
+
 	if len(t.Attempts) == 0 {
 		return b.String()
 	}
@@ -109,13 +116,23 @@ func formatAttempts(t *api.TaskStatus, now time.Time) render.Table {
 	list := render.Table{{"ATTEMPT", "WORKER", "STARTED", "TOOK", "ENDED WITH"}}
 	for i := range t.Attempts {
 		a := &t.Attempts[i]
-		k := api.TaskStatus{State: tasks.StateFailed, Reason: a.Reason, ExitCode: a.ExitCode, Signal: a.Signal, Error: a.Error, StartedAt: a.StartedAt, FinishedAt: a.FinishedAt}
+		k := api.TaskStatus{
+			State:      tasks.StateFailed,
+			Reason:     a.Reason,
+			ExitCode:   a.ExitCode,
+			Signal:     a.Signal,
+			Error:      a.Error,
+			StartedAt:  a.StartedAt,
+			FinishedAt: a.FinishedAt,
+		}
 		ended := outcome.CauseOf(&k)
 		if a.Attempt == t.Attempt && a.FinishedAt == nil {
-			k.State, ended = tasks.StateRunning, "-"
+			k.State = tasks.StateRunning
+			ended = "-"
 		} else if a.Reason == tasks.OK {
 			ended = "exit 0"
 		}
+
 		list = append(list, []string{fmt.Sprint(a.Attempt), cmp.Or(a.Worker, "-"), cmp.Or(render.Time(a.StartedAt), "-"), runTime(&k, now), ended})
 	}
 	return list
@@ -132,6 +149,7 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 	if r.Retries != nil {
 		b.Add("Retries", strings.Join(lists.Map(*r.Retries, tasks.ID.String), " "))
 	}
+
 	b.Add("Name", r.Name)
 	b.Add("Command", r.Command)
 	b.Add("State", string(top.StateOf(&r.RunSummary)))
@@ -139,6 +157,7 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return k.Notice != "" }); i >= 0 {
 		b.Add("Notice", r.Tasks[i].Worker+": "+r.Tasks[i].Notice)
 	}
+
 	b.Add("Waits", r.Waits)
 	for _, m := range r.Missing {
 		b.Add("Missing", m.Text)
@@ -146,6 +165,7 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return outcome.WhyCancelled(&k) != "" }); i >= 0 {
 		b.Add("Cancelled", outcome.WhyCancelled(&r.Tasks[i]))
 	}
+
 	b.Add("Queued", render.Time(r.QueuedAt))
 	b.Add("Started", render.Time(r.StartedAt))
 	b.Add("Finished", render.Time(r.FinishedAt))
@@ -166,6 +186,7 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 			list.Task(k)
 		}
 	}
+
 	if lines := failed.Lines(); len(lines) > 0 {
 		text += "\n" + strings.Join(lines, "\n") + "\n"
 	}

@@ -40,6 +40,7 @@ func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 		return CheckIDs([]string{s})
 	}), "after", "list only tasks that were submitted after the task `ID`")
 	o.Common.Define(f)
+
 	f.Finish = func(operands []string) error {
 		if o.limit < 1 || o.limit > maxListed {
 			return fmt.Errorf("-limit is %d; want 1 to %d", o.limit, maxListed)
@@ -66,6 +67,7 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 		runs = slices.Delete(runs, max(0, ended), max(0, ended)+1)
 		e.Inform(listCut, o.limit, tasks.Plural(o.limit, "run", "runs"))
 	}
+
 	if err == nil && !known {
 		list, err = o.selectTasks(ctx, cl)
 	}
@@ -77,6 +79,7 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 		list = slices.Delete(list, last, last+1)
 		e.Inform(listCut, o.limit, tasks.Plural(o.limit, "task", "tasks"))
 	}
+
 	if err == nil && incomplete {
 		e.Note("the list lacks the jobs of the keepers, which have not answered this host")
 	}
@@ -87,9 +90,11 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 		explainTasks(e, ctx, cl, len(runs)+len(list) == 0 && !o.JSON && !incomplete, o.states)
 		defer noteKeepersOfList(e, ctx, cl) // after the list, because a silent keeper delays it
 	}
+
 	if o.JSON {
 		return cmdutil.ExitOK, e.WriteJSON(list)
 	}
+
 	t := TaskTable{Now: time.Now(), Width: e.Columns()}
 	for i := range runs {
 		t.run(&runs[i])
@@ -121,6 +126,7 @@ func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty 
 	if err != nil {
 		return // the list is complete without these messages
 	}
+
 	if empty && len(info.QueuesAside) == 0 {
 		e.Note("agent %q has no tasks%s", info.Name, render.Prefixed(" that are ", strings.Join(states, " or ")))
 	}
@@ -135,6 +141,7 @@ func (o *tasksOptions) runs(ctx context.Context, cl *client.Client) (list []api.
 	if o.JSON || len(o.states) > 0 || o.after != "" {
 		return nil, false, nil
 	}
+
 	list, err = cl.Runs(ctx, o.request())
 	if cmdutil.HasCode(err, api.CodeNotFound) {
 		return nil, false, nil
@@ -154,15 +161,19 @@ func (o *tasksOptions) selectTasks(ctx context.Context, cl *client.Client) ([]ap
 		}
 		return cl.Tasks(ctx, f)
 	}
+
+	firstFinal := slices.Index(states, tasks.StateDone)
 	limit := o.request()
-	list, err := cl.Tasks(ctx, client.Filter{States: states[:2], Limit: limit, Newest: true})
+	list, err := cl.Tasks(ctx, client.Filter{States: states[:firstFinal], Limit: limit, Newest: true})
 	if err != nil || len(list) == limit {
 		return list, err
 	}
-	ended, err := cl.Tasks(ctx, client.Filter{States: states[2:], Limit: limit - len(list), Newest: true})
+
+	ended, err := cl.Tasks(ctx, client.Filter{States: states[firstFinal:], Limit: limit - len(list), Newest: true})
 	if err != nil {
 		return nil, err
 	}
+
 	list = append(list, ended...)
 	slices.SortFunc(list, func(a, b api.TaskStatus) int { return a.ID.Compare(b.ID) })
 	// A task that ended between the two requests is in both lists.

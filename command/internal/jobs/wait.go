@@ -154,6 +154,7 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 			w.countResult(e.Result.ID.String(), i, e.Result)
 		}
 	})
+
 	if w.pass == 1 {
 		w.noteMissing(ctx, ids[i], &s)
 	}
@@ -164,6 +165,7 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 			return nil
 		}
 	}
+
 	if err == nil && len(s.Tasks) == 0 { // a run of map; an agent that is gone by now has sent all results
 		if run, _ := w.client.Run(ctx, ids[i]); run.Interrupted && run.Done == run.Count {
 			return fmt.Errorf("%s was interrupted before its last input; run map for the rest", ids[i].Short())
@@ -191,7 +193,8 @@ func (w *waiter) countResult(label string, order int, t *api.TaskStatus) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	before, now := w.seen[t.ID], seenResult{retry: t.Retry, pass: w.pass}
+	before := w.seen[t.ID]
+	now := seenResult{retry: t.Retry, pass: w.pass}
 	if before == now {
 		return
 	}
