@@ -13,10 +13,13 @@ import (
 
 // handOver submits a detached run with a task for each input, and prints its id.
 func (m *mapper) handOver(ctx context.Context) error {
-	e, o := m.Env, m.o
-	sent, said := 0, time.Now()
+	e := m.Env
+	o := m.o
+	sent := 0
+	said := time.Now()
 	req := m.request()
 	submit.WarnOfUnknownZone(e, &req.Options)
+
 	var first *openJob
 	run, err := m.Client.HandOver(ctx, req, func(send func(any) error) error {
 		for in, err := range o.table.inputs {
@@ -25,13 +28,16 @@ func (m *mapper) handOver(ctx context.Context) error {
 			}
 			job := &openJob{Input: in}
 			first = cmp.Or(first, job)
+
 			t, err := m.inputTask(ctx, job)
 			if err != nil {
 				return fmt.Errorf("input %d: %w", in.Seq, err)
 			}
+
 			if err := send(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Task: *t}}); err != nil {
 				return err
 			}
+
 			sent++
 			if m.bar != nil && time.Since(said) >= barEvery {
 				said = time.Now()
@@ -40,6 +46,7 @@ func (m *mapper) handOver(ctx context.Context) error {
 		}
 		return nil
 	})
+
 	if m.bar != nil {
 		io.WriteString(e.Stderr, "\r\x1b[K")
 	}
@@ -49,6 +56,7 @@ func (m *mapper) handOver(ctx context.Context) error {
 	case sent == 0 && !o.noEmpty:
 		m.noteAtOnce("there were no inputs; on the command line they come after :::")
 	}
+
 	submit.NoteAccepted(m.Env, &run)
 	if first != nil {
 		m.sayEarlyHint(first)

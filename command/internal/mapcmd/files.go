@@ -62,12 +62,15 @@ func (o *mapOptions) readRaw() error {
 			return fmt.Errorf("-%s is %q; %w", r.name, tasks.Shorten(r.value, 80), err)
 		}
 	}
+
 	if i := slices.IndexFunc(o.Target.On, func(s string) bool { return o.parseWord(s).HasReplacement() }); i >= 0 {
 		if len(o.Target.On) > 1 {
 			return errors.New("-on with a replacement string names the one worker of each task; leave out the other names")
 		}
-		o.each.on, o.Target.On = o.parseWord(o.Target.On[i]), nil
+		o.each.on = o.parseWord(o.Target.On[i])
+		o.Target.On = nil
 	}
+
 	if len(o.Outputs) > 0 && slices.ContainsFunc(o.each.results, inputPath.isPattern) {
 		return errors.New("-out has a pattern with a replacement string and one without, and a file may match both; give all of them one, or none")
 	}
@@ -78,6 +81,7 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 	if r.name == "in" && o.AddJobInput(r.value, o.parseWord) {
 		return nil
 	}
+
 	w := o.parseWord(r.value)
 	key, value, _ := strings.Cut(r.value, "=")
 	if r.name == "env" {
@@ -86,6 +90,7 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 	if !w.HasReplacement() {
 		return r.set(r.value)
 	}
+
 	switch r.name {
 	case "env":
 		if key == "" {
@@ -125,6 +130,7 @@ func (p *perInput) passesInput(width int) bool {
 		}
 		sent = sent || f.From.Fill(in, asIs) != f.From.Fill(other, asIs)
 	}
+
 	text := p.dir.Fill(in, asIs) + " " + p.on.Fill(in, asIs)
 	for _, v := range p.env {
 		text += " " + v.Fill(in, asIs)
@@ -196,10 +202,13 @@ func eachFile(paths []inputPath, in *replacement.Input) iter.Seq2[inputPath, *re
 func SplitPath(flag string, w replacement.Word) inputPath {
 	for i, p := range slices.Backward(w) {
 		at := strings.LastIndexByte(p.Text, ':')
-		if at < 0 || runtime.GOOS == "windows" && i == 0 && at == 1 { // C:\…
+		isDrive := runtime.GOOS == "windows" && i == 0 && at == 1 // C:\…
+		if at < 0 || isDrive {
 			continue
 		}
-		from, to := slices.Clone(w[:i]), w[i+1:]
+
+		from := slices.Clone(w[:i])
+		to := w[i+1:]
 		if at > 0 {
 			from = append(from, replacement.Part{Text: p.Text[:at]})
 		}
@@ -244,12 +253,14 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions,
 			t.Env[k] = v.Fill(in, asIs)
 		}
 	}
+
 	if len(p.dir) > 0 {
 		t.Dir = p.dir.Fill(in, asIs)
 		if !submit.IsAbsolute(t.Dir) {
 			return fmt.Errorf("-dir is %q; want an absolute path on the worker", t.Dir)
 		}
 	}
+
 	if len(p.stdin) > 0 {
 		t.Stdin = &tasks.Content{}
 		if _, err := to.PackFile(p.stdin.Fill(in, asIs), t.Stdin); err != nil {
@@ -259,11 +270,13 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions,
 			return fmt.Errorf("-stdin: %w", err)
 		}
 	}
+
 	if len(p.results) > 0 {
 		t.Outputs = slices.Clip(t.Outputs)
 		t.OutputsAlways = slices.Clip(t.OutputsAlways)
 		t.PackOutputs = true
 	}
+
 	for r, in := range eachFile(p.results, in) {
 		pattern := filepath.ToSlash(r.From.Fill(in, submit.PatternQuoter.Replace))
 		if err := tasks.CheckPath(pattern); err != nil {
@@ -287,6 +300,7 @@ func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions
 	if len(p.files) == 0 {
 		return nil
 	}
+
 	var files []transfer.InputFile
 	for f, in := range eachFile(p.files, in) {
 		file := transfer.InputFile{Path: f.From.Fill(in, asIs)}
@@ -296,29 +310,36 @@ func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions
 			dir, _ := submit.SplitPattern(file.Pattern)
 			file.Name = cmp.Or(dir, ".")
 		}
+
 		if len(f.To) > 0 {
 			file.Name = f.To.Fill(in, asIs)
 		}
+
 		if file.Path == "" {
 			return errors.New("-in: the name of the file is empty")
 		}
 		if !submit.StaysInside(file.Name) {
 			return p.outsideError("in", file.Name)
 		}
+
 		if file.Pattern == "" {
 			file.Name = path.Clean(filepath.ToSlash(file.Name))
 		}
 		files = append(files, file)
 	}
+
 	files, err := o.Expand(files)
 	if err != nil {
 		return fmt.Errorf("-in: %w", err)
 	}
+
 	t.Inputs = slices.Clip(t.Inputs)
 	if t.Tree != nil && (len(files) > transfer.MaxSeparateFiles || slices.ContainsFunc(files, submit.NeedsTree)) { // a task has one tree
-		t.Inputs, t.Tree = nil, nil
+		t.Inputs = nil
+		t.Tree = nil
 		files = append(slices.Clip(o.Inputs), files...)
 	}
+
 	if err := o.Pack(t, files, to); err != nil {
 		return fmt.Errorf("-in: %w", err)
 	}
@@ -333,6 +354,7 @@ func (p *perInput) resultPlaces(in *replacement.Input, outDir string) []transfer
 		if r.isPattern() {
 			continue
 		}
+
 		at := transfer.Place{Name: path.Clean(filepath.ToSlash(r.From.Fill(in, asIs)))}
 		at.Here = at.Name
 		if len(r.To) > 0 {
@@ -341,6 +363,7 @@ func (p *perInput) resultPlaces(in *replacement.Input, outDir string) []transfer
 		if !filepath.IsAbs(at.Here) {
 			at.Here = filepath.Join(outDir, filepath.FromSlash(at.Here))
 		}
+
 		if !seen[at] { // several values can name one file, as in {//}/sum
 			seen[at] = true
 			list = append(list, at)

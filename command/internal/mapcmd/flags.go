@@ -57,7 +57,8 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.Options.Defaults()
 	o.each.env = map[string]replacement.Word{}
 	f.Mixed = false
-	f.Others, f.Finish = parallelFlags, o.check
+	f.Others = parallelFlags
+	f.Finish = o.check
 
 	f.StartGroup("What to run, instead of a command")
 	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell; inputs in it are quoted")
@@ -130,6 +131,7 @@ func (o *mapOptions) check(operands []string) (err error) {
 	if o.Operands, o.sources, err = splitSources(operands, o.from); err != nil {
 		return err
 	}
+
 	if len(o.sources) == 0 {
 		o.sources = []source{{file: "-"}}
 	}
@@ -137,6 +139,7 @@ func (o *mapOptions) check(operands []string) (err error) {
 	if o.header && o.colsep == nil {
 		o.colsep = tabs
 	}
+
 	if err := cmp.Or(o.checkTask(), o.CheckStart(), o.checkInputs()); err != nil {
 		return err
 	}
@@ -219,8 +222,10 @@ func (o *mapOptions) countSlots(ctx context.Context, c *client.Client, t *tasks.
 	if o.AtOnceShare == 0 || o.AtOnceShare >= 100 {
 		return nil // workers never run more tasks than they have slots
 	}
-	target, on := o.Target, o.Target.On
-	target.On, target.Force = nil, false // a dry run would wait for each of these workers, and map needs only one
+	target := o.Target
+	on := o.Target.On
+	target.On = nil // a dry run would wait for each of these workers, and map needs only one
+	target.Force = false
 	options := o.batch().Options
 	options.WaitWorkersSeconds = submit.InSeconds(o.RunOptions.WaitWorkers) // a detached job would wait for days
 	d, err := c.DryRun(ctx, api.SubmitRequest{Task: api.TaskSpec{Task: *t}, Target: target, Options: options})
@@ -230,6 +235,7 @@ func (o *mapOptions) countSlots(ctx context.Context, c *client.Client, t *tasks.
 	if err != nil {
 		return err
 	}
+
 	members, err := c.Members(ctx)
 	slots := 0
 	for _, m := range members {
@@ -238,6 +244,7 @@ func (o *mapOptions) countSlots(ctx context.Context, c *client.Client, t *tasks.
 			slots += m.Slots
 		}
 	}
+
 	o.AtOnce = max(1, slots*o.AtOnceShare/100/max(1, o.RunOptions.Slots))
 	return err
 }
@@ -249,12 +256,14 @@ func (o *mapOptions) keepsOutput() bool { return o.JSON && !o.JSONStream }
 func (o *mapOptions) batch() api.BatchRequest {
 	r := api.BatchRequest{Target: o.Target, Limit: o.limit(), Kept: o.keepsOutput()}
 	o.SetOptions(&r.Options)
+
 	if len(o.JobInputs) > 0 {
 		r.Options.FilesOf = o.IDsOf(lists.Map(o.JobInputs, func(j submit.JobInput) string { return j.Job }))
 	}
 	if o.Pause > 0 {
 		r.Options.AtOnce = o.AtOnce
 	}
+
 	if o.Detach {
 		r.Options.Halt = o.HaltText
 	} else {

@@ -17,7 +17,10 @@ func (m *mapper) sayEarlyHint(first *openJob) {
 	c := &submit.CommandWords{Outputs: first.outputs}
 	hasOwnFiles := len(m.o.each.files) > 0 || len(m.o.each.dir) > 0 || len(m.o.each.stdin) > 0
 	if !hasOwnFiles {
-		c.Words, c.Typed, c.How = m.hintWords(first)
+		words, typed, how := m.hintWords(first)
+		c.Words = words
+		c.Typed = typed
+		c.How = how
 	}
 
 	if hint := m.o.EarlyHint(c); hint != "" {
@@ -30,11 +33,13 @@ func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 	if m.Hint.Said || m.template.name != "" {
 		return
 	}
+
 	if hint := submit.ShellHint(&m.o.Options, e.Result); hint != "" {
 		m.Hint.Said = true
 		m.Out.Note("%s", hint)
 		return
 	}
+
 	if len(m.o.each.files) > 0 {
 		return // each task was sent its own file, so another reason is likely
 	}
@@ -44,14 +49,20 @@ func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 
 // hintWords returns the arguments of hinter.say for the task of an input.
 func (m *mapper) hintWords(job *openJob) (words, typed []string, how func(i int) string) {
-	words, each, typed := m.template.task(&job.Input).Argv, m.template.words, m.o.Operands
+	words = m.template.task(&job.Input).Argv
+	each := m.template.words
+	typed = m.o.Operands
 	if m.template.common.Shell != "" {
-		words, each, typed = append(shellwords.Split(m.template.line(&job.Input)), job.Text), nil, nil
+		words = append(shellwords.Split(m.template.line(&job.Input)), job.Text)
+		each = nil
+		typed = nil
 	}
+
 	return words, typed, func(i int) string {
 		if words[i] != job.Text && (each == nil || !each[i].HasReplacement()) {
 			return submit.HowToSend(words[i])
 		}
+
 		flag := "{}"
 		if each != nil && i < len(m.o.Operands) {
 			flag = m.o.Operands[i]

@@ -70,7 +70,7 @@ func countRows(group []*valueList, most int64) (int64, error) {
 	return most, nil
 }
 
-// ReadAhead keeps the first n values of the list, and reports whether it has that many.
+// readAhead keeps the first n values of the list, and reports whether it has that many.
 func (l *valueList) readAhead(n int64) (bool, error) {
 	defer func(keep bool) { l.keep = keep }(l.keep)
 	l.keep = true

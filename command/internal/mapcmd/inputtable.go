@@ -54,6 +54,7 @@ func newTable(o *mapOptions, stdin io.Reader, note func(string)) (*inputTable, e
 		t.groups[last] = append(t.groups[last], l)
 		t.lists = append(t.lists, l)
 	}
+
 	for i, group := range t.groups {
 		for _, l := range group {
 			if err := t.readColumns(l, i > 0); err != nil {
@@ -77,6 +78,7 @@ func (t *inputTable) readColumns(l *valueList, again bool) error {
 		if err != nil {
 			return err
 		}
+
 		columns := t.splitColumns(l, first)
 		l.width = len(columns)
 		if t.o.header {
@@ -88,6 +90,7 @@ func (t *inputTable) readColumns(l *valueList, again bool) error {
 			l.size = max(-1, l.size-1)
 		}
 	}
+
 	if t.o.Halt.Percent > 0 && l.size < 0 {
 		if err := l.readAll(); err != nil {
 			return err
@@ -110,6 +113,7 @@ func (t *inputTable) countTasks() int {
 		}
 		rows *= size
 	}
+
 	per := max(1, t.o.perTask)
 	return (rows + per - 1) / per
 }
@@ -132,6 +136,7 @@ func (t *inputTable) splitColumns(l *valueList, value string) []string {
 // inputs yields the inputs, one after the other; an error is the last.
 func (t *inputTable) inputs(yield func(replacement.Input, error) bool) {
 	defer t.close()
+
 	var in replacement.Input
 	rows, seq := 0, 0
 	give := func() bool {
@@ -140,16 +145,21 @@ func (t *inputTable) inputs(yield func(replacement.Input, error) bool) {
 			done.Text = strings.Join(in.Values, "\t")
 		}
 		if t.o.grouped && t.o.perTask == 0 {
-			done.Values, done.Columns = []string{}, nil
+			done.Values = []string{}
+			done.Columns = nil
 		}
-		done.Seq, done.Index = seq+1, uint32(seq)
+		done.Seq = seq + 1
+		done.Index = uint32(seq)
 		if t.o.array != nil {
 			done.Index = uint32(t.o.array.at(seq))
 		}
 		t.warnOfLateHeader(&done)
-		in, rows, seq = replacement.Input{}, 0, seq+1
+		in = replacement.Input{}
+		rows = 0
+		seq = seq + 1
 		return yield(done, nil)
 	}
+
 	_, err := t.combine(t.groups, make([][]string, 0, len(t.lists)), func(row [][]string) bool {
 		t.addRow(&in, row)
 		rows++
@@ -176,6 +186,7 @@ func (t *inputTable) addRow(in *replacement.Input, row [][]string) {
 			t.note(fmt.Sprintf("%s: the input that begins with %q has %d columns, more than the first line; only {} has the others",
 				l.name, tasks.Shorten(columns[0], 40), len(columns)))
 		}
+
 		for c := range l.width {
 			in.Columns = append(in.Columns, columns[min(c, len(columns)):min(c+1, len(columns))])
 		}
@@ -188,6 +199,7 @@ func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([
 	if len(groups) == 0 {
 		return yield(row), nil
 	}
+
 	for _, l := range groups[0] {
 		l.again = l.kept.Reader()
 	}
@@ -195,7 +207,8 @@ func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([
 		longer := row
 		for _, l := range groups[0] { // the shortest list ends the group
 			value, ok, err := l.next()
-			if err == nil && !ok && !begun && len(t.lists) > 1 {
+			isEmpty := err == nil && !ok && !begun
+			if isEmpty && len(t.lists) > 1 {
 				t.note(l.name + " has no inputs, so there is nothing to combine")
 			}
 			if !ok {
@@ -203,6 +216,7 @@ func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([
 			}
 			longer = append(longer, t.splitColumns(l, value))
 		}
+
 		if more, err := t.combine(groups[1:], longer, yield); !more {
 			return false, err
 		}
@@ -331,12 +345,17 @@ func (o *mapOptions) parser() *replacement.Parser {
 	if o.table != nil {
 		r.Names = o.table.names
 	}
+
 	if o.standIn != "" {
 		r.Whole = o.standIn
 		r.Left = ""
 		r.Right = ""
-		if half := len(o.standIn) / 2; strings.Trim(o.standIn[:half], "([{<") == "" && strings.Trim(o.standIn[half:], ")]}>") == "" && half > 0 {
-			r.Left, r.Right = o.standIn[:half], o.standIn[half:]
+
+		half := len(o.standIn) / 2
+		isBracketPair := half > 0 && strings.Trim(o.standIn[:half], "([{<") == "" && strings.Trim(o.standIn[half:], ")]}>") == ""
+		if isBracketPair {
+			r.Left = o.standIn[:half]
+			r.Right = o.standIn[half:]
 		}
 	}
 	return r
@@ -353,6 +372,7 @@ func parseArray(s string) (array, error) {
 	if numbers == nil {
 		return array{}, errors.New("want A-B or A-B:STEP, in whole numbers")
 	}
+
 	var a array
 	a.from, _ = strconv.Atoi(numbers[1]) // the largest int if there are too many digits
 	a.to, _ = strconv.Atoi(numbers[2])

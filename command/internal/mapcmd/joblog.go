@@ -39,6 +39,7 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	if o.joblog == "" || o.DryRun && !resume {
 		return empty, nil
 	}
+
 	mode := os.O_RDWR | os.O_CREATE
 	switch {
 	case o.DryRun:
@@ -46,6 +47,7 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	case !resume:
 		mode |= os.O_TRUNC
 	}
+
 	f, err := os.OpenFile(o.joblog, mode, 0o666)
 	switch {
 	case o.DryRun && errors.Is(err, os.ErrNotExist):
@@ -53,6 +55,7 @@ func openJoblog(o *mapOptions, t *taskTemplate) (*joblog, error) {
 	case err != nil:
 		return nil, fmt.Errorf("-joblog: %w", err)
 	}
+
 	l := &joblog{file: f, out: bufio.NewWriterSize(f, 64<<10), done: newDoneJobs(t, !o.resumeFailed)}
 	if o.DryRun {
 		l.out.Reset(io.Discard)
@@ -83,14 +86,19 @@ func (l *joblog) noteSkipped() {
 // read reads which inputs are done. Unless DryRun is set, it prepares the file for more lines.
 func (l *joblog) read(dryRun bool) error {
 	defer l.done.finish()
+
 	st, err := l.file.Stat()
 	if err != nil || !st.Mode().IsRegular() {
 		return err // nothing to read in a pipe
 	}
+
 	decoded, mark := text.NewReader(l.file)
 	if mark != text.None {
 		b, err := io.ReadAll(decoded)
-		if err = cmp.Or(err, text.Check(b, mark)); err == nil && !dryRun {
+		if err == nil {
+			err = text.Check(b, mark)
+		}
+		if err == nil && !dryRun {
 			err = os.WriteFile(l.file.Name(), b, 0o666) // lines can only be added to UTF-8
 		}
 		if err != nil {
@@ -98,10 +106,12 @@ func (l *joblog) read(dryRun bool) error {
 		}
 		decoded = bytes.NewReader(b)
 	}
+
 	whole, err := l.readLines(decoded)
 	if err != nil || dryRun {
 		return err
 	}
+
 	if err := l.file.Truncate(whole); err != nil {
 		return err
 	}
@@ -123,10 +133,12 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 		if err != nil && err != io.EOF {
 			return 0, err
 		}
+
 		text := strings.TrimRight(string(line), "\r\n")
 		if n == 1 && strings.Contains(text, "\r") { // the jobs would count as a part of the head
 			return 0, errors.New("line 1 has carriage returns inside, as if all lines ended as on old Macs; save it with other line ends")
 		}
+
 		if strings.TrimSpace(text) != "" && (n > 1 || !strings.HasPrefix(text, "Seq\t")) {
 			seq, ok, command, bad := parseJob(text)
 			switch {
@@ -139,6 +151,7 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 				l.done.add(seq, ok, command)
 			}
 		}
+
 		if err == io.EOF {
 			return whole, nil
 		}
@@ -146,15 +159,23 @@ func (l *joblog) readLines(text io.Reader) (whole int64, err error) {
 	}
 }
 
+// The columns of joblogHead that parseJob reads.
+const (
+	seqColumn     = 0
+	exitColumn    = 6
+	signalColumn  = 7
+	commandColumn = 8 // the last one
+)
+
 // parseJob returns the number of the input of a line, whether its task ended with 0, and the command.
 func parseJob(line string) (seq int, ok bool, command string, err error) {
-	f := strings.SplitN(line, "\t", 9)
-	if len(f) == 9 {
-		seq, err = strconv.Atoi(f[0])
-		exit, err2 := strconv.Atoi(f[6])
-		signal, err3 := strconv.Atoi(f[7])
-		if err == nil && err2 == nil && err3 == nil && seq > 0 {
-			return seq, exit == 0 && signal == 0, strings.ReplaceAll(f[8], "\x00", "\n"), nil
+	f := strings.SplitN(line, "\t", commandColumn+1)
+	if len(f) > commandColumn {
+		seq, seqErr := strconv.Atoi(f[seqColumn])
+		exit, exitErr := strconv.Atoi(f[exitColumn])
+		signal, signalErr := strconv.Atoi(f[signalColumn])
+		if cmp.Or(seqErr, exitErr, signalErr) == nil && seq > 0 {
+			return seq, exit == 0 && signal == 0, strings.ReplaceAll(f[commandColumn], "\x00", "\n"), nil
 		}
 	}
 	return 0, false, "", fmt.Errorf("is %q; want the columns of a joblog, as map writes it", tasks.Shorten(strings.TrimSpace(line), 40))
@@ -169,10 +190,13 @@ func (l *joblog) add(in *replacement.Input, line string, t *api.TaskStatus, rece
 			took = t.FinishedAt.Sub(t.StartedAt.Time).Seconds()
 		}
 	}
+
 	exit, signal := outcome.ExitStatus(t), 0
 	if t.Reason == tasks.Signalled {
-		exit, signal = 0, outcome.SignalNumber(t.Signal)
+		exit = 0
+		signal = outcome.SignalNumber(t.Signal)
 	}
+
 	host := strings.ReplaceAll(printable.Text(t.Worker), "\t", " ")
 	// As in GNU parallel, a NUL replaces each newline, so that a task has one line.
 	fmt.Fprintf(l.out, "%d\t%s\t%.3f\t%10.3f\t0\t%d\t%d\t%d\t%s\n", in.Seq, host, start, took, received, exit, signal, strings.ReplaceAll(line, "\n", "\x00"))

@@ -28,7 +28,9 @@ func newMapPrinter(o *mapOptions, s *follow.Streams) follow.Printer {
 const barEvery = 200 * time.Millisecond
 
 func newBar(e *cmdutil.Env, o *mapOptions) *follow.Bar {
-	if !o.bar && (o.Flags.IsSet("bar") || !e.ErrTerminal || o.Quiet || e.Getenv("TERM") == "dumb") {
+	hasTerminal := e.ErrTerminal && e.Getenv("TERM") != "dumb"
+	showsByDefault := hasTerminal && !o.Quiet && !o.Flags.IsSet("bar")
+	if !o.bar && !showsByDefault {
 		return nil
 	}
 	return follow.StartBar(e.Stderr)
@@ -42,9 +44,11 @@ func printLines(e *cmdutil.Env, o *mapOptions, template *taskTemplate) (int, err
 	}
 	defer log.file.Close()
 	defer log.noteSkipped()
+
 	out := follow.NewStreams(e)
 	for in, readErr := range o.table.inputs {
-		if err = readErr; err != nil {
+		err = readErr
+		if err != nil {
 			break
 		}
 		if skip, _ := log.done.skipOrNumber(&in); skip {

@@ -27,6 +27,7 @@ func sampleInput(width, n, seq int) *replacement.Input {
 	if width == 0 {
 		return in
 	}
+
 	for i := range width {
 		in.Values = append(in.Values, fmt.Sprintf("dir%d.%d/name%d.%d.ext%d", i, n, i, n, n))
 		in.Columns = append(in.Columns, in.Values[i:])
@@ -37,7 +38,10 @@ func sampleInput(width, n, seq int) *replacement.Input {
 
 func newIdentity(t *taskTemplate) *identity {
 	id := &identity{template: t, seed: maphash.MakeSeed(), fixed: map[int]string{}, numbered: map[int]bool{}}
-	words, renumbered, other := id.words(sampleInput(t.width, 1, 1)), id.words(sampleInput(t.width, 1, 2)), id.words(sampleInput(t.width, 2, 1))
+	words := id.words(sampleInput(t.width, 1, 1))
+	renumbered := id.words(sampleInput(t.width, 1, 2))
+	other := id.words(sampleInput(t.width, 2, 1))
+
 	id.count = len(words)
 	for i, w := range words {
 		switch {
@@ -106,8 +110,15 @@ type jobID struct {
 }
 
 func newDoneJobs(t *taskTemplate, failedToo bool) *doneJobs {
-	d := &doneJobs{id: newIdentity(t), failedToo: failedToo, jobs: map[jobID]bool{}, counts: map[uint64]int{}, numbers: map[int]bool{}, owners: map[int]uint64{}}
-	d.evidence = newEvidence(t)
+	d := &doneJobs{
+		id:        newIdentity(t),
+		failedToo: failedToo,
+		jobs:      map[jobID]bool{},
+		counts:    map[uint64]int{},
+		numbers:   map[int]bool{},
+		owners:    map[int]uint64{},
+		evidence:  newEvidence(t),
+	}
 	if !failedToo {
 		d.foreign = newForeignLines(t)
 	}
@@ -118,7 +129,8 @@ func newDoneJobs(t *taskTemplate, failedToo bool) *doneJobs {
 func (d *doneJobs) add(seq int, ok bool, command string) {
 	words := shellwords.Split(command)
 	key := d.id.inputKey(words)
-	d.owners[seq], d.last = key, max(d.last, seq)
+	d.owners[seq] = key
+	d.last = max(d.last, seq)
 	if d.foreign != nil {
 		d.foreign.add(seq, ok, words)
 	}
@@ -173,6 +185,8 @@ func (d *doneJobs) skipOrNumber(in *replacement.Input) (skip bool, line string) 
 	if len(d.owners)+len(d.cut) == 0 {
 		return false, ""
 	}
+
+	// These lines have the same command.
 	k := d.id.inputKey(d.id.words(in))
 	if _, again := d.jobs[jobID{in.Seq, k}]; again {
 		return false, ""
@@ -185,6 +199,8 @@ func (d *doneJobs) skipOrNumber(in *replacement.Input) (skip bool, line string) 
 		d.cut = nil
 		return true, line
 	}
+
+	// These lines have another command.
 	if d.edited != nil {
 		if same, done := d.edited.sameNumber(in); same {
 			d.countOther(done, d.edited.first)
@@ -198,6 +214,7 @@ func (d *doneJobs) skipOrNumber(in *replacement.Input) (skip bool, line string) 
 		d.countOther(true, d.edited.first)
 		return true, ""
 	}
+
 	in.Seq = d.freeNumber(in, k)
 	return false, ""
 }
@@ -303,11 +320,13 @@ func (c *editedCommand) add(words []string, done bool) {
 			col = &column{counts: map[string]int{}, lines: map[string]string{}, prefix: w, suffix: w}
 			c.words[i] = col
 		}
+
 		col.lines[w] = line
 		col.counts[w] += 0
 		if done {
 			col.counts[w]++
 		}
+
 		for !strings.HasPrefix(w, col.prefix) {
 			col.prefix = col.prefix[:len(col.prefix)-1]
 		}
@@ -323,7 +342,8 @@ func (c *editedCommand) finish() {
 	for _, col := range c.words {
 		switch {
 		case !varied: // the lines do not show which text came from the input
-			col.prefix, col.suffix = "", ""
+			col.prefix = ""
+			col.suffix = ""
 		case len(col.counts) == 1:
 			col.counts = nil
 		}
@@ -338,6 +358,7 @@ func (c *editedCommand) sameNumber(in *replacement.Input) (same, done bool) {
 	if !logged || !c.showsInput(words, in) || !c.evidence.shows(strings.Join(words, " "), in) {
 		return false, false
 	}
+
 	done = line.done
 	for i, w := range words { // the line stands for one of several equal inputs
 		if counts := c.words[i].counts; line.done && counts != nil {
@@ -351,13 +372,15 @@ func (c *editedCommand) sameNumber(in *replacement.Input) (same, done bool) {
 // showsInput reports whether the words of a line show all values of an input or, apart from its number, only text
 // that is a part of them. Other words may differ too, if the command was edited more than once.
 func (c *editedCommand) showsInput(words []string, in *replacement.Input) bool {
-	values, whole := allValues(in), map[string]bool{}
+	values := allValues(in)
+	whole := map[string]bool{}
 	differ, parts := 0, 0
 	for i, w := range words {
 		col := c.words[i]
 		if col.counts == nil {
 			continue
 		}
+
 		part := false
 		for _, v := range values {
 			for _, m := range replacement.Modifiers {
@@ -367,6 +390,7 @@ func (c *editedCommand) showsInput(words []string, in *replacement.Input) bool {
 				}
 			}
 		}
+
 		if part {
 			parts++
 		}
@@ -385,7 +409,9 @@ func (c *editedCommand) isLogged(in *replacement.Input) bool {
 	if c.found == nil {
 		return false
 	}
-	counts, w := c.words[c.found.at].counts, c.found.prefix+c.found.of(in.Text)+c.found.suffix
+
+	counts := c.words[c.found.at].counts
+	w := c.found.prefix + c.found.of(in.Text) + c.found.suffix
 	if counts[w] == 0 || !c.evidence.shows(c.words[c.found.at].lines[w], in) {
 		return false
 	}

@@ -37,17 +37,20 @@ var sourceMarks = []string{":::", ":::+", "::::", "::::+"}
 // a source of its own, and those of -a are the first.
 func splitSources(args, files []string) (command []string, sources []source, err error) {
 	sources = lists.Map(files, func(file string) source { return source{mark: "-a", file: file} })
+
 	isMark := func(s string) bool { return slices.Contains(sourceMarks, s) }
 	first := slices.IndexFunc(args, isMark)
 	if first < 0 {
 		first = len(args)
 	}
+
 	for rest := args[first:]; len(rest) > 0; {
 		mark, linked := strings.CutSuffix(rest[0], "+")
 		values := rest[1:]
 		if next := slices.IndexFunc(values, isMark); next >= 0 {
 			values = values[:next]
 		}
+
 		switch {
 		case linked && len(sources) == 0:
 			return nil, nil, fmt.Errorf("%s links to the inputs before it, and there are none; write it without the plus", rest[0])
@@ -62,6 +65,7 @@ func splitSources(args, files []string) (command []string, sources []source, err
 		}
 		rest = rest[1+len(values):]
 	}
+
 	stdins := 0
 	for _, s := range sources {
 		if s.isStdin() {
@@ -95,6 +99,7 @@ type valueList struct {
 // openSource opens a source of the command line.
 func (o *mapOptions) openSource(s *source, stdin io.Reader, note func(string)) (*valueList, error) {
 	l := &valueList{name: "the command line", width: 1, size: -1, again: new(follow.Spool).Reader()}
+
 	var valueAt func(i int) string // of a source on the command line
 	all := func(yield func(string, error) bool) {
 		short := o.newShortRows()
@@ -107,12 +112,15 @@ func (o *mapOptions) openSource(s *source, stdin io.Reader, note func(string)) (
 			}
 		}
 	}
+
 	switch {
 	case o.array != nil:
-		l.size, valueAt = o.array.count(), func(i int) string { return strconv.Itoa(o.array.at(i)) }
+		l.size = o.array.count()
+		valueAt = func(i int) string { return strconv.Itoa(o.array.at(i)) }
 	case s.file == "":
 		values := slices.DeleteFunc(slices.Clone(s.values), func(v string) bool { return v == "" && o.noEmpty })
-		l.size, valueAt = len(values), func(i int) string { return values[i] }
+		l.size = len(values)
+		valueAt = func(i int) string { return values[i] }
 	case s.isStdin():
 		l.name = "standard input"
 		all = o.readList(l.name, stdin, note)
@@ -124,9 +132,11 @@ func (o *mapOptions) openSource(s *source, stdin io.Reader, note func(string)) (
 		if err != nil {
 			return nil, err
 		}
-		l.name, l.file = s.file, f
+		l.name = s.file
+		l.file = f
 		all = o.readList(l.name, f, note)
 	}
+
 	l.pull, l.stop = iter.Pull2(all)
 	return l, nil
 }
@@ -136,8 +146,10 @@ func (l *valueList) next() (value string, ok bool, err error) {
 	if _, kept, err := follow.NextRecord(l.again); err != io.EOF {
 		return string(kept), err == nil, err
 	}
+
 	value, err, ok = l.pull()
-	if ok = ok && err == nil; ok && l.keep {
+	ok = ok && err == nil
+	if ok && l.keep {
 		l.kept.Add(follow.Stdout, []byte(value))
 	}
 	return value, ok, err
@@ -206,9 +218,11 @@ func (l *inputList) scan(yield func(string, error) bool) error {
 			return err
 		}
 	}
+
 	s := bufio.NewScanner(r)
 	s.Buffer(nil, maxInputBytes+1)
 	s.Split(l.split)
+
 	short := l.o.newShortRows()
 	for s.Scan() {
 		l.line++
@@ -291,6 +305,7 @@ func (l *inputList) peek(b *bufio.Reader) error {
 	if l.mark == text.UTF16LE || l.mark == text.UTF16BE {
 		return nil
 	}
+
 	head, _ := b.Peek(b.Buffered())
 	if i := bytes.IndexByte(head, 0); i >= 0 {
 		return fmt.Errorf("%s: line %d %w", l.name, text.Line(head, i), errNUL)
@@ -322,6 +337,7 @@ func (l *inputList) yieldEmpty(yield func(string, error) bool) bool {
 	if l.o.noEmpty {
 		return true
 	}
+
 	if n > 0 {
 		l.noteOnce("empty", fmt.Sprintf("line %d is empty, and so is its input; -r leaves out such lines", l.emptyAt))
 	}
@@ -339,6 +355,7 @@ func (l *inputList) yieldEmpty(yield func(string, error) bool) bool {
 func (l *inputList) clean(content string) (string, error) {
 	line := strings.TrimRight(content, "\r")
 	l.crlf = l.crlf || line != content
+
 	switch {
 	case l.mark == text.None && strings.Contains(line, "\x00"):
 		return "", errNUL
@@ -349,12 +366,14 @@ func (l *inputList) clean(content string) (string, error) {
 	case !utf8.ValidString(line):
 		l.noteOnce("bytes", fmt.Sprintf("line %d is not UTF-8; its bytes are passed on as they are", l.line))
 	}
+
 	if strings.ContainsRune(line, '\r') {
 		return "", errors.New("has carriage returns inside, as if all lines ended as on old Macs; save it with other line ends, or end inputs with a NUL and use -0")
 	}
 	if line != strings.TrimRight(line, " \t") && l.o.colsep == nil {
 		l.noteOnce("spaces", fmt.Sprintf("line %d ends with a space, which is part of the input", l.line))
 	}
+
 	takesJSON := l.o.JS+l.o.Function != "" && !l.o.asText
 	if field, ok := quoted(line); ok && !takesJSON && l.o.colsep == nil {
 		if l.crlf || l.mark != text.None {
@@ -400,6 +419,7 @@ func (l *inputList) summary() {
 	if l.empty > 0 && !l.o.noEmpty {
 		parts = append(parts, fmt.Sprintf("%d empty %s at the end", l.empty, tasks.Plural(l.empty, "line", "lines")))
 	}
+
 	if n := len(parts); n > 0 {
 		l.note(l.name + ": left out " + render.JoinNonEmpty(" and ", strings.Join(parts[:n-1], ", "), parts[n-1]))
 	}

@@ -30,7 +30,8 @@ type taskTemplate struct {
 // newTemplate returns the template for the operands of the command line. common is the part that is
 // the same for all inputs.
 func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
-	t, operands := *common, o.Operands
+	t := *common
+	operands := o.Operands
 	p := &taskTemplate{common: t, asText: o.asText, width: o.width(), grouped: o.perTask > 1}
 	switch {
 	case t.Shell != "":
@@ -40,6 +41,7 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	case t.Name != "":
 		p.name = "-func " + t.Name
 	}
+
 	found := false
 	for _, operand := range operands {
 		w := o.parseWord(operand)
@@ -49,6 +51,7 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 		found = found || w.HasReplacement()
 		p.words = append(p.words, w)
 	}
+
 	switch {
 	case found || !o.appends():
 	case t.Shell != "":
@@ -56,12 +59,15 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	default:
 		p.words = append(p.words, replacement.Word{{Of: allValues}})
 	}
+
 	sample := p.task(sampleInput(p.width, 1, 1))
-	sample.Dir, sample.Env = o.each.dir.Fill(sampleInput(p.width, 1, 1), asIs), map[string]string{}
+	sample.Dir = o.each.dir.Fill(sampleInput(p.width, 1, 1), asIs)
+	sample.Env = map[string]string{}
 	for name, w := range o.each.env {
 		sample.Env[name] = w.Fill(sampleInput(p.width, 1, 1), asIs)
 	}
 	_, p.common.UsesSlot = sample.WithSlot(1)
+
 	p.named = !p.shows() && (o.array != nil || o.grouped || o.each.isUsed())
 	return p
 }
@@ -99,8 +105,10 @@ func (p *taskTemplate) args(in *replacement.Input) []json.RawMessage {
 			args = append(args, json.RawMessage(w.Fill(in, asIs)))
 			continue
 		}
+
 		for _, v := range w.Arguments(in) {
-			if p.asText || !json.Valid([]byte(v)) || p.common.Source != "" && !fitsJS(v) {
+			isValue := !p.asText && json.Valid([]byte(v))
+			if !isValue || p.common.Source != "" && !fitsJS(v) {
 				args = append(args, tasks.JSONWord(v))
 			} else {
 				args = append(args, json.RawMessage(v))
@@ -117,6 +125,7 @@ func fitsJS(value string) bool {
 	if !strings.ContainsAny(number[:1], "-0123456789") {
 		return true
 	}
+
 	f, err := strconv.ParseFloat(number, 64)
 	if err != nil || strings.ContainsAny(number, ".eE") {
 		return err == nil
@@ -153,6 +162,7 @@ func (p *taskTemplate) quoted(in *replacement.Input, quote func(string) string) 
 	if t.Shell != "" {
 		return t.Shell
 	}
+
 	var words []string
 	if p.name != "" {
 		words = append(words, p.name)
