@@ -23,7 +23,8 @@ type Endings struct {
 // Add adds the result of a task. Lines are printed in the order of index. err is an error that
 // occurred while the files of the task were written.
 func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
-	n.Last, n.label = t, label
+	n.Last = t
+	n.label = label
 	n.Tally.Add(t)
 	switch {
 	case ExitStatus(t) != cmdutil.ExitOK && n.Causes != nil:
@@ -60,7 +61,11 @@ func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 // needsMessage reports whether the exit status needs an explanation.
 func needsMessage(t *api.TaskStatus, quiet bool) bool {
 	status := ExitStatus(t)
-	return (t.Reason != tasks.Exit || strings.HasPrefix(t.Error, tasks.OutOfMemoryText)) && status != cmdutil.ExitOK && (!quiet || status == cmdutil.ExitOwn)
+	isPlainExit := t.Reason == tasks.Exit && !strings.HasPrefix(t.Error, tasks.OutOfMemoryText)
+	if isPlainExit || status == cmdutil.ExitOK {
+		return false
+	}
+	return !quiet || status == cmdutil.ExitOwn
 }
 
 // ExitStatus returns the exit status of submit for the target.

@@ -72,6 +72,7 @@ func (n *Tally) Add(t *api.TaskStatus) {
 	if Cancelled(t) && strings.HasPrefix(t.Error, tasks.HaltedPrefix) { // the failures that halted the run count
 		return
 	}
+
 	if ExitStatus(t) != cmdutil.ExitOK {
 		n.Bad++
 	} else {
@@ -121,6 +122,7 @@ var signalNames = []string{"HUP", "INT", "QUIT", "ILL", "TRAP", "ABRT", "BUS", "
 // is 255.
 func SignalNumber(name string) int {
 	name = cmp.Or(map[string]string{"SIGIOT": "SIGABRT", "SIGPOLL": "SIGIO"}[name], name)
+
 	if short, ok := strings.CutPrefix(name, "SIG"); ok {
 		if i := slices.Index(signalNames, short); i >= 0 {
 			return i + 1

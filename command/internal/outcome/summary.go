@@ -84,6 +84,7 @@ func (s *Summary) Add(f failure, worker, why string) {
 	i := slices.IndexFunc(s.causes, func(c *cause) bool {
 		return c.text == why || s.Of != "" && numbers.ReplaceAllString(c.text, "0") == alike
 	})
+
 	if i < 0 {
 		if len(s.causes) == maxCauses {
 			s.More++
@@ -92,12 +93,14 @@ func (s *Summary) Add(f failure, worker, why string) {
 		i = len(s.causes)
 		s.causes = append(s.causes, &cause{text: why})
 	}
+
 	c := s.causes[i]
 	c.count++
 	c.varies = c.varies || why != c.text
 	if worker != "" && len(c.workers) <= maxCauseWorkers && !slices.Contains(c.workers, worker) {
 		c.workers = append(c.workers, worker)
 	}
+
 	at, _ := slices.BinarySearchFunc(c.failed, f.seq, func(f failure, seq int) int { return f.seq - seq })
 	c.failed = slices.Insert(c.failed, at, f)
 	c.failed = c.failed[:min(len(c.failed), maxCauseFailed)]
@@ -114,12 +117,14 @@ func (s *Summary) Lines() []string {
 			lines = append(lines, fmt.Sprintf("%s %s%s: %s", of, c.failed[0].name, on, c.text))
 			continue
 		}
+
 		names := of + " " + strings.Join(lists.Map(c.failed, func(f failure) string { return f.name }), "; ")
 		if more := c.count - len(c.failed); more > 0 {
 			names += fmt.Sprintf("; and %d more", more)
 		}
 		lines = append(lines, fmt.Sprintf("%d failed: %s%s%s: %s", c.count, c.text, render.If(c.varies, " (or with other numbers)"), on, names))
 	}
+
 	if s.More > 0 {
 		lines = append(lines, fmt.Sprintf("%d more did not end with 0", s.More))
 	}
