@@ -32,6 +32,7 @@ func (o *retryOptions) addRetryInput(s string) error {
 		o.perInputs = append(o.perInputs, s)
 		return nil
 	}
+
 	if job, _, found := strings.Cut(s, ":"); err != nil && found {
 		if _, notID := tasks.ParseID(job); notID == nil {
 			return errors.New("a retry takes the files of earlier jobs again by itself, and cannot take others; want a file of this host")
@@ -170,11 +171,13 @@ func differsHere(sent *api.SentFile) bool {
 	if err != nil || !st.Mode().IsRegular() {
 		return false
 	}
+
 	if converted, _, _ := transfer.FromWindows(name); converted != nil { // -file sends such a script in another form
 		if sum := sha256.Sum256(converted); hex.EncodeToString(sum[:]) == sent.SHA256 {
 			return false
 		}
 	}
+
 	if st.Size() != sent.Size {
 		return true
 	}

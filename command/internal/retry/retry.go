@@ -96,13 +96,14 @@ func runRetry(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOp
 		}
 		return followRounds(ctx, e, cl, o, stop, rounds)
 	})
-	if err != nil && e.Fail(err) != cmdutil.ExitPipe {
-		return cmdutil.ExitOwn, nil
+	if err == nil {
+		return status, nil
 	}
-	if err != nil {
-		return cmdutil.ExitPipe, nil
+
+	if status := e.Fail(err); status == cmdutil.ExitPipe {
+		return status, nil
 	}
-	return status, nil
+	return cmdutil.ExitOwn, nil
 }
 
 // retried is a job that retry has given a new round.
@@ -135,7 +136,8 @@ func retryAll(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOp
 	var failed error
 	for _, j := range described {
 		var started bool
-		if started, failed = r.retry(ctx, &j); failed != nil {
+		started, failed = r.retry(ctx, &j)
+		if failed != nil {
 			break
 		}
 		if started {
@@ -182,7 +184,13 @@ type retrier struct {
 // newRetrier reads and uploads the files that are for all tasks.
 func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions) (*retrier, error) {
 	r := &retrier{env: e, client: cl, o: o}
-	r.request = api.RetryRequest{Argv: o.Operands, On: o.Target.On, Where: o.Target.Where, Except: o.Target.Except, RoundOnly: true}
+	r.request = api.RetryRequest{
+		Argv:      o.Operands,
+		On:        o.Target.On,
+		Where:     o.Target.Where,
+		Except:    o.Target.Except,
+		RoundOnly: true,
+	}
 	o.SetOptions(&r.request.Options)
 	if len(o.Inputs) == 0 {
 		return r, nil

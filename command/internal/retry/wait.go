@@ -21,7 +21,13 @@ import (
 // followRounds follows rounds one after the other, and returns the exit status of wait for them. A signal stops the round
 // that is being followed, and cancels the later ones.
 func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retryOptions, stop *cmdutil.Interrupter, rounds []retried) (int, error) {
-	f := &roundFollower{env: e, client: cl, o: o, out: follow.NewStreams(e), endings: outcome.Endings{Several: len(rounds) > 1}}
+	f := &roundFollower{
+		env:     e,
+		client:  cl,
+		o:       o,
+		out:     follow.NewStreams(e),
+		endings: outcome.Endings{Several: len(rounds) > 1},
+	}
 	if len(rounds) > 1 {
 		f.written = map[string]bool{}
 	}
@@ -115,6 +121,7 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 			}
 			f.endings.Add(e.Index, label, e.Result, err)
 		}
+
 		output.Event(&e)
 		if err := f.out.Flush(); err != nil {
 			return err
@@ -143,7 +150,12 @@ func (f *roundFollower) newLogs(s *api.Submitted) *jobs.LogPrinter {
 		f.endings.Causes = &outcome.Summary{Of: "task"}
 	}
 
-	l := &jobs.LogPrinter{Options: &jobs.LogsOptions{Common: f.o.Common, Stream: "both"}, Labels: follow.NewLabels(s), Out: f.out, Tasks: map[int]*jobs.Logged{}}
+	l := &jobs.LogPrinter{
+		Options: &jobs.LogsOptions{Common: f.o.Common, Stream: "both"},
+		Labels:  follow.NewLabels(s),
+		Out:     f.out,
+		Tasks:   map[int]*jobs.Logged{},
+	}
 	if isMap && !f.o.JSON {
 		l.Printer = follow.NewWholePrinter(follow.NewRawPrinter(f.out), false)
 	} else {
