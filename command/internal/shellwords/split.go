@@ -18,6 +18,7 @@ func Split(line string) []string {
 	if !strings.ContainsAny(line, `'"\`) { // the usual case
 		return strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\n", r) })
 	}
+
 	words := shellWord.FindAllString(line, -1)
 	for i, w := range words {
 		words[i] = quotedPart.ReplaceAllStringFunc(w, func(part string) string {
