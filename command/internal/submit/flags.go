@@ -140,6 +140,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 		} else if f.IsSet("n") && o.Target.N < 1 && o.Target.Percent == 0 {
 			return fmt.Errorf("-n is %d; want at least 1", o.Target.N)
 		}
+
 		o.Operands = operands
 		for _, in := range inputs {
 			if o.AddJobInput(in, func(s string) replacement.Word { return replacement.Word{{Text: s}} }) {
@@ -229,12 +230,14 @@ func (o *Options) checkKind() error {
 	case (kind == "-shell" || kind == "-task") && len(o.Operands) > 0:
 		return fmt.Errorf("unexpected argument %q after %s", tasks.Shorten(o.Operands[0], 80), kind)
 	}
+
 	if extra := o.Flags.Given("ref", "no-submodules", "pre", "post"); len(extra) > 0 && o.git == "" {
 		return fmt.Errorf("%s goes with -git only", extra[0])
 	}
 	if o.interpreter != "" && o.file == "" {
 		return errors.New("-interpreter goes with -file only")
 	}
+
 	if o.JS != "" || o.Function != "" {
 		for i, a := range o.Operands {
 			if !json.Valid([]byte(a)) {
@@ -246,10 +249,12 @@ func (o *Options) checkKind() error {
 }
 
 func (o *Options) CheckRest() error {
-	o.Target.On, o.Target.Except = JoinLists(o.Target.On), JoinLists(o.Target.Except)
+	o.Target.On = JoinLists(o.Target.On)
+	o.Target.Except = JoinLists(o.Target.Except)
 	if err := cmp.Or(o.checkText(), o.Target.Validate(), o.RunOptions.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where)); err != nil {
 		return err
 	}
+
 	if o.Target.Prefer != "" {
 		if _, err := query.CompilePreference(o.Target.Prefer); err != nil {
 			return fmt.Errorf("-prefer: %w", err)
@@ -260,9 +265,11 @@ func (o *Options) CheckRest() error {
 			return fmt.Errorf("-exclude is %q; want a pattern such as node_modules or *.o", tasks.Shorten(x, 80))
 		}
 	}
+
 	if advice, sure := o.unquoted(); sure {
 		return errors.New(advice)
 	}
+
 	switch {
 	case o.Flags.IsSet("out-dir") && len(o.Flags.Given("out", "out-always")) == 0:
 		return errors.New("-out-dir needs -out, which selects the files to bring back")
@@ -313,22 +320,26 @@ func (o *Options) AddInput(s string) error {
 	in := transfer.InputFile{Path: s}
 	if i := strings.LastIndexByte(s, ':'); i >= len(filepath.VolumeName(s)) {
 		if _, err := os.Lstat(s); err != nil {
-			in.Path, in.Name = s[:i], s[i+1:]
+			in.Path = s[:i]
+			in.Name = s[i+1:]
 		}
 	}
 	if in.Path == "" {
 		return errors.New("want FILE or FILE:NAME")
 	}
+
 	if _, err := os.Lstat(in.Path); err != nil && tree.IsPattern(filepath.ToSlash(in.Path)) {
 		in.Pattern = filepath.ToSlash(in.Path)
 	} else {
 		in.Name = path.Clean(filepath.ToSlash(cmp.Or(in.Name, ownName(in.Path))))
 	}
+
 	if path.Clean(in.Name) == "." {
 		in.Name = "."
 	} else if err := tasks.CheckPath(in.Name); err != nil {
 		return err
 	}
+
 	if in.Pattern == "" && slices.ContainsFunc(o.Inputs, func(other transfer.InputFile) bool { return other.Name == in.Name }) {
 		return fmt.Errorf("the name %q occurs twice; give one file another name with FILE:NAME", in.Name)
 	}
@@ -388,6 +399,7 @@ func (o *Options) addEnv(s string) error {
 	if k == "" {
 		return errors.New("want NAME=VALUE, or the NAME of a variable that is set here")
 	}
+
 	if !ok {
 		if v, ok = os.LookupEnv(k); !ok {
 			return errors.New("there is no such variable here; want NAME=VALUE, or the NAME of one that is set")
@@ -399,10 +411,12 @@ func (o *Options) addEnv(s string) error {
 
 // expect reads -expect.
 func (o *Options) expect(s string) error {
-	o.RunOptions.Expect, o.RunOptions.ExpectAll = 0, s == "all"
+	o.RunOptions.Expect = 0
+	o.RunOptions.ExpectAll = s == "all"
 	if o.RunOptions.ExpectAll {
 		return nil
 	}
+
 	n, err := strconv.Atoi(s)
 	if err != nil || n < 0 {
 		return fmt.Errorf("%q is neither a number of workers nor all", s)

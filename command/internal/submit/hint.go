@@ -58,23 +58,30 @@ func (h *hinter) Say(out *follow.Streams, e *api.StreamEvent, words, typed []str
 	if tail == nil && e.Result.Stderr != nil { // with -json it is in the result
 		tail = []byte(*e.Result.Stderr)
 	}
+
 	if h.Said || outcome.ExitStatus(e.Result) == cmdutil.ExitOK || outcome.Cancelled(e.Result) {
 		return
 	}
+
 	for i, w := range words {
 		if w == "" || !isMissing(w, i == 0, e.Result, tail) {
 			continue
 		}
+
 		st, err := os.Stat(w)
+		isLocalFile := err == nil && (st.IsDir() || st.Mode().IsRegular())
+		isPattern := i < len(typed) && forShell.MatchString(typed[i])
 		switch {
-		case err == nil && (st.IsDir() || st.Mode().IsRegular()) && !isSent(w, sent):
+		case isLocalFile && !isSent(w, sent):
 			out.Note("%s is a file here, and not on the worker; %s", printable.Text(tasks.Shorten(w, 200)), how(i))
-		case i < len(typed) && forShell.MatchString(typed[i]) && (e.Result.Reason == tasks.NotFound || strings.Contains(string(tail), w)):
+		case isPattern && (e.Result.Reason == tasks.NotFound || strings.Contains(string(tail), w)):
 			out.Note("%s", howToExpand(typed, i))
 		default:
 			continue
 		}
-		h.Said, h.tails = true, nil
+
+		h.Said = true
+		h.tails = nil
 		return
 	}
 }
@@ -133,7 +140,9 @@ func (f *follower) sayHint(e *api.StreamEvent) {
 	if f.o.Shell != "" || f.o.file != "" {
 		typed = nil
 	}
-	if f.o.JS != "" || f.o.Function != "" || f.o.git != "" || ShellHint(f.o, e.Result) != "" { // run prints that one
+
+	namesLocalFiles := f.o.JS == "" && f.o.Function == "" && f.o.git == ""
+	if !namesLocalFiles || ShellHint(f.o, e.Result) != "" { // run prints that one
 		return
 	}
 	f.Hint.Say(f.Out, e, words, typed, f.o.Inputs, func(i int) string { return HowToSend(words[i]) })

@@ -28,6 +28,7 @@ func (o *Options) Expand(all []transfer.InputFile) ([]transfer.InputFile, error)
 		if err != nil {
 			return nil, err
 		}
+
 		for _, f := range found {
 			switch path, ok := paths[f.Name]; {
 			case !ok:
@@ -46,6 +47,7 @@ func (o *Options) matches(in *transfer.InputFile) ([]transfer.InputFile, error) 
 	if in.Pattern == "" {
 		return []transfer.InputFile{*in}, nil
 	}
+
 	dir, pattern := SplitPattern(in.Pattern)
 	at := func(name string) string { return filepath.Join(filepath.FromSlash(dir), filepath.FromSlash(name)) }
 	var found []transfer.InputFile
@@ -62,6 +64,7 @@ func (o *Options) matches(in *transfer.InputFile) ([]transfer.InputFile, error) 
 			return nil
 		},
 	}
+
 	switch err := g.Match(pattern); {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", tasks.Shorten(in.Pattern, 200), err)
@@ -97,14 +100,20 @@ func (o *Options) unquoted() (advice string, sure bool) {
 	if len(o.Inputs) == 0 || len(o.Operands) == 0 || o.file+o.git+o.JS+o.Function != "" {
 		return "", false
 	}
-	file, in := o.Operands[0], o.Inputs[len(o.Inputs)-1].Path
-	dir, ext := filepath.Dir(file), filepath.Ext(file)
+
+	file := o.Operands[0]
+	in := o.Inputs[len(o.Inputs)-1].Path
+	dir := filepath.Dir(file)
+	ext := filepath.Ext(file)
 	alike := ext != "" && ext == filepath.Ext(in)
-	if _, err := os.Stat(file); err != nil || filepath.Dir(in) != dir || isSent(file, o.Inputs) || !alike && !slices.Contains(o.Operands, "--") {
+	_, err := os.Stat(file)
+	isUnsentSibling := err == nil && filepath.Dir(in) == dir && !isSent(file, o.Inputs)
+	if !isUnsentSibling || !alike && !slices.Contains(o.Operands, "--") {
 		return "", false
 	}
+
 	at, _ := filepath.Abs(file) // with a path, LookPath finds programs outside of PATH
-	_, err := exec.LookPath(at)
+	_, err = exec.LookPath(at)
 	return fmt.Sprintf("%s is a file here, and was taken as the command; to send several files, quote the pattern: -in %s",
 		printable.Text(tasks.Shorten(file, 200)), printable.Text(tasks.QuoteWord(filepath.Join(dir, "*"+ext)))), alike && err != nil
 }
@@ -135,21 +144,26 @@ func (o *Options) Pack(t *tasks.Task, all []transfer.InputFile, p *transfer.Pack
 			inTree = append(inTree, in)
 			continue
 		}
+
 		t.Inputs = append(t.Inputs, tasks.Input{Name: in.Name})
 		to := &t.Inputs[len(t.Inputs)-1]
 		if st, err = p.PackFile(in.Path, &to.Content); err != nil {
 			return err
 		}
-		to.Mode, to.ModTime = uint32(st.Mode().Perm()), st.ModTime()
+		to.Mode = uint32(st.Mode().Perm())
+		to.ModTime = st.ModTime()
 	}
+
 	if len(inTree) == 0 {
 		return nil
 	}
 	if t.Tree != nil {
 		return errors.New("the file of -task has a tree already; name its directories with -in too")
 	}
+
 	return p.PackTree(t, func(to *tree.Packer) error {
-		to.CopyOutside, to.Exclude = o.links == "copy", o.Exclude
+		to.CopyOutside = o.links == "copy"
+		to.Exclude = o.Exclude
 		to.Skip = o.isScript
 		for _, in := range inTree {
 			if err := to.Add(in.Path, in.Name); err != nil {

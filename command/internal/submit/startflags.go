@@ -112,7 +112,13 @@ func (o *Options) IDsOf(jobs []string) *[]tasks.ID {
 
 // PaceFlags defines -halt and -pause. what names the tasks.
 func (o *Options) PaceFlags(f *cmdflag.Set, what string) {
-	f.Add(cmdflag.FuncValue(func(s string) (err error) { o.HaltText = s; o.Halt, err = tasks.ParseHalt(s); return err }), "halt",
+	setHalt := func(s string) (err error) {
+		o.HaltText = s
+		o.Halt, err = tasks.ParseHalt(s)
+		return err
+	}
+
+	f.Add(cmdflag.FuncValue(setHalt), "halt",
 		"start no more "+what+" after N failures, `now|soon,fail=N|N%`: now stops running tasks, soon lets them end. success=N and done=N count successful and ended tasks instead. N% is a share of all "+what+" (default: never)")
 	f.Duration(&o.Pause, "pause", "wait `DURATION` after the end of a task before the next starts in its place; without -j, one task runs at a time")
 }

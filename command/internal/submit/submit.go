@@ -190,7 +190,8 @@ func (s *Sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequ
 		r.Wait = max(1, min(left, jobs.WaitSlice))
 
 		err := submit(r)
-		if err == nil || left <= jobs.WaitSlice || !cmdutil.HasCode(err, api.CodeNoMatch) || s.Stop.Signalled() {
+		mayWait := err != nil && left > jobs.WaitSlice && cmdutil.HasCode(err, api.CodeNoMatch)
+		if !mayWait || s.Stop.Signalled() {
 			return err
 		}
 

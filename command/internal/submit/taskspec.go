@@ -104,7 +104,8 @@ func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) 
 
 	begun := time.Now()
 	var err error
-	if o.Inputs, err = o.Expand(o.Inputs); err == nil {
+	o.Inputs, err = o.Expand(o.Inputs)
+	if err == nil {
 		err = o.Pack(t, o.Inputs, p)
 	}
 	if err != nil {
