@@ -2,6 +2,7 @@ package top
 
 import (
 	"fmt"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -25,7 +26,9 @@ func keyOf(e *tcell.EventKey) string {
 
 // handleKey handles a key.
 func (m *model) handleKey(k string, now time.Time) {
-	m.notice, m.noticeAt = "", now
+	m.notice = ""
+	m.noticeAt = now
+
 	switch {
 	case k == "Ctrl-C":
 		m.quit = true
@@ -61,6 +64,7 @@ func rowsMoved(k string, visible int) int {
 
 func (m *model) pressPane(k string, now time.Time) {
 	l := &m.lists[m.focus]
+
 	switch k {
 	case "Tab":
 		m.focus = (m.focus + 1) % numPanes
@@ -102,14 +106,16 @@ func (m *model) pressPane(k string, now time.Time) {
 
 // chooseTab limits the tasks' pane to the tasks in a state.
 func (m *model) chooseTab(i int, now time.Time) {
-	m.tab, m.focus, m.answered[paneTasks] = i%len(tabs), paneTasks, lastAnswer{}
+	m.tab = i % len(tabs)
+	m.focus = paneTasks
+	m.answered[paneTasks] = lastAnswer{}
 	m.showTasks(now)
 }
 
 func (m *model) pressOutput(k string) {
 	o := m.output
 	switch by := rowsMoved(k, o.height); {
-	case k == "Esc" || k == "Enter" || k == "Left" || k == "Tab":
+	case slices.Contains([]string{"Esc", "Enter", "Left", "Tab"}, k):
 		m.output = nil
 	case k == "End":
 		o.follow = true
@@ -124,7 +130,8 @@ func (m *model) typeFilter(k string, now time.Time) {
 	case k == "Enter":
 		m.typing = false
 	case k == "Esc":
-		m.typing, *f = false, ""
+		m.typing = false
+		*f = ""
 	case k == "Backspace" && *f == "":
 		m.typing = false
 	case k == "Backspace":
@@ -136,6 +143,7 @@ func (m *model) typeFilter(k string, now time.Time) {
 		m.typing = false
 		m.pressPane(k, now)
 	}
+
 	if m.focus == paneRuns {
 		m.answered[paneRuns] = lastAnswer{} // more runs are requested with a filter
 	}
@@ -144,10 +152,12 @@ func (m *model) typeFilter(k string, now time.Time) {
 
 // askCancel asks whether to cancel the selected run or task.
 func (m *model) askCancel() {
-	t, r := m.task(), m.run()
+	t := m.task()
+	r := m.run()
 	if m.output != nil {
 		t = m.output.task
 	}
+
 	switch {
 	case m.output == nil && m.focus == paneMembers:
 		m.notice = "c cancels a run or a task: choose one with tab and the arrows"
@@ -163,26 +173,29 @@ func (m *model) askCancel() {
 		if t.State == tasks.StateRunning {
 			text = fmt.Sprintf("Cancel %s (%s), which runs on %s?", what, t.label(), t.Worker)
 		}
-		m.ask = &wish{text, t.ID, what, false}
+		m.ask = &wish{text: text, id: t.ID, what: what}
 	}
 }
 
 // askRetry asks whether to run the selected task, or what did not succeed in the selected run, once more.
 func (m *model) askRetry() {
-	t, r := m.task(), m.run()
+	t := m.task()
+	r := m.run()
 	if m.output != nil {
 		t = m.output.task
 	}
+
 	switch {
 	case m.output == nil && m.focus == paneRuns && r != nil:
 		if n := r.Failed + r.Lost + r.Cancelled; n > 0 {
 			text := fmt.Sprintf("Run %d %s of %s (%s) once more?", n, tasks.Plural(n, "task", "tasks"), "run "+r.Run.Short(), r.label())
-			m.ask = &wish{text, r.Run, "run " + r.Run.Short(), true}
+			m.ask = &wish{text: text, id: r.Run, what: "run " + r.Run.Short(), again: true}
 			return
 		}
 		m.notice = "no task of run " + r.Run.Short() + " has failed"
 	case m.focus != paneMembers && t != nil && t.State.Final():
-		m.ask = &wish{fmt.Sprintf("Run task %s (%s) once more?", t.ID.Short(), t.label()), t.ID, "task " + t.ID.Short(), true}
+		text := fmt.Sprintf("Run task %s (%s) once more?", t.ID.Short(), t.label())
+		m.ask = &wish{text: text, id: t.ID, what: "task " + t.ID.Short(), again: true}
 	default:
 		m.notice = "r runs once more what has failed: choose a run, or a task that has ended"
 	}
@@ -195,11 +208,12 @@ func (m *model) askCancelRun(r *run) {
 		m.notice = what + " has ended: there is nothing to cancel"
 		return
 	}
+
 	text := fmt.Sprintf("Cancel %d %s of %s (%s): %d running, %d queued", open, tasks.Plural(open, "task", "tasks"), what, r.label(), r.Running, r.Queued)
 	if r.Growing {
 		text += ", and those still to come"
 	}
-	m.ask = &wish{text + "?", r.Run, what, false}
+	m.ask = &wish{text: text + "?", id: r.Run, what: what}
 }
 
 func (m *model) answerQuestion(k string) {
@@ -214,6 +228,7 @@ func (m *model) answerQuestion(k string) {
 	default:
 		m.notice = "nothing was cancelled"
 	}
+
 	if yes {
 		m.wishes = append(m.wishes, *m.ask)
 	}
@@ -222,6 +237,8 @@ func (m *model) answerQuestion(k string) {
 
 // fulfilled stores the outcome of a wish.
 func (m *model) fulfilled(notice string, now time.Time) {
-	m.notice, m.noticeAt = notice, now
-	m.answered[paneRuns], m.answered[paneTasks] = lastAnswer{}, lastAnswer{}
+	m.notice = notice
+	m.noticeAt = now
+	m.answered[paneRuns] = lastAnswer{}
+	m.answered[paneTasks] = lastAnswer{}
 }

@@ -40,6 +40,7 @@ func membersOf(ms []api.Member) []row {
 	for i := range ms {
 		rows[i] = memberOf(&ms[i])
 	}
+
 	slices.SortFunc(rows, func(a, b row) int {
 		k, l := a.(*member), b.(*member)
 		return cmp.Or(cmp.Compare(k.rank, l.rank), strings.Compare(k.Name, l.Name), strings.Compare(k.ID, l.ID))
@@ -49,38 +50,49 @@ func membersOf(ms []api.Member) []row {
 
 func memberOf(m *api.Member) *member {
 	k := &member{Member: *m, rank: rankUsual}
+
 	var facts struct {
 		CPUs int     `json:"cpus"`
 		Load float64 `json:"load"`
 	}
 	if json.Unmarshal(m.Facts, &facts) == nil { // another program may send anything
-		k.cpus, k.load = facts.CPUs, facts.Load
+		k.cpus = facts.CPUs
+		k.load = facts.Load
 	}
-	k.Data, k.Facts = nil, nil // large pools have many of them
-	no := func(rank int, look tcell.Style, why string) { k.rank, k.color, k.note = rank, look, "no work: "+why }
+	k.Data = nil
+	k.Facts = nil // large pools have many of them
+
+	mark := func(rank int, style tcell.Style, note string) {
+		k.rank = rank
+		k.color = style
+		k.note = note
+	}
+	noWork := func(rank int, style tcell.Style, why string) { mark(rank, style, "no work: "+why) }
+
 	switch {
 	case m.Status == "failed":
-		no(rankTrouble, styleBad, "it does not answer")
+		noWork(rankTrouble, styleBad, "it does not answer")
 	case m.Status == "left":
-		no(rankGone, styleFaint, "it has left")
+		noWork(rankGone, styleFaint, "it has left")
 	case m.Status == "external":
-		no(rankGone, styleFaint, "it runs another program")
+		noWork(rankGone, styleFaint, "it runs another program")
 	case !slices.Contains(m.Roles, "worker"):
-		no(rankIdle, styleFaint, "it is no worker")
+		noWork(rankIdle, styleFaint, "it is no worker")
 	case m.Reason != "":
-		no(rankTrouble, styleBad, m.Reason)
+		noWork(rankTrouble, styleBad, m.Reason)
 	case !m.Available:
-		no(rankIdle, styleWarn, "taken out of use, or draining")
+		noWork(rankIdle, styleWarn, "taken out of use, or draining")
 	case m.Status == "suspect":
-		k.rank, k.color, k.note = rankTrouble, styleWarn, "suspect: it did not answer just now"
+		mark(rankTrouble, styleWarn, "suspect: it did not answer just now")
 	case k.cpus > 0 && k.load > overload*float64(k.cpus):
-		k.rank, k.color, k.note = rankTrouble, styleWarn, fmt.Sprintf("slow: load %s on %d CPUs", loadText(k.load), k.cpus)
+		mark(rankTrouble, styleWarn, fmt.Sprintf("slow: load %s on %d CPUs", loadText(k.load), k.cpus))
 	case m.Busy >= m.Slots:
 		k.note = "all slots busy"
 	case m.Busy > 0:
 		k.note = "working"
 	default:
-		k.color, k.note = styleFaint, "free"
+		k.color = styleFaint
+		k.note = "free"
 	}
 	return k
 }
@@ -93,7 +105,8 @@ func (m *model) slots() (busy, all, without int) {
 		case k.Status == "failed" || k.Reason != "" || !k.Available:
 			without++
 		default:
-			busy, all = busy+k.Busy, all+k.Slots
+			busy = busy + k.Busy
+			all = all + k.Slots
 		}
 	}
 	return busy, all, without
@@ -126,6 +139,7 @@ func (k *member) detail(time.Time) string {
 	if has := k.Resources.Rounded(); has != "" {
 		text += ", has " + has
 	}
+
 	relay, doctor := "", ""
 	if k.Relay != "" {
 		relay = "Others reach it through " + k.Relay

@@ -75,6 +75,7 @@ func (m *model) storeAnswer(a *answer, now time.Time) {
 			}
 		}
 	}
+
 	if a.err != nil {
 		m.noAnswer(a.err, now)
 		return
@@ -84,8 +85,10 @@ func (m *model) storeAnswer(a *answer, now time.Time) {
 		m.notice = "the agent answers again"
 		m.noticeAt = now
 	}
+
 	if a.request.info {
-		m.info, m.known = a.info, true
+		m.info = a.info
+		m.known = true
 	}
 	if a.request.members {
 		m.lists[paneMembers].unfiltered = membersOf(a.members)
@@ -98,6 +101,7 @@ func (m *model) storeAnswer(a *answer, now time.Time) {
 	if a.request.run == m.tasksOf && !m.tasksOf.IsZero() {
 		m.overview = a.overview
 	}
+
 	m.applyFilters(now)
 	m.updateOutput()
 }
@@ -147,7 +151,9 @@ func (m *model) applyFilters(now time.Time) {
 	m.lists[paneMembers].applyFilter()
 	runs := &m.lists[paneRuns]
 	runs.applyFilter()
-	if i := slices.IndexFunc(runs.rows, func(r row) bool { return r.(*run).Run == m.tasksOf }); i >= 0 && !runs.moved && !runs.rows[i].(*run).state.Final() {
+
+	i := slices.IndexFunc(runs.rows, func(r row) bool { return r.(*run).Run == m.tasksOf })
+	if i >= 0 && !runs.moved && !runs.rows[i].(*run).state.Final() {
 		runs.choose(i)
 	}
 	m.showTasks(now)
@@ -205,10 +211,12 @@ func (m *model) nextRequest(now time.Time) request {
 	if m.help {
 		return req
 	}
+
 	due := func(p pane) bool {
 		g := &m.answered[p]
 		return g.at.IsZero() || now.Sub(g.at) >= max(askEvery, askShare*g.cost)
 	}
+
 	req.members = m.output == nil && due(paneMembers)
 	if runs := &m.lists[paneRuns]; due(paneRuns) {
 		req.runs = min(max(leastRuns, runs.top+2*runs.visible), filteredRuns)
@@ -216,12 +224,17 @@ func (m *model) nextRequest(now time.Time) request {
 			req.runs = filteredRuns
 		}
 	}
-	if r := m.run(); r != nil && r.singleTask() == nil && due(paneTasks) && m.tasksMayChange(r) && (r.From == "" || m.keepers.Running) {
+
+	r := m.run()
+	hasTaskList := r != nil && r.singleTask() == nil
+	canAnswer := hasTaskList && (r.From == "" || m.keepers.Running)
+	if canAnswer && due(paneTasks) && m.tasksMayChange(r) {
 		req.run = r.Run
 		if tab := tabs[m.tab]; r.Count > wholeRun && (tab == tasks.StateQueued || tab == tasks.StateDone) {
 			req.states = []tasks.State{tab}
 		}
 	}
+
 	req.info = !req.empty() && !m.known
 	return req
 }
@@ -241,6 +254,7 @@ func fetch(ctx context.Context, c *client.Client, req request) *answer {
 	if req.info {
 		a.info, a.err = c.Info(ctx)
 	}
+
 	for p, f := range [numPanes]func(context.Context, *client.Client) error{a.fetchMembers, a.fetchRuns, a.fetchTasks} {
 		if a.err == nil && req.panes()[p] {
 			start := time.Now()
@@ -263,6 +277,7 @@ func (a *answer) fetchRuns(ctx context.Context, c *client.Client) (err error) {
 	if err != nil || len(a.runs) < a.request.runs || slices.ContainsFunc(a.runs, func(r api.RunSummary) bool { return r.FinishedAt != nil }) {
 		return err
 	}
+
 	for _, states := range [][]tasks.State{{tasks.StateRunning}, {tasks.StateFailed, tasks.StateLost}} {
 		list, err := c.Tasks(ctx, client.Filter{States: states, Newest: true, Limit: addedRuns})
 		if err != nil {
@@ -273,6 +288,7 @@ func (a *answer) fetchRuns(ctx context.Context, c *client.Client) (err error) {
 			if slices.ContainsFunc(a.runs, func(r api.RunSummary) bool { return r.Run == id }) {
 				continue
 			}
+
 			o, err := c.Run(ctx, id)
 			if err == nil {
 				a.runs = append(a.runs, o.RunSummary)
@@ -294,6 +310,7 @@ func (a *answer) fetchTasks(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
+
 	states := a.request.states
 	if len(states) == 0 && len(o.Tasks) == 0 {
 		states = []tasks.State{tasks.StateQueued, tasks.StateDone}

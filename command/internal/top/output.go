@@ -55,7 +55,8 @@ func (o *output) draw(g *canvas, now time.Time, current *task, y, height int) {
 	if current != nil && current.ID == o.task.ID {
 		o.task = current
 	}
-	o.width, o.height = g.width, height
+	o.width = g.width
+	o.height = height
 	if o.follow {
 		o.top = o.bottom()
 	}
@@ -137,17 +138,22 @@ func newTail() *tail {
 func (t *tail) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.lines, t.first, t.streams = nil, 0, [2]partial{{}, {style: styleStrong}}
+
+	t.lines = nil
+	t.first = 0
+	t.streams = [2]partial{{}, {style: styleStrong}}
 }
 
 // write adds what the task wrote to standard output or standard error.
 func (t *tail) write(stderr bool, data []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	p := &t.streams[0]
 	if stderr {
 		p = &t.streams[1]
 	}
+
 	for line := range bytes.Lines(data) {
 		p.text = append(p.text, line...)
 		if len(p.text) > maxLineBytes { // it may be the progress of hours
@@ -201,6 +207,7 @@ func (t *tail) appendLine(l line) {
 func (t *tail) addRemark(text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	for i := range t.streams {
 		if len(t.streams[i].text) > 0 {
 			t.endLine(&t.streams[i])
@@ -215,12 +222,14 @@ func (t *tail) addRemark(text string) {
 func (t *tail) read(from, n int) (lines []line, first, end int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	all := t.lines
 	for _, p := range t.streams {
 		if len(p.text) > 0 {
 			all = append(all, p.line(len(p.text))) // the next appendLine overwrites it
 		}
 	}
+
 	end = t.first + len(all)
 	if from < 0 {
 		from += end
@@ -242,6 +251,7 @@ func follow(ctx context.Context, connect func() (*client.Client, error), id task
 			to.addRemark("the output is not there: " + err.Error())
 			return
 		}
+
 		to.addRemark("the agent does not answer, trying again: " + err.Error())
 		if !wake.Wait(ctx, time.After(askEvery)) {
 			return
@@ -256,13 +266,16 @@ func copyOutput(ctx context.Context, connect func() (*client.Client, error), id 
 		return err
 	}
 	defer c.Close()
+
 	s, err := c.FollowRun(ctx, id)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
+
 	to.reset()
-	written, ended := false, false
+	written := false
+	ended := false
 	for {
 		e, err := s.Next()
 		switch {
@@ -271,6 +284,7 @@ func copyOutput(ctx context.Context, connect func() (*client.Client, error), id 
 		case err != nil:
 			return err
 		}
+
 		switch e.Type {
 		case api.StreamAgain:
 			to.addRemark("the task starts again; what it wrote before is void")
@@ -294,10 +308,12 @@ func writeResult(to *tail, e *api.StreamEvent, written bool) {
 			writeOutput(to, &o)
 		}
 	}
+
 	t := e.Result
 	if len(t.Result) > 0 && string(t.Result) != "null" {
 		to.write(false, append([]byte("result: "), t.Result...))
 	}
+
 	text := "the task has ended: " + string(t.State)
 	if t.Error != "" {
 		text += ", " + t.Error
@@ -315,14 +331,18 @@ func writeOutput(to *tail, e *api.StreamEvent) {
 // KeptOutput returns the output that the result of a task has, as an event for each stream.
 func KeptOutput(e *api.StreamEvent) []api.StreamEvent {
 	t, out := e.Result, *e
-	out.Type, out.Result = api.StreamOutput, nil
+	out.Type = api.StreamOutput
+	out.Result = nil
 	err := out
+
 	out.Stream = "stdout"
 	out.DataBase64 = t.StdoutBase64
 	out.CutBytes = t.StdoutCutBytes
+
 	err.Stream = "stderr"
 	err.DataBase64 = t.StderrBase64
 	err.CutBytes = t.StderrCutBytes
+
 	if t.Stdout != nil {
 		out.DataBase64 = []byte(*t.Stdout)
 	}

@@ -49,6 +49,7 @@ func (l *list) applyFilter() {
 	l.rows = slices.DeleteFunc(slices.Clone(l.unfiltered), func(r row) bool {
 		return !strings.Contains(strings.ToLower(strings.Join(r.texts(), "\n")), strings.ToLower(l.filter))
 	})
+
 	if !l.moved || was == nil {
 		l.at = 0
 	} else if i := slices.IndexFunc(l.rows, func(r row) bool { return r.id() == was.id() }); i >= 0 {
@@ -102,7 +103,8 @@ var rowWords = [numPanes]string{"member", "run", "task"}
 // column without text gets width 0.
 func fitColumns(columns []column, rows [][]string) {
 	for i := range columns {
-		c, width := &columns[i], 0
+		c := &columns[i]
+		width := 0
 		for _, cells := range rows {
 			width = max(width, textWidth(cells[i]))
 		}
@@ -119,12 +121,15 @@ func drawCells(g *canvas, y int, columns []column, cells []string, style func(co
 	for len(cells) > 1 && cells[len(cells)-1] == "" {
 		cells = cells[:len(cells)-1]
 	}
+
 	x := 1
 	for i, text := range cells {
-		c, shift := &columns[i], 0
+		c := &columns[i]
+		shift := 0
 		if c.width == 0 && i < len(columns)-1 {
 			continue
 		}
+
 		width := c.width
 		if i == len(cells)-1 {
 			width = g.width - x
@@ -153,11 +158,13 @@ func (m *model) drawPane(g *canvas, now time.Time, p pane, y, height int) {
 		style = styleFocus
 	}
 	g.fill(y, style)
+
 	titles := make([]string, len(columns))
 	for i, c := range columns {
 		titles[i] = c.title
 	}
 	drawCells(g, y, columns, titles, func(int) tcell.Style { return style })
+
 	title := m.title(p)
 	g.put(g.width-textWidth(title)-1, y, g.width, title, style)
 	if len(rows) == 0 && height > 0 {
@@ -171,7 +178,9 @@ func (m *model) drawPane(g *canvas, now time.Time, p pane, y, height int) {
 		reverse := selected && p == m.focus
 		g.fill(y, stylePlain.Reverse(reverse))
 		drawCells(g, y, columns, rows[i], func(column int) tcell.Style {
-			if column == 0 && p != paneMembers || column == last && (p == paneMembers || r.style() == styleBad) {
+			showsState := column == 0 && p != paneMembers
+			showsReason := column == last && (p == paneMembers || r.style() == styleBad)
+			if showsState || showsReason {
 				return r.style().Reverse(reverse)
 			}
 			return stylePlain.Reverse(reverse)
@@ -185,10 +194,15 @@ func (m *model) drawPane(g *canvas, now time.Time, p pane, y, height int) {
 // title says how many rows a pane has, which one is selected if not all are visible, and
 // which ones are left out.
 func (m *model) title(p pane) string {
-	l, r, more := &m.lists[p], m.run(), ""
-	if p == paneRuns && m.moreRuns || p == paneTasks && r != nil && r.Count > wholeRun {
+	l := &m.lists[p]
+	r := m.run()
+	more := ""
+	hasMoreRuns := p == paneRuns && m.moreRuns
+	hasMoreTasks := p == paneTasks && r != nil && r.Count > wholeRun
+	if hasMoreRuns || hasMoreTasks {
 		more = "+"
 	}
+
 	title := fmt.Sprintf("%d%s", len(l.rows), tasks.Plural(len(l.rows), " "+rowWords[p], more+" "+rowWords[p]+"s"))
 	if len(l.rows) > l.visible && l.visible > 0 {
 		title = fmt.Sprintf("%d of %s", l.at+1, title)
@@ -205,12 +219,14 @@ func (m *model) title(p pane) string {
 // emptyText says why a pane has no rows.
 func (m *model) emptyText(p pane) string {
 	r := m.run()
+	awaitsTasks := p == paneTasks && m.answered[p].at.IsZero() && m.statuses() == nil
+
 	switch {
 	case p == paneTasks && r == nil:
 		return ""
 	case m.lists[p].filter != "":
 		return fmt.Sprintf("no %s matches the filter", rowWords[p])
-	case p == paneMembers || m.info.ID == "" || p == paneTasks && m.answered[p].at.IsZero() && m.statuses() == nil:
+	case p == paneMembers || m.info.ID == "" || awaitsTasks:
 		return "no answer yet"
 	case p == paneRuns:
 		return fmt.Sprintf("nothing was submitted to the agent %s; try: scagent submit -all hostname", m.info.Name)

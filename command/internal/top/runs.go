@@ -27,6 +27,7 @@ func (m *model) runsOf(list []api.RunSummary, now time.Time) []row {
 	rows := make([]row, len(list))
 	old := m.pace
 	m.pace = make(map[tasks.ID]*pace, len(list))
+
 	for i := range list {
 		r := &run{RunSummary: &list[i], state: StateOf(&list[i]), rate: -1, why: list[i].Waits}
 		if t := r.singleTask(); t != nil {
@@ -38,17 +39,20 @@ func (m *model) runsOf(list []api.RunSummary, now time.Time) []row {
 		if r.Stopping {
 			r.why = "stopping"
 		}
+
 		switch {
 		case r.StartedAt == nil || r.Count < 2:
 		case r.FinishedAt != nil && r.Retries != nil: // its time includes the pauses between its rounds
 		case r.FinishedAt == nil:
 			p := cmp.Or(old[r.Run], newPace(r.StartedAt.Time))
-			m.pace[r.Run], r.rate = p, p.rate(now, r.ended())
+			m.pace[r.Run] = p
+			r.rate = p.rate(now, r.ended())
 		default:
 			r.rate = perSecond(r.ended(), r.FinishedAt.Sub(r.StartedAt.Time))
 		}
 		rows[i] = r
 	}
+
 	order := map[tasks.State]int{tasks.StateRunning: -2, tasks.StateQueued: -1}
 	slices.SortFunc(rows, func(a, b row) int {
 		r, s := a.(*run), b.(*run)
@@ -134,6 +138,7 @@ func (r *run) cells(now time.Time) []string {
 	if r.failed() > 0 {
 		failed = fmt.Sprint(r.failed())
 	}
+
 	lasted := elapsed(cmp.Or(r.StartedAt, r.QueuedAt), r.FinishedAt, now)
 	return []string{string(r.state), fmt.Sprintf("%d/%d%s", r.ended(), r.Count, more), failed, rate, durationText(lasted), r.label(), r.why}
 }
@@ -143,7 +148,8 @@ func (r *run) detail(now time.Time) string {
 	if n := len(retriesOf(r.RunSummary)); n > 0 {
 		text += fmt.Sprintf(", %d %s", n, tasks.Plural(n, "retry", "retries"))
 	}
-	if r.state == tasks.StateRunning && !r.Growing && r.rate > 0 && r.ended() >= leastEnded {
+	hasSteadyRate := !r.Growing && r.rate > 0 && r.ended() >= leastEnded
+	if r.state == tasks.StateRunning && hasSteadyRate {
 		left := float64(r.Count-r.ended()) / r.rate
 		text += ", about " + durationText(time.Duration(left*float64(time.Second))) + " left"
 	}

@@ -44,26 +44,33 @@ func (m *model) statuses() []api.TaskStatus {
 // showTasks makes the rows for the tasks of the selected run: first those that failed, then those
 // that run, the longest first, then the others.
 func (m *model) showTasks(now time.Time) {
-	l, r := &m.lists[paneTasks], m.run()
+	l := &m.lists[paneTasks]
+	r := m.run()
 	var id tasks.ID
 	if r != nil {
-		id, r.failure = r.Run, ""
+		id = r.Run
+		r.failure = ""
 	}
 	if id != m.tasksOf {
-		m.tasksOf, m.overview, m.answered[paneTasks] = id, nil, lastAnswer{}
+		m.tasksOf = id
+		m.overview = nil
+		m.answered[paneTasks] = lastAnswer{}
 		*l = list{filter: l.filter}
 	}
+
 	all := m.statuses()
 	median := medianTime(all)
 	l.unfiltered = nil
 	for i := range all {
 		t := &task{TaskStatus: &all[i], why: m.explain(&all[i])}
 		ran := t.ran(now)
-		t.slow = t.State == tasks.StateRunning && !t.Stopping && median > 0 && ran > leastSlow && ran > slowFactor*median
+		isOverdue := median > 0 && ran > leastSlow && ran > slowFactor*median
+		t.slow = t.State == tasks.StateRunning && !t.Stopping && isOverdue
 		if m.tab == 0 || t.group() == tabs[m.tab] {
 			l.unfiltered = append(l.unfiltered, t)
 		}
 	}
+
 	slices.SortStableFunc(l.unfiltered, func(a, b row) int {
 		t, u := a.(*task), b.(*task)
 		order := cmp.Compare(t.rank(), u.rank())
@@ -73,6 +80,7 @@ func (m *model) showTasks(now time.Time) {
 		return cmp.Or(order, cmp.Compare(t.Index, u.Index))
 	})
 	l.applyFilter()
+
 	if len(l.rows) > 1 && !r.Found {
 		if t := l.rows[0].(*task); t.group() == tasks.StateFailed {
 			r.failure = fmt.Sprintf("%s on %s: %s", t.name(), cmp.Or(t.Worker, "no worker"), t.why)
@@ -91,6 +99,7 @@ func medianTime(all []api.TaskStatus) time.Duration {
 	if len(took) < slowSample {
 		return 0
 	}
+
 	slices.Sort(took)
 	return max(time.Millisecond, took[len(took)/2])
 }
@@ -154,6 +163,7 @@ func (t *task) cells(now time.Time) []string {
 	case t.QueuedAt != nil && !t.State.Final():
 		lasted = durationText(now.Sub(t.QueuedAt.Time))
 	}
+
 	why := t.why
 	if t.slow {
 		why = "slow: much longer than others"

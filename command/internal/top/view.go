@@ -34,12 +34,14 @@ func (m *model) draw(screen tcell.Screen, now time.Time) {
 	screen.HideCursor()
 	width, height := screen.Size()
 	g := &canvas{screen, width, height}
+
 	if width < leastWidth || height < leastHeight {
 		g.put(0, 0, width, fmt.Sprintf("%dx%d is too small", width, height), stylePlain)
 		g.put(0, 1, width, fmt.Sprintf("want %dx%d", leastWidth, leastHeight), stylePlain)
 		g.put(0, 2, width, "q: quit", stylePlain)
 		return
 	}
+
 	m.drawHead(g, now)
 	switch {
 	case m.help:
@@ -53,6 +55,7 @@ func (m *model) draw(screen tcell.Screen, now time.Time) {
 	default:
 		m.drawPanes(g, now)
 	}
+
 	m.drawFoot(g, now)
 }
 
@@ -61,17 +64,22 @@ func (m *model) drawHead(g *canvas, now time.Time) {
 	clock := now.Format("15:04:05")
 	x := g.put(0, 0, g.width, "scagent", styleStrong)
 	g.put(g.width-len(clock), 0, len(clock), clock, styleFaint)
-	text, style := "asking the agent…", styleFaint
+
+	text := "asking the agent…"
+	style := styleFaint
 	switch {
 	case m.unreachable != "":
-		text, style = fmt.Sprintf("no answer from the agent for %s, trying again: %s", durationText(now.Sub(m.unreachableSince)), m.unreachable), styleBad
+		text = fmt.Sprintf("no answer from the agent for %s, trying again: %s", durationText(now.Sub(m.unreachableSince)), m.unreachable)
+		style = styleBad
 	case m.info.ID != "":
 		busy, all, without := m.slots()
-		text, style = fmt.Sprintf("%s in %s: %d/%d slots busy", m.info.Name, m.info.Cluster, busy, all), stylePlain
+		text = fmt.Sprintf("%s in %s: %d/%d slots busy", m.info.Name, m.info.Cluster, busy, all)
+		style = stylePlain
 		if without > 0 {
 			text += fmt.Sprintf(", %d %s no work", without, tasks.Plural(without, "worker gets", "workers get"))
 		}
 	}
+
 	g.put(x+1, 0, g.width-x-len(clock)-2, text, style)
 }
 
@@ -79,17 +87,20 @@ func (m *model) drawHead(g *canvas, now time.Time) {
 func (m *model) drawPanes(g *canvas, now time.Time) {
 	y := 1
 	if m.kept && len(m.keepers.Keepers) > 0 {
-		text, style := m.keepers.Summary(), styleFaint
+		text := m.keepers.Summary()
+		style := styleFaint
 		if m.keepers.Problem != "" {
 			style = styleBad
 		}
 		y += min(len(wrap(text, g.width)), g.height-leastHeight)
 		g.paragraph(1, y-1, text, style)
 	}
+
 	for p, height := range m.shareRows(g.height - 1 - y - detailRows - int(numPanes)) {
 		m.drawPane(g, now, pane(p), y, height)
 		y += 1 + height
 	}
+
 	if r := m.lists[m.focus].current(); r != nil {
 		g.paragraph(g.height-1-detailRows, detailRows, r.detail(now), stylePlain)
 	}
@@ -104,12 +115,14 @@ func (m *model) shareRows(rows int) (heights [numPanes]int) {
 		heights[p] += n
 		rows -= n
 	}
+
 	for p := range numPanes {
 		give(p, max(1, rows/int(numPanes)*2/3))
 	}
 	for _, p := range []pane{m.focus, paneTasks, paneRuns, paneMembers} {
 		give(p, rows+heights[p])
 	}
+
 	heights[paneTasks] += rows
 	return heights
 }
@@ -149,6 +162,7 @@ func (m *model) keyLine(width int) string {
 	case m.focus == paneTasks:
 		keys = []string{"enter: output", "c: cancel", "tab: next pane", "left, right: by state", "/: filter"}
 	}
+
 	const last = "?: help  q: quit"
 	text := ""
 	for _, k := range keys {
@@ -188,10 +202,12 @@ func (g *canvas) put(x, y, width int, text string, style tcell.Style) int {
 	if g.Colors() == 0 { // as with NO_COLOR; tcell would reverse dark text
 		style = style.Foreground(color.Default)
 	}
+
 	end := min(x+width, g.width)
 	if x < 0 || x >= end {
 		return x
 	}
+
 	characters := displaywidth.StringGraphemes(displaywidth.TruncateString(visible(text), end-x, "…"))
 	for x < end && characters.Next() {
 		marked := []rune(characters.Value())
@@ -274,6 +290,7 @@ func Open() (tcell.Screen, error) {
 	if err == nil {
 		err = s.Init()
 	}
+
 	if err != nil { // without a controlling terminal, as in some containers
 		tty, ioErr := tcell.NewStdIoTty()
 		if ioErr != nil {

@@ -74,10 +74,12 @@ func (w *watcher) loop(ctx context.Context) error {
 		w.startRequests(ctx)
 		w.model.draw(w.cfg.Screen, time.Now())
 		w.cfg.Screen.Show() // the terminal receives only the changes
+
 		var frame <-chan time.Time
 		if w.model.output != nil {
 			frame = time.After(frameEvery)
 		}
+
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -113,10 +115,12 @@ func (w *watcher) startRequests(ctx context.Context) {
 		}
 		w.client = c
 	}
+
 	c := w.client
 	if c == nil {
 		return
 	}
+
 	if req := w.model.nextRequest(time.Now()); !w.asking && !req.empty() {
 		w.asking = true
 		w.start(ctx, func() func() {
@@ -125,22 +129,28 @@ func (w *watcher) startRequests(ctx context.Context) {
 			a := fetch(ctx, c, req)
 			return func() {
 				w.asking = false
-				if w.model.storeAnswer(a, time.Now()); a.err != nil {
+				w.model.storeAnswer(a, time.Now())
+				if a.err != nil {
 					c.Close()
 					w.client = nil // the agent may come back at another address
 				}
 			}
 		})
 	}
+
 	if w.model.kept && time.Now().After(w.keepersDue) { // a request of its own, because a silent keeper delays it
 		w.keepersDue = time.Now().Add(requestTimeout)
 		w.start(ctx, func() func() {
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 			defer cancel()
 			k, _ := c.Keepers(ctx) // the other requests show that the agent does not answer
-			return func() { w.model.keepers, w.keepersDue = k, time.Now().Add(askEvery) }
+			return func() {
+				w.model.keepers = k
+				w.keepersDue = time.Now().Add(askEvery)
+			}
 		})
 	}
+
 	for _, k := range w.model.wishes {
 		w.start(ctx, func() func() {
 			notice := k.fulfil(ctx, c)
@@ -148,6 +158,7 @@ func (w *watcher) startRequests(ctx context.Context) {
 		})
 	}
 	w.model.wishes = nil
+
 	o := w.model.output
 	if o == w.followed {
 		return
@@ -177,6 +188,7 @@ func (k wish) fulfil(ctx context.Context, c *client.Client) string {
 		}
 		return k.what + " runs again as run " + s.Run.Short()
 	}
+
 	stopped, err := c.Cancel(ctx, k.id, tasks.StopCancel)
 	switch {
 	case err != nil:
