@@ -161,7 +161,8 @@ func sameContent(arrived, here string) bool {
 
 	a, errArrived := os.Stat(arrived)
 	b, errHere := os.Stat(here)
-	if errArrived != nil || errHere != nil || !b.Mode().IsRegular() || a.Size() != b.Size() {
+	bothExist := errArrived == nil && errHere == nil
+	if !bothExist || !b.Mode().IsRegular() || a.Size() != b.Size() {
 		return false
 	}
 

@@ -41,7 +41,9 @@ func ExplainEarlierFiles(t *api.TaskStatus, notes []string, err error) ([]string
 	if cmdutil.HasCode(err, api.CodeUnknownBlob) {
 		return notes, fmt.Errorf("the files of %s were fetched before, and the agent has removed them; to make them again, give another -key", t.ID.Short())
 	}
-	if err == nil && len(notes) == 0 && len(t.Outputs) == 0 && t.State == tasks.StateDone {
+
+	madeNoFiles := t.State == tasks.StateDone && len(t.Outputs) == 0
+	if madeNoFiles && err == nil && len(notes) == 0 {
 		return []string{fmt.Sprintf("%s has made no files; it ran with the -out of its own submission", t.ID.Short())}, nil
 	}
 	return notes, err

@@ -105,6 +105,7 @@ func (w *FileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 	if len(files) == 0 {
 		return nil, nil
 	}
+
 	if err := os.MkdirAll(w.Dir, 0o777); err != nil {
 		return nil, err
 	}
@@ -153,6 +154,7 @@ func (w *FileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 				e.Same = unpackedAs(e.Same)
 			}
 		}
+
 		r, err := w.openContent(ctx, t.ID, &files[packed])
 		if err != nil {
 			return nil, err
@@ -163,6 +165,7 @@ func (w *FileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 		}
 		files = slices.Delete(files, packed, packed+1)
 	}
+
 	for i := range files {
 		current = files[i].FullName()
 		if err := w.writeFile(ctx, root, u, path.Join(sub, unpackedAs(path.Clean(files[i].FullName()))), t.ID, &files[i]); err != nil {
@@ -211,11 +214,12 @@ func (w *FileWriter) openContent(ctx context.Context, t tasks.ID, f *api.OutputS
 	return w.Client.GetBlob(ctx, f.Blob)
 }
 
-// WriteFile writes a file to the path name.
+// writeFile writes a file to the path name.
 func (w *FileWriter) writeFile(ctx context.Context, root *os.Root, u *tree.Unpacker, name string, t tasks.ID, f *api.OutputStatus) error {
 	if err := tasks.CheckName(f.FullName()); err != nil {
 		return err
 	}
+
 	switch f.Type {
 	case api.TypeDir:
 		u.Later(tree.Entry{Name: name, Mode: os.ModeDir | os.FileMode(f.Mode&0o777)}) // the mode may forbid to write there
@@ -223,13 +227,16 @@ func (w *FileWriter) writeFile(ctx context.Context, root *os.Root, u *tree.Unpac
 	case api.TypeSymlink:
 		return w.writeLink(root, name, f)
 	}
+
 	r, err := w.openContent(ctx, t, f)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+
 	var at *tree.PathError
-	if err = u.File(name, os.FileMode(f.Mode&0o777), r, f.Size); errors.As(err, &at) {
+	err = u.File(name, os.FileMode(f.Mode&0o777), r, f.Size)
+	if errors.As(err, &at) {
 		err = at.Err // the caller names the file
 	}
 	return err
@@ -241,6 +248,7 @@ func (w *FileWriter) writeLink(root *os.Root, name string, f *api.OutputStatus) 
 	if path.IsAbs(target) || tasks.CheckName(path.Join(path.Dir(path.Clean(f.FullName())), target)) != nil {
 		return fmt.Errorf("it is a symbolic link to %s, outside", printable.Text(tasks.Shorten(target, 200)))
 	}
+
 	if err := root.MkdirAll(filepath.FromSlash(path.Dir(name)), 0o777); err != nil {
 		return err
 	}

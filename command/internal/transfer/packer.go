@@ -62,14 +62,17 @@ func (p *Packer) pack(u upload) error {
 		return err
 	}
 	defer r.Close()
+
 	head, err := io.ReadAll(io.LimitReader(r, tasks.MaxInlineBytes+1))
 	if err != nil {
 		return err
 	}
+
 	if !p.reserveInline(int64(len(head))) {
 		p.Uploads = append(p.Uploads, u)
 		return nil
 	}
+
 	u.To.Inline = head
 	u.sent()
 	return nil
@@ -99,6 +102,7 @@ func (p *Packer) PackReader(what string, r io.Reader, c *tasks.Content) error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", what, err)
 	}
+
 	return p.pack(upload{what: what, To: c, sent: func() {}, Open: func() (io.ReadCloser, error) {
 		return io.NopCloser(io.MultiReader(bytes.NewReader(head), r)), nil
 	}})
@@ -112,13 +116,17 @@ func (p *Packer) SendUploads(ctx context.Context, c *client.Client) error {
 		if err != nil {
 			return err
 		}
+
 		hash, size, err := c.PutBlob(ctx, r)
 		r.Close()
 		if err != nil {
 			return fmt.Errorf("send %s: %w", u.what, err)
 		}
-		u.To.Blob, u.To.Size = hash, size
-		p.Uploaded, p.Size = append(p.Uploaded, hash), p.Size+size
+
+		u.To.Blob = hash
+		u.To.Size = size
+		p.Uploaded = append(p.Uploaded, hash)
+		p.Size = p.Size + size
 		u.sent()
 	}
 	return nil
@@ -138,6 +146,7 @@ func DropBlobs(c *client.Client, hashes []string) {
 	if len(hashes) == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), dropTimeout)
 	defer cancel()
 	for _, h := range hashes {
@@ -165,6 +174,7 @@ func (p *Packer) PackScript(file string, c *tasks.Content) error {
 		_, err := p.PackFile(file, c)
 		return err
 	}
+
 	p.Note(file + ": left out " + removed + ", which its interpreter does not accept")
 	return p.PackReader(file, bytes.NewReader(text), c)
 }
@@ -174,21 +184,29 @@ func (p *Packer) PackScript(file string, c *tasks.Content) error {
 func FromWindows(file string) (script []byte, removed string, err error) {
 	st, err := os.Stat(file)
 	if err != nil || !st.Mode().IsRegular() || st.Size() > maxScriptBytes {
-		return nil, "", nil // packer.file returns the error
+		return nil, "", nil // PackFile returns the error
 	}
+
 	raw, err := os.ReadFile(file)
 	if err != nil {
 		return nil, "", err
 	}
+
 	r, mark := text.NewReader(bytes.NewReader(raw))
 	script, err = io.ReadAll(r)
 	old := !bytes.Contains(script, []byte("\n")) && bytes.Contains(script, []byte("\r")) // as on old Macs
 	if old {
 		script = bytes.ReplaceAll(script, []byte("\r"), []byte("\n"))
 	}
-	if err != nil || !forUnix.Match(script) || text.Check(script, mark) != nil && mark != text.None {
+
+	if err != nil {
 		return nil, "", err
 	}
+	isMisencoded := mark != text.None && text.Check(script, mark) != nil
+	if isMisencoded || !forUnix.Match(script) {
+		return nil, "", nil
+	}
+
 	var parts []string
 	if mark != text.None {
 		parts = append(parts, "the byte-order mark of "+string(mark))
@@ -200,6 +218,7 @@ func FromWindows(file string) (script []byte, removed string, err error) {
 	if old {
 		parts = append(parts, "CR line ends")
 	}
+
 	if len(parts) == 0 {
 		return nil, "", nil
 	}
@@ -227,6 +246,7 @@ func (p *Packer) PackStdin(in *os.File, t *tasks.Task) (err error) {
 		defer w.Close()
 		_, l.err = io.Copy(w, struct{ io.Reader }{in}) // File.WriteTo would wrap errors
 	}()
+
 	r.SetReadDeadline(time.Now().Add(inputGrace))
 	l.head, err = io.ReadAll(io.LimitReader(l, tasks.MaxInlineBytes+1))
 	switch {
@@ -236,11 +256,13 @@ func (p *Packer) PackStdin(in *os.File, t *tasks.Task) (err error) {
 	case err != nil && !errors.Is(err, os.ErrDeadlineExceeded):
 		return fmt.Errorf("read standard input: %w", err)
 	}
+
 	r.SetReadDeadline(time.Time{})
 	name := make([]byte, 32)
 	rand.Read(name)
 	l.name = hex.EncodeToString(name)
-	p.Stdin, t.StdinStream = l, l.name
+	p.Stdin = l
+	t.StdinStream = l.name
 	return nil
 }
 

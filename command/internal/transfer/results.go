@@ -40,6 +40,7 @@ func (w *ResultWriter) WritePlaces(ctx context.Context, t *api.TaskStatus, place
 	if len(t.Outputs) == 0 {
 		return nil, nil
 	}
+
 	base := w.Dir
 	switch {
 	case len(places) > 0:
@@ -47,6 +48,7 @@ func (w *ResultWriter) WritePlaces(ctx context.Context, t *api.TaskStatus, place
 	case filepath.IsAbs(sub):
 		base = filepath.Dir(sub)
 	}
+
 	stage, err := w.stage(base)
 	if err != nil { // the other files may have a place that can be written
 		stage, err = w.stage(w.Dir)
@@ -55,11 +57,20 @@ func (w *ResultWriter) WritePlaces(ctx context.Context, t *api.TaskStatus, place
 		return nil, err
 	}
 	defer os.RemoveAll(stage)
+
 	to := FileWriter{Client: w.Client, Dir: stage, Elsewhere: w.Elsewhere, Resumer: w.Resumer}
 	guard := newEditGuard(t, w.Sent)
 	notes, err = to.writeGuarded(ctx, "", t, guard)
 
-	m := mover{ResultWriter: w, stage: stage, places: places, subdirectory: sub, state: t.State, patterns: w.patternsOf(t, outputs), guard: guard}
+	m := mover{
+		ResultWriter: w,
+		stage:        stage,
+		places:       places,
+		subdirectory: sub,
+		state:        t.State,
+		patterns:     w.patternsOf(t, outputs),
+		guard:        guard,
+	}
 	var unfit *NoRoomError
 	if errors.As(err, &unfit) {
 		err = unfit.only(m.wants)
@@ -79,6 +90,7 @@ func (w *ResultWriter) WritePlaces(ctx context.Context, t *api.TaskStatus, place
 		}
 		return nil
 	})
+
 	notes = append(notes, m.keptNotes...)
 	if m.lastFailed != "" {
 		notes = append(notes, failedNote(m.lastFailed))
@@ -130,9 +142,11 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 	if err != nil {
 		return err
 	}
+
 	if !m.wants(filepath.ToSlash(name)) {
 		return nil
 	}
+
 	to, failed := m.destination(filepath.ToSlash(name))
 	if e.IsDir() {
 		if err := os.Chmod(at, 0o700); err != nil { // so that files can be moved out of it
@@ -160,6 +174,7 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 	if err := moveFile(at, to); err != nil {
 		return err
 	}
+
 	if m.Written != nil {
 		m.Written[to] = true
 	}
@@ -176,6 +191,7 @@ func moveFile(from, to string) error {
 	if !errors.Is(err, syscall.EXDEV) {
 		return err
 	}
+
 	st, err := os.Lstat(from)
 	if err != nil {
 		return err
@@ -183,16 +199,19 @@ func moveFile(from, to string) error {
 	if !st.Mode().IsRegular() {
 		return fmt.Errorf("%s: only regular files can be moved to another file system", to)
 	}
+
 	src, err := os.Open(from)
 	if err != nil {
 		return err
 	}
 	defer src.Close()
+
 	root, err := os.OpenRoot(filepath.Dir(to))
 	if err != nil {
 		return err
 	}
 	defer root.Close()
+
 	u := tree.NewUnpacker(root)
 	u.Replace = true
 	u.Later(tree.Entry{Name: filepath.Base(to), ModTime: st.ModTime()})
@@ -204,11 +223,13 @@ func (w *ResultWriter) stage(dir string) (string, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return "", err
 	}
+
 	host, err := os.Hostname()
 	if err != nil {
 		return "", err
 	}
 	ours := ".scagent-" + filepath.Base(host) + "-"
+
 	if !w.Swept[dir] {
 		w.Swept[dir] = true
 		sweep(dir, ours)

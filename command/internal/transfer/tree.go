@@ -34,6 +34,7 @@ type separateFile struct {
 func (p *Packer) PackTree(t *tasks.Task, add func(*tree.Packer) error) error {
 	t.Tree = &tasks.Content{}
 	var last *packedTree
+
 	open := func() (io.ReadCloser, error) {
 		packed := &packedTree{}
 		last = packed
@@ -44,6 +45,7 @@ func (p *Packer) PackTree(t *tasks.Task, add func(*tree.Packer) error) error {
 		}()
 		return r, nil
 	}
+
 	return p.pack(upload{what: "the directories of -in", Open: open, To: t.Tree, sent: func() {
 		for _, n := range last.notes {
 			p.Note(n)
@@ -59,12 +61,14 @@ func (k *packedTree) write(w io.Writer, t *tasks.Task, add func(*tree.Packer) er
 	to := tree.NewPacker(tw)
 	to.Note = func(s string) { k.notes = append(k.notes, s) }
 	to.Apart = func(path, name string, st fs.FileInfo) bool {
-		if st.Size() < minSeparateBytes || tree.HasHoles(st) || tasks.CheckName(name) != nil || len(t.Inputs)+len(k.apart) >= tasks.MaxInputs {
+		canTravelAlone := st.Size() >= minSeparateBytes && !tree.HasHoles(st) && tasks.CheckName(name) == nil
+		if !canTravelAlone || len(t.Inputs)+len(k.apart) >= tasks.MaxInputs {
 			return false
 		}
 		k.apart = append(k.apart, &separateFile{path, tasks.Input{Name: name, Mode: uint32(st.Mode().Perm())}})
 		return true
 	}
+
 	if err := add(to); err != nil {
 		return err
 	}
