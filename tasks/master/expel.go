@@ -27,7 +27,8 @@ func (m *Master) Expel(node string) {
 
 	for t := range tasksOf(w.Tasks()) {
 		sent := t.Step > schedule.Recording && t.Step != schedule.Ending
-		if sent && t.Bound != nil && t.Stop == 0 && !t.restarting() {
+		runsOnlyThere := sent && t.Bound != nil
+		if runsOnlyThere && t.Stop == 0 && !t.restarting() {
 			t.end(tasks.StateLost, &tasks.Outcome{Code: tasks.Lost, Text: fmt.Sprintf("worker %q: %v", w.Info.Name, errExpelled)})
 		}
 	}

@@ -247,7 +247,8 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 		return nil, err
 	}
 	runsAgain := only != nil && !p.job.Retried() // a single task may run again while it is open
-	if len(p.tasks) == 0 || !p.isRound && p.open > 0 && !runsAgain {
+	isStillOpen := !p.isRound && p.open > 0
+	if len(p.tasks) == 0 || isStillOpen && !runsAgain {
 		return nil, errNothingFailed(id)
 	}
 	return p.repetition()

@@ -39,8 +39,10 @@ func (ro *roster) awaitLocked(ctx context.Context, s *tasks.Submission, c *sched
 		sel, provisional, err := ro.resolveLocked(s, c)
 
 		// With Options.Unmatched, a submission is accepted although no worker matches yet.
-		switch o := &s.Options; {
-		case err == nil || !o.Unmatched || held || len(s.Target.On) > 0:
+		o := &s.Options
+		acceptsUnmatched := o.Unmatched && !held && len(s.Target.On) == 0
+		switch {
+		case err == nil || !acceptsUnmatched:
 		case s.Target.N > 0 || s.Target.One():
 			return selection{count: max(1, s.Target.N)}, nil
 		case o.Expect == 0 && !o.ExpectAll && !o.Ephemeral:
