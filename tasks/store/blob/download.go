@@ -91,7 +91,8 @@ func (d *download) end(err error) {
 	mayPass := err != nil && !final(err)
 
 	s.mu.Lock()
-	if mayPass && d.f != nil && d.size >= chunkBytes && s.blobs[key] == nil {
+	isWorthKeeping := d.f != nil && d.size >= chunkBytes
+	if mayPass && isWorthKeeping && s.blobs[key] == nil {
 		e := &entry{path: d.path, size: d.size}
 		s.startGraceLocked(key, e)
 		s.addLocked(key, e)

@@ -25,7 +25,8 @@ import (
 // cause of ctx, and the error of the last connection. Fetch does not follow redirects.
 func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash string, size int64, report Report) (*Held, error) {
 	u, err := url.Parse(from)
-	if err != nil || u.Host == "" || !tasks.IsHash(hash) || size < 0 {
+	hasHost := err == nil && u.Host != ""
+	if !hasHost || !tasks.IsHash(hash) || size < 0 {
 		return nil, fmt.Errorf("blob %.64q of %d bytes from %.200q: invalid hash, size or URL", hash, size, from)
 	}
 

@@ -127,7 +127,10 @@ func (s *Store) Discard(hash string) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e := s.blobs[hash]; e != nil && e.holds == 0 && e.puts == 0 && !e.cached {
+
+	e := s.blobs[hash]
+	isUnused := e != nil && e.holds == 0 && e.puts == 0
+	if isUnused && !e.cached {
 		s.expireLocked(hash, e)
 	}
 }
