@@ -320,7 +320,8 @@ func (l *log1) replay(do func(*entry1) error) error {
 	for i := range l.segments {
 		s := &l.segments[i]
 		last := i == len(l.segments)-1 || i == len(l.segments)-2 && l.segments[i+1].size == header1
-		if i > 0 && s.intact && l.segments[i-1].intact && s.before != l.segments[i-1].mark {
+		bothIntact := i > 0 && s.intact && l.segments[i-1].intact
+		if bothIntact && s.before != l.segments[i-1].mark {
 			l.note("%s: it does not continue %s", s.path, l.segments[i-1].path)
 		}
 

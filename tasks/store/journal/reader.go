@@ -172,7 +172,8 @@ func (r *reader) walk(k Kind, from key, down, values bool, each func(*pair) erro
 			}
 
 			size := 0
-			for ; at != nil && at[0] == byte(k) && len(batch) < walkRecords && size < walkBytes; at, v = next() {
+			hasRoom := func() bool { return len(batch) < walkRecords && size < walkBytes }
+			for ; at != nil && at[0] == byte(k) && hasRoom(); at, v = next() {
 				p := pair{key: key(at)}
 				if values {
 					value, err := r.value(p.key, v)
