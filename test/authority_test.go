@@ -93,7 +93,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	paths := map[string]string{
 		"content.Path": blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
 		"api.OwnedTasks": api.OwnedTasks, "api.OwnedRuns": api.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",
-		"reach.MeetPath": "/scagent/v1/meet/", "secretPath": "/scagent/v1/secret", "api.PoolPrefix": api.PoolPrefix, "keeper.Path": "/scagent/v1/keep/",
+		"reach.MeetPath": "/scagent/v1/meet/", "rotation.Path": "/scagent/v1/secret", "api.PoolPrefix": api.PoolPrefix, "keeper.Path": "/scagent/v1/keep/",
 		"removalPath": "/scagent/v1/removal",
 	}
 	callers := map[string]string{"Members": "member", "Submitters": "submit", "Anyone": "member", "Invited": "anybody"}

@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -214,8 +213,12 @@ func moveFile(from, to string) error {
 
 	u := tree.NewUnpacker(root)
 	u.Replace = true
+	if err := u.File(filepath.Base(to), st.Mode(), src, st.Size()); err != nil {
+		return errors.Join(err, u.Finish()) // Finish releases the directory
+	}
+
 	u.Later(tree.Entry{Name: filepath.Base(to), ModTime: st.ModTime()})
-	return cmp.Or(u.File(filepath.Base(to), st.Mode(), src, st.Size()), u.Finish())
+	return u.Finish()
 }
 
 // stage makes a temporary directory in dir.
