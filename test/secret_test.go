@@ -241,7 +241,7 @@ func TestHostsWithTheSecretMeetAcrossNetworks(t *testing.T) {
 		const code = ` -w ' %{http_code}'`
 		for line, want := range map[string][]string{
 			"curl -sS --cacert ca.pem https://" + at + ":44201/hostsAvailable": {"this pool has a secret", "scagent secret header", " 401"},
-			"url=https://" + at + ":44201/hostsAvailable; h=$(scagent secret header GET $url); curl -sS -o once --cacert ca.pem -H \"$h\" $url; curl -sS --cacert ca.pem -H \"$h\" $url": {"made before", " 401"},
+			"url=https://" + at + ":44201/hostsAvailable; h=$(scagent secret header GET $url); curl -sS -o once --cacert ca.pem -H \"$h\" $url; curl -sS --cacert ca.pem -H \"$h\" $url": {"already accepted", " 401"},
 			"SCAGENT_SECRET_FILE=" + l.dir + "/other; export SCAGENT_SECRET_FILE; url=https://" + at + ":44201/hostsAvailable; " + ask:                                                   {"signature is wrong", " 401"},
 			"curl -sS http://" + at + ":44201/hostsAvailable": {"use https instead", " 400"},
 		} {
