@@ -11,9 +11,12 @@
 //	defer a.Close()
 //	out, err := resize.Call(ctx, a, tasks.Any(), in)
 //
-// # The way of a task
+// # The path of a task
 //
 //	Submit (tasks.go) ─▶ tasks/master ─▶ link (tasks/wire) ─▶ tasks/worker ─▶ tasks/runner
+//
+// The command line enters through the local API: the handler of POST /v1/tasks (agent/api/tasks.go) calls the same
+// methods. starttasks.go connects the master and the worker to the links.
 //
 // Members of the pool become workers of the master (members.go). Tasks for many nodes
 // are announced by gossip (agent/internal/reach). Large contents travel over HTTP on the same

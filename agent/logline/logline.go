@@ -1,8 +1,8 @@
-// Package logline parses lines of the agent's log, such as It is no part of the stable API.
+// Package logline parses lines of the agent's log, such as
 //
 //	[INFO] membership: joined: seed="10.0.0.1" members=3
 //
-// Lines of other packages may lack some parts.
+// Lines of other packages may lack some parts. The package is no part of the stable API.
 package logline
 
 import (

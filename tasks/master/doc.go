@@ -5,6 +5,9 @@
 // task, so masters need not agree with each other. A submission becomes a Run with one or more tasks
 // (submit.go, intake.go).
 //
+// The journal has the tasks of a durable Batch in compressed blocks of up to 1,000 (stored.go). Those of a detached batch
+// come into memory block by block, so a million inputs take no more memory than some thousands.
+//
 // A retry is a further Run, a round of the first one (repeat.go). A Job shows them together (job.go).
 //
 // # Scheduling

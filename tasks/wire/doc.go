@@ -28,8 +28,10 @@
 //
 // SendOutput blocks while 256 KiB of output are pending. Control frames have no such limit;
 // masters and workers limit how many attempts they exchange. A link closes with ErrSlowPeer
-// if 64 MiB are pending or if one write, of at most 256 KiB, takes longer than 10 s. It closes
+// if 64 MiB are pending or if one write, of at most 64 KiB, takes longer than 10 s. It closes
 // with ErrSilent if nothing arrives for Config.Lease. A node has at most Config.MaxLinks links.
+//
+// Sending a control frame never blocks: it appends to a buffer, or writes only what the socket accepts at once.
 //
 // A successful send only means that the frame is queued. When a link breaks, the sender does not know
 // which frames have arrived. It learns that from Reattach and State on the next link.

@@ -1,5 +1,5 @@
 // Package memnet has the network in memory of agenttest.Cluster. Its types are part of the stable API, and have the
-// methods of the types of package test/memnet with the same names. It is no part of the stable API.
+// methods of the types of package test/memnet with the same names. Its import path is no part of the stable API.
 package memnet
 
 import "github.com/scagent/scagent/test/memnet"

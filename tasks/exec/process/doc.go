@@ -2,7 +2,7 @@
 //
 // Run starts one program in a process group of its own, and keeps it off the terminal of this
 // process. It copies the output to the writers of the Spec, and returns when no process of the
-// program runs any more. That costs about as much as os/exec does: there is no helper program in
+// program runs any more. That costs about as much as os/exec does: usually there is no helper program in
 // between, and no polling.
 //
 // # Which processes belong to a task
