@@ -19,12 +19,15 @@ var manFiles embed.FS
 
 // runMan prints the manual of all commands and topics.
 func runMan(e *cmdutil.Env, asMarkdown *bool, _ []string) (int, error) {
-	name, text := "roff.tmpl", roffText
+	name := "roff.tmpl"
+	escape := roffText
 	if *asMarkdown {
-		name, text = "markdown.tmpl", markdownText
+		name = "markdown.tmpl"
+		escape = markdownText
 	}
+
 	t := template.New(name).Funcs(template.FuncMap{
-		"text":    text,
+		"text":    escape,
 		"blocks":  blocks,
 		"option":  optionOf,
 		"join":    strings.Join,
@@ -33,6 +36,7 @@ func runMan(e *cmdutil.Env, asMarkdown *bool, _ []string) (int, error) {
 		"capital": func(s string) string { return strings.ToUpper(s[:1]) + s[1:] },
 	})
 
+	// The introduction is the part of the overview between its first paragraph and the list of commands.
 	_, intro, _ := strings.Cut(overview(), "\n\n")
 	intro, _, _ = strings.Cut(intro, "\nCommands:\n")
 	manuals := lists.Map(commands(), func(c subcommand) manual { return c.manual() })
@@ -50,7 +54,7 @@ func runMan(e *cmdutil.Env, asMarkdown *bool, _ []string) (int, error) {
 	return cmdutil.ExitOK, e.Write(b.String())
 }
 
-// markdownText escapes text.
+// markdownText escapes the characters that Markdown interprets.
 var markdownText = strings.NewReplacer(`\`, `\\`, "*", `\*`, "_", `\_`, "`", "\\`", "<", `\<`, ">", `\>`, "[", `\[`, "]", `\]`, "|", `\|`, "#", `\#`, "~", `\~`).Replace
 
 // roffMarks replaces characters that roff interprets or changes.
@@ -86,16 +90,23 @@ func blocks(text string) []block {
 	var list []block
 	for part := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
 		lines := strings.Split(strings.Trim(part, "\n"), "\n")
-		table := len(lines) > 1 && slices.ContainsFunc(lines, func(l string) bool { return strings.Contains(strings.TrimLeft(l, " "), "  ") })
+		table := len(lines) > 1 && slices.ContainsFunc(lines, hasColumns)
 
 		for i, l := range lines {
 			verbatim := table || strings.HasPrefix(l, "  ")
-			if i == 0 || list[len(list)-1].Verbatim != verbatim {
+			startsBlock := i == 0 || list[len(list)-1].Verbatim != verbatim
+			if startsBlock {
 				list = append(list, block{Verbatim: verbatim})
 			}
+
 			last := &list[len(list)-1]
 			last.Lines = append(last.Lines, l)
 		}
 	}
 	return list
+}
+
+// hasColumns reports whether a line has two spaces in a row after its indentation.
+func hasColumns(line string) bool {
+	return strings.Contains(strings.TrimLeft(line, " "), "  ")
 }

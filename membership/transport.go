@@ -23,7 +23,7 @@ import (
 // transport is the memberlist.Transport of a Pool. The guard checks everything that it receives.
 type transport struct {
 	pool    *Pool
-	sources sources
+	sources sources        // the addresses from which the packets of each node have lately come
 	self    netip.AddrPort // GossipAddr of this node
 	timeout time.Duration  // for a whole stream
 	guard   *guard.Guard
@@ -31,7 +31,7 @@ type transport struct {
 	sealer *seal.Sealer   // nil: packets are not sealed
 	limits *guard.Limiter // of received packets
 
-	// The same for packets that this node forwards to others.
+	// A separate sealer and limiter check the packets that this node forwards as a relay, see mayForward.
 	forwardSealer *seal.Sealer
 	forwardLimits *guard.Limiter
 
@@ -65,6 +65,7 @@ func newTransport(p *Pool, timeout time.Duration, g *guard.Guard) *transport {
 		t.sealer = seal.New(c.ID, session(c.Boot), c.GossipKeys)
 		t.forwardSealer = seal.New(c.ID, 0, c.GossipKeys)
 	} else {
+		// Without a seal to name the sender of a packet, the name in a ping shows whose address the source is.
 		g.OnPing = func(name string, source netip.AddrPort) {
 			t.recordSource(TagOf(name[:guard.IDChars]), source)
 		}
@@ -105,6 +106,8 @@ func (t *transport) start() {
 	t.wg.Go(t.accept)
 }
 
+// readPackets reads the UDP socket until the Pool closes. It forwards the packets for clients of this relay, and passes
+// the others to receive.
 func (t *transport) readPackets() {
 	buf := make([]byte, guard.MaxPacketBytes+1) // the extra byte reveals packets that are too long
 	for t.pool.ctx.Err() == nil {
@@ -119,7 +122,8 @@ func (t *transport) readPackets() {
 		mayBeRelayed := t.sealer != nil && n > relayHeaderBytes
 		switch {
 		case mayBeRelayed && b[0] == packetForClient:
-			to, packet := [8]byte(b[1:]), b[relayHeaderBytes:]
+			to := [8]byte(b[1:relayHeaderBytes]) // the tag of the receiver
+			packet := b[relayHeaderBytes:]
 			if allowed := t.mayForward(to, packet); allowed {
 				t.pool.config.Relays.Deliver(to, packet)
 			}
@@ -145,7 +149,7 @@ func (t *transport) receive(packet []byte, source netip.AddrPort) {
 	case relayed && err == guard.ReasonReplayed:
 		err = guard.ReasonCopy // another copy arrived earlier
 	case relayed && err == nil:
-		source = addrOfTag(seal.SenderOf(packet))
+		source = addrOfTag(seal.SenderOf(packet)) // the limit and the reply apply to the sender, not to the relay
 	case err == nil && t.sealer != nil:
 		t.recordSource(seal.SenderOf(packet), source)
 	}
@@ -165,6 +169,7 @@ func (t *transport) receive(packet []byte, source netip.AddrPort) {
 	wake.Put(t.pool.ctx, t.packetCh, &memberlist.Packet{Buf: b, From: net.UDPAddrFromAddrPort(source), Timestamp: now})
 }
 
+// accept passes incoming streams to memberlist until the Pool closes.
 func (t *transport) accept() {
 	for t.pool.ctx.Err() == nil {
 		if !t.streams.Acquire(t.pool.ctx) {
@@ -211,23 +216,29 @@ func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 	}
 	t.guard.ReportSuspicions(b)
 
-	at, heard, known := to, true, true
+	// memberlist knows a member by its GossipAddr, which stands for its id and cannot be routed. route finds the real
+	// address. Any other address is used as it is.
+	at := to
+	heardDirectly := true
+	hasRoute := true
 	if isGossipAddr(to) {
-		at, heard, known = t.route(addr.Name, to)
+		at, heardDirectly, hasRoute = t.route(addr.Name, to)
 	}
 
 	t.packetsOut.Add(1)
 	if t.sealer != nil {
 		b = t.sealer.Seal(make([]byte, 0, len(b)+seal.Overhead), b, to)
 	}
-	if known {
+	if hasRoute {
 		err = t.write(b, at)
 	}
 
-	if !heard && t.sealer != nil {
+	// Without recent packets from the node, the route may not work. So copies go to the addresses at which the node
+	// answered a join, and to its relays. Only sealed packets are copied, because the seal lets the receiver drop duplicates.
+	if !heardDirectly && t.sealer != nil {
 		for _, also := range t.pool.answersOf(tagOfAddr(to)) {
 			if also != at {
-				t.write(b, also) // the receiver drops the second copy
+				t.write(b, also)
 			}
 		}
 		t.pool.relay(tagOfAddr(to), b)

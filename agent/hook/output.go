@@ -21,7 +21,7 @@ const (
 	// floodBytes is how much further output is read a second, so that a command that writes
 	// without end does not keep the agent busy.
 	floodBytes = 16 << 20
-	// firstBytes is how much of the first line of standard error an error has.
+	// firstBytes is how much of the first line of standard error is quoted in the error of a failed run.
 	firstBytes = 200
 )
 
@@ -32,10 +32,12 @@ type output struct {
 	ctx   context.Context // ends when the run must end
 	slow  *rate.Limiter   // of the bytes that are not logged
 
-	hold bool // lines are kept until end
+	// hold is set if the previous run of the hook failed. The lines are then kept until method end, so that a hook that
+	// fails for each event does not repeat its output in the log.
+	hold bool
 
 	mu      sync.Mutex // guards the fields below; not held over I/O
-	held    []heldLine // lines that are kept until end
+	held    []heldLine // see hold
 	left    int        // bytes that may still be logged
 	dropped int64      // bytes that were not logged
 	lines   int        // lines above lineRate, which were not logged
@@ -44,10 +46,10 @@ type output struct {
 // heldLine is a line of output with the name of its stream.
 type heldLine struct{ stream, text string }
 
-// end logs the lines that were kept, if wanted. The command must have ended.
-func (o *output) end(wanted bool) {
+// end logs the held lines if logHeld is set, and otherwise drops them. The command must have ended.
+func (o *output) end(logHeld bool) {
 	o.hold = false
-	if wanted {
+	if logHeld {
 		for _, l := range o.held {
 			o.line(l.stream, l.text)
 		}
@@ -65,7 +67,7 @@ func (o *output) reserve(n int) int {
 	return logged
 }
 
-// line logs a line, or keeps it.
+// line logs a line, holds it, or drops it if the hook exceeds lineRate.
 func (o *output) line(stream, line string) {
 	logged := !o.hold && o.r.lines.Allow()
 	if logged {
@@ -87,7 +89,7 @@ func (o *output) line(stream, line string) {
 type stream struct {
 	o       *output
 	name    string
-	partial []byte // line that is not complete
+	partial []byte // the current line so far
 	first   string // the beginning of the first line that is not blank
 }
 
@@ -102,6 +104,7 @@ func (s *stream) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// add splits b into lines of at most lineBytes, and logs the complete ones.
 func (s *stream) add(b []byte) {
 	for len(b) > 0 {
 		n := min(lineBytes-len(s.partial), len(b))
@@ -118,7 +121,7 @@ func (s *stream) add(b []byte) {
 	}
 }
 
-// flush logs the line that is not complete.
+// flush logs s.partial as a line unless it is empty, and starts the next line.
 func (s *stream) flush() {
 	if line := strings.TrimRight(string(s.partial), "\r"); line != "" {
 		s.first = cmp.Or(s.first, strings.TrimSpace(tasks.Clean(tasks.Cut(line, firstBytes))))

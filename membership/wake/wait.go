@@ -2,7 +2,7 @@ package wake
 
 import "context"
 
-// Wait receives from a channel. It returns false if ctx ends first.
+// Wait blocks until c has a value or is closed, and discards the value. It returns false if ctx ends first.
 func Wait[T any](ctx context.Context, c <-chan T) bool {
 	select {
 	case <-c:

@@ -22,9 +22,11 @@ func (m *Master) Expel(node string) {
 	if w == nil || m.closed {
 		return
 	}
-	w.expelled = true
-	w.goneAt = time.Time{}
 
+	w.expelled = true
+	w.goneAt = time.Time{} // Remove has set it, which would list the worker as missing
+
+	// A task that is bound to this worker can be retried nowhere else, so it ends now.
 	for t := range tasksOf(w.Tasks()) {
 		sent := t.Step > schedule.Recording && t.Step != schedule.Ending
 		runsOnlyThere := sent && t.Bound != nil
@@ -32,7 +34,9 @@ func (m *Master) Expel(node string) {
 			t.end(tasks.StateLost, &tasks.Outcome{Code: tasks.Lost, Text: fmt.Sprintf("worker %q: %v", w.Info.Name, errExpelled)})
 		}
 	}
-	if w.link == nil { // otherwise the end of the link leads here
+
+	// The other tasks go back to their queues. If the link is still up, that happens after it has ended.
+	if w.link == nil {
 		w.lose(errExpelled)
 		w.unreachable(errExpelled)
 	}

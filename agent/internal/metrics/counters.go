@@ -6,13 +6,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// counter is a counter of Info, which is also a metric.
+// counter is one number that the agent reports twice: in the counters of "scagent info", and as a Prometheus metric. It
+// may be a gauge.
 type counter struct {
-	name        string // of the metric
-	kind        prometheus.ValueType
-	value       uint64
-	help        string // empty: it is no metric, because a more detailed one replaces it
-	label, word string // the label of a metric that stands for several counters, and its value
+	name  string // of the metric
+	kind  prometheus.ValueType
+	value uint64
+	help  string // empty: only "scagent info" has it, because a more detailed metric replaces it
+
+	// The counters of a group share the name, and differ in labelValue. Both are empty for other counters.
+	label, labelValue string
 }
 
 func count(name string, value uint64, help string) counter {
@@ -28,18 +31,18 @@ func group[K comparable](name, label string, counts map[K]uint64, help string) (
 	for k, n := range counts {
 		c := count(name, n, help)
 		c.label = label
-		c.word = fmt.Sprint(k)
+		c.labelValue = fmt.Sprint(k)
 		list = append(list, c)
 	}
 	return list
 }
 
-// Counters returns the counters of Info, which help to find problems.
+// Counters returns the counters of "scagent info" by name. The name of a counter of a group ends in its label value.
 func (p *Parts) Counters() map[string]uint64 {
 	all := map[string]uint64{}
 	for _, c := range p.counters() {
 		if c.label != "" {
-			c.name += "_" + c.word
+			c.name += "_" + c.labelValue
 		}
 		all[c.name] = c.value
 	}
@@ -47,44 +50,44 @@ func (p *Parts) Counters() map[string]uint64 {
 }
 
 func (p *Parts) counters() []counter {
-	o := p.Conns.Port.Stats()
-	g := p.Conns.Pool.Stats()
-	h := p.Hub.Stats()
-	b := p.Bus.Stats()
+	port := p.Conns.Port.Stats()
+	gossip := p.Conns.Pool.Stats()
+	links := p.Hub.Stats()
+	events := p.Bus.Stats()
 
 	list := []counter{
-		gauge("links", uint64(h.Links), "Links that are up, that of this node to itself included."),
-		count("links_accepted", h.Accepted, "Links that other nodes opened."),
-		count("links_dialed", h.Dialed, "Links that this node opened."),
-		count("links_refused", h.Refused, "Connections that did not become links."),
-		count("links_malformed", h.Malformed, "Links closed because of invalid frames."),
-		count("links_forbidden", h.Forbidden, "Links closed because the other node sent frames that its certificate does not allow."),
+		gauge("links", uint64(links.Links), "Links that are up, that of this node to itself included."),
+		count("links_accepted", links.Accepted, "Links that other nodes opened."),
+		count("links_dialed", links.Dialed, "Links that this node opened."),
+		count("links_refused", links.Refused, "Connections that did not become links."),
+		count("links_malformed", links.Malformed, "Links closed because of invalid frames."),
+		count("links_forbidden", links.Forbidden, "Links closed because the other node sent frames that its certificate does not allow."),
 		count("http_refused", p.Public.Refused.Load(), "Requests from other hosts that were refused for lack of rights."),
 		count("http_crowded", p.Public.Crowded.Load(), "HTTP connections closed because there were too many."),
 		count("api_refused", p.APIRefused.Load(), "Requests to the local API that were refused."),
-		count("gossip_packets_in", g.PacketsIn, "Packets of gossip received."),
-		count("gossip_packets_out", g.PacketsOut, "Packets of gossip sent."),
-		count("gossip_joins", g.Joins, "Addresses that answered a join."),
-		count("gossip_join_errors", g.JoinErrors, "Addresses that did not answer a join."),
+		count("gossip_packets_in", gossip.PacketsIn, "Packets of gossip received."),
+		count("gossip_packets_out", gossip.PacketsOut, "Packets of gossip sent."),
+		count("gossip_joins", gossip.Joins, "Addresses that answered a join."),
+		count("gossip_join_errors", gossip.JoinErrors, "Addresses that did not answer a join."),
 		count("gossip_messages_bad", p.Conns.BadMessages.Load(), "Gossip messages that were malformed or of an unknown type."),
-		count("documents_fetched", g.DocumentsFetched, "Documents about members that were fetched."),
-		count("document_fetch_errors", g.DocumentFetchErrors, "Documents about members that could not be fetched."),
-		count("events_sent_to_all", b.SentToAll, "Events sent to all members."),
-		count("events_sent", b.SentDirect, "Events sent to some members."),
-		count("events_received", b.Received, "Events received from other members."),
-		count("events_missed", b.Missed, "Events of other members that could not be fetched any more."),
-		count("event_fetches", b.Pulls, "Requests for events that were missing."),
-		count("event_fetch_errors", b.PullErrors, "Requests for missing events that failed."),
-		count("events_malformed", b.Malformed, "Malformed messages about events."),
-		count("port_packets_dropped", o.PacketsDropped, "Packets dropped because they arrived faster than the agent read them."),
-		count("port_accept_errors", o.AcceptErrors, "Connections that could not be accepted."),
+		count("documents_fetched", gossip.DocumentsFetched, "Documents about members that were fetched."),
+		count("document_fetch_errors", gossip.DocumentFetchErrors, "Documents about members that could not be fetched."),
+		count("events_sent_to_all", events.SentToAll, "Events sent to all members."),
+		count("events_sent", events.SentDirect, "Events sent to some members."),
+		count("events_received", events.Received, "Events received from other members."),
+		count("events_missed", events.Missed, "Events of other members that could not be fetched any more."),
+		count("event_fetches", events.Pulls, "Requests for events that were missing."),
+		count("event_fetch_errors", events.PullErrors, "Requests for missing events that failed."),
+		count("events_malformed", events.Malformed, "Malformed messages about events."),
+		count("port_packets_dropped", port.PacketsDropped, "Packets dropped because they arrived faster than the agent read them."),
+		count("port_accept_errors", port.AcceptErrors, "Connections that could not be accepted."),
 	}
 
 	list = append(list, taskCounters(p.Master.Stats())...)
-	list = append(list, group("port_connections", "kind", o.Sorted, "Connections to the node's port, by protocol.")...)
-	list = append(list, group("port_refused", "reason", o.Refused, "Connections to the node's port that were refused.")...)
-	list = append(list, group("port_packets_refused", "reason", o.PacketsRefused, "Packets to the node's port that were refused.")...)
-	list = append(list, group("gossip_refused", "reason", withAllGossipReasons(g.Refused), "Gossip that was refused or dropped.")...)
+	list = append(list, group("port_connections", "kind", port.Sorted, "Connections to the node's port, by protocol.")...)
+	list = append(list, group("port_refused", "reason", port.Refused, "Connections to the node's port that were refused.")...)
+	list = append(list, group("port_packets_refused", "reason", port.PacketsRefused, "Packets to the node's port that were refused.")...)
+	list = append(list, group("gossip_refused", "reason", withAllGossipReasons(gossip.Refused), "Gossip that was refused or dropped.")...)
 
 	if p.Socket != nil {
 		list = append(list, count("api_refused_peers", p.Socket.Refused(), "Connections to the API's socket from users that may not use it."))

@@ -143,7 +143,7 @@ func (s sender) counters(list []counter) {
 	for _, c := range list {
 		l := labels{}
 		if c.label != "" {
-			l[c.label] = c.word
+			l[c.label] = c.labelValue
 		}
 		if c.help != "" {
 			s.send(c.kind, c.name, c.help, float64(c.value), l)

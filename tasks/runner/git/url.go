@@ -24,7 +24,7 @@ var (
 	userRepo  = text.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*/[A-Za-z0-9_.-]+$`)
 	scpLike   = text.MustCompile(`^(?:[A-Za-z0-9_][A-Za-z0-9._-]*@)?([A-Za-z0-9][A-Za-z0-9._-]+):([^:].*)$`)
 	userName  = text.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
-	abbrevID  = text.MustCompile(`^[0-9a-f]{4}[0-9a-f]*$`)
+	abbrevID  = text.MustCompile(`^[0-9a-f]{4}[0-9a-f]*$`) // a commit id, abbreviated or complete
 	notInName = text.MustCompile(`[^A-Za-z0-9._-]+`)
 )
 
@@ -73,14 +73,23 @@ func parse(s string) (scheme, host string, err error) {
 	case strings.Contains(s, "://"):
 		return parseURL(s)
 	default:
-		if m := scpLike.FindStringSubmatch(s); m != nil {
-			if host, path := m[1], m[2]; !strings.HasPrefix(path, "-") {
-				return "ssh", host, nil
-			}
+		if host, ok := scpHost(s); ok {
+			return "ssh", host, nil
 		}
 		err = errors.New("is not understood; want USER/REPO, a URL with https, http, ssh, git or file, HOST:PATH, or an absolute path")
 	}
 	return "", "", err
+}
+
+// scpHost returns the host of [USER@]HOST:PATH. It rejects a path that the remote git could read as an option.
+func scpHost(s string) (host string, ok bool) {
+	m := scpLike.FindStringSubmatch(s)
+	if m == nil {
+		return "", false
+	}
+
+	repoPath := m[2]
+	return m[1], !strings.HasPrefix(repoPath, "-")
 }
 
 func isControl(r rune) bool { return unicode.IsControl(r) || unicode.Is(unicode.Zl, r) }
@@ -91,16 +100,22 @@ func safeHost(host string) bool {
 	return !strings.HasPrefix(host, "-") && !strings.ContainsFunc(host, isSpecial)
 }
 
+// parseURL is parse for the form SCHEME://….
 func parseURL(s string) (scheme, host string, err error) {
 	u, err := url.Parse(s)
 	if err != nil {
-		return "", "", errors.Unwrap(err)
+		return "", "", errors.Unwrap(err) // the url.Error would repeat the whole URL
 	}
 
 	host = u.Hostname()
-	_, password := u.User.Password()
-	switch file := u.Scheme == schemeFile; {
-	case !strings.HasPrefix(s, u.Scheme+":"):
+	file := u.Scheme == schemeFile
+
+	// Only ssh needs a user name. In other URLs, the user name is often a token.
+	_, hasPassword := u.User.Password()
+	hasCredentials := hasPassword || u.User != nil && u.Scheme != "ssh"
+
+	switch {
+	case !strings.HasPrefix(s, u.Scheme+":"): // url.Parse converts the scheme to lower case
 		err = errors.New("has a scheme in capitals, which git does not know")
 	case !file && !slices.Contains([]string{"https", "http", "ssh", "git"}, u.Scheme):
 		err = fmt.Errorf("has the scheme %.20q; want https, http, ssh, git or file", u.Scheme)
@@ -110,7 +125,7 @@ func parseURL(s string) (scheme, host string, err error) {
 		err = errors.New("has no host")
 	case !file && !safeHost(host):
 		err = errors.New("has an invalid host")
-	case password || u.User != nil && u.Scheme != "ssh":
+	case hasCredentials:
 		err = errors.New("has credentials, which everyone who sees the task would see; use ssh with a key of the worker's")
 	case u.User != nil && !userName.MatchString(u.User.Username()):
 		err = errors.New("has an invalid user name")

@@ -28,14 +28,15 @@ func openDB(path string, readOnly bool) (*bbolt.DB, error) {
 	return db, nil
 }
 
-// builder writes a new database.
+// builder writes a new database, in transactions of about buildBytes.
 type builder struct {
-	head  head
+	head  head // of the records that are written so far
 	db    *bbolt.DB
-	batch []pair
-	bytes int
+	batch []pair // the records of the next transaction
+	bytes int    // the size of batch
 }
 
+// pair is a key with its encoded record.
 type pair struct {
 	key    key
 	record []byte // nil deletes the record
@@ -97,6 +98,7 @@ func (b *builder) put(k key, record []byte) error {
 	return b.flush()
 }
 
+// flush writes the batch in one transaction.
 func (b *builder) flush() error {
 	err := b.db.Update(func(tx *bbolt.Tx) error {
 		t, err := writePairs(tx, b.head, b.batch)
@@ -112,14 +114,15 @@ func (b *builder) flush() error {
 	return err
 }
 
-// tally counts records. writePairs returns the new head, and by how much files changes.
+// tally counts records, and their references to value files. In the result of writePairs, head is the new total of
+// the database, while files and written cover only that call.
 type tally struct {
 	head
 	files   map[sum]int // how many records name each value file
 	written int         // bytes of the pairs of writePairs
 }
 
-// add counts a record n times.
+// add counts a record: n is 1 for a record that is added, and -1 for one that is removed.
 func (t *tally) add(r *record, n int) {
 	t.count += uint64(n) // adding -1 wraps around, and so subtracts 1
 	t.sums += uint64(n) * uint64(r.sum)
@@ -129,7 +132,7 @@ func (t *tally) add(r *record, n int) {
 	}
 }
 
-// writePairs writes pairs, and the head that results from h.
+// writePairs writes pairs and the updated head. h is the head before the write.
 func writePairs(tx *bbolt.Tx, h head, pairs []pair) (*tally, error) {
 	about, err := tx.CreateBucketIfNotExists(aboutBucket)
 	if err != nil {
@@ -144,7 +147,8 @@ func writePairs(tx *bbolt.Tx, h head, pairs []pair) (*tally, error) {
 
 	t := &tally{head: h, files: make(map[sum]int)}
 	for i := range pairs {
-		k, value := pairs[i].key, pairs[i].record
+		k := pairs[i].key
+		value := pairs[i].record
 		t.written += int(recordCost) + len(value)
 
 		if old := records.Get(k[:]); old != nil {
