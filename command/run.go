@@ -24,7 +24,7 @@ var taskCommands = []string{"submit", "map", "wait"}
 
 // Run runs the command, prints its error, and returns the exit status.
 func (c *subcommand) Run(args []string) int {
-	status, err := c.action.Run(c.env, args[1:]) // without the "--" of function Run
+	status, err := c.action.Run(c.env, args[1:]) // args[0] is the "--" that the function Run inserts
 	if errors.Is(err, cmdflag.ErrHelp) {
 		status, err = cmdutil.ExitOK, c.env.Write(c.Help())
 	}
@@ -74,6 +74,7 @@ func Run(env *Env, args []string) int {
 		return cmdutil.ExitUsage
 	}
 
+	// Aliases such as -h and -version ignore further arguments.
 	if strings.HasPrefix(name, "-") {
 		args = nil
 	}

@@ -18,6 +18,7 @@ func (m *Master) scheduleAndUnlock() {
 
 // scheduleLocked carries out what the scheduler decides after the changes under the lock.
 func (m *Master) scheduleLocked() {
+	// A caller that has just read the clock leaves the time in m.now, which saves a second reading.
 	now := m.now
 	m.now = time.Time{}
 	if m.closed || !m.sched.Due() {
@@ -32,6 +33,7 @@ func (m *Master) scheduleLocked() {
 		w := ownerOf(a.Worker)
 		switch a.Kind {
 		case schedule.Assign:
+			// Without a usable link the task stays assigned, and worker.offerAssigned offers it later.
 			if w.link == nil {
 				w.dial()
 			} else if !w.reattaching {
@@ -66,7 +68,8 @@ func (m *Master) scheduleLocked() {
 	}
 }
 
-// offer makes a new attempt of t on its worker.
+// offer makes a new attempt of t on its worker. If t continues after a restart of this agent, the attempt goes into the
+// journal first, so that the restarted master knows which worker may run it.
 func (t *task) offer() {
 	t.attempt++
 
@@ -77,7 +80,7 @@ func (t *task) offer() {
 	}
 }
 
-// sendOffer sends the newest attempt of t to its worker.
+// sendOffer sends the newest attempt of t to its worker, where Worker.Offer of package worker receives it.
 func (t *task) sendOffer() {
 	w, opt := t.worker(), t.run.Options
 	if w.link == nil { // it broke meanwhile, and the worker is dialled again

@@ -26,36 +26,37 @@ type intake struct {
 // submission is a tasks.Submission while the master makes a run of it.
 type submission struct {
 	*tasks.Submission
-	spec   []byte
-	unique tasks.ID // see schedule.Scheduler.Class
-	class  *schedule.Class
-	selection
-	run *Run
+	spec      []byte   // the encoded task
+	unique    tasks.ID // see schedule.Scheduler.Class
+	class     *schedule.Class
+	selection // the number of tasks, and their workers if they are bound
+	run       *Run
 }
 
-// submitAll accepts all submissions or none. It calls beforeLocked with each run, before a task of it
+// submitAll accepts all submissions or none. It calls beforeStartLocked with each run, before a task of it
 // starts. bad is the index of the submission that caused an error, or -1.
-func (in *intake) submitAll(ctx context.Context, news []submission, beforeLocked func(*Run)) (bad int, err error) {
+func (in *intake) submitAll(ctx context.Context, subs []submission, beforeStartLocked func(*Run)) (bad int, err error) {
 	m := in.m
-	for i := range news {
-		if err := in.prepare(ctx, &news[i]); err != nil {
+	for i := range subs {
+		if err := in.prepare(ctx, &subs[i]); err != nil {
 			return i, err
 		}
 	}
 
 	m.mu.Lock()
-	defer m.scheduleAndUnlock()
+	defer m.scheduleAndUnlock() // assigns the queued tasks to workers, see assign.go
 
+	// admitLocked keeps the class of each submission in the scheduler. After this function, the tasks keep it.
 	admitted := 0
 	defer func() {
-		for _, n := range news[:admitted] {
+		for _, n := range subs[:admitted] {
 			m.sched.Leave(n.class)
 		}
 	}()
 
-	for i := range news {
-		if err := in.admitLocked(ctx, &news[i]); err != nil {
-			for _, n := range news[:i] {
+	for i := range subs {
+		if err := in.admitLocked(ctx, &subs[i]); err != nil {
+			for _, n := range subs[:i] {
 				in.discardLocked(n)
 			}
 			return i, err
@@ -63,13 +64,13 @@ func (in *intake) submitAll(ctx context.Context, news []submission, beforeLocked
 		admitted++
 	}
 
-	if err := in.acceptLocked(news); err != nil {
+	if err := in.acceptLocked(subs); err != nil {
 		return -1, err
 	}
 
-	for _, n := range news {
+	for _, n := range subs {
 		m.acceptRoundLocked(n.run)
-		beforeLocked(n.run)
+		beforeStartLocked(n.run)
 		in.queueRunLocked(n.run, n.bound)
 	}
 	return -1, nil
@@ -117,12 +118,12 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	m.sched.Enter(c) // keeps the class while the lock is released
 
 	switch {
-	case n.Options.Start == nil:
+	case n.Options.Start == nil: // it starts now, and so needs its workers now
 		n.selection, err = m.roster.awaitLocked(ctx, n.Submission, c)
 	case n.Options.Round != nil && len(n.Target.On) > 0: // each task repeats that of one worker, also if it never starts
 		n.selection, err = m.roster.awaitLocked(ctx, n.Submission, c)
 		n.pending = true
-	default:
+	default: // it starts later, and its workers are selected then
 		n.selection = selection{count: max(1, n.Target.N), pending: true}
 		err = m.roster.checkPendingLocked(ctx, n.Submission)
 	}
@@ -175,13 +176,14 @@ func (in *intake) newRunLocked(s *submission) *Run {
 		r.Apart = map[string]*schedule.Task{}
 	}
 
-	batch := make([]task, s.count)
+	// All tasks share one allocation, and a run with one task needs none for its list.
+	allocated := make([]task, s.count)
 	r.tasks = r.one[:]
 	if s.count != 1 {
 		r.tasks = make([]*task, s.count)
 	}
-	for i := range batch {
-		t := &batch[i]
+	for i := range allocated {
+		t := &allocated[i]
 		if s.bound != nil {
 			t.Bound = s.bound[i]
 		}
@@ -199,9 +201,9 @@ func (in *intake) newRunLocked(s *submission) *Run {
 
 // acceptLocked accepts new runs, all or none: it writes the durable ones to the journal, and adds all
 // to the history. It releases the lock meanwhile. After an error it has removed all of them.
-func (in *intake) acceptLocked(news []submission) error {
+func (in *intake) acceptLocked(subs []submission) error {
 	var records []journal.Record
-	for _, n := range news {
+	for _, n := range subs {
 		if n.run.durable {
 			value := n.run.encodeSubmissionLocked(n.Submission, n.spec)
 			n.run.blocks += recordBlocks(len(value))
@@ -210,9 +212,9 @@ func (in *intake) acceptLocked(news []submission) error {
 	}
 
 	if len(records) > 0 {
-		if err := in.journalRunsLocked(news, records); err != nil {
+		if err := in.journalRunsLocked(subs, records); err != nil {
 			err = fmt.Errorf("%w: %w", tasks.ErrNotKept, err)
-			for _, n := range news {
+			for _, n := range subs {
 				in.m.cfg.History.Add(history.Event{Name: history.Refused, Run: n.run.id, Why: err.Error()})
 				in.discardLocked(n)
 			}
@@ -220,7 +222,7 @@ func (in *intake) acceptLocked(news []submission) error {
 		}
 	}
 
-	for _, n := range news {
+	for _, n := range subs {
 		n.run.accepting = false
 		in.m.retention.delivered(n.run.id) // it may have been cancelled meanwhile, and have ended
 		in.historySubmittedLocked(n)
@@ -229,10 +231,10 @@ func (in *intake) acceptLocked(news []submission) error {
 }
 
 // journalRunsLocked writes the records of new runs.
-func (in *intake) journalRunsLocked(news []submission, records []journal.Record) error {
+func (in *intake) journalRunsLocked(subs []submission, records []journal.Record) error {
 	m := in.m
 	pin := func(d int) { // keeps the workers of bound tasks in memory
-		for _, n := range news {
+		for _, n := range subs {
 			for _, w := range n.bound {
 				ownerOf(w).refs += d
 				m.sched.Wake(w)
@@ -246,7 +248,7 @@ func (in *intake) journalRunsLocked(news []submission, records []journal.Record)
 	in.setJournalOffLocked(err)
 
 	if err == nil && m.cfg.History.On() {
-		for _, n := range news {
+		for _, n := range subs {
 			for _, t := range n.run.tasks {
 				m.cfg.History.Add(history.Event{Name: history.Journaled, Task: t.ID, What: history.TheTask})
 			}

@@ -18,7 +18,7 @@ func (w *Worker) attemptOfLocked(l *wire.Link, k wire.Key) *attempt {
 }
 
 // Offer accepts an attempt into a slot or the queue, or rejects it. If the worker has the
-// attempt already, it answers with its phase.
+// attempt already, it answers with its phase. The reader of the link calls Offer for each offer frame.
 func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 	master := l.Peer()
 	a := &attempt{
@@ -39,6 +39,7 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 		a.spec = history.HashBytes(o.Spec)
 	}
 
+	// An invalid task is rejected in acceptLocked, which has the lock.
 	var err error
 	if a.task, err = wire.DecodeTask(o.Spec); err == nil {
 		err = a.task.Runnable()
@@ -46,9 +47,13 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 
 	a.needs = tasks.NeedsOf(a.task.Need, a.slots)
 	a.whole = a.slots == tasks.AllSlots
-	if a.task.Kind != tasks.Function || a.task.UsesSlot || a.needs != nil { // other functions are too quick for this
+
+	// A share has the number of the slot and the resources. Plain functions use neither, and save the allocation.
+	needsShare := a.task.Kind != tasks.Function || a.task.UsesSlot || a.needs != nil
+	if needsShare {
 		a.share = &share{env: w.cfg.Env}
 	}
+
 	if w.cfg.MaxGrace > 0 {
 		a.task.Grace = min(a.task.Grace, w.cfg.MaxGrace)
 	}
@@ -87,17 +92,18 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 		err = fmt.Errorf("it takes %d slots", a.slots)
 	}
 
-	slotsFree := a.slots <= w.cfg.Slots-w.busy && w.queue.len() == 0 && a.needs == nil
-	if code, text := w.refusalLocked(a, slotsFree, err); code != tasks.OK {
+	// An attempt with resources always goes through the queue, because only nextLocked checks whether they are free.
+	skipsQueue := a.slots <= w.cfg.Slots-w.busy && w.queue.len() == 0 && a.needs == nil
+	if code, text := w.refusalLocked(a, skipsQueue, err); code != tasks.OK {
 		w.rejectLocked(l, a.key, code, text)
 		return false
 	}
 
 	w.attempts[a.key] = a
-	if !slotsFree {
+	if !skipsQueue {
 		a.phase = wire.Queued
 		w.queue.push(a)
-		if w.queue.needy > 0 { // it may pass others
+		if w.queue.needy > 0 { // attempts that wait for resources may leave slots free for this one
 			if next := w.fillLocked(); next != nil {
 				w.start(next)
 			}
@@ -111,14 +117,14 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 }
 
 // refusalLocked returns why the worker does not accept a, or OK.
-func (w *Worker) refusalLocked(a *attempt, slotsFree bool, err error) (tasks.Code, string) {
+func (w *Worker) refusalLocked(a *attempt, skipsQueue bool, err error) (tasks.Code, string) {
 	unfit := w.unfitLocked(a)
 	switch {
 	case w.draining:
 		return tasks.Draining, "the worker is draining"
 	case unfit != "":
 		return tasks.Refused, unfit
-	case !slotsFree && w.queue.len() >= w.cfg.MaxQueued:
+	case !skipsQueue && w.queue.len() >= w.cfg.MaxQueued:
 		return tasks.Busy, fmt.Sprintf("%d attempts wait already", w.queue.len())
 	case err != nil:
 		return tasks.Refused, fmt.Sprintf("the task cannot be read: %v", err)

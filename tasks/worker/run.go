@@ -46,6 +46,7 @@ func (w *Worker) readyLocked(a *attempt) {
 		w.cfg.Received(a.master, a.link, a.key, a.run, a.task.Kind)
 	}
 
+	// One timer sends the start messages of all attempts that still run after startedDelay.
 	w.fresh = append(w.fresh, a)
 	if len(w.fresh) == 1 {
 		w.started.Reset(startedDelay)
@@ -123,16 +124,16 @@ var ended error = &tasks.StopError{Reason: tasks.StopSuperfluous}
 func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 	defer a.ctx.stop(ended)
 
-	d := a.timeout
-	if m := w.cfg.MaxRun; m > 0 && (d <= 0 || d > m) {
-		d = m
+	timeout := a.timeout
+	if limit := w.cfg.MaxRun; limit > 0 && (timeout <= 0 || timeout > limit) {
+		timeout = limit
 	}
 
 	started := time.Now()
-	if d > 0 {
-		a.ctx.deadline = started.Add(d)
-		a.ctx.timeout = d
-		timer := time.AfterFunc(d, func() { a.timeUp(d) })
+	if timeout > 0 {
+		a.ctx.deadline = started.Add(timeout)
+		a.ctx.timeout = timeout
+		timer := time.AfterFunc(timeout, func() { a.timeUp(timeout) })
 		defer timer.Stop()
 	}
 
@@ -141,7 +142,8 @@ func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 	return w.finish(a, &o)
 }
 
-// callRunner calls the runner of the task's kind. A panic of the runner fails the attempt.
+// callRunner fills at, and calls the runner of the task's kind with it. The runners are below tasks/runner, and an agent
+// lists them in agent/internal/host. A panic of the runner fails the attempt.
 func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt) (o tasks.Outcome) {
 	*at = tasks.Attempt{
 		Task:     &a.task,
@@ -202,6 +204,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt) 
 	return w.cfg.Runners[a.task.Kind].Run(ctx, at)
 }
 
+// open returns contents that are inside the task, or fetches them from node by their hash.
 func (w *Worker) open(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
 	if c.Blob == "" {
 		return io.NopCloser(bytes.NewReader(c.Inline)), nil

@@ -76,7 +76,7 @@ func Interruptibly(e *Env, f func(ctx context.Context, stop *Interrupter) (int, 
 }
 
 // Submitting records that the submission begins. It returns false after a signal: then the
-// caller must not submit.
+// caller must not submit. A nil client withdraws the record, so that a signal stops no run.
 func (i *Interrupter) Submitting(c *client.Client) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()

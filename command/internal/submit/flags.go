@@ -72,6 +72,7 @@ type Options struct {
 // targetFlags are the flags of tasks.Target.
 var targetFlags = []string{"on", "all", "where", "one", "n", "prefer", "except", "force"}
 
+// Defaults sets the values that hold without flags.
 func (o *Options) Defaults() {
 	o.RunOptions = tasks.DefaultOptions()
 	o.RunOptions.GiveUp = tasks.DefaultGiveUp
@@ -80,9 +81,10 @@ func (o *Options) Defaults() {
 	o.env = map[string]string{}
 }
 
+// Flags defines the flags of submit. After parsing, f.Finish checks their combination and sets o.Operands.
 func Flags(o *Options, f *cmdflag.Set) {
 	o.Defaults()
-	f.Mixed = false
+	f.Mixed = false // flags after the first operand belong to the task
 
 	f.StartGroup("What to run, instead of a command")
 	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell")

@@ -29,7 +29,7 @@ type follower struct {
 	earlier bool // -key has selected an earlier job
 	kept    bool // the keepers have the job
 
-	ended   int // tasks
+	ended   int // tasks whose results have arrived
 	endings outcome.Endings
 	failed  error // why files could not be written
 }
@@ -40,13 +40,13 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	f.earlier = s.Duplicate
 	f.kept = s.From != ""
 
-	a := follow.StartReading(stream.Next, stream.Close)
-	defer a.Close()
+	events := follow.StartReading(stream.Next, stream.Close)
+	defer events.Close()
 	defer func() { f.bar.Clear() }() // a notice replaces f.bar
 
-	if err := a.PrintAll(func(e *api.StreamEvent) { f.event(ctx, e) }, f.printer.End, f.Out.Flush); err != nil {
+	if err := events.PrintAll(func(e *api.StreamEvent) { f.event(ctx, e) }, f.printer.End, f.Out.Flush); err != nil {
 		if f.ended < len(s.Tasks) {
-			a.CancelRun(f.Client, s.Run)
+			events.CancelRun(f.Client, s.Run)
 		}
 		return 0, err
 	}
@@ -63,7 +63,7 @@ func (f *follower) run(ctx context.Context, stream *client.Stream) (int, error) 
 	case f.Stop.Signalled():
 		return cmdutil.ExitCancelled, nil
 	case f.ended < len(s.Tasks):
-		return 0, follow.CutShort(a.Broken, s.Run)
+		return 0, follow.CutShort(events.Broken, s.Run)
 	case !f.endings.Several && f.failed != nil:
 		return 0, f.failed
 	case f.o.Halt.What == "success" && f.o.Halt.Reached(0, f.endings.Tally.Good, f.ended) != "":

@@ -22,7 +22,7 @@ import (
 // Command is "scagent submit".
 var Command = cmdutil.WithOptions(Flags, runSubmit)
 
-// runSubmit runs a task on workers and waits for it.
+// runSubmit submits a task and, without -detach, follows it. The operands are in o.Operands, see Flags.
 func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	p := transfer.NewPacker(e.InformOf)
 	req, err := o.request(e.Stdin, p)
@@ -31,18 +31,21 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	}
 
 	return WithSender(e, o, p, func(ctx context.Context, s *Sender) (int, error) {
+		// The options are set only now, because -after names jobs that the agent had to look up.
 		o.SetOptions(&req.Options)
 		WarnOfUnknownZone(e, &req.Options)
 		if o.DryRun {
 			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)
 		}
 
-		t, options := &req.Task.Task, &req.Options
+		t := &req.Task.Task
 		t.JobInputs = append(t.JobInputs, o.JobInputsOf(nil)...)
 		if o.Detach && o.OutDir != "." {
-			t.Origin = &tasks.Origin{Places: map[string]string{"": o.OutDir}}
+			t.Origin = &tasks.Origin{Places: map[string]string{"": o.OutDir}} // for a later "scagent fetch"
 		}
 
+		// Flags take precedence over the file of -task.
+		options := &req.Options
 		options.AtOnce = cmp.Or(o.AtOnce, options.AtOnce)
 		options.AtOncePercent = cmp.Or(o.AtOnceShare, options.AtOncePercent)
 		options.Halt = cmp.Or(o.HaltText, options.Halt)
@@ -81,7 +84,7 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 		defer leave()
 
 		c = c.WithSources(o.fileSources())
-		c.Notify()
+		c.Notify() // sends nothing: later streams include notices for the user
 		if err := o.findJobs(ctx, c); err != nil {
 			return 0, err
 		}
@@ -113,10 +116,11 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 	stopSending := s.Packer.Stdin.SendRest(ctx, s.Client)
 	defer stopSending()
 
-	req.Unmatched = req.Unmatched || o.Detach
+	req.Unmatched = req.Unmatched || o.Detach // a detached task is queued even if no worker matches yet
+
 	var run api.Submitted
 	var stream *client.Stream // nil with -detach
-	err := s.awaitWorkers(req, func(r api.SubmitRequest) (err error) {
+	err := s.submitWhenMatched(req, func(r api.SubmitRequest) (err error) {
 		if o.Detach {
 			run, err = s.Client.Submit(ctx, r)
 			return err
@@ -129,17 +133,18 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 		return err
 	})
 
+	// Tell the interrupter which run a signal stops.
 	switch {
 	case err != nil:
 		return 0, err
-	case run.Duplicate: // a signal ends this command, and does not stop the job of another
+	case run.Duplicate: // -key has selected an earlier job, so a signal ends only this command
 		if !s.Stop.Submitting(nil) {
 			return cmdutil.ExitCancelled, nil
 		}
 	case !o.Detach:
 		s.Stop.Submitted(run.Run)
 		s.Packer.DropUploads(s.Client)
-	case s.Stop.Signalled():
+	case s.Stop.Signalled(): // a detached run is stopped only if the signal came during its submission
 		s.Stop.Submitted(run.Run)
 		return cmdutil.ExitCancelled, nil
 	}
@@ -164,10 +169,10 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 	return f.run(ctx, stream)
 }
 
-// awaitWorkers calls submit until there are workers, or the wait for them is over. The requests are short,
+// submitWhenMatched calls submit until the agent accepts the run, or the wait for workers is over. The requests are short,
 // because a signal ends the wait only between two of them: after an aborted request, the caller could not know
 // whether a run was submitted. A message says once why the command waits.
-func (s *Sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequest) error) error {
+func (s *Sender) submitWhenMatched(req *api.SubmitRequest, submit func(api.SubmitRequest) error) error {
 	wait := tasks.DefaultOptions().WaitWorkers
 	if seconds := req.Options.WaitWorkersSeconds; seconds != nil {
 		if *seconds < 0 {
@@ -184,10 +189,11 @@ func (s *Sender) awaitWorkers(req *api.SubmitRequest, submit func(api.SubmitRequ
 	}
 
 	start := time.Now()
-	for said := false; ; {
+	said := false
+	for {
 		left := wait - time.Since(start)
 		r := *req
-		r.Wait = max(1, min(left, jobs.WaitSlice))
+		r.Wait = max(time.Nanosecond, min(left, jobs.WaitSlice)) // 0 would mean no limit
 
 		err := submit(r)
 		mayWait := err != nil && left > jobs.WaitSlice && cmdutil.HasCode(err, api.CodeNoMatch)

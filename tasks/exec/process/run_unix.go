@@ -24,7 +24,8 @@ const (
 	goneWait = 50 * time.Millisecond
 	// busyWait bounds the wait for a program file that is still open for writing.
 	busyWait = time.Second
-	// waitsAfterShort is how many programs are expected to be short after one that was. On a busy machine, some take longer.
+	// waitsAfterShort is for how many further programs endsSoon waits after a short one. It is above 1, because on a busy
+	// machine some short programs take longer.
 	waitsAfterShort = 8
 	// maxLeft is how many of the programs that a task left running are named.
 	maxLeft = 3
@@ -50,6 +51,8 @@ type proc struct {
 	killed   []string  // names of programs that were killed after the main process had exited
 }
 
+// run is Run for Unix: it starts the program, waits for its main process, ends the other processes, and reads the rest of
+// the output.
 func run(ctx context.Context, s *Spec) (Exit, error) {
 	p := &proc{s: s}
 	if err := p.startFromPath(); err != nil {
@@ -57,6 +60,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 		return Exit{}, err
 	}
 
+	// A short program, such as echo, needs no goroutines: its output fits into the pipes.
 	if !p.endsSoon() {
 		p.streams.copyOutput()
 		exited := make(chan struct{})
