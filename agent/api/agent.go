@@ -23,7 +23,7 @@ func (h *handler) members(w http.ResponseWriter, r *http.Request) error {
 
 func (h *handler) setAvailable(_ *http.Request, req AvailableRequest) (any, error) {
 	if req.Available == nil {
-		return nil, badRequest("available is missing; want true or false")
+		return nil, BadRequest("available is missing; want true or false")
 	}
 	return req, h.b.SetAvailable(*req.Available)
 }
@@ -57,7 +57,7 @@ func (h *handler) join(r *http.Request, req JoinRequest) (any, error) {
 	}
 
 	if len(req.Addrs) == 0 {
-		return nil, badRequest("addrs is missing; want a list of addresses such as 10.0.0.7:44201")
+		return nil, BadRequest("addrs is missing; want a list of addresses such as 10.0.0.7:44201")
 	}
 	n, err := h.b.Join(r.Context(), req.Addrs...)
 	return Joined{Joined: n}, err
@@ -85,7 +85,7 @@ func (h *handler) putBlob(w http.ResponseWriter, r *http.Request) error {
 	body := &bodyReader{r: r.Body}
 	hash, size, err := h.b.PutBlob(ctx, body)
 	if body.err != nil {
-		return badRequest("the content did not arrive whole: %v", body.err)
+		return BadRequest("the content did not arrive whole: %v", body.err)
 	}
 	return answer(w, Blob{hash, size}, err)
 }
@@ -170,5 +170,5 @@ func (h *handler) dropBlob(w http.ResponseWriter, r *http.Request) error {
 }
 
 func badHash(hash string) error {
-	return badRequest("the hash is %.80q; want 64 hexadecimal digits in lower case", hash)
+	return BadRequest("the hash is %.80q; want 64 hexadecimal digits in lower case", hash)
 }

@@ -148,7 +148,7 @@ func followBatch(w http.ResponseWriter, r *http.Request, b Batch, f *master.Foll
 func typedCommand(r *http.Request) (string, error) {
 	command, err := url.PathUnescape(r.Header.Get(CommandHeader))
 	if err != nil {
-		return "", badRequest("the header %s is wrong: %v; write %% as %%25", CommandHeader, err)
+		return "", BadRequest("the header %s is wrong: %v; write %% as %%25", CommandHeader, err)
 	}
 	return tasks.Line(command), nil
 }
@@ -162,7 +162,7 @@ func clientHalt(r *http.Request) (*tasks.Halt, error) {
 
 	halt, err := tasks.ParseHalt(text)
 	if err != nil {
-		return nil, badRequest("the header %s is %.80q; %v", ClientHaltHeader, text, err)
+		return nil, BadRequest("the header %s is %.80q; %v", ClientHaltHeader, text, err)
 	}
 	return &halt, nil
 }
@@ -205,7 +205,7 @@ func (in *batchInput) next() ([]byte, error) {
 		return nil, &Error{CodeTooLarge, fmt.Sprintf("a line is longer than %d bytes; send large contents with PUT /v1/blobs", maxTaskBody),
 			http.StatusRequestEntityTooLarge}
 	default:
-		return nil, badRequest("the body did not arrive whole: %v", err)
+		return nil, BadRequest("the body did not arrive whole: %v", err)
 	}
 }
 
@@ -216,10 +216,10 @@ func (in *batchInput) head(ctx context.Context) (req BatchRequest, options tasks
 		return req, options, err
 	}
 
-	if err := unmarshal(line, &req); err != nil {
+	if err := Unmarshal(line, &req); err != nil {
 		return req, options, err
 	}
-	options, err = req.Options.options(ctx)
+	options, err = parseOptions(ctx, &req.Options)
 	return req, options, err
 }
 
@@ -234,22 +234,19 @@ func (in *batchInput) add(ctx context.Context, b Batch) error {
 			return err
 		}
 
-		var bt batchBody
-		if err := unmarshal(line, &bt, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
-			return err
+		parsed, err := ParseBatchTask(line)
+		if parsed.Index != nil {
+			in.index = *parsed.Index
 		}
-		if bt.Index != nil {
-			in.index = *bt.Index
-		}
-
-		t, err := bt.task()
 		if err != nil {
 			return err
 		}
+
+		t := parsed.Task
 		if err := (&converter{ctx: ctx, b: in.b}).settle(&t); err != nil {
 			return err
 		}
-		t.By = userOf(ctx)
+		t.By = UserOf(ctx)
 
 		if first {
 			b.Hold(&t) // the other tasks mostly use the same contents
@@ -299,7 +296,7 @@ func (s *batchStream) run(first Submitted, in *batchInput) bool {
 
 			out = streamEvent(&ev)
 			if out.Result != nil && !s.kept {
-				out.Result.dropOutput()
+				dropOutput(out.Result)
 			}
 		case !s.errorSent && s.failed.Err() != nil && s.ctx.Err() == nil:
 			s.errorSent = true

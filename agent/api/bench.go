@@ -60,22 +60,22 @@ type BenchLine struct {
 func (r *BenchRequest) Check() error {
 	for _, o := range r.Only {
 		if !slices.Contains(BenchGroups, o) {
-			return badRequest("only has %.80q; want some of %s", o, strings.Join(BenchGroups, ", "))
+			return BadRequest("only has %.80q; want some of %s", o, strings.Join(BenchGroups, ", "))
 		}
 	}
 
 	switch {
 	case r.N < 0 || r.N > MaxBenchN:
-		return badRequest("n is %d; want 1 to %d, or 0 for as many as fit into a second or two", r.N, MaxBenchN)
+		return BadRequest("n is %d; want 1 to %d, or 0 for as many as fit into a second or two", r.N, MaxBenchN)
 	case r.Inflight < 0 || r.Inflight > MaxBenchInflight:
-		return badRequest("inflight is %d; want 1 to %d, or 0 for %d", r.Inflight, MaxBenchInflight, DefaultBenchInflight)
+		return BadRequest("inflight is %d; want 1 to %d, or 0 for %d", r.Inflight, MaxBenchInflight, DefaultBenchInflight)
 	case r.Size < 0 || r.Size > MaxBenchSize:
-		return badRequest("size is %d; want 1 to %d bytes, or 0 for %d", r.Size, int64(MaxBenchSize), DefaultBenchSizeBytes)
+		return BadRequest("size is %d; want 1 to %d bytes, or 0 for %d", r.Size, int64(MaxBenchSize), DefaultBenchSizeBytes)
 	}
 
 	if r.Where != "" {
 		if _, err := query.Compile(r.Where); err != nil {
-			return badRequest("where: %v", err)
+			return BadRequest("where: %v", err)
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submi
 
 	s.Task = req.Task.Task
 	s.Target = req.Target
-	if s.Options, err = req.Options.options(ctx); err != nil {
+	if s.Options, err = parseOptions(ctx, &req.Options); err != nil {
 		return s, req.Options, err
 	}
 
@@ -58,7 +58,7 @@ func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submi
 // errors. Task.Task has the task with all contents of the body. Only its form is checked.
 func ParseRequest(body []byte) (r SubmitRequest, err error) {
 	var b submitBody
-	if err := unmarshal(body, &b, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
+	if err := Unmarshal(body, &b, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
 		return r, err
 	}
 
@@ -68,13 +68,33 @@ func ParseRequest(body []byte) (r SubmitRequest, err error) {
 	return r, err
 }
 
-func badTask(format string, a ...any) error {
+// ParseBatchTask is ParseRequest for a line of POST /v1/batches. If the line is well-formed, the result has its
+// index even if the task is invalid.
+func ParseBatchTask(line []byte) (t BatchTask, err error) {
+	var b batchBody
+	if err := Unmarshal(line, &b, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
+		return t, err
+	}
+
+	t.Index = b.Index
+	t.Task, err = b.task()
+	return t, err
+}
+
+// ParseRetryFiles returns a task that has only the inputs and the tree of files.
+func ParseRetryFiles(files RetryFiles) (tasks.Task, error) {
+	body := taskBody{Inputs: files.Inputs, TreeBase64: files.TreeBase64, TreeBlob: files.TreeBlob}
+	return body.task()
+}
+
+// BadTask returns an error that wraps tasks.ErrBadTask.
+func BadTask(format string, a ...any) error {
 	return fmt.Errorf("%w: %s", tasks.ErrBadTask, fmt.Sprintf(format, a...))
 }
 
-// options returns the options with defaults for absent fields. tasks.Options.Validate
+// parseOptions returns the options with defaults for absent fields. tasks.Options.Validate
 // checks the ranges. ctx is that of the request.
-func (o *OptionsSpec) options(ctx context.Context) (tasks.Options, error) {
+func parseOptions(ctx context.Context, o *OptionsSpec) (tasks.Options, error) {
 	opt := tasks.DefaultOptions()
 	if s := senderOf(ctx); s != nil {
 		opt.From = s.node
@@ -83,14 +103,14 @@ func (o *OptionsSpec) options(ctx context.Context) (tasks.Options, error) {
 	if o.Keep != "" && o.Keep != KeepHere {
 		return opt, fmt.Errorf("%w: options.keep is %.40q; want %s, or nothing", tasks.ErrBadOptions, o.Keep, KeepHere)
 	}
-	if err := o.setJob(&opt); err != nil {
+	if err := setJobOptions(&opt, o); err != nil {
 		return opt, err
 	}
-	return o.change(opt)
+	return changeOptions(opt, o)
 }
 
-// change returns opt with the options that are set in o.
-func (o *OptionsSpec) change(opt tasks.Options) (tasks.Options, error) {
+// changeOptions returns opt with the options that are set in o.
+func changeOptions(opt tasks.Options, o *OptionsSpec) (tasks.Options, error) {
 	opt.Name = cmp.Or(o.Name, opt.Name)
 	opt.Retry = cmp.Or(o.Retry, opt.Retry)
 	opt.Priority = cmp.Or(o.Priority, opt.Priority)
@@ -157,7 +177,7 @@ func originalRequest(body []byte) (r SubmitRequest, is bool, err error) {
 		Target  tasks.Target    `json:"target"`
 		Options OptionsSpec     `json:"options"`
 	}
-	if err := unmarshal(body, &rest, "task"); err != nil {
+	if err := Unmarshal(body, &rest, "task"); err != nil {
 		return r, true, err
 	}
 
@@ -227,7 +247,7 @@ func (c *converter) content(to *tasks.Content, field, blobField string) error {
 // blob checks a blob that the client has stored before, and sets its size.
 func (c *converter) blob(to *tasks.Content, field string) error {
 	if !tasks.IsHash(to.Blob) {
-		return badTask("%s is %.80q; want the 64 hexadecimal digits that PUT /v1/blobs answered", field, to.Blob)
+		return BadTask("%s is %.80q; want the 64 hexadecimal digits that PUT /v1/blobs answered", field, to.Blob)
 	}
 
 	f, size, err := c.b.OpenBlob(to.Blob)

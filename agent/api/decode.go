@@ -26,14 +26,13 @@ const (
 	maxSmallBody = 256 << 10
 )
 
-// decode parses a JSON body into v strictly. The body must be one value in UTF-8. Its fields must be
-// known, in lower case and unique, except in objects below the fields in free; "" is the body.
+// decode reads a JSON body of at most limit bytes, and parses it with api.Unmarshal.
 func (h *handler) decode(w http.ResponseWriter, r *http.Request, limit int64, v any, free ...string) error {
 	body, err := h.readJSON(w, r, limit)
 	if err != nil {
 		return err
 	}
-	return unmarshal(body, v, free...)
+	return Unmarshal(body, v, free...)
 }
 
 // decodeOptional is decode for a small body that may be missing.
@@ -42,7 +41,7 @@ func (h *handler) decodeOptional(w http.ResponseWriter, r *http.Request, v any) 
 	if err != nil || len(body) == 0 {
 		return err
 	}
-	return unmarshal(body, v)
+	return Unmarshal(body, v)
 }
 
 // readJSON reads a body with the content type of JSON.
@@ -54,7 +53,7 @@ func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) 
 	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	var large *http.MaxBytesError
 	if err != nil && !errors.As(err, &large) {
-		err = badRequest("the body did not arrive whole: %v", err)
+		err = BadRequest("the body did not arrive whole: %v", err)
 	}
 	return b, err
 }
@@ -81,13 +80,14 @@ func (h *handler) checkType(r *http.Request, want string) error {
 	return &Error{CodeBadType, fmt.Sprintf("Content-Type is %q; want %s", t, want), http.StatusUnsupportedMediaType}
 }
 
-// unmarshal is decode for a body in memory.
-func unmarshal(body []byte, v any, free ...string) error {
+// Unmarshal parses a JSON body into v strictly. The body must be one value in UTF-8. Its fields must be
+// known, in lower case and unique, except in objects below the fields in free; "" is the body.
+func Unmarshal(body []byte, v any, free ...string) error {
 	if len(body) == 0 {
-		return badRequest("the body is empty; want JSON")
+		return BadRequest("the body is empty; want JSON")
 	}
 	if !utf8.Valid(body) {
-		return badRequest("the body is not UTF-8")
+		return BadRequest("the body is not UTF-8")
 	}
 
 	d := json.NewDecoder(bytes.NewReader(body))
@@ -96,7 +96,7 @@ func unmarshal(body []byte, v any, free ...string) error {
 		return explain(err, body)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return badRequest("the body goes on after its JSON value; want one value")
+		return BadRequest("the body goes on after its JSON value; want one value")
 	}
 
 	return walker{free: free}.walk(body)
@@ -109,18 +109,18 @@ func explain(err error, body []byte) error {
 	var corrupt base64.CorruptInputError
 	switch {
 	case err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF):
-		return badRequest("the body is not JSON: it ends too early")
+		return BadRequest("the body is not JSON: it ends too early")
 	case errors.As(err, &syntax):
-		return badRequest("the body is not JSON: %v, at byte %d", syntax, syntax.Offset)
+		return BadRequest("the body is not JSON: %v, at byte %d", syntax, syntax.Offset)
 	case errors.As(err, &kind):
 		field := cmp.Or(embedded.ReplaceAllString(kind.Field, ""), "the body")
-		return badRequest("%s is %s; want %s", field, found(kind.Value), wanted(kind.Type))
+		return BadRequest("%s is %s; want %s", field, found(kind.Value), wanted(kind.Type))
 	case errors.As(err, &corrupt):
 		if err := (walker{base64: true}).walk(body); err != nil {
 			return err
 		}
 	}
-	return badRequest("%s", strings.TrimPrefix(err.Error(), "json: "))
+	return BadRequest("%s", strings.TrimPrefix(err.Error(), "json: "))
 }
 
 // embedded matches the names of embedded structs, which encoding/json includes in paths.
@@ -200,7 +200,7 @@ func (w walker) walk(body []byte) error {
 func (w walker) value(at *place) error {
 	tok, err := w.d.Token()
 	if err != nil {
-		return badRequest("the body is not JSON: %v", err)
+		return BadRequest("the body is not JSON: %v", err)
 	}
 
 	switch tok := tok.(type) {
@@ -219,7 +219,7 @@ func (w walker) value(at *place) error {
 	case string:
 		if w.base64 && at.index < 0 && strings.HasSuffix(at.key, "_base64") {
 			if _, bad := base64.StdEncoding.DecodeString(tok); bad != nil {
-				err = badRequest("%s is not base64: %v", at, bad)
+				err = BadRequest("%s is not base64: %v", at, bad)
 			}
 		}
 	}
@@ -231,19 +231,19 @@ func (w walker) object(in *place) error {
 	for w.d.More() {
 		tok, err := w.d.Token()
 		if err != nil {
-			return badRequest("the body is not JSON: %v", err)
+			return BadRequest("the body is not JSON: %v", err)
 		}
 
 		key, _ := tok.(string) // keys are always strings
 		at := &place{in: in, key: key, index: -1, free: in.free}
 		if seen[key] {
-			return badRequest("the field %.200q occurs twice", at)
+			return BadRequest("the field %.200q occurs twice", at)
 		}
 		seen[key] = true
 
 		// encoding/json ignores the case of field names.
 		if !w.base64 && !at.free && !fieldName.MatchString(key) {
-			return badRequest("unknown field %.200q; fields are in lower case", at)
+			return BadRequest("unknown field %.200q; fields are in lower case", at)
 		}
 
 		if err := w.value(at); err != nil {

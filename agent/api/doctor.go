@@ -67,11 +67,11 @@ const maxDoctorAddrs = 16
 func (h *handler) doctor(w http.ResponseWriter, r *http.Request) error {
 	addrs := strings.FieldsFunc(r.Header.Get(AddrsHeader), func(r rune) bool { return r == ',' || r == ' ' })
 	if len(addrs) > maxDoctorAddrs {
-		return badRequest("there are %d addresses; want at most %d", len(addrs), maxDoctorAddrs)
+		return BadRequest("there are %d addresses; want at most %d", len(addrs), maxDoctorAddrs)
 	}
 	out, err := h.b.Diagnose(r.Context(), addrs)
 	if err != nil {
-		return badRequest("%v", err)
+		return BadRequest("%v", err)
 	}
 	return answer(w, out, nil)
 }

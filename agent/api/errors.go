@@ -129,7 +129,8 @@ func (e *Error) Unwrap() error {
 	return nil
 }
 
-func badRequest(format string, a ...any) *Error {
+// BadRequest returns an error with the code CodeBadRequest.
+func BadRequest(format string, a ...any) *Error {
 	return &Error{CodeBadRequest, tasks.Clean(fmt.Sprintf(format, a...)), http.StatusBadRequest}
 }
 

@@ -39,7 +39,7 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	after := feed.Last()
 	if last != "" {
 		if after, err = strconv.ParseUint(last, 10, 63); err != nil {
-			return badRequest("the last event is %.80q; want its number", last)
+			return BadRequest("the last event is %.80q; want its number", last)
 		}
 	}
 
@@ -95,7 +95,7 @@ func parsePatterns(q url.Values) ([]bus.Pattern, error) {
 
 	words := strings.Split(q.Get("event"), ",")
 	if len(words) > maxPatterns {
-		return nil, badRequest("event has %d patterns; want at most %d", len(words), maxPatterns)
+		return nil, BadRequest("event has %d patterns; want at most %d", len(words), maxPatterns)
 	}
 
 	patterns := make([]bus.Pattern, len(words))

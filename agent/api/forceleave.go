@@ -16,7 +16,7 @@ type ForceLeaveRequest struct {
 // forceLeave removes a failed member from the lists of all nodes.
 func (h *handler) forceLeave(_ *http.Request, req ForceLeaveRequest) (any, error) {
 	if req.Member == "" {
-		return nil, badRequest("member is missing; want the name or the id of a member that failed")
+		return nil, BadRequest("member is missing; want the name or the id of a member that failed")
 	}
 	return h.b.ForceLeave(req.Member)
 }

@@ -260,21 +260,21 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func checkQuery(r *http.Request, names []string) error {
 	q, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return badRequest("the query cannot be read: %v", err)
+		return BadRequest("the query cannot be read: %v", err)
 	}
 
 	for name, values := range q {
 		if !slices.Contains(names, name) {
 			if len(names) == 0 {
-				return badRequest("unknown parameter %.80q; this route has no parameters", name)
+				return BadRequest("unknown parameter %.80q; this route has no parameters", name)
 			}
-			return badRequest("unknown parameter %.80q; want %s", name, strings.Join(names, ", "))
+			return BadRequest("unknown parameter %.80q; want %s", name, strings.Join(names, ", "))
 		}
 		if len(values) > 1 {
-			return badRequest("the parameter %s occurs %d times; want it once", name, len(values))
+			return BadRequest("the parameter %s occurs %d times; want it once", name, len(values))
 		}
 		if slices.Contains(switches, name) && !slices.Contains([]string{"", "0", "1", "false", "true"}, values[0]) {
-			return badRequest("%s is %.80q; want 1 or 0", name, values[0])
+			return BadRequest("%s is %.80q; want 1 or 0", name, values[0])
 		}
 	}
 	return nil
@@ -332,7 +332,7 @@ func withBody[T any](h *handler, f func(r *http.Request, req T) (any, error)) Fu
 func noBody(r *http.Request) error {
 	var b [1]byte
 	if n, _ := r.Body.Read(b[:]); n > 0 {
-		return badRequest("there is a body; want none")
+		return BadRequest("there is a body; want none")
 	}
 	return nil
 }

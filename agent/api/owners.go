@@ -183,7 +183,7 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 		req.Header.Set("Range", v)
 	}
 	if r.Method == http.MethodPost {
-		req.Header.Set(userHeader, url.QueryEscape(userOf(r.Context())))
+		req.Header.Set(userHeader, url.QueryEscape(UserOf(r.Context())))
 	}
 
 	res, err := via.RoundTrip(req)

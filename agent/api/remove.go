@@ -59,7 +59,7 @@ func (h *handler) remove(r *http.Request, req RemoveRequest) (any, error) {
 		return nil, notFound(r)
 	}
 	if len(req.Hosts) == 0 {
-		return nil, badRequest("hosts is missing; want the names or the ids of the members to shut out")
+		return nil, BadRequest("hosts is missing; want the names or the ids of the members to shut out")
 	}
 	return h.o.Remove(r.Context(), req)
 }

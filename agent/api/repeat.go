@@ -74,7 +74,7 @@ func (h *handler) readRetry(w http.ResponseWriter, r *http.Request) (*retryChang
 	if err != nil || len(body) == 0 {
 		return c, err
 	}
-	if err := unmarshal(body, &c.RetryRequest, "need", "task_files"); err != nil {
+	if err := Unmarshal(body, &c.RetryRequest, "need", "task_files"); err != nil {
 		return nil, err
 	}
 
@@ -135,7 +135,7 @@ func (h *handler) retryRun(w http.ResponseWriter, r *http.Request, id tasks.ID, 
 // changeSubmission applies the changes of a retry to the task and the options of a submission.
 func (h *handler) changeSubmission(r *http.Request, s *tasks.Submission, c *retryChanges) (err error) {
 	if len(c.TaskFiles) > 0 {
-		return badRequest("task_files are for the tasks of a batch; use files")
+		return BadRequest("task_files are for the tasks of a batch; use files")
 	}
 
 	s.Task.Inputs = slices.Clone(s.Task.Inputs) // a schedule keeps its own
@@ -148,16 +148,16 @@ func (h *handler) changeSubmission(r *http.Request, s *tasks.Submission, c *retr
 
 	if c.Argv != nil {
 		if s.Task.Kind != tasks.Command && s.Task.Kind != tasks.Git {
-			return badRequest("argv is for commands, and the task is of kind %s", s.Task.Kind)
+			return BadRequest("argv is for commands, and the task is of kind %s", s.Task.Kind)
 		}
 		s.Task.Argv = c.Argv
 		s.Task.Shell = ""
 	}
-	s.Task.By = userOf(r.Context())
+	s.Task.By = UserOf(r.Context())
 
 	s.Options.Detached = true
 	s.Options.Sources = sourcesOf(r, s.Options.Sources)
-	s.Options, err = c.Options.change(s.Options)
+	s.Options, err = changeOptions(s.Options, &c.Options)
 	return err
 }
 
@@ -167,7 +167,7 @@ func (c *retryChanges) changeBatchOptions(r *http.Request, o *tasks.Options) (er
 	if c.Argv != nil {
 		o.Command = (&tasks.Task{Kind: tasks.Command, Argv: c.Argv}).TypedLine()
 	}
-	*o, err = c.Options.change(*o)
+	*o, err = changeOptions(*o, &c.Options)
 	return err
 }
 
@@ -223,7 +223,7 @@ func (h *handler) addRepeated(ctx context.Context, b Batch, again *master.Repeti
 // changeTask applies the changes of a retry to a task of a batch.
 func (h *handler) changeTask(ctx context.Context, t *tasks.Task, index uint32, c *retryChanges) error {
 	replaceCommand(t, index, c.Argv)
-	t.By = userOf(ctx)
+	t.By = UserOf(ctx)
 	if t.Origin != nil && (len(c.On) > 0 || c.Where != "") {
 		t.Origin.On = ""
 	}

@@ -31,8 +31,7 @@ func newReplacedInputs(ctx context.Context, b Backend, files *RetryFiles) (*repl
 		return nil, nil
 	}
 
-	body := taskBody{Inputs: files.Inputs, TreeBase64: files.TreeBase64, TreeBlob: files.TreeBlob}
-	t, err := body.task()
+	t, err := ParseRetryFiles(*files)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +74,7 @@ func (r *replacedInputs) apply(t *tasks.Task) error {
 		return nil
 	}
 	if t.Kind == tasks.Function || t.Kind == tasks.JS {
-		return badRequest("files are for tasks that have a work directory, and the task is of kind %s", t.Kind)
+		return BadRequest("files are for tasks that have a work directory, and the task is of kind %s", t.Kind)
 	}
 
 	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return !r.keeps(in.Name) })
@@ -151,7 +150,7 @@ func (r *replacedInputs) copyTree(w *tree.Writer, c *tasks.Content, keep func(na
 	defer f.Close()
 
 	if err := tree.CopyEntries(w, tree.NewReader(f), keep); err != nil {
-		return badTask("%v", err)
+		return BadTask("%v", err)
 	}
 	return nil
 }
@@ -184,7 +183,7 @@ func eachTreeEntry(b Backend, c *tasks.Content, do func(*tree.Entry, *tree.Reade
 		case err == io.EOF:
 			return nil
 		case err != nil:
-			return badTask("%v", err)
+			return BadTask("%v", err)
 		case note != "":
 			continue
 		}

@@ -19,7 +19,7 @@ func readLimit(q url.Values) (int, error) {
 
 	limit, err := strconv.Atoi(v)
 	if err != nil || limit < 1 || limit > maxListed {
-		return 0, badRequest("limit is %.80q; want 1 to %d", v, maxListed)
+		return 0, BadRequest("limit is %.80q; want 1 to %d", v, maxListed)
 	}
 	return limit, nil
 }
@@ -96,9 +96,9 @@ func summaryOf(s master.Summary) RunSummary {
 		Cancelled:   s.Cancelled,
 		Lost:        s.Lost,
 		Waits:       s.Waits,
-		QueuedAt:    timeOf(s.QueuedAt),
-		StartedAt:   timeOf(s.StartedAt),
-		FinishedAt:  timeOf(s.FinishedAt),
+		QueuedAt:    TimeOf(s.QueuedAt),
+		StartedAt:   TimeOf(s.StartedAt),
+		FinishedAt:  TimeOf(s.FinishedAt),
 		Search:      s.Search,
 		Found:       s.Found,
 		RetryOf:     s.RetryOf,

@@ -23,7 +23,7 @@ func (h *handler) sendEvent(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := req.check(); err != nil {
+	if err := checkSendRequest(&req); err != nil {
 		return err
 	}
 
@@ -34,8 +34,8 @@ func (h *handler) sendEvent(w http.ResponseWriter, r *http.Request) error {
 	return answer(w, sent, err)
 }
 
-// check returns an error for an invalid request, and sets the defaults.
-func (r *SendRequest) check() error {
+// checkSendRequest returns an error for an invalid request, and sets the defaults.
+func checkSendRequest(r *SendRequest) error {
 	t := cmp.Or(r.Target, &tasks.Target{})
 	t.All = t.All || len(t.On) == 0 && t.Where == ""
 	r.Target = t
@@ -46,9 +46,9 @@ func (r *SendRequest) check() error {
 
 	switch s := r.TimeoutSeconds; {
 	case s != 0 && !r.Request:
-		return badRequest("timeout_seconds is %v without request; only a request waits for replies", s)
+		return BadRequest("timeout_seconds is %v without request; only a request waits for replies", s)
 	case s < 0 || s > MaxReplySeconds:
-		return badRequest("timeout_seconds is %v; want at most %d, or 0 for %d", s, MaxReplySeconds, DefaultReplySeconds)
+		return BadRequest("timeout_seconds is %v; want at most %d, or 0 for %d", s, MaxReplySeconds, DefaultReplySeconds)
 	case s == 0 && r.Request:
 		r.TimeoutSeconds = DefaultReplySeconds
 	}

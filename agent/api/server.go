@@ -40,8 +40,8 @@ type userConn interface{ User() string }
 
 type userKey struct{}
 
-// userOf returns the user who has sent the request with this context, or "" if the user is unknown.
-func userOf(ctx context.Context) string {
+// UserOf returns the user who has sent the request with this context, or "" if the user is unknown.
+func UserOf(ctx context.Context) string {
 	if k, ok := ctx.Value(userKey{}).(userConn); ok {
 		return tasks.Line(k.User())
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// setJob sets when a job starts, its pace and its key.
-func (o *OptionsSpec) setJob(opt *tasks.Options) (err error) {
+// setJobOptions sets when a job starts, its pace and its key.
+func setJobOptions(opt *tasks.Options, o *OptionsSpec) (err error) {
 	none := new([]tasks.ID)
 	when := &tasks.Start{
 		After:    *cmp.Or(o.After, none),

@@ -17,7 +17,7 @@ func optionsOf(t *testing.T, text string) (tasks.Options, error) {
 	if err := json.Unmarshal([]byte(text), &spec); err != nil {
 		t.Fatal(err)
 	}
-	return spec.options(t.Context())
+	return parseOptions(t.Context(), &spec)
 }
 
 func TestOptionsHaveStartPaceKeyAndGrace(t *testing.T) {

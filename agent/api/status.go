@@ -112,9 +112,9 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		Waits:          r.Waits,
 		Stopping:       r.Stopping,
 		TimeoutSeconds: r.Timeout.Seconds(),
-		QueuedAt:       timeOf(r.QueuedAt),
-		StartedAt:      timeOf(r.Started),
-		FinishedAt:     timeOf(finished),
+		QueuedAt:       TimeOf(r.QueuedAt),
+		StartedAt:      TimeOf(r.Started),
+		FinishedAt:     TimeOf(finished),
 		Name:           r.Name,
 		Command:        r.Line,
 		Input:          r.Input,
@@ -144,8 +144,8 @@ func attemptsOf(r *tasks.Result, s *TaskStatus) (list []AttemptStatus) {
 			ExitCode:   p.Exit,
 			Signal:     p.Signal,
 			Error:      p.Text,
-			StartedAt:  timeOf(p.Started),
-			FinishedAt: timeOf(p.Ended),
+			StartedAt:  TimeOf(p.Started),
+			FinishedAt: TimeOf(p.Ended),
 		})
 	}
 
@@ -176,9 +176,9 @@ func splitOutput(b []byte) (*string, []byte) {
 	return &s, nil
 }
 
-// timeOf returns nil for an unknown time, and for one that RFC 3339 cannot express, because
+// TimeOf returns nil for an unknown time, and for one that RFC 3339 cannot express, because
 // a worker's clock may have any value.
-func timeOf(t time.Time) *Time {
+func TimeOf(t time.Time) *Time {
 	if y := t.UTC().Year(); t.IsZero() || y < 1 || y > 9999 {
 		return nil
 	}
@@ -186,7 +186,7 @@ func timeOf(t time.Time) *Time {
 }
 
 // dropOutput removes the kept output.
-func (s *TaskStatus) dropOutput() {
+func dropOutput(s *TaskStatus) {
 	s.Stdout = nil
 	s.StdoutBase64 = nil
 	s.Stderr = nil

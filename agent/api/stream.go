@@ -222,16 +222,16 @@ func (h *handler) output(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 	case "stderr":
 		from = wire.Stderr
 	default:
-		return badRequest("stream is %.80q; want stdout or stderr", v)
+		return BadRequest("stream is %.80q; want stdout or stderr", v)
 	}
 
 	// The id of a run with one task stands for that task.
 	if s, ts, err := h.b.Overview(id); err == nil {
 		switch {
 		case len(ts) == 0:
-			return badRequest("%s is a run of %d tasks; want the id of a task", id, s.Tasks())
+			return BadRequest("%s is a run of %d tasks; want the id of a task", id, s.Tasks())
 		case s.Tasks() > 1:
-			return badRequest("%s is a run of %d tasks; want the id of one, such as %s", id, s.Tasks(), ts[0].ID)
+			return BadRequest("%s is a run of %d tasks; want the id of one, such as %s", id, s.Tasks(), ts[0].ID)
 		}
 		id = ts[0].ID
 	}

@@ -10,7 +10,7 @@ import (
 func (h *handler) putStream(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	if !tasks.IsHash(name) {
-		return badRequest("the stream is %.80q; want 64 random hexadecimal digits", name)
+		return BadRequest("the stream is %.80q; want 64 random hexadecimal digits", name)
 	}
 
 	rc := http.NewResponseController(w)
@@ -20,7 +20,7 @@ func (h *handler) putStream(w http.ResponseWriter, r *http.Request) error {
 	body := &bodyReader{r: r.Body}
 	err := h.b.PutStream(r.Context(), name, body)
 	if body.err != nil {
-		return badRequest("the stream did not arrive whole: %v", body.err)
+		return BadRequest("the stream did not arrive whole: %v", body.err)
 	}
 	return answer(w, struct{}{}, err)
 }

@@ -26,7 +26,7 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 	follow := isOn(q, "follow", false)
 	dry := isOn(q, "dry_run", false)
 	if follow && dry {
-		return badRequest("follow and dry_run exclude each other; a dry run starts nothing")
+		return BadRequest("follow and dry_run exclude each other; a dry run starts nothing")
 	}
 
 	body, err := h.readJSON(w, r, maxTaskBody)
@@ -41,7 +41,7 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 	forKeepers := !follow || options.Key != "" // a key holds for the whole pool
 	storable := !s.Options.Ephemeral && s.Task.StdinStream == ""
 	if forKeepers && storable && !dry {
-		forwardedBody := func() io.Reader { return jsonBody(submitBody{bodyOf(&s.Task), s.Target, options}) }
+		forwardedBody := func() io.Reader { return jsonBody(SubmitBody(&s, options)) }
 		forwarded, err := h.o.Owners().submitToPool(w, r, options.Keep, forwardedBody)
 		if forwarded {
 			return err
@@ -50,13 +50,13 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
 
 	if v := r.Header.Get(WaitHeader); v != "" {
 		if s.WaitAtMost, err = time.ParseDuration(v); err != nil || s.WaitAtMost <= 0 {
-			return badRequest("the header %s is %.80q; want a duration above 0, such as 500ms", WaitHeader, v)
+			return BadRequest("the header %s is %.80q; want a duration above 0, such as 500ms", WaitHeader, v)
 		}
 	}
 
 	s.Options.Detached = !follow
 	s.Options.Unmatched = !follow && r.Header.Get(UnmatchedHeader) != ""
-	s.Task.By = userOf(r.Context())
+	s.Task.By = UserOf(r.Context())
 	s.Options.Sources = sourcesOf(r, "")
 
 	switch {
@@ -160,7 +160,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 		known := []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
 		for word := range strings.SplitSeq(v, ",") {
 			if !slices.Contains(known, tasks.State(word)) {
-				return badRequest("state has %.80q; want some of queued, running, done, failed, cancelled, lost", word)
+				return BadRequest("state has %.80q; want some of queued, running, done, failed, cancelled, lost", word)
 			}
 			states = append(states, tasks.State(word))
 		}
@@ -185,7 +185,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	}
 	if v := q.Get("before"); v != "" {
 		if !last || q.Has("after") {
-			return badRequest("before goes with newest=1, and not with after")
+			return BadRequest("before goes with newest=1, and not with after")
 		}
 		if after, err = h.parseID(r.Context(), v); err != nil {
 			return err
@@ -300,7 +300,7 @@ func (h *handler) cancel(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 func (h *handler) stopper(req *CancelRequest) (func(tasks.ID) (int, error), error) {
 	if req.Queued {
 		if req.Reason != "" {
-			return nil, badRequest("reason and queued exclude each other; queued stops no running task")
+			return nil, BadRequest("reason and queued exclude each other; queued stops no running task")
 		}
 		return h.b.Drop, nil
 	}
@@ -308,7 +308,7 @@ func (h *handler) stopper(req *CancelRequest) (func(tasks.ID) (int, error), erro
 	reasons := []tasks.StopReason{tasks.StopCancel, tasks.StopInterrupt, tasks.StopKill}
 	i := slices.IndexFunc(reasons, func(s tasks.StopReason) bool { return s.String() == cmp.Or(req.Reason, "cancel") })
 	if i < 0 {
-		return nil, badRequest("reason is %.80q; want cancel, interrupt or kill", req.Reason)
+		return nil, BadRequest("reason is %.80q; want cancel, interrupt or kill", req.Reason)
 	}
 	return func(id tasks.ID) (int, error) { return h.b.Cancel(id, reasons[i]) }, nil
 }

@@ -46,6 +46,12 @@ type submitBody struct {
 	Options OptionsSpec  `json:"options"`
 }
 
+// SubmitBody returns a value whose JSON is the body of POST /v1/tasks for the task and the target of s.
+// Unlike a SubmitRequest, it leaves the escaping of HTML to the caller's encoder.
+func SubmitBody(s *tasks.Submission, options OptionsSpec) any {
+	return submitBody{bodyOf(&s.Task), s.Target, options}
+}
+
 // batchBody is a BatchTask as the agent parses it.
 type batchBody struct {
 	Index *uint32 `json:"index,omitempty"`
@@ -100,7 +106,7 @@ func (b *taskBody) task() (tasks.Task, error) {
 		return t, err
 	}
 	if t.Content != nil && t.Kind == tasks.Function { // only Go programs set it, to packed arguments
-		return t, badTask("task.content_base64 and task.blob are not for functions; leave them out")
+		return t, BadTask("task.content_base64 and task.blob are not for functions; leave them out")
 	}
 	t.FileValue = t.Kind == tasks.Function
 
@@ -127,7 +133,7 @@ func (b *taskBody) task() (tasks.Task, error) {
 		case TypeSymlink:
 			mode |= uint32(fs.ModeSymlink)
 		default:
-			return t, badTask("%stype is %.40q; want %s or %s, or nothing for a file", at, in.Type, TypeDir, TypeSymlink)
+			return t, BadTask("%stype is %.40q; want %s or %s, or nothing for a file", at, in.Type, TypeDir, TypeSymlink)
 		}
 
 		to := tasks.Input{Name: in.Name, Mode: mode, Content: *c}
@@ -154,7 +160,7 @@ func contentOf(inline *[]byte, hash, field, blobField string) (*tasks.Content, e
 		c.Inline = *inline
 	}
 	if hash != "" && len(c.Inline) > 0 {
-		return nil, badTask("%s and %s are both there; want one of the two", field, blobField)
+		return nil, BadTask("%s and %s are both there; want one of the two", field, blobField)
 	}
 	return c, nil
 }

@@ -30,7 +30,7 @@ func TestTaskSpecForms(t *testing.T) {
 		}
 		var line batchBody
 		if b, err = json.Marshal(BatchTask{Index: &index, TaskSpec: spec}); err == nil {
-			err = unmarshal(b, &line, "args", "env")
+			err = Unmarshal(b, &line, "args", "env")
 		}
 		if err != nil || *line.Index != index || line.Name != "x.py" {
 			t.Errorf("%s in a batch: %s arrives as %+v, %v", name, b, line, err)
