@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/host"
@@ -72,7 +73,7 @@ type Agent struct {
 	hub         *wire.Hub
 	pool        *membership.Pool
 	document    ownDocument
-	directory   api.Directory
+	directory   server.Directory
 	beacon      *beacon.Beacon // nil without Config.Multicast
 	settings    *state.Settings
 	public      reach.Server // for other hosts

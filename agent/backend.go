@@ -1,12 +1,15 @@
 package agent
 
-import "github.com/scagent/scagent/agent/api"
+import (
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
+)
 
 // backend is the agent as the local API sees it. Methods that only the API needs belong here, so that they do not
 // become part of the Go API of Agent.
 type backend struct{ *Agent }
 
-var _ api.Backend = backend{}
+var _ server.Backend = backend{}
 
 // Invitations serves GET /v1/invitations.
 func (b backend) Invitations() ([]api.OpenInvitation, error) { return b.listInvitations() }
@@ -17,8 +20,8 @@ func (b backend) WithdrawInvitation(id string) (api.OpenInvitation, error) {
 }
 
 // apiOptions returns the options of the API on the socket.
-func (a *Agent) apiOptions() api.Options {
-	return api.Options{
+func (a *Agent) apiOptions() server.Options {
+	return server.Options{
 		Ready:     a.Ready,
 		Metrics:   metricsHandler(&a.parts, a.Ready),
 		Elsewhere: a.elsewhere,

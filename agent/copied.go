@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/reach"
@@ -199,7 +200,7 @@ func (c *copies) checkPeer(conn net.Conn, peer wire.Hello) error {
 }
 
 // members returns the nodes that run with the identity of another member. They get no tasks.
-func (c *copies) members(d *api.Directory) (list []api.Member) {
+func (c *copies) members(d *server.Directory) (list []api.Member) {
 	for _, m := range c.conns.Pool.Copies() {
 		am := d.Member(&m)
 		am.Available = false

@@ -48,7 +48,7 @@
 //
 // # The local API
 //
-// An adapter (backend.go) makes an Agent the backend of the local HTTP API (agent/api). The deprecated
+// An adapter (backend.go) makes an Agent the backend of the local HTTP API (agent/api/server). The deprecated
 // methods of Agent exist only for that API. New methods of this kind belong to the adapter.
 //
 // # Trust

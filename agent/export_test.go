@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/host"
@@ -49,7 +50,7 @@ func (a *Agent) AnswerHook(ctx context.Context, e api.Event) (bus.Data, bool, er
 }
 
 // OwnersOf returns the members that may have submitted a task.
-var OwnersOf = api.OwnersOf
+var OwnersOf = server.OwnersOf
 
 // AskOwners forwards a request to nodes over the connections that dial opens.
 func (a *Agent) AskOwners(w http.ResponseWriter, r *http.Request, owners []string, id tasks.ID, dial func(node string) (net.Conn, error)) error {
@@ -105,7 +106,7 @@ func (a *Agent) WatchReach() { a.wg.Go(a.conns.Watch) }
 
 // PoolBlob fetches a content from the member pool, as a worker does.
 func (a *Agent) PoolBlob(ctx context.Context, hash string) (io.ReadCloser, error) {
-	pool, _ := api.PoolOf(a.Members())
+	pool, _ := server.PoolOf(a.Members())
 	res, err := a.conns.Request(ctx, a.conns.Client, http.MethodGet, pool.ID, content.Path+hash)
 	if err != nil {
 		return nil, err

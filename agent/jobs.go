@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
@@ -39,7 +40,7 @@ func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, erro
 
 // travelTime returns what the distance of the owner of a job adds to time limits.
 func (j otherJobs) travelTime(id tasks.ID) (longest time.Duration) {
-	owners, _ := api.OwnersOf(j.a.Members(), id)
+	owners, _ := server.OwnersOf(j.a.Members(), id)
 	for _, node := range owners {
 		longest = max(longest, j.a.conns.TravelTime(node))
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/membership"
@@ -166,7 +167,7 @@ func (m *keeperMemory) learn(k *knownKeepers) {
 	}
 
 	members := m.a.pool.Members()
-	if pool, _ := api.PoolOf(members); pool.ID != "" {
+	if pool, _ := server.PoolOf(members); pool.ID != "" {
 		k.Pool = pool.ID
 		announced := announcedKeepers(members)
 		if pool.Status.Present() && len(announced) > 0 {

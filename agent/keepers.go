@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/membership"
@@ -58,7 +59,7 @@ func (a *Agent) isAlive(node string) bool {
 // keepers that this host remembers.
 func (a *Agent) knownKeepers() (hosts []keeper.Host) {
 	members := a.pool.Members()
-	if _, kept := api.PoolOf(members); kept {
+	if _, kept := server.PoolOf(members); kept {
 		hosts = announcedKeepers(members)
 	}
 
@@ -108,7 +109,7 @@ func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
 		}
 	}
 
-	setsBefore := len(api.PoolsOf(a.pool.Members()))
+	setsBefore := len(server.PoolsOf(a.pool.Members()))
 	if err := a.keeper.Set(ctx, s); err != nil || !r.None {
 		return err
 	}
@@ -121,13 +122,13 @@ func (a *Agent) keep(ctx context.Context, r api.KeepRequest) (err error) {
 // stays here, or goes to another set.
 func (a *Agent) keepersHaveEnded(setsBefore int) bool {
 	members := a.pool.Members()
-	if sets := len(api.PoolsOf(members)); sets > 0 {
+	if sets := len(server.PoolsOf(members)); sets > 0 {
 		return sets < setsBefore && !slices.ContainsFunc(members, func(m membership.Member) bool {
 			return m.Self && m.Traits.Has(membership.Keeper)
 		})
 	}
 
-	_, kept := api.PoolOf(members)
+	_, kept := server.PoolOf(members)
 	return !kept && !a.keeperMemory.hasKeepers()
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks/wire"
@@ -13,9 +13,9 @@ import (
 
 // PostToPool sends a body to a route of the member pool, without the checks of this agent.
 func (a *Agent) PostToPool(route, body string) (*http.Response, error) {
-	pool, _ := api.PoolOf(a.Members())
+	pool, _ := server.PoolOf(a.Members())
 	client := http.Client{Transport: a.conns.Keepers}
-	return client.Post("http://"+pool.ID+api.PoolPrefix+route, "application/json", strings.NewReader(body))
+	return client.Post("http://"+pool.ID+server.PoolPrefix+route, "application/json", strings.NewReader(body))
 }
 
 func TestFenceRejectsOlderBootOfPool(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/ui"
@@ -21,7 +22,7 @@ var homeEvery = 3 * time.Second
 
 // localAPI has the listeners of the local API. Its fields are constant from Start on.
 type localAPI struct {
-	options api.Options    // of the API on the socket; constant from New on
+	options server.Options // of the API on the socket; constant from New on
 	client  *client.Client // of this process, for the jobs of the program
 
 	// The API over TCP: nil or empty without Config.HTTP.
@@ -41,7 +42,7 @@ func (l *localAPI) listen(ctx context.Context, at string, h *home.Home) error {
 		return fmt.Errorf("-http: %w", err)
 	}
 
-	if l.tcp, err = api.ListenTCP(ctx, addr); err != nil {
+	if l.tcp, err = server.ListenTCP(ctx, addr); err != nil {
 		return fmt.Errorf("-http: %w", err)
 	}
 	l.url = "http://" + l.tcp.Addr().String()
@@ -125,17 +126,17 @@ func (a *Agent) serveTCP() error {
 
 	o := a.local.options
 	o.Token = a.local.token
-	o.Hosts = api.Hosts(bound)
+	o.Hosts = server.Hosts(bound)
 	o.Page = ui.Handler()
 
-	a.serve(a.local.tcp, api.NewServer(api.NewHandler(backend{a}, o)))
+	a.serve(a.local.tcp, api.NewServer(server.NewHandler(backend{a}, o)))
 	return nil
 }
 
 // APIHandler returns the local API, for programs that serve it elsewhere than on the
 // agent's socket, or that use it through client.ForHandler of package agent/client.
 // Every client that can reach it can run tasks.
-func (a *Agent) APIHandler() http.Handler { return api.NewHandler(backend{a}, a.local.options) }
+func (a *Agent) APIHandler() http.Handler { return server.NewHandler(backend{a}, a.local.options) }
 
 // Page returns the web page and its API, for a server of the program that has a login of its own. The server passes
 // the requests for all paths below prefix:
@@ -147,8 +148,8 @@ func (a *Agent) Page(prefix string) http.Handler {
 	o := a.local.options
 	o.Page = ui.Handler()
 	o.BehindLogin = true
-	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), api.NewHandler(backend{a}, o))
+	return http.StripPrefix(strings.TrimSuffix(prefix, "/"), server.NewHandler(backend{a}, o))
 }
 
 // Released programs may pass an Agent to api.NewHandler.
-var _ api.Backend = (*Agent)(nil)
+var _ server.Backend = (*Agent)(nil)

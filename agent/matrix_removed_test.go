@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
@@ -54,7 +55,7 @@ func TestAccessMatrixAfterRemoval(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		network := c.Net.Host(c.Host(4))
-		pool, _ := api.PoolOf(c.Agent(1).Members())
+		pool, _ := server.PoolOf(c.Agent(1).Members())
 		self := c.Agent(1).Self()
 		h.Agent = c.Agent(1)
 		h.network = network

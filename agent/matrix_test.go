@@ -20,6 +20,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/port"
@@ -215,7 +216,7 @@ func startPool(t *testing.T, h *host) *host {
 	}
 	var pool membership.Member
 	decided(t, func() bool {
-		pool, _ = api.PoolOf(h.Members())
+		pool, _ = server.PoolOf(h.Members())
 		return pool.ID != "" && h.Keepers(t.Context()).Running
 	}, func() bool { return false })
 	return &host{id: pool.ID, addr: pool.AddrPort.String()}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
@@ -123,7 +124,7 @@ func workerOf(m *membership.Member) tasks.Worker {
 		Reason:       m.Reason,
 		Others:       m.Load.Others,
 		Data:         m.Document.Data,
-		Facts:        api.FactsOf(m),
+		Facts:        server.FactsOf(m),
 		Known:        m.DocumentKnown,
 		Functions:    m.Document.Functions,
 		Interpreters: m.Document.Interpreters,

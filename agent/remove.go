@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
@@ -129,7 +130,7 @@ func (a *Agent) findHost(hosts []api.KnownHost, name string) (api.KnownHost, err
 		}
 	}
 
-	pool, _ := api.PoolOf(a.pool.Members())
+	pool, _ := server.PoolOf(a.pool.Members())
 	namesPool := pool.ID != "" && (name == pool.Name || name == pool.ID)
 	switch {
 	case len(found) == 0 && namesPool:

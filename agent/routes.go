@@ -3,7 +3,7 @@ package agent
 import (
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/internal/content"
@@ -29,11 +29,11 @@ func (a *Agent) publicServer() *http.Server {
 
 	// Tasks of this node, and the copies of keepers.
 	if a.term != nil {
-		s.Handle(api.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.Ready).ServeHTTP)
+		s.Handle(server.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.Ready).ServeHTTP)
 	} else {
 		owned := a.owners.Handler(backend{a}).ServeHTTP
-		s.Handle(api.OwnedTasks, reach.Submitters, owned)
-		s.Handle(api.OwnedRuns, reach.Submitters, owned)
+		s.Handle(server.OwnedTasks, reach.Submitters, owned)
+		s.Handle(server.OwnedRuns, reach.Submitters, owned)
 	}
 	if a.keeper != nil {
 		s.Handle(keeper.Path, reach.Submitters, a.keeper.Handler().ServeHTTP)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/internal/state"
@@ -215,7 +216,7 @@ func (a *Agent) publishTask(r tasks.Result) {
 
 // openOwners prepares the requests for the tasks of other nodes. It also creates the keeper, if this node can be one.
 func (a *Agent) openOwners(context.Context) error {
-	a.owners = &api.Owners{
+	a.owners = &server.Owners{
 		Self:         a.id.ID,
 		Master:       a.master,
 		Members:      a.Members,
@@ -223,7 +224,7 @@ func (a *Agent) openOwners(context.Context) error {
 		WhilePresent: a.conns.WhilePresent,
 		Sender:       a.conns.Sender,
 		MayAsk:       a.access.CheckSubmit,
-		Pool:         api.Peers{Transport: a.conns.Keepers},
+		Pool:         server.Peers{Transport: a.conns.Keepers},
 		TravelTime:   a.conns.TravelTime,
 	}
 

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/reach"
@@ -40,7 +41,7 @@ type queue struct {
 	access   *reach.Access
 	health   *doctor.Health
 	master   *master.Master
-	owners   *api.Owners // of tasks of other nodes
+	owners   *server.Owners // of tasks of other nodes
 	contents *content.Store
 	program  ownProgram
 	idle     state.IdleQueues // queues in the state directory that this agent does not run
@@ -350,7 +351,7 @@ func lookUp[T any](q *queue, id tasks.ID, ask func(*master.Master, tasks.ID) (T,
 	return found, q.idle.Explain(id, err)
 }
 
-// elsewhere forwards a request about a task or run of another node to its owner, see api.Options.
+// elsewhere forwards a request about a task or run of another node to its owner, see server.Options.
 func (q *queue) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {
 	if err := q.running(); err != nil {
 		return false, err
@@ -363,7 +364,7 @@ func (q *queue) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (
 }
 
 // runningOwners returns the owners of other tasks, or nil unless the agent is up.
-func (q *queue) runningOwners() *api.Owners {
+func (q *queue) runningOwners() *server.Owners {
 	if q.running() != nil {
 		return nil
 	}

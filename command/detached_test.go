@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
@@ -37,7 +37,7 @@ func fileScript(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 
 func TestDetachedMapIsFetchedAndRetried(t *testing.T) {
 	b := apitest.NewDurable(t, fileScript)
-	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
 	t.Chdir(t.TempDir())
 	run := func(want int, args ...string) (stdout, stderr string) {
 		t.Helper()
@@ -106,7 +106,7 @@ func TestRetryFillsInNewCommand(t *testing.T) {
 		ran <- strings.Join(a.Task.Argv, " ")
 		return o
 	})
-	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
 	run := func(stdin string, args ...string) string {
 		t.Helper()
 		c := cmdtest.NewConsole(stdin)
@@ -136,7 +136,7 @@ func TestRetryFillsInNewCommand(t *testing.T) {
 }
 
 func TestFetchUsesDirectoryOfMap(t *testing.T) {
-	addr := cmdtest.Serve(t, api.NewHandler(apitest.NewDurable(t, fileScript), api.Options{}))
+	addr := cmdtest.Serve(t, server.NewHandler(apitest.NewDurable(t, fileScript), server.Options{}))
 	t.Chdir(t.TempDir())
 	dir := t.TempDir()
 	c := cmdtest.NewConsole("")
@@ -155,12 +155,12 @@ func TestFetchUsesDirectoryOfMap(t *testing.T) {
 }
 
 func TestFetchContinuesAfterPathThatCannotBeWritten(t *testing.T) {
-	addr := cmdtest.Serve(t, api.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) (o tasks.Outcome) {
+	addr := cmdtest.Serve(t, server.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) (o tasks.Outcome) {
 		for _, name := range a.Task.Outputs {
 			o.Outputs = append(o.Outputs, tasks.OutputFile{Name: name, Mode: 0o644, Content: tasks.Content{Inline: []byte("x")}})
 		}
 		return o
-	}), api.Options{}))
+	}), server.Options{}))
 	t.Chdir(t.TempDir())
 	c := cmdtest.NewConsole("")
 	Run(&c.Env, []string{"map", "-addr", addr, "-detach", "-out", "{}.1:{}/1", "-out", "{}.2:rest/{}", "x", ":::", "a", "b", "c"})
@@ -189,7 +189,7 @@ func TestFetchContinuesAfterPathThatCannotBeWritten(t *testing.T) {
 // The status of the run has the errors, grouped by cause.
 func TestFetchOmitsTasksThatMadeNoFile(t *testing.T) {
 	const missing = `output "*.txt" was not made`
-	addr := cmdtest.Serve(t, api.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+	addr := cmdtest.Serve(t, server.NewHandler(apitest.NewDurable(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 		if a.Task.InputText == "good" {
 			return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: "a.txt", Mode: 0o644, Content: tasks.Content{Inline: []byte("x")}}}}
 		}
@@ -199,7 +199,7 @@ func TestFetchOmitsTasksThatMadeNoFile(t *testing.T) {
 			t.Error(err)
 		}
 		return tasks.Outcome{Code: tasks.Failed, Text: missing, Outputs: []tasks.OutputFile{{Name: ".", Mode: uint32(fs.ModeIrregular), Content: tasks.Content{Inline: packed.Bytes()}}}}
-	}), api.Options{}))
+	}), server.Options{}))
 	t.Chdir(t.TempDir())
 	c := cmdtest.NewConsole("")
 	Run(&c.Env, []string{"map", "-addr", addr, "-detach", "-out", "*.txt", "x", ":::", "bad", "good", "worse"})
@@ -229,7 +229,7 @@ func newFetchLab(t *testing.T) *fetchLab {
 		return leaveBig(&l.Backend)(ctx, a)
 	})
 	t.Cleanup(l.release)
-	h := api.NewHandler(l, api.Options{})
+	h := server.NewHandler(l, server.Options{})
 	l.addr = cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(w, r)
 		if strings.HasSuffix(r.URL.Path, "/events") && r.FormValue("follow") == "0" {
@@ -315,7 +315,7 @@ func TestSecondFetchSaysOnceThatFilesAreGone(t *testing.T) {
 
 // Each request waits half a second for the worker.
 func TestDetachedTaskForUnknownWorkerFailsSoon(t *testing.T) {
-	h := api.NewHandler(apitest.NewDurable(t, fileScript), api.Options{})
+	h := server.NewHandler(apitest.NewDurable(t, fileScript), server.Options{})
 	var requests atomic.Int32
 	addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {

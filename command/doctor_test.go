@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -26,7 +27,7 @@ func (p *patient) Diagnose(_ context.Context, addrs []string) (api.Diagnosis, er
 
 func TestDoctorPrintsFindings(t *testing.T) {
 	p := &patient{Backend: apitest.New(t, cmdtest.Script), found: api.Diagnosis{Findings: []api.Finding{}, Checked: []string{"this node"}}}
-	addr := cmdtest.Serve(t, api.NewHandler(p, api.Options{}))
+	addr := cmdtest.Serve(t, server.NewHandler(p, server.Options{}))
 	run := func(args ...string) []string { return append([]string{"doctor", "-addr", addr}, args...) }
 
 	cmdtest.NewConsole("").Want(t, run(), 0, "Nothing was found. Examined:\n    this node\n", "")

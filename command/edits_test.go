@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -93,7 +93,7 @@ func TestTimeOfFileDecidesWithOlderWorker(t *testing.T) {
 		w.Close()
 		return tasks.Outcome{Outputs: []tasks.OutputFile{{Name: ".", Mode: tasks.TreeMode, Content: tasks.Content{Inline: packed.Bytes()}}}}
 	})
-	l := &cmdtest.ResultLab{T: t, Addr: cmdtest.Serve(t, api.NewHandler(b, api.Options{}))}
+	l := &cmdtest.ResultLab{T: t, Addr: cmdtest.Serve(t, server.NewHandler(b, server.Options{}))}
 
 	l.Deliver("submit -in . -out * run", 0)
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
@@ -66,7 +67,7 @@ func fetchLabBehind(t *testing.T, c *leaderChange) *fetchLab {
 	l.done(2)
 	l.call(0, "", "fetch", "-out-dir", "whole", l.run, "*.out")
 
-	c.agent = api.NewHandler(l, api.Options{})
+	c.agent = server.NewHandler(l, server.Options{})
 	l.addr = cmdtest.Serve(t, c)
 	return l
 }

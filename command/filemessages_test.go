@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/transfer"
@@ -53,7 +53,7 @@ func TestSecondSubmitWithKeyBringsFilesFromOwnerOfJob(t *testing.T) {
 	l := newDurableLab(t, leaveBig)
 	l.call(0, "", "submit", "-q", "-detach", "-key", "k", "-out", "f", "f")
 
-	h := api.NewHandler(l, api.Options{})
+	h := server.NewHandler(l, server.Options{})
 	l.addr = cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/v1/blobs/") {
 			r.URL.Path = "/v1/blobs/" + strings.Repeat("0", 64)
@@ -70,7 +70,7 @@ func TestSecondSubmitWithKeyBringsFilesFromOwnerOfJob(t *testing.T) {
 func newDurableLab(t *testing.T, run func(**apitest.Backend) apitest.Run) *fetchLab {
 	l := &fetchLab{t: t}
 	l.Backend = apitest.NewDurable(t, run(&l.Backend))
-	l.addr = cmdtest.Serve(t, api.NewHandler(l, api.Options{}))
+	l.addr = cmdtest.Serve(t, server.NewHandler(l, server.Options{}))
 	t.Chdir(t.TempDir())
 	return l
 }

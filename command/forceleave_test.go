@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -21,7 +22,7 @@ func (r remover) ForceLeave(node string) (api.Member, error) {
 }
 
 func TestForceLeaveRemovesFailedMember(t *testing.T) {
-	addr := cmdtest.Serve(t, api.NewHandler(remover{apitest.New(t, cmdtest.Script)}, api.Options{}))
+	addr := cmdtest.Serve(t, server.NewHandler(remover{apitest.New(t, cmdtest.Script)}, server.Options{}))
 	cmdtest.NewConsole("").Want(t, []string{"force-leave", "n2", "-addr", addr}, 0, "", "scagent: n2 (x2) is removed from the list of members\n")
 	cmdtest.NewConsole("").Want(t, []string{"force-leave", "-q", "n2", "-addr", addr}, 0, "", "")
 	cmdtest.NewConsole("").Want(t, []string{"force-leave", "n1", "-addr", addr}, 1, "", "scagent: member \"n1\" is not removed: it is alive; to remove it, run scagent leave on its host\n")

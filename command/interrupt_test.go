@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
@@ -36,7 +36,7 @@ func TestSIGTERMWithUnresponsiveAgent(t *testing.T) {
 				return tasks.Outcome{Code: tasks.Cancelled}
 			})
 			over := make(chan struct{})
-			h := api.NewHandler(b, api.Options{})
+			h := server.NewHandler(b, server.Options{})
 			addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if strings.HasSuffix(r.URL.Path, c.hang) {
 					if c.hang != "/cancel" {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
@@ -27,7 +27,7 @@ func durableLab(t *testing.T) *fetchLab {
 		return fileScript(ctx, a)
 	})
 	t.Chdir(t.TempDir())
-	return &fetchLab{Backend: b, t: t, addr: cmdtest.Serve(t, api.NewHandler(b, api.Options{}))}
+	return &fetchLab{Backend: b, t: t, addr: cmdtest.Serve(t, server.NewHandler(b, server.Options{}))}
 }
 
 // startMap starts map with a pipe as its standard input.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -33,7 +34,7 @@ func TestInviteListsAndWithdraws(t *testing.T) {
 		{ID: "0000000b", Uses: 1},
 		{ID: code.ID(), Uses: 1},
 	}}
-	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
 	with := func(args ...string) []string { return append([]string{"invite", "-addr", addr}, args...) }
 
 	c := cmdtest.NewConsole("")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -124,7 +125,7 @@ func TestLogsEndOnClosedStdoutWithoutCancelling(t *testing.T) {
 
 func TestLogsOfMapAreLabelledWithInputs(t *testing.T) {
 	b := apitest.NewDurable(t, cmdtest.Script)
-	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
 	for _, detach := range []string{"-detach", "-detach=false"} {
 		Run(&cmdtest.NewConsole("").Env, []string{"map", "-addr", addr, detach, "echo", "out", ":::", "a", "b"})
 		c := cmdtest.NewConsole("")

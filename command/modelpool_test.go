@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/agent/secret"
@@ -122,7 +123,7 @@ func (p *pool) awaitKeepers() {
 
 func (p *pool) keepersAreReady() bool {
 	a := p.Agent(submitter)
-	if member, kept := api.PoolOf(a.Members()); !kept || member.Status != membership.Alive {
+	if member, kept := server.PoolOf(a.Members()); !kept || member.Status != membership.Alive {
 		return false
 	}
 

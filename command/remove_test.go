@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -50,7 +51,7 @@ func TestRemoveListsAsksAndReports(t *testing.T) {
 					},
 				}, nil
 			}
-			h := api.NewHandler(apitest.New(t, cmdtest.Script), api.Options{Remove: remove})
+			h := server.NewHandler(apitest.New(t, cmdtest.Script), server.Options{Remove: remove})
 			addr := cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if r.URL.Path != "/v1/runs" {
 					h.ServeHTTP(w, r)

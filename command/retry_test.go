@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -109,7 +109,7 @@ func (u *retryUser) run(status int, format string, a ...any) string {
 	u.t.Helper()
 	c := cmdtest.NewConsole("")
 	c.FindAgent = func(string) (*client.Client, error) {
-		return client.ForHandler(api.NewHandler(u.backend, api.Options{})), nil
+		return client.ForHandler(server.NewHandler(u.backend, server.Options{})), nil
 	}
 
 	line := fmt.Sprintf(format, a...)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -23,7 +23,7 @@ func reportScript(_ context.Context, a *tasks.Attempt) tasks.Outcome {
 func TestScheduleIDLeadsToLastRun(t *testing.T) {
 	for _, line := range []string{"submit -every 1h -out report old 1", "map -every 1h -out report old ::: 1"} {
 		t.Chdir(t.TempDir())
-		a := jobAgent{t, cmdtest.Serve(t, api.NewHandler(apitest.NewDurable(t, reportScript), api.Options{}))}
+		a := jobAgent{t, cmdtest.Serve(t, server.NewHandler(apitest.NewDurable(t, reportScript), server.Options{}))}
 		id := a.run(line, 0, "")
 		a.run("logs "+id, 1, "is a schedule that has not run yet")
 		a.run("fetch "+id, 1, "to run it now: scagent retry "+id)
@@ -55,7 +55,7 @@ func TestRetryOfScheduleRefusedWhileItsRunGoesOn(t *testing.T) {
 
 func TestWaitAndStatusNameHostThatFailedBeforeStart(t *testing.T) {
 	backend := apitest.NewDurable(t, cmdtest.HostScript)
-	a := jobAgent{t, cmdtest.Serve(t, api.NewHandler(backend, api.Options{}))}
+	a := jobAgent{t, cmdtest.Serve(t, server.NewHandler(backend, server.Options{}))}
 	id := a.run("submit -every 1h -all x", 0, "")
 
 	backend.Update(tasks.Worker{ID: "gone", Name: "w3", Slots: 1, Available: true})

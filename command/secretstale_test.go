@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -23,7 +24,7 @@ func TestSecretRefusesFileThatAgentIgnores(t *testing.T) {
 
 	b := apitest.New(t, cmdtest.Script)
 	b.Self.StaleSecretFile = &api.StaleSecretFile{Path: stale, Cause: "read-only file system"}
-	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
 
 	for _, verb := range []string{"rotate", "rotate -now", "token", "show"} {
 		for path, want := range map[string]int{stale: 1, other: 0} {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -18,7 +18,7 @@ type jobAgent struct {
 }
 
 func newJobAgent(t *testing.T) jobAgent {
-	return jobAgent{t, cmdtest.Serve(t, api.NewHandler(apitest.NewDurable(t, cmdtest.HostScript), api.Options{}))}
+	return jobAgent{t, cmdtest.Serve(t, server.NewHandler(apitest.NewDurable(t, cmdtest.HostScript), server.Options{}))}
 }
 
 // run runs a command line, checks its status and a part of its output, and returns standard output.

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -83,7 +84,7 @@ func TestUIWithoutAgent(t *testing.T) {
 		t.Errorf("ui = %d, %q, stdout %q; want 1 and that no agent answers", status, c.Err.String(), c.Out.String())
 	}
 	b := apitest.New(t, cmdtest.Script)
-	addr := cmdtest.Serve(t, api.NewHandler(b, api.Options{}))
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
 	cmdtest.NewConsole("").Want(t, []string{"ui", "-http", "0.0.0.0:80", "-addr", addr}, 1, "", "scagent: -http is \"0.0.0.0:80\"; want 127.0.0.1:PORT\n")
 	cmdtest.NewConsole("").Want(t, []string{"ui", "x"}, 2, "", "scagent ui: unexpected argument \"x\"; want none (see: scagent ui -h)\n")
 }

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/invite"
@@ -92,8 +92,8 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	routes := 0
 	paths := map[string]string{
 		"content.Path": blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
-		"api.OwnedTasks": api.OwnedTasks, "api.OwnedRuns": api.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",
-		"reach.MeetPath": "/scagent/v1/meet/", "rotation.Path": "/scagent/v1/secret", "api.PoolPrefix": api.PoolPrefix, "keeper.Path": "/scagent/v1/keep/",
+		"server.OwnedTasks": server.OwnedTasks, "api.OwnedRuns": server.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",
+		"reach.MeetPath": "/scagent/v1/meet/", "rotation.Path": "/scagent/v1/secret", "server.PoolPrefix": server.PoolPrefix, "keeper.Path": "/scagent/v1/keep/",
 		"removalPath": "/scagent/v1/removal",
 	}
 	callers := map[string]string{"Members": "member", "Submitters": "submit", "Anyone": "member", "Invited": "anybody"}
@@ -126,7 +126,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	if len(senders) < 17 || routes < 6 || !slices.Contains(messages, "mailLeave") || !slices.Contains(messages, "MessageRotated") {
 		t.Fatalf("the test does not find all messages in the code: %d frames, %d routes, %v", len(senders), routes, messages)
 	}
-	inspect(t, "../agent/api/handler.go", func(n ast.Node) {
+	inspect(t, "../agent/api/server/handler.go", func(n ast.Node) {
 		if l, ok := n.(*ast.BasicLit); ok && strings.HasPrefix(l.Value, `"/`) && l.Value != `"/"` {
 			path := strings.Trim(l.Value, "\"")
 			if strings.HasPrefix(path, "/v1/") {

@@ -2,48 +2,89 @@ package api
 
 import (
 	"context"
-	"io"
-	"log"
+	"encoding/json"
 	"net"
 	"net/http"
-	"time"
+	"net/netip"
 
+	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/tasks"
 )
 
-// headerTimeout limits the time for the head of a request and, without the token, for the
-// whole request.
-const headerTimeout = 5 * time.Second
+// Types of package server, which documents them.
+type (
+	Backend   = server.Backend
+	Codes     = server.Codes
+	Directory = server.Directory
+	Doctor    = server.Doctor
+	Dropper   = server.Dropper
+	Func      = server.Func
+	Keeping   = server.Keeping
+	Options   = server.Options
+	Owners    = server.Owners
+	Pager     = server.Pager
+	Peers     = server.Peers
+	Remover   = server.Remover
+	Repeater  = server.Repeater
+	Streamer  = server.Streamer
+)
 
-// NewServer returns an HTTP server for the local API. It closes connections that send no
-// request. Bodies and streams have no time limit.
-func NewServer(h http.Handler) *http.Server {
-	return &http.Server{
-		Handler:           h,
-		ReadHeaderTimeout: headerTimeout,
-		IdleTimeout:       60 * time.Second,
-		MaxHeaderBytes:    16 << 10,
-		ErrorLog:          log.New(io.Discard, "", 0), // it would only report clients that hang up
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			if k, ok := c.(userConn); ok {
-				ctx = context.WithValue(ctx, userKey{}, k)
-			}
-			return ctx
-		},
-		// Otherwise the server would answer "OPTIONS *" without the handler.
-		DisableGeneralOptionsHandler: true,
-	}
+// Constants of package server, which documents them.
+const (
+	AskerHeader = server.AskerHeader
+	OwnedRuns   = server.OwnedRuns
+	OwnedTasks  = server.OwnedTasks
+	PoolPrefix  = server.PoolPrefix
+)
+
+// FactsOf calls [server.FactsOf].
+func FactsOf(m *membership.Member) json.RawMessage {
+	return server.FactsOf(m)
 }
 
-// userConn is a connection whose user is known, such as one over a unix socket.
-type userConn interface{ User() string }
+// HostOf calls [server.HostOf].
+func HostOf(m *membership.Member) tracker.Host {
+	return server.HostOf(m)
+}
 
-type userKey struct{}
+// Hosts calls [server.Hosts].
+func Hosts(bound netip.AddrPort) []string {
+	return server.Hosts(bound)
+}
 
-// UserOf returns the user who has sent the request with this context, or "" if the user is unknown.
-func UserOf(ctx context.Context) string {
-	if k, ok := ctx.Value(userKey{}).(userConn); ok {
-		return tasks.Line(k.User())
-	}
-	return ""
+// Listen calls [server.Listen].
+func Listen(ctx context.Context, network, addr string, conns int) (net.Listener, error) {
+	return server.Listen(ctx, network, addr, conns)
+}
+
+// ListenTCP calls [server.ListenTCP].
+func ListenTCP(ctx context.Context, addr netip.AddrPort) (net.Listener, error) {
+	return server.ListenTCP(ctx, addr)
+}
+
+// NewGate calls [server.NewGate].
+func NewGate(next http.Handler, o Options) http.Handler {
+	return server.NewGate(next, o)
+}
+
+// NewHandler calls [server.NewHandler].
+func NewHandler(b Backend, o Options) http.Handler {
+	return server.NewHandler(b, o)
+}
+
+// NewTaskHandler calls [server.NewTaskHandler].
+func NewTaskHandler(b Backend) http.Handler {
+	return server.NewTaskHandler(b)
+}
+
+// OwnersOf calls [server.OwnersOf].
+func OwnersOf(members []membership.Member, id tasks.ID) (owners []string, known bool) {
+	return server.OwnersOf(members, id)
+}
+
+// PoolOf calls [server.PoolOf].
+func PoolOf(members []membership.Member) (pool membership.Member, kept bool) {
+	return server.PoolOf(members)
 }

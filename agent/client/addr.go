@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/home"
 )
 
@@ -41,8 +41,8 @@ func parseURL(addr string) (u *url.URL, tcp netip.AddrPort, err error) {
 		return nil, tcp, err
 	}
 
-	tcp, err = api.ParseTCP(u.Host)
-	if errors.Is(err, api.ErrNotLoopback) {
+	tcp, err = schema.ParseTCP(u.Host)
+	if errors.Is(err, schema.ErrNotLoopback) {
 		err = fmt.Errorf("agent address %q is not on this host, and the token must not leave this host; run the command there, or forward a port: ssh -L PORT:127.0.0.1:PORT HOST, and %s", addr, tokenFileVariable)
 	} else if err != nil {
 		err = badAddr(addr, "cannot be read")

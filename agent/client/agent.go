@@ -8,35 +8,35 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // Keepers returns the hosts that keep the detached jobs of the pool. The code of the error is not_found if the agent is
 // too old for this request.
-func (c *Client) Keepers(ctx context.Context) (api.Keepers, error) {
-	return ask[api.Keepers](ctx, c, http.MethodGet, "/v1/keepers", nil, nil)
+func (c *Client) Keepers(ctx context.Context) (schema.Keepers, error) {
+	return ask[schema.Keepers](ctx, c, http.MethodGet, "/v1/keepers", nil, nil)
 }
 
 // Keep changes the keepers. New ones get their copies after it has returned.
-func (c *Client) Keep(ctx context.Context, r api.KeepRequest) (api.Keepers, error) {
-	return ask[api.Keepers](ctx, c, http.MethodPut, "/v1/keepers", nil, r)
+func (c *Client) Keep(ctx context.Context, r schema.KeepRequest) (schema.Keepers, error) {
+	return ask[schema.Keepers](ctx, c, http.MethodPut, "/v1/keepers", nil, r)
 }
 
 // Info returns the description of the agent.
-func (c *Client) Info(ctx context.Context) (api.Info, error) {
-	return ask[api.Info](ctx, c, http.MethodGet, "/v1/info", nil, nil)
+func (c *Client) Info(ctx context.Context) (schema.Info, error) {
+	return ask[schema.Info](ctx, c, http.MethodGet, "/v1/info", nil, nil)
 }
 
 // Members returns the members of the agent's pool.
-func (c *Client) Members(ctx context.Context) ([]api.Member, error) {
-	return ask[[]api.Member](ctx, c, http.MethodGet, "/v1/members", nil, nil)
+func (c *Client) Members(ctx context.Context) ([]schema.Member, error) {
+	return ask[[]schema.Member](ctx, c, http.MethodGet, "/v1/members", nil, nil)
 }
 
 // SetAvailable removes the agent's worker from the list of those that get tasks, or adds it again.
 func (c *Client) SetAvailable(ctx context.Context, available bool) error {
-	return c.call(ctx, http.MethodPut, "/v1/available", api.AvailableRequest{Available: &available})
+	return c.call(ctx, http.MethodPut, "/v1/available", schema.AvailableRequest{Available: &available})
 }
 
 // SetData replaces the node's data, which is any JSON.
@@ -51,30 +51,30 @@ func (c *Client) Drain(ctx context.Context) error {
 
 // Join makes the agent join the pool at addresses, and returns how many of them answered.
 func (c *Client) Join(ctx context.Context, addrs ...string) (int, error) {
-	out, err := ask[api.Joined](ctx, c, http.MethodPost, "/v1/join", nil, api.JoinRequest{Addrs: addrs})
+	out, err := ask[schema.Joined](ctx, c, http.MethodPost, "/v1/join", nil, schema.JoinRequest{Addrs: addrs})
 	return out.Joined, err
 }
 
 // JoinInvited makes the agent join the pool of an invitation, and returns the name of the inviting node. The
 // agent starts again soon afterwards. With now it interrupts running tasks.
 func (c *Client) JoinInvited(ctx context.Context, code string, now bool) (pool string, err error) {
-	out, err := ask[api.Joined](ctx, c, http.MethodPost, "/v1/join", nil, api.JoinRequest{Code: code, Now: now})
+	out, err := ask[schema.Joined](ctx, c, http.MethodPost, "/v1/join", nil, schema.JoinRequest{Code: code, Now: now})
 	return out.Pool, err
 }
 
 // Invite makes an invitation to the agent's pool.
-func (c *Client) Invite(ctx context.Context, r api.InviteRequest) (api.Invitation, error) {
-	return ask[api.Invitation](ctx, c, http.MethodPost, "/v1/invitations", nil, r)
+func (c *Client) Invite(ctx context.Context, r schema.InviteRequest) (schema.Invitation, error) {
+	return ask[schema.Invitation](ctx, c, http.MethodPost, "/v1/invitations", nil, r)
 }
 
 // Invitations returns the open invitations that the agent has made, the oldest first.
-func (c *Client) Invitations(ctx context.Context) ([]api.OpenInvitation, error) {
-	return ask[[]api.OpenInvitation](ctx, c, http.MethodGet, "/v1/invitations", nil, nil)
+func (c *Client) Invitations(ctx context.Context) ([]schema.OpenInvitation, error) {
+	return ask[[]schema.OpenInvitation](ctx, c, http.MethodGet, "/v1/invitations", nil, nil)
 }
 
 // WithdrawInvitation ends an open invitation of the agent, and returns it. Hosts that have used it stay in the pool.
-func (c *Client) WithdrawInvitation(ctx context.Context, id string) (api.OpenInvitation, error) {
-	return ask[api.OpenInvitation](ctx, c, http.MethodDelete, "/v1/invitations/"+url.PathEscape(id), nil, nil)
+func (c *Client) WithdrawInvitation(ctx context.Context, id string) (schema.OpenInvitation, error) {
+	return ask[schema.OpenInvitation](ctx, c, http.MethodDelete, "/v1/invitations/"+url.PathEscape(id), nil, nil)
 }
 
 // Leave makes the agent leave the pool and end.
@@ -84,26 +84,26 @@ func (c *Client) Leave(ctx context.Context) error {
 
 // Remove shuts hosts out of a pool with a secret: the other known members get a new secret. The code of the error is
 // not_found if the agent is too old for this request.
-func (c *Client) Remove(ctx context.Context, r api.RemoveRequest) (api.Removal, error) {
-	return ask[api.Removal](ctx, c, http.MethodPost, "/v1/remove", nil, r)
+func (c *Client) Remove(ctx context.Context, r schema.RemoveRequest) (schema.Removal, error) {
+	return ask[schema.Removal](ctx, c, http.MethodPost, "/v1/remove", nil, r)
 }
 
 // ForceLeave removes a failed member from the lists of all nodes, by its name or id. It returns the
 // member's last state.
-func (c *Client) ForceLeave(ctx context.Context, member string) (api.Member, error) {
-	return ask[api.Member](ctx, c, http.MethodPost, "/v1/force-leave", nil, api.ForceLeaveRequest{Member: member})
+func (c *Client) ForceLeave(ctx context.Context, member string) (schema.Member, error) {
+	return ask[schema.Member](ctx, c, http.MethodPost, "/v1/force-leave", nil, schema.ForceLeaveRequest{Member: member})
 }
 
 // Diagnose makes the agent find out why nodes do not see each other or get no work. The agent
 // connects to its members, to nodes that announce themselves, and to the addresses.
-func (c *Client) Diagnose(ctx context.Context, addrs ...string) (api.Diagnosis, error) {
-	return ask[api.Diagnosis](ctx, c, http.MethodGet, "/v1/doctor", nil, addresses(addrs))
+func (c *Client) Diagnose(ctx context.Context, addrs ...string) (schema.Diagnosis, error) {
+	return ask[schema.Diagnosis](ctx, c, http.MethodGet, "/v1/doctor", nil, addresses(addrs))
 }
 
 // Bench makes the agent measure the pool, and calls each with every figure as soon as it is known.
 // The agent stops when ctx ends or each returns an error.
-func (c *Client) Bench(ctx context.Context, r api.BenchRequest, each func(api.Figure) error) error {
-	for l, err := range askEach[api.BenchLine](ctx, c, "/v1/bench", r) {
+func (c *Client) Bench(ctx context.Context, r schema.BenchRequest, each func(schema.Figure) error) error {
+	for l, err := range askEach[schema.BenchLine](ctx, c, "/v1/bench", r) {
 		switch {
 		case err != nil:
 			return err
@@ -123,7 +123,7 @@ func (c *Client) Bench(ctx context.Context, r api.BenchRequest, each func(api.Fi
 // PutBlob stores content on the agent, for a task that names it by its hash. The agent removes the
 // content after some minutes unless a task names it. PutBlob does not close r.
 func (c *Client) PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
-	out, err := ask[api.Blob](ctx, c, http.MethodPut, "/v1/blobs", nil, upload{r, blob.SizeOf(r)})
+	out, err := ask[schema.Blob](ctx, c, http.MethodPut, "/v1/blobs", nil, upload{r, blob.SizeOf(r)})
 	return out.Blob, out.Size, err
 }
 

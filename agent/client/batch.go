@@ -8,12 +8,12 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 )
 
 // Batch is a run to which tasks can be added, with the stream of its events. Call Add and Seal in
 // one goroutine and Next in another: both wait for the agent, which accepts tasks only as fast as
-// Next reads results. The error of Next can be an *api.Error about an added task; the event that
+// Next reads results. The error of Next can be an *schema.Error about an added task; the event that
 // Next returns with it has the index of this task. The agent then accepts no more tasks, and Next
 // continues with the accepted ones. Close must be called.
 type Batch struct {
@@ -26,7 +26,7 @@ var ErrBatchEnded = errors.New("the agent accepts no more tasks of the batch")
 
 // OpenBatch begins a batch. Unfinished tasks are cancelled if ctx ends, or if the stream is closed
 // before its end.
-func (c *Client) OpenBatch(ctx context.Context, r api.BatchRequest) (*Batch, error) {
+func (c *Client) OpenBatch(ctx context.Context, r schema.BatchRequest) (*Batch, error) {
 	in := newLines()
 	in.head = r
 	if err := in.add(r); err != nil {
@@ -45,9 +45,9 @@ func (c *Client) OpenBatch(ctx context.Context, r api.BatchRequest) (*Batch, err
 	return &Batch{Stream: s, in: in}, nil
 }
 
-// HandOver submits a detached run of the tasks that add sends, each an *api.BatchTask. It returns when all of them are
+// HandOver submits a detached run of the tasks that add sends, each an *schema.BatchTask. It returns when all of them are
 // on the disk of the agent. If add returns an error, or ctx ends, none of them is left.
-func (c *Client) HandOver(ctx context.Context, r api.BatchRequest, add func(send func(task any) error) error) (s api.Submitted, err error) {
+func (c *Client) HandOver(ctx context.Context, r schema.BatchRequest, add func(send func(task any) error) error) (s schema.Submitted, err error) {
 	r.Detached = true
 
 	in := newLines()
@@ -61,7 +61,7 @@ func (c *Client) HandOver(ctx context.Context, r api.BatchRequest, add func(send
 	defer stop()
 
 	go func() { in.end(add(in.add)) }() // nothing waits for it: add may read from a terminal
-	s, err = ask[api.Submitted](ctx, c, http.MethodPost, "/v1/batches", nil, in)
+	s, err = ask[schema.Submitted](ctx, c, http.MethodPost, "/v1/batches", nil, in)
 
 	// If the body ended early, its cause explains the error best.
 	if cause := context.Cause(in.open); err != nil && cause != nil && !errors.Is(cause, ErrBatchEnded) {
@@ -71,12 +71,12 @@ func (c *Client) HandOver(ctx context.Context, r api.BatchRequest, add func(send
 }
 
 // Add sends a task. It waits while the agent accepts none.
-func (b *Batch) Add(t *api.BatchTask) error { return b.in.add(t) }
+func (b *Batch) Add(t *schema.BatchTask) error { return b.in.add(t) }
 
 // Next is Stream.Next. After an error of the agent, Add sends no more tasks.
-func (b *Batch) Next() (api.StreamEvent, error) {
+func (b *Batch) Next() (schema.StreamEvent, error) {
 	e, err := b.Stream.Next()
-	if e.Type == api.StreamError {
+	if e.Type == schema.StreamError {
 		b.in.end(nil)
 	}
 	return e, err
@@ -97,7 +97,7 @@ const maxWaitingLines = 128
 // lines is the body of a batch: values as lines of JSON. Lines that are added while others are
 // being sent are sent together.
 type lines struct {
-	head api.BatchRequest // some of its fields travel as headers
+	head schema.BatchRequest // some of its fields travel as headers
 
 	queue  chan []byte     // add waits while it is full
 	open   context.Context // ends when no more lines are added; the cause is ErrBatchEnded unless lines are missing

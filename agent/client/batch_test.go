@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -64,7 +65,7 @@ func TestBatchIsAnsweredWhileItIsSent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		srv := api.NewServer(api.NewHandler(apitest.New(t, run), api.Options{}))
+		srv := api.NewServer(server.NewHandler(apitest.New(t, run), server.Options{}))
 		go srv.Serve(l)
 		defer srv.Close()
 		c, err := New("unix://" + l.Addr().String())

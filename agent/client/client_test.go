@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -46,7 +47,7 @@ func command(argv ...string) api.SubmitRequest {
 func inBubble(t *testing.T, test func(t *testing.T, b *apitest.Backend, c *Client)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := apitest.New(t, run)
-		c := ForHandler(api.NewHandler(b, api.Options{}))
+		c := ForHandler(server.NewHandler(b, server.Options{}))
 		t.Cleanup(c.Close) // runs before the cleanup of the backend, which was registered first
 		test(t, b, c)
 	})

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
@@ -48,12 +49,12 @@ func TestNewChecksAddress(t *testing.T) {
 // over serves an API that requires a token at a loopback address.
 func over(t *testing.T, host string) (addr string) {
 	t.Helper()
-	l, err := api.ListenTCP(t.Context(), netip.MustParseAddrPort("127.0.0.1:0"))
+	l, err := server.ListenTCP(t.Context(), netip.MustParseAddrPort("127.0.0.1:0"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	bound := netip.MustParseAddrPort(l.Addr().String())
-	srv := api.NewServer(api.NewHandler(apitest.New(t, run), api.Options{Token: token1, Hosts: api.Hosts(bound)}))
+	srv := api.NewServer(server.NewHandler(apitest.New(t, run), server.Options{Token: token1, Hosts: server.Hosts(bound)}))
 	go srv.Serve(l)
 	t.Cleanup(func() { srv.Close() })
 	return fmt.Sprintf("http://%s:%d", host, bound.Port())
@@ -189,7 +190,7 @@ func TestUnixSocket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	srv := api.NewServer(api.NewHandler(apitest.New(t, run), api.Options{}))
+	srv := api.NewServer(server.NewHandler(apitest.New(t, run), server.Options{}))
 	go srv.Serve(l)
 	defer srv.Close()
 	c, err := New("unix://" + sock)
@@ -295,7 +296,7 @@ func TestCloseWaitsForHandler(t *testing.T) {
 }
 
 func TestNewDialUsesGivenDial(t *testing.T) {
-	srv := httptest.NewServer(api.NewHandler(apitest.New(t, run), api.Options{}))
+	srv := httptest.NewServer(server.NewHandler(apitest.New(t, run), server.Options{}))
 	defer srv.Close()
 	c := NewDial("here", func(ctx context.Context) (net.Conn, error) {
 		var d net.Dialer

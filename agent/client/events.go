@@ -13,13 +13,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/bus"
 )
 
 // maxEventBytes limits a line of an EventStream. A byte of data takes at most six bytes in JSON,
 // and the other fields of an event are far smaller.
-const maxEventBytes = 6*api.MaxEventDataBytes + 2<<20
+const maxEventBytes = 6*schema.MaxEventDataBytes + 2<<20
 
 // EventStream has the changes of members and tasks, and the events of the bus. Only one goroutine
 // may use it, except for Close.
@@ -32,7 +32,7 @@ type EventStream struct {
 
 // Events returns the events from now on or, if after is not 0, those after the event with that
 // number. With patterns, it returns only events whose name matches one. A slow reader loses the
-// oldest events, and reads an api.EventMissed in their place. The agent hangs up on a client that
+// oldest events, and reads an schema.EventMissed in their place. The agent hangs up on a client that
 // does not read at all: call Events again with the number of the last event that was read.
 func (c *Client) Events(ctx context.Context, after uint64, patterns ...bus.Pattern) (*EventStream, error) {
 	q := url.Values{}
@@ -55,8 +55,8 @@ func (c *Client) Events(ctx context.Context, after uint64, patterns ...bus.Patte
 
 // Next waits for the next event. It returns io.EOF when the agent hangs up, because it ends or
 // because the client did not read.
-func (s *EventStream) Next() (api.Event, error) {
-	e := api.Event{Data: new(bus.Data)}
+func (s *EventStream) Next() (schema.Event, error) {
+	e := schema.Event{Data: new(bus.Data)}
 	for s.lines.Scan() {
 		data, ok := strings.CutPrefix(s.lines.Text(), "data:")
 		if !ok {
@@ -80,15 +80,15 @@ func (s *EventStream) Close() error { return s.body.Close() }
 
 // SendEvent sends an event on the bus. It returns how many nodes receive it, and which of the
 // named or matching nodes do not.
-func (c *Client) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, error) {
+func (c *Client) SendEvent(ctx context.Context, r schema.SendRequest) (schema.Sent, error) {
 	r.Request = false
-	return ask[api.Sent](ctx, c, http.MethodPost, "/v1/events", nil, r)
+	return ask[schema.Sent](ctx, c, http.MethodPost, "/v1/events", nil, r)
 }
 
 // RequestEvent sends an event on the bus and yields the replies as they arrive. For each node
 // that did not reply, it yields a Reply with the reason. It ends after an error. The request ends
 // when the loop or ctx ends.
-func (c *Client) RequestEvent(ctx context.Context, r api.SendRequest) iter.Seq2[api.Reply, error] {
+func (c *Client) RequestEvent(ctx context.Context, r schema.SendRequest) iter.Seq2[schema.Reply, error] {
 	r.Request = true
-	return askEach[api.Reply](ctx, c, "/v1/events", r)
+	return askEach[schema.Reply](ctx, c, "/v1/events", r)
 }

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 )
 
 // ThisProcess is the Addr of a client of ForHandler.
@@ -16,7 +16,7 @@ const ThisProcess = "this process"
 // until Close, which also ends open streams, and waits until the handler has returned.
 func ForHandler(h http.Handler) *Client {
 	l := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
-	srv := api.NewServer(h)
+	srv := schema.NewServer(h)
 
 	var wg sync.WaitGroup // the accept loop, and the connections, each with its handler
 	srv.ConnState = func(_ net.Conn, s http.ConnState) {

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -34,10 +34,10 @@ func inJobView[T any](c *Client, query url.Values, send func(url.Values) (T, err
 		return send(query)
 	}
 
-	withJob := url.Values{api.JobParameter: {"1"}}
+	withJob := url.Values{schema.JobParameter: {"1"}}
 	maps.Copy(withJob, query)
 	answer, err := send(withJob)
-	if api.RejectsJobParameter(err) {
+	if schema.RejectsJobParameter(err) {
 		return send(query)
 	}
 	return answer, err
@@ -49,10 +49,10 @@ func askAboutJob[T any](ctx context.Context, c *Client, method, path string, que
 }
 
 // PreviewRetry describes the tasks that Retry would run, for a batch optionally with their inputs.
-func (c *Client) PreviewRetry(ctx context.Context, id tasks.ID, inputs bool) (api.RetryPreview, error) {
+func (c *Client) PreviewRetry(ctx context.Context, id tasks.ID, inputs bool) (schema.RetryPreview, error) {
 	query := url.Values{}
 	if inputs {
 		query.Set("inputs", "1")
 	}
-	return ask[api.RetryPreview](ctx, c, http.MethodGet, "/v1/tasks/"+id.String()+"/retry", query, nil)
+	return ask[schema.RetryPreview](ctx, c, http.MethodGet, "/v1/tasks/"+id.String()+"/retry", query, nil)
 }

@@ -10,13 +10,13 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 )
 
 // PageCode returns a code that the agent's web page exchanges for the token. Only the user with
 // that number may use it; nil: any user. Agents without a page over TCP reject the request.
 func (c *Client) PageCode(ctx context.Context, user *int) (string, error) {
-	out, err := ask[api.Code](ctx, c, http.MethodPost, "/v1/codes", nil, api.CodeRequest{User: user})
+	out, err := ask[schema.Code](ctx, c, http.MethodPost, "/v1/codes", nil, schema.CodeRequest{User: user})
 	return out.Code, err
 }
 
@@ -57,8 +57,8 @@ func (c *Client) Proxy() http.Handler {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(http.StatusBadGateway)
 
-			noAgent := &api.Error{Code: api.CodeNoAgent, Message: c.failed(r.Context(), err).Error()}
-			json.NewEncoder(w).Encode(api.ErrorBody{Error: noAgent})
+			noAgent := &schema.Error{Code: schema.CodeNoAgent, Message: c.failed(r.Context(), err).Error()}
+			json.NewEncoder(w).Encode(schema.ErrorBody{Error: noAgent})
 		},
 		ErrorLog: log.New(io.Discard, "", 0), // of streams that end with the agent
 	}

@@ -12,12 +12,13 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 func TestProxyForwardsBrowserRequests(t *testing.T) {
 	b := apitest.New(t, run)
-	c := ForHandler(api.NewHandler(b, api.Options{})) // rejects requests that look like those of a browser
+	c := ForHandler(server.NewHandler(b, server.Options{})) // rejects requests that look like those of a browser
 	defer c.Close()
 	srv := httptest.NewServer(c.Proxy())
 	defer srv.Close()

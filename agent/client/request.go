@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/home"
 )
 
@@ -40,7 +40,7 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 		return nil, c.failed(ctx, err)
 	}
 
-	if c.incomplete != nil && resp.Header.Get(api.IncompleteHeader) != "" {
+	if c.incomplete != nil && resp.Header.Get(schema.IncompleteHeader) != "" {
 		(*c.incomplete)()
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
@@ -59,10 +59,10 @@ func (c *Client) newRequest(ctx context.Context, method, path string, query url.
 	}
 
 	if c.sources != "" && method == http.MethodPost {
-		header.Set(api.SourcesHeader, c.sources)
+		header.Set(schema.SourcesHeader, c.sources)
 	}
 	if c.notices {
-		header.Set(api.NoticesHeader, "1")
+		header.Set(schema.NoticesHeader, "1")
 	}
 	if c.token.text != "" {
 		header.Set("Authorization", "Bearer "+c.token.text)
@@ -88,23 +88,23 @@ func encodeBody(body any, header http.Header) (io.Reader, error) {
 	case nil:
 	case addresses:
 		if len(b) > 0 {
-			header.Set(api.AddrsHeader, strings.Join(b, ","))
+			header.Set(schema.AddrsHeader, strings.Join(b, ","))
 		}
 	case byteRange:
 		header.Set("Range", string(b))
 	case *lines:
 		r = b
-		header.Set("Content-Type", api.NDJSON)
+		header.Set("Content-Type", schema.NDJSON)
 		if b.head.Command != "" {
-			header.Set(api.CommandHeader, url.PathEscape(b.head.Command))
+			header.Set(schema.CommandHeader, url.PathEscape(b.head.Command))
 		}
 		if b.head.ClientHalt != "" {
-			header.Set(api.ClientHaltHeader, b.head.ClientHalt)
+			header.Set(schema.ClientHaltHeader, b.head.ClientHalt)
 		}
 	case upload:
 		r = b
 		header.Set("Content-Type", "application/octet-stream")
-		header.Set(api.SizeHeader, strconv.FormatInt(b.size, 10))
+		header.Set(schema.SizeHeader, strconv.FormatInt(b.size, 10))
 	case io.Reader:
 		r = b
 		header.Set("Content-Type", "application/octet-stream")
@@ -120,12 +120,12 @@ func encodeBody(body any, header http.Header) (io.Reader, error) {
 	}
 
 	// Older agents reject unknown JSON fields, and ignore unknown headers.
-	if s, ok := body.(api.SubmitRequest); ok {
+	if s, ok := body.(schema.SubmitRequest); ok {
 		if s.Wait > 0 {
-			header.Set(api.WaitHeader, s.Wait.String())
+			header.Set(schema.WaitHeader, s.Wait.String())
 		}
 		if s.Unmatched {
-			header.Set(api.UnmatchedHeader, "1")
+			header.Set(schema.UnmatchedHeader, "1")
 		}
 	}
 	return r, nil
@@ -156,14 +156,14 @@ func (c *Client) failed(ctx context.Context, err error) error {
 func (c *Client) refused(resp *http.Response) error {
 	b, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes)) // an incomplete error does not parse
 
-	var e api.ErrorBody
+	var e schema.ErrorBody
 	err := json.Unmarshal(b, &e)
 	if err != nil || e.Error == nil || e.Error.Message == "" {
 		return fmt.Errorf("the program at %s is not an agent: %s", c.addr, resp.Status)
 	}
 	e.Error.Status = resp.StatusCode
 
-	if e.Error.Code != api.CodeUnauthorized {
+	if e.Error.Code != schema.CodeUnauthorized {
 		return e.Error
 	}
 

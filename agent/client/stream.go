@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 )
 
 // Stream has the events of the tasks of a run, in order for each task. Only one goroutine may use
@@ -18,7 +18,7 @@ type Stream struct {
 	ctx       context.Context
 	body      io.ReadCloser
 	dec       *json.Decoder
-	submitted api.Submitted
+	submitted schema.Submitted
 }
 
 // stream sends a request whose answer is a Stream, and reads the first event.
@@ -33,7 +33,7 @@ func (c *Client) stream(ctx context.Context, method, path string, query url.Valu
 	switch {
 	case err == io.EOF:
 		err = fmt.Errorf("the agent at %s hung up before it confirmed the submission", c.addr)
-	case err == nil && (e.Type != api.StreamSubmitted || e.Submitted == nil):
+	case err == nil && (e.Type != schema.StreamSubmitted || e.Submitted == nil):
 		err = fmt.Errorf("the program at %s is not an agent: its stream begins with %q", c.addr, e.Type)
 	}
 	if err != nil {
@@ -46,19 +46,19 @@ func (c *Client) stream(ctx context.Context, method, path string, query url.Valu
 }
 
 // Submitted returns the run and its tasks.
-func (s *Stream) Submitted() api.Submitted { return s.submitted }
+func (s *Stream) Submitted() schema.Submitted { return s.submitted }
 
 // Next waits for the next event. After the last result it returns io.EOF. If the agent ends the
-// stream early, the error is an *api.Error with the reason.
-func (s *Stream) Next() (api.StreamEvent, error) {
-	var e api.StreamEvent
+// stream early, the error is an *schema.Error with the reason.
+func (s *Stream) Next() (schema.StreamEvent, error) {
+	var e schema.StreamEvent
 	err := s.dec.Decode(&e)
 	switch {
 	case err == io.EOF:
 		return e, io.EOF
 	case err != nil:
 		return e, s.c.failed(s.ctx, err)
-	case e.Type == api.StreamError && e.Error != nil:
+	case e.Type == schema.StreamError && e.Error != nil:
 		return e, e.Error
 	}
 	return e, nil

@@ -9,25 +9,25 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 )
 
 // Submit submits a task and returns the ids of its run. ctx limits the wait for workers; the tasks
 // continue when it ends.
-func (c *Client) Submit(ctx context.Context, s api.SubmitRequest) (api.Submitted, error) {
-	return ask[api.Submitted](ctx, c, http.MethodPost, "/v1/tasks", nil, s)
+func (c *Client) Submit(ctx context.Context, s schema.SubmitRequest) (schema.Submitted, error) {
+	return ask[schema.Submitted](ctx, c, http.MethodPost, "/v1/tasks", nil, s)
 }
 
 // SubmitFollow submits a task and returns all events of its run. The tasks continue when the stream
 // is closed or ctx ends.
-func (c *Client) SubmitFollow(ctx context.Context, s api.SubmitRequest) (*Stream, error) {
+func (c *Client) SubmitFollow(ctx context.Context, s schema.SubmitRequest) (*Stream, error) {
 	return c.stream(ctx, http.MethodPost, "/v1/tasks", url.Values{"follow": {"1"}}, s)
 }
 
 // DryRun returns the workers that would get the task, and why the others would not.
-func (c *Client) DryRun(ctx context.Context, s api.SubmitRequest) (api.DryRun, error) {
-	return ask[api.DryRun](ctx, c, http.MethodPost, "/v1/tasks", url.Values{"dry_run": {"1"}}, s)
+func (c *Client) DryRun(ctx context.Context, s schema.SubmitRequest) (schema.DryRun, error) {
+	return ask[schema.DryRun](ctx, c, http.MethodPost, "/v1/tasks", url.Values{"dry_run": {"1"}}, s)
 }
 
 // Filter selects the tasks that Tasks lists. The zero Filter selects the first ones.
@@ -40,7 +40,7 @@ type Filter struct {
 
 // Tasks lists tasks that were submitted to the agent, the oldest first, without their output and
 // results.
-func (c *Client) Tasks(ctx context.Context, f Filter) ([]api.TaskStatus, error) {
+func (c *Client) Tasks(ctx context.Context, f Filter) ([]schema.TaskStatus, error) {
 	q := url.Values{}
 	if len(f.States) > 0 {
 		q.Set("state", join(f.States))
@@ -56,9 +56,9 @@ func (c *Client) Tasks(ctx context.Context, f Filter) ([]api.TaskStatus, error) 
 	}
 
 	if f.After.IsZero() { // a caller that asks for later tasks wants those of retries too
-		return askAboutJob[[]api.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
+		return askAboutJob[[]schema.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
 	}
-	return ask[[]api.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
+	return ask[[]schema.TaskStatus](ctx, c, http.MethodGet, "/v1/tasks", q, nil)
 }
 
 // join returns words separated by commas.
@@ -72,40 +72,40 @@ func join[S ~string](words []S) string {
 
 // Runs lists runs that were submitted to the agent, the oldest first. The last unfinished runs come
 // before ended ones if limit leaves no room for all.
-func (c *Client) Runs(ctx context.Context, limit int) ([]api.RunSummary, error) {
-	return askAboutJob[[]api.RunSummary](ctx, c, http.MethodGet, "/v1/runs", url.Values{"limit": {strconv.Itoa(limit)}}, nil)
+func (c *Client) Runs(ctx context.Context, limit int) ([]schema.RunSummary, error) {
+	return askAboutJob[[]schema.RunSummary](ctx, c, http.MethodGet, "/v1/runs", url.Values{"limit": {strconv.Itoa(limit)}}, nil)
 }
 
 // Run returns a run of any agent of the pool. For the id of a task, it returns that task as the
 // only one of its run. The code of the error is not_found if the agent is too old for this request.
-func (c *Client) Run(ctx context.Context, id tasks.ID) (api.RunOverview, error) {
-	return askAboutJob[api.RunOverview](ctx, c, http.MethodGet, "/v1/runs/"+id.String(), nil, nil)
+func (c *Client) Run(ctx context.Context, id tasks.ID) (schema.RunOverview, error) {
+	return askAboutJob[schema.RunOverview](ctx, c, http.MethodGet, "/v1/runs/"+id.String(), nil, nil)
 }
 
 // FindID returns the id of the only task or run of the agent whose id has the ending.
 func (c *Client) FindID(ctx context.Context, ending string) (tasks.ID, error) {
-	out, err := ask[api.FoundID](ctx, c, http.MethodGet, "/v1/ids/"+url.PathEscape(ending), nil, nil)
+	out, err := ask[schema.FoundID](ctx, c, http.MethodGet, "/v1/ids/"+url.PathEscape(ending), nil, nil)
 	return out.ID, err
 }
 
 // found is the answer to a request for an id: a task or, if its ID is zero, the tasks of a run.
 type found struct {
-	api.TaskStatus
-	Several bool             `json:"several"`
-	Tasks   []api.TaskStatus `json:"tasks"`
+	schema.TaskStatus
+	Several bool                `json:"several"`
+	Tasks   []schema.TaskStatus `json:"tasks"`
 }
 
 // Task returns a task of any agent of the pool. The code of the error is unknown_task if no agent
 // knows it, and owner_away if the agent that it was submitted to is not in the pool.
-func (c *Client) Task(ctx context.Context, id tasks.ID) (api.TaskStatus, error) {
+func (c *Client) Task(ctx context.Context, id tasks.ID) (schema.TaskStatus, error) {
 	out, err := askAboutJob[found](ctx, c, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
-		return api.TaskStatus{}, err
+		return schema.TaskStatus{}, err
 	}
 
 	if out.ID.IsZero() {
-		return api.TaskStatus{}, &api.Error{
-			Code:    api.CodeUnknownTask,
+		return schema.TaskStatus{}, &schema.Error{
+			Code:    schema.CodeUnknownTask,
 			Status:  http.StatusNotFound,
 			Message: fmt.Sprintf("%s is a run of %d tasks, not a task", id, len(out.Tasks)),
 		}
@@ -115,16 +115,16 @@ func (c *Client) Task(ctx context.Context, id tasks.ID) (api.TaskStatus, error) 
 
 // RunTasks returns the tasks of a run, ordered by index. For the id of a task, it returns that task
 // alone.
-func (c *Client) RunTasks(ctx context.Context, id tasks.ID) (api.RunStatus, error) {
+func (c *Client) RunTasks(ctx context.Context, id tasks.ID) (schema.RunStatus, error) {
 	out, err := askAboutJob[found](ctx, c, http.MethodGet, "/v1/tasks/"+id.String(), nil, nil)
 	if err != nil {
-		return api.RunStatus{}, err
+		return schema.RunStatus{}, err
 	}
 
 	if out.ID.IsZero() {
-		return api.RunStatus{Run: out.Run, Several: out.Several, Tasks: out.Tasks}, nil
+		return schema.RunStatus{Run: out.Run, Several: out.Several, Tasks: out.Tasks}, nil
 	}
-	return api.RunStatus{Run: out.Run, Tasks: []api.TaskStatus{out.TaskStatus}}, nil
+	return schema.RunStatus{Run: out.Run, Tasks: []schema.TaskStatus{out.TaskStatus}}, nil
 }
 
 // FollowRun returns the events of the tasks of a run, or of one task: first the stored output, then
@@ -171,26 +171,26 @@ func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow 
 
 // Retry runs the tasks of a job that did not succeed once more, and returns the run of this round. What the request sets
 // replaces that of the job.
-func (c *Client) Retry(ctx context.Context, id tasks.ID, r api.RetryRequest) (api.Submitted, error) {
+func (c *Client) Retry(ctx context.Context, id tasks.ID, r schema.RetryRequest) (schema.Submitted, error) {
 	path := "/v1/tasks/" + id.String() + "/retry"
 	if r.RoundOnly {
-		return askAboutJob[api.Submitted](ctx, c.ByJob(), http.MethodPost, path, nil, r)
+		return askAboutJob[schema.Submitted](ctx, c.ByJob(), http.MethodPost, path, nil, r)
 	}
-	return ask[api.Submitted](ctx, c, http.MethodPost, path, nil, r)
+	return ask[schema.Submitted](ctx, c, http.MethodPost, path, nil, r)
 }
 
 // Drop stops the queued tasks of a run, and returns their number.
 func (c *Client) Drop(ctx context.Context, run tasks.ID) (int, error) {
-	return c.cancel(ctx, run, api.CancelRequest{Queued: true})
+	return c.cancel(ctx, run, schema.CancelRequest{Queued: true})
 }
 
 // Cancel stops a task, or all tasks of a run, and returns how many had not ended. The reason is one
 // of tasks.StopCancel, StopInterrupt and StopKill.
 func (c *Client) Cancel(ctx context.Context, id tasks.ID, reason tasks.StopReason) (int, error) {
-	return c.cancel(ctx, id, api.CancelRequest{Reason: reason.String()})
+	return c.cancel(ctx, id, schema.CancelRequest{Reason: reason.String()})
 }
 
-func (c *Client) cancel(ctx context.Context, id tasks.ID, r api.CancelRequest) (int, error) {
-	out, err := askAboutJob[api.Stopped](ctx, c, http.MethodPost, "/v1/tasks/"+id.String()+"/cancel", nil, r)
+func (c *Client) cancel(ctx context.Context, id tasks.ID, r schema.CancelRequest) (int, error) {
+	out, err := askAboutJob[schema.Stopped](ctx, c, http.MethodPost, "/v1/tasks/"+id.String()+"/cancel", nil, r)
 	return out.Stopped, err
 }

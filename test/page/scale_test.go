@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/ui"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
@@ -104,12 +105,12 @@ func (c *crowd) TasksBefore(before tasks.ID, states []tasks.State, limit int) []
 // logs the values, because they depend on the machine.
 func TestALargePool(t *testing.T) {
 	c := newCrowd(t)
-	l, err := api.ListenTCP(t.Context(), netip.MustParseAddrPort("127.0.0.1:0"))
+	l, err := server.ListenTCP(t.Context(), netip.MustParseAddrPort("127.0.0.1:0"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	codes := &api.Codes{}
-	srv := api.NewServer(api.NewHandler(c, api.Options{Token: "token", Hosts: []string{l.Addr().String()}, Page: ui.Handler(), Codes: codes}))
+	codes := &server.Codes{}
+	srv := api.NewServer(server.NewHandler(c, server.Options{Token: "token", Hosts: []string{l.Addr().String()}, Page: ui.Handler(), Codes: codes}))
 	go srv.Serve(l)
 	defer srv.Close()
 	p := newTab(t, Open)

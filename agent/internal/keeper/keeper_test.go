@@ -14,7 +14,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -438,7 +438,7 @@ func TestFileThatNoKeeperHasLeavesListWhenAllHaveAnswered(t *testing.T) {
 
 func TestFullDiskOfOtherKeeperIsErrFull(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
-		c.hosts[1].process.Load().handler = api.Func(func(http.ResponseWriter, *http.Request) error { return fmt.Errorf("store: %w", blob.ErrFull) })
+		c.hosts[1].process.Load().handler = server.Func(func(http.ResponseWriter, *http.Request) error { return fmt.Errorf("store: %w", blob.ErrFull) })
 		c.keep(c.hosts[0])
 		_, term := c.leader()
 		if err := term.store(member{2, c.hosts[1].Host}, "hash"); !errors.Is(err, blob.ErrFull) {

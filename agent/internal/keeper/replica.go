@@ -19,7 +19,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -50,7 +50,7 @@ type replica struct {
 	ctx      context.Context // ends with close, or with a failure, which is the cause
 	fail     context.CancelCauseFunc
 	wg       sync.WaitGroup
-	keepers  api.Peers     // its requests have the proof
+	keepers  server.Peers  // its requests have the proof
 	work     chan func()   // for the goroutine run
 	busy     wake.Signal   // that goroutine has writes to propose, or Raft may have more for it
 	leading  chan struct{} // has a token until a Term has closed the member pool
@@ -115,7 +115,7 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 
 	st := r.current()
 	r.identity = st.identity
-	r.keepers = api.Peers{Transport: r.cfg.Transport, Header: http.Header{proofHeader: {r.proof()}}}
+	r.keepers = server.Peers{Transport: r.cfg.Transport, Header: http.Header{proofHeader: {r.proof()}}}
 	if len(r.Key) != ed25519.SeedSize {
 		return errors.New("the key of the member pool is damaged")
 	}

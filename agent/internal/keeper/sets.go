@@ -21,7 +21,7 @@ type keeperSet struct {
 	runs  bool     // its member pool runs
 }
 
-// setsOf groups hosts by their statuses. The first set gets the new jobs, see api.PoolOf.
+// setsOf groups hosts by their statuses. The first set gets the new jobs, see server.PoolOf.
 func setsOf(hosts []Host, statuses map[string]status) []keeperSet {
 	byPool := map[string]keeperSet{}
 	for _, h := range hosts {

@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -59,7 +60,7 @@ func (k *Keeper) Handler() http.Handler {
 }
 
 // withJSON returns the handler of a route whose request and answer are JSON.
-func withJSON[In, Out any](f func(context.Context, In) (Out, error)) api.Func {
+func withJSON[In, Out any](f func(context.Context, In) (Out, error)) server.Func {
 	return func(w http.ResponseWriter, req *http.Request) error {
 		var in In
 		if err := json.NewDecoder(http.MaxBytesReader(w, req.Body, maxJSONBytes)).Decode(&in); err != nil {
@@ -75,7 +76,7 @@ func withJSON[In, Out any](f func(context.Context, In) (Out, error)) api.Func {
 }
 
 // forKeepers returns the handler of a route that only the other keepers may call.
-func (k *Keeper) forKeepers(f func(*replica, http.ResponseWriter, *http.Request) error) api.Func {
+func (k *Keeper) forKeepers(f func(*replica, http.ResponseWriter, *http.Request) error) server.Func {
 	return func(w http.ResponseWriter, req *http.Request) error {
 		r := k.replica.Load()
 		if r == nil || subtle.ConstantTimeCompare([]byte(req.Header.Get(proofHeader)), []byte(r.proof())) != 1 {
@@ -95,11 +96,11 @@ func askHost[In, Out any](ctx context.Context, k *Keeper, node, route string, se
 	if node == k.cfg.Self.Node {
 		return serve(ctx, in)
 	}
-	err = api.Peers{Transport: k.cfg.Transport}.Call(ctx, http.MethodPost, node, Path+route, in, &out)
+	err = server.Peers{Transport: k.cfg.Transport}.Call(ctx, http.MethodPost, node, Path+route, in, &out)
 	return out, err
 }
 
-// call sends a request to another keeper, see api.Peers.Call. It ends when that leaves the pool.
+// call sends a request to another keeper, see server.Peers.Call. It ends when that leaves the pool.
 func (r *replica) call(ctx context.Context, method, node, route string, in, out any) error {
 	ctx, cancel := r.cfg.WhilePresent(ctx, node)
 	defer cancel()

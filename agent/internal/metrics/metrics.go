@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/hook"
@@ -314,7 +315,7 @@ func Listen(ctx context.Context, addr string) (net.Listener, error) {
 		return nil, fmt.Errorf("-metrics is %.100q; want ADDR:PORT, such as 127.0.0.1:9464, or :9464 for all addresses", addr)
 	}
 
-	l, err := api.Listen(ctx, "tcp", addr, maxConns)
+	l, err := server.Listen(ctx, "tcp", addr, maxConns)
 	if err != nil {
 		return nil, fmt.Errorf("-metrics: %w", err)
 	}

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
@@ -238,7 +238,7 @@ func (c *Connector) isClosed(node string) bool {
 // hosts that the tracker lists.
 func (c *Connector) AskTracker(ctx context.Context, url string) (addrs []string, err error) {
 	self := c.Pool.Self()
-	hosts, err := tracker.Announce(ctx, c.Trackers, url, api.HostOf(&self))
+	hosts, err := tracker.Announce(ctx, c.Trackers, url, server.HostOf(&self))
 	if err != nil {
 		return nil, err
 	}
@@ -306,7 +306,7 @@ func (c *Connector) Request(ctx context.Context, client *http.Client, method, no
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set(api.AskerHeader, c.ID)
+	req.Header.Set(server.AskerHeader, c.ID)
 
 	res, err := client.Do(req)
 	if err == nil && res.StatusCode >= http.StatusMultipleChoices {
@@ -333,7 +333,7 @@ func (c *Connector) Proven(r *http.Request) string {
 func (c *Connector) Sender(r *http.Request) (m membership.Member, ok bool) {
 	node := c.Proven(r)
 	if c.Keys == nil {
-		node = r.Header.Get(api.AskerHeader)
+		node = r.Header.Get(server.AskerHeader)
 	}
 
 	m, ok = c.Pool.Member(node)

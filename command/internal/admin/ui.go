@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/ui"
 	"github.com/scagent/scagent/command/internal/cmdflag"
@@ -91,16 +92,16 @@ func showPage(e *cmdutil.Env, o *uiOptions, address newAddress) error {
 
 // StartPage serves the page for an agent that does not, and forwards the requests of the page, until stop is called.
 func StartPage(ctx context.Context, addr netip.AddrPort, cl *client.Client) (address newAddress, stop func() error, err error) {
-	l, err := api.ListenTCP(ctx, addr)
+	l, err := server.ListenTCP(ctx, addr)
 	if err != nil {
 		return nil, nil, err
 	}
 
 	bound := netip.MustParseAddrPort(l.Addr().String())
-	codes := &api.Codes{}
-	s := api.NewServer(api.NewGate(cl.Proxy(), api.Options{
+	codes := &server.Codes{}
+	s := api.NewServer(server.NewGate(cl.Proxy(), server.Options{
 		Token: rand.Text() + rand.Text(),
-		Hosts: api.Hosts(bound),
+		Hosts: server.Hosts(bound),
 		Page:  ui.Handler(),
 		Codes: codes,
 	}))

@@ -21,6 +21,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/port"
@@ -80,7 +81,7 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 
 // runningAgent is the part of agent.Agent that an agentProcess uses.
 type runningAgent interface {
-	api.Doctor
+	server.Doctor
 	Info() api.Info
 	APIMembers() []api.Member
 	SetGivenData(json.RawMessage) error

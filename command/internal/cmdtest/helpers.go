@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/tasks"
@@ -85,7 +86,7 @@ func Serve(t *testing.T, h http.Handler) string {
 func NewAgent(t *testing.T, run apitest.Run) (*apitest.Backend, string) {
 	t.Helper()
 	b := apitest.New(t, run)
-	return b, Serve(t, api.NewHandler(b, api.Options{}))
+	return b, Serve(t, server.NewHandler(b, server.Options{}))
 }
 
 // Parsed returns the options that arguments set.
@@ -132,7 +133,7 @@ func (f *FakeKeepers) Keep(_ context.Context, r api.KeepRequest) error {
 func KeptAgent(t *testing.T, f *FakeKeepers, fixed map[string]any) string {
 	b := apitest.New(t, Script)
 	b.Self = api.Info{ID: "id-nas", Name: "nas"}
-	h := api.NewHandler(b, api.Options{Keeping: f})
+	h := server.NewHandler(b, server.Options{Keeping: f})
 	return Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if v, ok := fixed[r.URL.Path]; ok {
 			w.Header().Set("Content-Type", "application/json")
@@ -264,7 +265,7 @@ func NewResultLab(t *testing.T, run TaskBody, files ...string) *ResultLab {
 		a.Keep = l.keep
 		return workdir.Run(ctx, cfg, a, func(d *workdir.Dir, _ *process.Spec) tasks.Outcome { return run(ctx, a, d.Path()) })
 	})
-	l.Addr = Serve(t, api.NewHandler(l, api.Options{}))
+	l.Addr = Serve(t, server.NewHandler(l, server.Options{}))
 	EnterDir(t, files...)
 	return l
 }

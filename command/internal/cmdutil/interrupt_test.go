@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 func TestSignalDuringAnswerToSubmissionStopsRunOnce(t *testing.T) {
-	c := client.ForHandler(api.NewHandler(apitest.New(t, nil), api.Options{}))
+	c := client.ForHandler(server.NewHandler(apitest.New(t, nil), server.Options{}))
 	defer c.Close()
 
 	for range 20 {

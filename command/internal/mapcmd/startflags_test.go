@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -16,7 +17,7 @@ import (
 
 func TestDetachedShareOfSlotsDoesNotWaitForDays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := client.ForHandler(api.NewHandler(apitest.NewDurable(t, cmdtest.HostScript), api.Options{}))
+		c := client.ForHandler(server.NewHandler(apitest.NewDurable(t, cmdtest.HostScript), server.Options{}))
 		defer c.Close()
 		o, err := cmdtest.Parsed(mapFlags, []string{"-detach", "-j", "50%", "-where", `name == "w9"`, "x"})
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
@@ -34,7 +35,7 @@ type watchedJob struct {
 func watchJob(t *testing.T, n int) *watchedJob {
 	j := &watchedJob{t: t, model: newModel(func(*api.TaskStatus) string { return "" })}
 	b := apitest.NewDurable(t, j.runTask)
-	j.client = client.ForHandler(api.NewHandler(b, api.Options{})).ByJob()
+	j.client = client.ForHandler(server.NewHandler(b, server.Options{})).ByJob()
 	t.Cleanup(func() { j.client.Close() })
 
 	_, err := j.client.HandOver(t.Context(), api.BatchRequest{}, func(send func(any) error) error {

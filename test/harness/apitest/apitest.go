@@ -1,4 +1,4 @@
-// Package apitest provides an api.Backend for tests of the API and its clients. The backend has real
+// Package apitest provides an server.Backend for tests of the API and its clients. The backend has real
 // blobs, and a real master with two workers on an in-memory network. These also work in a
 // testing/synctest bubble. The fields of Backend determine everything else.
 package apitest
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -39,9 +40,9 @@ func (r runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 }
 
 // missing has the methods that no test of a Backend calls.
-type missing struct{ api.Backend }
+type missing struct{ server.Backend }
 
-// Backend is an api.Backend.
+// Backend is an server.Backend.
 type Backend struct {
 	*master.Master
 	missing
@@ -64,7 +65,7 @@ type Backend struct {
 	state State
 }
 
-var _ api.Backend = (*Backend)(nil)
+var _ server.Backend = (*Backend)(nil)
 
 // New starts a backend with the workers w1 and w2, which have two slots each and
 // run commands and functions with run. It is stopped when the test ends.

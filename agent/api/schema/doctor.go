@@ -1,0 +1,56 @@
+package schema
+
+// Cause identifies what keeps nodes from seeing each other or from getting work. Scripts
+// depend on the words: only append new ones.
+type Cause string
+
+// The causes, the most important first: a finding makes those after it irrelevant or less likely.
+// The cause for a worker that cannot run tasks is its Member.Reason, such as disk-full.
+const (
+	CauseNoAgent     Cause = "no-agent"       // no agent runs on this host
+	CausePortTaken   Cause = "port-taken"     // another program has the agent's port
+	CauseLoopback    Cause = "loopback"       // the agent is bound to an address that other hosts cannot reach
+	CauseNoNetwork   Cause = "no-network"     // this host has no network on which agents look for each other
+	CauseName        Cause = "name"           // a name or an address cannot be resolved
+	CauseFarAway     Cause = "not-on-lan"     // a node without a secret connects only to its own networks
+	CauseCertificate Cause = "certificate"    // this node's own certificate has ended or ends soon
+	CauseSecretHere  Cause = "secret-missing" // only the other node has a secret
+	CauseSecretThere Cause = "secret-alone"   // only this node has a secret
+	CauseSecret      Cause = "secret-differs" // the two nodes have different secrets
+	CauseVersion     Cause = "version"        // the versions of the two nodes are incompatible
+	CauseUDP         Cause = "udp-blocked"    // a firewall drops packets to the port
+	CauseTCP         Cause = "tcp-blocked"    // a firewall drops connections to the port
+	CauseMTU         Cause = "mtu"            // large packets are lost on the way
+	CauseClock       Cause = "clock"          // the clocks of two hosts are far apart
+	CauseNotRunning  Cause = "not-listening"  // the host answers, but no agent does at the port
+	CauseNoHost      Cause = "no-host"        // nothing answers at the address
+	CauseStranger    Cause = "not-scagent"    // another program answers at the port
+	CauseCluster     Cause = "cluster"        // the other node has another cluster name
+	CauseMulticast   Cause = "multicast"      // announcements of another node do not arrive
+	CauseAlone       Cause = "alone"          // no other agent was found
+	CauseStateGone   Cause = "state-gone"     // the state directory is missing, and the agent rejects tasks
+	CauseDraining    Cause = "draining"       // the worker rejects new tasks since scagent drain
+	CauseUnavailable Cause = "unavailable"    // the worker was set unavailable
+	CauseKeepers     Cause = "keepers"        // the keepers have no majority, or one is away or lacks something
+	CauseSecretFile  Cause = "secret-file"    // the secret file still has the secret from before a removal
+)
+
+// Finding is a problem that keeps nodes from seeing each other or from getting work.
+type Finding struct {
+	Cause  Cause  `json:"cause"`
+	Text   string `json:"text"`   // what is wrong, on one line
+	Remedy string `json:"remedy"` // what to do, on one line
+	// Command is the remedy as a command for this host, if there is one.
+	Command string `json:"command,omitempty"`
+	Addr    string `json:"addr,omitempty"` // of the other node, if the problem involves one
+}
+
+// Diagnosis is the answer to GET /v1/doctor.
+type Diagnosis struct {
+	Findings []Finding `json:"findings"` // the most important first
+	Checked  []string  `json:"checked"`  // what was examined, one line each
+}
+
+// AddrsHeader has the comma-separated addresses of nodes to which GET /v1/doctor connects.
+// It is a header because pages of other sites cannot send it.
+const AddrsHeader = "Scagent-Addrs"

@@ -1,0 +1,133 @@
+package schema
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// The codes of errors. Clients depend on them, so they never change.
+const (
+	CodeBadRequest   = "bad_request"
+	CodeBadTask      = "bad_task"
+	CodeBadTarget    = "bad_target"
+	CodeBadOptions   = "bad_options"
+	CodeBadID        = "bad_id"
+	CodeSeveralIDs   = "several_ids"
+	CodeBadEvent     = "bad_event"
+	CodeNoMatch      = "no_match"
+	CodeNoMember     = "no_member"
+	CodeFull         = "full"
+	CodeNotKept      = "not_kept"
+	CodeSealed       = "sealed"
+	CodeDraining     = "draining"
+	CodeClosing      = "closing"
+	CodeStarting     = "starting"
+	CodeTaskFailed   = "task_failed"
+	CodeUnknownTask  = "unknown_task"
+	CodeOwnerAway    = "owner_away"
+	CodeUnknownBlob  = "unknown_blob"
+	CodeDamagedBlob  = "damaged_blob"
+	CodeDataTooLarge = "data_too_large"
+	CodeTooLarge     = "too_large"
+	CodeDiskFull     = "disk_full"
+	CodeTooMany      = "too_many"
+	CodeTimeout      = "timeout"
+	CodeNotFound     = "not_found"
+	CodeBadMethod    = "bad_method"
+	CodeBadType      = "bad_content_type"
+	CodeBadHost      = "bad_host"
+	CodeBadOrigin    = "bad_origin"
+	CodeUnauthorized = "unauthorized"
+	CodeInternal     = "internal"
+)
+
+// CodeWorkerToken is the code of ErrWorkerToken, and of other errors that a worker token causes.
+const CodeWorkerToken = "worker_token"
+
+// ErrWorkerToken is the error for nodes that have only a worker token, or a certificate with the same rights.
+var ErrWorkerToken error = &Error{Code: CodeWorkerToken, Status: http.StatusForbidden,
+	Message: "a worker token, or a certificate of the unit " + secret.WorkerUnit + ", does not let this node submit tasks; start the agent with the whole secret, or with another certificate"}
+
+// sentinels maps errors of backends to codes and statuses.
+var sentinels = []struct {
+	err    error
+	code   string
+	status int
+}{
+	{tasks.ErrBadTask, CodeBadTask, http.StatusBadRequest},
+	{tasks.ErrBadTarget, CodeBadTarget, http.StatusBadRequest},
+	{tasks.ErrBadOptions, CodeBadOptions, http.StatusBadRequest},
+	{tasks.ErrBadID, CodeBadID, http.StatusBadRequest},
+	{bus.ErrBadName, CodeBadEvent, http.StatusBadRequest},
+	{bus.ErrNoMatch, CodeNoMember, http.StatusConflict},
+	{membership.ErrUnknownMember, CodeNoMember, http.StatusNotFound},
+	{membership.ErrPresent, CodeMemberAlive, http.StatusConflict},
+	{membership.ErrAmbiguous, CodeSeveralMembers, http.StatusConflict},
+	{tasks.ErrNoMatch, CodeNoMatch, http.StatusConflict},
+	{tasks.ErrFull, CodeFull, http.StatusServiceUnavailable},
+	{tasks.ErrNotKept, CodeNotKept, http.StatusInsufficientStorage},
+	{tasks.ErrSealed, CodeSealed, http.StatusConflict},
+	{tasks.ErrDraining, CodeDraining, http.StatusServiceUnavailable},
+	{tasks.ErrUnknown, CodeUnknownTask, http.StatusNotFound},
+	{master.ErrClosed, CodeClosing, http.StatusServiceUnavailable},
+	{membership.ErrNotRunning, CodeClosing, http.StatusServiceUnavailable},
+	{membership.ErrDocumentTooLarge, CodeDataTooLarge, http.StatusRequestEntityTooLarge},
+	{blob.ErrDamaged, CodeDamagedBlob, http.StatusGone}, // must precede blob.ErrNotFound, which such errors also wrap
+	{blob.ErrNotFound, CodeUnknownBlob, http.StatusNotFound},
+	{blob.ErrTooLarge, CodeTooLarge, http.StatusRequestEntityTooLarge},
+	{blob.ErrFull, CodeDiskFull, http.StatusInsufficientStorage},
+	{blob.ErrClosed, CodeClosing, http.StatusServiceUnavailable},
+	{bus.ErrTooLarge, CodeTooLarge, http.StatusRequestEntityTooLarge}, // must follow blob.ErrTooLarge, see Error.Unwrap
+	{bus.ErrClosed, CodeClosing, http.StatusServiceUnavailable},
+	{context.DeadlineExceeded, CodeTimeout, http.StatusGatewayTimeout},
+}
+
+// ErrorOf returns err as clients see it. That is the *Error that err wraps, if any. Otherwise it is an
+// error with the text of err, and with the code of the sentinel that err wraps or CodeInternal.
+func ErrorOf(err error) *Error {
+	var e *Error
+	if errors.As(err, &e) {
+		if e.Status < 400 {
+			return &Error{Code: e.Code, Message: e.Message, Status: http.StatusInternalServerError}
+		}
+		return e
+	}
+
+	var large *http.MaxBytesError
+	if errors.As(err, &large) {
+		return &Error{CodeTooLarge, fmt.Sprintf("the body is larger than %d bytes; send large contents with PUT /v1/blobs", large.Limit),
+			http.StatusRequestEntityTooLarge}
+	}
+
+	for _, s := range sentinels {
+		if errors.Is(err, s.err) {
+			return &Error{s.code, tasks.Clean(err.Error()), s.status}
+		}
+	}
+	return &Error{CodeInternal, tasks.Clean(err.Error()), http.StatusInternalServerError}
+}
+
+// Unwrap returns the first sentinel error with the code, such as tasks.ErrNoMatch, or nil. So errors.Is
+// works for clients too.
+func (e *Error) Unwrap() error {
+	for _, s := range sentinels {
+		if s.code == e.Code {
+			return s.err
+		}
+	}
+	return nil
+}
+
+// BadRequest returns an error with the code CodeBadRequest.
+func BadRequest(format string, a ...any) *Error {
+	return &Error{CodeBadRequest, tasks.Clean(fmt.Sprintf(format, a...)), http.StatusBadRequest}
+}

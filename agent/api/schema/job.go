@@ -1,0 +1,24 @@
+package schema
+
+import (
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// A job consists of its first run and its retries. The routes about runs and tasks describe one run, unless the query has
+// job=1. With it, the ids of the first run stand for the whole job, and each task has its newest result.
+
+// JobParameter is the switch in the query that asks for jobs in place of runs.
+const JobParameter = "job"
+
+// RejectsJobParameter reports whether an error is that of an older agent, which does not know JobParameter.
+func RejectsJobParameter(err error) bool {
+	return err != nil && strings.Contains(err.Error(), `unknown parameter "`+JobParameter+`"`)
+}
+
+// Schedule is the part of a RunOverview that only schedules have, also cancelled ones.
+type Schedule struct {
+	Every   string   `json:"every"`             // as in OptionsSpec
+	LastRun tasks.ID `json:"last_run,omitzero"` // zero: it has not run yet
+}

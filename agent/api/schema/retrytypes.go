@@ -1,0 +1,70 @@
+package schema
+
+import "github.com/scagent/scagent/tasks"
+
+// RetryRequest is the optional body of POST /v1/tasks/{id}/retry. What is set replaces that of the job.
+type RetryRequest struct {
+	Options OptionsSpec `json:"options"`
+	Argv    []string    `json:"argv,omitempty"` // a new command; for a run of map, with replacement strings
+
+	On     []string `json:"on,omitempty"` // this and the next fields are those of tasks.Target
+	Where  string   `json:"where,omitempty"`
+	Except []string `json:"except,omitempty"`
+
+	// Files are for all tasks, and TaskFiles for those of a batch by their index.
+	Files     *RetryFiles            `json:"files,omitempty"`
+	TaskFiles map[uint32]*RetryFiles `json:"task_files,omitempty"`
+
+	// RoundOnly makes it the error CodeNothingToRepeat if no task needs a retry, in place of running all as a new job. It
+	// travels as JobParameter.
+	RoundOnly bool `json:"-"`
+}
+
+// RetryFiles are inputs that replace those of a task with the same names. The task keeps its other inputs.
+type RetryFiles struct {
+	Inputs     []InputSpec `json:"inputs,omitempty"`
+	TreeBase64 *[]byte     `json:"tree_base64,omitempty"`
+	TreeBlob   string      `json:"tree_blob,omitempty"`
+	Remove     []string    `json:"remove,omitempty"` // names of inputs that the task no longer gets
+}
+
+// RetryFilesOf returns the Inputs and the Tree of a task as RetryFiles.
+func RetryFilesOf(t *tasks.Task) *RetryFiles {
+	b := bodyOf(t)
+	return &RetryFiles{Inputs: b.Inputs, TreeBase64: b.TreeBase64, TreeBlob: b.TreeBlob}
+}
+
+// RetryPreview answers GET /v1/tasks/{id}/retry. It describes the tasks that a retry would run.
+type RetryPreview struct {
+	// Files has the first 10,000 files that were sent with these tasks, and whose paths on the submitter's host are known.
+	Files []SentFile `json:"files"`
+	// Inputs has the inputs of the tasks of a batch, if the query has inputs=1.
+	Inputs []RetryInput `json:"inputs,omitempty"`
+}
+
+// SentFile is a file that was sent with a task.
+type SentFile struct {
+	Name   string `json:"name"`              // in the work directory
+	InTree bool   `json:"in_tree,omitempty"` // it was sent as a part of a directory
+	Path   string `json:"path"`              // on the host of the submitter
+	Size   int64  `json:"size"`
+	SHA256 string `json:"sha256"`
+}
+
+// RetryInput is the input of a task of a batch, see tasks.Origin.
+type RetryInput struct {
+	Index  uint32   `json:"index"`
+	Seq    int      `json:"seq"`
+	Values []string `json:"values"`
+	Names  []string `json:"names,omitempty"`
+}
+
+// SourcesHeader says where the files of a submission or a retry are on the submitter's host. It has
+// tasks.Options.Sources. Older agents ignore it.
+const SourcesHeader = "Scagent-Sources"
+
+// CodeNotRepeatable is the error code for tasks that the API cannot submit again.
+const CodeNotRepeatable = "not_repeatable"
+
+// CodeNothingToRepeat is the error code of a retry with RetryRequest.RoundOnly for which no task is left.
+const CodeNothingToRepeat = "nothing_to_repeat"

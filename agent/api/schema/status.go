@@ -1,0 +1,184 @@
+package schema
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// StatusOf returns a task as clients see it. Output that is not UTF-8 is in the Base64 fields.
+func StatusOf(r *tasks.Result) TaskStatus {
+	s := BriefOf(r)
+	s.Stdout, s.StdoutBase64 = splitOutput(r.Stdout)
+	s.Stderr, s.StderrBase64 = splitOutput(r.Stderr)
+
+	v, err := r.JSONValue()
+	if err == nil && (!json.Valid(v) || !utf8.Valid(v)) { // json.Valid accepts any bytes inside strings
+		err = fmt.Errorf("it is not JSON")
+	}
+	if err == nil {
+		s.Result = v
+	} else if s.Error == "" {
+		s.Error = tasks.Clean(fmt.Sprintf("the result cannot be shown: %v", err))
+	}
+
+	for i := range r.Outputs {
+		if r.Load != nil { // the output is the large result of a function, see JSONValue
+			break
+		}
+		o := &r.Outputs[i]
+		out := OutputStatus{
+			Mode:          o.Mode & uint32(fs.ModePerm),
+			Type:          FileType(fs.FileMode(o.Mode)),
+			Size:          o.Len(),
+			ContentBase64: o.Inline,
+			Blob:          o.Blob,
+		}
+		out.SetName(o.Name)
+		s.Outputs = append(s.Outputs, out)
+	}
+
+	s.Origin = r.Origin
+	s.Attempts = attemptsOf(r, &s)
+	for _, st := range r.Steps {
+		s.Steps = append(s.Steps, StepStatus{Stage: st.Stage, Command: st.Command, ExitCode: st.Exit, Signal: st.Signal})
+	}
+	return s
+}
+
+// SetName sets the name, which need not be UTF-8.
+func (o *OutputStatus) SetName(name string) { o.Name, o.NameBase64 = splitText(name) }
+
+// FullName returns the name, which need not be UTF-8.
+func (o *OutputStatus) FullName() string {
+	if o.NameBase64 != nil {
+		return string(o.NameBase64)
+	}
+	return o.Name
+}
+
+// FileType returns the type of a file with this mode, or nothing for a regular file.
+func FileType(mode fs.FileMode) string {
+	switch mode.Type() {
+	case fs.ModeDir:
+		return TypeDir
+	case fs.ModeSymlink:
+		return TypeSymlink
+	case fs.ModeIrregular:
+		return TypeTree
+	}
+	return ""
+}
+
+// BriefOf is StatusOf without output, result and files, for lists and events.
+func BriefOf(r *tasks.Result) TaskStatus {
+	finished := r.FinishedAt
+	if !r.Finished.IsZero() {
+		finished = r.Finished // from the same clock as Started
+	}
+
+	// The text of a task without a failure is a notice.
+	var text, notice string
+	if r.Code == tasks.OK {
+		notice = r.Text
+	} else {
+		text = r.Text
+	}
+
+	return TaskStatus{
+		ID:             r.ID,
+		Run:            r.Run,
+		Retry:          r.Retry,
+		Index:          r.Index,
+		Worker:         r.Worker,
+		WorkerID:       r.WorkerID,
+		Kind:           r.Kind,
+		State:          r.State,
+		Reason:         r.Code,
+		ExitCode:       r.Exit,
+		Code:           r.Exit,
+		Signal:         r.Signal,
+		StdoutCutBytes: r.StdoutCut,
+		StderrCutBytes: r.StderrCut,
+		Error:          text,
+		Notice:         notice,
+		Attempt:        r.Attempt,
+		Waits:          r.Waits,
+		Stopping:       r.Stopping,
+		TimeoutSeconds: r.Timeout.Seconds(),
+		QueuedAt:       TimeOf(r.QueuedAt),
+		StartedAt:      TimeOf(r.Started),
+		FinishedAt:     TimeOf(finished),
+		Name:           r.Name,
+		Command:        r.Line,
+		Input:          r.Input,
+		LastLine:       r.Said(),
+		UserSeconds:    r.User.Seconds(),
+		SystemSeconds:  r.System.Seconds(),
+		MaxRSSBytes:    r.MaxRSS,
+	}
+}
+
+// attemptsOf returns the attempts at a task, or nil if it had only one.
+func attemptsOf(r *tasks.Result, s *TaskStatus) (list []AttemptStatus) {
+	if len(r.Past) == 0 {
+		return nil
+	}
+
+	current := r.Attempt > 0
+	for _, p := range r.Past {
+		current = current && p.N != r.Attempt
+		list = append(list, AttemptStatus{
+			Attempt:    p.N,
+			Worker:     p.Worker,
+			WorkerID:   p.WorkerID,
+			Reason:     p.Code,
+			ExitCode:   p.Exit,
+			Signal:     p.Signal,
+			Error:      p.Text,
+			StartedAt:  TimeOf(p.Started),
+			FinishedAt: TimeOf(p.Ended),
+		})
+	}
+
+	if current && r.State != tasks.StateQueued {
+		list = append(list, AttemptStatus{
+			Attempt:    r.Attempt,
+			Worker:     r.Worker,
+			WorkerID:   r.WorkerID,
+			Reason:     r.Code,
+			ExitCode:   r.Exit,
+			Signal:     r.Signal,
+			Error:      r.Text,
+			StartedAt:  s.StartedAt,
+			FinishedAt: s.FinishedAt,
+		})
+	}
+
+	slices.SortFunc(list, func(a, b AttemptStatus) int { return cmp.Compare(a.Attempt, b.Attempt) })
+	return list
+}
+
+// splitOutput returns output as a string if it is UTF-8, otherwise as bytes.
+func splitOutput(b []byte) (*string, []byte) {
+	if !utf8.Valid(b) {
+		return nil, b
+	}
+	s := string(b)
+	return &s, nil
+}
+
+// TimeOf returns nil for an unknown time, and for one that RFC 3339 cannot express, because
+// a worker's clock may have any value.
+func TimeOf(t time.Time) *Time {
+	if y := t.UTC().Year(); t.IsZero() || y < 1 || y > 9999 {
+		return nil
+	}
+	return &Time{t}
+}

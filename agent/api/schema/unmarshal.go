@@ -1,0 +1,190 @@
+package schema
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// Unmarshal parses a JSON body into v strictly. The body must be one value in UTF-8. Its fields must be
+// known, in lower case and unique, except in objects below the fields in free; "" is the body.
+func Unmarshal(body []byte, v any, free ...string) error {
+	if len(body) == 0 {
+		return BadRequest("the body is empty; want JSON")
+	}
+	if !utf8.Valid(body) {
+		return BadRequest("the body is not UTF-8")
+	}
+
+	d := json.NewDecoder(bytes.NewReader(body))
+	d.DisallowUnknownFields()
+	if err := d.Decode(v); err != nil {
+		return explain(err, body)
+	}
+	if _, err := d.Token(); err != io.EOF {
+		return BadRequest("the body goes on after its JSON value; want one value")
+	}
+
+	return walker{free: free}.walk(body)
+}
+
+// explain returns a one-line error for JSON that was rejected.
+func explain(err error, body []byte) error {
+	var syntax *json.SyntaxError
+	var kind *json.UnmarshalTypeError
+	var corrupt base64.CorruptInputError
+	switch {
+	case err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF):
+		return BadRequest("the body is not JSON: it ends too early")
+	case errors.As(err, &syntax):
+		return BadRequest("the body is not JSON: %v, at byte %d", syntax, syntax.Offset)
+	case errors.As(err, &kind):
+		field := cmp.Or(embedded.ReplaceAllString(kind.Field, ""), "the body")
+		return BadRequest("%s is %s; want %s", field, found(kind.Value), wanted(kind.Type))
+	case errors.As(err, &corrupt):
+		if err := (walker{base64: true}).walk(body); err != nil {
+			return err
+		}
+	}
+	return BadRequest("%s", strings.TrimPrefix(err.Error(), "json: "))
+}
+
+// embedded matches the names of embedded structs, which encoding/json includes in paths.
+var embedded = text.MustCompile(`\b[A-Za-z]*[A-Z][A-Za-z]*\.`)
+
+// found returns the type of a JSON value as an error names it. value is the name in encoding/json.
+func found(value string) string {
+	switch value {
+	case "array":
+		return "a list"
+	case "object":
+		return "an object"
+	}
+	return "a " + value
+}
+
+// wanted returns the type of the JSON value for a Go type, as an error names it.
+func wanted(t reflect.Type) string {
+	switch t.Kind() {
+	case reflect.String:
+		return "a string"
+	case reflect.Bool:
+		return "true or false"
+	case reflect.Float64:
+		return "a number"
+	case reflect.Int, reflect.Uint32:
+		return "a whole number in range"
+	case reflect.Slice:
+		if t.Elem().Kind() == reflect.Uint8 {
+			return "a string in base64"
+		}
+		return "a list"
+	case reflect.Pointer:
+		return wanted(t.Elem())
+	}
+	return "an object"
+}
+
+// walker checks the names of fields in JSON that encoding/json has accepted. The JSON is therefore
+// nested at most 10,000 levels deep.
+type walker struct {
+	d      *json.Decoder
+	free   []string // fields below which objects may have any fields
+	base64 bool     // check for strings that are not base64, instead of the names
+}
+
+// place is the position of a value. Its path is built only when needed, because deeply
+// nested values have long paths.
+type place struct {
+	in    *place // nil for the body
+	key   string // in the enclosing object
+	index int    // in the enclosing list; -1 inside an object
+	free  bool   // below one of walker.free
+}
+
+// String returns the path, as in task.inputs[1].name.
+func (p *place) String() string {
+	switch {
+	case p.in == nil:
+		return ""
+	case p.index >= 0:
+		return fmt.Sprintf("%s[%d]", p.in, p.index)
+	case p.in.in == nil:
+		return p.key
+	}
+	return p.in.String() + "." + p.key
+}
+
+var fieldName = text.MustCompile(`^[a-z0-9_]+$`)
+
+func (w walker) walk(body []byte) error {
+	w.d = json.NewDecoder(bytes.NewReader(body))
+	w.d.UseNumber()
+	return w.value(&place{})
+}
+
+func (w walker) value(at *place) error {
+	tok, err := w.d.Token()
+	if err != nil {
+		return BadRequest("the body is not JSON: %v", err)
+	}
+
+	switch tok := tok.(type) {
+	case json.Delim:
+		at.free = at.free || slices.Contains(w.free, at.key)
+		if tok == '{' {
+			err = w.object(at)
+		} else {
+			for i := 0; err == nil && w.d.More(); i++ {
+				err = w.value(&place{in: at, index: i, free: at.free})
+			}
+		}
+		if err == nil {
+			_, err = w.d.Token() // the closing delimiter
+		}
+	case string:
+		if w.base64 && at.index < 0 && strings.HasSuffix(at.key, "_base64") {
+			if _, bad := base64.StdEncoding.DecodeString(tok); bad != nil {
+				err = BadRequest("%s is not base64: %v", at, bad)
+			}
+		}
+	}
+	return err
+}
+
+func (w walker) object(in *place) error {
+	seen := map[string]bool{}
+	for w.d.More() {
+		tok, err := w.d.Token()
+		if err != nil {
+			return BadRequest("the body is not JSON: %v", err)
+		}
+
+		key, _ := tok.(string) // keys are always strings
+		at := &place{in: in, key: key, index: -1, free: in.free}
+		if seen[key] {
+			return BadRequest("the field %.200q occurs twice", at)
+		}
+		seen[key] = true
+
+		// encoding/json ignores the case of field names.
+		if !w.base64 && !at.free && !fieldName.MatchString(key) {
+			return BadRequest("unknown field %.200q; fields are in lower case", at)
+		}
+
+		if err := w.value(at); err != nil {
+			return err
+		}
+	}
+	return nil
+}

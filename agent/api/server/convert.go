@@ -1,0 +1,233 @@
+package server
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"path/filepath"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/original"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+const (
+	// maxInlineTotal limits the total size of the contents inside a task, so that the task
+	// fits a frame. Further contents become blobs.
+	maxInlineTotal = 4 * tasks.MaxInlineBytes
+	// maxSeconds limits the durations of options, to some 30 years.
+	maxSeconds = 1e9
+)
+
+// parseSubmission parses the body of POST /v1/tasks. Contents too large to travel inside
+// the task become blobs of the backend.
+func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submission, options schema.OptionsSpec, err error) {
+	var req schema.SubmitRequest
+	isOriginal := false
+	if senderOf(ctx) == nil { // another node must not name files of this host
+		req, isOriginal, err = originalRequest(body)
+	}
+	if !isOriginal && err == nil {
+		req, err = schema.ParseRequest(body)
+	}
+	if err != nil {
+		return s, req.Options, err
+	}
+
+	s.Task = req.Task.Task
+	s.Target = req.Target
+	if s.Options, err = parseOptions(ctx, &req.Options); err != nil {
+		return s, req.Options, err
+	}
+
+	if err := (&converter{ctx: ctx, b: b}).settle(&s.Task); err != nil {
+		return s, req.Options, err
+	}
+
+	err = s.Validate()
+	return s, req.Options, err
+}
+
+// parseOptions returns the options with defaults for absent fields. tasks.Options.Validate
+// checks the ranges. ctx is that of the request.
+func parseOptions(ctx context.Context, o *schema.OptionsSpec) (tasks.Options, error) {
+	opt := tasks.DefaultOptions()
+	if s := senderOf(ctx); s != nil {
+		opt.From = s.node
+	}
+
+	if o.Keep != "" && o.Keep != schema.KeepHere {
+		return opt, fmt.Errorf("%w: options.keep is %.40q; want %s, or nothing", tasks.ErrBadOptions, o.Keep, schema.KeepHere)
+	}
+	if err := setJobOptions(&opt, o); err != nil {
+		return opt, err
+	}
+	return changeOptions(opt, o)
+}
+
+// changeOptions returns opt with the options that are set in o.
+func changeOptions(opt tasks.Options, o *schema.OptionsSpec) (tasks.Options, error) {
+	opt.Name = cmp.Or(o.Name, opt.Name)
+	opt.Retry = cmp.Or(o.Retry, opt.Retry)
+	opt.Priority = cmp.Or(o.Priority, opt.Priority)
+	opt.Expect = cmp.Or(o.Expect, opt.Expect)
+	opt.ExpectAll = o.ExpectAll || opt.ExpectAll
+	opt.Ephemeral = o.Ephemeral || opt.Ephemeral
+	opt.Attempts = *cmp.Or(o.Attempts, &opt.Attempts)
+
+	opt.Slots = *cmp.Or(o.Slots, &opt.Slots)
+	switch {
+	case o.AllSlots:
+		opt.Slots = tasks.AllSlots
+	case o.Slots != nil && *o.Slots < 0:
+		return opt, fmt.Errorf("%w: slots is %d; want 0 to 65536", tasks.ErrBadOptions, *o.Slots)
+	case opt.Slots == 0:
+		opt.Slots = tasks.NoSlot
+	}
+
+	if o.Need != nil {
+		opt.Need = o.Need.String()
+	}
+
+	for _, d := range []struct {
+		field   string
+		seconds *float64
+		to      *time.Duration
+	}{
+		{"timeout_seconds", &o.TimeoutSeconds, &opt.Timeout},
+		{"retry_wait_seconds", o.RetryWaitSeconds, &opt.RetryWait},
+		{"give_up_seconds", o.GiveUpSeconds, &opt.GiveUp},
+		{"grace_seconds", o.GraceSeconds, &opt.Grace},
+		{"wait_workers_seconds", o.WaitWorkersSeconds, &opt.WaitWorkers},
+	} {
+		absent := d.seconds == nil || (d.to == &opt.Timeout && *d.seconds == 0)
+		if absent {
+			continue
+		}
+		if !(*d.seconds >= 0 && *d.seconds <= maxSeconds) { // also rejects NaN
+			return opt, fmt.Errorf("%w: options.%s is %v; want 0 to %.0f", tasks.ErrBadOptions, d.field, *d.seconds, maxSeconds)
+		}
+		*d.to = time.Duration(math.Ceil(*d.seconds * float64(time.Second))) // a very short time must not become 0
+	}
+
+	if o.GiveUpSeconds != nil {
+		opt.GiveUp = max(opt.GiveUp, 1) // 0 would mean the default
+	}
+	if o.GraceSeconds != nil {
+		opt.Grace = max(opt.Grace, 1)
+	}
+	return opt, nil
+}
+
+// originalRequest parses a request whose task is a task object of strongloop/supercluster; is reports
+// whether it is one. The agent reads a file that the object names, so the name must be absolute.
+func originalRequest(body []byte) (r schema.SubmitRequest, is bool, err error) {
+	var form map[string]json.RawMessage
+	err = json.Unmarshal(body, &form)
+	if err != nil || !original.Is(form["task"]) {
+		return r, false, nil
+	}
+
+	var rest struct {
+		Task    json.RawMessage    `json:"task"`
+		Target  tasks.Target       `json:"target"`
+		Options schema.OptionsSpec `json:"options"`
+	}
+	if err := schema.Unmarshal(body, &rest, "task"); err != nil {
+		return r, true, err
+	}
+
+	r.Target = rest.Target
+	r.Options = rest.Options
+	r.Task.Task, err = original.Task(rest.Task, func(name string) (tasks.Content, error) {
+		if !filepath.IsAbs(name) {
+			return tasks.Content{}, fmt.Errorf("fileName is %.200q; want an absolute path here", name)
+		}
+		b, err := original.ReadFile(name, maxTaskBody)
+		return tasks.Content{Inline: b}, err
+	})
+	return r, true, err
+}
+
+// converter moves large contents of a task to the backend's store.
+type converter struct {
+	ctx    context.Context
+	b      Backend
+	inline int // total size of the contents that stay inside the task
+}
+
+// settle moves contents that are too large to blobs, and checks the blobs that the task refers to.
+func (c *converter) settle(t *tasks.Task) error {
+	if err := c.content(t.Content, "task.content_base64", "task.blob"); err != nil {
+		return err
+	}
+	if err := c.content(t.Stdin, "task.stdin_base64", "task.stdin_blob"); err != nil {
+		return err
+	}
+	if err := c.content(t.Tree, "task.tree_base64", "task.tree_blob"); err != nil {
+		return err
+	}
+
+	if len(t.Inputs) > tasks.MaxInputs {
+		return nil // Validate rejects them
+	}
+	for i := range t.Inputs {
+		at := fmt.Sprintf("task.inputs[%d].", i)
+		if err := c.content(&t.Inputs[i].Content, at+"content_base64", at+"blob"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// content is settle for one content. The client sent it in one of the two fields.
+func (c *converter) content(to *tasks.Content, field, blobField string) error {
+	switch {
+	case to == nil:
+		return nil
+	case to.Blob != "":
+		return c.blob(to, blobField)
+	case len(to.Inline) <= tasks.MaxInlineBytes && c.inline+len(to.Inline) <= maxInlineTotal:
+		c.inline += len(to.Inline)
+		return nil
+	}
+
+	hash, size, err := c.b.PutBlob(c.ctx, bytes.NewReader(to.Inline))
+	if err != nil {
+		return fmt.Errorf("store %s: %w", field, err)
+	}
+	*to = tasks.Content{Blob: hash, Size: size}
+	return nil
+}
+
+// blob checks a blob that the client has stored before, and sets its size.
+func (c *converter) blob(to *tasks.Content, field string) error {
+	if !tasks.IsHash(to.Blob) {
+		return schema.BadTask("%s is %.80q; want the 64 hexadecimal digits that PUT /v1/blobs answered", field, to.Blob)
+	}
+
+	f, size, err := c.b.OpenBlob(to.Blob)
+	if s := senderOf(c.ctx); s != nil && errors.Is(err, blob.ErrNotFound) {
+		if err = s.copyBlob(c.ctx, c.b, to.Blob); err == nil {
+			f, size, err = c.b.OpenBlob(to.Blob)
+		}
+	}
+
+	if errors.Is(err, blob.ErrNotFound) {
+		return &schema.Error{Code: schema.CodeUnknownBlob, Message: fmt.Sprintf("%s is %s, which this agent does not have (any more); send it with PUT /v1/blobs first", field, to.Blob), Status: http.StatusBadRequest}
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", field, err)
+	}
+
+	f.Close()
+	to.Size = size
+	return nil
+}

@@ -1,0 +1,73 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+// Limits of the size of a body, by its kind.
+const (
+	maxTaskBody  = 16 << 20
+	maxEventBody = 2 << 20
+	maxDataBody  = 1 << 20
+	maxSmallBody = 256 << 10
+)
+
+// decode reads a JSON body of at most limit bytes, and parses it with schema.Unmarshal.
+func (h *handler) decode(w http.ResponseWriter, r *http.Request, limit int64, v any, free ...string) error {
+	body, err := h.readJSON(w, r, limit)
+	if err != nil {
+		return err
+	}
+	return schema.Unmarshal(body, v, free...)
+}
+
+// decodeOptional is decode for a small body that may be missing.
+func (h *handler) decodeOptional(w http.ResponseWriter, r *http.Request, v any) error {
+	body, err := h.readJSON(w, r, maxSmallBody)
+	if err != nil || len(body) == 0 {
+		return err
+	}
+	return schema.Unmarshal(body, v)
+}
+
+// readJSON reads a body with the content type of JSON.
+func (h *handler) readJSON(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
+	if err := h.checkType(r, "application/json"); err != nil {
+		return nil, err
+	}
+
+	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
+	var large *http.MaxBytesError
+	if err != nil && !errors.As(err, &large) {
+		err = schema.BadRequest("the body did not arrive whole: %v", err)
+	}
+	return b, err
+}
+
+// checkType rejects bodies with another content type than want, which is a form of JSON.
+// Over a unix socket it also accepts the default of curl, the type of forms. It does not do so
+// over TCP, because pages of other sites can make a browser send forms.
+func (h *handler) checkType(r *http.Request, want string) error {
+	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
+		return &schema.Error{Code: schema.CodeBadType, Message: fmt.Sprintf("Content-Encoding is %q; send the body as it is", e), Status: http.StatusUnsupportedMediaType}
+	}
+
+	t := r.Header.Get("Content-Type")
+	curl := len(h.o.Hosts) == 0 && !h.o.BehindLogin
+	kind, _, err := mime.ParseMediaType(t)
+	switch {
+	case err == nil && kind == want:
+		return nil
+	case t == "" && (curl || r.ContentLength == 0):
+		return nil
+	case err == nil && kind == "application/x-www-form-urlencoded" && curl:
+		return nil
+	}
+	return &schema.Error{Code: schema.CodeBadType, Message: fmt.Sprintf("Content-Type is %q; want %s", t, want), Status: http.StatusUnsupportedMediaType}
+}

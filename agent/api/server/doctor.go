@@ -1,0 +1,24 @@
+package server
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+// maxDoctorAddrs limits the addresses of one request.
+const maxDoctorAddrs = 16
+
+// doctor answers with a Diagnosis.
+func (h *handler) doctor(w http.ResponseWriter, r *http.Request) error {
+	addrs := strings.FieldsFunc(r.Header.Get(schema.AddrsHeader), func(r rune) bool { return r == ',' || r == ' ' })
+	if len(addrs) > maxDoctorAddrs {
+		return schema.BadRequest("there are %d addresses; want at most %d", len(addrs), maxDoctorAddrs)
+	}
+	out, err := h.b.Diagnose(r.Context(), addrs)
+	if err != nil {
+		return schema.BadRequest("%v", err)
+	}
+	return answer(w, out, nil)
+}

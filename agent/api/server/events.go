@@ -1,0 +1,112 @@
+package server
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/tasks"
+)
+
+const (
+	// watchWrite limits the time in which a client of /v1/events reads one write.
+	watchWrite = 30 * time.Second
+	// maxPatterns limits the patterns of one client, with which each event is compared.
+	maxPatterns = 64
+	// watchIdle is the time without events after which a comment is written, which detects
+	// clients that are gone.
+	watchIdle = 15 * time.Second
+)
+
+// events sends server-sent events, see section 9.2 of the HTML standard.
+func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
+	q := r.URL.Query()
+	patterns, err := parsePatterns(q)
+	if err != nil {
+		return err
+	}
+
+	last := cmp.Or(r.Header.Get("Last-Event-ID"), q.Get("after"))
+	feed := h.b.Feed()
+	after := feed.Last()
+	if last != "" {
+		if after, err = strconv.ParseUint(last, 10, 63); err != nil {
+			return schema.BadRequest("the last event is %.80q; want its number", last)
+		}
+	}
+
+	select {
+	case h.watchers <- struct{}{}:
+		defer func() { <-h.watchers }()
+	default:
+		return &schema.Error{Code: schema.CodeTooMany, Message: fmt.Sprintf("%d clients already read events; stop one", maxWatchers), Status: http.StatusServiceUnavailable}
+	}
+
+	sub := feed.Subscribe(after, patterns...)
+	defer sub.Close()
+
+	w.Header().Set("Content-Type", "text/event-stream")
+	rc := http.NewResponseController(w)
+	send := func(format string, a ...any) bool {
+		rc.SetWriteDeadline(time.Now().Add(watchWrite)) // best effort: not every connection has a deadline
+		_, err := fmt.Fprintf(w, format, a...)
+		if err != nil {
+			return false
+		}
+		return rc.Flush() == nil
+	}
+
+	var data bytes.Buffer
+	for ok := send(": events follow\n\n"); ok; {
+		idle, cancel := context.WithTimeoutCause(r.Context(), watchIdle, errIdle)
+		e, err := sub.Next(idle)
+		cancel()
+
+		switch {
+		case err == nil:
+			data.Reset()
+			if err := encoder(&data).Encode(e); err != nil { // its data has no form in JSON, such as a NaN
+				e = schema.Event{Seq: e.Seq, Time: e.Time, Event: schema.EventMissed, Missed: 1}
+				encoder(&data).Encode(e) // cannot fail for this event
+			}
+			ok = send("id: %d\nevent: %s\ndata: %s\n", e.Seq, tasks.Clean(e.Event), &data) // the data ends with a newline
+		case errors.Is(err, errIdle):
+			ok = send(":\n\n")
+		default:
+			return nil // the client is gone, or the agent ends
+		}
+	}
+	return nil
+}
+
+// parsePatterns returns the requested patterns; nil requests all events.
+func parsePatterns(q url.Values) ([]bus.Pattern, error) {
+	if !q.Has("event") {
+		return nil, nil
+	}
+
+	words := strings.Split(q.Get("event"), ",")
+	if len(words) > maxPatterns {
+		return nil, schema.BadRequest("event has %d patterns; want at most %d", len(words), maxPatterns)
+	}
+
+	patterns := make([]bus.Pattern, len(words))
+	for i, word := range words {
+		var err error
+		if patterns[i], err = bus.ParsePattern(word); err != nil {
+			return nil, err
+		}
+	}
+	return patterns, nil
+}
+
+var errIdle = errors.New("nothing happened")

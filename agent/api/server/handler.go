@@ -1,0 +1,339 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Options configure a handler. The zero Options are for a unix socket, which the file
+// system protects.
+type Options struct {
+	// Ready reports whether the agent is up, for /readyz. Default: always.
+	Ready func() bool
+	// Token is the bearer token that every request except /healthz and /readyz needs.
+	// Default: no token is needed.
+	Token string
+	// Hosts are the allowed values of the Host header, such as "127.0.0.1:8080". Pages
+	// from these hosts may use the API. Default: any value is allowed, and no page may use
+	// the API.
+	Hosts []string
+	// BehindLogin allows pages from any host to use the API of that host, in place of Hosts. The server must check who
+	// the client is.
+	BehindLogin bool
+	// Elsewhere answers requests about tasks and runs that were submitted to another
+	// agent, and reports whether it did. If it returns an error, it has written nothing.
+	// Default: the API serves only tasks of this agent.
+	Elsewhere func(w http.ResponseWriter, r *http.Request, id tasks.ID) (answered bool, err error)
+	// Keeping serves /v1/keepers. Default: the route is not found.
+	Keeping Keeping
+	// Remove serves /v1/remove. Default: the route is not found.
+	Remove func(context.Context, schema.RemoveRequest) (schema.Removal, error)
+	// Owners returns what forwards detached jobs to the keepers, or nil. Default: all jobs stay with this agent.
+	Owners func() *Owners
+	// Metrics serves /metrics. Default: no metrics.
+	Metrics http.Handler
+	// Page serves the files of the web page, which need no token. Default: no page.
+	Page http.Handler
+	// Codes has the codes that the page exchanges for the token. Default: new ones.
+	Codes *Codes
+	// Refused is called for each request that the guard rejects, also concurrently.
+	// Default: no call.
+	Refused func()
+}
+
+// handler serves the API. Its fields are constant.
+type handler struct {
+	b        Backend
+	o        Options
+	served   func() http.Handler // the routes; they are made at the first request, which an idle agent may never get
+	watchers chan struct{}       // has a token for each client of /v1/events
+}
+
+// maxWatchers limits the clients of /v1/events. More are rejected.
+const maxWatchers = 64
+
+// Func answers a request. If it returns an error it has written nothing yet.
+type Func func(w http.ResponseWriter, r *http.Request) error
+
+// ServeHTTP calls f, and answers its error with an ErrorBody.
+func (f Func) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if err := f(w, r); err != nil {
+		writeError(w, err)
+	}
+}
+
+// route is a method of a path.
+type route struct {
+	method, pattern string
+	call            Func
+	params          []string // allowed query parameters
+}
+
+// routes returns all routes. GET and HEAD change nothing.
+func (h *handler) routes() []route {
+	return slices.Concat(h.owned(), h.jobRoutes(), h.pageRoutes(), []route{
+		{"GET", "/v1/info", h.info, nil},
+		{"GET", "/v1/members", h.members, nil},
+		{"GET", "/v1/keepers", h.keepers, nil},
+		{"PUT", "/v1/keepers", withBody(h, h.keep), nil},
+		{"GET", "/v1/events", h.events, []string{"after", "event"}},
+		{"POST", "/v1/events", h.sendEvent, nil},
+		{"PUT", "/v1/available", withBody(h, h.setAvailable), nil},
+		{"PUT", "/v1/data", h.setData, nil},
+		{"POST", "/v1/drain", h.drain, nil},
+		{"POST", "/v1/join", withBody(h, h.join), nil},
+		{"POST", "/v1/invitations", withBody(h, h.invite), nil},
+		{"GET", "/v1/invitations", h.invitations, nil},
+		{"DELETE", "/v1/invitations/{id}", h.withdrawInvitation, nil},
+		{"POST", "/v1/leave", h.leave, nil},
+		{"POST", "/v1/bench", h.bench, nil},
+		{"PUT", "/v1/blobs", h.putBlob, nil},
+		{"PUT", "/v1/streams/{name}", h.putStream, nil},
+		{"GET", "/v1/blobs/{hash}", h.getBlob, nil},
+		{"HEAD", "/v1/blobs/{hash}", h.getBlob, nil},
+		{"DELETE", "/v1/blobs/{hash}", h.dropBlob, nil},
+		{"POST", "/v1/force-leave", withBody(h, h.forceLeave), nil},
+		{"POST", "/v1/remove", withBody(h, h.remove), nil},
+		{"GET", "/v1/doctor", h.doctor, nil},
+		{"GET", "/metrics", h.metrics, nil},
+		{"GET", healthz, h.healthz, nil},
+		{"HEAD", healthz, h.healthz, nil},
+		{"GET", readyz, h.readyz, nil},
+		{"HEAD", readyz, h.readyz, nil},
+	})
+}
+
+// jobRoutes returns the routes that submit and list jobs. The member pool has them too.
+func (h *handler) jobRoutes() []route {
+	return []route{
+		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", schema.JobParameter}},
+		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run", schema.JobParameter}},
+		{"GET", "/v1/tasks/{id}/retry", h.withID(h.previewRetry), []string{"inputs"}},
+		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
+		{"POST", "/v1/batches", h.batch, nil},
+		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter}},
+		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
+	}
+}
+
+// owned returns the routes about one task or run. The agent to which it was submitted answers them.
+func (h *handler) owned() []route {
+	owner := func(f func(w http.ResponseWriter, r *http.Request, id tasks.ID) error) Func {
+		return h.withID(func(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+			if h.o.Elsewhere != nil {
+				if answered, err := h.o.Elsewhere(w, r, id); answered || err != nil {
+					return err
+				}
+			}
+			return f(w, r, id)
+		})
+	}
+
+	return []route{
+		{"GET", "/v1/tasks/{id}", owner(h.task), []string{schema.JobParameter}},
+		{"GET", "/v1/tasks/{id}/output", owner(h.output), []string{"stream", "follow", schema.JobParameter}},
+		{"POST", "/v1/tasks/{id}/cancel", owner(h.cancel), []string{schema.JobParameter}},
+		{"GET", "/v1/tasks/{id}/files/{hash}", owner(h.file), nil},
+		{"DELETE", "/v1/tasks/{id}/outputs", owner(h.dropFiles), []string{schema.JobParameter}},
+		{"GET", "/v1/runs/{id}", owner(h.run), []string{schema.JobParameter}},
+		{"GET", "/v1/runs/{id}/events", owner(h.runEvents), []string{"follow", "output", schema.JobParameter}},
+	}
+}
+
+// Paths that need no token. They reveal only that an agent runs.
+const (
+	healthz = "/healthz"
+	readyz  = "/readyz"
+)
+
+// NewHandler returns the handler of the local API.
+func NewHandler(b Backend, o Options) http.Handler { return newHandler(b, o, (*handler).routes, nil) }
+
+// NewTaskHandler returns the handler of the routes about single tasks and runs of this
+// agent, for requests from other agents.
+func NewTaskHandler(b Backend) http.Handler {
+	return newHandler(b, Options{}, (*handler).owned, nil)
+}
+
+// newHandler returns a handler with some of the routes. For rest see newMux.
+func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.Handler) *handler {
+	h := &handler{b: b, o: o, watchers: make(chan struct{}, maxWatchers)}
+	if h.o.Refused == nil {
+		h.o.Refused = func() {}
+	}
+	if h.o.Owners == nil {
+		h.o.Owners = func() *Owners { return nil }
+	}
+	if h.o.Codes == nil {
+		h.o.Codes = &Codes{}
+	}
+
+	h.served = sync.OnceValue(func() http.Handler { return newMux(routes(h), rest) })
+	return h
+}
+
+// newMux returns the handler of some routes. rest serves all other paths; if it is nil, these are not found.
+func newMux(routes []route, rest http.Handler) http.Handler {
+	if rest == nil {
+		rest = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { writeError(w, notFound(r)) })
+	}
+
+	paths := map[string]map[string]route{} // pattern, method
+	for _, rt := range routes {
+		if paths[rt.pattern] == nil {
+			paths[rt.pattern] = map[string]route{}
+		}
+		paths[rt.pattern][rt.method] = rt
+	}
+
+	mux := http.NewServeMux()
+	for pattern, methods := range paths {
+		mux.Handle(pattern, Func(func(w http.ResponseWriter, r *http.Request) error {
+			rt, ok := methods[r.Method]
+			if !ok {
+				return badMethod(w, r, methods)
+			}
+			if err := checkQuery(r, rt.params); err != nil {
+				return err
+			}
+			return rt.call(w, r)
+		}))
+	}
+	mux.Handle("/", rest)
+
+	// A second check behind the guard, for browser requests that change something.
+	p := http.NewCrossOriginProtection()
+	p.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { writeError(w, crossSite("of another site")) }))
+	return p.Handler(mux)
+}
+
+func badMethod(w http.ResponseWriter, r *http.Request, methods map[string]route) error {
+	allowed := slices.Sorted(maps.Keys(methods))
+	w.Header().Set("Allow", strings.Join(allowed, ", "))
+	return &schema.Error{Code: schema.CodeBadMethod, Message: fmt.Sprintf("the method is %.80q; want %s", r.Method, strings.Join(allowed, " or ")), Status: http.StatusMethodNotAllowed}
+}
+
+func notFound(r *http.Request) error {
+	return &schema.Error{Code: schema.CodeNotFound, Message: "there is nothing at " + strconv.Quote(r.URL.Path) + "; the routes are in the documentation of package api", Status: http.StatusNotFound}
+}
+
+func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	hd := w.Header()
+	hd.Set("X-Content-Type-Options", "nosniff")
+	hd.Set("Cache-Control", "no-store")
+	hd.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
+	hd.Set("Referrer-Policy", "no-referrer")
+
+	proven, err := h.guard(r)
+	if !proven {
+		// A client without the token must not keep a connection busy, neither with an
+		// endless body nor with many requests.
+		hd.Set("Connection", "close")
+		http.NewResponseController(w).SetReadDeadline(time.Now().Add(schema.HeaderTimeout)) // best effort
+	}
+	if err != nil {
+		h.o.Refused()
+		writeError(w, err)
+		return
+	}
+
+	if p := r.URL.Path; p == "" || path.Clean(p) != p {
+		writeError(w, notFound(r)) // the mux would redirect
+		return
+	}
+	h.served().ServeHTTP(w, r)
+}
+
+// checkQuery rejects parameters that the route does not have. Routes read their parameters
+// with Request.URL.Query.
+func checkQuery(r *http.Request, names []string) error {
+	q, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return schema.BadRequest("the query cannot be read: %v", err)
+	}
+
+	for name, values := range q {
+		if !slices.Contains(names, name) {
+			if len(names) == 0 {
+				return schema.BadRequest("unknown parameter %.80q; this route has no parameters", name)
+			}
+			return schema.BadRequest("unknown parameter %.80q; want %s", name, strings.Join(names, ", "))
+		}
+		if len(values) > 1 {
+			return schema.BadRequest("the parameter %s occurs %d times; want it once", name, len(values))
+		}
+		if slices.Contains(switches, name) && !slices.Contains([]string{"", "0", "1", "false", "true"}, values[0]) {
+			return schema.BadRequest("%s is %.80q; want 1 or 0", name, values[0])
+		}
+	}
+	return nil
+}
+
+// switches are the parameters that are 1 or 0. checkQuery rejects other values.
+var switches = []string{"follow", "output", "dry_run", "newest", "inputs", schema.JobParameter}
+
+// isOn returns the value of a switch, or def if it is missing.
+func isOn(q url.Values, name string, def bool) bool {
+	if v := q.Get(name); v != "" {
+		return v == "1" || v == "true"
+	}
+	return def
+}
+
+// metrics serves the metrics of the node.
+func (h *handler) metrics(w http.ResponseWriter, r *http.Request) error {
+	if h.o.Metrics == nil {
+		return notFound(r)
+	}
+	h.o.Metrics.ServeHTTP(w, r)
+	return nil
+}
+
+func (h *handler) readyz(w http.ResponseWriter, r *http.Request) error {
+	if h.o.Ready != nil && !h.o.Ready() {
+		return errNotUp
+	}
+	return h.healthz(w, r)
+}
+
+var errNotUp = &schema.Error{Code: schema.CodeStarting, Message: "the agent is not up: it is starting, or shutting down", Status: http.StatusServiceUnavailable}
+
+func (h *handler) healthz(w http.ResponseWriter, _ *http.Request) error {
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, _ = w.Write([]byte("ok\n")) // an error means that the client is gone
+	return nil
+}
+
+// withBody returns the Func for a route with a small body. f returns the answer.
+func withBody[T any](h *handler, f func(r *http.Request, req T) (any, error)) Func {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		var req T
+		if err := h.decode(w, r, maxSmallBody, &req); err != nil {
+			return err
+		}
+
+		v, err := f(r, req)
+		return answer(w, v, err)
+	}
+}
+
+// noBody returns an error if the request has a body.
+func noBody(r *http.Request) error {
+	var b [1]byte
+	if n, _ := r.Body.Read(b[:]); n > 0 {
+		return schema.BadRequest("there is a body; want none")
+	}
+	return nil
+}

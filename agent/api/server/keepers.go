@@ -1,0 +1,39 @@
+package server
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+// Keeping lists and changes the keepers.
+type Keeping interface {
+	Keepers(ctx context.Context) schema.Keepers
+	Keep(ctx context.Context, r schema.KeepRequest) error
+}
+
+func (h *handler) keepers(w http.ResponseWriter, r *http.Request) error {
+	if h.o.Keeping == nil {
+		return notFound(r)
+	}
+	if err := h.o.Owners().checkAskKeepers(); err != nil {
+		return err
+	}
+	return answer(w, h.o.Keeping.Keepers(r.Context()), nil)
+}
+
+func (h *handler) keep(r *http.Request, req schema.KeepRequest) (any, error) {
+	hosts := len(req.Hosts) > 0
+	switch {
+	case h.o.Keeping == nil:
+		return nil, notFound(r)
+	case req.None && req.Recover, hosts == (req.None || req.Recover):
+		return nil, schema.BadRequest("want exactly one of hosts, none and recover")
+	}
+
+	if err := h.o.Keeping.Keep(r.Context(), req); err != nil {
+		return nil, err
+	}
+	return h.o.Keeping.Keepers(r.Context()), nil
+}

@@ -1,0 +1,18 @@
+package server
+
+import (
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+// remove shuts hosts out of the pool.
+func (h *handler) remove(r *http.Request, req schema.RemoveRequest) (any, error) {
+	if h.o.Remove == nil {
+		return nil, notFound(r)
+	}
+	if len(req.Hosts) == 0 {
+		return nil, schema.BadRequest("hosts is missing; want the names or the ids of the members to shut out")
+	}
+	return h.o.Remove(r.Context(), req)
+}

@@ -1,0 +1,145 @@
+package server
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// maxSentFiles limits RetryPreview.Files.
+const maxSentFiles = 10_000
+
+// previewRetry describes the tasks that a retry would run.
+func (h *handler) previewRetry(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	if o := h.o.Owners(); o != nil && o.poolOwns(id) {
+		_, err := o.Elsewhere(w, r, id)
+		return err
+	}
+
+	again, err := h.b.Unfinished(id)
+	if errors.Is(err, master.ErrNoSubmission) {
+		return h.previewRun(w, id)
+	}
+	if err != nil {
+		return h.unknown(id, err)
+	}
+
+	var preview schema.RetryPreview
+	sent := newSentFiles(h.b, again.Options.Sources)
+	withInputs := isOn(r.URL.Query(), "inputs", false)
+	for index, t := range again.Tasks {
+		if err := sent.addTask(&t); err != nil {
+			return filesGone(err)
+		}
+		if withInputs {
+			preview.Inputs = append(preview.Inputs, retryInputOf(&t, index))
+		}
+	}
+	preview.Files = sent.list
+	return answer(w, preview, again.Err)
+}
+
+// previewRun is previewRetry for a job that is no batch.
+func (h *handler) previewRun(w http.ResponseWriter, id tasks.ID) error {
+	s, err := h.repeat(id, nil)
+	if err != nil {
+		return err
+	}
+
+	sent := newSentFiles(h.b, s.Options.Sources)
+	err = sent.addTask(&s.Task)
+	return answer(w, schema.RetryPreview{Files: sent.list}, filesGone(err))
+}
+
+// retryInputOf returns the input of a task of a batch.
+func retryInputOf(t *tasks.Task, index uint32) schema.RetryInput {
+	in, names := inputOf(t, index)
+	return schema.RetryInput{Index: index, Seq: in.Seq, Values: replacement.AllValues(in), Names: names}
+}
+
+// sentFiles collects the regular files of tasks.
+type sentFiles struct {
+	b       Backend
+	sources tasks.Sources
+	list    []schema.SentFile
+	index   map[string]int  // in the list, by name
+	trees   map[string]bool // that were read, by their bytes or their hash
+}
+
+func newSentFiles(b Backend, sources string) *sentFiles {
+	return &sentFiles{b: b, sources: tasks.ParseSources(sources), list: []schema.SentFile{}, index: map[string]int{}, trees: map[string]bool{}}
+}
+
+// addTask adds the files of a task.
+func (s *sentFiles) addTask(t *tasks.Task) error {
+	if t.Kind == tasks.File {
+		s.addContent(t.Name, t.Content)
+	}
+	for i := range t.Inputs {
+		if in := &t.Inputs[i]; fs.FileMode(in.Mode).IsRegular() {
+			s.addContent(in.Name, &in.Content)
+		}
+	}
+
+	if t.Tree == nil || len(s.sources) == 0 || len(s.list) == maxSentFiles {
+		return nil
+	}
+	key := t.Tree.Blob + string(t.Tree.Inline)
+	if s.trees[key] {
+		return nil
+	}
+	s.trees[key] = true
+	return eachTreeEntry(s.b, t.Tree, s.addEntry)
+}
+
+// addContent adds a file that travels by itself.
+func (s *sentFiles) addContent(name string, c *tasks.Content) {
+	hash := c.Blob
+	if hash == "" {
+		sum := sha256.Sum256(c.Inline)
+		hash = hex.EncodeToString(sum[:])
+	}
+	s.add(name, c.Len(), hash)
+}
+
+// addEntry adds a file whose content is in a tree.
+func (s *sentFiles) addEntry(e *tree.Entry, r *tree.Reader) error {
+	defer s.markInTree(e.Name) // also a large file, which has travelled apart
+
+	hasContent := e.Mode.IsRegular() && e.Same == "" && !e.Apart
+	if !hasContent || len(s.list) == maxSentFiles {
+		return nil
+	}
+
+	sum := sha256.New()
+	if _, err := io.Copy(sum, r.File(e)); err != nil {
+		return err
+	}
+	s.add(e.Name, e.Size, hex.EncodeToString(sum.Sum(nil)))
+	return nil
+}
+
+func (s *sentFiles) markInTree(name string) {
+	if i, listed := s.index[name]; listed {
+		s.list[i].InTree = true
+	}
+}
+
+func (s *sentFiles) add(name string, size int64, hash string) {
+	path := s.sources.PathOf(name)
+	if _, listed := s.index[name]; listed || path == "" || len(s.list) == maxSentFiles {
+		return
+	}
+
+	s.index[name] = len(s.list)
+	s.list = append(s.list, schema.SentFile{Name: name, Path: path, Size: size, SHA256: hash})
+}

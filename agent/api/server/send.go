@@ -1,0 +1,84 @@
+package server
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/tasks"
+)
+
+// sendEvent sends an event on the bus. If the event asks for replies, they are the answer.
+func (h *handler) sendEvent(w http.ResponseWriter, r *http.Request) error {
+	var req schema.SendRequest
+	err := h.decode(w, r, maxEventBody, &req, "data")
+	var large *http.MaxBytesError
+	tooLarge := errors.As(err, &large) || (err == nil && req.Data.Len() > schema.MaxEventDataBytes)
+	if tooLarge {
+		return &schema.Error{Code: schema.CodeTooLarge, Message: "the data of an event is larger than 1 MiB; send large contents as inputs of a task", Status: http.StatusRequestEntityTooLarge}
+	}
+	if err != nil {
+		return err
+	}
+	if err := checkSendRequest(&req); err != nil {
+		return err
+	}
+
+	if req.Request {
+		return h.requestEvent(w, r, req)
+	}
+	sent, err := h.b.SendEvent(r.Context(), req)
+	return answer(w, sent, err)
+}
+
+// checkSendRequest returns an error for an invalid request, and sets the defaults.
+func checkSendRequest(r *schema.SendRequest) error {
+	t := cmp.Or(r.Target, &tasks.Target{})
+	t.All = t.All || len(t.On) == 0 && t.Where == ""
+	r.Target = t
+
+	if err := bus.Check(r.Event, *t); err != nil {
+		return err
+	}
+
+	switch s := r.TimeoutSeconds; {
+	case s != 0 && !r.Request:
+		return schema.BadRequest("timeout_seconds is %v without request; only a request waits for replies", s)
+	case s < 0 || s > schema.MaxReplySeconds:
+		return schema.BadRequest("timeout_seconds is %v; want at most %d, or 0 for %d", s, schema.MaxReplySeconds, schema.DefaultReplySeconds)
+	case s == 0 && r.Request:
+		r.TimeoutSeconds = schema.DefaultReplySeconds
+	}
+	return nil
+}
+
+// requestEvent writes each reply as a line as soon as it arrives. It ends when the client is gone.
+func (h *handler) requestEvent(w http.ResponseWriter, r *http.Request, req schema.SendRequest) error {
+	rc := http.NewResponseController(w)
+	e := encoder(w)
+	begun := false
+	w.Header().Set("Content-Type", schema.NDJSON)
+
+	err := h.b.RequestEvent(r.Context(), req, func(reply schema.Reply) error {
+		begun = true
+		rc.SetWriteDeadline(time.Now().Add(watchWrite)) // best effort: not every connection has a deadline
+		err := e.Encode(reply)
+		var invalid *json.MarshalerError
+		if errors.As(err, &invalid) {
+			err = e.Encode(schema.Reply{ID: reply.ID, Name: reply.Name, Error: "its reply cannot be written as JSON: " + tasks.Clean(invalid.Err.Error())})
+		}
+		if err != nil {
+			return err
+		}
+		return rc.Flush()
+	})
+
+	if err != nil && (begun || r.Context().Err() != nil) { // the client is gone, or the agent ends and cuts the client off
+		panic(http.ErrAbortHandler)
+	}
+	return err
+}

@@ -1,0 +1,27 @@
+package server
+
+import (
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// putStream answers when the stream has ended.
+func (h *handler) putStream(w http.ResponseWriter, r *http.Request) error {
+	name := r.PathValue("name")
+	if !tasks.IsHash(name) {
+		return schema.BadRequest("the stream is %.80q; want 64 random hexadecimal digits", name)
+	}
+
+	rc := http.NewResponseController(w)
+	rc.EnableFullDuplex() // see batch
+	w.Header().Set("Connection", "close")
+
+	body := &bodyReader{r: r.Body}
+	err := h.b.PutStream(r.Context(), name, body)
+	if body.err != nil {
+		return schema.BadRequest("the stream did not arrive whole: %v", body.err)
+	}
+	return answer(w, struct{}{}, err)
+}

@@ -1,0 +1,52 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"golang.org/x/net/netutil"
+)
+
+// maxConns limits the connections over TCP, which every user of the host can open. Further
+// connections wait until others end. Those without the token end soon.
+const maxConns = 256
+
+// ListenTCP listens on the port of the API over TCP. Port 0 is any free one.
+func ListenTCP(ctx context.Context, addr netip.AddrPort) (net.Listener, error) {
+	return Listen(ctx, "tcp", addr.String(), maxConns)
+}
+
+// Listen listens at an address for a number of connections. Further ones wait.
+func Listen(ctx context.Context, network, addr string, conns int) (net.Listener, error) {
+	l, err := (&net.ListenConfig{}).Listen(ctx, network, addr)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return nil, fmt.Errorf("%s is taken; give another port, or 0 for any free one", addr)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return netutil.LimitListener(l, conns), nil
+}
+
+// Hosts returns the values of the Host header for the API at a bound address, see Options.Hosts.
+func Hosts(bound netip.AddrPort) []string {
+	port := strconv.Itoa(int(bound.Port()))
+	hosts := []string{"127.0.0.1:" + port, "localhost:" + port, "[::1]:" + port}
+	if own := bound.String(); !slices.Contains(hosts, own) {
+		hosts = append(hosts, own)
+	}
+
+	if port == "80" { // clients omit the default port
+		for _, h := range slices.Clone(hosts) {
+			hosts = append(hosts, strings.TrimSuffix(h, ":80"))
+		}
+	}
+	return hosts
+}
