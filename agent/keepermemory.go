@@ -15,7 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // A host remembers the keepers of its pool, because the member list lacks them after a restart until they are up. The
@@ -228,7 +228,7 @@ func (m *keeperMemory) store(k knownKeepers) (err error) {
 	if err != nil {
 		return err
 	}
-	return journal.SyncDir(filepath.Dir(m.path))
+	return fsutil.SyncDir(filepath.Dir(m.path))
 }
 
 // announcedKeepers returns the members that say that they are keepers, also absent ones.

@@ -14,6 +14,7 @@ import (
 	"github.com/klauspost/compress/flate"
 
 	"github.com/scagent/scagent/membership/packet"
+	"github.com/scagent/scagent/membership/poolerr"
 )
 
 // MaxDocumentBytes is the maximum size of a node's document as JSON.
@@ -23,7 +24,7 @@ const MaxDocumentBytes = 256 << 10
 const documentPath = "/scagent/v1/document/"
 
 // ErrDocumentTooLarge is returned for documents above MaxDocumentBytes.
-var ErrDocumentTooLarge = errors.New("document too large")
+var ErrDocumentTooLarge = poolerr.ErrDocumentTooLarge
 
 // Document describes a node beyond its metadata. The metadata contains its digest, and the document
 // itself if it is small. Other members fetch larger documents from their owner.

@@ -1,13 +1,13 @@
 package membership
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/scagent/scagent/membership/poolerr"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -190,4 +190,4 @@ func (p *Pool) announceLoop() {
 
 // ErrNotRunning is returned by methods that need the network, before Start and after Leave or
 // Close.
-var ErrNotRunning = errors.New("not in the pool: not started, or already left")
+var ErrNotRunning = poolerr.ErrNotRunning

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/packet"
+	"github.com/scagent/scagent/membership/poolerr"
 )
 
 // This file lists the numbers of this package's messages in gossip, and those that mark relayed packets.
@@ -44,7 +45,7 @@ const (
 var ErrMessageTooLarge = errors.New("message too large for gossip")
 
 // ErrUnknownMember is returned if no member has the given id or name.
-var ErrUnknownMember = errors.New("no such member")
+var ErrUnknownMember = poolerr.ErrUnknownMember
 
 type messageID [8]byte
 

@@ -2,7 +2,6 @@ package membership
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/packet"
+	"github.com/scagent/scagent/membership/poolerr"
 )
 
 // The user state of a push/pull is empty or a sequence of sections:
@@ -90,10 +90,10 @@ func (p *Pool) mergeRemoved(names []string) {
 }
 
 // ErrPresent is returned by ForceLeave for a member that is alive.
-var ErrPresent = errors.New("it is alive; to remove it, run scagent leave on its host")
+var ErrPresent = poolerr.ErrPresent
 
 // ErrAmbiguous is returned by ForceLeave if several failed members have the given name.
-var ErrAmbiguous = errors.New("several failed members have that name")
+var ErrAmbiguous = poolerr.ErrAmbiguous
 
 // ForceLeave removes a failed member from the lists of all members and stops their attempts to reach
 // it. It returns the member's last state. node is an id, or the name of exactly one failed member. A

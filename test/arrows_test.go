@@ -47,7 +47,7 @@ var rules = []struct {
 	{in: "tasks/worker", no: []string{module + "tasks/master"}, because: "a worker does not know where a task came from"},
 	{in: "tasks/runner", no: []string{module + "tasks/master", module + "tasks/worker", module + "tasks/wire", "net/http"}, because: "runners know nothing of the network"},
 	{in: "agent/port", no: []string{module + "tasks", module + "membership"}, because: "the port knows nothing of members or tasks"},
-	{in: "agent/client", no: []string{module + "agent!", module + "membership", module + "tasks/wire!"}, because: "a client talks HTTP"},
+	{in: "agent/client", no: []string{module + "agent!", module + "membership", module + "tasks/wire!", module + "agent/api!", module + "agent/api/server"}, because: "a client talks HTTP"},
 	{in: "agent/ui", no: []string{module}, because: "the page is files, and a browser asks the API"},
 	{in: "agent", no: []string{module + "command", "github.com/mitchellh/cli"}, because: "an agent knows no flags and no terminals"},
 	{in: "command", no: []string{"github.com/hashicorp/memberlist", module + "tasks/wire", module + "tasks/worker"}, because: "commands go through agent/client"},
@@ -93,6 +93,53 @@ func TestArrows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// TestClientLinksNoAgent checks what a program links that imports only agent/client. The parser of expr is
+// linked, because the promised method BenchRequest.Check compiles a query.
+func TestClientLinksNoAgent(t *testing.T) {
+	forbidden := []string{
+		"github.com/hashicorp/memberlist",
+		"go.etcd.io/bbolt",
+		module + "agent/api/server",
+		module + "tasks/master",
+	}
+
+	seen := map[string]bool{}
+	var visit func(dir, chain string)
+	visit = func(dir, chain string) {
+		if seen[dir] {
+			return
+		}
+		seen[dir] = true
+
+		for _, imp := range packageImports(t, dir) {
+			if slices.Contains(forbidden, imp) {
+				t.Errorf("%s imports %s: a client links no part of an agent", chain, imp)
+			} else if next, own := strings.CutPrefix(imp, module); own {
+				visit(next, chain+" -> "+next)
+			}
+		}
+	}
+	visit("agent/client", "agent/client")
+}
+
+// packageImports returns the imports of the package in a directory of the module, without those of its tests.
+func packageImports(t *testing.T, dir string) []string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join("..", dir, "*.go"))
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no Go files in %s: %v", dir, err)
+	}
+
+	var paths []string
+	for _, file := range files {
+		if !strings.HasSuffix(file, "_test.go") {
+			paths = append(paths, imports(t, file)...)
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
 }
 
 // imports returns the imports of a file, regardless of its build constraints.

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -46,8 +47,8 @@ type Config struct {
 
 // Errors of events and requests.
 var (
-	ErrNoMatch  = errors.New("no member matches")
-	ErrClosed   = errors.New("the bus is closed")
+	ErrNoMatch  = message.ErrNoMatch
+	ErrClosed   = message.ErrClosed
 	ErrNoAnswer = errors.New("nothing there answers such requests")
 	ErrBusy     = errors.New("it answers too many requests already")
 	ErrGone     = errors.New("it is not in the pool any more")

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/agent/bus/message"
 )
 
 // network is some buses that reach each other without a network.
@@ -297,7 +299,7 @@ func TestRequestAndCloseDoNotWaitForHangingAnswer(t *testing.T) {
 // beyond that the sender waits".
 func TestSendersWaitAboveRateLimit(t *testing.T) {
 	bubble(t, func(t *testing.T, w *network, a, b *node) {
-		data := Data{Msgpack, make([]byte, 1<<20)}
+		data := message.Encoded(Msgpack, make([]byte, 1<<20))
 		began := time.Now()
 		const many = 100
 		for range many {

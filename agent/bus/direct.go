@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership/packet"
 )
 
@@ -63,7 +64,7 @@ func (e *direct) encode(now time.Time) []byte {
 	b = binary.AppendUvarint(b, e.number)
 	b = binary.AppendUvarint(b, e.after)
 	b = binary.AppendUvarint(b, uint64(e.patience.Milliseconds()))
-	return append(e.item.appendHead(b, now), e.item.data.bytes...)
+	return append(e.item.appendHead(b, now), message.BytesOf(e.item.data)...)
 }
 
 func decodeDirect(b []byte) (direct, error) {

@@ -1,18 +1,14 @@
 package bus
 
 import (
-	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"math"
-	"strings"
 	"time"
 
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership/packet"
-	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // Limits of events.
@@ -24,7 +20,7 @@ const (
 )
 
 // ErrTooLarge is returned for data above MaxDataBytes.
-var ErrTooLarge = errors.New("too much data for an event")
+var ErrTooLarge = message.ErrTooLarge
 
 // Event is an event that this node received, or a report that it missed some.
 type Event struct {
@@ -70,8 +66,8 @@ func (it *item) appendHead(b []byte, now time.Time) []byte {
 	b = binary.AppendUvarint(b, it.seq)
 	b = binary.AppendUvarint(b, it.lamport)
 	b = packet.AppendText(b, it.name)
-	b = append(b, byte(it.data.encoding))
-	return binary.AppendUvarint(b, uint64(len(it.data.bytes)))
+	b = append(b, byte(message.EncodingOf(it.data)))
+	return binary.AppendUvarint(b, uint64(it.data.Len()))
 }
 
 var errMalformed = errors.New("malformed message of the bus")
@@ -87,14 +83,14 @@ func (r *reader) uvarint() uint64 { return r.Number(math.MaxUint64) }
 func (r *reader) data() Data {
 	e := Encoding(r.Byte())
 	b := r.Bytes(r.uvarint())
-	if !e.allows(b) {
+	if !isValidData(e, b) {
 		r.Fail()
 	}
 
 	if r.Bad || e == None {
 		return Data{}
 	}
-	return Data{e, b}
+	return message.Encoded(e, b)
 }
 
 // age reads milliseconds.
@@ -125,29 +121,6 @@ func (r *reader) end() error {
 	return nil
 }
 
-// MaxNameBytes is the longest name of an event.
-const MaxNameBytes = 128
-
-// ErrBadName is returned for an invalid name of an event, or an invalid pattern.
-var ErrBadName = errors.New("not the name of an event")
-
-var (
-	isName    = text.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
-	isPattern = text.MustCompile(`^(([\w-]+|\*)(\.([\w-]+|\*))*(\.\*\*)?|\*\*)$`)
-)
-
-// CheckName returns an error if s is not a valid name for an event. A name has parts of
-// letters, digits, _ and -, with dots between them.
-func CheckName(s string) error {
-	switch {
-	case s == "" || len(s) > MaxNameBytes:
-		return fmt.Errorf("%w: the name has %d bytes; want 1 to %d", ErrBadName, len(s), MaxNameBytes)
-	case !isName.MatchString(s):
-		return fmt.Errorf("%w: %q; want parts of letters, digits, _ and -, with dots between them, such as build.done", ErrBadName, s)
-	}
-	return nil
-}
-
 // reserved are the names of events that an agent makes itself. Nobody can send an event with such a
 // name, so receivers can trust it.
 var reserved = []string{
@@ -155,60 +128,8 @@ var reserved = []string{
 	"update", "task", "taskReceived", "workerTaskComplete", "missed",
 }
 
-// Pattern matches names. The part * stands for any one part of a name, and ** at the end for
-// one or more: build.* matches build.done and not build.linux.done, build.** matches both,
-// neither matches build, and ** matches every name.
-type Pattern string
-
-// ParsePattern checks a pattern.
-func ParsePattern(s string) (Pattern, error) {
-	switch {
-	case len(s) <= MaxNameBytes && isPattern.MatchString(s):
-		return Pattern(s), nil
-	case strings.Contains(s, "*"):
-		return "", fmt.Errorf("%w: %q; * stands for a whole part, and ** for one or more at the end, as in build.* and build.**", ErrBadName, s)
-	}
-	return "", CheckName(s)
-}
-
-// Match reports whether p matches a name.
-func (p Pattern) Match(name string) bool {
-	pattern := string(p)
-	for {
-		if pattern == "**" {
-			return true
-		}
-
-		want, restWant, moreWant := strings.Cut(pattern, ".")
-		got, rest, more := strings.Cut(name, ".")
-		if want != "*" && want != got || moreWant != more {
-			return false
-		}
-		if !more {
-			return true
-		}
-		pattern, name = restWant, rest
-	}
-}
-
-// Data is the encoded data of an event or a reply: JSON if it comes from a command line or
-// the HTTP API, msgpack if it comes from Go. The zero Data is no data. Data is immutable.
-type Data struct {
-	encoding Encoding
-	bytes    []byte
-}
-
-// Encoding is the encoding of Data. Its numbers are part of the protocol.
-type Encoding uint8
-
-const (
-	None    Encoding = 0
-	JSON    Encoding = 1
-	Msgpack Encoding = 2
-)
-
-// allows reports whether received data may have this encoding. It does not decode msgpack.
-func (e Encoding) allows(b []byte) bool {
+// isValidData reports whether received data may have this encoding. It does not decode msgpack.
+func isValidData(e Encoding, b []byte) bool {
 	if len(b) > MaxDataBytes {
 		return false
 	}
@@ -222,85 +143,9 @@ func (e Encoding) allows(b []byte) bool {
 	return e == Msgpack
 }
 
-// ErrNoData is returned when the zero Data is decoded.
-var ErrNoData = errors.New("the event carries no data")
-
-// Pack encodes any value that go-msgpack can encode. It returns the zero Data for nil, and
-// accepts JSON as json.RawMessage.
-func Pack(v any) (Data, error) {
-	switch v := v.(type) {
-	case nil:
-		return Data{}, nil
-	case Data:
-		return v, nil
-	case json.RawMessage:
-		return FromJSON(v)
-	}
-
-	b, err := tasks.Pack(v)
-	return Data{Msgpack, b}, err
-}
-
-// FromJSON returns JSON as Data, and the zero Data for an empty b.
-func FromJSON(b []byte) (Data, error) {
-	if len(b) == 0 {
-		return Data{}, nil
-	}
-
-	var buf bytes.Buffer
-	if err := json.Compact(&buf, b); err != nil {
-		return Data{}, fmt.Errorf("the data is not JSON: %w", err)
-	}
-	return Data{JSON, buf.Bytes()}, nil
-}
-
-// append appends the encoding, the length and the bytes.
-func (d *Data) append(b []byte) []byte {
-	b = append(b, byte(d.encoding))
-	b = binary.AppendUvarint(b, uint64(len(d.bytes)))
-	return append(b, d.bytes...)
-}
-
-// Len returns the size in bytes.
-func (d *Data) Len() int {
-	if d == nil {
-		return 0
-	}
-	return len(d.bytes)
-}
-
-// IsZero reports whether there is no data.
-func (d Data) IsZero() bool { return len(d.bytes) == 0 }
-
-// Decode decodes d into v, a pointer, as encoding/json or go-msgpack do. It returns ErrNoData
-// if there is no data.
-func (d Data) Decode(v any) error {
-	switch d.encoding {
-	case JSON:
-		return json.Unmarshal(d.bytes, v)
-	case Msgpack:
-		return tasks.Unpack(d.bytes, v)
-	}
-	return ErrNoData
-}
-
-// MarshalJSON returns d as JSON, or an error for values that JSON cannot represent, such as NaN.
-func (d Data) MarshalJSON() ([]byte, error) {
-	switch d.encoding {
-	case JSON:
-		return d.bytes, nil
-	case Msgpack:
-		return tasks.PackedJSON(d.bytes)
-	}
-	return []byte("null"), nil
-}
-
-// UnmarshalJSON sets d to JSON, and to the zero Data for null.
-func (d *Data) UnmarshalJSON(b []byte) (err error) {
-	if string(b) == "null" {
-		*d = Data{}
-		return nil
-	}
-	*d, err = FromJSON(b)
-	return err
+// appendData appends the encoding, the length and the bytes.
+func appendData(b []byte, d Data) []byte {
+	b = append(b, byte(message.EncodingOf(d)))
+	b = binary.AppendUvarint(b, uint64(d.Len()))
+	return append(b, message.BytesOf(d)...)
 }

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/agent/bus/message"
 )
 
 // An event that arrives by gossip while the answer to a pull is under way is delivered once.
@@ -49,7 +51,7 @@ func TestDirectEventWaitsForEventsAfterPull(t *testing.T) {
 			w.trouble = func(r *http.Request, answered bool) error {
 				if answered && !once && strings.HasSuffix(r.URL.Path, "/log") {
 					once = true
-					a.SendAll(t.Context(), "large", Data{JSON, []byte(`"` + strings.Repeat("x", InlineBytes) + `"`)})
+					a.SendAll(t.Context(), "large", message.Encoded(JSON, []byte(`"`+strings.Repeat("x", InlineBytes)+`"`)))
 					go a.SendTo(context.Background(), []Peer{{ID: "b"}}, "one", Data{})
 					time.Sleep(200 * time.Millisecond)
 				}
@@ -93,7 +95,7 @@ func TestEventToAllCostsItsSizeForEachNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestBus(t, "a")
 		n.cfg.Count = func() int { return 999 }
-		data := Data{JSON, []byte(`"` + strings.Repeat("x", 1<<20-2) + `"`)}
+		data := message.Encoded(JSON, []byte(`"`+strings.Repeat("x", 1<<20-2)+`"`))
 		began := time.Now()
 		for range 20 {
 			if err := n.SendAll(t.Context(), "x", data); err != nil {
@@ -210,7 +212,7 @@ func heap() int64 {
 // The answers to pulls share the data of the log: in a large pool, 1000 nodes pull within a second.
 func TestConcurrentPullsShareData(t *testing.T) {
 	n := newTestBus(t, "a")
-	n.SendAll(t.Context(), "x", Data{JSON, []byte(`"` + strings.Repeat("x", 1<<20-2) + `"`)})
+	n.SendAll(t.Context(), "x", message.Encoded(JSON, []byte(`"`+strings.Repeat("x", 1<<20-2)+`"`)))
 	before := heap()
 	const many = 200
 	release := make(chan struct{})
@@ -252,10 +254,10 @@ func TestSmallEventDoesNotRetainAnswer(t *testing.T) {
 	before := heap()
 	for i := range uint64(100) {
 		body := binary.AppendUvarint(binary.AppendUvarint(nil, 2*i+1), 2*i+2)
-		large := item{seq: 2*i + 1, name: "large", data: Data{Msgpack, make([]byte, 900<<10)}}
-		small := item{seq: 2*i + 2, name: "small", data: Data{JSON, []byte("1")}}
+		large := item{seq: 2*i + 1, name: "large", data: message.Encoded(Msgpack, make([]byte, 900<<10))}
+		small := item{seq: 2*i + 2, name: "small", data: message.Encoded(JSON, []byte("1"))}
 		for _, it := range []item{large, small} {
-			body = append(it.appendHead(body, time.Now()), it.data.bytes...)
+			body = append(it.appendHead(body, time.Now()), message.BytesOf(it.data)...)
 		}
 		if err := n.deliverAnswer(s, s.next, s.head, body); err != nil {
 			t.Fatal(err)
@@ -284,7 +286,7 @@ func TestPullResumesWhenSenderReturns(t *testing.T) {
 				return nil
 			}
 		})
-		a.SendAll(t.Context(), "large", Data{JSON, []byte(`"` + strings.Repeat("x", InlineBytes) + `"`)})
+		a.SendAll(t.Context(), "large", message.Encoded(JSON, []byte(`"`+strings.Repeat("x", InlineBytes)+`"`)))
 		time.Sleep(40 * time.Second)
 		died() // b considers a dead
 		time.Sleep(time.Second)
@@ -405,7 +407,7 @@ func TestAnswerFromBeforeRestartIsDropped(t *testing.T) {
 				return nil
 			}
 		})
-		a.SendAll(t.Context(), "old", Data{JSON, []byte(`"` + strings.Repeat("x", InlineBytes) + `"`)})
+		a.SendAll(t.Context(), "old", message.Encoded(JSON, []byte(`"`+strings.Repeat("x", InlineBytes)+`"`)))
 		time.Sleep(time.Second)
 		if got := names(b.events()); got != "x new " && got != "x old new " {
 			t.Errorf("b got %q", got)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership/packet"
 	"github.com/scagent/scagent/membership/wake"
 )
@@ -50,7 +51,7 @@ func (h *head) append(b []byte, now time.Time) []byte {
 
 	b = append(b, byte(len(h.items)))
 	for i := range h.items {
-		b = append(h.items[i].appendHead(b, now), h.items[i].data.bytes...)
+		b = append(h.items[i].appendHead(b, now), message.BytesOf(h.items[i].data)...)
 	}
 	return b
 }
@@ -231,7 +232,7 @@ type outLog struct {
 func (l *outLog) add(it item) {
 	l.last++
 	it.seq = l.last
-	it.size = 24 + len(it.name) + len(it.data.bytes)
+	it.size = 24 + len(it.name) + it.data.Len()
 
 	l.items = append(l.items, it)
 	l.bytes += it.size

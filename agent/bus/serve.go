@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -68,7 +69,7 @@ func (b *Bus) serveLog(w http.ResponseWriter, r *http.Request) {
 	size := len(head)
 	for i := range items {
 		head := items[i].appendHead(nil, now)
-		parts = append(parts, head, items[i].data.bytes)
+		parts = append(parts, head, message.BytesOf(items[i].data))
 		size += len(head) + items[i].data.Len()
 	}
 
@@ -129,7 +130,7 @@ func (b *Bus) serveEvent(w http.ResponseWriter, r *http.Request, sender string) 
 	}
 
 	w.Header().Set("Content-Type", contentType)
-	w.Write(d.append(nil)) // an error means that the sender is gone
+	w.Write(appendData(nil, d)) // an error means that the sender is gone
 }
 
 // receive delivers a direct event, and answers it if it is a request.

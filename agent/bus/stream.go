@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership/packet"
 	"github.com/scagent/scagent/membership/wake"
 )
@@ -230,8 +231,8 @@ func (b *Bus) deliverAnswer(s *stream, from, head uint64, body []byte) error {
 		if !r.Bad && it.seq != first+uint64(len(items)) {
 			r.Fail()
 		}
-		if 2*len(it.data.bytes) < len(body) { // otherwise a stored event would keep the whole body in memory
-			it.data.bytes = bytes.Clone(it.data.bytes)
+		if 2*it.data.Len() < len(body) { // otherwise a stored event would keep the whole body in memory
+			it.data = message.Encoded(message.EncodingOf(it.data), bytes.Clone(message.BytesOf(it.data)))
 		}
 		items = append(items, it)
 	}

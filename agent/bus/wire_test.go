@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
 
@@ -18,21 +19,21 @@ var at = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
 func exampleHead() head {
 	return head{boot: "b7", last: 300, lamport: 1000, quiet: 2 * time.Second, items: []item{
-		{seq: 299, lamport: 998, at: at.Add(-150 * time.Millisecond), name: "build.done", data: Data{JSON, []byte(`{"ok":true}`)}},
+		{seq: 299, lamport: 998, at: at.Add(-150 * time.Millisecond), name: "build.done", data: message.Encoded(JSON, []byte(`{"ok":true}`))},
 		{seq: 300, lamport: 1000, at: at, name: "tick"},
 	}}
 }
 
 func exampleDirect() direct {
 	return direct{request: true, from: "abcd", boot: "b7", number: 9, after: 300, patience: 10 * time.Second,
-		item: item{lamport: 1001, at: at, name: "sum", data: Data{Msgpack, []byte{0x92, 2, 3}}}}
+		item: item{lamport: 1001, at: at, name: "sum", data: message.Encoded(Msgpack, []byte{0x92, 2, 3})}}
 }
 
 // The bytes that other versions of this program read and write.
 func TestGoldenBytes(t *testing.T) {
 	h, l := exampleHead(), exampleDirect()
 	var b strings.Builder
-	for _, msg := range [][]byte{h.append(nil, at), l.encode(at), (&Data{JSON, []byte("42")}).append(nil)} {
+	for _, msg := range [][]byte{h.append(nil, at), l.encode(at), appendData(nil, message.Encoded(JSON, []byte("42")))} {
 		b.WriteString(hex.EncodeToString(msg) + "\n")
 	}
 	want, err := os.ReadFile("testdata/messages.hex")
@@ -91,15 +92,19 @@ func TestInvalidMessagesAreRejected(t *testing.T) {
 		}
 	}
 	for name, change := range map[string]func(*head, *direct){
-		"a head whose events do not end with its last":  func(h *head, _ *direct) { h.last++ },
-		"a head of no event":                            func(h *head, _ *direct) { h.last, h.items = 0, nil },
-		"an event with a bad name":                      func(h *head, _ *direct) { h.items[0].name = "a b" },
-		"an unknown encoding":                           func(h *head, _ *direct) { h.items[0].data.encoding = 3 },
-		"data without an encoding":                      func(h *head, _ *direct) { h.items[0].data.encoding = None },
-		"invalid JSON":                                  func(h *head, _ *direct) { h.items[0].data.bytes = []byte("{\n") },
+		"a head whose events do not end with its last": func(h *head, _ *direct) { h.last++ },
+		"a head of no event":                           func(h *head, _ *direct) { h.last, h.items = 0, nil },
+		"an event with a bad name":                     func(h *head, _ *direct) { h.items[0].name = "a b" },
+		"an unknown encoding":                          func(h *head, _ *direct) { h.items[0].data = message.Encoded(3, message.BytesOf(h.items[0].data)) },
+		"data without an encoding":                     func(h *head, _ *direct) { h.items[0].data = message.Encoded(None, message.BytesOf(h.items[0].data)) },
+		"invalid JSON": func(h *head, _ *direct) {
+			h.items[0].data = message.Encoded(message.EncodingOf(h.items[0].data), []byte("{\n"))
+		},
 		"a direct event with a number of events to all": func(_ *head, l *direct) { l.item.seq = 1 },
 		"a direct event without a number":               func(_ *head, l *direct) { l.number = 0 },
-		"too much data":                                 func(_ *head, l *direct) { l.item.data.bytes = make([]byte, MaxDataBytes+1) },
+		"too much data": func(_ *head, l *direct) {
+			l.item.data = message.Encoded(message.EncodingOf(l.item.data), make([]byte, MaxDataBytes+1))
+		},
 	} {
 		h, l := exampleHead(), exampleDirect()
 		change(&h, &l)
@@ -131,7 +136,7 @@ func FuzzMessages(f *testing.F) {
 		}
 		if l, err := decodeDirect(b); err == nil {
 			l.item.at = at
-			if again, err := decodeDirect(l.encode(at)); err != nil || again.number != l.number || !bytes.Equal(again.item.data.bytes, l.item.data.bytes) {
+			if again, err := decodeDirect(l.encode(at)); err != nil || again.number != l.number || !bytes.Equal(message.BytesOf(again.item.data), message.BytesOf(l.item.data)) {
 				t.Errorf("%x is %+v, and then %+v, %v", b, l, again, err)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // Keepers returns the hosts that keep the detached jobs of the pool. The code of the error is not_found if the agent is
@@ -123,7 +123,7 @@ func (c *Client) Bench(ctx context.Context, r schema.BenchRequest, each func(sch
 // PutBlob stores content on the agent, for a task that names it by its hash. The agent removes the
 // content after some minutes unless a task names it. PutBlob does not close r.
 func (c *Client) PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
-	out, err := ask[schema.Blob](ctx, c, http.MethodPut, "/v1/blobs", nil, upload{r, blob.SizeOf(r)})
+	out, err := ask[schema.Blob](ctx, c, http.MethodPut, "/v1/blobs", nil, upload{r, fsutil.SizeOf(r)})
 	return out.Blob, out.Size, err
 }
 

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 )
 
 // maxEventBytes limits a line of an EventStream. A byte of data takes at most six bytes in JSON,
@@ -34,7 +34,7 @@ type EventStream struct {
 // number. With patterns, it returns only events whose name matches one. A slow reader loses the
 // oldest events, and reads an schema.EventMissed in their place. The agent hangs up on a client that
 // does not read at all: call Events again with the number of the last event that was read.
-func (c *Client) Events(ctx context.Context, after uint64, patterns ...bus.Pattern) (*EventStream, error) {
+func (c *Client) Events(ctx context.Context, after uint64, patterns ...message.Pattern) (*EventStream, error) {
 	q := url.Values{}
 	if len(patterns) > 0 {
 		q.Set("event", join(patterns))
@@ -56,7 +56,7 @@ func (c *Client) Events(ctx context.Context, after uint64, patterns ...bus.Patte
 // Next waits for the next event. It returns io.EOF when the agent hangs up, because it ends or
 // because the client did not read.
 func (s *EventStream) Next() (schema.Event, error) {
-	e := schema.Event{Data: new(bus.Data)}
+	e := schema.Event{Data: new(message.Data)}
 	for s.lines.Scan() {
 		data, ok := strings.CutPrefix(s.lines.Text(), "data:")
 		if !ok {

@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -130,7 +130,7 @@ func (f *Feed[E]) Last() uint64 {
 // Last for new ones only. With patterns it returns the events whose names match one of them, and
 // every Missed; without, all but the unlisted ones. The first event is a Missed if
 // some of these events are forgotten, or if the number is not from this Feed.
-func (f *Feed[E]) Subscribe(after uint64, patterns ...bus.Pattern) *Subscription[E] {
+func (f *Feed[E]) Subscribe(after uint64, patterns ...message.Pattern) *Subscription[E] {
 	s := &Subscription[E]{f: f, patterns: slices.Clone(patterns), wake: wake.New()}
 
 	f.mu.Lock()
@@ -168,8 +168,8 @@ func (f *Feed[E]) Close() {
 // gets a Missed in their place. It must be used by one goroutine only.
 type Subscription[E any] struct {
 	f        *Feed[E]
-	patterns []bus.Pattern // constant
-	wake     wake.Signal   // the queue may have changed
+	patterns []message.Pattern // constant
+	wake     wake.Signal       // the queue may have changed
 
 	// f.mu guards the fields below.
 	waiting queue[E]
@@ -213,7 +213,7 @@ func (s *Subscription[E]) wants(name string) bool {
 	if len(s.patterns) == 0 {
 		return !slices.Contains(s.f.unlisted, name)
 	}
-	return slices.ContainsFunc(s.patterns, func(p bus.Pattern) bool { return p.Match(name) })
+	return slices.ContainsFunc(s.patterns, func(p message.Pattern) bool { return p.Match(name) })
 }
 
 // Next waits for the next event, which is a Missed where some were lost. Errors:

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // Env determines where agents keep their files. Start from OSEnv; tests change fields.
@@ -209,7 +209,7 @@ func makeDirs(dir string, mode fs.FileMode) error {
 	if err := os.Chmod(dir, mode); err != nil {
 		return err
 	}
-	return journal.SyncDir(filepath.Dir(dir))
+	return fsutil.SyncDir(filepath.Dir(dir))
 }
 
 // anyUser allows any owner in checkDir.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // Home has the files of one agent. Its exported fields are constant.
@@ -151,7 +151,7 @@ func (h *Home) Announce(a Announcement) error {
 // writeAnnouncement reports whether there was room for the announcement. Mend calls it again.
 func (h *Home) writeAnnouncement() (written bool, err error) {
 	err = WriteFile(h.announcement(), h.announced, 0o644)
-	if err != nil && !journal.NoSpace(err) {
+	if err != nil && !fsutil.NoSpace(err) {
 		return false, fmt.Errorf("announce the agent: %w", err)
 	}
 	return err == nil, nil

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // ownerName is the file in the state directory that has the Owner.
@@ -116,7 +116,7 @@ func (h *Home) takeOwnership(o *Options) error {
 
 	h.Moved = moved && o.StateDir == ""
 	err := WriteOwner(h.StateDir, *o.Owner)
-	if journal.NoSpace(err) { // Mend tries again
+	if fsutil.NoSpace(err) { // Mend tries again
 		h.unrecorded = o.Owner
 		err = nil
 	}

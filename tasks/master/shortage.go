@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -89,7 +90,7 @@ func (rm *room) shortage(d demand) journal.Shortage {
 	}
 
 	s := j.Shortage(d.records, d.fileBytes)
-	writeFailed := d.fileBytes > 0 || journal.NoSpace(d.cause)
+	writeFailed := d.fileBytes > 0 || fsutil.NoSpace(d.cause)
 	switch {
 	case d.endBytes > 0:
 		// Removals of records would wait behind the ends, so only files help.

@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/secret"
-	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/poolerr"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master"
-	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // The codes of errors. Clients depend on them, so they never change.
@@ -67,27 +66,27 @@ var sentinels = []struct {
 	{tasks.ErrBadTarget, CodeBadTarget, http.StatusBadRequest},
 	{tasks.ErrBadOptions, CodeBadOptions, http.StatusBadRequest},
 	{tasks.ErrBadID, CodeBadID, http.StatusBadRequest},
-	{bus.ErrBadName, CodeBadEvent, http.StatusBadRequest},
-	{bus.ErrNoMatch, CodeNoMember, http.StatusConflict},
-	{membership.ErrUnknownMember, CodeNoMember, http.StatusNotFound},
-	{membership.ErrPresent, CodeMemberAlive, http.StatusConflict},
-	{membership.ErrAmbiguous, CodeSeveralMembers, http.StatusConflict},
+	{message.ErrBadName, CodeBadEvent, http.StatusBadRequest},
+	{message.ErrNoMatch, CodeNoMember, http.StatusConflict},
+	{poolerr.ErrUnknownMember, CodeNoMember, http.StatusNotFound},
+	{poolerr.ErrPresent, CodeMemberAlive, http.StatusConflict},
+	{poolerr.ErrAmbiguous, CodeSeveralMembers, http.StatusConflict},
 	{tasks.ErrNoMatch, CodeNoMatch, http.StatusConflict},
 	{tasks.ErrFull, CodeFull, http.StatusServiceUnavailable},
 	{tasks.ErrNotKept, CodeNotKept, http.StatusInsufficientStorage},
 	{tasks.ErrSealed, CodeSealed, http.StatusConflict},
 	{tasks.ErrDraining, CodeDraining, http.StatusServiceUnavailable},
 	{tasks.ErrUnknown, CodeUnknownTask, http.StatusNotFound},
-	{master.ErrClosed, CodeClosing, http.StatusServiceUnavailable},
-	{membership.ErrNotRunning, CodeClosing, http.StatusServiceUnavailable},
-	{membership.ErrDocumentTooLarge, CodeDataTooLarge, http.StatusRequestEntityTooLarge},
-	{blob.ErrDamaged, CodeDamagedBlob, http.StatusGone}, // must precede blob.ErrNotFound, which such errors also wrap
-	{blob.ErrNotFound, CodeUnknownBlob, http.StatusNotFound},
-	{blob.ErrTooLarge, CodeTooLarge, http.StatusRequestEntityTooLarge},
-	{blob.ErrFull, CodeDiskFull, http.StatusInsufficientStorage},
-	{blob.ErrClosed, CodeClosing, http.StatusServiceUnavailable},
-	{bus.ErrTooLarge, CodeTooLarge, http.StatusRequestEntityTooLarge}, // must follow blob.ErrTooLarge, see Error.Unwrap
-	{bus.ErrClosed, CodeClosing, http.StatusServiceUnavailable},
+	{taskerr.ErrMasterClosed, CodeClosing, http.StatusServiceUnavailable},
+	{poolerr.ErrNotRunning, CodeClosing, http.StatusServiceUnavailable},
+	{poolerr.ErrDocumentTooLarge, CodeDataTooLarge, http.StatusRequestEntityTooLarge},
+	{taskerr.ErrBlobDamaged, CodeDamagedBlob, http.StatusGone}, // must precede taskerr.ErrBlobNotFound, which such errors also wrap
+	{taskerr.ErrBlobNotFound, CodeUnknownBlob, http.StatusNotFound},
+	{taskerr.ErrBlobTooLarge, CodeTooLarge, http.StatusRequestEntityTooLarge},
+	{taskerr.ErrStoreFull, CodeDiskFull, http.StatusInsufficientStorage},
+	{taskerr.ErrStoreClosed, CodeClosing, http.StatusServiceUnavailable},
+	{message.ErrTooLarge, CodeTooLarge, http.StatusRequestEntityTooLarge}, // must follow taskerr.ErrBlobTooLarge, see Error.Unwrap
+	{message.ErrClosed, CodeClosing, http.StatusServiceUnavailable},
 	{context.DeadlineExceeded, CodeTimeout, http.StatusGatewayTimeout},
 }
 

@@ -1,7 +1,7 @@
 package schema
 
 import (
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/feed"
 )
 
@@ -37,6 +37,6 @@ func setHead(e *Event, h feed.Head) {
 	e.Event = h.Name
 	e.Missed = h.Missed
 	if e.Data == nil {
-		e.Data = new(bus.Data)
+		e.Data = new(message.Data)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/agent/feed"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/policy"
@@ -332,11 +332,11 @@ type Event struct {
 	Task   *TaskStatus `json:"task,omitempty"` // without its output
 
 	// These fields are set only for events of the bus; From and FromID also for taskReceived.
-	From    string    `json:"from,omitempty"`    // name of the node that sent it
-	FromID  string    `json:"from_id,omitempty"` // its id
-	Lamport uint64    `json:"lamport,omitempty"` // larger than in every event that the sender had seen
-	Request bool      `json:"request,omitempty"` // the sender waits for a reply
-	Data    *bus.Data `json:"data,omitzero"`     // the zero Data in events without data, nil only in an Event that a program makes
+	From    string        `json:"from,omitempty"`    // name of the node that sent it
+	FromID  string        `json:"from_id,omitempty"` // its id
+	Lamport uint64        `json:"lamport,omitempty"` // larger than in every event that the sender had seen
+	Request bool          `json:"request,omitempty"` // the sender waits for a reply
+	Data    *message.Data `json:"data,omitzero"`     // the zero Data in events without data, nil only in an Event that a program makes
 
 	Missed uint64 `json:"missed,omitempty"` // number of requested events that were lost, for the event missed; 0: unknown
 }
@@ -354,7 +354,7 @@ const (
 // checked one, with Target and, for a request, TimeoutSeconds set.
 type SendRequest struct {
 	Event  string        `json:"event"`
-	Data   bus.Data      `json:"data,omitzero"`
+	Data   message.Data  `json:"data,omitzero"`
 	Target *tasks.Target `json:"target,omitempty"` // default: all members; of its fields, on, all, where and except
 	// Request asks for replies. The agent waits for them for TimeoutSeconds; 0: 10.
 	Request        bool    `json:"request,omitempty"`
@@ -371,10 +371,10 @@ type Sent struct {
 // Reply is a line of the answer to a SendRequest with Request: the reply of one node, or
 // the reason why there is none.
 type Reply struct {
-	ID    string   `json:"id"`
-	Name  string   `json:"name"`
-	Data  bus.Data `json:"data,omitzero"`
-	Error string   `json:"error,omitempty"` // why there is no reply
+	ID    string       `json:"id"`
+	Name  string       `json:"name"`
+	Data  message.Data `json:"data,omitzero"`
+	Error string       `json:"error,omitempty"` // why there is no reply
 }
 
 // RunStatus is the answer to GET /v1/tasks/{id} for the id of a run.

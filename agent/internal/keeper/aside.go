@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -64,10 +65,10 @@ func (k *Keeper) setAside(reason string) error {
 	k.cfg.Announce(false)
 	k.logf("WARN", "this host has set its copy of the jobs aside, because %s; to read its jobs, see: scagent help keep: dir=%q", reason, dir)
 
-	if err := journal.SyncDir(dir); err != nil {
+	if err := fsutil.SyncDir(dir); err != nil {
 		return err
 	}
-	return journal.SyncDir(filepath.Dir(dir))
+	return fsutil.SyncDir(filepath.Dir(dir))
 }
 
 // makeAsideDir creates a directory with a note.

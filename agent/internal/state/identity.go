@@ -14,7 +14,7 @@ import (
 
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/secret"
-	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // Identity identifies a node. The id is the hash of a key that stays in the state
@@ -65,7 +65,7 @@ func nextBoot(path string) (string, error) {
 
 	boot := strconv.FormatInt(now, 36)
 	err := home.WriteFile(path, []byte(boot+"\n"), 0o600)
-	if journal.NoSpace(err) { // most file systems can still overwrite a file, and on others the clock makes the next boot larger
+	if fsutil.NoSpace(err) { // most file systems can still overwrite a file, and on others the clock makes the next boot larger
 		err = nil
 		if f, ferr := os.OpenFile(path, os.O_WRONLY, 0); ferr == nil {
 			f.WriteString(boot) // no shorter than the last one

@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks/query"
-	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 const settingsVersion = 1
@@ -77,7 +77,7 @@ func OpenSettings(h *home.Home, keep bool, given json.RawMessage, logger *log.Lo
 		return k, nil
 	}
 	k.Data = MergeData(old.Data, old.Given, given)
-	if err := k.save(); !journal.NoSpace(err) { // otherwise the next start merges the same again
+	if err := k.save(); !fsutil.NoSpace(err) { // otherwise the next start merges the same again
 		return k, err
 	}
 	return k, nil

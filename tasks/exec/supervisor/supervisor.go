@@ -16,7 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // Name is the name of the helper process that runs Main.
@@ -79,7 +79,7 @@ func Open(cfg Config) (*Supervisor, error) {
 
 	// On a full disk, the reserve makes room first, and then the directories of dead agents.
 	reserveFreed := false
-	if journal.NoSpace(err) {
+	if fsutil.NoSpace(err) {
 		reserveFreed = os.RemoveAll(cfg.Reserve) == nil
 	}
 	if reserveFreed {
@@ -87,7 +87,7 @@ func Open(cfg Config) (*Supervisor, error) {
 	} else {
 		s.reserve()
 	}
-	if journal.NoSpace(err) {
+	if fsutil.NoSpace(err) {
 		s.removeDead(dead) // so that the agent starts even if they fill the disk
 		err = s.makeDir()
 	}
@@ -165,7 +165,7 @@ func (s *Supervisor) makeDir() (err error) {
 		return err
 	}
 	err = os.WriteFile(filepath.Join(s.dir, record), text, 0o600)
-	if journal.NoSpace(err) { // the next start finds the processes by their marks alone
+	if fsutil.NoSpace(err) { // the next start finds the processes by their marks alone
 		return nil
 	}
 	return err

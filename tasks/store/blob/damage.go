@@ -8,6 +8,8 @@ import (
 	"math"
 	"os"
 	"time"
+
+	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // trustTime is how long Get relies on the last comparison of a blob with its hash, unless the file has changed. So a
@@ -18,7 +20,7 @@ const trustTime = time.Minute
 const trustOfSender time.Duration = math.MaxInt64
 
 // ErrDamaged: a blob no longer matched its hash, and was removed. Errors that wrap it also wrap ErrNotFound.
-var ErrDamaged = errors.New("the file was damaged on the disk of its agent, and no intact copy is left")
+var ErrDamaged = taskerr.ErrBlobDamaged
 
 // comparison describes the last time that a blob was hashed.
 type comparison struct {

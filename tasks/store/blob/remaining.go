@@ -4,7 +4,8 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"io/fs"
+
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // maxReadAhead is how much of a blob of unknown size waits in memory on a full disk, in search of its end.
@@ -16,20 +17,6 @@ type sizeKey struct{}
 // the space that they need, see SetRoom. A size below 1 means that it is unknown.
 func WithSize(ctx context.Context, size int64) context.Context {
 	return context.WithValue(ctx, sizeKey{}, size)
-}
-
-// SizeOf returns the size of r if it is a regular file, and otherwise 0.
-func SizeOf(r io.Reader) int64 {
-	f, ok := r.(interface{ Stat() (fs.FileInfo, error) })
-	if !ok {
-		return 0
-	}
-
-	info, err := f.Stat()
-	if err != nil || !info.Mode().IsRegular() {
-		return 0
-	}
-	return info.Size()
 }
 
 // putReader reads the data of Put, and finds out how much of it remains.
@@ -44,7 +31,7 @@ type putReader struct {
 func newPutReader(ctx context.Context, r io.Reader) *putReader {
 	size, _ := ctx.Value(sizeKey{}).(int64)
 	if size < 1 {
-		size = SizeOf(r)
+		size = fsutil.SizeOf(r)
 	}
 	return &putReader{r: r, size: size}
 }

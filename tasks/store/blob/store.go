@@ -18,7 +18,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // Prefixes and suffixes of file names in the directory.
@@ -30,15 +32,15 @@ const (
 
 var (
 	// ErrNotFound: the store has no blob with that hash.
-	ErrNotFound = errors.New("no such blob")
+	ErrNotFound = taskerr.ErrBlobNotFound
 	// ErrTooLarge: the blob exceeds the limit.
-	ErrTooLarge = errors.New("blob too large")
+	ErrTooLarge = taskerr.ErrBlobTooLarge
 	// ErrFull: the disk is full. The incomplete blob was removed.
-	ErrFull = errors.New("the disk of the blob store is full")
+	ErrFull = taskerr.ErrStoreFull
 	// ErrCorrupt: the data does not have the expected hash, checksum or size.
 	ErrCorrupt = errors.New("blob does not match its hash")
 	// ErrClosed: the store is closed.
-	ErrClosed = errors.New("blob store is closed")
+	ErrClosed = taskerr.ErrStoreClosed
 )
 
 // Store keeps blobs in a directory, which no other Store may use. It is safe for concurrent
@@ -251,7 +253,7 @@ func (s *Store) Sync(hash string) error {
 	if err := syncPath(e.path); err != nil {
 		return fmt.Errorf("blob %s: %w", hash, err)
 	}
-	if err := journal.SyncDir(s.dir); err != nil { // the directory has the name of the file
+	if err := fsutil.SyncDir(s.dir); err != nil { // the directory has the name of the file
 		return fmt.Errorf("blob %s: %w", hash, err)
 	}
 	return nil

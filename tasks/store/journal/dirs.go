@@ -5,21 +5,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-)
 
-// SyncDir makes the names in a directory durable. It does nothing if the file system cannot sync directories, or if
-// this user may not read the directory.
-func SyncDir(dir string) error {
-	err := syncDir(dir)
-	if errors.Is(err, fs.ErrPermission) {
-		return nil
-	}
-	return err
-}
+	"github.com/scagent/scagent/tasks/store/fsutil"
+)
 
 // MakeDirs creates a directory and its missing parents with mode 0700. It syncs each new directory in its parent,
 // because a power cut could otherwise remove it together with files that were synced.
-func MakeDirs(dir string) error { return makeDirs(dir, SyncDir) }
+func MakeDirs(dir string) error { return makeDirs(dir, fsutil.SyncDir) }
 
 func makeDirs(dir string, sync func(dir string) error) error {
 	parent := filepath.Dir(dir)

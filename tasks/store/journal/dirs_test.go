@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 func TestNewDirectoriesAreSyncedInTheirParents(t *testing.T) {
@@ -30,7 +32,7 @@ func TestFileSystemWithoutDirectorySyncIsNoError(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs /proc, whose directories cannot be synced")
 	}
-	if err := SyncDir("/proc"); err != nil {
-		t.Errorf("SyncDir(/proc) = %v, want nil", err)
+	if err := fsutil.SyncDir("/proc"); err != nil {
+		t.Errorf("fsutil.SyncDir(/proc) = %v, want nil", err)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"github.com/shirou/gopsutil/v4/disk"
+
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // Names in the directory.
@@ -100,7 +102,7 @@ func place(tmp, path string) error {
 		return err
 	}
 
-	err := syncDir(filepath.Dir(path))
+	err := fsutil.SyncDirStrict(filepath.Dir(path))
 	if noDescriptor(err) {
 		return err // the directory could not be opened, so no sync has failed
 	}
@@ -147,5 +149,5 @@ func temporary(err error) bool {
 	}
 
 	cannotGrow := strings.HasPrefix(err.Error(), "file resize error")
-	return NoSpace(err) || noDescriptor(err) || errors.Is(err, syscall.EINTR) || cannotGrow
+	return fsutil.NoSpace(err) || noDescriptor(err) || errors.Is(err, syscall.EINTR) || cannotGrow
 }

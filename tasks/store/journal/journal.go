@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/fulldisk"
 )
 
@@ -124,7 +125,7 @@ func open(cfg Config) (*Journal, error) {
 		if err := MakeDirs(dir); err != nil {
 			return nil, err
 		}
-		if err := syncDir(filepath.Dir(dir)); err != nil {
+		if err := fsutil.SyncDirStrict(filepath.Dir(dir)); err != nil {
 			return nil, err
 		}
 	}

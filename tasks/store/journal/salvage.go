@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // Report is the result of Check and Salvage.
@@ -222,7 +224,7 @@ func copyAll(from string) (dir string, err error) {
 	}
 
 	for _, d := range []string{filepath.Join(dir, valuesDir), dir, from} {
-		if err := syncDir(d); err != nil {
+		if err := fsutil.SyncDirStrict(d); err != nil {
 			return "", err
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // salvagedFile marks a journal that Salvage has rebuilt.
@@ -16,7 +18,7 @@ func markSalvaged(dir string) error {
 	if err := writeFile(filepath.Join(dir, salvagedFile), []byte(text)); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return fsutil.SyncDirStrict(dir)
 }
 
 // WasSalvaged reports whether Salvage has rebuilt a journal since the last AcceptSalvaged. It may then lack records.
@@ -34,7 +36,7 @@ func AcceptSalvaged(dir string) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return fsutil.SyncDirStrict(dir)
 }
 
 // DamageIn returns the description of the damage in an error, without the advice. It returns "" for other errors.

@@ -15,28 +15,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncDir makes the names in a directory durable. Some network file systems cannot sync
-// directories; there, names are as durable as the file system makes them.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-
-	err = d.Sync()
-	unsupported := errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.ENOSYS)
-	if unsupported {
-		return nil
-	}
-	return err
-}
-
-// NoSpace reports whether the disk is full, or a limit is reached: a quota, or the size of a file.
-func NoSpace(err error) bool {
-	return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) || errors.Is(err, unix.EFBIG)
-}
-
 // noDescriptor reports whether the process or the system has too many open files. A sync never
 // fails for that reason.
 func noDescriptor(err error) bool { return errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE) }

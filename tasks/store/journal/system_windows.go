@@ -7,14 +7,6 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// syncDir does nothing: Windows cannot sync directories, and NTFS journals names itself.
-func syncDir(string) error { return nil }
-
-// NoSpace reports whether the disk is full.
-func NoSpace(err error) bool {
-	return errors.Is(err, windows.ERROR_DISK_FULL) || errors.Is(err, windows.ERROR_HANDLE_DISK_FULL)
-}
-
 // noDescriptor reports whether the process has too many open files.
 func noDescriptor(err error) bool { return errors.Is(err, windows.ERROR_TOO_MANY_OPEN_FILES) }
 

@@ -1,0 +1,68 @@
+package message
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// MaxNameBytes is the longest name of an event.
+const MaxNameBytes = 128
+
+// ErrBadName is returned for an invalid name of an event, or an invalid pattern.
+var ErrBadName = errors.New("not the name of an event")
+
+var (
+	isName    = text.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
+	isPattern = text.MustCompile(`^(([\w-]+|\*)(\.([\w-]+|\*))*(\.\*\*)?|\*\*)$`)
+)
+
+// CheckName returns an error if s is not a valid name for an event. A name has parts of
+// letters, digits, _ and -, with dots between them.
+func CheckName(s string) error {
+	switch {
+	case s == "" || len(s) > MaxNameBytes:
+		return fmt.Errorf("%w: the name has %d bytes; want 1 to %d", ErrBadName, len(s), MaxNameBytes)
+	case !isName.MatchString(s):
+		return fmt.Errorf("%w: %q; want parts of letters, digits, _ and -, with dots between them, such as build.done", ErrBadName, s)
+	}
+	return nil
+}
+
+// Pattern matches names. The part * stands for any one part of a name, and ** at the end for
+// one or more: build.* matches build.done and not build.linux.done, build.** matches both,
+// neither matches build, and ** matches every name.
+type Pattern string
+
+// ParsePattern checks a pattern.
+func ParsePattern(s string) (Pattern, error) {
+	switch {
+	case len(s) <= MaxNameBytes && isPattern.MatchString(s):
+		return Pattern(s), nil
+	case strings.Contains(s, "*"):
+		return "", fmt.Errorf("%w: %q; * stands for a whole part, and ** for one or more at the end, as in build.* and build.**", ErrBadName, s)
+	}
+	return "", CheckName(s)
+}
+
+// Match reports whether p matches a name.
+func (p Pattern) Match(name string) bool {
+	pattern := string(p)
+	for {
+		if pattern == "**" {
+			return true
+		}
+
+		want, restWant, moreWant := strings.Cut(pattern, ".")
+		got, rest, more := strings.Cut(name, ".")
+		if want != "*" && want != got || moreWant != more {
+			return false
+		}
+		if !more {
+			return true
+		}
+		pattern, name = restWant, rest
+	}
+}

@@ -1,0 +1,15 @@
+// Package taskerr declares the errors of the master and the blob store that reach clients of the local API. A client
+// can then compare them without linking bbolt. It is no part of the stable API.
+package taskerr
+
+import "errors"
+
+// The variables in packages master and blob document these errors.
+var (
+	ErrMasterClosed = errors.New("the agent is shutting down")
+	ErrBlobDamaged  = errors.New("the file was damaged on the disk of its agent, and no intact copy is left")
+	ErrBlobNotFound = errors.New("no such blob")
+	ErrBlobTooLarge = errors.New("blob too large")
+	ErrStoreFull    = errors.New("the disk of the blob store is full")
+	ErrStoreClosed  = errors.New("blob store is closed")
+)
