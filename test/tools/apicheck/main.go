@@ -38,8 +38,12 @@ func main() {
 	before, after := load(flag.Arg(0)), load(flag.Arg(1))
 	promised := exposed(before)
 	maps.Copy(promised, exposed(after)) // apidiff reports a new method under the name of the embedded interface that declares it
+	changes := apidiff.ModuleChanges(before, after).Changes
+	changes = append(changes, changesOfMovedTypes(before, after)...)
+	changes = slices.DeleteFunc(changes, isOnlyMove)
+
 	additions, broken, others := 0, 0, map[string]int{}
-	for _, c := range apidiff.ModuleChanges(before, after).Changes {
+	for _, c := range changes {
 		m := subject.FindStringSubmatch(c.Message)
 		switch {
 		case c.Compatible:
