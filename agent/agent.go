@@ -27,6 +27,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/uptime"
@@ -112,7 +113,8 @@ func New(cfg Config) (*Agent, error) {
 		a.unlisted = true
 	}
 
-	a.logger = cfg.Logger
+	a.logger = logs.From(cfg.Logger)
+	a.stdLogger = cfg.Logger
 	a.queue = queue{lifetime: &a.lifetime, cfg: &a.cfg, access: &a.access}
 	a.events = events{lifetime: &a.lifetime, feed: api.NewFeed()}
 	a.local.options = a.apiOptions()

@@ -25,6 +25,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -82,7 +83,7 @@ func (c *copies) confirm() {
 	}
 
 	if err := home.WriteJSON(c.home.Path(hostFile), now); err != nil {
-		c.conns.Logger.Printf("[WARN] agent: the next start may look for another host with this state directory: err=%q", fmt.Sprint(err))
+		c.conns.Logger.Warn("agent: the next start may look for another host with this state directory", "err", err)
 	}
 }
 
@@ -136,10 +137,12 @@ func (c *copies) check(ctx context.Context) error {
 		case other.Boot == c.self.Boot: // another address of this host
 			continue
 		case membership.OlderBoot(c.self.Boot, other.Boot):
-			c.conns.Logger.Printf("[WARN] agent: another host runs with a copy of this node's state directory, and will take a new identity: name=%q addr=%s", other.Name, m.AddrPort)
+			c.conns.Logger.Warn("agent: another host runs with a copy of this node's state directory, and will take a new identity",
+				logs.Quoted("name", other.Name), "addr", m.AddrPort)
 			continue
 		case c.pki:
-			c.conns.Logger.Printf("[ERR] agent: another host has the same certificate; give each host its own: name=%q addr=%s", other.Name, m.AddrPort)
+			c.conns.Logger.Error("agent: another host has the same certificate; give each host its own",
+				logs.Quoted("name", other.Name), "addr", m.AddrPort)
 			continue
 		}
 
@@ -149,8 +152,8 @@ func (c *copies) check(ctx context.Context) error {
 		}
 		c.dir.Store(&dir)
 
-		c.conns.Logger.Printf("[WARN] agent: the state directory is a copy of that of %q at %s, which runs: this node takes a new identity, and does not run the copied queue. "+
-			"To adopt that queue, once the other host is gone for good: scagent agent -state-dir %s", other.Name, m.AddrPort, dir)
+		c.conns.Logger.Warn(fmt.Sprintf("agent: the state directory is a copy of that of %q at %s, which runs: this node takes a new identity, and does not run the copied queue. "+
+			"To adopt that queue, once the other host is gone for good: scagent agent -state-dir %s", other.Name, m.AddrPort, dir))
 		return ErrCopied
 	}
 	return nil
@@ -229,13 +232,14 @@ func (a *Agent) openQueue(ctx context.Context) error {
 			return
 		}
 		if err := a.keeper.Start(); err != nil {
-			a.cfg.Logger.Printf("[ERR] agent: this host cannot keep the jobs of the pool: err=%q", err)
+			a.logger.Error("agent: this host cannot keep the jobs of the pool", "err", err)
 		}
 	}
 
 	moved := a.copies.moved()
 	if moved {
-		a.cfg.Logger.Printf("[INFO] agent: the state directory comes from another host, so its tasks wait while that host is looked for in the pool: dir=%s", a.home.StateDir)
+		a.logger.Info("agent: the state directory comes from another host, so its tasks wait while that host is looked for in the pool",
+			"dir", a.home.StateDir)
 		if err := a.copies.searchOriginal(ctx, searchTimeAtStart); err != nil {
 			a.pool.Leave(ctx)
 			return err

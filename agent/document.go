@@ -39,7 +39,7 @@ const resourcesInterval = 15 * time.Second
 func (a *Agent) watchResources(resources *host.Resources) {
 	for wake.Wait(a.ctx, a.conns.Beat(resourcesInterval)) {
 		if err := a.document.change(resources.Describe); err != nil {
-			a.cfg.Logger.Printf("[WARN] agent: a change of this host is not announced: err=%q", err)
+			a.logger.Warn("agent: a change of this host is not announced", "err", err)
 		}
 	}
 }

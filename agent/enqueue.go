@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
@@ -194,7 +195,7 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 	zone, warning := calendar.FindLocalZone()
 	req.Options.Zone = zone
 	if warning != nil && calendar.DependsOnZone("", schedule) {
-		a.cfg.Logger.Printf("[WARN] agent: a schedule may run at other times than intended: name=%s err=%q", name, warning)
+		a.logger.Warn("agent: a schedule may run at other times than intended", "name", name, logs.Quoted("err", warning))
 	}
 
 	return ensureSchedule(ctx, a.local.client, req)

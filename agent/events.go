@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -129,7 +130,7 @@ func (s *events) open(self bus.Peer, c *reach.Connector) {
 		While:   c.WhilePresent,
 		Deliver: func(e bus.Event) { s.feed.Append(s.event(e)) },
 		Answer:  s.answer,
-		Logger:  s.logger,
+		Logger:  s.stdLogger,
 	})
 }
 
@@ -334,7 +335,8 @@ func (s *events) On(pattern string, f func(Event)) (stop func(), err error) {
 func (s *events) guard(given, event string, f func()) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			s.logger.Printf("[ERR] agent: a function given to %s panicked: event=%s panic=%q stack=%q", given, event, fmt.Sprint(r), debug.Stack())
+			s.logger.Error(fmt.Sprintf("agent: a function given to %s panicked", given),
+				"event", event, logs.Quoted("panic", fmt.Sprint(r)), logs.Quoted("stack", debug.Stack()))
 			err = fmt.Errorf("panic: %v", r)
 		}
 	}()
@@ -456,7 +458,7 @@ func (s *events) setHooks(hooks []hook.Hook, timeout time.Duration, after uint64
 	hc := hook.DefaultConfig()
 	hc.Hooks = hooks
 	hc.Timeout = timeout
-	hc.Logger = s.logger
+	hc.Logger = s.stdLogger
 	hc.Subscribe = func(p bus.Pattern) hook.Source { return s.feed.Subscribe(after, p) }
 	hc.Environ = os.Environ()
 	hc.EnvNow = s.hookEnv

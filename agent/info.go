@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/runner/function"
 )
 
@@ -101,7 +102,7 @@ func warnTrust(logger *log.Logger, trust string) {
 		slog.Default().Warn(text)
 		return
 	}
-	logger.Print("[WARN] " + text)
+	logs.From(logger).Warn(text)
 }
 
 // nameOf returns the name of a user; nil: that of the agent.

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // invitations let hosts into the pool, see package invite. The first guest changes an open pool into a secured
@@ -80,12 +81,13 @@ func (a *Agent) serveInvitation(w http.ResponseWriter, r *http.Request) {
 	chain, err := a.admit(r, from)
 	if err != nil {
 		a.public.Refused.Add(1)
-		a.cfg.Logger.Printf("[DEBUG] agent: an invitation was rejected: name=%q from=%s err=%q", name, from, err)
+		a.logger.Debug("agent: an invitation was rejected", logs.Quoted("name", name), "from", from, "err", err)
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
 	}
 
-	a.cfg.Logger.Printf("[INFO] agent: an invited host gets the secret: name=%q from=%s worker=%t", name, from, !chain.Current().Full())
+	a.logger.Info("agent: an invited host gets the secret",
+		logs.Quoted("name", name), "from", from, "worker", !chain.Current().Full())
 	w.Header().Set(invite.NameHeader, a.name)
 	if _, err = w.Write(chain.Text()); err == nil {
 		a.invitations.secure(false)
@@ -170,7 +172,7 @@ func (a *Agent) secure() {
 		waits, lost := a.unsettled()
 		before, _ := i.waits.Swap(waits).(string)
 		if before == "" && waits != "" {
-			a.cfg.Logger.Printf("[INFO] agent: this host joins the secured pool when these have ended: %s", waits)
+			a.logger.Info("agent: this host joins the secured pool when these have ended: " + waits)
 		}
 
 		// Without the hold, a task could still start.
@@ -247,7 +249,7 @@ func (a *Agent) leaveOpenPool() {
 		return nil
 	})
 	if err != nil {
-		a.cfg.Logger.Printf("[WARN] agent: the user of the tasks and the members of the open pool are not kept: err=%q", err)
+		a.logger.Warn("agent: the user of the tasks and the members of the open pool are not kept", "err", err)
 	}
 
 	ctx, cancel := context.WithTimeout(a.ctx, stopTimeout)

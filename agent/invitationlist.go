@@ -81,7 +81,7 @@ func (a *Agent) bindStoredInvitations() {
 	}
 
 	if err := a.settings.BindInvitations(history); err != nil {
-		a.cfg.Logger.Printf("[WARN] agent: the secret of the open invitations is not stored: err=%q", err)
+		a.logger.Warn("agent: the secret of the open invitations is not stored", "err", err)
 	}
 }
 
@@ -121,7 +121,7 @@ func (a *Agent) withdrawInvitation(id string) (withdrawn api.OpenInvitation, err
 		return nil
 	})
 	if err == nil {
-		a.cfg.Logger.Printf("[INFO] agent: an invitation was withdrawn: id=%s", id)
+		a.logger.Info("agent: an invitation was withdrawn", "id", id)
 	}
 	return withdrawn, err
 }

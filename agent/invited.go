@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // redeemed is the code by which an open agent has got its secret.
@@ -81,7 +82,7 @@ func (a *Agent) confirmJoined(code *invite.Code) (pool string, err error) {
 
 	a.awaitSecretFile()
 	if err := a.checkAcceptedBy(code.Node); err != nil {
-		a.cfg.Logger.Printf("[DEBUG] agent: the inviting node has not confirmed the secret: name=%q err=%q", inviter.Name, err)
+		a.logger.Debug("agent: the inviting node has not confirmed the secret", logs.Quoted("name", inviter.Name), "err", err)
 		return "", fmt.Errorf("this host has a secret already, and cannot reach the inviting host %q with it; if the secret was replaced there, %s", inviter.Name, remedy)
 	}
 

@@ -213,7 +213,7 @@ func (m *keeperMemory) change(edit func(*knownKeepers)) {
 		return
 	}
 	if err := m.store(k); err != nil { // the next update tries again
-		m.a.cfg.Logger.Printf("[WARN] agent: the keepers of the pool cannot be recorded for the next start: file=%s err=%q", m.path, err.Error())
+		m.a.logger.Warn("agent: the keepers of the pool cannot be recorded for the next start", "file", m.path, "err", err)
 		return
 	}
 	m.stored = k

@@ -191,7 +191,7 @@ func (a *Agent) runPool(ctx context.Context, t *keeper.Term) error {
 	t.Started(p.master)
 	a.parts.PoolMaster.Store(p.master)
 	defer a.parts.PoolMaster.Store(nil)
-	a.cfg.Logger.Printf("[INFO] agent: this host runs the member pool: addr=%s", p.port.Addr())
+	a.logger.Info("agent: this host runs the member pool", "addr", p.port.Addr())
 
 	<-ctx.Done()
 	if t.Ended() {

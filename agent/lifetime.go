@@ -3,8 +3,8 @@ package agent
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log"
+	"log/slog"
 	"net"
 	"net/http"
 	"sync"
@@ -16,12 +16,13 @@ import (
 
 // lifetime has the state of an agent between New and Close, and what runs until Close.
 type lifetime struct {
-	logger  *log.Logger
-	state   atomic.Int32
-	ctx     context.Context // ends with Close
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup // goroutines of the agent itself
-	servers []*http.Server // constant from Start on
+	logger    *slog.Logger
+	stdLogger *log.Logger // the same log, for configurations and for package http
+	state     atomic.Int32
+	ctx       context.Context // ends with Close
+	cancel    context.CancelFunc
+	wg        sync.WaitGroup // goroutines of the agent itself
+	servers   []*http.Server // constant from Start on
 }
 
 // The values of lifetime.state.
@@ -51,11 +52,11 @@ func (l *lifetime) running() error {
 
 // serve runs an HTTP server on a listener until closeServers.
 func (l *lifetime) serve(at net.Listener, s *http.Server) {
-	s.ErrorLog = l.logger
+	s.ErrorLog = l.stdLogger
 	l.servers = append(l.servers, s)
 	l.wg.Go(func() {
 		if err := s.Serve(at); err != nil && !errors.Is(err, http.ErrServerClosed) && l.ctx.Err() == nil {
-			l.logger.Printf("[ERR] agent: HTTP server ended: addr=%s err=%q", at.Addr(), fmt.Sprint(err))
+			l.logger.Error("agent: HTTP server ended", "addr", at.Addr(), "err", err)
 		}
 	})
 }

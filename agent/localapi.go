@@ -113,7 +113,7 @@ func (a *Agent) serveSocket() (err error) {
 	a.serve(a.parts.Socket, api.NewServer(a.APIHandler()))
 
 	tick := func() <-chan time.Time { return a.conns.Beat(homeEvery) }
-	a.wg.Go(func() { a.home.Watch(a.ctx, tick, a.parts.Journal, a.health.SetStateError, a.cfg.Logger) })
+	a.wg.Go(func() { a.home.Watch(a.ctx, tick, a.parts.Journal, a.health.SetStateError, a.logger) })
 	return nil
 }
 

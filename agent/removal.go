@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // `scagent remove` replaces the secret by one that only the known members get, see secret.Removal. The removed hosts
@@ -258,7 +259,7 @@ func forEachNode[T any](ids []string, f func(id string) (T, error)) map[string]T
 func (r *removals) saveLocked() {
 	r.saved = time.Now()
 	if err := home.WriteJSON(r.path, &r.state); err != nil {
-		r.conns.Logger.Printf("[WARN] agent: the keys of the members are not stored: err=%q", err)
+		r.conns.Logger.Warn("agent: the keys of the members are not stored", "err", err)
 	}
 }
 
@@ -317,7 +318,8 @@ func (r *removals) adopt(g grant) error {
 		for _, id := range g.Removal.Removed {
 			r.expel(id)
 		}
-		r.conns.Logger.Printf("[INFO] agent: hosts were removed, and the secret was replaced: removed=%q by=%q", g.Removal.Removed, g.Removal.Maker)
+		r.conns.Logger.Info("agent: hosts were removed, and the secret was replaced",
+			logs.Quoted("removed", g.Removal.Removed), logs.Quoted("by", g.Removal.Maker))
 	})
 }
 

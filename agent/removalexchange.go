@@ -121,7 +121,7 @@ func (r *removals) consider(from string, g *grant) error {
 
 	err := r.adopt(*g)
 	if err != nil {
-		r.conns.Logger.Printf("[WARN] agent: a removal was not adopted: from=%s err=%q", from, err)
+		r.conns.Logger.Warn("agent: a removal was not adopted", "from", from, "err", err)
 	}
 	return err
 }
@@ -258,7 +258,7 @@ func (r *removals) catchUp(offered map[string]*grant) error {
 		err = r.adopt(*g)
 	}
 	if err != nil {
-		r.notAdopted.Do(func() { r.conns.Logger.Printf("[ERR] agent: a removal was not adopted: err=%q", err) })
+		r.notAdopted.Do(func() { r.conns.Logger.Error("agent: a removal was not adopted", "err", err) })
 	}
 	return err
 }

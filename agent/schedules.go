@@ -41,6 +41,6 @@ func (j otherJobs) ScheduleFailed(schedule tasks.ID, run master.Summary, first m
 		Host:     first.Host,
 	}
 	if err := j.a.Send(j.a.ctx, to, EventScheduleFailed, data); err != nil {
-		j.a.cfg.Logger.Printf("[WARN] agent: not all members have learnt that a run of a schedule failed: run=%s err=%q", run.Run, err)
+		j.a.logger.Warn("agent: not all members have learnt that a run of a schedule failed", "run", run.Run, "err", err)
 	}
 }

@@ -2,33 +2,36 @@ package agent
 
 import (
 	"bytes"
+	"errors"
 	"log"
 	"log/slog"
-	"strings"
 	"testing"
+
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
-func TestLogBecomesRecords(t *testing.T) {
-	var out bytes.Buffer
-	lines, _ := loggers(nil, slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+func TestSlogReceivesFieldsAsStrings(t *testing.T) {
+	dropTime := func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey {
 			return slog.Attr{}
 		}
 		return a
-	}})))
-	for line, want := range map[string]string{
-		`[WARN] tasks: worker not reached: worker=n1 cause="no \"route\""`: `level=WARN msg="tasks: worker not reached" worker=n1 cause="no \"route\""`,
-		`[INFO] membership: moved: addrs=[10.0.0.1:1 10.0.0.2:1] n=2`:      `level=INFO msg="membership: moved" addrs="[10.0.0.1:1 10.0.0.2:1]" n=2`,
-		`[ERR] agent: it is down`:                      `level=ERROR msg="agent: it is down"`,
-		`[INFO] agent: want ADDR: a=b c`:               `level=INFO msg="agent: want ADDR: a=b c"`,
-		`http: TLS handshake error from 10.0.0.1: EOF`: `level=INFO msg="http: TLS handshake error from 10.0.0.1: EOF"`,
-		`[DEBUG] not wanted: a=b`:                      "",
-	} {
-		out.Reset()
-		lines.Print(line)
-		if got := strings.TrimSpace(out.String()); got != want {
-			t.Errorf("%s\nbecame %s\nwant   %s", line, got, want)
-		}
+	}
+	var out bytes.Buffer
+	parts, _ := loggers(nil, slog.New(slog.NewJSONHandler(&out, &slog.HandlerOptions{ReplaceAttr: dropTime})))
+
+	logger := logs.From(parts)
+	logger.Warn("tasks: worker not reached", "dir", "/a b", "attempt", 2, "cause", errors.New(`no "route"`))
+	logger.Error("agent: want ADDR: a=b")
+	logger.Debug("agent: not wanted")
+	parts.Print("http: TLS handshake error")
+
+	want := `{"level":"WARN","msg":"tasks: worker not reached","dir":"/a b","attempt":"2","cause":"no \"route\""}
+{"level":"ERROR","msg":"agent: want ADDR: a=b"}
+{"level":"INFO","msg":"http: TLS handshake error"}
+`
+	if got := out.String(); got != want {
+		t.Errorf("the records are\n%swant\n%s", got, want)
 	}
 }
 

@@ -69,7 +69,7 @@ func (a *Agent) openHooks(context.Context) error {
 		Root:   a.home.Path("hooks"),
 		Mark:   hook.Mark,
 		Helper: a.cfg.onRealNetwork(),
-		Logger: a.cfg.Logger,
+		Logger: a.logger,
 	}
 
 	return a.setHooks(a.cfg.Hooks, a.cfg.HookTimeout, 0)

@@ -35,7 +35,7 @@ func (a *Agent) serveMetrics(ctx context.Context) error {
 	}
 
 	a.serve(l, metrics.NewServer(metricsHandler(&a.parts, a.Ready)))
-	a.cfg.Logger.Printf("[INFO] agent: metrics are served: url=http://%s%s", l.Addr(), metrics.Path)
+	a.logger.Info("agent: metrics are served", "url", "http://"+l.Addr().String()+metrics.Path)
 	return nil
 }
 
@@ -97,7 +97,7 @@ func (a *Agent) connectorConfig() reach.ConnectorConfig {
 		Port:    a.port,
 		Access:  a.access,
 		Iface:   a.cfg.Iface,
-		Logger:  a.cfg.Logger,
+		Logger:  a.logger,
 		Relays:  !a.cfg.NoRelay && !shortLived,
 		Rotated: a.rotation.Announced.Send,
 		Heard:   func(from string, msg []byte) { a.bus.Hear(from, msg) },

@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"runtime"
@@ -42,7 +41,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 	a.events.open(bus.Peer{ID: a.id.ID, Name: a.name, Boot: a.id.Boot}, a.conns)
 	a.health.Pool = a.pool
 	a.health.Worker = a.worker
-	a.health.Logger = a.cfg.Logger
+	a.health.Logger = a.logger
 
 	if err := a.pool.Start(ctx); err != nil {
 		return err
@@ -122,7 +121,7 @@ func (a *Agent) membershipConfig(addrs []netip.AddrPort) membership.Config {
 	// Stored data must not prevent the start.
 	err := cfg.Validate()
 	if a.settings.Data != nil && errors.Is(err, membership.ErrDocumentTooLarge) {
-		a.cfg.Logger.Printf("[WARN] agent: the data of earlier starts is ignored: err=%q", fmt.Sprint(err))
+		a.logger.Warn("agent: the data of earlier starts is ignored", "err", err)
 		cfg.Document.Data = a.cfg.Data
 	}
 	return cfg

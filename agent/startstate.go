@@ -51,7 +51,7 @@ func (a *Agent) openIdentity(context.Context) (err error) {
 // restoreSettings restores the values that were set at run time before this start.
 func (a *Agent) restoreSettings(context.Context) (err error) {
 	keep := a.cfg.KeepSettings && !a.cfg.Temporary
-	a.settings, err = state.OpenSettings(a.home, keep, a.cfg.Data, a.cfg.Logger)
+	a.settings, err = state.OpenSettings(a.home, keep, a.cfg.Data, a.logger)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (a *Agent) restoreSettings(context.Context) (err error) {
 
 	a.health = doctor.NewHealth(*available)
 	if !*available && a.cfg.has(membership.RoleWorker) {
-		a.cfg.Logger.Printf("[WARN] agent: this worker gets no tasks, because it was set unavailable before this start; to change that: scagent available on")
+		a.logger.Warn("agent: this worker gets no tasks, because it was set unavailable before this start; to change that: scagent available on")
 	}
 	return nil
 }

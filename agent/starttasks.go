@@ -35,7 +35,7 @@ func (a *Agent) openContents(context.Context) (err error) {
 		Bulk:    a.conns.Bulk,
 		Request: a.conns.Request,
 		Sender:  a.conns.Sender,
-		Logger:  a.cfg.Logger,
+		Logger:  a.logger,
 	}
 
 	// The member pool has its files and its clock with the keepers.
@@ -97,7 +97,7 @@ func (a *Agent) hostConfig() *host.Config {
 		Policy:    &a.cfg.Policy,
 		Grace:     a.cfg.Grace,
 		Resources: a.cfg.Resources,
-		Logger:    a.cfg.Logger,
+		Logger:    a.logger,
 	}
 }
 
@@ -256,7 +256,7 @@ func (a *Agent) findIdleQueues(context.Context) error {
 		why = "the agent does not have the role master; start it with -role " + strings.Join(roles, ",")
 	}
 
-	a.idle = state.FindIdleQueues(a.home, a.id.ID, a.journal, why, a.cfg.Logger)
+	a.idle = state.FindIdleQueues(a.home, a.id.ID, a.journal, why, a.logger)
 	return nil
 }
 

@@ -52,7 +52,7 @@ func (p *Pool) reportDead(name string, incarnation uint32) {
 	}
 
 	p.spawn(func() {
-		p.log.Printf("[INFO] membership: suspect refuses connections, reported dead: node=%s", quote(name))
+		p.log.Info("membership: suspect refuses connections, reported dead", quoted("node", name))
 		if wake.Put(p.ctx, p.transport.packetCh, packet) {
 			p.probeOthers()
 		}

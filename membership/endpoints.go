@@ -93,7 +93,7 @@ func (p *Pool) SetEndpoints(list []netip.AddrPort) error {
 		return nil
 	}
 
-	p.log.Printf("[INFO] membership: addresses of this node changed: addrs=%v", list)
+	p.log.Info("membership: addresses of this node changed", "addrs", list)
 	p.changeRoster(func(r *roster) { // the preferred endpoint of each member may change
 		for id := range r.nodes {
 			r.dirty[id] = struct{}{}

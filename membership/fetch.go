@@ -130,8 +130,7 @@ func (d *documents) fetchLoop(key digest) {
 		}
 
 		d.errors.Add(1)
-		p.log.Printf("[DEBUG] membership: document not fetched: node=%s digest=%s error=%s",
-			owner, key, quote(err.Error()))
+		p.log.Debug("membership: document not fetched", "node", owner, "digest", key, quoted("error", err.Error()))
 		wait = jitter(backoff)
 	}
 }

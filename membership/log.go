@@ -1,15 +1,16 @@
 package membership
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"log"
-	"regexp"
+	"log/slog"
 	"strings"
 
 	"golang.org/x/time/rate"
 
 	"github.com/scagent/scagent/membership/internal/guard"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // Limits on logged lines from memberlist.
@@ -20,32 +21,43 @@ const (
 
 // gossipLog forwards memberlist's log. Its lines quote remote input, so they are escaped and rate-limited.
 type gossipLog struct {
-	logger *log.Logger
+	logger *slog.Logger
 	limit  *rate.Limiter
 	missed int // lines dropped since the last logged one; memberlist's log.Logger serializes Write
 }
 
 func newGossipLog(to *log.Logger) *log.Logger {
-	return log.New(&gossipLog{logger: to, limit: rate.NewLimiter(gossipLogRate, gossipLogBurst)}, "", 0)
+	return log.New(&gossipLog{logger: logs.From(to), limit: rate.NewLimiter(gossipLogRate, gossipLogBurst)}, "", 0)
 }
 
-// logLevel matches the level at the beginning of a line.
-var logLevel = regexp.MustCompile(`^\[(DEBUG|INFO|WARN|ERR|ERROR)\]`)
+// gossipLevels maps the levels of memberlist to those of this log. An error of memberlist concerns
+// one peer or packet and needs no operator.
+var gossipLevels = map[string]slog.Level{
+	"[DEBUG]": slog.LevelDebug,
+	"[INFO]":  slog.LevelInfo,
+	"[WARN]":  slog.LevelWarn,
+	"[ERR]":   slog.LevelWarn,
+	"[ERROR]": slog.LevelWarn,
+}
+
+// cutGossipLevel returns the level of a line of memberlist, and the text after it.
+func cutGossipLevel(line string) (slog.Level, string) {
+	for tag, level := range gossipLevels {
+		if text, ok := strings.CutPrefix(line, tag); ok {
+			return level, strings.TrimSpace(text)
+		}
+	}
+	return slog.LevelInfo, line
+}
 
 // Write logs one line of memberlist, such as "[WARN] memberlist: text".
 func (g *gossipLog) Write(line []byte) (int, error) {
-	text := strings.TrimSpace(string(line))
-	level := logLevel.FindString(text)
-	text = strings.TrimSpace(text[len(level):])
-	level = cmp.Or(level, "[INFO]")
-	if level == "[ERR]" || level == "[ERROR]" {
-		level = "[WARN]" // concerns one peer or packet and needs no operator
-	}
+	level, text := cutGossipLevel(strings.TrimSpace(string(line)))
 
 	// The first text concerns other clusters and versions, which are counted and reported elsewhere.
 	// The second one is logged once per member, see udp.go.
 	if strings.Contains(text, guard.ReasonLabel.Error()) || strings.Contains(text, "over TCP but UDP probes failed") {
-		level = "[DEBUG]"
+		level = slog.LevelDebug
 	}
 
 	if !g.limit.Allow() {
@@ -53,13 +65,19 @@ func (g *gossipLog) Write(line []byte) (int, error) {
 		return len(line), nil
 	}
 	if g.missed > 0 {
-		g.logger.Printf("[WARN] membership: lines of the gossip log dropped: lines=%d", g.missed)
+		g.logger.Warn("membership: lines of the gossip log dropped", "lines", g.missed)
 		g.missed = 0
 	}
 
-	g.logger.Printf("%s membership: gossip: text=%s", level, quote(strings.TrimPrefix(text, "memberlist: ")))
+	g.logger.Log(context.Background(), level, "membership: gossip", quoted("text", strings.TrimPrefix(text, "memberlist: ")))
 	return len(line), nil
 }
 
-// quote quotes the first 500 characters of s, and escapes those that could disturb a terminal or forge a log line.
-func quote(s string) string { return fmt.Sprintf("%.500q", s) }
+// maxQuoted is the number of characters that quote and quoted keep.
+const maxQuoted = 500
+
+// quote quotes the beginning of s, and escapes the characters that could disturb a terminal or forge a log line.
+func quote(s string) string { return fmt.Sprintf("%.*q", maxQuoted, s) }
+
+// quoted is quote for a field of the log.
+func quoted(key, s string) slog.Attr { return logs.Quoted(key, fmt.Sprintf("%.*s", maxQuoted, s)) }

@@ -231,7 +231,7 @@ func (ps *peers) save() error {
 // savePeers saves the peers. It only logs an error, because the seeds and the beacon can still find the pool.
 func (p *Pool) savePeers() {
 	if err := p.peers.save(); err != nil {
-		p.log.Printf("[WARN] membership: %s", quote("save peers: "+err.Error()))
+		p.log.Warn("membership: " + quote("save peers: "+err.Error()))
 	}
 }
 
@@ -264,6 +264,6 @@ func (p *Pool) rejoin(n int) {
 	targets := p.peers.nextTargets(n, p.presentAddrs(), time.Now())
 	found, _ := p.join(p.ctx, targets) // failures are expected
 	if found > 0 {
-		p.log.Printf("[INFO] membership: found absent members: answered=%d members=%d", found, p.numAlive()+1)
+		p.log.Info("membership: found absent members", "answered", found, "members", p.numAlive()+1)
 	}
 }

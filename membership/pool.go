@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
+	"log/slog"
 	"math/rand/v2"
 	"net/netip"
 	"sync"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // The phases of a Pool. It only advances through them.
@@ -31,7 +32,7 @@ const (
 // goroutine.
 type Pool struct {
 	config    Config // constant after New
-	log       *log.Logger
+	log       *slog.Logger
 	local     *local
 	view      *view
 	notifier  *notifier
@@ -82,7 +83,7 @@ func New(c Config) (*Pool, error) {
 	self := guard.Name(c.ID, c.Boot)
 	p := &Pool{
 		config:        c,
-		log:           c.Logger,
+		log:           logs.From(c.Logger),
 		view:          newView(),
 		roster:        newRoster(self),
 		rosterChanged: wake.New(),
@@ -152,7 +153,7 @@ func (p *Pool) Start(ctx context.Context) error {
 
 	if err := p.peers.load(); err != nil {
 		// The seeds and the beacon can still find the pool.
-		p.log.Printf("[WARN] membership: peers file not read: error=%s", quote(err.Error()))
+		p.log.Warn("membership: peers file not read", quoted("error", err.Error()))
 	}
 
 	list, err := memberlist.Create(p.gossip)
@@ -174,8 +175,8 @@ func (p *Pool) Start(ctx context.Context) error {
 	p.wg.Go(p.mail.deliver)
 
 	p.phase.Store(phaseRunning)
-	p.log.Printf("[INFO] membership: started: id=%s boot=%s name=%s addr=%s cluster=%s",
-		p.config.ID, p.config.Boot, quote(p.config.Name), p.config.Endpoints[0], quote(p.config.Cluster))
+	p.log.Info("membership: started",
+		"id", p.config.ID, "boot", p.config.Boot, quoted("name", p.config.Name), "addr", p.config.Endpoints[0], quoted("cluster", p.config.Cluster))
 	return nil
 }
 
@@ -240,7 +241,7 @@ func (p *Pool) Close() error {
 	p.wg.Wait()
 	p.gossip.Logger.SetOutput(io.Discard) // memberlist's probes run a little longer and cannot be waited for
 	p.savePeers()
-	p.log.Printf("[INFO] membership: stopped: id=%s", p.config.ID)
+	p.log.Info("membership: stopped", "id", p.config.ID)
 	return err
 }
 

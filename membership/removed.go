@@ -119,7 +119,7 @@ func (p *Pool) ForceLeave(node string) (Member, error) {
 		}
 	}
 
-	p.log.Printf("[INFO] membership: removed an absent member: id=%s name=%s status=%s", m.ID, quote(m.Name), m.Status)
+	p.log.Info("membership: removed an absent member", "id", m.ID, quoted("name", m.Name), "status", m.Status)
 	return *m, nil
 }
 

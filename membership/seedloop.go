@@ -58,7 +58,7 @@ func (p *Pool) followSeed(ctx context.Context, sd seed) {
 		before := p.numAlive()
 		found, err := p.trySeed(ctx, sd)
 		if found && (!answered || p.numAlive() > before) {
-			p.log.Printf("[INFO] membership: joined: seed=%s members=%d", quote(sd.text), p.numAlive()+1)
+			p.log.Info("membership: joined", quoted("seed", sd.text), "members", p.numAlive()+1)
 		}
 		answered = answered || found
 
@@ -72,8 +72,8 @@ func (p *Pool) followSeed(ctx context.Context, sd seed) {
 		}
 
 		if !answered && err != nil && ctx.Err() == nil {
-			p.log.Printf("[WARN] membership: seed did not answer, will try again: seed=%s in=%s error=%s",
-				quote(sd.text), wait.Round(time.Millisecond), quote(err.Error()))
+			p.log.Warn("membership: seed did not answer, will try again",
+				quoted("seed", sd.text), "in", wait.Round(time.Millisecond), quoted("error", err.Error()))
 		}
 		wake.Wait(ctx, time.After(wait))
 	}

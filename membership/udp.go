@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -56,7 +57,7 @@ func (p *Pool) answeredOverTCP(name string) {
 	if m := p.view.get(id); m != nil {
 		who = m.Name
 	}
-	p.log.Printf("[WARN] membership: UDP is blocked, TCP is used: node=%s addr=%s; a firewall between the two should let UDP port %d pass", quote(who), at, at.Port())
+	p.log.Warn(fmt.Sprintf("membership: UDP is blocked, TCP is used: node=%s addr=%s; a firewall between the two should let UDP port %d pass", quote(who), at, at.Port()))
 }
 
 // sendOverTCP sends a message in the background.

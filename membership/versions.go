@@ -28,7 +28,7 @@ func (p *Pool) noteVersion(at netip.AddrPort, what string, err error) {
 	old, known := p.incompatible.Get(at, Forever)
 	p.incompatible.Put(at, err)
 	if !known || old.Error() != err.Error() {
-		p.log.Printf("[WARN] membership: %s: error=%s", what, quote(err.Error()))
+		p.log.Warn("membership: "+what, quoted("error", err.Error()))
 	}
 }
 

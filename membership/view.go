@@ -136,8 +136,7 @@ func (p *Pool) expire() {
 	p.mu.Unlock()
 
 	if twin && !p.twin.Swap(true) {
-		p.log.Printf("[ERR] membership: another process runs with this node's id; " +
-			"give each node a state directory of its own")
+		p.log.Error("membership: another process runs with this node's id; give each node a state directory of its own")
 	}
 
 	p.docs.trim(now)

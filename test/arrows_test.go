@@ -13,6 +13,9 @@ import (
 
 const module = "github.com/scagent/scagent/"
 
+// logsPackage imports nothing of this module, and every package may import it.
+const logsPackage = module + "tasks/observe/logs"
+
 // commandPackages implement commands.
 var commandPackages = []string{
 	module + "command/internal/admin",
@@ -41,6 +44,7 @@ var rules = []struct {
 	{in: "tasks/store/journal", no: []string{module + "tasks/wire", module + "tasks/store/blob", module + "tasks/store/tree"}, because: "a journal knows nothing of tasks but their IDs"},
 	{in: "tasks/syntax", no: []string{module + "tasks/store", module + "tasks/exec", module + "tasks/runner", module + "tasks/master", module + "tasks/worker", module + "tasks/wire"}, because: "syntax only reads what users type"},
 	{in: "tasks/observe", no: []string{module + "tasks/master", module + "tasks/worker", module + "tasks/runner", module + "tasks/exec"}, because: "observers know nothing of what they observe"},
+	{in: "tasks/observe/logs", no: []string{module}, because: "every package may import the log"},
 	{in: "tasks/exec", no: []string{module + "tasks/runner", module + "tasks/master", module + "tasks/worker", module + "tasks/wire", "net/http"}, because: "what runners share knows no kind of task and no network"},
 	{in: "tasks/master", no: []string{module + "tasks/runner", module + "tasks/exec", module + "tasks/worker"}, because: "a master does not know how a task is run"},
 	{in: "tasks/schedule", no: []string{module + "tasks/wire", module + "tasks/store/journal", module + "tasks/master", module + "tasks/worker", module + "tasks/runner", "net", "sync"}, because: "the scheduler only computes"},
@@ -69,6 +73,9 @@ func TestArrows(t *testing.T) {
 		rel := filepath.ToSlash(strings.TrimPrefix(path, "../"))
 		dir := filepath.ToSlash(filepath.Dir(rel))
 		for _, imp := range imports(t, path) {
+			if imp == logsPackage {
+				continue
+			}
 			if imp == onlyMembership && dir != "membership" && dir != "membership/internal/guard" {
 				t.Errorf("%s imports %s: only membership and its guard do", rel, imp)
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // Config configures a Bus. All fields are required.
@@ -44,6 +46,8 @@ type Config struct {
 
 	Logger *log.Logger
 }
+
+func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
 // Errors of events and requests.
 var (

@@ -168,7 +168,7 @@ func (b *Bus) sendHead(gossip bool, to []Peer) {
 	msg := h.append(nil, now)
 	if gossip {
 		if err := b.cfg.Gossip(msg); err != nil {
-			b.cfg.Logger.Printf("[DEBUG] bus: events not announced: err=%q", err)
+			b.cfg.log().Debug("bus: events not announced", "err", err)
 		}
 	}
 	for _, p := range to {

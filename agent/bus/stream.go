@@ -145,7 +145,7 @@ func (b *Bus) pull(s *stream) {
 			continue
 		}
 
-		b.cfg.Logger.Printf("[DEBUG] bus: events not fetched: node=%s err=%q", s.peer.ID, err)
+		b.cfg.log().Debug("bus: events not fetched", "node", s.peer.ID, "err", err)
 		wake.Wait(ctx, time.After(again/2+rand.N(again/2+1)))
 		again = min(2*again, pullSlow)
 	}

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log"
+	"log/slog"
 	"math"
 	"sync"
 	"time"
@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/fitness"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/worker"
 )
 
@@ -38,7 +39,7 @@ type Health struct {
 	Pool    *membership.Pool
 	Worker  *worker.Worker // nil without the role
 	Fitness workdir.Config // of the worker
-	Logger  *log.Logger
+	Logger  *slog.Logger
 
 	unable wake.Signal // an attempt could not be started
 	busy   wake.Signal // the number of slots in use has changed
@@ -89,9 +90,10 @@ func (h *Health) SetUnfit(reason string) {
 		switch reason {
 		case h.unfit:
 		case fitness.Fit:
-			h.Logger.Printf("[INFO] agent: this host can run tasks again")
+			h.Logger.Info("agent: this host can run tasks again")
 		default:
-			h.Logger.Printf("[WARN] agent: this host can run no tasks, and gets none until it can: reason=%s dir=%q", reason, h.Fitness.Root)
+			h.Logger.Warn("agent: this host can run no tasks, and gets none until it can",
+				"reason", reason, logs.Quoted("dir", h.Fitness.Root))
 		}
 		h.unfit = reason
 	})
@@ -102,10 +104,10 @@ func (h *Health) SetStateError(err error) {
 	h.change(func() {
 		switch {
 		case err != nil && h.stateErr == nil:
-			h.Logger.Printf("[ERR] agent: tasks are rejected, because they cannot be stored; restart the agent: err=%q", err.Error())
+			h.Logger.Error("agent: tasks are rejected, because they cannot be stored; restart the agent", "err", err)
 			h.stateErr = err
 		case err == nil && h.stateErr != nil:
-			h.Logger.Printf("[INFO] agent: the state directory is back, and tasks are accepted again")
+			h.Logger.Info("agent: the state directory is back, and tasks are accepted again")
 			h.stateErr = nil
 		}
 	})

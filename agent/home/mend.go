@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // ErrStateGone is the error when the state directory was removed, or belongs to another agent now.
@@ -68,12 +69,12 @@ func (h *Home) Mend() (made bool, err error) {
 
 // Watch calls Mend at each tick until ctx ends, and logs what it restores. It calls gone with the error
 // while the state directory or the journal in it is missing, otherwise with nil.
-func (h *Home) Watch(ctx context.Context, tick func() <-chan time.Time, journal string, gone func(error), logger *log.Logger) {
+func (h *Home) Watch(ctx context.Context, tick func() <-chan time.Time, journal string, gone func(error), logger *slog.Logger) {
 	logged := ""
 	for wake.Wait(ctx, tick()) {
 		restored, err := h.Mend()
 		if restored {
-			logger.Printf("[INFO] agent: restored the socket and the files by which commands find this agent: socket=%s", h.Where())
+			logger.Info("agent: restored the socket and the files by which commands find this agent", "socket", h.Where())
 		}
 
 		if err == nil && missing(journal) {
@@ -87,7 +88,8 @@ func (h *Home) Watch(ctx context.Context, tick func() <-chan time.Time, journal 
 		gone(nil)
 		text := fmt.Sprint(err)
 		if err != nil && text != logged {
-			logger.Printf("[WARN] agent: commands cannot find this agent, because its socket cannot be restored: socket=%s err=%q", h.Where(), text)
+			logger.Warn("agent: commands cannot find this agent, because its socket cannot be restored",
+				"socket", h.Where(), logs.Quoted("err", text))
 		}
 		logged = text
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"golang.org/x/time/rate"
 )
 
@@ -57,6 +59,8 @@ type Config struct {
 
 	Logger *log.Logger
 }
+
+func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
 // DefaultConfig returns a Config without hooks, source, mark and logger.
 func DefaultConfig() Config {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"golang.org/x/time/rate"
 )
 
@@ -71,7 +72,8 @@ func (o *output) reserve(n int) int {
 func (o *output) line(stream, line string) {
 	logged := !o.hold && o.r.lines.Allow()
 	if logged {
-		o.r.h.cfg.Logger.Printf("[INFO] hook: output: hook=%s event=%q stream=%s text=%q", o.r.name, o.event, stream, line)
+		o.r.h.cfg.log().Info("hook: output",
+			"hook", o.r.name, logs.Quoted("event", o.event), "stream", stream, logs.Quoted("text", line))
 	}
 
 	o.mu.Lock()

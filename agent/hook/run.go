@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"golang.org/x/time/rate"
 )
 
@@ -64,14 +65,14 @@ func (r *runner) follow(events Source) {
 		e, err := events.Next(r.h.ctx)
 		if err != nil {
 			if r.h.ctx.Err() == nil && !errors.Is(err, api.ErrFeedClosed) {
-				r.h.cfg.Logger.Printf("[ERR] hook: no more events are read: hook=%s err=%q", r.name, err.Error())
+				r.h.cfg.log().Error("hook: no more events are read", "hook", r.name, "err", err)
 			}
 			return
 		}
 
 		if e.Event == api.EventMissed {
 			r.h.missed.Add(max(e.Missed, 1))
-			r.warn(missed, "events came faster than the command runs, and the oldest were lost", "missed="+strconv.FormatUint(e.Missed, 10))
+			r.warn(missed, "events came faster than the command runs, and the oldest were lost", "missed", e.Missed)
 		}
 
 		answeredHere := e.Request && r.h.answerer(e.Event) == r // Answer runs the command for it
@@ -117,7 +118,7 @@ func (r *runner) run(ctx context.Context, e *api.Event, reply *reply) error {
 	r.ended(f, out, stderr.first)
 
 	if f == nil {
-		r.h.cfg.Logger.Printf("[DEBUG] hook: done: hook=%s event=%q took=%s", r.name, e.Event, time.Since(begin))
+		r.h.cfg.log().Debug("hook: done", "hook", r.name, logs.Quoted("event", e.Event), "took", time.Since(begin))
 		return nil
 	}
 	if f.reason == exited && stderr.first != "" {
@@ -178,14 +179,15 @@ func (r *runner) failing() bool {
 // ended counts a run, and logs what has changed since the run before. first is the first line of
 // standard error.
 func (r *runner) ended(f *failure, out *output, first string) {
-	event := fmt.Sprintf("event=%q", out.event)
+	event := logs.Quoted("event", out.event)
 	warned := false
 	if f != nil && f.reason != "" {
 		r.h.failed.Add(1)
 		if f.reason == timedOut {
 			r.h.timedOut.Add(1)
 		}
-		warned = r.warn(f.reason, "the command failed; no further failure is logged until it succeeds", fmt.Sprintf("%s err=%q stderr=%q", event, f.text, first))
+		warned = r.warn(f.reason, "the command failed; no further failure is logged until it succeeds",
+			event, logs.Quoted("err", f.text), logs.Quoted("stderr", first))
 	}
 
 	out.end(warned || f == nil)
@@ -198,20 +200,21 @@ func (r *runner) ended(f *failure, out *output, first string) {
 		r.mu.Unlock()
 	}
 	if flood {
-		r.warn(flooded, "the command writes too much for the log; this is not repeated until it writes less", fmt.Sprintf("%s dropped_bytes=%d dropped_lines=%d", event, out.dropped, out.lines))
+		r.warn(flooded, "the command writes too much for the log; this is not repeated until it writes less",
+			event, "dropped_bytes", out.dropped, "dropped_lines", out.lines)
 	}
 }
 
 // warn logs a warning, unless the same was logged before or there are too many. It reports
 // whether it did.
-func (r *runner) warn(why reason, text, facts string) bool {
+func (r *runner) warn(why reason, text string, fields ...any) bool {
 	r.mu.Lock()
 	allowed := !r.warned[why] && r.warnings.Allow()
 	r.warned[why] = r.warned[why] || allowed
 	r.mu.Unlock()
 
 	if allowed {
-		r.h.cfg.Logger.Printf("[WARN] hook: %s: hook=%s %s", text, r.name, facts)
+		r.h.cfg.log().With("hook", r.name).Warn("hook: "+text, fields...)
 	}
 	return allowed
 }

@@ -7,12 +7,15 @@ import (
 	"errors"
 	"io"
 	"log"
+	"log/slog"
 	"net"
 	"net/netip"
 	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // DefaultNumber is the default port of an agent, for TCP and UDP.
@@ -61,6 +64,8 @@ type Config struct {
 	// 5s.
 	FirstByteTimeout time.Duration
 }
+
+func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
 const (
 	// maxStrangers is how many connections may wait for their first byte or the end of their
@@ -111,7 +116,7 @@ func Open(ctx context.Context, config Config) (*Port, error) {
 		free := netip.AddrPortFrom(bind.Addr(), 0)
 		tcp, packets, err = config.Network.Listen(ctx, free.String())
 		if err == nil {
-			config.Logger.Printf("[INFO] port: taken, another is used: taken=%s used=%s", bind, tcp.Addr())
+			config.log().Info("port: taken, another is used", "taken", bind, "used", tcp.Addr())
 		}
 	}
 	if err != nil {
@@ -155,7 +160,7 @@ func (c *Config) listen(ctx context.Context, bind netip.AddrPort) (net.Listener,
 			return tcp, packets, err
 		}
 
-		c.Logger.Printf("[WARN] port: taken by a connection of another program; trying again: addr=%s until=%s", bind, until.Format(time.TimeOnly))
+		c.log().Warn("port: taken by a connection of another program; trying again", "addr", bind, "until", until.Format(time.TimeOnly))
 		select {
 		case <-time.After(5 * time.Second):
 		case <-ctx.Done():

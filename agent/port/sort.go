@@ -75,7 +75,7 @@ func (p *Port) accept() {
 		// trying again at once would only use CPU time.
 		p.counts.acceptErrors.Add(1)
 		if pause == 0 {
-			p.config.Logger.Printf("[WARN] port: cannot accept, trying again: err=%q", err)
+			p.config.log().Warn("port: cannot accept, trying again", "err", err)
 		}
 
 		pause = min(max(2*pause, 5*time.Millisecond), longest)
@@ -198,8 +198,8 @@ func (p *Port) refuse(c net.Conn, reason Reason) {
 	drop(c)
 	if reason.isLimit() {
 		p.refusals.Do(func() {
-			p.config.Logger.Printf("[WARN] port: too many connections, closed: limit=%s from=%s total=%d",
-				reason, c.RemoteAddr(), p.counts.refused[reason].Load())
+			p.config.log().Warn("port: too many connections, closed",
+				"limit", reason, "from", c.RemoteAddr(), "total", p.counts.refused[reason].Load())
 		})
 	}
 }

@@ -99,7 +99,8 @@ func (p *Port) warnStranger(c net.Conn, err error) {
 	}
 
 	p.unproved.Do(func() {
-		p.config.Logger.Printf("[WARN] port: connection refused, because it does not prove that it has the secret: from=%s err=%q", c.RemoteAddr(), err)
+		p.config.log().Warn("port: connection refused, because it does not prove that it has the secret",
+			"from", c.RemoteAddr(), "err", err)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // interval is the approximate time between announcements of a pool.
@@ -67,6 +69,8 @@ type Config struct {
 	// Logger receives warnings about temporary failures. nil: no log.
 	Logger *log.Logger
 }
+
+func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
 // Heard is a node that announced itself and is not in the pool.
 type Heard struct {
@@ -298,7 +302,7 @@ func (b *Beacon) send(conn Conn, hello, failedBefore bool) bool {
 
 	b.count(&b.stats.SendErrors)
 	if !failedBefore {
-		b.cfg.Logger.Printf("[WARN] beacon: not announced, will try again: error=%q", err)
+		b.cfg.log().Warn("beacon: not announced, will try again", "error", err)
 	}
 	return true
 }

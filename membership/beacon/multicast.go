@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // The multicast groups of announcements.
@@ -233,10 +234,12 @@ func (c *multicastConn) setSockets(want []socketKey) {
 
 // warn logs each warning only once.
 func (c *multicastConn) warn(what string, err error) {
-	text := fmt.Sprintf("[WARN] beacon: cannot %s, will try again every %v: error=%q", what, rescanInterval, err)
-	if !c.warned[text] && len(c.warned) < 1000 {
-		c.warned[text] = true
-		c.options.Logger.Print(text)
+	message := fmt.Sprintf("beacon: cannot %s, will try again every %v", what, rescanInterval)
+	key := fmt.Sprint(message, err)
+
+	if !c.warned[key] && len(c.warned) < 1000 {
+		c.warned[key] = true
+		logs.From(c.options.Logger).Warn(message, "error", err)
 	}
 }
 

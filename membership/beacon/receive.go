@@ -9,6 +9,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // Limits on the effect of received announcements, and on the remembered state.
@@ -195,8 +196,8 @@ func (r *receiver) receiveOwnID(a *announcement, from netip.Addr) {
 	r.b.count(&r.b.stats.Conflicts)
 	if !r.conflict {
 		r.conflict = true
-		r.b.cfg.Logger.Printf("[WARN] beacon: another node announces our id; was a state directory copied? node=%s name=%q from=%v",
-			a.node, a.name, from)
+		r.b.cfg.log().Warn("beacon: another node announces our id; was a state directory copied?",
+			"node", a.node, logs.Quoted("name", a.name), "from", from)
 	}
 }
 

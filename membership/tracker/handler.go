@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/scagent/scagent/membership/packet"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // Path is where hosts are listed and announced.
@@ -33,6 +35,8 @@ type Config struct {
 	// Logger receives the log. nil: no log.
 	Logger *log.Logger
 }
+
+func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
 // Handler implements the HTTP API. It starts no goroutines and need not be closed.
 type Handler struct {
@@ -142,10 +146,11 @@ func (h *Handler) put(w http.ResponseWriter, all ...*entry) bool {
 		if err != nil {
 			full = err
 			h.full.Do(func() {
-				h.cfg.Logger.Printf("[WARN] tracker: host refused: addr=%q error=%q", e.host.HostPort(), err)
+				h.cfg.log().Warn("tracker: host refused", logs.Quoted("addr", e.host.HostPort()), "error", err)
 			})
 		} else if isNew {
-			h.cfg.Logger.Printf("[DEBUG] tracker: host announced: addr=%q roles=%q name=%q external=%t", e.host.HostPort(), e.host.Roles, e.host.Name, e.host.External)
+			h.cfg.log().Debug("tracker: host announced",
+				logs.Quoted("addr", e.host.HostPort()), logs.Quoted("roles", e.host.Roles), logs.Quoted("name", e.host.Name), "external", e.host.External)
 		}
 	}
 

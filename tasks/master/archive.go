@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -239,7 +240,7 @@ func (ar *archive) endedRuns(limit int, seen map[tasks.ID]bool) (list []Summary)
 	}
 
 	if scan.Err != nil {
-		ar.m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", scan.Err)
+		ar.m.cfg.log().Error("tasks: the journal cannot be read", logs.Quoted("error", scan.Err))
 	}
 	return list
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -52,12 +53,13 @@ func (m *Master) scheduleLocked() {
 			}
 			taskOf(a.Task).failUnscheduled(tasks.Refused, text)
 		case schedule.Limit:
-			m.cfg.Logger.Printf("[WARN] tasks: worker fails what others can run: worker=%s program=%q cause=%q", w.Info.Name, a.Program, a.Text)
+			m.cfg.log().Warn("tasks: worker fails what others can run",
+				"worker", w.Info.Name, logs.Quoted("program", a.Program), logs.Quoted("cause", a.Text))
 			for _, t := range a.Tasks {
 				taskOf(t).run.noticeLocked(w.ID+a.Program, a.Text)
 			}
 		case schedule.Lift:
-			m.cfg.Logger.Printf("[INFO] tasks: worker gets all tasks of a program again: worker=%s program=%q", w.Info.Name, a.Program)
+			m.cfg.log().Info("tasks: worker gets all tasks of a program again", "worker", w.Info.Name, logs.Quoted("program", a.Program))
 		case schedule.Wait:
 			m.after(a.For, w.resume)
 		case schedule.Match:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -40,7 +41,7 @@ func (w *worker) unreachable(cause error) {
 	w.dialErr = cause
 	if now.Sub(w.warnedAt) >= time.Minute {
 		w.warnedAt = now
-		w.m.cfg.Logger.Printf("[WARN] tasks: worker not reached: worker=%s cause=%q", w.Info.Name, cause)
+		w.m.cfg.log().Warn("tasks: worker not reached", "worker", w.Info.Name, logs.Quoted("cause", cause))
 	}
 
 	for t := range tasksOf(w.Tasks()) {
@@ -171,7 +172,8 @@ func (w *worker) agentStopped() {
 
 // requeueInterrupted queues t again after its worker was stopped.
 func (t *task) requeueInterrupted() {
-	t.run.m.cfg.Logger.Printf("[INFO] tasks: attempt interrupted, its worker was stopped: task=%s attempt=%d worker=%s", t.ID, t.attempt, t.worker().Info.Name)
+	t.run.m.cfg.log().Info("tasks: attempt interrupted, its worker was stopped",
+		"task", t.ID, "attempt", t.attempt, "worker", t.worker().Info.Name)
 
 	if t.starts > 0 && (t.Step >= schedule.Granted || !t.run.Options.AtMostOnce()) {
 		t.starts--

@@ -4,10 +4,12 @@ import (
 	"context"
 	"io"
 	"log"
+	"log/slog"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -98,6 +100,8 @@ type Config struct {
 
 	Logger *log.Logger
 }
+
+func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {

@@ -92,7 +92,7 @@ func (st *start) stepLocked(ctx context.Context) (changed *bell, wait time.Durat
 	// Times that were missed run once.
 	if _, err := st.submitCopyLocked(ctx, now, Changes{}); err != nil {
 		if ctx.Err() == nil {
-			m.cfg.Logger.Printf("[WARN] tasks: a schedule cannot start a run, and tries again: schedule=%s err=%q", st.run.id, err)
+			m.cfg.log().Warn("tasks: a schedule cannot start a run, and tries again", "schedule", st.run.id, "err", err)
 		}
 		return &st.ranNow, clockInterval
 	}

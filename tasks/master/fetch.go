@@ -139,7 +139,7 @@ func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 			m.mu.Lock()
 			f.waitForRoomLocked(1)
 			m.mu.Unlock()
-			m.cfg.Logger.Printf("[WARN] tasks: files of a task wait for room: task=%s cause=%q", t.ID, err)
+			m.cfg.log().Warn("tasks: files of a task wait for room", "task", t.ID, "cause", err)
 		}
 		if !made {
 			select {

@@ -165,7 +165,7 @@ func (f *Follower) loadPast(block taskBlock) {
 	}
 
 	if err != nil { // Run.Results cannot return it
-		m.cfg.Logger.Printf("[ERR] tasks: results cannot be read: run=%s err=%q", f.run.id, err)
+		m.cfg.log().Error("tasks: results cannot be read", "run", f.run.id, "err", err)
 	}
 
 	m.mu.Lock()

@@ -84,7 +84,7 @@ func (t *task) handleLate(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 	defer func() { m.recorder.ackLocked(t, l, k, weigh(o)) }()
 
 	if t.extra == nil || !t.extra.lost.has(l, k) {
-		m.cfg.Logger.Printf("[DEBUG] tasks: result of an attempt that the node never had: task=%s attempt=%d node=%s", t.ID, k.N, l.Peer().Node)
+		m.cfg.log().Debug("tasks: result of an attempt that the node never had", "task", t.ID, "attempt", k.N, "node", l.Peer().Node)
 		return
 	}
 
@@ -93,7 +93,7 @@ func (t *task) handleLate(l *wire.Link, k wire.Key, o *tasks.Outcome) {
 	taken := t.Elsewhere(l.Peer().Node) // another task of the run has gone to w meanwhile
 	usable := o.Code == tasks.OK && !t.run.Options.AtMostOnce() && !hasFiles(o) && complete
 	if !usable || taken || t.Step == schedule.Ending {
-		m.cfg.Logger.Printf("[INFO] tasks: late result dropped: task=%s attempt=%d current=%d", t.ID, k.N, t.attempt)
+		m.cfg.log().Info("tasks: late result dropped", "task", t.ID, "attempt", k.N, "current", t.attempt)
 		if t.Step != schedule.Ending && k.N == t.attempt { // no other attempt was sent, and the worker forgets this one
 			m.recorder.retryLocked(t)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -197,7 +198,7 @@ func (l *listing) ended() (rs []*tasks.Result) {
 	}
 
 	if s.Err != nil {
-		m.cfg.Logger.Printf("[ERR] tasks: the journal cannot be read: error=%q", s.Err)
+		m.cfg.log().Error("tasks: the journal cannot be read", logs.Quoted("error", s.Err))
 	}
 	return rs
 }

@@ -55,7 +55,7 @@ func (r *Run) planRetry(id tasks.ID) (*retryPlan, error) {
 		newest := j.newestAt(position)
 		res, err := j.m.Task(newest)
 		if errors.Is(err, record.ErrFormat) && r.batch != nil {
-			j.m.cfg.Logger.Printf("[ERR] tasks: a task cannot be read, and is not repeated: task=%s err=%q", newest, err)
+			j.m.cfg.log().Error("tasks: a task cannot be read, and is not repeated", "task", newest, "err", err)
 			continue
 		}
 		if err != nil {

@@ -130,7 +130,7 @@ func (rs *restore) restoreRuns() error {
 
 		if err := rs.restoreRecord(id, b); errors.Is(err, record.ErrFormat) {
 			rs.unreadable[id] = true
-			rs.m.cfg.Logger.Printf("[WARN] tasks: a run stays on disk and is ignored, since another version of scagent wrote it: run=%s", id)
+			rs.m.cfg.log().Warn("tasks: a run stays on disk and is ignored, since another version of scagent wrote it", "run", id)
 		} else if err != nil {
 			return fmt.Errorf("run %s: %w", id, err)
 		}

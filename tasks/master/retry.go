@@ -106,7 +106,8 @@ func (t *task) retryElsewhere(o *tasks.Outcome) bool {
 	m.stats.Moved++
 	t.addPast(o)
 	t.starts = max(t.starts, 1) - 1
-	m.cfg.Logger.Printf("[INFO] tasks: attempt moves, its worker could not start it: task=%s attempt=%d worker=%s", t.ID, t.attempt, w.Info.Name)
+	m.cfg.log().Info("tasks: attempt moves, its worker could not start it",
+		"task", t.ID, "attempt", t.attempt, "worker", w.Info.Name)
 
 	m.recorder.retryLocked(t)
 	t.requeue()

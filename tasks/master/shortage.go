@@ -123,7 +123,7 @@ func (rm *room) removeForLocked(s journal.Shortage, partial bool) bool {
 
 	ids, freed := m.retention.evict(max(s.Bytes, minRoom, m.retention.bytes/8), s.MinValueBytes)
 	rm.removedAt = time.Now()
-	m.cfg.Logger.Printf("[WARN] tasks: removed ended jobs, because the disk is full: jobs=%d bytes=%d missing_bytes=%d ids=%s",
-		len(ids), freed, s.Bytes, firstIDs(ids))
+	m.cfg.log().Warn("tasks: removed ended jobs, because the disk is full",
+		"jobs", len(ids), "bytes", freed, "missing_bytes", s.Bytes, "ids", firstIDs(ids))
 	return true
 }

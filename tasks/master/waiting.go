@@ -44,7 +44,7 @@ func (b *Batch) loadNextLocked() {
 		err := b.loadLocked(i)
 		s.loading = false
 		if err != nil {
-			b.m.cfg.Logger.Printf("[ERR] tasks: waiting tasks cannot be read, and are tried again: run=%s err=%q", b.id, err)
+			b.m.cfg.log().Error("tasks: waiting tasks cannot be read, and are tried again", "run", b.id, "err", err)
 			b.m.after(roomInterval, b.loadNextLocked)
 			return
 		}

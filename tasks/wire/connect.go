@@ -298,7 +298,7 @@ func (h *Hub) refuse(conn net.Conn, err error) {
 	conn.Close()
 
 	if !errors.Is(err, ErrCollision) {
-		h.logf("DEBUG", "link refused: addr=%s error=%q", conn.RemoteAddr(), err)
+		h.cfg.log().Debug("wire: link refused", "addr", conn.RemoteAddr(), "error", err)
 	}
 }
 

@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"maps"
 	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // Events receives the events of links. One goroutine calls Up before the first frame of a link, and
@@ -68,6 +71,8 @@ type Config struct {
 	MaxLinks int
 	Logger   *log.Logger // nil: no log
 }
+
+func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
 // slowLeases is for how many leases a link stays up while only the other host's kernel answers. On a
 // full host an agent may get no processor time for many seconds, while its tasks run.
@@ -227,7 +232,3 @@ func (h *Hub) Close() error {
 
 // now is the hub's clock: the time since NewHub, never 0.
 func (h *Hub) now() time.Duration { return time.Since(h.epoch) }
-
-func (h *Hub) logf(level, format string, a ...any) {
-	h.cfg.Logger.Printf("["+level+"] wire: "+format, a...)
-}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // Link is the connection between two nodes. Its methods may be called from any
@@ -204,7 +205,8 @@ func (l *Link) run() {
 	h := l.hub
 	peer := &l.peer
 	if !l.workerEnd {
-		h.logf("INFO", "link up: node=%s name=%q boot=%s addr=%s dialed=%t", peer.Node, peer.Name, peer.Boot, l.RemoteAddr(), l.dialed)
+		h.cfg.log().Info("wire: link up",
+			"node", peer.Node, logs.Quoted("name", peer.Name), "boot", peer.Boot, "addr", l.RemoteAddr(), "dialed", l.dialed)
 		h.cfg.Events.Up(l)
 	}
 	close(l.ready)
@@ -226,7 +228,7 @@ func (l *Link) run() {
 	l.fail(fmt.Errorf("link to node %q: %w", l.peer.Name, err))
 	<-written
 
-	h.logf("INFO", "link down: node=%s name=%q boot=%s error=%q", peer.Node, peer.Name, peer.Boot, l.Err())
+	h.cfg.log().Info("wire: link down", "node", peer.Node, logs.Quoted("name", peer.Name), "boot", peer.Boot, "error", l.Err())
 	h.cfg.Events.Down(l, l.Err())
 	if h.cfg.Worker != nil {
 		h.cfg.Worker.LinkDown(l)

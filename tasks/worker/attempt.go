@@ -146,7 +146,7 @@ func (w *Worker) expireLocked(a *attempt) {
 		current := w.attempts[a.key] == a && a.expire == timer // otherwise it has started meanwhile
 		if a.link == nil && current {
 			w.cfg.History.Add(history.Event{Name: history.LeaseLost, Task: a.key.Task, N: a.key.N, What: history.ByWorker})
-			w.cfg.Logger.Printf("[WARN] worker: master is gone, attempt given up: task=%s attempt=%d", a.key.Task, a.key.N)
+			w.cfg.log().Warn("worker: master is gone, attempt given up", "task", a.key.Task, "attempt", a.key.N)
 			w.dropLocked(a)
 		}
 	})

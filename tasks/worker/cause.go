@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -68,7 +69,7 @@ func (w *Worker) BeginStop() {
 			continue
 		}
 
-		w.cfg.Logger.Printf("[INFO] worker: a task stops this agent: task=%s programs=%q", a.key.Task, programs)
+		w.cfg.log().Info("worker: a task stops this agent", "task", a.key.Task, logs.Quoted("programs", programs))
 		isPackageManager := func(program string) bool { return slices.Contains(packageManagers, program) }
 		if !slices.ContainsFunc(programs, isPackageManager) {
 			a.stopped.Store(true)

@@ -1,12 +1,14 @@
 package worker
 
 import (
+	"context"
 	"fmt"
-	"strconv"
+	"log/slog"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -259,22 +261,39 @@ func (w *Worker) audit(a *attempt, o *tasks.Outcome) {
 		return
 	}
 
-	end := "ok"
+	logger := w.cfg.log()
+	if !logger.Enabled(context.Background(), slog.LevelInfo) {
+		return
+	}
+
+	reason := "ok"
 	switch {
 	case o.Fault == tasks.FaultStopped, o.Fault == tasks.FaultRestart:
-		end = tasks.Stopped.String()
+		reason = tasks.Stopped.String()
 	case o.Code != tasks.OK:
-		end = o.Code.String()
+		reason = o.Code.String()
+	}
+
+	fields := []any{
+		"task", a.key.Task,
+		"attempt", a.key.N,
+		"node", a.master,
+		logs.Quoted("name", a.masterName),
+		logs.Quoted("by", a.task.By),
+		"kind", a.task.Kind,
+		logs.Quoted("command", a.task.Line()),
+		logs.Quoted("user", w.cfg.User),
+		"took", o.Finished.Sub(o.Started).Round(time.Millisecond),
+		"reason", reason,
 	}
 
 	switch {
 	case o.Fault == tasks.FaultRestart: // it has no exit status
 	case o.Signal != "":
-		end += " signal=" + o.Signal
+		fields = append(fields, "signal", o.Signal)
 	case a.task.Kind != tasks.JS && (o.Code == tasks.OK || o.Exit != 0):
-		end += " exit=" + strconv.Itoa(o.Exit)
+		fields = append(fields, "exit", o.Exit)
 	}
 
-	w.cfg.Logger.Printf("[INFO] worker: attempt ended: task=%s attempt=%d node=%s name=%q by=%q kind=%s command=%q user=%q took=%s reason=%s",
-		a.key.Task, a.key.N, a.master, a.masterName, a.task.By, a.task.Kind, a.task.Line(), w.cfg.User, o.Finished.Sub(o.Started).Round(time.Millisecond), end)
+	logger.Info("worker: attempt ended", fields...)
 }

@@ -100,7 +100,8 @@ func (w *Worker) storeLocked(a *attempt, record []byte) {
 			w.unstoreLocked(old)
 			continue
 		}
-		w.cfg.Logger.Printf("[WARN] worker: too many outcomes wait for masters, the oldest is dropped: task=%s attempt=%d", old.key.Task, old.key.N)
+		w.cfg.log().Warn("worker: too many outcomes wait for masters, the oldest is dropped",
+			"task", old.key.Task, "attempt", old.key.N)
 		w.forgetLocked(old)
 	}
 }
@@ -134,7 +135,7 @@ func (w *Worker) written(a *attempt, err error) {
 	}
 
 	if err != nil && !w.outbox.failing {
-		w.cfg.Logger.Printf("[WARN] worker: outcomes do not survive a restart of this agent until they can be written: cause=%q", err)
+		w.cfg.log().Warn("worker: outcomes do not survive a restart of this agent until they can be written", "cause", err)
 	}
 
 	w.outbox.failing = err != nil
@@ -181,7 +182,7 @@ func (w *Worker) restoreLocked() error {
 		var rec outcomeRecord
 		a, err := w.revive(&rec, b)
 		if err != nil {
-			w.cfg.Logger.Printf("[WARN] worker: an outcome stays on disk and is not sent, as another version of scagent wrote it: number=%d", n)
+			w.cfg.log().Warn("worker: an outcome stays on disk and is not sent, as another version of scagent wrote it", "number", n)
 			w.outbox.newest = max(w.outbox.newest, n)
 			return nil
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -197,7 +198,8 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt) 
 
 	defer func() {
 		if r := recover(); r != nil {
-			w.cfg.Logger.Printf("[ERR] worker: runner panicked: task=%s kind=%s panic=%q stack=%q", a.key.Task, a.task.Kind, fmt.Sprint(r), debug.Stack())
+			w.cfg.log().Error("worker: runner panicked",
+				"task", a.key.Task, "kind", a.task.Kind, logs.Quoted("panic", fmt.Sprint(r)), logs.Quoted("stack", debug.Stack()))
 			o = tasks.Outcome{Code: tasks.Panic, Text: fmt.Sprintf("panic: %v", r)}
 		}
 	}()

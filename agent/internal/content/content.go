@@ -16,7 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
+	"log/slog"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -42,7 +42,7 @@ type Store struct {
 	Node    string        // the id of this node
 	Client  *http.Client  // to nodes, by id
 	Bulk    *http.Client  // the same, for large contents
-	Logger  *log.Logger
+	Logger  *slog.Logger
 	// Request and Sender are the methods of reach.Connector.
 	Request func(ctx context.Context, client *http.Client, method, node, path string) (*http.Response, error)
 	Sender  func(*http.Request) (membership.Member, bool)
@@ -183,7 +183,7 @@ func (s *Store) Hold(c *tasks.Content) {
 		return
 	}
 	if err := s.Blobs.Hold(c.Blob); err != nil {
-		s.Logger.Printf("[WARN] agent: content is gone: blob=%s err=%q", c.Blob, err)
+		s.Logger.Warn("agent: content is gone", "blob", c.Blob, "err", err)
 	}
 }
 

@@ -3,7 +3,7 @@
 package host
 
 import (
-	"log"
+	"log/slog"
 	"time"
 
 	"github.com/scagent/scagent/agent/home"
@@ -24,5 +24,5 @@ type Config struct {
 	Grace     time.Duration   // the default time for a stopped task to end
 	Resources tasks.Resources // set by the user; they replace the amounts that are found
 
-	Logger *log.Logger
+	Logger *slog.Logger
 }

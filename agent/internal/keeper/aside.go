@@ -13,6 +13,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -63,7 +64,8 @@ func (k *Keeper) setAside(reason string) error {
 	}
 	k.fault.Store(nil)
 	k.cfg.Announce(false)
-	k.logf("WARN", "this host has set its copy of the jobs aside, because %s; to read its jobs, see: scagent help keep: dir=%q", reason, dir)
+	k.log().Warn(fmt.Sprintf("keeper: this host has set its copy of the jobs aside, because %s; to read its jobs, see: scagent help keep", reason),
+		logs.Quoted("dir", dir))
 
 	if err := fsutil.SyncDir(dir); err != nil {
 		return err
@@ -103,7 +105,7 @@ func (k *Keeper) makeWay(epoch uint64) error {
 	if last, _ := r.LastIndex(); last > 0 && r.Epoch != epoch {
 		return k.setAside(reasonRecovered)
 	}
-	k.logf("INFO", "this host removes its copy of the jobs, because the other keepers have them")
+	k.log().Info("keeper: this host removes its copy of the jobs, because the other keepers have them")
 	return k.remove()
 }
 

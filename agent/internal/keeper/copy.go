@@ -33,7 +33,7 @@ func (r *replica) sendCopy(node string, m raftpb.Message, h *hold) {
 
 	outcome := raft.SnapshotFinish
 	if err := r.call(r.ctx, http.MethodPost, node, "copy", body, nil); err != nil {
-		r.logf("DEBUG", "a copy was not sent: node=%s err=%q", node, err)
+		r.log().Debug("keeper: a copy was not sent", "node", node, "err", err)
 		outcome = raft.SnapshotFailure
 	}
 

@@ -52,7 +52,7 @@ func (r *replica) download(node, hash string) error {
 	}
 
 	if last.err == nil {
-		r.logf("WARN", "this keeper has no room for a file, and fetches it when there is some: blob=%s err=%q", hash, err)
+		r.log().Warn("keeper: this keeper has no room for a file, and fetches it when there is some", "blob", hash, "err", err)
 	}
 
 	f.mu.Lock()

@@ -245,7 +245,7 @@ func (r *replica) fetchAll(ctx context.Context) {
 
 	if t := r.term.Load(); t != nil && answered {
 		for _, hash := range slices.DeleteFunc(missing, r.files.store.Has) {
-			r.logf("WARN", "no keeper has a file of a job: blob=%s", hash)
+			r.log().Warn("keeper: no keeper has a file of a job", "blob", hash)
 			t.Write(func(error) {}, journal.Record{Kind: kindFile, ID: fileID(hash)})
 		}
 	}

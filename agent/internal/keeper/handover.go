@@ -6,6 +6,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 const (
@@ -50,7 +52,8 @@ func (t *Term) handOver() bool {
 		return false
 	}
 
-	t.r.logf("WARN", "this keeper hands the lead over, because its disk lacks room: to=%q free_bytes=%d", next.Name, own)
+	t.r.log().Warn("keeper: this keeper hands the lead over, because its disk lacks room",
+		logs.Quoted("to", next.Name), "free_bytes", own)
 	t.r.post(func() { t.r.node.TransferLeader(next.ID) })
 	return true
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // Name is the name of the member that the keepers run.
@@ -195,7 +197,7 @@ func (k *Keeper) create(s state) error {
 // retire removes r after a delay, unless another replica has taken its place.
 func (k *Keeper) retire(r *replica, delay time.Duration, why string) {
 	k.dispose(r, delay, func() error {
-		k.logf("INFO", "this host removes its copy of the jobs, because %s", why)
+		k.log().Info("keeper: this host removes its copy of the jobs, because " + why)
 		return k.remove()
 	})
 }
@@ -218,11 +220,9 @@ func (k *Keeper) dispose(r *replica, delay time.Duration, remove func() error) {
 			return
 		}
 		if err := remove(); err != nil {
-			k.logf("ERR", "the copy cannot be removed: err=%q", err)
+			k.log().Error("keeper: the copy cannot be removed", "err", err)
 		}
 	})
 }
 
-func (k *Keeper) logf(level, format string, a ...any) {
-	k.cfg.Logger.Printf("["+level+"] keeper: "+format, a...)
-}
+func (k *Keeper) log() *slog.Logger { return logs.From(k.cfg.Logger) }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -36,7 +37,7 @@ func (t *Term) reconcile() {
 		t.handOver()
 
 		if err := t.takeStep(v); err != nil {
-			t.r.logf("DEBUG", "the keepers were not changed: err=%q", err)
+			t.r.log().Debug("keeper: the keepers were not changed", "err", err)
 		}
 		if round%sweepRounds == 0 {
 			t.sweep()
@@ -105,7 +106,7 @@ func (t *Term) adopt(v *view, h Host) error {
 		return errors.Join(err, t.commit()) // the host may have got it, and accepts another only from a later index
 	}
 
-	t.r.logf("INFO", "a host becomes a keeper: name=%q", h.Name)
+	t.r.log().Info("keeper: a host becomes a keeper", logs.Quoted("name", h.Name))
 	b, _ := json.Marshal(m) // cannot fail for these fields
 	return t.change(raftpb.ConfChangeV2{
 		Context: b,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -20,7 +21,8 @@ func (r *replica) repair(hash string) error {
 	for _, h := range r.others() {
 		_, err, _ := r.files.fetching.Do(hash, func() (any, error) { return nil, r.download(h.Node, hash) })
 		if err == nil {
-			r.logf("WARN", "a damaged file was replaced by that of another keeper; check this disk: blob=%s from=%q", hash, h.Name)
+			r.log().Warn("keeper: a damaged file was replaced by that of another keeper; check this disk",
+				"blob", hash, logs.Quoted("from", h.Name))
 			return r.files.store.Sync(hash)
 		}
 		if !errors.Is(err, blob.ErrNotFound) {
@@ -32,7 +34,7 @@ func (r *replica) repair(hash string) error {
 		return silent
 	}
 
-	r.logf("WARN", "a file is damaged, and no other keeper has it; check this disk: blob=%s", hash)
+	r.log().Warn("keeper: a file is damaged, and no other keeper has it; check this disk", "blob", hash)
 	r.files.dropDamaged(hash)
 	return nil
 }
@@ -51,7 +53,7 @@ func (f *files) dropDamaged(hash string) {
 func (r *replica) repairAll() {
 	for _, hash := range r.files.store.Damaged() {
 		if err := r.repair(hash); err != nil {
-			r.logf("DEBUG", "a file was not repaired: blob=%s err=%q", hash, err)
+			r.log().Debug("keeper: a file was not repaired", "blob", hash, "err", err)
 		}
 	}
 }

@@ -163,7 +163,7 @@ func (r *replica) close() {
 // halt stops the replica after a failure. Its files stay.
 func (r *replica) halt(err error) {
 	if r.ctx.Err() == nil {
-		r.logf("ERR", "this keeper has stopped: err=%q", err)
+		r.log().Error("keeper: this keeper has stopped", "err", err)
 	}
 	r.fail(err)
 }
@@ -271,13 +271,13 @@ func (r *replica) followRole() {
 	t := r.term.Load()
 	isOver := t != nil && (!leads || t.number != s.Term || t.ctx.Err() != nil)
 	if isOver {
-		r.logf("INFO", "this keeper no longer leads")
+		r.log().Info("keeper: this keeper no longer leads")
 		r.stepDown()
 		t = nil
 	}
 
 	if t == nil && leads {
-		r.logf("INFO", "this keeper leads: term=%d", s.Term)
+		r.log().Info("keeper: this keeper leads", "term", s.Term)
 		t = newTerm(r, s.Term)
 		r.term.Store(t)
 		r.wg.Go(t.lead)

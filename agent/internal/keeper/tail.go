@@ -8,6 +8,8 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // Applied entries stay in memory for keepers that are behind. They are dropped in segments. Usually the tail has one
@@ -116,7 +118,8 @@ func (r *replica) reviewHolds() {
 		outrun := r.tail.bytesAfter(h.index) > min(minHeldBytes+h.sentBytes.Load(), maxHeldBytes)
 
 		if outrun {
-			r.logf("WARN", "a keeper needs another copy, because jobs write faster than its line carries: name=%q", st.member(id).Name)
+			r.log().Warn("keeper: a keeper needs another copy, because jobs write faster than its line carries",
+				logs.Quoted("name", st.member(id).Name))
 		}
 		if caughtUp || stalled || outrun {
 			delete(r.tail.holds, id)

@@ -88,7 +88,7 @@ func (t *Term) lead() {
 	for t.ctx.Err() == nil && !t.Ended() {
 		err := t.runPool()
 		if err != nil && t.ctx.Err() == nil {
-			t.r.logf("ERR", "the member pool does not start: err=%q", err)
+			t.r.log().Error("keeper: the member pool does not start", "err", err)
 			t.set(&t.problem, err)
 			wake.Wait(t.ctx, time.After(leadRetry))
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // An announcement asks members to dial a master that has a run for many nodes. It is a
@@ -57,7 +57,7 @@ func (c *Connector) Announce(run [16]byte, nodes []string) bool {
 			msg = append(msg, nodeBytes(n, nodePrefixBytes)...)
 		}
 		if err := send(msg, part); err != nil {
-			c.Logger.Printf("[DEBUG] agent: announcement not sent: err=%q", err)
+			c.Logger.Debug("agent: announcement not sent", "err", err)
 		}
 	}
 	return true
@@ -106,7 +106,7 @@ func (c *Connector) dialAnnounced(ctx context.Context, node string) {
 	}
 
 	if err != nil {
-		c.Logger.Printf("[DEBUG] agent: announced master not reached: node=%s err=%q", node, err)
+		c.Logger.Debug("agent: announced master not reached", "node", node, "err", err)
 	}
 }
 
@@ -118,7 +118,7 @@ func (c *Connector) JoinStranger(h beacon.Heard) {
 		needsNoLog := c.Context.Err() != nil || errors.Is(err, membership.ErrVersion) // the pool itself logs ErrVersion
 		if err != nil && !needsNoLog {
 			c.notJoined.Do(func() {
-				c.Logger.Printf("[WARN] agent: a node that announced itself was not joined: name=%q addr=%s err=%q", h.Name, h.Addr, fmt.Sprint(err))
+				c.Logger.Warn("agent: a node that announced itself was not joined", logs.Quoted("name", h.Name), "addr", h.Addr, "err", err)
 			})
 		}
 	})

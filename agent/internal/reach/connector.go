@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -45,7 +45,7 @@ type ConnectorConfig struct {
 	Call func(node string, t port.Token) bool
 	// Link opens a link to a node.
 	Link   func(ctx context.Context, node string) error
-	Logger *log.Logger
+	Logger *slog.Logger
 }
 
 // Connector connects this node to the members of its pool, directly, on request or through relays. It

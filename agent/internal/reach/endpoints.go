@@ -67,7 +67,7 @@ func (c *Connector) FirstEndpoints() ([]netip.AddrPort, error) {
 		if !c.Port.Addr().Addr().IsUnspecified() {
 			return nil, fmt.Errorf("-bind: %w", alone)
 		}
-		c.Logger.Printf("[WARN] agent: without a secret only agents on this host are reached: %v", alone)
+		c.Logger.Warn(fmt.Sprintf("agent: without a secret only agents on this host are reached: %v", alone))
 	}
 	return list, nil
 }
@@ -97,7 +97,7 @@ func (c *Connector) Follow(b *beacon.Beacon) {
 		}
 
 		if err := c.Pool.SetEndpoints(list); err != nil {
-			c.Logger.Printf("[WARN] agent: addresses not announced: addrs=%v err=%q", list, err)
+			c.Logger.Warn("agent: addresses not announced", "addrs", list, "err", err)
 			continue
 		}
 		if b != nil {

@@ -98,6 +98,6 @@ func (c *Connector) ask(node string, t port.Token, try int) {
 		err = c.Pool.Broadcast(msg)
 	}
 	if err != nil {
-		c.Logger.Printf("[DEBUG] agent: call not sent: node=%s err=%q", node, err)
+		c.Logger.Debug("agent: call not sent", "node", node, "err", err)
 	}
 }

@@ -3,6 +3,7 @@ package reach
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -263,5 +264,5 @@ func (c *Connector) setClosed(closed bool, at netip.AddrPort) {
 		open = ", e.g. " + open
 	}
 
-	c.Logger.Printf("[WARN] agent: others cannot connect to %s, and ask this node to connect to them instead; %s; to change that, open port %d there for TCP and UDP%s", at, instead, at.Port(), open)
+	c.Logger.Warn(fmt.Sprintf("agent: others cannot connect to %s, and ask this node to connect to them instead; %s; to change that, open port %d there for TCP and UDP%s", at, instead, at.Port(), open))
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
+	"log/slog"
 	"net"
 	"syscall"
 	"time"
@@ -60,7 +60,7 @@ type Config struct {
 	// TravelTime returns what the distance of a node adds to time limits.
 	TravelTime func(node string) time.Duration
 
-	Logger *log.Logger
+	Logger *slog.Logger
 }
 
 // Dialer connects to nodes. Its methods may be called from any goroutine.
@@ -150,7 +150,7 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 			}
 
 			if r.way == byRelay {
-				d.cfg.Logger.Printf("[DEBUG] reach: not connected through a relay: node=%s err=%q", node, r.err)
+				d.cfg.Logger.Debug("reach: not connected through a relay", "node", node, "err", r.err)
 				failed = cmp.Or(failed, r.err)
 				giveUp = time.After(afterError + travel)
 				continue
@@ -257,9 +257,9 @@ func (d *Dialer) remember(node string, w way) {
 	switch {
 	case w == old:
 	case w == byCall:
-		d.cfg.Logger.Printf("[INFO] reach: a node accepts no connections, but connects to this one when asked: node=%s", node)
+		d.cfg.Logger.Info("reach: a node accepts no connections, but connects to this one when asked", "node", node)
 	case w == byRelay:
-		d.cfg.Logger.Printf("[INFO] reach: connected through a relay, because neither node accepts connections: node=%s", node)
+		d.cfg.Logger.Info("reach: connected through a relay, because neither node accepts connections", "node", node)
 	}
 }
 
@@ -276,7 +276,7 @@ func (d *Dialer) Called(node string, t port.Token) {
 
 	started := d.cfg.Spawn(func(ctx context.Context) {
 		if err := d.cfg.Answer(ctx, node, t); err != nil {
-			d.cfg.Logger.Printf("[DEBUG] reach: cannot open the connection that a node requested: node=%s err=%q", node, err)
+			d.cfg.Logger.Debug("reach: cannot open the connection that a node requested", "node", node, "err", err)
 		}
 	})
 	if !started {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log"
+	"log/slog"
 	"net"
 	"syscall"
 	"testing"
@@ -63,7 +63,7 @@ func newLab(t *testing.T) *lab {
 			},
 			Closed:  func(string) bool { return false },
 			Relayed: func(string) bool { return false },
-			Logger:  log.New(io.Discard, "", 0),
+			Logger:  slog.New(slog.DiscardHandler),
 		})
 	}
 	l.b = dialer(l.pb, nil)

@@ -79,7 +79,7 @@ func (t *Tether) choose() string {
 func (t *Tether) serve(ctx context.Context, node string) bool {
 	conn, in, err := t.conns.connectRelay(ctx, node)
 	if err != nil {
-		t.conns.Logger.Printf("[DEBUG] reach: a node does not relay: node=%s err=%q", node, err)
+		t.conns.Logger.Debug("reach: a node does not relay", "node", node, "err", err)
 		return false
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
@@ -90,7 +90,7 @@ func (t *Tether) serve(ctx context.Context, node string) bool {
 	t.set(node, nil)
 
 	if t.conns.Context.Err() == nil {
-		t.conns.Logger.Printf("[DEBUG] reach: the connection to a relay has ended: node=%s err=%q", node, err)
+		t.conns.Logger.Debug("reach: the connection to a relay has ended", "node", node, "err", err)
 	}
 	return true
 }

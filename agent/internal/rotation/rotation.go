@@ -161,7 +161,7 @@ func (r *Rotation) Watch() {
 		before := chain
 		chain = r.Conns.Keys.Chain()
 		if slices.ContainsFunc(before, func(e secret.Entry) bool { return !chain.Has(e.Secret) }) {
-			r.Conns.Logger.Print("[INFO] agent: a replaced secret is no longer accepted")
+			r.Conns.Logger.Info("agent: a replaced secret is no longer accepted")
 			r.Recheck()
 		}
 		if !r.Conns.Keys.History().Has(before.Current()) { // a removal
@@ -183,17 +183,18 @@ func (r *Rotation) reload() {
 
 	c, err := secret.Load(r.File)
 	if err != nil {
-		r.Conns.Logger.Printf("[ERR] agent: the secret cannot be read again, and the old one stays in force: err=%q", err)
+		r.Conns.Logger.Error("agent: the secret cannot be read again, and the old one stays in force", "err", err)
 		return
 	}
 	if r.withdrawn(c) {
-		r.Conns.Logger.Printf("[WARN] agent: the file has a secret that a removed host knows, and the agent ignores it: file=%s", r.File)
+		r.Conns.Logger.Warn("agent: the file has a secret that a removed host knows, and the agent ignores it", "file", r.File)
 		return
 	}
 
 	r.mergeLocked(c, r.File, r.Conns.Keys.Reload)
 	if !r.Conns.Keys.Chain().Has(c.Current()) {
-		r.Conns.Logger.Printf("[WARN] agent: the file has another secret, which does not replace the one in force; the agent will use it from the next start on: file=%s", r.File)
+		r.Conns.Logger.Warn("agent: the file has another secret, which does not replace the one in force; the agent will use it from the next start on",
+			"file", r.File)
 	}
 }
 
@@ -202,7 +203,7 @@ func (r *Rotation) learn() {
 	old := r.Conns.Keys.Chain().Current()
 	c, from, err := r.ask()
 	if err != nil {
-		r.Conns.Logger.Printf("[DEBUG] agent: no member returned its secret: err=%q", err)
+		r.Conns.Logger.Debug("agent: no member returned its secret", "err", err)
 		return
 	}
 
@@ -224,7 +225,7 @@ func (r *Rotation) mergeLocked(c secret.Chain, from string, merge func(secret.Ch
 	old := r.Conns.Keys.Chain().Current()
 	ok, err := merge(c)
 	if err != nil {
-		r.Conns.Logger.Printf("[WARN] agent: a newer secret was rejected: from=%s err=%q", from, err)
+		r.Conns.Logger.Warn("agent: a newer secret was rejected", "from", from, "err", err)
 	}
 	if !ok {
 		return
@@ -232,12 +233,13 @@ func (r *Rotation) mergeLocked(c secret.Chain, from string, merge func(secret.Ch
 
 	r.keepLocked()
 	if r.Conns.Keys.Chain().Current().Equal(old) {
-		r.Conns.Logger.Printf("[INFO] agent: the list of replaced secrets has changed: from=%s", from)
+		r.Conns.Logger.Info("agent: the list of replaced secrets has changed", "from", from)
 	} else {
-		r.Conns.Logger.Printf("[INFO] agent: the secret was replaced: from=%s old_until=%s", from, r.Conns.Keys.History()[1].Until.Format(time.RFC3339))
+		r.Conns.Logger.Info("agent: the secret was replaced",
+			"from", from, "old_until", r.Conns.Keys.History()[1].Until.Format(time.RFC3339))
 	}
 	if err := r.Conns.Pool.Broadcast([]byte{reach.MessageRotated}); err != nil {
-		r.Conns.Logger.Printf("[WARN] agent: the new secret was not announced: err=%q", err)
+		r.Conns.Logger.Warn("agent: the new secret was not announced", "err", err)
 	}
 }
 
@@ -251,17 +253,19 @@ func (r *Rotation) renewCertificates() {
 	changed, err := r.PKI.Reload()
 	end, warn := r.PKI.Ends()
 	if changed {
-		r.Conns.Logger.Printf("[INFO] agent: new certificates are in use: until=%s", end.Format(time.RFC3339))
+		r.Conns.Logger.Info("agent: new certificates are in use", "until", end.Format(time.RFC3339))
 	}
 
 	if text := fmt.Sprint(err); err != nil && text != r.loggedReloadErr {
 		r.loggedReloadErr = text
-		r.Conns.Logger.Printf("[WARN] agent: the new certificates cannot be used, and the old ones stay: until=%s err=%q", end.Format(time.RFC3339), err)
+		r.Conns.Logger.Warn("agent: the new certificates cannot be used, and the old ones stay",
+			"until", end.Format(time.RFC3339), "err", err)
 	}
 
 	if time.Now().After(warn) && !end.Equal(r.loggedEnd) {
 		r.loggedEnd = end
-		r.Conns.Logger.Printf("[WARN] agent: this node's certificate ends, and then other nodes reject this one; renew the file of -tls-cert: until=%s", end.Format(time.RFC3339))
+		r.Conns.Logger.Warn("agent: this node's certificate ends, and then other nodes reject this one; renew the file of -tls-cert",
+			"until", end.Format(time.RFC3339))
 	}
 }
 
@@ -271,12 +275,12 @@ func (r *Rotation) keepLocked() {
 	chain := r.Conns.Keys.History()
 	if b, err := os.ReadFile(r.File); err != nil || !bytes.Equal(b, chain.Text()) {
 		if err := r.saveFileLocked(chain); err != nil {
-			r.Conns.Logger.Printf("[WARN] agent: the new secret is stored only in the state directory: err=%q", err)
+			r.Conns.Logger.Warn("agent: the new secret is stored only in the state directory", "err", err)
 		}
 	}
 
 	if err := chain.Save(r.Copy); err != nil {
-		r.Conns.Logger.Printf("[ERR] agent: the new secret cannot be stored, and the agent may not find the pool after a restart: err=%q", err)
+		r.Conns.Logger.Error("agent: the new secret cannot be stored, and the agent may not find the pool after a restart", "err", err)
 	}
 	r.read = secret.Modified(r.File)
 }

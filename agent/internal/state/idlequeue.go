@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -97,9 +97,9 @@ func CountQueued(stateDir string) (n int, err error) {
 
 // FindIdleQueues finds and logs the queues that the agent of a node does not run. own is the journal of its own
 // queue; why says why that does not run either, or is empty.
-func FindIdleQueues(h *home.Home, node string, own journal.Reader, why string, logger *log.Logger) (idle IdleQueues) {
+func FindIdleQueues(h *home.Home, node string, own journal.Reader, why string, logger *slog.Logger) (idle IdleQueues) {
 	for _, err := range h.Passed {
-		logger.Printf("[WARN] agent: this agent does not use a free state directory, because %v", err)
+		logger.Warn(fmt.Sprintf("agent: this agent does not use a free state directory, because %v", err))
 	}
 
 	queues, err := readQueues(h.StateDir, node)
@@ -116,10 +116,10 @@ func FindIdleQueues(h *home.Home, node string, own journal.Reader, why string, l
 	}
 
 	if err != nil {
-		logger.Printf("[WARN] agent: cannot read all journals, which may have queued tasks: err=%q", fmt.Sprint(err))
+		logger.Warn("agent: cannot read all journals, which may have queued tasks", "err", err)
 	}
 	for _, q := range idle {
-		logger.Printf("[WARN] agent: %s", q.why)
+		logger.Warn("agent: " + q.why)
 	}
 	return idle
 }

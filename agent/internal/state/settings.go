@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log"
+	"log/slog"
 	"os"
 	"reflect"
 	"sync"
@@ -45,7 +45,7 @@ type Settings struct {
 
 // OpenSettings restores the settings of earlier starts if keep is true. given is the data of the
 // configuration.
-func OpenSettings(h *home.Home, keep bool, given json.RawMessage, logger *log.Logger) (*Settings, error) {
+func OpenSettings(h *home.Home, keep bool, given json.RawMessage, logger *slog.Logger) (*Settings, error) {
 	k := &Settings{Values: Values{Version: settingsVersion, Given: given}}
 	if !keep {
 		return k, nil
@@ -61,7 +61,7 @@ func OpenSettings(h *home.Home, keep bool, given json.RawMessage, logger *log.Lo
 	old, err := readSettings(k.path)
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			logger.Printf("[WARN] agent: the settings of earlier starts are ignored, because their file cannot be read: file=%s err=%q", k.path, fmt.Sprint(err))
+			logger.Warn("agent: the settings of earlier starts are ignored, because their file cannot be read", "file", k.path, "err", err)
 		}
 		return k, nil
 	}

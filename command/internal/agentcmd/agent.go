@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"log/slog"
 	"maps"
 	"os"
 	"reflect"
@@ -28,6 +29,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // AgentCommand is "scagent agent".
@@ -67,7 +69,7 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 		terminal:    e.HangsUp != nil && e.HangsUp(),
 		readOptions: func() (*Options, error) { return ParseAgent(args, e.Getenv) },
 		manager: newServiceManager(e.Getenv, func(err error) {
-			logger.Printf("[WARN] agent: cannot notify the service manager: err=%q", err)
+			logs.From(logger).Warn("agent: cannot notify the service manager", "err", err)
 		}),
 	}
 
@@ -206,7 +208,8 @@ func (p *agentProcess) shutDown(signals <-chan os.Signal) error {
 
 	p.agent.BeginStop()
 	if err := within(p.options.drainTimeout, p.agent.Drain); err != nil && ctx.Err() == nil {
-		p.logger.Printf("[WARN] agent: tasks still run after the drain timeout, and are interrupted to run elsewhere: timeout=%s", p.options.drainTimeout)
+		p.log().Warn("agent: tasks still run after the drain timeout, and are interrupted to run elsewhere",
+			"timeout", p.options.drainTimeout)
 		patience := interruptTimeout
 		if p.manager != nil {
 			patience = interruptTimeoutManaged
@@ -254,8 +257,10 @@ func (p *agentProcess) warnIfAlone() {
 			break
 		}
 	}
-	p.logger.Printf("[WARN] agent: no other member found in %s: %s", aloneAfter, why)
+	p.log().Warn(fmt.Sprintf("agent: no other member found in %s: %s", aloneAfter, why))
 }
+
+func (p *agentProcess) log() *slog.Logger { return logs.From(p.logger) }
 
 // countOthers counts the other members that have neither left nor failed.
 func countOthers(ms []api.Member) int {
@@ -310,13 +315,13 @@ func (p *agentProcess) reloadConfig() {
 	}
 
 	if err != nil {
-		p.logger.Printf("[ERR] agent: configuration not read again, the old one stays: err=%q", err)
+		p.log().Error("agent: configuration not read again, the old one stays", "err", err)
 		return
 	}
 
-	p.logger.Printf("[INFO] agent: configuration read again: changed=%s", cmp.Or(strings.Join(changed, ","), "nothing"))
+	p.log().Info("agent: configuration read again", "changed", cmp.Or(strings.Join(changed, ","), "nothing"))
 	if len(waiting) > 0 {
-		p.logger.Printf("[WARN] agent: the configuration has changes that need a restart of the agent: keys=%s", strings.Join(waiting, ","))
+		p.log().Warn("agent: the configuration has changes that need a restart of the agent", "keys", strings.Join(waiting, ","))
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 const (
@@ -86,7 +87,7 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 		a.Leave(ctx) // members that miss the message notice by themselves
 		c.Close()
 		if err := a.Close(); err != nil {
-			cfg.Logger.Printf("[WARN] command: the agent of this command did not close cleanly: err=%q", err)
+			logs.From(cfg.Logger).Warn("command: the agent of this command did not close cleanly", "err", err)
 		}
 	}
 

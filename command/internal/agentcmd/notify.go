@@ -110,7 +110,7 @@ func (p *agentProcess) notifyUp(ctx context.Context, joins bool) {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			p.logger.Printf("[WARN] agent: the API does not answer, so the watchdog is not reset: err=%q", err)
+			p.log().Warn("agent: the API does not answer, so the watchdog is not reset", "err", err)
 		default:
 			p.manager.notify("WATCHDOG=1")
 		}

@@ -4,8 +4,7 @@ package process
 
 import (
 	"errors"
-	"io"
-	"log"
+	"log/slog"
 )
 
 // Ways are the kinds of nets that tests choose from. All but "groups" are for programs that
@@ -43,7 +42,7 @@ func OpenWay(way, dir string, u *User) (*Nets, error) {
 func OpenAny(b Brood, u *User) (*Nets, error) {
 	n := &Nets{brood: b}
 	n.startReaper()
-	return n, n.openBrands(u, log.New(io.Discard, "", 0))
+	return n, n.openBrands(u, slog.New(slog.DiscardHandler))
 }
 
 // OpenProc opens the file that stays open once all processes have been searched.

@@ -5,7 +5,7 @@ package process
 import (
 	"context"
 	"errors"
-	"log"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -29,13 +29,13 @@ type Nets struct {
 
 // OpenNets opens the nets of an agent whose tasks run as u, or as the agent's own user if u
 // is nil. b needs Dir, which must exist, and Mark. The caller must call Close.
-func OpenNets(b Brood, u *User, logger *log.Logger) (*Nets, error) {
+func OpenNets(b Brood, u *User, logger *slog.Logger) (*Nets, error) {
 	n := &Nets{brood: b}
 	var err error
 	if n.cgroups, err = openCgroups(); err == nil {
 		n.brood.Cgroup = n.cgroups.dir
 	} else {
-		logger.Printf("[DEBUG] process: tasks have no cgroups: err=%q", err)
+		logger.Debug("process: tasks have no cgroups", "err", err)
 		if err := n.openBrands(u, logger); err != nil {
 			return nil, err
 		}
@@ -53,9 +53,9 @@ func (n *Nets) startReaper() {
 }
 
 // openBrands prepares brands and the groupTable, for an agent without cgroups.
-func (n *Nets) openBrands(u *User, logger *log.Logger) (err error) {
+func (n *Nets) openBrands(u *User, logger *slog.Logger) (err error) {
 	if n.brand, err = openBrand(n.brood.Dir, u); err != nil {
-		logger.Printf("[INFO] process: daemons of tasks that clear their environment are not found here: err=%q", err)
+		logger.Info("process: daemons of tasks that clear their environment are not found here", "err", err)
 	}
 	return n.openGroups()
 }

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log"
+	"log/slog"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -104,7 +104,7 @@ func (u *User) MayPass(fs.FileInfo) bool { return true }
 type Nets struct{ brood Brood }
 
 // OpenNets returns empty nets.
-func OpenNets(b Brood, _ *User, _ *log.Logger) (*Nets, error) { return &Nets{brood: b}, nil }
+func OpenNets(b Brood, _ *User, _ *slog.Logger) (*Nets, error) { return &Nets{brood: b}, nil }
 
 // Brood returns the brood that OpenNets was given.
 func (n *Nets) Brood() Brood { return n.brood }

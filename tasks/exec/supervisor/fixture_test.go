@@ -11,6 +11,7 @@ import (
 	"io"
 	"io/fs"
 	"log"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,6 +29,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 func TestMain(m *testing.M) {
@@ -77,7 +79,7 @@ func moveAside() (back func()) {
 	}
 }
 
-var quiet = log.New(io.Discard, "", 0)
+var quiet = slog.New(slog.DiscardHandler)
 
 // patience bounds the wait for events that should come at once.
 const patience = 20 * time.Second
@@ -93,7 +95,7 @@ func agent() int {
 			}
 		}
 	}
-	s, err := supervisor.Open(supervisor.Config{Root: os.Getenv("ROOT"), Helper: true, Remove: os.Getenv("REMOVE"), Logger: log.New(os.Stderr, "", 0)})
+	s, err := supervisor.Open(supervisor.Config{Root: os.Getenv("ROOT"), Helper: true, Remove: os.Getenv("REMOVE"), Logger: logs.From(log.New(os.Stderr, "", 0))})
 	if err != nil {
 		fmt.Println(err)
 		return 1

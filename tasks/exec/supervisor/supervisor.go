@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
@@ -50,7 +51,7 @@ type Config struct {
 	// Remove is a directory to remove when the agent has been killed, for example a temporary
 	// state directory; empty: none.
 	Remove string
-	Logger *log.Logger
+	Logger *slog.Logger
 }
 
 // Supervisor is the agent's side of the supervisor process. Any goroutine may call its methods.
@@ -119,7 +120,7 @@ func (s *Supervisor) reserve() {
 func (s *Supervisor) removeDead(dead []os.DirEntry) {
 	for _, d := range dead {
 		if err := workdir.RemoveRoot(s.ctx, filepath.Join(s.cfg.Root, d.Name())); err != nil && s.ctx.Err() == nil {
-			s.cfg.Logger.Printf("[WARN] supervisor: the directory of a dead agent cannot be removed: dir=%q err=%q", d.Name(), err)
+			s.cfg.Logger.Warn("supervisor: the directory of a dead agent cannot be removed", logs.Quoted("dir", d.Name()), "err", err)
 		}
 	}
 }
@@ -199,7 +200,7 @@ func (s *Supervisor) startFirst() error {
 	wait, err := s.startChild()
 	switch {
 	case errors.Is(err, helper.ErrUnavailable):
-		s.cfg.Logger.Printf("[DEBUG] supervisor: there is no supervisor process: err=%q", err)
+		s.cfg.Logger.Debug("supervisor: there is no supervisor process", "err", err)
 		return nil
 	case err != nil:
 		return fmt.Errorf("start the supervisor process: %w", err)
@@ -217,7 +218,8 @@ func (s *Supervisor) keepRunning(wait func() error) {
 			if s.closed.Load() {
 				return
 			}
-			s.cfg.Logger.Printf("[WARN] supervisor: the supervisor process has ended and is started again: in=%s err=%q", pause, fmt.Sprint(err))
+			s.cfg.Logger.Warn("supervisor: the supervisor process has ended and is started again",
+				"in", pause, logs.Quoted("err", fmt.Sprint(err)))
 		}
 
 		select {
@@ -228,7 +230,7 @@ func (s *Supervisor) keepRunning(wait func() error) {
 
 		var err error
 		if wait, err = s.startChild(); err != nil {
-			s.cfg.Logger.Printf("[WARN] supervisor: the supervisor process cannot be started: err=%q", err)
+			s.cfg.Logger.Warn("supervisor: the supervisor process cannot be started", "err", err)
 		}
 	}
 }

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"os"
 	"sync"
 	"time"
+
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // MaxPending is the number of events that may be pending before Add blocks. A Log drops none,
@@ -27,7 +30,7 @@ type Log struct {
 	node, boot string        // constant
 	clock      func() int64  // for Event.Mono; nil: that is the same as Event.Wall; constant
 	w          io.Writer     // belongs to write
-	logger     *log.Logger   // constant
+	logger     *slog.Logger  // constant
 	done       chan struct{} // closed when write has returned
 	closing    chan struct{} // closed by Close
 	pending    chan Event    // closed after the event Stopped
@@ -88,7 +91,7 @@ func start(w io.Writer, logger *log.Logger, clock func() int64, first Event) *Lo
 		boot:    first.Boot,
 		clock:   clock,
 		w:       w,
-		logger:  logger,
+		logger:  logs.From(logger),
 		done:    make(chan struct{}),
 		closing: make(chan struct{}),
 		pending: make(chan Event, MaxPending),
@@ -184,7 +187,7 @@ func (l *Log) flush(buf *bytes.Buffer) error {
 		}
 
 		if !logged {
-			l.logger.Printf("[ERR] history: write failed, will retry; the agent blocks when %d events are pending: err=%q", MaxPending, err)
+			l.logger.Error(fmt.Sprintf("history: write failed, will retry; the agent blocks when %d events are pending", MaxPending), "err", err)
 		}
 		select {
 		case <-time.After(retryWrite):

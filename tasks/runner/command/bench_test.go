@@ -4,8 +4,7 @@ package command_test
 
 import (
 	"bytes"
-	"io"
-	"log"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -52,7 +51,7 @@ func BenchmarkTrue(b *testing.B) {
 			}
 			cfg := workdir.Config{Root: root, User: c.user, Spares: workdir.NewSpares(root, c.user)}
 			if c.nets {
-				nets, err := process.OpenNets(process.Brood{Dir: root, Mark: workdir.Mark(root)}, c.user, log.New(io.Discard, "", 0))
+				nets, err := process.OpenNets(process.Brood{Dir: root, Mark: workdir.Mark(root)}, c.user, slog.New(slog.DiscardHandler))
 				if err != nil {
 					b.Fatal(err)
 				}

@@ -5,12 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log"
 	"log/slog"
 	"maps"
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // maxLineBytes bounds the output in one line of the log.
@@ -18,7 +18,7 @@ const maxLineBytes = 4 << 10
 
 // lines writes what a process prints to the log of the agent.
 type lines struct {
-	logger *log.Logger
+	logger *slog.Logger
 	hash   string
 	line   []byte // output that is not logged yet
 }
@@ -28,11 +28,15 @@ func (l *lines) Write(b []byte) (int, error) {
 
 	// The runtime prints word by word.
 	if bytes.HasSuffix(b, []byte("\n")) || len(l.line) > maxLineBytes {
-		l.logger.Printf("[INFO] worker: output of a shipped program: program=%.12s text=%.*q", l.hash, maxLineBytes, bytes.TrimSpace(l.line))
+		text := fmt.Sprintf("%.*s", maxLineBytes, bytes.TrimSpace(l.line))
+		l.logger.Info("worker: output of a shipped program", "program", shortHash(l.hash), logs.Quoted("text", text))
 		l.line = nil
 	}
 	return len(b), nil
 }
+
+// shortHash returns the beginning of a program's hash, by which the log names the program.
+func shortHash(hash string) string { return hash[:min(len(hash), 12)] }
 
 // records passes the records of a function's logger to that of its attempt, which may be nil.
 type records struct{ to *slog.Logger }

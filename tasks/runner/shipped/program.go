@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -36,7 +37,7 @@ type program struct {
 	calls     int // that run; Runner.mu guards it
 }
 
-func newProgram(hash string, cfg *workdir.Config, logger *log.Logger) *program {
+func newProgram(hash string, cfg *workdir.Config, logger *slog.Logger) *program {
 	path := filepath.Join(cfg.Root, "program-"+hash)
 	return &program{
 		hash:       hash,
@@ -50,7 +51,8 @@ func newProgram(hash string, cfg *workdir.Config, logger *log.Logger) *program {
 			Check:         check,
 			Crashed:       crashed,
 			Output: func(a *tasks.Attempt) io.Writer {
-				logger.Printf("[INFO] worker: a shipped program starts: program=%.12s function=%q node=%s name=%q", hash, a.Task.Name, a.CallerID, a.Caller)
+				logger.Info("worker: a shipped program starts",
+					"program", shortHash(hash), logs.Quoted("function", a.Task.Name), "node", a.CallerID, logs.Quoted("name", a.Caller))
 				return &lines{logger: logger, hash: hash}
 			},
 		},

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log"
+	"log/slog"
 	"os"
 	"sync"
 	"time"
@@ -20,7 +20,7 @@ import (
 type Runner struct {
 	registered *function.Registry
 	cfg        workdir.Config
-	logger     *log.Logger
+	logger     *slog.Logger
 	processes  *children.Pool
 
 	mu       sync.Mutex
@@ -28,7 +28,7 @@ type Runner struct {
 }
 
 // New returns a Runner. Its programs are files in cfg.Root.
-func New(cfg workdir.Config, processes *children.Pool, registered *function.Registry, logger *log.Logger) *Runner {
+func New(cfg workdir.Config, processes *children.Pool, registered *function.Registry, logger *slog.Logger) *Runner {
 	return &Runner{
 		registered: registered,
 		cfg:        cfg,

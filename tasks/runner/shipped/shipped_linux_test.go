@@ -27,6 +27,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/test/harness/suite"
 )
@@ -104,7 +105,7 @@ func TestMain(m *testing.M) {
 	if dir := os.Getenv(agentEnv); dir != "" {
 		a := attempt("v1", "hang")
 		a.Logger = slog.New(slog.NewTextHandler(os.Stdout, nil))
-		New(workdir.Config{Root: dir}, children.New(), nil, log.Default()).Run(context.Background(), a)
+		New(workdir.Config{Root: dir}, children.New(), nil, slog.Default()).Run(context.Background(), a)
 		return
 	}
 	m.Run()
@@ -161,7 +162,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t}
-	f.Runner = New(workdir.Config{Root: t.TempDir(), Grace: time.Hour}, children.New(), function.NewRegistry(), log.New(&f.log, "", 0))
+	f.Runner = New(workdir.Config{Root: t.TempDir(), Grace: time.Hour}, children.New(), function.NewRegistry(), logs.From(log.New(&f.log, "", 0)))
 	t.Cleanup(f.Close)
 	return f
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"log"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/fulldisk"
 )
@@ -70,6 +72,8 @@ type Config struct {
 	shrinkBytes int64 // see shrink
 	mappedBytes int64 // see mappable; 0: no limit
 }
+
+func (c *Config) log() *slog.Logger { return logs.From(c.Logger) }
 
 // DefaultConfig returns a Config that lacks Dir and Node.
 func DefaultConfig() Config {

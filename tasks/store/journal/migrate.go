@@ -2,6 +2,7 @@ package journal
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 )
 
@@ -16,7 +17,7 @@ func migrate(cfg *Config) error {
 		return cmp.Or(l.err(), otherNode(cfg, l.node))
 	}
 
-	cfg.Logger.Printf("[INFO] journal: converting to format %d: dir=%s bytes=%d", version, cfg.Dir, l.bytes)
+	cfg.log().Info(fmt.Sprintf("journal: converting to format %d", version), "dir", cfg.Dir, "bytes", l.bytes)
 	_, err = build(cfg.Dir, l.node, func(b *builder) error {
 		if err := l.salvage(b); err != nil {
 			return err
@@ -24,7 +25,7 @@ func migrate(cfg *Config) error {
 		return l.err()
 	})
 	if err == nil && l.torn > 0 {
-		cfg.Logger.Printf("[WARN] journal: omitted an incomplete write: dir=%s bytes=%d", cfg.Dir, l.torn)
+		cfg.log().Warn("journal: omitted an incomplete write", "dir", cfg.Dir, "bytes", l.torn)
 	}
 	return err
 }

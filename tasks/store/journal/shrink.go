@@ -40,7 +40,7 @@ func (w *writer) shrink() {
 	}
 	if err != nil {
 		os.Remove(tmp)
-		w.cfg.Logger.Printf("[WARN] journal: cannot shorten the database: file=%s error=%q", path, err)
+		w.cfg.log().Warn("journal: cannot shorten the database", "file", path, "error", err)
 	}
 
 	w.measure()

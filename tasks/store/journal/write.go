@@ -2,7 +2,9 @@ package journal
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 	"time"
@@ -164,13 +166,13 @@ func (w *writer) reject(err error, withWrites bool) {
 func (w *writer) logRejecting() {
 	err := cmp.Or(w.failed, w.full, w.low)
 	if err != nil && !w.rejecting {
-		level := "WARN"
+		level := slog.LevelWarn
 		if w.failed != nil {
-			level = "ERR"
+			level = slog.LevelError
 		}
-		w.cfg.Logger.Printf("[%s] journal: rejects records: dir=%s error=%q", level, w.cfg.Dir, err)
+		w.cfg.log().Log(context.Background(), level, "journal: rejects records", "dir", w.cfg.Dir, "error", err)
 	} else if err == nil && w.rejecting {
-		w.cfg.Logger.Printf("[INFO] journal: accepts records again: dir=%s", w.cfg.Dir)
+		w.cfg.log().Info("journal: accepts records again", "dir", w.cfg.Dir)
 	}
 	w.rejecting = err != nil
 }
