@@ -159,9 +159,11 @@ func (p *Pool) showSelf() {
 	p.changeRoster(func(r *roster) { r.dirty[p.config.ID] = struct{}{} })
 }
 
-// announceLoop gossips changed metadata, at most once per updateInterval.
+// announceLoop gossips changed metadata, at most once per updateInterval. It repeats changed traits, see traitRepeats.
 func (p *Pool) announceLoop() {
 	announced := 0 // busy slots
+	traits := p.config.Traits
+	repeats := 0
 	for {
 		select {
 		case <-p.ctx.Done():
@@ -178,7 +180,18 @@ func (p *Pool) announceLoop() {
 		}
 
 		next := time.Now().Add(updateInterval)
-		announced = p.local.about.Load().busy
+		about := p.local.about.Load()
+		announced = about.busy
+
+		if about.traits != traits {
+			traits = about.traits
+			repeats = traitRepeats
+		}
+		if repeats > 0 {
+			repeats--
+			p.local.changed.Send()
+		}
+
 		// UpdateNode returns when the update has been sent as often as gossip requires. A timeout
 		// is not a failure: gossip continues.
 		p.list.UpdateNode(updateInterval / 2)

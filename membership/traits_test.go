@@ -1,0 +1,41 @@
+package membership
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestMemberThatMissedChangeOfTraitLearnsItSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		nodes := l.pool(2, func(_ int, c *Config) { c.Profile = ProfileWAN })
+		keeper, other := nodes[0], nodes[1]
+
+		for _, has := range []bool{true, false, true, false} {
+			time.Sleep(10 * time.Second) // earlier gossip ends
+
+			// The loss outlasts the gossip of one announcement.
+			l.net.SetLoss(1, 1)
+			keeper.SetTrait(Keeper, has)
+			time.Sleep(1500 * time.Millisecond)
+			l.net.SetLoss(0, 1)
+
+			within(t, 2*time.Second, "the other member sees the change", func() bool {
+				m, _ := other.Member(keeper.config.ID)
+				return m.Traits.Has(Keeper) == has
+			})
+		}
+	})
+}
+
+func TestRepeatsOfChangedTraitEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newLab(t).start(0, nil)
+		n.SetTrait(Keeper, true)
+		time.Sleep((traitRepeats + 1) * updateInterval)
+
+		// An idle loop takes a signal at once, and a repeating one has the next signal pending.
+		during(t, 2*updateInterval, "no announcement is pending", func() bool { return len(n.local.changed) == 0 })
+	})
+}
