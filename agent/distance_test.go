@@ -44,7 +44,7 @@ func TestDistantKeepersReplaceLostLeader(t *testing.T) {
 		k := p.keep("n3", "n4", "n5")
 		p.moveApart(400 * time.Millisecond)
 		p.switchOff(p.leader(k))
-		time.Sleep(30 * time.Second)
+		p.awaitLeader()
 
 		p.awaitDone(p.handOver(local(t, p.Cluster, 1), 2).Run, 2)
 	})

@@ -45,7 +45,7 @@ func TestOnlyKeeperThatStartsWithoutCopyStaysKeeper(t *testing.T) {
 				if _, err := local(t, p.Cluster, 1).ForceLeave(t.Context(), "pool"); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(5 * time.Second)
+				p.awaitNoKeepers(1)
 				p.wantNoKeepers()
 				p.keep("n2")
 			}, noteState)

@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -95,7 +96,7 @@ func TestForceLeaveOnAnotherHostForgetsKeepers(t *testing.T) {
 		if _, err := local(t, p.Cluster, 3).ForceLeave(t.Context(), "pool"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(5 * time.Second)
+		p.awaitNoKeepers(1)
 		p.wantNoKeepers()
 	})
 }
@@ -122,7 +123,8 @@ func TestHostLearnsOfSuccessorsFromFormerKeeper(t *testing.T) {
 		if err := p.Agent(2).Keep(t.Context(), api.KeepRequest{Hosts: []string{"n3"}}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(20 * time.Second)
+		p.awaitOnlyKeepers("n3")
+		time.Sleep(20 * time.Second) // n2 still remembers n3 later
 
 		p.Kill(2)
 		p.Kill(3)
@@ -174,7 +176,8 @@ func TestTwoSetsOfKeepersAreReportedAndHideNoJob(t *testing.T) {
 		}
 		p.Restart(t, 1)
 		third := p.Add(t)
-		time.Sleep(20 * time.Second)
+		p.awaitSets(2)
+		p.awaitOnlyKeepers("n1", "n2")
 
 		for i := 1; i <= third; i++ {
 			c := local(t, p.Cluster, i)
@@ -213,14 +216,17 @@ func TestDoctorNamesCopyThatWasSetAside(t *testing.T) {
 		}
 		p.Heal(1, 3)
 		p.Heal(2, 3)
-		time.Sleep(2 * time.Minute)
 
-		d, err := p.Agent(1).Diagnose(t.Context(), nil)
 		namesCopy := func(line string) bool {
 			return strings.HasPrefix(line, "n1 has set a copy") && strings.Contains(line, "pool-set-aside-")
 		}
-		if !slices.ContainsFunc(d.Checked, namesCopy) {
-			t.Errorf("Diagnose has checked %q, %v; want the directory of the copy", d.Checked, err)
-		}
+		time.Sleep(2 * time.Minute) // the hosts find each other again
+		p.await(func() error {
+			d, err := p.Agent(1).Diagnose(t.Context(), nil)
+			if !slices.ContainsFunc(d.Checked, namesCopy) {
+				return fmt.Errorf("Diagnose has checked %q, %v; want the directory of the copy", d.Checked, err)
+			}
+			return nil
+		})
 	})
 }

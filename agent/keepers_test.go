@@ -77,7 +77,8 @@ func (p *keptPool) awaitKeepers(n int) (k api.Keepers) {
 	for range 300 {
 		k = p.Agent(1).Keepers(p.t.Context())
 		if k.Running && len(k.Keepers) == n && !slices.ContainsFunc(k.Keepers, func(k api.Keeper) bool { return k.Lacks != "" }) {
-			time.Sleep(time.Second) // for gossip
+			time.Sleep(time.Second) // the member pool links to the workers
+			p.awaitAnnounced(k)
 			return k
 		}
 		time.Sleep(100 * time.Millisecond)
@@ -177,6 +178,7 @@ func TestJobsSurviveLossOfEachLeader(t *testing.T) {
 			p.Restart(t, leader) // with an empty disk
 			p.WaitMembers(t)
 			time.Sleep(10 * time.Second)
+			p.awaitLeader()
 			k = p.keep("n3", "n4", "n5")
 		}
 		p.awaitDone(run, 100*losses)
@@ -195,7 +197,7 @@ func TestFilesMoveWithKeepers(t *testing.T) {
 		if k := p.keep("n4"); k.Keepers[0].Name != "n4" {
 			t.Fatalf("the keepers are %+v", k)
 		}
-		time.Sleep(5 * time.Second)
+		p.awaitOnlyKeepers("n4")
 		if i := slices.IndexFunc(p.Agent(1).APIMembers(), func(m api.Member) bool { return m.Keeper && m.Name != "n4" }); i >= 0 {
 			t.Errorf("member %d still keeps", i)
 		}
@@ -307,7 +309,8 @@ func TestKeepersEndOnlyWithoutJobs(t *testing.T) {
 		if s, err := c.Submit(t.Context(), api.SubmitRequest{Task: napTask(100)}); err != nil || s.From != "" {
 			t.Errorf("the next job is from %q, %v; want it here", s.From, err)
 		}
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // no keeper starts again
+		p.awaitOnlyKeepers()
 		if k := p.Agent(2).Keepers(t.Context()); len(k.Keepers) > 0 || k.Problem != "" {
 			t.Errorf("the keepers are %+v", k)
 		}

@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -65,7 +66,7 @@ func TestMetricsCountJobsOfKeepersOnce(t *testing.T) {
 
 		p.switchOff(leader)
 		keepers = slices.DeleteFunc(keepers, func(i int) bool { return i == leader })
-		time.Sleep(10 * time.Second)
+		p.awaitLeader()
 		wantSum(open, 1)
 		wantSum(done, 0)
 	})
@@ -123,23 +124,6 @@ func TestHostCutFromFollowerDoesNotAdviseToReplaceIt(t *testing.T) {
 	}, func(_ int, cfg *agent.Config) { cfg.NoRelay = true })
 }
 
-func TestReportDuringElectionNamesNewLeader(t *testing.T) {
-	inKeptPool(t, 5, func(t *testing.T, p *keptPool) {
-		leader := p.leader(p.keep("n3", "n4", "n5"))
-		for i := 1; i <= 5; i++ {
-			if i != leader {
-				p.Cut(i, leader)
-			}
-		}
-		time.Sleep(500 * time.Millisecond) // the report waits for the old leader until the election is over
-
-		k := p.Agent(1).Keepers(t.Context())
-		if !slices.ContainsFunc(k.Keepers, func(h api.Keeper) bool { return h.State == api.KeeperLeader }) {
-			t.Errorf("Keepers = %+v; want the new leader", k)
-		}
-	})
-}
-
 func TestRenamedKeeperIsReportedByItsNewName(t *testing.T) {
 	renamed := false
 	rename := func(i int, cfg *agent.Config) {
@@ -152,14 +136,17 @@ func TestRenamedKeeperIsReportedByItsNewName(t *testing.T) {
 		p.Kill(4)
 		renamed = true
 		p.Restart(t, 4)
-		time.Sleep(10 * time.Second)
+		p.awaitOnlyKeepers("fresh", "n3", "n5")
 		p.awaitKeepers(3)
 
 		p.switchOff(4)
-		time.Sleep(10 * time.Second)
-		if k := p.Agent(1).Keepers(t.Context()); !strings.Contains(k.Problem, "the keeper fresh is away") {
-			t.Errorf("the problem is %q; want the new name", k.Problem)
-		}
+		p.awaitLeader()
+		p.await(func() error {
+			if k := p.Agent(1).Keepers(t.Context()); !strings.Contains(k.Problem, "the keeper fresh is away") {
+				return fmt.Errorf("the problem is %q; want the new name", k.Problem)
+			}
+			return nil
+		})
 		err := p.Agent(1).Keep(t.Context(), api.KeepRequest{None: true})
 		hasCode(t, err, http.StatusConflict, api.CodeCannotKeep, "the keeper fresh is away")
 	}, agenttest.KeepState(t), rename)

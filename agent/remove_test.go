@@ -262,6 +262,7 @@ func TestKeepersFinishJobOfRemovedHost(t *testing.T) {
 	inKeptPool(t, 3, func(t *testing.T, p *keptPool) {
 		p.keep("n2")
 		p.keep("n3")
+		p.awaitOnlyKeepers("n3")
 		s := p.handOver(local(t, p.Cluster, 2), 40)
 		time.Sleep(1500 * time.Millisecond)
 

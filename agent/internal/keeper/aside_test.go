@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/scagent/scagent/agent/api"
 )
 
 // damage overwrites the beginning of the records of a host that is off, and starts it.
@@ -40,12 +42,15 @@ func TestCopySetAsideAfterRecoveryOpensInAnotherCluster(t *testing.T) {
 		c.write(record(1, "only copy"))
 		c.must(cutOff.process.Load().Recover(t.Context()))
 		cutOff.cut.Store(false)
-		time.Sleep(20 * time.Second)
 
-		copies := cutOff.process.Load().Report(t.Context()).SetAside
-		if len(copies) != 2 || copies[0].Reason != reasonRecovered {
-			t.Fatalf("the recovered keeper reports the copies %+v, want those of the other two", copies)
-		}
+		var copies []api.CopyAside
+		c.await(func() error {
+			copies = cutOff.process.Load().Report(t.Context()).SetAside
+			if len(copies) != 2 || copies[0].Reason != reasonRecovered {
+				return fmt.Errorf("the recovered keeper reports the copies %+v, want those of the other two", copies)
+			}
+			return nil
+		})
 
 		for _, h := range c.hosts {
 			h.kill()
@@ -69,11 +74,13 @@ func TestReplacedKeeperSetsNothingAside(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		c.keep(c.hosts[0])
 		c.keep(c.hosts[1])
-		time.Sleep(5 * time.Second)
+		c.await(func() error {
+			if _, err := os.Stat(c.hosts[0].dir); err == nil {
+				return errors.New("the former keeper still has its copy")
+			}
+			return nil
+		})
 		c.hosts[0].wantAside()
-		if _, err := os.Stat(c.hosts[0].dir); err == nil {
-			t.Error("the former keeper still has its copy")
-		}
 	})
 }
 

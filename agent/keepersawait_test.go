@@ -1,0 +1,121 @@
+package agent_test
+
+import (
+	"fmt"
+	"slices"
+	"testing/synctest"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/membership"
+)
+
+// keptPatience bounds the wait for an election or for gossip. It includes several push/pulls, which repair lost gossip.
+const keptPatience = 3 * time.Minute
+
+// await waits until check returns nil.
+func (p *keptPool) await(check func() error) {
+	p.t.Helper()
+	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Since(began) > keptPatience {
+			p.t.Fatal(err)
+		}
+	}
+}
+
+// awaitViews waits until check returns nil for the member list of each running agent.
+func (p *keptPool) awaitViews(check func([]membership.Member) error) {
+	p.t.Helper()
+	p.await(func() error {
+		for i := 1; i <= p.Len(); i++ {
+			if p.Agent(i) == nil {
+				continue
+			}
+			if err := check(p.Agent(i).Members()); err != nil {
+				return fmt.Errorf("n%d: %w", i, err)
+			}
+		}
+		return nil
+	})
+	synctest.Wait() // the agents act on their lists
+}
+
+// awaitAnnounced waits until all agents list the keepers of a report, and the member pool on the host of their leader.
+func (p *keptPool) awaitAnnounced(k api.Keepers) {
+	p.t.Helper()
+	leader := slices.IndexFunc(k.Keepers, func(h api.Keeper) bool { return h.State == api.KeeperLeader })
+
+	p.awaitViews(func(members []membership.Member) error {
+		pool, _ := api.PoolOf(members)
+		for i, h := range k.Keepers {
+			at := slices.IndexFunc(members, func(m membership.Member) bool { return m.ID == h.ID })
+			switch {
+			case h.State == api.KeeperAway:
+			case at < 0 || !members[at].Traits.Has(membership.Keeper):
+				return fmt.Errorf("%s is not listed as a keeper", h.Name)
+			case i == leader && (pool.Status != membership.Alive || pool.AddrPort.Addr() != members[at].AddrPort.Addr()):
+				return fmt.Errorf("the member pool is %q at %v, want it alive on %s", pool.Status, pool.AddrPort, h.Name)
+			}
+		}
+		return nil
+	})
+}
+
+// awaitLeader waits until a keeper runs the member pool, and all agents know that.
+func (p *keptPool) awaitLeader() {
+	p.t.Helper()
+	var k api.Keepers
+	p.await(func() error {
+		k = p.Agent(1).Keepers(p.t.Context())
+		if !k.Running {
+			return fmt.Errorf("the keepers are %+v, want a leader", k)
+		}
+		return nil
+	})
+	p.awaitAnnounced(k)
+}
+
+// awaitOnlyKeepers waits until the agents list exactly these hosts as keepers. The names must be sorted.
+func (p *keptPool) awaitOnlyKeepers(want ...string) {
+	p.t.Helper()
+	p.awaitViews(func(members []membership.Member) error {
+		var got []string
+		for _, m := range members {
+			if m.Traits.Has(membership.Keeper) {
+				got = append(got, m.Name)
+			}
+		}
+		if !slices.Equal(got, want) {
+			return fmt.Errorf("the keepers are %q, want %q", got, want)
+		}
+		return nil
+	})
+}
+
+// awaitSets waits until all agents list n sets of keepers, each with a member pool that is alive.
+func (p *keptPool) awaitSets(n int) {
+	p.t.Helper()
+	p.awaitViews(func(members []membership.Member) error {
+		pools := api.PoolsOf(members)
+		isAway := func(m membership.Member) bool { return m.Status != membership.Alive }
+		if len(pools) != n || slices.ContainsFunc(pools, isAway) {
+			return fmt.Errorf("the members pool are %+v, want %d that are alive", pools, n)
+		}
+		return nil
+	})
+}
+
+// awaitNoKeepers waits until the i-th agent reports neither keepers nor a problem.
+func (p *keptPool) awaitNoKeepers(i int) {
+	p.t.Helper()
+	p.await(func() error {
+		if k := p.Agent(i).Keepers(p.t.Context()); len(k.Keepers) > 0 || k.Problem != "" {
+			return fmt.Errorf("the keepers of n%d are %+v, want none", i, k)
+		}
+		return nil
+	})
+}
