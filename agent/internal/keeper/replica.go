@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"log"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"slices"
@@ -185,7 +186,8 @@ func (r *replica) post(f func()) { wake.Put(r.ctx, r.work, f) }
 
 // run drives Raft.
 func (r *replica) run() {
-	tick := time.NewTimer(tickInterval)
+	// Keepers that tick at the same moments split the vote in a tenth of their elections.
+	tick := time.NewTimer(rand.N(tickInterval))
 	defer r.stepDown()
 	r.endIfUnwanted()
 
