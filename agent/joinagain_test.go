@@ -13,7 +13,7 @@ import (
 func TestRepeatedJoinWithoutAgentSucceedsWithValidSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		option, _ := files(t, secret.New())
-		c := invitable(t, 1, option)
+		c := invitable(t, 1, option, withoutSocket)
 		code := newInvitation(t, c.Agent(1), 1)
 		file := filepath.Join(t.TempDir(), "secret")
 		dial := func(ctx context.Context, addr string) (net.Conn, error) { return c.Net.Host(c.Host(9)).Dial(ctx, addr) }
