@@ -130,6 +130,10 @@ func workerOf(m *membership.Member) tasks.Worker {
 		Interpreters: m.Document.Interpreters,
 		Resources:    m.Document.Resources,
 		Ships:        m.Document.Ships,
+		Setups:       m.Document.Setups,
+		Images:       m.Document.Images,
+		NoImages:     m.Document.NoImages,
+		OnlyImages:   m.Document.OnlyImages,
 		Roles:        words[string](m.Roles),
 		Kinds:        words[tasks.Kind](m.Document.Kinds),
 	}

@@ -36,6 +36,12 @@ type Document struct {
 	Interpreters []string         `json:"interpreters,omitempty"`
 	Ships        string           `json:"ships,omitempty"`     // system and processor of the programs that the node runs for others
 	Resources    map[string]int64 `json:"resources,omitempty"` // amounts that tasks can reserve
+
+	// These fields are as in tasks.Worker.
+	Setups     bool   `json:"setups,omitempty"`
+	Images     string `json:"images,omitempty"`
+	NoImages   string `json:"no_images,omitempty"`
+	OnlyImages bool   `json:"only_images,omitempty"`
 }
 
 // digest identifies an encoded document: the first half of its SHA-256.

@@ -43,6 +43,13 @@ type Attempt struct {
 	Keep func(path string) (Content, error)
 
 	Kill <-chan struct{}
+
+	// Preparing reports what the attempt waits for before its program starts, such as "sets up". The first
+	// call halts the clock of the task's timeout. A call with "" ends the preparation, and starts that
+	// clock again from zero. Preparing is set only for tasks with a Setup or an Image.
+	Preparing func(step string)
+	// Timeout is the time limit of the task on this worker. Its setup has the same time for itself. 0: none.
+	Timeout time.Duration
 }
 
 // StopReason says why an attempt is stopped, which decides how.

@@ -57,6 +57,7 @@ const (
 	Draining      Code = 17 // rejected: the worker accepts no new tasks
 	Poison        Code = 18 // several workers died while they ran it
 	Stopped       Code = 19 // the worker was stopped while it ran an at-most-once task
+	SetupFailed   Code = 20 // not started: its setup failed on the worker, or its image could not be unpacked there
 )
 
 var codeNames = []string{
@@ -80,6 +81,7 @@ var codeNames = []string{
 	Draining:      "draining",
 	Poison:        "poison",
 	Stopped:       "worker_stopped",
+	SetupFailed:   "setup_failed",
 }
 
 // String returns the stable word for the code, which the API uses.
@@ -174,7 +176,7 @@ func (e *RunError) Unwrap() []error {
 func (e *RunError) outcome() error {
 	class := ErrFailed
 	switch e.Code {
-	case Refused, NeverReached, NoMatch, NoFunction, Busy, Draining:
+	case Refused, NeverReached, NoMatch, NoFunction, Busy, Draining, SetupFailed:
 		class = ErrNeverStarted
 	case Lost, Poison:
 		class = ErrOutcomeUnknown
@@ -219,7 +221,7 @@ func Blame(c Code, begun bool) Fault {
 	switch c {
 	case Exit, Failed, Panic, BadInput:
 		return FaultTask
-	case NotFound, NotExecutable, Refused, NoFunction, Internal, Busy:
+	case NotFound, NotExecutable, Refused, NoFunction, Internal, Busy, SetupFailed:
 		if begun {
 			return FaultWorker
 		}

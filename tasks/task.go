@@ -83,6 +83,10 @@ type Task struct {
 	OutputsAlways []string `json:"outputs_always,omitempty"`
 	// JobInputs are files of earlier jobs. The master adds them to Inputs when those jobs have ended.
 	JobInputs []JobInput `json:"job_inputs,omitempty"`
+	// Setup prepares the work directory, once on each worker. nil: the task starts with its inputs alone.
+	Setup *Setup `json:"-"`
+	// Image is the root file system of the task and of its setup. nil: that of the worker.
+	Image *Image `json:"-"`
 	// Grace and Need are those of the Options. Agents set them.
 	Grace time.Duration `json:"-"`
 	Need  string        `json:"-"`

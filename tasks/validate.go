@@ -145,7 +145,10 @@ func (t *Task) checkValues() error {
 	if err := t.checkContents(); err != nil {
 		return err
 	}
-	if err := t.checkInputs(); err != nil {
+	if err := t.checkEnvironment(); err != nil {
+		return err
+	}
+	if err := checkInputs("inputs", t.Inputs); err != nil {
 		return err
 	}
 	return t.checkOutputs()
@@ -224,31 +227,32 @@ func (c *Content) validate() error {
 	return nil
 }
 
-func (t *Task) checkInputs() error {
-	if len(t.Inputs) > MaxInputs {
-		return bad("inputs has %d files; want at most %d, pack them into an archive", len(t.Inputs), MaxInputs)
+// checkInputs checks a list of files. field is its name in the API.
+func checkInputs(field string, inputs []Input) error {
+	if len(inputs) > MaxInputs {
+		return bad("%s has %d files; want at most %d, pack them into an archive", field, len(inputs), MaxInputs)
 	}
 
 	seen := map[string]bool{}
-	for i := range t.Inputs {
-		in := &t.Inputs[i]
+	for i := range inputs {
+		in := &inputs[i]
 		if err := CheckName(in.Name); err != nil {
-			return bad("inputs[%d]: %v", i, err)
+			return bad("%s[%d]: %v", field, i, err)
 		}
 
 		if seen[path.Clean(in.Name)] {
-			return bad("inputs[%d]: the name %q appears twice", i, in.Name)
+			return bad("%s[%d]: the name %q appears twice", field, i, in.Name)
 		}
 		seen[path.Clean(in.Name)] = true
 
 		unknownBits := in.Mode&^FileModes != 0
 		twoTypes := fs.FileMode(in.Mode).Type() == fs.ModeDir|fs.ModeSymlink
 		if unknownBits || twoTypes {
-			return bad("inputs[%d]: mode is %s; want permission bits of a file, a directory or a symbolic link", i, fs.FileMode(in.Mode))
+			return bad("%s[%d]: mode is %s; want permission bits of a file, a directory or a symbolic link", field, i, fs.FileMode(in.Mode))
 		}
 
 		if err := in.validate(); err != nil {
-			return bad("inputs[%d]: content %v", i, err)
+			return bad("%s[%d]: content %v", field, i, err)
 		}
 	}
 	return nil

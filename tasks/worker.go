@@ -26,4 +26,9 @@ type Worker struct {
 	Interpreters []string
 	Ships        string    // the Platform of the programs that it runs, see Task.Ship; empty: none
 	Resources    Resources // nil for a worker that does not know them
+
+	Setups     bool   // it runs tasks with a Setup
+	Images     string // the Platform of the images that it runs; empty: none
+	NoImages   string // why Images is empty, in a few words; empty for a worker that does not know images
+	OnlyImages bool   // its policy lets no program run outside an image
 }

@@ -72,6 +72,23 @@ func contents(t *tasks.Task) []*tasks.Content {
 			cs = append(cs, &t.Inputs[i].Content)
 		}
 	}
+	return append(cs, environmentContents(t)...)
+}
+
+// environmentContents returns the contents that the setup and the image of t name by hash.
+func environmentContents(t *tasks.Task) []*tasks.Content {
+	var cs []*tasks.Content
+	if s := t.Setup; s != nil {
+		cs = contents(&tasks.Task{Inputs: s.Inputs, Tree: s.Tree})
+	}
+
+	if t.Image != nil {
+		for _, variant := range t.Image.Variants {
+			for i := range variant.Layers {
+				cs = append(cs, &variant.Layers[i])
+			}
+		}
+	}
 	return cs
 }
 

@@ -53,6 +53,13 @@ var testTask = tasks.Task{
 	Need: "gpu=1", UsesSlot: true,
 	Ship: "linux/arm64", Metadata: map[string]string{"tenant": "7", "empty": ""},
 	OutputsAlways: []string{"report.xml"},
+	Setup: &tasks.Setup{
+		Line: "npm ci", Apart: true, TaskEnv: []string{"A"}, Tree: &tasks.Content{Inline: []byte("tree")},
+		Inputs: []tasks.Input{{Name: "lock", Mode: 0o644, ModTime: time.Unix(1_700_000_000, 1), Content: tasks.Content{Inline: []byte("x")}}},
+	},
+	Image: &tasks.Image{Name: "python:3.12", Digest: "sha256:00", Variants: []tasks.ImageVariant{
+		{Platform: "linux/arm64", Env: []string{"A=1"}, Layers: []tasks.Content{{Blob: strings.Repeat("e", 64), Size: 9}}},
+	}},
 }
 
 // earlierTask is testTask with the fields that protocol version 1 had.
@@ -64,6 +71,7 @@ func earlierTask() *tasks.Task {
 	t.Need, t.UsesSlot = "", false
 	t.Ship, t.Metadata = "", nil
 	t.OutputsAlways = nil
+	t.Setup, t.Image = nil, nil
 	t.Inputs = slices.Clone(t.Inputs)
 	for i := range t.Inputs {
 		t.Inputs[i].ModTime = time.Time{}

@@ -46,6 +46,8 @@ const (
 	fieldNeed        = 22
 	fieldUsesSlot    = 23
 	fieldShip        = 24
+	fieldSetup       = 25
+	fieldImage       = 26
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -113,6 +115,8 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = textField(b, fieldNeed, t.Need)
 	b = flagField(b, fieldUsesSlot, t.UsesSlot)
 	b = textField(b, fieldShip, t.Ship)
+	b = setupField(b, t.Setup)
+	b = imageField(b, t.Image)
 
 	return appendOptionalFields(b, t)
 }
@@ -257,6 +261,10 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.UsesSlot = true
 	case fieldShip:
 		t.Ship = d.rest()
+	case fieldSetup:
+		t.Setup = d.setup()
+	case fieldImage:
+		t.Image = d.image()
 	case fieldMetadata:
 		t.Metadata = d.env()
 	case fieldAlways:

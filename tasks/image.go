@@ -1,0 +1,82 @@
+package tasks
+
+import (
+	"errors"
+	"fmt"
+)
+
+// MaxLayers is the highest number of layers of an image for one platform.
+const MaxLayers = 128
+
+// Image is the container image in which a task runs. The submitter has fetched it, and its layers
+// travel as blobs, so workers need no registry.
+type Image struct {
+	Name     string // for people: the reference or the file, as the user typed it
+	Digest   string // of the manifest or index that Name stood for at the submission, "sha256:…"
+	Variants []ImageVariant
+}
+
+// ImageVariant is an image for one platform.
+type ImageVariant struct {
+	Platform string    // as the constant Platform, such as "linux/arm64"
+	Env      []string  // NAME=value; the task's own variables replace them
+	Layers   []Content // blobs, the lowest first: tar archives, plain or compressed with gzip or zstd
+}
+
+// For returns the variant for a platform, or nil.
+func (i *Image) For(platform string) *ImageVariant {
+	for n := range i.Variants {
+		if i.Variants[n].Platform == platform {
+			return &i.Variants[n]
+		}
+	}
+	return nil
+}
+
+// validate returns an error for the first invalid field of i, which may be nil.
+func (i *Image) validate() error {
+	if i == nil {
+		return nil
+	}
+
+	if i.Name == "" || i.Name != Line(i.Name) {
+		return fmt.Errorf("the name of the image is %.80q; want one line of at most %d bytes", i.Name, MaxLineBytes)
+	}
+	if len(i.Variants) == 0 {
+		return fmt.Errorf("image %s has no variant; want one for each platform", i.Name)
+	}
+
+	for n := range i.Variants {
+		v := &i.Variants[n]
+		if err := v.validate(); err != nil {
+			return fmt.Errorf("image %s for %.40q: %v", i.Name, v.Platform, err)
+		}
+	}
+	return nil
+}
+
+func (v *ImageVariant) validate() error {
+	if v.Platform == "" {
+		return errors.New("the platform is missing; want one such as linux/amd64")
+	}
+	if len(v.Layers) == 0 || len(v.Layers) > MaxLayers {
+		return fmt.Errorf("it has %d layers; want 1 to %d", len(v.Layers), MaxLayers)
+	}
+
+	for _, entry := range v.Env {
+		if err := checkText(entry); err != nil {
+			return fmt.Errorf("a variable %v", err)
+		}
+	}
+
+	for n := range v.Layers {
+		layer := &v.Layers[n]
+		if layer.Blob == "" {
+			return fmt.Errorf("layer %d is no blob; upload it first", n+1)
+		}
+		if err := layer.validate(); err != nil {
+			return fmt.Errorf("layer %d %v", n+1, err)
+		}
+	}
+	return nil
+}

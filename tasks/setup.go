@@ -1,0 +1,67 @@
+package tasks
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Setup prepares the directory in which a task starts. A worker runs it once, and shows the result to
+// each task as a copy of its own. Commands, files and repositories can have one.
+type Setup struct {
+	// Line is a line for the shell, such as "npm ci".
+	Line string
+
+	// Apart says that the setup sees only Inputs and Tree, and the worker then lays the task's own inputs on
+	// top. Without Apart, the setup sees the task's own inputs. It always sees the commit of a repository.
+	Apart  bool
+	Inputs []Input  // only with Apart
+	Tree   *Content // only with Apart; as Task.Tree
+
+	// TaskEnv names the variables of Task.Env that differ between the tasks of a run. The setup does not get them.
+	TaskEnv []string
+}
+
+// validate returns an error for the first invalid field of s, which may be nil.
+func (s *Setup) validate() error {
+	if s == nil {
+		return nil
+	}
+
+	if strings.TrimSpace(s.Line) == "" {
+		return bad("setup is empty; want a line for the shell, such as \"npm ci\"")
+	}
+	if err := checkText(s.Line); err != nil {
+		return bad("setup %v", err)
+	}
+
+	hasFiles := len(s.Inputs) > 0 || s.Tree != nil
+	if hasFiles && !s.Apart {
+		return bad("the setup has files of its own; set Setup.Apart")
+	}
+	if err := s.Tree.validate(); err != nil {
+		return bad("the tree of the setup %v", err)
+	}
+	return checkInputs("setup_inputs", s.Inputs)
+}
+
+// checkEnvironment checks Setup and Image, and the fields that they exclude.
+func (t *Task) checkEnvironment() error {
+	if t.Setup == nil && t.Image == nil {
+		return nil
+	}
+
+	if t.Kind == Function || t.Kind == JS {
+		return bad("setup and image mean nothing for a %s, only for command, file, git; leave them out", t.Kind)
+	}
+	if t.Dir != "" {
+		return bad("a task with a setup or an image runs in its work directory; leave out dir")
+	}
+
+	if err := t.Setup.validate(); err != nil {
+		return err
+	}
+	if err := t.Image.validate(); err != nil {
+		return fmt.Errorf("%w: %v", ErrBadTask, err)
+	}
+	return nil
+}
