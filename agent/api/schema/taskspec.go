@@ -12,6 +12,7 @@ import (
 type taskBody struct {
 	tasks.Task
 	taskBytes
+	setupBody
 	ContentBase64 *[]byte     `json:"content_base64,omitempty"`
 	Blob          string      `json:"blob,omitempty"`         // in place of content_base64
 	StdinBase64   *[]byte     `json:"stdin_base64,omitempty"` // absent: closed
@@ -65,22 +66,27 @@ func bodyOf(t *tasks.Task) taskBody {
 	b.ContentBase64, b.Blob = fieldsOf(t.Content)
 	b.StdinBase64, b.StdinBlob = fieldsOf(t.Stdin)
 	b.TreeBase64, b.TreeBlob = fieldsOf(t.Tree)
+	b.setupBody = setupBodyOf(t.Setup)
 
 	for i := range t.Inputs {
-		in := &t.Inputs[i]
-		spec := InputSpec{
-			Mode:          in.Mode & uint32(fs.ModePerm),
-			Type:          FileType(fs.FileMode(in.Mode)),
-			ContentBase64: in.Inline,
-			Blob:          in.Blob,
-		}
-		spec.Name, spec.NameBase64 = splitText(in.Name)
-		if !in.ModTime.IsZero() {
-			spec.ModTime = &Time{in.ModTime}
-		}
-		b.Inputs = append(b.Inputs, spec)
+		b.Inputs = append(b.Inputs, inputSpecOf(&t.Inputs[i]))
 	}
 	return b
+}
+
+// inputSpecOf returns a file as clients send it.
+func inputSpecOf(in *tasks.Input) InputSpec {
+	spec := InputSpec{
+		Mode:          in.Mode & uint32(fs.ModePerm),
+		Type:          FileType(fs.FileMode(in.Mode)),
+		ContentBase64: in.Inline,
+		Blob:          in.Blob,
+	}
+	spec.Name, spec.NameBase64 = splitText(in.Name)
+	if !in.ModTime.IsZero() {
+		spec.ModTime = &Time{in.ModTime}
+	}
+	return spec
 }
 
 // fieldsOf returns the values of the two fields for a content, of which at most one is set.
@@ -118,34 +124,43 @@ func (b *taskBody) task() (tasks.Task, error) {
 	}
 
 	for i := range b.Inputs {
-		in := &b.Inputs[i]
-		at := fmt.Sprintf("task.inputs[%d].", i)
-		c, err := contentOf(&in.ContentBase64, in.Blob, at+"content_base64", at+"blob")
+		in, err := b.Inputs[i].input(fmt.Sprintf("task.inputs[%d].", i))
 		if err != nil {
 			return t, err
 		}
-
-		mode := in.Mode
-		switch in.Type {
-		case "":
-		case TypeDir:
-			mode |= uint32(fs.ModeDir)
-		case TypeSymlink:
-			mode |= uint32(fs.ModeSymlink)
-		default:
-			return t, BadTask("%stype is %.40q; want %s or %s, or nothing for a file", at, in.Type, TypeDir, TypeSymlink)
-		}
-
-		to := tasks.Input{Name: in.Name, Mode: mode, Content: *c}
-		if in.NameBase64 != nil {
-			to.Name = string(in.NameBase64)
-		}
-		if in.ModTime != nil {
-			to.ModTime = in.ModTime.Time
-		}
-		t.Inputs = append(t.Inputs, to)
+		t.Inputs = append(t.Inputs, in)
 	}
-	return t, nil
+
+	t.Setup, err = b.setup(t.Inputs)
+	return t, err
+}
+
+// input returns the file. at is the path of its fields, for errors.
+func (in *InputSpec) input(at string) (tasks.Input, error) {
+	c, err := contentOf(&in.ContentBase64, in.Blob, at+"content_base64", at+"blob")
+	if err != nil {
+		return tasks.Input{}, err
+	}
+
+	mode := in.Mode
+	switch in.Type {
+	case "":
+	case TypeDir:
+		mode |= uint32(fs.ModeDir)
+	case TypeSymlink:
+		mode |= uint32(fs.ModeSymlink)
+	default:
+		return tasks.Input{}, BadTask("%stype is %.40q; want %s or %s, or nothing for a file", at, in.Type, TypeDir, TypeSymlink)
+	}
+
+	to := tasks.Input{Name: in.Name, Mode: mode, Content: *c}
+	if in.NameBase64 != nil {
+		to.Name = string(in.NameBase64)
+	}
+	if in.ModTime != nil {
+		to.ModTime = in.ModTime.Time
+	}
+	return to, nil
 }
 
 // contentOf returns the content in two fields, of which at most one may be set, or nil if
@@ -192,6 +207,10 @@ type TaskSpec struct {
 	Inputs        []InputSpec       `json:"inputs,omitempty"`
 	Outputs       []string          `json:"outputs,omitempty"`
 	OutputsAlways []string          `json:"outputs_always,omitempty"`
+
+	// Setup is the line of a tasks.Setup. It sees Inputs if SetupInputs is nil, and else only SetupInputs.
+	Setup       string      `json:"setup,omitempty"`
+	SetupInputs []InputSpec `json:"setup_inputs,omitzero"`
 }
 
 // simpleSpec is a TaskSpec without its Task.

@@ -171,16 +171,27 @@ func (c *converter) settle(t *tasks.Task) error {
 	if err := c.content(t.Stdin, "task.stdin_base64", "task.stdin_blob"); err != nil {
 		return err
 	}
-	if err := c.content(t.Tree, "task.tree_base64", "task.tree_blob"); err != nil {
+	if err := c.files(t.Inputs, t.Tree, "task."); err != nil {
+		return err
+	}
+	if t.Setup != nil {
+		return c.files(t.Setup.Inputs, t.Setup.Tree, "task.setup_")
+	}
+	return nil
+}
+
+// files is settle for the files of a task or a setup. The names of their fields begin with prefix.
+func (c *converter) files(inputs []tasks.Input, tree *tasks.Content, prefix string) error {
+	if err := c.content(tree, prefix+"tree_base64", prefix+"tree_blob"); err != nil {
 		return err
 	}
 
-	if len(t.Inputs) > tasks.MaxInputs {
+	if len(inputs) > tasks.MaxInputs {
 		return nil // Validate rejects them
 	}
-	for i := range t.Inputs {
-		at := fmt.Sprintf("task.inputs[%d].", i)
-		if err := c.content(&t.Inputs[i].Content, at+"content_base64", at+"blob"); err != nil {
+	for i := range inputs {
+		at := fmt.Sprintf("%sinputs[%d].", prefix, i)
+		if err := c.content(&inputs[i].Content, at+"content_base64", at+"blob"); err != nil {
 			return err
 		}
 	}

@@ -106,6 +106,8 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 			return errors.New("a pattern can match several files, which cannot all have the same path here; leave out the part after the colon")
 		}
 		o.each.results = append(o.each.results, result)
+	case "setup-in":
+		return errSetupInDiffers
 	case "dir":
 		o.each.dir = w
 	case "stdin":

@@ -98,7 +98,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	f.StartGroup("With")
 	o.WithFlags(f, "into a directory for each input, named by its number")
 	f.Text(&o.stdinFile, "stdin", "send `FILE` as the task's standard input")
-	for _, name := range []string{"in", "out", "out-always", "env", "dir", "stdin"} {
+	for _, name := range []string{"in", "out", "out-always", "env", "dir", "stdin", "setup-in"} {
 		fl := f.Std.Lookup(name)
 		set := fl.Value.Set
 		fl.Value = cmdflag.FuncValue(func(s string) error {
@@ -284,5 +284,5 @@ func (o *mapOptions) commonTask(p *transfer.Packer) (*tasks.Task, error) {
 			return nil, fmt.Errorf("-stdin: %w", err)
 		}
 	}
-	return t, o.SetExtras(t, nil, p)
+	return t, o.packShared(t, p)
 }

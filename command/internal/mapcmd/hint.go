@@ -44,7 +44,7 @@ func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 		return // each task was sent its own file, so another reason is likely
 	}
 	words, typed, how := m.hintWords(job)
-	m.Hint.Say(m.Out, e, words, typed, m.o.Inputs, how)
+	m.Hint.Say(m.Out, e, words, typed, m.o.SentFiles(), how)
 }
 
 // hintWords returns the arguments of hinter.say for the task of an input.

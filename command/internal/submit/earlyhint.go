@@ -85,7 +85,7 @@ func (o *Options) hasProgram() bool {
 
 // staysHere reports whether a word is the relative path of a local file that the work directory of the task will lack.
 func (o *Options) staysHere(word string) bool {
-	mayBeThere := IsAbsolute(word) || o.dir != "" || len(o.JobInputs) > 0 || o.sends(word)
+	mayBeThere := IsAbsolute(word) || o.dir != "" || o.Setup.Line != "" || len(o.JobInputs) > 0 || o.sends(word)
 	name := path.Base(filepath.ToSlash(word))
 	if mayBeThere || name == "." || name == ".." {
 		return false
@@ -95,10 +95,10 @@ func (o *Options) staysHere(word string) bool {
 	return err == nil && (st.IsDir() || st.Mode().IsRegular())
 }
 
-// sends reports whether -in sends a file, a directory above it, or a file below it.
+// sends reports whether -in or -setup-in sends a file, a directory above it, or a file below it.
 func (o *Options) sends(file string) bool {
 	name := path.Clean(filepath.ToSlash(file))
-	return slices.ContainsFunc(o.Inputs, func(in transfer.InputFile) bool {
+	return slices.ContainsFunc(o.SentFiles(), func(in transfer.InputFile) bool {
 		return in.Name == "." || in.Name == name || strings.HasPrefix(name, in.Name+"/") || strings.HasPrefix(in.Name, name+"/")
 	})
 }

@@ -51,6 +51,7 @@ type Options struct {
 	env     map[string]string
 	stdin   bool
 	dir     string
+	Setup   SetupOptions
 
 	need tasks.Resources
 	startOptions
@@ -181,6 +182,7 @@ func (o *Options) WithFlags(f *cmdflag.Set, each string) {
 	f.Text(&o.OutDir, "out-dir", "write these files into `DIR`, "+each)
 	f.Add(cmdflag.FuncValue(o.addEnv), "env", "set an environment variable, `K=V|K`; K alone gets its value from the environment of this command, so that lists of processes do not show it (repeatable)")
 	f.Add(cmdflag.FuncValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
+	o.setupFlags(f)
 }
 
 // HowFlags defines the flags for retries, limits and priority.
@@ -253,7 +255,7 @@ func (o *Options) checkKind() error {
 func (o *Options) CheckRest() error {
 	o.Target.On = JoinLists(o.Target.On)
 	o.Target.Except = JoinLists(o.Target.Except)
-	if err := cmp.Or(o.checkText(), o.Target.Validate(), o.RunOptions.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where)); err != nil {
+	if err := cmp.Or(o.checkText(), o.checkSetup(), o.Target.Validate(), o.RunOptions.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where)); err != nil {
 		return err
 	}
 
@@ -319,6 +321,11 @@ func (o *Options) checkText() error {
 // as its name. Without a NAME, or with an empty one, the file keeps its own. FILE is a pattern if
 // there is no file of that name.
 func (o *Options) AddInput(s string) error {
+	return addInputTo(&o.Inputs, s)
+}
+
+// addInputTo is AddInput for any list of files.
+func addInputTo(list *[]transfer.InputFile, s string) error {
 	in := transfer.InputFile{Path: s}
 	if i := strings.LastIndexByte(s, ':'); i >= len(filepath.VolumeName(s)) {
 		if _, err := os.Lstat(s); err != nil {
@@ -342,10 +349,10 @@ func (o *Options) AddInput(s string) error {
 		return err
 	}
 
-	if in.Pattern == "" && slices.ContainsFunc(o.Inputs, func(other transfer.InputFile) bool { return other.Name == in.Name }) {
+	if in.Pattern == "" && slices.ContainsFunc(*list, func(other transfer.InputFile) bool { return other.Name == in.Name }) {
 		return fmt.Errorf("the name %q occurs twice; give one file another name with FILE:NAME", in.Name)
 	}
-	o.Inputs = append(o.Inputs, in)
+	*list = append(*list, in)
 	return nil
 }
 

@@ -145,7 +145,7 @@ func (f *follower) sayHint(e *api.StreamEvent) {
 	if !namesLocalFiles || ShellHint(f.o, e.Result) != "" { // run prints that one
 		return
 	}
-	f.Hint.Say(f.Out, e, words, typed, f.o.Inputs, func(i int) string { return HowToSend(words[i]) })
+	f.Hint.Say(f.Out, e, words, typed, f.o.SentFiles(), func(i int) string { return HowToSend(words[i]) })
 }
 
 // QuoteFlag is tasks.QuoteWord for a text with replacement strings, whose braces need no quotes.

@@ -107,7 +107,7 @@ func (o *Options) unquoted() (advice string, sure bool) {
 	ext := filepath.Ext(file)
 	alike := ext != "" && ext == filepath.Ext(in)
 	_, err := os.Stat(file)
-	isUnsentSibling := err == nil && filepath.Dir(in) == dir && !isSent(file, o.Inputs)
+	isUnsentSibling := err == nil && filepath.Dir(in) == dir && !isSent(file, o.SentFiles())
 	if !isUnsentSibling || !alike && !slices.Contains(o.Operands, "--") {
 		return "", false
 	}
@@ -127,10 +127,15 @@ func NeedsTree(in transfer.InputFile) bool {
 
 // Pack adds files and directories to the task.
 func (o *Options) Pack(t *tasks.Task, all []transfer.InputFile, p *transfer.Packer) error {
+	return o.packInto(transfer.FilesOfTask(t), all, p)
+}
+
+// packInto adds files and directories to a task or a setup.
+func (o *Options) packInto(into transfer.Files, all []transfer.InputFile, p *transfer.Packer) error {
 	p.Inputs = append(p.Inputs, all...)
 
 	var inTree []transfer.InputFile
-	t.Inputs = slices.Grow(t.Inputs, len(all)) // p keeps pointers into it until all is sent
+	*into.Inputs = slices.Grow(*into.Inputs, len(all)) // p keeps pointers into it until all is sent
 	for _, in := range all {
 		st, err := os.Stat(in.Path)
 		switch {
@@ -145,8 +150,8 @@ func (o *Options) Pack(t *tasks.Task, all []transfer.InputFile, p *transfer.Pack
 			continue
 		}
 
-		t.Inputs = append(t.Inputs, tasks.Input{Name: in.Name})
-		to := &t.Inputs[len(t.Inputs)-1]
+		*into.Inputs = append(*into.Inputs, tasks.Input{Name: in.Name})
+		to := &(*into.Inputs)[len(*into.Inputs)-1]
 		if st, err = p.PackFile(in.Path, &to.Content); err != nil {
 			return err
 		}
@@ -157,11 +162,11 @@ func (o *Options) Pack(t *tasks.Task, all []transfer.InputFile, p *transfer.Pack
 	if len(inTree) == 0 {
 		return nil
 	}
-	if t.Tree != nil {
+	if *into.Tree != nil {
 		return errors.New("the file of -task has a tree already; name its directories with -in too")
 	}
 
-	return p.PackTree(t, func(to *tree.Packer) error {
+	return p.PackTree(into, func(to *tree.Packer) error {
 		to.CopyOutside = o.links == "copy"
 		to.Exclude = o.Exclude
 		to.Skip = o.isScript

@@ -104,7 +104,7 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 			Out:    follow.NewStreams(e),
 			Hint:   hinter{Said: e.Quiet, tails: map[int][]byte{}},
 		})
-		return status, explainOlderAgent(err)
+		return status, explainUnknownSetup(explainOlderAgent(err))
 	})
 }
 

@@ -103,16 +103,11 @@ func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) 
 	t.PackOutputs = t.PackOutputs || len(o.Outputs) > 0
 
 	begun := time.Now()
-	var err error
-	o.Inputs, err = o.Expand(o.Inputs)
-	if err == nil {
-		err = o.Pack(t, o.Inputs, p)
-	}
-	if err != nil {
-		return fmt.Errorf("-in: %w", err)
+	if err := o.packFiles(t, p); err != nil {
+		return err
 	}
 
-	sources := slices.Clip(o.Inputs)
+	sources := o.SentFiles()
 	if o.file != "" {
 		sources = append(sources, transfer.InputFile{Path: o.file, Name: t.Name})
 	}
@@ -290,15 +285,15 @@ func (o *Options) RecordSent(t *tasks.Task, sent *tasks.Sent) {
 	}
 }
 
-// fileSources returns where the files of -in and -file are on this host. Files that keep their relative paths, as those of
+// fileSources returns where the files of -in, -setup-in and -file are on this host. Files that keep their relative paths, as those of
 // -in {} do, are below the current directory. Without files it returns nil.
 func (o *Options) fileSources() tasks.Sources {
-	if !o.Flags.IsSet("in") && o.file == "" {
+	if len(o.Flags.Given("in", "setup-in")) == 0 && o.file == "" {
 		return nil
 	}
 
 	files := []transfer.InputFile{{Path: ".", Name: "."}}
-	for _, in := range o.Inputs {
+	for _, in := range o.SentFiles() {
 		if filepath.ToSlash(filepath.Clean(in.Path)) != in.Name {
 			files = append(files, in)
 		}

@@ -29,10 +29,10 @@ type separateFile struct {
 	tasks.Input
 }
 
-// PackTree packs the task's tree; add adds the files to it. A large tree is packed again during the upload, so
+// PackTree packs the tree of a task or a setup; add adds the files to it. A large tree is packed again during the upload, so
 // that it is never in memory as a whole.
-func (p *Packer) PackTree(t *tasks.Task, add func(*tree.Packer) error) error {
-	t.Tree = &tasks.Content{}
+func (p *Packer) PackTree(into Files, add func(*tree.Packer) error) error {
+	*into.Tree = &tasks.Content{}
 	var last *packedTree
 
 	open := func() (io.ReadCloser, error) {
@@ -41,28 +41,28 @@ func (p *Packer) PackTree(t *tasks.Task, add func(*tree.Packer) error) error {
 		r, w := io.Pipe()
 		go func() {
 			b := bufio.NewWriterSize(w, 256<<10)
-			w.CloseWithError(cmp.Or(packed.write(b, t, add), b.Flush()))
+			w.CloseWithError(cmp.Or(packed.write(b, into, add), b.Flush()))
 		}()
 		return r, nil
 	}
 
-	return p.pack(upload{what: "the directories of -in", Open: open, To: t.Tree, sent: func() {
+	return p.pack(upload{what: "the directories of -in", Open: open, To: *into.Tree, sent: func() {
 		for _, n := range last.notes {
 			p.Note(n)
 		}
 		for _, f := range last.apart {
-			p.Uploads = append(p.Uploads, upload{what: f.path, Open: openFile(f.path), To: &f.Content, sent: func() { t.Inputs = append(t.Inputs, f.Input) }})
+			p.Uploads = append(p.Uploads, upload{what: f.path, Open: openFile(f.path), To: &f.Content, sent: func() { *into.Inputs = append(*into.Inputs, f.Input) }})
 		}
 	}})
 }
 
-func (k *packedTree) write(w io.Writer, t *tasks.Task, add func(*tree.Packer) error) error {
+func (k *packedTree) write(w io.Writer, into Files, add func(*tree.Packer) error) error {
 	tw := tree.NewWriter(w)
 	to := tree.NewPacker(tw)
 	to.Note = func(s string) { k.notes = append(k.notes, s) }
 	to.Apart = func(path, name string, st fs.FileInfo) bool {
 		canTravelAlone := st.Size() >= minSeparateBytes && !tree.HasHoles(st) && tasks.CheckName(name) == nil
-		if !canTravelAlone || len(t.Inputs)+len(k.apart) >= tasks.MaxInputs {
+		if !canTravelAlone || len(*into.Inputs)+len(k.apart) >= tasks.MaxInputs {
 			return false
 		}
 		k.apart = append(k.apart, &separateFile{path, tasks.Input{Name: name, Mode: uint32(st.Mode().Perm())}})

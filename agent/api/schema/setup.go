@@ -1,0 +1,115 @@
+package schema
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// setupBody is a tasks.Setup in JSON. A task without a setup has none of these fields, so older agents accept it.
+type setupBody struct {
+	SetupLine       *string      `json:"setup,omitempty"`
+	SetupBase64     []byte       `json:"setup_base64,omitempty"` // in place of setup, where that is not UTF-8
+	SetupInputs     []setupInput `json:"setup_inputs,omitzero"`  // present, even empty: tasks.Setup.Apart
+	SetupTreeBase64 *[]byte      `json:"setup_tree_base64,omitempty"`
+	SetupTreeBlob   string       `json:"setup_tree_blob,omitempty"` // in place of setup_tree_base64
+	SetupTaskEnv    []string     `json:"setup_task_env,omitempty"`
+}
+
+// setupInput is an element of setup_inputs: a file, or the name of one of the task's inputs.
+type setupInput struct {
+	InputSpec
+	isName bool
+}
+
+// UnmarshalJSON accepts an object as in inputs, or a string.
+func (in *setupInput) UnmarshalJSON(b []byte) error {
+	in.isName = bytes.HasPrefix(b, []byte(`"`))
+	if in.isName {
+		return json.Unmarshal(b, &in.Name)
+	}
+
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.DisallowUnknownFields()
+	return d.Decode(&in.InputSpec)
+}
+
+// setupBodyOf returns the fields for a setup, which may be nil.
+func setupBodyOf(s *tasks.Setup) (b setupBody) {
+	if s == nil {
+		return b
+	}
+
+	if isOdd(s.Line) {
+		b.SetupBase64 = []byte(s.Line)
+	} else {
+		b.SetupLine = &s.Line
+	}
+	b.SetupTreeBase64, b.SetupTreeBlob = fieldsOf(s.Tree)
+	b.SetupTaskEnv = s.TaskEnv
+
+	if s.Apart || len(s.Inputs) > 0 {
+		b.SetupInputs = each(s.Inputs, func(in tasks.Input) setupInput { return setupInput{InputSpec: inputSpecOf(&in)} })
+	}
+	return b
+}
+
+// setup returns the setup of a task with some inputs, or nil if it has none.
+func (b *setupBody) setup(inputs []tasks.Input) (*tasks.Setup, error) {
+	tree, err := contentOf(b.SetupTreeBase64, b.SetupTreeBlob, "task.setup_tree_base64", "task.setup_tree_blob")
+	if err != nil {
+		return nil, err
+	}
+	s := &tasks.Setup{Apart: b.SetupInputs != nil || tree != nil, Tree: tree, TaskEnv: b.SetupTaskEnv}
+
+	switch {
+	case b.SetupLine != nil && b.SetupBase64 != nil:
+		return nil, BadTask("task.setup and task.setup_base64 are both there; want one of the two")
+	case b.SetupLine != nil:
+		s.Line = *b.SetupLine
+	case b.SetupBase64 != nil:
+		s.Line = string(b.SetupBase64)
+	case s.Apart || len(s.TaskEnv) > 0:
+		return nil, BadTask("task.setup is missing; setup_inputs and the other fields of a setup need its line")
+	default:
+		return nil, nil
+	}
+
+	if len(b.SetupInputs) > tasks.MaxInputs {
+		return nil, BadTask("setup_inputs has %d files; want at most %d, pack them into an archive", len(b.SetupInputs), tasks.MaxInputs)
+	}
+	for i := range b.SetupInputs {
+		files, err := b.SetupInputs[i].files(fmt.Sprintf("task.setup_inputs[%d]", i), inputs)
+		if err != nil {
+			return nil, err
+		}
+
+		s.Inputs = append(s.Inputs, files...)
+		if len(s.Inputs) > tasks.MaxInputs {
+			break // Validate rejects them
+		}
+	}
+	return s, nil
+}
+
+// files returns the files for which an element stands. The name of a directory stands for the inputs below it too.
+func (in *setupInput) files(field string, inputs []tasks.Input) ([]tasks.Input, error) {
+	if !in.isName {
+		file, err := in.input(field + ".")
+		return []tasks.Input{file}, err
+	}
+
+	name := path.Clean(in.Name)
+	named := slices.DeleteFunc(slices.Clone(inputs), func(other tasks.Input) bool {
+		return !strings.HasPrefix(path.Clean(other.Name)+"/", name+"/")
+	})
+	if len(named) == 0 {
+		return nil, BadTask("%s is %.200q; want the name of one of task.inputs, or an object as there", field, in.Name)
+	}
+	return named, nil
+}

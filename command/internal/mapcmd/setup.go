@@ -1,0 +1,30 @@
+package mapcmd
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+var errSetupInDiffers = errors.New("one setup serves all tasks, so its files have no replacement strings; send the file of an input with -in")
+
+// packShared sets the files and variables that all tasks share, and their setup. The files of a run with a setup travel
+// as blobs, so that each task has only their hashes.
+func (o *mapOptions) packShared(t *tasks.Task, p *transfer.Packer) error {
+	if o.Setup.Line == "" {
+		return o.SetExtras(t, nil, p)
+	}
+
+	differs := func(j submit.JobInput) bool { return j.Pattern.HasReplacement() }
+	o.Setup.OwnInputs = len(o.each.files) > 0 || slices.ContainsFunc(o.JobInputs, differs)
+	o.Setup.TaskEnv = slices.Sorted(maps.Keys(o.each.env))
+
+	forOwnFiles := p.InlineLeft
+	p.InlineLeft = 0
+	defer func() { p.InlineLeft = forOwnFiles }()
+	return o.SetExtras(t, nil, p)
+}

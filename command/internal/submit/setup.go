@@ -1,0 +1,121 @@
+package submit
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+// SetupOptions are the values of -setup and -setup-in, and what map knows about its tasks.
+type SetupOptions struct {
+	Line   string
+	Inputs []transfer.InputFile // of -setup-in
+
+	// OwnInputs says that each task gets further files, which the setup must not see.
+	OwnInputs bool
+	TaskEnv   []string // as in tasks.Setup
+}
+
+// setupFlags defines -setup and -setup-in.
+func (o *Options) setupFlags(f *cmdflag.Set) {
+	f.Text(&o.Setup.Line, "setup", "run the shell `LINE` once on each worker, such as 'npm ci'; each task starts in its own copy of the directory in which LINE has run. Workers on which it fails get no tasks")
+	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "show the setup only `FILE|GLOB[:NAME]`, so that it runs again only when these change; tasks get them too (repeatable; default: all -in that the tasks share)")
+}
+
+// AddSetupInput reads a value of -setup-in, as AddInput does.
+func (o *Options) AddSetupInput(s string) error {
+	return addInputTo(&o.Setup.Inputs, s)
+}
+
+// CheckSetupLine rejects a -setup that has no command.
+func (o *Options) CheckSetupLine() error {
+	if o.Flags.IsSet("setup") && strings.TrimSpace(o.Setup.Line) == "" {
+		return errors.New("-setup is empty; want a line for the shell, such as 'npm ci'")
+	}
+	return nil
+}
+
+// checkSetup rejects flags that contradict -setup.
+func (o *Options) checkSetup() error {
+	if err := o.CheckSetupLine(); err != nil {
+		return err
+	}
+
+	hasSetup := o.Setup.Line != ""
+	functions := o.Flags.Given("js", "func")
+	switch {
+	case !hasSetup && o.Flags.IsSet("setup-in") && o.task == "":
+		return errSetupInAlone
+	case hasSetup && len(functions) > 0:
+		return fmt.Errorf("-setup and %s exclude each other: a function has no work directory to set up; run a command", functions[0])
+	case hasSetup && o.Flags.IsSet("dir"):
+		return errors.New("-setup and -dir exclude each other: a task runs in its copy of the directory that was set up; leave out -dir")
+	}
+	return nil
+}
+
+var errSetupInAlone = errors.New("-setup-in needs -setup, the line that reads these files; to send a file to the task, use -in")
+
+// packFiles adds the setup and the files of -in and -setup-in to a task. The file of -task may have given it a setup.
+func (o *Options) packFiles(t *tasks.Task, p *transfer.Packer) (err error) {
+	if o.Inputs, err = o.Expand(o.Inputs); err != nil {
+		return fmt.Errorf("-in: %w", err)
+	}
+	if o.Setup.Inputs, err = o.Expand(o.Setup.Inputs); err != nil {
+		return fmt.Errorf("-setup-in: %w", err)
+	}
+	if err := o.setSetup(t); err != nil {
+		return err
+	}
+
+	inputsGoTo := transfer.FilesOfTask(t)
+	if len(o.Setup.Inputs) > 0 {
+		if err := o.packInto(transfer.FilesOfSetup(t.Setup), o.Setup.Inputs, p); err != nil {
+			return fmt.Errorf("-setup-in: %w", err)
+		}
+	} else if t.Setup != nil && t.Setup.Apart && o.Setup.OwnInputs {
+		inputsGoTo = transfer.FilesOfSetup(t.Setup)
+	}
+
+	if err := o.packInto(inputsGoTo, o.Inputs, p); err != nil {
+		return fmt.Errorf("-in: %w", err)
+	}
+	return nil
+}
+
+// setSetup sets the fields of the task's setup, apart from its files.
+func (o *Options) setSetup(t *tasks.Task) error {
+	if o.Setup.Line != "" {
+		if t.Setup == nil {
+			t.Setup = &tasks.Setup{TaskEnv: o.Setup.TaskEnv}
+		}
+		t.Setup.Line = o.Setup.Line
+	}
+
+	hasFiles := len(o.Setup.Inputs) > 0
+	switch {
+	case t.Setup != nil:
+		t.Setup.Apart = t.Setup.Apart || hasFiles || o.Setup.OwnInputs
+	case hasFiles:
+		return errSetupInAlone
+	}
+	return nil
+}
+
+// SentFiles returns the files of -in and -setup-in that all tasks find in their work directories.
+func (o *Options) SentFiles() []transfer.InputFile {
+	return slices.Concat(o.Setup.Inputs, o.Inputs)
+}
+
+// explainUnknownSetup replaces the error of an agent that does not know setups.
+func explainUnknownSetup(err error) error {
+	if err == nil || !strings.Contains(err.Error(), `unknown field "setup`) {
+		return err
+	}
+	return errors.New("-setup needs a newer scagent on the agent of this host, and for a detached job on the keepers; upgrade and restart them")
+}

@@ -1,0 +1,15 @@
+package transfer
+
+import "github.com/scagent/scagent/tasks"
+
+// Files are the fields that get packed files: those of a task, or those of its setup. They change until the uploads have ended.
+type Files struct {
+	Inputs *[]tasks.Input
+	Tree   **tasks.Content
+}
+
+// FilesOfTask returns the fields for the task's own files.
+func FilesOfTask(t *tasks.Task) Files { return Files{Inputs: &t.Inputs, Tree: &t.Tree} }
+
+// FilesOfSetup returns the fields for the files of a setup.
+func FilesOfSetup(s *tasks.Setup) Files { return Files{Inputs: &s.Inputs, Tree: &s.Tree} }
