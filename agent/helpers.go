@@ -3,6 +3,7 @@ package agent
 import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 )
 
@@ -10,6 +11,7 @@ import (
 var helpers = map[string]func() int{
 	scriptsHelper:       scriptsMain,
 	process.LimitedName: process.LimitedMain,
+	rootfs.Name:         rootfs.Main,
 	supervisor.Name:     supervisor.Main,
 }
 

@@ -1,0 +1,172 @@
+package rootfs
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+func gzipped(b []byte) []byte {
+	var out bytes.Buffer
+	w := gzip.NewWriter(&out)
+	w.Write(b)
+	w.Close()
+	return out.Bytes()
+}
+
+func zstded(b []byte) []byte {
+	w, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
+	return w.EncodeAll(b, nil)
+}
+
+func TestUpperLayersChangeLowerOnes(t *testing.T) {
+	c := realCache(t, Config{})
+	lower := gzipped(layerOf(t, file("a/x", "1"), file("a/sub/y", "2"), file("b", "3"), special(tar.TypeSymlink, "l", "/a")))
+
+	for name, tc := range map[string]struct {
+		upper []entry
+		want  string
+	}{
+		"whiteouts": {
+			[]entry{file("./a/.wh.sub", ""), file(".wh.b", ""), file("no/.wh.such", "")},
+			"a/ a/x=1 l>/a",
+		},
+		"whiteouts spare their own layer": {
+			[]entry{file("a/sub/new", "4"), file("a/.wh..wh..opq", ""), file("b", "5"), file(".wh.b", "")},
+			"a/ a/sub/ a/sub/new=4 b=5 l>/a",
+		},
+		"files and directories replace each other": {
+			[]entry{file("a", "4"), file("b/z", "5"), special(tar.TypeDir, "l/", "")},
+			"a=4 b/ b/z=5 l/",
+		},
+		"a link to a directory is followed": {
+			[]entry{file("l/new", "4"), file("a/.wh..wh..opq", "")},
+			"a/ a/new=4 b=3 l>/a",
+		},
+		"a hard link keeps the replaced file": {
+			[]entry{special(tar.TypeLink, "h", "b"), special(tar.TypeLink, "h", "h"), file("b", "4"), file(".wh.a", "")},
+			"b=4 h=3 l>/a",
+		},
+		"devices and pipes are left out": {
+			[]entry{special(tar.TypeChar, "b", ""), special(tar.TypeLink, "h", "b"), special(tar.TypeFifo, "a", "")},
+			"l>/a",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root, _ := acquire(t, c, lower, zstded(layerOf(t, tc.upper...)))
+			if got := listing(t, root); got != tc.want {
+				t.Errorf("the image has %q, want %q", got, tc.want)
+			}
+		})
+	}
+}
+
+func TestFilesHaveOneOwnerAndNoSetIDBits(t *testing.T) {
+	c := realCache(t, Config{})
+
+	program := file("dir/su", "x")
+	program.Mode = 0o6111
+	program.Uid = 7
+	program.ModTime = time.Unix(1e9, 0)
+	closed := special(tar.TypeDir, "dir/", "")
+	closed.Mode = 0o555
+	closed.ModTime = program.ModTime
+
+	root, _ := acquire(t, c, layerOf(t, closed, program))
+	for name, mode := range map[string]os.FileMode{"dir": os.ModeDir | 0o755, "dir/su": 0o511} {
+		st, err := os.Stat(filepath.Join(root, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		uid := int(st.Sys().(*syscall.Stat_t).Uid)
+		if st.Mode() != mode || uid != c.uid || uid == 0 || !st.ModTime().Equal(program.ModTime) {
+			t.Errorf("%s has %v, user %d, %v; want %v, user %d, %v", name, st.Mode(), uid, st.ModTime(), mode, c.uid, program.ModTime)
+		}
+	}
+}
+
+func TestSymbolicLinksDoNotLeadOutOfTheImage(t *testing.T) {
+	c := realCache(t, Config{})
+	host := t.TempDir()
+	os.Chmod(filepath.Dir(host), 0o755)
+	os.Chmod(host, 0o777)
+	os.WriteFile(filepath.Join(host, "kept"), []byte("1"), 0o666)
+
+	acquire(t, c, layerOf(t,
+		special(tar.TypeSymlink, "abs", host),
+		special(tar.TypeSymlink, "rel", strings.Repeat("../", 20)+host),
+		file("abs/.wh.kept", ""),
+		file("abs/new", "2"),
+		file("rel/kept", "3"),
+	))
+	if got := listing(t, host); got != "kept=1" {
+		t.Errorf("the directory of the host has %q, want it unchanged", got)
+	}
+}
+
+func TestBadLayerFailsWithOneLineAndLeavesNothing(t *testing.T) {
+	c := realCache(t, Config{ImageBytes: 1 << 20, ImageFiles: 5})
+	good := layerOf(t, file("a", strings.Repeat("a", 600<<10)))
+	small := layerOf(t, file("b", strings.Repeat("b", 2000)))
+	badSum := gzipped(small)
+	badSum[len(badSum)-6] ^= 1
+
+	for name, tc := range map[string]struct {
+		layer []byte
+		want  string
+	}{
+		"no archive":       {bytes.Repeat([]byte("text"), 500), "is damaged (it is no valid tar archive"},
+		"cut":              {small[:1000], "is damaged (it ends too early)"},
+		"cut zstd":         {zstded(small)[:30], "is damaged (it ends too early)"},
+		"checksum":         {badSum, "is damaged (gzip: invalid checksum)"},
+		"link to nothing":  {layerOf(t, special(tar.TypeLink, "h", "x")), `is damaged (the hard link "/h" leads to no file)`},
+		"name outside":     {layerOf(t, file("a/../../x\n", "")), `has a name that points outside the image ("a/../../x\n")`},
+		"link outside":     {layerOf(t, special(tar.TypeLink, "h", "../size")), `has a name that points outside the image ("../size")`},
+		"whiteout outside": {layerOf(t, file(".wh...", "")), `has a name that points outside the image ("/.wh...")`},
+		"bytes":            {gzipped(good), "takes the image above the limit of 1.0 MiB"},
+		"padding":          {gzipped(make([]byte, 2<<20)), "takes the image above the limit of 1.0 MiB"},
+		"files":            {layerOf(t, file("1/2/3/4/5", "")), "takes the image above the limit of 5 files"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, v := attemptWith(good, tc.layer)
+			_, _, err := c.Acquire(t.Context(), a, v)
+			if err == nil {
+				t.Fatal("Acquire succeeded")
+			}
+
+			out := process.Failure(t.Context(), err)
+			want := "cannot unpack image app:1: layer 2 of 2 " + tc.want
+			if out.Code != tasks.SetupFailed || out.Fault != tasks.FaultStart || !strings.HasPrefix(out.Text, want) {
+				t.Errorf("outcome = %v, %v, %q; want a failed setup with %q", out.Code, out.Fault, out.Text, want)
+			}
+			wantEmpty(t, c)
+		})
+	}
+}
+
+func TestLayerWithAnotherHashIsRejected(t *testing.T) {
+	c := realCache(t, Config{})
+	a, v := attemptWith(layerOf(t, file("a", "1")))
+	a.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(layerOf(t, file("a", "2")))), nil
+	}
+
+	if _, _, err := c.Acquire(t.Context(), a, v); err == nil || !strings.Contains(err.Error(), "do not match its hash") {
+		t.Errorf("Acquire = %v, want an error about the hash", err)
+	}
+	wantEmpty(t, c)
+}
