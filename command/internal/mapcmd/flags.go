@@ -51,7 +51,7 @@ var parallelFlags = map[string]string{
 }
 
 // notOfMap are the flags of submit that map rejects.
-var notOfMap = []string{"all", "one", "n", "expect", "fold", "no-prefix", "file", "git", "task"}
+var notOfMap = []string{"all", "one", "n", "expect", "fold", "no-prefix", "file", "task"}
 
 func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	o.Options.Defaults()
@@ -62,6 +62,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 
 	f.StartGroup("What to run, instead of a command")
 	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell; inputs in it are quoted")
+	o.GitFlags(f)
 	f.Text(&o.JS, "js", "call the JavaScript function `SOURCE|@FILE`. An input that is JSON is passed as that value, any other input as a string. Whole numbers too large for JavaScript, such as 9007199254740993, are passed as strings too")
 	f.Text(&o.Function, "func", "call the Go function `NAME`. An input that is JSON is passed as that value, any other input as a string")
 	f.Bool(&o.asText, "text", "with -js or -func, pass all inputs as strings")
@@ -140,7 +141,7 @@ func (o *mapOptions) check(operands []string) (err error) {
 		o.colsep = tabs
 	}
 
-	if err := cmp.Or(o.checkTask(), o.CheckStart(), o.checkInputs()); err != nil {
+	if err := cmp.Or(o.checkTask(), o.CheckGit(), o.CheckStart(), o.checkInputs()); err != nil {
 		return err
 	}
 	if o.colsep == nil { // else open does it
@@ -153,9 +154,9 @@ func (o *mapOptions) check(operands []string) (err error) {
 
 // checkTask checks that there is exactly one thing to run.
 func (o *mapOptions) checkTask() error {
-	kind, err := o.KindOf("-shell, -js or -func", "shell", "js", "func")
+	kind, err := o.KindOf("-shell, -git, -js or -func", "shell", "git", "js", "func")
 	switch {
-	case err != nil || kind == "":
+	case err != nil || kind == "" || kind == "-git":
 		return err
 	case kind == "-shell" && len(o.Operands) > 0:
 		return fmt.Errorf("unexpected argument %q after -shell; write ::: before the inputs", tasks.Shorten(o.Operands[0], 80))

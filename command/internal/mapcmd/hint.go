@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/shellwords"
 	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
 )
 
 // sayEarlyHint prints the hint for a job of map, if there is one. first is its first input.
@@ -40,6 +41,9 @@ func (m *mapper) sayHint(job *openJob, e *api.StreamEvent) {
 		return
 	}
 
+	if m.template.common.Kind == tasks.Git {
+		return // the command names files of the repository
+	}
 	if len(m.o.each.files) > 0 {
 		return // each task was sent its own file, so another reason is likely
 	}

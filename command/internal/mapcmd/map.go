@@ -30,6 +30,9 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	if o.DryRun {
 		return printLines(e, o, newTemplate(o, common))
 	}
+	if err := o.PinCommit(common, p.Note); err != nil {
+		return 0, err
+	}
 
 	return submit.WithSender(e, &o.Options, p, func(ctx context.Context, s *submit.Sender) (int, error) {
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now

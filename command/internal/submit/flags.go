@@ -91,11 +91,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell")
 	f.Text(&o.file, "file", "send the file `PATH` and run it, by its #! line or its extension")
 	f.Text(&o.interpreter, "interpreter", "run the -file with `PROGRAM`")
-	f.Text(&o.git, "git", "run the command inside the repository `URL|USER/REPO`")
-	f.Text(&o.ref, "ref", "check out the branch, tag or commit `REF`")
-	f.Bool(&o.noSubs, "no-submodules", "do not fetch the submodules of the repository")
-	f.List(&o.pre, "pre", "run the shell `LINE` before the command (repeatable)")
-	f.List(&o.post, "post", "run the shell `LINE` after the command (repeatable)")
+	o.GitFlags(f)
 	f.Text(&o.JS, "js", "run a JavaScript function, `SOURCE|@FILE`; arguments are JSON")
 	f.Text(&o.Function, "func", "call the Go function `NAME`; arguments are JSON")
 	f.Text(&o.task, "task", "submit the task object in `FILE`, - for standard input")
@@ -229,14 +225,12 @@ func (o *Options) checkKind() error {
 	switch {
 	case err != nil:
 		return err
-	case kind == "-git" && len(o.Operands) == 0:
-		return errors.New("-git needs a command to run in the repository; write it after --")
 	case (kind == "-shell" || kind == "-task") && len(o.Operands) > 0:
 		return fmt.Errorf("unexpected argument %q after %s", tasks.Shorten(o.Operands[0], 80), kind)
 	}
 
-	if extra := o.Flags.Given("ref", "no-submodules", "pre", "post"); len(extra) > 0 && o.git == "" {
-		return fmt.Errorf("%s goes with -git only", extra[0])
+	if err := o.CheckGit(); err != nil {
+		return err
 	}
 	if o.interpreter != "" && o.file == "" {
 		return errors.New("-interpreter goes with -file only")

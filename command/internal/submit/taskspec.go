@@ -61,13 +61,7 @@ func (o *Options) SetProgram(t *tasks.Task, p *transfer.Packer) error {
 			return fmt.Errorf("-file: %w", err)
 		}
 	case o.git != "":
-		t.Kind = tasks.Git
-		t.URL = o.git
-		t.Ref = o.ref
-		t.Argv = o.Operands
-		t.NoSubmodules = o.noSubs
-		t.Pre = shellLines(o.pre)
-		t.Post = shellLines(o.post)
+		return o.setRepository(t, p.Note)
 	case o.JS != "":
 		source, err := readSource(o.JS)
 		if err != nil {

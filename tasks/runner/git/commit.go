@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
@@ -43,6 +44,12 @@ func (j *job) commit(m *mirror, ref string) (string, error) {
 	switch {
 	case err != nil || id != "":
 		return id, err
+	case fullID(ref) && m.scheme == schemeFile:
+		return "", &process.Error{
+			Code:  tasks.BadInput,
+			Fault: tasks.FaultStart, // each host has its own repository at a path, and this one may be behind
+			Text:  fmt.Sprintf("repository %.200s: it has no branch, tag or commit %q", m.url, ref),
+		}
 	case ref == "":
 		return "", process.BadInput("repository %.200s: it has no commits, or its HEAD leads nowhere; name a branch, tag or commit", m.url)
 	}
@@ -108,10 +115,8 @@ func (j *job) resolve(m *mirror, ref string) (string, error) {
 		return j.firstCommit(m, ref)
 	}
 
-	names := []string{"refs/tags/" + ref, "refs/heads/" + ref}
-	qualified := strings.HasPrefix(ref, "refs/tags/") || strings.HasPrefix(ref, "refs/heads/")
-	mayBeID := len(ref) <= sha256Digits && abbrevID.MatchString(ref)
-	if qualified || mayBeID {
+	names := branchAndTagNames(ref)
+	if MayBeID(ref) {
 		names = append(names, ref)
 	}
 	return j.firstCommit(m, names...)

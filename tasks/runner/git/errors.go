@@ -109,7 +109,11 @@ func (e *gitError) explain(url string) error {
 	case e.says("returned error: 3"):
 		return process.BadInput("repository %.200s: the server redirects, which is not followed: %s; give the URL that it redirects to", url, e.line())
 	case e.says(noRepositoryMessages...):
-		return process.BadInput("repository %.200s: there is no such repository: %s", url, e.line())
+		return &process.Error{
+			Code:  tasks.BadInput,
+			Fault: tasks.FaultStart, // another worker may have the path, or a key for which the server shows the repository
+			Text:  fmt.Sprintf("repository %.200s: there is no such repository: %s", url, e.line()),
+		}
 	case e.unreachable():
 		return &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("repository %.200s: cannot be reached from this worker: %s", url, e.line())}
 	case e.says("transport '", "not allowed"):

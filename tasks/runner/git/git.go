@@ -67,10 +67,22 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		j := &job{r: r, ctx: ctx, a: a, dir: d}
 		out, err := j.run(url, s)
 		if err != nil {
-			return process.Failure(ctx, err)
+			return j.failure(err)
 		}
 		return out
 	})
+}
+
+// failure returns the outcome of an attempt whose work tree could not be made. If another worker may succeed,
+// a task with a setup gets SetupFailed, so that this worker receives no more tasks of the run.
+func (j *job) failure(err error) tasks.Outcome {
+	out := process.Failure(j.ctx, err)
+	lacksRepository := out.Fault == tasks.FaultStart && out.Code != tasks.Busy
+	if lacksRepository && j.a.Task.Setup != nil {
+		out.Code = tasks.SetupFailed
+		out.Exit = 0
+	}
+	return out
 }
 
 // check returns the URL of the task's repository, or an error if the task is invalid or
