@@ -3,6 +3,7 @@ package agent
 import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // backend is the agent as the local API sees it. Methods that only the API needs belong here, so that they do not
@@ -19,6 +20,14 @@ func (b backend) WithdrawInvitation(id string) (api.OpenInvitation, error) {
 	return b.withdrawInvitation(id)
 }
 
+// layerCache returns the store for the layers of images, or nil while the agent does not run.
+func (a *Agent) layerCache() *blob.Store {
+	if a.running() != nil {
+		return nil
+	}
+	return a.contents.Blobs
+}
+
 // apiOptions returns the options of the API on the socket.
 func (a *Agent) apiOptions() server.Options {
 	return server.Options{
@@ -29,5 +38,8 @@ func (a *Agent) apiOptions() server.Options {
 		Owners:    a.runningOwners,
 		Remove:    a.remove,
 		Refused:   func() { a.parts.APIRefused.Add(1) },
+
+		Layers:       a.layerCache,
+		ResolveImage: a.cfg.ResolveImage,
 	}
 }

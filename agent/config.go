@@ -44,6 +44,10 @@ type Config struct {
 	// form of a long one. Default: the version of this module.
 	Version string
 
+	// ResolveImage fetches an image that a request of the HTTP API names by a reference in a registry. The program
+	// scagent sets it. Default: such a request is refused, and its client must send the layers.
+	ResolveImage api.ImageResolver
+
 	// Bind is ADDR or ADDR:PORT. Default: [::]:44201, or a free port if that one is taken.
 	// A taken port is an error if Bind names the port or if the agent is a tracker.
 	Bind string

@@ -217,6 +217,7 @@ func (a *Agent) publishTask(r tasks.Result) {
 // openOwners prepares the requests for the tasks of other nodes. It also creates the keeper, if this node can be one.
 func (a *Agent) openOwners(context.Context) error {
 	a.owners = &server.Owners{
+		ResolveImage: a.cfg.ResolveImage,
 		Self:         a.id.ID,
 		Master:       a.master,
 		Members:      a.Members,

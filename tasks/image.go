@@ -33,6 +33,14 @@ func (i *Image) For(platform string) *ImageVariant {
 	return nil
 }
 
+// CheckNeed returns an error if a task cannot have the resources of an Options.Need.
+func (t *Task) CheckNeed(need string) error {
+	if t.Image != nil && NeedsOf(need, 1)[GPU] > 0 {
+		return bad("a task in an image sees no GPU; leave out the image or the need for gpu")
+	}
+	return nil
+}
+
 // validate returns an error for the first invalid field of i, which may be nil.
 func (i *Image) validate() error {
 	if i == nil {

@@ -238,6 +238,9 @@ func (s *Submission) Validate() error {
 	if err := s.Task.Validate(); err != nil {
 		return err
 	}
+	if err := s.Task.CheckNeed(s.Options.Need); err != nil {
+		return err
+	}
 	if err := s.Target.Validate(); err != nil {
 		return err
 	}

@@ -16,6 +16,9 @@ const module = "github.com/scagent/scagent/"
 // logsPackage imports nothing of this module, and every package may import it.
 const logsPackage = module + "tasks/observe/logs"
 
+// registryLibrary reads container images.
+const registryLibrary = "github.com/google/go-containerregistry/"
+
 // commandPackages implement commands.
 var commandPackages = []string{
 	module + "command/internal/admin",
@@ -60,6 +63,7 @@ var rules = []struct {
 	{in: "command/internal/cmdutil", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/outcome", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/follow", no: commandPackages, because: "a shared package knows no command"},
+	{in: "command/internal/image", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/transfer", no: commandPackages, because: "a shared package knows no command"},
 }
 
@@ -78,6 +82,9 @@ func TestArrows(t *testing.T) {
 			}
 			if imp == onlyMembership && dir != "membership" && dir != "membership/internal/guard" {
 				t.Errorf("%s imports %s: only membership and its guard do", rel, imp)
+			}
+			if strings.HasPrefix(imp, registryLibrary) && !strings.HasPrefix(dir, "command/internal/image") {
+				t.Errorf("%s imports %s: only command/internal/image does, so that embedded agents do not link it", rel, imp)
 			}
 			for _, r := range rules {
 				excepted := slices.Contains(r.except, filepath.Base(rel)) || slices.Contains(r.except, dir)

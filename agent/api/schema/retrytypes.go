@@ -6,6 +6,7 @@ import "github.com/scagent/scagent/tasks"
 type RetryRequest struct {
 	Options OptionsSpec `json:"options"`
 	Argv    []string    `json:"argv,omitempty"` // a new command; for a run of map, with replacement strings
+	Image   *ImageSpec  `json:"image,omitempty"`
 
 	On     []string `json:"on,omitempty"` // this and the next fields are those of tasks.Target
 	Where  string   `json:"where,omitempty"`

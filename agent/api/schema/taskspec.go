@@ -20,6 +20,7 @@ type taskBody struct {
 	TreeBase64    *[]byte     `json:"tree_base64,omitempty"`  // directories for the work directory, see package tree
 	TreeBlob      string      `json:"tree_blob,omitempty"`    // in place of tree_base64
 	Inputs        []InputSpec `json:"inputs,omitempty"`
+	ImageSpec     *ImageSpec  `json:"image,omitempty"`
 }
 
 // InputSpec is a file for the work directory.
@@ -66,6 +67,7 @@ func bodyOf(t *tasks.Task) taskBody {
 	b.ContentBase64, b.Blob = fieldsOf(t.Content)
 	b.StdinBase64, b.StdinBlob = fieldsOf(t.Stdin)
 	b.TreeBase64, b.TreeBlob = fieldsOf(t.Tree)
+	b.ImageSpec = ImageSpecOf(t.Image)
 	b.setupBody = setupBodyOf(t.Setup)
 
 	for i := range t.Inputs {
@@ -103,6 +105,7 @@ func fieldsOf(c *tasks.Content) (inline *[]byte, hash string) {
 // task returns the task, with the contents from the JSON fields.
 func (b *taskBody) task() (tasks.Task, error) {
 	t := b.Task
+	t.Image = b.ImageSpec.Image()
 	err := b.join(&t)
 	if err != nil {
 		return t, err
@@ -207,6 +210,7 @@ type TaskSpec struct {
 	Inputs        []InputSpec       `json:"inputs,omitempty"`
 	Outputs       []string          `json:"outputs,omitempty"`
 	OutputsAlways []string          `json:"outputs_always,omitempty"`
+	Image         *ImageSpec        `json:"image,omitempty"`
 
 	// Setup is the line of a tasks.Setup. It sees Inputs if SetupInputs is nil, and else only SetupInputs.
 	Setup       string      `json:"setup,omitempty"`

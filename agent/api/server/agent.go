@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -76,11 +77,16 @@ func (h *handler) leave(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) putBlob(w http.ResponseWriter, r *http.Request) error {
+	return receiveBlob(w, r, h.b.PutBlob)
+}
+
+// receiveBlob stores the body of a request with put.
+func receiveBlob(w http.ResponseWriter, r *http.Request, put func(context.Context, io.Reader) (string, int64, error)) error {
 	announced, _ := strconv.ParseInt(r.Header.Get(schema.SizeHeader), 10, 64) // 0 means that it is unknown
 	ctx := blob.WithSize(r.Context(), max(announced, r.ContentLength))
 
 	body := &bodyReader{r: r.Body}
-	hash, size, err := h.b.PutBlob(ctx, body)
+	hash, size, err := put(ctx, body)
 	if body.err != nil {
 		return schema.BadRequest("the content did not arrive whole: %v", body.err)
 	}

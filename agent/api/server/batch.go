@@ -220,6 +220,7 @@ func (in *batchInput) head(ctx context.Context) (req schema.BatchRequest, option
 	if err := schema.Unmarshal(line, &req); err != nil {
 		return req, options, err
 	}
+	imagesOf(ctx).target = req.Target
 	options, err = parseOptions(ctx, &req.Options)
 	return req, options, err
 }

@@ -47,6 +47,7 @@ func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submi
 		return s, req.Options, err
 	}
 
+	imagesOf(ctx).target = s.Target
 	if err := (&converter{ctx: ctx, b: b}).settle(&s.Task); err != nil {
 		return s, req.Options, err
 	}
@@ -172,6 +173,9 @@ func (c *converter) settle(t *tasks.Task) error {
 		return err
 	}
 	if err := c.files(t.Inputs, t.Tree, "task."); err != nil {
+		return err
+	}
+	if err := c.image(t); err != nil {
 		return err
 	}
 	if t.Setup != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // Options configure a handler. The zero Options are for a unix socket, which the file
@@ -42,6 +43,10 @@ type Options struct {
 	Remove func(context.Context, schema.RemoveRequest) (schema.Removal, error)
 	// Owners returns what forwards detached jobs to the keepers, or nil. Default: all jobs stay with this agent.
 	Owners func() *Owners
+	// Layers returns the store in whose cache the layers of images stay, or nil. Default: they are ordinary blobs.
+	Layers func() *blob.Store
+	// ResolveImage fetches an image that a task names by a reference. Default: such a task is refused.
+	ResolveImage schema.ImageResolver
 	// Metrics serves /metrics. Default: no metrics.
 	Metrics http.Handler
 	// Page serves the files of the web page, which need no token. Default: no page.
@@ -100,6 +105,9 @@ func (h *handler) routes() []route {
 		{"POST", "/v1/leave", h.leave, nil},
 		{"POST", "/v1/bench", h.bench, nil},
 		{"PUT", "/v1/blobs", h.putBlob, nil},
+		{"PUT", "/v1/layers", h.putLayer, nil},
+		{"POST", "/v1/layers/{hash}", h.renewLayer, nil},
+		{"POST", "/v1/platforms", withBody(h, h.platforms), nil},
 		{"PUT", "/v1/streams/{name}", h.putStream, nil},
 		{"GET", "/v1/blobs/{hash}", h.getBlob, nil},
 		{"HEAD", "/v1/blobs/{hash}", h.getBlob, nil},
@@ -119,10 +127,10 @@ func (h *handler) routes() []route {
 func (h *handler) jobRoutes() []route {
 	return []route{
 		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", schema.JobParameter}},
-		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run", schema.JobParameter}},
+		{"POST", "/v1/tasks/{id}/retry", h.withImages(h.withID(h.retry)), []string{"dry_run", schema.JobParameter}},
 		{"GET", "/v1/tasks/{id}/retry", h.withID(h.previewRetry), []string{"inputs"}},
-		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
-		{"POST", "/v1/batches", h.batch, nil},
+		{"POST", "/v1/tasks", h.withImages(h.submit), []string{"follow", "dry_run"}},
+		{"POST", "/v1/batches", h.withImages(h.batch), nil},
 		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter}},
 		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
 	}
@@ -175,6 +183,9 @@ func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.H
 	}
 	if h.o.Owners == nil {
 		h.o.Owners = func() *Owners { return nil }
+	}
+	if h.o.Layers == nil {
+		h.o.Layers = func() *blob.Store { return nil }
 	}
 	if h.o.Codes == nil {
 		h.o.Codes = &Codes{}

@@ -57,6 +57,8 @@ type Owners struct {
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 	// TravelTime returns what the distance of a node adds to time limits, see membership.Pool.TravelTime. nil: nothing.
 	TravelTime func(node string) time.Duration
+	// ResolveImage is Options.ResolveImage for the member pool.
+	ResolveImage schema.ImageResolver
 	// Sender returns the member that sends a request.
 	Sender func(*http.Request) (m membership.Member, ok bool)
 }

@@ -150,7 +150,7 @@ func byAge[T any](list []T, id func(*T) tasks.ID) []T {
 
 // PoolHandler serves the submissions and lists of other nodes at the member pool.
 func (o *Owners) PoolHandler(b Backend, ready func() bool) http.Handler {
-	served := o.serve(newHandler(b, Options{Ready: ready}, (*handler).pooled, nil))
+	served := o.serve(newHandler(b, Options{Ready: ready, ResolveImage: o.ResolveImage}, (*handler).pooled, nil))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, known := o.Sender(r)
 		senderIsNew := !known && r.URL.Path == PoolPrefix+"ready" // a node that has just joined waits, see awaitPool

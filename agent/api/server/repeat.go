@@ -62,6 +62,13 @@ type retryChanges struct {
 	dryRun bool
 }
 
+// changeImage gives a task the new image, if there is one.
+func (c *retryChanges) changeImage(t *tasks.Task) {
+	if c.Image != nil {
+		t.Image = c.Image.Image()
+	}
+}
+
 // readRetry reads the optional body of a retry.
 func (h *handler) readRetry(w http.ResponseWriter, r *http.Request) (*retryChanges, error) {
 	c := &retryChanges{dryRun: isOn(r.URL.Query(), "dry_run", false)}
@@ -134,6 +141,7 @@ func (h *handler) changeSubmission(r *http.Request, s *tasks.Submission, c *retr
 	}
 
 	s.Task.Inputs = slices.Clone(s.Task.Inputs) // a schedule keeps its own
+	c.changeImage(&s.Task)
 	if err := c.files.apply(&s.Task); err != nil {
 		return filesGone(err)
 	}
@@ -185,6 +193,11 @@ func (h *handler) retryBatch(w http.ResponseWriter, r *http.Request, again *mast
 			s.Task = t
 			break
 		}
+
+		c.changeImage(&s.Task)
+		if err := (&converter{ctx: r.Context(), b: h.b}).image(&s.Task); err != nil {
+			return err
+		}
 		return h.dryRun(w, r, s)
 	}
 
@@ -218,6 +231,7 @@ func (h *handler) addRepeated(ctx context.Context, b schema.Batch, again *master
 // changeTask applies the changes of a retry to a task of a batch.
 func (h *handler) changeTask(ctx context.Context, t *tasks.Task, index uint32, c *retryChanges) error {
 	replaceCommand(t, index, c.Argv)
+	c.changeImage(t)
 	t.By = schema.UserOf(ctx)
 	if t.Origin != nil && (len(c.On) > 0 || c.Where != "") {
 		t.Origin.On = ""

@@ -27,6 +27,7 @@ import (
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/image"
 	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks/observe/logs"
@@ -121,6 +122,8 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	cfg.ResolveImage = image.Resolve
+
 	a, err := agent.New(cfg)
 	if err != nil {
 		return false, err

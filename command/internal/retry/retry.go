@@ -44,6 +44,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	f.Words(&o.Target.On, "on", "on the workers `NAME,…` (repeatable)")
 	f.Text(&o.Target.Where, "where", "on workers that match `EXPR`, see: scagent help query")
 	f.Words(&o.Target.Except, "except", "not on the workers `NAME,…` (repeatable)")
+	o.ImageFlag(f)
 	o.HowFlags(f)
 	o.Common.Define(f)
 
@@ -79,7 +80,7 @@ func (o *retryOptions) checkRetry(ids []string) error {
 	if o.Flags.IsSet("out-dir") && !o.wait {
 		return errors.New("-out-dir needs -wait; without it, get the files by: scagent fetch -out-dir DIR " + ids[0])
 	}
-	return cmp.Or(o.RunOptions.Validate(), o.Target.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where))
+	return cmp.Or(o.CheckImage(), o.RunOptions.Validate(), o.Target.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where))
 }
 
 // runRetry runs the tasks of jobs that did not succeed once more.
@@ -192,6 +193,9 @@ func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retry
 		RoundOnly: true,
 	}
 	o.SetOptions(&r.request.Options)
+	if err := r.fetchImage(ctx); err != nil {
+		return nil, err
+	}
 	if len(o.Inputs) == 0 {
 		return r, nil
 	}
@@ -203,6 +207,20 @@ func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retry
 	}
 	r.client = cl.WithSources(submit.NamedSources(r.sent))
 	return r, nil
+}
+
+// fetchImage adds the image of -image to the request.
+func (r *retrier) fetchImage(ctx context.Context) error {
+	image, err := r.o.OpenImage()
+	if err != nil {
+		return err
+	}
+	if err := r.o.FetchImage(ctx, r.env, r.client); err != nil {
+		return err
+	}
+
+	r.request.Image = api.ImageSpecOf(image)
+	return nil
 }
 
 // close lets the agent remove the uploads when their tasks have ended.
@@ -266,7 +284,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 func explainOldOwner(err error) error {
 	unknownField := cmdutil.HasCode(err, api.CodeBadRequest) && strings.Contains(err.Error(), "unknown field")
 	if unknownField || cmdutil.HasCode(err, api.CodeBadMethod) {
-		return errors.New("the agent that keeps the job is too old for -in, -on, -where and -except of retry; upgrade and restart it, or submit the job again")
+		return errors.New("the agent that keeps the job is too old for -image, -in, -on, -where and -except of retry; upgrade and restart it, or submit the job again")
 	}
 	return err
 }

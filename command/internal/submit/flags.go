@@ -51,6 +51,7 @@ type Options struct {
 	env     map[string]string
 	stdin   bool
 	dir     string
+	image   imageOption
 	Setup   SetupOptions
 
 	need tasks.Resources
@@ -178,6 +179,7 @@ func (o *Options) WithFlags(f *cmdflag.Set, each string) {
 	f.Text(&o.OutDir, "out-dir", "write these files into `DIR`, "+each)
 	f.Add(cmdflag.FuncValue(o.addEnv), "env", "set an environment variable, `K=V|K`; K alone gets its value from the environment of this command, so that lists of processes do not show it (repeatable)")
 	f.Add(cmdflag.FuncValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
+	o.ImageFlag(f)
 	o.setupFlags(f)
 }
 
@@ -249,7 +251,7 @@ func (o *Options) checkKind() error {
 func (o *Options) CheckRest() error {
 	o.Target.On = JoinLists(o.Target.On)
 	o.Target.Except = JoinLists(o.Target.Except)
-	if err := cmp.Or(o.checkText(), o.checkSetup(), o.Target.Validate(), o.RunOptions.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where)); err != nil {
+	if err := cmp.Or(o.checkText(), o.CheckImage(), o.checkSetup(), o.Target.Validate(), o.RunOptions.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where)); err != nil {
 		return err
 	}
 

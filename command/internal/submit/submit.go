@@ -67,8 +67,8 @@ type Sender struct {
 // starts for that time. Unless this is a dry run, the agent has the contents of p by then.
 func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(context.Context, *Sender) (int, error)) (int, error) {
 	l := agentcmd.LocalStart{LocalOptions: o.Local, Wait: o.RunOptions.WaitWorkers}
-	if o.Target.Several() || o.AtOnceShare > 0 {
-		l.Settle = agentcmd.SettleTime // half a list of members would miss workers and their slots
+	if o.Target.Several() || o.AtOnceShare > 0 || o.image.source != nil {
+		l.Settle = agentcmd.SettleTime // half a list of members would miss workers, their slots and their platforms
 	}
 	if flag := o.LastingFlag(); flag != "" {
 		l.Refuse = errors.New(flag + " needs an agent that outlives this command, and none runs here; start one: scagent agent -role master")
@@ -86,6 +86,10 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 		c = c.WithSources(o.fileSources())
 		c.Notify() // sends nothing: later streams include notices for the user
 		if err := o.findJobs(ctx, c); err != nil {
+			return 0, err
+		}
+
+		if err := o.FetchImage(ctx, e, c); err != nil {
 			return 0, err
 		}
 

@@ -87,6 +87,9 @@ func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) 
 		t.Env = WithEnv(t.Env, o.env)
 	}
 	t.Dir = cmp.Or(o.dir, t.Dir)
+	if err := o.setImage(t); err != nil {
+		return err
+	}
 
 	for _, pattern := range o.Outputs {
 		if !slices.Contains(o.always, pattern) {

@@ -57,7 +57,7 @@
 //   - The output file of a task is removed at once when its last holder discards it (Discard).
 //   - A staged blob is removed when it is released.
 //   - A fetched blob stays in a cache, for the next Fetch. When the cache is full, the least recently
-//     used blobs are removed, but never one that is held.
+//     used blobs are removed, but never one that is held. PutCached adds a blob to this cache.
 //
 // Holds are in memory. After a restart, callers must hold their blobs again within Grace.
 //

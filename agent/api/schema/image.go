@@ -1,0 +1,116 @@
+package schema
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// CodeImage is the error code for a reference that the agent cannot resolve to an image.
+const CodeImage = "bad_image"
+
+// ImageSpec is the image of a task. With Name alone it is a reference in a registry, which is a string in JSON.
+type ImageSpec struct {
+	Name     string             `json:"name"`
+	Digest   string             `json:"digest,omitempty"`
+	Variants []ImageVariantSpec `json:"variants"`
+}
+
+// ImageVariantSpec is an image for one platform.
+type ImageVariantSpec struct {
+	Platform string      `json:"platform"`      // such as linux/arm64
+	Env      []string    `json:"env,omitempty"` // NAME=value
+	Layers   []LayerSpec `json:"layers"`        // the lowest first
+}
+
+// LayerSpec is a layer of an image: a tar archive, plain or compressed with gzip or zstd.
+type LayerSpec struct {
+	Blob string `json:"blob"`
+}
+
+// imageObject is an ImageSpec without its methods.
+type imageObject ImageSpec
+
+// MarshalJSON returns a string for a reference, and otherwise an object.
+func (s ImageSpec) MarshalJSON() ([]byte, error) {
+	if len(s.Variants) == 0 {
+		return json.Marshal(s.Name)
+	}
+	return json.Marshal(imageObject(s))
+}
+
+// UnmarshalJSON reads a reference, or an object that has variants and only known fields.
+func (s *ImageSpec) UnmarshalJSON(b []byte) error {
+	*s = ImageSpec{}
+	if b[0] == '"' {
+		return json.Unmarshal(b, &s.Name)
+	}
+	if b[0] != '{' {
+		return BadRequest("image is %.40s; want a reference in a registry, or an object with name and variants", b)
+	}
+
+	if err := Unmarshal(b, (*imageObject)(s)); err != nil {
+		return BadRequest("image: %v", err)
+	}
+	if len(s.Variants) == 0 {
+		return BadRequest("image has no variants; want one for each platform, or a reference in place of the object")
+	}
+	return nil
+}
+
+// ImageSpecOf returns the spec of an image, or nil for nil.
+func ImageSpecOf(image *tasks.Image) *ImageSpec {
+	if image == nil {
+		return nil
+	}
+
+	s := &ImageSpec{Name: image.Name, Digest: image.Digest}
+	for _, v := range image.Variants {
+		variant := ImageVariantSpec{Platform: v.Platform, Env: v.Env}
+		for _, layer := range v.Layers {
+			variant.Layers = append(variant.Layers, LayerSpec{Blob: layer.Blob})
+		}
+		s.Variants = append(s.Variants, variant)
+	}
+	return s
+}
+
+// Image returns the image without the sizes of its layers, or nil for nil. That of a reference has no variants.
+func (s *ImageSpec) Image() *tasks.Image {
+	if s == nil {
+		return nil
+	}
+
+	image := &tasks.Image{Name: s.Name, Digest: s.Digest}
+	for _, v := range s.Variants {
+		variant := tasks.ImageVariant{Platform: v.Platform, Env: v.Env}
+		for _, layer := range v.Layers {
+			variant.Layers = append(variant.Layers, tasks.Content{Blob: layer.Blob})
+		}
+		image.Variants = append(image.Variants, variant)
+	}
+	return image
+}
+
+// PlatformsRequest is the body of POST /v1/platforms.
+type PlatformsRequest struct {
+	Target tasks.Target `json:"target"`
+}
+
+// Platforms answers POST /v1/platforms with the platforms for which a task needs variants of its image.
+type Platforms struct {
+	Platforms []string `json:"platforms"`
+}
+
+// LayerStore stores the layers of images. Its methods are safe for concurrent use.
+type LayerStore interface {
+	// HasLayer reports whether the store has the layer with a SHA-256, and keeps it for the next minutes.
+	HasLayer(ctx context.Context, hash string) (bool, error)
+	// PutLayer stores a layer of the given size. If r fails, it stores nothing.
+	PutLayer(ctx context.Context, r io.Reader, size int64) (hash string, err error)
+}
+
+// ImageResolver fetches the image that a reference in a registry names, for those of the platforms that it has.
+type ImageResolver func(ctx context.Context, reference string, platforms []string, to LayerStore) (*tasks.Image, error)

@@ -1,0 +1,186 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// requestImages resolves the references of one request. It resolves each once, so that all tasks of a batch get the
+// same digest.
+type requestImages struct {
+	h        *handler
+	dryRun   bool         // no layer is fetched, and the agent need not have any
+	target   tasks.Target // of the tasks
+	resolved map[string]*tasks.Image
+}
+
+type imagesKey struct{}
+
+// withImages lets a route accept tasks with images.
+func (h *handler) withImages(route Func) Func {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		images := &requestImages{h: h, dryRun: isOn(r.URL.Query(), "dry_run", false)}
+		return route(w, r.WithContext(context.WithValue(r.Context(), imagesKey{}, images)))
+	}
+}
+
+// imagesOf returns the images of a request. Outside withImages, the result resolves no reference.
+func imagesOf(ctx context.Context) *requestImages {
+	if images, ok := ctx.Value(imagesKey{}).(*requestImages); ok {
+		return images
+	}
+	return &requestImages{}
+}
+
+// resolve returns the image of a reference, whose layers the agent then has.
+func (ri *requestImages) resolve(ctx context.Context, reference string) (*tasks.Image, error) {
+	if image := ri.resolved[reference]; image != nil {
+		return image, nil
+	}
+	if ri.h == nil || ri.h.o.ResolveImage == nil {
+		return nil, badImage(fmt.Errorf("this agent does not ask registries for the image %.80q; use scagent submit -image, or send the layers with PUT /v1/layers and the image as an object", reference))
+	}
+
+	platforms, err := ri.h.platformsOf(ctx, ri.target)
+	if err != nil {
+		return nil, err
+	}
+
+	var layers schema.LayerStore = layerStore{ri.h}
+	if ri.dryRun {
+		layers = allLayers{layers}
+	}
+	image, err := ri.h.o.ResolveImage(ctx, reference, platforms, layers)
+	if err != nil {
+		return nil, badImage(err)
+	}
+
+	if ri.resolved == nil {
+		ri.resolved = map[string]*tasks.Image{}
+	}
+	ri.resolved[reference] = image
+	return image, nil
+}
+
+func badImage(err error) error {
+	return &schema.Error{Code: schema.CodeImage, Message: tasks.Line(err.Error()), Status: http.StatusBadRequest}
+}
+
+// allLayers claims to have each layer, so that a dry run fetches none.
+type allLayers struct{ schema.LayerStore }
+
+func (allLayers) HasLayer(context.Context, string) (bool, error) { return true, nil }
+
+// image resolves the image of a task if it is a reference, and checks its layers.
+func (c *converter) image(t *tasks.Task) (err error) {
+	if t.Image == nil {
+		return nil
+	}
+
+	images := imagesOf(c.ctx)
+	image := t.Image
+	if len(image.Variants) == 0 {
+		if err := checkBeforePull(*t); err != nil {
+			return err
+		}
+		if image, err = images.resolve(c.ctx, image.Name); err != nil {
+			return err
+		}
+	}
+
+	t.Image = schema.ImageSpecOf(image).Image() // a copy, because other tasks may share the layers
+	for i, variant := range t.Image.Variants {
+		for n := range variant.Layers {
+			layer := &variant.Layers[n]
+			if images.dryRun && tasks.IsHash(layer.Blob) {
+				layer.Size = 1
+				continue
+			}
+			if err := c.blob(layer, fmt.Sprintf("task.image.variants[%d].layers[%d].blob", i, n)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkBeforePull returns an error if a task is invalid with any image.
+func checkBeforePull(t tasks.Task) error {
+	t.Image = placeholderImage([]string{tasks.Platform})
+	return t.Validate()
+}
+
+// placeholderImage returns an image that is valid, but whose layers do not exist.
+func placeholderImage(platforms []string) *tasks.Image {
+	layers := []tasks.Content{{Blob: strings.Repeat("0", 64), Size: 1}}
+	variants := each(platforms, func(p string) tasks.ImageVariant { return tasks.ImageVariant{Platform: p, Layers: layers} })
+	return &tasks.Image{Name: "any", Variants: variants}
+}
+
+func (h *handler) platforms(r *http.Request, req schema.PlatformsRequest) (any, error) {
+	platforms, err := h.platformsOf(r.Context(), req.Target)
+	return schema.Platforms{Platforms: platforms}, err
+}
+
+// platformsOf returns the platforms of the workers that match a target and run images. Without such workers it returns
+// those of all members, because the task will wait for one.
+func (h *handler) platformsOf(ctx context.Context, target tasks.Target) ([]string, error) {
+	s := tasks.Submission{Target: target, Options: tasks.DefaultOptions()}
+	s.Options.WaitWorkers = 0
+	s.Task = tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
+
+	// The first run lists the workers, and the second one judges them.
+	known := h.memberPlatforms()
+	var matching []string
+	for range 2 {
+		s.Task.Image = placeholderImage(known)
+		choices, err := h.b.DryRun(ctx, s)
+		if err != nil && !errors.Is(err, tasks.ErrNoMatch) {
+			return nil, err
+		}
+
+		matching = nil
+		for _, c := range choices {
+			known = withPlatform(known, c.Worker.Images)
+			if c.Takes {
+				matching = withPlatform(matching, c.Worker.Images)
+			}
+		}
+	}
+
+	if len(matching) == 0 {
+		return known, nil
+	}
+	return matching, nil
+}
+
+// memberPlatforms returns the platforms of images for the architectures of this host and of the members.
+func (h *handler) memberPlatforms() []string {
+	platforms := []string{"linux/" + runtime.GOARCH}
+	for _, m := range h.b.APIMembers() {
+		var facts struct{ Arch string }
+		err := json.Unmarshal(m.Facts, &facts)
+		if err == nil && facts.Arch != "" {
+			platforms = withPlatform(platforms, "linux/"+facts.Arch)
+		}
+	}
+	return platforms
+}
+
+// withPlatform adds a platform to a sorted list, unless it is empty or listed.
+func withPlatform(platforms []string, platform string) []string {
+	at, listed := slices.BinarySearch(platforms, platform)
+	if listed || platform == "" {
+		return platforms
+	}
+	return slices.Insert(platforms, at, platform)
+}

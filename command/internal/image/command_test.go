@@ -1,0 +1,254 @@
+package image_test
+
+import (
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/command"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/image"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// here is the platform of the images for this host.
+const here = "linux/" + runtime.GOARCH
+
+// user types commands in a pool without workers, whose jobs therefore wait.
+type user struct {
+	t        *testing.T
+	pool     *agenttest.Cluster
+	at       int  // the agent that gets the commands
+	terminal bool // standard error is one
+	stderr   string
+}
+
+func newUser(t *testing.T, agents int, options ...any) *user {
+	onlyMaster := func(_ int, cfg *agent.Config) {
+		cfg.Roles = []membership.Role{membership.RoleMaster}
+		cfg.Logger = log.New(io.Discard, "", 0)
+	}
+
+	u := &user{t: t, at: 1, pool: agenttest.New(t, agents, append(options, agenttest.KeepState(t), onlyMaster)...)}
+	u.pool.WaitMembers(t)
+	return u
+}
+
+func (u *user) agent() *agent.Agent { return u.pool.Agent(u.at) }
+
+// run runs a command line, checks whether it succeeds, and returns its standard output.
+func (u *user) run(succeeds bool, line string) string {
+	u.t.Helper()
+	c := cmdtest.NewConsole("")
+	c.ErrTerminal = u.terminal
+	c.FindAgent = func(string) (*client.Client, error) { return client.ForHandler(u.agent().APIHandler()), nil }
+
+	status := command.Run(&c.Env, strings.Fields(line))
+	u.stderr = c.Err.String()
+	if succeeds != (status == 0) {
+		u.t.Fatalf("scagent %s = %d, %q", line, status, u.stderr)
+	}
+	return strings.TrimSpace(c.Out.String())
+}
+
+func (u *user) wantSaid(want string) {
+	u.t.Helper()
+	if !strings.Contains(u.stderr, want) {
+		u.t.Errorf("standard error is %q; want %q in it", u.stderr, want)
+	}
+}
+
+// wantDigest cancels a job, and checks the digest of its image.
+func (u *user) wantDigest(job, want string) {
+	u.t.Helper()
+	u.run(true, "cancel "+job)
+	id, err := tasks.ParseID(job)
+	if err != nil {
+		u.t.Fatal(err)
+	}
+
+	s, err := u.agent().Repeat(id)
+	if again, batchErr := u.agent().Unfinished(id); err != nil && batchErr == nil {
+		for _, task := range again.Tasks {
+			s.Task = task
+		}
+	}
+	if got := s.Task.Image; got == nil || got.Digest != want || got.For(here).Env[0] != "FOR="+here {
+		u.t.Errorf("the image of %s is %+v (%v); want the digest %s", job, got, err, want)
+	}
+}
+
+// post sends a request to the HTTP API, and returns the answer.
+func (u *user) post(path, body string) string {
+	r := httptest.NewRequest(http.MethodPost, path, strings.NewReader(body))
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("Scagent-Unmatched", "1")
+	w := httptest.NewRecorder()
+	u.agent().APIHandler().ServeHTTP(w, r)
+	return fmt.Sprint(w.Code, " ", w.Body)
+}
+
+func TestLaterSubmissionAsksForNoLayer(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		digest := r.push(partsOf(here, ""), partsOf("linux/other", ""))
+		u := newUser(t, 1)
+
+		u.run(false, "submit -dry-run -wait-workers 0 -image "+reference+" true")
+		u.wantSaid("worker")
+		r.wantAsked(0, baseLayer, here)
+
+		u.terminal = true
+		u.wantDigest(u.run(true, "submit -detach -image "+reference+" true"), digest)
+
+		time.Sleep(3 * blob.Grace)
+		u.pool.Kill(1)
+		u.pool.Restart(t, 1)
+		time.Sleep(3 * blob.Grace)
+
+		u.wantDigest(u.run(true, "map -detach -image "+reference+" echo ::: a b"), digest)
+		r.wantAsked(1, baseLayer, here)
+		r.wantAsked(0, "linux/other")
+	})
+}
+
+func TestTerminalShowsTheProgressOfAPull(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		r.push(partsOf(here, ""))
+		u := newUser(t, 1)
+
+		u.terminal = true
+		u.run(true, "submit -detach -image "+reference+" true")
+		u.wantSaid("\rfetches the image: 0 of 2 layers, 0 B of 10 kB\x1b[K\r\x1b[K")
+	})
+}
+
+func TestJobKeepsItsDigestUnlessRetryNamesAnImage(t *testing.T) {
+	for _, line := range []string{"submit -detach -image %s true", "submit -every 1h -image %s true", "map -detach -image %s echo ::: a"} {
+		withRegistry(t, func(t *testing.T, r *testRegistry) {
+			first := r.push(partsOf(here, "1"))
+			u := newUser(t, 1)
+			job := u.run(true, fmt.Sprintf(line, reference))
+
+			second := r.push(partsOf(here, "2"))
+			u.run(true, "cancel "+job)
+			u.wantDigest(u.run(true, "retry "+job), first)
+			u.wantDigest(u.run(true, "retry -image "+reference+" "+job), second)
+
+			u.run(false, "retry -need gpu=1 "+job)
+			u.wantSaid("sees no GPU")
+		})
+	}
+}
+
+func TestFlagsThatExcludeAnImageAreRefusedBeforeThePull(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		u := newUser(t, 1)
+		for line, want := range map[string]string{
+			"submit -image %s -dir /srv true":       "-image and -dir exclude each other",
+			"map -image %s -dir /srv/{} true ::: a": "-image and -dir exclude each other",
+			"submit -image %s -js x=>x":             "-image and -js exclude each other",
+			"map -image %s -func f ::: 1":           "-image and -func exclude each other",
+			"submit -image %s -need gpu=1 true":     "-image and -need gpu exclude each other",
+			"submit -image %s.tar true":             "no such file",
+		} {
+			u.run(false, fmt.Sprintf(line, reference))
+			u.wantSaid(want)
+		}
+
+		if len(r.asked) > 0 {
+			t.Errorf("the registry was asked for %v", r.asked)
+		}
+	})
+}
+
+func TestAgentResolvesAReferenceOnlyWithAResolver(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		r.push(partsOf(here, ""))
+		u := newUser(t, 2, func(i int, cfg *agent.Config) {
+			if i == 1 {
+				cfg.ResolveImage = image.Resolve
+			}
+		})
+
+		check := func(query, image, want string) {
+			t.Helper()
+			got := u.post("/v1/tasks"+query, `{"task":{"kind":"command","argv":["true"],"image":`+image+`},"options":{"wait_workers_seconds":1}}`)
+			if !strings.Contains(got, want) {
+				t.Errorf("the answer for the image %s is %s; want %q in it", image, got, want)
+			}
+		}
+
+		check("?dry_run=1", jsonOf(reference), `"workers"`)
+		r.wantAsked(0, baseLayer, here)
+		check("", jsonOf(reference), `"run"`)
+		r.wantAsked(1, baseLayer, here)
+
+		check("", `"/srv/app.tar"`, "is a path")
+		check("", `"registry.test/app:2"`, `"bad_image"`)
+		check("", `7`, "want a reference in a registry, or an object")
+		check("", `{"name":"app"}`, "no variants")
+		check("", `{"name":"app","varients":[]}`, "unknown field")
+
+		object := `{"name":"app","variants":[{"platform":"linux/amd64","layers":[{"blob":"` + hashOf(baseLayer) + `"}]}]}`
+		check("", object, `"run"`)
+
+		u.at = 2
+		check("", object, "task.image.variants[0].layers[0].blob")
+		check("", jsonOf(reference), "this agent does not ask registries")
+	})
+}
+
+func TestLayersComeFromTheKeepersInPlaceOfTheRegistry(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		r.push(partsOf(here, ""))
+		file := filepath.Join(t.TempDir(), "secret")
+		if err := (secret.Chain{{Secret: secret.New()}}).Save(file); err != nil {
+			t.Fatal(err)
+		}
+
+		u := newUser(t, 3, func(_ int, cfg *agent.Config) { cfg.SecretFile = file })
+		if err := u.agent().Keep(t.Context(), api.KeepRequest{Hosts: []string{"n3"}}); err != nil {
+			t.Fatal(err)
+		}
+		u.awaitKeepers()
+		job := u.run(true, "submit -detach -image "+reference+" true")
+
+		u.pool.Kill(1)
+		u.at = 2
+		u.awaitKeepers()
+		u.run(true, "map -detach -image "+reference+" echo ::: a b")
+		r.wantAsked(1, baseLayer, here)
+
+		r.push(partsOf(here, "2"))
+		u.run(true, "cancel "+job)
+		u.run(true, "retry -image "+reference+" "+job)
+		r.wantAsked(1, baseLayer, here+"2")
+	})
+}
+
+// awaitKeepers waits until the agent knows the member that the keepers run.
+func (u *user) awaitKeepers() {
+	for range 600 {
+		pool, kept := server.PoolOf(u.agent().Members())
+		if kept && pool.Status == membership.Alive {
+			return
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	u.t.Fatal("the keepers do not run")
+}

@@ -1,0 +1,155 @@
+package image
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// layersAtOnce is how many layers are copied at the same time.
+const layersAtOnce = 3
+
+var errDamaged = errors.New("it is damaged: its content does not match its digest; push or save the image again")
+
+// Progress counts the layers that the agent lacked, and their bytes.
+type Progress struct {
+	Layers, LayersDone int
+	Bytes, BytesDone   int64
+}
+
+// meter adds up the progress of concurrent copies.
+type meter struct {
+	report func(Progress) // may be nil
+
+	mu sync.Mutex
+	Progress
+}
+
+func (m *meter) add(layers int, bytes int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	m.LayersDone += layers
+	m.BytesDone += bytes
+	if m.report != nil {
+		m.report(m.Progress)
+	}
+}
+
+// copyLayers gives a store the layers of an image that it lacks.
+func copyLayers(ctx context.Context, image *tasks.Image, from origin, to schema.LayerStore, report func(Progress)) error {
+	missing, err := missingLayers(ctx, image, to)
+	if err != nil {
+		return err
+	}
+
+	m := &meter{report: report}
+	m.Layers = len(missing)
+	for _, layer := range missing {
+		m.Bytes += layer.Size
+	}
+
+	copies, ctx := errgroup.WithContext(ctx)
+	copies.SetLimit(layersAtOnce)
+	for _, layer := range missing {
+		copies.Go(func() error {
+			if err := copyLayer(ctx, layer, from, to, m); err != nil {
+				return fmt.Errorf("layer %.12s: %w", layer.Blob, err)
+			}
+			return nil
+		})
+	}
+	return copies.Wait()
+}
+
+// missingLayers returns each layer that a store lacks once.
+func missingLayers(ctx context.Context, image *tasks.Image, store schema.LayerStore) (missing []tasks.Content, err error) {
+	for _, variant := range image.Variants {
+		for _, layer := range variant.Layers {
+			if slices.ContainsFunc(missing, func(c tasks.Content) bool { return c.Blob == layer.Blob }) {
+				continue
+			}
+
+			has, err := store.HasLayer(ctx, layer.Blob)
+			if err != nil {
+				return nil, err
+			}
+			if !has {
+				missing = append(missing, layer)
+			}
+		}
+	}
+	return missing, nil
+}
+
+func copyLayer(ctx context.Context, layer tasks.Content, from origin, to schema.LayerStore, m *meter) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	m.add(0, 0)
+
+	r, err := from.openBlob(ctx, layer.Blob)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+
+	// A pipe separates the two sides, because an HTTP client may still read its body after it has returned.
+	checked := &checkedReader{r: r, layer: layer, sum: sha256.New(), meter: m}
+	body, pipe := io.Pipe()
+	stored := make(chan error, 1)
+	go func() {
+		_, err := to.PutLayer(ctx, body, layer.Size)
+		body.Close()
+		stored <- err
+	}()
+
+	_, readErr := io.Copy(pipe, checked)
+	pipe.CloseWithError(readErr)
+	storeErr := <-stored
+
+	switch {
+	case readErr != nil && !errors.Is(readErr, io.ErrClosedPipe):
+		return readErr
+	case storeErr != nil:
+		return fmt.Errorf("the agent did not store it: %w", storeErr)
+	}
+	m.add(1, 0)
+	return nil
+}
+
+// checkedReader reads a layer. It fails in place of io.EOF if size or digest are wrong.
+type checkedReader struct {
+	r     io.Reader
+	layer tasks.Content
+	sum   hash.Hash
+	size  int64 // so far
+	meter *meter
+}
+
+func (c *checkedReader) Read(p []byte) (int, error) {
+	n, err := c.r.Read(p)
+	c.sum.Write(p[:n])
+	c.size += int64(n)
+	c.meter.add(0, int64(n))
+
+	if c.size > c.layer.Size || err == io.EOF && !c.matches() {
+		return 0, errDamaged
+	}
+	return n, err
+}
+
+func (c *checkedReader) matches() bool {
+	return c.size == c.layer.Size && hex.EncodeToString(c.sum.Sum(nil)) == c.layer.Blob
+}

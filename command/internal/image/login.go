@@ -1,0 +1,78 @@
+package image
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"strconv"
+
+	"github.com/google/go-containerregistry/pkg/authn"
+	"github.com/google/go-containerregistry/pkg/name"
+)
+
+// findLogin returns the user's credentials for a repository, or authn.Anonymous.
+//
+// The library reads podman's file only if Docker has none. A user of both tools may be logged in with either.
+func findLogin(ctx context.Context, repository name.Repository) (authn.Authenticator, error) {
+	login, err := authn.Resolve(ctx, authn.DefaultKeychain, repository)
+	if err != nil || login != authn.Anonymous {
+		return login, err
+	}
+
+	for _, file := range podmanFiles() {
+		login, err := podmanLogin(file, repository)
+		if err != nil || login != authn.Anonymous {
+			return login, err
+		}
+	}
+	return authn.Anonymous, nil
+}
+
+// podmanFiles returns where podman login may have written, see containers-auth.json(5).
+func podmanFiles() []string {
+	if file := os.Getenv("REGISTRY_AUTH_FILE"); file != "" {
+		return []string{file}
+	}
+
+	files := []string{filepath.Join("/run/containers", strconv.Itoa(os.Getuid()), "auth.json")}
+	if dir := os.Getenv("XDG_RUNTIME_DIR"); dir != "" {
+		files[0] = filepath.Join(dir, "containers", "auth.json")
+	}
+
+	if dir := os.Getenv("XDG_CONFIG_HOME"); dir != "" {
+		return append(files, filepath.Join(dir, "containers", "auth.json"))
+	}
+	if home, err := os.UserHomeDir(); err == nil {
+		return append(files, filepath.Join(home, ".config", "containers", "auth.json"))
+	}
+	return files
+}
+
+// podmanLogin returns the entry of a file for a repository, for one of its namespaces or for its registry.
+func podmanLogin(file string, repository name.Repository) (authn.Authenticator, error) {
+	b, err := os.ReadFile(file)
+	if err != nil {
+		return authn.Anonymous, nil // most users have no such file
+	}
+
+	var logins struct {
+		Auths map[string]authn.AuthConfig `json:"auths"`
+	}
+	if err := json.Unmarshal(b, &logins); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+
+	host := repository.RegistryStr()
+	if host == name.DefaultRegistry {
+		host = "docker.io"
+	}
+	for key := host + "/" + repository.RepositoryStr(); key != "."; key = path.Dir(key) {
+		if login, found := logins.Auths[key]; found {
+			return authn.FromConfig(login), nil
+		}
+	}
+	return authn.Anonymous, nil
+}

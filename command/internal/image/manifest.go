@@ -1,0 +1,226 @@
+package image
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+const (
+	// maxDocumentBytes limits a manifest, an index and a configuration.
+	maxDocumentBytes = 16 << 20
+	// maxIndexDepth limits how deep indexes contain each other.
+	maxIndexDepth = 4
+	// noPlatform is the platform of attestations in an index.
+	noPlatform = "unknown/unknown"
+)
+
+// origin is an open registry or file.
+type origin interface {
+	// describe returns the image without its name, or an error if it has none of the platforms.
+	describe(ctx context.Context, platforms []string) (*tasks.Image, error)
+	// openBlob opens a layer or a configuration by its SHA-256. It does not check the content.
+	openBlob(ctx context.Context, hash string) (io.ReadCloser, error)
+	io.Closer
+}
+
+// manifests is an origin in the format of OCI or of Docker's registry.
+type manifests interface {
+	origin
+	// openManifest is openBlob for a manifest or an index. The error is fs.ErrNotExist if a file leaves it out.
+	openManifest(ctx context.Context, hash string) (io.ReadCloser, error)
+}
+
+// manifest is the manifest of an image, or an index of such.
+type manifest struct {
+	SchemaVersion int             `json:"schemaVersion"`
+	Manifests     []v1.Descriptor `json:"manifests"`
+	Config        *v1.Descriptor  `json:"config"`
+	Layers        []v1.Descriptor `json:"layers"`
+}
+
+// configuration has the parts of an image's configuration that count here.
+type configuration struct {
+	OS           string `json:"os"`
+	Architecture string `json:"architecture"`
+	Config       struct {
+		Env []string `json:"Env"`
+	} `json:"config"`
+	RootFS struct {
+		DiffIDs []v1.Hash `json:"diff_ids"`
+	} `json:"rootfs"`
+}
+
+func (c *configuration) platform() string { return c.OS + "/" + c.Architecture }
+
+// selection collects the variants of an image for some platforms.
+type selection struct {
+	wanted   []string
+	offered  []string // the platforms of the image, as far as they were seen
+	variants []tasks.ImageVariant
+}
+
+// offer notes a platform of the image, and reports whether a variant for it is still wanted.
+func (s *selection) offer(platform string) bool {
+	if platform != noPlatform && !slices.Contains(s.offered, platform) {
+		s.offered = append(s.offered, platform)
+	}
+	return s.lacks(platform)
+}
+
+func (s *selection) lacks(platform string) bool {
+	isFound := slices.ContainsFunc(s.variants, func(v tasks.ImageVariant) bool { return v.Platform == platform })
+	return !isFound && slices.Contains(s.wanted, platform)
+}
+
+// add adds the variant with a configuration and layers.
+func (s *selection) add(config *configuration, layers []tasks.Content) error {
+	if len(layers) == 0 || len(layers) > tasks.MaxLayers {
+		return fmt.Errorf("it has %d layers; want 1 to %d", len(layers), tasks.MaxLayers)
+	}
+
+	s.variants = append(s.variants, tasks.ImageVariant{Platform: config.platform(), Env: config.Config.Env, Layers: layers})
+	return nil
+}
+
+// image returns the image with the variants that were found.
+func (s *selection) image(digest string) (*tasks.Image, error) {
+	if len(s.offered) == 0 {
+		return nil, errors.New("it contains no image for any platform")
+	}
+	if len(s.variants) == 0 {
+		wanted := strings.Join(s.wanted, " or ")
+		return nil, fmt.Errorf("it is for %s, and the workers need %s; build or save it with --platform %s", strings.Join(s.offered, ", "), wanted, strings.Join(s.wanted, ","))
+	}
+
+	slices.SortFunc(s.variants, func(a, b tasks.ImageVariant) int { return strings.Compare(a.Platform, b.Platform) })
+	return &tasks.Image{Digest: digest, Variants: s.variants}, nil
+}
+
+// walk adds the variants below a manifest or an index.
+func (s *selection) walk(ctx context.Context, from manifests, m *manifest, depth int) error {
+	switch {
+	case m.SchemaVersion == 1:
+		return errors.New("its manifest has Docker's old schema 1; push it again with a current tool")
+	case m.Config != nil:
+		return s.addManifest(ctx, from, m)
+	case depth > maxIndexDepth:
+		return fmt.Errorf("its indexes are nested more than %d deep", maxIndexDepth)
+	}
+
+	// Of amd64 and amd64/v3, or arm/v6 and arm/v7, the first runs on more processors.
+	entries := slices.Clone(m.Manifests)
+	slices.SortStableFunc(entries, func(a, b v1.Descriptor) int { return strings.Compare(levelOf(a), levelOf(b)) })
+
+	for _, entry := range entries {
+		if p := entry.Platform; p != nil && !s.lacks(p.OS+"/"+p.Architecture) {
+			s.offerIfPresent(from, entry)
+			continue
+		}
+
+		var child manifest
+		err := readDocument(ctx, from.openManifest, entry.Digest, &child)
+		if errors.Is(err, fs.ErrNotExist) { // docker save lists platforms that it has not saved
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := s.walk(ctx, from, &child, depth+1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// offerIfPresent notes the platform of an entry of an index, unless a file leaves out its manifest.
+func (s *selection) offerIfPresent(from manifests, entry v1.Descriptor) {
+	if l, isFile := from.(*layout); isFile && !l.has(entry.Digest.Hex) {
+		return
+	}
+	s.offer(entry.Platform.OS + "/" + entry.Platform.Architecture)
+}
+
+// levelOf returns the variant of the processor that an entry of an index needs.
+func levelOf(entry v1.Descriptor) string {
+	if entry.Platform == nil {
+		return ""
+	}
+	return entry.Platform.Variant
+}
+
+// addManifest adds the variant of a manifest if its platform is wanted.
+func (s *selection) addManifest(ctx context.Context, from manifests, m *manifest) error {
+	if !m.Config.MediaType.IsConfig() {
+		return fmt.Errorf("it is an artifact of type %.80q; want a container image", m.Config.MediaType)
+	}
+
+	var config configuration
+	if err := readDocument(ctx, from.openBlob, m.Config.Digest, &config); err != nil {
+		return err
+	}
+	if !s.offer(config.platform()) {
+		return nil
+	}
+
+	var layers []tasks.Content
+	for n, layer := range m.Layers {
+		kind := string(layer.MediaType)
+		if !strings.Contains(kind, ".tar") || strings.HasSuffix(kind, "+encrypted") {
+			return fmt.Errorf("layer %d has the type %.80q; want a tar archive, plain or compressed", n+1, kind)
+		}
+		if layer.Digest.Algorithm != "sha256" || layer.Size <= 0 {
+			return fmt.Errorf("layer %d has the digest %.80q and the size %d; want sha256 and a size above 0", n+1, layer.Digest, layer.Size)
+		}
+		layers = append(layers, tasks.Content{Blob: layer.Digest.Hex, Size: layer.Size})
+	}
+	return s.add(&config, layers)
+}
+
+// readDocument reads the JSON with a digest into v.
+func readDocument(ctx context.Context, open func(context.Context, string) (io.ReadCloser, error), digest v1.Hash, v any) error {
+	if digest.Algorithm != "sha256" {
+		return fmt.Errorf("a part has the digest %.80q; want sha256", digest)
+	}
+
+	r, err := open(ctx, digest.Hex)
+	if err != nil {
+		return err
+	}
+	got, err := decode(r, v)
+	if got != "" && got != digest.String() {
+		return fmt.Errorf("its part %.19s is damaged: it does not match its digest", digest)
+	}
+	return err
+}
+
+// decode reads JSON into v, and closes r. It returns the digest if it has read r to its end.
+func decode(r io.ReadCloser, v any) (digest string, err error) {
+	defer r.Close()
+
+	b, err := io.ReadAll(io.LimitReader(r, maxDocumentBytes+1))
+	if err != nil {
+		return "", err
+	}
+	if len(b) > maxDocumentBytes {
+		return "", fmt.Errorf("a manifest or configuration has more than %d bytes", maxDocumentBytes)
+	}
+
+	sum := sha256.Sum256(b)
+	digest = "sha256:" + hex.EncodeToString(sum[:])
+	if err := json.Unmarshal(b, v); err != nil {
+		return digest, fmt.Errorf("a manifest or configuration is invalid: %w", err)
+	}
+	return digest, nil
+}

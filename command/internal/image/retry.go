@@ -1,0 +1,190 @@
+package image
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/scagent/scagent/membership/wake"
+)
+
+const (
+	// maxTries is how often a request is sent, and how often in a row a download may break without progress.
+	maxTries = 4
+	// firstPause is the time before the second try. It doubles for each further one.
+	firstPause = time.Second
+	// maxPause limits the pause that a registry can ask for.
+	maxPause = 15 * time.Second
+	// maxSilence is how long a registry may send nothing.
+	maxSilence = 30 * time.Second
+)
+
+var errSilent = errors.New("it was silent for too long")
+
+// isBreak reports whether a connection was made, and has ended too early.
+func isBreak(err error) bool {
+	for _, cause := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, errSilent} {
+		if errors.Is(err, cause) {
+			return true
+		}
+	}
+	return err != nil && strings.Contains(err.Error(), "stream error") // HTTP/2 does not export the type
+}
+
+// pause waits before the try that follows a number of failures.
+func pause(ctx context.Context, failures int, atLeast time.Duration) error {
+	wake.Wait(ctx, time.After(max(firstPause<<(failures-1), min(atLeast, maxPause))))
+	return context.Cause(ctx)
+}
+
+// patientTransport repeats requests that fail for a passing reason, and ends those whose answer stalls.
+type patientTransport struct{ base http.RoundTripper }
+
+func (t patientTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	for try := 1; ; try++ {
+		resp, err := t.tryOnce(req)
+		mayPass := isBreak(err) || err == nil && isBusy(resp.StatusCode)
+		if !mayPass || try == maxTries || req.Body != nil {
+			return resp, err
+		}
+
+		seconds := 0
+		if resp != nil {
+			seconds, _ = strconv.Atoi(resp.Header.Get("Retry-After")) // a date counts as 0
+			resp.Body.Close()
+		}
+		if err := pause(req.Context(), try, time.Duration(seconds)*time.Second); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func isBusy(status int) bool {
+	return status == http.StatusTooManyRequests || status == http.StatusRequestTimeout || status >= http.StatusInternalServerError
+}
+
+func (t patientTransport) tryOnce(req *http.Request) (*http.Response, error) {
+	ctx, cancel := context.WithCancelCause(req.Context())
+	silence := time.AfterFunc(maxSilence, func() { cancel(errSilent) })
+
+	resp, err := t.base.RoundTrip(req.WithContext(ctx))
+	silence.Stop()
+	if err != nil {
+		err = causeOr(ctx, err)
+		cancel(nil)
+		return nil, err
+	}
+
+	resp.Body = &watchedBody{ReadCloser: resp.Body, ctx: ctx, cancel: cancel, silence: silence}
+	return resp, nil
+}
+
+// causeOr returns why ctx has ended, or else err.
+func causeOr(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// watchedBody fails with errSilent if a Read takes too long.
+type watchedBody struct {
+	io.ReadCloser
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	silence *time.Timer
+}
+
+func (b *watchedBody) Read(p []byte) (int, error) {
+	b.silence.Reset(maxSilence)
+	n, err := b.ReadCloser.Read(p)
+	b.silence.Stop()
+
+	if err != nil && err != io.EOF {
+		err = causeOr(b.ctx, err)
+	}
+	return n, err
+}
+
+func (b *watchedBody) Close() error {
+	defer b.cancel(nil)
+	return b.ReadCloser.Close()
+}
+
+// download reads an answer. If that breaks off, it asks for the rest.
+type download struct {
+	ctx     context.Context
+	request func(offset int64) (*http.Response, error)
+	explain func(error) error
+
+	body     io.ReadCloser
+	offset   int64 // bytes that Read has returned
+	skip     int64 // bytes at the beginning of body that Read has returned before
+	failures int   // since the last new byte
+}
+
+func (d *download) connect() error {
+	resp, err := d.request(d.offset)
+	if err != nil {
+		return err
+	}
+
+	d.body = resp.Body
+	d.skip = 0
+	if resp.StatusCode != http.StatusPartialContent {
+		d.skip = d.offset
+	}
+	return nil
+}
+
+func (d *download) Read(p []byte) (int, error) {
+	for {
+		n, err := d.readNew(p)
+		if err == nil || err == io.EOF {
+			return n, err
+		}
+		if n > 0 { // the next Read gets the error again
+			return n, nil
+		}
+		if err := d.reconnect(err); err != nil {
+			return 0, d.explain(err)
+		}
+	}
+}
+
+// readNew reads bytes that follow the offset.
+func (d *download) readNew(p []byte) (int, error) {
+	skipped, err := io.CopyN(io.Discard, d.body, d.skip)
+	d.skip -= skipped
+	if err != nil {
+		return 0, err
+	}
+
+	n, err := d.body.Read(p)
+	if n > 0 {
+		d.offset += int64(n)
+		d.failures = 0
+	}
+	return n, err
+}
+
+// reconnect continues after an error, or returns the error that ends the download.
+func (d *download) reconnect(cause error) error {
+	d.failures++
+	if d.failures >= maxTries {
+		return cause
+	}
+
+	d.body.Close()
+	if err := pause(d.ctx, d.failures, 0); err != nil {
+		return err
+	}
+	return d.connect()
+}
+
+func (d *download) Close() error { return d.body.Close() }

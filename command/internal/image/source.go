@@ -1,0 +1,145 @@
+package image
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/google/go-containerregistry/pkg/name"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Source is an image that has not been read yet.
+type Source struct {
+	name      string         // as the user typed it
+	reference name.Reference // nil: name is a path
+
+	// Anonymous forbids the use of the user's credentials.
+	Anonymous bool
+	// Transport reaches the registry. Default: http.DefaultTransport.
+	Transport http.RoundTripper
+	// Progress is called while layers are copied, by one goroutine at a time. It may be nil.
+	Progress func(Progress)
+}
+
+// registryPrefix marks a reference that would otherwise count as a path.
+const registryPrefix = "docker://"
+
+// archiveEndings mark the name of a file.
+var archiveEndings = []string{".tar", ".tar.gz", ".tgz", ".tar.xz", ".tar.bz2", ".tar.zst", ".oci", ".sif", ".zip"}
+
+// Parse returns the source for a reference or a path. It asks no registry. A missing file is an error.
+func Parse(text string) (*Source, error) {
+	if !hasFormOfPath(text) && !isHere(text) {
+		return ParseReference(text)
+	}
+
+	_, err := os.Stat(text)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("image %s: there is no such file; want an archive of docker save, or for a registry: %sNAME", text, registryPrefix)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("image: %w", err)
+	}
+	return &Source{name: text}, nil
+}
+
+// ParseReference is Parse for a text that must not name a file.
+func ParseReference(text string) (*Source, error) {
+	if hasFormOfPath(text) {
+		return nil, fmt.Errorf("image %.80q is a path; want a reference in a registry, or send the file with scagent submit -image", text)
+	}
+
+	reference, err := name.ParseReference(strings.TrimPrefix(text, registryPrefix))
+	if err != nil || strings.Contains(reference.String(), "//") {
+		return nil, fmt.Errorf("image %.80q is no valid reference; want [REGISTRY/]NAME[:TAG|@DIGEST] in lower case, or a file", text)
+	}
+	return &Source{name: text, reference: reference}, nil
+}
+
+// hasFormOfPath reports whether a text names a file, whether that exists or not.
+func hasFormOfPath(text string) bool {
+	if strings.HasPrefix(text, registryPrefix) {
+		return false
+	}
+
+	beginsAsPath := strings.IndexAny(text, "./~") == 0 || filepath.IsAbs(text)
+	endsAsArchive := slices.ContainsFunc(archiveEndings, func(ending string) bool { return strings.HasSuffix(strings.ToLower(text), ending) })
+	return beginsAsPath || endsAsArchive || strings.HasSuffix(text, "/") || strings.Contains(text, `\`)
+}
+
+// isHere reports whether a text that could be a reference leads to a file, an OCI layout, or into a directory.
+// A plain directory such as python does not hide the image of that name.
+func isHere(text string) bool {
+	if info, err := os.Stat(text); err == nil && !info.IsDir() {
+		return true
+	}
+	if _, err := os.Stat(filepath.Join(text, indexFile)); err == nil {
+		return true
+	}
+
+	first, _, hasDirectory := strings.Cut(text, "/")
+	if !hasDirectory || strings.ContainsAny(text, ":@") {
+		return false
+	}
+	info, err := os.Stat(first)
+	return err == nil && info.IsDir()
+}
+
+// Fetch returns the image with its variants for those of the platforms that it has, and gives the store their
+// layers. With a nil store it reads no layer from a registry.
+func (s *Source) Fetch(ctx context.Context, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
+	image, err := s.fetch(ctx, platforms, to)
+	switch {
+	case err == nil:
+		return image, nil
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	}
+	return nil, fmt.Errorf("image %s: %w", s.name, err)
+}
+
+func (s *Source) fetch(ctx context.Context, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
+	from, err := s.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer from.Close()
+
+	image, err := from.describe(ctx, platforms)
+	if err != nil {
+		return nil, err
+	}
+	image.Name = tasks.Line(s.name)
+
+	if to == nil {
+		return image, nil
+	}
+	return image, copyLayers(ctx, image, from, to, s.Progress)
+}
+
+func (s *Source) open(ctx context.Context) (origin, error) {
+	if s.reference == nil {
+		return openFiles(ctx, s.name)
+	}
+	return openRegistry(ctx, s)
+}
+
+// Resolve is the schema.ImageResolver of agents. It uses no credentials and opens no file.
+func Resolve(ctx context.Context, reference string, platforms []string, to schema.LayerStore) (*tasks.Image, error) {
+	s, err := ParseReference(reference)
+	if err != nil {
+		return nil, err
+	}
+
+	s.Anonymous = true
+	return s.Fetch(ctx, platforms, to)
+}

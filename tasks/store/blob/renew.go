@@ -1,0 +1,34 @@
+package blob
+
+import (
+	"context"
+	"io"
+	"time"
+)
+
+// PutCached is Put for a blob that later submissions may name again. The blob stays for Grace, and after
+// that as a fetched blob does: while the cache has space.
+func (s *Store) PutCached(ctx context.Context, r io.Reader, limit int64) (hash string, size int64, err error) {
+	hash, size, err = s.put(ctx, r, limit, &entry{verified: true, cached: true, holds: 1})
+	if err != nil {
+		return "", 0, err
+	}
+
+	time.AfterFunc(s.grace, func() { s.Release(hash) })
+	return hash, size, nil
+}
+
+// Renew keeps a blob for another Grace, for a caller that is about to name it in a task. It returns the errors of Get.
+func (s *Store) Renew(hash string) (size int64, err error) {
+	f, size, err := s.Get(hash)
+	if err != nil {
+		return 0, err
+	}
+	f.Close()
+
+	if err := s.Hold(hash); err != nil {
+		return 0, err
+	}
+	time.AfterFunc(s.grace, func() { s.Release(hash) })
+	return size, nil
+}
