@@ -54,6 +54,9 @@
 //	GET  /v1/doctor               Diagnosis; the header Scagent-Addrs has addresses of other nodes
 //	POST /v1/bench                BenchRequest → BenchLine a line, as they are measured; ends when the client hangs up
 //	PUT  /v1/blobs                bytes → Blob
+//	PUT  /v1/layers               bytes → Blob; the layer of an image, which stays while the cache has space
+//	POST /v1/layers/{hash}        → Blob; keeps a layer for some minutes, and copies one that only the keepers have
+//	POST /v1/platforms            PlatformsRequest → Platforms
 //	GET  /v1/blobs/{hash}         bytes
 //	DELETE /v1/blobs/{hash}       cancels one PUT: the content is removed when the tasks that use it have ended
 //	DELETE /v1/tasks/{id}/outputs removes the output files of the task, after the client has fetched them
