@@ -62,6 +62,10 @@ type Outcome struct {
 // when the transfer has ended.
 const ProgressText = "sending an input: "
 
+// PreparingText begins a notice about the workers that prepare tasks, as in "n2 sets up, 40 s". It replaces the one
+// before. Nothing follows when the preparations have ended.
+const PreparingText = "preparing: "
+
 // KilledText begins the Text of a task that succeeded and left processes running. Their names follow.
 const KilledText = "processes that it left running were killed: "
 
@@ -100,7 +104,7 @@ type Result struct {
 	// whose result this is.
 	Retry ID
 
-	// Waits says why a queued task has not started yet.
+	// Waits says why a queued task has not started yet, or how the worker prepares a running one.
 	Waits string
 	// Timeout is the time limit of each attempt, until the task ends. 0: it has none.
 	Timeout time.Duration

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -47,7 +48,7 @@ func (m *Master) scheduleLocked() {
 			}
 			w.link.SendRecall(keys)
 		case schedule.Refuse:
-			text := fmt.Sprintf("worker %q is now %s", w.Info.Name, a.Task.Class.TooLarge(a.Worker))
+			text := fmt.Sprintf("worker %q is now %s", w.Info.Name, cmp.Or(a.Task.Class.LacksEnvironment(a.Worker), a.Task.Class.TooLarge(a.Worker)))
 			if slots := a.Task.Group.Options.Slots; slots > w.Info.Slots {
 				text = fmt.Sprintf("worker %q has only %d slots now, the task takes %d", w.Info.Name, w.Info.Slots, slots)
 			}

@@ -332,6 +332,7 @@ func (s *Summary) addRound(next Summary, round *tasks.Round) {
 	s.Name = next.Name
 	s.Line = next.Line
 	s.Waits = cmp.Or(s.Waits, next.Waits)
+	s.Preparing += next.Preparing
 	s.StartedAt = cmp.Or(s.StartedAt, next.StartedAt)
 	if next.FinishedAt.After(s.FinishedAt) {
 		s.FinishedAt = next.FinishedAt

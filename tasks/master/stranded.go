@@ -79,7 +79,7 @@ func (s stranded) fasterElsewhere() bool {
 func (s stranded) timedOut() bool {
 	t := s.t
 	limit := t.run.Options.Timeout
-	if limit == 0 || t.restarting() || t.StartedAt == 0 {
+	if limit == 0 || t.restarting() || t.StartedAt == 0 || !t.timeoutRuns() {
 		return false
 	}
 

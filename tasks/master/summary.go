@@ -70,8 +70,10 @@ type Summary struct {
 
 	allRead bool // see Batch
 
-	// Waits is the reason why a task is still queued.
+	// Waits is the reason why a task is still queued. While workers prepare tasks, it has their steps.
 	Waits string
+	// Preparing is how many of the running tasks wait for their setup or their image.
+	Preparing int
 	// Only is the result of the single task, in the form that lists have; nil if there are several.
 	Only *tasks.Result
 }
@@ -160,6 +162,10 @@ func (r *Run) summaryLocked() Summary {
 		}
 	}
 
+	if n, text := r.preparationsLocked(0); n > 0 {
+		s.Preparing = n
+		s.Waits = text
+	}
 	if r.extra != nil && r.extra.noRoom > 0 {
 		s.Waits = tasks.FilesWaitText + r.m.hostName()
 	}
@@ -303,7 +309,7 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 	}
 
 	s := r.summarize()
-	if s.Waits != "" {
+	if s.Waits != "" && s.Preparing == 0 {
 		m.mu.Lock()
 		if t := r.queuedLocked(); t != nil && !r.pendingLocked() {
 			s.Waits += t.slotsHeldBy()

@@ -51,6 +51,8 @@ func (t *task) waitReason(known map[*schedule.Class]string) string {
 	switch {
 	case t.extra != nil && t.extra.waitsForRoom:
 		return tasks.FilesWaitText + t.run.m.hostName()
+	case t.preparation() != nil:
+		return t.preparationText()
 	case t.state() != tasks.StateQueued || t.Step == schedule.Ending || t.run.accepting:
 		return ""
 	case t.run.pendingLocked():

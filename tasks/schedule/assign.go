@@ -221,11 +221,11 @@ func (s *Scheduler) nextBound(w *Worker) *Task {
 	return t
 }
 
-// neverFits reports whether it is certain that w has too little for a task of c. The resources of a worker are known
-// only with its document.
+// neverFits reports whether it is certain that w has too little for a task of c, or cannot give it its environment.
+// The resources of a worker are known only with its document.
 func (w *Worker) neverFits(c *Class) bool {
 	certain := w.Listed && (w.Info.Known || !c.special())
-	return certain && c.TooLarge(w) != ""
+	return certain && (c.TooLarge(w) != "" || c.LacksEnvironment(w) != "")
 }
 
 // passingBound returns the first of the tasks that only w may run, that has room and may pass.
@@ -317,7 +317,7 @@ const maxCompared = 16
 func (s *Scheduler) pick(t *Task) (best *Worker) {
 	c := t.Class
 	left := len(c.ready)
-	if left > maxCompared && c.prefer == nil {
+	if left > maxCompared && c.prefer == nil && c.environment == 0 {
 		left = 2
 	}
 
@@ -345,6 +345,9 @@ func (s *Scheduler) pick(t *Task) (best *Worker) {
 func (c *Class) prefers(w, o *Worker) bool {
 	if a, b := c.fits[w.index].score, c.fits[o.index].score; a != b {
 		return a > b
+	}
+	if c.environment != 0 && c.startsAtOnce(w) != c.startsAtOnce(o) {
+		return c.startsAtOnce(w)
 	}
 	return w.load() < o.load()
 }

@@ -16,14 +16,15 @@ type Class struct {
 	// LostMatch is the time of the last call of Actions before a worker ceased to match; zero: none has.
 	LostMatch time.Time
 
-	key       key
-	where     *query.Query      // nil: none
-	prefer    *query.Preference // nil: none
-	needs     []string          // interpreters
-	only      []string          // names and ids of workers; empty: all
-	except    []string
-	resources tasks.Resources // that a task takes beside slots; nil: none
-	usesFree  bool            // a query uses the number of free slots, which changes from task to task
+	key         key
+	where       *query.Query      // nil: none
+	prefer      *query.Preference // nil: none
+	needs       []string          // interpreters
+	only        []string          // names and ids of workers; empty: all
+	except      []string
+	resources   tasks.Resources // that a task takes beside slots; nil: none
+	environment environmentID   // of the tasks; in the class of a run, that of the first
+	usesFree    bool            // a query uses the number of free slots, which changes from task to task
 
 	queue      queue         // tasks for any worker that matches
 	tasks      int           // see Enter
@@ -58,6 +59,10 @@ type key struct {
 	usesSlot                              bool
 	slots                                 int // as in tasks.Options
 	need, ship                            string
+
+	setup       bool          // the tasks have a setup
+	platforms   string        // of their image; empty: they have none
+	environment environmentID // 0 in the class of a run, which would otherwise hash it for each task
 }
 
 // maxIdleClasses is how many classes without tasks are kept for similar tasks to come.
@@ -77,6 +82,12 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		need:     sub.Options.Need,
 		usesSlot: sub.Task.UsesSlot,
 	}
+	k.setup = sub.Task.Setup != nil
+	k.platforms = platformsOf(sub.Task.Image)
+	if group.IsZero() {
+		k.environment = environmentOf(&sub.Task)
+	}
+
 	k.interpreters = strings.Join(sub.Needs, "\x00")
 	k.except = strings.Join(t.Except, "\x00")
 	if sub.Task.Kind == tasks.Function {
@@ -132,6 +143,10 @@ func newClass(k key, sub *tasks.Submission) (c *Class, err error) {
 		resources: tasks.NeedsOf(k.need, k.slots),
 		except:    t.Except,
 		usesFree:  strings.Contains(t.Where+t.Prefer, "free"),
+	}
+	c.environment = environmentOf(&sub.Task)
+	if c.HasEnvironment() { // it may bring the interpreter
+		c.needs = nil
 	}
 	if k.only != "" {
 		c.only = t.On

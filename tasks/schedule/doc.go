@@ -16,7 +16,7 @@
 //
 // A worker may run a task if it matches the target and has not refused the task. It gets no task that failed there
 // as long as other workers match. If several workers have room for a task, it goes to the one that the target
-// prefers, and among these to the least loaded.
+// prefers. Among these it goes to one that has its environment and a free slot, and then to the least loaded.
 //
 // # Files
 //
@@ -24,6 +24,7 @@
 //     depends neither on the number of workers nor on the length of the queue.
 //   - room.go: the room of a worker, with more tasks than slots if they are short.
 //   - needs.go: resources such as GPUs, and tasks with no slot or all.
+//   - environment.go: setups and images.
 //   - assign.go: the choice of a task and a worker, and the room that is reserved for a task with several slots.
 //   - recall.go: tasks that wait at one worker while another has room.
 //   - avoid.go, breaker.go: workers on which a task, or its program, fails.

@@ -30,7 +30,7 @@ func (c *Class) Lacks(w *Worker) string {
 	case w.Draining:
 		return "draining"
 	case !w.Info.Known:
-		if k.kind == tasks.Command && c.where == nil && !c.special() {
+		if k.kind == tasks.Command && c.where == nil && !c.special() && !c.HasEnvironment() {
 			return "" // a command needs nothing from the document
 		}
 		return "not described yet (its document has not arrived)"
@@ -40,6 +40,10 @@ func (c *Class) Lacks(w *Worker) string {
 		return "not running programs for " + k.ship
 	case k.ship == "" && k.function != "" && !slices.Contains(w.Info.Functions, k.function):
 		return fmt.Sprintf("without function %q", k.function)
+	}
+
+	if why := c.LacksEnvironment(w); why != "" {
+		return why
 	}
 
 	for _, i := range c.needs {

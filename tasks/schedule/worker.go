@@ -37,6 +37,8 @@ type Worker struct {
 	ready        bool            // in Class.ready of each class that it matches
 	savesFor     *Task           // see savedFor
 
+	environments []environmentID // that it has prepared, the latest last
+
 	waits      *Task // the first task that waited there at its last report
 	waitsSince time.Time
 

@@ -267,6 +267,7 @@ func goldenFrames() (names []string, frames [][]byte) {
 		{"given back", appendList(nil, typeGivenBack, ks, appendKey)},
 		{"state", appendList(nil, typeState, []AttemptState{{ks[0], Running, 1 << 40}, {ks[1], Finished, 0}}, appendState)},
 		{"fault", appendKeyed(nil, typeFault, k, byte(tasks.FaultStart))},
+		{"preparing", appendPreparing(nil, k, Preparation{Step: "sets up", Age: 40 * time.Second})},
 		{"spec", AppendTask(nil, earlierTask())}, // version 1 has the same bytes
 		{"spec with newer fields", AppendTask(nil, withoutOutputsAlways(testTask))},
 	} {
@@ -356,7 +357,7 @@ func TestMalformedBodiesAreErrors(t *testing.T) {
 			t.Errorf("%s without a body: %v, want ErrMalformed", names[i], err)
 		}
 		switch names[i] {
-		case "offer", "reject", "output":
+		case "offer", "reject", "preparing", "output":
 			continue // these accept any bytes at the end
 		}
 		if err := l.handle(frameType(f[4]), append(bytes.Clone(b), 1)); !errors.Is(err, ErrMalformed) {
@@ -399,6 +400,8 @@ func unconnectedLink(tb testing.TB, rec *recorder) *Link {
 
 func FuzzDecodeTask(f *testing.F) {
 	f.Add(AppendTask(nil, &testTask))
+	f.Add(AppendTask(nil, &tasks.Task{Kind: tasks.Command, Argv: []string{"a"}, Setup: testTask.Setup, Image: testTask.Image}))
+	f.Add([]byte{1, fieldImage, 5, 0, 0, 0xff, 0xff, 0x3f}) // a million variants
 	f.Add(AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f", Packed: []byte{1}}))
 	f.Add([]byte{1, 14, 9, 2, 1, 'A', 1, '1', 1, 'A', 1, '2'})
 	f.Fuzz(func(t *testing.T, b []byte) {

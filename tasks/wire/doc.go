@@ -92,6 +92,8 @@
 //	                          worker was stopped, 5 the task, which is not to be retried,
 //	                          6 no failure: the task stopped its worker's agent, and is
 //	                          done when that agent is back
+//	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
+//	                          before its program starts; empty: the preparation has ended
 //
 // Details:
 //

@@ -77,6 +77,7 @@ const (
 	typeGivenBack frameType = 37
 	typeState     frameType = 38
 	typeFault     frameType = 40
+	typePreparing frameType = 41
 )
 
 // Key names an attempt: the task, and the number of the attempt from 1.

@@ -181,6 +181,8 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		to.Result(l, k, &l.outcome)
 	case typeFault:
 		l.fault = fault{key: d.key(), cause: tasks.Fault(d.u8())}
+	case typePreparing:
+		return l.handlePreparing(b, to)
 	case typeStarted:
 		to.Started(l, d.key())
 	case typeAccept:

@@ -52,6 +52,7 @@ var frameTypes = [256]struct {
 	typeGivenBack: {right: Work},
 	typeState:     {right: Work},
 	typeFault:     {Work, keyBytes + 1},
+	typePreparing: {right: Work},
 }
 
 // check sets the rights of peer to those that Config.Check grants. It returns an error if

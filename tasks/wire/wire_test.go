@@ -101,7 +101,10 @@ func (r *recorder) Reattach(_ *Link, hs []Held) {
 }
 func (r *recorder) Accept(_ *Link, k Key, q bool)                 { r.add("accept %v %t", k, q) }
 func (r *recorder) Reject(_ *Link, k Key, c tasks.Code, t string) { r.add("reject %v %v %q", k, c, t) }
-func (r *recorder) GivenBack(_ *Link, k []Key)                    { r.add("given back %s", keyList(k)) }
+func (r *recorder) Preparing(_ *Link, k Key, p Preparation) {
+	r.add("preparing %s %q %v", keyList([]Key{k}), p.Step, p.Age)
+}
+func (r *recorder) GivenBack(_ *Link, k []Key) { r.add("given back %s", keyList(k)) }
 func (r *recorder) Result(_ *Link, k Key, o *tasks.Outcome) {
 	c := *o
 	c.Value = slices.Clone(o.Value)

@@ -27,24 +27,25 @@ type attempt struct {
 	durable            bool // the master has the task on disk
 	whole              bool // it takes all slots
 
-	phase      wire.AttemptPhase
-	cause      cause // see BeginStop
-	stopReason tasks.StopReason
-	killed     bool
-	abandoned  bool                   // the master does not want the outcome
-	discards   bool                   // its output is discarded
-	stopped    atomic.Bool            // it was stopped because the worker ends, see Worker.Stop
-	link       *wire.Link             // nil while the master is not connected
-	sentOn     *wire.Link             // the last link on which the outcome was sent
-	out        atomic.Pointer[output] // nil until it writes; most functions never do
-	began      time.Time              // when it started, except for registered functions
-	kill       chan struct{}          // closed once; see tasks.Attempt; nil for registered functions
-	stall      *time.Timer            // calls checkStall after a stop
-	result     wire.Result            // when finished: the outcome
-	files      []tasks.Content        // when finished: the files of the outcome, which the worker keeps
-	stored     *stored                // when finished: the place in the outbox; nil: it is not there
-	expire     *time.Timer            // runs while link is nil
-	ctx        runContext
+	phase       wire.AttemptPhase
+	cause       cause // see BeginStop
+	stopReason  tasks.StopReason
+	killed      bool
+	abandoned   bool                   // the master does not want the outcome
+	discards    bool                   // its output is discarded
+	stopped     atomic.Bool            // it was stopped because the worker ends, see Worker.Stop
+	link        *wire.Link             // nil while the master is not connected
+	sentOn      *wire.Link             // the last link on which the outcome was sent
+	out         atomic.Pointer[output] // nil until it writes; most functions never do
+	began       time.Time              // when it started, except for registered functions
+	kill        chan struct{}          // closed once; see tasks.Attempt; nil for registered functions
+	stall       *time.Timer            // calls checkStall after a stop
+	result      wire.Result            // when finished: the outcome
+	files       []tasks.Content        // when finished: the files of the outcome, which the worker keeps
+	stored      *stored                // when finished: the place in the outbox; nil: it is not there
+	expire      *time.Timer            // runs while link is nil
+	preparation *preparation           // nil unless it runs a task with a setup or an image
+	ctx         runContext
 
 	task tasks.Task // constant from the start on
 }

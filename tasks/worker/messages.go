@@ -257,6 +257,7 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 func (w *Worker) resumeLocked(a *attempt, l *wire.Link, h wire.Held) {
 	a.link = l
 	a.stopExpiry()
+	a.preparation.sendLocked(l) // before any output
 	a.out.Load().resume(l, h.Received, h.Taken)
 	w.replyLocked(a, l)
 }

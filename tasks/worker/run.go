@@ -131,6 +131,12 @@ func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 	}
 
 	started := time.Now()
+	if a.task.Setup != nil || a.task.Image != nil {
+		o := w.runPrepared(a, forRunner, timeout)
+		o.Started = cmp.Or(o.Started, started)
+		return w.finish(a, &o)
+	}
+
 	if timeout > 0 {
 		a.ctx.deadline = started.Add(timeout)
 		a.ctx.timeout = timeout
@@ -138,14 +144,14 @@ func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 		defer timer.Stop()
 	}
 
-	o := w.callRunner(&a.ctx, a, forRunner)
+	o := w.callRunner(&a.ctx, a, forRunner, timeout)
 	o.Started = cmp.Or(o.Started, started)
 	return w.finish(a, &o)
 }
 
 // callRunner fills at, and calls the runner of the task's kind with it. The runners are below tasks/runner, and an agent
 // lists them in agent/internal/host. A panic of the runner fails the attempt.
-func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt) (o tasks.Outcome) {
+func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, timeout time.Duration) (o tasks.Outcome) {
 	*at = tasks.Attempt{
 		Task:     &a.task,
 		ID:       a.key.Task,
@@ -161,6 +167,11 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt) 
 		Stdout:   (*stdout)(a),
 		Stderr:   (*stderr)(a),
 		Kill:     a.kill,
+		Timeout:  timeout,
+	}
+
+	if p := a.preparation; p != nil {
+		at.Preparing = p.report
 	}
 
 	if s := a.share; s != nil {

@@ -220,7 +220,7 @@ type TaskStatus struct {
 	Error          string          `json:"error"`
 	Notice         string          `json:"notice,omitempty"` // a remark about a task that is done
 	Attempt        uint32          `json:"attempt"`
-	Waits          string          `json:"waits,omitempty"` // why a queued task waits, or why one that has run cannot end
+	Waits          string          `json:"waits,omitempty"` // why a queued task waits, how a running one is prepared, or why one that has run cannot end
 	QueuedAt       *Time           `json:"queued_at"`
 	StartedAt      *Time           `json:"started_at"`
 	FinishedAt     *Time           `json:"finished_at"`
@@ -416,7 +416,8 @@ type RunSummary struct {
 	Cancelled int `json:"cancelled"`
 	Lost      int `json:"lost"`
 
-	Waits      string `json:"waits,omitempty"` // why a task of the run waits, as in TaskStatus
+	Waits      string `json:"waits,omitempty"`     // why a task of the run waits, as in TaskStatus
+	Preparing  int    `json:"preparing,omitempty"` // how many running tasks wait for their setup or image; Waits has the steps
 	QueuedAt   *Time  `json:"queued_at"`
 	StartedAt  *Time  `json:"started_at"`
 	FinishedAt *Time  `json:"finished_at"` // nil: the run has not ended

@@ -97,6 +97,7 @@ func summaryOf(s master.Summary) schema.RunSummary {
 		Cancelled:   s.Cancelled,
 		Lost:        s.Lost,
 		Waits:       s.Waits,
+		Preparing:   s.Preparing,
 		QueuedAt:    schema.TimeOf(s.QueuedAt),
 		StartedAt:   schema.TimeOf(s.StartedAt),
 		FinishedAt:  schema.TimeOf(s.FinishedAt),

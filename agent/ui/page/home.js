@@ -50,7 +50,7 @@ function failedRun(r) {
 }
 
 const openRun = (r) => [el('p.title', runLink(r)), r.count > 1 && progress(r), el('p.note', runWords(r)),
-	el('p', r.task && r.running ? timeLimit(r.task) : timeLeft(r)), !r.running && r.queued > 0 && el('p.warn', `waits: ${r.waits || 'for its turn'}`)];
+	el('p', r.task && r.running ? timeLimit(r.task) : timeLeft(r)), (r.preparing > 0 || !r.running && r.queued > 0) && el('p.warn', `waits: ${r.waits || 'for its turn'}`)];
 
 export function drawHome(box) {
 	const ill = [...members.values()].map((m) => ({ id: m.id, name: m.name, ...health(m) })).filter((m) => m.rank === 0);

@@ -1,0 +1,131 @@
+package schedule
+
+import (
+	"hash/maphash"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// This file matches tasks that have a setup or an image, and remembers which workers have prepared them.
+
+// maxEnvironments is how many environments are remembered for each worker.
+const maxEnvironments = 32
+
+// environmentID identifies a setup and an image; 0 stands for neither. It only guides a preference, so it is less
+// exact than the key in the cache of a worker.
+type environmentID uint64
+
+var environmentSeed = maphash.MakeSeed()
+
+// environmentOf returns the id of t's setup and image. The task's own inputs do not count: they may differ from task
+// to task, and each would then need a class.
+func environmentOf(t *tasks.Task) environmentID {
+	if t.Setup == nil && t.Image == nil {
+		return 0
+	}
+
+	var h maphash.Hash
+	h.SetSeed(environmentSeed)
+	add := func(c *tasks.Content) {
+		h.WriteString(c.Blob)
+		h.Write(c.Inline)
+	}
+
+	if s := t.Setup; s != nil {
+		h.WriteString(s.Line)
+		h.WriteString(t.URL)
+		for i := range s.Inputs {
+			add(&s.Inputs[i].Content)
+		}
+		if s.Tree != nil {
+			add(s.Tree)
+		}
+	}
+
+	if t.Image != nil {
+		for _, variant := range t.Image.Variants {
+			for i := range variant.Layers {
+				add(&variant.Layers[i])
+			}
+		}
+	}
+	return environmentID(h.Sum64() | 1)
+}
+
+// platformSeparator separates the platforms in key.platforms.
+const platformSeparator = ", "
+
+// platformsOf returns the platforms of an image, which may be nil, for key.platforms.
+func platformsOf(image *tasks.Image) string {
+	if image == nil {
+		return ""
+	}
+
+	platforms := make([]string, len(image.Variants))
+	for i, variant := range image.Variants {
+		platforms[i] = variant.Platform
+	}
+	return strings.Join(platforms, platformSeparator)
+}
+
+// HasEnvironment reports whether the tasks of c have a setup or an image.
+func (c *Class) HasEnvironment() bool { return c.key.setup || c.key.platforms != "" }
+
+// runsPrograms reports whether the tasks of c start processes.
+func (c *Class) runsPrograms() bool {
+	k := &c.key
+	return k.kind == tasks.Command || k.kind == tasks.File || k.kind == tasks.Git || k.ship != ""
+}
+
+// LacksEnvironment returns the reason why w cannot run tasks with the setup and the image of c, or without them, or "".
+func (c *Class) LacksEnvironment(w *Worker) string {
+	k, info := &c.key, &w.Info
+	hasImage := k.platforms != ""
+	isOlder := !info.Setups && info.Images == "" && info.NoImages == ""
+
+	switch {
+	case !info.Known:
+		return ""
+	case hasImage && isOlder:
+		return "too old for -image"
+	case k.setup && isOlder:
+		return "too old for -setup"
+	case hasImage && info.Images == "" && info.NoImages != "":
+		return "not running images (" + info.NoImages + ")"
+	case hasImage && info.Images == "":
+		return "not running images"
+	case hasImage && !slices.Contains(strings.Split(k.platforms, platformSeparator), info.Images):
+		return "on " + info.Images + " (the image is for " + k.platforms + ")"
+	case k.setup && !info.Setups:
+		return "not running setups"
+	case !hasImage && info.OnlyImages && c.runsPrograms():
+		return "only running images (add -image)"
+	}
+	return ""
+}
+
+// Prepared notes that the worker of t has the environment of t.
+func (s *Scheduler) Prepared(t *Task) {
+	w, id := t.Worker, t.Class.environment
+	if id == 0 {
+		return
+	}
+
+	w.forgetEnvironment(id)
+	if len(w.environments) == maxEnvironments {
+		w.environments = slices.Delete(w.environments, 0, 1)
+	}
+	w.environments = append(w.environments, id)
+}
+
+func (w *Worker) forgetEnvironment(id environmentID) {
+	w.environments = slices.DeleteFunc(w.environments, func(o environmentID) bool { return o == id })
+}
+
+// startsAtOnce reports whether w has the environment of c, and free slots for a task.
+func (c *Class) startsAtOnce(w *Worker) bool {
+	isIdle := w.usedSlots()+w.others+c.slotsOn(w) <= w.Info.Slots
+	return isIdle && slices.Contains(w.environments, c.environment)
+}

@@ -1,0 +1,48 @@
+package wire
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Preparation is the progress of an attempt whose task has a setup or an image, before its program starts.
+type Preparation struct {
+	Step string        // such as "sets up"; empty: the preparation has ended
+	Age  time.Duration // since the preparation began or, without a step, since it ended
+}
+
+// PreparationHandler is implemented by a FromWorker that handles preparations. For others, the link skips these frames.
+type PreparationHandler interface {
+	// Preparing reports a new step of an attempt. The worker repeats the last one on each new link.
+	Preparing(l *Link, k Key, p Preparation)
+}
+
+// SendPreparing reports a step of the attempt's preparation. It arrives before later output. Older nodes ignore it.
+func (l *Link) SendPreparing(k Key, p Preparation) error {
+	return l.send(func(b []byte) []byte { return appendPreparing(b, k, p) })
+}
+
+func appendPreparing(b []byte, k Key, p Preparation) []byte {
+	b, at := begin(b, typePreparing)
+	b = appendKey(b, k)
+	b = binary.BigEndian.AppendUint64(b, uint64(max(p.Age, 0)))
+	b = append(b, tasks.Cut(p.Step, MaxTextBytes)...)
+	return end(b, at)
+}
+
+// handlePreparing decodes a preparing frame and calls its handler. It returns false if the body is malformed.
+func (l *Link) handlePreparing(b []byte, to FromWorker) bool {
+	d := decoder{b: b}
+	k := d.key()
+	age := time.Duration(d.u64())
+	if d.bad || age < 0 || len(d.b) > MaxTextBytes {
+		return false
+	}
+
+	if h, ok := to.(PreparationHandler); ok {
+		h.Preparing(l, k, Preparation{Step: d.rest(), Age: age})
+	}
+	return true
+}
