@@ -7,6 +7,8 @@
 //	{
 //	  "kinds": ["command", "js"],        kinds of tasks; default: all
 //	  "run_as": "builder",               user as whom tasks run
+//	  "images": "require",               allow (the default) or refuse tasks with an image, or require
+//	                                     one: then no program of a task runs outside an image
 //	  "slot_required": true,             refuses tasks with -slots 0, which run beside all others
 //	  "hide_gpus": true,                 tasks see only the GPUs that they need, by CUDA_VISIBLE_DEVICES
 //	                                     and ROCR_VISIBLE_DEVICES
@@ -65,6 +67,10 @@ type Policy struct {
 
 	SlotRequired bool `json:"slot_required,omitempty"`
 	HideGPUs     bool `json:"hide_gpus,omitempty"`
+
+	// Images is "allow", "refuse" or "require"; empty: allow. With require, no program of a task runs outside
+	// an image.
+	Images string `json:"images,omitempty"`
 }
 
 // Limits bound an attempt; 0 is no bound.
@@ -107,6 +113,9 @@ const (
 	KindNotAllowed = "kind_not_allowed"
 	EnvNotAllowed  = "env_not_allowed"
 	DirNotAllowed  = "dir_not_allowed"
+
+	ImageNotAllowed = "image_not_allowed"
+	ImageRequired   = "image_required"
 )
 
 // Error returns "code: text".
@@ -201,7 +210,7 @@ func (p *Policy) Validate() error {
 			return fmt.Errorf("env: %.40q is not a name; want the name of a variable, or the beginning of names followed by *", n)
 		}
 	}
-	return nil
+	return p.validateImages()
 }
 
 // Allows reports whether the worker runs tasks of the kind.
@@ -215,6 +224,9 @@ func (p *Policy) Check(t *tasks.Task) error {
 	}
 	if t.Ship != "" && !p.Allows(tasks.File) {
 		return &Refusal{KindNotAllowed, "this worker runs no tasks of kind file, and so no shipped programs"}
+	}
+	if err := p.checkImage(t); err != nil {
+		return err
 	}
 
 	for name := range t.Env {

@@ -1,0 +1,76 @@
+package policy
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// The values of Policy.Images.
+const (
+	AllowImages   = "allow"
+	RefuseImages  = "refuse"
+	RequireImages = "require"
+)
+
+// anonymousSchemes are the schemes with which git uses neither the files nor the keys of the host.
+var anonymousSchemes = []string{"https", "http", "git"}
+
+// GitSchemes returns the schemes of the repositories that the worker clones; empty: any. The worker's git runs
+// outside the image of a task, so require narrows the default.
+func (p *Policy) GitSchemes() []string {
+	if p.Images == RequireImages && len(p.Git.Schemes) == 0 {
+		return slices.Clone(anonymousSchemes)
+	}
+	return p.Git.Schemes
+}
+
+// validateImages also rejects the settings that would open the host to tasks in spite of require.
+func (p *Policy) validateImages() error {
+	switch p.Images {
+	case "", AllowImages, RefuseImages:
+		return nil
+	case RequireImages:
+	default:
+		return fmt.Errorf("images is %.40q; want allow, refuse or require", p.Images)
+	}
+
+	for _, s := range p.Git.Schemes {
+		if !slices.Contains(anonymousSchemes, s) {
+			return fmt.Errorf(`git: the scheme %s gives tasks files or keys of this host, which "images": "require" forbids; remove one of the two`, s)
+		}
+	}
+	if p.Git.Credentials != "" {
+		return errors.New(`git: credentials let tasks use logins of this host, which "images": "require" forbids; remove one of the two`)
+	}
+	if len(p.Dirs) > 0 {
+		return errors.New(`dirs lets tasks run in directories of this host, which "images": "require" forbids; remove one of the two`)
+	}
+	return nil
+}
+
+// checkImage applies Policy.Images.
+//
+// JavaScript and registered functions need no image. The engine for JavaScript has no way to open a file or
+// to start a program. A registered function is code of the host's owner, not of the submitter.
+func (p *Policy) checkImage(t *tasks.Task) error {
+	if p.Images == RefuseImages && t.Image != nil {
+		return &Refusal{ImageNotAllowed, "this worker runs no images; leave out -image"}
+	}
+	if p.Images != RequireImages {
+		return nil
+	}
+
+	runsPrograms := t.Kind != tasks.JS && t.Kind != tasks.Function
+	switch {
+	case t.Ship != "":
+		return &Refusal{ImageRequired, "this worker runs programs only in images, and so no shipped programs"}
+	case t.Dir != "":
+		return &Refusal{ImageRequired, "this worker runs programs only in images; leave out -dir, and add -image"}
+	case runsPrograms && t.Image == nil:
+		return &Refusal{ImageRequired, "this worker runs programs only in images; add -image"}
+	}
+	return nil
+}
