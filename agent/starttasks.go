@@ -82,6 +82,8 @@ func (a *Agent) openWorker(context.Context) (err error) {
 		return err
 	}
 	a.wg.Go(a.runners.ClearMirrors)
+	a.wg.Go(a.runners.Environments.Clear)
+	a.document.Setups = true
 	a.document.Kinds = words[string](a.runners.Kinds())
 	a.health.Fitness = a.runners.Work
 
@@ -98,7 +100,18 @@ func (a *Agent) hostConfig() *host.Config {
 		Grace:     a.cfg.Grace,
 		Resources: a.cfg.Resources,
 		Logger:    a.logger,
+
+		CacheBytes: a.cfg.CacheBytes,
 	}
+}
+
+// shrinkCaches removes unused environments, and then cached inputs, from a full disk. It returns the bytes that it has freed.
+func (a *Agent) shrinkCaches(bytes int64) int64 {
+	freed := a.runners.Environments.Shrink(bytes)
+	if freed >= bytes {
+		return freed
+	}
+	return freed + a.contents.Blobs.Shrink(bytes-freed)
 }
 
 func (a *Agent) workerConfig() worker.Config {

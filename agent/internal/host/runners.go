@@ -2,12 +2,16 @@ package host
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/exec/workdir"
@@ -23,6 +27,8 @@ import (
 type Runners struct {
 	ByKind map[tasks.Kind]worker.Runner // the runners that the policy allows
 	Work   workdir.Config               // of the work directories
+
+	Environments *environment.Cache
 
 	supervisor *supervisor.Supervisor
 	processes  *children.Pool // of scripts and shipped programs
@@ -41,6 +47,8 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 	}
 
 	r.Work = workConfig(cfg, r.supervisor, user)
+	r.Environments = environment.New(environmentConfig(cfg, r.Work))
+	r.Work.Environments = r.Environments
 	r.git = git.New(gitConfig(cfg, r.Work, secured))
 	r.functions = shipped.New(r.Work, r.processes, functions, cfg.Logger)
 
@@ -97,6 +105,28 @@ func workConfig(cfg *Config, s *supervisor.Supervisor, user *process.User) workd
 	}
 }
 
+func environmentConfig(cfg *Config, work workdir.Config) environment.Config {
+	ec := environment.Config{
+		Root:      cfg.Home.Path("env"),
+		Work:      work,
+		MaxBytes:  cfg.CacheBytes,
+		System:    sync.OnceValue(systemName),
+		Temporary: cfg.Temporary || cfg.Network != port.Machine,
+		Logger:    cfg.Logger,
+	}
+
+	if host, ok := cfg.Network.(programHost); ok {
+		ec.RunProgram = host.RunProgram
+	}
+	return ec
+}
+
+// systemName returns the distribution of this host and its release.
+func systemName() string {
+	f := facts.Collect(context.Background())
+	return f.Distribution + " " + f.Release
+}
+
 func gitConfig(cfg *Config, work workdir.Config, secured bool) git.Config {
 	gc := git.Config{
 		Config:     work,
@@ -127,5 +157,6 @@ func (r *Runners) Close() error {
 
 	r.processes.Close()
 	r.functions.Close()
+	r.Environments.Close()
 	return r.supervisor.Close()
 }

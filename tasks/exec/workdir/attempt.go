@@ -31,12 +31,18 @@ type Config struct {
 	Nets     *process.Nets  // nil: none
 	User     *process.User  // nil: the agent's own
 	Limits   process.Limits // of each process
+	// Environments runs the attempts that have a Setup or an Image. nil: they are refused.
+	Environments Environments
 }
 
 // Run makes the work directory of an attempt with its inputs, calls do, adds the
 // outputs to the outcome of do, and removes the directory. do gets a spec with the task's
 // command, if it has one. The spec's Dir is Task.Dir or else the work directory.
 func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+	if a.Task.Setup != nil || a.Task.Image != nil {
+		return runInEnvironment(ctx, cfg, a, do)
+	}
+
 	if a.Task.Dir != "" {
 		if err := CheckDir(a.Task.Dir); err != nil {
 			out := process.Failure(ctx, err)
@@ -72,7 +78,12 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 		defer os.Remove(d.link) // fails if the directory has no link
 	}
 
-	s, err := cfg.fill(ctx, d, a)
+	return d.run(ctx, a, do)
+}
+
+// run fills the directory, calls do, and adds the outputs to its outcome.
+func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+	s, err := d.cfg.fill(ctx, d, a)
 	if err != nil {
 		return unready(ctx, err)
 	}
@@ -86,7 +97,7 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 		s.Stdin = &in
 	}
 
-	out = do(d, s)
+	out := do(d, s)
 	if err := in.broken(); err != nil && out.Code == tasks.OK {
 		out.Code = tasks.Failed
 		out.Text = err.Error()
@@ -163,7 +174,7 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 	return &process.Spec{
 		Argv:          argv,
 		Env:           env,
-		Dir:           cmp.Or(a.Task.Dir, d.Path()),
+		Dir:           cmp.Or(a.Task.Dir, d.Shown()),
 		Stdin:         stdin,
 		Stdout:        a.Stdout,
 		Stderr:        a.Stderr,

@@ -85,6 +85,10 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 		return Collected{}, err
 	}
 
+	if err := d.raiseOutputs(ctx, a.Task); err != nil {
+		return Collected{}, err
+	}
+
 	c := &collector{
 		ctx:      ctx,
 		a:        a,

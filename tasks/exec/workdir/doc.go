@@ -18,6 +18,10 @@
 // directory inside, such as a clone, becomes the work directory. HOME and TMPDIR are
 // then outside of the work directory.
 //
+// An attempt with a setup or an image goes to Config.Environments, which calls RunIn. Its
+// work directory shows the files of the setup below its own inputs, see View. TMPDIR is
+// then outside of the work directory.
+//
 // Inputs and outputs are files, directories and symbolic links. Outputs that
 // become the inputs of another task are the same tree again. Contents are copied
 // or moved, and only Attempt.Keep may read one into memory.

@@ -75,7 +75,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	set("USER", d.account())
 	set("LOGNAME", d.account())
 	set("HOME", d.Home())
-	set("TMPDIR", filepath.Join(cmp.Or(d.link, d.base), tmpName))
+	set("TMPDIR", d.shortTmp())
 	if runtime.GOOS == "windows" {
 		set("USERNAME", d.account())
 		set("USERPROFILE", d.Home())
@@ -90,7 +90,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	set("SCAGENT_INDEX", strconv.Itoa(a.Index))
 	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
 	set("SCAGENT_SLOT", strconv.Itoa(a.Slot))
-	set(workdirName, d.path)
+	set(workdirName, d.Shown())
 
 	for _, key := range []string{tasks.TraceParent, tasks.TraceState} {
 		if value := a.Task.Metadata[key]; value != "" && !strings.ContainsRune(value, 0) {

@@ -65,6 +65,9 @@ func (c *collector) open(dir string) {
 
 // add adds a file or link, or a directory with everything in it.
 func (c *collector) add(name string, mode fs.FileMode) error {
+	if c.dir.isWhiteout(mode) {
+		return nil
+	}
 	if !mode.IsDir() {
 		return c.addItem(item{name: name, mode: mode})
 	}
@@ -147,7 +150,7 @@ func (c *collector) target(name string) string {
 
 	dir := path.Dir(name)
 	if filepath.IsAbs(target) {
-		if target, err = filepath.Rel(filepath.Join(c.dir.path, filepath.FromSlash(dir)), target); err != nil {
+		if target, err = filepath.Rel(filepath.Join(c.dir.Shown(), filepath.FromSlash(dir)), target); err != nil {
 			return ""
 		}
 	}

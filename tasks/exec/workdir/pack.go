@@ -70,7 +70,7 @@ type treePacker struct {
 func (p *treePacker) add(it *item, i int) error {
 	e := &tree.Entry{Name: it.name, Mode: it.mode, Target: it.target, ModTime: it.time}
 	if !it.mode.IsDir() {
-		e.Change = p.dir.placed.changeOf(p.root, it.name)
+		e.Change = p.dir.changeOf(it.name)
 	}
 
 	if it.mode.IsRegular() {

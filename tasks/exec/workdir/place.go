@@ -42,7 +42,7 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	u.Outside = true // a task can make such links too
 	var returning []string
 	u.Each = func(e *tree.Entry) {
-		if name := path.Clean(e.Name); !e.Mode.IsDir() && !e.Apart && mayReturn(a.Task, name) {
+		if name := path.Clean(e.Name); !e.Mode.IsDir() && !e.Apart && d.remembers(a.Task, name) {
 			returning = append(returning, name)
 		}
 	}
@@ -89,7 +89,10 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 		return treeError(err)
 	}
 
-	d.placed = rememberInputs(root, a.Task, returning)
+	d.placed = d.rememberInputs(a.Task, returning)
+	if d.view != nil {
+		return d.completeView(ctx)
+	}
 
 	needsOwner := d.user == nil || hasInputs(a.Task) // an unchanged directory is given only once
 	if to := d.cfg.User; to != nil && needsOwner {

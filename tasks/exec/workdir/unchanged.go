@@ -30,16 +30,20 @@ type fingerprint struct {
 // placedInputs has the inputs that may be outputs too, by name, as they were before the task ran.
 type placedInputs map[string]fingerprint
 
-// mayReturn reports whether the input called name may be in the tree of the task's outputs.
-func mayReturn(t *tasks.Task, name string) bool {
+// remembers reports whether the input called name may be in the tree of the task's outputs. Each input
+// of a setup may be an output of a later task.
+func (d *Dir) remembers(t *tasks.Task, name string) bool {
+	if d.view != nil && d.view.Keep {
+		return true
+	}
 	return t.PackOutputs && slices.ContainsFunc(t.AllOutputs(), func(pattern string) bool { return tree.Matches(pattern, name) })
 }
 
 // rememberInputs returns the state of a task's inputs. inTree are the files of its tree that may return.
-func rememberInputs(root *os.Root, t *tasks.Task, inTree []string) placedInputs {
+func (d *Dir) rememberInputs(t *tasks.Task, inTree []string) placedInputs {
 	names := inTree
 	for i := range t.Inputs {
-		if name := path.Clean(t.Inputs[i].Name); mayReturn(t, name) {
+		if name := path.Clean(t.Inputs[i].Name); d.remembers(t, name) {
 			names = append(names, name)
 		}
 	}
@@ -49,19 +53,22 @@ func rememberInputs(root *os.Root, t *tasks.Task, inTree []string) placedInputs 
 
 	placed := placedInputs{}
 	for _, name := range names {
-		placed[name] = fingerprintOf(root, name)
+		placed[name] = fingerprintOf(d.root, name)
 	}
 	return placed
 }
 
-// changeOf reports whether the task has changed the file called name.
-func (p placedInputs) changeOf(root *os.Root, name string) tree.Change {
-	before, isInput := p[name]
+// changeOf reports whether the task, or its setup, has changed the file called name.
+func (d *Dir) changeOf(name string) tree.Change {
+	before, isInput := d.placed[name]
+	if !isInput && d.view != nil {
+		before, isInput = d.view.setupInput(name)
+	}
 	if !isInput {
 		return tree.Changed
 	}
 
-	switch now := fingerprintOf(root, name); {
+	switch now := fingerprintOf(d.root, name); {
 	case now != before:
 		return tree.Changed
 	case now.hash == [sha256.Size]byte{}:

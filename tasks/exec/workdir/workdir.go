@@ -27,6 +27,7 @@ type Dir struct {
 	link string        // of Shortcut to base; empty: none
 
 	placed placedInputs // by Place
+	view   *view        // of RunIn, or nil
 
 	spare        *spare // nil: the directory was made for this attempt
 	hasElsewhere bool   // Elsewhere was called
@@ -91,11 +92,38 @@ func MakeRoot(root string) error {
 // Path returns the absolute path of the directory.
 func (d *Dir) Path() string { return d.path }
 
+// Shown returns the path at which programs see the directory. It differs from Path only in an overlay
+// or an image.
+func (d *Dir) Shown() string {
+	if d.view != nil {
+		return filepath.Join(d.view.Shown, d.view.Sub)
+	}
+	return d.path
+}
+
 // Home returns the path for HOME.
-func (d *Dir) Home() string { return d.base }
+func (d *Dir) Home() string {
+	if d.view != nil {
+		return d.view.Shown
+	}
+	return d.base
+}
 
 // Tmp returns the path of the directory for TMPDIR.
-func (d *Dir) Tmp() string { return filepath.Join(d.base, tmpName) }
+func (d *Dir) Tmp() string {
+	if d.view != nil {
+		return d.view.scratch.Tmp()
+	}
+	return filepath.Join(d.base, tmpName)
+}
+
+// shortTmp returns the value of TMPDIR.
+func (d *Dir) shortTmp() string {
+	if d.link == "" {
+		return d.Tmp()
+	}
+	return filepath.Join(d.link, tmpName)
+}
 
 // Sub returns a directory inside d, which replaces d as the work directory. HOME and
 // TMPDIR stay where they are. Sub must be called before a process of the task

@@ -27,6 +27,10 @@ func New(cfg workdir.Config) *Runner { return &Runner{cfg: cfg} }
 // Run runs the attempt and returns when none of its processes runs any more.
 func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	t := *a.Task
+	if t.Setup != nil { // the setup does not see the file, so an edit of the file keeps the environment
+		t = workdir.SetupApart(a.Task)
+	}
+
 	name := baseName(t.Name)
 	args, err := words(t.Args)
 	if err == nil && t.Content == nil {

@@ -1,0 +1,96 @@
+package environment
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// failure is the error of a setup that has failed.
+type failure struct {
+	text     string // one line
+	timedOut bool
+}
+
+func (f *failure) Error() string { return f.text }
+
+// Outcome returns the outcome of the attempts that waited for the setup.
+func (f *failure) Outcome() tasks.Outcome {
+	return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: f.text}
+}
+
+var errDiskFull = &failure{text: "setup failed: the disk of the state directory is full; free some space on this worker"}
+
+func timedOut(after time.Duration, lastLine string) error {
+	return &failure{text: withLine("setup timed out after "+after.String(), lastLine), timedOut: true}
+}
+
+// resultOf returns the error of a setup whose program had this outcome, or nil.
+func resultOf(out tasks.Outcome, output *tail) error {
+	switch {
+	case out.Code == tasks.OK:
+		return nil
+	case out.Code == tasks.Busy:
+		return outcomeError{out}
+	case out.Code == tasks.Exit && !strings.HasPrefix(out.Text, tasks.OutOfMemoryText):
+		return &failure{text: withLine(fmt.Sprintf("setup failed with exit %d", out.Exit), output.lastLine())}
+	}
+	return &failure{text: "setup failed: " + out.Text}
+}
+
+func withLine(text, line string) string {
+	if line == "" {
+		return text
+	}
+	return text + ": " + line
+}
+
+// outcomeError is the outcome of a step that failed before the setup could run.
+type outcomeError struct{ out tasks.Outcome }
+
+func (e outcomeError) Error() string { return e.out.Text }
+
+// Outcome returns the outcome of the attempts that waited for the step.
+func (e outcomeError) Outcome() tasks.Outcome { return e.out }
+
+// tailBytes is how much of the output of a setup is kept.
+const tailBytes = 64 << 10
+
+// tail keeps the end of both streams of a setup.
+type tail struct {
+	mu   sync.Mutex // guards data
+	data []byte
+}
+
+func (t *tail) Write(p []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.data = append(t.data, p...)
+	if len(t.data) > 2*tailBytes {
+		t.data = append(t.data[:0], t.data[len(t.data)-tailBytes:]...)
+	}
+	return len(p), nil
+}
+
+func (t *tail) reset() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.data = nil
+}
+
+func (t *tail) bytes() []byte {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.data[max(0, len(t.data)-tailBytes):]
+}
+
+// lastLine returns the last line that is not blank.
+func (t *tail) lastLine() string {
+	text := bytes.TrimSpace(t.bytes())
+	return tasks.Line(string(text[bytes.LastIndexAny(text, "\r\n")+1:]))
+}

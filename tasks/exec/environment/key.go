@@ -1,0 +1,183 @@
+package environment
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+const (
+	// keyFormat changes when entries of earlier versions must not be used.
+	keyFormat = 1
+	// keyChars is the length of a key: 128 bits of SHA-256, in hex. The path of an entry goes into #! lines,
+	// which are limited.
+	keyChars = 32
+)
+
+// key returns the key of a recipe. The hash of a blob stands for its content, since a build gets only a content
+// that has this hash.
+func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
+	h := sha256.New()
+	t := r.attempt.Task
+	fmt.Fprintf(h, "format %d\nroot %q\nline %q\n", keyFormat, c.cfg.Root, t.Shell)
+	fmt.Fprintf(h, "source %q %q\n", r.source.Key, r.source.Sub)
+
+	if u := c.cfg.Work.User; u != nil {
+		fmt.Fprintf(h, "user %d %d %d\n", u.UID, u.GID, slices.Sorted(slices.Values(u.Groups)))
+	} else {
+		fmt.Fprintf(h, "agent %d %d\n", os.Getuid(), os.Getgid())
+	}
+	fmt.Fprintf(h, "host %s %s %q %q\n", runtime.GOOS, runtime.GOARCH, c.cfg.System(), os.Getenv("PATH"))
+
+	for _, name := range slices.Sorted(maps.Keys(t.Env)) {
+		fmt.Fprintf(h, "env %q %q\n", name, t.Env[name])
+	}
+
+	byName := func(a, b tasks.Input) int { return strings.Compare(a.Name, b.Name) }
+	for _, in := range slices.SortedFunc(slices.Values(t.Inputs), byName) {
+		fmt.Fprintf(h, "input %q %o %s\n", in.Name, in.Mode, hashOf(&in.Content))
+	}
+
+	if t.Tree != nil {
+		digest, err := c.digests.of(ctx, &r.attempt)
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintf(h, "tree %x\n", digest)
+	}
+	return hex.EncodeToString(h.Sum(nil))[:keyChars], nil
+}
+
+// hashOf returns the SHA-256 of a content, in hex.
+func hashOf(c *tasks.Content) string {
+	if c.Blob != "" {
+		return c.Blob
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(c.Inline))
+}
+
+// maxDigests is the number of trees whose digests are remembered. All are forgotten when there are more.
+const maxDigests = 1024
+
+// treeDigests remembers the digests of trees. Unlike the hash of a tree, its digest does not cover times.
+type treeDigests struct {
+	mu     sync.Mutex // guards byHash
+	byHash map[string]*treeDigest
+}
+
+type treeDigest struct {
+	turn chan struct{} // has a token while an attempt computes or reads sum
+	sum  []byte        // nil: it is not known yet
+}
+
+// of returns the digest of the tree of an attempt. One attempt reads the tree, and the others wait for it.
+func (t *treeDigests) of(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
+	d := t.lookUp(hashOf(a.Task.Tree))
+	select {
+	case d.turn <- struct{}{}:
+		defer func() { <-d.turn }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+
+	if d.sum != nil {
+		return d.sum, nil
+	}
+
+	sum, err := readDigest(ctx, a)
+	switch {
+	case errors.Is(err, tree.ErrBad):
+		return nil, process.BadInput("input directory: %v", err)
+	case err != nil:
+		return nil, fmt.Errorf("fetch the input directory: %w", err)
+	}
+
+	d.sum = sum
+	return sum, nil
+}
+
+func (t *treeDigests) lookUp(hash string) *treeDigest {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if d := t.byHash[hash]; d != nil {
+		return d
+	}
+	if t.byHash == nil || len(t.byHash) >= maxDigests {
+		t.byHash = map[string]*treeDigest{}
+	}
+
+	d := &treeDigest{turn: make(chan struct{}, 1)}
+	t.byHash[hash] = d
+	return d
+}
+
+func readDigest(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
+	if a.Task.Tree.Blob == "" {
+		return digestOf(ctx, bytes.NewReader(a.Task.Tree.Inline))
+	}
+
+	a.Preparing("receives the files of the setup")
+	f, err := a.Open(ctx, a.Task.Tree)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return digestOf(ctx, f)
+}
+
+// digestOf hashes the names, modes, link targets and contents in a tree.
+func digestOf(ctx context.Context, from io.Reader) ([]byte, error) {
+	h := sha256.New()
+	buf := make([]byte, 64<<10)
+
+	for r := tree.NewReader(from); ctx.Err() == nil; {
+		e, note, err := r.Next()
+		switch {
+		case err == io.EOF:
+			return h.Sum(nil), nil
+		case err != nil:
+			return nil, err
+		case note != "":
+			continue
+		}
+
+		fmt.Fprintf(h, "%q %o %q %q %t\n", e.Name, uint32(e.Mode), e.Target, e.Same, e.Apart)
+		if hasContent := e.Mode.IsRegular() && e.Same == "" && !e.Apart; !hasContent {
+			continue
+		}
+
+		fmt.Fprintf(h, "%d\n", e.Size)
+		if _, err := io.CopyBuffer(h, contextReader{ctx, r.File(&e)}, buf); err != nil {
+			return nil, err
+		}
+	}
+	return nil, context.Cause(ctx)
+}
+
+// contextReader fails when its context has ended. The holes of a file can be of any size.
+type contextReader struct {
+	ctx  context.Context
+	from io.Reader
+}
+
+func (r contextReader) Read(p []byte) (int, error) {
+	if r.ctx.Err() != nil {
+		return 0, context.Cause(r.ctx)
+	}
+	return r.from.Read(p)
+}

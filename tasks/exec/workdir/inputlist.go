@@ -1,0 +1,45 @@
+package workdir
+
+import (
+	"encoding/hex"
+	"fmt"
+	"os"
+	"strings"
+)
+
+// The file View.InputList has a record for each input: its mode, size and hash, a space after each, its name, and a NUL.
+
+func writeInputList(path string, placed placedInputs) error {
+	var list []byte
+	for name, state := range placed {
+		list = fmt.Appendf(list, "%d %d %s %s\x00", uint32(state.mode), state.size, hex.EncodeToString(state.hash[:]), name)
+	}
+	return os.WriteFile(path, list, 0o600)
+}
+
+// readInputList leaves out the records that it cannot read. Their files count as changed.
+func readInputList(path string) placedInputs {
+	list, _ := os.ReadFile(path)
+
+	placed := placedInputs{}
+	for record := range strings.SplitSeq(string(list), "\x00") {
+		var state fingerprint
+		var hash []byte
+		_, err := fmt.Sscanf(record, "%d %d %x", &state.mode, &state.size, &hash)
+		copy(state.hash[:], hash)
+
+		if fields := strings.SplitN(record, " ", 4); err == nil && len(fields) == 4 {
+			placed[fields[3]] = state
+		}
+	}
+	return placed
+}
+
+// setupInput returns the state that an input of the setup had before the setup ran.
+func (v *view) setupInput(name string) (state fingerprint, isInput bool) {
+	if v.setupInputs == nil {
+		v.setupInputs = readInputList(v.InputList)
+	}
+	state, isInput = v.setupInputs[name]
+	return state, isInput
+}

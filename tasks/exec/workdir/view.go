@@ -1,0 +1,212 @@
+package workdir
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Environments runs attempts that have a Setup or an Image, as Run does for others. Package environment has it.
+type Environments interface {
+	Run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome
+}
+
+func runInEnvironment(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+	if cfg.Environments == nil {
+		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker runs no task with a setup or an image"}
+	}
+	return cfg.Environments.Run(ctx, a, do)
+}
+
+// SetupApart returns a copy of t, which has a Setup, in which the setup has files of its own. The
+// inputs of the result are only those that are laid on top.
+func SetupApart(t *tasks.Task) tasks.Task {
+	own := *t
+	if t.Setup.Apart {
+		return own
+	}
+
+	setup := *t.Setup
+	setup.Apart = true
+	setup.Inputs = t.Inputs
+	setup.Tree = t.Tree
+
+	own.Setup = &setup
+	own.Inputs = nil
+	own.Tree = nil
+	return own
+}
+
+// View describes a directory that shows prepared files below the inputs of an attempt. An input replaces a
+// prepared file or link of the same name, and so does a directory above an input. Two directories are merged.
+// So no input is written through a prepared link.
+type View struct {
+	// Path is the directory to make. Its parent belongs to the agent. Empty: a new one below Config.Root.
+	Path string
+	// Shown is the path at which programs see the directory, and their HOME. Default: the directory's own path.
+	Shown string
+	// Sub is the name of the directory in it that has the inputs and outputs. Empty: the directory itself.
+	Sub string
+
+	// Below has the prepared files, which must not change. Empty: there are none.
+	Below string
+	// Overlay says that the caller mounts the directory as the upper layer over Below. Otherwise the files are copied.
+	Overlay bool
+
+	// Keep leaves the directory in place, so that it can be Below of other views.
+	Keep bool
+	// InputList is a file with the inputs that the prepared files began with. RunIn writes it with Keep, and reads it otherwise.
+	InputList string
+}
+
+// view is a View in use.
+type view struct {
+	View
+	scratch *Dir // has TMPDIR
+
+	setupInputs placedInputs // of InputList; nil: it is not read yet
+}
+
+// RunIn is Run in a View. It ignores the task's Setup and Image.
+func RunIn(ctx context.Context, cfg *Config, a *tasks.Attempt, v View, do func(*Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+	d, err := createView(cfg, a, v)
+	if err != nil {
+		return unready(ctx, err)
+	}
+
+	defer func() {
+		if err := d.removeView(); err != nil && out.Text == "" {
+			out.Text = err.Error()
+		}
+	}()
+
+	if err := d.makeView(); err != nil {
+		return unready(ctx, internal("work directory", err))
+	}
+	return d.run(ctx, a, do)
+}
+
+// createView makes the scratch directory of a view, and returns the work directory, which does not exist yet.
+func createView(cfg *Config, a *tasks.Attempt, v View) (*Dir, error) {
+	scratch, err := Create(cfg.Root, a)
+	if err != nil {
+		return nil, err
+	}
+
+	base := cmp.Or(v.Path, filepath.Join(scratch.path, "task"))
+	v.Shown = cmp.Or(v.Shown, base)
+	return &Dir{
+		path: filepath.Join(base, v.Sub),
+		base: base,
+		cfg:  cfg,
+		link: cfg.Shortcut.link(scratch.base, ""),
+		view: &view{View: v, scratch: scratch},
+	}, nil
+}
+
+// makeView makes the work directory, and lets the task's user reach TMPDIR.
+func (d *Dir) makeView() error {
+	if u := d.cfg.User; u != nil {
+		if err := os.Chown(d.Tmp(), int(u.UID), int(u.GID)); err != nil {
+			return err
+		}
+		if err := os.Chmod(d.Scratch(), 0o711); err != nil {
+			return err
+		}
+	}
+
+	if err := os.Mkdir(d.base, 0o700); err != nil {
+		return err
+	}
+	if d.view.Sub == "" {
+		return nil
+	}
+	return os.Mkdir(d.path, tree.ParentMode)
+}
+
+// Scratch returns a directory of the agent that is removed with the view. It is only for a Dir of RunIn.
+func (d *Dir) Scratch() string { return d.view.scratch.path }
+
+// Base returns the path of the directory that View.Path describes.
+func (d *Dir) Base() string { return d.base }
+
+// completeView adds the prepared files to the inputs, and gives the directory to the task's user.
+func (d *Dir) completeView(ctx context.Context) error {
+	v := d.view
+	if v.Keep && v.InputList != "" {
+		if err := writeInputList(v.InputList, d.placed); err != nil {
+			return internal("work directory", err)
+		}
+	}
+
+	base, err := os.OpenRoot(d.base)
+	if err != nil {
+		return internal("work directory", err)
+	}
+	defer base.Close()
+
+	if v.Below != "" && !v.Overlay {
+		c := &underlay{ctx: ctx, to: base, user: d.cfg.User}
+		if err := c.copyFrom(v.Below); err != nil {
+			return cmp.Or(context.Cause(ctx), internal("copy the files of the setup", err))
+		}
+	}
+
+	u := d.cfg.User
+	if u == nil {
+		return nil
+	}
+
+	uid := int(u.UID)
+	if err := give(base, uid, int(u.GID)); err != nil {
+		return internal("give the work directory to another user", err)
+	}
+	d.user = &uid
+	return nil
+}
+
+func (d *Dir) removeView() error {
+	d.Close()
+	os.Remove(d.link) // fails if the directory has no link
+
+	var err error
+	if v := d.view; v.Path != "" && !v.Keep {
+		err = RemoveAll(v.Path)
+	}
+	return errors.Join(err, d.view.scratch.Remove())
+}
+
+// isWhiteout reports whether a file of this mode stands for a prepared file that the task has removed.
+func (d *Dir) isWhiteout(mode fs.FileMode) bool {
+	return d.view != nil && d.view.Overlay && mode&fs.ModeCharDevice != 0
+}
+
+// raiseOutputs copies the prepared files that are outputs to the upper layer of an overlay, unless the task has
+// removed or replaced them. The outputs are then the same as in a copy.
+func (d *Dir) raiseOutputs(ctx context.Context, t *tasks.Task) error {
+	v := d.view
+	if v == nil || !v.Overlay {
+		return nil
+	}
+
+	root, err := d.open()
+	if err != nil {
+		return err
+	}
+	if isOpaque(root) {
+		return nil
+	}
+
+	c := &underlay{ctx: ctx, to: root, user: d.cfg.User, overlay: true, patterns: t.AllOutputs()}
+	if err := c.copyFrom(filepath.Join(v.Below, v.Sub)); err != nil {
+		return cmp.Or(context.Cause(ctx), internal("collect outputs", err))
+	}
+	return nil
+}
