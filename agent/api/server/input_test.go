@@ -130,6 +130,7 @@ func TestGoodBodies(t *testing.T) {
 		`{"task":{"kind":"function","name":"f","args":[{"W":1,"w":2}]}}`,
 		`{"task":{"kind":"command","argv":["x"]},"target":{},"options":{"timeout_seconds":0.25,"attempts":1,"retry":2,"priority":-3,"slots":2,"wait_workers_seconds":0,"expect":1,"ephemeral":false}}`,
 		" {\n\"task\" : {\"kind\":\"command\",\"argv\":[\"x\"]} } \n",
+		`{"task":{"kind":"git","url":"u/r","ref":"v1","pre":[["npm","install"]],"argv":["./x"],"post":[]}}`,
 	} {
 		var s schema.Submitted
 		ask(t, h, "POST", "/v1/tasks", body).into(&s)
@@ -139,7 +140,6 @@ func TestGoodBodies(t *testing.T) {
 	for _, body := range []string{
 		`{"task":{"kind":"file","name":"x.py","content_base64":"aGk=","args":["1"],"interpreter":"python3"},"options":{"wait_workers_seconds":0}}`,
 		`{"task":{"kind":"file","content_base64":""},"options":{"wait_workers_seconds":0}}`,
-		`{"task":{"kind":"git","url":"u/r","ref":"v1","pre":[["npm","install"]],"argv":["./x"],"post":[]},"options":{"wait_workers_seconds":0}}`,
 		`{"task":{"kind":"js","source":"function(a){return a}","args":[1,{"B":null}]},"options":{"wait_workers_seconds":0}}`,
 	} {
 		ask(t, h, "POST", "/v1/tasks", body).refused(409, "no_match", "kind")
