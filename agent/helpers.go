@@ -4,6 +4,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/rootfs"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 )
 
@@ -12,6 +13,7 @@ var helpers = map[string]func() int{
 	scriptsHelper:       scriptsMain,
 	process.LimitedName: process.LimitedMain,
 	rootfs.Name:         rootfs.Main,
+	sandbox.Name:        process.SandboxMain,
 	supervisor.Name:     supervisor.Main,
 }
 

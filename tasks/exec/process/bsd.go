@@ -116,3 +116,13 @@ func (b *Brood) filter() filter       { return filter{} }
 func (filter) kill(finder) []string   { return nil }
 func findAll(filter) []int            { return nil }
 func findNewer(int, time.Time) finder { return findAll }
+
+// Boxes exist only on linux, and Run refuses them here.
+
+type boxInit struct{}
+
+func (p *proc) startBoxed() error                                   { return errors.ErrUnsupported }
+func (p *proc) program() int                                        { return p.pid }
+func (p *proc) awaitMain()                                          { waitExit(p.pid) }
+func (p *proc) killInImage()                                        {}
+func (p *proc) readEndInImage(*syscall.WaitStatus, *syscall.Rusage) {}

@@ -83,6 +83,13 @@
 // (CAP_SYS_RESOURCE), or may not trace, a helper process limits itself and then executes the
 // program. Tracing comes first, because it needs no helper program between the agent and the task.
 //
+// # Boxes
+//
+// With Spec.Box, a helper process makes the mounts (package sandbox). It then searches the PATH and sets the limits,
+// so the errors are the same as without a Box. In an image the helper stays as process 1. Run signals and kills that
+// process, and reports the status and the CPU time of the program. A failure of the mounts is an Error with
+// tasks.FaultStart.
+//
 // # Orphans
 //
 // The kernel may give orphaned processes to the agent, for example when it is process 1 of a

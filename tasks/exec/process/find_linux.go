@@ -74,10 +74,10 @@ func (p *proc) others() (running []int, alone bool) {
 	return slices.DeleteFunc(found, func(pid int) bool { return dead(&os.Process{Pid: pid}) }), alone
 }
 
-// noteGroup records the names of the processes that are in the group.
+// noteGroup records the names of the processes that die with the group. In an image, all do.
 func (p *proc) noteGroup(pids []int) {
 	for _, pid := range pids {
-		if group, err := unix.Getpgid(pid); err == nil && group == p.pid {
+		if group, err := unix.Getpgid(pid); err == nil && (group == p.pid || p.init != nil) {
 			p.killed = append(p.killed, programOf(pid))
 		}
 	}

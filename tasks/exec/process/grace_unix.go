@@ -53,6 +53,6 @@ func (p *proc) groupRuns() bool {
 	running, _ := p.others()
 	return slices.ContainsFunc(running, func(pid int) bool {
 		group, err := unix.Getpgid(pid)
-		return err == nil && group == p.pid
+		return err == nil && group == p.program()
 	})
 }

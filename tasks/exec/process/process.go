@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
 // The defaults of a Spec.
@@ -28,6 +29,10 @@ type Spec struct {
 	Path string   // the program, if Argv[0] is only its name
 	Env  []string // the whole environment, as NAME=value; nothing is inherited
 	Dir  string   // an existing directory
+
+	// Box has the mounts that the program sees; nil: those of the host. With a Box, the paths in Argv, Path, Env
+	// and Dir are those inside of it, and an empty Dir is its work directory. It needs Linux and helper processes.
+	Box *sandbox.Box
 
 	// Stdin is what the program reads; nil is an empty file. An *os.File is passed
 	// on as it is and stays open. Any other reader is copied. If it is an io.Closer,
@@ -86,6 +91,9 @@ type User struct {
 	UID, GID uint32
 	Groups   []uint32
 }
+
+// InBox returns u for the package sandbox, or nil for the agent's own user.
+func (u *User) InBox() *sandbox.User { return (*sandbox.User)(u) }
 
 // Brood identifies all processes that the tasks of one agent started, from its start to
 // its end. With it another process can find them, even after the agent has died.
@@ -183,6 +191,10 @@ func Run(ctx context.Context, s *Spec) (Exit, error) {
 
 	if len(s.Argv) == 0 || s.Argv[0] == "" {
 		return Exit{}, &Error{Code: tasks.BadInput, Text: "no program was given"}
+	}
+
+	if s.Box != nil && runtime.GOOS != "linux" {
+		return Exit{}, &Error{Code: tasks.Internal, Fault: tasks.FaultStart, Text: "overlays and images need Linux"}
 	}
 
 	return run(ctx, s)

@@ -43,7 +43,8 @@ var finishTime = time.Second
 type proc struct {
 	s        *Spec
 	streams  *streams
-	pid      int // the id of the main process and of its group; reused after the process is reaped
+	pid      int      // the id of the main process and of its group; reused after the process is reaped
+	init     *boxInit // in an image, pid is that of this process 1; nil: there is no image
 	tracking tracking
 	memory   memory
 	ex       Exit
@@ -55,7 +56,7 @@ type proc struct {
 // the output.
 func run(ctx context.Context, s *Spec) (Exit, error) {
 	p := &proc{s: s}
-	if err := p.startFromPath(); err != nil {
+	if err := p.startProgram(); err != nil {
 		s.closeStdin()
 		return Exit{}, err
 	}
@@ -66,7 +67,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 		exited := make(chan struct{})
 		go func() {
 			defer close(exited)
-			waitExit(p.pid)
+			p.awaitMain()
 		}()
 		p.waitOrStop(ctx, exited)
 		p.awaitStoppedGroup()
@@ -155,11 +156,25 @@ func (p *proc) awaitOthers(ctx context.Context) bool {
 	}
 }
 
-// start starts the program at path with its pipes.
-func (p *proc) start(path string) error {
+// startProgram finds and starts the program. In a Box, the helper process finds it.
+func (p *proc) startProgram() error {
+	if p.s.Box != nil {
+		return p.startBoxed()
+	}
+
+	return p.s.startFromPath(func(path string) error {
+		if err := p.start(func(attr *syscall.ProcAttr) (int, error) { return p.launch(path, attr) }); err != nil {
+			return startError(p.s, path, err)
+		}
+		return nil
+	})
+}
+
+// start opens the pipes, and calls launch to start the main process.
+func (p *proc) start(launch func(*syscall.ProcAttr) (pid int, err error)) error {
 	streams, files, err := openStreams(p.s)
 	if err != nil {
-		return startError(p.s, path, err)
+		return err
 	}
 	p.streams = streams
 
@@ -176,7 +191,7 @@ func (p *proc) start(path string) error {
 		p.tracking.cgroup.limitMemory(p.s.MemoryBytes)
 
 		// If another process has removed the cgroup, the program is started without one.
-		p.pid, err = p.launch(path, attr)
+		p.pid, err = launch(attr)
 		if err == nil {
 			break
 		}
@@ -189,7 +204,7 @@ func (p *proc) start(path string) error {
 	if err != nil {
 		p.tracking.release()
 		streams.abort()
-		return startError(p.s, path, err)
+		return err
 	}
 
 	if !p.s.Resident {
@@ -211,11 +226,16 @@ var hasTerminal = sync.OnceValue(func() bool {
 	return err == nil
 })
 
-// launch starts the program. A file that was just written may still be open in a child
-// process that another goroutine is starting, until that child executes its program.
+// launch starts the program at path.
 func (p *proc) launch(path string, attr *syscall.ProcAttr) (pid int, err error) {
+	return whenNotBusy(func() (int, error) { return startMain(path, p.s.Argv, attr, &p.s.Limits, p.tracking.brand) })
+}
+
+// whenNotBusy repeats start while the program's file is busy. A file that was just written may still be open in a child
+// process that another goroutine is starting, until that child executes its program.
+func whenNotBusy(start func() (int, error)) (pid int, err error) {
 	for wait := time.Millisecond; ; wait *= 2 {
-		pid, err = startMain(path, p.s.Argv, attr, &p.s.Limits, p.tracking.brand)
+		pid, err = start()
 		if !errors.Is(err, unix.ETXTBSY) || wait > busyWait {
 			return pid, err
 		}
@@ -235,7 +255,7 @@ func (p *proc) waitOrStop(ctx context.Context, exited <-chan struct{}) {
 		case <-exited:
 			return
 		case <-p.memory.timer():
-			p.memory.sample(p.pid)
+			p.memory.sample(p.program())
 			continue
 		case <-next:
 		case <-done:
@@ -299,6 +319,7 @@ func (p *proc) killFound() {
 // killAll kills all processes. Without a cgroup, the main process has to die first, since it may start
 // new ones all the time. With one, it dies with the cgroup.
 func (p *proc) killAll() {
+	p.killInImage()
 	if p.tracking.cgroup == nil {
 		p.killGroup()
 	}
@@ -327,6 +348,7 @@ func (p *proc) reap() {
 	var ru syscall.Rusage
 	ws := reapChild(p.pid, &ru)
 	forgetMain(p.pid)
+	p.readEndInImage(&ws, &ru)
 
 	p.ex.Signal = SignalOf(ws)
 	p.ex.Status = max(0, ws.ExitStatus())

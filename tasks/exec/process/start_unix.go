@@ -16,26 +16,20 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// startFromPath starts the first program in the task's PATH that the task's user may
+// startFromPath calls start for the first program in the task's PATH that the task's user may
 // execute. The agent may execute more programs than that user, so each match is tried,
 // as execvp(3) does.
-func (p *proc) startFromPath() error {
-	name := cmp.Or(p.s.Path, p.s.Argv[0])
+func (s *Spec) startFromPath(start func(path string) error) error {
+	name := cmp.Or(s.Path, s.Argv[0])
 	if strings.Contains(name, "/") {
-		return p.start(name)
+		return start(name)
 	}
 
-	var path string
-	for _, e := range p.s.Env {
-		if v, ok := strings.CutPrefix(e, "PATH="); ok {
-			path = v
-		}
-	}
-
+	path := lastValue(s.Env, "PATH")
 	var denied, notExecutable error
 	for dir := range strings.SplitSeq(path, ":") {
 		file := cmp.Or(dir, ".") + "/" + name
-		at := absolute(p.s.Dir, file)
+		at := absolute(s.Dir, file)
 		if st, err := os.Stat(at); err != nil || st.IsDir() {
 			continue
 		}
@@ -48,7 +42,7 @@ func (p *proc) startFromPath() error {
 			continue
 		}
 
-		err := p.start(file)
+		err := start(file)
 		if !errors.Is(err, unix.EACCES) {
 			return err
 		}
@@ -61,6 +55,16 @@ func (p *proc) startFromPath() error {
 		Text: fmt.Sprintf("%s: no such program in the PATH of the task, %q", name, path),
 	}
 	return cmp.Or(denied, notExecutable, notFound)
+}
+
+// lastValue returns the value of a variable in an environment, or "".
+func lastValue(env []string, name string) (value string) {
+	for _, entry := range env {
+		if v, ok := strings.CutPrefix(entry, name+"="); ok {
+			value = v
+		}
+	}
+	return value
 }
 
 // absolute returns the absolute form of a path that is relative to dir.

@@ -1,0 +1,215 @@
+package process
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"syscall"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+)
+
+type boxInit = sandbox.Init
+
+// boxedProgram is the part of a Spec that the helper process of a Box needs.
+type boxedProgram struct {
+	Argv, Env  []string
+	Path, Dir  string
+	Limits     Limits
+	BrandLimit uint64
+}
+
+// boxedError is an Error on its way from the helper process.
+type boxedError struct {
+	Code  tasks.Code
+	Text  string
+	Fault tasks.Fault
+	Errno syscall.Errno
+}
+
+// startBoxed starts the program in the Box of the Spec.
+func (p *proc) startBoxed() error {
+	// Through /proc/self/fd, the program could open a file of the host again, also for writing.
+	if file, ok := p.s.Stdin.(*os.File); ok && p.s.Box.Image != nil {
+		piped := *p.s
+		piped.Stdin = struct{ io.Reader }{file}
+		p.s = &piped
+	}
+
+	err := p.start(p.launchBoxed)
+	if err == nil {
+		return nil
+	}
+
+	var refused *sandbox.Refused
+	var e boxedError
+	if errors.As(err, &refused) && decode(refused.Reason, &e) == nil {
+		return &Error{Code: e.Code, Text: e.Text, Fault: e.Fault, Err: e.Errno}
+	}
+
+	if Exhausted(err) {
+		return startError(&Spec{}, p.s.Argv[0], errnoOf(err))
+	}
+
+	what := "mount the task's directory"
+	if p.s.Box.Image != nil {
+		what = "enter the image"
+	}
+	return &Error{Code: tasks.Internal, Fault: tasks.FaultStart, Err: err, Text: fmt.Sprintf("%s: %v", what, err)}
+}
+
+// launchBoxed starts the helper process, and returns its id when the program runs.
+func (p *proc) launchBoxed(attr *syscall.ProcAttr) (pid int, err error) {
+	s := p.s
+	r := &sandbox.Request{Files: attr.Files, Sys: *attr.Sys, Home: lastValue(s.Env, "HOME")}
+	r.Program = encode(&boxedProgram{
+		Argv:       s.Argv,
+		Env:        s.Env,
+		Path:       s.Path,
+		Dir:        cmp.Or(s.Dir, s.Box.Inside()),
+		Limits:     s.Limits,
+		BrandLimit: p.tracking.brand.limit,
+	})
+
+	// The helper process changes the user after the mounts. The groups may include a brand.
+	if c := r.Sys.Credential; c != nil {
+		r.User = &sandbox.User{Name: s.User.Name, UID: c.Uid, GID: c.Gid, Groups: c.Groups}
+		r.Sys.Credential = nil
+	}
+
+	r.Spawn = func(path string, argv []string, attr *syscall.ProcAttr) (int, error) {
+		started, err := startMain(path, argv, attr, &Limits{}, brand{})
+		pid = started
+		return started, err
+	}
+
+	p.init, err = s.Box.Start(r)
+	if err != nil && pid != 0 {
+		reapChild(pid, nil)
+		forgetMain(pid)
+	}
+	return pid, err
+}
+
+// program returns the id of the program's main process and of its group.
+func (p *proc) program() int {
+	if p.init != nil {
+		return cmp.Or(p.init.Program, p.pid)
+	}
+	return p.pid
+}
+
+// awaitMain returns when the program's main process has exited.
+func (p *proc) awaitMain() {
+	if p.init != nil {
+		p.init.Wait()
+		return
+	}
+	waitExit(p.pid)
+}
+
+// killInImage kills the main process of a program in an image, while process 1 can still report it.
+func (p *proc) killInImage() {
+	if p.init != nil {
+		p.init.KillProgram()
+	}
+}
+
+// readEndInImage replaces the status and usage of process 1, which has been reaped, with those of the program.
+func (p *proc) readEndInImage(ws *syscall.WaitStatus, ru *syscall.Rusage) {
+	if p.init == nil {
+		return
+	}
+
+	if status, usage, ok := p.init.Wait(); ok {
+		*ws = status
+		*ru = usage
+	}
+
+	p.init.Close()
+	p.init = nil
+}
+
+// SandboxMain is the main function of the helper process sandbox.Name.
+func SandboxMain() int { return sandbox.Main(launchInBox) }
+
+// launchInBox is the sandbox.Launcher for a boxedProgram.
+func launchInBox(program []byte, asChild bool) (pid int, refusal []byte) {
+	var b boxedProgram
+	err := decode(program, &b)
+	if err == nil {
+		pid, err = b.launch(asChild)
+	}
+	if err == nil {
+		return pid, nil
+	}
+
+	e := &Error{Code: tasks.Internal, Text: err.Error()}
+	errors.As(err, &e)
+	return 0, encode(&boxedError{Code: e.Code, Text: e.Text, Fault: e.Fault, Errno: errnoOf(err)})
+}
+
+// launch finds the program and starts it, with the same errors as outside of a Box.
+func (b *boxedProgram) launch(asChild bool) (pid int, err error) {
+	s := &Spec{Argv: b.Argv, Path: b.Path, Env: b.Env, Dir: b.Dir}
+	if err := syscall.Chdir(b.Dir); err != nil {
+		return 0, startError(s, cmp.Or(b.Path, b.Argv[0]), err)
+	}
+
+	brand{limit: b.BrandLimit}.set(0)
+
+	start := b.execute
+	if asChild {
+		start = b.startChild
+	}
+
+	err = s.startFromPath(func(path string) (err error) {
+		if pid, err = whenNotBusy(func() (int, error) { return start(path) }); err != nil {
+			return startError(s, path, err)
+		}
+		return nil
+	})
+	return pid, err
+}
+
+// execute replaces this process with the program. It returns only with an error.
+func (b *boxedProgram) execute(path string) (int, error) {
+	if err := b.Limits.apply(0, brand{}); err != nil {
+		return 0, err
+	}
+	return 0, syscall.Exec(path, b.Argv, b.Env)
+}
+
+// startChild starts the program as a child of process 1, which has no limits itself.
+func (b *boxedProgram) startChild(path string) (int, error) {
+	attr := &syscall.ProcAttr{Dir: b.Dir, Env: b.Env, Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Setpgid: true}}
+	pid, err := startLimited(path, b.Argv, attr, &b.Limits, brand{})
+	if err != nil {
+		return 0, err
+	}
+
+	// The streams end when the task closes them.
+	for _, stream := range []*os.File{os.Stdin, os.Stdout, os.Stderr} {
+		stream.Close()
+	}
+	return pid, nil
+}
+
+// errnoOf returns the system's error in err, or 0.
+func errnoOf(err error) (errno syscall.Errno) {
+	errors.As(err, &errno)
+	return errno
+}
+
+func encode(v any) []byte {
+	var b bytes.Buffer
+	gob.NewEncoder(&b).Encode(v) // the types of this file cause no error
+	return b.Bytes()
+}
+
+func decode(data []byte, v any) error { return gob.NewDecoder(bytes.NewReader(data)).Decode(v) }

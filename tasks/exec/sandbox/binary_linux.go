@@ -1,0 +1,107 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// ownBinary is this program's file on a read-only mount. It stays open once an image was used.
+var ownBinary struct {
+	sync.Mutex // held while the file is made
+	file       *os.File
+}
+
+// readOnlyBinary returns the file from which the helper process of an image is executed. A task can name
+// /proc/self/exe as its program or interpreter, and so reach that file, which may belong to the task's user.
+func readOnlyBinary() (*os.File, error) {
+	ownBinary.Lock()
+	defer ownBinary.Unlock()
+
+	if ownBinary.file != nil {
+		return ownBinary.file, nil
+	}
+
+	err := withOwnHelper(func(r *Request) error {
+		h, err := startHelper(&order{LendBinary: true}, r)
+		if err != nil {
+			return err
+		}
+		defer h.abort()
+
+		ownBinary.file, err = h.await()
+		return err
+	})
+	return ownBinary.file, err
+}
+
+// withOwnHelper calls start with a Request for a helper process that runs no program, and reaps that process.
+func withOwnHelper(start func(*Request) error) error {
+	null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer null.Close()
+
+	// An os.Process keeps the agent from reaping the helper as an orphan.
+	var started *os.Process
+	spawn := func(path string, argv []string, attr *syscall.ProcAttr) (int, error) {
+		files := []*os.File{null, null, null}
+		for _, fd := range attr.Files[socketFile:] {
+			copied, err := unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0)
+			if err != nil {
+				return 0, os.NewSyscallError("fcntl", err)
+			}
+
+			file := os.NewFile(uintptr(copied), "sandbox")
+			defer file.Close()
+			files = append(files, file)
+		}
+
+		started, err = os.StartProcess(path, argv, &os.ProcAttr{Env: attr.Env, Files: files, Sys: attr.Sys})
+		if err != nil {
+			return 0, errors.Unwrap(err) // without the path, which tells the user nothing
+		}
+		return started.Pid, nil
+	}
+
+	err = start(&Request{Files: make([]uintptr, socketFile), Spawn: spawn})
+	if started != nil {
+		started.Wait()
+	}
+	return err
+}
+
+// lendBinary returns the binary of the helper process on a read-only mount that is attached nowhere.
+func lendBinary() (*os.File, error) {
+	const self = "/proc/self/exe"
+	running, err := os.Stat(self)
+	if err != nil {
+		return nil, err
+	}
+
+	// An upgrade has removed the file, so no later agent is executed from it.
+	if running.Sys().(*syscall.Stat_t).Nlink == 0 {
+		return os.OpenFile(self, unix.O_PATH, 0)
+	}
+
+	// The link itself leads to a mount of the agent's namespace, which cannot be cloned here.
+	path, err := os.Readlink(self)
+	if err != nil {
+		return nil, err
+	}
+
+	file, err := cloneMount(path, unix.MOUNT_ATTR_RDONLY)
+	if err != nil {
+		return nil, err
+	}
+
+	if found, err := file.Stat(); err != nil || !os.SameFile(running, found) {
+		return nil, fmt.Errorf("%s is no longer the program of this agent; restart the agent", path)
+	}
+	return file, nil
+}

@@ -1,0 +1,107 @@
+package sandbox
+
+import (
+	"fmt"
+	"os"
+)
+
+// Name is the name of the helper process that runs Main.
+const Name = "sandbox"
+
+// TaskDir is the path of the work directory in an image.
+const TaskDir = "/task"
+
+// Box says what a program sees in place of the host's files. It needs an Overlay, an Image or both.
+// All its paths are absolute paths of the host. Several programs may run in a Box, one after the other,
+// and each sees the changes of the earlier ones. The caller must call Close after the last one.
+type Box struct {
+	// Dir is an existing directory. Without an Image, the Overlay appears there, and Dir may be one of its lower
+	// directories. With an Image and no Overlay, Dir appears at TaskDir. With both, Dir is not used.
+	Dir string
+
+	Overlay *Overlay // nil: the work directory is Dir itself
+	Image   *Image   // nil: the host's root
+
+	merged *os.File // the top directory of the Overlay, as the last program saw it
+}
+
+// Overlay is a writable view of directories that stay unchanged.
+type Overlay struct {
+	// Lower has at least one directory. A later one covers the earlier ones.
+	Lower []string
+	// Upper is an existing directory that covers Lower and receives all changes. The view has its owner and
+	// mode. The caller may write to it before the first program, and after Close. Nothing syncs it.
+	Upper string
+	// Work is a directory for the kernel, on the file system of Upper and outside of it. It is made if
+	// it is missing. It gets a directory with mode 000, which workdir.RemoveAll can remove.
+	Work string
+}
+
+// Image is the root directory of a program.
+type Image struct {
+	// Layers has at least one directory. A later one covers the earlier ones. Their files belong to the task's user.
+	Layers []string
+	// Upper receives the changes to the root, and can be a layer of later boxes. It is made if it is missing.
+	// Nothing syncs it. Empty: a directory in Scratch.
+	Upper string
+	// Scratch is a directory of this Box alone, on the file system of Upper and outside of it. It holds /tmp.
+	// It is made if it is missing. The caller removes it like Overlay.Work.
+	Scratch string
+}
+
+// User is the user of a program, if the agent runs as root. For other agents only the name counts.
+type User struct {
+	Name     string
+	UID, GID uint32
+	Groups   []uint32
+}
+
+// Inside returns the path of the work directory for the programs in the Box.
+func (b *Box) Inside() string {
+	if b.Image != nil {
+		return TaskDir
+	}
+	return b.Dir
+}
+
+// Merged returns a path at which this process finds the work directory as the last program left it. The path is valid
+// until the next program starts, or until Close. With an Overlay, its last element is a link that must be followed,
+// as os.OpenRoot does, and the result is "" if the Overlay is not mounted.
+func (b *Box) Merged() string {
+	switch {
+	case b.Overlay == nil:
+		return b.Dir
+	case b.merged == nil:
+		return ""
+	}
+	return descriptorPath(int(b.merged.Fd()))
+}
+
+// Close unmounts the Overlay, once the files that were opened through Merged are closed too. It removes nothing.
+// It may be called twice, and on a nil Box.
+func (b *Box) Close() {
+	if b != nil && b.merged != nil {
+		b.merged.Close()
+		b.merged = nil
+	}
+}
+
+func descriptorPath(fd int) string { return fmt.Sprintf("/proc/self/fd/%d", fd) }
+
+// Unavailable says why a host cannot have overlays or images.
+type Unavailable struct {
+	Reason string // a few words
+	Remedy string // one line; empty: there is none
+	Err    error  // the step that failed; may be nil
+}
+
+// Error returns the reason and the remedy.
+func (u *Unavailable) Error() string {
+	if u.Remedy == "" {
+		return u.Reason
+	}
+	return u.Reason + "; " + u.Remedy
+}
+
+// Unwrap returns the error of the step that failed.
+func (u *Unavailable) Unwrap() error { return u.Err }

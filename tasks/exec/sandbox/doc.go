@@ -1,0 +1,35 @@
+// Package sandbox shows a program other files than the host's: an overlay, or an image. It is no part of the stable API.
+//
+// A caller describes the mounts in a Box, and runs the program with process.Run. The agent itself mounts
+// nothing. A helper process starts in new namespaces, mounts, gives up its rights and starts the program. The mounts
+// end with the last process, so a killed agent leaves none. An agent of an ordinary user adds a user namespace, in
+// which only its own user and group have names. ProbeOverlay and ProbeImage find out whether a host allows all this.
+//
+// # Overlays
+//
+// Without an Image there is only a new mount namespace, and the helper process becomes the program. It first sends
+// the agent a descriptor of the overlay. That keeps the overlay mounted until Box.Close, so that the agent can
+// collect outputs from Box.Merged. Overlays are volatile: fsync does nothing in them.
+//
+// Only for an agent of the host's root can a program rename a directory of a lower layer. Elsewhere rename(2)
+// fails with EXDEV, as between file systems, and programs such as mv copy the directory.
+//
+// # Images
+//
+// An image has new mount, pid and IPC namespaces. Its root is an overlay, and no other mount of the host remains than these:
+//
+//	/task    the work directory
+//	/tmp     an empty directory in Image.Scratch
+//	/sys     read-only
+//	/dev     null, zero, full, random, urandom and tty; shm and pts are the image's own
+//
+// A link or file at one of these paths, or at /proc, is replaced. /etc gets copies of the host's resolv.conf and hosts,
+// and entries for the task's user in passwd and group. The program has no capabilities, cannot gain any, and never
+// runs as root.
+//
+// The helper process stays as process 1, see Init. The task can neither trace it nor read its links in /proc.
+// It is executed from a read-only mount of the agent's binary.
+//
+// The kernel and the network are shared with the host. A task reaches the ports on loopback and the abstract
+// unix sockets of other programs. The agent has no abstract socket.
+package sandbox

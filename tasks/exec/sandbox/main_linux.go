@@ -1,0 +1,206 @@
+package sandbox
+
+import (
+	"fmt"
+	"os"
+	"os/signal"
+	"runtime"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// failedStatus is the exit status of a helper process that has started no program. The agent does not report it.
+const failedStatus = 125
+
+// Launcher starts the program of a Request in the helper process, which has the mounts and the user by then.
+// If asChild is false, it replaces the process. Otherwise it starts a child with a process group of its own.
+// A refusal says why the program could not be started.
+type Launcher func(program []byte, asChild bool) (pid int, refusal []byte)
+
+// Main is the main function of the helper process.
+func Main(launch Launcher) int {
+	// Capabilities belong to a thread, and the program gets those of this one.
+	runtime.LockOSThread()
+
+	socket := os.NewFile(socketFile, "sandbox")
+	var o order
+	if _, err := receive(socket, &o); err != nil {
+		return failedStatus
+	}
+
+	file, err := o.prepare()
+	if err != nil {
+		send(socket, failed(err), nil)
+		return failedStatus
+	}
+
+	if err := send(socket, &answer{}, file); err != nil || o.LendBinary {
+		return failedStatus
+	}
+
+	if len(o.Program) == 0 {
+		send(socket, tryWriting(file), nil)
+		return 0
+	}
+
+	file.Close() // an error: it is nil
+	if o.Box.Image != nil {
+		return serveAsInit(socket, o.Program, launch)
+	}
+
+	_, refusal := launch(o.Program, false)
+	send(socket, &answer{Refusal: refusal}, nil)
+	return failedStatus
+}
+
+// prepare makes the mounts and gives up the rights for that. It returns the file for the first answer.
+func (o *order) prepare() (*os.File, error) {
+	if o.LendBinary {
+		return lendBinary()
+	}
+
+	// Mounts of the host still arrive here, as an automounter needs, and none go back.
+	if err := mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
+		return nil, err
+	}
+
+	enter := o.enterOverlay
+	if o.Box.Image != nil {
+		enter = o.enterImage
+	}
+
+	merged, err := enter()
+	if err != nil {
+		return nil, err
+	}
+
+	if err := o.dropRights(); err != nil {
+		return nil, fmt.Errorf("drop privileges: %w", err)
+	}
+	return merged, os.Chdir("/")
+}
+
+// enterOverlay mounts the overlay of a Box without an image.
+func (o *order) enterOverlay() (merged *os.File, err error) {
+	if err := o.Box.Overlay.mount(o.Box.Dir); err != nil {
+		return nil, err
+	}
+	return os.Open(o.Box.Dir)
+}
+
+// dropRights leaves the thread with the rights of the task's user.
+func (o *order) dropRights() error {
+	inImage := o.Box.Image != nil
+	if inImage {
+		if err := forbidNewRights(); err != nil {
+			return err
+		}
+	}
+
+	staysRoot := isRoot() && (o.User == nil || o.User.UID == 0)
+	if isRoot() && o.User != nil {
+		if err := o.User.become(); err != nil {
+			return err
+		}
+	}
+	if staysRoot {
+		return nil
+	}
+
+	var none [2]unix.CapUserData
+	if err := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0]); err != nil {
+		return os.NewSyscallError("capset", err)
+	}
+	if !inImage {
+		return nil
+	}
+
+	// The task can then neither trace process 1 nor follow its links in /proc.
+	return os.NewSyscallError("prctl", unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0))
+}
+
+// forbidNewRights keeps the programs that this thread starts from gaining capabilities or another user.
+func forbidNewRights() error {
+	for capability := uintptr(0); ; capability++ {
+		err := unix.Prctl(unix.PR_CAPBSET_DROP, capability, 0, 0, 0)
+		if err == unix.EINVAL { // past the last one
+			break
+		}
+		if err != nil {
+			return os.NewSyscallError("prctl", err)
+		}
+	}
+	return os.NewSyscallError("prctl", unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
+}
+
+// become changes the user of all threads.
+func (u *User) become() error {
+	var groups []int
+	for _, g := range u.Groups {
+		groups = append(groups, int(g))
+	}
+
+	if err := syscall.Setgroups(groups); err != nil {
+		return os.NewSyscallError("setgroups", err)
+	}
+	if err := syscall.Setgid(int(u.GID)); err != nil {
+		return os.NewSyscallError("setgid", err)
+	}
+	return os.NewSyscallError("setuid", syscall.Setuid(int(u.UID)))
+}
+
+// passedOn are the signals that process 1 passes on to the process group of the program.
+var passedOn = []os.Signal{unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGCONT}
+
+// serveAsInit starts the program, and does the work of process 1 until no other process is left.
+func serveAsInit(socket *os.File, program []byte, launch Launcher) int {
+	signals := make(chan os.Signal, 2*len(passedOn))
+	signal.Notify(signals, passedOn...)
+
+	pid, refusal := launch(program, true)
+	if refusal != nil {
+		send(socket, &answer{Refusal: refusal}, nil)
+		return failedStatus
+	}
+
+	if err := reportStart(socket, pid); err != nil {
+		send(socket, failed(err), nil)
+		return failedStatus
+	}
+
+	go func() {
+		for sig := range signals {
+			unix.Kill(-pid, sig.(syscall.Signal))
+		}
+	}()
+
+	// The agent sends nothing more, so the read returns when the agent has died.
+	go func() {
+		socket.Read(make([]byte, 1))
+		os.Exit(failedStatus)
+	}()
+
+	for {
+		var end answer
+		reaped, err := syscall.Wait4(-1, &end.Status, syscall.WALL, &end.Usage)
+		if err == unix.ECHILD {
+			return 0
+		}
+		if reaped == pid {
+			send(socket, &end, nil)
+		}
+	}
+}
+
+// reportStart sends a pidfd of the program, since its id is another one outside of the namespace.
+func reportStart(socket *os.File, pid int) error {
+	fd, err := unix.PidfdOpen(pid, 0)
+	if err != nil {
+		return os.NewSyscallError("pidfd_open", err)
+	}
+
+	pidfd := os.NewFile(uintptr(fd), "pidfd")
+	defer pidfd.Close()
+	return send(socket, &answer{}, pidfd)
+}

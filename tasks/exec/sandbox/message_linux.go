@@ -1,0 +1,145 @@
+package sandbox
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/gob"
+	"errors"
+	"io"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// The files of the helper process, besides the standard three.
+const (
+	socketFile = 3
+	binaryFile = 4 // only in an image
+)
+
+// order is the only message from the agent to the helper process.
+type order struct {
+	Box     Box
+	User    *User
+	Home    string // of the user in an image
+	Program []byte // for the Launcher; empty: the helper tests the mounts and exits
+
+	LendBinary bool // the helper only answers with a read-only descriptor of its binary
+}
+
+// answer is a message from the helper process. The first answer reports the mounts, and carries the merged
+// directory. The second reports the start, and carries a pidfd of the program; without an image, the socket
+// closes instead if the program starts. The third reports the end of a program in an image.
+type answer struct {
+	Failure string // of the helper's own steps
+	Errno   syscall.Errno
+
+	Refusal []byte // from the Launcher
+
+	Status syscall.WaitStatus
+	Usage  syscall.Rusage
+}
+
+// failed returns the answer that reports err.
+func failed(err error) *answer {
+	a := &answer{Failure: err.Error()}
+	errors.As(err, &a.Errno)
+	return a
+}
+
+// helperError is an error of the helper process.
+type helperError struct {
+	text  string
+	errno syscall.Errno
+}
+
+func (e *helperError) Error() string { return e.text }
+func (e *helperError) Unwrap() error { return e.errno }
+
+// lengthBytes is the size of the length that precedes each message.
+const lengthBytes = 4
+
+// send writes a message to a socket, with a file unless that is nil. The encoding is gob, because arguments
+// and paths need not be UTF-8.
+func send(socket *os.File, message any, file *os.File) error {
+	var body bytes.Buffer
+	if err := gob.NewEncoder(&body).Encode(message); err != nil {
+		return err
+	}
+
+	var rights []byte
+	if file != nil {
+		rights = unix.UnixRights(int(file.Fd()))
+	}
+
+	rest := binary.BigEndian.AppendUint32(nil, uint32(body.Len()))
+	rest = append(rest, body.Bytes()...)
+	for len(rest) > 0 {
+		n, err := unix.SendmsgN(int(socket.Fd()), rest, rights, nil, unix.MSG_NOSIGNAL)
+		if err == unix.EINTR {
+			continue
+		}
+		if err != nil {
+			return os.NewSyscallError("sendmsg", err)
+		}
+
+		rest = rest[n:]
+		rights = nil
+	}
+	return nil
+}
+
+// receive reads a message, and returns the file that came with it, or nil. The error is io.EOF if the
+// other side has closed the socket.
+func receive(socket *os.File, message any) (*os.File, error) {
+	length, file, err := receiveLength(socket)
+	if err != nil {
+		return nil, err
+	}
+
+	body := make([]byte, length)
+	_, err = io.ReadFull(socket, body)
+	if err == nil {
+		err = gob.NewDecoder(bytes.NewReader(body)).Decode(message)
+	}
+	if err != nil {
+		file.Close() // an error: it is nil
+		return nil, err
+	}
+	return file, nil
+}
+
+// receiveLength reads the beginning of a message.
+func receiveLength(socket *os.File) (length uint32, file *os.File, err error) {
+	var head [lengthBytes]byte
+	control := make([]byte, unix.CmsgSpace(4))
+	for {
+		n, controlBytes, flags, _, err := unix.Recvmsg(int(socket.Fd()), head[:], control, unix.MSG_CMSG_CLOEXEC|unix.MSG_WAITALL)
+		switch {
+		case err == unix.EINTR:
+			continue
+		case err != nil:
+			return 0, nil, os.NewSyscallError("recvmsg", err)
+		case n < lengthBytes:
+			return 0, nil, io.EOF
+		case flags&unix.MSG_CTRUNC != 0: // the kernel has dropped the file
+			return 0, nil, os.NewSyscallError("recvmsg", unix.EMFILE)
+		}
+		return binary.BigEndian.Uint32(head[:]), fileIn(control[:controlBytes]), nil
+	}
+}
+
+// fileIn returns the file in the control data of a message, or nil.
+func fileIn(control []byte) *os.File {
+	messages, err := unix.ParseSocketControlMessage(control)
+	if err != nil || len(messages) == 0 {
+		return nil
+	}
+
+	fds, err := unix.ParseUnixRights(&messages[0])
+	if err != nil || len(fds) == 0 {
+		return nil
+	}
+	return os.NewFile(uintptr(fds[0]), "sandbox")
+}

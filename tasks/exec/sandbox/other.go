@@ -1,0 +1,11 @@
+//go:build !linux
+
+package sandbox
+
+// ProbeOverlay reports that only Linux has overlays.
+func ProbeOverlay(string, *User) *Unavailable { return &Unavailable{Reason: "overlays need Linux"} }
+
+// ProbeImage reports that only Linux runs images.
+func ProbeImage(string, *User) *Unavailable {
+	return &Unavailable{Reason: "images need Linux", Remedy: "run an agent in a virtual machine with Linux"}
+}

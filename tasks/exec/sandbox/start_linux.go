@@ -1,0 +1,226 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/exec/helper"
+)
+
+// reportWait bounds the wait for process 1 to report a program that was killed.
+const reportWait = time.Second
+
+var errRootInImage = errors.New("a task in an image never runs as root")
+
+// Request says what to start in a Box.
+type Request struct {
+	Program []byte // for the Launcher of Main
+	User    *User  // nil: the agent's own
+	Home    string // the user's directory in /etc/passwd of an image
+
+	// Files are the standard three. Sys has the process group and the cgroup, and no Credential.
+	Files []uintptr
+	Sys   syscall.SysProcAttr
+
+	// Spawn starts the helper process as syscall.StartProcess does. After an error of Start, the
+	// helper process has been killed, and the caller reaps it.
+	Spawn func(path string, argv []string, attr *syscall.ProcAttr) (pid int, err error)
+}
+
+// Refused is the error of Start if the Launcher could not start the program.
+type Refused struct{ Reason []byte }
+
+// Error returns a fixed text, since only the Launcher's package can read the reason.
+func (*Refused) Error() string { return "the program was not started" }
+
+// Start starts a program in the Box, and returns when it runs. Without an Image, the helper process has
+// become the program, and the Init is nil.
+func (b *Box) Start(r *Request) (*Init, error) {
+	b.Close() // two mounts must not share an upper directory
+
+	if b.Image != nil && isRoot() && (r.User == nil || r.User.UID == 0) {
+		return nil, errRootInImage
+	}
+
+	h, err := startHelper(&order{Box: *b, User: r.User, Home: r.Home, Program: r.Program}, r)
+	if err != nil {
+		return nil, err
+	}
+
+	if b.merged, err = h.await(); err != nil {
+		h.abort()
+		return nil, err
+	}
+
+	pidfd, err := h.await()
+	executed := b.Image == nil && errors.Is(err, io.EOF)
+	switch {
+	case executed:
+		h.socket.Close()
+		return nil, nil
+	case err != nil:
+		h.abort()
+		return nil, err
+	case pidfd == nil: // a probe
+		h.socket.Close()
+		return nil, nil
+	}
+	return &Init{socket: h.socket, pidfd: pidfd, Program: pidOf(pidfd), ended: make(chan struct{})}, nil
+}
+
+// helperProcess is the agent's side of a helper process that is starting.
+type helperProcess struct {
+	pid    int
+	socket *os.File
+}
+
+// startHelper starts a helper process in new namespaces, and sends it the order.
+func startHelper(o *order, r *Request) (*helperProcess, error) {
+	cmd, err := helper.Command(Name)
+	if err != nil {
+		return nil, err
+	}
+
+	var binary *os.File
+	if o.Box.Image != nil {
+		if binary, err = readOnlyBinary(); err != nil {
+			return nil, err
+		}
+	}
+
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, os.NewSyscallError("socketpair", err)
+	}
+	h := &helperProcess{socket: os.NewFile(uintptr(pair[0]), "sandbox")}
+
+	sys := r.Sys
+	isolate(&sys, o.Box.Image != nil)
+	attr := &syscall.ProcAttr{
+		Env:   []string{"GOMAXPROCS=1", "GOGC=off"}, // fewer threads, and none that start under the task's limits
+		Files: append(r.Files[:socketFile:socketFile], uintptr(pair[1])),
+		Sys:   &sys,
+	}
+
+	if binary != nil {
+		attr.Files = append(attr.Files, binary.Fd())
+		cmd.Path = descriptorPath(binaryFile)
+	}
+
+	h.pid, err = r.Spawn(cmd.Path, cmd.Args, attr)
+	unix.Close(pair[1])
+	if err != nil {
+		h.socket.Close()
+		return nil, fmt.Errorf("%w: %w", errNamespaces, err)
+	}
+
+	send(h.socket, o, nil) // an error: the helper has ended, which await reports
+	return h, nil
+}
+
+var errNamespaces = errors.New("make namespaces")
+
+// await reads the next answer, and returns its file.
+func (h *helperProcess) await() (*os.File, error) {
+	var a answer
+	file, err := receive(h.socket, &a)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("the helper process has not answered: %w", err)
+	case a.Failure != "":
+		return nil, &helperError{text: a.Failure, errno: a.Errno}
+	case a.Refusal != nil:
+		return nil, &Refused{Reason: a.Refusal}
+	}
+	return file, nil
+}
+
+// abort kills the helper process.
+func (h *helperProcess) abort() {
+	unix.Kill(h.pid, unix.SIGKILL)
+	h.socket.Close()
+}
+
+func isRoot() bool { return os.Geteuid() == 0 }
+
+// isolate makes a process start in new namespaces. An ordinary user needs a user namespace, and keeps
+// the same ids in it.
+func isolate(sys *syscall.SysProcAttr, image bool) {
+	sys.Cloneflags |= unix.CLONE_NEWNS
+	if image {
+		sys.Cloneflags |= unix.CLONE_NEWPID | unix.CLONE_NEWIPC
+	}
+	if isRoot() {
+		return
+	}
+
+	sys.Cloneflags |= unix.CLONE_NEWUSER
+	sys.UidMappings = []syscall.SysProcIDMap{{ContainerID: os.Geteuid(), HostID: os.Geteuid(), Size: 1}}
+	sys.GidMappings = []syscall.SysProcIDMap{{ContainerID: os.Getegid(), HostID: os.Getegid(), Size: 1}}
+
+	// An overlay copies files with the capabilities of the process that has mounted it.
+	sys.AmbientCaps = []uintptr{
+		unix.CAP_SYS_ADMIN, unix.CAP_SETPCAP,
+		unix.CAP_DAC_OVERRIDE, unix.CAP_DAC_READ_SEARCH, unix.CAP_FOWNER, unix.CAP_CHOWN, unix.CAP_FSETID,
+	}
+}
+
+// pidOf returns the id that the process of a pidfd has for this process; 0 if it has been reaped.
+func pidOf(pidfd *os.File) int {
+	info, _ := os.ReadFile(fmt.Sprintf("/proc/self/fdinfo/%d", pidfd.Fd()))
+	_, rest, _ := strings.Cut(string(info), "\nPid:\t")
+	number, _, _ := strings.Cut(rest, "\n")
+	pid, _ := strconv.Atoi(number)
+	return max(pid, 0)
+}
+
+// Init is the agent's side of process 1 in an image. That process passes signals on to the process group of the
+// program. It exits when no other process is left, or when the agent has died. If it is killed, all others die too.
+type Init struct {
+	// Program is the id of the program and of its process group; 0 if the program has ended at once.
+	Program int
+
+	socket *os.File
+	pidfd  *os.File // of the program
+
+	once     sync.Once
+	ended    chan struct{} // closed when the fields below are set
+	end      answer
+	reported bool
+}
+
+// Wait waits for the end of the program. It reports false if process 1 was killed first. It may be called twice.
+func (i *Init) Wait() (status syscall.WaitStatus, usage syscall.Rusage, ok bool) {
+	i.once.Do(func() {
+		_, err := receive(i.socket, &i.end)
+		i.reported = err == nil
+		close(i.ended)
+	})
+	return i.end.Status, i.end.Usage, i.reported
+}
+
+// KillProgram kills the program alone, and waits a bounded time until a call of Wait has returned. If process 1
+// were killed first, the CPU time of the program would be lost.
+func (i *Init) KillProgram() {
+	unix.PidfdSendSignal(int(i.pidfd.Fd()), unix.SIGKILL, nil, 0) // an error: it has ended
+
+	select {
+	case <-i.ended:
+	case <-time.After(reportWait):
+	}
+}
+
+// Close releases the files, after Wait has returned.
+func (i *Init) Close() {
+	i.socket.Close()
+	i.pidfd.Close()
+}
