@@ -89,7 +89,8 @@ type Config struct {
 	Resources tasks.Resources
 	// CacheBytes limits the cache that keeps inputs for later tasks. It drops the least
 	// recently used inputs first. 0: no cache. Default: -1, which is 10 GiB or a tenth of
-	// the free space on the disk of StateDir, whichever is less.
+	// the free space on the disk of StateDir, whichever is less. The directories of
+	// setups have the same limit again; each stays for at least a minute after its last use.
 	CacheBytes int64
 	// Unavailable starts the agent with a worker that gets no tasks, see SetAvailable.
 	Unavailable bool

@@ -82,7 +82,7 @@ func (a *Agent) openWorker(context.Context) (err error) {
 		return err
 	}
 	a.wg.Go(a.runners.ClearMirrors)
-	a.wg.Go(a.runners.Environments.Clear)
+	a.wg.Go(a.runners.ClearCaches)
 	a.document.Setups = true
 	a.document.Kinds = words[string](a.runners.Kinds())
 	a.health.Fitness = a.runners.Work
@@ -105,9 +105,9 @@ func (a *Agent) hostConfig() *host.Config {
 	}
 }
 
-// shrinkCaches removes unused environments, and then cached inputs, from a full disk. It returns the bytes that it has freed.
+// shrinkCaches removes unused environments and images, and then cached inputs, from a full disk. It returns the bytes that it has freed.
 func (a *Agent) shrinkCaches(bytes int64) int64 {
-	freed := a.runners.Environments.Shrink(bytes)
+	freed := a.runners.ShrinkCaches(bytes)
 	if freed >= bytes {
 		return freed
 	}

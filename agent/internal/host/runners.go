@@ -2,17 +2,15 @@ package host
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/children"
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/runner/command"
@@ -29,6 +27,7 @@ type Runners struct {
 	Work   workdir.Config               // of the work directories
 
 	Environments *environment.Cache
+	Images       *rootfs.Cache
 
 	supervisor *supervisor.Supervisor
 	processes  *children.Pool // of scripts and shipped programs
@@ -47,8 +46,7 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 	}
 
 	r.Work = workConfig(cfg, r.supervisor, user)
-	r.Environments = environment.New(environmentConfig(cfg, r.Work))
-	r.Work.Environments = r.Environments
+	r.openCaches(cfg)
 	r.git = git.New(gitConfig(cfg, r.Work, secured))
 	r.functions = shipped.New(r.Work, r.processes, functions, cfg.Logger)
 
@@ -105,28 +103,6 @@ func workConfig(cfg *Config, s *supervisor.Supervisor, user *process.User) workd
 	}
 }
 
-func environmentConfig(cfg *Config, work workdir.Config) environment.Config {
-	ec := environment.Config{
-		Root:      cfg.Home.Path("env"),
-		Work:      work,
-		MaxBytes:  cfg.CacheBytes,
-		System:    sync.OnceValue(systemName),
-		Temporary: cfg.Temporary || cfg.Network != port.Machine,
-		Logger:    cfg.Logger,
-	}
-
-	if host, ok := cfg.Network.(programHost); ok {
-		ec.RunProgram = host.RunProgram
-	}
-	return ec
-}
-
-// systemName returns the distribution of this host and its release.
-func systemName() string {
-	f := facts.Collect(context.Background())
-	return f.Distribution + " " + f.Release
-}
-
 func gitConfig(cfg *Config, work workdir.Config, secured bool) git.Config {
 	gc := git.Config{
 		Config:     work,
@@ -158,5 +134,6 @@ func (r *Runners) Close() error {
 	r.processes.Close()
 	r.functions.Close()
 	r.Environments.Close()
+	r.Images.Close()
 	return r.supervisor.Close()
 }

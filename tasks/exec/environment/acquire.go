@@ -58,7 +58,7 @@ func (c *Cache) join(key string, r *recipe) (*entry, *build) {
 // chooseLocked returns an entry to use or to wait for, or nil if a new one must be built.
 func (c *Cache) chooseLocked(key string, r *recipe) *entry {
 	entries := c.entries[key]
-	isFree := func(e *entry) bool { return e.state == ready && e.users == 0 }
+	isFree := func(e *entry) bool { return e.state == ready && (r.shared || e.users == 0) }
 	if i := slices.IndexFunc(entries, isFree); i >= 0 {
 		return entries[i]
 	}
@@ -135,7 +135,7 @@ func (c *Cache) takeResult(a *tasks.Attempt, r *recipe, b *build) error {
 	b.taken = true
 	isOrphan := b.starterLeft
 
-	if b.err == nil && !isFirst { // an entry without overlays serves one attempt
+	if b.err == nil && !isFirst && !r.shared { // an entry without overlays serves one attempt
 		b.entry.users--
 		c.mu.Unlock()
 		return errAgain

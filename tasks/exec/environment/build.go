@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/fitness"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
@@ -92,7 +93,8 @@ func (c *Cache) runBuild(ctx context.Context, b *build) {
 
 	bytes, err := c.try(ctx, b)
 	if errors.Is(err, errDiskFull) {
-		if freed := c.Shrink(math.MaxInt64); freed > 0 {
+		freed := c.Shrink(math.MaxInt64)
+		if othersFreed := c.cfg.MakeRoom(); freed > 0 || othersFreed {
 			bytes, err = c.try(ctx, b)
 		}
 	}
@@ -190,8 +192,15 @@ func (c *Cache) fill(ctx context.Context, b *build) error {
 	bare := b.attempt
 	bare.Task = &tasks.Task{Kind: tasks.Command}
 	view := workdir.View{Path: b.entry.task(), Keep: true}
-	return c.runStep(ctx, &bare, view, func(d *workdir.Dir, _ *process.Spec) error {
-		return source.Fill(ctx, &b.attempt, d)
+	return runStep(ctx, &c.cfg.Work, &bare, view, func(d *workdir.Dir, _ *process.Spec) error {
+		if err := source.Fill(ctx, &b.attempt, d); err != nil {
+			return err
+		}
+
+		if u := b.recipe.work.User; u != c.cfg.Work.User {
+			return d.Give(int(u.UID), int(u.GID))
+		}
+		return nil
 	})
 }
 
@@ -213,16 +222,28 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 		defer c.removeDir(view.Below)
 	}
 
-	return c.runStep(ctx, &b.attempt, view, func(_ *workdir.Dir, s *process.Spec) error {
+	img := b.recipe.image
+	if img != nil {
+		view.Shown = sandbox.TaskDir
+	}
+
+	return runStep(ctx, b.recipe.work, &b.attempt, view, func(d *workdir.Dir, s *process.Spec) error {
+		if img != nil {
+			s.Box = &sandbox.Box{Dir: e.task()}
+			defer s.Box.Close()
+			img.enter(&b.attempt, d, s)
+			s.Box.Image.Upper = e.rootLayer()
+		}
+
 		s.Limits.Output = 0 // the build keeps only the end
 		return resultOf(c.runProgram(ctx, &b.attempt, s), &b.output)
 	})
 }
 
 // runStep calls do in a view, and returns its error, or that of the view.
-func (c *Cache) runStep(ctx context.Context, a *tasks.Attempt, view workdir.View, do func(*workdir.Dir, *process.Spec) error) error {
+func runStep(ctx context.Context, work *workdir.Config, a *tasks.Attempt, view workdir.View, do func(*workdir.Dir, *process.Spec) error) error {
 	var err error
-	out := workdir.RunIn(ctx, &c.cfg.Work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+	out := workdir.RunIn(ctx, work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		err = do(d, s)
 		return tasks.Outcome{}
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
@@ -24,6 +25,12 @@ type Config struct {
 	System func() string
 	// Temporary says that no later agent uses Root, so that entries need no sync.
 	Temporary bool
+	// Overlays reports whether this host has overlays. It is called once, for the first task. nil: it has none.
+	Overlays func() bool
+	// Images unpacks the images of tasks. nil: such tasks are refused.
+	Images *rootfs.Cache
+	// MakeRoom asks other caches to remove their unused entries from a full disk, and reports whether they have. It may be nil.
+	MakeRoom func() bool
 	// RunProgram replaces process.Run for setups on a test network. nil: they are real processes.
 	RunProgram func(context.Context, *tasks.Attempt, *process.Spec) tasks.Outcome
 
@@ -53,6 +60,14 @@ func New(cfg Config) *Cache {
 	if cfg.System == nil {
 		cfg.System = func() string { return "" }
 	}
+	if cfg.Overlays == nil {
+		cfg.Overlays = func() bool { return false }
+	}
+	if cfg.MakeRoom == nil {
+		cfg.MakeRoom = func() bool { return false }
+	}
+
+	cfg.Overlays = sync.OnceValue(cfg.Overlays)
 	return &Cache{cfg: cfg, entries: map[string][]*entry{}}
 }
 

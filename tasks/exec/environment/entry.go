@@ -40,6 +40,7 @@ type entry struct {
 func (e *entry) task() string      { return filepath.Join(e.dir, "task") }
 func (e *entry) kept() string      { return filepath.Join(e.dir, "kept") }
 func (e *entry) files() string     { return filepath.Join(e.kept(), "files") }
+func (e *entry) rootLayer() string { return filepath.Join(e.kept(), "root") }
 func (e *entry) inputList() string { return filepath.Join(e.kept(), "inputs") }
 func (e *entry) marker() string    { return filepath.Join(e.dir, "ready") }
 

@@ -36,12 +36,17 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 	fmt.Fprintf(h, "format %d\nroot %q\nline %q\n", keyFormat, c.cfg.Root, t.Shell)
 	fmt.Fprintf(h, "source %q %q\n", r.source.Key, r.source.Sub)
 
-	if u := c.cfg.Work.User; u != nil {
+	if u := r.work.User; u != nil {
 		fmt.Fprintf(h, "user %d %d %d\n", u.UID, u.GID, slices.Sorted(slices.Values(u.Groups)))
 	} else {
 		fmt.Fprintf(h, "agent %d %d\n", os.Getuid(), os.Getgid())
 	}
-	fmt.Fprintf(h, "host %s %s %q %q\n", runtime.GOOS, runtime.GOARCH, c.cfg.System(), os.Getenv("PATH"))
+
+	if img := r.image; img != nil {
+		fmt.Fprintf(h, "image %s %q\n", img.key, img.env)
+	} else {
+		fmt.Fprintf(h, "host %s %s %q %q\n", runtime.GOOS, runtime.GOARCH, c.cfg.System(), os.Getenv("PATH"))
+	}
 
 	for _, name := range slices.Sorted(maps.Keys(t.Env)) {
 		fmt.Fprintf(h, "env %q %q\n", name, t.Env[name])

@@ -2,10 +2,14 @@ package environment
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
 
@@ -32,6 +36,10 @@ type recipe struct {
 	source Source
 	// attempt runs the setup. Its task has the line, the variables and the inputs of the setup.
 	attempt tasks.Attempt
+
+	image  *image          // nil: the host
+	work   *workdir.Config // of the setup and the tasks
+	shared bool            // attempts use the entry through overlays, so any number at the same time
 }
 
 // Run is workdir.Run for an attempt with a Setup or an Image. do may run any number of programs, one after
@@ -42,26 +50,87 @@ func (c *Cache) Run(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir,
 
 // RunFrom is Run in an environment that begins with the files of a source. The task needs no Setup.
 func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+	own, r := split(a, source)
+	r.work = &c.cfg.Work
+
 	if a.Task.Image != nil {
-		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker runs no images"}
+		img, err := c.openImage(ctx, own)
+		if err != nil {
+			return process.Failure(ctx, err)
+		}
+		defer img.release()
+
+		r.image = img
+		r.work = workInImage(r.work)
+	}
+
+	if r.image != nil && a.Task.Setup == nil && source.Fill == nil {
+		return runInImage(ctx, own, r, do)
 	}
 
 	c.loaded.Do(c.load)
-	own, r := split(a, source)
-
+	r.shared = r.image != nil || c.cfg.Overlays()
 	e, err := c.acquire(ctx, own, r)
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
 	defer c.release(e)
 
+	if r.shared {
+		own.Preparing("")
+		return runInOverlay(ctx, own, r, e, do)
+	}
+	return runInCopy(ctx, own, r, e, do)
+}
+
+// runInImage runs an attempt that has an image, and no entry.
+func runInImage(ctx context.Context, a *tasks.Attempt, r *recipe, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+	a.Preparing("")
+	return workdir.RunIn(ctx, r.work, a, workdir.View{Shown: sandbox.TaskDir}, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		s.Box = &sandbox.Box{Dir: d.Base()}
+		defer s.Box.Close()
+
+		r.image.enter(a, d, s)
+		return do(d, s)
+	})
+}
+
+// runInCopy runs an attempt in a copy of an entry that it has for itself.
+func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if err := e.clearTask(); err != nil {
 		return process.Failure(ctx, err)
 	}
 
-	view := workdir.View{Path: e.task(), Sub: source.Sub, Below: e.files(), InputList: e.inputList()}
-	return workdir.RunIn(ctx, &c.cfg.Work, own, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
-		own.Preparing("")
+	a.Preparing("copies the files of the setup")
+	view := workdir.View{Path: e.task(), Sub: r.source.Sub, Below: e.files(), InputList: e.inputList()}
+	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		a.Preparing("")
+		return do(d, s)
+	})
+}
+
+// runInOverlay runs an attempt in an overlay on an entry, and in its image if it has one.
+func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+	if err := os.MkdirAll(e.task(), 0o700); err != nil {
+		return process.Failure(ctx, fmt.Errorf("mount point of the setup: %w", err))
+	}
+
+	box := &sandbox.Box{Dir: e.task()}
+	view := workdir.View{Shown: e.task(), Sub: r.source.Sub, Merged: box.Merged, InputList: e.inputList(), Unmount: box.Close}
+	if r.image != nil {
+		view.Shown = sandbox.TaskDir
+	}
+
+	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		box.Overlay = &sandbox.Overlay{Lower: []string{e.files()}, Upper: d.Base(), Work: filepath.Join(d.Scratch(), "overlay")}
+		s.Box = box
+
+		if r.image != nil {
+			r.image.enter(a, d, s)
+		}
+		if r.image != nil && a.Task.Setup != nil {
+			box.Image.Layers = append(box.Image.Layers, e.rootLayer())
+		}
 		return do(d, s)
 	})
 }

@@ -80,12 +80,12 @@ func (c *Collected) Text() string {
 // The error is a *process.Error, or the cause of ctx if that has ended. Collect returns the files
 // that it has collected before the error, too.
 func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) {
-	root, err := d.open()
-	if err != nil {
+	if err := d.leaveOverlay(ctx, a.Task); err != nil {
 		return Collected{}, err
 	}
 
-	if err := d.raiseOutputs(ctx, a.Task); err != nil {
+	root, err := d.open()
+	if err != nil {
 		return Collected{}, err
 	}
 

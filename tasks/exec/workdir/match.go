@@ -65,9 +65,6 @@ func (c *collector) open(dir string) {
 
 // add adds a file or link, or a directory with everything in it.
 func (c *collector) add(name string, mode fs.FileMode) error {
-	if c.dir.isWhiteout(mode) {
-		return nil
-	}
 	if !mode.IsDir() {
 		return c.addItem(item{name: name, mode: mode})
 	}

@@ -23,10 +23,9 @@ type underlay struct {
 	to   *os.Root
 	user *process.User // owns the prepared files; nil: the agent's own
 
-	// overlay says that to is the upper layer of an overlay in which a task has run. Only the files
-	// that match the patterns are copied then.
-	overlay  bool
-	patterns []string
+	// These two are set to get the outputs of a task from its overlay.
+	patterns []string                // only the files that match are copied
+	move     func(name string) error // is tried before a copy
 
 	matched, above map[string]bool // the names that match, and the directories above them
 	links          tree.Links
@@ -42,16 +41,19 @@ func (c *underlay) copyFrom(dir string) error {
 	defer awaitForks()
 
 	c.links = tree.Links{}
-	if c.overlay {
+	if c.move != nil {
 		c.match(from)
 	}
-	return c.copyEntries(from, c.to, ".", !c.overlay)
+	return c.copyEntries(from, c.to, ".", c.move == nil)
 }
 
-// openBelow opens a directory of prepared files. It returns nil if the setup has put something else in its place.
+// openBelow opens a directory of prepared files. It returns nil if the setup or the task has removed or replaced it.
 func openBelow(dir string) (*os.Root, error) {
 	st, err := os.Lstat(dir)
-	if err != nil || !st.IsDir() {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case err != nil || !st.IsDir():
 		return nil, err
 	}
 	return os.OpenRoot(dir)
@@ -97,8 +99,8 @@ func (c *underlay) copyEntries(from, to *os.Root, dir string, all bool) error {
 			err = c.copyDir(from, to, name, whole)
 		case whole && e.Type() == fs.ModeSymlink:
 			err = c.copyLink(from, to, e.Name())
-		case whole && e.Type().IsRegular():
-			err = c.copyFile(from, to, name)
+		case whole:
+			err = c.copyFile(from, to, name, e.Type())
 		}
 		if err != nil {
 			return err
@@ -119,6 +121,10 @@ func (c *underlay) copyDir(from, to *os.Root, name string, all bool) error {
 	}
 
 	source, err := from.OpenRoot(base)
+	if errors.Is(err, fs.ErrPermission) && c.move != nil { // the task has removed the right to read it
+		from.Chmod(base, 0o700) // an error: the next step fails
+		source, err = from.OpenRoot(base)
+	}
 	if err != nil {
 		return err
 	}
@@ -130,10 +136,8 @@ func (c *underlay) copyDir(from, to *os.Root, name string, all bool) error {
 	}
 	defer target.Close()
 
-	if hides := c.overlay && isOpaque(target); !hides {
-		if err := c.copyEntries(source, target, name, all); err != nil {
-			return err
-		}
+	if err := c.copyEntries(source, target, name, all); err != nil {
+		return err
 	}
 
 	if err := target.Chtimes(".", time.Time{}, st.ModTime()); err != nil {
@@ -162,9 +166,15 @@ func (c *underlay) copyLink(from, to *os.Root, name string) error {
 	return nil
 }
 
-func (c *underlay) copyFile(from, to *os.Root, name string) error {
+func (c *underlay) copyFile(from, to *os.Root, name string, kind fs.FileMode) error {
+	if c.move != nil {
+		if err := c.move(name); err == nil {
+			return nil
+		}
+	}
+
 	base := path.Base(name)
-	if _, err := to.Lstat(base); err == nil {
+	if _, err := to.Lstat(base); err == nil || !kind.IsRegular() {
 		return nil
 	}
 

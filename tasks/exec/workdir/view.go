@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -55,16 +54,25 @@ type View struct {
 	// Sub is the name of the directory in it that has the inputs and outputs. Empty: the directory itself.
 	Sub string
 
-	// Below has the prepared files, which must not change. Empty: there are none.
+	// Below has the prepared files, which are copied. Empty: there are none.
 	Below string
-	// Overlay says that the caller mounts the directory as the upper layer over Below. Otherwise the files are copied.
-	Overlay bool
+	// Merged is set, in place of Path and Below, if the caller mounts the directory as the upper layer of an overlay.
+	// It returns a path to the overlay as the last program left it, or "" if none has run.
+	Merged func() string
+	// Unmount is called before the directory is removed. It is set together with Merged.
+	Unmount func()
 
 	// Keep leaves the directory in place, so that it can be Below of other views.
 	Keep bool
 	// InputList is a file with the inputs that the prepared files began with. RunIn writes it with Keep, and reads it otherwise.
 	InputList string
 }
+
+// The names in the scratch directory of a view.
+const (
+	upperName   = "task"
+	outputsName = "outputs"
+)
 
 // view is a View in use.
 type view struct {
@@ -100,7 +108,7 @@ func createView(cfg *Config, a *tasks.Attempt, v View) (*Dir, error) {
 		return nil, err
 	}
 
-	base := cmp.Or(v.Path, filepath.Join(scratch.path, "task"))
+	base := cmp.Or(v.Path, filepath.Join(scratch.path, upperName))
 	v.Shown = cmp.Or(v.Shown, base)
 	return &Dir{
 		path: filepath.Join(base, v.Sub),
@@ -152,7 +160,7 @@ func (d *Dir) completeView(ctx context.Context) error {
 	}
 	defer base.Close()
 
-	if v.Below != "" && !v.Overlay {
+	if v.Below != "" {
 		c := &underlay{ctx: ctx, to: base, user: d.cfg.User}
 		if err := c.copyFrom(v.Below); err != nil {
 			return cmp.Or(context.Cause(ctx), internal("copy the files of the setup", err))
@@ -175,6 +183,9 @@ func (d *Dir) completeView(ctx context.Context) error {
 func (d *Dir) removeView() error {
 	d.Close()
 	os.Remove(d.link) // fails if the directory has no link
+	if unmount := d.view.Unmount; unmount != nil {
+		unmount()
+	}
 
 	var err error
 	if v := d.view; v.Path != "" && !v.Keep {
@@ -183,29 +194,41 @@ func (d *Dir) removeView() error {
 	return errors.Join(err, d.view.scratch.Remove())
 }
 
-// isWhiteout reports whether a file of this mode stands for a prepared file that the task has removed.
-func (d *Dir) isWhiteout(mode fs.FileMode) bool {
-	return d.view != nil && d.view.Overlay && mode&fs.ModeCharDevice != 0
-}
-
-// raiseOutputs copies the prepared files that are outputs to the upper layer of an overlay, unless the task has
-// removed or replaced them. The outputs are then the same as in a copy.
-func (d *Dir) raiseOutputs(ctx context.Context, t *tasks.Task) error {
+// leaveOverlay brings the outputs from an overlay to a plain directory, which replaces d. The outputs are then
+// collected as in a copy.
+func (d *Dir) leaveOverlay(ctx context.Context, t *tasks.Task) error {
 	v := d.view
-	if v == nil || !v.Overlay {
+	if v == nil || v.Merged == nil {
 		return nil
 	}
 
+	merged := v.Merged()
+	if merged == "" { // no program has run
+		return nil
+	}
+
+	scratch, err := v.scratch.open()
+	if err != nil {
+		return err
+	}
+	if err := scratch.Mkdir(outputsName, 0o700); err != nil {
+		return internal("collect outputs", err)
+	}
+
+	d.Close()
+	d.base = filepath.Join(d.Scratch(), outputsName)
+	d.path = d.base
 	root, err := d.open()
 	if err != nil {
 		return err
 	}
-	if isOpaque(root) {
-		return nil
-	}
 
-	c := &underlay{ctx: ctx, to: root, user: d.cfg.User, overlay: true, patterns: t.AllOutputs()}
-	if err := c.copyFrom(filepath.Join(v.Below, v.Sub)); err != nil {
+	// Files that the task has written are in the upper layer, from where they can move.
+	move := func(name string) error {
+		return scratch.Rename(filepath.Join(upperName, v.Sub, name), filepath.Join(outputsName, name))
+	}
+	c := &underlay{ctx: ctx, to: root, user: d.cfg.User, patterns: t.AllOutputs(), move: move}
+	if err := c.copyFrom(merged + "/" + cmp.Or(v.Sub, ".")); err != nil {
 		return cmp.Or(context.Cause(ctx), internal("collect outputs", err))
 	}
 	return nil

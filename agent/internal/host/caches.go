@@ -1,0 +1,80 @@
+package host
+
+import (
+	"context"
+	"math"
+	"sync"
+
+	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/membership/facts"
+	"github.com/scagent/scagent/tasks/exec/environment"
+	"github.com/scagent/scagent/tasks/exec/rootfs"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/observe/logs"
+)
+
+// openCaches creates the caches of images and environments, and adds them to r.Work.
+func (r *Runners) openCaches(cfg *Config) {
+	r.Images = rootfs.New(rootfs.Config{
+		Dir:      cfg.Home.Path("images"),
+		User:     r.Work.User,
+		MakeRoom: func() bool { return r.Environments.Shrink(math.MaxInt64) > 0 },
+		Logger:   cfg.Logger,
+	})
+
+	ec := environment.Config{
+		Root:      cfg.Home.Path("env"),
+		Work:      r.Work,
+		MaxBytes:  cfg.CacheBytes,
+		System:    sync.OnceValue(systemName),
+		Temporary: cfg.Temporary || cfg.Network != port.Machine,
+		MakeRoom:  r.Images.Evict,
+		Logger:    cfg.Logger,
+	}
+
+	// With a test network, waiting for a helper process would stop the clock.
+	if cfg.Network == port.Machine {
+		ec.Images = r.Images
+		ec.Overlays = func() bool { return r.hasOverlays(cfg) }
+	}
+	if host, ok := cfg.Network.(programHost); ok {
+		ec.RunProgram = host.RunProgram
+	}
+
+	r.Environments = environment.New(ec)
+	r.Work.Environments = r.Environments
+}
+
+// hasOverlays mounts an overlay as a test.
+func (r *Runners) hasOverlays(cfg *Config) bool {
+	why := sandbox.ProbeOverlay(r.Work.Root, r.Work.User.InBox())
+	if why != nil {
+		cfg.Logger.Info("agent: no overlays, so each task gets a copy of its setup", logs.Quoted("reason", why.Error()))
+	}
+	return why == nil
+}
+
+// systemName returns the distribution of this host and its release.
+func systemName() string {
+	f := facts.Collect(context.Background())
+	return f.Distribution + " " + f.Release
+}
+
+// ClearCaches removes the environments and images that are half made, too old or too many.
+func (r *Runners) ClearCaches() {
+	r.Environments.Clear()
+	r.Images.Trim()
+}
+
+// ShrinkCaches removes unused environments from a full disk, and unused images if that frees too little. It
+// returns the bytes that it has freed.
+func (r *Runners) ShrinkCaches(bytes int64) int64 {
+	freed := r.Environments.Shrink(bytes)
+	if freed >= bytes {
+		return freed
+	}
+
+	before := r.Images.Stats().Bytes
+	r.Images.Evict()
+	return freed + max(0, before-r.Images.Stats().Bytes)
+}

@@ -1,0 +1,88 @@
+package environment
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+)
+
+// image is the unpacked image of an attempt.
+type image struct {
+	key     string
+	root    string
+	env     []string
+	release func()
+}
+
+// openImage returns the image of an attempt for this platform. The caller releases it.
+func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error) {
+	if c.cfg.Images == nil {
+		return nil, &process.Error{Code: tasks.Refused, Text: "this worker runs no images"}
+	}
+
+	variant := a.Task.Image.For(tasks.Platform)
+	if variant == nil {
+		return nil, &process.Error{Code: tasks.Refused, Text: fmt.Sprintf("image %s is not for %s", a.Task.Image.Name, tasks.Platform)}
+	}
+
+	root, release, err := c.cfg.Images.Acquire(ctx, a, variant)
+	if err != nil {
+		return nil, err
+	}
+	return &image{key: c.cfg.Images.Key(variant), root: root, env: variant.Env, release: release}, nil
+}
+
+// nobody stands in for root in images. Package rootfs gives their files to the same ids.
+var nobody = &process.User{Name: "nobody", UID: 65534, GID: 65534}
+
+// ImageUser returns the user of the tasks in images, for a worker whose other tasks run as u. It is never root.
+func ImageUser(u *process.User) *process.User {
+	isRoot := u == nil && os.Geteuid() == 0 || u != nil && u.UID == 0
+	if isRoot {
+		return nobody
+	}
+	return u
+}
+
+func workInImage(host *workdir.Config) *workdir.Config {
+	work := *host
+	work.User = ImageUser(host.User)
+	work.Shortcut = nil // TMPDIR is /tmp
+	return &work
+}
+
+// imageDefaults replace the variables that name paths of the host.
+var imageDefaults = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "TMPDIR=/tmp"}
+
+// enter adds the image to s.Box, and its variables to s.Env. Those of the attempt stay.
+func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
+	s.Box.Image = &sandbox.Image{Layers: []string{img.root}, Scratch: filepath.Join(d.Scratch(), "image")}
+
+	if !isOwnVariable(a, "LANG") { // the image may lack the host's locale
+		s.Env = withoutVariable(s.Env, "LANG")
+	}
+	for _, entry := range slices.Concat(imageDefaults, img.env) {
+		if name, _, ok := strings.Cut(entry, "="); ok && !isOwnVariable(a, name) {
+			s.Env = append(withoutVariable(s.Env, name), entry)
+		}
+	}
+}
+
+// isOwnVariable reports whether the task, its resources or scagent set a variable.
+func isOwnVariable(a *tasks.Attempt, name string) bool {
+	_, ofTask := a.Task.Env[name]
+	_, ofResources := a.Env[name]
+	return ofTask || ofResources || strings.HasPrefix(name, "SCAGENT_")
+}
+
+func withoutVariable(env []string, name string) []string {
+	return slices.DeleteFunc(env, func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
+}
