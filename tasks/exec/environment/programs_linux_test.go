@@ -8,13 +8,14 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestMain(m *testing.M) {
-	helpers := map[string]func() int{sandbox.Name: process.SandboxMain}
+	helpers := map[string]func() int{sandbox.Name: process.SandboxMain, rootfs.Name: rootfs.Main}
 	helper.Serve(helpers)
 	helper.Offer(helpers)
 	os.Exit(m.Run())
