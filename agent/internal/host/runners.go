@@ -47,7 +47,7 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 
 	r.Work = workConfig(cfg, r.supervisor, user)
 	r.openCaches(cfg)
-	r.git = git.New(gitConfig(cfg, r.Work, secured))
+	r.git = git.New(gitConfig(cfg, r.Work, r.Environments, secured))
 	r.functions = shipped.New(r.Work, r.processes, functions, cfg.Logger)
 
 	r.ByKind = map[tasks.Kind]worker.Runner{
@@ -103,13 +103,15 @@ func workConfig(cfg *Config, s *supervisor.Supervisor, user *process.User) workd
 	}
 }
 
-func gitConfig(cfg *Config, work workdir.Config, secured bool) git.Config {
+func gitConfig(cfg *Config, work workdir.Config, cache *environment.Cache, secured bool) git.Config {
 	gc := git.Config{
 		Config:     work,
 		MirrorRoot: cfg.Home.Path("git"),
 		AllowFile:  cfg.Policy.Allows(tasks.Command), // tasks that run commands can read the files anyway
 		Schemes:    cfg.Policy.Git.Schemes,
 		Hosts:      cfg.Policy.Git.Hosts,
+		Cache:      cache,
+		Overlays:   cache.HasOverlays,
 	}
 
 	// Without a secret every host on the LAN could use the credentials.

@@ -71,6 +71,9 @@ func New(cfg Config) *Cache {
 	return &Cache{cfg: cfg, entries: map[string][]*entry{}}
 }
 
+// HasOverlays reports whether attempts get overlays instead of copies. The first call probes the host.
+func (c *Cache) HasOverlays() bool { return c.cfg.Overlays() }
+
 // Close waits for the removal of entries. No attempt may run any more.
 func (c *Cache) Close() {
 	c.mu.Lock()

@@ -7,13 +7,11 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestOnlyFaultsOfTheWorkerMoveTheTask(t *testing.T) {
-	suite.Processes(t)
 	r := newRepo(t)
-	w := newWorker(t, nil)
+	w, _ := newCachingWorker(t, false)
 	noServer := "http://" + closedPort(t) + "/u/r"
 	setup := &tasks.Setup{Line: "true"}
 

@@ -76,7 +76,13 @@ type job struct {
 	a   *tasks.Attempt
 	dir *workdir.Dir // the attempt's directory, in which the runner's git runs
 
-	subs int // submodules that were checked out
+	lasting       bool // the clone is for an environment
+	subs          int  // submodules that were checked out
+	hasLargeFiles bool // one of the work trees uses LFS
+}
+
+func (r *Runner) newJob(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) *job {
+	return &job{r: r, ctx: ctx, a: a, dir: d}
 }
 
 // gitIn runs git in a repository of this machine and returns its standard output.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
@@ -33,10 +34,18 @@ type Config struct {
 	// Credentials is the credential helper of git for https, as in credential.helper.
 	// Default: none, so that git cannot clone from a server that wants credentials.
 	Credentials string
+
+	// Cache has the environments of tasks with a setup or an image. nil: such tasks are refused.
+	Cache *environment.Cache
+	// Overlays reports whether Cache mounts overlays. nil: it does not.
+	Overlays func() bool
 }
 
 // Runner runs commands in repositories. It may be used by any number of goroutines.
-type Runner struct{ cfg Config } // constant
+type Runner struct {
+	cfg    Config // constant
+	clones clones
+}
 
 // New returns a Runner. It makes nothing on disk.
 func New(cfg Config) *Runner {
@@ -47,12 +56,29 @@ func New(cfg Config) *Runner {
 
 // Run runs the attempt and returns when none of its processes runs any more.
 func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
-	t := a.Task
-	url, err := r.check(t)
+	url, err := r.check(a.Task)
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
 
+	needsEnvironment := a.Task.Setup != nil || a.Task.Image != nil
+	if needsEnvironment || r.sharesClone(a) {
+		out, started := r.runInEnvironment(ctx, a, url)
+		if started || needsEnvironment || ctx.Err() != nil {
+			return out
+		}
+
+		// The task can do without the environment that has failed.
+		if a.Preparing != nil {
+			a.Preparing("")
+		}
+	}
+	return r.runInOwnClone(ctx, a, url)
+}
+
+// runInOwnClone runs an attempt in a clone that is made for it.
+func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string) tasks.Outcome {
+	t := a.Task
 	at := *a
 	if t.Dir == "" { // the inputs go into the work tree, and the outputs come from there
 		bare := *t
@@ -64,10 +90,9 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	}
 
 	return workdir.Run(ctx, &r.cfg.Config, &at, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
-		j := &job{r: r, ctx: ctx, a: a, dir: d}
-		out, err := j.run(url, s)
+		out, err := r.newJob(ctx, a, d).run(url, s)
 		if err != nil {
-			return j.failure(err)
+			return process.Failure(ctx, err)
 		}
 		return out
 	})
@@ -75,10 +100,10 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 
 // failure returns the outcome of an attempt whose work tree could not be made. If another worker may succeed,
 // a task with a setup gets SetupFailed, so that this worker receives no more tasks of the run.
-func (j *job) failure(err error) tasks.Outcome {
-	out := process.Failure(j.ctx, err)
+func failure(ctx context.Context, t *tasks.Task, err error) tasks.Outcome {
+	out := process.Failure(ctx, err)
 	lacksRepository := out.Fault == tasks.FaultStart && out.Code != tasks.Busy
-	if lacksRepository && j.a.Task.Setup != nil {
+	if lacksRepository && t.Setup != nil {
 		out.Code = tasks.SetupFailed
 		out.Exit = 0
 	}
@@ -151,6 +176,10 @@ func (j *job) run(url string, s *process.Spec) (out tasks.Outcome, err error) {
 	}
 	if t.Dir != "" {
 		return j.commands(s), nil
+	}
+
+	if !j.hasLargeFiles { // they may have remained pointers, which each task must be told
+		j.r.clones.remember(j.a, s.Dir)
 	}
 
 	tree, err := j.dir.Sub(name)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
@@ -45,6 +46,12 @@ func (j *job) workTree(m *mirror, commit, tree string) error {
 	if _, err := j.gitIn(tree, "checkout", "--quiet", "--detach", "--no-recurse-submodules", commit, "--"); err != nil {
 		return err
 	}
+
+	if j.lasting {
+		if err := j.dissociate(tree); err != nil {
+			return err
+		}
+	}
 	return j.largeFiles(m, tree)
 }
 
@@ -56,6 +63,7 @@ func (j *job) largeFiles(m *mirror, tree string) error {
 	if err != nil || pointers == "" {
 		return err
 	}
+	j.hasLargeFiles = true
 
 	reason := "the policy of this worker bounds the hosts that git may ask"
 	if len(j.r.cfg.Hosts) == 0 {
@@ -74,6 +82,8 @@ func (j *job) largeFiles(m *mirror, tree string) error {
 			return err
 		case failed.says("'lfs' is not a git command"):
 			reason = "git-lfs is not on this worker"
+		case j.lasting: // an environment would keep the pointers after the fault has passed
+			return &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("repository %.200s: fetch its large files (LFS): %s", m.url, failed.line())}
 		default:
 			reason = failed.line()
 		}

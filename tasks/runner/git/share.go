@@ -1,0 +1,80 @@
+package git
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxRemembered is the number of runs whose clones are remembered. All are forgotten when there are more.
+const maxRemembered = 256
+
+// cloneKey identifies the tasks of a run that get the same clone.
+type cloneKey struct {
+	run          tasks.ID
+	url, commit  string
+	noSubmodules bool
+}
+
+// clones remembers the clones that were made for tasks without a setup. Only later tasks of the same run share
+// one, because an environment costs more than it saves for a single task.
+type clones struct {
+	mu    sync.Mutex            // guards names
+	names map[cloneKey][]string // of the files at the top of the work tree
+}
+
+func keyOf(a *tasks.Attempt) cloneKey {
+	return cloneKey{run: a.Run, url: a.Task.URL, commit: a.Task.Ref, noSubmodules: a.Task.NoSubmodules}
+}
+
+// remember records the new work tree of an attempt, before it has inputs.
+func (c *clones) remember(a *tasks.Attempt, tree string) {
+	if !fullID(a.Task.Ref) {
+		return
+	}
+	entries, err := os.ReadDir(tree)
+	if err != nil {
+		return // later tasks make their own clones
+	}
+
+	var names []string
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if c.names == nil || len(c.names) >= maxRemembered {
+		c.names = map[cloneKey][]string{}
+	}
+	c.names[keyOf(a)] = names
+}
+
+// canShare reports whether an earlier task of the run had this clone, and no input can collide with its files. In an
+// environment such an input would replace the file, whereas a task without a setup must fail.
+func (c *clones) canShare(a *tasks.Attempt) bool {
+	t := a.Task
+	if t.Dir != "" || t.Tree != nil {
+		return false
+	}
+
+	c.mu.Lock()
+	names, known := c.names[keyOf(a)]
+	c.mu.Unlock()
+
+	mayCollide := func(in tasks.Input) bool {
+		top, _, _ := strings.Cut(in.Name, "/")
+		return slices.Contains(names, top)
+	}
+	return known && !slices.ContainsFunc(t.Inputs, mayCollide)
+}
+
+// sharesClone reports whether an attempt without a setup or an image gets an overlay on a clone. Without overlays,
+// a clone of its own is as cheap as a copy.
+func (r *Runner) sharesClone(a *tasks.Attempt) bool {
+	return r.cfg.Overlays != nil && r.clones.canShare(a) && r.cfg.Overlays()
+}
