@@ -134,7 +134,7 @@ type Result struct {
 }
 
 // Said returns the last line of the standard error of a program that failed, for people. It is
-// empty if there is none, or if the task ended otherwise.
+// empty if there is none, or if the task ended otherwise. For Node.js it is the line with the error.
 func (r *Result) Said() string {
 	programFailed := r.State == StateFailed && (r.Code == Exit || r.Code == Signalled)
 	if r.LastLine != "" || !programFailed {
@@ -143,7 +143,7 @@ func (r *Result) Said() string {
 
 	tail := r.Stderr[max(0, len(r.Stderr)-maxSaidBytes):]
 	text := bytes.TrimSpace(colours.ReplaceAll(tail, nil))
-	text = text[bytes.LastIndexByte(text, '\n')+1:]
+	text = causeLine(text)
 	if n := len(text) - MaxLineBytes/2; n > 0 { // the end of a long message says most
 		text = append([]byte("…"), text[n:]...)
 	}

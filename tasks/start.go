@@ -32,6 +32,9 @@ type Start struct {
 type JobInput struct {
 	Job     ID     `json:"job"`     // one of Start.After or AfterAny
 	Pattern string `json:"pattern"` // as in Task.Outputs
+
+	// ForSetup adds the files to the Inputs of the task's Setup, if that is Apart.
+	ForSetup bool `json:"for_setup,omitempty"`
 }
 
 // Pace says how many tasks of a run go on at once, and when the run gives up. It does not change after the submission.

@@ -66,6 +66,8 @@ const (
 	// fieldAlways is how many patterns at the end of fieldOutputs are Task.OutputsAlways. So workers that
 	// do not know it return these files too.
 	fieldAlways = 76
+	// fieldJobInputsForSetup has a byte for each element of fieldJobInputs: 1 if it is for the setup.
+	fieldJobInputsForSetup = 77
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -150,6 +152,7 @@ func appendOptionalFields(b []byte, t *tasks.Task) []byte {
 		b = append(b, in.Job[:]...)
 		return appendBytes(b, in.Pattern)
 	})
+	b = jobInputsForSetupField(b, t.JobInputs)
 	b = mapField(b, fieldMetadata, t.Metadata)
 	if n := len(t.OutputsAlways); n > 0 {
 		b = appendBytes(append(b, fieldAlways), binary.AppendUvarint(nil, uint64(n)))
@@ -298,6 +301,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Grace = time.Duration(d.nonNegative())
 	case fieldJobInputs:
 		t.JobInputs = list(d, 1+len(tasks.ID{}), func() tasks.JobInput { return tasks.JobInput{Job: d.id(), Pattern: d.text()} })
+	case fieldJobInputsForSetup:
+		d.jobInputsForSetup(t.JobInputs)
 	default:
 		return false
 	}

@@ -16,6 +16,11 @@ type RetryRequest struct {
 	Files     *RetryFiles            `json:"files,omitempty"`
 	TaskFiles map[uint32]*RetryFiles `json:"task_files,omitempty"`
 
+	// Setup is a new line for the setup. SetupFiles replace files of the setup, or are added to them. A setup that
+	// has seen the inputs of its task then sees only these.
+	Setup      string      `json:"setup,omitempty"`
+	SetupFiles *RetryFiles `json:"setup_files,omitempty"`
+
 	// RoundOnly makes it the error CodeNothingToRepeat if no task needs a retry, in place of running all as a new job. It
 	// travels as JobParameter.
 	RoundOnly bool `json:"-"`

@@ -57,9 +57,10 @@ func (h *handler) retryJob(w http.ResponseWriter, r *http.Request, id tasks.ID, 
 // retryChanges is a RetryRequest whose files the backend has.
 type retryChanges struct {
 	schema.RetryRequest
-	target *master.TargetChange // nil: the target stays
-	files  *replacedInputs      // nil: there are none for all tasks
-	dryRun bool
+	target     *master.TargetChange // nil: the target stays
+	files      *replacedInputs      // nil: there are none for all tasks
+	setupFiles *replacedInputs      // nil: there are none
+	dryRun     bool
 }
 
 // changeImage gives a task the new image, if there is one.
@@ -83,7 +84,10 @@ func (h *handler) readRetry(w http.ResponseWriter, r *http.Request) (*retryChang
 	if len(c.On) > 0 || c.Where != "" || len(c.Except) > 0 {
 		c.target = &master.TargetChange{On: c.On, Where: c.Where, Except: c.Except}
 	}
-	c.files, err = newReplacedInputs(r.Context(), h.b, c.Files)
+	if c.files, err = newReplacedInputs(r.Context(), h.b, c.Files); err != nil {
+		return nil, err
+	}
+	c.setupFiles, err = newReplacedInputs(r.Context(), h.b, c.SetupFiles)
 	return c, err
 }
 
@@ -142,7 +146,7 @@ func (h *handler) changeSubmission(r *http.Request, s *tasks.Submission, c *retr
 
 	s.Task.Inputs = slices.Clone(s.Task.Inputs) // a schedule keeps its own
 	c.changeImage(&s.Task)
-	if err := c.files.apply(&s.Task); err != nil {
+	if err := c.applyShared(&s.Task); err != nil {
 		return filesGone(err)
 	}
 	if err := (&converter{ctx: r.Context(), b: h.b}).settle(&s.Task); err != nil {
@@ -241,7 +245,7 @@ func (h *handler) changeTask(ctx context.Context, t *tasks.Task, index uint32, c
 	if err != nil {
 		return err
 	}
-	if err := c.files.apply(t); err != nil {
+	if err := c.applyShared(t); err != nil {
 		return err
 	}
 	if err := own.apply(t); err != nil {

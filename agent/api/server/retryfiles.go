@@ -24,6 +24,9 @@ type replacedInputs struct {
 	isDir map[string]bool
 	// merged has the trees that were made for tasks, by the bytes or the hash of their old trees. Most tasks share one.
 	merged map[string]*tasks.Content
+
+	divided map[string]dividedInputs // for tasks whose setups have files, see applyWithSetup
+	removal *replacedInputs          // see applyToSetup
 }
 
 // newReplacedInputs checks and stores the files of a request. For nil it returns nil.
@@ -41,6 +44,7 @@ func newReplacedInputs(ctx context.Context, b Backend, files *schema.RetryFiles)
 	}
 
 	r := &replacedInputs{ctx: ctx, b: b, files: t, isDir: map[string]bool{}, merged: map[string]*tasks.Content{}}
+	r.divided = map[string]dividedInputs{}
 	for _, name := range files.Remove {
 		r.isDir[name] = false
 	}
@@ -103,33 +107,42 @@ func (r *replacedInputs) mergedTree(old *tasks.Content) (*tasks.Content, error) 
 		return &tasks.Content{Blob: merged.Blob, Size: merged.Size}, nil
 	}
 
-	from, to := io.Pipe()
-	written := make(chan struct{})
-	go func() {
-		defer close(written)
-		to.CloseWithError(r.writeMerged(to, old))
-	}()
-	hash, size, err := r.b.PutBlob(r.ctx, from)
-	from.Close()
-	<-written
+	// The new entries come first, because they have the directories of old files that stay.
+	merged, err := r.storeTree(func(w *tree.Writer) error {
+		if err := r.copyTree(w, r.files.Tree, func(string) bool { return true }); err != nil {
+			return err
+		}
+		return r.copyTree(w, old, r.keeps)
+	})
 	if err != nil {
 		return nil, err
 	}
 
-	r.merged[key] = &tasks.Content{Blob: hash, Size: size}
+	r.merged[key] = merged
 	return r.mergedTree(old)
 }
 
-// writeMerged writes the tree for mergedTree. The new entries come first, because they have the directories of old
-// files that stay.
-func (r *replacedInputs) writeMerged(to io.Writer, old *tasks.Content) error {
+// storeTree stores a tree as a blob. add writes its entries.
+func (r *replacedInputs) storeTree(add func(*tree.Writer) error) (*tasks.Content, error) {
+	from, to := io.Pipe()
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		to.CloseWithError(writeTree(to, add))
+	}()
+
+	hash, size, err := r.b.PutBlob(r.ctx, from)
+	from.Close()
+	<-written
+	return &tasks.Content{Blob: hash, Size: size}, err
+}
+
+// writeTree writes a tree with the entries of add.
+func writeTree(to io.Writer, add func(*tree.Writer) error) error {
 	buffered := bufio.NewWriter(to)
 	w := tree.NewWriter(buffered)
 
-	if err := r.copyTree(w, r.files.Tree, func(string) bool { return true }); err != nil {
-		return err
-	}
-	if err := r.copyTree(w, old, r.keeps); err != nil {
+	if err := add(w); err != nil {
 		return err
 	}
 	if err := w.Close(); err != nil {

@@ -84,21 +84,29 @@ func (s *sentFiles) addTask(t *tasks.Task) error {
 	if t.Kind == tasks.File {
 		s.addContent(t.Name, t.Content)
 	}
-	for i := range t.Inputs {
-		if in := &t.Inputs[i]; fs.FileMode(in.Mode).IsRegular() {
+	if err := s.addFiles(t.Inputs, t.Tree); err != nil || t.Setup == nil {
+		return err
+	}
+	return s.addFiles(t.Setup.Inputs, t.Setup.Tree)
+}
+
+// addFiles adds the files of a task or a setup.
+func (s *sentFiles) addFiles(inputs []tasks.Input, packed *tasks.Content) error {
+	for i := range inputs {
+		if in := &inputs[i]; fs.FileMode(in.Mode).IsRegular() {
 			s.addContent(in.Name, &in.Content)
 		}
 	}
 
-	if t.Tree == nil || len(s.sources) == 0 || len(s.list) == maxSentFiles {
+	if packed == nil || len(s.sources) == 0 || len(s.list) == maxSentFiles {
 		return nil
 	}
-	key := t.Tree.Blob + string(t.Tree.Inline)
+	key := packed.Blob + string(packed.Inline)
 	if s.trees[key] {
 		return nil
 	}
 	s.trees[key] = true
-	return eachTreeEntry(s.b, t.Tree, s.addEntry)
+	return eachTreeEntry(s.b, packed, s.addEntry)
 }
 
 // addContent adds a file that travels by itself.

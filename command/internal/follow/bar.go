@@ -14,6 +14,7 @@ type Bar struct {
 	w     io.Writer
 	begin time.Time
 	drawn bool
+	line  string // the last one that Draw or Append has written
 }
 
 // StartBar returns a bar that measures the rate of tasks from now on.
@@ -35,7 +36,12 @@ func (b *Bar) Clear() {
 
 // Draw replaces the line by the counts of tasks. known reports whether total is final.
 func (b *Bar) Draw(ended, failed, total int, known bool) {
-	io.WriteString(b.w, "\r\x1b[K"+barLine(ended, failed, total, known, time.Since(b.begin)))
+	b.replace(barLine(ended, failed, total, known, time.Since(b.begin)))
+}
+
+func (b *Bar) replace(line string) {
+	io.WriteString(b.w, "\r\x1b[K"+line)
+	b.line = line
 	b.drawn = true
 }
 

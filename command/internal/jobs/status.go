@@ -180,7 +180,7 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 		k := &r.Tasks[i]
 		if k.State == tasks.StateFailed || k.State == tasks.StateLost {
 			failed.More--
-			failed.Add(outcome.FailedTask(k), k.Worker, outcome.CauseAndLine(k))
+			failed.AddTask(outcome.FailedTask(k), k.Worker, outcome.CauseAndLine(k), k)
 		}
 		if len(list.rows) < maxShown && (r.Count <= maxShown || k.State == tasks.StateRunning) {
 			list.Task(k)

@@ -107,7 +107,7 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 		}
 		o.each.results = append(o.each.results, result)
 	case "setup-in":
-		return errSetupInDiffers
+		return submit.ErrSetupInDiffers
 	case "dir":
 		o.each.dir = w
 	case "stdin":

@@ -47,6 +47,7 @@ type mapper struct {
 	ended        int
 	neverStarted int             // tasks that were cancelled before they started
 	summary      outcome.Summary // of failed inputs
+	preparation  string          // see follow.Preparation
 	halted       bool
 	cancelled    bool             // another client has stopped the run before its last input
 	refused      error            // why the agent accepts no more tasks
@@ -184,11 +185,21 @@ func (m *mapper) draw() {
 		m.Out.Open = false
 	}
 	m.bar.Draw(m.ended, m.tally.Bad, total, known)
+	m.bar.Append(m.preparation, m.Env.Width)
+}
+
+// notice prints a notice. The progress of setups appears only beside the bar.
+func (m *mapper) notice(text string) {
+	if progress, is := follow.Preparation(text); is {
+		m.preparation = progress
+		return
+	}
+	m.Out.Note("%s", text)
 }
 
 func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
 	if e.Type == api.StreamNotice {
-		m.Out.Note("%s", printable.Text(e.Text))
+		m.notice(printable.Text(e.Text))
 		return
 	}
 
@@ -293,7 +304,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 
 	m.tally.Add(t)
 	if outcome.ExitStatus(t) != cmdutil.ExitOK {
-		m.summary.Add(outcome.FailedInput(&job.Input), label, outcome.CauseOf(t))
+		m.summary.AddTask(outcome.FailedInput(&job.Input), label, outcome.CauseOf(t), t)
 	}
 	m.haltIfReached()
 }
@@ -358,6 +369,7 @@ func (m *mapper) close(broken error) (int, error) {
 	defer m.mu.Unlock()
 
 	if m.bar != nil {
+		m.preparation = ""
 		m.draw()
 		io.WriteString(m.Env.Stderr, "\n")
 	}
@@ -387,5 +399,5 @@ func (m *mapper) close(broken error) (int, error) {
 	case m.halted && m.o.Halt.What == "success":
 		return cmdutil.ExitOK, nil
 	}
-	return m.tally.ExitStatus(), nil
+	return m.tally.MapExitStatus(), nil
 }

@@ -1,7 +1,6 @@
 package mapcmd
 
 import (
-	"errors"
 	"maps"
 	"slices"
 
@@ -9,8 +8,6 @@ import (
 	"github.com/scagent/scagent/command/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 )
-
-var errSetupInDiffers = errors.New("one setup serves all tasks, so its files have no replacement strings; send the file of an input with -in")
 
 // packShared sets the files and variables that all tasks share, and their setup. The files of a run with a setup travel
 // as blobs, so that each task has only their hashes.

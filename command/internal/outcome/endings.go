@@ -28,7 +28,7 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	n.Tally.Add(t)
 	switch {
 	case ExitStatus(t) != cmdutil.ExitOK && n.Causes != nil:
-		n.Causes.Add(FailedTask(t), t.Worker, CauseAndLine(t))
+		n.Causes.AddTask(FailedTask(t), t.Worker, CauseAndLine(t), t)
 	case ExitStatus(t) != cmdutil.ExitOK:
 		n.lines = append(n.lines, failure{index, label + ": " + FailureText(t)})
 	case err != nil:
@@ -70,6 +70,9 @@ func needsMessage(t *api.TaskStatus, quiet bool) bool {
 
 // ExitStatus returns the exit status of submit for the target.
 func (n *Endings) ExitStatus() int {
+	if n.Causes != nil {
+		return n.Tally.MapExitStatus()
+	}
 	if n.Several || n.Last == nil {
 		return n.Tally.ExitStatus()
 	}

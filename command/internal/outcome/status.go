@@ -24,6 +24,7 @@ var reasons = map[tasks.Code]struct {
 	tasks.NotFound:      {cmdutil.ExitNotFound, "exit 127"},
 	tasks.Failed:        {status: cmdutil.ExitFailed},
 	tasks.Panic:         {status: cmdutil.ExitFailed},
+	tasks.SetupFailed:   {words: "setup failed"},
 	tasks.NeverReached:  {words: "never reached"},
 	tasks.NoMatch:       {words: "never reached"},
 	tasks.Refused:       {words: "refused"},
@@ -66,7 +67,11 @@ func WhyCancelled(t *api.TaskStatus) string {
 }
 
 // Tally counts the failed tasks of a run with several targets.
-type Tally struct{ Good, Bad, Cancelled int }
+type Tally struct {
+	Good, Bad, Cancelled int
+
+	notSetUp int // those of Bad whose setup failed
+}
 
 func (n *Tally) Add(t *api.TaskStatus) {
 	if Cancelled(t) && strings.HasPrefix(t.Error, tasks.HaltedPrefix) { // the failures that halted the run count
@@ -81,6 +86,17 @@ func (n *Tally) Add(t *api.TaskStatus) {
 	if Cancelled(t) {
 		n.Cancelled++
 	}
+	if t.Reason == tasks.SetupFailed {
+		n.notSetUp++
+	}
+}
+
+// MapExitStatus returns the exit status of map. A setup that failed on all workers is one error, not one for each input.
+func (n *Tally) MapExitStatus() int {
+	if n.notSetUp > 0 && n.notSetUp == n.Good+n.Bad {
+		return cmdutil.ExitOwn
+	}
+	return n.ExitStatus()
 }
 
 // ExitStatus returns the exit status of submit for several targets.

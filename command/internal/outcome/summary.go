@@ -25,9 +25,10 @@ const (
 
 // Summary groups failures by their cause.
 type Summary struct {
-	Of     string // the noun for a failure; empty: input
-	causes []*cause
-	More   int // failures with other causes
+	Of      string // the noun for a failure; empty: input
+	causes  []*cause
+	More    int // failures with other causes
+	missing missingProgram
 }
 
 // failure is an input or a task that failed.
@@ -79,6 +80,13 @@ func CauseAndLine(t *api.TaskStatus) string {
 	return render.JoinNonEmpty(": ", CauseOf(t), printable.Text(t.LastLine))
 }
 
+// AddTask is Add for a task that has ended.
+func (s *Summary) AddTask(f failure, worker, why string, t *api.TaskStatus) {
+	s.Add(f, worker, why)
+	s.missing.add(worker, t)
+}
+
+// Add adds a failure with its cause.
 func (s *Summary) Add(f failure, worker, why string) {
 	alike := numbers.ReplaceAllString(why, "0")
 	i := slices.IndexFunc(s.causes, func(c *cause) bool {
@@ -127,6 +135,9 @@ func (s *Summary) Lines() []string {
 
 	if s.More > 0 {
 		lines = append(lines, fmt.Sprintf("%d more did not end with 0", s.More))
+	}
+	if line := s.missing.line(); line != "" {
+		lines = append(lines, line)
 	}
 	return lines
 }

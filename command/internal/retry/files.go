@@ -27,12 +27,12 @@ import (
 
 // addRetryInput reads a value of -in.
 func (o *retryOptions) addRetryInput(s string) error {
-	_, err := os.Lstat(s)
-	if err != nil && strings.Contains(s, "{") && strings.Contains(s, "}") {
+	if hasReplacement(s) {
 		o.perInputs = append(o.perInputs, s)
 		return nil
 	}
 
+	_, err := os.Lstat(s)
 	if job, _, found := strings.Cut(s, ":"); err != nil && found {
 		if _, notID := tasks.ParseID(job); notID == nil {
 			return errors.New("a retry takes the files of earlier jobs again by itself, and cannot take others; want a file of this host")
@@ -41,19 +41,46 @@ func (o *retryOptions) addRetryInput(s string) error {
 	return o.AddInput(s)
 }
 
-// packFiles reads files and uploads the large ones. inline is how many bytes may travel inside the request.
-func (r *retrier) packFiles(ctx context.Context, files []transfer.InputFile, inline int64) (*api.RetryFiles, error) {
+// addSetupInput reads a value of -setup-in.
+func (o *retryOptions) addSetupInput(s string) error {
+	if hasReplacement(s) {
+		return submit.ErrSetupInDiffers
+	}
+	return o.AddSetupInput(s)
+}
+
+// hasReplacement reports whether the value of a flag has a replacement string, and is not the name of a file.
+func hasReplacement(s string) bool {
+	_, err := os.Lstat(s)
+	return err != nil && strings.Contains(s, "{") && strings.Contains(s, "}")
+}
+
+// packShared adds the files that are for all tasks to the request.
+func (r *retrier) packShared(ctx context.Context) (err error) {
+	if len(r.o.Inputs) > 0 {
+		if r.request.Files, err = r.packFiles(ctx, "-in", r.o.Inputs, transfer.MaxInlineTotal); err != nil {
+			return err
+		}
+	}
+	if len(r.o.Setup.Inputs) > 0 {
+		r.request.SetupFiles, err = r.packFiles(ctx, "-setup-in", r.o.Setup.Inputs, 0)
+	}
+	return err
+}
+
+// packFiles reads the files of a flag and uploads the large ones. inline is how many bytes may travel inside the request.
+func (r *retrier) packFiles(ctx context.Context, flag string, files []transfer.InputFile, inline int64) (*api.RetryFiles, error) {
 	p := transfer.NewPacker(r.env.InformOf)
 	p.InlineLeft = inline
 	r.packers = append(r.packers, p)
 
 	files, err := r.o.Expand(files)
 	if err != nil {
-		return nil, fmt.Errorf("-in: %w", err)
+		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
 	var t tasks.Task
 	if err := r.o.Pack(&t, files, p); err != nil {
-		return nil, fmt.Errorf("-in: %w", err)
+		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
 	if err := p.SendUploads(ctx, r.client); err != nil {
 		return nil, err
@@ -75,7 +102,7 @@ func (r *retrier) packPerInput(ctx context.Context, inputs []api.RetryInput) (ma
 		if err != nil {
 			return nil, err
 		}
-		if all[inputs[i].Index], err = r.packFiles(ctx, files, 0); err != nil {
+		if all[inputs[i].Index], err = r.packFiles(ctx, "-in", files, 0); err != nil {
 			return nil, err
 		}
 	}

@@ -40,6 +40,8 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 
 	f.StartGroup("Options that replace those of the job")
 	f.Add(cmdflag.FuncValue(o.addRetryInput), "in", "send `FILE|GLOB[:NAME]` as it is now, in place of the job's file of that name; for map also with {} (repeatable)")
+	f.Text(&o.Setup.Line, "setup", "set up with the shell `LINE`; the setup keeps its files")
+	f.Add(cmdflag.FuncValue(o.addSetupInput), "setup-in", "send `FILE|GLOB[:NAME]` as it is now to the setup, in place of its file of that name. A setup that has seen all files of its task then sees only these (repeatable)")
 	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in (repeatable)")
 	f.Words(&o.Target.On, "on", "on the workers `NAME,…` (repeatable)")
 	f.Text(&o.Target.Where, "where", "on workers that match `EXPR`, see: scagent help query")
@@ -80,7 +82,7 @@ func (o *retryOptions) checkRetry(ids []string) error {
 	if o.Flags.IsSet("out-dir") && !o.wait {
 		return errors.New("-out-dir needs -wait; without it, get the files by: scagent fetch -out-dir DIR " + ids[0])
 	}
-	return cmp.Or(o.CheckImage(), o.RunOptions.Validate(), o.Target.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where))
+	return cmp.Or(o.CheckImage(), o.CheckSetupLine(), o.RunOptions.Validate(), o.Target.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where))
 }
 
 // runRetry runs the tasks of jobs that did not succeed once more.
@@ -179,7 +181,7 @@ type retrier struct {
 	o       *retryOptions
 	request api.RetryRequest
 	packers []*transfer.Packer   // have the uploads
-	sent    []transfer.InputFile // the files of -in
+	sent    []transfer.InputFile // the files of -in and -setup-in
 }
 
 // newRetrier reads and uploads the files that are for all tasks.
@@ -190,18 +192,18 @@ func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retry
 		On:        o.Target.On,
 		Where:     o.Target.Where,
 		Except:    o.Target.Except,
+		Setup:     o.Setup.Line,
 		RoundOnly: true,
 	}
 	o.SetOptions(&r.request.Options)
 	if err := r.fetchImage(ctx); err != nil {
 		return nil, err
 	}
-	if len(o.Inputs) == 0 {
+	if len(o.SentFiles()) == 0 {
 		return r, nil
 	}
 
-	var err error
-	if r.request.Files, err = r.packFiles(ctx, o.Inputs, transfer.MaxInlineTotal); err != nil {
+	if err := r.packShared(ctx); err != nil {
 		r.close()
 		return nil, err
 	}
@@ -257,6 +259,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	}
 
 	request.Files = r.withoutDeletedFiles(request.Files, preview.Files)
+	request.SetupFiles = r.withoutDeletedFiles(request.SetupFiles, preview.Files)
 
 	j.round, err = r.client.Retry(ctx, j.id, request)
 	if cmdutil.HasCode(err, api.CodeNothingToRepeat) {
@@ -283,6 +286,9 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 // explainOldOwner replaces the error of an agent that does not know an option of the retry.
 func explainOldOwner(err error) error {
 	unknownField := cmdutil.HasCode(err, api.CodeBadRequest) && strings.Contains(err.Error(), "unknown field")
+	if unknownField && strings.Contains(err.Error(), `"setup`) {
+		return submit.ErrSetupUnknown
+	}
 	if unknownField || cmdutil.HasCode(err, api.CodeBadMethod) {
 		return errors.New("the agent that keeps the job is too old for -image, -in, -on, -where and -except of retry; upgrade and restart it, or submit the job again")
 	}

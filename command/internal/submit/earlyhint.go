@@ -80,7 +80,7 @@ func (o *Options) EarlyHint(c *CommandWords) string {
 func (o *Options) hasProgram() bool {
 	program := o.Operands[0]
 	_, err := os.Stat(program)
-	return err == nil && (IsAbsolute(program) || o.sends(program))
+	return err == nil && (IsAbsolute(program) || o.Setup.Line != "" || o.sends(program))
 }
 
 // staysHere reports whether a word is the relative path of a local file that the work directory of the task will lack.
@@ -97,10 +97,13 @@ func (o *Options) staysHere(word string) bool {
 
 // sends reports whether -in or -setup-in sends a file, a directory above it, or a file below it.
 func (o *Options) sends(file string) bool {
+	return slices.ContainsFunc(o.SentFiles(), func(in transfer.InputFile) bool { return covers(in, file) })
+}
+
+// covers reports whether in is a file, a directory above it, or a file below it.
+func covers(in transfer.InputFile, file string) bool {
 	name := path.Clean(filepath.ToSlash(file))
-	return slices.ContainsFunc(o.SentFiles(), func(in transfer.InputFile) bool {
-		return in.Name == "." || in.Name == name || strings.HasPrefix(name, in.Name+"/") || strings.HasPrefix(in.Name, name+"/")
-	})
+	return in.Name == "." || in.Name == name || strings.HasPrefix(name, in.Name+"/") || strings.HasPrefix(in.Name, name+"/")
 }
 
 // isWritten reports whether a word names a result. A local file of that name stems from an earlier run.

@@ -21,7 +21,6 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/query"
 	"github.com/scagent/scagent/tasks/store/tree"
-	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // Options are the parsed arguments of submit. Parsing opens no file and asks no agent.
@@ -110,8 +109,9 @@ func Flags(o *Options, f *cmdflag.Set) {
 
 	f.StartGroup("With")
 	o.WithFlags(f, "for several targets into a directory for each worker")
-	var inputs []string // they may name jobs of a later -after
+	var inputs, setupInputs []string // they may name jobs of a later -after
 	f.Std.Lookup("in").Value = cmdflag.FuncValue(func(s string) error { inputs = append(inputs, s); return nil })
+	f.Std.Lookup("setup-in").Value = cmdflag.FuncValue(func(s string) error { setupInputs = append(setupInputs, s); return nil })
 	f.Bool(&o.stdin, "stdin", "send standard input, also while the task runs")
 
 	f.StartGroup("How")
@@ -143,11 +143,16 @@ func Flags(o *Options, f *cmdflag.Set) {
 
 		o.Operands = operands
 		for _, in := range inputs {
-			if o.AddJobInput(in, func(s string) replacement.Word { return replacement.Word{{Text: s}} }) {
+			if o.AddJobInput(in, plainWord) {
 				continue
 			}
 			if err := o.AddInput(in); err != nil {
 				return fmt.Errorf("-in is %q; %w", tasks.Shorten(in, 80), err)
+			}
+		}
+		for _, in := range setupInputs {
+			if err := o.AddSetupInput(in); err != nil {
+				return fmt.Errorf("-setup-in is %q; %w", tasks.Shorten(in, 80), err)
 			}
 		}
 		return cmp.Or(o.checkKind(), o.CheckStart(), o.CheckRest())

@@ -95,14 +95,23 @@ func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
 
 // notice prints a notice. Progress appears only on a terminal, in a line that the next event erases.
 func (f *follower) notice(text string) {
-	progress, ok := strings.CutPrefix(text, tasks.ProgressText)
-	if !ok {
-		f.Out.Note("%s", text)
+	if progress, is := follow.Preparation(text); is {
+		f.showProgress(progress)
 		return
 	}
 
+	switch progress, is := strings.CutPrefix(text, tasks.ProgressText); {
+	case !is:
+		f.Out.Note("%s", text)
+	case progress != "":
+		f.showProgress(text)
+	}
+}
+
+// showProgress shows a text, which may be empty, until the next event.
+func (f *follower) showProgress(text string) {
 	canErase := f.Env.ErrTerminal && f.Env.Getenv("TERM") != "dumb"
-	if progress == "" || f.Out.Quiet || !canErase {
+	if text == "" || f.Out.Quiet || !canErase {
 		return
 	}
 
@@ -110,7 +119,7 @@ func (f *follower) notice(text string) {
 	if err := f.Out.Flush(); err != nil || f.Out.Open {
 		return
 	}
-	f.bar = follow.ShowProgress(f.Env.Stderr, "scagent: "+text)
+	f.bar = follow.ShowProgress(f.Env.Stderr, follow.WithinLine("scagent: "+text, f.Env.Width))
 }
 
 // result handles the result of a task.
@@ -164,8 +173,11 @@ func (f *follower) adviseFetch(t *api.TaskStatus, err error) error {
 }
 
 // ShellHint returns advice if the user gave a whole shell line as the name of the program, or a pattern of
-// -in without quotes; else it is empty.
+// -in without quotes, or has not sent a file that the setup needs; else it is empty.
 func ShellHint(o *Options, t *api.TaskStatus) string {
+	if t.Reason == tasks.SetupFailed {
+		return o.setupHint(t)
+	}
 	if t.Reason != tasks.NotFound || t.Kind != tasks.Command {
 		return ""
 	}

@@ -59,7 +59,8 @@ func (h *hinter) Say(out *follow.Streams, e *api.StreamEvent, words, typed []str
 		tail = []byte(*e.Result.Stderr)
 	}
 
-	if h.Said || outcome.ExitStatus(e.Result) == cmdutil.ExitOK || outcome.Cancelled(e.Result) {
+	commandFailed := outcome.ExitStatus(e.Result) != cmdutil.ExitOK && e.Result.Reason != tasks.SetupFailed
+	if h.Said || !commandFailed || outcome.Cancelled(e.Result) {
 		return
 	}
 

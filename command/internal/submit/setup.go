@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
 // SetupOptions are the values of -setup and -setup-in, and what map knows about its tasks.
@@ -21,16 +22,30 @@ type SetupOptions struct {
 	TaskEnv   []string // as in tasks.Setup
 }
 
+// Errors about -setup and -setup-in.
+var (
+	ErrSetupUnknown   = errors.New("-setup needs a newer scagent on the agent of this host, and for a detached job on the keepers; upgrade and restart them")
+	ErrSetupInDiffers = errors.New("one setup serves all tasks, so its files have no replacement strings; send the file of an input with -in")
+	errSetupInAlone   = errors.New("-setup-in needs -setup, the line that reads these files; to send a file to the task, use -in")
+)
+
 // setupFlags defines -setup and -setup-in.
 func (o *Options) setupFlags(f *cmdflag.Set) {
 	f.Text(&o.Setup.Line, "setup", "run the shell `LINE` once on each worker, such as 'npm ci'; each task starts in its own copy of the directory in which LINE has run. Workers on which it fails get no tasks")
 	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "show the setup only `FILE|GLOB[:NAME]`, so that it runs again only when these change; tasks get them too (repeatable; default: all -in that the tasks share)")
 }
 
-// AddSetupInput reads a value of -setup-in, as AddInput does.
+// AddSetupInput reads a value of -setup-in, as AddInput and AddJobInput do. It needs the jobs of -after.
 func (o *Options) AddSetupInput(s string) error {
+	if o.AddJobInput(s, plainWord) {
+		o.JobInputs[len(o.JobInputs)-1].ForSetup = true
+		return nil
+	}
 	return addInputTo(&o.Setup.Inputs, s)
 }
+
+// plainWord returns a word without replacement strings.
+func plainWord(s string) replacement.Word { return replacement.Word{{Text: s}} }
 
 // CheckSetupLine rejects a -setup that has no command.
 func (o *Options) CheckSetupLine() error {
@@ -59,8 +74,6 @@ func (o *Options) checkSetup() error {
 	return nil
 }
 
-var errSetupInAlone = errors.New("-setup-in needs -setup, the line that reads these files; to send a file to the task, use -in")
-
 // packFiles adds the setup and the files of -in and -setup-in to a task. The file of -task may have given it a setup.
 func (o *Options) packFiles(t *tasks.Task, p *transfer.Packer) (err error) {
 	if o.Inputs, err = o.Expand(o.Inputs); err != nil {
@@ -74,12 +87,16 @@ func (o *Options) packFiles(t *tasks.Task, p *transfer.Packer) (err error) {
 	}
 
 	inputsGoTo := transfer.FilesOfTask(t)
-	if len(o.Setup.Inputs) > 0 {
+	switch {
+	case o.Flags.IsSet("setup-in"):
 		if err := o.packInto(transfer.FilesOfSetup(t.Setup), o.Setup.Inputs, p); err != nil {
 			return fmt.Errorf("-setup-in: %w", err)
 		}
-	} else if t.Setup != nil && t.Setup.Apart && o.Setup.OwnInputs {
+	case o.Setup.OwnInputs: // the shared files move to the setup, through which the tasks get them
 		inputsGoTo = transfer.FilesOfSetup(t.Setup)
+		for i, j := range o.JobInputs {
+			o.JobInputs[i].ForSetup = !j.Pattern.HasReplacement()
+		}
 	}
 
 	if err := o.packInto(inputsGoTo, o.Inputs, p); err != nil {
@@ -97,7 +114,7 @@ func (o *Options) setSetup(t *tasks.Task) error {
 		t.Setup.Line = o.Setup.Line
 	}
 
-	hasFiles := len(o.Setup.Inputs) > 0
+	hasFiles := o.Flags.IsSet("setup-in")
 	switch {
 	case t.Setup != nil:
 		t.Setup.Apart = t.Setup.Apart || hasFiles || o.Setup.OwnInputs
@@ -117,5 +134,5 @@ func explainUnknownSetup(err error) error {
 	if err == nil || !strings.Contains(err.Error(), `unknown field "setup`) {
 		return err
 	}
-	return errors.New("-setup needs a newer scagent on the agent of this host, and for a detached job on the keepers; upgrade and restart them")
+	return ErrSetupUnknown
 }

@@ -30,8 +30,9 @@ type startOptions struct {
 
 // JobInput is -in ID:PATTERN.
 type JobInput struct {
-	Job     string
-	Pattern replacement.Word
+	Job      string
+	Pattern  replacement.Word
+	ForSetup bool
 }
 
 // LastingFlag returns a flag with which the job needs an agent beyond the command, or "". Flags that detach come first.
@@ -82,7 +83,7 @@ func (o *Options) AddJobInput(value string, parse func(string) replacement.Word)
 	if !found || !slices.Contains(slices.Concat(o.after, o.afterAny), job) {
 		return false
 	}
-	o.JobInputs = append(o.JobInputs, JobInput{job, parse(filepath.ToSlash(pattern))})
+	o.JobInputs = append(o.JobInputs, JobInput{Job: job, Pattern: parse(filepath.ToSlash(pattern))})
 	return true
 }
 
@@ -100,7 +101,7 @@ func (o *Options) findJobs(ctx context.Context, c *client.Client) (err error) {
 // JobInputsOf returns the files of earlier jobs for an input of map, or for the task of submit.
 func (o *Options) JobInputsOf(in *replacement.Input) []tasks.JobInput {
 	return lists.Map(o.JobInputs, func(j JobInput) tasks.JobInput {
-		return tasks.JobInput{Job: o.jobs[j.Job], Pattern: j.Pattern.Fill(in, PatternQuoter.Replace)}
+		return tasks.JobInput{Job: o.jobs[j.Job], Pattern: j.Pattern.Fill(in, PatternQuoter.Replace), ForSetup: j.ForSetup}
 	})
 }
 

@@ -55,8 +55,27 @@ func (j *Set) Contents() (all []*tasks.Content) {
 // AddTo replaces the JobInputs of a task by the files that they select. It returns an error if a pattern selects
 // none, or if different files would get the same name. The worker rejects a name that the Tree of the task has too.
 func AddTo(t *tasks.Task, jobs []Set) error {
+	own := t.JobInputs
+	t.JobInputs = nil
+	if t.Setup == nil || !t.Setup.Apart {
+		return addFiles(t, own, jobs)
+	}
+
+	shared := slices.DeleteFunc(slices.Clone(own), func(in tasks.JobInput) bool { return !in.ForSetup })
+	own = slices.DeleteFunc(slices.Clone(own), func(in tasks.JobInput) bool { return in.ForSetup })
+
+	setup := tasks.Task{Inputs: t.Setup.Inputs}
+	if err := addFiles(&setup, shared, jobs); err != nil {
+		return err
+	}
+	t.Setup.Inputs = setup.Inputs
+	return addFiles(t, own, jobs)
+}
+
+// addFiles adds the files that inputs select to the Inputs of t.
+func addFiles(t *tasks.Task, inputs []tasks.JobInput, jobs []Set) error {
 	names := newInputNames(t)
-	for _, in := range t.JobInputs {
+	for _, in := range inputs {
 		job := &jobs[slices.IndexFunc(jobs, func(j Set) bool { return j.Job == in.Job })]
 		files := job.matching(in.Pattern)
 		if len(files) == 0 {
@@ -70,8 +89,6 @@ func AddTo(t *tasks.Task, jobs []Set) error {
 			}
 		}
 	}
-
-	t.JobInputs = nil
 	return names.err()
 }
 

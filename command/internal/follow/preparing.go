@@ -1,0 +1,34 @@
+package follow
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// defaultColumns is the width of a terminal that does not report one.
+const defaultColumns = 80
+
+// Preparation returns the progress in a notice about the preparation of tasks, as in "n2 sets up, 40 s". It is empty
+// when the preparations have ended. is reports whether the notice is of that kind.
+func Preparation(notice string) (progress string, is bool) {
+	progress, is = strings.CutPrefix(notice, strings.TrimSpace(tasks.PreparingText))
+	return strings.TrimSpace(progress), is
+}
+
+// WithinLine cuts a text to one line of a terminal, because only that line can be erased.
+func WithinLine(text string, columns int) string {
+	room := max(1, cmp.Or(columns, defaultColumns)-1)
+	if runes := []rune(text); len(runes) > room {
+		return string(runes[:room-1]) + "…"
+	}
+	return text
+}
+
+// Append adds a text to the bar that was just drawn, as far as a line of the terminal has room for it.
+func (b *Bar) Append(text string, columns int) {
+	if text != "" {
+		b.replace(WithinLine(b.line+"; "+text, columns))
+	}
+}

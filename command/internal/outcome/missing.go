@@ -1,0 +1,70 @@
+package outcome
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// maxMissingHosts is how many hosts the line about a missing program names.
+const maxMissingHosts = 10
+
+// missingProgram collects the hosts on which tasks ended with 126 or 127.
+type missingProgram struct {
+	hosts []string // sorted
+	name  string   // of the first program that a task has named
+}
+
+// shellComplaint matches the messages of shells and env about a program, and captures its name.
+var shellComplaint = text.MustCompile(`(?:^|: )['‘]?([^\s:'‘’]+)['’]?: (?:no such program|(?:command )?not found|No such file or directory|Permission denied)`)
+
+// add counts the end of a task on a host.
+func (m *missingProgram) add(host string, t *api.TaskStatus) {
+	status := ExitStatus(t)
+	isMissing := status == cmdutil.ExitNotFound || status == cmdutil.ExitNotExecutable
+	if !isMissing || host == "" {
+		return
+	}
+
+	name := programIn(cmp.Or(t.LastLine, t.Error))
+	if strings.Contains(name, "/") && !strings.HasPrefix(name, "/") {
+		return // a file of the work directory is missing on all hosts alike
+	}
+
+	m.name = cmp.Or(m.name, name)
+	if at, found := slices.BinarySearch(m.hosts, host); !found {
+		m.hosts = slices.Insert(m.hosts, at, host)
+	}
+}
+
+// programIn returns the program that a message complains about, or "".
+func programIn(message string) string {
+	match := shellComplaint.FindStringSubmatch(message)
+	if match == nil {
+		return ""
+	}
+	return match[1]
+}
+
+// line returns the hosts and the remedy, or "" if no program was missing.
+func (m *missingProgram) line() string {
+	if len(m.hosts) == 0 {
+		return ""
+	}
+
+	hosts := strings.Join(m.hosts[:min(len(m.hosts), maxMissingHosts)], ", ")
+	if more := len(m.hosts) - maxMissingHosts; more > 0 {
+		hosts += fmt.Sprintf(" and %d more", more)
+	}
+
+	name := printable.Text(tasks.Shorten(m.name, 80))
+	check := tasks.QuoteWord("command -v " + cmp.Or(name, "NAME"))
+	return fmt.Sprintf("%s is missing on %s; to use only hosts that have it, add: -setup %s", cmp.Or(name, "a program"), hosts, check)
+}

@@ -1,0 +1,38 @@
+package outcome
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+)
+
+func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
+	const tool = "tool is missing on n1, n2; to use only hosts that have it, add: -setup 'command -v tool'"
+	exited := func(status int, line string) api.TaskStatus {
+		return api.TaskStatus{Reason: tasks.Exit, ExitCode: status, LastLine: line}
+	}
+
+	for name, c := range map[string]struct {
+		task api.TaskStatus
+		want string
+	}{
+		"dash":           {exited(127, "sh: 1: tool: not found"), tool},
+		"bash":           {exited(127, "./wrap.sh: line 2: tool: command not found"), tool},
+		"env":            {exited(127, "/usr/bin/env: ‘tool’: No such file or directory"), tool},
+		"not executable": {exited(126, "sh: 1: tool: Permission denied"), tool},
+		"command":        {api.TaskStatus{Reason: tasks.NotFound, Error: "tool: no such program"}, tool},
+		"no message":     {exited(127, ""), "a program is missing on n1, n2; to use only hosts that have it, add: -setup 'command -v NAME'"},
+		"unsent script":  {exited(127, "sh: 1: ./tool: not found"), ""},
+		"other status":   {exited(1, "cat: tool: No such file or directory"), ""},
+	} {
+		var s Summary
+		for _, host := range []string{"n2", "n1", "n2"} {
+			s.AddTask(FailedTask(&c.task), host, CauseOf(&c.task), &c.task)
+		}
+		if got := strings.Join(s.Lines()[1:], "\n"); got != c.want {
+			t.Errorf("%s: the summary ends with %q, want %q", name, got, c.want)
+		}
+	}
+}

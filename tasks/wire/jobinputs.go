@@ -1,0 +1,29 @@
+package wire
+
+import (
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// jobInputsForSetupField appends the field that marks the job inputs of the setup, if there are any.
+func jobInputsForSetupField(b []byte, inputs []tasks.JobInput) []byte {
+	if !slices.ContainsFunc(inputs, func(in tasks.JobInput) bool { return in.ForSetup }) {
+		return b
+	}
+
+	marks := make([]byte, len(inputs))
+	for i, in := range inputs {
+		if in.ForSetup {
+			marks[i] = 1
+		}
+	}
+	return appendBytes(append(b, fieldJobInputsForSetup), marks)
+}
+
+// jobInputsForSetup marks the inputs, which an earlier field has listed.
+func (d *decoder) jobInputsForSetup(inputs []tasks.JobInput) {
+	for i := range inputs {
+		inputs[i].ForSetup = d.u8() == 1
+	}
+}
