@@ -217,6 +217,7 @@ var demoSteps = []struct {
 	{"a command that is stopped when its time is up", `submit -timeout 300ms -shell 'echo started; exec sleep 60'`, cmdutil.ExitTimeout, `started`},
 	{"a file in, and a result back", `submit -in DIR/in.txt -out out.txt -out-dir DIR -shell 'tr a-z A-Z < in.txt > out.txt'`, 0, ``},
 	{"that result as standard input", `submit -stdin -- cat`, 0, `SPREAD THE WORK`},
+	{"a setup that runs once, and a copy for each task", `map -j 1 -on w1 -setup 'echo prepared > notes' -shell 'echo {} >> notes; echo $(cat notes)' ::: a b`, 0, `prepared a\nprepared b`},
 	{"a query that matches nothing says why", `submit -wait-workers 0s -where 'data.gpu == "h100"' -- true`, cmdutil.ExitOwn, ``},
 	{"a Go function on one worker", `submit -func demo.words '"many hands make light work"'`, 0, `5`},
 	{"a Go function on all workers", `submit -all -func demo.words '"one two three"'`, 0, `w1: 3\nw2: 3\nw3: 3`},

@@ -2,6 +2,8 @@ package command
 
 import (
 	"crypto/rand"
+	"io"
+	"log"
 	"os"
 	"regexp"
 	"strings"
@@ -18,6 +20,29 @@ func TestDemoSurvivesLossOfLeader(t *testing.T) {
 	if err := d.loseLeader(t.Context()); err != nil {
 		t.Errorf("%v\n%s%s", err, &c.Out, &c.Err)
 	}
+}
+
+func TestDemoHasSetupStep(t *testing.T) {
+	suite.Long(t)
+	suite.Processes(t)
+	c := cmdtest.NewConsole("")
+	d := &demo{env: &c.Env, dir: t.TempDir(), cluster: "demo-" + rand.Text()}
+	d.logger = log.New(io.Discard, "", 0)
+	defer d.close()
+	if err := d.startAll(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, s := range demoSteps {
+		if !strings.Contains(s.line, "-setup") {
+			continue
+		}
+		if err := d.command(t.Context(), s.line, s.status, s.want); err != nil {
+			t.Errorf("%v\n%s%s", err, &c.Out, &c.Err)
+		}
+		return
+	}
+	t.Error("no step has -setup")
 }
 
 func TestDemoKeepServesPageAndAPI(t *testing.T) {
