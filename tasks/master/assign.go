@@ -53,6 +53,8 @@ func (m *Master) scheduleLocked() {
 				text = fmt.Sprintf("worker %q has only %d slots now, the task takes %d", w.Info.Name, w.Info.Slots, slots)
 			}
 			taskOf(a.Task).failUnscheduled(tasks.Refused, text)
+		case schedule.GiveUp:
+			taskOf(a.Task).giveUp(w)
 		case schedule.Limit:
 			m.cfg.log().Warn("tasks: worker fails what others can run",
 				"worker", w.Info.Name, logs.Quoted("program", a.Program), logs.Quoted("cause", a.Text))

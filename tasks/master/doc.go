@@ -14,6 +14,7 @@
 //
 // Package schedule decides which worker runs which task, and when. The master tells it about workers
 // and tasks, and carries out its actions (assign.go). retry.go decides when a task is tried again.
+// preparation.go follows the setups and images of attempts, and setupfailure.go keeps a run from workers on which they fail.
 //
 // # Delivery
 //

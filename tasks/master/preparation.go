@@ -28,6 +28,9 @@ type runEnvironment struct {
 	preparing map[*task]*preparation // may have attempts that are over, see task.preparation
 	ticks     bool                   // a timer calls noticePreparationsLocked
 	shown     bool                   // the last notice had a step
+
+	failures map[string]*setupFailure // by id of a worker
+	logs     int                      // how many tasks have got the output of a failure
 }
 
 // preparation is that of one attempt.
@@ -43,7 +46,7 @@ type preparation struct {
 func (r *Run) allocEnvironmentLocked() *runEnvironment {
 	extra := r.allocExtraLocked()
 	if extra.environment == nil {
-		extra.environment = &runEnvironment{preparing: map[*task]*preparation{}}
+		extra.environment = &runEnvironment{preparing: map[*task]*preparation{}, failures: map[string]*setupFailure{}}
 	}
 	return extra.environment
 }

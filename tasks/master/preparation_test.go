@@ -3,8 +3,10 @@ package master
 import (
 	"context"
 	"errors"
+	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -279,6 +281,53 @@ func TestIdleWorkerWithEnvironmentIsPreferred(t *testing.T) {
 		}
 		if there != 2 {
 			t.Errorf("%d of 4 tasks ran on w3, want one in each of its 2 slots", there)
+		}
+	})
+}
+
+func TestStoredBatchKeepsEnvironmentAndHoldsLayers(t *testing.T) {
+	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
+		s := withSetup("make", tasks.Any(), func(o *tasks.Options) {
+			o.Durable = true
+			o.Detached = true
+		})
+		layer := tasks.Content{Blob: strings.Repeat("a", 64), Size: 1}
+		s.Task.Image = &tasks.Image{Name: "app", Variants: []tasks.ImageVariant{{Platform: "linux/amd64", Layers: []tasks.Content{layer}}}}
+
+		batch, err := b.m.OpenBatch(s.Target, s.Options, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := batch.Add(t.Context(), &s.Task); err != nil {
+			t.Fatal(err)
+		}
+		if err := batch.Commit(); err != nil {
+			t.Fatal(err)
+		}
+
+		var holds atomic.Int32
+		b.change = func(cfg *Config) {
+			contents := contentsOf(cfg)
+			contents.hold = func(*tasks.Content) { holds.Add(1) }
+			contents.release = func(*tasks.Content) { holds.Add(-1) }
+		}
+		b.killMaster()
+		b.restartMaster()
+
+		ran := make(chan struct{})
+		b.addWithSetups("w1", func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+			defer close(ran)
+			isSame := reflect.DeepEqual(a.Task.Setup, s.Task.Setup) && reflect.DeepEqual(a.Task.Image, s.Task.Image)
+			if !isSame || holds.Load() < 1 {
+				t.Errorf("the task has %+v and %+v, and %d holds on its layer", a.Task.Setup, a.Task.Image, holds.Load())
+			}
+			return succeeded()
+		}, func(w *tasks.Worker) { w.Images = "linux/amd64" })
+
+		select {
+		case <-ran:
+		case <-time.After(time.Hour):
+			t.Error("the task has not run")
 		}
 	})
 }

@@ -288,7 +288,7 @@ func (s *Scheduler) front(c *Class) func(func(*Task) bool) {
 		n := 0
 		for t := range c.queue.each() {
 			n++
-			if !yield(t) || !s.restricted(t) || n > maxSkipped {
+			if !yield(t) || !s.differs(t) || n > maxSkipped {
 				return
 			}
 		}
@@ -298,6 +298,13 @@ func (s *Scheduler) front(c *Class) func(func(*Task) bool) {
 // place assigns the first queued task of c for which a worker has room.
 func (s *Scheduler) place(c *Class) {
 	for t := range s.front(c) {
+		if s.givesUp(t) {
+			s.dequeue(t)
+			s.act(Action{Kind: GiveUp, Task: t, Worker: s.Barred(t)[0]})
+			s.wakeClass(c) // for the next task
+			return
+		}
+
 		if w := s.pick(t); w != nil {
 			s.assign(t, w)
 			if c.queue.n > 0 {

@@ -41,9 +41,15 @@ func (s *Scheduler) Forgive(t *Task, why Aversion) {
 	}
 }
 
-// restricted reports whether t must not go to some of the workers that match its class. Tasks behind t may go to these
-// workers first.
-func (s *Scheduler) restricted(t *Task) bool {
+// restricted reports whether t must not go to some of the workers that match its class.
+func (s *Scheduler) restricted(t *Task) bool { return s.differs(t) || s.barsOf(t) != nil }
+
+// differs reports whether t has restrictions that other tasks of its class may not have. Tasks behind t may go to
+// these workers first.
+func (s *Scheduler) differs(t *Task) bool {
+	if s.barsOf(t) != nil && t.Class.key.group.IsZero() {
+		return true
+	}
 	return s.holds(t) || t.Group.Apart != nil || len(t.avoided) > 0 || s.limitOf(t) != nil
 }
 
@@ -55,7 +61,7 @@ func (s *Scheduler) Avoids(t *Task, w *Worker) bool {
 
 	a := t.avoided[w.ID]
 	switch {
-	case t.Elsewhere(w.ID), a == Refused:
+	case t.Elsewhere(w.ID), a == Refused, s.isBarred(t, w):
 		return true
 	case a > 0 && s.HasWorker(t, a, nil):
 		return true
@@ -73,8 +79,8 @@ func (t *Task) Elsewhere(worker string) bool {
 }
 
 // HasWorker reports whether t can go to a worker other than not, now or when one has room. Workers that t avoids for
-// why, or for a better reason, do not count. Those that get fewer tasks of its program do not count for Failed.
-// They are still better than a worker that cannot start the task.
+// why, or for a better reason, do not count, nor do barred ones. Suspected workers, and those that get fewer tasks of
+// its program, do not count for Failed. They are still better than a worker that cannot start the task.
 func (s *Scheduler) HasWorker(t *Task, why Aversion, not *Worker) bool {
 	c := t.Class
 	if !s.restricted(t) && (not == nil || !c.fits[not.index].idle) {
@@ -82,6 +88,7 @@ func (s *Scheduler) HasWorker(t *Task, why Aversion, not *Worker) bool {
 	}
 
 	b := s.limitOf(t)
+	bs := s.barsOf(t)
 	left := c.matching
 	for _, w := range s.workers {
 		if left == 0 {
@@ -92,13 +99,14 @@ func (s *Scheduler) HasWorker(t *Task, why Aversion, not *Worker) bool {
 		}
 		left--
 
-		if w == not || t.Elsewhere(w.ID) {
+		bar, suspected := bs.on(w)
+		if w == not || t.Elsewhere(w.ID) || bar.strict {
 			continue
 		}
 
 		a := t.avoided[w.ID]
 		avoided := a != 0 && a >= why
-		limited := why == Failed && b.limits(w)
+		limited := why == Failed && (suspected || b.limits(w))
 		if !avoided && !limited {
 			return true
 		}

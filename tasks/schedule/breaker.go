@@ -262,8 +262,12 @@ func (s *Scheduler) forgetFailures(w *Worker) {
 	}
 }
 
-// Expire forgets programs without recent outcomes.
+// Expire forgets programs without recent outcomes, and ends the wait of runs for which only barred workers are left.
 func (s *Scheduler) Expire(now time.Time) {
+	if len(s.bars) > 0 {
+		s.wakeClasses()
+	}
+
 	for name, b := range s.breakers {
 		if now.Sub(b.last) > breakerExpiry {
 			for w := range b.workers {

@@ -28,6 +28,7 @@
 //   - assign.go: the choice of a task and a worker, and the room that is reserved for a task with several slots.
 //   - recall.go: tasks that wait at one worker while another has room.
 //   - avoid.go, breaker.go: workers on which a task, or its program, fails.
+//   - bar.go: workers that lack something which all tasks of a run need.
 //   - why.go: the reason why a task waits.
 //
 // # Reasons for waiting

@@ -27,6 +27,9 @@ type Scheduler struct {
 	turn     uint64              // the highest Group.turn that has got a task
 	breakers map[string]*breaker // by program: those with recent failures
 
+	bars      map[*Group]*bars           // see Bar
+	succeeded map[*Group]map[string]bool // ids of the workers on which tasks of a run have succeeded
+
 	held    map[*Group]struct{}  // see Hold
 	crowded map[*Worker]struct{} // workers with too little room for the tasks of all masters
 	stalled map[*Worker]*Task    // workers on which no task starts, with the first task that waits there
@@ -35,12 +38,14 @@ type Scheduler struct {
 // New returns a Scheduler without workers.
 func New() *Scheduler {
 	return &Scheduler{
-		Random:   rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		byKey:    map[key]*Class{},
-		breakers: map[string]*breaker{},
-		held:     map[*Group]struct{}{},
-		crowded:  map[*Worker]struct{}{},
-		stalled:  map[*Worker]*Task{},
+		Random:    rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		byKey:     map[key]*Class{},
+		breakers:  map[string]*breaker{},
+		bars:      map[*Group]*bars{},
+		succeeded: map[*Group]map[string]bool{},
+		held:      map[*Group]struct{}{},
+		crowded:   map[*Worker]struct{}{},
+		stalled:   map[*Worker]*Task{},
 	}
 }
 
@@ -56,6 +61,7 @@ const (
 	Wait                         // call Wake for Worker after For
 	Match                        // Worker has so many free slots now that it may match a submission
 	Forget                       // Worker is gone, and has no tasks: call Remove unless something else needs it
+	GiveUp                       // end Task: only barred workers are left for it, the first of which is Worker
 )
 
 // Action is something that the Scheduler has decided.

@@ -120,7 +120,7 @@ func (s *Scheduler) Explain(c *Class) string {
 // Why returns the reason why t, which may go to several workers, is queued. Tasks of a class usually have the same
 // reason, which known caches if it is not nil.
 func (s *Scheduler) Why(t *Task, known map[*Class]string) string {
-	if known == nil || s.restricted(t) {
+	if known == nil || s.differs(t) {
 		return s.why(t)
 	}
 	why, ok := known[t.Class]
@@ -147,7 +147,11 @@ func (s *Scheduler) why(t *Task) string {
 		}
 	}
 
-	const failed = "on which it, or its program, has failed"
+	failed := "on which it, or its program, has failed"
+	if c.HasEnvironment() && s.barsOf(t) != nil {
+		failed = "on which its setup, or its program, has failed"
+	}
+
 	switch {
 	case n+avoided == 0 && t.Group.Apart != nil:
 		return "each worker that matches has another task of the run"

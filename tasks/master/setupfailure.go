@@ -1,0 +1,229 @@
+package master
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/output"
+	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// This file handles workers that lack something which all tasks of a run need:
+//
+//   - A worker whose setup has failed, or that cannot reach the repository of a batch, gets no more tasks of the run.
+//     If no worker is left, the remaining tasks end without an attempt.
+//   - A worker that lacks a program of a batch gets no more of its tasks while another may do better.
+
+const (
+	// maxSetupLines is how many lines at the end of the output of a failed setup are sent as notices.
+	maxSetupLines = 100
+	// maxSetupLogs is how many tasks of a run get a copy of that output. A run may have millions.
+	maxSetupLogs = 100
+	// maxNamedHosts is how many workers the text of a task names for which no worker is left.
+	maxNamedHosts = 10
+	// setupOutputWait is how long the remaining tasks wait for the output of a failed setup. Only one of the attempts
+	// that shared the setup has it, and that may be the last to report.
+	setupOutputWait = time.Second
+)
+
+// setupFailure is the reason why a worker gets no more tasks of a run.
+type setupFailure struct {
+	code   tasks.Code
+	text   string
+	output []byte // of the setup
+	shown  bool   // followers have got the output
+}
+
+// repository is the one that the tasks of a batch share. Master.mu guards it.
+type repository struct {
+	url, ref string
+	known    bool
+	differs  bool // not all tasks have the same
+}
+
+// noteRepositoryLocked compares the repository of a new task with that of the earlier ones. A worker that cannot
+// reach one of several repositories may still reach the others.
+func (b *Batch) noteRepositoryLocked(t *tasks.Task) {
+	r := &b.repository
+	switch {
+	case !r.known:
+		*r = repository{url: t.URL, ref: t.Ref, known: true}
+	case !r.differs && (r.url != t.URL || r.ref != t.Ref):
+		r.differs = true
+		b.m.sched.Unbar(&b.Group)
+	}
+}
+
+// lacksRepository reports whether o says that the worker of t cannot get the repository of t's batch.
+func (t *task) lacksRepository(o *tasks.Outcome) bool {
+	b := t.run.batch
+	if b == nil || b.repository.differs || t.Class.Kind() != tasks.Git {
+		return false
+	}
+
+	cannotClone := o.Fault == tasks.FaultStart && (o.Code == tasks.BadInput || o.Code == tasks.Internal)
+	return cannotClone && !t.run.m.sched.HasSucceeded(&t.Task)
+}
+
+// lacksProgram reports whether o is that of a shell or a script that could not start a program.
+func lacksProgram(o *tasks.Outcome) bool {
+	const notExecutable, notFound = 126, 127
+
+	hasStatus := o.Code == tasks.Exit || o.Code == tasks.NotFound || o.Code == tasks.NotExecutable
+	return hasStatus && o.Fault != tasks.FaultStart && (o.Exit == notExecutable || o.Exit == notFound)
+}
+
+// takeSetupOutput ends the preparation of t, whose setup has failed, and returns the output that was held back.
+func (t *task) takeSetupOutput() []byte {
+	p := t.preparation()
+	if p == nil {
+		return nil
+	}
+
+	delete(t.run.extra.environment.preparing, t)
+	return p.output
+}
+
+// handleSetupFailure moves t, whose worker could not prepare it, to another worker. That counts neither as an attempt
+// nor as a retry. It ends t if no worker is left.
+func (t *task) handleSetupFailure(o *tasks.Outcome) {
+	r := t.run
+	m := r.m
+	t.starts = max(t.starts, 1)
+	if t.Bound != nil {
+		t.end(tasks.StateFailed, o)
+		return
+	}
+
+	failure := t.noteSetupFailure(o)
+	m.sched.Bar(&t.Task)
+
+	preparing, _ := r.preparationsLocked(0)
+	awaitsOutput := len(failure.output) == 0 && preparing > 0
+	if awaitsOutput {
+		m.after(setupOutputWait, func() { m.sched.GiveUpIfBarred(&r.Group) })
+	} else {
+		m.sched.GiveUpIfBarred(&r.Group)
+	}
+
+	if !awaitsOutput && m.sched.OnlyBarredLeft(&t.Task) {
+		t.endWithSetupFailure(*o, failure)
+		return
+	}
+
+	t.noticeSetupFailure(failure)
+	m.stats.Moved++
+	t.addPast(o)
+	t.starts--
+	m.recorder.retryLocked(t)
+	t.requeue()
+}
+
+// noteSetupFailure stores the failure of t's attempt as that of its worker, and shows its output once.
+func (t *task) noteSetupFailure(o *tasks.Outcome) *setupFailure {
+	w := t.worker()
+	env := t.run.allocEnvironmentLocked()
+	failure := env.failures[w.ID]
+	if failure == nil {
+		failure = &setupFailure{}
+		env.failures[w.ID] = failure
+		t.run.m.cfg.log().Info("tasks: worker gets no more tasks of a run",
+			"run", t.run.id, "worker", w.Info.Name, logs.Quoted("cause", o.Text))
+	}
+	failure.code = o.Code
+	failure.text = tasks.Line(o.Text)
+
+	if held := t.takeSetupOutput(); len(held) > 0 {
+		failure.output = held
+		t.noticeSetupOutput(failure)
+	} else if written := t.currentOutput(); written != nil && written.Received > 0 { // followers have got it already
+		var stored tasks.Result
+		written.Store(&stored)
+		failure.output = stored.Stderr
+		failure.shown = true
+	}
+	return failure
+}
+
+// noticeSetupFailure tells the followers why the worker of t gets no more tasks.
+func (t *task) noticeSetupFailure(failure *setupFailure) {
+	w := t.worker()
+	t.run.noticeLocked("setup "+w.ID, fmt.Sprintf("%s gets no more tasks of this run: %s", w.Info.Name, failure.text))
+}
+
+// noticeSetupOutput sends the output of a failed setup on t's worker to the followers that want notices.
+func (t *task) noticeSetupOutput(failure *setupFailure) {
+	if failure.shown {
+		return
+	}
+
+	lines := strings.Split(string(bytes.TrimRight(failure.output, "\r\n")), "\n")
+	if cut := len(lines) - maxSetupLines; cut > 1 {
+		lines = lines[cut-1:]
+		lines[0] = fmt.Sprintf("(%d earlier lines are left out)", cut)
+	}
+
+	for f := range t.run.followers {
+		if f.noticeTimer == nil {
+			continue
+		}
+
+		for _, line := range lines {
+			f.notices = append(f.notices, fmt.Sprintf("setup on %s: %s", t.worker().Info.Name, tasks.Clean(strings.TrimRight(line, "\r"))))
+		}
+		f.changed.ring()
+		failure.shown = true
+	}
+}
+
+// giveUp ends t, which is queued and for which only barred workers are left.
+func (t *task) giveUp(barred *worker) {
+	failures := t.run.extra.environment.failures
+	failure := failures[barred.ID]
+	for _, w := range t.run.m.sched.Barred(&t.Task) {
+		if other := failures[w.ID]; len(failure.output) == 0 && len(other.output) > 0 {
+			failure = other
+		}
+	}
+
+	t.endWithSetupFailure(tasks.Outcome{Code: failure.code, Fault: tasks.FaultStart}, failure)
+}
+
+// endWithSetupFailure ends t with the text and the output of a failure, and names all workers that have failed.
+func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
+	r := t.run
+	env := r.extra.environment
+
+	written := t.currentOutput()
+	hasOwnOutput := written != nil && written.Received > 0
+	if !hasOwnOutput && len(failure.output) > 0 && env.logs < maxSetupLogs {
+		env.logs++
+		t.output = &output.Attempt{N: t.attempt}
+		t.output.Add(wire.Stderr, failure.output, !failure.shown && len(r.followers) > 0)
+		failure.shown = true
+		o.StderrBytes = int64(len(failure.output))
+	}
+
+	o.Text = fmt.Sprintf("%s (on %s; no other worker is left)", failure.text, t.barredNames())
+	t.end(tasks.StateFailed, &o)
+}
+
+// barredNames lists the workers that match t and get no more tasks of its run.
+func (t *task) barredNames() string {
+	barred := t.run.m.sched.Barred(&t.Task)
+
+	var names []string
+	for _, w := range barred[:min(len(barred), maxNamedHosts)] {
+		names = append(names, w.Info.Name)
+	}
+
+	text := strings.Join(names, ", ")
+	if more := len(barred) - len(names); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
