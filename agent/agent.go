@@ -71,6 +71,7 @@ type Agent struct {
 	runners     *host.Runners  // nil without the role worker
 	worker      *worker.Worker // nil without the role
 	health      *doctor.Health
+	mounts      *host.Mounts // nil without the role worker
 	hub         *wire.Hub
 	pool        *membership.Pool
 	document    ownDocument

@@ -69,6 +69,10 @@ func (a *Agent) Info() api.Info {
 		i.Policy.RunAs = nameOf(a.runAs)
 		i.Busy = int(a.worker.Load().Busy)
 		i.Trust += a.document.mayRun(a.runAs)
+		i.TaskAccess = a.taskAccess()
+		if a.requiresImages() {
+			i.Trust += ", programs only in images"
+		}
 	} else {
 		i.Trust += " may be in the pool; this node runs no tasks of others"
 	}

@@ -218,6 +218,9 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 		d.RemovedAt = a.removals.removedAt
 	}
 	out, err := d.Diagnose(ctx, addrs)
+	if err == nil && a.cfg.onRealNetwork() {
+		a.diagnoseMounts(&out)
+	}
 	if a.ctx.Err() != nil {
 		err = ErrClosed
 	}

@@ -72,7 +72,7 @@ func (a *Agent) completeDocument() {
 
 	if a.cfg.Policy.Allows(tasks.Function) {
 		a.document.Functions = a.functions.Names()
-		if a.cfg.Policy.Allows(tasks.File) && runtime.GOOS == "linux" {
+		if a.cfg.Policy.Allows(tasks.File) && runtime.GOOS == "linux" && !a.requiresImages() {
 			a.document.Ships = tasks.Platform
 		}
 	}
@@ -170,6 +170,7 @@ func (a *Agent) watchWorker(resources *host.Resources, hostFacts facts.Facts) {
 	if a.cfg.onRealNetwork() { // a test network has no machine
 		a.wg.Go(func() { a.health.WatchFitness(a.ctx, a.conns.Beat, a.shrinkCaches) })
 		a.wg.Go(func() { a.health.WatchLoad(a.ctx, a.conns.Beat, hostFacts) })
+		a.wg.Go(a.watchImages)
 	}
 }
 

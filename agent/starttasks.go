@@ -86,6 +86,7 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	a.document.Setups = true
 	a.document.Kinds = words[string](a.runners.Kinds())
 	a.health.Fitness = a.runners.Work
+	a.openMounts()
 
 	a.worker, err = worker.New(a.workerConfig())
 	return err
@@ -125,7 +126,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.User = nameOf(a.runAs)
 
 	// The policy of this host.
-	cfg.Check = a.cfg.Policy.Check
+	cfg.Check = a.mounts.Check
 	cfg.CheckDir = a.cfg.Policy.CheckDir
 	cfg.MaxRun = a.cfg.Policy.Limits.Wall()
 	cfg.MaxGrace = a.cfg.Policy.Limits.Grace()

@@ -99,6 +99,7 @@ const (
 	CauseName             = schema.CauseName
 	CauseNoAgent          = schema.CauseNoAgent
 	CauseNoHost           = schema.CauseNoHost
+	CauseNoImages         = schema.CauseNoImages
 	CauseNoNetwork        = schema.CauseNoNetwork
 	CauseNotRunning       = schema.CauseNotRunning
 	CausePortTaken        = schema.CausePortTaken

@@ -77,6 +77,7 @@ var order = []api.Cause{
 	api.CauseSecretThere, api.CauseSecret, api.CauseVersion, api.CauseUDP, api.CauseTCP, api.CauseMTU, api.CauseClock, api.CauseNotRunning, api.CauseNoHost,
 	api.CauseStranger, api.CauseCluster, api.CauseMulticast, api.CauseAlone, api.CauseStateGone, fitness.DiskFull, fitness.InodesFull, fitness.NoExec,
 	fitness.NotWritable, fitness.NoProcesses, fitness.NoLimits, api.CauseDraining, api.CauseUnavailable, api.CauseKeepers, api.CauseSecretFile,
+	api.CauseNoImages,
 }
 
 // Sort puts the most important findings first, and keeps one for each cause and node.

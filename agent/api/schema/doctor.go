@@ -33,6 +33,7 @@ const (
 	CauseUnavailable Cause = "unavailable"    // the worker was set unavailable
 	CauseKeepers     Cause = "keepers"        // the keepers have no majority, or one is away or lacks something
 	CauseSecretFile  Cause = "secret-file"    // the secret file still has the secret from before a removal
+	CauseNoImages    Cause = "no-images"      // the policy requires images, and this host cannot run any
 )
 
 // Finding is a problem that keeps nodes from seeing each other or from getting work.
@@ -49,6 +50,9 @@ type Finding struct {
 type Diagnosis struct {
 	Findings []Finding `json:"findings"` // the most important first
 	Checked  []string  `json:"checked"`  // what was examined, one line each
+
+	// Remarks say what this host can do, and how to get what it lacks. They are no problems.
+	Remarks []string `json:"remarks,omitempty"`
 }
 
 // AddrsHeader has the comma-separated addresses of nodes to which GET /v1/doctor connects.

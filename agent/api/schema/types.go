@@ -41,6 +41,10 @@ type Info struct {
 	Counters    map[string]uint64 `json:"counters"`
 	Goroutines  int               `json:"goroutines"`
 
+	// TaskAccess is a sentence about what tasks can read on this host, and how to confine them. It is empty
+	// without the role worker.
+	TaskAccess string `json:"task_access,omitempty"`
+
 	// QueuesAside has a sentence for each queue in the state directory that this agent does
 	// not run: the number of tasks, the reason, and the remedy.
 	QueuesAside []string `json:"queues_aside,omitempty"`

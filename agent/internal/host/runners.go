@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/policy"
 	"github.com/scagent/scagent/tasks/runner/command"
 	"github.com/scagent/scagent/tasks/runner/file"
 	"github.com/scagent/scagent/tasks/runner/function"
@@ -105,13 +106,14 @@ func workConfig(cfg *Config, s *supervisor.Supervisor, user *process.User) workd
 
 func gitConfig(cfg *Config, work workdir.Config, cache *environment.Cache, secured bool) git.Config {
 	gc := git.Config{
-		Config:     work,
-		MirrorRoot: cfg.Home.Path("git"),
-		AllowFile:  cfg.Policy.Allows(tasks.Command), // tasks that run commands can read the files anyway
-		Schemes:    cfg.Policy.Git.Schemes,
-		Hosts:      cfg.Policy.Git.Hosts,
-		Cache:      cache,
-		Overlays:   cache.HasOverlays,
+		Config:       work,
+		MirrorRoot:   cfg.Home.Path("git"),
+		AllowFile:    cfg.Policy.Allows(tasks.Command), // tasks that run commands can read the files anyway
+		Schemes:      cfg.Policy.GitSchemes(),
+		Hosts:        cfg.Policy.Git.Hosts,
+		NoLargeFiles: cfg.Policy.Images == policy.RequireImages,
+		Cache:        cache,
+		Overlays:     cache.HasOverlays,
 	}
 
 	// Without a secret every host on the LAN could use the credentials.

@@ -38,6 +38,10 @@ func runDoctor(e *cmdutil.Env, o *cmdutil.Common, addrs []string) (int, error) {
 	if o.JSON || status != cmdutil.ExitOK || !o.Quiet {
 		err = e.Print(o.JSON, found.Findings, formatDiagnosis(&found))
 	}
+
+	for _, remark := range found.Remarks {
+		e.InformOf(remark)
+	}
 	return status, err
 }
 

@@ -40,6 +40,7 @@ func formatInfo(i *api.Info) string {
 	b.Add("Bound to", i.Bind)
 	b.Add("Posture", i.Posture)
 	b.Add("Trust", i.Trust)
+	b.Add("Access", i.TaskAccess)
 	b.Add("Kinds", strings.Join(lists.Convert[string](i.Kinds), ", "))
 
 	policy, _ := json.Marshal(i.Policy) // cannot fail: it came as JSON

@@ -70,6 +70,10 @@ func runInvite(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteO
 	if err != nil {
 		return 0, err
 	}
+
+	if info, err := c.Info(ctx); err == nil { // the invitation is valid without it
+		informOfAccess(e, &info)
+	}
 	return cmdutil.ExitOK, e.Print(o.JSON, i, fmt.Sprintf("On the other host, within %g minutes:\n  scagent join %s\n", o.valid.Minutes(), tasks.QuoteWord(i.Code)))
 }
 

@@ -22,6 +22,17 @@ import (
 // JoinCommand is "scagent join".
 var JoinCommand = cmdutil.WithOptions(joinFlags, runJoin)
 
+// accessOfNextAgent stands in for Info.TaskAccess on a host without an agent.
+const accessOfNextAgent = `tasks will be able to read every file on this host that the agent's user can, such as ~/.ssh; ` +
+	`to confine them to images on Linux, start the agent with -policy FILE, where FILE has {"images": "require"}`
+
+// informOfAccess says what tasks can read on this host. It says nothing for an agent that runs none, or for an older one.
+func informOfAccess(e *cmdutil.Env, info *api.Info) {
+	if info.TaskAccess != "" {
+		e.InformOf(info.TaskAccess)
+	}
+}
+
 // joinWithoutAgent stores the secret for the next agent.
 func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, error) {
 	code, badCode := invite.Parse(text)
@@ -35,6 +46,8 @@ func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, err
 	if err != nil {
 		return 0, err
 	}
+
+	e.Inform("%s", accessOfNextAgent)
 
 	start := "scagent agent"
 	if code.Cluster != "default" {
@@ -57,6 +70,7 @@ func joinInvited(ctx context.Context, e *cmdutil.Env, c *client.Client, o *joinP
 		members = slices.DeleteFunc(members, func(m api.Member) bool { return m.Status != "alive" })
 
 		if info.Posture == "secured" && len(members) > 1 {
+			informOfAccess(e, &info)
 			return cmdutil.ExitOK, o.Report(e, api.Joined{Joined: 1, Pool: pool}, "%s belongs to the pool of %s now: %d members, all traffic encrypted; only hosts that were invited may run tasks",
 				printable.Text(info.Name), printable.Text(pool), len(members))
 		}
@@ -112,6 +126,10 @@ func runJoin(e *cmdutil.Env, o *joinPoolOptions, addrs []string) (int, error) {
 	}
 	if err != nil {
 		return 0, err
+	}
+
+	if info, err := cl.Info(context.Background()); err == nil { // the agent has joined without it
+		informOfAccess(e, &info)
 	}
 	return cmdutil.ExitOK, o.Report(e, map[string]int{"joined": n}, "joined at %d of %d %s", n, len(addrs), tasks.Plural(len(addrs), "address", "addresses"))
 }

@@ -31,7 +31,7 @@ const nobody = 65534
 type Config struct {
 	// Dir belongs to this cache alone. It is made with the first image, and only the agent's user can enter it.
 	Dir string
-	// User owns the files of the images. nil: the agent's own user. In place of root it is the user 65534.
+	// User is the user of the tasks; nil: the agent's own. See Owner.
 	User *process.User
 
 	MaxBytes int64         // of all images; those in use and the last one used stay even above it
@@ -95,22 +95,23 @@ func New(cfg Config) *Cache {
 		images:     map[string]*image{},
 		unpackings: map[string]*unpacking{},
 	}
-	c.uid, c.gid = owner(cfg.User)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+
+	c.uid, c.gid = os.Geteuid(), os.Getegid()
+	if u := Owner(cfg.User); u != nil {
+		c.uid, c.gid = int(u.UID), int(u.GID)
+	}
 	return c
 }
 
-// owner returns the ids that the files of images get.
-func owner(u *process.User) (uid, gid int) {
-	uid, gid = os.Geteuid(), os.Getegid()
-	if u != nil {
-		uid, gid = int(u.UID), int(u.GID)
+// Owner returns the user who owns the files of images, and as whom programs run in them, if tasks run as u.
+// That is u, except that it is never root. nil is the agent's own user.
+func Owner(u *process.User) *process.User {
+	isRoot := u == nil && os.Geteuid() == 0 || u != nil && u.UID == 0
+	if isRoot {
+		return &process.User{Name: "nobody", UID: nobody, GID: nobody}
 	}
-
-	if uid == 0 {
-		return nobody, nobody
-	}
-	return uid, gid
+	return u
 }
 
 // Key names the files of an image as this cache unpacks them, in hex.

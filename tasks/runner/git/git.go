@@ -39,6 +39,8 @@ type Config struct {
 	Cache *environment.Cache
 	// Overlays reports whether Cache mounts overlays. nil: it does not.
 	Overlays func() bool
+	// NoLargeFiles leaves the pointers of LFS. A repository can make git-lfs use ssh or a path of this machine.
+	NoLargeFiles bool
 }
 
 // Runner runs commands in repositories. It may be used by any number of goroutines.

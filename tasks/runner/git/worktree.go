@@ -66,7 +66,7 @@ func (j *job) largeFiles(m *mirror, tree string) error {
 	j.hasLargeFiles = true
 
 	reason := "the policy of this worker bounds the hosts that git may ask"
-	if len(j.r.cfg.Hosts) == 0 {
+	if len(j.r.cfg.Hosts) == 0 && !j.r.cfg.NoLargeFiles {
 		// Without all three filters, git-lfs considers itself not installed: it fetches the
 		// files, leaves the pointers, and exits with 0.
 		_, err = j.git(m.scheme, "", "-C", tree,

@@ -1,0 +1,128 @@
+package agent
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/host"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/policy"
+)
+
+// probeInterval is the time between probes for images while the host is short of disk space or memory.
+const probeInterval = 30 * time.Second
+
+// openMounts decides whether the worker runs images. Only a worker that requires them waits for the probe,
+// because it must say at its start if it cannot work.
+func (a *Agent) openMounts() {
+	a.mounts = host.NewMounts(a.hostConfig(), a.runners.Work.Root, a.runAs)
+
+	if a.requiresImages() {
+		a.mounts.ProbeImages()
+	}
+	for _, f := range a.imageFindings() {
+		a.logger.Warn("agent: " + f.Text + "; " + f.Remedy)
+	}
+
+	a.mounts.Describe(&a.document.Document)
+}
+
+func (a *Agent) requiresImages() bool { return a.cfg.Policy.Images == policy.RequireImages }
+
+// watchImages probes until the result is final.
+func (a *Agent) watchImages() {
+	for again := true; again; again = wake.Wait(a.ctx, a.conns.Beat(probeInterval)) {
+		if final := a.probeImages(); final {
+			return
+		}
+	}
+}
+
+// probeImages finds out whether the worker can run images, and tells the pool. It returns what ProbeImages returns.
+func (a *Agent) probeImages() (final bool) {
+	final = a.mounts.ProbeImages()
+
+	if err := a.document.change(a.mounts.Describe); err != nil && a.ctx.Err() == nil {
+		a.logger.Warn("agent: a change of this host is not announced", "err", err)
+	}
+	return final
+}
+
+// imageFindings returns a finding if the worker requires images and cannot run them.
+func (a *Agent) imageFindings() []api.Finding {
+	if a.mounts == nil || !a.requiresImages() {
+		return nil
+	}
+
+	lack := a.mounts.NoImages()
+	if lack == nil {
+		return nil
+	}
+
+	remedy := `change "images" in the file of -policy`
+	if lack.Remedy != "" {
+		remedy = lack.Remedy
+	}
+	return []api.Finding{{
+		Cause:  api.CauseNoImages,
+		Text:   "this worker runs no programs, because its policy requires images and it cannot run any: " + lack.Reason,
+		Remedy: remedy,
+	}}
+}
+
+// diagnoseMounts probes again, and adds whether this host has overlays and images.
+func (a *Agent) diagnoseMounts(d *api.Diagnosis) {
+	mounts := a.mounts
+	if mounts == nil { // the remarks tell what a worker would find
+		mounts = host.NewMounts(a.hostConfig(), a.home.StateDir, a.runAs)
+		mounts.ProbeImages()
+	} else {
+		a.probeImages()
+	}
+
+	findings := a.imageFindings()
+	d.Findings = append(d.Findings, findings...)
+
+	noOverlays, noImages := mounts.ProbeOverlays(), mounts.NoImages()
+	if noOverlays == nil && noImages == nil {
+		d.Remarks = append(d.Remarks, "this host has overlays for -setup, and can run images")
+		return
+	}
+
+	if noOverlays == nil {
+		d.Remarks = append(d.Remarks, "this host has overlays for -setup")
+	} else {
+		d.Remarks = append(d.Remarks, "this host has no overlays, so -setup makes a copy for each task, which is slower: "+noOverlays.Error())
+	}
+	if noImages != nil && len(findings) == 0 {
+		d.Remarks = append(d.Remarks, "this host runs no tasks with -image: "+noImages.Error())
+	}
+}
+
+// taskAccess returns Info.TaskAccess for a worker.
+func (a *Agent) taskAccess() string {
+	isProgram := func(k string) bool { return k != string(tasks.JS) && k != string(tasks.Function) }
+	lack := a.mounts.NoImages()
+
+	switch {
+	case !slices.ContainsFunc(a.document.Kinds, isProgram):
+		return "tasks run no programs on this host"
+	case a.requiresImages() && lack != nil:
+		return "tasks run no programs on this host, because its policy requires images and it cannot run any; see: scagent doctor"
+	case a.requiresImages():
+		return "programs of tasks run only in images here: they cannot read the files of this host, but they share its kernel and network"
+	}
+
+	access := fmt.Sprintf("tasks can read every file on this host that user %s can", nameOf(a.runAs))
+	if a.runAs == nil {
+		access += ", such as ~/.ssh"
+	}
+
+	if lack != nil && a.cfg.Policy.Images != policy.RefuseImages {
+		return access + "; to confine them, run the agent or its tasks (-run-as) as a user without files; see: scagent help policy"
+	}
+	return access + `; to confine them to images, start the agent with -policy FILE, where FILE has {"images": "require"}`
+}
