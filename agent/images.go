@@ -126,3 +126,21 @@ func (a *Agent) taskAccess() string {
 	}
 	return access + `; to confine them to images, start the agent with -policy FILE, where FILE has {"images": "require"}`
 }
+
+// describeCaches adds the environments and images of the worker to i.
+func (a *Agent) describeCaches(i *api.Info) {
+	environments := a.runners.Environments.Stats()
+	i.Environments = &api.CacheInfo{
+		Entries:  environments.Entries,
+		InUse:    environments.InUse,
+		Bytes:    environments.Bytes,
+		MaxBytes: environments.MaxBytes,
+	}
+
+	images := a.runners.Images.Stats()
+	i.Images = &api.CacheInfo{Entries: images.Images, InUse: images.InUse, Bytes: images.Bytes, MaxBytes: images.MaxBytes}
+
+	if lack := a.mounts.NoImages(); lack != nil {
+		i.NoImages = lack.Reason
+	}
+}

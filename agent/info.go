@@ -70,6 +70,7 @@ func (a *Agent) Info() api.Info {
 		i.Busy = int(a.worker.Load().Busy)
 		i.Trust += a.document.mayRun(a.runAs)
 		i.TaskAccess = a.taskAccess()
+		a.describeCaches(&i)
 		if a.requiresImages() {
 			i.Trust += ", programs only in images"
 		}

@@ -19,6 +19,7 @@ type (
 	BenchLine         = schema.BenchLine
 	BenchRequest      = schema.BenchRequest
 	Blob              = schema.Blob
+	CacheInfo         = schema.CacheInfo
 	CancelRequest     = schema.CancelRequest
 	Cause             = schema.Cause
 	Code              = schema.Code

@@ -45,12 +45,25 @@ type Info struct {
 	// without the role worker.
 	TaskAccess string `json:"task_access,omitempty"`
 
+	// The caches of a worker: the directories that setups have prepared, and the unpacked images.
+	Environments *CacheInfo `json:"environments,omitempty"`
+	Images       *CacheInfo `json:"images,omitempty"`
+	NoImages     string     `json:"no_images,omitempty"` // why the worker runs no images
+
 	// QueuesAside has a sentence for each queue in the state directory that this agent does
 	// not run: the number of tasks, the reason, and the remedy.
 	QueuesAside []string `json:"queues_aside,omitempty"`
 
 	// StaleSecretFile is set while the agent ignores its secret file.
 	StaleSecretFile *StaleSecretFile `json:"stale_secret_file,omitempty"`
+}
+
+// CacheInfo describes a cache on the disk of a worker.
+type CacheInfo struct {
+	Entries  int   `json:"entries"`
+	InUse    int   `json:"in_use"` // of the entries
+	Bytes    int64 `json:"bytes"`
+	MaxBytes int64 `json:"max_bytes"` // above this size, unused entries are removed
 }
 
 // Member is a line of GET /v1/members.

@@ -48,6 +48,8 @@ func (m *Mounts) evidentLack() *sandbox.Unavailable {
 		return sandbox.ProbeImage(m.dir, nil) // it only names the reason there
 	case err != nil:
 		return &sandbox.Unavailable{Reason: "this program has no helper processes", Remedy: "call agent.RunHelper first thing in main"}
+	case !m.machine:
+		return &sandbox.Unavailable{Reason: "it is on a test network"}
 	}
 	return nil
 }
@@ -55,11 +57,11 @@ func (m *Mounts) evidentLack() *sandbox.Unavailable {
 // ProbeImages tries to start a process in an image, and stores the result. It reports whether the result is
 // final. It is not while the host lacks disk space, memory or processes.
 func (m *Mounts) ProbeImages() (final bool) {
-	if !m.machine || m.evidentLack() != nil {
+	if m.evidentLack() != nil {
 		return true
 	}
 
-	lack := sandbox.ProbeImage(m.dir, sandboxUser(rootfs.Owner(m.user)))
+	lack := sandbox.ProbeImage(m.dir, rootfs.Owner(m.user).InBox())
 	m.noImages.Store(lack)
 	if lack == nil {
 		return true
@@ -74,14 +76,7 @@ func (m *Mounts) NoImages() *sandbox.Unavailable { return m.noImages.Load() }
 
 // ProbeOverlays tries to mount an overlay, and returns why that fails, or nil.
 func (m *Mounts) ProbeOverlays() *sandbox.Unavailable {
-	return sandbox.ProbeOverlay(m.dir, sandboxUser(m.user))
-}
-
-func sandboxUser(u *process.User) *sandbox.User {
-	if u == nil {
-		return nil
-	}
-	return &sandbox.User{Name: u.Name, UID: u.UID, GID: u.GID, Groups: u.Groups}
+	return sandbox.ProbeOverlay(m.dir, m.user.InBox())
 }
 
 // Describe sets the fields of a document that concern images.

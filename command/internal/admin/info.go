@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
@@ -52,6 +54,8 @@ func formatInfo(i *api.Info) string {
 
 	b.Add("Pid", fmt.Sprint(i.Pid))
 	b.Add("State", i.StateDir)
+	b.Add("Environments", formatCache(i.Environments))
+	b.Add("Images", formatCache(i.Images)+render.Prefixed("; this worker runs none: ", i.NoImages))
 	b.Add("Socket", i.Socket+render.Prefixed(", mode ", i.SocketMode)+render.Prefixed(", group ", i.SocketGroup))
 	b.Add("HTTP", render.If(i.HTTP != "", i.HTTP+", token in "+i.TokenFile))
 	b.Add("Started", render.Time(&api.Time{Time: i.StartedAt}))
@@ -64,4 +68,12 @@ func formatInfo(i *api.Info) string {
 		b.Add("Counter "+printable.Text(k), fmt.Sprint(i.Counters[k]))
 	}
 	return b.String()
+}
+
+// formatCache returns "" for an agent without the cache.
+func formatCache(c *api.CacheInfo) string {
+	if c == nil {
+		return ""
+	}
+	return fmt.Sprintf("%d, %d in use, %s of %s", c.Entries, c.InUse, humanize.IBytes(uint64(c.Bytes)), humanize.IBytes(uint64(c.MaxBytes)))
 }
