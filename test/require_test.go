@@ -92,12 +92,20 @@ func TestRequiredImagesConfineTasks(t *testing.T) {
 			h.scagent("secret", "new", "-secret-file", secret).ok(t)
 			h.sh("chown -R " + u.Uid + ":" + u.Gid + " " + home).ok(t)
 
+			as := "setpriv --reuid " + u.Uid + " --regid " + u.Gid + " --clear-groups "
+			if h.Run(as+"unshare --user --map-root-user --mount true") != nil {
+				t.Skipf("user %s has no namespaces on this machine", name)
+			}
+
+			program := home + "/scagent" // only root can enter the directory of the original
+			h.sh("install -m 755 " + binary(t) + " " + program).ok(t)
+
 			h.Env = []string{"HOME=" + home, "XDG_RUNTIME_DIR=" + home}
 			a := &agent{host: h, process: start(t, h.Command("setpriv", "--reuid", u.Uid, "--regid", u.Gid, "--clear-groups",
-				binary(t), "agent", "-state-dir", home+"/state", "-secret-file", secret, "-policy", policy, "-slots", "2"))}
+				program, "agent", "-state-dir", home+"/state", "-secret-file", secret, "-policy", policy, "-slots", "2"))}
 			a.up()
 			if strings.Contains(a.err.String(), "cannot run any") {
-				t.Skipf("this machine has no images for %s: %s", name, a.err)
+				t.Fatalf("the agent of %s has no images: %s", name, a.err)
 			}
 
 			// The first task leaves files and a daemon. The second one runs meanwhile.
