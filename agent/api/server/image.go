@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // requestImages resolves the references of one request. It resolves each once, so that all tasks of a batch get the
@@ -106,11 +107,19 @@ func (c *converter) image(t *tasks.Task) (err error) {
 				continue
 			}
 			if err := c.blob(layer, fmt.Sprintf("task.image.variants[%d].layers[%d].blob", i, n)); err != nil {
-				return err
+				return explainFullKeepers(err, image.Name)
 			}
 		}
 	}
 	return nil
+}
+
+// explainFullKeepers names the image in place of the field if a layer did not fit. Only keepers copy a layer during its check.
+func explainFullKeepers(err error, image string) error {
+	if !errors.Is(err, blob.ErrFull) {
+		return err
+	}
+	return fmt.Errorf("the keepers have no room for the image %s: %w, or add: -keep here", tasks.Line(image), errors.Unwrap(err))
 }
 
 // checkBeforePull returns an error if a task is invalid with any image.
