@@ -97,7 +97,7 @@ func TestRequiredImagesConfineTasks(t *testing.T) {
 				t.Skipf("user %s has no namespaces on this machine", name)
 			}
 
-			program := home + "/scagent" // only root can enter the directory of the original
+			program := home + "/program" // only root can enter the directory of the original
 			h.sh("install -m 755 " + binary(t) + " " + program).ok(t)
 
 			h.Env = []string{"HOME=" + home, "XDG_RUNTIME_DIR=" + home}
