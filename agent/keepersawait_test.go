@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/membership"
 )
 
@@ -100,7 +101,7 @@ func (p *keptPool) awaitOnlyKeepers(want ...string) {
 func (p *keptPool) awaitSets(n int) {
 	p.t.Helper()
 	p.awaitViews(func(members []membership.Member) error {
-		pools := api.PoolsOf(members)
+		pools := server.PoolsOf(members)
 		isAway := func(m membership.Member) bool { return m.Status != membership.Alive }
 		if len(pools) != n || slices.ContainsFunc(pools, isAway) {
 			return fmt.Errorf("the members pool are %+v, want %d that are alive", pools, n)
