@@ -9,5 +9,6 @@
 // turns. Bench prints the median of the runs, their range, and the ratio of the medians.
 //
 // All connections are on loopback. Bench writes only to temporary directories, except that agents
-// of root have their sockets in /run/scagent. The rows of files need rsync, scp and sshd.
+// of root have their sockets in /run/scagent. The rows of files need rsync, scp and sshd. The row "image"
+// needs podman, runc and a static /bin/busybox.
 package main
