@@ -92,7 +92,7 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	routes := 0
 	paths := map[string]string{
 		"content.Path": blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
-		"server.OwnedTasks": server.OwnedTasks, "api.OwnedRuns": server.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",
+		"server.OwnedTasks": server.OwnedTasks, "server.OwnedRuns": server.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",
 		"reach.MeetPath": "/scagent/v1/meet/", "rotation.Path": "/scagent/v1/secret", "server.PoolPrefix": server.PoolPrefix, "keeper.Path": "/scagent/v1/keep/",
 		"removalPath": "/scagent/v1/removal",
 	}

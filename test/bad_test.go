@@ -106,7 +106,7 @@ func (l *lab) state(t *testing.T, master, worker *agent) (lines []string) {
 	if _, err := os.Stat(l.dir + "/ran"); err == nil {
 		lines = append(lines, "a task ran")
 	}
-	return append(lines, worker.host.sh("find /var/lib/scagent/*/work -mindepth 1 2>/dev/null || true").ok(t))
+	return append(lines, worker.host.sh("find /var/lib/scagent/*/work -mindepth 1 -name '.probe-*' -prune -o -print 2>/dev/null || true").ok(t))
 }
 
 func TestAgentThatCannotStartSaysWhyInOneLine(t *testing.T) {
@@ -116,7 +116,8 @@ func TestAgentThatCannotStartSaysWhyInOneLine(t *testing.T) {
 	h.agent("-name", "first", "-state-dir", l.dir+"/first")
 	file := l.file("file", "x")
 	h.sh("mkdir /var/lib/ro && mount -t tmpfs -o ro tmpfs /var/lib/ro").ok(t)
-	run := func() string { return h.sh("ls -A /run/scagent | grep -v lock; ls -AR " + l.dir).ok(t) }
+	// The first agent may still probe whether it can run images.
+	run := func() string { return h.sh("ls -A /run/scagent | grep -v lock; ls -AR -I '.probe-*' " + l.dir).ok(t) }
 	before := run()
 	for _, c := range []struct {
 		name   string

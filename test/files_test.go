@@ -113,7 +113,7 @@ func TestATaskHasACleanEnvironmentAndAFreshDirectory(t *testing.T) {
 		t.Errorf("%s\nwant a directory besides %s, with nothing to see in it, of mode 700", r, dir)
 	}
 	// The work directory was removed before the result was reported. Spare directories are empty.
-	h.sh("find "+filepath.Dir(dir)+` -mindepth 1 ! -name .brood ! -regex '.*/spare-[0-9]+\(/\.tmp\)?'`).want(t, 0, "")
+	h.sh("find "+filepath.Dir(dir)+` -mindepth 1 -name '.probe-*' -prune -o ! -name .brood ! -regex '.*/spare-[0-9]+\(/\.tmp\)?' -print`).want(t, 0, "")
 	h.lab.run(t, "dir", func(t *testing.T) {
 		a.call("submit", "-dir", h.lab.dir, "-shell", `pwd; test "$SCAGENT_WORKDIR" != "$PWD"`).want(t, 0, h.lab.dir+"\n")
 		if _, err := os.Stat(h.lab.dir); err != nil {

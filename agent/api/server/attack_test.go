@@ -309,11 +309,12 @@ func TestUnknownParametersAreRejected(t *testing.T) {
 func TestFormBodiesAreRejected(t *testing.T) {
 	h := server.NewHandler(nil, server.Options{Token: ownToken, Hosts: ownHosts})
 	for _, r := range server.Routes() {
-		if r.Method == "GET" || r.Method == "HEAD" || r.Pattern == "/v1/blobs" || r.Pattern == "/v1/streams/{name}" { // these accept any bytes, by PUT
+		acceptsAnyBytes := slices.Contains([]string{"/v1/blobs", "/v1/layers", "/v1/streams/{name}"}, r.Pattern) // by PUT
+		if r.Method == "GET" || r.Method == "HEAD" || acceptsAnyBytes {
 			continue
 		}
 		status, code := 415, "bad_content_type"
-		if r.Method == "DELETE" || r.Pattern == "/v1/leave" || r.Pattern == "/v1/drain" { // these accept no body
+		if r.Method == "DELETE" || slices.Contains([]string{"/v1/leave", "/v1/drain", "/v1/layers/{hash}"}, r.Pattern) { // these accept no body
 			status, code = 400, "bad_request"
 		}
 		path := strings.NewReplacer("{id}", tasks.ID{1}.String(), "{hash}", strings.Repeat("0", 64)).Replace(r.Pattern)
