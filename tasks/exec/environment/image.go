@@ -3,13 +3,13 @@ package environment
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/rootfs"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
@@ -40,21 +40,9 @@ func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error)
 	return &image{key: c.cfg.Images.Key(variant), root: root, env: variant.Env, release: release}, nil
 }
 
-// nobody stands in for root in images. Package rootfs gives their files to the same ids.
-var nobody = &process.User{Name: "nobody", UID: 65534, GID: 65534}
-
-// ImageUser returns the user of the tasks in images, for a worker whose other tasks run as u. It is never root.
-func ImageUser(u *process.User) *process.User {
-	isRoot := u == nil && os.Geteuid() == 0 || u != nil && u.UID == 0
-	if isRoot {
-		return nobody
-	}
-	return u
-}
-
 func workInImage(host *workdir.Config) *workdir.Config {
 	work := *host
-	work.User = ImageUser(host.User)
+	work.User = rootfs.Owner(host.User)
 	work.Shortcut = nil // TMPDIR is /tmp
 	return &work
 }

@@ -45,7 +45,7 @@ func shellLayer(t *testing.T) []byte {
 
 func TestTaskRunsInItsImageWithTheRootOfItsSetup(t *testing.T) {
 	suite.Processes(t)
-	if why := sandbox.ProbeImage(t.TempDir(), environment.ImageUser(nil).InBox()); why != nil {
+	if why := sandbox.ProbeImage(t.TempDir(), rootfs.Owner(nil).InBox()); why != nil {
 		t.Skip(why)
 	}
 
