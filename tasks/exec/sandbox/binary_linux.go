@@ -3,6 +3,7 @@ package sandbox
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"sync"
 	"syscall"
@@ -34,9 +35,23 @@ func readOnlyBinary() (*os.File, error) {
 		defer h.abort()
 
 		ownBinary.file, err = h.await()
+		if errors.Is(err, fs.ErrPermission) && isBinaryHidden() {
+			return fmt.Errorf("%w: %w", errHiddenBinary, err)
+		}
 		return err
 	})
 	return ownBinary.file, err
+}
+
+var errHiddenBinary = errors.New("the agent's user cannot enter the directory of its program")
+
+// isBinaryHidden reports whether this process may not follow the path of its own program, which a mount needs.
+func isBinaryHidden() bool {
+	path, err := os.Executable()
+	if err == nil {
+		_, err = os.Stat(path)
+	}
+	return errors.Is(err, fs.ErrPermission)
 }
 
 // withOwnHelper calls start with a Request for a helper process that runs no program, and reaps that process.

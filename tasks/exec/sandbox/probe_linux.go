@@ -164,6 +164,8 @@ func explain(err error, h host) *Unavailable {
 		return because("this program has no helper processes", "call agent.RunHelper first thing in main")
 	case errors.Is(err, errRootInImage):
 		return because("tasks run as root here", "let the agent run its tasks as another user")
+	case errors.Is(err, errHiddenBinary):
+		return because(errHiddenBinary.Error(), "move the program to a directory such as /usr/local/bin, and restart the agent")
 	case inMounts && h.oldKernel:
 		return because("the kernel is too old", "use Linux 5.12 or later")
 	case denied && h.container:

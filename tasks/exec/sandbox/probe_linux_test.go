@@ -23,6 +23,7 @@ func TestFailedProbeNamesCauseAndRemedy(t *testing.T) {
 		{denied, host{appArmor: true}, "AppArmor profile"},
 		{denied, host{appArmor: true, root: true}, "CAP_SYS_ADMIN"},
 		{clone(unix.EPERM), host{container: true, fileSystem: "overlayfs"}, "container forbids mounts"},
+		{fmt.Errorf("%w: %w", errHiddenBinary, denied), host{container: true}, "cannot enter the directory of its program; move"},
 		{invalid, host{container: true, fileSystem: "overlayfs"}, "is on overlayfs; give the agent a -state-dir"},
 		{invalid, host{fileSystem: "NFS"}, "is on NFS"},
 		{invalid, host{oldKernel: true}, "Linux 5.12"},
