@@ -20,6 +20,8 @@ type filter struct {
 	mask  uint64   // the bits of a brand that are not compared
 	marks [][]byte // each begins with a NUL; a mark that is a whole entry also ends with one
 
+	otherMark []byte // selects a process without the marks; nil: none
+
 	// pool is in the path of the cgroups of all tasks; empty: they have none. The filter then selects
 	// only processes that left these cgroups, as su and sudo do to open a session, and their child
 	// processes.
@@ -60,6 +62,9 @@ func (b *Brood) filter() *filter {
 	if b.Mark != "" {
 		f.marks = [][]byte{[]byte("\x00" + b.Mark)}
 	}
+	if b.OtherMark != "" {
+		f.otherMark = []byte("\x00" + b.OtherMark)
+	}
 	return f
 }
 
@@ -81,7 +86,7 @@ func newSubject(pid int) *subject {
 }
 
 // empty reports whether the filter selects nothing.
-func (f *filter) empty() bool { return f.brand == (brand{}) && len(f.marks) == 0 }
+func (f *filter) empty() bool { return f.brand == (brand{}) && len(f.marks) == 0 && f.otherMark == nil }
 
 func (f *filter) matches(p *subject) bool {
 	if f.pool != "" {
@@ -114,6 +119,9 @@ func (f *filter) matches(p *subject) bool {
 		return true
 	}
 
+	if f.otherMark != nil && bytes.Contains(p.env(), f.otherMark) {
+		return true
+	}
 	for _, m := range f.marks {
 		if !bytes.Contains(p.env(), m) {
 			return false

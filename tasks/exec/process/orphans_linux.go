@@ -151,5 +151,6 @@ func (n *Nets) contains(pid int) bool {
 
 	f := n.brood.filter()
 	f.marks = nil // a dead process has no environment
+	f.otherMark = nil
 	return f.matches(newSubject(pid))
 }

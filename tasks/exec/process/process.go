@@ -104,6 +104,8 @@ type Brood struct {
 	// Mark is the beginning of an environment entry that each task gets, and no
 	// other process has.
 	Mark string
+	// OtherMark is the Mark of those tasks that cannot have the first one; empty: there are none.
+	OtherMark string
 
 	// OpenNets sets the following fields.
 

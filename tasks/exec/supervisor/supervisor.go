@@ -41,7 +41,7 @@ type Config struct {
 	Root string
 	User *process.User // the user that tasks run as; nil: the agent's own
 	// Mark returns process.Brood.Mark for the agent's directory: the beginning of an environment
-	// entry that only the processes of this agent's tasks have. nil: workdir.Mark.
+	// entry that only the processes of this agent's tasks have. nil: workdir.Mark and workdir.ViewMark.
 	Mark func(dir string) string
 	// Helper starts the supervisor process, if the program has helpers.
 	Helper bool
@@ -152,11 +152,10 @@ func (s *Supervisor) makeDir() (err error) {
 		return err
 	}
 
-	mark := workdir.Mark
+	brood := broodOfTasks(s.dir)
 	if s.cfg.Mark != nil {
-		mark = s.cfg.Mark
+		brood = process.Brood{Dir: s.dir, Mark: s.cfg.Mark(s.dir)}
 	}
-	brood := process.Brood{Dir: s.dir, Mark: mark(s.dir)}
 	if s.nets, err = process.OpenNets(brood, s.cfg.User, s.cfg.Logger); err != nil {
 		return err
 	}
@@ -172,11 +171,16 @@ func (s *Supervisor) makeDir() (err error) {
 	return err
 }
 
+// broodOfTasks returns a brood with the marks of the tasks of the agent that has a directory.
+func broodOfTasks(dir string) process.Brood {
+	return process.Brood{Dir: dir, Mark: workdir.Mark(dir), OtherMark: workdir.ViewMark(dir)}
+}
+
 // broodOf returns the brood of the agent that made a directory. It ignores a record that names
 // another directory: the directory was copied, and the agent of the original may still run, even
 // on this host.
 func broodOf(dir string) process.Brood {
-	unrecorded := process.Brood{Dir: dir, Mark: workdir.Mark(dir)}
+	unrecorded := broodOfTasks(dir)
 	text, err := os.ReadFile(filepath.Join(dir, record))
 	if err != nil {
 		return unrecorded

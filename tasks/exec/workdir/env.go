@@ -22,6 +22,7 @@ const ownPrefix = "SCAGENT_"
 const (
 	workdirName = ownPrefix + "WORKDIR"
 	taskIDName  = ownPrefix + "TASK_ID"
+	markName    = ownPrefix + "MARK"
 )
 
 const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -54,6 +55,7 @@ func (d *Dir) account() string {
 //   - HOME and TMPDIR in the work directory, and PYTHONUNBUFFERED=1,
 //   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_INDEX,
 //     SCAGENT_SLOTS, SCAGENT_SLOT and SCAGENT_WORKDIR,
+//   - SCAGENT_MARK in a View, see ViewMark,
 //   - those that name its resources, and TRACEPARENT and TRACESTATE from its metadata,
 //   - the task's own variables, which replace others. A name that begins with SCAGENT_
 //     is an error with the code BadInput.
@@ -91,6 +93,9 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
 	set("SCAGENT_SLOT", strconv.Itoa(a.Slot))
 	set(workdirName, d.Shown())
+	if d.view != nil {
+		set(markName, d.Scratch())
+	}
 
 	for _, key := range []string{tasks.TraceParent, tasks.TraceState} {
 		if value := a.Task.Metadata[key]; value != "" && !strings.ContainsRune(value, 0) {
@@ -122,6 +127,9 @@ func Marks(a *tasks.Attempt) []string {
 // Running returns which of the programs the tasks of this host run now, by the id of the task.
 func Running(programs []string) map[string][]string { return process.Owners(taskIDName, programs) }
 
-// Mark returns the beginning of an entry of Env that all attempts below root have, and no
+// Mark returns the beginning of an entry of Env that all attempts with a directory below root have, and no
 // others. It is for process.Brood.
 func Mark(root string) string { return workdirName + "=" + root + string(filepath.Separator) }
+
+// ViewMark is Mark for the attempts in a View, whose SCAGENT_WORKDIR may be outside of root.
+func ViewMark(root string) string { return markName + "=" + root + string(filepath.Separator) }

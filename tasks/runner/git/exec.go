@@ -99,7 +99,7 @@ func (j *job) git(scheme, stdin string, args ...string) (string, error) {
 	cfg := &j.r.cfg
 	env := []string{
 		"LC_ALL=C",
-		"SCAGENT_WORKDIR=" + j.dir.Path(),
+		"SCAGENT_WORKDIR=" + j.dir.Tmp(), // for workdir.Mark; the path of an environment is outside of the root
 		"HOME=" + j.r.gitHome(),
 		"TMPDIR=" + j.dir.Tmp(),
 		"GIT_CONFIG_NOSYSTEM=1",
