@@ -38,6 +38,9 @@ func newSetupLab(t *testing.T) *cmdtest.ResultLab {
 		if s.Apart {
 			fmt.Fprint(a.Stdout, " sees ", describeFiles(l, s.Inputs, s.Tree))
 		}
+		if s.WithoutCommit {
+			fmt.Fprint(a.Stdout, " and no commit")
+		}
 		if len(s.TaskEnv) > 0 {
 			fmt.Fprint(a.Stdout, " without ", s.TaskEnv)
 		}
@@ -85,21 +88,24 @@ func describeFiles(l *cmdtest.ResultLab, inputs []tasks.Input, packed *tasks.Con
 func TestSetupSeesItsFiles(t *testing.T) {
 	l := newSetupLab(t)
 	cmdtest.WriteText(t, "task.json", `{"kind":"command","argv":["run"],"setup":"make","inputs":[{"name":"x"}],"setup_inputs":["x"]}`)
+	commit := strings.Repeat("1", 40) // map looks up other refs
 
 	for line, want := range map[string]string{
-		"submit -setup make -in lock run":                                 "make; task [lock]",
-		"submit -setup make -setup-in lock -in a run":                     "make sees [lock]; task [a]",
-		"submit -setup make -setup-in lo* run":                            "make sees [lock]; task []",
-		"submit -setup make -setup-in src -exclude *.o run":               "make sees [src/m]; task []",
-		"submit -setup make -setup-in lock:l -git u/r run":                "make sees [l=lock]; task []",
-		"submit -task task.json":                                          "make sees [x=]; task [x=]",
-		"submit -task task.json -setup other -setup-in lock":              "other sees [lock x=]; task [x=]",
-		"map -setup {} -in lock run ::: 1":                                "{}; task [lock]",
-		"map -setup make -in lock -in src -in {} run ::: a":               "make sees [lock src/m src/m.o]; task [a]",
-		"map -setup make -in lock -in {} run ::: src":                     "make sees [lock]; task [src/m src/m.o]",
-		"map -setup make -in {} run ::: a":                                "make sees []; task [a]",
-		"map -setup make -setup-in lock -in src/m:src/m -in {} run ::: a": "make sees [lock]; task [a src/m]",
-		"map -setup make -env A=1 -env N={} -env S={#} run ::: 1":         "make without [N S]; task []",
+		"submit -setup make -in lock run":                                       "make; task [lock]",
+		"submit -setup make -setup-in lock -in a run":                           "make sees [lock]; task [a]",
+		"submit -setup make -setup-in lo* run":                                  "make sees [lock]; task []",
+		"submit -setup make -setup-in src -exclude *.o run":                     "make sees [src/m]; task []",
+		"submit -setup make -setup-in lock:l -git u/r run":                      "make sees [l=lock] and no commit; task []",
+		"map -setup make -setup-in lock -git u/r -ref " + commit + " run ::: a": "make sees [lock] and no commit; task []",
+		"map -setup make -in {} -git u/r -ref " + commit + " run ::: a":         "make sees []; task [a]",
+		"submit -task task.json":                                                "make sees [x=]; task [x=]",
+		"submit -task task.json -setup other -setup-in lock":                    "other sees [lock x=]; task [x=]",
+		"map -setup {} -in lock run ::: 1":                                      "{}; task [lock]",
+		"map -setup make -in lock -in src -in {} run ::: a":                     "make sees [lock src/m src/m.o]; task [a]",
+		"map -setup make -in lock -in {} run ::: src":                           "make sees [lock]; task [src/m src/m.o]",
+		"map -setup make -in {} run ::: a":                                      "make sees []; task [a]",
+		"map -setup make -setup-in lock -in src/m:src/m -in {} run ::: a":       "make sees [lock]; task [a src/m]",
+		"map -setup make -env A=1 -env N={} -env S={#} run ::: 1":               "make without [N S]; task []",
 	} {
 		if got, _ := l.RunLine(line, 0); got != want {
 			t.Errorf("%s: %q, want %q", line, got, want)
@@ -206,6 +212,7 @@ func TestRetryChangesSetup(t *testing.T) {
 		{"submit -setup make -in lock -in a fail", "-in lock", "make; task [a lock=new]", ""},
 		{"submit -setup make -in lock -in a fail", "-setup-in lock", "make sees [lock=new]; task [a]", ""},
 		{"submit -setup make -setup-in lock -in . fail", "-in .", "make sees [lock=new]; task [a src/m src/n=new]", ""},
+		{"submit -setup make -git u/r fail", "-setup-in lock", "make sees [lock=new] and no commit; task []", ""},
 		{"submit -in a fail", "-setup make", "make; task [a]", ""},
 		{"map -setup make -in src -in {} fail ::: a", "-in src", "make sees [src/m src/n=new]; task [a]", ""},
 		{"map -setup make -in lock -in {} fail ::: lock", "-in {}", "make sees [lock]; task [lock=new]", ""},

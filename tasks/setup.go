@@ -12,10 +12,14 @@ type Setup struct {
 	Line string
 
 	// Apart says that the setup sees only Inputs and Tree, and the worker then lays the task's own inputs on
-	// top. Without Apart, the setup sees the task's own inputs. It always sees the commit of a repository.
+	// top. Without Apart, the setup sees the task's own inputs.
 	Apart  bool
 	Inputs []Input  // only with Apart
 	Tree   *Content // only with Apart; as Task.Tree
+
+	// WithoutCommit says that the setup of a repository does not see the commit, so that a new commit needs no new
+	// setup. The worker lays the commit on top, below the task's own inputs. Only with Apart.
+	WithoutCommit bool
 
 	// TaskEnv names the variables of Task.Env that differ between the tasks of a run. The setup does not get them.
 	TaskEnv []string
@@ -38,6 +42,9 @@ func (s *Setup) validate() error {
 	if hasFiles && !s.Apart {
 		return bad("the setup has files of its own; set Setup.Apart")
 	}
+	if s.WithoutCommit && !s.Apart {
+		return bad("a setup without the commit sees only files of its own; set Setup.Apart")
+	}
 	if err := s.Tree.validate(); err != nil {
 		return bad("the tree of the setup %v", err)
 	}
@@ -55,6 +62,9 @@ func (t *Task) checkEnvironment() error {
 	}
 	if t.Dir != "" {
 		return bad("a task with a setup or an image runs in its work directory; leave out dir")
+	}
+	if t.Setup != nil && t.Setup.WithoutCommit && t.Kind != Git {
+		return bad("setup_without_commit means nothing for a %s, only for git; leave it out", t.Kind)
 	}
 
 	if err := t.Setup.validate(); err != nil {

@@ -54,7 +54,7 @@ var testTask = tasks.Task{
 	Ship: "linux/arm64", Metadata: map[string]string{"tenant": "7", "empty": ""},
 	OutputsAlways: []string{"report.xml"},
 	Setup: &tasks.Setup{
-		Line: "npm ci", Apart: true, TaskEnv: []string{"A"}, Tree: &tasks.Content{Inline: []byte("tree")},
+		Line: "npm ci", Apart: true, WithoutCommit: true, TaskEnv: []string{"A"}, Tree: &tasks.Content{Inline: []byte("tree")},
 		Inputs: []tasks.Input{{Name: "lock", Mode: 0o644, ModTime: time.Unix(1_700_000_000, 1), Content: tasks.Content{Inline: []byte("x")}}},
 	},
 	Image: &tasks.Image{Name: "python:3.12", Digest: "sha256:00", Variants: []tasks.ImageVariant{

@@ -4,8 +4,9 @@ import "github.com/scagent/scagent/tasks"
 
 // The flags of a setup.
 const (
-	flagApart   = 1 << 0
-	flagHasTree = 1 << 1
+	flagApart         = 1 << 0
+	flagHasTree       = 1 << 1
+	flagWithoutCommit = 1 << 2
 )
 
 // minVariantBytes is the shortest encoding of an image for one platform.
@@ -24,6 +25,9 @@ func setupField(b []byte, s *tasks.Setup) []byte {
 	if s.Tree != nil {
 		flags |= flagHasTree
 	}
+	if s.WithoutCommit {
+		flags |= flagWithoutCommit
+	}
 
 	value := appendBytes([]byte{flags}, s.Line)
 	value = appendTexts(value, s.TaskEnv)
@@ -40,11 +44,11 @@ func setupField(b []byte, s *tasks.Setup) []byte {
 
 func (d *decoder) setup() *tasks.Setup {
 	flags := d.u8()
-	if flags&^(flagApart|flagHasTree) != 0 {
+	if flags&^(flagApart|flagHasTree|flagWithoutCommit) != 0 {
 		d.fail()
 	}
 
-	s := &tasks.Setup{Apart: flags&flagApart != 0}
+	s := &tasks.Setup{Apart: flags&flagApart != 0, WithoutCommit: flags&flagWithoutCommit != 0}
 	s.Line = d.text()
 	s.TaskEnv = d.texts()
 	s.Inputs = list(d, minFileBytes, func() tasks.Input {

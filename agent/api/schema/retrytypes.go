@@ -17,7 +17,7 @@ type RetryRequest struct {
 	TaskFiles map[uint32]*RetryFiles `json:"task_files,omitempty"`
 
 	// Setup is a new line for the setup. SetupFiles replace files of the setup, or are added to them. A setup that
-	// has seen the inputs of its task then sees only these.
+	// has seen the inputs of its task then sees only these, and no setup sees the commit of a repository any more.
 	Setup      string      `json:"setup,omitempty"`
 	SetupFiles *RetryFiles `json:"setup_files,omitempty"`
 

@@ -19,6 +19,8 @@ type setupBody struct {
 	SetupTreeBase64 *[]byte      `json:"setup_tree_base64,omitempty"`
 	SetupTreeBlob   string       `json:"setup_tree_blob,omitempty"` // in place of setup_tree_base64
 	SetupTaskEnv    []string     `json:"setup_task_env,omitempty"`
+
+	SetupWithoutCommit bool `json:"setup_without_commit,omitempty"`
 }
 
 // setupInput is an element of setup_inputs: a file, or the name of one of the task's inputs.
@@ -52,6 +54,7 @@ func setupBodyOf(s *tasks.Setup) (b setupBody) {
 	}
 	b.SetupTreeBase64, b.SetupTreeBlob = fieldsOf(s.Tree)
 	b.SetupTaskEnv = s.TaskEnv
+	b.SetupWithoutCommit = s.WithoutCommit
 
 	if s.Apart || len(s.Inputs) > 0 {
 		b.SetupInputs = each(s.Inputs, func(in tasks.Input) setupInput { return setupInput{InputSpec: inputSpecOf(&in)} })
@@ -65,7 +68,12 @@ func (b *setupBody) setup(inputs []tasks.Input) (*tasks.Setup, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &tasks.Setup{Apart: b.SetupInputs != nil || tree != nil, Tree: tree, TaskEnv: b.SetupTaskEnv}
+	s := &tasks.Setup{
+		Apart:         b.SetupInputs != nil || tree != nil || b.SetupWithoutCommit,
+		Tree:          tree,
+		WithoutCommit: b.SetupWithoutCommit,
+		TaskEnv:       b.SetupTaskEnv,
+	}
 
 	switch {
 	case b.SetupLine != nil && b.SetupBase64 != nil:

@@ -16,6 +16,7 @@ func TestSetupSurvivesJSON(t *testing.T) {
 		"line":          {Line: "npm ci"},
 		"not UTF-8":     {Line: "touch \xff"},
 		"without files": {Line: "true", Apart: true},
+		"no commit":     {Line: "true", Apart: true, WithoutCommit: true},
 		"all fields":    {Line: "make", Apart: true, Inputs: []tasks.Input{lock}, Tree: &tasks.Content{Blob: "ab"}, TaskEnv: []string{"N"}},
 	} {
 		body, err := json.Marshal(BatchTask{TaskSpec: SpecOf(&tasks.Task{Kind: tasks.Command, Shell: "true", Setup: setup})})
@@ -57,6 +58,7 @@ func TestSetupInputsMayNameInputs(t *testing.T) {
 func TestInvalidSetupFields(t *testing.T) {
 	for fields, want := range map[string]string{
 		`"setup_inputs":[]`:                                       "task.setup is missing",
+		`"setup_without_commit":true`:                             "task.setup is missing",
 		`"setup":"a","setup_base64":"YQ=="`:                       "both there",
 		`"setup":"a","setup_inputs":["lock"]`:                     `task.setup_inputs[0] is "lock"; want the name of one of task.inputs`,
 		`"setup":"a","setup_inputs":[{"nam":"x"}]`:                `unknown field "nam"`,

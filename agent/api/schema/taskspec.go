@@ -213,8 +213,9 @@ type TaskSpec struct {
 	Image         *ImageSpec        `json:"image,omitempty"`
 
 	// Setup is the line of a tasks.Setup. It sees Inputs if SetupInputs is nil, and else only SetupInputs.
-	Setup       string      `json:"setup,omitempty"`
-	SetupInputs []InputSpec `json:"setup_inputs,omitzero"`
+	Setup              string      `json:"setup,omitempty"`
+	SetupInputs        []InputSpec `json:"setup_inputs,omitzero"`
+	SetupWithoutCommit bool        `json:"setup_without_commit,omitempty"` // as in tasks.Setup
 }
 
 // simpleSpec is a TaskSpec without its Task.

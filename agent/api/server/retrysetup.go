@@ -41,6 +41,7 @@ func (r *replacedInputs) applyToSetup(t *tasks.Task) error {
 	}
 
 	t.Setup.Apart = true
+	t.Setup.WithoutCommit = t.Kind == tasks.Git
 	if r.removal == nil {
 		r.removal = r.with(tasks.Task{})
 	}

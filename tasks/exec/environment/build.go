@@ -215,11 +215,11 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 
 	view := workdir.View{Path: e.task(), Sub: b.recipe.source.Sub, Keep: true, InputList: e.inputList()}
 	if b.recipe.source.Fill != nil {
-		view.Below = e.files()
-		if err := os.Rename(e.task(), view.Below); err != nil {
+		view.Below = []string{e.files()}
+		if err := os.Rename(e.task(), e.files()); err != nil {
 			return fmt.Errorf("directory of the setup: %w", err)
 		}
-		defer c.removeDir(view.Below)
+		defer c.removeDir(e.files())
 	}
 
 	img := b.recipe.image

@@ -14,6 +14,9 @@
 // overlays, one entry serves all attempts at the same time. Without them, an entry serves one attempt at a time,
 // which gets a new copy. An environment then has as many entries as attempts have used it at the same time.
 //
+// A source that the setup does not see is an environment of its own. Its files are a second layer of the overlay or
+// of the copy.
+//
 // # Builds
 //
 // An entry counts when its marker exists. The marker is renamed into place after the files were synced. The next

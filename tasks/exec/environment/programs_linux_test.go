@@ -1,7 +1,9 @@
 package environment_test
 
 import (
+	"context"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/scagent/scagent/tasks"
@@ -67,6 +69,69 @@ func TestOverlayAndCopyGiveTheSameOutputs(t *testing.T) {
 			}
 			if s := r.Stats(); s.Builds != 1 {
 				t.Errorf("Stats = %+v, want one build", s)
+			}
+		})
+	}
+}
+
+// commitSource returns a source whose files all have the name of the commit as their content.
+func commitSource(commit, sub string) environment.Source {
+	fill := func(_ context.Context, _ *tasks.Attempt, d *workdir.Dir) error {
+		top := filepath.Join(d.Path(), sub)
+		if err := os.MkdirAll(filepath.Join(top, "d"), 0o755); err != nil {
+			return err
+		}
+
+		for _, name := range []string{"d/cloned", "both", "input"} {
+			if err := os.WriteFile(filepath.Join(top, name), []byte(commit), 0o644); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return environment.Source{Key: commit, Sub: sub, Fill: fill}
+}
+
+func TestCommitLiesBetweenSetupAndInputs(t *testing.T) {
+	suite.Processes(t)
+	for name, overlays := range map[string]bool{"copy": false, "overlay": true} {
+		t.Run(name, func(t *testing.T) {
+			if overlays {
+				if why := sandbox.ProbeOverlay(t.TempDir(), nil); why != nil {
+					t.Skip(why)
+				}
+			}
+
+			r := newRig(t, func(cfg *environment.Config) {
+				cfg.RunProgram = nil
+				cfg.Overlays = func() bool { return overlays }
+			})
+
+			for _, commit := range []string{"a", "a", "b"} {
+				a := r.attempt("mkdir d && echo setup >d/made && echo setup >both")
+				a.Task.Setup.Apart = true
+				a.Task.Setup.WithoutCommit = true
+				a.Task.Inputs = []tasks.Input{input("input", "task")}
+				a.Task.Shell = "printf + >>d/cloned"
+				a.Task.Outputs = []string{"*"}
+				a.Task.PackOutputs = true
+
+				out := r.RunFrom(t.Context(), a, commitSource(commit, "repo"), func(_ *workdir.Dir, s *process.Spec) tasks.Outcome {
+					ex, err := process.Run(t.Context(), s)
+					if err != nil {
+						return process.Failure(t.Context(), err)
+					}
+					return ex.Outcome(t.Context())
+				})
+
+				want := "both=" + commit + " d/cloned=" + commit + "+ d/made=setup input=task(unchanged)"
+				if got := describe(t, out); got != want {
+					t.Errorf("the outputs are %q, want %q", got, want)
+				}
+			}
+
+			if s := r.Stats(); s.Builds != 3 {
+				t.Errorf("Stats = %+v, want the builds of one setup and two commits", s)
 			}
 		})
 	}

@@ -49,6 +49,7 @@ func (c *Cache) Run(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir,
 }
 
 // RunFrom is Run in an environment that begins with the files of a source. The task needs no Setup.
+// With Setup.WithoutCommit, the files of the source are laid on top of those of the setup.
 func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	own, r := split(a, source)
 	r.work = &c.cfg.Work
@@ -70,17 +71,41 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 
 	c.loaded.Do(c.load)
 	r.shared = r.image != nil || c.cfg.Overlays()
+
+	var above []string
+	if s := a.Task.Setup; s != nil && s.WithoutCommit && source.Fill != nil {
+		top, err := c.acquire(ctx, own, r.takeSource())
+		if err != nil {
+			return process.Failure(ctx, err)
+		}
+		defer c.release(top)
+
+		above = []string{top.files()}
+	}
+
 	e, err := c.acquire(ctx, own, r)
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
 	defer c.release(e)
 
+	layers := append([]string{e.files()}, above...)
 	if r.shared {
 		own.Preparing("")
-		return runInOverlay(ctx, own, r, e, do)
+		return runInOverlay(ctx, own, r, e, layers, do)
 	}
-	return runInCopy(ctx, own, r, e, do)
+	return runInCopy(ctx, own, r, e, layers, do)
+}
+
+// takeSource removes the files of the source from r, and returns a recipe for these files alone. No program runs
+// in that entry, so it serves all attempts at the same time, also without overlays.
+func (r *recipe) takeSource() *recipe {
+	alone := *r
+	alone.attempt.Task = &tasks.Task{Kind: tasks.Command, Grace: r.attempt.Task.Grace}
+	alone.shared = true
+
+	r.source = Source{Sub: r.source.Sub}
+	return &alone
 }
 
 // runInImage runs an attempt that has an image, and no entry.
@@ -95,22 +120,23 @@ func runInImage(ctx context.Context, a *tasks.Attempt, r *recipe, do func(*workd
 	})
 }
 
-// runInCopy runs an attempt in a copy of an entry that it has for itself.
-func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+// runInCopy runs an attempt in a copy of an entry that it has for itself. layers are the directories
+// of the files, the lowest first.
+func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if err := e.clearTask(); err != nil {
 		return process.Failure(ctx, err)
 	}
 
 	a.Preparing("copies the files of the setup")
-	view := workdir.View{Path: e.task(), Sub: r.source.Sub, Below: e.files(), InputList: e.inputList()}
+	view := workdir.View{Path: e.task(), Sub: r.source.Sub, Below: layers, InputList: e.inputList()}
 	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		a.Preparing("")
 		return do(d, s)
 	})
 }
 
-// runInOverlay runs an attempt in an overlay on an entry, and in its image if it has one.
-func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+// runInOverlay runs an attempt in an overlay on an entry, and in its image if it has one. layers is as in runInCopy.
+func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layers []string, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
 	if err := os.MkdirAll(e.task(), 0o700); err != nil {
 		return process.Failure(ctx, fmt.Errorf("mount point of the setup: %w", err))
 	}
@@ -122,7 +148,7 @@ func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, do
 	}
 
 	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
-		box.Overlay = &sandbox.Overlay{Lower: []string{e.files()}, Upper: d.Base(), Work: filepath.Join(d.Scratch(), "overlay")}
+		box.Overlay = &sandbox.Overlay{Lower: layers, Upper: d.Base(), Work: filepath.Join(d.Scratch(), "overlay")}
 		s.Box = box
 
 		if r.image != nil {

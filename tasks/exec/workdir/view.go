@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -54,8 +55,8 @@ type View struct {
 	// Sub is the name of the directory in it that has the inputs and outputs. Empty: the directory itself.
 	Sub string
 
-	// Below has the prepared files, which are copied. Empty: there are none.
-	Below string
+	// Below has the directories of the prepared files, which are copied. A later one covers the earlier ones.
+	Below []string
 	// Merged is set, in place of Path and Below, if the caller mounts the directory as the upper layer of an overlay.
 	// It returns a path to the overlay as the last program left it, or "" if none has run.
 	Merged func() string
@@ -160,9 +161,9 @@ func (d *Dir) completeView(ctx context.Context) error {
 	}
 	defer base.Close()
 
-	if v.Below != "" {
+	for _, dir := range slices.Backward(v.Below) {
 		c := &underlay{ctx: ctx, to: base, user: d.cfg.User}
-		if err := c.copyFrom(v.Below); err != nil {
+		if err := c.copyFrom(dir); err != nil {
 			return cmp.Or(context.Cause(ctx), internal("copy the files of the setup", err))
 		}
 	}

@@ -37,6 +37,7 @@
 // For a task with a setup or an image, the clone is the beginning of an environment (package environment), whose key
 // has the commit. This clone has its own copy of the objects. An attempt whose ref is a full commit id starts no git if
 // the environment exists. Other refs need a fetch. In an image, the clone is /task. Inputs replace files of the commit.
+// With Setup.WithoutCommit, the setup has a key without the commit, and the clone is laid on top of its files.
 //
 // On a worker with overlays, the tasks of a run without a setup share such a clone too, after the first has made its
 // own. That needs a full commit id, no large files, and no inputs that could collide with files of the commit.

@@ -63,6 +63,26 @@ func TestSetupRunsOnceForEachCommit(t *testing.T) {
 	}
 }
 
+func TestSetupWithoutCommitServesAllCommits(t *testing.T) {
+	w, cache := newCachingWorker(t, false)
+	r := newRepo(t)
+	task := tasks.Task{
+		Kind:  tasks.Git,
+		URL:   r.url(),
+		Setup: &tasks.Setup{Line: "ls -A > ../seen; echo setup > f", Apart: true, WithoutCommit: true},
+		Shell: "cat ../seen f; git status --short; echo changed > f",
+	}
+
+	w.wantOutput(task, "two")
+	w.wantOutput(task, "two")
+	r.commit("f", "four")
+	w.wantOutput(task, "four")
+
+	if got := cache.Stats().Builds; got != 3 {
+		t.Errorf("%d builds, want one setup and two clones", got)
+	}
+}
+
 func TestEnvironmentNeedsNeitherRepositoryNorMirror(t *testing.T) {
 	w, _ := newCachingWorker(t, false)
 	r := newRepo(t)
