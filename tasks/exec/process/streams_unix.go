@@ -64,14 +64,29 @@ func openStreams(s *Spec) (_ *streams, files [3]uintptr, err error) {
 		st.abort()
 		return nil, files, os.NewSyscallError("pipe", err)
 	}
+
+	st.giveToUser()
 	return st, files, nil
+}
+
+// giveToUser makes the program's user the owner of the pipes. On Linux only the owner can open a pipe again, as
+// /dev/stdout does.
+func (st *streams) giveToUser() {
+	u := st.s.User
+	if u == nil {
+		return
+	}
+
+	for _, fd := range st.theirs {
+		unix.Fchown(fd, int(u.UID), int(u.GID)) // after an error, the descriptor itself still works
+	}
 }
 
 // connect sets those of the program's standard files that the Spec needs.
 func (st *streams) connect(files *[3]uintptr) (err error) {
-	switch in := st.s.Stdin.(type) {
-	case nil:
-	case *os.File:
+	switch in, isFile := st.s.Stdin.(*os.File); {
+	case st.s.Stdin == nil:
+	case isFile && !st.s.User.cannotReopen(in):
 		files[unix.Stdin] = in.Fd()
 	default:
 		if files[unix.Stdin], err = st.pipeStdin(); err != nil {
@@ -92,6 +107,18 @@ func (st *streams) connect(files *[3]uintptr) (err error) {
 		files[unix.Stderr], err = st.pipeOutput(&st.out[stderrStream], st.s.Stderr)
 	}
 	return err
+}
+
+// cannotReopen reports whether f is a private file of another user, which u could not open as /dev/stdin. u may be nil.
+func (u *User) cannotReopen(f *os.File) bool {
+	if u == nil || u.UID == 0 {
+		return false
+	}
+
+	var info unix.Stat_t
+	err := unix.Fstat(int(f.Fd()), &info)
+	isRegular := err == nil && info.Mode&unix.S_IFMT == unix.S_IFREG
+	return isRegular && info.Uid != u.UID && info.Mode&unix.S_IROTH == 0
 }
 
 // pipeStdin makes the pipe of the standard input, and returns the program's end.
