@@ -8,6 +8,9 @@ import (
 // MaxLayers is the highest number of layers of an image for one platform.
 const MaxLayers = 128
 
+// NotInImageText stands between a program and the name of the image in the text of an outcome with the code NotFound.
+const NotInImageText = ": no such program in the image "
+
 // Image is the container image in which a task runs. The submitter has fetched it, and its layers
 // travel as blobs, so workers need no registry.
 type Image struct {

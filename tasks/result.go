@@ -113,6 +113,9 @@ type Result struct {
 	// Input its InputText. Answers about a task have them, but the final result lacks them.
 	Name, Line, Input string
 
+	// Environment is nil for a task without a setup and an image, and where Line is empty.
+	Environment *Environment `json:",omitempty"`
+
 	// Origin says where files of the task belong. Only results with files have it.
 	Origin *Origin
 

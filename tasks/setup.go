@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// NoWorkerLeftText ends the text of a task that all workers which match have failed to prepare. Their names precede it.
+const NoWorkerLeftText = "; no other worker is left)"
+
 // Setup prepares the directory in which a task starts. A worker runs it once, and shows the result to
 // each task as a copy of its own. Commands, files and repositories can have one.
 type Setup struct {

@@ -14,6 +14,7 @@ type (
 	ImageResolver    = schema.ImageResolver
 	PlatformsRequest = schema.PlatformsRequest
 	Platforms        = schema.Platforms
+	PlatformError    = schema.PlatformError
 )
 
 // CodeImage is the error code for a reference that the agent cannot resolve to an image.

@@ -12,9 +12,8 @@ import (
 
 // Platforms returns the platforms for which a task with this target needs variants of its image. These are the
 // platforms of the workers that match. If none matches, they are those of all members.
-func (c *Client) Platforms(ctx context.Context, target tasks.Target) ([]string, error) {
-	out, err := ask[schema.Platforms](ctx, c, http.MethodPost, "/v1/platforms", nil, schema.PlatformsRequest{Target: target})
-	return out.Platforms, err
+func (c *Client) Platforms(ctx context.Context, target tasks.Target) (schema.Platforms, error) {
+	return ask[schema.Platforms](ctx, c, http.MethodPost, "/v1/platforms", nil, schema.PlatformsRequest{Target: target})
 }
 
 // HasLayer reports whether the agent has the layer of an image, and makes it keep the layer for the next minutes.

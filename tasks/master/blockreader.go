@@ -78,6 +78,7 @@ func (br *blockReader) complete(r *tasks.Result) error {
 	r.Kind = what.Kind
 	r.Line = what.Line()
 	r.Input = what.InputText
+	r.Environment = what.Environment()
 	r.Origin = originOf(rec.Specs[n], &r.Outcome)
 	return nil
 }

@@ -142,6 +142,9 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	if missing := m.roster.missingLocked(n.Submission, c); len(missing) > 0 {
 		n.run.allocExtraLocked().missing = missing
 	}
+	if leftOut := m.roster.leftOutLocked(&n.Target, &n.selection, c); leftOut != "" {
+		n.run.allocExtraLocked().leftOut = leftOut
+	}
 
 	m.cfg.History.Add(history.Event{Name: history.Submit, Run: n.run.id})
 	return nil

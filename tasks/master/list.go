@@ -247,7 +247,7 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]string) []snaps
 	// Decoding takes time, so it runs without the lock.
 	for i, spec := range specs {
 		if spec != nil {
-			all[i].Line, all[i].Input = wire.DecodeLine(spec)
+			all[i].Line, all[i].Input, all[i].Environment = wire.Describe(spec)
 		}
 	}
 	return all

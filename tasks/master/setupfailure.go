@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/output"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -208,21 +209,24 @@ func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 		o.StderrBytes = int64(len(failure.output))
 	}
 
-	o.Text = fmt.Sprintf("%s (on %s; no other worker is left)", failure.text, t.barredNames())
+	o.Text = fmt.Sprintf("%s (on %s%s", failure.text, t.barredNames(), tasks.NoWorkerLeftText)
 	t.end(tasks.StateFailed, &o)
 }
 
 // barredNames lists the workers that match t and get no more tasks of its run.
 func (t *task) barredNames() string {
-	barred := t.run.m.sched.Barred(&t.Task)
+	return joinNames(t.run.m.sched.Barred(&t.Task))
+}
 
+// joinNames lists the first few of some workers.
+func joinNames(workers []*schedule.Worker) string {
 	var names []string
-	for _, w := range barred[:min(len(barred), maxNamedHosts)] {
+	for _, w := range workers[:min(len(workers), maxNamedHosts)] {
 		names = append(names, w.Info.Name)
 	}
 
 	text := strings.Join(names, ", ")
-	if more := len(barred) - len(names); more > 0 {
+	if more := len(workers) - len(names); more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return text

@@ -106,6 +106,20 @@ func (c *Class) LacksEnvironment(w *Worker) string {
 	return ""
 }
 
+// LeavesOut is LacksEnvironment for a worker that the target of c selects, and "" for other workers.
+func (c *Class) LeavesOut(w *Worker) string {
+	why := c.LacksEnvironment(w)
+	if why == "" || why != c.Lacks(w) {
+		return ""
+	}
+
+	w.node.Free = w.free()
+	if c.where != nil && !c.where.Match(&w.node) {
+		return ""
+	}
+	return why
+}
+
 // Prepared notes that the worker of t has the environment of t.
 func (s *Scheduler) Prepared(t *Task) {
 	w, id := t.Worker, t.Class.environment

@@ -195,8 +195,14 @@ func DecodeTask(b []byte) (tasks.Task, error) {
 }
 
 // DecodeLine returns the command line (Task.Line) and the input (Task.InputText) of an encoded task.
-// It decodes only the fields that these need, because the master calls it for each result.
 func DecodeLine(spec []byte) (line, input string) {
+	line, input, _ = Describe(spec)
+	return line, input
+}
+
+// Describe is DecodeLine, and also returns Task.Environment. It decodes only the fields that these need, because
+// the master calls it for each result.
+func Describe(spec []byte) (line, input string, environment *tasks.Environment) {
 	d := decoder{b: spec}
 	d.u8() // the version
 
@@ -207,9 +213,14 @@ func DecodeLine(spec []byte) (line, input string) {
 		switch field {
 		case fieldKind, fieldName, fieldArgv, fieldShell, fieldArgs, fieldURL, fieldSource, fieldInputText:
 			f.taskField(&t, field)
+		case fieldSetup:
+			f.u8() // the flags
+			t.Setup = &tasks.Setup{Line: f.text()}
+		case fieldImage:
+			t.Image = &tasks.Image{Name: f.text(), Digest: f.text()}
 		}
 	}
-	return t.Line(), t.InputText
+	return t.Line(), t.InputText, t.Environment()
 }
 
 // taskField decodes one field into t; d has the value of the field. It returns false for an unknown

@@ -3,7 +3,11 @@ package schema
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -102,6 +106,35 @@ type PlatformsRequest struct {
 // Platforms answers POST /v1/platforms with the platforms for which a task needs variants of its image.
 type Platforms struct {
 	Platforms []string `json:"platforms"`
+	// Unmatched says that no worker matches. Platforms are then those of all members.
+	Unmatched bool `json:"unmatched,omitempty"`
+}
+
+// Fetch calls fetch with the platforms. If no worker matches, the task will wait for an unknown one. An image
+// that has none of the platforms is then fetched for the Linux platforms that it has.
+func (p Platforms) Fetch(fetch func(platforms []string) (*tasks.Image, error)) (*tasks.Image, error) {
+	image, err := fetch(p.Platforms)
+
+	var other *PlatformError
+	if !p.Unmatched || !errors.As(err, &other) {
+		return image, err
+	}
+
+	isForeign := func(platform string) bool { return !strings.HasPrefix(platform, "linux/") }
+	usable := slices.DeleteFunc(slices.Clone(other.Offered), isForeign)
+	if len(usable) == 0 {
+		return nil, err
+	}
+	return fetch(usable)
+}
+
+// PlatformError says that an image has none of the wanted platforms.
+type PlatformError struct{ Offered, Wanted []string }
+
+// Error returns both lists and the remedy.
+func (e *PlatformError) Error() string {
+	return fmt.Sprintf("it is for %s, and the workers need %s; build or save it with --platform %s",
+		strings.Join(e.Offered, ", "), strings.Join(e.Wanted, " or "), strings.Join(e.Wanted, ","))
 }
 
 // LayerStore stores the layers of images. Its methods are safe for concurrent use.
@@ -113,4 +146,5 @@ type LayerStore interface {
 }
 
 // ImageResolver fetches the image that a reference in a registry names, for those of the platforms that it has.
+// If it has none, the error wraps a *PlatformError.
 type ImageResolver func(ctx context.Context, reference string, platforms []string, to LayerStore) (*tasks.Image, error)

@@ -91,6 +91,11 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		text = r.Text
 	}
 
+	var environment tasks.Environment
+	if r.Environment != nil {
+		environment = *r.Environment
+	}
+
 	return TaskStatus{
 		ID:             r.ID,
 		Run:            r.Run,
@@ -118,6 +123,9 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		Name:           r.Name,
 		Command:        r.Line,
 		Input:          r.Input,
+		Image:          environment.Image,
+		ImageDigest:    environment.Digest,
+		Setup:          environment.Setup,
 		LastLine:       r.Said(),
 		UserSeconds:    r.User.Seconds(),
 		SystemSeconds:  r.System.Seconds(),

@@ -180,6 +180,8 @@ type Submitted struct {
 	Tasks   []SubmittedTask `json:"tasks"`
 	// Missing lists workers that would match the target, but have failed or left lately.
 	Missing []MissingWorker `json:"missing,omitempty"`
+	// LeftOut names the workers of the target that get no task because of a setup, an image or the lack of an image, and why.
+	LeftOut string `json:"left_out,omitempty"`
 	// Unmatched says why no worker matches the job at the moment.
 	Unmatched string `json:"unmatched,omitempty"`
 	// Duplicate says that nothing was submitted: this is an earlier job with the same key.
@@ -254,6 +256,10 @@ type TaskStatus struct {
 	Input    string          `json:"input,omitempty"`     // of map, in one line
 	LastLine string          `json:"last_line,omitempty"` // of standard error, where the program failed
 	Attempts []AttemptStatus `json:"attempts,omitempty"`  // the last 21, if there were several; not in lists
+
+	Image       string `json:"image,omitempty"`        // as the submitter named it
+	ImageDigest string `json:"image_digest,omitempty"` // for which that name stood
+	Setup       string `json:"setup,omitempty"`        // in one line
 
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of each attempt, until the task ends; not in events
 	Stopping       bool    `json:"stopping,omitempty"`        // it was cancelled, and has not ended yet; not in events

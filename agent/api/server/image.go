@@ -60,7 +60,9 @@ func (ri *requestImages) resolve(ctx context.Context, reference string) (*tasks.
 	if ri.dryRun {
 		layers = allLayers{layers}
 	}
-	image, err := ri.h.o.ResolveImage(ctx, reference, platforms, layers)
+	image, err := platforms.Fetch(func(wanted []string) (*tasks.Image, error) {
+		return ri.h.o.ResolveImage(ctx, reference, wanted, layers)
+	})
 	if err != nil {
 		return nil, badImage(err)
 	}
@@ -136,13 +138,12 @@ func placeholderImage(platforms []string) *tasks.Image {
 }
 
 func (h *handler) platforms(r *http.Request, req schema.PlatformsRequest) (any, error) {
-	platforms, err := h.platformsOf(r.Context(), req.Target)
-	return schema.Platforms{Platforms: platforms}, err
+	return h.platformsOf(r.Context(), req.Target)
 }
 
 // platformsOf returns the platforms of the workers that match a target and run images. Without such workers it returns
 // those of all members, because the task will wait for one.
-func (h *handler) platformsOf(ctx context.Context, target tasks.Target) ([]string, error) {
+func (h *handler) platformsOf(ctx context.Context, target tasks.Target) (schema.Platforms, error) {
 	s := tasks.Submission{Target: target, Options: tasks.DefaultOptions()}
 	s.Options.WaitWorkers = 0
 	s.Task = tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
@@ -154,7 +155,7 @@ func (h *handler) platformsOf(ctx context.Context, target tasks.Target) ([]strin
 		s.Task.Image = placeholderImage(known)
 		choices, err := h.b.DryRun(ctx, s)
 		if err != nil && !errors.Is(err, tasks.ErrNoMatch) {
-			return nil, err
+			return schema.Platforms{}, err
 		}
 
 		matching = nil
@@ -167,9 +168,9 @@ func (h *handler) platformsOf(ctx context.Context, target tasks.Target) ([]strin
 	}
 
 	if len(matching) == 0 {
-		return known, nil
+		return schema.Platforms{Platforms: known, Unmatched: true}, nil
 	}
-	return matching, nil
+	return schema.Platforms{Platforms: matching}, nil
 }
 
 // memberPlatforms returns the platforms of images for the architectures of this host and of the members.

@@ -133,6 +133,9 @@ func submitted(run *master.Run) schema.Submitted {
 
 	s.JobSeveral = retriesSeveral(run)
 	s.Search = run.Options.Search() != nil
+	if s.Several {
+		s.LeftOut = run.LeftOut()
+	}
 	for _, a := range run.Missing() {
 		s.Missing = append(s.Missing, missingWorker(a, a.String()))
 	}

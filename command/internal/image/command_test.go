@@ -252,3 +252,49 @@ func (u *user) awaitKeepers() {
 	}
 	u.t.Fatal("the keepers do not run")
 }
+
+func TestJobWithoutAWorkerWaitsWithThePlatformOfItsImage(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		u := newUser(t, 1)
+		line := `submit -detach -at +1h -where name=="pi" -image ` + reference + " true"
+
+		r.push(partsOf("linux/other", ""))
+		u.run(true, line)
+		r.wantAsked(1, "linux/other")
+
+		r.push(partsOf("windows/other", ""))
+		u.run(false, line)
+		u.wantSaid("it is for windows/other")
+	})
+}
+
+func TestStatusShowsImageAndSetup(t *testing.T) {
+	for _, line := range []string{"submit -detach -setup make -image %s true", "map -detach -setup make -image %s echo ::: a b"} {
+		withRegistry(t, func(t *testing.T, r *testRegistry) {
+			digest := r.push(partsOf(here, ""))
+			u := newUser(t, 1)
+			job := u.run(true, fmt.Sprintf(line, reference))
+
+			check := func(when string) {
+				t.Helper()
+				for command, want := range map[string]string{
+					"status ":       fmt.Sprintf("Image:%sDigest:%sSetup:make", reference, digest),
+					"status -json ": fmt.Sprintf(`"image":%q,"image_digest":%q,"setup":"make"`, reference, digest),
+				} {
+					if got := u.run(true, command+job); !strings.Contains(strings.Join(strings.Fields(got), ""), want) {
+						t.Errorf("%s, %s prints %s; want %s in it", when, command, got, want)
+					}
+				}
+			}
+			check("while it waits")
+
+			u.run(true, "cancel "+job)
+			check("after its end")
+
+			time.Sleep(time.Minute)
+			u.pool.Kill(1)
+			u.pool.Restart(t, 1)
+			check("after a restart")
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,24 +12,57 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
+
+	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
-// findLogin returns the user's credentials for a repository, or authn.Anonymous.
+// findLogin returns the user's credentials for a repository, or authn.Anonymous. absent is a credential helper that
+// the user's configuration names and that is not installed, or "". Many images need no login, so that is no error.
 //
 // The library reads podman's file only if Docker has none. A user of both tools may be logged in with either.
-func findLogin(ctx context.Context, repository name.Repository) (authn.Authenticator, error) {
+func findLogin(ctx context.Context, repository name.Repository) (_ authn.Authenticator, absent string, _ error) {
 	login, err := authn.Resolve(ctx, authn.DefaultKeychain, repository)
-	if err != nil || login != authn.Anonymous {
-		return login, err
+	absent = absentHelper(err)
+	if absent == "" && (err != nil || login != authn.Anonymous) {
+		return login, "", err
 	}
 
 	for _, file := range podmanFiles() {
 		login, err := podmanLogin(file, repository)
 		if err != nil || login != authn.Anonymous {
-			return login, err
+			return login, absent, err
 		}
 	}
-	return authn.Anonymous, nil
+	return authn.Anonymous, absent, nil
+}
+
+// helperNotFound matches the error for a credential helper that is not installed. The library keeps only its text.
+var helperNotFound = text.MustCompile(`"(docker-credential-[^"]+)": executable file not found`)
+
+// absentHelper returns the credential helper that err misses, or "".
+func absentHelper(err error) string {
+	if err == nil {
+		return ""
+	}
+
+	match := helperNotFound.FindStringSubmatch(err.Error())
+	if match == nil {
+		return ""
+	}
+	return match[1]
+}
+
+// configurationFile returns the file that the library reads.
+func configurationFile() string {
+	home, _ := os.UserHomeDir()
+	docker := filepath.Join(cmp.Or(os.Getenv("DOCKER_CONFIG"), filepath.Join(home, ".docker")), "config.json")
+
+	for _, file := range append([]string{docker}, podmanFiles()...) {
+		if _, err := os.Stat(file); err == nil {
+			return file
+		}
+	}
+	return docker
 }
 
 // podmanFiles returns where podman login may have written, see containers-auth.json(5).

@@ -14,6 +14,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -100,8 +101,7 @@ func (s *selection) image(digest string) (*tasks.Image, error) {
 		return nil, errors.New("it contains no image for any platform")
 	}
 	if len(s.variants) == 0 {
-		wanted := strings.Join(s.wanted, " or ")
-		return nil, fmt.Errorf("it is for %s, and the workers need %s; build or save it with --platform %s", strings.Join(s.offered, ", "), wanted, strings.Join(s.wanted, ","))
+		return nil, &schema.PlatformError{Offered: s.offered, Wanted: s.wanted}
 	}
 
 	slices.SortFunc(s.variants, func(a, b tasks.ImageVariant) int { return strings.Compare(a.Platform, b.Platform) })

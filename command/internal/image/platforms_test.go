@@ -24,8 +24,8 @@ func TestPlatformsAreThoseOfTheWorkersThatMatch(t *testing.T) {
 		check := func(target tasks.Target, want ...string) {
 			t.Helper()
 			got, err := c.Platforms(t.Context(), target)
-			if err != nil || !slices.Equal(got, want) {
-				t.Errorf("Platforms(%+v) = %q, %v; want %q", target, got, err, want)
+			if err != nil || !slices.Equal(got.Platforms, want) {
+				t.Errorf("Platforms(%+v) = %q, %v; want %q", target, got.Platforms, err, want)
 			}
 		}
 		check(tasks.Target{}, here, "linux/other")

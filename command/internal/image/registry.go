@@ -26,6 +26,8 @@ type registry struct {
 	client    *http.Client
 	anonymous bool // the user's credentials must not be used
 	hasLogin  bool // the user has credentials for it
+
+	absentHelper string // see findLogin
 }
 
 func openRegistry(ctx context.Context, s *Source) (origin, error) {
@@ -35,7 +37,7 @@ func openRegistry(ctx context.Context, s *Source) (origin, error) {
 	login := authn.Anonymous
 	if !s.Anonymous {
 		var err error
-		if login, err = findLogin(ctx, repository); err != nil {
+		if login, r.absentHelper, err = findLogin(ctx, repository); err != nil {
 			return nil, fmt.Errorf("read the credentials for %s: %s", r.host(), tasks.Line(err.Error()))
 		}
 	}
@@ -156,6 +158,9 @@ func (r *registry) explainRefusedLogin() error {
 		return fmt.Errorf("%s wants a login or has no such image, and an agent uses no credentials; check the name, or use scagent submit -image", r.host())
 	case r.hasLogin:
 		return fmt.Errorf("%s refuses your login or has no such image; check the name, or log in again: docker login %[1]s", r.host())
+	case r.absentHelper != "":
+		return fmt.Errorf("%s wants a login or has no such image, and %s names the credential helper %s, which is not installed; install it, or remove it from that file and log in: docker login %[1]s",
+			r.host(), configurationFile(), tasks.Line(r.absentHelper))
 	}
 	return fmt.Errorf("%s wants a login or has no such image; check the name, or log in: docker login %[1]s", r.host())
 }

@@ -395,3 +395,20 @@ func TestCredentialsOfDockerAndPodmanAreUsed(t *testing.T) {
 		wantLine(t, err, "an agent uses no credentials")
 	})
 }
+
+func TestAbsentCredentialHelperBlocksOnlyImagesThatNeedALogin(t *testing.T) {
+	withRegistry(t, func(t *testing.T, r *testRegistry) {
+		intel := partsOf(amd64, "")
+		digest := r.push(intel)
+		file := filepath.Join(os.Getenv("DOCKER_CONFIG"), "config.json")
+		writeFile(t, file, `{"credsStore":"scagent-absent"}`)
+		wantImage(t, reference, digest, intel)
+
+		r.requireLogin()
+		_, err := fetch(t, reference, &memoryStore{}, amd64)
+		wantLine(t, err, file+" names the credential helper docker-credential-scagent-absent, which is not installed")
+
+		writeLogin(t, "XDG_RUNTIME_DIR", "containers/auth.json", "registry.test", "right")
+		wantImage(t, reference, digest, intel)
+	})
+}

@@ -74,6 +74,7 @@ func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 	b.Add("Kind", string(t.Kind))
 	b.Add("Command", t.Command)
 	b.Add("Input", t.Input)
+	addEnvironment(b, t)
 	b.Add("State", string(t.State)+render.If(t.Stopping, ", stopping"))
 
 	if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
@@ -109,6 +110,13 @@ func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 		return b.String()
 	}
 	return b.String() + "\n" + formatAttempts(t, now).Within(width)
+}
+
+// addEnvironment adds the image and the setup of a task, if it has them.
+func addEnvironment(b *render.Fields, t *api.TaskStatus) {
+	b.Add("Image", t.Image)
+	b.Add("Digest", t.ImageDigest)
+	b.Add("Setup", t.Setup)
 }
 
 // formatAttempts returns a table of the attempts at a task.
@@ -152,6 +160,9 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 
 	b.Add("Name", r.Name)
 	b.Add("Command", r.Command)
+	if len(r.Tasks) > 0 {
+		addEnvironment(b, &r.Tasks[0])
+	}
 	b.Add("State", string(top.StateOf(&r.RunSummary)))
 	b.Add("Tasks", taskTotals(&r.RunSummary, now))
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return k.Notice != "" }); i >= 0 {

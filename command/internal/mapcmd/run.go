@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/command/internal/top"
 	"github.com/scagent/scagent/command/internal/transfer"
@@ -96,6 +97,7 @@ func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper 
 	}
 
 	m.progress.L = &m.mu
+	m.summary.SetImage(o.ImageName())
 	o.table.note = m.noteAtOnce
 	return m
 }
@@ -304,7 +306,8 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 
 	m.tally.Add(t)
 	if outcome.ExitStatus(t) != cmdutil.ExitOK {
-		m.summary.AddTask(outcome.FailedInput(&job.Input), label, outcome.CauseOf(t), t)
+		worker := render.If(t.Worker != "", label) // without a worker, the label is the number of the task
+		m.summary.AddTask(outcome.FailedInput(&job.Input), worker, outcome.CauseOf(t), t)
 	}
 	m.haltIfReached()
 }

@@ -20,6 +20,7 @@ const maxMissingHosts = 10
 type missingProgram struct {
 	hosts []string // sorted
 	name  string   // of the first program that a task has named
+	image string   // in which the tasks ran; empty: on the hosts
 }
 
 // shellComplaint matches the messages of shells and env about a program, and captures its name.
@@ -39,6 +40,7 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 	}
 
 	m.name = cmp.Or(m.name, name)
+	m.image = cmp.Or(m.image, t.Image)
 	if at, found := slices.BinarySearch(m.hosts, host); !found {
 		m.hosts = slices.Insert(m.hosts, at, host)
 	}
@@ -59,12 +61,16 @@ func (m *missingProgram) line() string {
 		return ""
 	}
 
+	name := printable.Text(tasks.Shorten(m.name, 80))
+	if m.image != "" {
+		return fmt.Sprintf("the image %s lacks %s; use an image that has it", printable.Text(m.image), cmp.Or(name, "a program"))
+	}
+
 	hosts := strings.Join(m.hosts[:min(len(m.hosts), maxMissingHosts)], ", ")
 	if more := len(m.hosts) - maxMissingHosts; more > 0 {
 		hosts += fmt.Sprintf(" and %d more", more)
 	}
 
-	name := printable.Text(tasks.Shorten(m.name, 80))
 	check := tasks.QuoteWord("command -v " + cmp.Or(name, "NAME"))
 	return fmt.Sprintf("%s is missing on %s; to use only hosts that have it, add: -setup %s", cmp.Or(name, "a program"), hosts, check)
 }

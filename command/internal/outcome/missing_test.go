@@ -36,3 +36,14 @@ func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
 		}
 	}
 }
+
+func TestSummaryNamesImageWithoutProgram(t *testing.T) {
+	task := api.TaskStatus{Reason: tasks.NotFound, Image: "app:1", Error: `tool: no such program in the image app:1; the PATH is "/bin"`}
+	var s Summary
+	s.AddTask(FailedTask(&task), "n1", CauseOf(&task), &task)
+
+	const want = `"tool" not found in the image app:1` + "\nthe image app:1 lacks tool; use an image that has it"
+	if got := strings.Join(s.Lines(), "\n"); !strings.HasSuffix(got, want) {
+		t.Errorf("the summary is %q, want the ending %q", got, want)
+	}
+}

@@ -62,6 +62,10 @@ type cause struct {
 
 // CauseOf returns FailureText without the parts that repeat the state.
 func CauseOf(t *api.TaskStatus) string {
+	if program, rest, ok := strings.Cut(t.Error, tasks.NotInImageText); ok && t.Reason == tasks.NotFound {
+		image, _, _ := strings.Cut(rest, "; ")
+		return strconv.Quote(printable.Text(program)) + " not found in the image " + printable.Text(image)
+	}
 	if program, _, ok := strings.Cut(t.Error, ": no such program"); ok && t.Reason == tasks.NotFound {
 		return strconv.Quote(printable.Text(program)) + " not found"
 	}
@@ -80,8 +84,15 @@ func CauseAndLine(t *api.TaskStatus) string {
 	return render.JoinNonEmpty(": ", CauseOf(t), printable.Text(t.LastLine))
 }
 
+// SetImage names the image of all tasks, for results that do not name it. It may be empty.
+func (s *Summary) SetImage(name string) { s.missing.image = name }
+
 // AddTask is Add for a task that has ended.
 func (s *Summary) AddTask(f failure, worker, why string, t *api.TaskStatus) {
+	if strings.HasSuffix(t.Error, tasks.NoWorkerLeftText) { // the cause names the workers
+		worker = ""
+	}
+
 	s.Add(f, worker, why)
 	s.missing.add(worker, t)
 }

@@ -29,6 +29,9 @@ func (o *Options) ImageFlag(f *cmdflag.Set) {
 	f.Text(&o.image.name, "image", "run in the container image `REF|FILE.tar`, from a registry or from docker save. This command fetches it once, with your credentials; workers need Linux, but no registry and no Docker")
 }
 
+// ImageName returns the value of -image.
+func (o *Options) ImageName() string { return o.image.name }
+
 // CheckImage rejects flags that exclude -image.
 func (o *Options) CheckImage() error {
 	if !o.Flags.IsSet("image") {
@@ -94,7 +97,7 @@ func (o *Options) FetchImage(ctx context.Context, e *cmdutil.Env, c *client.Clie
 	if !o.DryRun {
 		layers = c
 	}
-	fetched, err := source.Fetch(ctx, platforms, layers)
+	fetched, err := platforms.Fetch(func(wanted []string) (*tasks.Image, error) { return source.Fetch(ctx, wanted, layers) })
 	if err != nil {
 		return err
 	}

@@ -212,8 +212,11 @@ func (s *Sender) submitWhenMatched(req *api.SubmitRequest, submit func(api.Submi
 	}
 }
 
-// NoteAccepted says if no worker matches a job, or if an earlier job stands for it.
+// NoteAccepted says if workers are left out of a job, if no worker matches it, or if an earlier job stands for it.
 func NoteAccepted(e *cmdutil.Env, s *api.Submitted) {
+	if s.LeftOut != "" {
+		e.Inform("left out: %s", printable.Text(s.LeftOut))
+	}
 	if s.Unmatched != "" {
 		e.Inform("waiting: %s", printable.Text(s.Unmatched))
 	}

@@ -56,7 +56,7 @@ func failedNote(file string) string {
 
 // WriteResults writes the files of a task with write, and has the agent remove them when all are complete.
 // If the agent does not remove them now, it does so when it forgets the task. The notes say which
-// files did not come back.
+// files did not come back. They leave out what the notice of the task says, which the caller prints.
 func WriteResults(ctx context.Context, c *client.Client, t *api.TaskStatus, write func() ([]string, error)) ([]string, error) {
 	stored := slices.ContainsFunc(t.Outputs, func(f api.OutputStatus) bool { return f.Blob != "" })
 	notes, err := write()
@@ -65,6 +65,8 @@ func WriteResults(ctx context.Context, c *client.Client, t *api.TaskStatus, writ
 		defer cancel()
 		c.DropOutputs(ctx, t.ID)
 	}
+
+	notes = slices.DeleteFunc(notes, func(note string) bool { return strings.Contains(t.Notice, note) })
 	return NotesBeyondError(t, notes), err
 }
 

@@ -29,15 +29,16 @@ func timedOut(after time.Duration, lastLine string) error {
 	return &failure{text: withLine("setup timed out after "+after.String(), lastLine), timedOut: true}
 }
 
-// resultOf returns the error of a setup whose program had this outcome, or nil.
-func resultOf(out tasks.Outcome, output *tail) error {
+// resultOf returns the error of a setup whose program had this outcome, or nil. img is nil on the host.
+func resultOf(out tasks.Outcome, output *tail, img *image) error {
 	switch {
 	case out.Code == tasks.OK:
 		return nil
 	case out.Code == tasks.Busy:
 		return outcomeError{out}
 	case out.Code == tasks.Exit && !strings.HasPrefix(out.Text, tasks.OutOfMemoryText):
-		return &failure{text: withLine(fmt.Sprintf("setup failed with exit %d", out.Exit), output.lastLine())}
+		text := withLine(fmt.Sprintf("setup failed with exit %d", out.Exit), output.lastLine())
+		return &failure{text: withAdvice(text, img.adviceFor(out.Exit, output.bytes()))}
 	}
 	return &failure{text: "setup failed: " + out.Text}
 }

@@ -16,6 +16,7 @@ import (
 
 // image is the unpacked image of an attempt.
 type image struct {
+	name    string
 	key     string
 	root    string
 	env     []string
@@ -37,7 +38,7 @@ func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error)
 	if err != nil {
 		return nil, err
 	}
-	return &image{key: c.cfg.Images.Key(variant), root: root, env: variant.Env, release: release}, nil
+	return &image{name: a.Task.Image.Name, key: c.cfg.Images.Key(variant), root: root, env: variant.Env, release: release}, nil
 }
 
 func workInImage(host *workdir.Config) *workdir.Config {
@@ -52,7 +53,7 @@ var imageDefaults = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr
 
 // enter adds the image to s.Box, and its variables to s.Env. Those of the attempt stay.
 func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
-	s.Box.Image = &sandbox.Image{Layers: []string{img.root}, Scratch: filepath.Join(d.Scratch(), "image")}
+	s.Box.Image = &sandbox.Image{Name: img.name, Layers: []string{img.root}, Scratch: filepath.Join(d.Scratch(), "image")}
 
 	if !isOwnVariable(a, "LANG") { // the image may lack the host's locale
 		s.Env = withoutVariable(s.Env, "LANG")

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
@@ -49,7 +50,7 @@ func (p *proc) startBoxed() error {
 	var refused *sandbox.Refused
 	var e boxedError
 	if errors.As(err, &refused) && decode(refused.Reason, &e) == nil {
-		return &Error{Code: e.Code, Text: e.Text, Fault: e.Fault, Err: e.Errno}
+		return &Error{Code: e.Code, Text: p.s.explainInBox(&e), Fault: e.Fault, Err: e.Errno}
 	}
 
 	if Exhausted(err) {
@@ -61,6 +62,25 @@ func (p *proc) startBoxed() error {
 		what = "enter the image"
 	}
 	return &Error{Code: tasks.Internal, Fault: tasks.FaultStart, Err: err, Text: fmt.Sprintf("%s: %v", what, err)}
+}
+
+// explainInBox returns the text of an error. It names the image if that lacks the program.
+func (s *Spec) explainInBox(e *boxedError) string {
+	image := s.Box.Image
+	program := cmp.Or(s.Path, s.Argv[0])
+	isInWorkDir := strings.Contains(program, "/") && !strings.HasPrefix(program, "/")
+	if e.Code != tasks.NotFound || image == nil || image.Name == "" || isInWorkDir {
+		return e.Text
+	}
+
+	text := program + tasks.NotInImageText + image.Name
+	switch {
+	case program == Shell("")[0]:
+		return text + "; -shell and -setup need an image with this shell"
+	case !strings.HasPrefix(program, "/"):
+		return fmt.Sprintf("%s; the PATH is %q", text, lastValue(s.Env, "PATH"))
+	}
+	return text
 }
 
 // launchBoxed starts the helper process, and returns its id when the program runs.

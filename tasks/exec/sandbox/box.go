@@ -39,6 +39,8 @@ type Overlay struct {
 
 // Image is the root directory of a program.
 type Image struct {
+	// Name stands for the image in messages. It may be empty.
+	Name string
 	// Layers has at least one directory. A later one covers the earlier ones. Their files belong to the task's user.
 	Layers []string
 	// Upper receives the changes to the root, and can be a layer of later boxes. It is made if it is missing.

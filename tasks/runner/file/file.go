@@ -74,13 +74,21 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 	ex, err := process.Run(ctx, s)
 	var start *process.Error
 	if len(argv) > 0 && errors.As(err, &start) && start.Code == tasks.NotFound {
-		text := fmt.Sprintf("%.80s needs %.200q, which this worker does not have; install it there, or choose another with -interpreter", name, s.Argv[0])
+		text := explainMissingInterpreter(name, s.Argv[0], t.Image)
 		return tasks.Outcome{Code: tasks.NotFound, Exit: start.Status(), Fault: tasks.FaultStart, Text: text}
 	}
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
 	return ex.Outcome(ctx)
+}
+
+// explainMissingInterpreter returns the text for a file whose interpreter was not found. image may be nil.
+func explainMissingInterpreter(name, interpreter string, image *tasks.Image) string {
+	if image == nil {
+		return fmt.Sprintf("%.80s needs %.200q, which this worker does not have; install it there, or choose another with -interpreter", name, interpreter)
+	}
+	return fmt.Sprintf("%.200s%s%s; %.80s needs it, so use another image, or choose another interpreter with -interpreter", interpreter, tasks.NotInImageText, image.Name, name)
 }
 
 // baseName returns the name that the file gets in the work directory. name may be a path of

@@ -29,6 +29,8 @@ type endRecord struct {
 	Clock                time.Duration // the time by master.Config.Clock when the task ended
 	Order                []byte        // see tasks.Result
 	Origin               *tasks.Origin `codec:",omitempty"`
+
+	Environment *tasks.Environment `codec:",omitempty"`
 }
 
 // storedEnd is the result of a task in a block. It lacks what the block says, and the names of its fields, because there
@@ -100,6 +102,8 @@ func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 		Clock:      clock,
 		Order:      r.Order,
 		Origin:     r.Origin,
+
+		Environment: r.Environment,
 	})
 }
 
@@ -180,6 +184,7 @@ func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 		Origin:     e.Origin,
 	}
 	r.Fault = e.Fault
+	r.Environment = e.Environment
 
 	if ok := wire.DecodeOutcome(e.Outcome, &r.Outcome); !ok || !r.State.Final() {
 		return nil, 0, fmt.Errorf("result of task %s: %w", id, ErrFormat)

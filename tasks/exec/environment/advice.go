@@ -1,0 +1,39 @@
+package environment
+
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// needsRoot matches the messages with which dpkg, apt, dnf, yum, zypper, pacman and apk ask for root.
+var needsRoot = text.MustCompile(`(?i)superuser privilege|are you root\?|need to be root|root privileges are required|unless you are root|` +
+	`(lock|open apk) database: permission denied|errors updating directory permissions|failed to set ownership on`)
+
+// exitNotFound is the status of a shell that has not found a program.
+const exitNotFound = 127
+
+// adviceFor returns advice for a setup that has failed in img, or "". img may be nil.
+func (img *image) adviceFor(exit int, output []byte) string {
+	switch {
+	case img == nil:
+		return ""
+	case needsRoot.Match(output):
+		return "a setup has no root, so system packages belong in the image"
+	case exit == exitNotFound && lacksProgram.Match(output):
+		return "the image " + tasks.Shorten(img.name, 60) + " has no such program"
+	}
+	return ""
+}
+
+// lacksProgram matches output that ends with the message of a shell about a program outside the work directory.
+var lacksProgram = text.MustCompile(`: (/\S+|[^\s/]+): (command )?not found\s*$`)
+
+// withAdvice appends advice, which may be empty. It shortens the line, because the master keeps only tasks.MaxLineBytes.
+func withAdvice(line, advice string) string {
+	if advice == "" {
+		return line
+	}
+
+	const separator, ellipsis = "; ", "…"
+	return tasks.Shorten(line, tasks.MaxLineBytes-len(ellipsis+separator+advice)) + separator + advice
+}
