@@ -30,7 +30,10 @@ type runEnvironment struct {
 	shown     bool                   // the last notice had a step
 
 	failures map[string]*setupFailure // by id of a worker
-	logs     int                      // how many tasks have got the output of a failure
+
+	// These have the last lines of outputs of failures.
+	shownOutputs  map[string]bool // followers have got it
+	storedOutputs map[string]bool // a task has it
 }
 
 // preparation is that of one attempt.
@@ -46,7 +49,12 @@ type preparation struct {
 func (r *Run) allocEnvironmentLocked() *runEnvironment {
 	extra := r.allocExtraLocked()
 	if extra.environment == nil {
-		extra.environment = &runEnvironment{preparing: map[*task]*preparation{}, failures: map[string]*setupFailure{}}
+		extra.environment = &runEnvironment{
+			preparing:     map[*task]*preparation{},
+			failures:      map[string]*setupFailure{},
+			shownOutputs:  map[string]bool{},
+			storedOutputs: map[string]bool{},
+		}
 	}
 	return extra.environment
 }

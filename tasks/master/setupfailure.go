@@ -1,7 +1,6 @@
 package master
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"time"
@@ -20,10 +19,6 @@ import (
 //   - A worker that lacks a program of a batch gets no more of its tasks while another may do better.
 
 const (
-	// maxSetupLines is how many lines at the end of the output of a failed setup are sent as notices.
-	maxSetupLines = 100
-	// maxSetupLogs is how many tasks of a run get a copy of that output. A run may have millions.
-	maxSetupLogs = 100
 	// maxNamedHosts is how many workers the text of a task names for which no worker is left.
 	maxNamedHosts = 10
 	// setupOutputWait is how long the remaining tasks wait for the output of a failed setup. Only one of the attempts
@@ -111,12 +106,17 @@ func (t *task) handleSetupFailure(o *tasks.Outcome) {
 		m.sched.GiveUpIfBarred(&r.Group)
 	}
 
-	if !awaitsOutput && m.sched.OnlyBarredLeft(&t.Task) {
+	// The results name a worker that was the only one.
+	noneLeft := m.sched.OnlyBarredLeft(&t.Task)
+	if !noneLeft || len(r.extra.environment.failures) > 1 {
+		t.noticeSetupFailure(failure)
+	}
+
+	if !awaitsOutput && noneLeft {
 		t.endWithSetupFailure(*o, failure)
 		return
 	}
 
-	t.noticeSetupFailure(failure)
 	m.stats.Moved++
 	t.addPast(o)
 	t.starts--
@@ -145,40 +145,9 @@ func (t *task) noteSetupFailure(o *tasks.Outcome) *setupFailure {
 		var stored tasks.Result
 		written.Store(&stored)
 		failure.output = stored.Stderr
-		failure.shown = true
+		env.setShown(failure)
 	}
 	return failure
-}
-
-// noticeSetupFailure tells the followers why the worker of t gets no more tasks.
-func (t *task) noticeSetupFailure(failure *setupFailure) {
-	w := t.worker()
-	t.run.noticeLocked("setup "+w.ID, fmt.Sprintf("%s gets no more tasks of this run: %s", w.Info.Name, failure.text))
-}
-
-// noticeSetupOutput sends the output of a failed setup on t's worker to the followers that want notices.
-func (t *task) noticeSetupOutput(failure *setupFailure) {
-	if failure.shown {
-		return
-	}
-
-	lines := strings.Split(string(bytes.TrimRight(failure.output, "\r\n")), "\n")
-	if cut := len(lines) - maxSetupLines; cut > 1 {
-		lines = lines[cut-1:]
-		lines[0] = fmt.Sprintf("(%d earlier lines are left out)", cut)
-	}
-
-	for f := range t.run.followers {
-		if f.noticeTimer == nil {
-			continue
-		}
-
-		for _, line := range lines {
-			f.notices = append(f.notices, fmt.Sprintf("setup on %s: %s", t.worker().Info.Name, tasks.Clean(strings.TrimRight(line, "\r"))))
-		}
-		f.changed.ring()
-		failure.shown = true
-	}
 }
 
 // giveUp ends t, which is queued and for which only barred workers are left.
@@ -194,18 +163,24 @@ func (t *task) giveUp(barred *worker) {
 	t.endWithSetupFailure(tasks.Outcome{Code: failure.code, Fault: tasks.FaultStart}, failure)
 }
 
-// endWithSetupFailure ends t with the text and the output of a failure, and names all workers that have failed.
+// endWithSetupFailure ends t with the text of a failure, and names all workers that have failed. Only the first
+// task stores the output, so that the logs of the run have it once.
 func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 	r := t.run
 	env := r.extra.environment
 
 	written := t.currentOutput()
 	hasOwnOutput := written != nil && written.Received > 0
-	if !hasOwnOutput && len(failure.output) > 0 && env.logs < maxSetupLogs {
-		env.logs++
+	last := failure.lastLine()
+	if hasOwnOutput {
+		env.storedOutputs[last] = true
+	}
+
+	if len(failure.output) > 0 && !env.storedOutputs[last] {
+		env.storedOutputs[last] = true
 		t.output = &output.Attempt{N: t.attempt}
-		t.output.Add(wire.Stderr, failure.output, !failure.shown && len(r.followers) > 0)
-		failure.shown = true
+		t.output.Add(wire.Stderr, failure.output, !env.hasShown(failure) && len(r.followers) > 0)
+		env.setShown(failure)
 		o.StderrBytes = int64(len(failure.output))
 	}
 

@@ -68,8 +68,7 @@ func TestTasksLeaveWorkerWhoseSetupFailed(t *testing.T) {
 					if done, tried := countDone(got.results), int(broken.attempts.Load()); done != 20 || tried != 2*run {
 						t.Errorf("%d tasks are done after %d attempts on w1; want 20, and one for each slot and run", done, tried)
 					}
-					slices.Sort(got.notices)
-					want := []string{"setup on w1: no such package", "setup on w1: resolving", "w1 gets no more tasks of this run: " + brokenText}
+					want := []string{"setup on w1: resolving", "setup on w1: no such package", "w1 gets no more tasks of this run: " + brokenText}
 					if !slices.Equal(got.notices, want) || got.output != "" {
 						t.Errorf("the follower got %q and the output %q, want only %q", got.notices, got.output, want)
 					}
@@ -101,11 +100,31 @@ func TestRunEndsIfAllSetupsFail(t *testing.T) {
 				logs++
 			}
 		}
-		if logs != maxSetupLogs {
-			t.Errorf("%d results have the output of the setup, want %d", logs, maxSetupLogs)
+		if logs != 1 {
+			t.Errorf("%d results have the output of the setup, want 1", logs)
 		}
-		if n := strings.Count(fmt.Sprint(got.notices, got.output), "resolving"); n != 2 {
-			t.Errorf("the output was shown %d times, want once for each worker: %q", n, got.notices)
+
+		// Either worker may fail first.
+		said := strings.NewReplacer("w1", "W", "w2", "W").Replace(strings.Join(got.notices, "\n") + "\n")
+		want := "setup on W: resolving\nsetup on W: no such package\n" + strings.Repeat("W gets no more tasks of this run: "+brokenText+"\n", 2)
+		if said != want || got.output != "" {
+			t.Errorf("the follower got %q and the output %q, want only %q", got.notices, got.output, want)
+		}
+	})
+}
+
+func TestDifferentOutputsOfFailedSetupsAreAllShown(t *testing.T) {
+	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
+		for _, name := range []string{"w1", "w2"} {
+			b.addWithSetups(name, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+				a.Preparing("sets up")
+				fmt.Fprintf(a.Stderr, "resolving\n%s is broken\n", name)
+				return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: "setup failed"}
+			})
+		}
+
+		if got := b.followSetups(10, "make"); strings.Count(fmt.Sprint(got.notices, got.output), "resolving") != 2 {
+			t.Errorf("the follower got %q and the output %q, want the output of each worker once", got.notices, got.output)
 		}
 	})
 }

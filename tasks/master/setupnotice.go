@@ -1,0 +1,83 @@
+package master
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// This file tells followers about failed setups. The output comes first, and then one line for each worker.
+// Outputs with the same last line count as equal, and are shown once.
+
+// maxSetupLines is how many lines at the end of the output of a failed setup are sent as notices.
+const maxSetupLines = 100
+
+// lastLine returns the last line of the output that is not blank.
+func (f *setupFailure) lastLine() string {
+	text := bytes.TrimSpace(f.output)
+	return string(text[bytes.LastIndexAny(text, "\r\n")+1:])
+}
+
+// hasShown reports whether followers have got an output of the failure's worker, or an equal one.
+func (env *runEnvironment) hasShown(failure *setupFailure) bool {
+	return failure.shown || env.shownOutputs[failure.lastLine()]
+}
+
+func (env *runEnvironment) setShown(failure *setupFailure) {
+	failure.shown = true
+	env.shownOutputs[failure.lastLine()] = true
+}
+
+// preparesOn reports whether w prepares a task of the run.
+func (env *runEnvironment) preparesOn(w *worker) bool {
+	for t := range env.preparing {
+		if t.worker() == w && t.preparation() != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// noticeSetupFailure tells the followers why the worker of t gets no more tasks. If another attempt on that
+// worker may still bring the output, the notice waits for it.
+func (t *task) noticeSetupFailure(failure *setupFailure) {
+	r := t.run
+	w := t.worker()
+	send := func() {
+		r.noticeLocked("setup "+w.ID, fmt.Sprintf("%s gets no more tasks of this run: %s", w.Info.Name, failure.text))
+	}
+
+	if len(failure.output) == 0 && r.extra.environment.preparesOn(w) {
+		r.m.after(setupOutputWait, send)
+		return
+	}
+	send()
+}
+
+// noticeSetupOutput sends the output of a failed setup on t's worker to the followers that want notices.
+func (t *task) noticeSetupOutput(failure *setupFailure) {
+	env := t.run.extra.environment
+	if env.hasShown(failure) {
+		return
+	}
+
+	lines := strings.Split(string(bytes.TrimRight(failure.output, "\r\n")), "\n")
+	if cut := len(lines) - maxSetupLines; cut > 1 {
+		lines = lines[cut-1:]
+		lines[0] = fmt.Sprintf("(%d earlier lines are left out)", cut)
+	}
+
+	for f := range t.run.followers {
+		if f.noticeTimer == nil {
+			continue
+		}
+
+		for _, line := range lines {
+			f.notices = append(f.notices, fmt.Sprintf("setup on %s: %s", t.worker().Info.Name, tasks.Clean(strings.TrimRight(line, "\r"))))
+		}
+		f.changed.ring()
+		env.setShown(failure)
+	}
+}
