@@ -69,6 +69,10 @@ const PreparingText = "preparing: "
 // KilledText begins the Text of a task that succeeded and left processes running. Their names follow.
 const KilledText = "processes that it left running were killed: "
 
+// ReplacedText begins the warning that inputs of a task have replaced files which its setup made. The warning is
+// the last part of Text, also if the program has failed.
+const ReplacedText = "-in replaces "
+
 // OutputFile is a file that a task has made and that its submitter asked for.
 type OutputFile struct {
 	Name string // slash-separated, relative to the work directory

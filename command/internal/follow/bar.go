@@ -14,7 +14,6 @@ type Bar struct {
 	w     io.Writer
 	begin time.Time
 	drawn bool
-	line  string // the last one that Draw or Append has written
 }
 
 // StartBar returns a bar that measures the rate of tasks from now on.
@@ -34,42 +33,54 @@ func (b *Bar) Clear() {
 	}
 }
 
-// Draw replaces the line by the counts of tasks. known reports whether total is final.
-func (b *Bar) Draw(ended, failed, total int, known bool) {
-	b.replace(barLine(ended, failed, total, known, time.Since(b.begin)))
+// Counts are the tasks that a bar shows.
+type Counts struct {
+	Ended     int
+	Failed    int // of Ended
+	Cancelled int // of Ended, and not of Failed
+	Total     int // the tasks so far, unless Known
+	Known     bool
 }
 
-func (b *Bar) replace(line string) {
+// Draw replaces the line by the counts of tasks. A remark follows as far as a line of the terminal has room for it.
+// Both go out in one write, so that the remark does not flicker.
+func (b *Bar) Draw(n Counts, remark string, columns int) {
+	line := barLine(n, time.Since(b.begin))
+	if remark != "" {
+		line = WithinLine(line+"; "+remark, columns)
+	}
+
 	io.WriteString(b.w, "\r\x1b[K"+line)
-	b.line = line
 	b.drawn = true
 }
 
 // barWidth is the width of the bar in characters, without the numbers.
 const barWidth = 30
 
-// barLine returns the text of the bar. If the total is not known yet, total is the number of tasks so
-// far.
-func barLine(ended, failed, total int, known bool, since time.Duration) string {
+// barLine returns the text of the bar.
+func barLine(n Counts, since time.Duration) string {
 	var b strings.Builder
-	if known {
+	if n.Known {
 		done := barWidth
-		if total > 0 {
-			done = barWidth * ended / total
+		if n.Total > 0 {
+			done = barWidth * n.Ended / n.Total
 		}
-		fmt.Fprintf(&b, "[%s%s] %d/%d", strings.Repeat("#", done), strings.Repeat(".", barWidth-done), ended, total)
+		fmt.Fprintf(&b, "[%s%s] %d/%d", strings.Repeat("#", done), strings.Repeat(".", barWidth-done), n.Ended, n.Total)
 	} else {
-		fmt.Fprintf(&b, "%d/%d+", ended, total)
+		fmt.Fprintf(&b, "%d/%d+", n.Ended, n.Total)
 	}
 
-	if failed > 0 {
-		fmt.Fprintf(&b, ", %d failed", failed)
+	if n.Failed > 0 {
+		fmt.Fprintf(&b, ", %d failed", n.Failed)
 	}
-	if ended > 0 && since > 0 {
-		rate := float64(ended) / since.Seconds()
+	if n.Cancelled > 0 {
+		fmt.Fprintf(&b, ", %d cancelled", n.Cancelled)
+	}
+	if n.Ended > 0 && since > 0 {
+		rate := float64(n.Ended) / since.Seconds()
 		fmt.Fprintf(&b, ", %.4g/s", rate)
-		if known && ended < total {
-			left := time.Duration(float64(total-ended) / rate * float64(time.Second))
+		if n.Known && n.Ended < n.Total {
+			left := time.Duration(float64(n.Total-n.Ended) / rate * float64(time.Second))
 			fmt.Fprintf(&b, ", %s left", render.Duration(left.Round(time.Second)))
 		}
 	}

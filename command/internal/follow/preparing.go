@@ -25,10 +25,3 @@ func WithinLine(text string, columns int) string {
 	}
 	return text
 }
-
-// Append adds a text to the bar that was just drawn, as far as a line of the terminal has room for it.
-func (b *Bar) Append(text string, columns int) {
-	if text != "" {
-		b.replace(WithinLine(b.line+"; "+text, columns))
-	}
-}

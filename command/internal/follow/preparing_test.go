@@ -16,9 +16,8 @@ func TestPreparationStandsBesideBar(t *testing.T) {
 	for columns, want := range map[int]string{0: "0/4+; n2 sets up, 40 s", 12: "0/4+; n2 s…"} {
 		var out strings.Builder
 		b := StartBar(&out)
-		b.Draw(0, 0, 4, false)
-		b.Append(progress, columns)
-		if !strings.HasSuffix(out.String(), "\r\x1b[K"+want) {
+		b.Draw(Counts{Total: 4}, progress, columns)
+		if out.String() != "\r\x1b[K"+want {
 			t.Errorf("with %d columns the bar is %q, want %q", columns, &out, want)
 		}
 	}

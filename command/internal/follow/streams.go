@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/tasks"
@@ -33,6 +34,8 @@ type Streams struct {
 	Quiet bool
 	// killed reports whether a remark about killed processes was written.
 	killed bool
+	// replaced reports whether the warning about replaced files of a setup was written.
+	replaced bool
 }
 
 func NewStreams(e *cmdutil.Env) *Streams {
@@ -91,7 +94,10 @@ func (s *Streams) Note(format string, a ...any) {
 
 // Remark writes the remark about a task that is done, if there is one. Only the first about killed
 // processes is written: all tasks of a run usually have the same.
-func (s *Streams) Remark(label, text string) {
+func (s *Streams) Remark(label string, t *api.TaskStatus) {
+	s.warnOfReplaced(t)
+
+	text, _ := cutReplaced(t.Notice)
 	killed := strings.HasPrefix(text, tasks.KilledText)
 	if text == "" || killed && s.killed {
 		return

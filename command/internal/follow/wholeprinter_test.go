@@ -11,9 +11,9 @@ import (
 
 func TestBarLines(t *testing.T) {
 	for want, got := range map[string]string{
-		"[###############...............] 50/100, 2 failed, 5/s, 10s left": barLine(50, 2, 100, true, 10*time.Second),
-		"[##############################] 0/0":                             barLine(0, 0, 0, true, 0),
-		"50/60+, 100/s":                                                    barLine(50, 0, 60, false, time.Second/2),
+		"[###############...............] 50/100, 2 failed, 5/s, 10s left": barLine(Counts{Ended: 50, Failed: 2, Total: 100, Known: true}, 10*time.Second),
+		"[##############################] 0/0":                             barLine(Counts{Known: true}, 0),
+		"50/60+, 100/s":                                                    barLine(Counts{Ended: 50, Total: 60}, time.Second/2),
 	} {
 		if got != want {
 			t.Errorf("bar is %q, want %q", got, want)

@@ -186,8 +186,15 @@ func (m *mapper) draw() {
 		io.WriteString(m.Env.Stderr, "\n")
 		m.Out.Open = false
 	}
-	m.bar.Draw(m.ended, m.tally.Bad, total, known)
-	m.bar.Append(m.preparation, m.Env.Width)
+
+	counts := follow.Counts{
+		Ended:     m.ended,
+		Failed:    m.tally.Bad - m.tally.Cancelled,
+		Cancelled: m.tally.Cancelled,
+		Total:     total,
+		Known:     known,
+	}
+	m.bar.Draw(counts, m.preparation, m.Env.Width)
 }
 
 // notice prints a notice. The progress of setups appears only beside the bar.
@@ -290,7 +297,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 	if err != nil {
 		m.failed = fmt.Errorf("input %d: %w", job.Seq, err)
 	}
-	m.Out.Remark(fmt.Sprint("input ", job.Seq), t.Notice)
+	m.Out.Remark(fmt.Sprint("input ", job.Seq), t)
 	for _, n := range notes {
 		m.Out.Note("input %d: %s", job.Seq, n)
 	}

@@ -151,7 +151,7 @@ func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent)
 
 	f.printer.Event(label, e)
 	f.ended++
-	f.Out.Remark(label, e.Result.Notice)
+	f.Out.Remark(label, e.Result)
 	f.endings.Add(e.Index, label, e.Result, err)
 	f.sayHint(e)
 

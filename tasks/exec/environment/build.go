@@ -236,7 +236,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 		}
 
 		s.Limits.Output = 0 // the build keeps only the end
-		return resultOf(c.runProgram(ctx, &b.attempt, s), &b.output, img)
+		return e.recordProducts(d, func() error { return resultOf(c.runProgram(ctx, &b.attempt, s), &b.output, img) })
 	})
 }
 

@@ -6,6 +6,7 @@
 //	ROOT/KEY-N/task/        the path at which the setup ran, and at which tasks run
 //	ROOT/KEY-N/kept/files/  the files that the setup left
 //	ROOT/KEY-N/kept/inputs  the inputs that the setup began with, see workdir.View
+//	ROOT/KEY-N/kept/made    the names of the files that the setup made or changed
 //	ROOT/KEY-N/kept/root/   the changes of the setup to its image
 //	ROOT/KEY-N/ready        the marker: the size in bytes; its time is that of the last use
 //	ROOT/trash-X/           an entry while it is removed

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/tasks/exec/workdir"
@@ -35,6 +36,9 @@ type entry struct {
 	users int    // attempts that use it, or wait for its build
 	bytes int64
 	used  time.Time
+
+	productsRead sync.Once
+	products     map[string]productKind // constant after productsRead
 }
 
 func (e *entry) task() string      { return filepath.Join(e.dir, "task") }
@@ -43,6 +47,8 @@ func (e *entry) files() string     { return filepath.Join(e.kept(), "files") }
 func (e *entry) rootLayer() string { return filepath.Join(e.kept(), "root") }
 func (e *entry) inputList() string { return filepath.Join(e.kept(), "inputs") }
 func (e *entry) marker() string    { return filepath.Join(e.dir, "ready") }
+
+func (e *entry) productList() string { return filepath.Join(e.kept(), "made") }
 
 // addLocked adds an entry with the lowest number that is free.
 func (c *Cache) addLocked(key string) *entry {

@@ -26,7 +26,7 @@ func (f *failure) Outcome() tasks.Outcome {
 var errDiskFull = &failure{text: "setup failed: the disk of the state directory is full; free some space on this worker"}
 
 func timedOut(after time.Duration, lastLine string) error {
-	return &failure{text: withLine("setup timed out after "+after.String(), lastLine), timedOut: true}
+	return &failure{text: withLine("setup failed: timed out after "+after.String(), lastLine), timedOut: true}
 }
 
 // resultOf returns the error of a setup whose program had this outcome, or nil. img is nil on the host.

@@ -131,7 +131,7 @@ func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layer
 	view := workdir.View{Path: e.task(), Sub: r.source.Sub, Below: layers, InputList: e.inputList()}
 	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		a.Preparing("")
-		return do(d, s)
+		return e.warnOfReplaced(r.source.Sub, d, do(d, s))
 	})
 }
 
@@ -157,7 +157,7 @@ func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, la
 		if r.image != nil && a.Task.Setup != nil {
 			box.Image.Layers = append(box.Image.Layers, e.rootLayer())
 		}
-		return do(d, s)
+		return e.warnOfReplaced(r.source.Sub, d, do(d, s))
 	})
 }
 

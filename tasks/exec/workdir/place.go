@@ -42,7 +42,13 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 	u.Outside = true // a task can make such links too
 	var returning []string
 	u.Each = func(e *tree.Entry) {
-		if name := path.Clean(e.Name); !e.Mode.IsDir() && !e.Apart && d.remembers(a.Task, name) {
+		if e.Mode.IsDir() {
+			return
+		}
+
+		name := path.Clean(e.Name)
+		d.noteInput(name)
+		if !e.Apart && d.remembers(a.Task, name) {
 			returning = append(returning, name)
 		}
 	}
@@ -63,6 +69,10 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 
 		name := path.Clean(in.Name)
 		mode := fs.FileMode(in.Mode)
+		if !mode.IsDir() {
+			d.noteInput(name)
+		}
+
 		switch mode.Type() {
 		case 0:
 			if !in.ModTime.IsZero() {

@@ -81,6 +81,7 @@ type view struct {
 	scratch *Dir // has TMPDIR
 
 	setupInputs placedInputs // of InputList; nil: it is not read yet
+	inputNames  []string     // see Dir.InputNames
 }
 
 // RunIn is Run in a View. It ignores the task's Setup and Image.
