@@ -47,11 +47,20 @@ type Counts struct {
 func (b *Bar) Draw(n Counts, remark string, columns int) {
 	line := barLine(n, time.Since(b.begin))
 	if remark != "" {
-		line = WithinLine(line+"; "+remark, columns)
+		line = withRemark(line, remark, columns)
 	}
 
 	io.WriteString(b.w, "\r\x1b[K"+line)
 	b.drawn = true
+}
+
+// withRemark adds a remark to the text of a bar. If the line is too long, the drawing goes before any words.
+func withRemark(bar, remark string, columns int) string {
+	line := bar + "; " + remark
+	if isTooLong := WithinLine(line, columns) != line; isTooLong && strings.HasPrefix(line, "[") {
+		_, line, _ = strings.Cut(line, "] ")
+	}
+	return WithinLine(line, columns)
 }
 
 // barWidth is the width of the bar in characters, without the numbers.

@@ -22,3 +22,13 @@ func TestPreparationStandsBesideBar(t *testing.T) {
 		}
 	}
 }
+
+func TestLongPreparationDisplacesDrawingOfBar(t *testing.T) {
+	const progress = "n2 sets up, 1 s; n3 sets up, 1 s; n4 sets up, 1 s"
+
+	var out strings.Builder
+	StartBar(&out).Draw(Counts{Total: 3, Known: true}, progress, 80)
+	if want := "\r\x1b[K0/3; " + progress; out.String() != want {
+		t.Errorf("the bar is %q, want %q", &out, want)
+	}
+}
