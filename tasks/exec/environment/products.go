@@ -20,6 +20,8 @@ const (
 	maxProducts = 10_000
 	// maxNamedProducts is how many products a warning names.
 	maxNamedProducts = 3
+	// maxProductChars bounds each of these names, so that the warning fits into tasks.MaxLineBytes.
+	maxProductChars = 30
 )
 
 // productKind is the first byte of a record in the list. The name and a NUL follow.
@@ -183,7 +185,7 @@ func (e *entry) warnOfReplaced(sub string, d *workdir.Dir, out tasks.Outcome) ta
 func describeReplaced(names []string, verb, remedy string) string {
 	var shown []string
 	for _, name := range names[:min(len(names), maxNamedProducts)] {
-		shown = append(shown, tasks.Shorten(tasks.Line(name), 60))
+		shown = append(shown, tasks.Shorten(tasks.Line(name), maxProductChars))
 	}
 
 	list := strings.Join(shown, ", ")
