@@ -82,8 +82,11 @@ func (u *user) wantDigest(job, want string) {
 		u.t.Fatal(err)
 	}
 
+	//lint:ignore SA1019 no route returns the stored task with its variants
 	s, err := u.agent().Repeat(id)
-	if again, batchErr := u.agent().Unfinished(id); err != nil && batchErr == nil {
+	//lint:ignore SA1019 the same for a batch
+	again, batchErr := u.agent().Unfinished(id)
+	if err != nil && batchErr == nil {
 		for _, task := range again.Tasks {
 			s.Task = task
 		}
