@@ -39,8 +39,11 @@ func runDoctor(e *cmdutil.Env, o *cmdutil.Common, addrs []string) (int, error) {
 		err = e.Print(o.JSON, found.Findings, formatDiagnosis(&found))
 	}
 
-	for _, remark := range found.Remarks {
-		e.InformOf(remark)
+	// Scripts that ask for JSON may regard any text on standard error as a fault.
+	if !o.JSON {
+		for _, remark := range found.Remarks {
+			e.InformOf(remark)
+		}
 	}
 	return status, err
 }
