@@ -234,6 +234,7 @@ install -binary "$work/old" -- || fail 'no agent is up'
 in_a sed -i 's/^Type=.*/Type=simple/' /etc/systemd/system/scagent.service # as it once was
 in_a systemctl daemon-reload
 in_a systemctl restart scagent
+until_true in_a scagent info # submit alone would start an agent of its own, and leave no task here
 until_true in_a scagent submit -- true
 state >"$work/before"
 install -- || fail 'no agent is up'
