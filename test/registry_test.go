@@ -150,9 +150,11 @@ func TestImageOfTheSubmittersRegistryRunsOnAgentsOfRootAndOfAUser(t *testing.T) 
 	user := lookup(t, "daemon")
 	home := filepath.Join(l.dir, "home")
 	hosts[2].sh(fmt.Sprintf("install -d -m 700 -o %s %s", user.Uid, home)).ok(t)
+	program := filepath.Join(home, "program") // an image needs a path to the program that the user can follow
+	hosts[2].sh(fmt.Sprintf("install -m 755 %s %s", binary(t), program)).ok(t)
 	hosts[2].Env = []string{"XDG_RUNTIME_DIR=" + home}
 	ofUser := &agent{host: hosts[2], process: start(t, hosts[2].Command("setpriv", "--reuid", user.Uid, "--regid", user.Gid, "--clear-groups",
-		binary(t), "agent", "-name", "of-user", "-state-dir", home+"/state", "-join", submitter.addr))}
+		program, "agent", "-name", "of-user", "-state-dir", home+"/state", "-join", submitter.addr))}
 	ofUser.up()
 
 	r := serveRegistry(t, hosts[0])
