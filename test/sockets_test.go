@@ -101,8 +101,9 @@ func TestSocketsInEachMode(t *testing.T) {
 	file := filepath.Join(openDir(t), "secret")
 	newLab(t).host().scagent("secret", "new", "-secret-file", file).ok(t)
 	const api, api2 = "unix /run/scagent/1.sock", "unix /run/scagent/2.sock"
-	port := []string{"tcp6 :: 44201", "udp6 :: 44201", "udp 127.44.20.1 44201"} // the first two also accept IPv4; the last keeps other programs off the port
-	anyPort := []string{"tcp6 :: *", "udp6 :: *", "udp 127.44.20.1 *"}
+	port := []string{"tcp6 :: 44201", "udp6 :: 44201"} // both also accept IPv4
+	anyPort := []string{"tcp6 :: *", "udp6 :: *"}
+	const reserved = "udp 127.44.20.1 44201"                                                       // keeps other programs off the port of a node with a secret
 	beacons := []string{"udp 224.0.0.234 44201", "udp 224.0.0.234 44201", "udp6 ff02::5ca6 44201"} // lo and eth0; eth0
 	for _, c := range []struct {
 		name string
@@ -112,7 +113,7 @@ func TestSocketsInEachMode(t *testing.T) {
 		{"no flags", nil, slices.Concat(port, beacons, []string{api})},
 		{"worker", []string{"-role", "worker"}, slices.Concat(port, beacons, []string{api})},
 		{"tracker", []string{"-role", "tracker"}, slices.Concat(port, beacons, []string{api})},
-		{"secured", []string{"-secret-file", file}, slices.Concat(port, beacons, []string{api})},
+		{"secured", []string{"-secret-file", file}, slices.Concat(port, beacons, []string{reserved, api})},
 		{"insecure", []string{"-insecure"}, slices.Concat(port, beacons, []string{api})},
 		{"no multicast", []string{"-no-multicast"}, slices.Concat(port, []string{api})},
 		{"loopback", []string{"-bind", "127.0.0.1"}, []string{"tcp 127.0.0.1 44201", "udp 127.0.0.1 44201", beacons[0], api}},
