@@ -141,7 +141,7 @@ type Result struct {
 }
 
 // Said returns the last line of the standard error of a program that failed, for people. It is
-// empty if there is none, or if the task ended otherwise. For Node.js it is the line with the error.
+// empty without such a line, or if the task ended otherwise. For Node.js it is the line with the error.
 func (r *Result) Said() string {
 	programFailed := r.State == StateFailed && (r.Code == Exit || r.Code == Signalled)
 	if r.LastLine != "" || !programFailed {

@@ -79,7 +79,8 @@ func (s stranded) fasterElsewhere() bool {
 func (s stranded) timedOut() bool {
 	t := s.t
 	limit := t.run.Options.Timeout
-	if limit == 0 || t.restarting() || t.StartedAt == 0 || !t.timeoutRuns() {
+	clockRuns := t.StartedAt != 0 && t.timeoutRuns()
+	if limit == 0 || t.restarting() || !clockRuns {
 		return false
 	}
 

@@ -30,7 +30,8 @@ func (c *Class) Lacks(w *Worker) string {
 	case w.Draining:
 		return "draining"
 	case !w.Info.Known:
-		if k.kind == tasks.Command && c.where == nil && !c.special() && !c.HasEnvironment() {
+		isPlainCommand := k.kind == tasks.Command && !c.HasEnvironment()
+		if isPlainCommand && c.where == nil && !c.special() {
 			return "" // a command needs nothing from the document
 		}
 		return "not described yet (its document has not arrived)"

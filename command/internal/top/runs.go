@@ -33,7 +33,8 @@ func (m *model) runsOf(list []api.RunSummary, now time.Time) []row {
 		if t := r.singleTask(); t != nil {
 			r.why = m.explain(t)
 		}
-		if r.Running > 0 && r.ended() == 0 && r.Count > 1 && r.Preparing == 0 {
+		firstTasksRun := r.Count > 1 && r.Running > 0 && r.ended() == 0
+		if firstTasksRun && r.Preparing == 0 {
 			r.why = "" // it is normal that tasks wait for others of the run
 		}
 		if r.Stopping {

@@ -69,7 +69,8 @@ func (s *Spec) explainInBox(e *boxedError) string {
 	image := s.Box.Image
 	program := cmp.Or(s.Path, s.Argv[0])
 	isInWorkDir := strings.Contains(program, "/") && !strings.HasPrefix(program, "/")
-	if e.Code != tasks.NotFound || image == nil || image.Name == "" || isInWorkDir {
+	hasNamedImage := image != nil && image.Name != ""
+	if e.Code != tasks.NotFound || !hasNamedImage || isInWorkDir {
 		return e.Text
 	}
 

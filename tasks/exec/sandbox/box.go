@@ -93,7 +93,7 @@ func descriptorPath(fd int) string { return fmt.Sprintf("/proc/self/fd/%d", fd) 
 // Unavailable says why a host cannot have overlays or images.
 type Unavailable struct {
 	Reason string // a few words
-	Remedy string // one line; empty: there is none
+	Remedy string // one line; empty if no remedy is known
 	Err    error  // the step that failed; may be nil
 }
 

@@ -47,7 +47,8 @@ func (*Refused) Error() string { return "the program was not started" }
 func (b *Box) Start(r *Request) (*Init, error) {
 	b.Close() // two mounts must not share an upper directory
 
-	if b.Image != nil && isRoot() && (r.User == nil || r.User.UID == 0) {
+	lacksOrdinaryUser := r.User == nil || r.User.UID == 0
+	if b.Image != nil && isRoot() && lacksOrdinaryUser {
 		return nil, errRootInImage
 	}
 
