@@ -1,0 +1,142 @@
+package squeeze
+
+import (
+	"encoding/binary"
+	"io"
+	"os"
+	"time"
+)
+
+// Writer writes the format of this package. It holds no data back: each Write ends a block, so short
+// writes compress badly. After an error, all calls fail.
+type Writer struct {
+	w     io.Writer
+	gauge gauge
+	err   error
+}
+
+// NewWriter returns a Writer for a link of unknown speed.
+func NewWriter(w io.Writer) *Writer { return &Writer{w: w, gauge: gauge{credit: firstCredit}} }
+
+// Write implements io.Writer.
+func (w *Writer) Write(p []byte) (n int, err error) {
+	for n < len(p) && w.err == nil {
+		block := p[n:min(len(p), n+blockBytes)]
+		w.err = w.writeBlock(block)
+		if w.err == nil {
+			n += len(block)
+		}
+	}
+	return n, w.err
+}
+
+func (w *Writer) writeBlock(plain []byte) error {
+	buf := buffers.Get().(*buffer)
+	defer buffers.Put(buf)
+
+	if w.gauge.wantsCompression() && len(plain) >= minPackedBytes {
+		began := time.Now()
+		block, err := compress(buf[:headerBytes], plain)
+		if err != nil {
+			return err
+		}
+
+		packed := len(block) - headerBytes
+		if shrunk := w.gauge.compressed(len(plain), packed, time.Since(began)); shrunk {
+			appendHeader(block[:0], len(plain), packed)
+			began = time.Now()
+			_, err = w.w.Write(block)
+			w.gauge.earn(time.Since(began))
+			return err
+		}
+	}
+
+	block := append(appendHeader(buf[:0], len(plain), 0), plain...)
+	began := time.Now()
+	_, err := w.w.Write(block)
+	w.gauge.sentPlain(int64(len(plain)), time.Since(began))
+	return err
+}
+
+// ReadFrom implements io.ReaderFrom. It waits for whole blocks of r. If r is a file within an
+// io.LimitedReader, as from io.CopyN, the kernel can send the plain blocks; the file must then have all these bytes.
+func (w *Writer) ReadFrom(r io.Reader) (total int64, err error) {
+	part, isFile := r.(*io.LimitedReader)
+	if isFile {
+		_, isFile = part.R.(*os.File)
+	}
+
+	for err == nil && w.err == nil {
+		var n int64
+		if isFile && part.N > blockBytes && !w.gauge.wantsCompression() {
+			n, w.err = w.sendFile(part)
+		} else {
+			n, err = w.copyBlock(r)
+		}
+		total += n
+	}
+
+	if w.err != nil || err == io.EOF {
+		return total, w.err
+	}
+	return total, err
+}
+
+// copyBlock writes the next block of r, and returns the error of r.
+func (w *Writer) copyBlock(r io.Reader) (int64, error) {
+	buf := buffers.Get().(*buffer)
+	defer buffers.Put(buf)
+
+	var filled int
+	var err error
+	for filled < blockBytes && err == nil {
+		var n int
+		n, err = r.Read(buf[filled:blockBytes])
+		filled += n
+	}
+
+	written, _ := w.Write(buf[:filled]) // w.err has the error
+	return int64(written), err
+}
+
+// sendFile writes a plain block with the next bytes of a file.
+func (w *Writer) sendFile(part *io.LimitedReader) (int64, error) {
+	size := min(part.N, w.gauge.plainRun())
+	began := time.Now()
+	if _, err := w.w.Write(appendHeader(nil, int(size), 0)); err != nil {
+		return 0, err
+	}
+
+	n, err := io.CopyN(w.w, part.R, size)
+	part.N -= n
+	w.gauge.sentPlain(n, time.Since(began))
+	return n, unexpected(err)
+}
+
+// Close ends the body. It does not close the underlying writer. A Reader reports a body without an end as broken.
+func (w *Writer) Close() error {
+	if w.err == nil {
+		_, w.err = w.w.Write(appendHeader(nil, 0, 0))
+	}
+	return w.err
+}
+
+func appendHeader(b []byte, plain, packed int) []byte {
+	b = binary.BigEndian.AppendUint32(b, uint32(plain))
+	return binary.BigEndian.AppendUint32(b, uint32(packed))
+}
+
+// Pack returns the data of r in the format of this package, for the body of a request. The caller
+// must close the result, as an http.Client does. A Read of r that has begun may outlast that. Pack does not close r.
+func Pack(r io.Reader) io.ReadCloser {
+	out, in := io.Pipe()
+	go func() {
+		w := NewWriter(in)
+		_, err := w.ReadFrom(r)
+		if err == nil {
+			err = w.Close()
+		}
+		in.CloseWithError(err)
+	}()
+	return out
+}
