@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
 func (h *handler) info(w http.ResponseWriter, r *http.Request) error {
@@ -122,7 +123,7 @@ func (h *handler) getBlob(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("ETag", `"`+hash+`"`)
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Disposition", "attachment")
-	http.ServeContent(w, r, "", time.Time{}, f)
+	squeeze.Serve(w, r, func(w http.ResponseWriter) { http.ServeContent(w, r, "", time.Time{}, f) })
 	return nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
 // The owner of a task is the node to which it was submitted. The id of the task contains the
@@ -61,6 +62,8 @@ type Owners struct {
 	ResolveImage schema.ImageResolver
 	// Sender returns the member that sends a request.
 	Sender func(*http.Request) (m membership.Member, ok bool)
+
+	links squeeze.Links // to the owners
 }
 
 // Elsewhere is the value for Options.Elsewhere.
@@ -188,6 +191,9 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 	if r.Method == http.MethodPost {
 		req.Header.Set(userHeader, url.QueryEscape(schema.UserOf(r.Context())))
 	}
+	if r.Method == http.MethodGet {
+		o.links.Accept(req)
+	}
 
 	res, err := via.RoundTrip(req)
 	if err != nil && ctx.Err() != nil && r.Context().Err() == nil {
@@ -196,6 +202,7 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 	if err != nil {
 		return false, &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("does not answer: %v", err), Status: http.StatusServiceUnavailable}
 	}
+	o.links.Unpack(res, content.MaxBytes)
 	defer res.Body.Close()
 
 	switch {

@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"os"
+
+	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
 // BulkBytes is the minimum size of a large blob. Each large blob is fetched over a connection of its
@@ -50,7 +52,7 @@ func (t *Bulk) RoundTrip(req *http.Request) (*http.Response, error) {
 
 	limited.N = math.MaxInt64
 	body.body = resp.Body
-	body.plain = resp.ContentLength >= 0
+	body.plain = len(resp.TransferEncoding) == 0
 	resp.Body = body
 	return resp, nil
 }
@@ -60,7 +62,7 @@ type bulkBody struct {
 	conn  net.Conn
 	r     *bufio.Reader // of conn
 	body  io.ReadCloser // of r
-	plain bool          // the body is not encoded
+	plain bool          // the body is not in the chunks of HTTP
 	stop  func() bool
 }
 
@@ -69,6 +71,26 @@ func (b *bulkBody) Read(p []byte) (int, error) { return b.body.Read(p) }
 func (b *bulkBody) Close() error {
 	b.stop()
 	return b.conn.Close()
+}
+
+// A mover moves n bytes of a body to the end of f.
+type mover func(f *os.File, n int64) (int64, error)
+
+// moverOf returns nil unless the kernel can move a body to a file. Of a compressed body, it moves the plain blocks.
+func moverOf(body io.Reader) mover {
+	switch b := body.(type) {
+	case *bulkBody:
+		if b.canMove() {
+			return b.moveTo
+		}
+	case *squeeze.Body:
+		if move := moverOf(b.Packed); move != nil {
+			return func(f *os.File, n int64) (int64, error) {
+				return b.CopyTo(f, n, func(n int64) (int64, error) { return move(f, n) })
+			}
+		}
+	}
+	return nil
 }
 
 // canMove reports whether the kernel can move the body to a file.

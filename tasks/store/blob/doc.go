@@ -12,8 +12,9 @@
 // Each blob of at least BulkBytes has a connection of its own (Bulk). Without TLS, and if the system
 // supports it, the kernel moves the bytes from file to socket (sendfile). If the receiver hashes them,
 // the kernel also moves them from socket to file (splice), and the hash follows on another core.
+// On a link that is slower than the compressor, the data travels compressed; see package squeeze.
 //
-// SHA-256 is slower than that. So a large blob is hashed once, while Put or Receive copies it, and not
+// SHA-256 is slower than the kernel. So a large blob is hashed once, while Put or Receive copies it, and not
 // in each transfer. The same pass computes a checksum, CRC-32C. After each chunk of 4 MiB, the Store notes
 // the checksum and the hash so far: a mark. The guarantees are:
 //

@@ -11,6 +11,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
 // After a broken connection, a download continues where it stopped. It fails after fetchTries
@@ -226,6 +228,9 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 		return fmt.Errorf("%w: %w", errPermanent, err)
 	}
 	req.Header.Set("Accept-Encoding", "identity")
+	if method == http.MethodGet && !strings.HasSuffix(url, marksPath) {
+		d.s.links.Accept(req)
+	}
 	if at > 0 {
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", at))
 	}
@@ -234,6 +239,7 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
+	d.s.links.Unpack(resp, d.total-at)
 	defer resp.Body.Close()
 
 	switch {
@@ -263,6 +269,8 @@ func (d *download) receive(ctx context.Context, url string) (err error) {
 	switch {
 	case errors.Is(err, ErrTooLarge):
 		return fmt.Errorf("%w: got more than %d bytes", ErrCorrupt, d.total)
+	case errors.Is(err, squeeze.ErrInvalid):
+		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	case d.sums.bad.Load(), err == nil && d.size == d.total && !d.sums.check():
 		return fmt.Errorf("%w: the chunk at byte %d has another checksum or hash", ErrCorrupt, d.sums.good.size)
 	case err == nil && d.size < d.total:
@@ -280,9 +288,9 @@ func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time
 	// A copied piece is hashed while the next one arrives. A queue would gain a twentieth, and double the memory.
 	queued := 0
 	next := func() (func(), error) { return d.copyPiece(resp.Body, downloadPieceBytes, d.total) }
-	if b, ok := resp.Body.(*bulkBody); ok && b.canMove() && d.sums.sha != nil {
+	if move := moverOf(resp.Body); move != nil && d.sums.sha != nil {
 		queued = maxQueuedMoves
-		next = func() (func(), error) { return d.movePiece(b) }
+		next = func() (func(), error) { return d.movePiece(move) }
 	}
 
 	return d.pump(ctx, d.total, queued, func() (func(), error) {
@@ -302,12 +310,13 @@ const (
 // movePiece is copyPiece for a body that the kernel moves to the file. The function add reads the piece
 // back from the cache of the kernel. So the download can run far ahead of the hash, which then never
 // waits for data. Without a hash, copyPiece is faster.
-func (d *download) movePiece(b *bulkBody) (add func(), err error) {
+func (d *download) movePiece(move mover) (add func(), err error) {
 	at := d.size
-	n, err := b.moveTo(d.f, min(downloadPieceBytes-at%downloadPieceBytes, d.total-at))
+	n, err := move(d.f, min(downloadPieceBytes-at%downloadPieceBytes, d.total-at))
 	d.size += n
 
 	switch {
+	case errors.Is(err, squeeze.ErrInvalid):
 	case d.size == d.total:
 		err = io.EOF
 	case err == io.EOF:

@@ -115,6 +115,7 @@ type flaky struct {
 func (f *flaky) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n := f.requests.Add(1)
 	f.ranges.Store(n, r.Header.Get("Range"))
+	r.Header.Del("Accept-Encoding") // so that after counts bytes of the blob
 	f.Handler.ServeHTTP(&breaking{ResponseWriter: w, left: f.after}, r)
 }
 

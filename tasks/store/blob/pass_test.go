@@ -103,6 +103,7 @@ func (n *node) wantRequests(t *testing.T, offsets ...int) {
 func (n *node) pauseAt(bytes int) (resume func()) {
 	resumed := make(chan struct{})
 	n.serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Del("Accept-Encoding") // so that bytes counts those of the blob
 		n.Store.ServeHTTP(&pausing{ResponseWriter: w, left: bytes, resumed: resumed, gone: r.Context().Done()}, r)
 	}))
 	return sync.OnceFunc(func() { close(resumed) })

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
 // Path is the beginning of the URL path of a blob. The hash follows.
@@ -29,8 +30,12 @@ const sumHeader = "Scagent-Crc32c"
 // ServeHTTP answers GET and HEAD requests for a blob, whole or in ranges. The URL has the hash, or the
 // name of a staged blob. The answer has the checksum, except the answer to a GET of a large staged blob:
 // that checksum is computed while the blob is sent, and a later HEAD returns it. The endings marksPath
-// and checkedPath select other answers.
+// and checkedPath select other answers. The answer may be compressed, see package squeeze.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	squeeze.Serve(w, r, func(w http.ResponseWriter) { s.serve(w, r) })
+}
+
+func (s *Store) serve(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
 		http.Error(w, "want GET or HEAD", http.StatusMethodNotAllowed)

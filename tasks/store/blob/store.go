@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/store/squeeze"
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
@@ -54,6 +55,8 @@ type Store struct {
 	unlink   func(path string) error
 	makeRoom func(bytes int64) bool  // see SetRoom; nil if no space can be freed
 	repair   func(hash string) error // see SetRepair; nil if damaged blobs are removed
+
+	links squeeze.Links // to the senders of downloads
 
 	// mu guards the fields below. Except in Open, it is not held over I/O.
 	mu       sync.Mutex
