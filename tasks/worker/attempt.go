@@ -34,6 +34,7 @@ type attempt struct {
 	abandoned   bool                   // the master does not want the outcome
 	discards    bool                   // its output is discarded
 	stopped     atomic.Bool            // it was stopped because the worker ends, see Worker.Stop
+	inputCutOff atomic.Bool            // the download of an input failed while the link was broken
 	link        *wire.Link             // nil while the master is not connected
 	sentOn      *wire.Link             // the last link on which the outcome was sent
 	out         atomic.Pointer[output] // nil until it writes; most functions never do

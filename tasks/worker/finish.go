@@ -102,9 +102,13 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 		o.Fault = tasks.Blame(o.Code, true)
 	}
 
-	if o.Fault == tasks.FaultStart && (o.Code == tasks.Internal || o.Code == tasks.Busy) {
+	switch {
+	case a.lostInputWithLink(o):
+		o.Code = tasks.Busy // the master offers the task again, and does not count this attempt
+	case o.Fault == tasks.FaultStart && (o.Code == tasks.Internal || o.Code == tasks.Busy):
 		w.cfg.Unable()
 	}
+
 	if len(o.Value) > tasks.MaxValueBytes {
 		w.fileValue(o)
 	}

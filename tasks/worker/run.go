@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -182,7 +181,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 
 	// Small functions have no files, and end before this is allocated.
 	if a.task.Kind != tasks.Function || a.task.Content != nil || a.task.Ship != "" {
-		at.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) { return w.open(ctx, a.master, c) }
+		at.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) { return w.open(ctx, a, c) }
 	}
 
 	if a.task.Kind != tasks.Function {
@@ -195,7 +194,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 	}
 
 	if a.task.Stdin != nil {
-		in, err := w.open(ctx, a.master, a.task.Stdin)
+		in, err := w.open(ctx, a, a.task.Stdin)
 		if err != nil {
 			return process.Failure(ctx, fmt.Errorf("standard input: %w", err))
 		}
@@ -215,12 +214,4 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 		}
 	}()
 	return w.cfg.Runners[a.task.Kind].Run(ctx, at)
-}
-
-// open returns contents that are inside the task, or fetches them from node by their hash.
-func (w *Worker) open(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
-	if c.Blob == "" {
-		return io.NopCloser(bytes.NewReader(c.Inline)), nil
-	}
-	return w.cfg.Open(ctx, node, c)
 }
