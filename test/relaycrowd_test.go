@@ -60,7 +60,20 @@ func newRelayed(h *host, addr string, chain secret.Chain) (*relayed, error) {
 	if err == nil && res.StatusCode != http.StatusSwitchingProtocols {
 		err = fmt.Errorf("the relay answers %s", res.Status)
 	}
+	if err == nil {
+		go c.keepAlive()
+	}
 	return c, err
+}
+
+// keepAlive sends idle frames until the connection ends. The relay closes a client that is silent for 9 s, and on a
+// busy machine it takes longer to connect all clients.
+func (c *relayed) keepAlive() {
+	for range time.Tick(3 * time.Second) {
+		if _, err := c.conn.Write([]byte{0, 1, 2}); err != nil {
+			return
+		}
+	}
 }
 
 // send sends the current time to another client.

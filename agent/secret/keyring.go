@@ -3,6 +3,7 @@ package secret
 import (
 	"crypto/ed25519"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"slices"
 	"sync"
@@ -33,6 +34,7 @@ type state struct {
 	seal   *Secret            // encrypts gossip; one of chain
 	until  time.Time          // when the current secret takes the place of seal
 	certs  []*tls.Certificate // one for each entry of chain; none with PKI
+	roots  *x509.CertPool     // the authorities of chain, which all connections share; empty with PKI
 	gossip []seal.Key
 	beacon [][]byte
 	copyOf *state // the state of the leader that this one follows
@@ -80,6 +82,7 @@ func (k *Keyring) set(c Chain, old *Secret, until time.Time) error {
 // setState completes a state that has all and until, and stores it.
 func (k *Keyring) setState(st *state, old *Secret) error {
 	now := k.now()
+	st.roots = x509.NewCertPool()
 	for i, e := range st.all {
 		if i > 0 && e.expired(now) {
 			continue
@@ -91,6 +94,10 @@ func (k *Keyring) setState(st *state, old *Secret) error {
 				return err
 			}
 			st.certs = append(st.certs, cert)
+
+			for _, a := range e.Secret.authorities() {
+				st.roots.AddCert(a.cert)
+			}
 		}
 
 		st.chain = append(st.chain, e)

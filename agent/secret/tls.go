@@ -109,14 +109,7 @@ func (k *Keyring) authorities(st *state) *x509.CertPool {
 	if k.pki != nil {
 		return k.pki.own.Load().roots
 	}
-
-	p := x509.NewCertPool()
-	for _, e := range st.chain {
-		for _, a := range e.Secret.authorities() {
-			p.AddCert(a.cert)
-		}
-	}
-	return p
+	return st.roots
 }
 
 // Client returns the configuration of a client that speaks protocol to the node with the id, or to

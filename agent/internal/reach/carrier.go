@@ -2,14 +2,15 @@ package reach
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
+	"io"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/scagent/scagent/membership/wake"
 )
 
 // A node and its relay send each other gossip packets over a connection, in frames:
@@ -35,16 +36,23 @@ const (
 
 var errFrame = errors.New("not a frame of a relay")
 
-// carrier is one end of the connection between a node and its relay.
+// carrier is one end of the connection between a node and its relay. A relay has a thousand of them, and most are
+// idle. So a carrier has a queue and a writing goroutine only while frames wait.
 type carrier struct {
 	conn    net.Conn
 	dropped *atomic.Uint64
-	queue   chan []byte // frames, at most maxQueued
+	writer  sync.WaitGroup
+
+	mu      sync.Mutex // guards the fields below
+	queue   [][]byte   // frames, at most maxQueued
+	writing bool       // the writer runs
+	ended   bool
+	idle    *time.Timer // sends an idle frame
 }
 
 // newCarrier returns a carrier. The caller must call run.
 func newCarrier(c net.Conn, dropped *atomic.Uint64) *carrier {
-	return &carrier{conn: c, dropped: dropped, queue: make(chan []byte, maxQueued)}
+	return &carrier{conn: c, dropped: dropped}
 }
 
 // send queues a packet, and never waits.
@@ -55,27 +63,58 @@ func (c *carrier) send(to [8]byte, packet []byte) {
 	f = append(f, to[:]...)
 	f = append(f, packet...)
 
-	// A full queue drops its oldest frame.
-	for !wake.TryPut(c.queue, f) {
-		select {
-		case <-c.queue:
-			c.dropped.Add(1)
-		default:
-		}
+	c.put(f)
+}
+
+// put queues a frame. A full queue drops its oldest frame.
+func (c *carrier) put(frame []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ended {
+		return
+	}
+
+	if len(c.queue) == maxQueued {
+		c.queue = slices.Delete(c.queue, 0, 1)
+		c.dropped.Add(1)
+	}
+	c.queue = append(c.queue, frame)
+
+	if !c.writing {
+		c.writing = true
+		c.writer.Go(c.write)
 	}
 }
 
-// write sends the queued frames until the connection ends.
-func (c *carrier) write(ended <-chan struct{}) {
-	for {
-		f := []byte{0, 1, frameIdle}
-		select {
-		case f = <-c.queue:
-		case <-time.After(idleAfter):
-		case <-ended:
-			return
-		}
+// take returns the oldest frame. If the queue is empty, it returns nil, and the writer must end.
+func (c *carrier) take() []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 
+	if len(c.queue) == 0 || c.ended {
+		c.queue = nil
+		c.writing = false
+		return nil
+	}
+
+	frame := c.queue[0]
+	c.queue = slices.Delete(c.queue, 0, 1)
+	c.postponeIdleLocked()
+	return frame
+}
+
+// postponeIdleLocked sets the time of the next idle frame.
+func (c *carrier) postponeIdleLocked() {
+	if c.idle != nil {
+		c.idle.Reset(idleAfter)
+		return
+	}
+	c.idle = time.AfterFunc(idleAfter, func() { c.put([]byte{0, 1, frameIdle}) })
+}
+
+// write sends the queued frames.
+func (c *carrier) write() {
+	for f := c.take(); f != nil; f = c.take() {
 		c.conn.SetWriteDeadline(time.Now().Add(silentAfter))
 		if _, err := c.conn.Write(f); err != nil {
 			c.conn.Close() // ends read
@@ -85,42 +124,66 @@ func (c *carrier) write(ended <-chan struct{}) {
 }
 
 // run passes the packets from in to handle until the connection ends. handle must not retain them.
-func (c *carrier) run(in *bufio.Reader, handle func(to [8]byte, packet []byte)) error {
-	ended := make(chan struct{})
-	var writer sync.WaitGroup
-	writer.Go(func() { c.write(ended) })
+func (c *carrier) run(in io.Reader, handle func(to [8]byte, packet []byte)) error {
+	c.mu.Lock()
+	c.postponeIdleLocked()
+	c.mu.Unlock()
 
 	err := c.read(in, handle)
 
-	close(ended)
+	c.mu.Lock()
+	c.ended = true
+	c.idle.Stop()
+	c.mu.Unlock()
+
 	c.conn.Close()
-	writer.Wait()
+	c.writer.Wait()
 	return err
 }
 
-func (c *carrier) read(in *bufio.Reader, handle func(to [8]byte, packet []byte)) error {
+// frameBuffers has the buffers for incoming frames. A carrier needs none while it waits.
+var frameBuffers = sync.Pool{New: func() any { return new([maxFrame]byte) }}
+
+func (c *carrier) read(in io.Reader, handle func(to [8]byte, packet []byte)) error {
+	head := make([]byte, lengthBytes)
 	for {
 		c.conn.SetReadDeadline(time.Now().Add(silentAfter))
-		head, err := in.Peek(lengthBytes)
-		if err != nil {
-			return err
-		}
-		n := int(binary.BigEndian.Uint16(head))
-		if n == 0 || n > maxFrame {
-			return errFrame
-		}
-
-		f, err := in.Peek(lengthBytes + n)
-		if err != nil {
+		if _, err := io.ReadFull(in, head); err != nil {
 			return err
 		}
 
-		if frameType := f[lengthBytes]; frameType == framePacket {
-			if n <= 1+tagBytes {
-				return errFrame
-			}
-			handle([8]byte(f[frameHead:]), f[frameHead+tagBytes:])
+		if err := readFrame(in, int(binary.BigEndian.Uint16(head)), handle); err != nil {
+			return err
 		}
-		in.Discard(lengthBytes + n)
 	}
+}
+
+// readFrame reads the n bytes that follow the length of a frame.
+func readFrame(in io.Reader, n int, handle func(to [8]byte, packet []byte)) error {
+	if n == 0 || n > maxFrame {
+		return errFrame
+	}
+
+	buffer := frameBuffers.Get().(*[maxFrame]byte)
+	defer frameBuffers.Put(buffer)
+	if _, err := io.ReadFull(in, buffer[:n]); err != nil {
+		return err
+	}
+
+	frameType, body := buffer[0], buffer[1:n]
+	if frameType != framePacket {
+		return nil
+	}
+	if len(body) <= tagBytes {
+		return errFrame
+	}
+
+	handle([8]byte(body), body[tagBytes:])
+	return nil
+}
+
+// withoutBuffer returns a reader for what in has buffered and for the rest of c. It does not retain in.
+func withoutBuffer(in *bufio.Reader, c net.Conn) io.Reader {
+	buffered, _ := in.Peek(in.Buffered())
+	return io.MultiReader(bytes.NewReader(bytes.Clone(buffered)), c)
 }

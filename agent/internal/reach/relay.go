@@ -65,10 +65,10 @@ func (r *Relay) Full() bool {
 }
 
 // Serve makes the node with the tag a client until its connection ends. The Relay owns the
-// connection, which replaces an older one of the node. in reads from c, and has a buffer of at
-// least 4 KiB. Serve does not wait.
+// connection, which replaces an older one of the node. in reads from c. Serve does not wait.
 func (r *Relay) Serve(tag [8]byte, c net.Conn, in *bufio.Reader) {
 	client := newCarrier(c, &r.dropped)
+	frames := withoutBuffer(in, c)
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -83,7 +83,7 @@ func (r *Relay) Serve(tag [8]byte, c net.Conn, in *bufio.Reader) {
 	}
 	r.clients[tag] = client
 	r.wg.Go(func() {
-		client.run(in, r.pass) // the client logs why the connection has ended
+		client.run(frames, r.pass) // the client logs why the connection has ended
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.clients[tag] == client {
