@@ -144,6 +144,7 @@ func (a *Agent) workerConfig() worker.Config {
 
 	// The inputs and outputs of tasks.
 	cfg.Open = a.contents.Fetch
+	cfg.Cache = content.Cache{Store: a.contents.Blobs, Dir: a.home.Path("blobs")}
 	cfg.Keep = a.contents.Keep
 	cfg.Store = a.contents.KeepValue
 	cfg.Release = a.contents.Release

@@ -47,6 +47,10 @@ func (m *Master) scheduleLocked() {
 				keys[i] = taskOf(t).key()
 			}
 			w.link.SendRecall(keys)
+		case schedule.Announce:
+			taskOf(a.Task).announce(w)
+		case schedule.Withdraw:
+			taskOf(a.Task).withdraw(w)
 		case schedule.Refuse:
 			text := fmt.Sprintf("worker %q is now %s", w.Info.Name, cmp.Or(a.Task.Class.LacksEnvironment(a.Worker), a.Task.Class.TooLarge(a.Worker)))
 			if slots := a.Task.Group.Options.Slots; slots > w.Info.Slots {

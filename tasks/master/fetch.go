@@ -3,7 +3,6 @@ package master
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 )
 
 // maxFetches bounds the attempts of one worker whose files are fetched at the same time.
-const maxFetches = 8
+const maxFetches = 16
 
 // outputFetch copies the files that an attempt made to this node, and then ends or retries the task. The worker keeps
 // the files until the ack.
@@ -24,6 +23,7 @@ type outputFetch struct {
 	key     wire.Key // of the attempt
 	boot    string   // the start of the agent that has the files
 	outcome tasks.Outcome
+	arrived func() // ends the backlog that the files make at the worker
 }
 
 // startFetchLocked starts the goroutine that fetches the files in o, the outcome of the current attempt of t.
@@ -34,6 +34,7 @@ func startFetchLocked(t *task, l *wire.Link, o tasks.Outcome) {
 	}
 
 	f := &outputFetch{m: m, t: t, w: t.worker(), key: t.key(), boot: l.Peer().Boot, outcome: o}
+	f.arrived = m.sched.Returning(t.Worker, t.Class, filesSize(o.Outputs))
 	m.sched.Free(&t.Task)
 
 	ctx, cancel := context.WithCancel(m.ctx)
@@ -59,6 +60,7 @@ func (f *outputFetch) run(ctx context.Context) {
 
 	f.m.mu.Lock()
 	defer f.m.scheduleAndUnlock()
+	f.arrived()
 	f.finishLocked(ctx, err)
 }
 
@@ -170,30 +172,6 @@ func (f *outputFetch) waitForRoomLocked(n int) {
 	e.noRoom += n
 	t.allocExtra().waitsForRoom = n > 0
 	f.m.sched.Hold(&t.run.Group, t.Class, e.noRoom > 0)
-}
-
-// fetchFiles fetches the files whose contents are named by hash, all or none. It also syncs files of
-// a durable task to the disk.
-func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) error {
-	store := f.m.cfg.Contents
-	for i := range files {
-		c := &files[i].Content
-		if c.Blob == "" {
-			continue
-		}
-
-		err := store.Fetch(ctx, f.w.ID, c)
-		if err == nil && f.t.run.durable {
-			if err = store.Sync(c); err != nil {
-				store.Release(c)
-			}
-		}
-		if err != nil {
-			eachFile(files[:i], store.Release)
-			return fmt.Errorf("output %q: %w", files[i].Name, err)
-		}
-	}
-	return nil
 }
 
 // loadValue reads the value of a function that arrived as a file into the outcome of an ephemeral

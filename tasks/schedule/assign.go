@@ -11,6 +11,7 @@ func (s *Scheduler) Queue(t *Task, again bool) {
 	}
 
 	q.add(t, again)
+	s.countQueued(t, 1)
 	if t.Bound != nil {
 		s.Wake(t.Bound)
 	} else {
@@ -28,6 +29,7 @@ func (s *Scheduler) Take(t *Task, w *Worker) {
 
 // assign gives the queued task t to w.
 func (s *Scheduler) assign(t *Task, w *Worker) {
+	s.settleAnnouncement(t, w)
 	s.dequeue(t)
 	s.turn = max(s.turn, t.Group.turn)
 	t.Group.turn = s.turn + 1
@@ -41,6 +43,7 @@ func (s *Scheduler) Free(t *Task) {
 	s.use(t.Worker, t, -1)
 	s.Wake(t.Worker)
 	t.Step = Ending
+	t.Worker.ending++
 }
 
 // Hold keeps the queued tasks of a group from workers, or ends that. c is the class of a task.
@@ -64,6 +67,7 @@ func (s *Scheduler) holds(t *Task) bool {
 // dequeue removes t from its queue.
 func (s *Scheduler) dequeue(t *Task) {
 	t.queue().remove(t)
+	s.countQueued(t, -1)
 
 	if t.Class.saver == nil {
 		return
@@ -82,6 +86,7 @@ func (s *Scheduler) Release(t *Task) {
 	if t.queued {
 		s.dequeue(t)
 	}
+	s.withdraw(t)
 	s.Wake(t.Bound) // it may be kept for t alone
 
 	w := t.Worker
@@ -89,7 +94,9 @@ func (s *Scheduler) Release(t *Task) {
 		return
 	}
 
-	if t.Step != Ending { // otherwise the room is already free
+	if t.Step == Ending { // the room is already free
+		w.ending--
+	} else {
 		s.use(w, t, -1)
 	}
 	w.tasks.remove(t)
@@ -136,7 +143,7 @@ func (s *Scheduler) mayRun(t *Task, w *Worker) bool {
 func (s *Scheduler) mayPass(t *Task, w *Worker) bool {
 	first := w.savesFor
 	switch {
-	case first == nil, first == t, t.before(first):
+	case first == nil, first == t, t.before(first), w.hasBacklog(first.Class):
 		return true
 	case s.special && !t.Class.delays(first, w):
 		return true
@@ -159,7 +166,7 @@ func (s *Scheduler) fill(w *Worker) {
 	for t := s.next(w, saving); t != nil; t = s.next(w, saving) {
 		if w.hasRoom(t.Class) {
 			s.recallOlder(w, t)
-			s.assign(t, w)
+			s.assign(s.inPlaceOf(t, w), w)
 			continue
 		}
 
@@ -168,7 +175,7 @@ func (s *Scheduler) fill(w *Worker) {
 		if t.Bound == nil {
 			t.Class.saver = w
 		}
-		if !s.special { // all tasks take slots and nothing else
+		if !s.special && !w.hasBacklog(t.Class) { // all tasks take slots and nothing else
 			return
 		}
 	}
@@ -251,6 +258,10 @@ func (s *Scheduler) shouldSave(w *Worker, t *Task) bool {
 		return false
 	}
 
+	if w.hasBacklog(c) { // t waits for the link, and other tasks may use the slots
+		return false
+	}
+
 	// A worker with more tasks than slots saves too: short tasks wait there, so no slot would ever be free.
 	if w.usedSlots() == w.Info.Slots {
 		return false
@@ -306,7 +317,7 @@ func (s *Scheduler) place(c *Class) {
 		}
 
 		if w := s.pick(t); w != nil {
-			s.assign(t, w)
+			s.assign(s.inPlaceOf(t, w), w)
 			if c.queue.n > 0 {
 				s.wakeClass(c) // for the next task
 			}

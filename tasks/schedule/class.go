@@ -57,7 +57,8 @@ type key struct {
 	force                                 bool // also accepts unavailable workers
 	once                                  bool // at-most-once tasks
 	usesSlot                              bool
-	slots                                 int // as in tasks.Options
+	returnsFiles                          bool // a backlog of files must not delay tasks without any
+	slots                                 int  // as in tasks.Options
 	need, ship                            string
 
 	setup       bool          // the tasks have a setup
@@ -82,6 +83,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		need:     sub.Options.Need,
 		usesSlot: sub.Task.UsesSlot,
 	}
+	k.returnsFiles = len(sub.Task.Outputs)+len(sub.Task.OutputsAlways) > 0
 	k.setup = sub.Task.Setup != nil
 	k.platforms = platformsOf(sub.Task.Image)
 	if group.IsZero() {

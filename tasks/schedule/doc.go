@@ -18,6 +18,9 @@
 // as long as other workers match. If several workers have room for a task, it goes to the one that the target
 // prefers. Among these it goes to one that has its environment and a free slot, and then to the least loaded.
 //
+// Tasks with input files deviate a little from the order of age: a worker skips those that were announced to another
+// worker, for a bounded time, and only if it gets another task of the same class and priority instead.
+//
 // # Files
 //
 //   - class.go: tasks with equal demands share a Class, which knows the workers that match. So the cost of a task
@@ -27,6 +30,8 @@
 //   - environment.go: setups and images.
 //   - assign.go: the choice of a task and a worker, and the room that is reserved for a task with several slots.
 //   - recall.go: tasks that wait at one worker while another has room.
+//   - announce.go: queued tasks whose inputs a busy worker fetches ahead.
+//   - backlog.go: workers whose results leave more slowly than their tasks end.
 //   - avoid.go, breaker.go: workers on which a task, or its program, fails.
 //   - bar.go: workers that lack something which all tasks of a run need.
 //   - why.go: the reason why a task waits.

@@ -80,6 +80,7 @@ func (h *history) submit() {
 	for i := range n {
 		t := &Task{ID: id, Group: g, Class: c, Program: &program}
 		t.ID[15] = byte(i + 1)
+		t.Inputs = uint16((h.submits + i) % 4)
 		if h.r.IntN(8) == 0 {
 			t.Bound = h.workers[h.r.IntN(len(h.workers))]
 		}

@@ -63,8 +63,13 @@ func (c *Class) delays(t *Task, w *Worker) bool {
 // maxHolders is how many tasks WaitsFor names.
 const maxHolders = 4
 
-// WaitsFor returns which resource a task of c lacks on w and which tasks have it, or "" if it lacks none.
+// WaitsFor returns which resource a task of c lacks on w and which tasks have it, or that w has a backlog of files.
+// Otherwise it returns "".
 func (c *Class) WaitsFor(w *Worker) string {
+	if w.hasBacklog(c) {
+		return fmt.Sprintf("waits until the files of %d earlier tasks have left %s", w.backlogs[c].results, w.Info.Name)
+	}
+
 	name := w.missingResource(c)
 	if name == "" {
 		return ""

@@ -58,6 +58,7 @@ func (s *Scheduler) Report(w *Worker, slots int, now time.Time) {
 // Unlinked is called when the connection to w has ended. w does not return the tasks that were recalled.
 func (s *Scheduler) Unlinked(w *Worker) {
 	w.Linked = false
+	s.withdrawAll(w)
 	s.SetLoad(w, w.Info.Busy)
 	delete(s.stalled, w)
 	s.Returned(w)
@@ -115,7 +116,7 @@ func (s *Scheduler) recallFrom(from, w *Worker, free int) (taken int) {
 		return 0
 	}
 
-	now := uint32(s.now.Unix())
+	now := uint16(s.now.Unix())
 	var ts []*Task
 	for t := from.tasks.last; t != nil && taken < free; t = t.prev {
 		movable := t.waits() && t.recalledAt != now

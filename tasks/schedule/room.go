@@ -14,12 +14,15 @@ const (
 	leastRun = 2 * time.Microsecond
 	// maxSpecBytes bounds the specs of the tasks that a worker has, since a link closes when 64 MiB are pending.
 	maxSpecBytes = 16 << 20
+	// maxAheadBytes bounds the specs of the tasks beyond its room. Specs have small files inside, and cancels and calls
+	// wait behind them on a slow link.
+	maxAheadBytes = 1 << 20
 )
 
 // hasRoom reports whether w can get one more task of c.
 func (w *Worker) hasRoom(c *Class) bool {
 	switch {
-	case w.tasks.bytes > maxSpecBytes:
+	case w.tasks.bytes > maxSpecBytes, w.hasBacklog(c):
 		return false
 	case c.resources != nil && w.missingResource(c) != "":
 		return false
@@ -50,6 +53,11 @@ func (w *Worker) ahead(c *Class) int {
 	isLong := n < slots/8+1 && c.typicalRun > 20*trip
 	if isLong {
 		return 0
+	}
+
+	if w.tasks.bytes > maxAheadBytes {
+		meanBytes := w.tasks.bytes / w.tasks.n
+		n = min(n, int64(maxAheadBytes/max(1, meanBytes)))
 	}
 
 	// A worker gets no more than its share of the tasks. Otherwise some would have to be recalled for workers that

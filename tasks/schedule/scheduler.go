@@ -33,6 +33,8 @@ type Scheduler struct {
 	held    map[*Group]struct{}  // see Hold
 	crowded map[*Worker]struct{} // workers with too little room for the tasks of all masters
 	stalled map[*Worker]*Task    // workers on which no task starts, with the first task that waits there
+
+	announced announcer
 }
 
 // New returns a Scheduler without workers.
@@ -46,6 +48,7 @@ func New() *Scheduler {
 		held:      map[*Group]struct{}{},
 		crowded:   map[*Worker]struct{}{},
 		stalled:   map[*Worker]*Task{},
+		announced: announcer{of: map[*Task]*announcement{}},
 	}
 }
 
@@ -53,15 +56,17 @@ func New() *Scheduler {
 type ActionKind uint8
 
 const (
-	Assign ActionKind = iota + 1 // send Task to Worker
-	Recall                       // ask Worker to return Tasks, which have not started
-	Refuse                       // end Task: Worker, the only one that may run it, has too little room, even if idle
-	Limit                        // tell the followers of the runs of Tasks why Worker gets fewer tasks of Program: Text
-	Lift                         // Worker gets all tasks of Program again
-	Wait                         // call Wake for Worker after For
-	Match                        // Worker has so many free slots now that it may match a submission
-	Forget                       // Worker is gone, and has no tasks: call Remove unless something else needs it
-	GiveUp                       // end Task: only barred workers are left for it, the first of which is Worker
+	Assign   ActionKind = iota + 1 // send Task to Worker
+	Recall                         // ask Worker to return Tasks, which have not started
+	Refuse                         // end Task: Worker, the only one that may run it, has too little room, even if idle
+	Limit                          // tell the followers of the runs of Tasks why Worker gets fewer tasks of Program: Text
+	Lift                           // Worker gets all tasks of Program again
+	Wait                           // call Wake for Worker after For
+	Match                          // Worker has so many free slots now that it may match a submission
+	Forget                         // Worker is gone, and has no tasks: call Remove unless something else needs it
+	GiveUp                         // end Task: only barred workers are left for it, the first of which is Worker
+	Announce                       // tell Worker that it will probably get Task, which is queued
+	Withdraw                       // tell Worker that the announcement of Task has ended
 )
 
 // Action is something that the Scheduler has decided.
@@ -110,6 +115,7 @@ func (s *Scheduler) decide() {
 			c.due = false
 			s.place(c)
 		default:
+			s.announce()
 			return
 		}
 	}
@@ -148,5 +154,5 @@ func (s *Scheduler) Failing() int { return len(s.breakers) }
 // Idle reports whether no task has entered a class, waits or has a worker.
 func (s *Scheduler) Idle() bool {
 	busy := func(w *Worker) bool { return w != nil && (w.usedSlots() != 0 || w.tasks.n+w.queue.n > 0) }
-	return !slices.ContainsFunc(s.workers, busy) && s.idle == len(s.classes) && len(s.crowded) == 0
+	return !slices.ContainsFunc(s.workers, busy) && s.idle == len(s.classes) && len(s.crowded)+len(s.announced.of)+s.announced.open == 0
 }

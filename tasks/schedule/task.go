@@ -33,7 +33,8 @@ type Task struct {
 
 	Worker     *Worker // of the current attempt, or nil
 	StartedAt  Stamp   // of the current attempt, or of the last that has started
-	recalledAt uint32  // when it was last recalled, in Unix seconds
+	recalledAt uint16  // when it was last recalled: the low bits of the Unix seconds
+	Inputs     uint16  // a digest of the contents that a worker has to fetch; 0: none. Constant while it is queued
 	Step       Step
 	Stop       tasks.StopReason // not 0: the task is to be stopped, and does not move
 	Running    bool             // for the caller

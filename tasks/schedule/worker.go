@@ -37,6 +37,13 @@ type Worker struct {
 	ready        bool            // in Class.ready of each class that it matches
 	savesFor     *Task           // see savedFor
 
+	ending   int                // how many of its tasks are at the step Ending
+	backlogs map[*Class]backlog // see Returning
+
+	announced  int    // queued tasks that are announced to it
+	lastInputs uint16 // Task.Inputs of the last task that was announced to it, or assigned without that
+	overtaken  bool   // an announced task has waited too long for it; it gets no announcements until its next task
+
 	environments []environmentID // that it has prepared, the latest last
 
 	waits      *Task // the first task that waited there at its last report
@@ -56,6 +63,7 @@ func (s *Scheduler) Add(w *Worker) {
 
 	s.workers[w.index] = w
 	w.resources = tasks.Resources{}
+	w.backlogs = map[*Class]backlog{}
 	s.Changed(w)
 }
 

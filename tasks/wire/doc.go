@@ -94,6 +94,8 @@
 //	                          done when that agent is back
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended
+//	42    announce    master  task id, spec (the rest): the task will probably be offered, and the
+//	                          worker may fetch its inputs; an empty spec withdraws that
 //
 // Details:
 //

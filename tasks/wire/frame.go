@@ -67,6 +67,7 @@ const (
 	typeRecall   frameType = 20
 	typeCancel   frameType = 21
 	typeReattach frameType = 22
+	typeAnnounce frameType = 42
 
 	// From a worker.
 	typeAccept    frameType = 32

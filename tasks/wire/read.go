@@ -153,6 +153,8 @@ func (l *Link) handleFromMaster(t frameType, b []byte, to FromMaster) bool {
 		return receiveList(l, t, b, keyBytes, &l.keys, keyOf, to.Recall)
 	case typeReattach:
 		return receiveList(l, t, b, heldBytes, &l.held, heldOf, to.Reattach)
+	case typeAnnounce:
+		return l.handleAnnounce(b, to)
 	}
 	return true
 }

@@ -43,6 +43,7 @@ var frameTypes = [256]struct {
 	typeRecall:   {right: Submit},
 	typeCancel:   {Submit, keyBytes + 1},
 	typeReattach: {right: Submit},
+	typeAnnounce: {right: Submit},
 
 	typeAccept:    {Work, keyBytes + 1},
 	typeReject:    {right: Work},

@@ -32,6 +32,7 @@ type attempt struct {
 	stopReason  tasks.StopReason
 	killed      bool
 	abandoned   bool                   // the master does not want the outcome
+	wantsInputs bool                   // Worker.inputs knows it
 	discards    bool                   // its output is discarded
 	stopped     atomic.Bool            // it was stopped because the worker ends, see Worker.Stop
 	inputCutOff atomic.Bool            // the download of an input failed while the link was broken
@@ -54,6 +55,7 @@ type attempt struct {
 // forgetLocked removes an attempt that does not run.
 func (w *Worker) forgetLocked(a *attempt) {
 	a.stopExpiry()
+	w.forgetInputsLocked(a)
 	for i := range a.files {
 		w.cfg.Release(&a.files[i])
 	}

@@ -12,6 +12,13 @@
 // own tasks, and the worker counts them again for all masters. The master gets a start message only
 // if the attempt still runs after a millisecond.
 //
+// # Files
+//
+// A master announces the tasks that it will probably offer next. Package prefetch fetches their inputs, and those of
+// queued attempts, while other attempts run. The files that an attempt has made stay in the store until the ack, and
+// the master fetches them after the slots are free. It limits how many wait. Files have connections of their own, so
+// no message waits behind them.
+//
 // # When a link breaks
 //
 // Attempts continue. On the next link, the master names the attempts that it still wants, and

@@ -58,10 +58,15 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	next := w.leaveLocked(a)
 	w.mu.Unlock()
 
-	if unsent {
-		w.report(a, l)
+	if !unsent {
+		return next
 	}
-	return next
+
+	if next != nil { // it does not wait until the output has left
+		w.start(next)
+	}
+	w.report(a, l)
+	return nil
 }
 
 // deliverLocked sends the outcome of an attempt that has ended, if that is possible now. It reports

@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/wire"
+	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
 )
 
 // attemptOfLocked returns an attempt of the master at the other end of l, or nil. Masters
@@ -103,6 +104,7 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 	if !skipsQueue {
 		a.phase = wire.Queued
 		w.queue.push(a)
+		w.wantInputsLocked(a, prefetch.Queued)
 		if w.queue.needy > 0 { // attempts that wait for resources may leave slots free for this one
 			if next := w.fillLocked(); next != nil {
 				w.start(next)
@@ -296,6 +298,7 @@ func (w *Worker) LinkDown(l *wire.Link) (orphans int) {
 		w.expireLocked(a)
 	}
 
+	w.forgetAnnouncedLocked(l.Peer().Node)
 	w.changed.Broadcast() // Drain waits for no files without a link
 	return orphans
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/wire"
+	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
 )
 
 // SetSlots changes Config.Slots. Running attempts continue, even if they use more than n slots.
@@ -44,6 +45,7 @@ func (w *Worker) rejectUnfitLocked() {
 // rejectQueuedLocked forgets a queued attempt, and rejects it if it has a link.
 func (w *Worker) rejectQueuedLocked(a *attempt, code tasks.Code, why string) {
 	w.queue.remove(a)
+	w.forgetInputsLocked(a)
 	delete(w.attempts, a.key)
 	if a.link != nil {
 		w.rejectLocked(a.link, a.key, code, why)
@@ -56,6 +58,7 @@ func (w *Worker) enterLocked(a *attempt) (starts bool) {
 	w.busy += a.slots
 	w.holders++
 	w.resources.take(a)
+	w.wantInputsLocked(a, prefetch.Running)
 
 	if !a.atMostOnce {
 		w.readyLocked(a)
@@ -74,6 +77,7 @@ func (w *Worker) leaveLocked(a *attempt) (first *attempt) {
 	w.busy -= a.slots
 	w.holders--
 	w.resources.release(a)
+	w.forgetInputsLocked(a)
 
 	if w.holders == 0 {
 		w.changed.Broadcast()

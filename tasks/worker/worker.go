@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/wire"
+	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
 )
 
 // Runner runs the attempts of one kind. Run returns when nothing of the attempt runs any more.
@@ -70,6 +71,8 @@ type Config struct {
 
 	// Open opens content that a task names by hash, from the node that offered it.
 	Open func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error)
+	// Cache has the contents that Open has fetched. With it, inputs are fetched before their attempts run. Default: none.
+	Cache prefetch.Cache
 	// Keep takes over a file that a task made. The file travels inside the result if it has at
 	// most inline bytes. Release gives it up again.
 	Keep    func(path string, inline int64) (tasks.Content, error)
@@ -132,6 +135,8 @@ type Worker struct {
 	cfg Config         // constant except Slots, which mu guards; see SetSlots
 	wg  sync.WaitGroup // the goroutines of runAll, and those that report on a new link
 
+	inputs *prefetch.Fetcher // nil without Config.Cache
+
 	handover chan *attempt // to the idle goroutine of runAll
 	hasIdle  atomic.Bool
 	quit     chan struct{} // closed by Close
@@ -170,6 +175,11 @@ func New(cfg Config) (*Worker, error) {
 	w.started = time.AfterFunc(time.Hour, w.sendStarted)
 	w.started.Stop()
 
+	if cfg.Cache != nil {
+		w.inputs = prefetch.New(cfg.Cache, cfg.Open)
+		w.cfg.Open = w.inputs.Open
+	}
+
 	if w.cfg.Clock == nil {
 		w.cfg.Clock = uptime.New()
 	}
@@ -205,6 +215,7 @@ func (w *Worker) Drain(ctx context.Context) error {
 	defer w.mu.Unlock()
 
 	w.draining = true
+	w.forgetAnnouncedLocked("")
 	for _, a := range slices.Collect(w.queue.each) {
 		w.rejectQueuedLocked(a, tasks.Draining, "the worker is draining")
 	}
@@ -292,6 +303,9 @@ func (w *Worker) Close(ctx context.Context) error {
 
 	done := make(chan struct{})
 	go func() {
+		if w.inputs != nil {
+			w.inputs.Close()
+		}
 		w.wg.Wait()
 		close(done)
 	}()

@@ -110,7 +110,7 @@ func NewConnector(cfg ConnectorConfig) *Connector {
 func (c *Connector) makeClients() {
 	c.Client = &http.Client{Transport: &http.Transport{
 		DialContext:            c.DialHTTP,
-		MaxIdleConnsPerHost:    4,
+		MaxIdleConnsPerHost:    16, // small files travel side by side
 		MaxResponseHeaderBytes: 8 << 10,
 		DisableCompression:     true,
 	}}

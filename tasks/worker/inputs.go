@@ -1,0 +1,85 @@
+package worker
+
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/wire"
+	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
+)
+
+// Announce fetches the inputs of a task that a master will probably offer, if the worker would accept it. An empty spec
+// withdraws the announcement.
+func (w *Worker) Announce(l *wire.Link, id tasks.ID, spec []byte) {
+	if w.inputs == nil {
+		return
+	}
+
+	k := prefetch.Key{Node: l.Peer().Node, Task: id}
+	if len(spec) == 0 {
+		w.inputs.Withdraw(k)
+		return
+	}
+
+	t, err := wire.DecodeTask(spec)
+	if err != nil {
+		return // the offer is rejected with the reason
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if w.draining || w.cfg.Runners[t.Kind] == nil {
+		return
+	}
+	if err := w.cfg.Check(&t); err == nil {
+		w.inputs.Want(k, prefetch.Announced, inputsOf(&t))
+	}
+}
+
+// inputsOf returns the contents of t that each attempt opens, in that order. It leaves out setups, images and shipped
+// programs, since a worker that has prepared them does not need their contents.
+func inputsOf(t *tasks.Task) (cs []tasks.Content) {
+	add := func(c *tasks.Content) {
+		if c != nil && c.Blob != "" && c.Size >= 0 {
+			cs = append(cs, *c)
+		}
+	}
+
+	add(t.Stdin)
+	add(t.Tree)
+	for i := range t.Inputs {
+		add(&t.Inputs[i].Content)
+	}
+	if t.Ship == "" {
+		add(t.Content)
+	}
+	return cs
+}
+
+// wantInputsLocked has the inputs of a fetched.
+func (w *Worker) wantInputsLocked(a *attempt, u prefetch.Urgency) {
+	if w.inputs == nil {
+		return
+	}
+
+	if cs := inputsOf(&a.task); len(cs) > 0 {
+		a.wantsInputs = true
+		w.inputs.Want(a.inputsKey(), u, cs)
+	}
+}
+
+// forgetInputsLocked is called when a has ended, or will not start.
+func (w *Worker) forgetInputsLocked(a *attempt) {
+	if a.wantsInputs {
+		a.wantsInputs = false
+		w.inputs.Forget(a.inputsKey())
+	}
+}
+
+// forgetAnnouncedLocked forgets the announcements of a master or, if that is empty, of all masters.
+func (w *Worker) forgetAnnouncedLocked(master string) {
+	if w.inputs != nil {
+		w.inputs.WithdrawAll(func(node string) bool { return master == "" || node == master })
+	}
+}
+
+func (a *attempt) inputsKey() prefetch.Key { return prefetch.Key{Node: a.master, Task: a.key.Task} }

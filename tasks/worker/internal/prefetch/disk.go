@@ -1,0 +1,93 @@
+package prefetch
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// The inputs that no runner has opened take at most these fractions of the cache and of the free disk space.
+	cacheDivisor = 2
+	diskDivisor  = 10
+
+	// diskInterval is the time between two checks of the free space while there are such inputs.
+	diskInterval = 100 * time.Millisecond
+)
+
+// limitLocked returns how many bytes the inputs may take.
+func (f *Fetcher) limitLocked(freeBytes int64) int64 {
+	return min(f.cache.CacheBytes()/cacheDivisor, (freeBytes+f.aheadBytes)/diskDivisor)
+}
+
+// makeRoom removes the inputs that take too much of the disk once a runner has fetched and copied size bytes.
+func (f *Fetcher) makeRoom(size int64) {
+	f.mu.Lock()
+	hasInputs := f.aheadBytes > 0
+	f.mu.Unlock()
+	if !hasInputs {
+		return
+	}
+
+	left := f.cache.FreeBytes() - 2*size
+
+	f.mu.Lock()
+	shed := f.shedLocked(f.limitLocked(left))
+	f.mu.Unlock()
+
+	for _, stopped := range shed {
+		<-stopped
+	}
+	if len(shed) > 0 {
+		f.cache.Settle()
+	}
+}
+
+// shedLocked removes inputs, those of the last tasks first, until they take at most limit bytes. For each it returns a
+// channel that is closed when its download has ended.
+func (f *Fetcher) shedLocked(limit int64) (shed []<-chan struct{}) {
+	for _, line := range slices.Backward(f.lines[:]) {
+		for _, w := range slices.Backward(line) {
+			for _, in := range slices.Backward(w.inputs) {
+				if f.aheadBytes <= max(0, limit) {
+					return shed
+				}
+
+				if in.counted {
+					f.discardLocked(in)
+					shed = append(shed, in.stopped)
+				}
+			}
+		}
+	}
+	return shed
+}
+
+// discardLocked removes an input from the disk, unless a runner has opened it. It stops a download that no task wants.
+func (f *Fetcher) discardLocked(in *input) {
+	if in.stop != nil {
+		in.stop()
+	}
+	if !in.counted {
+		return
+	}
+
+	f.uncountLocked(in)
+	f.cache.Evict(in.content.Blob)
+	if in.state != leftToRunner {
+		in.state = missing
+	}
+}
+
+func (f *Fetcher) countLocked(in *input) {
+	if !in.counted {
+		in.counted = true
+		f.aheadBytes += in.content.Size
+	}
+}
+
+func (f *Fetcher) uncountLocked(in *input) {
+	if in.counted {
+		in.counted = false
+		f.aheadBytes -= in.content.Size
+	}
+}

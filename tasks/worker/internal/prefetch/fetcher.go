@@ -1,0 +1,285 @@
+package prefetch
+
+import (
+	"context"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxWaiting bounds the tasks that do not run yet and whose inputs are fetched. Further ones fetch them when they run.
+const maxWaiting = 256
+
+// Cache is where OpenFunc leaves the contents that it has fetched.
+type Cache interface {
+	// Has reports whether a content is on this node. It must not block.
+	Has(hash string) bool
+	// Evict removes a content, or a part of it, unless it is in use. It must not block.
+	Evict(hash string)
+	// Settle waits until removed contents no longer take space.
+	Settle()
+	// CacheBytes returns the size of the cache, and FreeBytes the free space of its disk.
+	CacheBytes() int64
+	FreeBytes() int64
+}
+
+// OpenFunc opens a content, which it fetches from a node unless the Cache has it.
+type OpenFunc func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error)
+
+// Urgency says how soon the inputs of a task are needed.
+type Urgency int
+
+// The urgencies, the highest first.
+const (
+	Running Urgency = iota
+	Queued
+	Announced
+	urgencies
+)
+
+// Key names a task, and the node that has its inputs.
+type Key struct {
+	Node string
+	Task tasks.ID
+}
+
+// wish has the inputs of one task that were missing when the Fetcher learned of it.
+type wish struct {
+	urgency Urgency
+	inputs  []*input
+	next    int // the inputs before this index need no download
+}
+
+// state is the progress of an input.
+type state int
+
+const (
+	missing state = iota
+	loading
+	loaded
+	leftToRunner // a runner has asked for it, its download has failed, or the cache got it otherwise
+)
+
+// input is a content that one or more tasks need. Fetcher.mu guards it, except for constant fields.
+type input struct {
+	node    string        // constant
+	content tasks.Content // constant
+
+	wishes  int // how many have it
+	state   state
+	counted bool               // its size is part of Fetcher.aheadBytes
+	stop    context.CancelFunc // of the download; nil unless one runs
+	stopped chan struct{}      // closed when the download has ended
+}
+
+// Fetcher fetches inputs ahead.
+type Fetcher struct {
+	cache Cache
+	open  OpenFunc
+	wg    sync.WaitGroup
+	wake  chan struct{} // makes run look for work
+
+	// mu guards the fields below. It is not held over I/O.
+	mu         sync.Mutex
+	wishes     map[Key]*wish
+	lines      [urgencies][]*wish // the oldest first
+	inputs     map[string]*input  // by hash
+	downloads  []*input           // those that run
+	openBytes  int64              // of the missing inputs for which runners wait
+	aheadBytes int64              // of the inputs that take disk space, and that no runner has opened
+	running    bool               // the goroutine of run exists
+	closed     bool
+}
+
+// New returns a Fetcher. It starts nothing.
+func New(cache Cache, open OpenFunc) *Fetcher {
+	return &Fetcher{
+		cache:  cache,
+		open:   open,
+		wake:   make(chan struct{}, 1),
+		wishes: map[Key]*wish{},
+		inputs: map[string]*input{},
+	}
+}
+
+// Want adds a task with its inputs, or raises its urgency. It does not block.
+func (f *Fetcher) Want(k Key, u Urgency, contents []tasks.Content) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	w := f.wishes[k]
+	switch {
+	case f.closed, w != nil && w.urgency <= u:
+		return
+	case w != nil:
+		f.leaveLineLocked(w)
+	case u != Running && len(f.lines[Queued])+len(f.lines[Announced]) >= maxWaiting:
+		return
+	default:
+		w = &wish{inputs: f.missingLocked(k.Node, contents)}
+	}
+	if len(w.inputs) == 0 {
+		return
+	}
+
+	w.urgency = u
+	f.wishes[k] = w
+	f.lines[u] = append(f.lines[u], w)
+	f.wakeLocked()
+}
+
+// missingLocked returns the inputs for the contents that the cache lacks, or has only for other tasks to come.
+func (f *Fetcher) missingLocked(node string, contents []tasks.Content) (inputs []*input) {
+	for _, c := range contents {
+		in := f.inputs[c.Blob]
+		if in == nil && f.cache.Has(c.Blob) {
+			continue
+		}
+
+		if in == nil {
+			in = &input{node: node, content: c}
+			f.inputs[c.Blob] = in
+		}
+		in.wishes++
+		inputs = append(inputs, in)
+	}
+	return inputs
+}
+
+// Forget removes a task, and the inputs that were fetched only for it and never opened. It does not block.
+func (f *Fetcher) Forget(k Key) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.forgetLocked(k)
+}
+
+// Withdraw is Forget for a task that is only announced.
+func (f *Fetcher) Withdraw(k Key) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if w := f.wishes[k]; w != nil && w.urgency == Announced {
+		f.forgetLocked(k)
+	}
+}
+
+// WithdrawAll withdraws the tasks for whose node from reports true.
+func (f *Fetcher) WithdrawAll(from func(node string) bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for k, w := range f.wishes {
+		if w.urgency == Announced && from(k.Node) {
+			f.forgetLocked(k)
+		}
+	}
+}
+
+func (f *Fetcher) forgetLocked(k Key) {
+	w := f.wishes[k]
+	if w == nil {
+		return
+	}
+
+	delete(f.wishes, k)
+	f.leaveLineLocked(w)
+	for _, in := range w.inputs {
+		in.wishes--
+		if in.wishes == 0 {
+			delete(f.inputs, in.content.Blob)
+			f.discardLocked(in)
+		}
+	}
+	f.wakeLocked()
+}
+
+func (f *Fetcher) leaveLineLocked(w *wish) {
+	line := f.lines[w.urgency]
+	i := slices.Index(line, w)
+	f.lines[w.urgency] = slices.Delete(line, i, i+1)
+}
+
+// Open opens an input for a runner.
+func (f *Fetcher) Open(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
+	if c.Size == tasks.StreamSize {
+		return f.open(ctx, node, c)
+	}
+
+	stopped := f.claim(c.Blob)
+	f.makeRoom(c.Size)
+
+	// After the download has closed its file, the runner is the only user, and can move the file and not copy it.
+	if stopped != nil {
+		select {
+		case <-stopped:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+
+	if !f.cache.Has(c.Blob) {
+		f.addOpen(c.Size)
+		defer f.addOpen(-c.Size)
+	}
+	defer f.passOn(c.Blob)
+	return f.open(ctx, node, c)
+}
+
+// claim keeps an input from being interrupted or removed. If it is being downloaded, the result is closed at the end.
+func (f *Fetcher) claim(hash string) (stopped <-chan struct{}) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	in := f.inputs[hash]
+	if in == nil {
+		return nil
+	}
+
+	f.uncountLocked(in)
+	if in.state != missing || in.content.Size <= windowBytes { // a large one holds back later ones until passOn
+		in.state = leftToRunner
+	}
+	if in.stop == nil {
+		return nil
+	}
+	return in.stopped
+}
+
+// passOn lets the inputs behind one that a runner has opened travel.
+func (f *Fetcher) passOn(hash string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	if in := f.inputs[hash]; in != nil {
+		f.uncountLocked(in)
+		in.state = leftToRunner
+		f.wakeLocked()
+	}
+}
+
+// addOpen adds to the bytes for which runners wait. Large downloads for later tasks yield to them.
+func (f *Fetcher) addOpen(bytes int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	f.openBytes += bytes
+	if bytes > 0 {
+		f.interruptLocked()
+	}
+	f.wakeLocked()
+}
+
+// Close stops all downloads, and waits for them. Open still works afterwards.
+func (f *Fetcher) Close() {
+	f.mu.Lock()
+	f.closed = true
+	for k := range f.wishes {
+		f.forgetLocked(k)
+	}
+	for _, in := range f.downloads {
+		in.stop()
+	}
+	f.mu.Unlock()
+
+	f.wg.Wait()
+}
