@@ -29,7 +29,7 @@ func (a *Agent) publicServer() *http.Server {
 
 	// Tasks of this node, and the copies of keepers.
 	if a.term != nil {
-		s.Handle(server.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.Ready).ServeHTTP)
+		s.Handle(server.PoolPrefix, reach.Submitters, a.owners.PoolHandler(backend{a}, a.contents.Blobs, a.Ready).ServeHTTP)
 	} else {
 		owned := a.owners.Handler(backend{a}).ServeHTTP
 		s.Handle(server.OwnedTasks, reach.Submitters, owned)

@@ -230,7 +230,7 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 
 	f, size, err := c.b.OpenBlob(to.Blob)
 	if s := senderOf(c.ctx); s != nil && errors.Is(err, blob.ErrNotFound) {
-		if err = s.copyBlob(c.ctx, c.b, to.Blob); err == nil {
+		if err = s.copyBlob(c.ctx, to.Blob); err == nil {
 			f, size, err = c.b.OpenBlob(to.Blob)
 		}
 	}

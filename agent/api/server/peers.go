@@ -12,6 +12,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // maxPeerBytes limits an answer of another node that is read as a whole.
@@ -43,21 +44,32 @@ func (p Peers) Call(ctx context.Context, method, node, path string, in, out any)
 	}
 	defer res.Body.Close()
 
-	if read, ok := out.(func(io.Reader) error); ok && res.StatusCode == http.StatusOK {
+	if res.StatusCode != http.StatusOK {
+		return refusalOf(res)
+	}
+	if read, ok := out.(func(io.Reader) error); ok {
 		return read(answerBody{res.Body, res.ContentLength})
 	}
 
 	b, err := io.ReadAll(io.LimitReader(res.Body, maxPeerBytes))
-	switch {
-	case res.StatusCode != http.StatusOK:
-		e := &schema.Error{Message: cmp.Or(strings.TrimSpace(string(b)), res.Status), Status: res.StatusCode}
-		json.Unmarshal(b, &schema.ErrorBody{Error: e}) // the port rejects requests in plain text
-		e.Message = tasks.Clean(e.Message[:min(len(e.Message), 1000)])
-		return e
-	case err != nil || out == nil:
+	if err != nil || out == nil {
 		return err
 	}
 	return json.Unmarshal(b, out)
+}
+
+// refusalOf returns the *Error of an answer that is no success.
+func refusalOf(res *http.Response) error {
+	b, _ := io.ReadAll(io.LimitReader(res.Body, maxPeerBytes)) // the status is enough
+	e := &schema.Error{Message: cmp.Or(strings.TrimSpace(string(b)), res.Status), Status: res.StatusCode}
+	json.Unmarshal(b, &schema.ErrorBody{Error: e}) // the port rejects requests in plain text
+	e.Message = tasks.Clean(e.Message[:min(len(e.Message), 1000)])
+	return e
+}
+
+// Origin returns a node as a source of blobs, which it serves below a path.
+func (p Peers) Origin(node, path string) *blob.Origin {
+	return &blob.Origin{Transport: p.Transport, Header: p.Header, Host: node, Path: path, Refusal: refusalOf}
 }
 
 // answerBody is the body that Call passes to a function.

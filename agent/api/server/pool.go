@@ -148,8 +148,8 @@ func byAge[T any](list []T, id func(*T) tasks.ID) []T {
 	return list
 }
 
-// PoolHandler serves the submissions and lists of other nodes at the member pool.
-func (o *Owners) PoolHandler(b Backend, ready func() bool) http.Handler {
+// PoolHandler serves the submissions and lists of other nodes at the member pool. blobs is the store of b.
+func (o *Owners) PoolHandler(b Backend, blobs *blob.Store, ready func() bool) http.Handler {
 	served := o.serve(newHandler(b, Options{Ready: ready, ResolveImage: o.ResolveImage}, (*handler).pooled, nil))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, known := o.Sender(r)
@@ -160,7 +160,7 @@ func (o *Owners) PoolHandler(b Backend, ready func() bool) http.Handler {
 		}
 
 		user, _ := url.QueryUnescape(r.Header.Get(userHeader)) // an invalid one is unknown
-		s := &sender{node: m.ID, user: user, peers: o.Pool}
+		s := &sender{node: m.ID, user: user, peers: o.Pool, blobs: blobs}
 		defer func() {
 			for _, hash := range s.fetched { // accepted tasks hold them
 				b.DropBlob(hash)
@@ -182,6 +182,7 @@ func (h *handler) pooled() []route {
 type sender struct {
 	node, user string
 	peers      Peers
+	blobs      *blob.Store
 	fetched    []string // hashes
 }
 
@@ -196,13 +197,12 @@ func senderOf(ctx context.Context) *sender {
 	return s
 }
 
-// copyBlob copies a content of the sender to the backend.
-func (s *sender) copyBlob(ctx context.Context, b Backend, hash string) error {
-	return s.peers.Call(ctx, http.MethodGet, s.node, content.Path+hash, nil, func(body io.Reader) error {
-		got, _, err := b.PutBlob(blob.WithSize(ctx, sizeOfAnswer(body)), body)
-		if err == nil {
-			s.fetched = append(s.fetched, got)
-		}
+// copyBlob copies a content of the sender to the store of the member pool.
+func (s *sender) copyBlob(ctx context.Context, hash string) error {
+	if err := s.blobs.Pull(ctx, s.peers.Origin(s.node, content.Path), hash, content.MaxBytes); err != nil {
 		return err
-	})
+	}
+
+	s.fetched = append(s.fetched, hash)
+	return nil
 }

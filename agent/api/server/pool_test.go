@@ -12,7 +12,7 @@ import (
 func TestPoolIsNotReadyForUnknownSender(t *testing.T) {
 	o := &Owners{Sender: func(*http.Request) (membership.Member, bool) { return membership.Member{}, false }}
 	w := httptest.NewRecorder()
-	o.PoolHandler(nil, func() bool { return true }).ServeHTTP(w, httptest.NewRequest(http.MethodGet, PoolPrefix+"ready", nil))
+	o.PoolHandler(nil, nil, func() bool { return true }).ServeHTTP(w, httptest.NewRequest(http.MethodGet, PoolPrefix+"ready", nil))
 	if w.Code != http.StatusServiceUnavailable {
 		t.Errorf("status %d, want %d", w.Code, http.StatusServiceUnavailable)
 	}

@@ -62,7 +62,12 @@ func (s *Store) Open(stateDir string, cacheBytes int64) (err error) {
 	}
 
 	s.Blobs, err = blob.Open(filepath.Join(stateDir, "blobs"), cacheBytes)
-	return err
+	if err != nil {
+		return err
+	}
+
+	s.Blobs.UseChunks()
+	return nil
 }
 
 // Close closes what Open has opened.

@@ -247,7 +247,7 @@ func (tr transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		time.Sleep(time.Duration(max(tr.from.delay.Load(), to.delay.Load())))
 		if p, w := to.process.Load(), httptest.NewRecorder(); p != nil {
 			if p.handler.ServeHTTP(w, &in); to.process.Load() == p {
-				answer <- &http.Response{StatusCode: w.Code, Body: io.NopCloser(w.Body)}
+				answer <- &http.Response{StatusCode: w.Code, Header: w.Header(), ContentLength: -1, Body: io.NopCloser(w.Body)}
 			}
 		}
 	})

@@ -35,6 +35,7 @@
 // # Slow lines
 //
 // Heartbeats and votes do not wait behind entries (lane.go). Time limits grow with the measured round trip (distance.go).
+// Of a changed file only the missing chunks travel, and a broken download continues (bases.go, blob.Store.Pull).
 //
 // # Trust
 //

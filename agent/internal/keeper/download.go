@@ -3,7 +3,6 @@ package keeper
 import (
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"strconv"
@@ -50,6 +49,9 @@ func (r *replica) download(node, hash string) error {
 	if !errors.Is(err, blob.ErrFull) {
 		return err
 	}
+	if freed := f.store.TrimBases(0); freed > 0 {
+		return r.download(node, hash)
+	}
 
 	if last.err == nil {
 		r.log().Warn("keeper: this keeper has no room for a file, and fetches it when there is some", "blob", hash, "err", err)
@@ -75,16 +77,11 @@ func (r *replica) downloadWithin(node, hash string, room int64) error {
 	peers.Header = peers.Header.Clone()
 	peers.Header.Set(roomHeader, strconv.FormatInt(room, 10))
 
-	return peers.Call(ctx, http.MethodGet, node, Path+"files/"+hash, nil, func(body io.Reader) error {
-		got, _, err := r.files.store.Put(r.ctx, body, min(room, 1<<62))
-		switch {
-		case errors.Is(err, blob.ErrTooLarge): // keepers of earlier versions ignore the header
-			return fmt.Errorf("%w: the file has more than the %d bytes for which there is room; free some space there", blob.ErrFull, room)
-		case err == nil && got != hash:
-			return blob.ErrCorrupt
-		}
-		return err
-	})
+	err := r.files.store.Pull(ctx, peers.Origin(node, Path+"files/"), hash, min(room, 1<<62))
+	if errors.Is(err, blob.ErrTooLarge) { // keepers of earlier versions ignore the header
+		return fmt.Errorf("%w: the file has more than the %d bytes for which there is room; free some space there", blob.ErrFull, room)
+	}
+	return err
 }
 
 // checkRoom returns blob.ErrFull if the sender of a request has no room for a file.

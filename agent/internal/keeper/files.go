@@ -69,7 +69,12 @@ func openFiles(dir string, j journal.Reader, full func(n int64)) (f *files, err 
 		return nil, err
 	}
 
+	f.store.KeepBases()
 	f.store.SetRoom(func(n int64) bool {
+		if freed := f.store.TrimBases(0); freed > 0 {
+			return true
+		}
+
 		f.mu.Lock()
 		m := f.master
 		f.mu.Unlock()
@@ -227,6 +232,7 @@ func (r *replica) tendFiles() {
 		r.fetchAll(r.ctx)
 		r.repairAll()
 		r.files.forgetMisfits()
+		r.trimBases()
 		r.files.removeSpare(r.leader.Load() != raft.None)
 	}
 }

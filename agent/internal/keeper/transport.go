@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"time"
 
 	protoio "github.com/gogo/protobuf/io"
@@ -20,6 +21,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
 // Path is the prefix of the routes of Keeper.Handler.
@@ -56,6 +58,7 @@ func (k *Keeper) Handler() http.Handler {
 		return r.fetch(k.cfg.Sender(req), req.PathValue("hash"))
 	}))
 	mux.Handle("GET "+Path+"files/{hash}", k.forKeepers((*replica).serveFile))
+	mux.Handle(Path+"files/{hash}/{ending}", k.forKeepers((*replica).serveChunks))
 	return mux
 }
 
@@ -197,6 +200,9 @@ func (r *replica) serveFile(w http.ResponseWriter, req *http.Request) error {
 	if err := checkRoom(req, size); err != nil {
 		return err
 	}
-	io.Copy(w, f) // the receiver compares the hash
+
+	// The receiver compares the hash.
+	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
+	squeeze.Serve(w, req, func(w http.ResponseWriter) { io.CopyN(w, f, size) })
 	return nil
 }

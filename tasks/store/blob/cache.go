@@ -62,15 +62,20 @@ func (h *Held) Close() error {
 }
 
 // MoveTo moves the blob to the file path, which must not exist, if that is cheaper than a copy. It
-// reports whether it did. It moves a blob that was just downloaded and has no other user, and makes
-// the copy for the cache in the background. The caller may change the file at once: a copy that
-// does not match the hash is dropped.
+// reports whether it did. It moves a blob that was just downloaded over a fast link and has no other
+// user, and makes the copy for the cache in the background. The caller may change the file at once: a
+// copy that does not match the hash is dropped.
 func (h *Held) MoveTo(path string) (bool, error) {
 	if _, err := os.Lstat(path); err == nil {
 		return false, &fs.PathError{Op: "move blob", Path: path, Err: fs.ErrExist}
 	}
 
+	// Beside a slow download a copy is cheap, and the cache then keeps the blob even if the caller changes its file.
 	s, e := h.s, h.e
+	if e != nil && s.senders.isSlow(e.source) {
+		return false, nil
+	}
+
 	from, err := os.Open(h.Name())
 	if err != nil {
 		return false, err
@@ -86,6 +91,7 @@ func (h *Held) MoveTo(path string) (bool, error) {
 	}
 	if copied {
 		t := s.addTransferLocked(h.hash, e.size, &entry{cached: true, verified: true}) // a Fetch of this blob waits for the copy
+		t.isCopy = true
 		s.wg.Go(func() {
 			defer from.Close()
 			defer s.endTransfer(h.hash)

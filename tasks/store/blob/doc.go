@@ -42,11 +42,25 @@
 // last good chunk with the next peer, and then with the sender. Meanwhile the Store passes its good
 // chunks on to other nodes.
 //
+// # Chunks
+//
+// With UseChunks, the Store measures its downloads, and remembers the slow hosts and their blobs (senders.go).
+// If chunks can save time, Fetch asks for the outline of the blob, and chooses bases among the blobs of the same
+// host (bases.go). It copies the chunks that they have, and gets the rest in one request (assemble.go). These
+// chunks are those of package chunk, and have nothing to do with marks. The guarantees are:
+//
+//   - An assembled blob is compared with its hash. If it differs, or the sender is older, the blob travels whole.
+//   - A blob is a base only for hosts that have named its hash. So a sender learns nothing of the blobs of others.
+//   - A first transfer, and each over a fast link, makes no further request and cuts nothing.
+//
+// Pull does the same for the keepers. Their Store has no cache, so it keeps hard links as bases (KeepBases).
+//
 // # Broken downloads
 //
 // A download reconnects by itself. If it gives up, is cancelled or ends with the agent, its data stays
 // for Grace, unless the space is needed. The next Fetch or Receive of the blob compares this data with
-// the marks, and continues at the last good chunk.
+// the marks, and continues at the last good chunk. Pull continues after the last byte, and begins again
+// if the result has another hash.
 //
 // # Retention
 //
@@ -64,7 +78,7 @@
 //
 // Held.MoveTo gives the downloaded file itself to its first user, who may change it, and meanwhile
 // makes the copy for the cache. If the user changes the file too early, the copy does not match
-// its hash and is dropped. A file that was passed on is not moved.
+// its hash and is dropped. A file that was passed on, or came over a slow link, is not moved.
 //
 // When the disk is full, an incoming blob asks for space (SetRoom), and continues if it gets some.
 //
@@ -78,4 +92,6 @@
 //	DIR/staged-NAME      a staged blob
 //	DIR/incoming-NAME-N  an incomplete download of the blob with this hash or name
 //	DIR/incoming-N       another incomplete blob; Open removes it
+//	DIR-senders.json     the hosts on slow links, and the hashes of their blobs
+//	DIR-bases/HASH       a base of KeepBases
 package blob

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -43,6 +44,7 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 			s.holdLocked(hash, e, 1)
 			isOriginal := e.verified && !e.cached
 			s.mu.Unlock()
+			s.senders.note(u.Host, hash, e.size)
 
 			if isOriginal { // no download has checked it, as when a master gives a task to its own worker
 				if err := s.checkHeld(hash); err != nil {
@@ -83,6 +85,7 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 			if err != nil {
 				return nil, err
 			}
+			s.senders.note(u.Host, hash, size)
 			return s.held(hash, e)
 		}
 	}
@@ -126,8 +129,11 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 		peers = s.join(ctx, t, d.path, report)
 	}
 
+	host := t.entry.source
+	a := d.planFetch(ctx, host, len(peers) > 0)
+
 	// The checksum is enough for data that comes from the host that also names the hash.
-	verified := d.sums.want == nil || len(peers) > 0 || d.size > 0
+	verified := d.sums.want == nil || len(peers) > 0 || d.size > 0 || a != nil
 	if verified {
 		d.sums.compared = markBytes
 	} else {
@@ -135,7 +141,7 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 	}
 	d.sums.matched = func(size int64) { s.advance(t, size) }
 
-	if err := d.run(ctx, peers); err != nil {
+	if err := d.complete(ctx, a, host, peers); err != nil {
 		return nil, err
 	}
 	if verified && d.sums.hash() != hash {
@@ -144,6 +150,25 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 
 	t.entry.verified = verified
 	return d.commit(hash, t.entry)
+}
+
+// complete gets the rest of the blob by an assembly. If a is nil or fails, it downloads the rest, and measures the link.
+func (d *download) complete(ctx context.Context, a *assembly, host string, peers []string) error {
+	if a != nil {
+		complete, err := d.assemble(ctx, a, d.name)
+		if complete || err != nil {
+			return err
+		}
+	}
+
+	missing := d.total - d.size
+	began := time.Now()
+	if err := d.run(ctx, peers); err != nil {
+		return err
+	}
+
+	d.s.senders.measure(host, missing, time.Since(began))
+	return nil
 }
 
 // Receive downloads a blob that another node has staged, holds it once, and returns its hash. Its

@@ -10,19 +10,21 @@ func (s *Store) roomFor(n int64) bool {
 	return s.makeRoom != nil && s.makeRoom(n)
 }
 
-// Shrink removes fetched blobs that nobody holds, the least recently used first, and then what broken
-// transfers have left, until it has freed n bytes. It returns how many it has freed.
+// Shrink removes all bases of KeepBases. Then it removes fetched blobs that nobody holds, the least recently
+// used first, and then what broken transfers have left, until it has freed n bytes. It returns how many it has freed.
 // Settle waits until their space is free.
 func (s *Store) Shrink(n int64) (freed int64) {
+	freed = s.TrimBases(0)
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed() {
-		return 0
+		return freed
 	}
 
 	before := s.cached
 	s.removeLaterLocked(s.trimLocked(before - n)...)
-	freed = before - s.cached
+	freed += before - s.cached
 
 	for key, e := range s.blobs {
 		isLeftover := e.holds == 0 && (isPart(key) || e.staged)

@@ -30,12 +30,18 @@ const sumHeader = "Scagent-Crc32c"
 // ServeHTTP answers GET and HEAD requests for a blob, whole or in ranges. The URL has the hash, or the
 // name of a staged blob. The answer has the checksum, except the answer to a GET of a large staged blob:
 // that checksum is computed while the blob is sent, and a later HEAD returns it. The endings marksPath
-// and checkedPath select other answers. The answer may be compressed, see package squeeze.
+// and checkedPath, and those of ServeChunks, select other answers.
+// The answer may be compressed, see package squeeze.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	squeeze.Serve(w, r, func(w http.ResponseWriter) { s.serve(w, r) })
 }
 
 func (s *Store) serve(w http.ResponseWriter, r *http.Request) {
+	if dir, ending := path.Split(r.URL.Path); chunkMethods["/"+ending] != "" && tasks.IsHash(path.Base(dir)) {
+		s.ServeChunks(w, r, path.Base(dir), "/"+ending)
+		return
+	}
+
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
 		http.Error(w, "want GET or HEAD", http.StatusMethodNotAllowed)

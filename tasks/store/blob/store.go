@@ -58,6 +58,10 @@ type Store struct {
 
 	links squeeze.Links // to the senders of downloads
 
+	senders *senders   // nil without UseChunks
+	kept    *keptBases // nil without KeepBases
+	lists   sync.Map   // *chunkList by hash: those that are being computed, or were computed within listTime
+
 	// mu guards the fields below. Except in Open, it is not held over I/O.
 	mu       sync.Mutex
 	blobs    map[string]*entry    // by hash; the part of a broken download has incoming before its name
@@ -204,6 +208,7 @@ func (s *Store) Close() error {
 
 	s.wg.Wait()
 	s.Settle()
+	s.senders.close()
 	return nil
 }
 

@@ -14,5 +14,7 @@
 //
 // In the outputs of a task, an entry also says whether it is an input that the task has not changed.
 //
+// Sections tells package chunk where heads and contents end, so that files travel once whatever their names and times are.
+//
 // Glob finds the files to pack by the patterns that users write.
 package tree

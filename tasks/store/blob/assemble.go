@@ -1,0 +1,243 @@
+package blob
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/tasks/store/chunk"
+	"github.com/scagent/scagent/tasks/store/squeeze"
+)
+
+// peerShare decides between chunks and peers. Peers spare the link of the sender, so a download that has some uses
+// chunks only if it lacks at most one in peerShare bytes.
+const peerShare = 8
+
+// assembly is a plan for a download, with the open bases that it reads.
+type assembly struct {
+	plan  chunk.Plan
+	bases []base
+}
+
+// planFetch returns the assembly for a Fetch from a host, or nil if the blob should travel whole.
+func (d *download) planFetch(ctx context.Context, host string, hasPeers bool) *assembly {
+	if !d.s.senders.chunksPay(host, d.total-d.size) {
+		return nil
+	}
+	candidates := d.s.candidates(host, d.total)
+	if len(candidates) == 0 {
+		return nil
+	}
+
+	o, err := d.askOutline(ctx, host, func(io.Reader, int64) error { return ErrCorrupt })
+	if err != nil || o.Size != d.total {
+		return nil // the sender may be older; the whole download reports other errors
+	}
+
+	a := d.plan(ctx, o, candidates)
+	if a == nil {
+		return nil
+	}
+	if _, missing := a.plan.Missing(); hasPeers && missing > d.total/peerShare {
+		closeBases(a.bases)
+		return nil
+	}
+	return a
+}
+
+// askOutline gets the outline of the blob. For a blob below chunk.MinBytes, it calls small with the data and returns
+// no outline.
+func (d *download) askOutline(ctx context.Context, host string, small func(data io.Reader, size int64) error) (o *chunk.Outline, err error) {
+	began := time.Now()
+	err = d.exchange(ctx, outlinePath, nil, 2*chunk.MinBytes, func(body io.Reader) error {
+		d.s.senders.noteRoundTrip(host, time.Since(began))
+
+		r := bufio.NewReader(body)
+		size, err := chunk.ReadSize(r)
+		if err != nil {
+			return err
+		}
+		if size < chunk.MinBytes {
+			return small(r, size)
+		}
+
+		o, err = chunk.ReadOutline(r, size)
+		return err
+	})
+	return o, err
+}
+
+// plan compares the chunks of the blob with those of the candidates that resemble it. It returns nil if they have
+// nothing in common, and after an error.
+func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sentBlob) *assembly {
+	bases := d.s.chooseBases(ctx, o, candidates)
+	if len(bases) == 0 {
+		return nil
+	}
+
+	// This node cuts the bases while the sender cuts the blob.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	cut := make([]chunk.Base, len(bases))
+	var cutting sync.WaitGroup
+	cutting.Go(func() {
+		for i, b := range bases {
+			chunks, _ := chunk.Cut(ctx, b.SectionReader, chunk.GrainFor(o.Size)) // an unreadable base has no chunks
+			cut[i] = chunk.Base{Data: b.file, Chunks: chunks}
+		}
+	})
+
+	var list []chunk.Chunk
+	err := d.exchange(ctx, chunksPath, nil, 0, func(body io.Reader) (err error) {
+		list, err = chunk.ReadList(body, o.Size)
+		return err
+	})
+	if err != nil {
+		cancel()
+	}
+	cutting.Wait()
+
+	plan := chunk.NewPlan(list, cut)
+	if _, missing := plan.Missing(); err != nil || missing == o.Size {
+		closeBases(bases)
+		return nil
+	}
+	return &assembly{plan, bases}
+}
+
+// assemble completes the blob by a plan, compares it with its hash, and closes the bases. It continues after the data
+// that the file has. If it returns false without an error, the caller must download the blob: d.sums is then empty.
+func (d *download) assemble(ctx context.Context, a *assembly, hash string) (complete bool, err error) {
+	defer closeBases(a.bases)
+
+	if err := d.resume(ctx); err != nil {
+		return false, err
+	}
+
+	err = d.retry(ctx, func() error { return d.receiveMissing(ctx, a.plan.From(d.size)) })
+	if err != nil && !final(err) {
+		return false, err
+	}
+
+	// A base may be damaged, or two chunks may have one sum. A full disk may have room once the bases are closed.
+	if err != nil || d.sums.hash() != hash {
+		d.sums = d.sums.empty()
+		return false, nil
+	}
+
+	d.sums.check() // reports the progress
+	return true, nil
+}
+
+// resume adds the data that the file has to d.sums. If there are marks, it keeps only the data that matches them.
+func (d *download) resume(ctx context.Context) error {
+	d.sums = d.sums.empty()
+	d.sums.good = d.sums.clone()
+	if err := d.sums.read(ctx, io.NewSectionReader(d.f, 0, min(d.size, d.total))); err != nil {
+		return err
+	}
+
+	if d.sums.want == nil {
+		d.sums.good = d.sums.clone()
+	}
+	return d.rewind()
+}
+
+// empty returns sums without data that make the same comparisons as s, and compute the hash.
+func (s *sums) empty() *sums {
+	e := newSums(true)
+	e.want = s.want
+	e.compared = s.compared
+	e.matched = s.matched
+	return e
+}
+
+// receiveMissing appends the pieces of a plan. It makes at most one request.
+func (d *download) receiveMissing(ctx context.Context, plan chunk.Plan) error {
+	write := func(missing io.Reader) error {
+		body := &failureNote{r: missing}
+		err := d.copy(ctx, plan.Reader(body), d.total)
+
+		switch {
+		case d.sums.bad.Load() || errors.Is(err, squeeze.ErrInvalid):
+			return ErrCorrupt
+		case err != nil && body.err == nil: // the fault is on this node, so another connection would not help
+			return fmt.Errorf("%w: %w", errPermanent, err)
+		}
+		return err
+	}
+
+	ranges, size := plan.Missing()
+	if size == 0 {
+		return write(nil)
+	}
+	return d.exchange(ctx, rangesPath, chunk.EncodeRanges(ranges), size, write)
+}
+
+// failureNote remembers the error of a reader.
+type failureNote struct {
+	r   io.Reader
+	err error
+}
+
+func (f *failureNote) Read(p []byte) (n int, err error) {
+	n, f.err = f.r.Read(p)
+	return n, f.err
+}
+
+// exchange makes a request of a transfer by chunks, and passes a good answer to read. If packed is above 0, the answer
+// may be compressed, and has at most that many plain bytes.
+func (d *download) exchange(ctx context.Context, ending string, body []byte, packed int64, read func(io.Reader) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	idle := idleTimer(cancel)
+	defer idle.Stop()
+
+	req, err := http.NewRequestWithContext(ctx, chunkMethods[ending], d.from+ending, bytes.NewReader(body))
+	if err != nil {
+		return fmt.Errorf("%w: %w", errPermanent, err)
+	}
+	req.Header.Set("Accept-Encoding", "identity")
+	if packed > 0 {
+		d.s.links.Accept(req)
+	}
+
+	resp, err := d.client.Do(req)
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	d.s.links.Unpack(resp, packed)
+	defer resp.Body.Close()
+
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("%w: the answer was %s", errPermanent, resp.Status)
+	}
+	if err := read(watchedBody{resp.Body, idle}); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+// idleTimer returns a timer that ends a request after fetchIdle.
+func idleTimer(cancel context.CancelCauseFunc) *time.Timer {
+	return time.AfterFunc(fetchIdle, func() { cancel(fmt.Errorf("no data for %v", fetchIdle)) })
+}
+
+// watchedBody runs an idleTimer during each Read.
+type watchedBody struct {
+	body io.Reader
+	idle *time.Timer
+}
+
+func (b watchedBody) Read(p []byte) (int, error) {
+	b.idle.Reset(fetchIdle)
+	defer b.idle.Stop()
+	return b.body.Read(p)
+}

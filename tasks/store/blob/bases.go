@@ -1,0 +1,155 @@
+package blob
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/scagent/scagent/tasks/store/chunk"
+)
+
+const (
+	// maxBases is how many blobs can supply chunks to one download.
+	maxBases = 4
+	// maxBaseFactor is how many times larger than the new blob its bases may be together. Cutting them takes time.
+	maxBaseFactor = 4
+	// The search for bases must cost little beside the download. So it looks at the ends of one candidate for each
+	// bytesPerGlance of the new blob, and for all samples in one for each bytesPerSearch.
+	bytesPerGlance = 16 << 10
+	bytesPerSearch = 2 << 20
+	minSearches    = 2
+	maxSearches    = 8
+)
+
+// UseChunks lets downloads over slow links take chunks from blobs that came from the same host. It must be called
+// before the store is used.
+func (s *Store) UseChunks() { s.senders = loadSenders(s.dir + sendersFile) }
+
+// base is an open blob that may have chunks of a new one. It is not held, and may be damaged.
+type base struct {
+	*io.SectionReader
+	file *os.File
+}
+
+func closeBases(bases []base) {
+	for _, b := range bases {
+		b.file.Close()
+	}
+}
+
+// candidates returns the blobs that may serve as bases for a blob of a host, the nearest in size first.
+func (s *Store) candidates(host string, size int64) []sentBlob {
+	blobs := s.kept.list()
+	if s.kept == nil {
+		blobs = s.senders.blobsOf(host)
+	}
+
+	s.mu.Lock()
+	blobs = slices.DeleteFunc(blobs, func(b sentBlob) bool {
+		isHere := s.kept != nil || s.blobs[b.Hash] != nil || s.copyingLocked(b.Hash) != nil
+		return !isHere || b.Size/maxBaseFactor > size
+	})
+	s.mu.Unlock()
+
+	// Among blobs of almost the same size, the latest one is likely to be the previous version.
+	distance := func(b sentBlob) int64 { return max(b.Size-size, size-b.Size, size/64) }
+	slices.SortStableFunc(blobs, func(a, b sentBlob) int { return cmp.Compare(distance(a), distance(b)) })
+	return blobs[:min(int64(len(blobs)), size/bytesPerGlance)]
+}
+
+// copyingLocked returns a channel that is closed when the cache has its copy of a blob that was moved to a task. It
+// returns nil if no such copy is being made.
+func (s *Store) copyingLocked(hash string) <-chan struct{} {
+	if t := s.fetching[hash]; t != nil && t.isCopy {
+		return t.done
+	}
+	return nil
+}
+
+// openBase opens a candidate. If wait is true, it first waits for a copy that is being made for the cache.
+func (s *Store) openBase(ctx context.Context, b sentBlob, wait bool) (base, bool) {
+	s.mu.Lock()
+	copied := s.copyingLocked(b.Hash)
+	s.mu.Unlock()
+	if copied != nil && wait {
+		select {
+		case <-copied:
+		case <-ctx.Done():
+		}
+	}
+
+	var path string
+	if s.kept != nil {
+		path = s.kept.path(b.Hash)
+	} else if e := s.lookup(b.Hash); e != nil {
+		path = e.path
+	}
+
+	f, err := os.Open(path)
+	if err != nil {
+		return base{}, false
+	}
+	return base{io.NewSectionReader(f, 0, b.Size), f}, true
+}
+
+// shortlist opens the candidates that are worth a search: first those that begin or end like the new blob.
+func (s *Store) shortlist(ctx context.Context, o *chunk.Outline, candidates []sentBlob) []base {
+	limit := int(min(max(o.Size/bytesPerSearch, minSearches), maxSearches))
+
+	var likely, others []base
+	for i, c := range candidates {
+		b, ok := s.openBase(ctx, c, i < limit)
+		switch {
+		case !ok:
+		case o.SharesAnEnd(b.SectionReader):
+			likely = append(likely, b)
+		case len(others) < limit:
+			others = append(others, b)
+		default:
+			b.file.Close()
+		}
+
+		if len(likely) == limit {
+			break
+		}
+	}
+
+	all := append(likely, others...)
+	limit = min(limit, len(all))
+	closeBases(all[limit:])
+	return all[:limit]
+}
+
+// chooseBases opens the candidates that resemble the new blob. The caller closes them.
+func (s *Store) chooseBases(ctx context.Context, o *chunk.Outline, candidates []sentBlob) (chosen []base) {
+	type match struct {
+		base
+		found chunk.Found
+	}
+
+	var matches []match
+	for _, b := range s.shortlist(ctx, o, candidates) {
+		matches = append(matches, match{b, o.Find(b.SectionReader)})
+	}
+	slices.SortStableFunc(matches, func(a, b match) int { return b.found.Count() - a.found.Count() })
+
+	var covered chunk.Found
+	var total int64
+	for _, m := range matches {
+		// A rename can move all files of a tree away from the places of the samples.
+		isLastResort := len(chosen) == 0 && o.IsTree && chunk.IsTree(m.SectionReader)
+		isUseful := m.found&^covered != 0 || isLastResort
+		fits := len(chosen) < maxBases && (total+m.Size())/maxBaseFactor <= o.Size
+		if !isUseful || !fits {
+			m.file.Close()
+			continue
+		}
+
+		chosen = append(chosen, m.base)
+		covered |= m.found
+		total += m.Size()
+	}
+	return chosen
+}

@@ -1,0 +1,129 @@
+package blob
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/chunk"
+)
+
+const (
+	// basesDir follows the name of the directory of the store.
+	basesDir = "-bases"
+	// BaseTime is how long a base of KeepBases may outlast its blob.
+	BaseTime = time.Hour
+)
+
+// keptBases has hard links to blobs that came over slow links. They serve as bases after the blobs were removed. The
+// methods of a nil *keptBases do nothing.
+type keptBases struct {
+	dir string // constant
+
+	// mu guards bases and the files. Lock order: mu, then Store.mu.
+	mu    sync.Mutex
+	bases []keptBase // the latest one last
+}
+
+type keptBase struct {
+	sentBlob
+	seen time.Time // the last time that the store was known to have the blob, or the opening of the store
+}
+
+// KeepBases is UseChunks for a store without a cache, all of whose senders may read each other's blobs. A blob that
+// Pull has copied over a slow link then stays as a base for all of them, until TrimBases or Shrink removes it.
+func (s *Store) KeepBases() {
+	s.UseChunks()
+	k := &keptBases{dir: s.dir + basesDir}
+	s.kept = k
+
+	files, _ := os.ReadDir(k.dir) // it may not exist
+	written := map[string]time.Time{}
+	for _, f := range files {
+		st, err := f.Info()
+		if err == nil && tasks.IsHash(f.Name()) {
+			k.bases = append(k.bases, keptBase{sentBlob{f.Name(), st.Size()}, time.Now()})
+			written[f.Name()] = st.ModTime()
+		}
+	}
+	slices.SortFunc(k.bases, func(a, b keptBase) int { return written[a.Hash].Compare(written[b.Hash]) })
+}
+
+// HasBases reports whether KeepBases has kept a blob.
+func (s *Store) HasBases() bool { return len(s.kept.list()) > 0 }
+
+// TrimBases removes the oldest bases of KeepBases until they have at most limit bytes, and those whose blobs have been
+// gone for BaseTime. It returns the bytes that this frees. A base takes no space of its own while the store has its blob.
+func (s *Store) TrimBases(limit int64) (freed int64) {
+	k := s.kept
+	if k == nil {
+		return 0
+	}
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+
+	var staying []keptBase
+	var total int64
+	for _, b := range slices.Backward(k.bases) {
+		hasBlob := s.Has(b.Hash)
+		if hasBlob {
+			b.seen = time.Now()
+		}
+
+		fits := total+b.Size <= limit && len(staying) < maxBlobsOfAHost
+		if fits && time.Since(b.seen) < BaseTime {
+			staying = append(staying, b)
+			total += b.Size
+			continue
+		}
+
+		if err := os.Remove(k.path(b.Hash)); err == nil && !hasBlob {
+			freed += b.Size
+		}
+	}
+
+	slices.Reverse(staying)
+	k.bases = staying
+	return freed
+}
+
+func (k *keptBases) path(hash string) string { return filepath.Join(k.dir, hash) }
+
+// add keeps the file of a blob. If that fails, as on a file system without hard links, the next version travels whole.
+func (k *keptBases) add(hash string, e *entry) {
+	if k == nil || e.size < chunk.MinBytes {
+		return
+	}
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+
+	k.bases = slices.DeleteFunc(k.bases, func(b keptBase) bool { return b.Hash == hash })
+	os.Remove(k.path(hash)) // an earlier copy of the blob
+
+	if err := os.MkdirAll(k.dir, 0o700); err != nil {
+		return
+	}
+	if err := os.Link(e.path, k.path(hash)); err != nil {
+		return
+	}
+	k.bases = append(k.bases, keptBase{sentBlob{hash, e.size}, time.Now()})
+}
+
+// list returns the bases, the latest one first.
+func (k *keptBases) list() (blobs []sentBlob) {
+	if k == nil {
+		return nil
+	}
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, b := range slices.Backward(k.bases) {
+		blobs = append(blobs, b.sentBlob)
+	}
+	return blobs
+}

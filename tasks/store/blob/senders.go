@@ -1,0 +1,234 @@
+package blob
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/chunk"
+)
+
+// Speeds in bytes a second.
+const (
+	// chunkSpeed is about how fast two nodes cut a blob, and the receiver copies and hashes it. A faster link carries
+	// whole blobs.
+	chunkSpeed = 150e6
+	// slowSpeed is the speed of a link beside which a local copy of a blob costs nothing that matters.
+	slowSpeed = 30e6
+)
+
+const (
+	// chunkRoundTrips is what a transfer by chunks costs in further round trips, with a margin.
+	chunkRoundTrips = 4
+	// minSaving is the least time that chunks must be able to save. Shorter times are mostly noise.
+	minSaving = 10 * time.Millisecond
+	// measuredBytes is about how much of the latest downloads the speed of a link covers.
+	measuredBytes = 256 << 20
+
+	maxSenders      = 16
+	maxBlobsOfAHost = 1024
+	// saveDelay is how long a change of the senders waits for further ones before it is written.
+	saveDelay = time.Second
+	// sendersFile follows the name of the directory of the store.
+	sendersFile = "-senders.json"
+)
+
+// senders remembers the hosts whose links are slower than chunkSpeed, and the blobs that came from them. The methods
+// of a nil *senders do nothing, and report no slow link.
+type senders struct {
+	path   string     // constant
+	saving sync.Mutex // held while the file is written; lock order: saving, then mu
+
+	// mu guards the fields below. It is not held over I/O.
+	mu     sync.Mutex
+	byHost map[string]*sender
+	save   *time.Timer // nil while the file is up to date
+	closed bool
+}
+
+// sender is a host on a slow link.
+type sender struct {
+	Bytes   float64    `json:"bytes"`   // of the latest whole downloads
+	Seconds float64    `json:"seconds"` // that they took
+	Used    time.Time  `json:"used"`
+	Blobs   []sentBlob `json:"blobs"` // the most recently used one last
+
+	roundTrip time.Duration // of the last request for an outline
+}
+
+type sentBlob struct {
+	Hash string `json:"hash"`
+	Size int64  `json:"size"`
+}
+
+// loadSenders reads the file of an earlier store. Without a valid file, the next blobs travel whole.
+func loadSenders(path string) *senders {
+	ss := &senders{path: path}
+	b, _ := os.ReadFile(path)
+	if err := json.Unmarshal(b, &ss.byHost); err != nil || ss.byHost == nil {
+		ss.byHost = map[string]*sender{}
+	}
+
+	maps.DeleteFunc(ss.byHost, func(_ string, h *sender) bool { return h == nil || h.Bytes <= 0 })
+	for _, h := range ss.byHost {
+		h.Blobs = slices.DeleteFunc(h.Blobs, func(b sentBlob) bool { return !tasks.IsHash(b.Hash) })
+	}
+	return ss
+}
+
+// timeFor returns the expected time of a whole download.
+func (h *sender) timeFor(size int64) time.Duration {
+	return seconds(float64(size) * h.Seconds / h.Bytes)
+}
+
+func seconds(s float64) time.Duration { return time.Duration(min(s, 1e9) * float64(time.Second)) }
+
+// saving returns how much time chunks can save at best.
+func (h *sender) saving(size int64) time.Duration {
+	return h.timeFor(size) - seconds(float64(size)/chunkSpeed) - chunkRoundTrips*h.roundTrip
+}
+
+// measure records the time that size bytes from a host took.
+func (ss *senders) measure(host string, size int64, took time.Duration) {
+	if ss == nil || size < chunk.MinBytes {
+		return
+	}
+
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+
+	h := ss.byHost[host]
+	if h == nil {
+		h = &sender{Used: time.Now()}
+	}
+
+	weight := min(1, max(measuredBytes-float64(size), 0)/max(h.Bytes, 1))
+	h.Bytes = weight*h.Bytes + float64(size)
+	h.Seconds = weight*h.Seconds + took.Seconds()
+
+	isFast := h.Seconds < h.Bytes/chunkSpeed+minSaving.Seconds()
+	if isFast && ss.byHost[host] == nil {
+		return
+	}
+
+	ss.byHost[host] = h
+	if len(ss.byHost) > maxSenders {
+		byUse := func(a, b string) int { return ss.byHost[a].Used.Compare(ss.byHost[b].Used) }
+		delete(ss.byHost, slices.MinFunc(slices.Collect(maps.Keys(ss.byHost)), byUse))
+	}
+	ss.changedLocked()
+}
+
+// noteRoundTrip records the time of a small request to a host.
+func (ss *senders) noteRoundTrip(host string, took time.Duration) {
+	if ss == nil {
+		return
+	}
+
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if h := ss.byHost[host]; h != nil && (h.roundTrip == 0 || took < h.roundTrip) {
+		h.roundTrip = took
+	}
+}
+
+// note records that a host has a blob.
+func (ss *senders) note(host, hash string, size int64) {
+	if ss == nil || size < chunk.MinBytes {
+		return
+	}
+
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+
+	h := ss.byHost[host]
+	if h == nil {
+		return
+	}
+
+	h.Used = time.Now()
+	b := sentBlob{hash, size}
+	if i := slices.Index(h.Blobs, b); i >= 0 { // a new order is not worth a write
+		h.Blobs = append(slices.Delete(h.Blobs, i, i+1), b)
+		return
+	}
+
+	surplus := max(len(h.Blobs)+1-maxBlobsOfAHost, 0)
+	h.Blobs = append(slices.Delete(h.Blobs, 0, surplus), b)
+	ss.changedLocked()
+}
+
+// ask returns the answer of a question about a host, or false if its link is not known as slow.
+func (ss *senders) ask(host string, question func(*sender) bool) bool {
+	if ss == nil {
+		return false
+	}
+
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	h := ss.byHost[host]
+	return h != nil && question(h)
+}
+
+// isSlow reports whether the link to a host is slower than slowSpeed.
+func (ss *senders) isSlow(host string) bool {
+	return ss.ask(host, func(h *sender) bool { return h.Bytes < h.Seconds*slowSpeed })
+}
+
+// chunksPay reports whether chunks can be faster than a whole download of size bytes from a host.
+func (ss *senders) chunksPay(host string, size int64) bool {
+	return size >= chunk.MinBytes && ss.ask(host, func(h *sender) bool { return h.saving(size) >= minSaving })
+}
+
+// blobsOf returns the blobs of a host, the most recently used one first.
+func (ss *senders) blobsOf(host string) (blobs []sentBlob) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if h := ss.byHost[host]; h != nil {
+		blobs = slices.Clone(h.Blobs)
+	}
+	slices.Reverse(blobs)
+	return blobs
+}
+
+func (ss *senders) changedLocked() {
+	if ss.save == nil && !ss.closed {
+		ss.save = time.AfterFunc(saveDelay, ss.write)
+	}
+}
+
+// write brings the file up to date. The file only saves time, so write neither syncs it nor reports errors.
+func (ss *senders) write() {
+	ss.saving.Lock()
+	defer ss.saving.Unlock()
+
+	ss.mu.Lock()
+	if ss.save == nil {
+		ss.mu.Unlock()
+		return
+	}
+	ss.save.Stop()
+	ss.save = nil
+	b, err := json.Marshal(ss.byHost)
+	ss.mu.Unlock()
+
+	if err == nil {
+		os.WriteFile(ss.path, b, 0o600)
+	}
+}
+
+// close writes the last changes.
+func (ss *senders) close() {
+	if ss == nil {
+		return
+	}
+
+	ss.mu.Lock()
+	ss.closed = true
+	ss.mu.Unlock()
+	ss.write()
+}

@@ -1,0 +1,133 @@
+package chunk
+
+import "io"
+
+// Range is a part of a content.
+type Range struct{ At, Size int64 }
+
+func (r Range) end() int64 { return r.At + r.Size }
+
+// Base is a content of the receiver, with its chunks.
+type Base struct {
+	Data   io.ReaderAt
+	Chunks []Chunk
+}
+
+// piece is a range of a base. If base is nil, it is a range of the new content that the sender must supply.
+type piece struct {
+	Range
+	base io.ReaderAt
+}
+
+// Plan lists the sources of the parts of a content, in the order of the content.
+type Plan []piece
+
+// NewPlan returns the plan for a content with the given chunks.
+func NewPlan(chunks []Chunk, bases []Base) Plan {
+	known := map[Chunk]piece{}
+	for _, b := range bases {
+		at := int64(0)
+		for _, c := range b.Chunks {
+			known[c] = piece{Range{at, c.Size}, b.Data}
+			at += c.Size
+		}
+	}
+
+	var p Plan
+	at := int64(0)
+	for _, c := range chunks {
+		next, isKnown := known[c]
+		if !isKnown {
+			next = piece{Range: Range{at, c.Size}}
+		}
+		p = p.add(next)
+		at += c.Size
+	}
+	return p
+}
+
+// WholePlan returns the plan that takes all of a content from the sender.
+func WholePlan(size int64) Plan { return Plan{{Range: Range{0, size}}} }
+
+// add appends a piece, or extends the last piece if the new one continues it.
+func (p Plan) add(next piece) Plan {
+	if len(p) > 0 {
+		last := &p[len(p)-1]
+		if last.base == next.base && last.end() == next.At {
+			last.Size += next.Size
+			return p
+		}
+	}
+	return append(p, next)
+}
+
+// From returns the plan for the content without its first n bytes.
+func (p Plan) From(n int64) Plan {
+	for len(p) > 0 && p[0].Size <= n {
+		n -= p[0].Size
+		p = p[1:]
+	}
+	if len(p) == 0 {
+		return nil
+	}
+
+	rest := append(Plan(nil), p...)
+	rest[0].At += n
+	rest[0].Size -= n
+	return rest
+}
+
+// Missing returns the ranges that the sender must supply, in ascending order, and their total size.
+func (p Plan) Missing() (ranges []Range, size int64) {
+	for _, piece := range p {
+		if piece.base == nil {
+			ranges = append(ranges, piece.Range)
+			size += piece.Size
+		}
+	}
+	return ranges, size
+}
+
+// Reader returns the content. missing has the bytes of the ranges that Missing returns. If missing or a base ends
+// early, the reader returns io.ErrUnexpectedEOF.
+func (p Plan) Reader(missing io.Reader) io.Reader { return &planReader{rest: p, missing: missing} }
+
+type planReader struct {
+	rest    Plan
+	done    int64 // bytes of rest[0]
+	missing io.Reader
+}
+
+func (r *planReader) Read(b []byte) (n int, err error) {
+	if len(r.rest) == 0 {
+		return 0, io.EOF
+	}
+
+	p := r.rest[0]
+	b = b[:min(int64(len(b)), p.Size-r.done)]
+	if p.base == nil {
+		n, err = r.missing.Read(b)
+	} else {
+		n, err = p.base.ReadAt(b, p.At+r.done)
+	}
+
+	r.done += int64(n)
+	if r.done == p.Size {
+		r.rest = r.rest[1:]
+		r.done = 0
+		return n, nil
+	}
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
+}
+
+// Extract returns the bytes of ranges of a content, one range after the other.
+func Extract(content io.ReaderAt, ranges []Range) io.Reader {
+	p := make(Plan, len(ranges))
+	for i, r := range ranges {
+		p[i] = piece{r, content}
+	}
+	return p.Reader(nil)
+}
