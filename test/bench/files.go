@@ -71,6 +71,12 @@ func randomFile(path string, size int64) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
+func randomBytes(n int) []byte {
+	b := make([]byte, n)
+	rand.Read(b)
+	return b
+}
+
 // transferFile runs a task that gets o.File as its input, or returns it as its output.
 func transferFile(ctx context.Context, a *agent.Agent, o order) error {
 	t := tasks.Task{Kind: tasks.Command, Argv: []string{"ln", o.File, "out"}, Outputs: []string{"out"}}
@@ -131,14 +137,7 @@ var sshConfig = sync.OnceValues(func() (string, error) {
 	}
 	port := l.Addr().(*net.TCPAddr).Port
 	l.Close()
-	server := fmt.Sprintf("ListenAddress 127.0.0.1:%d\nHostKey %s/key\nAuthorizedKeysFile %[2]s/key.pub\nPidFile none\nStrictModes no\n"+
-		"AuthenticationMethods publickey\nSubsystem sftp internal-sftp\n", port, dir)
-	client := fmt.Sprintf("Host bench\nHostName 127.0.0.1\nPort %d\nIdentityFile %s/key\nIdentitiesOnly yes\nBatchMode yes\nConnectionAttempts 10\n"+
-		"UserKnownHostsFile %[2]s/known\nStrictHostKeyChecking accept-new\nLogLevel ERROR\nCiphers aes128-gcm@openssh.com\n"+
-		"ControlMaster auto\nControlPath %[2]s/control\nControlPersist 60\n", port, dir)
-	err = errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(dir+"/sshd", []byte(server), 0o600), os.WriteFile(dir+"/ssh", []byte(client), 0o600),
-		exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", dir+"/key").Run())
-	if err != nil {
+	if err := writeSSHFiles(dir, "127.0.0.1", port); err != nil {
 		return "", err
 	}
 	argv := []string{"/usr/sbin/sshd", "-D", "-e", "-o", "LogLevel=ERROR", "-f", dir + "/sshd"}
@@ -157,3 +156,24 @@ var sshConfig = sync.OnceValues(func() (string, error) {
 	})
 	return dir + "/ssh", nil
 })
+
+// writeSSHFiles makes the directory dir with a new key, the configuration "sshd" of a server at an
+// address, and the configuration "ssh" of its client. Sessions have dir as their home.
+func writeSSHFiles(dir, host string, port int) error {
+	server := fmt.Sprintf("ListenAddress %s:%d\nHostKey %s/key\nAuthorizedKeysFile %[3]s/key.pub\nPidFile none\nStrictModes no\n"+
+		"AuthenticationMethods publickey\nSubsystem sftp internal-sftp\nMaxSessions 64\nSetEnv HOME=%[3]s\n", host, port, dir)
+	client := fmt.Sprintf("Host bench\nHostName %s\nPort %d\nIdentityFile %s/key\nIdentitiesOnly yes\nBatchMode yes\nConnectionAttempts 10\n"+
+		"UserKnownHostsFile %[3]s/known\nStrictHostKeyChecking accept-new\nLogLevel ERROR\nCiphers aes128-gcm@openssh.com\n"+
+		"ControlMaster auto\nControlPath %[3]s/control\nControlPersist 60\n", host, port, dir)
+
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	if err := os.WriteFile(dir+"/sshd", []byte(server), 0o600); err != nil {
+		return err
+	}
+	if err := os.WriteFile(dir+"/ssh", []byte(client), 0o600); err != nil {
+		return err
+	}
+	return runQuietly(exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", dir+"/key"))
+}

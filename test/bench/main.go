@@ -22,6 +22,11 @@ type row struct {
 	parties []party
 }
 
+var (
+	givenProgram  = flag.String("scagent", "", "the program for rows that run its commands (default: built from this checkout)")
+	processorTime = flag.Bool("cpu", false, "measure the processor time of all started processes instead")
+)
+
 // tempDir is removed at the end.
 var tempDir string
 
@@ -67,6 +72,9 @@ func run(names, only string, runs int, verbose bool) error {
 			continue
 		}
 		r.parties = slices.DeleteFunc(r.parties, func(p party) bool { return !strings.Contains(p.name, only) })
+		if *processorTime {
+			r = asProcessorTime(r)
+		}
 		if err := measure(ctx, r, runs, verbose); err != nil {
 			return fmt.Errorf("%s: %w", r.name, err)
 		}

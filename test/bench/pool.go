@@ -314,8 +314,12 @@ func resident(pid int) (float64, error) {
 	return float64(pages*os.Getpagesize()) / 1e6, err
 }
 
-// program builds scagent in a temporary directory, and returns its path.
+// program returns the path of scagent. Unless -scagent names it, it is built in a temporary directory.
 var program = sync.OnceValues(func() (string, error) {
+	if *givenProgram != "" {
+		return filepath.Abs(*givenProgram)
+	}
+
 	dir, err := os.MkdirTemp(tempDir, "program-")
 	if err != nil {
 		return "", err

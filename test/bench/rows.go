@@ -9,12 +9,13 @@ import (
 )
 
 func rows() []row {
-	return []row{
+	oneHost := []row{
 		noopRow(1000), noopRow(10000), latencyRow("p50"), latencyRow("p99"), securedRow(), commandRow(), fileRow("in"), fileRow("out"),
 		fanRow(16), fanRow(64), coldRow(64), shellRow(64),
 		joinRow(16), joinRow(64), lossRow(16), lossRow(64), idleRow(16), scriptRow(), memoryRow(), memberRow(10_000 - 1),
 		sharedDirectoryRow(), imageStartRow(),
 	}
+	return append(oneHost, networkRows()...)
 }
 
 // pair is a client with the servers that it needs. All runs of a row use the same pair.

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package main
+
+// networkRows returns no rows, because they need network namespaces.
+func networkRows() []row { return nil }
