@@ -166,6 +166,9 @@ func (a *Agent) openMaster(context.Context) (err error) {
 	}
 
 	mc := a.masterConfig()
+	if mc.Journal != nil {
+		a.contents.Blobs.ExpectSync()
+	}
 	if a.master, err = master.New(mc); err != nil {
 		return err
 	}

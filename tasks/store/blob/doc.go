@@ -80,6 +80,8 @@
 // makes the copy for the cache. If the user changes the file too early, the copy does not match
 // its hash and is dropped. A file that was passed on, or came over a slow link, is not moved.
 //
+// After ExpectSync, the disk writes the blobs of Put, Take and Receive while they arrive.
+//
 // When the disk is full, an incoming blob asks for space (SetRoom), and continues if it gets some.
 //
 // A crash of the machine can damage blobs, so those of a previous agent are hashed again before their

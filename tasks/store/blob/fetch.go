@@ -180,6 +180,7 @@ func (s *Store) Receive(ctx context.Context, client *http.Client, from string, s
 	}
 	defer func() { d.end(err) }()
 
+	d.original = true
 	if d.size > 0 { // else the download does not wait until the sender has read the file
 		err = d.askMarks(ctx)
 	}

@@ -47,6 +47,7 @@ func (s *Store) put(ctx context.Context, r io.Reader, limit int64, e *entry) (ha
 	defer in.discard()
 
 	in.source = newPutReader(ctx, r)
+	in.original = !e.cached
 	if err := in.copy(ctx, in.source, limit); err != nil {
 		if errors.Is(err, ErrTooLarge) {
 			err = fmt.Errorf("%w: more than %d bytes", ErrTooLarge, limit)
@@ -67,7 +68,8 @@ type inbound struct {
 	sums *sums
 	size int64 // bytes written and added to sums
 
-	source *putReader // nil unless the data comes from Put or Take
+	source   *putReader // nil unless the data comes from Put or Take
+	original bool       // it is not for the cache
 }
 
 // begin creates an incomplete blob. The name of its file has the given prefix.
@@ -119,7 +121,11 @@ func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func(
 		}
 	})
 
+	disk := in.newWriteback()
+	defer disk.stop()
+
 	for ctx.Err() == nil && !in.sums.bad.Load() {
+		disk.grow(in.size)
 		if in.size > 0 && in.size%reserveBytes == 0 {
 			reserve(in.f, in.size, min(reserveBytes, limit-in.size))
 		}

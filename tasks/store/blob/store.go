@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -61,6 +62,9 @@ type Store struct {
 	senders *senders   // nil without UseChunks
 	kept    *keptBases // nil without KeepBases
 	lists   sync.Map   // *chunkList by hash: those that are being computed, or were computed within listTime
+
+	expectsSync  atomic.Bool                   // see ExpectSync
+	startWriting func(f *os.File, at, n int64) // tests replace it
 
 	// mu guards the fields below. Except in Open, it is not held over I/O.
 	mu       sync.Mutex
@@ -115,6 +119,7 @@ func Open(dir string, cacheBytes int64) (*Store, error) {
 		fetching: make(map[string]*transfer),
 		damaged:  make(map[string]bool),
 	}
+	s.startWriting = startWriting
 	s.removed = sync.NewCond(&s.mu)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 
