@@ -133,6 +133,18 @@ type upload struct {
 	size int64 // 0: unknown
 }
 
+// uploadPieceBytes is how much of a large upload is read and sent at once. net/http would take 32 KiB, and
+// make three system calls for each piece.
+const uploadPieceBytes = 512 << 10
+
+// WriteTo sends the content.
+func (u upload) WriteTo(w io.Writer) (int64, error) {
+	if u.size < uploadPieceBytes {
+		return io.Copy(w, struct{ io.Reader }{u.Reader})
+	}
+	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{u.Reader}, make([]byte, uploadPieceBytes))
+}
+
 // DropBlob undoes one PutBlob: the agent removes the content when the last task that names it has
 // ended. Agents of earlier versions reject the request, and keep the content for some minutes.
 func (c *Client) DropBlob(ctx context.Context, hash string) error {

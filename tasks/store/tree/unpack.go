@@ -147,7 +147,7 @@ func (u *Unpacker) File(name string, mode fs.FileMode, from io.Reader, size int6
 	}
 
 	fill := func(f *os.File) error {
-		n, err := io.Copy(f, io.LimitReader(from, size+1))
+		n, err := copyToFile(f, from, size+1)
 		if err == nil && n != size {
 			err = fmt.Errorf("its size is not the announced %d bytes", size)
 		}
@@ -157,6 +157,17 @@ func (u *Unpacker) File(name string, mode fs.FileMode, from io.Reader, size int6
 		return &PathError{name, err}
 	}
 	return nil
+}
+
+// copyToFile copies at most limit bytes. It writes a large stream in larger pieces than io.Copy.
+func copyToFile(f *os.File, from io.Reader, limit int64) (int64, error) {
+	const pieceBytes = 512 << 10
+
+	limited := io.LimitReader(from, limit)
+	if _, isFile := from.(*os.File); isFile || limit < pieceBytes {
+		return io.Copy(f, limited)
+	}
+	return io.CopyBuffer(writeOnly{f}, limited, make([]byte, pieceBytes))
 }
 
 // write makes a file, or leaves it out if Skip accepts the error.
