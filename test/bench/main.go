@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/scagent/scagent/agent"
 )
@@ -56,7 +57,7 @@ func main() {
 
 // run measures the rows with the given names, or all.
 func run(names, only string, runs int, verbose bool) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var err error
 	if tempDir, err = os.MkdirTemp("", "scagent-bench-"); err != nil {

@@ -21,6 +21,7 @@ const roleVar = "SCAGENT_BENCH_ROLE"
 var roles = map[string]func(in *json.Decoder, out *json.Encoder) error{}
 
 func play(role string) {
+	defer endProfile()
 	log.SetFlags(0)
 	log.SetPrefix("bench: " + role + ": ")
 	if err := roles[role](json.NewDecoder(bufio.NewReader(os.Stdin)), json.NewEncoder(os.Stdout)); err != nil && err != io.EOF {
