@@ -202,6 +202,30 @@ func TestFastLinkCarriesWholeBlobs(t *testing.T) {
 	})
 }
 
+func TestChunksReturnAfterALateOutline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newMeteredLink(t)
+		to := openWithChunks(t, t.TempDir())
+		content := noise(300_000)
+		editAndFetch := func() {
+			content = edited(content, "new")
+			l.fetch(t, to, "a", content)
+		}
+		editAndFetch()
+
+		l.alter = func(string, []byte) { time.Sleep(150 * time.Millisecond) }
+		editAndFetch()
+		l.alter = nil
+		editAndFetch()
+		l.wantRequests(t) // the round trips seem to cost more than the blob
+
+		for range 4 {
+			editAndFetch()
+		}
+		l.wantBytes(t, 0, editBytes)
+	})
+}
+
 func TestBlobsOfAnotherHostAreNoBases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newMeteredLink(t)

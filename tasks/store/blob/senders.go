@@ -57,7 +57,7 @@ type sender struct {
 	Used    time.Time  `json:"used"`
 	Blobs   []sentBlob `json:"blobs"` // the most recently used one last
 
-	roundTrip time.Duration // of the last request for an outline
+	roundTrip time.Duration // estimated from the requests for outlines
 }
 
 type sentBlob struct {
@@ -109,6 +109,7 @@ func (ss *senders) measure(host string, size int64, took time.Duration) {
 	weight := min(1, max(measuredBytes-float64(size), 0)/max(h.Bytes, 1))
 	h.Bytes = weight*h.Bytes + float64(size)
 	h.Seconds = weight*h.Seconds + took.Seconds()
+	h.roundTrip -= h.roundTrip / 4 // so a time that was too long does not prevent its own correction
 
 	isFast := h.Seconds < h.Bytes/chunkSpeed+minSaving.Seconds()
 	if isFast && ss.byHost[host] == nil {
@@ -131,9 +132,15 @@ func (ss *senders) noteRoundTrip(host string, took time.Duration) {
 
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if h := ss.byHost[host]; h != nil && (h.roundTrip == 0 || took < h.roundTrip) {
-		h.roundTrip = took
+
+	h := ss.byHost[host]
+	if h == nil {
+		return
 	}
+	if h.roundTrip > 0 { // one late answer must not count fully
+		took = min(took, 2*h.roundTrip)
+	}
+	h.roundTrip = took
 }
 
 // note records that a host has a blob.
