@@ -23,10 +23,11 @@ func (c *slowCache) Has(hash string) bool {
 	return has
 }
 
-func (c *slowCache) Evict(hash string) { c.blobs.Delete(hash) }
-func (c *slowCache) Settle()           {}
-func (c *slowCache) CacheBytes() int64 { return 1 << 40 }
-func (c *slowCache) FreeBytes() int64  { return 1 << 40 }
+func (c *slowCache) Arrived(string) int64 { return 0 }
+func (c *slowCache) Evict(hash string)    { c.blobs.Delete(hash) }
+func (c *slowCache) Settle()              {}
+func (c *slowCache) CacheBytes() int64    { return 1 << 40 }
+func (c *slowCache) FreeBytes() int64     { return 1 << 40 }
 
 func (c *slowCache) open(_ context.Context, _ string, content *tasks.Content) (io.ReadCloser, error) {
 	if !c.Has(content.Blob) {

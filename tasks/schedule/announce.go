@@ -12,6 +12,9 @@ import (
 // same priority.
 
 const (
+	// announcedPerTask is how many tasks are announced to a worker for each that occupies it. With one, its link would
+	// be idle from the end of an input until the next announcement.
+	announcedPerTask = 2
 	// maxAnnouncedTo bounds the queued tasks that are announced to one worker.
 	maxAnnouncedTo = 32
 	// maxAnnounced bounds them for all workers together, and so the cost of a search in a queue.
@@ -51,9 +54,10 @@ func (s *Scheduler) announce() {
 	}
 }
 
-// wantsAnnouncement reports whether w has fewer announced tasks than tasks that occupy it.
+// wantsAnnouncement reports whether w should get another announcement.
 func (s *Scheduler) wantsAnnouncement(w *Worker) bool {
-	return w.Linked && !w.overtaken && w.announced < min(w.tasks.n-w.ending, maxAnnouncedTo) && s.isOpen(w)
+	wanted := min(announcedPerTask*(w.tasks.n-w.ending), maxAnnouncedTo)
+	return w.announced < wanted && w.Linked && !w.overtaken && s.isOpen(w)
 }
 
 func (s *Scheduler) announceTo(w *Worker, t *Task) {
@@ -158,8 +162,8 @@ func (s *Scheduler) isPromisedElsewhere(t *Task, w *Worker) bool {
 	return a != nil && a.to != w && s.isOpen(a.to) && !s.isOverdue(a)
 }
 
-// isOverdue reports whether an announced task has waited for so long that the other workers have had two turns each.
-func (s *Scheduler) isOverdue(a *announcement) bool { return a.skipped >= 2*s.announced.queued }
+// isOverdue reports whether an announced task was skipped as often as there are announced tasks.
+func (s *Scheduler) isOverdue(a *announcement) bool { return a.skipped >= s.announced.queued }
 
 // countQueued is called when t enters a queue, with n = 1, and when it leaves one, with n = -1.
 func (s *Scheduler) countQueued(t *Task, n int) {

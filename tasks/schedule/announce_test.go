@@ -56,10 +56,10 @@ func wantSteps(t *testing.T, got, want string) {
 }
 
 func TestWorkerGetsTheTaskThatWasAnnouncedToIt(t *testing.T) {
-	b := withInputs(2, 6)
-	wantSteps(t, b.steps(), "w1 gets L 0, w0 gets L 1, w0 expects L 2, w1 expects L 3")
-	wantSteps(t, b.finish(1), "w1 gets L 3, w1 expects L 4")
-	wantSteps(t, b.finish(0), "w0 gets L 2, w0 expects L 5")
+	b := withInputs(2, 8)
+	wantSteps(t, b.steps(), "w1 gets L 0, w0 gets L 1, w0 expects L 2, w1 expects L 3, w0 expects L 4, w1 expects L 5")
+	wantSteps(t, b.finish(1), "w1 gets L 3, w1 expects L 6")
+	wantSteps(t, b.finish(0), "w0 gets L 2, w0 expects L 7")
 }
 
 func TestIdleWorkerGetsTaskThatWasAnnouncedToAnother(t *testing.T) {

@@ -118,6 +118,10 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 	}
 	defer func() { d.end(err) }()
 
+	s.mu.Lock()
+	t.path = d.path
+	s.mu.Unlock()
+
 	if t.size > chunkBytes {
 		if err := d.askMarks(ctx); err != nil {
 			return nil, err

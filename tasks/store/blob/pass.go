@@ -25,6 +25,7 @@ type transfer struct {
 	entry   *entry        // constant; becomes the entry of the blob
 	done    chan struct{} // constant; closed at the end
 	isCopy  bool          // it is the copy for the cache
+	path    string        // of the incomplete file of a download
 	name    string        // of the incomplete file; empty if it is not passed on
 	checked int64         // bytes that have matched their marks
 	grown   chan struct{} // closed and replaced when checked changes

@@ -7,9 +7,9 @@
 // # Order
 //
 // Inputs are fetched in the order in which they are needed: those of running attempts, then those of queued attempts,
-// then those of announced tasks. A large input has the link for itself. Small ones, up to windowBytes together, travel
-// at the same time, so that they share a round trip. When a runner needs a missing input, a large download for a later
-// task is interrupted, and continues afterwards.
+// then those of announced tasks. A large input has the link for itself, and the next download connects just before its
+// end. Small ones, up to windowBytes together, travel at the same time, so that they share a round trip. When a runner
+// needs a missing input, a large download for a later task is interrupted, and continues afterwards.
 //
 // # Disk
 //

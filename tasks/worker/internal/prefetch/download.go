@@ -29,14 +29,15 @@ func (f *Fetcher) wakeLocked() {
 // run starts downloads and watches the disk, until there are no inputs.
 func (f *Fetcher) run() {
 	for {
-		goesOn, watchesDisk := f.step(f.cache.FreeBytes())
+		f.noteProgress()
+		goesOn, again := f.step(f.cache.FreeBytes())
 		if !goesOn {
 			return
 		}
 
 		var check <-chan time.Time
-		if watchesDisk {
-			check = time.After(diskInterval)
+		if again > 0 {
+			check = time.After(again)
 		}
 		select {
 		case <-f.wake:
@@ -45,8 +46,9 @@ func (f *Fetcher) run() {
 	}
 }
 
-// step removes or fetches inputs, as the free space of the disk allows.
-func (f *Fetcher) step(freeBytes int64) (goesOn, watchesDisk bool) {
+// step removes or fetches inputs, as the free space of the disk allows. again is the time until the next step, or 0 if
+// only a change needs one.
+func (f *Fetcher) step(freeBytes int64) (goesOn bool, again time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
@@ -54,7 +56,14 @@ func (f *Fetcher) step(freeBytes int64) (goesOn, watchesDisk bool) {
 	limit := f.limitLocked(freeBytes)
 	f.shedLocked(limit)
 	f.startLocked(limit)
-	return f.running, f.aheadBytes > 0
+
+	switch {
+	case slices.ContainsFunc(f.downloads, (*input).isWatched):
+		again = progressInterval
+	case f.aheadBytes > 0:
+		again = diskInterval
+	}
+	return f.running, again
 }
 
 // startLocked starts downloads in the order of need, up to the first that has to wait. The inputs may take limit bytes.
@@ -102,7 +111,9 @@ func (f *Fetcher) startWishLocked(w *wish, limit int64) bool {
 func (f *Fetcher) hasWindowLocked(size int64) bool {
 	travelling := f.openBytes
 	for _, in := range f.downloads {
-		travelling += in.content.Size
+		if !in.progress.endsSoon {
+			travelling += in.content.Size
+		}
 	}
 	return travelling == 0 || travelling+size <= windowBytes && len(f.downloads) < maxDownloads
 }
@@ -113,6 +124,7 @@ func (f *Fetcher) downloadLocked(in *input) {
 	in.state = loading
 	in.stop = stop
 	in.stopped = make(chan struct{})
+	in.progress = progress{began: time.Now()}
 	f.countLocked(in)
 	f.downloads = append(f.downloads, in)
 

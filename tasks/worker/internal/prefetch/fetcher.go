@@ -16,6 +16,8 @@ const maxWaiting = 256
 type Cache interface {
 	// Has reports whether a content is on this node. It must not block.
 	Has(hash string) bool
+	// Arrived returns how many bytes of a content its running download has stored.
+	Arrived(hash string) int64
 	// Evict removes a content, or a part of it, unless it is in use. It must not block.
 	Evict(hash string)
 	// Settle waits until removed contents no longer take space.
@@ -72,6 +74,8 @@ type input struct {
 	counted bool               // its size is part of Fetcher.aheadBytes
 	stop    context.CancelFunc // of the download; nil unless one runs
 	stopped chan struct{}      // closed when the download has ended
+
+	progress progress // of the download
 }
 
 // Fetcher fetches inputs ahead.

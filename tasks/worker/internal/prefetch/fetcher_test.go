@@ -22,14 +22,24 @@ const large = 10 << 20
 type store struct {
 	mu        sync.Mutex
 	blobs     map[string]int64
-	diskBytes int64 // free without the blobs
-	failures  int   // of the next downloads
+	diskBytes int64         // free without the blobs
+	connect   time.Duration // how long a download waits for its first byte
+	began     sync.Map      // of the downloads, by hash
+	failures  int           // of the next downloads
 }
 
 func (s *store) Has(hash string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.blobs[hash] > 0
+}
+
+func (s *store) Arrived(hash string) int64 {
+	began, ok := s.began.Load(hash)
+	if !ok {
+		return 0
+	}
+	return int64(large * max(0, time.Since(began.(time.Time))-s.connect).Seconds())
 }
 
 func (s *store) Evict(hash string) { s.change(func() { delete(s.blobs, hash) }) }
@@ -59,8 +69,9 @@ func (s *store) open(ctx context.Context, _ string, c *tasks.Content) (r io.Read
 		return r, nil
 	}
 
+	s.began.Store(c.Blob, time.Now())
 	select {
-	case <-time.After(time.Second):
+	case <-time.After(s.connect + time.Second):
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -129,6 +140,15 @@ func TestLargeInputsArriveOneByOneInOrderOfNeed(t *testing.T) {
 		r.hasAfter(time.Second, "a")
 		r.hasAfter(time.Second, "a c")
 		r.hasAfter(time.Second, "a b c")
+	})
+}
+
+func TestNextDownloadConnectsBeforeTheEndOfALargeOne(t *testing.T) {
+	inRig(t, func(r rig) {
+		r.connect = 300 * time.Millisecond
+		r.want(Announced, "a", "b")
+		r.hasAfter(2250*time.Millisecond, "a")
+		r.hasAfter(100*time.Millisecond, "a b")
 	})
 }
 

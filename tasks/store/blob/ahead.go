@@ -1,7 +1,25 @@
 package blob
 
+import "os"
+
 // CacheBytes returns the size of the cache.
 func (s *Store) CacheBytes() int64 { return s.cache }
+
+// Arrived returns how many bytes of a blob its running Fetch has stored.
+func (s *Store) Arrived(hash string) int64 {
+	var path string
+	s.mu.Lock()
+	if t := s.fetching[hash]; t != nil {
+		path = t.path
+	}
+	s.mu.Unlock()
+
+	st, err := os.Stat(path)
+	if err != nil {
+		return 0
+	}
+	return st.Size()
+}
 
 // Evict removes a fetched blob, or what its broken download has left, unless it is held. Settle waits until the space
 // is free.

@@ -1,0 +1,62 @@
+package prefetch
+
+import (
+	"slices"
+	"time"
+)
+
+// A download needs several round trips before its first byte. The link would be idle meanwhile. So the next download
+// starts that much before the end of a large one.
+
+const (
+	// progressInterval is the time between two looks at a large download.
+	progressInterval = 25 * time.Millisecond
+	// maxLead bounds how long before its end the next one starts.
+	maxLead = 500 * time.Millisecond
+)
+
+// progress is what is known of the speed of a download.
+type progress struct {
+	began      time.Time
+	firstAt    time.Time // when data was first seen
+	firstBytes int64
+	endsSoon   bool // the next download may start
+}
+
+// note records that so many of size bytes have arrived.
+func (p *progress) note(arrived, size int64) {
+	if p.firstBytes == 0 {
+		p.firstAt = time.Now()
+		p.firstBytes = arrived
+	}
+	if arrived <= p.firstBytes {
+		return
+	}
+
+	perByte := float64(time.Since(p.firstAt)) / float64(arrived-p.firstBytes)
+	lead := p.firstAt.Sub(p.began) - time.Duration(perByte*float64(p.firstBytes))
+	left := time.Duration(perByte * float64(size-arrived))
+	p.endsSoon = left <= min(lead, maxLead)
+}
+
+// isWatched reports whether the progress of a running download matters.
+func (in *input) isWatched() bool { return in.content.Size > windowBytes && !in.progress.endsSoon }
+
+// noteProgress looks at the large download, of which only one is not about to end.
+func (f *Fetcher) noteProgress() {
+	var in *input
+	f.mu.Lock()
+	if i := slices.IndexFunc(f.downloads, (*input).isWatched); i >= 0 {
+		in = f.downloads[i]
+	}
+	f.mu.Unlock()
+	if in == nil {
+		return
+	}
+
+	arrived := f.cache.Arrived(in.content.Blob)
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	in.progress.note(arrived, in.content.Size)
+}
