@@ -153,14 +153,14 @@ func TestWorkersPassAnInputOn(t *testing.T) {
 				notices = append(notices, e.Text)
 			}
 		}
-		if want := regexp.MustCompile(`sending an input: 1 of 3 hosts done, [12]\.\d MB/s, \ds left`); !slices.ContainsFunc(notices, want.MatchString) {
+		if want := regexp.MustCompile(`sending an input: [0-2] of 3 hosts done, [12]\.\d MB/s, \ds left`); !slices.ContainsFunc(notices, want.MatchString) {
 			t.Errorf("the notices are %q, want one like %s", notices, want)
 		}
 		if n := p.done(t, id, "true"); n != 3 {
 			t.Errorf("%d workers got the input, want 3", n)
 		}
 		for i := 1; i <= 4; i++ {
-			p.wantSent(t, i, 1.05)
+			p.wantSent(t, i, 1.25) // the workers also test other sources
 		}
 	})
 }

@@ -24,8 +24,12 @@ const (
 	receiversPath = "/receivers"
 	// reportTimeout limits a report. A receiver that has not reported for this time is no source.
 	reportTimeout = 3 * blob.ReportInterval
-	// maxPeers is the number of sources that a worker tries before it asks the master's node.
-	maxPeers = 2
+	// olderPeers is the number of sources for a worker that asks for no other number.
+	olderPeers = 2
+	// lingerTime is how long a receiver of a small blob stays a source. Its download may be too short to overlap with others.
+	lingerTime = 10 * time.Second
+	// nodeHeader names the sender of a request in a pool without a secret, see Store.Sender.
+	nodeHeader = "Scagent-Node"
 )
 
 // receiver is a node that downloads a blob of this one.
@@ -37,31 +41,64 @@ type receiver struct {
 
 	size  int64     // bytes that were left at its first report
 	began time.Time // of that report
+
+	lingers bool // the blob is small, see lingerTime
 }
 
 func (r *receiver) active() bool { return r.left > 0 && time.Since(r.seen) < reportTimeout }
+
+// supplies reports whether the receiver is likely to have the blob, or to get it soon.
+func (r *receiver) supplies() bool { return r.active() || r.lingers && time.Since(r.seen) < lingerTime }
 
 // chains has the receivers of the blobs of this node.
 type chains struct {
 	mu     sync.Mutex
 	byHash map[string][]*receiver // the earliest first
+	swept  time.Time              // when the ended chains were last removed
 }
 
-// note records a report, and returns the sources for its node, which has the address from.
-func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left int64) (peers []string) {
+// sweepLocked removes the chains that have ended. A run may begin hundreds a second, so it does that only once a second.
+func (c *chains) sweepLocked() {
+	if time.Since(c.swept) < time.Second {
+		return
+	}
+
+	c.swept = time.Now()
+	maps.DeleteFunc(c.byHash, func(_ string, rs []*receiver) bool {
+		return !slices.ContainsFunc(rs, (*receiver).supplies)
+	})
+}
+
+// refer reports whether other nodes can supply a small blob to a node, which has the address from. If not, the node
+// gets the blob from this one, sends no reports, and becomes a source.
+func (c *chains) refer(hash string, m *membership.Member, from netip.Addr) (hasPeers bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.sweepLocked()
 
-	maps.DeleteFunc(c.byHash, func(_ string, rs []*receiver) bool {
-		return !slices.ContainsFunc(rs, (*receiver).active)
-	})
+	chain := slices.DeleteFunc(c.byHash[hash], func(r *receiver) bool { return r.node == m.ID })
+	hasPeers = len(sourcesOf(chain, from, 1)) > 0
+	if !hasPeers && !m.Closed && !m.Relayed {
+		chain = append(chain, &receiver{node: m.ID, addr: from, seen: time.Now(), lingers: true})
+	}
+
+	c.byHash[hash] = chain
+	return hasPeers
+}
+
+// note records a report, and returns up to most sources for its node, which has the address from.
+func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left int64, most int) (peers []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sweepLocked()
 
 	// A node that was silent goes to the end of the chain.
 	chain := slices.DeleteFunc(c.byHash[hash], func(r *receiver) bool { return r.node == m.ID && !r.active() })
 	i := slices.IndexFunc(chain, func(r *receiver) bool { return r.node == m.ID })
 	if i < 0 {
 		i = len(chain)
-		chain = append(chain, &receiver{node: m.ID, size: left, began: time.Now()})
+		isSmall := i > 0 && chain[0].lingers
+		chain = append(chain, &receiver{node: m.ID, size: left, began: time.Now(), lingers: isSmall})
 	}
 	c.byHash[hash] = chain
 
@@ -70,12 +107,16 @@ func (c *chains) note(hash string, m *membership.Member, from netip.Addr, left i
 	if !m.Closed && !m.Relayed {
 		chain[i].addr = from
 	}
+	return sourcesOf(chain[:i], from, most)
+}
 
-	// The sources are the latest predecessors in the same subnet, then those at the same site.
+// sourcesOf returns up to most sources for a node with the address from: its latest predecessors in the same subnet,
+// then those at the same site.
+func sourcesOf(predecessors []*receiver, from netip.Addr, most int) (peers []string) {
 	for _, network := range networksOf(from) {
-		for _, r := range slices.Backward(chain[:i]) {
-			isSource := r.active() && network.Contains(r.addr)
-			if isSource && len(peers) < maxPeers && !slices.Contains(peers, r.node) {
+		for _, r := range slices.Backward(predecessors) {
+			isSource := r.supplies() && network.Contains(r.addr)
+			if isSource && len(peers) < most && !slices.Contains(peers, r.node) {
 				peers = append(peers, r.node)
 			}
 		}
@@ -130,10 +171,41 @@ func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string)
 	case err != nil || left > MaxBytes:
 		http.Error(w, "want left=BYTES", http.StatusBadRequest)
 	default:
-		from, _ := netip.ParseAddrPort(r.RemoteAddr) // an invalid address is in no network
-		peers := s.chains.note(hash, &m, from.Addr().Unmap().WithZone(""), int64(left))
+		most, _ := strconv.Atoi(r.URL.Query().Get("peers")) // older workers name no number
+		peers := s.chains.note(hash, &m, sourceAddr(r), int64(left), min(max(most, olderPeers), blob.MaxPeers))
 		io.WriteString(w, strings.Join(peers, "\n"))
 	}
+}
+
+// refersToPeers reports whether the caller should get a small blob from other nodes, see blob.PeersHeader.
+func (s *Store) refersToPeers(r *http.Request, hash string) bool {
+	if r.Method != http.MethodGet || r.Header.Get(blob.PeersHeader) == "" {
+		return false
+	}
+
+	m, known := s.Sender(r)
+	if !known || !tasks.IsHash(hash) || !s.Blobs.Has(hash) {
+		return false
+	}
+	return s.chains.refer(hash, &m, sourceAddr(r))
+}
+
+// sourceAddr returns the address from which a request came. An invalid address is in no network.
+func sourceAddr(r *http.Request) netip.Addr {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return from.Addr().Unmap().WithZone("")
+}
+
+// named is a transport whose requests name their node, so that it can become a source.
+type named struct {
+	http.RoundTripper
+	node string
+}
+
+func (n named) RoundTrip(req *http.Request) (*http.Response, error) {
+	req = req.Clone(req.Context())
+	req.Header.Set(nodeHeader, n.node)
+	return n.RoundTripper.RoundTrip(req)
 }
 
 // reporter returns the Report for a blob of a node. After an error there are no peers.
@@ -142,14 +214,14 @@ func (s *Store) reporter(node, hash string) blob.Report {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 		defer cancel()
 
-		path := fmt.Sprintf("%s%s%s?left=%d", Path, hash, receiversPath, left)
+		path := fmt.Sprintf("%s%s%s?left=%d&peers=%d", Path, hash, receiversPath, left, blob.MaxPeers)
 		res, err := s.Request(ctx, s.Client, http.MethodPost, node, path)
 		if err != nil {
 			return nil
 		}
 		defer res.Body.Close()
 
-		ids, _ := io.ReadAll(io.LimitReader(res.Body, 256))
+		ids, _ := io.ReadAll(io.LimitReader(res.Body, 128*blob.MaxPeers))
 		for id := range strings.FieldsSeq(string(ids)) {
 			peers = append(peers, "http://"+url.PathEscape(id)+Path+hash)
 		}

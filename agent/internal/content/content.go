@@ -7,8 +7,9 @@
 //
 // Workers that download the same input form a chain: each gets it from the one that began before it.
 // They report to the master's node, which has their order and knows their progress.
-// A worker reports once a second, and the first answer names its sources. It passes on each chunk that
-// matches the mark of the master's node.
+// A worker reports once a second, and the first answer names its sources. It passes the data on as it
+// arrives, and bypasses a slow source. The first worker that needs an input of up to 4 MiB sends no
+// reports: its request for the data makes it a source, and the master's node refers the next workers to it.
 package content
 
 import (
@@ -89,6 +90,7 @@ func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content) (io.Re
 	}
 
 	client, url := s.at(node, c)
+	client = &http.Client{Transport: named{client.Transport, s.Node}}
 	f, err := s.Blobs.Fetch(ctx, client, url, c.Blob, c.Size, s.reporter(node, c.Blob))
 	if err != nil {
 		return nil, err
@@ -215,6 +217,11 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, Path)
 	if hash, ok := strings.CutSuffix(name, receiversPath); ok && r.Method == http.MethodPost {
 		s.serveReport(w, r, hash)
+		return
+	}
+
+	if s.refersToPeers(r, name) {
+		w.WriteHeader(http.StatusMultipleChoices)
 		return
 	}
 

@@ -38,9 +38,15 @@
 //
 // A Report names peers: other nodes that download the same blob. Fetch takes the marks from the sender,
 // and the data from the first peer. It compares each chunk with the hash in its mark, so it need not
-// trust a peer. When a peer fails, is silent for 30 s or sends a wrong chunk, Fetch continues at the
-// last good chunk with the next peer, and then with the sender. Meanwhile the Store passes its good
-// chunks on to other nodes.
+// trust a peer. When a peer fails or is silent for 30 s, Fetch continues with the next peer, and then
+// with the sender. After a wrong chunk, it does so at the last good one. Meanwhile the Store passes the data
+// on to other nodes as it arrives, in pieces of about 5 ms. They check it themselves.
+//
+// A blob of up to a chunk has no marks, and is compared with its hash. Fetch asks the sender for it, and
+// the sender may refer it to peers (PeersHeader).
+//
+// A download from a peer tests the sources further up the chain, after 0.3 s and then less and less often.
+// It changes to one that is ahead and twice as fast. So a slow host delays only itself.
 //
 // # Chunks
 //

@@ -46,6 +46,12 @@ type download struct {
 	name      string // at the sender
 	total     int64
 	senderSum string // the checksum that the sender reported, if any
+	piece     int64  // the size of the next piece
+	pace      pace
+
+	passed     *transfer       // nil unless other nodes may read the file; constant during run
+	nearSender bool            // the peers are all nodes between this one and the sender; constant while they are in use
+	askPeers   func() []string // if not nil, the next request has PeersHeader
 }
 
 // beginDownload opens the part that an earlier download has left, or creates an empty file.
@@ -56,6 +62,7 @@ func (s *Store) beginDownload(client *http.Client, from, name string, size int64
 		from:    from,
 		name:    name,
 		total:   size,
+		piece:   downloadPieceBytes,
 	}
 	d.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	if d.inbound == nil {
@@ -126,8 +133,8 @@ func (d *download) askMarks(ctx context.Context) error {
 	return err
 }
 
-// run completes the blob. It uses the chunks of the file that match their marks, then each of the
-// peers until it fails, and then the sender.
+// run completes the blob. It uses the chunks of the file that match their marks, then the
+// peers, and then the sender.
 func (d *download) run(ctx context.Context, peers []string) error {
 	d.sums.good = d.sums.clone()
 	if d.size > 0 {
@@ -139,23 +146,31 @@ func (d *download) run(ctx context.Context, peers []string) error {
 		}
 	}
 
-	for _, peer := range peers {
-		err := d.receive(ctx, peer+checkedPath)
-		if err == nil || errors.Is(err, ErrFull) {
+	if askPeers := d.askPeers; askPeers != nil {
+		err := d.retry(ctx, func() error { return d.receive(ctx, d.from) })
+		if !errors.Is(err, errAskPeers) {
 			return err
 		}
-		if err := d.rewind(); err != nil {
-			return err
-		}
+		d.askPeers = nil
+		peers = askPeers()
 	}
 
-	return d.retry(ctx, func() error { return d.receive(ctx, d.from) })
+	d.nearSender = len(peers) < MaxPeers
+	return d.receiveFromAny(ctx, peers)
 }
 
 // rewind removes the data after the last mark that matched.
 func (d *download) rewind() error {
 	d.sums.rewind()
+	return d.cut()
+}
+
+// cut removes the data that d.sums lacks.
+func (d *download) cut() error {
 	d.size = d.sums.size
+	if d.passed != nil {
+		d.s.arrive(d.passed, d.size)
+	}
 
 	if _, err := d.f.Seek(d.size, io.SeekStart); err != nil {
 		return d.s.writeError(err)
@@ -231,6 +246,13 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	if method == http.MethodGet && !strings.HasSuffix(url, marksPath) {
 		d.s.links.Accept(req)
 	}
+	if strings.HasSuffix(url, checkedPath) {
+		req.Header.Set(uncheckedHeader, "1")
+	}
+	mayAskPeers := d.askPeers != nil && at == 0
+	if mayAskPeers {
+		req.Header.Set(PeersHeader, "1")
+	}
 	if at > 0 {
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", at))
 	}
@@ -245,6 +267,8 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	switch {
 	case resp.StatusCode == http.StatusOK && at == 0:
 	case resp.StatusCode == http.StatusPartialContent && strings.HasPrefix(resp.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", at)):
+	case resp.StatusCode == http.StatusMultipleChoices && mayAskPeers:
+		return fmt.Errorf("%w: %w", errPermanent, errAskPeers)
 	case resp.StatusCode == http.StatusNotFound:
 		return ErrNotFound
 	case resp.StatusCode >= 500 || resp.StatusCode == http.StatusTooManyRequests:
@@ -287,7 +311,7 @@ func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time
 
 	// A copied piece is hashed while the next one arrives. A queue would gain a twentieth, and double the memory.
 	queued := 0
-	next := func() (func(), error) { return d.copyPiece(resp.Body, downloadPieceBytes, d.total) }
+	next := func() (func(), error) { return d.copyPiece(resp.Body, d.piece, d.total) }
 	if move := moverOf(resp.Body); move != nil && d.sums.sha != nil {
 		queued = maxQueuedMoves
 		next = func() (func(), error) { return d.movePiece(move) }
@@ -296,12 +320,17 @@ func (d *download) readBody(ctx context.Context, resp *http.Response, idle *time
 	return d.pump(ctx, d.total, queued, func() (func(), error) {
 		idle.Reset(fetchIdle)
 		defer idle.Stop()
-		return next()
+
+		began := time.Now()
+		before := d.size
+		add, err := next()
+		d.notePiece(d.size-before, time.Since(began))
+		return add, err
 	})
 }
 
 const (
-	// downloadPieceBytes is the size of the pieces of a download. A quarter of it costs up to a third more time.
+	// downloadPieceBytes is the usual size of the pieces of a download. A quarter of it costs up to a third more time.
 	downloadPieceBytes = 1 << 20
 	// maxQueuedMoves is how many moved pieces may wait for their hash. They take no memory of this process.
 	maxQueuedMoves = 64
@@ -312,7 +341,7 @@ const (
 // waits for data. Without a hash, copyPiece is faster.
 func (d *download) movePiece(move mover) (add func(), err error) {
 	at := d.size
-	n, err := move(d.f, min(downloadPieceBytes-at%downloadPieceBytes, d.total-at))
+	n, err := move(d.f, min(d.piece-at%d.piece, d.total-at))
 	d.size += n
 
 	switch {

@@ -16,7 +16,7 @@ import (
 
 // Fetch opens the blob with the given hash and size. If the store does not have it, Fetch downloads
 // it from a URL that ServeHTTP serves. Concurrent calls for one hash share a download. If report is
-// not nil, other nodes that download a large blob can supply it, and can get it from this one.
+// not nil, other nodes that download the blob can supply it, and can get it from this one.
 //
 // A large blob that came straight from the URL has only been compared with checksums, not with its hash. If
 // another caller fetches it from a different host, Fetch hashes it first. So a forged blob only reaches
@@ -129,8 +129,14 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 	}
 
 	var peers []string
-	if d.sums.want != nil && report != nil {
-		peers = s.join(ctx, t, d.path, report)
+	switch {
+	case report == nil:
+	case d.sums.want != nil:
+		d.offer(t)
+		peers = s.join(ctx, t, report)
+	case t.size >= minSharedBytes && t.size <= chunkBytes:
+		d.offer(t)
+		d.askPeers = func() []string { return s.join(ctx, t, report) }
 	}
 
 	host := t.entry.source
@@ -152,6 +158,7 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 		return nil, fmt.Errorf("fetch blob from %s: %w: want %s, got %s", from, ErrCorrupt, hash, d.sums.hash())
 	}
 
+	s.advance(t, t.size) // a blob without marks is checked only now
 	t.entry.verified = verified
 	return d.commit(hash, t.entry)
 }

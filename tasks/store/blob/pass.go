@@ -14,9 +14,17 @@ import (
 // ReportInterval is the time between two calls of a Report.
 const ReportInterval = time.Second
 
-// A Report tells the sender of a large blob how many bytes this node still lacks. It returns the
+const (
+	// uncheckedHeader asks a peer for all data that it has, also after its last mark.
+	uncheckedHeader = "Scagent-Unchecked"
+	// hasHeader says how many bytes of the blob a peer can send at once.
+	hasHeader = "Scagent-Has"
+)
+
+// A Report tells the sender of a blob how many bytes this node still lacks. It returns the
 // URLs of the blob on other nodes that began to download it earlier, the best first. Fetch calls it
-// before the download, each ReportInterval during it, and at its end.
+// before the download, each ReportInterval during it, and at its end. For a blob of up to a chunk, it does so
+// only if the sender asks for that; see PeersHeader.
 type Report func(ctx context.Context, left int64) (peers []string)
 
 // transfer is a download in progress, or a copy for the cache. Store.mu guards its fields.
@@ -28,7 +36,8 @@ type transfer struct {
 	path    string        // of the incomplete file of a download
 	name    string        // of the incomplete file; empty if it is not passed on
 	checked int64         // bytes that have matched their marks
-	grown   chan struct{} // closed and replaced when checked changes
+	arrived int64         // bytes in the file
+	grown   chan struct{} // closed and replaced when checked or arrived changes
 }
 
 func (s *Store) addTransferLocked(hash string, size int64, e *entry) *transfer {
@@ -57,16 +66,38 @@ func (s *Store) advance(t *transfer, checked int64) {
 	t.grown = make(chan struct{})
 }
 
-func (s *Store) progress(t *transfer) (checked int64, grown <-chan struct{}) {
+// arrive notes the size of the file of t.
+func (s *Store) arrive(t *transfer, size int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	close(t.grown)
+	t.arrived = size
+	t.grown = make(chan struct{})
+}
+
+// progress returns how many bytes of t have matched their marks, or with unchecked, how many have arrived.
+func (s *Store) progress(t *transfer, unchecked bool) (size int64, grown <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if unchecked {
+		return max(t.checked, t.arrived), t.grown
+	}
 	return t.checked, t.grown
 }
 
-// join offers the file of t to other nodes, starts the reports, and returns the peers.
-func (s *Store) join(ctx context.Context, t *transfer, path string, report Report) (peers []string) {
+// offer lets other nodes read the file of d, which is the download of t.
+func (d *download) offer(t *transfer) {
+	d.passed = t
+	d.piece = minPassedPieceBytes
+
+	d.s.mu.Lock()
+	defer d.s.mu.Unlock()
+	t.name = filepath.Base(d.path)
+}
+
+// join starts the reports, and returns the peers.
+func (s *Store) join(ctx context.Context, t *transfer, report Report) (peers []string) {
 	s.mu.Lock()
-	t.name = filepath.Base(path)
 	if !s.closed() {
 		s.wg.Go(func() { s.keepReporting(t, report) })
 	}
@@ -85,13 +116,14 @@ func (s *Store) keepReporting(t *transfer, report Report) {
 			return
 		}
 
-		checked, _ := s.progress(t)
-		report(s.ctx, t.size-checked)
+		done, _ := s.progress(t, t.size <= chunkBytes) // a small blob has no marks
+		report(s.ctx, t.size-done)
 	}
 }
 
-// passOn serves a fetched blob, also while it arrives: each chunk when it has matched its mark. The blob
-// may not have been compared with its hash. If the download fails, the body breaks off.
+// passOn serves a fetched blob, also while it arrives: each piece at once with uncheckedHeader, and else each
+// chunk when it has matched its mark. The blob may not have been compared with its hash. If the download fails, the
+// body breaks off.
 func (s *Store) passOn(w http.ResponseWriter, r *http.Request, hash string) {
 	f, t, err := s.openChecked(r.Context(), hash)
 	if err != nil {
@@ -107,6 +139,9 @@ func (s *Store) passOn(w http.ResponseWriter, r *http.Request, hash string) {
 		return
 	}
 
+	unchecked := r.Header.Get(uncheckedHeader) != ""
+	has, _ := s.progress(t, unchecked)
+	w.Header().Set(hasHeader, strconv.FormatInt(has, 10))
 	w.Header().Set("Content-Length", strconv.FormatInt(t.size-at, 10))
 	if at > 0 {
 		w.Header().Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", at, t.size-1, t.size))
@@ -114,8 +149,8 @@ func (s *Store) passOn(w http.ResponseWriter, r *http.Request, hash string) {
 	}
 
 	for ended := false; ; {
-		checked, grown := s.progress(t)
-		n, err := io.CopyN(w, f, max(0, checked-at))
+		has, grown := s.progress(t, unchecked)
+		n, err := io.CopyN(w, f, max(0, has-at))
 		at += n
 		if err != nil || at == t.size || ended {
 			return

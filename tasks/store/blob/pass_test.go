@@ -206,13 +206,13 @@ func TestMarksAreTheSumsOfTheBeginnings(t *testing.T) {
 	}
 }
 
-func TestCheckedChunksArePassedOnDuringTheDownload(t *testing.T) {
+func TestDataIsPassedOnDuringTheDownload(t *testing.T) {
 	withMaster(t, func(t *testing.T, l *lan, master *node) {
 		a, b, c := l.node("a"), l.node("b"), l.node("c")
 		resume := master.pauseAt(chunkBytes + downloadPieceBytes)
 		waits := []func() (*Held, error){l.fetch(t.Context(), a, master), l.fetch(t.Context(), b, master, a), l.fetch(t.Context(), c, master, b)}
-		if first, last := received(t, a.Store), received(t, c.Store); first <= chunkBytes || last != chunkBytes {
-			t.Errorf("the first node has %d bytes and the last %d, want more than a chunk and one chunk", first, last)
+		if first, last := received(t, a.Store), received(t, c.Store); first <= chunkBytes || last != first {
+			t.Errorf("the first node has %d bytes and the last %d, want the same, and more than a chunk", first, last)
 		}
 		resume()
 		for i, wait := range waits {
@@ -246,7 +246,6 @@ func TestSenderSuppliesTheRestWhenAPeerFails(t *testing.T) {
 		from int
 	}{
 		{"it dies", func(n *node) { n.serve(&flaky{Handler: n.Store, after: chunkBytes + 1000}) }, chunkBytes},
-		{"it is silent", func(n *node) { n.pauseAt(chunkBytes + pieceBytes) }, chunkBytes},
 		{"it has dropped the blob", func(n *node) { n.Expire(sum(large())) }, 0},
 		{"it forges a chunk", sends(forged), chunkBytes},
 		{"its last byte is wrong", sends(lastByte), 2 * chunkBytes},
@@ -275,12 +274,12 @@ func TestSecondPeerReplacesOneThatStops(t *testing.T) {
 		resume()
 		mustEnd(t, first)
 		mustEnd(t, third)
-		a.wantRequests(t, 0, chunkBytes)
+		a.wantRequests(t, 0, chunkBytes+pieceBytes)
 		master.wantRequests(t, 0)
 	})
 }
 
-func TestDamagedChunkIsNotPassedOn(t *testing.T) {
+func TestDamagedChunkIsNotPassedOnToOlderNodes(t *testing.T) {
 	withMaster(t, func(t *testing.T, l *lan, master *node) {
 		spoil(t, master.blobs[sum(large())].path, chunkBytes+5)
 		a := l.node("a")

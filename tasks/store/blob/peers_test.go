@@ -1,0 +1,69 @@
+package blob
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+)
+
+func TestSilentPeerIsBypassedAndItsDataIsKept(t *testing.T) {
+	withMaster(t, func(t *testing.T, l *lan, master *node) {
+		peer := l.node("peer")
+		mustPut(t, peer.Store, large())
+		peer.pauseAt(chunkBytes + pieceBytes)
+
+		began := time.Now()
+		mustEnd(t, l.fetch(t.Context(), l.node("worker"), master, peer))
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("Fetch took %v", took)
+		}
+		if want := fmt.Sprintf("bytes=%d-", chunkBytes+pieceBytes); !slices.Contains(master.ranges, want) {
+			t.Errorf("the sender was asked for the ranges %q, want %q", master.ranges, want)
+		}
+	})
+}
+
+func TestWrongSmallBlobOfAPeerIsReplaced(t *testing.T) {
+	small := noise(minSharedBytes)
+	wrong := bytes.Clone(small)
+	wrong[0]++
+
+	for name, sent := range map[string]int{"it sends all": len(wrong), "it is bypassed": len(wrong) / 2} {
+		t.Run(name, func(t *testing.T) {
+			withMaster(t, func(t *testing.T, l *lan, master *node) {
+				hash := mustPut(t, master.Store, small)
+				master.serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if r.Header.Get(PeersHeader) != "" {
+						w.WriteHeader(http.StatusMultipleChoices)
+						return
+					}
+					master.Store.ServeHTTP(w, r)
+				}))
+
+				peer := l.node("peer")
+				peer.serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					w.Write(wrong[:sent])
+					if sent < len(wrong) {
+						w.(http.Flusher).Flush()
+						<-r.Context().Done()
+					}
+				}))
+
+				worker := l.node("worker")
+				report := func(context.Context, int64) []string { return []string{peer.url(hash)} }
+				h, err := worker.Fetch(t.Context(), l.client, master.url(hash), hash, int64(len(small)), report)
+				if err != nil {
+					t.Fatalf("Fetch = %v", err)
+				}
+				defer h.Close()
+
+				mustHave(t, worker.Store, small)
+				peer.wantRequests(t, 0)
+			})
+		})
+	}
+}
