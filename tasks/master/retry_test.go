@@ -115,6 +115,24 @@ func TestTaskFailsIfNoWorkerCanStartIt(t *testing.T) {
 	})
 }
 
+func TestCancelledTaskThatCouldNotStartIsNoFailure(t *testing.T) {
+	r := func(context.Context, *tasks.Attempt) tasks.Outcome {
+		time.Sleep(time.Second)
+		return tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart}
+	}
+	withJournals(t, 1, r, func(t *testing.T, b *cluster) {
+		ids := b.submitMany(1, tasks.Any())
+		time.Sleep(500 * time.Millisecond)
+		if _, err := b.m.Cancel(ids[0], tasks.StopCancel); err != nil {
+			t.Fatal(err)
+		}
+
+		if res := b.awaitFinal(ids)[0]; res.State != tasks.StateCancelled {
+			t.Errorf("it is %s with the code %s, want cancelled", res.State, res.Code)
+		}
+	})
+}
+
 // Followers attach, and slow ones read on, while the next attempt is written to the journal. Output of
 // the attempt before must not appear as that of the next one, whose output must be complete.
 func TestFollowerSeparatesAttemptsWhileNextIsRecorded(t *testing.T) {
