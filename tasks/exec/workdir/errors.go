@@ -12,8 +12,10 @@ import (
 // internal returns an error whose cause is this machine, not the task. what names the failed step.
 func internal(what string, err error) error {
 	text := fmt.Sprintf("%s: %v", what, err)
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if isFull(err) {
 		text = what + ": the disk of the work directories is full"
 	}
 	return &process.Error{Code: tasks.Internal, Text: text, Err: err}
 }
+
+func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

@@ -6,7 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"testing/iotest"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -26,6 +28,8 @@ func (m *movable) MoveTo(path string) (bool, error) {
 	}
 	return true, os.Rename(m.path, path)
 }
+
+func (m *movable) Surrender(path string) (bool, error) { return true, os.Rename(m.path, path) }
 
 // moving makes an attempt whose blobs are files; those whose names begin with
 // "stays" cannot be moved.
@@ -62,6 +66,28 @@ func TestInputsMoveIfTheyCan(t *testing.T) {
 	}
 	if left, err := os.ReadDir(d.Path()); err != nil || len(left) != 3 { // and .tmp
 		t.Errorf("the directory has %v, %v, want a, d and .tmp", left, err)
+	}
+}
+
+func TestInputMovesIfItsCopyFillsTheDisk(t *testing.T) {
+	const content = "too large for two copies"
+	path := filepath.Join(t.TempDir(), "blob")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	a := attempt(&tasks.Task{Inputs: []tasks.Input{blob("d/a", content, 0)}}, nil)
+	a.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) {
+		failing := io.MultiReader(strings.NewReader(content[:3]), iotest.ErrReader(syscall.ENOSPC))
+		return &movable{failing, path, true}, nil
+	}
+
+	d := mustCreate(t, a)
+	if err := d.Place(t.Context(), a); err != nil {
+		t.Fatalf("Place = %v", err)
+	}
+	if b, err := os.ReadFile(filepath.Join(d.Path(), "d", "a")); string(b) != content {
+		t.Errorf("the input is %q, %v; want %q", b, err, content)
 	}
 }
 

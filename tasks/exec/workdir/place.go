@@ -257,9 +257,10 @@ func awaitForks() {
 }
 
 // mover is content that can become a file without a copy. MoveTo reports whether it did;
-// if not, it leaves nothing at path.
+// if not, it leaves nothing at path. Surrender is MoveTo for a disk that has no room for a copy.
 type mover interface {
 	MoveTo(path string) (bool, error)
+	Surrender(path string) (bool, error)
 }
 
 // arriving is the name of a moved file until it gets its own name, by a hard link through an
@@ -271,16 +272,34 @@ const arriving = ".scagent-arriving"
 func (d *Dir) write(root *os.Root, name string, mode fs.FileMode, from io.Reader) (int64, error) {
 	// MoveTo uses a path. In a directory of another user, that user may have replaced a
 	// part of the path, so that it leads to where the user must not write.
-	if m, ok := from.(mover); ok && d.user == nil {
-		moved, err := m.MoveTo(filepath.Join(d.path, arriving))
-		if err != nil {
-			return 0, err
-		}
-		if moved {
-			return settle(root, name, mode)
-		}
+	m, ok := from.(mover)
+	if !ok || d.user != nil {
+		return copyInput(root, name, mode, from)
 	}
 
+	to := filepath.Join(d.path, arriving)
+	moved, err := m.MoveTo(to)
+	if err != nil {
+		return 0, err
+	}
+	if moved {
+		return settle(root, name, mode)
+	}
+
+	n, err := copyInput(root, name, mode, from)
+	if !isFull(err) {
+		return n, err
+	}
+
+	root.Remove(name) // if the partial copy stays, settle fails
+	if moved, _ := m.Surrender(to); !moved {
+		return 0, err
+	}
+	return settle(root, name, mode)
+}
+
+// copyInput makes a file with the data of from, and returns its size.
+func copyInput(root *os.Root, name string, mode fs.FileMode, from io.Reader) (int64, error) {
 	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return 0, err

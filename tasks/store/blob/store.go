@@ -57,6 +57,8 @@ type Store struct {
 	makeRoom func(bytes int64) bool  // see SetRoom; nil if no space can be freed
 	repair   func(hash string) error // see SetRepair; nil if damaged blobs are removed
 
+	freeBytes func(dir string) int64 // tests replace it
+
 	links squeeze.Links // to the senders of downloads
 
 	senders *senders   // nil without UseChunks
@@ -98,7 +100,7 @@ type entry struct {
 	staged   bool                   // constant: it has a random name, see Stage
 	source   string                 // constant: host that an unverified blob came from; empty: a previous agent
 	marks    func() ([]byte, error) // returns the marks; set once the blob is verified
-	passed   bool                   // another node has opened the file through passOn, so no task may change it
+	passed   bool                   // a reader without a hold has opened the file, so no task may change it
 	damaged  bool                   // it waits for repair, see SetRepair
 
 	verifying sync.Mutex // held while the blob is hashed, so that concurrent callers share the work
@@ -120,6 +122,7 @@ func Open(dir string, cacheBytes int64) (*Store, error) {
 		damaged:  make(map[string]bool),
 	}
 	s.startWriting = startWriting
+	s.freeBytes = freeBytes
 	s.removed = sync.NewCond(&s.mu)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 
@@ -233,6 +236,9 @@ func (s *Store) open(hash string, trust time.Duration) (*os.File, *entry, error)
 	s.mu.Lock()
 	e := s.blobs[hash]
 	missing := e == nil || e.staged && e.holds == 0 // see loadStagedLocked
+	if !missing {
+		e.passed = true
+	}
 	s.mu.Unlock()
 	if missing {
 		return nil, nil, s.missing(hash)

@@ -1,0 +1,110 @@
+package blob
+
+import (
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+
+	"github.com/shirou/gopsutil/v4/disk"
+)
+
+// MoveTo moves the blob to the file path, which must not exist, if that is better than a copy. It
+// reports whether it did. It moves a blob that was just downloaded and has no other user, and makes
+// the copy for the cache in the background. The caller may change the file at once: a copy that
+// does not match the hash is dropped. If the disk has no room for a copy, MoveTo is Surrender.
+func (h *Held) MoveTo(path string) (bool, error) {
+	s, e := h.s, h.e
+	if e != nil && s.freeBytes(filepath.Dir(path)) < e.size {
+		return h.Surrender(path)
+	}
+	return h.move(path, true)
+}
+
+// Surrender moves a downloaded blob that has no other user to the file path, which must not exist. It reports whether
+// it did. The cache keeps no copy.
+func (h *Held) Surrender(path string) (bool, error) { return h.move(path, false) }
+
+// move is MoveTo if the disk has room for a copy, and else Surrender.
+func (h *Held) move(path string, hasRoom bool) (bool, error) {
+	if _, err := os.Lstat(path); err == nil {
+		return false, &fs.PathError{Op: "move blob", Path: path, Err: fs.ErrExist}
+	}
+
+	s, e := h.s, h.e
+	if e == nil {
+		return false, nil
+	}
+
+	// Beside a slow download a copy is cheap, and the cache then keeps the blob even if the caller changes its file.
+	staysCached := hasRoom && e.size <= s.cache
+	if staysCached && s.senders.isSlow(e.source) {
+		return false, nil
+	}
+
+	from, err := os.Open(h.Name())
+	if err != nil {
+		return false, err
+	}
+
+	s.mu.Lock()
+	isDownload := e.cached && e.source != ""
+	hasOneUser := !e.passed && e.holds == 1
+	mayLeave := !e.verified || !hasRoom && isDownload
+	moved := !s.closed() && hasOneUser && mayLeave && s.blobs[h.hash] == e
+	copied := moved && staysCached
+	if moved {
+		s.dropLocked(h.hash, e)
+		h.e = nil
+	}
+	if copied {
+		t := s.addTransferLocked(h.hash, e.size, &entry{cached: true, verified: true}) // a Fetch of this blob waits for the copy
+		t.isCopy = true
+		s.wg.Go(func() {
+			defer from.Close()
+			defer s.endTransfer(h.hash)
+			s.fill(h.hash, from, t)
+		})
+	}
+	s.mu.Unlock()
+
+	if !copied {
+		from.Close()
+	}
+	if !moved {
+		return false, nil
+	}
+
+	if err := os.Rename(e.path, path); err != nil { // path is on another file system
+		s.remove(e.path)
+		return false, nil
+	}
+	return true, nil
+}
+
+// fill makes the cache copy of a blob whose file was moved to a task. If that fails, the next Fetch
+// downloads the blob again.
+func (s *Store) fill(hash string, from io.Reader, t *transfer) {
+	s.filling.Lock()
+	defer s.filling.Unlock()
+
+	in, err := s.begin("")
+	if err != nil {
+		return
+	}
+	defer in.discard()
+
+	if err := in.copy(s.ctx, from, t.size); err == nil && in.sums.hash() == hash {
+		in.commit(hash, t.entry)
+	}
+}
+
+// freeBytes returns the free space on the disk of a directory, or the largest number if that is unknown.
+func freeBytes(dir string) int64 {
+	u, err := disk.Usage(dir)
+	if err != nil || u.Total == 0 { // some file systems report no sizes
+		return math.MaxInt64
+	}
+	return int64(min(u.Free, math.MaxInt64))
+}

@@ -1,0 +1,68 @@
+package blob
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+)
+
+func fillDisk(s *Store) { s.freeBytes = func(string) int64 { return markedBytes - 1 } }
+
+func TestDownloadMovesIfNoCopyCanStay(t *testing.T) {
+	old := noise(markedBytes)
+	b := edited(old, "new")
+
+	for name, prepare := range map[string]func(*testing.T, *meteredLink, *Store){
+		"small disk":  func(_ *testing.T, _ *meteredLink, s *Store) { fillDisk(s) },
+		"small cache": func(_ *testing.T, _ *meteredLink, s *Store) { s.cache = markedBytes - 1 },
+		"small disk and chunks": func(t *testing.T, l *meteredLink, s *Store) {
+			l.fetch(t, s, "a", old)
+			fillDisk(s)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := newMeteredLink(t)
+				to := openWithChunks(t, t.TempDir())
+				prepare(t, l, to)
+				h := l.hold(t, to, "a", b)
+				defer h.Close()
+
+				path := filepath.Join(t.TempDir(), "input")
+				if moved, err := h.MoveTo(path); !moved {
+					t.Fatalf("MoveTo = false, %v", err)
+				}
+				if got, err := os.ReadFile(path); !bytes.Equal(got, b) {
+					t.Errorf("the file has other data: %d bytes, %v", len(got), err)
+				}
+
+				synctest.Wait()
+				if to.Has(sum(b)) {
+					t.Error("the cache has a copy")
+				}
+			})
+		})
+	}
+}
+
+func TestBlobWithAReaderStaysOnAFullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := openWithChunks(t, t.TempDir())
+		fillDisk(to)
+		b := noise(markedBytes)
+		h := newMeteredLink(t).hold(t, to, "a", b)
+		defer h.Close()
+
+		f, _, err := to.Get(sum(b))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+
+		if moved, err := h.MoveTo(filepath.Join(t.TempDir(), "input")); moved || err != nil {
+			t.Errorf("MoveTo = %v, %v; want no move", moved, err)
+		}
+	})
+}
