@@ -65,7 +65,7 @@ func (s *Scheduler) announceTo(w *Worker, t *Task) {
 	s.announced.queued++
 	s.announced.open--
 	w.announced++
-	w.lastInputs = t.Inputs
+	w.lastWithInputs = t
 	s.act(Action{Kind: Announce, Task: t, Worker: w})
 }
 
@@ -84,10 +84,23 @@ func (s *Scheduler) nextToAnnounce(w *Worker) *Task {
 		}
 	}
 
-	if next == nil || next.Inputs == 0 || next.Inputs == w.lastInputs {
+	if next == nil || next.Inputs == 0 || w.getsInputsOf(next) {
 		return nil
 	}
 	return next
+}
+
+// getsInputsOf reports whether w has or fetches the inputs of t for the task before it.
+func (w *Worker) getsInputsOf(t *Task) bool {
+	return w.lastWithInputs != nil && w.lastWithInputs.Inputs == t.Inputs
+}
+
+// forgetInputsOf is called when t leaves w or its announcement ends. The inputs of t may not have arrived, or w may
+// remove them.
+func (w *Worker) forgetInputsOf(t *Task) {
+	if w.lastWithInputs == t {
+		w.lastWithInputs = nil
+	}
 }
 
 // firstUnannounced returns the first task of q that is not announced and that w may run, or nil.
@@ -191,7 +204,7 @@ func (s *Scheduler) settleAnnouncement(t *Task, w *Worker) {
 		return
 	}
 
-	w.lastInputs = t.Inputs
+	w.lastWithInputs = t
 	if a != nil {
 		a.to.overtaken = a.to.overtaken || s.isOverdue(a)
 		s.withdraw(t)
@@ -215,6 +228,7 @@ func (s *Scheduler) withdraw(t *Task) {
 		a.to.announced--
 	}
 	delete(s.announced.of, t)
+	a.to.forgetInputsOf(t)
 
 	if a.to.Linked {
 		s.act(Action{Kind: Withdraw, Task: t, Worker: a.to})
@@ -228,5 +242,5 @@ func (s *Scheduler) withdrawAll(w *Worker) {
 			s.withdraw(t)
 		}
 	}
-	w.lastInputs = 0
+	w.lastWithInputs = nil
 }

@@ -102,6 +102,31 @@ func TestSharedInputsAreNotAnnounced(t *testing.T) {
 		b.queue(fmt.Sprint("L ", i), inputs(7))
 	}
 	wantSteps(t, b.steps(), "w0 gets L 0")
+	wantSteps(t, b.finish(0), "w0 gets L 1")
+}
+
+func TestInputsOfWithdrawnTaskAreAnnouncedAgain(t *testing.T) {
+	b := withInputs(1, 1)
+	cancelled := b.queue("cancelled", inputs(7))
+	wantSteps(t, b.steps(), "w0 gets L 0, w0 expects cancelled")
+
+	b.s.Release(cancelled)
+	b.s.Leave(cancelled.Class)
+	wantSteps(t, b.steps(), "w0 forgets cancelled")
+
+	b.queue("again", inputs(7))
+	wantSteps(t, b.steps(), "w0 expects again")
+}
+
+func TestInputsOfTaskThatLeftItsWorkerAreAnnouncedAgain(t *testing.T) {
+	b := newTable(1)
+	b.queue("cancelled", inputs(7))
+	b.queue("long")
+	wantSteps(t, b.steps(), "w0 gets cancelled")
+	wantSteps(t, b.finish(0), "w0 gets long")
+
+	b.queue("again", inputs(7))
+	wantSteps(t, b.steps(), "w0 expects again")
 }
 
 func TestAnnouncementIsRepeatedOnNewLink(t *testing.T) {

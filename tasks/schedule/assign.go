@@ -100,6 +100,7 @@ func (s *Scheduler) Release(t *Task) {
 		s.use(w, t, -1)
 	}
 	w.tasks.remove(t)
+	w.forgetInputsOf(t)
 	if w.waits == t {
 		w.waits = nil
 	}

@@ -40,9 +40,9 @@ type Worker struct {
 	ending   int                // how many of its tasks are at the step Ending
 	backlogs map[*Class]backlog // see Returning
 
-	announced  int    // queued tasks that are announced to it
-	lastInputs uint16 // Task.Inputs of the last task that was announced to it, or assigned without that
-	overtaken  bool   // an announced task has waited too long for it; it gets no announcements until its next task
+	announced      int   // queued tasks that are announced to it
+	lastWithInputs *Task // the last task with inputs that was announced or assigned to it, until it leaves
+	overtaken      bool  // an announced task has waited too long for it; it gets no announcements until its next task
 
 	environments []environmentID // that it has prepared, the latest last
 
