@@ -16,10 +16,6 @@ import (
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
-// peerShare decides between chunks and peers. Peers spare the link of the sender, so a download that has some uses
-// chunks only if it lacks at most one in peerShare bytes.
-const peerShare = 8
-
 // assembly is a plan for a download, with the open bases that it reads.
 type assembly struct {
 	plan  chunk.Plan
@@ -27,7 +23,7 @@ type assembly struct {
 }
 
 // planFetch returns the assembly for a Fetch from a host, or nil if the blob should travel whole.
-func (d *download) planFetch(ctx context.Context, host string, hasPeers bool) *assembly {
+func (d *download) planFetch(ctx context.Context, host string) *assembly {
 	if !d.s.senders.chunksPay(host, d.total-d.size) {
 		return nil
 	}
@@ -40,23 +36,14 @@ func (d *download) planFetch(ctx context.Context, host string, hasPeers bool) *a
 	if err != nil || o.Size != d.total {
 		return nil // the sender may be older; the whole download reports other errors
 	}
-
-	a := d.plan(ctx, o, candidates)
-	if a == nil {
-		return nil
-	}
-	if _, missing := a.plan.Missing(); hasPeers && missing > d.total/peerShare {
-		closeBases(a.bases)
-		return nil
-	}
-	return a
+	return d.plan(ctx, o, candidates)
 }
 
 // askOutline gets the outline of the blob. For a blob below chunk.MinBytes, it calls small with the data and returns
 // no outline.
 func (d *download) askOutline(ctx context.Context, host string, small func(data io.Reader, size int64) error) (o *chunk.Outline, err error) {
 	began := time.Now()
-	err = d.exchange(ctx, outlinePath, nil, 2*chunk.MinBytes, func(body io.Reader) error {
+	err = d.exchange(ctx, d.from, outlinePath, nil, 2*chunk.MinBytes, func(body io.Reader) error {
 		d.s.senders.noteRoundTrip(host, time.Since(began))
 
 		r := bufio.NewReader(body)
@@ -95,7 +82,7 @@ func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sent
 	})
 
 	var list []chunk.Chunk
-	err := d.exchange(ctx, chunksPath, nil, 0, func(body io.Reader) (err error) {
+	err := d.exchange(ctx, d.from, chunksPath, nil, 0, func(body io.Reader) (err error) {
 		list, err = chunk.ReadList(body, o.Size)
 		return err
 	})
@@ -114,14 +101,21 @@ func (d *download) plan(ctx context.Context, o *chunk.Outline, candidates []sent
 
 // assemble completes the blob by a plan, compares it with its hash, and closes the bases. It continues after the data
 // that the file has. If it returns false without an error, the caller must download the blob: d.sums is then empty.
-func (d *download) assemble(ctx context.Context, a *assembly, hash string) (complete bool, err error) {
+// The missing parts come from the peers, and then from the sender.
+func (d *download) assemble(ctx context.Context, a *assembly, hash string, peers []string) (complete bool, err error) {
 	defer closeBases(a.bases)
 
 	if err := d.resume(ctx); err != nil {
 		return false, err
 	}
 
-	err = d.retry(ctx, func() error { return d.receiveMissing(ctx, a.plan.From(d.size)) })
+	if _, missing := a.plan.From(d.size).Missing(); missing < minSharedBytes {
+		peers = nil
+	}
+
+	err = d.receiveFromAny(ctx, peers, func(ctx context.Context, source string) error {
+		return d.receiveMissing(ctx, source, a.plan.From(d.size))
+	})
 	if err != nil && !final(err) {
 		return false, err
 	}
@@ -159,11 +153,11 @@ func (s *sums) empty() *sums {
 	return e
 }
 
-// receiveMissing appends the pieces of a plan. It makes at most one request.
-func (d *download) receiveMissing(ctx context.Context, plan chunk.Plan) error {
+// receiveMissing appends the pieces of a plan. It makes at most one request to the source.
+func (d *download) receiveMissing(ctx context.Context, source string, plan chunk.Plan) error {
 	write := func(missing io.Reader) error {
 		body := &failureNote{r: missing}
-		err := d.copy(ctx, plan.Reader(body), d.total)
+		err := d.copyAndPassOn(ctx, plan.Reader(body))
 
 		switch {
 		case d.sums.bad.Load() || errors.Is(err, squeeze.ErrInvalid):
@@ -178,7 +172,21 @@ func (d *download) receiveMissing(ctx context.Context, plan chunk.Plan) error {
 	if size == 0 {
 		return write(nil)
 	}
-	return d.exchange(ctx, rangesPath, chunk.EncodeRanges(ranges), size, write)
+	return d.exchange(ctx, source, rangesPath, chunk.EncodeRanges(ranges), size, write)
+}
+
+// copyAndPassOn appends the rest of the blob. The pieces that other nodes wait for have the smallest size, because the
+// speed of the bases says nothing about the link.
+func (d *download) copyAndPassOn(ctx context.Context, r io.Reader) error {
+	if d.passed == nil {
+		return d.copy(ctx, r, d.total)
+	}
+
+	return d.pump(ctx, d.total, maxQueuedPieces, func() (func(), error) {
+		add, err := d.copyPiece(r, minPassedPieceBytes, d.total)
+		d.s.arrive(d.passed, d.size)
+		return add, err
+	})
 }
 
 // failureNote remembers the error of a reader.
@@ -192,19 +200,22 @@ func (f *failureNote) Read(p []byte) (n int, err error) {
 	return n, f.err
 }
 
-// exchange makes a request of a transfer by chunks, and passes a good answer to read. If packed is above 0, the answer
-// may be compressed, and has at most that many plain bytes.
-func (d *download) exchange(ctx context.Context, ending string, body []byte, packed int64, read func(io.Reader) error) error {
+// exchange makes a request of a transfer by chunks, and passes a good answer to read. The source is the URL of the blob
+// at the sender or at a peer. If packed is above 0, the answer may be compressed, and has at most that many plain bytes.
+func (d *download) exchange(ctx context.Context, source, ending string, body []byte, packed int64, read func(io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	idle := idleTimer(cancel)
 	defer idle.Stop()
 
-	req, err := http.NewRequestWithContext(ctx, chunkMethods[ending], d.from+ending, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, chunkMethods[ending], source+ending, bytes.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("%w: %w", errPermanent, err)
 	}
 	req.Header.Set("Accept-Encoding", "identity")
+	if source != d.from {
+		req.Header.Set(uncheckedHeader, "1")
+	}
 	if packed > 0 {
 		d.s.links.Accept(req)
 	}

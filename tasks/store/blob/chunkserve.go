@@ -39,6 +39,11 @@ func (s *Store) ServeChunks(w http.ResponseWriter, r *http.Request, hash, ending
 		return
 	}
 
+	if ending == rangesPath && r.Header.Get(uncheckedHeader) != "" {
+		s.passRanges(w, r, hash)
+		return
+	}
+
 	f, e, err := s.open(hash, trustOfSender)
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrCorrupt) {
 		http.Error(w, "no such blob", http.StatusNotFound)
@@ -94,14 +99,15 @@ func serveList(w http.ResponseWriter, r *http.Request, l *chunkList) {
 	}
 }
 
-func serveRanges(w http.ResponseWriter, r *http.Request, data *io.SectionReader) {
+// acceptRanges reads the ranges of a request, and sets the length of the answer. It answers a bad request itself.
+func acceptRanges(w http.ResponseWriter, r *http.Request, blobSize int64) (ranges []chunk.Range, ok bool) {
 	// On a slow link, many ranges can take longer than the server allows for other requests.
 	control := http.NewResponseController(w)
 	control.SetReadDeadline(time.Now().Add(fetchIdle))
-	ranges, err := chunk.ReadRanges(r.Body, data.Size())
+	ranges, err := chunk.ReadRanges(r.Body, blobSize)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
+		return nil, false
 	}
 	control.SetReadDeadline(time.Time{})
 
@@ -110,10 +116,18 @@ func serveRanges(w http.ResponseWriter, r *http.Request, data *io.SectionReader)
 		size += r.Size
 	}
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
+	return ranges, true
+}
+
+func serveRanges(w http.ResponseWriter, r *http.Request, data *io.SectionReader) {
+	ranges, ok := acceptRanges(w, r, data.Size())
+	if !ok {
+		return
+	}
 
 	// Ranges can be tiny, and only large writes compress well.
 	from := chunk.Extract(data, ranges)
-	for err == nil {
+	for err := error(nil); err == nil; {
 		var b []byte
 		b, err = readPiece(from, pieceBytes)
 		if _, failed := w.Write(b); failed != nil {

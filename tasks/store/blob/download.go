@@ -155,8 +155,15 @@ func (d *download) run(ctx context.Context, peers []string) error {
 		peers = askPeers()
 	}
 
-	d.nearSender = len(peers) < MaxPeers
-	return d.receiveFromAny(ctx, peers)
+	return d.receiveFromAny(ctx, peers, d.receiveRest)
+}
+
+// receiveRest is the receiveFunc of a download without bases.
+func (d *download) receiveRest(ctx context.Context, source string) error {
+	if source != d.from {
+		source += checkedPath
+	}
+	return d.receive(ctx, source)
 }
 
 // rewind removes the data after the last mark that matched.

@@ -140,7 +140,7 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 	}
 
 	host := t.entry.source
-	a := d.planFetch(ctx, host, len(peers) > 0)
+	a := d.planFetch(ctx, host)
 
 	// The checksum is enough for data that comes from the host that also names the hash.
 	verified := d.sums.want == nil || len(peers) > 0 || d.size > 0 || a != nil
@@ -166,7 +166,7 @@ func (s *Store) fetch(ctx context.Context, client *http.Client, from, hash strin
 // complete gets the rest of the blob by an assembly. If a is nil or fails, it downloads the rest, and measures the link.
 func (d *download) complete(ctx context.Context, a *assembly, host string, peers []string) error {
 	if a != nil {
-		complete, err := d.assemble(ctx, a, d.name)
+		complete, err := d.assemble(ctx, a, d.name, peers)
 		if complete || err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"io"
@@ -9,6 +10,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"github.com/scagent/scagent/tasks/store/chunk"
 )
 
 // ReportInterval is the time between two calls of a Report.
@@ -148,23 +151,75 @@ func (s *Store) passOn(w http.ResponseWriter, r *http.Request, hash string) {
 		w.WriteHeader(http.StatusPartialContent)
 	}
 
-	for ended := false; ; {
-		has, grown := s.progress(t, unchecked)
-		n, err := io.CopyN(w, f, max(0, has-at))
-		at += n
-		if err != nil || at == t.size || ended {
+	out := outlet{w, http.NewResponseController(w).Flush, unchecked}
+	s.passRange(r.Context(), out, f, t, chunk.Range{At: at, Size: t.size - at})
+}
+
+// passRanges is passOn for the ranges that a request with uncheckedHeader lists.
+func (s *Store) passRanges(w http.ResponseWriter, r *http.Request, hash string) {
+	f, t, err := s.openChecked(r.Context(), hash)
+	if err != nil {
+		http.Error(w, "no such blob", http.StatusNotFound)
+		return
+	}
+	defer f.Close()
+
+	w.Header().Set("Content-Type", "application/octet-stream")
+	ranges, ok := acceptRanges(w, r, t.size)
+	if !ok {
+		return
+	}
+
+	// Ranges can be tiny, and only large writes compress well. The struct hides ReadFrom, which bypasses the buffer.
+	buffer := bufio.NewWriterSize(struct{ io.Writer }{w}, pieceBytes)
+	defer buffer.Flush()
+	flush := func() error {
+		if err := buffer.Flush(); err != nil {
+			return err
+		}
+		return http.NewResponseController(w).Flush()
+	}
+
+	for _, part := range ranges {
+		if _, err := f.Seek(part.At, io.SeekStart); err != nil {
 			return
 		}
-		if err := http.NewResponseController(w).Flush(); err != nil {
+		if sent := s.passRange(r.Context(), outlet{buffer, flush, true}, f, t, part); !sent {
 			return
+		}
+	}
+}
+
+// outlet is the body of an answer to a peer.
+type outlet struct {
+	w         io.Writer
+	flush     func() error
+	unchecked bool // the peer also takes the data after the last mark
+}
+
+// passRange sends a range of the file of t as it arrives, and reports whether all was sent. The offset of f must be
+// the start of the range.
+func (s *Store) passRange(ctx context.Context, out outlet, f *os.File, t *transfer, part chunk.Range) (sent bool) {
+	at := part.At
+	end := part.At + part.Size
+
+	for ended := false; ; {
+		has, grown := s.progress(t, out.unchecked)
+		n, err := io.CopyN(out.w, f, max(0, min(has, end)-at))
+		at += n
+		if err != nil || at == end || ended {
+			return at == end
+		}
+		if err := out.flush(); err != nil {
+			return false
 		}
 
 		select {
 		case <-grown:
 		case <-t.done:
 			ended = true
-		case <-r.Context().Done():
-			return
+		case <-ctx.Done():
+			return false
 		}
 	}
 }

@@ -65,11 +65,17 @@ func (d *download) notePiece(bytes int64, took time.Duration) {
 	}
 }
 
+// A receiveFunc makes one request for the rest of a blob, and returns nil when that is complete. The source is the URL
+// of the blob at the sender or at a peer.
+type receiveFunc func(ctx context.Context, source string) error
+
 // receiveFromAny completes the blob from the peers, and then from the sender.
-func (d *download) receiveFromAny(ctx context.Context, peers []string) error {
+func (d *download) receiveFromAny(ctx context.Context, peers []string, receive receiveFunc) error {
+	d.nearSender = len(peers) < MaxPeers
+
 	hasSwitched := false // the file may have unchecked data of a peer that is no longer in use
 	for failed := 0; len(peers) > 0 && failed < maxFailedPeers; {
-		faster, err := d.receiveFromPeer(ctx, peers)
+		faster, err := d.receiveFromPeer(ctx, peers, receive)
 		if err == nil || errors.Is(err, ErrFull) {
 			return err
 		}
@@ -92,7 +98,7 @@ func (d *download) receiveFromAny(ctx context.Context, peers []string) error {
 		peers = peers[max(faster, 1):]
 	}
 
-	fromSender := func() error { return d.receive(ctx, d.from) }
+	fromSender := func() error { return receive(ctx, d.from) }
 	if hasSwitched {
 		err := d.checkSmall(d.retry(ctx, fromSender))
 		if !errors.Is(err, ErrCorrupt) {
@@ -107,7 +113,7 @@ func (d *download) receiveFromAny(ctx context.Context, peers []string) error {
 
 // receiveFromPeer makes one request to the first peer. It ends the request if another source is faster, and
 // then returns its index. The index of the sender is len(peers).
-func (d *download) receiveFromPeer(ctx context.Context, peers []string) (faster int, err error) {
+func (d *download) receiveFromPeer(ctx context.Context, peers []string, receive receiveFunc) (faster int, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	found := make(chan int)
 	start := d.size
@@ -117,7 +123,7 @@ func (d *download) receiveFromPeer(ctx context.Context, peers []string) (faster 
 		found <- faster
 	}()
 
-	err = d.checkSmall(d.receive(ctx, peers[0]+checkedPath))
+	err = d.checkSmall(receive(ctx, peers[0]))
 	cancel()
 	return <-found, err
 }

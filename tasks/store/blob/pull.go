@@ -137,7 +137,7 @@ func (p *pull) runByChunks(ctx context.Context, try func(context.Context, func()
 	if a == nil {
 		a = &assembly{plan: chunk.WholePlan(p.total)}
 	}
-	return p.assemble(ctx, a, p.name)
+	return p.assemble(ctx, a, p.name, nil)
 }
 
 // receiveWhole makes one request for the whole blob. It reports whether the body broke off.
