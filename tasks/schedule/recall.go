@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -27,7 +28,9 @@ func (s *Scheduler) SetLoad(w *Worker, slots int) {
 // Report handles a report of w about its load. w may now have room, or tasks may wait there for those of others.
 func (s *Scheduler) Report(w *Worker, slots int, now time.Time) {
 	s.SetLoad(w, slots)
-	s.Returned(w) // in case the answer to a recall was lost with a link
+
+	// The answer to a recall may have been lost with a link. It may also still be on its way, so recalledFor stays.
+	s.wakeRecallers(w)
 
 	// The worker is stalled if the same task still waits first in line.
 	t := w.tasks.first
@@ -67,11 +70,16 @@ func (s *Scheduler) Unlinked(w *Worker) {
 // Returned is called after from has answered a recall. Some tasks may have started instead, so that the workers for which
 // they were recalled need others.
 func (s *Scheduler) Returned(from *Worker) {
+	s.wakeRecallers(from)
+	from.recalledFor = nil
+}
+
+// wakeRecallers lets the workers for which tasks were recalled from a worker look for tasks.
+func (s *Scheduler) wakeRecallers(from *Worker) {
 	for _, w := range from.recalledFor {
 		w.awaitsRecall = false
 		s.Wake(w)
 	}
-	from.recalledFor = nil
 }
 
 // recallFor recalls tasks that w could start at once.
@@ -134,7 +142,9 @@ func (s *Scheduler) recallFrom(from, w *Worker, free int) (taken int) {
 	if taken > 0 {
 		s.recall(from, ts)
 		w.awaitsRecall = true
-		from.recalledFor = append(from.recalledFor, w)
+		if !slices.Contains(from.recalledFor, w) {
+			from.recalledFor = append(from.recalledFor, w)
+		}
 	}
 	return taken
 }

@@ -189,6 +189,30 @@ func TestWorkerAwaitsAnswerToItsOwnRecall(t *testing.T) {
 	}
 }
 
+func TestRecalledTaskMovesIfAReportOvertakesIt(t *testing.T) {
+	b := newTable(1, 1)
+	task := b.queue("a")
+	b.act()
+	busy := task.Worker
+	idle := b.workers[1-busy.index]
+
+	b.s.Report(busy, 2, b.now) // a task of another master has the slot
+	if got, want := b.act(), "recall a from "+busy.ID; got != want {
+		t.Fatalf("actions = %q, want %q", got, want)
+	}
+
+	b.s.Report(busy, 2, b.now)
+	b.act()
+
+	b.s.Release(task)
+	b.s.Queue(task, true)
+	b.s.Returned(busy)
+	b.act()
+	if task.Worker != idle {
+		t.Errorf("the task went to %s, want %s", task.Worker.ID, idle.ID)
+	}
+}
+
 func TestReturnedTaskKeepsItsPlace(t *testing.T) {
 	b := newTable(1)
 	first := b.queue("LIST 0")
