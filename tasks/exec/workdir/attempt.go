@@ -206,9 +206,11 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(context.WithoutCancel(ctx))
 		defer cancel()
+
+		kill := a.Kill // the goroutine may outlive this call, and the worker uses a again
 		go func() {
 			select {
-			case <-a.Kill:
+			case <-kill:
 				cancel()
 			case <-ctx.Done():
 			}
