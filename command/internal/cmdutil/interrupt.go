@@ -186,6 +186,9 @@ func (i *Interrupter) endLate() {
 	}
 }
 
+// messageHeadStart is how long the request to stop waits for its message, so that this comes before those of the tasks.
+const messageHeadStart = 100 * time.Millisecond
+
 // requestStop requests the agent to stop the run. The request runs in the background, because the
 // message can block until standard error is read.
 func (i *Interrupter) requestStop() {
@@ -196,6 +199,11 @@ func (i *Interrupter) requestStop() {
 
 	said := make(chan struct{})
 	i.wg.Go(func() {
+		select {
+		case <-said:
+		case <-time.After(messageHeadStart):
+		}
+
 		err := i.cancel(reason, timeout)
 		if errors.Is(err, context.DeadlineExceeded) && i.first != os.Interrupt {
 			i.endCommand()
