@@ -3,6 +3,7 @@
 package test
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -44,11 +45,14 @@ func TestOneFileReachesSixteenHosts(t *testing.T) {
 		agents = append(agents, h.agent("-name", fmt.Sprint("h", i), "-role", role, "-state-dir", fmt.Sprintf("%s/state%d", l.dir, i)))
 	}
 	assemble(t, patience, agents...)
-	master, data := agents[0], noise(size)
+	master := agents[0]
 
 	// send sends new contents, and returns how long that took, how often the master sent them, and how many hosts got them.
 	send := func(round string, meanwhile func(), target ...string) (took time.Duration, copies float64, got int) {
-		path, before := l.file("in", round+data[len(round):]), master.host.sentBytes()
+		data := make([]byte, size)
+		rand.Read(data) // of contents like earlier ones, only the difference would travel
+
+		path, before := l.file("in", string(data)), master.host.sentBytes()
 		want := strings.Fields(master.host.sh("cksum " + path).ok(t))[0]
 		p := master.begin("submit", append(target, "-in", path, "--", "cksum", "in")...)
 		meanwhile()
