@@ -12,7 +12,7 @@ type backlog struct {
 	bytes   int64
 }
 
-// Returning notes that the files of a task of c, which have so many bytes, begin to travel from w. The caller calls
+// Returning notes that the files of a task of c, with their size in bytes, begin to travel from w. The caller calls
 // arrived when the transfer has ended.
 func (s *Scheduler) Returning(w *Worker, c *Class, bytes int64) (arrived func()) {
 	w.addBacklog(c, 1, bytes)

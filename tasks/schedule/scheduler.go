@@ -62,7 +62,7 @@ const (
 	Limit                          // tell the followers of the runs of Tasks why Worker gets fewer tasks of Program: Text
 	Lift                           // Worker gets all tasks of Program again
 	Wait                           // call Wake for Worker after For
-	Match                          // Worker has so many free slots now that it may match a submission
+	Match                          // Worker has more free slots now, and may match a submission
 	Forget                         // Worker is gone, and has no tasks: call Remove unless something else needs it
 	GiveUp                         // end Task: only barred workers are left for it, the first of which is Worker
 	Announce                       // tell Worker that it will probably get Task, which is queued

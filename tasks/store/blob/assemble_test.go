@@ -21,7 +21,7 @@ type meteredLink struct {
 	from    *Store
 	speed   int64 // bytes a second
 	isOld   bool  // the sender has no routes for chunks
-	breakAt int64 // if above 0, the link breaks once when it has carried so many bytes
+	breakAt int64 // if above 0, the link breaks once after this number of bytes
 	staysUp bool  // the break ends only one connection
 	isDown  bool
 	// alter, if not nil, changes the answers for an ending of the path.

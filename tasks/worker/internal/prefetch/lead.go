@@ -23,7 +23,7 @@ type progress struct {
 	endsSoon   bool // the next download may start
 }
 
-// note records that so many of size bytes have arrived.
+// note records how many of size bytes have arrived.
 func (p *progress) note(arrived, size int64) {
 	if p.firstBytes == 0 {
 		p.firstAt = time.Now()
