@@ -76,6 +76,7 @@ type Agent struct {
 	pool        *membership.Pool
 	document    ownDocument
 	directory   server.Directory
+	figures     figures
 	beacon      *beacon.Beacon // nil without Config.Multicast
 	settings    *state.Settings
 	public      reach.Server // for other hosts
@@ -116,8 +117,8 @@ func New(cfg Config) (*Agent, error) {
 
 	a.logger = logs.From(cfg.Logger)
 	a.stdLogger = cfg.Logger
-	a.queue = queue{lifetime: &a.lifetime, cfg: &a.cfg, access: &a.access}
-	a.events = events{lifetime: &a.lifetime, feed: api.NewFeed()}
+	a.queue = queue{lifetime: &a.lifetime, cfg: &a.cfg, access: &a.access, figures: &a.figures}
+	a.events = events{lifetime: &a.lifetime, feed: api.NewFeed(), figures: &a.figures}
 	a.local.options = a.apiOptions()
 	return a, nil
 }

@@ -39,6 +39,9 @@ func (a *Agent) apiOptions() server.Options {
 		Remove:    a.remove,
 		Refused:   func() { a.parts.APIRefused.Add(1) },
 
+		AwaitFigures:  a.awaitFigures,
+		FollowFigures: a.figures.follow,
+
 		Layers:       a.layerCache,
 		ResolveImage: a.cfg.ResolveImage,
 	}

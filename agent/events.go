@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -86,8 +87,9 @@ func (e *SendError) Unwrap() []error {
 // methods of Agent.
 type events struct {
 	*lifetime
-	feed  *api.Feed
-	hooks hook.Group
+	feed    *api.Feed
+	figures *figures
+	hooks   hook.Group
 
 	// Constant from the start of the pool on.
 	self bus.Peer
@@ -174,7 +176,7 @@ func (s *events) SendEvent(ctx context.Context, r api.SendRequest) (api.Sent, er
 
 // send returns the number of addressed nodes, and those that may not have received the event.
 func (s *events) send(ctx context.Context, to tasks.Target, event string, d bus.Data) (nodes int, failed []Reply, err error) {
-	hosts, err := s.hosts(to, event)
+	hosts, err := s.hosts(ctx, to, event)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -198,12 +200,16 @@ func (s *events) send(ctx context.Context, to tasks.Target, event string, d bus.
 }
 
 // hosts returns the members that can receive events, or an error if the event cannot be sent to the target.
-func (s *events) hosts(to tasks.Target, event string) ([]*membership.Member, error) {
+func (s *events) hosts(ctx context.Context, to tasks.Target, event string) ([]*membership.Member, error) {
 	if err := s.running(); err != nil {
 		return nil, err
 	}
 	if err := bus.Check(event, to); err != nil {
 		return nil, err
+	}
+
+	if schedule.NeedOf(&to) == schedule.QueriesFigures {
+		s.pool.AwaitFigures(ctx)
 	}
 	return slices.DeleteFunc(slices.Collect(s.pool.Present()), func(m *membership.Member) bool { return m.Traits.Has(membership.Replicated) }), nil
 }
@@ -247,7 +253,7 @@ func (s *events) request(ctx context.Context, to tasks.Target, event string, dat
 		return nil, err
 	}
 
-	hosts, err := s.hosts(to, event)
+	hosts, err := s.hosts(ctx, to, event)
 	if err != nil {
 		return nil, err
 	}
@@ -277,6 +283,7 @@ func (s *events) request(ctx context.Context, to tasks.Target, event string, dat
 // Events yields the events whose names match one of the patterns, see bus.Pattern, from now
 // on until ctx ends or the agent is closed. Without patterns it yields all events. A slow
 // reader loses the oldest events, and gets an event with their number in Missed.
+// In a pool of more than eight members, only the pattern "update" makes the agent ask for busy slots and load.
 func (s *events) Events(ctx context.Context, patterns ...string) (iter.Seq[Event], error) {
 	ps := make([]bus.Pattern, len(patterns))
 	for i, p := range patterns {
@@ -287,11 +294,19 @@ func (s *events) Events(ctx context.Context, patterns ...string) (iter.Seq[Event
 	}
 
 	sub := s.feed.Subscribe(s.feed.Last(), ps...)
-	stop := context.AfterFunc(ctx, sub.Close) // also if the caller never ranges over the events
+	unfollow := noDone
+	if slices.Contains(patterns, eventUpdate) {
+		unfollow = s.figures.follow()
+	}
+	end := sync.OnceFunc(func() {
+		sub.Close()
+		unfollow()
+	})
+	stop := context.AfterFunc(ctx, end) // also if the caller never ranges over the events
 
 	return func(yield func(Event) bool) {
 		defer stop()
-		defer sub.Close()
+		defer end()
 		for {
 			e, err := sub.Next(ctx)
 			if err != nil {
@@ -463,5 +478,9 @@ func (s *events) setHooks(hooks []hook.Hook, timeout time.Duration, after uint64
 	hc.Environ = os.Environ()
 	hc.EnvNow = s.hookEnv
 
-	return s.hooks.Set(hc, s.hookSupervisor)
+	if err := s.hooks.Set(hc, s.hookSupervisor); err != nil {
+		return err
+	}
+	s.figures.followForHooks(hooks)
+	return nil
 }

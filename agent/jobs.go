@@ -40,7 +40,7 @@ func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, erro
 
 // travelTime returns what the distance of the owner of a job adds to time limits.
 func (j otherJobs) travelTime(id tasks.ID) (longest time.Duration) {
-	owners, _ := server.OwnersOf(j.a.Members(), id)
+	owners, _ := server.OwnersOf(j.a.KnownMembers(), id)
 	for _, node := range owners {
 		longest = max(longest, j.a.conns.TravelTime(node))
 	}

@@ -16,8 +16,16 @@ import (
 	"github.com/scagent/scagent/tasks/observe/history"
 )
 
-// Members returns a copy of the member list, sorted by name; nil before Start.
+// Members returns a copy of the member list, sorted by name; nil before Start. In a pool of more than eight members
+// it first asks the workers for Busy and Load, at most once a second, and waits a round trip for the answers.
 func (a *Agent) Members() []membership.Member {
+	a.awaitFigures(a.ctx)
+	return a.KnownMembers()
+}
+
+// KnownMembers is like Members, but sends nothing and does not wait. In a pool of more than eight members, Busy and Load
+// may therefore be about as many seconds old as the pool has members.
+func (a *Agent) KnownMembers() []membership.Member {
 	if a.running() != nil {
 		return nil
 	}
@@ -149,7 +157,7 @@ func words[To, From ~string](list []From) []To {
 }
 
 // APIMembers returns the member list as the API shows it. After the members come nodes with a copied
-// identity, and hosts that speak only sc-discovery.
+// identity, and hosts that speak only sc-discovery. The busy slots and the load are those of KnownMembers.
 func (a *Agent) APIMembers() []api.Member {
 	return slices.Concat(a.directory.Members(), a.copies.members(&a.directory), a.uninvited(), a.directory.Externals())
 }

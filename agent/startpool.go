@@ -38,6 +38,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 	a.conns.Pool = a.pool
 	a.directory.Pool = a.pool
 	a.document.pool = a.pool
+	a.figures.pool = a.pool
 	a.events.open(bus.Peer{ID: a.id.ID, Name: a.name, Boot: a.id.Boot}, a.conns)
 	a.health.Pool = a.pool
 	a.health.Worker = a.worker
@@ -47,6 +48,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 		return err
 	}
 	a.bus.Start()
+	a.wg.Go(func() { a.figures.keepCurrent(a.ctx, a.conns.Beat, a.master.NeedForFigures) })
 
 	if a.keeperMemory != nil {
 		a.wg.Go(func() { a.keeperMemory.watch(a.ctx) })

@@ -238,7 +238,7 @@ func (a *Agent) openOwners(context.Context) error {
 		ResolveImage: a.cfg.ResolveImage,
 		Self:         a.id.ID,
 		Master:       a.master,
-		Members:      a.Members,
+		Members:      a.KnownMembers,
 		Transport:    a.conns.Submitters.Transport,
 		WhilePresent: a.conns.WhilePresent,
 		Sender:       a.conns.Sender,

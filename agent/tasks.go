@@ -40,6 +40,7 @@ type queue struct {
 	cfg      *Config
 	access   *reach.Access
 	health   *doctor.Health
+	figures  *figures
 	master   *master.Master
 	owners   *server.Owners // of tasks of other nodes
 	contents *content.Store
@@ -73,6 +74,7 @@ func (q *queue) Submit(ctx context.Context, s tasks.Submission) (*master.Run, er
 		return nil, err
 	}
 	defer done()
+	defer q.figures.prepare(ctx, &s.Target)()
 	return q.master.Submit(ctx, s)
 }
 
@@ -90,6 +92,7 @@ func (q *queue) SubmitMany(ctx context.Context, ss []tasks.Submission) ([]*maste
 			return nil, fmt.Errorf("submission %d: %w", i, err)
 		}
 		defer done()
+		defer q.figures.prepare(ctx, &ss[i].Target)()
 	}
 
 	return q.master.SubmitMany(ctx, ss)
@@ -103,6 +106,7 @@ func (q *queue) SubmitFollowed(ctx context.Context, s tasks.Submission) (*master
 		return nil, nil, err
 	}
 	defer done()
+	defer q.figures.prepare(ctx, &s.Target)()
 	return q.master.SubmitFollowed(ctx, s)
 }
 
@@ -154,6 +158,7 @@ func (q *queue) OpenBatch(target tasks.Target, options tasks.Options, limit int)
 		return nil, err
 	}
 
+	defer q.figures.prepare(q.ctx, &target)()
 	b, err := q.master.OpenBatch(target, options, limit)
 	if err != nil {
 		return nil, err
@@ -167,6 +172,7 @@ func (q *queue) OpenBatchFollowed(target tasks.Target, options tasks.Options, li
 		return nil, nil, err
 	}
 
+	defer q.figures.prepare(q.ctx, &target)()
 	b, f, err := q.master.OpenBatchFollowed(target, options, limit)
 	if err != nil {
 		return nil, nil, err
@@ -204,6 +210,7 @@ func (q *queue) CallWith(ctx context.Context, t tasks.Task, target tasks.Target,
 		return tasks.Result{}, err
 	}
 	defer done()
+	defer q.figures.prepare(ctx, &s.Target)()
 
 	return q.master.Call(ctx, s)
 }
@@ -339,6 +346,7 @@ func (q *queue) DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice
 		return nil, err
 	}
 	defer done()
+	defer q.figures.prepare(ctx, &s.Target)()
 	return q.master.DryRun(ctx, s)
 }
 

@@ -456,3 +456,20 @@ func TestHighestIncarnationDoesNotBlockNode(t *testing.T) {
 		within(t, 10*time.Second, "another node can join the victim", func() bool { return late.present() == 4 })
 	})
 }
+
+// Forged figures with the highest version do not block the true ones for good.
+func TestForgedFiguresAreReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		nodes := l.largePool()
+		forged := userMessage{typ: mailFigures, from: nodes[3].name(), payload: figures{version: math.MaxInt64, busy: 99}.encode()}
+		l.outsider().send(nodes[0], labelled(append([]byte{byte(guard.MsgUser)}, forged.encode()...)))
+		within(t, time.Second, "the forged figures arrive", func() bool { return nodes[0].busyOf(3) == 99 })
+
+		time.Sleep(latestTTL)
+		nodes[0].AwaitFigures(t.Context())
+		if got := nodes[0].busyOf(3); got != 0 {
+			t.Errorf("busy slots = %d, want 0", got)
+		}
+	})
+}

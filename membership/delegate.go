@@ -15,8 +15,12 @@ import (
 // hold Pool.mu only briefly, do not block and do not call memberlist.
 type delegate struct{ pool *Pool }
 
-// NodeMeta returns this node's metadata.
-func (d *delegate) NodeMeta(int) []byte { return d.pool.local.about.Load().encode() }
+// NodeMeta returns this node's metadata for an announcement.
+func (d *delegate) NodeMeta(int) []byte {
+	about := d.pool.local.about.Load()
+	d.pool.local.announced.Store(&announcedFigures{about.figures(), time.Now()})
+	return about.encode()
+}
 
 // NotifyMsg receives a user message.
 func (d *delegate) NotifyMsg(b []byte) { d.pool.mail.receive(b) }

@@ -39,6 +39,12 @@
 // fetch the document over HTTP from its owner (Pool.DocumentHandler). Each member fetches only a few documents at a
 // time and delays its requests randomly. Until it has the document, Member.DocumentKnown is false.
 //
+// # Figures
+//
+// The busy slots and the load of a node change by the second. Only a pool of up to eight members gossips each change.
+// In a larger one a node asks the workers when it needs their figures (Pool.AskFigures), and otherwise learns those of
+// one member with each probe. figures.go has the details.
+//
 // # Addresses and relays
 //
 // The address of a node in memberlist derives from its id and never changes. Its real endpoints are in its metadata
@@ -82,6 +88,7 @@
 //	syncLoop       performs push/pulls while the pool grows
 //	transport      reads packets; accepts streams
 //	documents      one goroutine for each document being fetched
+//	survey         asks the workers for their figures, on demand
 //
 // # Locking
 //

@@ -42,6 +42,8 @@ type notifier struct {
 	onEvent func(Event)
 	wake    wake.Signal
 
+	waiters chan chan struct{} // see Pool.AwaitEvents; unbuffered
+
 	mu    sync.Mutex
 	queue []string // ids of changed members, oldest first, without duplicates
 
@@ -49,7 +51,7 @@ type notifier struct {
 }
 
 func newNotifier(v *view, onEvent func(Event)) *notifier {
-	return &notifier{view: v, onEvent: onEvent, wake: wake.New(), reported: make(map[string]*Member)}
+	return &notifier{view: v, onEvent: onEvent, wake: wake.New(), waiters: make(chan chan struct{}), reported: make(map[string]*Member)}
 }
 
 // changed queues the member with the given id.
@@ -65,7 +67,15 @@ func (n *notifier) changed(id string) {
 
 // run calls onEvent until ctx ends.
 func (n *notifier) run(ctx context.Context) {
-	for wake.Wait(ctx, n.wake) {
+	for {
+		var reported chan struct{}
+		select {
+		case <-ctx.Done():
+			return
+		case <-n.wake:
+		case reported = <-n.waiters:
+		}
+
 		n.mu.Lock()
 		ids := n.queue
 		n.queue = nil
@@ -79,7 +89,18 @@ func (n *notifier) run(ctx context.Context) {
 				n.onEvent(e)
 			}
 		}
+		if reported != nil {
+			close(reported)
+		}
 	}
+}
+
+// AwaitEvents waits until Config.OnEvent has handled all changes that Members shows now, or until ctx ends. ctx must
+// have a deadline, because the wait does not end within OnEvent or after Close.
+func (p *Pool) AwaitEvents(ctx context.Context) {
+	reported := make(chan struct{})
+	wake.Put(ctx, p.notifier.waiters, reported)
+	wake.Wait(ctx, reported)
 }
 
 // compare returns the events that lead from the last reported state of a member to its current one.

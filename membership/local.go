@@ -15,14 +15,17 @@ import (
 // gossip that a busy node causes.
 const updateInterval = time.Second
 
-// busyDelay is how long a changed number of busy slots must last before it is announced. Without
+// busyDelay is how long changed figures must last before they are announced. Without
 // it, a short task on all nodes would make every node gossip to every other.
 const busyDelay = updateInterval / 2
 
 // local is the metadata and document of this node.
 type local struct {
-	changed     wake.Signal // metadata must be announced
-	busyChanged wake.Signal // the number of busy slots changed
+	changed        wake.Signal // metadata must be announced
+	figuresChanged wake.Signal // the figures may have to be announced
+
+	announced       atomic.Pointer[announcedFigures]
+	reportedVersion atomic.Uint64 // of the last figures that a member got directly
 
 	mu    sync.Mutex // serializes changes of about
 	about atomic.Pointer[localMeta]
@@ -36,7 +39,7 @@ type localMeta struct {
 }
 
 func newLocal(c *Config) (*local, error) {
-	l := &local{changed: wake.New(), busyChanged: wake.New()}
+	l := &local{changed: wake.New(), figuresChanged: wake.New()}
 	l.about.Store(&localMeta{meta: meta{
 		available: c.Available,
 		traits:    c.Traits,
@@ -45,7 +48,10 @@ func newLocal(c *Config) (*local, error) {
 		name:      c.Name,
 		version:   c.Version,
 		endpoints: c.Endpoints,
+
+		figuresVersion: 1,
 	}})
+	l.announced.Store(&announcedFigures{figures: l.about.Load().figures()})
 	return l, l.setDocument(c.Document)
 }
 
@@ -117,19 +123,6 @@ func (p *Pool) SetAvailable(available bool, reason string) {
 	})
 }
 
-// SetLoad sets the load of the host. Each change is gossiped, so callers should omit small ones.
-func (p *Pool) SetLoad(l Load) { p.changeMeta(func(m *meta) { m.load = l }) }
-
-// SetBusy sets how many of this node's slots are in use. It may be called for every change: others
-// see only values that last half a second, at most about once a second.
-func (p *Pool) SetBusy(slots int) {
-	changed := p.local.update(func(m *meta) { m.busy = max(0, min(slots, maxSlots)) })
-	if changed {
-		p.showSelf()
-		p.local.busyChanged.Send()
-	}
-}
-
 // SetSlots changes the number of slots.
 func (p *Pool) SetSlots(slots int) error {
 	if slots < 0 || slots > maxSlots {
@@ -161,7 +154,6 @@ func (p *Pool) showSelf() {
 
 // announceLoop gossips changed metadata, at most once per updateInterval. It repeats changed traits, see traitRepeats.
 func (p *Pool) announceLoop() {
-	announced := 0 // busy slots
 	traits := p.config.Traits
 	repeats := 0
 	for {
@@ -169,19 +161,18 @@ func (p *Pool) announceLoop() {
 		case <-p.ctx.Done():
 			return
 		case <-p.local.changed:
-		case <-p.local.busyChanged:
+		case <-p.local.figuresChanged:
 			if !p.sleep(busyDelay) {
 				return
 			}
-			p.local.busyChanged.Take() // it may have changed again during the delay
-			if p.local.about.Load().busy == announced {
+			p.local.figuresChanged.Take() // they may have changed again during the delay
+			if !p.figuresAreDue() {
 				continue
 			}
 		}
 
 		next := time.Now().Add(updateInterval)
 		about := p.local.about.Load()
-		announced = about.busy
 
 		if about.traits != traits {
 			traits = about.traits

@@ -109,6 +109,13 @@ func (m *mail) receive(b []byte) {
 	// Gossip passes on a broadcast the first time that it arrives.
 	switch msg.typ {
 	case mailDirect:
+	case mailAskFigures:
+		p.answerSurvey(msg.from)
+		return
+	case mailFigures:
+		p.receiveFigures(msg.from, msg.payload)
+		p.surveys.noteAnswer(msg.from)
+		return
 	case mailLatest:
 		p.mu.Lock()
 		newer := p.roster.acceptLatest(msg.from, msg.version(), time.Now())
@@ -155,7 +162,7 @@ func (m *mail) deliver() {
 // newMessage returns a message of this node with a new id.
 func (p *Pool) newMessage(typ mailType, payload []byte) *userMessage {
 	msg := &userMessage{typ: typ, from: p.roster.self, payload: payload}
-	if typ != mailDirect {
+	if !typ.isDirect() {
 		rand.Read(msg.id[:])    // never fails, see crypto/rand
 		p.mail.markSeen(msg.id) // ignore it when gossip returns it
 	}

@@ -58,7 +58,7 @@ type Member struct {
 	Available bool   // false if the node accepts no new tasks
 	Reason    string // why the node cannot run tasks, in one word; empty if it did not announce a reason
 	Slots     int
-	Busy      int    // slots in use, at most about a second old
+	Busy      int    // slots in use; about a second old in a small pool and after Pool.AskFigures
 	Version   string // of scagent, at most 32 bytes
 	Load      Load
 
@@ -69,9 +69,10 @@ type Member struct {
 
 	digest  digest // of the document
 	removed bool   // removed with ForceLeave, and therefore not listed
+	answers bool   // its version asks for figures, and answers
 }
 
-// Load describes how busy a host is, at most about a minute old. Unknown values are zero.
+// Load describes how busy a host is, at most about a minute older than Member.Busy. Unknown values are zero.
 type Load struct {
 	Average    float64 // load average over one minute: running and runnable processes
 	FreeMemory uint64  // in bytes

@@ -17,9 +17,9 @@ import (
 //	1     type, a mailType
 //	1+n   name in gossip of the sender, after its length
 //	8     random id, which detects duplicates; mailLatest: version, big-endian, from 1;
-//	      mailDirect: missing
+//	      missing in messages to one member
 //	...   payload; mailLeave: name in gossip of the process that left, which is the sender or
-//	      was removed by it
+//	      was removed by it; mailFigures: see figures.go
 type mailType byte
 
 const (
@@ -27,7 +27,13 @@ const (
 	mailBroadcast mailType = 2 // Pool.Broadcast
 	mailLeave     mailType = 3 // leave message: Pool.Leave and Pool.ForceLeave
 	mailLatest    mailType = 4 // Pool.BroadcastLatest
+
+	mailAskFigures mailType = 5 // Pool.AskFigures
+	mailFigures    mailType = 6 // the answer
 )
+
+// isDirect reports whether messages of this type go to one member. They have no id.
+func (t mailType) isDirect() bool { return t == mailDirect || t == mailAskFigures || t == mailFigures }
 
 // sectionRemoved is a type of section in the user state of a push/pull, see removed.go.
 const sectionRemoved = 1
@@ -60,7 +66,7 @@ type userMessage struct {
 func (m *userMessage) encode() []byte {
 	b := make([]byte, 0, 2+len(m.from)+len(m.id)+len(m.payload))
 	b = packet.AppendText(append(b, byte(m.typ)), m.from)
-	if m.typ != mailDirect {
+	if !m.typ.isDirect() {
 		b = append(b, m.id[:]...)
 	}
 	return append(b, m.payload...)
@@ -72,7 +78,7 @@ func decodeUserMessage(b []byte) (m userMessage, ok bool) {
 	m.from = r.Text()
 
 	switch m.typ {
-	case mailDirect:
+	case mailDirect, mailAskFigures, mailFigures:
 	case mailBroadcast, mailLeave, mailLatest:
 		copy(m.id[:], r.Bytes(uint64(len(m.id))))
 	default:

@@ -36,6 +36,7 @@ import (
 //	8 each   tag of a relay through which others reach the node
 //	varint+n the document if it is small enough, after its length: deflated with the dictionary in
 //	         dictionary.go; 0 or missing: fetch the document by its digest
+//	varint   version of the busy slots and the load, see figures.go; missing: the node cannot ask or answer
 //	...      fields of later versions; ignored
 const (
 	metaFormat = 2
@@ -70,6 +71,8 @@ type meta struct {
 	reason string // see Member.Reason
 	load   Load
 
+	figuresVersion uint64 // of busy and load
+
 	endpoints []netip.AddrPort // replaced, never changed
 	relays    [][8]byte        // tags of nodes; replaced, never changed
 }
@@ -94,10 +97,7 @@ func (m *meta) encode() []byte {
 	b = append(b, documentByDigest)
 	b = append(b, m.digest[:]...)
 	b = packet.AppendText(b, m.reason)
-
-	b = binary.AppendUvarint(b, hundredths(m.load.Average))
-	b = binary.AppendUvarint(b, min(m.load.FreeMemory>>20, maxLoadValue))
-	b = binary.AppendUvarint(b, hundredths(m.load.Others))
+	b = appendLoad(b, m.load)
 
 	b = appendEndpoints(b, m.endpoints)
 	b = append(b, byte(len(m.relays)))
@@ -105,11 +105,21 @@ func (m *meta) encode() []byte {
 		b = append(b, tag[:]...)
 	}
 
+	var version []byte
+	if m.figuresVersion > 0 {
+		version = binary.AppendUvarint(nil, m.figuresVersion)
+	}
+
 	// The length of the document needs at most 2 bytes.
-	if n := len(m.packed); n > 0 && len(b)+2+n <= memberlist.MetaMaxSize {
+	n := len(m.packed)
+	switch {
+	case n > 0 && len(b)+2+n+len(version) <= memberlist.MetaMaxSize:
 		b = binary.AppendUvarint(b, uint64(n))
 		b = append(b, m.packed...)
+	case version != nil:
+		b = append(b, 0)
 	}
+	b = append(b, version...)
 	return b
 }
 
@@ -158,15 +168,14 @@ func decodeMeta(b []byte) (*meta, error) {
 		m.reason = reason
 	}
 
-	m.load = Load{
-		Average:    float64(r.Number(maxLoadValue)) / 100,
-		FreeMemory: r.Number(maxLoadValue) << 20,
-		Others:     float64(r.Number(maxLoadValue)) / 100,
-	}
+	m.load = readLoad(r)
 	m.endpoints = readEndpoints(r)
 	m.relays = readRelays(r)
 	if len(r.Rest) > 0 { // otherwise the document did not fit
 		m.packed = append(m.packed, r.Bytes(r.Number(memberlist.MetaMaxSize))...)
+	}
+	if len(r.Rest) > 0 {
+		m.figuresVersion = r.Number(math.MaxInt64)
 	}
 
 	if r.Bad {

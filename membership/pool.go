@@ -38,6 +38,7 @@ type Pool struct {
 	notifier  *notifier
 	docs      *documents
 	mail      *mail
+	surveys   *surveys
 	peers     *peers
 	seeds     atomic.Pointer[[]seed] // see SetSeeds
 	transport *transport
@@ -57,6 +58,8 @@ type Pool struct {
 	rosterChanged wake.Signal // the roster has dirty ids
 	memberJoined  wake.Signal // a member joined
 	trySeeds      wake.Signal // the seeds have changed, or no other member is alive
+
+	viewWaiters chan chan struct{} // see awaitView; unbuffered
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -85,6 +88,8 @@ func New(c Config) (*Pool, error) {
 		config:        c,
 		log:           logs.From(c.Logger),
 		view:          newView(),
+		viewWaiters:   make(chan chan struct{}),
+		surveys:       newSurveys(),
 		roster:        newRoster(self),
 		rosterChanged: wake.New(),
 		memberJoined:  wake.New(),

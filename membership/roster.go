@@ -34,6 +34,9 @@ type process struct {
 	latestVersion uint64 // version of its newest BroadcastLatest message
 	latestAt      time.Time
 
+	reported   figures // from its last answer or ack
+	reportedAt time.Time
+
 	suspect            bool
 	suspectIncarnation uint32 // incarnation under suspicion
 	aliveIncarnation   uint32 // highest incarnation seen alive

@@ -75,12 +75,20 @@ func (p *Pool) sendOverTCP(to *memberlist.Node, b []byte) {
 	}
 }
 
-// AckPayload implements memberlist.PingDelegate.
-func (d *delegate) AckPayload() []byte { return nil }
+// AckPayload implements memberlist.PingDelegate. It returns this node's figures, unless gossip carries them.
+func (d *delegate) AckPayload() []byte {
+	if d.pool.isSmall() {
+		return nil
+	}
+	return d.pool.reportFigures()
+}
 
 // NotifyPingComplete implements memberlist.PingDelegate. memberlist calls it for acks over UDP.
-func (d *delegate) NotifyPingComplete(n *memberlist.Node, took time.Duration, _ []byte) {
+func (d *delegate) NotifyPingComplete(n *memberlist.Node, took time.Duration, payload []byte) {
 	d.pool.tcpOnly.Forget(n.Name)
+	if len(payload) > 0 {
+		d.pool.receiveFigures(n.Name, payload)
+	}
 
 	if id, _, ok := guard.SplitName(n.Name); ok {
 		d.pool.NoteRoundTrip(id, took)

@@ -4,7 +4,10 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/scagent/scagent/membership/wake"
 )
 
 // view is the member list that readers see. Only Pool.viewLoop changes it. It has its own
@@ -13,6 +16,9 @@ type view struct {
 	mu     sync.Mutex
 	byID   map[string]*Member // includes those that ForceLeave removed, which only find returns
 	sorted []*Member          // by name, then id; nil if it must be rebuilt
+
+	numPresent atomic.Int32 // members that are present, this node included
+	numOlder   atomic.Int32 // those of them that cannot ask for figures
 }
 
 func newView() *view { return &view{byID: make(map[string]*Member)} }
@@ -48,7 +54,24 @@ func (v *view) set(id string, m *Member) bool {
 		v.byID[id] = m
 	}
 	v.sorted = nil
+
+	// A member that stays present must not change the counts even briefly, because readers have no lock.
+	present, older := countsOf(m)
+	wasPresent, wasOlder := countsOf(old)
+	v.numPresent.Add(present - wasPresent)
+	v.numOlder.Add(older - wasOlder)
 	return true
+}
+
+// countsOf returns what a member adds to view.numPresent and view.numOlder. m may be nil.
+func countsOf(m *Member) (present, older int32) {
+	switch {
+	case m == nil || !m.Status.Present():
+		return 0, 0
+	case m.answers:
+		return 1, 0
+	}
+	return 1, 1
 }
 
 // members returns the members, sorted. The slice is shared and must only be read.
@@ -86,6 +109,7 @@ func equalMembers(a, b *Member) bool {
 		a.DocumentKnown == b.DocumentKnown &&
 		a.digest == b.digest &&
 		a.removed == b.removed &&
+		a.answers == b.answers &&
 		slices.Equal(a.Roles, b.Roles)
 }
 
@@ -96,12 +120,15 @@ const expireInterval = time.Second
 func (p *Pool) viewLoop() {
 	tick := time.Tick(expireInterval)
 	for {
+		var applied chan struct{}
 		select {
 		case <-p.ctx.Done():
 			return
 		case <-p.rosterChanged:
+		case applied = <-p.viewWaiters:
 		case <-tick:
 			p.expire()
+			p.gossipFigures()
 		}
 
 		p.mu.Lock()
@@ -112,7 +139,17 @@ func (p *Pool) viewLoop() {
 		for id := range dirty {
 			p.refresh(id)
 		}
+		if applied != nil {
+			close(applied)
+		}
 	}
+}
+
+// awaitView waits until the view has all changes of the roster so far, or the Pool closes.
+func (p *Pool) awaitView() {
+	applied := make(chan struct{})
+	wake.Put(p.ctx, p.viewWaiters, applied)
+	wake.Wait(p.ctx, applied)
 }
 
 // refresh updates one member in the view.
@@ -182,6 +219,10 @@ func (p *Pool) memberOf(proc *process) *Member {
 	}
 	m.setMeta(proc.meta)
 
+	f := proc.figures()
+	m.Busy = f.busy
+	m.Load = f.load
+
 	if d := p.docs.get(proc.meta); d != nil {
 		m.Document = *d
 		m.DocumentKnown = true
@@ -221,6 +262,7 @@ func (m *Member) setMeta(about *meta) {
 	m.Slots = about.slots
 	m.Busy = about.busy
 	m.Load = about.load
+	m.answers = about.figuresVersion > 0
 
 	m.Endpoints = about.endpoints
 	m.Closed = about.closed

@@ -245,7 +245,7 @@ func (c *Cluster) WaitMembers(t testing.TB) {
 
 // countAlive returns the number of members that an agent sees as alive, and whose documents it knows.
 func countAlive(a *agent.Agent) (n int) {
-	for _, m := range a.Members() {
+	for _, m := range a.KnownMembers() {
 		if m.Status == membership.Alive && m.DocumentKnown {
 			n++
 		}

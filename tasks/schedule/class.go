@@ -25,6 +25,7 @@ type Class struct {
 	resources   tasks.Resources // that a task takes beside slots; nil: none
 	environment environmentID   // of the tasks; in the class of a run, that of the first
 	usesFree    bool            // a query uses the number of free slots, which changes from task to task
+	usesFigures bool            // see QueriesFigures
 
 	queue      queue         // tasks for any worker that matches
 	tasks      int           // see Enter
@@ -146,6 +147,7 @@ func newClass(k key, sub *tasks.Submission) (c *Class, err error) {
 		except:    t.Except,
 		usesFree:  strings.Contains(t.Where+t.Prefer, "free"),
 	}
+	c.usesFigures = NeedOf(t) == QueriesFigures
 	c.environment = environmentOf(&sub.Task)
 	if c.HasEnvironment() { // it may bring the interpreter
 		c.needs = nil

@@ -21,6 +21,9 @@ func (h *handler) info(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h *handler) members(w http.ResponseWriter, r *http.Request) error {
+	if h.o.AwaitFigures != nil {
+		h.o.AwaitFigures(r.Context())
+	}
 	return answer(w, append([]schema.Member{}, h.b.APIMembers()...), nil) // never null
 }
 

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -54,6 +56,11 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 	sub := feed.Subscribe(after, patterns...)
 	defer sub.Close()
 
+	if h.o.FollowFigures != nil && wantsUpdates(patterns) {
+		stop := h.o.FollowFigures()
+		defer stop()
+	}
+
 	w.Header().Set("Content-Type", "text/event-stream")
 	rc := http.NewResponseController(w)
 	send := func(format string, a ...any) bool {
@@ -86,6 +93,12 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	return nil
+}
+
+// wantsUpdates reports whether a reader with these patterns gets the changes of busy slots and load.
+func wantsUpdates(patterns []bus.Pattern) bool {
+	matches := func(p bus.Pattern) bool { return p.Match(string(membership.MemberUpdate)) }
+	return patterns == nil || slices.ContainsFunc(patterns, matches)
 }
 
 // parsePatterns returns the requested patterns; nil requests all events.

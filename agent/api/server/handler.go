@@ -47,6 +47,10 @@ type Options struct {
 	Layers func() *blob.Store
 	// ResolveImage fetches an image that a task names by a reference. Default: such a task is refused.
 	ResolveImage schema.ImageResolver
+	// AwaitFigures updates the busy slots and the load of the members, for /v1/members. Default: no call.
+	AwaitFigures func(context.Context)
+	// FollowFigures keeps them current for a reader of /v1/events, until stop is called. Default: no call.
+	FollowFigures func() (stop func())
 	// Metrics serves /metrics. Default: no metrics.
 	Metrics http.Handler
 	// Page serves the files of the web page, which need no token. Default: no page.

@@ -193,6 +193,7 @@ func (p *Parts) sendPool(s sender) {
 		s.gauge("certificate_end_timestamp_seconds", "When this node's certificate ends, with -tls-cert.", float64(end.Unix()), nil)
 	}
 
+	p.Conns.Pool.AwaitFigures(p.Conns.Context)
 	slots, busy := 0, 0
 	for m := range p.Conns.Pool.Present() {
 		if m.Has(membership.RoleWorker) && m.Available {

@@ -1,0 +1,178 @@
+package membership
+
+import (
+	"encoding/binary"
+	"math"
+	"time"
+
+	"github.com/scagent/scagent/membership/internal/guard"
+	"github.com/scagent/scagent/membership/packet"
+)
+
+// The figures of a node are its busy slots and its load. They change by the second, so gossip about them would cost
+// each member traffic in proportion to the size of the pool. They travel in three ways:
+//
+//   - in the answer to a member that asks for them, see survey.go
+//   - in the ack of each probe
+//   - in the metadata. A change of the figures alone is announced only in a small pool, and to members of versions
+//     that cannot ask.
+//
+// A version orders the figures that arrive in these ways. An answer and an ack have this form:
+//
+//	size    field
+//	varint  version, from 1
+//	varint  busy slots
+//	varint  load average of the host, in hundredths
+//	varint  free memory of the host, in MiB
+//	varint  CPU use by work other than tasks, in hundredths of all CPUs
+//	...     fields of later versions; ignored
+type figures struct {
+	version uint64 // grows with each change; 0: the node neither asks nor answers
+	busy    int
+	load    Load
+}
+
+// smallPool is the largest number of members that gossip their figures. At this size gossip costs a member about
+// 2 KB a second, and nobody waits for answers.
+const smallPool = 8
+
+// announcementsPerSecond bounds the announcements of figures by all members together, in a large pool with members that
+// cannot ask.
+const announcementsPerSecond = 16
+
+func (f figures) encode() []byte {
+	b := binary.AppendUvarint(nil, f.version)
+	b = binary.AppendUvarint(b, uint64(f.busy))
+	return appendLoad(b, f.load)
+}
+
+func decodeFigures(b []byte) (f figures, ok bool) {
+	r := &packet.Reader{Rest: b}
+	f.version = r.Number(math.MaxInt64)
+	f.busy = int(r.Number(maxSlots))
+	f.load = readLoad(r)
+	return f, !r.Bad && f.version > 0
+}
+
+func appendLoad(b []byte, l Load) []byte {
+	b = binary.AppendUvarint(b, hundredths(l.Average))
+	b = binary.AppendUvarint(b, min(l.FreeMemory>>20, maxLoadValue))
+	return binary.AppendUvarint(b, hundredths(l.Others))
+}
+
+func readLoad(r *packet.Reader) Load {
+	return Load{
+		Average:    float64(r.Number(maxLoadValue)) / 100,
+		FreeMemory: r.Number(maxLoadValue) << 20,
+		Others:     float64(r.Number(maxLoadValue)) / 100,
+	}
+}
+
+// figures returns the figures in the metadata.
+func (m *meta) figures() figures {
+	return figures{version: m.figuresVersion, busy: m.busy, load: m.load}
+}
+
+// figures returns the newest figures of a process.
+func (p *process) figures() figures {
+	if p.reported.version > p.meta.figuresVersion {
+		return p.reported
+	}
+	return p.meta.figures()
+}
+
+// acceptFigures records figures that a process sent directly. Like acceptLatest, it accepts any version after
+// latestTTL, so that a forged version does not block later figures for good.
+func (r *roster) acceptFigures(name string, f figures, now time.Time) {
+	p := r.find(name)
+	if p == nil || !p.alive {
+		return
+	}
+	if f.version < p.reported.version && now.Sub(p.reportedAt) < latestTTL {
+		return
+	}
+
+	if f != p.reported {
+		r.markDirty(name)
+	}
+	p.reported = f
+	p.reportedAt = now
+}
+
+// receiveFigures handles an answer or the payload of an ack. A small pool ignores them: no later ack would correct
+// forged ones there.
+func (p *Pool) receiveFigures(name string, b []byte) {
+	f, ok := decodeFigures(b)
+	switch {
+	case !ok:
+		p.counters.Add(guard.ReasonMessage)
+	case !p.isSmall():
+		p.changeRoster(func(r *roster) { r.acceptFigures(name, f, time.Now()) })
+	}
+}
+
+// reportFigures returns this node's figures for an answer or an ack.
+func (p *Pool) reportFigures() []byte {
+	f := p.local.about.Load().figures()
+	p.local.reportedVersion.Store(f.version)
+	return f.encode()
+}
+
+// isSmall reports whether the pool has at most smallPool members.
+func (p *Pool) isSmall() bool { return p.view.numPresent.Load() <= smallPool }
+
+// SetLoad sets the load of the host. A small pool gossips each change, so callers should omit small ones.
+func (p *Pool) SetLoad(l Load) { p.changeFigures(func(m *meta) { m.load = l }) }
+
+// SetBusy sets how many of this node's slots are in use. It may be called for every change: gossip
+// carries only values that last half a second, at most about once a second.
+func (p *Pool) SetBusy(slots int) {
+	p.changeFigures(func(m *meta) { m.busy = max(0, min(slots, maxSlots)) })
+}
+
+func (p *Pool) changeFigures(edit func(*meta)) {
+	changed := p.local.update(func(m *meta) {
+		was := m.figures()
+		edit(m)
+		if m.figures() != was {
+			m.figuresVersion++
+		}
+	})
+	if changed {
+		p.showSelf()
+		p.gossipFigures()
+	}
+}
+
+// gossipFigures has this node's figures announced, if gossip must carry them and has older ones. It is also called
+// each second, because the pool may have shrunk or gained a member that cannot ask.
+func (p *Pool) gossipFigures() {
+	if p.figuresAreDue() {
+		p.local.figuresChanged.Send()
+	}
+}
+
+// figuresAreDue reports whether this node must announce its metadata because of the figures.
+func (p *Pool) figuresAreDue() bool {
+	last := p.local.announced.Load()
+	now := p.local.about.Load().figures()
+	changed := now.busy != last.busy || now.load != last.load
+	// The figures may have returned to the announced ones, after a member got others directly.
+	superseded := p.local.reportedVersion.Load() > last.version
+
+	switch {
+	case !changed && !superseded:
+		return false
+	case p.isSmall():
+		return true
+	case p.view.numOlder.Load() == 0:
+		return false
+	}
+	return time.Since(last.at) >= time.Duration(p.view.numPresent.Load())*time.Second/announcementsPerSecond
+}
+
+// announcedFigures are the figures in the last announcement of this node.
+type announcedFigures struct {
+	figures
+	at time.Time
+}

@@ -1,0 +1,192 @@
+package membership
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/membership/internal/guard"
+	"github.com/scagent/scagent/membership/wake"
+)
+
+// In a survey a node asks each worker for its figures, with one small packet each way. Only a node that needs the
+// figures surveys, so the others pay one packet for each survey, whatever the size of the pool.
+const (
+	// surveyGap is the shortest time between the starts of two surveys. It is less than a second, so that a caller
+	// that asks once a second gets a survey each time.
+	surveyGap = 900 * time.Millisecond
+	// surveyGapPerMember lengthens that time in very large pools.
+	surveyGapPerMember = time.Millisecond
+
+	// A survey pauses after each batch of questions. Otherwise the answers would overflow the buffer of the socket, and
+	// acks of probes would be lost with them.
+	surveyBatch = 64
+	surveyPause = 5 * time.Millisecond
+
+	// A survey asks a worker up to surveyTries times. It waits for surveyPatience and two round trips after each try.
+	surveyTries    = 2
+	surveyPatience = 150 * time.Millisecond
+)
+
+// surveys has the state of the last survey.
+type surveys struct {
+	answered wake.Signal // awaited is empty
+
+	mu      sync.Mutex          // guards the fields below
+	started time.Time           // of the last survey
+	asOf    time.Time           // start of the last survey that has ended
+	done    chan struct{}       // closed when the last survey has ended
+	awaited map[string]*Member  // the workers for which the running survey waits, by name in gossip
+	silent  map[string]struct{} // workers that missed a survey and have not answered since; they are not awaited
+}
+
+func newSurveys() *surveys {
+	s := &surveys{answered: wake.New(), done: make(chan struct{})}
+	close(s.done)
+	return s
+}
+
+// FiguresAge returns the time since this node last asked for Member.Busy and Member.Load. It is 0 in a small pool,
+// where gossip keeps them current.
+func (p *Pool) FiguresAge() time.Duration {
+	if p.isSmall() {
+		return 0
+	}
+
+	p.surveys.mu.Lock()
+	defer p.surveys.mu.Unlock()
+	return time.Since(p.surveys.asOf)
+}
+
+// AskFigures updates Member.Busy and Member.Load of all workers, unless they are less than a second old. It does not
+// block. The channel is closed when the members have the answers. On a LAN that takes some milliseconds, or a third of
+// a second if a worker has ceased to answer.
+func (p *Pool) AskFigures() <-chan struct{} {
+	s := p.surveys
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	gap := max(surveyGap, time.Duration(p.view.numPresent.Load())*surveyGapPerMember)
+	isRunning := s.asOf != s.started
+	if isRunning || time.Since(s.started) < gap || p.isSmall() || !p.running() {
+		return s.done
+	}
+
+	if spawned := p.spawn(p.survey); spawned {
+		s.started = time.Now()
+		s.done = make(chan struct{})
+	}
+	return s.done
+}
+
+// AwaitFigures calls AskFigures and waits for the answers, or until ctx ends.
+func (p *Pool) AwaitFigures(ctx context.Context) { wake.Wait(ctx, p.AskFigures()) }
+
+// survey asks all workers, and returns when the view has their answers.
+func (p *Pool) survey() {
+	s := p.surveys
+	defer s.end()
+
+	var workers []*Member
+	for m := range p.Present() {
+		if !m.Self && m.answers && m.Has(RoleWorker) {
+			workers = append(workers, m)
+		}
+	}
+	s.begin(workers)
+
+	for range surveyTries {
+		p.askEach(workers)
+		p.awaitAnswers()
+		workers = s.missing()
+	}
+	p.awaitView()
+}
+
+// askEach sends the question to workers.
+func (p *Pool) askEach(workers []*Member) {
+	question := p.newMessage(mailAskFigures, nil)
+	for i, m := range workers {
+		if i > 0 && i%surveyBatch == 0 {
+			p.sleep(surveyPause)
+		}
+		p.sendMessage(m, question) // an error counts like a lost packet
+	}
+}
+
+// awaitAnswers waits until the awaited workers have answered, or their time is over.
+func (p *Pool) awaitAnswers() {
+	missing := p.surveys.missing()
+	if len(missing) == 0 {
+		return
+	}
+
+	var travel time.Duration
+	for _, m := range missing {
+		travel = max(travel, p.TravelTime(m.ID))
+	}
+
+	ctx, cancel := context.WithTimeout(p.ctx, surveyPatience+2*travel/allowedTrips)
+	defer cancel()
+	wake.Wait(ctx, p.surveys.answered)
+}
+
+// answerSurvey sends this node's figures to the process that asked. It need not be a member yet: a node that has just
+// joined knows the workers before they know it.
+func (p *Pool) answerSurvey(name string) {
+	id, boot, _ := guard.SplitName(name) // decodeUserMessage has checked it
+	p.sendMessage(&Member{ID: id, Boot: boot}, p.newMessage(mailFigures, p.reportFigures()))
+}
+
+// begin notes the workers that a survey asks.
+func (s *surveys) begin(workers []*Member) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.answered.Take()
+	s.awaited = make(map[string]*Member, len(workers))
+	silent := make(map[string]struct{})
+	for _, m := range workers {
+		name := guard.Name(m.ID, m.Boot)
+		if _, wasSilent := s.silent[name]; wasSilent {
+			silent[name] = struct{}{}
+		} else {
+			s.awaited[name] = m
+		}
+	}
+	s.silent = silent
+}
+
+// noteAnswer notes that a process has answered.
+func (s *surveys) noteAnswer(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	delete(s.silent, name)
+	delete(s.awaited, name)
+	if len(s.awaited) == 0 {
+		s.answered.Send()
+	}
+}
+
+// missing returns the awaited workers that have not answered.
+func (s *surveys) missing() []*Member {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Values(s.awaited))
+}
+
+// end ends the running survey.
+func (s *surveys) end() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for name := range s.awaited {
+		s.silent[name] = struct{}{}
+	}
+	s.awaited = nil
+	s.asOf = s.started
+	close(s.done)
+}

@@ -1,0 +1,47 @@
+package schedule
+
+import (
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Need says how much tasks depend on the figures of workers: their busy slots and their load. Workers without a link
+// do not report these.
+type Need uint8
+
+const (
+	NeedsNoFigures Need = iota
+	PrefersFigures      // the figures decide which of the matching workers gets a task
+	QueriesFigures      // a query uses the figures
+)
+
+// NeedOf returns how much a target depends on figures.
+func NeedOf(t *tasks.Target) Need {
+	namesWorkers := t.All || len(t.On) > 0
+	switch {
+	case mentionsFigures(t.Where) || mentionsFigures(t.Prefer):
+		return QueriesFigures
+	case namesWorkers && t.N == 0 && t.Percent == 0:
+		return NeedsNoFigures
+	}
+	return PrefersFigures
+}
+
+// mentionsFigures reports whether a query may use free, facts.free_memory or facts.load.
+func mentionsFigures(query string) bool {
+	return strings.Contains(query, "free") || strings.Contains(query, "load")
+}
+
+// Need returns how much the unfinished tasks depend on figures.
+func (s *Scheduler) Need() (need Need) {
+	for _, c := range s.classes {
+		switch {
+		case c.tasks > 0 && c.usesFigures:
+			return QueriesFigures
+		case c.queue.n > 0:
+			need = PrefersFigures
+		}
+	}
+	return need
+}
