@@ -63,7 +63,7 @@ func (a *Agent) AskOwners(w http.ResponseWriter, r *http.Request, owners []strin
 
 // EventPeers returns the ids of the members that the target of an event addresses.
 func (a *Agent) EventPeers(to tasks.Target, event string) (ids []string, err error) {
-	hosts, err := a.hosts(to, event)
+	hosts, err := a.hosts(a.ctx, to, event)
 	if err != nil {
 		return nil, err
 	}
