@@ -73,6 +73,10 @@ func (c *Conn) arrive(s segment) {
 	if c.closed || c.broken {
 		return
 	}
+	if c.isRemote() {
+		c.host.machine.traffic.Received.addWrite(len(s.data))
+	}
+
 	c.received.Write(s.data)
 	c.ended = c.ended || s.end
 	c.readable.Broadcast()
@@ -150,6 +154,9 @@ func (c *Conn) Write(b []byte) (int, error) {
 // send puts s on the line to the peer. It copies the data unless the peer receives it at once.
 func (c *Conn) send(s segment) {
 	to := c.peer
+	if c.isRemote() {
+		c.host.machine.traffic.Sent.addWrite(len(s.data))
+	}
 
 	narrow := len(to.lanesLocked()) > 0
 	if narrow || to.inTurn || len(to.backlog) > 0 {

@@ -29,6 +29,8 @@
 // buffer is full. Packets that are sent meanwhile are lost. Traffic within a machine is never cut,
 // delayed, narrowed or lost.
 //
+// Network.Traffic counts the packets, bytes and connections of each machine.
+//
 // # Time
 //
 // The package works in a bubble of testing/synctest: all waiting is durably blocking. Create the

@@ -89,6 +89,10 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, fmt.Errorf("dial %s: %w", addr, err)
 	}
 	to = netip.AddrPortFrom(to.Addr().Unmap(), to.Port())
+	if to.Addr() != h.machine.addr {
+		h.countDial()
+	}
+
 	c, err := h.dial(ctx, to)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: err}
@@ -149,6 +153,9 @@ func (h *Host) connectLocked(to netip.AddrPort, travelled bool) (c *Conn, roundT
 	for _, end := range []*Conn{c, accepted} {
 		n.conns[end] = true
 		end.refreshLocked()
+	}
+	if c.isRemote() {
+		target.traffic.Accepts++
 	}
 	return c, 0, nil
 }

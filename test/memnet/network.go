@@ -33,6 +33,7 @@ type machine struct {
 	tcp      map[uint16]*listener
 	udp      map[uint16]*packetConn
 	lastFree uint16 // the port that was last chosen for port 0
+	traffic  Traffic
 }
 
 type direction struct{ from, to netip.Addr }

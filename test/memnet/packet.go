@@ -69,6 +69,9 @@ func (p *packetConn) WriteTo(b []byte, addr net.Addr) (int, error) {
 	if from.firewall != nil {
 		from.firewall[to.Addr()] = true
 	}
+	if to.Addr() != from.addr {
+		from.traffic.Sent.addPacket(len(b))
+	}
 	if m := n.machines[to.Addr()]; m != nil && !n.dropsLocked(from, m) {
 		lanes := n.lanesLocked(from, m)
 		if target := m.udp[to.Port()]; target != nil && !congested(lanes) {
@@ -89,10 +92,15 @@ func (p *packetConn) receiveLocked(sent packet, delay time.Duration) {
 }
 
 func (p *packetConn) arrive(sent packet) {
-	if !p.closed {
-		p.queue = append(p.queue, sent)
-		p.readable.Signal()
+	if p.closed {
+		return
 	}
+
+	if m := p.host.machine; sent.from.Addr() != m.addr {
+		m.traffic.Received.addPacket(len(sent.data))
+	}
+	p.queue = append(p.queue, sent)
+	p.readable.Signal()
 }
 
 // ReadFrom waits for a packet. The part that does not fit into b is lost.
