@@ -165,6 +165,9 @@ func (t *transport) receive(packet []byte, source netip.AddrPort) {
 		t.pool.counters.Add(why)
 		return
 	}
+	if len(b) == 0 {
+		return // only echoes
+	}
 
 	wake.Put(t.pool.ctx, t.packetCh, &memberlist.Packet{Buf: b, From: net.UDPAddrFromAddrPort(source), Timestamp: now})
 }
@@ -214,7 +217,7 @@ func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 	if err != nil {
 		return time.Time{}, fmt.Errorf("send a packet: %w", err)
 	}
-	t.guard.ReportSuspicions(b)
+	t.guard.ObserveSent(b)
 
 	// memberlist knows a member by its GossipAddr, which stands for its id and cannot be routed. route finds the real
 	// address. Any other address is used as it is.

@@ -2,8 +2,8 @@ package guard
 
 import "net/netip"
 
-// Guard checks received messages before memberlist reads them. All fields but those of gossip version 1
-// must be set. A Guard is constant once it is in use, and safe for concurrent use.
+// Guard checks received messages before memberlist reads them. All exported fields but those of gossip version 1
+// must be set, and are constant once it is in use. A Guard is safe for concurrent use.
 type Guard struct {
 	Label          []byte // start of every packet and stream, see LabelHeader
 	Versions       []byte // protocol versions that a node must support
@@ -18,13 +18,15 @@ type Guard struct {
 	// OnPing is called for each ping with the sender's name and source address.
 	OnPing func(from string, source netip.AddrPort)
 
-	// OnState is called for suspicions that memberlist has accepted, and for all announcements of
-	// live processes. from is the suspecting process.
+	// OnState is called for suspicions that memberlist has accepted, and for announcements of
+	// live processes, except echoes. from is the suspecting process.
 	OnState func(k MessageType, name, from string, incarnation uint32)
 
 	OldLabel        []byte                    // Label of gossip version 1
 	OldVersionReply string                    // error sent to nodes of that version
 	OnOldVersion    func(from netip.AddrPort) // called for each such node
+
+	echoes echoes
 }
 
 // LabelHeader returns the bytes with which memberlist starts the packets and streams of a label.

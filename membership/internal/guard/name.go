@@ -31,11 +31,23 @@ func ValidName(name string) bool {
 }
 
 func ValidID(s string) bool {
-	return len(s) == IDChars && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz234567") == "" // Trim stops at any other character
+	return len(s) == IDChars && hasOnlyLettersAndDigits(s, '2', '7')
 }
 
 func ValidBoot(s string) bool {
-	return len(s) > 0 && len(s) <= MaxBootChars && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789") == ""
+	return len(s) > 0 && len(s) <= MaxBootChars && hasOnlyLettersAndDigits(s, '0', '9')
+}
+
+// hasOnlyLettersAndDigits reports whether s consists of lower-case letters and the digits of a range.
+func hasOnlyLettersAndDigits(s string, firstDigit, lastDigit byte) bool {
+	for _, c := range []byte(s) {
+		isLetter := 'a' <= c && c <= 'z'
+		isDigit := firstDigit <= c && c <= lastDigit
+		if !isLetter && !isDigit {
+			return false
+		}
+	}
+	return true
 }
 
 // CompareBoots compares boots as base-36 numbers.

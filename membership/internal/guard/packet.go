@@ -6,8 +6,7 @@ import (
 	"hash/crc32"
 	"net/netip"
 	"reflect"
-
-	"github.com/hashicorp/go-msgpack/v2/codec"
+	"time"
 )
 
 const (
@@ -24,9 +23,9 @@ const (
 )
 
 // CheckPacket checks a packet from a source. It returns the bytes for memberlist, which share memory
-// with b, or a rejection.
+// with b, or a rejection. It returns no bytes if the packet has only echoes, see echo.go.
 //
-// It changes a packet in two ways. First, it verifies and removes the checksum. Second, it turns memberlist's
+// It changes a packet in three ways. It verifies and removes the checksum, and it removes echoes. It also turns memberlist's
 // leave messages into accusations by another node. Leave messages can be forged, and the victim could not refute
 // them, because memberlist does not gossip to nodes that left. It can refute an accusation. Nodes that really
 // leave announce it in a user message.
@@ -45,6 +44,11 @@ func (g *Guard) CheckPacket(b []byte, from netip.AddrPort) ([]byte, error) {
 		}
 		n := copy(body, body[checksumBytes:])
 		body = body[:n]
+	}
+
+	body, hasNews := g.echoes.remove(body, time.Now())
+	if !hasNews {
+		return nil, nil
 	}
 
 	if err := eachMessage(body, func(m []byte) error { return g.checkMessage(m, from) }); err != nil {
@@ -170,22 +174,28 @@ func otherName(name string) string {
 	return "a" + name[1:]
 }
 
-// ReportSuspicions reports the suspicions in a packet that memberlist sends. memberlist has no callback for
-// suspicions, but it retransmits those that it has accepted.
-//
-// The end of a suspicion is reported by acceptAlive, when an announcement with a higher incarnation arrives.
-// memberlist accepts every such announcement, but does not always retransmit it: a broadcast in its queue can
-// replace an unrelated one of the same length.
-func (g *Guard) ReportSuspicions(b []byte) {
+// ObserveSent reads a packet that memberlist sends.
+func (g *Guard) ObserveSent(b []byte) {
 	body, _ := bytes.CutPrefix(b, g.Label)
 	if hasChecksum(body) {
 		body = body[checksumBytes:]
 	}
 
+	g.echoes.noteSent(body, time.Now())
+	g.reportSuspicions(body)
+}
+
+// reportSuspicions reports the suspicions among the messages that memberlist sends. memberlist has no callback for
+// suspicions, but it retransmits those that it has accepted.
+//
+// The end of a suspicion is reported by acceptAlive, when an announcement with a higher incarnation arrives.
+// memberlist accepts every such announcement, but does not always retransmit it: a broadcast in its queue can
+// replace an unrelated one of the same length.
+func (g *Guard) reportSuspicions(body []byte) {
 	eachMessage(body, func(part []byte) error { // never fails for memberlist's own packets
 		if len(part) > 0 && MessageType(part[0]) == MsgSuspect {
 			var m accusation
-			if err := codec.NewDecoderBytes(part[1:], msgpackHandle).Decode(&m); err == nil {
+			if _, err := decodeFields(part[1:], &m); err == nil {
 				g.OnState(MsgSuspect, m.Node, m.From, m.Incarnation)
 			}
 		}

@@ -268,10 +268,10 @@ func FuzzPacket(f *testing.F) {
 	} {
 		f.Add(labelled(b))
 	}
-	g := testGuard()
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bounds.Input(t, b)
 		defer bounds.Check(t)()
+		g := testGuard()
 		out, err := g.CheckPacket(slices.Clone(b), here)
 		if err != nil {
 			var r Reason
@@ -290,7 +290,11 @@ func FuzzPacket(f *testing.F) {
 		if err != nil || label != testLabel || !bytes.Equal(rest, out[len(g.Label):]) {
 			t.Fatalf("label %q, rest %x, %v", label, rest, err)
 		}
-		g.ReportSuspicions(out)
+		// The removal of echoes leaves an acceptable packet, or nothing.
+		g.ObserveSent(out)
+		if rest, err := g.CheckPacket(slices.Clone(out), here); err != nil || len(rest) > len(out) {
+			t.Fatalf("without echoes: %x, %v; with them: %x", rest, err, out)
+		}
 	})
 }
 

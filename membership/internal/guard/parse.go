@@ -2,7 +2,9 @@ package guard
 
 import (
 	"encoding/binary"
+	"io"
 	"slices"
+	"sync"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/memberlist"
@@ -68,21 +70,50 @@ var msgpackHandle = func() *codec.MsgpackHandle {
 // overwrites the input with that encoding, so that memberlist reads exactly what was checked. The error is io.EOF
 // if b ends within the map.
 func parse(b []byte, m any) (n int, err error) {
-	d := codec.NewDecoderBytes(b, msgpackHandle)
-	if err := d.Decode(m); err != nil {
+	n, err = decodeFields(b, m)
+	if err != nil {
 		return 0, err
 	}
 
 	checked := encodeFields(m)
-	if len(checked) != d.NumBytesRead() {
+	if len(checked) != n {
 		return 0, ReasonForm
 	}
 	return copy(b, checked), nil
 }
 
+// A new decoder or encoder costs more than the message that it handles.
+var (
+	decoders = sync.Pool{New: func() any { return codec.NewDecoderBytes(nil, msgpackHandle) }}
+	encoders = sync.Pool{New: func() any { return codec.NewEncoderBytes(new([]byte), msgpackHandle) }}
+)
+
+// decodeFields decodes the map at the start of b into m, and returns its length.
+func decodeFields(b []byte, m any) (n int, err error) {
+	if len(b) == 0 {
+		return 0, io.EOF // ResetBytes would ignore nil, and keep the previous input
+	}
+
+	d := decoders.Get().(*codec.Decoder)
+	d.ResetBytes(b)
+	if err := d.Decode(m); err != nil {
+		return 0, err // a decoder that has failed is not used again
+	}
+
+	n = d.NumBytesRead()
+	decoders.Put(d)
+	return n, nil
+}
+
 // encodeFields returns the map of a message.
-func encodeFields(m any) (b []byte) {
-	codec.NewEncoderBytes(&b, msgpackHandle).MustEncode(m) // cannot fail for these types
+func encodeFields(m any) []byte {
+	const usualBytes = 384
+	b := make([]byte, 0, usualBytes)
+
+	e := encoders.Get().(*codec.Encoder)
+	e.ResetBytes(&b)
+	e.MustEncode(m) // cannot fail for these types
+	encoders.Put(e)
 	return b
 }
 
