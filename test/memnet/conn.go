@@ -205,7 +205,7 @@ func (c *Conn) Close() error {
 func (c *Conn) closeLocked() {
 	c.closed = true
 	delete(c.host.network.conns, c)
-	c.received.Reset()
+	c.received = bytes.Buffer{} // timers of the process may keep c for long
 	c.readDeadline.stop()
 	c.writeDeadline.stop()
 	c.readable.Broadcast()
