@@ -19,6 +19,9 @@ const (
 	maxAnnouncedTo = 32
 	// maxAnnounced bounds them for all workers together, and so the cost of a search in a queue.
 	maxAnnounced = 1024
+	// maxFruitless is how many searches in a row may find no task to announce. The next decision continues with the
+	// next worker, so that the cost of a decision does not grow with the pool.
+	maxFruitless = 32
 )
 
 // announcement is the promise of a task to a worker. It lasts until the task leaves that worker, or goes to another.
@@ -32,26 +35,38 @@ type announcer struct {
 	of     map[*Task]*announcement
 	queued int // announced tasks that are queued
 	open   int // queued tasks with inputs that are not announced
+	turn   int // index of the worker with which announce continues
 }
 
 // announce announces tasks to the workers in turn, until each has enough.
 func (s *Scheduler) announce() {
-	for more := true; more; {
-		more = false
-		for _, w := range s.workers {
-			if s.announced.open == 0 || s.announced.queued >= maxAnnounced {
-				return
-			}
-			if w == nil || !s.wantsAnnouncement(w) {
-				continue
-			}
+	a := &s.announced
+	passed := 0    // workers since the last announcement
+	fruitless := 0 // searches for these workers
 
-			if t := s.nextToAnnounce(w); t != nil {
-				s.announceTo(w, t)
-				more = true
-			}
+	for a.open > 0 && a.queued < maxAnnounced && passed < len(s.workers) {
+		if fruitless == maxFruitless {
+			return
 		}
+
+		w := s.workers[a.turn]
+		a.turn = (a.turn + 1) % len(s.workers)
+		passed++
+		if w == nil || !s.wantsAnnouncement(w) {
+			continue
+		}
+
+		t := s.nextToAnnounce(w)
+		if t == nil {
+			fruitless++
+			continue
+		}
+
+		s.announceTo(w, t)
+		passed = 0
+		fruitless = 0
 	}
+	a.turn = 0
 }
 
 // wantsAnnouncement reports whether w should get another announcement.

@@ -51,8 +51,25 @@ func (s *Scheduler) Report(w *Worker, slots int, now time.Time) {
 		return
 	}
 
+	s.wakeTakers(t)
+}
+
+// wakeTakers wakes the workers with room that match a task which waits at a worker, from the task first on. Each worker
+// reports once a second, so the others must stay asleep.
+func (s *Scheduler) wakeTakers(first *Task) {
+	var classes []*Class
+	for t := first; t != nil; t = t.next {
+		if t.waits() && !slices.Contains(classes, t.Class) {
+			classes = append(classes, t.Class)
+		}
+	}
+	if len(classes) == 0 {
+		return
+	}
+
 	for _, o := range s.workers {
-		if o != nil && o.usedSlots()+o.others < o.Info.Slots {
+		hasRoom := o != nil && o.usedSlots()+o.others < o.Info.Slots
+		if hasRoom && slices.ContainsFunc(classes, func(c *Class) bool { return c.fits[o.index].now }) {
 			s.Wake(o)
 		}
 	}
