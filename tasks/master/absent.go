@@ -66,9 +66,15 @@ func missingRecords(missing []Missing) (records []record.Missing) {
 
 // withoutBound removes the workers that get a task all the same. That task waits for its worker, and has a result.
 func withoutBound(missing []Missing, bound []*schedule.Worker) []Missing {
-	return slices.DeleteFunc(missing, func(a Missing) bool {
-		return slices.ContainsFunc(bound, func(w *schedule.Worker) bool { return w.ID == a.ID })
-	})
+	if len(missing) == 0 {
+		return missing
+	}
+
+	isBound := make(map[string]bool, len(bound))
+	for _, w := range bound {
+		isBound[w.ID] = true
+	}
+	return slices.DeleteFunc(missing, func(a Missing) bool { return isBound[a.ID] })
 }
 
 // missing reports whether w is no longer a member, and counts as missing: as long as the pool lists it as failed, or

@@ -104,9 +104,13 @@ func (p *retryPlan) workers() ([]taskWorker, error) {
 
 // otherWorkers returns the workers of the tasks that the plan does not repeat.
 func (p *retryPlan) otherWorkers(workers []taskWorker) (ids []string) {
+	repeated := make([]bool, len(workers))
+	for _, t := range p.tasks {
+		repeated[t.position] = true
+	}
+
 	for position, w := range workers {
-		repeated := slices.ContainsFunc(p.tasks, func(t plannedTask) bool { return t.position == position })
-		if w.id != "" && !repeated {
+		if w.id != "" && !repeated[position] {
 			ids = append(ids, w.id)
 		}
 	}
@@ -132,14 +136,21 @@ func (p *retryPlan) moveTasks(s *tasks.Submission, change *TargetChange, workers
 	if err != nil {
 		return nil, err
 	}
-	free := slices.DeleteFunc(slices.Clone(allowed), func(id string) bool {
-		return slices.ContainsFunc(workers, func(w taskWorker) bool { return w.id == id })
-	})
+
+	isAllowed := make(map[string]bool, len(allowed))
+	for _, id := range allowed {
+		isAllowed[id] = true
+	}
+	hasTask := make(map[string]bool, len(workers))
+	for _, w := range workers {
+		hasTask[w.id] = true
+	}
+	free := slices.DeleteFunc(allowed, func(id string) bool { return hasTask[id] })
 
 	var kept []plannedTask
 	for _, t := range p.tasks {
 		worker := workers[t.position].id
-		if !slices.Contains(allowed, worker) {
+		if !isAllowed[worker] {
 			if len(free) == 0 {
 				continue
 			}

@@ -106,7 +106,7 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class) (sel sel
 	// A worker whose document has not arrived may match too.
 	for _, w := range ro.workers {
 		awaitsDocument := w.Listed && !w.Info.Known && w.Info.Available
-		if awaitsDocument && !slices.Contains(match, &w.Worker) {
+		if awaitsDocument && !c.Matches(&w.Worker) {
 			provisional = true
 			break
 		}
@@ -148,29 +148,49 @@ func (ro *roster) namedLocked(s *tasks.Submission, c *schedule.Class) ([]*schedu
 	}
 
 	var ws []*schedule.Worker
+	listed := ro.listedByNameLocked(names)
+	seen := map[*schedule.Worker]bool{}
 	for _, name := range names {
-		w, err := ro.byNameLocked(name, s.Options.Detached)
+		w, err := ro.byNameLocked(name, listed[name], s.Options.Detached)
 		if err != nil {
 			return nil, err
 		}
 		if matches, why := c.Judge(w); !matches && w.Listed {
 			return nil, errMismatch(w, why)
 		}
-		if !slices.Contains(ws, w) {
+		if !seen[w] {
+			seen[w] = true
 			ws = append(ws, w)
 		}
 	}
 	return ws, nil
 }
 
-// byNameLocked returns the only worker with a name or id. With orMissing, that may be a missing worker.
-func (ro *roster) byNameLocked(name string, orMissing bool) (*schedule.Worker, error) {
-	var found []*schedule.Worker
+// listedByNameLocked returns the workers in the pool for each of some names and ids. It reads the roster once, because
+// a pattern or a retry may name all workers.
+func (ro *roster) listedByNameLocked(names []string) map[string][]*schedule.Worker {
+	listed := make(map[string][]*schedule.Worker, len(names))
+	for _, name := range names {
+		listed[name] = nil
+	}
+
 	for _, w := range ro.workers {
-		if w.Listed && (w.Info.Name == name || w.Info.ID == name) {
-			found = append(found, &w.Worker)
+		if !w.Listed {
+			continue
+		}
+		if found, wanted := listed[w.Info.ID]; wanted {
+			listed[w.Info.ID] = append(found, &w.Worker)
+		}
+		if found, wanted := listed[w.Info.Name]; wanted && w.Info.Name != w.Info.ID {
+			listed[w.Info.Name] = append(found, &w.Worker)
 		}
 	}
+	return listed
+}
+
+// byNameLocked returns the only worker with a name or id. found has those in the pool. With orMissing, the result may
+// be a missing worker.
+func (ro *roster) byNameLocked(name string, found []*schedule.Worker, orMissing bool) (*schedule.Worker, error) {
 	if len(found) == 0 && orMissing {
 		if w := ro.missingByNameLocked(name); w != nil {
 			found = append(found, w)
