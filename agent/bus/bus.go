@@ -78,6 +78,7 @@ type Bus struct {
 	news     wake.Signal   // the log has grown
 	newcomer wake.Signal   // a node has joined or returned, and may not know the newest head
 	pulls    chan struct{} // a token for each pull under way
+	greets   chan struct{} // a token for each newcomer that gets the head directly
 	answers  chan struct{} // a token for each request that is being answered
 
 	lamport clock
@@ -108,6 +109,7 @@ func New(cfg Config) *Bus {
 		news:     wake.New(),
 		newcomer: wake.New(),
 		pulls:    make(chan struct{}, maxPulls),
+		greets:   make(chan struct{}, maxGreets),
 		answers:  make(chan struct{}, maxAnswers),
 		streams:  make(map[string]*stream),
 	}
@@ -187,7 +189,7 @@ func (b *Bus) admit(ctx context.Context, name string, d Data, nodes int) error {
 // Greet must be called when a node joins or returns. The Bus then repeats its head, which the
 // node may have missed, and requests the node's events that are missing here.
 func (b *Bus) Greet(node string) {
-	b.newcomer.Send()
+	b.repeatHeadFor(node)
 
 	b.mu.Lock()
 	defer b.mu.Unlock()

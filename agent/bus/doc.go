@@ -15,7 +15,8 @@
 // events they miss, request them from the sender over HTTP (stream.go), and deliver all in
 // order. Some nodes miss a head. Therefore the sender repeats it for half a minute, and
 // whenever a node joins or returns, as in anti-entropy (Demers et al., "Epidemic Algorithms
-// for Replicated Database Maintenance", 1987).
+// for Replicated Database Maintenance", 1987). In a large pool only that node gets the
+// repetition (greet.go).
 //
 // A node receives the events that were sent while it was in the pool. Neither the sender nor
 // the receiver knows when the other one learnt of it. Therefore the receiver decides by
