@@ -35,6 +35,7 @@ const (
 	sleptAfter   = 30 * time.Second // a longer pause between two checks means that the host was suspended
 	refreshSeen  = time.Hour        // how exact knownMember.Seen is on disk
 	maxRoutine   = 3                // absent members that are asked without a sign of a removal
+	meanVisitors = 16               // members of a large pool that ask one absent member at a check
 	maxWitnesses = 32               // members that are asked which removal they have
 	maxNewcomers = 8                // new members whose secret is checked at a time
 )
@@ -80,7 +81,8 @@ func (r *removals) watch() {
 		nowAlive := r.countAlive()
 		alone := nowAlive <= 1
 		away := r.updateAway(alone)
-		hasSign := nowRefused > refused || nowAlive < alive // of a removal
+		heardOtherKey := nowRefused > refused
+		hasSign := heardOtherKey || nowAlive < alive // of a removal
 		mustCatchUp := !alone || hasSign || time.Since(asked) >= askAlone
 
 		switch {
@@ -88,7 +90,7 @@ func (r *removals) watch() {
 			r.catchUp(nil)
 			asked = time.Now()
 		case hasSign || time.Since(asked) >= askAbsent:
-			r.visitAbsent()
+			r.visitAbsent(nowAlive, heardOtherKey)
 			asked = time.Now()
 		}
 		refused = nowRefused

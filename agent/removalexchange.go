@@ -203,11 +203,16 @@ func pickNodes(ids []string, n int) []string {
 }
 
 // visitAbsent visits some members that do not answer in gossip. They may have another secret than this node.
-func (r *removals) visitAbsent() {
+// Without a packet under another key, only some members of a large pool do so.
+func (r *removals) visitAbsent(alive int, heardOtherKey bool) {
 	absent := slices.DeleteFunc(r.reachable(), func(id string) bool {
 		m, _ := r.conns.Pool.Member(id)
 		return m.Status == membership.Alive
 	})
+	if !heardOtherKey && !isVisitor(alive, len(absent)) {
+		return
+	}
+
 	answers := forEachNode(pickNodes(absent, maxRoutine), func(id string) (exchange, error) { return r.visit(r.conns.Context, id) })
 
 	for id, in := range answers {
@@ -215,6 +220,13 @@ func (r *removals) visitAbsent() {
 			r.catchUp(map[string]*grant{id: in.Grant})
 		}
 	}
+}
+
+// isVisitor decides at random whether this node visits absent members. All members notice an absence at the same time,
+// and a member that is only slow could not bear a handshake with each. A node that has missed a removal finds most
+// members absent, and always visits them.
+func isVisitor(alive, absent int) bool {
+	return rand.N(max(1, alive)) < meanVisitors*absent
 }
 
 // reachable returns the known members whose version serves removalPath.
