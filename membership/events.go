@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"github.com/scagent/scagent/membership/wake"
@@ -44,20 +43,29 @@ type notifier struct {
 
 	waiters chan chan struct{} // see Pool.AwaitEvents; unbuffered
 
-	mu    sync.Mutex
-	queue []string // ids of changed members, oldest first, without duplicates
+	mu     sync.Mutex
+	queue  []string        // ids of changed members, oldest first, without duplicates
+	queued map[string]bool // the same ids
 
 	reported map[string]*Member // last reported state; owned by run
 }
 
 func newNotifier(v *view, onEvent func(Event)) *notifier {
-	return &notifier{view: v, onEvent: onEvent, wake: wake.New(), waiters: make(chan chan struct{}), reported: make(map[string]*Member)}
+	return &notifier{
+		view:     v,
+		onEvent:  onEvent,
+		wake:     wake.New(),
+		waiters:  make(chan chan struct{}),
+		queued:   make(map[string]bool),
+		reported: make(map[string]*Member),
+	}
 }
 
 // changed queues the member with the given id.
 func (n *notifier) changed(id string) {
 	n.mu.Lock()
-	if !slices.Contains(n.queue, id) {
+	if !n.queued[id] {
+		n.queued[id] = true
 		n.queue = append(n.queue, id)
 	}
 	n.mu.Unlock()
@@ -79,6 +87,7 @@ func (n *notifier) run(ctx context.Context) {
 		n.mu.Lock()
 		ids := n.queue
 		n.queue = nil
+		clear(n.queued)
 		n.mu.Unlock()
 
 		for _, id := range ids {

@@ -81,3 +81,13 @@ func quote(s string) string { return fmt.Sprintf("%.*q", maxQuoted, s) }
 
 // quoted is quote for a field of the log.
 func quoted(key, s string) slog.Attr { return logs.Quoted(key, fmt.Sprintf("%.*s", maxQuoted, s)) }
+
+// logFailure logs one line if a member has failed, and the view still lists it as present.
+func (p *Pool) logFailure(m *Member) {
+	if m.Status != Failed {
+		return
+	}
+	if before := p.view.get(m.ID); before != nil && before.Status.Present() {
+		p.log.Info("membership: member failed", "id", m.ID, quoted("name", m.Name))
+	}
+}

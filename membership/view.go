@@ -157,6 +157,7 @@ func (p *Pool) refresh(id string) {
 	m := p.currentMember(id)
 	if m != nil && !m.Self {
 		p.peers.update(m, time.Now())
+		p.logFailure(m)
 	}
 	if p.view.set(id, m) {
 		p.notifier.changed(id)

@@ -33,16 +33,22 @@ var (
 	errDraining = errors.New("it is draining, and takes no new tasks")
 )
 
+// warnUnreachable logs that w is not reached, once until the next link opens.
+func (w *worker) warnUnreachable(cause error) {
+	if w.warned {
+		return
+	}
+
+	w.warned = true
+	w.m.cfg.log().Warn("tasks: worker not reached", "worker", w.Info.Name, logs.Quoted("cause", cause))
+}
+
 // unreachable handles a failed dial. Assigned tasks go back to their queues, where
 // bound ones wait for w.
 func (w *worker) unreachable(cause error) {
 	now := time.Now()
 	w.unreachableSince = cmp.Or(w.unreachableSince, now)
 	w.dialErr = cause
-	if now.Sub(w.warnedAt) >= time.Minute {
-		w.warnedAt = now
-		w.m.cfg.log().Warn("tasks: worker not reached", "worker", w.Info.Name, logs.Quoted("cause", cause))
-	}
 
 	for t := range tasksOf(w.Tasks()) {
 		if t.Step == schedule.Assigned || t.Step == schedule.Recording {
@@ -53,7 +59,7 @@ func (w *worker) unreachable(cause error) {
 
 	// The pause grows with the time for which w has been away.
 	atMost := 10 * time.Second
-	if assigned, queued := w.Len(); assigned+queued > 0 {
+	if w.hasTasks() {
 		atMost = awayInterval
 	}
 	w.pause(min(max(now.Sub(w.unreachableSince), 250*time.Millisecond), atMost))
