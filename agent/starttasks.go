@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"iter"
 	"math"
 	"net"
 	"path/filepath"
@@ -239,6 +240,7 @@ func (a *Agent) openOwners(context.Context) error {
 		Self:         a.id.ID,
 		Master:       a.master,
 		Members:      a.KnownMembers,
+		Present:      func() iter.Seq[*membership.Member] { return a.pool.Present() },
 		Transport:    a.conns.Submitters.Transport,
 		WhilePresent: a.conns.WhilePresent,
 		Sender:       a.conns.Sender,
@@ -287,6 +289,7 @@ func (a *Agent) openHub(context.Context) (err error) {
 		Lease:    a.cfg.Lease,
 		Logger:   a.cfg.Logger,
 		Check:    a.checkLink,
+		Needed:   a.needsLink,
 		Dial: func(ctx context.Context, node string) (net.Conn, error) {
 			return a.conns.Dial(ctx, port.SortLink, node)
 		},
@@ -305,6 +308,17 @@ func (a *Agent) openHub(context.Context) (err error) {
 
 	a.hub, err = wire.NewHub(cfg)
 	return err
+}
+
+// needsLink reports whether the link to a node has open tasks, or would be hard to open again.
+func (a *Agent) needsLink(node string) bool {
+	isClosed := func(m membership.Member) bool { return m.Closed || m.Relayed }
+	peer, _ := a.pool.Member(node)
+	if isClosed(peer) || isClosed(a.pool.Self()) {
+		return true
+	}
+
+	return a.master.Uses(node) || a.worker != nil && a.worker.Serves(node)
 }
 
 // checkLink returns the rights of the node at the other end of a new link, or the reason to reject it.

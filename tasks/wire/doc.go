@@ -30,6 +30,7 @@
 // masters and workers limit how many attempts they exchange. A link closes with ErrSlowPeer
 // if 64 MiB are pending or if one write, of at most 64 KiB, takes longer than 10 s. It closes
 // with ErrSilent if nothing arrives for Config.Lease. A node has at most Config.MaxLinks links.
+// Beyond 16, it closes those that have been unused for two minutes (unused.go).
 //
 // Sending a control frame never blocks: it appends to a buffer, or writes only what the socket accepts at once.
 //

@@ -59,6 +59,9 @@ type Config struct {
 	// Load returns the load of this node. The writers of links call it at any time; it must not
 	// block. nil: the load is always zero.
 	Load func() Load
+	// Needed reports whether the link to a node must stay although no task has begun or ended on it for two minutes.
+	// Otherwise a hub with more than 16 links closes it. nil: all links stay.
+	Needed func(node string) bool
 
 	// KeepAlive is the time between two pings on a link. Default: 1s.
 	KeepAlive time.Duration

@@ -35,6 +35,7 @@ type Link struct {
 	traffic *counters    // Hub.traffic, unless the link is to this node itself
 	heard   atomic.Int64 // hub clock of the last read
 	rtt     atomic.Int64 // nanoseconds, smoothed; 0: none yet
+	used    atomic.Bool  // since the last tick, see noteUse
 	ticker  *time.Timer  // calls tick
 
 	// Only tick uses these.
@@ -42,6 +43,7 @@ type Link struct {
 	seen     int64         // value of heard at that tick
 	silent   time.Duration // how long heard has not changed
 	lastPing time.Duration // hub clock when the last regular ping became due
+	lastUse  time.Duration // hub clock when the link was last used, or checked for that
 
 	// Only the reader uses these.
 	offer    Offer
@@ -104,6 +106,7 @@ func newLink(h *Hub, conn net.Conn, peer *hello, dialed bool) *Link {
 	l.ticked = now
 	l.seen = int64(now)
 	l.lastPing = now
+	l.lastUse = now
 	l.ticker = time.AfterFunc(time.Hour, l.tick) // run sets the time
 
 	if peer.Node != h.cfg.Self.Node {
@@ -242,7 +245,7 @@ func (l *Link) run() {
 	close(l.ended)
 }
 
-// tick closes a silent link and sends the regular ping. It repeats that until the link is down.
+// tick closes a silent or unused link, and sends the regular ping. It repeats that until the link is down.
 func (l *Link) tick() {
 	cfg := &l.hub.cfg
 	now := l.hub.now()
@@ -267,6 +270,7 @@ func (l *Link) tick() {
 		l.SendLoad()
 	}
 
+	l.closeIfUnused(now)
 	l.ticker.Reset(cfg.KeepAlive / 4)
 }
 

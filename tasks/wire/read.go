@@ -87,6 +87,7 @@ func (l *Link) handleAll(b []byte) (int, error) {
 		}
 
 		frames++
+		l.noteUse(t)
 		if err := l.handle(t, b[body:next:next]); err != nil {
 			return r, err
 		}

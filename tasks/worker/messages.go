@@ -283,6 +283,19 @@ func (w *Worker) replyLocked(a *attempt, l *wire.Link) {
 	}
 }
 
+// Serves reports whether this worker has an attempt of a master, or its outcome.
+func (w *Worker) Serves(master string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	for _, a := range w.attempts {
+		if a.master == master {
+			return true
+		}
+	}
+	return false
+}
+
 // LinkDown detaches attempts from a link that has ended, and returns their number. They continue.
 // The owner of the links must call LinkDown.
 func (w *Worker) LinkDown(l *wire.Link) (orphans int) {

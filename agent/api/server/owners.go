@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net/http"
 	"net/url"
 	"strings"
@@ -60,6 +61,8 @@ type Owners struct {
 	TravelTime func(node string) time.Duration
 	// ResolveImage is Options.ResolveImage for the member pool.
 	ResolveImage schema.ImageResolver
+	// Present ranges over the present members without a copy. It may be nil.
+	Present func() iter.Seq[*membership.Member]
 	// Sender returns the member that sends a request.
 	Sender func(*http.Request) (m membership.Member, ok bool)
 
@@ -68,6 +71,10 @@ type Owners struct {
 
 // Elsewhere is the value for Options.Elsewhere.
 func (o *Owners) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (answered bool, err error) {
+	if o.isOnlyOwner(id) {
+		return false, nil
+	}
+
 	if o.poolOwns(id) {
 		if err := o.awaitOwningPool(r.Context(), id); err != nil {
 			return true, err
@@ -102,6 +109,22 @@ func (o *Owners) Elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) 
 		err = o.Ask(w, r, owners, id)
 	}
 	return true, explainLostLeader(err, r, id)
+}
+
+// isOnlyOwner reports whether an id names this node and no other present member. It copies no member list, because a
+// run on all hosts causes requests for each of them.
+func (o *Owners) isOnlyOwner(id tasks.ID) bool {
+	owner := id.Owner()
+	if o.Present == nil || !strings.HasPrefix(o.Self, owner) {
+		return false
+	}
+
+	for m := range o.Present() {
+		if !m.Self && strings.HasPrefix(m.ID, owner) {
+			return false
+		}
+	}
+	return true
 }
 
 // knows reports whether a task or run was submitted here.

@@ -1,0 +1,32 @@
+package server
+
+import (
+	"iter"
+	"slices"
+	"testing"
+
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+)
+
+func TestRequestForOwnTaskCopiesNoMemberList(t *testing.T) {
+	id := tasks.ID{1, 2, 3}
+	present := []*membership.Member{{ID: id.Owner() + "self", Self: true}, {ID: "other"}}
+	o := &Owners{
+		Self:    present[0].ID,
+		Present: func() iter.Seq[*membership.Member] { return slices.Values(present) },
+		Members: func() []membership.Member {
+			t.Error("the member list was copied")
+			return nil
+		},
+	}
+
+	if answered, err := o.Elsewhere(nil, nil, id); answered || err != nil {
+		t.Errorf("Elsewhere = %v, %v; want that this node answers", answered, err)
+	}
+
+	present[1].ID = id.Owner() + "other"
+	if o.isOnlyOwner(id) {
+		t.Error("this node counts as the only owner, although the id of another one begins alike")
+	}
+}
