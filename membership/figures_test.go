@@ -112,6 +112,32 @@ func TestSurveyRepeatsLostQuestion(t *testing.T) {
 	})
 }
 
+func TestNodeThatHasJustJoinedWaitsUntilWorkersKnowIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		nodes := l.largePool()
+		for _, n := range nodes {
+			n.SetBusy(1)
+		}
+
+		// Gossip about the new node reaches one worker late.
+		for _, n := range nodes {
+			l.net.CutOneWay(n.ip, testIP(1))
+		}
+		l.net.Cut(testIP(len(nodes)), testIP(1))
+		time.AfterFunc(3*surveyPatience, l.net.HealAll)
+
+		joiner := l.start(len(nodes), func(c *Config) { c.Seeds = []string{testIP(0)} })
+		within(t, time.Minute, "it knows all members", func() bool { return len(joiner.Members()) > len(nodes) })
+		time.AfterFunc(4*surveyPatience, func() { joiner.Join(t.Context(), testIP(1)) })
+
+		joiner.AwaitFigures(t.Context())
+		if got := joiner.busyOf(1); got != 1 {
+			t.Errorf("busy slots = %d, want 1", got)
+		}
+	})
+}
+
 func TestOlderMemberGetsFiguresByGossip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)

@@ -28,6 +28,10 @@ const (
 	// A survey asks a worker up to surveyTries times. It waits for surveyPatience and two round trips after each try.
 	surveyTries    = 2
 	surveyPatience = 150 * time.Millisecond
+
+	// newcomerTime is how long a survey continues to ask a worker after this node has learnt of it. In a pool without
+	// a secret, a worker can answer only when gossip has brought it the address of this node.
+	newcomerTime = 1500 * time.Millisecond
 )
 
 // surveys has the state of the last survey.
@@ -62,7 +66,7 @@ func (p *Pool) FiguresAge() time.Duration {
 
 // AskFigures updates Member.Busy and Member.Load of all workers, unless they are less than a second old. It does not
 // block. The channel is closed when the members have the answers. On a LAN that takes some milliseconds, or a third of
-// a second if a worker has ceased to answer.
+// a second if a worker has ceased to answer. Just after a join it may take up to two seconds.
 func (p *Pool) AskFigures() <-chan struct{} {
 	s := p.surveys
 	s.mu.Lock()
@@ -97,7 +101,11 @@ func (p *Pool) survey() {
 	}
 	s.begin(workers)
 
-	for range surveyTries {
+	isNew := func(m *Member) bool { return time.Since(m.Since) < newcomerTime }
+	for try := 0; try < surveyTries || slices.ContainsFunc(workers, isNew); try++ {
+		if p.ctx.Err() != nil {
+			return
+		}
 		p.askEach(workers)
 		p.awaitAnswers()
 		workers = s.missing()
@@ -133,8 +141,8 @@ func (p *Pool) awaitAnswers() {
 	wake.Wait(ctx, p.surveys.answered)
 }
 
-// answerSurvey sends this node's figures to the process that asked. It need not be a member yet: a node that has just
-// joined knows the workers before they know it.
+// answerSurvey sends this node's figures to the process that asked. With a secret it need not be a member yet: a
+// node that has just joined knows the workers before they know it.
 func (p *Pool) answerSurvey(name string) {
 	id, boot, _ := guard.SplitName(name) // decodeUserMessage has checked it
 	p.sendMessage(&Member{ID: id, Boot: boot}, p.newMessage(mailFigures, p.reportFigures()))
