@@ -24,14 +24,14 @@ func (p *Pool) Copies() []Member {
 
 	var found []process
 	p.mu.Lock()
-	for id, list := range p.roster.nodes {
+	for id := range p.roster.unsettled {
 		own := id == p.config.ID
 		endpoints := ownEndpoints // of the member
 		if !own {
 			endpoints = p.roster.current(id, now).meta.endpoints
 		}
 
-		for _, proc := range list {
+		for _, proc := range p.roster.nodes[id] {
 			runsElsewhere := proc.status() == Alive && !slices.Equal(proc.meta.endpoints, endpoints)
 			oldEnough := own || now.Sub(proc.since) >= copyAge
 			if runsElsewhere && oldEnough && !proc.meta.traits.Has(Replicated) {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/membership/internal/guard"
@@ -69,6 +70,10 @@ type roster struct {
 	dirty    map[string]struct{} // ids whose member may have changed
 	tags     map[[8]byte]string  // ids by TagOf
 
+	// unsettled has the ids that periodic checks must visit. It omits other nodes that have a single process, which is
+	// alive. expire removes ids from it.
+	unsettled map[string]struct{}
+
 	earlyLeaves map[string]time.Time // leave messages of unknown processes, by name in gossip
 }
 
@@ -80,6 +85,7 @@ func newRoster(self string) *roster {
 		nodes:       make(map[string][]*process),
 		self:        self,
 		dirty:       make(map[string]struct{}),
+		unsettled:   make(map[string]struct{}),
 		tags:        make(map[[8]byte]string),
 		earlyLeaves: make(map[string]time.Time),
 	}
@@ -141,6 +147,9 @@ func (r *roster) markAlive(name string, m *meta, now time.Time) {
 		p.alive = true
 		p.since = now
 	}
+	if !r.isSettled(id) {
+		r.unsettled[id] = struct{}{}
+	}
 
 	p.meta = m
 	if p.firstEndpoints == nil {
@@ -180,6 +189,7 @@ func (r *roster) markDead(name string, now time.Time) {
 	p.alive = false
 	p.suspect = false
 	p.since = now
+	r.unsettled[p.id] = struct{}{}
 
 	removed := !p.removedAt.IsZero()
 	announcedLeave := !p.leaveAt.IsZero() && now.Sub(p.leaveAt) <= leaveWindow
@@ -298,7 +308,13 @@ func (r *roster) expire(now time.Time, leftTTL, failedTTL time.Duration) {
 	maps.DeleteFunc(r.earlyLeaves, func(_ string, at time.Time) bool { return now.Sub(at) > leaveWindow })
 
 	absent := make(map[string]time.Time)
-	for id, list := range r.nodes {
+	for id := range r.unsettled {
+		if r.isSettled(id) {
+			delete(r.unsettled, id)
+			continue
+		}
+
+		list := r.nodes[id]
 		newest := list[len(list)-1]
 		kept := slices.DeleteFunc(list, func(p *process) bool {
 			switch {
@@ -332,7 +348,14 @@ func (r *roster) expire(now time.Time, leftTTL, failedTTL time.Duration) {
 	}
 }
 
+// isSettled reports whether id is another node with a single process, which is alive.
+func (r *roster) isSettled(id string) bool {
+	list := r.nodes[id]
+	return len(list) == 1 && list[0].alive && !strings.HasPrefix(r.self, id)
+}
+
 func (r *roster) forget(id string) {
+	delete(r.unsettled, id)
 	delete(r.nodes, id)
 	delete(r.tags, TagOf(id))
 }

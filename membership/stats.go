@@ -37,7 +37,7 @@ type Stats struct {
 // Stats returns current statistics.
 func (p *Pool) Stats() Stats {
 	s := Stats{
-		Members:             make(map[Status]int),
+		Members:             p.view.countByStatus(),
 		Refused:             p.counters.Snapshot(),
 		PacketsIn:           p.transport.packetsIn.Load(),
 		PacketsOut:          p.transport.packetsOut.Load(),
@@ -47,9 +47,6 @@ func (p *Pool) Stats() Stats {
 		Joins:               p.joins.Load(),
 		JoinErrors:          p.joinErrors.Load(),
 		Twin:                p.twin.Load(),
-	}
-	for _, m := range p.view.members() {
-		s.Members[m.Status]++
 	}
 	if p.running() {
 		s.HealthScore = p.list.GetHealthScore()

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,11 +18,16 @@ type view struct {
 	byID   map[string]*Member // includes those that ForceLeave removed, which only find returns
 	sorted []*Member          // by name, then id; nil if it must be rebuilt
 
+	replaced []*Member      // newer than their entries in sorted, and in the same places
+	byStatus map[Status]int // numbers of the members in sorted
+
 	numPresent atomic.Int32 // members that are present, this node included
 	numOlder   atomic.Int32 // those of them that cannot ask for figures
 }
 
-func newView() *view { return &view{byID: make(map[string]*Member)} }
+func newView() *view {
+	return &view{byID: make(map[string]*Member), byStatus: make(map[Status]int)}
+}
 
 // find returns a member, also if it was removed.
 func (v *view) find(id string) *Member {
@@ -53,7 +59,7 @@ func (v *view) set(id string, m *Member) bool {
 	} else {
 		v.byID[id] = m
 	}
-	v.sorted = nil
+	v.recordLocked(old, m)
 
 	// A member that stays present must not change the counts even briefly, because readers have no lock.
 	present, older := countsOf(m)
@@ -61,6 +67,37 @@ func (v *view) set(id string, m *Member) bool {
 	v.numPresent.Add(present - wasPresent)
 	v.numOlder.Add(older - wasOlder)
 	return true
+}
+
+// recordLocked updates the order and the numbers after m has replaced old. Either may be nil.
+func (v *view) recordLocked(old, m *Member) {
+	wasListed := old != nil && !old.removed
+	isListed := m != nil && !m.removed
+	if wasListed {
+		v.byStatus[old.Status]--
+	}
+	if isListed {
+		v.byStatus[m.Status]++
+	}
+
+	// The figures of some member change every second, which must not cause a sort of all.
+	keepsPlace := wasListed && isListed && old.Name == m.Name
+	if keepsPlace && len(v.replaced) < len(v.sorted) {
+		v.replaced = append(v.replaced, m)
+		return
+	}
+	v.sorted = nil
+	v.replaced = nil
+}
+
+// countByStatus returns the number of members for each status that occurs.
+func (v *view) countByStatus() map[Status]int {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+
+	counts := maps.Clone(v.byStatus)
+	maps.DeleteFunc(counts, func(_ Status, n int) bool { return n == 0 })
+	return counts
 }
 
 // countsOf returns what a member adds to view.numPresent and view.numOlder. m may be nil.
@@ -87,6 +124,15 @@ func (v *view) members() []*Member {
 			}
 		}
 		slices.SortFunc(v.sorted, compareMembers)
+	}
+
+	if len(v.replaced) > 0 {
+		v.sorted = slices.Clone(v.sorted) // readers may still use the old slice
+		for _, m := range v.replaced {
+			i, _ := slices.BinarySearchFunc(v.sorted, m, compareMembers)
+			v.sorted[i] = m
+		}
+		v.replaced = nil
 	}
 	return v.sorted
 }
