@@ -13,7 +13,7 @@ import (
 )
 
 // taskTime is the mean duration of a task. Single tasks take from half to one and a half of it.
-const taskTime = 2 * time.Second
+const taskTime = 5 * time.Second
 
 var sleep = tasks.NewFunc("sleep", func(ctx context.Context, d time.Duration) (bool, error) {
 	select {

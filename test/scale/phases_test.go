@@ -94,7 +94,7 @@ func exchangeInterval(n int) time.Duration {
 
 func (p *pool) fillSlots() {
 	p.startLoad()
-	time.Sleep(2 * taskTime)
+	time.Sleep(taskTime)
 }
 
 // keepBusy checks that the submitter fills the slots.
