@@ -61,8 +61,10 @@
 // backoff. The parts of a partitioned pool therefore reunite at most half a minute after the partition heals.
 // Config.PeersFile preserves the known members across restarts.
 //
-// Gossip carries only some dozens of announcements a second. While a pool grows quickly, nodes therefore perform
-// additional push/pulls, in which two nodes exchange their full state (sync.go).
+// Gossip carries only some dozens of announcements a second. While a pool grows quickly, nodes therefore repeat each
+// new member only three times (surge.go). After members have joined, a node compares a checksum of its list with
+// those of random members (census.go). If a difference lasts, it performs a push/pull, in which two nodes exchange
+// their full state (sync.go).
 //
 // # Trust
 //
@@ -85,7 +87,7 @@
 //	announceLoop   gossips changed metadata
 //	seedLoop       tries seeds
 //	rejoinLoop     tries absent members; saves the peers file
-//	syncLoop       performs push/pulls while the pool grows
+//	syncLoop       completes the member list after members have joined
 //	transport      reads packets; accepts streams
 //	documents      one goroutine for each document being fetched
 //	survey         asks the workers for their figures, on demand

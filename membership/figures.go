@@ -17,7 +17,7 @@ import (
 //   - in the metadata. A change of the figures alone is announced only in a small pool, and to members of versions
 //     that cannot ask.
 //
-// A version orders the figures that arrive in these ways. An answer and an ack have this form:
+// A version orders the figures that arrive in these ways. An answer has this form, and so has an ack after its census:
 //
 //	size    field
 //	varint  version, from 1

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/scagent/scagent/membership/wake"
 )
@@ -93,6 +94,47 @@ func (p *Pool) join(ctx context.Context, targets []netip.AddrPort) (int, error) 
 		}
 	}
 	return n, errs
+}
+
+// joinGradually begins with joinBatch addresses, and continues with the next ones after joinStagger.
+const (
+	joinBatch   = 3
+	joinStagger = 300 * time.Millisecond
+)
+
+// joinGradually is join for addresses that probably belong to one pool. It contacts a few at a time, and skips
+// those whose members the earlier ones have named.
+func (p *Pool) joinGradually(ctx context.Context, targets []netip.AddrPort) (answered int, errs error) {
+	type result struct {
+		answered int
+		err      error
+	}
+	results := make(chan result, len(targets))
+	batches := 0
+
+	targets = slices.Clone(targets)
+	for len(targets) > 0 {
+		batch := targets[:min(len(targets), joinBatch)]
+		targets = targets[len(batch):]
+		batches++
+		go func() {
+			n, err := p.join(ctx, batch)
+			results <- result{n, err}
+		}()
+
+		if len(targets) == 0 || !wake.Wait(ctx, time.After(joinStagger)) {
+			break
+		}
+		present := p.presentAddrs()
+		targets = slices.DeleteFunc(targets, func(a netip.AddrPort) bool { return present[a] })
+	}
+
+	for range batches {
+		r := <-results
+		answered += r.answered
+		errs = errors.Join(errs, r.err)
+	}
+	return answered, errs
 }
 
 // unknownName is the node name that pushPull passes to memberlist for an address whose node is not

@@ -262,7 +262,7 @@ func (p *Pool) rejoinLoop() {
 // rejoin tries up to n absent peers.
 func (p *Pool) rejoin(n int) {
 	targets := p.peers.nextTargets(n, p.presentAddrs(), time.Now())
-	found, _ := p.join(p.ctx, targets) // failures are expected
+	found, _ := p.joinGradually(p.ctx, targets) // failures are expected
 	if found > 0 {
 		p.log.Info("membership: found absent members", "answered", found, "members", p.numAlive()+1)
 	}

@@ -40,6 +40,8 @@ type Pool struct {
 	mail      *mail
 	surveys   *surveys
 	peers     *peers
+	surge     *surge
+	tally     tally
 	seeds     atomic.Pointer[[]seed] // see SetSeeds
 	transport *transport
 	counters  guard.Counters
@@ -90,6 +92,7 @@ func New(c Config) (*Pool, error) {
 		view:          newView(),
 		viewWaiters:   make(chan chan struct{}),
 		surveys:       newSurveys(),
+		surge:         newSurge(),
 		roster:        newRoster(self),
 		rosterChanged: wake.New(),
 		memberJoined:  wake.New(),
@@ -135,6 +138,7 @@ func (p *Pool) newGuard() *guard.Guard {
 		AddrOf:          GossipAddr,
 		IsMember:        p.isAlive,
 		OnPing:          func(string, netip.AddrPort) {}, // the transport of a pool without a secret replaces it
+		OnAck:           p.receiveCensus,
 		OnState:         p.observe,
 		OldLabel:        oldLabel(c.Cluster),
 		OldVersionReply: fmt.Sprintf("%q runs scagent %s, which is incompatible with this version; install it here too", c.Name, c.Version),

@@ -63,7 +63,7 @@ func TestManyNodesJoinAtOnce(t *testing.T) {
 			for _, n := range nodes {
 				n.start(t)
 			}
-			took := within(t, 3*time.Second, "64 nodes see each other", func() bool { return allSee(nodes, count) })
+			took := within(t, 6*time.Second, "64 nodes see each other", func() bool { return allSee(nodes, count) })
 			worst = max(worst, took)
 		})
 	}

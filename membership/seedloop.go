@@ -15,6 +15,7 @@ import (
 const (
 	minSeedBackoff = time.Second
 	maxSeedBackoff = 30 * time.Second
+	maxSeedDelay   = 10 * time.Second // before the first try of a seed in a long list
 	// seedRecheckInterval is the time between tries of a seed that has answered.
 	seedRecheckInterval = time.Minute
 )
@@ -39,8 +40,12 @@ func (p *Pool) seedLoop() {
 	for p.ctx.Err() == nil {
 		round, cancel := context.WithCancel(p.ctx)
 		var wg sync.WaitGroup
-		for _, sd := range *p.seeds.Load() {
-			wg.Go(func() { p.followSeed(round, sd) })
+		seeds := slices.Clone(*p.seeds.Load())
+		shuffle(seeds)
+		for i, sd := range seeds {
+			// The first seeds usually name the others as members.
+			delay := min(time.Duration(i/joinBatch)*joinStagger, maxSeedDelay)
+			wg.Go(func() { p.followSeed(round, sd, delay) })
 		}
 
 		wake.Wait(p.ctx, p.trySeeds)
@@ -51,7 +56,10 @@ func (p *Pool) seedLoop() {
 
 // followSeed tries a seed until it answers, with exponential backoff. Then it tries the seed again from time
 // to time, because another host may have replaced it, or its name may resolve to hosts in separate pools.
-func (p *Pool) followSeed(ctx context.Context, sd seed) {
+// The first try follows a delay.
+func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
+	wake.Wait(ctx, time.After(delay))
+
 	var backoff time.Duration
 	answered := false
 	for ctx.Err() == nil {
@@ -87,7 +95,7 @@ func (p *Pool) trySeed(ctx context.Context, sd seed) (answered bool, err error) 
 
 	others := slices.DeleteFunc(slices.Clone(addrs), func(a netip.AddrPort) bool { return present[a] })
 	shuffle(others)
-	n, joinErr := p.join(ctx, others[:min(len(others), maxSeedAddrs)])
+	n, joinErr := p.joinGradually(ctx, others[:min(len(others), maxSeedAddrs)])
 	return n > 0 || len(others) < len(addrs), errors.Join(err, joinErr)
 }
 

@@ -7,62 +7,115 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 )
 
-// syncLoop performs push/pulls with random members while the pool grows quickly, for example when many
-// nodes join one seed at once or two partitions merge. Gossip alone would take long to announce all
-// new members, because it carries only some dozens of announcements a second. In a stable pool the
-// loop is idle.
+const (
+	// syncAgreements is how many members in a row must have this node's census before its list counts as complete.
+	syncAgreements = 3
+	// syncDisagreements is how many members in a row must have another census before a push/pull. A single one
+	// may just have received news that is still on its way.
+	syncDisagreements = 2
+	// futileSyncs is how many push/pulls without new members end the attempt. The lists of two nodes can differ
+	// for good, because one rejects an address.
+	futileSyncs = 3
+
+	// maxCalm bounds syncer.calm.
+	maxCalm = 4 * time.Second
+	// restFactor is the ratio between the pause after a push/pull and its duration. It slows down overloaded hosts.
+	restFactor = 4
+	maxRest    = 10 * time.Second
+)
+
+// syncLoop completes the member list after members have joined. Gossip alone may not: it carries only some dozens
+// of announcements a second, and misses some members in a surge. In a stable pool the loop is idle.
 func (p *Pool) syncLoop() {
-	synced := 0 // members known before the last push/pull
+	before := 0 // other members at the end of the last round
 	for wake.Wait(p.ctx, p.memberJoined) {
-		// quiet counts the push/pulls since the last new member. It starts at the limit, so that a
-		// few new members alone cause no push/pull.
-		for quiet := idleSyncs; ; {
-			n := p.numAlive()
-			synced = min(synced, n)
+		s := syncer{pool: p, before: before}
+		s.run()
+		before = p.numAlive()
+	}
+}
 
-			var wait time.Duration
-			switch {
-			case n-synced >= growth(synced):
-				// Larger pools need more push/pulls, spread over more time.
-				wait = min(100*time.Millisecond+time.Duration(n)*time.Millisecond, 3*time.Second)
-				quiet = 0
-			case n > synced && quiet < idleSyncs:
-				wait = time.Second // for the last members to join
-				quiet = 0
-			default:
-				wait = time.Second
-				quiet++
-			}
+// syncer compares the census of this node with those of random members until they agree. It performs a push/pull
+// if this node lacks many members, or if a difference remains after gossip has calmed down.
+type syncer struct {
+	pool   *Pool
+	before int // other members before the new ones
 
-			if quiet > idleSyncs {
-				break
-			}
+	agreed, disagreed int // members in a row
+	syncs, futile     int // push/pulls; those in a row without new members
 
-			if !p.sleep(jitter(wait)) {
-				return
-			}
-			synced = p.numAlive()
-			p.syncOnce()
+	seen      census    // the own census after the last step
+	calmSince time.Time // the last change of it that was not caused by an own push/pull
+}
+
+func (s *syncer) run() {
+	p := s.pool
+	for s.agreed < syncAgreements && s.futile < futileSyncs {
+		if !p.sleep(jitter(s.interval())) {
+			return
+		}
+		p.memberJoined.Take() // the next comparison covers these members
+
+		others := p.Others()
+		if len(others) == 0 {
+			return
+		}
+		if needed := s.compare(others[0]); needed {
+			s.sync(others[0])
 		}
 	}
 }
 
-// idleSyncs is how many push/pulls without new members end a period of growth. Each is with another
-// member, so at least one probably knows the last members to join.
-const idleSyncs = 2
-
-// growth returns how many new members require a push/pull in a pool of n.
-func growth(n int) int {
-	if n == 0 {
-		return 1 // this node just found the pool
-	}
-	return 2 + n/16
+// interval returns the time between two comparisons. It grows with the time that news needs to reach all members.
+func (s *syncer) interval() time.Duration {
+	return min(100*time.Millisecond+time.Duration(s.pool.numAlive())*2*time.Millisecond, time.Second)
 }
 
-// syncOnce performs a push/pull with one random member.
-func (p *Pool) syncOnce() {
-	if others := p.Others(); len(others) > 0 {
-		m := others[0]
-		p.pushPull(guard.Name(m.ID, m.Boot), GossipAddr(m.ID)) // failures are counted; the next push/pull makes up for them
+// calm returns how long the census must have been unchanged before a small difference causes a push/pull. It
+// doubles with each push/pull, so that a long period of growth causes few of them.
+func (s *syncer) calm() time.Duration { return min(s.interval()<<min(s.syncs, 8), maxCalm) }
+
+// compare asks a member for its census, and reports whether a push/pull with it is needed.
+func (s *syncer) compare(m *Member) bool {
+	theirs, known := s.pool.askCensus(m)
+	own, changed := s.pool.tally.current()
+	if own != s.seen {
+		s.seen = own
+		s.calmSince = changed
+		s.agreed = 0
+		s.disagreed = 0
+		s.futile = 0
 	}
+
+	// Without the member's census, only the growth of the pool suggests that members are missing.
+	grown := s.before == 0 || own.count-1-s.before >= 2+s.before/16
+	if known && theirs == own || !known && !grown {
+		s.agreed++
+		s.disagreed = 0
+		return false
+	}
+	s.agreed = 0
+	s.disagreed++
+
+	farBehind := theirs.count > own.count+own.count/2+2
+	lasting := s.disagreed >= syncDisagreements && time.Since(s.calmSince) >= s.calm()
+	return farBehind || lasting
+}
+
+// sync performs a push/pull with a member.
+func (s *syncer) sync(m *Member) {
+	p := s.pool
+	began := time.Now()
+	p.pushPull(guard.Name(m.ID, m.Boot), GossipAddr(m.ID)) // failures are counted; the next push/pull makes up for them
+
+	own, _ := p.tally.current()
+	s.syncs++
+	s.futile++
+	if own != s.seen {
+		s.futile = 0
+	}
+	s.seen = own
+	s.disagreed = 0
+
+	p.sleep(min(restFactor*time.Since(began), maxRest))
 }

@@ -219,6 +219,13 @@ func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 	}
 	t.guard.ObserveSent(b)
 
+	if t.pool.surge.active() {
+		b = t.guard.Thin(b, t.pool.surge.allow)
+	}
+	if b == nil {
+		return time.Now(), nil
+	}
+
 	// memberlist knows a member by its GossipAddr, which stands for its id and cannot be routed. route finds the real
 	// address. Any other address is used as it is.
 	at := to

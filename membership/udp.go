@@ -75,19 +75,21 @@ func (p *Pool) sendOverTCP(to *memberlist.Node, b []byte) {
 	}
 }
 
-// AckPayload implements memberlist.PingDelegate. It returns this node's figures, unless gossip carries them.
+// AckPayload implements memberlist.PingDelegate. It returns this node's census, and then its figures unless gossip
+// carries them.
 func (d *delegate) AckPayload() []byte {
+	b := d.pool.encodeCensus()
 	if d.pool.isSmall() {
-		return nil
+		return b
 	}
-	return d.pool.reportFigures()
+	return append(b, d.pool.reportFigures()...)
 }
 
 // NotifyPingComplete implements memberlist.PingDelegate. memberlist calls it for acks over UDP.
 func (d *delegate) NotifyPingComplete(n *memberlist.Node, took time.Duration, payload []byte) {
 	d.pool.tcpOnly.Forget(n.Name)
-	if len(payload) > 0 {
-		d.pool.receiveFigures(n.Name, payload)
+	if len(payload) > censusBytes { // the guard has passed on the census
+		d.pool.receiveFigures(n.Name, payload[censusBytes:])
 	}
 
 	if id, _, ok := guard.SplitName(n.Name); ok {

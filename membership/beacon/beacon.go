@@ -51,7 +51,7 @@ type Config struct {
 	// a lock while it calls OnStranger, which must therefore neither block nor call the Beacon.
 	OnStranger func(Heard)
 	// Members returns the size of the pool. Members of a large pool delay their calls of OnStranger, so that they
-	// do not all join a newcomer at once: by a random time of up to 20 ms per other member, at most 2 s. The
+	// do not all join a newcomer at once: see the package comment. The
 	// requirements of Known apply. nil: no delay.
 	Members func() int
 
@@ -218,16 +218,6 @@ func (b *Beacon) SetAddr(addr netip.AddrPort) error {
 // startDelays are the delays before each of the first announcements.
 var startDelays = [...]time.Duration{0, 250 * time.Millisecond, 750 * time.Millisecond}
 
-// maxReplyDelay is the maximum random delay before a member answers a hello, or the first map of an sc-discovery
-// host.
-const maxReplyDelay = 500 * time.Millisecond
-
-// randomInterval returns a random time around the interval. The range is wide so that in a large pool few nodes
-// announce before they hear the first one.
-func randomInterval() time.Duration {
-	return time.Duration((0.9 + 0.5*rand.Float64()) * float64(interval))
-}
-
 // run announces and listens until Close.
 func (b *Beacon) run(conn Conn) {
 	defer conn.Close()
@@ -236,7 +226,7 @@ func (b *Beacon) run(conn Conn) {
 	var (
 		step     int // index into startDelays; len(startDelays) after the start, or once another member was heard
 		failed   bool
-		announce = time.NewTimer(startDelays[0])
+		announce = newAlarm(startDelays[0])
 		maps     = time.NewTimer(0)
 		mapUntil = time.Now().Add(mapsAtStart)
 	)
@@ -248,7 +238,7 @@ func (b *Beacon) run(conn Conn) {
 
 		case <-b.addrChanged:
 			step = 0
-			announce.Reset(startDelays[0])
+			announce.set(startDelays[0])
 
 		case <-announce.C:
 			hello := step < len(startDelays) || b.cfg.Members() == 1
@@ -256,19 +246,24 @@ func (b *Beacon) run(conn Conn) {
 
 			step++
 			if step < len(startDelays) {
-				announce.Reset(startDelays[step])
+				announce.set(startDelays[step])
 			} else {
-				announce.Reset(randomInterval())
+				announce.set(recv.nextInterval())
 			}
 
 		case p := <-conn.Receive():
 			switch recv.receive(p) {
 			case fromMember:
 				step = len(startDelays)
-				announce.Reset(randomInterval())
+				announce.set(recv.nextInterval())
 			case helloFromMember:
 				step = len(startDelays)
-				announce.Reset(rand.N(maxReplyDelay))
+				announce.advance(replyDelay(b.cfg.Members()))
+			case helloFromStranger:
+				if n := b.cfg.Members(); n > smallPool { // the members of a small pool join the node at once
+					step = len(startDelays)
+					announce.advance(replyDelay(n))
+				}
 			case fromMapReader:
 				now := time.Now()
 				if now.After(mapUntil) { // the delay spreads the maps of the nodes

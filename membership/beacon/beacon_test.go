@@ -467,3 +467,30 @@ func TestGarbagePacketsAreDropped(t *testing.T) {
 		}
 	})
 }
+
+func TestLargePoolAnswersTheHelloOfAStranger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const members = 5
+		net := beacontest.New()
+		p := newPool()
+		for i := range members {
+			cfg := config(net, p, i+1)
+			cfg.Members = func() int { return members }
+			cfg.OnStranger = func(beacon.Heard) {}
+			p.add(cfg.Node)
+			start(t, cfg)
+		}
+
+		for i := range 5 {
+			time.Sleep(10 * time.Second)
+			own := newPool()
+			b := start(t, config(net, own, 100+i))
+			time.Sleep(time.Second)
+			b.Close()
+
+			if len(own.reports()) == 0 {
+				t.Errorf("newcomer %d heard no member within a second", i)
+			}
+		}
+	})
+}

@@ -24,9 +24,9 @@
 // silent while others announce. Traffic is therefore independent of the number of nodes. The idea is that of Trickle
 // (RFC 6206).
 //
-// A node that has just started or is alone sets the hello flag in its announcements. Other nodes may still consider
-// it a member, for example if it restarted before they noticed its absence. Then one of them answers within half a
-// second, and the node finds its pool.
+// A node that has just started or is alone sets the hello flag in its announcements. One member of a pool answers it,
+// usually within half a second, and the node joins that member. A small pool answers only nodes that it still
+// considers members, for example after a quick restart.
 //
 // # sc-discovery hosts
 //
@@ -48,8 +48,9 @@
 // # Strangers
 //
 // All members of a pool hear a newcomer at the same time. To avoid that all of them join it, each waits for a random
-// time that grows with the size of the pool, and then calls Known again. Usually gossip has announced the newcomer by
-// then.
+// time, and then calls Known again. The range grows with the pool, up to a second for each member, so that the first
+// member of a large pool acts after about a second. Usually the newcomer has joined by itself, and gossip has
+// announced it. If a node is still a stranger after 10 s, the range is at most 10 s.
 //
 // A node is reported at most once a second, and at most 20 strangers a second are reported in total. Announcements with
 // an old sequence number or from an older boot of their node are dropped. An older boot is accepted again when the newer

@@ -1,7 +1,6 @@
 package beacon
 
 import (
-	"math/rand/v2"
 	"net/netip"
 	"time"
 
@@ -14,12 +13,10 @@ import (
 
 // Limits on the effect of received announcements, and on the remembered state.
 const (
-	strangersPerSecond = 20                    // reports
-	maxRemembered      = 4096                  // nodes
-	nodeTTL            = time.Minute           // after the last announcement
-	reportInterval     = time.Second           // between reports of the same node
-	delayPerMember     = 20 * time.Millisecond // see Config.Members
-	maxDelay           = 2 * time.Second
+	strangersPerSecond = 20          // reports
+	maxRemembered      = 4096        // nodes
+	nodeTTL            = time.Minute // after the last announcement
+	reportInterval     = time.Second // between reports of the same node
 )
 
 // receiver handles received datagrams. It belongs to the goroutine of Beacon.run.
@@ -37,7 +34,8 @@ type lastAnnouncement struct {
 	boot     string
 	seq      uint64
 	at       time.Time
-	reported time.Time // last report to OnStranger
+	reported time.Time // last report to OnStranger, which may be pending
+	strange  time.Time // first announcement since the node was last known; zero: it is known
 }
 
 // supersedes reports whether l is still remembered and at least as new as a.
@@ -46,6 +44,11 @@ func (l *lastAnnouncement) supersedes(a *announcement, now time.Time) bool {
 		return false
 	}
 	return membership.OlderBoot(a.boot, l.boot) || a.boot == l.boot && a.seq <= l.seq
+}
+
+// isOverdue reports whether no other member has joined a stranger in time, and the pending report is far away.
+func (l *lastAnnouncement) isOverdue(now time.Time) bool {
+	return !l.strange.IsZero() && now.Sub(l.strange) >= strangerPatience && l.reported.Sub(now) > strangerPatience
 }
 
 func newReceiver(b *Beacon, onLink func(netip.Addr) bool) *receiver {
@@ -63,10 +66,11 @@ func newReceiver(b *Beacon, onLink func(netip.Addr) bool) *receiver {
 type outcome int
 
 const (
-	ignored         outcome = iota
-	fromMember              // a member has announced the pool
-	helloFromMember         // a member may not know that this node is in its pool
-	fromMapReader           // an sc-discovery host reads maps of services
+	ignored           outcome = iota
+	fromMember                // a member has announced the pool
+	helloFromMember           // a member may not know that this node is in its pool
+	helloFromStranger         // a node searches for a pool
+	fromMapReader             // an sc-discovery host reads maps of services
 )
 
 // receive handles a datagram.
@@ -119,7 +123,8 @@ func (r *receiver) receiveOther(a *announcement, from netip.Addr, addr netip.Add
 		b.addSighting(Sighting{Kind: Stranger, From: from, Node: a.node, Name: a.name, Addr: addr})
 	}
 
-	report := !known && (l == nil || now.Sub(l.reported) >= reportInterval)
+	overdue := l != nil && l.isOverdue(now)
+	report := !known && (l == nil || overdue || now.Sub(l.reported) >= reportInterval)
 	if report && !r.limit.AllowN(now, 1) {
 		return b.drop(&b.stats.Limited)
 	}
@@ -132,19 +137,27 @@ func (r *receiver) receiveOther(a *announcement, from netip.Addr, addr netip.Add
 	l.seq = a.seq
 	l.at = now
 
+	if known {
+		l.strange = time.Time{}
+	} else if l.strange.IsZero() {
+		l.strange = now
+	}
+
 	if report {
-		delay := r.reportDelay()
+		delay := reportDelay(b.cfg.Members(), now.Sub(l.strange))
 		l.reported = now.Add(delay)
 		r.reportLater(Heard{Node: a.node, Name: a.name, Addr: addr}, delay)
 	}
 
-	if !known {
-		return ignored
-	}
-	if a.hello {
+	switch {
+	case known && a.hello:
 		return helloFromMember
+	case known:
+		return fromMember
+	case a.hello:
+		return helloFromStranger
 	}
-	return fromMember
+	return ignored
 }
 
 // drop counts a dropped datagram.
@@ -217,12 +230,6 @@ func (r *receiver) joinAddr(addr netip.AddrPort, p Packet, trusted bool) (netip.
 		return addr, true
 	}
 	return source, ip.Is4() == p.From.Is4()
-}
-
-// reportDelay returns the random delay described at Config.Members.
-func (r *receiver) reportDelay() time.Duration {
-	longest := min(delayPerMember*time.Duration(min(r.b.cfg.Members()-1, 1000)), maxDelay)
-	return rand.N(max(longest, 1))
 }
 
 // reportLater reports h after a delay, unless it has joined meanwhile.

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/membership"
 )
 
 // testReceiver is a receiver with the state that it uses.
@@ -269,7 +271,7 @@ func TestLargePoolDelaysReports(t *testing.T) {
 			l.known[fmt.Sprint("n", i)] = true // joined through gossip
 		}
 		l.mu.Unlock()
-		time.Sleep(maxDelay)
+		time.Sleep(membership.MaxMembers * maxReportGap)
 		synctest.Wait()
 		if got := l.takeReports(); len(got) != 5 {
 			t.Errorf("reported %d strangers, want the 5 that did not join", len(got))

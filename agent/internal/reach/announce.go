@@ -3,15 +3,12 @@ package reach
 import (
 	"bytes"
 	"context"
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/membership/beacon"
 	"github.com/scagent/scagent/membership/wake"
-	"github.com/scagent/scagent/tasks/observe/logs"
 )
 
 // An announcement asks members to dial a master that has a run for many nodes. It is a
@@ -108,18 +105,4 @@ func (c *Connector) dialAnnounced(ctx context.Context, node string) {
 	if err != nil {
 		c.Logger.Debug("agent: announced master not reached", "node", node, "err", err)
 	}
-}
-
-// JoinStranger joins the pool of a node that has announced itself on the LAN. It does not block. The
-// node repeats its announcement.
-func (c *Connector) JoinStranger(h beacon.Heard) {
-	c.spawn(func(ctx context.Context) {
-		_, err := c.Pool.Join(ctx, h.Addr.String())
-		needsNoLog := c.Context.Err() != nil || errors.Is(err, membership.ErrVersion) // the pool itself logs ErrVersion
-		if err != nil && !needsNoLog {
-			c.notJoined.Do(func() {
-				c.Logger.Warn("agent: a node that announced itself was not joined", logs.Quoted("name", h.Name), "addr", h.Addr, "err", err)
-			})
-		}
-	})
 }

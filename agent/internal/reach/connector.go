@@ -69,6 +69,7 @@ type Connector struct {
 	sessions  sessions       // that this node has opened
 	dials     chan struct{}  // has a token for each dial that another node has caused
 	notJoined rate.Sometimes // limits log lines that strangers can cause with announcements
+	strangers strangers
 	outside   atomic.Pointer[outside]
 	probing   atomic.Int32                        // tests that this node makes for others
 	probed    membership.Recent[string, struct{}] // the nodes that it has tested

@@ -37,6 +37,19 @@ const (
 	maxProbeTries = 5                // most members to ask in a test, which ends when two have tried
 )
 
+// When many hosts start together, they may be too busy to answer in time. The test would add to their load, and its
+// failure too. In a pool of more than crowd members, a node therefore waits until no member has joined for a while.
+const (
+	crowd         = 16
+	probeCalm     = 5 * time.Second
+	maxProbeDelay = 30 * time.Second // from the start
+)
+
+// inCommonStart reports whether this node has lately started in a large pool that still changes.
+func (c *Connector) inCommonStart() bool {
+	return time.Since(c.started) < maxProbeDelay && c.Pool.StableFor() < probeCalm && c.Present() > crowd
+}
+
 // identifyTimeout limits Identify, apart from the distance.
 const identifyTimeout = 2 * time.Second
 
@@ -140,7 +153,7 @@ func (c *Connector) Watch() {
 		}
 
 		tooEarly := time.Since(last) < probePatience || same && time.Now().Before(next)
-		if offline || c.Present() < 2 || tooEarly {
+		if offline || c.Present() < 2 || tooEarly || c.inCommonStart() {
 			continue
 		}
 
@@ -177,7 +190,8 @@ type probed struct {
 
 // requestProbes asks two members to connect to this node, and prefers trackers and members on
 // other networks. Members on a network of this host are near; their results do not show
-// whether far ones can connect, and count only if no far one has tried.
+// whether far ones can connect, and count only if no far one has tried. If all members
+// are near, the first success suffices.
 func (c *Connector) requestProbes() probed {
 	others := c.Pool.Others()
 	isNear := func(m *membership.Member) bool { return c.Nearby == nil || c.Nearby.Has(m.AddrPort.Addr()) } // a test network counts as one
@@ -195,9 +209,11 @@ func (c *Connector) requestProbes() probed {
 	}
 	slices.SortStableFunc(others, func(x, y *membership.Member) int { return preference(y) - preference(x) })
 
+	allNear := !slices.ContainsFunc(others, func(m *membership.Member) bool { return !isNear(m) })
+
 	var near, far probed
 	for _, m := range others[:min(len(others), maxProbeTries)] {
-		if near.asked+far.asked == 2 {
+		if near.asked+far.asked == 2 || allNear && len(near.open) > 0 {
 			break
 		}
 

@@ -18,6 +18,9 @@ type Guard struct {
 	// OnPing is called for each ping with the sender's name and source address.
 	OnPing func(from string, source netip.AddrPort)
 
+	// OnAck is called for each ack in a packet that has a payload. It may be nil.
+	OnAck func(payload []byte)
+
 	// OnState is called for suspicions that memberlist has accepted, and for announcements of
 	// live processes, except echoes. from is the suspecting process.
 	OnState func(k MessageType, name, from string, incarnation uint32)

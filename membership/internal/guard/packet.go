@@ -111,6 +111,10 @@ func (g *Guard) checkMessage(b []byte, from netip.AddrPort) error {
 			return ReasonTarget
 		}
 		return g.checkPing(&m.ping, from)
+	case *ack:
+		if len(m.Payload) > 0 && g.OnAck != nil {
+			g.OnAck(m.Payload)
+		}
 	case *accusation:
 		if m.Incarnation > MaxAccusedIncarnation {
 			return ReasonIncarnation

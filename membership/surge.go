@@ -1,0 +1,96 @@
+package membership
+
+import (
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+)
+
+// memberlist repeats the announcement of each new member so often that gossip alone reaches everybody: 12 times in
+// a pool of 200. It does so also for members that it has learnt from a push/pull. When many nodes start together,
+// these repeats would fill all packets for minutes. During such a surge a node therefore repeats each new member
+// only a few times, which reaches about 95 % of the pool. syncLoop completes the lists.
+
+const (
+	// A surge begins when new members exceed these limits.
+	surgeBurst = 16
+	surgeRate  = 1 // per second
+
+	// surgeRepeats is how often a node sends the announcement of a member that has joined in a surge.
+	surgeRepeats = 3
+
+	// surgeMemory is how long after its last use a surge is forgotten. memberlist's queue is empty by then.
+	surgeMemory = 10 * time.Second
+)
+
+// surge limits the announcements of new members that this node sends.
+type surge struct {
+	joins *rate.Limiter
+
+	mu      sync.Mutex // guards the fields below
+	limited map[string]*repeats
+	used    time.Time // last use of an entry of limited
+}
+
+// repeats counts the announcements of a process.
+type repeats struct {
+	sent        int
+	incarnation uint32 // of the first one
+}
+
+func newSurge() *surge {
+	return &surge{joins: rate.NewLimiter(surgeRate, surgeBurst), limited: make(map[string]*repeats)}
+}
+
+// add records a process that this node has not known before.
+func (s *surge) add(name string) {
+	if affordable := s.joins.Allow(); affordable {
+		return
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.limited) < MaxMembers {
+		s.limited[name] = new(repeats)
+		s.used = time.Now()
+	}
+}
+
+// release ends the limit for a process, because there is further news of it.
+func (s *surge) release(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.limited, name)
+}
+
+// active reports whether any announcements are limited.
+func (s *surge) active() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if len(s.limited) > 0 && time.Since(s.used) > surgeMemory {
+		s.limited = make(map[string]*repeats)
+	}
+	return len(s.limited) > 0
+}
+
+// allow counts an announcement, and reports whether this node sends it.
+func (s *surge) allow(name string, incarnation uint32) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	r := s.limited[name]
+	if r == nil {
+		return true
+	}
+	if r.sent > 0 && incarnation != r.incarnation { // the process refutes a suspicion
+		delete(s.limited, name)
+		return true
+	}
+
+	s.used = time.Now()
+	r.incarnation = incarnation
+	r.sent++
+	return r.sent <= surgeRepeats
+}
