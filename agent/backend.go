@@ -37,6 +37,7 @@ func (a *Agent) apiOptions() server.Options {
 		Keeping:   a,
 		Owners:    a.runningOwners,
 		Remove:    a.remove,
+		OwnerName: a.ownerName,
 		Refused:   func() { a.parts.APIRefused.Add(1) },
 
 		AwaitFigures:  a.awaitFigures,

@@ -45,6 +45,7 @@ func (a *Agent) openIdentity(context.Context) (err error) {
 	}
 
 	a.name = cmp.Or(a.cfg.Name, hostName(a.home.N))
+	a.queue.owner = tasks.OwnerName(nameOf(nil), a.name)
 	return nil
 }
 

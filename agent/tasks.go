@@ -45,6 +45,7 @@ type queue struct {
 	owners   *server.Owners // of tasks of other nodes
 	contents *content.Store
 	program  ownProgram
+	owner    string           // of the jobs that this process submits
 	idle     state.IdleQueues // queues in the state directory that this agent does not run
 }
 
@@ -158,6 +159,7 @@ func (q *queue) OpenBatch(target tasks.Target, options tasks.Options, limit int)
 		return nil, err
 	}
 
+	q.setOwner(&options)
 	defer q.figures.prepare(q.ctx, &target)()
 	b, err := q.master.OpenBatch(target, options, limit)
 	if err != nil {
@@ -172,6 +174,7 @@ func (q *queue) OpenBatchFollowed(target tasks.Target, options tasks.Options, li
 		return nil, nil, err
 	}
 
+	q.setOwner(&options)
 	defer q.figures.prepare(q.ctx, &target)()
 	b, f, err := q.master.OpenBatchFollowed(target, options, limit)
 	if err != nil {
@@ -228,6 +231,7 @@ func (q *queue) prepare(ctx context.Context, s *tasks.Submission) (done func(), 
 		return nil, err
 	}
 
+	q.setOwner(&s.Options)
 	s.Task.Metadata = q.metadata(ctx, s.Task.Metadata)
 	if s.Task.Kind == tasks.Function {
 		return q.prepareCall(ctx, &s.Task)

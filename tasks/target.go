@@ -89,7 +89,7 @@ type Options struct {
 	// RetryWait is the delay before the first of these runs. It doubles with each, and a
 	// random part is added. With 0 there is almost no delay. Default: 100ms.
 	RetryWait time.Duration
-	// Priority orders queued tasks, larger first. Runs with equal priority take turns. Default: 0.
+	// Priority orders queued tasks, larger first. With equal priority, owners take turns, and then their runs. Default: 0.
 	Priority int
 	// Slots is the number of a worker's slots that the task holds, or NoSlot or AllSlots. Default: 1.
 	Slots int
@@ -128,6 +128,9 @@ type Options struct {
 	Grace time.Duration `codec:",omitempty"`
 	// From is the id of the node that has handed the job to the keepers. Agents set it.
 	From string `codec:",omitempty"`
+	// Owner names the submitter as USER@HOST. Owners take turns, see Priority. It is a label, and grants no rights.
+	// Default: the user of the agent's process, and the name of the agent.
+	Owner string `codec:",omitempty"`
 	// ClientHalt is the condition on which the client of a batch halts it. The agent does not halt the batch, and only
 	// learns that it may be a search. Default: none.
 	ClientHalt *Halt `codec:",omitempty"`
@@ -183,6 +186,8 @@ func (o Options) Validate() error {
 		return fmt.Errorf("%w: name is %.80q; want one line of at most %d bytes, without spaces at its ends or two in a row", ErrBadOptions, o.Name, MaxLineBytes)
 	case o.Command != Line(o.Command):
 		return fmt.Errorf("%w: command is %.80q; want one line of at most %d bytes, without spaces at its ends or two in a row", ErrBadOptions, o.Command, MaxLineBytes)
+	case !isOwner(o.Owner):
+		return fmt.Errorf("%w: owner is %.80q; want USER@HOST, one line of at most %d bytes", ErrBadOptions, o.Owner, MaxLineBytes)
 	case o.Timeout < 0:
 		return fmt.Errorf("%w: timeout is %v; want 0 (none) or more", ErrBadOptions, o.Timeout)
 	case o.Attempts < 1 || o.Attempts > 1000:

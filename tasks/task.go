@@ -107,6 +107,8 @@ type Task struct {
 	// By is the user on the submitting node's host who submitted the task, if the node knows
 	// the user. The worker logs it. One line of at most MaxLineBytes.
 	By string `json:"-"`
+	// Owner is that of the Options, for the worker. Agents set it. It is empty for tasks of older masters.
+	Owner string `json:"-"`
 	// FileValue allows a function to return a value above MaxValueBytes as a file. Agents set it, for workers that ask.
 	FileValue bool `json:"-"`
 	// Awaited says that the caller of a function waits for the result: the task ends when the

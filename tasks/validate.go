@@ -38,6 +38,9 @@ func (t *Task) Validate() error {
 			return bad("job_inputs: %v", err)
 		}
 	}
+	if !isOwner(t.Owner) {
+		return bad("the owner is %.80q; want one line of at most %d bytes", t.Owner, MaxLineBytes)
+	}
 	if t.By != Line(t.By) {
 		return bad("the submitting user is %.80q; want one line of at most %d bytes", t.By, MaxLineBytes)
 	}

@@ -68,6 +68,7 @@ const (
 	fieldAlways = 76
 	// fieldJobInputsForSetup has a byte for each element of fieldJobInputs: 1 if it is for the setup.
 	fieldJobInputsForSetup = 77
+	fieldOwner             = 78
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -157,7 +158,7 @@ func appendOptionalFields(b []byte, t *tasks.Task) []byte {
 	if n := len(t.OutputsAlways); n > 0 {
 		b = appendBytes(append(b, fieldAlways), binary.AppendUvarint(nil, uint64(n)))
 	}
-	return b
+	return textField(b, fieldOwner, t.Owner)
 }
 
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
@@ -300,6 +301,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.InputText = d.rest()
 	case fieldBy:
 		t.By = d.rest()
+	case fieldOwner:
+		t.Owner = d.rest()
 	case fieldFileValue:
 		t.FileValue = true
 	case fieldAwaited:

@@ -304,5 +304,9 @@ func (w *Worker) audit(a *attempt, o *tasks.Outcome) {
 		fields = append(fields, "exit", o.Exit)
 	}
 
+	if a.task.Owner != "" {
+		fields = append(fields, logs.Quoted("owner", a.task.Owner))
+	}
+
 	logger.Info("worker: attempt ended", fields...)
 }

@@ -60,6 +60,7 @@ func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submi
 // checks the ranges. ctx is that of the request.
 func parseOptions(ctx context.Context, o *schema.OptionsSpec) (tasks.Options, error) {
 	opt := tasks.DefaultOptions()
+	opt.Owner = callerOf(ctx)
 	if s := senderOf(ctx); s != nil {
 		opt.From = s.node
 	}

@@ -57,6 +57,8 @@ type Options struct {
 	Page http.Handler
 	// Codes has the codes that the page exchanges for the token. Default: new ones.
 	Codes *Codes
+	// OwnerName returns USER@HOST for a user of this host, who is "" if unknown. Default: the backend names the owner of a job.
+	OwnerName func(user string) string
 	// Refused is called for each request that the guard rejects, also concurrently.
 	// Default: no call.
 	Refused func()
@@ -268,7 +270,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, notFound(r)) // the mux would redirect
 		return
 	}
-	h.served().ServeHTTP(w, r)
+	h.served().ServeHTTP(w, h.withLocalCaller(r))
 }
 
 // checkQuery rejects parameters that the route does not have. Routes read their parameters

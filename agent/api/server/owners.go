@@ -213,6 +213,7 @@ func (o *Owners) ask(w http.ResponseWriter, r *http.Request, via http.RoundTripp
 	}
 	if r.Method == http.MethodPost {
 		req.Header.Set(userHeader, url.QueryEscape(schema.UserOf(r.Context())))
+		req.Header.Set(callerHeader, url.QueryEscape(callerOf(r.Context())))
 	}
 	if r.Method == http.MethodGet {
 		o.links.Accept(req)
@@ -258,7 +259,8 @@ func (o *Owners) serve(routes http.Handler) http.Handler {
 			return
 		}
 
-		if m, ok := o.Sender(r); ok {
+		m, known := o.Sender(r)
+		if known {
 			// A task waits for its followers, but must not wait for a node that is gone.
 			rc := http.NewResponseController(w)
 			ctx, cancel := o.WhilePresent(r.Context(), m.ID)
@@ -267,6 +269,6 @@ func (o *Owners) serve(routes http.Handler) http.Handler {
 			defer stop()
 			r = r.WithContext(ctx)
 		}
-		h.ServeHTTP(w, r)
+		h.ServeHTTP(w, withForwardedCaller(r, m.Name))
 	})
 }

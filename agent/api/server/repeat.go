@@ -163,6 +163,7 @@ func (h *handler) changeSubmission(r *http.Request, s *tasks.Submission, c *retr
 	s.Task.By = schema.UserOf(r.Context())
 
 	s.Options.Detached = true
+	s.Options.Owner = retryOwner(r, &s.Options)
 	s.Options.Sources = sourcesOf(r, s.Options.Sources)
 	s.Options, err = changeOptions(s.Options, &c.Options)
 	return err
@@ -170,12 +171,18 @@ func (h *handler) changeSubmission(r *http.Request, s *tasks.Submission, c *retr
 
 // changeBatchOptions applies the changes of a retry to the options of a batch.
 func (c *retryChanges) changeBatchOptions(r *http.Request, o *tasks.Options) (err error) {
+	o.Owner = retryOwner(r, o)
 	o.Sources = sourcesOf(r, o.Sources)
 	if c.Argv != nil {
 		o.Command = (&tasks.Task{Kind: tasks.Command, Argv: c.Argv}).TypedLine()
 	}
 	*o, err = changeOptions(*o, &c.Options)
 	return err
+}
+
+// retryOwner returns the owner of a retry. A job keeps its owner, also if another user retries it.
+func retryOwner(r *http.Request, job *tasks.Options) string {
+	return cmp.Or(job.Owner, callerOf(r.Context()))
 }
 
 // retryBatch makes a detached run of tasks of an earlier one.
