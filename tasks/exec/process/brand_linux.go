@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"syscall"
 
@@ -41,6 +42,9 @@ func broodBrand(dir string) brand {
 	n := binary.BigEndian.Uint64(sum[:]) &^ taskBits
 	return brand{limit: n >> 1 &^ taskBits, group: groupBit | uint32(n)}
 }
+
+// isBrand reports whether a value of RLIMIT_LOCKS is a brand. No real limit is that high.
+func isBrand(limit uint64) bool { return limit > math.MaxUint32 && limit <= math.MaxInt64 }
 
 // openBrand returns the part that the brands of a brood share. It chooses the kind of brand that
 // programs of u can get. An error says why there can be no brands.

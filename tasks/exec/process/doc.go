@@ -28,8 +28,9 @@
 // supervisor) or the next agent can kill them after the agent has died.
 //
 // Run searches /proc when the main process has exited, and before it kills. After a short run it
-// only looks at the few process ids that were assigned since the start. Calls that search all
-// processes at the same time share one search.
+// only looks at the few process ids that were assigned since the start. After a long run it
+// skips the processes that a search had seen before the start. Calls that search at the same time
+// share one search.
 //
 // # Guarantees
 //

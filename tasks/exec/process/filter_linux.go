@@ -111,6 +111,8 @@ func (f *filter) matches(p *subject) bool {
 			return true
 		case limit&^taskBits == f.brand.limit&^taskBits:
 			return false // another program of the brood
+		case f.mask == 0 && isBrand(limit):
+			return false // a program of another agent, which has given it other marks too
 		}
 	}
 

@@ -3,6 +3,7 @@ package process
 import (
 	"bytes"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -34,7 +35,7 @@ type finder func(*filter) []int
 func findNewer(pid int, started time.Time) finder {
 	return func(f *filter) (found []int) {
 		if time.Since(started) > shortRun() {
-			return findAll(f)
+			return searches.find(f, started)
 		}
 
 		complete := visitNewer(pid, lastPid, func(n int) {
@@ -43,7 +44,7 @@ func findNewer(pid int, started time.Time) finder {
 			}
 		})
 		if !complete {
-			return findAll(f)
+			return searches.find(f, started)
 		}
 		return found
 	}
@@ -128,27 +129,29 @@ func lastPid() (int, bool) {
 
 // findAll searches all processes, which takes about 20 µs for each. Calls that wait at the
 // same time share one search, as when many tasks are stopped at once.
-func findAll(f *filter) []int { return searches.find(f) }
+func findAll(f *filter) []int { return searches.find(f, time.Time{}) }
 
 var searches searchQueue
 
 // searchQueue runs one search after the other.
 type searchQueue struct {
 	turn    sync.Mutex // held by the search that runs; guards the results of all queries
+	known   sightings  // guarded by turn
 	mu      sync.Mutex // guards waiting
 	waiting []*query   // for the next search
 }
 
 type query struct {
 	filter *filter
+	since  time.Time // older processes need not be looked at
 	found  []int
 	done   bool
 }
 
-// find returns what the next search finds for f. The first waiting call that gets its turn runs
-// that search.
-func (s *searchQueue) find(f *filter) []int {
-	q := &query{filter: f}
+// find returns what the next search finds for f. It may omit processes that started before since.
+// The first waiting call that gets its turn runs that search.
+func (s *searchQueue) find(f *filter, since time.Time) []int {
+	q := &query{filter: f, since: since}
 	s.mu.Lock()
 	s.waiting = append(s.waiting, q)
 	s.mu.Unlock()
@@ -161,24 +164,32 @@ func (s *searchQueue) find(f *filter) []int {
 		queries := s.waiting
 		s.waiting = nil
 		s.mu.Unlock()
-		search(queries).run(processes)
+		search(queries).run(s.list)
 	}
 	return q.found
+}
+
+// list returns all processes. The caller has the turn.
+func (s *searchQueue) list() sightings {
+	inodes := procInodes()
+	s.known = s.known.next(inodes, time.Now())
+	return s.known
 }
 
 // search looks at all processes once, for several filters.
 type search []*query
 
-func (s search) run(list func() []int) {
+func (s search) run(list func() sightings) {
 	before, ok := lastPid()
-	for _, pid := range list() {
-		s.visit(pid)
+	known := list()
+	for _, pid := range slices.Sorted(maps.Keys(known)) {
+		s.visit(pid, known)
 	}
 
 	// Processes that started meanwhile are not in the list. If a program forks and exits over
 	// and over, they may be its only ones.
 	if ok {
-		visitNewer(before, lastPid, s.visit) // false: too many, which the next search has to find
+		visitNewer(before, lastPid, func(pid int) { s.visit(pid, nil) }) // false: too many, which the next search has to find
 	}
 
 	for _, q := range s {
@@ -186,9 +197,16 @@ func (s search) run(list func() []int) {
 	}
 }
 
-func (s search) visit(pid int) {
-	p := newSubject(pid)
+func (s search) visit(pid int, known sightings) {
+	var p *subject
 	for _, q := range s {
+		if known.startedBefore(pid, q.since) {
+			continue
+		}
+
+		if p == nil {
+			p = newSubject(pid)
+		}
 		if q.filter.matches(p) {
 			q.found = append(q.found, pid)
 		}

@@ -43,6 +43,7 @@ func TestFindNewerFallsBackToAllProcesses(t *testing.T) {
 		t.Skip("this kernel does not report the last number")
 	}
 	mark := markOf(t)
+	began := time.Now()
 	pids := []int{startSleep(t, mark), startSleep(t, mark)}
 	if pids[0] <= last || pids[1] < pids[0] {
 		t.Skip("the kernel has just started over")
@@ -55,8 +56,8 @@ func TestFindNewerFallsBackToAllProcesses(t *testing.T) {
 	}{
 		{"by number", findNewer(pids[0], time.Now()), pids[1:]},
 		{"after a long run", findNewer(pids[0], time.Now().Add(-time.Hour)), pids},
-		{"when numbers started over", findNewer(1<<22, time.Now()), pids},
-		{"when many were assigned", findNewer(pids[0]-maxNewer-1, time.Now()), pids},
+		{"when numbers started over", findNewer(1<<22, began), pids},
+		{"when many were assigned", findNewer(pids[0]-maxNewer-1, began), pids},
 		{"all", findAll, pids},
 	} {
 		found := c.find(f)
@@ -78,7 +79,7 @@ func TestConcurrentFindsShareOneSearch(t *testing.T) {
 	var wg sync.WaitGroup
 	for i, pid := range pids {
 		wg.Go(func() {
-			if found := s.find(newFilter([]string{markOf(t) + strconv.Itoa(i)}, brand{})); !slices.Equal(found, []int{pid}) {
+			if found := s.find(newFilter([]string{markOf(t) + strconv.Itoa(i)}, brand{}), time.Time{}); !slices.Equal(found, []int{pid}) {
 				t.Errorf("found %v, want %d", found, pid)
 			}
 		})
@@ -104,7 +105,7 @@ func TestSearchFindsProcessesStartedMeanwhile(t *testing.T) {
 	cmd := exec.Command("/bin/sleep", "300")
 	cmd.Env = []string{mark}
 	q := &query{filter: newFilter([]string{mark}, brand{})}
-	search{q}.run(func() []int { // the list is read before the process starts
+	search{q}.run(func() sightings { // the list is read before the process starts
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}

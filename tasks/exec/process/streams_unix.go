@@ -230,6 +230,18 @@ func (st *streams) wait(d time.Duration) bool {
 		select {
 		case <-out.done:
 		case <-t.C:
+			return st.allRead() // on a busy machine, both may have happened
+		}
+	}
+	return true
+}
+
+// allRead reports whether all pipes were read to their end.
+func (st *streams) allRead() bool {
+	for _, out := range st.pipes {
+		select {
+		case <-out.done:
+		default:
 			return false
 		}
 	}
