@@ -16,9 +16,19 @@ import (
 
 // How often the memory of a program is read: soon after the start, then less often.
 const (
-	firstSampleDelay  = 2 * time.Millisecond
-	maxSampleInterval = 100 * time.Millisecond
+	firstSampleDelay    = 2 * time.Millisecond
+	youngSampleInterval = 100 * time.Millisecond
+	maxSampleInterval   = time.Second
 )
+
+// nextSampleInterval returns the time until the next sample. It grows quickly up to youngSampleInterval, and
+// then with the age of the program.
+func nextSampleInterval(last time.Duration) time.Duration {
+	if last < youngSampleInterval {
+		return min(4*last, youngSampleInterval)
+	}
+	return min(last+last/4, maxSampleInterval)
+}
 
 // memory finds the peak memory of a program. The value that the kernel reports includes the
 // moment between fork and exec, when the process had the agent's memory. So the kernel's value is
@@ -57,7 +67,7 @@ func (m *memory) sample(pid int) {
 		m.largest = max(m.largest, kb)
 	}
 
-	m.interval = min(4*m.interval, maxSampleInterval)
+	m.interval = nextSampleInterval(m.interval)
 	m.sampleTimer.Reset(m.interval)
 }
 
