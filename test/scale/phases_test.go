@@ -23,7 +23,7 @@ var phases = []phase{
 	{name: "start", run: (*pool).startAll},
 	{name: "gossip after the start", run: (*pool).awaitQuiet},
 	{name: "task on all", run: (*pool).runOnAll},
-	{name: phaseBusy, prepare: (*pool).fillSlots, run: (*pool).keepBusy},
+	{name: phaseBusy, prepare: (*pool).reachSteadyState, run: (*pool).keepBusy},
 	{name: "one killed", run: (*pool).killOne},
 	{name: "third lost", run: (*pool).loseThird},
 	{name: "gossip after the loss", run: (*pool).calmDown},
@@ -85,16 +85,25 @@ func (p *pool) awaitQuiet() {
 	p.t.Fatalf("gossip has not ended after %v", limit)
 }
 
+// baseExchangeInterval is the time between the push/pulls of a host in a small pool.
+const baseExchangeInterval = 30 * time.Second
+
 // exchangeInterval returns the time after which memberlist repeats a host's push/pull in a pool of n. Hosts that have
 // started together do so at about the same time, so only a whole interval gives the mean rate.
 func exchangeInterval(n int) time.Duration {
 	doublings := max(0, math.Ceil(math.Log2(float64(n)/32)))
-	return time.Duration(1+doublings) * 30 * time.Second
+	return time.Duration(1+doublings) * baseExchangeInterval
 }
 
 func (p *pool) fillSlots() {
 	p.startLoad()
 	time.Sleep(taskTime)
+}
+
+// reachSteadyState waits until the timers for push/pulls run. memberlist starts each after a random delay.
+func (p *pool) reachSteadyState() {
+	time.Sleep(baseExchangeInterval)
+	p.fillSlots()
 }
 
 // keepBusy checks that the submitter fills the slots.
