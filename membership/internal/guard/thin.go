@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
-
-	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
 // Thin removes announcements of live processes from a packet that memberlist sends. It calls keep for each of
@@ -47,6 +45,6 @@ func announcementOf(message []byte) (m alive, ok bool) {
 	if !isAnnouncement(message) {
 		return m, false
 	}
-	err := codec.NewDecoderBytes(message[1:], msgpackHandle).Decode(&m)
+	_, err := decodeFields(message[1:], &m)
 	return m, err == nil
 }
