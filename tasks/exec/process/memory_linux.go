@@ -45,7 +45,7 @@ type memory struct {
 func (m *memory) begin() {
 	var ru unix.Rusage
 	if unix.Getrusage(unix.RUSAGE_SELF, &ru) == nil {
-		m.agent = ru.Maxrss
+		m.agent = int64(ru.Maxrss) // an int32 on 32 bits
 	}
 
 	m.interval = firstSampleDelay
