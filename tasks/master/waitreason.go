@@ -68,15 +68,15 @@ func (t *task) waitReason(known map[*schedule.Class]string) string {
 	case w != nil && w.link == nil:
 		return fmt.Sprintf("worker %q is not reached yet", w.Info.Name)
 	case w != nil && t.run.Options.Need != "":
-		return fmt.Sprintf("next on worker %q, where tasks of other hosts have its slots or %s", w.Info.Name, t.run.Options.Need)
+		return fmt.Sprintf("next on worker %q, where tasks of other hosts have its slots or %s", w.Info.Name, t.run.Options.Need) + t.run.m.sched.HeldBy(&t.Task)
 	case w != nil:
-		return fmt.Sprintf("next on worker %q, all slots busy", w.Info.Name)
+		return fmt.Sprintf("next on worker %q, all slots busy", w.Info.Name) + t.run.m.sched.HeldBy(&t.Task)
 	case t.Bound == nil:
 		return t.run.m.sched.Why(&t.Task, known)
 	}
 
 	w = t.bound()
-	why := cmp.Or(t.Class.WaitsFor(&w.Worker), "all slots busy")
+	why := cmp.Or(t.Class.WaitsFor(&w.Worker), "all slots busy") + t.run.m.sched.HeldBy(&t.Task)
 	switch {
 	case !w.Listed:
 		why = "away"

@@ -94,7 +94,7 @@ func (s *Scheduler) nextToAnnounce(w *Worker) *Task {
 		}
 
 		t := s.firstUnannounced(&c.queue, w)
-		if t != nil && (next == nil || t.before(next)) {
+		if t != nil && (next == nil || t.before(next, w)) {
 			next = t
 		}
 	}

@@ -21,6 +21,10 @@ func (s *Scheduler) Queue(t *Task, again bool) {
 
 // Take gives t, which is in no queue, to w. It is only called for tasks of an earlier start of the master.
 func (s *Scheduler) Take(t *Task, w *Worker) {
+	if w.claimant == t {
+		w.claimant = nil
+	}
+
 	t.Worker = w
 	w.tasks.insert(t, w.tasks.last)
 	s.use(w, t, 1)
@@ -33,6 +37,7 @@ func (s *Scheduler) assign(t *Task, w *Worker) {
 	s.dequeue(t)
 	s.turn = max(s.turn, t.Group.turn)
 	t.Group.turn = s.turn + 1
+	s.takeTurn(t, w)
 	t.Step = Assigned
 	s.Take(t, w)
 	s.act(Action{Kind: Assign, Task: t, Worker: w})
@@ -144,7 +149,9 @@ func (s *Scheduler) mayRun(t *Task, w *Worker) bool {
 func (s *Scheduler) mayPass(t *Task, w *Worker) bool {
 	first := w.savesFor
 	switch {
-	case first == nil, first == t, t.before(first), w.hasBacklog(first.Class):
+	case first == nil, first == t, w.hasBacklog(first.Class):
+		return true
+	case t.before(first, w) && !t.mustRespect(first, w):
 		return true
 	case s.special && !t.Class.delays(first, w):
 		return true
@@ -172,6 +179,9 @@ func (s *Scheduler) fill(w *Worker) {
 		}
 
 		w.savesFor = t
+		if w.usedSlots() != w.Info.Slots { // a full worker has compared only its bound tasks
+			w.claimant = t
+		}
 		saving = true
 		if t.Bound == nil {
 			t.Class.saver = w
@@ -195,13 +205,13 @@ func (s *Scheduler) fill(w *Worker) {
 // next returns only tasks that have room and may pass.
 func (s *Scheduler) next(w *Worker, saving bool) *Task {
 	next := s.nextBound(w)
-	if saving && next != nil {
+	if next != nil && (saving || s.leavesRoom(next, w)) {
 		next = s.passingBound(w)
 	}
 
 	for _, c := range s.classes {
 		for t := range s.front(c) {
-			if next != nil && !t.before(next) {
+			if next != nil && !t.before(next, w) {
 				break
 			}
 			if s.mayRun(t, w) {
@@ -215,18 +225,36 @@ func (s *Scheduler) next(w *Worker, saving bool) *Task {
 	return next
 }
 
+// leavesRoom reports whether t has to leave the room of w to a task of another owner.
+func (s *Scheduler) leavesRoom(t *Task, w *Worker) bool {
+	return w.savesFor != nil && t.mustRespect(w.savesFor, w) && s.savedFor(w) != nil
+}
+
 // nextBound returns the first of the tasks that only w may run, and refuses those that need more than w has.
 func (s *Scheduler) nextBound(w *Worker) *Task {
 	if w.Draining {
 		return nil
 	}
-	t := w.queue.first()
+	t := w.firstBound()
 	for t != nil && w.neverFits(t.Class) {
 		s.dequeue(t)
 		s.act(Action{Kind: Refuse, Task: t, Worker: w})
-		t = w.queue.first()
+		t = w.firstBound()
 	}
 	return t
+}
+
+// firstBound returns the next of the queued tasks that only w may run, or nil.
+func (w *Worker) firstBound() (first *Task) {
+	for t := range w.queue.leaders {
+		if t.claims(w) {
+			return t
+		}
+		if first == nil || t.Class.share.compare(first.Class.share, w) < 0 {
+			first = t
+		}
+	}
+	return first
 }
 
 // neverFits reports whether it is certain that w has too little for a task of c, or cannot give it its environment.
@@ -283,7 +311,7 @@ func (s *Scheduler) savedFor(w *Worker) *Task {
 	}
 
 	// The task may have left the front of its queue since, or have failed on w.
-	isFirst := t.queued && t.queue().first() == t
+	isFirst := t.queued && t.queue().leads(t)
 	if !isFirst || t.Class.TooLarge(w) != "" || !s.mayRun(t, w) {
 		w.savesFor = nil
 	}

@@ -10,13 +10,14 @@ import (
 	"github.com/scagent/scagent/tasks/query"
 )
 
-// Class has all tasks with the same demands, so that the workers that match are found once, and not for each task.
+// Class has all tasks of one owner with the same demands, so that the workers that match are found once, and not for each task.
 // Other options, such as the priority, may differ within a class.
 type Class struct {
 	// LostMatch is the time of the last call of Actions before a worker ceased to match; zero: none has.
 	LostMatch time.Time
 
 	key         key
+	share       *share            // of the owner
 	where       *query.Query      // nil: none
 	prefer      *query.Preference // nil: none
 	needs       []string          // interpreters
@@ -55,6 +56,7 @@ type key struct {
 	kind                                  tasks.Kind
 	function, where, prefer, interpreters string
 	only, except                          string
+	owner                                 string
 	force                                 bool // also accepts unavailable workers
 	once                                  bool // at-most-once tasks
 	usesSlot                              bool
@@ -75,6 +77,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	t := &sub.Target
 	k := key{
 		group:    group,
+		owner:    sub.Options.Owner,
 		kind:     sub.Task.Kind,
 		where:    t.Where,
 		prefer:   t.Prefer,
@@ -120,6 +123,7 @@ func (s *Scheduler) Class(sub *tasks.Submission, group tasks.ID) (*Class, error)
 		return nil, err
 	}
 
+	c.share = s.joinShare(k.owner)
 	s.usesFree = s.usesFree || c.usesFree
 	s.special = s.special || c.resources != nil
 	if s.idle >= maxIdleClasses {
@@ -177,6 +181,7 @@ func (s *Scheduler) removeIdle() {
 	s.classes = slices.DeleteFunc(s.classes, func(c *Class) bool {
 		if c.tasks == 0 {
 			delete(s.byKey, c.key)
+			s.leaveShare(c.share)
 		}
 		return c.tasks == 0
 	})

@@ -10,9 +10,10 @@
 // A worker that has room gets the first task, in this order, that it may run:
 //
 //  1. the highest priority
-//  2. a task that only this worker may run
-//  3. the run whose turn it is: of runs with equal priority, none gets a second turn while another waits
-//  4. the oldest task
+//  2. the owner who has waited longest for a task on this worker
+//  3. a task that only this worker may run
+//  4. the run whose turn it is: of the runs of an owner, none gets a second turn while another waits
+//  5. the oldest task
 //
 // A worker may run a task if it matches the target and has not refused the task. It gets no task that failed there
 // as long as other workers match. If several workers have room for a task, it goes to the one that the target
@@ -25,6 +26,7 @@
 //
 //   - class.go: tasks with equal demands share a Class, which knows the workers that match. So the cost of a task
 //     depends neither on the number of workers nor on the length of the queue.
+//   - share.go: the turns of owners, and the slots that they hold.
 //   - room.go: the room of a worker, with more tasks than slots if they are short.
 //   - needs.go: resources such as GPUs, and tasks with no slot or all.
 //   - environment.go: setups and images.

@@ -23,6 +23,7 @@ type history struct {
 	slots    map[*Worker]int // the most that it ever had
 	assigned []*Task         // in the last step
 	needs    bool            // workers have resources, and tasks need them
+	owners   int             // how many submit; 0: tasks have no owner
 }
 
 func newHistory(seed uint64, needs bool) *history {
@@ -53,6 +54,9 @@ func (h *history) submit() {
 	if h.needs {
 		opt.Slots = []int{1, 1, 1, 1, 2, tasks.NoSlot, tasks.AllSlots}[h.r.IntN(7)]
 		opt.Need = []string{"", "", "gpu=0", "gpu=1", "gpu=1", "gpu=2", "memory=1GiB", "gpu=1,memory=2GiB"}[h.r.IntN(8)]
+	}
+	if h.owners > 1 {
+		opt.Owner = fmt.Sprint("user", h.r.IntN(h.owners))
 	}
 	sub := tasks.Submission{Target: tasks.Target{N: 1}, Options: opt}
 	sub.Task.Kind = tasks.Command

@@ -66,15 +66,16 @@ func (l *list) each() iter.Seq[*Task] {
 	}
 }
 
-// queue has tasks by priority and, within a priority, by age.
+// queue has tasks by priority, then by owner, and then by age. Only the queue of a worker has several owners.
 type queue struct {
 	levels []level // the highest priority last; none is empty
 	n      int
 }
 
-// level has the tasks of one priority.
+// level has the tasks of one priority and owner.
 type level struct {
 	priority int
+	owner    string
 	list
 }
 
@@ -82,9 +83,11 @@ type level struct {
 // tasks can return at the same time, if their worker is lost.
 const maxPassed = 1000
 
-// find returns the index at which the level of a priority is or would be, and whether it is there.
-func (q *queue) find(priority int) (int, bool) {
-	return slices.BinarySearchFunc(q.levels, priority, func(l level, p int) int { return cmp.Compare(l.priority, p) })
+// find returns the index at which the level of t is or would be, and whether it is there.
+func (q *queue) find(t *Task) (int, bool) {
+	return slices.BinarySearchFunc(q.levels, t, func(l level, t *Task) int {
+		return cmp.Or(cmp.Compare(l.priority, t.Group.priority()), cmp.Compare(l.owner, t.Class.key.owner))
+	})
 }
 
 // lastOlderThan returns the task behind which t belongs by its age, or nil for the front. It passes at most maxPassed tasks.
@@ -102,10 +105,9 @@ func (l *list) lastOlderThan(t *Task) (last *Task) {
 
 // add adds t behind all tasks of its priority or, if it was in the queue before, at the place that its age gives it.
 func (q *queue) add(t *Task, again bool) {
-	priority := t.Group.priority()
-	i, there := q.find(priority)
+	i, there := q.find(t)
 	if !there {
-		q.levels = slices.Insert(q.levels, i, level{priority: priority})
+		q.levels = slices.Insert(q.levels, i, level{priority: t.Group.priority(), owner: t.Class.key.owner})
 	}
 
 	l := &q.levels[i]
@@ -120,7 +122,7 @@ func (q *queue) add(t *Task, again bool) {
 }
 
 func (q *queue) remove(t *Task) {
-	i, _ := q.find(t.Group.priority())
+	i, _ := q.find(t)
 	q.levels[i].remove(t)
 	if q.levels[i].n == 0 {
 		q.levels = slices.Delete(q.levels, i, i+1)
@@ -135,6 +137,26 @@ func (q *queue) first() *Task {
 		return nil
 	}
 	return q.levels[len(q.levels)-1].first
+}
+
+// leaders yields the first task of each owner that has tasks of the highest priority.
+func (q *queue) leaders(yield func(*Task) bool) {
+	top := len(q.levels) - 1
+	for i := top; i >= 0 && q.levels[i].priority == q.levels[top].priority; i-- {
+		if !yield(q.levels[i].first) {
+			return
+		}
+	}
+}
+
+// leads reports whether t is one of the leaders.
+func (q *queue) leads(t *Task) bool {
+	for leader := range q.leaders {
+		if leader == t {
+			return true
+		}
+	}
+	return false
 }
 
 // each ranges over the tasks in order. The loop may remove the current one.

@@ -78,6 +78,7 @@ func (s *Scheduler) wakeTakers(first *Task) {
 // Unlinked is called when the connection to w has ended. w does not return the tasks that were recalled.
 func (s *Scheduler) Unlinked(w *Worker) {
 	w.Linked = false
+	w.Holders = nil
 	s.withdrawAll(w)
 	s.SetLoad(w, w.Info.Busy)
 	delete(s.stalled, w)
@@ -120,7 +121,7 @@ func (s *Scheduler) recallFor(w *Worker) {
 // recallOlder recalls the tasks that wait at stalled workers if they go before t, which w gets now.
 func (s *Scheduler) recallOlder(w *Worker, t *Task) {
 	for from, first := range s.stalled {
-		if !first.before(t) {
+		if !first.before(t, w) {
 			continue
 		}
 

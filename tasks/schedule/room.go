@@ -84,6 +84,7 @@ func (s *Scheduler) use(w *Worker, t *Task, n int) {
 	} else {
 		w.slots += n * c.slotsOn(w)
 	}
+	t.occupy(w, n)
 	if t.Class.resources != nil {
 		w.resources.Add(t.Class.resources, n)
 	}

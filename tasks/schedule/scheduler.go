@@ -27,6 +27,9 @@ type Scheduler struct {
 	turn     uint64              // the highest Group.turn that has got a task
 	breakers map[string]*breaker // by program: those with recent failures
 
+	shares    map[string]*share // by owner
+	ownerTurn uint64            // the highest share.turn
+
 	bars      map[*Group]*bars           // see Bar
 	succeeded map[*Group]map[string]bool // ids of the workers on which tasks of a run have succeeded
 
@@ -42,6 +45,7 @@ func New() *Scheduler {
 	return &Scheduler{
 		Random:    rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		byKey:     map[key]*Class{},
+		shares:    map[string]*share{},
 		breakers:  map[string]*breaker{},
 		bars:      map[*Group]*bars{},
 		succeeded: map[*Group]map[string]bool{},

@@ -96,11 +96,18 @@ func (t *Task) queue() *queue {
 	return &t.Class.queue
 }
 
-// before reports whether t gets a worker before o.
-func (t *Task) before(o *Task) bool {
+// before reports whether t goes to w before o.
+func (t *Task) before(o *Task, w *Worker) bool {
+	turn := 0
+	if t.Class.share != o.Class.share {
+		turn = t.Class.share.compare(o.Class.share, w)
+	}
+
 	switch a, b := t.Group, o.Group; {
 	case a.priority() != b.priority():
 		return a.priority() > b.priority()
+	case turn != 0:
+		return turn < 0
 	case t.Bound != nil || o.Bound != nil:
 		return o.Bound == nil
 	case a.turn != b.turn:

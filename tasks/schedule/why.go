@@ -176,6 +176,7 @@ func (s *Scheduler) why(t *Task) string {
 		text += "all slots busy"
 	}
 
+	text += s.HeldBy(t)
 	if avoided > 0 {
 		text += fmt.Sprintf("; %d more, %s", avoided, failed)
 	}

@@ -24,6 +24,8 @@ type Worker struct {
 	Linked   bool          // there is a connection
 	RTT      time.Duration // of the connection
 
+	Holders []Holder // the owners of the tasks of all masters, as it last reported them; nil: it has not
+
 	PausedUntil time.Time // it gets no new tasks before; the caller calls Wake then
 
 	index        int             // in Scheduler.workers; -1 after Remove
@@ -36,6 +38,7 @@ type Worker struct {
 	due          bool            // in Scheduler.dueWorkers
 	ready        bool            // in Class.ready of each class that it matches
 	savesFor     *Task           // see savedFor
+	claimant     *Task           // see Task.claims
 
 	ending   int                // how many of its tasks are at the step Ending
 	backlogs map[*Class]backlog // see Returning

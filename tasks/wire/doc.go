@@ -95,6 +95,7 @@
 //	                          done when that agent is back
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended
+//	48    holders     worker  count (at most 32), then for each an owner text and its slots uvarint
 //	42    announce    master  task id, spec (the rest): the task will probably be offered, and the
 //	                          worker may fetch its inputs; an empty spec withdraws that
 //

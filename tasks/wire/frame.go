@@ -79,6 +79,7 @@ const (
 	typeState     frameType = 38
 	typeFault     frameType = 40
 	typePreparing frameType = 41
+	typeHolders   frameType = 48
 )
 
 // Key names an attempt: the task, and the number of the attempt from 1.

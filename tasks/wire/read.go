@@ -186,6 +186,8 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		l.fault = fault{key: d.key(), cause: tasks.Fault(d.u8())}
 	case typePreparing:
 		return l.handlePreparing(b, to)
+	case typeHolders:
+		return l.handleHolders(b, to)
 	case typeStarted:
 		to.Started(l, d.key())
 	case typeAccept:

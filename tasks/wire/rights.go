@@ -54,6 +54,7 @@ var frameTypes = [256]struct {
 	typeState:     {right: Work},
 	typeFault:     {Work, keyBytes + 1},
 	typePreparing: {right: Work},
+	typeHolders:   {right: Work},
 }
 
 // check sets the rights of peer to those that Config.Check grants. It returns an error if

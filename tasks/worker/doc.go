@@ -2,7 +2,7 @@
 // types that this exposes.
 //
 // A Worker has slots. It starts an offered attempt at once if enough slots are free.
-// Otherwise the attempt waits in the queue of its master, and the queues of the masters take
+// Otherwise the attempt waits in a queue, in which the owners, and then their masters, take
 // turns. The Runner of the task's kind runs the attempt. Its output streams back on the link,
 // see output. Its outcome is kept until the master has acknowledged it. The slots stay in use
 // until the runner has returned.

@@ -104,6 +104,7 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 	if !skipsQueue {
 		a.phase = wire.Queued
 		w.queue.push(a)
+		w.watchHoldersLocked()
 		w.wantInputsLocked(a, prefetch.Queued)
 		if w.queue.needy > 0 { // attempts that wait for resources may leave slots free for this one
 			if next := w.fillLocked(); next != nil {

@@ -1,19 +1,37 @@
 package worker
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
-// queue has the attempts that wait for slots. The masters take turns. Attempts of one master
-// leave in the order in which they came. The caller bounds the length.
+// queue has the attempts that wait for slots. The owners take turns, and then the masters of an owner. Attempts of one
+// owner and master leave in the order in which they came. The caller bounds the length.
 type queue struct {
-	masters []*masterQueue // one for each master with waiting attempts; the first is next
-	n       int            // attempts of all masters
-	needy   int            // those that need resources
+	lanes []*lane // the first is next
+	n     int     // attempts in all lanes
+	needy int     // those that need resources
+
+	// turns says when an attempt of an owner last left the queue. A master sends the next attempt only when one has
+	// ended, so lanes are often empty for a moment, and their order alone would favour the masters with few owners.
+	turns map[string]uint64
+	turn  uint64 // the highest of them
 }
 
-type masterQueue struct {
-	master  string
-	waiting []*attempt
+// maxTurns bounds queue.turns. Beyond it, the queue forgets them all.
+const maxTurns = 1024
+
+// lane has the waiting attempts of one owner from one master.
+type lane struct {
+	owner, master string
+	waiting       []*attempt
+	told          holdersReport // see Worker.reportHolders
 }
+
+// ownerOf returns the name under which a takes turns. The tasks of an older master count as those of one owner.
+func ownerOf(a *attempt) string { return cmp.Or(a.task.Owner, a.master) }
+
+func (l *lane) isFor(a *attempt) bool { return l.master == a.master && l.owner == ownerOf(a) }
 
 func (q *queue) len() int { return q.n }
 
@@ -21,13 +39,19 @@ func (q *queue) push(a *attempt) {
 	q.n++
 	q.needy += min(1, len(a.needs))
 
-	for _, l := range q.masters {
-		if l.master == a.master {
+	for _, l := range q.lanes {
+		if l.isFor(a) {
 			l.waiting = append(l.waiting, a)
 			return
 		}
 	}
-	q.masters = append(q.masters, &masterQueue{master: a.master, waiting: []*attempt{a}})
+
+	added := &lane{owner: ownerOf(a), master: a.master, waiting: []*attempt{a}}
+	i := len(q.lanes)
+	for i > 0 && q.turns[q.lanes[i-1].owner] > q.turns[added.owner] {
+		i--
+	}
+	q.lanes = slices.Insert(q.lanes, i, added)
 }
 
 // pop removes and returns the next attempt. It returns nil if there is none, or if that attempt
@@ -38,7 +62,7 @@ func (q *queue) pop(free int) *attempt {
 		return nil
 	}
 
-	a := q.masters[0].waiting[0]
+	a := q.lanes[0].waiting[0]
 	if a.slots > free {
 		return nil
 	}
@@ -46,18 +70,29 @@ func (q *queue) pop(free int) *attempt {
 	return a
 }
 
-// take removes an attempt that starts. The other masters are next.
+// take removes an attempt that starts. The other owners are next, and then the other masters of its owner.
 func (q *queue) take(a *attempt) {
 	q.remove(a)
-	if i := slices.IndexFunc(q.masters, func(l *masterQueue) bool { return l.master == a.master }); i >= 0 {
-		l := q.masters[i]
-		q.masters = append(slices.Delete(q.masters, i, i+1), l)
+
+	if q.turns == nil || len(q.turns) >= maxTurns {
+		q.turns = map[string]uint64{}
 	}
+	q.turn++
+	q.turns[ownerOf(a)] = q.turn
+
+	if len(q.lanes) < 2 {
+		return
+	}
+	if i := slices.IndexFunc(q.lanes, func(l *lane) bool { return l.isFor(a) }); i >= 0 {
+		l := q.lanes[i]
+		q.lanes = append(slices.Delete(q.lanes, i, i+1), l)
+	}
+	slices.SortStableFunc(q.lanes, func(l, o *lane) int { return cmp.Compare(q.turns[l.owner], q.turns[o.owner]) })
 }
 
-// each yields the attempts, master by master.
+// each yields the attempts, lane by lane.
 func (q *queue) each(yield func(*attempt) bool) {
-	for _, l := range q.masters {
+	for _, l := range q.lanes {
 		for _, a := range l.waiting {
 			if !yield(a) {
 				return
@@ -67,8 +102,8 @@ func (q *queue) each(yield func(*attempt) bool) {
 }
 
 func (q *queue) remove(a *attempt) {
-	for i, l := range q.masters {
-		if l.master != a.master {
+	for i, l := range q.lanes {
+		if !l.isFor(a) {
 			continue
 		}
 
@@ -79,7 +114,7 @@ func (q *queue) remove(a *attempt) {
 			l.waiting[0] = nil
 			l.waiting = l.waiting[1:]
 			if len(l.waiting) == 0 {
-				q.masters = slices.Delete(q.masters, i, i+1)
+				q.lanes = slices.Delete(q.lanes, i, i+1)
 			}
 		}
 		return

@@ -151,12 +151,15 @@ type Worker struct {
 	busy      int // slots in use
 	holders   int // attempts that have their slots, also those that need none
 	resources resources
-	reported  int         // the last argument of Config.Busy
-	fresh     []*attempt  // started since the timer was set
-	started   *time.Timer // calls sendStarted; runs while there are fresh attempts
-	draining  bool
-	closed    bool
-	changed   sync.Cond // wakes Drain: nothing runs, files were fetched, or Resume was called
+	reported  int // the last argument of Config.Busy
+
+	holdersTimer *time.Timer // see reportHolders; nil: no attempt has waited lately
+
+	fresh    []*attempt  // started since the timer was set
+	started  *time.Timer // calls sendStarted; runs while there are fresh attempts
+	draining bool
+	closed   bool
+	changed  sync.Cond // wakes Drain: nothing runs, files were fetched, or Resume was called
 }
 
 // New returns a Worker with the outcomes of its journal. It starts nothing.
@@ -299,6 +302,7 @@ func (w *Worker) Close(ctx context.Context) error {
 	}
 
 	w.queue = queue{}
+	w.unwatchHoldersLocked()
 	w.mu.Unlock()
 
 	done := make(chan struct{})
