@@ -400,7 +400,7 @@ func (q *queue) Follow(id tasks.ID) (*master.Follower, error) {
 
 // Cancel stops a task, or all tasks of a run, and returns how many it has stopped.
 func (q *queue) Cancel(id tasks.ID, reason tasks.StopReason) (int, error) {
-	return lookUp(q, id, func(m *master.Master, id tasks.ID) (int, error) { return m.Cancel(id, reason) })
+	return lookUp(q, id, func(m *master.Master, id tasks.ID) (int, error) { return m.CancelAs(q.owner, id, reason) })
 }
 
 // Deprecated: use client.Client.Run, see APIHandler.

@@ -117,6 +117,9 @@ type Result struct {
 	// Input its InputText. Answers about a task have them, but the final result lacks them.
 	Name, Line, Input string
 
+	// Owner is that of the Options. CancelledBy names, in the same form, the user who has cancelled the task, if that is known.
+	Owner, CancelledBy string `json:",omitempty"`
+
 	// Environment is nil for a task without a setup and an image, and where Line is empty.
 	Environment *Environment `json:",omitempty"`
 

@@ -41,7 +41,7 @@ type Filter struct {
 // Tasks lists tasks that were submitted to the agent, the oldest first, without their output and
 // results.
 func (c *Client) Tasks(ctx context.Context, f Filter) ([]schema.TaskStatus, error) {
-	q := url.Values{}
+	q := c.listQuery()
 	if len(f.States) > 0 {
 		q.Set("state", join(f.States))
 	}
@@ -73,7 +73,9 @@ func join[S ~string](words []S) string {
 // Runs lists runs that were submitted to the agent, the oldest first. The last unfinished runs come
 // before ended ones if limit leaves no room for all.
 func (c *Client) Runs(ctx context.Context, limit int) ([]schema.RunSummary, error) {
-	return askAboutJob[[]schema.RunSummary](ctx, c, http.MethodGet, "/v1/runs", url.Values{"limit": {strconv.Itoa(limit)}}, nil)
+	q := c.listQuery()
+	q.Set("limit", strconv.Itoa(limit))
+	return askAboutJob[[]schema.RunSummary](ctx, c, http.MethodGet, "/v1/runs", q, nil)
 }
 
 // Run returns a run of any agent of the pool. For the id of a task, it returns that task as the

@@ -128,6 +128,7 @@ func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
 		r.Waits = ""
 		r.Outcome = neverStarted
 		r.Text = cmp.Or(m.retention.byID[r.Run].why, r.Text)
+		r.CancelledBy = m.retention.byID[r.Run].cancelledBy
 	}
 	return r, nil
 }
@@ -208,6 +209,7 @@ func (ar *archive) summary(id tasks.ID) (Summary, error) {
 	return Summary{
 		Run:         id,
 		Name:        rec.Name,
+		Owner:       rec.Owner,
 		Line:        ar.lineOfTotals(id, rec),
 		Several:     rec.Several,
 		Interrupted: rec.Interrupted,
@@ -222,7 +224,7 @@ func (ar *archive) summary(id tasks.ID) (Summary, error) {
 }
 
 // endedRuns returns the newest ended runs from the journal, except those in seen.
-func (ar *archive) endedRuns(limit int, seen map[tasks.ID]bool) (list []Summary) {
+func (ar *archive) endedRuns(of ownerFilter, limit int, seen map[tasks.ID]bool) (list []Summary) {
 	scan := record.Scanner{Reader: ar.m.cfg.Journal}
 	for id := range scan.IDsDownFrom(record.KindRun, tasks.ID{}) {
 		if len(list) >= limit {
@@ -232,9 +234,9 @@ func (ar *archive) endedRuns(limit int, seen map[tasks.ID]bool) (list []Summary)
 			continue
 		}
 
-		if s, err := ar.summary(id); err == nil {
+		if s, err := ar.summary(id); err == nil && of.selects(s.Owner) {
 			list = append(list, s)
-		} else if !errors.Is(err, tasks.ErrUnknown) { // otherwise it was removed, or has not ended
+		} else if err != nil && !errors.Is(err, tasks.ErrUnknown) { // otherwise it was removed, or has not ended
 			scan.Note(err)
 		}
 	}

@@ -76,6 +76,7 @@ func (br *blockReader) complete(r *tasks.Result) error {
 	r.QueuedAt = rec.QueuedAt.Time()
 	r.Name = rec.Name
 	r.Kind = what.Kind
+	r.Owner = what.Owner
 	r.Line = what.Line()
 	r.Input = what.InputText
 	r.Environment = what.Environment()

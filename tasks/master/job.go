@@ -330,6 +330,7 @@ func (s *Summary) addRound(next Summary, round *tasks.Round) {
 	s.Lost += next.Lost - round.Lost
 
 	s.Name = next.Name
+	s.Owner = cmp.Or(s.Owner, next.Owner)
 	s.Line = next.Line
 	s.Waits = cmp.Or(s.Waits, next.Waits)
 	s.Preparing += next.Preparing

@@ -61,6 +61,7 @@ func (m *Master) Before(before tasks.ID, states []tasks.State, limit int) []task
 type listing struct {
 	m *Master
 
+	owner  ownerFilter
 	after  tasks.ID
 	states []tasks.State
 	limit  int
@@ -173,7 +174,7 @@ func (l *listing) nextLocked(from tasks.ID, n int) []*task {
 			if !l.wants(t.state()) {
 				return i == endedList // the others are in another state too
 			}
-			if !t.run.accepting {
+			if !t.run.accepting && l.owner.selects(t.run.Options.Owner) {
 				ts = append(ts, t)
 			}
 			return len(ts)-had < n
@@ -188,7 +189,7 @@ func (l *listing) nextLocked(from tasks.ID, n int) []*task {
 func (l *listing) ended() (rs []*tasks.Result) {
 	m := l.m
 	s := record.Scanner{Reader: m.cfg.Journal}
-	for _, id := range endedIDs(&s, l) {
+	for _, id := range l.endedIDsOfOwner(&s) {
 		r, _, err := m.archive.task(id)
 		if err == nil {
 			rs = append(rs, trimForList(r))
@@ -240,6 +241,9 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]string) []snaps
 			all[i].Waits = t.waitReason(waits)
 			all[i].Timeout = t.run.Options.Timeout
 			all[i].Stopping = t.stopping()
+			if t.stopping() {
+				all[i].CancelledBy = t.cancelledBy()
+			}
 		}
 	}
 	m.mu.Unlock()
@@ -263,7 +267,9 @@ func (l *listing) waiting() (rs []*tasks.Result) {
 	var blocks []taskBlock
 	m.mu.Lock()
 	for _, b := range m.waitingBatchesLocked() {
-		blocks = append(blocks, b.stored.notLoaded()...)
+		if l.owner.selects(b.Options.Owner) {
+			blocks = append(blocks, b.stored.notLoaded()...)
+		}
 	}
 	m.mu.Unlock()
 

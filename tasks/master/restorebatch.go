@@ -78,6 +78,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	s := b.stored
 	s.item.bytes = int64(recordBlocks(size)) * blockBytes
 	s.item.why = rec.Why
+	s.item.cancelledBy = rec.CancelledBy
 	s.item.unfetched = rec.Unfetched
 	for _, r := range rs.blocks {
 		if r.run == id {

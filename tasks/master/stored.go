@@ -191,6 +191,8 @@ func (b *Batch) runRecordLocked() journal.Record {
 		Stopped:   b.stored.stopped,
 		Why:       b.stored.item.why,
 		Unfetched: b.stored.item.unfetched,
+
+		CancelledBy: b.stored.item.cancelledBy,
 	}
 	return journal.Record{Kind: record.KindRun, ID: b.id, Value: rec.Encode(record.StoredVersion)}
 }

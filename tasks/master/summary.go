@@ -53,6 +53,7 @@ type Summary struct {
 	// batch is its Options.Command, or else the command of its first task.
 	Name, Line string
 	From       string // see tasks.Options; empty if the run has left memory
+	Owner      string // see tasks.Options
 	Several    bool   // see Run.Several
 	Growing    bool   // tasks can still be added
 	// Interrupted: the client was gone before the end, or the run was stopped before its last input. So tasks were never
@@ -127,6 +128,7 @@ func (r *Run) summaryLocked() Summary {
 		Run:      r.id,
 		Name:     r.Options.Name,
 		From:     r.Options.From,
+		Owner:    r.Options.Owner,
 		Several:  r.several,
 		Growing:  !r.sealed,
 		QueuedAt: r.id.Time(),
@@ -213,10 +215,13 @@ func (r *Run) summarize() Summary {
 
 // Runs returns at most limit runs, in order of submission. It selects the newest runs that have not
 // ended and, if these are fewer, the newest that have.
-func (m *Master) Runs(limit int) []Summary {
+func (m *Master) Runs(limit int) []Summary { return m.runsOf(anyOwner, limit) }
+
+// runsOf is Runs for the owners that a filter selects.
+func (m *Master) runsOf(of ownerFilter, limit int) []Summary {
 	var open, ended []Summary
 	seen := map[tasks.ID]bool{}
-	for r := range m.recentRuns(limit) {
+	for r := range m.recentRuns(of, limit) {
 		s := r.summarize()
 		seen[r.id] = true
 		if s.Open() {
@@ -231,17 +236,17 @@ func (m *Master) Runs(limit int) []Summary {
 		return list[max(0, len(list)-n):]
 	}
 	room := max(0, limit-len(open))
-	ended = append(ended, m.archive.endedRuns(room, seen)...)
+	ended = append(ended, m.archive.endedRuns(of, room, seen)...)
 	return newest(limit, append(open, newest(room, ended)...))
 }
 
 // recentRuns returns the newest runs that have not ended, and ended runs that are only in memory.
-func (m *Master) recentRuns(limit int) map[*Run]bool {
+func (m *Master) recentRuns(of ownerFilter, limit int) map[*Run]bool {
 	runs := map[*Run]bool{}
 	for _, list := range m.lists {
 		seen := map[*Run]bool{}
 		m.walkPages(list, func(t *task) bool {
-			if !t.run.accepting {
+			if !t.run.accepting && of.selects(t.run.Options.Owner) {
 				seen[t.run] = true
 				runs[t.run] = true
 			}
@@ -258,6 +263,7 @@ const maxEndsBytes = 16 << 10
 func (s Summary) record(e *retainedItem) journal.Record {
 	rec := record.Totals{
 		Name:        s.Name,
+		Owner:       s.Owner,
 		Line:        s.Line,
 		Several:     s.Several,
 		Done:        s.Done,
@@ -360,6 +366,7 @@ func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {
 	s := Summary{
 		Run:        r.Run,
 		Name:       r.Name,
+		Owner:      r.Owner,
 		Line:       r.Line,
 		QueuedAt:   r.QueuedAt,
 		StartedAt:  r.Started,

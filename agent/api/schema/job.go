@@ -17,6 +17,14 @@ func RejectsJobParameter(err error) bool {
 	return err != nil && strings.Contains(err.Error(), `unknown parameter "`+JobParameter+`"`)
 }
 
+// OwnerParameter restricts a list of runs or tasks to those of an owner.
+const OwnerParameter = "owner"
+
+// RejectsOwnerParameter reports whether an error is that of an older agent, which does not know OwnerParameter.
+func RejectsOwnerParameter(err error) bool {
+	return err != nil && strings.Contains(err.Error(), `unknown parameter "`+OwnerParameter+`"`)
+}
+
 // Schedule is the part of a RunOverview that only schedules have, also cancelled ones.
 type Schedule struct {
 	Every   string   `json:"every"`             // as in OptionsSpec

@@ -122,6 +122,8 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		FinishedAt:     TimeOf(finished),
 		Name:           r.Name,
 		Command:        r.Line,
+		Owner:          r.Owner,
+		CancelledBy:    r.CancelledBy,
 		Input:          r.Input,
 		Image:          environment.Image,
 		ImageDigest:    environment.Digest,

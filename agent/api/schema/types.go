@@ -41,6 +41,9 @@ type Info struct {
 	Counters    map[string]uint64 `json:"counters"`
 	Goroutines  int               `json:"goroutines"`
 
+	// Owner is the owner of the jobs that the client submits, USER@HOST. Only GET /v1/info has it.
+	Owner string `json:"owner,omitempty"`
+
 	// TaskAccess is a sentence about what tasks can read on this host, and how to confine them. It is empty
 	// without the role worker.
 	TaskAccess string `json:"task_access,omitempty"`
@@ -257,6 +260,9 @@ type TaskStatus struct {
 	LastLine string          `json:"last_line,omitempty"` // of standard error, where the program failed
 	Attempts []AttemptStatus `json:"attempts,omitempty"`  // the last 21, if there were several; not in lists
 
+	Owner       string `json:"owner,omitempty"`        // USER@HOST; jobs of older versions have none
+	CancelledBy string `json:"cancelled_by,omitempty"` // USER@HOST
+
 	Image       string `json:"image,omitempty"`        // as the submitter named it
 	ImageDigest string `json:"image_digest,omitempty"` // for which that name stood
 	Setup       string `json:"setup,omitempty"`        // in one line
@@ -413,8 +419,9 @@ type RunSummary struct {
 	Name    string   `json:"name,omitempty"`
 	Command string   `json:"command"` // as in TaskStatus; for map as it was typed, with its replacement strings
 	Several bool     `json:"several"`
-	Growing bool     `json:"growing"`        // more tasks may be added
-	From    string   `json:"from,omitempty"` // as in Submitted, while the run has not ended
+	Owner   string   `json:"owner,omitempty"` // as in TaskStatus
+	Growing bool     `json:"growing"`         // more tasks may be added
+	From    string   `json:"from,omitempty"`  // as in Submitted, while the run has not ended
 	// Interrupted: the client of the run was gone before its end, or the run was stopped before its last input. So tasks are
 	// missing or were cancelled.
 	Interrupted bool `json:"interrupted,omitempty"`

@@ -17,7 +17,9 @@ import (
 )
 
 func (h *handler) info(w http.ResponseWriter, r *http.Request) error {
-	return answer(w, h.b.Info(), nil)
+	info := h.b.Info()
+	info.Owner = callerOf(r.Context())
+	return answer(w, info, nil)
 }
 
 func (h *handler) members(w http.ResponseWriter, r *http.Request) error {

@@ -132,12 +132,12 @@ func (h *handler) routes() []route {
 // jobRoutes returns the routes that submit and list jobs. The member pool has them too.
 func (h *handler) jobRoutes() []route {
 	return []route{
-		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", schema.JobParameter}},
+		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", schema.JobParameter, schema.OwnerParameter}},
 		{"POST", "/v1/tasks/{id}/retry", h.withImages(h.withID(h.retry)), []string{"dry_run", schema.JobParameter}},
 		{"GET", "/v1/tasks/{id}/retry", h.withID(h.previewRetry), []string{"inputs"}},
 		{"POST", "/v1/tasks", h.withImages(h.submit), []string{"follow", "dry_run"}},
 		{"POST", "/v1/batches", h.withImages(h.batch), nil},
-		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter}},
+		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter, schema.OwnerParameter}},
 		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
 	}
 }

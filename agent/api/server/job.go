@@ -71,9 +71,9 @@ func (h *handler) newestTask(r *http.Request, task tasks.ID) (tasks.ID, error) {
 }
 
 // jobs lists the newest jobs of this agent, each once.
-func (h *handler) jobs(limit int) []schema.RunSummary {
+func (h *handler) jobs(lister Lister, limit int) []schema.RunSummary {
 	for runs := limit; ; runs *= 2 {
-		all := h.b.Runs(runs)
+		all := lister.Runs(runs)
 		list := h.foldRounds(all)
 		if len(list) >= limit || len(all) < runs {
 			return list

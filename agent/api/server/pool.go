@@ -132,6 +132,10 @@ func listOfPool[T any](w http.ResponseWriter, r *http.Request, o *Owners, path s
 			older.Del(schema.JobParameter)
 			list, err = queryPool[[]T](r.Context(), o, pool, path+"?"+older.Encode())
 		}
+		if schema.RejectsOwnerParameter(err) { // the jobs of older keepers have no owner
+			continue
+		}
+
 		incomplete = incomplete || err != nil
 		all = append(all, list...)
 	}

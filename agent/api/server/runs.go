@@ -31,7 +31,12 @@ func (h *handler) runs(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	all := append(h.ownRuns(r, limit), listOfPool[schema.RunSummary](w, r, h.o.Owners(), "/v1/runs", r.URL.Query())...)
+	lister, err := h.listerFor(r)
+	if err != nil {
+		return err
+	}
+
+	all := append(h.ownRuns(r, lister, limit), listOfPool[schema.RunSummary](w, r, h.o.Owners(), "/v1/runs", r.URL.Query())...)
 	all = byAge(all, func(s *schema.RunSummary) tasks.ID { return s.Run })
 
 	excess := len(all) - limit
@@ -46,11 +51,11 @@ func (h *handler) runs(w http.ResponseWriter, r *http.Request) error {
 }
 
 // ownRuns lists the runs or jobs of this agent. The list is never nil.
-func (h *handler) ownRuns(r *http.Request, limit int) []schema.RunSummary {
+func (h *handler) ownRuns(r *http.Request, lister Lister, limit int) []schema.RunSummary {
 	if wantsJob(r) {
-		return append([]schema.RunSummary{}, h.jobs(limit)...)
+		return append([]schema.RunSummary{}, h.jobs(lister, limit)...)
 	}
-	return each(h.b.Runs(limit), summaryOf)
+	return each(lister.Runs(limit), summaryOf)
 }
 
 func (h *handler) run(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
@@ -83,6 +88,7 @@ func summaryOf(s master.Summary) schema.RunSummary {
 	out := schema.RunSummary{
 		Run:         s.Run,
 		From:        s.From,
+		Owner:       s.Owner,
 		Name:        s.Name,
 		Command:     s.Line,
 		Several:     s.Several,

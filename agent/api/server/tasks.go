@@ -182,10 +182,15 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 
+	lister, err := h.listerFor(r)
+	if err != nil {
+		return err
+	}
+
 	last := isOn(q, "newest", false)
-	list := h.b.Tasks
+	list := lister.Tasks
 	if last {
-		list = h.b.NewestTasks
+		list = lister.NewestTasks
 	}
 	if v := q.Get("before"); v != "" {
 		if !last || q.Has("after") {
@@ -194,7 +199,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 		if after, err = h.parseID(r.Context(), v); err != nil {
 			return err
 		}
-		list = h.b.TasksBefore
+		list = lister.TasksBefore
 	}
 
 	for _, name := range []string{"after", "before"} {
@@ -279,7 +284,7 @@ func (h *handler) cancel(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 		return err
 	}
 
-	stop, err := h.stopper(&req)
+	stop, err := stopper(h.cancellerFor(r), &req)
 	if err != nil {
 		return err
 	}
@@ -301,12 +306,12 @@ func (h *handler) cancel(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 }
 
 // stopper returns the function that stops a task or run as a request says.
-func (h *handler) stopper(req *schema.CancelRequest) (func(tasks.ID) (int, error), error) {
+func stopper(c Canceller, req *schema.CancelRequest) (func(tasks.ID) (int, error), error) {
 	if req.Queued {
 		if req.Reason != "" {
 			return nil, schema.BadRequest("reason and queued exclude each other; queued stops no running task")
 		}
-		return h.b.Drop, nil
+		return c.Drop, nil
 	}
 
 	reasons := []tasks.StopReason{tasks.StopCancel, tasks.StopInterrupt, tasks.StopKill}
@@ -314,7 +319,7 @@ func (h *handler) stopper(req *schema.CancelRequest) (func(tasks.ID) (int, error
 	if i < 0 {
 		return nil, schema.BadRequest("reason is %.80q; want cancel, interrupt or kill", req.Reason)
 	}
-	return func(id tasks.ID) (int, error) { return h.b.Cancel(id, reasons[i]) }, nil
+	return func(id tasks.ID) (int, error) { return c.Cancel(id, reasons[i]) }, nil
 }
 
 func briefOf(r tasks.Result) schema.TaskStatus { return schema.BriefOf(&r) }

@@ -9,7 +9,7 @@ import { label } from './rules.js';
 import { Detail } from './run.js';
 import { on, runs } from './store.js';
 
-let list, detail, split, chosen;
+let list, detail, split, chosen, shared;
 
 export function make(view) {
 	const box = el('div.runs');
@@ -33,11 +33,12 @@ export function show(place) {
 export const hide = () => detail.only();
 
 function draw() {
+	shared = new Set([...runs?.values() ?? []].map((r) => r.owner).filter(Boolean)).size > 1;
 	if (list.box.checkVisibility()) list.set([{}, ...runs?.values() ?? []]);
 }
 
 function render(r) {
-	if (r.run) return [el('span.mono', { title: r.command }, label(r)), el('small', progress(r), runWords(r))];
+	if (r.run) return [el('span.mono', { title: r.command }, label(r)), el('small', progress(r), runWords(r), shared && r.owner && ` · ${r.owner}`)];
 	const open = list.items.filter((x) => x.run && !x.finished_at).length;
 	return [el('b', 'All tasks, and search'), el('small', runs?.size ? `${plural(runs.size, 'recent run')}, ${open} not finished` : 'nothing was submitted to this node yet')];
 }

@@ -128,6 +128,7 @@ function about(t) {
 			['Time', open && [ran && `${ran} so far, `, timeLimit(t)]],
 			['Took', !open && ran && [ran, t.max_rss_bytes > 0 && `, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`]],
 			['Result', t.result !== null && el('code', JSON.stringify(t.result))], ['Note', t.notice],
+			['Owner', t.owner], ['Cancelled by', t.cancelled_by],
 		]),
 		t.attempts && [el('h3', plural(t.attempts.length, 'attempt')), el('ol.attempts', t.attempts.map((a) => el('li', { value: a.attempt }, `on ${a.worker}`,
 			a.started_at && a.finished_at && `, ${took(seconds(a.started_at, a.finished_at))}`, ': ', a.finished_at ? a.reason ? el('span.bad', cause(a)) : 'done' : 'under way')))],

@@ -22,16 +22,21 @@ var CancelCommand = cmdutil.WithAgent(cancelFlags, runCancel)
 type cancelOptions struct {
 	cmdutil.Common
 	all  bool
+	mine bool
 	kill bool
 }
 
 func cancelFlags(o *cancelOptions, f *cmdflag.Set) {
 	f.Bool(&o.all, "all", "cancel everything that was submitted to this agent, on a terminal after a question")
+	f.Bool(&o.mine, "mine", "as -all, but only the jobs that this user has submitted on this host")
 	f.Bool(&o.kill, "kill", "kill running tasks at once, without their -grace; their files do not come back")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {
-		if !o.all {
+		if o.all && o.mine {
+			return errors.New("-all and -mine exclude each other; give one of them")
+		}
+		if !o.all && !o.mine {
 			return CheckIDs(operands)
 		}
 		return cmdflag.NoOperands(operands)
@@ -40,7 +45,13 @@ func cancelFlags(o *cancelOptions, f *cmdflag.Set) {
 
 // runCancel stops tasks.
 func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancelOptions, ids []string) (int, error) {
-	if o.all {
+	if o.mine {
+		var err error
+		if cl, err = onlyMine(ctx, cl); err != nil {
+			return 0, err
+		}
+	}
+	if o.all || o.mine {
 		var err error
 		if ids, err = openRuns(ctx, e, cl); err != nil {
 			return 0, err
@@ -107,7 +118,8 @@ func openRuns(ctx context.Context, e *cmdutil.Env, cl *client.Client) (ids []str
 		return ids, nil
 	}
 
-	question := fmt.Sprintf("cancel %d %s with %d %s?", len(runs), tasks.Plural(len(runs), "run", "runs"), open, tasks.Plural(open, "task", "tasks"))
+	others := render.Prefixed(", including those of ", otherOwners(runs, info.Owner))
+	question := fmt.Sprintf("cancel %d %s with %d %s%s?", len(runs), tasks.Plural(len(runs), "run", "runs"), open, tasks.Plural(open, "task", "tasks"), others)
 	if confirmed := e.Confirm(question); !confirmed {
 		return nil, errors.New("nothing was cancelled")
 	}

@@ -18,13 +18,14 @@ import (
 
 // TaskTable is a table of tasks and runs. The line of a run with one task is about that task.
 type TaskTable struct {
-	Now   time.Time
-	Width int // largest width in characters; 0: no limit, as for output that programs read
-	rows  render.Table
+	Now    time.Time
+	Width  int // largest width in characters; 0: no limit, as for output that programs read
+	rows   render.Table
+	owners []string // of each row
 }
 
 func (t *TaskTable) Task(k *api.TaskStatus) {
-	t.add(k.ID, cmp.Or(k.Name, k.Command, string(k.Kind)), k.Input, string(k.State), k.Worker, k.QueuedAt, runTime(k, t.Now), Details(k))
+	t.add(k.ID, k.Owner, cmp.Or(k.Name, k.Command, string(k.Kind)), k.Input, string(k.State), k.Worker, k.QueuedAt, runTime(k, t.Now), Details(k))
 }
 
 func (t *TaskTable) run(r *api.RunSummary) {
@@ -35,10 +36,10 @@ func (t *TaskTable) run(r *api.RunSummary) {
 
 	stalled := r.Running == 0 || r.Preparing > 0 || strings.HasPrefix(r.Waits, tasks.FilesWaitText)
 	text := taskTotals(r, t.Now) + render.If(stalled, render.Prefixed("; ", r.Waits))
-	t.add(r.Run, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.Now), text)
+	t.add(r.Run, r.Owner, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.Now), text)
 }
 
-func (t *TaskTable) add(id tasks.ID, command, input, state, worker string, queued *api.Time, took, details string) {
+func (t *TaskTable) add(id tasks.ID, owner, command, input, state, worker string, queued *api.Time, took, details string) {
 	age := "-"
 	if queued != nil {
 		age = ageText(t.Now.Sub(queued.Time))
@@ -49,10 +50,11 @@ func (t *TaskTable) add(id tasks.ID, command, input, state, worker string, queue
 		shown = id.String()
 	}
 	row := []string{shown, command, input, state, worker, age, took, details}
+	t.owners = append(t.owners, cmp.Or(owner, "-"))
 	t.rows = append(t.rows, lists.Map(row, func(cell string) string { return cmp.Or(cell, "-") }))
 }
 
-// String returns the table. Without inputs it has no column for them.
+// String returns the table. Without inputs it has no column for them. It names owners if there are several.
 func (t *TaskTable) String() string {
 	const input = 2
 	all := append(render.Table{{"ID", "COMMAND", "INPUT", "STATE", "WORKER", "AGE", "TOOK", "DETAILS"}}, t.rows...)
@@ -61,7 +63,20 @@ func (t *TaskTable) String() string {
 			all[i] = slices.Delete(all[i], input, input+1)
 		}
 	}
+
+	if t.hasSeveralOwners() {
+		column := len(all[0]) - 1 // before the details, so that the other columns keep their places
+		for i, owner := range append([]string{"OWNER"}, t.owners...) {
+			all[i] = slices.Insert(all[i], column, owner)
+		}
+	}
 	return all.Within(t.Width)
+}
+
+// hasSeveralOwners reports whether the rows name different owners. Jobs of older versions name none.
+func (t *TaskTable) hasSeveralOwners() bool {
+	named := slices.DeleteFunc(slices.Clone(t.owners), func(owner string) bool { return owner == "-" })
+	return len(slices.Compact(named)) > 1
 }
 
 // Details returns what a task waits for, its time limit while it runs, or how it failed.

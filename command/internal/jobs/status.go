@@ -71,6 +71,7 @@ func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 	b.Add("Run", t.Run.String())
 	b.Add("Retry", render.If(!t.Retry.IsZero(), t.Retry.String()))
 	b.Add("Name", t.Name)
+	b.Add("Owner", t.Owner)
 	b.Add("Kind", string(t.Kind))
 	b.Add("Command", t.Command)
 	b.Add("Input", t.Input)
@@ -82,6 +83,7 @@ func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 		b.Add("Last line", t.LastLine) // of standard error
 	}
 
+	b.Add("Cancelled", render.Prefixed("by ", t.CancelledBy))
 	b.Add("Notice", t.Notice)
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
@@ -159,6 +161,7 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 	}
 
 	b.Add("Name", r.Name)
+	b.Add("Owner", r.Owner)
 	b.Add("Command", r.Command)
 	if len(r.Tasks) > 0 {
 		addEnvironment(b, &r.Tasks[0])
@@ -176,6 +179,7 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return outcome.WhyCancelled(&k) != "" }); i >= 0 {
 		b.Add("Cancelled", outcome.WhyCancelled(&r.Tasks[i]))
 	}
+	b.Add("Cancelled", render.Prefixed("by ", cancellerOf(r.Tasks)))
 
 	b.Add("Queued", render.Time(r.QueuedAt))
 	b.Add("Started", render.Time(r.StartedAt))

@@ -28,12 +28,14 @@ type tasksOptions struct {
 	cmdutil.Common
 	states []string // empty: all, see pick
 	limit  int
+	mine   bool
 	after  string // an id, or the end of one; empty: list the newest tasks
 }
 
 func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 	o.limit = 50
 	f.Words(&o.states, "state", "list only tasks in one of the states `STATE,…`: queued, running, done, failed, cancelled, lost", lists.Convert[string](states)...)
+	f.Bool(&o.mine, "mine", "list only the jobs that this user has submitted on this host")
 	f.Int(&o.limit, "limit", "list at most `N` tasks or runs: the newest, or with -after the first")
 	f.Add(cmdflag.FuncValue(func(s string) error {
 		o.after = s
@@ -57,6 +59,13 @@ const listCut = "the list ends after %d %s; -limit shows more"
 
 // runTasks lists runs or tasks.
 func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOptions, _ []string) (int, error) {
+	if o.mine {
+		var err error
+		if cl, err = onlyMine(ctx, cl); err != nil {
+			return 0, err
+		}
+	}
+
 	incomplete := false
 	cl = cl.OnIncomplete(func() { incomplete = true })
 
@@ -87,7 +96,7 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	case err != nil:
 		return 0, err
 	case !o.Quiet:
-		explainTasks(e, ctx, cl, len(runs)+len(list) == 0 && !o.JSON && !incomplete, o.states)
+		explainTasks(e, ctx, cl, len(runs)+len(list) == 0 && !o.JSON && !incomplete, o)
 		defer noteKeepersOfList(e, ctx, cl) // after the list, because a silent keeper delays it
 	}
 
@@ -121,14 +130,14 @@ func (o *tasksOptions) request() int { return min(o.limit+1, maxListed) }
 
 // explainTasks prints messages: that the list is empty, and that the agent has queued tasks on disk that it
 // does not run, and thus does not list.
-func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty bool, states []string) {
+func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty bool, o *tasksOptions) {
 	info, err := cl.Info(ctx)
 	if err != nil {
 		return // the list is complete without these messages
 	}
 
 	if empty && len(info.QueuesAside) == 0 {
-		e.Note("agent %q has no tasks%s", info.Name, render.Prefixed(" that are ", strings.Join(states, " or ")))
+		e.Note("agent %q has no tasks%s%s", info.Name, render.If(o.mine, " of "+info.Owner), render.Prefixed(" that are ", strings.Join(o.states, " or ")))
 	}
 	for _, text := range info.QueuesAside {
 		e.Note("%s", printable.Text(text))

@@ -150,7 +150,7 @@ func (m *model) drawPane(g *canvas, now time.Time, p pane, y, height int) {
 	for i, r := range window {
 		rows[i] = r.cells(now)
 	}
-	columns := columnsOf(p, g.width)
+	columns := l.addOwners(columnsOf(p, g.width), window, rows, g.width)
 	fitColumns(columns, rows)
 
 	style := styleTitle

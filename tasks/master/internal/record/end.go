@@ -31,6 +31,8 @@ type endRecord struct {
 	Origin               *tasks.Origin `codec:",omitempty"`
 
 	Environment *tasks.Environment `codec:",omitempty"`
+
+	Owner, CancelledBy string `codec:",omitempty"`
 }
 
 // storedEnd is the result of a task in a block. It lacks what the block says, and the names of its fields, because there
@@ -49,6 +51,7 @@ type storedEnd struct {
 	StdoutCut, StderrCut int64
 	Order                []byte
 	Past                 []Past
+	CancelledBy          string // earlier versions do not write it, and skip it
 }
 
 // FinalStates has the states in which a task ends. New ones are appended.
@@ -104,6 +107,8 @@ func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 		Origin:     r.Origin,
 
 		Environment: r.Environment,
+		Owner:       r.Owner,
+		CancelledBy: r.CancelledBy,
 	})
 }
 
@@ -124,6 +129,8 @@ func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 		StderrCut:  r.StderrCut,
 		Order:      r.Order,
 		Past:       pastRecords(r.Past),
+
+		CancelledBy: r.CancelledBy,
 	})
 }
 
@@ -150,6 +157,7 @@ func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err
 	r.StdoutCut = e.StdoutCut
 	r.StderrCut = e.StderrCut
 	r.Order = e.Order
+	r.CancelledBy = e.CancelledBy
 	r.Past = PastAttempts(e.Past)
 	return r, e.Number, nil
 }
@@ -185,6 +193,8 @@ func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 	}
 	r.Fault = e.Fault
 	r.Environment = e.Environment
+	r.Owner = e.Owner
+	r.CancelledBy = e.CancelledBy
 
 	if ok := wire.DecodeOutcome(e.Outcome, &r.Outcome); !ok || !r.State.Final() {
 		return nil, 0, fmt.Errorf("result of task %s: %w", id, ErrFormat)

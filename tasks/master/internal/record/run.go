@@ -31,6 +31,8 @@ type Run struct {
 	// Stopped: those tasks of the run were cancelled that have no result.
 	Stopped   bool `codec:",omitempty"`
 	Unfetched bool `codec:",omitempty"` // its files were not fetched yet; the totals replace it
+
+	CancelledBy string `codec:",omitempty"` // the user who has cancelled the tasks that have no result
 }
 
 // Task is one task of a run. Its position in Run.Tasks is its index.
@@ -100,6 +102,7 @@ type Totals struct {
 	AllRead                         bool          `codec:",omitempty"` // see master.Batch
 	Found                           bool          `codec:",omitempty"` // see master.Summary
 	Verbatim                        bool          `codec:",omitempty"` // Line is no guess from the first input
+	Owner                           string        `codec:",omitempty"`
 }
 
 // File is a file that is kept for an ended task.

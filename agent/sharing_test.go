@@ -1,0 +1,157 @@
+package agent_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/tasks"
+)
+
+// socketUser stands for the credentials of a socket.
+type socketUser string
+
+func (u socketUser) User() string { return string(u) }
+
+// clientOf returns a client of a user on host i.
+func (p *keptPool) clientOf(user string, i int) *client.Client {
+	h := p.Agent(i).APIHandler()
+	c := client.ForHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h.ServeHTTP(w, r.WithContext(schema.WithUser(r.Context(), socketUser(user))))
+	}))
+	p.t.Cleanup(c.Close)
+	return c
+}
+
+// submitList submits n detached tasks with the same input.
+func (p *keptPool) submitList(c *client.Client, r api.BatchRequest, input, n int) tasks.ID {
+	p.t.Helper()
+	s, err := c.HandOver(p.t.Context(), r, func(send func(any) error) (err error) {
+		for i := 0; i < n && err == nil; i++ {
+			err = send(&api.BatchTask{TaskSpec: napTask(input)})
+		}
+		return err
+	})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return s.Run
+}
+
+func (p *keptPool) submitSingle(c *client.Client, input int) tasks.ID {
+	p.t.Helper()
+	s, err := c.Submit(p.t.Context(), api.SubmitRequest{Task: napTask(input)})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return s.Run
+}
+
+func twoSlots(_ int, cfg *agent.Config) { cfg.Slots = 2 }
+
+func TestOwnersGetEqualShares(t *testing.T) {
+	const list, singles, schedule = 1, 2, 3
+	for _, c := range []struct {
+		name    string
+		hosts   [3]int
+		keepers bool
+	}{
+		{"one master", [3]int{3, 3, 3}, false},
+		{"two masters", [3]int{3, 3, 4}, false},
+		{"keepers", [3]int{3, 3, 4}, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+				if c.keepers {
+					p.keep("n1")
+				}
+
+				bob := p.clientOf("bob", c.hosts[1])
+				for range 1000 {
+					p.submitSingle(bob, singles)
+				}
+				p.submitList(p.clientOf("ann", c.hosts[0]), api.BatchRequest{}, list, 500)
+
+				var every api.BatchRequest
+				every.Options.Every = "10s"
+				p.submitList(p.clientOf("cy", c.hosts[2]), every, schedule, 200)
+				time.Sleep(15 * time.Second)
+
+				p.mu.Lock()
+				clear(p.started)
+				p.mu.Unlock()
+				time.Sleep(30 * time.Second)
+
+				p.mu.Lock()
+				defer p.mu.Unlock()
+				least := min(p.started[list], p.started[singles], p.started[schedule])
+				most := max(p.started[list], p.started[singles], p.started[schedule])
+				if least == 0 || least*10 < most*9 {
+					t.Errorf("the list, the single jobs and the schedule have started %v tasks, want equal shares", p.started)
+				}
+			}, twoSlots)
+		})
+	}
+}
+
+func TestWaitingJobNamesOwnerOnAnotherHost(t *testing.T) {
+	inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+		p.submitList(p.clientOf("ann", 3), api.BatchRequest{}, 1, 100)
+		bob := p.clientOf("bob", 4)
+		run := p.submitList(bob, api.BatchRequest{}, 2, 100)
+
+		p.await(func() error {
+			o, err := bob.Run(t.Context(), run)
+			if !strings.Contains(o.Waits, "ann@n3 holds") {
+				return fmt.Errorf("the run waits with %q, error %v; want the name of the other owner", o.Waits, err)
+			}
+			return nil
+		})
+	}, twoSlots)
+}
+
+func TestOwnerAndCancellerAreKept(t *testing.T) {
+	for _, keepers := range []bool{false, true} {
+		t.Run(fmt.Sprint("keepers=", keepers), func(t *testing.T) {
+			inLastingPool(t, 3, func(t *testing.T, p *keptPool) {
+				if keepers {
+					p.keep("n1")
+				}
+
+				var later api.BatchRequest
+				later.Options.Every = "1h"
+				list := p.submitList(p.clientOf("ann", 3), later, 1, 3)
+				single := p.submitSingle(p.clientOf("bob", 3), 2)
+				for _, run := range []tasks.ID{single, list} {
+					if _, err := p.clientOf("cy", 2).Cancel(t.Context(), run, tasks.StopCancel); err != nil {
+						t.Fatal(err)
+					}
+				}
+				time.Sleep(5 * time.Second)
+				p.Restart(t, 3)
+
+				for owner, n := range map[string]int{"ann@n3": 3, "bob@n3": 1} {
+					c := p.clientOf("ann", 3).OwnedBy(owner)
+					p.await(func() error {
+						runs, err := c.Runs(t.Context(), 1)
+						if len(runs) != 1 || runs[0].Owner != owner {
+							return fmt.Errorf("the runs of %s are %+v, error %v", owner, runs, err)
+						}
+
+						all, err := c.Tasks(t.Context(), client.Filter{Newest: true})
+						if len(all) != n || all[0].Owner != owner || all[0].CancelledBy != "cy@n2" {
+							return fmt.Errorf("the tasks of %s are %+v, error %v; want %d, cancelled by cy@n2", owner, all, err, n)
+						}
+						return nil
+					})
+				}
+			})
+		})
+	}
+}

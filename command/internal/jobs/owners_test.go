@@ -1,0 +1,44 @@
+package jobs
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/cmdtest"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+)
+
+func TestTableNamesOwnersOnlyIfThereAreSeveral(t *testing.T) {
+	var table TaskTable
+	table.Task(&api.TaskStatus{Owner: "ann@n1"})
+	table.Task(&api.TaskStatus{})
+	if text := table.String(); strings.Contains(text, "OWNER") {
+		t.Errorf("the table of one owner is\n%s", text)
+	}
+
+	table.Task(&api.TaskStatus{Owner: "bob@n1"})
+	if text := table.String(); !strings.Contains(text, "ann@n1") || !strings.Contains(text, "bob@n1") {
+		t.Errorf("the table of two owners is\n%s", text)
+	}
+}
+
+func TestQuestionNamesEachOtherOwnerOnce(t *testing.T) {
+	runs := []api.RunSummary{{Owner: "cy@n1"}, {Owner: "ann@n1"}, {}, {Owner: "bob@n1"}, {Owner: "cy@n1"}}
+	if got, want := otherOwners(runs, "ann@n1"), "bob@n1, cy@n1"; got != want {
+		t.Errorf("otherOwners = %q, want %q", got, want)
+	}
+}
+
+func TestMineNeedsAnAgentThatKnowsOwners(t *testing.T) {
+	addr := cmdtest.KeptAgent(t, &cmdtest.FakeKeepers{Reports: []api.Keepers{cmdtest.OneKeeper}}, nil)
+	cl, err := cmdtest.NewConsole("").Connect(&cmdutil.Common{Addr: addr})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+
+	if _, err := onlyMine(t.Context(), cl); err == nil || !strings.Contains(err.Error(), "restart the agent") {
+		t.Errorf("onlyMine = %v, want the advice to restart the agent", err)
+	}
+}
