@@ -117,6 +117,11 @@ func (filter) kill(finder) []string   { return nil }
 func findAll(filter) []int            { return nil }
 func findNewer(int, time.Time) finder { return findAll }
 
+// Only linux measures running programs.
+
+func (p *proc) beginMeasuring() {}
+func (p *proc) endMeasuring()   {}
+
 // Boxes exist only on linux, and Run refuses them here.
 
 type boxInit struct{}

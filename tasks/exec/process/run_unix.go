@@ -63,6 +63,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 
 	// A short program, such as echo, needs no goroutines: its output fits into the pipes.
 	if !p.endsSoon() {
+		p.beginMeasuring()
 		p.streams.copyOutput()
 		exited := make(chan struct{})
 		go func() {
@@ -71,6 +72,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 		}()
 		p.waitOrStop(ctx, exited)
 		p.awaitStoppedGroup()
+		p.endMeasuring()
 	}
 
 	p.ex.Finished = time.Now()
