@@ -109,6 +109,8 @@ type Task struct {
 	By string `json:"-"`
 	// Owner is that of the Options, for the worker. Agents set it. It is empty for tasks of older masters.
 	Owner string `json:"-"`
+	// RunName is the Name of the Options, which the worker shows to the user of its host. Agents set it.
+	RunName string `json:"-"`
 	// FileValue allows a function to return a value above MaxValueBytes as a file. Agents set it, for workers that ask.
 	FileValue bool `json:"-"`
 	// Awaited says that the caller of a function waits for the result: the task ends when the

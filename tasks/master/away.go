@@ -171,13 +171,16 @@ func (w *worker) agentStopped() {
 		case t.Stop != 0, t.run.Options.AtMostOnce() && t.Step >= schedule.Granted:
 			t.attemptLost(errStopped)
 		default:
-			t.requeueInterrupted()
+			t.requeueInterrupted(agentStoppedText)
 		}
 	}
 }
 
-// requeueInterrupted queues t again after its worker was stopped.
-func (t *task) requeueInterrupted() {
+// agentStoppedText is the usual reason of requeueInterrupted.
+const agentStoppedText = "its worker's agent was stopped"
+
+// requeueInterrupted queues t again after its worker was stopped. The list of past attempts shows why.
+func (t *task) requeueInterrupted(why string) {
 	t.run.m.cfg.log().Info("tasks: attempt interrupted, its worker was stopped",
 		"task", t.ID, "attempt", t.attempt, "worker", t.worker().Info.Name)
 
@@ -185,7 +188,7 @@ func (t *task) requeueInterrupted() {
 		t.starts--
 	}
 	if t.Step >= schedule.Started {
-		t.addPast(&tasks.Outcome{Code: tasks.Lost, Text: "its worker's agent was stopped"})
+		t.addPast(&tasks.Outcome{Code: tasks.Lost, Text: why})
 	}
 
 	t.run.m.recorder.retryLocked(t)

@@ -89,6 +89,7 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 	n.Task.Bound = bindsTasks(n.Target)
 	n.Task.Grace = n.Options.Grace
 	n.Task.Need = n.Options.Need
+	n.Task.RunName = n.Options.Name
 	n.Task.Owner = n.Options.Owner
 	if n.Target.N > 1 {
 		n.unique = m.ids.Next()

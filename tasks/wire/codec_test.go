@@ -54,6 +54,7 @@ var testTask = tasks.Task{
 	Ship: "linux/arm64", Metadata: map[string]string{"tenant": "7", "empty": ""},
 	OutputsAlways: []string{"report.xml"},
 	Owner:         "ann@n1",
+	RunName:       "frames",
 	Setup: &tasks.Setup{
 		Line: "npm ci", Apart: true, WithoutCommit: true, TaskEnv: []string{"A"}, Tree: &tasks.Content{Inline: []byte("tree")},
 		Inputs: []tasks.Input{{Name: "lock", Mode: 0o644, ModTime: time.Unix(1_700_000_000, 1), Content: tasks.Content{Inline: []byte("x")}}},
@@ -73,6 +74,7 @@ func earlierTask() *tasks.Task {
 	t.Ship, t.Metadata = "", nil
 	t.OutputsAlways = nil
 	t.Owner = ""
+	t.RunName = ""
 	t.Setup, t.Image = nil, nil
 	t.Inputs = slices.Clone(t.Inputs)
 	for i := range t.Inputs {

@@ -7,6 +7,9 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
+// VacatedText is the text of an outcome with tasks.FaultStopped whose worker keeps running, but was taken out of use.
+const VacatedText = "its worker was taken out of use"
+
 // appendResult appends the frame of a result. The fault is not part of it: NewResult puts it into a
 // separate frame, because older masters skip unknown frames but reject a result with more fields.
 func appendResult(b []byte, k Key, o *tasks.Outcome) []byte {

@@ -69,6 +69,7 @@ const (
 	// fieldJobInputsForSetup has a byte for each element of fieldJobInputs: 1 if it is for the setup.
 	fieldJobInputsForSetup = 77
 	fieldOwner             = 78
+	fieldRunName           = 79
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -158,7 +159,8 @@ func appendOptionalFields(b []byte, t *tasks.Task) []byte {
 	if n := len(t.OutputsAlways); n > 0 {
 		b = appendBytes(append(b, fieldAlways), binary.AppendUvarint(nil, uint64(n)))
 	}
-	return textField(b, fieldOwner, t.Owner)
+	b = textField(b, fieldOwner, t.Owner)
+	return textField(b, fieldRunName, t.RunName)
 }
 
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
@@ -303,6 +305,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.By = d.rest()
 	case fieldOwner:
 		t.Owner = d.rest()
+	case fieldRunName:
+		t.RunName = d.rest()
 	case fieldFileValue:
 		t.FileValue = true
 	case fieldAwaited:

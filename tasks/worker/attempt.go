@@ -31,15 +31,16 @@ type attempt struct {
 	cause       cause // see BeginStop
 	stopReason  tasks.StopReason
 	killed      bool
+	evicted     bool                   // Vacate has stopped it
 	abandoned   bool                   // the master does not want the outcome
 	wantsInputs bool                   // Worker.inputs knows it
 	discards    bool                   // its output is discarded
-	stopped     atomic.Bool            // it was stopped because the worker ends, see Worker.Stop
+	stopped     atomic.Bool            // it was stopped for the sake of the worker, see Worker.Stop and Vacate
 	inputCutOff atomic.Bool            // the download of an input failed while the link was broken
 	link        *wire.Link             // nil while the master is not connected
 	sentOn      *wire.Link             // the last link on which the outcome was sent
 	out         atomic.Pointer[output] // nil until it writes; most functions never do
-	began       time.Time              // when it started, except for registered functions
+	began       time.Time              // when it started; for registered functions, sendStarted sets it
 	kill        chan struct{}          // closed once; see tasks.Attempt; nil for registered functions
 	stall       *time.Timer            // calls checkStall after a stop
 	result      wire.Result            // when finished: the outcome

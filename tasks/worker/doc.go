@@ -19,6 +19,11 @@
 // the master fetches them after the slots are free. It limits how many wait. Files have connections of their own, so
 // no message waits behind them.
 //
+// # The user of the host
+//
+// List describes the running attempts of all masters. Vacate sends them back to their masters, which run the
+// tasks elsewhere, and rejects all offers until Reopen.
+//
 // # When a link breaks
 //
 // Attempts continue. On the next link, the master names the attempts that it still wants, and

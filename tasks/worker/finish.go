@@ -147,18 +147,23 @@ func (w *Worker) endsSoon() bool {
 	}
 }
 
-// interrupted makes o the outcome of an attempt that was stopped because the worker ends.
+// interrupted makes o the outcome of an attempt that was stopped because the worker ends or is vacated.
 // Masters of an older version do not know tasks.FaultStopped. They read from tasks.Busy that the
 // attempt was not started, and retry the task elsewhere. A task that must not be retried gets
 // another code.
 func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 	w.mu.Lock()
 	cause := a.cause
+	evicted := a.evicted
 	w.mu.Unlock()
 
 	code := tasks.Busy
 	fault := tasks.FaultStopped
 	text := "worker stopped"
+	if evicted {
+		text = wire.VacatedText
+	}
+
 	switch {
 	case cause == theCause:
 		code = tasks.OK

@@ -123,7 +123,7 @@ func (w *Worker) acceptLocked(l *wire.Link, a *attempt, err error) (starts bool)
 func (w *Worker) refusalLocked(a *attempt, skipsQueue bool, err error) (tasks.Code, string) {
 	unfit := w.unfitLocked(a)
 	switch {
-	case w.draining:
+	case w.rejectsAllLocked():
 		return tasks.Draining, "the worker is draining"
 	case unfit != "":
 		return tasks.Refused, unfit
@@ -153,7 +153,13 @@ func (w *Worker) rejectLocked(l *wire.Link, k wire.Key, c tasks.Code, text strin
 func (w *Worker) Grant(l *wire.Link, k wire.Key) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if a := w.attemptOfLocked(l, k); a != nil && a.phase == wire.AwaitingGrant {
+
+	a := w.attemptOfLocked(l, k)
+	switch {
+	case a == nil || a.phase != wire.AwaitingGrant:
+	case w.vacated:
+		w.declineGrantLocked(l, a)
+	default:
 		w.readyLocked(a)
 		w.start(a)
 	}

@@ -62,7 +62,12 @@ func (w *Worker) readyLocked(a *attempt) {
 func (w *Worker) sendStarted() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
+	began := time.Now().Add(-startedDelay)
 	for _, a := range w.fresh {
+		if a.began.IsZero() { // short functions do not pay for reading the clock
+			a.began = began
+		}
 		if a.phase == wire.Running && a.link != nil {
 			a.link.SendStarted(a.key)
 		}

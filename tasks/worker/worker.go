@@ -158,6 +158,7 @@ type Worker struct {
 	fresh    []*attempt  // started since the timer was set
 	started  *time.Timer // calls sendStarted; runs while there are fresh attempts
 	draining bool
+	vacated  bool // see Vacate
 	closed   bool
 	changed  sync.Cond // wakes Drain: nothing runs, files were fetched, or Resume was called
 }
@@ -206,7 +207,7 @@ func (w *Worker) Load() wire.Load {
 		Slots:    uint32(w.cfg.Slots),
 		Busy:     uint32(w.busy),
 		Queued:   uint32(w.queue.len()),
-		Draining: w.draining,
+		Draining: w.rejectsAllLocked(),
 	}
 }
 

@@ -1,0 +1,60 @@
+package worker
+
+import (
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// Listed describes a running attempt.
+type Listed struct {
+	Key      wire.Key
+	Master   string // name of the node that offered it
+	Owner    string // empty: the master has named none
+	Name     string // of the run; empty: it has none, or the master has not sent it
+	Command  string // see tasks.Task.Line
+	Kind     tasks.Kind
+	Slots    int
+	Began    time.Time
+	Stopping bool
+}
+
+// List returns the running attempts of all masters, the oldest first. Its texts come from other nodes.
+func (w *Worker) List() []Listed {
+	var list []Listed
+	var specs []*tasks.Task
+	now := time.Now()
+
+	w.mu.Lock()
+	for _, a := range w.attempts {
+		if a.phase != wire.Running {
+			continue
+		}
+
+		l := Listed{Key: a.key, Master: a.masterName, Slots: a.slots, Began: a.began, Stopping: a.stopReason != 0}
+		if l.Began.IsZero() { // a function in its first millisecond
+			l.Began = now
+		}
+		list = append(list, l)
+		specs = append(specs, &a.task)
+	}
+	w.mu.Unlock()
+
+	// A long command takes time to quote, so this happens without the lock.
+	for i, t := range specs {
+		list[i].Owner = tasks.Line(t.Owner)
+		list[i].Name = tasks.Line(t.RunName)
+		list[i].Command = t.Line()
+		list[i].Kind = t.Kind
+	}
+
+	slices.SortFunc(list, func(a, b Listed) int {
+		if order := a.Began.Compare(b.Began); order != 0 {
+			return order
+		}
+		return a.Key.Task.Compare(b.Key.Task)
+	})
+	return list
+}
