@@ -83,6 +83,9 @@ type Agent struct {
 	local       localAPI
 	started     time.Time
 
+	returnTimer *time.Timer  // ends a limited time out of use; the lock of settings guards it
+	returnAt    atomic.Value // time.Time: that end, for readers that must not wait for the disk
+
 	parts    metrics.Parts
 	benching atomic.Bool // a bench is running
 
@@ -149,6 +152,8 @@ func (a *Agent) Start(ctx context.Context) error {
 		return ErrClosed
 	}
 
+	a.planStoredReturn()
+
 	runsForeignCode := slices.ContainsFunc(a.document.Kinds, func(k string) bool { return k != string(tasks.Function) })
 	if runsForeignCode && !a.cfg.TellsTrust {
 		warnTrust(a.cfg.Logger, a.Info().Trust)
@@ -185,20 +190,6 @@ func (a *Agent) Use(m ...tasks.Middleware) error {
 	}
 	a.functions.Middleware = append(a.functions.Middleware, m...)
 	return nil
-}
-
-// SetAvailable removes this node's worker from the list of available workers, or adds it
-// again, also after Drain. Running tasks continue.
-func (a *Agent) SetAvailable(available bool) error {
-	if err := a.running(); err != nil {
-		return err
-	}
-
-	return a.settings.Change(func(s *state.Values) error {
-		a.health.SetAvailable(available)
-		s.Available = &available
-		return nil
-	})
 }
 
 // Drain makes the worker reject new tasks, and waits until the running tasks have ended. It
@@ -290,6 +281,7 @@ func (a *Agent) Close() error {
 
 	a.history.Add(history.Event{Name: history.Stopping})
 	a.cancel()
+	a.cancelReturn()
 	if a.keeper != nil {
 		a.keeper.Close()
 	}

@@ -81,6 +81,7 @@ func (a *Agent) Info() api.Info {
 		i.Trust += "; to admit only hosts that you invite: scagent invite"
 	}
 
+	i.UnavailableUntil = a.unavailableUntil()
 	i.QueuesAside = a.idle.Reasons()
 	i.StaleSecretFile = a.rotation.StaleFile()
 	i.SocketMode, i.SocketGroup = a.home.Access()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/membership"
@@ -57,15 +56,7 @@ func (a *Agent) restoreSettings(context.Context) (err error) {
 		return err
 	}
 
-	available := a.settings.Available
-	if available == nil {
-		return nil
-	}
-
-	a.health = doctor.NewHealth(*available)
-	if !*available && a.cfg.has(membership.RoleWorker) {
-		a.logger.Warn("agent: this worker gets no tasks, because it was set unavailable before this start; to change that: scagent available on")
-	}
+	a.restoreAvailability()
 	return nil
 }
 

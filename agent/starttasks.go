@@ -89,8 +89,11 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	a.health.Fitness = a.runners.Work
 	a.openMounts()
 
-	a.worker, err = worker.New(a.workerConfig())
-	return err
+	if a.worker, err = worker.New(a.workerConfig()); err != nil {
+		return err
+	}
+	a.restoreVacated()
+	return nil
 }
 
 func (a *Agent) hostConfig() *host.Config {

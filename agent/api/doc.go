@@ -41,7 +41,8 @@
 //	GET  /v1/events               server-sent events, each an Event; Last-Event-ID or ?after=N
 //	     ?event=PATTERN,…         only events with these names, and "missed"; see bus.Pattern
 //	POST /v1/events               SendRequest → Sent or, with request, a Reply a line, as they arrive
-//	PUT  /v1/available            AvailableRequest
+//	GET  /v1/here                 []HostTask: the tasks that run on this host, for any node
+//	PUT  /v1/available            AvailableRequest → Availability
 //	PUT  /v1/data                 any JSON
 //	POST /v1/drain                rejects new tasks; answers when no task runs here any more
 //	POST /v1/join                 JoinRequest → Joined

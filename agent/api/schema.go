@@ -12,6 +12,7 @@ import (
 // Types of package schema, which documents them.
 type (
 	AttemptStatus     = schema.AttemptStatus
+	Availability      = schema.Availability
 	AvailableRequest  = schema.AvailableRequest
 	Batch             = schema.Batch
 	BatchRequest      = schema.BatchRequest
@@ -36,6 +37,7 @@ type (
 	Finding           = schema.Finding
 	ForceLeaveRequest = schema.ForceLeaveRequest
 	FoundID           = schema.FoundID
+	HostTask          = schema.HostTask
 	Info              = schema.Info
 	InputSpec         = schema.InputSpec
 	Invitation        = schema.Invitation
@@ -275,3 +277,6 @@ func StatusOf(r *tasks.Result) TaskStatus {
 func UnknownInvitation(id string) error {
 	return schema.UnknownInvitation(id)
 }
+
+// MaxUnavailable is the longest time in an AvailableRequest.
+const MaxUnavailable = schema.MaxUnavailable

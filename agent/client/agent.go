@@ -39,6 +39,18 @@ func (c *Client) SetAvailable(ctx context.Context, available bool) error {
 	return c.call(ctx, http.MethodPut, "/v1/available", schema.AvailableRequest{Available: &available})
 }
 
+// ChangeAvailability is SetAvailable that can also send the running tasks elsewhere, and limit the time out of use. It does
+// not wait for the tasks: TasksHere lists them until they have ended.
+func (c *Client) ChangeAvailability(ctx context.Context, r schema.AvailableRequest) (schema.Availability, error) {
+	return ask[schema.Availability](ctx, c, http.MethodPut, "/v1/available", nil, r)
+}
+
+// TasksHere returns the tasks that run on the agent's host, for any node, the oldest first. The code of the error is
+// not_found if the agent is too old for this request.
+func (c *Client) TasksHere(ctx context.Context) ([]schema.HostTask, error) {
+	return ask[[]schema.HostTask](ctx, c, http.MethodGet, "/v1/here", nil, nil)
+}
+
 // SetData replaces the node's data, which is any JSON.
 func (c *Client) SetData(ctx context.Context, data json.RawMessage) error {
 	return c.call(ctx, http.MethodPut, "/v1/data", data)

@@ -74,6 +74,9 @@ func (h *Health) SetAvailable(available bool) {
 	})
 }
 
+// EndUnavailable is SetAvailable(true), except that a worker that drains continues to do so.
+func (h *Health) EndUnavailable() { h.change(func() { h.available = true }) }
+
 // Drain makes the worker reject new tasks, and waits until the running tasks have ended. It returns the
 // error of ctx if that ends first.
 func (h *Health) Drain(ctx context.Context) error {

@@ -44,6 +44,9 @@ type Info struct {
 	// Owner is the owner of the jobs that the client submits, USER@HOST. Only GET /v1/info has it.
 	Owner string `json:"owner,omitempty"`
 
+	// UnavailableUntil is when a worker that is out of use for a limited time becomes available again.
+	UnavailableUntil time.Time `json:"unavailable_until,omitzero"`
+
 	// TaskAccess is a sentence about what tasks can read on this host, and how to confine them. It is empty
 	// without the role worker.
 	TaskAccess string `json:"task_access,omitempty"`
@@ -484,9 +487,17 @@ type Stopped struct {
 	Stopped int `json:"stopped"`
 }
 
-// AvailableRequest is the body of PUT /v1/available.
+// AvailableRequest is the body of PUT /v1/available. Older agents reject all fields but Available.
 type AvailableRequest struct {
 	Available *bool `json:"available"`
+
+	// Now stops the running tasks, with their grace. They run elsewhere, and the attempt does not count. The worker
+	// then also rejects tasks with Target.Force.
+	Now bool `json:"now,omitempty"`
+	// Spare is a task that Now does not stop: the one that sends the request.
+	Spare tasks.ID `json:"spare,omitzero"`
+	// ForSeconds is the time after which the worker is available again; 0: not by itself.
+	ForSeconds float64 `json:"for_seconds,omitempty"`
 }
 
 // JoinRequest is the body of POST /v1/join.

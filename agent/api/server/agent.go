@@ -29,13 +29,6 @@ func (h *handler) members(w http.ResponseWriter, r *http.Request) error {
 	return answer(w, append([]schema.Member{}, h.b.APIMembers()...), nil) // never null
 }
 
-func (h *handler) setAvailable(_ *http.Request, req schema.AvailableRequest) (any, error) {
-	if req.Available == nil {
-		return nil, schema.BadRequest("available is missing; want true or false")
-	}
-	return req, h.b.SetAvailable(*req.Available)
-}
-
 func (h *handler) setData(w http.ResponseWriter, r *http.Request) error {
 	var data json.RawMessage
 	err := h.decode(w, r, maxDataBody, &data, "")

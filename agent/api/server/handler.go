@@ -101,6 +101,7 @@ func (h *handler) routes() []route {
 		{"PUT", "/v1/keepers", withBody(h, h.keep), nil},
 		{"GET", "/v1/events", h.events, []string{"after", "event"}},
 		{"POST", "/v1/events", h.sendEvent, nil},
+		{"GET", "/v1/here", h.here, nil},
 		{"PUT", "/v1/available", withBody(h, h.setAvailable), nil},
 		{"PUT", "/v1/data", h.setData, nil},
 		{"POST", "/v1/drain", h.drain, nil},

@@ -30,8 +30,20 @@ type Values struct {
 	// are newer than Data.
 	Given json.RawMessage `json:"given,omitempty"`
 
+	// With Available false: whether the worker rejects forced tasks too, and when it becomes available by itself.
+	Vacated bool      `json:"vacated,omitempty"`
+	Until   time.Time `json:"until,omitzero"` // zero: never
+
 	invite.List
 	OpenPool OpenPool `json:"open_pool,omitzero"` // zero: this node was never in one, or still is
+}
+
+// EndUnavailable sets the values of an available worker.
+func (v *Values) EndUnavailable() {
+	available := true
+	v.Available = &available
+	v.Vacated = false
+	v.Until = time.Time{}
 }
 
 // Settings are the Values together with their file. The zero Settings are not stored.
@@ -67,6 +79,8 @@ func OpenSettings(h *home.Home, keep bool, given json.RawMessage, logger *slog.L
 	}
 
 	k.Available = old.Available
+	k.Vacated = old.Vacated
+	k.Until = old.Until
 	k.Invitations = old.Invitations
 	k.OpenPool = old.OpenPool
 	if fi, err := os.Stat(k.path); err == nil {

@@ -1,0 +1,57 @@
+package schema
+
+import (
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// HostTask is a line of GET /v1/here: a task that runs on the agent's host, for any user of the pool. It has no id,
+// because an id is enough to read or cancel a job.
+type HostTask struct {
+	Owner     string     `json:"owner,omitempty"` // USER@HOST, as the submitting node states it; older nodes state none
+	From      string     `json:"from"`            // name of the node that has sent the task
+	Name      string     `json:"name,omitempty"`  // of the job
+	Command   string     `json:"command"`
+	Kind      tasks.Kind `json:"kind"`
+	Slots     int        `json:"slots"`
+	StartedAt time.Time  `json:"started_at"`
+	Stopping  bool       `json:"stopping,omitempty"`
+
+	// The figures of the task's processes. They are absent for functions, before the program starts, and on other
+	// systems than Linux.
+	CPUPercent  *float64 `json:"cpu_percent,omitempty"`  // at the moment; 100 is one processor
+	CPUSeconds  *float64 `json:"cpu_seconds,omitempty"`  // since the start
+	MemoryBytes *int64   `json:"memory_bytes,omitempty"` // the sum of their resident memory
+}
+
+// Availability answers PUT /v1/available.
+type Availability struct {
+	Available bool      `json:"available"`
+	Until     time.Time `json:"until,omitzero"` // when the worker is available again; absent: not by itself
+
+	// Stopping is the number of tasks that the request has asked to stop. AtMostOnce of these fail, because they must not
+	// start twice.
+	Stopping   int `json:"stopping,omitempty"`
+	AtMostOnce int `json:"at_most_once,omitempty"`
+}
+
+// MaxUnavailable is the longest time after which a worker can become available by itself.
+const MaxUnavailable = 366 * 24 * time.Hour
+
+// Check returns an error if the request is incomplete or contradicts itself.
+func (r AvailableRequest) Check() error {
+	inRange := r.ForSeconds >= 0 && r.ForSeconds <= MaxUnavailable.Seconds() // also false for NaN
+
+	switch {
+	case r.Available == nil:
+		return BadRequest("available is missing; want true or false")
+	case !inRange:
+		return BadRequest("for_seconds is %v; want 0 to %.0f", r.ForSeconds, MaxUnavailable.Seconds())
+	case *r.Available && (r.Now || r.ForSeconds > 0):
+		return BadRequest("available is true; want false with now and for_seconds")
+	case !r.Now && !r.Spare.IsZero():
+		return BadRequest("spare names a task, but no task is stopped; want it only with now")
+	}
+	return nil
+}

@@ -1,0 +1,56 @@
+package agent
+
+import (
+	"context"
+	"math"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/worker"
+)
+
+// TasksHere returns the tasks that run on this node's worker, for any node, the oldest first. While
+// programs run, it takes a quarter of a second to measure them.
+func (a *Agent) TasksHere(ctx context.Context) ([]api.HostTask, error) {
+	if err := a.running(); err != nil || a.worker == nil {
+		return nil, err
+	}
+
+	usages := process.Measure(ctx)
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+
+	var list []api.HostTask
+	for _, l := range a.worker.List() {
+		list = append(list, hostTaskOf(&l, usages))
+	}
+	return list, nil
+}
+
+func hostTaskOf(l *worker.Listed, usages process.Usages) api.HostTask {
+	t := api.HostTask{
+		Owner:     l.Owner,
+		From:      l.Master,
+		Name:      l.Name,
+		Command:   l.Command,
+		Kind:      l.Kind,
+		Slots:     l.Slots,
+		StartedAt: l.Began.UTC(),
+		Stopping:  l.Stopping,
+	}
+
+	u, measured := usages.Of(workdir.Marks(&tasks.Attempt{ID: l.Key.Task, N: l.Key.N}))
+	if !measured {
+		return t
+	}
+
+	percent := math.Round(100 * u.CPUs)
+	seconds := u.CPUTime.Seconds()
+	t.CPUPercent = &percent
+	t.CPUSeconds = &seconds
+	t.MemoryBytes = &u.MemoryBytes
+	return t
+}
