@@ -4,6 +4,7 @@ import { retryButton } from './actions.js';
 import { get } from './api.js';
 import { el, fill } from './dom.js';
 import { byName, clock, count } from './format.js';
+import { hereCard } from './here.js';
 import { openMember } from './member.js';
 import { progress, runLink, runWords, timeLeft, timeLimit } from './parts.js';
 import { causes, hasProblems, health } from './rules.js';
@@ -65,5 +66,6 @@ export function drawHome(box) {
 		card('wrong', 'Needs attention', 'No host is ill, and no run has failed in the last day.',
 			problem && el('p.bad', { role: 'alert' }, `Keepers: ${problem}`), items('ill', ill, illHost), items('failed', failed, failedRun)),
 		card('now', 'Running and waiting', 'Nothing that was submitted to this node runs or waits.', items('open', open, openRun)),
+		hereCard(),
 		card('lately', 'Ended lately', 'No other run has ended.', items('ended', ended, (r) => endedRun(r))));
 }

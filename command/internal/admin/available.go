@@ -3,22 +3,109 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
 )
 
 // AvailableCommand is "scagent available".
-var AvailableCommand = cmdutil.WithAgent(cmdutil.OnlyCommon(checkOnOff), runAvailable)
+var AvailableCommand = cmdutil.WithAgent(availableFlags, runAvailable)
 
-func checkOnOff(operands []string) error {
-	if len(operands) != 1 || operands[0] != "on" && operands[0] != "off" {
-		return errors.New("want on or off")
+// availableOptions are the parsed arguments of available.
+type availableOptions struct {
+	cmdutil.Common
+	on     bool
+	now    bool
+	period time.Duration // 0: until the next command
+}
+
+func availableFlags(o *availableOptions, f *cmdflag.Set) {
+	f.Bool(&o.now, "now", "with off: stop the running tasks, so that they run elsewhere, and wait until they have ended")
+	f.Duration(&o.period, "for", "with off: become available again after `DURATION`, such as 2h")
+	o.Common.Define(f)
+
+	f.Finish = func(operands []string) error {
+		if len(operands) != 1 || operands[0] != "on" && operands[0] != "off" {
+			return errors.New("want on or off")
+		}
+		o.on = operands[0] == "on"
+
+		inRange := o.period > 0 && o.period <= api.MaxUnavailable
+		switch {
+		case o.on && (o.now || f.IsSet("for")):
+			return errors.New("-now and -for take the worker out of use; want them with off")
+		case f.IsSet("for") && !inRange:
+			return fmt.Errorf("-for is %s; want more than 0 and at most %s", render.Duration(o.period), render.Duration(api.MaxUnavailable))
+		}
+		return nil
 	}
-	return nil
 }
 
 // runAvailable sets this node's worker available or unavailable.
-func runAvailable(ctx context.Context, _ *cmdutil.Env, cl *client.Client, _ *cmdutil.Common, operands []string) (int, error) {
-	return cmdutil.ExitOK, cl.SetAvailable(ctx, operands[0] == "on")
+func runAvailable(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *availableOptions, _ []string) (int, error) {
+	req := api.AvailableRequest{Available: &o.on, Now: o.now, ForSeconds: o.period.Seconds()}
+	if o.now {
+		req.Spare, _ = tasks.ParseID(e.Getenv("SCAGENT_TASK_ID")) // an error: no task runs this command
+	}
+
+	answer, err := cl.ChangeAvailability(ctx, req)
+	if cmdutil.HasCode(err, api.CodeBadRequest) && strings.Contains(err.Error(), "unknown field") {
+		return 0, errors.New("-now and -for need a newer scagent on this host's agent; upgrade and restart that agent")
+	}
+	if err != nil {
+		return 0, err
+	}
+
+	if !o.now && o.period == 0 {
+		return cmdutil.ExitOK, nil
+	}
+
+	describeAvailability(e, &answer)
+	if o.now {
+		if err := awaitStopped(ctx, cl); err != nil {
+			return 0, err
+		}
+	}
+	if o.JSON {
+		return cmdutil.ExitOK, e.WriteJSON(answer)
+	}
+	return cmdutil.ExitOK, nil
+}
+
+// describeAvailability says when the worker comes back, and what happens to its tasks.
+func describeAvailability(e *cmdutil.Env, a *api.Availability) {
+	if !a.Until.IsZero() {
+		e.Inform("this worker is available again at %s", a.Until.Local().Format("2006-01-02 15:04:05 MST"))
+	}
+	if n := a.Stopping; n > 0 {
+		e.Inform("stopping %d %s", n, tasks.Plural(n, "task", "tasks"))
+	}
+	if n := a.AtMostOnce; n > 0 {
+		e.Inform("%d %s, because -attempts 1 forbids a second start", n, tasks.Plural(n, "task fails", "tasks fail"))
+	}
+}
+
+// stopPoll is the time between two questions whether the stopped tasks have ended.
+const stopPoll = 100 * time.Millisecond
+
+// awaitStopped returns when no task on the agent's host is stopping any more.
+func awaitStopped(ctx context.Context, cl *client.Client) error {
+	for {
+		list, err := cl.TasksHere(ctx)
+		if err != nil {
+			return fmt.Errorf("wait for the stopped tasks: %w", err)
+		}
+		if !slices.ContainsFunc(list, func(t api.HostTask) bool { return t.Stopping }) {
+			return nil
+		}
+		time.Sleep(stopPoll)
+	}
 }

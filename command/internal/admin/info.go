@@ -49,7 +49,7 @@ func formatInfo(i *api.Info) string {
 	b.Add("Policy", string(policy))
 	b.Add("Functions", strings.Join(i.Functions, ", "))
 	b.Add("Slots", fmt.Sprintf("%d busy of %d", i.Busy, i.Slots))
-	b.Add("Available", render.YesNo(i.Available))
+	b.Add("Available", render.YesNo(i.Available)+render.Prefixed(", until ", render.Time(&api.Time{Time: i.UnavailableUntil})))
 	b.Add("Draining", render.If(i.Draining, "yes"))
 
 	b.Add("Pid", fmt.Sprint(i.Pid))

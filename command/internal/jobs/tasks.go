@@ -29,6 +29,7 @@ type tasksOptions struct {
 	states []string // empty: all, see pick
 	limit  int
 	mine   bool
+	here   bool
 	after  string // an id, or the end of one; empty: list the newest tasks
 }
 
@@ -41,11 +42,15 @@ func tasksFlags(o *tasksOptions, f *cmdflag.Set) {
 		o.after = s
 		return CheckIDs([]string{s})
 	}), "after", "list only tasks that were submitted after the task `ID`")
+	f.Bool(&o.here, "here", "list the tasks that run on this host instead, for any user, with their use of processor and memory")
 	o.Common.Define(f)
 
 	f.Finish = func(operands []string) error {
 		if o.limit < 1 || o.limit > maxListed {
 			return fmt.Errorf("-limit is %d; want 1 to %d", o.limit, maxListed)
+		}
+		if others := f.Given("state", "after", "mine"); o.here && len(others) > 0 {
+			return fmt.Errorf("-here lists all tasks that run on this host; want it without %s", others[0])
 		}
 		return cmdflag.NoOperands(operands)
 	}
@@ -59,6 +64,10 @@ const listCut = "the list ends after %d %s; -limit shows more"
 
 // runTasks lists runs or tasks.
 func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOptions, _ []string) (int, error) {
+	if o.here {
+		return cmdutil.ExitOK, listHere(ctx, e, cl, o)
+	}
+
 	if o.mine {
 		var err error
 		if cl, err = onlyMine(ctx, cl); err != nil {
@@ -138,6 +147,7 @@ func explainTasks(e *cmdutil.Env, ctx context.Context, cl *client.Client, empty 
 
 	if empty && len(info.QueuesAside) == 0 {
 		e.Note("agent %q has no tasks%s%s", info.Name, render.If(o.mine, " of "+info.Owner), render.Prefixed(" that are ", strings.Join(o.states, " or ")))
+		pointToHere(e, &info, o.states)
 	}
 	for _, text := range info.QueuesAside {
 		e.Note("%s", printable.Text(text))

@@ -23,6 +23,8 @@ type model struct {
 	kept    bool        // some member belongs to the keepers
 	keepers api.Keepers // their last answer
 
+	here []api.HostTask // that run on the agent's host
+
 	lists    [numPanes]list
 	answered [numPanes]lastAnswer
 	focus    pane

@@ -83,7 +83,7 @@ func (m *model) drawHead(g *canvas, now time.Time) {
 	g.put(x+1, 0, g.width-x-len(clock)-2, text, style)
 }
 
-// drawPanes draws the keepers, the three panes, and below them a description of the selected row.
+// drawPanes draws the keepers, the tasks of the host, the three panes, and below them a description of the selected row.
 func (m *model) drawPanes(g *canvas, now time.Time) {
 	y := 1
 	if m.kept && len(m.keepers.Keepers) > 0 {
@@ -95,6 +95,8 @@ func (m *model) drawPanes(g *canvas, now time.Time) {
 		y += min(len(wrap(text, g.width)), g.height-leastHeight)
 		g.paragraph(1, y-1, text, style)
 	}
+
+	y += m.drawHere(g, now, y)
 
 	for p, height := range m.shareRows(g.height - 1 - y - detailRows - int(numPanes)) {
 		m.drawPane(g, now, pane(p), y, height)

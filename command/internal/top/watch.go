@@ -48,6 +48,7 @@ type watcher struct {
 	results    chan func() // from other goroutines; the loop calls them
 	asking     bool        // a request is under way
 	keepersDue time.Time   // of the next request for the keepers
+	hereDue    time.Time   // of the next request for the tasks of the host
 	followed   *output     // whose task is read
 	unfollow   context.CancelFunc
 }
@@ -118,6 +119,7 @@ func (w *watcher) startRequests(ctx context.Context) {
 
 	c := w.client
 	if c == nil {
+		w.model.here = nil
 		return
 	}
 
@@ -150,6 +152,8 @@ func (w *watcher) startRequests(ctx context.Context) {
 			}
 		})
 	}
+
+	w.requestHere(ctx, c)
 
 	for _, k := range w.model.wishes {
 		w.start(ctx, func() func() {

@@ -1,0 +1,44 @@
+// The card about the tasks that run on the agent's host, for any user, with the button that sends them away.
+
+import { call, get } from './api.js';
+import { ask, el, say } from './dom.js';
+import { bytes, clock, count, plural, seconds, took } from './format.js';
+import { changed, now } from './store.js';
+
+const maxTasks = 8;
+let tasks = [];
+let due = 0; // time of the next request
+
+// refresh reads the tasks every 2 s while the card is drawn. An older agent lacks the route.
+async function refresh() {
+	if (Date.now() < due || document.hidden || !now.info?.roles.includes('worker')) return;
+	due = Infinity;
+	const had = tasks.length;
+	tasks = await get('v1/here').catch(() => []);
+	due = Date.now() + 2000;
+	if (had || tasks.length) changed('members');
+}
+
+const figures = (t) => [t.stopping && 'stopping', took(seconds(t.started_at)),
+	t.cpu_percent >= 0 && `${t.cpu_percent} % CPU · ${bytes(t.memory_bytes)}`].filter(Boolean).join(' · ');
+
+const item = (t) => el('li', el('p.line', { title: t.command }, t.name || t.command), el('p.note', `${t.owner ?? `from ${t.from}`} · ${figures(t)}`));
+
+async function vacate() {
+	const text = `${plural(tasks.length, 'task is', 'tasks are')} stopped, to run elsewhere. Tasks with a single attempt fail. This node gets no tasks until it is put back into use.`;
+	if (!await ask(`Free ${now.info.name} now`, text, 'Stop the tasks', true)) return;
+	try {
+		const answer = await call('PUT', 'v1/available', { available: false, now: true });
+		now.info.available = false;
+		say(`out of use; stopping ${plural(answer.stopping ?? 0, 'task')}`);
+	} catch (e) {
+		ask('The request failed', e.message);
+	}
+}
+
+export function hereCard() {
+	refresh();
+	return tasks.length > 0 && el('div.card', { id: 'here', key: 'here' },
+		el('div.title', el('h2', 'On this host'), el('button.act', { onclick: vacate }, 'Free it now…')),
+		el('ul', tasks.slice(0, maxTasks).map(item), tasks.length > maxTasks && el('li.note', `and ${count(tasks.length - maxTasks)} more: scagent tasks -here`)));
+}

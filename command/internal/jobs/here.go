@@ -1,0 +1,60 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// listHere lists the tasks that run on the agent's host, for any user.
+func listHere(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOptions) error {
+	list, err := cl.TasksHere(ctx)
+	if cmdutil.HasCode(err, api.CodeNotFound) {
+		return errors.New("-here needs a newer scagent on this host's agent; upgrade and restart that agent")
+	}
+	if err != nil {
+		return err
+	}
+
+	if o.Flags.IsSet("limit") && len(list) > o.limit {
+		list = list[len(list)-o.limit:]
+		e.Inform(listCut, o.limit, tasks.Plural(o.limit, "task", "tasks"))
+	}
+
+	if o.JSON {
+		return e.WriteJSON(list)
+	}
+	if len(list) == 0 {
+		e.Inform("no task runs on this host")
+	}
+	return e.Write(hereTable(list, time.Now()).Within(e.Columns()))
+}
+
+func hereTable(list []api.HostTask, now time.Time) render.Table {
+	table := render.Table{{"OWNER", "FROM", "NAME", "STATE", "AGE", "CPU", "MEMORY"}}
+	for i := range list {
+		t := &list[i]
+		state := cmp.Or(render.If(t.Stopping, "stopping"), "running")
+		cpu, memory := render.Usage(t)
+		table = append(table, []string{
+			cmp.Or(t.Owner, "-"), t.From, cmp.Or(t.Name, t.Command, string(t.Kind)), state, ageText(now.Sub(t.StartedAt)), cpu, memory,
+		})
+	}
+	return table
+}
+
+// pointToHere mentions -here below a list that lacks the running tasks of this host.
+func pointToHere(e *cmdutil.Env, info *api.Info, states []string) {
+	wantsRunning := len(states) == 0 || slices.Contains(states, string(tasks.StateRunning))
+	if n := info.Busy; n > 0 && wantsRunning {
+		e.Note("%d %s busy on this host; to see for whom: scagent tasks -here", n, tasks.Plural(n, "slot is", "slots are"))
+	}
+}

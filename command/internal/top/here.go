@@ -1,0 +1,87 @@
+package top
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gdamore/tcell/v3"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Above the panes is a list of the tasks that run on the agent's host, for any user. They have no ids, so the list
+// never has the focus.
+
+// hereEvery is how often these tasks are requested. The agent reads all processes for each answer.
+const hereEvery = 2 * time.Second
+
+// requestHere requests the tasks of the host if that is due. The request is separate, because the agent takes time to
+// measure them.
+func (w *watcher) requestHere(ctx context.Context, c *client.Client) {
+	m := w.model
+	if !slices.Contains(m.info.Roles, "worker") {
+		m.here = nil
+		return
+	}
+	if m.help || m.output != nil || time.Now().Before(w.hereDue) {
+		return
+	}
+
+	w.hereDue = time.Now().Add(requestTimeout)
+	w.start(ctx, func() func() {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		list, _ := c.TasksHere(ctx) // an older agent lacks the route, and the other requests show other errors
+		return func() {
+			m.here = list
+			w.hereDue = time.Now().Add(hereEvery)
+		}
+	})
+}
+
+// drawHere draws the oldest tasks of the host from row y on, and returns the number of rows that it has used. It leaves
+// the panes their least height.
+func (m *model) drawHere(g *canvas, now time.Time, y int) int {
+	spare := g.height - leastHeight - y
+	shown := m.here[:max(0, min(len(m.here), g.height/6, spare))]
+	if len(shown) == 0 {
+		return 0
+	}
+
+	rows := make([][]string, len(shown))
+	for i := range shown {
+		rows[i] = hereCells(&shown[i], now)
+	}
+	columns := []column{{"OWNER", g.width / 4, false}, {"TIME", 6, true}, {"CPU", 6, true}, {"MEMORY", 8, true}, {"NAME", 0, false}}
+	fitColumns(columns, rows)
+
+	titles := make([]string, len(columns))
+	for i, c := range columns {
+		titles[i] = c.title
+	}
+	g.fill(y, styleTitle)
+	drawCells(g, y, columns, titles, func(int) tcell.Style { return styleTitle })
+
+	title := fmt.Sprintf("%d %s on this host", len(m.here), tasks.Plural(len(m.here), "task", "tasks"))
+	if len(shown) < len(m.here) {
+		title = fmt.Sprintf("%d of %s", len(shown), title)
+	}
+	g.put(g.width-textWidth(title)-1, y, g.width, title, styleTitle)
+
+	for i, cells := range rows {
+		drawCells(g, y+1+i, columns, cells, func(int) tcell.Style { return stylePlain })
+	}
+	return 1 + len(rows)
+}
+
+func hereCells(t *api.HostTask, now time.Time) []string {
+	cpu, memory := render.Usage(t)
+	name := render.If(t.Stopping, "stopping: ") + cmp.Or(t.Name, t.Command, string(t.Kind))
+	return []string{cmp.Or(t.Owner, "from "+t.From), durationText(now.Sub(t.StartedAt)), cpu, memory, name}
+}
