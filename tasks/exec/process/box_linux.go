@@ -93,7 +93,7 @@ func (p *proc) launchBoxed(attr *syscall.ProcAttr) (pid int, err error) {
 		Env:        s.Env,
 		Path:       s.Path,
 		Dir:        cmp.Or(s.Dir, s.Box.Inside()),
-		Limits:     s.Limits,
+		Limits:     p.limits(),
 		BrandLimit: p.tracking.brand.limit,
 	})
 
@@ -106,6 +106,11 @@ func (p *proc) launchBoxed(attr *syscall.ProcAttr) (pid int, err error) {
 	r.Spawn = func(path string, argv []string, attr *syscall.ProcAttr) (int, error) {
 		started, err := startMain(path, argv, attr, &Limits{}, brand{})
 		pid = started
+		if guest := p.tracking.nets.guest; guest != nil && err == nil {
+			// The helper process waits for its request, so the program inherits both.
+			guest.lowerSession(pid)
+			preferAsVictim(pid)
+		}
 		return started, err
 	}
 
@@ -183,6 +188,12 @@ func (b *boxedProgram) launch(asChild bool) (pid int, err error) {
 	}
 
 	brand{limit: b.BrandLimit}.set(0)
+
+	// The program inherits the priority from this thread.
+	if b.Limits.LowPriority {
+		lowerPriority(0) // an error: a sandbox around the agent forbids it
+		b.Limits.LowPriority = false
+	}
 
 	start := b.execute
 	if asChild {

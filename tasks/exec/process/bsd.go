@@ -63,7 +63,11 @@ func startMain(path string, argv []string, attr *syscall.ProcAttr, l *Limits, _ 
 	if !l.none() {
 		return 0, errors.New("limits of processes need linux")
 	}
+
 	pid, _, err = syscall.StartProcess(path, argv, attr)
+	if err == nil && l.LowPriority {
+		unix.Setpriority(unix.PRIO_PGRP, pid, lowestNice) // an error: the program has ended
+	}
 	return pid, err
 }
 

@@ -84,6 +84,19 @@
 // (CAP_SYS_RESOURCE), or may not trace, a helper process limits itself and then executes the
 // program. Tracing comes first, because it needs no helper program between the agent and the task.
 //
+// # Guests
+//
+// After Nets.Yield, programs get nice 19, the idle class of I/O and the largest oom_score_adj, in the same way as their
+// limits. A nice value counts only within a scheduling group, so the group has to yield too:
+//
+//   - With the cgroup controller cpu, the tasks' cgroup gets the least weight. That counts only beside the agent. Yield warns
+//     if no cgroup above has a low weight.
+//   - With autogroups, each program gets a session of its own, with nice 19. The agent's session keeps its priority.
+//     Without CAP_SYS_ADMIN the kernel allows ten such changes a second, so programs start at that rate while other
+//     programs want the processor.
+//
+// Other unix systems set nice 19 just after the start, and windows its idle priority class.
+//
 // # Boxes
 //
 // With Spec.Box, a helper process makes the mounts (package sandbox). It then searches the PATH and sets the limits,

@@ -47,3 +47,6 @@ func OpenAny(b Brood, u *User) (*Nets, error) {
 
 // OpenProc opens the file that stays open once all processes have been searched.
 func OpenProc() { procDir() }
+
+// HasSessions reports whether the programs of a guest get sessions of their own.
+func (n *Nets) HasSessions() bool { return n.guest.needsSession() }

@@ -99,5 +99,5 @@ func executeOrder(socket io.Reader) error {
 // notAllowed reports whether the agent may not set the limits of the program.
 func notAllowed(err error) bool {
 	var call *os.SyscallError
-	return errors.As(err, &call) && errors.Is(err, unix.EPERM) && strings.Contains("prlimit ptrace", call.Syscall)
+	return errors.As(err, &call) && errors.Is(err, unix.EPERM) && strings.Contains("prlimit ptrace setpriority", call.Syscall)
 }

@@ -15,7 +15,7 @@ import (
 // Usually it traces the program. It uses startByHelper only if that is not allowed, because a
 // helper process costs another exec for each task.
 func startLimited(path string, argv []string, attr *syscall.ProcAttr, l *Limits, b brand) (pid int, err error) {
-	if l.none() && b.limit == 0 {
+	if l.none() && !l.LowPriority && b.limit == 0 {
 		return startPlain(path, argv, attr)
 	}
 
@@ -26,6 +26,13 @@ func startLimited(path string, argv []string, attr *syscall.ProcAttr, l *Limits,
 
 	if pid, err := startByHelper(path, argv, attr, l); !errors.Is(err, helper.ErrUnavailable) {
 		return pid, err
+	}
+
+	// A priority can still be set just after the start.
+	if l.none() {
+		if pid, err = startPlain(path, argv, attr); err == nil {
+			lowerPriority(pid) // an error: the program has ended, or belongs to another user
+		}
 	}
 	return pid, err
 }
@@ -42,7 +49,7 @@ func startBranded(path string, argv []string, attr *syscall.ProcAttr, l *Limits,
 
 	pid, err = startTraced(path, argv, attr, func(pid int) error { return l.apply(pid, b) })
 	if err == syscall.EPERM && !mayTrace(attr.Sys.Credential) {
-		if l.none() {
+		if l.none() && !l.LowPriority {
 			return startPlain(path, argv, attr)
 		}
 		err = os.NewSyscallError("ptrace", err)
@@ -108,11 +115,19 @@ func prepareTraced(pid int, prepare func(pid int) error) error {
 	return nil
 }
 
-// apply sets the limits of a process, and its brand. If a hard limit of the process is lower
+// apply sets the limits of a process, its priority and its brand. If a hard limit of the process is lower
 // already, it stays as it is. A process with limits cannot write core files, which would contain
 // the task's data in a directory that is removed.
 func (l *Limits) apply(pid int, b brand) error {
 	b.set(pid)
+
+	if l.LowPriority {
+		// For another process, the error makes a helper process try it on itself.
+		if err := lowerPriority(pid); err != nil && pid != 0 {
+			return err
+		}
+	}
+
 	if l.none() {
 		return nil
 	}

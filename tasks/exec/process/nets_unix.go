@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // Nets keep track of the processes that an agent's tasks start. They use the best way that
@@ -19,6 +20,7 @@ type Nets struct {
 	cgroups *cgroups    // nil: none
 	brand   brand       // the part that the brands of all programs share; zero: no brands
 	groups  *groupTable // nil: there are cgroups
+	guest   *guest      // nil: programs have the agent's priority
 
 	stopReaper context.CancelFunc
 	reaper     sync.WaitGroup // the goroutine of reapOrphans
@@ -80,11 +82,26 @@ func (n *Nets) Close() error {
 
 	n.stopReaper()
 	n.reaper.Wait()
+	n.guest.close()
 
 	if n.groups != nil {
 		err = errors.Join(err, n.groups.file.Close())
 	}
 	return err
+}
+
+// awaitTurn waits until a guest may start its next program, ctx ends or kill is closed.
+func (n *Nets) awaitTurn(ctx context.Context, kill <-chan struct{}) {
+	if n != nil {
+		n.guest.awaitTurn(ctx, kill)
+	}
+}
+
+// usageOf returns the processor time that getrusage(2) reports.
+func usageOf(who int) time.Duration {
+	var usage syscall.Rusage
+	syscall.Getrusage(who, &usage) // it fails only for another who
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // tracking is how the nets keep track of the processes of one program. It belongs to the goroutine

@@ -20,13 +20,15 @@ const (
 // Indexes of the fields of statOf. proc_pid_stat(5) numbers them from 1, and the state is the
 // third.
 const (
-	statState    = 0
-	statParent   = 4 - 3
-	statThreads  = 20 - 3
-	statMemory   = 23 - 3
-	statEnvStart = 50 - 3
-	statEnvEnd   = 51 - 3
-	statFields   = 52 - 3 + 1
+	statState           = 0
+	statParent          = 4 - 3
+	statUserTime        = 14 - 3
+	statChildSystemTime = 17 - 3
+	statThreads         = 20 - 3
+	statMemory          = 23 - 3
+	statEnvStart        = 50 - 3
+	statEnvEnd          = 51 - 3
+	statFields          = 52 - 3 + 1
 )
 
 func readProc(pid int, file string) ([]byte, error) {

@@ -79,10 +79,13 @@ type Limits struct {
 	OpenFiles int64 // of each process, RLIMIT_NOFILE
 	FileBytes int64 // of each file written, RLIMIT_FSIZE
 	Output    int64 // bytes of each of stdout and stderr; the rest is read and dropped
+
+	// LowPriority gives the processes the lowest priority. Run sets it after Nets.Yield.
+	LowPriority bool
 }
 
 // none reports whether there are no limits for the kernel to enforce.
-func (l *Limits) none() bool { return *l == Limits{Output: l.Output} }
+func (l *Limits) none() bool { return *l == Limits{Output: l.Output, LowPriority: l.LowPriority} }
 
 // User is the user that a process runs as. Only an agent that runs as root can choose one. Windows
 // has no such users.
@@ -182,6 +185,8 @@ func (e *Error) Status() int {
 // is a *Error and means that the program never ran. Exit, and never an error,
 // says how a program that was started ended.
 func Run(ctx context.Context, s *Spec) (Exit, error) {
+	s.Nets.awaitTurn(ctx, s.Kill)
+
 	if ctx.Err() != nil {
 		return Exit{NotStarted: true, Stopped: Reason(ctx)}, nil
 	}

@@ -182,11 +182,12 @@ func (p *proc) start(launch func(*syscall.ProcAttr) (pid int, err error)) error 
 
 	attr := &syscall.ProcAttr{Dir: p.s.Dir, Env: p.s.Env, Files: files[:]}
 	p.tracking = p.s.Nets.acquire()
+	ownSession := hasTerminal() || p.tracking.nets.guest.needsSession()
 	p.ex.Started = time.Now()
 	for {
 		attr.Sys = &syscall.SysProcAttr{
-			Setpgid:    !hasTerminal(),
-			Setsid:     hasTerminal(),
+			Setpgid:    !ownSession,
+			Setsid:     ownSession,
 			Credential: p.s.User.Credential(),
 		}
 		p.tracking.use(attr.Sys)
@@ -230,7 +231,19 @@ var hasTerminal = sync.OnceValue(func() bool {
 
 // launch starts the program at path.
 func (p *proc) launch(path string, attr *syscall.ProcAttr) (pid int, err error) {
-	return whenNotBusy(func() (int, error) { return startMain(path, p.s.Argv, attr, &p.s.Limits, p.tracking.brand) })
+	limits := p.limits()
+	pid, err = whenNotBusy(func() (int, error) { return startMain(path, p.s.Argv, attr, &limits, p.tracking.brand) })
+	if err == nil {
+		p.tracking.nets.guest.lowerSession(pid)
+	}
+	return pid, err
+}
+
+// limits returns the limits of the Spec, with the priority of the nets.
+func (p *proc) limits() Limits {
+	limits := p.s.Limits
+	limits.LowPriority = p.tracking.nets.guest != nil
+	return limits
 }
 
 // whenNotBusy repeats start while the program's file is busy. A file that was just written may still be open in a child

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/windows"
+
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -36,6 +38,10 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 		Stderr:      stderr,
 		WaitDelay:   cmp.Or(s.Linger, DefaultLinger),
 		SysProcAttr: &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP},
+	}
+
+	if s.Nets != nil && s.Nets.guest {
+		cmd.SysProcAttr.CreationFlags |= windows.IDLE_PRIORITY_CLASS
 	}
 
 	ex := Exit{Started: time.Now()}
@@ -101,7 +107,24 @@ func lookup(s *Spec) (string, error) {
 func (u *User) MayPass(fs.FileInfo) bool { return true }
 
 // Nets keep track of nothing here: Run kills the main process itself.
-type Nets struct{ brood Brood }
+type Nets struct {
+	brood Brood
+	guest bool
+}
+
+// Yield gives all further programs the lowest priority. It must be called before the first Run.
+func (n *Nets) Yield(*slog.Logger) { n.guest = true }
+
+// SetContended does nothing: only linux divides the processor among sessions.
+func (n *Nets) SetContended(bool) {}
+
+// LowerNewSessions does nothing, as SetContended.
+func (n *Nets) LowerNewSessions() {}
+
+// CPUTime returns 0: the processor time of running tasks is not known here.
+func (n *Nets) CPUTime() (used time.Duration, complete bool) { return 0, false }
+
+func (n *Nets) awaitTurn(context.Context, <-chan struct{}) {}
 
 // OpenNets returns empty nets.
 func OpenNets(b Brood, _ *User, _ *slog.Logger) (*Nets, error) { return &Nets{brood: b}, nil }
