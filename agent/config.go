@@ -84,6 +84,10 @@ type Config struct {
 	Policy policy.Policy
 	// Slots is how many tasks run at once. Default: the number of CPUs that the agent may use.
 	Slots int
+	// Guest makes tasks yield to the host's own user. Their processes get the lowest priority, and the worker gets no
+	// new tasks while the host is on battery or busy with other programs; see docs/guide/sharing.md. Registered
+	// functions run inside the agent, and keep its priority. Default: false.
+	Guest bool
 	// Resources are what tasks can reserve with tasks.Options.Need, by name. Default: the host's memory in bytes, and the
 	// GPUs that are found, which gpu: 0 hides.
 	Resources tasks.Resources

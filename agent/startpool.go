@@ -169,6 +169,10 @@ func (a *Agent) watchWorker(resources *host.Resources, hostFacts facts.Facts) {
 	a.wg.Go(func() { a.health.WatchBusy(a.ctx) })
 	a.wg.Go(func() { a.watchResources(resources) })
 
+	if a.cfg.Guest {
+		a.watchAsGuest()
+	}
+
 	if a.cfg.onRealNetwork() { // a test network has no machine
 		a.wg.Go(func() { a.health.WatchFitness(a.ctx, a.conns.Beat, a.shrinkCaches) })
 		a.wg.Go(func() { a.health.WatchLoad(a.ctx, a.conns.Beat, hostFacts) })

@@ -102,6 +102,7 @@ func (a *Agent) hostConfig() *host.Config {
 		Temporary: a.cfg.Temporary,
 		Network:   a.cfg.Network,
 		Policy:    &a.cfg.Policy,
+		Guest:     a.cfg.Guest,
 		Grace:     a.cfg.Grace,
 		Resources: a.cfg.Resources,
 		Logger:    a.logger,

@@ -48,6 +48,7 @@ type Health struct {
 	available bool       // what the user has set
 	draining  bool
 	unfit     string // why no task can run here, see package fitness; empty: tasks can run
+	paused    string // why a guest accepts no tasks, see fitness.IsPause; empty: it accepts them
 	stateErr  error  // why the state directory cannot be used
 }
 
@@ -102,6 +103,20 @@ func (h *Health) SetUnfit(reason string) {
 	})
 }
 
+// SetPaused sets the reason why a guest accepts no new tasks; empty: it accepts them.
+func (h *Health) SetPaused(reason string) {
+	h.change(func() {
+		switch reason {
+		case h.paused:
+		case "":
+			h.Logger.Info("agent: this guest accepts tasks again")
+		default:
+			h.Logger.Info("agent: this guest accepts no new tasks for now", "reason", reason)
+		}
+		h.paused = reason
+	})
+}
+
 // SetStateError sets why the state directory cannot be used; nil: it can.
 func (h *Health) SetStateError(err error) {
 	h.change(func() {
@@ -135,7 +150,7 @@ func (h *Health) change(edit func()) {
 	edit()
 
 	wanted := h.available && !h.draining
-	why := h.unfit
+	why := cmp.Or(h.unfit, h.paused)
 	if h.stateErr != nil {
 		why = string(api.CauseStateGone)
 	}
@@ -154,6 +169,7 @@ func (h *Health) describe(here *Here) {
 	here.Worker = h.Worker != nil
 	here.Dir = h.Fitness.Root
 	here.Unfit = h.unfit
+	here.Paused = h.paused
 	here.StateGone = h.stateErr
 	here.Draining = h.draining
 	here.Unavailable = !h.available

@@ -40,6 +40,7 @@ type Here struct {
 	Multicast bool  // the node announces itself
 
 	Unfit                         string // see package fitness
+	Paused                        string // see fitness.IsPause
 	Dir                           string // where tasks run
 	StateGone                     error
 	Worker, Draining, Unavailable bool
@@ -299,6 +300,10 @@ func (h *Here) work() (list []api.Finding) {
 		list = append(list, f)
 	}
 
+	if p, ok := pauses[h.Paused]; ok {
+		list = append(list, finding(api.CauseUnavailable, p.remedy, "this node is a guest (-guest), and gets no tasks while %s", p.text))
+	}
+
 	if h.Worker && (h.Draining || h.Unavailable) {
 		f := finding(api.CauseUnavailable, "set it available again", "this node was set unavailable, and gets no tasks")
 		if h.Draining {
@@ -308,6 +313,12 @@ func (h *Here) work() (list []api.Finding) {
 		list = append(list, f)
 	}
 	return list
+}
+
+// pauses has a text and a remedy for each reason of a guest.
+var pauses = map[string]struct{ text, remedy string }{
+	fitness.OnBattery: {"the host is on battery", "connect its power supply, and wait a minute"},
+	fitness.HostBusy:  {"other programs use more than half of the processors", "wait until a minute after they have ended"},
 }
 
 // unfitness has a text and a remedy for each reason of package fitness. WHERE in a remedy is

@@ -21,6 +21,7 @@ type Config struct {
 	Network port.Network
 
 	Policy    *policy.Policy
+	Guest     bool            // tasks get the lowest priority
 	Grace     time.Duration   // the default time for a stopped task to end
 	Resources tasks.Resources // set by the user; they replace the amounts that are found
 

@@ -46,6 +46,10 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 		return nil, err
 	}
 
+	if cfg.Guest {
+		r.supervisor.Nets().Yield(cfg.Logger)
+	}
+
 	r.Work = workConfig(cfg, r.supervisor, user)
 	r.openCaches(cfg)
 	r.git = git.New(gitConfig(cfg, r.Work, r.Environments, secured))

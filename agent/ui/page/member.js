@@ -12,6 +12,7 @@ import { openSubmit } from './submit.js';
 const reasons = {
 	'disk-full': 'no room on its disk for tasks', 'inodes-full': 'no inodes left on its disk', noexec: 'its work directory is on a file system from which nothing can be executed',
 	'not-writable': 'its work directory cannot be written', 'no-processes': 'it can start no program', 'no-limits': 'it cannot start programs with the limits of its policy',
+	'on-battery': 'it is a guest on a host without mains power', 'host-busy': 'it is a guest, and other programs need the processors',
 };
 
 const maxTasks = 12;

@@ -19,6 +19,7 @@ export function health(m) {
 	if (m.status === 'left') return is(3, '', 'no work: it has left');
 	if (m.status === 'external') return is(3, '', 'no work: it runs another program');
 	if (!isWorker(m)) return is(2, '', 'no work: it is no worker');
+	if (['on-battery', 'host-busy'].includes(m.reason)) return is(2, 'warn', `no work: ${m.reason}`);
 	if (m.reason) return is(0, 'bad', `no work: ${m.reason}`);
 	if (!m.available) return is(2, 'warn', 'no work: taken out of use, or draining');
 	if (m.status === 'suspect') return is(0, 'warn', 'suspect: it did not answer just now');

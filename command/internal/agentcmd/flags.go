@@ -56,6 +56,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Add(&o.data, "data", "`KEY=VALUE | JSON | @FILE`: data about this node (repeatable)")
 	f.Add(cmdflag.ResourcesValue{To: &o.Resources}, "resource", "offer `NAME=N` of a resource that tasks ask for with -need, such as matlab=5. The memory and the GPUs of the host are found; gpu=0 hides them (repeatable)")
 	f.Int(&o.Slots, "slots", "run `N` tasks at once (default: the number of CPUs)")
+	f.Bool(&o.Guest, "guest", "yield to the host's own user: tasks get the lowest priority, and no new ones start while the host is on battery or busy with other programs")
 	f.List(&o.config, "config", "read `FILE|DIR` with the same options in JSON, see: scagent help config (repeatable; default: /etc/scagent/config.json for root, ~/.config/scagent/config.json for others, if it exists)")
 	f.Text(&o.StateDir, "state-dir", "keep state in `DIR` (default: /var/lib/scagent/N for root, else below the home directory)")
 

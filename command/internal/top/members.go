@@ -11,6 +11,7 @@ import (
 	"github.com/gdamore/tcell/v3"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks/exec/fitness"
 )
 
 // member is a row of the members' pane.
@@ -78,6 +79,8 @@ func memberOf(m *api.Member) *member {
 		noWork(rankGone, styleFaint, "it runs another program")
 	case !slices.Contains(m.Roles, "worker"):
 		noWork(rankIdle, styleFaint, "it is no worker")
+	case fitness.IsPause(m.Reason):
+		noWork(rankIdle, styleWarn, m.Reason)
 	case m.Reason != "":
 		noWork(rankTrouble, styleBad, m.Reason)
 	case !m.Available:

@@ -28,6 +28,15 @@ const (
 	NoLimits    = "no-limits"    // no program can be started with the limits of the policy
 )
 
+// Why a guest accepts no tasks for now, although its machine is fit. The API shows these words too.
+const (
+	OnBattery = "on-battery"
+	HostBusy  = "host-busy" // other programs use more than half of the processors
+)
+
+// IsPause reports whether a reason is that of a guest, and thus no fault.
+func IsPause(reason string) bool { return reason == OnBattery || reason == HostBusy }
+
 // A fit machine has more free bytes and inodes than these. On a small disk, more than one part in
 // minPart of the disk is enough.
 const (

@@ -1,0 +1,35 @@
+package agent
+
+import (
+	"time"
+
+	"github.com/scagent/scagent/agent/internal/guest"
+	"github.com/scagent/scagent/membership/wake"
+)
+
+// watchAsGuest pauses the worker while the host's own user needs the machine. A host that starts on battery is paused when it returns.
+func (a *Agent) watchAsGuest() {
+	host := a.guestHost()
+	if host == nil {
+		return
+	}
+
+	var watch guest.Watch
+	update := func() { a.health.SetPaused(watch.Update(time.Now(), host.ReadHost())) }
+
+	update()
+	a.wg.Go(func() {
+		for wake.Wait(a.ctx, a.conns.Beat(guest.Interval)) {
+			update()
+		}
+	})
+}
+
+// guestHost returns the machine of the agent. A test network has none, unless it is one itself.
+func (a *Agent) guestHost() guest.Host {
+	if !a.cfg.onRealNetwork() {
+		host, _ := a.cfg.Network.(guest.Host)
+		return host
+	}
+	return &guest.Machine{Nets: a.runners.Work.Nets, BusySlots: func() int { return int(a.worker.Load().Busy) }}
+}

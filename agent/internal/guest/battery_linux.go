@@ -1,0 +1,37 @@
+package guest
+
+import (
+	"io/fs"
+	"os"
+	"strings"
+)
+
+func onBattery() bool { return drawsFromBattery(os.DirFS("/sys/class/power_supply")) }
+
+// drawsFromBattery reports whether a battery of the host discharges while no other supply is online.
+func drawsFromBattery(supplies fs.FS) bool {
+	entries, _ := fs.ReadDir(supplies, ".") // an error: the host has none
+	discharges := false
+
+	for _, supply := range entries {
+		read := func(name string) string {
+			b, _ := fs.ReadFile(supplies, supply.Name()+"/"+name) // an error: it lacks the attribute
+			return strings.TrimSpace(string(b))
+		}
+
+		if scope := read("scope"); scope == "Device" { // such as a mouse
+			continue
+		}
+
+		if kind := read("type"); kind == "Battery" || kind == "UPS" {
+			status := read("status")
+			discharges = discharges || status == "Discharging"
+			continue
+		}
+
+		if online := read("online"); online != "" && online != "0" {
+			return false
+		}
+	}
+	return discharges
+}
