@@ -445,6 +445,13 @@ var (
 	rootLines = text.MustCompile(`(?ms)^StateDirectory=.*?\n\n`)
 )
 
+// guestLines make the service yield. A weight counts only among the cgroups of one slice, and the programs of users are in other slices.
+const guestLines = `# A guest gets a twentieth of the processor and the disk while other programs want them. Its tasks yield to the agent.
+Slice=-.slice
+CPUWeight=5
+IOWeight=5
+`
+
 // systemdUnit returns the unit for an agent with options, of root or of another user.
 func systemdUnit(bin string, options []string, user bool) string {
 	start := bin + " agent"
@@ -453,6 +460,9 @@ func systemdUnit(bin string, options []string, user bool) string {
 	}
 
 	unit := packageLines.ReplaceAllString(serviceUnit, "")
+	if isGuest(options) {
+		unit = strings.Replace(unit, "TasksMax=infinity\n", "TasksMax=infinity\n"+guestLines, 1)
+	}
 	if user {
 		unit = strings.Replace(rootLines.ReplaceAllString(unit, ""), "multi-user.target", "default.target", 1)
 	}

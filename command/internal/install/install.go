@@ -40,6 +40,7 @@ type installOptions struct {
 	prefix     string
 	secretFile string
 	noSecret   bool
+	guest      bool
 	parallel   int
 	dryRun     bool
 }
@@ -56,6 +57,7 @@ func installFlags(o *installOptions, f *cmdflag.Set) {
 	f.Text(&o.prefix, "prefix", "install the program in `DIR`/bin instead of /usr/local/bin, for hosts with a read-only /usr")
 	f.Text(&o.secretFile, "secret-file", "install `FILE` as the secret (default: the secret of this host, see: scagent help secret)")
 	f.Bool(&o.noSecret, "no-secret", "install no secret; an existing one stays")
+	f.Bool(&o.guest, "guest", "add -guest to the options of the agents, so that tasks yield to the users of the hosts")
 	f.Text(&o.ssh, "ssh", "connect with `COMMAND`, such as 'ssh -F FILE'")
 	o.Common.Define(f)
 }
@@ -84,18 +86,18 @@ func (o *installOptions) check(hosts []string) error {
 		return errors.New("-no-secret and -secret-file exclude each other; leave one out")
 	}
 
-	if err := checkAgentOptions(o.agent); err != nil {
+	if _, err := parseAgentOptions(o.agent); err != nil {
 		return fmt.Errorf("after --: %w", err)
 	}
 	return nil
 }
 
-// checkAgentOptions rejects options that no agent would start with. It does not read the named
+// parseAgentOptions rejects options that no agent would start with. It does not read the named
 // files, which are on the hosts.
-func checkAgentOptions(args []string) error {
+func parseAgentOptions(args []string) (*agentcmd.Options, error) {
 	for _, a := range args {
 		if strings.ContainsFunc(a, unicode.IsControl) {
-			return fmt.Errorf("%q has a control character, which a service cannot pass on", tasks.Shorten(a, 80))
+			return nil, fmt.Errorf("%q has a control character, which a service cannot pass on", tasks.Shorten(a, 80))
 		}
 	}
 
@@ -110,7 +112,13 @@ func checkAgentOptions(args []string) error {
 	})
 
 	_, err := f.Parse(args)
-	return err
+	return o, err
+}
+
+// isGuest reports whether an agent with these options is a guest.
+func isGuest(options []string) bool {
+	o, err := parseAgentOptions(options)
+	return err == nil && o.Guest
 }
 
 // runInstall installs and starts agents on other hosts, over ssh.
@@ -178,6 +186,10 @@ func newInstaller(ctx context.Context, e *cmdutil.Env, o *installOptions) (*inst
 		if in.options, err = poolOptions(ctx, e, o, in.secret != ""); err != nil {
 			return nil, err
 		}
+	}
+
+	if o.guest && !isGuest(in.options) {
+		in.options = append(slices.Clone(in.options), "-guest")
 	}
 	return in, nil
 }
