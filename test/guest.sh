@@ -92,15 +92,16 @@ measure() {
 	scagent=("${as[@]}" env -i PATH="$PATH" HOME="$home" XDG_RUNTIME_DIR="$home" "$tmp/scagent")
 
 	"${scagent[@]}" secret new -secret-file "$home/secret" >/dev/null 2>&1
+	: >"$tmp/log"
 	setsid "${scagent[@]}" agent -state-dir "$home/state" -secret-file "$home/secret" -cluster "guest$$" \
-		-bind 127.0.0.1:0 -no-multicast -slots "$cpus" -drain-timeout 1ms "$@" 2>"$tmp/log" &
+		-bind 127.0.0.1:0 -no-multicast -slots "$cpus" -drain-timeout 1ms "$@" 2>>"$tmp/log" &
 	agent=$!
 	await grep -q 'is up' "$tmp/log"
 	scagent=(env SCAGENT_ADDR="$(grep -o 'unix://[^ ,;]*' "$tmp/log" | head -1)" "$tmp/scagent")
 
 	install -m 666 /dev/null "$home/pids"
 	for _ in $(seq "$cpus"); do
-		"${scagent[@]}" submit -q -detach -shell "echo \$\$ >>$home/pids; while :; do :; done" >/dev/null
+		"${scagent[@]}" submit -q -detach -shell "echo \$\$ >>$home/pids; while :; do :; done" >/dev/null 2>>"$tmp/log"
 	done
 	await tasksRun
 	mapfile -t tasks <"$home/pids"
