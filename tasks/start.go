@@ -37,7 +37,8 @@ type JobInput struct {
 	ForSetup bool `json:"for_setup,omitempty"`
 }
 
-// Pace says how many tasks of a run go on at once, and when the run gives up. It does not change after the submission.
+// Pace says how many tasks of a run go on at once, and when the run gives up. It does not change after the submission;
+// a Change overrides its limit.
 type Pace struct {
 	Limit int           // tasks that run at once; 0: no limit
 	Share int           // the same in percent of all tasks of the run

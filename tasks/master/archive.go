@@ -129,6 +129,8 @@ func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
 		r.Outcome = neverStarted
 		r.Text = cmp.Or(m.retention.byID[r.Run].why, r.Text)
 		r.CancelledBy = m.retention.byID[r.Run].cancelledBy
+	} else if run.onHoldLocked() {
+		r.Waits = run.holdText()
 	}
 	return r, nil
 }

@@ -85,6 +85,9 @@ func (st *start) stepLocked(ctx context.Context) (changed *bell, wait time.Durat
 	}
 
 	due := st.describeLocked()
+	if st.run.onHoldLocked() {
+		return changed, clockInterval
+	}
 	if now.Before(due) {
 		return changed, min(due.Sub(now), clockInterval)
 	}
@@ -99,12 +102,23 @@ func (st *start) stepLocked(ctx context.Context) (changed *bell, wait time.Durat
 	return nil, 0
 }
 
+// keepsTimesLocked reports whether r is a schedule that no longer waits for other jobs.
+func (r *Run) keepsTimesLocked() bool { return r.pendingLocked() && r.extra.start.times != nil }
+
 // awaitsResultLocked reports whether a schedule has started a run whose end it has not noted yet.
 func (st *start) awaitsResultLocked() bool { return !st.LastRun.IsZero() && st.LastResult == "" }
 
 // describeLocked updates the text that lists show for a schedule, and returns its next time.
 func (st *start) describeLocked() (due time.Time) {
 	due = st.times.Next(st.Last.Time())
+
+	// The times during a hold are left out. A release in the future was noted by a wrong clock.
+	released := st.run.changeLocked().Released.Time()
+	if due.Before(released) && !released.After(st.m.cfg.Now()) {
+		st.Last = schedule.StampOf(released)
+		due = st.times.Next(released)
+	}
+
 	st.why = []string{st.textLocked(st.run.Options.Start.Every, due)}
 	return due
 }
@@ -112,6 +126,9 @@ func (st *start) describeLocked() (due time.Time) {
 // textLocked returns the state of a schedule for lists.
 func (st *start) textLocked(every string, next time.Time) string {
 	text := fmt.Sprintf("every %s: next at %s", every, calendar.Format(next))
+	if st.run.onHoldLocked() {
+		text = fmt.Sprintf("every %s: %s", every, st.run.holdText())
+	}
 	if !st.LastRun.IsZero() {
 		text += fmt.Sprintf("; last %s %s", st.LastRun.Short(), cmp.Or(st.LastResult, "has not ended"))
 	}
@@ -161,6 +178,7 @@ func (st *start) submitCopyLocked(ctx context.Context, at time.Time, changes Cha
 	m := st.m
 	when := &tasks.Start{At: at, Schedule: st.run.id}
 	s := st.sub
+	st.run.changeLocked().ApplyTo(&s.Options)
 
 	m.mu.Unlock()
 	run, err := st.submitCopy(ctx, s, when, changes)
@@ -210,9 +228,10 @@ func (m *Master) noteCopyLocked(run tasks.ID, when *tasks.Start) {
 func (b *Batch) submitTasksAgain(ctx context.Context, s tasks.Submission, changes Changes) (*Run, error) {
 	b.m.mu.Lock()
 	blocks := slices.Clone(b.stored.item.blocks)
+	limit := b.changeLocked().Limit(b.limit)
 	b.m.mu.Unlock()
 
-	run, err := b.m.OpenBatch(s.Target, s.Options, b.limit)
+	run, err := b.m.OpenBatch(s.Target, s.Options, limit)
 	if err != nil {
 		return nil, err
 	}

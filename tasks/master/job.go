@@ -319,6 +319,9 @@ func (j *Job) summaryOfTask() (Summary, error) {
 // addRound adds the next round to the summary of a job.
 func (s *Summary) addRound(next Summary, round *tasks.Round) {
 	if next.Open() {
+		held := s.Settings.Held || next.Settings.Held
+		s.Settings = next.Settings
+		s.Settings.Held = held
 		s.Stopping = next.Stopping && (s.Stopping || !s.Open())
 	}
 

@@ -2,11 +2,12 @@ package master
 
 import (
 	"math"
+	"slices"
 
 	"github.com/scagent/scagent/tasks"
 )
 
-// pacing has the tasks of a run that are not queued yet: the run is pending, or as many tasks go on as it allows.
+// pacing has the tasks of a run that are not queued yet: the run is pending or on hold, or as many tasks go on as it allows.
 // Master.mu guards it.
 type pacing struct {
 	later   []*task // in the order in which they start; may have tasks that were cancelled
@@ -16,7 +17,8 @@ type pacing struct {
 
 // pacedLocked reports whether new tasks of r wait for advanceLocked.
 func (r *Run) pacedLocked() bool {
-	return r.Options.Pace != nil || r.pendingLocked() || r.durable && r.batch != nil && !r.attended
+	isDetachedBatch := r.durable && r.batch != nil && !r.attended
+	return r.Options.Pace != nil || r.pendingLocked() || isDetachedBatch || r.changedLocked()
 }
 
 // start queues a new task, or leaves that to advanceLocked.
@@ -28,20 +30,60 @@ func (t *task) start() {
 	}
 
 	p := &t.run.allocExtraLocked().pacing
-	t.backingOff = true
 	p.later = append(p.later, t)
-	p.held = p.held + 1
+	t.hold()
+}
+
+// postponeLocked returns tasks that have neither a worker nor a queue to pacing.later, and queues as many as r allows.
+func (r *Run) postponeLocked(ts []*task) {
+	p := &r.extra.pacing
+	if len(ts) == 1 {
+		i, _ := slices.BinarySearchFunc(p.later, ts[0], compareTasks)
+		p.later = slices.Insert(p.later, i, ts[0])
+	} else {
+		p.later = slices.Concat(ts, p.later)
+		slices.SortFunc(p.later, compareTasks)
+	}
+
+	for _, t := range ts {
+		t.hold()
+	}
+	r.advanceLocked()
+
+	// The task may wait for long, so a restart must not look for its last attempt on a worker.
+	for _, t := range ts {
+		if t.attempt > 0 && t.isHeld() {
+			r.m.recorder.retryLocked(t)
+		}
+	}
+}
+
+// hold is called when t enters pacing.later.
+func (t *task) hold() {
+	t.backingOff = true
+	if t.attempt > 0 {
+		t.allocExtra().postponed = true
+	}
+
+	t.run.extra.held++
 	if w := t.bound(); w != nil {
 		w.refs++
 	}
 }
 
 // isHeld reports whether t is in pacing.later.
-func (t *task) isHeld() bool { return t.backingOff && t.attempt == 0 }
+func (t *task) isHeld() bool {
+	postponed := t.extra != nil && t.extra.postponed
+	return t.backingOff && (t.attempt == 0 || postponed)
+}
 
 // unhold is called when a held task starts or ends.
 func (t *task) unhold() {
 	t.backingOff = false
+	if t.extra != nil {
+		t.extra.postponed = false
+	}
+
 	t.run.extra.held--
 	if w := t.bound(); w != nil {
 		w.refs--
@@ -53,7 +95,7 @@ func (r *Run) advanceLocked() {
 	if r.extra == nil || r.pendingLocked() {
 		return
 	}
-	if halted := r.haltsLocked(); halted {
+	if halted := r.haltsLocked(); halted || r.onHoldLocked() {
 		return
 	}
 
@@ -67,6 +109,10 @@ func (r *Run) advanceLocked() {
 	if pace := r.Options.Pace; pace != nil {
 		limit = min(limit, pace.AtOnce(int(r.count)))
 	}
+	limit = r.changeLocked().Limit(limit)
+
+	// A single task that was changed keeps its place by age among the single tasks of its class.
+	again := r.changedLocked() && r.batch == nil && r.count == 1
 
 	placesTaken := func() int { return int(r.count-r.ended) - waiting - p.held + p.resting }
 	for len(p.later) > 0 && placesTaken() < limit {
@@ -75,7 +121,7 @@ func (r *Run) advanceLocked() {
 		p.later = p.later[1:]
 		if t.isHeld() {
 			t.unhold()
-			t.enqueue(false)
+			r.m.sched.Queue(&t.Task, again)
 		}
 	}
 }

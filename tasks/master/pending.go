@@ -44,7 +44,7 @@ type start struct {
 	times     *calendar.Schedule // nil while it waits for other jobs
 	turnTaken bool               // see takeTurnLocked
 	turnEnded bell
-	ranNow    bell // RunNow has started a run
+	ranNow    bell // RunNow has started a run, or the schedule was changed
 }
 
 // pendingLocked reports whether the tasks of r must not be queued yet.
@@ -180,6 +180,10 @@ func (st *start) awaitLocked(ctx context.Context) ([]*schedule.Worker, error) {
 		}
 	}
 
+	if err := r.awaitReleaseLocked(ctx); err != nil { // the workers are those that are there at the release
+		return nil, err
+	}
+
 	st.why = nil
 	needsWorkers := r.batch == nil && bindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
 	if !needsWorkers || ctx.Err() != nil {
@@ -271,8 +275,9 @@ func (t *task) pendingReason() string {
 
 // waitingSince returns since when t waits for a worker.
 func (t *task) waitingSince() time.Time {
+	since := max(t.queuedAt, t.run.changeLocked().Released)
 	if rec := t.run.startRecordLocked(); rec != nil {
-		return max(t.queuedAt, rec.Released).Time()
+		since = max(since, rec.Released)
 	}
-	return t.queuedAt.Time()
+	return since.Time()
 }

@@ -210,7 +210,13 @@ func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err
 	if s.Target, err = p.target(&s, change); err != nil {
 		return s, err
 	}
+
+	changed, err := r.m.storedChange(p.newestRound().id)
+	if err != nil {
+		return s, err
+	}
 	s.Options = p.options(before)
+	changed.ApplyTo(&s.Options)
 	return s, nil
 }
 
@@ -262,9 +268,15 @@ func (p *retryPlan) repetition() (*Repetition, error) {
 		return nil, err
 	}
 
-	again := &Repetition{Limit: p.newestRound().batch.limit}
+	changed, err := m.storedChange(p.newestRound().id)
+	if err != nil {
+		return nil, err
+	}
+
+	again := &Repetition{Limit: changed.Limit(p.newestRound().batch.limit)}
 	again.Target = before.Target
 	again.Options = p.options(before)
+	changed.ApplyTo(&again.Options)
 	again.Tasks = func(yield func(uint32, tasks.Task) bool) {
 		for _, planned := range p.tasks {
 			t, block, n, err := m.blocks.task(planned.id)

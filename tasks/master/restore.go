@@ -22,6 +22,7 @@ type restore struct {
 	fetched    map[tasks.ID]bool // tasks whose files were fetched, until their run is found
 	attempts   map[tasks.ID]record.Attempt
 	stops      map[tasks.ID]tasks.StopReason
+	changes    map[tasks.ID]record.Change // by run, until the run is found
 	states     map[tasks.State][]tasks.ID // for the history, by final state; "": not ended
 	unreadable map[tasks.ID]bool          // tasks and runs with a record that cannot be read
 	blocks     []*restoredBlock           // in the order of their ids
@@ -52,6 +53,7 @@ func (m *Master) restoreLocked() error {
 
 	rs.readBlocks()
 	rs.readEnds()
+	rs.readChanges()
 	for id := range rs.AllIDs(record.KindFetched, tasks.ID{}) {
 		rs.fetched[id] = true
 	}
@@ -89,6 +91,9 @@ func (rs *restore) removeOrphans() {
 	}
 	for id := range rs.fetched {
 		orphans = append(orphans, journal.Record{Kind: record.KindFetched, ID: id})
+	}
+	for id := range rs.changes {
+		orphans = append(orphans, journal.Record{Kind: record.KindChange, ID: id})
 	}
 	for part := range slices.Chunk(orphans, 1000) {
 		rs.m.cfg.Journal.Write(func(error) {}, part...)
@@ -147,6 +152,7 @@ func (rs *restore) restoreRecord(id tasks.ID, b []byte) error {
 	if err := rs.restoreRun(id, &rec, len(b)); err != nil {
 		return err
 	}
+	delete(rs.changes, id)
 	rs.m.addRoundLocked(id, rec.Options.Round)
 	return nil
 }
@@ -203,6 +209,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 		rec.Start = &record.Start{Pending: true}
 	}
 	r.setStartLocked(rec.Start, &s, rec.Spec)
+	rs.restoreChange(r)
 
 	for i, t := range r.tasks {
 		t.Class = c

@@ -113,6 +113,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 
 	m.store.addRun(b.Run)
 	b.setStartLocked(rec.Start, &b.common, nil)
+	rs.restoreChange(b.Run)
 
 	// Blocks with attempts or stops come into memory at once.
 	for i, block := range s.item.blocks {

@@ -376,7 +376,12 @@ func (s *retention) remove(e *retainedItem) {
 		s.cfg.History.Add(history.Event{Name: history.Forgotten, Tasks: e.forgotten()})
 	}
 
-	gone := []journal.Record{{Kind: record.KindRun, ID: e.id}, {Kind: record.KindTotals, ID: e.id}, {Kind: record.KindFetched, ID: e.id}}
+	gone := []journal.Record{
+		{Kind: record.KindRun, ID: e.id},
+		{Kind: record.KindTotals, ID: e.id},
+		{Kind: record.KindFetched, ID: e.id},
+		{Kind: record.KindChange, ID: e.id},
+	}
 	for _, id := range e.tasks {
 		gone = record.AppendEndRemoval(gone, id)
 		if e.hadFiles {

@@ -69,6 +69,8 @@ type Summary struct {
 	// RetryOf is the first run of the job if this is a round of it, or a task of a round.
 	RetryOf tasks.ID
 
+	Settings Settings // zero if the run has ended
+
 	allRead bool // see Batch
 
 	// Waits is the reason why a task is still queued. While workers prepare tasks, it has their steps.
@@ -145,6 +147,7 @@ func (r *Run) summaryLocked() Summary {
 	}
 
 	s.setSearch(r.Options)
+	s.Settings = r.settingsLocked()
 	s.RetryOf = r.m.retried.retryOf(r.id)
 	if s.Open() {
 		s.FinishedAt = time.Time{}
@@ -317,7 +320,7 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 	s := r.summarize()
 	if s.Waits != "" && s.Preparing == 0 {
 		m.mu.Lock()
-		if t := r.queuedLocked(); t != nil && !r.pendingLocked() {
+		if t := r.queuedLocked(); t != nil && !r.pendingLocked() && !r.onHoldLocked() {
 			s.Waits += t.slotsHeldBy()
 		}
 		m.mu.Unlock()
@@ -377,5 +380,6 @@ func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {
 	}
 	*s.of(r.State)++
 	s.RetryOf = m.retryOf(r.Run)
+	s.Settings = m.settingsOf(r.Run)
 	return s, []tasks.Result{r}, nil
 }

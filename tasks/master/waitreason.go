@@ -55,6 +55,8 @@ func (t *task) waitReason(known map[*schedule.Class]string) string {
 		return t.preparationText()
 	case t.state() != tasks.StateQueued || t.Step == schedule.Ending || t.run.accepting:
 		return ""
+	case w == nil && t.run.onHoldLocked() && !t.run.keepsTimesLocked():
+		return t.run.holdText()
 	case t.run.pendingLocked():
 		return t.pendingReason()
 	case w == nil && t.run.extra != nil && t.run.extra.noRoom > 0:

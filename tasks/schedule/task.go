@@ -50,6 +50,8 @@ type Group struct {
 	// Apart is not nil if the tasks must go to different workers. It has, by id of a worker, the task that is there
 	// or has run there.
 	Apart map[string]*Task
+	// Boost is added to the priority of the options. It must not change while a task of the group is queued.
+	Boost int32
 	turn  uint64 // the group with the lowest turn gets the next task
 }
 
@@ -75,12 +77,13 @@ func (s Stamp) Time() time.Time {
 // Queued reports whether t is in a queue.
 func (t *Task) Queued() bool { return t.queued }
 
-// priority returns that of the options. Tasks without a slot are first, because they never wait for one.
+// priority returns that of the options, with the boost. Tasks without a slot are first, because they never wait for one.
 func (g *Group) priority() int {
+	priority := g.Options.Priority + int(g.Boost)
 	if g.Options.Slots == tasks.NoSlot {
-		return g.Options.Priority + 1<<16
+		return priority + 1<<16
 	}
-	return g.Options.Priority
+	return priority
 }
 
 // waits reports whether t was sent to a worker, may wait there, and may go to another one.

@@ -4,6 +4,7 @@
 // fields are a part of the format: fields may be added, but not renamed or removed.
 //
 //   - run.go: a submission, the progress of its start, and its totals once it has ended
+//   - change.go: the hold, the priority and the limit that a run got after its submission
 //   - block.go: the tasks of a durable batch
 //   - attempt.go: the newest attempt of a task, with the attempts before it
 //   - end.go: results
@@ -42,6 +43,8 @@ const (
 
 	KindBlock journal.Kind = 11 // by its first task: see Block
 	KindFiles journal.Kind = 12 // by task of a block: the files that are kept for it, see File
+
+	KindChange journal.Kind = 13 // by run: see Change
 )
 
 // Version is the first byte of each record. The struct follows in msgpack; fields may be added.

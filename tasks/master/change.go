@@ -1,0 +1,291 @@
+package master
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/store/journal"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// A change holds a run, or replaces its priority or its limit. The options of the run are constant, so the change is a
+// record of its own. All tasks of a changed run pass its pacing (pace.go) on their way to a queue, also those that
+// return from a worker.
+
+// leastBatchWindow is the lowest limit that clients give to a batch only to bound its memory. Summaries omit such limits.
+const leastBatchWindow = 1000
+
+// Settings has the values of an open run that a tasks.Change can replace.
+type Settings struct {
+	Held     bool
+	Priority int
+	AtOnce   int // 0: no limit
+}
+
+// changeTurn lets one change at a time write its records and take effect. Master.mu guards it.
+type changeTurn struct {
+	taken bool
+	ended bell
+}
+
+// Change changes r and, if r is the first run of a job, the rounds of that job. It leaves out runs that have ended, and
+// returns tasks.ErrEnded if all have. The change is in the journal before it takes effect. If the journal refuses it, the
+// error wraps tasks.ErrNotKept and nothing has changed.
+func (r *Run) Change(ctx context.Context, c tasks.Change) error {
+	if err := c.Validate(); err != nil {
+		return err
+	}
+
+	m := r.m
+	m.mu.Lock()
+	defer m.scheduleAndUnlock()
+
+	for m.changing.taken {
+		if err := m.waitLocked(ctx, &m.changing.ended, forever); err != nil {
+			return err
+		}
+	}
+	m.changing.taken = true
+	defer func() {
+		m.changing.taken = false
+		m.changing.ended.ring()
+	}()
+
+	return m.changeJobLocked(r.id, c)
+}
+
+// changeJobLocked is Change for a caller that has the turn. It releases the lock while it writes.
+func (m *Master) changeJobLocked(id tasks.ID, c tasks.Change) error {
+	if m.closed {
+		return ErrClosed
+	}
+	runs := m.openRunsLocked(id)
+	if len(runs) == 0 {
+		return fmt.Errorf("%w, so %s cannot be changed; to run it again: scagent retry %s", tasks.ErrEnded, id.Short(), id)
+	}
+
+	sums := make([]record.Change, len(runs))
+	var records []journal.Record
+	for i, r := range runs {
+		if err := r.checkLimit(c.AtOnce); err != nil {
+			return err
+		}
+		sums[i] = r.changeLocked().With(c, m.cfg.Now())
+		if r.durable {
+			records = append(records, journal.Record{Kind: record.KindChange, ID: r.id, Value: record.Encode(&sums[i])})
+		}
+	}
+
+	if len(records) > 0 {
+		if err := m.room.storeLocked(records...); err != nil {
+			return notStored{err}
+		}
+	}
+
+	for i, r := range runs {
+		if !m.closed && !r.hasEndedLocked() {
+			r.applyChangeLocked(sums[i])
+		}
+	}
+	return nil
+}
+
+// notStored is the error for a change that the journal has refused. It has the code of tasks.ErrNotKept, but not its text.
+type notStored struct{ cause error }
+
+func (e notStored) Error() string   { return "the change cannot be stored: " + e.cause.Error() }
+func (e notStored) Unwrap() []error { return []error{tasks.ErrNotKept, e.cause} }
+
+// openRunsLocked returns the runs that an id stands for, as far as they have not ended.
+func (m *Master) openRunsLocked(id tasks.ID) (open []*Run) {
+	ids := []tasks.ID{id}
+	if m.retried.retryOf(id).IsZero() {
+		ids = m.retried.runsOf(id)
+	}
+
+	for _, id := range ids {
+		if r := m.store.run(id); r != nil && !r.accepting && !r.hasEndedLocked() {
+			open = append(open, r)
+		}
+	}
+	return open
+}
+
+// checkLimit returns an error for a new limit that would have no effect. A client that halts its batch sends no more
+// tasks than its own limit allows. atOnce may be nil.
+func (r *Run) checkLimit(atOnce *int) error {
+	if atOnce == nil || r.batch == nil {
+		return nil
+	}
+
+	clientLimits := r.Options.ClientHalt != nil && !r.Options.Detached && r.batch.limit < leastBatchWindow
+	isHigher := *atOnce == 0 || *atOnce > r.batch.limit
+	if clientLimits && isHigher {
+		return refusal(fmt.Sprintf("%s is a map with -halt that sends at most %d %s at a time; give a limit up to that, or use map -detach",
+			r.id.Short(), r.batch.limit, tasks.Plural(r.batch.limit, "task", "tasks")))
+	}
+	return nil
+}
+
+// changedLocked reports whether r was changed since its submission.
+func (r *Run) changedLocked() bool { return r.extra != nil && r.extra.change != nil }
+
+// changeLocked returns the sum of the changes of r, which is zero if there were none.
+func (r *Run) changeLocked() record.Change {
+	if !r.changedLocked() {
+		return record.Change{}
+	}
+	return r.extra.change.Change
+}
+
+// onHoldLocked reports whether a user has held r.
+func (r *Run) onHoldLocked() bool { return r.changedLocked() && r.extra.change.Held }
+
+// runChange is the state of a run that was changed.
+type runChange struct {
+	record.Change
+	replaced bell
+}
+
+// setChangeLocked gives r the sum of its changes. No task of r may be in a queue.
+func (r *Run) setChangeLocked(c record.Change) {
+	if !r.changedLocked() {
+		r.allocExtraLocked().change = &runChange{}
+	}
+	r.extra.change.Change = c
+	r.extra.change.replaced.ring()
+
+	if c.Priority != nil {
+		r.Boost = int32(*c.Priority - r.Options.Priority)
+	}
+}
+
+// applyChangeLocked lets a new sum of changes take effect. The tasks that have not started return to the pacing, which
+// queues them with the new priority as far as the hold and the limit allow.
+func (r *Run) applyChangeLocked(c record.Change) {
+	m := r.m
+	wasHeld := r.onHoldLocked()
+
+	var unsent []*task
+	ahead := map[*wire.Link][]wire.Key{}
+	for _, t := range r.tasksLocked() {
+		switch {
+		case t.Stop != 0 || t.restarting():
+		case t.Queued() || t.Step == schedule.Assigned || t.Step == schedule.Recording:
+			unsent = append(unsent, t)
+		case t.Step == schedule.Offered || t.Step == schedule.Accepted:
+			if l := t.worker().link; l != nil { // otherwise Accept recalls it on the next link
+				ahead[l] = append(ahead[l], t.key())
+			}
+		}
+	}
+
+	for _, t := range unsent {
+		m.sched.Release(&t.Task)
+	}
+	r.setChangeLocked(c)
+	r.postponeLocked(unsent)
+
+	for l, keys := range ahead {
+		for part := range slices.Chunk(keys, 1000) {
+			l.SendRecall(part)
+		}
+	}
+
+	if r.batch != nil {
+		r.batch.resultsTaken.ring() // Add may have room for more tasks
+	}
+	if r.keepsTimesLocked() {
+		r.extra.start.describeLocked()
+		r.extra.start.ranNow.ring()
+	}
+	if c.Held && !wasHeld {
+		r.noticeLocked(fmt.Sprint("held ", c.Released), "waiting: "+r.holdText())
+	}
+
+	s := r.settingsLocked()
+	m.cfg.log().Info("tasks: run changed", "run", r.id, "held", s.Held, "priority", s.Priority, "at_once", s.AtOnce)
+}
+
+// holdText returns the reason why the tasks of a held run wait.
+func (r *Run) holdText() string {
+	return "it is held; to continue: scagent change -release " + r.id.Short()
+}
+
+// awaitReleaseLocked returns when r is not held. It releases the lock while it waits.
+func (r *Run) awaitReleaseLocked(ctx context.Context) error {
+	for r.onHoldLocked() {
+		if err := r.m.waitLocked(ctx, &r.extra.change.replaced, forever); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// settingsLocked returns the settings that are in force for r. They are zero if r has ended.
+func (r *Run) settingsLocked() Settings {
+	if r.hasEndedLocked() {
+		return Settings{}
+	}
+
+	c := r.changeLocked()
+	s := Settings{Held: c.Held, Priority: r.Options.Priority + int(r.Boost)}
+	pace := r.Options.Pace
+	switch {
+	case c.AtOnce != nil:
+		s.AtOnce = *c.AtOnce
+	case pace != nil && (pace.Limit > 0 || pace.Share > 0 || pace.Pause > 0):
+		s.AtOnce = pace.AtOnce(int(r.count))
+	case r.batch != nil && r.batch.limit < leastBatchWindow:
+		s.AtOnce = r.batch.limit
+	}
+	return s
+}
+
+// settingsOf returns the settings of the run with an id. They are zero if the run is not open.
+func (m *Master) settingsOf(id tasks.ID) Settings {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if r := m.store.run(id); r != nil {
+		return r.settingsLocked()
+	}
+	return Settings{}
+}
+
+// storedChange returns the sum of the changes of a durable run, also of one that has ended.
+func (m *Master) storedChange(run tasks.ID) (record.Change, error) {
+	c, err := record.Read[record.Change](m.cfg.Journal, record.KindChange, run)
+	if errors.Is(err, journal.ErrNone) {
+		return record.Change{}, nil
+	}
+	if err != nil {
+		return record.Change{}, fmt.Errorf("the change of run %s: %w", run, err)
+	}
+	return *c, nil
+}
+
+// readChanges reads the changes of all runs. A run whose change cannot be read is held, because it may have been.
+func (rs *restore) readChanges() {
+	rs.changes = map[tasks.ID]record.Change{}
+	for id, b := range rs.Records(record.KindChange, tasks.ID{}) {
+		var c record.Change
+		if err := record.Decode(b, &c); err != nil {
+			rs.m.cfg.log().Warn("tasks: the change of a run cannot be read, so the run is held", "run", id, "err", err)
+			c = record.Change{Held: true}
+		}
+		rs.changes[id] = c
+	}
+}
+
+// restoreChange gives a restored run its change, if it has one.
+func (rs *restore) restoreChange(r *Run) {
+	if c, changed := rs.changes[r.id]; changed {
+		r.setChangeLocked(c)
+	}
+}
