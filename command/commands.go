@@ -35,6 +35,7 @@ func commands() []subcommand {
 		{name: "wait", synopsis: "wait for tasks; exit status as submit's", action: jobs.WaitCommand},
 		{name: "fetch", synopsis: "bring back the files that a detached run has made", action: jobs.FetchCommand},
 		{name: "cancel", synopsis: "stop what runs, drop what is queued", action: jobs.CancelCommand},
+		{name: "change", synopsis: "hold or release a job, or change its priority or its limit", action: jobs.ChangeCommand},
 		{name: "retry", synopsis: "run the tasks of a job once more that did not succeed", action: retry.Command},
 		{name: "keep", synopsis: "name the hosts that keep detached jobs, or list them", action: admin.KeepCommand},
 		{name: "event", synopsis: "send an event on the bus, or ask for replies", action: admin.EventCommand},

@@ -277,7 +277,7 @@ func (a *agentValues) completeOperand(name string, m *manual, n int, last string
 	case n == 0 && len(m.words()) > 0:
 		return candidatesOf(m.words()...)
 	case slices.ContainsFunc(strings.Fields(m.Usage), func(w string) bool { return w == "ID" || w == "ID…" }):
-		return a.runIDs(name == "cancel" || name == "wait", last)
+		return a.runIDs(name == "cancel" || name == "change" || name == "wait", last)
 	}
 	return filesFor(m.Usage)
 }

@@ -30,6 +30,7 @@
 //	GET  /v1/tasks/{id}           TaskStatus, or RunStatus for the id of a run
 //	GET  /v1/tasks/{id}/output    bytes: ?stream=stdout|stderr &follow=1
 //	POST /v1/tasks/{id}/cancel    CancelRequest (optional) → Stopped; a task or a run
+//	POST /v1/tasks/{id}/change    tasks.Change → RunSummary; holds a job, or replaces its priority or its limit
 //	GET  /v1/tasks/{id}/retry     RetryPreview; with ?inputs=1 also the inputs of a batch
 //	POST /v1/tasks/{id}/retry     RetryRequest (optional) → Submitted; the next round of the job, with the tasks
 //	                              that ended without success. If there are none, all run again as a new job

@@ -146,6 +146,7 @@ const (
 	CodeNotRepeatable     = schema.CodeNotRepeatable
 	CodeNothingToRepeat   = schema.CodeNothingToRepeat
 	CodeOwnerAway         = schema.CodeOwnerAway
+	CodeEnded             = schema.CodeEnded
 	CodeSealed            = schema.CodeSealed
 	CodeSeveralIDs        = schema.CodeSeveralIDs
 	CodeSeveralMembers    = schema.CodeSeveralMembers

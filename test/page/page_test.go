@@ -92,6 +92,30 @@ func TestPage(t *testing.T) {
 		p.sees(".about", "2 cancelled")
 	})
 
+	t.Run("a job is held, changed and released", func(t *testing.T) {
+		p := &tab{t: t, b: p.b}
+		for name, command := range map[string][]string{
+			"later task": {"submit", "-detach", "-at", "+1h", "-name", "later task", "true"},
+			"later list": {"map", "-detach", "-at", "+1h", "-name", "later list", "true", ":::", "1", "2"},
+		} {
+			view := map[string]string{"submit": ".one", "map": ".whole"}[command[0]]
+			id := c.run(command...)
+			p.click(".runs .row", name)
+			p.sees(view+" h2", name)
+			p.click(view+" button", "Hold")
+			p.sees(view+" .about", "it is held")
+
+			p.click(view+" button", "Change…")
+			p.text(`document.getElementById('at-once').value = '3'`)
+			p.click(".submit .main", "")
+			p.sees(view+" .about", "held, at most 3 at once")
+
+			p.click(view+" button", "Release")
+			p.sees(view+" .about", "it starts at")
+			c.run("cancel", id)
+		}
+	})
+
 	t.Run("a task that a command has cancelled is stopping", func(t *testing.T) {
 		p := &tab{t: t, b: p.b}
 		id := c.run("submit", "-detach", "-name", "stubborn", "-grace", "10s", "-timeout", "1h", "-shell", "trap '' TERM; echo ready; sleep 60")

@@ -27,6 +27,7 @@ const (
 	CodeFull         = "full"
 	CodeNotKept      = "not_kept"
 	CodeSealed       = "sealed"
+	CodeEnded        = "ended"
 	CodeDraining     = "draining"
 	CodeClosing      = "closing"
 	CodeStarting     = "starting"
@@ -75,6 +76,7 @@ var sentinels = []struct {
 	{tasks.ErrFull, CodeFull, http.StatusServiceUnavailable},
 	{tasks.ErrNotKept, CodeNotKept, http.StatusInsufficientStorage},
 	{tasks.ErrSealed, CodeSealed, http.StatusConflict},
+	{tasks.ErrEnded, CodeEnded, http.StatusConflict},
 	{tasks.ErrDraining, CodeDraining, http.StatusServiceUnavailable},
 	{tasks.ErrUnknown, CodeUnknownTask, http.StatusNotFound},
 	{taskerr.ErrMasterClosed, CodeClosing, http.StatusServiceUnavailable},

@@ -432,6 +432,11 @@ type RunSummary struct {
 	Search      bool `json:"search,omitempty"`   // it halts after a number of successes
 	Found       bool `json:"found,omitempty"`    // it has had these successes, and so is a success whatever the counts are
 
+	// The values in force of what a tasks.Change can replace. A run that has ended has none.
+	Held     bool `json:"held,omitempty"`
+	Priority int  `json:"priority,omitempty"`
+	AtOnce   int  `json:"at_once,omitempty"` // 0: no limit
+
 	RetryOf tasks.ID `json:"retry_of,omitzero"` // the first run of the job, if this run is a retry
 	// Retries has the ids of the retries of a job, the oldest first. Only answers to job=1 have them. Pointers keep
 	// the summary comparable.

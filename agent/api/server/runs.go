@@ -110,6 +110,9 @@ func summaryOf(s master.Summary) schema.RunSummary {
 		Search:      s.Search,
 		Found:       s.Found,
 		RetryOf:     s.RetryOf,
+		Held:        s.Settings.Held,
+		Priority:    s.Settings.Priority,
+		AtOnce:      s.Settings.AtOnce,
 	}
 	if s.Only != nil {
 		t := schema.BriefOf(s.Only)

@@ -2,6 +2,7 @@
 
 import { cancelButton, retryButton, whyNoRetry } from './actions.js';
 import { get, tasksOf } from './api.js';
+import { changeButtons, settings } from './change.js';
 import { el, fill, say, throttle } from './dom.js';
 import { count, plural, seconds } from './format.js';
 import { Files } from './files.js';
@@ -166,7 +167,7 @@ export class Detail {
 		setTitle(title);
 		fill(this.about,
 			el('div.title', el('a.back', { href: '#/tasks' }, '← Runs'), el('h2.line', { tabIndex: -1, title: r?.command }, title),
-				r && (r.finished_at ? this.whyNot === '' && retryButton(r) : r.queued + r.running > 0 && cancelButton(r))),
+				r && (r.finished_at ? this.whyNot === '' && retryButton(r) : r.queued + r.running > 0 && [changeButtons(r), cancelButton(r)])),
 			this.error && el('p.bad', this.error), r && this.facts(r),
 			!this.run && !list.length && el('p.note', 'Tasks appear here when they are submitted to this node: with “Run…”, with scagent submit or map, or by a program.'));
 		this.drawCauses(searching ? list.filter((t) => this.tasks.matches(t)) : list, searching);
@@ -183,6 +184,7 @@ export class Detail {
 			r.retry_of && el('p', 'This is a retry of ', el('a', { href: runAddress(r.retry_of) }, `run ${numberOf(r.retry_of)}`), '.'),
 			this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
 			el('p', runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} a second` : ` · ${Math.round(rate * 60)} a minute`), timeLeft(r) && el('b', ` · ${timeLeft(r)}`)),
+			settings(r) && el('p.note', `Settings: ${settings(r)}`),
 			r.waits && el(r.running ? 'p.note' : 'p.warn', 'Waits: ', r.waits),
 		];
 	}

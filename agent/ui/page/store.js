@@ -148,6 +148,9 @@ export function noteRetry() {
 	changed('retried');
 }
 
+// noteChange reads the runs after a change of a job, for which the agent sends no event.
+export const noteChange = () => readRuns();
+
 // mayBeRetried reports whether the job of a run may have more than n retries by now.
 export const mayBeRetried = (run, n) => !jobOf(run) || retries(jobOf(run)) > n;
 

@@ -2,6 +2,7 @@
 
 import { asRun, cancelButton, retryButton, whyNoRetry } from './actions.js';
 import { decode, get, stream } from './api.js';
+import { changeButtons, settings } from './change.js';
 import { el, fill, say, sleep } from './dom.js';
 import { Files } from './files.js';
 import { bytes, clock, plural, seconds, took } from './format.js';
@@ -109,20 +110,22 @@ export class TaskView {
 	draw() {
 		const t = this.task;
 		const title = t ? `Task ${numberOf(t.run)}/${t.index + 1}: ${t.input || label(t)}` : 'Task';
+		const job = t && isOpen(t) && jobOf(t.run);
 		setTitle(title);
 		fill(this.about,
 			el('div.title', el('a.back.always', { href: this.back[0] }, `← ${this.back[1]}`), el('h2.line', { tabIndex: -1, title: t?.command }, title),
-				t && (isOpen(t) ? cancelButton(asRun(t)) : this.whyNot === '' && retryButton(asRun(t)))),
-			this.error && el('p.bad', this.error), this.whyNot && el('p.note', this.whyNot), t && about(t));
+				job && job.count === 1 && changeButtons(job), t && (isOpen(t) ? cancelButton(asRun(t)) : this.whyNot === '' && retryButton(asRun(t)))),
+			this.error && el('p.bad', this.error), this.whyNot && el('p.note', this.whyNot), t && about(t, job));
 	}
 }
 
-function about(t) {
+function about(t, job) {
 	const open = isOpen(t);
 	const ran = t.started_at && t.state !== 'queued' && took(seconds(t.started_at, open ? null : t.finished_at));
 	return [
 		fields([
 			['State', el(hasFailed(t) ? 'span.bad' : 'span', el(`i.dot.${t.state}`), taskWord(t), !open && details(t) && `: ${details(t)}`)],
+			['Settings', job && settings(job)],
 			['Waits because', t.waits && el('span.warn', t.waits)],
 			['Command', el('code', t.command)], ['Worker', t.worker], ['Submitted', clock(t.queued_at)], ['Retries', t.retry && `${retries(t)}`],
 			['Time', open && [ran && `${ran} so far, `, timeLimit(t)]],

@@ -115,6 +115,7 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 	}
 
 	parts = append(parts, render.If(r.Interrupted && !r.Found, "interrupted"), render.If(r.Stopping, "stopping"), render.If(r.Found, "found"))
+	parts = append(parts, render.If(r.Held, "held"))
 	if r.Retries != nil {
 		parts = append(parts, fmt.Sprintf("%d %s", len(*r.Retries), tasks.Plural(len(*r.Retries), "retry", "retries")))
 	}
@@ -122,7 +123,7 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 	ran := r.Done + r.Failed + r.Lost
 	open := r.Queued + r.Running
 	isUnderWay := r.StartedAt != nil && ran > 0 && open > 0
-	if isUnderWay && !r.Growing && !r.Stopping {
+	if isUnderWay && !r.Growing && !r.Stopping && !r.Held {
 		since := now.Sub(r.StartedAt.Time)
 		left := time.Duration(float64(since) / float64(ran) * float64(open))
 		parts = append(parts, render.Duration(left.Round(time.Second))+" left")

@@ -61,11 +61,11 @@ func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) 
 	}
 
 	t, err := cl.Task(ctx, run.Tasks[0].ID)
-	return formatTask(&t, time.Now(), width), err
+	return formatTask(&t, &run.RunSummary, time.Now(), width), err
 }
 
 // formatTask returns all fields of a task except its output.
-func formatTask(t *api.TaskStatus, now time.Time, width int) string {
+func formatTask(t *api.TaskStatus, run *api.RunSummary, now time.Time, width int) string {
 	b := &render.Fields{}
 	b.Add("Task", t.ID.String())
 	b.Add("Run", t.Run.String())
@@ -85,6 +85,7 @@ func formatTask(t *api.TaskStatus, now time.Time, width int) string {
 
 	b.Add("Cancelled", render.Prefixed("by ", t.CancelledBy))
 	b.Add("Notice", t.Notice)
+	addSettings(b, run)
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
 	b.Add("Attempt", cmp.Or(render.If(t.Attempt > 0, fmt.Sprint(t.Attempt)), "none has started"))
@@ -172,6 +173,7 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 		b.Add("Notice", r.Tasks[i].Worker+": "+r.Tasks[i].Notice)
 	}
 
+	addSettings(b, &r.RunSummary)
 	b.Add("Waits", r.Waits)
 	for _, m := range r.Missing {
 		b.Add("Missing", m.Text)

@@ -47,7 +47,7 @@ func TestTasksTable(t *testing.T) {
 
 func TestStatusShowsAttempt(t *testing.T) {
 	for n, want := range map[uint32]string{0: "none has started", 1: "1", 3: "3"} {
-		text := formatTask(&api.TaskStatus{Attempt: n}, time.Now(), 0)
+		text := formatTask(&api.TaskStatus{Attempt: n}, &api.RunSummary{}, time.Now(), 0)
 		if got := strings.Join(strings.Fields(text), " "); !strings.HasSuffix(got, "Attempt: "+want) {
 			t.Errorf("the status of attempt %d is %q, want %q", n, got, want)
 		}

@@ -34,6 +34,8 @@ func (m *model) handleKey(k string, now time.Time) {
 		m.quit = true
 	case m.ask != nil:
 		m.answerQuestion(k)
+	case m.prompt != nil:
+		m.typeNumber(k)
 	case m.typing:
 		m.typeFilter(k, now)
 	case k == "q":
@@ -46,6 +48,8 @@ func (m *model) handleKey(k string, now time.Time) {
 		m.askCancel()
 	case k == "r":
 		m.askRetry()
+	case k == "h" || k == "p" || k == "j":
+		m.pressChange(k)
 	case m.output != nil:
 		m.pressOutput(k)
 	default:

@@ -38,6 +38,7 @@ type model struct {
 	help   bool
 	typing bool // the filter of the focused pane
 	ask    *wish
+	prompt *numberPrompt
 	quit   bool
 	wishes []wish // that Watch has not started yet
 
@@ -54,12 +55,14 @@ type lastAnswer struct {
 	cost time.Duration // time that the agent and this process took
 }
 
-// wish names a task or a run to be cancelled or, with again set, to be run once more.
+// wish names a task or a run to be cancelled or, with again set, to be run once more. With change set,
+// it names a run to be changed.
 type wish struct {
-	text  string // the question with which the user confirms it
-	id    tasks.ID
-	what  string
-	again bool
+	text   string // the question with which the user confirms it
+	id     tasks.ID
+	what   string
+	again  bool
+	change *tasks.Change
 }
 
 // newModel returns a model that shows nothing yet.

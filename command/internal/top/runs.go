@@ -10,6 +10,7 @@ import (
 	"github.com/gdamore/tcell/v3"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -149,7 +150,8 @@ func (r *run) detail(now time.Time) string {
 	if n := len(retriesOf(r.RunSummary)); n > 0 {
 		text += fmt.Sprintf(", %d %s", n, tasks.Plural(n, "retry", "retries"))
 	}
-	hasSteadyRate := !r.Growing && r.rate > 0 && r.ended() >= leastEnded
+	text += render.Prefixed(", ", r.settings())
+	hasSteadyRate := !r.Growing && !r.Held && r.rate > 0 && r.ended() >= leastEnded
 	if r.state == tasks.StateRunning && hasSteadyRate {
 		left := float64(r.Count-r.ended()) / r.rate
 		text += ", about " + durationText(time.Duration(left*float64(time.Second))) + " left"

@@ -139,6 +139,10 @@ func (m *model) drawFoot(g *canvas, now time.Time) {
 		}
 		g.paragraph(y-detailRows, detailRows, m.ask.text, styleWarn)
 		g.put(0, y, g.width, "enter: yes, cancel  esc: no", styleStrong)
+	case m.prompt != nil:
+		x := g.put(0, y, g.width, m.prompt.label+m.prompt.typed, styleStrong)
+		g.ShowCursor(x, y)
+		g.put(x+2, y, g.width, "enter: change  esc: no", styleFaint)
 	case m.typing:
 		x := g.put(0, y, g.width-30, "/"+m.lists[m.focus].filter, styleStrong)
 		g.ShowCursor(x, y)

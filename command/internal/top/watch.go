@@ -182,6 +182,9 @@ func (w *watcher) startRequests(ctx context.Context) {
 
 // fulfil sends the wish to the agent, and returns a notice about the outcome.
 func (k wish) fulfil(ctx context.Context, c *client.Client) string {
+	if k.change != nil {
+		return k.sendChange(ctx, c)
+	}
 	if k.again {
 		s, err := c.Retry(ctx, k.id, api.RetryRequest{})
 		if err != nil {

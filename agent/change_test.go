@@ -1,0 +1,59 @@
+package agent_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+func TestChangeSurvivesLossOfLeader(t *testing.T) {
+	inKeptPool(t, 5, func(t *testing.T, p *keptPool) {
+		k := p.keep("n3", "n4", "n5")
+		c := local(t, p.Cluster, 1)
+		run := p.handOver(c, 40).Run
+
+		hold := true
+		priority := 4
+		if err := p.Agent(2).Change(t.Context(), run, tasks.Change{Hold: &hold, Priority: &priority}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second) // the running tasks end
+		before, err := c.Run(t.Context(), run)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		p.switchOff(p.leader(k))
+		time.Sleep(30 * time.Second)
+		after, err := c.Run(t.Context(), run)
+		isUnchanged := after.Held && after.Priority == priority && after.Queued == before.Queued
+		if err != nil || !isUnchanged || after.Queued == 0 {
+			t.Fatalf("with the next leader the run is %+v, %v; want it held with %d queued", after.RunSummary, err, before.Queued)
+		}
+
+		hold = false
+		if err := p.Agent(2).Change(t.Context(), run, tasks.Change{Hold: &hold}); err != nil {
+			t.Fatal(err)
+		}
+		p.awaitDone(run, 40)
+	})
+}
+
+func TestChangeReachesJobOfAnotherAgent(t *testing.T) {
+	inKeptPool(t, 3, func(t *testing.T, p *keptPool) {
+		run := p.handOver(local(t, p.Cluster, 3), 5).Run
+
+		one := 1
+		job, err := local(t, p.Cluster, 1).Change(t.Context(), run, tasks.Change{AtOnce: &one})
+		if err != nil || job.AtOnce != 1 {
+			t.Fatalf("Change = %+v, %v; want a limit of 1", job, err)
+		}
+
+		p.awaitDone(run, 5)
+		if err := p.Agent(1).Change(t.Context(), run, tasks.Change{AtOnce: &one}); !errors.Is(err, tasks.ErrEnded) {
+			t.Errorf("Change of an ended job = %v, want ErrEnded", err)
+		}
+	})
+}

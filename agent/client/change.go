@@ -1,0 +1,24 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Change holds or releases a job or a schedule, or replaces its priority or its limit. It returns the job as it is then.
+// id is that of a run, or of its only task. The first id of a job stands for its open retries too. The error wraps
+// tasks.ErrEnded if the job has ended.
+func (c *Client) Change(ctx context.Context, id tasks.ID, change tasks.Change) (schema.RunSummary, error) {
+	s, err := ask[schema.RunSummary](ctx, c, http.MethodPost, "/v1/tasks/"+id.String()+"/change", nil, change)
+
+	var rejected *schema.Error
+	if errors.As(err, &rejected) && rejected.Code == schema.CodeNotFound { // an older agent lacks the route
+		rejected.Message = "the agent of this host, or the one that keeps " + id.Short() + ", is too old to change jobs; restart it with this version of scagent"
+		return s, rejected
+	}
+	return s, err
+}

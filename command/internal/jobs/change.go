@@ -1,0 +1,75 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/command/internal/top"
+	"github.com/scagent/scagent/tasks"
+)
+
+// ChangeCommand is "scagent change".
+var ChangeCommand = cmdutil.WithAgent(changeFlags, runChange)
+
+// changeOptions are the parsed arguments of change.
+type changeOptions struct {
+	cmdutil.Common
+	change tasks.Change
+}
+
+func changeFlags(o *changeOptions, f *cmdflag.Set) {
+	var hold, release bool
+	var priority, atOnce int
+	f.Bool(&hold, "hold", "start no more tasks of the job; a schedule leaves out its times")
+	f.Bool(&release, "release", "end a hold")
+	f.Int(&priority, "priority", "give the tasks that have not started the priority `N`, from -32768 to 32767; larger goes first")
+	f.Int(&atOnce, "j", "limit the tasks that run at once to `N`; 0 removes the limit")
+	o.Common.Define(f)
+
+	f.Finish = func(operands []string) error {
+		if hold || release {
+			o.change.Hold = &hold
+		}
+		if f.IsSet("priority") {
+			o.change.Priority = &priority
+		}
+		if f.IsSet("j") {
+			o.change.AtOnce = &atOnce
+		}
+
+		switch {
+		case hold && release:
+			return errors.New("-hold and -release exclude each other")
+		case o.change == tasks.Change{}:
+			return errors.New("want at least one of -hold, -release, -priority and -j before the ids")
+		}
+		if err := o.change.Validate(); err != nil {
+			return err
+		}
+		return CheckIDs(operands)
+	}
+}
+
+// runChange changes jobs.
+func runChange(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *changeOptions, ids []string) (int, error) {
+	return eachID(ctx, e, cl, ids, func(id tasks.ID) error {
+		job, err := cl.Change(ctx, id, o.change)
+		if err != nil {
+			return err
+		}
+		return o.Report(e, &job, "%s: %s", job.Run.Short(), top.ChangeText(o.change, &job))
+	})
+}
+
+// addSettings adds the hold, the priority and the limit of an open run, unless they are the defaults.
+func addSettings(b *render.Fields, r *api.RunSummary) {
+	b.Add("Held", render.If(r.Held, "yes"))
+	b.Add("Priority", render.If(r.Priority != 0, fmt.Sprint(r.Priority)))
+	b.Add("At once", render.If(r.AtOnce > 0, fmt.Sprint("at most ", r.AtOnce)))
+}

@@ -1,0 +1,132 @@
+package top
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxDigits bounds the text of a numberPrompt, so that the number fits 32 bits.
+const maxDigits = 9
+
+// numberPrompt asks for the new priority or the new limit of a run.
+type numberPrompt struct {
+	label   string
+	typed   string
+	run     tasks.ID
+	isLimit bool
+}
+
+// ChangeText describes the outcome of a change. job is the answer of the agent.
+func ChangeText(c tasks.Change, job *api.RunSummary) string {
+	var parts []string
+	switch {
+	case job.Held:
+		parts = append(parts, "held")
+	case c.Hold != nil && !*c.Hold:
+		parts = append(parts, "released")
+	}
+
+	if c.Priority != nil {
+		parts = append(parts, fmt.Sprint("priority ", *c.Priority))
+	}
+
+	allowed := math.MaxInt
+	switch {
+	case c.AtOnce == nil:
+	case *c.AtOnce == 0:
+		parts = append(parts, "no limit of tasks at once")
+	default:
+		allowed = *c.AtOnce
+		parts = append(parts, fmt.Sprintf("at most %d at once", allowed))
+	}
+
+	text := render.JoinNonEmpty(", ", parts...)
+	if job.Held && job.Running > 0 || job.Running > allowed {
+		text += fmt.Sprintf("; %d running %s", job.Running, tasks.Plural(job.Running, "task continues", "tasks continue"))
+	}
+	return text
+}
+
+// settings returns the hold, the priority and the limit of the run, without those that have their defaults.
+func (r *run) settings() string {
+	return render.JoinNonEmpty(", ",
+		render.If(r.Held, "held"),
+		render.If(r.Priority != 0, fmt.Sprint("priority ", r.Priority)),
+		render.If(r.AtOnce > 0, fmt.Sprintf("at most %d at once", r.AtOnce)))
+}
+
+// pressChange handles a key that changes the selected run: h, p or j.
+func (m *model) pressChange(k string) {
+	r := m.run()
+	if r == nil || m.output != nil || m.focus == paneMembers {
+		m.notice = k + " changes a run: choose one with tab and the arrows"
+		return
+	}
+
+	what := "run " + r.Run.Short()
+	switch {
+	case r.FinishedAt != nil:
+		m.notice = what + " has ended: there is nothing to change"
+	case k == "h":
+		hold := !r.Held
+		m.wishChange(r.Run, tasks.Change{Hold: &hold})
+	case k == "p":
+		m.prompt = &numberPrompt{label: fmt.Sprintf("priority of %s (now %d): ", what, r.Priority), run: r.Run}
+	default:
+		m.prompt = &numberPrompt{label: fmt.Sprintf("limit of %s (now %d; 0: none): ", what, r.AtOnce), run: r.Run, isLimit: true}
+	}
+}
+
+// typeNumber handles a key while the prompt is open.
+func (m *model) typeNumber(k string) {
+	p := m.prompt
+	switch {
+	case k == "Enter":
+		m.prompt = nil
+		m.submitNumber(p)
+	case k == "Esc":
+		m.prompt = nil
+		m.notice = "nothing was changed"
+	case k == "Backspace":
+		_, n := utf8.DecodeLastRuneInString(p.typed)
+		p.typed = p.typed[:len(p.typed)-n]
+	case utf8.RuneCountInString(k) == 1 && len(p.typed) < maxDigits:
+		p.typed += k
+	}
+}
+
+// submitNumber asks for the change that was typed. The agent checks the range.
+func (m *model) submitNumber(p *numberPrompt) {
+	n, err := strconv.Atoi(p.typed)
+	switch {
+	case err != nil:
+		m.notice = "nothing was changed: want a whole number"
+	case p.isLimit:
+		m.wishChange(p.run, tasks.Change{AtOnce: &n})
+	default:
+		m.wishChange(p.run, tasks.Change{Priority: &n})
+	}
+}
+
+func (m *model) wishChange(run tasks.ID, c tasks.Change) {
+	what := "run " + run.Short()
+	m.notice = "changing " + what
+	m.wishes = append(m.wishes, wish{id: run, what: what, change: &c})
+}
+
+// sendChange sends a wish with a change to the agent, and returns a notice about the outcome.
+func (k wish) sendChange(ctx context.Context, c *client.Client) string {
+	job, err := c.Change(ctx, k.id, *k.change)
+	if err != nil {
+		return fmt.Sprintf("%s is not changed: %v", k.what, err)
+	}
+	return k.what + ": " + ChangeText(*k.change, &job)
+}
