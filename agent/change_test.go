@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -43,7 +44,11 @@ func TestChangeSurvivesLossOfLeader(t *testing.T) {
 
 func TestChangeReachesJobOfAnotherAgent(t *testing.T) {
 	inKeptPool(t, 3, func(t *testing.T, p *keptPool) {
-		run := p.handOver(local(t, p.Cluster, 3), 5).Run
+		s, err := local(t, p.Cluster, 3).Submit(t.Context(), api.SubmitRequest{Task: napTask(0)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		run := s.Run
 
 		one := 1
 		job, err := local(t, p.Cluster, 1).Change(t.Context(), run, tasks.Change{AtOnce: &one})
@@ -51,7 +56,7 @@ func TestChangeReachesJobOfAnotherAgent(t *testing.T) {
 			t.Fatalf("Change = %+v, %v; want a limit of 1", job, err)
 		}
 
-		p.awaitDone(run, 5)
+		p.awaitDone(run, 1)
 		if err := p.Agent(1).Change(t.Context(), run, tasks.Change{AtOnce: &one}); !errors.Is(err, tasks.ErrEnded) {
 			t.Errorf("Change of an ended job = %v, want ErrEnded", err)
 		}

@@ -123,6 +123,8 @@ func TestTaskHandlerRoutes(t *testing.T) {
 		ask(t, h, o.method, path, "", "Origin", "http://scagent").refused(403, "bad_origin")
 		served[o.method+o.path] = true
 	}
+	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/change", `{"hold":true}`).refused(http.StatusConflict, "ended")
+	served["POST/v1/tasks/ID/change"] = true
 	for path, methods := range paths() {
 		for _, method := range methods {
 			if served[method+strings.Replace(path, tasks.ID{1}.String(), "ID", 1)] {

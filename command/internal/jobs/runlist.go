@@ -115,7 +115,7 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 	}
 
 	parts = append(parts, render.If(r.Interrupted && !r.Found, "interrupted"), render.If(r.Stopping, "stopping"), render.If(r.Found, "found"))
-	parts = append(parts, render.If(r.Held, "held"))
+	parts = append(parts, render.If(r.Held && r.Running > 0, "held")) // otherwise Waits says it
 	if r.Retries != nil {
 		parts = append(parts, fmt.Sprintf("%d %s", len(*r.Retries), tasks.Plural(len(*r.Retries), "retry", "retries")))
 	}
