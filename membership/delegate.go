@@ -120,7 +120,7 @@ func (d *delegate) NotifyJoin(n *memberlist.Node) {
 	}
 
 	if _, known := d.pool.processOf(n.Name); !known {
-		d.pool.surge.add(n.Name)
+		d.pool.surge.add(n.Name, d.pool.overload.recent())
 	}
 	d.pool.changeRoster(func(r *roster) { r.markAlive(n.Name, m, time.Now()) })
 	d.pool.memberJoined.Send()

@@ -41,6 +41,7 @@ type Pool struct {
 	surveys   *surveys
 	peers     *peers
 	surge     *surge
+	overload  overload
 	tally     tally
 	seeds     atomic.Pointer[[]seed] // see SetSeeds
 	transport *transport

@@ -17,6 +17,9 @@ const (
 	surgeBurst = 16
 	surgeRate  = 1 // per second
 
+	// A surge ends when no member has joined for surgeGap.
+	surgeGap = 3 * time.Second
+
 	// surgeRepeats is how often a node sends the announcement of a member that has joined in a surge.
 	surgeRepeats = 3
 
@@ -31,6 +34,7 @@ type surge struct {
 	mu      sync.Mutex // guards the fields below
 	limited map[string]*repeats
 	used    time.Time // last use of an entry of limited
+	joined  time.Time // last join in a surge
 }
 
 // repeats counts the announcements of a process.
@@ -44,13 +48,17 @@ func newSurge() *surge {
 }
 
 // add records a process that this node has not known before.
-func (s *surge) add(name string) {
-	if affordable := s.joins.Allow(); affordable {
+func (s *surge) add(name string, overloaded bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	withinRate := s.joins.Allow()
+	continues := time.Since(s.joined) < surgeGap
+	if withinRate && !continues && !overloaded {
 		return
 	}
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.joined = time.Now()
 	if len(s.limited) < MaxMembers {
 		s.limited[name] = new(repeats)
 		s.used = time.Now()

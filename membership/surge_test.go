@@ -46,7 +46,7 @@ func TestSurgeLimitsOnlyTheFirstAnnouncementOfAProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSurge()
 		for i := range surgeBurst + 3 {
-			s.add(testID(i))
+			s.add(testID(i), false)
 		}
 		limited := testID(surgeBurst)
 		refuting := testID(surgeBurst + 1)
@@ -107,6 +107,27 @@ func TestLongListOfSeedsCausesFewJoins(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		if joins := n.Stats().Joins; joins >= count {
 			t.Errorf("%d push/pulls for %d seeds, want fewer", joins, count)
+		}
+	})
+}
+
+func TestSurgeLastsUntilJoinsPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSurge()
+		for i := range surgeBurst + 1 {
+			s.add(testID(i), false)
+		}
+
+		time.Sleep(surgeGap - time.Millisecond)
+		s.add("soon", false)
+		time.Sleep(surgeGap)
+		s.add("late", false)
+		s.add("overloaded", true)
+
+		for name, want := range map[string]bool{"soon": true, "late": false, "overloaded": true} {
+			if limited := s.limited[name] != nil; limited != want {
+				t.Errorf("%s: limited is %v; want %v", name, limited, want)
+			}
 		}
 	})
 }

@@ -51,6 +51,7 @@ type syncer struct {
 func (s *syncer) run() {
 	p := s.pool
 	for s.agreed < syncAgreements && s.futile < futileSyncs {
+		p.pauseIfOverloaded()
 		if !p.sleep(jitter(s.interval())) {
 			return
 		}

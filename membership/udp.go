@@ -95,4 +95,6 @@ func (d *delegate) NotifyPingComplete(n *memberlist.Node, took time.Duration, pa
 	if id, _, ok := guard.SplitName(n.Name); ok {
 		d.pool.NoteRoundTrip(id, took)
 	}
+
+	d.pool.pauseIfOverloaded() // memberlist starts its next probe after this call, and holds no lock
 }

@@ -172,7 +172,8 @@ func (p *Pool) viewLoop() {
 			return
 		case <-p.rosterChanged:
 		case applied = <-p.viewWaiters:
-		case <-tick:
+		case due := <-tick:
+			p.overload.noteTimer(due)
 			p.expire()
 			p.gossipFigures()
 		}
