@@ -20,8 +20,10 @@ import (
 //   - loopback
 //
 // The others are of the same interfaces: the named one, or first those on a LAN. One address of each
-// comes first, then one of each further network. Addresses of the loopback interface are last, because
-// several hosts may have the same.
+// comes first, then one of each further network.
+//
+// Addresses that were added to the loopback interface count only if it is named, because all hosts
+// behind a load balancer have the same one there.
 //
 // IPv4 is preferred; IPv6 counts only if bound is [::]. OwnAddrs reads the tables of the system, and
 // sends no packets.
@@ -56,12 +58,10 @@ func ownAddrs(bound netip.Addr, name string, max int, interfaces []iface, routes
 		return list, nil
 	}
 
-	lan, others := selectIfaces(interfaces, name)
-	cards := slices.DeleteFunc(slices.Clone(lan), func(i iface) bool { return i.kind == "loopback" })
-	loopbacks := slices.DeleteFunc(lan, func(i iface) bool { return i.kind != "loopback" })
+	lan, others := addressSources(interfaces, name)
 
 	// In each group, one address of each interface comes before those of its further networks.
-	for _, group := range [][]iface{cards, others, loopbacks} {
+	for _, group := range [][]iface{lan, others} {
 		var further []netip.Addr
 		for _, ipv6 := range families(bound) {
 			for _, i := range group {
@@ -83,6 +83,27 @@ func ownAddrs(bound netip.Addr, name string, max int, interfaces []iface, routes
 	return unique[:min(len(unique), max)], nil
 }
 
+// addressSources returns the interfaces of selectIfaces with the addresses that a node may announce. Dummy
+// interfaces are last on the LAN, because they too may have the address of a load balancer.
+func addressSources(all []iface, name string) (lan, others []iface) {
+	selected, others := selectIfaces(all, name)
+
+	var dummies []iface
+	for _, i := range selected {
+		if i.kind == "loopback" && name == "" {
+			i.addrs = slices.DeleteFunc(slices.Clone(i.addrs), func(a netip.Addr) bool { return !a.IsLoopback() })
+			i.prefixes = nil
+		}
+
+		if i.kind == "dummy" {
+			dummies = append(dummies, i)
+		} else {
+			lan = append(lan, i)
+		}
+	}
+	return append(lan, dummies...), others
+}
+
 // families returns the address families that bound permits, IPv4 first. An element is true for
 // IPv6.
 func families(bound netip.Addr) []bool {
@@ -94,7 +115,7 @@ func families(bound netip.Addr) []bool {
 
 // chooseAddr returns the first address of OwnAddrs for given interfaces and routes.
 func chooseAddr(bound netip.Addr, name string, interfaces []iface, routes []route) (netip.Addr, error) {
-	lan, others := selectIfaces(interfaces, name)
+	lan, others := addressSources(interfaces, name)
 	want := netip.Addr.IsPrivate
 
 	if name != "" {

@@ -90,6 +90,34 @@ func TestChooseAddr(t *testing.T) {
 	}
 }
 
+func TestAddressOfLoadBalancerIsNotAnnounced(t *testing.T) {
+	var (
+		lo    = iface{name: "lo", kind: "loopback", addrs: addrs("127.0.0.1", "10.9.9.9", "169.254.9.9", "::1", "fd00::9")}
+		dummy = iface{name: "vip0", kind: "dummy", addrs: addrs("10.9.9.8")}
+		eth0  = iface{name: "eth0", addrs: addrs("192.168.1.7")}
+		vpn   = iface{name: "mesh0", kind: "wireguard", tunnel: true, addrs: addrs("10.99.0.1")}
+	)
+	for _, c := range []struct {
+		name, iface string
+		interfaces  []iface
+		routes      []route
+		want        string
+	}{
+		{"no default route", "", []iface{lo, eth0}, nil, "[192.168.1.7]"},
+		{"default route", "", []iface{lo, eth0}, []route{{iface: "eth0"}}, "[192.168.1.7]"},
+		{"default route through lo", "", []iface{lo, eth0}, []route{{iface: "lo"}}, "[192.168.1.7]"},
+		{"only a VPN", "", []iface{lo, vpn}, nil, "[10.99.0.1]"},
+		{"no network", "", []iface{lo}, nil, "[127.0.0.1]"},
+		{"dummy after the card", "", []iface{lo, dummy, eth0}, nil, "[192.168.1.7 10.9.9.8]"},
+		{"lo named", "lo", []iface{lo, eth0}, nil, "[10.9.9.9 fd00::9]"},
+	} {
+		got, err := ownAddrs(netip.IPv6Unspecified(), c.iface, 4, c.interfaces, c.routes)
+		if err != nil || fmt.Sprint(got) != c.want {
+			t.Errorf("%s: %v, %v; want %s", c.name, got, err, c.want)
+		}
+	}
+}
+
 func TestOwnAddrsOfThisMachine(t *testing.T) {
 	for _, bound := range []string{"127.0.0.1", "192.0.2.9", "::1"} {
 		if got, err := OwnAddrs(netip.MustParseAddr(bound), "no such interface", 1); err != nil || got[0].String() != bound {
@@ -144,7 +172,7 @@ func TestOwnAddrs(t *testing.T) {
 			{name: "eth1", addrs: addrs("10.1.0.7", "10.1.0.8", "192.168.50.1"), prefixes: []netip.Prefix{
 				netip.MustParsePrefix("10.1.0.7/24"), netip.MustParsePrefix("10.1.0.8/24"), netip.MustParsePrefix("192.168.50.1/24")}},
 			{name: "eth2", addrs: addrs("10.2.0.7")},
-		}, 4, "[10.1.0.7 10.2.0.7 192.168.50.1 10.9.9.9]"},
+		}, 4, "[10.1.0.7 10.2.0.7 192.168.50.1]"},
 		{"VPN last, containers never", "::", "", append([]iface{
 			{name: "mesh0", kind: "wireguard", tunnel: true, addrs: addrs("10.99.0.1")},
 			{name: "hassio", kind: "bridge", addrs: addrs("172.30.32.1")},
