@@ -23,6 +23,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/beacon"
+	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -69,6 +70,7 @@ type Agent struct {
 	invitations invitations
 	runAs       *process.User  // user that tasks run as; nil: the agent's own
 	runners     *host.Runners  // nil without the role worker
+	gpus        *facts.GPUs    // nil without the role worker
 	worker      *worker.Worker // nil without the role
 	health      *doctor.Health
 	mounts      *host.Mounts // nil without the role worker

@@ -9,18 +9,22 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 	"time"
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/policy"
 )
 
 // twoGPUs describes two GPUs of NVIDIA for the agents of a test, and returns the file of the first.
 func twoGPUs(t *testing.T) (first string) {
+	clearGPUVariables(t)
+
 	root := t.TempDir()
 	for _, uuid := range []string{"bb", "aa"} {
 		first = filepath.Join(root, "proc/driver/nvidia/gpus", uuid, "information")
@@ -30,6 +34,14 @@ func twoGPUs(t *testing.T) (first string) {
 	}
 	t.Cleanup(agent.ReadGPUsFrom(root))
 	return first
+}
+
+// clearGPUVariables removes the variables that select GPUs until the test ends.
+func clearGPUVariables(t *testing.T) {
+	for _, name := range facts.Selectors {
+		t.Setenv(name, "") // restores the variable after the test
+		os.Unsetenv(name)
+	}
 }
 
 // holdGPU holds its resources for a minute, and returns its variables.
@@ -99,6 +111,46 @@ func TestTwoTasksGetDifferentGPUs(t *testing.T) {
 	})
 }
 
+func TestAgentStaysWithinInheritedGPUs(t *testing.T) {
+	twoGPUs(t)
+	t.Setenv(facts.CUDADevices, "1")
+
+	synctest.Test(t, func(t *testing.T) {
+		c := agenttest.New(t, 1, withHold, func(_ int, cfg *agent.Config) { cfg.Resources = tasks.Resources{tasks.GPU: 2} })
+		synctest.Wait() // until the master knows its own worker
+		if got := resourcesOf(c.Agent(1), "n1"); got[tasks.GPU] != 1 {
+			t.Errorf("n1 has %v, want one GPU", got)
+		}
+
+		got := variablesOf(t, c.Agent(1), holding("gpu=1", tasks.Any()), holding("", tasks.Any()))
+		want := []string{"map[CUDA_VISIBLE_DEVICES:1 SCAGENT_RESOURCE_GPU:0]", "map[CUDA_VISIBLE_DEVICES:1]"}
+		if !slices.Equal(got, want) {
+			t.Errorf("the tasks had %q, want %q", got, want)
+		}
+	})
+}
+
+func TestHidingLeavesGivenAMDGPUVisible(t *testing.T) {
+	clearGPUVariables(t)
+
+	root := t.TempDir()
+	node := fstest.MapFS{"sys/class/kfd/kfd/topology/nodes/0/properties": {Data: []byte("simd_count 416\n")}}
+	if err := os.CopyFS(root, node); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(agent.ReadGPUsFrom(root))
+
+	synctest.Test(t, func(t *testing.T) {
+		c := agenttest.New(t, 1, withHold, withPolicy(policy.Policy{HideGPUs: true}))
+		synctest.Wait() // until the master knows its own worker
+
+		got := variablesOf(t, c.Agent(1), holding("gpu=1", tasks.Any()))
+		if want := "map[ROCR_VISIBLE_DEVICES:0 SCAGENT_RESOURCE_GPU:0]"; got[0] != want {
+			t.Errorf("the task had %s, want %s", got[0], want)
+		}
+	})
+}
+
 func TestFailedGPUIsAnnouncedAsGone(t *testing.T) {
 	first := twoGPUs(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -130,7 +182,7 @@ func TestConfigAndPolicyLimitResources(t *testing.T) {
 		if got, want := resourcesOf(c.Agent(2), "n1").Rounded(), "matlab=5,memory=1.0GB"; got != want {
 			t.Errorf("n1 has %s, want %s", got, want)
 		}
-		want := []string{"map[CUDA_VISIBLE_DEVICES: ROCR_VISIBLE_DEVICES:]", "map[CUDA_VISIBLE_DEVICES:GPU-aa ROCR_VISIBLE_DEVICES: SCAGENT_RESOURCE_GPU:0]"}
+		want := []string{"map[CUDA_VISIBLE_DEVICES: ROCR_VISIBLE_DEVICES:]", firstGPU}
 		if got := variablesOf(t, c.Agent(1), holding("", tasks.On("n2")), holding("gpu=1", tasks.Any())); !slices.Equal(got, want) {
 			t.Errorf("the tasks had %q, want %q", got, want)
 		}

@@ -26,7 +26,7 @@ func (a *Agent) openPool(ctx context.Context) error {
 	}
 
 	hostFacts := facts.Collect(ctx)
-	resources := host.FindResources(a.hostConfig(), hostFacts, a.worker)
+	resources := host.NewResources(a.hostConfig(), hostFacts, a.worker, a.gpus)
 	resources.Describe(&a.document.Document)
 	a.completeDocument()
 

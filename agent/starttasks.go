@@ -16,7 +16,6 @@ import (
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
-	"github.com/scagent/scagent/membership/facts"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
@@ -88,6 +87,7 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	a.document.Kinds = words[string](a.runners.Kinds())
 	a.health.Fitness = a.runners.Work
 	a.openMounts()
+	a.gpus = host.FindGPUs(a.hostConfig())
 
 	if a.worker, err = worker.New(a.workerConfig()); err != nil {
 		return err
@@ -135,9 +135,8 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.CheckDir = a.cfg.Policy.CheckDir
 	cfg.MaxRun = a.cfg.Policy.Limits.Wall()
 	cfg.MaxGrace = a.cfg.Policy.Limits.Grace()
-	if a.cfg.Policy.HideGPUs {
-		cfg.Env = map[string]string{facts.CUDADevices: "", facts.ROCmDevices: ""}
-	}
+	cfg.Env = a.gpus.EnvWithoutGPUs(a.cfg.Policy.HideGPUs)
+	cfg.GPUEnv = a.gpus.EnvOf
 
 	// The records of attempts.
 	if a.journal != nil {

@@ -10,17 +10,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Unit is one of the things that a resource counts, such as a GPU.
-type Unit struct {
-	Number int
-	// A task that gets the unit has Value in the list of its variable Variable. Both may be empty.
-	Variable, Value string
-}
-
 // resources has what the attempts of a worker share beside its slots. Worker.mu guards it.
 type resources struct {
 	have, used tasks.Resources
-	units      map[string][]Unit // without an entry, the units of a resource are numbered from 0
+	gpus       []int                         // the numbers of the GPUs; the units of other resources are numbered from 0
+	gpuEnv     func([]int) map[string]string // Config.GPUEnv
 	taken      map[unitKey]bool
 }
 
@@ -38,14 +32,14 @@ type share struct {
 	memoryBytes int64
 }
 
-// SetResources replaces the resources of the worker. Running attempts keep what they have. Queued attempts that need
-// more than there is are rejected.
-func (w *Worker) SetResources(have tasks.Resources, units map[string][]Unit) {
+// SetResources replaces the resources of the worker. gpus has a number for each GPU in have. Running attempts keep what
+// they have. Queued attempts that need more than there is are rejected.
+func (w *Worker) SetResources(have tasks.Resources, gpus []int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	w.resources.have = have
-	w.resources.units = units
+	w.resources.gpus = gpus
 	w.rejectUnfitLocked()
 }
 
@@ -104,14 +98,17 @@ func (r *resources) takeNeeds(s *share, needs tasks.Resources) {
 			continue
 		}
 
-		for _, u := range r.freeUnits(name)[:amount] {
-			r.hold(s, unitKey{name, u.Number})
-			lists[variable] = append(lists[variable], strconv.Itoa(u.Number))
-			lists[u.Variable] = append(lists[u.Variable], u.Value)
+		units := r.freeUnits(name)[:amount]
+		for _, n := range units {
+			r.hold(s, unitKey{name, n})
+			lists[variable] = append(lists[variable], strconv.Itoa(n))
+		}
+
+		if name == tasks.GPU && len(units) > 0 && r.gpuEnv != nil {
+			s.env = r.gpuEnv(units)
 		}
 	}
 
-	delete(lists, "") // of units without a variable
 	s.env = withLists(s.env, lists)
 }
 
@@ -130,13 +127,16 @@ func (r *resources) hold(s *share, k unitKey) {
 	s.units = append(s.units, k)
 }
 
-// freeUnits returns the units of a resource that no attempt has.
-func (r *resources) freeUnits(name string) []Unit {
-	units := slices.Clone(r.units[name])
-	for n := len(units); n < int(r.have[name]); n++ {
-		units = append(units, Unit{Number: n})
+// freeUnits returns the numbers of the units of a resource that no attempt has.
+func (r *resources) freeUnits(name string) []int {
+	var units []int
+	if name == tasks.GPU {
+		units = slices.Clone(r.gpus)
 	}
-	return slices.DeleteFunc(units, func(u Unit) bool { return r.taken[unitKey{name, u.Number}] })
+	for n := len(units); n < int(r.have[name]); n++ {
+		units = append(units, n)
+	}
+	return slices.DeleteFunc(units, func(n int) bool { return r.taken[unitKey{name, n}] })
 }
 
 // release is the reverse of take.

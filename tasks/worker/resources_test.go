@@ -35,8 +35,12 @@ func (h *holding) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 // withResources runs a test on a worker with two GPUs.
 func withResources(t *testing.T, slots int, test func(*testing.T, *rig, *holding)) {
 	h := &holding{attempts: map[uint32]*tasks.Attempt{}, ends: map[uint32]context.CancelFunc{}}
-	inRig(t, slots, func(c *Config) { c.Runners[tasks.Command] = h }, func(t *testing.T, r *rig) {
-		r.w.SetResources(tasks.Resources{tasks.GPU: 2, tasks.Memory: 8e9, tasks.Beside: 2}, map[string][]Unit{tasks.GPU: {{0, "V", "a"}, {1, "V", "b"}}})
+	configure := func(c *Config) {
+		c.Runners[tasks.Command] = h
+		c.GPUEnv = func(numbers []int) map[string]string { return map[string]string{"V": []string{"a", "b"}[numbers[0]]} }
+	}
+	inRig(t, slots, configure, func(t *testing.T, r *rig) {
+		r.w.SetResources(tasks.Resources{tasks.GPU: 2, tasks.Memory: 8e9, tasks.Beside: 2}, []int{0, 1})
 		test(t, r, h)
 	})
 }

@@ -40,8 +40,10 @@ type Config struct {
 	Check, CheckDir func(*tasks.Task) error
 	// MaxRun bounds the run time of an attempt, whatever its master requests; 0 is no bound.
 	MaxRun time.Duration
-	// Env has variables for all attempts. Those of resources replace them.
-	Env map[string]string
+	// Env has the variables of attempts without a GPU. GPUEnv returns those of an attempt that holds the
+	// GPUs with these numbers, and must not block. Default: no variables.
+	Env    map[string]string
+	GPUEnv func(numbers []int) map[string]string
 	// MaxGrace bounds tasks.Task.Grace; 0 is no bound.
 	MaxGrace time.Duration
 
@@ -174,6 +176,7 @@ func New(cfg Config) (*Worker, error) {
 	w.changed.L = &w.mu
 	w.resources.used = tasks.Resources{}
 	w.resources.taken = map[unitKey]bool{}
+	w.resources.gpuEnv = cfg.GPUEnv
 	w.stats = counters{ran: map[Ending]*histogram.Times{}, rejected: map[tasks.Code]uint64{}}
 
 	w.started = time.AfterFunc(time.Hour, w.sendStarted)

@@ -2,10 +2,7 @@ package host
 
 import (
 	"encoding/json"
-	"io/fs"
 	"maps"
-	"os"
-	"strconv"
 
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/membership"
@@ -15,27 +12,17 @@ import (
 	"github.com/scagent/scagent/tasks/worker"
 )
 
-// Files is the file system in which drivers describe GPUs. Only tests change it.
-var Files = os.DirFS("/")
-
 // Resources finds what a worker has beside its slots. Its methods must not be called concurrently.
 type Resources struct {
 	cfg    *Config
-	files  fs.FS
 	facts  facts.Facts
 	worker *worker.Worker // nil without the role
-	gpus   []facts.GPU    // at the start
+	gpus   *facts.GPUs    // nil without the role
 }
 
-// FindResources finds the GPUs of the host. w is nil in an agent without the role worker.
-func FindResources(cfg *Config, host facts.Facts, w *worker.Worker) *Resources {
-	r := &Resources{cfg: cfg, files: Files, facts: host, worker: w}
-
-	r.gpus = facts.GPUs(r.files)
-	if n, isSet := cfg.Resources[tasks.GPU]; isSet {
-		r.gpus = r.gpus[:min(len(r.gpus), int(n))]
-	}
-	return r
+// NewResources returns the resources of a host. w and gpus are nil in an agent without the role worker.
+func NewResources(cfg *Config, host facts.Facts, w *worker.Worker, gpus *facts.GPUs) *Resources {
+	return &Resources{cfg: cfg, facts: host, worker: w, gpus: gpus}
 }
 
 // Describe sets the facts and resources in a document, and gives the resources to the worker.
@@ -53,7 +40,7 @@ func (r *Resources) Describe(d *membership.Document) {
 	}
 
 	d.Resources = have
-	r.worker.SetResources(have, map[string][]worker.Unit{tasks.GPU: gpus})
+	r.worker.SetResources(have, gpus)
 }
 
 // updateFreeDisk measures the free space. It ignores changes of up to a tenth, because each change goes to all members.
@@ -70,21 +57,12 @@ func (r *Resources) updateFreeDisk() {
 	}
 }
 
-// current returns the resources without the GPUs that have failed.
-func (r *Resources) current() (have tasks.Resources, gpus []worker.Unit) {
+// current returns the resources without the GPUs that have failed, and the numbers of the others.
+func (r *Resources) current() (have tasks.Resources, gpus []int) {
 	have = tasks.Resources{tasks.Memory: int64(r.facts.Memory)}
 	maps.Copy(have, r.cfg.Resources)
 
-	for _, g := range r.gpus {
-		if g.Works(r.files) {
-			gpus = append(gpus, worker.Unit{Number: g.Number, Variable: g.Variable, Value: g.Value})
-		}
-	}
-
-	// The user may know of more GPUs than were found.
-	for n := len(r.gpus); n < int(have[tasks.GPU]); n++ {
-		gpus = append(gpus, worker.Unit{Number: n, Variable: facts.CUDADevices, Value: strconv.Itoa(n)})
-	}
+	gpus = r.gpus.Working()
 	have[tasks.GPU] = int64(len(gpus))
 	maps.DeleteFunc(have, func(_ string, n int64) bool { return n == 0 })
 

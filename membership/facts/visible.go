@@ -1,0 +1,191 @@
+package facts
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The variables that select GPUs. Each has a list of numbers or UUIDs, and an empty list hides all GPUs.
+//
+// A program for AMD applies two lists. ROCmDevices comes first. HIP then selects among the remaining GPUs by
+// hipDevices or, if that is not set, by CUDADevices. OpenCL uses openCLDevices there.
+const (
+	CUDADevices   = "CUDA_VISIBLE_DEVICES"
+	ROCmDevices   = "ROCR_VISIBLE_DEVICES"
+	hipDevices    = "HIP_VISIBLE_DEVICES"
+	openCLDevices = "GPU_DEVICE_ORDINAL"
+
+	// cudaOrder determines what the numbers in CUDADevices mean.
+	cudaOrder = "CUDA_DEVICE_ORDER"
+)
+
+// Selectors are the variables of a process that FindGPUs reads.
+var Selectors = []string{CUDADevices, ROCmDevices, hipDevices, openCLDevices, cudaOrder}
+
+func inheritedSelectors(lookupEnv func(string) (string, bool)) map[string]string {
+	inherited := map[string]string{}
+	for _, name := range Selectors {
+		if value, isSet := lookupEnv(name); isSet {
+			inherited[name] = value
+		}
+	}
+	return inherited
+}
+
+// isBounded reports whether the process has inherited a list of GPUs.
+func (s *GPUs) isBounded() bool {
+	return slices.ContainsFunc(Selectors, func(name string) bool {
+		_, isSet := s.inherited[name]
+		return isSet && name != cudaOrder
+	})
+}
+
+// visibleNVIDIA returns the GPUs of all that the inherited list selects.
+func (s *GPUs) visibleNVIDIA(all []GPU) []GPU {
+	if list, isSet := s.inherited[CUDADevices]; isSet {
+		return selectGPUs(all, list)
+	}
+	return all
+}
+
+// visibleAMD returns the GPUs of all that the inherited lists select.
+func (s *GPUs) visibleAMD(all []GPU) []GPU {
+	first, hasFirst := s.inherited[ROCmDevices]
+	if hasFirst {
+		all = selectGPUs(all, first)
+	}
+
+	for _, name := range []string{hipDevices, CUDADevices, openCLDevices} {
+		second, isSet := s.inherited[name]
+		if !isSet {
+			continue
+		}
+
+		if hasFirst && second == first { // a batch system writes one list into all variables
+			return all
+		}
+		return selectAgain(all, second)
+	}
+	return all
+}
+
+// selectGPUs returns a GPU for each entry of a list, up to the first entry that names no GPU of all.
+//
+// Each has its entry as its Value. A number must not be translated to a UUID: it counts only the GPUs that the cgroup of
+// the process may open, in an order that only the vendor's library knows.
+func selectGPUs(all []GPU, list string) (selected []GPU) {
+	for _, entry := range entriesOf(list) {
+		g, ok := gpuNamed(all, entry)
+		if !ok {
+			break
+		}
+		g.Value = entry
+		selected = append(selected, g)
+	}
+	return selected
+}
+
+// selectAgain applies the second list of AMD. The GPUs keep their values, which refer to the first list.
+func selectAgain(all []GPU, list string) (selected []GPU) {
+	for _, entry := range entriesOf(list) {
+		n, err := strconv.Atoi(entry)
+		if err != nil || n >= len(all) {
+			break
+		}
+		selected = append(selected, all[n])
+	}
+	return selected
+}
+
+// gpuNamed returns the GPU of all that an entry of a list names.
+func gpuNamed(all []GPU, entry string) (g GPU, ok bool) {
+	if len(all) == 0 {
+		return GPU{}, false
+	}
+
+	if n, err := strconv.Atoi(entry); err == nil {
+		if n >= len(all) {
+			return GPU{}, false
+		}
+		return all[n], true
+	}
+
+	// The beginning of a UUID is enough.
+	if at := slices.IndexFunc(all, func(g GPU) bool { return strings.HasPrefix(g.Value, entry) }); at >= 0 {
+		return all[at], true
+	}
+
+	// The entry may name a part of a GPU, or a GPU whose UUID is not known here.
+	isPart := strings.HasPrefix(entry, "MIG-") && all[0].Variable == CUDADevices
+	uuidsMissing := slices.ContainsFunc(all, func(g GPU) bool { return isNumber(g.Value) })
+	return GPU{Variable: all[0].Variable}, isPart || uuidsMissing
+}
+
+// entriesOf returns the different entries of a list. As for the libraries, it ends at an entry that is neither a number
+// nor a UUID, such as -1.
+func entriesOf(list string) (entries []string) {
+	for entry := range strings.SplitSeq(list, ",") {
+		entry = strings.TrimSpace(entry)
+		isUUID := strings.HasPrefix(entry, "GPU-") || strings.HasPrefix(entry, "MIG-")
+		if !isUUID && !isNumber(entry) {
+			break
+		}
+
+		if !slices.Contains(entries, entry) {
+			entries = append(entries, entry)
+		}
+	}
+	return entries
+}
+
+func isNumber(entry string) bool {
+	_, err := strconv.ParseUint(entry, 10, 16)
+	return err == nil
+}
+
+// EnvWithoutGPUs returns the variables for a program that was given no GPU. It sees the same GPUs as this process, or
+// with hide none.
+func (s *GPUs) EnvWithoutGPUs(hide bool) map[string]string {
+	if hide {
+		return map[string]string{CUDADevices: "", ROCmDevices: ""}
+	}
+	return maps.Clone(s.inherited)
+}
+
+// EnvOf returns the variables with which a program sees the GPUs with these numbers, and no others.
+func (s *GPUs) EnvOf(numbers []int) map[string]string {
+	values := map[string][]string{}
+	for _, n := range numbers {
+		g := &s.Offered[n]
+		values[g.Variable] = append(values[g.Variable], g.Value)
+	}
+
+	// The list of a vendor is empty if the program has none of its GPUs.
+	env := map[string]string{}
+	if s.hasNVIDIA {
+		env[CUDADevices] = strings.Join(values[CUDADevices], ",")
+	}
+	if s.hasAMD {
+		env[ROCmDevices] = strings.Join(values[ROCmDevices], ",")
+	}
+	if order, isSet := s.inherited[cudaOrder]; isSet {
+		env[cudaOrder] = order
+	}
+
+	// Without a list of its own, HIP would apply the list for NVIDIA to the GPUs of AMD.
+	if amd := len(values[ROCmDevices]); amd > 0 && s.hasNVIDIA {
+		env[hipDevices] = firstNumbers(amd)
+	}
+	return env
+}
+
+// firstNumbers returns the list from 0 to n-1.
+func firstNumbers(n int) string {
+	numbers := make([]string, n)
+	for i := range numbers {
+		numbers[i] = strconv.Itoa(i)
+	}
+	return strings.Join(numbers, ",")
+}
