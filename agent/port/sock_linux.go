@@ -11,12 +11,9 @@ import (
 
 // ownGroupsOnly excludes packets to multicast groups that other sockets have joined.
 func ownGroupsOnly(fd int, ipv6 bool) error {
-	err := unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_MULTICAST_ALL, 0)
+	err := setOption(fd, unix.IPPROTO_IP, unix.IP_MULTICAST_ALL, 0)
 	if err == nil && ipv6 {
-		err = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_MULTICAST_ALL, 0)
-		if err == unix.ENOPROTOOPT { // before linux 4.20
-			err = nil
-		}
+		err = setOption(fd, unix.IPPROTO_IPV6, unix.IPV6_MULTICAST_ALL, 0) // since Linux 4.20
 	}
 	return os.NewSyscallError("setsockopt MULTICAST_ALL", err)
 }
@@ -32,9 +29,9 @@ const controlBytes = 64
 
 // reportHops makes the system report the TTL or hop limit of each packet.
 func reportHops(fd int, ipv6 bool) error {
-	err := unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVTTL, 1)
+	err := setOption(fd, unix.IPPROTO_IP, unix.IP_RECVTTL, 1)
 	if ipv6 {
-		err = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT, 1)
+		err = setOption(fd, unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT, 1)
 	}
 	return os.NewSyscallError("setsockopt RECVTTL", err)
 }

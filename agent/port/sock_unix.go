@@ -14,8 +14,18 @@ import (
 // same UDP port only if both have SO_REUSEADDR.
 const wildcardSharesPort = true
 
+// setOption sets an option of a socket, unless the kernel does not have it. Old kernels, emulators and sandboxes
+// support only some, and the agent works without each of them.
+func setOption(fd, level, option, value int) error {
+	err := unix.SetsockoptInt(fd, level, option, value)
+	if err == unix.ENOPROTOOPT || errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
+}
+
 func sharedPacketOptions(fd uintptr, ipv6 bool) error {
-	if err := unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
+	if err := setOption(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
 		return os.NewSyscallError("setsockopt SO_REUSEADDR", err)
 	}
 	return packetOptions(fd, ipv6)
@@ -23,9 +33,9 @@ func sharedPacketOptions(fd uintptr, ipv6 bool) error {
 
 // setHops makes the socket, and connections that it accepts, send with the full TTL.
 func setHops(fd uintptr, ipv6 bool) error {
-	err := unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_TTL, fullHops)
+	err := setOption(int(fd), unix.IPPROTO_IP, unix.IP_TTL, fullHops)
 	if ipv6 { // the TTL above is for IPv4 on an IPv6 socket, which not every system supports
-		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IPV6, unix.IPV6_UNICAST_HOPS, fullHops)
+		err = setOption(int(fd), unix.IPPROTO_IPV6, unix.IPV6_UNICAST_HOPS, fullHops)
 	}
 	return os.NewSyscallError("setsockopt TTL", err)
 }

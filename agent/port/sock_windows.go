@@ -19,6 +19,10 @@ func setHops(fd uintptr, ipv6 bool) error {
 	if ipv6 { // the TTL above is for IPv4 on an IPv6 socket
 		err = windows.SetsockoptInt(windows.Handle(fd), windows.IPPROTO_IPV6, windows.IPV6_UNICAST_HOPS, fullHops)
 	}
+
+	if err == windows.WSAENOPROTOOPT || err == windows.WSAEOPNOTSUPP { // the agent works without the option
+		return nil
+	}
 	return os.NewSyscallError("setsockopt TTL", err)
 }
 
