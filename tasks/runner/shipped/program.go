@@ -49,7 +49,7 @@ func newProgram(hash string, cfg *workdir.Config, logger *slog.Logger) *program 
 			MaxFrameBytes: maxFrameBytes,
 			OwnTimeout:    true,
 			Check:         check,
-			Crashed:       crashed,
+			Crashed:       func(c *children.Crash) tasks.Outcome { return crashed(path, c) },
 			Output: func(a *tasks.Attempt) io.Writer {
 				logger.Info("worker: a shipped program starts",
 					"program", shortHash(hash), logs.Quoted("function", a.Task.Name), "node", a.CallerID, logs.Quoted("name", a.Caller))
@@ -108,8 +108,11 @@ func check(r *children.Result) error {
 // runtimeError matches the reason for which the Go runtime has ended a process.
 var runtimeError = text.MustCompile(`(?m)^(?:panic|fatal error): (.*)`)
 
-// crashed returns the outcome of a call whose process has ended.
-func crashed(c *children.Crash) tasks.Outcome {
+// crashed returns the outcome of a call whose process has ended. path is the file of the program.
+func crashed(path string, c *children.Crash) tasks.Outcome {
+	if needsNewerProcessor(c) {
+		return wrongProcessor(path)
+	}
 	if c.Signal != "" {
 		return c.Outcome(context.Background())
 	}

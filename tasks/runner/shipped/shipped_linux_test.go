@@ -323,6 +323,35 @@ func TestProgramThatCannotStartBlamesWorker(t *testing.T) {
 	}
 }
 
+func TestProgramForNewerProcessorNeverStarted(t *testing.T) {
+	suite.Processes(t)
+	for script, isTooNew := range map[string]bool{
+		"echo 'This program can only be run on AMD64 processors with v3 microarchitecture support.' >&2; exit 1": true,
+		"echo 'runtime: this CPU has no VFPv3 floating point hardware, so it cannot run' >&2; exit 1":            true,
+		"echo 'SIGILL: illegal instruction' >&2; exit 2":                                                         true,
+		"kill -ILL $$":                        true,
+		"echo 'no configuration' >&2; exit 1": false,
+	} {
+		program := fileOf([]byte("#!/bin/sh\n" + script + "\n"))
+		a := attempt("v1", "pid")
+		a.Task.Inputs[0].Blob = program.hash
+		a.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) {
+			return io.NopCloser(bytes.NewReader(program.bytes)), nil
+		}
+
+		out := newFixture(t).Run(t.Context(), a)
+		if got := out.Code == tasks.NotExecutable && out.Fault == tasks.FaultStart; got != isTooNew {
+			t.Errorf("%s: Run = %+v; want the processor to be blamed: %v", script, out, isTooNew)
+		}
+	}
+}
+
+func TestIllegalInstructionInCallIsNoWrongProcessor(t *testing.T) {
+	if needsNewerProcessor(&children.Crash{Ready: true, Output: "SIGILL: illegal instruction\n"}) {
+		t.Error("a call that has begun counts as never started")
+	}
+}
+
 func TestFunctionKnowsItsAttempt(t *testing.T) {
 	a := attempt("v1", "info")
 	a.ID, a.Run, a.N, a.Node, a.Caller, a.CallerID = tasks.ID{1}, tasks.ID{2}, 3, "worker", "master", "id"
