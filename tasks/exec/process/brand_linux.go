@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"os"
 	"syscall"
 
@@ -37,14 +38,23 @@ const (
 )
 
 // broodBrand returns the part that the brands of a brood share.
-func broodBrand(dir string) brand {
+func broodBrand(dir string) brand { return broodBrandFor(dir, bits.UintSize) }
+
+// broodBrandFor is broodBrand for a system with 32 or 64 bits.
+func broodBrandFor(dir string, systemBits int) brand {
 	sum := sha256.Sum256([]byte("scagent brand " + dir))
 	n := binary.BigEndian.Uint64(sum[:]) &^ taskBits
-	return brand{limit: n >> 1 &^ taskBits, group: groupBit | uint32(n)}
+	b := brand{limit: n >> 1 &^ taskBits, group: groupBit | uint32(n)}
+
+	// A kernel with 32 bits stores each limit from 2^32-1 as "unlimited".
+	if systemBits == 32 {
+		b.limit = uint64(min(b.group, math.MaxUint32&^taskBits-1<<brandBits))
+	}
+	return b
 }
 
 // isBrand reports whether a value of RLIMIT_LOCKS is a brand. No real limit is that high.
-func isBrand(limit uint64) bool { return limit > math.MaxUint32 && limit <= math.MaxInt64 }
+func isBrand(limit uint64) bool { return limit >= groupBit && limit <= math.MaxInt64 }
 
 // openBrand returns the part that the brands of a brood share. It chooses the kind of brand that
 // programs of u can get. An error says why there can be no brands.

@@ -1,6 +1,10 @@
 package process
 
-import "testing"
+import (
+	"math"
+	"strconv"
+	"testing"
+)
 
 func TestBrandsAreUnique(t *testing.T) {
 	for name, brood := range map[string]brand{"limits": {limit: broodBrand("/a").limit}, "groups": {group: broodBrand("/a").group}} {
@@ -18,6 +22,15 @@ func TestBrandsAreUnique(t *testing.T) {
 	one, other := broodBrand("/a"), broodBrand("/b")
 	if one.limit == other.limit || one.group == other.group || one.limit&taskBits != 0 || one.limit>>63 != 0 || one.group>>31 != 1 {
 		t.Errorf("the broods have the brands %x and %x", one, other)
+	}
+}
+
+func TestBrandsFitKernelWith32Bits(t *testing.T) {
+	for i := range 100_000 { // enough for the highest brood to occur
+		brood := broodBrandFor(strconv.Itoa(i), 32)
+		if last := brood.of(taskBits).limit; !isBrand(brood.limit) || last >= math.MaxUint32 {
+			t.Fatalf("the brands are %#x to %#x; want brands below the value for unlimited", brood.limit, last)
+		}
 	}
 }
 
