@@ -12,7 +12,7 @@ import (
 type shape struct {
 	Name string
 	Tags []string
-	Size map[string]int
+	Size map[string]int64
 }
 
 func TestFunctionAcceptsMsgpackAndJSON(t *testing.T) {
@@ -20,7 +20,7 @@ func TestFunctionAcceptsMsgpackAndJSON(t *testing.T) {
 		in.Name += "!"
 		return in, nil
 	})
-	in := shape{"a", []string{"x"}, map[string]int{"w": 1 << 40}}
+	in := shape{"a", []string{"x"}, map[string]int64{"w": 1 << 40}}
 	task, err := grow.Task(in)
 	if err != nil || task.Kind != Function || task.Name != "grow" {
 		t.Fatalf("Task = %+v, %v", task, err)

@@ -258,7 +258,7 @@ func TestAnyAddressIsAcceptedWithKeys(t *testing.T) {
 func TestLargePoolDelaysReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newTestReceiver(t)
-		l.b.cfg.Members = func() int { return 1 << 40 }
+		l.b.cfg.Members = func() int { return 1 << 30 }
 		for i := range 10 {
 			l.announce(fmt.Sprint("n", i), "1", 1)
 		}

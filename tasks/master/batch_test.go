@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -339,7 +340,15 @@ func TestBatchAcceptsIndexOfCaller(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, i := range []uint32{1000, 1, 1<<31 + 1} {
+
+		const largest = min(1<<31+1, math.MaxInt)
+		if largest == math.MaxInt32 {
+			if _, err := batch.AddAt(t.Context(), largest+1, &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}}); !errors.Is(err, tasks.ErrBadOptions) {
+				t.Errorf("AddAt with an index that overflows an int = %v, want ErrBadOptions", err)
+			}
+		}
+
+		for _, i := range []uint32{1000, 1, largest} {
 			if _, err := batch.AddAt(t.Context(), i, &tasks.Task{Kind: tasks.Command, Argv: []string{"x"}}); err != nil {
 				t.Fatal(err)
 			}
@@ -351,7 +360,7 @@ func TestBatchAcceptsIndexOfCaller(t *testing.T) {
 				t.Errorf("task %d was run as %d", r.Index, r.Exit)
 			}
 		}
-		if slices.Sort(got); !slices.Equal(got, []int{1, 1000, 1<<31 + 1}) {
+		if slices.Sort(got); !slices.Equal(got, []int{1, 1000, largest}) {
 			t.Errorf("results have the indexes %v", got)
 		}
 	})

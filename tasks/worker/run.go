@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"runtime/debug"
 	"time"
 
@@ -156,6 +157,11 @@ func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 // callRunner fills at, and calls the runner of the task's kind with it. The runners are below tasks/runner, and an agent
 // lists them in agent/internal/host. A panic of the runner fails the attempt.
 func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, timeout time.Duration) (o tasks.Outcome) {
+	if int64(a.index) > math.MaxInt {
+		text := fmt.Sprintf("the index %d is too large for a system with 32 bits", a.index)
+		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: text}
+	}
+
 	*at = tasks.Attempt{
 		Task:     &a.task,
 		ID:       a.key.Task,

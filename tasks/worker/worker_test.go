@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
 	"testing"
@@ -325,6 +326,29 @@ func TestDrainRejectsQueuedAndWaitsForRunning(t *testing.T) {
 			t.Errorf("Drain = %v", err)
 		}
 		expect(t, h, "result 1")
+	})
+}
+
+// The suite platforms runs this test with 32 bits.
+func TestIndexNeverOverflows(t *testing.T) {
+	want := "result 1"
+	if math.MaxInt == math.MaxInt32 {
+		want = "result 1 refused"
+	}
+
+	check := runFunc(func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		if int64(a.Index) != 1<<31 {
+			t.Errorf("the attempt has the index %d", a.Index)
+		}
+		return tasks.Outcome{}
+	})
+	inRig(t, 1, func(c *Config) { c.Runners[tasks.Function] = check }, func(t *testing.T, r *rig) {
+		l, h := r.link("a")
+		offer(l, "a", 1, func(o *wire.Offer) {
+			o.Spec = wire.AppendTask(nil, &tasks.Task{Kind: tasks.Function, Name: "f"})
+			o.Index = 1 << 31
+		})
+		expect(t, h, want)
 	})
 }
 

@@ -37,7 +37,8 @@ func peerUser(r *http.Request) (int, error) {
 				continue
 			}
 			if w[localColumn] == kernelAddr(client, bytes) && w[remoteColumn] == kernelAddr(server, bytes) {
-				return strconv.Atoi(w[uidColumn])
+				uid, err := strconv.ParseUint(w[uidColumn], 10, 32)
+				return int(uid), err // wraps as os.Getuid does on 32 bits
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package mapcmd
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -117,6 +118,30 @@ func TestTemplateLines(t *testing.T) {
 				t.Errorf("line = %s, want %s", got, c.line)
 			}
 		})
+	}
+}
+
+// The suite platforms runs this test with 32 bits.
+func TestArrayNeverOverflows(t *testing.T) {
+	all := int64(1 << 31)
+	if math.MaxInt == math.MaxInt32 {
+		all = 0
+	}
+
+	for s, want := range map[string]int64{ // how many numbers there are; 0: an error
+		"3000000000-3000000002":   0,
+		"1-4294967298":            0,
+		"0-2147483647":            all,
+		"1-2147483647":            math.MaxInt32,
+		"0-2147483647:4294967297": 1,
+	} {
+		var got int64
+		if a, err := parseArray(s); err == nil {
+			got = int64(a.count())
+		}
+		if got != want {
+			t.Errorf("-array %s has %d numbers, want %d", s, got, want)
+		}
 	}
 }
 

@@ -115,7 +115,7 @@ func (t *inputTable) countTasks() int {
 	}
 
 	per := max(1, t.o.perTask)
-	return (rows + per - 1) / per
+	return rows/per + min(1, rows%per) // rounds up without an overflow
 }
 
 // splitColumns returns the columns of a value of a list.
@@ -373,19 +373,24 @@ func parseArray(s string) (array, error) {
 		return array{}, errors.New("want A-B or A-B:STEP, in whole numbers")
 	}
 
-	var a array
-	a.from, _ = strconv.Atoi(numbers[1]) // the largest int if there are too many digits
-	a.to, _ = strconv.Atoi(numbers[2])
-	a.step, _ = strconv.Atoi(cmp.Or(numbers[3], "1"))
+	from, _ := strconv.ParseInt(numbers[1], 10, 64) // the largest number if there are too many digits
+	to, _ := strconv.ParseInt(numbers[2], 10, 64)
+	step, _ := strconv.ParseInt(cmp.Or(numbers[3], "1"), 10, 64)
 	switch {
-	case a.from > a.to:
-		return a, fmt.Errorf("want a first number that is at most the last; there is nothing from %d to %d", a.from, a.to)
-	case a.step < 1:
-		return a, errors.New("want a step of at least 1")
-	case a.to > math.MaxInt32:
-		return a, fmt.Errorf("want numbers up to %d", math.MaxInt32)
+	case from > to:
+		return array{}, fmt.Errorf("want a first number that is at most the last; there is nothing from %d to %d", from, to)
+	case step < 1:
+		return array{}, errors.New("want a step of at least 1")
+	case to > math.MaxInt32:
+		return array{}, fmt.Errorf("want numbers up to %d", math.MaxInt32)
+	case (to-from)/step >= math.MaxInt:
+		return array{}, fmt.Errorf("want at most %d numbers on a system with 32 bits", math.MaxInt32)
 	}
-	return a, nil
+
+	if step > to-from { // it may not fit into an int
+		return array{from: int(from), to: int(from), step: 1}, nil
+	}
+	return array{from: int(from), to: int(to), step: int(step)}, nil
 }
 
 func (a *array) count() int { return (a.to-a.from)/a.step + 1 }
