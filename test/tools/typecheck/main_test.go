@@ -1,0 +1,36 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/scagent/scagent/test/harness/suite"
+)
+
+func TestFindsFaultsOfTargetPlatformOnly(t *testing.T) {
+	suite.Processes(t)
+	t.Chdir(t.TempDir())
+	for name, source := range map[string]string{
+		"go.mod":     "module example\ngo 1.26\n",
+		"field.go":   "package example\nimport \"syscall\"\nfunc peak(u *syscall.Rusage) int64 { return u.Maxrss }\n",
+		"in_test.go": "package example\nvar large int = 1 << 40\n",
+	} {
+		if err := os.WriteFile(name, []byte(source), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("GOOS", "linux")
+	t.Setenv("CGO_ENABLED", "0")
+
+	t.Setenv("GOARCH", "amd64")
+	if faults, err := check([]string{"."}); err != nil || len(faults) > 0 {
+		t.Errorf("check for amd64 = %q, %v; want no faults", faults, err)
+	}
+
+	t.Setenv("GOARCH", "arm")
+	faults, err := check([]string{"."})
+	if err != nil || len(faults) != 2 || !strings.Contains(faults[0], "field.go:3") || !strings.Contains(faults[1], "in_test.go:2") {
+		t.Errorf("check for arm = %q, %v; want one fault in each file", faults, err)
+	}
+}
