@@ -235,11 +235,11 @@ func (h *host) listen() (stop func() []byte) {
 	}
 }
 
-// The test runs the commands of a section in docs/getting-started.md, on hosts with the names that
+// The test runs the commands of a section in docs/operate/networks.md, on hosts with the names that
 // are used there. All hosts have the same secret file, so the test does not copy it.
 func TestCommandsForDistantMachinesInDocsWork(t *testing.T) {
 	suite.Long(t)
-	manual, err := os.ReadFile("../docs/getting-started.md")
+	manual, err := os.ReadFile("../docs/operate/networks.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Boots a fresh Debian 12 with systemd in a container and installs the package there. It runs
-# the blocks of docs/operate/operations.md that are marked "sh run", in order, and checks what that
+# the blocks of docs/operate/install.md that are marked "sh run", in order, and checks what that
 # page promises of restarts, the watchdog, upgrades and removal. Then it tests the service of
 # "scagent install".
 #
@@ -93,10 +93,10 @@ booted() { [[ $(in_a systemctl is-system-running) =~ running|degraded ]]; }
 until_true booted
 
 # The blocks of the page, each in a file of its own; the last one removes the package.
-awk -v dir="$work" '/^```/ { on = 0 } on { print > (dir "/block" n) } /^```sh run$/ { on = 1; n++ }' docs/operate/operations.md
+awk -v dir="$work" '/^```/ { on = 0 } on { print > (dir "/block" n) } /^```sh run$/ { on = 1; n++ }' docs/operate/install.md
 last=$(find "$work" -maxdepth 1 -name 'block*' | wc -l)
 run_block() {
-  step "docs/operate/operations.md, block $1"
+  step "docs/operate/install.md, block $1"
   cat "$work/block$1"
   echo '--'
   in_a bash -euo pipefail -s <"$work/block$1" || fail "block $1"

@@ -55,7 +55,7 @@ if [ -e "$stage/share/man/man1/scagent.1" ]; then
 	gzip -9n "$stage/share/man/man1/scagent.1"
 fi
 mkdir -p "$stage/share/doc/scagent"
-cp "$here/../operate/operations.md" "$here/../operate/security.md" "$stage/share/doc/scagent"
+cp "$here/../operate/install.md" "$here/../operate/security.md" "$stage/share/doc/scagent"
 cp "$here"/*.sh "$here/config.json" "$stage"
 for manager in service openrc; do
 	cp "$here/../../command/internal/install/install.$manager" "$stage/scagent.$manager"
