@@ -83,12 +83,12 @@ docs() {
       run:'```')
         n=$((n + 1))
         printf '%s' "$block"
-        (cd "$home/scagent" && "${as_user[@]}" bash -euc "$block" </dev/null) || fail "this block of getting-started.md failed"
+        (cd "$home/scagent" && "${as_user[@]}" "PATH=$home/scagent:$PATH" bash -euc "$block" </dev/null) || fail "this block of getting-started.md failed"
         how='' ;;
       'run until up:```')
         n=$((n + 1))
         printf '%s' "$block"
-        agent "$home/scagent" bash -euc "exec $block" </dev/null
+        agent "$home/scagent" "PATH=$home/scagent:$PATH" bash -euc "exec $block" </dev/null
         how='' ;;
       run*) block+=$line$'\n' ;;
     esac
@@ -108,7 +108,7 @@ examples() {
     printf "#!/bin/sh\necho 1 >result-1.csv\n" >report.sh' "$here"
   for from in README.md 'submit -h' 'map -h'; do
     if [ "$from" = README.md ]; then
-      line=$(sed -n '/^From any of them:/,/^Output appears/p' README.md | grep -E '^(scagent|id=)')
+      line=$(sed -n '/^## More commands/,/^## When/p' README.md | grep -E '^(scagent|id=)')
     else
       # shellcheck disable=SC2086
       line=$("$home/scagent/scagent" $from | sed -n '/^Examples\{0,1\}:/,$s/^  //p')
