@@ -24,13 +24,17 @@ func CloseInherited() {
 // withholdFiles prevents child processes from inheriting the files that this process was started
 // with, besides the standard three: tasks must not get them.
 func withholdFiles() {
-	names, err := os.ReadDir("/dev/fd")
+	dir, err := os.Open("/dev/fd")
 	if err != nil {
 		return
 	}
+	defer dir.Close()
 
-	for _, n := range names {
-		fd, err := strconv.Atoi(n.Name())
+	// os.ReadDir may examine each entry, which fails on macOS for a kqueue.
+	names, _ := dir.Readdirnames(0) // after an error it has the names that were read
+
+	for _, name := range names {
+		fd, err := strconv.Atoi(name)
 		if err != nil || fd <= 2 {
 			continue
 		}

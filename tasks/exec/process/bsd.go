@@ -12,13 +12,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// kqueueRetry is the time between two tries to open a kqueue.
+const kqueueRetry = 50 * time.Millisecond
+
 // waitExit returns when a process has exited. It does not reap the process, so that the ids of
-// the process and of its group are not reused yet. Without a kqueue it returns at once, and
-// reapChild waits.
+// the process and of its group are not reused yet.
 func waitExit(pid int) {
+	// This process may be out of files. An early return would make the caller kill the running program.
 	kq, err := unix.Kqueue()
-	if err != nil {
-		return
+	for err != nil {
+		time.Sleep(kqueueRetry)
+		kq, err = unix.Kqueue()
 	}
 	defer unix.Close(kq)
 
@@ -65,6 +69,9 @@ func startMain(path string, argv []string, attr *syscall.ProcAttr, l *Limits, _ 
 	}
 
 	pid, _, err = syscall.StartProcess(path, argv, attr)
+	if isForeignProgram(err) {
+		return 0, unix.ENOEXEC
+	}
 	if err == nil && l.LowPriority {
 		unix.Setpriority(unix.PRIO_PGRP, pid, lowestNice) // an error: the program has ended
 	}
@@ -76,6 +83,26 @@ func Unbrand() {}
 
 // Kill kills the process groups of the brood. Processes that left them cannot be found here.
 func (b *Brood) Kill() { killGroups(b.Groups) }
+
+// others returns the processes that run in the group besides the main one. Processes that left it cannot be found.
+func (p *proc) others() (running []int, alone bool) {
+	for pid := range groupMembers(p.pid) {
+		if pid != p.pid {
+			running = append(running, pid)
+		}
+	}
+	return running, len(running) == 0
+}
+
+// noteGroup records the names of the processes that die with the group.
+func (p *proc) noteGroup(pids []int) {
+	members := groupMembers(p.pid)
+	for _, pid := range pids {
+		if name, ok := members[pid]; ok {
+			p.killed = append(p.killed, name)
+		}
+	}
+}
 
 // Cgroups, brands, orphans and filters exist only on linux. Here they do nothing.
 
@@ -113,8 +140,6 @@ type (
 	finder func(filter) []int
 )
 
-func (p *proc) others() ([]int, bool) { return nil, true }
-func (p *proc) noteGroup([]int)       {}
 func (p *proc) filter() filter        { return filter{} }
 func (b *Brood) filter() filter       { return filter{} }
 func (filter) kill(finder) []string   { return nil }

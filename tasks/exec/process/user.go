@@ -3,6 +3,7 @@ package process
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"strconv"
 
 	"github.com/scagent/scagent/tasks/exec/account"
@@ -26,5 +27,16 @@ func LookupUser(name string) (*User, error) {
 		return nil, fmt.Errorf("user %.64q: cannot look up the groups: %w", name, err)
 	}
 
-	return &User{Name: u.Username, UID: uint32(uid), GID: uint32(gid), Groups: groups}, nil
+	return &User{Name: u.Username, UID: uint32(uid), GID: uint32(gid), Groups: settableGroups(runtime.GOOS, groups)}, nil
+}
+
+// maxDarwinGroups is the longest list that setgroups(2) accepts on macOS, where an administrator often has more groups.
+const maxDarwinGroups = 16
+
+// settableGroups returns the first groups of a user that a process can have on a system.
+func settableGroups(system string, groups []uint32) []uint32 {
+	if system == "darwin" {
+		return groups[:min(len(groups), maxDarwinGroups)]
+	}
+	return groups
 }
