@@ -19,15 +19,17 @@ const toolTimeout = 2 * time.Second
 
 // host gives access to the firewall of this host. Tests replace it.
 type host struct {
-	system string // runtime.GOOS
-	has    func(program string) bool
-	read   func(path string) string // empty: the file cannot be read
-	run    func(ctx context.Context, args ...string) (out string, ok bool)
+	system  string // runtime.GOOS
+	has     func(program string) bool
+	read    func(path string) string // empty: the file cannot be read
+	run     func(ctx context.Context, args ...string) (out string, ok bool)
+	program func() (string, error) // os.Executable
 }
 
 var thisHost = host{
-	system: runtime.GOOS,
-	has:    func(program string) bool { return find(program) != "" },
+	system:  runtime.GOOS,
+	program: os.Executable,
+	has:     func(program string) bool { return find(program) != "" },
 	read: func(path string) string {
 		b, _ := os.ReadFile(path)
 		return string(b)
@@ -69,6 +71,8 @@ func (h *host) openPort(ctx context.Context, port uint16) string {
 	switch h.system {
 	case "windows":
 		return openings(port, "netsh advfirewall firewall add rule name=scagent dir=in action=allow protocol=%s localport=%d", " && ")
+	case "darwin":
+		return h.admitProgram(ctx)
 	case "linux":
 	default:
 		return ""
@@ -95,6 +99,24 @@ func (h *host) openPort(ctx context.Context, port uint16) string {
 		return nft(defaultChains, port)
 	}
 	return ""
+}
+
+// appleFirewall controls the firewall of macOS.
+const appleFirewall = "/usr/libexec/ApplicationFirewall/socketfilterfw"
+
+// admitProgram returns the command that opens the firewall of macOS, which knows programs and no ports. It is empty if
+// the firewall is off.
+func (h *host) admitProgram(ctx context.Context) string {
+	state, ok := h.run(ctx, appleFirewall, "--getglobalstate")
+	if !ok || strings.Contains(state, "disabled") {
+		return ""
+	}
+
+	program, err := h.program()
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%[1]s --add %[2]q && %[1]s --unblockapp %[2]q", appleFirewall, program)
 }
 
 // mayDrop matches the expression of a rule that drops a packet or leads to other rules.

@@ -32,6 +32,9 @@ func TestOpenPortUsesToolOfHost(t *testing.T) {
 		{name: "another port", programs: []string{"ufw"}, files: map[string]string{"/etc/ufw/ufw.conf": "ENABLED=yes"}, port: 5000, want: "ufw allow 5000 && ufw allow 44201/udp"},
 		{name: "no tool"},
 		{name: "macOS", system: "darwin", programs: []string{"ufw"}},
+		{name: "firewall of macOS is off", system: "darwin", answers: map[string]string{appleFirewall + " --getglobalstate": "Firewall is disabled. (State = 0)"}},
+		{name: "firewall of macOS", system: "darwin", answers: map[string]string{appleFirewall + " --getglobalstate": "Firewall is enabled. (State = 1)"},
+			want: appleFirewall + ` --add "/opt/my tools/scagent" && ` + appleFirewall + ` --unblockapp "/opt/my tools/scagent"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := host{system: "linux", has: func(p string) bool { return slices.Contains(c.programs, p) }, read: func(p string) string { return c.files[p] },
@@ -39,6 +42,7 @@ func TestOpenPortUsesToolOfHost(t *testing.T) {
 					out, ok := c.answers[strings.Join(args, " ")]
 					return out, ok
 				}}
+			h.program = func() (string, error) { return "/opt/my tools/scagent", nil }
 			if c.system != "" {
 				h.system = c.system
 			}
