@@ -345,6 +345,7 @@ func TestGetChangesNothing(t *testing.T) {
 	state := func() string {
 		return fmt.Sprint(len(b.List(tasks.ID{}, nil, 100)), b.Stats().Cancelled, string(b.State().Data), b.State().Available, b.State().Joined, b.State().Left, b.Store.Stats().Blobs)
 	}
+	notInBackend := []string{"/v1/tasks/{id}/files/{hash}", "/v1/keepers", "/v1/invitations", "/v1/here"}
 	before := state()
 	for _, r := range server.Routes() {
 		if r.Method != "GET" && r.Method != "HEAD" {
@@ -355,9 +356,9 @@ func TestGetChangesNothing(t *testing.T) {
 				r.Body, r.ContentLength = io.NopCloser(strings.NewReader(`{"available":false,"addrs":["a"]}`)), 33
 				r.Header.Set("Content-Type", "application/json")
 			})
-			endless := r.Pattern == "/v1/runs/{id}/events"                                                                                           // the task does not end, so the handler aborts the request
-			missing := a.Code == 404 && (r.Pattern == "/v1/tasks/{id}/files/{hash}" || r.Pattern == "/v1/keepers" || r.Pattern == "/v1/invitations") // the backend has none of these
-			notKept := a.Code == 409 && r.Pattern == "/v1/tasks/{id}/retry"                                                                          // the backend has no journal
+			endless := r.Pattern == "/v1/runs/{id}/events" // the task does not end, so the handler aborts the request
+			missing := a.Code == 404 && slices.Contains(notInBackend, r.Pattern)
+			notKept := a.Code == 409 && r.Pattern == "/v1/tasks/{id}/retry" // the backend has no journal
 			if through != endless || a.Code != 200 && !missing && !notKept {
 				t.Errorf("%s %s: %d %s, panicked: %t; want an answer", r.Method, r.Pattern, a.Code, a.Body, through)
 			}
