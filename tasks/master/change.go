@@ -161,7 +161,7 @@ func (r *Run) setChangeLocked(c record.Change) {
 	r.extra.change.replaced.ring()
 
 	if c.Priority != nil {
-		r.Boost = int32(*c.Priority - r.Options.Priority)
+		r.SetPriority(*c.Priority)
 	}
 }
 
@@ -234,7 +234,7 @@ func (r *Run) settingsLocked() Settings {
 	}
 
 	c := r.changeLocked()
-	s := Settings{Held: c.Held, Priority: r.Options.Priority + int(r.Boost)}
+	s := Settings{Held: c.Held, Priority: r.Priority()}
 	pace := r.Options.Pace
 	switch {
 	case c.AtOnce != nil:

@@ -112,8 +112,8 @@ func (s *Scheduler) Release(t *Task) {
 
 	t.Worker = nil
 	t.Step = NoAttempt
-	if t.Group.Apart[w.ID] == t {
-		delete(t.Group.Apart, w.ID)
+	if t.Group.apart()[w.ID] == t {
+		delete(t.Group.apart(), w.ID)
 	}
 	s.Wake(w)
 }
@@ -122,10 +122,10 @@ func (s *Scheduler) Release(t *Task) {
 // go to different workers.
 func (s *Scheduler) SetApart(t *Task, worker string) {
 	g := t.Group
-	if g.Apart == nil {
+	if !g.IsApart() {
 		return
 	}
-	g.Apart[worker] = t
+	g.apart()[worker] = t
 	s.wakeClass(t.Class) // the others may now return to workers on which they failed
 }
 

@@ -86,7 +86,7 @@ const maxPassed = 1000
 // find returns the index at which the level of t is or would be, and whether it is there.
 func (q *queue) find(t *Task) (int, bool) {
 	return slices.BinarySearchFunc(q.levels, t, func(l level, t *Task) int {
-		return cmp.Or(cmp.Compare(l.priority, t.Group.priority()), cmp.Compare(l.owner, t.Class.key.owner))
+		return cmp.Or(cmp.Compare(l.priority, t.Group.rank()), cmp.Compare(l.owner, t.Class.key.owner))
 	})
 }
 
@@ -107,7 +107,7 @@ func (l *list) lastOlderThan(t *Task) (last *Task) {
 func (q *queue) add(t *Task, again bool) {
 	i, there := q.find(t)
 	if !there {
-		q.levels = slices.Insert(q.levels, i, level{priority: t.Group.priority(), owner: t.Class.key.owner})
+		q.levels = slices.Insert(q.levels, i, level{priority: t.Group.rank(), owner: t.Class.key.owner})
 	}
 
 	l := &q.levels[i]

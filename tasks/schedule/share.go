@@ -97,7 +97,7 @@ func (t *Task) claims(w *Worker) bool { return w.claimant == t && w.savesFor == 
 
 // mustRespect reports whether t has to leave the room of w to the task for which w saves it, also in its own turn.
 func (t *Task) mustRespect(saved *Task, w *Worker) bool {
-	isRival := t.Class.share != saved.Class.share && t.Group.priority() == saved.Group.priority()
+	isRival := t.Class.share != saved.Class.share && t.Group.rank() == saved.Group.rank()
 	return isRival && saved.claims(w)
 }
 

@@ -47,12 +47,48 @@ type Task struct {
 // Group has the tasks of one run.
 type Group struct {
 	Options *tasks.Options
-	// Apart is not nil if the tasks must go to different workers. It has, by id of a worker, the task that is there
+	extra   *groupExtra // nil if all of it is zero
+	turn    uint64      // the group with the lowest turn gets the next task
+}
+
+// groupExtra has the fields that few groups need: there may be millions of groups.
+type groupExtra struct {
+	// apart is not nil if the tasks must go to different workers. It has, by id of a worker, the task that is there
 	// or has run there.
-	Apart map[string]*Task
-	// Boost is added to the priority of the options. It must not change while a task of the group is queued.
-	Boost int32
-	turn  uint64 // the group with the lowest turn gets the next task
+	apart map[string]*Task
+	boost int // is added to the priority of the options
+}
+
+func (g *Group) allocExtra() *groupExtra {
+	if g.extra == nil {
+		g.extra = &groupExtra{}
+	}
+	return g.extra
+}
+
+// KeepApart makes the tasks of g go to different workers. It is called before a task of g is queued.
+func (g *Group) KeepApart() { g.allocExtra().apart = map[string]*Task{} }
+
+// IsApart reports whether KeepApart was called.
+func (g *Group) IsApart() bool { return g.apart() != nil }
+
+// apart returns groupExtra.apart, which may be nil.
+func (g *Group) apart() map[string]*Task {
+	if g.extra == nil {
+		return nil
+	}
+	return g.extra.apart
+}
+
+// SetPriority replaces the priority of the options. No task of g may be queued.
+func (g *Group) SetPriority(priority int) { g.allocExtra().boost = priority - g.Options.Priority }
+
+// Priority returns the priority of the options, or its replacement.
+func (g *Group) Priority() int {
+	if g.extra == nil {
+		return g.Options.Priority
+	}
+	return g.Options.Priority + g.extra.boost
 }
 
 // Stamp is a time in Unix nanoseconds; 0 is the zero time.
@@ -77,9 +113,9 @@ func (s Stamp) Time() time.Time {
 // Queued reports whether t is in a queue.
 func (t *Task) Queued() bool { return t.queued }
 
-// priority returns that of the options, with the boost. Tasks without a slot are first, because they never wait for one.
-func (g *Group) priority() int {
-	priority := g.Options.Priority + int(g.Boost)
+// rank is the priority by which tasks are ordered. Tasks without a slot are first, because they never wait for one.
+func (g *Group) rank() int {
+	priority := g.Priority()
 	if g.Options.Slots == tasks.NoSlot {
 		return priority + 1<<16
 	}
@@ -107,8 +143,8 @@ func (t *Task) before(o *Task, w *Worker) bool {
 	}
 
 	switch a, b := t.Group, o.Group; {
-	case a.priority() != b.priority():
-		return a.priority() > b.priority()
+	case a.rank() != b.rank():
+		return a.rank() > b.rank()
 	case turn != 0:
 		return turn < 0
 	case t.Bound != nil || o.Bound != nil:

@@ -154,7 +154,7 @@ func (s *Scheduler) why(t *Task) string {
 	}
 
 	switch {
-	case n+avoided == 0 && t.Group.Apart != nil:
+	case n+avoided == 0 && t.Group.IsApart():
 		return "each worker that matches has another task of the run"
 	case n+avoided == 0:
 		return s.Explain(c)
