@@ -173,6 +173,51 @@ func TestHeldRunSelectsWorkersAtItsRelease(t *testing.T) {
 	})
 }
 
+func TestHoldInterruptsWaitForWorkers(t *testing.T) {
+	waitsAnHour := func(o *tasks.Options) {
+		o.Detached = true
+		o.Unmatched = true
+		o.WaitWorkers = time.Hour
+	}
+
+	for name, held := range map[string]time.Duration{"beyond the wait": 2 * time.Hour, "within the wait": 45 * time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			var s starts
+			withJournals(t, 0, s.run, func(t *testing.T, b *cluster) {
+				r := b.submit(cmd("x", tasks.All(), waitsAnHour))
+				time.Sleep(time.Minute)
+				b.changeRun(r.ID(), holding(true))
+				time.Sleep(held)
+				b.changeRun(r.ID(), holding(false))
+				time.Sleep(45 * time.Minute)
+
+				b.add("w1", s.run)
+				if got := b.wait(r); len(got) != 1 || got[0].State != tasks.StateDone {
+					t.Errorf("the results are %+v, want one that is done", got)
+				}
+			})
+		})
+	}
+
+	t.Run("workers come one by one", func(t *testing.T) {
+		var s starts
+		withJournals(t, 0, s.run, func(t *testing.T, b *cluster) {
+			r := b.submit(cmd("x", tasks.All(), waitsAnHour))
+			time.Sleep(time.Minute)
+			b.changeRun(r.ID(), holding(true))
+			for _, worker := range []string{"w1", "w2"} {
+				b.add(worker, s.run)
+				time.Sleep(time.Minute)
+			}
+
+			b.changeRun(r.ID(), holding(false))
+			if got := b.wait(r); len(got) != 2 {
+				t.Errorf("the run has %d tasks, want one for each of 2 workers", len(got))
+			}
+		})
+	})
+}
+
 func TestChangedPriorityReordersQueuedRuns(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		var s starts

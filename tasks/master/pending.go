@@ -180,16 +180,32 @@ func (st *start) awaitLocked(ctx context.Context) ([]*schedule.Worker, error) {
 		}
 	}
 
-	if err := r.awaitReleaseLocked(ctx); err != nil { // the workers are those that are there at the release
-		return nil, err
-	}
+	return st.selectAfterHoldLocked(ctx)
+}
 
-	st.why = nil
-	needsWorkers := r.batch == nil && bindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
-	if !needsWorkers || ctx.Err() != nil {
-		return nil, ctx.Err()
+// selectAfterHoldLocked is the last step of awaitLocked. The workers are those that are there when the run is not held,
+// and the time for a first match begins again at each release.
+func (st *start) selectAfterHoldLocked(ctx context.Context) ([]*schedule.Worker, error) {
+	r := st.run
+	for {
+		if err := r.awaitReleaseLocked(ctx); err != nil {
+			return nil, err
+		}
+
+		st.why = nil
+		needsWorkers := r.batch == nil && bindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
+		if !needsWorkers || ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+
+		released := r.changeLocked().Released
+		workers, err := st.awaitWorkersLocked(ctx)
+
+		gaveUpEarly := errors.Is(err, tasks.ErrNoMatch) && r.changeLocked().Released != released
+		if !r.onHoldLocked() && !gaveUpEarly {
+			return workers, err
+		}
 	}
-	return st.awaitWorkersLocked(ctx)
 }
 
 // bindsTasks reports whether each task of a target is for a certain worker.
@@ -208,8 +224,9 @@ func (st *start) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, er
 
 	s.Options.Unmatched = false
 	s.WaitAtMost = 0
-	if s.Options.Start == nil { // it has waited since its submission
-		s.WaitAtMost = max(m.cfg.Grace, s.Options.WaitWorkers-time.Since(st.run.id.Time()))
+	if s.Options.Start == nil { // it has waited since its submission or its last release
+		since := max(schedule.StampOf(st.run.id.Time()), st.run.changeLocked().Released)
+		s.WaitAtMost = max(m.cfg.Grace, s.Options.WaitWorkers-time.Since(since.Time()))
 	}
 	if isOfSchedule(&s.Options) {
 		s.Options.WaitWorkers = max(scheduledWait(&s.Options), m.graceLeftLocked(s.Options.Start.Schedule))
