@@ -99,7 +99,7 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 		return errors.New("no POSIX shell answers there; install scagent by hand")
 	}
 
-	p, err := in.program(f.system)
+	p, err := chooseProgram(in.programs, kindOfHost(f.system, f.cpuFlags))
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (in *installer) installOn(ctx context.Context, r *installed) error {
 	}
 
 	if pl.newProgram {
-		file, err := os.Open(p.path)
+		file, err := p.open()
 		if err != nil {
 			return err
 		}
@@ -158,23 +158,6 @@ func (r *installed) readOutput(out string) {
 			r.Addr = info.Addr
 		}
 	}
-}
-
-// program returns the program for a host whose uname prints system.
-func (in *installer) program(system string) (*program, error) {
-	platform := platformOf(system)
-	var have []string
-	for _, p := range in.programs {
-		if p.platform == platform {
-			return p, nil
-		}
-		have = append(have, p.platform)
-	}
-
-	goos, arch, _ := strings.Cut(platform, "/")
-	file := "scagent-" + goos + "-" + arch
-	return nil, fmt.Errorf("it is %s, and the program here is for %s; in the source of scagent run: CGO_ENABLED=0 GOOS=%s GOARCH=%s go build -o %s . Then add: -binary %s",
-		platform, strings.Join(have, " and "), goos, arch, file, file)
 }
 
 // run runs a command line on the host of r, and returns its standard output.
@@ -257,6 +240,8 @@ func (in *installer) dryRun(hosts []string) string {
 `)
 
 	p := in.programs[0]
+	b.WriteString(describeChoice(in.programs))
+
 	secret := render.If(in.secret != "", "(the secret in "+in.secretFile+")\n")
 	ssh := func(line string) string { // line has no characters that are special in double quotes
 		return shellLine(slices.Concat(in.ssh, sshOptions)) + ` "$host" "` + line + `"`
@@ -283,11 +268,11 @@ done
 		fmt.Fprintf(&b, `
 # Copy the program, then install it and start the agent.
 for host in %s; do
-%s <%s
+%s
 %s <<'INSTALL'
 %sINSTALL
 done
-`, shellLine(those), ssh(pl.upload()), tasks.QuoteWord(p.path), ssh(pl.shell()), pl.script())
+`, shellLine(those), p.asInputOf(ssh(pl.upload())), ssh(pl.shell()), pl.script())
 	}
 	return b.String()
 }
@@ -328,6 +313,7 @@ const (
 // hostFacts are the results of lookScript.
 type hostFacts struct {
 	system   string // output of uname -sm
+	cpuFlags string // features of an x86 processor, as Linux lists them; empty: unknown
 	as       string // how commands run there: root, sudo or user
 	manager  string // the service manager; empty: unknown
 	packaged bool   // a package of scagent is installed
@@ -349,6 +335,7 @@ func parseFacts(out string) hostFacts {
 	_, packaged := facts["packaged"]
 	return hostFacts{
 		system:   facts["system"],
+		cpuFlags: facts["flags"],
 		as:       facts["as"],
 		manager:  facts["manager"],
 		packaged: packaged,

@@ -3,12 +3,9 @@ package install
 import (
 	"cmp"
 	"context"
-	"debug/buildinfo"
 	"errors"
 	"fmt"
-	"os"
 	"path"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -53,7 +50,7 @@ func installFlags(o *installOptions, f *cmdflag.Set) {
 	f.Finish = o.check
 	f.Bool(&o.dryRun, "dry-run", "print the commands for each host, without connecting to it")
 	f.Int(&o.parallel, "j", "install on `N` hosts at once")
-	f.List(&o.binaries, "binary", "install `FILE` on hosts with the system and processor that it was built for (repeatable)")
+	f.List(&o.binaries, "binary", "install the program at `PATH` on the hosts that can run it: a file, an archive of a release, or a directory of these (repeatable)")
 	f.Text(&o.prefix, "prefix", "install the program in `DIR`/bin instead of /usr/local/bin, for hosts with a read-only /usr")
 	f.Text(&o.secretFile, "secret-file", "install `FILE` as the secret (default: the secret of this host, see: scagent help secret)")
 	f.Bool(&o.noSecret, "no-secret", "install no secret; an existing one stays")
@@ -160,18 +157,18 @@ func runInstall(e *cmdutil.Env, o *installOptions, _ []string) (int, error) {
 func newInstaller(ctx context.Context, e *cmdutil.Env, o *installOptions) (*installer, error) {
 	in := &installer{ssh: shellwords.Split(o.ssh), prefix: path.Clean(o.prefix), options: o.agent}
 	for _, path := range o.binaries {
-		p, err := readProgram(path)
+		programs, err := readPrograms(path)
 		if err != nil {
 			return nil, fmt.Errorf("-binary: %w", err)
 		}
-		in.programs = append(in.programs, p)
+		in.programs = append(in.programs, programs...)
 	}
 
-	own, err := os.Executable()
+	own, err := ownProgram()
 	if err != nil {
-		return nil, fmt.Errorf("find the file of this program: %w", err)
+		return nil, err
 	}
-	in.programs = append(in.programs, &program{path: own, platform: runtime.GOOS + "/" + runtime.GOARCH, version: agentcmd.Version()})
+	in.programs = append(in.programs, own)
 
 	if path := secret.Find(o.secretFile, e.Getenv); path != "" && !o.noSecret {
 		chain, err := secret.Load(path)
@@ -227,51 +224,4 @@ func joinOptions(info *api.Info, secured bool) []string {
 		options = append(options, "-join", info.Addr)
 	}
 	return options
-}
-
-// mainPath is the import path of scagent.
-const mainPath = "github.com/scagent/scagent"
-
-// program is an executable file of scagent for one platform.
-type program struct {
-	path     string
-	platform string // GOOS/GOARCH
-	version  string
-}
-
-// readProgram reads the platform and the version of a file. Another program than scagent is an error.
-func readProgram(path string) (*program, error) {
-	info, err := buildinfo.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("%s is no program that Go built: %w", path, err)
-	}
-	if info.Path != mainPath {
-		return nil, fmt.Errorf("%s is another program: %s; want %s", path, info.Path, mainPath)
-	}
-
-	settings := map[string]string{}
-	for _, s := range info.Settings {
-		settings[s.Key] = s.Value
-	}
-
-	version := cmp.Or(strings.Trim(info.Main.Version, "()"), "devel") // Go writes (devel)
-	return &program{path: path, platform: settings["GOOS"] + "/" + settings["GOARCH"], version: version}, nil
-}
-
-// isSame reports whether the program on a host, with this version, is the same. Different programs can have the same
-// version if they were built without one or with uncommitted changes.
-func (p *program) isSame(version string) bool {
-	return version == p.version && version != "devel" && !strings.HasSuffix(version, "+dirty")
-}
-
-// goArch maps the names of processors from uname to those of Go.
-var goArch = map[string]string{
-	"x86_64": "amd64", "amd64": "amd64", "i386": "386", "i686": "386", "aarch64": "arm64", "arm64": "arm64",
-	"armv6l": "arm", "armv7l": "arm", "armv8l": "arm", "riscv64": "riscv64", "ppc64le": "ppc64le", "s390x": "s390x", "loongarch64": "loong64",
-}
-
-// platformOf returns the platform, GOOS/GOARCH, for the output of uname -sm.
-func platformOf(uname string) string {
-	system, machine, _ := strings.Cut(strings.ToLower(strings.TrimSpace(uname)), " ")
-	return system + "/" + cmp.Or(goArch[machine], machine)
 }

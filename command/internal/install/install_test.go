@@ -23,7 +23,7 @@ func emptyHost(as, manager string) hostFacts {
 }
 
 // testProgram is the program of a release.
-var testProgram = &program{path: "/opt/scagent", platform: "linux/amd64", version: "v1.2.3"}
+var testProgram = &program{path: "/opt/scagent", kind: kind{"linux", "amd64", 1}, version: "v1.2.3"}
 
 func TestParseFactsIgnoresOtherOutput(t *testing.T) {
 	got := parseFacts(`Welcome to web1!
@@ -272,13 +272,13 @@ func TestInstallUsageErrors(t *testing.T) {
 }
 
 func TestProgramForAnotherPlatform(t *testing.T) {
-	in := &installer{programs: []*program{testProgram}}
-	if p, err := in.program("Linux x86_64"); p != testProgram || err != nil {
+	programs := []*program{testProgram}
+	if p, err := chooseProgram(programs, kindOfHost("Linux x86_64", "")); p != testProgram || err != nil {
 		t.Errorf("program for the same platform: %v, %v", p, err)
 	}
-	const want = "it is linux/arm64, and the program here is for linux/amd64; in the source of scagent run: " +
+	const want = "it is linux/arm64, and the program here is for linux/amd64; add -binary DIR with the archives of a release, or in the source of scagent run: " +
 		"CGO_ENABLED=0 GOOS=linux GOARCH=arm64 go build -o scagent-linux-arm64 . Then add: -binary scagent-linux-arm64"
-	if _, err := in.program("Linux aarch64"); err == nil || err.Error() != want {
+	if _, err := chooseProgram(programs, kindOfHost("Linux aarch64", "")); err == nil || err.Error() != want {
 		t.Errorf("program for another platform: %v\nwant %s", err, want)
 	}
 	own, err := os.Executable() // the program of this test
@@ -327,13 +327,7 @@ func TestInstallReportsEachHost(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("SKIPPED: the program that stands for ssh is a shell script")
 	}
-	machine := runtime.GOARCH
-	for uname, arch := range goArch {
-		if arch == runtime.GOARCH {
-			machine = uname
-		}
-	}
-	t.Setenv("SYSTEM", runtime.GOOS+" "+machine)
+	t.Setenv("SYSTEM", runtime.GOOS+" "+runtime.GOARCH)
 	ssh := filepath.Join(t.TempDir(), "ssh")
 	secretFile := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(ssh, []byte(fakeSSH), 0o755); err != nil {

@@ -2,6 +2,7 @@
 say() { echo "scagent-install $*"; }
 PATH=$PATH:/usr/sbin:/sbin
 say system "$(uname -sm)"
+say flags "$(sed -n '/^flags/{s/.*://p;q;}' /proc/cpuinfo)"
 bin=/usr/local/bin/scagent # -prefix replaces the directory
 if [ "$(id -u)" = 0 ]; then
 	as=root

@@ -1,0 +1,202 @@
+package install
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"debug/buildinfo"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"runtime"
+	"runtime/debug"
+	"strings"
+
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/tasks"
+)
+
+// mainPath is the import path of scagent.
+const mainPath = "github.com/scagent/scagent"
+
+// archiveSuffix ends the names of the archives of a release, except those for Windows.
+const archiveSuffix = ".tar.gz"
+
+// maxProgramBytes bounds the memory for a program in an archive.
+const maxProgramBytes = 256 << 20
+
+// errNoProgram means that an archive is intact, and has no file named scagent.
+var errNoProgram = errors.New("the archive has no program scagent")
+
+// program is an executable file of scagent for one kind of host.
+type program struct {
+	path      string
+	member    string // the name of the program in the archive at path; empty: path is the program
+	kind      kind
+	version   string
+	isRunning bool // it is the program of this process
+}
+
+// ownProgram returns the program of this process.
+func ownProgram() (*program, error) {
+	file, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find the file of this program: %w", err)
+	}
+
+	p := &program{
+		path:      file,
+		kind:      kind{os: runtime.GOOS, arch: runtime.GOARCH},
+		version:   agentcmd.Version(),
+		isRunning: true,
+	}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		p.kind.level = kindOfBuild(settingsOf(info)).level
+	}
+	return p, nil
+}
+
+// readProgram reads the kind and the version of a program, or of the program in an archive.
+// Another program than scagent is an error.
+func readProgram(file string) (*program, error) {
+	if strings.HasSuffix(file, archiveSuffix) {
+		return readArchive(file)
+	}
+
+	info, err := buildinfo.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("%s is no program that Go built: %w", file, err)
+	}
+	return newProgram(file, "", info)
+}
+
+// readArchive is readProgram for an archive.
+func readArchive(file string) (*program, error) {
+	member, contents, err := unpackProgram(file)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w; download the archive of a release again", file, err)
+	}
+
+	info, err := buildinfo.Read(bytes.NewReader(contents))
+	if err != nil {
+		return nil, fmt.Errorf("scagent in %s is no program that Go built: %w", file, err)
+	}
+	return newProgram(file, member, info)
+}
+
+func newProgram(file, member string, info *debug.BuildInfo) (*program, error) {
+	if info.Path != mainPath {
+		return nil, fmt.Errorf("%s is another program: %s; want %s", file, info.Path, mainPath)
+	}
+
+	version := cmp.Or(strings.Trim(info.Main.Version, "()"), "devel") // Go writes (devel)
+	return &program{path: file, member: member, kind: kindOfBuild(settingsOf(info)), version: version}, nil
+}
+
+func settingsOf(info *debug.BuildInfo) map[string]string {
+	settings := map[string]string{}
+	for _, s := range info.Settings {
+		settings[s.Key] = s.Value
+	}
+	return settings
+}
+
+// unpackProgram returns the name and the contents of the program in an archive.
+func unpackProgram(file string) (member string, contents []byte, err error) {
+	archive, err := openArchive(file)
+	if err != nil {
+		return "", nil, err
+	}
+	defer archive.Close()
+
+	contents, err = io.ReadAll(archive)
+	if err != nil {
+		return "", nil, err
+	}
+
+	// The checksum of gzip is at the end of the file.
+	if _, err := io.Copy(io.Discard, archive.unzipped); err != nil {
+		return "", nil, err
+	}
+	return archive.member, contents, nil
+}
+
+// archiveReader reads the program in an archive.
+type archiveReader struct {
+	io.Reader
+	io.Closer
+	member   string
+	unzipped io.Reader // the rest of the archive
+}
+
+// openArchive opens an archive, and skips the files before the program.
+func openArchive(file string) (*archiveReader, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+
+	archive, err := skipToProgram(f)
+	if err != nil {
+		f.Close()
+		return nil, err
+	}
+	return archive, nil
+}
+
+func skipToProgram(f *os.File) (*archiveReader, error) {
+	unzipped, err := gzip.NewReader(f)
+	if err != nil {
+		return nil, err
+	}
+
+	files := tar.NewReader(unzipped)
+	for {
+		header, err := files.Next()
+		if err == io.EOF {
+			return nil, errNoProgram
+		}
+		if err != nil {
+			return nil, err
+		}
+
+		isProgram := header.Typeflag == tar.TypeReg && path.Base(header.Name) == "scagent"
+		if !isProgram {
+			continue
+		}
+		if header.Size > maxProgramBytes {
+			return nil, fmt.Errorf("its program has %d bytes; want at most %d", header.Size, maxProgramBytes)
+		}
+		return &archiveReader{Reader: files, Closer: f, member: header.Name, unzipped: unzipped}, nil
+	}
+}
+
+// open returns the contents of the program.
+func (p *program) open() (io.ReadCloser, error) {
+	if p.member == "" {
+		return os.Open(p.path)
+	}
+
+	archive, err := openArchive(p.path)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", p.path, err)
+	}
+	return archive, nil
+}
+
+// asInputOf returns a shell line that gives the program to a command as its standard input.
+func (p *program) asInputOf(command string) string {
+	if p.member == "" {
+		return command + " <" + tasks.QuoteWord(p.path)
+	}
+	return shellLine([]string{"tar", "-xzOf", p.path, "--", p.member}) + " | " + command
+}
+
+// isSame reports whether the program on a host, with this version, is the same. Different programs can have the same
+// version if they were built without one or with uncommitted changes.
+func (p *program) isSame(version string) bool {
+	return version == p.version && version != "devel" && !strings.HasSuffix(version, "+dirty")
+}
