@@ -23,6 +23,17 @@ install_tools() {
   }
 }
 
+# install_from_conda PROGRAM puts a program of conda-forge into the PATH, if the machine has micromamba.
+# Otherwise the caller builds the program with Go, which takes much longer.
+install_from_conda() {
+  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/$1
+  if command -v "$1" >/dev/null || ! command -v micromamba >/dev/null; then
+    return 0
+  fi
+  [ -x "$dir/bin/$1" ] || micromamba create -q -y -p "$dir" -c conda-forge "$1"
+  PATH=$PATH:$dir/bin
+}
+
 check_format() {
   local unformatted
   unformatted=$(git ls-files '*.go' | xargs -r gofmt -l)

@@ -10,6 +10,10 @@ import (
 
 const modulePath = "github.com/scagent/scagent"
 
+// unstampedVersion is the version of a program that the Go command did not stamp, such as one from
+// a git worktree or from a copy of the source. The linker sets it in a release; see .goreleaser.yaml.
+var unstampedVersion = "devel"
+
 // Version is the version of this module in the running program, as the Go command
 // stamped it. It can be of any length.
 func Version() string {
@@ -23,7 +27,7 @@ func Version() string {
 			}
 		}
 	}
-	return "devel"
+	return unstampedVersion
 }
 
 // pseudoVersion matches the time and the hash of the commit in a Go pseudo-version.

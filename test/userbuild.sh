@@ -8,8 +8,8 @@
 #                               "sh run until up" goes on until the end, in a terminal
 #                               of its own; the next one starts when its agent is up.
 #   test/userbuild.sh install   `go install ...@main` from a git URL, then from a module
-#                               zip of a file:// proxy. Each installed program runs an
-#                               agent and a task.
+#                               zip of a file:// proxy. Each installed program runs the
+#                               demo, an agent and a task.
 #
 # If root runs this script, it does everything as the user nobody. The clone does not contain
 # changes that are not committed.
@@ -123,12 +123,13 @@ examples() {
   [ -s "$here/sorted.csv" ] || fail "the example with -out brought no file back"
 }
 
-# task runs an agent of the installed program, and a task on it.
+# task runs the demo of the installed program, then an agent and a task on it.
 task() {
   local version
   version=$("${as_user[@]}" "$home/bin/scagent" version)
   echo "$version"
   [[ $version == *"v0.0.0-"*"-$commit"* ]] || fail "want the commit in the version"
+  (cd "$home/work" && "${as_user[@]}" "$home/bin/scagent" demo) || fail "the demo failed"
   agent "$home/work" "$home/bin/scagent" agent -bind 127.0.0.1 -no-multicast
   [ "$(cd "$home/work" && "${as_user[@]}" "$home/bin/scagent" submit -- echo it runs)" = 'it runs' ] || fail "the task failed"
   kill "${agents[-1]}"
