@@ -1,7 +1,9 @@
 package agent_test
 
 import (
+	"bytes"
 	"context"
+	"log"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -60,4 +62,46 @@ func TestCommonStartByMulticastOpensFewConnections(t *testing.T) {
 			t.Errorf("a host opens %d connections, want at most 10", median)
 		}
 	})
+}
+
+func TestMembersDoNotDialNodeThatHasJoinedAndLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const members = 12
+		group := beacontest.New()
+		var strangers atomic.Int32
+		c := agenttest.New(t, members, func(_ int, cfg *agent.Config) {
+			cfg.Join = nil
+			cfg.Multicast = true
+			cfg.BeaconNetwork = group
+			cfg.Logger = log.New(lineCounter{"was not joined", &strangers}, "", 0)
+		})
+		c.WaitMembers(t)
+		time.Sleep(20 * time.Second)
+
+		visitor := c.Agent(c.Add(t))
+		c.WaitMembers(t)
+		if err := visitor.Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		visitor.Close()
+		time.Sleep(10 * time.Second)
+
+		// A member may have begun its join just before the leave.
+		if got := strangers.Load(); got > 2 {
+			t.Errorf("%d members failed to join a node that had left", got)
+		}
+	})
+}
+
+// lineCounter counts the lines of a log that contain a text.
+type lineCounter struct {
+	text  string
+	count *atomic.Int32
+}
+
+func (c lineCounter) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte(c.text)) {
+		c.count.Add(1)
+	}
+	return len(line), nil
 }

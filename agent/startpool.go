@@ -220,6 +220,10 @@ func (a *Agent) beaconConfig() beacon.Config {
 			m, ok := a.pool.Member(node)
 			return ok && m.Status.Present()
 		},
+		Left: func(node, boot string) bool {
+			m, ok := a.pool.Member(node)
+			return ok && m.Boot == boot && m.Status == membership.Left
+		},
 		OnStranger: a.conns.JoinStranger,
 		Services:   a.directory.Services,
 		Members:    a.conns.Present,

@@ -47,6 +47,9 @@ type Config struct {
 	// Known reports whether a node is a live member of this node's pool. It is called from the receiving
 	// goroutine and must return quickly.
 	Known func(node string) bool
+	// Left reports whether the process with this id and boot has left this node's pool in the last minute. A delayed
+	// call of OnStranger is then omitted. The requirements of Known apply. nil: no process has.
+	Left func(node, boot string) bool
 	// OnStranger is called for each node of the cluster that is not Known, and not after Close. The Beacon holds
 	// a lock while it calls OnStranger, which must therefore neither block nor call the Beacon.
 	OnStranger func(Heard)

@@ -33,3 +33,21 @@ func TestOnlyMemberOnALinkReportsAStranger(t *testing.T) {
 		}
 	})
 }
+
+func TestStrangerThatHasJoinedAndLeftIsNotReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const members = 1000
+		began := time.Now()
+		l := newTestReceiver(t)
+		l.b.cfg.Members = func() int { return members }
+		l.b.cfg.Left = func(_, boot string) bool { return boot == "1" && time.Since(began) < time.Minute }
+
+		l.announce("command", "1", 1)
+		l.announce("restarted", "2", 1)
+		time.Sleep(members * maxReportGap)
+
+		if got := l.takeReports(); len(got) != 1 || got[0].Node != "restarted" {
+			t.Errorf("reports = %v, want only that of the restarted node", got)
+		}
+	})
+}

@@ -19,6 +19,10 @@ const (
 	reportInterval     = time.Second // between reports of the same node
 )
 
+// recheckInterval is how often a delayed report checks whether the node has joined. It is shorter than the time for
+// which a pool remembers a member that left.
+const recheckInterval = 30 * time.Second
+
 // receiver handles received datagrams. It belongs to the goroutine of Beacon.run.
 type receiver struct {
 	b        *Beacon
@@ -146,7 +150,7 @@ func (r *receiver) receiveOther(a *announcement, from netip.Addr, addr netip.Add
 	if report {
 		delay := reportDelay(b.cfg.Members(), now.Sub(l.strange))
 		l.reported = now.Add(delay)
-		r.reportLater(Heard{Node: a.node, Name: a.name, Addr: addr}, delay)
+		r.reportLater(Heard{Node: a.node, Name: a.name, Addr: addr}, a.boot, delay)
 	}
 
 	switch {
@@ -232,17 +236,26 @@ func (r *receiver) joinAddr(addr netip.AddrPort, p Packet, trusted bool) (netip.
 	return source, ip.Is4() == p.From.Is4()
 }
 
-// reportLater reports h after a delay, unless it has joined meanwhile.
-func (r *receiver) reportLater(h Heard, delay time.Duration) {
+// reportLater reports h after a delay, unless it has joined meanwhile. It may also have left again, as a command on a
+// host without an agent does.
+func (r *receiver) reportLater(h Heard, boot string, delay time.Duration) {
 	if delay == 0 {
 		r.report(h)
 		return
 	}
-	time.AfterFunc(delay, func() {
-		if r.b.ctx.Err() == nil && !r.b.cfg.Known(h.Node) {
-			r.report(h)
+
+	step := min(delay, recheckInterval)
+	time.AfterFunc(step, func() {
+		if r.b.ctx.Err() == nil && !r.hasJoined(h.Node, boot) {
+			r.reportLater(h, boot, delay-step)
 		}
 	})
+}
+
+// hasJoined reports whether a process is a member, or has recently been one.
+func (r *receiver) hasJoined(node, boot string) bool {
+	cfg := &r.b.cfg
+	return cfg.Known(node) || cfg.Left != nil && cfg.Left(node, boot)
 }
 
 // report calls OnStranger, unless the Beacon is closed.
