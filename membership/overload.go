@@ -8,15 +8,18 @@ import (
 // A host without free processors reads acks late, so it would suspect healthy members. Each suspicion and its
 // refutation then reach the whole pool, which adds to the load. In a large pool an overloaded node therefore probes
 // seldom, compares its census seldom, and treats each join as part of a surge. The other members still probe at the
-// normal rate, so they notice a failed host in time.
+// normal rate, so they notice a failed host in time. All hosts may be overloaded, though, so the pause is short in a
+// pool that has too few members for a storm of suspicions.
 
 const (
 	// overloadDelay is how late a timer must fire to show that the host is overloaded.
 	overloadDelay = 50 * time.Millisecond
 	// overloadMemory is how long the host counts as overloaded after such a timer.
 	overloadMemory = 8 * time.Second
-	// overloadPause is the pause of an overloaded node after an answered probe, and before it compares its census.
+	// overloadPause is the longest pause of an overloaded node after an answered probe, and before it compares its census.
 	overloadPause = 5 * time.Second
+	// overloadPausePerMember is what each member beyond smallPool adds to that pause.
+	overloadPausePerMember = 125 * time.Millisecond
 )
 
 // overload remembers the last timer that fired late.
@@ -47,7 +50,8 @@ func (p *Pool) isOverloaded() bool { return !p.isSmall() && p.overload.recent() 
 
 // pauseIfOverloaded delays its caller on an overloaded host.
 func (p *Pool) pauseIfOverloaded() {
-	if p.isOverloaded() {
-		p.sleep(jitter(overloadPause))
+	extraMembers := time.Duration(p.view.numPresent.Load() - smallPool)
+	if extraMembers > 0 && p.overload.recent() {
+		p.sleep(jitter(min(extraMembers*overloadPausePerMember, overloadPause)))
 	}
 }

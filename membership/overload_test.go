@@ -26,7 +26,7 @@ func packetsWhileLate(nodes []*node, delay time.Duration) (mean uint64) {
 }
 
 func TestOverloadedHostsProbeSeldomInLargePoolsOnly(t *testing.T) {
-	for count, backsOff := range map[int]bool{smallPool: false, smallPool + 2: true} {
+	for count, backsOff := range map[int]bool{smallPool: false, 3 * smallPool: true} {
 		synctest.Test(t, func(t *testing.T) {
 			nodes := newLab(t).pool(count, nil)
 			time.Sleep(30 * time.Second)
@@ -36,7 +36,7 @@ func TestOverloadedHostsProbeSeldomInLargePoolsOnly(t *testing.T) {
 			time.Sleep(overloadMemory + overloadPause)
 			recovered := packetsWhileLate(nodes, 0)
 
-			if got := overloaded < normal/2; got != backsOff || recovered < normal*9/10 {
+			if got := overloaded < normal*3/4; got != backsOff || recovered < normal*9/10 {
 				t.Errorf("pool of %d: %d packets, %d under overload, then %d; want backoff: %v", count, normal, overloaded, recovered, backsOff)
 			}
 			if !allSee(nodes, count) {
@@ -44,4 +44,18 @@ func TestOverloadedHostsProbeSeldomInLargePoolsOnly(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOverloadedPoolOfTwelveStillProbesOften(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newLab(t).pool(12, nil)
+		time.Sleep(30 * time.Second)
+
+		// The time until a failed host is probed grows as the probes become fewer.
+		normal := packetsWhileLate(nodes, 0)
+		overloaded := packetsWhileLate(nodes, overloadDelay)
+		if overloaded < normal*2/3 {
+			t.Errorf("%d packets, and %d under overload; want at least two thirds", normal, overloaded)
+		}
+	})
 }
