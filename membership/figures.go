@@ -40,6 +40,10 @@ const smallPool = 8
 // cannot ask.
 const announcementsPerSecond = 16
 
+// olderMemory is how long the announcements continue after the last such member has gone. A command on a host without
+// an agent is a member for a second, and sees only the figures that were announced before it joined.
+const olderMemory = 10 * time.Minute
+
 func (f figures) encode() []byte {
 	b := binary.AppendUvarint(nil, f.version)
 	b = binary.AppendUvarint(b, uint64(f.busy))
@@ -165,7 +169,7 @@ func (p *Pool) figuresAreDue() bool {
 		return false
 	case p.isSmall():
 		return true
-	case p.view.numOlder.Load() == 0:
+	case !p.view.hadOlder(olderMemory):
 		return false
 	}
 	return time.Since(last.at) >= time.Duration(p.view.numPresent.Load())*time.Second/announcementsPerSecond

@@ -21,6 +21,8 @@ type view struct {
 	replaced []*Member      // newer than their entries in sorted, and in the same places
 	byStatus map[Status]int // numbers of the members in sorted
 
+	olderGone time.Time // when a member last ceased to count in numOlder
+
 	numPresent atomic.Int32 // members that are present, this node included
 	numOlder   atomic.Int32 // those of them that cannot ask for figures
 }
@@ -66,7 +68,17 @@ func (v *view) set(id string, m *Member) bool {
 	wasPresent, wasOlder := countsOf(old)
 	v.numPresent.Add(present - wasPresent)
 	v.numOlder.Add(older - wasOlder)
+	if wasOlder > older {
+		v.olderGone = time.Now()
+	}
 	return true
+}
+
+// hadOlder reports whether a member that cannot ask for figures is present, or was present less than d ago.
+func (v *view) hadOlder(d time.Duration) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.numOlder.Load() > 0 || time.Since(v.olderGone) < d
 }
 
 // recordLocked updates the order and the numbers after m has replaced old. Either may be nil.
