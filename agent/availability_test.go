@@ -118,7 +118,10 @@ func TestVacatedTaskRunsElsewhereWithoutUsingAttempts(t *testing.T) {
 		close(d.gate.let)
 		r := d.result(t)
 		if r.State != tasks.StateDone || r.Worker != "n1" || len(r.Past) == 0 || !strings.Contains(r.Past[0].Text, "out of use") {
-			t.Errorf("the task is %s on %s after %+v; want done on n1, and the reason for the earlier attempts", r.State, r.Worker, r.Past)
+			t.Fatalf("the task is %s on %s after %+v; want done on n1, and the reason for the earlier attempts", r.State, r.Worker, r.Past)
+		}
+		if last := r.Past[len(r.Past)-1]; last.Started.IsZero() || !last.Ended.After(last.Started) {
+			t.Errorf("the last stopped attempt is %+v, want its start and its end", last)
 		}
 	})
 }

@@ -171,7 +171,7 @@ func (w *worker) agentStopped() {
 		case t.Stop != 0, t.run.Options.AtMostOnce() && t.Step >= schedule.Granted:
 			t.attemptLost(errStopped)
 		default:
-			t.requeueInterrupted(agentStoppedText)
+			t.requeueInterrupted(&tasks.Outcome{Code: tasks.Lost, Text: agentStoppedText})
 		}
 	}
 }
@@ -179,8 +179,8 @@ func (w *worker) agentStopped() {
 // agentStoppedText is the usual reason of requeueInterrupted.
 const agentStoppedText = "its worker's agent was stopped"
 
-// requeueInterrupted queues t again after its worker was stopped. The list of past attempts shows why.
-func (t *task) requeueInterrupted(why string) {
+// requeueInterrupted queues t again after its worker was stopped. The list of past attempts shows the outcome.
+func (t *task) requeueInterrupted(o *tasks.Outcome) {
 	t.run.m.cfg.log().Info("tasks: attempt interrupted, its worker was stopped",
 		"task", t.ID, "attempt", t.attempt, "worker", t.worker().Info.Name)
 
@@ -188,7 +188,7 @@ func (t *task) requeueInterrupted(why string) {
 		t.starts--
 	}
 	if t.Step >= schedule.Started {
-		t.addPast(&tasks.Outcome{Code: tasks.Lost, Text: why})
+		t.addPast(o)
 	}
 
 	t.run.m.recorder.retryLocked(t)

@@ -88,7 +88,7 @@ func formatTask(t *api.TaskStatus, run *api.RunSummary, now time.Time, width int
 	addSettings(b, run)
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
-	b.Add("Attempt", cmp.Or(render.If(t.Attempt > 0, fmt.Sprint(t.Attempt)), "none has started"))
+	b.Add("Attempt", attemptText(t))
 	b.Add("Queued", render.Time(t.QueuedAt))
 	b.Add("Started", render.Time(t.StartedAt))
 	b.Add("Time limit", timeLimit(t))
@@ -211,4 +211,16 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 		text += "\n" + list.String()
 	}
 	return text
+}
+
+// attemptText returns the number of the attempt of t. It is empty if t has only had attempts that do not count, which
+// have a table of their own.
+func attemptText(t *api.TaskStatus) string {
+	switch {
+	case t.Attempt > 0:
+		return fmt.Sprint(t.Attempt)
+	case len(t.Attempts) > 0:
+		return ""
+	}
+	return "none has started"
 }
