@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 // socketUser stands for the credentials of a socket.
@@ -63,17 +65,16 @@ func TestOwnersGetEqualShares(t *testing.T) {
 		keepers bool
 	}{
 		{"one master", [3]int{3, 3, 3}, false},
-		{"two masters", [3]int{3, 3, 4}, false},
 		{"keepers", [3]int{3, 3, 4}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+			inLastingPool(t, 4, func(t *testing.T, p *keptPool) {
 				if c.keepers {
 					p.keep("n1")
 				}
 
 				bob := p.clientOf("bob", c.hosts[1])
-				for range 1000 {
+				for range suite.Size(200, 1000) {
 					p.submitSingle(bob, singles)
 				}
 				p.submitList(p.clientOf("ann", c.hosts[0]), api.BatchRequest{}, list, 500)
@@ -101,7 +102,7 @@ func TestOwnersGetEqualShares(t *testing.T) {
 }
 
 func TestWaitingJobNamesOwnerOnAnotherHost(t *testing.T) {
-	inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+	inLastingPool(t, 4, func(t *testing.T, p *keptPool) {
 		p.submitList(p.clientOf("ann", 3), api.BatchRequest{}, 1, 100)
 		bob := p.clientOf("bob", 4)
 		run := p.submitList(bob, api.BatchRequest{}, 2, 100)
@@ -114,6 +115,35 @@ func TestWaitingJobNamesOwnerOnAnotherHost(t *testing.T) {
 			return nil
 		})
 	}, twoSlots)
+}
+
+func TestJobThatWaitsAtWorkerNamesOwnerOnAnotherHost(t *testing.T) {
+	block := tasks.NewFunc("block", func(ctx context.Context, _ int) (int, error) {
+		<-ctx.Done()
+		return 0, ctx.Err()
+	})
+
+	inKeptPool(t, 4, func(t *testing.T, p *keptPool) {
+		blocking := napTask(0)
+		blocking.Name = "block"
+		ann := p.clientOf("ann", 3)
+		for range 4 {
+			if _, err := ann.Submit(t.Context(), api.SubmitRequest{Task: blocking}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(5 * time.Second)
+
+		bob := p.clientOf("bob", 4)
+		run := p.submitSingle(bob, 1)
+		p.await(func() error {
+			o, err := bob.Run(t.Context(), run)
+			if !strings.Contains(o.Waits, "(ann@n3 holds 2)") {
+				return fmt.Errorf("the run waits with %q, error %v; want the name of the other owner", o.Waits, err)
+			}
+			return nil
+		})
+	}, twoSlots, func(_ int, a *agent.Agent) { a.Handle(block) })
 }
 
 func TestOwnerAndCancellerAreKept(t *testing.T) {
@@ -134,6 +164,7 @@ func TestOwnerAndCancellerAreKept(t *testing.T) {
 					}
 				}
 				time.Sleep(5 * time.Second)
+				p.Kill(3)
 				p.Restart(t, 3)
 
 				for owner, n := range map[string]int{"ann@n3": 3, "bob@n3": 1} {

@@ -154,8 +154,10 @@ func (s *Scheduler) holders(t *Task) []Holder {
 // addHolders adds the slots that each owner takes on w.
 func (s *Scheduler) addHolders(slots map[string]int, w *Worker) {
 	// A worker reports the tasks of all masters, but only while a task of this master waits there.
+	// It does not answer an offer that it queues, so such a task is mostly at the step Offered.
 	last := w.tasks.last
-	if last != nil && last.Step == Accepted && w.Holders != nil {
+	waitsThere := last != nil && (last.Step == Offered || last.Step == Accepted)
+	if waitsThere && w.Holders != nil {
 		for _, h := range w.Holders {
 			slots[h.Owner] += h.Slots
 		}
