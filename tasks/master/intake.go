@@ -144,7 +144,7 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	if missing := m.roster.missingLocked(n.Submission, c); len(missing) > 0 {
 		n.run.allocExtraLocked().missing = missing
 	}
-	if leftOut := m.roster.leftOutLocked(&n.Target, &n.selection, c); leftOut != "" {
+	if leftOut := m.roster.leftOutLocked(&n.Target, c).line(); leftOut != "" {
 		n.run.allocExtraLocked().leftOut = leftOut
 	}
 

@@ -242,6 +242,7 @@ func (st *start) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, er
 	if s.Options.Start != nil {
 		st.Selected = schedule.StampOf(time.Now())
 		st.Missing = missingRecords(withoutBound(m.roster.missingLocked(&s, class), sel.bound))
+		st.WorkersLeftOut = m.roster.leftOutLocked(&s.Target, class).line()
 	}
 	return sel.bound, err
 }

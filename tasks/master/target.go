@@ -101,6 +101,9 @@ func (ro *roster) resolveLocked(s *tasks.Submission, c *schedule.Class) (sel sel
 		if missing := ro.missingLocked(s, c); len(missing) > 0 {
 			return sel, false, fmt.Errorf("%w: all are expected; %s", tasks.ErrNoMatch, joinMissing(missing))
 		}
+		if old := ro.leftOutLocked(&s.Target, c).tooOld(); len(old) > 0 {
+			return sel, false, fmt.Errorf("%w: all are expected; %s; upgrade, or use -except", tasks.ErrNoMatch, old.line())
+		}
 	}
 
 	// A worker whose document has not arrived may match too.

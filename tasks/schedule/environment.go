@@ -89,9 +89,9 @@ func (c *Class) LacksEnvironment(w *Worker) string {
 	case !info.Known:
 		return ""
 	case hasImage && isOlder:
-		return "too old for -image"
+		return tooOld + "-image"
 	case k.setup && isOlder:
-		return "too old for -setup"
+		return tooOld + "-setup"
 	case hasImage && info.Images == "" && info.NoImages != "":
 		return "not running images (" + info.NoImages + ")"
 	case hasImage && info.Images == "":
@@ -104,20 +104,6 @@ func (c *Class) LacksEnvironment(w *Worker) string {
 		return "only running images (add -image)"
 	}
 	return ""
-}
-
-// LeavesOut is LacksEnvironment for a worker that the target of c selects, and "" for other workers.
-func (c *Class) LeavesOut(w *Worker) string {
-	why := c.LacksEnvironment(w)
-	if why == "" || why != c.Lacks(w) {
-		return ""
-	}
-
-	w.node.Free = w.free()
-	if c.where != nil && !c.where.Match(&w.node) {
-		return ""
-	}
-	return why
 }
 
 // Prepared notes that the worker of t has the environment of t.

@@ -29,7 +29,7 @@ func (c *Class) TooLarge(w *Worker) string {
 
 	switch name := w.Info.Resources.Lacks(c.resources); {
 	case w.Info.Resources == nil:
-		return "too old for -need, -slots 0, -slots all and {%}"
+		return tooOld + "-need, -slots 0, -slots all and {%}"
 	case name == "":
 		return ""
 	case name == tasks.Beside:

@@ -186,7 +186,8 @@ type Submitted struct {
 	Tasks   []SubmittedTask `json:"tasks"`
 	// Missing lists workers that would match the target, but have failed or left lately.
 	Missing []MissingWorker `json:"missing,omitempty"`
-	// LeftOut names the workers of the target that get no task because of a setup, an image or the lack of an image, and why.
+	// LeftOut names the workers of the target that get no task because of their age, a setup, an image or the lack of an
+	// image, and why.
 	LeftOut string `json:"left_out,omitempty"`
 	// Unmatched says why no worker matches the job at the moment.
 	Unmatched string `json:"unmatched,omitempty"`
@@ -473,6 +474,8 @@ type RunOverview struct {
 	Schedule *Schedule `json:"schedule,omitempty"` // nil: it is no schedule
 	// Missing lists the workers that were absent when a job that had waited started. A schedule has those of its last run.
 	Missing []MissingWorker `json:"missing,omitempty"`
+	// LeftOut is as in Submitted, for the same time as Missing.
+	LeftOut string `json:"left_out,omitempty"`
 }
 
 // FoundID answers GET /v1/ids/{ending}.

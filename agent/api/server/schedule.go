@@ -30,7 +30,7 @@ func (h *handler) describeStart(id tasks.ID, o *schema.RunOverview) (err error) 
 	schedule := h.findSchedule(id, &o.RunSummary)
 	if schedule == nil {
 		if o.Several {
-			o.Missing, err = h.missingAtStart(o.Run)
+			err = h.addWorkersWithoutTask(o.Run, o)
 		}
 		return err
 	}
@@ -42,23 +42,26 @@ func (h *handler) describeStart(id tasks.ID, o *schema.RunOverview) (err error) 
 	o.Schedule = &schema.Schedule{Every: schedule.Every(), LastRun: last}
 
 	if !last.IsZero() && schedule.Several() && !schedule.FromInputs() {
-		o.Missing, err = h.missingAtStart(last)
+		err = h.addWorkersWithoutTask(last, o)
 	}
 	return err
 }
 
-// missingAtStart returns the workers that were absent when a run started. A run that was removed has none.
-func (h *handler) missingAtStart(id tasks.ID) ([]schema.MissingWorker, error) {
+// addWorkersWithoutTask adds the workers that were absent or left out when a run started. A run that was removed has none.
+func (h *handler) addWorkersWithoutTask(id tasks.ID, o *schema.RunOverview) error {
 	run, err := h.b.Run(id)
 	if err != nil {
-		return nil, ignoreUnknown(err)
+		return ignoreUnknown(err)
 	}
 
 	missing, start, err := run.MissingAtStart()
 	if err != nil {
-		return nil, ignoreUnknown(err)
+		return ignoreUnknown(err)
 	}
-	return each(missing, func(a master.Missing) schema.MissingWorker { return missingWorker(a, a.Before(start)) }), nil
+	o.Missing = each(missing, func(a master.Missing) schema.MissingWorker { return missingWorker(a, a.Before(start)) })
+
+	o.LeftOut, err = run.LeftOutAtStart()
+	return ignoreUnknown(err)
 }
 
 func ignoreUnknown(err error) error {

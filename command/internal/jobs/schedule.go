@@ -52,7 +52,7 @@ func lastRunOf(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.
 	return last, nil
 }
 
-// noteMissing names the workers that were absent when a run started. s describes that run.
+// noteMissing names the workers that were absent or left out when a run started. s describes that run.
 func (w *waiter) noteMissing(ctx context.Context, id tasks.ID, s *api.Submitted) {
 	if !s.Several || id != s.Run || len(s.Tasks) == 0 { // only runs of submit for several workers miss any
 		return
@@ -63,5 +63,8 @@ func (w *waiter) noteMissing(ctx context.Context, id tasks.ID, s *api.Submitted)
 	defer w.mu.Unlock()
 	for _, m := range run.Missing {
 		w.env.InformOf(m.Text)
+	}
+	if run.LeftOut != "" {
+		w.env.InformOf("left out: " + run.LeftOut)
 	}
 }

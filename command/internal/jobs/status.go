@@ -178,6 +178,7 @@ func formatRun(r *api.RunOverview, now time.Time, width int) string {
 	for _, m := range r.Missing {
 		b.Add("Missing", m.Text)
 	}
+	b.Add("Left out", r.LeftOut)
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return outcome.WhyCancelled(&k) != "" }); i >= 0 {
 		b.Add("Cancelled", outcome.WhyCancelled(&r.Tasks[i]))
 	}

@@ -104,7 +104,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Bool(&one, "one", "on only one of these workers")
 	f.Add(cmdflag.FuncValue(o.setCount), "n", "on only `N|N%` of these workers")
 	o.ChooseFlags(f)
-	f.Add(cmdflag.FuncValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match; all: fail if a worker that would match is listed as failed, or left in the last 10 minutes")
+	f.Add(cmdflag.FuncValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match; all: fail if a worker that would match is listed as failed, left in the last 10 minutes, or is too old for the task")
 	f.Bool(&o.DryRun, "dry-run", "only print which workers would get the task, and why the others would not")
 
 	f.StartGroup("With")

@@ -68,9 +68,10 @@ type Start struct {
 	Met      []tasks.ID     // the jobs for which it no longer waits
 	Files    []jobfiles.Set // held until the run has ended
 
-	// Only runs with a Start whose tasks are bound have these two fields.
-	Selected schedule.Stamp `codec:",omitempty"` // when its workers were selected
-	Missing  []Missing      `codec:",omitempty"` // at that time
+	// Only runs with a Start whose tasks are bound have these three fields.
+	Selected       schedule.Stamp `codec:",omitempty"` // when its workers were selected
+	Missing        []Missing      `codec:",omitempty"` // at that time
+	WorkersLeftOut string         `codec:",omitempty"` // at that time, with the reasons
 
 	// Only schedules have the fields below.
 	Last       schedule.Stamp // the last time that was run or left out

@@ -1,0 +1,83 @@
+package master
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// upgrade makes a worker current. The other workers of a cluster are as those of the oldest release.
+func (b *cluster) upgrade(name string) {
+	info := b.workers[name].info()
+	info.Setups = true
+	info.Resources = tasks.Resources{tasks.Memory: 1 << 30, tasks.Beside: 1}
+	info.Facts = json.RawMessage(`{"distribution":"debian"}`)
+	b.m.Update(info)
+}
+
+func needsMemory(o *tasks.Options) { o.Need = "memory=1048576" }
+
+func TestWorkersThatAreTooOldAreNamed(t *testing.T) {
+	const forResources = "w2 is too old for -need, -slots 0, -slots all and {%}"
+	all := tasks.Target{All: true}
+
+	for name, c := range map[string]struct {
+		s    tasks.Submission
+		want string
+	}{
+		"need":           {cmd("x", all, needsMemory), forResources},
+		"no slot":        {cmd("x", all, func(o *tasks.Options) { o.Slots = tasks.NoSlot }), forResources},
+		"all slots":      {cmd("x", all, func(o *tasks.Options) { o.Slots = tasks.AllSlots }), forResources},
+		"setup":          {withSetup("make", all), "w2 is too old for -setup"},
+		"query":          {cmd("x", tasks.Target{Where: "slots > 0"}, needsMemory), forResources},
+		"later fact":     {cmd("x", tasks.Target{Where: `facts.distribution == "debian"`}), "w2 is too old for facts.distribution"},
+		"plain task":     {cmd("x", all), ""},
+		"excepted":       {cmd("x", tasks.Target{All: true, Except: []string{"w2"}}, needsMemory), ""},
+		"false query":    {cmd("x", tasks.Target{Where: `name == "w1"`}, needsMemory), ""},
+		"false anyway":   {cmd("x", tasks.Target{Where: `facts.distribution == "debian" and name == "w1"`}), ""},
+		"missing data":   {cmd("x", tasks.Target{Where: `data.release == 1 or name == "w1"`}), ""},
+		"any one worker": {cmd("x", tasks.Any(), needsMemory), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, 2, new(starts).run, func(t *testing.T, b *cluster) {
+				b.upgrade("w1")
+
+				if got := b.submit(c.s).LeftOut(); got != c.want {
+					t.Errorf("LeftOut = %q, want %q", got, c.want)
+				}
+
+				c.s.Options.ExpectAll = true
+				_, err := b.m.Submit(t.Context(), c.s)
+				if c.want == "" && err != nil {
+					t.Errorf("Submit with ExpectAll: %v", err)
+				}
+				namesWorker := errors.Is(err, tasks.ErrNoMatch) && strings.Contains(err.Error(), c.want)
+				if c.want != "" && !namesWorker {
+					t.Errorf("Submit with ExpectAll = %v, want ErrNoMatch with %q", err, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestWorkersLeftOutAtStartSurviveRestart(t *testing.T) {
+	withJournals(t, 3, new(starts).run, func(t *testing.T, b *cluster) {
+		b.upgrade("w1")
+		later := starting(tasks.Start{At: time.Now().Add(time.Minute)})
+		id := b.submit(withSetup("make", tasks.Target{All: true}, later)).ID()
+		b.upgrade("w2")
+
+		time.Sleep(2 * time.Minute)
+		b.killMaster()
+		b.restartMaster()
+
+		const want = "w3 is too old for -setup"
+		if got, err := b.runByID(id).LeftOutAtStart(); got != want {
+			t.Errorf("LeftOutAtStart = %q, %v; want %q", got, err, want)
+		}
+	})
+}

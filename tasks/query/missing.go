@@ -1,0 +1,24 @@
+package query
+
+import "github.com/expr-lang/expr/ast"
+
+// MissingFact returns the name of the fact whose absence makes q unknown for n. It returns "" if q is true or false, or
+// unknown for another cause. Of several causes, the first in the source counts.
+func (q *Query) MissingFact(n *Node) string {
+	u := firstUnknown(q.on(n).as(isBool, q.root))
+	if u == nil || u.cause != missing {
+		return ""
+	}
+
+	member, isMember := u.node.(*ast.MemberNode)
+	if !isMember {
+		return ""
+	}
+
+	document, isName := member.Node.(*ast.IdentifierNode)
+	field, isConstant := member.Property.(*ast.StringNode)
+	if !isName || !isConstant || document.Value != "facts" {
+		return ""
+	}
+	return field.Value
+}
