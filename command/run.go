@@ -80,6 +80,7 @@ func Run(env *Env, args []string) int {
 	}
 
 	own := *env // the command may change it
+	own.Command = c.name
 	c.env = &own
 
 	// mitchellh/cli parses its own flags up to a "--". The "--" after the command's name makes

@@ -49,9 +49,33 @@ func TestOldAndNewAgentsFormPool(t *testing.T) {
 			}
 			l.remove("out")
 		}
+		checkCommandsWithOldAgent(t, before)
+		checkOldWorkerIsNamed(t, now)
 		for _, a := range []*agent{now, before} {
 			a.kill()
 			a.await()
 		}
+	}
+}
+
+// checkCommandsWithOldAgent runs the current command on the host of an agent of firstRolling.
+func checkCommandsWithOldAgent(t *testing.T, old *agent) {
+	old.call("map", "-k", "echo", "{1}", "{2}", ":::", "red", "blue", ":::", "S").want(t, 0, "red S\nblue S\n")
+	old.call("map", "-array", "7-7", "echo", "{}").want(t, 0, "7\n")
+	old.call("map", "-shell", "echo {}", ":::", "a;b").want(t, 0, "a;b\n")
+
+	const remedy = "restart the agent"
+	old.call("map", "-on", "{}", "true", ":::", old.name).complains(t, 125, "-on with a replacement string", remedy)
+	old.call("map", "-detach", "true", ":::", "a").complains(t, 125, "-detach of map", remedy)
+	old.call("submit", "-slots", "0", "true").complains(t, 125, "-slots 0", remedy)
+	old.call("submit", "-setup", "true", "true").complains(t, 125, "-setup", remedy)
+	old.call("keep").complains(t, 1, "keep", remedy)
+}
+
+// checkOldWorkerIsNamed submits tasks to a current agent, for which the worker "before" is too old.
+func checkOldWorkerIsNamed(t *testing.T, current *agent) {
+	for _, option := range [][]string{{"-slots", "0"}, {"-setup", "true"}} {
+		args := append(option, "-all", "-expect", "all", "-wait-workers", "0s", "true")
+		current.call("submit", args...).complains(t, 125, "before is too old for")
 	}
 }

@@ -179,7 +179,11 @@ func (c *Client) PutStream(ctx context.Context, name string, r io.Reader) error 
 
 // GetFile returns a file that a task of any agent of the pool made, by its hash.
 func (c *Client) GetFile(ctx context.Context, task tasks.ID, hash string) (io.ReadCloser, error) {
-	return c.open(ctx, "/v1/tasks/"+task.String()+"/files/"+hash, nil)
+	resp, err := c.requestFile(ctx, task, hash, nil)
+	if err != nil {
+		return nil, err
+	}
+	return &body{resp.Body, c, ctx}, nil
 }
 
 // GetBlob returns content by its hash.

@@ -2,10 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -28,7 +30,7 @@ func (c *Client) GetFileFrom(ctx context.Context, task tasks.ID, hash string, of
 
 	// The range begins one byte early, because HTTP rejects an empty range at the end of a file.
 	from := byteRange(fmt.Sprintf("bytes=%d-", offset-1))
-	resp, err := c.do(ctx, http.MethodGet, "/v1/tasks/"+task.String()+"/files/"+hash, nil, from)
+	resp, err := c.requestFile(ctx, task, hash, from)
 	if err != nil {
 		return nil, err
 	}
@@ -42,4 +44,22 @@ func (c *Client) GetFileFrom(ctx context.Context, task tasks.ID, hash string, of
 		return nil, c.failed(ctx, err)
 	}
 	return &body{resp.Body, c, ctx}, nil
+}
+
+// requestFile requests a file of a task. part is nil or a byteRange.
+func (c *Client) requestFile(ctx context.Context, task tasks.ID, hash string, part any) (*http.Response, error) {
+	resp, err := c.do(ctx, http.MethodGet, "/v1/tasks/"+task.String()+"/files/"+hash, nil, part)
+
+	var rejected *schema.Error
+	lacksRoute := errors.As(err, &rejected) && rejected.Code == schema.CodeNotFound
+	if !lacksRoute {
+		return resp, err
+	}
+
+	// The oldest agents serve the files of their own tasks as blobs.
+	resp, blobErr := c.do(ctx, http.MethodGet, "/v1/blobs/"+hash, nil, part)
+	if blobErr != nil {
+		return nil, err
+	}
+	return resp, nil
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"reflect"
 	"strconv"
 	"strings"
 
@@ -175,10 +176,17 @@ func (c *Client) Output(ctx context.Context, id tasks.ID, stream string, follow 
 // replaces that of the job.
 func (c *Client) Retry(ctx context.Context, id tasks.ID, r schema.RetryRequest) (schema.Submitted, error) {
 	path := "/v1/tasks/" + id.String() + "/retry"
-	if r.RoundOnly {
-		return askAboutJob[schema.Submitted](ctx, c.ByJob(), http.MethodPost, path, nil, r)
+
+	var body any = r
+	isUnchanged := reflect.DeepEqual(r, schema.RetryRequest{RoundOnly: r.RoundOnly})
+	if isUnchanged {
+		body = nil // the oldest agents reject any body
 	}
-	return ask[schema.Submitted](ctx, c, http.MethodPost, path, nil, r)
+
+	if r.RoundOnly {
+		return askAboutJob[schema.Submitted](ctx, c.ByJob(), http.MethodPost, path, nil, body)
+	}
+	return ask[schema.Submitted](ctx, c, http.MethodPost, path, nil, body)
 }
 
 // Drop stops the queued tasks of a run, and returns their number.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -57,9 +56,6 @@ func runAvailable(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ava
 	}
 
 	answer, err := cl.ChangeAvailability(ctx, req)
-	if cmdutil.HasCode(err, api.CodeBadRequest) && strings.Contains(err.Error(), "unknown field") {
-		return 0, errors.New("-now and -for need a newer scagent on this host's agent; upgrade and restart that agent")
-	}
 	if err != nil {
 		return 0, err
 	}

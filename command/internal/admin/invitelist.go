@@ -30,20 +30,9 @@ func checkListOrWithdraw(o *inviteOptions, f *cmdflag.Set, operands []string) er
 	return nil
 }
 
-// openInvitations returns the open invitations of the agent.
-func openInvitations(ctx context.Context, c *client.Client) ([]api.OpenInvitation, error) {
-	list, err := c.Invitations(ctx)
-
-	var rejected *api.Error
-	if errors.As(err, &rejected) && rejected.Code == api.CodeBadMethod {
-		return nil, errors.New("the agent of this host is too old to list or withdraw invitations; start it again with this version")
-	}
-	return list, err
-}
-
 // listInvitations prints the open invitations of this host.
 func listInvitations(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteOptions) error {
-	list, err := openInvitations(ctx, c)
+	list, err := c.Invitations(ctx)
 	if err != nil {
 		return err
 	}
@@ -65,7 +54,7 @@ func listInvitations(ctx context.Context, e *cmdutil.Env, c *client.Client, o *i
 
 // withdrawInvitations ends the invitations that the operands name, or all of this host.
 func withdrawInvitations(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteOptions, operands []string) error {
-	open, err := openInvitations(ctx, c)
+	open, err := c.Invitations(ctx)
 	if err != nil {
 		return err
 	}

@@ -50,9 +50,7 @@ func keepFlags(o *keepOptions, f *cmdflag.Set) {
 func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOptions, _ []string) (int, error) {
 	k, err := cl.Keepers(ctx)
 	want := len(o.Hosts)
-	if cmdutil.HasCode(err, api.CodeNotFound) {
-		err = errors.New("the agent of this host is too old for keepers; start it again with this version of scagent")
-	} else if err == nil && o.Recover {
+	if err == nil && o.Recover {
 		want = 1
 		err = o.confirmRecovery(ctx, e, cl, &k)
 	}

@@ -44,9 +44,6 @@ func removeFlags(o *removeOptions, f *cmdflag.Set) {
 // runRemove shuts hosts out of the pool.
 func runRemove(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *removeOptions, hosts []string) (int, error) {
 	plan, err := cl.Remove(ctx, api.RemoveRequest{Hosts: hosts, DryRun: true})
-	if cmdutil.HasCode(err, api.CodeNotFound) {
-		return 0, errors.New("the agent of this host is too old to remove hosts; start it again with this version of scagent")
-	}
 	if err != nil {
 		return 0, err
 	}

@@ -37,6 +37,7 @@ type Env struct {
 	// Exit ends the process when a command is blocked. nil: the command stays blocked.
 	Exit func(status int)
 
+	Command    string        // the name of the command that runs
 	Quiet      bool          // -q was given
 	Patience   time.Duration // overrides follow.RestartPatience unless 0
 	TermAnswer time.Duration // overrides termAnswer unless 0
@@ -118,7 +119,7 @@ func (e *Env) Fail(err error) int {
 	if errors.Is(err, ErrClosed) {
 		return ExitPipe
 	}
-	e.Note("%s", printable.Text(err.Error()))
+	e.Note("%s", printable.Text(explainOldAgent(err, e.Command).Error()))
 	return ExitFailed
 }
 

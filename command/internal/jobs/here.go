@@ -3,7 +3,6 @@ package jobs
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 func listHere(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOptions) error {
 	list, err := cl.TasksHere(ctx)
 	if cmdutil.HasCode(err, api.CodeNotFound) {
-		return errors.New("-here needs a newer scagent on this host's agent; upgrade and restart that agent")
+		return cmdutil.OldAgentError{What: "-here"}
 	}
 	if err != nil {
 		return err

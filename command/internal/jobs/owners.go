@@ -2,12 +2,12 @@ package jobs
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
 )
 
 // onlyMine returns a client that lists only the jobs of this user.
@@ -18,7 +18,7 @@ func onlyMine(ctx context.Context, cl *client.Client) (*client.Client, error) {
 	}
 
 	if info.Owner == "" {
-		return nil, errors.New("the agent is older than this command and does not know -mine; restart the agent")
+		return nil, cmdutil.OldAgentError{What: "-mine"}
 	}
 	return cl.OwnedBy(info.Owner), nil
 }

@@ -122,6 +122,7 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 	job.always = t.OutputsAlways
 	t.JobInputs = m.o.taskJobInputs(in)
 	m.describeInput(t, job)
+	m.FitToAgent(t) // this command has the places in memory, or the agent rejects -detach
 	return t, nil
 }
 

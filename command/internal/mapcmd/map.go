@@ -35,8 +35,14 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	}
 
 	return submit.WithSender(e, &o.Options, p, func(ctx context.Context, s *submit.Sender) (int, error) {
+		if err := s.CheckPatterns(&o.Target); err != nil {
+			return 0, err
+		}
+
 		m := newMapper(s, o, newTemplate(o, common)) // common has the hashes of its uploads by now
-		if err := o.countSlots(ctx, s.Client, m.template.task(sampleInput(o.width(), 1, 1))); err != nil {
+		sample := m.template.task(sampleInput(o.width(), 1, 1))
+		s.FitToAgent(sample)
+		if err := o.countSlots(ctx, s.Client, sample); err != nil {
 			return 0, err
 		}
 		if o.Detach {

@@ -250,8 +250,11 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	request := r.request
 	preview, err := r.client.PreviewRetry(ctx, j.id, len(r.o.perInputs) > 0)
 	if len(r.o.perInputs) > 0 { // otherwise the preview only serves a warning, and older agents have none
+		if cmdutil.LacksRoute(err) {
+			return false, cmdutil.OldAgentError{What: "-in of retry", Forwarded: true}
+		}
 		if err != nil {
-			return false, explainOldOwner(err)
+			return false, err
 		}
 		if request.TaskFiles, err = r.packPerInput(ctx, preview.Inputs); err != nil {
 			return false, err
@@ -267,7 +270,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		return false, nil
 	}
 	if err != nil {
-		return false, explainOldOwner(err)
+		return false, err
 	}
 	if j.round.Duplicate {
 		return false, fmt.Errorf("%s is not repeated: the later job %s has the same -key, and has not failed", j.id.Short(), submit.IDOf(&j.round).Short())
@@ -281,18 +284,6 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		r.warnOfChangedFiles(j.id, preview.Files)
 	}
 	return true, nil
-}
-
-// explainOldOwner replaces the error of an agent that does not know an option of the retry.
-func explainOldOwner(err error) error {
-	unknownField := cmdutil.HasCode(err, api.CodeBadRequest) && strings.Contains(err.Error(), "unknown field")
-	if unknownField && strings.Contains(err.Error(), `"setup`) {
-		return submit.ErrSetupUnknown
-	}
-	if unknownField || cmdutil.HasCode(err, api.CodeBadMethod) {
-		return errors.New("the agent that keeps the job is too old for -image, -in, -on, -where and -except of retry; upgrade and restart it, or submit the job again")
-	}
-	return err
 }
 
 // nextID returns the id for wait and fetch. That of a schedule or of an earlier round does not lead to the new run, and

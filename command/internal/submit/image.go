@@ -79,8 +79,8 @@ func (o *Options) FetchImage(ctx context.Context, e *cmdutil.Env, c *client.Clie
 	}
 
 	platforms, err := c.Platforms(ctx, o.Target)
-	if cmdutil.HasCode(err, api.CodeNotFound) {
-		return errors.New("-image needs a newer scagent on this host's agent; upgrade and restart that agent")
+	if cmdutil.LacksRoute(err) {
+		return cmdutil.OldAgentError{What: "-image"}
 	}
 	if err != nil {
 		return err

@@ -24,7 +24,6 @@ type SetupOptions struct {
 
 // Errors about -setup and -setup-in.
 var (
-	ErrSetupUnknown   = errors.New("-setup needs a newer scagent on the agent of this host, and for a detached job on the keepers; upgrade and restart them")
 	ErrSetupInDiffers = errors.New("one setup serves all tasks, so its files have no replacement strings; send the file of an input with -in")
 	errSetupInAlone   = errors.New("-setup-in needs -setup, the line that reads these files; to send a file to the task, use -in")
 )
@@ -131,12 +130,4 @@ func (o *Options) setSetup(t *tasks.Task) error {
 // SentFiles returns the files of -in and -setup-in that all tasks find in their work directories.
 func (o *Options) SentFiles() []transfer.InputFile {
 	return slices.Concat(o.Setup.Inputs, o.Inputs)
-}
-
-// explainUnknownSetup replaces the error of an agent that does not know setups.
-func explainUnknownSetup(err error) error {
-	if err == nil || !strings.Contains(err.Error(), `unknown field "setup`) {
-		return err
-	}
-	return ErrSetupUnknown
 }

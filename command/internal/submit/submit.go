@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -31,10 +32,15 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 	}
 
 	return WithSender(e, o, p, func(ctx context.Context, s *Sender) (int, error) {
+		if err := s.CheckPatterns(&req.Target); err != nil {
+			return 0, err
+		}
+
 		// The options are set only now, because -after names jobs that the agent had to look up.
 		o.SetOptions(&req.Options)
 		WarnOfUnknownZone(e, &req.Options)
 		if o.DryRun {
+			s.FitToAgent(&req.Task.Task)
 			return cmdutil.ExitOK, dryRun(ctx, e, o, s.Client, req)
 		}
 
@@ -42,6 +48,11 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		t.JobInputs = append(t.JobInputs, o.JobInputsOf(nil)...)
 		if o.Detach && o.OutDir != "." {
 			t.Origin = &tasks.Origin{Places: map[string]string{"": o.OutDir}} // for a later "scagent fetch"
+		}
+
+		placesLost := s.FitToAgent(t)
+		if placesLost {
+			e.Note("the agent of this host is too old to store -out-dir; give that option to scagent fetch")
 		}
 
 		// Flags take precedence over the file of -task.
@@ -61,6 +72,8 @@ type Sender struct {
 	Packer *transfer.Packer // has the contents that all tasks share
 	Out    *follow.Streams
 	Hint   hinter
+
+	isOldest func() bool // see isOldestAgent; it asks the agent once
 }
 
 // WithSender calls send with a sender that uses this host's agent or, where none runs, an agent that it
@@ -100,15 +113,16 @@ func WithSender(e *cmdutil.Env, o *Options, p *transfer.Packer, send func(contex
 			}
 		}
 
-		status, err := send(ctx, &Sender{
+		return send(ctx, &Sender{
 			Env:    e,
 			Client: c,
 			Stop:   stop,
 			Packer: p,
 			Out:    follow.NewStreams(e),
 			Hint:   hinter{Said: e.Quiet, tails: map[int][]byte{}},
+
+			isOldest: sync.OnceValue(func() bool { return isOldestAgent(ctx, c) }),
 		})
-		return status, explainUnknownSetup(explainOlderAgent(err))
 	})
 }
 

@@ -235,7 +235,7 @@ func readTaskFile(path string, stdin io.Reader, p *transfer.Packer, r *api.Submi
 		err = errors.New(`want an object with "task" or "kind", or with "type" for a task of the original supercluster`)
 	}
 	if err != nil {
-		return fmt.Errorf("-task: %s: %w", path, err)
+		return fmt.Errorf("-task: %s: %v", path, err) // not wrapped: it would pass for the answer of an older agent
 	}
 	return nil
 }
@@ -265,16 +265,8 @@ func atLine(b []byte, err error) error {
 	return err
 }
 
-// explainOlderAgent replaces the error of an agent that does not know -out-always.
-func explainOlderAgent(err error) error {
-	if err == nil || !strings.Contains(err.Error(), `unknown field "outputs_always`) {
-		return err
-	}
-	return errors.New("-out-always needs a newer scagent on the agent that keeps the job; upgrade and restart that agent, or use -out")
-}
-
-// RecordSent records the sources of a detached task, for fetch. Other tasks do without, because the oldest agents
-// reject the record, and the command that follows a task has it in memory.
+// RecordSent records the sources of a detached task, for fetch. Other tasks do without, because the command that
+// follows a task has the record in memory.
 func (o *Options) RecordSent(t *tasks.Task, sent *tasks.Sent) {
 	hasOutputs := len(t.AllOutputs()) > 0
 	if o.Detach && hasOutputs && len(sent.Sources) > 0 {

@@ -1,0 +1,127 @@
+package cmdutil
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+)
+
+// During an upgrade, a command is newer than the agent that it calls. An agent rejects each field, parameter and route
+// that it does not know. This file turns these errors into the option that the user gave, and the remedy.
+
+// OldAgentError says that an agent is too old for what the command was asked to do.
+type OldAgentError struct {
+	What      string // an option or a command, as the user knows it
+	Forwarded bool   // this host's agent may have passed the request on to the agent that keeps the job
+}
+
+func (e OldAgentError) Error() string {
+	if e.Forwarded {
+		return e.What + " needs a newer scagent on the agent of this host, and on the one that keeps the job; upgrade and restart the agent"
+	}
+	return e.What + " needs a newer scagent on the agent of this host; upgrade and restart the agent"
+}
+
+// laterFields has the options that set the fields of requests which some release does not know.
+var laterFields = map[string]OldAgentError{
+	"after":         {What: "-after"},
+	"after_any":     {What: "-after-any"},
+	"all_slots":     {What: "-slots all"},
+	"at":            {What: "-at"},
+	"at_once":       {What: "-j"},
+	"code":          {What: "joining by an invitation"},
+	"detached":      {What: "-detach of map"},
+	"every":         {What: "-every"},
+	"files_of":      {What: "-in ID:GLOB"},
+	"for_seconds":   {What: "-for"},
+	"grace_seconds": {What: "-grace"},
+	"halt":          {What: "-halt"},
+	"job_inputs":    {What: "-in ID:GLOB"},
+	"keep":          {What: "-keep"},
+	"key":           {What: "-key"},
+	"need":          {What: "-need"},
+	"now":           {What: "-now"},
+	"origin":        {What: "-on with a replacement string"},
+	"pause_seconds": {What: "-pause"},
+	"percent":       {What: "-n with a percentage"},
+	"uses_slot":     {What: "{%}"},
+
+	// Keepers may be too old for these.
+	"except":         {What: "-except of retry", Forwarded: true},
+	"files":          {What: "-in of retry", Forwarded: true},
+	"for_setup":      {What: "-setup", Forwarded: true},
+	"image":          {What: "-image", Forwarded: true},
+	"on":             {What: "-on of retry", Forwarded: true},
+	"outputs_always": {What: "-out-always", Forwarded: true},
+	"setup":          {What: "-setup", Forwarded: true},
+	"setup_files":    {What: "-setup-in", Forwarded: true},
+	"task_files":     {What: "-in of retry", Forwarded: true},
+	"where":          {What: "-where of retry", Forwarded: true},
+}
+
+// laterValues has the options whose values the oldest agents reject, by the end of their messages.
+var laterValues = map[string]OldAgentError{
+	"slots is 0; want 1 to 65536": {What: "-slots 0"},
+	"there is a body; want none":  {What: "a retry with changes"},
+}
+
+// unknownRequests begin the messages of an agent that lacks a path, a method or a parameter.
+var unknownRequests = []string{"there is nothing at ", "the method is ", "unknown parameter "}
+
+// explainOldAgent returns an OldAgentError if err says that an agent does not know a part of a request. Otherwise it
+// returns err. command is the name of the command that has sent the request.
+func explainOldAgent(err error, command string) error {
+	var rejected *api.Error
+	if !errors.As(err, &rejected) {
+		return err
+	}
+
+	if field := UnknownField(err); field != "" {
+		return optionOf(field)
+	}
+
+	for ending, known := range laterValues {
+		if strings.HasSuffix(rejected.Message, ending) {
+			return known
+		}
+	}
+
+	for _, beginning := range unknownRequests {
+		if strings.HasPrefix(rejected.Message, beginning) {
+			return OldAgentError{What: "this " + command + " command"}
+		}
+	}
+	return err
+}
+
+// optionOf returns the error for an unknown field. A field such as setup_base64 belongs to the option of its stem.
+func optionOf(field string) OldAgentError {
+	for stem := field; stem != ""; stem = stem[:max(0, strings.LastIndex(stem, "_"))] {
+		if known, found := laterFields[stem]; found {
+			return known
+		}
+	}
+	return OldAgentError{What: fmt.Sprintf("the field %q", field), Forwarded: true}
+}
+
+// UnknownField returns the field of a request that an agent has rejected because it does not know the field, or "".
+func UnknownField(err error) string {
+	var rejected *api.Error
+	if !errors.As(err, &rejected) {
+		return ""
+	}
+
+	// The error of a batch begins with the number of the line.
+	_, quoted, _ := strings.Cut(rejected.Message, "unknown field ")
+	field, err := strconv.Unquote(quoted)
+	if err != nil || rejected.Code != api.CodeBadRequest {
+		return ""
+	}
+	return field
+}
+
+// LacksRoute reports whether an agent has answered that it does not have the path or the method of a request.
+func LacksRoute(err error) bool { return HasCode(err, api.CodeNotFound, api.CodeBadMethod) }
