@@ -1,7 +1,7 @@
 package schedule
 
 import (
-	"strings"
+	"regexp"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -30,8 +30,10 @@ func NeedOf(t *tasks.Target) Need {
 
 // mentionsFigures reports whether a query may use free, facts.free_memory or facts.load.
 func mentionsFigures(query string) bool {
-	return strings.Contains(query, "free") || strings.Contains(query, "load")
+	return query != "" && figureName.MatchString(query)
 }
+
+var figureName = regexp.MustCompile(`\b(free|free_memory|load)\b`)
 
 // Need returns how much the unfinished tasks depend on figures.
 func (s *Scheduler) Need() (need Need) {
