@@ -21,7 +21,18 @@ func ownGroupsOnly(fd int, ipv6 bool) error {
 // saveSYN makes the system keep the first packet of each connection for ArrivalHops. If that fails,
 // ArrivalHops returns false.
 func saveSYN(fd int) {
-	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_SAVE_SYN, 1)
+	if readsLongOptions(fd) {
+		_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_SAVE_SYN, 1)
+	}
+}
+
+// readsLongOptions reports whether options of TCP that are longer than a number can be read. qemu-user passes
+// TCP_SAVE_SYN on, but reads only 4 bytes of each option. Each connection would then seem to have no SYN.
+func readsLongOptions(fd int) bool {
+	var info [8]byte
+	n, err := readOption(uintptr(fd), unix.IPPROTO_TCP, unix.TCP_INFO, info[:])
+	isCut := err == nil && n < len(info)
+	return !isCut
 }
 
 // controlBytes is room for the control messages of a packet, which contain its TTL twice.
@@ -113,13 +124,19 @@ func getsockopt(c syscall.Conn, level, option int, into []byte) (n int, err erro
 		return 0, err
 	}
 
-	size := uint32(len(into))
 	err = raw.Control(func(fd uintptr) {
-		_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, fd, uintptr(level), uintptr(option),
-			uintptr(unsafe.Pointer(&into[0])), uintptr(unsafe.Pointer(&size)), 0)
-		if errno != 0 {
-			size = 0
-		}
+		n, _ = readOption(fd, level, option, into) // 0 after an error
 	})
-	return int(size), err
+	return n, err
+}
+
+// readOption is getsockopt for a descriptor.
+func readOption(fd uintptr, level, option int, into []byte) (n int, err error) {
+	size := uint32(len(into))
+	_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, fd, uintptr(level), uintptr(option),
+		uintptr(unsafe.Pointer(&into[0])), uintptr(unsafe.Pointer(&size)), 0)
+	if errno != 0 {
+		return 0, errno
+	}
+	return int(size), nil
 }
