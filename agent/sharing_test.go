@@ -65,6 +65,7 @@ func TestOwnersGetEqualShares(t *testing.T) {
 		keepers bool
 	}{
 		{"one master", [3]int{3, 3, 3}, false},
+		{"a master each", [3]int{2, 3, 4}, false},
 		{"keepers", [3]int{3, 3, 4}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -87,12 +88,13 @@ func TestOwnersGetEqualShares(t *testing.T) {
 				p.mu.Lock()
 				clear(p.started)
 				p.mu.Unlock()
-				time.Sleep(30 * time.Second)
+				time.Sleep(time.Minute)
 
 				p.mu.Lock()
 				defer p.mu.Unlock()
 				least := min(p.started[list], p.started[singles], p.started[schedule])
 				most := max(p.started[list], p.started[singles], p.started[schedule])
+				t.Logf("starts: %v", p.started)
 				if least == 0 || least*10 < most*9 {
 					t.Errorf("the list, the single jobs and the schedule have started %v tasks, want equal shares", p.started)
 				}

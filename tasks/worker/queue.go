@@ -12,14 +12,18 @@ type queue struct {
 	n     int     // attempts in all lanes
 	needy int     // those that need resources
 
-	// turns says when an attempt of an owner last left the queue. A master sends the next attempt only when one has
-	// ended, so lanes are often empty for a moment, and their order alone would favour the masters with few owners.
+	// turns counts for each owner the attempts that have left the queue, see countTurn. A master sends the next attempt
+	// only when one has ended, so lanes are often empty for a moment, and their order alone would favour the masters
+	// with few owners.
 	turns map[string]uint64
 	turn  uint64 // the highest of them
 }
 
 // maxTurns bounds queue.turns. Beyond it, the queue forgets them all.
 const maxTurns = 1024
+
+// maxMissedTurns is how many turns an owner can make up for.
+const maxMissedTurns = 4
 
 // lane has the waiting attempts of one owner from one master.
 type lane struct {
@@ -73,12 +77,7 @@ func (q *queue) pop(free int) *attempt {
 // take removes an attempt that starts. The other owners are next, and then the other masters of its owner.
 func (q *queue) take(a *attempt) {
 	q.remove(a)
-
-	if q.turns == nil || len(q.turns) >= maxTurns {
-		q.turns = map[string]uint64{}
-	}
-	q.turn++
-	q.turns[ownerOf(a)] = q.turn
+	q.countTurn(ownerOf(a))
 
 	if len(q.lanes) < 2 {
 		return
@@ -88,6 +87,22 @@ func (q *queue) take(a *attempt) {
 		q.lanes = append(slices.Delete(q.lanes, i, i+1), l)
 	}
 	slices.SortStableFunc(q.lanes, func(l, o *lane) int { return cmp.Compare(q.turns[l.owner], q.turns[o.owner]) })
+}
+
+// countTurn counts a start for an owner. An owner misses turns while its master moves its attempts between workers, and
+// makes up for them. An owner that is new, or further behind, continues level with the leading one.
+func (q *queue) countTurn(owner string) {
+	if q.turns == nil || len(q.turns) >= maxTurns {
+		q.turns = map[string]uint64{}
+	}
+
+	turn, known := q.turns[owner]
+	if !known || q.turn-turn > maxMissedTurns {
+		turn = max(q.turn, 1) - 1
+	}
+
+	q.turns[owner] = turn + 1
+	q.turn = max(q.turn, turn+1)
 }
 
 // each yields the attempts, lane by lane.
