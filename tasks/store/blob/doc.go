@@ -40,13 +40,14 @@
 // and the data from the first peer. It compares each chunk with the hash in its mark, so it need not
 // trust a peer. When a peer fails or is silent for 30 s, Fetch continues with the next peer, and then
 // with the sender. After a wrong chunk, it does so at the last good one. Meanwhile the Store passes the data
-// on to other nodes as it arrives, in pieces of about 5 ms. They check it themselves.
+// on to other nodes as it arrives, in pieces of about 5 ms and at least 32 KiB. They check it themselves.
 //
 // A blob of up to a chunk has no marks, and is compared with its hash. Fetch asks the sender for it, and
 // the sender may refer it to peers (PeersHeader).
 //
-// A download from a peer tests the sources further up the chain, after 0.3 s and then less and less often.
-// It changes to one that is ahead and twice as fast. So a slow host delays only itself.
+// A download from a peer tests up to five sources further up the chain, or the sender: after 0.3 s, and then
+// up to 8 s apart. A test reads the data of 0.25 s, and at least 512 KiB. The download changes to a source
+// that is ahead and twice as fast. So a slow host delays only itself.
 //
 // # Chunks
 //
@@ -54,7 +55,8 @@
 // If chunks can save time, Fetch asks for the outline of the blob, and chooses bases among the blobs of the same
 // host (bases.go). It copies the chunks that they have, and gets the rest in one request (assemble.go). These
 // chunks are those of package chunk, and have nothing to do with marks. If the rest is at least 128 KiB, peers
-// supply it as it arrives there, by the rules above. The guarantees are:
+// supply it as it arrives there, by the rules above. The sender itself supplies a smaller rest, and that of a blob
+// of up to 4 MiB. The guarantees are:
 //
 //   - An assembled blob is compared with its hash. If it differs, or the sender is older, the blob travels whole.
 //   - A blob is a base only for hosts that have named its hash. So a sender learns nothing of the blobs of others.
