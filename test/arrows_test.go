@@ -19,6 +19,9 @@ const logsPackage = module + "tasks/observe/logs"
 // registryLibrary reads container images.
 const registryLibrary = "github.com/google/go-containerregistry/"
 
+// validatingLibrary validates requests and answers against the OpenAPI document.
+const validatingLibrary = "github.com/getkin/kin-openapi/"
+
 // commandPackages implement commands.
 var commandPackages = []string{
 	module + "command/internal/admin",
@@ -85,6 +88,9 @@ func TestArrows(t *testing.T) {
 			}
 			if strings.HasPrefix(imp, registryLibrary) && !strings.HasPrefix(dir, "command/internal/image") {
 				t.Errorf("%s imports %s: only command/internal/image does, so that embedded agents do not link it", rel, imp)
+			}
+			if strings.HasPrefix(imp, validatingLibrary) {
+				t.Errorf("%s imports %s: only tests do, so that no program links it", rel, imp)
 			}
 			for _, r := range rules {
 				excepted := slices.Contains(r.except, filepath.Base(rel)) || slices.Contains(r.except, dir)

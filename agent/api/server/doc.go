@@ -1,4 +1,4 @@
-// Package server serves the agent's local HTTP API, which package api describes. It is no part of the stable API.
+// Package server serves the agent's local HTTP API, which openapi.json describes. It is no part of the stable API.
 //
 // NewHandler returns an http.Handler for a Backend, which is the agent. handler.go has the table of routes.
 // The JSON types of a route are in package schema, and its handler is here.

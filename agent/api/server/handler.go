@@ -92,7 +92,7 @@ type route struct {
 	params          []string // allowed query parameters
 }
 
-// routes returns all routes. GET and HEAD change nothing.
+// routes returns all routes. GET and HEAD change nothing. openapi.json describes each route.
 func (h *handler) routes() []route {
 	return slices.Concat(h.owned(), h.jobRoutes(), h.pageRoutes(), []route{
 		{"GET", "/v1/info", h.info, nil},
@@ -122,6 +122,7 @@ func (h *handler) routes() []route {
 		{"POST", "/v1/force-leave", withBody(h, h.forceLeave), nil},
 		{"POST", "/v1/remove", withBody(h, h.remove), nil},
 		{"GET", "/v1/doctor", h.doctor, nil},
+		{"GET", "/v1/openapi.json", h.openAPI, nil},
 		{"GET", "/metrics", h.metrics, nil},
 		{"GET", healthz, h.healthz, nil},
 		{"HEAD", healthz, h.healthz, nil},
@@ -245,7 +246,7 @@ func badMethod(w http.ResponseWriter, r *http.Request, methods map[string]route)
 }
 
 func notFound(r *http.Request) error {
-	return &schema.Error{Code: schema.CodeNotFound, Message: "there is nothing at " + strconv.Quote(r.URL.Path) + "; the routes are in the documentation of package api", Status: http.StatusNotFound}
+	return &schema.Error{Code: schema.CodeNotFound, Message: "there is nothing at " + strconv.Quote(r.URL.Path) + "; GET /v1/openapi.json lists the routes", Status: http.StatusNotFound}
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
