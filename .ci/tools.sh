@@ -14,6 +14,8 @@ install_tools() {
   command -v ip >/dev/null || missing+=(iproute2)
   command -v nft >/dev/null || missing+=(nftables)
   command -v curl >/dev/null || missing+=(curl)
+  command -v jq >/dev/null || missing+=(jq)
+  command -v python3 >/dev/null || missing+=(python3)
   command -v setpriv >/dev/null || missing+=(util-linux)
   command -v sshd >/dev/null || missing+=(openssh-server)
   command -v sudo >/dev/null || missing+=(sudo)
@@ -42,4 +44,9 @@ check_format() {
     return 1
   }
   go mod tidy -diff
+}
+
+# lint_examples checks the examples in Python and for Node.js.
+lint_examples() {
+  command -v flake8 >/dev/null && command -v mypy >/dev/null || install_tools flake8 mypy && test/lint.sh
 }
