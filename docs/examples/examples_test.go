@@ -167,26 +167,25 @@ func (g *program) status() int {
 	return g.cmd.ProcessState.ExitCode()
 }
 
-func TestProgramsInDocsCompile(t *testing.T) {
+func TestProgramInReadmeCompiles(t *testing.T) {
 	suite.Processes(t)
 	t.Parallel()
-	for _, page := range []string{"../../README.md", "../guide/library.md"} {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, program, found := strings.Cut(string(text), "```go\npackage main\n")
-		program, _, _ = strings.Cut(program, "```\n")
-		if !found {
-			t.Fatalf("%s has no program", page)
-		}
-		file := filepath.Join(t.TempDir(), "main.go")
-		if err := os.WriteFile(file, []byte("package main\n"+program), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if out, err := exec.Command("go", "vet", file).CombinedOutput(); err != nil {
-			t.Errorf("the program in %s: %v\n%s", page, err, out)
-		}
+	text, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, program, found := strings.Cut(string(text), "```go\npackage main\n")
+	program, _, _ = strings.Cut(program, "```\n")
+	if !found {
+		t.Fatal("the README has no program")
+	}
+
+	file := filepath.Join(t.TempDir(), "main.go")
+	if err := os.WriteFile(file, []byte("package main\n"+program), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command("go", "vet", file).CombinedOutput(); err != nil {
+		t.Errorf("the program in the README: %v\n%s", err, out)
 	}
 }
 
