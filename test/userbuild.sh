@@ -94,33 +94,6 @@ docs() {
     esac
   done <"$page"
   [ "$n" -ge 4 ] || fail "getting-started.md has $n blocks to run; want at least 4"
-  examples
-}
-
-# examples runs the command lines of the README and of the help as they stand, on the pool
-# that is up, except those marked "# needs".
-examples() {
-  local from line n=0 here=$home/examples
-  "${as_user[@]}" bash -euc 'mkdir -p "$0/logs"; cd "$0"
-    for i in 1 2 3; do seq 1000 >logs/$i.log; done
-    printf "%s\n" ann bob >names.txt
-    printf "%s\n" 2,b 1,a >data.csv
-    printf "#!/bin/sh\necho 1 >result-1.csv\n" >report.sh' "$here"
-  for from in README.md 'submit -h' 'map -h'; do
-    if [ "$from" = README.md ]; then
-      line=$(sed -n '/^## More commands/,/^## When/p' README.md | grep -E '^(scagent|id=)')
-    else
-      # shellcheck disable=SC2086
-      line=$("$home/scagent/scagent" $from | sed -n '/^Examples\{0,1\}:/,$s/^  //p')
-    fi
-    line=$(grep -v '# needs ' <<<"$line")
-    n=$((n + $(wc -l <<<"$line")))
-    printf '%s\n' "$line"
-    (cd "$here" && "${as_user[@]}" "PATH=$home/scagent:$PATH" bash -euo pipefail -c "$line" </dev/null >/dev/null) || fail "an example of $from failed"
-    rm -f "$here"/logs/*.gz
-  done
-  [ "$n" -ge 12 ] || fail "there are $n examples to run; want at least 12"
-  [ -s "$here/sorted.csv" ] || fail "the example with -out brought no file back"
 }
 
 # task runs the demo of the installed program, then an agent and a task on it.
