@@ -65,10 +65,15 @@ func TestOwnersGetEqualShares(t *testing.T) {
 		keepers bool
 	}{
 		{"one master", [3]int{3, 3, 3}, false},
+		{"two masters", [3]int{3, 3, 4}, false},
 		{"a master each", [3]int{2, 3, 4}, false},
 		{"keepers", [3]int{3, 3, 4}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if competing := !c.keepers && c.hosts[0] != c.hosts[2]; competing {
+				suite.Long(t) // the shares differ by a few tasks, which is too much for a short count
+			}
+
 			inLastingPool(t, 4, func(t *testing.T, p *keptPool) {
 				if c.keepers {
 					p.keep("n1")
@@ -82,13 +87,13 @@ func TestOwnersGetEqualShares(t *testing.T) {
 
 				var every api.BatchRequest
 				every.Options.Every = "10s"
-				p.submitList(p.clientOf("cy", c.hosts[2]), every, schedule, 200)
+				p.submitList(p.clientOf("cy", c.hosts[2]), every, schedule, suite.Size(200, 500))
 				time.Sleep(15 * time.Second)
 
 				p.mu.Lock()
 				clear(p.started)
 				p.mu.Unlock()
-				time.Sleep(time.Minute)
+				time.Sleep(time.Duration(suite.Size(1, 5)) * time.Minute)
 
 				p.mu.Lock()
 				defer p.mu.Unlock()

@@ -170,6 +170,10 @@ func (s *Scheduler) fill(w *Worker) {
 	case s.paused(w):
 		return
 	}
+
+	w.roomByOwner = s.needsRoomByOwner(w)
+	defer func() { w.roomByOwner = false }()
+
 	saving := false
 	for t := s.next(w, saving); t != nil; t = s.next(w, saving) {
 		if w.hasRoom(t.Class) {

@@ -31,7 +31,7 @@ func (w *Worker) hasRoom(c *Class) bool {
 	}
 
 	slots := c.slotsOn(w)
-	return w.whole == 0 && w.slots+slots <= w.Info.Slots+slots*w.ahead(c)
+	return w.whole == 0 && w.slotsBefore(c)+slots <= w.Info.Slots+slots*w.ahead(c)
 }
 
 // ahead returns how many tasks of c may wait at w, beyond its room: as many as end during a round trip, so that w
@@ -42,8 +42,7 @@ func (w *Worker) ahead(c *Class) int {
 		return 0
 	}
 
-	needsOnlySlots := c.key.need == "" && c.key.slots >= 0
-	if c.key.once || !needsOnlySlots {
+	if !c.mayWaitAtWorker() {
 		return 0
 	}
 
@@ -64,6 +63,12 @@ func (w *Worker) ahead(c *Class) int {
 	// run out of tasks.
 	share := min(c.tasks, maxAhead) / max(1, c.matching)
 	return int(min(n, 1+int64(share)))
+}
+
+// mayWaitAtWorker reports whether a worker may get tasks of c beyond its room.
+func (c *Class) mayWaitAtWorker() bool {
+	needsOnlySlots := c.key.need == "" && c.key.slots >= 0
+	return needsOnlySlots && !c.key.once
 }
 
 // usedSlots returns how many slots the tasks of w take.

@@ -91,6 +91,41 @@ func (t *Task) occupy(w *Worker, n int) {
 	}
 }
 
+// maxOwnersWithRoom bounds the tasks that a worker gets for several owners, as a multiple of its slots.
+const maxOwnersWithRoom = 4
+
+// needsRoomByOwner reports whether each owner gets the room of a whole master at w. Where other masters compete, the worker
+// lets the owners take turns, but only those that have a task waiting there. Priorities must be equal, because the worker
+// does not know them.
+func (s *Scheduler) needsRoomByOwner(w *Worker) bool {
+	if !w.Linked || w.others == 0 || len(s.shares) < 2 {
+		return false
+	}
+
+	var first *Task
+	for _, c := range s.classes {
+		if c.queue.n == 0 {
+			continue
+		}
+
+		t := c.queue.first()
+		first = cmp.Or(first, t)
+		if t.Group.rank() != first.Group.rank() {
+			return false
+		}
+	}
+	return w.queue.n == 0
+}
+
+// slotsBefore returns the slots of w that count against a further task of c.
+func (w *Worker) slotsBefore(c *Class) int {
+	isWithinBound := w.slots < maxOwnersWithRoom*w.Info.Slots
+	if w.roomByOwner && isWithinBound && c.mayWaitAtWorker() {
+		return c.share.seatAt(w).slots
+	}
+	return w.slots
+}
+
 // claims reports whether t had the turn at w, and waits there for more room. The turn of its owner may pass meanwhile,
 // through other tasks. If t then lost the room that w has saved, it could wait for ever.
 func (t *Task) claims(w *Worker) bool { return w.claimant == t && w.savesFor == t }

@@ -37,6 +37,7 @@ type Worker struct {
 	others       int             // slots that tasks of other masters use or wait for, as of its last report
 	due          bool            // in Scheduler.dueWorkers
 	ready        bool            // in Class.ready of each class that it matches
+	roomByOwner  bool            // only during Scheduler.fill; see needsRoomByOwner
 	savesFor     *Task           // see savedFor
 	claimant     *Task           // see Task.claims
 
