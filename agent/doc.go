@@ -15,7 +15,7 @@
 //
 //	Submit (tasks.go) ─▶ tasks/master ─▶ link (tasks/wire) ─▶ tasks/worker ─▶ tasks/runner
 //
-// The command line enters through the local API: the handler of POST /v1/tasks (agent/api/tasks.go) calls the same
+// The command line enters through the local API: the handler of POST /v1/tasks (agent/api/server/tasks.go) calls the same
 // methods. starttasks.go connects the master and the worker to the links.
 //
 // Members of the pool become workers of the master (members.go). Tasks for many nodes

@@ -400,3 +400,21 @@ func BenchmarkTask(b *testing.B) {
 		}
 	}
 }
+
+func TestRunWithoutWorkersDoesNotBlameItsOtherTasks(t *testing.T) {
+	for workers, wantsBlame := range []bool{false, true} {
+		b := newTable(make([]int, workers)...)
+		for _, w := range b.workers {
+			w.Info.Slots = 2
+			b.s.Changed(w)
+		}
+
+		b.queue("X 0").Group.KeepApart()
+		second := b.queue("X 1")
+		b.act()
+
+		if why := b.s.Why(second, nil); strings.Contains(why, "another task") != wantsBlame {
+			t.Errorf("with %d workers the task waits because %s", workers, why)
+		}
+	}
+}

@@ -135,11 +135,14 @@ func (s *Scheduler) Why(t *Task, known map[*Class]string) string {
 func (s *Scheduler) why(t *Task) string {
 	c := t.Class
 	n, avoided := 0, 0 // workers that match: those that t can go to, and those that it avoids
+	hasSibling := false
 	lacking := ""
 
 	for _, w := range s.workers {
 		switch {
-		case w == nil || !c.fits[w.index].idle || t.Elsewhere(w.ID):
+		case w == nil || !c.fits[w.index].idle:
+		case t.Elsewhere(w.ID):
+			hasSibling = true
 		case s.Avoids(t, w) || s.limitOf(t).limits(w):
 			avoided++
 		default:
@@ -154,7 +157,7 @@ func (s *Scheduler) why(t *Task) string {
 	}
 
 	switch {
-	case n+avoided == 0 && t.Group.IsApart():
+	case n+avoided == 0 && hasSibling:
 		return "each worker that matches has another task of the run"
 	case n+avoided == 0:
 		return s.Explain(c)
