@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -34,7 +35,7 @@ func (t *Task) Validate() error {
 		return bad("input_text is %.80q; want one line of at most %d bytes", t.InputText, MaxLineBytes)
 	}
 	for _, in := range t.JobInputs {
-		if err := CheckPath(in.Pattern); err != nil {
+		if err := CheckRemotePath(in.Pattern); err != nil {
 			return bad("job_inputs: %v", err)
 		}
 	}
@@ -180,7 +181,7 @@ func (t *Task) checkCommand() error {
 		}
 	}
 
-	if t.Dir != "" && (!filepath.IsAbs(t.Dir) || strings.ContainsRune(t.Dir, 0)) {
+	if t.Dir != "" && (!filename.IsAbsSomewhere(t.Dir) || strings.ContainsRune(t.Dir, 0)) {
 		return bad("dir is %q; want an absolute path on the worker", t.Dir)
 	}
 	return nil
@@ -239,7 +240,7 @@ func checkInputs(field string, inputs []Input) error {
 	seen := map[string]bool{}
 	for i := range inputs {
 		in := &inputs[i]
-		if err := CheckName(in.Name); err != nil {
+		if err := CheckRemoteName(in.Name); err != nil {
 			return bad("%s[%d]: %v", field, i, err)
 		}
 
@@ -271,7 +272,7 @@ func (t *Task) checkOutputs() error {
 // checkPatterns checks the patterns of a field.
 func checkPatterns(field string, patterns []string) error {
 	for i, o := range patterns {
-		if err := CheckPath(o); err != nil {
+		if err := CheckRemotePath(o); err != nil {
 			return bad("%s[%d]: %v", field, i, err)
 		}
 		if _, err := path.Match(o, ""); err != nil {
@@ -285,25 +286,56 @@ func checkPatterns(field string, patterns []string) error {
 // CheckPath accepts, without control characters. Files with other names travel in a tree, see
 // package tree.
 func CheckName(name string) error {
+	if err := CheckRemoteName(name); err != nil {
+		return err
+	}
+	return checkLocal(name)
+}
+
+// CheckRemoteName is CheckName for a file of another host, see CheckRemotePath.
+func CheckRemoteName(name string) error {
 	if strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 		return fmt.Errorf("the file name %.200q has control characters", name)
 	}
-	return CheckPath(name)
+	return CheckRemotePath(name)
 }
 
 // CheckPath returns an error if name cannot be a file in a work directory. It must be
 // relative, stay inside the directory, and not be too long. It may contain any bytes that a
 // file name can have.
 func CheckPath(name string) error {
+	if err := CheckRemotePath(name); err != nil {
+		return err
+	}
+	return checkLocal(name)
+}
+
+// checkLocal checks a name by the rules of this system. On Windows, names such as C:x and NUL are outside of
+// every directory.
+func checkLocal(name string) error {
+	if !filepath.IsLocal(filepath.FromSlash(name)) {
+		return leavesError(name)
+	}
+	return nil
+}
+
+func leavesError(name string) error {
+	return fmt.Errorf("the file name %.200q leaves the work directory; want a relative path inside it", name)
+}
+
+// CheckRemotePath is CheckPath for a file of another host: its answer is the same on all systems. A host must call
+// CheckPath before it opens a file under the name.
+func CheckRemotePath(name string) error {
+	clean := path.Clean(name)
 	switch {
-	case name == "" || path.Clean(name) == ".":
+	case clean == ".":
 		return fmt.Errorf("the file name is empty")
 	case len(name) > MaxNameBytes:
 		return fmt.Errorf("a file name is %d bytes long, at most %d", len(name), MaxNameBytes)
 	case strings.ContainsRune(name, 0):
 		return fmt.Errorf("the file name %.200q has a NUL", name)
-	case !filepath.IsLocal(filepath.FromSlash(name)):
-		return fmt.Errorf("the file name %.200q leaves the work directory; want a relative path inside it", name)
+	case path.IsAbs(clean), clean == "..", strings.HasPrefix(clean, "../"):
+		return leavesError(name)
 	}
 
 	if n := strings.Count(name, "/") + 1; n > MaxNameParts {

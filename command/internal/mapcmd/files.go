@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/command/internal/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
@@ -258,7 +259,7 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions,
 
 	if len(p.dir) > 0 {
 		t.Dir = p.dir.Fill(in, asIs)
-		if !submit.IsAbsolute(t.Dir) {
+		if !filename.IsAbsSomewhere(t.Dir) {
 			return fmt.Errorf("-dir is %q; want an absolute path on the worker", t.Dir)
 		}
 	}
@@ -281,7 +282,7 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions,
 
 	for r, in := range eachFile(p.results, in) {
 		pattern := filepath.ToSlash(r.From.Fill(in, submit.PatternQuoter.Replace))
-		if err := tasks.CheckPath(pattern); err != nil {
+		if err := tasks.CheckRemotePath(pattern); err != nil {
 			if name := r.From.Fill(in, asIs); !submit.StaysInside(name) {
 				return p.outsideError(r.resultFlag(), name)
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // The hints of hint.go follow the failure of a task. Nobody watches a job of -at or -every fail, so its hints come with
@@ -80,12 +81,12 @@ func (o *Options) EarlyHint(c *CommandWords) string {
 func (o *Options) hasProgram() bool {
 	program := o.Operands[0]
 	_, err := os.Stat(program)
-	return err == nil && (IsAbsolute(program) || o.Setup.Line != "" || o.sends(program))
+	return err == nil && (filename.IsAbsSomewhere(program) || o.Setup.Line != "" || o.sends(program))
 }
 
 // staysHere reports whether a word is the relative path of a local file that the work directory of the task will lack.
 func (o *Options) staysHere(word string) bool {
-	mayBeThere := IsAbsolute(word) || o.dir != "" || o.Setup.Line != "" || len(o.JobInputs) > 0 || o.sends(word)
+	mayBeThere := filename.IsAbsSomewhere(word) || o.dir != "" || o.Setup.Line != "" || len(o.JobInputs) > 0 || o.sends(word)
 	name := path.Base(filepath.ToSlash(word))
 	if mayBeThere || name == "." || name == ".." {
 		return false

@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/query"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // Options are the parsed arguments of submit. Parsing opens no file and asks no agent.
@@ -388,7 +389,7 @@ func (o *Options) setSlots(s string) error {
 
 func (o *Options) addOutput(pattern string) error {
 	o.Outputs = append(o.Outputs, pattern)
-	return tasks.CheckPath(pattern)
+	return tasks.CheckRemotePath(pattern)
 }
 
 func (o *Options) addOutputAlways(pattern string) error {
@@ -398,7 +399,7 @@ func (o *Options) addOutputAlways(pattern string) error {
 
 func (o *Options) setDir(dir string) error {
 	o.dir = dir
-	if dir != "" && !IsAbsolute(dir) {
+	if dir != "" && !filename.IsAbsSomewhere(dir) {
 		return errors.New("want an absolute path on the worker")
 	}
 	return nil

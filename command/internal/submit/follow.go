@@ -26,6 +26,8 @@ type follower struct {
 	printer follow.Printer
 	bar     *follow.Bar // the progress of an input
 
+	files transfer.FileWriter // for all tasks, so that it notices results whose names collide
+
 	earlier bool // -key has selected an earlier job
 	kept    bool // the keepers have the job
 
@@ -132,14 +134,14 @@ func (f *follower) result(ctx context.Context, label string, e *api.StreamEvent)
 			sub = f.labels.Directory(e)
 		}
 
-		files := transfer.FileWriter{
-			Client:    f.Client,
-			Dir:       f.o.OutDir,
-			Outputs:   f.o.Outputs,
-			Always:    f.o.always,
-			Sent:      f.o.Sent,
-			Elsewhere: f.earlier || f.kept,
-		}
+		files := &f.files
+		files.Client = f.Client
+		files.Dir = f.o.OutDir
+		files.Outputs = f.o.Outputs
+		files.Always = f.o.always
+		files.Sent = f.o.Sent
+		files.Elsewhere = f.earlier || f.kept
+
 		notes, err = transfer.WriteResults(ctx, f.Client, e.Result, func() ([]string, error) { return files.Write(ctx, sub, e.Result) })
 		if f.earlier {
 			notes, err = transfer.ExplainEarlierFiles(e.Result, notes, err)

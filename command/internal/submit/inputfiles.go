@@ -155,7 +155,7 @@ func (o *Options) packInto(into transfer.Files, all []transfer.InputFile, p *tra
 		if st, err = p.PackFile(in.Path, &to.Content); err != nil {
 			return err
 		}
-		to.Mode = uint32(st.Mode().Perm())
+		to.Mode = uint32(tree.ModeToSend(st.Mode()).Perm())
 		to.ModTime = st.ModTime()
 	}
 

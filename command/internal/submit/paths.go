@@ -9,7 +9,7 @@ import (
 // PatternQuoter makes a pattern that matches only the text itself.
 var PatternQuoter = strings.NewReplacer(`*`, `\*`, `?`, `\?`, `[`, `\[`, `\`, `\\`)
 
-// IsAbsolute reports whether a path is absolute here or on a worker.
+// IsAbsolute reports whether a path is absolute here, or begins with a slash.
 func IsAbsolute(name string) bool { return path.IsAbs(name) || filepath.IsAbs(name) }
 
 // StaysInside reports whether a path stays below the directory that it is relative to.

@@ -5,5 +5,8 @@ import (
 	"time"
 )
 
+// umask is empty, because Windows has no permission bits.
+var umask fs.FileMode
+
 // changeTime returns when the content of a file last changed. st is its state.
 func changeTime(_ string, st fs.FileInfo) time.Time { return st.ModTime() }

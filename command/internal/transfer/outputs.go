@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -38,6 +39,8 @@ type FileWriter struct {
 	Elsewhere bool
 	// Resumer continues a file whose transfer breaks. nil: the break is an error.
 	Resumer *Resumer
+
+	names localNames // of the results so far, relative to Dir
 }
 
 // patternsOf returns the patterns that decide the names of a task's files. outputs are those of -out.
@@ -96,9 +99,10 @@ func errorImplies(t *api.TaskStatus, note string) bool {
 
 // Write writes the files of a task into the directory, or into sub of it. In t.Outputs, a tree is
 // replaced by its files. The notes say what the worker left out of the tree, which edited files have
-// stayed, and where the results of a failed task are.
+// stayed, which results have another name on this system, and where the results of a failed task are.
 func (w *FileWriter) Write(ctx context.Context, sub string, t *api.TaskStatus) (notes []string, err error) {
-	return w.writeGuarded(ctx, sub, t, newEditGuard(t, w.Sent))
+	notes, err = w.writeGuarded(ctx, sub, t, newEditGuard(t, w.Sent))
+	return append(w.names.takeNotes(), notes...), err
 }
 
 // writeGuarded is write with the guard of the task.
@@ -130,9 +134,12 @@ func (w *FileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 		}
 	}
 
-	held := &heldFiles{guard: guard, root: root, sub: sub, byName: map[string]string{}}
+	top := w.names.local(path.Clean(sub), true)
+	here := func(name string, isDir bool) string { return w.names.below(sub, as(name), isDir) }
+
+	held := &heldFiles{guard: guard, root: root, sub: top, byName: map[string]string{}}
 	defer held.discard()
-	unpackedAs := func(name string) string { return cmp.Or(held.byName[name], as(name)) }
+	unpackedAs := func(name string, isDir bool) string { return cmp.Or(held.byName[name], here(name, isDir)) }
 
 	u := tree.NewUnpacker(root)
 	u.Replace = true
@@ -141,19 +148,25 @@ func (w *FileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 	current := "" // the file that is being written
 	u.Skip = func(err error) bool { return unfit.add(current, err) }
 
+	modes := map[string]fs.FileMode{} // of the files that travel apart from the tree and get the umask
 	packed := slices.IndexFunc(files, func(f api.OutputStatus) bool { return f.Type == api.TypeTree })
 	if packed >= 0 {
 		t.Outputs = nil
 		u.Each = func(e *tree.Entry) {
+			e.Mode = e.ModeWith(umask)
+			if e.Apart && e.NoPermissions {
+				modes[e.Name] = e.Mode
+			}
+
 			o := api.OutputStatus{Mode: uint32(e.Mode.Perm()), Type: api.FileType(e.Mode), Size: e.Size}
 			o.SetName(e.Name)
 			t.Outputs = append(t.Outputs, o)
 
 			current = e.Name
-			held.hold(e, as(e.Name))
-			e.Name = unpackedAs(e.Name)
+			held.hold(e, here(e.Name, e.Mode.IsDir()))
+			e.Name = unpackedAs(e.Name, e.Mode.IsDir())
 			if e.Same != "" {
-				e.Same = unpackedAs(e.Same)
+				e.Same = unpackedAs(e.Same, false)
 			}
 		}
 
@@ -162,16 +175,22 @@ func (w *FileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 			return nil, err
 		}
 		defer r.Close()
-		if err := u.Unpack(ctx, bufio.NewReaderSize(r, 256<<10), path.Clean("./"+sub)); err != nil {
+		if err := u.Unpack(ctx, bufio.NewReaderSize(r, 256<<10), path.Clean("./"+top)); err != nil {
 			return nil, fmt.Errorf("write %s", printable.Text(err.Error()))
 		}
 		files = slices.Delete(files, packed, packed+1)
 	}
 
 	for i := range files {
-		current = files[i].FullName()
-		if err := w.writeFile(ctx, root, u, path.Join(sub, unpackedAs(path.Clean(files[i].FullName()))), t.ID, &files[i]); err != nil {
-			return nil, fmt.Errorf("write %s: %w", printable.Text(tasks.Shorten(files[i].FullName(), 200)), err)
+		f := &files[i]
+		current = f.FullName()
+		if mode, ok := modes[current]; ok {
+			f.Mode = uint32(mode)
+		}
+
+		name := path.Join(top, unpackedAs(path.Clean(current), f.Type == api.TypeDir))
+		if err := w.writeFile(ctx, root, u, name, t.ID, f); err != nil {
+			return nil, fmt.Errorf("write %s: %w", printable.Text(tasks.Shorten(current, 200)), err)
 		}
 	}
 
@@ -183,8 +202,8 @@ func (w *FileWriter) writeGuarded(ctx context.Context, sub string, t *api.TaskSt
 	notes = append(u.Notes(), kept...)
 	failed = slices.DeleteFunc(failed, func(name string) bool { return slices.Contains(unfit.names, name) })
 	if len(failed) > 0 {
-		last := as(failed[len(failed)-1])
-		notes = append(notes, failedNote(filepath.Join(w.Dir, filepath.FromSlash(path.Join(sub, last)))))
+		last := here(failed[len(failed)-1], false)
+		notes = append(notes, failedNote(filepath.Join(w.Dir, filepath.FromSlash(path.Join(top, last)))))
 	}
 	if len(unfit.names) > 0 {
 		return notes, &unfit
@@ -218,7 +237,7 @@ func (w *FileWriter) openContent(ctx context.Context, t tasks.ID, f *api.OutputS
 
 // writeFile writes a file to the path name.
 func (w *FileWriter) writeFile(ctx context.Context, root *os.Root, u *tree.Unpacker, name string, t tasks.ID, f *api.OutputStatus) error {
-	if err := tasks.CheckName(f.FullName()); err != nil {
+	if err := tasks.CheckRemoteName(f.FullName()); err != nil {
 		return err
 	}
 

@@ -30,6 +30,8 @@ type ResultWriter struct {
 	Written, Taken map[string]bool
 
 	Swept map[string]bool // directories from which sweep has removed the files of killed runs
+
+	placed localNames // of the results that WritePlaces has written
 }
 
 // WritePlaces writes the files of a task to their places, and those without a place to the subdirectory sub. outputs are
@@ -43,7 +45,7 @@ func (w *ResultWriter) WritePlaces(ctx context.Context, t *api.TaskStatus, place
 	base := w.Dir
 	switch {
 	case len(places) > 0:
-		base = filepath.Dir(places[0].Here)
+		base = w.placed.inDir(filepath.Dir(places[0].Here), "", true)
 	case filepath.IsAbs(sub):
 		base = filepath.Dir(sub)
 	}
@@ -64,6 +66,7 @@ func (w *ResultWriter) WritePlaces(ctx context.Context, t *api.TaskStatus, place
 	m := mover{
 		ResultWriter: w,
 		stage:        stage,
+		staged:       &to.names,
 		places:       places,
 		subdirectory: sub,
 		state:        t.State,
@@ -90,7 +93,7 @@ func (w *ResultWriter) WritePlaces(ctx context.Context, t *api.TaskStatus, place
 		return nil
 	})
 
-	notes = append(notes, m.keptNotes...)
+	notes = slices.Concat(notes, w.placed.takeNotes(), m.keptNotes)
 	if m.lastFailed != "" {
 		notes = append(notes, failedNote(m.lastFailed))
 	}
@@ -101,6 +104,7 @@ func (w *ResultWriter) WritePlaces(ctx context.Context, t *api.TaskStatus, place
 type mover struct {
 	*ResultWriter
 	stage        string
+	staged       *localNames // of the files in stage
 	places       []Place
 	subdirectory string        // for results without a place
 	state        tasks.State   // of the task
@@ -111,20 +115,20 @@ type mover struct {
 }
 
 // destination returns the path for the result called name. failed says that it has the ending of a failed task.
-func (m *mover) destination(name string) (to string, failed bool) {
+func (m *mover) destination(name string, isDir bool) (to string, failed bool) {
 	arrival := tree.ArrivalName(name, m.state, m.patterns)
 	failed = arrival != name
 
 	for _, p := range m.places {
 		if below, ok := strings.CutPrefix(name, p.Name); ok && (below == "" || below[0] == '/') {
-			return p.Here + render.If(failed, tree.FailedSuffix) + filepath.FromSlash(below), failed
+			return m.placed.inDir(p.Here+render.If(failed, tree.FailedSuffix), below, isDir), failed
 		}
 	}
 
 	if filepath.IsAbs(m.subdirectory) {
-		return filepath.Join(m.subdirectory, filepath.FromSlash(arrival)), failed
+		return m.placed.inDir(m.subdirectory, arrival, isDir), failed
 	}
-	return filepath.Join(m.Dir, m.subdirectory, filepath.FromSlash(arrival)), failed
+	return m.placed.inDir(filepath.Join(m.Dir, m.subdirectory), arrival, isDir), failed
 }
 
 // wants reports whether a pattern matches the path of a file or its last element.
@@ -137,16 +141,16 @@ func (m *mover) wants(name string) bool {
 }
 
 func (m *mover) move(at string, e fs.DirEntry) error {
-	name, err := filepath.Rel(m.stage, at)
+	staged, err := filepath.Rel(m.stage, at)
 	if err != nil {
 		return err
 	}
 
-	if !m.wants(filepath.ToSlash(name)) {
+	name := m.staged.wanted(filepath.ToSlash(staged))
+	if !m.wants(name) {
 		return nil
 	}
 
-	to, failed := m.destination(filepath.ToSlash(name))
 	if e.IsDir() {
 		if err := os.Chmod(at, 0o700); err != nil { // so that files can be moved out of it
 			return err
@@ -154,10 +158,13 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 		if files, err := os.ReadDir(at); err != nil || len(files) > 0 {
 			return err
 		}
+
+		to, _ := m.destination(name, true)
 		return os.MkdirAll(to, 0o777)
 	}
 
-	if m.guard.keeps(filepath.ToSlash(name), at, to) {
+	to, failed := m.destination(name, false)
+	if m.guard.keeps(name, at, to) {
 		m.Kept++
 		m.keptNotes = append(m.keptNotes, keptNote(to))
 		return nil

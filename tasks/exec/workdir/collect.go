@@ -188,10 +188,10 @@ func (c *collector) keepAll() (err error) {
 			return context.Cause(c.ctx)
 		}
 
-		out := tasks.OutputFile{Name: it.name, Mode: uint32(it.mode)}
+		out := tasks.OutputFile{Name: it.name, Mode: uint32(tree.ModeToSend(it.mode))}
 		switch it.mode.Type() {
 		case fs.ModeDir:
-			if parents[it.name] && it.mode.Perm() == tree.ParentMode {
+			if parents[it.name] && fs.FileMode(out.Mode).Perm() == tree.ParentMode {
 				continue
 			}
 		case fs.ModeSymlink:
@@ -245,7 +245,7 @@ func (c *collector) keepFile(out *tasks.OutputFile, i int) error {
 		}
 	}
 
-	out.Mode = uint32(st.Mode().Perm())
+	out.Mode = uint32(tree.ModeToSend(st.Mode()).Perm())
 	out.Content, err = c.keep(staged)
 	return err
 }

@@ -130,7 +130,7 @@ func (p *treePacker) addFile(e *tree.Entry, i int) error {
 		if err := p.keepFile(&out, i); err != nil {
 			return err
 		}
-		out.Mode = uint32(e.Mode)
+		out.Mode = uint32(tree.ModeToSend(e.Mode))
 		p.out.Files = append(p.out.Files, out)
 		e.Apart = true
 		return p.w.Add(e)

@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // defaultMode is the mode of a file whose input has none.
@@ -63,6 +64,9 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 		}
 
 		in := &a.Task.Inputs[i]
+		if !filename.Allowed(runtime.GOOS, in.Name) {
+			return placeError(in.Name, tree.ErrName)
+		}
 		if err := tasks.CheckName(in.Name); err != nil {
 			return process.BadInput("input: %v", err)
 		}
@@ -331,6 +335,12 @@ func settle(root *os.Root, name string, mode fs.FileMode) (int64, error) {
 	return st.Size(), nil
 }
 
+// notOnThisSystem returns the error for the name of an input that a worker of another system may accept.
+func notOnThisSystem(name, why string) error {
+	text := fmt.Sprintf("input %q: this worker (%s) %s; rename it with -in FILE:NAME", tasks.Shorten(name, 80), runtime.GOOS, why)
+	return &process.Error{Code: tasks.BadInput, Fault: tasks.FaultStart, Text: text}
+}
+
 // placeError explains an error about an input.
 func placeError(name string, err error) error {
 	switch {
@@ -340,9 +350,14 @@ func placeError(name string, err error) error {
 		if name == tmpName {
 			return process.BadInput("input %q: the name is taken by TMPDIR; choose another", name)
 		}
+		if filename.IgnoresCase(runtime.GOOS) {
+			return notOnThisSystem(name, "takes it for another input, also if the case of their names differs")
+		}
 		return process.BadInput("input %q: another input has this name, or lies below it", name)
 	case errors.Is(err, syscall.ENOTDIR):
 		return process.BadInput("input %q: a part of its path is another input, a file", name)
+	case errors.Is(err, tree.ErrName):
+		return notOnThisSystem(name, "does not allow the name")
 	case errors.Is(err, syscall.EILSEQ), errors.Is(err, syscall.EINVAL):
 		return process.BadInput("input %q: this worker (%s) cannot store the name", tasks.Shorten(name, 80), runtime.GOOS)
 	case errors.Is(err, syscall.ENAMETOOLONG):

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 )
@@ -109,7 +110,21 @@ const maxRemoveDepth = 16
 const hidden = ".fuse_hidden"
 
 // unlink removes a file or an empty directory. Tests replace it.
-var unlink = (*os.Root).Remove
+var unlink = removeIn
+
+// errInvalidFunction is ERROR_INVALID_FUNCTION of Windows.
+const errInvalidFunction = syscall.Errno(1)
+
+// removeIn removes a file or an empty directory from dir. If Windows lacks the call that os.Root uses, as under wine,
+// removeIn uses the path. That is safe there, because tasks run as the agent's own user.
+func removeIn(dir *os.Root, name string) error {
+	err := dir.Remove(name)
+	lacksCall := runtime.GOOS == "windows" && errors.Is(err, errInvalidFunction)
+	if lacksCall && filepath.IsAbs(dir.Name()) {
+		return os.Remove(filepath.Join(dir.Name(), name))
+	}
+	return err
+}
 
 // remover removes a directory, which is open as top.
 type remover struct{ top *os.Root }
@@ -138,7 +153,7 @@ func (r *remover) remove(dir *os.Root, at, name string, depth int) error {
 	}
 
 	left := r.empty(sub, at, depth+1)
-	if err := dir.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := removeIn(dir, name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return cmp.Or(left, err)
 	}
 	return nil

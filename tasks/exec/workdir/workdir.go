@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
@@ -240,6 +241,10 @@ func give(dir *os.Root, uid, gid int) error {
 // CheckDir checks Task.Dir, an absolute path. It returns an error with the code BadInput if a command
 // cannot run in that directory on this machine.
 func CheckDir(dir string) error {
+	if !filepath.IsAbs(dir) { // it is one of another system
+		return process.BadInput("dir %s is not an absolute path on this worker (%s); choose workers by facts.os with -where", dir, runtime.GOOS)
+	}
+
 	st, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

@@ -217,7 +217,7 @@ func TestCheckDir(t *testing.T) {
 	if err := workdir.CheckDir(dir); err != nil {
 		t.Errorf("CheckDir(%s) = %v", dir, err)
 	}
-	for path, text := range map[string]string{file: "is not a directory", dir + "/none": "no such directory"} {
+	for path, text := range map[string]string{file: "is not a directory", dir + "/none": "no such directory", `C:data`: "not an absolute path on this worker"} {
 		if err := workdir.CheckDir(path); code(err) != tasks.BadInput || !strings.Contains(err.Error(), text) {
 			t.Errorf("CheckDir(%q) = %v, want %q", path, err, text)
 		}

@@ -2,7 +2,7 @@
 //
 // A tree is such a stream. It keeps modes, modification times, empty directories, symbolic and
 // hard links, the holes of files, and names, which may have any bytes. It drops owners, extended
-// attributes, and the setuid, setgid and sticky bits.
+// attributes, and the setuid, setgid and sticky bits. Entries from Windows, which has no permission bits, are marked.
 //
 // A tree is a list of entries, and a directory comes before its contents. An entry has three
 // parts: the length of its head as a uvarint, the head, and the data of a file. The head is the

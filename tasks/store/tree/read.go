@@ -43,7 +43,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 }
 
 // Next returns the next entry or, in place of one, a note on a file that was left out. The
-// error is io.EOF after the last. Next checks names with tasks.CheckPath.
+// error is io.EOF after the last. Next checks names with tasks.CheckRemotePath.
 func (r *Reader) Next() (e Entry, note string, err error) {
 	bad := func(format string, a ...any) (Entry, string, error) {
 		return Entry{}, "", fmt.Errorf("%w: %s", ErrBad, fmt.Sprintf(format, a...))
@@ -89,8 +89,10 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 		Size:    h.Size,
 		Apart:   h.Apart,
 		Change:  h.Change,
+
+		NoPermissions: h.Mode&noPermissions != 0,
 	}
-	if err := tasks.CheckPath(e.Name); err != nil {
+	if err := tasks.CheckRemotePath(e.Name); err != nil {
 		return bad("%v", err)
 	}
 
@@ -101,7 +103,7 @@ func (r *Reader) Next() (e Entry, note string, err error) {
 	case e.Size < 0:
 		return bad("%.80q has %d bytes", e.Name, e.Size)
 	case e.Same != "":
-		if err := tasks.CheckPath(e.Same); err != nil {
+		if err := tasks.CheckRemotePath(e.Same); err != nil {
 			return bad("%v", err)
 		}
 	}

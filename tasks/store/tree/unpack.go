@@ -10,10 +10,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/filename"
 )
 
 // ParentMode is the mode of directories that are made for the files in them.
@@ -92,6 +94,10 @@ func (u *Unpacker) Unpack(ctx context.Context, r io.Reader, sub string) error {
 		if u.Each != nil {
 			u.Each(&e)
 		}
+		if err := e.checkNames(); err != nil {
+			return &PathError{e.Name, err}
+		}
+
 		e.Name = path.Join(sub, e.Name)
 		if e.Same != "" {
 			e.Same = path.Join(sub, e.Same)
@@ -101,6 +107,25 @@ func (u *Unpacker) Unpack(ctx context.Context, r io.Reader, sub string) error {
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// ErrName is the error for a name that this system does not allow.
+var ErrName = errors.New("this system does not allow the name")
+
+// CheckStorable returns an error if this system cannot store a file under a name inside of a directory.
+func CheckStorable(name string) error {
+	if !filename.Allowed(runtime.GOOS, name) {
+		return ErrName
+	}
+	return tasks.CheckPath(name)
+}
+
+// checkNames calls CheckStorable for the names in the entry.
+func (e *Entry) checkNames() error {
+	if err := CheckStorable(e.Name); err != nil || e.Same == "" {
+		return err
+	}
+	return CheckStorable(e.Same)
 }
 
 // put unpacks one entry, or leaves it to Finish.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -20,6 +21,9 @@ type Entry struct {
 	Size    int64  // of a file
 	Apart   bool   // the content of the file is not in the tree
 	Change  Change // of a file or link that a task returns
+
+	// NoPermissions says that the entry comes from a system without permission bits, see ModeWith.
+	NoPermissions bool
 }
 
 // Change says whether a task has changed a file.
@@ -73,7 +77,7 @@ func (e *Entry) head() *head {
 		Name:        e.Name,
 		Target:      e.Target,
 		Same:        e.Same,
-		Mode:        uint32(e.Mode & (fs.ModeType | fs.ModePerm)),
+		Mode:        e.headMode(runtime.GOOS),
 		Seconds:     e.ModTime.Unix(),
 		Nanoseconds: int64(e.ModTime.Nanosecond()),
 		Size:        e.Size,
