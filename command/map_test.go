@@ -226,3 +226,14 @@ func TestMapMemoryIsBounded(t *testing.T) {
 		t.Errorf("the heap grew to %d MiB, want at most %d", most>>20, limit>>20)
 	}
 }
+
+func TestWorkerCanFindInputsInShellLine(t *testing.T) {
+	_, addr := cmdtest.NewAgent(t, func(_ context.Context, a *tasks.Attempt) tasks.Outcome {
+		parts, err := a.Task.ShellParts()
+		fmt.Fprintln(a.Stdout, parts, err)
+		return tasks.Outcome{}
+	})
+
+	want := "[{echo 'x&y'  false} {x&y true} { false}] <nil>\n"
+	cmdtest.NewConsole("").Want(t, []string{"map", "-addr", addr, "-dir", `C:\data`, "-shell", "echo 'x&y' {}", ":::", "x&y"}, 0, want, "")
+}

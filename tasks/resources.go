@@ -146,7 +146,7 @@ func (t Task) WithSlot(slot int) (_ Task, changed bool) {
 		return strings.ReplaceAll(s, SlotMark, number)
 	}
 
-	t.Shell = fill(t.Shell)
+	t.changeShell(fill)
 	t.Dir = fill(t.Dir)
 
 	// Other copies of the task share the lists and the map.

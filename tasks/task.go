@@ -43,7 +43,7 @@ type Task struct {
 	Kind Kind `json:"kind"`
 
 	Argv  []string `json:"argv,omitempty"`  // program and arguments
-	Shell string   `json:"shell,omitempty"` // a line for sh -c, instead of Argv
+	Shell string   `json:"shell,omitempty"` // a line for the worker's shell, instead of Argv; see SetShell
 
 	// Name is the name of the function or of the file.
 	Name string `json:"name,omitempty"`

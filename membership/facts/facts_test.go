@@ -128,3 +128,12 @@ func TestOSReleaseNamesDistribution(t *testing.T) {
 		t.Errorf("osRelease = %q, %q; want ubuntu, 24.04", name, release)
 	}
 }
+
+func TestOnlyWindowsAnnouncesItsShells(t *testing.T) {
+	installed := func(program string) bool { return program == "cmd" || program == "powershell" }
+	for goos, want := range map[string][]string{"windows": {"cmd", "powershell", "pwsh"}, "linux": {"powershell"}} {
+		if got := interpretersOf(goos, installed); !slices.Equal(got, want) {
+			t.Errorf("interpretersOf(%s) = %q, want %q", goos, got, want)
+		}
+	}
+}

@@ -77,7 +77,7 @@ func (p *taskTemplate) task(in *replacement.Input) *tasks.Task {
 	t := p.common
 	switch {
 	case t.Shell != "":
-		t.Shell = p.words[0].Fill(in, quoteValue)
+		t.SetShell(shellParts(p.words[0], in))
 	case p.name != "":
 		t.Args = p.args(in)
 	default:
@@ -89,12 +89,24 @@ func (p *taskTemplate) task(in *replacement.Input) *tasks.Task {
 	return &t
 }
 
-// quoteValue quotes a value for sh. The number of the slot has no quotes, so that it works in $(({%} - 1)).
-func quoteValue(s string) string {
-	if s == tasks.SlotMark {
-		return s
+// shellParts returns the line of -shell for an input. The number of the slot is no value, so that it has no quotes
+// and works in $(({%} - 1)).
+func shellParts(line replacement.Word, in *replacement.Input) []tasks.ShellPart {
+	parts := make([]tasks.ShellPart, 0, len(line))
+	for _, p := range line {
+		if p.Of == nil {
+			parts = append(parts, tasks.ShellPart{Text: p.Text})
+			continue
+		}
+
+		for i, value := range p.Of(in) {
+			if i > 0 {
+				parts = append(parts, tasks.ShellPart{Text: " "})
+			}
+			parts = append(parts, tasks.ShellPart{Text: value, IsValue: value != tasks.SlotMark})
+		}
 	}
-	return tasks.QuoteWord(s)
+	return parts
 }
 
 // args returns the arguments of a function.

@@ -52,8 +52,8 @@
 // Cgroups need linux with a mounted file system of cgroups version 2, and an agent that may
 // write to its own cgroup: as root, or as a service of systemd with Delegate=yes. Elsewhere on
 // linux there are brands, also in containers. Reading the marks of another user's processes
-// needs CAP_SYS_PTRACE. Other unix systems have process groups alone. On windows only the main
-// process is killed.
+// needs CAP_SYS_PTRACE. Other unix systems have process groups alone. On windows each task has a job
+// object, which its processes cannot leave.
 //
 // If systemd has delegated the agent's cgroup, the memory of each task is controlled separately. When
 // memory is short, the kernel and systemd-oomd then kill one task, with all its processes. For that,

@@ -30,6 +30,10 @@ type Spec struct {
 	Env  []string // the whole environment, as NAME=value; nothing is inherited
 	Dir  string   // an existing directory
 
+	// ShellParts are the parts of the line if Argv is that of Shell. The line has its values in the quotes of sh, so
+	// Run needs the parts for cmd. nil: the line has no values.
+	ShellParts []tasks.ShellPart
+
 	// Box has the mounts that the program sees; nil: those of the host. With a Box, the paths in Argv, Path, Env
 	// and Dir are those inside of it, and an empty Dir is its work directory. It needs Linux and helper processes.
 	Box *sandbox.Box

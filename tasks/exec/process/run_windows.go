@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/windows"
@@ -18,56 +17,56 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// run starts the program and waits for it. To stop the program, run kills the main process, since
-// windows has no signal that asks it to end. Processes that it started are not killed.
+// run starts the program in a job object, and waits for it. To stop the program, run kills all processes of the
+// job, since windows has no signal that asks them to end.
 func run(ctx context.Context, s *Spec) (Exit, error) {
-	path, err := lookup(s)
+	cmd, err := newCommand(s)
 	if err != nil {
 		return Exit{}, err
 	}
 
 	stdout := &output{w: s.Stdout, limit: s.Limits.Output}
 	stderr := &output{w: s.Stderr, limit: s.Limits.Output}
-	cmd := &exec.Cmd{
-		Path:        path,
-		Args:        s.Argv,
-		Env:         s.Env,
-		Dir:         s.Dir,
-		Stdin:       s.Stdin,
-		Stdout:      stdout,
-		Stderr:      stderr,
-		WaitDelay:   cmp.Or(s.Linger, DefaultLinger),
-		SysProcAttr: &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP},
+	cmd.Dir = s.Dir
+	cmd.Stdin = s.Stdin
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
+	if s.Resident {
+		cmd.Stdout = s.Stdout
 	}
 
+	cmd.SysProcAttr.CreationFlags = windows.CREATE_NEW_PROCESS_GROUP | windows.CREATE_SUSPENDED
 	if s.Nets != nil && s.Nets.guest {
 		cmd.SysProcAttr.CreationFlags |= windows.IDLE_PRIORITY_CLASS
 	}
 
+	j, err := newJob()
+	if err != nil {
+		return Exit{}, jobError(err)
+	}
+	defer j.close()
+
 	ex := Exit{Started: time.Now()}
 	if err := cmd.Start(); err != nil {
-		return Exit{}, &Error{Code: tasks.NotExecutable, Err: err, Text: fmt.Sprintf("%s: %v", path, err)}
+		return Exit{}, &Error{Code: tasks.NotExecutable, Err: err, Text: fmt.Sprintf("%s: %v", cmd.Path, err)}
+	}
+	if err := j.adopt(cmd.Process.Pid); err != nil {
+		cmd.Process.Kill() // it has not run any code
+		s.closeStdin()
+		cmd.Wait()
+		return Exit{}, jobError(err)
 	}
 
-	exited := make(chan struct{})
-	go func() {
-		defer close(exited)
-		cmd.Wait() // cmd.ProcessState has the result
-	}()
-
-	select {
-	case <-exited:
-	case <-ctx.Done():
-		ex.Stopped = Reason(ctx)
-	case <-s.Kill:
-		ex.Stopped = tasks.StopKill
+	ex.Stopped = awaitEnd(ctx, s, j)
+	if ex.Stopped == 0 {
+		j.awaitEmpty(leftWait)
+		ex.Left = j.programs()
 	}
-	if ex.Stopped != 0 {
-		cmd.Process.Kill() // an error: it has just exited
-		<-exited
-	}
+	j.kill()
 
+	// No process has the pipes any more, so Wait only copies the rest of the output.
 	s.closeStdin()
+	cmd.Wait() // cmd.ProcessState has the result
 	ex.Finished = time.Now()
 
 	st := cmd.ProcessState
@@ -78,6 +77,32 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	ex.StderrBytes = stderr.written
 	ex.OutputCut = stdout.cut || stderr.cut
 	return ex, nil
+}
+
+// awaitEnd waits until the main process has exited. It returns why it has killed the job, or 0 if it has not.
+func awaitEnd(ctx context.Context, s *Spec, j *job) (stopped tasks.StopReason) {
+	exited := make(chan struct{})
+	go func() {
+		defer close(exited)
+		j.awaitMain()
+	}()
+
+	select {
+	case <-exited:
+		return 0
+	case <-ctx.Done():
+		stopped = Reason(ctx)
+	case <-s.Kill:
+		stopped = tasks.StopKill
+	}
+
+	j.kill()
+	<-exited
+	return stopped
+}
+
+func jobError(err error) error {
+	return &Error{Code: tasks.Internal, Fault: tasks.FaultStart, Err: err, Text: "put the task into a job object: " + err.Error()}
 }
 
 func lookup(s *Spec) (string, error) {
@@ -106,7 +131,7 @@ func lookup(s *Spec) (string, error) {
 // MayPass returns true: windows has no numeric user ids, so there is no User.
 func (u *User) MayPass(fs.FileInfo) bool { return true }
 
-// Nets keep track of nothing here: Run kills the main process itself.
+// Nets keep track of nothing here: the job object of each task does that.
 type Nets struct {
 	brood Brood
 	guest bool

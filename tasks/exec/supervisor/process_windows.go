@@ -2,7 +2,7 @@ package supervisor
 
 import "github.com/scagent/scagent/tasks/exec/helper"
 
-// startChild returns an error, since on windows no other process can find the tasks to kill them.
+// startChild returns an error, since windows itself kills the job objects of the tasks when the agent ends.
 func (s *Supervisor) startChild() (func() error, error) { return nil, helper.ErrUnavailable }
 
 // Main does nothing.

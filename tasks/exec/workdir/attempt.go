@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -158,6 +159,11 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 		return nil, err
 	}
 
+	parts, err := shellParts(a.Task)
+	if err != nil {
+		return nil, err
+	}
+
 	if err := d.Place(ctx, a); err != nil {
 		return nil, err
 	}
@@ -173,6 +179,7 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 	}
 	return &process.Spec{
 		Argv:          argv,
+		ShellParts:    parts,
 		Env:           env,
 		Dir:           cmp.Or(a.Task.Dir, d.Shown()),
 		Stdin:         stdin,
@@ -187,6 +194,19 @@ func (c *Config) fill(ctx context.Context, d *Dir, a *tasks.Attempt) (*process.S
 		Grace:         cmp.Or(a.Task.Grace, c.Grace),
 		GraceForGroup: a.Task.Grace > 0,
 	}, nil
+}
+
+// shellParts returns the parts of the task's shell line if this worker has to quote its values, and otherwise nil.
+func shellParts(t *tasks.Task) ([]tasks.ShellPart, error) {
+	if t.Shell == "" || runtime.GOOS != "windows" {
+		return nil, nil
+	}
+
+	parts, err := t.ShellParts()
+	if err != nil {
+		return nil, process.BadInput("%v", err)
+	}
+	return parts, nil
 }
 
 // CollectInto adds the task's outputs to the outcome of a program that has ended by

@@ -12,7 +12,7 @@
 //     env, each word is an argument, with or without -S.
 //   - The file itself, if it is a program and not a script.
 //   - The interpreter for its extension: node for .js, python3 for .py, sh for .sh,
-//     and so on.
+//     and so on. On Windows, cmd runs .bat and .cmd, and powershell stands in for a missing pwsh.
 //
 // A worker without that interpreter ends the attempt with the code NotFound. A
 // submitter calls Interpreter to send the task only to workers that have it.

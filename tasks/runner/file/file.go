@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"runtime"
@@ -66,10 +67,8 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 	if t.Dir != "" {
 		at = filepath.Join(d.Path(), name)
 	}
+	argv = onSystem(runtime.GOOS, name, argv, isInstalled)
 	s.Argv = slices.Concat(argv, []string{at}, args)
-	if len(argv) > 0 {
-		s.Argv[0] = localName(argv[0])
-	}
 
 	ex, err := process.Run(ctx, s)
 	var start *process.Error
@@ -97,12 +96,10 @@ func baseName(name string) string {
 	return path.Base(strings.ReplaceAll(cmp.Or(name, "file"), `\`, "/"))
 }
 
-// localName returns the name of a program on this system: windows has no /bin/sh.
-func localName(program string) string {
-	if runtime.GOOS == "windows" && strings.HasPrefix(program, "/") {
-		return path.Base(program)
-	}
-	return program
+// isInstalled reports whether a program is in the PATH of the agent.
+func isInstalled(program string) bool {
+	_, err := exec.LookPath(program)
+	return err == nil
 }
 
 // words decodes the arguments. Each must be a word, see tasks.Word.

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+
+	"github.com/scagent/scagent/tasks/syntax/cmdline"
 )
 
 // HeadBytes is the number of bytes at the beginning of a file that decide what runs it.
@@ -31,11 +33,13 @@ var extensions = map[string][]string{
 	".fish": {"fish"},
 	".awk":  {"awk", "-f"},
 	".ps1":  {"pwsh", "-File"},
+	".bat":  {"cmd"},
+	".cmd":  {"cmd"},
 }
 
 // known are the interpreters that workers announce if they have them, see membership/facts.
 var known = []string{
-	"Rscript", "awk", "bash", "bun", "dash", "deno", "fish", "julia", "ksh", "lua", "node", "perl", "php",
+	"Rscript", "awk", "bash", "bun", "cmd", "dash", "deno", "fish", "julia", "ksh", "lua", "node", "perl", "php",
 	"powershell", "pwsh", "python", "python3", "ruby", "sh", "tclsh", "zsh",
 }
 
@@ -71,6 +75,33 @@ func choose(name string, head []byte, interpreter string) []string {
 		return []string{}
 	}
 	return extensions[strings.ToLower(path.Ext(name))]
+}
+
+// onSystem returns the interpreter that choose has returned for a file, as a system calls it. installed reports
+// whether a program is in the PATH.
+func onSystem(goos, name string, argv []string, installed func(program string) bool) []string {
+	if goos != "windows" || len(argv) == 0 {
+		return argv
+	}
+
+	program := argv[0]
+	if strings.HasPrefix(program, "/") { // there is no /bin/sh
+		program = path.Base(program)
+	}
+	if program == "pwsh" && !installed(program) { // Windows comes with the predecessor
+		program = "powershell"
+	}
+
+	options := argv[1:]
+	isPowerShell := program == "pwsh" || program == "powershell"
+	hasOwnOptions := len(options) > 0 && !slices.Equal(options, []string{"-File"})
+	switch {
+	case program == "cmd" && cmdline.IsBatchFile(name):
+		return []string{} // package process starts cmd, with the quotes that it needs
+	case isPowerShell && !hasOwnOptions: // the default policy of Windows for desktops runs no script
+		options = []string{"-NoProfile", "-NonInteractive", "-ExecutionPolicy", "Bypass", "-File"}
+	}
+	return append([]string{program}, options...)
 }
 
 // shebang returns the words of a #! line, nil if there is none.

@@ -3,6 +3,7 @@ package git
 import (
 	"fmt"
 	"path"
+	"runtime"
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
@@ -49,6 +50,8 @@ func (j *job) step(sum *tasks.Outcome, s *process.Spec, stage string, argv []str
 	one.Argv = argv
 	if stage != stageCmd {
 		one.Stdin = nil
+		one.Argv = withOwnShell(runtime.GOOS, argv)
+		one.ShellParts = nil
 	}
 
 	ex, err := process.Run(j.ctx, &one)
@@ -92,10 +95,23 @@ func merge(out tasks.Outcome, sum *tasks.Outcome) tasks.Outcome {
 	return *sum
 }
 
+// withOwnShell returns a step for the shell of a system. Submitters send the lines of -pre and -post as calls of sh,
+// which Windows does not have.
+func withOwnShell(goos string, argv []string) []string {
+	isLine := len(argv) == 3 && argv[0] == "sh" && argv[1] == "-c"
+	if goos == "windows" && isLine {
+		return []string{"cmd", "/C", argv[2]}
+	}
+	return argv
+}
+
 // asTyped returns a command as a user would type it: a shell line as it is, other commands
 // with quotes where the shell needs them.
 func asTyped(argv []string) string {
 	if len(argv) == 3 && argv[1] == "-c" && path.Base(argv[0]) == "sh" {
+		return argv[2]
+	}
+	if len(argv) == 3 && argv[1] == "/C" && argv[0] == "cmd" {
 		return argv[2]
 	}
 

@@ -13,3 +13,12 @@ func TestFailureAfterFirstCommandIsNotBusy(t *testing.T) {
 		}
 	}
 }
+
+func TestStepsUseTheShellOfTheWorker(t *testing.T) {
+	for goos, want := range map[string]string{"windows": "cmd", "linux": "sh"} {
+		got := withOwnShell(goos, []string{"sh", "-c", "make all"})
+		if got[0] != want || asTyped(got) != "make all" {
+			t.Errorf("withOwnShell(%s) = %q, want the line for %s", goos, got, want)
+		}
+	}
+}

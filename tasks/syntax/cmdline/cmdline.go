@@ -1,0 +1,275 @@
+// Package cmdline builds command lines for cmd.exe, the shell of Windows. It is no part of the stable API.
+//
+// Windows passes one string to a program, and two parsers read a shell line. First cmd replaces %NAME%, also between
+// quotes, and looks for operators such as & outside of quotes. Then the program that cmd starts splits the rest into
+// arguments; for most programs a backslash before a quote is an escape there.
+//
+// So a value stands between quotes. A quote in it needs an escape, and none suits both parsers. All programs read \",
+// but for cmd it ends the quotes; a shell line uses it where that is harmless. cmd stays inside the quotes after "",
+// but programs disagree on its meaning; only the arguments of batch files use it.
+//
+// cmd has no escape for a percent sign, but it does not search the value of a variable for further variables. A value
+// with a percent sign therefore travels in a variable.
+package cmdline
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf16"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// options turn off the AutoRun commands of the registry and the expansion of !NAME!. With /S, cmd removes exactly
+// the first and the last quote of the line.
+const options = "/D /V:OFF /S /C"
+
+// maxChars is the longest line that cmd accepts, after it has replaced the variables.
+const maxChars = 8191
+
+// variablePrefix begins the names of the variables that carry values.
+const variablePrefix = "SCAGENT_VALUE_"
+
+// Command is a call of cmd.
+type Command struct {
+	Line string   // the whole command line, with the name of cmd
+	Env  []string // variables that the line needs, as NAME=value
+}
+
+// ForShell returns the call of cmd that runs a shell line. The text arrives as typed. Each value arrives as text in
+// one word. env is the environment of the shell. ForShell returns an error if cmd cannot run the line in this way.
+func ForShell(parts []tasks.ShellPart, env []string) (Command, error) {
+	parts = joinValues(parts)
+	for _, p := range parts {
+		if p.IsValue && !keepsCmdQuoted(p.Text) {
+			return Command{}, fmt.Errorf("%.80q has a double quote that cmd would misread; run the program without -shell, or send the input as standard input or a file", p.Text)
+		}
+	}
+
+	b := builder{quoteEscape: `\`}
+	return b.build(parts, env)
+}
+
+// keepsCmdQuoted reports whether the quotes of a value are pairs without a character of cmd's language between them.
+func keepsCmdQuoted(value string) bool {
+	pieces := strings.Split(value, `"`)
+	for i := 1; i < len(pieces); i += 2 {
+		if strings.ContainsAny(pieces[i], "&|<>^()") {
+			return false
+		}
+	}
+	return len(pieces)%2 == 1
+}
+
+// build returns the call for the result of joinValues.
+func (b *builder) build(parts []tasks.ShellPart, env []string) (Command, error) {
+	if err := check(parts, env); err != nil {
+		return Command{}, err
+	}
+
+	for i, p := range parts {
+		if !p.IsValue {
+			b.addText(p.Text)
+			continue
+		}
+
+		beforeQuote := i+1 < len(parts) && strings.HasPrefix(parts[i+1].Text, `"`)
+		b.addValue(p.Text, beforeQuote)
+	}
+
+	if b.chars > maxChars {
+		return Command{}, fmt.Errorf("the line has %d characters, and cmd takes at most %d; put it into a .bat file, or send long inputs as files", b.chars, maxChars)
+	}
+
+	line := strings.TrimRight(string(b.line), "\r\n")
+	return Command{Line: "cmd " + options + ` "` + line + `"`, Env: b.env}, nil
+}
+
+// ForBatchFile returns the call of cmd that runs a batch file with arguments, as ForShell does.
+func ForBatchFile(file string, args, env []string) (Command, error) {
+	parts := []tasks.ShellPart{{Text: file, IsValue: true}}
+	for _, arg := range args {
+		parts = append(parts, tasks.ShellPart{Text: " "}, tasks.ShellPart{Text: arg, IsValue: true})
+	}
+
+	b := builder{quoteEscape: `"`}
+	return b.build(joinValues(parts), env)
+}
+
+// IsBatchFile reports whether Windows runs a file of this name with cmd.
+func IsBatchFile(name string) bool {
+	name = strings.ToLower(strings.TrimRight(name, ". ")) // Windows ignores these at the end of a name
+	return strings.HasSuffix(name, ".bat") || strings.HasSuffix(name, ".cmd")
+}
+
+// joinValues moves the backslashes before a value into it, because they would escape its opening quote. It joins
+// values without text between them, because their two quotes would read as one that is doubled.
+func joinValues(parts []tasks.ShellPart) []tasks.ShellPart {
+	var joined []tasks.ShellPart
+	for _, p := range parts {
+		if last := len(joined) - 1; p.IsValue && last >= 0 && !joined[last].IsValue {
+			text := joined[last].Text
+			kept := strings.TrimRight(text, `\`)
+			p.Text = text[len(kept):] + p.Text
+
+			joined[last].Text = kept
+			if kept == "" {
+				joined = joined[:last]
+			}
+		}
+
+		last := len(joined) - 1
+		switch {
+		case last >= 0 && joined[last].IsValue == p.IsValue:
+			joined[last].Text += p.Text
+		case p.IsValue || p.Text != "":
+			joined = append(joined, p)
+		}
+	}
+	return joined
+}
+
+// check returns an error if cmd would drop a part of the line, or change a value.
+func check(parts []tasks.ShellPart, env []string) error {
+	expandsTwice := slices.ContainsFunc(parts, func(p tasks.ShellPart) bool { return !p.IsValue && parsesAgain(p.Text) })
+
+	for i, p := range parts {
+		text := p.Text
+		if !p.IsValue && i == len(parts)-1 {
+			text = strings.TrimRight(text, "\r\n")
+		}
+		hasLineBreak := strings.ContainsAny(text, "\r\n")
+
+		switch {
+		case hasLineBreak && p.IsValue:
+			return fmt.Errorf("%.80q has a line break, which cmd cannot pass on; send it as standard input or a file", text)
+		case hasLineBreak:
+			return errors.New("the shell line has a line break, and cmd runs only one line; join the commands with &, or put them into a .bat file")
+		case p.IsValue && expandsTwice && namesVariable(text, env):
+			return fmt.Errorf("%.80q names a variable, which cmd would replace in a line with |, call, for or cmd; send it as standard input or a file", text)
+		}
+	}
+	return nil
+}
+
+// parsesAgain reports whether a text may have a command whose words cmd searches for variables a second time.
+func parsesAgain(text string) bool {
+	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) })
+	startsParser := func(word string) bool { return slices.Contains([]string{"call", "cmd", "for", "start"}, word) }
+	hasPipe := strings.Contains(strings.ReplaceAll(text, "||", ""), "|")
+
+	return hasPipe || slices.ContainsFunc(words, startsParser)
+}
+
+// ownVariables are those that cmd sets or computes itself.
+var ownVariables = []string{
+	"CD", "CMDCMDLINE", "CMDEXTVERSION", "COMSPEC", "DATE", "ERRORLEVEL", "HIGHESTNUMANODENUMBER", "PATHEXT", "PROMPT",
+	"RANDOM", "TIME", "__APPDIR__", "__CD__",
+}
+
+// namesVariable reports whether a value has %NAME% or %NAME:…% with a name that cmd knows.
+func namesVariable(value string, env []string) bool {
+	for _, piece := range strings.Split(strings.ToUpper(value), "%")[1:] {
+		name, _, _ := strings.Cut(piece, ":")
+		isSet := func(entry string) bool { return strings.HasPrefix(strings.ToUpper(entry), name+"=") }
+
+		isOwn := slices.Contains(ownVariables, name) || strings.HasPrefix(name, "=") || strings.HasPrefix(name, variablePrefix)
+		if isOwn || name != "" && slices.ContainsFunc(env, isSet) {
+			return true
+		}
+	}
+	return false
+}
+
+// builder builds a line, and follows the state of cmd's parser.
+type builder struct {
+	quoteEscape string // stands before each quote of a value
+
+	line  []byte
+	env   []string
+	chars int // of the line with its values, in UTF-16
+
+	inQuotes bool
+	escaping bool // the line ends with a ^ that applies to the next character
+}
+
+// addText adds text in the language of cmd.
+func (b *builder) addText(text string) {
+	for _, c := range []byte(text) {
+		switch {
+		case b.escaping:
+			b.escaping = false
+		case c == '"':
+			b.inQuotes = !b.inQuotes
+		case c == '^' && !b.inQuotes:
+			b.escaping = true
+		}
+	}
+
+	b.line = append(b.line, text...)
+	b.count(text)
+}
+
+// addValue adds a value. beforeQuote says that the text after it begins with a quote.
+func (b *builder) addValue(value string, beforeQuote bool) {
+	if b.escaping { // the ^ would take the meaning from the opening quote
+		b.line = b.line[:len(b.line)-1]
+		b.escaping = false
+	}
+
+	word := value
+	switch {
+	case b.inQuotes:
+		word = b.escape(value, beforeQuote)
+	case needsQuotes(value):
+		word = `"` + b.escape(value, true) + `"`
+	}
+	b.count(word)
+
+	if strings.Contains(word, "%") {
+		name := fmt.Sprintf("%s%d", variablePrefix, len(b.env)+1)
+		b.env = append(b.env, name+"="+word)
+		word = "%" + name + "%"
+	}
+	b.line = append(b.line, word...)
+}
+
+func (b *builder) count(text string) {
+	for _, r := range text {
+		b.chars += utf16.RuneLen(r)
+	}
+}
+
+// needsQuotes reports whether a value has a meaning for cmd, or is not one word, without quotes.
+func needsQuotes(value string) bool {
+	special := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune(`_@+:./\-`, r)
+	}
+	return value == "" || strings.HasSuffix(value, `\`) || strings.ContainsFunc(value, special)
+}
+
+// escape returns a value as it stands between quotes: each quote is escaped, and the backslashes before a quote are
+// doubled. beforeQuote says that a quote follows the value.
+func (b *builder) escape(value string, beforeQuote bool) string {
+	var word strings.Builder
+	backslashes := 0
+	for _, c := range []byte(value) {
+		if c == '"' {
+			word.WriteString(strings.Repeat(`\`, backslashes) + b.quoteEscape)
+		}
+		word.WriteByte(c)
+
+		backslashes++
+		if c != '\\' {
+			backslashes = 0
+		}
+	}
+
+	if beforeQuote {
+		word.WriteString(strings.Repeat(`\`, backslashes))
+	}
+	return word.String()
+}
