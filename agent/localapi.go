@@ -52,7 +52,7 @@ func (l *localAPI) listen(ctx context.Context, at string, h *home.Home) error {
 // environ returns the variables that make scagent commands use this API.
 func (l *localAPI) environ(h *home.Home) []string {
 	switch {
-	case h.Socket != "":
+	case h.Where() != "":
 		return []string{"SCAGENT_ADDR=unix://" + h.Where()}
 	case l.url != "":
 		return []string{"SCAGENT_ADDR=" + l.url, "SCAGENT_TOKEN_FILE=" + l.tokenFile}
@@ -65,10 +65,13 @@ func (l *localAPI) environ(h *home.Home) []string {
 func (a *Agent) openAPI(context.Context) error {
 	a.collectParts()
 
-	if a.home.Socket != "" {
+	if a.home.Where() != "" {
 		if err := a.serveSocket(); err != nil {
 			return err
 		}
+	}
+	if a.home.Socket != "" {
+		a.watchHome()
 	}
 	if a.local.tcp != nil {
 		if err := a.serveTCP(); err != nil {
@@ -105,16 +108,19 @@ func (a *Agent) collectParts() {
 	p.Keepers = a.Keepers
 }
 
-// serveSocket serves the API on the socket, and watches the socket and the state directory.
+// serveSocket serves the API on the socket.
 func (a *Agent) serveSocket() (err error) {
 	if a.parts.Socket, err = a.home.Listen(); err != nil {
 		return err
 	}
 	a.serve(a.parts.Socket, api.NewServer(a.APIHandler()))
+	return nil
+}
 
+// watchHome watches the socket and the state directory.
+func (a *Agent) watchHome() {
 	tick := func() <-chan time.Time { return a.conns.Beat(homeEvery) }
 	a.wg.Go(func() { a.home.Watch(a.ctx, tick, a.parts.Journal, a.health.SetStateError, a.logger) })
-	return nil
 }
 
 // serveTCP serves the API and the web page on the port of Config.HTTP.

@@ -103,6 +103,12 @@ func Find(addr string) (*Client, error) {
 		return nil, err
 	}
 
+	switch {
+	case env.NoSockets && a.HTTP == "":
+		return nil, errors.New("this system has no unix sockets, and its agent serves no HTTP; start the agent with -http 127.0.0.1:0")
+	case env.NoSockets:
+		return New(a.HTTP)
+	}
 	return NewDial("unix://"+a.Socket, env.Dialer(a).Dial), nil
 }
 

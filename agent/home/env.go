@@ -24,11 +24,13 @@ type Env struct {
 	NetNS func() (uint64, error)
 	// MayOpen returns an error if this process may not open a socket.
 	MayOpen func(socket string) error
+	// NoSockets says that the system has no unix sockets. Agents then serve their API over TCP only.
+	NoSockets bool
 }
 
 // OSEnv returns the Env of this process.
 func OSEnv() *Env {
-	return &Env{UID: os.Geteuid(), Getenv: os.Getenv, NetNS: netNS, MayOpen: mayOpen}
+	return &Env{UID: os.Geteuid(), Getenv: os.Getenv, NetNS: netNS, MayOpen: mayOpen, NoSockets: !HasSockets()}
 }
 
 // runtimeDirs returns the directories in which agents of the user uid may have their sockets, the
@@ -163,6 +165,10 @@ func makeRuntimeDir(env *Env, dir string, shared bool) error {
 	case env.UID == 0:
 		mode = 0o755 // others must be able to see which agents exist
 		if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+			return noPlace(err)
+		}
+	case env.UID < 0: // Windows, where the parent is that of the state directories too
+		if err := os.MkdirAll(filepath.Dir(dir), mode); err != nil {
 			return noPlace(err)
 		}
 	case shared:

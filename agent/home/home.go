@@ -59,11 +59,11 @@ func (h *Home) socket() string { return filepath.Join(h.dir, strconv.Itoa(h.n)+"
 func (h *Home) announcement() string { return filepath.Join(h.dir, strconv.Itoa(h.n)+".json") }
 
 // Where returns the current path of the socket. It differs from Home.Socket if that was removed and
-// another agent has taken its number, see Mend.
+// another agent has taken its number, see Mend. It is empty if the agent has no socket.
 func (h *Home) Where() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.N == 0 {
+	if h.N == 0 || h.env.NoSockets {
 		return ""
 	}
 	return h.socket()

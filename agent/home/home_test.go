@@ -655,3 +655,28 @@ func TestClaimRejectsLongSocketPath(t *testing.T) {
 		t.Errorf("Claim = %v; want an error that names XDG_RUNTIME_DIR", err)
 	}
 }
+
+func TestAgentWithoutSocketIsFound(t *testing.T) {
+	e := testEnv(t)
+	e.NoSockets = true
+	h := claim(t, Options{Env: e})
+	if socket := h.Where(); socket != "" {
+		t.Errorf("Where() = %s on a system without sockets", socket)
+	}
+
+	const url = "http://127.0.0.1:8080"
+	if err := h.Announce(Announcement{HTTP: url}); err != nil {
+		t.Fatal(err)
+	}
+	if a, err := e.Find(); err != nil || a.HTTP != url {
+		t.Errorf("Find() = %+v, %v; want the agent at %s", a, err, url)
+	}
+}
+
+func TestRuntimeDirOfWindowsGetsItsParent(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "scagent", "run")
+	makeRuntimeDir(&Env{UID: -1}, dir, false) // on this system it then rejects the owner
+	if !isDir(dir) {
+		t.Errorf("makeRuntimeDir has not made %s", dir)
+	}
+}

@@ -124,3 +124,6 @@ func mayOpen(socket string) error {
 func running(pid int) bool {
 	return pid > 0 && !errors.Is(unix.Kill(pid, 0), unix.ESRCH)
 }
+
+// HasSockets reports whether the system has unix sockets.
+func HasSockets() bool { return true }

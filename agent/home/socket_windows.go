@@ -5,11 +5,28 @@ import (
 	"io/fs"
 	"net"
 	"os"
+
+	"golang.org/x/sys/windows"
 )
 
 const noFollow = 0
 
 func checkSocketPath(string) error { return nil }
+
+// HasSockets reports whether the system has unix sockets. Windows has them since version 10 of 2018.
+func HasSockets() bool {
+	var data windows.WSAData
+	if err := windows.WSAStartup(0x202, &data); err != nil {
+		return true // the first use of the network reports the error
+	}
+	defer windows.WSACleanup()
+
+	socket, err := windows.Socket(windows.AF_UNIX, windows.SOCK_STREAM, 0)
+	if err == nil {
+		windows.Closesocket(socket)
+	}
+	return !errors.Is(err, windows.WSAEAFNOSUPPORT)
+}
 
 // listen creates the socket. Its directory belongs to the user alone.
 func listen(path string, _ int) (*net.UnixListener, error) {
