@@ -4,26 +4,22 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log"
-	"net"
 	"net/http"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
-	"github.com/scagent/scagent/agent"
-	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command/internal/admin"
@@ -31,15 +27,13 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/shellwords"
-	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/membership/tracker"
 	"github.com/scagent/scagent/tasks"
 )
 
-// demoTimeout bounds the whole demo.
-const demoTimeout = time.Minute
+// demoTimeout bounds the whole demo. Slow and emulated hosts need more than a minute.
+const demoTimeout = 3 * time.Minute
 
 // demoOptions are the options of demo.
 type demoOptions struct {
@@ -51,21 +45,6 @@ func demoFlags(o *demoOptions, f *cmdflag.Set) {
 	o.logLevel = "WARN"
 	f.Bool(&o.keep, "keep", "keep the cluster running until ^C, and print how to use it")
 	f.Choice(&o.logLevel, "log-level", "log `TRACE|DEBUG|INFO|WARN|ERR` and above to standard error")
-}
-
-// demo is a cluster inside this process, on real sockets of 127.0.0.1: a tracker, three workers
-// and a master. It has a random cluster name and uses no multicast, so it never joins a real pool.
-type demo struct {
-	env     *cmdutil.Env
-	dir     string // for files, and for the socket of the master's API
-	cluster string
-	logger  *log.Logger
-	agents  []*agent.Agent // the tracker, the workers, the master
-	summary render.Table   // a line for each step
-	failed  bool           // a step has failed
-
-	secretFile string // empty: the pool is open
-	printed    string // by the last command
 }
 
 // runDemo runs a small cluster inside this process.
@@ -96,76 +75,6 @@ func runDemo(e *cmdutil.Env, o *demoOptions, _ []string) (int, error) {
 	return cmdutil.ExitOK, keepDemo(ctx, e, d.addr())
 }
 
-// close ends all agents.
-func (d *demo) close() {
-	for _, a := range slices.Backward(d.agents) {
-		a.Close()
-	}
-}
-
-// start starts an agent that joins the others.
-func (d *demo) start(ctx context.Context, name string, role membership.Role, data string) (*agent.Agent, error) {
-	cfg := agent.DefaultConfig()
-	cfg.Name = name
-	cfg.Roles = []membership.Role{role}
-	cfg.Data = json.RawMessage(data)
-	cfg.Cluster = d.cluster
-	cfg.Logger = d.logger
-	cfg.Temporary = true
-	cfg.Multicast = false
-	cfg.Bind = "127.0.0.1:0"
-	cfg.Slots = 2
-	cfg.TellsTrust = true
-	cfg.SecretFile = d.secretFile
-	cfg.Join = lists.Map(d.agents, func(a *agent.Agent) string { return a.Self().AddrPort.String() })
-
-	a, err := agent.New(cfg)
-	if err == nil && role == membership.RoleWorker {
-		err = a.Handle(countWords)
-	}
-	if err == nil {
-		err = a.Start(ctx)
-	}
-	if err != nil {
-		return nil, err
-	}
-
-	d.agents = append(d.agents, a)
-	return a, nil
-}
-
-// startAll starts all agents, and serves the API of the master.
-func (d *demo) startAll(ctx context.Context) error {
-	if _, err := d.start(ctx, "tracker", membership.RoleTracker, ""); err != nil {
-		return err
-	}
-
-	for i, data := range []string{`{"zone":"north","disk":"ssd"}`, `{"zone":"south","disk":"ssd"}`, `{"zone":"south","disk":"nvme","gpu":"a100"}`} {
-		if _, err := d.start(ctx, fmt.Sprintf("w%d", i+1), membership.RoleWorker, data); err != nil {
-			return err
-		}
-	}
-
-	master, err := d.start(ctx, "master", membership.RoleMaster, "")
-	if err != nil {
-		return err
-	}
-
-	socket := strings.TrimPrefix(d.addr(), "unix://")
-	if err := os.MkdirAll(filepath.Dir(socket), 0o700); err != nil { // other users may read d.dir
-		return err
-	}
-	l, err := net.Listen("unix", socket)
-	if err != nil {
-		return err
-	}
-	go api.NewServer(master.APIHandler()).Serve(l) // until this process ends
-	return nil
-}
-
-// addr returns the address of the master's API.
-func (d *demo) addr() string { return "unix://" + filepath.Join(d.dir, "api", "scagent.sock") }
-
 // countWords is the function that the workers of the demo offer. It counts the words of a text.
 var countWords = tasks.NewFunc("demo.words", func(_ context.Context, text string) (int, error) {
 	if text == "" {
@@ -192,58 +101,25 @@ func keepDemo(ctx context.Context, e *cmdutil.Env, addr string) error {
 The cluster stays up until ^C. In a browser of this host, within a minute:
   %s
 Elsewhere:
-  export SCAGENT_ADDR=%s
+  %s SCAGENT_ADDR=%s
   scagent members
   scagent submit -all -- hostname
   scagent ui
-`, address, addr)
+`, address, unixOrWindows(runtime.GOOS, "export", "set"), addr)
 	<-ctx.Done()
 	return nil
 }
 
-// demoSteps are command lines that run on the cluster of the demo. In them, DIR is a directory with the files of
-// demoFiles, which is not the work directory of any task.
-var demoSteps = []struct {
-	what, line string
-	status     int
-	want       string // a regular expression for the sorted lines of standard output
-}{
-	{"wait for the workers", `submit -dry-run -expect 3 -all -func demo.words '"x"'`, 0, `NAME .*\nw1 +yes .*\nw2 +yes .*\nw3 +yes .*`},
-	{"list the members", `members`, 0, `(?s)NAME.*master.*tracker.*w1.*w2.*w3.*`},
-	{"a command on any one worker", `submit -shell 'echo hello from $SCAGENT_NODE'`, 0, `hello from w[123]`},
-	{"a command on all workers", `submit -all -shell 'echo this is $SCAGENT_NODE'`, 0, `w1: this is w1\nw2: this is w2\nw3: this is w3`},
-	{"a command on some workers", `submit -where 'data.disk == "ssd" and facts.cpus >= 1' -- echo ssd here`, 0, `w1: ssd here\nw2: ssd here`},
-	{"a command that fails", `submit -on w2 -shell 'echo out; echo err >&2; exit 7'`, 7, `out`},
-	{"a command that is stopped when its time is up", `submit -timeout 300ms -shell 'echo started; exec sleep 60'`, cmdutil.ExitTimeout, `started`},
-	{"a file in, and a result back", `submit -in DIR/in.txt -out out.txt -out-dir DIR -shell 'tr a-z A-Z < in.txt > out.txt'`, 0, ``},
-	{"that result as standard input", `submit -stdin -- cat`, 0, `SPREAD THE WORK`},
-	{"a setup that runs once, and a copy for each task", `map -j 1 -on w1 -setup 'echo prepared > notes' -shell 'echo {} >> notes; echo $(cat notes)' ::: a b`, 0, `prepared a\nprepared b`},
-	{"a query that matches nothing says why", `submit -wait-workers 0s -where 'data.gpu == "h100"' -- true`, cmdutil.ExitOwn, ``},
-	{"a Go function on one worker", `submit -func demo.words '"many hands make light work"'`, 0, `5`},
-	{"a Go function on all workers", `submit -all -func demo.words '"one two three"'`, 0, `w1: 3\nw2: 3\nw3: 3`},
-	{"a Go function that returns an error", `submit -func demo.words '""'`, 1, ``},
-	{"a shell script", `submit -on w1 -file DIR/greet.sh you`, 0, `hello you, says a file on w1`},
-	{"a JavaScript function", `submit -js 'function(a, b) { console.log("Hello %s!", a); return b }' '"distributed world"' '"hmm"'`, 0, `"hmm"\nHello distributed world!`},
-	{"a tag of a git repository", `submit -on w3 -git file://DIR/repository -ref v1.1 -- sh hello.sh git`, 0, `hello git, this is 1.1`},
-}
-
-//go:embed demofiles.sh
-var demoFiles string
-
 // run starts the cluster, runs a task of each kind, and prints the results.
 func (d *demo) run(ctx context.Context) {
 	d.step("start a tracker, three workers and a master on 127.0.0.1", func() error { return d.startAll(ctx) })
-	d.step("make a few files and a git repository", func() error {
-		c := exec.CommandContext(ctx, "sh", "-c", demoFiles)
-		c.Dir = d.dir
-		c.Stderr = d.env.Stderr
-		return c.Run()
-	})
+	d.step("make a few files", func() error { return writeTexts(d.dir, demoFiles) })
 
 	if !d.failed {
 		for _, s := range demoSteps {
 			d.step(s.what, func() error { return d.command(ctx, s.line, s.status, s.want) })
 		}
+		d.runGitStep(ctx)
 		d.step("the tracker's list, over plain HTTP", func() error {
 			hosts, err := tracker.List(ctx, http.DefaultClient, "http://"+d.agents[0].Self().AddrPort.String())
 			if err == nil && (len(hosts.Workers) != 3 || len(hosts.Masters) != 1) {
@@ -255,6 +131,22 @@ func (d *demo) run(ctx context.Context) {
 	}
 
 	fmt.Fprintf(d.env.Stdout, "\n%s", d.summary)
+}
+
+// runGitStep runs the step with a git repository, or says that git is missing.
+func (d *demo) runGitStep(ctx context.Context) {
+	s := demoGitStep(runtime.GOOS)
+	if _, err := exec.LookPath("git"); err != nil {
+		d.summary = append(d.summary, []string{s.what, "", "skipped: git is not installed"})
+		return
+	}
+
+	d.step(s.what, func() error {
+		if err := makeDemoRepository(ctx, d.dir); err != nil {
+			return err
+		}
+		return d.command(ctx, s.line, s.status, s.want)
+	})
 }
 
 // loseLeader shows that a detached job survives the leader of the keepers. Keepers need a secret, so it starts a
@@ -277,13 +169,16 @@ func (d *demo) loseLeader(ctx context.Context) error {
 		return err
 	}
 
-	if err := s.command(ctx, "submit -expect 3 -all -- true", cmdutil.ExitOK, ``); err != nil {
+	nothing := unixOrWindows(runtime.GOOS, "-- true", "-shell rem")
+	pause := unixOrWindows(runtime.GOOS, "-- sleep 0.2", "-shell 'ping -n 2 127.0.0.1 >nul'")
+
+	if err := s.command(ctx, "submit -expect 3 -all "+nothing, cmdutil.ExitOK, ``); err != nil {
 		return err
 	}
 	if err := s.command(ctx, "keep w1 w2 w3", cmdutil.ExitOK, `(?s).*w1 +leader.*`); err != nil {
 		return err
 	}
-	if err := s.command(ctx, "map -detach -on w3 -array 1-8 -- sleep 0.2", cmdutil.ExitOK, `\w+`); err != nil {
+	if err := s.command(ctx, "map -detach -on w3 -array 1-8 "+pause, cmdutil.ExitOK, `\w+`); err != nil {
 		return err
 	}
 
@@ -331,9 +226,9 @@ func (d *demo) command(ctx context.Context, line string, status int, want string
 		e.Stdin = result
 	}
 
-	args := shellwords.Split(strings.ReplaceAll(line, "DIR", d.dir))
+	args := lists.Map(shellwords.Split(line), func(word string) string { return strings.ReplaceAll(word, "DIR", d.dir) })
 	got := Run(&e, slices.Insert(args, 1, "-addr", d.addr()))
-	d.printed = strings.TrimSuffix(out.String(), "\n")
+	d.printed = strings.TrimSuffix(strings.ReplaceAll(out.String(), "\r\n", "\n"), "\n")
 
 	lines := strings.Split(d.printed, "\n")
 	slices.Sort(lines)

@@ -65,3 +65,12 @@ func TestDemoKeepServesPageAndAPI(t *testing.T) {
 		t.Errorf("demo -keep = %v after ^C", err)
 	}
 }
+
+func TestDemoOnWindowsUsesNoSh(t *testing.T) {
+	ofUnix := regexp.MustCompile(`\$\w|\.sh\b|\b(sh|cat|tr|sleep)\b|-- echo`)
+	for _, s := range append(demoStepsOn("windows"), demoGitStep("windows")) {
+		if found := ofUnix.FindString(s.line); found != "" {
+			t.Errorf("the step %q has %q, which Windows does not know", s.line, found)
+		}
+	}
+}

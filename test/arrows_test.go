@@ -61,7 +61,7 @@ var rules = []struct {
 	{in: "agent/ui", no: []string{module}, because: "the page is files, and a browser asks the API"},
 	{in: "agent", no: []string{module + "command", "github.com/mitchellh/cli"}, because: "an agent knows no flags and no terminals"},
 	{in: "command", no: []string{"github.com/hashicorp/memberlist", module + "tasks/wire", module + "tasks/worker"}, because: "commands go through agent/client"},
-	{in: "command", except: []string{"command/internal/agentcmd", "demo.go"}, no: []string{module + "agent!"}, because: "only agentcmd and demo start an agent"},
+	{in: "command", except: []string{"command/internal/agentcmd", "command/agent.go"}, no: []string{module + "agent!"}, because: "only agentcmd and demo start an agent"},
 	{in: "command/internal/cmdflag", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/cmdutil", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/outcome", no: commandPackages, because: "a shared package knows no command"},
@@ -93,7 +93,7 @@ func TestArrows(t *testing.T) {
 				t.Errorf("%s imports %s: only tests do, so that no program links it", rel, imp)
 			}
 			for _, r := range rules {
-				excepted := slices.Contains(r.except, filepath.Base(rel)) || slices.Contains(r.except, dir)
+				excepted := slices.Contains(r.except, rel) || slices.Contains(r.except, dir)
 				if dir != r.in && !strings.HasPrefix(dir, r.in+"/") || excepted {
 					continue
 				}
