@@ -96,6 +96,25 @@ func TestPythonExampleCompressesFiles(t *testing.T) {
 	}
 }
 
+func TestPythonExampleReportsKilledAgent(t *testing.T) {
+	need(t, "python3")
+	t.Parallel()
+
+	// The task runs until the agent is killed.
+	u := newAPIUser(t)
+	u.begin(`mkdir bin; printf '#!/bin/sh\ntouch %s/started; sleep 600\n' "$PWD" > bin/gzip; chmod +x bin/gzip`).await().ok(t)
+	a := &agent{process: u.begin("PATH=$PWD/bin:$PATH exec scagent agent"), host: u.host}
+	a.up()
+
+	p := u.begin("python3 $EXAMPLES/python/compress.py bin/gzip")
+	u.begin("until [ -e started ]; do sleep 0.05; done").await().ok(t)
+	a.kill()
+
+	if r := p.await(); r.status != 1 || !strings.HasPrefix(r.stderr, "compress: ") {
+		t.Errorf("compress.py after the end of its agent: %s; want status 1 and a message", r)
+	}
+}
+
 func TestNodeExampleDoesWhatSuperclusterShows(t *testing.T) {
 	need(t, "node", "git")
 	t.Parallel()

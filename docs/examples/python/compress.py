@@ -40,6 +40,18 @@ class UnixConnection(http.client.HTTPConnection):
         self.sock.connect(self.path)
 
 
+def lines_of(answer: http.client.HTTPResponse) -> Iterator[bytes]:
+    """Yields lines as they arrive. readline would hide a broken stream."""
+    rest = b""
+    try:
+        while chunk := answer.read1(65536):
+            *lines, rest = (rest + chunk).split(b"\n")
+            yield from lines
+    except http.client.IncompleteRead:
+        message = "the answer of the agent broke off; see: scagent tasks"
+        raise ConnectionError(message) from None
+
+
 class Agent:
     """The agent at SCAGENT_ADDR, or else the one that scagent finds."""
 
@@ -104,7 +116,7 @@ class Agent:
     def results(self, run: str) -> Iterator[dict[str, Any]]:
         """Yields the result of each task of a run as soon as it ends."""
         with self.request("GET", f"/v1/runs/{run}/events?output=0") as answer:
-            for line in answer:
+            for line in lines_of(answer):
                 event = json.loads(line)
                 if event["type"] == "error":
                     raise AgentError(event["error"])
