@@ -22,6 +22,8 @@ func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, erro
 	}
 
 	return master.Summary{
+		Name: r.Name,
+		Line: r.Command,
 		Counts: master.Counts{
 			Queued:    r.Queued,
 			Running:   r.Running,

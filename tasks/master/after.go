@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +14,8 @@ import (
 
 // Jobs is what a master needs from its agent for jobs that depend on others.
 type Jobs interface {
-	// State returns the Counts, Growing, Interrupted, Search, Found and RetryOf of a job of another node, with its retries.
-	// The error is tasks.ErrUnknown if that node has forgotten it.
+	// State returns the Name, Line, Counts, Growing, Interrupted, Search, Found and RetryOf of a job of another node,
+	// with its retries. The error is tasks.ErrUnknown if that node has forgotten it.
 	State(ctx context.Context, id tasks.ID) (Summary, error)
 	// Files copies the files of an ended task or run of any node to this one, and holds them. After an error it returns
 	// the files that it holds. The error is tasks.ErrUnknown or ErrBadTask if they are gone.
@@ -32,7 +33,7 @@ func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for i, id := range jobs {
 		if !slices.Contains(st.Met, id) {
-			why[i] = "it waits for " + id.Short() + unansweredText
+			why[i] = "job " + id.Short() + unansweredText
 		}
 		g.Go(func() error { return st.awaitJob(ctx, id, &why[i]) })
 	}
@@ -47,11 +48,19 @@ func (st *start) awaitJob(ctx context.Context, id tasks.ID, why *string) error {
 	m := st.m
 	when := st.run.Options.Start
 
+	// The summaries in the loop have only counts if the job is on this node.
+	name := ""
+	if m.conditions.isLocal(id) {
+		s, _ := m.conditions.job(ctx, id) // the loop reports errors
+		name = s.label()
+	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
 	for !slices.Contains(st.Met, id) {
 		watched, s, changed, err := m.conditions.watchConditionLocked(ctx, id)
+		name = cmp.Or(name, s.label())
 		if failure := s.checkSuccess(id); failure != nil && slices.Contains(when.After, id) {
 			return fmt.Errorf("it waited for %w", failure)
 		}
@@ -60,12 +69,13 @@ func (st *start) awaitJob(ctx context.Context, id tasks.ID, why *string) error {
 			err = st.takeFilesLocked(ctx, id, watched)
 		}
 
-		*why = "it waits for " + id.Short()
+		job := describeJob(id, name)
+		*why = job + " has not ended"
 		switch {
 		case errors.Is(err, tasks.ErrUnknown) || errors.Is(err, tasks.ErrBadTask):
 			return fmt.Errorf("it waited for %s: %w", id.Short(), err)
 		case err != nil:
-			*why += ": " + err.Error()
+			*why = job + ": " + err.Error()
 		case !s.Open():
 			st.Met = append(st.Met, id)
 			*why = ""
@@ -84,4 +94,20 @@ func (st *start) awaitJob(ctx context.Context, id tasks.ID, why *string) error {
 		}
 	}
 	return nil
+}
+
+// maxLabelLength is how many characters of a job's name or command the reason of a waiting job has.
+const maxLabelLength = 40
+
+// label returns the name of a job, or else its command. It is empty if the summary has neither.
+func (s *Summary) label() string {
+	return tasks.Shorten(cmp.Or(s.Name, s.Line), maxLabelLength)
+}
+
+// describeJob names a job for people. label may be empty.
+func describeJob(id tasks.ID, label string) string {
+	if label == "" {
+		return "job " + id.Short()
+	}
+	return fmt.Sprintf("job %s (%s)", id.Short(), label)
 }

@@ -148,10 +148,15 @@ func (cn *conditions) checkRetryCanStart(ctx context.Context, o *tasks.Options) 
 	return nil
 }
 
+// isLocal reports whether this master answers questions about a job itself.
+func (cn *conditions) isLocal(id tasks.ID) bool {
+	return strings.HasPrefix(cn.m.cfg.Node, id.Owner()) || cn.m.cfg.Jobs == nil
+}
+
 // job returns the state of a job, round or task of any node. The first id of a job stands for its retries too.
 func (cn *conditions) job(ctx context.Context, id tasks.ID) (Summary, error) {
 	m := cn.m
-	if !strings.HasPrefix(m.cfg.Node, id.Owner()) && m.cfg.Jobs != nil {
+	if !cn.isLocal(id) {
 		return m.cfg.Jobs.State(ctx, id)
 	}
 

@@ -117,7 +117,7 @@ func TestJobAfterFailureIsCancelledWithReason(t *testing.T) {
 		if err := batch.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		if got := b.summary(after.ID()).Waits; got != "it waits for "+first.Short() {
+		if got := b.summary(after.ID()).Waits; got != "job "+first.Short()+" (fail) has not ended" {
 			t.Errorf("it waits for %q", got)
 		}
 		if r := b.wait(after)[0]; r.State != tasks.StateCancelled || !strings.Contains(r.Text, first.Short()+", of which 1 task did not end with 0") {

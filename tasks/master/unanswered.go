@@ -6,7 +6,7 @@ import (
 )
 
 // unansweredText ends the reason of a pending run until the first question about a job has an answer or has failed.
-const unansweredText = ", whose agent has not answered yet"
+const unansweredText = ": its agent has not answered yet"
 
 // awaitsFirstAnswerLocked reports whether r does not know yet why it waits for a job.
 func (r *Run) awaitsFirstAnswerLocked() bool {
