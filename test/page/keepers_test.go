@@ -16,7 +16,7 @@ func TestPageFollowsKeepersAndTheirJobs(t *testing.T) {
 	c.startAgents()
 	p := c.open()
 	c.run("keep", "w1")
-	p.sees("#keepers", "w1 leader, lacks nothing")
+	p.sees("#keepers", "w1 leader, up to date")
 	p.click("nav a", "Tasks")
 	id := c.run("submit", "-detach", "-on", "w2", "--", "sleep", "60")
 	p.sees(".runs .row", "running on w2")

@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -71,7 +70,11 @@ const KeepHere = "here"
 func (k *Keepers) Summary() string {
 	var hosts []string
 	for _, h := range k.Keepers {
-		hosts = append(hosts, fmt.Sprintf("%s (%s, lacks %s)", h.Name, h.State, cmp.Or(h.Lacks, "nothing")))
+		condition := "up to date"
+		if h.Lacks != "" {
+			condition = "lacks " + h.Lacks
+		}
+		hosts = append(hosts, fmt.Sprintf("%s (%s, %s)", h.Name, h.State, condition))
 	}
 	return strings.TrimPrefix(k.Problem+"; keepers: ", "; ") + strings.Join(hosts, ", ")
 }

@@ -7,7 +7,7 @@ import { byName, clock, count } from './format.js';
 import { hereCard } from './here.js';
 import { openMember } from './member.js';
 import { progress, runLink, runWords, timeLeft, timeLimit } from './parts.js';
-import { causes, hasProblems, health } from './rules.js';
+import { causes, hasProblems, health, isOnTime, waitText } from './rules.js';
 import { changed, members, now, runs } from './store.js';
 
 const day = 86400e3;
@@ -51,7 +51,7 @@ function failedRun(r) {
 }
 
 const openRun = (r) => [el('p.title', runLink(r)), r.count > 1 && progress(r), el('p.note', runWords(r)),
-	el('p', r.task && r.running ? timeLimit(r.task) : timeLeft(r)), (r.preparing > 0 || !r.running && r.queued > 0) && el('p.warn', `waits: ${r.waits || 'for its turn'}`)];
+	el('p', r.task && r.running ? timeLimit(r.task) : timeLeft(r)), (r.preparing > 0 || !r.running && r.queued > 0) && el(isOnTime(r) ? 'p.note' : 'p.warn', waitText(r))];
 
 export function drawHome(box) {
 	const ill = [...members.values()].map((m) => ({ id: m.id, name: m.name, ...health(m) })).filter((m) => m.rank === 0);
@@ -63,7 +63,7 @@ export function drawHome(box) {
 	const problem = now.keepers?.problem;
 	const card = (id, title, empty, ...lists) => el('div.card', { id, key: id }, el('h2', title), lists.some(Boolean) ? lists : el('p.note', runs ? empty : 'Loading…'));
 	fill(box,
-		card('wrong', 'Needs attention', 'No host is ill, and no run has failed in the last day.',
+		card('wrong', 'Needs attention', 'No host has a problem, and no run has failed in the last day.',
 			problem && el('p.bad', { role: 'alert' }, `Keepers: ${problem}`), items('ill', ill, illHost), items('failed', failed, failedRun)),
 		card('now', 'Running and waiting', 'Nothing that was submitted to this node runs or waits.', items('open', open, openRun)),
 		hereCard(),

@@ -62,7 +62,7 @@ function drawFigures(all) {
 		figure(sum('busy'), `of ${plural(sum('slots'), 'slot')} busy`), without > 0 && figure(without, without === 1 ? 'gets no work' : 'get no work', 'warn'));
 	const kept = now.keepers?.keepers;
 	keepers.hidden = !kept?.length;
-	fill(keepers, 'Keepers:', kept?.map((k) => el(k.lacks ? 'span.warn' : 'span', `${k.name} ${k.state}, lacks ${k.lacks || 'nothing'}`)));
+	fill(keepers, 'Keepers:', kept?.map((k) => el(k.lacks ? 'span.warn' : 'span', `${k.name} ${k.state}, ${k.lacks ? `lacks ${k.lacks}` : 'up to date'}`)));
 }
 
 // work names the runs that have tasks on a member.

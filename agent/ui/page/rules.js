@@ -18,7 +18,7 @@ export function health(m) {
 	if (m.status === 'failed') return is(0, 'bad', 'no work: it does not answer');
 	if (m.status === 'left') return is(3, '', 'no work: it has left');
 	if (m.status === 'external') return is(3, '', 'no work: it runs another program');
-	if (!isWorker(m)) return is(2, '', 'no work: it is no worker');
+	if (!isWorker(m)) return is(2, '', 'no work: it does not have the role worker');
 	if (['on-battery', 'host-busy'].includes(m.reason)) return is(2, 'warn', `no work: ${m.reason}`);
 	if (m.reason) return is(0, 'bad', `no work: ${m.reason}`);
 	if (!m.available) return is(2, 'warn', 'no work: taken out of use, or draining');
@@ -46,9 +46,18 @@ export function runState(r) {
 	return failures(r) ? 'failed' : r.cancelled ? 'cancelled' : 'done';
 }
 
+// isOnTime reports whether a job of -at or -every waits only for its time, which is no warning.
+export const isOnTime = (x) => /^(it starts at|every [^:]*: next at) /.test(x.waits ?? '');
+
+// waitText returns why a run waits, as a line of its own.
+export function waitText(r) {
+	if (!r.waits) return 'waits for its turn';
+	return isOnTime(r) || r.waits.startsWith('waits ') ? r.waits : `waits: ${r.waits}`;
+}
+
 export function runLevel(r) {
 	if (hasProblems(r) && failures(r) * badShare >= ended(r)) return 'bad';
-	return hasProblems(r) || runState(r) === 'queued' ? 'warn' : '';
+	return hasProblems(r) || runState(r) === 'queued' && !isOnTime(r) ? 'warn' : '';
 }
 
 // totals returns how many tasks of a run are in which state.

@@ -8,7 +8,7 @@ import { count, plural, seconds } from './format.js';
 import { Files } from './files.js';
 import { progress, runWords, timeLeft } from './parts.js';
 import { go, numberOf, runAddress, setTitle, taskAddress } from './route.js';
-import { causes, ended, failures, label, retries, runState, totals } from './rules.js';
+import { causes, ended, failures, isOnTime, label, retries, runState, totals, waitText } from './rules.js';
 import { mayBeRetried, now, on, rounds, running } from './store.js';
 import { TaskView } from './task.js';
 import { hear, inJob, learn, TaskTable } from './tasks.js';
@@ -185,7 +185,7 @@ export class Detail {
 			this.whyNot && el('p.note', this.whyNot), r.name && el('p.mono.note.line', { title: r.command }, r.command), progress(r),
 			el('p', runWords(r), rate >= 1 / 60 && (rate >= 1 ? ` · ${count(Math.round(rate))} a second` : ` · ${Math.round(rate * 60)} a minute`), timeLeft(r) && el('b', ` · ${timeLeft(r)}`)),
 			settings(r) && el('p.note', `Settings: ${settings(r)}`),
-			r.waits && el(r.running ? 'p.note' : 'p.warn', 'Waits: ', r.waits),
+			r.waits && el(r.running || isOnTime(r) ? 'p.note' : 'p.warn', waitText(r)),
 		];
 	}
 

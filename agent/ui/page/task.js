@@ -9,7 +9,7 @@ import { bytes, clock, plural, seconds, took } from './format.js';
 import { Output } from './output.js';
 import { fields, taskWord, timeLimit } from './parts.js';
 import { numberOf, setTitle } from './route.js';
-import { cause, details, hasFailed, isOpen, label, retries } from './rules.js';
+import { cause, details, hasFailed, isOnTime, isOpen, label, retries } from './rules.js';
 import { jobOf, mayBeRetried, on } from './store.js';
 
 export class TaskView {
@@ -126,7 +126,7 @@ function about(t, job) {
 		fields([
 			['State', el(hasFailed(t) ? 'span.bad' : 'span', el(`i.dot.${t.state}`), taskWord(t), !open && details(t) && `: ${details(t)}`)],
 			['Settings', job && settings(job)],
-			['Waits because', t.waits && el('span.warn', t.waits)],
+			['Why it waits', t.waits && el(isOnTime(t) ? 'span' : 'span.warn', t.waits)],
 			['Command', el('code', t.command)], ['Worker', t.worker], ['Submitted', clock(t.queued_at)], ['Retries', t.retry && `${retries(t)}`],
 			['Time', open && [ran && `${ran} so far, `, timeLimit(t)]],
 			['Took', !open && ran && [ran, t.max_rss_bytes > 0 && `, ${took(t.user_seconds + t.system_seconds)} of CPU, ${bytes(t.max_rss_bytes)} of memory`]],

@@ -78,7 +78,7 @@ func memberOf(m *api.Member) *member {
 	case m.Status == "external":
 		noWork(rankGone, styleFaint, "it runs another program")
 	case !slices.Contains(m.Roles, "worker"):
-		noWork(rankIdle, styleFaint, "it is no worker")
+		noWork(rankIdle, styleFaint, "it does not have the role worker")
 	case fitness.IsPause(m.Reason):
 		noWork(rankIdle, styleWarn, m.Reason)
 	case m.Reason != "":
@@ -148,7 +148,7 @@ func (k *member) detail(time.Time) string {
 		relay = "Others reach it through " + k.Relay
 	}
 	if k.Reason != "" {
-		doctor = "For more run scagent doctor there"
+		doctor = "For details, run scagent doctor there"
 	}
 	return sentences(text, capitalized(k.note), relay, doctor)
 }

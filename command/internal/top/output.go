@@ -287,7 +287,7 @@ func copyOutput(ctx context.Context, connect func() (*client.Client, error), id 
 
 		switch e.Type {
 		case api.StreamAgain:
-			to.addRemark("the task starts again; what it wrote before is void")
+			to.addRemark("the task starts again; ignore its earlier output")
 		case api.StreamOutput:
 			written = true
 			writeOutput(to, &e)
