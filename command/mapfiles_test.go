@@ -62,7 +62,25 @@ func TestInputIsAppendedUnlessPassedOtherwise(t *testing.T) {
 	} {
 		t.Run(c.flags, func(t *testing.T) {
 			args := append([]string{"map", "-dry-run"}, strings.Fields(c.flags)...)
-			cmdtest.NewConsole("").Want(t, append(args, "x", ":::", "d/a"), 0, c.command+"\n", "")
+			cmdtest.NewConsole("").Want(t, append(args, "-q", "x", ":::", "d/a"), 0, c.command+"\n", "")
+		})
+	}
+}
+
+func TestMapSaysThatEnvOrDirReplacesAppendedInput(t *testing.T) {
+	const note = "scagent: the input is not appended to the command, because -env or -dir uses it; if the command needs it too, add {}\n"
+
+	for _, c := range []struct{ line, command, stderr string }{
+		{"-env INPUT={} x", "x", note},
+		{"-dir /srv/{} x", "x", note},
+		{"-env INPUT={} x {}", "x d/a", ""},
+		{"-env LABEL={/} x", "x d/a", ""},
+		{"-env INPUT={} -stdin {} x", "x", ""},
+		{"-in {}:in x", "x", ""},
+	} {
+		t.Run(c.line, func(t *testing.T) {
+			args := strings.Fields("map -dry-run " + c.line + " ::: d/a")
+			cmdtest.NewConsole("").Want(t, args, 0, c.command+"\n", c.stderr)
 		})
 	}
 }

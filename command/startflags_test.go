@@ -44,6 +44,27 @@ func TestJobStartsAfterAnotherOrSaysWhyNot(t *testing.T) {
 	a.run("wait "+a.run("map -detach -after "+bad+" x ::: 1 2", 0, ""), cmdutil.ExitCancelled, why)
 }
 
+func TestWaitingJobNamesTheJobBeforeIt(t *testing.T) {
+	a := newJobAgent(t)
+
+	for line, label := range map[string]string{
+		"submit -at +1h -name build x": "build",
+		"submit -at +1h make all":      "make all",
+		"map -at +1h gzip {} ::: 1 2":  "gzip {}",
+	} {
+		first := a.run(line, 0, "")
+		second := a.run("submit -detach -after "+first+" x", 0, "")
+
+		waitFor(t, func() bool { return strings.Contains(a.run("status "+second, 0, ""), "has not ended") })
+		a.run("status "+second, 0, "job "+first[18:]+" ("+label+") has not ended")
+	}
+}
+
+func TestDetachedJobWithoutWorkerSaysThatItIsAccepted(t *testing.T) {
+	a := newJobAgent(t)
+	a.run(`submit -detach -one -where name=="w9" x`, 0, "; the job is accepted, and waits for a worker; to drop it: scagent cancel ")
+}
+
 func TestJobWithTimeIsDetachedListedAndCancelled(t *testing.T) {
 	a := newJobAgent(t)
 	t.Setenv("TZ", "Asia/Tokyo")

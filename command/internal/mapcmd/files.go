@@ -122,6 +122,11 @@ func (p *perInput) isUsed() bool {
 	return len(p.files)+len(p.results)+len(p.env)+len(p.dir)+len(p.stdin)+len(p.on) > 0
 }
 
+// isOnlyInEnvOrDir reports whether -env or -dir has a replacement string, and neither -in nor -on has one.
+func (p *perInput) isOnlyInEnvOrDir() bool {
+	return len(p.env)+len(p.dir) > 0 && len(p.files)+len(p.on) == 0
+}
+
 // passesInput reports whether tasks get their input without an argument: as a file with a name of its own, or
 // whole in variables, the directory or the name of the worker. A file that keeps its path has to be named by the command.
 func (p *perInput) passesInput(width int) bool {

@@ -279,12 +279,17 @@ func (o *shape) numbered() bool { return len(o.sources) > 1 || o.colsep != nil |
 // the task gets the input in another way.
 func (o *mapOptions) appends() bool {
 	switch {
-	case len(o.each.stdin) > 0 || o.grouped && o.perTask == 0:
+	case o.takesNoInput():
 		return false
 	case o.JS+o.Function != "":
 		return true
 	}
 	return o.array == nil && !o.each.passesInput(o.width())
+}
+
+// takesNoInput reports whether -stdin or -N 0 keeps the input out of the command.
+func (o *mapOptions) takesNoInput() bool {
+	return len(o.each.stdin) > 0 || o.grouped && o.perTask == 0
 }
 
 // checkShape checks the flags of shape.

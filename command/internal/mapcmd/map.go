@@ -27,8 +27,13 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+
+	template := newTemplate(o, common)
+	if template.unappended {
+		p.Note(unappendedText)
+	}
 	if o.DryRun {
-		return printLines(e, o, newTemplate(o, common))
+		return printLines(e, o, template)
 	}
 	if err := o.PinCommit(common, p.Note); err != nil {
 		return 0, err

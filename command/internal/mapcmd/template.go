@@ -25,6 +25,8 @@ type taskTemplate struct {
 	grouped bool               // a task has several inputs
 	asText  bool               // inputs of functions are strings
 	width   int                // how many numbered values an input has
+
+	unappended bool // only -env or -dir keeps the input from being appended to the command
 }
 
 // newTemplate returns the template for the operands of the command line. common is the part that is
@@ -53,7 +55,9 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	}
 
 	switch {
-	case found || !o.appends():
+	case found:
+	case !o.appends():
+		p.unappended = o.array == nil && !o.takesNoInput() && o.each.isOnlyInEnvOrDir()
 	case t.Shell != "":
 		p.words[0] = append(p.words[0], replacement.Part{Text: " "}, replacement.Part{Of: allValues})
 	default:
@@ -71,6 +75,9 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 	p.named = !p.shows() && (o.array != nil || o.grouped || o.each.isUsed())
 	return p
 }
+
+// unappendedText tells the user of a template with unappended why the command has no input.
+const unappendedText = "the input is not appended to the command, because -env or -dir uses it; if the command needs it too, add {}"
 
 // task returns the task of an input.
 func (p *taskTemplate) task(in *replacement.Input) *tasks.Task {

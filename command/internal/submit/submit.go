@@ -232,7 +232,7 @@ func NoteAccepted(e *cmdutil.Env, s *api.Submitted) {
 		e.Inform("left out: %s", printable.Text(s.LeftOut))
 	}
 	if s.Unmatched != "" {
-		e.Inform("waiting: %s", printable.Text(s.Unmatched))
+		e.Inform("waiting: %s; the job is accepted, and waits for a worker; to drop it: scagent cancel %s", printable.Text(s.Unmatched), IDOf(s).Short())
 	}
 	if s.Duplicate {
 		e.Inform("nothing was submitted: %s has the same -key", IDOf(s).Short())
