@@ -287,7 +287,7 @@ func TestWithoutMajorityJobsAreRefusedUntilRecover(t *testing.T) {
 		if _, err := c.Submit(t.Context(), api.SubmitRequest{Task: napTask(101), Options: api.OptionsSpec{Keep: api.KeepHere}}); err != nil {
 			t.Error(err)
 		}
-		hasCode(t, p.Agent(1).Keep(t.Context(), api.KeepRequest{Recover: true}), http.StatusConflict, api.CodeCannotKeep, "no keeper")
+		hasCode(t, p.Agent(1).Keep(t.Context(), api.KeepRequest{Recover: true}), http.StatusConflict, api.CodeCannotKeep, "not a keeper")
 		if err := p.Agent(5).Keep(t.Context(), api.KeepRequest{Recover: true}); err != nil {
 			t.Fatal(err)
 		}

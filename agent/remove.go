@@ -40,7 +40,7 @@ func (a *Agent) remove(ctx context.Context, req api.RemoveRequest) (api.Removal,
 func (a *Agent) checkRemoves() error {
 	switch {
 	case !a.access.Secured():
-		return errors.New("this pool has no secret, so it cannot shut a host out; secure it, and invite only the hosts that shall stay: scagent invite")
+		return errors.New("this pool has no secret, so it cannot shut a host out; secure it, and invite only the hosts that you trust: scagent invite")
 	case a.cfg.PKI != nil:
 		return errors.New("this pool has its own authority, whose certificates scagent cannot revoke; give the other hosts certificates of a new authority, and a new secret: scagent secret rotate -now")
 	case !a.access.Submits():
@@ -134,7 +134,7 @@ func (a *Agent) findHost(hosts []api.KnownHost, name string) (api.KnownHost, err
 	namesPool := pool.ID != "" && (name == pool.Name || name == pool.ID)
 	switch {
 	case len(found) == 0 && namesPool:
-		return api.KnownHost{}, errors.New("the member pool is no host: the keepers run it; to end them: scagent keep -none")
+		return api.KnownHost{}, errors.New("the member \"pool\" is not a host: the keepers run it; to end them: scagent keep -none")
 	case len(found) == 0:
 		return api.KnownHost{}, fmt.Errorf("this host knows no member %q; see: scagent members, or shut out all holders of the secret with: scagent secret rotate -now", name)
 	case len(found) > 1:

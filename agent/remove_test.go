@@ -248,7 +248,7 @@ func TestRemoveRefusals(t *testing.T) {
 		wantRefusal(t, p.Cluster, 1, "n1", "is this host")
 		wantRefusal(t, p.Cluster, 1, "n2", "is a keeper")
 		wantRefusal(t, p.Cluster, 1, "n9", "knows no member")
-		wantRefusal(t, p.Cluster, 1, "pool", "is no host")
+		wantRefusal(t, p.Cluster, 1, "pool", "is not a host")
 		wantRefusal(t, p.Cluster, 3, "n1", "worker token")
 
 		if b, err := os.ReadFile(p.file(1)); err != nil || string(b) != p.old.Text()+"\n" {

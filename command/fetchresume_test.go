@@ -124,7 +124,7 @@ func TestListWithoutJobsOfKeepersIsNotTakenForEmpty(t *testing.T) {
 		w.Write([]byte("[]"))
 	}))
 
-	for line, want := range map[string]string{"tasks": "lacks the jobs of the keepers", "cancel -all": "nothing was cancelled"} {
+	for line, want := range map[string]string{"tasks": "omits the jobs of the keepers", "cancel -all": "nothing was cancelled"} {
 		e := cmdtest.NewConsole("")
 		Run(&e.Env, append(strings.Fields(line), "-addr", addr))
 		if said := e.Err.String(); !strings.Contains(said, want) || strings.Contains(said, "has no tasks") {
@@ -148,7 +148,7 @@ func TestTasksSaysThatWorkerTokenHidesJobsOfKeepers(t *testing.T) {
 
 	e := cmdtest.NewConsole("")
 	Run(&e.Env, []string{"tasks", "-addr", addr})
-	if said := e.Err.String(); !strings.Contains(said, "the list lacks the jobs of the keepers: the token") {
+	if said := e.Err.String(); !strings.Contains(said, "the list omits the jobs of the keepers: the token") {
 		t.Errorf("tasks says %q, want the reason for the gap", said)
 	}
 }

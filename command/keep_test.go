@@ -32,10 +32,10 @@ func TestKeepListsWaitsAndAsks(t *testing.T) {
 		{"none and names", "-none nas", "", []api.Keepers{cmdtest.OneKeeper}, 2, 0, "", "exclude each other"},
 		{"recover without a terminal", "-recover", "", recovered, 1, 0, "", "add: -yes"},
 		{"recover with -yes", "-recover -yes", "", recovered, 0, 1, "leader", "last entry of nas is 71"},
-		{"recover confirmed", "-recover", "y\n", recovered, 0, 1, "leader", "Go on alone? [y/N]"},
+		{"recover confirmed", "-recover", "y\n", recovered, 0, 1, "leader", "Continue with this host alone? [y/N]"},
 		{"recover declined", "-recover", "n\n", recovered, 1, 0, "", "nothing was changed"},
 		{"recover with a majority", "-recover -yes", "", []api.Keepers{cmdtest.OneKeeper}, 1, 0, "", "nothing to recover"},
-		{"recover on another host", "-recover -yes", "", []api.Keepers{{}}, 1, 0, "", "no keeper"},
+		{"recover on another host", "-recover -yes", "", []api.Keepers{{}}, 1, 0, "", "not a keeper"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f, e := &cmdtest.FakeKeepers{Reports: c.reports}, cmdtest.NewConsole(c.typed)

@@ -69,5 +69,5 @@ func TestWaitAndLogsSurviveAgentRestart(t *testing.T) {
 	after = []api.StreamEvent{output(0, 2, follow.Stdout, "again\n"), done(1)}
 	after = append(after, api.StreamEvent{Type: api.StreamResult, Attempt: 2})
 	addr, id = restarted(t, before[:1], after)
-	cmdtest.NewConsole("").Want(t, []string{"logs", "-f", "-addr", addr, id}, 0, "w1: one\nw1: again\n", "scagent: w1: starts again, attempt 2; what it printed before is void\n")
+	cmdtest.NewConsole("").Want(t, []string{"logs", "-f", "-addr", addr, id}, 0, "w1: one\nw1: again\n", "scagent: w1: starts again, attempt 2; ignore its earlier output\n")
 }

@@ -241,7 +241,7 @@ func TestRestartedTaskPrintsNotice(t *testing.T) {
 		}
 	}))
 	cmdtest.NewConsole("").Want(t, []string{"submit", "-addr", addr, "x"}, 0, "x 1\nx 2\n",
-		"scagent: w2: starts again, attempt 2; what it printed before is void\n")
+		"scagent: w2: starts again, attempt 2; ignore its earlier output\n")
 	cmdtest.NewConsole("").Want(t, []string{"submit", "-q", "-addr", addr, "x"}, 0, "x 1\nx 2\n", "")
 }
 

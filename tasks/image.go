@@ -83,7 +83,7 @@ func (v *ImageVariant) validate() error {
 	for n := range v.Layers {
 		layer := &v.Layers[n]
 		if layer.Blob == "" {
-			return fmt.Errorf("layer %d is no blob; upload it first", n+1)
+			return fmt.Errorf("layer %d is not a blob; upload it first", n+1)
 		}
 		if err := layer.validate(); err != nil {
 			return fmt.Errorf("layer %d %v", n+1, err)

@@ -84,7 +84,7 @@ func (d *Doctor) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, e
 		unresolved = append(unresolved, api.Finding{
 			Cause:  api.CauseKeepers,
 			Text:   text,
-			Remedy: cmp.Or(remedy, "see what each lacks with: scagent keep"),
+			Remedy: cmp.Or(remedy, "see the state of each keeper: scagent keep"),
 		})
 	} else if len(keepers.Keepers) > 0 {
 		out.Checked = append(out.Checked, fmt.Sprintf("%s; each needs the port after that of its agent too, %d by default", keepers.Summary(), port.DefaultNumber+1))

@@ -305,7 +305,7 @@ func (h *Here) work() (list []api.Finding) {
 	}
 
 	if h.Worker && (h.Draining || h.Unavailable) {
-		f := finding(api.CauseUnavailable, "set it available again", "this node was set unavailable, and gets no tasks")
+		f := finding(api.CauseUnavailable, "make it available again", "this node was set unavailable, and gets no tasks")
 		if h.Draining {
 			f = finding(api.CauseDraining, "let it accept tasks again", "this node rejects new tasks since scagent drain")
 		}

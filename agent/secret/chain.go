@@ -151,7 +151,7 @@ func (c Chain) Text() []byte {
 // #.
 func ParseChain(b []byte) (Chain, error) {
 	if len(b) > maxFileBytes {
-		return nil, fmt.Errorf("this is no secret: %d bytes, want at most %d", len(b), maxFileBytes)
+		return nil, fmt.Errorf("this is not a secret: %d bytes, want at most %d", len(b), maxFileBytes)
 	}
 
 	var c Chain
@@ -213,7 +213,7 @@ func load(path string) (Chain, error) {
 	}
 
 	if b, err = text.Decode(b); err != nil {
-		return nil, fmt.Errorf("this is no secret: %w", err)
+		return nil, fmt.Errorf("this is not a secret: %w", err)
 	}
 	return ParseChain(b)
 }

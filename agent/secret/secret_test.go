@@ -70,7 +70,7 @@ func TestParseErrors(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"empty", "", "scagent secret new"},
 		{"blank", " \n\t ", "scagent secret new"},
-		{"a password", "hunter2", "no secret"},
+		{"a password", "hunter2", "not a secret"},
 		{"prefix alone", "sck1-", "wrong length"},
 		{"cut", good[:len(good)-3], "wrong length"},
 		{"longer", good + "a", "wrong length"},
@@ -133,7 +133,7 @@ func TestLoadChecksFile(t *testing.T) {
 		{"for the world", good, 0o604, "chmod 600"},
 		{"writable by others", good, 0o602, "chmod 600"},
 		{"empty", "", 0o600, "empty"},
-		{"binary", "\x00\x01\x02", 0o600, "no secret"},
+		{"binary", "\x00\x01\x02", 0o600, "not a secret"},
 		{"16 MB", strings.Repeat("a", 16<<20), 0o600, "at most"},
 		{"a second secret", good + "\n" + New().Text(), 0o600, "line 2"},
 		{"first with an end", good + " until 2026-11-25T09:00:00Z", 0o600, "line 1"},

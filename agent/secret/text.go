@@ -142,7 +142,7 @@ func Parse(text string) (*Secret, error) {
 			return form.secret(b), nil
 		}
 	}
-	return nil, fmt.Errorf("this is no secret: want one line that begins with %s, as scagent secret new makes, or %s, as scagent secret token", fullPrefix, workerPrefix)
+	return nil, fmt.Errorf("this is not a secret: want one line that begins with %s, as scagent secret new makes, or %s, as scagent secret token", fullPrefix, workerPrefix)
 }
 
 func fromToken(b []byte) *Secret {

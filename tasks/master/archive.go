@@ -112,7 +112,7 @@ func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 // started.
 func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
 	m := ar.m
-	r := &tasks.Result{ID: id, State: tasks.StateQueued, Waits: "other tasks of its run are first"}
+	r := &tasks.Result{ID: id, State: tasks.StateQueued, Waits: "other tasks of its run come first"}
 	if err := m.blocks.complete(r); err != nil {
 		return nil, err
 	}

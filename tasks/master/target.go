@@ -220,7 +220,7 @@ func (ro *roster) byNameLocked(name string, found []*schedule.Worker, orMissing 
 // errMismatch returns the error for a named worker that cannot run the task. why is the verdict of schedule.Class.Judge.
 func errMismatch(w *schedule.Worker, why string) error {
 	if strings.HasPrefix(why, schedule.Unavailable) {
-		why += "; -force runs it there all the same"
+		why += "; -force runs it there anyway"
 	}
 
 	verb := "is"

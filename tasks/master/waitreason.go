@@ -62,7 +62,7 @@ func (t *task) waitReason(known map[*schedule.Class]string) string {
 	case w == nil && t.run.extra != nil && t.run.extra.noRoom > 0:
 		return "the disk of the agent has no room for the files of this run; scagent fetch makes room"
 	case t.isHeld():
-		return "other tasks of its run are first"
+		return "other tasks of its run come first"
 	case t.backingOff:
 		return "its last attempt did not succeed; it is tried again after a delay"
 	case w == nil && t.run.m.held != "":

@@ -34,7 +34,7 @@ func (c *Class) Lacks(w *Worker) string {
 		if isPlainCommand && c.where == nil && !c.special() {
 			return "" // a command needs nothing from the document
 		}
-		return "not described yet (its document has not arrived)"
+		return "not described yet (its details have not arrived)"
 	case !slices.Contains(w.Info.Kinds, k.kind):
 		return fmt.Sprintf("without kind %s", k.kind)
 	case k.ship != "" && k.ship != w.Info.Ships:

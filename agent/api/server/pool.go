@@ -88,7 +88,7 @@ func (o *Owners) submitToPool(w http.ResponseWriter, r *http.Request, keep strin
 	}
 
 	if _, err := o.ask(w, r, o.Pool.Transport, body(), pool, true); err != nil {
-		return true, &schema.Error{Code: schema.CodeNoMajority, Message: "the leader of the keepers has stopped answering this host, and they may have the job all the same; see: scagent tasks", Status: http.StatusServiceUnavailable}
+		return true, &schema.Error{Code: schema.CodeNoMajority, Message: "the leader of the keepers has stopped answering this host, but they may have stored the job; see: scagent tasks", Status: http.StatusServiceUnavailable}
 	}
 	return true, nil
 }

@@ -187,7 +187,7 @@ const recoveredBoot = 1 << 41
 // Recover makes this host the only keeper, after the majority was lost for good. Jobs that only the others had are lost.
 func (k *Keeper) Recover(ctx context.Context) error {
 	if _, leader := k.report(ctx); leader != "" {
-		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all that shall keep: scagent keep HOST HOST HOST")
+		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all three again: scagent keep HOST HOST HOST")
 	}
 
 	k.changing.Lock()
@@ -202,7 +202,7 @@ func (k *Keeper) Recover(ctx context.Context) error {
 
 	r := k.replica.Load()
 	if r == nil {
-		return errors.New("this host is no keeper; run this on one that is left, see: scagent keep")
+		return errors.New("this host is not a keeper; run this on a remaining keeper, see: scagent keep")
 	}
 	if last, _ := r.LastIndex(); last == 0 || last < r.current().Whole {
 		return errPartial

@@ -21,7 +21,7 @@ import (
 )
 
 // ErrDeposed is the error of writes when this host no longer leads. The next leader may have their records.
-var ErrDeposed = errors.New("the keepers have lost their leader meanwhile, and the next one may have it all the same; see: scagent tasks")
+var ErrDeposed = errors.New("the keepers have lost their leader meanwhile, but the next one may have stored it; see: scagent tasks")
 
 // leadRetry is the time between two starts of the member pool on one host.
 const leadRetry = 2 * time.Second

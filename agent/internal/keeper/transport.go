@@ -42,7 +42,7 @@ const (
 	busyLimit = sendTimeout / 2
 )
 
-var errNoKeeper = &api.Error{Code: api.CodeCannotKeep, Message: "it is no keeper of this pool", Status: http.StatusForbidden}
+var errNoKeeper = &api.Error{Code: api.CodeCannotKeep, Message: "it is not a keeper of this pool", Status: http.StatusForbidden}
 
 var errBusy = &api.Error{Code: api.CodeCannotKeep, Message: "this keeper is busy", Status: http.StatusServiceUnavailable}
 

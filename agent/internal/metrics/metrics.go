@@ -240,7 +240,7 @@ func (p *Parts) sendKeepers(s sender, all *api.Keepers) {
 		majority = 1
 	}
 	s.gauge("keepers", "Hosts that keep the detached jobs of the pool.", float64(len(all.Keepers)), nil)
-	s.gauge("keepers_lacking", "Keepers that are away, or are no full copy.", lacking, nil)
+	s.gauge("keepers_lacking", "Keepers that are away, or have no full copy.", lacking, nil)
 	s.gauge("keepers_majority", "1 if the keepers have a leader; otherwise 0, and scagent keep names the remedy.", majority, nil)
 }
 

@@ -139,9 +139,9 @@ func (a *Access) LinkRights(c net.Conn, node string) (wire.Rights, error) {
 func (c *Connector) Admitted(pki bool) string {
 	switch {
 	case c.Secured() && pki:
-		return "whoever has a certificate of the authority"
+		return "every host with a certificate of the authority"
 	case c.Secured():
-		return "whoever has the secret"
+		return "every host with the secret"
 	case c.Insecure:
 		return "no secret, and -insecure: EVERYBODY who can reach " + c.Pool.Self().AddrPort.String()
 	case c.Port.Addr().Addr().IsLoopback() || c.LAN != nil && c.LAN.Networks() == "":

@@ -94,7 +94,7 @@ func (o *benchOptions) describe(metric string) string {
 	size += render.If(!strings.HasSuffix(size, "B"), " B")
 	return map[string]string{
 		"noop_latency_p50":   "a function that does nothing, one call at a time: the median",
-		"noop_latency_p99":   "and what 99 of 100 take at most",
+		"noop_latency_p99":   "the same: the 99th percentile",
 		"noop_throughput":    fmt.Sprintf("the same, %d under way at once", o.request.Inflight),
 		"command_throughput": fmt.Sprintf("the command true, %d under way at once", o.request.Inflight),
 		"payload_in":         size + " of random bytes to one worker",

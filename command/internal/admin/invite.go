@@ -37,9 +37,9 @@ func inviteFlags(o *inviteOptions, f *cmdflag.Set) {
 	o.valid = 10 * time.Minute
 	o.Uses = 1
 
-	f.Bool(&o.Worker, "worker", "the other host may run tasks, but not submit any")
-	f.Duration(&o.valid, "for", "how long the invitation is valid, a `DURATION`")
-	f.Int(&o.Uses, "uses", "how many hosts may use it, a `NUMBER`")
+	f.Bool(&o.Worker, "worker", "let the other host run tasks, but not submit any")
+	f.Duration(&o.valid, "for", "keep the invitation valid for `DURATION`")
+	f.Int(&o.Uses, "uses", "let up to `NUMBER` hosts use it")
 	f.Bool(&o.list, "list", "show the open invitations of this host")
 	f.Bool(&o.withdraw, "withdraw", "end the invitations with these IDs or CODEs, or else all of this host")
 	o.Common.Define(f)

@@ -29,10 +29,10 @@ type keepOptions struct {
 
 func keepFlags(o *keepOptions, f *cmdflag.Set) {
 	o.wait = 5 * time.Minute
-	f.Bool(&o.None, "none", "end the keepers, if they have no open job and no file that was not fetched")
-	f.Bool(&o.Recover, "recover", "go on with this host as the only keeper, after the others were lost for good")
+	f.Bool(&o.None, "none", "stop using keepers; all their jobs must have ended, and all their files must be fetched")
+	f.Bool(&o.Recover, "recover", "continue with this host as the only keeper, after the others were lost for good")
 	f.Bool(&o.yes, "yes", "with -recover, do not ask")
-	f.Duration(&o.wait, "wait", "wait up to `DURATION` until the keepers lack nothing")
+	f.Duration(&o.wait, "wait", "wait up to `DURATION` until all keepers are up to date")
 	o.Common.Define(f)
 
 	f.Finish = func(hosts []string) error {
@@ -101,15 +101,15 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 	case err != nil:
 		return err
 	case k.Majority:
-		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all that shall keep: scagent keep HOST HOST HOST")
+		return errors.New("the keepers have a majority, so there is nothing to recover; to replace one, name all three again: scagent keep HOST HOST HOST")
 	case i < 0:
-		return errors.New("this host is no keeper; run this on one that is left, see: scagent keep")
+		return errors.New("this host is not a keeper; run this on a remaining keeper, see: scagent keep")
 	}
 
 	loss := fmt.Sprintf("the last entry of %s is %d; jobs and results that only the other keepers have will be lost", printable.Text(info.Name), k.Keepers[i].LastEntry)
 	if o.yes {
 		e.InformOf(loss)
-	} else if !e.InTerminal || !e.Confirm(loss+". Go on alone?") {
+	} else if !e.InTerminal || !e.Confirm(loss+". Continue with this host alone?") {
 		return errors.New("nothing was changed: " + loss + "; to accept that, add: -yes")
 	}
 	return nil

@@ -65,7 +65,7 @@ func runRemove(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *remove
 
 	noteOutdated(e, done.Stay, "copy the secret file of this host there (or the output of: scagent secret token), and start the agent again")
 	noteStaleFiles(e, done.Stay)
-	noteLeftOut(e, done.LeftOut, "if it shall stay, copy the secret file of this host there")
+	noteLeftOut(e, done.LeftOut, "to keep it in the pool, copy the secret file of this host there")
 	noteJobsOfRemoved(ctx, e, cl, done.Removed)
 
 	if done.Repeated() {
@@ -101,7 +101,7 @@ func noteLeftOut(e *cmdutil.Env, hosts []api.KnownHost, remedy string) {
 func confirmRemoval(e *cmdutil.Env, plan *api.Removal) error {
 	fmt.Fprint(e.Stderr, formatRemoval(plan, "will be removed", prospectOfHost))
 	noteOutdated(e, plan.Stay, "upgrade them first, or copy the new secret file there afterwards")
-	noteLeftOut(e, plan.LeftOut, "if it shall stay, run this command on a host that knows it")
+	noteLeftOut(e, plan.LeftOut, "to keep it in the pool, run this command on a host that knows it")
 
 	if !e.InTerminal || !e.Confirm("Do you recognize all hosts that get the new secret, and remove the others?") {
 		return errors.New("nothing was changed; to remove the hosts without a question, add: -yes")

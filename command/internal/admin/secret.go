@@ -136,7 +136,7 @@ func secretText(current *secret.Secret, operands []string) (string, error) {
 	case "header":
 		u, err := url.Parse(operands[2])
 		if err != nil || u.Host == "" {
-			return "", fmt.Errorf("%q is no URL; want one such as https://tracker:44201/hostsAvailable", tasks.Shorten(operands[2], 80))
+			return "", fmt.Errorf("%q is not a URL; want one such as https://tracker:44201/hostsAvailable", tasks.Shorten(operands[2], 80))
 		}
 		body := strings.Join(operands[3:], "")
 		return "Authorization: " + current.SignRequest(strings.ToUpper(operands[1]), u.RequestURI(), []byte(body), time.Now()) + "\n", nil

@@ -71,7 +71,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Duration(&o.Lease, "lease", "run the tasks of a worker elsewhere after `DURATION` without a message from it")
 
 	f.StartGroup("Trust")
-	f.Bool(&o.Insecure, "insecure", "go beyond the LAN without a secret")
+	f.Bool(&o.Insecure, "insecure", "without a secret, accept hosts outside the LAN too; each of them can then run tasks")
 	f.Text(&o.SecretFile, "secret-file", "`FILE` with the cluster's secret, see: scagent help secret")
 	f.Text(&o.tlsCA, "tls-ca", "`FILE` with the authorities to trust, in place of the secret's (PEM)")
 	f.Text(&o.tlsCert, "tls-cert", "`FILE` with this node's certificate (PEM)")

@@ -51,7 +51,7 @@ type LocalStart struct {
 // the submission waits for the workers that it needs. The caller must call leave.
 func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.Client, leave func(), err error) {
 	if o.NoMulticast && len(o.Join) == 0 {
-		return nil, nil, errors.New("-no-multicast finds nobody without -join; add the address of a member")
+		return nil, nil, errors.New("-no-multicast finds no member without -join; add the address of a member")
 	}
 
 	cfg := agent.DefaultConfig()
@@ -191,7 +191,7 @@ func (o *LocalOptions) Define(f *cmdflag.Set) {
 	f.Words(&o.Join, "join", "join the pool at `ADDR` (repeatable)")
 	f.Text(&o.Cluster, "cluster", "`NAME` of the cluster (default: default)")
 	f.Text(&o.secretFile, "secret-file", "`FILE` with the cluster's secret")
-	f.Bool(&o.insecure, "insecure", "go beyond the LAN without a secret")
+	f.Bool(&o.insecure, "insecure", "without a secret, accept hosts outside the LAN too; each of them can then run tasks")
 	f.Text(&o.Bind, "bind", "listen at `ADDR[:PORT]`")
 	f.Text(&o.advertise, "advertise", "`ADDR[:PORT]` at which other nodes reach this one")
 	f.Text(&o.iface, "iface", "use the network interface `NAME`")

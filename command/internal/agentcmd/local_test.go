@@ -96,7 +96,7 @@ func TestLocalMasterStartErrors(t *testing.T) {
 		want string
 	}{
 		{"no answer", func(o *LocalStart) { o.Join, o.Bind = []string{silent}, "127.0.0.1" }, "no member answered at " + silent + " within 50ms"},
-		{"no multicast and no address", func(o *LocalStart) {}, "-no-multicast finds nobody without -join"},
+		{"no multicast and no address", func(o *LocalStart) {}, "-no-multicast finds no member without -join"},
 		{"secret", func(o *LocalStart) { o.Join, o.secretFile = []string{silent}, "/nowhere/x" }, "secret file /nowhere/x: no such file"},
 		{"bad address", func(o *LocalStart) { o.Join, o.Bind = []string{silent}, "nonsense" }, "nonsense"},
 	} {

@@ -108,5 +108,5 @@ func (s *Streams) Remark(label string, t *api.TaskStatus) {
 
 // NoteAgain reports a new attempt at a task whose earlier output was printed.
 func (s *Streams) NoteAgain(label string, attempt uint32) {
-	s.Note("%s: starts again, attempt %d; what it printed before is void", label, attempt)
+	s.Note("%s: starts again, attempt %d; ignore its earlier output", label, attempt)
 }

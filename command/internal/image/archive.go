@@ -21,7 +21,7 @@ const (
 	maxLinks = 8
 )
 
-var errNoImage = errors.New("it is no image; want an archive of docker save or podman save, plain or with gzip, or an OCI layout")
+var errNoImage = errors.New("it is not an image; want an archive of docker save or podman save, plain or with gzip, or an OCI layout")
 
 // files is a directory or an archive. It is safe for concurrent use.
 type files interface {

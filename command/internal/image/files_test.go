@@ -115,11 +115,11 @@ func TestBadFilesAreOneLineAndAskNoRegistry(t *testing.T) {
 
 	withRegistry(t, func(t *testing.T, r *testRegistry) {
 		for name, want := range map[string]string{
-			"text":           "it is no image",
-			"empty.tar":      "it is no image",
-			"rootfs.tar":     "it is no image",
-			"page.tar":       "it is no image",
-			"./build":        "it is no image",
+			"text":           "it is not an image",
+			"empty.tar":      "it is not an image",
+			"rootfs.tar":     "it is not an image",
+			"page.tar":       "it is not an image",
+			"./build":        "it is not an image",
 			"cut.tar":        "damaged or incomplete",
 			"cut.tgz":        "damaged or incomplete",
 			"damaged.tar":    "is damaged",
@@ -129,7 +129,7 @@ func TestBadFilesAreOneLineAndAskNoRegistry(t *testing.T) {
 			"missing.tar":    "no such file",
 			"./missing":      "no such file",
 			"build/missing":  "no such file",
-			"Not A Name":     "no valid reference",
+			"Not A Name":     "not a valid reference",
 		} {
 			_, err := fetch(t, name, &memoryStore{}, amd64)
 			wantLine(t, err, want)

@@ -63,7 +63,7 @@ func (o *installOptions) check(hosts []string) error {
 	isOdd := func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }
 	for _, h := range hosts {
 		if h == "" || strings.HasPrefix(h, "-") || strings.ContainsFunc(h, isOdd) {
-			return fmt.Errorf("%q is no host; want an argument of ssh, such as root@web1", tasks.Shorten(h, 80))
+			return fmt.Errorf("%q is not a host; want an argument of ssh, such as root@web1", tasks.Shorten(h, 80))
 		}
 		if !slices.Contains(o.hosts, h) {
 			o.hosts = append(o.hosts, h)

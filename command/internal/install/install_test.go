@@ -251,7 +251,7 @@ func TestInstallUsageErrors(t *testing.T) {
 		"web1 -prefix opt":               `-prefix is "opt"; want an absolute path without special characters, such as /opt`,
 		"web1 -prefix /a;b":              `-prefix is "/a;b"; want an absolute path without special characters, such as /opt`,
 		"web1 -binray x":                 "unknown flag -binray; did you mean -binary?",
-		"web1 -":                         `"-" is no host; want an argument of ssh, such as root@web1`,
+		"web1 -":                         `"-" is not a host; want an argument of ssh, such as root@web1`,
 		"web1 -ssh=":                     "-ssh is empty; want a command",
 		"web1 -no-secret -secret-file x": "-no-secret and -secret-file exclude each other; leave one out",
 		"web1 -- -jion x":                "after --: unknown flag -jion; did you mean -join?",
@@ -288,7 +288,7 @@ func TestProgramForAnotherPlatform(t *testing.T) {
 	if _, err := readProgram(own); err == nil || !strings.Contains(err.Error(), "is another program") {
 		t.Errorf("-binary with another program: %v", err)
 	}
-	if _, err := readProgram("install_test.go"); err == nil || !strings.Contains(err.Error(), "no program that Go built") {
+	if _, err := readProgram("install_test.go"); err == nil || !strings.Contains(err.Error(), "not a Go program") {
 		t.Errorf("-binary with a text: %v", err)
 	}
 }

@@ -68,7 +68,7 @@ func readProgram(file string) (*program, error) {
 
 	info, err := buildinfo.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("%s is no program that Go built: %w", file, err)
+		return nil, fmt.Errorf("%s is not a Go program: %w", file, err)
 	}
 	return newProgram(file, "", info)
 }
@@ -82,7 +82,7 @@ func readArchive(file string) (*program, error) {
 
 	info, err := buildinfo.Read(bytes.NewReader(contents))
 	if err != nil {
-		return nil, fmt.Errorf("scagent in %s is no program that Go built: %w", file, err)
+		return nil, fmt.Errorf("scagent in %s is not a Go program: %w", file, err)
 	}
 	return newProgram(file, member, info)
 }

@@ -27,8 +27,8 @@ type cancelOptions struct {
 }
 
 func cancelFlags(o *cancelOptions, f *cmdflag.Set) {
-	f.Bool(&o.all, "all", "cancel everything that was submitted to this agent, on a terminal after a question")
-	f.Bool(&o.mine, "mine", "as -all, but only the jobs that this user has submitted on this host")
+	f.Bool(&o.all, "all", "cancel everything that was submitted to this agent; on a terminal, ask first")
+	f.Bool(&o.mine, "mine", "like -all, but only the jobs that this user has submitted on this host")
 	f.Bool(&o.kill, "kill", "kill running tasks at once, without their -grace; their files do not come back")
 	o.Common.Define(f)
 

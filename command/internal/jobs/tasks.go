@@ -99,7 +99,7 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 	}
 
 	if err == nil && incomplete {
-		e.Note("the list lacks the jobs of the keepers, which have not answered this host")
+		e.Note("the list omits the jobs of the keepers, which have not answered this host")
 	}
 	switch {
 	case err != nil:
@@ -128,7 +128,7 @@ func noteKeepersOfList(e *cmdutil.Env, ctx context.Context, cl *client.Client) {
 	k, err := cl.Keepers(ctx)
 	switch {
 	case cmdutil.HasCode(err, api.CodeWorkerToken):
-		e.Note("the list lacks the jobs of the keepers: %v", err)
+		e.Note("the list omits the jobs of the keepers: %v", err)
 	case err == nil && len(k.Keepers) > 0:
 		e.InformOf(k.Summary())
 	}

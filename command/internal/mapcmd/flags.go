@@ -68,7 +68,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	f.Bool(&o.asText, "text", "with -js or -func, pass all inputs as strings")
 
 	f.StartGroup("Inputs (default: the lines of standard input)")
-	f.List(&o.from, "a", "read inputs from `FILE` (repeatable; several are several sources, as after ::::)")
+	f.List(&o.from, "a", "read inputs from `FILE` (repeatable; several files give all combinations, as after ::::)")
 	f.Bool(&o.null, "0", "inputs end with a NUL, not with a newline")
 	f.Bool(&o.noEmpty, "r", "leave out empty inputs, and rows of a table that have only empty cells")
 	f.Add(cmdflag.FuncValue(func(s string) error {
@@ -96,8 +96,8 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	f.Text(&o.Target.Where, "where", "on the workers that match `EXPR`, see: scagent help query")
 	o.ChooseFlags(f)
 
-	f.StartGroup("With")
-	o.WithFlags(f, "into a directory for each input, named by its number")
+	f.StartGroup("Files and environment")
+	o.WithFlags(f, "results without a replacement string go to a subdirectory with the number of the input")
 	f.Text(&o.stdinFile, "stdin", "send `FILE` as the task's standard input")
 	for _, name := range []string{"in", "out", "out-always", "env", "dir", "stdin", "setup-in"} {
 		fl := f.Std.Lookup(name)
@@ -108,7 +108,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 		})
 	}
 
-	f.StartGroup("How")
+	f.StartGroup("Limits, retries and detaching")
 	f.Add(&cmdflag.ShareValue{Count: &o.AtOnce, Percent: &o.AtOnceShare}, "j", "limit the tasks that run at once, on all workers together, to `N|N%`, a number or a share of the slots that these workers have at the start. From 100% on there is no limit")
 	o.HowFlags(f)
 	o.DetachFlag(f)

@@ -35,7 +35,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	f.Rest = &o.Operands
 	f.Others = map[string]string{"shell": "scagent retry ID -- sh -c LINE"}
 
-	f.Bool(&o.wait, "wait", "follow the round: print its output, write its files, and exit as map does")
+	f.Bool(&o.wait, "wait", "wait for the retry: print its output, write its files, and exit as map does")
 	f.Text(&o.OutDir, "out-dir", "with -wait, write the files below `DIR`")
 
 	f.StartGroup("Options that replace those of the job")

@@ -108,14 +108,14 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Add(cmdflag.FuncValue(o.expect), "expect", "`N|all`: fail if fewer than N workers match; all: fail if a worker that would match is listed as failed, left in the last 10 minutes, or is too old for the task")
 	f.Bool(&o.DryRun, "dry-run", "only print which workers would get the task, and why the others would not")
 
-	f.StartGroup("With")
-	o.WithFlags(f, "for several targets into a directory for each worker")
+	f.StartGroup("Files and environment")
+	o.WithFlags(f, "with several targets, each worker gets a subdirectory")
 	var inputs, setupInputs []string // they may name jobs of a later -after
 	f.Std.Lookup("in").Value = cmdflag.FuncValue(func(s string) error { inputs = append(inputs, s); return nil })
 	f.Std.Lookup("setup-in").Value = cmdflag.FuncValue(func(s string) error { setupInputs = append(setupInputs, s); return nil })
-	f.Bool(&o.stdin, "stdin", "send standard input, also while the task runs")
+	f.Bool(&o.stdin, "stdin", "stream the standard input of this command to the task")
 
-	f.StartGroup("How")
+	f.StartGroup("Limits, retries and detaching")
 	o.HowFlags(f)
 	o.DetachFlag(f)
 
@@ -163,14 +163,14 @@ func Flags(o *Options, f *cmdflag.Set) {
 // DetachFlag defines -detach and -keep.
 func (o *Options) DetachFlag(f *cmdflag.Set) {
 	f.Bool(&o.Detach, "detach", "print the id, and do not wait for the end; this host must stay on until then, unless the pool has keepers. Files of -out are kept for 7 days: scagent fetch ID")
-	f.Choice(&o.keepAt, "keep", "keep a detached job `here`, on this host, although the pool has keepers")
+	f.Choice(&o.keepAt, "keep", "keep a detached job `here`, on this host, even if the pool has keepers")
 }
 
 // ChooseFlags defines the flags of submit and map that choose among the workers.
 func (o *Options) ChooseFlags(f *cmdflag.Set) {
 	f.Text(&o.Target.Prefer, "prefer", "prefer workers for which `EXPR` is true, or has a larger value")
 	f.Words(&o.Target.Except, "except", "not on the workers `NAME,…` (repeatable)")
-	f.Bool(&o.Target.Force, "force", "with -on, also on workers set unavailable")
+	f.Bool(&o.Target.Force, "force", "with -on, also use workers that were set unavailable")
 	f.Duration(&o.RunOptions.WaitWorkers, "wait-workers", "wait up to `DURATION` for the first worker that matches")
 }
 
@@ -179,10 +179,10 @@ func (o *Options) ChooseFlags(f *cmdflag.Set) {
 func (o *Options) WithFlags(f *cmdflag.Set, each string) {
 	f.Add(cmdflag.FuncValue(o.AddInput), "in", "put a file or directory into the work directory, `FILE|GLOB[:NAME]`; quote a GLOB. With several files, NAME is a directory for them (repeatable)")
 	f.List(&o.Exclude, "exclude", "leave out files that match `PATTERN` in the directories of -in (repeatable)")
-	f.Choice(&o.links, "links", "`keep|copy` links that point out of a directory of -in; copy sends the files that they point to")
+	f.Choice(&o.links, "links", "`keep|copy` symbolic links that point out of a directory of -in; copy sends the files that they point to")
 	f.Add(cmdflag.FuncValue(o.addOutput), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). Those of a failed task get the ending .failed")
-	f.Add(cmdflag.FuncValue(o.addOutputAlways), "out-always", "as -out, but the files that match `GLOB` keep their names also if the task fails, as test reports should (repeatable)")
-	f.Text(&o.OutDir, "out-dir", "write these files into `DIR`, "+each)
+	f.Add(cmdflag.FuncValue(o.addOutputAlways), "out-always", "like -out, but the files that match `GLOB` keep their names even if the task fails; for test reports and logs (repeatable)")
+	f.Text(&o.OutDir, "out-dir", "write the files of -out into `DIR`; "+each)
 	f.Add(cmdflag.FuncValue(o.addEnv), "env", "set an environment variable, `K=V|K`; K alone gets its value from the environment of this command, so that lists of processes do not show it (repeatable)")
 	f.Add(cmdflag.FuncValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
 	o.ImageFlag(f)
@@ -196,9 +196,9 @@ func (o *Options) HowFlags(f *cmdflag.Set) {
 	f.Int(&o.RunOptions.Attempts, "attempts", "start the task at most `N` times if workers are lost; with 1, a lost task is not started again")
 	f.Int(&o.RunOptions.Retry, "retry", "run a failed task again, up to `N` times")
 	f.Duration(&o.RunOptions.RetryWait, "retry-wait", "wait `DURATION` before the first retry, twice as long before the next, and so on")
-	f.Duration(&o.RunOptions.GiveUp, "give-up", "wait up to `DURATION` for a worker that is away, if no other may run the task; for one that failed the default is 1m, except with -detach")
+	f.Duration(&o.RunOptions.GiveUp, "give-up", "wait up to `DURATION` for a worker that is away, if no other may run the task; without -detach, the default for a failed worker is 1m")
 	f.Int(&o.RunOptions.Priority, "priority", "start tasks with a larger `N` first")
-	f.Add(cmdflag.FuncValue(o.setSlots), "slots", "use `N|all` slots of the worker; with 0 the task runs at once, beside all others (default: 1)")
+	f.Add(cmdflag.FuncValue(o.setSlots), "slots", "use `N|all` slots of the worker; with 0 the task starts at once, even if all slots are busy (default: 1)")
 	f.Add(cmdflag.ResourcesValue{To: &o.need}, "need", "wait for `NAME=N` of a worker's resources and hold them, such as gpu=1 or memory=8GB (repeatable)")
 	f.Text(&o.RunOptions.Name, "name", "show `NAME` in lists instead of the command")
 }

@@ -115,7 +115,7 @@ func unreadable(err error) error {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return &layerError{damaged, "it ends too early"}
 	case errors.Is(err, tar.ErrHeader):
-		return &layerError{damaged, "it is no valid tar archive, plain or compressed with gzip or zstd"}
+		return &layerError{damaged, "it is not a valid tar archive, plain or compressed with gzip or zstd"}
 	}
 	return &layerError{damaged, fmt.Sprintf("%.100s", err)}
 }

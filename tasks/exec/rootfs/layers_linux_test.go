@@ -129,7 +129,7 @@ func TestBadLayerFailsWithOneLineAndLeavesNothing(t *testing.T) {
 		layer []byte
 		want  string
 	}{
-		"no archive":       {bytes.Repeat([]byte("text"), 500), "is damaged (it is no valid tar archive"},
+		"no archive":       {bytes.Repeat([]byte("text"), 500), "is damaged (it is not a valid tar archive"},
 		"cut":              {small[:1000], "is damaged (it ends too early)"},
 		"cut zstd":         {zstded(small)[:30], "is damaged (it ends too early)"},
 		"checksum":         {badSum, "is damaged (gzip: invalid checksum)"},
