@@ -68,7 +68,13 @@ func TestExamplesOfHTTPAPIPrintWhatThePageSays(t *testing.T) {
 
 	u := newAPIUser(t)
 	u.agent("-http", "127.0.0.1:8080")
-	u.begin(blocks["sh"]).await().want(t, 0, blocks["text"])
+	script := u.begin(blocks["sh"])
+
+	// Each wait has a time limit, which the whole script may exceed on a busy machine.
+	for line := range strings.Lines(blocks["text"]) {
+		script.out.await(t, strings.TrimSpace(line))
+	}
+	script.await().want(t, 0, blocks["text"])
 }
 
 func TestPythonExampleCompressesFiles(t *testing.T) {
