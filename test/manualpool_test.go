@@ -85,6 +85,10 @@ func newExamplePool(t *testing.T, keepers []string) *examplePool {
 		agents = append(agents, all[2].agent("-name", name, "-role", "master"))
 	}
 	assemble(t, reunion, agents...)
+	eventually(t, patience, "n1 knows the data of n2", func() (bool, any) {
+		data := string(p.n1.member("n2").Data)
+		return strings.Contains(data, "a100"), data
+	})
 	return p
 }
 
