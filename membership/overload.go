@@ -45,10 +45,7 @@ func (o *overload) recent() bool {
 	return time.Since(o.lateAt) < overloadMemory
 }
 
-// isOverloaded reports whether this node must back off. A small pool has too few other members to probe instead.
-func (p *Pool) isOverloaded() bool { return !p.isSmall() && p.overload.recent() }
-
-// pauseIfOverloaded delays its caller on an overloaded host.
+// pauseIfOverloaded delays its caller on an overloaded host. A small pool has too few other members to probe instead.
 func (p *Pool) pauseIfOverloaded() {
 	extraMembers := time.Duration(p.view.numPresent.Load() - smallPool)
 	if extraMembers > 0 && p.overload.recent() {

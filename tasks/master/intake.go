@@ -178,7 +178,7 @@ func (in *intake) newRunLocked(s *submission) *Run {
 		r.allocExtraLocked().deadline = s.Deadline
 	}
 	if s.Target.N > 1 {
-		r.KeepApart()
+		r.Apart = map[string]*schedule.Task{}
 	}
 
 	// All tasks share one allocation, and a run with one task needs none for its list.

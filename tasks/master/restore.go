@@ -194,7 +194,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 	unique := tasks.ID{}
 	if s.Target.N > 1 {
 		unique = id
-		r.KeepApart()
+		r.Apart = map[string]*schedule.Task{}
 	}
 
 	c, err := m.sched.Class(&s, unique)

@@ -7,7 +7,7 @@ func (s *Scheduler) Queue(t *Task, again bool) {
 	g := t.Group
 	q := t.queue()
 	if !again && (q.n == 0 || t.Class.key.group.IsZero()) {
-		g.turn = max(g.turn, s.turn+1) // behind the groups that wait
+		g.setTurn(max(g.turn(), s.turn+1)) // behind the groups that wait
 	}
 
 	q.add(t, again)
@@ -35,8 +35,8 @@ func (s *Scheduler) Take(t *Task, w *Worker) {
 func (s *Scheduler) assign(t *Task, w *Worker) {
 	s.settleAnnouncement(t, w)
 	s.dequeue(t)
-	s.turn = max(s.turn, t.Group.turn)
-	t.Group.turn = s.turn + 1
+	s.turn = max(s.turn, t.Group.turn())
+	t.Group.setTurn(s.turn + 1)
 	s.takeTurn(t, w)
 	t.Step = Assigned
 	s.Take(t, w)
@@ -112,8 +112,8 @@ func (s *Scheduler) Release(t *Task) {
 
 	t.Worker = nil
 	t.Step = NoAttempt
-	if t.Group.apart()[w.ID] == t {
-		delete(t.Group.apart(), w.ID)
+	if t.Group.Apart[w.ID] == t {
+		delete(t.Group.Apart, w.ID)
 	}
 	s.Wake(w)
 }
@@ -122,10 +122,10 @@ func (s *Scheduler) Release(t *Task) {
 // go to different workers.
 func (s *Scheduler) SetApart(t *Task, worker string) {
 	g := t.Group
-	if !g.IsApart() {
+	if g.Apart == nil {
 		return
 	}
-	g.apart()[worker] = t
+	g.Apart[worker] = t
 	s.wakeClass(t.Class) // the others may now return to workers on which they failed
 }
 

@@ -50,7 +50,7 @@ func (s *Scheduler) differs(t *Task) bool {
 	if s.barsOf(t) != nil && t.Class.key.group.IsZero() {
 		return true
 	}
-	return s.holds(t) || t.Group.IsApart() || len(t.avoided) > 0 || s.limitOf(t) != nil
+	return s.holds(t) || t.Group.Apart != nil || len(t.avoided) > 0 || s.limitOf(t) != nil
 }
 
 // Avoids reports whether t must not go to w now.
@@ -74,7 +74,7 @@ func (s *Scheduler) Avoids(t *Task, w *Worker) bool {
 
 // Elsewhere reports whether t must not go to a worker because another task of its group is there.
 func (t *Task) Elsewhere(worker string) bool {
-	o := t.Group.apart()[worker]
+	o := t.Group.Apart[worker]
 	return o != nil && o != t
 }
 

@@ -73,7 +73,7 @@ func (h *history) submit() {
 	if h.r.IntN(2) == 0 {
 		n, group = 1+h.r.IntN(6), id
 		if h.r.IntN(3) == 0 {
-			g.KeepApart()
+			g.Apart = map[string]*Task{}
 		}
 	}
 	c, err := h.s.Class(&sub, group)
@@ -236,7 +236,7 @@ func (a amounts) within(b amounts) bool {
 
 // shuns reports whether t must not go to w because of what happened there.
 func (h *history) shuns(t *Task, w *Worker) bool {
-	apart := func(w *Worker) bool { return t.Group.apart()[w.ID] != nil && t.Group.apart()[w.ID] != t }
+	apart := func(w *Worker) bool { return t.Group.Apart[w.ID] != nil && t.Group.Apart[w.ID] != t }
 	limited := func(w *Worker) bool {
 		b := h.s.breakers[*t.Program]
 		return b != nil && b.workers[w] != nil && b.workers[w].limited

@@ -409,12 +409,23 @@ func TestRunWithoutWorkersDoesNotBlameItsOtherTasks(t *testing.T) {
 			b.s.Changed(w)
 		}
 
-		b.queue("X 0").Group.KeepApart()
+		b.queue("X 0").Group.Apart = map[string]*Task{}
 		second := b.queue("X 1")
 		b.act()
 
 		if why := b.s.Why(second, nil); strings.Contains(why, "another task") != wantsBlame {
 			t.Errorf("with %d workers the task waits because %s", workers, why)
+		}
+	}
+}
+
+func TestPriorityCanChangeBetweenItsExtremes(t *testing.T) {
+	for from, to := range map[int]int{-32768: 32767, 32767: -32768, 5: 0} {
+		g := Group{Options: &tasks.Options{Priority: from}}
+		g.SetPriority(to)
+
+		if got := g.Priority(); got != to {
+			t.Errorf("from %d to %d: the priority is %d", from, to, got)
 		}
 	}
 }

@@ -47,49 +47,29 @@ type Task struct {
 // Group has the tasks of one run.
 type Group struct {
 	Options *tasks.Options
-	extra   *groupExtra // nil if all of it is zero
-	turn    uint64      // the group with the lowest turn gets the next task
-}
-
-// groupExtra has the fields that few groups need: there may be millions of groups.
-type groupExtra struct {
-	// apart is not nil if the tasks must go to different workers. It has, by id of a worker, the task that is there
+	// Apart is not nil if the tasks must go to different workers. It has, by id of a worker, the task that is there
 	// or has run there.
-	apart map[string]*Task
-	boost int // is added to the priority of the options
+	Apart map[string]*Task
+
+	// There may be millions of groups, so the turn has only 48 bits, and shares a word with the boost.
+	turnLow  uint32
+	turnHigh uint16
+	boost    int16 // is added to the priority of the options, with overflow
 }
 
-func (g *Group) allocExtra() *groupExtra {
-	if g.extra == nil {
-		g.extra = &groupExtra{}
-	}
-	return g.extra
+// turn orders groups: the one with the lowest turn gets the next task.
+func (g *Group) turn() uint64 { return uint64(g.turnHigh)<<32 | uint64(g.turnLow) }
+
+func (g *Group) setTurn(turn uint64) {
+	g.turnLow = uint32(turn)
+	g.turnHigh = uint16(turn >> 32)
 }
 
-// KeepApart makes the tasks of g go to different workers. It is called before a task of g is queued.
-func (g *Group) KeepApart() { g.allocExtra().apart = map[string]*Task{} }
-
-// IsApart reports whether KeepApart was called.
-func (g *Group) IsApart() bool { return g.apart() != nil }
-
-// apart returns groupExtra.apart, which may be nil.
-func (g *Group) apart() map[string]*Task {
-	if g.extra == nil {
-		return nil
-	}
-	return g.extra.apart
-}
-
-// SetPriority replaces the priority of the options. No task of g may be queued.
-func (g *Group) SetPriority(priority int) { g.allocExtra().boost = priority - g.Options.Priority }
+// SetPriority replaces the priority of the options. Both have 16 bits. No task of g may be queued.
+func (g *Group) SetPriority(priority int) { g.boost = int16(priority - g.Options.Priority) }
 
 // Priority returns the priority of the options, or its replacement.
-func (g *Group) Priority() int {
-	if g.extra == nil {
-		return g.Options.Priority
-	}
-	return g.Options.Priority + g.extra.boost
-}
+func (g *Group) Priority() int { return int(int16(g.Options.Priority) + g.boost) }
 
 // Stamp is a time in Unix nanoseconds; 0 is the zero time.
 type Stamp int64
@@ -149,8 +129,8 @@ func (t *Task) before(o *Task, w *Worker) bool {
 		return turn < 0
 	case t.Bound != nil || o.Bound != nil:
 		return o.Bound == nil
-	case a.turn != b.turn:
-		return a.turn < b.turn
+	case a.turn() != b.turn():
+		return a.turn() < b.turn()
 	}
 	return t.ID.Compare(o.ID) < 0
 }
