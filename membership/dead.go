@@ -59,6 +59,9 @@ func (p *Pool) reportDead(name string, incarnation uint32) {
 	})
 }
 
+// firstIncarnation is the incarnation with which memberlist starts a process.
+const firstIncarnation = 1
+
 // probeBatch is the number of members that probeOthers probes at once.
 const probeBatch = 8
 
@@ -83,7 +86,7 @@ func (p *Pool) probeOthers() {
 				if gone := p.isDead(name, GossipAddr(m.ID)); gone {
 					dead.Add(1)
 					proc, _ := p.processOf(name)
-					p.reportDead(name, proc.aliveIncarnation)
+					p.reportDead(name, max(proc.aliveIncarnation, firstIncarnation))
 				}
 			})
 		}

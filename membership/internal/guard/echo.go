@@ -29,8 +29,8 @@ func isAnnouncement(message []byte) bool {
 	return len(message) > 0 && MessageType(message[0]) == MsgAlive
 }
 
-// noteSent records the announcements among the messages of a packet.
-func (e *echoes) noteSent(body []byte, now time.Time) {
+// noteSent records the announcements among the messages of a packet. It returns those that were not sent lately.
+func (e *echoes) noteSent(body []byte, now time.Time) (fresh [][]byte) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
@@ -43,9 +43,15 @@ func (e *echoes) noteSent(body []byte, now time.Time) {
 		if e.sentAt == nil {
 			e.sentAt = make(map[uint64]time.Time)
 		}
-		e.sentAt[maphash.Bytes(echoSeed, m)] = now
+
+		hash := maphash.Bytes(echoSeed, m)
+		if _, sent := e.sentAt[hash]; !sent {
+			fresh = append(fresh, m)
+		}
+		e.sentAt[hash] = now
 		return nil
 	})
+	return fresh
 }
 
 func (e *echoes) sweepLocked(now time.Time) {

@@ -185,7 +185,14 @@ func (g *Guard) ObserveSent(b []byte) {
 		body = body[checksumBytes:]
 	}
 
-	g.echoes.noteSent(body, time.Now())
+	// The first announcement of a process arrives before the process is known, and its echoes are dropped. So only
+	// the copy that memberlist passes on can report its incarnation.
+	for _, fresh := range g.echoes.noteSent(body, time.Now()) {
+		if m, ok := announcementOf(fresh); ok {
+			g.OnState(MsgAlive, m.Node, "", m.Incarnation)
+		}
+	}
+
 	g.reportSuspicions(body)
 }
 
