@@ -9,7 +9,7 @@
 #   one     "true" once
 #   list    "true" 50 times
 #   short   "true" 2,000 times
-#   js      100,000 JavaScript functions, with their results in order
+#   js      20,000 JavaScript functions, with their results in order
 #
 # scagent is one agent with two slots and a state directory. GNU parallel and xargs run two processes at a time.
 # Nomad is one agent in development mode, so its state is in memory. It gets a batch job for the driver raw_exec, and may
@@ -163,11 +163,10 @@ for name in $rows; do
 		row "50 tasks" 'seq 50 | ./scagent map -- /bin/true {}' 'seq 50 | parallel -j2 /bin/true' 'nomadRun 50'
 		;;
 	short)
-		row "2,000 tasks" 'seq 2000 | ./scagent map -- /bin/true {}' 'seq 2000 | parallel -j2 /bin/true' \
-			'seq 2000 | xargs -P2 -n1 /bin/true'
+		row "2,000 tasks" 'seq 2000 | ./scagent map -- /bin/true {}' 'seq 2000 | xargs -P2 -n1 /bin/true'
 		;;
 	js)
-		row "100,000 functions" 'seq 100000 | ./scagent map -k -js "function(x) { return x * x }"'
+		row "20,000 functions" 'seq 20000 | ./scagent map -k -js "function(x) { return x * x }"'
 		;;
 	*)
 		echo "there is no row \"$name\"; choose among one, list, short and js" >&2
