@@ -396,6 +396,17 @@ func TestSetWaitsForHostThatHasJustJoined(t *testing.T) {
 	})
 }
 
+func TestSetWaitsForBusyHost(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		h := c.hosts[2]
+		h.cut.Store(true)
+		wantError(t, c.set(c.hosts...), "k3 cannot become a keeper: it does not answer in time")
+
+		time.AfterFunc(2*statusTimeout+time.Second, func() { h.cut.Store(false) })
+		c.keep(c.hosts...)
+	})
+}
+
 func TestFailedKeeperDoesNotSlowItsReplacement(t *testing.T) {
 	inCluster(t, 4, func(t *testing.T, c *cluster) {
 		c.keep(c.hosts[:3]...)

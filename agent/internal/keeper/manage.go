@@ -30,6 +30,9 @@ func CheckCount(n int) error {
 // joinPatience is how long the leader waits for news of a named host, which may have just joined the pool.
 const joinPatience = 5 * time.Second
 
+// answerPatience is how long the leader repeats its question to a named host that is alive and answers too late.
+const answerPatience = 10 * time.Second
+
 var errNotLeader = errors.New("the keepers have just changed their leader; try again")
 
 // changeRequest is the body of the route change.
@@ -106,7 +109,7 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 		return !slices.ContainsFunc(s.Wanted, isUnknown)
 	})
 
-	statuses := k.collectStatuses(ctx, view{}, s.Wanted).statuses
+	statuses := k.awaitStatuses(ctx, s.Wanted, own.Wanted)
 	var limits []int64
 	for _, h := range s.Wanted {
 		st := statuses[h.Node]
@@ -114,6 +117,8 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 		switch {
 		case st.err != nil && hasNode(own.Wanted, h.Node): // it stays, and may come back
 			continue
+		case errors.Is(st.err, context.DeadlineExceeded):
+			return fmt.Errorf("%s cannot become a keeper: it does not answer in time; check its load and its network, and try again", h.Name)
 		case st.err != nil:
 			return fmt.Errorf("%s cannot become a keeper: %v", h.Name, st.err)
 		case st.Pool != "" && st.Pool != own.Pool:
@@ -131,6 +136,24 @@ func (k *Keeper) checkHosts(ctx context.Context, s *Settings) error {
 		s.RetainBytes = max(slices.Min(limits), own.FileBytes)
 	}
 	return nil
+}
+
+// awaitStatuses returns the status of each wanted host. It asks again while a new one is late, because the first
+// request to a host includes a handshake, for which a busy host may need more than statusTimeout.
+func (k *Keeper) awaitStatuses(ctx context.Context, wanted, current []Host) map[string]status {
+	deadline := time.Now().Add(answerPatience)
+	for {
+		statuses := k.collectStatuses(ctx, view{}, wanted).statuses
+		isLate := func(h Host) bool {
+			timedOut := errors.Is(statuses[h.Node].err, context.DeadlineExceeded)
+			return timedOut && k.cfg.Alive(h.Node) && !hasNode(current, h.Node)
+		}
+
+		mayWait := ctx.Err() == nil && time.Now().Before(deadline)
+		if !mayWait || !slices.ContainsFunc(wanted, isLate) {
+			return statuses
+		}
+	}
 }
 
 // begin makes this host the first keeper.
