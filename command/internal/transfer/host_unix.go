@@ -9,6 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// errOtherFileSystem is the error of a rename between file systems.
+const errOtherFileSystem = unix.EXDEV
+
 // umask is that of this process, without the bits of the owner. It is read before other goroutines create files,
 // because reading changes it for a moment. Only tests change it.
 var umask = readUmask()

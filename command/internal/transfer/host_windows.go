@@ -3,7 +3,12 @@ package transfer
 import (
 	"io/fs"
 	"time"
+
+	"golang.org/x/sys/windows"
 )
+
+// errOtherFileSystem is the error of a rename between drives.
+const errOtherFileSystem = windows.ERROR_NOT_SAME_DEVICE
 
 // umask is empty, because Windows has no permission bits.
 var umask fs.FileMode

@@ -194,7 +194,7 @@ func (m *mover) move(at string, e fs.DirEntry) error {
 // moveFile renames a file, or copies it to another file system.
 func moveFile(from, to string) error {
 	err := os.Rename(from, to)
-	if !errors.Is(err, syscall.EXDEV) {
+	if !errors.Is(err, errOtherFileSystem) {
 		return err
 	}
 
