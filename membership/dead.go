@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
 )
@@ -28,7 +28,7 @@ const refusedDialTTL = 10 * time.Second
 
 // noteRefusal records whether a process refused a connection.
 func (t *transport) noteRefusal(name string, err error) {
-	if errors.Is(err, syscall.ECONNREFUSED) {
+	if errno.Is(err, syscall.ECONNREFUSED) {
 		t.refused.Put(name, struct{}{})
 	} else {
 		t.refused.Forget(name)
@@ -110,5 +110,5 @@ func (p *Pool) isDead(name string, at netip.AddrPort) bool {
 	if err == nil {
 		c.Close()
 	}
-	return errors.Is(err, syscall.ECONNREFUSED)
+	return errno.Is(err, syscall.ECONNREFUSED)
 }

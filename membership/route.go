@@ -3,7 +3,6 @@ package membership
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/membership/internal/guard"
 )
 
@@ -148,7 +148,7 @@ func DialFirst[T any](ctx context.Context, list []T, wait time.Duration, dial fu
 					}
 				}()
 				return a.c, nil
-			case errors.Is(a.err, syscall.ECONNREFUSED):
+			case errno.Is(a.err, syscall.ECONNREFUSED):
 				refused = a.err
 			default:
 				failed = cmp.Or(failed, a.err)

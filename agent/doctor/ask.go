@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/scagent/scagent/internal/errno"
 )
 
 // What identifies the program at an address.
@@ -137,9 +139,9 @@ func notReached(err error) Answer {
 	var timeout net.Error
 	what := NoHost
 	switch {
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case errno.Is(err, syscall.ECONNREFUSED):
 		what = Refused
-	case errors.Is(err, syscall.ECONNRESET): // as soon as it was open
+	case errno.Is(err, syscall.ECONNRESET): // as soon as it was open
 		what = HangsUp
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.As(err, &timeout) && timeout.Timeout():
 		what = NoAnswer
@@ -159,7 +161,7 @@ func request(ctx context.Context, c net.Conn, at netip.AddrPort, ballast int) An
 
 	var timeout net.Error
 	switch {
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errno.Is(err, syscall.ECONNRESET), errno.Is(err, syscall.EPIPE):
 		return Answer{What: HangsUp, Err: err}
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return Answer{What: NotAgent, Err: errSilent}

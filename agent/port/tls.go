@@ -10,6 +10,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/scagent/scagent/internal/errno"
 )
 
 // ALPN returns the protocol name of the sort within TLS (RFC 7301), which is empty for SortTLS and
@@ -108,7 +110,7 @@ func (p *Port) warnStranger(c net.Conn, err error) {
 func isHangUp(err error) bool {
 	return errors.Is(err, io.EOF) ||
 		errors.Is(err, io.ErrUnexpectedEOF) ||
-		errors.Is(err, syscall.ECONNRESET) ||
+		errno.Is(err, syscall.ECONNRESET) ||
 		errors.Is(err, net.ErrClosed)
 }
 

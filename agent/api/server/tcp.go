@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -12,6 +11,8 @@ import (
 	"syscall"
 
 	"golang.org/x/net/netutil"
+
+	"github.com/scagent/scagent/internal/errno"
 )
 
 // maxConns limits the connections over TCP, which every user of the host can open. Further
@@ -26,7 +27,7 @@ func ListenTCP(ctx context.Context, addr netip.AddrPort) (net.Listener, error) {
 // Listen listens at an address for a number of connections. Further ones wait.
 func Listen(ctx context.Context, network, addr string, conns int) (net.Listener, error) {
 	l, err := (&net.ListenConfig{}).Listen(ctx, network, addr)
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if errno.Is(err, syscall.EADDRINUSE) {
 		return nil, fmt.Errorf("%s is taken; give another port, or 0 for any free one", addr)
 	}
 	if err != nil {

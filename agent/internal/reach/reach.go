@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/membership"
 )
 
@@ -210,7 +211,7 @@ func (d *Dialer) Dial(ctx context.Context, sort port.Sort, node string) (net.Con
 // afterDial returns how long the other ways may take after a failed direct dial, and the error to
 // report if they fail too. If the time is 0, the other ways would fail too.
 func (d *Dialer) afterDial(node string, last way, err error) (time.Duration, error) {
-	refused := errors.Is(err, syscall.ECONNREFUSED)
+	refused := errno.Is(err, syscall.ECONNREFUSED)
 	switch {
 	case d.cfg.Closed(node): // in this network, another host may have the node's address and refuse
 		return d.patience(node), fmt.Errorf("others cannot connect to node %s: %v", node, err)

@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/membership"
 )
 
@@ -132,5 +133,5 @@ func portTaken(ctx context.Context) bool {
 			c.Close()
 		}
 	}
-	return errors.Is(err, syscall.EADDRINUSE)
+	return errno.Is(err, syscall.EADDRINUSE)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/internal/errno"
 )
 
 // Env is the environment of a command: its streams, its variables and its terminal.
@@ -105,7 +106,7 @@ func (e *Env) Write(text string) error {
 // WriteError returns ErrClosed if the reader of a pipe is gone, and any other error with a prefix.
 func WriteError(prefix string, err error) error {
 	switch {
-	case errors.Is(err, syscall.EPIPE):
+	case errno.Is(err, syscall.EPIPE):
 		return ErrClosed
 	case err != nil:
 		return fmt.Errorf("%s%w", prefix, err)

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/membership/wake"
 )
 
@@ -29,7 +30,7 @@ var errSilent = errors.New("it was silent for too long")
 // isBreak reports whether a connection was made, and has ended too early.
 func isBreak(err error) bool {
 	for _, cause := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, errSilent} {
-		if errors.Is(err, cause) {
+		if errno.Is(err, cause) {
 			return true
 		}
 	}

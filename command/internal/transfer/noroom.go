@@ -1,11 +1,11 @@
 package transfer
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"syscall"
 
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -28,7 +28,7 @@ func (e *NoRoomError) Unwrap() error { return e.cause }
 // add records the file called name if err says that it did not fit, and reports whether it did so.
 func (e *NoRoomError) add(name string, err error) bool {
 	for _, cause := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
-		if errors.Is(err, cause) {
+		if errno.Is(err, cause) {
 			e.names = append(e.names, name)
 			e.cause = cause
 			return true

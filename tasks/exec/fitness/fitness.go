@@ -8,10 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"syscall"
 
 	"github.com/shirou/gopsutil/v4/disk"
 
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
@@ -77,7 +77,7 @@ func Try(ctx context.Context, c *workdir.Config) string {
 		os.RemoveAll(dir)
 	}
 	switch {
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+	case errno.DiskFull(err):
 		return DiskFull
 	case err != nil:
 		return NotWritable

@@ -1,10 +1,9 @@
 package workdir
 
 import (
-	"errors"
 	"fmt"
-	"syscall"
 
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 )
@@ -12,10 +11,8 @@ import (
 // internal returns an error whose cause is this machine, not the task. what names the failed step.
 func internal(what string, err error) error {
 	text := fmt.Sprintf("%s: %v", what, err)
-	if isFull(err) {
+	if errno.DiskFull(err) {
 		text = what + ": the disk of the work directories is full"
 	}
 	return &process.Error{Code: tasks.Internal, Text: text, Err: err}
 }
-
-func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

@@ -14,6 +14,7 @@ import (
 	"runtime"
 	"syscall"
 
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -291,7 +292,7 @@ func (d *Dir) write(root *os.Root, name string, mode fs.FileMode, from io.Reader
 	}
 
 	n, err := copyInput(root, name, mode, from)
-	if !isFull(err) {
+	if !errno.DiskFull(err) {
 		return n, err
 	}
 

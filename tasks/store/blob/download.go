@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
@@ -357,9 +358,9 @@ func (d *download) movePiece(move mover) (add func(), err error) {
 		err = io.EOF
 	case err == io.EOF:
 		err = io.ErrUnexpectedEOF
-	case isFull(err) && d.s.roomFor(d.total-d.size):
+	case errno.DiskFull(err) && d.s.roomFor(d.total-d.size):
 		err = errRoomMade
-	case isFull(err):
+	case errno.DiskFull(err):
 		err = d.s.writeError(err)
 	}
 

@@ -1,5 +1,7 @@
 package blob
 
+import "github.com/scagent/scagent/internal/errno"
+
 // SetRoom sets a function that frees disk space. The Store calls it when the disk is full, with the
 // bytes that the rest of the blob needs, and retries the write if it returns true. If the end of a
 // blob is unknown, the rest reaches up to its limit. SetRoom must be called before the Store is used.
@@ -46,7 +48,7 @@ func (in *inbound) write(b []byte, rest int64) error {
 		}
 
 		b = b[n:]
-		if !isFull(err) || !in.s.roomFor(in.needs(b, rest)) {
+		if !errno.DiskFull(err) || !in.s.roomFor(in.needs(b, rest)) {
 			return in.s.writeError(err)
 		}
 	}

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
+	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -347,10 +347,8 @@ func notFound(hash string) error { return fmt.Errorf("%w: %.64q", ErrNotFound, h
 
 // writeError adds the directory and a remedy to an error of writing.
 func (s *Store) writeError(err error) error {
-	if isFull(err) {
+	if errno.DiskFull(err) {
 		return fmt.Errorf("%w: %s; free some space there", ErrFull, s.dir)
 	}
 	return fmt.Errorf("blob store: %w", err)
 }
-
-func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
