@@ -209,9 +209,8 @@ func eachFile(paths []inputPath, in *replacement.Input) iter.Seq2[inputPath, *re
 // SplitPath splits w, the value of a flag, at the last colon that is not part of an input.
 func SplitPath(flag string, w replacement.Word) inputPath {
 	for i, p := range slices.Backward(w) {
-		at := strings.LastIndexByte(p.Text, ':')
-		isDrive := runtime.GOOS == "windows" && i == 0 && at == 1 // C:\…
-		if at < 0 || isDrive {
+		at := lastSeparator(runtime.GOOS, p.Text, i == 0)
+		if at < 0 {
 			continue
 		}
 
@@ -226,6 +225,24 @@ func SplitPath(flag string, w replacement.Word) inputPath {
 		return inputPath{flag: flag, From: from, To: to}
 	}
 	return inputPath{flag: flag, From: w}
+}
+
+// lastSeparator returns the index of the last colon in a part of FILE:PATH that does not belong to a drive, or -1.
+func lastSeparator(goos, text string, isFirstPart bool) int {
+	at := strings.LastIndexByte(text, ':')
+	if goos != "windows" {
+		return at
+	}
+
+	if isFirstPart && at == 1 { // C:\FILE
+		return -1
+	}
+
+	followsSeparator := at >= 2 && text[at-2] == ':'
+	if followsSeparator && filename.IsAbs(goos, text[at-1:]) { // FILE:C:\PATH
+		return at - 2
+	}
+	return at
 }
 
 // isPattern reports whether from has a * or the like outside of its replacement strings.
