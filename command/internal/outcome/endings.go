@@ -61,7 +61,8 @@ func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 // needsMessage reports whether the exit status needs an explanation.
 func needsMessage(t *api.TaskStatus, quiet bool) bool {
 	status := ExitStatus(t)
-	isPlainExit := t.Reason == tasks.Exit && !strings.HasPrefix(t.Error, tasks.OutOfMemoryText)
+	fitsStatus := 0 <= t.ExitCode && t.ExitCode <= 255
+	isPlainExit := t.Reason == tasks.Exit && fitsStatus && !strings.HasPrefix(t.Error, tasks.OutOfMemoryText)
 	if isPlainExit || status == cmdutil.ExitOK {
 		return false
 	}

@@ -47,6 +47,15 @@ func TestExitStatusOfOneTarget(t *testing.T) {
 	}
 }
 
+func TestStatusOfWindowsGetsMessage(t *testing.T) {
+	for code, want := range map[int]bool{3: false, 255: false, 256: true, -1073741819: true} {
+		task := &api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: code}
+		if got := needsMessage(task, false); got != want {
+			t.Errorf("needsMessage(exit %d) = %v; want %v", code, got, want)
+		}
+	}
+}
+
 func TestExitStatusOfSeveralTargets(t *testing.T) {
 	good := api.TaskStatus{State: tasks.StateDone}
 	bad := api.TaskStatus{State: tasks.StateFailed, Reason: tasks.Exit, ExitCode: 7}

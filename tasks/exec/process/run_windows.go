@@ -70,7 +70,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	ex.Finished = time.Now()
 
 	st := cmd.ProcessState
-	ex.Status = st.ExitCode()
+	ex.Status = int(int32(st.ExitCode())) // signed as in cmd, so that it fits the int of a host with 32 bits
 	ex.User = st.UserTime()
 	ex.System = st.SystemTime()
 	ex.StdoutBytes = stdout.written
