@@ -31,6 +31,12 @@ const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 // three are those of windows, where few programs start without them.
 var inherited = []string{"LANG", "TZ", "SystemRoot", "ComSpec", "PATHEXT"}
 
+// inheritedOnWindows describe the system. Programs find installed software and shared data by them.
+var inheritedOnWindows = []string{
+	"SystemDrive", "windir", "OS", "COMPUTERNAME", "NUMBER_OF_PROCESSORS", "PROCESSOR_ARCHITECTURE",
+	"ProgramData", "ProgramFiles", "ProgramFiles(x86)", "ProgramW6432", "CommonProgramFiles",
+}
+
 // ownAccount returns the name of the agent's own user.
 var ownAccount = sync.OnceValue(func() string {
 	uid := strconv.Itoa(os.Getuid())
@@ -79,10 +85,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	set("HOME", d.Home())
 	set("TMPDIR", d.shortTmp())
 	if runtime.GOOS == "windows" {
-		set("USERNAME", d.account())
-		set("USERPROFILE", d.Home())
-		set("TEMP", d.Tmp())
-		set("TMP", d.Tmp())
+		d.setWindowsVariables(set)
 	}
 	set("PYTHONUNBUFFERED", "1") // otherwise a python program that is stopped loses its last output
 
@@ -113,6 +116,22 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 		env = append(env, name+"="+a.Task.Env[name])
 	}
 	return env, nil
+}
+
+// setWindowsVariables sets the variables that programs for Windows expect.
+func (d *Dir) setWindowsVariables(set func(name, value string)) {
+	for _, name := range inheritedOnWindows {
+		if v, ok := os.LookupEnv(name); ok {
+			set(name, v)
+		}
+	}
+
+	set("USERNAME", d.account())
+	set("USERPROFILE", d.Home())
+	set("APPDATA", filepath.Join(d.Home(), "AppData", "Roaming"))
+	set("LOCALAPPDATA", filepath.Join(d.Home(), "AppData", "Local"))
+	set("TEMP", d.Tmp())
+	set("TMP", d.Tmp())
 }
 
 // Marks returns the two entries of Env that only the processes of this attempt have, for
