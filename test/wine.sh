@@ -17,6 +17,7 @@ cleanup() {
     ip netns pids "$ns" 2>/dev/null | xargs -r kill -KILL 2>/dev/null || true
     ip netns del "$ns" 2>/dev/null || true
   done
+  umount "$work/small" 2>/dev/null || true
   rm -rf "$work"
 }
 trap cleanup EXIT
@@ -78,8 +79,11 @@ for ns in "$lin" "$win"; do
 done
 
 step wine
+mkdir "$work/small" # the drive D:
+mount -t tmpfs -o size=1m tmpfs "$work/small"
 in_windows wineboot --init >/dev/null 2>&1 </dev/null
 rm "$WINEPREFIX/dosdevices/z:" # the root directory of this host
+ln -sfn "$work/small" "$WINEPREFIX/dosdevices/d:"
 mkdir "$c/here" "$c/data" "$work/here"
 cp "$windows" "$c/scagent.exe"
 
@@ -115,6 +119,8 @@ expect 'inputs from Windows are quoted for sh' 'x;echo $HOME' to_linux map -shel
 from_linux event greet >/dev/null 2>&1
 until_true test -s "$c/hook.txt"
 expect 'double quotes arrive in a hook' '"a b"' cat "$c/hook.txt"
+expect 'a task has the variables of Windows' 'C:\\Program Files C:\\*\\AppData\\Local' to_windows submit -shell 'echo %ProgramFiles% %LOCALAPPDATA%'
+expect 'the status of a crash is printed' '*exit -1073741819' to_windows submit -shell 'exit -1073741819'
 
 step files that run
 for name in f.bat f.cmd; do
@@ -137,6 +143,9 @@ expect 'names that collide or are not allowed get a message' '*"d/a" arrives as*
 expect 'and none is lost' $'A\na\naux.c\nx:y' cat "$c"/here/d/{A,a.scagent-2,%61ux.c,x%3Ay}
 expect 'the same between the tasks of map' '*arrives as*' to_linux map -j 1 -out '{}.txt' -shell 'echo {} >{}.txt' ::: N n
 expect 'and none is lost' $'N\nn' cat "$c"/here/{N.txt,n.scagent-2.txt}
+to_linux map -out '{}.1' -out '{}.2:D:\{}.2' -shell 'echo 1 >{}.1; echo 2 >{}.2' ::: r </dev/null 2>&1 | cat || true
+expect 'results go to two drives' $'1\n2' cat "$c/here/r.1" "$work/small/r.2"
+expect 'a full disk gets advice' '*no space left*scagent fetch*' to_linux submit -out big -out-dir 'D:\' -shell 'head -c 2000000 /dev/zero >big'
 
 step processes
 ping='ping -n 600 127.0.0.1'
