@@ -30,9 +30,26 @@ const refusedDialTTL = 10 * time.Second
 func (t *transport) noteRefusal(name string, err error) {
 	if errno.Is(err, syscall.ECONNREFUSED) {
 		t.refused.Put(name, struct{}{})
+		t.pool.checkSuspect(name)
 	} else {
 		t.refused.Forget(name)
 	}
+}
+
+// checkSuspect reports a process dead if it is under suspicion already, and fails one more check. memberlist does not
+// always gossip a further suspicion of such a process, so this node would not see its own.
+func (p *Pool) checkSuspect(name string) {
+	proc, known := p.processOf(name)
+	if !known || proc.status() != Suspect {
+		return
+	}
+
+	p.spawn(func() {
+		id, _, _ := guard.SplitName(name)
+		if gone := p.isDead(name, GossipAddr(id)); gone {
+			p.reportDead(name, proc.suspectIncarnation)
+		}
+	})
 }
 
 // takeRefusal reports whether a process refused the last connection, and forgets that.
