@@ -12,9 +12,9 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/errno"
 )
 
 // memberlist gives a suspect some seconds to refute the suspicion, because a busy process or a lossy

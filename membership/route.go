@@ -12,8 +12,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/membership/internal/guard"
+	"github.com/scagent/scagent/tasks/errno"
 )
 
 // sourceTTL is how long a node's last source address remains valid for packets to it.

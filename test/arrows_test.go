@@ -13,8 +13,8 @@ import (
 
 const module = "github.com/scagent/scagent/"
 
-// logsPackage imports nothing of this module, and every package may import it.
-const logsPackage = module + "tasks/observe/logs"
+// commonPackages import nothing of this module, and every package may import them.
+var commonPackages = []string{module + "tasks/observe/logs", module + "tasks/errno"}
 
 // registryLibrary reads container images.
 const registryLibrary = "github.com/google/go-containerregistry/"
@@ -51,7 +51,7 @@ var rules = []struct {
 	{in: "tasks/syntax", no: []string{module + "tasks/store", module + "tasks/exec", module + "tasks/runner", module + "tasks/master", module + "tasks/worker", module + "tasks/wire"}, because: "syntax only reads what users type"},
 	{in: "tasks/observe", no: []string{module + "tasks/master", module + "tasks/worker", module + "tasks/runner", module + "tasks/exec"}, because: "observers know nothing of what they observe"},
 	{in: "tasks/observe/logs", no: []string{module}, because: "every package may import the log"},
-	{in: "internal/errno", no: []string{module}, because: "every package may import it"},
+	{in: "tasks/errno", no: []string{module}, because: "every package may import it"},
 	{in: "tasks/exec", no: []string{module + "tasks/runner", module + "tasks/master", module + "tasks/worker", module + "tasks/wire", "net/http"}, because: "what runners share knows no kind of task and no network"},
 	{in: "tasks/master", no: []string{module + "tasks/runner", module + "tasks/exec", module + "tasks/worker"}, because: "a master does not know how a task is run"},
 	{in: "tasks/schedule", no: []string{module + "tasks/wire", module + "tasks/store/journal", module + "tasks/master", module + "tasks/worker", module + "tasks/runner", "net", "sync"}, because: "the scheduler only computes"},
@@ -81,7 +81,7 @@ func TestArrows(t *testing.T) {
 		rel := filepath.ToSlash(strings.TrimPrefix(path, "../"))
 		dir := filepath.ToSlash(filepath.Dir(rel))
 		for _, imp := range imports(t, path) {
-			if imp == logsPackage {
+			if slices.Contains(commonPackages, imp) {
 				continue
 			}
 			if imp == onlyMembership && dir != "membership" && dir != "membership/internal/guard" {

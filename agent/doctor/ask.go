@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scagent/scagent/internal/errno"
+	"github.com/scagent/scagent/tasks/errno"
 )
 
 // What identifies the program at an address.

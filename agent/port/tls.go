@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scagent/scagent/internal/errno"
+	"github.com/scagent/scagent/tasks/errno"
 )
 
 // ALPN returns the protocol name of the sort within TLS (RFC 7301), which is empty for SortTLS and

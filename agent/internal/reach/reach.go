@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/port"
-	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks/errno"
 )
 
 const (

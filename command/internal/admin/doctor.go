@@ -19,8 +19,8 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/printable"
-	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks/errno"
 )
 
 // DoctorCommand is "scagent doctor".

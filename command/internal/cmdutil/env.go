@@ -15,7 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/printable"
-	"github.com/scagent/scagent/internal/errno"
+	"github.com/scagent/scagent/tasks/errno"
 )
 
 // Env is the environment of a command: its streams, its variables and its terminal.

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/errno"
 )
 
 const (

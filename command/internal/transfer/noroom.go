@@ -5,7 +5,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/scagent/scagent/internal/errno"
+	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/shirou/gopsutil/v4/disk"
 
-	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )

@@ -3,8 +3,8 @@ package workdir
 import (
 	"fmt"
 
-	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 

@@ -14,8 +14,8 @@ import (
 	"runtime"
 	"syscall"
 
-	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/filename"

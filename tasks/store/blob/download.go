@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/internal/errno"
+	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 

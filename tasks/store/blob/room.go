@@ -1,6 +1,6 @@
 package blob
 
-import "github.com/scagent/scagent/internal/errno"
+import "github.com/scagent/scagent/tasks/errno"
 
 // SetRoom sets a function that frees disk space. The Store calls it when the disk is full, with the
 // bytes that the rest of the blob needs, and retries the write if it returns true. If the end of a

@@ -17,8 +17,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scagent/scagent/internal/errno"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/squeeze"

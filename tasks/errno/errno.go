@@ -4,6 +4,8 @@
 // so errors.Is does not find them.
 //
 // The package imports no other package of this module, so every package may import it.
+//
+// The package is no part of the stable API.
 package errno
 
 import (
