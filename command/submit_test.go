@@ -27,7 +27,7 @@ func TestSubmit(t *testing.T) {
 	}{
 		{"one target", []string{"-on", "w1", "echo", "a\nb"}, 0, "a\nb", ""},
 		{"own status", []string{"-on", "w1", "fail", "oops"}, 3, "", "oops"},
-		{"status in eight bits", []string{"-on", "w1", "exit", "1000"}, 255, "", ""},
+		{"status in eight bits", []string{"-on", "w1", "exit", "1000"}, 255, "", "scagent: w1: exit 1000\n"},
 		{"function", []string{"-func", "f", `{"a":[1, 2]}`}, 0, `{"a":[1,2]}` + "\n", ""},
 		{"function that fails", []string{"-on", "w1", "-func", "f"}, 1, "", "scagent: w1: failed: no arguments\n"},
 		{"function that fails, quietly", []string{"-q", "-on", "w1", "-func", "f"}, 1, "", ""},

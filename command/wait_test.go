@@ -29,7 +29,7 @@ func TestWaitExitStatus(t *testing.T) {
 	}{
 		{"one", []string{good}, 0, ""},
 		{"one that failed", []string{bad}, 3, ""},
-		{"in eight bits", []string{one("-on", "w1", "exit", "1000")}, 255, ""},
+		{"in eight bits", []string{one("-on", "w1", "exit", "1000")}, 255, "scagent: w1: exit 1000\n"},
 		{"a function that failed", []string{one("-on", "w1", "-func", "f")}, 1, "scagent: w1: failed: no arguments\n"},
 		{"a run of several", []string{all}, 2, "scagent: w1: exit 1\nscagent: w2: exit 1\n"},
 		{"a run of several, quietly", []string{"-q", all}, 2, ""},
