@@ -18,6 +18,9 @@ import (
 // maxAhead is how far the last time of a schedule may be in the future. Beyond that, the clock was wrong then.
 const maxAhead = 24 * time.Hour
 
+// maxMissed limits the count of missed times, because each takes a step through the calendar.
+const maxMissed = 1000
+
 // repeatLocked runs a schedule until ctx ends. It releases the lock while it waits.
 func (st *start) repeatLocked(ctx context.Context, when *tasks.Start) error {
 	r := st.run
@@ -99,7 +102,29 @@ func (st *start) stepLocked(ctx context.Context) (changed *bell, wait time.Durat
 		}
 		return &st.ranNow, clockInterval
 	}
+
+	st.countMissedLocked(due, now)
 	return nil, 0
+}
+
+// countMissedLocked counts the times from due until now, except the last one, for which a run has just started.
+func (st *start) countMissedLocked(due, now time.Time) {
+	if submitted := st.run.id.Time(); due.Before(submitted) {
+		due = st.times.Next(submitted)
+	}
+
+	before := st.Missed
+	for st.Missed < maxMissed {
+		due = st.times.Next(due)
+		if due.IsZero() || due.After(now) {
+			break
+		}
+		st.Missed++
+	}
+
+	if st.Missed > before {
+		st.saveLocked()
+	}
 }
 
 // keepsTimesLocked reports whether r is a schedule that no longer waits for other jobs.
@@ -134,6 +159,13 @@ func (st *start) textLocked(every string, next time.Time) string {
 	}
 	if st.LeftOut > 0 {
 		text += fmt.Sprintf("; %d left out", st.LeftOut)
+	}
+
+	switch {
+	case st.Missed >= maxMissed:
+		text += fmt.Sprintf("; at least %d missed", st.Missed)
+	case st.Missed > 0:
+		text += fmt.Sprintf("; %d missed", st.Missed)
 	}
 	return text
 }

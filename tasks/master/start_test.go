@@ -190,6 +190,29 @@ func TestScheduleLeavesOutTimesWhileItsRunGoesOn(t *testing.T) {
 	})
 }
 
+func TestScheduleCountsTimesThatItsAgentMissed(t *testing.T) {
+	var s starts
+	withJournals(t, 1, s.run, func(t *testing.T, b *cluster) {
+		hour := b.submit(cmd("x", tasks.Any(), starting(tasks.Start{Every: "1h"}))).ID()
+		seconds := b.submit(cmd("x", tasks.Any(), starting(tasks.Start{Every: "10s"}))).ID()
+		once := b.submit(cmd("x", tasks.Any(), starting(tasks.Start{Every: "2h"}))).ID()
+		b.killMaster()
+		time.Sleep(3*time.Hour + time.Minute)
+
+		for range 2 { // the count survives a restart
+			b.restartMaster()
+			time.Sleep(time.Minute)
+			for id, want := range map[tasks.ID]string{hour: " done; 2 missed", seconds: "; at least 1000 missed", once: " done"} {
+				if got := b.summary(id).Waits; !strings.HasSuffix(got, want) {
+					t.Errorf("the schedule is listed with %q, want the ending %q", got, want)
+				}
+			}
+			b.killMaster()
+		}
+		b.restartMaster()
+	})
+}
+
 func TestScheduleOfBatchRunsAllItsTasksEachTime(t *testing.T) {
 	var s starts
 	withJournals(t, 2, s.run, func(t *testing.T, b *cluster) {

@@ -78,6 +78,7 @@ type Start struct {
 	LastRun    tasks.ID
 	LastResult string // empty until that run has ended
 	LeftOut    int
+	Missed     int `codec:",omitempty"` // times that passed while the schedule could not start a run
 }
 
 // Missing is a worker that had failed or left when a run selected its workers.
