@@ -152,6 +152,23 @@ func TestRenamedKeeperIsReportedByItsNewName(t *testing.T) {
 	}, agenttest.KeepState(t), rename)
 }
 
+func TestKeeperThatIsOffIsDescribedWithoutItsNodeID(t *testing.T) {
+	inKeptPool(t, 5, func(t *testing.T, p *keptPool) {
+		p.keep("n3", "n4", "n5")
+		p.switchOff(4)
+
+		p.await(func() error {
+			k := p.Agent(1).Keepers(t.Context())
+			for _, h := range k.Keepers {
+				if h.Name == "n4" && h.Lacks == "contact: it is off or unreachable" {
+					return nil
+				}
+			}
+			return fmt.Errorf("the keepers are %+v; want that n4 is off", k.Keepers)
+		})
+	}, agenttest.KeepState(t))
+}
+
 func TestSilenceOfMemberPoolIsNotBlamedOnFollower(t *testing.T) {
 	hosts := []api.Keeper{{Name: "nas", State: api.KeeperLeader}, {Name: "pi", State: api.KeeperAway}}
 	for want, k := range map[string]api.Keepers{

@@ -3,6 +3,7 @@ package command
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
@@ -50,7 +51,7 @@ func TestKeepListsWaitsAndAsks(t *testing.T) {
 
 func TestListsShowKeepers(t *testing.T) {
 	addr := cmdtest.KeptAgent(t, &cmdtest.FakeKeepers{Reports: []api.Keepers{cmdtest.NoMajority}}, map[string]any{"/v1/members": []api.Member{{Name: "nas", Keeper: true}}})
-	const want = "scagent: no majority; start pi; keepers: nas (follower, lacks a leader), pi (away, lacks an answer)\n"
+	const want = "scagent: no majority; start pi; keepers: nas (follower, lacks a leader), pi (away, does not answer)\n"
 	for _, command := range []string{"members", "tasks"} {
 		e := cmdtest.NewConsole("")
 		if status := Run(&e.Env, []string{command, "-addr", addr}); status != 0 || !strings.HasSuffix(e.Err.String(), want) {
@@ -70,6 +71,26 @@ func TestDetachSaysWhichHostMustStayOn(t *testing.T) {
 		status := Run(&e.Env, []string{"submit", "-addr", c.addr, "-detach", c.flag, "true"})
 		if said := strings.HasPrefix(e.Err.String(), "scagent: nas keeps the job and must stay on"); status != 0 || said != c.said {
 			t.Errorf("submit %s = %d, %q; want the message: %v", c.flag, status, &e.Err, c.said)
+		}
+	}
+}
+
+func TestKeepNamesJobsThatStayOnThisHost(t *testing.T) {
+	schedule, job, kept := tasks.ID{1, 15: 1}, tasks.ID{1, 15: 2}, tasks.ID{2, 15: 3}
+	elsewhere := []api.RunSummary{{Run: kept}, {Run: tasks.ID{1}, FinishedAt: &api.Time{Time: time.Now()}}}
+	here := append([]api.RunSummary{{Run: schedule, Waits: "every 1h: next at noon"}, {Run: job}}, elsewhere...)
+
+	for want, runs := range map[string][]api.RunSummary{
+		"1 schedule (" + schedule.Short() + ") and 1 open job (" + job.Short() + ") stay on laptop, and need that host; " +
+			"to move one to the keepers, cancel it and submit it again\n": here,
+		"three keepers survive the loss of any host\n": elsewhere,
+	} {
+		fixed := map[string]any{"/v1/info": api.Info{ID: schedule.Owner(), Name: "laptop"}, "/v1/runs": runs}
+		addr := cmdtest.KeptAgent(t, &cmdtest.FakeKeepers{Reports: []api.Keepers{cmdtest.OneKeeper}}, fixed)
+
+		e := cmdtest.NewConsole("")
+		if status := Run(&e.Env, []string{"keep", "-addr", addr, "nas"}); status != 0 || !strings.HasSuffix(e.Err.String(), want) {
+			t.Errorf("keep nas = %d, %q; want the ending %q", status, &e.Err, want)
 		}
 	}
 }

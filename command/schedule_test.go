@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"io"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -66,4 +67,59 @@ func TestWaitAndStatusNameHostThatFailedBeforeStart(t *testing.T) {
 	a.run("wait "+run, 0, want)
 	a.run("status "+run, 0, want)
 	a.run("status "+id, 0, want)
+}
+
+func TestRetryOfScheduleSaysThatChangesHoldOnce(t *testing.T) {
+	a := newJobAgent(t)
+	id := a.run("submit -every 1h x", 0, "")
+
+	for line, want := range map[string]bool{"ID": false, "-timeout 1h ID": true, "ID -- y": true} {
+		e := cmdtest.NewConsole("")
+		args := strings.Fields(strings.Replace(line, "ID", id, 1))
+		status := Run(&e.Env, append([]string{"retry", "-addr", a.addr, "-wait"}, args...))
+		if said := strings.Contains(e.Err.String(), "hold for this run only"); status != 0 || said != want {
+			t.Errorf("retry %s = %d, %q; want the message: %v", line, status, &e.Err, want)
+		}
+	}
+}
+
+func TestScheduleNamesLastRunAsItIsListed(t *testing.T) {
+	a := newJobAgent(t)
+	id := a.run("submit -every 1h x", 0, "")
+	run := a.run("retry "+id, 0, "")
+	a.run("wait "+run, 0, "")
+
+	short := run[len(run)-8:]
+	a.run("tasks", 0, "\n"+run)
+	a.run("tasks", 0, "; last "+short)
+	a.run("logs "+id, 0, "its last run is "+short)
+	if status := a.run("status "+id, 0, "; last "+short); strings.Contains(status, "Attempt") {
+		t.Errorf("the status of a schedule is %q, want no attempt", status)
+	}
+}
+
+func TestNameInPlaceOfIDLeadsToID(t *testing.T) {
+	a := newJobAgent(t)
+	a.run("status nightly", 1, `no task or run whose id ends in "nightly"`)
+
+	job := a.run("submit -detach -name nightly x", 0, "")
+	a.run("status nightly", 1, "the newest job with that name is "+job)
+
+	schedule := a.run("submit -every 1h -name nightly x", 0, "")
+	a.run("wait "+a.run("retry "+schedule, 0, ""), 0, "")
+	a.run("status nightly", 1, "the newest schedule with that name is "+schedule)
+	a.run("cancel nightly", 1, "the newest schedule with that name is "+schedule)
+}
+
+func TestNameInPlaceOfIDKeepsErrorOfAgentWithoutListOfRuns(t *testing.T) {
+	handler := server.NewHandler(apitest.NewDurable(t, cmdtest.HostScript), server.Options{})
+	a := jobAgent{t, cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/runs" {
+			r.URL.Path = "/v1/unknown"
+		}
+		handler.ServeHTTP(w, r)
+	}))}
+
+	a.run("submit -detach -name nightly x", 0, "")
+	a.run("status nightly", 1, `no task or run whose id ends in "nightly"`)
 }

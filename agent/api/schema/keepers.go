@@ -71,7 +71,10 @@ func (k *Keepers) Summary() string {
 	var hosts []string
 	for _, h := range k.Keepers {
 		condition := "up to date"
-		if h.Lacks != "" {
+		switch {
+		case h.State == KeeperAway:
+			condition = "does not answer"
+		case h.Lacks != "":
 			condition = "lacks " + h.Lacks
 		}
 		hosts = append(hosts, fmt.Sprintf("%s (%s, %s)", h.Name, h.State, condition))

@@ -168,9 +168,9 @@ func (v *view) deficiency(h Host) string {
 	s := v.statuses[h.Node]
 	switch {
 	case errors.Is(s.err, context.DeadlineExceeded):
-		return "an answer in time"
+		return "contact: it does not answer"
 	case s.err != nil:
-		return "an answer: " + s.err.Error()
+		return "contact: " + s.err.Error()
 	case s.Pool != "" && s.Pool != v.Pool:
 		return "everything: " + errOtherPool.Error()
 	case s.Failure != "":
@@ -259,6 +259,9 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 			LastEntry:    s.Last,
 			MissingFiles: s.MissingFiles,
 			FreeBytes:    s.FreeBytes,
+		}
+		if s.err != nil && !k.cfg.Alive(h.Node) {
+			row.Lacks = "contact: it is off or unreachable"
 		}
 
 		switch {

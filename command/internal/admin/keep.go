@@ -85,6 +85,10 @@ func runKeep(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *keepOpti
 	case len(k.Keepers) == 1:
 		e.Inform("there is one copy of the jobs, on %s; three keepers survive the loss of any host", printable.Text(k.Keepers[0].Name))
 	}
+
+	if len(o.Hosts) > 0 {
+		noteJobsThatStay(ctx, e, cl)
+	}
 	return cmdutil.ExitOK, nil
 }
 

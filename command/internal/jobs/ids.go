@@ -3,6 +3,7 @@ package jobs
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -16,7 +17,11 @@ func CheckIDs(operands []string) error {
 	if len(operands) == 0 {
 		return errors.New("want at least one id of a task or a run")
 	}
-	return cmdflag.ParseAll(operands, tasks.ParseEnding)
+
+	if err := cmdflag.ParseAll(operands, tasks.ParseEnding); err != nil {
+		return fmt.Errorf("%w; scagent tasks lists the ids", err)
+	}
+	return nil
 }
 
 // FindID returns the id for an operand, which is a whole id or the end of one.
@@ -24,7 +29,12 @@ func FindID(ctx context.Context, cl *client.Client, s string) (tasks.ID, error) 
 	if id, err := tasks.ParseID(s); err == nil {
 		return id, nil
 	}
-	return cl.FindID(ctx, s)
+
+	id, err := cl.FindID(ctx, s)
+	if cmdutil.HasCode(err, api.CodeUnknownTask) {
+		err = explainName(ctx, cl, s, err)
+	}
+	return id, err
 }
 
 // FindIDs is FindID for several operands. It returns each id once.

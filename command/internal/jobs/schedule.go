@@ -1,8 +1,10 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
@@ -13,6 +15,58 @@ import (
 
 // IsActiveSchedule reports whether a run is a schedule that was not cancelled.
 func IsActiveSchedule(run *api.RunOverview) bool { return run.Schedule != nil && run.Queued > 0 }
+
+// IsListedSchedule reports whether a run of a list is a schedule that keeps its times. Lists say that only in Waits.
+func IsListedSchedule(run *api.RunSummary) bool { return strings.HasPrefix(run.Waits, "every ") }
+
+// ListedID returns the id that "scagent tasks" shows for a run: that of its only task, or else its own.
+func ListedID(run *api.RunSummary) tasks.ID {
+	if run.Task != nil && !run.Several {
+		return run.Task.ID
+	}
+	return run.Run
+}
+
+// beforeLastRun precedes the short id of the last run in the Waits of a schedule.
+const beforeLastRun = "; last "
+
+// withListedID returns the Waits of a schedule, with the ListedID of run if that is its last run.
+func withListedID(waits string, run *api.RunSummary) string {
+	return strings.Replace(waits, beforeLastRun+run.Run.Short(), beforeLastRun+ListedID(run).Short(), 1)
+}
+
+// nameLastRunsAsListed makes each schedule in a list name its last run by the id in the row of that run.
+func nameLastRunsAsListed(runs []api.RunSummary) {
+	byShortID := map[string]*api.RunSummary{}
+	for i := range runs {
+		byShortID[runs[i].Run.Short()] = &runs[i]
+	}
+
+	for i := range runs {
+		schedule := &runs[i]
+		_, rest, _ := strings.Cut(schedule.Waits, beforeLastRun)
+		shortID, _, _ := strings.Cut(rest, " ")
+		last := byShortID[shortID]
+		if last == nil {
+			continue
+		}
+
+		schedule.Waits = withListedID(schedule.Waits, last)
+		if schedule.Task != nil {
+			schedule.Task.Waits = withListedID(schedule.Task.Waits, last)
+		}
+	}
+}
+
+// describeLastRun returns the last run of a schedule. The summary is zero for other jobs, and if that run was removed.
+func describeLastRun(ctx context.Context, cl *client.Client, run *api.RunOverview) api.RunSummary {
+	if run.Schedule == nil || run.Schedule.LastRun.IsZero() {
+		return api.RunSummary{}
+	}
+
+	last, _ := cl.Run(ctx, run.Schedule.LastRun) // a status is complete without it
+	return last.RunSummary
+}
 
 // openResults opens the events of a job or, for a schedule, those of its last run. It returns the id that it has opened.
 func openResults(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.ID, open func(context.Context, tasks.ID) (*client.Stream, error)) (*client.Stream, tasks.ID, error) {
@@ -45,10 +99,13 @@ func lastRunOf(ctx context.Context, e *cmdutil.Env, cl *client.Client, id tasks.
 		return id, fmt.Errorf("%s is a schedule that was cancelled before its first run, so it has no results", id.Short())
 	}
 
-	if _, err := cl.Run(ctx, last); cmdutil.HasCode(err, api.CodeUnknownTask) {
+	described, err := cl.Run(ctx, last)
+	if cmdutil.HasCode(err, api.CodeUnknownTask) {
 		return id, fmt.Errorf("%s is a schedule, and its agent has removed the last run, %s; to run it now: scagent retry %s", id.Short(), last.Short(), id)
 	}
-	e.Inform("%s is a schedule; its last run is %s", id.Short(), last.Short())
+
+	shown := cmp.Or(ListedID(&described.RunSummary), last)
+	e.Inform("%s is a schedule; its last run is %s", id.Short(), shown.Short())
 	return last, nil
 }
 

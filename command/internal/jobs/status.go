@@ -53,19 +53,23 @@ func printStatusJSON(ctx context.Context, e *cmdutil.Env, cl *client.Client, id 
 // statusText returns the status of a task or of a run for people.
 func statusText(ctx context.Context, cl *client.Client, id tasks.ID, width int) (string, error) {
 	run, err := cl.Run(ctx, id)
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
-	case run.Count != 1 || run.Several || len(run.Tasks) != 1:
+	}
+
+	last := describeLastRun(ctx, cl, &run)
+	if run.Count != 1 || run.Several || len(run.Tasks) != 1 {
+		run.Waits = withListedID(run.Waits, &last)
 		return formatRun(&run, time.Now(), width), nil
 	}
 
 	t, err := cl.Task(ctx, run.Tasks[0].ID)
-	return formatTask(&t, &run.RunSummary, time.Now(), width), err
+	t.Waits = withListedID(t.Waits, &last)
+	return formatTask(&t, &run, time.Now(), width), err
 }
 
 // formatTask returns all fields of a task except its output.
-func formatTask(t *api.TaskStatus, run *api.RunSummary, now time.Time, width int) string {
+func formatTask(t *api.TaskStatus, run *api.RunOverview, now time.Time, width int) string {
 	b := &render.Fields{}
 	b.Add("Task", t.ID.String())
 	b.Add("Run", t.Run.String())
@@ -85,10 +89,12 @@ func formatTask(t *api.TaskStatus, run *api.RunSummary, now time.Time, width int
 
 	b.Add("Cancelled", render.Prefixed("by ", t.CancelledBy))
 	b.Add("Notice", t.Notice)
-	addSettings(b, run)
+	addSettings(b, &run.RunSummary)
 	b.Add("Waits", t.Waits)
 	b.Add("Worker", t.Worker)
-	b.Add("Attempt", attemptText(t))
+	if run.Schedule == nil { // only the runs of a schedule have attempts
+		b.Add("Attempt", attemptText(t))
+	}
 	b.Add("Queued", render.Time(t.QueuedAt))
 	b.Add("Started", render.Time(t.StartedAt))
 	b.Add("Time limit", timeLimit(t))
@@ -105,9 +111,7 @@ func formatTask(t *api.TaskStatus, run *api.RunSummary, now time.Time, width int
 	if len(t.Result) > 0 && string(t.Result) != "null" {
 		b.Add("Result", tasks.Shorten(string(t.Result), 1000))
 	}
-	for _, f := range t.Outputs {
-		b.Add("File", fmt.Sprintf("%s (%d bytes)", f.Name, f.Size))
-	}
+	addFiles(b, t)
 
 	if len(t.Attempts) == 0 {
 		return b.String()

@@ -113,6 +113,7 @@ func runTasks(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *tasksOp
 		return cmdutil.ExitOK, e.WriteJSON(list)
 	}
 
+	nameLastRunsAsListed(runs)
 	t := TaskTable{Now: time.Now(), Width: e.Columns()}
 	for i := range runs {
 		t.run(&runs[i])

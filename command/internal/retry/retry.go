@@ -28,6 +28,7 @@ type retryOptions struct {
 	submit.Options
 	wait      bool
 	perInputs []string // the values of -in that have replacement strings
+	replaces  bool     // the command or an option of the job is replaced
 }
 
 func retryFlags(o *retryOptions, f *cmdflag.Set) {
@@ -38,6 +39,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	f.Bool(&o.wait, "wait", "wait for the retry: print its output, write its files, and exit as map does")
 	f.Text(&o.OutDir, "out-dir", "with -wait, write the files below `DIR`")
 
+	ownFlags := f.Names()
 	f.StartGroup("Options that replace those of the job")
 	f.Add(cmdflag.FuncValue(o.addRetryInput), "in", "send `FILE|GLOB[:NAME]` as it is now, in place of the job's file of that name; for map also with {} (repeatable)")
 	f.Text(&o.Setup.Line, "setup", "set up with the shell `LINE`; the setup keeps its files")
@@ -48,9 +50,12 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	f.Words(&o.Target.Except, "except", "not on the workers `NAME,…` (repeatable)")
 	o.ImageFlag(f)
 	o.HowFlags(f)
+	replacingFlags := slices.DeleteFunc(f.Names(), func(name string) bool { return slices.Contains(ownFlags, name) })
+
 	o.Common.Define(f)
 
 	f.Finish = func(ids []string) error {
+		o.replaces = len(o.Operands) > 0 || len(f.Given(replacingFlags...)) > 0
 		o.Target.On = submit.JoinLists(o.Target.On)
 		o.Target.Except = submit.JoinLists(o.Target.Except)
 		if slices.Equal(o.Target.On, []string{"{}"}) { // tasks stay with the hosts that their inputs name anyway
@@ -279,6 +284,9 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	j.next = r.nextID(ctx, j)
 	if j.job.Schedule != nil && !jobs.IsActiveSchedule(&j.job) {
 		r.env.Note("%s is a schedule that was cancelled; it runs this once, and not at its times", j.id.Short())
+	}
+	if jobs.IsActiveSchedule(&j.job) && r.o.replaces {
+		r.env.Note("the changes hold for this run only; to change the schedule %s, cancel it and submit it again", j.id.Short())
 	}
 	if r.submittedHere(ctx, &j.round) {
 		r.warnOfChangedFiles(j.id, preview.Files)

@@ -1,0 +1,57 @@
+package jobs
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// addFiles adds the files that a task has returned.
+func addFiles(b *render.Fields, t *api.TaskStatus) {
+	for _, out := range t.Outputs {
+		if out.Type != api.TypeTree {
+			b.Add("File", fileText(out.Name, out.Size))
+			continue
+		}
+
+		// A large tree is not in the result, and a status is no reason to download it.
+		files, err := filesInTree(out.ContentBase64)
+		if err != nil {
+			b.Add("Files", fmt.Sprintf("packed into %d bytes; to get them: scagent fetch %s", out.Size, t.ID))
+			continue
+		}
+
+		for _, file := range files[:min(len(files), maxShown)] {
+			b.Add("File", file)
+		}
+		if len(files) > maxShown {
+			b.Add("Files", fmt.Sprintf("%d more", len(files)-maxShown))
+		}
+	}
+}
+
+// filesInTree describes the files and links in a tree. It omits files that are outputs of their own.
+func filesInTree(packed []byte) (files []string, err error) {
+	r := tree.NewReader(bytes.NewReader(packed))
+	for {
+		entry, note, err := r.Next()
+		switch {
+		case err == io.EOF:
+			return files, nil
+		case err != nil:
+			return nil, err
+		case note != "" || entry.Apart || entry.Mode.IsDir():
+			continue
+		case entry.Target != "" || entry.Same != "":
+			files = append(files, entry.Name+" (a link)")
+		default:
+			files = append(files, fileText(entry.Name, entry.Size))
+		}
+	}
+}
+
+func fileText(name string, size int64) string { return fmt.Sprintf("%s (%d bytes)", name, size) }
