@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -28,6 +29,7 @@ const (
 
 // setupFailure is the reason why a worker gets no more tasks of a run.
 type setupFailure struct {
+	worker string // its name
 	code   tasks.Code
 	text   string
 	output []byte // of the setup
@@ -130,7 +132,7 @@ func (t *task) noteSetupFailure(o *tasks.Outcome) *setupFailure {
 	env := t.run.allocEnvironmentLocked()
 	failure := env.failures[w.ID]
 	if failure == nil {
-		failure = &setupFailure{}
+		failure = &setupFailure{worker: w.Info.Name}
 		env.failures[w.ID] = failure
 		t.run.m.cfg.log().Info("tasks: worker gets no more tasks of a run",
 			"run", t.run.id, "worker", w.Info.Name, logs.Quoted("cause", o.Text))
@@ -184,13 +186,27 @@ func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 		o.StderrBytes = int64(len(failure.output))
 	}
 
-	o.Text = fmt.Sprintf("%s (on %s%s", failure.text, t.barredNames(), tasks.NoWorkerLeftText)
+	o.Text = fmt.Sprintf("%s (on %s%s", failure.text, t.barredNames(failure), tasks.NoWorkerLeftText)
 	t.end(tasks.StateFailed, &o)
 }
 
-// barredNames lists the workers that match t and get no more tasks of its run.
-func (t *task) barredNames() string {
-	return joinNames(t.run.m.sched.Barred(&t.Task))
+// barredNames lists the workers that match t and get no more tasks of its run. It sets those apart whose error is not
+// that of failure.
+func (t *task) barredNames(failure *setupFailure) string {
+	var same, others []*schedule.Worker
+	for _, w := range t.run.m.sched.Barred(&t.Task) {
+		if own := t.run.extra.environment.failures[w.ID]; own != nil && own.text == failure.text {
+			same = append(same, w)
+		} else {
+			others = append(others, w)
+		}
+	}
+
+	names := cmp.Or(joinNames(same), failure.worker) // that worker may no longer match
+	if len(others) == 0 {
+		return names
+	}
+	return names + "; with another error on " + joinNames(others)
 }
 
 // joinNames lists the first few of some workers.

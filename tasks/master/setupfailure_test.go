@@ -129,6 +129,26 @@ func TestDifferentOutputsOfFailedSetupsAreAllShown(t *testing.T) {
 	})
 }
 
+func TestFailedSetupIsBlamedOnlyOnWorkersWithThatError(t *testing.T) {
+	inBubble(t, 0, nil, func(t *testing.T, b *cluster) {
+		for name, text := range map[string]string{"w1": "exit 1", "w2": "exit 1", "w3": "exit 127"} {
+			b.addWithSetups(name, func(context.Context, *tasks.Attempt) tasks.Outcome {
+				return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: text}
+			})
+		}
+
+		want := []string{
+			"exit 1 (on w1, w2; with another error on w3; no other worker is left)",
+			"exit 127 (on w3; with another error on w1, w2; no other worker is left)",
+		}
+		for _, r := range b.followSetups(12, "make").results {
+			if !slices.Contains(want, r.Text) {
+				t.Errorf("a task ended with %q, want one of %q", r.Text, want)
+			}
+		}
+	})
+}
+
 func TestDetachedBatchEndsIfAllSetupsFail(t *testing.T) {
 	withJournals(t, 0, nil, func(t *testing.T, b *cluster) {
 		var broken brokenSetup
