@@ -148,7 +148,7 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 	case errors.Is(err, agent.ErrCopied):
 		return true, nil
 	case err != nil:
-		return false, err
+		return false, withSecretRemedy(err, cfg.SecretFile)
 	}
 
 	debug.FreeOSMemory() // else the memory for reading the journal stays allocated for minutes

@@ -354,7 +354,7 @@ func (o *Options) checkHost(logger *log.Logger, getenv func(string) string) erro
 	if err != nil {
 		return err
 	}
-	return cfg.CheckHost()
+	return withSecretRemedy(cfg.CheckHost(), cfg.SecretFile)
 }
 
 // show returns the options as a configuration file, with the source of each value.

@@ -77,7 +77,7 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 		return nil, nil, err
 	}
 	if err := a.Start(ctx); err != nil {
-		return nil, nil, fmt.Errorf("no agent runs here, and joining the pool from this command failed: %w", err)
+		return nil, nil, fmt.Errorf("no agent runs here, and joining the pool from this command failed: %w", withSecretRemedy(err, cfg.SecretFile))
 	}
 
 	c = client.ForHandler(a.APIHandler())

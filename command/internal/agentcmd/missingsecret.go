@@ -1,0 +1,21 @@
+package agentcmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// withSecretRemedy adds the remedy to an error of an agent's start if it says that the secret file is missing.
+func withSecretRemedy(err error, file string) error {
+	isMissing := errors.Is(err, fs.ErrNotExist) && strings.Contains(err.Error(), "secret file "+file+":")
+	if !isMissing {
+		return err
+	}
+
+	return fmt.Errorf("%w; to get the secret of a pool: SCAGENT_SECRET_FILE=%s scagent join CODE; for a new pool: scagent secret new -secret-file %[2]s",
+		err, tasks.QuoteWord(file))
+}
