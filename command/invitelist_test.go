@@ -54,3 +54,25 @@ func TestInviteListsAndWithdraws(t *testing.T) {
 	cmdtest.NewConsole("").Want(t, with("-list"), 0, "", "scagent: this host has no open invitations\n")
 	cmdtest.NewConsole("").Want(t, with("-list", "-json"), 0, "[]\n", "")
 }
+
+func (b *inviter) Invite(api.InviteRequest) (api.Invitation, error) {
+	return api.Invitation{Code: "CODE"}, nil
+}
+
+func TestInviteAndJoinPrintResultBeforeWarning(t *testing.T) {
+	b := &inviter{Backend: apitest.New(t, cmdtest.Script)}
+	b.Self.TaskAccess = "tasks can read every file"
+	addr := cmdtest.Serve(t, server.NewHandler(b, server.Options{}))
+
+	for want, args := range map[string][]string{
+		"scagent join CODE\n": {"invite", "-addr", addr},
+		"1 of 1 address\n":    {"join", "-addr", addr, "10.0.0.1"},
+	} {
+		c := cmdtest.NewConsole("")
+		c.Stderr = c.Stdout
+		Run(&c.Env, args)
+		if want += "scagent: tasks can read every file\n"; !strings.HasSuffix(c.Out.String(), want) {
+			t.Errorf("%s prints %q, want the ending %q", args[0], c.Out.String(), want)
+		}
+	}
+}

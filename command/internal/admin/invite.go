@@ -71,10 +71,15 @@ func runInvite(ctx context.Context, e *cmdutil.Env, c *client.Client, o *inviteO
 		return 0, err
 	}
 
+	text := fmt.Sprintf("On the other host, within %g minutes:\n  scagent join %s\n", o.valid.Minutes(), tasks.QuoteWord(i.Code))
+	if err := e.Print(o.JSON, i, text); err != nil {
+		return 0, err
+	}
+
 	if info, err := c.Info(ctx); err == nil { // the invitation is valid without it
 		informOfAccess(e, &info)
 	}
-	return cmdutil.ExitOK, e.Print(o.JSON, i, fmt.Sprintf("On the other host, within %g minutes:\n  scagent join %s\n", o.valid.Minutes(), tasks.QuoteWord(i.Code)))
+	return cmdutil.ExitOK, nil
 }
 
 // readCode returns the code for an operand of join.

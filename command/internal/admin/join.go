@@ -47,13 +47,14 @@ func joinWithoutAgent(e *cmdutil.Env, o *joinPoolOptions, text string) (int, err
 		return 0, err
 	}
 
-	e.Inform("%s", accessOfNextAgent)
-
 	start := "scagent agent"
 	if code.Cluster != "default" {
 		start += " -cluster " + tasks.QuoteWord(code.Cluster)
 	}
-	return cmdutil.ExitOK, o.Report(e, api.Joined{Joined: 1, Pool: pool}, "the secret of the pool of %s is in %s; no agent runs here yet, start one: %s", printable.Text(pool), file, start)
+
+	err = o.Report(e, api.Joined{Joined: 1, Pool: pool}, "the secret of the pool of %s is in %s; no agent runs here yet, start one: %s", printable.Text(pool), file, start)
+	e.Inform("%s", accessOfNextAgent)
+	return cmdutil.ExitOK, err
 }
 
 // joinInvited gives a code to the agent, and waits until the agent, which starts again, is in the pool of the invitation.
@@ -70,9 +71,10 @@ func joinInvited(ctx context.Context, e *cmdutil.Env, c *client.Client, o *joinP
 		members = slices.DeleteFunc(members, func(m api.Member) bool { return m.Status != "alive" })
 
 		if info.Posture == "secured" && len(members) > 1 {
-			informOfAccess(e, &info)
-			return cmdutil.ExitOK, o.Report(e, api.Joined{Joined: 1, Pool: pool}, "%s belongs to the pool of %s now: %d members, all traffic encrypted; only hosts that were invited may run tasks",
+			err := o.Report(e, api.Joined{Joined: 1, Pool: pool}, "%s belongs to the pool of %s now: %d members, all traffic encrypted; only hosts that were invited may run tasks",
 				printable.Text(info.Name), printable.Text(pool), len(members))
+			informOfAccess(e, &info)
+			return cmdutil.ExitOK, err
 		}
 
 		if poll == patientPolls && !o.Quiet {
@@ -128,8 +130,9 @@ func runJoin(e *cmdutil.Env, o *joinPoolOptions, addrs []string) (int, error) {
 		return 0, err
 	}
 
+	err = o.Report(e, map[string]int{"joined": n}, "joined at %d of %d %s", n, len(addrs), tasks.Plural(len(addrs), "address", "addresses"))
 	if info, err := cl.Info(context.Background()); err == nil { // the agent has joined without it
 		informOfAccess(e, &info)
 	}
-	return cmdutil.ExitOK, o.Report(e, map[string]int{"joined": n}, "joined at %d of %d %s", n, len(addrs), tasks.Plural(len(addrs), "address", "addresses"))
+	return cmdutil.ExitOK, err
 }
