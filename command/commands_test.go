@@ -41,6 +41,7 @@ func TestUnknownCommands(t *testing.T) {
 	for arg, want := range map[string]string{
 		"sumbit":       "scagent: unknown command \"sumbit\"; did you mean submit?\n",
 		"member":       "scagent: unknown command \"member\"; did you mean members?\n",
+		"jobs":         "scagent: unknown command \"jobs\"; to list the jobs: scagent tasks\n",
 		"hostname":     "scagent: unknown command \"hostname\"; see: scagent help, and to run a program elsewhere: scagent submit hostname\n",
 		"-x":           "scagent: unknown flag -x; flags come after a command's name, see: scagent help\n",
 		"two words":    "scagent: unknown command \"two words\"; see: scagent help, and to run a program elsewhere: scagent submit two words\n",
@@ -62,7 +63,7 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		{"members -role boss", 2, "scagent members: -role is \"boss\"; want one of worker, master, tracker (see: scagent members -h)\n"},
 		{"members x", 2, "scagent members: unexpected argument \"x\"; want none (see: scagent members -h)\n"},
 		{"available maybe", 2, "scagent available: want on or off (see: scagent available -h)\n"},
-		{"cancel", 2, "scagent cancel: want at least one id of a task or a run (see: scagent cancel -h)\n"},
+		{"cancel", 2, "scagent cancel: want at least one id of a task or a run; scagent tasks lists the ids (see: scagent cancel -h)\n"},
 		{"status xyz", 2, "scagent status: not an id: \"xyz\"; want the 26 letters and digits that submit printed, or at least the last 4 of them; scagent tasks lists the ids (see: scagent status -h)\n"},
 		{"invite -for 0s", 2, "scagent invite: -uses is 1 and -for is 0s; want at least 1 and 1s (see: scagent invite -h)\n"},
 		{"join", 2, "scagent join: want at least one address (see: scagent join -h)\n"},

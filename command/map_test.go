@@ -171,7 +171,7 @@ func TestMapInterrupt(t *testing.T) {
 	status := Run(&con.Env, []string{"map", "-addr", addr, "-joblog", os.DevNull, "x"})
 	want := "scagent: stopping the tasks; ^C once more to kill them\n" +
 		"scagent: 0 done, 0 failed, 4 cancelled, 1 never started, the rest was not read; scagent retry " + b.Tasks(tasks.ID{}, nil, 1)[0].Run.String() +
-		" repeats the submitted tasks that did not succeed; the same command with -resume continues\n"
+		" runs all that are not done, except those that the agent did not get; the same command with -resume continues\n"
 	if status != 130 || con.Out.String() != "up\nup\nup\nup\n" || con.Err.String() != want {
 		t.Errorf("map = %d, %q, stderr %q; want 130, four lines, stderr %q", status, con.Out.String(), con.Err.String(), want)
 	}

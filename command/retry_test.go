@@ -288,6 +288,46 @@ func TestRetrySendsFileOfEachInput(t *testing.T) {
 	})
 }
 
+func TestWarningOfChangedFileHasFlagsThatSendIt(t *testing.T) {
+	for _, c := range []struct{ job, change, flags, want string }{
+		{"map -in {} fail ::: data/b", "data/b", "-in {}", "w1 data/b data/b=new"},
+		{"submit -in data/b fail", "data/b", "-in data/b", "w1 b=new"},
+		{"submit -in data/b:other fail", "data/b", "-in data/b:other", "w1 other=new"},
+		{"submit -in data fail", "data/b", "-in data/b:data/b", "w1 data/b=new data/sub/c=old"},
+		{"submit -in data fail", "-data/sub", "-in data", "w1 data/b=old"},
+	} {
+		t.Run(c.flags, func(t *testing.T) {
+			asRetryUser(t, func(u *retryUser) {
+				u.write("data/b", "old")
+				u.write("data/sub/c", "old")
+				status := 3
+				if strings.HasPrefix(c.job, "map") {
+					status = 1
+				}
+				id := u.failedJob(status, strings.Replace(c.job, " ", " -detach -on w1 ", 1))
+
+				if deleted, is := strings.CutPrefix(c.change, "-"); is {
+					os.RemoveAll(deleted)
+				} else {
+					u.write(c.change, "new")
+				}
+
+				u.run(status, "retry -wait %s", id)
+				u.wantMessage("add to retry: " + c.flags + "\n")
+				u.wantText("the output", u.run(status, "retry -wait %s %s", c.flags, id), c.want)
+			})
+		})
+	}
+}
+
+func TestRetryWaitCountsTasksOfList(t *testing.T) {
+	asRetryUser(t, func(u *retryUser) {
+		id := u.failedJob(3, "map -detach fail ::: a b c")
+		u.run(1, "retry -wait %s -- fail-on b {}", id)
+		u.wantMessage("scagent: this retry: 2 done, 1 failed\n")
+	})
+}
+
 func TestDetachedSearchSucceeds(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		id := u.run(0, "map -detach -j 1 -halt now,success=1 fail-on a ::: a b c")

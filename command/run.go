@@ -107,6 +107,9 @@ func unknownCommand(name string) string {
 		return fmt.Sprintf("unknown flag %s; flags come after a command's name, see: scagent help", printable.Text(short))
 	}
 
+	if name == "jobs" { // the nearest names, join and logs, would mislead
+		return `unknown command "jobs"; to list the jobs: scagent tasks`
+	}
 	if near := text.Nearest(name, commandNames()); near != "" {
 		return fmt.Sprintf("unknown command %q; did you mean %s?", short, near)
 	}

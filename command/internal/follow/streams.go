@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -36,6 +37,10 @@ type Streams struct {
 	killed bool
 	// replaced reports whether the warning about replaced files of a setup was written.
 	replaced bool
+	// preparingSince is when the present preparation was first reported; zero: there is no preparation.
+	preparingSince time.Time
+	// preparationNoted reports whether the message about a long preparation was written.
+	preparationNoted bool
 }
 
 func NewStreams(e *cmdutil.Env) *Streams {

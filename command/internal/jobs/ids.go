@@ -15,7 +15,7 @@ import (
 // CheckIDs returns an error unless there is at least one operand and each is an id or the end of one.
 func CheckIDs(operands []string) error {
 	if len(operands) == 0 {
-		return errors.New("want at least one id of a task or a run")
+		return errors.New("want at least one id of a task or a run; scagent tasks lists the ids")
 	}
 
 	if err := cmdflag.ParseAll(operands, tasks.ParseEnding); err != nil {

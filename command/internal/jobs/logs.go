@@ -38,7 +38,7 @@ func logsFlags(o *LogsOptions, f *cmdflag.Set) {
 
 	f.Finish = func(operands []string) error {
 		if len(operands) != 1 {
-			return errors.New("want one id of a task or a run")
+			return errors.New("want one id of a task or a run; scagent tasks lists the ids")
 		}
 		return CheckIDs(operands)
 	}

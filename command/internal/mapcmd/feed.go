@@ -211,6 +211,7 @@ func (m *mapper) noteAtOnce(text string) {
 // nothing has run.
 func (m *mapper) countUnsent(in *replacement.Input, err error) {
 	m.ended++
+	m.unsent++
 	m.tally.Bad++
 	m.summary.Add(outcome.FailedInput(in), "", printable.Text(err.Error()))
 	m.haltIfReached()

@@ -42,23 +42,26 @@ type mapper struct {
 	stopFeeding context.CancelFunc
 
 	// mu guards the fields below, and what run writes. The goroutine of run holds it while it handles an event.
-	mu           sync.Mutex
-	progress     sync.Cond // an event was handled, or no more inputs are needed
-	tally        outcome.Tally
-	ended        int
-	neverStarted int             // tasks that were cancelled before they started
-	summary      outcome.Summary // of failed inputs
-	preparation  string          // see follow.Preparation
-	halted       bool
-	cancelled    bool             // another client has stopped the run before its last input
-	refused      error            // why the agent accepts no more tasks
-	failed       error            // why files could not be written
-	openJobs     map[int]*openJob // by the index of the task
-	sent         int              // tasks
-	waitingBytes int64            // bytes of files whose tasks have not started
-	skipped      int              // inputs
-	allRead      bool             // all inputs were read
-	inputErr     error            // why the inputs could not be read or sent
+	mu             sync.Mutex
+	progress       sync.Cond // an event was handled, or no more inputs are needed
+	tally          outcome.Tally
+	ended          int
+	neverStarted   int             // tasks that were cancelled before they started
+	summary        outcome.Summary // of failed inputs
+	preparation    string          // see follow.Preparation
+	halted         bool
+	cancelled      bool             // another client has stopped the run before its last input
+	tasksCancelled bool             // a client has cancelled tasks, and not for -halt
+	cancelledBy    string           // the user of that client, if known
+	refused        error            // why the agent accepts no more tasks
+	failed         error            // why files could not be written
+	openJobs       map[int]*openJob // by the index of the task
+	sent           int              // tasks
+	waitingBytes   int64            // bytes of files whose tasks have not started
+	skipped        int              // inputs
+	unsent         int              // inputs that failed before they had a task
+	allRead        bool             // all inputs were read
+	inputErr       error            // why the inputs could not be read or sent
 
 	// results has the hash of each result's path, of which there may be millions, and the number
 	// of its input. Only feed uses it.
@@ -197,10 +200,13 @@ func (m *mapper) draw() {
 	m.bar.Draw(counts, m.preparation, m.Env.Width)
 }
 
-// notice prints a notice. The progress of setups appears only beside the bar.
+// notice prints a notice. The progress of setups appears beside the bar, or else once.
 func (m *mapper) notice(text string) {
 	if progress, is := follow.Preparation(text); is {
 		m.preparation = progress
+		if m.bar == nil {
+			m.Out.NotePreparation(progress)
+		}
 		return
 	}
 	m.Out.Note("%s", text)
@@ -290,6 +296,7 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 		}
 		if !m.halted {
 			m.tally.Add(t)
+			m.noteCanceller(t)
 		}
 		return
 	}
@@ -343,35 +350,6 @@ func (m *mapper) haltIfReached() {
 	}
 }
 
-// stopped returns a message for a run that ended early: how many tasks ended, and how to continue. complete says that the
-// agent has sent all results, and so has not accepted the tasks that are still open.
-func (m *mapper) stopped(complete bool) string {
-	never := m.neverStarted
-	stopped := m.tally.Cancelled - m.neverStarted
-	if complete {
-		never += len(m.openJobs)
-	} else {
-		stopped += len(m.openJobs)
-	}
-
-	rest := ""
-	if total := m.o.table.total; total >= 0 {
-		never += total - m.skipped - m.sent
-	} else if !m.allRead {
-		rest = ", the rest was not read"
-	}
-
-	text := fmt.Sprintf("%d done, %d failed, %d cancelled, %d never started%s", m.ended-m.tally.Bad, m.tally.Bad-m.tally.Cancelled, stopped, never, rest)
-	if m.Stop.Signalled() && m.sent > 0 && m.Client.Addr() != client.ThisProcess { // else no agent keeps the run
-		text += fmt.Sprintf("; scagent retry %s repeats the submitted tasks that did not succeed", m.batch.Submitted().Run)
-	}
-
-	if m.o.joblog == "" {
-		return text + "; with -joblog FILE, another run can continue with -resume"
-	}
-	return text + "; the same command with -resume continues"
-}
-
 // close prints the last messages, and returns the exit status or an error of scagent's own. broken is
 // the error that ended the events.
 func (m *mapper) close(broken error) (int, error) {
@@ -391,7 +369,7 @@ func (m *mapper) close(broken error) (int, error) {
 	if errors.Is(broken, io.EOF) {
 		broken = nil
 	}
-	if m.Stop.Signalled() || m.cancelled || broken != nil {
+	if m.Stop.Signalled() || m.cancelled || m.tasksCancelled || broken != nil {
 		m.Out.Note("%s", m.stopped(broken == nil))
 	}
 	if m.halted {

@@ -57,10 +57,15 @@ func Cancelled(t *api.TaskStatus) bool {
 	return t.State == tasks.StateCancelled || t.Reason == tasks.Cancelled
 }
 
+// CancelledByAgent reports whether the agent has cancelled a task by the options of its run.
+func CancelledByAgent(t *api.TaskStatus) bool {
+	return Cancelled(t) && (strings.HasPrefix(t.Error, tasks.HaltedPrefix) || strings.HasPrefix(t.Error, tasks.NotStartedPrefix))
+}
+
 // WhyCancelled returns the reason if the agent has cancelled a task by the options of its run. It also says if the
 // files of a cancelled task were dropped.
 func WhyCancelled(t *api.TaskStatus) string {
-	if Cancelled(t) && (strings.HasPrefix(t.Error, tasks.HaltedPrefix) || strings.HasPrefix(t.Error, tasks.NotStartedPrefix)) {
+	if CancelledByAgent(t) {
 		return printable.Text(t.Error)
 	}
 	return DroppedFiles(t)

@@ -163,11 +163,12 @@ func wasDeleted(sent *api.SentFile) bool {
 const maxChangedNamed = 3
 
 // warnOfChangedFiles says which files of a job differ here by now, and were not sent again.
-func (r *retrier) warnOfChangedFiles(job tasks.ID, sent []api.SentFile) {
-	var changed []string
+func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
+	var changed, flags []string
 	for _, f := range sent {
 		if !r.wasSentAgain(f.Path) && (differsHere(&f) || wasDeleted(&f)) {
 			changed = append(changed, printable.Text(relativePath(f.Path)))
+			flags = append(flags, "-in "+printable.Text(inArgument(&f, j.job.Tasks)))
 		}
 	}
 	if len(changed) == 0 {
@@ -178,8 +179,36 @@ func (r *retrier) warnOfChangedFiles(job tasks.ID, sent []api.SentFile) {
 	if more := len(changed) - maxChangedNamed; more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	r.env.Note("%s %s changed here, but the old %s with %s; to send the new %s, add -in to retry", names,
-		tasks.Plural(len(changed), "has", "have"), tasks.Plural(len(changed), "file runs", "files run"), job.Short(), tasks.Plural(len(changed), "one", "ones"))
+
+	slices.Sort(flags)
+	flags = slices.Compact(flags)
+	if len(flags) > maxChangedNamed {
+		flags = append(flags[:maxChangedNamed], "…")
+	}
+
+	r.env.Note("%s %s changed here, but the old %s with %s; to send the new %s, add to retry: %s", names,
+		tasks.Plural(len(changed), "has", "have"), tasks.Plural(len(changed), "file runs", "files run"), j.id.Short(),
+		tasks.Plural(len(changed), "one", "ones"), strings.Join(flags, " "))
+}
+
+// inArgument returns the value of -in that sends a file of a job again, under the name that it has in the job. A deleted
+// file needs its directory. list has tasks of the job.
+func inArgument(f *api.SentFile, list []api.TaskStatus) string {
+	file := relativePath(f.Path)
+	name := f.Name
+	for wasDeleted(&api.SentFile{Path: file, InTree: f.InTree}) && name != "." {
+		file = filepath.Dir(file)
+		name = path.Dir(name)
+	}
+
+	isInput := func(t api.TaskStatus) bool { return t.Input != "" && path.Clean(filepath.ToSlash(t.Input)) == name }
+	switch {
+	case filepath.ToSlash(file) == name && slices.ContainsFunc(list, isInput):
+		return "{}"
+	case filepath.Base(file) == name:
+		return tasks.QuoteWord(file)
+	}
+	return tasks.QuoteWord(file + ":" + name)
 }
 
 // wasSentAgain reports whether -in has named a file, or a directory above it.

@@ -289,7 +289,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 		r.env.Note("the changes hold for this run only; to change the schedule %s, cancel it and submit it again", j.id.Short())
 	}
 	if r.submittedHere(ctx, &j.round) {
-		r.warnOfChangedFiles(j.id, preview.Files)
+		r.warnOfChangedFiles(j, preview.Files)
 	}
 	return true, nil
 }

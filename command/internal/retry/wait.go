@@ -3,6 +3,7 @@ package retry
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
@@ -47,6 +49,7 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 	}
 
 	f.endings.Report(o.Quiet, e.Note)
+	f.reportCounts()
 	switch {
 	case stop.Signalled():
 		return cmdutil.ExitCancelled, nil
@@ -56,6 +59,17 @@ func followRounds(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *ret
 		return cmdutil.ExitOK, nil
 	}
 	return f.endings.ExitStatus(), nil
+}
+
+// reportCounts says how the repeated tasks of lists have ended.
+func (f *roundFollower) reportCounts() {
+	if isList := f.endings.Causes != nil; !isList {
+		return
+	}
+
+	n := &f.tally
+	cancelled := render.If(n.Cancelled > 0, fmt.Sprintf(", %d cancelled", n.Cancelled))
+	f.env.Inform("this retry: %d done, %d failed%s", n.Good, n.Bad-n.Cancelled, cancelled)
 }
 
 // hasFound reports whether a round is a search that has had its successes.
@@ -73,6 +87,7 @@ type roundFollower struct {
 	out    *follow.Streams
 
 	endings   outcome.Endings
+	tally     outcome.Tally   // unlike that of endings, without files that could not be written
 	unwritten error           // why a file could not be written
 	written   map[string]bool // the files of the rounds that have ended; nil if there is only one round
 }
@@ -120,6 +135,7 @@ func (f *roundFollower) follow(ctx context.Context, job *retried) error {
 				label = job.id.Short() + " on " + label
 			}
 			f.endings.Add(e.Index, label, e.Result, err)
+			f.tally.Add(e.Result)
 		}
 
 		output.Event(&e)

@@ -98,6 +98,9 @@ func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
 // notice prints a notice. Progress appears only on a terminal, in a line that the next event erases.
 func (f *follower) notice(text string) {
 	if progress, is := follow.Preparation(text); is {
+		if !f.canErase() {
+			f.Out.NotePreparation(progress)
+		}
 		f.showProgress(progress)
 		return
 	}
@@ -110,10 +113,12 @@ func (f *follower) notice(text string) {
 	}
 }
 
+// canErase reports whether standard error is a terminal on which a line can be erased.
+func (f *follower) canErase() bool { return f.Env.ErrTerminal && f.Env.Getenv("TERM") != "dumb" }
+
 // showProgress shows a text, which may be empty, until the next event.
 func (f *follower) showProgress(text string) {
-	canErase := f.Env.ErrTerminal && f.Env.Getenv("TERM") != "dumb"
-	if text == "" || f.Out.Quiet || !canErase {
+	if text == "" || f.Out.Quiet || !f.canErase() {
 		return
 	}
 

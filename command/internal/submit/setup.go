@@ -31,7 +31,7 @@ var (
 // setupFlags defines -setup and -setup-in.
 func (o *Options) setupFlags(f *cmdflag.Set) {
 	f.Text(&o.Setup.Line, "setup", "run the shell `LINE` once on each worker, such as 'npm ci'; each task starts in its own copy of the directory in which LINE has run. Workers on which it fails get no tasks")
-	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "give the setup only `FILE|GLOB[:NAME]`, so that it runs again only when these change; tasks get them too (repeatable; default: all -in that the tasks share, and the commit of -git)")
+	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "give the setup only `FILE|GLOB[:NAME]`, which may be a directory, so that it runs again only when these change; tasks get them too (repeatable; default: all -in that the tasks share, and the commit of -git)")
 }
 
 // AddSetupInput reads a value of -setup-in, as AddInput and AddJobInput do. It needs the jobs of -after.

@@ -1,0 +1,83 @@
+package mapcmd
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/outcome"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/render"
+)
+
+// noteCanceller records that a client has cancelled t, unless the agent has done so.
+func (m *mapper) noteCanceller(t *api.TaskStatus) {
+	if outcome.CancelledByAgent(t) {
+		return
+	}
+
+	m.tasksCancelled = true
+	m.cancelledBy = cmp.Or(m.cancelledBy, printable.Text(t.CancelledBy))
+}
+
+// cancelledElsewhere reports whether another client has cancelled the run or some of its tasks.
+func (m *mapper) cancelledElsewhere() bool {
+	return (m.cancelled || m.tasksCancelled) && !m.Stop.Signalled()
+}
+
+// stopped returns a message for a run that ended early: how many tasks ended, and how to continue. complete says that the
+// agent has sent all results, and so has not accepted the tasks that are still open.
+func (m *mapper) stopped(complete bool) string {
+	cancelled := m.tally.Cancelled - m.neverStarted
+	unsubmitted := 0
+	if complete {
+		unsubmitted = len(m.openJobs)
+	} else {
+		cancelled += len(m.openJobs)
+	}
+
+	total := m.o.table.total
+	if total >= 0 {
+		unsubmitted += total - m.skipped - m.sent - m.unsent
+	}
+	hasRest := total < 0 && !m.allRead
+
+	text := fmt.Sprintf("%d done, %d failed, %d cancelled, %d never started%s", m.ended-m.tally.Bad, m.tally.Bad-m.tally.Cancelled,
+		cancelled, m.neverStarted+unsubmitted, render.If(hasRest, ", the rest was not read"))
+	if m.cancelledElsewhere() {
+		text = "cancelled" + render.Prefixed(" by ", m.cancelledBy) + ": " + text
+	}
+
+	canRetry := m.canRetry(cancelled + m.neverStarted)
+	return text + m.howToContinue(canRetry, unsubmitted+m.unsent, hasRest)
+}
+
+// canRetry reports whether an agent keeps the stopped run, and whether the run has tasks to repeat.
+func (m *mapper) canRetry(cancelled int) bool {
+	wasStopped := m.Stop.Signalled() || m.cancelledElsewhere()
+	failed := m.tally.Bad - m.tally.Cancelled - m.unsent
+	return wasStopped && m.Client.Addr() != client.ThisProcess && cancelled+failed > 0
+}
+
+// howToContinue returns the end of the message of stopped. unsubmitted counts the inputs that the agent does not have, and
+// hasRest says that an unknown number of others follows them.
+func (m *mapper) howToContinue(canRetry bool, unsubmitted int, hasRest bool) (text string) {
+	if canRetry {
+		text = fmt.Sprintf("; scagent retry %s runs all that are not done", m.batch.Submitted().Run)
+		if hasRest {
+			text += ", except those that the agent did not get"
+		} else if unsubmitted > 0 {
+			text += fmt.Sprintf(", except %d that the agent did not get", unsubmitted)
+		}
+	}
+
+	retrySuffices := canRetry && unsubmitted == 0 && !hasRest
+	switch {
+	case m.o.joblog != "":
+		return text + "; the same command with -resume continues"
+	case retrySuffices:
+		return text
+	}
+	return text + "; with -joblog FILE, another run can continue with -resume"
+}
