@@ -457,3 +457,28 @@ func TestFullDiskOfOtherKeeperIsErrFull(t *testing.T) {
 		}
 	})
 }
+
+func TestEndRightAfterReplacementLeavesNoCopy(t *testing.T) {
+	hostsOf := func(h *host) []Host {
+		st := h.replica().current()
+		return st.hosts()
+	}
+
+	inCluster(t, 4, func(t *testing.T, c *cluster) {
+		c.keep(c.hosts[0], c.hosts[1], c.hosts[2])
+		c.must(c.set(c.hosts[0], c.hosts[1], c.hosts[3]))
+
+		// The leader dismisses the former keeper only in its next round.
+		for hasNode(hostsOf(c.hosts[0]), c.hosts[2].Node) {
+			time.Sleep(time.Millisecond)
+		}
+		c.must(c.hosts[0].process.Load().Set(t.Context(), Settings{}))
+
+		time.Sleep(time.Minute)
+		for i, h := range c.hosts {
+			if h.replica() != nil {
+				t.Errorf("host %d still has a copy", i)
+			}
+		}
+	})
+}

@@ -201,6 +201,22 @@ func (t *Term) checkEnd(ctx context.Context) error {
 			return fmt.Errorf("the keeper %s is away, and would not learn of the end; start its agent, or first run: scagent keep %s", t.r.nameOf(m.Host), t.r.cfg.Self.Name)
 		}
 	}
+	return t.dismissFormer(v)
+}
+
+// dismissFormer tells the hosts that were just replaced to remove their copies. After the end no leader would do that,
+// and their copies would make the pool wait for keepers.
+func (t *Term) dismissFormer(v *view) error {
+	for node, s := range v.statuses {
+		isFormer := s.Pool == t.r.pool && v.memberOn(node).ID == 0 && !hasNode(v.Wanted, node)
+		if !isFormer {
+			continue
+		}
+
+		if err := t.assign(v, node, 0); err != nil {
+			return fmt.Errorf("a former keeper still has its copy: %w; try again", err)
+		}
+	}
 	return nil
 }
 
