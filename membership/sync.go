@@ -41,6 +41,8 @@ type syncer struct {
 	pool   *Pool
 	before int // other members before the new ones
 
+	round []*Member // the next ones to ask
+
 	agreed, disagreed int // members in a row
 	syncs, futile     int // push/pulls; those in a row without new members
 
@@ -57,14 +59,30 @@ func (s *syncer) run() {
 		}
 		p.memberJoined.Take() // the next comparison covers these members
 
-		others := p.Others()
-		if len(others) == 0 {
+		m := s.nextMember()
+		if m == nil {
 			return
 		}
-		if needed := s.compare(others[0]); needed {
-			s.sync(others[0])
+		if needed := s.compare(m); needed {
+			s.sync(m)
 		}
 	}
+}
+
+// nextMember returns a random member, or nil if this node is alone. Members do not repeat within a round: each ping
+// and ack uses up one transmission of pending gossip, so several to one member could keep a join from all others.
+func (s *syncer) nextMember() *Member {
+	if len(s.round) == 0 {
+		others := s.pool.Others()
+		s.round = others[:min(len(others), syncAgreements)]
+	}
+	if len(s.round) == 0 {
+		return nil
+	}
+
+	m := s.round[0]
+	s.round = s.round[1:]
+	return m
 }
 
 // interval returns the time between two comparisons. It grows with the time that news needs to reach all members.
