@@ -7,9 +7,12 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestChangeSurvivesLossOfLeader(t *testing.T) {
+	suite.Long(t)
+
 	inKeptPool(t, 5, func(t *testing.T, p *keptPool) {
 		k := p.keep("n3", "n4", "n5")
 		c := local(t, p.Cluster, 1)

@@ -30,9 +30,12 @@ func listenLoopback(t testing.TB) (net.Listener, net.PacketConn, netip.AddrPort)
 	return nil, nil, netip.AddrPort{}
 }
 
+// loopbackNodes is the size of the pool on real sockets.
+var loopbackNodes = 64
+
 // This is TestManyNodesJoinAtOnce with real sockets and in real time.
 func TestManyNodesJoinOnLoopback(t *testing.T) {
-	const count = 64
+	count := loopbackNodes
 	complete := make(chan struct{}, count) // one value per node that sees all others
 	pools := make([]*Pool, count)
 	var seed string
