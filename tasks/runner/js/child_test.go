@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -21,7 +23,7 @@ const (
 
 // unboundedScripts are scripts that only a child process can bound, with the text of their outcomes.
 var unboundedScripts = []struct{ name, source, want string }{
-	{"huge string", "()=>'x'.repeat(2**40)", outOfMemory},
+	{"huge string", "()=>'x'.repeat(" + strconv.Itoa(min(1<<40, math.MaxInt/2)) + ")", outOfMemory},
 	{"string that doubles", "()=>{ let s = 'x'; while(1) s += s }", outOfMemory},
 	{"array that grows", "()=>{ let a = []; while(1) a.push({a: 1}) }", outOfMemory},
 	{"list of letters", "()=>[...'x'.repeat(1e7)]", outOfMemory},

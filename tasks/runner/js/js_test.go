@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -148,6 +149,10 @@ func TestFailedScript(t *testing.T) {
 		"()=>{ function f(){ return [1].map(f) }; return f() }":              "RangeError: calls nest more than 2048 deep (at line 1:35)",
 		"()=>{ let o={toJSON(){ console.log(o) }}; return o }":               "RangeError: calls nest more than 2048 deep (at line 1:35)",
 	} {
+		if strconv.IntSize == 32 && strings.Contains(source, "repeat(2**53-1)") {
+			continue // the engine itself rejects such a count
+		}
+
 		out, _, stderr := run(t, source)
 		if out.Code != tasks.Failed || out.Text != want || out.Value != nil {
 			t.Errorf("%s:\n got %v %q\nwant failed %q", source, out.Code, out.Text, want)
