@@ -63,7 +63,8 @@ func (t *Task) ShellParts() ([]ShellPart, error) {
 	for field := range strings.FieldsSeq(t.Metadata[valuesKey]) {
 		var start, end int
 		_, err := fmt.Sscanf(field, "%d-%d", &start, &end)
-		if err != nil || start < done || end <= start || end > len(t.Shell) {
+		isInOrder := done <= start && start < end && end <= len(t.Shell)
+		if err != nil || !isInOrder {
 			return nil, errStaleValues
 		}
 

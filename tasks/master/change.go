@@ -236,10 +236,11 @@ func (r *Run) settingsLocked() Settings {
 	c := r.changeLocked()
 	s := Settings{Held: c.Held, Priority: r.Priority()}
 	pace := r.Options.Pace
+	isPaced := pace != nil && (pace.Limit > 0 || pace.Share > 0 || pace.Pause > 0)
 	switch {
 	case c.AtOnce != nil:
 		s.AtOnce = *c.AtOnce
-	case pace != nil && (pace.Limit > 0 || pace.Share > 0 || pace.Pause > 0):
+	case isPaced:
 		s.AtOnce = pace.AtOnce(int(r.count))
 	case r.batch != nil && r.batch.limit < leastBatchWindow:
 		s.AtOnce = r.batch.limit

@@ -123,7 +123,8 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 	ran := r.Done + r.Failed + r.Lost
 	open := r.Queued + r.Running
 	isUnderWay := r.StartedAt != nil && ran > 0 && open > 0
-	if isUnderWay && !r.Growing && !r.Stopping && !r.Held {
+	isSteady := !r.Growing && !r.Stopping && !r.Held
+	if isUnderWay && isSteady {
 		since := now.Sub(r.StartedAt.Time)
 		left := time.Duration(float64(since) / float64(ran) * float64(open))
 		parts = append(parts, render.Duration(left.Round(time.Second))+" left")

@@ -369,7 +369,9 @@ func (m *mapper) close(broken error) (int, error) {
 	if errors.Is(broken, io.EOF) {
 		broken = nil
 	}
-	if m.Stop.Signalled() || m.cancelled || m.tasksCancelled || broken != nil {
+
+	wasStopped := m.Stop.Signalled() || m.cancelled || m.tasksCancelled
+	if wasStopped || broken != nil {
 		m.Out.Note("%s", m.stopped(broken == nil))
 	}
 	if m.halted {

@@ -41,7 +41,8 @@ func fold(name string) string {
 // that loses no file.
 func (n *localNames) local(wanted string, isDir bool) string {
 	dir, element := path.Split(wanted)
-	if !filename.IgnoresCase(localSystem) || element == "" || element == "." || element == ".." {
+	isNameless := element == "" || element == "." || element == ".."
+	if isNameless || !filename.IgnoresCase(localSystem) {
 		return wanted
 	}
 	if local, ok := n.given[wanted]; ok {
