@@ -68,10 +68,15 @@ func (p *Pool) receiveCensus(b []byte) {
 	}
 
 	from := [8]byte(b)
-	if _, known := p.NodeOf(from); known {
-		count := min(binary.BigEndian.Uint32(b[8:]), MaxMembers)
-		p.tally.others.Put(from, census{count: int(count), sum: binary.BigEndian.Uint64(b[12:])})
+	id, known := p.NodeOf(from)
+	if !known {
+		return
 	}
+
+	count := min(binary.BigEndian.Uint32(b[8:]), MaxMembers)
+	theirs := census{count: int(count), sum: binary.BigEndian.Uint64(b[12:])}
+	p.tally.others.Put(from, theirs)
+	p.noteCensus(id, theirs)
 }
 
 // askCensus pings a member for its census. ok is false if the member does not answer, or runs an older version.

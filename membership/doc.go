@@ -64,7 +64,8 @@
 // Gossip carries only some dozens of announcements a second. While a pool grows quickly, nodes therefore repeat each
 // new member only three times (surge.go). After members have joined, a node compares a checksum of its list with
 // those of random members (census.go). If a difference lasts, it performs a push/pull, in which two nodes exchange
-// their full state (sync.go). An overloaded host probes and compares less often (overload.go).
+// their full state (sync.go). A node that has missed a join altogether notices it from the checksums in the acks of
+// its probes (catchup.go). An overloaded host probes and compares less often (overload.go).
 //
 // # Trust
 //

@@ -63,6 +63,7 @@ type Pool struct {
 	trySeeds      wake.Signal // the seeds have changed, or no other member is alive
 
 	viewWaiters chan chan struct{} // see awaitView; unbuffered
+	memberAhead chan string        // ids, see noteCensus; unbuffered
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -97,6 +98,7 @@ func New(c Config) (*Pool, error) {
 		roster:        newRoster(self),
 		rosterChanged: wake.New(),
 		memberJoined:  wake.New(),
+		memberAhead:   make(chan string),
 		trySeeds:      wake.New(),
 		tcpSlots:      make(chan struct{}, maxTCPMessages),
 		lifecycle:     make(chan struct{}, 1),

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/internal/guard"
-	"github.com/scagent/scagent/membership/wake"
 )
 
 const (
@@ -28,10 +27,19 @@ const (
 // of announcements a second, and misses some members in a surge. In a stable pool the loop is idle.
 func (p *Pool) syncLoop() {
 	before := 0 // other members at the end of the last round
-	for wake.Wait(p.ctx, p.memberJoined) {
-		s := syncer{pool: p, before: before}
-		s.run()
-		before = p.numAlive()
+	gaps := catchUp{pool: p}
+
+	for {
+		select {
+		case <-p.ctx.Done():
+			return
+		case id := <-p.memberAhead:
+			gaps.with(id)
+		case <-p.memberJoined:
+			s := syncer{pool: p, before: before}
+			s.run()
+			before = p.numAlive()
+		}
 	}
 }
 
@@ -54,7 +62,7 @@ func (s *syncer) run() {
 	p := s.pool
 	for s.agreed < syncAgreements && s.futile < futileSyncs {
 		p.pauseIfOverloaded()
-		if !p.sleep(jitter(s.interval())) {
+		if !p.sleep(jitter(p.syncInterval())) {
 			return
 		}
 		p.memberJoined.Take() // the next comparison covers these members
@@ -85,14 +93,14 @@ func (s *syncer) nextMember() *Member {
 	return m
 }
 
-// interval returns the time between two comparisons. It grows with the time that news needs to reach all members.
-func (s *syncer) interval() time.Duration {
-	return min(100*time.Millisecond+time.Duration(s.pool.numAlive())*2*time.Millisecond, time.Second)
+// syncInterval returns the time between two comparisons. It grows with the time that news needs to reach all members.
+func (p *Pool) syncInterval() time.Duration {
+	return min(100*time.Millisecond+time.Duration(p.numAlive())*2*time.Millisecond, time.Second)
 }
 
 // calm returns how long the census must have been unchanged before a small difference causes a push/pull. It
 // doubles with each push/pull, so that a long period of growth causes few of them.
-func (s *syncer) calm() time.Duration { return min(s.interval()<<min(s.syncs, 8), maxCalm) }
+func (s *syncer) calm() time.Duration { return min(s.pool.syncInterval()<<min(s.syncs, 8), maxCalm) }
 
 // compare asks a member for its census, and reports whether a push/pull with it is needed.
 func (s *syncer) compare(m *Member) bool {
