@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
@@ -19,6 +21,7 @@ import (
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/wake"
 )
 
 // demo is a cluster inside this process, on real sockets of 127.0.0.1: a tracker, three workers
@@ -95,6 +98,11 @@ func (d *demo) startAll(ctx context.Context) error {
 		return err
 	}
 
+	// Agents join in the background.
+	if met := wake.Until(ctx, 5*time.Millisecond, demoTimeout, d.allHaveMet); !met {
+		return errors.New("the agents have not found each other on 127.0.0.1")
+	}
+
 	if !home.HasSockets() {
 		info := master.Info()
 		d.http = info.HTTP
@@ -111,6 +119,11 @@ func (d *demo) startAll(ctx context.Context) error {
 	}
 	go api.NewServer(master.APIHandler()).Serve(l) // until this process ends
 	return nil
+}
+
+// allHaveMet reports whether each agent knows all others.
+func (d *demo) allHaveMet() bool {
+	return !slices.ContainsFunc(d.agents, func(a *agent.Agent) bool { return len(a.Members()) < len(d.agents) })
 }
 
 // addr returns the address of the master's API.
