@@ -34,7 +34,9 @@
 // # Metadata and documents
 //
 // Gossip carries at most 512 bytes of metadata per node; meta.go describes the format. A node announces changes at
-// most once a second. Its Document contains the user's data, facts about the host, and what tasks the node can run.
+// most once a second, and in a small pool to each member directly (direct.go).
+//
+// A node's Document contains the user's data, facts about the host, and what tasks the node can run.
 // A small document is part of the metadata. Otherwise the metadata contains only its digest, and the other members
 // fetch the document over HTTP from its owner (Pool.DocumentHandler). Each member fetches only a few documents at a
 // time and delays its requests randomly. Until it has the document, Member.DocumentKnown is false.

@@ -143,6 +143,7 @@ func (p *Pool) newGuard() *guard.Guard {
 		OnPing:          func(string, netip.AddrPort) {}, // the transport of a pool without a secret replaces it
 		OnAck:           p.receiveCensus,
 		OnState:         p.observe,
+		OnFirstSent:     p.announceDirectly,
 		OldLabel:        oldLabel(c.Cluster),
 		OldVersionReply: fmt.Sprintf("%q runs scagent %s, which is incompatible with this version; install it here too", c.Name, c.Version),
 		OnOldVersion:    p.noteOldVersion,

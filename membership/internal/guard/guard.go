@@ -25,6 +25,10 @@ type Guard struct {
 	// live processes, except echoes. from is the suspecting process.
 	OnState func(k MessageType, name, from string, incarnation uint32)
 
+	// OnFirstSent is called when memberlist sends an announcement of a live process for the first time. The packet
+	// has only that announcement. It may be nil.
+	OnFirstSent func(name string, packet []byte)
+
 	OldLabel        []byte                    // Label of gossip version 1
 	OldVersionReply string                    // error sent to nodes of that version
 	OnOldVersion    func(from netip.AddrPort) // called for each such node

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"net/netip"
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -188,8 +189,14 @@ func (g *Guard) ObserveSent(b []byte) {
 	// The first announcement of a process arrives before the process is known, and its echoes are dropped. So only
 	// the copy that memberlist passes on can report its incarnation.
 	for _, fresh := range g.echoes.noteSent(body, time.Now()) {
-		if m, ok := announcementOf(fresh); ok {
-			g.OnState(MsgAlive, m.Node, "", m.Incarnation)
+		m, ok := announcementOf(fresh)
+		if !ok {
+			continue
+		}
+
+		g.OnState(MsgAlive, m.Node, "", m.Incarnation)
+		if g.OnFirstSent != nil {
+			g.OnFirstSent(m.Node, slices.Concat(g.Label, fresh))
 		}
 	}
 
