@@ -1,9 +1,11 @@
-package tasks
+package tasks_test
 
 import (
 	"context"
 	"errors"
 	"testing"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 func TestRejectedSubmissionNeverStarted(t *testing.T) {

@@ -1,9 +1,12 @@
-package tasks
+package tasks_test
 
 import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 func TestWrappersKeepNilErrors(t *testing.T) {
@@ -13,6 +16,7 @@ func TestWrappersKeepNilErrors(t *testing.T) {
 }
 
 func TestCodeSurvivesUnusableDetails(t *testing.T) {
+	const maxDetailsBytes = 64 << 10
 	for name, details := range map[string]any{"not JSON": func() {}, "too large": strings.Repeat("x", maxDetailsBytes)} {
 		r := Result{State: StateFailed, Outcome: FailureOf(Coded("quota", errors.New("too much"), details))}
 		var coded *CodedError
@@ -23,6 +27,7 @@ func TestCodeSurvivesUnusableDetails(t *testing.T) {
 }
 
 func TestRetryAfterOfWorkerIsBounded(t *testing.T) {
+	const maxRetryAfter = 365 * 24 * time.Hour
 	for value, want := range map[string]int64{`{"retry_after_seconds":1e300}`: int64(maxRetryAfter), `{"retry_after_seconds":-1}`: 0, `[`: 0} {
 		o := Outcome{Code: Failed, Encoding: JSON, Value: []byte(value)}
 		if got := o.RetryAfter(); int64(got) != want {

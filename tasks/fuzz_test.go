@@ -1,4 +1,4 @@
-package tasks
+package tasks_test
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
 
@@ -107,16 +108,21 @@ func FuzzValue(f *testing.F) {
 	})
 }
 
+// passArgs returns the error of a function that takes an In and does nothing, for the given arguments.
+func passArgs[In any](args []byte, enc Encoding) error {
+	f := NewFunc("f", func(context.Context, In) (int, error) { return 0, nil })
+	_, err := f.Handler()(context.Background(), nil, args, enc)
+	return err
+}
+
 func checkValue(t *testing.T, b []byte, enc Encoding) {
 	line := func(what string, err error) {
 		if err != nil && strings.ContainsAny(err.Error(), "\x00\x1b") {
 			t.Errorf("%s: %q", what, err)
 		}
 	}
-	var s mixture
-	line("arguments", decodeArgs(b, enc, &s))
-	var anything any
-	line("arguments of any type", decodeArgs(b, enc, &anything))
+	line("arguments", passArgs[mixture](b, enc))
+	line("arguments of any type", passArgs[any](b, enc))
 	out, err := Func[int, mixture]{}.Result(&Result{State: StateDone, Outcome: Outcome{Value: b, Encoding: enc}})
 	line("value", err)
 	if err == nil && enc == Msgpack {

@@ -1,6 +1,10 @@
-package tasks
+package tasks_test
 
-import "testing"
+import (
+	"testing"
+
+	. "github.com/scagent/scagent/tasks"
+)
 
 func TestSaidIsTheErrorOfNodeJS(t *testing.T) {
 	const version = "\n\nNode.js v22.1.0\n"

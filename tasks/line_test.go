@@ -1,10 +1,12 @@
-package tasks
+package tasks_test
 
 import (
 	"encoding/json"
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 func TestTaskLineOmitsInputAndSecrets(t *testing.T) {

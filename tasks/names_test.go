@@ -1,9 +1,11 @@
-package tasks
+package tasks_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 func TestNameMatches(t *testing.T) {

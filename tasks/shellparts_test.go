@@ -1,8 +1,10 @@
-package tasks
+package tasks_test
 
 import (
 	"slices"
 	"testing"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 func TestShellValuesComeBackWithoutQuotes(t *testing.T) {
@@ -44,7 +46,7 @@ func TestSlotKeepsPlacesOfShellValues(t *testing.T) {
 
 func TestWrongRecordOfShellValuesIsAnError(t *testing.T) {
 	for _, record := range []string{"x", "5-99", "-1-3", "5-5", "5-8", "5-10 5-10"} {
-		task := Task{Shell: "echo 'a b'", Metadata: map[string]string{valuesKey: record}}
+		task := Task{Shell: "echo 'a b'", Metadata: map[string]string{"scagent-shell-values": record}}
 		if parts, err := task.ShellParts(); err == nil {
 			t.Errorf("ShellParts() with the record %q = %v, want an error", record, parts)
 		}

@@ -1,6 +1,10 @@
-package tasks
+package tasks_test
 
-import "testing"
+import (
+	"testing"
+
+	. "github.com/scagent/scagent/tasks"
+)
 
 func TestParseHalt(t *testing.T) {
 	for s, want := range map[string]Halt{

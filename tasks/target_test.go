@@ -1,8 +1,10 @@
-package tasks
+package tasks_test
 
 import (
 	"errors"
 	"testing"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 func TestValidateRejectsContradictoryTarget(t *testing.T) {

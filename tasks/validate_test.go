@@ -1,10 +1,12 @@
-package tasks
+package tasks_test
 
 import (
 	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 func TestValidateRejectsBadTask(t *testing.T) {

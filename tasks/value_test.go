@@ -1,4 +1,4 @@
-package tasks
+package tasks_test
 
 import (
 	"encoding/json"
@@ -15,9 +15,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-msgpack/v2/codec"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/structpb"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 // Types that encode themselves.
@@ -297,7 +300,7 @@ func TestPackedJSONMatchesEncodingJSON(t *testing.T) {
 	if err := Unpack(b, &back); err != nil || back.Name != "a" || back.Plain != "b" {
 		t.Errorf("it came back as %+v, %v", back, err)
 	}
-	older, err := plain.pack(v) // with the names of go-msgpack's tags
+	older, err := packPlainly(v) // with the names of go-msgpack's tags
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -331,11 +334,11 @@ func TestPackErrorNamesField(t *testing.T) {
 	}
 	type bad struct{ P badText }
 	for want, v := range map[string]any{
-		"outer.List[1].Owner is a big.Int inside an interface":           outer{List: []inner{{}, {Owner: big.NewInt(1)}}},
-		"outer.List[0].Err is of type error, and an interface":           outer{List: []inner{{Err: errors.New("x")}}},
-		"outer.F is a func(), which cannot travel":                       outer{F: func() {}},
-		"bad.P cannot be written: no text":                               bad{badText{errors.New("no text")}},
-		"the value[a].Owner is a tasks.secretive, which has no exported": map[string]inner{"a": {Owner: secretive{1}}},
+		"outer.List[1].Owner is a big.Int inside an interface":                outer{List: []inner{{}, {Owner: big.NewInt(1)}}},
+		"outer.List[0].Err is of type error, and an interface":                outer{List: []inner{{Err: errors.New("x")}}},
+		"outer.F is a func(), which cannot travel":                            outer{F: func() {}},
+		"bad.P cannot be written: no text":                                    bad{badText{errors.New("no text")}},
+		"the value[a].Owner is a tasks_test.secretive, which has no exported": map[string]inner{"a": {Owner: secretive{1}}},
 	} {
 		if b, err := Pack(v); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Pack = %q, %v; want %q", b, err, want)
@@ -348,13 +351,19 @@ func TestPackErrorNamesField(t *testing.T) {
 
 type secretive struct{ n int }
 
+// packPlainly encodes v with go-msgpack alone.
+func packPlainly(v any) (b []byte, err error) {
+	err = codec.NewEncoderBytes(&b, &codec.MsgpackHandle{WriteExt: true}).Encode(v)
+	return b, err
+}
+
 type badText struct{ err error }
 
 func (t badText) MarshalText() ([]byte, error) { return nil, t.err }
 func (*badText) UnmarshalText([]byte) error    { return nil }
 
 func TestEmptyStructHasMsgpackForm(t *testing.T) {
-	want, err := plain.pack(struct{}{})
+	want, err := packPlainly(struct{}{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -375,12 +384,12 @@ func TestUnpackErrorNamesBothTypes(t *testing.T) {
 		from, into any
 		want       string
 	}{
-		{"hello", new(deploy), "a string does not fit into tasks.deploy: "},
+		{"hello", new(deploy), "a string does not fit into tasks_test.deploy: "},
 		{"hello", new(int), "a string does not fit into int: "},
 		{7, new(string), "a number does not fit into string: "},
 		{deploy{"1.2"}, new(string), "an object does not fit into string: "},
 		{[]int{1}, new(int), "a list does not fit into int: "},
-		{true, new(deploy), "a boolean does not fit into tasks.deploy: "},
+		{true, new(deploy), "a boolean does not fit into tasks_test.deploy: "},
 	} {
 		b, err := Pack(c.from)
 		if err != nil {

@@ -1,8 +1,10 @@
-package tasks
+package tasks_test
 
 import (
 	"encoding/json"
 	"testing"
+
+	. "github.com/scagent/scagent/tasks"
 )
 
 func TestWordPreservesBytes(t *testing.T) {
