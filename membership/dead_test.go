@@ -2,6 +2,7 @@ package membership
 
 import (
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,5 +73,23 @@ func TestMemberReportedDeadWhileAliveReturns(t *testing.T) {
 		nodes[0].reportDead(guard.Name(testID(3), "1"), 1)
 		within(t, time.Second, "it is dead", func() bool { return nodes[0].status(testID(3)) == Failed })
 		within(t, 5*time.Second, "it is back everywhere", func() bool { return allSee(nodes, 5) })
+	})
+}
+
+func TestSuspectOfAnotherNodeFailsWhenItRefusesAConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newLab(t).pool(3, nil)
+		time.Sleep(5 * time.Second)
+		observer := nodes[0]
+		victim := nodes[2]
+		name := victim.roster.self
+
+		victim.host.Kill()
+		proc, _ := observer.processOf(name)
+		observer.observe(guard.MsgSuspect, name, nodes[1].roster.self, max(proc.aliveIncarnation, firstIncarnation))
+		observer.transport.noteRefusal(name, syscall.ECONNREFUSED)
+
+		// A probe of memberlist would need a second.
+		within(t, 700*time.Millisecond, "the suspect has failed", func() bool { return observer.status(victim.config.ID) == Failed })
 	})
 }
