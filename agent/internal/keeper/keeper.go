@@ -146,6 +146,7 @@ func (k *Keeper) open(prepare func(*storage) error) error {
 	k.fault.Store(nil)
 	k.cfg.Announce(true)
 	k.wg.Go(func() { k.watch(r) })
+	k.wg.Go(func() { k.watchForMissedEnd(r) })
 	return nil
 }
 
@@ -192,14 +193,6 @@ func (k *Keeper) create(s state) error {
 		return errors.Join(err, k.remove())
 	}
 	return nil
-}
-
-// retire removes r after a delay, unless another replica has taken its place.
-func (k *Keeper) retire(r *replica, delay time.Duration, why string) {
-	k.dispose(r, delay, func() error {
-		k.log().Info("keeper: this host removes its copy of the jobs, because " + why)
-		return k.remove()
-	})
 }
 
 // retireRestored sets r aside, unless another replica has taken its place. The leader then sends a new copy.

@@ -367,7 +367,7 @@ func (r *replica) applyConf(p *position, data []byte) error {
 // endIfUnwanted removes the replica if the user has ended the keepers.
 func (r *replica) endIfUnwanted() {
 	if st := r.current(); st.Index > 0 && len(st.Wanted) == 0 {
-		r.retire(r, endTicks*r.currentTick(), "the pool has no keepers any more")
+		r.retireEnded(r, endTicks*r.currentTick())
 	}
 }
 

@@ -39,6 +39,7 @@ type status struct {
 	Aside      []api.CopyAside // on its disk
 	Displaced  []string        // see Keeper.noteDisplaced
 	Remembered []Host          // see Config
+	Ended      []endedSet      // see ended.go
 
 	Pool         string // the node id of the member pool
 	ID, Epoch    uint64
@@ -63,6 +64,7 @@ func (k *Keeper) status() status {
 	dir := filepath.Dir(k.cfg.Dir)
 	s := status{Format: format, FreeBytes: k.cfg.FreeBytes(dir), RetainBytes: blob.DefaultCacheBytes(dir)}
 	k.describeCopy(&s)
+	s.Ended = k.endedSets()
 
 	r := k.replica.Load()
 	if r == nil {

@@ -110,7 +110,7 @@ func (o *keepOptions) confirmRecovery(ctx context.Context, e *cmdutil.Env, cl *c
 		return errors.New("this host is not a keeper; run this on a remaining keeper, see: scagent keep")
 	}
 
-	loss := fmt.Sprintf("the last entry of %s is %d; jobs and results that only the other keepers have will be lost", printable.Text(info.Name), k.Keepers[i].LastEntry)
+	loss := fmt.Sprintf("the last entry of %s is %d; jobs and results that only the other keepers have will be lost, and jobs that have ended or were cancelled since may run", printable.Text(info.Name), k.Keepers[i].LastEntry)
 	if o.yes {
 		e.InformOf(loss)
 	} else if !e.InTerminal || !e.Confirm(loss+". Continue with this host alone?") {

@@ -1,0 +1,69 @@
+package keeper
+
+import (
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/membership/wake"
+)
+
+// A keeper that was replaced while it was off still has its copy. If the user has ended the keepers meanwhile, no leader
+// remains to dismiss it. The last keepers therefore record the end, and a replica without a leader asks for that record.
+
+const (
+	// endedFile has the endedSets of this host, beside Config.Dir.
+	endedFile = "keepers-ended.json"
+	// maxEndedSets bounds that list. The oldest entries are dropped.
+	maxEndedSets = 32
+	// endQuestionInterval is the time between two questions of a replica without a leader.
+	endQuestionInterval = 2 * time.Second
+)
+
+// endedSet identifies keepers that the user has ended. A copy that was recovered separately has another epoch.
+type endedSet struct {
+	Pool  string `json:"pool"` // the node id of the member pool
+	Epoch uint64 `json:"epoch"`
+}
+
+func (r *replica) asEndedSet() endedSet { return endedSet{Pool: r.pool, Epoch: r.Epoch} }
+
+func (k *Keeper) endedPath() string { return filepath.Join(filepath.Dir(k.cfg.Dir), endedFile) }
+
+// endedSets returns the ends that this host has recorded.
+func (k *Keeper) endedSets() (sets []endedSet) {
+	home.ReadJSON(k.endedPath(), &sets) // without the file there are none
+	return sets
+}
+
+// retireEnded records the end of the keepers and removes r after a delay, unless another replica has taken its place.
+func (k *Keeper) retireEnded(r *replica, delay time.Duration) {
+	k.dispose(r, delay, func() error {
+		sets := append(k.endedSets(), r.asEndedSet())
+		newest := sets[max(0, len(sets)-maxEndedSets):]
+		if err := home.WriteJSON(k.endedPath(), newest); err != nil {
+			k.log().Warn("keeper: the end of the keepers cannot be recorded for former keepers that are off", "err", err)
+		}
+
+		k.log().Info("keeper: this host removes its copy of the jobs, because the pool has no keepers any more")
+		return k.remove()
+	})
+}
+
+// watchForMissedEnd removes r if it has no leader, and another of its keepers has recorded their end.
+func (k *Keeper) watchForMissedEnd(r *replica) {
+	for wake.Wait(r.ctx, time.After(endQuestionInterval)) {
+		if r.leader.Load() != 0 {
+			continue
+		}
+
+		st := r.current()
+		for _, s := range k.collectStatuses(r.ctx, view{}, st.hosts()).statuses {
+			if slices.Contains(s.Ended, r.asEndedSet()) {
+				k.retireEnded(r, 0)
+				return
+			}
+		}
+	}
+}
