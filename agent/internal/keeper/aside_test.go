@@ -57,7 +57,7 @@ func TestCopySetAsideAfterRecoveryOpensInAnotherCluster(t *testing.T) {
 			h.announced.Store(false)
 		}
 		reader := cutOff // its node is not the one that had the copy
-		reader.dir = filepath.Join(copies[0].Dir, copies[0].Host)
+		reader.dir = filepath.Join(copies[0].Dir, filepath.Base(reader.dir))
 		p := reader.newProcess()
 		wantError(t, p.Start(), "another -cluster")
 		p.cfg.Cluster = "aside"

@@ -93,7 +93,8 @@ func inCluster(t *testing.T, n int, test func(t *testing.T, c *cluster)) {
 		}
 		for i := range n {
 			name := fmt.Sprint("k", i+1)
-			h := &host{Host: Host{Node: name, Name: name}, c: c, dir: filepath.Join(dir, name)}
+			h := &host{Host: Host{Node: name, Name: name}, c: c, dir: filepath.Join(dir, name, "pool")}
+			c.must(os.Mkdir(filepath.Dir(h.dir), 0o700))
 			h.free.Store(1 << 40)
 			c.hosts = append(c.hosts, h)
 		}

@@ -53,6 +53,11 @@ func (k *Keeper) retireEnded(r *replica, delay time.Duration) {
 
 // watchForMissedEnd removes r if it has no leader, and another of its keepers has recorded their end.
 func (k *Keeper) watchForMissedEnd(r *replica) {
+	// This host has seen the end itself, so the user has put the copy back on purpose.
+	if slices.Contains(k.endedSets(), r.asEndedSet()) {
+		return
+	}
+
 	for wake.Wait(r.ctx, time.After(endQuestionInterval)) {
 		if r.leader.Load() != 0 {
 			continue

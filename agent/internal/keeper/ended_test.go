@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"os"
 	"testing"
 	"time"
 )
@@ -54,6 +55,29 @@ func TestEarlierEndDoesNotRemoveRecoveredCopy(t *testing.T) {
 
 		if survivor.replica() == nil {
 			t.Error("the recovered copy was removed")
+		}
+	})
+}
+
+func TestCopyRestoredAfterTheEndStays(t *testing.T) {
+	withKeepers(t, func(t *testing.T, c *cluster) {
+		restored := c.hosts[2]
+		backup := t.TempDir()
+		restored.kill()
+		c.must(os.CopyFS(backup, os.DirFS(restored.dir)))
+		restored.start()
+		c.awaitComplete(3)
+
+		c.must(c.hosts[0].process.Load().Set(t.Context(), Settings{}))
+		time.Sleep(time.Minute)
+
+		restored.kill()
+		c.must(os.CopyFS(restored.dir, os.DirFS(backup)))
+		restored.start()
+		time.Sleep(time.Minute)
+
+		if restored.replica() == nil {
+			t.Error("the restored copy was removed")
 		}
 	})
 }
