@@ -1,9 +1,11 @@
 package server
 
 import (
+	"bytes"
 	"encoding/json"
 	"io"
 	"net/http"
+	"strconv"
 
 	"github.com/scagent/scagent/agent/api/schema"
 )
@@ -17,7 +19,14 @@ func writeError(w http.ResponseWriter, err error) {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}
 
-	writeJSON(w, e.Status, schema.ErrorBody{Error: e})
+	// With its length, the answer is complete for the client even if the handler lingers.
+	var body bytes.Buffer
+	encoder(&body).Encode(schema.ErrorBody{Error: e}) // it has only strings
+	w.Header().Set("Content-Length", strconv.Itoa(body.Len()))
+
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(e.Status)
+	w.Write(body.Bytes()) // an error means that the client is gone
 }
 
 // answer writes v if err is nil, and returns err.

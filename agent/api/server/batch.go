@@ -43,23 +43,35 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 	// function has returned, and panics when it waits for the next request.
 	w.Header().Set("Connection", "close")
 
+	followed, err := h.openBatch(w, r)
+	if err != nil {
+		writeError(w, err)
+	}
+	if !followed {
+		linger(w, r)
+	}
+	return nil
+}
+
+// openBatch answers the request for a batch, unless it returns an error. followed reports that the answer was a stream.
+func (h *handler) openBatch(w http.ResponseWriter, r *http.Request) (followed bool, err error) {
 	// The head is read twice, because the whole body may go on to the keepers.
 	var begin bytes.Buffer
 	req, options, err := newBatchInput(io.TeeReader(r.Body, &begin), h.b).head(r.Context())
 	if err != nil {
-		return err
+		return false, err
 	}
 	if options.Command, err = typedCommand(r); err != nil {
-		return err
+		return false, err
 	}
 	if options.ClientHalt, err = clientHalt(r); err != nil {
-		return err
+		return false, err
 	}
 
 	body := io.MultiReader(&begin, r.Body)
 	if req.Detached && !options.Ephemeral {
 		if forwarded, err := h.o.Owners().submitToPool(w, r, &req.Options, func() io.Reader { return body }); forwarded {
-			return err
+			return false, err
 		}
 	}
 
@@ -74,7 +86,7 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 
 	b, f, err := h.b.APIBatch(req.Target, options, req.Limit)
 	if err != nil {
-		return err
+		return false, err
 	}
 
 	first := schema.Submitted{
@@ -91,7 +103,7 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 		if errors.As(err, &same) {
 			first, err = accepted(same.Run, err)
 		}
-		return answer(w, first, err)
+		return false, answer(w, first, err)
 	}
 	defer f.Close()
 
@@ -99,7 +111,7 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) error {
 		f.Notify()
 	}
 	followBatch(w, r, b, f, in, first, req.Kept)
-	return nil
+	return true, nil
 }
 
 // followBatch adds the tasks of the body to a batch while it writes the events of the batch. kept is BatchRequest.Kept.
