@@ -34,7 +34,7 @@ type Event struct {
 	Attempt  uint32
 	Stream   wire.Stream   // of EventOutput
 	Output   []byte        // of EventOutput; the receiver may keep it
-	Cut      int64         // of EventOutput: bytes missing inside Output, which is then the head and tail of a stream
+	Cut      int64         // of EventOutput: bytes missing before Output, or inside it between the head and the tail of a stream
 	Result   *tasks.Result // of EventResult; not to be changed
 	Text     string        // of EventNotice: one line
 	Failed   bool          // of EventAgain: the attempt before has failed, and Options.Retry runs the task again

@@ -1,6 +1,9 @@
 package follow
 
-import "hash/maphash"
+import (
+	"hash/maphash"
+	"slices"
+)
 
 // markSpacing is the divisor of an offset that gives the distance to the next mark. So a terabyte needs fewer than
 // 2,000 marks, and a difference shows at most 1/64 of its offset later, or at the end of the write that had it.
@@ -8,9 +11,8 @@ const markSpacing = 64
 
 // fingerprint recognizes a stream of bytes without storing it. The zero value is that of the empty stream.
 type fingerprint struct {
-	hash  maphash.Hash
-	size  int64
-	marks []mark // in ascending order; the last one is at size
+	prefix        // all of the stream
+	marks  []mark // in ascending order; the last one is at size
 }
 
 // mark has the hash of the bytes before an offset.
@@ -40,9 +42,8 @@ func (f *fingerprint) add(b []byte) {
 
 // comparison compares a stream with a fingerprint, which must not change meanwhile.
 type comparison struct {
-	hash  maphash.Hash
-	size  int64
-	ahead []mark // those that the stream has not reached
+	prefix        // the bytes so far
+	ahead  []mark // those that the stream has not reached
 }
 
 // compare begins a comparison with f.
@@ -50,6 +51,21 @@ func (f *fingerprint) compare() *comparison {
 	c := &comparison{ahead: f.marks}
 	c.hash.SetSeed(f.hash.Seed())
 	return c
+}
+
+// prefix is the state of the hash after the first bytes of a stream.
+type prefix struct {
+	hash maphash.Hash
+	size int64
+}
+
+// compareAfter begins a comparison with f behind a prefix that has the seed of f. It returns nil if f has no more bytes.
+func (f *fingerprint) compareAfter(p prefix) *comparison {
+	next := slices.IndexFunc(f.marks, func(m mark) bool { return m.offset > p.size })
+	if next < 0 {
+		return nil
+	}
+	return &comparison{prefix: p, ahead: f.marks[next:]}
 }
 
 // add compares the next bytes. It returns those behind the end of the fingerprint, and false if the streams differ.

@@ -67,7 +67,7 @@ func NewRawPrinter(s *Streams) Printer { return &rawPrinter{s} }
 
 // NewJSONPrinter returns a printer of results as JSON. With allEvents it prints the other events too.
 func NewJSONPrinter(s *Streams, allEvents bool) Printer {
-	return &jsonPrinter{json.NewEncoder(s.Out), allEvents}
+	return &jsonPrinter{s, json.NewEncoder(s.Out), allEvents}
 }
 
 // NewLinePrinter returns a printer of whole lines. With prefix, a line begins with the label of its task.
@@ -89,10 +89,11 @@ func returnedValue(t *api.TaskStatus) []byte {
 // rawPrinter prints the output of one task unchanged.
 type rawPrinter struct{ s *Streams }
 
-func (p *rawPrinter) Event(_ string, e *api.StreamEvent) {
+func (p *rawPrinter) Event(label string, e *api.StreamEvent) {
 	switch e.Type {
 	case api.StreamOutput:
 		p.s.WriterOf(e.Stream).Write(e.DataBase64)
+		p.s.noteCut(label, e)
 	case api.StreamResult:
 		p.s.WriterOf(Stdout).Write(returnedValue(e.Result))
 	}
@@ -102,11 +103,12 @@ func (p *rawPrinter) End() {}
 
 // jsonPrinter prints a line of JSON for each task or, with events, for each event.
 type jsonPrinter struct {
+	s      *Streams
 	enc    *json.Encoder
 	events bool
 }
 
-func (p *jsonPrinter) Event(_ string, e *api.StreamEvent) {
+func (p *jsonPrinter) Event(label string, e *api.StreamEvent) {
 	// A write error shows when the stream is flushed.
 	switch {
 	case e.Type == api.StreamResult && !p.events:
@@ -117,6 +119,7 @@ func (p *jsonPrinter) Event(_ string, e *api.StreamEvent) {
 		p.enc.Encode(&c)
 	case p.events:
 		p.enc.Encode(e)
+		p.s.noteCut(label, e)
 	}
 }
 
@@ -154,6 +157,7 @@ func (p *LinePrinter) Event(label string, e *api.StreamEvent) {
 	switch e.Type {
 	case api.StreamOutput:
 		p.printOutput(label, e.Index, e.Stream, e.DataBase64)
+		p.s.noteCut(label, e)
 	case api.StreamAgain:
 		p.dropPartials(e.Index, e.Stream)
 	case api.StreamResult:
@@ -253,76 +257,6 @@ func prefixLine(name, line string) string {
 	return lineStarts.ReplaceAllString(line, "${1}"+strings.ReplaceAll(name, "$", "$$")+"${2}")
 }
 
-// WholePrinter holds the output of a task back until the task ends, and then gives the output
-// of the last attempt to the inner printer. With keep, tasks are printed in the order of their
-// indexes, which begin at 0 and have no gaps.
-type WholePrinter struct {
-	inner Printer
-	keep  bool
-	tasks map[int]*wholeTask // not printed yet
-	Next  int                // with keep: the index that is printed next
-}
-
-// wholeTask is a task that is not printed yet.
-type wholeTask struct {
-	spool  Spool
-	label  string
-	result *api.StreamEvent // nil: the task has not ended
-}
-
-func NewWholePrinter(inner Printer, keep bool) *WholePrinter {
-	return &WholePrinter{inner: inner, keep: keep, tasks: map[int]*wholeTask{}}
-}
-
-func (p *WholePrinter) Event(label string, e *api.StreamEvent) {
-	t := lists.Entry(p.tasks, e.Index)
-	switch e.Type {
-	case api.StreamOutput:
-		t.spool.Add(e.Stream, e.DataBase64)
-	case api.StreamAgain:
-		t.spool.Close()
-	case api.StreamResult:
-		t.label = label
-		t.result = e
-		if !p.keep {
-			p.print(e.Index, t)
-			return
-		}
-
-		for t := p.tasks[p.Next]; t != nil && t.result != nil; t = p.tasks[p.Next] {
-			p.print(p.Next, t)
-			p.Next++
-		}
-	}
-}
-
-// print gives a task that has ended to the inner printer.
-func (p *WholePrinter) print(index int, t *wholeTask) {
-	e := *t.result
-	e.Type = api.StreamOutput
-	t.spool.replay(func(stream string, data []byte) {
-		e.Stream = stream
-		e.DataBase64 = data
-		p.inner.Event(t.label, &e)
-	})
-
-	p.inner.Event(t.label, t.result)
-	t.spool.Close()
-	delete(p.tasks, index)
-}
-
-// End prints the ended tasks that were waiting for an earlier task.
-func (p *WholePrinter) End() {
-	for _, index := range slices.Sorted(maps.Keys(p.tasks)) {
-		if t := p.tasks[index]; t.result != nil {
-			p.print(index, t)
-		} else {
-			t.spool.Close()
-		}
-	}
-	p.inner.End()
-}
-
 // foldPrinter prints equal outputs once, after the names of the workers that wrote them.
 // It compares standard output and standard error separately, and prints at the end. All
 // events of a task must come before those of the next one, so it is the inner printer of a
@@ -355,6 +289,7 @@ func (p *foldPrinter) Event(label string, e *api.StreamEvent) {
 	switch e.Type {
 	case api.StreamOutput:
 		p.add(e.Stream, e.DataBase64)
+		p.lines.s.noteCut(label, e)
 	case api.StreamResult:
 		if v := returnedValue(e.Result); v != nil {
 			p.add(Stdout, v)

@@ -1,6 +1,8 @@
 package follow
 
 import (
+	"slices"
+
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
@@ -14,22 +16,38 @@ import (
 type repeatFilter struct {
 	inner  Printer
 	s      *Streams
-	advice string                    // see Format.Advice
-	tasks  map[int]*[2]printedStream // by index and StreamIndex; tasks that have not ended
+	advice string               // see Format.Advice
+	tasks  map[int]*printedTask // by index; tasks that have not ended
+}
+
+// printedTask is what the user has seen of a task.
+type printedTask struct {
+	attempt uint32           // of the last output, or the one that the last event "again" has named
+	streams [2]printedStream // by StreamIndex
 }
 
 // printedStream is what the user has seen of one stream of a task.
 type printedStream struct {
 	printed fingerprint
+	overlap overlap     // of the present attempt
 	repeat  *comparison // with printed; nil: new bytes are printed at once
-	held    Spool       // the bytes that repeat has got
-	attempt uint32      // the one that has written them
+	held    Spool       // the bytes that have arrived for repeat
+	heldCut int64       // the bytes that are missing in held
+	left    []leftStream
+}
+
+// leftStream says how far an attempt had come when the events turned to another one. It applies as long as the printed
+// stream only grows.
+type leftStream struct {
+	attempt  uint32
+	overlap  overlap
+	compared prefix
 }
 
 // NewRepeatFilter returns a printer that gives each byte to inner only once, if a task starts again after a loss or a
 // move and repeats its output. advice is as in Format.
 func NewRepeatFilter(inner Printer, s *Streams, advice string) Printer {
-	return &repeatFilter{inner: inner, s: s, advice: advice, tasks: map[int]*[2]printedStream{}}
+	return &repeatFilter{inner: inner, s: s, advice: advice, tasks: map[int]*printedTask{}}
 }
 
 func (p *repeatFilter) Event(label string, e *api.StreamEvent) {
@@ -65,37 +83,79 @@ func (p *repeatFilter) End() {
 func (p *repeatFilter) expectRepeat(label string, e *api.StreamEvent) {
 	p.s.Note("%s: starts again, attempt %d; output that it repeats is printed only once", label, e.Attempt)
 
-	streams := lists.Entry(p.tasks, e.Index)
-	for i := range streams {
-		stream := &streams[i]
-		stream.stopComparing()
-		stream.attempt = e.Attempt
-		if stream.printed.size > 0 {
-			stream.repeat = stream.printed.compare()
+	lists.Entry(p.tasks, e.Index).turnTo(e.Attempt)
+}
+
+// turnTo prepares t for the output of an attempt from its beginning.
+func (t *printedTask) turnTo(attempt uint32) {
+	for i := range t.streams {
+		stream := &t.streams[i]
+		if attempt != t.attempt {
+			stream.leave(t.attempt)
 		}
+		stream.enter(attempt)
+	}
+	t.attempt = attempt
+}
+
+// leave remembers how far the present attempt has come.
+func (s *printedStream) leave(attempt uint32) {
+	left := leftStream{attempt: attempt, overlap: s.overlap, compared: s.printed.prefix}
+	if s.repeat != nil {
+		left.compared = s.repeat.prefix
+	}
+
+	if left.compared.size > 0 {
+		s.left = append(s.left[max(0, len(s.left)+1-maxLeft):], left)
+	}
+}
+
+// enter begins the comparison for an attempt, or continues it if the attempt was left before.
+func (s *printedStream) enter(attempt uint32) {
+	s.stopComparing()
+	s.overlap = overlap{}
+
+	i := slices.IndexFunc(s.left, func(left leftStream) bool { return left.attempt == attempt })
+	switch {
+	case i >= 0:
+		s.overlap = s.left[i].overlap
+		s.overlap.rewind()
+		s.repeat = s.printed.compareAfter(s.left[i].compared)
+		s.left = slices.Delete(s.left, i, i+1)
+	case s.printed.size > 0:
+		s.repeat = s.printed.compare()
 	}
 }
 
 // output prints the bytes of an event that are new.
 func (p *repeatFilter) output(label string, e *api.StreamEvent) {
-	stream := &lists.Entry(p.tasks, e.Index)[StreamIndex(e.Stream)]
+	t := lists.Entry(p.tasks, e.Index)
+	if e.Attempt != t.attempt { // no event "again" follows an attempt without output
+		t.turnTo(e.Attempt)
+	}
+
+	stream := &t.streams[StreamIndex(e.Stream)]
+	fresh := stream.overlap.trim(e)
 	if stream.repeat == nil {
-		p.print(label, stream, e)
+		p.print(label, stream, &fresh)
 		return
 	}
 
-	rest, same := stream.repeat.add(e.DataBase64)
+	rest, same := stream.repeat.add(fresh.DataBase64)
 	switch {
+	case fresh.CutBytes > 0:
+		p.printAgain(label, stream, e, "which cannot be compared because a part of the new output was not kept")
+		p.print(label, stream, e)
 	case !same:
 		p.printAgain(label, stream, e, "which differs")
 		p.print(label, stream, e)
 	case stream.repeat.complete():
 		stream.stopComparing()
-		fresh := *e
 		fresh.DataBase64 = rest
 		p.print(label, stream, &fresh)
 	default:
 		stream.held.Add(e.Stream, e.DataBase64)
+		stream.heldCut += e.CutBytes
 		if stream.held.full { // it would grow in memory
 			p.printAgain(label, stream, e, "which cannot be compared without room in the temporary directory")
 		}
@@ -104,19 +164,19 @@ func (p *repeatFilter) output(label string, e *api.StreamEvent) {
 
 // settle handles the streams that are shorter than the printed ones when an attempt has ended by itself.
 func (p *repeatFilter) settle(label string, end *api.StreamEvent) {
-	streams := p.tasks[end.Index]
-	if streams == nil {
+	t := p.tasks[end.Index]
+	if t == nil {
 		return
 	}
 
 	for i, name := range streamNames {
-		stream := &streams[i]
+		stream := &t.streams[i]
 		isSilentStderr := name == Stderr && stream.held.Count == 0 // a stopped attempt often complains there
 		if stream.repeat == nil || isSilentStderr {
 			continue
 		}
 
-		e := api.StreamEvent{Type: api.StreamOutput, Index: end.Index, Attempt: stream.attempt, Stream: name}
+		e := api.StreamEvent{Type: api.StreamOutput, Index: end.Index, Attempt: t.attempt, Stream: name}
 		p.printAgain(label, stream, &e, "which differs")
 	}
 }
@@ -131,10 +191,15 @@ func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api
 	p.inner.Event(label, &api.StreamEvent{Type: api.StreamAgain, Index: like.Index, Stream: like.Stream})
 
 	stream.printed = fingerprint{}
+	stream.overlap.had = 0
+	stream.left = nil
+
 	e := *like
+	e.CutBytes = stream.heldCut
 	stream.held.replay(func(_ string, data []byte) {
 		e.DataBase64 = data
 		p.print(label, stream, &e)
+		e.CutBytes = 0
 	})
 	stream.stopComparing()
 }
@@ -147,9 +212,9 @@ func (p *repeatFilter) print(label string, stream *printedStream, e *api.StreamE
 
 // forget drops what is known about the output of a task.
 func (p *repeatFilter) forget(index int) {
-	if streams := p.tasks[index]; streams != nil {
-		for i := range streams {
-			streams[i].stopComparing()
+	if t := p.tasks[index]; t != nil {
+		for i := range t.streams {
+			t.streams[i].stopComparing()
 		}
 	}
 	delete(p.tasks, index)
@@ -158,6 +223,7 @@ func (p *repeatFilter) forget(index int) {
 func (s *printedStream) stopComparing() {
 	s.repeat = nil
 	s.held.Close()
+	s.heldCut = 0
 }
 
 // againNotes precedes a printer without a repeatFilter, and says when a task starts again.

@@ -115,3 +115,10 @@ func (s *Streams) Remark(label string, t *api.TaskStatus) {
 func (s *Streams) NoteAgain(label string, attempt uint32) {
 	s.Note("%s: starts again, attempt %d; ignore its earlier output", label, attempt)
 }
+
+// noteCut says how many bytes are missing in the output of an event, if any.
+func (s *Streams) noteCut(label string, e *api.StreamEvent) {
+	if e.CutBytes > 0 {
+		s.Note("%s: %d bytes of %s were cut out of the middle", label, e.CutBytes, streamNames[StreamIndex(e.Stream)])
+	}
+}

@@ -161,6 +161,7 @@ func (l *LogPrinter) Event(e *api.StreamEvent) {
 			again.Type = api.StreamAgain
 			again.Stream = ""
 			again.DataBase64 = nil
+			again.CutBytes = 0
 			again.Result = nil
 			l.Printer.Event(label, &again)
 		}
@@ -224,8 +225,7 @@ func (l *LogPrinter) wants(stream string) bool {
 	return l.Options.Stream == "both" || l.Options.Stream == stream
 }
 
-// output prints the part of an event's output that was not printed before, and reports how much of
-// it the agent has not kept.
+// output prints the part of an event's output that was not printed before.
 func (l *LogPrinter) output(label string, t *Logged, e *api.StreamEvent) {
 	i := follow.StreamIndex(e.Stream)
 	t.arrived[i] += e.CutBytes + int64(len(e.DataBase64))
@@ -242,12 +242,8 @@ func (l *LogPrinter) output(label string, t *Logged, e *api.StreamEvent) {
 	}
 	t.printed[i] = t.arrived[i]
 
-	if !l.wants(e.Stream) {
-		return
-	}
-	l.Printer.Event(label, e)
-	if e.CutBytes > 0 {
-		l.Out.Note("%s: %d bytes of %s were cut out of the middle", label, e.CutBytes, printable.Text(e.Stream))
+	if l.wants(e.Stream) {
+		l.Printer.Event(label, e)
 	}
 }
 

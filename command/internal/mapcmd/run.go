@@ -242,7 +242,7 @@ func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
 
 	switch e.Type {
 	case api.StreamOutput:
-		job.received += int64(len(e.DataBase64))
+		job.received += e.CutBytes + int64(len(e.DataBase64))
 	case api.StreamAgain:
 		job.received = 0
 	case api.StreamResult:

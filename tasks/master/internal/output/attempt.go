@@ -24,6 +24,7 @@ type Attempt struct {
 	Credited uint64        // how many of them no longer count against the worker's window
 	chunks   []Chunk       // the bytes from the offset read on
 	unstored uint64        // the end of the last bytes that are in no chunk
+	gaps     [3]int64      // by wire.Stream: the bytes that the worker has dropped since the last ones that arrived
 
 	bookmark    []Chunk // the backlog at the call of Bookmark
 	bookmarkEnd uint64  // the offset at that call
@@ -34,7 +35,7 @@ type Chunk struct {
 	Offset uint64
 	Stream wire.Stream
 	Data   []byte
-	Cut    int64 // bytes missing inside data; if not 0, data is the head and tail of a stream
+	Cut    int64 // missing bytes, which precede Data, or lie between the head and the tail of a stream
 }
 
 // Of returns the output in the result of an ended task, or nil if there is none.
@@ -76,8 +77,9 @@ func (o *Attempt) Add(s wire.Stream, b []byte, followed bool) {
 	o.streams[s].add(b)
 	o.order.add(s, b)
 	if followed {
-		o.chunks = append(o.chunks, Chunk{Offset: o.Received, Stream: s, Data: append([]byte(nil), b...)})
+		o.chunks = append(o.chunks, Chunk{Offset: o.Received, Stream: s, Data: append([]byte(nil), b...), Cut: o.gaps[s]})
 	}
+	o.gaps[s] = 0
 	o.Received += uint64(len(b))
 	if !followed {
 		o.unstored = o.Received
@@ -125,6 +127,7 @@ func (o *Attempt) After(offset uint64) Chunk {
 			if offset > c.Offset {
 				c.Data = c.Data[offset-c.Offset:]
 				c.Offset = offset
+				c.Cut = 0
 			}
 			return c
 		}

@@ -12,6 +12,7 @@ func (o *Attempt) Drop(s wire.Stream, total int64) (gap int64) {
 	}
 
 	stream.dropped = total
+	o.gaps[s] += gap
 	stream.skip(uint64(gap))
 	o.order.last[newer][s-wire.Stdout] += uint64(gap)
 	return gap

@@ -1,0 +1,140 @@
+package follow
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/lists"
+)
+
+// WholePrinter holds the output of a task back until the task ends, and then gives the output
+// of the attempt that counts to the inner printer. With keep, tasks are printed in the order of their
+// indexes, which begin at 0 and have no gaps.
+type WholePrinter struct {
+	inner Printer
+	keep  bool
+	tasks map[int]*wholeTask // not printed yet
+	Next  int                // with keep: the index that is printed next
+}
+
+// wholeTask is a task that is not printed yet.
+type wholeTask struct {
+	shown  heldAttempt
+	left   []heldAttempt // earlier ones, which may return
+	label  string
+	result *api.StreamEvent // nil: the task has not ended
+}
+
+// heldAttempt is the output of an attempt.
+type heldAttempt struct {
+	number   uint32
+	spool    Spool
+	overlaps [2]overlap // by StreamIndex
+	cut      [2]int64   // the bytes that are missing in spool
+}
+
+func NewWholePrinter(inner Printer, keep bool) *WholePrinter {
+	return &WholePrinter{inner: inner, keep: keep, tasks: map[int]*wholeTask{}}
+}
+
+func (p *WholePrinter) Event(label string, e *api.StreamEvent) {
+	t := lists.Entry(p.tasks, e.Index)
+	switch e.Type {
+	case api.StreamOutput:
+		if e.Attempt != t.shown.number { // no event "again" follows an attempt without output
+			t.turnTo(e.Attempt, true)
+		}
+		t.shown.add(e)
+	case api.StreamAgain:
+		t.turnTo(e.Attempt, !e.Failed)
+	case api.StreamResult:
+		t.dropLeft()
+		t.label = label
+		t.result = e
+		if !p.keep {
+			p.print(e.Index, t)
+			return
+		}
+
+		for t := p.tasks[p.Next]; t != nil && t.result != nil; t = p.tasks[p.Next] {
+			p.print(p.Next, t)
+			p.Next++
+		}
+	}
+}
+
+// print gives a task that has ended to the inner printer.
+func (p *WholePrinter) print(index int, t *wholeTask) {
+	e := *t.result
+	e.Type = api.StreamOutput
+	t.shown.spool.replay(func(stream string, data []byte) {
+		cut := &t.shown.cut[StreamIndex(stream)]
+		e.Stream = stream
+		e.DataBase64 = data
+		e.CutBytes = *cut
+		p.inner.Event(t.label, &e)
+		*cut = 0
+	})
+
+	p.inner.Event(t.label, t.result)
+	t.shown.spool.Close()
+	delete(p.tasks, index)
+}
+
+// End prints the ended tasks that were waiting for an earlier task.
+func (p *WholePrinter) End() {
+	for _, index := range slices.Sorted(maps.Keys(p.tasks)) {
+		if t := p.tasks[index]; t.result != nil {
+			p.print(index, t)
+		} else {
+			t.shown.spool.Close()
+			t.dropLeft()
+		}
+	}
+	p.inner.End()
+}
+
+// turnTo prepares t for the output of an attempt from its beginning. mayReturn says that the present one may still be open.
+func (t *wholeTask) turnTo(attempt uint32, mayReturn bool) {
+	present := t.shown
+	t.shown = heldAttempt{number: attempt}
+
+	if i := slices.IndexFunc(t.left, func(a heldAttempt) bool { return a.number == attempt }); i >= 0 {
+		t.shown = t.left[i]
+		t.left = slices.Delete(t.left, i, i+1)
+		for i := range t.shown.overlaps {
+			t.shown.overlaps[i].rewind()
+		}
+	}
+
+	if mayReturn && present.number != attempt && present.spool.Count > 0 {
+		t.left = append(t.left, present)
+	} else {
+		present.spool.Close()
+	}
+
+	if len(t.left) > maxLeft {
+		t.left[0].spool.Close()
+		t.left = slices.Delete(t.left, 0, 1)
+	}
+}
+
+// dropLeft drops the output of the attempts that are not shown.
+func (t *wholeTask) dropLeft() {
+	for i := range t.left {
+		t.left[i].spool.Close()
+	}
+	t.left = nil
+}
+
+// add appends the bytes of an event that a does not have.
+func (a *heldAttempt) add(e *api.StreamEvent) {
+	i := StreamIndex(e.Stream)
+	fresh := a.overlaps[i].trim(e)
+
+	a.cut[i] += fresh.CutBytes
+	if len(fresh.DataBase64) > 0 {
+		a.spool.Add(e.Stream, fresh.DataBase64)
+	}
+}

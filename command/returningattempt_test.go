@@ -1,0 +1,177 @@
+package command_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/port/memnet"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+// writer is the program of an attempt, which prints what the test gives it.
+type writer struct {
+	node  int
+	texts chan string // the program succeeds when this is closed
+}
+
+// print lets the program write a text, and waits until followers can have it.
+func (w *writer) print(text string) {
+	w.texts <- text
+	time.Sleep(time.Second)
+}
+
+// writingHost is a host in memory whose programs are writers.
+type writingHost struct {
+	*memnet.Host
+	node    int
+	started chan *writer
+}
+
+func (h writingHost) RunProgram(ctx context.Context, a *tasks.Attempt, _ *process.Spec) tasks.Outcome {
+	w := &writer{node: h.node, texts: make(chan string, 10)}
+	h.started <- w
+
+	for {
+		select {
+		case text, more := <-w.texts:
+			if !more {
+				return tasks.Outcome{}
+			}
+			io.WriteString(a.Stdout, text)
+		case <-ctx.Done():
+			return (&process.Exit{Stopped: process.Reason(ctx)}).Outcome(ctx)
+		}
+	}
+}
+
+// followWriters runs a command line beside play, which gets the programs as they start. "logs" follows a detached task.
+func followWriters(t *testing.T, line string, play func(p *pool, started <-chan *writer)) (got answer) {
+	synctest.Test(t, func(t *testing.T) {
+		started := make(chan *writer, 10)
+		p := &pool{t: t}
+		p.Cluster = agenttest.New(t, 3, agenttest.KeepState(t), func(i int, cfg *agent.Config) {
+			cfg.Network = writingHost{cfg.Network.(*memnet.Host), i, started}
+			if i == submitter {
+				cfg.Roles = []membership.Role{membership.RoleMaster}
+			}
+		})
+		p.api = p.Agent(submitter).APIHandler()
+		p.WaitMembers(t)
+
+		args := strings.Fields(line)
+		if args[0] == "logs" {
+			args = append(args, strings.TrimSpace(p.scagent("submit", "-q", "-detach", "write").stdout))
+		}
+
+		ended := make(chan answer)
+		go func() { ended <- p.scagent(args...) }()
+		time.Sleep(time.Second)
+
+		play(p, started)
+		got = <-ended
+	})
+	return got
+}
+
+// isolate cuts a worker off from all other hosts, until HealAll.
+func (p *pool) isolate(node int) {
+	for i := 1; i <= p.Len(); i++ {
+		if i != node {
+			p.Cut(i, node)
+		}
+	}
+}
+
+// numberedLines returns the lines with the numbers from first up to end, each of 100 bytes.
+func numberedLines(first, end int) string {
+	var b strings.Builder
+	for i := first; i < end; i++ {
+		fmt.Fprintf(&b, "%099d\n", i)
+	}
+	return b.String()
+}
+
+// olderWins lets the first attempt print before its worker is cut off, then the second one. The first returns, prints the
+// rest, and succeeds.
+func olderWins(before, second, rest string) func(*pool, <-chan *writer) {
+	return func(p *pool, started <-chan *writer) {
+		older := <-started
+		older.print(before)
+		p.isolate(older.node)
+
+		(<-started).print(second)
+		p.Net.HealAll()
+		time.Sleep(time.Minute)
+
+		older.print(rest)
+		close(older.texts)
+	}
+}
+
+func TestOlderAttemptWinsWithAllOfItsLongOutput(t *testing.T) {
+	before, rest := numberedLines(0, 15_000), numberedLines(15_000, 17_000)
+	whole := before + rest
+
+	printers := []string{"submit write", "map -lb write ::: a", "logs -f"}
+	holders := []string{"submit -group write", "map write ::: a"}
+	all := append(printers, holders...)
+
+	for _, c := range []struct {
+		name   string
+		second string
+		lines  []string
+	}{
+		{"the newer one is behind", numberedLines(0, 100), all},
+		{"the newer one is ahead", numberedLines(0, 16_000), all},
+		{"the newer one is silent", "", all},
+		{"the newer one differs", "other\n", holders},
+	} {
+		for _, line := range c.lines {
+			t.Run(c.name+"/"+line, func(t *testing.T) {
+				got := followWriters(t, line, olderWins(before, c.second, rest))
+				warns := strings.Contains(got.stderr, "ignore") || strings.Contains(got.stderr, "cut out")
+				if got.status != 0 || got.stdout != whole || warns {
+					t.Errorf("status %d, %d bytes, and the messages %q; want the %d bytes of one attempt, and no warning", got.status, len(got.stdout), got.stderr, len(whole))
+				}
+			})
+		}
+	}
+}
+
+func TestOlderAttemptThatIsPrintedAgainNamesItsCut(t *testing.T) {
+	before, other := numberedLines(0, 15_000), numberedLines(1, 1000)
+	got := followWriters(t, "submit write", olderWins(before, other, "end\n"))
+
+	stored := before[:64<<10] + before[len(before)-960<<10:]
+	note := fmt.Sprint(len(before)-len(stored), " bytes of stdout were cut out")
+	if want := before + other + stored + "end\n"; got.stdout != want || strings.Count(got.stderr, note) != 1 {
+		t.Errorf("%d bytes, and the messages %q; want %d, and %q", len(got.stdout), got.stderr, len(want), note)
+	}
+}
+
+func TestLogsNamesOutputThatWorkerHasDropped(t *testing.T) {
+	whole := numberedLines(0, 30_000)
+	got := followWriters(t, "logs -f", func(p *pool, started <-chan *writer) {
+		w := <-started
+		p.isolate(submitter)
+		time.Sleep(10 * time.Second)
+
+		w.print(whole)
+		p.Net.HealAll()
+		time.Sleep(time.Minute)
+		close(w.texts)
+	})
+
+	if note := fmt.Sprint(len(whole)-len(got.stdout), " bytes of stdout were cut out"); !strings.Contains(got.stderr, note) {
+		t.Errorf("logs prints %d of %d bytes, and says %q; want %q", len(got.stdout), len(whole), got.stderr, note)
+	}
+}
