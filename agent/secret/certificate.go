@@ -166,8 +166,25 @@ func isDNSName(s string) bool {
 
 var errStranger = errors.New("its certificate was issued with another secret")
 
-// verify returns the node that leaf identifies, if one of the secret's authorities issued it.
+// maxVerified is the number of certificates whose check a secret remembers.
+const maxVerified = 2048
+
+// verify returns the node that leaf identifies, if one of the secret's authorities issued it. Each request on a
+// connection asks, so the signature of a good certificate is checked only once.
 func (s *Secret) verify(leaf *x509.Certificate) (Peer, error) {
+	key := sha256.Sum256(leaf.Raw)
+	if peer, ok := s.verified.Get(key); ok {
+		return peer.(Peer), nil
+	}
+
+	peer, err := s.checkIssuer(leaf)
+	if err == nil {
+		s.verified.Add(key, peer)
+	}
+	return peer, err
+}
+
+func (s *Secret) checkIssuer(leaf *x509.Certificate) (Peer, error) {
 	node, err := NodeID(leaf.PublicKey)
 	if err != nil {
 		return Peer{}, err

@@ -13,6 +13,8 @@ import (
 	"hash/crc32"
 	"strings"
 	"sync"
+
+	lru "github.com/hashicorp/golang-lru"
 )
 
 const (
@@ -41,6 +43,7 @@ type Secret struct {
 
 	// authorities returns the result of makeAuthorities, which all connections share.
 	authorities func() [2]authority
+	verified    *lru.Cache // the Peer of each certificate that verify has accepted, by its hash
 }
 
 // New returns a new secret.
@@ -50,9 +53,16 @@ func New() *Secret {
 	return fromSeed(seed)
 }
 
-func fromSeed(seed []byte) *Secret {
+// newSecret returns a secret without its keys.
+func newSecret(seed []byte) *Secret {
 	s := &Secret{seed: seed}
 	s.authorities = sync.OnceValue(s.makeAuthorities)
+	s.verified, _ = lru.New(maxVerified) // only a size of 0 is an error
+	return s
+}
+
+func fromSeed(seed []byte) *Secret {
+	s := newSecret(seed)
 
 	derive := func(to []byte, info string) {
 		key, err := hkdf.Key(sha256.New, seed, []byte("scagent/v1"), info, len(to))
@@ -146,8 +156,7 @@ func Parse(text string) (*Secret, error) {
 }
 
 func fromToken(b []byte) *Secret {
-	s := &Secret{}
-	s.authorities = sync.OnceValue(s.makeAuthorities)
+	s := newSecret(nil)
 
 	for _, part := range [][]byte{s.cluster[:], s.gossip[:], s.tag[:], s.discovery[:]} {
 		b = b[copy(part, b):]
