@@ -420,3 +420,26 @@ func TestCheckpointWithMoreRunningTimeWins(t *testing.T) {
 		p.wantFiles(map[string]string{"state": "older again"})
 	})
 }
+
+func TestFetchPutsResultsOfMapWhereMapDoes(t *testing.T) {
+	for flags, want := range map[string]map[string]string{
+		"-out {}.out -checkpoint state": {"a.out": "result"},
+		"-out {}.o* -checkpoint state":  {"a.out": "result"},
+		"-out {}.out -out log":          {"a.out": "result", "1/log": "log"},
+	} {
+		t.Run(flags, func(t *testing.T) {
+			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+				id := p.run(0, "map -q -detach %s train ::: a", flags)
+
+				r := p.next("")
+				r.write("a.out", "result")
+				r.write("log", "log")
+				r.exit <- 0
+
+				p.run(0, "wait %s", id)
+				p.run(0, "fetch %s", id)
+				p.wantFiles(want)
+			})
+		})
+	}
+}

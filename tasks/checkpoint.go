@@ -45,7 +45,7 @@ type SavedCheckpoint struct {
 	SavedAt time.Time // by the master's clock
 	Attempt uint32    // that has saved it
 	Worker  string    // name of the worker of that attempt
-	// Place is the directory for its files on the submitter's host, as Origin.Places has it for "".
+	// Place is the directory for its files on the submitter's host, as Origin.Places has it.
 	Place string
 
 	// Problem says why the latest state of the task is not saved. It is empty if no such reason is known.
@@ -101,3 +101,6 @@ func CheckCheckpointPath(name string) error {
 	}
 	return CheckRemoteName(name)
 }
+
+// CheckpointPlace is the key of Origin.Places for the files of the checkpoint. No file has this name.
+const CheckpointPlace = "/"

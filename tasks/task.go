@@ -139,7 +139,7 @@ type Origin struct {
 	// replacement strings get it as their last argument.
 	Separate bool `json:"separate,omitempty"`
 	// Places has the paths that files of the task get on the submitter's host, by their path in the work directory.
-	// The path "" stands for all others. Without a place, a file keeps its path.
+	// The path "" stands for all others, and CheckpointPlace for the checkpoint. Without a place, a file keeps its path.
 	Places map[string]string `json:"places,omitempty"`
 	// On is the name or id of the only worker that may run this task of a batch.
 	On string `json:"on,omitempty"`

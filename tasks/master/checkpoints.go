@@ -59,7 +59,7 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 	}
 
 	if what, err := wire.DecodeTask(t.Spec); err == nil && what.Origin != nil {
-		c.Place = what.Origin.Places[""]
+		c.Place = cmp.Or(what.Origin.Places[tasks.CheckpointPlace], what.Origin.Places[""])
 	}
 
 	cs.add(c)

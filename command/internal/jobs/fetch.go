@@ -157,6 +157,10 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 	var places []transfer.Place
 	sub := "" // for files without a place
 	for name, at := range origin.Places {
+		if name == tasks.CheckpointPlace {
+			continue
+		}
+
 		switch at, err := f.allowed(at); {
 		case err != nil:
 			return err

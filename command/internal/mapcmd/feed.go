@@ -149,13 +149,18 @@ func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
 		origin.Seq = in.Seq
 	}
 
+	ownDir := filepath.Join(m.o.OutDir, strconv.Itoa(in.Seq))
+	othersMove := len(m.o.Outputs) > 0
+	if othersMove {
+		origin.Places[""] = ownDir
+	}
+	if t.Checkpoint != nil {
+		origin.Places[tasks.CheckpointPlace] = ownDir
+	}
 	for _, p := range job.places {
-		if p.Here != filepath.FromSlash(p.Name) {
+		if othersMove || p.Here != filepath.FromSlash(p.Name) {
 			origin.Places[p.Name] = p.Here
 		}
-	}
-	if len(m.o.Outputs) > 0 || t.Checkpoint != nil {
-		origin.Places[""] = filepath.Join(m.o.OutDir, strconv.Itoa(in.Seq))
 	}
 
 	isEmpty := origin.Values == nil && len(origin.Places) == 0 && !origin.Separate && origin.Seq == 0 && origin.On == ""
