@@ -76,6 +76,16 @@ func (p *Pool) reportDead(name string, incarnation uint32) {
 	})
 }
 
+// staleReportTime is how long a process that has returned may still gossip what it concluded while it was cut off.
+const staleReportTime = 30 * time.Second
+
+// wasCutOff reports whether a process is suspect or failed, or has just returned. The guard turns its death reports into
+// suspicions, which healthy members refute before anybody lists them as failed.
+func (p *Pool) wasCutOff(name string) bool {
+	proc, known := p.processOf(name)
+	return known && (proc.status() != Alive || time.Since(proc.returnedAt) < staleReportTime)
+}
+
 // firstIncarnation is the incarnation with which memberlist starts a process.
 const firstIncarnation = 1
 

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"fmt"
 	"slices"
 	"syscall"
 	"testing"
@@ -97,4 +98,34 @@ func TestSuspectOfAnotherNodeFailsWhenItRefusesAConnection(t *testing.T) {
 		// A probe of memberlist would need a second.
 		within(t, 700*time.Millisecond, "the suspect has failed", func() bool { return observer.status(victim.config.ID) == Failed })
 	})
+}
+
+// A node that is cut off finds all others dead, and may still have these reports to send when it returns.
+func TestReturningNodeDoesNotMakeOthersFail(t *testing.T) {
+	t.Parallel()
+	for outage := 10 * time.Second; outage <= 30*time.Second; outage += time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLab(t)
+			const count = 5
+			nodes := l.pool(count, nil)
+			time.Sleep(5 * time.Second)
+
+			away, others := nodes[0], nodes[1:]
+			for _, n := range others {
+				l.net.Cut(n.ip, away.ip)
+			}
+			time.Sleep(outage)
+			l.net.HealAll()
+			time.Sleep(5 * time.Second)
+			within(t, time.Minute, "all see all", func() bool { return allSee(nodes, count) })
+
+			for _, n := range others {
+				for _, other := range others {
+					if event := fmt.Sprintf("%s %s", WorkerUnavailable, other.config.Name); slices.Contains(n.seenEvents(), event) {
+						t.Errorf("after an outage of %v of %s, %s reports %q", outage, away.config.Name, n.config.Name, event)
+					}
+				}
+			}
+		})
+	}
 }

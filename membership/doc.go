@@ -26,6 +26,7 @@
 // refutes the suspicion within some seconds. Alive and Suspect members count as present. memberlist has no
 // callbacks for suspicions, and does not report reliably whether a dead node has left. The guard, which checks all
 // packets, therefore detects suspicions in them, and nodes that leave send a message of this package (mailLeave).
+// A node that was cut off has found healthy members dead, so its death reports count only as suspicions (dead.go).
 //
 // A member that left is listed for a minute. A failed member is listed for an hour, and this node tries to reach
 // it for 72 hours. ForceLeave removes it at once. The removal is gossiped; members that were partitioned learn of

@@ -140,6 +140,7 @@ func (p *Pool) newGuard() *guard.Guard {
 		MaxStreamNodes:  MaxMembers * 5 / 4, // includes nodes that died recently
 		AddrOf:          GossipAddr,
 		IsMember:        p.isAlive,
+		WasCutOff:       p.wasCutOff,
 		OnPing:          func(string, netip.AddrPort) {}, // the transport of a pool without a secret replaces it
 		OnAck:           p.receiveCensus,
 		OnState:         p.observe,

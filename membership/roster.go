@@ -29,6 +29,8 @@ type process struct {
 	since          time.Time // last change of alive
 	left           bool      // it is dead, and has left or was removed
 
+	returnedAt time.Time // when it was last found alive after it had failed; zero: never
+
 	leaveAt   time.Time // arrival of its leave message; zero: none
 	removedAt time.Time // when ForceLeave removed it; zero: never
 
@@ -140,6 +142,8 @@ func (r *roster) markAlive(name string, m *meta, now time.Time) {
 		slices.SortFunc(list, func(a, b *process) int { return guard.CompareBoots(a.boot, b.boot) })
 		r.nodes[id] = list
 		r.tags[TagOf(id)] = id
+	} else if !p.alive {
+		p.returnedAt = now
 	}
 
 	if !p.alive {

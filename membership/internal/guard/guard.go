@@ -15,6 +15,9 @@ type Guard struct {
 	// IsMember reports whether a name in gossip is that of a live member.
 	IsMember func(name string) bool
 
+	// WasCutOff reports whether a process may have been out of reach lately. It has then found healthy members dead.
+	WasCutOff func(name string) bool
+
 	// OnPing is called for each ping with the sender's name and source address.
 	OnPing func(from string, source netip.AddrPort)
 

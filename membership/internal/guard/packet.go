@@ -26,10 +26,10 @@ const (
 // CheckPacket checks a packet from a source. It returns the bytes for memberlist, which share memory
 // with b, or a rejection. It returns no bytes if the packet has only echoes, see echo.go.
 //
-// It changes a packet in three ways. It verifies and removes the checksum, and it removes echoes. It also turns memberlist's
+// It changes a packet in four ways. It verifies and removes the checksum, and it removes echoes. It also turns memberlist's
 // leave messages into accusations by another node. Leave messages can be forged, and the victim could not refute
 // them, because memberlist does not gossip to nodes that left. It can refute an accusation. Nodes that really
-// leave announce it in a user message.
+// leave announce it in a user message. And it turns death reports into suspicions, if their source was cut off.
 func (g *Guard) CheckPacket(b []byte, from netip.AddrPort) ([]byte, error) {
 	if len(b) < minPacketBytes || len(b) > MaxPacketBytes {
 		return nil, ReasonSize
@@ -127,6 +127,8 @@ func (g *Guard) checkMessage(b []byte, from netip.AddrPort) error {
 		if k == MsgDead && m.Node == m.From {
 			m.From = otherName(m.From)
 			copy(b[1:], encodeFields(m))
+		} else if k == MsgDead && g.WasCutOff(m.From) {
+			b[0] = byte(MsgSuspect)
 		}
 	case *alive:
 		return g.acceptAlive(m.Node, &m.nodeFields)

@@ -36,6 +36,7 @@ func testAddr(id string) netip.AddrPort {
 // testGuard returns a guard with the members alice and bob.
 func testGuard() *Guard {
 	return &Guard{
+		WasCutOff:      func(string) bool { return false },
 		Label:          LabelHeader(testLabel),
 		Versions:       goodVsn,
 		MaxStreamNodes: 12500,
