@@ -533,3 +533,22 @@ func TestWorkerIsUsedAgainIfLinkBrokeWhileDraining(t *testing.T) {
 		}
 	})
 }
+
+func TestOutputSurvivesOutageAndThenRestart(t *testing.T) {
+	withSilentWorker(t, time.Hour, func(t *testing.T, b *cluster, p *puppets, r *Run, heal func()) {
+		id := r.Tasks()[0].ID
+		time.Sleep(10 * time.Second)
+		heal()
+		time.Sleep(time.Minute)
+
+		b.killMaster()
+		b.restartMaster()
+		p.end(1) <- succeeded()
+		p.expect(t, time.Minute, 1, 0)
+
+		got, _ := b.m.Task(id)
+		if string(got.Stdout) != "attempt 1" || got.StdoutCut != 0 {
+			t.Errorf("the output is %q, and %d bytes are cut; want all of it", got.Stdout, got.StdoutCut)
+		}
+	})
+}
