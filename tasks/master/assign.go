@@ -1,6 +1,7 @@
 package master
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"time"
@@ -132,7 +133,7 @@ func (t *task) sendOffer() {
 		t.run.startHedgingLocked()
 	}
 
-	a.addHistory(history.Offered)
+	a.addOffered(spec)
 	w.link.SendOffer(&wire.Offer{
 		Key:        a.key(),
 		Run:        t.run.id,
@@ -145,6 +146,27 @@ func (t *task) sendOffer() {
 		Spec:       spec,
 		Terms:      t.terms(),
 	})
+}
+
+// addOffered adds the offer of a to the history, after the silent attempts that are its reason.
+func (a *attempt) addOffered(spec []byte) {
+	t := a.t
+	h := t.run.m.cfg.History
+	if !h.On() {
+		return
+	}
+
+	for rival := range t.attempts {
+		if rival != a && !rival.worker().answers() {
+			rival.addHistory(history.Silent)
+		}
+	}
+
+	e := history.Event{Name: history.Offered, Task: t.ID, N: a.number, Worker: a.worker().ID}
+	if !bytes.Equal(spec, t.Spec) {
+		e.Spec = history.HashBytes(spec)
+	}
+	h.Add(e)
 }
 
 // timeoutLocked returns how long an attempt that is sent now may run; 0 is without limit.

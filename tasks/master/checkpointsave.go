@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -172,6 +173,7 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint) {
 	if !slices.Contains(c.Savers, x.key.N) {
 		c.Savers = append(c.Savers[max(0, len(c.Savers)+1-maxSavers):], x.key.N)
 	}
+	m.cfg.History.Add(history.Event{Name: history.Saved, Task: x.key.Task, N: x.key.N})
 	m.cfg.log().Debug("tasks: checkpoint saved", "task", x.key.Task, "attempt", x.key.N, "bytes", x.copy.Size, "ran", x.copy.Ran)
 
 	link := x.link

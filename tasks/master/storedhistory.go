@@ -29,6 +29,8 @@ func (b *Batch) addCommitted() {
 			Kind:       what.Kind,
 			Spec:       history.HashBytes(rec.Specs[n]),
 			AtMostOnce: b.Options.AtMostOnce(),
+			Attempts:   b.Options.Attempts,
+			Hedge:      b.Options.Hedge,
 		})
 	}
 }

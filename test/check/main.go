@@ -17,7 +17,7 @@ import (
 const usage = `usage: check [-truth FILE]... [options] HISTORY...
 
 Checks the histories of agents and of the test harness against the invariants
-I1 to I20. All starts of an agent must be in one history.
+I1 to I21. All starts of an agent must be in one history.
 
   -truth FILE   a file in which tasks recorded their runs, as lines of the form
                 TASK ATTEMPT PID start|end UNIXNANOSECONDS; can be repeated

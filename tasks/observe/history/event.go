@@ -28,6 +28,8 @@ type Event struct {
 	Kind       tasks.Kind   `json:"kind,omitempty"`
 	AtMostOnce bool         `json:"at_most_once,omitempty"`
 	Ephemeral  bool         `json:"ephemeral,omitempty"`
+	Attempts   int          `json:"attempts,omitempty"` // as in tasks.Options; 0: unknown
+	Hedge      bool         `json:"hedge,omitempty"`
 	Slots      int          `json:"slots,omitempty"`
 	Kinds      []tasks.Kind `json:"kinds,omitempty"`
 	Tasks      []tasks.ID   `json:"tasks,omitempty"`
@@ -48,7 +50,8 @@ const (
 	// Submit: a run was requested. Run; Key and Hash of the body if they are known.
 	Submit Name = "submit"
 	// Submitted: the task is on disk, and its id is about to be returned. Task, Run, Kind, Spec,
-	// AtMostOnce, Ephemeral, Key, Hash of the body; Worker if only that one may run the task.
+	// AtMostOnce, Ephemeral, Attempts, Hedge, Key, Hash of the body; Worker if only that one may run
+	// the task. Ephemeral means that the task does not continue after a restart of its owner.
 	Submitted Name = "submitted"
 	// Refused: a submission is about to be rejected. Key, Why.
 	Refused Name = "refused"
@@ -56,7 +59,8 @@ const (
 	Targets Name = "targets"
 	// Journaled: the journal has confirmed a write. Task, What; N of an attempt or a result.
 	Journaled Name = "journaled"
-	// Offered: an attempt is about to be sent. Task, N, Worker.
+	// Offered: an attempt is about to be sent. Task, N, Worker; Spec if the owner has added a
+	// checkpoint or the files of other jobs to the task.
 	Offered Name = "offered"
 	// Accepted: the worker has the attempt. Task, N, Worker.
 	Accepted Name = "accepted"
@@ -66,6 +70,11 @@ const (
 	GivenBack Name = "given_back"
 	// Reattached: the worker still knows the attempt after the link was replaced. Task, N, Worker.
 	Reattached Name = "reattached"
+	// Silent: the worker of an open attempt does not answer, and a further attempt is about to be
+	// offered. Task, N, Worker.
+	Silent Name = "silent"
+	// Saved: a copy from the attempt has become the best checkpoint of the task. Task, N.
+	Saved Name = "saved"
 	// LeaseLost: the owner or the worker gives up an attempt; What says which. Task, N, Worker.
 	LeaseLost Name = "lease_lost"
 	// ResultReceived: a result of a known task has arrived, perhaps late. Task, N, Worker, Hash;
@@ -124,7 +133,7 @@ type What string
 const (
 	TheTask    What = "task"
 	TheAttempt What = "attempt"
-	TheResult  What = "result" // of an attempt that is retried
+	TheResult  What = "result" // of an attempt that is closed while its task goes on
 	TheEnd     What = "end"    // of the task
 )
 

@@ -26,7 +26,7 @@ var names = map[history.Name]bool{
 	history.JournalOff: true, history.Rejected: true, history.Started: true, history.Finished: true,
 	history.ResultSent: true, history.Revoked: true, Killed: true, history.Booted: true, history.Stopping: true,
 	history.Stopped: true, history.MemberUp: true, history.MemberDown: true, Deliver: true, Fault: true,
-	FaultOver: true, Leftover: true, Swept: true,
+	FaultOver: true, Leftover: true, Swept: true, history.Silent: true, history.Saved: true,
 }
 
 // Values of What in Fault. A harness may use others. All except Kill last until their FaultOver.

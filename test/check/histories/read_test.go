@@ -20,7 +20,7 @@ func full() history.Event {
 		Mono: 1, Wall: 2, Node: "n", Boot: "b", Name: history.Offered, Task: tasks.ID{1}, Run: tasks.ID{2}, N: 1<<32 - 1, Worker: "w",
 		State: tasks.StateDone, Hash: "h", Spec: "s", Key: "k", What: history.TheEnd, Why: "because", Kind: tasks.Command, AtMostOnce: true,
 		Ephemeral: true, Slots: 3, Kinds: []tasks.Kind{tasks.Command, tasks.Git}, Tasks: []tasks.ID{{3}, {4}},
-		Workers: []string{"w1", "w2"}, Peer: "p", To: "t", Host: "m", Client: "c", Seq: 1<<64 - 1,
+		Workers: []string{"w1", "w2"}, Peer: "p", To: "t", Host: "m", Client: "c", Seq: 1<<64 - 1, Attempts: 3, Hedge: true,
 	}
 }
 

@@ -58,7 +58,8 @@ func (c *checker) apply(n *node, e *history.Event) {
 		f.targets, f.at = e.Workers, c.at
 	case history.Journaled:
 		c.journaled(c.task(e.Task), e)
-	case history.Offered, history.Granted, history.ResultReceived, history.ResultAcked, history.Ended, history.CancelledTold, history.Answered, history.LeaseLost:
+	case history.Offered, history.Granted, history.ResultReceived, history.ResultAcked, history.Ended, history.CancelledTold, history.Answered,
+		history.LeaseLost, history.Silent, history.Saved, history.Cancel:
 		c.applyOwner(n, c.task(e.Task), e)
 	case history.Rejected, history.Started, history.Finished, histories.Killed, history.Revoked:
 		c.applyWorker(n, c.task(e.Task), e)
@@ -81,9 +82,15 @@ func (c *checker) applyOwner(n *node, t *task, e *history.Event) {
 		if e.What == history.ByOwner {
 			t.attempt(e.N).lost = c.at
 		}
+	case history.Silent:
+		c.report.Silences++
+	case history.Saved:
+		t.attempt(e.N).saved = true
+	case history.Cancel:
+		t.stopping = true
 	case history.ResultReceived:
 		a := t.attempt(e.N)
-		a.received = append(a.received, outcome{c.at, c.node(e.Worker), e.Hash, e.Why != ""})
+		a.received = append(a.received, outcome{c.at, c.node(e.Worker), e.Hash, e.Why})
 	case history.ResultAcked:
 		c.acked(n, t, e)
 	case history.Ended:
@@ -100,7 +107,7 @@ func (c *checker) applyOwner(n *node, t *task, e *history.Event) {
 // applyWorker records an event of a worker of t.
 func (c *checker) applyWorker(n *node, t *task, e *history.Event) {
 	a := t.attempt(e.N)
-	o := outcome{at: c.at, node: n, hash: e.Hash}
+	o := outcome{at: c.at, node: n, hash: e.Hash, why: e.Why}
 	switch e.Name {
 	case history.Rejected:
 		if e.Why == tasks.Refused.String() {

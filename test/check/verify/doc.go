@@ -1,4 +1,4 @@
-// Package verify checks histories (tasks/observe/history) against the invariants I1 to I20 of
+// Package verify checks histories (tasks/observe/history) against the invariants I1 to I21 of
 // docs/internals/checking.md.
 //
 // It reads one history after the other, and at once checks what a single node can violate. Then it
@@ -24,8 +24,10 @@
 //     owner.
 //   - I3 (ended, recovered, answered): All of these name the same state, and all ended the same
 //     hash, across starts. A task that had ended is not recovered as running.
-//   - I4 (ended, offered, started, lease_lost): The owner offers nothing after the end. Nothing
-//     starts later than patience after the end, except attempts that the owner had given up.
+//   - I4 (ended, offered, started, revoked, finished, lease_lost): The owner offers nothing after the
+//     end. Nothing starts later than patience after the end, and by then the workers were told to
+//     stop what still runs. After a fault they have Steady more. Attempts that the owner had given up,
+//     or whose owner was restarted, are exempt.
 //   - I5 (journaled, offered, started): The numbers of attempts grow, across starts. An attempt is
 //     on disk before it is offered, and offered to a worker before that starts it.
 //   - I6 (ended, result_received, started, finished): If a task is done, its owner had received that
@@ -36,15 +38,16 @@
 //     reached.
 //   - I8 (ended, truth): If a task of kind command, file or git is done, the truth has a run with
 //     start and end.
-//   - I9 (started, result_received, truth): Starts that follow no failure, except the first, are
-//     counted. Without a fault, restart or lost lease in any history there are none.
-//   - I10 (truth, fault, booted): Two runs of a task overlap only if a fault or restart of its owner
-//     or of the first worker came between their starts. There are no exclusive tasks yet, so this is
-//     checked for all tasks.
+//   - I9 (submitted, offered, started, result_received, silent, truth): Starts that follow no failure,
+//     except the first, are counted. Without a fault, restart, lost lease or silence in any history there
+//     are none, or one for each task with hedge.
+//   - I10 (submitted, offered, truth, fault, booted): Two runs of a task overlap only if a fault or
+//     restart of its owner or of the older attempt's worker came between the offer of that attempt and
+//     the later start. With hedge, two attempts on different workers need no fault.
 //   - I11 (revoked, finished, killed, started, truth): After a worker was told to stop an attempt,
 //     it does not start it, reports its end within patience, and the truth does not continue longer.
 //   - I12 (journaled, result_acked, answered): A result is acknowledged, and an end reported, only
-//     when it is on disk.
+//     when it is on disk. A later attempt on disk settles the failure of an older one, but not its success.
 //   - I13 (booted, started, finished, killed): The attempts that run on a worker do not exceed its
 //     slots.
 //   - I14 (targets, submitted, offered, rejected, started, booted): A run has one task for each
@@ -54,9 +57,9 @@
 //   - I15 (cancelled_told, ended, truth): The truth of a cancelled task has nothing later than
 //     patience after the answer.
 //   - I16 (submit, submitted, refused): A key of an owner has one run and one hash of a body.
-//   - I17 (submitted, started, finished, result_received, ended, answered): The spec that starts was
-//     submitted. A result that was received was finished. The client gets the result with which the
-//     task ended.
+//   - I17 (submitted, offered, started, finished, result_received, ended, answered): The spec that starts
+//     was submitted, or is the one that the owner has made of it by adding a checkpoint or files. A result
+//     that was received was finished. The client gets the result with which the task ended.
 //   - I18 (started, stopped, leftover, swept): The harness has found nothing, and no worker stops
 //     while an attempt runs. Without swept, the report says that nobody has looked.
 //   - I19 (member_down, booted, fault): A member is reported as failed only if one of the two nodes
@@ -64,4 +67,7 @@
 //     separately, because only a rate is guaranteed.
 //   - I20 (deliver): The numbers that a client gets have no gap and no repetition, unless the client
 //     is informed.
+//   - I21 (submitted, started, result_received, saved, lease_lost, ended): No more attempts start than
+//     the limit, apart from those that failed, were interrupted or saved a checkpoint. Those that saved
+//     one do not make a task lost either. A task does not fail, and is not lost, while an open attempt runs.
 package verify

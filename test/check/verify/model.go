@@ -91,6 +91,9 @@ type task struct {
 	bound      *node // the only worker that may run it, or nil
 	atMostOnce bool
 	ephemeral  bool
+	hedge      bool
+	limit      int  // of the attempts that count; 0 if unknown
+	stopping   bool // its owner was asked to cancel it
 	durable    bool // on disk
 	endOnDisk  bool
 	gone       bool // forgotten, or already reported as missing
@@ -117,11 +120,13 @@ type end struct {
 
 type attempt struct {
 	n         uint32
-	worker    *node // that it was offered to
+	worker    *node  // that it was offered to
+	spec      string // of its offer, if that is not the spec of the task
 	journaled bool
-	failed    bool // its result, or a later attempt, is on disk
-	retried   bool // it failed, and the decision to retry is on disk
-	boot      int  // number of the owner's boot when it was offered
+	followed  bool  // a later attempt is on disk
+	saved     bool  // it has replaced the best checkpoint
+	closed    point // when the disk had that the task goes on without it
+	boot      int   // number of the owner's boot when it was offered
 	offered   point
 	granted   point
 	lost      point // when its owner gave it up
@@ -143,8 +148,10 @@ type outcome struct {
 	at   point
 	node *node
 	hash string
-	bad  bool
+	why  string // of a result: its code, which is empty on success
 }
+
+func (o outcome) failed() bool { return o.why != "" }
 
 // run is a process of a task, from the truth. Times are Unix nanoseconds, or 0 if unknown.
 type run struct {

@@ -222,6 +222,16 @@ var mutations = []struct {
 		}
 	}, []int{9}, true},
 
+	{"start more often than allowed", func(m *material) {
+		done := m.done()
+		m.get(history.Submitted, done).Attempts = 1
+		next := func(e *history.Event) { e.N, e.Slots = e.N+1, 0 }
+		m.add(1, history.Journaled, next, what(history.TheAttempt), done)
+		for _, name := range []history.Name{history.Offered, history.Started, history.Finished} {
+			m.add(1, name, next, done)
+		}
+	}, []int{21}, false},
+
 	{"run twice at once", func(m *material) {
 		for _, w := range []string{"start", "end"} {
 			l := *m.word(m.done(), w)

@@ -48,6 +48,7 @@ func (c *checker) submitted(n *node, e *history.Event) {
 	}
 	t.owner, t.submitted, t.boot = n, c.at, len(n.boots)
 	t.kind, t.spec, t.atMostOnce, t.ephemeral = e.Kind, e.Spec, e.AtMostOnce, e.Ephemeral
+	t.hedge, t.limit = e.Hedge, e.Attempts
 	n.owned = append(n.owned, t)
 	if e.Worker != "" {
 		t.bound = c.node(e.Worker)
@@ -79,11 +80,12 @@ func (c *checker) journaled(t *task, e *history.Event) {
 	case history.TheAttempt:
 		t.attempt(e.N).journaled = true
 		if t.highest > 0 {
-			t.attempt(t.highest).failed = true // it has a successor, whatever its result was
+			t.attempt(t.highest).followed = true
 		}
 	case history.TheResult:
-		a := t.attempt(e.N)
-		a.failed, a.retried = true, true
+		if a := t.attempt(e.N); !a.closed.is() {
+			a.closed = c.at
+		}
 	case history.TheEnd:
 		t.endOnDisk = true
 	}
@@ -107,6 +109,7 @@ func (c *checker) offered(n *node, t *task, e *history.Event) {
 	}
 	t.highest = max(t.highest, e.N)
 	a.offered, a.worker, a.boot = c.at, c.node(e.Worker), len(n.boots)
+	a.spec = e.Spec
 	if t.bound != nil && a.worker != t.bound {
 		c.fail(14, t, e.N, []point{t.submitted, c.at}, "it is offered to %s and is only for %s", e.Worker, t.bound.id)
 	}
@@ -116,7 +119,8 @@ func (c *checker) offered(n *node, t *task, e *history.Event) {
 func (c *checker) acked(n *node, t *task, e *history.Event) {
 	a := t.attempt(e.N)
 	switch {
-	case !n.durable || t.ephemeral || t.gone || !t.submitted.is() || t.endOnDisk || a.failed:
+	case !n.durable || t.ephemeral || t.gone || !t.submitted.is() || t.endOnDisk || a.closed.is():
+	case a.followed && (a.lost.is() || !a.hasSucceeded()): // a late success of an open attempt would end the task
 	case a.boot < len(n.boots) && a.offered.is():
 		c.report.Excused++ // an earlier start may have stored it and lost the event
 	default:

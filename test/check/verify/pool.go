@@ -108,28 +108,3 @@ func (c *checker) judgeFanOut() {
 		}
 	}
 }
-
-// judgeDuplicates: I9.
-func (c *checker) judgeDuplicates() {
-	r := c.report
-	quiet := r.Faults == 0 && r.Restarts == 0 && r.LeasesLost == 0
-	for _, t := range c.order {
-		var at []point
-		for i := range t.attempts {
-			starts := t.attempts[i].starts
-			if slices.ContainsFunc(starts, func(s start) bool { return s.void }) {
-				continue
-			}
-			for _, s := range starts {
-				at = append(at, s.at)
-			}
-		}
-		starts := max(t.begun(), len(at))
-		if extra := starts - 1 - t.retries(); extra > 0 {
-			r.Duplicates += extra
-			if quiet {
-				c.fail(9, t, 0, at, "it was started %d times without any fault", starts)
-			}
-		}
-	}
-}

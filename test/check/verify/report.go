@@ -11,7 +11,7 @@ import (
 )
 
 // Invariants is the number of invariants. They are numbered from 1.
-const Invariants = 20
+const Invariants = 21
 
 // Violation is an invariant that does not hold.
 type Violation struct {
@@ -54,6 +54,7 @@ type Report struct {
 	Runs                          int // starts according to the truth
 	Duplicates                    int // starts that follow no failure, except the first of each task
 	LeasesLost                    int
+	Silences                      int // silent attempts beside which a further one was offered
 	Excused                       int // undecided cases, because a killed agent may have lost events
 	MembersFailed                 int // members that were reported as failed
 	FalselyFailed                 int // those that only lost packets
@@ -108,7 +109,8 @@ func (r *Report) Print(w io.Writer) error {
 	}
 	fmt.Fprintf(w, "events=%d nodes=%d hosts=%d restarts=%d cut=%d torn=%d faults=%d open_faults=%d\n", r.Events, r.Nodes, r.Hosts, r.Restarts, r.Cut, r.Torn, r.Faults, r.OpenFaults)
 	fmt.Fprintf(w, "tasks=%d done=%d failed=%d cancelled=%d lost=%d gone=%d early=%d unasked=%d\n", r.Tasks, r.Done, r.Failed, r.Cancelled, r.Lost, r.Gone, r.Early, r.Unasked)
-	fmt.Fprintf(w, "attempts=%d starts=%d runs=%d duplicates=%d duplicate_rate=%.5f leases_lost=%d excused=%d\n", r.Attempts, r.Starts, r.Runs, r.Duplicates, r.DuplicateRate(), r.LeasesLost, r.Excused)
+	fmt.Fprintf(w, "attempts=%d starts=%d runs=%d duplicates=%d duplicate_rate=%.5f leases_lost=%d silences=%d excused=%d\n",
+		r.Attempts, r.Starts, r.Runs, r.Duplicates, r.DuplicateRate(), r.LeasesLost, r.Silences, r.Excused)
 	fmt.Fprintf(w, "members_failed=%d falsely_failed_under_loss=%d searches_for_leftovers=%d\n", r.MembersFailed, r.FalselyFailed, r.Sought)
 	if r.Hosts > 1 {
 		fmt.Fprintf(w, "the histories are of %d hosts: events of different hosts were not ordered\n", r.Hosts)

@@ -3,7 +3,6 @@ package verify
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -106,22 +105,6 @@ func (c *checker) judgeRuns(t *task) {
 			if r.last() > until {
 				c.fail(15, t, r.n, []point{t.told, f.at}, "it was reported as cancelled and, by the truth, ran %v too long", span(until, r.last()))
 			}
-		}
-	}
-}
-
-// judgeOverlap: I10.
-func (c *checker) judgeOverlap(t *task) {
-	runs := slices.DeleteFunc(slices.Clone(t.runs), func(r run) bool { return !r.complete() })
-	slices.SortFunc(runs, func(a, b run) int { return cmp.Compare(a.start, b.start) })
-	last := 0 // the run with the latest end so far
-	for i := 1; i < len(runs); i++ {
-		a, b := runs[last], runs[i]
-		if b.end > a.end {
-			last = i
-		}
-		if b.start < a.end && !c.disturbed(a.start, b.start, t.owner, t.attempt(a.n).worker) {
-			c.fail(10, t, b.n, []point{t.attempt(a.n).offered, t.attempt(b.n).offered}, "two runs overlap without a fault: %s", describe(a, b))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -18,6 +19,8 @@ func (c *checker) judgeTask(t *task, truth bool) {
 		c.report.count(f.state)
 		c.judgeEnd(t, f)
 		c.judgeAfterEnd(t, f)
+		c.judgeOutliving(t, f)
+		c.judgeEarlyEnd(t, f)
 	} else if t.submitted.is() {
 		c.judgeUnended(t)
 	}
@@ -27,6 +30,8 @@ func (c *checker) judgeTask(t *task, truth bool) {
 	}
 	if t.atMostOnce {
 		c.judgeOnce(t)
+	} else {
+		c.judgeLimit(t)
 	}
 	if truth {
 		c.judgeRuns(t)
@@ -126,7 +131,7 @@ func (c *checker) judgeAttempt(t *task, a *attempt) {
 		case a.offered.after(s.at, int64(c.cfg.Slack)):
 			c.fail(5, t, a.n, []point{s.at, a.offered}, "it starts on %s before it is offered", s.node.id)
 		}
-		if t.spec != "" && s.spec != "" && t.spec != s.spec {
+		if want := cmp.Or(a.spec, t.spec); a.offered.is() && want != "" && s.spec != "" && want != s.spec {
 			c.fail(17, t, a.n, []point{t.submitted, s.at}, "the task that runs on %s is not the one that was submitted", s.node.id)
 		}
 	}
@@ -166,17 +171,6 @@ func (c *checker) judgeRevoked(t *task, a *attempt) {
 			}
 		}
 	}
-}
-
-// retries counts the attempts that failed and were retried for that reason.
-func (t *task) retries() (n int) {
-	for i := range t.attempts {
-		a := &t.attempts[i]
-		if i+1 < len(t.attempts) && (a.retried || slices.ContainsFunc(a.received, func(o outcome) bool { return o.bad })) {
-			n++
-		}
-	}
-	return n
 }
 
 // judgeOnce: I7 by the histories. judgeRuns checks it by the truth.
