@@ -83,6 +83,20 @@ install_from_conda() {
   PATH=$PATH:$dir/bin
 }
 
+# install_scikit_learn names a Python with scikit-learn in SCAGENT_TEST_PYTHON: from conda-forge if the machine has
+# micromamba, and otherwise from Debian.
+install_scikit_learn() {
+  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/scikit-learn
+  if ! command -v micromamba >/dev/null; then
+    export SCAGENT_TEST_PYTHON=/usr/bin/python3
+    install_tools python3-sklearn
+    return
+  fi
+
+  export SCAGENT_TEST_PYTHON=$dir/bin/python
+  [ -x "$SCAGENT_TEST_PYTHON" ] || micromamba create -q -y -p "$dir" -c conda-forge scikit-learn
+}
+
 check_format() {
   local unformatted
   unformatted=$(git ls-files '*.go' | xargs -r gofmt -l)

@@ -19,8 +19,8 @@ cp -r test/lint/{eslint.config.mjs,tsconfig.json} docs/examples/node "$work"
 
 status=0
 shellcheck --external-sources --source-path SCRIPTDIR --severity warning .ci/* test/compat/*.sh || status=1
-flake8 docs/examples/python test/compat || status=1
-mypy --strict --cache-dir /dev/null docs/examples/python test/compat || status=1
+flake8 docs/examples/{python,training} test/compat || status=1
+mypy --strict --cache-dir /dev/null docs/examples/{python,training} test/compat || status=1
 (cd "$work" && ../node_modules/.bin/eslint --max-warnings 0 node) || status=1
 (cd "$work" && ../node_modules/.bin/tsc) || status=1
 exit $status

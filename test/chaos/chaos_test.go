@@ -26,17 +26,17 @@ func need(t *testing.T) {
 	}
 }
 
-// chaos runs a chaos test, and fails the test if that finds a problem. The directory of the run
+// mustRun performs a run, and fails the test if that finds a problem. The directory of the run
 // exists until the test ends.
-func chaos(t *testing.T, change func(*options)) *result {
+func mustRun(t *testing.T, change func(*options)) *result {
 	t.Helper()
-	need(t)
 	o := defaults()
 	o.seed, o.keep, o.log = 1, true, t.Output()
 	change(&o)
 	if err := o.validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	res, err := run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +45,19 @@ func chaos(t *testing.T, change func(*options)) *result {
 	if len(res.problems) > 0 {
 		t.Fatalf("%q; look into %s", res.problems, res.dir)
 	}
+
 	t.Cleanup(func() { os.RemoveAll(res.dir) })
+	return res
+}
+
+// chaos runs short tasks, and expects that all of them end.
+func chaos(t *testing.T, change func(*options)) *result {
+	t.Helper()
+	need(t)
+	o := defaults()
+	change(&o)
+
+	res := mustRun(t, change)
 	if n := res.Done + res.Poisoned; res.Acknowledged != o.tasks || n != o.tasks || res.checked.Events < 8*o.tasks || res.checked.Sought != o.masters+o.workers {
 		t.Errorf("%d tasks are done, of %d acknowledged; %d events were checked, and %d nodes were searched for leftovers", n, res.Acknowledged, res.checked.Events, res.checked.Sought)
 	}

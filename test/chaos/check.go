@@ -10,16 +10,16 @@ import (
 	"github.com/scagent/scagent/test/check/verify"
 )
 
-// check compares the histories and the truth in the directory of a finished run with the
+// check compares the histories in the directory of a finished run, and the files of the truth, with the
 // invariants. All tasks must have ended.
-func check(dir string) (*verify.Report, error) {
+func check(dir string, truth ...string) (*verify.Report, error) {
 	histories, err := filepath.Glob(filepath.Join(dir, "history-*.jsonl"))
 	if err != nil {
 		return nil, err
 	}
 	cfg := verify.DefaultConfig()
 	cfg.Settle = 0
-	return verify.Check(cfg, sources(histories...), sources(filepath.Join(dir, "truth")))
+	return verify.Check(cfg, sources(histories...), sources(truth...))
 }
 
 func sources(paths ...string) (list []verify.Source) {

@@ -14,7 +14,11 @@
 // A task that was started at least three times may fail as poison. From the agent's view, it may
 // have killed its workers.
 //
+// With -long it runs a few long tasks instead, and counts the work that is wasted:
+//
+//	go run ./test/chaos -long 1m -tasks 6 -profile night -masters 3 -keepers -seed 1
+//
 // Chaos needs Linux, root, and ip, nft, unshare, nsenter and mount. The packages below it are
 // cluster, for agents and faults, nemesis, for the times of the faults, fabric, for the switch, and
-// task, for the command that the tasks run.
+// task and longtask, for the commands that the tasks run.
 package main

@@ -37,6 +37,8 @@ func main() {
 	flag.IntVar(&o.attempts, "attempts", o.attempts, "a task is tried `N` times; 1: at most once")
 	flag.IntVar(&o.kept, "kept", o.kept, "`N` tasks must still be known at the end, or all if there were less")
 	flag.DurationVar(&o.work, "work", o.work, "a task takes at most `D`")
+	flag.DurationVar(&o.long, "long", 0, "each task runs for `D`, with output, files and checkpoints; for the profiles blips and night")
+	flag.BoolVar(&o.keepers, "keepers", false, "with -long, the masters are keepers")
 	flag.DurationVar(&o.spread, "for", 0, "spread the submissions over `D` (default: as fast as possible)")
 	flag.IntVar(&o.clients, "clients", o.clients, "`N` clients submit to each master")
 	flag.IntVar(&o.window, "window", o.window, "at most `N` tasks are not final")
@@ -87,6 +89,9 @@ func (o *options) validate() error {
 	}
 	if o.work < 0 || o.work > time.Minute || o.spread < 0 {
 		return fmt.Errorf("-work is %v and -for %v; want at most a minute, and nothing below 0", o.work, o.spread)
+	}
+	if err := o.validateLong(); err != nil {
+		return err
 	}
 	if _, err := nemesis.Schedule(o.profile, o.seed, o.nodes()); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -31,6 +32,9 @@ type options struct {
 	clients                        int           // number of clients for each master
 	window                         int           // maximum number of tasks that are not final
 	spread                         time.Duration // time over which submissions are spread; 0: as fast as possible
+	long                           time.Duration // running time of each task, which then has output, files and a checkpoint; 0: short tasks
+	keepers                        bool          // the masters keep the jobs
+	secured                        bool          // the pool has a secret
 	profile                        string
 	seed                           uint64
 	spareMaster                    bool
@@ -51,8 +55,9 @@ const (
 
 // result is the result of a run.
 type result struct {
-	*report
-	dir      string // directory of the run, if it was kept
+	*report              // nil with long tasks
+	work     *workReport // nil with short tasks
+	dir      string      // directory of the run, if it was kept
 	faults   map[nemesis.Kind]int
 	refused  int64
 	unclear  int64
@@ -83,7 +88,11 @@ func run(ctx context.Context, o options) (res *result, err error) {
 	}
 	defer log.Close()
 	r := &runner{options: o, dir: d.Path, log: log}
-	res, err = r.run(ctx)
+	if o.long > 0 {
+		res, err = r.runLong(ctx)
+	} else {
+		res, err = r.run(ctx)
+	}
 	switch {
 	case ctx.Err() != nil:
 		keep, err = false, ctx.Err()
@@ -123,7 +132,7 @@ func (o *options) names() (masters, workers []string) {
 // nodes returns the nodes that the nemesis may affect.
 func (o *options) nodes() nemesis.Nodes {
 	masters, workers := o.names()
-	n := nemesis.Nodes{All: append(append([]string(nil), masters...), workers...), Victims: workers}
+	n := nemesis.Nodes{All: append(append([]string(nil), masters...), workers...), Victims: workers, Workers: workers}
 	if !o.spareMaster {
 		n.Victims = n.All
 	}
@@ -131,10 +140,17 @@ func (o *options) nodes() nemesis.Nodes {
 }
 
 func (r *runner) run(ctx context.Context) (*result, error) {
+	task, err := cluster.BuildTask(r.dir)
+	if err != nil {
+		return nil, err
+	}
 	if err := r.start(ctx); err != nil {
 		return nil, err
 	}
 	defer r.cluster.Close()
+	if err := r.makeLoad(task); err != nil {
+		return nil, err
+	}
 	begin := time.Now()
 
 	watching, stopWatching := context.WithCancel(ctx)
@@ -182,15 +198,7 @@ func (r *runner) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	task, err := cluster.BuildTask(r.dir)
-	if err != nil {
-		return err
-	}
-	truth, err := os.Create(r.path("truth"))
-	if err == nil {
-		err = errors.Join(truth.Chmod(0o666), truth.Close()) // tasks run as another user
-	}
-	if err != nil {
+	if err := createShared(r.path("truth")); err != nil {
 		return err
 	}
 	cfg := cluster.Config{Dir: r.dir, Binary: binary, Seed: r.seed, Fabric: r.fabric, DiskBytes: r.diskBytes, Args: []string{"-log-level", r.logLevel}, Log: func(line string) { r.log.Println(line) }}
@@ -199,6 +207,13 @@ func (r *runner) start(ctx context.Context) error {
 	}
 	if r.soak > 0 { // so that files on disk reach their maximum size early
 		cfg.Args = append(cfg.Args, "-retain-tasks", strconv.Itoa(max(r.kept, 10_000)))
+	}
+	if r.secured {
+		secret := r.path("secret")
+		if out, err := exec.Command(binary, "secret", "new", "-secret-file", secret).CombinedOutput(); err != nil {
+			return fmt.Errorf("make a secret: %w\n%s", err, out)
+		}
+		cfg.Args = append(cfg.Args, "-secret-file", secret)
 	}
 	masters, workers := r.names()
 	for _, m := range masters {
@@ -218,11 +233,21 @@ func (r *runner) start(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.makeLoad(task, masters)
+	return nil
+}
+
+// createShared creates a file to which tasks append. They may run as another user.
+func createShared(path string) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Chmod(0o666), f.Close())
 }
 
 // makeLoad makes the workload.
-func (r *runner) makeLoad(task string, masters []string) error {
+func (r *runner) makeLoad(task string) error {
+	masters, _ := r.names()
 	pace := rate.NewLimiter(rate.Inf, 1)
 	if r.spread > 0 {
 		pace = rate.NewLimiter(rate.Limit(float64(r.tasks)/r.spread.Seconds()), 1)
@@ -294,8 +319,9 @@ func (r *runner) reunite(ctx context.Context) error {
 	healed := time.Now()
 	some, cancel := context.WithTimeout(ctx, 2*reuniteTimeout)
 	defer cancel()
-	for _, m := range r.load.masters {
-		if err := r.cluster.Await(some, m.name); err != nil {
+	masters, _ := r.names()
+	for _, m := range masters {
+		if err := r.cluster.Await(some, m); err != nil {
 			return err
 		}
 	}
@@ -360,13 +386,8 @@ func (r *runner) verdict(ctx context.Context) (*result, error) {
 	}
 	res.report = r.load.ledger.report(strays)
 	res.problems = append(res.report.problems(r.attempts == 1, int(res.unclear), r.kept), failed...)
-	if r.check {
-		if res.checked, err = check(r.dir); err != nil {
-			return nil, err
-		}
-		if n := len(res.checked.Violations); n > 0 {
-			res.problems = append(res.problems, fmt.Sprintf("%d violations of the invariants", n))
-		}
+	if err := r.checkHistories(res); err != nil {
+		return nil, err
 	}
 	if len(res.faults) == 0 && res.Duplicates > 0 {
 		res.problems = append(res.problems, fmt.Sprintf("%d starts too many, and nothing went wrong", res.Duplicates))
@@ -375,6 +396,21 @@ func (r *runner) verdict(ctx context.Context) (*result, error) {
 		r.log.Println(line)
 	}
 	return res, nil
+}
+
+// checkHistories adds the violations of the invariants to res, unless the agents write no histories.
+func (r *runner) checkHistories(res *result) (err error) {
+	if !r.check {
+		return nil
+	}
+
+	if res.checked, err = check(r.dir, r.path("truth")); err != nil {
+		return err
+	}
+	if n := len(res.checked.Violations); n > 0 {
+		res.problems = append(res.problems, fmt.Sprintf("%d violations of the invariants", n))
+	}
+	return nil
 }
 
 // tell logs the progress at intervals.
@@ -395,14 +431,12 @@ func (r *runner) tell(ctx context.Context) {
 
 // print prints the counts and the problems.
 func (res *result) print(w io.Writer) {
-	fmt.Fprintf(w, "acknowledged %d, refused %d, unclear %d\n", res.Acknowledged, res.refused, res.unclear)
-	fmt.Fprintf(w, "done %d, lost %d, failed %d, poisoned %d, cancelled %d, missing %d, not final %d, changed %d\n",
-		res.Done, res.Lost, res.Failed, res.Poisoned, res.Cancelled, res.Missing, res.Unfinished, res.Changed)
-	fmt.Fprintf(w, "starts %d, duplicates %d (%.3f %%), same attempt twice %d, ran unacknowledged %d\n",
-		res.Starts, res.Duplicates, 100*float64(res.Duplicates)/math.Max(float64(res.Acknowledged), 1), res.SameAttempt, res.Strays)
-	fmt.Fprintf(w, "still known at the end %d; agents that ended by themselves %d\n", res.Kept, res.ended)
+	if res.work != nil {
+		res.work.print(w)
+	} else {
+		res.printCounts(w)
+	}
 	fmt.Fprintf(w, "faults %v\n", res.faults)
-	fmt.Fprintf(w, "time %.1fs, %.0f tasks/s\n", res.took.Seconds(), float64(res.Acknowledged)/res.took.Seconds())
 	if res.checked != nil {
 		if err := res.checked.Print(w); err != nil {
 			fmt.Fprintf(w, "PROBLEM: the histories cannot be read again: %v\n", err)
@@ -411,4 +445,15 @@ func (res *result) print(w io.Writer) {
 	for _, p := range res.problems {
 		fmt.Fprintf(w, "PROBLEM: %s\n", p)
 	}
+}
+
+// printCounts prints the counts of a run with short tasks.
+func (res *result) printCounts(w io.Writer) {
+	fmt.Fprintf(w, "acknowledged %d, refused %d, unclear %d\n", res.Acknowledged, res.refused, res.unclear)
+	fmt.Fprintf(w, "done %d, lost %d, failed %d, poisoned %d, cancelled %d, missing %d, not final %d, changed %d\n",
+		res.Done, res.Lost, res.Failed, res.Poisoned, res.Cancelled, res.Missing, res.Unfinished, res.Changed)
+	fmt.Fprintf(w, "starts %d, duplicates %d (%.3f %%), same attempt twice %d, ran unacknowledged %d\n",
+		res.Starts, res.Duplicates, 100*float64(res.Duplicates)/math.Max(float64(res.Acknowledged), 1), res.SameAttempt, res.Strays)
+	fmt.Fprintf(w, "still known at the end %d; agents that ended by themselves %d\n", res.Kept, res.ended)
+	fmt.Fprintf(w, "time %.1fs, %.0f tasks/s\n", res.took.Seconds(), float64(res.Acknowledged)/res.took.Seconds())
 }

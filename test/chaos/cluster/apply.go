@@ -36,6 +36,17 @@ func (c *Cluster) Apply(f nemesis.Fault) error {
 		do = n.fillDisk
 	case nemesis.Free:
 		do, ends = n.freeDisk, true
+	case nemesis.Offline, nemesis.Online:
+		ends = f.Kind == nemesis.Online
+		do = func() error { return n.setOffline(!ends) }
+	case nemesis.Sleep:
+		do = n.sleep
+	case nemesis.Wake:
+		do, ends = n.wake, true
+	case nemesis.TakeBack:
+		do = n.takeBack
+	case nemesis.Lend:
+		do, ends = n.lend, true
 	case nemesis.Cut, nemesis.Heal:
 		if to == nil || to == n {
 			return fmt.Errorf("%s: from whom to whom?", f)
@@ -89,6 +100,12 @@ func (c *Cluster) Heal() error {
 	var errs []error
 	do := func(f nemesis.Fault) { errs = append(errs, c.Apply(f)) }
 	for _, n := range c.nodes {
+		if n.asleep {
+			do(nemesis.Fault{Kind: nemesis.Wake, Node: n.Name})
+		}
+		if n.offline {
+			do(nemesis.Fault{Kind: nemesis.Online, Node: n.Name})
+		}
 		for from := range n.cut {
 			do(nemesis.Fault{Kind: nemesis.Heal, Node: from, To: n.Name})
 		}
@@ -113,6 +130,9 @@ func (c *Cluster) Heal() error {
 			do(nemesis.Fault{Kind: nemesis.FDsFree, Node: n.Name})
 		} else {
 			do(nemesis.Fault{Kind: nemesis.Start, Node: n.Name})
+		}
+		if n.takenBack {
+			do(nemesis.Fault{Kind: nemesis.Lend, Node: n.Name})
 		}
 	}
 	for f := range c.open { // faults of agents that ended by themselves

@@ -79,6 +79,11 @@ func BuildTask(dir string) (string, error) {
 	return build(dir, "task", "github.com/scagent/scagent/test/chaos/task")
 }
 
+// BuildLongTask builds the command of the long tasks, see package longtask.
+func BuildLongTask(dir string) (string, error) {
+	return build(dir, "longtask", "github.com/scagent/scagent/test/chaos/longtask")
+}
+
 func build(dir, name, pkg string) (string, error) {
 	path := filepath.Join(dir, name)
 	cmd := exec.Command("go", "build", "-o", path, pkg)
@@ -196,7 +201,7 @@ func (c *Cluster) Await(ctx context.Context, name string) error {
 		ms, err := cl.Members(ctx)
 		alive := 0
 		for _, m := range ms {
-			if m.Status == "alive" {
+			if m.Status == "alive" && c.Node(m.Name) != nil { // the keepers run a further member
 				alive++
 			}
 		}

@@ -1,6 +1,6 @@
 // Package cluster runs agents, as real processes of the program, on the hosts of a lab. It injects
 // faults that occur in practice: it kills and pauses agents, cuts their network, drops packets,
-// fills disks and uses up file descriptors.
+// fills disks and uses up file descriptors. It also lets whole hosts sleep, and takes them back.
 //
 // # Cleanup
 //

@@ -34,6 +34,10 @@ type Node struct {
 	loss map[string]float64 // percentage of lost packets by protocol; empty for all protocols
 	cut  map[string]bool    // nodes whose packets are dropped
 
+	offline   bool // all packets from and to its host are dropped
+	asleep    bool // it is offline, and the processes of its host are stopped
+	takenBack bool // its worker is unavailable, or will be when the host wakes
+
 	mu      sync.Mutex // guards the fields below
 	proc    *proc      // the last process that was started, or nil
 	full    bool       // the disk is full
@@ -262,12 +266,14 @@ func (n *Node) freeDisk() error {
 	return nil
 }
 
-// filter makes the kernel of the node's host drop packets according to n.cut and n.loss.
+// filter makes the kernel of the node's host drop packets according to n.cut, n.loss and the hosts that are offline.
 func (n *Node) filter() error {
 	var b strings.Builder
 	b.WriteString("table inet chaos\ndelete table inet chaos\ntable inet chaos {\n chain in {\n  type filter hook input priority -300\n  iifname lo accept\n")
-	for name := range n.cut {
-		fmt.Fprintf(&b, "  ether saddr %s drop\n", hosts.MAC(n.c.Node(name).addr))
+	for _, from := range n.c.nodes {
+		if from != n && (n.cut[from.Name] || n.offline || from.offline) {
+			fmt.Fprintf(&b, "  ether saddr %s drop\n", hosts.MAC(from.addr))
+		}
 	}
 	for proto, percent := range n.loss {
 		match := ""

@@ -23,6 +23,9 @@ var words = map[nemesis.Kind]history.What{
 	nemesis.Full: histories.Disk, nemesis.Free: histories.Disk,
 	nemesis.FDs: "fds", nemesis.FDsFree: "fds",
 	nemesis.Shape: "shape",
+	nemesis.Sleep: "sleep", nemesis.Wake: "sleep",
+	nemesis.Offline: "offline", nemesis.Online: "offline",
+	nemesis.TakeBack: "takeback", nemesis.Lend: "takeback",
 }
 
 // told converts a fault, or its end, to the form of a history.

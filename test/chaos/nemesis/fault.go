@@ -24,6 +24,13 @@ const (
 	FDs     Kind = "fds"     // prevent the agent of a node from opening files
 	FDsFree Kind = "fdsfree" // allow it again
 	Shape   Kind = "shape"   // apply Policy to packets from Node to To, in the switch
+
+	Sleep    Kind = "sleep"    // freeze all processes of a host, and drop its packets
+	Wake     Kind = "wake"     // end that
+	Offline  Kind = "offline"  // drop all packets from and to a host
+	Online   Kind = "online"   // deliver them again
+	TakeBack Kind = "takeback" // the user of a worker's host stops its tasks: available -now off
+	Lend     Kind = "lend"     // the worker is available again
 )
 
 // Fault is a fault, or the end of one.
@@ -66,4 +73,5 @@ func (s Step) String() string { return fmt.Sprintf("%8.3fs %s", s.At.Seconds(), 
 type Nodes struct {
 	All     []string // may be cut off and lose packets
 	Victims []string // nodes whose agents and disks may have faults too
+	Workers []string // may be taken back
 }

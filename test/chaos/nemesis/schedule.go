@@ -25,8 +25,9 @@ func (s span) draw(r *rand.Rand) time.Duration {
 // source creates one kind of fault.
 type source struct {
 	name  string
-	every span // time between the starts of two faults; with once, time until the start
-	once  bool // only one fault
+	every span          // time between the starts of two faults; with once, time until the start
+	once  bool          // only one fault
+	calm  time.Duration // further time before the first fault
 	lasts span
 	// strike chooses a target and returns the start and end of a fault there. A source never has
 	// two faults with the same subject at a time. It returns no faults if there is no target.
@@ -50,6 +51,11 @@ var (
 	// For long runs: a kill per minute, constant packet loss, and a network in two halves.
 	minutely = again("minutely", span{45 * s, 75 * s}, span{1 * s, 5 * s}, onVictim(Kill, Start))
 	halves   = source{name: "halves", every: span{5 * s, 5 * s}, once: true, lasts: span{10 * m, 10 * m}, strike: halve}
+
+	// For long tasks. A blip is longer than the lease, and well below the patience for a task as old as calm.
+	blips     = source{name: "blips", calm: 35 * s, every: span{12 * s, 15 * s}, lasts: span{4 * s, 6 * s}, strike: outage}
+	outages   = again("outages", span{8 * s, 16 * s}, span{2 * s, 20 * s}, outage)
+	takeBacks = again("takebacks", span{15 * s, 30 * s}, span{3 * s, 10 * s}, takeBack)
 )
 
 const m = 60 * s
@@ -81,6 +87,8 @@ var profiles = map[string][]source{
 	"loss10": {always(10)},
 	"halves": {halves},
 	"soak":   {always(5), minutely},
+	"blips":  {blips},
+	"night":  {outages, takeBacks},
 	"mixed":  {kills, rarer(cuts), rarer(loss), rarer(pauses), rarer(disk), rarer(fds), rarer(shapes)},
 }
 
@@ -141,6 +149,17 @@ func cut(r *rand.Rand, n Nodes) (subject string, begin, end []Fault) {
 	// Cuts share one subject, because the end of one would otherwise heal another one that
 	// overlaps.
 	return "the network", begin, end
+}
+
+// outage takes a host off the network, or lets it sleep. Only one host is out at a time.
+func outage(r *rand.Rand, n Nodes) (subject string, begin, end []Fault) {
+	kinds := pick(r, [][2]Kind{{Offline, Online}, {Sleep, Wake}})
+	_, begin, end = onVictim(kinds[0], kinds[1])(r, n)
+	return "the network", begin, end
+}
+
+func takeBack(r *rand.Rand, n Nodes) (subject string, begin, end []Fault) {
+	return onVictim(TakeBack, Lend)(r, Nodes{Victims: n.Workers})
 }
 
 // halve separates every second node from the others.
@@ -227,7 +246,7 @@ func newPlan(f source, seed uint64) *plan {
 	h := fnv.New64a()
 	h.Write([]byte(f.name))
 	p := &plan{source: f, rng: rand.New(rand.NewPCG(seed, h.Sum64()))}
-	p.begin = p.every.draw(p.rng)
+	p.begin = p.calm + p.every.draw(p.rng)
 	return p
 }
 

@@ -12,7 +12,10 @@ import (
 	"github.com/scagent/scagent/test/chaos/fabric"
 )
 
-var nodes = Nodes{All: []string{"m1", "w1", "w2", "w3", "w4"}, Victims: []string{"w1", "w2", "w3", "w4"}}
+var (
+	workers = []string{"w1", "w2", "w3", "w4"}
+	nodes   = Nodes{All: append([]string{"m1"}, workers...), Victims: workers, Workers: workers}
+)
 
 // lasting contains the profiles whose faults last long with every seed.
 var lasting = map[string]bool{"loss5": true, "loss10": true, "halves": true, "soak": true}
@@ -46,8 +49,13 @@ func TestSameSeedGivesSameSchedule(t *testing.T) {
 // The test follows schedules. No fault starts twice on a subject, only current faults end, and all
 // faults end.
 func TestSchedulesAreConsistent(t *testing.T) {
-	ends := map[Kind]Kind{Start: Kill, Cont: Stop, Heal: Cut, Free: Full, FDsFree: FDs}
+	ends := map[Kind]Kind{Start: Kill, Cont: Stop, Heal: Cut, Free: Full, FDsFree: FDs, Wake: Sleep, Online: Offline, Lend: TakeBack}
 	for _, profile := range Profiles() {
+		longest := 10 * time.Second
+		if profile == "night" {
+			longest = 20 * time.Second
+		}
+
 		for seed := range uint64(20) {
 			struck, kinds := map[string]time.Duration{}, map[Kind]int{}
 			var last time.Duration
@@ -74,7 +82,7 @@ func TestSchedulesAreConsistent(t *testing.T) {
 				}
 				if over {
 					delete(struck, key)
-					if !lasting[profile] && step.At-since > 10*time.Second {
+					if !lasting[profile] && step.At-since > longest {
 						t.Errorf("%s, seed %d: %s after %s", profile, seed, step, step.At-since)
 					}
 				} else {

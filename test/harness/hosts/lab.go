@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -177,6 +178,24 @@ func (h *Host) Run(line string) error {
 		return fmt.Errorf("%s: %w\n%s", line, err, out)
 	}
 	return nil
+}
+
+// Processes returns the ids of the processes on the host, without the one that keeps it.
+func (h *Host) Processes() (pids []int, err error) {
+	own, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/net", h.net))
+	if err != nil {
+		return nil, err
+	}
+
+	entries, err := os.ReadDir("/proc")
+	for _, e := range entries {
+		pid, _ := strconv.Atoi(e.Name())
+		net, _ := os.Readlink(fmt.Sprintf("/proc/%d/ns/net", pid)) // an error: it is no process, or has ended
+		if net == own && pid != h.net {
+			pids = append(pids, pid)
+		}
+	}
+	return pids, err
 }
 
 // Path returns the path by which programs outside can open a file of the host.
