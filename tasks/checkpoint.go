@@ -56,7 +56,7 @@ type SavedCheckpoint struct {
 type CheckpointSaver interface {
 	// Save reads a tree of about size bytes, which has the running time ran behind it. It returns when the worker
 	// has the copy, which then travels to the master. After an error of r, it keeps nothing. last says that the
-	// program has ended.
+	// program has ended; such a copy travels only if the attempt does not succeed.
 	Save(ctx context.Context, r io.Reader, size int64, ran time.Duration, last bool) error
 	// Report tells the master why the files are not saved.
 	Report(problem string)

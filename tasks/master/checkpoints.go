@@ -307,8 +307,8 @@ func (m *Master) addCheckpoint(r tasks.Result) tasks.Result {
 	return r
 }
 
-// Checkpointed returns the tasks that have a saved checkpoint, as their job shows them, in the order of their indexes. id is
-// that of r, which stands for its whole job if it is the first run, or that of one of its tasks.
+// Checkpointed returns the tasks that have a saved checkpoint or a problem with it, as their job shows them, in the order of
+// their indexes. id is that of r, which stands for its whole job if it is the first run, or that of one of its tasks.
 func (r *Run) Checkpointed(id tasks.ID) (list []tasks.Result, err error) {
 	j, err := r.wholeJob()
 	if err != nil {
@@ -332,7 +332,7 @@ func (r *Run) Checkpointed(id tasks.ID) (list []tasks.Result, err error) {
 		res.Checkpoint = r.m.checkpoints.describe(first) // the newest task may wait on disk
 		r.m.mu.Unlock()
 
-		if res.Checkpoint != nil && res.Checkpoint.Blob != "" {
+		if res.Checkpoint != nil {
 			j.Present(&res)
 			list = append(list, *trimForList(&res))
 		}

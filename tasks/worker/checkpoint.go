@@ -35,6 +35,7 @@ type checkpoints struct {
 	reportedOn *wire.Link  // the link that has the report of the first copy, and owes the answer
 	retry      *time.Timer // runs after the answer CheckpointFailed
 	latest     string      // hash of the newest copy; at first that of the restored one
+	problem    string      // of Report, since the newest copy
 }
 
 // newCheckpoints returns the checkpoints of a, or nil if its task has none.
@@ -66,6 +67,7 @@ func (c *checkpoints) Save(ctx context.Context, r io.Reader, size int64, ran tim
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
+	c.problem = ""
 	isUnwanted := c.a.abandoned || c.a.killed
 	if content.Blob == c.latest || isUnwanted {
 		w.cfg.Checkpoints.Discard(&content)
@@ -80,7 +82,9 @@ func (c *checkpoints) Save(ctx context.Context, r io.Reader, size int64, ran tim
 
 	c.latest = content.Blob
 	c.waiting = append(c.waiting, tasks.CheckpointCopy{Content: content, Ran: ran})
-	c.sendLocked()
+	if !last { // the outcome decides whether the last one is needed, see endLocked
+		c.sendLocked()
+	}
 	return nil
 }
 
@@ -100,8 +104,18 @@ func (c *checkpoints) Report(problem string) {
 	a := c.a
 	a.w.cfg.log().Warn("worker: checkpoint not saved", "task", a.key.Task, "attempt", a.key.N, logs.Quoted("cause", problem))
 
-	if l := a.w.linkOf(a); l != nil {
-		l.SendCheckpointProblem(a.key, problem)
+	a.w.mu.Lock()
+	defer a.w.mu.Unlock()
+
+	c.problem = problem
+	c.sendProblemLocked()
+}
+
+// sendProblemLocked sends the problem, if there is one. It is repeated on each new link, and after each copy that the
+// master has kept, because the master then forgets it.
+func (c *checkpoints) sendProblemLocked() {
+	if c != nil && c.problem != "" && c.a.link != nil {
+		c.a.link.SendCheckpointProblem(c.a.key, c.problem)
 	}
 }
 
@@ -178,6 +192,10 @@ func (w *Worker) CheckpointAnswered(l *wire.Link, k wire.Key, hash string, answe
 
 	c := a.checkpoints
 	c.reportedOn = nil
+
+	if answer == wire.CheckpointKept {
+		c.sendProblemLocked()
+	}
 
 	isNewest := len(c.waiting) == 1
 	if answer == wire.CheckpointFailed && isNewest && a.phase == wire.Running {

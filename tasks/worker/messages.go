@@ -276,6 +276,7 @@ func (w *Worker) resumeLocked(a *attempt, l *wire.Link, h wire.Held) {
 	a.stopExpiry()
 	a.preparation.sendLocked(l) // before any output
 	a.out.Load().resume(l, h.Received, h.Taken)
+	a.checkpoints.sendProblemLocked()
 	a.checkpoints.sendLocked()
 	w.replyLocked(a, l)
 }

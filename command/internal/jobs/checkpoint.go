@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -15,36 +16,53 @@ import (
 // maxCheckpointTries is how often fetch asks for a checkpoint that newer ones keep replacing.
 const maxCheckpointTries = 5
 
-// addCheckpoint adds the checkpoint of a task, which may be nil.
-func addCheckpoint(b *render.Fields, c *api.CheckpointStatus) {
+// addCheckpoint adds the checkpoint of a task, if it has one.
+func addCheckpoint(b *render.Fields, t *api.TaskStatus) {
+	c := t.Checkpoint
 	if c == nil {
 		return
 	}
 
-	if c.Blob != "" {
+	if hasCopy(*t) {
 		b.Add("Checkpoint", fmt.Sprintf("saved %s ago by attempt %d on %s, after %s of running time (%d bytes)",
 			secondsText(c.AgeSeconds), c.Attempt, c.Worker, secondsText(c.RunningSeconds), c.Size))
 	}
 	b.Add("Not saved", c.Problem)
+
+	if canContinue(*t) {
+		b.Add("Continue", "from the checkpoint, by: scagent retry "+t.ID.Short())
+	}
 }
 
-// addCheckpoints adds a line about the checkpoints of the tasks of a run.
-func addCheckpoints(b *render.Fields, saved []api.TaskStatus) {
-	if len(saved) == 0 {
-		return
-	}
+// hasCopy reports whether a copy of the task's checkpoint is saved.
+func hasCopy(t api.TaskStatus) bool { return t.Checkpoint != nil && t.Checkpoint.Blob != "" }
 
+// canContinue reports whether t has ended, and a retry would start from its checkpoint.
+func canContinue(t api.TaskStatus) bool { return t.State.Final() && hasCopy(t) }
+
+// addCheckpoints adds lines about the checkpoints of the tasks of a run.
+func addCheckpoints(b *render.Fields, run tasks.ID, list []api.TaskStatus) {
+	saved := 0
 	oldest := 0.0
 	problem := ""
-	for _, t := range saved {
-		oldest = max(oldest, t.Checkpoint.AgeSeconds)
+	for _, t := range list {
+		if hasCopy(t) {
+			saved++
+			oldest = max(oldest, t.Checkpoint.AgeSeconds)
+		}
 		if t.Checkpoint.Problem != "" {
 			problem = fmt.Sprintf("task %s: %s", t.ID.Short(), t.Checkpoint.Problem)
 		}
 	}
 
-	b.Add("Checkpoints", fmt.Sprintf("of %d %s, the oldest saved %s ago", len(saved), tasks.Plural(len(saved), "task", "tasks"), secondsText(oldest)))
+	if saved > 0 {
+		b.Add("Checkpoints", fmt.Sprintf("of %d %s, the oldest saved %s ago", saved, tasks.Plural(saved, "task", "tasks"), secondsText(oldest)))
+	}
 	b.Add("Not saved", problem)
+
+	if slices.ContainsFunc(list, canContinue) {
+		b.Add("Continue", "from the checkpoints, by: scagent retry "+run.Short())
+	}
 }
 
 func secondsText(seconds float64) string {
@@ -60,6 +78,8 @@ func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, id tasks
 	if err != nil {
 		return e.Fail(err)
 	}
+
+	saved = slices.DeleteFunc(saved, func(t api.TaskStatus) bool { return !hasCopy(t) })
 
 	status := cmdutil.ExitOK
 	for _, t := range saved {

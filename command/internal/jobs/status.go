@@ -99,7 +99,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, now time.Time, width in
 	b.Add("Queued", render.Time(t.QueuedAt))
 	b.Add("Started", render.Time(t.StartedAt))
 	b.Add("Time limit", timeLimit(t))
-	addCheckpoint(b, t.Checkpoint)
+	addCheckpoint(b, t)
 	b.Add("Finished", render.Time(t.FinishedAt))
 
 	if t.StartedAt != nil && t.FinishedAt != nil {
@@ -191,7 +191,7 @@ func formatRun(r *api.RunOverview, saved []api.TaskStatus, now time.Time, width 
 		b.Add("Missing", m.Text)
 	}
 	b.Add("Left out", r.LeftOut)
-	addCheckpoints(b, saved)
+	addCheckpoints(b, r.Run, saved)
 	if i := slices.IndexFunc(r.Tasks, func(k api.TaskStatus) bool { return outcome.WhyCancelled(&k) != "" }); i >= 0 {
 		b.Add("Cancelled", outcome.WhyCancelled(&r.Tasks[i]))
 	}

@@ -98,15 +98,16 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 		s.Stdin = &in
 	}
 
-	out := d.WithCheckpoint(ctx, a, s, func() tasks.Outcome { return do(d, s) })
-	if err := in.broken(); err != nil && out.Code == tasks.OK {
-		out.Code = tasks.Failed
-		out.Text = err.Error()
-	}
+	return d.RunAndCollect(ctx, a, s, func() tasks.Outcome {
+		out := do(d, s)
+		if err := in.broken(); err != nil && out.Code == tasks.OK {
+			out.Code = tasks.Failed
+			out.Text = err.Error()
+		}
 
-	d.ran = s
-	d.CollectInto(ctx, a, &out)
-	return out
+		d.ran = s
+		return out
+	})
 }
 
 // stdinStream is a live standard input. It remembers a read error, which a program

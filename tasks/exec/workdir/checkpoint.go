@@ -23,24 +23,27 @@ const (
 // maxQuietWait is how long a copy of several files waits for a moment at which none of them is new, see snapshot.isQuiet.
 const maxQuietWait = 5 * time.Second
 
-// WithCheckpoint puts the saved checkpoint of the attempt's task into d, and calls do, which runs programs with
-// copies of s. It copies the checkpoint at intervals, and once more unless do has succeeded. For a task without a
-// checkpoint it only calls do.
+// RunAndCollect calls do, which runs programs with copies of s, and adds the task's outputs to its outcome. If the task
+// has a checkpoint, it first puts the saved one into d. It copies the checkpoint at intervals, and once more unless the
+// attempt succeeds.
 //
 // In an overlay, d is the upper layer. So the copies lack the files that only the setup has written.
-func (d *Dir) WithCheckpoint(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
+func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
 	spec := a.Task.Checkpoint
 	if spec == nil {
-		return do()
+		out := do()
+		d.CollectInto(ctx, a, &out)
+		return out
 	}
 
-	root, err := d.open()
+	root, err := d.openAgain() // CollectInto closes the root of an overlay
 	if err != nil {
 		return unready(ctx, err)
 	}
+	defer root.Close()
 
 	c := &checkpointer{
-		files: checkpointFiles{root: root, paths: outermost(spec.Paths)},
+		files: checkpointFiles{root: root, paths: outermost(spec.Paths), shownAt: d.shownPaths()},
 		every: cmp.Or(spec.Every, tasks.DefaultCheckpointEvery),
 		saver: a.Checkpoints,
 	}
@@ -56,10 +59,26 @@ func (d *Dir) WithCheckpoint(ctx context.Context, a *tasks.Attempt, s *process.S
 	s.GraceForGroup = true // the program that saves may be the child of a shell
 
 	out := c.whileCopying(ctx, do)
-	if out.Code != tasks.OK && (ctx.Err() == nil || wantsSavedFiles(ctx, a)) {
-		c.copyLast(ctx, a, &out)
+	if ctx.Err() != nil && !wantsSavedFiles(ctx, a) {
+		d.CollectInto(ctx, a, &out)
+		return out
 	}
+
+	c.finish(ctx, a, &out, func() { d.CollectInto(ctx, a, &out) })
 	return out
+}
+
+// openAgain returns a root of the directory that the caller closes.
+func (d *Dir) openAgain() (*os.Root, error) {
+	root, err := d.open()
+	if err != nil {
+		return nil, err
+	}
+
+	if root, err = root.OpenRoot("."); err != nil {
+		return nil, internal("work directory", err)
+	}
+	return root, nil
 }
 
 // checkpointer copies the checkpoint of one attempt.
@@ -133,12 +152,14 @@ func (c *checkpointer) copyWhenWhole(ctx context.Context) {
 	}
 }
 
-// copyRunning copies the files of a running program, if they have changed.
+// copyRunning copies the files of a running program, if they have changed. The error says why a path is not saved.
 func (c *checkpointer) copyRunning(ctx context.Context, wantsQuiet bool) error {
 	now, err := c.files.scan(ctx)
 	switch {
-	case err != nil || !c.isNew(now):
+	case err != nil:
 		return err
+	case !c.isNew(now):
+		return now.missingPath()
 	case now.openFile() != "":
 		return &beingWrittenError{now.openFile()}
 	case wantsQuiet && !now.isQuiet():
@@ -147,31 +168,51 @@ func (c *checkpointer) copyRunning(ctx context.Context, wantsQuiet bool) error {
 	return c.copy(ctx, now, false)
 }
 
-// copyLast copies the files that a program has left, unless it was killed while it may have been writing them.
-func (c *checkpointer) copyLast(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
+// finish calls collect, which may turn out into a failure, and makes the last copy unless the attempt succeeds.
+func (c *checkpointer) finish(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func()) {
 	ctx, cancel := untilKilled(ctx, a)
 	defer cancel()
 
-	now, err := c.files.scan(ctx)
-	switch {
-	case err != nil || !c.isNew(now):
-	case c.ending.mayHaveTorn(out, c.saved, now):
-		if !now.equal(c.saved) {
-			err = errors.New("its program was killed, and may have been writing it")
+	left, err := c.files.scan(ctx)
+	copyOnce := sync.OnceValue(func() error {
+		if err != nil {
+			return err
 		}
-	default:
-		err = c.copy(ctx, now, true)
+		return c.copyLast(ctx, left, out)
+	})
+
+	// Outputs move out of the directory, so their copy cannot wait for the outcome. The worker drops it after a success.
+	if left.hasOutputs(a.Task) {
+		copyOnce()
 	}
-	c.report(ctx, err)
+
+	collect()
+	if out.Code != tasks.OK {
+		c.report(ctx, copyOnce())
+	}
+}
+
+// copyLast copies the files that a program has left, unless it was killed while it may have been writing them.
+func (c *checkpointer) copyLast(ctx context.Context, left snapshot, out *tasks.Outcome) error {
+	switch {
+	case !c.isNew(left):
+		return left.missingPath()
+	case !c.ending.mayHaveTorn(out, c.saved, left):
+		return c.copy(ctx, left, true)
+	case !left.equal(c.saved):
+		return errors.New("its program was killed, and may have been writing it")
+	}
+	return left.missingPath()
 }
 
 // isNew reports whether the files are worth a copy.
 func (c *checkpointer) isNew(now snapshot) bool {
 	isUnchanged := now.equal(c.saved) && c.saved.isSettled()
-	return now.hasFiles() && !isUnchanged
+	return now.hasFiles && !isUnchanged
 }
 
-// copy hands the files to the worker, which keeps nothing if they differ from the snapshot by the end.
+// copy hands the files to the worker, which keeps nothing if they differ from the snapshot by the end. The error
+// says why a path is not saved.
 func (c *checkpointer) copy(ctx context.Context, now snapshot, last bool) error {
 	ran := c.ranBefore + time.Since(c.began)
 
@@ -190,11 +231,13 @@ func (c *checkpointer) copy(ctx context.Context, now snapshot, last bool) error 
 	r.CloseWithError(os.ErrClosed)
 	packing.Wait()
 
-	if err == nil {
-		c.saved = now
-		c.reported = ""
+	if err != nil {
+		return err
 	}
-	return err
+
+	c.saved = now
+	c.reported = ""
+	return now.missingPath()
 }
 
 // report tells the master of a new problem. err may be nil.

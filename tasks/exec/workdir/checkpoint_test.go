@@ -158,3 +158,24 @@ func TestRestoredDirectoryReplacesInputs(t *testing.T) {
 		}
 	})
 }
+
+func TestLinkWithoutUsableTargetReplacesNoCheckpoint(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("symbolic links need a privilege on Windows")
+	}
+
+	for _, target := range []string{"gone", "state", ".", "..", t.TempDir()} {
+		runSaving(t, &checkpointtest.Saver{}, tasks.Task{}, "state", func(p *savingProgram) {
+			p.write("state", "good")
+			p.wantSaved("state=good")
+
+			p.must(os.Remove(filepath.Join(p.dir, "state")))
+			p.must(os.Symlink(target, filepath.Join(p.dir, "state")))
+			p.wantSaved("state=good")
+
+			if problems := p.saver.Problems(); len(problems) != 1 {
+				t.Errorf("a link to %s has the problems %q, want one", target, problems)
+			}
+		})
+	}
+}

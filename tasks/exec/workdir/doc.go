@@ -22,7 +22,7 @@
 // work directory shows the files of the setup below its own inputs, see View. TMPDIR is
 // then outside of the work directory.
 //
-// WithCheckpoint restores the checkpoint of a task (restore.go), and copies it while the program runs. A copy
+// RunAndCollect restores the checkpoint of a task (restore.go), and copies it while the program runs. A copy
 // counts only if no file has changed while it was read (snapshot.go), and if no writer was killed (checkpointend.go).
 //
 // Inputs and outputs are files, directories and symbolic links. Outputs that

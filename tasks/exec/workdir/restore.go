@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -45,11 +44,16 @@ func (d *Dir) restore(ctx context.Context, a *tasks.Attempt, files checkpointFil
 // unpackCheckpoint unpacks a copy. Each path in it replaces what the inputs, the repository or the setup have there.
 func (d *Dir) unpackCheckpoint(ctx context.Context, r io.Reader, files checkpointFiles) error {
 	var failed error
+	isUnpacked := map[string]bool{} // directories
+
 	u := tree.NewUnpacker(files.root)
 	u.Outside = true // the task has made the links
 	u.Each = func(e *tree.Entry) {
-		if slices.Contains(files.paths, e.Name) {
+		if !isUnpacked[path.Dir(e.Name)] {
 			failed = cmp.Or(failed, files.remove(e.Name))
+		}
+		if e.Mode.IsDir() {
+			isUnpacked[e.Name] = true
 		}
 	}
 

@@ -33,6 +33,8 @@ type checkpointFiles struct {
 	root  *os.Root // of the work directory
 	paths []string // clean; none is below another
 	user  *int     // owns the files; nil: the agent's own
+
+	shownAt []string // the absolute paths of the work directory, as programs see it
 }
 
 // outermost returns the clean paths that are not below another one, each once.
@@ -58,6 +60,9 @@ func (e *beingWrittenError) Error() string {
 type snapshot struct {
 	at    time.Time
 	files []fileState // a directory comes before its contents
+
+	hasFiles bool   // a path has more than empty directories
+	missing  string // a path that has no more than that
 }
 
 // fileState is the state of a file, a directory or a symbolic link.
@@ -86,9 +91,26 @@ func (s snapshot) equal(other snapshot) bool {
 	return slices.EqualFunc(s.files, other.files, fileState.equal)
 }
 
-// hasFiles reports whether there is more than empty directories.
-func (s snapshot) hasFiles() bool {
-	return slices.ContainsFunc(s.files, func(f fileState) bool { return !f.info.IsDir() })
+// hasFilesAt reports whether there is more than empty directories at a name.
+func (s snapshot) hasFilesAt(name string) bool {
+	return slices.ContainsFunc(s.files, func(f fileState) bool {
+		return !f.info.IsDir() && strings.HasPrefix(f.name+"/", name+"/")
+	})
+}
+
+// missingPath returns an error if a path has no file, which may be a typing error.
+func (s snapshot) missingPath() error {
+	if s.missing == "" {
+		return nil
+	}
+	return fmt.Errorf("the work directory has no file at %.200q; if the task saves elsewhere, correct -checkpoint", s.missing)
+}
+
+// hasOutputs reports whether one of the files is also an output of t.
+func (s snapshot) hasOutputs(t *tasks.Task) bool {
+	return slices.ContainsFunc(t.AllOutputs(), func(pattern string) bool {
+		return slices.ContainsFunc(s.files, func(f fileState) bool { return tree.Matches(pattern, f.name) })
+	})
 }
 
 // size returns the bytes of all files.
@@ -136,16 +158,27 @@ func (s snapshot) rewrites(earlier snapshot) bool {
 	})
 }
 
-// scan returns the state of the files. It follows a path that is a symbolic link, and no link below a path.
+// scan returns the state of the files. It has the symbolic links that lead to a path, and follows no link below a path.
 func (c checkpointFiles) scan(ctx context.Context) (snapshot, error) {
-	s := snapshot{at: time.Now()}
+	var tops []string
+	ends := map[string]string{} // by the paths that exist
 
 	for _, name := range c.paths {
-		info, err := c.root.Stat(filepath.FromSlash(name))
+		end, links, err := c.resolve(name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
+		if err != nil {
+			return snapshot{}, err
+		}
 
+		ends[name] = end
+		tops = append(append(tops, end), links...)
+	}
+
+	s := snapshot{at: time.Now()}
+	for _, name := range outermost(tops) {
+		info, err := c.root.Lstat(filepath.FromSlash(name))
 		if err == nil {
 			err = c.add(ctx, &s, name, info)
 		}
@@ -154,6 +187,14 @@ func (c checkpointFiles) scan(ctx context.Context) (snapshot, error) {
 		}
 		if err != nil {
 			return snapshot{}, err
+		}
+	}
+
+	for _, name := range c.paths {
+		if end, exists := ends[name]; exists && s.hasFilesAt(end) {
+			s.hasFiles = true
+		} else {
+			s.missing = name
 		}
 	}
 	return s, nil
@@ -174,7 +215,7 @@ func (c checkpointFiles) add(ctx context.Context, s *snapshot, name string, info
 		s.files = append(s.files, state)
 		return c.addEntries(ctx, s, name)
 	case fs.ModeSymlink:
-		state.target, err = c.root.Readlink(filepath.FromSlash(name))
+		state.target, err = c.readLink(name)
 	case 0:
 		var f *os.File
 		if f, state, err = c.open(name); err == nil {

@@ -197,9 +197,7 @@ func (j *job) run(url string, s *process.Spec) (out tasks.Outcome, err error) {
 		return out, err
 	}
 
-	out = tree.WithCheckpoint(j.ctx, j.a, s, func() tasks.Outcome { return j.commands(s) })
-	tree.CollectInto(j.ctx, j.a, &out)
-	return out, nil
+	return tree.RunAndCollect(j.ctx, j.a, s, func() tasks.Outcome { return j.commands(s) }), nil
 }
 
 // place puts the inputs into the work tree. They must not replace files of the repository.
