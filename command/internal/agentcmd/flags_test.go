@@ -215,3 +215,24 @@ func TestHooksComeFromFlagsEnvironmentAndFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestGivenLeaseIsFixedEvenIfItIsTheDefault(t *testing.T) {
+	for _, c := range []struct {
+		args, env []string
+		want      bool
+	}{
+		{want: false},
+		{args: []string{"-lease", "3s"}, want: true},
+		{env: []string{"SCAGENT_LEASE=3s"}, want: true},
+	} {
+		o, err := ParseAgent(c.args, cmdtest.Getenv(c.env...))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		cfg, err := agentConfig(o, log.New(io.Discard, "", 0), cmdtest.Getenv())
+		if err != nil || cfg.FixedLease != c.want {
+			t.Errorf("with %q and %q, FixedLease is %t, error %v; want %t", c.args, c.env, cfg.FixedLease, err, c.want)
+		}
+	}
+}
