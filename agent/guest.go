@@ -15,7 +15,16 @@ func (a *Agent) watchAsGuest() {
 	}
 
 	var watch guest.Watch
-	update := func() { a.health.SetPaused(watch.Update(time.Now(), host.ReadHost())) }
+	paused := false
+	update := func() {
+		reason := watch.Update(time.Now(), host.ReadHost())
+		if pauses := reason != ""; pauses != paused {
+			paused = pauses
+			a.worker.SetPaused(paused)
+			a.hub.SendLoad() // gossip may be late or lost
+		}
+		a.health.SetPaused(reason)
+	}
 
 	update()
 	a.wg.Go(func() {

@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"context"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -8,8 +9,10 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/internal/guest"
 	"github.com/scagent/scagent/agent/port"
+	"github.com/scagent/scagent/tasks"
 )
 
 // laptop is a host whose battery and load a test sets.
@@ -63,5 +66,48 @@ func TestGuestAnnouncesWhyItPauses(t *testing.T) {
 
 		c.Agent(2).SetAvailable(true)
 		want(10*time.Second, true, "")
+	})
+}
+
+func TestPausedGuestStartsNoQueuedTasksAndLosesNone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var reading atomic.Pointer[guest.Reading]
+		reading.Store(&guest.Reading{})
+		asGuest := func(i int, cfg *agent.Config) {
+			cfg.Network = laptop{cfg.Network, &reading}
+			cfg.Guest = i == 2
+			cfg.Slots = 1
+		}
+
+		var starts atomic.Int32
+		nap := tasks.NewFunc("nap", func(context.Context, int) (int, error) {
+			starts.Add(1)
+			time.Sleep(time.Minute)
+			return 0, nil
+		})
+
+		c := agenttest.New(t, 2, agenttest.KeepState(t), onlyWorker(2), asGuest, func(_ int, a *agent.Agent) { a.Handle(nap) })
+		c.WaitMembers(t)
+
+		targets := []tasks.Target{tasks.Any(), tasks.Any(), tasks.On("n2"), tasks.On("n2")}
+		for _, target := range targets {
+			if _, err := local(t, c, 1).Submit(t.Context(), api.SubmitRequest{Task: napTask(0), Target: target}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Second)
+
+		reading.Store(&guest.Reading{OnBattery: true})
+		time.Sleep(tasks.DefaultGiveUp + time.Minute)
+		if n := starts.Load(); n != 1 {
+			t.Errorf("%d tasks have started, want only the one from before the pause", n)
+		}
+
+		reading.Store(&guest.Reading{})
+		time.Sleep(5 * time.Minute)
+		if n := starts.Load(); int(n) != len(targets) {
+			t.Errorf("%d tasks have started after the pause, want all %d", n, len(targets))
+		}
 	})
 }

@@ -8,7 +8,8 @@ import (
 )
 
 // A worker that was set unavailable rejects all tasks that are not forced. It reports that state on its link, because gossip
-// may be late. Tasks that only this worker may run wait for it as long as for a worker that is away.
+// may be late. Tasks that only this worker may run wait for it as long as for a worker that is away. A guest that
+// pauses does the same, but its tasks wait for the end of the pause as they wait for a slot.
 
 // setUnavailable notes what w has reported on its link. It is called for each report, and ends the tasks that have waited
 // long enough.
@@ -20,6 +21,12 @@ func (w *worker) setUnavailable(unavailable bool) {
 		w.m.roster.changed.ring()
 	}
 	if !unavailable {
+		return
+	}
+
+	// A worker that was set unavailable announces no reason.
+	if pauses := w.Info.Reason != ""; pauses {
+		w.unavailableSince = time.Now()
 		return
 	}
 

@@ -176,6 +176,7 @@ type Worker struct {
 	draining    bool
 	vacated     bool // see Vacate
 	unavailable bool // see SetAvailable
+	paused      bool // see SetPaused
 	closed      bool
 	changed     sync.Cond // wakes Drain: nothing runs, files were fetched, or Resume was called
 }
@@ -229,7 +230,7 @@ func (w *Worker) Load() wire.Load {
 		Queued:   uint32(w.queue.len()),
 		Draining: w.rejectsAllLocked(),
 
-		Unavailable: w.unavailable,
+		Unavailable: w.onlyForcedLocked(),
 	}
 }
 
