@@ -140,6 +140,7 @@ func TestPage(t *testing.T) {
 		p.sees(".attempts li", "on "+was)
 		p.sees(".attempts li", "on "+other)
 		p.sees(".output .said", "tried again")
+		p.counts(".output .stdout", "here", 1)
 		p.click("nav a", "Pool")
 		p.write("#where", "\b\b\b\b\b\b\b\b\b\b\b\b\b")
 		p.sees(".members .row", "does not answer")

@@ -103,6 +103,7 @@ export class TaskView {
 	}
 
 	take(e) {
+		if (e.type === 'again' && !e.failed) this.out.clear(); // after a move, most lines would be there twice
 		if (e.type === 'again') this.out.again(`tried again${e.worker ? ` on ${e.worker}` : ''}`);
 		if (e.type === 'output') this.out.write(e.stream, decode(e.data_base64), e.cut_bytes);
 	}

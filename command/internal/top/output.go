@@ -287,7 +287,7 @@ func copyOutput(ctx context.Context, connect func() (*client.Client, error), id 
 
 		switch e.Type {
 		case api.StreamAgain:
-			to.addRemark("the task starts again; ignore its earlier output")
+			beginAttempt(to, &e)
 		case api.StreamOutput:
 			written = true
 			writeOutput(to, &e)
@@ -298,6 +298,18 @@ func copyOutput(ctx context.Context, connect func() (*client.Client, error), id 
 			}
 		}
 	}
+}
+
+// beginAttempt prepares a tail for the output of another attempt. The output of a failed one stays, because it shows the
+// cause. That of a lost or moved one would mostly be there twice.
+func beginAttempt(to *tail, e *api.StreamEvent) {
+	if e.Failed {
+		to.addRemark("the task starts again; ignore its earlier output")
+		return
+	}
+
+	to.reset()
+	to.addRemark(fmt.Sprintf("the task has moved, and this is attempt %d; scagent logs -attempt shows others", e.Attempt))
 }
 
 // writeResult writes how a task ended. If the stream had no output of the task, writeResult first writes
