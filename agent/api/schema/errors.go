@@ -13,6 +13,24 @@ import (
 	"github.com/scagent/scagent/tasks/taskerr"
 )
 
+// Error is an error of the API. ErrorBody wraps it in an answer.
+type Error struct {
+	Code    string `json:"code"` // a word that never changes
+	Message string `json:"message"`
+	Status  int    `json:"-"` // of HTTP
+	// Node is the name of the member that has rejected a forwarded request, as an older one does. It is empty if the
+	// agent itself has rejected the request, and with agents that do not name the member.
+	Node string `json:"node,omitempty"`
+}
+
+// ErrorBody is the body of every answer that is an error.
+type ErrorBody struct {
+	Error *Error `json:"error"`
+}
+
+// Error returns the message.
+func (e *Error) Error() string { return e.Message }
+
 // The codes of errors. Clients depend on them, so they never change.
 const (
 	CodeBadRequest   = "bad_request"

@@ -25,6 +25,19 @@ type HostTask struct {
 	MemoryBytes *int64   `json:"memory_bytes,omitempty"` // the sum of their resident memory
 }
 
+// AvailableRequest is the body of PUT /v1/available. Older agents reject all fields but Available.
+type AvailableRequest struct {
+	Available *bool `json:"available"`
+
+	// Now stops the running tasks, with their grace. They run elsewhere, and the attempt does not count. The worker
+	// then also rejects tasks with Target.Force.
+	Now bool `json:"now,omitempty"`
+	// Spare is a task that Now does not stop: the one that sends the request.
+	Spare tasks.ID `json:"spare,omitzero"`
+	// ForSeconds is the time after which the worker is available again; 0: not by itself.
+	ForSeconds float64 `json:"for_seconds,omitempty"`
+}
+
 // Availability answers PUT /v1/available.
 type Availability struct {
 	Available bool      `json:"available"`

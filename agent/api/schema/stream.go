@@ -1,0 +1,44 @@
+package schema
+
+import "github.com/scagent/scagent/tasks"
+
+// NDJSON is the media type of JSON, a value a line.
+const NDJSON = "application/x-ndjson"
+
+// The types of a StreamEvent.
+const (
+	StreamSubmitted = "submitted" // the first event: describes the run
+	StreamStarted   = "started"
+	StreamOutput    = "output"
+	StreamAgain     = "again"  // the task starts again after it had written output
+	StreamResult    = "result" // the last event of a task
+	StreamNotice    = "notice" // a message for people, without a task, in text; see NoticesHeader
+	StreamError     = "error"  // the last event of a stream that ends early; for batches see doc.go
+)
+
+// NoticesHeader is a header, with any value, that requests notices in a stream. Agents
+// without this feature ignore it.
+const NoticesHeader = "Scagent-Notices"
+
+// StreamEvent is a line of the answers to POST /v1/tasks?follow=1 and POST /v1/batches, and
+// of GET /v1/runs/{id}/events. Its type determines which fields are set.
+type StreamEvent struct {
+	Type       string      `json:"type"`
+	Submitted  *Submitted  `json:"submitted,omitempty"`
+	Task       tasks.ID    `json:"task,omitzero"`
+	Retry      tasks.ID    `json:"retry,omitzero"` // as in TaskStatus
+	Index      int         `json:"index"`
+	Worker     string      `json:"worker,omitempty"`
+	WorkerID   string      `json:"worker_id,omitempty"`
+	Attempt    uint32      `json:"attempt,omitempty"`
+	Stream     string      `json:"stream,omitempty"` // stdout or stderr
+	DataBase64 []byte      `json:"data_base64,omitempty"`
+	CutBytes   int64       `json:"cut_bytes,omitempty"` // number of bytes that are missing in the middle of the data
+	Result     *TaskStatus `json:"result,omitempty"`
+	Error      *Error      `json:"error,omitempty"`
+	Text       string      `json:"text,omitempty"` // of a notice
+
+	// Failed says, in an event of the type StreamAgain, that the attempt before has failed, and that the option retry runs
+	// the task again. Otherwise that attempt was lost, moved or replaced.
+	Failed bool `json:"failed,omitempty"`
+}

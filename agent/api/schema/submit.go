@@ -1,0 +1,158 @@
+package schema
+
+import (
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// SubmitRequest is the body of POST /v1/tasks.
+type SubmitRequest struct {
+	Task    TaskSpec     `json:"task"`
+	Target  tasks.Target `json:"target"`
+	Options OptionsSpec  `json:"options"`
+
+	// Wait limits how long this request waits for workers; 0: no limit. It is for callers that
+	// repeat the request until Options.WaitWorkersSeconds have passed. It travels as
+	// WaitHeader, which older agents ignore.
+	Wait time.Duration `json:"-"`
+	// Unmatched has the agent queue a detached task while no worker matches. It travels in UnmatchedHeader, which older
+	// agents ignore.
+	Unmatched bool `json:"-"`
+}
+
+// WaitHeader has the Wait of a SubmitRequest, as a Go duration.
+const WaitHeader = "Scagent-Wait"
+
+// UnmatchedHeader is set if a SubmitRequest is Unmatched.
+const UnmatchedHeader = "Scagent-Unmatched"
+
+// BatchRequest is the first line of the body of POST /v1/batches. Each other line is a BatchTask.
+type BatchRequest struct {
+	Target  tasks.Target `json:"target"`
+	Options OptionsSpec  `json:"options"`
+	// Limit is the maximum number of unfinished tasks. The agent reads the rest of the body
+	// as tasks end. Absent: 10,000.
+	Limit int `json:"limit,omitempty"`
+	// Kept requests the kept part of the output in the result of each task, instead of
+	// events with all output.
+	Kept bool `json:"kept,omitempty"`
+	// Detached hands the tasks over: the answer is a Submitted, which comes when all tasks were read and are on disk. The
+	// tasks start then. If anything fails before, none of them is left.
+	Detached bool `json:"detached,omitempty"`
+
+	// Command is the command as it was typed, see tasks.Options. It travels in CommandHeader, which older agents ignore.
+	Command string `json:"-"`
+	// ClientHalt is the condition on which the client halts the batch, as in OptionsSpec. It travels in ClientHaltHeader.
+	ClientHalt string `json:"-"`
+}
+
+// ClientHaltHeader has the ClientHalt of a BatchRequest. Older agents ignore it.
+const ClientHaltHeader = "Scagent-Client-Halt"
+
+// CommandHeader has the Command of a BatchRequest, escaped as a part of the path of a URL.
+const CommandHeader = "Scagent-Command"
+
+// OptionsSpec has the options in JSON. Absent fields have their defaults.
+type OptionsSpec struct {
+	TimeoutSeconds     float64          `json:"timeout_seconds,omitempty"`
+	Attempts           *int             `json:"attempts,omitempty"`
+	Retry              int              `json:"retry,omitempty"`
+	RetryWaitSeconds   *float64         `json:"retry_wait_seconds,omitempty"`
+	Priority           int              `json:"priority,omitempty"`
+	Slots              *int             `json:"slots,omitempty"`     // 0: tasks.NoSlot
+	AllSlots           bool             `json:"all_slots,omitempty"` // in place of Slots
+	Need               *tasks.Resources `json:"need,omitempty"`      // memory in bytes
+	WaitWorkersSeconds *float64         `json:"wait_workers_seconds,omitempty"`
+	GiveUpSeconds      *float64         `json:"give_up_seconds,omitempty"`
+	Expect             int              `json:"expect,omitempty"`
+	ExpectAll          bool             `json:"expect_all,omitempty"`
+	Ephemeral          bool             `json:"ephemeral,omitempty"`
+	Name               string           `json:"name,omitempty"` // name of the run in lists
+
+	After    *[]tasks.ID `json:"after,omitempty"` // this and the next fields are those of tasks.Start; pointers keep the spec comparable
+	AfterAny *[]tasks.ID `json:"after_any,omitempty"`
+	FilesOf  *[]tasks.ID `json:"files_of,omitempty"`
+	At       string      `json:"at,omitempty"` // 22:00, 2026-12-24T06:00, +2h, or RFC 3339
+	Every    string      `json:"every,omitempty"`
+	Zone     string      `json:"zone,omitempty"`
+
+	AtOnce        int     `json:"at_once,omitempty"` // this and the next fields are those of tasks.Pace
+	AtOncePercent int     `json:"at_once_percent,omitempty"`
+	PauseSeconds  float64 `json:"pause_seconds,omitempty"`
+	Halt          string  `json:"halt,omitempty"` // see tasks.ParseHalt
+
+	Key          string   `json:"key,omitempty"`
+	GraceSeconds *float64 `json:"grace_seconds,omitempty"`
+	Keep         string   `json:"keep,omitempty"` // KeepHere, or empty: a detached job goes to the keepers if there are any
+
+	Hedge bool `json:"hedge,omitempty"` // for batches, see tasks.Options
+}
+
+// Submitted answers POST /v1/tasks. Several reports whether the target allows several
+// workers, which determines how clients print the output.
+type Submitted struct {
+	Run     tasks.ID        `json:"run"`
+	Several bool            `json:"several"`
+	Tasks   []SubmittedTask `json:"tasks"`
+	// Missing lists workers that would match the target, but have failed or left lately.
+	Missing []MissingWorker `json:"missing,omitempty"`
+	// LeftOut names the workers of the target that get no task because of their age, a setup, an image or the lack of an
+	// image, and why.
+	LeftOut string `json:"left_out,omitempty"`
+	// OlderWorkers names the workers that may get tasks of a detached job, and stop them 10 minutes after they have lost
+	// the agent that keeps it.
+	OlderWorkers string `json:"older_workers,omitempty"`
+	// Unmatched says why no worker matches the job at the moment.
+	Unmatched string `json:"unmatched,omitempty"`
+	// Duplicate says that nothing was submitted: this is an earlier job with the same key.
+	Duplicate bool `json:"duplicate,omitempty"`
+	// From is the id of the node that has handed the job to the keepers. It is empty for other jobs.
+	From string `json:"from,omitempty"`
+	// TakesInputText says that the tasks of a batch may have input_text, which older agents reject.
+	TakesInputText bool `json:"takes_input_text,omitempty"`
+	// InBatch says, in the events of one task, that its run is a batch.
+	InBatch bool `json:"in_batch,omitempty"`
+	// JobSeveral says that the run is a retry of a job for several workers. Its files belong in the directories of these.
+	JobSeveral bool `json:"job_several,omitempty"`
+	// Search says that the run halts after a number of successes, see RunSummary.Found.
+	Search bool `json:"search,omitempty"`
+	// Schedule says that the job is a schedule. Its runs have the results, see RunOverview.Schedule.
+	Schedule bool `json:"schedule,omitempty"`
+}
+
+// MissingWorker is a worker of Submitted.Missing. Text describes it in a line.
+type MissingWorker struct {
+	ID     string `json:"id"`
+	Name   string `json:"name"`
+	Status string `json:"status"` // failed or left
+	Since  Time   `json:"since"`
+	Text   string `json:"text"`
+}
+
+// SubmittedTask is a task of a run; Worker is empty until it has one.
+type SubmittedTask struct {
+	ID     tasks.ID `json:"id"`
+	Worker string   `json:"worker"`
+}
+
+// DryRun answers POST /v1/tasks?dry_run=1.
+type DryRun struct {
+	Workers []DryRunWorker `json:"workers"`
+	Error   *Error         `json:"error,omitempty"` // the error that a submission would return
+}
+
+// DryRunWorker reports whether a worker would get the task, and why.
+type DryRunWorker struct {
+	ID    string `json:"id"`
+	Name  string `json:"name"`
+	Takes bool   `json:"takes"`
+	Why   string `json:"why"`
+}
+
+// Blob answers PUT /v1/blobs with the hash of the content, by which tasks refer to it, and
+// its size.
+type Blob struct {
+	Blob string `json:"blob"`
+	Size int64  `json:"size"`
+}
