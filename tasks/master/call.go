@@ -160,7 +160,8 @@ func (c *call) check() (next chan struct{}) {
 
 	next = m.nextSecondLocked()
 	t := r.tasks[0]
-	if !t.Queued() || t.open != nil || t.Bound != nil || m.sched.HasWorker(&t.Task, schedule.Refused, nil) {
+	needsAnyWorker := t.Queued() && t.open == nil && t.Bound == nil
+	if !needsAnyWorker || m.sched.HasWorker(&t.Task, schedule.Refused, nil) {
 		c.matchedAt = time.Now()
 		return next
 	}

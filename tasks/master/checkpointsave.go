@@ -131,11 +131,13 @@ func (x *checkpointTransfer) finishLocked(c *checkpoint, err error) {
 		delete(c.transfers, x.key.N)
 	}
 
-	if err == nil && (m.closed || !isCurrent || !m.checkpoints.wants(c, x.copy)) {
+	if err == nil {
+		isAwaited := isCurrent && !m.closed
+		if isAwaited && m.checkpoints.wants(c, x.copy) {
+			x.keepLocked(c)
+			return
+		}
 		m.cfg.Contents.Discard(&x.copy.Content)
-	} else if err == nil {
-		x.keepLocked(c)
-		return
 	}
 
 	switch {

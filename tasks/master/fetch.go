@@ -188,7 +188,8 @@ func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 
 		m.mu.Lock()
 		mayRetry := t.Stop == 0 || made && ctx.Err() == nil // a cancelled task uses freed space, but waits for none
-		wanted := f.isWantedLocked() && f.w.link == f.link && !f.a.extra.forgotten && mayRetry
+		isOffered := f.w.link == f.link && !f.a.extra.forgotten
+		wanted := f.isWantedLocked() && isOffered && mayRetry
 		if wanted && !made {
 			t.noticeNoRoom(err)
 		}

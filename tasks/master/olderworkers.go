@@ -19,7 +19,8 @@ func (r *Run) OlderWorkers() string {
 	var older []*schedule.Worker
 	for _, w := range r.m.roster.workers {
 		knowsTerms := w.Info.Checkpoints // both came with one release
-		if w.Listed && w.Info.Known && !knowsTerms && r.mayUseLocked(&w.Worker) {
+		isOlder := w.Info.Known && !knowsTerms
+		if w.Listed && isOlder && r.mayUseLocked(&w.Worker) {
 			older = append(older, &w.Worker)
 		}
 	}

@@ -56,7 +56,7 @@ func (t *task) waitReason(known map[*schedule.Class]string) string {
 		return attempts
 	case shown != nil && shown.preparation() != nil:
 		return shown.preparationText()
-	case t.state() != tasks.StateQueued || t.endRecorded || shown != nil && shown.hasRun() || t.run.accepting:
+	case !t.awaitsStart():
 		return ""
 	case w == nil && t.run.onHoldLocked() && !t.run.keepsTimesLocked():
 		return t.run.holdText()
@@ -93,6 +93,13 @@ func (t *task) waitReason(known map[*schedule.Class]string) string {
 		why = "not reached"
 	}
 	return fmt.Sprintf("it is for worker %q, %s", w.Info.Name, why)
+}
+
+// awaitsStart reports whether t is queued, and neither its submission nor its end is under way.
+func (t *task) awaitsStart() bool {
+	shown := t.shownAttempt()
+	isEnding := t.endRecorded || shown != nil && shown.hasRun()
+	return t.state() == tasks.StateQueued && !isEnding && !t.run.accepting
 }
 
 // slotsHeldBy returns which other runs have tasks on the workers that match t, the two with most, in the form of an addition

@@ -277,7 +277,8 @@ func (w *Worker) neverFits(c *Class) bool {
 func (s *Scheduler) passingBound(w *Worker) *Task {
 	n := 0
 	for t := range w.queue.each() {
-		if w.Admits(t.Class) && w.hasRoom(t.Class) && t.Class.TooLarge(w) == "" && s.mayPass(t, w) {
+		fits := w.Admits(t.Class) && w.hasRoom(t.Class) && t.Class.TooLarge(w) == ""
+		if fits && s.mayPass(t, w) {
 			return t
 		}
 		n++

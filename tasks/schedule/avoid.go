@@ -101,7 +101,8 @@ func (s *Scheduler) HasWorker(t *Task, why Aversion, not *Worker) bool {
 		left--
 
 		bar, suspected := bs.on(w)
-		if w == not || t.Elsewhere(w.ID) || s.hasCopyOn(t, w) || bar.strict {
+		isExcluded := w == not || t.Elsewhere(w.ID) || s.hasCopyOn(t, w)
+		if isExcluded || bar.strict {
 			continue
 		}
 

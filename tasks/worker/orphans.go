@@ -22,7 +22,8 @@ const (
 // keepTime returns how long the orphan a is kept from now on. limited is false if it runs to its end.
 func (w *Worker) keepTime(a *attempt) (d time.Duration, limited bool) {
 	stopping := a.stopReason != 0 // it ends by itself, and its master may want the files that it saves
-	needsMaster := a.phase == wire.Queued || a.atMostOnce && a.phase != wire.Finished && !stopping
+	runsOnLease := a.atMostOnce && a.phase != wire.Finished && !stopping
+	needsMaster := a.phase == wire.Queued || runsOnLease
 
 	switch {
 	case needsMaster, a.task.Awaited:

@@ -40,6 +40,12 @@ type Format struct {
 	Advice string
 }
 
+// holdsOutput reports whether the output of a task is printed only at its end.
+func (f *Format) holdsOutput() bool {
+	needsWholeTasks := f.Fold || f.Retries
+	return f.Group || f.Several && needsWholeTasks
+}
+
 // NewPrinter returns the printer for a format. It also says when a task starts again.
 func NewPrinter(f Format, s *Streams) Printer {
 	if f.JSON || f.JSONStream {
@@ -56,7 +62,7 @@ func NewPrinter(f Format, s *Streams) Printer {
 		p = NewLinePrinter(s, !f.NoPrefix, f.Color)
 	}
 
-	if holds := f.Group || f.Several && (f.Fold || f.Retries); holds {
+	if f.holdsOutput() {
 		return againNotes{Printer: NewWholePrinter(p, false), s: s, holds: true}
 	}
 	return NewRepeatFilter(p, s, f.Advice)

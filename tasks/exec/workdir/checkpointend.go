@@ -36,12 +36,15 @@ func (e *ending) note(why process.SignalCause, files snapshot, err error) {
 // mayHaveTorn reports whether the program may have been killed in the middle of writing. saved are its files at
 // the last copy, and now those that it has left.
 func (e *ending) mayHaveTorn(out *tasks.Outcome, saved, now snapshot) bool {
+	outOfMemory := strings.HasPrefix(out.Text, tasks.OutOfMemoryText)
+	byOwnSignal := e.asked && (out.Signal == "SIGTERM" || out.Signal == "SIGINT")
+
 	switch {
-	case e.killed, out.Exit == statusKilled, strings.HasPrefix(out.Text, tasks.OutOfMemoryText):
+	case e.killed, out.Exit == statusKilled, outOfMemory:
 		return true
 	case out.Signal == "": // it has exited by itself
 		return false
-	case !e.asked || e.wasOpen || out.Signal != "SIGTERM" && out.Signal != "SIGINT":
+	case !byOwnSignal, e.wasOpen:
 		return true
 	case !now.equal(e.atAsk): // a process that outlived the signal has saved, such as the child of a shell
 		return false
