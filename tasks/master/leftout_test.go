@@ -85,3 +85,18 @@ func TestWorkersLeftOutAtStartSurviveRestart(t *testing.T) {
 		}
 	})
 }
+
+func TestBatchWithCheckpointNamesOlderWorker(t *testing.T) {
+	inBubble(t, 1, new(starts).run, func(t *testing.T, b *cluster) {
+		batch, err := b.m.OpenBatch(tasks.Any(), tasks.DefaultOptions(), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		saving := cmd("x", tasks.Any()).Task
+		saving.Checkpoint = &tasks.Checkpoint{Paths: []string{"state"}}
+		if _, err := batch.Add(t.Context(), &saving); err == nil || !strings.Contains(err.Error(), "too old for -checkpoint") {
+			t.Errorf("Add = %v, want that the worker is too old", err)
+		}
+	})
+}
