@@ -447,7 +447,7 @@ func (rs *restore) reopen(t *task, open record.Open) {
 
 	t.shown = open.N
 	if t.run.Options.Hedge {
-		t.run.startHedgingLocked()
+		t.run.resumeHedgingLocked()
 	}
 }
 

@@ -196,3 +196,36 @@ func TestHedgeRepeatsStragglerElsewhere(t *testing.T) {
 		}
 	})
 }
+
+func TestHedgeContinuesAfterRestartOfMaster(t *testing.T) {
+	run := func(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+		if a.Index == 0 && a.N == 1 {
+			return stopped(ctx)
+		}
+		time.Sleep(10 * time.Second)
+		return succeeded()
+	}
+
+	withJournals(t, 2, run, func(t *testing.T, b *cluster) {
+		id := b.detachedList("x", 3, 0, func(o *tasks.Options) { o.Hedge = true })
+		time.Sleep(25 * time.Second)
+		b.killMaster()
+		b.restartMaster()
+
+		time.Sleep(time.Minute)
+		b.wantCounts(id, Counts{Done: 3})
+	})
+}
+
+func TestTaskThatHasRunIsNotCalledNeverReached(t *testing.T) {
+	p := &puppets{}
+	withJournals(t, 1, p.run, func(t *testing.T, b *cluster) {
+		r := b.submit(cmd("x", tasks.On("w1"), func(o *tasks.Options) { o.Detached = true }))
+		p.expect(t, time.Minute, 1, 1)
+		b.shutDown("w1") // the attempt does not count
+
+		if got := b.wait(r)[0]; !strings.HasPrefix(got.Text, "lost while running: waited") {
+			t.Errorf("the task ends with %q, want it lost while running", got.Text)
+		}
+	})
+}
