@@ -45,7 +45,8 @@ type removals struct {
 	path     string // of the state
 	rotation *rotation.Rotation
 	conns    *reach.Connector
-	expel    func(id string) // see Agent.expel
+	dismiss  func(ids []string) // see Agent.dismiss
+	expel    func(id string)    // see Agent.expel
 
 	making     sync.Mutex     // serializes the removals that this node makes
 	notAdopted rate.Sometimes // limits a log line that each check would repeat
@@ -314,7 +315,13 @@ func (r *removals) applies(g *grant, bases secret.Chain) bool {
 
 // adopt replaces all secrets of this node by that of a grant. After an error nothing has changed.
 func (r *removals) adopt(g grant) error {
-	install := func() error { return r.store(g) }
+	install := func() error {
+		err := r.store(g)
+		if err == nil {
+			r.dismiss(g.Removal.Removed)
+		}
+		return err
+	}
 
 	return r.rotation.Replace(install, func() {
 		for _, id := range g.Removal.Removed {

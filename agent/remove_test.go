@@ -25,12 +25,12 @@ type removalPool struct {
 }
 
 // inRemovalPool runs a test with n agents, of which some have worker tokens.
-func inRemovalPool(t *testing.T, n int, tokens []int, test func(t *testing.T, p *removalPool)) {
+func inRemovalPool(t *testing.T, n int, tokens []int, test func(t *testing.T, p *removalPool), options ...any) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &removalPool{t: t, old: secret.New()}
 		option, file := files(t, p.old, tokens...)
 		p.file = file
-		p.Cluster = agenttest.New(t, n, option, agenttest.KeepState(t), agenttest.Setup(withAdd))
+		p.Cluster = agenttest.New(t, n, append(options, option, agenttest.KeepState(t), agenttest.Setup(withAdd))...)
 		p.WaitMembers(t)
 		time.Sleep(5 * time.Second) // the agents store each other's keys
 		test(t, p)

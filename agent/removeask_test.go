@@ -1,11 +1,14 @@
 package agent_test
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
@@ -95,4 +98,34 @@ func TestRemovalNamesMembersThatOnlyOthersKnow(t *testing.T) {
 			t.Errorf("the removed hosts have added %+v", got)
 		}
 	})
+}
+
+func TestAttemptOnRemovedHostIsKilled(t *testing.T) {
+	t.Parallel()
+	var running atomic.Int32
+	endless := tasks.NewFunc("endless", func(ctx context.Context, _ int) (int, error) {
+		running.Add(1)
+		defer running.Add(-1)
+		<-ctx.Done()
+		return 0, ctx.Err()
+	})
+	onN3 := func(i int, a *agent.Agent) {
+		if i == 3 && a.Handle(endless) != nil {
+			t.Error("n3 has not registered the function")
+		}
+	}
+
+	inRemovalPool(t, 3, nil, func(t *testing.T, p *removalPool) {
+		if _, err := endless.Enqueue(t.Context(), p.Agent(2), 0, tasks.JobOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		before := running.Load()
+
+		p.remove(1, "n3")
+		time.Sleep(5 * time.Second)
+		if after := running.Load(); before != 1 || after != 0 {
+			t.Errorf("%d attempts ran on n3 before its removal, and %d after it; want 1 and 0", before, after)
+		}
+	}, onN3)
 }

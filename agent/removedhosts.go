@@ -8,10 +8,12 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
 )
 
 // removedHosts returns the hosts that were removed and not let in again, by id.
@@ -28,6 +30,23 @@ func (a *Agent) wasRemoved(id string) bool {
 	}
 	_, removed := a.removals.removedHosts()[id]
 	return removed
+}
+
+// dismissalTime is how long the connections of a removed host stay open for the request to kill its attempts.
+const dismissalTime = 100 * time.Millisecond
+
+// dismiss kills the attempts that run on removed hosts, before their connections are closed.
+func (a *Agent) dismiss(ids []string) {
+	requested := false
+	for _, m := range []*master.Master{a.master, a.parts.PoolMaster.Load()} {
+		for _, id := range ids {
+			requested = m != nil && m.Dismiss(id) || requested
+		}
+	}
+
+	if requested {
+		time.Sleep(dismissalTime)
+	}
 }
 
 // expel takes a removed host off the list of members, and ends the tasks that only it may run. It also stops the tasks

@@ -84,6 +84,7 @@ func (a *Agent) openConnector(context.Context) error {
 	a.rotation.Disconnect = a.closeRejected
 
 	a.removals.conns = a.conns
+	a.removals.dismiss = a.dismiss
 	a.removals.expel = a.expel
 	return nil
 }

@@ -38,3 +38,24 @@ func (m *Master) Expel(node string) {
 		w.unreachable(errExpelled)
 	}
 }
+
+// Dismiss kills the attempts of a worker that is about to be shut out of the pool, and closes its link. Afterwards
+// nothing could stop them. It reports whether such a request is on its way. Expel must follow.
+func (m *Master) Dismiss(node string) (requested bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	w := m.roster.workers[node]
+	if w == nil || w.link == nil || m.closed {
+		return false
+	}
+
+	for a := range w.attempts() {
+		if !a.hasRun() {
+			w.link.SendCancel(a.key(), tasks.StopKill)
+			requested = true
+		}
+	}
+	w.link.Close(errExpelled)
+	return requested
+}
