@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -110,5 +111,51 @@ func TestLinksOfCheckpointWorkInNextAttempt(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestCheckpointSurvivesRestartOfWorkerWhileMasterIsAway(t *testing.T) {
+	stop := func(p *savingPool, r *trainer) {
+		ctx, cancel := context.WithTimeout(p.t.Context(), time.Second)
+		defer cancel()
+		p.must(p.Agent(r.node).Stop(ctx))
+	}
+
+	for name, end := range map[string]func(*savingPool, *trainer){
+		"stopped": func(p *savingPool, r *trainer) {
+			r.onStop <- func() { r.save("2") }
+			stop(p, r)
+		},
+		"failed": func(p *savingPool, r *trainer) {
+			r.save("2")
+			r.exit <- 3
+			time.Sleep(time.Second)
+			stop(p, r)
+		},
+		"killed": func(p *savingPool, r *trainer) {
+			r.save("2")
+			awaitCopy()
+			p.Kill(r.node)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+				id := p.detach("-on n2 -retry 1")
+				r := p.next("")
+				r.save("1")
+				awaitCopy()
+
+				p.Kill(submitter)
+				time.Sleep(time.Minute)
+				end(p, r)
+				p.Restart(t, r.node)
+				time.Sleep(time.Hour) // files that nobody holds are gone
+				p.restartSubmitter()
+
+				p.next("2").exit <- 0
+				p.run(0, "wait %s", id)
+				p.wantCopiesOn(r.node, 0)
+			})
+		})
 	}
 }

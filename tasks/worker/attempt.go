@@ -33,6 +33,7 @@ type attempt struct {
 	cause       cause // see BeginStop
 	stopReason  tasks.StopReason
 	killed      bool
+	died        bool                   // with an earlier start of the agent; it has left a checkpoint, and no outcome
 	evicted     bool                   // Vacate has stopped it
 	abandoned   bool                   // the master does not want the outcome
 	wantsInputs bool                   // Worker.inputs knows it

@@ -35,6 +35,7 @@ type checkpoints struct {
 	reportedOn *wire.Link  // the link that has the report of the first copy, and owes the answer
 	retry      *time.Timer // runs after the answer CheckpointFailed
 	latest     string      // hash of the newest copy; at first that of the restored one
+	recorded   string      // hash of the copy that has a record in the journal, see checkpointrecord.go
 	problem    string      // of Report, since the newest copy
 }
 
@@ -64,14 +65,22 @@ func (c *checkpoints) Save(ctx context.Context, r io.Reader, size int64, ran tim
 		return err
 	}
 
+	c.add(tasks.CheckpointCopy{Content: content, Ran: ran}, last)
+	c.record()
+	return nil
+}
+
+// add makes a copy that the store has taken the newest one.
+func (c *checkpoints) add(taken tasks.CheckpointCopy, last bool) {
+	w := c.a.w
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	c.problem = ""
 	isUnwanted := c.a.abandoned || c.a.killed
-	if content.Blob == c.latest || isUnwanted {
-		w.cfg.Checkpoints.Discard(&content)
-		return nil
+	if taken.Blob == c.latest || isUnwanted {
+		w.cfg.Checkpoints.Discard(&taken.Content)
+		return
 	}
 
 	inTransit := 0
@@ -80,12 +89,11 @@ func (c *checkpoints) Save(ctx context.Context, r io.Reader, size int64, ran tim
 	}
 	c.keepFirstLocked(inTransit)
 
-	c.latest = content.Blob
-	c.waiting = append(c.waiting, tasks.CheckpointCopy{Content: content, Ran: ran})
+	c.latest = taken.Blob
+	c.waiting = append(c.waiting, taken)
 	if !last { // the outcome decides whether the last one is needed, see endLocked
 		c.sendLocked()
 	}
-	return nil
 }
 
 // hasRoomForCopy reports whether a copy of size bytes leaves a running program the room to write its next checkpoint.
@@ -141,7 +149,7 @@ func (c *checkpoints) keepFirstLocked(n int) {
 	}
 
 	for i := range c.waiting[n:] {
-		c.a.w.cfg.Checkpoints.Discard(&c.waiting[n+i].Content)
+		c.discardLocked(&c.waiting[n+i].Content)
 	}
 	c.waiting = c.waiting[:n]
 
@@ -203,7 +211,7 @@ func (w *Worker) CheckpointAnswered(l *wire.Link, k wire.Key, hash string, answe
 		return
 	}
 
-	w.cfg.Checkpoints.Discard(&c.waiting[0].Content)
+	c.discardLocked(&c.waiting[0].Content)
 	c.waiting = c.waiting[1:]
 	c.continueLocked()
 }

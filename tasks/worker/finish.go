@@ -262,11 +262,19 @@ func (w *Worker) report(a *attempt, l *wire.Link) {
 // sendOutcomeLocked sends the outcome on l, after all output and checkpoints. It does so once for each link,
 // since a second outcome could overtake output.
 func (a *attempt) sendOutcomeLocked(l *wire.Link) {
-	if a.sentOn != l && !a.checkpoints.waitsLocked() {
-		a.sentOn = l
-		a.w.cfg.History.Add(history.Event{Name: history.ResultSent, Task: a.key.Task, N: a.key.N})
-		l.SendResult(a.result)
+	if a.sentOn == l || a.checkpoints.waitsLocked() {
+		return
 	}
+	a.sentOn = l
+
+	if a.died {
+		l.SendState([]wire.AttemptState{{Key: a.key, State: wire.Unknown}})
+		a.w.forgetLocked(a)
+		return
+	}
+
+	a.w.cfg.History.Add(history.Event{Name: history.ResultSent, Task: a.key.Task, N: a.key.N})
+	l.SendResult(a.result)
 }
 
 // audit logs the end of an attempt: which user of which node submitted it, the user that it ran

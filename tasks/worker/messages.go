@@ -326,6 +326,10 @@ func (w *Worker) LinkDown(l *wire.Link) (orphans int) {
 		a.link = nil
 		a.out.Load().detach(l)
 		w.expireLocked(a)
+
+		if a.checkpoints.needsRecordLocked() {
+			w.wg.Go(a.checkpoints.record)
+		}
 	}
 
 	w.forgetAnnouncedLocked(l.Peer().Node)

@@ -216,6 +216,9 @@ func New(cfg Config) (*Worker, error) {
 		if err := w.restoreLocked(); err != nil {
 			return nil, err
 		}
+		if err := w.restoreCheckpointsLocked(); err != nil {
+			return nil, err
+		}
 	}
 	return w, nil
 }
