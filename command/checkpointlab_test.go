@@ -42,6 +42,11 @@ type trainer struct {
 func inSavingPool(t *testing.T, keepers []string, test func(*testing.T, *savingPool), options ...any) {
 	t.Chdir(t.TempDir())
 
+	cache := t.TempDir() // of fetch
+	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
+		t.Setenv(name, cache)
+	}
+
 	synctest.Test(t, func(t *testing.T) {
 		p := &savingPool{pool: &pool{t: t, keepers: keepers}, dir: t.TempDir(), started: make(chan *trainer, 100)}
 		p.Cluster = agenttest.New(t, 3+len(keepers), append([]any{p.configure, withSecret(t)}, options...)...)

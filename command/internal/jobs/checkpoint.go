@@ -9,6 +9,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -69,11 +70,12 @@ func secondsText(seconds float64) string {
 	return render.Duration(time.Duration(seconds * float64(time.Second)).Round(time.Second))
 }
 
-// fetchCheckpoints writes the checkpoints of a job or a task. It returns the exit status.
-func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, id tasks.ID) int {
+// fetchCheckpoints writes the checkpoints of a job or a task. listed are the tasks that its status shows. It returns the
+// exit status.
+func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, id tasks.ID, listed []api.TaskStatus) int {
 	saved, err := f.To.Client.Checkpoints(ctx, id)
-	if cmdutil.LacksRoute(err) { // an older agent has none
-		return cmdutil.ExitOK
+	if cmdutil.LacksRoute(err) {
+		err = f.checkOldAgent(ctx, listed)
 	}
 	if err != nil {
 		return e.Fail(err)
@@ -90,6 +92,19 @@ func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, id tasks
 	return status
 }
 
+// checkOldAgent returns an error if one of the first tasks has a checkpoint. An agent that cannot list checkpoints
+// still passes on the status of a task that a newer one keeps.
+func (f *Fetcher) checkOldAgent(ctx context.Context, listed []api.TaskStatus) error {
+	unfinished := slices.DeleteFunc(slices.Clone(listed), func(t api.TaskStatus) bool { return t.State == tasks.StateDone })
+
+	for _, brief := range unfinished[:min(len(unfinished), maxShown)] {
+		if t, err := f.To.Client.Task(ctx, brief.ID); err == nil && hasCopy(t) {
+			return cmdutil.OldAgentError{What: "fetching a checkpoint"}
+		}
+	}
+	return nil
+}
+
 // fetchCheckpoint writes the checkpoint of a task, or the one that has replaced it meanwhile. With tell it names its age.
 func (f *Fetcher) fetchCheckpoint(ctx context.Context, e *cmdutil.Env, t api.TaskStatus, tell bool) error {
 	for tries := 1; ; tries++ {
@@ -103,25 +118,35 @@ func (f *Fetcher) fetchCheckpoint(ctx context.Context, e *cmdutil.Env, t api.Tas
 		}
 
 		now, err := f.To.Client.Checkpoints(ctx, t.ID)
-		if err != nil || len(now) == 0 { // without one, the task has succeeded
+		if err != nil || len(now) == 0 || !hasCopy(now[0]) { // without one, the task has succeeded
 			return err
 		}
 		t = now[0]
 	}
 }
 
-// writeCheckpoint writes the files of a checkpoint as those of a task that is done, because they are whole.
+// writeCheckpoint writes the files of a checkpoint into the directory of their task.
 func (f *Fetcher) writeCheckpoint(ctx context.Context, e *cmdutil.Env, t api.TaskStatus) error {
-	c := t.Checkpoint
-	files := &api.TaskStatus{
-		ID:       t.ID,
-		State:    tasks.StateDone,
-		Worker:   c.Worker,
-		WorkerID: t.WorkerID,
-		Outputs:  []api.OutputStatus{{Name: ".", Type: api.TypeTree, Blob: c.Blob, Size: c.Size}},
+	dir, err := f.allowed(filepath.Clean(t.Checkpoint.Place))
+	if err != nil {
+		return err
 	}
-	if c.Place != "" {
-		files.Origin = &tasks.Origin{Places: map[string]string{"": filepath.Clean(c.Place)}}
+	if !filepath.IsAbs(dir) {
+		dir = filepath.Join(f.o.OutDir, dir)
 	}
-	return f.Fetch(ctx, e, &api.StreamEvent{Index: t.Index, Result: files})
+	if f.several {
+		t.Worker = t.Checkpoint.Worker // a task that waits has none
+		dir = filepath.Join(dir, f.labels.Directory(&api.StreamEvent{Index: t.Index, Result: &t}))
+	}
+
+	before := f.To.Moved
+	notes, err := f.To.WriteCheckpoint(ctx, &t, dir, &f.made)
+	for _, n := range notes {
+		e.Note("task %s: %s", t.ID.Short(), printable.Text(n))
+	}
+
+	if f.To.Moved > before {
+		f.tasks[t.ID] = true
+	}
+	return err
 }

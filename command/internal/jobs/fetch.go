@@ -92,7 +92,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	}
 
 	if err == nil {
-		status = max(status, f.fetchCheckpoints(ctx, e, id))
+		status = max(status, f.fetchCheckpoints(ctx, e, id, before.Tasks))
 	}
 
 	isWholeRun := len(f.To.Only) == 0 && (id == s.Run || !s.Several)
@@ -108,7 +108,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	}
 
 	if f.To.Moved > 0 {
-		e.Inform("fetched %d %s of %d %s", f.To.Moved, tasks.Plural(f.To.Moved, "file", "files"), f.tasks, tasks.Plural(f.tasks, "task", "tasks"))
+		e.Inform("fetched %d %s of %d %s", f.To.Moved, tasks.Plural(f.To.Moved, "file", "files"), len(f.tasks), tasks.Plural(len(f.tasks), "task", "tasks"))
 	}
 	if before.FinishedAt == nil {
 		e.Note("%d of its tasks had not ended; fetch their files later", before.Queued+before.Running)
@@ -124,8 +124,8 @@ type Fetcher struct {
 	several bool // the files of each task get a directory
 	here    bool // the tasks were submitted on this host
 
-	tasks int           // with files
-	made  tree.NameList // all files of the tasks, also those that no pattern selects
+	tasks map[tasks.ID]bool // with files
+	made  tree.NameList     // all files of the tasks, also those that no pattern selects
 }
 
 // NewFetcher returns the fetcher for a task or run. only has patterns of the wanted files; none: all.
@@ -138,6 +138,7 @@ func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id task
 	return &Fetcher{
 		o:       o,
 		To:      transfer.ResultWriter{FileWriter: transfer.FileWriter{Client: cl, Dir: o.OutDir, Elsewhere: true}, Only: only, Swept: map[string]bool{}},
+		tasks:   map[tasks.ID]bool{},
 		labels:  follow.NewLabels(s),
 		several: s.JobSeveral || s.Several && len(s.Tasks) > 0 && !s.InBatch,
 		here:    strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID,
@@ -188,7 +189,7 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 		}
 	}
 	if f.To.Moved > before {
-		f.tasks++
+		f.tasks[t.ID] = true
 	}
 	return err
 }

@@ -132,8 +132,8 @@ func (m *mover) destination(name string, isDir bool) (to string, failed bool) {
 }
 
 // wants reports whether a pattern matches the path of a file or its last element.
-func (m *mover) wants(name string) bool {
-	return len(m.Only) == 0 || slices.ContainsFunc(m.Only, func(pattern string) bool {
+func (w *ResultWriter) wants(name string) bool {
+	return len(w.Only) == 0 || slices.ContainsFunc(w.Only, func(pattern string) bool {
 		whole, _ := path.Match(pattern, name) // fetchFlags has checked the pattern
 		last, _ := path.Match(pattern, path.Base(name))
 		return whole || last
