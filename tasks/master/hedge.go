@@ -19,12 +19,17 @@ const (
 	// The search for stragglers repeats after a quarter of the median, within these bounds.
 	minHedgeInterval = 50 * time.Millisecond
 	maxHedgeInterval = 500 * time.Millisecond
+	// A success at the end of a list brings the search forward, but leaves this much time after the last one.
+	minHedgePause = 10 * time.Millisecond
 )
 
 // hedging is the state of a run with Options.Hedge. Master.mu guards it.
 type hedging struct {
 	runTimes  []time.Duration // of recent successful attempts; a ring
 	successes int
+
+	timer    *time.Timer // starts the next search
+	searched time.Time   // start of the last search
 }
 
 // median returns the median running time, or 0 if no task has succeeded.
@@ -38,12 +43,11 @@ func (h *hedging) median() time.Duration {
 // startHedgingLocked starts the search for stragglers of r, unless it runs.
 func (r *Run) startHedgingLocked() {
 	if e := r.allocExtraLocked(); e.hedging == nil {
-		e.hedging = &hedging{}
-		r.m.after(minHedgeInterval, r.hedgeLocked)
+		e.hedging = &hedging{timer: r.m.after(minHedgeInterval, r.hedgeLocked)}
 	}
 }
 
-// noteSuccessLocked stores the running time of a successful attempt.
+// noteSuccessLocked stores the running time of a successful attempt, whose slot a straggler may get.
 func (r *Run) noteSuccessLocked(o *tasks.Outcome) {
 	if !r.Options.Hedge {
 		return
@@ -56,6 +60,10 @@ func (r *Run) noteSuccessLocked(o *tasks.Outcome) {
 	}
 	h.runTimes[h.successes%maxRunTimes] = max(1, o.Finished.Sub(o.Started))
 	h.successes++
+
+	if r.isAtEndLocked() {
+		h.timer.Reset(minHedgePause - time.Since(h.searched))
+	}
 }
 
 // hedgeLocked gives idle slots to stragglers, and repeats that until r has ended.
@@ -64,12 +72,15 @@ func (r *Run) hedgeLocked() {
 		return
 	}
 
-	median := r.extra.hedging.median()
+	h := r.extra.hedging
+	h.searched = time.Now()
+
+	median := h.median()
 	interval := maxHedgeInterval
 	if median > 0 {
 		interval = min(max(median/4, minHedgeInterval), maxHedgeInterval)
 	}
-	r.m.after(interval, r.hedgeLocked)
+	h.timer.Reset(interval)
 
 	if !r.isAtEndLocked() {
 		return
