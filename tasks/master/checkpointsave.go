@@ -8,8 +8,8 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
-	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/observe/history"
+	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )

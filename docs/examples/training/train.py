@@ -42,7 +42,7 @@ def main() -> None:
         sys.exit("usage: python3 train.py EPOCHS")
     epochs = max(1, int(sys.argv[1]))
 
-    # A signal may come in the middle of an epoch, which the loop then finishes.
+    # After a signal, the loop finishes its epoch and saves.
     signals: list[int] = []
     for stop in signal.SIGTERM, signal.SIGINT:
         signal.signal(stop, lambda number, _: signals.append(number))
