@@ -56,7 +56,7 @@ func (j *job) commandLine() []string {
 	if j.checkpoint && *simCheckpoints {
 		args = append(args, "-checkpoint", stateFile)
 	}
-	if !j.world.plan.calm && !j.checkpoint {
+	if !j.world.plan.calm {
 		args = append(args, "-attempts", "10")
 	}
 

@@ -22,6 +22,8 @@ const (
 	meanFaultGap = time.Hour
 	// faultsEnd is the time after which no fault begins.
 	faultsEnd = 2 * time.Hour
+	// maxDeaths bounds the deaths of a night, because a task under which three agents die ends as poison.
+	maxDeaths = 2
 )
 
 // plan has all events of a night. A seed decides it.
@@ -155,6 +157,9 @@ func (p *plan) drawFault(d dice, host int) (faultKind, time.Duration) {
 	// A command that follows its job needs its agent, and its tasks end after 11 minutes without it.
 	isFollowed := slices.ContainsFunc(p.jobs, func(j jobPlan) bool { return !j.detached })
 	kind := []faultKind{outage, sleep, takeBack, death}[d.IntN(4)]
+	if kind == death && p.deaths() == maxDeaths {
+		kind = sleep
+	}
 	if host == submitter && (isFollowed || kind == takeBack) {
 		kind = outage
 	}
@@ -163,6 +168,15 @@ func (p *plan) drawFault(d dice, host int) (faultKind, time.Duration) {
 		return kind, d.scaled(5*time.Second, 8*time.Minute)
 	}
 	return kind, d.scaled(time.Minute, 30*time.Minute)
+}
+
+func (p *plan) deaths() (n int) {
+	for _, f := range p.faults {
+		if f.kind == death {
+			n++
+		}
+	}
+	return n
 }
 
 // awake returns the time in which a host does not sleep during a period.
