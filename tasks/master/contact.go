@@ -14,8 +14,9 @@ const maxWitnesses = 3
 // contact is the master's knowledge of its own network. Master.mu guards it.
 type contact struct {
 	patience.Contact
-	m         *Master
-	checkedAt time.Time
+	m           *Master
+	checkedAt   time.Time
+	hearsWorker bool // at that time
 }
 
 // check updates the contact while a worker is silent. Many silent workers share one check.
@@ -45,6 +46,7 @@ func (c *contact) checkNow() {
 	}
 
 	o.Offline = !o.HearsWorker && cfg.Offline()
+	c.hearsWorker = o.HearsWorker
 	c.Observe(o)
 
 	if c.InDoubt() {

@@ -15,6 +15,9 @@ import (
 // to an end.
 const followedGiveUp = time.Minute
 
+// detachedResultTime is how long a worker keeps the result of a detached attempt.
+const detachedResultTime = 7 * 24 * time.Hour
+
 // giveUpAfter returns how long t waits for w while that is away. isLastHope says that no further attempt can end t.
 func (t *task) giveUpAfter(w *worker, isLastHope bool) time.Duration {
 	o := t.run.Options
@@ -72,7 +75,20 @@ func (a *attempt) giveUpIn() time.Duration {
 	for rival := range t.attempts {
 		isLastHope = isLastHope && (rival.hasFailed() || rival.worker().isSilent())
 	}
-	return t.giveUpAfter(w, isLastHope) - t.countedWait(w)
+
+	waited := t.countedWait(w)
+	if a.outlastsMaster() {
+		waited = min(waited, w.m.contact.WitnessedSilence(w.awaySince(), time.Now()))
+	}
+	return t.giveUpAfter(w, isLastHope) - waited
+}
+
+// outlastsMaster reports whether the worker of a runs it to its end and keeps the result, if the master is the one that
+// is away. The master then gives up only while another worker shows that it is connected.
+func (a *attempt) outlastsMaster() bool {
+	o, w := a.t.run.Options, a.worker()
+	isKept := o.Detached && !o.AtMostOnce() && time.Since(w.awaySince()) < detachedResultTime
+	return isKept && o.GiveUp == 0 && !w.stopped && !agentEnded(w.dialErr)
 }
 
 // hasOverrun reports whether the worker of a has stopped it by now, and the time for its saved files is over.

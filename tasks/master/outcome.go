@@ -3,9 +3,11 @@ package master
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
 )
@@ -59,18 +61,25 @@ func (a *attempt) handleOutcome(o *tasks.Outcome) {
 		}
 	}
 
-	if o.Code != tasks.OK && a.hasRivals() {
+	if o.Code != tasks.OK && (a.hasRivals() || a.wasOvertaken()) {
 		a.failBesideRivals(o)
 		return
 	}
 	a.conclude(o)
 }
 
-// failBesideRivals handles the failure of an attempt while others are open.
+// wasOvertaken reports whether a newer attempt has started and was lost while a ran. It may have fenced a out.
+func (a *attempt) wasOvertaken() bool {
+	t := a.t
+	isNewer := func(p record.Past) bool { return p.N > a.number && p.Started != 0 && p.Code == tasks.Lost }
+	return t.Stop == 0 && t.extra != nil && slices.ContainsFunc(t.extra.past, isNewer)
+}
+
+// failBesideRivals handles the failure of an attempt while others are open, or after a newer one was lost.
 func (a *attempt) failBesideRivals(o *tasks.Outcome) {
 	t := a.t
 	hasRun := o.Fault != tasks.FaultStart
-	if hasRun && t.situation().KeepsFailure(a.number) {
+	if hasRun && !a.wasOvertaken() && t.situation().KeepsFailure(a.number) {
 		a.keepFailure(o)
 		return
 	}

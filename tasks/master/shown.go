@@ -121,7 +121,7 @@ func (a *attempt) updateWindow() {
 	least := uint64(wire.Window / 4)
 	if a.t.resumes() {
 		// The worker keeps what is not credited, and sends it again to a restarted master.
-		least = wire.Window * 3 / 4
+		least = resumingCredit
 	}
 
 	taken := a.takeOutput()

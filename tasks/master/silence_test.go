@@ -229,3 +229,54 @@ func TestTaskThatHasRunIsNotCalledNeverReached(t *testing.T) {
 		}
 	})
 }
+
+func TestDetachedAttemptOutlastsMasterWithoutOtherWorker(t *testing.T) {
+	for _, target := range []tasks.Target{tasks.Any(), tasks.On("w1")} {
+		p := &puppets{}
+		withJournals(t, 1, p.run, func(t *testing.T, b *cluster) {
+			r := b.submit(cmd("x", target, func(o *tasks.Options) { o.Detached = true }))
+			p.expect(t, time.Minute, 1, 1)
+
+			b.net.Cut(masterHost, b.workers["w1"].ip)
+			time.Sleep(time.Hour)
+			b.net.Heal(masterHost, b.workers["w1"].ip)
+			p.expect(t, time.Minute, 1, 1)
+
+			p.end(1) <- succeeded()
+			if got := b.wait(r)[0]; got.State != tasks.StateDone || got.Attempt != 1 {
+				t.Errorf("the task is %s by attempt %d, want it done by attempt 1", got.State, got.Attempt)
+			}
+		})
+	}
+}
+
+func TestBoundAttemptIsGivenUpWhileOtherWorkerAnswers(t *testing.T) {
+	p := &puppets{}
+	withJournals(t, 2, p.run, func(t *testing.T, b *cluster) {
+		r := b.submit(cmd("x", tasks.On("w1"), func(o *tasks.Options) { o.Detached = true }))
+		p.expect(t, time.Minute, 1, 1)
+
+		b.net.Cut(masterHost, b.workers["w1"].ip)
+		time.Sleep(tasks.DefaultGiveUp + time.Minute)
+		if got := r.Tasks()[0]; got.State != tasks.StateLost {
+			t.Errorf("the task is %s, want it lost", got.State)
+		}
+	})
+}
+
+func TestFailureDoesNotCountAfterNewerAttemptWasStopped(t *testing.T) {
+	withSilentWorker(t, time.Second, func(t *testing.T, b *cluster, p *puppets, r *Run, heal func()) {
+		p.expect(t, 20*time.Second, 2, 2)
+		newer := r.Tasks()[0].Worker
+		heal()
+		p.expect(t, 20*time.Second, 2, 2)
+		b.shutDown(newer)
+		p.expect(t, 5*time.Second, 2, 1)
+
+		p.end(1) <- tasks.Outcome{Code: tasks.Exit, Exit: 1}
+		p.end(3) <- succeeded()
+		if got := b.wait(r)[0]; got.State != tasks.StateDone || got.Attempt != 3 {
+			t.Errorf("the task is %s by attempt %d, want it done by attempt 3", got.State, got.Attempt)
+		}
+	})
+}

@@ -53,6 +53,9 @@ func (a *attempt) outlook() string {
 		}
 		return "another attempt starts in " + spanText(left)
 	}
+	if a.outlastsMaster() && !t.run.m.contact.hearsWorker {
+		return "this agent reaches no other worker, so it waits"
+	}
 	return fmt.Sprintf("attempt %d is given up in %s", a.number, spanText(giveUpIn))
 }
 

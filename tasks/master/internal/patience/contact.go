@@ -20,6 +20,7 @@ type Contact struct {
 	reach      Reach
 	doubtSince time.Time // when the master ceased to hear other hosts; zero while it hears one
 	countsFrom time.Time // earlier silence does not count
+	aloneAt    time.Time // the last observation without a second worker that should answer
 }
 
 // Observation is what the master knows of its own network.
@@ -33,6 +34,10 @@ type Observation struct {
 
 // Observe updates c. The master calls it regularly while a worker is silent, and when a link opens.
 func (c *Contact) Observe(o Observation) {
+	if !o.HearsWorker && o.SilentWorkers < 2 {
+		c.aloneAt = o.Now
+	}
+
 	if o.HearsWorker || !o.Offline && o.SilentWorkers < 2 {
 		if c.reach != Connected {
 			c.countsFrom = o.Now.Add(answerTime - o.Lease)
@@ -69,6 +74,12 @@ func (c *Contact) Silence(since, now time.Time) time.Duration {
 		since = c.countsFrom
 	}
 	return max(0, now.Sub(since))
+}
+
+// WitnessedSilence is Silence without the time in which no other worker has answered. A single silent worker counts as
+// absent, although the master may be on another network.
+func (c *Contact) WitnessedSilence(since, now time.Time) time.Duration {
+	return min(c.Silence(since, now), now.Sub(c.aloneAt))
 }
 
 // Abandoned reports whether the master has heard no worker for so long that tasks should also run on its own host. It
