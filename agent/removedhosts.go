@@ -8,12 +8,10 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/master"
 )
 
 // removedHosts returns the hosts that were removed and not let in again, by id.
@@ -32,20 +30,13 @@ func (a *Agent) wasRemoved(id string) bool {
 	return removed
 }
 
-// dismissalTime is how long the connections of a removed host stay open for the request to kill its attempts.
-const dismissalTime = 100 * time.Millisecond
-
 // dismiss kills the attempts that run on removed hosts, before their connections are closed.
 func (a *Agent) dismiss(ids []string) {
-	requested := false
-	for _, m := range []*master.Master{a.master, a.parts.PoolMaster.Load()} {
-		for _, id := range ids {
-			requested = m != nil && m.Dismiss(id) || requested
+	for _, id := range ids {
+		a.master.Dismiss(id)
+		if pool := a.parts.PoolMaster.Load(); pool != nil {
+			pool.Dismiss(id)
 		}
-	}
-
-	if requested {
-		time.Sleep(dismissalTime)
 	}
 }
 

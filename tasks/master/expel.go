@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/wire"
 )
 
 var errExpelled = errors.New("the host was removed from the pool")
@@ -40,22 +41,31 @@ func (m *Master) Expel(node string) {
 }
 
 // Dismiss kills the attempts of a worker that is about to be shut out of the pool, and closes its link. Afterwards
-// nothing could stop them. It reports whether such a request is on its way. Expel must follow.
-func (m *Master) Dismiss(node string) (requested bool) {
+// nothing could stop them. It returns when the request is written, within a second. Expel must follow.
+func (m *Master) Dismiss(node string) {
+	if l := m.killAttemptsOn(node); l != nil {
+		<-l.Written()
+	}
+}
+
+// killAttemptsOn returns the link that it has closed, or nil if the worker runs nothing.
+func (m *Master) killAttemptsOn(node string) (closed *wire.Link) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
 	w := m.roster.workers[node]
 	if w == nil || w.link == nil || m.closed {
-		return false
+		return nil
 	}
 
 	for a := range w.attempts() {
 		if !a.hasRun() {
 			w.link.SendCancel(a.key(), tasks.StopKill)
-			requested = true
+			closed = w.link
 		}
 	}
-	w.link.Close(errExpelled)
-	return requested
+	if closed != nil {
+		closed.Close(errExpelled)
+	}
+	return closed
 }

@@ -31,6 +31,7 @@ type Link struct {
 	far       *Link         // the worker's end, if this is the other end of such a link
 	prev      *Link         // the link that this one replaces; nil once its Events.Down was called
 	ready     chan struct{} // closed after Events.Up
+	written   chan struct{} // closed when nothing more is written
 	ended     chan struct{} // closed after Events.Down
 
 	traffic *counters    // Hub.traffic, unless the link is to this node itself
@@ -92,6 +93,7 @@ func newLink(h *Hub, conn net.Conn, peer *hello, dialed bool) *Link {
 		peer:       *peer,
 		dialed:     dialed,
 		ready:      make(chan struct{}),
+		written:    make(chan struct{}),
 		ended:      make(chan struct{}),
 		withOutput: make(map[Key]struct{}),
 		traffic:    new(counters),
@@ -158,6 +160,9 @@ func (l *Link) Close(err error) {
 	l.room.Broadcast()
 }
 
+// Written is closed when the link has ended, and its last frames were written or dropped.
+func (l *Link) Written() <-chan struct{} { return l.written }
+
 // fail ends the link and drops all pending frames. The first error stays.
 func (l *Link) fail(err error) {
 	l.mu.Lock()
@@ -219,19 +224,18 @@ func (l *Link) run() {
 	l.ticker.Reset(h.cfg.KeepAlive / 4)
 	defer l.ticker.Stop()
 
-	written := make(chan struct{})
 	go func() {
-		defer close(written)
+		defer close(l.written)
 		l.write()
 	}()
 
 	err := l.read()
 	if h.countViolation(err) {
 		l.Close(err) // the other node logs the reason
-		<-written
+		<-l.written
 	}
 	l.fail(fmt.Errorf("link to node %q: %w", l.peer.Name, err))
-	<-written
+	<-l.written
 
 	h.cfg.log().Info("wire: link down", "node", peer.Node, logs.Quoted("name", peer.Name), "boot", peer.Boot, "error", l.Err())
 	h.cfg.Events.Down(l, l.Err())
