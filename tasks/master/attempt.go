@@ -34,7 +34,7 @@ type attemptExtra struct {
 	failure     *tasks.Outcome // it has failed, and stays open until the other attempts have ended
 	restarting  bool           // see awaitRestart
 
-	stopFetch    context.CancelFunc // cancels the transfer of its files; nil while there is none
+	stopFetch    context.CancelFunc // cancels the transfer of its files; nil unless they travel
 	fetchesSaved bool               // it was stopped, so its files are what it has saved
 	stalled      bool               // the transfer broke off, and waits for the worker
 	forgotten    bool               // its worker no longer knows it
