@@ -45,6 +45,9 @@ type Outcome struct {
 	Text   string // one line: what went wrong, or a remark about a task that succeeded
 	Fault  Fault  // what caused the failure
 
+	// Cause has the facts behind Text. It is nil if Code says all.
+	Cause *Cause `json:",omitempty"`
+
 	Value    []byte // the value that a function returned
 	Encoding Encoding
 
@@ -110,6 +113,8 @@ type Result struct {
 
 	// Waits says why a queued task has not started yet, or how the worker prepares a running one.
 	Waits string
+	// Wait is the same reason as a code with fields. It is nil if Waits is empty.
+	Wait *Wait `json:",omitempty"`
 	// Timeout is the time limit of each attempt, until the task ends. 0: it has none.
 	Timeout time.Duration
 
@@ -182,7 +187,8 @@ type PastAttempt struct {
 	Exit             int
 	Signal           string
 	Text             string
-	OutputBytes      int64 // how much it has written, if its output is kept; otherwise 0
+	Cause            *Cause `json:",omitempty"`
+	OutputBytes      int64  // how much it has written, if its output is kept; otherwise 0
 }
 
 // Err returns nil for a task that is done, and otherwise a *RunError.

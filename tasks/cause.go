@@ -1,0 +1,39 @@
+package tasks
+
+// CauseCode refines the Code of an outcome. The words never change, and later versions may add others.
+type CauseCode string
+
+// The causes.
+const (
+	CauseOutOfMemory   CauseCode = "out_of_memory"  // the kernel has killed the program for lack of memory
+	CauseNoProgram     CauseCode = "no_program"     // the worker, or the Image, lacks the Program
+	CauseNoInterpreter CauseCode = "no_interpreter" // the worker lacks the Program that runs the task's file
+	CauseNoWorkerLeft  CauseCode = "no_worker_left" // all workers that match have failed to prepare the task
+	CauseVacated       CauseCode = "vacated"        // its worker was taken out of use
+	CauseHalted        CauseCode = "halted"         // the Halt of its run has cancelled it
+	CauseNotStarted    CauseCode = "not_started"    // it was cancelled, because the Start of its run cannot come
+	CauseLeftProcesses CauseCode = "left_processes" // the program has succeeded, and processes that it left were killed
+)
+
+// Cause has the facts behind the Text of an outcome. Several outcomes may share one, so callers must not change it.
+type Cause struct {
+	Code    CauseCode `json:"code,omitempty"` // empty: the Code of the outcome says all
+	Program string    `json:"program,omitempty"`
+	Image   string    `json:"image,omitempty"` // as the submitter named it
+
+	// FilesDroppedOn names the agent that had no room for the files of a cancelled task.
+	FilesDroppedOn string `json:"files_dropped_on,omitempty"`
+	// ReplacedWarning is set if inputs have replaced files that the setup made. It is the last part of Text.
+	ReplacedWarning string `json:"replaced_warning,omitempty"`
+}
+
+// Is reports whether c has the code. c may be nil.
+func (c *Cause) Is(code CauseCode) bool { return c != nil && c.Code == code }
+
+// OrZero returns a copy of c, or the zero value if c is nil.
+func (c *Cause) OrZero() Cause {
+	if c == nil {
+		return Cause{}
+	}
+	return *c
+}

@@ -1,0 +1,19 @@
+package tasks
+
+// ProgressCode says what a Progress is about. The words never change, and later versions may add others.
+type ProgressCode string
+
+// The subjects of progress.
+const (
+	ProgressInput       ProgressCode = "input"       // the transfer of an input
+	ProgressPreparation ProgressCode = "preparation" // the setups and images on workers
+)
+
+// Progress is a notice that replaces the last one with the same code.
+type Progress struct {
+	Code   ProgressCode `json:"code"`
+	Detail string       `json:"detail,omitempty"` // for people, as in "n2 sets up, 40 s"; empty: the work has ended
+}
+
+// Is reports whether p has the code. p may be nil.
+func (p *Progress) Is(code ProgressCode) bool { return p != nil && p.Code == code }
