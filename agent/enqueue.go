@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
@@ -46,31 +47,15 @@ func (a *Agent) jobRequest(ctx context.Context, t tasks.Task, o *tasks.JobOption
 		return r, err
 	}
 
-	need, _ := tasks.ParseResources(o.Need) // Validate has checked it
-	slots := max(0, options.Slots)
-	retryWait := options.RetryWait.Seconds()
-	wait := cmp.Or(o.WaitWorkers, tasks.DetachedWait).Seconds()
+	options.WaitWorkers = cmp.Or(o.WaitWorkers, tasks.DetachedWait)
+	options.Key = o.Key
+	options.Start = &tasks.Start{At: o.At}
+
 	r = api.SubmitRequest{
 		Task:      api.TaskSpec{Task: s.Task},
+		Options:   schema.OptionsSpecOf(options),
 		Unmatched: true,
-		Options: api.OptionsSpec{
-			TimeoutSeconds:     o.Timeout.Seconds(),
-			Attempts:           &options.Attempts,
-			Retry:              options.Retry,
-			RetryWaitSeconds:   &retryWait,
-			Priority:           o.Priority,
-			Slots:              &slots,
-			AllSlots:           o.Slots == tasks.AllSlots,
-			Need:               &need,
-			WaitWorkersSeconds: &wait,
-			Key:                o.Key,
-		},
 	}
-
-	if delay := time.Until(o.At); delay > 0 { // the API would reject a date that has passed when the request arrives
-		r.Options.At = "+" + delay.String()
-	}
-
 	r.Target, err = o.Target.OneWorker()
 	return r, err
 }

@@ -90,6 +90,23 @@ func ParseHalt(s string) (h Halt, err error) {
 	return Halt{Now: when == "now", What: what, Count: count, Percent: percent}, nil
 }
 
+// Text returns the condition as ParseHalt reads it, or "" if there is none.
+func (h Halt) Text() string {
+	if h.What == "" {
+		return ""
+	}
+
+	when := "soon"
+	if h.Now {
+		when = "now"
+	}
+
+	if h.Percent > 0 {
+		return fmt.Sprintf("%s,%s=%d%%", when, h.What, h.Percent)
+	}
+	return fmt.Sprintf("%s,%s=%d", when, h.What, h.Count)
+}
+
 // ParseShare reads N or N%. One of the results is 0.
 func ParseShare(s string) (count, percent int, err error) {
 	digits, isShare := strings.CutSuffix(s, "%")

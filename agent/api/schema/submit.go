@@ -53,42 +53,6 @@ const ClientHaltHeader = "Scagent-Client-Halt"
 // CommandHeader has the Command of a BatchRequest, escaped as a part of the path of a URL.
 const CommandHeader = "Scagent-Command"
 
-// OptionsSpec has the options in JSON. Absent fields have their defaults.
-type OptionsSpec struct {
-	TimeoutSeconds     float64          `json:"timeout_seconds,omitempty"`
-	Attempts           *int             `json:"attempts,omitempty"`
-	Retry              int              `json:"retry,omitempty"`
-	RetryWaitSeconds   *float64         `json:"retry_wait_seconds,omitempty"`
-	Priority           int              `json:"priority,omitempty"`
-	Slots              *int             `json:"slots,omitempty"`     // 0: tasks.NoSlot
-	AllSlots           bool             `json:"all_slots,omitempty"` // in place of Slots
-	Need               *tasks.Resources `json:"need,omitempty"`      // memory in bytes
-	WaitWorkersSeconds *float64         `json:"wait_workers_seconds,omitempty"`
-	GiveUpSeconds      *float64         `json:"give_up_seconds,omitempty"`
-	Expect             int              `json:"expect,omitempty"`
-	ExpectAll          bool             `json:"expect_all,omitempty"`
-	Ephemeral          bool             `json:"ephemeral,omitempty"`
-	Name               string           `json:"name,omitempty"` // name of the run in lists
-
-	After    *[]tasks.ID `json:"after,omitempty"` // this and the next fields are those of tasks.Start; pointers keep the spec comparable
-	AfterAny *[]tasks.ID `json:"after_any,omitempty"`
-	FilesOf  *[]tasks.ID `json:"files_of,omitempty"`
-	At       string      `json:"at,omitempty"` // 22:00, 2026-12-24T06:00, +2h, or RFC 3339
-	Every    string      `json:"every,omitempty"`
-	Zone     string      `json:"zone,omitempty"`
-
-	AtOnce        int     `json:"at_once,omitempty"` // this and the next fields are those of tasks.Pace
-	AtOncePercent int     `json:"at_once_percent,omitempty"`
-	PauseSeconds  float64 `json:"pause_seconds,omitempty"`
-	Halt          string  `json:"halt,omitempty"` // see tasks.ParseHalt
-
-	Key          string   `json:"key,omitempty"`
-	GraceSeconds *float64 `json:"grace_seconds,omitempty"`
-	Keep         string   `json:"keep,omitempty"` // KeepHere, or empty: a detached job goes to the keepers if there are any
-
-	Hedge bool `json:"hedge,omitempty"` // for batches, see tasks.Options
-}
-
 // Submitted answers POST /v1/tasks. Several reports whether the target allows several
 // workers, which determines how clients print the output.
 type Submitted struct {

@@ -2,15 +2,12 @@ package server
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
 	"path/filepath"
-	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
@@ -18,13 +15,9 @@ import (
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-const (
-	// maxInlineTotal limits the total size of the contents inside a task, so that the task
-	// fits a frame. Further contents become blobs.
-	maxInlineTotal = 4 * tasks.MaxInlineBytes
-	// maxSeconds limits the durations of options, to some 30 years.
-	maxSeconds = 1e9
-)
+// maxInlineTotal limits the total size of the contents inside a task, so that the task
+// fits a frame. Further contents become blobs.
+const maxInlineTotal = 4 * tasks.MaxInlineBytes
 
 // parseSubmission parses the body of POST /v1/tasks. Contents too large to travel inside
 // the task become blobs of the backend.
@@ -56,77 +49,14 @@ func parseSubmission(ctx context.Context, b Backend, body []byte) (s tasks.Submi
 	return s, req.Options, err
 }
 
-// parseOptions returns the options with defaults for absent fields. tasks.Options.Validate
-// checks the ranges. ctx is that of the request.
+// parseOptions returns the options of a new job, with its submitter. ctx is that of the request.
 func parseOptions(ctx context.Context, o *schema.OptionsSpec) (tasks.Options, error) {
-	opt := tasks.DefaultOptions()
+	opt, err := o.Options()
 	opt.Owner = callerOf(ctx)
 	if s := senderOf(ctx); s != nil {
 		opt.From = s.node
 	}
-
-	if o.Keep != "" && o.Keep != schema.KeepHere {
-		return opt, fmt.Errorf("%w: options.keep is %.40q; want %s, or nothing", tasks.ErrBadOptions, o.Keep, schema.KeepHere)
-	}
-	if err := setJobOptions(&opt, o); err != nil {
-		return opt, err
-	}
-	return changeOptions(opt, o)
-}
-
-// changeOptions returns opt with the options that are set in o.
-func changeOptions(opt tasks.Options, o *schema.OptionsSpec) (tasks.Options, error) {
-	opt.Name = cmp.Or(o.Name, opt.Name)
-	opt.Retry = cmp.Or(o.Retry, opt.Retry)
-	opt.Priority = cmp.Or(o.Priority, opt.Priority)
-	opt.Expect = cmp.Or(o.Expect, opt.Expect)
-	opt.ExpectAll = o.ExpectAll || opt.ExpectAll
-	opt.Ephemeral = o.Ephemeral || opt.Ephemeral
-	opt.Hedge = o.Hedge || opt.Hedge
-	opt.Attempts = *cmp.Or(o.Attempts, &opt.Attempts)
-
-	opt.Slots = *cmp.Or(o.Slots, &opt.Slots)
-	switch {
-	case o.AllSlots:
-		opt.Slots = tasks.AllSlots
-	case o.Slots != nil && *o.Slots < 0:
-		return opt, fmt.Errorf("%w: slots is %d; want 0 to 65536", tasks.ErrBadOptions, *o.Slots)
-	case opt.Slots == 0:
-		opt.Slots = tasks.NoSlot
-	}
-
-	if o.Need != nil {
-		opt.Need = o.Need.String()
-	}
-
-	for _, d := range []struct {
-		field   string
-		seconds *float64
-		to      *time.Duration
-	}{
-		{"timeout_seconds", &o.TimeoutSeconds, &opt.Timeout},
-		{"retry_wait_seconds", o.RetryWaitSeconds, &opt.RetryWait},
-		{"give_up_seconds", o.GiveUpSeconds, &opt.GiveUp},
-		{"grace_seconds", o.GraceSeconds, &opt.Grace},
-		{"wait_workers_seconds", o.WaitWorkersSeconds, &opt.WaitWorkers},
-	} {
-		absent := d.seconds == nil || (d.to == &opt.Timeout && *d.seconds == 0)
-		if absent {
-			continue
-		}
-		if !(*d.seconds >= 0 && *d.seconds <= maxSeconds) { // also rejects NaN
-			return opt, fmt.Errorf("%w: options.%s is %v; want 0 to %.0f", tasks.ErrBadOptions, d.field, *d.seconds, maxSeconds)
-		}
-		*d.to = time.Duration(math.Ceil(*d.seconds * float64(time.Second))) // a very short time must not become 0
-	}
-
-	if o.GiveUpSeconds != nil {
-		opt.GiveUp = max(opt.GiveUp, 1) // 0 would mean the default
-	}
-	if o.GraceSeconds != nil {
-		opt.Grace = max(opt.Grace, 1)
-	}
-	return opt, nil
+	return opt, err
 }
 
 // originalRequest parses a request whose task is a task object of strongloop/supercluster; is reports

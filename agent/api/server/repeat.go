@@ -166,7 +166,7 @@ func (h *handler) changeSubmission(r *http.Request, s *tasks.Submission, c *retr
 	s.Options.Owner = retryOwner(r, &s.Options)
 	s.Options.Sources = sourcesOf(r, s.Options.Sources)
 	s.Options.Packing = packingOf(r, s.Options.Packing)
-	s.Options, err = changeOptions(s.Options, &c.Options)
+	s.Options, err = c.Options.Apply(s.Options)
 	return err
 }
 
@@ -178,7 +178,7 @@ func (c *retryChanges) changeBatchOptions(r *http.Request, o *tasks.Options) (er
 	if c.Argv != nil {
 		o.Command = (&tasks.Task{Kind: tasks.Command, Argv: c.Argv}).TypedLine()
 	}
-	*o, err = changeOptions(*o, &c.Options)
+	*o, err = c.Options.Apply(*o)
 	return err
 }
 

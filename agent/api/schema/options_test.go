@@ -1,4 +1,4 @@
-package server
+package schema_test
 
 import (
 	"encoding/json"
@@ -18,7 +18,7 @@ func optionsOf(t *testing.T, text string) (tasks.Options, error) {
 	if err := json.Unmarshal([]byte(text), &spec); err != nil {
 		t.Fatal(err)
 	}
-	return parseOptions(t.Context(), &spec)
+	return spec.Options()
 }
 
 func TestOptionsHaveStartPaceKeyAndGrace(t *testing.T) {

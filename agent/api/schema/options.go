@@ -1,0 +1,243 @@
+package schema
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
+)
+
+// maxSeconds limits the durations of options, to some 30 years.
+const maxSeconds = 1e9
+
+// OptionsSpec has the options in JSON. Absent fields have their defaults.
+type OptionsSpec struct {
+	TimeoutSeconds     float64          `json:"timeout_seconds,omitempty"`
+	Attempts           *int             `json:"attempts,omitempty"`
+	Retry              int              `json:"retry,omitempty"`
+	RetryWaitSeconds   *float64         `json:"retry_wait_seconds,omitempty"`
+	Priority           int              `json:"priority,omitempty"`
+	Slots              *int             `json:"slots,omitempty"`     // 0: tasks.NoSlot
+	AllSlots           bool             `json:"all_slots,omitempty"` // in place of Slots
+	Need               *tasks.Resources `json:"need,omitempty"`      // memory in bytes
+	WaitWorkersSeconds *float64         `json:"wait_workers_seconds,omitempty"`
+	GiveUpSeconds      *float64         `json:"give_up_seconds,omitempty"`
+	Expect             int              `json:"expect,omitempty"`
+	ExpectAll          bool             `json:"expect_all,omitempty"`
+	Ephemeral          bool             `json:"ephemeral,omitempty"`
+	Name               string           `json:"name,omitempty"` // name of the run in lists
+
+	After    *[]tasks.ID `json:"after,omitempty"` // this and the next fields are those of tasks.Start; pointers keep the spec comparable
+	AfterAny *[]tasks.ID `json:"after_any,omitempty"`
+	FilesOf  *[]tasks.ID `json:"files_of,omitempty"`
+	At       string      `json:"at,omitempty"` // 22:00, 2026-12-24T06:00, +2h, or RFC 3339
+	Every    string      `json:"every,omitempty"`
+	Zone     string      `json:"zone,omitempty"`
+
+	AtOnce        int     `json:"at_once,omitempty"` // this and the next fields are those of tasks.Pace
+	AtOncePercent int     `json:"at_once_percent,omitempty"`
+	PauseSeconds  float64 `json:"pause_seconds,omitempty"`
+	Halt          string  `json:"halt,omitempty"` // see tasks.ParseHalt
+
+	Key          string   `json:"key,omitempty"`
+	GraceSeconds *float64 `json:"grace_seconds,omitempty"`
+	Keep         string   `json:"keep,omitempty"` // KeepHere, or empty: a detached job goes to the keepers if there are any
+
+	Hedge bool `json:"hedge,omitempty"` // for batches, see tasks.Options
+}
+
+// OptionsSpecOf returns valid options as clients send them. It reverses OptionsSpec.Options, and leaves out the fields that
+// agents set or that travel elsewhere in a request.
+func OptionsSpecOf(o tasks.Options) OptionsSpec {
+	need, _ := tasks.ParseResources(o.Need) // Validate reports the error
+	slots := max(0, o.Slots)
+
+	s := OptionsSpec{
+		TimeoutSeconds:     o.Timeout.Seconds(),
+		Attempts:           &o.Attempts,
+		Retry:              o.Retry,
+		RetryWaitSeconds:   secondsOf(o.RetryWait),
+		Priority:           o.Priority,
+		Slots:              &slots,
+		AllSlots:           o.Slots == tasks.AllSlots,
+		Need:               &need,
+		WaitWorkersSeconds: secondsOf(o.WaitWorkers),
+		GiveUpSeconds:      secondsUnlessZero(o.GiveUp),
+		Expect:             o.Expect,
+		ExpectAll:          o.ExpectAll,
+		Ephemeral:          o.Ephemeral,
+		Name:               o.Name,
+		Key:                o.Key,
+		GraceSeconds:       secondsUnlessZero(o.Grace),
+		Hedge:              o.Hedge,
+	}
+
+	if start := o.Start; start != nil {
+		s.After = idsUnlessEmpty(start.After)
+		s.AfterAny = idsUnlessEmpty(start.AfterAny)
+		s.FilesOf = idsUnlessEmpty(start.Files)
+		s.Every = start.Every
+		s.Zone = start.Zone
+
+		// An agent would reject a date that has passed when the request arrives.
+		if delay := time.Until(start.At); delay > 0 {
+			s.At = "+" + delay.String()
+		}
+	}
+
+	if pace := o.Pace; pace != nil {
+		s.AtOnce = pace.Limit
+		s.AtOncePercent = pace.Share
+		s.PauseSeconds = pace.Pause.Seconds()
+		s.Halt = pace.Halt.Text()
+	}
+	return s
+}
+
+// Options returns the options of a new job, with defaults for absent fields. tasks.Options.Validate checks the ranges.
+//
+// If the job starts later and s has no Zone, Options sets it to that of this host: the request may go on to the keepers.
+func (s *OptionsSpec) Options() (o tasks.Options, err error) {
+	o = tasks.DefaultOptions()
+	if s.Keep != "" && s.Keep != KeepHere {
+		return o, fmt.Errorf("%w: options.keep is %.40q; want %s, or nothing", tasks.ErrBadOptions, s.Keep, KeepHere)
+	}
+
+	if o.Start, err = s.start(); err != nil {
+		return o, err
+	}
+	if o.Pace, err = s.pace(); err != nil {
+		return o, err
+	}
+
+	o.Key = s.Key
+	return s.Apply(o)
+}
+
+// Apply returns o with the options that are set in s, as for a retry. The start, the pace and the key of o stay.
+func (s *OptionsSpec) Apply(o tasks.Options) (tasks.Options, error) {
+	o.Name = cmp.Or(s.Name, o.Name)
+	o.Retry = cmp.Or(s.Retry, o.Retry)
+	o.Priority = cmp.Or(s.Priority, o.Priority)
+	o.Expect = cmp.Or(s.Expect, o.Expect)
+	o.ExpectAll = s.ExpectAll || o.ExpectAll
+	o.Ephemeral = s.Ephemeral || o.Ephemeral
+	o.Hedge = s.Hedge || o.Hedge
+	o.Attempts = *cmp.Or(s.Attempts, &o.Attempts)
+
+	o.Slots = *cmp.Or(s.Slots, &o.Slots)
+	switch {
+	case s.AllSlots:
+		o.Slots = tasks.AllSlots
+	case s.Slots != nil && *s.Slots < 0:
+		return o, fmt.Errorf("%w: slots is %d; want 0 to 65536", tasks.ErrBadOptions, *s.Slots)
+	case o.Slots == 0:
+		o.Slots = tasks.NoSlot
+	}
+
+	if s.Need != nil {
+		o.Need = s.Need.String()
+	}
+
+	err := s.applyDurations(&o)
+	return o, err
+}
+
+// applyDurations is the part of Apply for fields in seconds.
+func (s *OptionsSpec) applyDurations(o *tasks.Options) error {
+	var timeout *float64
+	if s.TimeoutSeconds != 0 {
+		timeout = &s.TimeoutSeconds
+	}
+
+	for _, d := range []struct {
+		field   string
+		seconds *float64 // nil: absent
+		to      *time.Duration
+		least   time.Duration // above 0 where 0 would mean the default
+	}{
+		{"timeout_seconds", timeout, &o.Timeout, 0},
+		{"retry_wait_seconds", s.RetryWaitSeconds, &o.RetryWait, 0},
+		{"give_up_seconds", s.GiveUpSeconds, &o.GiveUp, time.Nanosecond},
+		{"grace_seconds", s.GraceSeconds, &o.Grace, time.Nanosecond},
+		{"wait_workers_seconds", s.WaitWorkersSeconds, &o.WaitWorkers, 0},
+	} {
+		if d.seconds == nil {
+			continue
+		}
+		if !(*d.seconds >= 0 && *d.seconds <= maxSeconds) { // also rejects NaN
+			return fmt.Errorf("%w: options.%s is %v; want 0 to %.0f", tasks.ErrBadOptions, d.field, *d.seconds, maxSeconds)
+		}
+
+		nanoseconds := math.Ceil(*d.seconds * float64(time.Second)) // a very short time must not become 0
+		*d.to = max(time.Duration(nanoseconds), d.least)
+	}
+	return nil
+}
+
+// start returns when the job starts, or nil if it starts at once.
+func (s *OptionsSpec) start() (start *tasks.Start, err error) {
+	none := new([]tasks.ID)
+	start = &tasks.Start{
+		After:    *cmp.Or(s.After, none),
+		AfterAny: *cmp.Or(s.AfterAny, none),
+		Files:    *cmp.Or(s.FilesOf, none),
+		Every:    s.Every,
+	}
+
+	waitsForJobs := len(start.After)+len(start.AfterAny) > 0
+	if !waitsForJobs && s.At == "" && s.Every == "" {
+		return nil, nil
+	}
+
+	if s.At != "" {
+		if start.At, err = calendar.ParseTime(s.At, s.Zone, time.Now()); err != nil {
+			return nil, fmt.Errorf("%w: at is %.80q; %w", tasks.ErrBadOptions, s.At, err)
+		}
+	}
+
+	s.Zone = cmp.Or(s.Zone, calendar.LocalZone())
+	start.Zone = s.Zone
+	return start, nil
+}
+
+// pace returns the pace of the job, or nil if it has none.
+func (s *OptionsSpec) pace() (*tasks.Pace, error) {
+	halt, err := tasks.ParseHalt(cmp.Or(s.Halt, "never"))
+	if err != nil {
+		return nil, fmt.Errorf("%w: options.halt is %.80q; %w", tasks.ErrBadOptions, s.Halt, err)
+	}
+
+	pace := tasks.Pace{
+		Limit: s.AtOnce,
+		Share: s.AtOncePercent,
+		Pause: time.Duration(min(s.PauseSeconds, maxSeconds) * float64(time.Second)),
+		Halt:  halt,
+	}
+	if pace == (tasks.Pace{}) {
+		return nil, nil
+	}
+	return &pace, nil
+}
+
+func secondsOf(d time.Duration) *float64 {
+	seconds := d.Seconds()
+	return &seconds
+}
+
+func secondsUnlessZero(d time.Duration) *float64 {
+	if d == 0 {
+		return nil
+	}
+	return secondsOf(d)
+}
+
+func idsUnlessEmpty(ids []tasks.ID) *[]tasks.ID {
+	if len(ids) == 0 {
+		return nil
+	}
+	return &ids
+}
