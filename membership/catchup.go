@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 // Gossip is random, so now and then all announcements of a new process miss one node. That node sees no join, and its
@@ -13,12 +14,11 @@ import (
 const (
 	// catchUpIntervals is the time that gossip gets to close a gap, in units of syncInterval.
 	catchUpIntervals = 4
-
-	// The pause after a push/pull that has changed nothing doubles between these limits. The lists of two nodes can
-	// differ for good, because one rejects an address.
-	minCatchUpRest = time.Second
-	maxCatchUpRest = time.Minute
 )
+
+// futilePauses follow push/pulls that have changed nothing. The lists of two nodes can differ for good, because one
+// rejects an address.
+var futilePauses = backoff.Pauses{First: time.Second, Max: time.Minute}
 
 // mayExceed reports whether a node with this census may know a process that a node with the other one does not.
 func (c census) mayExceed(other census) bool { return c != other && c.count >= other.count }
@@ -69,14 +69,14 @@ func (c *catchUp) beginRest(own census) {
 		c.rest = 0
 	}
 
-	c.rest = min(max(2*c.rest, minCatchUpRest), maxCatchUpRest)
+	c.rest = futilePauses.Next(c.rest)
 	c.restUntil = time.Now().Add(c.rest)
 }
 
 // gapLasts gives gossip some time. It reports whether the own census is unchanged then, and the member still ahead.
 func (p *Pool) gapLasts(m *Member, own census) bool {
 	p.pauseIfOverloaded()
-	if awake := p.sleep(jitter(catchUpIntervals * p.syncInterval())); !awake {
+	if awake := p.sleep(backoff.Jitter(catchUpIntervals * p.syncInterval())); !awake {
 		return false
 	}
 	if now, _ := p.tally.current(); now != own {

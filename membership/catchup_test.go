@@ -87,11 +87,11 @@ func TestLastingDifferenceOfListsCausesFewPushPulls(t *testing.T) {
 		before := strict.Stats().Joins
 
 		l.start(count, func(c *Config) { c.Seeds = []string{testIP(0)} })
-		time.Sleep(5 * maxCatchUpRest)
+		time.Sleep(5 * futilePauses.Max)
 
 		// The pause doubles six times, and then stays.
 		if got := strict.Stats().Joins - before; got < 1 || got > 11 {
-			t.Errorf("%d push/pulls in %v; want 1 to 11", got, 5*maxCatchUpRest)
+			t.Errorf("%d push/pulls in %v; want 1 to 11", got, 5*futilePauses.Max)
 		}
 	})
 }

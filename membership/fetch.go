@@ -12,19 +12,21 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (
-	maxFetches      = 8 // concurrent
-	fetchTimeout    = 5 * time.Second
-	minFetchBackoff = 250 * time.Millisecond
-	maxFetchBackoff = 30 * time.Second
+	maxFetches   = 8 // concurrent
+	fetchTimeout = 5 * time.Second
 
 	// maxCacheBytes bounds the cached documents in total. Further documents stay unknown. A
 	// thousand documents of maximum size reach the limit.
 	maxCacheBytes = 256 << 20
 	trimInterval  = time.Minute
 )
+
+// fetchPauses follow failed requests for a document.
+var fetchPauses = backoff.Pauses{First: 250 * time.Millisecond, Max: 30 * time.Second}
 
 // documents caches the documents of members by digest, and fetches those that are not in the
 // metadata.
@@ -112,7 +114,7 @@ func (d *documents) fetchLoop(key digest) {
 	spread := min(50*time.Millisecond+time.Duration(p.numAlive())*2*time.Millisecond, 1500*time.Millisecond)
 	wait := rand.N(spread)
 
-	for backoff := minFetchBackoff; p.sleep(wait); backoff = min(2*backoff, maxFetchBackoff) {
+	for pause := fetchPauses.First; p.sleep(wait); pause = fetchPauses.Next(pause) {
 		owner, ok := d.owner(key)
 		if !ok {
 			return
@@ -131,7 +133,7 @@ func (d *documents) fetchLoop(key digest) {
 
 		d.errors.Add(1)
 		p.log.Debug("membership: document not fetched", "node", owner, "digest", key, quoted("error", err.Error()))
-		wait = jitter(backoff)
+		wait = backoff.Jitter(pause)
 	}
 }
 

@@ -3,6 +3,8 @@ package membership
 import (
 	"sync"
 	"time"
+
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 // A host without free processors reads acks late, so it would suspect healthy members. Each suspicion and its
@@ -49,6 +51,6 @@ func (o *overload) recent() bool {
 func (p *Pool) pauseIfOverloaded() {
 	extraMembers := time.Duration(p.view.numPresent.Load() - smallPool)
 	if extraMembers > 0 && p.overload.recent() {
-		p.sleep(jitter(min(extraMembers*overloadPausePerMember, overloadPause)))
+		p.sleep(backoff.Jitter(min(extraMembers*overloadPausePerMember, overloadPause)))
 	}
 }

@@ -15,19 +15,21 @@ import (
 
 	"github.com/scagent/scagent/membership/internal/guard"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (
 	// rejoinInterval is the time between attempts to reach absent peers. Each round tries at
 	// least one, even if all of them back off, so that the parts of a partitioned pool reunite.
-	rejoinInterval   = 10 * time.Second
-	rejoinPeers      = 3 // tried per round
-	startPeers       = 8 // tried at the start, when all peers are absent
-	minRejoinBackoff = 10 * time.Second
-	maxRejoinBackoff = 5 * time.Minute
+	rejoinInterval = 10 * time.Second
+	rejoinPeers    = 3 // tried per round
+	startPeers     = 8 // tried at the start, when all peers are absent
 
 	saveDelay = 2 * time.Second // between a change and saving it
 )
+
+// rejoinPauses separate the tries to reach one absent member.
+var rejoinPauses = backoff.Pauses{First: 10 * time.Second, Max: 5 * time.Minute}
 
 // peer is a known member.
 type peer struct {
@@ -134,8 +136,8 @@ func (ps *peers) nextTargets(n int, present map[netip.AddrPort]bool, now time.Ti
 		}
 
 		// If the peer answers, update replaces it and so resets the backoff.
-		pr.backoff = max(minRejoinBackoff, min(2*pr.backoff, maxRejoinBackoff))
-		pr.next = now.Add(jitter(pr.backoff))
+		pr.backoff = rejoinPauses.Next(pr.backoff)
+		pr.next = now.Add(backoff.Jitter(pr.backoff))
 		addrs = append(addrs, pr.addrs...)
 	}
 	return addrs
@@ -239,7 +241,7 @@ func (p *Pool) savePeers() {
 func (p *Pool) rejoinLoop() {
 	p.rejoin(startPeers)
 
-	again := time.NewTimer(jitter(rejoinInterval))
+	again := time.NewTimer(backoff.Jitter(rejoinInterval))
 	var save <-chan time.Time // nil unless a change must be saved
 	for {
 		select {
@@ -247,7 +249,7 @@ func (p *Pool) rejoinLoop() {
 			return
 		case <-again.C:
 			p.rejoin(rejoinPeers)
-			again.Reset(jitter(rejoinInterval))
+			again.Reset(backoff.Jitter(rejoinInterval))
 		case <-p.peers.changed:
 			if save == nil {
 				save = time.After(saveDelay)

@@ -262,9 +262,6 @@ func (p *Pool) Close() error {
 // sleep waits for d. It returns false if the Pool was closed first.
 func (p *Pool) sleep(d time.Duration) bool { return wake.Wait(p.ctx, time.After(d)) }
 
-// jitter returns a random duration between d/2 and d.
-func jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }
-
 // shuffle puts s in random order.
 func shuffle[T any](s []T) {
 	rand.Shuffle(len(s), func(i, j int) { s[i], s[j] = s[j], s[i] })

@@ -10,15 +10,17 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (
-	minSeedBackoff = time.Second
-	maxSeedBackoff = 30 * time.Second
-	maxSeedDelay   = 10 * time.Second // before the first try of a seed in a long list
+	maxSeedDelay = 10 * time.Second // before the first try of a seed in a long list
 	// seedRecheckInterval is the time between tries of a seed that has answered.
 	seedRecheckInterval = time.Minute
 )
+
+// seedPauses separate the tries of a seed that does not answer.
+var seedPauses = backoff.Pauses{First: time.Second, Max: 30 * time.Second}
 
 // SetSeeds replaces Config.Seeds. New seeds are tried at once.
 func (p *Pool) SetSeeds(addrs []string) error {
@@ -60,7 +62,7 @@ func (p *Pool) seedLoop() {
 func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 	wake.Wait(ctx, time.After(delay))
 
-	var backoff time.Duration
+	var pause time.Duration
 	answered := false
 	for ctx.Err() == nil {
 		before := p.numAlive()
@@ -70,13 +72,13 @@ func (p *Pool) followSeed(ctx context.Context, sd seed, delay time.Duration) {
 		}
 		answered = answered || found
 
-		wait := jitter(seedRecheckInterval)
+		wait := backoff.Jitter(seedRecheckInterval)
 		if !answered || p.numAlive() == 0 { // also if this node has rejected the members at the seed
-			backoff = max(minSeedBackoff, min(2*backoff, maxSeedBackoff))
+			pause = seedPauses.Next(pause)
 			if errors.Is(err, ErrVersion) {
-				backoff = maxSeedBackoff
+				pause = seedPauses.Max
 			}
-			wait = jitter(backoff)
+			wait = backoff.Jitter(pause)
 		}
 
 		if !answered && err != nil && ctx.Err() == nil {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/internal/guard"
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (
@@ -62,7 +63,7 @@ func (s *syncer) run() {
 	p := s.pool
 	for s.agreed < syncAgreements && s.futile < futileSyncs {
 		p.pauseIfOverloaded()
-		if !p.sleep(jitter(p.syncInterval())) {
+		if !p.sleep(backoff.Jitter(p.syncInterval())) {
 			return
 		}
 		p.memberJoined.Take() // the next comparison covers these members
@@ -100,7 +101,9 @@ func (p *Pool) syncInterval() time.Duration {
 
 // calm returns how long the census must have been unchanged before a small difference causes a push/pull. It
 // doubles with each push/pull, so that a long period of growth causes few of them.
-func (s *syncer) calm() time.Duration { return min(s.pool.syncInterval()<<min(s.syncs, 8), maxCalm) }
+func (s *syncer) calm() time.Duration {
+	return backoff.Pauses{First: s.pool.syncInterval(), Max: maxCalm}.Nth(s.syncs + 1)
+}
 
 // compare asks a member for its census, and reports whether a push/pull with it is needed.
 func (s *syncer) compare(m *Member) bool {

@@ -13,7 +13,11 @@ import (
 	"github.com/scagent/scagent/agent/bus/message"
 	"github.com/scagent/scagent/membership/packet"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/backoff"
 )
+
+// pullPauses follow failed pulls.
+var pullPauses = backoff.Pauses{First: 100 * time.Millisecond, Max: 5 * time.Second}
 
 // stream is the state of the events that this node receives from one sender.
 type stream struct {
@@ -50,8 +54,6 @@ const (
 
 	pullBytes     = 1 << 20 // of one answer, unless one event is larger
 	pullTimeout   = 30 * time.Second
-	pullAgain     = 100 * time.Millisecond // after an error; doubled up to pullSlow
-	pullSlow      = 5 * time.Second
 	pullSpread    = time.Millisecond // times the number of nodes
 	confirmSpread = 5 * time.Second  // in addition, if no event is missing
 )
@@ -123,7 +125,8 @@ func (b *Bus) pullLocked(s *stream, urgent bool) {
 func (b *Bus) pull(s *stream) {
 	ctx, cancel := b.cfg.While(b.ctx, s.peer.ID)
 	defer cancel()
-	again := pullAgain
+
+	var pause time.Duration
 	for {
 		b.awaitTurn(ctx, s)
 		err := b.pullOnce(ctx, s)
@@ -141,13 +144,13 @@ func (b *Bus) pull(s *stream) {
 			return
 		}
 		if err == nil {
-			again = pullAgain
+			pause = 0
 			continue
 		}
 
 		b.cfg.log().Debug("bus: events not fetched", "node", s.peer.ID, "err", err)
-		wake.Wait(ctx, time.After(again/2+rand.N(again/2+1)))
-		again = min(2*again, pullSlow)
+		pause = pullPauses.Next(pause)
+		wake.Wait(ctx, time.After(backoff.Jitter(pause)))
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 // LinkMagic is the first byte of a link.
@@ -58,7 +60,7 @@ func sortOf(first byte) Sort {
 
 // accept accepts connections until the Port is closed.
 func (p *Port) accept() {
-	const longest = time.Second
+	pauses := backoff.Pauses{First: 5 * time.Millisecond, Max: time.Second}
 	pause := time.Duration(0)
 	for {
 		c, err := p.tcp.Accept()
@@ -78,7 +80,7 @@ func (p *Port) accept() {
 			p.config.log().Warn("port: cannot accept, trying again", "err", err)
 		}
 
-		pause = min(max(2*pause, 5*time.Millisecond), longest)
+		pause = pauses.Next(pause)
 		select {
 		case <-time.After(pause):
 		case <-p.ctx.Done():

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -27,6 +28,9 @@ const (
 	avoidTime = 10 * time.Minute
 )
 
+// requeuePauses bound the random delays of requeueWithBackoff.
+var requeuePauses = backoff.Pauses{First: 100 * time.Millisecond, Max: maxBackoff}
+
 // requeueWithBackoff queues t again. n is how often this has happened before. The first time, t
 // is queued at once. Later there is a random delay of up to 100 ms, 200 ms, and so on ("full jitter":
 // M. Brooker, "Exponential Backoff and Jitter", 2015).
@@ -36,7 +40,7 @@ func (t *task) requeueWithBackoff(n int) {
 		return
 	}
 
-	rest := min(50*time.Millisecond<<min(n, 20), maxBackoff)
+	rest := requeuePauses.Nth(n)
 	t.requeueAfter(time.Duration(t.run.m.sched.Random.Int64N(int64(rest))))
 }
 
@@ -162,6 +166,8 @@ func (a *attempt) retryFailed(o *tasks.Outcome) {
 		t.requeueWithBackoff(int(t.retries) - 1)
 		return
 	}
-	rest := min(first<<min(t.retries-1, 20), max(first, maxRetryBackoff))
+
+	pauses := backoff.Pauses{First: first, Max: max(first, maxRetryBackoff)}
+	rest := pauses.Nth(int(t.retries))
 	t.requeueAfter(rest + time.Duration(m.sched.Random.Int64N(int64(rest)/4+1)))
 }

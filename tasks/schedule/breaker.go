@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 // This file has a circuit breaker for each program and worker (M. Nygard, "Release It!", 2007, 5.2). If tasks with the
@@ -21,15 +22,15 @@ const (
 	// maxChance is the highest probability with which a worker as good as the others would have so many failures in a
 	// row. If the probability is higher, the worker is not limited.
 	maxChance = 0.001
-	// minPause and maxPause bound the pauses.
-	minPause = 5 * time.Second
-	maxPause = 5 * time.Minute
 	// maxOutcomes is the number of outcomes on a worker at which the counts are halved, so that older outcomes count
 	// less.
 	maxOutcomes = 100
 	// breakerExpiry is how long a program without new outcomes is remembered.
 	breakerExpiry = 10 * time.Minute
 )
+
+// failurePauses are the pauses of a limited worker that keeps failing.
+var failurePauses = backoff.Pauses{First: 5 * time.Second, Max: 5 * time.Minute}
 
 // breaker has the recent outcomes of one program, since its first failure.
 type breaker struct {
@@ -138,7 +139,7 @@ func (s *Scheduler) Count(t *Task, o *tasks.Outcome, now time.Time) {
 
 func (s *Scheduler) countFailure(b *breaker, r *outcomes, t *Task) {
 	if r.limited && !b.last.Before(r.pausedUntil) {
-		r.pause = min(max(2*r.pause, minPause), maxPause)
+		r.pause = failurePauses.Next(r.pause)
 		r.pausedUntil = b.last.Add(r.pause)
 		s.act(Action{Kind: Wait, Worker: t.Worker, For: r.pause})
 	}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
@@ -19,7 +18,11 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/backoff"
 )
+
+// submitPauses follow rejected submissions.
+var submitPauses = backoff.Pauses{First: 20 * time.Millisecond, Max: time.Second}
 
 // workload submits tasks to masters and follows their states.
 type workload struct {
@@ -47,10 +50,6 @@ type master struct {
 
 const (
 	submitTimeout = 30 * time.Second
-	// A rejected submission is retried after a random delay, which doubles each time up to
-	// maxBackoff.
-	minBackoff = 20 * time.Millisecond
-	maxBackoff = time.Second
 	// askEvery is the time between two requests for the states of the tasks.
 	askEvery = 500 * time.Millisecond
 	// settleTimeout is how long tasks may take to end after the last one was acknowledged, and
@@ -104,7 +103,7 @@ func (w *workload) client(ctx context.Context, m *master) error {
 
 // one submits a task until it is acknowledged. It returns only errors that a retry cannot solve.
 func (w *workload) one(ctx context.Context, m *master) (tasks.ID, error) {
-	for backoff := minBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
+	for pause := submitPauses.First; ctx.Err() == nil; pause = submitPauses.Next(pause) {
 		some, cancel := context.WithTimeout(ctx, submitTimeout)
 		s, err := m.client.Submit(some, w.request)
 		cancel()
@@ -126,7 +125,7 @@ func (w *workload) one(ctx context.Context, m *master) (tasks.ID, error) {
 			w.unclear.Add(1)
 		}
 		select {
-		case <-time.After(backoff/2 + rand.N(backoff/2)):
+		case <-time.After(backoff.Jitter(pause)):
 		case <-ctx.Done():
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -16,11 +17,12 @@ const (
 	roomHeader = "Scagent-Room"
 	// logReserveBytes is the space that fetched files leave to the log of Raft.
 	logReserveBytes = 4 << 20
-	// A file that has not fit is fetched again after a pause that doubles, or when retryRoomBytes were freed.
-	minRoomPause   = 2 * time.Second
-	maxRoomPause   = 5 * time.Minute
+	// A file that has not fit is fetched again after one of roomPauses, or when retryRoomBytes were freed.
 	retryRoomBytes = 8 << 20
 )
+
+// roomPauses separate the tries to fetch a file that has not fit.
+var roomPauses = backoff.Pauses{First: 2 * time.Second, Max: 5 * time.Minute}
 
 // misfit describes the last try to fetch a file that has not fit on the disk.
 type misfit struct {
@@ -63,7 +65,7 @@ func (r *replica) download(node, hash string) error {
 		err:   err,
 		room:  room,
 		at:    time.Now(),
-		pause: min(max(2*last.pause, minRoomPause), maxRoomPause),
+		pause: roomPauses.Next(last.pause),
 	}
 	return err
 }
@@ -111,6 +113,6 @@ func (f *files) forgetMisfits() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	maps.DeleteFunc(f.misfits, func(hash string, m misfit) bool {
-		return !f.missing[hash] && time.Since(m.at) > maxRoomPause
+		return !f.missing[hash] && time.Since(m.at) > roomPauses.Max
 	})
 }

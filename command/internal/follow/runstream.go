@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (
@@ -24,6 +25,9 @@ const (
 	// standard output is closed.
 	pipeGrace = 10 * time.Second
 )
+
+// RestartPauses separate the requests to an agent that is restarting.
+var RestartPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: time.Second}
 
 // ReadAhead is a queue between the stream of a run and the printer.
 type ReadAhead struct {
@@ -168,7 +172,7 @@ func (r *RunStream) reopen(ctx context.Context, broken error) error {
 		if !wake.Wait(ctx, time.After(r.pause)) {
 			return context.Cause(ctx)
 		}
-		r.pause = min(max(2*r.pause, 50*time.Millisecond), time.Second)
+		r.pause = RestartPauses.Next(r.pause)
 
 		s, err := r.open(ctx, r.id)
 		switch past := time.Since(r.since); {

@@ -11,19 +11,21 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/errno"
 )
 
 const (
 	// maxTries is how often a request is sent, and how often in a row a download may break without progress.
 	maxTries = 4
-	// firstPause is the time before the second try. It doubles for each further one.
-	firstPause = time.Second
 	// maxPause limits the pause that a registry can ask for.
 	maxPause = 15 * time.Second
 	// maxSilence is how long a registry may send nothing.
 	maxSilence = 30 * time.Second
 )
+
+// retryPauses separate the tries.
+var retryPauses = backoff.Pauses{First: time.Second, Max: maxPause}
 
 var errSilent = errors.New("it was silent for too long")
 
@@ -39,7 +41,7 @@ func isBreak(err error) bool {
 
 // pause waits before the try that follows a number of failures.
 func pause(ctx context.Context, failures int, atLeast time.Duration) error {
-	wake.Wait(ctx, time.After(max(firstPause<<(failures-1), min(atLeast, maxPause))))
+	wake.Wait(ctx, time.After(max(retryPauses.Nth(failures), min(atLeast, maxPause))))
 	return context.Cause(ctx)
 }
 

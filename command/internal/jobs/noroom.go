@@ -8,15 +8,16 @@ import (
 	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
-// maxRoomPause is the longest time between two requests of explainNoRoom.
-const maxRoomPause = 30 * time.Second
+// roomPauses separate the requests of explainNoRoom.
+var roomPauses = backoff.Pauses{First: WaitUnsaid, Max: 30 * time.Second}
 
 // explainNoRoom says once that a job cannot end because the disk of its agent is full. It asks the agent from time
 // to time, since the stream of results has no notices.
 func (w *waiter) explainNoRoom(ctx context.Context, id tasks.ID) {
-	for pause := WaitUnsaid; ; pause = min(2*pause, maxRoomPause) {
+	for pause := roomPauses.First; ; pause = roomPauses.Next(pause) {
 		if elapsed := wake.Wait(ctx, time.After(pause)); !elapsed {
 			return
 		}

@@ -54,7 +54,7 @@ func (r *Resumer) backOff(ctx context.Context, failure error) error {
 	if !wake.Wait(ctx, time.After(r.pause)) {
 		return context.Cause(ctx)
 	}
-	r.pause = min(max(2*r.pause, 50*time.Millisecond), time.Second)
+	r.pause = follow.RestartPauses.Next(r.pause)
 	return nil
 }
 

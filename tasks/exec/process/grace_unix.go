@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
-// maxGroupPoll is the longest time between two looks at the group of a stopped program.
-const maxGroupPoll = 100 * time.Millisecond
+// groupPauses separate the looks at the group of a stopped program.
+var groupPauses = backoff.Pauses{First: time.Millisecond, Max: 100 * time.Millisecond}
 
 // signalGroup asks the processes of the group to end.
 func (p *proc) signalGroup(sig syscall.Signal) {
@@ -37,7 +39,7 @@ func (p *proc) awaitStoppedGroup() {
 	}
 
 	over := time.After(cmp.Or(p.s.Grace, DefaultGrace) - time.Since(p.termSent))
-	for wait := time.Millisecond; p.groupRuns(); wait = min(2*wait, maxGroupPoll) {
+	for wait := groupPauses.First; p.groupRuns(); wait = groupPauses.Next(wait) {
 		select {
 		case <-time.After(wait):
 		case <-over:

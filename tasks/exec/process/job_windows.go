@@ -10,6 +10,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/windows"
+
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (
@@ -81,7 +83,8 @@ func (j *job) awaitMain() { windows.WaitForSingleObject(j.main, windows.INFINITE
 // awaitEmpty waits until the job has no processes, at most for the time limit.
 func (j *job) awaitEmpty(limit time.Duration) {
 	deadline := time.Now().Add(limit)
-	for pause := time.Millisecond; len(j.pids()) > 0 && time.Now().Before(deadline); pause = min(2*pause, 50*time.Millisecond) {
+	pauses := backoff.Pauses{First: time.Millisecond, Max: 50 * time.Millisecond}
+	for pause := pauses.First; len(j.pids()) > 0 && time.Now().Before(deadline); pause = pauses.Next(pause) {
 		time.Sleep(pause)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (
@@ -251,9 +252,10 @@ func (p *proc) limits() Limits {
 // whenNotBusy repeats start while the program's file is busy. A file that was just written may still be open in a child
 // process that another goroutine is starting, until that child executes its program.
 func whenNotBusy(start func() (int, error)) (pid int, err error) {
-	for wait := time.Millisecond; ; wait *= 2 {
+	pauses := backoff.Pauses{First: time.Millisecond, Max: busyWait}
+	for wait := pauses.First; ; wait = pauses.Next(wait) {
 		pid, err = start()
-		if !errors.Is(err, unix.ETXTBSY) || wait > busyWait {
+		if !errors.Is(err, unix.ETXTBSY) || wait == pauses.Max {
 			return pid, err
 		}
 		time.Sleep(wait)
@@ -375,7 +377,8 @@ func (p *proc) reap() {
 	p.ex.System = time.Duration(ru.Stime.Nano())
 	p.ex.MaxRSS = p.memory.peak(int64(ru.Maxrss))
 
-	for wait := 100 * time.Microsecond; wait < goneWait; wait *= 2 {
+	pauses := backoff.Pauses{First: 100 * time.Microsecond, Max: goneWait}
+	for wait := pauses.First; wait < pauses.Max; wait = pauses.Next(wait) {
 		if err := unix.Kill(-p.pid, 0); err != nil {
 			return
 		}

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
@@ -20,15 +21,15 @@ import (
 	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
+// restartPauses precede the restarts of the supervisor process.
+var restartPauses = backoff.Pauses{First: 100 * time.Millisecond, Max: time.Minute}
+
 // Name is the name of the helper process that runs Main.
 const Name = "supervisor"
 
 const (
 	// record is the name of the file with the process.Brood of an agent, in the agent's directory.
 	record = ".brood"
-	// The supervisor process is started again after firstPause. The pause doubles each time.
-	firstPause = 100 * time.Millisecond
-	lastPause  = time.Minute
 	// reserveDirs is the number of directories in Config.Reserve.
 	reserveDirs = 4
 )
@@ -216,7 +217,7 @@ func (s *Supervisor) startFirst() error {
 
 // keepRunning waits for the supervisor process, and starts another one if it ends before Close.
 func (s *Supervisor) keepRunning(wait func() error) {
-	for pause := firstPause; ; pause = min(2*pause, lastPause) {
+	for pause := restartPauses.First; ; pause = restartPauses.Next(pause) {
 		if wait != nil {
 			err := wait()
 			if s.closed.Load() {

@@ -11,14 +11,12 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
-// The pauses after a copy that has met a writer. They double from the first to the last.
-const (
-	firstCopyPause = 50 * time.Millisecond
-	lastCopyPause  = 15 * time.Second
-)
+// copyPauses follow the copies that have met a writer.
+var copyPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: 15 * time.Second}
 
 // maxQuietWait is how long a copy of several files waits for a moment at which none of them is new, see snapshot.isQuiet.
 const maxQuietWait = 5 * time.Second
@@ -132,7 +130,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 func (c *checkpointer) copyWhenWhole(ctx context.Context) {
 	due := time.Now()
 
-	for pause := firstCopyPause; ; pause = min(2*pause, lastCopyPause) {
+	for pause := copyPauses.First; ; pause = copyPauses.Next(pause) {
 		began := time.Now()
 		err := c.copyRunning(ctx, time.Since(due) < min(c.every, maxQuietWait))
 

@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 // All nodes behind a slow host get their data at its speed, but only the first of them must bypass it. So a download
 // looks one source further up the chain in each round, and tries only a source that is well ahead of it.
 const (
-	firstRound   = 300 * time.Millisecond // the wait before the first round; it doubles for each further one
-	longestRound = 8 * time.Second
 	// startTimeout limits the wait for the first data. The rounds begin after it, because connecting says nothing about speed.
 	startTimeout = 2 * time.Second
 
@@ -25,6 +25,9 @@ const (
 	// minGain is how many times as fast as the present source another one must be.
 	minGain = 2
 )
+
+// roundPauses precede the rounds.
+var roundPauses = backoff.Pauses{First: 300 * time.Millisecond, Max: 8 * time.Second}
 
 // trial is the result of a test of a source.
 type trial int
@@ -49,9 +52,9 @@ func (d *download) findFaster(ctx context.Context, peers []string, start int64) 
 
 	d.awaitData(ctx, start)
 
-	wait := firstRound
 	first := 1 // the sources before it have failed their trials
 	for round := 1; ; round++ {
+		wait := roundPauses.Nth(round)
 		before := d.arrived()
 		select {
 		case <-time.After(wait):
@@ -59,7 +62,6 @@ func (d *download) findFaster(ctx context.Context, peers []string, start int64) 
 			return 0
 		}
 		speed := float64(max(d.arrived()-before, 1)) / wait.Seconds()
-		wait = min(2*wait, longestRound)
 
 		if first >= len(sources) {
 			first = 1

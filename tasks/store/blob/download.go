@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/tasks/backoff"
 	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
@@ -20,10 +21,12 @@ import (
 // connections in a row that brought no data. If it has a chunk to lose, it also tries for fetchIdle,
 // which is enough for a restart of the sender.
 const (
-	fetchTries   = 5
-	fetchBackoff = 100 * time.Millisecond // before the second try; doubles for each further one, up to fetchTries
-	fetchIdle    = 30 * time.Second       // maximum time without data
+	fetchTries = 5
+	fetchIdle  = 30 * time.Second // maximum time without data
 )
+
+// fetchPauses separate the tries of a download.
+var fetchPauses = backoff.Pauses{First: 100 * time.Millisecond, Max: 1600 * time.Millisecond}
 
 // maxMarksBytes bounds the memory for the marks of a sender. It is enough for a blob of 1.7 TiB.
 const maxMarksBytes = 16 << 20
@@ -231,7 +234,7 @@ func (d *download) retry(ctx context.Context, request func() error) error {
 		}
 
 		select {
-		case <-time.After(fetchBackoff << (min(tries, fetchTries) - 1)):
+		case <-time.After(fetchPauses.Nth(tries)):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
