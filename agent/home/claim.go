@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+
+	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
 // maxN is the highest number of an agent. It limits how many agents one user can run on a host.
@@ -89,7 +91,7 @@ func (h *Home) takeNumbered(o *Options) error {
 		return errors.New("HOME is not set, so there is no place for the agent's state; set HOME or give -state-dir")
 	}
 
-	inUse := func(err error) bool { return errors.Is(err, errLocked) || errors.Is(err, errNumber) }
+	inUse := func(err error) bool { return errors.Is(err, filelock.ErrLocked) || errors.Is(err, errNumber) }
 	for _, n := range ownedBy(base, o) {
 		if err := h.take(o, filepath.Join(base, strconv.Itoa(n)), n, maxN); !inUse(err) {
 			return err
@@ -126,7 +128,7 @@ func (h *Home) take(o *Options, stateDir string, n, last int) (err error) {
 	h.Socket = h.socket()
 
 	err = h.lockState()
-	if errors.Is(err, errLocked) {
+	if errors.Is(err, filelock.ErrLocked) {
 		return fmt.Errorf("the state directory %s %w by another agent; give this one its own with -state-dir", h.StateDir, err)
 	}
 	if err != nil {
@@ -149,7 +151,7 @@ func takeNumber(dir string, n, last int) (*lock, int, error) {
 		if err == nil {
 			return l, n, nil
 		}
-		if !errors.Is(err, errLocked) {
+		if !errors.Is(err, filelock.ErrLocked) {
 			return nil, 0, fmt.Errorf("reserve a number for the agent in %s: %w", dir, err)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // ReadFile returns the first max bytes of a regular file, and its FileInfo. Its error for other
@@ -41,7 +43,8 @@ func ReadJSON(path string, v any) bool {
 // WriteFile replaces a file atomically: after a power failure it has either the old contents or all
 // of the new ones. The new file has its mode, whatever the umask, before it gets its name.
 func WriteFile(path string, b []byte, mode fs.FileMode) error {
-	return replaceFile(path, b, mode, false)
+	prepare := func(f *os.File) error { return f.Chmod(mode) }
+	return fsutil.WriteAtomically(path, b, fsutil.WriteOptions{Prepare: prepare})
 }
 
 // WriteJSON is WriteFile for a value as one line of JSON, which only the owner can read.
@@ -59,40 +62,14 @@ func RewriteFile(path string, b []byte, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	return replaceFile(path, b, mode, true)
-}
 
-func replaceFile(path string, b []byte, mode fs.FileMode, keep bool) error {
-	f, err := os.CreateTemp(filepath.Dir(path), ".new-")
-	if err != nil {
-		return err
-	}
-
-	err = fillFile(f, b, mode, keep, path)
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-
-	if err != nil {
-		os.Remove(f.Name())
-	}
-	return err
-}
-
-// fillFile writes and syncs the file that will replace path. With keep it gets the owner of the old one.
-func fillFile(f *os.File, b []byte, mode fs.FileMode, keep bool, path string) error {
-	if _, err := f.Write(b); err != nil {
-		return err
-	}
-	if err := f.Chmod(mode); err != nil {
-		return err
-	}
-	if keep {
-		if err := keepOwner(path, f); err != nil {
+	prepare := func(f *os.File) error {
+		if err := f.Chmod(mode); err != nil {
 			return err
 		}
+		return keepOwner(path, f)
 	}
-	return f.Sync()
+	return fsutil.WriteAtomically(path, b, fsutil.WriteOptions{Prepare: prepare})
 }
 
 // InGroup reports whether this process is in a group.

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/tasks/store/filelock"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
@@ -591,7 +592,7 @@ func TestLockOfAnotherHostIsNotAwaited(t *testing.T) {
 	}
 	setGoneWithin(t, time.Minute)
 	begin := time.Now()
-	if _, err := takeLock(path); !errors.Is(err, errLocked) || time.Since(begin) > goneWithin/2 {
+	if _, err := takeLock(path); !errors.Is(err, filelock.ErrLocked) || time.Since(begin) > goneWithin/2 {
 		t.Errorf("takeLock = %v after %v; want at once that it is in use", err, time.Since(begin))
 	}
 }
@@ -604,8 +605,8 @@ func TestWaitForLockIsLimited(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "lock")
 	lingering(t, path, dead.Process.Pid, "600")
-	if _, err := takeLock(path); !errors.Is(err, errLocked) {
-		t.Errorf("takeLock = %v, want %v", err, errLocked)
+	if _, err := takeLock(path); !errors.Is(err, filelock.ErrLocked) {
+		t.Errorf("takeLock = %v, want %v", err, filelock.ErrLocked)
 	}
 }
 

@@ -10,20 +10,17 @@ import (
 	"strings"
 	"sync"
 	"time"
-)
 
-// errLocked is the error for a lock that another process holds.
-var errLocked = errors.New("is in use")
+	"github.com/scagent/scagent/tasks/store/filelock"
+)
 
 // lock is a locked file. The process holds the lock until it calls release or ends.
 type lock struct{ f *os.File }
 
-// release may be called for nil. Closing alone would not end the lock while a child process that is being started has
-// a copy of the descriptor.
+// release may be called for nil.
 func (l *lock) release() {
 	if l != nil {
-		unlockFile(l.f)
-		l.f.Close()
+		filelock.ReleaseClaim(l.f)
 	}
 }
 
@@ -45,7 +42,7 @@ func (l *lock) check() error {
 	return err
 }
 
-// tryLock locks a file, and creates it if necessary. Its error is errLocked if another process
+// tryLock locks a file, and creates it if necessary. Its error is filelock.ErrLocked if another process
 // holds the lock. On systems other than Linux, this also happens while a client checks the lock;
 // the agent then uses the next number.
 //
@@ -57,14 +54,14 @@ func tryLock(path string) (*lock, error) {
 		return nil, err
 	}
 
-	err = lockFile(f)
+	err = filelock.TryClaim(f)
 	if err == nil {
 		fmt.Fprintf(f, "%-10d %s\n", os.Getpid(), pidScope()) // of constant length, so that it fits on a full disk
 		return &lock{f}, nil
 	}
 
 	f.Close()
-	if errors.Is(err, errLocked) {
+	if errors.Is(err, filelock.ErrLocked) {
 		return nil, err
 	}
 	return nil, fmt.Errorf("lock %s: %w", path, err)
@@ -78,8 +75,8 @@ func locked(path string) (bool, error) {
 	}
 	defer f.Close()
 
-	err = checkLock(f)
-	if err == nil || errors.Is(err, errLocked) {
+	err = filelock.CheckClaim(f)
+	if err == nil || errors.Is(err, filelock.ErrLocked) {
 		return err != nil, nil
 	}
 	return false, fmt.Errorf("check the lock %s: %w", path, err)
@@ -97,7 +94,7 @@ const lockPoll = 10 * time.Millisecond
 func takeLock(path string) (*lock, error) {
 	for deadline := time.Now().Add(goneWithin); ; time.Sleep(lockPoll) {
 		l, err := tryLock(path)
-		if !errors.Is(err, errLocked) || !holderGone(path) || time.Now().After(deadline) {
+		if !errors.Is(err, filelock.ErrLocked) || !holderGone(path) || time.Now().After(deadline) {
 			return l, err
 		}
 	}

@@ -3,7 +3,6 @@ module github.com/scagent/scagent/test/bench
 go 1.26.0
 
 require (
-	github.com/gofrs/flock v0.13.0 // indirect
 	github.com/hashicorp/go-msgpack/v2 v2.1.5
 	github.com/nats-io/nats-server/v2 v2.15.2
 	github.com/nats-io/nats.go v1.55.0

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strconv"
 
+	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -32,17 +33,15 @@ func (c *Cache) seal(e *entry) (bytes int64, err error) {
 
 // writeMarker writes the marker after the files are on the disk. If a crash loses the rename, the setup runs again.
 func (c *Cache) writeMarker(e *entry, bytes int64) error {
-	next := e.marker() + ".new"
-	if err := os.WriteFile(next, []byte(strconv.FormatInt(bytes, 10)+"\n"), 0o600); err != nil {
-		return err
+	syncEntry := func(*os.File) error {
+		if c.cfg.Temporary {
+			return nil
+		}
+		return syncFiles(e.dir)
 	}
 
-	if !c.cfg.Temporary {
-		if err := syncFiles(e.dir); err != nil {
-			return err
-		}
-	}
-	return os.Rename(next, e.marker())
+	text := strconv.FormatInt(bytes, 10) + "\n"
+	return fsutil.WriteAtomically(e.marker(), []byte(text), fsutil.WriteOptions{Temp: e.marker() + ".new", Sync: syncEntry})
 }
 
 // measure returns the space that the files in a directory take. It lets their owner read them, since they are

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
 const (
@@ -407,7 +409,7 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, err
 	}
 
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := filelock.TryLock(f); err != nil {
 		f.Close()
 		return nil, err
 	}

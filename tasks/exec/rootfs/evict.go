@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/store/fsutil"
 )
 
 // The names in the directory of the cache.
@@ -164,7 +165,7 @@ func (c *Cache) removeGarbage() {
 		return
 	}
 
-	syncDir(c.cfg.Dir) // after a power failure, an image that has lost files must not have its old name
+	fsutil.SyncDir(c.cfg.Dir) // after a power failure, an image that has lost files must not have its old name
 	for _, dir := range garbage {
 		c.remove(dir)
 	}
@@ -177,11 +178,3 @@ func (c *Cache) remove(dir string) {
 }
 
 func (c *Cache) tmpDir() string { return c.dir(tmpPrefix + rand.Text()) }
-
-// syncDir makes the names in a directory durable, if the file system can.
-func syncDir(dir string) {
-	if f, err := os.Open(dir); err == nil {
-		f.Sync()
-		f.Close()
-	}
-}

@@ -2,13 +2,7 @@
 
 package workdir
 
-import (
-	"io/fs"
-	"os"
-)
+import "io/fs"
 
 // ownedBy reports true: directories cannot be given to other users here.
 func ownedBy(fs.FileInfo, *int) bool { return true }
-
-// lockShared does nothing.
-func lockShared(*os.File) {}

@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"strconv"
 	"sync"
+
+	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
 // Shortcut makes the path of TMPDIR short. Programs make Unix sockets there, whose paths may have only
@@ -83,7 +85,7 @@ func (s *Shortcut) open() error {
 
 	dir, err := os.Open(s.path)
 	if err == nil {
-		lockShared(dir)
+		filelock.Share(dir) // an error: this system cannot lock directories
 		s.dir = dir
 	}
 	return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
 // commit returns the id of the commit that ref names in the repository. It updates the mirror,
@@ -26,7 +27,7 @@ func (j *job) commit(m *mirror, ref string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer lock.Unlock()
+	defer filelock.Release(lock)
 
 	if id, err := j.withoutFetch(m, ref); id != "" || err != nil { // another attempt has fetched it
 		return id, err

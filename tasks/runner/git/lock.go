@@ -2,38 +2,52 @@ package git
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
-	"github.com/gofrs/flock"
-
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
 // lockPoll is how often an attempt tries to lock a mirror that another one updates. It must
 // poll, because a blocking file lock cannot be cancelled.
 const lockPoll = 50 * time.Millisecond
 
-// lockOf returns the lock of the mirror whose directory has the given name. Its file is opened for
-// writing, because NFS locks no other.
-func (r *Runner) lockOf(name string) *flock.Flock {
+// tryLock locks the mirror whose directory has the given name, until filelock.Release.
+func (r *Runner) tryLock(name string) (*os.File, error) {
 	path := filepath.Join(r.cfg.MirrorRoot, strings.TrimSuffix(name, ".git")+".lock")
-	return flock.New(path, flock.SetFlag(os.O_RDWR|os.O_CREATE))
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("lock the mirror: %w", err)
+	}
+
+	if err := filelock.TryLock(f); err != nil {
+		f.Close()
+		return nil, fmt.Errorf("lock %s: %w", path, err)
+	}
+	return f, nil
 }
 
 // lock waits until no other attempt, of this agent or another, updates the mirror.
-func (j *job) lock(m *mirror) (*flock.Flock, error) {
-	lock := j.r.lockOf(filepath.Base(m.dir))
-	_, err := lock.TryLockContext(j.ctx, lockPoll)
-	switch {
-	case err == nil:
-		return lock, nil
-	case j.ctx.Err() != nil:
-		return nil, context.Cause(j.ctx)
+func (j *job) lock(m *mirror) (*os.File, error) {
+	for j.ctx.Err() == nil {
+		f, err := j.r.tryLock(filepath.Base(m.dir))
+		if err == nil {
+			return f, nil
+		}
+		if !errors.Is(err, filelock.ErrLocked) {
+			return nil, &process.Error{Code: tasks.Internal, Text: err.Error()}
+		}
+
+		select {
+		case <-time.After(lockPoll):
+		case <-j.ctx.Done():
+		}
 	}
-	return nil, &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("lock %s: %v", lock.Path(), err)}
+	return nil, context.Cause(j.ctx)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
 // headRef is the ref in a mirror for the HEAD of its repository.
@@ -167,14 +168,13 @@ func (r *Runner) Clear() {
 			continue
 		}
 
-		lock := r.lockOf(name)
-		if locked, _ := lock.TryLock(); locked {
+		if lock, err := r.tryLock(name); err == nil {
 			if fresh {
 				root.RemoveAll(e.Name())
 			} else {
 				clean(root, name)
 			}
-			lock.Unlock()
+			filelock.Release(lock)
 		}
 	}
 }

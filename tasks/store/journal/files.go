@@ -75,25 +75,18 @@ func checkValue(dir string, h sum, size int64, hashes bool) error {
 
 // writeFile creates a file, which appears only when it is complete and synced.
 func writeFile(path string, b []byte) error {
-	tmp := path + tmpSuffix
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	if err := fsutil.WriteAtomically(path, b, fsutil.WriteOptions{Temp: path + tmpSuffix, Sync: syncContents}); err != nil {
 		return err
 	}
+	return syncName(path)
+}
 
-	if _, err = f.Write(b); err == nil {
-		if err = f.Sync(); err != nil {
-			err = syncError{err}
-		}
+// syncContents is File.Sync with a syncError.
+func syncContents(f *os.File) error {
+	if err := f.Sync(); err != nil {
+		return syncError{err}
 	}
-
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = place(tmp, path)
-	}
-	if err != nil {
-		os.Remove(tmp)
-	}
-	return err
+	return nil
 }
 
 // place renames a complete file, and syncs the new name.
@@ -101,7 +94,11 @@ func place(tmp, path string) error {
 	if err := os.Rename(tmp, path); err != nil {
 		return err
 	}
+	return syncName(path)
+}
 
+// syncName makes the name of a file durable.
+func syncName(path string) error {
 	err := fsutil.SyncDirStrict(filepath.Dir(path))
 	if noDescriptor(err) {
 		return err // the directory could not be opened, so no sync has failed

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
 const (
@@ -34,7 +34,7 @@ func NewDir() (*Dir, error) {
 	d := &Dir{Path: path}
 	lock := filepath.Join(path, lockName)
 	if d.lock, err = os.Create(lock + ".new"); err == nil {
-		err = unix.Flock(int(d.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		err = filelock.TryLock(d.lock)
 	}
 	if err == nil {
 		err = os.Chmod(path, 0o755)
@@ -77,7 +77,7 @@ func removeStale() {
 			}
 			continue
 		}
-		if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+		if err := filelock.TryLock(lock); err == nil {
 			if _, err := os.Stat(filepath.Join(path, keptName)); err != nil { // its run may have marked it a moment ago
 				os.RemoveAll(path)
 			}
