@@ -107,7 +107,7 @@ func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 	b.ended = uint32(b.counts.Tasks())
 	b.stored = &storedTasks{item: item, stopped: true, known: b.count}
 	b.interrupted = totals.Interrupted
-	b.attended = false
+	b.kind = detachedBatch // the client of an attended batch is gone, and the results are in the journal
 	b.limit = rec.Limit
 	b.allRead = totals.AllRead
 	return b.Run, nil
@@ -155,7 +155,7 @@ func (ar *archive) rebuildRun(id tasks.ID, rec *record.Run, ended func(tasks.ID)
 		id:       id,
 		several:  rec.Target.Several(),
 		sealed:   true,
-		durable:  true,
+		kind:     durableRun,
 		Group:    schedule.Group{Options: &rec.Options},
 		count:    uint32(len(rec.Tasks)),
 		inMemory: uint32(len(rec.Tasks)),

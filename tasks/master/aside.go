@@ -53,7 +53,7 @@ func (b *Batch) setAsideLocked(cause error) {
 
 // isAsideLocked reports whether r is a batch whose waiting tasks cannot be read.
 func (r *Run) isAsideLocked() bool {
-	return r.batch != nil && r.batch.stored != nil && r.batch.stored.aside && r.batch.stored.waiting > 0
+	return r.hasUnloadedTasksLocked() && r.batch.stored.aside
 }
 
 // blobName matches the name of a blob inside any record.

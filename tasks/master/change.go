@@ -75,7 +75,7 @@ func (m *Master) changeJobLocked(id tasks.ID, c tasks.Change) error {
 			return err
 		}
 		sums[i] = r.changeLocked().With(c, m.cfg.Now())
-		if r.durable {
+		if r.kind.isDurable() {
 			records = append(records, journal.Record{Kind: record.KindChange, ID: r.id, Value: record.Encode(&sums[i])})
 		}
 	}
@@ -123,7 +123,7 @@ func (m *Master) openRunsLocked(id tasks.ID) (open []*Run) {
 // checkLimit returns an error for a new limit that would have no effect. A client that halts its batch sends no more
 // tasks than its own limit allows. atOnce may be nil.
 func (r *Run) checkLimit(atOnce *int) error {
-	if atOnce == nil || r.batch == nil {
+	if atOnce == nil || !r.kind.isBatch() {
 		return nil
 	}
 
@@ -200,7 +200,7 @@ func (r *Run) applyChangeLocked(c record.Change) {
 		}
 	}
 
-	if r.batch != nil {
+	if r.kind.isBatch() {
 		r.batch.resultsTaken.ring() // Add may have room for more tasks
 	}
 	if r.keepsTimesLocked() {
@@ -245,7 +245,7 @@ func (r *Run) settingsLocked() Settings {
 		s.AtOnce = *c.AtOnce
 	case isPaced:
 		s.AtOnce = pace.AtOnce(int(r.count))
-	case r.batch != nil && r.batch.limit < leastBatchWindow:
+	case r.kind.isBatch() && r.batch.limit < leastBatchWindow:
 		s.AtOnce = r.batch.limit
 	}
 	return s

@@ -68,7 +68,7 @@ func (cs *checkpoints) of(t *task) *checkpoint {
 
 // numberInRun returns how many tasks were submitted to the run of t, which is durable, before t.
 func (t *task) numberInRun() (n int) {
-	if t.run.batch == nil {
+	if !t.run.kind.isBatch() {
 		return int(t.index)
 	}
 

@@ -218,7 +218,7 @@ func (cn *conditions) watchJobLocked(ctx context.Context, id tasks.ID) (Summary,
 // isUnloadedLocked reports whether a task of a run is queued, and only in the journal.
 func (cn *conditions) isUnloadedLocked(run, id tasks.ID) bool {
 	r := cn.m.store.run(run)
-	if r == nil || r.batch == nil || r.batch.stored == nil || r.batch.stored.stopped {
+	if r == nil || !r.kind.isDurableBatch() || r.batch.stored.stopped {
 		return false
 	}
 	return slices.ContainsFunc(r.batch.stored.item.blocks, func(b taskBlock) bool { return !b.loaded && b.Compare(id) == 0 })

@@ -3,7 +3,7 @@
 //
 // Each task belongs to the master that it was submitted to. Only this master changes the state of the
 // task, so masters need not agree with each other. A submission becomes a Run with one or more tasks
-// (submit.go, intake.go).
+// (submit.go, intake.go). The kind of a run says whether it is a batch, and what a restart leaves of it (runkind.go).
 //
 // The journal has the tasks of a durable Batch in compressed blocks of up to 1,000 (stored.go). Those of a detached batch
 // come into memory block by block, so a million inputs take no more memory than some thousands.

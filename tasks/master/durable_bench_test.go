@@ -128,7 +128,7 @@ func BenchmarkEndRunWithFullRetention(b *testing.B) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	ended := func() *Run {
-		r := &Run{m: m, id: m.ids.Next(), durable: true, sealed: true, count: 1, ended: 1, Group: schedule.Group{Options: &tasks.Options{}}}
+		r := &Run{m: m, id: m.ids.Next(), kind: durableRun, sealed: true, count: 1, ended: 1, Group: schedule.Group{Options: &tasks.Options{}}}
 		r.tasks = []*task{{Task: schedule.Task{ID: m.ids.Next()}, run: r, result: &tasks.Result{ID: m.ids.Next(), Run: r.id, FinishedAt: time.Now()}}}
 		return r
 	}

@@ -246,7 +246,7 @@ func (st *start) submitCopy(ctx context.Context, s tasks.Submission, when *tasks
 	s.Options.Key = ""
 	s.Options.Start = when
 
-	if st.run.batch != nil {
+	if st.run.kind.isBatch() {
 		return st.run.batch.submitTasksAgain(ctx, s, changes)
 	}
 	return st.m.Submit(ctx, s)

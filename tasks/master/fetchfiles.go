@@ -73,7 +73,7 @@ func (f *outputFetch) fetchFile(ctx context.Context, c *tasks.Content) error {
 	if err := store.Fetch(ctx, f.w.ID, c); err != nil {
 		return err
 	}
-	if !f.t.run.durable {
+	if !f.t.run.kind.isDurable() {
 		return nil
 	}
 

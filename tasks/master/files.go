@@ -49,7 +49,7 @@ func (m *Master) DropFiles(id tasks.ID) error {
 		return fmt.Errorf("%w: task %s has not ended; its files can be removed when it has", tasks.ErrBadOptions, id)
 	case !t.durable():
 		m.retention.removeFiles(id, id)
-	case t.run.batch != nil, t.run.ended == t.run.count:
+	case t.run.kind.isBatch(), t.run.ended == t.run.count:
 		m.retention.removeFiles(t.run.id, id)
 	case !t.filesGone() && hasFiles(&t.result.Outcome): // other tasks of the run go on, so the retention does not have it yet
 		eachFile(t.result.Outputs, m.cfg.Contents.Discard)

@@ -94,7 +94,7 @@ func (r *Run) followLocked(ts []*task, all bool) *Follower {
 	f := &Follower{m: r.m, run: r, all: all, left: len(ts), cursors: make(map[*task]*cursor, len(ts))}
 
 	b := r.batch
-	past := all && b != nil && b.stored != nil // the journal has the tasks that have ended
+	past := all && r.kind.isDurableBatch() // the journal has the tasks that have ended
 	for _, t := range ts {
 		if !past || !t.state().Final() {
 			f.watchLocked(t)

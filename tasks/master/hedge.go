@@ -118,13 +118,13 @@ func (r *Run) isAtEndLocked() bool {
 	if !r.sealed || r.extra.held > 0 || r.m.sched.First(r.id) != nil {
 		return false
 	}
-	return r.batch == nil || r.batch.stored == nil || r.batch.stored.waiting == 0
+	return !r.hasUnloadedTasksLocked()
 }
 
 // placesLocked returns how many attempts of r may run at once.
 func (r *Run) placesLocked() int {
 	places := MaxBatchLimit
-	if r.batch != nil {
+	if r.kind.isBatch() {
 		places = r.batch.limit
 	}
 	if pace := r.Options.Pace; pace != nil {

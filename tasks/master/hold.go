@@ -38,8 +38,7 @@ func (m *Master) Unsettled() (sent, memory int) {
 	}
 
 	for _, r := range m.runs {
-		survives := r.durable && !r.attended
-		if !survives && !r.hasEndedLocked() {
+		if !r.kind.resumes() && !r.hasEndedLocked() {
 			memory++
 		}
 	}

@@ -178,7 +178,7 @@ func (in *intake) newRunLocked(s *submission) *Run {
 		id:        m.ids.TakeAt(1, now),
 		several:   s.Target.Several(),
 		sealed:    true,
-		durable:   m.recorder.isDurable(&s.Options),
+		kind:      kindOfSubmission(m.recorder.isDurable(&s.Options)),
 		accepting: true,
 		Group:     schedule.Group{Options: in.latest.shareOptions(&s.Options)},
 	}
@@ -217,7 +217,7 @@ func (in *intake) newRunLocked(s *submission) *Run {
 func (in *intake) acceptLocked(subs []submission) error {
 	var records []journal.Record
 	for _, n := range subs {
-		if n.run.durable {
+		if n.run.kind.isDurable() {
 			value := n.run.encodeSubmissionLocked(n.Submission, n.spec)
 			n.run.blocks += recordBlocks(len(value))
 			records = append(records, journal.Record{Kind: record.KindRun, ID: n.run.id, Value: value})

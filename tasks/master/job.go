@@ -117,7 +117,7 @@ func (r *Run) taskIDs() (blocks []taskBlock) {
 	r.m.mu.Lock()
 	defer r.m.mu.Unlock()
 
-	if r.batch != nil && r.batch.stored != nil {
+	if r.kind.isDurableBatch() {
 		return slices.Clone(r.batch.stored.item.blocks)
 	}
 	for _, t := range r.tasks {
@@ -284,7 +284,7 @@ func (j *Job) Present(r *tasks.Result) (newest bool) {
 	r.Retry = r.ID
 	r.ID = ids[0]
 	r.Run = j.rounds[0].id
-	if in.batch == nil { // the tasks of a batch keep their indexes in all rounds
+	if !in.kind.isBatch() { // the tasks of a batch keep their indexes in all rounds
 		r.Index = position
 	}
 	return true
@@ -320,7 +320,7 @@ func (j *Job) Summary() (Summary, error) {
 	for _, r := range j.rounds[1:] {
 		s.addRound(r.summarize(), r.Options.Round)
 	}
-	if j.rounds[0].batch == nil { // its rounds may have replaced fewer results than they were meant to
+	if !j.rounds[0].kind.isBatch() { // its rounds may have replaced fewer results than they were meant to
 		j.countTasks(&s)
 	}
 

@@ -31,7 +31,7 @@ func (t *task) moveState(was, is tasks.State) {
 		m.lists[listOf(is)].ReplaceOrInsert(t)
 	}
 
-	if t.run.batch != nil {
+	if t.run.kind.isBatch() {
 		t.run.batch.moved(t, was, is)
 	}
 }

@@ -88,9 +88,9 @@ func (m *Master) findLocked(id tasks.ID) (*Run, []*task, error) {
 		return nil, nil, err
 	case only == nil:
 		return r, r.tasksLocked(), nil
-	case r.batch != nil && !only.State.Final(): // its end is on the way to the disk
+	case r.kind.isBatch() && !only.State.Final(): // its end is on the way to the disk
 		return nil, nil, tasks.ErrUnknown
-	case r.batch != nil:
+	case r.kind.isBatch():
 		return r, []*task{r.endedTask(only)}, nil
 	}
 	return r, r.tasks[only.Index : only.Index+1], nil

@@ -36,7 +36,7 @@ func (a *attempt) handleOutcome(o *tasks.Outcome) {
 	case t.Stop == 0 && a.lacksRepository(o):
 		a.handleSetupFailure(o)
 		return
-	case t.run.batch != nil && lacksProgram(o):
+	case t.run.kind.isBatch() && lacksProgram(o):
 		m.sched.Suspect(a.seat)
 	}
 

@@ -17,8 +17,8 @@ type pacing struct {
 
 // pacedLocked reports whether new tasks of r wait for advanceLocked.
 func (r *Run) pacedLocked() bool {
-	isDetachedBatch := r.durable && r.batch != nil && !r.attended
-	return r.Options.Pace != nil || r.pendingLocked() || isDetachedBatch || r.changedLocked()
+	hasLimit := r.Options.Pace != nil || r.kind == detachedBatch
+	return hasLimit || r.pendingLocked() || r.changedLocked()
 }
 
 // start queues a new task, or leaves that to advanceLocked.
@@ -102,7 +102,7 @@ func (r *Run) advanceLocked() {
 	p := &r.extra.pacing
 	limit := math.MaxInt
 	waiting := 0
-	if r.durable && r.batch != nil && !r.attended {
+	if r.kind == detachedBatch {
 		limit = r.batch.limit
 		waiting = r.batch.stored.waiting
 	}
@@ -112,7 +112,7 @@ func (r *Run) advanceLocked() {
 	limit = r.changeLocked().Limit(limit)
 
 	// A single task that was changed keeps its place by age among the single tasks of its class.
-	again := r.changedLocked() && r.batch == nil && r.count == 1
+	again := r.changedLocked() && !r.kind.isBatch() && r.count == 1
 
 	placesTaken := func() int { return int(r.count-r.ended) - waiting - p.held + p.resting }
 	for len(p.later) > 0 && placesTaken() < limit {
@@ -166,7 +166,7 @@ func (r *Run) haltsLocked() bool {
 
 // countsLocked returns how many tasks of r are in each state.
 func (r *Run) countsLocked() (c Counts) {
-	if r.batch != nil {
+	if r.kind.isBatch() {
 		return r.batch.counts
 	}
 	for _, t := range r.tasks {

@@ -102,8 +102,8 @@ func (r *Run) endStartLocked() {
 func (st *start) saveLocked() {
 	r := st.run
 	switch {
-	case !r.durable || st.m.closed || r.stoppedLocked():
-	case r.batch != nil:
+	case !r.kind.isDurable() || st.m.closed || r.stoppedLocked():
+	case r.kind.isBatch():
 		st.m.cfg.Journal.Write(func(error) {}, r.batch.runRecordLocked())
 	default:
 		st.m.cfg.Journal.Write(func(error) {}, journal.Record{Kind: record.KindRun, ID: r.id, Value: r.encodeSubmissionLocked(&st.sub, st.spec)})
@@ -154,8 +154,8 @@ func (st *start) awaitAndRelease(ctx context.Context) {
 
 // stoppedLocked reports whether all tasks of r are to be stopped. They may not have ended yet.
 func (r *Run) stoppedLocked() bool {
-	if r.batch != nil {
-		return r.hasEndedLocked() || r.batch.stored != nil && r.batch.stored.stopped
+	if r.kind.isBatch() {
+		return r.hasEndedLocked() || r.kind.isDurableBatch() && r.batch.stored.stopped
 	}
 	return !slices.ContainsFunc(r.tasks, func(t *task) bool { return t.Stop == 0 })
 }
@@ -193,7 +193,7 @@ func (st *start) selectAfterHoldLocked(ctx context.Context) ([]*schedule.Worker,
 		}
 
 		st.why = nil
-		needsWorkers := r.batch == nil && bindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
+		needsWorkers := !r.kind.isBatch() && bindsTasks(st.sub.Target) && r.tasks[0].Bound == nil
 		if !needsWorkers || ctx.Err() != nil {
 			return nil, ctx.Err()
 		}

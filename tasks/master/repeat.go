@@ -54,7 +54,7 @@ func (r *Run) planRetry(id tasks.ID) (*retryPlan, error) {
 	for position := range j.positionsOf(id) {
 		newest := j.newestAt(position)
 		res, err := j.m.Task(newest)
-		if errors.Is(err, record.ErrFormat) && r.batch != nil {
+		if errors.Is(err, record.ErrFormat) && r.kind.isBatch() {
 			j.m.cfg.log().Error("tasks: a task cannot be read, and is not repeated", "task", newest, "err", err)
 			continue
 		}
@@ -190,7 +190,7 @@ func (m *Master) Repeat(id tasks.ID) (tasks.Submission, error) {
 
 // Repeat is Master.Repeat for the id of r or of one of its tasks. change may be nil.
 func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err error) {
-	if r.batch != nil || !r.durable {
+	if r.kind != durableRun {
 		return s, ErrNoSubmission
 	}
 
@@ -242,7 +242,7 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.batch == nil || r.batch.stored == nil {
+	if !r.kind.isDurableBatch() {
 		return nil, ErrNoSubmission
 	}
 

@@ -111,12 +111,12 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		return nil
 	}
 
-	rs.addRecovered(b, b.attended)
+	rs.addRecovered(b, b.kind == attendedBatch)
 	s.waiting = int(b.count - b.ended)
 	b.counts.Queued = s.waiting
 	m.waiting += s.waiting
-	if b.attended || s.waiting == 0 {
-		b.interrupted = b.attended && !rec.Complete
+	if b.kind == attendedBatch || s.waiting == 0 {
+		b.interrupted = b.kind == attendedBatch && !rec.Complete
 		rs.over = append(rs.over, b)
 		return nil
 	}

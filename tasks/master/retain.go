@@ -169,8 +169,8 @@ func (e *retainedItem) protection(delivered time.Duration) time.Duration {
 func (r *Run) retainIfEndedLocked() {
 	r.endStartLocked()
 	m, b := r.m, r.batch
-	isRetained := r.durable && b != nil && b.stored.item.endedAt != 0
-	if !r.durable || !r.hasEndedLocked() || isRetained {
+	isRetained := r.kind.isDurableBatch() && b.stored.item.endedAt != 0
+	if !r.kind.isDurable() || !r.hasEndedLocked() || isRetained {
 		return
 	}
 
@@ -232,7 +232,7 @@ func (s *retention) addFilesOf(t *task) {
 		return
 	}
 
-	if t.run.batch == nil && len(t.run.followers) == 0 {
+	if !t.run.kind.isBatch() && len(t.run.followers) == 0 {
 		e.protectedUntil = e.endedAt + fetchGrace
 	}
 	e.tasks = []tasks.ID{t.ID}

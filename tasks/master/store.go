@@ -36,7 +36,7 @@ func newStore(cfg *Config) store {
 
 // addRun adds r, whose tasks are in the store.
 func (s *store) addRun(r *Run) {
-	if r.batch != nil || len(r.tasks) != 1 || r.tasks[0].ID != r.id.Follow() {
+	if r.kind.isBatch() || len(r.tasks) != 1 || r.tasks[0].ID != r.id.Follow() {
 		s.runs[r.id] = r
 	}
 }

@@ -160,7 +160,7 @@ func (b *Batch) recordLaterLocked(t *task, r *tasks.Result, rs []journal.Record)
 
 // fillsRetentionLocked reports whether r is an attended batch whose records take half of Config.RetainBytes.
 func (r *Run) fillsRetentionLocked() bool {
-	return r.attended && int64(r.blocks)*blockBytes > r.m.cfg.RetainBytes/2
+	return r.kind == attendedBatch && int64(r.blocks)*blockBytes > r.m.cfg.RetainBytes/2
 }
 
 // endRecordsLocked returns the records that the journal gets when a task of the batch ends.
@@ -318,7 +318,7 @@ func (m *Master) syncAll(cs []*tasks.Content) error {
 
 // uncommittedLocked reports whether b is detached, and can still be discarded.
 func (b *Batch) uncommittedLocked() bool {
-	return b.stored != nil && b.Options.Detached && !b.sealed
+	return b.kind == detachedBatch && !b.sealed
 }
 
 // stopLocked seals the batch, and cancels the waiting tasks. It returns how many.
@@ -328,7 +328,7 @@ func (b *Batch) stopLocked() int {
 		return int(b.count)
 	}
 
-	b.interrupted = b.interrupted || b.attended && !b.sealed
+	b.interrupted = b.interrupted || b.kind == attendedBatch && !b.sealed
 	b.sealLocked()
 	return b.stopWaitingLocked()
 }

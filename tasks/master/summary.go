@@ -211,7 +211,7 @@ func (r *Run) summarize() Summary {
 	ts := r.tasks
 	r.m.mu.Unlock()
 
-	if r.batch == nil {
+	if !r.kind.isBatch() {
 		first := r.m.snapshots(ts[:1], nil)[0].Result
 		s.Line = first.Line
 		if len(ts) == 1 {
@@ -336,7 +336,7 @@ func (m *Master) Overview(id tasks.ID) (Summary, []tasks.Result, error) {
 // overviewTasks returns the tasks of r for Overview: all, or only the notable ones.
 func (r *Run) overviewTasks(all bool) (rs []tasks.Result) {
 	m := r.m
-	if r.durable && r.batch != nil {
+	if r.kind.isDurableBatch() {
 		if !all {
 			return r.batch.notable()
 		}
@@ -348,7 +348,7 @@ func (r *Run) overviewTasks(all bool) (rs []tasks.Result) {
 
 	m.mu.Lock()
 	var ts []*task
-	if all || r.batch == nil {
+	if all || !r.kind.isBatch() {
 		ts = r.tasksLocked()
 	} else {
 		ts = r.byIndexLocked(m.lists[runningList:])

@@ -90,7 +90,7 @@ func (m *Master) loadTaskLocked(id tasks.ID) error {
 func (m *Master) waitingBatchesLocked() (batches []*Batch) {
 	if m.waiting > 0 {
 		for _, r := range m.runs {
-			if r.batch != nil && r.batch.stored != nil && r.batch.stored.waiting > 0 {
+			if r.hasUnloadedTasksLocked() {
 				batches = append(batches, r.batch)
 			}
 		}
