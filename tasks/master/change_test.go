@@ -224,7 +224,12 @@ func TestChangedPriorityReordersQueuedRuns(t *testing.T) {
 		var s starts
 		withJournals(t, 1, s.run, func(t *testing.T, b *cluster) {
 			whole := func(o *tasks.Options) { o.Slots = 2 }
-			b.submit(cmd("long", tasks.Any(), whole))
+			blocker := b.submit(cmd("long", tasks.Any(), whole))
+
+			// Submit returns before the link is up. A blocker that is still queued at the restart would be overtaken.
+			time.Sleep(time.Second)
+			b.wantRunning(blocker.ID(), 1)
+
 			var ids []tasks.ID
 			for range 4 {
 				ids = append(ids, b.submit(cmd("x", tasks.Any(), whole)).ID())
