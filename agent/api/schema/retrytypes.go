@@ -48,6 +48,8 @@ type RetryPreview struct {
 	Inputs []RetryInput `json:"inputs,omitempty"`
 	// Packing is the newest text of PackingHeader that the job has.
 	Packing string `json:"packing,omitempty"`
+	// Checkpoint has the paths of the checkpoints of these tasks, up to about 10,000.
+	Checkpoint []string `json:"checkpoint,omitempty"`
 }
 
 // SentFile is a file that was sent with a task.

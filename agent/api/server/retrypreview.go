@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"slices"
 
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
@@ -15,7 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// maxSentFiles limits RetryPreview.Files.
+// maxSentFiles limits RetryPreview.Files and RetryPreview.Checkpoint.
 const maxSentFiles = 10_000
 
 // previewRetry describes the tasks that a retry would run.
@@ -45,6 +46,7 @@ func (h *handler) previewRetry(w http.ResponseWriter, r *http.Request, id tasks.
 		if err := sent.addTask(&t); err != nil {
 			return filesGone(err)
 		}
+		preview.Checkpoint = appendCheckpointPaths(preview.Checkpoint, &t)
 		if withInputs {
 			preview.Inputs = append(preview.Inputs, retryInputOf(&t, index))
 		}
@@ -62,7 +64,22 @@ func (h *handler) previewRun(w http.ResponseWriter, id tasks.ID) error {
 
 	sent := newSentFiles(h.b, s.Options.Sources)
 	err = sent.addTask(&s.Task)
-	return answer(w, schema.RetryPreview{Files: sent.list, Packing: s.Options.Packing}, filesGone(err))
+	preview := schema.RetryPreview{Files: sent.list, Packing: s.Options.Packing, Checkpoint: appendCheckpointPaths(nil, &s.Task)}
+	return answer(w, preview, filesGone(err))
+}
+
+// appendCheckpointPaths appends the paths of the checkpoint of t that the list lacks.
+func appendCheckpointPaths(list []string, t *tasks.Task) []string {
+	if t.Checkpoint == nil || len(list) >= maxSentFiles {
+		return list
+	}
+
+	for _, path := range t.Checkpoint.Paths {
+		if !slices.Contains(list, path) {
+			list = append(list, path)
+		}
+	}
+	return list
 }
 
 // retryInputOf returns the input of a task of a batch.

@@ -1,0 +1,71 @@
+package retry
+
+import (
+	"context"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+)
+
+// warnOfCheckpoint names a sent file that the saved checkpoint of a job replaces. paths are those of the checkpoint.
+func (r *retrier) warnOfCheckpoint(ctx context.Context, job tasks.ID, paths []string) {
+	name := firstInCheckpoint(r.sent, paths)
+	if name == "" {
+		return
+	}
+
+	saved, err := r.client.Checkpoints(ctx, job)
+	hasCopy := func(t api.TaskStatus) bool { return t.Checkpoint != nil && t.Checkpoint.Blob != "" }
+	if err == nil && !slices.ContainsFunc(saved, hasCopy) {
+		return
+	}
+
+	r.env.Note("the saved checkpoint of %s replaces the %s that you send; to start from yours, cancel this retry and submit the job again with it",
+		job.Short(), printable.Text(name))
+}
+
+// firstInCheckpoint returns the name in the work directory of a sent file at or below one of paths, or "".
+func firstInCheckpoint(sent []transfer.InputFile, paths []string) string {
+	for _, saved := range paths {
+		saved = path.Clean(saved)
+
+		for _, in := range sent {
+			if _, isInside := nameBelow(saved, in.Name); isInside {
+				return in.Name
+			}
+			if dirHas(in, saved) {
+				return saved
+			}
+		}
+	}
+	return ""
+}
+
+// dirHas reports whether a sent directory has a file with a name in the work directory.
+func dirHas(dir transfer.InputFile, name string) bool {
+	below, isInside := nameBelow(dir.Name, name)
+	if !isInside {
+		return false
+	}
+
+	_, err := os.Lstat(filepath.Join(dir.Path, filepath.FromSlash(below)))
+	return err == nil
+}
+
+// nameBelow returns name relative to dir, if it is dir or lies below it.
+func nameBelow(dir, name string) (below string, isInside bool) {
+	switch dir {
+	case ".":
+		return name, true
+	case name:
+		return ".", true
+	}
+	return strings.CutPrefix(name, dir+"/")
+}
