@@ -124,6 +124,7 @@ func New(cfg Config) (*Agent, error) {
 	a.stdLogger = cfg.Logger
 	a.queue = queue{lifetime: &a.lifetime, cfg: &a.cfg, access: &a.access, figures: &a.figures}
 	a.events = events{lifetime: &a.lifetime, feed: api.NewFeed(), figures: &a.figures}
+	a.service = a.newJobService()
 	a.local.options = a.apiOptions()
 	return a, nil
 }
@@ -302,9 +303,6 @@ func (a *Agent) Close() error {
 	// Tasks.
 	if a.master != nil {
 		a.master.Close()
-	}
-	if a.local.client != nil {
-		a.local.client.Close()
 	}
 	if a.worker != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)

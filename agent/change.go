@@ -2,7 +2,12 @@ package agent
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net/http"
 
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -10,10 +15,29 @@ import (
 // belong to this agent, to another one or to the keepers, and the change survives their restarts. id is that of a run, or of
 // its only task. The error wraps tasks.ErrEnded if the job has ended, and tasks.ErrUnknown if there is no such job.
 func (a *Agent) Change(ctx context.Context, id tasks.ID, c tasks.Change) error {
-	if err := a.running(); err != nil {
-		return err
-	}
+	_, err := withJobs(ctx, &a.queue, func(ctx context.Context) (api.RunSummary, error) { return a.service.Change(ctx, id, c) })
+	return unknownIfNoOwner(err)
+}
 
-	_, err := a.local.client.Change(ctx, id, c)
+// Cancel stops a task, or all tasks of a job and its retries, and returns how many it has stopped. The job may belong to this
+// agent, to another one or to the keepers. The error wraps tasks.ErrUnknown if there is no such job.
+func (q *queue) Cancel(id tasks.ID, reason tasks.StopReason) (int, error) {
+	return q.cancelWith(context.Background(), id, reason)
+}
+
+// cancelWith is Cancel with a context.
+func (q *queue) cancelWith(ctx context.Context, id tasks.ID, reason tasks.StopReason) (int, error) {
+	answer, err := withJobs(ctx, q, func(ctx context.Context) (api.Stopped, error) {
+		return q.service.Cancel(ctx, jobs.Job(id), reason)
+	})
+	return answer.Stopped, unknownIfNoOwner(err)
+}
+
+// unknownIfNoOwner adds tasks.ErrUnknown to the error for an id that names no known member.
+func unknownIfNoOwner(err error) error {
+	var e *api.Error
+	if errors.As(err, &e) && e.Code == api.CodeOwnerAway && e.Status == http.StatusNotFound {
+		return fmt.Errorf("%w: %w", tasks.ErrUnknown, err)
+	}
 	return err
 }

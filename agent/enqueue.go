@@ -9,18 +9,19 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
 )
 
-// Jobs of Go programs go through the API, as those of the command line do. So they reach the keepers, if there are any.
+// Jobs of Go programs go through the job service, as those of the command line do. So they reach the keepers, if there are any.
 
 var _ tasks.Queue = (*Agent)(nil)
 
@@ -31,8 +32,16 @@ func (a *Agent) Enqueue(ctx context.Context, t tasks.Task, o tasks.JobOptions) (
 		return id, false, err
 	}
 
-	s, err := a.local.client.Submit(ctx, req)
+	s, err := a.submitDetached(ctx, req)
 	return s.Run, s.Duplicate, err
+}
+
+// submitDetached submits a job to the keepers if there are any, or else to this agent.
+func (q *queue) submitDetached(ctx context.Context, req api.SubmitRequest) (api.Submitted, error) {
+	return withJobs(ctx, q, func(ctx context.Context) (api.Submitted, error) {
+		answer, err := q.service.Submit(ctx, jobs.Submission{SubmitRequest: req})
+		return answer.Value, err
+	})
 }
 
 // jobRequest returns the request for a job.
@@ -70,8 +79,8 @@ func (a *Agent) Await(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 			return tasks.Result{}, err
 		}
 
-		s, err := firstResult(ctx, a.local.client, id)
-		if err == nil {
+		s, err := a.firstResult(ctx, id)
+		if s != nil {
 			return resultOf(s)
 		}
 
@@ -96,6 +105,11 @@ func resultOf(s *api.TaskStatus) (tasks.Result, error) {
 		return tasks.Result{}, errors.New(s.Error)
 	}
 
+	value := slices.Clone(s.Result) // the master may still have it
+	if value == nil {
+		value = json.RawMessage("null")
+	}
+
 	return tasks.Result{
 		ID:       s.ID,
 		Run:      s.Run,
@@ -108,7 +122,7 @@ func resultOf(s *api.TaskStatus) (tasks.Result, error) {
 			Code:     s.Reason,
 			Exit:     s.ExitCode,
 			Text:     s.Error,
-			Value:    s.Result,
+			Value:    value,
 			Encoding: tasks.JSON,
 		},
 	}, nil
@@ -116,7 +130,7 @@ func resultOf(s *api.TaskStatus) (tasks.Result, error) {
 
 // Peek implements tasks.Queue. Programs use tasks.Job.Status.
 func (a *Agent) Peek(ctx context.Context, id tasks.ID) (tasks.Result, error) {
-	run, err := a.local.client.Run(ctx, id)
+	run, err := a.overviewOf(ctx, id)
 	switch {
 	case err != nil:
 		return tasks.Result{}, err
@@ -128,20 +142,25 @@ func (a *Agent) Peek(ctx context.Context, id tasks.ID) (tasks.Result, error) {
 	return tasks.Result{State: tasks.StateQueued}, nil
 }
 
-// firstResult waits for the first result of a run.
-func firstResult(ctx context.Context, c *client.Client, run tasks.ID) (*api.TaskStatus, error) {
-	events, err := c.AwaitRun(ctx, run)
-	if err != nil {
-		return nil, err
-	}
-	defer events.Close()
-
-	for {
-		e, err := events.Next()
-		if err != nil || e.Result != nil {
-			return e.Result, err
+// firstResult waits for the first result of a job. It returns nil if the job ends without one.
+func (q *queue) firstResult(ctx context.Context, id tasks.ID) (*api.TaskStatus, error) {
+	return withJobs(ctx, q, func(ctx context.Context) (*api.TaskStatus, error) {
+		events, err := q.service.Follow(ctx, jobs.Job(id), jobs.FollowOptions{Muted: true})
+		if err != nil {
+			return nil, err
 		}
-	}
+		defer events.Close()
+
+		for {
+			e, err := events.Next(ctx)
+			if err == io.EOF {
+				return nil, nil
+			}
+			if err != nil || e.Result != nil {
+				return e.Result, err
+			}
+		}
+	})
 }
 
 // Every has the pool call a function at the times of a schedule: a duration such as 15m, or the five fields of cron, in
@@ -183,26 +202,26 @@ func Every[In, Out any](ctx context.Context, a *Agent, name, schedule string, f 
 		a.logger.Warn("agent: a schedule may run at other times than intended", "name", name, logs.Quoted("err", warning))
 	}
 
-	return ensureSchedule(ctx, a.local.client, req)
+	return a.ensureSchedule(ctx, req)
 }
 
 // ensureSchedule submits a schedule. A schedule with the same key stays if it has the same name, and is replaced otherwise.
-func ensureSchedule(ctx context.Context, c *client.Client, req api.SubmitRequest) (tasks.ID, error) {
+func (q *queue) ensureSchedule(ctx context.Context, req api.SubmitRequest) (tasks.ID, error) {
 	for {
-		s, err := c.Submit(ctx, req)
+		s, err := q.submitDetached(ctx, req)
 		if err != nil || !s.Duplicate {
 			return s.Run, err
 		}
 
-		old, err := c.Run(ctx, s.Run)
+		old, err := q.overviewOf(ctx, s.Run)
 		if err != nil || old.Name == req.Options.Name {
 			return s.Run, err
 		}
 
-		if _, err := c.Cancel(ctx, s.Run, tasks.StopCancel); err != nil {
+		if _, err := q.cancelWith(ctx, s.Run, tasks.StopCancel); err != nil {
 			return tasks.ID{}, err
 		}
-		if _, err := firstResult(ctx, c, s.Run); err != nil && err != io.EOF { // its key is free when it has ended
+		if _, err := q.firstResult(ctx, s.Run); err != nil { // its key is free when it has ended
 			return tasks.ID{}, err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -20,7 +20,7 @@ import (
 )
 
 func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, error) {
-	f := &jobFiles{blobs: j.a.contents.Blobs, client: j.a.local.client}
+	f := &jobFiles{blobs: j.a.contents.Blobs, service: j.a.service}
 	err := f.addAllOfEnded(ctx, id)
 	if errors.Is(err, blob.ErrDamaged) {
 		err = fmt.Errorf("%w: %v", tasks.ErrBadTask, err)
@@ -32,10 +32,10 @@ func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, er
 
 // jobFiles copies the files of a job to this node, and holds them.
 type jobFiles struct {
-	blobs  *blob.Store
-	client *client.Client
-	ofMap  bool
-	tasks  []*taskFiles // only tasks with outputs
+	blobs   *blob.Store
+	service *jobs.Service
+	ofMap   bool
+	tasks   []*taskFiles // only tasks with outputs
 }
 
 // taskFiles has the files of one task.
@@ -91,7 +91,7 @@ var errRetriedMeanwhile = errors.New("it was retried while its files were copied
 
 // addAllOfEnded is addAll for a job that must not get another round meanwhile, because files would then be missing.
 func (f *jobFiles) addAllOfEnded(ctx context.Context, id tasks.ID) error {
-	before, err := f.client.Run(ctx, id)
+	before, err := f.service.Get(ctx, jobs.Job(id))
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (f *jobFiles) addAllOfEnded(ctx context.Context, id tasks.ID) error {
 		return err
 	}
 
-	after, err := f.client.Run(ctx, id)
+	after, err := f.service.Get(ctx, jobs.Job(id))
 	if err != nil {
 		return err
 	}
@@ -119,15 +119,15 @@ func retriesOf(job *api.RunOverview) int {
 
 // addAll adds the files of all tasks of a job.
 func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
-	results, err := f.client.Results(ctx, id)
+	results, err := f.service.Follow(ctx, jobs.Job(id), jobs.FollowOptions{Past: true, Muted: true})
 	if err != nil {
 		return err
 	}
 	defer results.Close()
-	f.ofMap = len(results.Submitted().Tasks) == 0
+	f.ofMap = len(results.Submitted.Tasks) == 0
 
 	for {
-		e, err := results.Next()
+		e, err := results.Next(ctx)
 		if err == io.EOF {
 			return nil
 		}
@@ -147,7 +147,7 @@ func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
 func (f *jobFiles) addTask(ctx context.Context, index int, t *api.TaskStatus) error {
 	made := &taskFiles{index: index, worker: strings.ReplaceAll(t.Worker, "/", "_"), byPath: map[string]tasks.Input{}}
 	f.tasks = append(f.tasks, made)
-	c := taskCopier{blobs: f.blobs, client: f.client, task: t, byPath: made.byPath}
+	c := taskCopier{blobs: f.blobs, service: f.service, task: t, byPath: made.byPath}
 
 	// A tree comes last, because it may have hard links to large files, which are outputs of their own.
 	slices.SortFunc(t.Outputs, func(a, b api.OutputStatus) int { return strings.Compare(a.Type, b.Type) })
@@ -161,10 +161,10 @@ func (f *jobFiles) addTask(ctx context.Context, index int, t *api.TaskStatus) er
 
 // taskCopier copies the files of one task to this node, and holds them.
 type taskCopier struct {
-	blobs  *blob.Store
-	client *client.Client
-	task   *api.TaskStatus
-	byPath map[string]tasks.Input // see taskFiles
+	blobs   *blob.Store
+	service *jobs.Service
+	task    *api.TaskStatus
+	byPath  map[string]tasks.Input // see taskFiles
 }
 
 func (c *taskCopier) addOutput(ctx context.Context, out *api.OutputStatus) error {
@@ -260,7 +260,7 @@ func (c *taskCopier) open(ctx context.Context, out *api.OutputStatus) (io.ReadCl
 	if out.Blob == "" {
 		return io.NopCloser(bytes.NewReader(out.ContentBase64)), nil
 	}
-	return c.client.GetFile(ctx, c.task.ID, out.Blob)
+	return c.service.OpenFile(ctx, c.task.ID, out.Blob)
 }
 
 // copy stores the content of a file, and adds the file.

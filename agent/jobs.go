@@ -6,16 +6,16 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
 )
 
-// otherJobs implements master.Jobs. It asks the API of the agent, which finds the owner of each job.
+// otherJobs implements master.Jobs. It asks the job service, which finds the owner of each job.
 type otherJobs struct{ a *Agent }
 
 func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, error) {
-	r, err := j.a.local.client.Run(ctx, id)
+	r, err := j.a.overviewOf(ctx, id)
 	var rejected *api.Error
 	if errors.As(err, &rejected) && rejected.Code == api.CodeOwnerAway {
 		err = errors.New(rejected.Message) // also if no member is known by that id: it may have been away for long
@@ -42,7 +42,7 @@ func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, erro
 
 // travelTime returns what the distance of the owner of a job adds to time limits.
 func (j otherJobs) travelTime(id tasks.ID) (longest time.Duration) {
-	owners, _ := server.OwnersOf(j.a.KnownMembers(), id)
+	owners, _ := jobs.OwnersOf(j.a.KnownMembers(), id)
 	for _, node := range owners {
 		longest = max(longest, j.a.conns.TravelTime(node))
 	}

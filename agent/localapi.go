@@ -12,7 +12,6 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
-	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/ui"
 )
@@ -23,7 +22,6 @@ var homeEvery = 3 * time.Second
 // localAPI has the listeners of the local API. Its fields are constant from Start on.
 type localAPI struct {
 	options server.Options // of the API on the socket; constant from New on
-	client  *client.Client // of this process, for the jobs of the program
 
 	// The API over TCP: nil or empty without Config.HTTP.
 	tcp              net.Listener

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/tasks/exec/supervisor"
 )
@@ -12,7 +11,6 @@ import (
 // open opens the parts from the bottom up. If a step fails, Close releases the parts that are open by then.
 func (a *Agent) open(ctx context.Context) error {
 	a.started = time.Now()
-	a.local.client = client.ForHandler(a.APIHandler()).ByJob()
 
 	steps := []func(context.Context) error{
 		// The state directory and its contents: startstate.go.

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/membership"
@@ -42,6 +43,7 @@ type queue struct {
 	health   *doctor.Health
 	figures  *figures
 	master   *master.Master
+	service  *jobs.Service  // for jobs wherever they are kept, see withJobs
 	owners   *server.Owners // of tasks of other nodes
 	contents *content.Store
 	program  ownProgram
@@ -363,26 +365,6 @@ func lookUp[T any](q *queue, id tasks.ID, ask func(*master.Master, tasks.ID) (T,
 	return found, q.idle.Explain(id, err)
 }
 
-// elsewhere forwards a request about a task or run of another node to its owner, see server.Options.
-func (q *queue) elsewhere(w http.ResponseWriter, r *http.Request, id tasks.ID) (bool, error) {
-	if err := q.running(); err != nil {
-		return false, err
-	}
-
-	if err := q.idle.Explain(id, tasks.ErrUnknown); !errors.Is(err, tasks.ErrUnknown) {
-		return true, err // the task is in a queue that no agent runs
-	}
-	return q.owners.Elsewhere(w, r, id)
-}
-
-// runningOwners returns the owners of other tasks, or nil unless the agent is up.
-func (q *queue) runningOwners() *server.Owners {
-	if q.running() != nil {
-		return nil
-	}
-	return q.owners
-}
-
 // Task returns the state of a task that was submitted here.
 func (q *queue) Task(id tasks.ID) (tasks.Result, error) {
 	return lookUp(q, id, (*master.Master).Task)
@@ -401,11 +383,6 @@ func (q *queue) Follow(id tasks.ID) (*master.Follower, error) {
 // AttemptOutput returns the stored output of one attempt of a task, which may be an earlier one.
 func (q *queue) AttemptOutput(id tasks.ID, attempt uint32) ([]master.Event, error) {
 	return lookUp(q, id, func(m *master.Master, id tasks.ID) ([]master.Event, error) { return m.AttemptOutput(id, attempt) })
-}
-
-// Cancel stops a task, or all tasks of a run, and returns how many it has stopped.
-func (q *queue) Cancel(id tasks.ID, reason tasks.StopReason) (int, error) {
-	return lookUp(q, id, func(m *master.Master, id tasks.ID) (int, error) { return m.CancelAs(q.owner, id, reason) })
 }
 
 // Deprecated: use client.Client.Run, see APIHandler.

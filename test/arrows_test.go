@@ -60,6 +60,8 @@ var rules = []struct {
 	{in: "tasks/runner", no: []string{module + "tasks/master", module + "tasks/worker", module + "tasks/wire", "net/http"}, because: "runners know nothing of the network"},
 	{in: "agent/port", no: []string{module + "tasks", module + "membership"}, because: "the port knows nothing of members or tasks"},
 	{in: "agent/client", no: []string{module + "agent!", module + "membership", module + "tasks/wire!", module + "agent/api!", module + "agent/api/server"}, because: "a client talks HTTP"},
+	{in: "agent/api/server", no: []string{module + "tasks/master", module + "tasks/wire"}, because: "handlers decode, call agent/internal/jobs and encode"},
+	{in: "agent/internal/jobs", no: []string{module + "agent/api!", module + "agent/api/server", module + "agent/client"}, because: "the job service lies below the HTTP API"},
 	{in: "agent/ui", no: []string{module}, because: "the page is files, and a browser asks the API"},
 	{in: "agent", no: []string{module + "command", "github.com/mitchellh/cli"}, because: "an agent knows no flags and no terminals"},
 	{in: "command", no: []string{"github.com/hashicorp/memberlist", module + "tasks/wire", module + "tasks/worker"}, because: "commands go through agent/client"},

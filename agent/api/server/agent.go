@@ -6,11 +6,11 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/squeeze"
@@ -18,7 +18,7 @@ import (
 
 func (h *handler) info(w http.ResponseWriter, r *http.Request) error {
 	info := h.b.Info()
-	info.Owner = callerOf(r.Context())
+	info.Owner = jobs.CallerOf(r.Context())
 	return answer(w, info, nil)
 }
 
@@ -109,59 +109,31 @@ func (b *bodyReader) Read(p []byte) (int, error) {
 func (h *handler) getBlob(w http.ResponseWriter, r *http.Request) error {
 	hash := r.PathValue("hash")
 	if !tasks.IsHash(hash) {
-		return badHash(hash)
+		return jobs.BadHash(hash)
 	}
 
 	f, _, err := h.b.OpenBlob(hash)
 	if err != nil {
 		return err
 	}
+	serveBlob(w, r, hash, f)
+	return nil
+}
+
+// serveBlob answers with a content, or with the range of it that the request asks for, and closes it.
+func serveBlob(w http.ResponseWriter, r *http.Request, hash string, f io.ReadSeekCloser) {
 	defer f.Close()
 
 	w.Header().Set("ETag", `"`+hash+`"`)
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Disposition", "attachment")
 	squeeze.Serve(w, r, func(w http.ResponseWriter) { http.ServeContent(w, r, "", time.Time{}, f) })
-	return nil
-}
-
-// file serves a file that a task made.
-func (h *handler) file(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	hash := r.PathValue("hash")
-	made, err := h.hasFile(id, hash)
-	if err != nil {
-		return h.unknown(id, err)
-	}
-
-	if tasks.IsHash(hash) && !made {
-		return &schema.Error{Code: schema.CodeUnknownBlob, Message: "task " + id.String() + " has made no file with this hash", Status: http.StatusNotFound}
-	}
-	return h.getBlob(w, r)
-}
-
-// dropFiles removes the output files of a task or a run, also for other clients. A client calls it when it has
-// fetched all files.
-func (h *handler) dropFiles(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
-	if err := noBody(r); err != nil {
-		return err
-	}
-
-	parts, err := h.partsOf(r, id)
-	if err != nil {
-		return err
-	}
-	for _, part := range slices.Backward(parts) { // the newest part fails first if it has not ended
-		if err := h.b.DropFiles(part); err != nil {
-			return h.unknown(part, err)
-		}
-	}
-	return answer(w, struct{}{}, nil)
 }
 
 func (h *handler) dropBlob(w http.ResponseWriter, r *http.Request) error {
 	hash := r.PathValue("hash")
 	if !tasks.IsHash(hash) {
-		return badHash(hash)
+		return jobs.BadHash(hash)
 	}
 	if err := noBody(r); err != nil {
 		return err
@@ -169,8 +141,4 @@ func (h *handler) dropBlob(w http.ResponseWriter, r *http.Request) error {
 
 	h.b.DropBlob(hash)
 	return answer(w, struct{}{}, nil)
-}
-
-func badHash(hash string) error {
-	return schema.BadRequest("the hash is %.80q; want 64 hexadecimal digits in lower case", hash)
 }

@@ -3,11 +3,13 @@ package server
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"strconv"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
 func writeError(w http.ResponseWriter, err error) {
@@ -21,7 +23,12 @@ func writeError(w http.ResponseWriter, err error) {
 
 	// With its length, the answer is complete for the client even if the handler lingers.
 	var body bytes.Buffer
-	encoder(&body).Encode(schema.ErrorBody{Error: e}) // it has only strings
+	var ofKeepers *jobs.Rejection
+	if errors.As(err, &ofKeepers) {
+		body.Write(ofKeepers.JSON)
+	} else {
+		encoder(&body).Encode(schema.ErrorBody{Error: e}) // it has only strings
+	}
 	w.Header().Set("Content-Length", strconv.Itoa(body.Len()))
 
 	w.Header().Set("Content-Type", "application/json")

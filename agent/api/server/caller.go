@@ -2,33 +2,17 @@ package server
 
 import (
 	"cmp"
-	"context"
 	"net/http"
 	"net/url"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
 
-// The caller of a request is USER@HOST, see tasks.Options.Owner. The agent that receives a request from a client names the
-// caller, and passes the name on with the request. Other nodes cannot check it.
-
-// callerHeader has the caller of a forwarded request, escaped as in a query.
-const callerHeader = "Scagent-Caller"
-
-type callerKey struct{}
-
-// withCaller returns a request whose caller is the result of name. Few routes need the name, so it is computed on demand.
+// withCaller returns a request whose caller is the result of name.
 func withCaller(r *http.Request, name func() string) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), callerKey{}, name))
-}
-
-// callerOf returns the caller of the request with this context, or "" if the caller is unknown.
-func callerOf(ctx context.Context) string {
-	if name, ok := ctx.Value(callerKey{}).(func() string); ok {
-		return name()
-	}
-	return ""
+	return r.WithContext(jobs.WithCaller(r.Context(), name))
 }
 
 // withLocalCaller adds the caller to the request of a client on this host.
@@ -42,12 +26,12 @@ func (h *handler) withLocalCaller(r *http.Request) *http.Request {
 // withForwardedCaller adds the caller to a request that the node with a name has forwarded.
 func withForwardedCaller(r *http.Request, node string) *http.Request {
 	return withCaller(r, func() string {
-		if caller, _ := url.QueryUnescape(r.Header.Get(callerHeader)); tasks.Line(caller) != "" {
+		if caller, _ := url.QueryUnescape(r.Header.Get(jobs.CallerHeader)); tasks.Line(caller) != "" {
 			return tasks.Line(caller)
 		}
 
 		// Older agents send at most the user.
-		user, _ := url.QueryUnescape(r.Header.Get(userHeader))
+		user, _ := url.QueryUnescape(r.Header.Get(jobs.UserHeader))
 		return tasks.OwnerName(cmp.Or(user, "unknown"), cmp.Or(node, "unknown"))
 	})
 }

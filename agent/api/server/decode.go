@@ -8,11 +8,12 @@ import (
 	"net/http"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
 // Limits of the size of a body, by its kind.
 const (
-	maxTaskBody  = 16 << 20
+	maxTaskBody  = jobs.MaxTaskBytes
 	maxEventBody = 2 << 20
 	maxDataBody  = 1 << 20
 	maxSmallBody = 256 << 10

@@ -1,11 +1,12 @@
 // Package server serves the agent's local HTTP API, which openapi.json describes. It is no part of the stable API.
 //
 // NewHandler returns an http.Handler for a Backend, which is the agent. handler.go has the table of routes.
-// The JSON types of a route are in package schema, and its handler is here.
+// The JSON types of a route are in package schema, and its handler is here. A handler of jobs decodes the request,
+// calls the service of package agent/internal/jobs, and encodes the result.
 //
 // # Tasks of other agents
 //
-// Owners forwards a request about a task or run to the node that owns it, or to the keepers; see
+// Owners relays a request about a task or run to the node that owns it, or to the keepers; see
 // Options.Elsewhere. NewTaskHandler serves such requests of other agents.
 //
 // # Trust

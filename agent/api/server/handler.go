@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
@@ -68,6 +69,7 @@ type Options struct {
 type handler struct {
 	b        Backend
 	o        Options
+	jobs     *jobs.Service
 	served   func() http.Handler // the routes; they are made at the first request, which an idle agent may never get
 	watchers chan struct{}       // has a token for each client of /v1/events
 }
@@ -135,10 +137,10 @@ func (h *handler) routes() []route {
 func (h *handler) jobRoutes() []route {
 	return []route{
 		{"GET", "/v1/tasks", h.list, []string{"state", "limit", "after", "newest", "before", schema.JobParameter, schema.OwnerParameter}},
-		{"POST", "/v1/tasks/{id}/retry", h.withImages(h.withID(h.retry)), []string{"dry_run", schema.JobParameter}},
+		{"POST", "/v1/tasks/{id}/retry", h.withID(h.retry), []string{"dry_run", schema.JobParameter}},
 		{"GET", "/v1/tasks/{id}/retry", h.withID(h.previewRetry), []string{"inputs"}},
-		{"POST", "/v1/tasks", h.withImages(h.submit), []string{"follow", "dry_run"}},
-		{"POST", "/v1/batches", h.withImages(h.batch), nil},
+		{"POST", "/v1/tasks", h.submit, []string{"follow", "dry_run"}},
+		{"POST", "/v1/batches", h.batch, nil},
 		{"GET", "/v1/runs", h.runs, []string{"limit", schema.JobParameter, schema.OwnerParameter}},
 		{"GET", "/v1/ids/{id}", h.withID(h.findID), nil},
 	}
@@ -194,12 +196,16 @@ func newHandler(b Backend, o Options, routes func(*handler) []route, rest http.H
 	if h.o.Owners == nil {
 		h.o.Owners = func() *Owners { return nil }
 	}
-	if h.o.Layers == nil {
-		h.o.Layers = func() *blob.Store { return nil }
-	}
 	if h.o.Codes == nil {
 		h.o.Codes = &Codes{}
 	}
+
+	// The service needs no Locate, because Elsewhere relays the requests about jobs of other nodes.
+	h.jobs = jobs.New(b, jobs.Config{
+		Owners:       func() *jobs.Owners { return h.o.Owners().locator() },
+		Layers:       o.Layers,
+		ResolveImage: o.ResolveImage,
+	})
 
 	h.served = sync.OnceValue(func() http.Handler { return newMux(routes(h), rest) })
 	return h

@@ -1,23 +1,20 @@
 package server
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
 )
 
 // Keeping lists and changes the keepers.
-type Keeping interface {
-	Keepers(ctx context.Context) schema.Keepers
-	Keep(ctx context.Context, r schema.KeepRequest) error
-}
+type Keeping = jobs.Keeping
 
 func (h *handler) keepers(w http.ResponseWriter, r *http.Request) error {
 	if h.o.Keeping == nil {
 		return notFound(r)
 	}
-	if err := h.o.Owners().checkAskKeepers(); err != nil {
+	if err := h.o.Owners().locator().CheckAskKeepers(); err != nil {
 		return err
 	}
 	return answer(w, h.o.Keeping.Keepers(r.Context()), nil)

@@ -1,95 +1,30 @@
 package server
 
 import (
-	"context"
-	"errors"
-	"io"
 	"net/http"
 
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/store/blob"
 )
 
-// layerStore is the schema.LayerStore of a handler.
-type layerStore struct{ h *handler }
-
-// put stores a layer in the cache, if there is one.
-func (l layerStore) put(ctx context.Context, r io.Reader) (hash string, size int64, err error) {
-	if cache := l.h.o.Layers(); cache != nil {
-		return cache.PutCached(ctx, r, content.MaxBytes)
-	}
-	return l.h.b.PutBlob(ctx, r)
-}
-
-// renew returns the size of a layer, and keeps it for the next minutes. It copies a layer that only the keepers have.
-func (l layerStore) renew(ctx context.Context, hash string) (size int64, err error) {
-	size, err = l.renewOwn(hash)
-	if errors.Is(err, blob.ErrNotFound) && l.copyFromKeepers(ctx, hash) {
-		return l.renewOwn(hash)
-	}
-	return size, err
-}
-
-func (l layerStore) renewOwn(hash string) (size int64, err error) {
-	if cache := l.h.o.Layers(); cache != nil {
-		return cache.Renew(hash)
-	}
-
-	f, size, err := l.h.b.OpenBlob(hash)
-	if err != nil {
-		return 0, err
-	}
-	return size, f.Close()
-}
-
-// copyFromKeepers reports whether it has copied a layer. After a failure the caller still has the registry.
-func (l layerStore) copyFromKeepers(ctx context.Context, hash string) bool {
-	owners := l.h.o.Owners()
-	for _, pool := range owners.presentPools() {
-		err := owners.Pool.Call(ctx, http.MethodGet, pool, content.Path+hash, nil, func(body io.Reader) error {
-			_, _, err := l.put(blob.WithSize(ctx, sizeOfAnswer(body)), body)
-			return err
-		})
-		if err == nil {
-			return true
-		}
-	}
-	return false
-}
-
-// HasLayer implements schema.LayerStore.
-func (l layerStore) HasLayer(ctx context.Context, hash string) (bool, error) {
-	_, err := l.renew(ctx, hash)
-	if errors.Is(err, blob.ErrNotFound) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
-// PutLayer implements schema.LayerStore.
-func (l layerStore) PutLayer(ctx context.Context, r io.Reader, size int64) (hash string, err error) {
-	hash, _, err = l.put(blob.WithSize(ctx, size), r)
-	return hash, err
+func (h *handler) platforms(r *http.Request, req schema.PlatformsRequest) (any, error) {
+	return h.jobs.Platforms(r.Context(), req.Target)
 }
 
 func (h *handler) putLayer(w http.ResponseWriter, r *http.Request) error {
-	return receiveBlob(w, r, layerStore{h}.put)
+	return receiveBlob(w, r, h.jobs.PutLayer)
 }
 
 func (h *handler) renewLayer(w http.ResponseWriter, r *http.Request) error {
 	hash := r.PathValue("hash")
 	if !tasks.IsHash(hash) {
-		return badHash(hash)
+		return jobs.BadHash(hash)
 	}
 	if err := noBody(r); err != nil {
 		return err
 	}
 
-	size, err := layerStore{h}.renew(r.Context(), hash)
-	if errors.Is(err, blob.ErrDamaged) { // the store has removed it
-		err = blob.ErrNotFound
-	}
+	size, err := h.jobs.RenewLayer(r.Context(), hash)
 	return answer(w, schema.Blob{Blob: hash, Size: size}, err)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -112,7 +113,7 @@ func (h *handler) newCode(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if (req.Blob != "" || !req.Task.IsZero()) && !tasks.IsHash(req.Blob) {
-		return badHash(req.Blob)
+		return jobs.BadHash(req.Blob)
 	}
 	return answer(w, schema.Code{Code: h.o.Codes.add(req)}, nil)
 }

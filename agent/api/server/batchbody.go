@@ -1,0 +1,99 @@
+package server
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"mime"
+	"net/http"
+	"net/url"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
+)
+
+// batchHead is the first line of a batch, or a whole batch as one JSON value.
+type batchHead struct {
+	schema.BatchRequest
+	Tasks []json.RawMessage `json:"tasks"`
+}
+
+// batchType returns the content type in which a batch is read.
+func batchType(r *http.Request) string {
+	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "application/json" {
+		return kind
+	}
+	return schema.NDJSON
+}
+
+// readBatch reads the head of a batch, and returns its tasks as lines.
+func (h *handler) readBatch(w http.ResponseWriter, r *http.Request) (req jobs.BatchRequest, lines io.Reader, err error) {
+	var head batchHead
+	if batchType(r) == schema.NDJSON {
+		lines, err = decodeFirstLine(r.Body, &head)
+	} else {
+		lines, err = http.NoBody, h.decodeWholeBatch(w, r, &head)
+	}
+	if err != nil {
+		return req, nil, err
+	}
+
+	req.BatchRequest = head.BatchRequest
+	req.Provenance = provenanceOf(r)
+	req.Notices = r.Header.Get(schema.NoticesHeader) != ""
+	req.ClientHalt = r.Header.Get(schema.ClientHaltHeader)
+	if req.Command, err = url.PathUnescape(r.Header.Get(schema.CommandHeader)); err != nil {
+		return req, nil, schema.BadRequest("the header %s is wrong: %v; write %% as %%25", schema.CommandHeader, err)
+	}
+
+	var listed bytes.Buffer
+	for _, task := range head.Tasks {
+		json.Compact(&listed, task) // it is valid JSON
+		listed.WriteByte('\n')
+	}
+	return req, io.MultiReader(&listed, lines), nil
+}
+
+// decodeFirstLine decodes the first line of a batch, and returns the others.
+func decodeFirstLine(body io.Reader, head *batchHead) (rest io.Reader, err error) {
+	limited := &io.LimitedReader{R: body, N: maxTaskBody}
+	buffered := bufio.NewReader(limited)
+
+	line, err := buffered.ReadBytes('\n')
+	if err == io.EOF && limited.N == 0 {
+		err = bufio.ErrTooLong
+	}
+	if err != nil && err != io.EOF {
+		return nil, jobs.LineError(err)
+	}
+
+	limited.N = math.MaxInt64 // the service limits each further line
+	return buffered, schema.Unmarshal(bytes.TrimRight(line, "\r\n"), head, "need", "tasks")
+}
+
+// decodeWholeBatch decodes a batch that is one JSON value.
+func (h *handler) decodeWholeBatch(w http.ResponseWriter, r *http.Request, head *batchHead) error {
+	const remedy = "send a task a line, with Content-Type: " + schema.NDJSON
+
+	body, err := h.readJSON(w, r, maxTaskBody)
+	var large *http.MaxBytesError
+	if errors.As(err, &large) {
+		message := fmt.Sprintf("the batch is larger than %d bytes; %s", large.Limit, remedy)
+		return &schema.Error{Code: schema.CodeTooLarge, Message: message, Status: http.StatusRequestEntityTooLarge}
+	}
+	if err != nil {
+		return err
+	}
+
+	// A first value without tasks is mostly the first line of a batch with the wrong type.
+	var first struct{ Tasks json.RawMessage }
+	if err := json.NewDecoder(bytes.NewReader(body)).Decode(&first); err == nil && first.Tasks == nil {
+		message := "a batch in application/json has no field tasks; add that list, or " + remedy
+		return &schema.Error{Code: schema.CodeBadType, Message: message, Status: http.StatusUnsupportedMediaType}
+	}
+	return schema.Unmarshal(body, head, "need", "tasks")
+}

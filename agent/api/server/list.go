@@ -1,0 +1,91 @@
+package server
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
+	"github.com/scagent/scagent/tasks"
+)
+
+func (h *handler) runs(w http.ResponseWriter, r *http.Request) error {
+	f, err := readFilter(r.URL.Query())
+	if err != nil {
+		return err
+	}
+
+	list, err := h.jobs.List(r.Context(), f)
+	return answerList(w, list, err)
+}
+
+func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
+	f, err := h.readTaskFilter(r)
+	if err != nil {
+		return err
+	}
+
+	list, err := h.jobs.ListTasks(r.Context(), f)
+	return answerList(w, list, err)
+}
+
+// answerList is answer for a list.
+func answerList[T any](w http.ResponseWriter, list jobs.List[T], err error) error {
+	if err == nil && list.Incomplete {
+		w.Header().Set(schema.IncompleteHeader, "keepers")
+	}
+	return answer(w, list.Items, err)
+}
+
+// readFilter reads the parameters that all lists have.
+func readFilter(q url.Values) (f jobs.Filter, err error) {
+	if v := q.Get("limit"); v != "" {
+		f.Limit, err = strconv.Atoi(v)
+		if err != nil || f.Limit < 1 || f.Limit > jobs.MaxListed {
+			return f, schema.BadRequest("limit is %.80q; want 1 to %d", v, jobs.MaxListed)
+		}
+	}
+
+	f.Owner = q.Get(schema.OwnerParameter)
+	if f.Owner == "" && q.Has(schema.OwnerParameter) {
+		return f, schema.BadRequest("owner is empty; want USER@HOST, as in GET /v1/info")
+	}
+
+	f.Rounds = isOn(q, schema.JobParameter, false)
+	return f, nil
+}
+
+// readTaskFilter reads the parameters of a list of tasks.
+func (h *handler) readTaskFilter(r *http.Request) (f jobs.TaskFilter, err error) {
+	q := r.URL.Query()
+	if v := q.Get("state"); v != "" {
+		known := []tasks.State{tasks.StateQueued, tasks.StateRunning, tasks.StateDone, tasks.StateFailed, tasks.StateCancelled, tasks.StateLost}
+		for word := range strings.SplitSeq(v, ",") {
+			if !slices.Contains(known, tasks.State(word)) {
+				return f, schema.BadRequest("state has %.80q; want some of queued, running, done, failed, cancelled, lost", word)
+			}
+			f.States = append(f.States, tasks.State(word))
+		}
+	}
+
+	if f.Filter, err = readFilter(q); err != nil {
+		return f, err
+	}
+	f.Newest = isOn(q, "newest", false)
+
+	if v := q.Get("after"); v != "" {
+		if f.After, err = h.jobs.FindID(r.Context(), v); err != nil {
+			return f, err
+		}
+	}
+	if v := q.Get("before"); v != "" {
+		if !f.Newest || q.Has("after") {
+			return f, schema.BadRequest("before goes with newest=1, and not with after")
+		}
+		f.Before, err = h.jobs.FindID(r.Context(), v)
+	}
+	return f, err
+}

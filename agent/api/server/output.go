@@ -1,0 +1,83 @@
+package server
+
+import (
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
+	"github.com/scagent/scagent/tasks"
+)
+
+func (h *handler) output(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	o, err := readOutputOptions(r.URL.Query())
+	if err != nil {
+		return err
+	}
+
+	out, err := h.jobs.Output(r.Context(), refOf(r, id), o)
+	if err != nil {
+		return err
+	}
+	defer out.Close()
+
+	w.Header().Set("Content-Type", "application/octet-stream")
+	if !out.Live {
+		w.Header().Set(jobs.CutHeader, strconv.FormatInt(out.CutBytes, 10))
+		io.Copy(w, out) // an error means that the client is gone
+		return nil
+	}
+
+	rc := http.NewResponseController(w)
+	rc.SetWriteDeadline(time.Time{})
+	rc.Flush() // sends the headers; later writes return errors
+	io.Copy(flushingWriter{w}, out)
+	return nil
+}
+
+// flushingWriter sends each write to the client at once.
+type flushingWriter struct{ w http.ResponseWriter }
+
+func (f flushingWriter) Write(p []byte) (int, error) {
+	n, err := f.w.Write(p)
+	if err != nil {
+		return n, err
+	}
+	return n, http.NewResponseController(f.w).Flush()
+}
+
+func readOutputOptions(q url.Values) (o jobs.OutputOptions, err error) {
+	switch v := q.Get("stream"); v {
+	case "", "stdout":
+	case "stderr":
+		o.Stderr = true
+	default:
+		return o, schema.BadRequest("stream is %.80q; want stdout or stderr", v)
+	}
+
+	o.Follow = isOn(q, "follow", false)
+	o.Attempt, err = readAttempt(q)
+	return o, err
+}
+
+// readAttempt returns the attempt that a request asks for, or 0.
+func readAttempt(q url.Values) (uint32, error) {
+	if !q.Has(schema.AttemptParameter) {
+		return 0, nil
+	}
+
+	text := q.Get(schema.AttemptParameter)
+	n, err := strconv.ParseUint(text, 10, 32)
+	switch {
+	case err != nil || n == 0:
+		return 0, schema.BadRequest("attempt is %.80q; want the number of an attempt, from 1", text)
+	case isOn(q, "follow", false):
+		return 0, schema.BadRequest("attempt and follow exclude each other; the answer has the output so far")
+	case !isOn(q, "output", true):
+		return 0, schema.BadRequest("attempt and output=0 exclude each other; the answer has only output")
+	}
+	return uint32(n), nil
+}

@@ -1,0 +1,60 @@
+package server
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
+)
+
+func (h *handler) submit(w http.ResponseWriter, r *http.Request) error {
+	q := r.URL.Query()
+	follow := isOn(q, "follow", false)
+	dry := isOn(q, "dry_run", false)
+	if follow && dry {
+		return schema.BadRequest("follow and dry_run exclude each other; a dry run starts nothing")
+	}
+
+	s, err := h.readSubmission(w, r)
+	if err != nil {
+		return err
+	}
+
+	switch {
+	case dry:
+		workers, err := h.jobs.DryRun(r.Context(), s)
+		return answer(w, workers, err)
+	case follow:
+		events, err := h.jobs.SubmitFollowed(r.Context(), s)
+		return answerEvents(w, r, events, err)
+	}
+	accepted, err := h.jobs.Submit(r.Context(), s)
+	return answer(w, accepted, err)
+}
+
+// readSubmission reads the body and the headers of a submission.
+func (h *handler) readSubmission(w http.ResponseWriter, r *http.Request) (s jobs.Submission, err error) {
+	body, err := h.readJSON(w, r, maxTaskBody)
+	if err != nil {
+		return s, err
+	}
+	if s, err = jobs.ParseSubmission(r.Context(), body); err != nil {
+		return s, err
+	}
+
+	if v := r.Header.Get(schema.WaitHeader); v != "" {
+		if s.Wait, err = time.ParseDuration(v); err != nil || s.Wait <= 0 {
+			return s, schema.BadRequest("the header %s is %.80q; want a duration above 0, such as 500ms", schema.WaitHeader, v)
+		}
+	}
+
+	s.Unmatched = r.Header.Get(schema.UnmatchedHeader) != ""
+	s.Notices = r.Header.Get(schema.NoticesHeader) != ""
+	s.Provenance = provenanceOf(r)
+	return s, nil
+}
+
+func provenanceOf(r *http.Request) jobs.Provenance {
+	return jobs.Provenance{Sources: r.Header.Get(schema.SourcesHeader), Packing: r.Header.Get(schema.PackingHeader)}
+}

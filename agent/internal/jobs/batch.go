@@ -1,0 +1,261 @@
+package jobs
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync/atomic"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+)
+
+// BatchRequest is a request for a batch. Its tasks come from a reader, each a schema.BatchTask as a line of JSON, because
+// there can be millions and most travel on to the keepers unchanged.
+type BatchRequest struct {
+	schema.BatchRequest
+	Provenance
+	Notices bool // a follower gets messages for people too
+}
+
+// HandsOver reports whether the request is for SubmitBatch. An ephemeral batch is not stored, so it always needs its client.
+func (r *BatchRequest) HandsOver() bool { return r.Detached && !r.Options.Ephemeral }
+
+// options returns the options of the batch.
+func (r *BatchRequest) options(ctx context.Context) (tasks.Options, error) {
+	options, err := parseOptions(ctx, &r.Options)
+	if err != nil {
+		return options, err
+	}
+
+	if r.ClientHalt != "" {
+		halt, err := tasks.ParseHalt(r.ClientHalt)
+		if err != nil {
+			return options, schema.BadRequest("the header %s is %.80q; %v", schema.ClientHaltHeader, r.ClientHalt, err)
+		}
+		options.ClientHalt = &halt
+	}
+
+	options.Command = tasks.Line(r.Command)
+	options.Durable = !options.Ephemeral
+	options.Detached = r.Detached
+	options.Unmatched = r.Detached
+	r.addTo(&options)
+	return options, nil
+}
+
+// SubmitBatch submits a batch that does not depend on the caller. The keepers get it if the pool has any. The tasks start
+// when all are stored, and none is left after an error.
+func (svc *Service) SubmitBatch(ctx context.Context, req BatchRequest, lines io.Reader) (none Answer[schema.Submitted], _ error) {
+	req.Detached = true
+	if !req.HandsOver() {
+		return none, fmt.Errorf("%w: an ephemeral batch cannot be handed over; leave ephemeral out", tasks.ErrBadOptions)
+	}
+
+	options, err := req.options(ctx)
+	if err != nil {
+		return none, err
+	}
+
+	if res, err := svc.offerBatchToKeepers(ctx, &req, lines); res != nil || err != nil {
+		return decodeAnswer[schema.Submitted](res, err)
+	}
+
+	b, err := svc.openBatch(&req, options)
+	if err != nil {
+		return none, err
+	}
+	return ownAnswer(commit(b.run, b.Submitted, b.add(ctx, lines)))
+}
+
+// OpenBatch begins a batch of this agent whose tasks start as the caller adds them.
+func (svc *Service) OpenBatch(ctx context.Context, req BatchRequest) (*Batch, error) {
+	if req.HandsOver() {
+		req.Detached = false
+	}
+
+	options, err := req.options(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return svc.openBatch(&req, options)
+}
+
+// openBatch begins a batch. A detached one has no events.
+func (svc *Service) openBatch(req *BatchRequest, options tasks.Options) (*Batch, error) {
+	run, f, err := svc.backend.APIBatch(req.Target, options, req.Limit)
+	if err != nil {
+		return nil, err
+	}
+	if f != nil && req.Notices {
+		f.Notify()
+	}
+
+	b := &Batch{svc: svc, run: run, target: req.Target}
+	b.Submitted = submittedBatch(run, &options)
+	b.Submitted.TakesInputText = true
+	b.events = &batchEvents{follower: f, kept: req.Kept}
+	b.source = b.events
+	return b, nil
+}
+
+// submittedBatch returns the description of a batch.
+func submittedBatch(b schema.Batch, o *tasks.Options) schema.Submitted {
+	return schema.Submitted{Run: b.ID(), From: o.From, Several: true, Tasks: []schema.SubmittedTask{}, OlderWorkers: olderWorkers(b)}
+}
+
+// commit starts a detached batch, and returns first or an earlier job with the same key. If err says why tasks are
+// missing, it cancels the batch.
+func commit(b schema.Batch, first schema.Submitted, err error) (schema.Submitted, error) {
+	if err == nil {
+		err = b.(fullBatch).Commit()
+	}
+	if err != nil {
+		b.Cancel(tasks.StopCancel)
+	}
+
+	var same *master.DuplicateError
+	if errors.As(err, &same) {
+		return accepted(same.Run, err)
+	}
+	return first, err
+}
+
+// Batch is an open batch with its events. One goroutine calls Add and Seal while another one reads the events.
+type Batch struct {
+	Events
+
+	svc    *Service
+	run    schema.Batch
+	target tasks.Target
+	index  uint32 // of the next task
+	events *batchEvents
+}
+
+// Add adds tasks until the end of the lines, or until one is rejected. It waits while the batch is full.
+func (b *Batch) Add(ctx context.Context, lines io.Reader) error {
+	err := b.add(ctx, lines)
+	if err != nil {
+		b.cutShort()
+	}
+	return err
+}
+
+func (b *Batch) add(ctx context.Context, from io.Reader) error {
+	ctx = b.svc.withImages(ctx, b.target, false)
+	lines := bufio.NewScanner(from)
+	lines.Buffer(nil, MaxTaskBytes)
+
+	for first := true; lines.Scan(); first = false {
+		parsed, err := schema.ParseBatchTask(lines.Bytes())
+		if parsed.Index != nil {
+			b.index = *parsed.Index
+		}
+		if err != nil {
+			return err
+		}
+
+		t := parsed.Task
+		if err := (&converter{ctx: ctx, b: b.svc.backend}).settle(&t); err != nil {
+			return err
+		}
+		t.By = schema.UserOf(ctx)
+
+		if first {
+			b.run.Hold(&t) // the other tasks mostly use the same contents
+		}
+		if _, err := b.run.AddAt(ctx, b.index, &t); err != nil {
+			return err
+		}
+
+		b.index++
+		b.events.open.Add(1)
+	}
+	return LineError(lines.Err())
+}
+
+// RejectedIndex returns the index of the task at which Add has failed.
+func (b *Batch) RejectedIndex() int { return int(b.index) }
+
+// A batch is busy after a result with less than littleOutput bytes of output, while more than manyOpen results are to come.
+const (
+	manyOpen     = 500
+	littleOutput = 4 << 10
+)
+
+// Busy reports whether the last event of Next was one of many small results.
+func (b *Batch) Busy() bool { return b.events.busy }
+
+// Seal ends the input. The events end with the last result.
+func (b *Batch) Seal() { b.run.Seal() }
+
+// Abandon cancels the unfinished tasks of a batch whose client is gone.
+func (b *Batch) Abandon() {
+	b.cutShort()
+	b.run.Cancel(tasks.StopCancel)
+}
+
+// cutShort records that tasks are missing.
+func (b *Batch) cutShort() {
+	if full, ok := b.run.(fullBatch); ok {
+		full.CutShort()
+	}
+}
+
+// LineError explains why a line of a batch could not be read. It returns nil for nil.
+func LineError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, bufio.ErrTooLong):
+		return &schema.Error{Code: schema.CodeTooLarge, Message: fmt.Sprintf("a line is longer than %d bytes; send large contents with PUT /v1/blobs", MaxTaskBytes),
+			Status: http.StatusRequestEntityTooLarge}
+	default:
+		return schema.BadRequest("the body did not arrive whole: %v", err)
+	}
+}
+
+// batchEvents are the events of a batch.
+type batchEvents struct {
+	follower
+	kept bool         // see schema.BatchRequest
+	open atomic.Int64 // added tasks whose results Next has not returned
+	busy bool
+}
+
+func (b *batchEvents) Next(ctx context.Context) (schema.StreamEvent, error) {
+	b.busy = false
+	for {
+		ev, err := b.follower.Next(ctx)
+		if err != nil {
+			return schema.StreamEvent{}, err
+		}
+
+		isResultOrNotice := ev.Type == master.EventResult || ev.Type == master.EventNotice
+		if ev.Type == master.EventStarted || (b.kept && !isResultOrNotice) {
+			continue
+		}
+
+		out := streamEvent(&ev)
+		if r := ev.Result; r != nil {
+			stillOpen := b.open.Add(-1)
+			b.busy = stillOpen > manyOpen && r.StdoutBytes+r.StderrBytes < littleOutput
+			if !b.kept {
+				dropOutput(out.Result)
+			}
+		}
+		return out, nil
+	}
+}
+
+// dropOutput removes the kept output.
+func dropOutput(s *schema.TaskStatus) {
+	s.Stdout = nil
+	s.StdoutBase64 = nil
+	s.Stderr = nil
+	s.StderrBase64 = nil
+}

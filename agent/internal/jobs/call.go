@@ -1,0 +1,134 @@
+package jobs
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// call is an operation as a request for the owner of a job.
+type call struct {
+	route  string // such as "GET /v1/runs/{id}"
+	ref    Ref
+	query  url.Values
+	header http.Header
+	body   any // nil, or a value for JSON
+}
+
+// request returns the call as it travels.
+func (c call) request() Request {
+	method, pattern, _ := strings.Cut(c.route, " ")
+
+	query := url.Values{}
+	maps.Copy(query, c.query)
+	if c.ref.Rounds {
+		query.Set(schema.JobParameter, "1")
+	}
+
+	req := Request{
+		Method: method,
+		Path:   strings.Replace(pattern, "{id}", c.ref.ID.String(), 1),
+		Query:  query.Encode(),
+		Header: http.Header{"Content-Type": {"application/json"}},
+	}
+	maps.Copy(req.Header, c.header)
+	if c.body != nil {
+		req.Body = encode(c.body)
+	}
+	return req
+}
+
+// encode returns a value as a line of JSON.
+func encode(v any) []byte {
+	var line bytes.Buffer
+	e := json.NewEncoder(&line)
+	e.SetEscapeHTML(false) // the escapes of < would take six times as many bytes
+	e.Encode(v)            // callers pass only values that marshal
+	return line.Bytes()
+}
+
+// do sends a call, and returns the answer if it is a success. An owner that is too old for rounds has none.
+func (r *Remote) do(ctx context.Context, c call) (*http.Response, error) {
+	res, err := successOf(r.Send(ctx, c.request()))
+	if c.ref.Rounds && schema.RejectsJobParameter(err) {
+		c.ref.Rounds = false
+		return r.do(ctx, c)
+	}
+	return res, err
+}
+
+// successOf turns an answer that is not a success into a *Rejection.
+func successOf(res *http.Response, err error) (*http.Response, error) {
+	if err != nil || res.StatusCode == http.StatusOK {
+		return res, err
+	}
+	defer res.Body.Close()
+
+	body, _ := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes)) // an incomplete error does not parse
+	var parsed schema.ErrorBody
+	if err := json.Unmarshal(body, &parsed); err != nil || parsed.Error == nil {
+		return nil, brokenAnswer(errors.New(res.Status))
+	}
+
+	parsed.Error.Status = res.StatusCode
+	return nil, &Rejection{JSON: body, err: parsed.Error}
+}
+
+// brokenAnswer returns the error for an answer of an owner that cannot be read.
+func brokenAnswer(err error) error {
+	message := fmt.Sprintf("the agent that keeps the job has not answered completely: %v; see: scagent tasks", err)
+	return &schema.Error{Code: schema.CodeOwnerAway, Message: tasks.Clean(message), Status: http.StatusServiceUnavailable}
+}
+
+// Rejection is an error that another node has answered. It wraps a *schema.Error.
+type Rejection struct {
+	JSON []byte // the schema.ErrorBody, with any fields that this release does not know
+	err  *schema.Error
+}
+
+func (r *Rejection) Error() string { return r.err.Error() }
+
+func (r *Rejection) Unwrap() error { return r.err }
+
+// Answer is a result that the keepers may have made. Its JSON then has all their fields, even those that T lacks.
+type Answer[T any] struct {
+	Value    T
+	received []byte // nil for a result of this agent
+}
+
+// MarshalJSON implements json.Marshaler.
+func (a Answer[T]) MarshalJSON() ([]byte, error) {
+	if a.received != nil {
+		return a.received, nil
+	}
+	return encode(a.Value), nil
+}
+
+// ownAnswer returns a result of this agent as an Answer.
+func ownAnswer[T any](value T, err error) (Answer[T], error) { return Answer[T]{Value: value}, err }
+
+// decodeAnswer reads and closes the answer to a call.
+func decodeAnswer[T any](res *http.Response, err error) (a Answer[T], _ error) {
+	if err != nil {
+		return a, err
+	}
+	defer res.Body.Close()
+
+	if a.received, err = io.ReadAll(io.LimitReader(res.Body, maxPeerBytes)); err != nil {
+		return a, brokenAnswer(err)
+	}
+	if err := json.Unmarshal(a.received, &a.Value); err != nil {
+		return a, brokenAnswer(err)
+	}
+	return a, nil
+}

@@ -1,0 +1,75 @@
+package jobs
+
+import (
+	"context"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// The caller of an operation is USER@HOST, see tasks.Options.Owner. The agent that receives a request from a client names
+// the caller, and passes the name on with the request. Other nodes cannot check it.
+
+// Headers of requests to other nodes. The user and the caller are escaped as in a query.
+const (
+	AskerHeader  = "Scagent-Node" // the id of the node that asks
+	UserHeader   = "Scagent-User"
+	CallerHeader = "Scagent-Caller"
+)
+
+type callerKey struct{}
+
+// WithCaller returns a context whose caller is the result of name. Few operations need the name, so it is computed on demand.
+func WithCaller(ctx context.Context, name func() string) context.Context {
+	return context.WithValue(ctx, callerKey{}, name)
+}
+
+// CallerOf returns the caller of the request with this context, or "" if the caller is unknown.
+func CallerOf(ctx context.Context) string {
+	if name, ok := ctx.Value(callerKey{}).(func() string); ok {
+		return name()
+	}
+	return ""
+}
+
+// sender is the node that has forwarded a submission.
+type sender struct {
+	node, user string
+	peers      Peers
+	blobs      *blob.Store
+	fetched    []string // hashes
+}
+
+// User implements schema.Caller.
+func (s *sender) User() string { return s.user }
+
+type senderKey struct{}
+
+// WithSender returns the context of a request that a node has forwarded to the member pool for a user. Operations then copy
+// missing contents from that node to blobs, the store of b. The caller calls done after the operation.
+func (o *Owners) WithSender(ctx context.Context, node, user string, b Dropper, blobs *blob.Store) (_ context.Context, done func()) {
+	s := &sender{node: node, user: user, peers: o.Pool, blobs: blobs}
+	done = func() {
+		for _, hash := range s.fetched { // accepted tasks hold them
+			b.DropBlob(hash)
+		}
+	}
+	return schema.WithUser(context.WithValue(ctx, senderKey{}, s), s), done
+}
+
+// senderOf returns the sender of a forwarded submission, or nil.
+func senderOf(ctx context.Context) *sender {
+	s, _ := ctx.Value(senderKey{}).(*sender)
+	return s
+}
+
+// copyBlob copies a content of the sender to the store of the member pool.
+func (s *sender) copyBlob(ctx context.Context, hash string) error {
+	if err := s.blobs.Pull(ctx, s.peers.Origin(s.node, content.Path), hash, content.MaxBytes); err != nil {
+		return err
+	}
+
+	s.fetched = append(s.fetched, hash)
+	return nil
+}

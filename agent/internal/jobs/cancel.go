@@ -1,0 +1,53 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Cancel stops a task, or all tasks of a job or run, in the name of the caller.
+func (svc *Service) Cancel(ctx context.Context, ref Ref, reason tasks.StopReason) (schema.Stopped, error) {
+	cancel := func(c Canceller, id tasks.ID) (int, error) { return c.Cancel(id, reason) }
+	return svc.stop(ctx, ref, schema.CancelRequest{Reason: reason.String()}, cancel)
+}
+
+// Drop is Cancel for the tasks that have not started.
+func (svc *Service) Drop(ctx context.Context, ref Ref) (schema.Stopped, error) {
+	return svc.stop(ctx, ref, schema.CancelRequest{Queued: true}, Canceller.Drop)
+}
+
+// stopper stops one run or task of this agent.
+type stopper func(c Canceller, id tasks.ID) (stopped int, err error)
+
+// stop sends req to another owner, or calls the stopper for each round.
+func (svc *Service) stop(ctx context.Context, ref Ref, req schema.CancelRequest, stop stopper) (schema.Stopped, error) {
+	c := call{route: "POST /v1/tasks/{id}/cancel", ref: ref, body: req}
+	return atOwner(ctx, svc, c, func() (total schema.Stopped, _ error) {
+		parts, err := svc.partsOf(ref)
+		if err != nil {
+			return total, err
+		}
+
+		canceller := svc.cancellerFor(ctx)
+		for _, part := range parts {
+			n, err := stop(canceller, part)
+			hasEnded := len(parts) > 1 && errors.Is(err, tasks.ErrUnknown) // Drop knows only open runs
+			if err != nil && !hasEnded {
+				return total, svc.unknown(ref.ID, err)
+			}
+			total.Stopped += n
+		}
+		return total, nil
+	})
+}
+
+// cancellerFor returns the backend that stops tasks in the name of the caller.
+func (svc *Service) cancellerFor(ctx context.Context) Canceller {
+	if shared, ok := svc.backend.(sharedBackend); ok {
+		return shared.CancellingAs(CallerOf(ctx))
+	}
+	return svc.backend
+}

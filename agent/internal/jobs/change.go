@@ -1,0 +1,50 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+)
+
+// Change changes a job, and returns its summary. The id of a task stands for its job if that has no other task.
+func (svc *Service) Change(ctx context.Context, id tasks.ID, change tasks.Change) (schema.RunSummary, error) {
+	c := call{route: "POST /v1/tasks/{id}/change", ref: Ref{ID: id}, body: change}
+	s, err := atOwner(ctx, svc, c, func() (schema.RunSummary, error) { return svc.change(ctx, id, change) })
+
+	var rejected *schema.Error
+	if errors.As(err, &rejected) && rejected.Code == schema.CodeNotFound { // an older owner lacks the route
+		rejected.Message = "the agent that keeps " + id.Short() + " is too old to change jobs; restart it with this version of scagent"
+		return s, rejected
+	}
+	return s, err
+}
+
+func (svc *Service) change(ctx context.Context, id tasks.ID, c tasks.Change) (none schema.RunSummary, _ error) {
+	run, err := svc.runOf(id)
+	if err != nil {
+		return none, svc.unknown(id, err)
+	}
+	if id != run.ID() && run.Several() {
+		return none, schema.BadRequest("%s is one task of a job, and a change applies to all of them; give the id of the run, %s", id.Short(), run.ID())
+	}
+
+	if err := run.Change(ctx, c); err != nil {
+		return none, err
+	}
+
+	s, err := svc.summaryOfChanged(run)
+	return s, svc.unknown(id, err)
+}
+
+// summaryOfChanged returns the summary of the job that a run begins, or else that of the run, which is a round.
+func (svc *Service) summaryOfChanged(run *master.Run) (schema.RunSummary, error) {
+	if job := run.RetriedJob(); job != nil && job.First().ID() == run.ID() {
+		return svc.summaryOfJob(run.ID())
+	}
+
+	s, _, err := svc.backend.Overview(run.ID())
+	return summaryOf(s), err
+}

@@ -1,0 +1,107 @@
+package jobs
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// maxInlineTotal limits the total size of the contents inside a task, so that the task
+// fits a frame. Further contents become blobs.
+const maxInlineTotal = 4 * tasks.MaxInlineBytes
+
+// converter moves large contents of a task to the backend's store.
+type converter struct {
+	ctx    context.Context
+	b      Backend
+	inline int // total size of the contents that stay inside the task
+}
+
+// settle moves contents that are too large to blobs, and checks the blobs that the task refers to.
+func (c *converter) settle(t *tasks.Task) error {
+	if err := c.content(t.Content, "task.content_base64", "task.blob"); err != nil {
+		return err
+	}
+	if err := c.content(t.Stdin, "task.stdin_base64", "task.stdin_blob"); err != nil {
+		return err
+	}
+	if err := c.files(t.Inputs, t.Tree, "task."); err != nil {
+		return err
+	}
+	if err := c.image(t); err != nil {
+		return err
+	}
+	if t.Setup != nil {
+		return c.files(t.Setup.Inputs, t.Setup.Tree, "task.setup_")
+	}
+	return nil
+}
+
+// files is settle for the files of a task or a setup. The names of their fields begin with prefix.
+func (c *converter) files(inputs []tasks.Input, tree *tasks.Content, prefix string) error {
+	if err := c.content(tree, prefix+"tree_base64", prefix+"tree_blob"); err != nil {
+		return err
+	}
+
+	if len(inputs) > tasks.MaxInputs {
+		return nil // Validate rejects them
+	}
+	for i := range inputs {
+		at := fmt.Sprintf("%sinputs[%d].", prefix, i)
+		if err := c.content(&inputs[i].Content, at+"content_base64", at+"blob"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// content is settle for one content. The client sent it in one of the two fields.
+func (c *converter) content(to *tasks.Content, field, blobField string) error {
+	switch {
+	case to == nil:
+		return nil
+	case to.Blob != "":
+		return c.blob(to, blobField)
+	case len(to.Inline) <= tasks.MaxInlineBytes && c.inline+len(to.Inline) <= maxInlineTotal:
+		c.inline += len(to.Inline)
+		return nil
+	}
+
+	hash, size, err := c.b.PutBlob(c.ctx, bytes.NewReader(to.Inline))
+	if err != nil {
+		return fmt.Errorf("store %s: %w", field, err)
+	}
+	*to = tasks.Content{Blob: hash, Size: size}
+	return nil
+}
+
+// blob checks a blob that the client has stored before, and sets its size.
+func (c *converter) blob(to *tasks.Content, field string) error {
+	if !tasks.IsHash(to.Blob) {
+		return schema.BadTask("%s is %.80q; want the 64 hexadecimal digits that PUT /v1/blobs answered", field, to.Blob)
+	}
+
+	f, size, err := c.b.OpenBlob(to.Blob)
+	if s := senderOf(c.ctx); s != nil && errors.Is(err, blob.ErrNotFound) {
+		if err = s.copyBlob(c.ctx, to.Blob); err == nil {
+			f, size, err = c.b.OpenBlob(to.Blob)
+		}
+	}
+
+	if errors.Is(err, blob.ErrNotFound) {
+		return &schema.Error{Code: schema.CodeUnknownBlob, Message: fmt.Sprintf("%s is %s, which this agent does not have (any more); send it with PUT /v1/blobs first", field, to.Blob), Status: http.StatusBadRequest}
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", field, err)
+	}
+
+	f.Close()
+	to.Size = size
+	return nil
+}

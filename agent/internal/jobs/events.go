@@ -1,0 +1,145 @@
+package jobs
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// Events has the events of the tasks of a job, in order for each task. Only one goroutine may use it, and must close it.
+type Events struct {
+	Submitted schema.Submitted
+	source    eventSource
+}
+
+// eventSource has the methods of Events for one origin of events.
+type eventSource interface {
+	Next(ctx context.Context) (schema.StreamEvent, error)
+	Close()
+}
+
+// Next waits for the next event, and returns io.EOF after the last one. The wait for another node ends only with the
+// context of the operation that has returned e.
+func (e *Events) Next(ctx context.Context) (schema.StreamEvent, error) { return e.source.Next(ctx) }
+
+// Close ends the events. The tasks continue.
+func (e *Events) Close() { e.source.Close() }
+
+// Received returns the lines of JSON that another node sends, from the first on, or nil for the events of this agent. A
+// caller reads them in place of calling Next.
+func (e *Events) Received() io.Reader {
+	if r, ok := e.source.(*receivedEvents); ok {
+		return io.MultiReader(bytes.NewReader(r.first), r.decoder.Buffered(), r.body)
+	}
+	return nil
+}
+
+// NoWait is a context that has ended. With it, Next returns only those events of this agent that are available.
+var NoWait = func() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}()
+
+// follower is a master.Follower or a master.JobFollower.
+type follower interface {
+	Next(ctx context.Context) (master.Event, error)
+	Close()
+}
+
+// ownEvents are events of this agent.
+type ownEvents struct {
+	follower
+	past bool // they end with the last stored event
+}
+
+func (o ownEvents) Next(ctx context.Context) (schema.StreamEvent, error) {
+	if o.past {
+		ctx = NoWait
+	}
+
+	ev, err := o.follower.Next(ctx)
+	if o.past && errors.Is(err, context.Canceled) {
+		err = io.EOF
+	}
+	if err != nil {
+		return schema.StreamEvent{}, err
+	}
+	return streamEvent(&ev), nil
+}
+
+var streamTypes = map[master.EventType]string{
+	master.EventStarted: schema.StreamStarted, master.EventOutput: schema.StreamOutput, master.EventAgain: schema.StreamAgain, master.EventResult: schema.StreamResult, master.EventNotice: schema.StreamNotice,
+}
+
+var streamNames = map[wire.Stream]string{wire.Stdout: "stdout", wire.Stderr: "stderr"}
+
+func streamEvent(ev *master.Event) schema.StreamEvent {
+	s := schema.StreamEvent{
+		Type:     streamTypes[ev.Type],
+		Task:     ev.Task,
+		Retry:    ev.Retry,
+		Index:    ev.Index,
+		Worker:   ev.Worker,
+		WorkerID: ev.WorkerID,
+		Attempt:  ev.Attempt,
+		Text:     ev.Text,
+		Failed:   ev.Failed,
+	}
+	switch ev.Type {
+	case master.EventOutput:
+		s.Stream = streamNames[ev.Stream]
+		s.DataBase64 = ev.Output
+		s.CutBytes = ev.Cut
+	case master.EventResult:
+		st := schema.StatusOf(ev.Result)
+		s.Result = &st
+	}
+	return s
+}
+
+// receivedEvents are events of another node.
+type receivedEvents struct {
+	body    io.ReadCloser
+	decoder *json.Decoder // of body
+	first   json.RawMessage
+}
+
+// receiveEvents returns the events in the answer to a call.
+func receiveEvents(res *http.Response, err error) (*Events, error) {
+	if err != nil {
+		return nil, err
+	}
+
+	r := &receivedEvents{body: res.Body, decoder: json.NewDecoder(res.Body)}
+	var first struct{ Submitted schema.Submitted }
+	if err = r.decoder.Decode(&r.first); err == nil {
+		err = json.Unmarshal(r.first, &first)
+	}
+	if err != nil {
+		r.Close()
+		return nil, brokenAnswer(err)
+	}
+	return &Events{Submitted: first.Submitted, source: r}, nil
+}
+
+func (r *receivedEvents) Next(context.Context) (e schema.StreamEvent, _ error) {
+	switch err := r.decoder.Decode(&e); {
+	case err == io.EOF:
+		return e, err
+	case err != nil:
+		return e, brokenAnswer(err)
+	case e.Type == schema.StreamError && e.Error != nil:
+		return e, e.Error
+	}
+	return e, nil
+}
+
+func (r *receivedEvents) Close() { r.body.Close() }

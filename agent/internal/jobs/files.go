@@ -1,0 +1,95 @@
+package jobs
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// OpenFile opens a file that a task, or a retry of it, has made.
+func (svc *Service) OpenFile(ctx context.Context, task tasks.ID, hash string) (io.ReadCloser, error) {
+	owner, err := svc.cfg.Locate(ctx, task)
+	if err != nil {
+		return nil, err
+	}
+	if owner == nil {
+		return svc.OpenOwnFile(task, hash)
+	}
+
+	res, err := owner.do(ctx, call{route: "GET /v1/tasks/{id}/files/" + url.PathEscape(hash), ref: Ref{ID: task}})
+	if err != nil {
+		return nil, err
+	}
+	return res.Body, nil
+}
+
+// OpenOwnFile is OpenFile for a task of this agent, whose files can be read from any offset.
+func (svc *Service) OpenOwnFile(task tasks.ID, hash string) (io.ReadSeekCloser, error) {
+	made, err := svc.hasFile(task, hash)
+	switch {
+	case err != nil:
+		return nil, svc.unknown(task, err)
+	case !tasks.IsHash(hash):
+		return nil, BadHash(hash)
+	case !made:
+		return nil, &schema.Error{Code: schema.CodeUnknownBlob, Message: "task " + task.String() + " has made no file with this hash", Status: http.StatusNotFound}
+	}
+
+	f, _, err := svc.backend.OpenBlob(hash)
+	return f, err
+}
+
+// hasFile reports whether a task, or a task that has repeated it, has made a file with a hash.
+func (svc *Service) hasFile(task tasks.ID, hash string) (bool, error) {
+	isFile := func(f tasks.OutputFile) bool { return f.Blob == hash }
+	has := func(t *tasks.Result) bool {
+		return slices.ContainsFunc(t.Outputs, isFile) || t.Checkpoint != nil && t.Checkpoint.Blob == hash
+	}
+
+	t, err := svc.backend.Task(task)
+	if err != nil || has(&t) {
+		return err == nil, err
+	}
+
+	job, err := svc.jobOf(task)
+	if job == nil {
+		return false, err
+	}
+	for _, id := range job.Parts()[1:] {
+		if t, err := svc.backend.Task(id); err == nil && has(&t) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// DropFiles removes the output files of a task, a job or a run, for all clients. A client calls it when it has fetched them.
+func (svc *Service) DropFiles(ctx context.Context, ref Ref) error {
+	c := call{route: "DELETE /v1/tasks/{id}/outputs", ref: ref}
+	_, err := atOwner(ctx, svc, c, func() (struct{}, error) { return struct{}{}, svc.dropFiles(ref) })
+	return err
+}
+
+func (svc *Service) dropFiles(ref Ref) error {
+	parts, err := svc.partsOf(ref)
+	if err != nil {
+		return err
+	}
+
+	for _, part := range slices.Backward(parts) { // the newest part fails first if it has not ended
+		if err := svc.backend.DropFiles(part); err != nil {
+			return svc.unknown(part, err)
+		}
+	}
+	return nil
+}
+
+// BadHash returns the error for a text that is not a hash.
+func BadHash(hash string) error {
+	return schema.BadRequest("the hash is %.80q; want 64 hexadecimal digits in lower case", hash)
+}

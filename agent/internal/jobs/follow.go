@@ -1,0 +1,129 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"net/url"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+)
+
+// FollowOptions select events. The zero value selects all, until the last result.
+type FollowOptions struct {
+	Past  bool // only the events so far
+	Muted bool // no output, so that a slow reader does not delay the tasks
+	// Attempt, unless it is 0, selects the output so far of one attempt, and its result. It excludes the other fields.
+	Attempt uint32
+}
+
+// query returns the options for another owner.
+func (o FollowOptions) query() url.Values {
+	q := attemptQuery(o.Attempt)
+	if o.Past {
+		q.Set("follow", "0")
+	}
+	if o.Muted {
+		q.Set("output", "0")
+	}
+	return q
+}
+
+// Follow returns the events of a job, a run or a task: first the stored ones, then new ones.
+func (svc *Service) Follow(ctx context.Context, ref Ref, o FollowOptions) (*Events, error) {
+	owner, err := svc.cfg.Locate(ctx, ref.ID)
+	switch {
+	case err != nil:
+		return nil, err
+	case owner != nil:
+		return receiveEvents(owner.do(ctx, call{route: "GET /v1/runs/{id}/events", ref: ref, query: o.query()}))
+	case o.Attempt != 0:
+		return svc.followAttempt(ref, o.Attempt)
+	case !ref.Rounds:
+		return svc.followRun(ref.ID, o)
+	}
+
+	job, err := svc.jobOf(ref.ID)
+	if err != nil {
+		return nil, err
+	}
+	if job == nil {
+		return svc.followRun(ref.ID, o)
+	}
+
+	first, err := svc.submitted(ref.ID)
+	if err != nil {
+		return nil, svc.unknown(ref.ID, err)
+	}
+	return svc.followJob(job, first, o)
+}
+
+// followRun returns the events of one run or task.
+func (svc *Service) followRun(id tasks.ID, o FollowOptions) (*Events, error) {
+	f, err := svc.backend.Follow(id)
+	if err != nil {
+		return nil, svc.unknown(id, err)
+	}
+
+	first, err := svc.submitted(id)
+	if err != nil {
+		f.Close()
+		return nil, svc.unknown(id, err)
+	}
+
+	switch {
+	case o.Muted:
+		f.Mute()
+	case o.Past: // tasks do not wait for a client that reads stored events
+		f.Close()
+	}
+	return &Events{Submitted: first, source: ownEvents{f, o.Past}}, nil
+}
+
+// followJob returns the events of a job.
+func (svc *Service) followJob(job *master.Job, first schema.Submitted, o FollowOptions) (*Events, error) {
+	f, err := job.Follow(master.FollowOptions{Past: o.Past, Muted: o.Muted})
+	if err != nil {
+		return nil, svc.unknown(first.Run, err)
+	}
+
+	if job.Retried() && !job.First().FromInputs() {
+		first.Tasks = nil
+		for t := range job.Each() {
+			first.Tasks = append(first.Tasks, schema.SubmittedTask{ID: t.ID, Worker: t.Worker})
+		}
+	}
+	return &Events{Submitted: first, source: ownEvents{f, o.Past}}, nil
+}
+
+// followDuplicate returns the events of the job that has the key of a submission. first describes its first run.
+func (svc *Service) followDuplicate(first schema.Submitted) (*Events, error) {
+	job, err := svc.jobOf(first.Run)
+	if job == nil {
+		return nil, svc.unknown(first.Run, errors.Join(err, tasks.ErrUnknown))
+	}
+	return svc.followJob(job, first, FollowOptions{})
+}
+
+// submitted returns the description of a run, or of the run of a task.
+func (svc *Service) submitted(id tasks.ID) (schema.Submitted, error) {
+	run, err := svc.backend.Run(id)
+	if err == nil {
+		return submitted(run), nil
+	}
+
+	t, err := svc.backend.Task(id)
+	if err != nil {
+		return schema.Submitted{}, err
+	}
+
+	s := schema.Submitted{Run: t.Run, Tasks: []schema.SubmittedTask{{ID: t.ID, Worker: t.Worker}}}
+	if run, err := svc.backend.Run(t.Run); err == nil {
+		s.Several = run.Several()
+		s.InBatch = run.FromInputs()
+		s.JobSeveral = retriesSeveral(run)
+		s.Schedule = run.Every() != "" && !s.InBatch
+	}
+	return s, nil
+}

@@ -1,0 +1,57 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// FindID parses an id. It also accepts the last letters of an id that the agent knows.
+func (svc *Service) FindID(ctx context.Context, s string) (tasks.ID, error) {
+	if id, err := tasks.ParseID(s); err == nil {
+		return id, nil
+	}
+
+	e, err := tasks.ParseEnding(s)
+	if err != nil {
+		return tasks.ID{}, err
+	}
+
+	ids, err := svc.backend.FindID(e)
+	if err != nil {
+		return tasks.ID{}, err
+	}
+
+	if o := svc.cfg.Owners(); o != nil && len(ids) == 0 {
+		ids, err = o.findKeptID(ctx, e.String())
+	} else { // an id of this agent needs no keepers
+		for _, kept := range askPools[schema.FoundID](ctx, o, "/v1/ids/"+e.String()) {
+			ids = append(ids, kept.ID)
+		}
+	}
+
+	switch {
+	case err != nil:
+		return tasks.ID{}, err
+	case len(ids) == 0:
+		return tasks.ID{}, &schema.Error{Code: schema.CodeUnknownTask, Message: fmt.Sprintf("this agent knows no task or run whose id ends in %q; for one of another agent, give the whole id", e), Status: http.StatusNotFound}
+	case len(ids) > 1:
+		return tasks.ID{}, &schema.Error{Code: schema.CodeSeveralIDs, Message: fmt.Sprintf("several ids end in %q; give more letters of one of these: %s", e, strings.Join(each(ids, tasks.ID.String), ", ")), Status: http.StatusConflict}
+	}
+	return ids[0], nil
+}
+
+// ownerName returns the name of the node to which a task was submitted, or the beginning of
+// its id if no member matches.
+func ownerName(members []schema.Member, id tasks.ID) string {
+	for _, m := range members {
+		if strings.HasPrefix(m.ID, id.Owner()) && m.Name != "" {
+			return tasks.Clean(m.Name)
+		}
+	}
+	return id.Owner()
+}

@@ -1,0 +1,189 @@
+package jobs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// requestImages resolves the references of one request. It resolves each once, so that all tasks of a batch get the
+// same digest.
+type requestImages struct {
+	svc      *Service
+	dryRun   bool         // no layer is fetched, and the agent need not have any
+	target   tasks.Target // of the tasks
+	resolved map[string]*tasks.Image
+}
+
+type imagesKey struct{}
+
+// withImages returns the context for an operation that accepts tasks with images.
+func (svc *Service) withImages(ctx context.Context, target tasks.Target, dryRun bool) context.Context {
+	return context.WithValue(ctx, imagesKey{}, &requestImages{svc: svc, target: target, dryRun: dryRun})
+}
+
+// imagesOf returns the images of a request. Outside withImages, the result resolves no reference.
+func imagesOf(ctx context.Context) *requestImages {
+	if images, ok := ctx.Value(imagesKey{}).(*requestImages); ok {
+		return images
+	}
+	return &requestImages{}
+}
+
+// resolve returns the image of a reference, whose layers the agent then has.
+func (ri *requestImages) resolve(ctx context.Context, reference string) (*tasks.Image, error) {
+	if image := ri.resolved[reference]; image != nil {
+		return image, nil
+	}
+	if ri.svc == nil || ri.svc.cfg.ResolveImage == nil {
+		return nil, badImage(fmt.Errorf("this agent does not ask registries for the image %.80q; use scagent submit -image, or send the layers with PUT /v1/layers and the image as an object", reference))
+	}
+
+	platforms, err := ri.svc.Platforms(ctx, ri.target)
+	if err != nil {
+		return nil, err
+	}
+
+	var layers schema.LayerStore = layerStore{ri.svc}
+	if ri.dryRun {
+		layers = allLayers{layers}
+	}
+	image, err := platforms.Fetch(func(wanted []string) (*tasks.Image, error) {
+		return ri.svc.cfg.ResolveImage(ctx, reference, wanted, layers)
+	})
+	if err != nil {
+		return nil, badImage(err)
+	}
+
+	if ri.resolved == nil {
+		ri.resolved = map[string]*tasks.Image{}
+	}
+	ri.resolved[reference] = image
+	return image, nil
+}
+
+func badImage(err error) error {
+	return &schema.Error{Code: schema.CodeImage, Message: tasks.Line(err.Error()), Status: http.StatusBadRequest}
+}
+
+// allLayers claims to have each layer, so that a dry run fetches none.
+type allLayers struct{ schema.LayerStore }
+
+func (allLayers) HasLayer(context.Context, string) (bool, error) { return true, nil }
+
+// image resolves the image of a task if it is a reference, and checks its layers.
+func (c *converter) image(t *tasks.Task) (err error) {
+	if t.Image == nil {
+		return nil
+	}
+
+	images := imagesOf(c.ctx)
+	image := t.Image
+	if len(image.Variants) == 0 {
+		if err := checkBeforePull(*t); err != nil {
+			return err
+		}
+		if image, err = images.resolve(c.ctx, image.Name); err != nil {
+			return err
+		}
+	}
+
+	t.Image = schema.ImageSpecOf(image).Image() // a copy, because other tasks may share the layers
+	for i, variant := range t.Image.Variants {
+		for n := range variant.Layers {
+			layer := &variant.Layers[n]
+			if images.dryRun && tasks.IsHash(layer.Blob) {
+				layer.Size = 1
+				continue
+			}
+			if err := c.blob(layer, fmt.Sprintf("task.image.variants[%d].layers[%d].blob", i, n)); err != nil {
+				return explainFullKeepers(err, image.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// explainFullKeepers names the image in place of the field if a layer did not fit. Only keepers copy a layer during its check.
+func explainFullKeepers(err error, image string) error {
+	if !errors.Is(err, blob.ErrFull) {
+		return err
+	}
+	return fmt.Errorf("the keepers have no room for the image %s: %w, or add: -keep here", tasks.Line(image), errors.Unwrap(err))
+}
+
+// checkBeforePull returns an error if a task is invalid with any image.
+func checkBeforePull(t tasks.Task) error {
+	t.Image = placeholderImage([]string{tasks.Platform})
+	return t.Validate()
+}
+
+// placeholderImage returns an image that is valid, but whose layers do not exist.
+func placeholderImage(platforms []string) *tasks.Image {
+	layers := []tasks.Content{{Blob: strings.Repeat("0", 64), Size: 1}}
+	variants := each(platforms, func(p string) tasks.ImageVariant { return tasks.ImageVariant{Platform: p, Layers: layers} })
+	return &tasks.Image{Name: "any", Variants: variants}
+}
+
+// Platforms returns the platforms of the workers that match a target and run images. Without such workers it returns
+// those of all members, because the task will wait for one.
+func (svc *Service) Platforms(ctx context.Context, target tasks.Target) (schema.Platforms, error) {
+	s := tasks.Submission{Target: target, Options: tasks.DefaultOptions()}
+	s.Options.WaitWorkers = 0
+	s.Task = tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
+
+	// The first run lists the workers, and the second one judges them.
+	known := svc.memberPlatforms()
+	var matching []string
+	for range 2 {
+		s.Task.Image = placeholderImage(known)
+		choices, err := svc.backend.DryRun(ctx, s)
+		if err != nil && !errors.Is(err, tasks.ErrNoMatch) {
+			return schema.Platforms{}, err
+		}
+
+		matching = nil
+		for _, c := range choices {
+			known = withPlatform(known, c.Worker.Images)
+			if c.Takes {
+				matching = withPlatform(matching, c.Worker.Images)
+			}
+		}
+	}
+
+	if len(matching) == 0 {
+		return schema.Platforms{Platforms: known, Unmatched: true}, nil
+	}
+	return schema.Platforms{Platforms: matching}, nil
+}
+
+// memberPlatforms returns the platforms of images for the architectures of this host and of the members.
+func (svc *Service) memberPlatforms() []string {
+	platforms := []string{"linux/" + runtime.GOARCH}
+	for _, m := range svc.backend.APIMembers() {
+		var facts struct{ Arch string }
+		err := json.Unmarshal(m.Facts, &facts)
+		if err == nil && facts.Arch != "" {
+			platforms = withPlatform(platforms, "linux/"+facts.Arch)
+		}
+	}
+	return platforms
+}
+
+// withPlatform adds a platform to a sorted list, unless it is empty or listed.
+func withPlatform(platforms []string, platform string) []string {
+	at, listed := slices.BinarySearch(platforms, platform)
+	if listed || platform == "" {
+		return platforms
+	}
+	return slices.Insert(platforms, at, platform)
+}

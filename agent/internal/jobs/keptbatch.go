@@ -1,0 +1,112 @@
+package jobs
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"sync/atomic"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// offerBatchToKeepers sends a detached batch to the keepers, and returns their answer. It returns nil if the batch stays here.
+func (svc *Service) offerBatchToKeepers(ctx context.Context, req *BatchRequest, lines io.Reader) (*http.Response, error) {
+	owners := svc.cfg.Owners()
+	pool, err := owners.poolFor(ctx, &req.Options)
+	if pool == "" || err != nil {
+		return nil, err
+	}
+
+	c := call{route: "POST /v1/batches", header: req.header()}
+	c.header.Set("Content-Type", schema.NDJSON)
+	c.header.Set(schema.CommandHeader, url.PathEscape(req.Command))
+
+	body := &batchBody{
+		converter: converter{ctx: svc.withImages(ctx, req.Target, false), b: svc.backend},
+		blocks:    bufio.NewScanner(lines),
+	}
+	body.blocks.Buffer(make([]byte, blockBytes), MaxTaskBytes)
+	body.blocks.Split(scanWholeLines)
+	body.unread.Write(encode(req.BatchRequest))
+
+	res, err := owners.submitToPool(ctx, pool, c, body)
+	if own := body.err.Load(); own != nil && err != nil {
+		return nil, *own
+	}
+	return res, err
+}
+
+// blockBytes is the usual size of the parts in which a batch travels.
+const blockBytes = 32 << 10
+
+// batchBody is a batch on its way to the keepers. It resolves the images that tasks name by a reference, and passes all
+// other lines on without parsing them. After an error the body is incomplete, so the keepers drop the batch.
+type batchBody struct {
+	converter converter
+	blocks    *bufio.Scanner // of whole lines
+	unread    bytes.Buffer
+	err       atomic.Pointer[error] // package http reports it like a broken connection
+}
+
+func (b *batchBody) Read(p []byte) (int, error) {
+	if b.unread.Len() == 0 {
+		if err := b.fill(); err != nil {
+			b.err.Store(&err)
+			return 0, err
+		}
+	}
+	return b.unread.Read(p) // io.EOF if it is still empty
+}
+
+// fill moves the next lines to unread.
+func (b *batchBody) fill() error {
+	if !b.blocks.Scan() {
+		return LineError(b.blocks.Err())
+	}
+
+	for line := range bytes.Lines(b.blocks.Bytes()) {
+		line, err := b.resolve(line)
+		if err != nil {
+			return err
+		}
+		b.unread.Write(line)
+	}
+	return nil
+}
+
+// imageReference matches the tasks that may name an image by a reference.
+var imageReference = text.MustCompile(`"image"\s*:\s*"`)
+
+// resolve returns a line with the layers of its image in place of a reference.
+func (b *batchBody) resolve(line []byte) ([]byte, error) {
+	if !imageReference.MatchString(string(line)) {
+		return line, nil
+	}
+
+	t, err := schema.ParseBatchTask(line)
+	if err != nil {
+		return nil, err
+	}
+
+	c := b.converter // it counts the bytes of one task
+	if err := c.settle(&t.Task); err != nil {
+		return nil, err
+	}
+	return encode(t), nil
+}
+
+// scanWholeLines is a bufio.SplitFunc for all complete lines that have arrived.
+func scanWholeLines(data []byte, atEOF bool) (advance int, token []byte, err error) {
+	end := len(data)
+	if !atEOF {
+		end = bytes.LastIndexByte(data, '\n') + 1
+	}
+	if end == 0 {
+		return 0, nil, nil
+	}
+	return end, data[:end], nil
+}

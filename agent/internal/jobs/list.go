@@ -1,0 +1,164 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// The default and the maximum length of a list.
+const (
+	DefaultListed = 1000
+	MaxListed     = 10_000
+)
+
+// List has tasks or runs of this agent and of the keepers, the oldest first.
+type List[T any] struct {
+	Items      []T  // never nil
+	Incomplete bool // the keepers have not answered
+}
+
+// Filter selects the elements of a list.
+type Filter struct {
+	Limit  int    // 0: DefaultListed
+	Owner  string // USER@HOST; empty: all
+	Rounds bool   // each job is listed once, with its newest results
+}
+
+// query returns the filter for the keepers.
+func (f Filter) query() url.Values {
+	q := url.Values{"limit": {strconv.Itoa(f.limit())}}
+	if f.Owner != "" {
+		q.Set(schema.OwnerParameter, f.Owner)
+	}
+	if f.Rounds {
+		q.Set(schema.JobParameter, "1")
+	}
+	return q
+}
+
+func (f Filter) limit() int { return cmp.Or(f.Limit, DefaultListed) }
+
+// TaskFilter selects the elements of a list of tasks.
+type TaskFilter struct {
+	Filter
+	States []tasks.State // none: all
+	Newest bool          // the last tasks in place of the first ones
+	After  tasks.ID
+	Before tasks.ID // needs Newest, and excludes After
+}
+
+// query returns the filter for the keepers.
+func (f TaskFilter) query() url.Values {
+	q := f.Filter.query()
+	if len(f.States) > 0 {
+		q.Set("state", strings.Join(each(f.States, func(s tasks.State) string { return string(s) }), ","))
+	}
+	if f.Newest {
+		q.Set("newest", "1")
+	}
+	if !f.After.IsZero() {
+		q.Set("after", f.After.String())
+	}
+	if !f.Before.IsZero() {
+		q.Set("before", f.Before.String())
+	}
+	return q
+}
+
+// listerFor checks a filter, and returns the lists of this agent that it asks for: all, or those of one owner.
+func (svc *Service) listerFor(f Filter) (Lister, error) {
+	shared, knowsOwners := svc.backend.(sharedBackend)
+	switch {
+	case f.Limit < 0 || f.Limit > MaxListed:
+		return nil, schema.BadRequest("limit is %d; want 1 to %d", f.Limit, MaxListed)
+	case f.Owner == "":
+		return svc.backend, nil
+	case !knowsOwners:
+		return nil, schema.BadRequest("unknown parameter %q; this agent knows no owners", schema.OwnerParameter)
+	}
+	return shared.OwnedBy(f.Owner), nil
+}
+
+// List lists the last runs or jobs. Ended ones are left out first.
+func (svc *Service) List(ctx context.Context, f Filter) (list List[schema.RunSummary], err error) {
+	lister, err := svc.listerFor(f)
+	if err != nil {
+		return list, err
+	}
+	if list, err = listOfPool[schema.RunSummary](ctx, svc.cfg.Owners(), "/v1/runs", f.query()); err != nil {
+		return list, err
+	}
+
+	limit := f.limit()
+	all := append(svc.ownRuns(lister, f), list.Items...)
+	all = byAge(all, func(s *schema.RunSummary) tasks.ID { return s.Run })
+
+	excess := len(all) - limit
+	all = slices.DeleteFunc(all, func(s schema.RunSummary) bool { // ended runs make room first
+		if s.FinishedAt == nil || excess <= 0 {
+			return false
+		}
+		excess--
+		return true
+	})
+
+	list.Items = all[max(0, len(all)-limit):]
+	return list, nil
+}
+
+// ownRuns lists the runs or jobs of this agent. The list is never nil.
+func (svc *Service) ownRuns(lister Lister, f Filter) []schema.RunSummary {
+	if f.Rounds {
+		return append([]schema.RunSummary{}, svc.newestJobs(lister, f.limit())...)
+	}
+	return each(lister.Runs(f.limit()), summaryOf)
+}
+
+// ListTasks lists tasks without their output.
+func (svc *Service) ListTasks(ctx context.Context, f TaskFilter) (list List[schema.TaskStatus], err error) {
+	lister, err := svc.listerFor(f.Filter)
+	if err != nil {
+		return list, err
+	}
+
+	own := svc.ownTasks(lister, f)
+	if list, err = listOfPool[schema.TaskStatus](ctx, svc.cfg.Owners(), "/v1/tasks", f.query()); err != nil {
+		return list, err
+	}
+
+	all := byAge(append(own, list.Items...), func(t *schema.TaskStatus) tasks.ID { return t.ID })
+	if f.Newest {
+		list.Items = all[max(0, len(all)-f.limit()):]
+	} else {
+		list.Items = all[:min(len(all), f.limit())]
+	}
+	return list, nil
+}
+
+// ownTasks lists the tasks of this agent. The list is never nil.
+func (svc *Service) ownTasks(lister Lister, f TaskFilter) []schema.TaskStatus {
+	list := func(states []tasks.State, n int) []tasks.Result {
+		switch {
+		case !f.Before.IsZero():
+			return lister.TasksBefore(f.Before, states, n)
+		case f.Newest:
+			return lister.NewestTasks(f.After, states, n)
+		}
+		return lister.Tasks(f.After, states, n)
+	}
+
+	switch {
+	case !f.Rounds:
+		return each(list(f.States, f.limit()), briefOf)
+	case f.After.IsZero() && f.Before.IsZero():
+		return svc.newestResults(f.limit(), func(n int) []tasks.Result { return list(f.States, n) })
+	}
+	return svc.pageOfJobs(f.States, f.limit(), list)
+}

@@ -1,0 +1,74 @@
+package jobs
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks/syntax/calendar"
+)
+
+// Each release rejects the fields, parameters and routes that it does not know. An agent passes such a rejection of
+// another node on to its client, with the name of that node. The command then knows which host needs the upgrade.
+
+// isRejection reports whether a status may be the answer to an unknown part of a request.
+func isRejection(status int) bool {
+	return status == http.StatusBadRequest || status == http.StatusNotFound || status == http.StatusMethodNotAllowed
+}
+
+// attribute adds the name of the node that has answered to its error.
+func (o *Owners) attribute(err error, node string) error {
+	var e *schema.Error
+	if errors.As(err, &e) {
+		e.Node = o.nameOf(node)
+	}
+	return err
+}
+
+// attributeAnswer is attribute for an error in the body of an answer. It keeps unknown fields.
+func (o *Owners) attributeAnswer(res *http.Response, node string) {
+	body, _ := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes)) // an incomplete error does not parse
+	res.Body.Close()
+
+	var rejection struct {
+		Error map[string]json.RawMessage `json:"error"`
+	}
+	if err := json.Unmarshal(body, &rejection); err == nil && rejection.Error != nil {
+		rejection.Error["node"] = encode(o.nameOf(node))
+		body = encode(rejection)
+	}
+	res.Body = io.NopCloser(bytes.NewReader(body))
+}
+
+// nameOf returns the name of a member, or "".
+func (o *Owners) nameOf(node string) string {
+	for _, m := range o.Members() {
+		if m.ID == node {
+			return m.Name
+		}
+	}
+	return ""
+}
+
+// checkLeaderReads returns an error if the member pool would accept options, but give them another meaning.
+func (o *Owners) checkLeaderReads(ctx context.Context, pool string, options *schema.OptionsSpec) error {
+	if !calendar.DaysChangedSinceRelease3(options.Every) {
+		return nil
+	}
+
+	// The parameter and the rule for days came with the same release.
+	err := o.get(ctx, pool, "/v1/runs?limit=1&"+schema.JobParameter+"=1", poolListTimeout, nil)
+	switch {
+	case schema.RejectsJobParameter(err):
+		return schema.BadRequest("the leader of the keepers is too old, and would run %q on other days; upgrade all keepers, see: scagent keep", options.Every)
+	case err != nil:
+		message := fmt.Sprintf("the job was not accepted: the leader of the keepers does not answer: %v; try again", err)
+		return &schema.Error{Code: schema.CodeNoMajority, Message: message, Status: http.StatusServiceUnavailable}
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/squeeze"
+)
+
+// The owner of a task is the node to which it was submitted. The id of the task contains the
+// beginning of the owner's id. Only the owner knows the task, so other nodes forward requests
+// about it to the owner, over HTTP on its port, to the same path below OwnedPrefix. The owner
+// never forwards such a request again.
+
+// OwnedPrefix precedes the paths of the API in requests to other nodes.
+const OwnedPrefix = "/scagent"
+
+const notInPool = "is not in the pool now; its tasks go on when it is back"
+
+// Owners finds the nodes that keep jobs. Its exported fields are released as those of server.Owners.
+type Owners struct {
+	Self      string // the id of this node
+	Master    *master.Master
+	Members   func() []membership.Member
+	Transport http.RoundTripper // to nodes that may submit; the hosts of URLs are node ids
+	MayAsk    func() error      // returns why this node must not ask others
+
+	Keeping Keeping // nil in a pool that cannot have keepers
+	// RemembersKeepers reports whether this host knows of keepers, which the member list may lack. It may be nil.
+	RemembersKeepers func() bool
+	// Pool is Transport for the member pool, which answers a submission only when it has the files.
+	Pool Peers
+
+	// WhilePresent returns a context that also ends when a node leaves the pool.
+	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
+	// TravelTime returns what the distance of a node adds to time limits, see membership.Pool.TravelTime. nil: nothing.
+	TravelTime func(node string) time.Duration
+	// ResolveImage is Config.ResolveImage for the member pool.
+	ResolveImage schema.ImageResolver
+	// Present ranges over the present members without a copy. It may be nil.
+	Present func() iter.Seq[*membership.Member]
+	// Removed returns the name of the owner of a task if that host was removed from the pool. It may be nil.
+	Removed func(task tasks.ID) (name string, removed bool)
+	// Sender returns the member that sends a request.
+	Sender func(*http.Request) (m membership.Member, ok bool)
+
+	links squeeze.Links // to the owners
+}
+
+// Keeping lists and changes the keepers.
+type Keeping interface {
+	Keepers(ctx context.Context) schema.Keepers
+	Keep(ctx context.Context, r schema.KeepRequest) error
+}
+
+// Locate returns the owner of a task or run, or nil if that is this agent. It waits for the next leader of the keepers.
+func (o *Owners) Locate(ctx context.Context, id tasks.ID) (*Remote, error) {
+	if o.isOnlyOwner(id) {
+		return nil, nil
+	}
+
+	if o.poolOwns(id) {
+		if err := o.awaitOwningPool(ctx, id); err != nil {
+			return nil, err
+		}
+	}
+
+	owners, known := OwnersOf(o.Members(), id)
+	if strings.HasPrefix(o.Self, id.Owner()) && (len(owners) == 0 || o.knows(id)) {
+		return nil, nil
+	}
+
+	if len(owners) == 0 {
+		status := http.StatusNotFound
+		if known {
+			status = http.StatusServiceUnavailable
+		}
+		return nil, o.away(id, status, notInPool)
+	}
+
+	if err := o.MayAsk(); err != nil {
+		return nil, err
+	}
+	return &Remote{owners: o, nodes: owners, id: id}, nil
+}
+
+// isOnlyOwner reports whether an id names this node and no other present member. It copies no member list, because a
+// run on all hosts causes requests for each of them.
+func (o *Owners) isOnlyOwner(id tasks.ID) bool {
+	owner := id.Owner()
+	if o.Present == nil || !strings.HasPrefix(o.Self, owner) {
+		return false
+	}
+
+	for m := range o.Present() {
+		if !m.Self && strings.HasPrefix(m.ID, owner) {
+			return false
+		}
+	}
+	return true
+}
+
+// knows reports whether a task or run was submitted here.
+func (o *Owners) knows(id tasks.ID) bool {
+	if _, err := o.Master.Task(id); err == nil {
+		return true
+	}
+	_, err := o.Master.Run(id)
+	return err == nil
+}
+
+// away returns the error for a task whose owner cannot be asked.
+func (o *Owners) away(id tasks.ID, status int, why string) error {
+	if err := o.checkRemoved(id); err != nil {
+		return err
+	}
+
+	name := ownerName(each(o.Members(), func(m membership.Member) schema.Member { return schema.Member{ID: m.ID, Name: m.Name} }), id)
+	return &schema.Error{Code: schema.CodeOwnerAway, Status: status, Message: fmt.Sprintf("task %s was submitted by node %s, which %s", id, name, why)}
+}
+
+// checkRemoved returns an error if the owner of a task was removed from the pool. The task is unknown then, so that clients
+// and jobs do not wait for it.
+func (o *Owners) checkRemoved(id tasks.ID) error {
+	if o.Removed == nil {
+		return nil
+	}
+
+	name, removed := o.Removed(id)
+	if !removed {
+		return nil
+	}
+
+	text := fmt.Sprintf("task %s was submitted by node %s, which was removed from the pool; its tasks were stopped, so submit them again", id, name)
+	return &schema.Error{Code: schema.CodeUnknownTask, Status: http.StatusNotFound, Message: text}
+}
+
+// OwnersOf returns the other nodes in the pool that may own a task. known reports that a
+// member which has left or failed may be the owner.
+func OwnersOf(members []membership.Member, id tasks.ID) (owners []string, known bool) {
+	for _, m := range members {
+		switch {
+		case m.Self || !strings.HasPrefix(m.ID, id.Owner()):
+		case m.Status.Present():
+			owners = append(owners, m.ID)
+		default:
+			known = true
+		}
+	}
+	return owners, known
+}

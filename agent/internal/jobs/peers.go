@@ -1,0 +1,93 @@
+package jobs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"maps"
+	"net/http"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// maxPeerBytes limits an answer of another node that is read as a whole.
+const maxPeerBytes = 256 << 20
+
+// Peers sends requests to other nodes.
+type Peers struct {
+	Transport http.RoundTripper // the hosts of URLs are node ids
+	Header    http.Header       // is sent with each request
+}
+
+// Call sends a request to a node. in is nil, an io.Reader or a value for JSON. out is nil, a func(io.Reader) error
+// that reads the answer, or a pointer for JSON. An answer that is no success becomes an *Error.
+func (p Peers) Call(ctx context.Context, method, node, path string, in, out any) error {
+	body, isReader := in.(io.Reader)
+	if !isReader && in != nil {
+		body = jsonBody(in)
+	}
+
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+node+path, body)
+	if err != nil {
+		return err
+	}
+	maps.Copy(req.Header, p.Header)
+
+	res, err := p.Transport.RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+
+	if res.StatusCode != http.StatusOK {
+		return refusalOf(res)
+	}
+	if read, ok := out.(func(io.Reader) error); ok {
+		return read(answerBody{res.Body, res.ContentLength})
+	}
+
+	b, err := io.ReadAll(io.LimitReader(res.Body, maxPeerBytes))
+	if err != nil || out == nil {
+		return err
+	}
+	return json.Unmarshal(b, out)
+}
+
+// refusalOf returns the *Error of an answer that is no success.
+func refusalOf(res *http.Response) error {
+	b, _ := io.ReadAll(io.LimitReader(res.Body, maxPeerBytes)) // the status is enough
+	e := &schema.Error{Message: cmp.Or(strings.TrimSpace(string(b)), res.Status), Status: res.StatusCode}
+	json.Unmarshal(b, &schema.ErrorBody{Error: e}) // the port rejects requests in plain text
+	e.Message = tasks.Clean(e.Message[:min(len(e.Message), 1000)])
+	return e
+}
+
+// Origin returns a node as a source of blobs, which it serves below a path.
+func (p Peers) Origin(node, path string) *blob.Origin {
+	return &blob.Origin{Transport: p.Transport, Header: p.Header, Host: node, Path: path, Refusal: refusalOf}
+}
+
+// answerBody is the body that Call passes to a function.
+type answerBody struct {
+	io.Reader
+	size int64 // -1: unknown
+}
+
+// sizeOfAnswer returns the size of a body that Call has passed, or -1.
+func sizeOfAnswer(body io.Reader) int64 {
+	if b, ok := body.(answerBody); ok {
+		return b.size
+	}
+	return -1
+}
+
+// jsonBody returns v as JSON.
+func jsonBody(v any) io.Reader {
+	b, _ := json.Marshal(v) // callers pass only values that marshal
+	return bytes.NewReader(b)
+}

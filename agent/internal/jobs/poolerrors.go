@@ -1,0 +1,131 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+)
+
+// CheckAskKeepers returns an error if the pool has keepers, and this node has no right to ask them.
+func (o *Owners) CheckAskKeepers() error {
+	if o == nil || o.MayAsk() == nil {
+		return nil
+	}
+	members := o.Members()
+	if _, kept := o.poolOf(members); !kept {
+		return nil
+	}
+
+	var names []string
+	for _, m := range members {
+		if m.Traits.Has(membership.Keeper) {
+			names = append(names, tasks.Clean(m.Name))
+		}
+	}
+	slices.Sort(names)
+
+	keepers := "keepers"
+	if len(names) > 0 {
+		keepers += " (" + strings.Join(names, ", ") + ")"
+	}
+	return &schema.Error{
+		Code:    schema.CodeWorkerToken,
+		Status:  http.StatusForbidden,
+		Message: "the pool has " + keepers + ", but a worker token does not let this host ask them; run this on a host with the whole secret",
+	}
+}
+
+// awaitOwningPool waits for the member pool on behalf of a request about a task that it may own.
+func (o *Owners) awaitOwningPool(ctx context.Context, id tasks.ID) error {
+	if err := o.CheckAskKeepers(); err != nil {
+		return err
+	}
+	_, err := o.awaitPool(ctx)
+	if err == nil {
+		return nil
+	}
+
+	verb := "is"
+	if pool, _ := PoolOf(o.Members()); pool.ID == "" { // the id of the task cannot be compared
+		verb = "may be"
+	}
+	return &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("task %s %s with the keepers: %v", id, verb, err), Status: http.StatusServiceUnavailable}
+}
+
+// explainLostLeader replaces an error that names the member pool as a node that has gone. It keeps other errors.
+func explainLostLeader(err error, method string, id tasks.ID) error {
+	var e *schema.Error
+	if !errors.As(err, &e) || e.Status != http.StatusServiceUnavailable {
+		return err
+	}
+
+	remedy := "try again"
+	if method != http.MethodGet {
+		remedy = fmt.Sprintf("the request may have taken effect, see: scagent status %s", id)
+	}
+	return &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("task %s is with the keepers, and their leader has stopped answering this host; %s", id, remedy), Status: e.Status}
+}
+
+// findKeptID returns the id of the keepers that has an ending, if there is one. It asks the next leader too.
+func (o *Owners) findKeptID(ctx context.Context, ending string) ([]tasks.ID, error) {
+	if err := o.CheckAskKeepers(); err != nil {
+		return nil, err
+	}
+
+	var err error
+	for range 2 {
+		if _, err = o.awaitPool(ctx); err != nil {
+			break
+		}
+
+		var ids []tasks.ID
+		if ids, err = o.askForID(ctx, ending); !errors.Is(err, errLeaderSilent) {
+			return ids, err
+		}
+	}
+	return nil, &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("%s may be with the keepers: %v", ending, err), Status: http.StatusServiceUnavailable}
+}
+
+// errLeaderSilent says that a member pool has not answered a question about an id.
+var errLeaderSilent = errors.New("their leader has stopped answering this host; try again")
+
+// askForID returns the ids with an ending that the present members pool have.
+func (o *Owners) askForID(ctx context.Context, ending string) (ids []tasks.ID, err error) {
+	pools := o.presentPools()
+	silent := len(pools) == 0 && o.hasKeepers()
+
+	for _, pool := range pools {
+		found, err := queryPool[schema.FoundID](ctx, o, pool, "/v1/ids/"+ending)
+		var answered *schema.Error
+		switch {
+		case err == nil:
+			ids = append(ids, found.ID)
+		case errors.As(err, &answered) && answered.Code == schema.CodeUnknownTask:
+		case answered != nil && answered.Code == schema.CodeSeveralIDs:
+			return nil, err
+		default:
+			silent = true
+		}
+	}
+
+	if silent && len(ids) == 0 {
+		return nil, errLeaderSilent
+	}
+	return ids, nil
+}
+
+// hasKeepers reports whether the pool has keepers, which may be away. o may be nil.
+func (o *Owners) hasKeepers() bool {
+	if o == nil || o.Keeping == nil {
+		return false
+	}
+	_, kept := o.poolOf(o.Members())
+	return kept
+}

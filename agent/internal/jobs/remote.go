@@ -1,0 +1,158 @@
+package jobs
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxErrorBytes limits an error of another node.
+const maxErrorBytes = 256 << 10
+
+// bodyHeaders are the headers that travel with the body of a Request.
+var bodyHeaders = []string{
+	"Content-Type",
+	schema.WaitHeader,
+	schema.UnmatchedHeader,
+	schema.NoticesHeader,
+	schema.CommandHeader,
+	schema.SourcesHeader,
+	schema.PackingHeader,
+}
+
+// Request is a request of the HTTP API for another node.
+type Request struct {
+	Method string
+	Path   string      // escaped
+	Query  string      // escaped
+	Header http.Header // only Range and the headers that describe a body travel
+	Body   []byte
+}
+
+// Remote is another node that owns a task or run.
+type Remote struct {
+	owners *Owners
+	nodes  []string // the candidates, see Owners.Send
+	id     tasks.ID
+}
+
+// Send returns the answer of the owner, which may be an error in JSON. The caller closes its body.
+func (r *Remote) Send(ctx context.Context, req Request) (*http.Response, error) {
+	o := r.owners
+	res, err := o.Send(ctx, req, r.nodes, r.id)
+	if err == nil || !o.poolOwns(r.id) {
+		return res, err
+	}
+
+	if req.Method == http.MethodGet { // the next leader may answer
+		if err := o.awaitOwningPool(ctx, r.id); err != nil {
+			return nil, err
+		}
+		res, err = o.Send(ctx, req, r.nodes, r.id)
+	}
+	return res, explainLostLeader(err, req.Method, r.id)
+}
+
+// Send sends a request to the owner of a task. There are several candidates if their node ids begin alike, which happens
+// by chance once in 2^40. Send then asks them in turn until one knows the task.
+func (o *Owners) Send(ctx context.Context, req Request, nodes []string, id tasks.ID) (*http.Response, error) {
+	err := tasks.ErrUnknown
+	for i, node := range nodes {
+		var res *http.Response
+		if res, err = o.ask(ctx, o.Transport, node, req, bytes.NewReader(req.Body)); err != nil {
+			continue
+		}
+
+		if res.StatusCode != http.StatusNotFound || i == len(nodes)-1 {
+			return res, nil
+		}
+		res.Body.Close()
+	}
+
+	var e *schema.Error
+	if errors.As(err, &e) {
+		return nil, o.away(id, e.Status, e.Message)
+	}
+	return nil, err
+}
+
+// ask sends a request with a body to one node. The message of a *schema.Error continues a sentence about the node.
+func (o *Owners) ask(ctx context.Context, via http.RoundTripper, node string, r Request, body io.Reader) (*http.Response, error) {
+	req, err := o.newRequest(ctx, node, r, body)
+	if err != nil {
+		return nil, err
+	}
+
+	present, cancel := o.WhilePresent(ctx, node)
+	res, err := via.RoundTrip(req.WithContext(present))
+	if err != nil {
+		why := fmt.Sprintf("does not answer: %v", err)
+		if present.Err() != nil && ctx.Err() == nil {
+			why = notInPool
+		}
+		cancel()
+		return nil, &schema.Error{Code: schema.CodeOwnerAway, Message: why, Status: http.StatusServiceUnavailable}
+	}
+	o.links.Unpack(res, content.MaxBytes)
+	res.Body = cancellingBody{res.Body, cancel}
+
+	switch {
+	case res.StatusCode == http.StatusRequestedRangeNotSatisfiable: // the client has asked for too much
+	case res.StatusCode >= 300 && res.Header.Get("Content-Type") != "application/json":
+		res.Body.Close()
+		return nil, &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("answers %s; is its scagent older than this one?", res.Status), Status: http.StatusBadGateway}
+	case isRejection(res.StatusCode):
+		o.attributeAnswer(res, node)
+	}
+	return res, nil
+}
+
+// newRequest returns a request as it travels to a node.
+func (o *Owners) newRequest(ctx context.Context, node string, r Request, body io.Reader) (*http.Request, error) {
+	target := "http://" + node + OwnedPrefix + r.Path
+	if r.Query != "" {
+		target += "?" + r.Query
+	}
+	req, err := http.NewRequest(r.Method, target, body)
+	if err != nil {
+		return nil, err
+	}
+
+	// No other header is forwarded, above all not the client's token.
+	req.Header.Set(AskerHeader, o.Self)
+	for _, name := range bodyHeaders {
+		if v := r.Header.Get(name); v != "" && req.Body != http.NoBody {
+			req.Header.Set(name, v)
+		}
+	}
+	if v := r.Header.Get("Range"); v != "" {
+		req.Header.Set("Range", v)
+	}
+	if r.Method == http.MethodPost {
+		req.Header.Set(UserHeader, url.QueryEscape(schema.UserOf(ctx)))
+		req.Header.Set(CallerHeader, url.QueryEscape(CallerOf(ctx)))
+	}
+	if r.Method == http.MethodGet {
+		o.links.Accept(req)
+	}
+	return req, nil
+}
+
+// cancellingBody releases the context of its request when it is closed.
+type cancellingBody struct {
+	io.ReadCloser
+	cancel context.CancelFunc
+}
+
+func (b cancellingBody) Close() error {
+	defer b.cancel()
+	return b.ReadCloser.Close()
+}

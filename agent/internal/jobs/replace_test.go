@@ -1,0 +1,26 @@
+package jobs
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+func TestReplaceCommandOfInput(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		values []string
+		argv   []string
+		want   []string
+	}{
+		{"one value", nil, []string{"x", "{/.}", "{#}"}, []string{"x", "b", "5"}},
+		{"several values", []string{"a/b.c", "d e"}, []string{"{2}", "{1/}", "{}"}, []string{"d e", "b.c", "a/b.c", "d e"}},
+	} {
+		k := &tasks.Task{Kind: tasks.Function, Name: "f", InputText: "a/b.c", Origin: &tasks.Origin{Values: c.values}}
+		replaceCommand(k, 4, c.argv)
+		if k.Kind != tasks.Command || k.Name != "" || !slices.Equal(k.Argv, c.want) {
+			t.Errorf("%s: the task is %+v, want the command %q", c.name, k, c.want)
+		}
+	}
+}

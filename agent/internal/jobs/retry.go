@@ -1,0 +1,214 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"reflect"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// Retry is a request for a further round of a job. What it sets replaces that of the job.
+type Retry struct {
+	schema.RetryRequest
+	Provenance
+}
+
+// Retry runs the unsuccessful tasks of a job once more, or a schedule now. The job belongs to this agent or to the keepers.
+func (svc *Service) Retry(ctx context.Context, id tasks.ID, req Retry) (Answer[schema.Submitted], error) {
+	ctx = svc.withImages(ctx, tasks.Target{}, false)
+	if res, err := svc.retryAtKeepers(ctx, id, req, nil); res != nil || err != nil {
+		return decodeAnswer[schema.Submitted](res, err)
+	}
+
+	first, err := svc.retry(ctx, id, req)
+	return ownAnswer(first, req.explain(id, err))
+}
+
+// DryRetry is DryRun for a retry.
+func (svc *Service) DryRetry(ctx context.Context, id tasks.ID, req Retry) (Answer[schema.DryRun], error) {
+	ctx = svc.withImages(ctx, tasks.Target{}, true)
+	if res, err := svc.retryAtKeepers(ctx, id, req, url.Values{"dry_run": {"1"}}); res != nil || err != nil {
+		return decodeAnswer[schema.DryRun](res, err)
+	}
+
+	workers, err := svc.dryRetry(ctx, id, req)
+	return ownAnswer(workers, req.explain(id, err))
+}
+
+// explain gives the error for a round without tasks its code.
+func (r *Retry) explain(id tasks.ID, err error) error {
+	if r.RoundOnly && errors.Is(err, master.ErrNothingToRepeat) {
+		message := "the tasks of " + id.Short() + " have succeeded by now or are being repeated, so there is nothing to repeat"
+		return &schema.Error{Code: schema.CodeNothingToRepeat, Message: message, Status: http.StatusConflict}
+	}
+	return err
+}
+
+// LocateRetry returns the member pool if it keeps a job, or else nil. No other owner accepts the retries of other agents.
+func (svc *Service) LocateRetry(ctx context.Context, id tasks.ID) (*Remote, error) {
+	owners := svc.cfg.Owners()
+	if owners == nil || !owners.poolOwns(id) {
+		return nil, nil
+	}
+	return owners.Locate(ctx, id)
+}
+
+// retryAtKeepers sends a retry to the keepers, and returns their answer. It returns nil if they do not keep the job.
+func (svc *Service) retryAtKeepers(ctx context.Context, id tasks.ID, req Retry, query url.Values) (*http.Response, error) {
+	keepers, err := svc.LocateRetry(ctx, id)
+	if keepers == nil {
+		return nil, err
+	}
+
+	if req.Image != nil && len(req.Image.Variants) == 0 {
+		image, err := imagesOf(ctx).resolve(ctx, req.Image.Name)
+		if err != nil {
+			return nil, err
+		}
+		req.Image = schema.ImageSpecOf(image)
+	}
+
+	c := call{route: "POST /v1/tasks/{id}/retry", ref: Ref{ID: id, Rounds: req.RoundOnly}, query: query, header: req.header()}
+	if !reflect.DeepEqual(req.RetryRequest, schema.RetryRequest{RoundOnly: req.RoundOnly}) {
+		c.body = req.RetryRequest
+	}
+	return keepers.do(ctx, c)
+}
+
+func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none schema.Submitted, _ error) {
+	c, err := svc.changesOf(ctx, req)
+	if err != nil {
+		return none, err
+	}
+	if run, err := svc.runSchedule(ctx, id, c); run != nil || err != nil {
+		return accepted(run, err)
+	}
+
+	s, batch, err := svc.nextRound(ctx, id, c)
+	switch {
+	case err != nil:
+		return none, err
+	case batch == nil:
+		return accepted(svc.backend.Submit(ctx, s))
+	}
+
+	b, _, err := svc.backend.APIBatch(s.Target, s.Options, batch.Limit)
+	if err != nil {
+		return none, err
+	}
+
+	err = svc.addRepeated(ctx, b, batch, c)
+	return commit(b, submittedBatch(b, &s.Options), err)
+}
+
+func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none schema.DryRun, _ error) {
+	c, err := svc.changesOf(ctx, req)
+	if err != nil {
+		return none, err
+	}
+	s, batch, err := svc.nextRound(ctx, id, c)
+	if err != nil {
+		return none, err
+	}
+
+	if batch != nil { // its first task stands for all
+		s.Target.N = 0 // a batch stores 1, which a submission may not have together with names
+		for i, t := range batch.Tasks {
+			replaceCommand(&t, i, c.Argv)
+			s.Task = t
+			break
+		}
+
+		c.changeImage(&s.Task)
+		if err := (&converter{ctx: ctx, b: svc.backend}).image(&s.Task); err != nil {
+			return none, err
+		}
+	}
+	return svc.dryRun(ctx, s)
+}
+
+// nextRound returns the changed submission of a retry. For a batch, it returns the unchanged tasks too.
+func (svc *Service) nextRound(ctx context.Context, id tasks.ID, c *retryChanges) (s tasks.Submission, batch *master.Repetition, err error) {
+	batch, err = svc.backend.Unfinished(id)
+	switch {
+	case errors.Is(err, master.ErrNoSubmission):
+		s, err = svc.nextRun(ctx, id, c)
+		return s, nil, err
+	case err != nil:
+		return s, nil, svc.unknown(id, err)
+	case c.RoundOnly && batch.Options.Round == nil:
+		return s, nil, master.ErrNothingToRepeat
+	}
+
+	s = batch.Submission
+	s.Target = c.target.Apply(s.Target)
+	s.Options.Durable = true
+	s.Options.Detached = true
+	s.Options.Unmatched = true
+	s.Options.WaitWorkers = max(s.Options.WaitWorkers, tasks.DetachedWait)
+	err = c.changeBatchOptions(ctx, &s.Options)
+	return s, batch, err
+}
+
+// nextRun is nextRound for a job that is not a batch.
+func (svc *Service) nextRun(ctx context.Context, id tasks.ID, c *retryChanges) (tasks.Submission, error) {
+	s, err := svc.repeat(id, c.target)
+	if err != nil {
+		return s, err
+	}
+	if c.RoundOnly && s.Options.Round == nil {
+		return s, master.ErrNothingToRepeat
+	}
+	if err := svc.changeSubmission(ctx, &s, c); err != nil {
+		return s, err
+	}
+	if s.Task.StdinStream != "" {
+		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "its standard input was not kept; submit it again", Status: http.StatusConflict}
+	}
+	return s, nil
+}
+
+// repeat returns the submission for a retry of a job that is no batch.
+func (svc *Service) repeat(id tasks.ID, change *master.TargetChange) (s tasks.Submission, err error) {
+	if run, _ := svc.runOf(id); run != nil && change != nil {
+		s, err = run.Repeat(id, change)
+	} else {
+		s, err = svc.backend.Repeat(id)
+	}
+
+	switch {
+	case errors.Is(err, master.ErrNoSubmission):
+		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "this agent does not keep the submission of these tasks; for tasks of map, run: scagent map -resume-failed", Status: http.StatusConflict}
+	case errors.Is(err, tasks.ErrUnknown) && !strings.HasPrefix(svc.backend.Info().ID, id.Owner()):
+		return s, &schema.Error{Code: schema.CodeUnknownTask, Message: id.String() + " was submitted to node " + ownerName(svc.backend.APIMembers(), id) + "; repeat it there", Status: http.StatusNotFound}
+	}
+	return s, svc.unknown(id, err)
+}
+
+// filesGone explains the error about a missing input of a task that is to be repeated.
+func filesGone(err error) error {
+	if !errors.Is(err, blob.ErrNotFound) {
+		return err
+	}
+	return &schema.Error{Code: schema.CodeUnknownBlob, Message: "this agent does not have (any more) the files that were sent with it; submit it again", Status: http.StatusBadRequest}
+}
+
+// addRepeated adds the changed tasks of a retry to its batch.
+func (svc *Service) addRepeated(ctx context.Context, b schema.Batch, again *master.Repetition, c *retryChanges) error {
+	for index, t := range again.Tasks {
+		if err := svc.changeTask(ctx, &t, index, c); err != nil {
+			return filesGone(err)
+		}
+		if _, err := b.AddAt(ctx, index, &t); err != nil {
+			return err
+		}
+	}
+	return again.Err
+}

@@ -1,0 +1,154 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// retryChanges is a Retry whose files the backend has.
+type retryChanges struct {
+	Retry
+	target     *master.TargetChange // nil: the target stays
+	files      *replacedInputs      // nil: there are none for all tasks
+	setupFiles *replacedInputs      // nil: there are none
+}
+
+// changeImage gives a task the new image, if there is one.
+func (c *retryChanges) changeImage(t *tasks.Task) {
+	if c.Image != nil {
+		t.Image = c.Image.Image()
+	}
+}
+
+// changesOf checks and stores the files of a retry.
+func (svc *Service) changesOf(ctx context.Context, req Retry) (c *retryChanges, err error) {
+	c = &retryChanges{Retry: req}
+	if len(c.On) > 0 || c.Where != "" || len(c.Except) > 0 {
+		c.target = &master.TargetChange{On: c.On, Where: c.Where, Except: c.Except}
+	}
+	if c.files, err = newReplacedInputs(ctx, svc.backend, c.Files); err != nil {
+		return nil, err
+	}
+	c.setupFiles, err = newReplacedInputs(ctx, svc.backend, c.SetupFiles)
+	return c, err
+}
+
+// changeSubmission applies the changes of a retry to the task and the options of a submission.
+func (svc *Service) changeSubmission(ctx context.Context, s *tasks.Submission, c *retryChanges) (err error) {
+	if len(c.TaskFiles) > 0 {
+		return schema.BadRequest("task_files are for the tasks of a batch; use files")
+	}
+
+	s.Task.Inputs = slices.Clone(s.Task.Inputs) // a schedule keeps its own
+	c.changeImage(&s.Task)
+	if err := c.applyShared(&s.Task); err != nil {
+		return filesGone(err)
+	}
+	if err := (&converter{ctx: ctx, b: svc.backend}).settle(&s.Task); err != nil {
+		return filesGone(err)
+	}
+
+	if c.Argv != nil {
+		if s.Task.Kind != tasks.Command && s.Task.Kind != tasks.Git {
+			return schema.BadRequest("argv is for commands, and the task is of kind %s", s.Task.Kind)
+		}
+		s.Task.Argv = c.Argv
+		s.Task.Shell = ""
+	}
+	s.Task.By = schema.UserOf(ctx)
+
+	s.Options.Detached = true
+	s.Options.Owner = retryOwner(ctx, &s.Options)
+	c.addTo(&s.Options)
+	s.Options, err = c.Options.Apply(s.Options)
+	return err
+}
+
+// changeBatchOptions applies the changes of a retry to the options of a batch.
+func (c *retryChanges) changeBatchOptions(ctx context.Context, o *tasks.Options) (err error) {
+	o.Owner = retryOwner(ctx, o)
+	c.addTo(o)
+	if c.Argv != nil {
+		o.Command = (&tasks.Task{Kind: tasks.Command, Argv: c.Argv}).TypedLine()
+	}
+	*o, err = c.Options.Apply(*o)
+	return err
+}
+
+// retryOwner returns the owner of a retry. A job keeps its owner, also if another user retries it.
+func retryOwner(ctx context.Context, job *tasks.Options) string {
+	return cmp.Or(job.Owner, CallerOf(ctx))
+}
+
+// changeTask applies the changes of a retry to a task of a batch.
+func (svc *Service) changeTask(ctx context.Context, t *tasks.Task, index uint32, c *retryChanges) error {
+	replaceCommand(t, index, c.Argv)
+	c.changeImage(t)
+	t.By = schema.UserOf(ctx)
+	if t.Origin != nil && (len(c.On) > 0 || c.Where != "") {
+		t.Origin.On = ""
+	}
+
+	own, err := newReplacedInputs(ctx, svc.backend, c.TaskFiles[index])
+	if err != nil {
+		return err
+	}
+	if err := c.applyShared(t); err != nil {
+		return err
+	}
+	if err := own.apply(t); err != nil {
+		return err
+	}
+	return (&converter{ctx: ctx, b: svc.backend}).settle(t)
+}
+
+// inputOf returns the input of a task of a batch, and the names of its values.
+func inputOf(t *tasks.Task, index uint32) (in *replacement.Input, names []string) {
+	origin := cmp.Or(t.Origin, &tasks.Origin{})
+	in = &replacement.Input{Text: t.InputText, Seq: cmp.Or(origin.Seq, int(index)+1), Values: origin.Values}
+	if in.Values != nil {
+		in.Text = strings.Join(in.Values, "\t")
+	}
+	in.Columns = each(replacement.AllValues(in), func(v string) []string { return []string{v} })
+	return in, origin.Names
+}
+
+// replaceCommand gives the task of an input another command, in which replacement strings stand for the input.
+// Without argv the task keeps its command.
+func replaceCommand(t *tasks.Task, index uint32, argv []string) {
+	if argv == nil {
+		return
+	}
+
+	in, names := inputOf(t, index)
+	if t.Kind != tasks.Git { // its command has a repository
+		t.Kind = tasks.Command
+	}
+	t.Shell = ""
+	t.Name = ""
+	t.Source = ""
+	t.Argv = nil
+	t.Args = nil
+	t.Content = nil
+
+	takesInput := t.Origin != nil && t.Origin.Separate
+	r := replacement.Parser{Left: "{", Right: "}", Width: math.MaxInt, Names: names}
+	for _, s := range argv {
+		word := r.Parse(s)
+		takesInput = takesInput || word.HasReplacement()
+		t.Argv = append(t.Argv, word.Arguments(in)...)
+	}
+	if !takesInput {
+		t.Argv = append(t.Argv, replacement.AllValues(in)...)
+	}
+
+	t.UsesSlot = t.UsesSlot || slices.ContainsFunc(argv, func(s string) bool { return strings.Contains(s, tasks.SlotMark) })
+}

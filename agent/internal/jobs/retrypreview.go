@@ -1,0 +1,185 @@
+package jobs
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// maxSentFiles limits RetryPreview.Files and RetryPreview.Checkpoint.
+const maxSentFiles = 10_000
+
+// PreviewRetry describes the tasks that Retry would run, for a batch optionally with their inputs.
+func (svc *Service) PreviewRetry(ctx context.Context, id tasks.ID, withInputs bool) (schema.RetryPreview, error) {
+	keepers, err := svc.LocateRetry(ctx, id)
+	if err != nil {
+		return schema.RetryPreview{}, err
+	}
+	if keepers == nil {
+		return svc.previewRetry(id, withInputs)
+	}
+
+	c := call{route: "GET /v1/tasks/{id}/retry", ref: Ref{ID: id}, query: url.Values{"inputs": {strconv.FormatBool(withInputs)}}}
+	preview, err := decodeAnswer[schema.RetryPreview](keepers.do(ctx, c))
+	return preview.Value, err
+}
+
+func (svc *Service) previewRetry(id tasks.ID, withInputs bool) (none schema.RetryPreview, _ error) {
+	again, err := svc.backend.Unfinished(id)
+	if errors.Is(err, master.ErrNoSubmission) {
+		return svc.previewRun(id)
+	}
+	if errors.Is(err, master.ErrNothingToRepeat) && !withInputs {
+		if run, _ := svc.runOf(id); run != nil && run.Every() != "" { // no task of a schedule fails, but a retry runs it
+			return schema.RetryPreview{Files: []schema.SentFile{}, Packing: run.Options.Packing}, nil
+		}
+	}
+	if err != nil {
+		return none, svc.unknown(id, err)
+	}
+
+	preview := schema.RetryPreview{Packing: again.Options.Packing}
+	sent := newSentFiles(svc.backend, again.Options.Sources)
+	for index, t := range again.Tasks {
+		if err := sent.addTask(&t); err != nil {
+			return none, filesGone(err)
+		}
+		preview.Checkpoint = appendCheckpointPaths(preview.Checkpoint, &t)
+		if withInputs {
+			preview.Inputs = append(preview.Inputs, retryInputOf(&t, index))
+		}
+	}
+	preview.Files = sent.list
+	return preview, again.Err
+}
+
+// previewRun is previewRetry for a job that is not a batch.
+func (svc *Service) previewRun(id tasks.ID) (none schema.RetryPreview, _ error) {
+	s, err := svc.repeat(id, nil)
+	if err != nil {
+		return none, err
+	}
+
+	sent := newSentFiles(svc.backend, s.Options.Sources)
+	err = sent.addTask(&s.Task)
+	preview := schema.RetryPreview{Files: sent.list, Packing: s.Options.Packing, Checkpoint: appendCheckpointPaths(nil, &s.Task)}
+	return preview, filesGone(err)
+}
+
+// appendCheckpointPaths appends the paths of the checkpoint of t that the list lacks.
+func appendCheckpointPaths(list []string, t *tasks.Task) []string {
+	if t.Checkpoint == nil || len(list) >= maxSentFiles {
+		return list
+	}
+
+	for _, path := range t.Checkpoint.Paths {
+		if !slices.Contains(list, path) {
+			list = append(list, path)
+		}
+	}
+	return list
+}
+
+// retryInputOf returns the input of a task of a batch.
+func retryInputOf(t *tasks.Task, index uint32) schema.RetryInput {
+	in, names := inputOf(t, index)
+	return schema.RetryInput{Index: index, Seq: in.Seq, Values: replacement.AllValues(in), Names: names}
+}
+
+// sentFiles collects the regular files of tasks.
+type sentFiles struct {
+	b       Backend
+	sources tasks.Sources
+	list    []schema.SentFile
+	index   map[string]int  // in the list, by name
+	trees   map[string]bool // that were read, by their bytes or their hash
+}
+
+func newSentFiles(b Backend, sources string) *sentFiles {
+	return &sentFiles{b: b, sources: tasks.ParseSources(sources), list: []schema.SentFile{}, index: map[string]int{}, trees: map[string]bool{}}
+}
+
+// addTask adds the files of a task.
+func (s *sentFiles) addTask(t *tasks.Task) error {
+	if t.Kind == tasks.File {
+		s.addContent(t.Name, t.Content)
+	}
+	if err := s.addFiles(t.Inputs, t.Tree); err != nil || t.Setup == nil {
+		return err
+	}
+	return s.addFiles(t.Setup.Inputs, t.Setup.Tree)
+}
+
+// addFiles adds the files of a task or a setup.
+func (s *sentFiles) addFiles(inputs []tasks.Input, packed *tasks.Content) error {
+	for i := range inputs {
+		if in := &inputs[i]; fs.FileMode(in.Mode).IsRegular() {
+			s.addContent(in.Name, &in.Content)
+		}
+	}
+
+	if packed == nil || len(s.sources) == 0 || len(s.list) == maxSentFiles {
+		return nil
+	}
+	key := packed.Blob + string(packed.Inline)
+	if s.trees[key] {
+		return nil
+	}
+	s.trees[key] = true
+	return eachTreeEntry(s.b, packed, s.addEntry)
+}
+
+// addContent adds a file that travels by itself.
+func (s *sentFiles) addContent(name string, c *tasks.Content) {
+	hash := c.Blob
+	if hash == "" {
+		sum := sha256.Sum256(c.Inline)
+		hash = hex.EncodeToString(sum[:])
+	}
+	s.add(name, c.Len(), hash)
+}
+
+// addEntry adds a file whose content is in a tree.
+func (s *sentFiles) addEntry(e *tree.Entry, r *tree.Reader) error {
+	defer s.markInTree(e.Name) // also a large file, which has travelled apart
+
+	hasContent := e.Mode.IsRegular() && e.Same == "" && !e.Apart
+	if !hasContent || len(s.list) == maxSentFiles {
+		return nil
+	}
+
+	sum := sha256.New()
+	if _, err := io.Copy(sum, r.File(e)); err != nil {
+		return err
+	}
+	s.add(e.Name, e.Size, hex.EncodeToString(sum.Sum(nil)))
+	return nil
+}
+
+func (s *sentFiles) markInTree(name string) {
+	if i, listed := s.index[name]; listed {
+		s.list[i].InTree = true
+	}
+}
+
+func (s *sentFiles) add(name string, size int64, hash string) {
+	path := s.sources.PathOf(name)
+	if _, listed := s.index[name]; listed || path == "" || len(s.list) == maxSentFiles {
+		return
+	}
+
+	s.index[name] = len(s.list)
+	s.list = append(s.list, schema.SentFile{Name: name, Path: path, Size: size, SHA256: hash})
+}

@@ -1,0 +1,147 @@
+package jobs
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// applyShared gives a task the setup and the files that a retry has for all tasks.
+func (c *retryChanges) applyShared(t *tasks.Task) error {
+	if t.Setup != nil {
+		own := *t.Setup // a schedule keeps its own
+		own.Inputs = slices.Clone(own.Inputs)
+		t.Setup = &own
+	}
+
+	if c.Setup != "" {
+		if t.Setup == nil {
+			t.Setup = &tasks.Setup{}
+		}
+		t.Setup.Line = c.Setup
+	}
+
+	if err := c.files.applyWithSetup(t); err != nil {
+		return err
+	}
+	return c.setupFiles.applyToSetup(t)
+}
+
+// applyToSetup gives the setup of a task the new inputs. r may be nil.
+func (r *replacedInputs) applyToSetup(t *tasks.Task) error {
+	if r == nil {
+		return nil
+	}
+	if t.Setup == nil {
+		return schema.BadRequest("the job has no setup that could read these files; give it one with -setup, or send them with -in")
+	}
+
+	t.Setup.Apart = true
+	t.Setup.WithoutCommit = t.Kind == tasks.Git
+	if r.removal == nil {
+		r.removal = r.with(tasks.Task{})
+	}
+	return dividedInputs{setup: r, task: r.removal}.apply(t)
+}
+
+// applyWithSetup is apply for a task whose setup may have files of its own. A new input goes to the setup if that has
+// its name or its directory. r may be nil.
+func (r *replacedInputs) applyWithSetup(t *tasks.Task) error {
+	if r == nil || t.Setup == nil || !t.Setup.Apart {
+		return r.apply(t)
+	}
+
+	key := t.Name + "\x00" + filesKey(t.Setup)
+	parts, known := r.divided[key]
+	if !known {
+		var err error
+		if parts, err = r.divide(t.Setup, t.Name); err != nil {
+			return err
+		}
+		r.divided[key] = parts
+	}
+	return parts.apply(t)
+}
+
+// dividedInputs are new inputs in two parts. Both parts remove the old files of all new names, so that no old file of
+// the task hides a new one of its setup.
+type dividedInputs struct{ setup, task *replacedInputs }
+
+func (d dividedInputs) apply(t *tasks.Task) error {
+	files := tasks.Task{Inputs: t.Setup.Inputs, Tree: t.Setup.Tree}
+	if err := d.setup.apply(&files); err != nil {
+		return err
+	}
+	t.Setup.Inputs = files.Inputs
+	t.Setup.Tree = files.Tree
+
+	return d.task.apply(t)
+}
+
+// filesKey returns a text that is equal for setups whose files have the same names.
+func filesKey(s *tasks.Setup) string {
+	parts := each(s.Inputs, func(in tasks.Input) string { return in.Name })
+	if s.Tree != nil {
+		parts = append(parts, "", s.Tree.Blob+string(s.Tree.Inline))
+	}
+	return strings.Join(parts, "\x00")
+}
+
+// divide separates the inputs that belong to a setup from the others. script is the name of the file that the task runs, or empty.
+func (r *replacedInputs) divide(s *tasks.Setup, script string) (d dividedInputs, err error) {
+	has := map[string]bool{}
+	for _, in := range s.Inputs {
+		has[path.Clean(in.Name)] = true
+	}
+	err = eachTreeEntry(r.b, s.Tree, func(e *tree.Entry, _ *tree.Reader) error {
+		has[e.Name] = true
+		return nil
+	})
+	if err != nil {
+		return d, err
+	}
+
+	belongs := func(name string) bool {
+		if name == script {
+			return false
+		}
+		for name = path.Clean(name); !has[name]; name = path.Dir(name) {
+			if name == path.Dir(name) {
+				return false
+			}
+		}
+		return true
+	}
+
+	if d.setup, err = r.only(belongs); err != nil {
+		return d, err
+	}
+	d.task, err = r.only(func(name string) bool { return !belongs(name) })
+	return d, err
+}
+
+// only returns r without the new inputs whose names are not selected.
+func (r *replacedInputs) only(selected func(name string) bool) (*replacedInputs, error) {
+	files := tasks.Task{Inputs: slices.DeleteFunc(slices.Clone(r.files.Inputs), func(in tasks.Input) bool { return !selected(in.Name) })}
+
+	hasEntries := false
+	err := eachTreeEntry(r.b, r.files.Tree, func(e *tree.Entry, _ *tree.Reader) error {
+		hasEntries = hasEntries || selected(e.Name)
+		return nil
+	})
+	if err != nil || !hasEntries {
+		return r.with(files), err
+	}
+
+	files.Tree, err = r.storeTree(func(w *tree.Writer) error { return r.copyTree(w, r.files.Tree, selected) })
+	return r.with(files), err
+}
+
+// with returns inputs that remove the same old files as r, and add others.
+func (r *replacedInputs) with(files tasks.Task) *replacedInputs {
+	return &replacedInputs{ctx: r.ctx, b: r.b, files: files, isDir: r.isDir, merged: map[string]*tasks.Content{}}
+}

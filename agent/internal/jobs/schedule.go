@@ -1,0 +1,122 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+)
+
+// findSchedule returns the schedule that an id stands for, or nil. That is the id of its run, or of its only task.
+func (svc *Service) findSchedule(id tasks.ID, s *schema.RunSummary) *master.Run {
+	if s.Queued+s.Cancelled != s.Count { // the tasks of a schedule never run
+		return nil
+	}
+
+	run, err := svc.backend.Run(s.Run)
+	if err != nil || run.Every() == "" { // the run of an ephemeral task is unknown
+		return nil
+	}
+	if id != s.Run && run.FromInputs() {
+		return nil
+	}
+	return run
+}
+
+// describeStart adds the fields of schedules, and of other jobs that have waited, to the overview for an id.
+func (svc *Service) describeStart(id tasks.ID, o *schema.RunOverview) (err error) {
+	schedule := svc.findSchedule(id, &o.RunSummary)
+	if schedule == nil {
+		if o.Several {
+			err = svc.addWorkersWithoutTask(o.Run, o)
+		}
+		return err
+	}
+
+	last, err := schedule.LastRun()
+	if err != nil {
+		return svc.unknown(id, err)
+	}
+	o.Schedule = &schema.Schedule{Every: schedule.Every(), LastRun: last}
+
+	if !last.IsZero() && schedule.Several() && !schedule.FromInputs() {
+		err = svc.addWorkersWithoutTask(last, o)
+	}
+	return err
+}
+
+// addWorkersWithoutTask adds the workers that were absent or left out when a run started. A run that was removed has none.
+func (svc *Service) addWorkersWithoutTask(id tasks.ID, o *schema.RunOverview) error {
+	run, err := svc.backend.Run(id)
+	if err != nil {
+		return ignoreUnknown(err)
+	}
+
+	missing, start, err := run.MissingAtStart()
+	if err != nil {
+		return ignoreUnknown(err)
+	}
+	o.Missing = each(missing, func(a master.Missing) schema.MissingWorker { return missingWorker(a, a.Before(start)) })
+
+	o.LeftOut, err = run.LeftOutAtStart()
+	return ignoreUnknown(err)
+}
+
+func ignoreUnknown(err error) error {
+	if errors.Is(err, tasks.ErrUnknown) {
+		return nil
+	}
+	return err
+}
+
+func missingWorker(a master.Missing, text string) schema.MissingWorker {
+	status := "failed"
+	if a.Left {
+		status = "left"
+	}
+	return schema.MissingWorker{ID: a.ID, Name: a.Name, Status: status, Since: schema.Time{Time: a.At}, Text: tasks.Clean(text)}
+}
+
+// runSchedule runs a schedule now. It returns nil for a cancelled schedule and for other jobs.
+func (svc *Service) runSchedule(ctx context.Context, id tasks.ID, c *retryChanges) (*master.Run, error) {
+	s, _, err := svc.backend.Overview(id)
+	if err != nil {
+		return nil, nil // the caller meets the same error, and explains it
+	}
+
+	summary := summaryOf(s)
+	schedule := svc.findSchedule(id, &summary)
+	if schedule == nil {
+		return nil, nil
+	}
+
+	run, err := schedule.RunNow(ctx, svc.scheduleChanges(ctx, schedule, c))
+	switch {
+	case errors.Is(err, master.ErrNoSchedule):
+		return nil, nil
+	case errors.Is(err, master.ErrNotNow):
+		return nil, &schema.Error{Code: schema.CodeNotRepeatable, Message: err.Error(), Status: http.StatusConflict}
+	case err != nil:
+		return nil, err
+	}
+	return run, nil
+}
+
+// scheduleChanges returns how the run that a user asks for differs from its schedule.
+func (svc *Service) scheduleChanges(ctx context.Context, schedule *master.Run, c *retryChanges) master.Changes {
+	changeRun := func(s *tasks.Submission) error {
+		s.Target = c.target.Apply(s.Target)
+		if schedule.FromInputs() {
+			return c.changeBatchOptions(ctx, &s.Options)
+		}
+		return svc.changeSubmission(ctx, s, c)
+	}
+
+	changeInput := func(index uint32, t *tasks.Task) error {
+		return filesGone(svc.changeTask(ctx, t, index, c))
+	}
+	return master.Changes{Run: changeRun, Input: changeInput}
+}

@@ -1,0 +1,79 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// MaxTaskBytes limits the JSON of a submission, of a retry, and of one task of a batch.
+const MaxTaskBytes = 16 << 20
+
+// Config connects a Service to the pool. With the zero Config it knows only the jobs of its Backend.
+type Config struct {
+	// Locate returns the owner of a job, or nil for this agent; see Owners.Locate. Default: nil for each job.
+	Locate func(ctx context.Context, id tasks.ID) (*Remote, error)
+	// Owners returns the way to the keepers, or nil. Default: all new jobs stay with this agent.
+	Owners func() *Owners
+	// Layers returns the store in whose cache the layers of images stay, or nil. Default: they are ordinary blobs.
+	Layers func() *blob.Store
+	// ResolveImage fetches an image that a task names by a reference. Default: such a task is rejected.
+	ResolveImage schema.ImageResolver
+}
+
+// Service has the operations on jobs. It has no state of its own, and is safe for concurrent use. The context of an
+// operation names its caller, see WithCaller.
+type Service struct {
+	backend Backend
+	cfg     Config
+}
+
+// New returns the service of an agent.
+func New(backend Backend, cfg Config) *Service {
+	if cfg.Locate == nil {
+		cfg.Locate = func(context.Context, tasks.ID) (*Remote, error) { return nil, nil }
+	}
+	if cfg.Owners == nil {
+		cfg.Owners = func() *Owners { return nil }
+	}
+	if cfg.Layers == nil {
+		cfg.Layers = func() *blob.Store { return nil }
+	}
+	return &Service{backend: backend, cfg: cfg}
+}
+
+// Ref names the subject of an operation.
+type Ref struct {
+	ID tasks.ID // of a run or a task
+	// Rounds lets the ids of a first run stand for its retries too.
+	Rounds bool
+}
+
+// Job returns the Ref of a job with all its rounds, or of one task of that job.
+func Job(id tasks.ID) Ref { return Ref{ID: id, Rounds: true} }
+
+// atOwner runs an operation where a job is kept. It calls here for a job of this agent, and sends c to any other owner.
+func atOwner[T any](ctx context.Context, svc *Service, c call, here func() (T, error)) (none T, _ error) {
+	owner, err := svc.cfg.Locate(ctx, c.ref.ID)
+	if err != nil {
+		return none, err
+	}
+	if owner == nil {
+		return here()
+	}
+
+	answer, err := decodeAnswer[T](owner.do(ctx, c))
+	return answer.Value, err
+}
+
+// unknown replaces tasks.ErrUnknown by an error that names the id.
+func (svc *Service) unknown(id tasks.ID, err error) error {
+	if !errors.Is(err, tasks.ErrUnknown) {
+		return err
+	}
+	return &schema.Error{Code: schema.CodeUnknownTask, Message: "no task or run " + id.String() + " is known to the agent of node " + ownerName(svc.backend.APIMembers(), id) + ", which forgets the oldest", Status: http.StatusNotFound}
+}

@@ -1,0 +1,125 @@
+package jobs
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"path/filepath"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/original"
+)
+
+// Submission is a request for a job. The agent must have the contents that its task names by their hashes.
+type Submission struct {
+	schema.SubmitRequest
+	Provenance
+	Notices bool // a follower gets messages for people too
+
+	parsed bool // ParseSubmission has made the task, so the service may change it
+}
+
+// ParseSubmission parses the JSON of a schema.SubmitRequest.
+func ParseSubmission(ctx context.Context, body []byte) (s Submission, err error) {
+	isOriginal := false
+	if senderOf(ctx) == nil { // another node must not name files of this host
+		s.SubmitRequest, isOriginal, err = originalRequest(body)
+	}
+	if !isOriginal && err == nil {
+		s.SubmitRequest, err = schema.ParseRequest(body)
+	}
+
+	s.parsed = true
+	return s, err
+}
+
+// task returns a task that the service may change. The task of a Go caller is copied through its JSON, so that it means
+// the same for this agent as for the keepers.
+func (s *Submission) task() (tasks.Task, error) {
+	if s.parsed {
+		return s.Task.Task, nil
+	}
+
+	text, err := json.Marshal(s.Task)
+	if err != nil {
+		return tasks.Task{}, schema.BadTask("%v", err)
+	}
+	copied, err := schema.ParseBatchTask(text)
+	return copied.Task, err
+}
+
+// header returns the parts of a submission that travel as headers.
+func (s *Submission) header() http.Header {
+	header := s.Provenance.header()
+	if s.Wait > 0 {
+		header.Set(schema.WaitHeader, s.Wait.String())
+	}
+	if s.Unmatched {
+		header.Set(schema.UnmatchedHeader, "1")
+	}
+	if s.Notices {
+		header.Set(schema.NoticesHeader, "1")
+	}
+	return header
+}
+
+// Provenance says where the files of a job come from. Its fields are those of tasks.Options.
+type Provenance struct{ Sources, Packing string }
+
+// addTo adds the sources to those of a job, and replaces its packing unless the new one is missing or too long.
+func (p Provenance) addTo(o *tasks.Options) {
+	sources := tasks.ParseSources(o.Sources)
+	maps.Copy(sources, tasks.ParseSources(p.Sources))
+	o.Sources = sources.String()
+
+	if p.Packing != "" && len(p.Packing) <= tasks.MaxPackingBytes {
+		o.Packing = p.Packing
+	}
+}
+
+func (p Provenance) header() http.Header {
+	return http.Header{schema.SourcesHeader: {p.Sources}, schema.PackingHeader: {p.Packing}}
+}
+
+// parseOptions returns the options of a new job, with its submitter. ctx is that of the request.
+func parseOptions(ctx context.Context, o *schema.OptionsSpec) (tasks.Options, error) {
+	opt, err := o.Options()
+	opt.Owner = CallerOf(ctx)
+	if s := senderOf(ctx); s != nil {
+		opt.From = s.node
+	}
+	return opt, err
+}
+
+// originalRequest parses a request whose task is a task object of strongloop/supercluster; is reports
+// whether it is one. The agent reads a file that the object names, so the name must be absolute.
+func originalRequest(body []byte) (r schema.SubmitRequest, is bool, err error) {
+	var form map[string]json.RawMessage
+	err = json.Unmarshal(body, &form)
+	if err != nil || !original.Is(form["task"]) {
+		return r, false, nil
+	}
+
+	var rest struct {
+		Task    json.RawMessage    `json:"task"`
+		Target  tasks.Target       `json:"target"`
+		Options schema.OptionsSpec `json:"options"`
+	}
+	if err := schema.Unmarshal(body, &rest, "task"); err != nil {
+		return r, true, err
+	}
+
+	r.Target = rest.Target
+	r.Options = rest.Options
+	r.Task.Task, err = original.Task(rest.Task, func(name string) (tasks.Content, error) {
+		if !filepath.IsAbs(name) {
+			return tasks.Content{}, fmt.Errorf("fileName is %.200q; want an absolute path here", name)
+		}
+		b, err := original.ReadFile(name, MaxTaskBytes)
+		return tasks.Content{Inline: b}, err
+	})
+	return r, true, err
+}

@@ -1,0 +1,170 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+)
+
+// Submit submits a job that does not depend on the caller. The keepers get it if the pool has any.
+func (svc *Service) Submit(ctx context.Context, req Submission) (none Answer[schema.Submitted], _ error) {
+	s, err := svc.prepare(ctx, &req, false)
+	if err != nil {
+		return none, err
+	}
+
+	if res, err := svc.offerToKeepers(ctx, &req, &s, nil); res != nil || err != nil {
+		return decodeAnswer[schema.Submitted](res, err)
+	}
+	return ownAnswer(accepted(svc.backend.Submit(ctx, s)))
+}
+
+// SubmitFollowed submits a job, and returns all its events.
+func (svc *Service) SubmitFollowed(ctx context.Context, req Submission) (*Events, error) {
+	s, err := svc.prepare(ctx, &req, false)
+	if err != nil {
+		return nil, err
+	}
+
+	if req.Options.Key != "" { // a key applies to the whole pool
+		if res, err := svc.offerToKeepers(ctx, &req, &s, url.Values{"follow": {"1"}}); res != nil || err != nil {
+			return receiveEvents(res, err)
+		}
+	}
+
+	s.Options.Detached = false
+	s.Options.Unmatched = false
+	run, f, err := svc.backend.SubmitFollowed(ctx, s)
+	first, err := accepted(run, err)
+	if err != nil {
+		if f != nil {
+			f.Close()
+		}
+		return nil, err
+	}
+
+	if first.Duplicate && first.Run != run.ID() {
+		f.Close()
+		return svc.followDuplicate(first)
+	}
+	if req.Notices {
+		f.Notify()
+	}
+	return &Events{Submitted: first, source: ownEvents{follower: f}}, nil
+}
+
+// DryRun reports for each worker whether it would get the task of a submission, and why.
+func (svc *Service) DryRun(ctx context.Context, req Submission) (schema.DryRun, error) {
+	s, err := svc.prepare(ctx, &req, true)
+	if err != nil {
+		return schema.DryRun{}, err
+	}
+	return svc.dryRun(ctx, s)
+}
+
+// prepare checks a request, and returns it as a detached submission. It resolves the image, and stores the contents that
+// are too large to travel inside the task.
+func (svc *Service) prepare(ctx context.Context, req *Submission, dryRun bool) (s tasks.Submission, err error) {
+	if s.Task, err = req.task(); err != nil {
+		return s, err
+	}
+	if s.Options, err = parseOptions(ctx, &req.Options); err != nil {
+		return s, err
+	}
+	s.Target = req.Target
+
+	c := &converter{ctx: svc.withImages(ctx, s.Target, dryRun), b: svc.backend}
+	if err := c.settle(&s.Task); err != nil {
+		return s, err
+	}
+	if err := s.Validate(); err != nil {
+		return s, err
+	}
+
+	s.Task.By = schema.UserOf(ctx)
+	s.WaitAtMost = req.Wait
+	s.Options.Detached = true
+	s.Options.Unmatched = req.Unmatched
+	req.addTo(&s.Options)
+	return s, nil
+}
+
+// offerToKeepers sends a prepared submission to the keepers, and returns their answer. It returns nil if the job stays here.
+func (svc *Service) offerToKeepers(ctx context.Context, req *Submission, s *tasks.Submission, query url.Values) (*http.Response, error) {
+	if s.Options.Ephemeral || s.Task.StdinStream != "" { // it cannot be stored
+		return nil, nil
+	}
+
+	owners := svc.cfg.Owners()
+	pool, err := owners.poolFor(ctx, &req.Options)
+	if pool == "" || err != nil {
+		return nil, err
+	}
+
+	c := call{route: "POST /v1/tasks", query: query, header: req.header()}
+	return owners.submitToPool(ctx, pool, c, jsonBody(schema.SubmitBody(s, req.Options)))
+}
+
+// accepted returns the answer to a submission. A job with the same key is no error.
+func accepted(run *master.Run, err error) (s schema.Submitted, _ error) {
+	if run == nil {
+		return s, err
+	}
+
+	unmatched := run.Unmatched()
+	duplicate := errors.Is(err, tasks.ErrDuplicate)
+	if duplicate { // the first id stands for the job
+		if run, err = run.FirstRun(); err != nil {
+			return s, err
+		}
+	}
+
+	s = submitted(run)
+	s.Duplicate = duplicate
+	s.Unmatched = unmatched
+	return s, nil
+}
+
+func submitted(run *master.Run) schema.Submitted {
+	var rs []tasks.Result
+	if !run.FromInputs() { // these can be millions
+		rs = run.Tasks()
+	}
+
+	s := schema.Submitted{Run: run.ID(), Several: run.Several(), From: run.Options.From, Tasks: make([]schema.SubmittedTask, len(rs))}
+	s.Schedule = run.Every() != ""
+	for i := range rs {
+		s.Tasks[i] = schema.SubmittedTask{ID: rs[i].ID, Worker: rs[i].Worker}
+	}
+
+	s.OlderWorkers = run.OlderWorkers()
+	s.JobSeveral = retriesSeveral(run)
+	s.Search = run.Options.Search() != nil
+	if s.Several {
+		s.LeftOut = run.LeftOut()
+	}
+	for _, a := range run.Missing() {
+		s.Missing = append(s.Missing, missingWorker(a, a.String()))
+	}
+	return s
+}
+
+func (svc *Service) dryRun(ctx context.Context, s tasks.Submission) (schema.DryRun, error) {
+	choices, err := svc.backend.DryRun(ctx, s)
+	if err != nil && !errors.Is(err, tasks.ErrNoMatch) {
+		return schema.DryRun{}, err
+	}
+
+	out := schema.DryRun{Workers: each(choices, func(c master.Choice) schema.DryRunWorker {
+		return schema.DryRunWorker{ID: c.Worker.ID, Name: c.Worker.Name, Takes: c.Takes, Why: c.Why}
+	})}
+	if err != nil {
+		out.Error = schema.ErrorOf(err)
+	}
+	return out, nil
+}
