@@ -15,8 +15,8 @@ import (
 // During an upgrade, a command is newer than the agent that it calls. An agent rejects each field, parameter and route
 // that it does not know. This file turns these errors into the option that the user gave, and the remedy.
 //
-// So a new option travels as a field or a parameter, never as a header or as a new value of an old field. Its line in
-// laterParts is all that it needs.
+// So a new option travels as a field or a parameter, never as a header or as a new value of an old field. It needs a line in
+// laterParts, unless it is one of JobOptions.
 
 // OldAgentError says that an agent is too old for what the command was asked to do.
 type OldAgentError struct {
@@ -73,7 +73,6 @@ var laterParts = map[string]OldAgentError{
 	"except":         {What: "-except of retry", Forwarded: true},
 	"files":          {What: "-in of retry", Forwarded: true},
 	"for_setup":      {What: "-setup", Forwarded: true},
-	"hedge":          {What: "-hedge", Forwarded: true},
 	"image":          {What: "-image", Forwarded: true},
 	"on":             {What: "-on of retry", Forwarded: true},
 	"outputs_always": {What: "-out-always", Forwarded: true},
@@ -127,12 +126,18 @@ func whatIsUnknown(rejected *api.Error, whole OldAgentError) (old OldAgentError,
 	return whole, lacksRoute
 }
 
-// optionOf returns the entry of laterParts for a field or parameter, or the zero value. A field such as setup_base64
+// optionOf returns the option of a field or parameter, or the zero value. A field such as setup_base64
 // belongs to the option of its stem.
 func optionOf(name string) OldAgentError {
 	for stem := name; stem != ""; stem = stem[:max(0, strings.LastIndex(stem, "_"))] {
 		if known, found := laterParts[stem]; found {
 			return known
+		}
+	}
+
+	for _, option := range JobOptions() {
+		if option.Field == name {
+			return OldAgentError{What: "-" + option.Flag, Forwarded: true}
 		}
 	}
 	return OldAgentError{}

@@ -197,7 +197,7 @@ func (o *mapOptions) checkInputs() error {
 		return errors.New("-lb and -json exclude each other")
 	case o.Detach && len(o.Flags.Given(followingFlags...)) > 0:
 		return fmt.Errorf("%s and %s exclude each other: the command prints only the id of the run", o.LastingFlag(), o.Flags.Given(followingFlags...)[0])
-	case o.Key != "" && !o.Detach:
+	case o.RunOptions.Key != "" && !o.Detach:
 		return errors.New("-key needs -detach, because a run that this command follows ends with it")
 	case o.DryRun && (o.JSON || o.JSONStream):
 		return errors.New("-dry-run and -json exclude each other")
@@ -231,7 +231,8 @@ func (o *mapOptions) countSlots(ctx context.Context, c *client.Client, t *tasks.
 	target.On = nil // a dry run would wait for each of these workers, and map needs only one
 	target.Force = false
 	options := o.batch().Options
-	options.WaitWorkersSeconds = submit.InSeconds(o.RunOptions.WaitWorkers) // a detached job would wait for days
+	wait := o.RunOptions.WaitWorkers.Seconds()
+	options.WaitWorkersSeconds = &wait // a detached job would wait for days
 	d, err := c.DryRun(ctx, api.SubmitRequest{Task: api.TaskSpec{Task: *t}, Target: target, Options: options})
 	if err == nil && d.Error != nil {
 		err = d.Error
@@ -260,19 +261,21 @@ func (o *mapOptions) keepsOutput() bool { return o.JSON && !o.JSONStream }
 func (o *mapOptions) batch() api.BatchRequest {
 	r := api.BatchRequest{Target: o.Target, Limit: o.limit(), Kept: o.keepsOutput()}
 	o.SetOptions(&r.Options)
-	r.Options.Hedge = o.RunOptions.Hedge
 
 	if len(o.JobInputs) > 0 {
-		r.Options.FilesOf = o.IDsOf(lists.Map(o.JobInputs, func(j submit.JobInput) string { return j.Job }))
-	}
-	if o.Pause > 0 {
-		r.Options.AtOnce = o.AtOnce
+		ids := o.IDsOf(lists.Map(o.JobInputs, func(j submit.JobInput) string { return j.Job }))
+		r.Options.FilesOf = &ids
 	}
 
-	if o.Detach {
-		r.Options.Halt = o.HaltText
-	} else {
-		r.ClientHalt = o.HaltText
+	// The -j of map is the limit of the batch. Only a pause needs it as an option too.
+	r.Options.AtOncePercent = 0
+	if o.Pause == 0 {
+		r.Options.AtOnce = 0
+	}
+
+	if !o.Detach {
+		r.ClientHalt = r.Options.Halt
+		r.Options.Halt = ""
 	}
 	return r
 }

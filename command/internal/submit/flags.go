@@ -64,7 +64,6 @@ type Options struct {
 	need tasks.Resources
 	startOptions
 	Halt        tasks.Halt
-	HaltText    string
 	Pause       time.Duration
 	AtOnce      int // tasks that may run at the same time; 0: no limit
 	AtOnceShare int // the same in percent of the slots for map, and of the workers for submit; 0: not given

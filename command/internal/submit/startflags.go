@@ -23,7 +23,7 @@ import (
 // startOptions say when a job of submit or map starts.
 type startOptions struct {
 	after, afterAny []string // ids, or their ends
-	at, every, Key  string
+	at, every       string
 	JobInputs       []JobInput
 	jobs            map[string]tasks.ID // by their text, see findJobs
 	awaited         map[string]bool     // after and afterAny, see waitsFor
@@ -52,7 +52,7 @@ func (o *Options) StartFlags(f *cmdflag.Set) {
 	f.Words(&o.afterAny, "after-any", "start when the tasks or runs `ID,…` have ended in any way (repeatable)")
 	f.Text(&o.at, "at", "start at `TIME|+DURATION`, such as 22:00, 2026-12-24T06:00 or +2h, in the time zone of this host. Implies -detach")
 	f.Text(&o.every, "every", "repeat the job at `DURATION|'CRON'`, such as 15m or '0 2 * * 1-5'. A time is skipped if the last run has not ended. Implies -detach")
-	f.Text(&o.Key, "key", "run the job once: if a job with the same `KEY` waits, runs or has succeeded, use that one and submit nothing")
+	f.Text(&o.RunOptions.Key, "key", "run the job once: if a job with the same `KEY` waits, runs or has succeeded, use that one and submit nothing")
 }
 
 // CheckStart checks the flags of startOptions. The agent checks times and ids.
@@ -118,15 +118,13 @@ func (o *Options) JobInputsOf(in *replacement.Input) []tasks.JobInput {
 }
 
 // IDsOf returns the ids of jobs, after findJobs.
-func (o *Options) IDsOf(jobs []string) *[]tasks.ID {
-	ids := lists.Map(jobs, func(job string) tasks.ID { return o.jobs[job] })
-	return &ids
+func (o *Options) IDsOf(jobs []string) []tasks.ID {
+	return lists.Map(jobs, func(job string) tasks.ID { return o.jobs[job] })
 }
 
 // PaceFlags defines -halt and -pause. what names the tasks.
 func (o *Options) PaceFlags(f *cmdflag.Set, what string) {
 	setHalt := func(s string) (err error) {
-		o.HaltText = s
 		o.Halt, err = tasks.ParseHalt(s)
 		return err
 	}

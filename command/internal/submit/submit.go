@@ -58,12 +58,6 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		if placesLost {
 			e.Note("the agent of this host is too old to store -out-dir; give that option to scagent fetch")
 		}
-
-		// Flags take precedence over the file of -task.
-		options := &req.Options
-		options.AtOnce = cmp.Or(o.AtOnce, options.AtOnce)
-		options.AtOncePercent = cmp.Or(o.AtOnceShare, options.AtOncePercent)
-		options.Halt = cmp.Or(o.HaltText, options.Halt)
 		return s.sendRequest(ctx, o, req)
 	})
 }

@@ -8,11 +8,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
-	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -26,11 +23,10 @@ func (o *Options) requestOfFile(stdin io.Reader, p *transfer.Packer) (*api.Submi
 		return nil, err
 	}
 
-	o.adoptOptions(&r.Options)
+	o.adoptOptions(r.Options)
 
 	t := &r.Task.Task
 	outputs := t.AllOutputs()
-	always := slices.Clone(t.OutputsAlways)
 	if o.Flags.IsSet("out-dir") && len(outputs)+len(o.Outputs) == 0 {
 		return nil, errOutDirAlone
 	}
@@ -52,7 +48,6 @@ func (o *Options) requestOfFile(stdin io.Reader, p *transfer.Packer) (*api.Submi
 
 	// These patterns are added only now, because the task has them already, and its file decides about pack_outputs.
 	o.Outputs = append(o.Outputs, outputs...)
-	o.always = append(o.always, always...)
 
 	r.Target = o.overrideTarget(r.Target, p.Note)
 	o.Target = r.Target
@@ -178,28 +173,4 @@ func (o *Options) remainingNames(names []string) []string {
 		}
 	}
 	return remaining
-}
-
-// adoptOptions copies the options of a task file that this command acts on, unless a flag overrides them. The agent rejects
-// invalid values.
-func (o *Options) adoptOptions(s *api.OptionsSpec) {
-	o.Detach = o.Detach || s.Every != "" // a schedule has no end to wait for
-
-	if halt, err := tasks.ParseHalt(s.Halt); err == nil && !o.Flags.IsSet("halt") {
-		o.Halt = halt
-	}
-	if !o.Flags.IsSet("retry") {
-		o.RunOptions.Retry = s.Retry
-	}
-	if s.GraceSeconds != nil && !o.Flags.IsSet("grace") {
-		o.RunOptions.Grace = fromSeconds(*s.GraceSeconds)
-	}
-	if s.WaitWorkersSeconds != nil && !o.Flags.IsSet("wait-workers") {
-		o.RunOptions.WaitWorkers = fromSeconds(*s.WaitWorkersSeconds)
-	}
-}
-
-// fromSeconds reverses InSeconds.
-func fromSeconds(seconds float64) time.Duration {
-	return time.Duration(min(max(seconds, 0), jobs.MaxWaitSeconds) * float64(time.Second))
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/scagent/scagent/command/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/original"
-	"github.com/scagent/scagent/tasks/syntax/calendar"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -97,6 +96,7 @@ func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) 
 		}
 	}
 	t.OutputsAlways = append(t.OutputsAlways, o.always...)
+	o.always = t.OutputsAlways // with those of a task file
 	t.PackOutputs = t.PackOutputs || len(o.Outputs) > 0
 
 	begun := time.Now()
@@ -128,49 +128,6 @@ func WithEnv(env, more map[string]string) map[string]string {
 	maps.Copy(all, env)
 	maps.Copy(all, more)
 	return all
-}
-
-// SetOptions sets the options that were given, after findJobs. The file of -task may have others.
-func (o *Options) SetOptions(s *api.OptionsSpec) {
-	given := &o.RunOptions
-	slots := max(0, given.Slots)
-
-	setters := map[string]func(){
-		"name":         func() { s.Name = given.Name },
-		"keep":         func() { s.Keep = o.keepAt },
-		"timeout":      func() { s.TimeoutSeconds = given.Timeout.Seconds() },
-		"attempts":     func() { s.Attempts = &given.Attempts },
-		"retry":        func() { s.Retry = given.Retry },
-		"retry-wait":   func() { s.RetryWaitSeconds = InSeconds(given.RetryWait) },
-		"priority":     func() { s.Priority = given.Priority },
-		"slots":        func() { s.Slots, s.AllSlots = &slots, given.Slots == tasks.AllSlots },
-		"need":         func() { s.Need = &o.need },
-		"wait-workers": func() { s.WaitWorkersSeconds = InSeconds(given.WaitWorkers) },
-		"give-up":      func() { s.GiveUpSeconds = InSeconds(given.GiveUp) },
-		"grace":        func() { s.GraceSeconds = InSeconds(given.Grace) },
-		"pause":        func() { s.PauseSeconds = o.Pause.Seconds() },
-		"after":        func() { s.After = o.IDsOf(o.after) },
-		"after-any":    func() { s.AfterAny = o.IDsOf(o.afterAny) },
-		"at":           func() { s.At, s.Zone = o.at, cmp.Or(s.Zone, calendar.LocalZone()) },
-		"every":        func() { s.Every, s.Zone = o.every, cmp.Or(s.Zone, calendar.LocalZone()) },
-		"key":          func() { s.Key = o.Key },
-		"expect":       func() { s.Expect, s.ExpectAll = given.Expect, given.ExpectAll },
-	}
-	for name, set := range setters {
-		if o.Flags.IsSet(name) {
-			set()
-		}
-	}
-
-	if o.Detach && s.WaitWorkersSeconds == nil {
-		s.WaitWorkersSeconds = InSeconds(tasks.DetachedWait)
-	}
-}
-
-// InSeconds returns a duration as options of the API have it.
-func InSeconds(d time.Duration) *float64 {
-	n := d.Seconds()
-	return &n
 }
 
 func rawArgs(args []string) []json.RawMessage {

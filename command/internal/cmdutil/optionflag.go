@@ -1,0 +1,43 @@
+package cmdutil
+
+import (
+	"reflect"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+)
+
+// JobOption links a field of api.OptionsSpec to the flag that sets it.
+type JobOption struct {
+	Index int    // of the field in the struct
+	Field string // its name in JSON
+	Flag  string // without the dash
+}
+
+// irregularFlags has the flags that are not named after their fields. Empty: the field has no flag of its own.
+var irregularFlags = map[string]string{
+	"all_slots":       "slots",
+	"at_once":         "j",
+	"at_once_percent": "j",
+	"expect_all":      "expect",
+	"ephemeral":       "",
+	"files_of":        "",
+	"zone":            "",
+}
+
+// JobOptions returns the options of a job that have flags. The names link them: -retry-wait sets retry_wait_seconds.
+func JobOptions() (options []JobOption) {
+	for i, f := range reflect.VisibleFields(reflect.TypeFor[api.OptionsSpec]()) {
+		field, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+
+		flag, isIrregular := irregularFlags[field]
+		if !isIrregular {
+			flag = strings.ReplaceAll(strings.TrimSuffix(field, "_seconds"), "_", "-")
+		}
+
+		if flag != "" {
+			options = append(options, JobOption{Index: i, Field: field, Flag: flag})
+		}
+	}
+	return options
+}
