@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestRetryWarnsOfInputThatCheckpointReplaces(t *testing.T) {
@@ -37,4 +38,87 @@ func TestRetryWarnsOfInputThatCheckpointReplaces(t *testing.T) {
 			})
 		})
 	}
+}
+
+// silence cuts the worker of r off, and waits until the others have noticed.
+func (p *savingPool) silence(r *trainer) {
+	p.Cut(r.node, submitter)
+	p.Cut(r.node, 5-r.node)
+	time.Sleep(time.Minute)
+}
+
+// heal ends all cuts, and waits until the workers have delivered their copies.
+func (p *savingPool) heal() {
+	p.Net.HealAll()
+	time.Sleep(3 * time.Minute)
+}
+
+func TestRetryContinuesFromCopyThatArrivesAfterEndOfTask(t *testing.T) {
+	type step func(p *savingPool, r *trainer, id string)
+	cancel := func(p *savingPool, _ *trainer, id string) { p.run(0, "cancel %s", id) }
+	succeed := func(_ *savingPool, r *trainer, _ string) { r.exit <- 0 }
+	save := func(_ *savingPool, r *trainer, _ string) {
+		r.save("late")
+		awaitCopy()
+	}
+	restartBoth := func(p *savingPool, r *trainer, _ string) {
+		p.Kill(r.node)
+		p.Kill(submitter)
+		p.Net.HealAll()
+		p.restartSubmitter()
+		p.Restart(p.t, r.node)
+	}
+
+	for name, c := range map[string]struct {
+		flags string
+		steps []step
+		want  string
+	}{
+		"give up":            {"-on n2 -give-up 30s", []step{save}, "last"},
+		"cancel":             {"-on n2", []step{cancel, save}, "last"},
+		"one attempt":        {"-attempts 1", nil, "last"},
+		"success is ignored": {"-on n2", []step{cancel, save, succeed}, "late"},
+		"restarts":           {"-on n2", []step{cancel, save, restartBoth}, "late"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+				id := p.detach(c.flags)
+				r := p.next("")
+				r.onStop <- func() { r.save("last") }
+				time.Sleep(time.Second)
+
+				p.silence(r)
+				for _, do := range c.steps {
+					do(p, r, id)
+				}
+				time.Sleep(15 * time.Minute)
+				if state := p.status(id).State; !state.Final() {
+					t.Fatalf("the task is %v, want it to have ended", state)
+				}
+
+				p.heal()
+				p.wantCopiesOn(r.node, 0)
+				p.run(0, "retry %s", id)
+				p.next(c.want)
+			})
+		})
+	}
+}
+
+func TestLateCopyIsDroppedAfterRetryHasSucceeded(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		id := p.detach("-attempts 1 -give-up 30s")
+		r := p.next("")
+		r.onStop <- func() { r.save("last") }
+		p.silence(r)
+		p.run(125, "wait %s", id)
+
+		p.run(0, "retry %s", id)
+		p.next("").exit <- 0
+		p.run(0, "wait %s", id)
+
+		p.heal()
+		p.wantCopiesOn(submitter, 0)
+		p.wantCopiesOn(r.node, 0)
+	})
 }

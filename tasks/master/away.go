@@ -106,6 +106,7 @@ func (w *worker) judgeAttempts() {
 func (a *attempt) timeOut() {
 	w := a.worker()
 	w.noteUnconfirmedStop()
+	a.expectLateCopies()
 
 	text := fmt.Sprintf("timed out after %v while its worker %q was not reachable", a.t.run.Options.Timeout, w.Info.Name)
 	a.endUnlessRivals(tasks.StateFailed, &tasks.Outcome{Code: tasks.Timeout, Text: text})

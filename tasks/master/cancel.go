@@ -55,6 +55,7 @@ func (a *attempt) stop(r tasks.StopReason) {
 		w.link.SendCancel(a.key(), r)
 	case w.away():
 		w.noteUnconfirmedStop()
+		a.expectLateCopies()
 		text := fmt.Sprintf("cancelled; its worker %q is not reachable, and may still run it", w.Info.Name)
 		a.endUnlessRivals(tasks.StateCancelled, &tasks.Outcome{Code: tasks.Cancelled, Text: text})
 	}

@@ -34,8 +34,8 @@ type jobCheckpoints struct {
 type checkpoint struct {
 	record.Checkpoint
 	durable   bool
-	problem   string                         // see tasks.SavedCheckpoint
-	transfers map[uint32]*checkpointTransfer // by the number of their attempt
+	problem   string                           // see tasks.SavedCheckpoint
+	transfers map[wire.Key]*checkpointTransfer // by their attempt
 }
 
 // of returns the checkpoint of t, and makes an empty one if there is none.
@@ -133,13 +133,22 @@ func (cs *checkpoints) retain(e *retainedItem) {
 	}
 }
 
-// awaitFetch reports whether r, which has ended, is detached and has left checkpoints. They are kept like its files.
+// awaitFetch reports whether r, which has ended, is detached and has or expects checkpoints. They are kept like its files.
 func (cs *checkpoints) awaitFetch(r *Run) bool {
 	job := cs.byJob[r.id]
 	if round := r.Options.Round; round != nil {
 		job = cs.byJob[round.Job]
 	}
-	return r.Options.Detached && job != nil && job.bytes > 0
+	return r.Options.Detached && job != nil && (job.bytes > 0 || job.expectsLateCopies())
+}
+
+func (job *jobCheckpoints) expectsLateCopies() bool {
+	for _, c := range job.byPosition {
+		if len(c.LateWorkers) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // inherit gives t, which enters the memory, the checkpoint of the task that it repeats.
@@ -169,17 +178,19 @@ func (cs *checkpoints) write(c *checkpoint, done func(error)) {
 	cs.m.cfg.Journal.Write(done, journal.Record{Kind: record.KindCheckpoint, ID: c.Tasks[0], Value: record.Encode(&c.Checkpoint)})
 }
 
-// taskEnded ends the transfers for t, and removes its checkpoint unless a retry can use it.
+// taskEnded removes the checkpoint of t unless a retry can use it. Only the transfers from late workers go on.
 func (cs *checkpoints) taskEnded(t *task) {
 	c := cs.byTask[t.ID]
 	if c == nil {
 		return
 	}
 
-	for _, transfer := range c.transfers {
-		transfer.cancel()
+	for key, transfer := range c.transfers {
+		if !slices.Contains(c.LateWorkers, transfer.worker.Node) {
+			transfer.cancel()
+			delete(c.transfers, key)
+		}
 	}
-	c.transfers = nil
 
 	if t.state() == tasks.StateDone || !c.durable {
 		cs.remove(c)
@@ -196,6 +207,11 @@ func (cs *checkpoints) removeJob(first tasks.ID) {
 }
 
 func (cs *checkpoints) remove(c *checkpoint) {
+	for _, transfer := range c.transfers {
+		transfer.cancel()
+	}
+	c.transfers = nil
+
 	job := cs.byJob[c.Job]
 	cs.charge(job, -c.bytes())
 	delete(job.byPosition, c.Position)

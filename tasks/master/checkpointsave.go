@@ -22,7 +22,7 @@ const maxSavers = 8
 
 // checkpointTransfer brings a copy from the worker of an attempt. Master.mu guards link; the other fields are constant.
 type checkpointTransfer struct {
-	t      *task
+	m      *Master
 	key    wire.Key
 	worker wire.Hello
 	copy   tasks.CheckpointCopy
@@ -39,6 +39,34 @@ func (m *Master) checkpointTaskLocked(l *wire.Link, k wire.Key) *task {
 	return m.tasks[k.Task]
 }
 
+// expectLateCopies lets the worker of a deliver copies after a was closed without a result. The task may have left the
+// memory by then, so its checkpoint is made now.
+func (a *attempt) expectLateCopies() {
+	t := a.t
+	if what, err := wire.DecodeTask(t.Spec); err != nil || what.Checkpoint == nil {
+		return
+	}
+
+	cs := &t.run.m.checkpoints
+	c := cs.of(t)
+	if node := a.worker().ID; !slices.Contains(c.LateWorkers, node) {
+		c.LateWorkers = append(c.LateWorkers, node)
+		cs.write(c, func(error) {})
+	}
+}
+
+// reportedBy returns the checkpoint for a copy that the node at the other end of l reports. It returns nil if the task has
+// succeeded, if its job was removed, or if that node has not run it.
+func (cs *checkpoints) reportedBy(l *wire.Link, k wire.Key) *checkpoint {
+	if t := cs.m.checkpointTaskLocked(l, k); t != nil {
+		return cs.of(t)
+	}
+	if c := cs.byTask[k.Task]; c != nil && slices.Contains(c.LateWorkers, l.Peer().Node) {
+		return c
+	}
+	return nil
+}
+
 // Checkpoint handles the report of a copy.
 func (m *Master) Checkpoint(l *wire.Link, k wire.Key, reported tasks.CheckpointCopy) {
 	m.mu.Lock()
@@ -48,14 +76,13 @@ func (m *Master) Checkpoint(l *wire.Link, k wire.Key, reported tasks.CheckpointC
 		return
 	}
 
-	t := m.checkpointTaskLocked(l, k)
-	if t == nil || !m.checkpoints.wants(m.checkpoints.of(t), reported) {
+	c := m.checkpoints.reportedBy(l, k)
+	if c == nil || !m.checkpoints.wants(c, reported) {
 		l.SendCheckpointAnswer(k, reported.Blob, wire.CheckpointUnwanted)
 		return
 	}
 
-	c := m.checkpoints.of(t)
-	if running := c.transfers[k.N]; running != nil {
+	if running := c.transfers[k]; running != nil {
 		if running.copy.Blob == reported.Blob {
 			running.link = l
 			return
@@ -64,11 +91,11 @@ func (m *Master) Checkpoint(l *wire.Link, k wire.Key, reported tasks.CheckpointC
 	}
 
 	ctx, cancel := context.WithCancel(m.ctx)
-	x := &checkpointTransfer{t: t, key: k, worker: l.Peer(), copy: reported, cancel: cancel, link: l}
+	x := &checkpointTransfer{m: m, key: k, worker: l.Peer(), copy: reported, cancel: cancel, link: l}
 	if c.transfers == nil {
-		c.transfers = map[uint32]*checkpointTransfer{}
+		c.transfers = map[wire.Key]*checkpointTransfer{}
 	}
-	c.transfers[k.N] = x
+	c.transfers[k] = x
 
 	m.wg.Go(func() {
 		defer cancel()
@@ -85,7 +112,7 @@ func (cs *checkpoints) wants(c *checkpoint, reported tasks.CheckpointCopy) bool 
 // run fetches the copy, and answers. It starts again if the worker has reported the copy on a new link meanwhile,
 // because the failure of the transfer may be that of the old one.
 func (x *checkpointTransfer) run(ctx context.Context, c *checkpoint) {
-	m := x.t.run.m
+	m := x.m
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -109,7 +136,7 @@ func (x *checkpointTransfer) run(ctx context.Context, c *checkpoint) {
 
 // fetch fetches and holds the copy. It also has the disks store a durable one.
 func (x *checkpointTransfer) fetch(ctx context.Context, earlier []string, durable bool) error {
-	cfg := &x.t.run.m.cfg
+	cfg := &x.m.cfg
 	content := x.copy.Content
 
 	if err := cfg.FetchVersion(ctx, x.worker.Node, &content, earlier); err != nil || !durable {
@@ -125,10 +152,10 @@ func (x *checkpointTransfer) fetch(ctx context.Context, earlier []string, durabl
 
 // finishLocked makes the copy the best one, unless that is no longer wanted. err is the error of the transfer.
 func (x *checkpointTransfer) finishLocked(c *checkpoint, err error) {
-	m := x.t.run.m
-	isCurrent := c.transfers[x.key.N] == x
+	m := x.m
+	isCurrent := c.transfers[x.key] == x
 	if isCurrent {
-		delete(c.transfers, x.key.N)
+		delete(c.transfers, x.key)
 	}
 
 	if err == nil {
@@ -145,14 +172,14 @@ func (x *checkpointTransfer) finishLocked(c *checkpoint, err error) {
 	case err == nil || !isCurrent:
 		x.link.SendCheckpointAnswer(x.key, x.copy.Blob, wire.CheckpointUnwanted)
 	case x.link.Err() == nil: // otherwise the worker reports it again on the next link
-		x.t.noteCheckpointProblem(fmt.Sprintf("%s could not store it: %v", m.hostName(), err))
+		m.checkpoints.noteProblem(c, x.key.Task, fmt.Sprintf("%s could not store it: %v", m.hostName(), err))
 		x.link.SendCheckpointAnswer(x.key, x.copy.Blob, wire.CheckpointFailed)
 	}
 }
 
 // keepLocked makes the fetched copy the best one. It keeps the one that it replaces.
 func (x *checkpointTransfer) keepLocked(c *checkpoint) {
-	m := x.t.run.m
+	m := x.m
 	cs := &m.checkpoints
 
 	usable := cs.usable(c)
@@ -172,10 +199,10 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint) {
 	cs.charge(cs.byJob[c.Job], c.bytes()-before)
 
 	c.problem = ""
-	if !slices.Contains(c.Savers, x.key.N) {
-		c.Savers = append(c.Savers[max(0, len(c.Savers)+1-maxSavers):], x.key.N)
+	if isOpen := m.store.attempt(x.link, x.key) != nil; isOpen {
+		c.addSaver(x.key.N)
+		m.cfg.History.Add(history.Event{Name: history.Saved, Task: x.key.Task, N: x.key.N})
 	}
-	m.cfg.History.Add(history.Event{Name: history.Saved, Task: x.key.Task, N: x.key.N})
 	m.cfg.log().Debug("tasks: checkpoint saved", "task", x.key.Task, "attempt", x.key.N, "bytes", x.copy.Size, "ran", x.copy.Ran)
 
 	link := x.link
@@ -191,6 +218,13 @@ func (x *checkpointTransfer) keepLocked(c *checkpoint) {
 	})
 }
 
+// addSaver notes that an open attempt has saved a copy.
+func (c *checkpoint) addSaver(attempt uint32) {
+	if !slices.Contains(c.Savers, attempt) {
+		c.Savers = append(c.Savers[max(0, len(c.Savers)+1-maxSavers):], attempt)
+	}
+}
+
 // CheckpointProblem handles a worker's reason for making no copy.
 func (m *Master) CheckpointProblem(l *wire.Link, k wire.Key, text string) {
 	m.mu.Lock()
@@ -203,15 +237,21 @@ func (m *Master) CheckpointProblem(l *wire.Link, k wire.Key, text string) {
 
 // noteCheckpointProblem notes why the latest state of t is not saved, for its status and its followers.
 func (t *task) noteCheckpointProblem(text string) {
-	m := t.run.m
-	c := m.checkpoints.of(t)
+	cs := &t.run.m.checkpoints
+	cs.noteProblem(cs.of(t), t.ID, text)
+}
 
+// noteProblem is noteCheckpointProblem for a task that may have ended.
+func (cs *checkpoints) noteProblem(c *checkpoint, task tasks.ID, text string) {
+	m := cs.m
 	text = tasks.Line(text)
 	if text == c.problem {
 		return
 	}
 
 	c.problem = text
-	m.cfg.log().Warn("tasks: checkpoint not saved", "task", t.ID, logs.Quoted("cause", text))
-	t.run.noticeLocked("checkpoint", "a checkpoint was not saved: "+text)
+	m.cfg.log().Warn("tasks: checkpoint not saved", "task", task, logs.Quoted("cause", text))
+	if t := m.tasks[task]; t != nil && !t.hasEnded() {
+		t.run.noticeLocked("checkpoint", "a checkpoint was not saved: "+text)
+	}
 }

@@ -53,6 +53,7 @@ func (a *attempt) lose(cause error) {
 	if w.link == nil && !agentEnded(cause) {
 		w.noteUnconfirmedStop()
 	}
+	a.expectLateCopies()
 
 	if !a.hasRivals() {
 		if state, outcome := a.finalLoss(); outcome != nil {

@@ -171,10 +171,15 @@ func (t *task) mayRetry(o *tasks.Outcome) bool {
 func (a *attempt) endTask(s tasks.State, o *tasks.Outcome) {
 	a.show()
 	for rival := range a.t.attempts {
-		if rival != a {
-			rival.addReplaced(a)
-			rival.dismiss()
+		if rival == a {
+			continue
 		}
+
+		if s != tasks.StateDone {
+			rival.expectLateCopies()
+		}
+		rival.addReplaced(a)
+		rival.dismiss()
 	}
 	a.t.end(s, o)
 }

@@ -33,7 +33,7 @@ type attempt struct {
 	cause       cause // see BeginStop
 	stopReason  tasks.StopReason
 	killed      bool
-	died        bool                   // with an earlier start of the agent; it has left a checkpoint, and no outcome
+	onlyCopies  bool                   // it delivers its checkpoint and no outcome: it was given up, or has died with its agent
 	evicted     bool                   // Vacate has stopped it
 	abandoned   bool                   // the master does not want the outcome
 	wantsInputs bool                   // Worker.inputs knows it
@@ -149,6 +149,21 @@ func (w *Worker) dropLocked(a *attempt) {
 	case wire.Finished:
 		w.forgetLocked(a)
 	}
+}
+
+// giveUpLocked is dropLocked, but a running attempt with a checkpoint stays until its master has answered its copies.
+// The master may have ended the task, and a retry continues from them. giveUpLocked reports whether a stays for that.
+func (w *Worker) giveUpLocked(a *attempt) (stays bool) {
+	maySave := a.phase == wire.Running && a.checkpoints != nil
+	if !maySave || a.abandoned {
+		w.dropLocked(a)
+		return false
+	}
+
+	a.onlyCopies = true
+	a.discardOutput()
+	a.stopLocked(tasks.StopSuperfluous)
+	return true
 }
 
 // stdout and stderr are an attempt as the writer of one of its streams.

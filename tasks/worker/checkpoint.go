@@ -37,6 +37,7 @@ type checkpoints struct {
 	latest     string      // hash of the newest copy; at first that of the restored one
 	recorded   string      // hash of the copy that has a record in the journal, see checkpointrecord.go
 	problem    string      // of Report, since the newest copy
+	succeeded  bool        // the attempt has an outcome that needs no checkpoint
 }
 
 // newCheckpoints returns the checkpoints of a, or nil if its task has none.
@@ -161,12 +162,25 @@ func (c *checkpoints) keepFirstLocked(n int) {
 	}
 }
 
-// endLocked is called when the runner has returned with an outcome. A task that has succeeded needs no checkpoint.
+// endLocked is called when the runner has returned with an outcome. Without a link, the copies of a success stay,
+// because the master may have ended the task and ignore that outcome.
 func (c *checkpoints) endLocked(o *tasks.Outcome) {
-	if o.Code == tasks.OK {
-		c.keepFirstLocked(0)
+	if c == nil {
+		return
+	}
+
+	c.succeeded = o.Code == tasks.OK && !c.a.onlyCopies
+	if c.a.link != nil {
+		c.dropAfterSuccessLocked()
 	}
 	c.sendLocked() // the outcome does not wait for the timer of a retry
+}
+
+// dropAfterSuccessLocked discards the copies of an attempt that has succeeded. Its master waits for the outcome.
+func (c *checkpoints) dropAfterSuccessLocked() {
+	if c != nil && c.succeeded {
+		c.keepFirstLocked(0)
+	}
 }
 
 // giveUpLocked discards the copies, so that the outcome does not wait for them.

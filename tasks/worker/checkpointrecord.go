@@ -56,14 +56,26 @@ func (c *checkpoints) record() {
 	err := w.cfg.Sync(&newest.Content)
 	w.mu.Lock()
 
-	if err != nil || !c.needsRecordLocked() || c.latest != newest.Blob {
+	if !c.needsRecordLocked() || c.latest != newest.Blob {
+		return
+	}
+	if err != nil {
+		c.logUnrecorded(err)
 		return
 	}
 
 	packed, _ := tasks.Pack(&checkpointRecord{a.key.Task, a.key.N, a.master, a.terms.Detached, newest}) // plain fields cannot fail
 	value := append([]byte{outcomeVersion}, packed...)
-	w.cfg.Journal.Try(func(error) {}, journal.Record{Kind: kindCheckpoint, ID: checkpointRecordID(a.key), Value: value})
+	w.cfg.Journal.Try(c.logUnrecorded, journal.Record{Kind: kindCheckpoint, ID: checkpointRecordID(a.key), Value: value})
 	c.recorded = newest.Blob
+}
+
+// logUnrecorded logs why a copy or its record is not on the disk. err may be nil.
+func (c *checkpoints) logUnrecorded(err error) {
+	if a := c.a; err != nil {
+		a.w.cfg.log().Warn("worker: a checkpoint cannot be written, so it does not survive a restart of this agent",
+			"task", a.key.Task, "attempt", a.key.N, "cause", err)
+	}
 }
 
 // discardLocked discards a copy, with its record. The next start needs a recorded copy that is left at Close.
@@ -100,6 +112,7 @@ func (w *Worker) restoreCheckpointsLocked() error {
 
 		w.cfg.Hold(&rec.Copy.Content)
 		a.checkpoints = &checkpoints{a: a, waiting: []tasks.CheckpointCopy{rec.Copy}, latest: rec.Copy.Blob, recorded: rec.Copy.Blob}
+		w.expireLocked(a)
 		return nil
 	})
 }
@@ -107,16 +120,15 @@ func (w *Worker) restoreCheckpointsLocked() error {
 // reviveDeadLocked adds the attempt of a record, which has died with its agent and has left no outcome.
 func (w *Worker) reviveDeadLocked(rec *checkpointRecord) *attempt {
 	a := &attempt{
-		w:       w,
-		key:     wire.Key{Task: rec.Task, N: rec.N},
-		master:  rec.Master,
-		durable: true,
-		terms:   wire.Terms{Detached: rec.Detached},
-		phase:   wire.Finished,
-		died:    true,
+		w:          w,
+		key:        wire.Key{Task: rec.Task, N: rec.N},
+		master:     rec.Master,
+		durable:    true,
+		terms:      wire.Terms{Detached: rec.Detached},
+		phase:      wire.Finished,
+		onlyCopies: true,
 	}
 
 	w.attempts[a.key] = a
-	w.expireLocked(a)
 	return a
 }

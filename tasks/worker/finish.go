@@ -42,13 +42,17 @@ func (w *Worker) finish(a *attempt, o *tasks.Outcome) *attempt {
 	a.result = result
 	a.files = files
 	a.checkpoints.endLocked(o)
+	if a.onlyCopies && w.closed {
+		a.abandoned = true
+	}
 
 	if a.stall != nil {
 		a.stall.Stop()
 	}
 
 	switch {
-	case record == nil || a.abandoned || w.closed:
+	case record == nil, w.closed:
+	case a.abandoned, a.onlyCopies: // the master gets no outcome
 	case len(files) > 0:
 		time.AfterFunc(storeFilesAfter, func() { w.storeWithFiles(a, record) })
 	default:
@@ -267,7 +271,7 @@ func (a *attempt) sendOutcomeLocked(l *wire.Link) {
 	}
 	a.sentOn = l
 
-	if a.died {
+	if a.onlyCopies {
 		l.SendState([]wire.AttemptState{{Key: a.key, State: wire.Unknown}})
 		a.w.forgetLocked(a)
 		return

@@ -228,15 +228,15 @@ func (w *Worker) Cancel(l *wire.Link, k wire.Key, r tasks.StopReason) {
 		if r == tasks.StopSuperfluous {
 			a.discardOutput()
 		}
-		if r == tasks.StopSuperfluous || r == tasks.StopKill {
+		if r == tasks.StopKill {
 			a.checkpoints.giveUpLocked()
 		}
 	}
 }
 
 // Reattach continues, on a new link, the attempts that the master names. It stops and forgets
-// the master's other attempts, with one exception: it sends the outcome of an ended attempt if
-// the master has, or had, the task on disk. That outcome may still be useful.
+// the master's other attempts, but first sends what may still be useful: their checkpoints, and
+// the outcome of an ended attempt if the master has, or had, the task on disk.
 func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -256,15 +256,18 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 	for _, a := range w.attempts {
 		switch {
 		case a.master != l.Peer().Node || wanted[a.key]:
-		case a.phase == wire.Finished && a.durable:
+		case a.phase == wire.Finished && (a.durable || a.checkpoints.waitsLocked()):
 			w.resumeLocked(a, l, wire.Held{})
 		default:
-			w.dropLocked(a)
+			if stays := w.giveUpLocked(a); stays {
+				w.resumeLocked(a, l, wire.Held{})
+			}
 		}
 	}
 
 	for _, h := range held {
 		if a := w.attemptOfLocked(l, h.Key); a != nil && !a.abandoned {
+			a.checkpoints.dropAfterSuccessLocked()
 			w.resumeLocked(a, l, h)
 		}
 	}

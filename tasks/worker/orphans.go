@@ -30,7 +30,7 @@ func (w *Worker) keepTime(a *attempt) (d time.Duration, limited bool) {
 		return w.cfg.Lease, true
 	case a.terms.Detached && a.phase != wire.Finished:
 		return 0, false
-	case a.terms.Detached:
+	case a.waitsForDaysLocked():
 		return w.cfg.KeepDetached - w.storedFor(a), true
 	case a.stored != nil && len(a.files) == 0: // files may take much room
 		return w.cfg.Retain - w.storedFor(a), true
@@ -40,6 +40,12 @@ func (w *Worker) keepTime(a *attempt) (d time.Duration, limited bool) {
 
 	// The first GiveUp applies if the sum overflows.
 	return max(w.cfg.KeepOutcome, a.terms.GiveUp, a.terms.GiveUp+giveUpMargin), true
+}
+
+// waitsForDaysLocked reports whether the orphan a is detached, or has left a checkpoint that a retry can use.
+func (a *attempt) waitsForDaysLocked() bool {
+	hasLeftCopy := a.phase == wire.Finished && a.checkpoints.waitsLocked()
+	return a.terms.Detached || a.durable && hasLeftCopy
 }
 
 // storedFor returns how long the outcome of a has been in the outbox, through all restarts.
@@ -53,7 +59,7 @@ func (w *Worker) storedFor(a *attempt) time.Duration {
 // expireLocked starts the timer that drops a, unless its master connects again in time.
 func (w *Worker) expireLocked(a *attempt) {
 	a.stopExpiry()
-	if a.terms.Detached {
+	if a.waitsForDaysLocked() {
 		w.planReconnectLocked()
 	}
 
@@ -71,7 +77,7 @@ func (w *Worker) expireLocked(a *attempt) {
 		if a.link == nil && current {
 			w.cfg.History.Add(history.Event{Name: history.LeaseLost, Task: a.key.Task, N: a.key.N, What: history.ByWorker})
 			w.cfg.log().Warn("worker: master is gone, attempt given up", "task", a.key.Task, "attempt", a.key.N)
-			w.dropLocked(a)
+			w.giveUpLocked(a)
 		}
 	})
 	a.expire = timer
@@ -92,7 +98,7 @@ func (w *Worker) planReconnectLocked() {
 	}
 }
 
-// reconnect opens links to the masters of detached orphans. A master that has given an attempt up does not dial for it,
+// reconnect opens links to the masters of orphans that wait for days. A master that has given an attempt up does not dial for it,
 // and the attempt would hold its slots, or its outcome the disk, for days.
 func (w *Worker) reconnect() {
 	w.mu.Lock()
@@ -105,7 +111,7 @@ func (w *Worker) reconnect() {
 
 	masters := map[string]bool{}
 	for _, a := range w.attempts {
-		if a.link == nil && a.terms.Detached {
+		if a.link == nil && a.waitsForDaysLocked() {
 			masters[a.master] = true
 		}
 	}

@@ -269,12 +269,15 @@ func untilKilled(ctx context.Context, a *tasks.Attempt) (context.Context, contex
 
 // wantsSavedFiles reports whether the submitter of a stopped attempt gets its files. ctx has ended.
 func wantsSavedFiles(ctx context.Context, a *tasks.Attempt) bool {
+	return !isKilled(ctx, a) && process.Reason(ctx) != tasks.StopSuperfluous
+}
+
+// isKilled reports whether a stopped attempt has lost its grace. ctx has ended.
+func isKilled(ctx context.Context, a *tasks.Attempt) bool {
 	select {
 	case <-a.Kill:
-		return false
+		return true
 	default:
+		return process.Reason(ctx) == tasks.StopKill
 	}
-
-	reason := process.Reason(ctx)
-	return reason != tasks.StopKill && reason != tasks.StopSuperfluous
 }

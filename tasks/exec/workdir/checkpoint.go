@@ -57,7 +57,7 @@ func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Sp
 	s.GraceForGroup = true // the program that saves may be the child of a shell
 
 	out := c.whileCopying(ctx, do)
-	if ctx.Err() != nil && !wantsSavedFiles(ctx, a) {
+	if ctx.Err() != nil && isKilled(ctx, a) {
 		d.CollectInto(ctx, a, &out)
 		return out
 	}

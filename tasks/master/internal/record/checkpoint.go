@@ -16,6 +16,9 @@ type Checkpoint struct {
 
 	Copies []CheckpointCopy // the best one, and the one that it has replaced
 	Savers []uint32         // the latest attempts of the newest task that have saved a copy
+
+	// LateWorkers are the node ids of the workers whose attempts were closed without a result. They may still bring copies.
+	LateWorkers []string
 }
 
 // CheckpointCopy is a tasks.CheckpointCopy, with its origin.
