@@ -75,10 +75,10 @@ func (a *Agent) openKeys() (*secret.Keyring, error) {
 	case a.host != nil:
 		a.rotation.Leader = a.host.access.Keys
 	case a.cfg.PKI == nil:
-		if err := a.removals.open(a.home.Path(removalsFile), &a.rotation); err != nil {
+		if err := a.removals.Load(a.home); err != nil {
 			return nil, err
 		}
-		a.rotation.Removals = &a.removals
+		a.rotation.Removals = a.removals
 	}
 
 	hosts := []string{a.name, "localhost"}

@@ -14,10 +14,13 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/admission"
+	"github.com/scagent/scagent/agent/internal/bench"
 	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/metrics"
 	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/internal/removal"
 	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/internal/state"
 	"github.com/scagent/scagent/agent/port"
@@ -65,9 +68,9 @@ type Agent struct {
 
 	access      reach.Access      // who may connect to this node
 	rotation    rotation.Rotation // of the secret
-	removals    removals          // of hosts
+	removals    *removal.Remover  // of hosts
 	copies      copies            // nodes with the identity of this one
-	invitations invitations
+	invitations admission.Invitations
 	runAs       *process.User  // user that tasks run as; nil: the agent's own
 	runners     *host.Runners  // nil without the role worker
 	gpus        *facts.GPUs    // nil without the role worker
@@ -88,8 +91,8 @@ type Agent struct {
 	returnTimer *time.Timer  // ends a limited time out of use; the lock of settings guards it
 	returnAt    atomic.Value // time.Time: that end, for readers that must not wait for the disk
 
-	parts    metrics.Parts
-	benching atomic.Bool // a bench is running
+	parts metrics.Parts
+	bench bench.Runner
 
 	opened chan struct{} // closed when Start opens nothing more
 	done   chan struct{} // closed by Leave
@@ -125,6 +128,7 @@ func New(cfg Config) (*Agent, error) {
 	a.queue = queue{lifetime: &a.lifetime, cfg: &a.cfg, access: &a.access, figures: &a.figures}
 	a.events = events{lifetime: &a.lifetime, feed: api.NewFeed(), figures: &a.figures}
 	a.service = a.newJobService()
+	a.removals = removal.New(removalAgent{a}, &a.rotation)
 	a.local.options = a.apiOptions()
 	return a, nil
 }

@@ -13,11 +13,19 @@ type backend struct{ *Agent }
 var _ server.Backend = backend{}
 
 // Invitations serves GET /v1/invitations.
-func (b backend) Invitations() ([]api.OpenInvitation, error) { return b.listInvitations() }
+func (b backend) Invitations() ([]api.OpenInvitation, error) {
+	if err := b.running(); err != nil {
+		return nil, err
+	}
+	return b.invitations.List()
+}
 
 // WithdrawInvitation serves DELETE /v1/invitations/{id}.
 func (b backend) WithdrawInvitation(id string) (api.OpenInvitation, error) {
-	return b.withdrawInvitation(id)
+	if err := b.running(); err != nil {
+		return api.OpenInvitation{}, err
+	}
+	return b.invitations.Withdraw(id)
 }
 
 // layerCache returns the store for the layers of images, or nil while the agent does not run.

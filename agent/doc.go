@@ -27,8 +27,9 @@
 // Some methods of Agent belong to embedded types: queue has the tasks that were submitted
 // here (tasks.go), and events those of the pool (events.go). Both share its state
 // (lifetime.go). Other types watch over a part: the document (document.go), the secret
-// (agent/internal/rotation), and copies of the state directory (copied.go). invitation.go lets hosts in,
-// and changes an open pool into a secured one. remove.go and removal.go shut hosts out.
+// (agent/internal/rotation), and copies of the state directory (copied.go). agent/internal/admission lets hosts in,
+// agent/internal/removal shuts them out, and agent/internal/bench measures the pool. Each of these three declares an
+// interface Agent, which an adapter implements (invitations.go, removals.go, bench.go).
 // agent/internal/state has the identity and the settings, and agent/internal/host the runners and resources.
 //
 // # Start and end

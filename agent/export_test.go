@@ -23,7 +23,10 @@ import (
 func (a *Agent) BlobStats() blob.Stats { return a.contents.Blobs.Stats() }
 
 // Benching reports whether a bench is running.
-func (a *Agent) Benching() bool { return a.benching.Load() }
+func (a *Agent) Benching() bool { return a.bench.Running() }
+
+// ForgetKnown forgets the key of a member, as if this agent had never seen it.
+func (a *Agent) ForgetKnown(id string) { a.removals.Forget(id) }
 
 // OnMessage delivers a gossip message to the agent, as its pool does, and reports whether
 // the agent knows its type.

@@ -25,7 +25,7 @@ import (
 func (a *Agent) Info() api.Info {
 	self := a.pool.Self()
 	_, draining := a.health.Wanted()
-	securing, _ := a.invitations.waits.Load().(string) // nil unless it began
+	securing := a.invitations.Waits()
 
 	i := api.Info{
 		ID:         a.id.ID,
@@ -77,7 +77,7 @@ func (a *Agent) Info() api.Info {
 	} else {
 		i.Trust += " may be in the pool; this node runs no tasks of others"
 	}
-	if !a.access.Secured() && a.invitations.keys != nil {
+	if !a.access.Secured() && a.invitations.Keys() != nil {
 		i.Trust += "; to admit only hosts that you invite: scagent invite"
 	}
 

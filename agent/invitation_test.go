@@ -222,3 +222,26 @@ func TestInvitationForNoTimeOrNoHostIsRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestInvitationsFailBeforeStart(t *testing.T) {
+	a, err := agent.New(agent.DefaultConfig())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
+	cl := client.ForHandler(a.APIHandler())
+	defer cl.Close()
+
+	errs := map[string]error{}
+	_, errs["Invite"] = a.Invite(api.InviteRequest{Seconds: 60, Uses: 1})
+	_, errs["JoinInvited"] = a.JoinInvited("code", false)
+	_, errs["Invitations"] = cl.Invitations(t.Context())
+	_, errs["WithdrawInvitation"] = cl.WithdrawInvitation(t.Context(), "id")
+
+	for call, err := range errs {
+		var refusal *api.Error
+		if !errors.As(err, &refusal) || refusal.Code != api.CodeStarting {
+			t.Errorf("%s before Start = %v, want %v", call, err, agent.ErrNotStarted)
+		}
+	}
+}

@@ -74,7 +74,7 @@ func (a *Agent) onEvent(e membership.Event) {
 	switch {
 	case m.Status.Present() && m.Has(membership.RoleWorker):
 		a.master.Update(workerOf(m))
-	case !m.Status.Present() && a.wasRemoved(m.ID):
+	case !m.Status.Present() && a.hostRemovals().WasRemoved(m.ID):
 		a.master.Expel(m.ID)
 	case m.Status == membership.Left && listed:
 		a.master.Depart(m.ID)
@@ -160,7 +160,7 @@ func words[To, From ~string](list []From) []To {
 // APIMembers returns the member list as the API shows it. After the members come nodes with a copied
 // identity, and hosts that speak only sc-discovery. The busy slots and the load are those of KnownMembers.
 func (a *Agent) APIMembers() []api.Member {
-	return slices.Concat(a.directory.Members(), a.copies.members(&a.directory), a.uninvited(), a.directory.Externals())
+	return slices.Concat(a.directory.Members(), a.copies.members(&a.directory), a.invitations.Uninvited(), a.directory.Externals())
 }
 
 // Deprecated: use client.Client.ForceLeave, see APIHandler.
@@ -223,8 +223,8 @@ func (a *Agent) Diagnose(ctx context.Context, addrs []string) (api.Diagnosis, er
 		},
 	}
 	d.StaleSecretFile = a.rotation.StaleFile()
-	if len(a.removals.removedHosts()) > 0 {
-		d.RemovedAt = a.removals.removedAt
+	if a.removals.HasRemoved() {
+		d.RemovedAt = a.removals.RemovedAt
 	}
 	out, err := d.Diagnose(ctx, addrs)
 	if err == nil && a.cfg.onRealNetwork() {

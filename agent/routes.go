@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/internal/removal"
 	"github.com/scagent/scagent/agent/internal/rotation"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/membership"
@@ -40,14 +41,14 @@ func (a *Agent) publicServer() *http.Server {
 	}
 
 	// The secret.
-	if a.invitations.keys != nil {
-		s.Handle("POST "+invite.Path, reach.Invited, a.serveInvitation)
+	if a.invitations.Keys() != nil {
+		s.Handle("POST "+invite.Path, reach.Invited, a.invitations.Serve)
 	}
 	if a.access.Secured() {
 		s.Handle("GET "+rotation.Path, reach.Members, a.rotation.Serve)
 	}
 	if a.rotation.Removals != nil {
-		s.Handle("POST "+removalPath, reach.Invited, a.removals.serve)
+		s.Handle("POST "+removal.Path, reach.Invited, a.removals.Serve)
 	}
 
 	// Help for other nodes to find and reach each other.

@@ -61,9 +61,9 @@ func (a *Agent) openPort(ctx context.Context) error {
 
 	// Invited hosts need TLS, also in an open pool.
 	a.access.ConfigurePort(&cfg)
-	if !a.access.Secured() && a.invitations.keys != nil {
+	if !a.access.Secured() && a.invitations.Keys() != nil {
 		cfg.OptionalTLS = a.settings.AwaitsGuests
-		cfg.TLS = a.invitations.keys.Server(port.SortHTTP.ALPN())
+		cfg.TLS = a.invitations.Keys().Server(port.SortHTTP.ALPN())
 	}
 
 	a.port, err = port.Open(ctx, cfg)
@@ -83,9 +83,8 @@ func (a *Agent) openConnector(context.Context) error {
 	a.rotation.Recheck = func() { a.hub.Recheck() }
 	a.rotation.Disconnect = a.closeRejected
 
-	a.removals.conns = a.conns
-	a.removals.dismiss = a.dismiss
-	a.removals.expel = a.expel
+	a.removals.Connect(a.conns)
+	a.invitations.Connect(a.conns)
 	return nil
 }
 

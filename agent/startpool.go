@@ -183,13 +183,13 @@ func (a *Agent) watchWorker(resources *host.Resources, hostFacts facts.Facts) {
 // watchSecret follows removals and changes of the secret. In an open pool it waits until the pool gets a secret.
 func (a *Agent) watchSecret() {
 	if a.rotation.Removals != nil {
-		a.wg.Go(a.removals.watch)
+		a.wg.Go(a.removals.Watch)
 	}
 
 	if a.access.Secured() {
 		a.wg.Go(a.rotation.Watch)
 	} else {
-		a.wg.Go(a.secure)
+		a.wg.Go(a.invitations.SecureWhenSettled)
 	}
 }
 

@@ -176,7 +176,7 @@ func (a *Agent) reconnect(ctx context.Context, node string) {
 	switch {
 	case listed && member.Status.Present():
 		_, _ = a.hub.Connect(ctx, node) // the worker tries again
-	case a.wasRemoved(node): // an offer has crossed the removal, or this agent was killed during it
+	case a.hostRemovals().WasRemoved(node): // an offer has crossed the removal, or this agent was killed during it
 		a.worker.Expel(node)
 	}
 }
@@ -277,7 +277,7 @@ func (a *Agent) openOwners(context.Context) error {
 		MayAsk:       a.access.CheckSubmit,
 		Pool:         server.Peers{Transport: a.conns.Keepers},
 		TravelTime:   a.conns.TravelTime,
-		Removed:      a.removedOwner,
+		Removed:      a.hostRemovals().RemovedOwner,
 	}
 
 	hasWholeSecret := a.access.Secured() && a.access.Submits() && a.cfg.PKI == nil

@@ -1,4 +1,4 @@
-package agent
+package removal
 
 import (
 	"encoding/json"
@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	// removalsFile is the file of removalState in the state directory.
-	removalsFile = "removals.json"
+	// stateFile is the file of the state in the state directory.
+	stateFile = "removals.json"
 	// keepKnown is how long the key of an absent member is remembered.
 	keepKnown = 30 * 24 * time.Hour
 	// maxKnown bounds the remembered members. Further ones are not remembered.
 	maxKnown = 8192
-	// maxFormer bounds removalState.Former. The oldest secrets take precedence.
+	// maxFormer bounds state.Former. The oldest secrets take precedence.
 	maxFormer = 16
 )
 
-// removalState is what a node keeps on disk to make, accept and pass on removals.
-type removalState struct {
+// state is what a node keeps on disk to make, accept and pass on removals.
+type state struct {
 	Known  map[string]knownMember `json:"known"`            // by id, without this node
 	Grants []grant                `json:"grants,omitempty"` // the adopted removals, the oldest first
 	// Removed has the known members that removals have shut out, by id, until they are let in again.
@@ -77,9 +77,9 @@ func (g grant) valid() bool {
 	return g.Removal != nil && g.Secret.Secret != nil && g.Removal.Introduces(g.Secret.Secret)
 }
 
-// loadRemovalState reads the state. A missing file is an empty state.
-func loadRemovalState(path string) (removalState, error) {
-	var s removalState
+// loadState reads the state. A missing file is an empty state.
+func loadState(path string) (state, error) {
+	var s state
 	b, err := os.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(b, &s)
@@ -97,19 +97,19 @@ func loadRemovalState(path string) (removalState, error) {
 	return s, nil
 }
 
-func (s *removalState) complete() bool {
+func (s *state) complete() bool {
 	badGrant := slices.ContainsFunc(s.Grants, func(g grant) bool { return !g.valid() })
 	badFormer := slices.ContainsFunc(s.Former, func(f formerSecret) bool { return f.Secret.Secret == nil })
 	return !badGrant && !badFormer
 }
 
 // withdraws reports whether a removal has replaced a secret of the chain.
-func (s *removalState) withdraws(c secret.Chain) bool {
+func (s *state) withdraws(c secret.Chain) bool {
 	return slices.ContainsFunc(c, func(e secret.Entry) bool { return slices.Contains(s.Withdrawn, e.Secret.Cluster()) })
 }
 
 // bases returns the secrets whose removals this node accepts.
-func (s *removalState) bases(accepted secret.Chain, now time.Time) secret.Chain {
+func (s *state) bases(accepted secret.Chain, now time.Time) secret.Chain {
 	bases := slices.Clone(accepted)
 	if s.FormerOf != accepted.Current().Cluster() {
 		return bases
@@ -124,7 +124,7 @@ func (s *removalState) bases(accepted secret.Chain, now time.Time) secret.Chain 
 }
 
 // noteRotation records that another member has changed the current secret from one to another.
-func (s *removalState) noteRotation(from, to *secret.Secret, now time.Time) {
+func (s *state) noteRotation(from, to *secret.Secret, now time.Time) {
 	if s.FormerOf != from.Cluster() {
 		s.Former = nil
 	}
@@ -137,8 +137,8 @@ func (s *removalState) noteRotation(from, to *secret.Secret, now time.Time) {
 }
 
 // after returns the state after the adoption of a grant, which replaces the secrets of old.
-func (s *removalState) after(g grant, old secret.Chain) removalState {
-	next := removalState{
+func (s *state) after(g grant, old secret.Chain) state {
+	next := state{
 		Known:     maps.Clone(s.Known),
 		Grants:    append(slices.Clone(s.Grants), g),
 		Withdrawn: slices.Clone(s.Withdrawn),
@@ -168,7 +168,7 @@ func (s *removalState) after(g grant, old secret.Chain) removalState {
 //
 // A node that has missed several removals gets one after the other. It must be an heir of all of them, and they
 // must lead to a secret that is still accepted.
-func (s *removalState) grantFor(node string, claims secret.Claims, accepted secret.Chain, now time.Time) *grant {
+func (s *state) grantFor(node string, claims secret.Claims, accepted secret.Chain, now time.Time) *grant {
 	var later *secret.Removal
 	for _, g := range slices.Backward(s.Grants) {
 		leadsOn := accepted.Has(g.Secret.Secret) || later != nil && later.Replaces(g.Secret.Secret, now)

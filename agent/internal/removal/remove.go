@@ -1,4 +1,4 @@
-package agent
+package removal
 
 import (
 	"cmp"
@@ -11,24 +11,20 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 )
 
-// remove shuts hosts out of the pool, see client.Client.Remove.
-func (a *Agent) remove(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
-	if err := a.running(); err != nil {
-		return api.Removal{}, err
-	}
+// Remove shuts hosts out of the pool, see client.Client.Remove.
+func (r *Remover) Remove(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
+	r.making.Lock()
+	defer r.making.Unlock()
 
-	a.removals.making.Lock()
-	defer a.removals.making.Unlock()
-
-	plan, err := a.planRemoval(ctx, req)
+	plan, err := r.planRemoval(ctx, req)
 	if err == nil && !req.DryRun {
-		err = a.applyRemoval(&plan)
+		err = r.applyRemoval(&plan)
 	}
 	if err != nil {
 		return api.Removal{}, &api.Error{Code: api.CodeCannotRemove, Message: tasks.Clean(err.Error()), Status: http.StatusConflict}
@@ -37,29 +33,29 @@ func (a *Agent) remove(ctx context.Context, req api.RemoveRequest) (api.Removal,
 }
 
 // checkRemoves returns the reason why this node cannot remove hosts.
-func (a *Agent) checkRemoves() error {
+func (r *Remover) checkRemoves() error {
 	switch {
-	case !a.access.Secured():
+	case !r.conns.Secured():
 		return errors.New("this pool has no secret, so it cannot shut a host out; secure it, and invite only the hosts that you trust: scagent invite")
-	case a.cfg.PKI != nil:
+	case r.rotation.PKI != nil:
 		return errors.New("this pool has its own authority, whose certificates scagent cannot revoke; give the other hosts certificates of a new authority, and a new secret: scagent secret rotate -now")
-	case !a.access.Submits():
+	case !r.conns.Submits():
 		return errors.New("this host has a worker token; run the command on a host with the whole secret")
 	}
 	return nil
 }
 
 // planRemoval returns the hosts that a request removes, and those that stay.
-func (a *Agent) planRemoval(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
+func (r *Remover) planRemoval(ctx context.Context, req api.RemoveRequest) (api.Removal, error) {
 	var plan api.Removal
-	if err := a.checkRemoves(); err != nil {
+	if err := r.checkRemoves(); err != nil {
 		return plan, err
 	}
 
-	hosts := a.knownHosts(ctx)
+	hosts := r.knownHosts(ctx)
 	for _, name := range req.Hosts {
-		h, err := a.findHost(hosts, name)
-		if earlier, ok := a.findRemoved(hosts, name); ok {
+		h, err := r.findHost(hosts, name)
+		if earlier, ok := r.findRemoved(hosts, name); ok {
 			h = earlier
 		} else if err != nil {
 			return plan, err
@@ -70,22 +66,22 @@ func (a *Agent) planRemoval(ctx context.Context, req api.RemoveRequest) (api.Rem
 	}
 
 	for _, h := range hosts {
-		confirmed := len(req.Stay) == 0 || slices.Contains(req.Stay, h.ID) || h.ID == a.id.ID
+		confirmed := len(req.Stay) == 0 || slices.Contains(req.Stay, h.ID) || h.ID == r.conns.ID
 		if confirmed && !hasKnownHost(plan.Removed, h.ID) {
 			plan.Stay = append(plan.Stay, h)
 		}
 	}
 
-	if err := a.checkKeepersStay(ctx, &plan); err != nil {
+	if err := r.checkKeepersStay(ctx, &plan); err != nil {
 		return plan, err
 	}
 
 	var wg sync.WaitGroup
 	if !plan.Repeated() {
 		stay := slices.Clone(plan.Stay)
-		wg.Go(func() { plan.LeftOut = a.findLeftOut(ctx, hosts, stay) })
+		wg.Go(func() { plan.LeftOut = r.findLeftOut(ctx, hosts, stay) })
 	}
-	a.markTokens(ctx, plan.Stay)
+	r.markTokens(ctx, plan.Stay)
 	wg.Wait()
 	return plan, ctx.Err()
 }
@@ -95,10 +91,10 @@ func hasKnownHost(hosts []api.KnownHost, id string) bool {
 }
 
 // knownHosts returns this host and all members whose keys it knows, sorted by name.
-func (a *Agent) knownHosts(ctx context.Context) []api.KnownHost {
-	a.removals.noteMembers(ctx)
+func (r *Remover) knownHosts(ctx context.Context) []api.KnownHost {
+	r.noteMembers(ctx)
 
-	self := a.pool.Self()
+	self := r.conns.Pool.Self()
 	hosts := []api.KnownHost{{
 		ID:       self.ID,
 		Name:     self.Name,
@@ -106,8 +102,8 @@ func (a *Agent) knownHosts(ctx context.Context) []api.KnownHost {
 		Present:  true,
 		LastSeen: api.Time{Time: time.Now()},
 	}}
-	for id, m := range a.removals.known() {
-		listed, _ := a.pool.Member(id)
+	for id, m := range r.known() {
+		listed, _ := r.conns.Pool.Member(id)
 		h := m.host(id)
 		h.Present = listed.Status.Present()
 		hosts = append(hosts, h)
@@ -119,7 +115,7 @@ func (a *Agent) knownHosts(ctx context.Context) []api.KnownHost {
 
 // findHost returns the host with a name or an id, if it can be removed. An id takes precedence, because a host
 // chooses its name.
-func (a *Agent) findHost(hosts []api.KnownHost, name string) (api.KnownHost, error) {
+func (r *Remover) findHost(hosts []api.KnownHost, name string) (api.KnownHost, error) {
 	isID := hasKnownHost(hosts, name)
 	var found []api.KnownHost
 	var ids []string
@@ -130,7 +126,7 @@ func (a *Agent) findHost(hosts []api.KnownHost, name string) (api.KnownHost, err
 		}
 	}
 
-	pool, _ := server.PoolOf(a.pool.Members())
+	pool, _ := jobs.PoolOf(r.conns.Pool.Members())
 	namesPool := pool.ID != "" && (name == pool.Name || name == pool.ID)
 	switch {
 	case len(found) == 0 && namesPool:
@@ -139,20 +135,20 @@ func (a *Agent) findHost(hosts []api.KnownHost, name string) (api.KnownHost, err
 		return api.KnownHost{}, fmt.Errorf("this host knows no member %q; see: scagent members, or shut out all holders of the secret with: scagent secret rotate -now", name)
 	case len(found) > 1:
 		return api.KnownHost{}, fmt.Errorf("several hosts are named %q; name those to remove by their ids: %v", name, ids)
-	case found[0].ID == a.id.ID:
+	case found[0].ID == r.conns.ID:
 		return api.KnownHost{}, fmt.Errorf("%s is this host, which would know the new secret; run the command on a host that stays", name)
 	}
 	return found[0], nil
 }
 
 // checkKeepersStay returns an error if a keeper would not get the new secret.
-func (a *Agent) checkKeepersStay(ctx context.Context, plan *api.Removal) error {
-	keepers := a.Keepers(ctx).Keepers
+func (r *Remover) checkKeepersStay(ctx context.Context, plan *api.Removal) error {
+	keepers := r.agent.Keepers(ctx).Keepers
 	isKeeper := func(id string) bool {
 		if len(keepers) > 0 {
 			return slices.ContainsFunc(keepers, func(k api.Keeper) bool { return k.ID == id })
 		}
-		m, _ := a.pool.Member(id)
+		m, _ := r.conns.Pool.Member(id)
 		return m.Traits.Has(membership.Keeper)
 	}
 
@@ -172,15 +168,15 @@ func (a *Agent) checkKeepersStay(ctx context.Context, plan *api.Removal) error {
 
 // markTokens marks the present hosts that have a worker token. It asks for their certificates, because gossip can
 // be forged.
-func (a *Agent) markTokens(ctx context.Context, hosts []api.KnownHost) {
+func (r *Remover) markTokens(ctx context.Context, hosts []api.KnownHost) {
 	var present []string
 	for _, h := range hosts {
-		if h.Present && h.ID != a.id.ID {
+		if h.Present && h.ID != r.conns.ID {
 			present = append(present, h.ID)
 		}
 	}
 
-	proven := a.removals.prove(ctx, present)
+	proven := r.prove(ctx, present)
 	for i, h := range hosts {
 		peer, ok := proven[h.ID]
 		hosts[i].Token = ok && !peer.Submit
@@ -189,9 +185,9 @@ func (a *Agent) markTokens(ctx context.Context, hosts []api.KnownHost) {
 
 // applyRemoval replaces the secret of this node, and sends the new one to the hosts that stay. It marks those that
 // confirm it. The others fetch it later.
-func (a *Agent) applyRemoval(plan *api.Removal) error {
+func (r *Remover) applyRemoval(plan *api.Removal) error {
 	if plan.Repeated() {
-		a.deliver(plan.Stay, true) // a member without the new secret counts as failed by now
+		r.deliver(plan.Stay, true) // a member without the new secret counts as failed by now
 		return nil
 	}
 
@@ -204,14 +200,14 @@ func (a *Agent) applyRemoval(plan *api.Removal) error {
 		heirs = append(heirs, secret.Heir{Node: h.ID, TokenOnly: h.Token})
 	}
 
-	removal, next, err := a.access.Keys.Chain().Remove(a.id.ID, removed, heirs)
+	removal, next, err := r.conns.Keys.Chain().Remove(r.conns.ID, removed, heirs)
 	if err != nil {
 		return err
 	}
-	if err := a.removals.adopt(grant{Removal: removal, Secret: storedSecret{next}}); err != nil {
+	if err := r.adopt(grant{Removal: removal, Secret: storedSecret{next}}); err != nil {
 		return err
 	}
 
-	a.deliver(plan.Stay, false)
+	r.deliver(plan.Stay, false)
 	return nil
 }

@@ -1,4 +1,4 @@
-package agent
+package removal
 
 import (
 	"bytes"
@@ -21,13 +21,15 @@ import (
 	"github.com/scagent/scagent/membership"
 )
 
+// Path is the route on the port of an agent that Serve answers.
+const Path = "/scagent/v1/removal"
+
 const (
-	removalPath      = "/scagent/v1/removal"
 	maxExchangeBytes = 2 << 20
 	exchangeTimeout  = 5 * time.Second
 )
 
-// exchange is the request and the answer of removalPath. Both ends have proved their node keys.
+// exchange is the request and the answer of Path. Both ends have proved their node keys.
 type exchange struct {
 	Claims secret.Claims `json:"claims"`          // of the sender
 	Grant  *grant        `json:"grant,omitempty"` // for the receiver
@@ -41,7 +43,7 @@ type exchange struct {
 }
 
 // message returns what this node sends to a node with some claims.
-func (r *removals) message(node string, claims secret.Claims) exchange {
+func (r *Remover) message(node string, claims secret.Claims) exchange {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -53,8 +55,8 @@ func (r *removals) message(node string, claims secret.Claims) exchange {
 	}
 }
 
-// serve serves removalPath to the holders of known keys.
-func (r *removals) serve(w http.ResponseWriter, req *http.Request) {
+// Serve serves Path to the holders of known keys.
+func (r *Remover) Serve(w http.ResponseWriter, req *http.Request) {
 	node, err := secret.KeyHolder(req.TLS)
 	if err != nil || !r.recognizes(req.Context(), node) {
 		http.Error(w, "want the key of a known member", http.StatusForbidden)
@@ -87,7 +89,7 @@ func (r *removals) serve(w http.ResponseWriter, req *http.Request) {
 }
 
 // recognizes reports whether a node is a known member or an heir.
-func (r *removals) recognizes(ctx context.Context, node string) bool {
+func (r *Remover) recognizes(ctx context.Context, node string) bool {
 	if r.hasKey(node) {
 		return true
 	}
@@ -99,7 +101,7 @@ func (r *removals) recognizes(ctx context.Context, node string) bool {
 	return r.hasKey(node)
 }
 
-func (r *removals) hasKey(node string) bool {
+func (r *Remover) hasKey(node string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -114,7 +116,7 @@ func (r *removals) hasKey(node string) bool {
 }
 
 // consider handles a grant that a member has sent. The error is for that member.
-func (r *removals) consider(from string, g *grant) error {
+func (r *Remover) consider(from string, g *grant) error {
 	if r.isAway() {
 		return r.catchUp(map[string]*grant{from: g})
 	}
@@ -127,7 +129,7 @@ func (r *removals) consider(from string, g *grant) error {
 }
 
 // send makes one exchange with a known member.
-func (r *removals) send(ctx context.Context, node string, out exchange) (in exchange, err error) {
+func (r *Remover) send(ctx context.Context, node string, out exchange) (in exchange, err error) {
 	timeout := exchangeTimeout
 	if out.Grant != nil { // the receiver may ask other members first
 		timeout *= 2
@@ -139,7 +141,7 @@ func (r *removals) send(ctx context.Context, node string, out exchange) (in exch
 	if err != nil {
 		return in, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+node+removalPath, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+node+Path, bytes.NewReader(body))
 	if err != nil {
 		return in, err
 	}
@@ -164,7 +166,7 @@ func (r *removals) send(ctx context.Context, node string, out exchange) (in exch
 }
 
 // dial connects to the last addresses of a known member. It uses no relay, because relays need a common secret.
-func (r *removals) dial(ctx context.Context, node string) (net.Conn, error) {
+func (r *Remover) dial(ctx context.Context, node string) (net.Conn, error) {
 	r.mu.Lock()
 	addrs := r.state.Known[node].Addrs
 	r.mu.Unlock()
@@ -183,7 +185,7 @@ func (r *removals) dial(ctx context.Context, node string) (net.Conn, error) {
 }
 
 // visit asks a member for its claims, and sends it the grant that it needs. It returns the last answer.
-func (r *removals) visit(ctx context.Context, node string) (exchange, error) {
+func (r *Remover) visit(ctx context.Context, node string) (exchange, error) {
 	in, err := r.send(ctx, node, r.message(node, nil))
 	if err != nil {
 		return in, err
@@ -204,7 +206,7 @@ func pickNodes(ids []string, n int) []string {
 
 // visitAbsent visits some members that do not answer in gossip. They may have another secret than this node.
 // Without a packet under another key, only some members of a large pool do so.
-func (r *removals) visitAbsent(alive int, heardOtherKey bool) {
+func (r *Remover) visitAbsent(alive int, heardOtherKey bool) {
 	absent := slices.DeleteFunc(r.reachable(), func(id string) bool {
 		m, _ := r.conns.Pool.Member(id)
 		return m.Status == membership.Alive
@@ -229,8 +231,8 @@ func isVisitor(alive, absent int) bool {
 	return rand.N(max(1, alive)) < meanVisitors*absent
 }
 
-// reachable returns the known members whose version serves removalPath.
-func (r *removals) reachable() (ids []string) {
+// reachable returns the known members whose version serves Path.
+func (r *Remover) reachable() (ids []string) {
 	for id, m := range r.known() {
 		if !m.Outdated {
 			ids = append(ids, id)
@@ -241,7 +243,7 @@ func (r *removals) reachable() (ids []string) {
 
 // catchUp asks the known members for removals, and adopts the one that most of them have. offered has the grants
 // that have already arrived, by sender. catchUp logs its error.
-func (r *removals) catchUp(offered map[string]*grant) error {
+func (r *Remover) catchUp(offered map[string]*grant) error {
 	offers := map[string]*grant{}
 	maps.Copy(offers, offered)
 	answers := forEachNode(pickNodes(r.reachable(), maxWitnesses), func(id string) (exchange, error) {

@@ -1,4 +1,4 @@
-package agent
+package removal
 
 import (
 	"cmp"
@@ -8,24 +8,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/secret"
 )
-
-// findRemoved returns the host with a name or an id that an earlier removal has shut out. A member takes precedence.
-func (a *Agent) findRemoved(members []api.KnownHost, name string) (api.KnownHost, bool) {
-	removed := a.removals.removedHosts()
-	if m, ok := removed[name]; ok {
-		return m.removedHost(name), true
-	}
-	if slices.ContainsFunc(members, func(h api.KnownHost) bool { return h.ID == name || h.Name == name }) {
-		return api.KnownHost{}, false
-	}
-
-	for id, m := range removed {
-		if m.Name == name {
-			return m.removedHost(id), true
-		}
-	}
-	return api.KnownHost{}, false
-}
 
 func (m knownMember) host(id string) api.KnownHost {
 	h := api.KnownHost{ID: id, Name: m.Name, LastSeen: api.Time{Time: m.Seen}, Outdated: m.Outdated}
@@ -42,7 +24,7 @@ func (m knownMember) removedHost(id string) api.KnownHost {
 }
 
 // lastingHosts returns the known members that keep their keys when they are off.
-func (r *removals) lastingHosts() (hosts []api.KnownHost) {
+func (r *Remover) lastingHosts() (hosts []api.KnownHost) {
 	for id, m := range r.known() {
 		if !m.Transient {
 			hosts = append(hosts, m.host(id))
@@ -53,22 +35,22 @@ func (r *removals) lastingHosts() (hosts []api.KnownHost) {
 
 // findLeftOut returns the hosts that members know, and this node does not. It asks only members that stay. The
 // result is a warning: no answer adds an heir.
-func (a *Agent) findLeftOut(ctx context.Context, known, stay []api.KnownHost) (leftOut []api.KnownHost) {
+func (r *Remover) findLeftOut(ctx context.Context, known, stay []api.KnownHost) (leftOut []api.KnownHost) {
 	var witnesses []string
 	for _, h := range stay {
-		if h.Present && !h.Outdated && h.ID != a.id.ID {
+		if h.Present && !h.Outdated && h.ID != r.conns.ID {
 			witnesses = append(witnesses, h.ID)
 		}
 	}
 	answers := forEachNode(pickNodes(witnesses, maxWitnesses), func(id string) (exchange, error) {
-		return a.removals.send(ctx, id, exchange{WantKnown: true})
+		return r.send(ctx, id, exchange{WantKnown: true})
 	})
 
 	seen := map[string]bool{}
 	for _, h := range known {
 		seen[h.ID] = true
 	}
-	for id := range a.removals.removedHosts() {
+	for id := range r.removedHosts() {
 		seen[id] = true
 	}
 
@@ -85,15 +67,15 @@ func (a *Agent) findLeftOut(ctx context.Context, known, stay []api.KnownHost) (l
 
 // deliver sends the newest removal to the members that need it, and records their answers in hosts. It tries absent
 // members only if absentToo is set.
-func (a *Agent) deliver(hosts []api.KnownHost, absentToo bool) {
+func (r *Remover) deliver(hosts []api.KnownHost, absentToo bool) {
 	visited := map[string]*api.KnownHost{}
 	var ids []string
 	for i := range hosts {
 		h := &hosts[i]
 		switch {
-		case h.ID == a.id.ID:
+		case h.ID == r.conns.ID:
 			h.Updated = true
-			h.FileProblem = a.rotation.FileProblem()
+			h.FileProblem = r.rotation.FileProblem()
 		case !h.Outdated && (h.Present || absentToo):
 			visited[h.ID] = h
 			ids = append(ids, h.ID)
@@ -101,20 +83,20 @@ func (a *Agent) deliver(hosts []api.KnownHost, absentToo bool) {
 	}
 
 	forEachNode(ids, func(id string) (struct{}, error) {
-		answer, err := a.removals.visit(a.ctx, id) // it goes on if the client disconnects
-		a.recordAnswer(visited[id], answer, err)
+		answer, err := r.visit(r.conns.Context, id) // it goes on if the client disconnects
+		r.recordAnswer(visited[id], answer, err)
 		return struct{}{}, nil
 	})
 }
 
 // recordAnswer records whether a member has the secret of the newest removal, or a later one.
-func (a *Agent) recordAnswer(h *api.KnownHost, answer exchange, err error) {
+func (r *Remover) recordAnswer(h *api.KnownHost, answer exchange, err error) {
 	if err != nil {
 		h.Problem = "it may or may not have the new secret, because the request failed: " + err.Error()
 		return
 	}
 
-	h.Updated = slices.ContainsFunc(a.access.Keys.History(), func(e secret.Entry) bool {
+	h.Updated = slices.ContainsFunc(r.conns.Keys.History(), func(e secret.Entry) bool {
 		_, claimed := answer.Claims[e.Secret.Cluster()]
 		return claimed
 	})

@@ -1,0 +1,175 @@
+package admission
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/home"
+	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/agent/internal/state"
+	"github.com/scagent/scagent/agent/invite"
+	"github.com/scagent/scagent/agent/secret"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
+)
+
+// Config describes the node that invites hosts or is invited.
+type Config struct {
+	Agent    Agent
+	Identity state.Identity
+	Name     string
+	Cluster  string
+
+	Access        reach.Access
+	OwnAuthority  bool   // the certificates come from an authority of the user
+	SecretFile    string // of a secured node
+	NewSecretFile string // where an open node stores the secret that it gets
+
+	Settings *state.Settings // stores the invitations
+	Refused  func()          // counts a rejected guest
+	Logger   *slog.Logger
+}
+
+// Invitations makes and redeems the invitations of a node. Keys, Waits, Uninvited and StartsAgain also work on the zero
+// value. The other methods need Open and Connect.
+type Invitations struct {
+	cfg   Config           // constant from Open on
+	conns *reach.Connector // constant from Connect on
+
+	// One of these two is set. They are constant from the start on.
+	keys   *secret.Keyring // of the pool; in an open one, with the secret that its first guest gets
+	unable error           // why this agent can neither invite nor be invited
+
+	redeemed atomic.Pointer[redeemed] // nil unless this agent has got its secret by a code since its start
+
+	// The state of an open agent that changes, see SecureWhenSettled.
+	secured    wake.Signal  // it has got the secret
+	interrupts atomic.Bool  // it interrupts running tasks
+	waits      atomic.Value // a string: what it waits for; nil: it does not change
+	ready      atomic.Bool  // it ends, and starts again with the secret
+}
+
+// Open sets the keys of the invitations, or the reason why there can be none.
+func (i *Invitations) Open(cfg Config) (err error) {
+	i.cfg = cfg
+	i.secured = wake.New()
+
+	switch {
+	case i.cfg.OwnAuthority:
+		i.unable = errors.New("this pool has its own authority, and scagent cannot issue its certificates; make one for the new host, and copy the secret")
+	case i.cfg.Access.Insecure:
+		i.unable = errors.New("this agent accepts everybody; start it again without -insecure")
+	case !i.cfg.Settings.Stored() || (!i.cfg.Access.Secured() && i.cfg.NewSecretFile == ""):
+		i.unable = errors.New("a Go program runs this agent; its owner must start it again with a secret, see Config.SecretFile and: scagent secret new")
+	case i.cfg.Access.Secured():
+		i.keys = i.cfg.Access.Keys
+		i.bindStored()
+	default:
+		i.keys, err = secret.NewKeyring(secret.Config{Chain: secret.Chain{{Secret: secret.New()}}, Key: i.cfg.Identity.Key})
+	}
+	return err
+}
+
+// Connect sets the connections to other nodes. Their port needs Keys, so they do not exist at Open.
+func (i *Invitations) Connect(conns *reach.Connector) { i.conns = conns }
+
+// Keys returns the keys with which the node answers guests, or nil if it cannot invite any.
+func (i *Invitations) Keys() *secret.Keyring { return i.keys }
+
+// checkAble returns the reason why this node cannot invite hosts, or cannot be invited.
+func (i *Invitations) checkAble() error {
+	if i.unable != nil || i.cfg.Access.Secured() {
+		return i.unable
+	}
+
+	for _, other := range home.Running() {
+		if other.ID != i.cfg.Identity.ID && other.SecretFile == i.cfg.NewSecretFile {
+			return fmt.Errorf("the agent %q on this host reads %s too; stop it first, or start it with -secret-file and another file", other.Name, other.SecretFile)
+		}
+	}
+	return nil
+}
+
+// Serve gives the secret to an invited host.
+func (i *Invitations) Serve(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, 4<<10)
+	name := r.PostFormValue("name")
+	from, _, _ := net.SplitHostPort(r.RemoteAddr)
+
+	chain, err := i.admit(r, from)
+	if err != nil {
+		i.cfg.Refused()
+		i.cfg.Logger.Debug("agent: an invitation was rejected", logs.Quoted("name", name), "from", from, "err", err)
+		http.Error(w, err.Error(), http.StatusForbidden)
+		return
+	}
+
+	i.cfg.Logger.Info("agent: an invited host gets the secret",
+		logs.Quoted("name", name), "from", from, "worker", !chain.Current().Full())
+	w.Header().Set(invite.NameHeader, i.cfg.Name)
+	if _, err = w.Write(chain.Text()); err == nil {
+		i.secure(false)
+	}
+}
+
+// admit uses an invitation, and returns the secret for its host. An open node stores the secret for its next start.
+func (i *Invitations) admit(r *http.Request, from string) (secret.Chain, error) {
+	if r.TLS == nil {
+		return nil, errors.New("want an invitation, over TLS")
+	}
+	request := invite.ReadRequest(r, from)
+
+	var granted secret.Chain
+	err := i.change(func(l *invite.List, chain secret.Chain) (err error) {
+		first := chain == nil
+		if first {
+			chain = i.keys.Chain()
+		}
+
+		granted, err = l.Admit(request, chain)
+		if err != nil || !first {
+			return err
+		}
+
+		if err := chain.Save(i.cfg.NewSecretFile); err != nil {
+			return err
+		}
+		l.Bind(chain)
+		return nil
+	})
+	return granted, err
+}
+
+// Invite makes an invitation to this node's pool, see client.Client.Invite.
+func (i *Invitations) Invite(r api.InviteRequest) (api.Invitation, error) {
+	switch err := i.checkAble(); {
+	case err != nil:
+		return api.Invitation{}, err
+	case r.Seconds < 1 || r.Uses < 1:
+		return api.Invitation{}, fmt.Errorf("%w: the invitation is for %d seconds and %d hosts; want at least 1 of both", tasks.ErrBadOptions, r.Seconds, r.Uses)
+	case !i.cfg.Access.Submits() && !r.Worker:
+		return api.Invitation{}, errors.New("this node has a worker token, and can only invite with -worker")
+	}
+
+	until := time.Now().Add(time.Duration(r.Seconds) * time.Second)
+	c := invite.Code{Node: i.cfg.Identity.ID, Worker: r.Worker, Cluster: i.cfg.Cluster}
+	err := i.change(func(l *invite.List, chain secret.Chain) error {
+		c.Key = l.Add(invite.Invitation{Until: until, Uses: r.Uses, Worker: r.Worker}, chain)
+		return nil
+	})
+	if err != nil {
+		return api.Invitation{}, err
+	}
+
+	for _, at := range i.conns.Pool.Self().Endpoints {
+		c.Addrs = append(c.Addrs, at.String())
+	}
+	return api.Invitation{ID: c.ID(), Code: c.Text(), Until: until}, nil
+}

@@ -1,0 +1,135 @@
+package admission
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/state"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/membership/wake"
+)
+
+const (
+	secureInterval = 250 * time.Millisecond
+	keepUninvited  = 7 * 24 * time.Hour // how long members of the open pool are listed
+)
+
+// Agent is the part of an open agent that the change to a secured pool consults and stops.
+type Agent interface {
+	// OnlyWorks reports whether the node is a worker without open tasks of its own, so that a worker token suffices.
+	OnlyWorks() bool
+	// Unsettled counts the work that the end of the agent would interrupt.
+	Unsettled() Work
+	// Hold stops starting and sending tasks. It waits until the running ones or ctx have ended.
+	Hold(ctx context.Context, reason string)
+	// Release undoes Hold.
+	Release()
+	// DescribePool returns the present members, and the user of the tasks or "".
+	DescribePool() (members []api.Member, runAs string)
+	// End interrupts the running tasks and leaves the pool, so that the program closes the agent.
+	End()
+}
+
+// Work counts the work that the end of an agent would interrupt.
+type Work struct {
+	Here     int // tasks that run here, or whose results are not delivered
+	Sent     int // tasks of this node on workers
+	InMemory int // runs that a restart would lose, and that must therefore go on
+}
+
+// String lists the work. It returns "" if there is none.
+func (w Work) String() string {
+	if w == (Work{}) {
+		return ""
+	}
+	return fmt.Sprintf("tasks that run here (%d), tasks of this host (%d), runs of scagent map (%d)", w.Here, w.Sent, w.InMemory)
+}
+
+// Waits lists the work that delays the change to the secured pool, or returns "".
+func (i *Invitations) Waits() string {
+	waits, _ := i.waits.Load().(string) // nil unless the change has begun
+	return waits
+}
+
+// StartsAgain reports whether the agent ends in order to start again with the secret.
+func (i *Invitations) StartsAgain() bool { return i.ready.Load() }
+
+// secure begins the change to the secured pool, unless the agent is in it. With now it interrupts running tasks.
+func (i *Invitations) secure(now bool) {
+	i.interrupts.CompareAndSwap(false, now)
+	i.secured.Send()
+}
+
+// SecureWhenSettled changes an open agent that has got a secret. It waits until none of the agent's tasks would be
+// interrupted, and starts and sends no others meanwhile. Then it ends the agent, and the program starts it again
+// in the secured pool, with the same identity and queue.
+func (i *Invitations) SecureWhenSettled() {
+	held := false
+	wake.Wait(i.conns.Context, i.secured)
+
+	for i.conns.Context.Err() == nil {
+		work := i.cfg.Agent.Unsettled()
+		waits := work.String()
+		before, _ := i.waits.Swap(waits).(string)
+		if before == "" && waits != "" {
+			i.cfg.Logger.Info("agent: this host joins the secured pool when these have ended: " + waits)
+		}
+
+		// Without the hold, a task could still start.
+		settled := held && waits == ""
+		if settled || i.interrupts.Load() {
+			i.ready.Store(true)
+			i.leaveOpenPool()
+			return
+		}
+
+		ctx, cancel := context.WithTimeout(i.conns.Context, secureInterval)
+		mayHold := work.InMemory == 0
+		if mayHold {
+			i.cfg.Agent.Hold(ctx, "this host joins a secured pool first")
+		} else if held {
+			i.cfg.Agent.Release()
+		}
+		held = mayHold
+
+		<-ctx.Done()
+		cancel()
+	}
+}
+
+// Uninvited returns the members of the open pool that have not joined the secured one.
+func (i *Invitations) Uninvited() []api.Member {
+	if !i.cfg.Access.Secured() || time.Since(i.cfg.Settings.OpenPool.Left) > keepUninvited {
+		return nil
+	}
+
+	return slices.DeleteFunc(slices.Clone(i.cfg.Settings.OpenPool.Members), func(m api.Member) bool {
+		_, joined := i.conns.Pool.Member(m.ID)
+		return joined
+	})
+}
+
+// leaveOpenPool keeps a state.OpenPool for the next start, and ends the agent.
+func (i *Invitations) leaveOpenPool() {
+	members, runAs := i.cfg.Agent.DescribePool()
+	p := state.OpenPool{Left: time.Now(), RunAs: runAs}
+	for _, m := range members { // Uninvited excludes this node
+		m.Status = string(membership.Left)
+		m.Available = false
+		m.Reason = "it was in the open pool, and is not invited yet; run there what this prints: scagent invite"
+		p.Members = append(p.Members, m)
+	}
+
+	err := i.cfg.Settings.Change(func(s *state.Values) error {
+		s.OpenPool = p
+		return nil
+	})
+	if err != nil {
+		i.cfg.Logger.Warn("agent: the user of the tasks and the members of the open pool are not kept", "err", err)
+	}
+
+	i.cfg.Agent.End()
+}

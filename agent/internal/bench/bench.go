@@ -1,0 +1,162 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/runner/function"
+)
+
+// workerWait is how long a bench waits for the first worker.
+const workerWait = 3 * time.Second
+
+// ErrRunning is returned by a bench while another one runs.
+var ErrRunning error = &api.Error{Code: api.CodeTooMany, Status: http.StatusServiceUnavailable,
+	Message: "another bench runs on this agent; wait for its end, because two at once would measure each other"}
+
+// Agent is the part of an agent through which a bench submits its tasks.
+type Agent interface {
+	DryRun(ctx context.Context, s tasks.Submission) ([]master.Choice, error)
+	Call(ctx context.Context, t tasks.Task, target tasks.Target) (tasks.Result, error)
+	Submit(ctx context.Context, s tasks.Submission) (*master.Run, error)
+	OpenBatch(target tasks.Target, options tasks.Options, limit int) (Batch, error)
+	PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error)
+	// ExpireBlob drops a payload that was measured.
+	ExpireBlob(hash string)
+}
+
+// Batch is a run to which a bench adds tasks, see master.Batch.
+type Batch interface {
+	Add(ctx context.Context, t *tasks.Task) (tasks.ID, error)
+	Seal()
+	Results(ctx context.Context) iter.Seq[tasks.Result]
+	Cancel(reason tasks.StopReason)
+}
+
+// Runner runs one bench at a time. The zero value is ready for use.
+type Runner struct {
+	running atomic.Bool
+}
+
+// Running reports whether a bench is running.
+func (rn *Runner) Running() bool { return rn.running.Load() }
+
+// Run measures the pool through an agent, whose node has the id self. The caller has checked the request. Run ends
+// early with the cause of ctx, the error of report, or the error of a failed task.
+func (rn *Runner) Run(ctx context.Context, a Agent, self string, r api.BenchRequest, report func(api.Figure) error) error {
+	if !rn.running.CompareAndSwap(false, true) {
+		return ErrRunning
+	}
+	defer rn.running.Store(false)
+
+	if len(r.Only) == 0 {
+		r.Only = api.BenchGroups
+	}
+	r.Inflight = cmp.Or(r.Inflight, api.DefaultBenchInflight)
+	r.Size = cmp.Or(r.Size, api.DefaultBenchSizeBytes)
+
+	b := &bench{agent: a, self: self, r: r, report: report, others: map[tasks.Kind]bool{}}
+	groups := slices.DeleteFunc([]group{
+		{api.BenchLatency, noop, b.latency},
+		{api.BenchThroughput, noop, func(ctx context.Context) error { return b.throughput(ctx, "noop_throughput", noop) }},
+		{api.BenchCommand, nothing, func(ctx context.Context) error { return b.throughput(ctx, "command_throughput", nothing) }},
+		{api.BenchPayload, nothing, b.payload},
+		{api.BenchFanout, noop, b.fanout},
+	}, func(g group) bool { return !slices.Contains(r.Only, g.name) })
+
+	for _, g := range groups { // otherwise the bench would fail only when it reaches a figure without a worker
+		if err := b.findWorkers(ctx, g.task); err != nil {
+			return err
+		}
+	}
+
+	for _, g := range groups {
+		err := g.measure(ctx)
+		var failed *tasks.RunError
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case errors.As(err, &failed):
+			return &api.Error{Code: api.CodeTaskFailed, Status: http.StatusBadGateway, Message: g.name + ": " + failed.Error()}
+		case err != nil:
+			return fmt.Errorf("%s: %w", g.name, err)
+		}
+	}
+	return nil
+}
+
+// The tasks of the benches. Running a task does not change it.
+var (
+	noop    = &tasks.Task{Kind: tasks.Function, Name: function.Noop}
+	nothing = &tasks.Task{Kind: tasks.Command, Argv: []string{"true"}}
+)
+
+// group is a group of figures, and a task that its workers must run.
+type group struct {
+	name    string
+	task    *tasks.Task
+	measure func(context.Context) error
+}
+
+// bench is one call of Runner.Run.
+type bench struct {
+	agent  Agent
+	self   string           // the id of its node
+	r      api.BenchRequest // complete
+	report func(api.Figure) error
+	// others has the kinds of tasks that workers on other nodes run. Latency and payloads are
+	// measured on other nodes if possible, because a local task uses no network.
+	others map[tasks.Kind]bool
+}
+
+// findWorkers returns an error if there is no worker for a task, and notes in others whether
+// another node has one.
+func (b *bench) findWorkers(ctx context.Context, t *tasks.Task) error {
+	if _, found := b.others[t.Kind]; found {
+		return nil
+	}
+
+	choices, err := b.agent.DryRun(ctx, b.submission(t, b.all()))
+	if errors.Is(err, tasks.ErrNoMatch) && len(b.others) > 0 {
+		err = fmt.Errorf("%w; ask only for latency, throughput and fanout, which need no commands", err)
+	}
+	if err != nil {
+		return err
+	}
+
+	b.others[t.Kind] = slices.ContainsFunc(choices, func(c master.Choice) bool { return c.Takes && c.Worker.ID != b.self })
+	return nil
+}
+
+// all is the target that matches every measured worker.
+func (b *bench) all() tasks.Target {
+	return tasks.Target{All: b.r.Where == "", Where: b.r.Where}
+}
+
+// one is the target for a single measured worker that runs a kind of task, on another node
+// if there is one.
+func (b *bench) one(k tasks.Kind) tasks.Target {
+	t := tasks.Target{Where: b.r.Where, N: 1}
+	if b.others[k] {
+		t.Except = []string{b.self}
+	}
+	return t
+}
+
+func (b *bench) submission(t *tasks.Task, target tasks.Target) tasks.Submission {
+	s := tasks.Submission{Task: *t, Target: target, Options: tasks.DefaultOptions()}
+	s.Options.WaitWorkers = workerWait
+	s.Options.Ephemeral = true
+	return s
+}
