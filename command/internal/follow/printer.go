@@ -49,7 +49,7 @@ func (f *Format) holdsOutput() bool {
 // NewPrinter returns the printer for a format. It also says when a task starts again.
 func NewPrinter(f Format, s *Streams) Printer {
 	if f.JSON || f.JSONStream {
-		return againNotes{Printer: NewJSONPrinter(s, f.JSONStream), s: s, holds: !f.JSONStream}
+		return againNotes{Printer: NewJSONPrinter(s, f.JSONStream), s: s, holds: !f.JSONStream, newest: newestAttempts{}}
 	}
 
 	var p Printer
@@ -63,7 +63,7 @@ func NewPrinter(f Format, s *Streams) Printer {
 	}
 
 	if f.holdsOutput() {
-		return againNotes{Printer: NewWholePrinter(p, false), s: s, holds: true}
+		return againNotes{Printer: NewWholePrinter(p, false), s: s, holds: true, newest: newestAttempts{}}
 	}
 	return NewRepeatFilter(p, s, f.Advice)
 }

@@ -18,6 +18,7 @@ type repeatFilter struct {
 	s      *Streams
 	advice string               // see Format.Advice
 	tasks  map[int]*printedTask // by index; tasks that have not ended
+	newest newestAttempts
 }
 
 // printedTask is what the user has seen of a task.
@@ -47,7 +48,7 @@ type leftStream struct {
 // NewRepeatFilter returns a printer that gives each byte to inner only once, if a task starts again after a loss or a
 // move and repeats its output. advice is as in Format.
 func NewRepeatFilter(inner Printer, s *Streams, advice string) Printer {
-	return &repeatFilter{inner: inner, s: s, advice: advice, tasks: map[int]*printedTask{}}
+	return &repeatFilter{inner: inner, s: s, advice: advice, tasks: map[int]*printedTask{}, newest: newestAttempts{}}
 }
 
 func (p *repeatFilter) Event(label string, e *api.StreamEvent) {
@@ -59,7 +60,7 @@ func (p *repeatFilter) Event(label string, e *api.StreamEvent) {
 	case e.Type == api.StreamAgain:
 		p.settle(label, e)
 		p.forget(e.Index)
-		p.s.NoteAgain(label, e.Attempt)
+		p.s.noteTurn(label, p.newest.turnText(e))
 		p.inner.Event(label, e)
 	case e.Type == api.StreamResult:
 		if wasCutShort := e.Result.State == tasks.StateCancelled || e.Result.State == tasks.StateLost; !wasCutShort {
@@ -70,6 +71,8 @@ func (p *repeatFilter) Event(label string, e *api.StreamEvent) {
 	default:
 		p.inner.Event(label, e)
 	}
+
+	p.newest.record(e)
 }
 
 func (p *repeatFilter) End() {
@@ -81,7 +84,7 @@ func (p *repeatFilter) End() {
 
 // expectRepeat begins to compare the output of a new attempt with the printed one.
 func (p *repeatFilter) expectRepeat(label string, e *api.StreamEvent) {
-	p.s.Note("%s: starts again, attempt %d; output that it repeats is printed only once", label, e.Attempt)
+	p.s.Note("%s: %s; output that it repeats is printed only once", label, p.newest.turnText(e))
 
 	lists.Entry(p.tasks, e.Index).turnTo(e.Attempt)
 }
@@ -187,7 +190,7 @@ func (p *repeatFilter) printAgain(label string, stream *printedStream, like *api
 	if p.advice != "" {
 		why += "; " + p.advice
 	}
-	p.s.Note("%s: starts again, attempt %d; ignore its earlier output on %s, %s", label, like.Attempt, streamNames[StreamIndex(like.Stream)], why)
+	p.s.Note("%s: %s; ignore its earlier output on %s, %s", label, p.newest.turnText(like), streamNames[StreamIndex(like.Stream)], why)
 	p.inner.Event(label, &api.StreamEvent{Type: api.StreamAgain, Index: like.Index, Stream: like.Stream})
 
 	stream.printed = fingerprint{}
@@ -229,17 +232,20 @@ func (s *printedStream) stopComparing() {
 // againNotes precedes a printer without a repeatFilter, and says when a task starts again.
 type againNotes struct {
 	Printer
-	s     *Streams
-	holds bool // the printer prints only the attempt that counts
+	s      *Streams
+	holds  bool // the printer prints only the attempt that counts
+	newest newestAttempts
 }
 
 func (p againNotes) Event(label string, e *api.StreamEvent) {
 	switch {
 	case e.Type != api.StreamAgain:
 	case p.holds:
-		p.s.Note("%s: starts again, attempt %d", label, e.Attempt)
+		p.s.Note("%s: %s", label, p.newest.turnText(e))
 	default:
-		p.s.NoteAgain(label, e.Attempt)
+		p.s.noteTurn(label, p.newest.turnText(e))
 	}
+
+	p.newest.record(e)
 	p.Printer.Event(label, e)
 }

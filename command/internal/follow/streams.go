@@ -111,9 +111,9 @@ func (s *Streams) Remark(label string, t *api.TaskStatus) {
 	s.Note("%s: %s", label, printable.Text(text))
 }
 
-// NoteAgain reports a new attempt at a task whose earlier output was printed.
-func (s *Streams) NoteAgain(label string, attempt uint32) {
-	s.Note("%s: starts again, attempt %d; ignore its earlier output", label, attempt)
+// noteTurn reports another attempt at a task whose earlier output was printed. turn is a turnText.
+func (s *Streams) noteTurn(label, turn string) {
+	s.Note("%s: %s; ignore its earlier output", label, turn)
 }
 
 // noteCut says how many bytes are missing in the output of an event, if any.

@@ -37,22 +37,39 @@ func (o *LogsOptions) opener(cl *client.Client) func(context.Context, tasks.ID) 
 	}
 }
 
-// earlierOutputCommand returns the command that prints the last attempt of t which has output and does not count. It is
+// otherOutputCommand returns the command that prints the last attempt of t which has output and does not count. It is
 // empty if there is none.
-func earlierOutputCommand(t *api.TaskStatus) string {
-	for _, a := range slices.Backward(t.Attempts) {
-		if a.OutputBytes > 0 {
-			return fmt.Sprintf("scagent logs -attempt %d %s", a.Attempt, t.ID.Short())
-		}
+func otherOutputCommand(t *api.TaskStatus) string {
+	if n := lastWithOutput(t); n > 0 {
+		return fmt.Sprintf("scagent logs -attempt %d %s", n, t.ID.Short())
 	}
 	return ""
+}
+
+// otherAttemptText names the attempt of otherOutputCommand. That is a later one if an older attempt has won.
+func otherAttemptText(t *api.TaskStatus) string {
+	if t.Attempt > 0 && lastWithOutput(t) > t.Attempt {
+		return "a later attempt"
+	}
+	return "an earlier attempt"
+}
+
+// lastWithOutput returns the number of the last attempt of t which has output and does not count, or 0.
+func lastWithOutput(t *api.TaskStatus) uint32 {
+	for _, a := range slices.Backward(t.Attempts) {
+		if a.OutputBytes > 0 {
+			return a.Attempt
+		}
+	}
+	return 0
 }
 
 // attemptAdvice watches the events of logs, to say at the end which output the user may miss.
 type attemptAdvice struct {
 	sawOutput bool
 	restarted map[int]bool // by index: earlier attempts of the task were printed
-	command   string       // see earlierOutputCommand; of the first task that has one
+	command   string       // see otherOutputCommand; of the first task that has one
+	which     string       // see otherAttemptText; of the same task
 }
 
 func (a *attemptAdvice) event(e *api.StreamEvent) {
@@ -64,7 +81,8 @@ func (a *attemptAdvice) event(e *api.StreamEvent) {
 	case e.Result != nil:
 		a.sawOutput = a.sawOutput || len(e.Result.Result) > 0 && string(e.Result.Result) != "null"
 		if a.command == "" && !a.restarted[e.Index] {
-			a.command = earlierOutputCommand(e.Result)
+			a.command = otherOutputCommand(e.Result)
+			a.which = otherAttemptText(e.Result)
 		}
 		delete(a.restarted, e.Index)
 	}
@@ -77,6 +95,6 @@ func (a *attemptAdvice) say(o *LogsOptions, out *follow.Streams) {
 	case o.attempt > 0 && !a.sawOutput:
 		out.Note("attempt %d has no stored output", o.attempt)
 	case o.attempt == 0 && a.command != "":
-		out.Note("an earlier attempt has output too, see: %s", a.command)
+		out.Note("%s has output too, see: %s", a.which, a.command)
 	}
 }

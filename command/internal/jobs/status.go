@@ -120,8 +120,8 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, now time.Time, width in
 	}
 
 	text := b.String() + "\n" + formatAttempts(t, now).Within(width)
-	if command := earlierOutputCommand(t); command != "" {
-		text += "\nOutput of an earlier attempt: " + command + "\n"
+	if command := otherOutputCommand(t); command != "" {
+		text += "\nOutput of " + otherAttemptText(t) + ": " + command + "\n"
 	}
 	return text
 }
