@@ -58,6 +58,14 @@ func (o ownedLists) list(of func(master.Owned, tasks.ID, []tasks.State, int) []t
 // CancellingAs serves POST /v1/tasks/{id}/cancel.
 func (b backend) CancellingAs(user string) server.Canceller { return canceller{&b.queue, user} }
 
+// SilentWorkers serves the same route.
+func (b backend) SilentWorkers(ids []tasks.ID) []string {
+	if b.queue.running() != nil {
+		return nil
+	}
+	return b.queue.master.SilentWorkers(ids)
+}
+
 // canceller stops tasks in the name of a user.
 type canceller struct {
 	q    *queue

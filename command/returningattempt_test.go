@@ -180,3 +180,51 @@ func TestLogsNamesOutputThatWorkerHasDropped(t *testing.T) {
 		t.Errorf("logs prints %d of %d bytes, and says %q; want %q", len(got.stdout), len(whole), got.stderr, note)
 	}
 }
+
+func TestOlderAttemptIsNotSaidToStartAgain(t *testing.T) {
+	for _, line := range []string{"submit write", "submit -group write", "logs -f"} {
+		got := followWriters(t, line, olderWins("one\n", "other\n", "two\n")).stderr
+
+		namesBoth := strings.Contains(got, "starts again, attempt 2") && strings.Contains(got, "returns to attempt 1")
+		if !namesBoth || strings.Contains(got, "starts again, attempt 1") {
+			t.Errorf("%s says %q; want the start of attempt 2, and the return to attempt 1", line, got)
+		}
+	}
+}
+
+func TestOlderAttemptThatWinsCallsItsRivalLater(t *testing.T) {
+	followWriters(t, "tasks", func(p *pool, started <-chan *writer) {
+		id := strings.TrimSpace(p.scagent("submit", "-q", "-detach", "write").stdout)
+		olderWins("one\n", "other\n", "two\n")(p, started)
+		p.scagent("wait", id)
+
+		for _, command := range []string{"status", "logs"} {
+			if got := p.scagent(command, id); !strings.Contains(got.stdout+got.stderr, "a later attempt") {
+				p.t.Errorf("%s = %+v; want it to name the output of a later attempt", command, got)
+			}
+		}
+	})
+}
+
+func TestCancelNamesSilentWorkerOfItsJob(t *testing.T) {
+	for _, line := range []string{"submit -q -detach write", "map -q -detach write ::: a"} {
+		followWriters(t, "tasks", func(p *pool, started <-chan *writer) {
+			submit := func() string { return strings.TrimSpace(p.scagent(strings.Fields(line)...).stdout) }
+
+			id := submit()
+			older := <-started
+			older.print("one\n")
+			p.isolate(older.node)
+			time.Sleep(30 * time.Second)
+
+			if got := p.scagent("cancel", submit()); got.status != 0 || strings.Contains(got.stderr, "silent") {
+				p.t.Errorf("%s: cancel of another job = %+v; want no silent worker", line, got)
+			}
+
+			want := fmt.Sprint(older.node, " is silent, and may run its cancelled tasks until it answers again")
+			if got := p.scagent("cancel", id); got.status != 0 || !strings.Contains(got.stderr, want) {
+				p.t.Errorf("%s: cancel = %+v; want %q", line, got, want)
+			}
+		})
+	}
+}

@@ -200,7 +200,16 @@ func (c *Client) Cancel(ctx context.Context, id tasks.ID, reason tasks.StopReaso
 	return c.cancel(ctx, id, schema.CancelRequest{Reason: reason.String()})
 }
 
+// CancelAndReport is Cancel, and also returns the workers that the cancellation has not reached.
+func (c *Client) CancelAndReport(ctx context.Context, id tasks.ID, reason tasks.StopReason) (schema.Stopped, error) {
+	return c.postCancel(ctx, id, schema.CancelRequest{Reason: reason.String()})
+}
+
 func (c *Client) cancel(ctx context.Context, id tasks.ID, r schema.CancelRequest) (int, error) {
-	out, err := askAboutJob[schema.Stopped](ctx, c, id, http.MethodPost, "/v1/tasks/"+id.String()+"/cancel", nil, r)
+	out, err := c.postCancel(ctx, id, r)
 	return out.Stopped, err
+}
+
+func (c *Client) postCancel(ctx context.Context, id tasks.ID, r schema.CancelRequest) (schema.Stopped, error) {
+	return askAboutJob[schema.Stopped](ctx, c, id, http.MethodPost, "/v1/tasks/"+id.String()+"/cancel", nil, r)
 }

@@ -2,8 +2,11 @@ package master
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/scagent/scagent/tasks"
 )
 
 // attemptsText says which workers of t are silent, and what happens when. It is "" for a task with one attempt on a
@@ -20,7 +23,7 @@ func (t *task) attemptsText() string {
 		switch {
 		case a.hasFailed():
 			parts = append(parts, fmt.Sprintf("attempt %d has failed on %s", a.number, w.Info.Name))
-		case w.link == nil && w.away():
+		case w.isOutOfReach():
 			parts = append(parts, fmt.Sprintf("%s has been silent for %s", w.Info.Name, spanText(time.Since(w.awaySince()))))
 			if longest == nil || a.giveUpIn() > longest.giveUpIn() {
 				longest = a
@@ -71,7 +74,7 @@ func spanText(d time.Duration) string {
 func (r *Run) silenceTextLocked() string {
 	var first *task
 	for _, w := range r.m.roster.workers {
-		if w.link != nil || !w.away() {
+		if !w.isOutOfReach() {
 			continue
 		}
 		for t := range tasksOf(w.Tasks()) {
@@ -85,4 +88,35 @@ func (r *Run) silenceTextLocked() string {
 		return ""
 	}
 	return first.attemptsText()
+}
+
+// SilentWorkers returns the sorted names of the workers that do not answer, and may still run one of the tasks or runs
+// with the ids.
+func (m *Master) SilentWorkers(ids []tasks.ID) (names []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	for _, w := range m.roster.workers {
+		if w.isOutOfReach() && w.mayRunOneOf(ids) {
+			names = append(names, w.Info.Name)
+		}
+	}
+
+	slices.Sort(names)
+	return names
+}
+
+// isOutOfReach reports whether w has no link, and is away.
+func (w *worker) isOutOfReach() bool { return w.link == nil && w.away() }
+
+// mayRunOneOf reports whether w has an attempt without a result at one of the tasks or runs with the ids.
+func (w *worker) mayRunOneOf(ids []tasks.ID) bool {
+	for a := range w.attempts() {
+		isMeant := slices.Contains(ids, a.t.ID) || slices.Contains(ids, a.t.run.id)
+		hasResult := a.hasFailed() || a.fetches()
+		if isMeant && !hasResult {
+			return true
+		}
+	}
+	return false
 }

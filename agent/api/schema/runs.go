@@ -91,4 +91,7 @@ type CancelRequest struct {
 // Stopped answers a cancel with the number of stopped tasks.
 type Stopped struct {
 	Stopped int `json:"stopped"`
+	// SilentWorkers names the workers that do not answer, and may run their tasks until they do. It is a pointer so that
+	// the type stays comparable.
+	SilentWorkers *[]string `json:"silent_workers,omitempty"`
 }

@@ -31,6 +31,8 @@ func (svc *Service) stop(ctx context.Context, ref Ref, req schema.CancelRequest,
 			return total, err
 		}
 
+		total.SilentWorkers = svc.silentWorkers(parts) // first, because the cancellation closes their attempts
+
 		canceller := svc.cancellerFor(ctx)
 		for _, part := range parts {
 			n, err := stop(canceller, part)
@@ -42,6 +44,21 @@ func (svc *Service) stop(ctx context.Context, ref Ref, req schema.CancelRequest,
 		}
 		return total, nil
 	})
+}
+
+// silenceBackend is a Backend that knows the silent workers of tasks.
+type silenceBackend interface {
+	SilentWorkers(ids []tasks.ID) []string
+}
+
+// silentWorkers returns the names of the silent workers of tasks or runs, or nil.
+func (svc *Service) silentWorkers(ids []tasks.ID) *[]string {
+	if b, ok := svc.backend.(silenceBackend); ok {
+		if names := b.SilentWorkers(ids); len(names) > 0 {
+			return &names
+		}
+	}
+	return nil
 }
 
 // cancellerFor returns the backend that stops tasks in the name of the caller.

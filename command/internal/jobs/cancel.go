@@ -11,6 +11,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 )
@@ -69,13 +70,18 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 	}
 
 	stopped, running := 0, 0
+	var silent []string
 	status, err := eachID(ctx, e, cl, ids, func(id tasks.ID) error {
-		n, err := cl.Cancel(ctx, id, reason)
-		if n > 0 && e.ErrTerminal { // scripts get one line, whenever the tasks end
+		answer, err := cl.CancelAndReport(ctx, id, reason)
+		if answer.Stopped > 0 && e.ErrTerminal { // scripts get one line, whenever the tasks end
 			run, _ := cl.Run(ctx, id) // the tasks are cancelled all the same
 			running += run.Running
 		}
-		stopped += n
+
+		stopped += answer.Stopped
+		if answer.SilentWorkers != nil {
+			silent = append(silent, *answer.SilentWorkers...)
+		}
 		return err
 	})
 
@@ -85,7 +91,17 @@ func runCancel(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *cancel
 		reportErr := o.Report(e, map[string]int{"stopped": stopped}, "%s %d %s%s", verb, stopped, tasks.Plural(stopped, "task", "tasks"), stopping)
 		err = cmp.Or(err, reportErr)
 	}
+
+	noteSilentWorkers(e, silent)
 	return status, err
+}
+
+// noteSilentWorkers names the workers that the cancellation has not reached.
+func noteSilentWorkers(e *cmdutil.Env, names []string) {
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		e.Inform("%s is silent, and may run its cancelled tasks until it answers again", printable.Text(name))
+	}
 }
 
 // openRuns returns the runs that were submitted here and have not ended. On a terminal it asks first whether to
