@@ -159,3 +159,25 @@ func TestCheckpointSurvivesRestartOfWorkerWhileMasterIsAway(t *testing.T) {
 		})
 	}
 }
+
+func TestAttemptThatLeftOnlyItsCheckpointIsListedAsLost(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		id := p.detach("-on n2")
+		r := p.next("")
+
+		p.Kill(submitter)
+		time.Sleep(time.Minute)
+		r.save("1")
+		awaitCopy()
+
+		p.Kill(r.node)
+		p.Restart(t, r.node)
+		p.restartSubmitter()
+		p.next("1").exit <- 0
+		p.run(0, "wait %s", id)
+
+		if got := p.run(0, "status %s", id); !strings.Contains(got, "its agent was restarted") {
+			t.Errorf("status = %q, want the lost attempt", got)
+		}
+	})
+}

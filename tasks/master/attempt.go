@@ -38,6 +38,7 @@ type attemptExtra struct {
 	fetchesSaved bool               // it was stopped, so its files are what it has saved
 	stalled      bool               // the transfer broke off, and waits for the worker
 	forgotten    bool               // its worker no longer knows it
+	agentEnded   bool               // a later start of its worker's agent has reported it
 	ran          time.Duration      // from its start to its result
 }
 
