@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/command/internal/admin"
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/demo"
 	"github.com/scagent/scagent/command/internal/install"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/lists"
@@ -57,7 +58,7 @@ func commands() []subcommand {
 		{name: "config", synopsis: "check or show the configuration of an agent", action: agentcmd.ConfigCommand},
 		{name: "bench", synopsis: "measure the speed of the pool", action: admin.BenchCommand},
 		{name: "journal", synopsis: "check or repair an agent's tasks on disk", action: admin.JournalCommand},
-		{name: "demo", synopsis: "a small cluster inside this process, running a task of every kind", action: cmdutil.WithOptions(demoFlags, runDemo)},
+		{name: "demo", synopsis: "a small cluster inside this process, running a task of every kind", action: demo.Command(Run)},
 		{name: "completion", synopsis: "print the completion script of a shell", action: cmdutil.WithOwnParser(cmdutil.NoFlags, runCompletion)},
 		{name: "man", synopsis: "print the manual page, or the same as Markdown", action: cmdutil.WithOptions(cmdutil.OnlySwitch("markdown", "print Markdown instead"), runMan)},
 		{name: "version", synopsis: "print the version", action: cmdutil.WithOptions(cmdutil.OnlySwitch("json", "print JSON"), runVersion)},

@@ -16,6 +16,7 @@
 //	admin      members, join, invite, keep, secret, event, doctor, ui and the other commands for a pool
 //	install    install
 //	top        the screen of top
+//	demo       demo
 //
 // They share these packages, of which none imports a command:
 //
@@ -28,7 +29,7 @@
 //	           helpers for text and slices
 //	cmdtest    helpers for tests
 //
-// This package has the commands that need the whole table: help, completion, man and demo. It has
+// This package has the commands that need the whole table: help, completion and man. It has
 // version too. Its tests run whole command lines.
 //
 // # Help

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"encoding/json"
 	"io"
 	"net/http"
 	"os"
@@ -10,30 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
-
-// signIn exchanges the code in a printed address for the token, as the page does.
-func signIn(t *testing.T, address string) (base, token string) {
-	t.Helper()
-	base, code, ok := strings.Cut(strings.TrimSpace(address), "/#code=")
-	if !ok || !strings.HasPrefix(base, "http://127.0.0.1:") {
-		t.Fatalf("the address is %q; want one of this host with a code", address)
-	}
-	resp, err := http.Post(base+"/v1/token", "application/json", strings.NewReader(`{"code":"`+code+`"}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	var got api.Token
-	if err := json.NewDecoder(resp.Body).Decode(&got); err != nil || got.Token == "" {
-		t.Fatalf("the code is answered %s, %v", resp.Status, err)
-	}
-	return base, got.Token
-}
 
 func TestUIServesPageUntilInterrupted(t *testing.T) {
 	t.Parallel()
@@ -42,7 +21,7 @@ func TestUIServesPageUntilInterrupted(t *testing.T) {
 	ended := make(chan int)
 	go func() { ended <- Run(&c.Env, []string{"ui", "-no-open", "-addr", addr}) }()
 	waitFor(t, func() bool { return strings.Contains(c.Err.String(), "until ^C") })
-	base, token := signIn(t, c.Out.String())
+	base, token := cmdtest.SignIn(t, c.Out.String())
 	for _, try := range []struct {
 		path, token string
 		status      int
@@ -116,8 +95,8 @@ func TestUIOpensBrowser(t *testing.T) {
 	if string(opened) == c.Out.String() {
 		t.Error("the browser has the code that is printed, which is for anybody")
 	}
-	signIn(t, string(opened))
-	signIn(t, c.Out.String())
+	cmdtest.SignIn(t, string(opened))
+	cmdtest.SignIn(t, c.Out.String())
 	c.SignalQueue <- os.Interrupt
 	if status := <-ended; status != 0 || c.Err.String() != "" {
 		t.Errorf("ui = %d, stderr %q; want 0 and nothing", status, c.Err.String())

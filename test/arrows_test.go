@@ -26,6 +26,7 @@ const validatingLibrary = "github.com/getkin/kin-openapi/"
 var commandPackages = []string{
 	module + "command/internal/admin",
 	module + "command/internal/agentcmd",
+	module + "command/internal/demo",
 	module + "command/internal/install",
 	module + "command/internal/jobs",
 	module + "command/internal/mapcmd",
@@ -65,7 +66,7 @@ var rules = []struct {
 	{in: "agent/ui", no: []string{module}, because: "the page is files, and a browser asks the API"},
 	{in: "agent", no: []string{module + "command", "github.com/mitchellh/cli"}, because: "an agent knows no flags and no terminals"},
 	{in: "command", no: []string{"github.com/hashicorp/memberlist", module + "tasks/wire", module + "tasks/worker"}, because: "commands go through agent/client"},
-	{in: "command", except: []string{"command/internal/agentcmd", "command/agent.go"}, no: []string{module + "agent!"}, because: "only agentcmd and demo start an agent"},
+	{in: "command", except: []string{"command/internal/agentcmd", "command/internal/demo"}, no: []string{module + "agent!"}, because: "only agentcmd and demo start an agent"},
 	{in: "command/internal/cmdflag", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/cmdutil", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/outcome", no: commandPackages, because: "a shared package knows no command"},

@@ -1,4 +1,4 @@
-package command
+package demo
 
 import (
 	"runtime"
@@ -7,22 +7,22 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 )
 
-// demoStep is a command line that runs on the cluster of the demo. In it, DIR is a directory with demoFiles, which is
+// step is a command line that runs on the cluster of the demo. In it, DIR is a directory with inputFiles, which is
 // not the work directory of any task.
-type demoStep struct {
+type step struct {
 	what, line string
 	status     int
 	want       string // a regular expression for the sorted lines of standard output
 }
 
-// demoSteps are the steps on this system.
-var demoSteps = demoStepsOn(runtime.GOOS)
+// steps are the steps on this system.
+var steps = stepsOn(runtime.GOOS)
 
-// demoStepsOn returns the steps for a system. Those for Windows need only programs that come with it.
-func demoStepsOn(goos string) []demoStep {
+// stepsOn returns the steps for a system. Those for Windows need only programs that come with it.
+func stepsOn(goos string) []step {
 	bySystem := func(unix, windows string) string { return unixOrWindows(goos, unix, windows) }
 
-	commands := []demoStep{
+	commands := []step{
 		{"wait for the workers", `submit -dry-run -expect 3 -all -func demo.words '"x"'`, 0, `NAME .*\nw1 +yes .*\nw2 +yes .*\nw3 +yes .*`},
 		{"list the members", `members`, 0, `(?s)NAME.*master.*tracker.*w1.*w2.*w3.*`},
 		{
@@ -73,7 +73,7 @@ func demoStepsOn(goos string) []demoStep {
 		{"a query that matches nothing says why", `submit -wait-workers 0s -where 'data.gpu == "h100"' -- true`, cmdutil.ExitOwn, ``},
 	}
 
-	otherKinds := []demoStep{
+	otherKinds := []step{
 		{"a Go function on one worker", `submit -func demo.words '"many hands make light work"'`, 0, `5`},
 		{"a Go function on all workers", `submit -all -func demo.words '"one two three"'`, 0, `w1: 3\nw2: 3\nw3: 3`},
 		{"a Go function that returns an error", `submit -func demo.words '""'`, 1, ``},
@@ -83,9 +83,9 @@ func demoStepsOn(goos string) []demoStep {
 	return slices.Concat(commands, otherKinds)
 }
 
-// demoGitStep returns the step that needs git.
-func demoGitStep(goos string) demoStep {
-	return demoStep{
+// gitStep returns the step that needs git.
+func gitStep(goos string) step {
+	return step{
 		what: "a tag of a git repository",
 		line: `submit -on w3 -git ` + unixOrWindows(goos,
 			`file://DIR/repository -ref v1.1 -- sh hello.sh git`,

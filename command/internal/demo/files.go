@@ -1,4 +1,4 @@
-package command
+package demo
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// demoFiles are the files that the steps of the demo send.
-var demoFiles = map[string]string{
+// inputFiles are the files that the steps of the demo send.
+var inputFiles = map[string]string{
 	"in.txt":    "spread the work\n",
 	"greet.sh":  "#!/bin/sh\necho hello $1, says a file on $SCAGENT_NODE\n",
 	"greet.bat": "@echo hello %1, says a file on %SCAGENT_NODE%\r\n",
@@ -27,8 +27,8 @@ func writeTexts(dir string, files map[string]string) error {
 	return nil
 }
 
-// makeDemoRepository makes the git repository of the demo in a directory, with a tag for each of two versions.
-func makeDemoRepository(ctx context.Context, parent string) error {
+// makeRepository makes the git repository of the demo in a directory, with a tag for each of two versions.
+func makeRepository(ctx context.Context, parent string) error {
 	dir := filepath.Join(parent, "repository")
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
@@ -38,7 +38,7 @@ func makeDemoRepository(ctx context.Context, parent string) error {
 	}
 
 	for _, version := range []string{"1.1", "1.2"} {
-		if err := commitDemoVersion(ctx, dir, version); err != nil {
+		if err := commitVersion(ctx, dir, version); err != nil {
 			return err
 		}
 	}
@@ -50,8 +50,8 @@ func makeDemoRepository(ctx context.Context, parent string) error {
 	return makeReadable(dir)
 }
 
-// commitDemoVersion commits and tags scripts that print a version.
-func commitDemoVersion(ctx context.Context, dir, version string) error {
+// commitVersion commits and tags scripts that print a version.
+func commitVersion(ctx context.Context, dir, version string) error {
 	err := writeTexts(dir, map[string]string{
 		"hello.sh":  "echo hello $1, this is " + version + "\n",
 		"hello.bat": "@echo hello %1, this is " + version + "\r\n",

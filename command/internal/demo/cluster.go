@@ -1,4 +1,4 @@
-package command
+package demo
 
 import (
 	"cmp"
@@ -28,6 +28,7 @@ import (
 // and a master. It has a random cluster name and uses no multicast, so it never joins a real pool.
 type demo struct {
 	env     *cmdutil.Env
+	runLine Runner
 	dir     string // for files, and for the socket of the master's API
 	cluster string
 	logger  *log.Logger
@@ -99,7 +100,7 @@ func (d *demo) startAll(ctx context.Context) error {
 	}
 
 	// Agents join in the background.
-	if met := wake.Until(ctx, 5*time.Millisecond, demoTimeout, d.allHaveMet); !met {
+	if met := wake.Until(ctx, 5*time.Millisecond, timeout, d.allHaveMet); !met {
 		return errors.New("the agents have not found each other on 127.0.0.1")
 	}
 

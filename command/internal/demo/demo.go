@@ -1,4 +1,4 @@
-package command
+package demo
 
 import (
 	"bytes"
@@ -32,23 +32,33 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// demoTimeout bounds the whole demo. Slow and emulated hosts need more than a minute.
-const demoTimeout = 3 * time.Minute
+// timeout bounds the whole demo. Slow and emulated hosts need more than a minute.
+const timeout = 3 * time.Minute
 
-// demoOptions are the options of demo.
-type demoOptions struct {
+// Runner runs a command line of scagent, and returns its exit status.
+type Runner func(e *cmdutil.Env, args []string) int
+
+// Command returns the action of demo, which runs its steps with runLine.
+func Command(runLine Runner) cmdutil.Action {
+	return cmdutil.WithOptions(defineFlags, func(e *cmdutil.Env, o *options, _ []string) (int, error) {
+		return runDemo(e, o, runLine)
+	})
+}
+
+// options are the options of demo.
+type options struct {
 	keep     bool
 	logLevel string
 }
 
-func demoFlags(o *demoOptions, f *cmdflag.Set) {
+func defineFlags(o *options, f *cmdflag.Set) {
 	o.logLevel = "WARN"
 	f.Bool(&o.keep, "keep", "keep the cluster running until ^C, and print how to use it")
 	f.Choice(&o.logLevel, "log-level", "log `TRACE|DEBUG|INFO|WARN|ERR` and above to standard error")
 }
 
 // runDemo runs a small cluster inside this process.
-func runDemo(e *cmdutil.Env, o *demoOptions, _ []string) (int, error) {
+func runDemo(e *cmdutil.Env, o *options, runLine Runner) (int, error) {
 	ctx, stop := e.Interruptible(context.Background())
 	defer stop()
 
@@ -58,11 +68,11 @@ func runDemo(e *cmdutil.Env, o *demoOptions, _ []string) (int, error) {
 	}
 	defer os.RemoveAll(dir)
 
-	d := &demo{env: e, dir: dir, cluster: "demo-" + rand.Text()[:16]}
+	d := &demo{env: e, runLine: runLine, dir: dir, cluster: "demo-" + rand.Text()[:16]}
 	d.logger, _ = agentcmd.NewLogger(e.Stderr, o.logLevel)
 	defer d.close()
 
-	bounded, cancel := context.WithTimeout(ctx, demoTimeout)
+	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	d.run(bounded)
 
@@ -72,7 +82,7 @@ func runDemo(e *cmdutil.Env, o *demoOptions, _ []string) (int, error) {
 	case !o.keep:
 		return cmdutil.ExitOK, nil
 	}
-	return cmdutil.ExitOK, keepDemo(ctx, e, d.addr())
+	return cmdutil.ExitOK, keep(ctx, e, d.addr())
 }
 
 // countWords is the function that the workers of the demo offer. It counts the words of a text.
@@ -83,8 +93,8 @@ var countWords = tasks.NewFunc("demo.words", func(_ context.Context, text string
 	return len(strings.Fields(text)), nil
 })
 
-// keepDemo serves the web page for the agent at an address, until ctx ends.
-func keepDemo(ctx context.Context, e *cmdutil.Env, addr string) error {
+// keep serves the web page for the agent at an address, until ctx ends.
+func keep(ctx context.Context, e *cmdutil.Env, addr string) error {
 	cl, err := client.New(addr)
 	if err != nil {
 		return err
@@ -113,10 +123,10 @@ Elsewhere:
 // run starts the cluster, runs a task of each kind, and prints the results.
 func (d *demo) run(ctx context.Context) {
 	d.step("start a tracker, three workers and a master on 127.0.0.1", func() error { return d.startAll(ctx) })
-	d.step("make a few files", func() error { return writeTexts(d.dir, demoFiles) })
+	d.step("make a few files", func() error { return writeTexts(d.dir, inputFiles) })
 
 	if !d.failed {
-		for _, s := range demoSteps {
+		for _, s := range steps {
 			d.step(s.what, func() error { return d.command(ctx, s.line, s.status, s.want) })
 		}
 		d.runGitStep(ctx)
@@ -135,14 +145,14 @@ func (d *demo) run(ctx context.Context) {
 
 // runGitStep runs the step with a git repository, or says that git is missing.
 func (d *demo) runGitStep(ctx context.Context) {
-	s := demoGitStep(runtime.GOOS)
+	s := gitStep(runtime.GOOS)
 	if _, err := exec.LookPath("git"); err != nil {
 		d.summary = append(d.summary, []string{s.what, "", "skipped: git is not installed"})
 		return
 	}
 
 	d.step(s.what, func() error {
-		if err := makeDemoRepository(ctx, d.dir); err != nil {
+		if err := makeRepository(ctx, d.dir); err != nil {
 			return err
 		}
 		return d.command(ctx, s.line, s.status, s.want)
@@ -154,6 +164,7 @@ func (d *demo) runGitStep(ctx context.Context) {
 func (d *demo) loseLeader(ctx context.Context) error {
 	s := &demo{
 		env:        d.env,
+		runLine:    d.runLine,
 		dir:        filepath.Join(d.dir, "kept"),
 		cluster:    d.cluster + "-kept",
 		logger:     log.New(io.Discard, "", 0),
@@ -227,7 +238,7 @@ func (d *demo) command(ctx context.Context, line string, status int, want string
 	}
 
 	args := lists.Map(shellwords.Split(line), func(word string) string { return strings.ReplaceAll(word, "DIR", d.dir) })
-	got := Run(&e, slices.Insert(args, 1, "-addr", d.addr()))
+	got := d.runLine(&e, slices.Insert(args, 1, "-addr", d.addr()))
 	d.printed = strings.TrimSuffix(strings.ReplaceAll(out.String(), "\r\n", "\n"), "\n")
 
 	lines := strings.Split(d.printed, "\n")
