@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
 )

@@ -71,9 +71,7 @@ var rules = []struct {
 	{in: "command/internal/cmdutil", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/outcome", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/follow", no: commandPackages, because: "a shared package knows no command"},
-	{in: "command/internal/image", no: commandPackages, because: "a shared package knows no command"},
-	{in: "command/internal/omit", no: commandPackages, because: "a shared package knows no command"},
-	{in: "command/internal/transfer", no: commandPackages, because: "a shared package knows no command"},
+	{in: "internal", no: []string{module + "command", module + "agent!"}, because: "the command line and the Go API share these packages"},
 }
 
 // TestArrows checks the directions of imports that docs/internals/architecture.md shows.
@@ -92,8 +90,8 @@ func TestArrows(t *testing.T) {
 			if imp == onlyMembership && dir != "membership" && dir != "membership/internal/guard" {
 				t.Errorf("%s imports %s: only membership and its guard do", rel, imp)
 			}
-			if strings.HasPrefix(imp, registryLibrary) && !strings.HasPrefix(dir, "command/internal/image") {
-				t.Errorf("%s imports %s: only command/internal/image does, so that embedded agents do not link it", rel, imp)
+			if strings.HasPrefix(imp, registryLibrary) && !strings.HasPrefix(dir, "internal/image") {
+				t.Errorf("%s imports %s: only internal/image does, so that embedded agents do not link it", rel, imp)
 			}
 			if strings.HasPrefix(imp, validatingLibrary) {
 				t.Errorf("%s imports %s: only tests do, so that no program links it", rel, imp)

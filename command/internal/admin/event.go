@@ -18,8 +18,9 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/internal/label"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -137,7 +138,7 @@ func sendEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventO
 	}
 
 	status := cmdutil.ExitOK
-	labels := follow.NewLabels(&api.Submitted{})
+	labels := label.NewWorkers(&api.Submitted{})
 	for _, r := range sent.Failed {
 		e.Note("%s: %s", printable.Text(labels.ForNode(r.Name, r.ID)), printable.Text(r.Error))
 		status = cmdutil.ExitFailed
@@ -148,7 +149,7 @@ func sendEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventO
 // requestEvent prints the replies on arrival, and lists the members that did not reply.
 func requestEvent(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *eventOptions) (int, error) {
 	out := follow.NewStreams(e)
-	labels := follow.NewLabels(&api.Submitted{})
+	labels := label.NewWorkers(&api.Submitted{})
 	lines := follow.NewLinePrinter(out, o.target.Several(), e.Color())
 	status := cmdutil.ExitOK
 	n := 0

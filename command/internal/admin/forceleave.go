@@ -6,7 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/internal/printable"
 )
 
 // ForceLeaveCommand is "scagent force-leave".

@@ -27,9 +27,9 @@ import (
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/image"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/internal/image"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/policy"
 )

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks/errno"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 )
 

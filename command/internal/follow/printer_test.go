@@ -13,6 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/internal/label"
 )
 
 func TestSpoolUsesTemporaryFile(t *testing.T) {
@@ -81,7 +82,7 @@ func TestStreamsReturnEarlierWriteError(t *testing.T) {
 }
 
 func TestLabelsAreUniqueAndSafe(t *testing.T) {
-	l := NewLabels(&api.Submitted{Tasks: []api.SubmittedTask{{Worker: "n1"}, {}}})
+	l := label.NewWorkers(&api.Submitted{Tasks: []api.SubmittedTask{{Worker: "n1"}, {}}})
 	for _, c := range []struct {
 		e         api.StreamEvent
 		of, inDir string

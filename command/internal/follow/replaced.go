@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 )
 

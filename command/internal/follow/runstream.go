@@ -10,11 +10,10 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (
@@ -25,9 +24,6 @@ const (
 	// standard output is closed.
 	pipeGrace = 10 * time.Second
 )
-
-// RestartPauses separate the requests to an agent that is restarting.
-var RestartPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: time.Second}
 
 // ReadAhead is a queue between the stream of a run and the printer.
 type ReadAhead struct {
@@ -117,9 +113,9 @@ func CutShort(broken error, run tasks.ID) error {
 const (
 	// RestartPatience is how long the agent of this host, or the agent that owns the tasks,
 	// may take to restart.
-	RestartPatience = 2 * time.Minute
+	RestartPatience = transfer.RestartPatience
 	// SayAfter is when a message says that the command waits for the agent.
-	SayAfter = 3 * time.Second
+	SayAfter = transfer.SayAfter
 )
 
 // Reopened is the type of an event that RunStream adds: events before it may be repeated.
@@ -172,7 +168,7 @@ func (r *RunStream) reopen(ctx context.Context, broken error) error {
 		if !wake.Wait(ctx, time.After(r.pause)) {
 			return context.Cause(ctx)
 		}
-		r.pause = RestartPauses.Next(r.pause)
+		r.pause = transfer.RestartPauses.Next(r.pause)
 
 		s, err := r.open(ctx, r.id)
 		switch past := time.Since(r.since); {
@@ -184,7 +180,7 @@ func (r *RunStream) reopen(ctx context.Context, broken error) error {
 			r.Stream = s
 			r.ended = 0
 			return nil
-		case ctx.Err() != nil || !Restarting(err):
+		case ctx.Err() != nil || !transfer.Restarting(err):
 			return err
 		case past >= patience && cmdutil.HasCode(err, api.CodeOwnerAway):
 			return err
@@ -204,12 +200,4 @@ func NoteWaiting(e *cmdutil.Env, run tasks.ID, failure error) {
 		return
 	}
 	e.Note("no answer about run %s; waiting for its agent to be back", run)
-}
-
-// Restarting reports whether the restart of an agent explains the error.
-func Restarting(err error) bool {
-	if errors.As(err, new(*api.Error)) {
-		return cmdutil.HasCode(err, api.CodeClosing, api.CodeStarting, api.CodeOwnerAway)
-	}
-	return !errors.As(err, new(*home.NoAccessError))
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -73,7 +73,7 @@ func secondsText(seconds float64) string {
 // fetchCheckpoints writes the checkpoints of a job or a task. listed are the tasks that its status shows. It returns the
 // exit status.
 func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, id tasks.ID, listed []api.TaskStatus) int {
-	saved, err := f.To.Client.Checkpoints(ctx, id)
+	saved, err := f.client.Checkpoints(ctx, id)
 	if cmdutil.LacksRoute(err) {
 		err = f.checkOldAgent(ctx, listed)
 	}
@@ -98,7 +98,7 @@ func (f *Fetcher) checkOldAgent(ctx context.Context, listed []api.TaskStatus) er
 	unfinished := slices.DeleteFunc(slices.Clone(listed), func(t api.TaskStatus) bool { return t.State == tasks.StateDone })
 
 	for _, brief := range unfinished[:min(len(unfinished), maxShown)] {
-		if t, err := f.To.Client.Task(ctx, brief.ID); err == nil && hasCopy(t) {
+		if t, err := f.client.Task(ctx, brief.ID); err == nil && hasCopy(t) {
 			return cmdutil.OldAgentError{What: "fetching a checkpoint"}
 		}
 	}
@@ -117,7 +117,7 @@ func (f *Fetcher) fetchCheckpoint(ctx context.Context, e *cmdutil.Env, t api.Tas
 			return err
 		}
 
-		now, err := f.To.Client.Checkpoints(ctx, t.ID)
+		now, err := f.client.Checkpoints(ctx, t.ID)
 		if err != nil || len(now) == 0 || !hasCopy(now[0]) { // without one, the task has succeeded
 			return err
 		}
@@ -134,10 +134,9 @@ func (f *Fetcher) writeCheckpoint(ctx context.Context, e *cmdutil.Env, t api.Tas
 	if !filepath.IsAbs(dir) {
 		dir = filepath.Join(f.o.OutDir, dir)
 	}
-	if f.several {
-		t.Worker = t.Checkpoint.Worker // a task that waits has none
-		dir = filepath.Join(dir, f.labels.Directory(&api.StreamEvent{Index: t.Index, Result: &t}))
-	}
+
+	t.Worker = t.Checkpoint.Worker // a task that waits has none
+	dir = filepath.Join(dir, f.layout.Directory(&api.StreamEvent{Index: t.Index, Result: &t}))
 
 	before := f.To.Moved
 	notes, err := f.To.WriteCheckpoint(ctx, &t, dir, &f.made)

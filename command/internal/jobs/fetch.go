@@ -1,7 +1,6 @@
 package jobs
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -14,8 +13,8 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
-	"github.com/scagent/scagent/command/internal/printable"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -65,7 +64,10 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	if err != nil {
 		return 0, err
 	}
-	results := &transfer.ResumedResults{Resumer: &transfer.Resumer{Env: e, ID: id}, Client: cl, Stream: stream, Seen: map[tasks.ID]bool{}}
+
+	reopen := func(ctx context.Context) (transfer.Stream, error) { return cl.Results(ctx, id) }
+	resumer := &transfer.Resumer{Patience: e.Patience, Waiting: func(err error) { follow.NoteWaiting(e, id, err) }}
+	results := &transfer.ResumedResults{Resumer: resumer, Open: reopen, Stream: stream, Seen: map[tasks.ID]bool{}}
 	defer results.Close()
 
 	s := stream.Submitted()
@@ -118,11 +120,11 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 
 // Fetcher writes the files of tasks.
 type Fetcher struct {
-	o       *FetchOptions
-	To      transfer.ResultWriter
-	labels  *follow.Labels
-	several bool // the files of each task get a directory
-	here    bool // the tasks were submitted on this host
+	o      *FetchOptions
+	To     transfer.ResultWriter
+	client *client.Client
+	layout *transfer.Layout
+	here   bool // the tasks were submitted on this host
 
 	tasks map[tasks.ID]bool // with files
 	made  tree.NameList     // all files of the tasks, also those that no pattern selects
@@ -135,14 +137,15 @@ func NewFetcher(ctx context.Context, cl *client.Client, o *FetchOptions, id task
 		return nil, err
 	}
 
-	return &Fetcher{
-		o:       o,
-		To:      transfer.ResultWriter{FileWriter: transfer.FileWriter{Client: cl, Dir: o.OutDir, Elsewhere: true}, Only: only, Swept: map[string]bool{}},
-		tasks:   map[tasks.ID]bool{},
-		labels:  follow.NewLabels(s),
-		several: s.JobSeveral || s.Several && len(s.Tasks) > 0 && !s.InBatch,
-		here:    strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID,
-	}, nil
+	f := &Fetcher{
+		o:      o,
+		To:     transfer.ResultWriter{FileWriter: transfer.FileWriter{Client: cl, Dir: o.OutDir, Elsewhere: true}, Only: only, Swept: map[string]bool{}},
+		tasks:  map[tasks.ID]bool{},
+		client: cl,
+		here:   strings.HasPrefix(info.ID, id.Owner()) || s.From == info.ID,
+	}
+	f.layout = transfer.NewLayout(s, f.allowed)
+	return f, nil
 }
 
 func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEvent) error {
@@ -154,31 +157,8 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 		return nil
 	}
 
-	origin := cmp.Or(t.Origin, &tasks.Origin{}) // an older agent sends none
-	var places []transfer.Place
-	sub := "" // for files without a place
-	for name, at := range origin.Places {
-		if name == tasks.CheckpointPlace {
-			continue
-		}
-
-		switch at, err := f.allowed(at); {
-		case err != nil:
-			return err
-		case name == "":
-			sub = at
-		case filepath.IsAbs(at):
-			places = append(places, transfer.Place{Name: name, Here: at})
-		default:
-			places = append(places, transfer.Place{Name: name, Here: filepath.Join(f.o.OutDir, at)})
-		}
-	}
-	if f.several {
-		sub = filepath.Join(sub, f.labels.Directory(event))
-	}
-
 	before := f.To.Moved
-	notes, err := f.To.WritePlaces(ctx, t, places, sub, origin.Outputs)
+	notes, err := f.To.WriteResult(ctx, f.layout, event)
 	for _, n := range transfer.NotesBeyondError(t, notes) {
 		e.Note("task %s: %s", t.ID.Short(), n)
 	}
@@ -203,6 +183,5 @@ func (f *Fetcher) allowed(at string) (string, error) {
 	if !f.o.Flags.IsSet("out-dir") {
 		return "", fmt.Errorf("a file belongs to %s on the host that submitted its task; fetch it there, or set -out-dir", printable.Text(at))
 	}
-	at = filepath.Join(string(filepath.Separator), strings.TrimPrefix(at, filepath.VolumeName(at))) // without any ..
-	return at[1:], nil
+	return transfer.Confine(at), nil
 }

@@ -13,8 +13,9 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/top"
+	"github.com/scagent/scagent/internal/label"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -66,7 +67,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 	}
 
 	s := stream.Submitted()
-	l := &LogPrinter{Options: o, Labels: follow.NewLabels(&s), Out: follow.NewStreams(e), Tasks: map[int]*Logged{}}
+	l := &LogPrinter{Options: o, Labels: label.NewWorkers(&s), Out: follow.NewStreams(e), Tasks: map[int]*Logged{}}
 	format := follow.Format{
 		JSON:       o.JSON,
 		JSONStream: o.JSON,
@@ -115,7 +116,7 @@ func runLogs(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *LogsOpti
 // LogPrinter prints the events of a run. After a restart of the agent it prints only output that is new.
 type LogPrinter struct {
 	Options *LogsOptions
-	Labels  *follow.Labels
+	Labels  *label.Workers
 	Out     *follow.Streams
 	Printer follow.Printer
 	Tasks   map[int]*Logged       // by index

@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/internal/label"
 )
 
 // If the agent was restarted after the task ended, only the result has the output.
@@ -13,7 +14,7 @@ func TestLogsFromStoredOutput(t *testing.T) {
 	text := "kept"
 	c := cmdtest.NewConsole("")
 	s := follow.NewStreams(&c.Env)
-	l := &LogPrinter{Options: &LogsOptions{Stream: "both"}, Labels: follow.NewLabels(&api.Submitted{}), Out: s, Printer: follow.NewRawPrinter(s), Tasks: map[int]*Logged{}}
+	l := &LogPrinter{Options: &LogsOptions{Stream: "both"}, Labels: label.NewWorkers(&api.Submitted{}), Out: s, Printer: follow.NewRawPrinter(s), Tasks: map[int]*Logged{}}
 	l.Event(&api.StreamEvent{Type: api.StreamResult, Worker: "w1", Result: &api.TaskStatus{Stdout: &text, StdoutCutBytes: 7, StderrBase64: []byte{0xff}}})
 	s.Flush()
 	if c.Out.String() != "kept" || c.Err.String() != "scagent: w1: 7 bytes of stdout were cut out of the middle\n\xff" {

@@ -15,6 +15,7 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/internal/label"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -146,7 +147,7 @@ func (w *waiter) awaitRun(ctx context.Context, i int) error {
 		w.mu.Unlock()
 	}
 
-	labels := follow.NewLabels(&s)
+	labels := label.NewWorkers(&s)
 	err = follow.EachResult(func() (api.StreamEvent, error) { return r.NextEvent(ctx) }, func(e *api.StreamEvent) {
 		if len(ids) == 1 {
 			w.countResult(labels.ForEvent(e), e.Index, e.Result)

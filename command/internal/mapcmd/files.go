@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/submit"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -383,7 +383,7 @@ func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions
 	}
 
 	t.Inputs = slices.Clip(t.Inputs)
-	if t.Tree != nil && (len(files) > transfer.MaxSeparateFiles || slices.ContainsFunc(files, submit.NeedsTree)) { // a task has one tree
+	if t.Tree != nil && (len(files) > transfer.MaxSeparateFiles || slices.ContainsFunc(files, transfer.NeedsTree)) { // a task has one tree
 		t.Inputs = nil
 		t.Tree = nil
 		files = append(slices.Clip(o.Inputs), files...)

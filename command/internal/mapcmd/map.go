@@ -6,7 +6,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/submit"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/transfer"
 )
 
 // Command is "scagent map".

@@ -15,11 +15,12 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/submit"
 	"github.com/scagent/scagent/command/internal/top"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/label"
+	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
@@ -33,7 +34,7 @@ type mapper struct {
 	batch    *client.Batch
 	template *taskTemplate
 	log      *joblog
-	labels   *follow.Labels
+	labels   *label.Workers
 	printer  follow.Printer
 	bar      *follow.Bar
 	files    transfer.ResultWriter
@@ -87,7 +88,7 @@ func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper 
 		Sender:   s,
 		o:        o,
 		template: template,
-		labels:   follow.NewLabels(&api.Submitted{}),
+		labels:   label.NewWorkers(&api.Submitted{}),
 		printer:  newMapPrinter(o, s.Out),
 		bar:      newBar(s.Env, o),
 		files: transfer.ResultWriter{

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 )
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"math"
 	"os"
 	"path"
@@ -18,9 +17,9 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/mapcmd"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/submit"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
@@ -139,28 +138,6 @@ func filesOfInput(flags []string, input *api.RetryInput) (files []transfer.Input
 	return files, nil
 }
 
-// withoutDeletedFiles returns files, which may be nil, with the removal of those sent files that a directory of -in no
-// longer has.
-func (r *retrier) withoutDeletedFiles(files *api.RetryFiles, sent []api.SentFile) *api.RetryFiles {
-	if files == nil {
-		return nil
-	}
-
-	own := *files
-	for _, f := range sent {
-		if wasDeleted(&f) && r.wasSentAgain(f.Path) {
-			own.Remove = append(own.Remove, f.Name)
-		}
-	}
-	return &own
-}
-
-// wasDeleted reports whether a file that was sent with its directory is gone from this host.
-func wasDeleted(sent *api.SentFile) bool {
-	_, err := os.Lstat(filepath.FromSlash(sent.Path))
-	return sent.InTree && errors.Is(err, fs.ErrNotExist)
-}
-
 // maxChangedNamed is how many changed files a warning names.
 const maxChangedNamed = 3
 
@@ -168,7 +145,7 @@ const maxChangedNamed = 3
 func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
 	var changed, flags []string
 	for _, f := range sent {
-		if !r.wasSentAgain(f.Path) && (differsHere(&f) || wasDeleted(&f)) {
+		if !transfer.Includes(r.sent, f.Path) && (differsHere(&f) || transfer.WasDeleted(&f)) {
 			changed = append(changed, printable.Text(relativePath(f.Path)))
 			flags = append(flags, "-in "+printable.Text(inArgument(&f, j.job.Tasks)))
 		}
@@ -198,7 +175,7 @@ func (r *retrier) warnOfChangedFiles(j *retried, sent []api.SentFile) {
 func inArgument(f *api.SentFile, list []api.TaskStatus) string {
 	file := relativePath(f.Path)
 	name := f.Name
-	for wasDeleted(&api.SentFile{Path: file, InTree: f.InTree}) && name != "." {
+	for transfer.WasDeleted(&api.SentFile{Path: file, InTree: f.InTree}) && name != "." {
 		file = filepath.Dir(file)
 		name = path.Dir(name)
 	}
@@ -211,15 +188,6 @@ func inArgument(f *api.SentFile, list []api.TaskStatus) string {
 		return tasks.QuoteWord(file)
 	}
 	return tasks.QuoteWord(file + ":" + name)
-}
-
-// wasSentAgain reports whether -in has named a file, or a directory above it.
-func (r *retrier) wasSentAgain(file string) bool {
-	return slices.ContainsFunc(r.sent, func(in transfer.InputFile) bool {
-		at, _ := filepath.Abs(in.Path) // without it, the file counts as not sent
-		below, err := filepath.Rel(at, filepath.FromSlash(file))
-		return err == nil && filepath.IsLocal(below)
-	})
 }
 
 // differsHere reports whether this host has a file with other contents at the path of a sent one.

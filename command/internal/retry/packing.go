@@ -8,14 +8,13 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
-	"github.com/scagent/scagent/command/internal/omit"
-	"github.com/scagent/scagent/command/internal/submit"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/omit"
+	"github.com/scagent/scagent/internal/transfer"
 )
 
 // sendsDirs reports whether the options of the job may decide which files the retry sends.
 func (o *retryOptions) sendsDirs() bool {
-	selects := func(in transfer.InputFile) bool { return in.Pattern != "" || submit.IsDir(in) }
+	selects := func(in transfer.InputFile) bool { return in.Pattern != "" || transfer.IsDir(in) }
 	return len(o.perInputs) > 0 || slices.ContainsFunc(o.SentFiles(), selects)
 }
 
@@ -59,14 +58,14 @@ func (r *retrier) addFiles(ctx context.Context, j *retried, preview *api.RetryPr
 
 	mayHaveFiles := len(preview.Files) > 0 || jobs.IsActiveSchedule(&j.job)
 	mayLackPatterns := mayHaveFiles && !record.Complete && len(r.o.Exclude) == 0
-	if mayLackPatterns && slices.ContainsFunc(r.sent, submit.IsDir) {
+	if mayLackPatterns && slices.ContainsFunc(r.sent, transfer.IsDir) {
 		r.env.Inform("the agent has no record of the -exclude of %s, so the directories travel without it; if the job had one, cancel the retry and give it again", j.id.Short())
 	}
 
-	request.Files = r.withoutDeletedFiles(request.Files, preview.Files)
-	request.SetupFiles = r.withoutDeletedFiles(request.SetupFiles, preview.Files)
+	request.Files = transfer.WithoutDeletedFiles(request.Files, preview.Files, r.sent)
+	request.SetupFiles = transfer.WithoutDeletedFiles(request.SetupFiles, preview.Files, r.sent)
 
-	cl := r.client.WithSources(submit.NamedSources(shared))
+	cl := r.client.WithSources(transfer.NamedSources(shared))
 	hasPreview := preview.Files != nil
 	if len(r.o.Exclude) > 0 && hasPreview { // otherwise the job keeps its record
 		cl = cl.WithPacking(r.o.Packing(shared).String())

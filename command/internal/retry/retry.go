@@ -13,11 +13,11 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
-	"github.com/scagent/scagent/command/internal/omit"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/command/internal/submit"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/omit"
+	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 )
 

@@ -14,8 +14,9 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/internal/label"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )
@@ -168,7 +169,7 @@ func (f *roundFollower) newLogs(s *api.Submitted) *jobs.LogPrinter {
 
 	l := &jobs.LogPrinter{
 		Options: &jobs.LogsOptions{Common: f.o.Common, Stream: "both"},
-		Labels:  follow.NewLabels(s),
+		Labels:  label.NewWorkers(s),
 		Out:     f.out,
 		Tasks:   map[int]*jobs.Logged{},
 	}

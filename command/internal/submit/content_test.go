@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/transfer"
 )
 
 func TestScriptsSavedOnWindows(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 )
 

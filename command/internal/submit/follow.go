@@ -12,8 +12,9 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
-	"github.com/scagent/scagent/command/internal/printable"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/label"
+	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -22,7 +23,7 @@ import (
 type follower struct {
 	*Sender
 	o       *Options
-	labels  *follow.Labels
+	labels  *label.Workers
 	printer follow.Printer
 	bar     *follow.Bar // the progress of an input
 

@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/internal/label"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -23,7 +24,7 @@ func TestProgressIsOneLineOnATerminal(t *testing.T) {
 	} {
 		var screen strings.Builder
 		c.env.Stdout, c.env.Stderr, c.env.Getenv = &screen, &screen, func(string) string { return "" }
-		f := &follower{Sender: &Sender{Env: &c.env, Out: follow.NewStreams(&c.env)}, labels: follow.NewLabels(&api.Submitted{})}
+		f := &follower{Sender: &Sender{Env: &c.env, Out: follow.NewStreams(&c.env)}, labels: label.NewWorkers(&api.Submitted{})}
 		f.Out.WriterOf(follow.Stderr).WriteString(c.before)
 		for _, text := range []string{tasks.ProgressText + "1", tasks.ProgressText + "2", "other", tasks.ProgressText + "3", tasks.ProgressText} {
 			f.event(t.Context(), &api.StreamEvent{Type: api.StreamNotice, Text: text})

@@ -12,9 +12,9 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/outcome"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/shellwords"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/image"
+	"github.com/scagent/scagent/internal/image"
 	"github.com/scagent/scagent/tasks"
 )
 

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/command/internal/omit"
-	"github.com/scagent/scagent/command/internal/printable"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/omit"
+	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -152,13 +152,6 @@ func (o *Options) unquoted() (advice string, sure bool) {
 		printable.Text(tasks.Shorten(file, 200)), printable.Text(tasks.QuoteWord(filepath.Join(dir, "*"+ext)))), alike && err != nil
 }
 
-// NeedsTree reports whether a file has to travel in the task's tree, because tasks.Input cannot describe
-// it: a directory, a file with holes, or a name that is not text.
-func NeedsTree(in transfer.InputFile) bool {
-	st, err := os.Stat(in.Path)
-	return err == nil && (st.IsDir() || tree.HasHoles(st) || tasks.CheckName(in.Name) != nil)
-}
-
 // Pack adds files and directories to the task.
 func (o *Options) Pack(t *tasks.Task, all []transfer.InputFile, p *transfer.Packer) error {
 	return o.packInto(transfer.FilesOfTask(t), all, p)
@@ -166,53 +159,7 @@ func (o *Options) Pack(t *tasks.Task, all []transfer.InputFile, p *transfer.Pack
 
 // packInto adds files and directories to a task or a setup.
 func (o *Options) packInto(into transfer.Files, all []transfer.InputFile, p *transfer.Packer) error {
-	p.Inputs = append(p.Inputs, all...)
-
-	var inTree []transfer.InputFile
-	*into.Inputs = slices.Grow(*into.Inputs, len(all)) // p keeps pointers into it until all is sent
-	for _, in := range all {
-		st, err := os.Stat(in.Path)
-		switch {
-		case err != nil:
-			return transfer.ExplainMissingInput(in, err)
-		case !st.IsDir() && !st.Mode().IsRegular():
-			return fmt.Errorf("%s is not a regular file", in.Path)
-		case !st.IsDir() && in.Name == ".":
-			return fmt.Errorf("%s is a file, which cannot be named \".\"; want -in FILE:NAME", in.Path)
-		case NeedsTree(in) || len(all) > transfer.MaxSeparateFiles:
-			inTree = append(inTree, in)
-			continue
-		}
-
-		*into.Inputs = append(*into.Inputs, tasks.Input{Name: in.Name})
-		to := &(*into.Inputs)[len(*into.Inputs)-1]
-		if st, err = p.PackFile(in.Path, &to.Content); err != nil {
-			return err
-		}
-		to.Mode = uint32(tree.ModeToSend(st.Mode()).Perm())
-		to.ModTime = st.ModTime()
-	}
-
-	if len(inTree) == 0 {
-		return nil
-	}
-	if *into.Tree != nil {
-		return errors.New("the file of -task has a tree already; name its directories with -in too")
-	}
-
-	if err := o.survey(inTree); err != nil {
-		return err
-	}
-
-	filter := o.filter()
-	return p.PackTree(into, func(to *tree.Packer) error {
-		for _, in := range inTree {
-			if err := o.addToTree(to, in, filter.Open(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	return p.PackInputs(into, all, transfer.Selection{Filter: o.filter(), Skip: o.isScript})
 }
 
 // isScript reports whether a file below a directory of -in is the file of -file, which the worker writes

@@ -1,16 +1,8 @@
 package submit
 
 import (
-	"errors"
-	"fmt"
-	"io"
-	"io/fs"
-	"os"
-	"strings"
-
-	"github.com/scagent/scagent/command/internal/omit"
-	"github.com/scagent/scagent/command/internal/transfer"
-	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/internal/omit"
+	"github.com/scagent/scagent/internal/transfer"
 )
 
 // filter returns the filter for -exclude and -gitignore.
@@ -28,13 +20,7 @@ func (o *Options) PackLike(job omit.Record) {
 
 // Packing returns the record of how a job is packed. shared has the files that all its tasks get.
 func (o *Options) Packing(shared []transfer.InputFile) omit.Record {
-	var dirs []omit.Dir
-	for _, in := range shared {
-		if IsDir(in) {
-			dirs = append(dirs, omit.Dir{Path: in.Path, Name: in.Name})
-		}
-	}
-	return o.filter().Record(dirs)
+	return o.filter().Record(transfer.DirsOf(shared))
 }
 
 // packingText returns what submit and map store for a retry. It is empty without an option for files.
@@ -62,59 +48,4 @@ func (o *Options) ReportOmitted(note func(string), isLast bool) {
 	if isLast {
 		o.filter().ReportUnmatched(note)
 	}
-}
-
-// IsDir reports whether a value of -in is a directory.
-func IsDir(in transfer.InputFile) bool {
-	st, err := os.Stat(in.Path)
-	return err == nil && st.IsDir()
-}
-
-// survey walks the directories among files without reading a file. So the warnings precede the upload, and do not depend on
-// how often a tree is packed.
-func (o *Options) survey(files []transfer.InputFile) error {
-	for _, in := range files {
-		if !IsDir(in) {
-			continue
-		}
-
-		to := tree.NewPacker(tree.NewWriter(io.Discard))
-		to.Note = func(string) {}
-		to.Apart = func(string, string, fs.FileInfo) bool { return true }
-		if err := o.addToTree(to, in, o.filter().Survey(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// addToTree adds a file, or a directory without the files that walk omits.
-func (o *Options) addToTree(to *tree.Packer, in transfer.InputFile, walk *omit.Walk) error {
-	to.CopyOutside = walk.CopiesLinks()
-	to.Skip = func(file, name string) bool {
-		below := name
-		if in.Name != "." {
-			below = strings.TrimPrefix(name, in.Name+"/")
-		}
-
-		if walk.Omits(below) || o.isScript(file, name) {
-			return true
-		}
-		walk.Sends(below)
-		return false
-	}
-
-	if err := to.Add(in.Path, in.Name); err != nil {
-		return explainUnreadable(err, in)
-	}
-	return walk.Err()
-}
-
-// explainUnreadable adds the remedy to the error about a file within a directory that the user may not read.
-func explainUnreadable(err error, in transfer.InputFile) error {
-	var at *fs.PathError
-	if errors.As(err, &at) && at.Path != in.Path && errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w; make it readable, or leave it out with -exclude", err)
-	}
-	return err
 }

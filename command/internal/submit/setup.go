@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/shellwords"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 )
 

@@ -14,9 +14,10 @@ import (
 	"github.com/scagent/scagent/command/internal/follow"
 	"github.com/scagent/scagent/command/internal/jobs"
 	"github.com/scagent/scagent/command/internal/outcome"
-	"github.com/scagent/scagent/command/internal/printable"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/label"
+	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -178,7 +179,7 @@ func (s *Sender) sendRequest(ctx context.Context, o *Options, req *api.SubmitReq
 	f := &follower{
 		Sender:  s,
 		o:       o,
-		labels:  follow.NewLabels(&run),
+		labels:  label.NewWorkers(&run),
 		printer: follow.NewPrinter(o.printFormat(run.Several, s.Env.Color()), s.Out),
 		endings: outcome.Endings{Several: run.Several},
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/command/internal/transfer"
+	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/original"
 	"github.com/scagent/scagent/tasks/syntax/text"
@@ -248,23 +248,5 @@ func (o *Options) fileSources() tasks.Sources {
 	if o.file != "" {
 		files = append(files, transfer.InputFile{Path: o.file, Name: filepath.Base(o.file)})
 	}
-	return NamedSources(files)
-}
-
-// NamedSources returns the absolute paths of files by their names. It leaves out the last ones if they are too many.
-func NamedSources(files []transfer.InputFile) tasks.Sources {
-	sources := tasks.Sources{}
-	for _, f := range files {
-		abs, err := filepath.Abs(f.Path)
-		if err != nil {
-			continue
-		}
-
-		sources[f.Name] = filepath.ToSlash(abs)
-		if sources.String() == "" {
-			delete(sources, f.Name)
-			break
-		}
-	}
-	return sources
+	return transfer.NamedSources(files)
 }

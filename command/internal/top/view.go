@@ -12,7 +12,7 @@ import (
 	"github.com/gdamore/tcell/v3"
 	"github.com/gdamore/tcell/v3/color"
 
-	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 )
 

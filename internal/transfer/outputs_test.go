@@ -3,6 +3,7 @@ package transfer
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,13 +11,12 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/cmdtest"
 )
 
 // blobs returns a client for which every blob has this content.
 func blobs(t *testing.T, content string) *client.Client {
 	t.Helper()
-	c, err := client.New(cmdtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, content) })))
+	c, err := client.New(serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, content) })))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,4 +105,11 @@ func TestOutputsStayInsideDirectory(t *testing.T) {
 			t.Errorf("%s has %v, want %d entries", path, entries, want)
 		}
 	}
+}
+
+// serve serves an API for the test and returns its address.
+func serve(t *testing.T, h http.Handler) string {
+	srv := httptest.NewServer(h)
+	t.Cleanup(srv.Close)
+	return srv.URL
 }

@@ -1,4 +1,5 @@
-package follow
+// Package label names the workers of a run, in printed lines and in the paths of their files.
+package label
 
 import (
 	"fmt"
@@ -6,25 +7,26 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 )
 
-// Labels has the names under which the workers of a run are printed. If two of them have the same name,
+// Workers has the names under which the workers of a run are printed. If two of them have the same name,
 // the second one is printed with its id.
-type Labels struct {
+type Workers struct {
 	tasks []api.SubmittedTask
 	owner map[string]string // by name: the id of the first worker with that name
 }
 
-func NewLabels(s *api.Submitted) *Labels {
-	return &Labels{tasks: s.Tasks, owner: map[string]string{}}
+// NewWorkers returns the labels for a run.
+func NewWorkers(s *api.Submitted) *Workers {
+	return &Workers{tasks: s.Tasks, owner: map[string]string{}}
 }
 
 // ForEvent returns the label for the task of an event, safe to print.
-func (l *Labels) ForEvent(e *api.StreamEvent) string { return printable.Text(l.unescaped(e)) }
+func (l *Workers) ForEvent(e *api.StreamEvent) string { return printable.Text(l.unescaped(e)) }
 
-func (l *Labels) unescaped(e *api.StreamEvent) string {
+func (l *Workers) unescaped(e *api.StreamEvent) string {
 	name, id := e.Worker, e.WorkerID
 	if e.Result != nil && name == "" {
 		name, id = e.Result.Worker, e.Result.WorkerID
@@ -40,7 +42,7 @@ func (l *Labels) unescaped(e *api.StreamEvent) string {
 }
 
 // ForNode returns the label of a node. The id may be empty if it is not known.
-func (l *Labels) ForNode(name, id string) string {
+func (l *Workers) ForNode(name, id string) string {
 	if id == "" {
 		return name
 	}
@@ -54,7 +56,7 @@ func (l *Labels) ForNode(name, id string) string {
 
 // Directory returns the name of a directory for the files of the task. It is always one element of a path,
 // because the worker chooses its own name.
-func (l *Labels) Directory(e *api.StreamEvent) string {
+func (l *Workers) Directory(e *api.StreamEvent) string {
 	name := l.unescaped(e)
 	isOneElement := name != ".." && !strings.ContainsAny(name, `/\`) && filepath.IsLocal(name)
 	if !isOneElement || tasks.CheckName(name) != nil {

@@ -1,4 +1,4 @@
-// Package transfer moves files between this host and the agent.
+// Package transfer moves files between this host and the agent, for the command line and for the Go API.
 //
 // A Packer puts small inputs into a task and uploads the others. A FileWriter writes the files that
 // a task returns, and a ResultWriter moves them to their places. edits.go keeps a local file that was

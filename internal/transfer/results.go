@@ -14,7 +14,6 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -121,7 +120,10 @@ func (m *mover) destination(name string, isDir bool) (to string, failed bool) {
 
 	for _, p := range m.places {
 		if below, ok := strings.CutPrefix(name, p.Name); ok && (below == "" || below[0] == '/') {
-			return m.placed.inDir(p.Here+render.If(failed, tree.FailedSuffix), below, isDir), failed
+			if failed {
+				p.Here += tree.FailedSuffix
+			}
+			return m.placed.inDir(p.Here, below, isDir), failed
 		}
 	}
 

@@ -1,4 +1,4 @@
-package transfer
+package jobs
 
 import (
 	"strings"
@@ -23,7 +23,7 @@ func TestUnchangedInputReplacesNoEdit(t *testing.T) {
 	} {
 		t.Run(c.line, func(t *testing.T) {
 			l := cmdtest.NewResultLab(t, cmdtest.EditsMeanwhile(func() { cmdtest.WriteText(t, c.edited, "edit") }), "p.csv", "d/p.csv", "w2/p.csv")
-			cmdtest.WriteText(t, "d/large", strings.Repeat("x", minSeparateBytes))
+			cmdtest.WriteText(t, "d/large", strings.Repeat("x", 1<<20)) // it travels apart from its directory
 
 			said := l.Deliver(c.line, 0)
 

@@ -21,7 +21,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/registry"
 
-	"github.com/scagent/scagent/command/internal/image"
+	"github.com/scagent/scagent/internal/image"
 	"github.com/scagent/scagent/tasks"
 )
 

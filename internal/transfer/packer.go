@@ -12,11 +12,11 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
@@ -110,8 +110,14 @@ func (p *Packer) PackReader(what string, r io.Reader, c *tasks.Content) error {
 	}})
 }
 
+// Store is the agent that gets the uploads.
+type Store interface {
+	PutBlob(ctx context.Context, r io.Reader) (hash string, size int64, err error)
+	DropBlob(ctx context.Context, hash string) error
+}
+
 // SendUploads uploads the contents that do not travel inside the task.
-func (p *Packer) SendUploads(ctx context.Context, c *client.Client) error {
+func (p *Packer) SendUploads(ctx context.Context, c Store) error {
 	for i := 0; i < len(p.Uploads); i++ { // the upload of a tree may add files
 		u := p.Uploads[i]
 		r, err := u.Open()
@@ -140,12 +146,12 @@ const dropTimeout = 2 * time.Second
 
 // DropUploads lets the agent remove the uploaded contents once their tasks have ended. It is called when all of
 // these tasks are submitted.
-func (p *Packer) DropUploads(c *client.Client) {
+func (p *Packer) DropUploads(c Store) {
 	DropBlobs(c, p.Uploaded)
 	p.Uploaded = nil
 }
 
-func DropBlobs(c *client.Client, hashes []string) {
+func DropBlobs(c Store, hashes []string) {
 	if len(hashes) == 0 {
 		return
 	}
@@ -304,13 +310,17 @@ func (l *LiveInput) SendRest(ctx context.Context, c *client.Client) (end func())
 		return func() {}
 	}
 
-	stop := cmdutil.Background(ctx, func(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	var sending sync.WaitGroup
+	sending.Go(func() {
 		context.AfterFunc(ctx, func() { l.pipe.Close() }) // net/http waits for a Read that has begun
 		c.PutStream(ctx, l.name, io.MultiReader(bytes.NewReader(l.head), l))
 	})
 
 	return func() {
-		stop()
+		cancel()
+		sending.Wait()
+
 		if l.failed.Load() {
 			l.note(fmt.Sprintf("standard input could not be read here: %v", l.err))
 		}

@@ -1,6 +1,7 @@
 package image_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -9,14 +10,13 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 
 func TestPlatformsAreThoseOfTheWorkersThatMatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := apitest.New(t, cmdtest.Script) // its own workers run no images
+		b := apitest.New(t, func(context.Context, *tasks.Attempt) tasks.Outcome { return tasks.Outcome{} }) // its own workers run no images
 		b.Pool = []api.Member{{Facts: []byte(`{"arch":"other"}`)}}
 		c := client.ForHandler(server.NewHandler(b, server.Options{}))
 		defer c.Close()

@@ -18,15 +18,21 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/printable"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
+// Source is the agent from which the files of tasks come.
+type Source interface {
+	GetBlob(ctx context.Context, hash string) (io.ReadCloser, error)
+	GetFileFrom(ctx context.Context, task tasks.ID, hash string, offset int64) (io.ReadCloser, error)
+}
+
 // FileWriter writes the files of tasks below a directory. Workers choose the names, so nothing is
 // written outside of the directory, also not through a symbolic link.
 type FileWriter struct {
-	Client *client.Client
+	Client Source
 	Dir    string
 	// Outputs are the patterns of -out. By them, results of failed tasks get names of their own, so that
 	// they replace no good ones. Without patterns all results keep their names.
@@ -230,7 +236,7 @@ func (w *FileWriter) openContent(ctx context.Context, t tasks.ID, f *api.OutputS
 	case w.Resumer != nil:
 		return w.Resumer.openFile(ctx, w.Client, t, f.Blob)
 	case w.Elsewhere:
-		return w.Client.GetFile(ctx, t, f.Blob)
+		return w.Client.GetFileFrom(ctx, t, f.Blob, 0)
 	}
 	return w.Client.GetBlob(ctx, f.Blob)
 }

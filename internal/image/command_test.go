@@ -1,11 +1,13 @@
 package image_test
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"log"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -19,8 +21,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/secret"
 	"github.com/scagent/scagent/command"
-	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/command/internal/image"
+	"github.com/scagent/scagent/internal/image"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
@@ -54,16 +55,23 @@ func (u *user) agent() *agent.Agent { return u.pool.Agent(u.at) }
 // run runs a command line, checks whether it succeeds, and returns its standard output.
 func (u *user) run(succeeds bool, line string) string {
 	u.t.Helper()
-	c := cmdtest.NewConsole("")
-	c.ErrTerminal = u.terminal
-	c.FindAgent = func(string) (*client.Client, error) { return client.ForHandler(u.agent().APIHandler()), nil }
+	var stdout, stderr bytes.Buffer
+	env := &command.Env{
+		Stdin:       strings.NewReader(""),
+		Stdout:      &stdout,
+		Stderr:      &stderr,
+		ErrTerminal: u.terminal,
+		Getenv:      func(string) string { return "" },
+		Signals:     func(bool) (<-chan os.Signal, func()) { return nil, func() {} },
+		FindAgent:   func(string) (*client.Client, error) { return client.ForHandler(u.agent().APIHandler()), nil },
+	}
 
-	status := command.Run(&c.Env, strings.Fields(line))
-	u.stderr = c.Err.String()
+	status := command.Run(env, strings.Fields(line))
+	u.stderr = stderr.String()
 	if succeeds != (status == 0) {
 		u.t.Fatalf("scagent %s = %d, %q", line, status, u.stderr)
 	}
-	return strings.TrimSpace(c.Out.String())
+	return strings.TrimSpace(stdout.String())
 }
 
 func (u *user) wantSaid(want string) {

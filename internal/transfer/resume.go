@@ -5,21 +5,40 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/backoff"
 )
+
+const (
+	// RestartPatience is how long the agent of this host, or the agent that keeps a job, may take to restart.
+	RestartPatience = 2 * time.Minute
+	// SayAfter is when the user learns of such a wait.
+	SayAfter = 3 * time.Second
+)
+
+// RestartPauses separate the requests to an agent that is restarting.
+var RestartPauses = backoff.Pauses{First: 50 * time.Millisecond, Max: time.Second}
+
+// Restarting reports whether the restart of an agent explains the error.
+func Restarting(err error) bool {
+	var rejected *api.Error
+	if errors.As(err, &rejected) {
+		return slices.Contains([]string{api.CodeClosing, api.CodeStarting, api.CodeOwnerAway}, rejected.Code)
+	}
+	return !errors.As(err, new(*home.NoAccessError))
+}
 
 // Resumer repeats the requests of a fetch while the owner of the job is away, as during a change of the leader of the
 // keepers. Its patience is shared by the list and all files.
 type Resumer struct {
-	Env *cmdutil.Env
-	ID  tasks.ID
+	Patience time.Duration       // 0: RestartPatience
+	Waiting  func(failure error) // is called once in each wait that lasts for SayAfter
 
 	since  time.Time // of the first failure after the last progress
 	pause  time.Duration
@@ -36,33 +55,40 @@ func (r *Resumer) progress() {
 
 // backOff returns nil when it is time to repeat a request that has failed, and otherwise the error to report.
 func (r *Resumer) backOff(ctx context.Context, failure error) error {
-	if ctx.Err() != nil || !follow.Restarting(failure) {
+	if ctx.Err() != nil || !Restarting(failure) {
 		return failure
 	}
 
 	r.since = cmp.Or(r.since, time.Now())
 	past := time.Since(r.since)
-	if past >= cmp.Or(r.Env.Patience, follow.RestartPatience) {
+	if past >= cmp.Or(r.Patience, RestartPatience) {
 		r.gaveUp = failure
 		return failure
 	}
-	if past >= follow.SayAfter && !r.noted {
+	if past >= SayAfter && !r.noted {
 		r.noted = true
-		follow.NoteWaiting(r.Env, r.ID, failure)
+		r.Waiting(failure)
 	}
 
 	if !wake.Wait(ctx, time.After(r.pause)) {
 		return context.Cause(ctx)
 	}
-	r.pause = follow.RestartPauses.Next(r.pause)
+	r.pause = RestartPauses.Next(r.pause)
 	return nil
+}
+
+// Stream has the events of a job, as a client.Stream does.
+type Stream interface {
+	Submitted() api.Submitted
+	Next() (api.StreamEvent, error)
+	Close() error
 }
 
 // ResumedResults is the list of the results of a job. It continues after a break, and returns each result once.
 type ResumedResults struct {
 	*Resumer
-	Client *client.Client
-	Stream *client.Stream // nil after a break
+	Open   func(context.Context) (Stream, error)
+	Stream Stream // nil until it is opened, and after a break
 	Seen   map[tasks.ID]bool
 }
 
@@ -98,7 +124,7 @@ func brokenList(err error) error {
 // read returns the next event. After a break it starts again with the first.
 func (l *ResumedResults) read(ctx context.Context) (api.StreamEvent, error) {
 	if l.Stream == nil {
-		stream, err := l.Client.Results(ctx, l.ID)
+		stream, err := l.Open(ctx)
 		if err != nil {
 			return api.StreamEvent{}, err
 		}
@@ -124,7 +150,7 @@ type resumedFile struct {
 }
 
 // openFile returns a file that a task has made.
-func (r *Resumer) openFile(ctx context.Context, cl *client.Client, task tasks.ID, hash string) (io.ReadCloser, error) {
+func (r *Resumer) openFile(ctx context.Context, cl Source, task tasks.ID, hash string) (io.ReadCloser, error) {
 	f := &resumedFile{Resumer: r, ctx: ctx}
 	f.open = func(offset int64) (io.ReadCloser, error) { return cl.GetFileFrom(ctx, task, hash, offset) }
 	if err := f.connect(); err != nil {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/command/internal/follow"
+	"github.com/scagent/scagent/internal/label"
+	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
 
@@ -41,12 +41,14 @@ func FuzzOutputs(f *testing.F) {
 		}
 		sub := ""
 		if name != "" {
-			sub = follow.NewLabels(&api.Submitted{}).Directory(&api.StreamEvent{Worker: name, WorkerID: "abcdefghijklmnopqrstuvwxyz"})
+			sub = label.NewWorkers(&api.Submitted{}).Directory(&api.StreamEvent{Worker: name, WorkerID: "abcdefghijklmnopqrstuvwxyz"})
 		}
 		defer bounds.Check(t)()
 		w := &FileWriter{Client: &client.Client{}, Dir: dir}
 		if err := writeFiles(t, w, sub, files...); err != nil {
-			cmdtest.CheckMessage(t, text, err)
+			if n := len(printable.Text(err.Error())); n == 0 || n > 16<<10 {
+				t.Errorf("%s: the error is %d bytes long: %.200q", text, n, err)
+			}
 		}
 		entries, err := os.ReadDir(base)
 		inOther, err2 := os.ReadDir(other)

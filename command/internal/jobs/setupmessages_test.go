@@ -1,4 +1,4 @@
-package image_test
+package jobs_test
 
 import (
 	"bytes"
@@ -78,7 +78,7 @@ func TestSubmitNamesTheWorkersThatItLeavesOut(t *testing.T) {
 		}
 	}
 
-	add("a", tasks.Worker{Setups: true, Images: amd64, OnlyImages: true})
+	add("a", tasks.Worker{Setups: true, Images: "linux/amd64", OnlyImages: true})
 	check("-all", "a is only running images (add -image)")
 	check("-all -except a", "")
 	check(`-where name=="w1"`, "")

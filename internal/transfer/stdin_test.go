@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -40,7 +39,7 @@ func TestEndedInputTravelsInsideTask(t *testing.T) {
 func TestOpenInputIsSentWhileTaskRuns(t *testing.T) {
 	p, task, w := livePipe(t, false)
 	received := make(chan string)
-	c, err := client.New(cmdtest.Serve(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	c, err := client.New(serve(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/v1/streams/"+task.StdinStream {
 			t.Errorf("the input goes to %s, want the stream %s", r.URL.Path, task.StdinStream)
 		}

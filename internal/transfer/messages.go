@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
@@ -23,7 +21,10 @@ func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made tr
 
 	switch {
 	case made.Count > 0:
-		quoted := lists.Map(patterns, func(p string) string { return fmt.Sprintf("%.80q", p) })
+		var quoted []string
+		for _, p := range patterns {
+			quoted = append(quoted, fmt.Sprintf("%.80q", p))
+		}
 		return fmt.Errorf("%s has made no file that matches %s; it has made %s%s", id.Short(), strings.Join(quoted, " or "), made, later)
 	case open > 0:
 		return fmt.Errorf("%s has made no files so far%s", id.Short(), later)
@@ -38,7 +39,8 @@ func NothingFetched(id tasks.ID, run *api.RunSummary, patterns []string, made tr
 // ExplainEarlierFiles returns the notes and the error of writing the files of a task, if -key has selected the earlier
 // job of that task.
 func ExplainEarlierFiles(t *api.TaskStatus, notes []string, err error) ([]string, error) {
-	if cmdutil.HasCode(err, api.CodeUnknownBlob) {
+	var rejected *api.Error
+	if errors.As(err, &rejected) && rejected.Code == api.CodeUnknownBlob {
 		return notes, fmt.Errorf("the files of %s were fetched before, and the agent has removed them; to make them again, give another -key", t.ID.Short())
 	}
 

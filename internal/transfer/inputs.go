@@ -1,0 +1,163 @@
+package transfer
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/internal/omit"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// Selection decides which files in the directories travel.
+type Selection struct {
+	Filter *omit.Filter
+	// Skip reports whether a further file stays here. It may be nil.
+	Skip func(path, name string) bool
+}
+
+// PackInputs adds files and directories to a task or a setup.
+func (p *Packer) PackInputs(into Files, all []InputFile, s Selection) error {
+	p.Inputs = append(p.Inputs, all...)
+
+	var inTree []InputFile
+	*into.Inputs = slices.Grow(*into.Inputs, len(all)) // p keeps pointers into it until all is sent
+	for _, in := range all {
+		st, err := os.Stat(in.Path)
+		switch {
+		case err != nil:
+			return ExplainMissingInput(in, err)
+		case !st.IsDir() && !st.Mode().IsRegular():
+			return fmt.Errorf("%s is not a regular file", in.Path)
+		case !st.IsDir() && in.Name == ".":
+			return fmt.Errorf("%s is a file, which cannot be named \".\"; want -in FILE:NAME", in.Path)
+		case NeedsTree(in) || len(all) > MaxSeparateFiles:
+			inTree = append(inTree, in)
+			continue
+		}
+
+		*into.Inputs = append(*into.Inputs, tasks.Input{Name: in.Name})
+		to := &(*into.Inputs)[len(*into.Inputs)-1]
+		if st, err = p.PackFile(in.Path, &to.Content); err != nil {
+			return err
+		}
+		to.Mode = uint32(tree.ModeToSend(st.Mode()).Perm())
+		to.ModTime = st.ModTime()
+	}
+
+	if len(inTree) == 0 {
+		return nil
+	}
+	if *into.Tree != nil {
+		return errors.New("the file of -task has a tree already; name its directories with -in too")
+	}
+
+	if err := s.survey(inTree); err != nil {
+		return err
+	}
+
+	return p.PackTree(into, func(to *tree.Packer) error {
+		for _, in := range inTree {
+			if err := s.addToTree(to, in, s.Filter.Open(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// NeedsTree reports whether a file has to travel in the task's tree, because tasks.Input cannot describe
+// it: a directory, a file with holes, or a name that is not text.
+func NeedsTree(in InputFile) bool {
+	st, err := os.Stat(in.Path)
+	return err == nil && (st.IsDir() || tree.HasHoles(st) || tasks.CheckName(in.Name) != nil)
+}
+
+// IsDir reports whether a value of -in is a directory.
+func IsDir(in InputFile) bool {
+	st, err := os.Stat(in.Path)
+	return err == nil && st.IsDir()
+}
+
+// survey walks the directories among files without reading a file. So the warnings precede the upload, and do not depend on
+// how often a tree is packed.
+func (s Selection) survey(files []InputFile) error {
+	for _, in := range files {
+		if !IsDir(in) {
+			continue
+		}
+
+		to := tree.NewPacker(tree.NewWriter(io.Discard))
+		to.Note = func(string) {}
+		to.Apart = func(string, string, fs.FileInfo) bool { return true }
+		if err := s.addToTree(to, in, s.Filter.Survey(omit.Dir{Path: in.Path, Name: in.Name})); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addToTree adds a file, or a directory without the files that walk omits.
+func (s Selection) addToTree(to *tree.Packer, in InputFile, walk *omit.Walk) error {
+	to.CopyOutside = walk.CopiesLinks()
+	to.Skip = func(file, name string) bool {
+		below := name
+		if in.Name != "." {
+			below = strings.TrimPrefix(name, in.Name+"/")
+		}
+
+		if walk.Omits(below) || s.Skip != nil && s.Skip(file, name) {
+			return true
+		}
+		walk.Sends(below)
+		return false
+	}
+
+	if err := to.Add(in.Path, in.Name); err != nil {
+		return explainUnreadable(err, in)
+	}
+	return walk.Err()
+}
+
+// explainUnreadable adds the remedy to the error about a file within a directory that the user may not read.
+func explainUnreadable(err error, in InputFile) error {
+	var at *fs.PathError
+	if errors.As(err, &at) && at.Path != in.Path && errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; make it readable, or leave it out with -exclude", err)
+	}
+	return err
+}
+
+// NamedSources returns the absolute paths of files by their names. It leaves out the last ones if they are too many.
+func NamedSources(files []InputFile) tasks.Sources {
+	sources := tasks.Sources{}
+	for _, f := range files {
+		abs, err := filepath.Abs(f.Path)
+		if err != nil {
+			continue
+		}
+
+		sources[f.Name] = filepath.ToSlash(abs)
+		if sources.String() == "" {
+			delete(sources, f.Name)
+			break
+		}
+	}
+	return sources
+}
+
+// DirsOf returns the directories among files.
+func DirsOf(files []InputFile) (dirs []omit.Dir) {
+	for _, in := range files {
+		if IsDir(in) {
+			dirs = append(dirs, omit.Dir{Path: in.Path, Name: in.Name})
+		}
+	}
+	return dirs
+}

@@ -1,0 +1,69 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/internal/label"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Layout decides where the files of a job's tasks belong here.
+type Layout struct {
+	labels  *label.Workers
+	several bool // the files of each task get a directory
+	allow   func(at string) (string, error)
+}
+
+// NewLayout returns the layout of a job. allow returns the path here for a path that the submitter has chosen.
+func NewLayout(s *api.Submitted, allow func(at string) (string, error)) *Layout {
+	forEachWorker := s.Several && len(s.Tasks) > 0 && !s.InBatch
+	return &Layout{labels: label.NewWorkers(s), several: s.JobSeveral || forEachWorker, allow: allow}
+}
+
+// Directory returns the directory of the task's worker, or "" unless the job is for several workers.
+func (l *Layout) Directory(e *api.StreamEvent) string {
+	if !l.several {
+		return ""
+	}
+	return l.labels.Directory(e)
+}
+
+// Confine turns a path into one that stays below any directory.
+func Confine(at string) string {
+	if filepath.IsLocal(at) {
+		return at
+	}
+
+	at = filepath.Join(string(filepath.Separator), strings.TrimPrefix(at, filepath.VolumeName(at))) // without any ..
+	return at[1:]
+}
+
+// WriteResult is WritePlaces for the places that a result names.
+func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.StreamEvent) (notes []string, err error) {
+	t := e.Result
+	origin := cmp.Or(t.Origin, &tasks.Origin{}) // an older agent sends none
+	var places []Place
+	sub := "" // for files without a place
+	for name, at := range origin.Places {
+		if name == tasks.CheckpointPlace {
+			continue
+		}
+
+		switch at, err := l.allow(at); {
+		case err != nil:
+			return nil, err
+		case name == "":
+			sub = at
+		case filepath.IsAbs(at):
+			places = append(places, Place{Name: name, Here: at})
+		default:
+			places = append(places, Place{Name: name, Here: filepath.Join(w.Dir, at)})
+		}
+	}
+
+	return w.WritePlaces(ctx, t, places, filepath.Join(sub, l.Directory(e)), origin.Outputs)
+}
