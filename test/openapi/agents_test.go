@@ -240,6 +240,8 @@ func (r *tour) files() {
 
 	code := ask[schema.Code](r, "POST /v1/codes", fmt.Sprintf(`{"task":%q,"blob":%q}`, task, hash)).Code
 	r.ok("GET /v1/downloads/"+code+"/large.out", "")
+	r.ok("GET /v1/tasks/"+task+"/outputs", "")
+	r.ok("PUT /v1/trees", strings.Repeat("\x00", 1024)) // an empty archive
 	r.ok("DELETE /v1/tasks/"+task+"/outputs", "")
 	r.ok("DELETE /v1/blobs/"+hash, "")
 

@@ -16,5 +16,7 @@
 //
 // Sections tells package chunk where heads and contents end, so that files travel once whatever their names and times are.
 //
+// FromTar and TarWriter convert from and to tar archives, for clients in other languages.
+//
 // Glob finds the files to pack by the patterns that users write.
 package tree

@@ -1,0 +1,131 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// PutTree stores the directory in a tar archive as a blob for tasks.Task.Tree. After an error nothing is stored.
+func (svc *Service) PutTree(ctx context.Context, archive io.Reader) (hash string, size int64, err error) {
+	from, to := io.Pipe()
+	converted := make(chan error, 1)
+	go func() {
+		err := tree.FromTar(to, archive)
+		to.CloseWithError(err)
+		converted <- err
+	}()
+
+	hash, size, err = svc.backend.PutBlob(ctx, from)
+	from.Close()
+
+	if invalid := <-converted; invalid != nil && !errors.Is(invalid, io.ErrClosedPipe) {
+		return "", 0, schema.BadRequest("the archive is rejected: %v", invalid)
+	}
+	return hash, size, err
+}
+
+// Archive has the files that a task of this agent has made.
+type Archive struct {
+	backend Backend
+	ended   time.Time          // the time of files that have none of their own
+	packed  *tasks.Content     // nil: the task has returned no tree
+	files   []tasks.OutputFile // the other outputs
+}
+
+// OwnArchive returns the files of a task of this agent. The id of a run with one task stands for that task.
+func (svc *Service) OwnArchive(ref Ref) (*Archive, error) {
+	id, err := svc.newestTask(ref)
+	if err != nil {
+		return nil, err
+	}
+	t, err := svc.backend.Task(id)
+	if err != nil {
+		return nil, svc.unknown(id, err)
+	}
+	if !t.State.Final() {
+		return nil, schema.BadRequest("task %s has not ended; wait for it with GET /v1/runs/ID/events", id)
+	}
+
+	a := &Archive{backend: svc.backend, ended: t.FinishedAt}
+	for _, out := range t.Outputs {
+		// An error cannot be reported once the archive has begun.
+		f, err := openContent(svc.backend, &out.Content)
+		if err != nil {
+			return nil, fmt.Errorf("the files of task %s are not available; they may have been fetched before: %w", id, err)
+		}
+		f.Close()
+
+		if out.Mode == tasks.TreeMode {
+			a.packed = &out.Content
+		} else {
+			a.files = append(a.files, out)
+		}
+	}
+	return a, nil
+}
+
+// WriteTar writes the files as a tar archive, under their paths in the work directory.
+func (a *Archive) WriteTar(to io.Writer) error {
+	w := tree.NewTarWriter(to)
+	add := a.addFiles
+	if a.packed != nil {
+		add = a.addTree
+	}
+
+	if err := add(w); err != nil {
+		return err
+	}
+	return w.Close()
+}
+
+// addFiles adds the outputs of a task without a tree.
+func (a *Archive) addFiles(w *tree.TarWriter) error {
+	for _, out := range a.files {
+		e := &tree.Entry{Name: out.Name, Mode: fs.FileMode(out.Mode), ModTime: a.ended}
+		if e.Mode.Type() == fs.ModeSymlink {
+			e.Target = string(out.Inline)
+		}
+
+		if err := a.addContent(w, e, &out.Content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addTree adds the entries of the tree. The other outputs are the contents of its large files.
+func (a *Archive) addTree(w *tree.TarWriter) error {
+	apart := map[string]*tasks.Content{}
+	for _, out := range a.files {
+		apart[out.Name] = &out.Content
+	}
+
+	return eachTreeEntry(a.backend, a.packed, func(e *tree.Entry, r *tree.Reader) error {
+		if !e.Apart {
+			return w.Add(e, r.File(e))
+		}
+		if apart[e.Name] == nil {
+			return fmt.Errorf("the task has not returned the content of %.200q", e.Name)
+		}
+		return a.addContent(w, e, apart[e.Name])
+	})
+}
+
+func (a *Archive) addContent(w *tree.TarWriter, e *tree.Entry, c *tasks.Content) error {
+	f, err := openContent(a.backend, c)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	e.Size = max(c.Size, int64(len(c.Inline)))
+	return w.Add(e, f)
+}
