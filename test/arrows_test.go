@@ -129,6 +129,15 @@ func TestClientLinksNoAgent(t *testing.T) {
 		module + "tasks/master",
 	}
 
+	checkLinks(t, "agent/client", forbidden, "a client links no part of an agent")
+}
+
+func TestAgentLinksNoRegistryLibrary(t *testing.T) {
+	checkLinks(t, "agent", []string{module + "internal/image"}, "only programs that import agent/images link the library for registries")
+}
+
+// checkLinks fails the test if a package imports a forbidden one, directly or through other packages of the module.
+func checkLinks(t *testing.T, root string, forbidden []string, because string) {
 	seen := map[string]bool{}
 	var visit func(dir, chain string)
 	visit = func(dir, chain string) {
@@ -139,13 +148,13 @@ func TestClientLinksNoAgent(t *testing.T) {
 
 		for _, imp := range packageImports(t, dir) {
 			if slices.Contains(forbidden, imp) {
-				t.Errorf("%s imports %s: a client links no part of an agent", chain, imp)
+				t.Errorf("%s imports %s: %s", chain, imp, because)
 			} else if next, own := strings.CutPrefix(imp, module); own {
 				visit(next, chain+" -> "+next)
 			}
 		}
 	}
-	visit("agent/client", "agent/client")
+	visit(root, root)
 }
 
 // packageImports returns the imports of the package in a directory of the module, without those of its tests.

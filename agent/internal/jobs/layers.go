@@ -6,12 +6,16 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
 // layerStore is the schema.LayerStore of a Service.
 type layerStore struct{ svc *Service }
+
+// Layers returns the store for the layers of an image that the caller fetches itself.
+func (svc *Service) Layers() schema.LayerStore { return layerStore{svc} }
 
 // put stores a layer in the cache, if there is one.
 func (l layerStore) put(ctx context.Context, r io.Reader) (hash string, size int64, err error) {

@@ -24,7 +24,7 @@ import (
 const module = "github.com/scagent/scagent"
 
 // stable are the packages that docs/reference/compatibility.md promises to keep compatible.
-var stable = []string{"agent", "agent/agenttest", "agent/client", "tasks", "tasks/original", "tasks/tree"}
+var stable = []string{"agent", "agent/agenttest", "agent/client", "agent/images", "tasks", "tasks/original", "tasks/tree"}
 
 // subject matches the package of a message of apidiff, and the name in it unless the whole package was removed.
 var subject = regexp.MustCompile(`^(?:\./|package ` + module + `/)([\w/]+)(?:\.\(?\*?(\w+))?`)

@@ -1,0 +1,203 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"iter"
+	"maps"
+	"math"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/jobs"
+	"github.com/scagent/scagent/internal/transfer"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
+)
+
+// Results yields the result of each task once, as the tasks end. An error ends the sequence. It waits as Wait does.
+func (j Jobs) Results(ctx context.Context, id tasks.ID) iter.Seq2[api.TaskStatus, error] {
+	return func(yield func(api.TaskStatus, error) bool) {
+		err := j.do(ctx, func(ctx context.Context) error {
+			results := j.resumedResults(id, jobs.FollowOptions{Muted: true})
+			results.Patience = math.MaxInt64
+			defer results.Close()
+
+			for {
+				e, err := results.Next(ctx)
+				if err != nil {
+					return unlessEOF(err)
+				}
+
+				e.Result.Result = slices.Clone(e.Result.Result) // the master may still have it
+				if more := yield(*e.Result, nil); !more {
+					return nil
+				}
+			}
+		})
+		if err != nil {
+			yield(api.TaskStatus{}, err)
+		}
+	}
+}
+
+// Output copies the output of a job's tasks until they have ended: first the stored part, then all that they write. Tasks
+// wait for a slow writer. A nil writer discards its stream. Output fails if the agent that stores the job goes away.
+func (j Jobs) Output(ctx context.Context, id tasks.ID, stdout, stderr io.Writer) error {
+	writers := map[string]io.Writer{"stdout": stdout, "stderr": stderr}
+
+	return j.do(ctx, func(ctx context.Context) error {
+		events, err := j.a.service.Follow(ctx, jobs.Job(id), jobs.FollowOptions{})
+		if err != nil {
+			return err
+		}
+		defer events.Close()
+
+		for {
+			e, err := events.Next(ctx)
+			if err != nil {
+				return unlessEOF(err)
+			}
+
+			if w := writers[e.Stream]; w != nil {
+				if _, err := w.Write(e.DataBase64); err != nil {
+					return err
+				}
+			}
+		}
+	})
+}
+
+// Fetch writes the output files of the tasks that have ended below dir, and returns their sorted paths. The files get the
+// same names as with scagent fetch: those of a job for several workers are in a directory for each worker, and those of
+// a failed task have the suffix .failed. An error for one task does not stop the others.
+//
+// The pool keeps the files as long as the job, or until DropFiles.
+func (j Jobs) Fetch(ctx context.Context, id tasks.ID, dir string) (paths []string, err error) {
+	results := j.resumedResults(id, jobs.FollowOptions{Past: true, Muted: true})
+	w := &transfer.ResultWriter{
+		FileWriter: transfer.FileWriter{Client: jobContents(j), Dir: filepath.Clean(dir), Resumer: results.Resumer},
+		Written:    map[string]bool{},
+		Swept:      map[string]bool{},
+	}
+
+	err = j.do(ctx, func(ctx context.Context) error {
+		defer results.Close()
+		return j.writeFiles(ctx, results, w)
+	})
+	return slices.Sorted(maps.Keys(w.Written)), err
+}
+
+// writeFiles writes the files of each result, and returns the first error.
+func (j Jobs) writeFiles(ctx context.Context, results *transfer.ResumedResults, w *transfer.ResultWriter) (first error) {
+	var layout *transfer.Layout
+	for {
+		e, err := results.Next(ctx)
+		if err != nil {
+			return cmp.Or(first, unlessEOF(err))
+		}
+
+		if layout == nil {
+			job := results.Stream.Submitted()
+			layout = transfer.NewLayout(&job, func(at string) (string, error) { return transfer.Confine(at), nil })
+		}
+
+		notes, err := w.WriteResult(ctx, layout, &e)
+		for _, note := range notes {
+			j.warn("task " + e.Result.ID.Short() + ": " + note)
+		}
+		first = cmp.Or(first, err)
+	}
+}
+
+// DropFiles frees the space that the output files of an ended job take in the pool.
+func (j Jobs) DropFiles(ctx context.Context, id tasks.ID) error {
+	return j.do(ctx, func(ctx context.Context) error { return j.a.service.DropFiles(ctx, jobs.Job(id)) })
+}
+
+func unlessEOF(err error) error {
+	if err == io.EOF {
+		return nil
+	}
+	return err
+}
+
+// resumedResults returns the results of a job. They continue after a restart of the agent that stores it.
+func (j Jobs) resumedResults(id tasks.ID, o jobs.FollowOptions) *transfer.ResumedResults {
+	waiting := func(err error) {
+		j.a.logger.Warn("agent: the owner of a job is away", "job", id, logs.Quoted("err", err))
+	}
+
+	open := func(ctx context.Context) (transfer.Stream, error) {
+		events, err := j.a.service.Follow(ctx, jobs.Job(id), o)
+		if err != nil {
+			return nil, codedError(err)
+		}
+		return jobStream{ctx, events}, nil
+	}
+	return &transfer.ResumedResults{Resumer: &transfer.Resumer{Waiting: waiting}, Open: open, Seen: map[tasks.ID]bool{}}
+}
+
+// codedError gives an error of the job service the code by which transfer.Restarting judges it.
+func codedError(err error) error {
+	if err == nil || err == io.EOF {
+		return err
+	}
+
+	coded := *api.ErrorOf(err)
+	if errors.Is(unknownIfNoOwner(err), tasks.ErrUnknown) {
+		coded.Code = api.CodeUnknownTask
+	}
+	return &coded
+}
+
+// jobStream implements transfer.Stream.
+type jobStream struct {
+	ctx    context.Context
+	events *jobs.Events
+}
+
+func (s jobStream) Submitted() api.Submitted { return s.events.Submitted }
+
+func (s jobStream) Next() (api.StreamEvent, error) {
+	e, err := s.events.Next(s.ctx)
+	return e, codedError(err)
+}
+
+func (s jobStream) Close() error {
+	s.events.Close()
+	return nil
+}
+
+// jobContents implements transfer.Store and transfer.Source.
+type jobContents struct{ a *Agent }
+
+func (c jobContents) PutBlob(ctx context.Context, r io.Reader) (string, int64, error) {
+	return c.a.PutBlob(ctx, r)
+}
+
+func (c jobContents) DropBlob(_ context.Context, hash string) error {
+	c.a.DropBlob(hash)
+	return nil
+}
+
+func (c jobContents) GetBlob(_ context.Context, hash string) (io.ReadCloser, error) {
+	f, _, err := c.a.OpenBlob(hash)
+	return f, err
+}
+
+func (c jobContents) GetFileFrom(ctx context.Context, task tasks.ID, hash string, offset int64) (io.ReadCloser, error) {
+	f, err := c.a.service.OpenFile(ctx, task, hash)
+	if err != nil {
+		return nil, codedError(err)
+	}
+
+	if _, err := io.CopyN(io.Discard, f, offset); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}

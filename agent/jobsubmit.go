@@ -1,0 +1,141 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/jobs"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Submit submits a job, as scagent submit -detach does. When it returns, the job and its files are on disk, and Run of the
+// result is its id. A job for any one worker is accepted even if none matches yet.
+func (j Jobs) Submit(ctx context.Context, spec JobSpec) (api.Submitted, error) {
+	return j.submit(ctx, spec, func(ctx context.Context, s *jobSender) (jobs.Answer[api.Submitted], error) {
+		req := api.SubmitRequest{Task: api.TaskSpec{Task: s.task}, Target: spec.Target, Options: s.options, Unmatched: true}
+		if spec.Options.WaitWorkers == 0 { // workers that the job names or expects must be there now
+			req.Wait = tasks.DefaultOptions().WaitWorkers
+		}
+		return j.a.service.Submit(ctx, jobs.Submission{SubmitRequest: req, Provenance: s.provenance()})
+	})
+}
+
+// SubmitBatch submits one job with a task for each item, as scagent map -detach does. Each task runs on one worker of the
+// target. After an error no task runs. Fetch writes the files of each task into a directory with its number, from 1.
+func (j Jobs) SubmitBatch(ctx context.Context, spec JobSpec, items []BatchItem) (api.Submitted, error) {
+	if len(items) == 0 {
+		return api.Submitted{}, fmt.Errorf("%w: the batch has no items; want at least one", tasks.ErrBadTask)
+	}
+
+	spec = withSharedSetup(spec, items)
+	return j.submit(ctx, spec, func(ctx context.Context, s *jobSender) (jobs.Answer[api.Submitted], error) {
+		head := api.BatchRequest{Target: spec.Target, Options: s.options, Command: spec.Options.Command}
+		req := jobs.BatchRequest{BatchRequest: head, Provenance: s.provenance()}
+
+		lines, w := io.Pipe()
+		written := make(chan error, 1)
+		go func() {
+			err := s.writeItems(ctx, w, &spec, items)
+			w.CloseWithError(err)
+			written <- err
+		}()
+
+		answer, err := j.a.service.SubmitBatch(ctx, req, lines)
+		lines.Close()
+		if own := <-written; own != nil && !errors.Is(own, io.ErrClosedPipe) {
+			err = own
+		}
+		return answer, err
+	})
+}
+
+// withSharedSetup returns a spec whose setup depends on none of the items, so that it runs once on each worker.
+func withSharedSetup(spec JobSpec, items []BatchItem) JobSpec {
+	if spec.Task.Setup == nil {
+		return spec
+	}
+	t := &spec.Task
+	setup := *t.Setup
+	t.Setup = &setup
+
+	variables := map[string]string{}
+	hasOwnFiles := false
+	for _, item := range items {
+		maps.Copy(variables, item.Env)
+		hasOwnFiles = hasOwnFiles || len(item.Files) > 0
+	}
+	setup.TaskEnv = append(slices.Sorted(maps.Keys(variables)), setup.TaskEnv...)
+
+	// The shared files move to the setup, through which the tasks get them.
+	if hasOwnFiles && !setup.Apart && len(spec.SetupFiles) == 0 {
+		setup.Apart = true
+		setup.Inputs, t.Inputs = t.Inputs, nil
+		setup.Tree, t.Tree = t.Tree, nil
+		spec.SetupFiles, spec.Files = spec.Files, nil
+	}
+	return spec
+}
+
+// submit gives the agent the files and the image of a new job, and then calls send.
+func (j Jobs) submit(ctx context.Context, spec JobSpec, send func(context.Context, *jobSender) (jobs.Answer[api.Submitted], error)) (job api.Submitted, err error) {
+	if err := cmp.Or(j.a.maySubmit(), spec.check()); err != nil {
+		return job, err
+	}
+	spec.Task.Metadata = j.a.metadata(ctx, spec.Task.Metadata)
+
+	err = j.do(ctx, func(ctx context.Context) error {
+		s := &jobSender{jobs: j, filter: spec.filter(), shared: inputsOf(spec.SetupFiles, spec.Files)}
+		defer s.close()
+		if err := s.prepare(ctx, &spec); err != nil {
+			return err
+		}
+
+		answer, err := send(ctx, s)
+		job = answer.Value
+		s.filter.ReportUnmatched(j.warn)
+		return err
+	})
+	return job, err
+}
+
+// Retry runs those tasks of a job again that did not succeed, or a schedule now. The job keeps its id. It must belong to
+// this agent or to the keepers. A job in which no task needs a retry is an error.
+func (j Jobs) Retry(ctx context.Context, id tasks.ID, spec RetrySpec) error {
+	options, err := sparseOptions(spec.Options)
+	if err != nil {
+		return err
+	}
+	req := jobs.Retry{RetryRequest: api.RetryRequest{
+		Options:   options,
+		Argv:      slices.Clone(spec.Argv),
+		Setup:     spec.Setup,
+		On:        slices.Clone(spec.On),
+		Where:     spec.Where,
+		Except:    slices.Clone(spec.Except),
+		RoundOnly: true,
+	}}
+
+	return j.do(ctx, func(ctx context.Context) error {
+		s := &jobSender{jobs: j, shared: inputsOf(spec.SetupFiles, spec.Files)}
+		defer s.close()
+		if err := s.resend(ctx, id, &spec, &req); err != nil {
+			return err
+		}
+
+		image, err := s.fetchImage(ctx, spec.Image, tasks.Target{On: spec.On, Where: spec.Where, Except: spec.Except})
+		if err != nil {
+			return err
+		}
+		req.Image = schema.ImageSpecOf(image)
+
+		_, err = j.a.service.Retry(ctx, id, req)
+		return err
+	})
+}
