@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -16,7 +17,6 @@ import (
 	"time"
 
 	"github.com/getkin/kin-openapi/openapi3"
-
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/agenttest"
 	"github.com/scagent/scagent/agent/api/schema"
@@ -78,9 +78,8 @@ func (r *tour) send(request, body string, header ...string) (answer *httptest.Re
 	}
 
 	if described := in.Route.Operation.RequestBody; described != nil {
-		for mediaType := range described.Value.Content { // each route has one
-			req.Header.Set("Content-Type", mediaType)
-		}
+		types := slices.Collect(maps.Keys(described.Value.Content))
+		req.Header.Set("Content-Type", slices.Max(types)) // for a batch, that of lines
 	}
 	for pair := range slices.Chunk(header, 2) {
 		req.Header.Set(pair[0], pair[1])
@@ -217,6 +216,7 @@ func (r *tour) jobs() {
 func (r *tour) batches() {
 	lines := napFor(20) + "\n" + `{"index":7,"kind":"function","name":"absent","input_text":"7"}` + "\n"
 	r.ok("POST /v1/batches", `{"limit":1,"kept":true}`+"\n"+lines+`{"kind":"command"}`, schema.CommandHeader, "nap%20{}")
+	r.ok("POST /v1/batches", `{"detached":true,"tasks":[`+napFor(1)+`]}`, "Content-Type", "application/json")
 
 	run := ask[schema.Submitted](r, "POST /v1/batches", `{"detached":true,"options":{"wait_workers_seconds":1}}`+"\n"+lines).Run.String()
 	r.ok("GET /v1/runs/"+run+"/events?output=0", "")

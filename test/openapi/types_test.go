@@ -163,6 +163,10 @@ func (c comparison) object(place string, s *openapi3.Schema, typ reflect.Type) {
 	if place == "Task" { // it is also the line of a batch
 		fields["index"] = fieldsOf(reflect.TypeFor[schema.BatchTask]())["index"]
 	}
+	if place == "BatchRequest" { // the handler passes its tasks on as lines
+		task := fieldsOf(reflect.TypeOf(bodies["SubmitRequest"]))["task"]
+		fields["tasks"] = field{typ: reflect.SliceOf(task.typ)}
+	}
 
 	// Requests allow no further fields, and the tags do not say which fields they need.
 	isAnswer := s.AdditionalProperties.Has == nil
