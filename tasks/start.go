@@ -126,14 +126,20 @@ const (
 	NotStartedPrefix = "not started: "
 )
 
-// Reached returns a line about the halt if the condition is true, or "". total is -1 while it is not known.
-func (h Halt) Reached(failed, ended, total int) string {
-	limit := h.Count
+// WithTotal returns the condition with a number in place of its share. total is -1 while it is not known.
+func (h Halt) WithTotal(total int) Halt {
 	if h.Percent > 0 && total >= 0 {
 		// The share is rounded up, in two parts so that the product cannot overflow.
-		limit = max(1, total/100*h.Percent+(total%100*h.Percent+99)/100)
+		count := total/100*h.Percent + (total%100*h.Percent+99)/100
+		h.Count = max(1, count)
+		h.Percent = 0
 	}
+	return h
+}
 
+// Reached returns a line about the halt if the condition is true, or "". total is -1 while it is not known.
+func (h Halt) Reached(failed, ended, total int) string {
+	limit := h.WithTotal(total).Count
 	switch {
 	case limit == 0:
 	case h.What == "success" && ended-failed >= limit:

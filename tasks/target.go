@@ -133,7 +133,7 @@ type Options struct {
 	// Default: the user of the agent's process, and the name of the agent.
 	Owner string `codec:",omitempty"`
 	// ClientHalt is the condition on which the client of a batch halts it. The agent does not halt the batch, and only
-	// learns that it may be a search. Default: none.
+	// learns that it may be a search. The map of release 4 sets it; other clients use Pace. Default: none.
 	ClientHalt *Halt `codec:",omitempty"`
 	// Sources is the text of the Sources of the job, so that a retry can say which files have changed. Default: none.
 	Sources string `codec:",omitempty"`

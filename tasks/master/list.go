@@ -20,6 +20,9 @@ func (t *task) moveState(was, is tasks.State) {
 	m := t.run.m
 	m.figures.move(was, is)
 	if t.run.Options.Ephemeral {
+		if t.run.kind.isBatch() {
+			t.run.batch.counts.move(was, is) // for its Halt
+		}
 		return
 	}
 

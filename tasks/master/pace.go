@@ -1,6 +1,7 @@
 package master
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
@@ -13,6 +14,7 @@ type pacing struct {
 	later   []*task // in the order in which they start; may have tasks that were cancelled
 	held    int     // how many of them were not
 	resting int     // places that are free after a pause
+	unsent  int     // see Batch.CountUnsent
 }
 
 // pacedLocked reports whether new tasks of r wait for advanceLocked.
@@ -146,9 +148,9 @@ func (r *Run) haltsLocked() bool {
 
 	c, total := r.countsLocked(), -1
 	if r.sealed {
-		total = int(r.count)
+		total = int(r.count) + r.extra.unsent
 	}
-	failed := c.Failed + c.Lost
+	failed := c.Failed + c.Lost + r.extra.unsent
 	r.extra.cancelText = pace.Halt.Reached(failed, failed+c.Done, total)
 	if r.extra.cancelText == "" {
 		return false
@@ -162,6 +164,27 @@ func (r *Run) haltsLocked() bool {
 		}
 	})
 	return true
+}
+
+// isStoppingLocked reports whether the master has decided to cancel r. A halt takes effect a moment later.
+func (r *Run) isStoppingLocked() bool { return r.extra != nil && r.extra.cancelText != "" }
+
+// CountUnsent counts a task that the client could not make as a failure, for the Halt of the batch only.
+func (b *Batch) CountUnsent() error {
+	if b.kind == detachedBatch { // the count is not stored
+		return fmt.Errorf("%w: unsent is not for a detached batch; leave the line out", tasks.ErrBadTask)
+	}
+
+	b.m.mu.Lock()
+	defer b.m.scheduleAndUnlock()
+
+	if b.sealed {
+		return tasks.ErrSealed
+	}
+
+	b.allocExtraLocked().unsent++
+	b.advanceLocked()
+	return nil
 }
 
 // countsLocked returns how many tasks of r are in each state.

@@ -109,6 +109,23 @@ func (p *retryPlan) newestRound() *round {
 	return in
 }
 
+// paceOfRetry returns the pace with which a run is repeated. A search stays one. Any other halt of a followed map has
+// ended with its command.
+func paceOfRetry(o *tasks.Options) *tasks.Pace {
+	pace := *cmp.Or(o.Pace, &tasks.Pace{})
+	isFollowedMap := o.Command != "" && !o.Detached
+	if search := o.Search(); search != nil {
+		pace.Halt = *search
+	} else if isFollowedMap {
+		pace.Halt = tasks.Halt{}
+	}
+
+	if pace == (tasks.Pace{}) {
+		return nil
+	}
+	return &pace
+}
+
 // options returns the options of the retry. before is the record of its newest round.
 func (p *retryPlan) options(before *record.Run) tasks.Options {
 	o := before.Options
@@ -116,11 +133,7 @@ func (p *retryPlan) options(before *record.Run) tasks.Options {
 	o.ExpectAll = false
 	o.Start = remainingOrder(before, p.isRound)
 	o.Round = nil
-	if halt := o.Search(); halt != nil { // no client halts the retry
-		pace := *cmp.Or(o.Pace, &tasks.Pace{})
-		pace.Halt = *halt
-		o.Pace = &pace
-	}
+	o.Pace = paceOfRetry(&before.Options)
 	if !p.isRound {
 		o.Key = ""
 		return o

@@ -102,7 +102,7 @@ func (s *Summary) setSearch(o *tasks.Options) {
 	s.Found = s.Search && halt.Reached(0, s.Done, total) != ""
 }
 
-// progress counts the tasks of a batch, unless they are ephemeral. Master.mu guards it.
+// progress counts the tasks of a batch. An ephemeral one has only counts. Master.mu guards it.
 type progress struct {
 	counts              Counts
 	line                string         // see Summary

@@ -29,6 +29,7 @@ func ParseBatchTask(line []byte) (t BatchTask, err error) {
 	}
 
 	t.Index = b.Index
+	t.Unsent = b.Unsent
 	t.Task, err = b.task()
 	return t, err
 }

@@ -44,6 +44,7 @@ type BatchRequest struct {
 	// Command is the command as it was typed, see tasks.Options. It travels in CommandHeader, which older agents ignore.
 	Command string `json:"-"`
 	// ClientHalt is the condition on which the client halts the batch, as in OptionsSpec. It travels in ClientHaltHeader.
+	// With Options.Halt in its place, the agent halts the batch.
 	ClientHalt string `json:"-"`
 }
 

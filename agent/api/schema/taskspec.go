@@ -57,7 +57,8 @@ func SubmitBody(s *tasks.Submission, options OptionsSpec) any {
 
 // batchBody is a BatchTask as the agent parses it.
 type batchBody struct {
-	Index *uint32 `json:"index,omitempty"`
+	Index  *uint32 `json:"index,omitempty"`
+	Unsent bool    `json:"unsent,omitempty"`
 	taskBody
 }
 
@@ -254,15 +255,19 @@ func SpecOf(t *tasks.Task) TaskSpec {
 type BatchTask struct {
 	Index *uint32 `json:"index,omitempty"`
 	TaskSpec
+
+	// Unsent stands for a task that the client could not make. Nothing runs, and OptionsSpec.Halt counts a failure.
+	Unsent bool `json:"unsent,omitempty"`
 }
 
 // MarshalJSON returns the task with its index.
 func (t BatchTask) MarshalJSON() ([]byte, error) {
 	if t.Task.Kind != "" {
-		return json.Marshal(batchBody{t.Index, bodyOf(&t.Task)})
+		return json.Marshal(batchBody{t.Index, t.Unsent, bodyOf(&t.Task)})
 	}
 	return json.Marshal(struct {
-		Index *uint32 `json:"index,omitempty"`
+		Index  *uint32 `json:"index,omitempty"`
+		Unsent bool    `json:"unsent,omitempty"`
 		simpleSpec
-	}{t.Index, simpleSpec(t.TaskSpec)})
+	}{t.Index, t.Unsent, simpleSpec(t.TaskSpec)})
 }

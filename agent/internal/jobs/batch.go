@@ -150,13 +150,22 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 	lines := bufio.NewScanner(from)
 	lines.Buffer(nil, MaxTaskBytes)
 
-	for first := true; lines.Scan(); first = false {
+	first := true
+	for lines.Scan() {
 		parsed, err := schema.ParseBatchTask(lines.Bytes())
 		if parsed.Index != nil {
 			b.index = *parsed.Index
 		}
 		if err != nil {
 			return err
+		}
+
+		if parsed.Unsent {
+			if err := b.countUnsent(); err != nil {
+				return err
+			}
+			b.index++
+			continue
 		}
 
 		t := parsed.Task
@@ -167,6 +176,7 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 
 		if first {
 			b.run.Hold(&t) // the other tasks mostly use the same contents
+			first = false
 		}
 		if _, err := b.run.AddAt(ctx, b.index, &t); err != nil {
 			return err
@@ -176,6 +186,15 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 		b.events.open.Add(1)
 	}
 	return LineError(lines.Err())
+}
+
+// countUnsent handles a line with schema.BatchTask.Unsent.
+func (b *Batch) countUnsent() error {
+	run, ok := b.run.(interface{ CountUnsent() error })
+	if !ok {
+		return schema.BadTask("this agent cannot count unsent tasks; leave the line out")
+	}
+	return run.CountUnsent()
 }
 
 // RejectedIndex returns the index of the task at which Add has failed.

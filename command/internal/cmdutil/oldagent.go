@@ -65,6 +65,7 @@ var laterParts = map[string]OldAgentError{
 	"owner":         {What: "-mine"},
 	"pause_seconds": {What: "-pause"},
 	"percent":       {What: "-n with a percentage"},
+	"unsent":        {What: "-halt with an input that cannot be sent"},
 	"uses_slot":     {What: "{%}"},
 
 	// Keepers may be too old for these.

@@ -35,7 +35,7 @@ func (m *mapper) feed(ctx context.Context) {
 			more, err = m.sendInput(ctx, in)
 		}
 		if !more {
-			m.whenNotFull(func() { m.inputErr = err })
+			m.whenDue(func() { m.inputErr = err })
 			return
 		}
 	}
@@ -81,7 +81,7 @@ func (m *mapper) sendInput(ctx context.Context, in replacement.Input) (more bool
 	case errors.As(err, new(flagError)):
 		return false, fmt.Errorf("input %d: %w", in.Seq, err)
 	case err != nil:
-		return m.whenNotFull(func() { m.countUnsent(&in, err) }), nil
+		return m.reportUnsent(&in, err), nil
 	}
 
 	more = m.whenNotFull(func() {
@@ -218,6 +218,17 @@ func (m *mapper) noteAtOnce(text string) {
 	m.Env.Note("%s", printable.Text(text))
 }
 
+// reportUnsent handles an input whose task could not be made, and reports whether more inputs are needed.
+func (m *mapper) reportUnsent(in *replacement.Input, err error) (more bool) {
+	more = m.whenDue(func() { m.countUnsent(in, err) })
+	if !more || !m.o.haltCountsFailures() {
+		return more
+	}
+
+	addErr := m.batch.Add(&api.BatchTask{Index: &in.Index, TaskSpec: api.TaskSpec{Kind: m.template.common.Kind}, Unsent: true})
+	return addErr == nil
+}
+
 // countUnsent counts an input whose task could not be sent as failed. It is not in the joblog, because
 // nothing has run.
 func (m *mapper) countUnsent(in *replacement.Input, err error) {
@@ -225,5 +236,4 @@ func (m *mapper) countUnsent(in *replacement.Input, err error) {
 	m.unsent++
 	m.tally.Bad++
 	m.summary.Add(outcome.FailedInput(in), "", printable.Text(err.Error()))
-	m.haltIfReached()
 }

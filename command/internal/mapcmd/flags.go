@@ -272,11 +272,6 @@ func (o *mapOptions) batch() api.BatchRequest {
 	if o.Pause == 0 {
 		r.Options.AtOnce = 0
 	}
-
-	if !o.Detach {
-		r.ClientHalt = r.Options.Halt
-		r.Options.Halt = ""
-	}
 	return r
 }
 

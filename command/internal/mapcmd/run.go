@@ -47,11 +47,10 @@ type mapper struct {
 	progress       sync.Cond // an event was handled, or no more inputs are needed
 	tally          outcome.Tally
 	ended          int
-	neverStarted   int             // tasks that were cancelled before they started
-	summary        outcome.Summary // of failed inputs
-	preparation    string          // see follow.Preparation
-	halted         bool
-	cancelled      bool             // another client has stopped the run before its last input
+	neverStarted   int              // tasks that were cancelled before they started
+	summary        outcome.Summary  // of failed inputs
+	preparation    string           // see follow.Preparation
+	sealed         bool             // -halt or another client has stopped the run before its last input
 	tasksCancelled bool             // a client has cancelled tasks, and not for -halt
 	cancelledBy    string           // the user of that client, if known
 	refused        error            // why the agent accepts no more tasks
@@ -110,6 +109,7 @@ func newMapper(s *submit.Sender, o *mapOptions, template *taskTemplate) *mapper 
 func (m *mapper) request() api.BatchRequest {
 	r := m.o.batch()
 	r.Command = m.template.common.TypedLine()
+	r.Options.Halt = m.o.haltOfRun().Text()
 	return r
 }
 
@@ -154,15 +154,13 @@ func (m *mapper) locked(f func()) {
 	m.progress.Broadcast()
 }
 
-// isFull reports whether feed has to wait: with -k until an earlier task has been printed, with -halt and -j until an
-// earlier result has been counted, and otherwise until tasks with files have started.
+// isFull reports whether feed has to wait: with -k until an earlier task has been printed, and otherwise until
+// tasks with files have started.
 func (m *mapper) isFull() bool {
 	if m.o.keep && m.sent-m.printer.(*follow.WholePrinter).Next >= max(maxOpenOrdered, m.o.AtOnce) {
 		return true
 	}
-
-	awaitsResults := m.o.Halt.What != "" && len(m.openJobs) >= m.o.limit()
-	return awaitsResults || m.waitingBytes >= maxWaitingFiles
+	return m.waitingBytes >= maxWaitingFiles
 }
 
 // flush writes the buffered text.
@@ -222,7 +220,7 @@ func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
 	job := m.openJobs[e.Index]
 	if job != nil {
 		if e.Type == api.StreamResult {
-			defer delete(m.openJobs, e.Index) // not earlier, see isFull
+			defer delete(m.openJobs, e.Index) // not earlier, see whenDue
 		}
 		m.waitingBytes -= job.files // after the first event, they no longer count as waiting
 		job.files = 0
@@ -268,7 +266,7 @@ func (m *mapper) print(label string, job *openJob, e *api.StreamEvent) {
 // the run was stopped.
 func (m *mapper) rejected(job *openJob, err error) {
 	if errors.Is(err, tasks.ErrSealed) {
-		m.cancelled = !m.halted
+		m.sealed = true
 	} else {
 		if job != nil && !errors.Is(err, tasks.ErrNoMatch) {
 			err = fmt.Errorf("input %d, %q: %w", job.Seq, tasks.Shorten(job.Text, 80), err)
@@ -294,16 +292,14 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 	m.ended++
 	if outcome.Cancelled(t) {
 		m.noteSavedFiles(job, notes, err)
-		if why := outcome.WhyCancelled(t); why != "" && m.tally.Cancelled == 0 {
+		if why := outcome.WhyCancelled(t); why != "" && m.tally.Cancelled == 0 && !outcome.Halted(t) {
 			m.Out.Note("%s", why)
 		}
 		if t.StartedAt == nil {
 			m.neverStarted++
 		}
-		if !m.halted {
-			m.tally.Add(t)
-			m.noteCanceller(t)
-		}
+		m.tally.Add(t)
+		m.noteCanceller(t)
 		return
 	}
 
@@ -329,31 +325,6 @@ func (m *mapper) result(ctx context.Context, label string, job *openJob, e *api.
 		worker := render.If(t.Worker != "", label) // without a worker, the label is the number of the task
 		m.summary.AddTask(outcome.FailedInput(&job.Input), worker, outcome.CauseOf(t), t)
 	}
-	m.haltIfReached()
-}
-
-// haltIfReached stops the tasks when the condition of -halt has become true: all of them, or those that have not started.
-func (m *mapper) haltIfReached() {
-	if m.halted || m.o.Halt.Reached(m.tally.Bad, m.ended, m.o.table.total) == "" {
-		return
-	}
-
-	m.halted = true
-	m.stopFeeding()
-
-	ctx, cancel := context.WithTimeout(context.Background(), cmdutil.CancelTimeout)
-	defer cancel()
-	run := m.batch.Submitted().Run
-	var err error
-	if m.o.Halt.Now {
-		_, err = m.Client.Cancel(ctx, run, tasks.StopCancel)
-	} else {
-		_, err = m.Client.Drop(ctx, run)
-	}
-
-	if err != nil && !errors.Is(err, tasks.ErrUnknown) { // all its tasks have ended
-		m.Env.Note("cannot stop run %s: %s", run, printable.Text(err.Error()))
-	}
 }
 
 // close prints the last messages, and returns the exit status or an error of scagent's own. broken is
@@ -376,23 +347,26 @@ func (m *mapper) close(broken error) (int, error) {
 		broken = nil
 	}
 
-	wasStopped := m.Stop.Signalled() || m.cancelled || m.tasksCancelled
+	wasStopped := m.Stop.Signalled() || m.runCancelled() || m.tasksCancelled
 	if wasStopped || broken != nil {
 		m.Out.Note("%s", m.stopped(broken == nil))
 	}
-	if m.halted {
-		m.Out.Note("%s", m.o.Halt.Reached(m.tally.Bad, m.ended, m.o.table.total))
+
+	halt := m.haltMessage()
+	halted := halt != ""
+	if halted {
+		m.Out.Note("%s", halt)
 	}
 	m.Out.Flush() // standard error; a failure cannot be reported anywhere
 
 	switch err := cmp.Or(broken, m.refused, m.inputErr, m.failed); {
-	case m.Stop.Signalled() || m.cancelled:
+	case m.Stop.Signalled() || m.runCancelled():
 		return cmdutil.ExitCancelled, nil
 	case err != nil:
 		return 0, err
-	case len(m.openJobs) > 0 && !m.halted && m.tally.Cancelled == 0:
+	case len(m.openJobs) > 0 && !halted && m.tally.Cancelled == 0:
 		return 0, errors.New("the agent hung up; the running tasks are cancelled")
-	case m.halted && m.o.Halt.What == "success":
+	case halted && m.o.Halt.What == "success":
 		return cmdutil.ExitOK, nil
 	}
 	return m.tally.MapExitStatus(), nil

@@ -21,9 +21,12 @@ func (m *mapper) noteCanceller(t *api.TaskStatus) {
 	m.cancelledBy = cmp.Or(m.cancelledBy, printable.Text(t.CancelledBy))
 }
 
+// runCancelled reports whether a client has stopped the run before its last input.
+func (m *mapper) runCancelled() bool { return m.sealed && m.haltMessage() == "" }
+
 // cancelledElsewhere reports whether another client has cancelled the run or some of its tasks.
 func (m *mapper) cancelledElsewhere() bool {
-	return (m.cancelled || m.tasksCancelled) && !m.Stop.Signalled()
+	return (m.runCancelled() || m.tasksCancelled) && !m.Stop.Signalled()
 }
 
 // stopped returns a message for a run that ended early: how many tasks ended, and how to continue. complete says that the

@@ -62,6 +62,11 @@ func CancelledByAgent(t *api.TaskStatus) bool {
 	return Cancelled(t) && (strings.HasPrefix(t.Error, tasks.HaltedPrefix) || strings.HasPrefix(t.Error, tasks.NotStartedPrefix))
 }
 
+// Halted reports whether the agent has cancelled a task for -halt.
+func Halted(t *api.TaskStatus) bool {
+	return Cancelled(t) && strings.HasPrefix(t.Error, tasks.HaltedPrefix)
+}
+
 // WhyCancelled returns the reason if the agent has cancelled a task by the options of its run. It also says if the
 // files of a cancelled task were dropped.
 func WhyCancelled(t *api.TaskStatus) string {
@@ -79,7 +84,7 @@ type Tally struct {
 }
 
 func (n *Tally) Add(t *api.TaskStatus) {
-	if Cancelled(t) && strings.HasPrefix(t.Error, tasks.HaltedPrefix) { // the failures that halted the run count
+	if Halted(t) { // the failures that halted the run count
 		return
 	}
 
