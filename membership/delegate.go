@@ -112,13 +112,12 @@ func (d *delegate) NotifyConflict(_, _ *memberlist.Node) { d.pool.counters.Add(g
 
 // NotifyJoin handles a member that joined or came back.
 func (d *delegate) NotifyJoin(n *memberlist.Node) {
-	d.pool.tally.count(n.Name, 1)
-
 	m, err := decodeMeta(n.Meta)
 	if err != nil {
 		return // NotifyAlive has validated other members, so this is our own metadata
 	}
 
+	d.pool.tally.put(n.Name, m)
 	if _, known := d.pool.processOf(n.Name); !known {
 		d.pool.surge.add(n.Name, d.pool.overload.recent())
 	}
@@ -133,6 +132,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 		return
 	}
 
+	d.pool.tally.put(n.Name, m)
 	d.pool.surge.release(n.Name)
 	d.pool.changeRoster(func(r *roster) {
 		if old := r.find(n.Name); old != nil && !slices.Equal(old.meta.endpoints, m.endpoints) {
@@ -144,7 +144,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 
 // NotifyLeave handles the death of a member, whether it left or failed.
 func (d *delegate) NotifyLeave(n *memberlist.Node) {
-	d.pool.tally.count(n.Name, -1)
+	d.pool.tally.remove(n.Name)
 	d.pool.surge.release(n.Name)
 	d.pool.changeRoster(func(r *roster) { r.markDead(n.Name, time.Now()) })
 	if d.pool.numAlive() == 0 {

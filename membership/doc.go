@@ -65,10 +65,10 @@
 // Config.PeersFile preserves the known members across restarts.
 //
 // Gossip carries only some dozens of announcements a second. While a pool grows quickly, nodes therefore repeat each
-// new member only three times (surge.go). After members have joined, a node compares a checksum of its list with
-// those of random members (census.go). If a difference lasts, it performs a push/pull, in which two nodes exchange
-// their full state (sync.go). A node that has missed a join altogether notices it from the checksums in the acks of
-// its probes (catchup.go). An overloaded host probes and compares less often (overload.go).
+// new member only three times (surge.go). One loop repairs what gossip has missed (sync.go). Each ack carries a
+// checksum of the members and their metadata (census.go). After members have joined, or if the ack of a probe shows a
+// gap, a node compares its checksum with those of random members. If a difference lasts, it performs a push/pull, in
+// which two nodes exchange their full state. An overloaded host probes and compares less often (overload.go).
 //
 // # Trust
 //
@@ -91,7 +91,7 @@
 //	announceLoop   gossips changed metadata
 //	seedLoop       tries seeds
 //	rejoinLoop     tries absent members; saves the peers file
-//	syncLoop       completes the member list after members have joined
+//	syncLoop       repairs the members and metadata that gossip has missed
 //	transport      reads packets; accepts streams
 //	documents      one goroutine for each document being fetched
 //	survey         asks the workers for their figures, on demand

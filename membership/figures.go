@@ -17,7 +17,7 @@ import (
 //   - in the metadata. A change of the figures alone is announced only in a small pool, and to members of versions
 //     that cannot ask.
 //
-// A version orders the figures that arrive in these ways. An answer has this form, and so has an ack after its census:
+// A version orders the figures that arrive in these ways. They have this form in an answer and within a census:
 //
 //	size    field
 //	varint  version, from 1
@@ -25,7 +25,7 @@ import (
 //	varint  load average of the host, in hundredths
 //	varint  free memory of the host, in MiB
 //	varint  CPU use by work other than tasks, in hundredths of all CPUs
-//	...     fields of later versions; ignored
+//	...     in an answer: fields of later versions; ignored
 type figures struct {
 	version uint64 // grows with each change; 0: the node neither asks nor answers
 	busy    int
@@ -52,10 +52,15 @@ func (f figures) encode() []byte {
 
 func decodeFigures(b []byte) (f figures, ok bool) {
 	r := &packet.Reader{Rest: b}
+	f = readFigures(r)
+	return f, !r.Bad && f.version > 0
+}
+
+func readFigures(r *packet.Reader) (f figures) {
 	f.version = r.Number(math.MaxInt64)
 	f.busy = int(r.Number(maxSlots))
 	f.load = readLoad(r)
-	return f, !r.Bad && f.version > 0
+	return f
 }
 
 func appendLoad(b []byte, l Load) []byte {

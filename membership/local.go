@@ -152,10 +152,8 @@ func (p *Pool) showSelf() {
 	p.changeRoster(func(r *roster) { r.dirty[p.config.ID] = struct{}{} })
 }
 
-// announceLoop gossips changed metadata, at most once per updateInterval. It repeats changed traits, see traitRepeats.
+// announceLoop gossips changed metadata, at most once per updateInterval.
 func (p *Pool) announceLoop() {
-	traits := p.config.Traits
-	repeats := 0
 	for {
 		select {
 		case <-p.ctx.Done():
@@ -172,16 +170,6 @@ func (p *Pool) announceLoop() {
 		}
 
 		next := time.Now().Add(updateInterval)
-		about := p.local.about.Load()
-
-		if about.traits != traits {
-			traits = about.traits
-			repeats = traitRepeats
-		}
-		if repeats > 0 {
-			repeats--
-			p.local.changed.Send()
-		}
 
 		// UpdateNode returns when the update has been sent as often as gossip requires. A timeout
 		// is not a failure: gossip continues.

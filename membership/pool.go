@@ -63,7 +63,7 @@ type Pool struct {
 	trySeeds      wake.Signal // the seeds have changed, or no other member is alive
 
 	viewWaiters chan chan struct{} // see awaitView; unbuffered
-	memberAhead chan string        // ids, see noteCensus; unbuffered
+	memberAhead chan census        // see receiveCensus; unbuffered
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -95,10 +95,11 @@ func New(c Config) (*Pool, error) {
 		viewWaiters:   make(chan chan struct{}),
 		surveys:       newSurveys(),
 		surge:         newSurge(),
+		tally:         tally{versions: make(map[uint64]uint32)},
 		roster:        newRoster(self),
 		rosterChanged: wake.New(),
 		memberJoined:  wake.New(),
-		memberAhead:   make(chan string),
+		memberAhead:   make(chan census),
 		trySeeds:      wake.New(),
 		tcpSlots:      make(chan struct{}, maxTCPMessages),
 		lifecycle:     make(chan struct{}, 1),

@@ -13,10 +13,12 @@ const (
 	// syncDisagreements is how many members in a row must have another census before a push/pull. A single one
 	// may just have received news that is still on its way.
 	syncDisagreements = 2
-	// futileSyncs is how many push/pulls without new members end the attempt. The lists of two nodes can differ
+	// futileSyncs is how many push/pulls without news end a run of the syncer. The lists of two nodes can differ
 	// for good, because one rejects an address.
 	futileSyncs = 3
 
+	// gossipIntervals is the time that gossip gets to close a gap that an ack shows, in units of syncInterval.
+	gossipIntervals = 4
 	// maxCalm bounds syncer.calm.
 	maxCalm = 4 * time.Second
 	// restFactor is the ratio between the pause after a push/pull and its duration. It slows down overloaded hosts.
@@ -24,22 +26,25 @@ const (
 	maxRest    = 10 * time.Second
 )
 
-// syncLoop completes the member list after members have joined. Gossip alone may not: it carries only some dozens
-// of announcements a second, and misses some members in a surge. In a stable pool the loop is idle.
-func (p *Pool) syncLoop() {
-	before := 0 // other members at the end of the last round
-	gaps := catchUp{pool: p}
+// futilePauses separate the runs of the syncer while its push/pulls bring no news.
+var futilePauses = backoff.Pauses{First: time.Second, Max: time.Minute}
 
+// syncLoop repairs what gossip has missed. Gossip carries only some dozens of announcements a second, so the syncer
+// runs after members have joined. Gossip is also random, and now and then all copies of an announcement miss one node.
+// So the syncer also runs if the ack of an ordinary probe shows a gap. In a stable pool the loop is idle.
+func (p *Pool) syncLoop() {
+	s := syncer{pool: p}
 	for {
 		select {
 		case <-p.ctx.Done():
 			return
-		case id := <-p.memberAhead:
-			gaps.with(id)
 		case <-p.memberJoined:
-			s := syncer{pool: p, before: before}
+			s = syncer{pool: p, before: s.before}
 			s.run()
-			before = p.numAlive()
+		case theirs := <-p.memberAhead:
+			if remains := s.awaitGossip(theirs); remains {
+				s.run()
+			}
 		}
 	}
 }
@@ -48,20 +53,49 @@ func (p *Pool) syncLoop() {
 // if this node lacks many members, or if a difference remains after gossip has calmed down.
 type syncer struct {
 	pool   *Pool
-	before int // other members before the new ones
+	before int // other members at the end of the last run
 
 	round []*Member // the next ones to ask
 
 	agreed, disagreed int // members in a row
-	syncs, futile     int // push/pulls; those in a row without new members
+	syncs, futile     int // push/pulls; those in a row without news
 
-	seen      census    // the own census after the last step
+	seen      nameSum   // of the own census after the last step
 	calmSince time.Time // the last change of it that was not caused by an own push/pull
+	restUntil time.Time // see futilePauses
+
+	// doubted is the own census in which an ack has shown a gap. Versions are compared only while this node still has
+	// it, so that a pool whose metadata keeps changing does not keep the syncer running.
+	doubted census
+}
+
+// awaitGossip gives gossip time to close the gap to another census, and reports whether the gap remains.
+func (s *syncer) awaitGossip(theirs census) bool {
+	p := s.pool
+	was, _ := p.tally.current()
+	if was.names == s.seen && time.Now().Before(s.restUntil) {
+		return false
+	}
+
+	p.sleep(backoff.Jitter(gossipIntervals * p.syncInterval()))
+	s.doubted, _ = p.tally.current()
+
+	if theirs.names != was.names {
+		return s.doubted.names == was.names
+	}
+	return s.doubted == was
 }
 
 func (s *syncer) run() {
 	p := s.pool
-	for s.agreed < syncAgreements && s.futile < futileSyncs {
+	defer func() { s.before = p.numAlive() }()
+
+	s.round = nil
+	s.agreed = 0
+	s.disagreed = 0
+	s.syncs = 0
+
+	for s.agreed < syncAgreements {
 		p.pauseIfOverloaded()
 		if !p.sleep(backoff.Jitter(p.syncInterval())) {
 			return
@@ -72,8 +106,14 @@ func (s *syncer) run() {
 		if m == nil {
 			return
 		}
-		if needed := s.compare(m); needed {
-			s.sync(m)
+		if needed := s.compare(m); !needed {
+			continue
+		}
+
+		s.sync(m)
+		if s.futile >= futileSyncs {
+			s.restUntil = time.Now().Add(futilePauses.Nth(s.futile))
+			return
 		}
 	}
 }
@@ -109,17 +149,16 @@ func (s *syncer) calm() time.Duration {
 func (s *syncer) compare(m *Member) bool {
 	theirs, known := s.pool.askCensus(m)
 	own, changed := s.pool.tally.current()
-	if own != s.seen {
-		s.seen = own
+	if own.names != s.seen {
+		s.seen = own.names
+		s.restUntil = time.Time{}
 		s.calmSince = changed
 		s.agreed = 0
 		s.disagreed = 0
 		s.futile = 0
 	}
 
-	// Without the member's census, only the growth of the pool suggests that members are missing.
-	grown := s.before == 0 || own.count-1-s.before >= 2+s.before/16
-	if known && theirs == own || !known && !grown {
+	if s.agrees(own, theirs, known) {
 		s.agreed++
 		s.disagreed = 0
 		return false
@@ -127,24 +166,36 @@ func (s *syncer) compare(m *Member) bool {
 	s.agreed = 0
 	s.disagreed++
 
-	farBehind := theirs.count > own.count+own.count/2+2
+	farBehind := theirs.names.count > own.names.count+own.names.count/2+2
 	lasting := s.disagreed >= syncDisagreements && time.Since(s.calmSince) >= s.calm()
 	return farBehind || lasting
+}
+
+// agrees reports whether a comparison shows no gap. known is false if the member has sent no census.
+func (s *syncer) agrees(own, theirs census, known bool) bool {
+	if !known { // only the growth of the pool suggests that members are missing
+		grown := s.before == 0 || own.names.count-1-s.before >= 2+s.before/16
+		return !grown
+	}
+
+	outdated := own == s.doubted && theirs.hasOtherVersions(own)
+	return theirs.names == own.names && !outdated
 }
 
 // sync performs a push/pull with a member.
 func (s *syncer) sync(m *Member) {
 	p := s.pool
 	began := time.Now()
+	was, _ := p.tally.current()
 	p.pushPull(guard.Name(m.ID, m.Boot), GossipAddr(m.ID)) // failures are counted; the next push/pull makes up for them
 
 	own, _ := p.tally.current()
 	s.syncs++
 	s.futile++
-	if own != s.seen {
+	if own != was {
 		s.futile = 0
 	}
-	s.seen = own
+	s.seen = own.names
 	s.disagreed = 0
 
 	p.sleep(min(restFactor*time.Since(began), maxRest))

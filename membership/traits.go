@@ -19,11 +19,6 @@ const (
 // Has reports whether t includes a trait.
 func (t Traits) Has(trait Traits) bool { return t&trait != 0 }
 
-// traitRepeats is how often a node repeats the announcement of changed traits. Gossip sometimes misses a member, even on
-// a network without loss. That member would act on the old traits until its next push/pull: for example, it would
-// reject jobs because of a keeper that has ended.
-const traitRepeats = 3
-
 // SetTrait adds or removes a trait of this node.
 func (p *Pool) SetTrait(trait Traits, has bool) {
 	p.changeMeta(func(m *meta) {

@@ -22,22 +22,10 @@ func TestMemberThatMissedChangeOfTraitLearnsItSoon(t *testing.T) {
 			time.Sleep(1500 * time.Millisecond)
 			l.net.SetLoss(0, 1)
 
-			within(t, 2*time.Second, "the other member sees the change", func() bool {
+			within(t, 2*other.gossip.ProbeInterval, "the other member sees the change", func() bool {
 				m, _ := other.Member(keeper.config.ID)
 				return m.Traits.Has(Keeper) == has
 			})
 		}
-	})
-}
-
-func TestRepeatsOfChangedTraitEnd(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		n := newLab(t).start(0, nil)
-		n.SetTrait(Keeper, true)
-		time.Sleep((traitRepeats + 1) * updateInterval)
-
-		// An idle loop takes a signal at once, and a repeating one has the next signal pending.
-		during(t, 2*updateInterval, "no announcement is pending", func() bool { return len(n.local.changed) == 0 })
 	})
 }

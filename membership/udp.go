@@ -75,14 +75,18 @@ func (p *Pool) sendOverTCP(to *memberlist.Node, b []byte) {
 	}
 }
 
-// AckPayload implements memberlist.PingDelegate. It returns this node's census, and then its figures unless gossip
-// carries them.
+// AckPayload implements memberlist.PingDelegate. It returns this node's census and figures.
 func (d *delegate) AckPayload() []byte {
-	b := d.pool.encodeCensus()
-	if d.pool.isSmall() {
-		return b
+	p := d.pool
+	own, _ := p.tally.current()
+	tag := tagOfAddr(p.transport.self)
+
+	// A small pool ignores the figures, but release 4 counts other bytes in their place as bad input. These are
+	// short, and never newer than those in the metadata.
+	if p.isSmall() {
+		return own.encode(tag, figures{version: 1}.encode())
 	}
-	return append(b, d.pool.reportFigures()...)
+	return own.encode(tag, p.reportFigures())
 }
 
 // NotifyPingComplete implements memberlist.PingDelegate. memberlist calls it for acks over UDP.
