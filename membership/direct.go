@@ -11,7 +11,8 @@ import (
 // then misses a member, even if no packet is lost. In larger pools memberlist repeats it at least eight times.
 const maxDirectPool = 9
 
-// announceDirectly sends a packet to all other members of a small pool, if it announces this process.
+// announceDirectly sends a packet to all other members of a small pool, if it announces this process or its
+// leave. The census cannot replace this: it needs seconds, and a push/pull turns a missed death into a mere suspicion.
 func (p *Pool) announceDirectly(name string, packet []byte) {
 	if name != p.roster.self || p.view.numPresent.Load() > maxDirectPool {
 		return

@@ -18,7 +18,7 @@ const echoTime = 10 * time.Second
 
 var echoSeed = maphash.MakeSeed()
 
-// echoes remembers the announcements that memberlist has sent. The rate of gossip bounds their number.
+// echoes remembers the announcements and death reports that memberlist has sent. The rate of gossip bounds their number.
 type echoes struct {
 	mu      sync.Mutex // guards the fields below
 	sentAt  map[uint64]time.Time
@@ -29,14 +29,18 @@ func isAnnouncement(message []byte) bool {
 	return len(message) > 0 && MessageType(message[0]) == MsgAlive
 }
 
-// noteSent records the announcements among the messages of a packet. It returns those that were not sent lately.
+func isDeathReport(message []byte) bool {
+	return len(message) > 0 && MessageType(message[0]) == MsgDead
+}
+
+// noteSent records the announcements and death reports of a packet. It returns those that were not sent lately.
 func (e *echoes) noteSent(body []byte, now time.Time) (fresh [][]byte) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
 	e.sweepLocked(now)
 	eachMessage(body, func(m []byte) error { // never fails for memberlist's own packets
-		if !isAnnouncement(m) {
+		if !isAnnouncement(m) && !isDeathReport(m) {
 			return nil
 		}
 

@@ -28,8 +28,8 @@ type Guard struct {
 	// live processes, except echoes. from is the suspecting process.
 	OnState func(k MessageType, name, from string, incarnation uint32)
 
-	// OnFirstSent is called when memberlist sends an announcement of a live process for the first time. The packet
-	// has only that announcement. It may be nil.
+	// OnFirstSent is called when memberlist sends an announcement or a death report of a process for the first time.
+	// The packet has only that message. It may be nil.
 	OnFirstSent func(name string, packet []byte)
 
 	OldLabel        []byte                    // Label of gossip version 1

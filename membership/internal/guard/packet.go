@@ -188,21 +188,29 @@ func (g *Guard) ObserveSent(b []byte) {
 		body = body[checksumBytes:]
 	}
 
-	// The first announcement of a process arrives before the process is known, and its echoes are dropped. So only
-	// the copy that memberlist passes on can report its incarnation.
 	for _, fresh := range g.echoes.noteSent(body, time.Now()) {
-		m, ok := announcementOf(fresh)
-		if !ok {
-			continue
-		}
+		g.reportFirstSent(fresh)
+	}
+	g.reportSuspicions(body)
+}
 
+// reportFirstSent reports an announcement or a death report that memberlist has not sent lately.
+func (g *Guard) reportFirstSent(message []byte) {
+	var name string
+	if m, ok := announcementOf(message); ok {
+		// The first announcement of a process arrives before the process is known, and its echoes are dropped. So only
+		// the copy that memberlist passes on can report its incarnation.
 		g.OnState(MsgAlive, m.Node, "", m.Incarnation)
-		if g.OnFirstSent != nil {
-			g.OnFirstSent(m.Node, slices.Concat(g.Label, fresh))
-		}
+		name = m.Node
+	} else {
+		var death accusation
+		decodeFields(message[1:], &death) // never fails for memberlist's own messages
+		name = death.Node
 	}
 
-	g.reportSuspicions(body)
+	if g.OnFirstSent != nil {
+		g.OnFirstSent(name, slices.Concat(g.Label, message))
+	}
 }
 
 // reportSuspicions reports the suspicions among the messages that memberlist sends. memberlist has no callback for
