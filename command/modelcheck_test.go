@@ -10,6 +10,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/backoff"
 )
 
 const (
@@ -22,7 +23,8 @@ const (
 // settle waits until the pool has the state of the model.
 func (x *trial) settle() {
 	deadline := time.Now().Add(patience)
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	pauses := backoff.Pauses{First: 20 * time.Millisecond, Max: time.Second}
+	for pause := pauses.First; ; pause = pauses.Next(pause) {
 		time.Sleep(pause)
 		x.matchStarts()
 
