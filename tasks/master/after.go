@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -26,7 +27,7 @@ type Jobs interface {
 // awaitJobsLocked returns when the jobs that the run waits for have ended, or with the reason why the run can never start. It waits for
 // all of them at once, because one may end and be removed while another still runs. It releases the lock meanwhile.
 func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
-	why := make([]string, len(jobs))
+	why := make([]*tasks.Wait, len(jobs))
 	st.why = why
 
 	all := st.newAwaitedLocked(len(jobs))
@@ -40,7 +41,7 @@ func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
 		}
 
 		watched[id] = true
-		why[i] = "job " + id.Short() + unansweredText
+		why[i] = &tasks.Wait{Code: tasks.WaitJobAnswer, Job: id}
 		g.Go(func() error { return st.awaitJob(ctx, all, id, &why[i]) })
 	}
 
@@ -50,7 +51,7 @@ func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
 }
 
 // awaitJob is awaitJobsLocked for one job. It gives the run the files of that job, and sets why while it waits.
-func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why *string) error {
+func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **tasks.Wait) error {
 	m := st.m
 
 	// The summaries in the loop have only counts if the job is on this node.
@@ -74,15 +75,15 @@ func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why *s
 			err = st.takeFilesLocked(ctx, id, watched)
 		}
 
-		job := describeJob(id, name)
-		*why = job + " has not ended"
+		wait := &tasks.Wait{Code: tasks.WaitJob, Job: id, JobName: name}
+		*why = wait
 		switch {
 		case errors.Is(err, tasks.ErrUnknown) || errors.Is(err, tasks.ErrBadTask):
 			return fmt.Errorf("it waited for %s: %w", id.Short(), err)
 		case err != nil:
-			*why = job + ": " + err.Error()
+			wait.Detail = err.Error()
 		case !s.Open():
-			*why = ""
+			*why = nil
 			all.meetLocked(id)
 			return nil
 		}
@@ -107,10 +108,8 @@ func (s *Summary) label() string {
 	return tasks.Shorten(cmp.Or(s.Name, s.Line), maxLabelLength)
 }
 
-// describeJob names a job for people. label may be empty.
-func describeJob(id tasks.ID, label string) string {
-	if label == "" {
-		return "job " + id.Short()
-	}
-	return fmt.Sprintf("job %s (%s)", id.Short(), label)
+// awaitsFirstAnswerLocked reports whether r does not know yet why it waits for a job.
+func (r *Run) awaitsFirstAnswerLocked() bool {
+	isUnanswered := func(why *tasks.Wait) bool { return why.Is(tasks.WaitJobAnswer) }
+	return r.pendingLocked() && r.ended == 0 && slices.ContainsFunc(r.extra.start.why, isUnanswered)
 }

@@ -117,7 +117,7 @@ func (ar *archive) endedBatch(id tasks.ID, rec *record.Run) (*Run, error) {
 // started.
 func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
 	m := ar.m
-	r := &tasks.Result{ID: id, State: tasks.StateQueued, Waits: "other tasks of its run come first"}
+	r := &tasks.Result{ID: id, State: tasks.StateQueued}
 	if err := m.blocks.complete(r); err != nil {
 		return nil, err
 	}
@@ -133,14 +133,16 @@ func (ar *archive) waitingResult(id tasks.ID) (*tasks.Result, error) {
 	}
 	if run := m.runs[r.Run]; run == nil || run.batch.stored.stopped {
 		r.State = tasks.StateCancelled
-		r.Waits = ""
 		r.Outcome = neverStarted
 		r.Text = cmp.Or(m.retention.byID[r.Run].why, r.Text)
+		r.Cause = m.retention.byID[r.Run].cause
 		r.CancelledBy = m.retention.byID[r.Run].cancelledBy
 	} else if run.onHoldLocked() {
-		r.Waits = run.holdText()
+		setWait(r, run.holdReason())
 	} else if run.isAsideLocked() {
-		r.Waits = asideText
+		setWait(r, asideReason)
+	} else {
+		setWait(r, &tasks.Wait{Code: tasks.WaitTurn})
 	}
 	return r, nil
 }

@@ -6,6 +6,7 @@ import (
 	"regexp"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
@@ -13,9 +14,11 @@ import (
 // A run with a record that cannot be read is set aside. Its records and files stay on disk, and none of its tasks starts.
 // A release that can read the record continues the run.
 
+// asideReason is why the tasks of a run that is set aside wait.
+var asideReason = &tasks.Wait{Code: tasks.WaitSetAside}
+
 // asideText says why a run is set aside, and what to do.
-const asideText = "it is set aside, because this scagent cannot read it; " +
-	"start the agent with the newer scagent that stored it, or submit the job again"
+var asideText = wording.Wait(asideReason)
 
 // asideError is the answer to a request for a run that is set aside.
 type asideError struct{ run tasks.ID }

@@ -133,11 +133,11 @@ func (c *call) abandon(ctx context.Context) (tasks.Result, error) {
 		e.Code, e.Text = code, "it was running, and was told to stop"
 	case t.starts == 0:
 		e.Code, e.Text = tasks.NeverReached, "it had not started"
-		if why := t.waitReason(nil); why != "" {
+		if why := t.waitText(); why != "" {
 			e.Text += "; " + why
 		}
 	case t.worker() == nil && t.extra != nil && t.extra.lostOn != "":
-		e.Code, e.Text = tasks.Lost, fmt.Sprintf("worker %q was lost while it may have run; %s", t.extra.lostOn, t.waitReason(nil))
+		e.Code, e.Text = tasks.Lost, fmt.Sprintf("worker %q was lost while it may have run; %s", t.extra.lostOn, t.waitText())
 	case t.worker() == nil:
 		e.Code, e.Text = tasks.Failed, "it ran and failed, and waited for another attempt"
 	default:

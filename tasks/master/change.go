@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/wire"
@@ -208,16 +209,16 @@ func (r *Run) applyChangeLocked(c record.Change) {
 		r.extra.start.ranNow.ring()
 	}
 	if c.Held && !wasHeld {
-		r.noticeLocked(fmt.Sprint("held ", c.Released), "waiting: "+r.holdText())
+		r.noticeLocked(fmt.Sprint("held ", c.Released), "waiting: "+wording.Wait(r.holdReason()))
 	}
 
 	s := r.settingsLocked()
 	m.cfg.log().Info("tasks: run changed", "run", r.id, "held", s.Held, "priority", s.Priority, "at_once", s.AtOnce)
 }
 
-// holdText returns the reason why the tasks of a held run wait.
-func (r *Run) holdText() string {
-	return "it is held; to continue: scagent change -release " + r.id.Short()
+// holdReason returns the reason why the tasks of a held run wait.
+func (r *Run) holdReason() *tasks.Wait {
+	return &tasks.Wait{Code: tasks.WaitHeld, Job: r.id}
 }
 
 // awaitReleaseLocked returns when r is not held. It releases the lock while it waits.

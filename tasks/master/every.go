@@ -3,11 +3,11 @@ package master
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
@@ -147,7 +147,7 @@ func (r *Run) keepsTimesLocked() bool { return r.pendingLocked() && r.extra.star
 // awaitsResultLocked reports whether a schedule has started a run whose end it has not noted yet.
 func (st *start) awaitsResultLocked() bool { return !st.LastRun.IsZero() && st.LastResult == "" }
 
-// describeLocked updates the text that lists show for a schedule, and returns its next time.
+// describeLocked updates the reason that lists show for a schedule, and returns its next time.
 func (st *start) describeLocked() (due time.Time) {
 	due = st.times.Next(st.Last.Time())
 
@@ -158,30 +158,33 @@ func (st *start) describeLocked() (due time.Time) {
 		due = st.times.Next(released)
 	}
 
-	st.why = []string{st.textLocked(st.run.Options.Start.Every, due)}
+	st.why = []*tasks.Wait{st.scheduleReasonLocked(due)}
 	return due
 }
 
-// textLocked returns the state of a schedule for lists.
-func (st *start) textLocked(every string, next time.Time) string {
-	text := fmt.Sprintf("every %s: next at %s", every, calendar.Format(next))
+// runResults maps the stored results of a schedule's last run to their codes.
+var runResults = map[string]tasks.RunResult{
+	record.ResultDone:    tasks.RunDone,
+	record.ResultFailed:  tasks.RunFailed,
+	record.ResultRemoved: tasks.RunRemoved,
+}
+
+// scheduleReasonLocked returns the state of a schedule for lists.
+func (st *start) scheduleReasonLocked(next time.Time) *tasks.Wait {
+	wait := &tasks.Wait{Code: tasks.WaitSchedule, At: next}
 	if st.run.onHoldLocked() {
-		text = fmt.Sprintf("every %s: %s", every, st.run.holdText())
-	}
-	if !st.LastRun.IsZero() {
-		text += fmt.Sprintf("; last %s %s", st.LastRun.Short(), cmp.Or(st.LastResult, "has not ended"))
-	}
-	if st.LeftOut > 0 {
-		text += fmt.Sprintf("; %d left out", st.LeftOut)
+		wait = st.run.holdReason()
 	}
 
-	switch {
-	case st.Missed >= maxMissed:
-		text += fmt.Sprintf("; at least %d missed", st.Missed)
-	case st.Missed > 0:
-		text += fmt.Sprintf("; %d missed", st.Missed)
+	wait.Schedule = &tasks.ScheduleState{
+		Every:      st.run.Options.Start.Every,
+		LastRun:    st.LastRun,
+		LastResult: runResults[st.LastResult],
+		LeftOut:    st.LeftOut,
+		Missed:     st.Missed,
+		MissedMore: st.Missed >= maxMissed,
 	}
-	return text
+	return wait
 }
 
 // checkLastRunLocked leaves out the times at which the last run of a schedule went on. It notes the result if that run has
@@ -203,11 +206,11 @@ func (st *start) checkLastRunLocked(ctx context.Context, now time.Time) *bell {
 	case last.Open():
 		return changed
 	case err != nil:
-		st.LastResult = "was removed"
+		st.LastResult = record.ResultRemoved
 	case last.Succeeded():
-		st.LastResult = "done"
+		st.LastResult = record.ResultDone
 	default:
-		st.LastResult = "failed"
+		st.LastResult = record.ResultFailed
 		if m.cfg.Jobs != nil {
 			m.mu.Unlock()
 			m.cfg.Jobs.ScheduleFailed(st.run.id, last, m.firstFailure(last.Run, st.sub.Target))

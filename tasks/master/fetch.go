@@ -141,6 +141,7 @@ func (f *outputFetch) failureLocked(err error) tasks.Outcome {
 	o.Text = "cancelled while its files were fetched: " + o.Text
 	if f.m.cfg.Contents.Full(err) {
 		o.Text = tasks.FilesDroppedText + f.m.hostName()
+		o.Cause = &tasks.Cause{FilesDroppedOn: f.m.hostName()}
 	}
 	return o
 }

@@ -90,7 +90,8 @@ func (f *Follower) noticeProgressLocked(shown bool) {
 		text = cmp.Or(text, f.m.cfg.Contents.Progress(c))
 	}
 	if text != "" || shown {
-		f.notices = append(f.notices, tasks.ProgressText+text)
+		progress := &tasks.Progress{Code: tasks.ProgressInput, Detail: text}
+		f.notices = append(f.notices, notice{tasks.ProgressText + text, progress})
 		f.changed.ring()
 	}
 

@@ -32,12 +32,13 @@ type Event struct {
 	Worker   string // name
 	WorkerID string
 	Attempt  uint32
-	Stream   wire.Stream   // of EventOutput
-	Output   []byte        // of EventOutput; the receiver may keep it
-	Cut      int64         // of EventOutput: bytes missing before Output, or inside it between the head and the tail of a stream
-	Result   *tasks.Result // of EventResult; not to be changed
-	Text     string        // of EventNotice: one line
-	Failed   bool          // of EventAgain: the attempt before has failed, and Options.Retry runs the task again
+	Stream   wire.Stream     // of EventOutput
+	Output   []byte          // of EventOutput; the receiver may keep it
+	Cut      int64           // of EventOutput: bytes missing before Output, or inside it between the head and the tail of a stream
+	Result   *tasks.Result   // of EventResult; not to be changed
+	Text     string          // of EventNotice: one line
+	Progress *tasks.Progress // of an EventNotice that replaces an earlier one
+	Failed   bool            // of EventAgain: the attempt before has failed, and Options.Retry runs the task again
 }
 
 // Follower receives all output and the results of the tasks of a run. The events of each task are in
@@ -50,7 +51,7 @@ type Follower struct {
 
 	// guarded by Master.mu
 	queue       []*cursor   // of tasks with new events
-	notices     []string    // notices that Next has not returned yet
+	notices     []notice    // notices that Next has not returned yet
 	left        int         // number of tasks whose result Next has not returned yet
 	muted       bool        // Mute was called
 	closed      bool        // Close was called
@@ -231,6 +232,12 @@ func (f *Follower) wakeLocked(c *cursor) {
 	f.changed.ring()
 }
 
+// notice has the fields of an EventNotice.
+type notice struct {
+	text     string
+	progress *tasks.Progress
+}
+
 // noticeLocked sends a line to the followers of r that want notices. It does nothing if the run
 // already had a notice with the same key.
 func (r *Run) noticeLocked(key, text string) {
@@ -247,7 +254,7 @@ func (r *Run) noticeLocked(key, text string) {
 			r.extra.noticed = map[string]bool{}
 		}
 		r.extra.noticed[key] = true
-		f.notices = append(f.notices, text)
+		f.notices = append(f.notices, notice{text: text})
 		f.changed.ring()
 	}
 }
@@ -270,7 +277,7 @@ func (f *Follower) nextInMemory(ctx context.Context) (e Event, load func(), err 
 	defer f.m.mu.Unlock()
 	for {
 		if len(f.notices) > 0 {
-			e = Event{Type: EventNotice, Text: f.notices[0]}
+			e = Event{Type: EventNotice, Text: f.notices[0].text, Progress: f.notices[0].progress}
 			f.notices = f.notices[1:]
 			return e, nil, nil
 		}

@@ -152,7 +152,7 @@ func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	if missing := m.roster.missingLocked(n.Submission, c); len(missing) > 0 {
 		n.run.allocExtraLocked().missing = missing
 	}
-	if leftOut := m.roster.leftOutLocked(&n.Target, c).line(); leftOut != "" {
+	if leftOut := m.roster.leftOutLocked(&n.Target, c); len(leftOut) > 0 {
 		n.run.allocExtraLocked().leftOut = leftOut
 	}
 

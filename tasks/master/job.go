@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -367,6 +366,7 @@ func (s *Summary) addRound(next Summary, round *tasks.Round) {
 	s.Owner = cmp.Or(s.Owner, next.Owner)
 	s.Line = next.Line
 	s.Waits = cmp.Or(s.Waits, next.Waits)
+	s.Wait = cmp.Or(s.Wait, next.Wait)
 	s.Preparing += next.Preparing
 	s.StartedAt = cmp.Or(s.StartedAt, next.StartedAt)
 	if next.FinishedAt.After(s.FinishedAt) {
@@ -416,7 +416,7 @@ func (j *Job) BlockedBy() []tasks.ID {
 	}
 
 	t, err := j.m.Task(last.taskID(0))
-	if err != nil || t.State != tasks.StateCancelled || !strings.HasPrefix(t.Text, tasks.NotStartedPrefix) {
+	if err != nil || !t.Cause.Is(tasks.CauseNotStarted) {
 		return nil
 	}
 	return last.Options.Start.After

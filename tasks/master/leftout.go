@@ -6,17 +6,21 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
 // LeftOut names the workers that the target meant at the submission, and that got no task because they are too old, or
 // because of its setup, its image or its lack of an image. It is one line with the reasons, or empty.
-func (r *Run) LeftOut() string {
+func (r *Run) LeftOut() string { return leftOut(r.LeftOutWorkers()).line() }
+
+// LeftOutWorkers is LeftOut as fields.
+func (r *Run) LeftOutWorkers() []tasks.LeftOutWorker {
 	r.m.mu.Lock()
 	defer r.m.mu.Unlock()
 
 	if r.extra == nil {
-		return ""
+		return nil
 	}
 	return r.extra.leftOut
 }
@@ -32,8 +36,18 @@ func (r *Run) LeftOutAtStart() (string, error) {
 	return rec.WorkersLeftOut, err
 }
 
-// leftOut has the workers that a target leaves out, by the reasons of schedule.Class.LeavesOut.
-type leftOut map[string][]*schedule.Worker
+// LeftOutWorkersAtStart is LeftOutAtStart as fields. A run that an older version has started has none.
+func (r *Run) LeftOutWorkersAtStart() ([]tasks.LeftOutWorker, error) {
+	if r.Options.Start == nil {
+		return nil, nil
+	}
+
+	rec, err := r.loadStartRecord()
+	return rec.LeftOutList, err
+}
+
+// leftOut has the workers that a target leaves out, with the reasons of schedule.Class.LeftOut.
+type leftOut []tasks.LeftOutWorker
 
 // leftOutLocked returns the workers that are left out now. Only a target for each worker that matches has any.
 func (ro *roster) leftOutLocked(target *tasks.Target, c *schedule.Class) leftOut {
@@ -42,23 +56,24 @@ func (ro *roster) leftOutLocked(target *tasks.Target, c *schedule.Class) leftOut
 		return nil
 	}
 
-	byReason := leftOut{}
+	var workers []*schedule.Worker
 	for _, w := range ro.workers {
-		if !w.Listed {
-			continue
-		}
-		if why := c.LeavesOut(&w.Worker); why != "" {
-			byReason[why] = append(byReason[why], &w.Worker)
+		if w.Listed && c.LeftOut(&w.Worker).Found() {
+			workers = append(workers, &w.Worker)
 		}
 	}
-	return byReason
+	schedule.SortWorkers(workers)
+
+	var list leftOut
+	for _, w := range workers {
+		list = append(list, tasks.LeftOutWorker{ID: w.Info.ID, Name: w.Info.Name, Reason: c.LeftOut(w)})
+	}
+	return list
 }
 
 // tooOld returns the workers of l that need an upgrade.
 func (l leftOut) tooOld() leftOut {
-	old := maps.Clone(l)
-	maps.DeleteFunc(old, func(why string, _ []*schedule.Worker) bool { return !schedule.IsTooOld(why) })
-	return old
+	return slices.DeleteFunc(slices.Clone(l), func(w tasks.LeftOutWorker) bool { return w.Reason.Code != tasks.MismatchTooOld })
 }
 
 // line returns the names of the workers with their reasons, or "".
@@ -67,11 +82,16 @@ func (l leftOut) line() string {
 		return ""
 	}
 
+	byReason := map[string][]string{}
+	for _, w := range l {
+		why := wording.Mismatch(w.Reason)
+		byReason[why] = append(byReason[why], w.Name)
+	}
+
 	var parts []string
-	for _, why := range slices.Sorted(maps.Keys(l)) {
-		workers := l[why]
-		schedule.SortWorkers(workers)
-		parts = append(parts, joinNames(workers)+tasks.Plural(len(workers), " is ", " are ")+why)
+	for _, why := range slices.Sorted(maps.Keys(byReason)) {
+		names := byReason[why]
+		parts = append(parts, joinFirst(names)+tasks.Plural(len(names), " is ", " are ")+why)
 	}
 	return strings.Join(parts, "; ")
 }

@@ -148,7 +148,7 @@ func (m *Master) walkPages(o sortedTasks, each func(*task) bool) {
 // inMemory lists tasks that have not ended, and others that are not in the journal.
 func (l *listing) inMemory() (rs []*tasks.Result) {
 	m := l.m
-	waits := map[*schedule.Class]string{}
+	waits := map[*schedule.Class]*tasks.Wait{}
 	for from := l.from(); len(rs) < l.limit; {
 		m.mu.Lock()
 		ts := l.nextLocked(from, min(pageTasks, l.limit-len(rs)))
@@ -228,8 +228,8 @@ type snapshot struct {
 	outputOnDisk bool // the result lacks the output, which is in the journal
 }
 
-// snapshots returns the states of tasks. waits, which may be nil, is that of schedule.Scheduler.Why.
-func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]string) []snapshot {
+// snapshots returns the states of tasks. waits, which may be nil, is that of schedule.Scheduler.Wait.
+func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]*tasks.Wait) []snapshot {
 	all := make([]snapshot, len(ts))
 	specs := make([][]byte, len(ts))
 
@@ -241,7 +241,7 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]string) []snaps
 			all[i].Name = t.run.Options.Name
 			all[i].Past = t.past()
 			specs[i] = t.Spec
-			all[i].Waits = t.waitReason(waits)
+			setWait(&r, t.waitReason(waits))
 			all[i].Timeout = t.run.Options.Timeout
 			all[i].Stopping = t.stopping()
 			if t.stopping() {

@@ -21,11 +21,11 @@ func (a *attempt) handleOutcome(o *tasks.Outcome) {
 	m := t.run.m
 	if o.Fault == tasks.FaultStopped && t.Stop == 0 && !t.run.Options.AtMostOnce() {
 		why := agentStoppedText
-		if o.Text == wire.VacatedText {
+		if o.Cause.Is(tasks.CauseVacated) {
 			why = wire.VacatedText
 		}
 		a.worker().setDraining(true)
-		a.requeueInterrupted(&tasks.Outcome{Code: tasks.Lost, Text: why, Started: o.Started, Finished: o.Finished})
+		a.requeueInterrupted(&tasks.Outcome{Code: tasks.Lost, Text: why, Cause: o.Cause, Started: o.Started, Finished: o.Finished})
 		return
 	}
 

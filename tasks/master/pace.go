@@ -156,6 +156,7 @@ func (r *Run) haltsLocked() bool {
 		return false
 	}
 
+	r.extra.cancelCause = &tasks.Cause{Code: tasks.CauseHalted}
 	r.m.after(0, func() { // the end of a task is not complete yet
 		if pace.Halt.Now {
 			r.cancelLocked(tasks.StopCancel)

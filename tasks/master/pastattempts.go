@@ -26,6 +26,7 @@ func (a *attempt) addPast(o *tasks.Outcome) {
 		Exit:    o.Exit,
 		Signal:  o.Signal,
 		Text:    tasks.Line(o.Text),
+		Cause:   o.Cause,
 	}
 	if p.Ended == 0 { // the attempt was lost
 		p.Ended = schedule.StampOf(time.Now())

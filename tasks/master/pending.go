@@ -37,7 +37,7 @@ type start struct {
 	record.Start
 	sub  tasks.Submission // of a batch: its target and options
 	spec []byte           // of sub
-	why  []string         // what it waits for; only empty texts: for workers
+	why  []*tasks.Wait    // what it waits for; only nil: for workers
 	end  context.CancelFunc
 
 	// Only schedules have the fields below.
@@ -146,6 +146,7 @@ func (st *start) awaitAndRelease(ctx context.Context) {
 		r.tasks[0].failUnscheduled(tasks.NeverReached, err.Error())
 	case err != nil:
 		r.extra.cancelText = tasks.NotStartedPrefix + err.Error()
+		r.extra.cancelCause = &tasks.Cause{Code: tasks.CauseNotStarted}
 		r.cancelLocked(tasks.StopCancel)
 	default:
 		st.releaseLocked(workers)
@@ -173,7 +174,7 @@ func (st *start) awaitLocked(ctx context.Context) ([]*schedule.Worker, error) {
 		}
 		for now := st.m.cfg.Now; now().Before(when.At); {
 			at, _ := calendar.In(when.At, when.Zone) // the text names its zone in any case
-			st.why = []string{"it starts at " + calendar.Format(at)}
+			st.why = []*tasks.Wait{{Code: tasks.WaitTime, At: at}}
 			if err := st.m.waitLocked(ctx, &bell{}, min(when.At.Sub(now()), clockInterval)); err != nil {
 				return nil, err
 			}
@@ -242,7 +243,8 @@ func (st *start) awaitWorkersLocked(ctx context.Context) ([]*schedule.Worker, er
 	if s.Options.Start != nil {
 		st.Selected = schedule.StampOf(time.Now())
 		st.Missing = missingRecords(withoutBound(m.roster.missingLocked(&s, class), sel.bound))
-		st.WorkersLeftOut = m.roster.leftOutLocked(&s.Target, class).line()
+		st.LeftOutList = m.roster.leftOutLocked(&s.Target, class)
+		st.WorkersLeftOut = leftOut(st.LeftOutList).line()
 	}
 	return sel.bound, err
 }
@@ -281,14 +283,14 @@ func (st *start) releaseLocked(workers []*schedule.Worker) {
 }
 
 // pendingReason returns what a task of a pending run waits for.
-func (t *task) pendingReason() string {
-	if why := cmp.Or(t.run.extra.start.why...); why != "" {
+func (t *task) pendingReason() *tasks.Wait {
+	if why := cmp.Or(t.run.extra.start.why...); why != nil {
 		return why
 	}
 	if t.Class.Matched() {
-		return "its workers are being selected"
+		return &tasks.Wait{Code: tasks.WaitSelection}
 	}
-	return t.run.m.sched.Explain(t.Class)
+	return &tasks.Wait{Code: tasks.WaitNoMatch, Detail: t.run.m.sched.Explain(t.Class)}
 }
 
 // waitingSince returns since when t waits for a worker.

@@ -241,7 +241,8 @@ func (f *Follower) noticePreparationLocked(text string) {
 		return
 	}
 
-	f.notices = slices.DeleteFunc(f.notices, func(n string) bool { return strings.HasPrefix(n, tasks.PreparingText) })
-	f.notices = append(f.notices, tasks.PreparingText+text)
+	progress := &tasks.Progress{Code: tasks.ProgressPreparation, Detail: text}
+	f.notices = slices.DeleteFunc(f.notices, func(n notice) bool { return n.progress.Is(progress.Code) })
+	f.notices = append(f.notices, notice{tasks.PreparingText + text, progress})
 	f.changed.ring()
 }

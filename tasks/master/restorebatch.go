@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -94,6 +95,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	s := b.stored
 	s.item.bytes = int64(recordBlocks(size)) * blockBytes
 	s.item.why = rec.Why
+	s.item.cause = cmp.Or(rec.Cause, oldtext.Cause(tasks.Cancelled, rec.Why))
 	s.item.cancelledBy = rec.CancelledBy
 	s.item.unfetched = rec.Unfetched
 	for _, r := range blocks {

@@ -78,6 +78,7 @@ type retainedItem struct {
 	bytes          int64         // on disk, with the files
 	recordBytes    int64         // on disk, without the files; set when the retention gets the item
 	why            string        // why the master has cancelled the tasks of a batch that have no result, if it has
+	cause          *tasks.Cause  // behind why
 	cancelledBy    string        // the user who has cancelled these tasks, if one has
 	// files are held until the item is removed. A task without files has no entry.
 	files map[tasks.ID][]record.File

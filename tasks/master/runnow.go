@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 )
 
 var (
@@ -98,8 +99,8 @@ func (st *start) awaitTimesLocked(ctx context.Context) error {
 		if !st.run.isActiveScheduleLocked() {
 			return ErrNoSchedule
 		}
-		if why := cmp.Or(st.why...); why != "" {
-			return fmt.Errorf("%w: %s; try again when that job has ended", ErrNotNow, why)
+		if why := cmp.Or(st.why...); why != nil {
+			return fmt.Errorf("%w: %s; try again when that job has ended", ErrNotNow, wording.Wait(why))
 		}
 		if err := st.m.waitLocked(ctx, &bell{}, pollInterval); err != nil {
 			return err

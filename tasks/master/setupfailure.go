@@ -183,6 +183,7 @@ func (t *task) endWithSetupFailure(o tasks.Outcome, failure *setupFailure) {
 	}
 
 	o.Text = fmt.Sprintf("%s (on %s%s", failure.text, t.barredNames(failure), tasks.NoWorkerLeftText)
+	o.Cause = &tasks.Cause{Code: tasks.CauseNoWorkerLeft}
 	t.end(tasks.StateFailed, &o)
 }
 
@@ -208,12 +209,16 @@ func (t *task) barredNames(failure *setupFailure) string {
 // joinNames lists the first few of some workers.
 func joinNames(workers []*schedule.Worker) string {
 	var names []string
-	for _, w := range workers[:min(len(workers), maxNamedHosts)] {
+	for _, w := range workers {
 		names = append(names, w.Info.Name)
 	}
+	return joinFirst(names)
+}
 
-	text := strings.Join(names, ", ")
-	if more := len(workers) - len(names); more > 0 {
+// joinFirst lists the first few names of hosts, and counts the others.
+func joinFirst(names []string) string {
+	text := strings.Join(names[:min(len(names), maxNamedHosts)], ", ")
+	if more := len(names) - maxNamedHosts; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return text

@@ -75,7 +75,8 @@ func (a *attempt) noticeSetupOutput(failure *setupFailure) {
 		}
 
 		for _, line := range lines {
-			f.notices = append(f.notices, fmt.Sprintf("setup on %s: %s", a.worker().Info.Name, tasks.Clean(strings.TrimRight(line, "\r"))))
+			text := fmt.Sprintf("setup on %s: %s", a.worker().Info.Name, tasks.Clean(strings.TrimRight(line, "\r")))
+			f.notices = append(f.notices, notice{text: text})
 		}
 		f.changed.ring()
 		env.setShown(failure)

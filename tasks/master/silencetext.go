@@ -70,8 +70,8 @@ func spanText(d time.Duration) string {
 	return fmt.Sprintf("%d min", d.Round(time.Minute)/time.Minute)
 }
 
-// silenceTextLocked returns the attemptsText of a task of r whose worker is away, or "".
-func (r *Run) silenceTextLocked() string {
+// silenceReasonLocked returns the state of the attempts of a task of r whose worker is away, or nil.
+func (r *Run) silenceReasonLocked() *tasks.Wait {
 	var first *task
 	for _, w := range r.m.roster.workers {
 		if !w.isOutOfReach() {
@@ -85,9 +85,12 @@ func (r *Run) silenceTextLocked() string {
 	}
 
 	if first == nil {
-		return ""
+		return nil
 	}
-	return first.attemptsText()
+	if text := first.attemptsText(); text != "" {
+		return &tasks.Wait{Code: tasks.WaitAttempts, Detail: text}
+	}
+	return nil
 }
 
 // SilentWorkers returns the sorted names of the workers that do not answer, and may still run one of the tasks or runs

@@ -200,6 +200,7 @@ func (b *Batch) runRecordLocked() journal.Record {
 		Complete:  b.sealed && !b.interrupted,
 		Stopped:   b.stored.stopped,
 		Why:       b.stored.item.why,
+		Cause:     b.stored.item.cause,
 		Unfetched: b.stored.item.unfetched,
 
 		CancelledBy: b.stored.item.cancelledBy,

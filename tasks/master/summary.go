@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/store/journal"
@@ -75,6 +76,8 @@ type Summary struct {
 
 	// Waits is the reason why a task is still queued. While workers prepare tasks, it has their steps.
 	Waits string
+	// Wait is the same reason as a code with fields. It is nil if Waits is empty.
+	Wait *tasks.Wait
 	// Preparing is how many of the running tasks wait for their setup or their image.
 	Preparing int
 	// Only is the result of the single task, in the form that lists have; nil if there are several.
@@ -155,9 +158,9 @@ func (r *Run) summaryLocked() Summary {
 
 	if s.Queued > 0 {
 		if t := r.queuedLocked(); t != nil {
-			s.Waits = t.waitReason(nil)
+			s.Wait = t.waitReason(nil)
 		} else if r.isAsideLocked() {
-			s.Waits = asideText
+			s.Wait = asideReason
 		}
 	} else if left := s.Running; left > 0 {
 		for t := range r.tasksInLocked(r.m.lists[runningList]) {
@@ -169,16 +172,18 @@ func (r *Run) summaryLocked() Summary {
 		}
 	}
 
-	if s.Waits == "" && s.Running > 0 {
-		s.Waits = r.silenceTextLocked()
+	if s.Wait == nil && s.Running > 0 {
+		s.Wait = r.silenceReasonLocked()
 	}
 	if n, text := r.preparationsLocked(0); n > 0 {
 		s.Preparing = n
-		s.Waits = text
+		s.Wait = &tasks.Wait{Code: tasks.WaitPreparation, Detail: text}
 	}
 	if r.extra != nil && r.extra.noRoom > 0 {
-		s.Waits = tasks.FilesWaitText + r.m.hostName()
+		s.Wait = &tasks.Wait{Code: tasks.WaitFiles, Host: r.m.hostName()}
 	}
+
+	s.Waits = wording.Wait(s.Wait)
 	return s
 }
 
@@ -355,7 +360,7 @@ func (r *Run) overviewTasks(all bool) (rs []tasks.Result) {
 	}
 	m.mu.Unlock()
 
-	for _, a := range m.snapshots(ts, map[*schedule.Class]string{}) {
+	for _, a := range m.snapshots(ts, map[*schedule.Class]*tasks.Wait{}) {
 		isNotable := a.State != tasks.StateQueued && a.State != tasks.StateDone
 		if len(rs) < maxNotable && (all || isNotable) {
 			rs = append(rs, *trimForList(a.Result))
@@ -380,6 +385,7 @@ func (m *Master) overviewOfTask(id tasks.ID) (Summary, []tasks.Result, error) {
 		StartedAt:  r.Started,
 		FinishedAt: r.FinishedAt,
 		Waits:      r.Waits,
+		Wait:       r.Wait,
 		Stopping:   r.Stopping,
 		Only:       &r,
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -162,7 +163,7 @@ func (ro *roster) namedLocked(s *tasks.Submission, c *schedule.Class) ([]*schedu
 			continue
 		}
 
-		if matches, why := c.Judge(w); !matches && w.Listed {
+		if why := c.Mismatch(w); why.Found() && w.Listed {
 			return nil, errMismatch(w, why)
 		}
 		seen[w] = true
@@ -219,17 +220,13 @@ func (ro *roster) byNameLocked(name string, found []*schedule.Worker, orMissing 
 	return found[0], nil
 }
 
-// errMismatch returns the error for a named worker that cannot run the task. why is the verdict of schedule.Class.Judge.
-func errMismatch(w *schedule.Worker, why string) error {
-	if strings.HasPrefix(why, schedule.Unavailable) {
-		why += "; -force runs it there anyway"
+// errMismatch returns the error for a named worker that cannot run the task.
+func errMismatch(w *schedule.Worker, why tasks.Mismatch) error {
+	remedy := ""
+	if why.Code == tasks.MismatchUnavailable {
+		remedy = "; -force runs it there anyway"
 	}
-
-	verb := "is"
-	if rest, ok := strings.CutPrefix(why, "with "); ok {
-		verb, why = "has", rest
-	}
-	return fmt.Errorf("%w: worker %q %s %s", tasks.ErrNoMatch, w.Info.Name, verb, why)
+	return fmt.Errorf("%w: worker %q %s%s", tasks.ErrNoMatch, w.Info.Name, wording.Predicate(why, 1), remedy)
 }
 
 // expandNamesLocked returns the names of a target, with the ids of the workers that match in place of each pattern.

@@ -175,6 +175,7 @@ func (b *Batch) stopWaitingLocked() int {
 	s.stopped = true
 	s.waiting = 0
 	s.item.why = cmp.Or(s.item.why, b.allocExtraLocked().cancelText)
+	s.item.cause = cmp.Or(s.item.cause, b.extra.cancelCause)
 	s.item.cancelledBy = cmp.Or(s.item.cancelledBy, b.extra.cancelledBy)
 	b.m.waiting -= n
 	b.counts.Queued -= n

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
 	"github.com/scagent/scagent/tasks/schedule"
 )
 
@@ -39,60 +40,74 @@ func (f *Follower) Notify() {
 			return
 		}
 
-		if why := taskOf(t).waitReason(nil); why != "" {
+		if why := taskOf(t).waitText(); why != "" {
 			f.run.noticeLocked("wait", "waiting: "+why)
 		}
 	})
 }
 
-// waitReason returns the reason why t is queued or cannot end, or "". known is that of schedule.Scheduler.Why.
-func (t *task) waitReason(known map[*schedule.Class]string) string {
+// waitReason returns the reason why t is queued or cannot end, or nil. known is that of schedule.Scheduler.Wait.
+func (t *task) waitReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
+	m := t.run.m
 	w, shown := t.worker(), t.shownAttempt()
 	attempts := t.attemptsText()
 	switch {
 	case t.extra != nil && t.extra.waitsForRoom:
-		return tasks.FilesWaitText + t.run.m.hostName()
+		return &tasks.Wait{Code: tasks.WaitFiles, Host: m.hostName()}
 	case attempts != "":
-		return attempts
+		return &tasks.Wait{Code: tasks.WaitAttempts, Detail: attempts}
 	case shown != nil && shown.preparation() != nil:
-		return shown.preparationText()
+		return &tasks.Wait{Code: tasks.WaitPreparation, Detail: shown.preparationText()}
 	case !t.awaitsStart():
-		return ""
+		return nil
 	case w == nil && t.run.onHoldLocked() && !t.run.keepsTimesLocked():
-		return t.run.holdText()
+		return t.run.holdReason()
 	case t.run.pendingLocked():
 		return t.pendingReason()
 	case w == nil && t.run.extra != nil && t.run.extra.noRoom > 0:
-		return "the disk of the agent has no room for the files of this run; scagent fetch makes room"
+		return &tasks.Wait{Code: tasks.WaitDisk}
 	case t.isHeld():
-		return "other tasks of its run come first"
+		return &tasks.Wait{Code: tasks.WaitTurn}
 	case t.backingOff:
-		return "its last attempt did not succeed; it is tried again after a delay"
-	case w == nil && t.run.m.held != "":
-		return t.run.m.held
+		return &tasks.Wait{Code: tasks.WaitRetryDelay}
+	case w == nil && m.held != "":
+		return &tasks.Wait{Code: tasks.WaitAgent, Detail: m.held}
 	case w != nil && w.link == nil:
-		return fmt.Sprintf("worker %q is not reached yet", w.Info.Name)
-	case w != nil && t.run.Options.Need != "":
-		return fmt.Sprintf("next on worker %q, where tasks of other hosts have its slots or %s", w.Info.Name, t.run.Options.Need) + t.run.m.sched.HeldBy(&t.Task)
+		return &tasks.Wait{Code: tasks.WaitWorkerUnreached, Worker: w.Info.Name}
 	case w != nil:
-		return fmt.Sprintf("next on worker %q, all slots busy", w.Info.Name) + t.run.m.sched.HeldBy(&t.Task)
-	case t.Bound == nil:
-		return t.run.m.sched.Why(&t.Task, known)
+		return &tasks.Wait{Code: tasks.WaitWorkerQueue, Worker: w.Info.Name, Need: t.run.Options.Need, Holders: m.sched.SlotHolders(&t.Task)}
+	case t.Bound != nil:
+		return t.boundReason()
 	}
+	return m.sched.Wait(&t.Task, known)
+}
 
-	w = t.bound()
-	why := cmp.Or(t.Class.WaitsFor(&w.Worker), "all slots busy") + t.run.m.sched.HeldBy(&t.Task)
+// boundReason returns the reason why the only worker that may run t has not got it.
+func (t *task) boundReason() *tasks.Wait {
+	w := t.bound()
+	wait := &tasks.Wait{Worker: w.Info.Name, Bound: true}
 	switch {
 	case !w.Listed:
-		why = "away"
+		wait.Code = tasks.WaitWorkerAway
 	case w.Draining:
-		why = "draining"
+		wait.Code = tasks.WaitWorkerDraining
 	case !w.Admits(t.Class):
-		why = schedule.Unavailable
+		wait.Code = tasks.WaitWorkerUnavailable
 	case !w.unreachableSince.IsZero():
-		why = "not reached"
+		wait.Code = tasks.WaitWorkerUnreached
+	default:
+		return t.run.m.sched.BoundWait(&t.Task)
 	}
-	return fmt.Sprintf("it is for worker %q, %s", w.Info.Name, why)
+	return wait
+}
+
+// waitText is waitReason as a sentence.
+func (t *task) waitText() string { return wording.Wait(t.waitReason(nil)) }
+
+// setWait gives r a reason for waiting, which may be nil, and its sentence.
+func setWait(r *tasks.Result, wait *tasks.Wait) {
+	r.Wait = wait
+	r.Waits = wording.Wait(wait)
 }
 
 // awaitsStart reports whether t is queued, and neither its submission nor its end is under way.
@@ -103,7 +118,7 @@ func (t *task) awaitsStart() bool {
 }
 
 // slotsHeldBy returns which other runs have tasks on the workers that match t, the two with most, in the form of an addition
-// to its waitReason.
+// to its waitText.
 func (t *task) slotsHeldBy() string {
 	m := t.run.m
 	held := map[*Run]int{}

@@ -270,14 +270,14 @@ func (w *Worker) firstBound() (first *Task) {
 // The resources of a worker are known only with its document.
 func (w *Worker) neverFits(c *Class) bool {
 	certain := w.Listed && (w.Info.Known || !c.special())
-	return certain && (c.TooLarge(w) != "" || c.LacksEnvironment(w) != "")
+	return certain && (c.sizeMismatch(w).Found() || c.environmentMismatch(w).Found())
 }
 
 // passingBound returns the first of the tasks that only w may run, that has room and may pass.
 func (s *Scheduler) passingBound(w *Worker) *Task {
 	n := 0
 	for t := range w.queue.each() {
-		fits := w.Admits(t.Class) && w.hasRoom(t.Class) && t.Class.TooLarge(w) == ""
+		fits := w.Admits(t.Class) && w.hasRoom(t.Class) && !t.Class.sizeMismatch(w).Found()
 		if fits && s.mayPass(t, w) {
 			return t
 		}
@@ -322,7 +322,7 @@ func (s *Scheduler) savedFor(w *Worker) *Task {
 
 	// The task may have left the front of its queue since, or have failed on w.
 	isFirst := t.queued && t.queue().leads(t)
-	if !isFirst || t.Class.TooLarge(w) != "" || !s.mayRun(t, w) {
+	if !isFirst || t.Class.sizeMismatch(w).Found() || !s.mayRun(t, w) {
 		w.savesFor = nil
 	}
 	return w.savesFor

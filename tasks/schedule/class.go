@@ -246,7 +246,7 @@ func (s *Scheduler) refit(c *Class, w *Worker) {
 
 // evaluate reports whether w matches c with a number of free slots, and how much the tasks prefer it.
 func (c *Class) evaluate(w *Worker, free int) (bool, float64) {
-	if c.Lacks(w) != "" || c.TooLarge(w) != "" {
+	if c.abilityMismatch(w).Found() || c.sizeMismatch(w).Found() {
 		return false, 0
 	}
 

@@ -79,34 +79,32 @@ func (c *Class) runsPrograms() bool {
 	return k.kind == tasks.Command || k.kind == tasks.File || k.kind == tasks.Git || k.ship != ""
 }
 
-// LacksEnvironment returns the reason why w cannot run tasks with the setup, the image and the checkpoint of c,
-// or without them, or "".
-func (c *Class) LacksEnvironment(w *Worker) string {
+// environmentMismatch returns the reason why w cannot run tasks with the setup, the image and the checkpoint of c,
+// or without them.
+func (c *Class) environmentMismatch(w *Worker) tasks.Mismatch {
 	k, info := &c.key, &w.Info
 	hasImage := k.platforms != ""
 	isOlder := !info.Setups && info.Images == "" && info.NoImages == ""
 
 	switch {
 	case !info.Known:
-		return ""
+		return tasks.Mismatch{}
 	case k.checkpoint && !info.Checkpoints:
-		return tooOld + "-checkpoint"
+		return tooOldFor("-checkpoint")
 	case hasImage && isOlder:
-		return tooOld + "-image"
+		return tooOldFor("-image")
 	case k.setup && isOlder:
-		return tooOld + "-setup"
-	case hasImage && info.Images == "" && info.NoImages != "":
-		return "not running images (" + info.NoImages + ")"
+		return tooOldFor("-setup")
 	case hasImage && info.Images == "":
-		return "not running images"
+		return tasks.Mismatch{Code: tasks.MismatchNoImages, Detail: info.NoImages}
 	case hasImage && !slices.Contains(strings.Split(k.platforms, platformSeparator), info.Images):
-		return "on " + info.Images + " (the image is for " + k.platforms + ")"
+		return tasks.Mismatch{Code: tasks.MismatchImagePlatform, Needs: k.platforms, Has: info.Images}
 	case k.setup && !info.Setups:
-		return "not running setups"
+		return tasks.Mismatch{Code: tasks.MismatchNoSetups}
 	case !hasImage && info.OnlyImages && c.runsPrograms():
-		return "only running images (add -image)"
+		return tasks.Mismatch{Code: tasks.MismatchOnlyImages}
 	}
-	return ""
+	return tasks.Mismatch{}
 }
 
 // Prepared notes that the worker of t has the environment of t.

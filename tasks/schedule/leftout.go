@@ -3,30 +3,30 @@ package schedule
 import (
 	"cmp"
 	"slices"
-	"strings"
-)
 
-// tooOld begins each reason for which an upgrade of the worker is the remedy.
-const tooOld = "too old for "
+	"github.com/scagent/scagent/tasks"
+)
 
 // laterFacts are the facts that workers without resources do not report.
 var laterFacts = []string{"distribution", "release", "free_disk"}
 
-// IsTooOld reports whether a reason of LeavesOut says that the worker needs an upgrade.
-func IsTooOld(why string) bool { return strings.HasPrefix(why, tooOld) }
+// tooOldFor returns a reason for which an upgrade of the worker is the remedy.
+func tooOldFor(feature string) tasks.Mismatch {
+	return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: feature}
+}
 
-// LeavesOut returns why w gets no task of c although the target may mean it: w is too old, or lacks the environment. It
-// returns "" for a worker that matches, and for one that the target excludes in any case.
-func (c *Class) LeavesOut(w *Worker) string {
+// LeftOut returns why w gets no task of c although the target may mean it: w is too old, or lacks the environment. It
+// returns the zero value for a worker that matches, and for one that the target excludes in any case.
+func (c *Class) LeftOut(w *Worker) tasks.Mismatch {
 	if c.fits[w.index].now {
-		return ""
+		return tasks.Mismatch{}
 	}
 
-	lacking := c.Lacks(w)
-	why := cmp.Or(lacking, c.TooLarge(w))
-	isWorthNaming := IsTooOld(why) || lacking != "" && lacking == c.LacksEnvironment(w)
-	if why != "" && !isWorthNaming {
-		return ""
+	lacking := c.abilityMismatch(w)
+	why := cmp.Or(lacking, c.sizeMismatch(w))
+	isWorthNaming := why.Code == tasks.MismatchTooOld || lacking.Found() && lacking == c.environmentMismatch(w)
+	if why.Found() && !isWorthNaming {
+		return tasks.Mismatch{}
 	}
 
 	w.node.Free = w.free()
@@ -35,9 +35,9 @@ func (c *Class) LeavesOut(w *Worker) string {
 	}
 
 	if fact := c.unreportedFact(w); fact != "" {
-		return cmp.Or(why, tooOld+"facts."+fact)
+		return cmp.Or(why, tooOldFor("facts."+fact))
 	}
-	return ""
+	return tasks.Mismatch{}
 }
 
 // unreportedFact returns the fact that the query of c needs to judge w, if w is too old to report it. Otherwise it

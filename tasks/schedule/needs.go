@@ -1,8 +1,7 @@
 package schedule
 
 import (
-	"fmt"
-	"strings"
+	"strconv"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -18,26 +17,26 @@ func (c *Class) slotsOn(w *Worker) int {
 // special reports whether the tasks of c go only to workers that know resources.
 func (c *Class) special() bool { return c.key.need != "" || c.key.slots < 0 || c.key.usesSlot }
 
-// TooLarge returns what w has too little of for a task of c even when it is idle, as a reason of Lacks, or "".
-func (c *Class) TooLarge(w *Worker) string {
+// sizeMismatch returns what w has too little of for a task of c even when it is idle.
+func (c *Class) sizeMismatch(w *Worker) tasks.Mismatch {
 	if c.key.slots > w.Info.Slots {
-		return fmt.Sprintf("with fewer than %d slots", c.key.slots)
+		return tasks.Mismatch{Code: tasks.MismatchSlots, Needs: strconv.Itoa(c.key.slots)}
 	}
 	if !c.special() {
-		return ""
+		return tasks.Mismatch{}
 	}
 
 	switch name := w.Info.Resources.Lacks(c.resources); {
 	case w.Info.Resources == nil:
-		return tooOld + "-need, -slots 0, -slots all and {%}"
+		return tooOldFor("-need, -slots 0, -slots all and {%}")
 	case name == "":
-		return ""
+		return tasks.Mismatch{}
 	case name == tasks.Beside:
-		return "with a policy that forbids " + name
+		return tasks.Mismatch{Code: tasks.MismatchPolicy, Needs: name}
 	case w.Info.Resources[name] == 0:
-		return "without " + name
+		return tasks.Mismatch{Code: tasks.MismatchNoResource, Needs: name}
 	default:
-		return fmt.Sprintf("with less than %s=%s", name, c.resources.Amount(name))
+		return tasks.Mismatch{Code: tasks.MismatchAmount, Needs: name + "=" + c.resources.Amount(name)}
 	}
 }
 
@@ -60,31 +59,31 @@ func (c *Class) delays(t *Task, w *Worker) bool {
 	return bothTakeSlots && w.missingResource(t.Class) == ""
 }
 
-// maxHolders is how many tasks WaitsFor names.
+// maxHolders is how many tasks shortageOn names.
 const maxHolders = 4
 
-// WaitsFor returns which resource a task of c lacks on w and which tasks have it, or that w has a backlog of files.
-// Otherwise it returns "".
-func (c *Class) WaitsFor(w *Worker) string {
+// shortageOn returns which resource a task of c lacks on w and which tasks have it, or that w has a backlog of files.
+// Otherwise it returns nil.
+func (c *Class) shortageOn(w *Worker) *tasks.Wait {
 	if w.hasBacklog(c) {
-		return fmt.Sprintf("waits until the files of %d earlier tasks have left %s", w.backlogs[c].results, w.Info.Name)
+		return &tasks.Wait{Code: tasks.WaitBacklog, Worker: w.Info.Name, Backlog: w.backlogs[c].results}
 	}
 
 	name := w.missingResource(c)
 	if name == "" {
-		return ""
+		return nil
 	}
 
-	var holders []string
+	use := &tasks.ResourceUse{Name: name, Used: w.resources.Amount(name), Total: w.Info.Resources.Amount(name)}
 	for t := range w.Tasks() {
 		if t.Class.resources[name] > 0 && t.Step != Ending {
-			holders = append(holders, t.ID.Short())
+			use.Tasks = append(use.Tasks, t.ID)
 		}
 	}
 
-	if len(holders) > maxHolders {
-		holders = append(holders[:maxHolders], "…")
+	if len(use.Tasks) > maxHolders {
+		use.Tasks = use.Tasks[:maxHolders]
+		use.MoreTasks = true
 	}
-	return fmt.Sprintf("waits for %s: %s of %s in use on %s by %s",
-		name, w.resources.Amount(name), w.Info.Resources.Amount(name), w.Info.Name, strings.Join(holders, ", "))
+	return &tasks.Wait{Code: tasks.WaitResource, Worker: w.Info.Name, Resource: use}
 }

@@ -2,10 +2,8 @@ package schedule
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -252,25 +250,17 @@ type Holder struct {
 	Slots int
 }
 
-// maxHoldersNamed is how many owners HeldBy names.
-const maxHoldersNamed = 3
-
-// HeldBy says whose tasks take the slots for which t waits, as an addition to the reason. It returns "" if all of them
-// belong to the owner of t.
-func (s *Scheduler) HeldBy(t *Task) string {
+// SlotHolders returns whose tasks take the slots for which t waits. It returns nil if all of them belong to the owner of t.
+func (s *Scheduler) SlotHolders(t *Task) (list []tasks.SlotHolder) {
 	holders := s.holders(t)
 	if !slices.ContainsFunc(holders, func(h Holder) bool { return h.Owner != t.Class.key.owner }) {
-		return ""
+		return nil
 	}
 
-	var parts []string
-	for _, h := range holders[:min(len(holders), maxHoldersNamed)] {
-		parts = append(parts, fmt.Sprintf("%s holds %d", h.Owner, h.Slots))
+	for _, h := range holders {
+		list = append(list, tasks.SlotHolder(h))
 	}
-	if more := len(holders) - len(parts); more > 0 {
-		parts = append(parts, fmt.Sprintf("and %d more %s", more, tasks.Plural(more, "owner", "owners")))
-	}
-	return " (" + strings.Join(parts, ", ") + ")"
+	return list
 }
 
 // holders returns the owners whose tasks take the slots for which t waits, those with most slots first. It leaves out

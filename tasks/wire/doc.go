@@ -95,6 +95,8 @@
 //	                          worker was stopped, 5 the task, which is not to be retried,
 //	                          6 no failure: the task stopped its worker's agent, and is
 //	                          done when that agent is back
+//	50    cause       worker  key, code, program, image, warning text; what follows is ignored:
+//	                          the facts behind the text of the next result
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended
 //	46    dropped     worker  key, stream u8, total u64: a gap in the output, and the bytes of all

@@ -83,6 +83,7 @@ const (
 	typePreparing frameType = 41
 	typeDropped   frameType = 46
 	typeHolders   frameType = 48
+	typeCause     frameType = 50
 
 	// About checkpoints: the answer from a master, the others from a worker.
 	typeCheckpointAnswer  frameType = 27

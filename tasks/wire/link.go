@@ -51,6 +51,7 @@ type Link struct {
 	offer    Offer
 	outcome  tasks.Outcome
 	fault    fault          // for the next result
+	cause    keyedCause     // for the next result
 	listType frameType      // type of a list of which frames are missing; 0: there is none
 	keys     []Key          // the elements of this list so far, if they are keys
 	states   []AttemptState // likewise

@@ -4,14 +4,15 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks"
 )
 
 // VacatedText is the text of an outcome with tasks.FaultStopped whose worker keeps running, but was taken out of use.
 const VacatedText = "its worker was taken out of use"
 
-// appendResult appends the frame of a result. The fault is not part of it: NewResult puts it into a
-// separate frame, because older masters skip unknown frames but reject a result with more fields.
+// appendResult appends the frame of a result. The fault and the cause are not part of it: NewResult puts them into
+// separate frames, because older masters skip unknown frames but reject a result with more fields.
 func appendResult(b []byte, k Key, o *tasks.Outcome) []byte {
 	b, at := begin(b, typeResult)
 	b = appendKey(b, k)
@@ -19,7 +20,7 @@ func appendResult(b []byte, k Key, o *tasks.Outcome) []byte {
 	return end(b, at)
 }
 
-// AppendOutcome appends the encoding of o for links and journals, without its fault. Times
+// AppendOutcome appends the encoding of o for links and journals, without its fault and its cause. Times
 // are Unix nanoseconds, 0 for the zero time.
 func AppendOutcome(b []byte, o *tasks.Outcome) []byte {
 	b = append(b, byte(o.Code), byte(o.Encoding))
@@ -54,7 +55,8 @@ func decodeResult(b []byte, k *Key, o *tasks.Outcome) bool {
 }
 
 // DecodeOutcome decodes what AppendOutcome has encoded, and reports whether b is valid. The
-// byte slices of o then alias b. It does not change the fault.
+// byte slices of o then alias b. It does not change the fault. The cause is that of an older version, which has
+// only the text; the caller replaces it with one that was sent or stored.
 func DecodeOutcome(b []byte, o *tasks.Outcome) bool {
 	d := &decoder{b: b}
 	o.Code = tasks.Code(d.u8())
@@ -69,6 +71,7 @@ func DecodeOutcome(b []byte, o *tasks.Outcome) bool {
 	o.StderrBytes = d.nonNegative()
 	o.Signal = d.text()
 	o.Text = d.text()
+	o.Cause = oldtext.Cause(o.Code, o.Text)
 	o.Value = d.bytes()
 
 	o.Outputs = list(d, minFileBytes, func() tasks.OutputFile {

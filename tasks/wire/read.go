@@ -185,9 +185,17 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 			l.outcome.Fault = l.fault.cause
 		}
 		l.fault = fault{}
+
+		if l.cause.key == k {
+			l.outcome.Cause = l.cause.facts
+		}
+		l.cause = keyedCause{}
+
 		to.Result(l, k, &l.outcome)
 	case typeFault:
 		l.fault = fault{key: d.key(), cause: tasks.Fault(d.u8())}
+	case typeCause:
+		return l.handleCause(b)
 	case typePreparing:
 		return l.handlePreparing(b, to)
 	case typeDropped:

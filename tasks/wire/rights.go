@@ -57,6 +57,7 @@ var frameTypes = [256]struct {
 	typePreparing: {right: Work},
 	typeDropped:   {Work, droppedBytes},
 	typeHolders:   {right: Work},
+	typeCause:     {right: Work},
 
 	typeCheckpointAnswer:  {right: Submit},
 	typeCheckpoint:        {right: Work},

@@ -199,7 +199,7 @@ func (l *Link) SendLoad() {
 // Result is the encoded outcome of an attempt.
 type Result struct {
 	key   Key
-	frame []byte // the frame of the result, behind a fault frame if the outcome has a fault
+	frame []byte // the frame of the result, behind those of its fault and its cause if it has them
 }
 
 // NewResult encodes an outcome. It returns ErrFrameTooLarge for one that does not fit into a
@@ -208,6 +208,9 @@ func NewResult(k Key, o *tasks.Outcome) (Result, error) {
 	frame := make([]byte, 0, headerBytes+resultBytes+len(o.Text)+len(o.Value))
 	if o.Fault != tasks.FaultUnknown {
 		frame = appendKeyed(frame, typeFault, k, byte(o.Fault))
+	}
+	if o.Cause != nil {
+		frame = appendCause(frame, k, o.Cause)
 	}
 
 	at := len(frame) + headerBytes

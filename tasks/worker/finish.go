@@ -203,6 +203,9 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 		System:   o.System,
 		MaxRSS:   o.MaxRSS,
 	}
+	if evicted && fault == tasks.FaultStopped {
+		o.Cause = vacated
+	}
 }
 
 // fileValue stores the value of a function as a file, since it is too large for a message.

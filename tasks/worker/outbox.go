@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -38,7 +39,8 @@ type outcomeRecord struct {
 	From    uint64 // offset at which Output begins
 	Output  []piece
 
-	Detached bool `codec:",omitempty"` // see wire.Terms
+	Detached bool         `codec:",omitempty"` // see wire.Terms
+	Cause    *tasks.Cause `codec:",omitempty"`
 }
 
 var errRecord = errors.New("not a record of this version of scagent")
@@ -78,6 +80,7 @@ func (w *Worker) recordOf(a *attempt, o *tasks.Outcome, files []tasks.Content) [
 		Clock:   max(1, w.cfg.Clock.Now()),
 		Outcome: wire.AppendOutcome(nil, o),
 		Fault:   o.Fault,
+		Cause:   o.Cause,
 
 		Detached: a.terms.Detached,
 	}
@@ -225,6 +228,7 @@ func (w *Worker) revive(rec *outcomeRecord, b []byte) (*attempt, error) {
 	if ok := wire.DecodeOutcome(rec.Outcome, &o); !ok {
 		return nil, errRecord
 	}
+	o.Cause = cmp.Or(rec.Cause, o.Cause)
 	o.Fault = rec.Fault
 	if o.Fault == tasks.FaultRestart {
 		o.Fault = tasks.FaultUnknown // this agent is back

@@ -60,6 +60,9 @@ func (w *Worker) rejectsAllLocked() bool { return w.draining || w.vacated }
 func (w *Worker) declineGrantLocked(l *wire.Link, a *attempt) {
 	w.dropLocked(a)
 
-	r, _ := wire.NewResult(a.key, &tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Text: wire.VacatedText}) // it fits
+	r, _ := wire.NewResult(a.key, &tasks.Outcome{Code: tasks.Busy, Fault: tasks.FaultStart, Text: wire.VacatedText, Cause: vacated}) // it fits
 	l.SendResult(r)
 }
+
+// vacated is the cause of attempts that end because the worker is taken out of use.
+var vacated = &tasks.Cause{Code: tasks.CauseVacated}

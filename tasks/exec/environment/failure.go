@@ -3,7 +3,6 @@ package environment
 import (
 	"bytes"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -36,7 +35,7 @@ func resultOf(out tasks.Outcome, output *tail, img *image) error {
 		return nil
 	case out.Code == tasks.Busy:
 		return outcomeError{out}
-	case out.Code == tasks.Exit && !strings.HasPrefix(out.Text, tasks.OutOfMemoryText):
+	case out.Code == tasks.Exit && !out.Cause.Is(tasks.CauseOutOfMemory):
 		text := withLine(fmt.Sprintf("setup failed with exit %d", out.Exit), output.lastLine())
 		return &failure{text: withAdvice(text, img.adviceFor(out.Exit, output.bytes()))}
 	}

@@ -163,7 +163,7 @@ func (e *entry) replacedProducts(sub string, inputs []string) (replaced []string
 // warnOfReplaced adds a warning to the outcome of a program that has run in d, if its inputs have replaced products.
 func (e *entry) warnOfReplaced(sub string, d *workdir.Dir, out tasks.Outcome) tasks.Outcome {
 	hasEndedItself := out.Code == tasks.OK || out.Code == tasks.Exit || out.Code == tasks.Signalled
-	if !hasEndedItself || strings.HasPrefix(out.Text, tasks.OutOfMemoryText) {
+	if !hasEndedItself || out.Cause.Is(tasks.CauseOutOfMemory) {
 		return out
 	}
 
@@ -178,6 +178,9 @@ func (e *entry) warnOfReplaced(sub string, d *workdir.Dir, out tasks.Outcome) ta
 		warning = describeReplaced(replaced, "changed", "of -in")
 	}
 
+	cause := out.Cause.OrZero()
+	cause.ReplacedWarning = warning
+	out.Cause = &cause
 	out.Text = strings.TrimPrefix(out.Text+"; "+warning, "; ")
 	return out
 }

@@ -31,6 +31,7 @@ type boxedError struct {
 	Text  string
 	Fault tasks.Fault
 	Errno syscall.Errno
+	Cause *tasks.Cause
 }
 
 // startBoxed starts the program in the Box of the Spec.
@@ -50,7 +51,8 @@ func (p *proc) startBoxed() error {
 	var refused *sandbox.Refused
 	var e boxedError
 	if errors.As(err, &refused) && decode(refused.Reason, &e) == nil {
-		return &Error{Code: e.Code, Text: p.s.explainInBox(&e), Fault: e.Fault, Err: e.Errno}
+		text, cause := p.s.explainInBox(&e)
+		return &Error{Code: e.Code, Text: text, Fault: e.Fault, Err: e.Errno, Cause: cause}
 	}
 
 	if Exhausted(err) {
@@ -64,24 +66,24 @@ func (p *proc) startBoxed() error {
 	return &Error{Code: tasks.Internal, Fault: tasks.FaultStart, Err: err, Text: fmt.Sprintf("%s: %v", what, err)}
 }
 
-// explainInBox returns the text of an error. It names the image if that lacks the program.
-func (s *Spec) explainInBox(e *boxedError) string {
+// explainInBox returns the text and the cause of an error. They name the image if that lacks the program.
+func (s *Spec) explainInBox(e *boxedError) (string, *tasks.Cause) {
 	image := s.Box.Image
 	program := cmp.Or(s.Path, s.Argv[0])
 	isInWorkDir := strings.Contains(program, "/") && !strings.HasPrefix(program, "/")
 	hasNamedImage := image != nil && image.Name != ""
 	if e.Code != tasks.NotFound || !hasNamedImage || isInWorkDir {
-		return e.Text
+		return e.Text, e.Cause
 	}
 
 	text := program + tasks.NotInImageText + image.Name
 	switch {
 	case program == Shell("")[0]:
-		return text + "; -shell and -setup need an image with this shell"
+		text += "; -shell and -setup need an image with this shell"
 	case !strings.HasPrefix(program, "/"):
-		return fmt.Sprintf("%s; the PATH is %q", text, lastValue(s.Env, "PATH"))
+		text += fmt.Sprintf("; the PATH is %q", lastValue(s.Env, "PATH"))
 	}
-	return text
+	return text, &tasks.Cause{Code: tasks.CauseNoProgram, Program: program, Image: image.Name}
 }
 
 // launchBoxed starts the helper process, and returns its id when the program runs.
@@ -177,7 +179,7 @@ func launchInBox(program []byte, asChild bool) (pid int, refusal []byte) {
 
 	e := &Error{Code: tasks.Internal, Text: err.Error()}
 	errors.As(err, &e)
-	return 0, encode(&boxedError{Code: e.Code, Text: e.Text, Fault: e.Fault, Errno: errnoOf(err)})
+	return 0, encode(&boxedError{Code: e.Code, Text: e.Text, Fault: e.Fault, Errno: errnoOf(err), Cause: e.Cause})
 }
 
 // launch finds the program and starts it, with the same errors as outside of a Box.

@@ -40,10 +40,12 @@ func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 	case len(ex.Left) > 0:
 		out.Text = tasks.KilledText + strings.Join(ex.Left, ", ") +
 			"; to keep such a process, start it with a service manager, for example with systemd-run"
+		out.Cause = &tasks.Cause{Code: tasks.CauseLeftProcesses}
 	}
 
 	if ex.OutOfMemory != "" {
 		out.Text = tasks.OutOfMemoryText + ex.OutOfMemory
+		out.Cause = &tasks.Cause{Code: tasks.CauseOutOfMemory}
 	}
 
 	out.Fault = tasks.Blame(out.Code, true)
@@ -60,7 +62,7 @@ func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 
 // Outcome returns the outcome of an attempt whose program could not be started.
 func (e *Error) Outcome() tasks.Outcome {
-	return blamed(tasks.Outcome{Code: e.Code, Exit: e.Status(), Text: e.Text, Fault: e.Fault})
+	return blamed(tasks.Outcome{Code: e.Code, Exit: e.Status(), Text: e.Text, Fault: e.Fault, Cause: e.Cause})
 }
 
 // Failure returns the outcome of an attempt that failed with err before its program ran. If an

@@ -178,6 +178,12 @@ type Error struct {
 	// Fault is set where the code does not imply it: arguments that are too long for
 	// the kernel of one worker are too long for all.
 	Fault tasks.Fault
+	Cause *tasks.Cause // see tasks.Outcome
+}
+
+// noProgram returns the cause of an Error with the code NotFound.
+func noProgram(name string) *tasks.Cause {
+	return &tasks.Cause{Code: tasks.CauseNoProgram, Program: name}
 }
 
 // BadInput returns an Error for which the task is at fault.

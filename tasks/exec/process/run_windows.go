@@ -126,7 +126,7 @@ func lookup(s *Spec) (string, error) {
 			return path, nil
 		}
 	}
-	return "", &Error{Code: tasks.NotFound, Err: err, Text: name + ": no such program in the PATH of the task"}
+	return "", &Error{Code: tasks.NotFound, Err: err, Text: name + ": no such program in the PATH of the task", Cause: noProgram(name)}
 }
 
 // MayPass returns true: windows has no numeric user ids, so there is no User.

@@ -50,9 +50,10 @@ func (s *Spec) startFromPath(start func(path string) error) error {
 	}
 
 	var notFound error = &Error{
-		Code: tasks.NotFound,
-		Err:  unix.ENOENT,
-		Text: fmt.Sprintf("%s: no such program in the PATH of the task, %q", name, path),
+		Code:  tasks.NotFound,
+		Err:   unix.ENOENT,
+		Text:  fmt.Sprintf("%s: no such program in the PATH of the task, %q", name, path),
+		Cause: noProgram(name),
 	}
 	return cmp.Or(denied, notExecutable, notFound)
 }
@@ -115,6 +116,7 @@ func startError(s *Spec, path string, err error) error {
 	case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ENOTDIR):
 		e.Code = tasks.NotFound
 		e.Text = path + ": no such program"
+		e.Cause = noProgram(path)
 	case serr == nil && st.IsDir():
 		e.Code = tasks.NotExecutable
 		e.Text = path + ": is a directory, not a program"

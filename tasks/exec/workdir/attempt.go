@@ -103,6 +103,7 @@ func (d *Dir) run(ctx context.Context, a *tasks.Attempt, do func(*Dir, *process.
 		if err := in.broken(); err != nil && out.Code == tasks.OK {
 			out.Code = tasks.Failed
 			out.Text = err.Error()
+			out.Cause = nil
 		}
 
 		d.ran = s
@@ -242,10 +243,12 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 		failed := process.Failure(ctx, err)
 		out.Code = failed.Code
 		out.Text = failed.Text
+		out.Cause = failed.Cause
 		out.Fault = tasks.Blame(failed.Code, true)
 	case len(got.Missing) > 0 || got.Incomplete:
 		out.Code = tasks.Failed
 		out.Text = got.Text()
+		out.Cause = nil
 		out.Fault = tasks.FaultTask
 	case got.Text() != "":
 		out.Text = strings.TrimSuffix(got.Text()+"; "+out.Text, "; ")

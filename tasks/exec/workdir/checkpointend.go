@@ -1,8 +1,6 @@
 package workdir
 
 import (
-	"strings"
-
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 )
@@ -36,7 +34,7 @@ func (e *ending) note(why process.SignalCause, files snapshot, err error) {
 // mayHaveTorn reports whether the program may have been killed in the middle of writing. saved are its files at
 // the last copy, and now those that it has left.
 func (e *ending) mayHaveTorn(out *tasks.Outcome, saved, now snapshot) bool {
-	outOfMemory := strings.HasPrefix(out.Text, tasks.OutOfMemoryText)
+	outOfMemory := out.Cause.Is(tasks.CauseOutOfMemory)
 	byOwnSignal := e.asked && (out.Signal == "SIGTERM" || out.Signal == "SIGINT")
 
 	switch {

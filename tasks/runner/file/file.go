@@ -74,12 +74,21 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 	var start *process.Error
 	if len(argv) > 0 && errors.As(err, &start) && start.Code == tasks.NotFound {
 		text := explainMissingInterpreter(name, s.Argv[0], t.Image)
-		return tasks.Outcome{Code: tasks.NotFound, Exit: start.Status(), Fault: tasks.FaultStart, Text: text}
+		cause := missingInterpreter(s.Argv[0], t.Image)
+		return tasks.Outcome{Code: tasks.NotFound, Exit: start.Status(), Fault: tasks.FaultStart, Text: text, Cause: cause}
 	}
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
 	return ex.Outcome(ctx)
+}
+
+// missingInterpreter returns the cause for a file whose interpreter was not found. image may be nil.
+func missingInterpreter(interpreter string, image *tasks.Image) *tasks.Cause {
+	if image == nil {
+		return &tasks.Cause{Code: tasks.CauseNoInterpreter, Program: interpreter}
+	}
+	return &tasks.Cause{Code: tasks.CauseNoProgram, Program: interpreter, Image: image.Name}
 }
 
 // explainMissingInterpreter returns the text for a file whose interpreter was not found. image may be nil.

@@ -91,6 +91,7 @@ func merge(out tasks.Outcome, sum *tasks.Outcome) tasks.Outcome {
 	sum.Exit = out.Exit
 	sum.Signal = out.Signal
 	sum.Text = out.Text
+	sum.Cause = out.Cause
 	sum.Fault = out.Fault
 	return *sum
 }

@@ -1,6 +1,9 @@
 package record
 
 import (
+	"cmp"
+
+	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/schedule"
 )
@@ -70,7 +73,8 @@ type Past struct {
 	Exit           int
 	Signal, Text   string
 
-	OutputBytes int64 `codec:",omitempty"` // only in results; before the end, the PastOutput has it
+	OutputBytes int64        `codec:",omitempty"` // only in results; before the end, the PastOutput has it
+	Cause       *tasks.Cause `codec:",omitempty"`
 }
 
 // PastAttempts returns the past attempts in the form that results have.
@@ -86,6 +90,7 @@ func PastAttempts(records []Past) (past []tasks.PastAttempt) {
 			Exit:     p.Exit,
 			Signal:   p.Signal,
 			Text:     p.Text,
+			Cause:    cmp.Or(p.Cause, oldtext.Cause(p.Code, p.Text)),
 
 			OutputBytes: p.OutputBytes,
 		})
@@ -105,6 +110,7 @@ func pastRecords(past []tasks.PastAttempt) (records []Past) {
 			Exit:    p.Exit,
 			Signal:  p.Signal,
 			Text:    p.Text,
+			Cause:   p.Cause,
 
 			OutputBytes: p.OutputBytes,
 		})

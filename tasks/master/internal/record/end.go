@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"encoding/base32"
 	"fmt"
 	"slices"
@@ -31,6 +32,7 @@ type endRecord struct {
 	Origin               *tasks.Origin `codec:",omitempty"`
 
 	Environment *tasks.Environment `codec:",omitempty"`
+	Cause       *tasks.Cause       `codec:",omitempty"`
 
 	Owner, CancelledBy string `codec:",omitempty"`
 }
@@ -51,7 +53,8 @@ type storedEnd struct {
 	StdoutCut, StderrCut int64
 	Order                []byte
 	Past                 []Past
-	CancelledBy          string // earlier versions do not write it, and skip it
+	CancelledBy          string       // earlier versions do not write it, and skip it
+	Cause                *tasks.Cause // as CancelledBy
 }
 
 // FinalStates has the states in which a task ends. New ones are appended.
@@ -94,6 +97,7 @@ func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 		FinishedAt: schedule.StampOf(r.FinishedAt),
 		Outcome:    wire.AppendOutcome(nil, &r.Outcome),
 		Fault:      r.Fault,
+		Cause:      r.Cause,
 		Stdout:     r.Stdout,
 		Stderr:     r.Stderr,
 		StdoutCut:  r.StdoutCut,
@@ -123,6 +127,7 @@ func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 		FinishedAt: schedule.StampOf(r.FinishedAt),
 		Outcome:    wire.AppendOutcome(nil, &r.Outcome),
 		Fault:      r.Fault,
+		Cause:      r.Cause,
 		Stdout:     r.Stdout,
 		Stderr:     r.Stderr,
 		StdoutCut:  r.StdoutCut,
@@ -152,6 +157,7 @@ func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err
 	r.Attempt = e.Attempt
 	r.FinishedAt = e.FinishedAt.Time()
 	r.Fault = e.Fault
+	r.Cause = cmp.Or(e.Cause, r.Cause)
 	r.Stdout = e.Stdout
 	r.Stderr = e.Stderr
 	r.StdoutCut = e.StdoutCut
@@ -199,5 +205,6 @@ func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 	if ok := wire.DecodeOutcome(e.Outcome, &r.Outcome); !ok || !r.State.Final() {
 		return nil, 0, fmt.Errorf("result of task %s: %w", id, ErrFormat)
 	}
+	r.Cause = cmp.Or(e.Cause, r.Cause)
 	return r, e.Clock, nil
 }

@@ -20,9 +20,10 @@ type Run struct {
 	QueuedAt schedule.Stamp
 	Tasks    []Task
 
-	Start   *Start `codec:",omitempty"` // nil: the run was never pending
-	Pending bool   `codec:",omitempty"` // earlier versions wrote it in place of Start
-	Why     string `codec:",omitempty"` // why the master has cancelled the tasks that have no result
+	Start   *Start       `codec:",omitempty"` // nil: the run was never pending
+	Pending bool         `codec:",omitempty"` // earlier versions wrote it in place of Start
+	Why     string       `codec:",omitempty"` // why the master has cancelled the tasks that have no result
+	Cause   *tasks.Cause `codec:",omitempty"` // behind Why
 	// Stored: the tasks of the run are in blocks, and the fields Spec, Needs and Tasks are empty.
 	Stored bool `codec:",omitempty"`
 	Blocks int  `codec:",omitempty"` // how many blocks a detached batch has; 0 in records before release 5
@@ -60,14 +61,15 @@ type Start struct {
 	Files    []jobfiles.Set // held until the run has ended
 
 	// Only runs with a Start whose tasks are bound have these three fields.
-	Selected       schedule.Stamp `codec:",omitempty"` // when its workers were selected
-	Missing        []Missing      `codec:",omitempty"` // at that time
-	WorkersLeftOut string         `codec:",omitempty"` // at that time, with the reasons
+	Selected       schedule.Stamp        `codec:",omitempty"` // when its workers were selected
+	Missing        []Missing             `codec:",omitempty"` // at that time
+	WorkersLeftOut string                `codec:",omitempty"` // at that time, with the reasons
+	LeftOutList    []tasks.LeftOutWorker `codec:",omitempty"` // the same as fields
 
 	// Only schedules have the fields below.
 	Last       schedule.Stamp // the last time that was run or left out
 	LastRun    tasks.ID
-	LastResult string // empty until that run has ended
+	LastResult string // ResultDone, ResultFailed or ResultRemoved; empty until that run has ended
 	LeftOut    int
 	Missed     int `codec:",omitempty"` // times that passed while the schedule could not start a run
 }
@@ -116,3 +118,10 @@ func ForFiles(id tasks.ID, files []File) journal.Record {
 	}
 	return journal.Record{Kind: KindFiles, ID: id, Value: Encode(files)}
 }
+
+// The values of Start.LastResult. Earlier versions print them.
+const (
+	ResultDone    = "done"
+	ResultFailed  = "failed"
+	ResultRemoved = "was removed"
+)

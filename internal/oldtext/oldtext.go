@@ -1,0 +1,151 @@
+// Package oldtext reads facts from the sentences of agents and records up to release 4, which have no fields for them.
+//
+// No other Go code parses those sentences; agent/ui/page/oldtext.js does the same for the web page. The texts here are
+// copies of what those releases wrote, so they stay when today's wording changes. A new fact gets a field, and nothing here.
+package oldtext
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Wait returns the reason in the text of a waiting task, or nil if that is empty. It knows the reasons on which
+// commands branch, and the others are tasks.WaitOther.
+func Wait(text string) *tasks.Wait {
+	if text == "" {
+		return nil
+	}
+	if strings.HasPrefix(text, "it starts at ") {
+		return &tasks.Wait{Code: tasks.WaitTime}
+	}
+	if host, found := strings.CutPrefix(text, "its files wait for room on the disk of "); found {
+		return &tasks.Wait{Code: tasks.WaitFiles, Host: host}
+	}
+
+	rest, isSchedule := strings.CutPrefix(text, "every ")
+	if !isSchedule {
+		return &tasks.Wait{Code: tasks.WaitOther}
+	}
+
+	every, state, _ := strings.Cut(rest, ": ")
+	wait := &tasks.Wait{Code: tasks.WaitHeld, Schedule: &tasks.ScheduleState{Every: every}}
+	if strings.HasPrefix(state, "next at ") {
+		wait.Code = tasks.WaitSchedule
+	}
+	return wait
+}
+
+// LastRun returns the short id of the last run in the text of a waiting schedule, or "". The text lacks the whole id.
+func LastRun(text string) string { return between(text, "; last ", " ") }
+
+// Cause returns the facts in the text of an outcome with this code, or nil.
+func Cause(code tasks.Code, text string) *tasks.Cause {
+	if text == "" {
+		return nil
+	}
+
+	cause := tasks.Cause{Code: causeCode(code, text)}
+	if cause.Code == tasks.CauseNoProgram {
+		cause.Program, _, _ = strings.Cut(text, ": no such program")
+		cause.Image = between(text, ": no such program in the image ", "; ")
+	}
+
+	switch code {
+	case tasks.Cancelled:
+		_, cause.FilesDroppedOn, _ = strings.Cut(text, "its files were dropped for lack of room on the disk of ")
+	case tasks.OK, tasks.Exit, tasks.Signalled:
+		cause.ReplacedWarning = replacedWarning(text)
+	}
+
+	if cause == (tasks.Cause{}) {
+		return nil
+	}
+	found := cause // only outcomes with a cause allocate one
+	return &found
+}
+
+func causeCode(code tasks.Code, text string) tasks.CauseCode {
+	switch {
+	case strings.HasPrefix(text, "killed for lack of memory: "):
+		return tasks.CauseOutOfMemory
+	case strings.HasSuffix(text, "; no other worker is left)"):
+		return tasks.CauseNoWorkerLeft
+	case text == "its worker was taken out of use":
+		return tasks.CauseVacated
+	case code == tasks.NotFound && strings.Contains(text, ": no such program"):
+		return tasks.CauseNoProgram
+	case code == tasks.Cancelled && strings.HasPrefix(text, "halted after "):
+		return tasks.CauseHalted
+	case code == tasks.Cancelled && strings.HasPrefix(text, "not started: "):
+		return tasks.CauseNotStarted
+	case code == tasks.OK && strings.HasPrefix(text, "processes that it left running were killed: "):
+		return tasks.CauseLeftProcesses
+	}
+	return ""
+}
+
+func replacedWarning(text string) string {
+	const start = "-in replaces "
+	if strings.HasPrefix(text, start) {
+		return text
+	}
+	if _, rest, found := strings.Cut(text, "; "+start); found {
+		return start + rest
+	}
+	return ""
+}
+
+// Progress returns the progress in the text of a notice, or nil if the notice is about something else.
+func Progress(text string) *tasks.Progress {
+	if detail, found := strings.CutPrefix(text, "preparing:"); found {
+		return &tasks.Progress{Code: tasks.ProgressPreparation, Detail: strings.TrimSpace(detail)}
+	}
+	if detail, found := strings.CutPrefix(text, "sending an input:"); found {
+		return &tasks.Progress{Code: tasks.ProgressInput, Detail: strings.TrimSpace(detail)}
+	}
+	return nil
+}
+
+// IsTooOld reports whether the reason why a worker is left out is its version.
+func IsTooOld(why string) bool { return strings.HasPrefix(why, "too old for ") }
+
+// PoolFailed reports whether the problem of keepers is that the member pool does not start.
+func PoolFailed(problem string) bool { return strings.HasPrefix(problem, "the member pool") }
+
+// WithKeepers reports whether the message of an error with the code owner_away is about the keepers.
+func WithKeepers(message string) bool { return strings.Contains(message, " with the keepers") }
+
+// UnknownParameter returns the parameter that an error rejects, or "".
+func UnknownParameter(message string) string { return between(message, `unknown parameter "`, `"`) }
+
+// UnknownField returns the field that an error rejects, or "".
+func UnknownField(message string) string {
+	_, quoted, _ := strings.Cut(message, "unknown field ") // the error of a batch begins with the number of the line
+	field, _ := strconv.Unquote(quoted)                    // empty after an error
+	return field
+}
+
+// UnknownRoute reports whether an error rejects the path or the method of a request.
+func UnknownRoute(message string) bool {
+	return strings.HasPrefix(message, "there is nothing at ") || strings.HasPrefix(message, "the method is ")
+}
+
+// RejectedValue returns the option, as the user knows it, whose value only the oldest agents reject, or "".
+func RejectedValue(message string) string {
+	switch {
+	case strings.HasSuffix(message, "slots is 0; want 1 to 65536"):
+		return "-slots 0"
+	case strings.HasSuffix(message, "there is a body; want none"):
+		return "a retry with changes"
+	}
+	return ""
+}
+
+// between returns the part of text after start, up to end if that follows. It is empty if text lacks start.
+func between(text, start, end string) string {
+	_, rest, _ := strings.Cut(text, start)
+	part, _, _ := strings.Cut(rest, end)
+	return part
+}

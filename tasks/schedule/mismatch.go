@@ -1,0 +1,110 @@
+package schedule
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/query"
+)
+
+// abilityMismatch returns the reason why w does not match c. It checks neither the query nor what sizeMismatch does.
+func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
+	k := &c.key
+	switch {
+	case len(c.only) > 0 && !w.Named(c.only):
+		return tasks.Mismatch{Code: tasks.MismatchNotNamed}
+	case w.Named(c.except):
+		return tasks.Mismatch{Code: tasks.MismatchExcepted}
+	case !w.Info.Available && !k.force:
+		return tasks.Mismatch{Code: tasks.MismatchUnavailable, Detail: w.Info.Reason}
+	case !w.Admits(c):
+		return tasks.Mismatch{Code: tasks.MismatchUnavailable}
+	case w.Draining:
+		return tasks.Mismatch{Code: tasks.MismatchDraining}
+	case !w.Info.Known:
+		isPlainCommand := k.kind == tasks.Command && !c.HasEnvironment() && !k.checkpoint
+		if isPlainCommand && c.where == nil && !c.special() {
+			return tasks.Mismatch{} // a command needs nothing from the document
+		}
+		return tasks.Mismatch{Code: tasks.MismatchUndescribed}
+	case !slices.Contains(w.Info.Kinds, k.kind):
+		return tasks.Mismatch{Code: tasks.MismatchKind, Needs: string(k.kind)}
+	case k.ship != "" && k.ship != w.Info.Ships:
+		return tasks.Mismatch{Code: tasks.MismatchPlatform, Needs: k.ship}
+	case k.ship == "" && k.function != "" && !slices.Contains(w.Info.Functions, k.function):
+		return tasks.Mismatch{Code: tasks.MismatchFunction, Needs: k.function}
+	}
+
+	if why := c.environmentMismatch(w); why.Found() {
+		return why
+	}
+
+	for _, i := range c.needs {
+		if !slices.Contains(w.Info.Interpreters, i) {
+			return tasks.Mismatch{Code: tasks.MismatchInterpreter, Needs: i}
+		}
+	}
+	return tasks.Mismatch{}
+}
+
+// Mismatch returns the reason why w does not match c now, or the zero value.
+func (c *Class) Mismatch(w *Worker) tasks.Mismatch {
+	why := cmp.Or(c.abilityMismatch(w), c.sizeMismatch(w))
+	if why.Code == tasks.MismatchSlots {
+		why.Has = strconv.Itoa(w.Info.Slots)
+	}
+	if why.Found() || c.where == nil {
+		return why
+	}
+
+	w.node.Free = w.free()
+	if c.where.Match(&w.node) {
+		return tasks.Mismatch{}
+	}
+	return tasks.Mismatch{Code: tasks.MismatchQuery, Detail: c.where.Why(&w.node)}
+}
+
+// Explain returns the reasons why workers do not match c, each with the number of workers.
+func (s *Scheduler) Explain(c *Class) string {
+	var asked []query.Node
+	lacking := map[tasks.Mismatch]int{}
+	n := 0
+
+	for _, w := range s.workers {
+		if w == nil || !w.Listed {
+			continue
+		}
+		n++
+		if why := cmp.Or(c.abilityMismatch(w), c.sizeMismatch(w)); why.Found() {
+			lacking[why]++
+		} else {
+			w.node.Free = w.free()
+			asked = append(asked, w.node)
+		}
+	}
+
+	if n == 0 {
+		return "there are no workers; start `scagent agent` on some host, or -join where they are"
+	}
+
+	var parts []string
+	for why, k := range lacking {
+		parts = append(parts, fmt.Sprintf("%d %s", k, wording.Predicate(why, k)))
+	}
+	sort.Strings(parts)
+
+	if len(asked) > 0 && c.where != nil {
+		text := c.where.Explain("worker", asked)
+		if len(parts) == 0 {
+			return text
+		}
+		parts = append(parts, "of the others "+text)
+	}
+	return fmt.Sprintf("0 of %d workers match: %s", n, strings.Join(parts, ", "))
+}

@@ -1,0 +1,84 @@
+package schedule
+
+import (
+	"cmp"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Wait returns the reason why t, which may go to several workers, is queued. Tasks of a class usually have the same
+// reason, which known caches if it is not nil.
+func (s *Scheduler) Wait(t *Task, known map[*Class]*tasks.Wait) *tasks.Wait {
+	return perClass(s, t, known, s.wait)
+}
+
+// perClass returns explain(t), and caches it in known unless t differs from the other tasks of its class.
+func perClass[T any](s *Scheduler, t *Task, known map[*Class]T, explain func(*Task) T) T {
+	if known == nil || s.differs(t) {
+		return explain(t)
+	}
+
+	why, ok := known[t.Class]
+	if !ok {
+		why = explain(t)
+		known[t.Class] = why
+	}
+	return why
+}
+
+func (s *Scheduler) wait(t *Task) *tasks.Wait {
+	c := t.Class
+	n, avoided := 0, 0 // workers that match: those that t can go to, and those that it avoids
+	hasSibling := false
+	var shortage *tasks.Wait
+
+	for _, w := range s.workers {
+		switch {
+		case w == nil || !c.fits[w.index].idle:
+		case t.Elsewhere(w.ID):
+			hasSibling = true
+		case s.Avoids(t, w) || s.limitOf(t).limits(w):
+			avoided++
+		default:
+			n++
+			if shortage == nil {
+				shortage = c.shortageOn(w)
+			}
+		}
+	}
+
+	setupFailed := c.HasEnvironment() && s.barsOf(t) != nil
+	switch {
+	case n+avoided == 0 && hasSibling:
+		return &tasks.Wait{Code: tasks.WaitSpread}
+	case n+avoided == 0:
+		return &tasks.Wait{Code: tasks.WaitNoMatch, Detail: s.Explain(c)}
+	case n == 0:
+		return &tasks.Wait{Code: tasks.WaitAvoided, Avoided: avoided, SetupFailed: setupFailed}
+	}
+
+	wait := cmp.Or(shortage, c.waitForSlots())
+	wait.Matching = n
+	wait.Avoided = avoided
+	wait.SetupFailed = setupFailed
+	wait.Holders = s.SlotHolders(t)
+	return wait
+}
+
+// BoundWait returns the reason why the only worker that may run t has no room for it.
+func (s *Scheduler) BoundWait(t *Task) *tasks.Wait {
+	wait := cmp.Or(t.Class.shortageOn(t.Bound), t.Class.waitForSlots())
+	wait.Worker = t.Bound.Info.Name
+	wait.Bound = true
+	wait.Holders = s.SlotHolders(t)
+	return wait
+}
+
+// waitForSlots returns the reason of a task of c that lacks only slots.
+func (c *Class) waitForSlots() *tasks.Wait {
+	wait := &tasks.Wait{Code: tasks.WaitSlots, AllSlots: c.key.slots == tasks.AllSlots}
+	if c.key.slots > 1 {
+		wait.Slots = c.key.slots
+	}
+	return wait
+}

@@ -1,0 +1,34 @@
+package wire
+
+import "github.com/scagent/scagent/tasks"
+
+// keyedCause has the facts behind the text of an outcome. It arrives in a frame before the result.
+type keyedCause struct {
+	key   Key
+	facts *tasks.Cause
+}
+
+// appendCause appends the frame of a cause, with the fields that a worker sets.
+func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
+	b, at := begin(b, typeCause)
+	b = appendKey(b, k)
+	for _, field := range []string{string(c.Code), c.Program, c.Image, c.ReplacedWarning} {
+		b = appendBytes(b, tasks.Cut(field, MaxTextBytes))
+	}
+	return end(b, at)
+}
+
+// handleCause keeps a cause for the next result, and reports whether b is valid. Later versions may append fields.
+func (l *Link) handleCause(b []byte) bool {
+	d := decoder{b: b}
+	field := func() string { return tasks.Cut(d.text(), MaxTextBytes) }
+
+	l.cause.key = d.key()
+	l.cause.facts = &tasks.Cause{
+		Code:            tasks.CauseCode(field()),
+		Program:         field(),
+		Image:           field(),
+		ReplacedWarning: field(),
+	}
+	return !d.bad
+}
