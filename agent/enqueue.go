@@ -122,6 +122,7 @@ func resultOf(s *api.TaskStatus) (tasks.Result, error) {
 			Code:     s.Reason,
 			Exit:     s.ExitCode,
 			Text:     s.Error,
+			Cause:    s.Cause,
 			Value:    value,
 			Encoding: tasks.JSON,
 		},

@@ -132,12 +132,14 @@ func TestOldAgentDoesNotIgnoreCommandsForSchedules(t *testing.T) {
 	asRetryUser(t, func(u *retryUser) {
 		id := u.run(0, "submit -every 1h true")
 		current := server.NewHandler(u.backend, server.Options{})
+		waitFields := regexp.MustCompile(`"waits":"[^"]*","wait":\{[^}]*\}\}`)
 		scheduleField := regexp.MustCompile(`,"schedule":(true|\{[^}]*\})`)
 		old := release3(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			answer := httptest.NewRecorder()
 			current.ServeHTTP(answer, r)
 			w.WriteHeader(answer.Code)
-			w.Write(scheduleField.ReplaceAll(answer.Body.Bytes(), nil))
+			body := waitFields.ReplaceAll(answer.Body.Bytes(), []byte(`"waits":"every 1h: next at noon"`))
+			w.Write(scheduleField.ReplaceAll(body, nil))
 		}))
 
 		for _, command := range []string{"retry", "logs", "fetch"} {

@@ -66,6 +66,8 @@ func (s *EventStream) Next() (schema.Event, error) {
 		if err := json.Unmarshal([]byte(data), &e); err != nil {
 			return e, fmt.Errorf("the agent at %s sent an event that cannot be read: %w", s.c.addr, err)
 		}
+
+		schema.FillOlder(&e)
 		return e, nil
 	}
 

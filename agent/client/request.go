@@ -206,6 +206,8 @@ func ask[T any](ctx context.Context, c *Client, method, path string, query url.V
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswerBytes)).Decode(&answer); err != nil {
 		return answer, c.failed(ctx, err)
 	}
+
+	schema.FillOlder(&answer)
 	return answer, nil
 }
 
@@ -232,6 +234,7 @@ func askEach[T any](ctx context.Context, c *Client, path string, body any) iter.
 				err = c.failed(ctx, err)
 			}
 
+			schema.FillOlder(&v)
 			more := yield(v, err)
 			if !more || err != nil {
 				return

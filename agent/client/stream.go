@@ -61,6 +61,8 @@ func (s *Stream) Next() (schema.StreamEvent, error) {
 	case e.Type == schema.StreamError && e.Error != nil:
 		return e, e.Error
 	}
+
+	schema.FillOlder(&e)
 	return e, nil
 }
 

@@ -123,6 +123,7 @@ func (c *Client) RunTasks(ctx context.Context, id tasks.ID) (schema.RunStatus, e
 	if err != nil {
 		return schema.RunStatus{}, err
 	}
+	schema.FillOlder(&out.Tasks)
 
 	if out.ID.IsZero() {
 		return schema.RunStatus{Run: out.Run, Several: out.Several, Tasks: out.Tasks}, nil

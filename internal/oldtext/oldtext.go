@@ -66,6 +66,14 @@ func Cause(code tasks.Code, text string) *tasks.Cause {
 	return &found
 }
 
+// ResultCause is Cause for a task in a state. A cancelled task may have the code with which its program has ended.
+func ResultCause(state tasks.State, code tasks.Code, text string) *tasks.Cause {
+	if state == tasks.StateCancelled {
+		code = tasks.Cancelled
+	}
+	return Cause(code, text)
+}
+
 func causeCode(code tasks.Code, text string) tasks.CauseCode {
 	switch {
 	case strings.HasPrefix(text, "killed for lack of memory: "):

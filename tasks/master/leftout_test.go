@@ -83,6 +83,11 @@ func TestWorkersLeftOutAtStartSurviveRestart(t *testing.T) {
 		if got, err := b.runByID(id).LeftOutAtStart(); got != want {
 			t.Errorf("LeftOutAtStart = %q, %v; want %q", got, err, want)
 		}
+
+		w3 := tasks.LeftOutWorker{ID: b.workers["w3"].info().ID, Name: "w3", Reason: tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: "-setup"}}
+		if got, err := b.runByID(id).LeftOutWorkersAtStart(); len(got) != 1 || got[0] != w3 {
+			t.Errorf("LeftOutWorkersAtStart = %+v, %v; want %+v", got, err, w3)
+		}
 	})
 }
 

@@ -395,7 +395,7 @@ func TestBatchKeepsReasonOfCancellationThroughRestart(t *testing.T) {
 		time.Sleep(time.Second)
 		b.killMaster()
 		b.restartMaster()
-		if _, rs, err := b.m.Overview(batch.ID()); len(rs) != 2 || !strings.HasPrefix(rs[1].Text, tasks.NotStartedPrefix) {
+		if _, rs, err := b.m.Overview(batch.ID()); len(rs) != 2 || !strings.HasPrefix(rs[1].Text, tasks.NotStartedPrefix) || !rs[1].Cause.Is(tasks.CauseNotStarted) {
 			t.Errorf("its tasks are %+v, %v; want the reason", rs, err)
 		}
 	})

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -62,6 +63,41 @@ func TestSimilarNameIsSuggested(t *testing.T) {
 		_, err := b.m.Submit(t.Context(), cmd("x", tasks.On("big1"), func(o *tasks.Options) { o.WaitWorkers, o.Slots = 0, 2 }))
 		if want := `worker "big1" has 1 slots, the task takes 2`; err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("two slots on big1: %v, want %s", err, want)
+		}
+	})
+}
+
+func TestWaitHasCodeAndFields(t *testing.T) {
+	withJournals(t, 1, succeedAfter(time.Minute), func(t *testing.T, b *cluster) {
+		first := b.submit(cmd("long", tasks.Any(), func(o *tasks.Options) { o.Name = "first" }))
+		b.submit(cmd("long", tasks.Any()))
+		time.Sleep(time.Second)
+
+		for _, c := range []struct {
+			sub  tasks.Submission
+			want tasks.Wait
+		}{
+			{cmd("x", tasks.Any()), tasks.Wait{Code: tasks.WaitSlots, Matching: 1}},
+			{cmd("x", tasks.On("w1")), tasks.Wait{Code: tasks.WaitSlots, Worker: "w1", Bound: true}},
+			{cmd("x", tasks.Any(), starting(tasks.Start{At: time.Now().Add(time.Hour)})), tasks.Wait{Code: tasks.WaitTime}},
+			{cmd("x", tasks.Any(), starting(tasks.Start{Every: "1h"})),
+				tasks.Wait{Code: tasks.WaitSchedule, Schedule: &tasks.ScheduleState{Every: "1h"}}},
+			{cmd("x", tasks.Any(), starting(tasks.Start{After: []tasks.ID{first.ID()}})),
+				tasks.Wait{Code: tasks.WaitJob, Job: first.ID(), JobName: "first"}},
+		} {
+			run := b.submit(c.sub)
+			time.Sleep(time.Second)
+
+			for _, got := range []tasks.Wait{*run.Tasks()[0].Wait, *run.summarize().Wait} {
+				if got.At.After(time.Now()) != c.want.OnTime() {
+					t.Errorf("the reason %s has the time %v", got.Code, got.At)
+				}
+				got.At = time.Time{}
+				if !reflect.DeepEqual(got, c.want) {
+					t.Errorf("the reason is %+v, want %+v", got, c.want)
+				}
+			}
+			run.Cancel(tasks.StopCancel)
 		}
 	})
 }

@@ -209,11 +209,14 @@ func TestDamagedSpecsAreErrors(t *testing.T) {
 }
 
 func TestOutcomeSurvivesEncoding(t *testing.T) {
-	everyFieldSet(t, testOutcome)
+	withCause := testOutcome
+	withCause.Cause = &tasks.Cause{Code: tasks.CauseVacated} // it has a frame of its own, see TestCauseComesWithItsResult
+	everyFieldSet(t, withCause)
+
 	for name, o := range map[string]tasks.Outcome{"every field": testOutcome, "empty": {}, "value": {Value: []byte("v"), Encoding: tasks.Msgpack}} {
 		b := appendResult(nil, testKey(9), &o)
 		var k Key
-		got := testOutcome  // as after an earlier frame
+		got := withCause    // as after an earlier frame
 		got.Fault = o.Fault // it has a frame of its own, see TestFaultComesWithItsResult
 		if !decodeResult(b[headerBytes:], &k, &got) || k != testKey(9) || !reflect.DeepEqual(got, o) {
 			t.Errorf("%s: came back as %v\n%+v, want\n%+v", name, k, got, o)
@@ -275,6 +278,7 @@ func goldenFrames() (names []string, frames [][]byte) {
 		{"given back", appendList(nil, typeGivenBack, ks, appendKey)},
 		{"state", appendList(nil, typeState, []AttemptState{{ks[0], Running, 1 << 40}, {ks[1], Finished, 0}}, appendState)},
 		{"fault", appendKeyed(nil, typeFault, k, byte(tasks.FaultStart))},
+		{"cause", appendCause(nil, k, &tasks.Cause{Code: tasks.CauseNoProgram, Program: "x", Image: "a:1", ReplacedWarning: "w"})},
 		{"preparing", appendPreparing(nil, k, Preparation{Step: "sets up", Age: 40 * time.Second})},
 		{"checkpoint", appendKeyed(nil, typeCheckpoint, k, appendCheckpointCopy(nil, testCopy)...)},
 		{"saved", appendKeyed(nil, typeCheckpointAnswer, k, append([]byte{byte(CheckpointKept)}, testCopy.Blob...)...)},
@@ -357,7 +361,7 @@ func TestMalformedBodiesAreErrors(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", names[i], err)
 		}
-		if rec.take() == nil && names[i] != "ping" && names[i] != "call" && names[i] != "fault" {
+		if rec.take() == nil && !slices.Contains([]string{"ping", "call", "fault", "cause"}, names[i]) {
 			t.Errorf("%s reached no handler", names[i])
 		}
 		// Cut in the middle of a key, where every type must notice.

@@ -21,6 +21,14 @@ type Error struct {
 	// Node is the name of the member that has rejected a forwarded request, as an older one does. It is empty if the
 	// agent itself has rejected the request, and with agents that do not name the member.
 	Node string `json:"node,omitempty"`
+
+	// The part of the request that the agent does not know, perhaps because it is older than its client.
+	UnknownField     string `json:"unknown_field,omitempty"`
+	UnknownParameter string `json:"unknown_parameter,omitempty"`
+	UnknownRoute     bool   `json:"unknown_route,omitempty"` // the path or the method
+
+	// WithKeepers says, with CodeOwnerAway, that the job is or may be with the keepers.
+	WithKeepers bool `json:"with_keepers,omitempty"`
 }
 
 // ErrorBody is the body of every answer that is an error.
@@ -116,7 +124,9 @@ func ErrorOf(err error) *Error {
 	var e *Error
 	if errors.As(err, &e) {
 		if e.Status < 400 {
-			return &Error{Code: e.Code, Message: e.Message, Status: http.StatusInternalServerError}
+			withStatus := *e
+			withStatus.Status = http.StatusInternalServerError
+			return &withStatus
 		}
 		return e
 	}
@@ -149,4 +159,12 @@ func (e *Error) Unwrap() error {
 // BadRequest returns an error with the code CodeBadRequest.
 func BadRequest(format string, a ...any) *Error {
 	return &Error{Code: CodeBadRequest, Message: tasks.Clean(fmt.Sprintf(format, a...)), Status: http.StatusBadRequest}
+}
+
+// RejectParameter returns the error for a parameter of a query that the agent does not know. Older clients parse the
+// beginning of its message.
+func RejectParameter(name, remedy string) *Error {
+	e := BadRequest("unknown parameter %.80q; %s", name, remedy)
+	e.UnknownParameter = tasks.Shorten(name, 80)
+	return e
 }

@@ -1,8 +1,9 @@
 package schema
 
 import (
-	"strings"
+	"cmp"
 
+	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -27,9 +28,7 @@ func UnknownParameter(err error) string {
 		return ""
 	}
 
-	_, rest, _ := strings.Cut(err.Error(), `unknown parameter "`)
-	name, _, _ := strings.Cut(rest, `"`)
-	return name
+	return cmp.Or(ErrorOf(err).UnknownParameter, oldtext.UnknownParameter(err.Error()))
 }
 
 // Schedule is the part of a RunOverview that only schedules have, also cancelled ones.

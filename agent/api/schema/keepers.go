@@ -14,6 +14,8 @@ type Keepers struct {
 	Running  bool     `json:"running"`           // the leader runs the member pool
 	Problem  string   `json:"problem,omitempty"` // one line: what is wrong, and the remedy
 
+	StartFailed bool `json:"start_failed,omitempty"` // the member pool does not start on the leader; Problem says why
+
 	SetAside []CopyAside `json:"set_aside,omitempty"` // of this host, of the keepers, and of former keepers that the leader knows
 }
 
@@ -93,7 +95,7 @@ func (k *Keepers) WhyNoJobs() string {
 	case leader >= 0 && k.Running:
 		name := k.Keepers[leader].Name
 		return fmt.Sprintf("%s leads the keepers, but its member pool has not answered this host; if that lasts, open the port after that of the agent on %s, see: scagent doctor", name, name)
-	case leader >= 0 && !strings.HasPrefix(k.Problem, "the member pool"): // its start has not failed
+	case leader >= 0 && !k.StartFailed:
 		return fmt.Sprintf("%s leads the keepers, and is still loading their jobs; try again, or see: scagent keep", k.Keepers[leader].Name)
 	case k.Problem != "":
 		return k.Problem
@@ -104,5 +106,5 @@ func (k *Keepers) WhyNoJobs() string {
 // IsAboutKeepers reports whether an agent has answered that a job is with the keepers, which do not answer.
 func IsAboutKeepers(err error) bool {
 	var e *Error
-	return errors.As(err, &e) && e.Code == CodeOwnerAway && strings.Contains(e.Message, " with the keepers")
+	return errors.As(err, &e) && e.WithKeepers
 }

@@ -50,11 +50,12 @@ type RunSummary struct {
 	Cancelled int `json:"cancelled"`
 	Lost      int `json:"lost"`
 
-	Waits      string `json:"waits,omitempty"`     // why a task of the run waits, as in TaskStatus
-	Preparing  int    `json:"preparing,omitempty"` // how many running tasks wait for their setup or image; Waits has the steps
-	QueuedAt   *Time  `json:"queued_at"`
-	StartedAt  *Time  `json:"started_at"`
-	FinishedAt *Time  `json:"finished_at"` // nil: the run has not ended
+	Waits      string      `json:"waits,omitempty"`     // why a task of the run waits, as in TaskStatus
+	Wait       *tasks.Wait `json:"wait,omitempty"`      // Waits as a code with fields
+	Preparing  int         `json:"preparing,omitempty"` // how many running tasks wait for their setup or image; Waits has the steps
+	QueuedAt   *Time       `json:"queued_at"`
+	StartedAt  *Time       `json:"started_at"`
+	FinishedAt *Time       `json:"finished_at"` // nil: the run has not ended
 
 	Task *TaskStatus `json:"task,omitempty"` // of a run with one task, as in lists
 }
@@ -74,6 +75,8 @@ type RunOverview struct {
 	Missing []MissingWorker `json:"missing,omitempty"`
 	// LeftOut is as in Submitted, for the same time as Missing.
 	LeftOut string `json:"left_out,omitempty"`
+	// LeftOutWorkers is LeftOut as fields. Older agents give only the text.
+	LeftOutWorkers []tasks.LeftOutWorker `json:"left_out_workers,omitempty"`
 }
 
 // FoundID answers GET /v1/ids/{ending}.

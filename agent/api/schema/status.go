@@ -113,8 +113,10 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		StderrCutBytes: r.StderrCut,
 		Error:          text,
 		Notice:         notice,
+		Cause:          r.Cause,
 		Attempt:        r.Attempt,
 		Waits:          r.Waits,
+		Wait:           r.Wait,
 		Stopping:       r.Stopping,
 		TimeoutSeconds: r.Timeout.Seconds(),
 		QueuedAt:       TimeOf(r.QueuedAt),
@@ -153,6 +155,7 @@ func attemptsOf(r *tasks.Result, s *TaskStatus) (list []AttemptStatus) {
 			ExitCode:   p.Exit,
 			Signal:     p.Signal,
 			Error:      p.Text,
+			Cause:      p.Cause,
 			StartedAt:  TimeOf(p.Started),
 			FinishedAt: TimeOf(p.Ended),
 
@@ -169,6 +172,7 @@ func attemptsOf(r *tasks.Result, s *TaskStatus) (list []AttemptStatus) {
 			ExitCode:   r.Exit,
 			Signal:     r.Signal,
 			Error:      r.Text,
+			Cause:      r.Cause,
 			StartedAt:  s.StartedAt,
 			FinishedAt: s.FinishedAt,
 		})

@@ -38,6 +38,9 @@ type StreamEvent struct {
 	Error      *Error      `json:"error,omitempty"`
 	Text       string      `json:"text,omitempty"` // of a notice
 
+	// Progress is set for a notice that replaces an earlier one.
+	Progress *tasks.Progress `json:"progress,omitempty"`
+
 	// Failed says, in an event of the type StreamAgain, that the attempt before has failed, and that the option retry runs
 	// the task again. Otherwise that attempt was lost, moved or replaced.
 	Failed bool `json:"failed,omitempty"`

@@ -65,6 +65,8 @@ type Submitted struct {
 	// LeftOut names the workers of the target that get no task because of their age, a setup, an image or the lack of an
 	// image, and why.
 	LeftOut string `json:"left_out,omitempty"`
+	// LeftOutWorkers is LeftOut as fields. Older agents give only the text.
+	LeftOutWorkers []tasks.LeftOutWorker `json:"left_out_workers,omitempty"`
 	// OlderWorkers names the workers that may get tasks of a detached job, and stop them 10 minutes after they have lost
 	// the agent that keeps it.
 	OlderWorkers string `json:"older_workers,omitempty"`

@@ -30,8 +30,10 @@ type TaskStatus struct {
 	Result         json.RawMessage `json:"result"`
 	Error          string          `json:"error"`
 	Notice         string          `json:"notice,omitempty"` // a remark about a task that is done
+	Cause          *tasks.Cause    `json:"cause,omitempty"`  // the facts behind Error or Notice; nil if Reason says all
 	Attempt        uint32          `json:"attempt"`
 	Waits          string          `json:"waits,omitempty"` // why a queued task waits, how a running one is prepared, or why one that has run cannot end
+	Wait           *tasks.Wait     `json:"wait,omitempty"`  // Waits as a code with fields
 	QueuedAt       *Time           `json:"queued_at"`
 	StartedAt      *Time           `json:"started_at"`
 	FinishedAt     *Time           `json:"finished_at"`
@@ -73,6 +75,8 @@ type AttemptStatus struct {
 	Error      string     `json:"error"`
 	StartedAt  *Time      `json:"started_at"`
 	FinishedAt *Time      `json:"finished_at"` // nil: it still runs
+
+	Cause *tasks.Cause `json:"cause,omitempty"`
 
 	// OutputBytes is how much an attempt that does not count has written, if its output is kept. See AttemptParameter.
 	OutputBytes int64 `json:"output_bytes,omitempty"`

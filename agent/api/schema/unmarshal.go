@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
@@ -50,7 +52,17 @@ func explain(err error, body []byte) error {
 			return err
 		}
 	}
-	return BadRequest("%v", text.JSONError(body, err, "the body"))
+
+	rejected := BadRequest("%v", text.JSONError(body, err, "the body"))
+	rejected.UnknownField = unknownField(err)
+	return rejected
+}
+
+// unknownField returns the field that encoding/json has rejected, or "". That package has no type for this error.
+func unknownField(err error) string {
+	_, quoted, _ := strings.Cut(err.Error(), "json: unknown field ")
+	field, _ := strconv.Unquote(quoted) // empty after an error
+	return tasks.Shorten(field, 200)
 }
 
 // walker checks the names of fields in JSON that encoding/json has accepted. The JSON is therefore

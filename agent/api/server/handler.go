@@ -251,11 +251,21 @@ func newMux(routes []route, rest http.Handler) http.Handler {
 func badMethod(w http.ResponseWriter, r *http.Request, methods map[string]route) error {
 	allowed := slices.Sorted(maps.Keys(methods))
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
-	return &schema.Error{Code: schema.CodeBadMethod, Message: fmt.Sprintf("the method is %.80q; want %s", r.Method, strings.Join(allowed, " or ")), Status: http.StatusMethodNotAllowed}
+	return &schema.Error{
+		Code:         schema.CodeBadMethod,
+		Message:      fmt.Sprintf("the method is %.80q; want %s", r.Method, strings.Join(allowed, " or ")),
+		Status:       http.StatusMethodNotAllowed,
+		UnknownRoute: true,
+	}
 }
 
 func notFound(r *http.Request) error {
-	return &schema.Error{Code: schema.CodeNotFound, Message: "there is nothing at " + strconv.Quote(r.URL.Path) + "; GET /v1/openapi.json lists the routes", Status: http.StatusNotFound}
+	return &schema.Error{
+		Code:         schema.CodeNotFound,
+		Message:      "there is nothing at " + strconv.Quote(r.URL.Path) + "; GET /v1/openapi.json lists the routes",
+		Status:       http.StatusNotFound,
+		UnknownRoute: true,
+	}
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -296,9 +306,9 @@ func checkQuery(r *http.Request, names []string) error {
 	for name, values := range q {
 		if !slices.Contains(names, name) {
 			if len(names) == 0 {
-				return schema.BadRequest("unknown parameter %.80q; this route has no parameters", name)
+				return schema.RejectParameter(name, "this route has no parameters")
 			}
-			return schema.BadRequest("unknown parameter %.80q; want %s", name, strings.Join(names, ", "))
+			return schema.RejectParameter(name, "want "+strings.Join(names, ", "))
 		}
 		if len(values) > 1 {
 			return schema.BadRequest("the parameter %s occurs %d times; want it once", name, len(values))

@@ -30,7 +30,7 @@ func attemptQuery(n uint32) url.Values {
 func (svc *Service) attempts() (attemptBackend, error) {
 	backend, ok := svc.backend.(attemptBackend)
 	if !ok {
-		return nil, schema.BadRequest("unknown parameter %q; this agent keeps no earlier attempts", schema.AttemptParameter)
+		return nil, schema.RejectParameter(schema.AttemptParameter, "this agent keeps no earlier attempts")
 	}
 	return backend, nil
 }

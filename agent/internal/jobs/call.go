@@ -130,5 +130,7 @@ func decodeAnswer[T any](res *http.Response, err error) (a Answer[T], _ error) {
 	if err := json.Unmarshal(a.received, &a.Value); err != nil {
 		return a, brokenAnswer(err)
 	}
+
+	schema.FillOlder(&a.Value)
 	return a, nil
 }

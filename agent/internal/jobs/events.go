@@ -91,6 +91,7 @@ func streamEvent(ev *master.Event) schema.StreamEvent {
 		WorkerID: ev.WorkerID,
 		Attempt:  ev.Attempt,
 		Text:     ev.Text,
+		Progress: ev.Progress,
 		Failed:   ev.Failed,
 	}
 	switch ev.Type {
@@ -139,6 +140,8 @@ func (r *receivedEvents) Next(context.Context) (e schema.StreamEvent, _ error) {
 	case e.Type == schema.StreamError && e.Error != nil:
 		return e, e.Error
 	}
+
+	schema.FillOlder(&e)
 	return e, nil
 }
 

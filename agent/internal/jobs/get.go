@@ -61,9 +61,12 @@ func (r *Results) UnmarshalJSON(b []byte) error {
 		return err
 	}
 	if run.Tasks == nil {
-		return json.Unmarshal(b, &r.Task)
+		err := json.Unmarshal(b, &r.Task)
+		schema.FillOlder(r.Task)
+		return err
 	}
 
+	schema.FillOlder(&run)
 	*r = Results{Run: run.Run, Several: run.Several, Tasks: slices.Values(run.Tasks)}
 	return nil
 }
@@ -156,6 +159,7 @@ func summaryOf(s master.Summary) schema.RunSummary {
 		Cancelled:   s.Cancelled,
 		Lost:        s.Lost,
 		Waits:       s.Waits,
+		Wait:        s.Wait,
 		Preparing:   s.Preparing,
 		QueuedAt:    schema.TimeOf(s.QueuedAt),
 		StartedAt:   schema.TimeOf(s.StartedAt),

@@ -81,7 +81,7 @@ func (svc *Service) listerFor(f Filter) (Lister, error) {
 	case f.Owner == "":
 		return svc.backend, nil
 	case !knowsOwners:
-		return nil, schema.BadRequest("unknown parameter %q; this agent knows no owners", schema.OwnerParameter)
+		return nil, schema.RejectParameter(schema.OwnerParameter, "this agent knows no owners")
 	}
 	return shared.OwnedBy(f.Owner), nil
 }

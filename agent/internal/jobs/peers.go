@@ -55,7 +55,10 @@ func (p Peers) Call(ctx context.Context, method, node, path string, in, out any)
 	if err != nil || out == nil {
 		return err
 	}
-	return json.Unmarshal(b, out)
+
+	err = json.Unmarshal(b, out)
+	schema.FillOlder(out)
+	return err
 }
 
 // refusalOf returns the *Error of an answer that is no success.

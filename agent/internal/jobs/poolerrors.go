@@ -56,7 +56,12 @@ func (o *Owners) awaitOwningPool(ctx context.Context, id tasks.ID) error {
 	if pool, _ := PoolOf(o.Members()); pool.ID == "" { // the id of the task cannot be compared
 		verb = "may be"
 	}
-	return &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("task %s %s with the keepers: %v", id, verb, err), Status: http.StatusServiceUnavailable}
+	return &schema.Error{
+		Code:        schema.CodeOwnerAway,
+		Message:     fmt.Sprintf("task %s %s with the keepers: %v", id, verb, err),
+		Status:      http.StatusServiceUnavailable,
+		WithKeepers: true,
+	}
 }
 
 // explainLostLeader replaces an error that names the member pool as a node that has gone. It keeps other errors.
@@ -70,7 +75,12 @@ func explainLostLeader(err error, method string, id tasks.ID) error {
 	if method != http.MethodGet {
 		remedy = fmt.Sprintf("the request may have taken effect, see: scagent status %s", id)
 	}
-	return &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("task %s is with the keepers, and their leader has stopped answering this host; %s", id, remedy), Status: e.Status}
+	return &schema.Error{
+		Code:        schema.CodeOwnerAway,
+		Message:     fmt.Sprintf("task %s is with the keepers, and their leader has stopped answering this host; %s", id, remedy),
+		Status:      e.Status,
+		WithKeepers: true,
+	}
 }
 
 // findKeptID returns the id of the keepers that has an ending, if there is one. It asks the next leader too.
@@ -90,7 +100,12 @@ func (o *Owners) findKeptID(ctx context.Context, ending string) ([]tasks.ID, err
 			return ids, err
 		}
 	}
-	return nil, &schema.Error{Code: schema.CodeOwnerAway, Message: fmt.Sprintf("%s may be with the keepers: %v", ending, err), Status: http.StatusServiceUnavailable}
+	return nil, &schema.Error{
+		Code:        schema.CodeOwnerAway,
+		Message:     fmt.Sprintf("%s may be with the keepers: %v", ending, err),
+		Status:      http.StatusServiceUnavailable,
+		WithKeepers: true,
+	}
 }
 
 // errLeaderSilent says that a member pool has not answered a question about an id.

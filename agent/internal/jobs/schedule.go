@@ -62,6 +62,11 @@ func (svc *Service) addWorkersWithoutTask(id tasks.ID, o *schema.RunOverview) er
 	o.Missing = each(missing, func(a master.Missing) schema.MissingWorker { return missingWorker(a, a.Before(start)) })
 
 	o.LeftOut, err = run.LeftOutAtStart()
+	if err != nil {
+		return ignoreUnknown(err)
+	}
+
+	o.LeftOutWorkers, err = run.LeftOutWorkersAtStart()
 	return ignoreUnknown(err)
 }
 

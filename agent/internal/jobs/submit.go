@@ -147,6 +147,7 @@ func submitted(run *master.Run) schema.Submitted {
 	s.Search = run.Options.Search() != nil
 	if s.Several {
 		s.LeftOut = run.LeftOut()
+		s.LeftOutWorkers = run.LeftOutWorkers()
 	}
 	for _, a := range run.Missing() {
 		s.Missing = append(s.Missing, missingWorker(a, a.String()))

@@ -250,6 +250,7 @@ func (k *Keeper) report(ctx context.Context) (api.Keepers, string) {
 	ledOutOfReach := !v.Leads && len(followers) > 0
 
 	report := api.Keepers{Majority: v.Leads || ledOutOfReach, Running: v.Runs, Keepers: []api.Keeper{}}
+	report.StartFailed = v.Problem != ""
 	var away, here []string
 	problems := []string{v.Problem}
 	for _, h := range hosts {

@@ -2,6 +2,8 @@
 // With job=1 in a query, the first ids of a job stand for its retries too, and each task has its newest result.
 // Paths are relative, because another program can serve the page below a prefix, and without a token.
 
+import { unknownParameter } from './oldtext.js';
+
 const stored = `token ${location.pathname}`;
 let token = sessionStorage.getItem(stored) ?? '';
 
@@ -28,7 +30,7 @@ export async function request(method, path, body, signal, headers = {}) {
 	const r = await fetch(path, { method, headers, signal, body: JSON.stringify(body), cache: 'no-store' });
 	if (r.ok) return r;
 	const e = (await r.json().catch(() => null))?.error; // without JSON, no agent has sent it
-	if (e?.message?.includes('unknown parameter "job"')) return request(method, path.replace(/job=1&?/, ''), body, signal, headers); // an older agent
+	if (unknownParameter(e) === 'job') return request(method, path.replace(/job=1&?/, ''), body, signal, headers); // an older agent
 	throw Object.assign(new Error(e?.message ?? `the answer is ${r.status}`), { status: r.status, code: e?.code });
 }
 

@@ -23,8 +23,8 @@ const list = (title, items, render) => items.length > 0 && [el('h3', { key: titl
 function about(member, queued) {
 	const m = withTasks(member, [...running.values()].filter((t) => t.worker_id === member.id));
 	const f = m.facts ?? {};
-	const waiting = queued.filter((t) => t.worker_id === m.id || t.waits?.includes(`"${m.name}"`));
-	const unbound = new Set(queued.filter((t) => !t.worker_id && !t.waits?.includes('worker "')).map((t) => t.run));
+	const waiting = queued.filter((t) => t.worker_id === m.id);
+	const unbound = new Set(queued.filter((t) => !t.worker_id).map((t) => t.run));
 	const link = (t) => el('a.line', { href: taskAddress(t) }, taskLabel(t));
 	return [
 		el('h2.line', { id: 'member-title', tabIndex: -1 }, m.name),

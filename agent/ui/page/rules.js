@@ -2,6 +2,7 @@
 // and status. ../testdata/rules.json has cases that top and the page must both pass.
 
 import { count, seconds } from './format.js';
+import { causeOf, waitOf } from './oldtext.js';
 
 const overload = 1.5; // processes for each CPU above which a worker is slow
 const badShare = 10; // a run is red if at least one of this many ended tasks has failed
@@ -47,12 +48,14 @@ export function runState(r) {
 }
 
 // isOnTime reports whether a job of -at or -every waits only for its time, which is no warning.
-export const isOnTime = (x) => /^(it starts at|every [^:]*: next at) /.test(x.waits ?? '');
+export const isOnTime = (x) => ['time', 'schedule'].includes(waitOf(x).code);
 
 // waitText returns why a run waits, as a line of its own.
 export function waitText(r) {
 	if (!r.waits) return 'waits for its turn';
-	return isOnTime(r) || r.waits.startsWith('waits ') ? r.waits : `waits: ${r.waits}`;
+	const { code, bound } = waitOf(r);
+	const hasOwnVerb = ['resource', 'backlog'].includes(code) && !bound;
+	return isOnTime(r) || hasOwnVerb ? r.waits : `waits: ${r.waits}`;
 }
 
 export function runLevel(r) {
@@ -80,21 +83,23 @@ const reasons = {
 	bad_input: 'refused', busy: 'refused', draining: 'refused', lost: 'lost while running', poison: 'lost while running',
 };
 
-function causeOf({ reason, error = '', exit_code: status, signal }) {
+function failureText(t) {
+	const { reason, error = '', exit_code: status, signal } = t;
+	const { code, program } = causeOf(t);
 	const words = reasons[reason] ?? reason;
-	if (reason === 'not_found' && error.includes(': no such program')) return `"${error.split(': no such program')[0]}" not found`;
-	if (error.startsWith('killed for lack of memory: ')) return error;
+	if (code === 'no_program') return `"${program}" not found`;
+	if (code === 'out_of_memory') return error;
 	if (reason === 'exit') return `exit ${status}`;
 	if (reason === 'signal') return `signal ${signal}`;
 	return (error.startsWith(words) ? error : [words, error].filter(Boolean).join(': ')).replace(/^(timeout: )?(failed: )?/, '');
 }
 
 // cause returns in one line why a task or an attempt failed.
-export const cause = (t) => [causeOf(t), t.last_line].filter(Boolean).join(': ');
+export const cause = (t) => [failureText(t), t.last_line].filter(Boolean).join(': ');
 
 // details returns what a task waits for, or why it did not succeed.
 export function details(t) {
-	if (t.state === 'cancelled') return /^(halted after|not started:) /.test(t.error) ? t.error : '';
+	if (t.state === 'cancelled') return ['halted', 'not_started'].includes(causeOf(t).code) ? t.error : '';
 	return hasFailed(t) ? cause(t) : t.waits ?? '';
 }
 

@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/internal/oldtext"
 )
 
 // During an upgrade, a command is newer than the agent that it calls. An agent rejects each field, parameter and route
@@ -83,15 +82,6 @@ var laterParts = map[string]OldAgentError{
 	"where":          {What: "-where of retry", Forwarded: true},
 }
 
-// laterValues has the options whose values the oldest agents reject, by the end of their messages.
-var laterValues = map[string]OldAgentError{
-	"slots is 0; want 1 to 65536": {What: "-slots 0"},
-	"there is a body; want none":  {What: "a retry with changes"},
-}
-
-// unknownRequests begin the messages of an agent that lacks a path or a method.
-var unknownRequests = []string{"there is nothing at ", "the method is "}
-
 // explainOldAgent returns an OldAgentError if err says that an agent does not know a part of a request. Otherwise it
 // returns err. command is the name of the command that has sent the request.
 func explainOldAgent(err error, command string) error {
@@ -117,14 +107,10 @@ func whatIsUnknown(rejected *api.Error, whole OldAgentError) (old OldAgentError,
 		return cmp.Or(optionOf(parameter), whole), true
 	}
 
-	for ending, known := range laterValues {
-		if strings.HasSuffix(rejected.Message, ending) {
-			return known, true
-		}
+	if option := oldtext.RejectedValue(rejected.Message); option != "" {
+		return OldAgentError{What: option}, true
 	}
-
-	lacksRoute := slices.ContainsFunc(unknownRequests, func(beginning string) bool { return strings.HasPrefix(rejected.Message, beginning) })
-	return whole, lacksRoute
+	return whole, rejected.UnknownRoute
 }
 
 // optionOf returns the option of a field or parameter, or the zero value. A field such as setup_base64
@@ -150,14 +136,7 @@ func UnknownField(err error) string {
 	if !errors.As(err, &rejected) {
 		return ""
 	}
-
-	// The error of a batch begins with the number of the line.
-	_, quoted, _ := strings.Cut(rejected.Message, "unknown field ")
-	field, err := strconv.Unquote(quoted)
-	if err != nil || rejected.Code != api.CodeBadRequest {
-		return ""
-	}
-	return field
+	return rejected.UnknownField
 }
 
 // LacksRoute reports whether an agent has answered that it does not have the path or the method of a request.

@@ -2,10 +2,7 @@ package follow
 
 import (
 	"cmp"
-	"strings"
 	"time"
-
-	"github.com/scagent/scagent/tasks"
 )
 
 // defaultColumns is the width of a terminal that does not report one.
@@ -14,14 +11,7 @@ const defaultColumns = 80
 // longPreparation is how long workers prepare tasks before NotePreparation says so.
 const longPreparation = 10 * time.Second
 
-// Preparation returns the progress in a notice about the preparation of tasks, as in "n2 sets up, 40 s". It is empty
-// when the preparations have ended. is reports whether the notice is of that kind.
-func Preparation(notice string) (progress string, is bool) {
-	progress, is = strings.CutPrefix(notice, strings.TrimSpace(tasks.PreparingText))
-	return strings.TrimSpace(progress), is
-}
-
-// NotePreparation takes each progress from Preparation if no line of a terminal shows it. It writes one message when a
+// NotePreparation takes each progress of a preparation if no line of a terminal shows it. It writes one message when a
 // preparation has lasted long, so that the command does not seem to hang.
 func (s *Streams) NotePreparation(progress string) {
 	switch {

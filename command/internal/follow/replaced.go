@@ -5,28 +5,17 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/internal/printable"
-	"github.com/scagent/scagent/tasks"
 )
 
-// cutReplaced splits the text of a task before the warning that begins with tasks.ReplacedText, if it has one.
-func cutReplaced(text string) (rest, warning string) {
-	if strings.HasPrefix(text, tasks.ReplacedText) {
-		return "", text
-	}
-	if rest, after, found := strings.Cut(text, "; "+tasks.ReplacedText); found {
-		return rest, tasks.ReplacedText + after
-	}
-	return text, ""
+// noticeWithoutWarning returns the notice of a task without its last part, if warnOfReplaced writes that.
+func noticeWithoutWarning(t *api.TaskStatus) string {
+	rest := strings.TrimSuffix(t.Notice, t.Cause.OrZero().ReplacedWarning)
+	return strings.TrimSuffix(rest, "; ")
 }
 
 // warnOfReplaced writes the first warning of a run about inputs that replace files of the setup.
 func (s *Streams) warnOfReplaced(t *api.TaskStatus) {
-	text := t.Notice
-	if t.Reason == tasks.Exit || t.Reason == tasks.Signalled {
-		text = t.Error
-	}
-
-	if _, warning := cutReplaced(text); warning != "" && !s.replaced {
+	if warning := t.Cause.OrZero().ReplacedWarning; warning != "" && !s.replaced {
 		s.replaced = true
 		s.Note("%s", printable.Text(warning))
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
@@ -102,8 +101,8 @@ func (s *Streams) Note(format string, a ...any) {
 func (s *Streams) Remark(label string, t *api.TaskStatus) {
 	s.warnOfReplaced(t)
 
-	text, _ := cutReplaced(t.Notice)
-	killed := strings.HasPrefix(text, tasks.KilledText)
+	text := noticeWithoutWarning(t)
+	killed := t.Cause.Is(tasks.CauseLeftProcesses)
 	if text == "" || killed && s.killed {
 		return
 	}

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/scagent/scagent/internal/printable"
@@ -23,7 +22,7 @@ func (w *waiter) explainNoRoom(ctx context.Context, id tasks.ID) {
 		}
 
 		run, err := w.client.Run(ctx, id)
-		if err != nil || !strings.HasPrefix(run.Waits, tasks.FilesWaitText) {
+		if err != nil || !run.Wait.Is(tasks.WaitFiles) {
 			continue // the stream reports an agent that does not answer
 		}
 

@@ -42,7 +42,7 @@ func (t *TaskTable) run(r *api.RunSummary) {
 		return
 	}
 
-	stalled := r.Running == 0 || r.Preparing > 0 || strings.HasPrefix(r.Waits, tasks.FilesWaitText)
+	stalled := r.Running == 0 || r.Preparing > 0 || r.Wait.Is(tasks.WaitFiles)
 	text := taskTotals(r, t.Now) + render.If(stalled, render.Prefixed("; ", r.Waits))
 	text += render.Prefixed("; ", t.roundsText(rounds))
 	t.add(r.Run, r.Owner, cmp.Or(r.Name, r.Command), "", string(top.StateOf(r)), "", r.QueuedAt, lasted(r.StartedAt, r.FinishedAt, t.Now), text)

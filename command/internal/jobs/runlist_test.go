@@ -44,7 +44,7 @@ func TestTablesFitTerminal(t *testing.T) {
 	text := tableOf(time.Now(), 100, []api.TaskStatus{
 		{Command: "start " + long, State: tasks.StateQueued, Waits: long},
 		{Command: "short", Input: "input " + long, State: tasks.StateRunning, Worker: "n1"},
-		{Name: "name", Command: "other", State: tasks.StateFailed, Reason: tasks.NotFound, Error: "x: no such program"},
+		{Name: "name", Command: "other", State: tasks.StateFailed, Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "x"}},
 	}...)
 	for line := range strings.Lines(text) {
 		if n := utf8.RuneCountInString(strings.TrimSpace(line)); n > 100 {

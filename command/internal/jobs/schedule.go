@@ -9,6 +9,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 )
@@ -16,8 +17,8 @@ import (
 // IsActiveSchedule reports whether a run is a schedule that was not cancelled.
 func IsActiveSchedule(run *api.RunOverview) bool { return run.Schedule != nil && run.Queued > 0 }
 
-// IsListedSchedule reports whether a run of a list is a schedule that keeps its times. Lists say that only in Waits.
-func IsListedSchedule(run *api.RunSummary) bool { return strings.HasPrefix(run.Waits, "every ") }
+// IsListedSchedule reports whether a run of a list is a schedule that keeps its times.
+func IsListedSchedule(run *api.RunSummary) bool { return run.Wait != nil && run.Wait.Schedule != nil }
 
 // CheckScheduleIsKnown returns an error for a schedule of an older agent, which names no last run and starts none on
 // request. run describes id, and command is for the message.
@@ -38,12 +39,20 @@ func ListedID(run *api.RunSummary) tasks.ID {
 	return run.Run
 }
 
-// beforeLastRun precedes the short id of the last run in the Waits of a schedule.
-const beforeLastRun = "; last "
+// shortLastRun returns the short id of the last run of a listed schedule, or "".
+func shortLastRun(run *api.RunSummary) string {
+	if !IsListedSchedule(run) {
+		return ""
+	}
+	if last := run.Wait.Schedule.LastRun; !last.IsZero() {
+		return last.Short()
+	}
+	return oldtext.LastRun(run.Waits)
+}
 
 // withListedID returns the Waits of a schedule, with the ListedID of run if that is its last run.
 func withListedID(waits string, run *api.RunSummary) string {
-	return strings.Replace(waits, beforeLastRun+run.Run.Short(), beforeLastRun+ListedID(run).Short(), 1)
+	return strings.Replace(waits, run.Run.Short(), ListedID(run).Short(), 1)
 }
 
 // nameLastRunsAsListed makes each schedule in a list name its last run by the id in the row of that run.
@@ -55,9 +64,7 @@ func nameLastRunsAsListed(runs []api.RunSummary) {
 
 	for i := range runs {
 		schedule := &runs[i]
-		_, rest, _ := strings.Cut(schedule.Waits, beforeLastRun)
-		shortID, _, _ := strings.Cut(rest, " ")
-		last := byShortID[shortID]
+		last := byShortID[shortLastRun(schedule)]
 		if last == nil {
 			continue
 		}

@@ -200,20 +200,21 @@ func (m *mapper) draw() {
 }
 
 // notice prints a notice. The progress of setups appears beside the bar, or else once.
-func (m *mapper) notice(text string) {
-	if progress, is := follow.Preparation(text); is {
+func (m *mapper) notice(e *api.StreamEvent) {
+	if e.Progress.Is(tasks.ProgressPreparation) {
+		progress := printable.Text(e.Progress.Detail)
 		m.preparation = progress
 		if m.bar == nil {
 			m.Out.NotePreparation(progress)
 		}
 		return
 	}
-	m.Out.Note("%s", text)
+	m.Out.Note("%s", printable.Text(e.Text))
 }
 
 func (m *mapper) event(ctx context.Context, e *api.StreamEvent) {
 	if e.Type == api.StreamNotice {
-		m.notice(printable.Text(e.Text))
+		m.notice(e)
 		return
 	}
 

@@ -9,7 +9,7 @@ import (
 
 func TestOnlyCancellationByClientIsNoted(t *testing.T) {
 	var m mapper
-	m.noteCanceller(&api.TaskStatus{State: tasks.StateCancelled, Error: tasks.NotStartedPrefix + "an earlier job has failed"})
+	m.noteCanceller(&api.TaskStatus{State: tasks.StateCancelled, Cause: &tasks.Cause{Code: tasks.CauseNotStarted}})
 	if m.tasksCancelled {
 		t.Error("a task that the agent has cancelled counts as cancelled by a client")
 	}

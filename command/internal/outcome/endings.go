@@ -2,7 +2,6 @@ package outcome
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -62,7 +61,7 @@ func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 func needsMessage(t *api.TaskStatus, quiet bool) bool {
 	status := ExitStatus(t)
 	fitsStatus := 0 <= t.ExitCode && t.ExitCode <= 255
-	isPlainExit := t.Reason == tasks.Exit && fitsStatus && !strings.HasPrefix(t.Error, tasks.OutOfMemoryText)
+	isPlainExit := t.Reason == tasks.Exit && fitsStatus && !t.Cause.Is(tasks.CauseOutOfMemory)
 	if isPlainExit || status == cmdutil.ExitOK {
 		return false
 	}

@@ -24,7 +24,7 @@ type missingProgram struct {
 }
 
 // shellComplaint matches the messages of shells and env about a program, and captures its name.
-var shellComplaint = text.MustCompile(`(?:^|: )['‘]?([^\s:'‘’]+)['’]?: (?:no such program|(?:command )?not found|No such file or directory|Permission denied)`)
+var shellComplaint = text.MustCompile(`(?:^|: )['‘]?([^\s:'‘’]+)['’]?: (?:(?:command )?not found|No such file or directory|Permission denied)`)
 
 // add counts the end of a task on a host.
 func (m *missingProgram) add(host string, t *api.TaskStatus) {
@@ -34,7 +34,7 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 		return
 	}
 
-	name := programIn(cmp.Or(t.LastLine, t.Error))
+	name := programOf(t)
 	if strings.Contains(name, "/") && !strings.HasPrefix(name, "/") {
 		return // a file of the work directory is missing on all hosts alike
 	}
@@ -46,9 +46,14 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 	}
 }
 
-// programIn returns the program that a message complains about, or "".
-func programIn(message string) string {
-	match := shellComplaint.FindStringSubmatch(message)
+// programOf returns the program that the worker or a shell could not start, or "".
+func programOf(t *api.TaskStatus) string {
+	// A name with spaces is a command line that lacks -shell.
+	if t.Cause.Is(tasks.CauseNoProgram) && !strings.Contains(t.Cause.Program, " ") {
+		return t.Cause.Program
+	}
+
+	match := shellComplaint.FindStringSubmatch(t.LastLine)
 	if match == nil {
 		return ""
 	}

@@ -22,7 +22,7 @@ func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
 		"bash":           {exited(127, "./wrap.sh: line 2: tool: command not found"), tool},
 		"env":            {exited(127, "/usr/bin/env: ‘tool’: No such file or directory"), tool},
 		"not executable": {exited(126, "sh: 1: tool: Permission denied"), tool},
-		"command":        {api.TaskStatus{Reason: tasks.NotFound, Error: "tool: no such program"}, tool},
+		"command":        {api.TaskStatus{Reason: tasks.NotFound, Cause: &tasks.Cause{Code: tasks.CauseNoProgram, Program: "tool"}}, tool},
 		"no message":     {exited(127, ""), "a program is missing on n1, n2; to use only hosts that have it, add: -setup 'command -v NAME'"},
 		"unsent script":  {exited(127, "sh: 1: ./tool: not found"), ""},
 		"other status":   {exited(1, "cat: tool: No such file or directory"), ""},
@@ -38,7 +38,8 @@ func TestSummaryNamesHostsWithoutProgram(t *testing.T) {
 }
 
 func TestSummaryNamesImageWithoutProgram(t *testing.T) {
-	task := api.TaskStatus{Reason: tasks.NotFound, Image: "app:1", Error: `tool: no such program in the image app:1; the PATH is "/bin"`}
+	cause := &tasks.Cause{Code: tasks.CauseNoProgram, Program: "tool", Image: "app:1"}
+	task := api.TaskStatus{Reason: tasks.NotFound, Image: "app:1", Cause: cause}
 	var s Summary
 	s.AddTask(FailedTask(&task), "n1", CauseOf(&task), &task)
 

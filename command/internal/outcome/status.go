@@ -59,12 +59,12 @@ func Cancelled(t *api.TaskStatus) bool {
 
 // CancelledByAgent reports whether the agent has cancelled a task by the options of its run.
 func CancelledByAgent(t *api.TaskStatus) bool {
-	return Cancelled(t) && (strings.HasPrefix(t.Error, tasks.HaltedPrefix) || strings.HasPrefix(t.Error, tasks.NotStartedPrefix))
+	return Cancelled(t) && (t.Cause.Is(tasks.CauseHalted) || t.Cause.Is(tasks.CauseNotStarted))
 }
 
 // Halted reports whether the agent has cancelled a task for -halt.
 func Halted(t *api.TaskStatus) bool {
-	return Cancelled(t) && strings.HasPrefix(t.Error, tasks.HaltedPrefix)
+	return Cancelled(t) && t.Cause.Is(tasks.CauseHalted)
 }
 
 // WhyCancelled returns the reason if the agent has cancelled a task by the options of its run. It also says if the
@@ -126,7 +126,7 @@ func FailureText(t *api.TaskStatus) string {
 	switch {
 	case Cancelled(t):
 		return render.JoinNonEmpty(": ", "cancelled", WhyCancelled(t))
-	case strings.HasPrefix(t.Error, tasks.OutOfMemoryText):
+	case t.Cause.Is(tasks.CauseOutOfMemory):
 		return printable.Text(t.Error)
 	case t.Reason == tasks.Exit:
 		return "exit " + strconv.Itoa(t.ExitCode)
@@ -164,9 +164,9 @@ func SignalNumber(name string) int {
 
 // DroppedFiles returns the agent's statement that it had no room for the files of a cancelled task, or "".
 func DroppedFiles(t *api.TaskStatus) string {
-	at := strings.Index(t.Error, tasks.FilesDroppedText)
-	if at < 0 || !Cancelled(t) {
+	host := t.Cause.OrZero().FilesDroppedOn
+	if host == "" {
 		return ""
 	}
-	return printable.Text(t.Error[at:])
+	return tasks.FilesDroppedText + printable.Text(host)
 }

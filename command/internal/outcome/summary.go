@@ -62,13 +62,10 @@ type cause struct {
 
 // CauseOf returns FailureText without the parts that repeat the state.
 func CauseOf(t *api.TaskStatus) string {
-	if program, rest, ok := strings.Cut(t.Error, tasks.NotInImageText); ok && t.Reason == tasks.NotFound {
-		image, _, _ := strings.Cut(rest, "; ")
-		return strconv.Quote(printable.Text(program)) + " not found in the image " + printable.Text(image)
+	if c := t.Cause; c.Is(tasks.CauseNoProgram) {
+		return strconv.Quote(printable.Text(c.Program)) + " not found" + render.Prefixed(" in the image ", printable.Text(c.Image))
 	}
-	if program, _, ok := strings.Cut(t.Error, ": no such program"); ok && t.Reason == tasks.NotFound {
-		return strconv.Quote(printable.Text(program)) + " not found"
-	}
+
 	text := FailureText(t)
 	for _, said := range []string{"timeout: ", "failed: "} {
 		text = strings.TrimPrefix(text, said)
@@ -89,7 +86,7 @@ func (s *Summary) SetImage(name string) { s.missing.image = name }
 
 // AddTask is Add for a task that has ended.
 func (s *Summary) AddTask(f failure, worker, why string, t *api.TaskStatus) {
-	if strings.HasSuffix(t.Error, tasks.NoWorkerLeftText) { // the cause names the workers
+	if t.Cause.Is(tasks.CauseNoWorkerLeft) { // the cause names the workers
 		worker = ""
 	}
 

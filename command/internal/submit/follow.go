@@ -81,7 +81,7 @@ func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
 
 	switch e.Type {
 	case api.StreamNotice:
-		f.notice(printable.Text(e.Text))
+		f.notice(e)
 		return
 	case api.StreamResult:
 		if e.Result != nil {
@@ -95,8 +95,9 @@ func (f *follower) event(ctx context.Context, e *api.StreamEvent) {
 }
 
 // notice prints a notice. Progress appears only on a terminal, in a line that the next event erases.
-func (f *follower) notice(text string) {
-	if progress, is := follow.Preparation(text); is {
+func (f *follower) notice(e *api.StreamEvent) {
+	if e.Progress.Is(tasks.ProgressPreparation) {
+		progress := printable.Text(e.Progress.Detail)
 		if !f.canErase() {
 			f.Out.NotePreparation(progress)
 		}
@@ -104,10 +105,10 @@ func (f *follower) notice(text string) {
 		return
 	}
 
-	switch progress, is := strings.CutPrefix(text, tasks.ProgressText); {
-	case !is:
+	switch text := printable.Text(e.Text); {
+	case e.Progress == nil:
 		f.Out.Note("%s", text)
-	case progress != "":
+	case e.Progress.Detail != "":
 		f.showProgress(text)
 	}
 }

@@ -89,7 +89,7 @@ func (h *hinter) Say(out *follow.Streams, e *api.StreamEvent, words, typed []str
 
 func isMissing(word string, program bool, t *api.TaskStatus, tail []byte) bool {
 	if program && t.Reason == tasks.NotFound {
-		return strings.Contains(word, "/") && !strings.Contains(t.Error, tasks.NotInImageText)
+		return strings.Contains(word, "/") && t.Cause.OrZero().Image == ""
 	}
 	return missingFile.Match(tail) && strings.Contains(string(tail), path.Base(word))
 }

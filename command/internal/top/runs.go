@@ -12,7 +12,6 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/syntax/text"
 )
 
 // run is a row of the runs' pane.
@@ -118,17 +117,11 @@ func (r *run) texts() []string {
 // badShare makes a run red: at least one of this many ended tasks has failed.
 const badShare = 10
 
-// onTime matches the reason of a job of -at or -every that waits only for its time.
-var onTime = text.MustCompile(`^(it starts at|every [^:]*: next at) `)
-
-// isOnTime reports whether a queued job with this reason waits as planned, which is no warning.
-func isOnTime(waits string) bool { return onTime.MatchString(waits) }
-
 func (r *run) style() tcell.Style {
 	switch {
 	case r.hasProblems() && r.failed()*badShare >= r.ended():
 		return styleBad
-	case r.hasProblems() || r.state == tasks.StateQueued && !isOnTime(r.Waits):
+	case r.hasProblems() || r.state == tasks.StateQueued && !r.Wait.OnTime():
 		return styleWarn
 	case r.state == tasks.StateRunning:
 		return styleGood

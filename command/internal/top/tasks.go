@@ -147,7 +147,7 @@ func (t *task) style() tcell.Style {
 	switch {
 	case t.group() == tasks.StateFailed:
 		return styleBad
-	case t.slow || t.State == tasks.StateQueued && !isOnTime(t.Waits):
+	case t.slow || t.State == tasks.StateQueued && !t.Wait.OnTime():
 		return styleWarn
 	case t.State == tasks.StateRunning:
 		return styleGood

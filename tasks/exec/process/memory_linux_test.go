@@ -51,5 +51,8 @@ func TestTaskKilledForMemorySaysSo(t *testing.T) {
 		if got := c.exit.Outcome(t.Context()).Text; c.want != "" && got != tasks.OutOfMemoryText+c.want {
 			t.Errorf("%s: the outcome says %q", c.name, got)
 		}
+		if got := c.exit.Outcome(t.Context()).Cause; got.Is(tasks.CauseOutOfMemory) != (c.want != "") {
+			t.Errorf("%s: the cause is %+v", c.name, got)
+		}
 	}
 }

@@ -252,7 +252,16 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 		out.Fault = tasks.FaultTask
 	case got.Text() != "":
 		out.Text = strings.TrimSuffix(got.Text()+"; "+out.Text, "; ")
+		out.Cause = onlyWarning(out.Cause) // commands print a remark with a code once, but these notes for each task
 	}
+}
+
+// onlyWarning returns a cause with nothing but the warning of c, or nil.
+func onlyWarning(c *tasks.Cause) *tasks.Cause {
+	if warning := c.OrZero().ReplacedWarning; warning != "" {
+		return &tasks.Cause{ReplacedWarning: warning}
+	}
+	return nil
 }
 
 // untilKilled returns a context for the files of a stopped attempt. It ends when the attempt is killed, and not with ctx.

@@ -7,7 +7,8 @@ import (
 )
 
 func TestStoredEndsAreReadWithAndWithoutTheCanceller(t *testing.T) {
-	value := EncodeStoredEnd(&tasks.Result{State: tasks.StateCancelled, CancelledBy: "ann@n1"}, 7)
+	halted := tasks.Outcome{Cause: &tasks.Cause{Code: tasks.CauseHalted}}
+	value := EncodeStoredEnd(&tasks.Result{State: tasks.StateCancelled, CancelledBy: "ann@n1", Outcome: halted}, 7)
 	if r, _, err := DecodeStoredEnd(tasks.ID{}, value); err != nil || r.CancelledBy != "ann@n1" {
 		t.Fatalf("DecodeStoredEnd = %+v, %v; want the canceller", r, err)
 	}

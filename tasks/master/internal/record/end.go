@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/schedule"
 	"github.com/scagent/scagent/tasks/wire"
@@ -157,7 +158,7 @@ func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err
 	r.Attempt = e.Attempt
 	r.FinishedAt = e.FinishedAt.Time()
 	r.Fault = e.Fault
-	r.Cause = cmp.Or(e.Cause, r.Cause)
+	r.Cause = cmp.Or(e.Cause, oldtext.ResultCause(r.State, r.Code, r.Text))
 	r.Stdout = e.Stdout
 	r.Stderr = e.Stderr
 	r.StdoutCut = e.StdoutCut
@@ -205,6 +206,6 @@ func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 	if ok := wire.DecodeOutcome(e.Outcome, &r.Outcome); !ok || !r.State.Final() {
 		return nil, 0, fmt.Errorf("result of task %s: %w", id, ErrFormat)
 	}
-	r.Cause = cmp.Or(e.Cause, r.Cause)
+	r.Cause = cmp.Or(e.Cause, oldtext.ResultCause(r.State, r.Code, r.Text))
 	return r, e.Clock, nil
 }

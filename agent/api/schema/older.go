@@ -1,0 +1,98 @@
+package schema
+
+import (
+	"cmp"
+	"encoding/json"
+
+	"github.com/scagent/scagent/internal/oldtext"
+)
+
+// Agents up to release 4 give some facts only in sentences. This file fills the fields for them, so that callers read
+// the same fields from all agents.
+
+// FillOlder completes a decoded answer of an older agent. It changes no field that is set, and ignores other types.
+//
+// The types have no method UnmarshalJSON for this, because it would hide the fields of structs that embed them.
+func FillOlder(answer any) {
+	switch a := answer.(type) {
+	case interface{ fillOlder() }:
+		a.fillOlder()
+	case *[]TaskStatus:
+		fillEach(*a)
+	case *[]RunSummary:
+		fillEach(*a)
+	}
+}
+
+func fillEach[T any](list []T) {
+	for i := range list {
+		FillOlder(&list[i])
+	}
+}
+
+func (t *TaskStatus) fillOlder() {
+	if t == nil {
+		return
+	}
+
+	if t.Wait == nil {
+		t.Wait = oldtext.Wait(t.Waits)
+	}
+	if t.Cause == nil {
+		t.Cause = oldtext.ResultCause(t.State, t.Reason, cmp.Or(t.Error, t.Notice))
+	}
+	fillEach(t.Attempts)
+}
+
+func (a *AttemptStatus) fillOlder() {
+	if a.Cause == nil {
+		a.Cause = oldtext.Cause(a.Reason, a.Error)
+	}
+}
+
+func (r *RunSummary) fillOlder() {
+	if r.Wait == nil {
+		r.Wait = oldtext.Wait(r.Waits)
+	}
+	r.Task.fillOlder()
+}
+
+func (r *RunOverview) fillOlder() {
+	r.RunSummary.fillOlder()
+	fillEach(r.Tasks)
+}
+
+func (r *RunStatus) fillOlder() { fillEach(r.Tasks) }
+
+func (e *Event) fillOlder() { e.Task.fillOlder() }
+
+func (e *StreamEvent) fillOlder() {
+	if e.Progress == nil {
+		e.Progress = oldtext.Progress(e.Text)
+	}
+	e.Result.fillOlder()
+}
+
+func (k *Keepers) fillOlder() {
+	k.StartFailed = k.StartFailed || oldtext.PoolFailed(k.Problem)
+}
+
+func (e *Error) fillOlder() {
+	switch e.Code {
+	case CodeBadRequest:
+		e.UnknownField = cmp.Or(e.UnknownField, oldtext.UnknownField(e.Message))
+		e.UnknownParameter = cmp.Or(e.UnknownParameter, oldtext.UnknownParameter(e.Message))
+	case CodeNotFound, CodeBadMethod:
+		e.UnknownRoute = e.UnknownRoute || oldtext.UnknownRoute(e.Message)
+	case CodeOwnerAway:
+		e.WithKeepers = e.WithKeepers || oldtext.WithKeepers(e.Message)
+	}
+}
+
+// UnmarshalJSON reads an error, and completes that of an older agent. Many kinds of answers contain an error.
+func (e *Error) UnmarshalJSON(b []byte) error {
+	type fields Error // without this method
+	err := json.Unmarshal(b, (*fields)(e))
+	e.fillOlder()
+	return err
+}
