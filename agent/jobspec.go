@@ -29,7 +29,8 @@ type JobSpec struct {
 
 	// Files are put into the work directory, as with -in.
 	Files []File
-	// SetupFiles are the only files that Task.Setup sees, as with -setup-in. Tasks get them too. Default: it sees Files.
+	// SetupFiles are what Task.Setup sees in place of Files, as with -setup-in. Tasks get them too. The setup of a
+	// repository also sees the commit, unless it has WithoutCommit.
 	SetupFiles []File
 	// Exclude has patterns of files in directories that stay here, as with -exclude.
 	Exclude []string

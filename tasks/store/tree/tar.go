@@ -92,7 +92,8 @@ func (w *Writer) addTar(archive *tar.Reader) error {
 			return err
 		}
 
-		isTop := h.Typeflag == tar.TypeDir && path.Clean(h.Name) == "."
+		// Python's tarfile names the top "/" for an empty arcname.
+		isTop := h.Typeflag == tar.TypeDir && path.Join(".", h.Name) == "."
 		if isTop || h.Typeflag == tar.TypeXGlobalHeader { // git archive writes the latter
 			continue
 		}

@@ -44,7 +44,7 @@ func TestArchiveIsUnchangedAfterItsWayThroughATree(t *testing.T) {
 		{Name: "soft", Typeflag: tar.TypeSymlink, Linkname: "bin/run"},
 		{Name: strings.Repeat("é", 100), Mode: 0o644},
 	}
-	ignored := []tar.Header{{Typeflag: tar.TypeXGlobalHeader}, {Name: "./", Typeflag: tar.TypeDir}}
+	ignored := []tar.Header{{Typeflag: tar.TypeXGlobalHeader}, {Name: "./", Typeflag: tar.TypeDir}, {Name: "/", Typeflag: tar.TypeDir}}
 	sent := archiveOf(t, append(ignored, entries...)...)
 
 	for name, body := range map[string]string{"plain": sent, "padded": sent + strings.Repeat("\x00", 9000), "gzip": gzipOf(sent)} {
