@@ -13,6 +13,12 @@ import (
 
 func TestProgressIsOneLineOnATerminal(t *testing.T) {
 	const erase, line, other = "\r\x1b[K", "scagent: sending an input: ", "scagent: other\n"
+	sending := func(detail string) *api.StreamEvent {
+		progress := &tasks.Progress{Code: tasks.ProgressInput, Detail: detail}
+		return &api.StreamEvent{Type: api.StreamNotice, Text: tasks.ProgressText + detail, Progress: progress}
+	}
+	notices := []*api.StreamEvent{sending("1"), sending("2"), {Type: api.StreamNotice, Text: "other"}, sending("3"), sending("")}
+
 	for _, c := range []struct {
 		name, before, want string
 		env                cmdutil.Env
@@ -26,8 +32,8 @@ func TestProgressIsOneLineOnATerminal(t *testing.T) {
 		c.env.Stdout, c.env.Stderr, c.env.Getenv = &screen, &screen, func(string) string { return "" }
 		f := &follower{Sender: &Sender{Env: &c.env, Out: follow.NewStreams(&c.env)}, labels: label.NewWorkers(&api.Submitted{})}
 		f.Out.WriterOf(follow.Stderr).WriteString(c.before)
-		for _, text := range []string{tasks.ProgressText + "1", tasks.ProgressText + "2", "other", tasks.ProgressText + "3", tasks.ProgressText} {
-			f.event(t.Context(), &api.StreamEvent{Type: api.StreamNotice, Text: text})
+		for _, e := range notices {
+			f.event(t.Context(), e)
 		}
 		if f.Out.Flush(); screen.String() != c.want {
 			t.Errorf("%s: the output is %q, want %q", c.name, screen.String(), c.want)
