@@ -161,7 +161,7 @@ func (c *checkpointer) copyRunning(ctx context.Context, wantsQuiet bool) error {
 	case now.openFile() != "":
 		return &beingWrittenError{now.openFile()}
 	case wantsQuiet && !now.isQuiet():
-		return &beingWrittenError{c.files.paths[0]}
+		return &beingWrittenError{}
 	}
 	return c.copy(ctx, now, false)
 }

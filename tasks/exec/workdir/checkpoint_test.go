@@ -67,9 +67,9 @@ func (p *savingProgram) wantSaved(want string) {
 func large(beginning string) string { return beginning + strings.Repeat(" ", 1<<20) }
 
 func TestCopyThatChangesWhileItIsReadIsDropped(t *testing.T) {
-	for name, c := range map[string]struct{ path, changed string }{
-		"file":                    {"state/a", "state/a"},
-		"new file in a directory": {"state", "state/0"},
+	for name, c := range map[string]struct{ path, changed, advice string }{
+		"file":                    {"state/a", "state/a", "write a new file"},
+		"new file in a directory": {"state", "state/0", "save less often"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runSaving(t, &checkpointtest.Saver{}, tasks.Task{}, c.path, func(p *savingProgram) {
@@ -86,8 +86,8 @@ func TestCopyThatChangesWhileItIsReadIsDropped(t *testing.T) {
 				p.wantSaved("state/a=good")
 				p.wantSaved("state/a=good")
 
-				if problems := p.saver.Problems(); len(problems) != 1 || !strings.Contains(problems[0], "rename") {
-					t.Errorf("the problems are %q, want one with the advice to rename", problems)
+				if problems := p.saver.Problems(); len(problems) != 1 || !strings.Contains(problems[0], c.advice) {
+					t.Errorf("the problems are %q, want one with the advice %q", problems, c.advice)
 				}
 			})
 		})

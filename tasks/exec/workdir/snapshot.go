@@ -50,9 +50,14 @@ func outermost(paths []string) (outer []string) {
 }
 
 // beingWrittenError says that the program was writing a file, so that a copy would not be whole.
-type beingWrittenError struct{ name string }
+type beingWrittenError struct {
+	name string // empty: each file was whole, but not all were of one moment
+}
 
 func (e *beingWrittenError) Error() string {
+	if e.name == "" {
+		return "its files change whenever they are read; save less often, or write one file and rename it"
+	}
 	return fmt.Sprintf("%.200q is being written whenever it is read; write a new file beside the checkpoint, and rename it", e.name)
 }
 
@@ -314,7 +319,7 @@ func (c checkpointFiles) pack(ctx context.Context, to io.Writer, s snapshot) err
 			return err
 		}
 		if !after.equal(s) {
-			return &beingWrittenError{c.paths[0]}
+			return &beingWrittenError{}
 		}
 	}
 	return w.Close()
