@@ -181,3 +181,21 @@ func TestAttemptThatLeftOnlyItsCheckpointIsListedAsLost(t *testing.T) {
 		}
 	})
 }
+
+func TestRunningAttemptKeepsItsStartAfterRestartOfMaster(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		id := p.detach("-on n2")
+		r := p.next("")
+		began := time.Now()
+
+		time.Sleep(time.Minute)
+		p.Kill(submitter)
+		p.restartSubmitter()
+		time.Sleep(time.Minute)
+
+		if got := p.status(id).StartedAt; got == nil || got.Sub(began).Abs() > time.Second {
+			t.Errorf("status has the start %v, want %v", got, began)
+		}
+		r.exit <- 0
+	})
+}

@@ -277,7 +277,7 @@ func (w *Worker) Reattach(l *wire.Link, held []wire.Held) {
 func (w *Worker) resumeLocked(a *attempt, l *wire.Link, h wire.Held) {
 	a.link = l
 	a.stopExpiry()
-	a.preparation.sendLocked(l) // before any output
+	a.sendAgeLocked(l) // before any output
 	a.out.Load().resume(l, h.Received, h.Taken)
 	a.checkpoints.sendProblemLocked()
 	a.checkpoints.sendLocked()

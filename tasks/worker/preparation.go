@@ -62,9 +62,19 @@ func (p *preparation) report(step string) {
 	}
 }
 
-// sendLocked sends the current step to the master, if the runner has reported any. p may be nil.
+// sendAgeLocked tells a master, which may have restarted, since when a prepares or runs.
+func (a *attempt) sendAgeLocked(l *wire.Link) {
+	switch {
+	case a.preparation != nil:
+		a.preparation.sendLocked(l)
+	case a.phase == wire.Running && !a.began.IsZero():
+		l.SendPreparing(a.key, wire.Preparation{Age: time.Since(a.began)})
+	}
+}
+
+// sendLocked sends the current step to the master, if the runner has reported any.
 func (p *preparation) sendLocked(l *wire.Link) {
-	if p != nil && !p.since.IsZero() {
+	if !p.since.IsZero() {
 		l.SendPreparing(p.a.key, wire.Preparation{Step: p.step, Age: time.Since(p.since)})
 	}
 }
