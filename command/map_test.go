@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdtest"
@@ -32,6 +33,18 @@ func TestBarKeepsUnfinishedLines(t *testing.T) {
 	if got := con.Err.String(); !strings.Contains(got, "no end\n\r") {
 		t.Errorf("the terminal gets %q; want the bar below the output", got)
 	}
+}
+
+// The bubble fails if the goroutine of a list remains.
+func TestMapThatFailsEarlyClosesItsLists(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		missing := filepath.Join(t.TempDir(), "missing")
+		con := cmdtest.NewConsole("")
+		if status := Run(&con.Env, []string{"map", "-in", missing, "echo", ":::", "a"}); status != 125 {
+			t.Errorf("status = %d, want 125: %s", status, con.Err.String())
+		}
+	})
 }
 
 func TestMapKeepsOrderOfManyInputs(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/lists"
@@ -34,6 +35,9 @@ type inputTable struct {
 	padded bool           // the message about short rows without a header was printed
 
 	command []replacement.Word // the operands, or the line of -shell
+
+	// claimed says that inputs or closeUnread closes the lists. They may run in different goroutines.
+	claimed atomic.Bool
 }
 
 // newTable opens the sources, and reads what must be known before the first task. After an error the caller
@@ -138,6 +142,9 @@ func (t *inputTable) splitColumns(l *valueList, value string) []string {
 
 // inputs yields the inputs, one after the other; an error is the last.
 func (t *inputTable) inputs(yield func(replacement.Input, error) bool) {
+	if wasClosed := t.claimed.Swap(true); wasClosed {
+		return
+	}
 	defer t.close()
 
 	var in, full replacement.Input // full has an empty value for each cell that a short row lacks
@@ -232,6 +239,13 @@ func (t *inputTable) combine(groups [][]*valueList, row [][]string, yield func([
 	}
 }
 
+// closeUnread closes the lists, unless inputs has begun to read them.
+func (t *inputTable) closeUnread() {
+	if isRead := t.claimed.Swap(true); !isRead {
+		t.close()
+	}
+}
+
 func (t *inputTable) close() {
 	for _, l := range t.lists {
 		l.close()
@@ -320,16 +334,14 @@ func (o *mapOptions) checkShape() error {
 }
 
 // openSources opens the sources of inputs. After that the names and numbers of the columns are known, and
-// word can be called.
+// word can be called. The caller ends with o.table.closeUnread, even after an error.
 func (o *mapOptions) openSources(stdin io.Reader, note func(string)) (err error) {
 	if o.table, err = newTable(o, stdin, note); err != nil {
-		o.table.close()
 		return err
 	}
 
 	o.table.command = lists.Map(o.commandTexts(), o.parseWord)
 	if err := o.checkColumns(note); err != nil {
-		o.table.close()
 		return err
 	}
 	o.warnOfInputAsCode(note)

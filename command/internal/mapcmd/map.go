@@ -19,7 +19,9 @@ func runMap(e *cmdutil.Env, o *mapOptions, _ []string) (int, error) {
 		p.Note("inputs are read from this terminal, one a line, until ^D; on the command line they come after :::")
 	}
 
-	if err := o.openSources(e.Stdin, p.Note); err != nil {
+	err := o.openSources(e.Stdin, p.Note)
+	defer o.table.closeUnread()
+	if err != nil {
 		return 0, err
 	}
 
