@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -132,6 +133,10 @@ func (w *world) checkDeaths(t *task) (sum figures) {
 			continue
 		}
 
+		if w.hasRivalThatSlept(old) {
+			continue
+		}
+
 		cost := max(0, old.progress-next.resumed)
 		allowed := time.Duration(0)
 		if old.died {
@@ -146,6 +151,15 @@ func (w *world) checkDeaths(t *task) (sum figures) {
 		}
 	}
 	return sum
+}
+
+// hasRivalThatSlept reports whether another attempt ran beside p on a host that slept. The clock of a simulated agent
+// goes on during a sleep, so the copies of that attempt claim more running time than they have, and may win.
+func (w *world) hasRivalThatSlept(p *program) bool {
+	return slices.ContainsFunc(p.task.programs, func(rival *program) bool {
+		ranBeside := rival != p && rival.began < p.ended && p.began < rival.ended
+		return ranBeside && w.plan.awake(rival.host.number, rival.began, rival.ended) < rival.ended-rival.began
+	})
 }
 
 // wasSavable reports whether only the fault that ended p disturbed its last copies.
