@@ -73,7 +73,7 @@ func (c *Class) Mismatch(w *Worker) tasks.Mismatch {
 // Explain returns the reasons why workers do not match c, each with the number of workers.
 func (s *Scheduler) Explain(c *Class) string {
 	var asked []query.Node
-	lacking := map[tasks.Mismatch]int{}
+	lacking := map[tasks.Mismatch][]string{}
 	n := 0
 
 	for _, w := range s.workers {
@@ -82,7 +82,7 @@ func (s *Scheduler) Explain(c *Class) string {
 		}
 		n++
 		if why := cmp.Or(c.abilityMismatch(w), c.sizeMismatch(w)); why.Found() {
-			lacking[why]++
+			lacking[why] = append(lacking[why], w.Info.Name)
 		} else {
 			w.node.Free = w.free()
 			asked = append(asked, w.node)
@@ -94,8 +94,8 @@ func (s *Scheduler) Explain(c *Class) string {
 	}
 
 	var parts []string
-	for why, k := range lacking {
-		parts = append(parts, fmt.Sprintf("%d %s", k, wording.Predicate(why, k)))
+	for why, names := range lacking {
+		parts = append(parts, wording.Counted(why, names))
 	}
 	sort.Strings(parts)
 

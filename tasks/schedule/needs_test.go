@@ -41,7 +41,7 @@ func TestNeedThatNoWorkerMeetsIsExplained(t *testing.T) {
 	b := newTable(1, 1, 1) // w2 is too old
 	b.give(0, tasks.Resources{tasks.GPU: 1, tasks.Memory: 4e9, tasks.Beside: 0})
 	b.give(1, tasks.Resources{tasks.Memory: 4e9, tasks.Beside: 0})
-	const old = "1 is too old for -need, -slots 0, -slots all and {%}"
+	const old = "1 is too old for -need, -slots 0, -slots all and {%} (w2)"
 	for want, change := range map[string]func(*Task, *tasks.Submission){
 		"1 has less than gpu=2, " + old + ", 1 is without gpu": need("gpu=2"),
 		old + ", 2 have less than memory=8.0GB":                need("memory=8GB"),

@@ -1,7 +1,10 @@
 package wording
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/scagent/scagent/tasks"
 )
@@ -20,6 +23,23 @@ func Predicate(m tasks.Mismatch, workers int) string {
 		return tasks.Plural(workers, "has ", "have ") + has
 	}
 	return tasks.Plural(workers, "is ", "are ") + condition(m)
+}
+
+// maxNamedWorkers bounds the names in the text of Counted.
+const maxNamedWorkers = 5
+
+// Counted says how many workers have a mismatch. It names those that need an upgrade.
+func Counted(m tasks.Mismatch, workers []string) string {
+	text := fmt.Sprintf("%d %s", len(workers), Predicate(m, len(workers)))
+	if m.Code != tasks.MismatchTooOld {
+		return text
+	}
+
+	names := slices.Sorted(slices.Values(workers))
+	if len(names) > maxNamedWorkers {
+		names = append(names[:maxNamedWorkers], "…")
+	}
+	return text + " (" + strings.Join(names, ", ") + ")"
 }
 
 // possession returns the words after "the worker has", or "" if the mismatch is a condition.
