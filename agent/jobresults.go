@@ -12,8 +12,8 @@ import (
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/agent/internal/jobs"
-	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
 )

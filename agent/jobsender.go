@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/agent/internal/jobs"
-	"github.com/scagent/scagent/internal/omit"
-	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 )
 

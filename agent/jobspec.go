@@ -11,8 +11,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/internal/omit"
-	"github.com/scagent/scagent/internal/transfer"
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 )
 

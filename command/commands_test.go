@@ -6,7 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 func TestEveryCommandHasHelp(t *testing.T) {

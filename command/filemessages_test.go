@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/test/harness/apitest"
 )

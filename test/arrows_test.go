@@ -4,6 +4,7 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -90,8 +91,8 @@ func TestArrows(t *testing.T) {
 			if imp == onlyMembership && dir != "membership" && dir != "membership/internal/guard" {
 				t.Errorf("%s imports %s: only membership and its guard do", rel, imp)
 			}
-			if strings.HasPrefix(imp, registryLibrary) && !strings.HasPrefix(dir, "internal/image") {
-				t.Errorf("%s imports %s: only internal/image does, so that embedded agents do not link it", rel, imp)
+			if strings.HasPrefix(imp, registryLibrary) && !strings.HasPrefix(dir, "agent/files/image") {
+				t.Errorf("%s imports %s: only agent/files/image does, so that embedded agents do not link it", rel, imp)
 			}
 			if strings.HasPrefix(imp, validatingLibrary) {
 				t.Errorf("%s imports %s: only tests do, so that no program links it", rel, imp)
@@ -119,6 +120,20 @@ func TestArrows(t *testing.T) {
 	}
 }
 
+func TestTopLevelHasOnlyItsDirectories(t *testing.T) {
+	allowed := []string{"agent", "command", "docs", "membership", "tasks", "test"}
+
+	for _, pattern := range []string{"*/*.go", "*/*/*.go"} {
+		files, _ := fs.Glob(os.DirFS(".."), pattern) // the patterns are valid
+		for _, file := range files {
+			dir, _, _ := strings.Cut(file, "/")
+			if !slices.Contains(allowed, dir) && dir[0] != '.' {
+				t.Errorf("%s is in a new top-level directory; want it below one of %v", file, allowed)
+			}
+		}
+	}
+}
+
 // TestClientLinksNoAgent checks what a program links that imports only agent/client. The parser of expr is
 // linked, because the promised method BenchRequest.Check compiles a query.
 func TestClientLinksNoAgent(t *testing.T) {
@@ -133,7 +148,7 @@ func TestClientLinksNoAgent(t *testing.T) {
 }
 
 func TestAgentLinksNoRegistryLibrary(t *testing.T) {
-	checkLinks(t, "agent", []string{module + "internal/image"}, "only programs that import agent/images link the library for registries")
+	checkLinks(t, "agent", []string{module + "agent/files/image"}, "only programs that import agent/images link the library for registries")
 }
 
 // checkLinks fails the test if a package imports a forbidden one, directly or through other packages of the module.

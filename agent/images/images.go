@@ -8,7 +8,7 @@ import (
 	"context"
 
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/internal/image"
+	"github.com/scagent/scagent/agent/files/image"
 	"github.com/scagent/scagent/tasks"
 )
 

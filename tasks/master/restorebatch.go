@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master/internal/record"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // restoredBlock is a block in the journal.

@@ -1,8 +1,8 @@
 package schedule
 
 import (
-	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // This file gives the scheduler's reasons as sentences for people. Code that branches on a reason uses its fields.

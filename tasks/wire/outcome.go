@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // VacatedText is the text of an outcome with tasks.FaultStopped whose worker keeps running, but was taken out of use.

@@ -3,8 +3,8 @@ package schema
 import (
 	"cmp"
 
-	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // A job consists of its first run and its retries. The routes about runs and tasks describe one run, unless the query has

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 
-	"github.com/scagent/scagent/internal/oldtext"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // Agents up to release 4 give some facts only in sentences. This file fills the fields for them, so that callers read

@@ -18,9 +18,9 @@ import (
 	"github.com/scagent/scagent/command/internal/agentcmd"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // DoctorCommand is "scagent doctor".

@@ -6,7 +6,7 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // ForceLeaveCommand is "scagent force-leave".

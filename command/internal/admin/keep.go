@@ -13,7 +13,7 @@ import (
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // KeepCommand is "scagent keep".

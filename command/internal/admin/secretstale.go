@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // staleCheckTimeout limits how long secret waits for an agent.

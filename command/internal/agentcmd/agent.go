@@ -24,14 +24,14 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/doctor"
+	"github.com/scagent/scagent/agent/files/image"
 	"github.com/scagent/scagent/agent/hook"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/internal/image"
-	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks/observe/logs"
 	"github.com/scagent/scagent/tasks/policy"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // AgentCommand is "scagent agent".

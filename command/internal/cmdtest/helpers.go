@@ -19,10 +19,10 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/command/internal/cmdflag"
-	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/test/harness/apitest"
 )
 

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // Env is the environment of a command: its streams, its variables and its terminal.

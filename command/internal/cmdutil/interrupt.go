@@ -10,8 +10,8 @@ import (
 
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // ErrInterrupted is the cause of a context that a signal has cancelled.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/schema"
-	"github.com/scagent/scagent/internal/oldtext"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // During an upgrade, a command is newer than the agent that it calls. An agent rejects each field, parameter and route

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/internal/label"
 )
 
 func TestSpoolUsesTemporaryFile(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // noticeWithoutWarning returns the notice of a task without its last part, if warnOfReplaced writes that.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 )

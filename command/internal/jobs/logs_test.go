@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/internal/label"
 )
 
 // If the agent was restarted after the task ended, only the result has the output.

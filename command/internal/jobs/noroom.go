@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/backoff"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // roomPauses separate the requests of explainNoRoom.

@@ -9,9 +9,9 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/internal/oldtext"
-	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // IsActiveSchedule reports whether a run is a schedule that was not cancelled.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/submit"
-	"github.com/scagent/scagent/internal/transfer"
 )
 
 // Command is "scagent map".

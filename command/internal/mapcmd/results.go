@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // writeFiles writes the files of an input's task. Those of -out without replacement strings get a directory.

@@ -8,7 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/outcome"
 	"github.com/scagent/scagent/command/internal/render"
-	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // noteCanceller records that a client has cancelled t, unless the agent has done so.

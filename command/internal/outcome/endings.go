@@ -5,8 +5,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/cmdutil"
-	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // Endings collects the ends of the tasks of a target, for the last messages and the exit status.

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/scagent/scagent/command/internal/lists"
-	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // Table is rows of cells. The first row is the header.

@@ -15,12 +15,12 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/lists"
 	"github.com/scagent/scagent/command/internal/mapcmd"
 	"github.com/scagent/scagent/command/internal/submit"
-	"github.com/scagent/scagent/internal/printable"
-	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/jobs"
-	"github.com/scagent/scagent/internal/omit"
-	"github.com/scagent/scagent/internal/transfer"
 )
 
 // sendsDirs reports whether the options of the job may decide which files the retry sends.

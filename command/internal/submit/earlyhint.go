@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/shellwords"
-	"github.com/scagent/scagent/internal/printable"
-	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // The hints of hint.go follow the failure of a task. Nobody watches a job of -at or -every fail, so its hints come with

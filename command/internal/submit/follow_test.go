@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/follow"
-	"github.com/scagent/scagent/internal/label"
 	"github.com/scagent/scagent/tasks"
 )
 

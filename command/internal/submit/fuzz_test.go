@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/text"
 	"github.com/scagent/scagent/test/harness/bounds"

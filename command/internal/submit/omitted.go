@@ -1,8 +1,8 @@
 package submit
 
 import (
-	"github.com/scagent/scagent/internal/omit"
-	"github.com/scagent/scagent/internal/transfer"
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/transfer"
 )
 
 // filter returns the filter for -exclude and -gitignore.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/scagent/scagent/internal/omit"
+	"github.com/scagent/scagent/agent/files/omit"
 )
 
 // PatternQuoter makes a pattern that matches only the text itself.

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/shellwords"
-	"github.com/scagent/scagent/internal/printable"
-	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // setupHint returns advice if a setup has failed for lack of a local file that its line names; else it is empty.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/internal/transfer"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdtest"
-	"github.com/scagent/scagent/internal/transfer"
 	"github.com/scagent/scagent/tasks"
 )
 

@@ -3,9 +3,9 @@ package record
 import (
 	"cmp"
 
-	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 )
 
 // Attempt is written before an attempt is sent, and again before its grant is.

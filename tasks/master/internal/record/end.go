@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scagent/scagent/internal/oldtext"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/syntax/oldtext"
 	"github.com/scagent/scagent/tasks/wire"
 )
 

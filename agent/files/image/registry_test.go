@@ -21,7 +21,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/registry"
 
-	"github.com/scagent/scagent/internal/image"
+	"github.com/scagent/scagent/agent/files/image"
 	"github.com/scagent/scagent/tasks"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/internal/label"
-	"github.com/scagent/scagent/internal/printable"
+	"github.com/scagent/scagent/agent/files/label"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 	"github.com/scagent/scagent/test/harness/bounds"
 )
 

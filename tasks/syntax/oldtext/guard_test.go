@@ -94,7 +94,7 @@ func isGuarded(name string) bool {
 }
 
 func TestNoOtherCodeParsesSentences(t *testing.T) {
-	root := os.DirFS("../..")
+	root := os.DirFS("../../..")
 	check := func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || !isGuarded(name) {
 			return err
@@ -112,7 +112,7 @@ func TestNoOtherCodeParsesSentences(t *testing.T) {
 		return nil
 	}
 
-	for _, dir := range []string{"agent", "command", "internal", "membership", "tasks"} {
+	for _, dir := range []string{"agent", "command", "membership", "tasks"} {
 		if err := fs.WalkDir(root, dir, check); err != nil {
 			t.Fatal(err)
 		}

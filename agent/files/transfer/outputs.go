@@ -18,9 +18,9 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/client"
-	"github.com/scagent/scagent/internal/printable"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
+	"github.com/scagent/scagent/tasks/syntax/printable"
 )
 
 // Source is the agent from which the files of tasks come.

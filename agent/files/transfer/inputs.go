@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scagent/scagent/internal/omit"
+	"github.com/scagent/scagent/agent/files/omit"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/tree"
 )

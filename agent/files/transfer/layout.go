@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
-	"github.com/scagent/scagent/internal/label"
+	"github.com/scagent/scagent/agent/files/label"
 	"github.com/scagent/scagent/tasks"
 )
 
