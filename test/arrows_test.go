@@ -72,7 +72,7 @@ var rules = []struct {
 	{in: "command/internal/cmdutil", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/outcome", no: commandPackages, because: "a shared package knows no command"},
 	{in: "command/internal/follow", no: commandPackages, because: "a shared package knows no command"},
-	{in: "internal", no: []string{module + "command", module + "agent!"}, because: "the command line and the Go API share these packages"},
+	{in: "agent/files", no: []string{module + "command", module + "agent!"}, because: "the command line and the Go API share these packages"},
 }
 
 // TestArrows checks the directions of imports that docs/internals/architecture.md shows.
