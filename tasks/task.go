@@ -18,6 +18,8 @@ const (
 	Git      Kind = "git"      // a command inside a checked-out repository
 	Function Kind = "function" // a Go function that is registered on the worker
 	JS       Kind = "js"       // the source of a JavaScript function
+	Python   Kind = "python"   // a function in a Python file, see Callee
+	Node     Kind = "node"     // a function that a module for Node.js exports, see Callee
 )
 
 // Platform is the system and processor of this program.
@@ -67,7 +69,8 @@ type Task struct {
 	Pre  [][]string `json:"pre,omitempty"`  // commands before Argv
 	Post [][]string `json:"post,omitempty"` // commands after Argv
 
-	Source string `json:"source,omitempty"` // the JavaScript function
+	Source string  `json:"source,omitempty"` // the JavaScript function
+	Callee *Callee `json:"callee,omitempty"` // the function for Python or Node.js
 
 	Env   map[string]string `json:"env,omitempty"` // added to the clean environment
 	Dir   string            `json:"dir,omitempty"` // an existing directory on the worker to run in
