@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"os/signal"
 	"reflect"
 	"runtime/debug"
 	"slices"
@@ -49,6 +50,7 @@ const (
 
 // runAgent runs an agent in the foreground.
 func runAgent(e *cmdutil.Env, args []string) (int, error) {
+	args, isChild := cutChildFlag(args)
 	o, err := ParseAgent(args, e.Getenv)
 	if err != nil {
 		return 0, cmdutil.UsageError{Err: err}
@@ -56,6 +58,13 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 
 	signals, stop := e.Signals(true)
 	defer stop()
+	if isChild {
+		// A line of the log must not kill the agent while it stops after the death of its parent.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+
+		signals, stop = terminateAtEOF(e.Stdin, signals)
+		defer stop()
+	}
 
 	output := newLossy(e.Stderr) // the agent must not wait for a reader of its log
 	defer output.close()
@@ -68,6 +77,7 @@ func runAgent(e *cmdutil.Env, args []string) (int, error) {
 		logger:      logger,
 		filter:      filter,
 		options:     o,
+		isChild:     isChild,
 		terminal:    e.HangsUp != nil && e.HangsUp(),
 		readOptions: func() (*Options, error) { return ParseAgent(args, e.Getenv) },
 		manager: newServiceManager(e.Getenv, func(err error) {
@@ -112,6 +122,7 @@ type agentProcess struct {
 	options     *Options
 	readOptions func() (*Options, error)
 
+	isChild  bool            // see childFlag
 	terminal bool            // the process has a terminal, so SIGHUP means that it was closed
 	manager  *serviceManager // nil: the agent is not a service
 }
@@ -124,6 +135,9 @@ func (p *agentProcess) run(signals <-chan os.Signal) (again bool, err error) {
 		return false, err
 	}
 	cfg.ResolveImage = image.Resolve
+	if p.isChild {
+		configureChild(&cfg)
+	}
 
 	for _, warning := range policy.Warnings(&cfg.Policy) {
 		p.log().Warn("agent: policy: " + warning)
@@ -169,6 +183,9 @@ func (p *agentProcess) isReload(s os.Signal) bool { return s == syscall.SIGHUP &
 func (p *agentProcess) serve(signals <-chan os.Signal) error {
 	info := p.agent.Info()
 	fmt.Fprintln(p.env.Stderr, formatUp(&info, p.options.Bind))
+	if p.isChild {
+		json.NewEncoder(p.env.Stdout).Encode(info) // a parent that cannot read it has closed the input too
+	}
 	stopNotifying := p.startNotifying()
 
 	alone := time.After(aloneAfter)
