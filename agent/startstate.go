@@ -69,7 +69,7 @@ func (a *Agent) openHistory(context.Context) (err error) {
 	first := history.Event{Node: a.id.ID, Boot: a.id.Boot}
 	if a.cfg.has(membership.RoleWorker) {
 		first.Slots = a.cfg.Slots
-		for _, k := range []tasks.Kind{tasks.Command, tasks.File, tasks.Function, tasks.Git, tasks.JS} {
+		for _, k := range []tasks.Kind{tasks.Command, tasks.File, tasks.Function, tasks.Git, tasks.JS, tasks.Node, tasks.Python} {
 			if a.cfg.Policy.Allows(k) {
 				first.Kinds = append(first.Kinds, k)
 			}

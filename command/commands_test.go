@@ -73,7 +73,7 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		{"join", 2, "scagent join: want at least one address (see: scagent join -h)\n"},
 		{"data {", 2, "scagent data: \"{\": want KEY=VALUE, JSON or @FILE (see: scagent data -h)\n"},
 		{"help targest", 2, "scagent help: no help on \"targest\"; did you mean targets? (see: scagent help -h)\n"},
-		{"submit", 125, "scagent submit: there is nothing to run; want a command, -shell, -file, -git, -js, -func or -task (see: scagent submit -h)\n"},
+		{"submit", 125, "scagent submit: there is nothing to run; want a command, -shell, -file, -git, -py, -node, -js, -func or -task (see: scagent submit -h)\n"},
 		{"submit -xyzzy df", 125, "scagent submit: unknown flag -xyzzy; if it is not an option of scagent, write -- before it (see: scagent submit -h)\n"},
 		{"agent -on-event a", 2, "scagent agent: -on-event is \"a\"; there is no =; want NAME=COMMAND, such as workerAvailable=./script (see: scagent agent -h)\n"},
 		{"agent -on-event a*=b", 2, "scagent agent: -on-event is \"a*=b\"; not the name of an event: \"a*\"; * stands for a whole part, and ** for one or more at the end, as in build.* and build.** (see: scagent agent -h)\n"},

@@ -68,7 +68,7 @@ func (t *Task) checkCheckpoint() error {
 	switch {
 	case c == nil:
 		return nil
-	case t.Kind == Function || t.Kind == JS:
+	case t.Kind.ReturnsValue():
 		return bad("checkpoint means nothing for a %s, only for command, file, git; leave it out", t.Kind)
 	case t.Dir != "":
 		return bad("a task with a checkpoint runs in its work directory; leave out dir")

@@ -21,7 +21,7 @@ func (t *Task) Line() string { return t.line(QuoteWord) }
 // quotes. The arguments of a function follow its name or source.
 func (t *Task) TypedLine() string {
 	line := t.line(quoteTyped)
-	if t.Kind != Function && t.Kind != JS {
+	if !t.Kind.ReturnsValue() {
 		return line
 	}
 
@@ -51,6 +51,8 @@ func (t *Task) line(quote func(string) string) string {
 		return Line(QuoteWord(repository(t.URL)) + ": " + t.commandLine(quote))
 	case JS:
 		return Line(t.Source)
+	case Python, Node:
+		return Line(t.calleeName())
 	case File:
 		words := []string{t.Name}
 		for _, a := range t.Args {

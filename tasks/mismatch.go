@@ -12,11 +12,12 @@ const (
 	MismatchDraining    MismatchCode = "draining"    // it accepts no new tasks
 	MismatchUndescribed MismatchCode = "undescribed" // its document has not arrived
 	MismatchTooOld      MismatchCode = "too_old"     // its version lacks the options or the fact in Needs
+	MismatchUntrusted   MismatchCode = "untrusted"   // it has only a worker token, see Target.Trusted
 
 	MismatchKind        MismatchCode = "kind"        // it lacks the kind in Needs
 	MismatchPlatform    MismatchCode = "platform"    // it runs no shipped programs for the platform in Needs
 	MismatchFunction    MismatchCode = "function"    // it lacks the function in Needs
-	MismatchInterpreter MismatchCode = "interpreter" // it lacks the interpreter in Needs
+	MismatchInterpreter MismatchCode = "interpreter" // it lacks the interpreter in Needs; Has may list its versions
 
 	MismatchNoSetups      MismatchCode = "no_setups"      // it runs no setups
 	MismatchNoImages      MismatchCode = "no_images"      // it runs no images; Detail may say why

@@ -243,11 +243,25 @@ func (r *Result) value() ([]byte, error) {
 // message.
 const ValueFile = "value"
 
-// ValueContent returns the content of the output ValueFile. It returns nil if the value is in o.Value, or
+// ValueName returns the name of the output with a large value, which is the last output. Python and Node tasks have files of
+// their own, which may include one named ValueFile.
+func (k Kind) ValueName() string {
+	if k.HasCallee() {
+		return ".scagent-value"
+	}
+	return ValueFile
+}
+
+// ValueContent returns the content of the output k.ValueName. It returns nil if the value is in o.Value, or
 // if there is no value.
 func (o *Outcome) ValueContent(k Kind) *Content {
-	if k != Function || len(o.Outputs) != 1 || o.Outputs[0].Name != ValueFile {
+	if !k.ReturnsValue() || len(o.Value) > 0 || len(o.Outputs) == 0 {
 		return nil
 	}
-	return &o.Outputs[0].Content
+
+	last := &o.Outputs[len(o.Outputs)-1]
+	if last.Name != k.ValueName() {
+		return nil
+	}
+	return &last.Content
 }

@@ -9,7 +9,7 @@ import (
 const NoWorkerLeftText = "; no other worker is left)"
 
 // Setup prepares the directory in which a task starts. A worker runs it once, and shows the result to
-// each task as a copy of its own. Commands, files and repositories can have one.
+// each task as a copy of its own. Each kind that runs programs can have one.
 type Setup struct {
 	// Line is a line for the shell, such as "npm ci".
 	Line string
@@ -60,13 +60,13 @@ func (t *Task) checkEnvironment() error {
 		return nil
 	}
 
-	if t.Kind == Function || t.Kind == JS {
-		return bad("setup and image mean nothing for a %s, only for command, file, git; leave them out", t.Kind)
+	if !t.Kind.RunsPrograms() {
+		return bad("setup and image mean nothing for a %s, only for command, file, git, python, node; leave them out", t.Kind)
 	}
 	if t.Dir != "" {
 		return bad("a task with a setup or an image runs in its work directory; leave out dir")
 	}
-	if t.Setup != nil && t.Setup.WithoutCommit && t.Kind != Git {
+	if t.Setup != nil && t.Setup.WithoutCommit && t.URL == "" {
 		return bad("setup_without_commit means nothing for a %s, only for git; leave it out", t.Kind)
 	}
 

@@ -16,6 +16,10 @@ type Target struct {
 	Prefer  string   `json:"prefer,omitempty"`  // an expression: prefers workers for which it is true, or a larger number
 	Except  []string `json:"except,omitempty"`  // excludes these workers, by name or id
 	Force   bool     `json:"force,omitempty"`   // with On: also workers that are set unavailable
+
+	// Trusted excludes workers that have only a worker token, or a certificate with the same rights. The master judges
+	// a worker by the certificate of its link. In a pool without a secret, all workers are trusted.
+	Trusted bool `json:"trusted,omitempty"`
 }
 
 // Any is the target of one worker, the first that has room.

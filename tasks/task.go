@@ -22,6 +22,21 @@ const (
 	Node     Kind = "node"     // a function that a module for Node.js exports, see Callee
 )
 
+// HasCallee reports whether a task of the kind calls a function in an interpreter that stays warm, see Callee.
+func (k Kind) HasCallee() bool { return k == Python || k == Node }
+
+// RunsPrograms reports whether a task of the kind runs a program of the worker, in a work directory.
+func (k Kind) RunsPrograms() bool {
+	switch k {
+	case Command, File, Git, Python, Node:
+		return true
+	}
+	return false
+}
+
+// ReturnsValue reports whether a task of the kind calls a function, which has arguments and a result.
+func (k Kind) ReturnsValue() bool { return k == Function || k == JS || k.HasCallee() }
+
 // Platform is the system and processor of this program.
 const Platform = runtime.GOOS + "/" + runtime.GOARCH
 
@@ -47,9 +62,9 @@ type Task struct {
 	Argv  []string `json:"argv,omitempty"`  // program and arguments
 	Shell string   `json:"shell,omitempty"` // a line for the worker's shell, instead of Argv; see SetShell
 
-	// Name is the name of the function or of the file.
+	// Name is the name of the function or of the file. For Node, an empty name means the default export.
 	Name string `json:"name,omitempty"`
-	// Args are the arguments: any JSON for function and js, JSON strings for file.
+	// Args are the arguments: any JSON for a function, JSON strings for file.
 	Args []json.RawMessage `json:"args,omitempty"`
 	// Packed are the arguments of a function in msgpack, instead of Args. Calls
 	// from Go programs set it.

@@ -62,9 +62,9 @@ func (t *Task) Runnable() error {
 }
 
 func (t *Task) checkKind() error {
-	const kinds = "want one of command, file, git, function, js"
+	const kinds = "want one of command, file, git, function, js, python, node"
 	switch t.Kind {
-	case Command, File, Git, Function, JS:
+	case Command, File, Git, Function, JS, Python, Node:
 		return nil
 	case "":
 		return bad("task.kind is missing; " + kinds)
@@ -86,19 +86,20 @@ func (t *Task) checkFields() error {
 	}{
 		{len(t.Argv) > 0, "command, git", false, "argv"},
 		{t.Shell != "", "command, git", false, "shell"},
-		{t.Name != "", "file, function", false, "name"},
-		{len(t.Args) > 0, "file, function, js", false, "args"},
+		{t.Name != "", "file, function, python, node", false, "name"},
+		{len(t.Args) > 0, "file, function, js, python, node", false, "args"},
 		{t.Ship != "", "function", false, "ship"},
 		{len(t.Packed) > 0, "function", false, "packed"},
 		{t.Content != nil && (t.Kind != Function || t.Content.Blob == ""), "file", true, "content_base64 or blob"}, // two fields in the API
-		{t.Interpreter != "", "file", false, "interpreter"},
-		{t.URL != "", "git", true, "url"},
-		{t.Ref != "", "git", false, "ref"},
+		{t.Interpreter != "", "file, python, node", false, "interpreter"},
+		{t.URL != "" && !t.Kind.HasCallee(), "git", true, "url"}, // optional with a callee
+		{t.Ref != "", "git, python, node", false, "ref"},
 		{len(t.Pre) > 0, "git", false, "pre"},
 		{len(t.Post) > 0, "git", false, "post"},
-		{t.NoSubmodules, "git", false, "no_submodules"},
-		{len(t.JobInputs) > 0, "command, file, git", false, "job_inputs"},
+		{t.NoSubmodules, "git, python, node", false, "no_submodules"},
+		{len(t.JobInputs) > 0, "command, file, git, python, node", false, "job_inputs"},
 		{t.Source != "", "js", true, "source"},
+		{t.Callee != nil, "python, node", false, "callee"},
 	}
 
 	for _, f := range fields {
@@ -143,6 +144,10 @@ func (t *Task) checkValues() error {
 		}
 		if t.Ship != "" && (len(t.Inputs) != 1 || t.Inputs[0].Blob == "") {
 			return bad("task.ship needs one input, the blob of the program")
+		}
+	case Python, Node:
+		if err := t.checkCallee(); err != nil {
+			return err
 		}
 	}
 

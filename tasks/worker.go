@@ -24,6 +24,7 @@ type Worker struct {
 	Kinds        []Kind
 	Functions    []string
 	Interpreters []string
+	Pythons      []string  // the versions of Python in its PATH, such as "3.12"; empty: not known
 	Ships        string    // the Platform of the programs that it runs, see Task.Ship; empty: none
 	Resources    Resources // nil for a worker that does not know them
 

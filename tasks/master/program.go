@@ -19,6 +19,8 @@ func programOf(t *tasks.Task) string {
 		return programIn(t.Argv)
 	case tasks.Git:
 		return t.URL
+	case tasks.Python, tasks.Node:
+		return t.Line()
 	case tasks.JS:
 		line, _, _ := strings.Cut(strings.TrimSpace(t.Source), "\n")
 		return line[:min(len(line), 40)]

@@ -5,7 +5,7 @@
 // is limited. An unknown key is an error. An empty list is like a missing one, see Warnings.
 //
 //	{
-//	  "kinds": ["command", "js"],        kinds of tasks; default: all
+//	  "kinds": ["command", "js"],        kinds of tasks; default: all. "command" includes python and node
 //	  "run_as": "builder",               user as whom tasks run
 //	  "images": "require",               allow (the default) or refuse tasks with an image, or require
 //	                                     one: then no program of a task runs outside an image
@@ -161,6 +161,9 @@ func Parse(b []byte) (Policy, error) {
 // Validate returns an error for the first invalid setting.
 func (p *Policy) Validate() error {
 	for _, k := range p.Kinds {
+		if k.HasCallee() {
+			return fmt.Errorf("kinds: %s can run any program, and so is a part of command; write command", k)
+		}
 		if !slices.Contains([]tasks.Kind{tasks.Command, tasks.File, tasks.Git, tasks.JS, tasks.Function}, k) {
 			return fmt.Errorf("kinds: %.40q is not a kind; want command, file, git, js or function", k)
 		}
@@ -213,8 +216,14 @@ func (p *Policy) Validate() error {
 	return p.validateImages()
 }
 
-// Allows reports whether the worker runs tasks of the kind.
-func (p *Policy) Allows(k tasks.Kind) bool { return len(p.Kinds) == 0 || slices.Contains(p.Kinds, k) }
+// Allows reports whether the worker runs tasks of the kind. A function in Python or Node.js can do all that a command
+// can, so one entry stands for the three kinds.
+func (p *Policy) Allows(k tasks.Kind) bool {
+	if k.HasCallee() {
+		k = tasks.Command
+	}
+	return len(p.Kinds) == 0 || slices.Contains(p.Kinds, k)
+}
 
 // Check returns a *Refusal if this worker does not run the task. It does not block. If it returns
 // nil, the caller must call CheckDir too before the task runs.
@@ -224,6 +233,9 @@ func (p *Policy) Check(t *tasks.Task) error {
 	}
 	if t.Ship != "" && !p.Allows(tasks.File) {
 		return &Refusal{KindNotAllowed, "this worker runs no tasks of kind file, and so no shipped programs"}
+	}
+	if t.Kind.HasCallee() && t.URL != "" && !p.Allows(tasks.Git) {
+		return &Refusal{KindNotAllowed, "this worker runs no tasks of kind git, and so no functions in a repository"}
 	}
 	if err := p.checkImage(t); err != nil {
 		return err

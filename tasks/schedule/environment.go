@@ -76,7 +76,7 @@ func (c *Class) HasEnvironment() bool { return c.key.setup || c.key.platforms !=
 // runsPrograms reports whether the tasks of c start processes.
 func (c *Class) runsPrograms() bool {
 	k := &c.key
-	return k.kind == tasks.Command || k.kind == tasks.File || k.kind == tasks.Git || k.ship != ""
+	return k.kind.RunsPrograms() || k.ship != ""
 }
 
 // environmentMismatch returns the reason why w cannot run tasks with the setup, the image and the checkpoint of c,

@@ -65,6 +65,7 @@ var testTask = tasks.Task{
 		{Platform: "linux/arm64", Env: []string{"A=1"}, Layers: []tasks.Content{{Blob: strings.Repeat("e", 64), Size: 9}}},
 	}},
 	Checkpoint: &tasks.Checkpoint{Paths: []string{"state", "logs"}, Every: time.Minute, From: []tasks.CheckpointCopy{testCopy}},
+	Callee:     &tasks.Callee{File: "fit.py", Version: "3.12", OwnInputs: []string{"a"}, OwnEnv: []string{"N"}},
 }
 
 // earlierTask is testTask with the fields that protocol version 1 had.
@@ -80,6 +81,7 @@ func earlierTask() *tasks.Task {
 	t.RunName = ""
 	t.Setup, t.Image = nil, nil
 	t.Checkpoint = nil
+	t.Callee = nil
 	t.Inputs = slices.Clone(t.Inputs)
 	for i := range t.Inputs {
 		t.Inputs[i].ModTime = time.Time{}

@@ -80,6 +80,9 @@ func (h *Hub) check(conn net.Conn, peer *hello) error {
 	return nil
 }
 
+// PeerRights returns the rights that the node at the other end has proved.
+func (l *Link) PeerRights() Rights { return l.peer.rights }
+
 // Recheck calls Config.Check, which must be set, again for every link, and closes links that it rejects or for
 // which it grants other rights than before.
 func (h *Hub) Recheck() {

@@ -12,6 +12,7 @@ var fieldNeeds = [256]release.Need{
 	fieldImage:     {Release: release.Four, For: "an image"},
 
 	fieldCheckpoint: {Release: release.Five, For: "a checkpoint"},
+	fieldCallee:     {Release: release.Five, For: "a function in Python or Node.js"},
 }
 
 // SpecNeed returns the oldest release whose master can run a spec. It reads only the numbers of the fields. A spec that

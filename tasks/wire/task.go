@@ -49,6 +49,7 @@ const (
 	fieldSetup       = 25
 	fieldImage       = 26
 	fieldCheckpoint  = 27
+	fieldCallee      = 28
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -123,6 +124,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = setupField(b, t.Setup)
 	b = imageField(b, t.Image)
 	b = checkpointField(b, t.Checkpoint)
+	b = calleeField(b, t.Callee)
 
 	return appendOptionalFields(b, t)
 }
@@ -223,6 +225,8 @@ func Describe(spec []byte) (line, input string, environment *tasks.Environment) 
 			t.Setup = &tasks.Setup{Line: f.text()}
 		case fieldImage:
 			t.Image = &tasks.Image{Name: f.text(), Digest: f.text()}
+		case fieldCallee:
+			t.Callee = &tasks.Callee{File: f.text()}
 		}
 	}
 	return t.Line(), t.InputText, t.Environment()
@@ -286,6 +290,8 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Image = d.image()
 	case fieldCheckpoint:
 		t.Checkpoint = d.checkpoint()
+	case fieldCallee:
+		t.Callee = d.callee()
 	case fieldMetadata:
 		t.Metadata = d.env()
 	case fieldAlways:
@@ -446,7 +452,7 @@ func (d *decoder) restBytes() []byte { return slices.Clone(d.next(len(d.b))) }
 // kind reads the rest of the body as a kind. It allocates nothing for known kinds.
 func (d *decoder) kind() tasks.Kind {
 	b := d.next(len(d.b))
-	for _, k := range [...]tasks.Kind{tasks.Function, tasks.Command, tasks.File, tasks.Git, tasks.JS} {
+	for _, k := range [...]tasks.Kind{tasks.Function, tasks.Command, tasks.File, tasks.Git, tasks.JS, tasks.Python, tasks.Node} {
 		if string(b) == string(k) {
 			return k
 		}

@@ -121,7 +121,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	}
 
 	if len(o.Value) > tasks.MaxValueBytes {
-		w.fileValue(o)
+		w.fileValue(o, a.task.Kind)
 	}
 
 	o.StdoutBytes, o.StderrBytes = a.out.Load().totals()
@@ -209,19 +209,20 @@ func (w *Worker) interrupted(a *attempt, o *tasks.Outcome) {
 }
 
 // fileValue stores the value of a function as a file, since it is too large for a message.
-func (w *Worker) fileValue(o *tasks.Outcome) {
+func (w *Worker) fileValue(o *tasks.Outcome, kind tasks.Kind) {
 	c, err := w.cfg.Store(o.Value)
 	o.Value = nil
 	if err != nil {
 		*o = tasks.Outcome{
 			Code:     tasks.Internal,
 			Text:     fmt.Sprintf("the result cannot be kept: %v", err),
+			Outputs:  o.Outputs,
 			Started:  o.Started,
 			Finished: o.Finished,
 		}
 		return
 	}
-	o.Outputs = []tasks.OutputFile{{Name: tasks.ValueFile, Content: c}}
+	o.Outputs = append(o.Outputs, tasks.OutputFile{Name: kind.ValueName(), Content: c})
 }
 
 // encode returns the message for an outcome, and the files that it names by hash. If the

@@ -120,7 +120,7 @@ func (b *taskBody) task() (tasks.Task, error) {
 	if t.Content != nil && t.Kind == tasks.Function { // only Go programs set it, to packed arguments
 		return t, BadTask("task.content_base64 and task.blob are not for functions; leave them out")
 	}
-	t.FileValue = t.Kind == tasks.Function
+	t.FileValue = t.Kind == tasks.Function || t.Kind.HasCallee()
 
 	if t.Stdin, err = contentOf(b.StdinBase64, b.StdinBlob, "task.stdin_base64", "task.stdin_blob"); err != nil {
 		return t, err
@@ -210,6 +210,7 @@ type TaskSpec struct {
 	Pre           [][]string        `json:"pre,omitempty"`
 	Post          [][]string        `json:"post,omitempty"`
 	Source        string            `json:"source,omitempty"`
+	Callee        *tasks.Callee     `json:"callee,omitempty"`
 	Env           map[string]string `json:"env,omitempty"`
 	Dir           string            `json:"dir,omitempty"`
 	StdinBase64   *[]byte           `json:"stdin_base64,omitempty"` // absent: closed

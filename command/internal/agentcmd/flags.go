@@ -76,7 +76,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Text(&o.tlsCA, "tls-ca", "`FILE` with the authorities to trust, in place of the secret's (PEM)")
 	f.Text(&o.tlsCert, "tls-cert", "`FILE` with this node's certificate (PEM)")
 	f.Text(&o.tlsKey, "tls-key", "`FILE` with the key of that certificate (PEM)")
-	f.Words(&o.allow, "allow", "run only tasks of the kinds `KIND,…`: command, file, git, js, function", "command", "file", "git", "js", "function")
+	f.Words(&o.allow, "allow", "run only tasks of the kinds `KIND,…`: command (with -py and -node), file, git, js, function", "command", "file", "git", "js", "function")
 	f.Text(&o.runAs, "run-as", "run tasks as `USER` (default for root without a secret: nobody)")
 	f.Text(&o.policyFile, "policy", "`FILE` with the limits for tasks on this node, see: scagent help policy")
 	f.Text(&o.APIGroup, "api-group", "let the members of `GROUP` use the API's socket, and thus run tasks as this agent")

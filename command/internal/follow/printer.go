@@ -83,7 +83,7 @@ func NewLinePrinter(s *Streams, prefix, color bool) *LinePrinter {
 
 // returnedValue returns the result of a function as a line; nil for tasks of other kinds.
 func returnedValue(t *api.TaskStatus) []byte {
-	if t.State != tasks.StateDone || t.Kind != tasks.JS && t.Kind != tasks.Function {
+	if t.State != tasks.StateDone || !t.Kind.ReturnsValue() {
 		return nil
 	}
 	if len(t.Result) == 0 {

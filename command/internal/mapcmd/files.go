@@ -382,6 +382,10 @@ func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions
 		return fmt.Errorf("-in: %w", err)
 	}
 
+	if err := markOwnInputs(t, files); err != nil {
+		return fmt.Errorf("-in: %w", err)
+	}
+
 	t.Inputs = slices.Clip(t.Inputs)
 	if t.Tree != nil && (len(files) > transfer.MaxSeparateFiles || slices.ContainsFunc(files, transfer.NeedsTree)) { // a task has one tree
 		t.Inputs = nil
@@ -393,6 +397,33 @@ func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions
 		return fmt.Errorf("-in: %w", err)
 	}
 	return t.Validate()
+}
+
+// markOwnInputs notes the files that only this call of a function gets, so that they need no new process.
+func markOwnInputs(t *tasks.Task, files []transfer.InputFile) error {
+	if t.Callee == nil {
+		return nil
+	}
+
+	own := *t.Callee
+	for _, file := range files {
+		if file.Name != "." {
+			own.OwnInputs = append(own.OwnInputs, file.Name)
+			continue
+		}
+
+		// The entries of this directory lie between the shared files.
+		entries, err := os.ReadDir(file.Path)
+		if err != nil {
+			return err
+		}
+		for _, entry := range entries {
+			own.OwnInputs = append(own.OwnInputs, entry.Name())
+		}
+	}
+
+	t.Callee = &own
+	return nil
 }
 
 // resultPlaces returns the places of an input's results, except for results of patterns.

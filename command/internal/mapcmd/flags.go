@@ -63,9 +63,10 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	f.StartGroup("What to run, instead of a command")
 	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell; inputs in it are quoted")
 	o.GitFlags(f)
+	o.CalleeFlags(f)
 	f.Text(&o.JS, "js", "call the JavaScript function `SOURCE|@FILE`. An input that is JSON is passed as that value, any other input as a string. Whole numbers too large for JavaScript, such as 9007199254740993, are passed as strings too")
 	f.Text(&o.Function, "func", "call the Go function `NAME`. An input that is JSON is passed as that value, any other input as a string")
-	f.Bool(&o.asText, "text", "with -js or -func, pass all inputs as strings")
+	f.Bool(&o.asText, "text", "with -py, -node, -js or -func, pass all inputs as strings")
 
 	f.StartGroup("Inputs (default: the lines of standard input)")
 	f.List(&o.from, "a", "read inputs from `FILE` (repeatable; several files give all combinations, as after ::::)")
@@ -142,7 +143,7 @@ func (o *mapOptions) check(operands []string) (err error) {
 		o.colsep = tabs
 	}
 
-	if err := cmp.Or(o.checkTask(), o.CheckGit(), o.CheckStart(), o.checkInputs()); err != nil {
+	if err := cmp.Or(o.checkTask(), o.CheckCallee(), o.CheckGit(), o.CheckStart(), o.checkInputs()); err != nil {
 		return err
 	}
 	if o.colsep == nil { // else open does it
@@ -155,7 +156,7 @@ func (o *mapOptions) check(operands []string) (err error) {
 
 // checkTask checks that there is exactly one thing to run.
 func (o *mapOptions) checkTask() error {
-	kind, err := o.KindOf("-shell, -git, -js or -func", "shell", "git", "js", "func")
+	kind, err := o.KindOf("-shell, -git, -py, -node, -js or -func", "shell", "git", "py", "node", "js", "func")
 	switch {
 	case err != nil || kind == "" || kind == "-git":
 		return err

@@ -176,8 +176,8 @@ func TestArrayInputs(t *testing.T) {
 
 func TestMapUsageErrors(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
-		{"", "there is nothing to run; want a command, -shell, -git, -js or -func"},
-		{"::: a", "there is nothing to run; want a command, -shell, -git, -js or -func"},
+		{"", "there is nothing to run; want a command, -shell, -git, -py, -node, -js or -func"},
+		{"::: a", "there is nothing to run; want a command, -shell, -git, -py, -node, -js or -func"},
 		{"-all x", "-all is for submit; map gives each input to one worker"},
 		{"-detach -joblog l x", "-detach and -joblog exclude each other: the command prints only the id of the run"},
 		{"-all x", "-all is for submit; map gives each input to one worker"},
@@ -201,7 +201,7 @@ func TestMapUsageErrors(t *testing.T) {
 		{"-N2 -array 1-4 x", "-array and -N exclude each other"},
 		{"-N -1 x", "-N is -1; want 0 to 1000000"},
 		{"-I= x", `-I is ""; want the text that stands for the input, such as ,, or []`},
-		{"-text x", "-text goes with -js and -func only"},
+		{"-text x", "-text goes with -py, -node, -js and -func only"},
 		{"-dry-run -json x", "-dry-run and -json exclude each other"},
 		{"-func f {2} ::: 1", `argument 1, "{2}", is neither JSON nor a replacement string; write ::: before the inputs`},
 		{"-resume x", "-resume needs the -joblog of the earlier run"},
@@ -219,7 +219,7 @@ func TestMapUsageErrors(t *testing.T) {
 			t.Errorf("map %s: %v; want %s", c.args, err, c.want)
 		}
 	}
-	cmdtest.NewConsole("").Want(t, []string{"map"}, 125, "", "scagent map: there is nothing to run; want a command, -shell, -git, -js or -func (see: scagent map -h)\n")
+	cmdtest.NewConsole("").Want(t, []string{"map"}, 125, "", "scagent map: there is nothing to run; want a command, -shell, -git, -py, -node, -js or -func (see: scagent map -h)\n")
 }
 
 func TestShareOfSlotsLimitsTasks(t *testing.T) {

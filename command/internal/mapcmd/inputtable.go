@@ -306,7 +306,7 @@ func (o *mapOptions) appends() bool {
 	switch {
 	case o.takesNoInput():
 		return false
-	case o.JS+o.Function != "":
+	case o.CallsFunction():
 		return true
 	}
 	return o.array == nil && !o.each.passesInput(o.width())
@@ -327,8 +327,8 @@ func (o *mapOptions) checkShape() error {
 		return fmt.Errorf("-array and %s exclude each other", more[0])
 	case o.grouped && (o.perTask < 0 || o.perTask > master.MaxBatchLimit):
 		return fmt.Errorf("-N is %d; want 0 to %d", o.perTask, master.MaxBatchLimit)
-	case o.asText && o.JS == "" && o.Function == "":
-		return errors.New("-text goes with -js and -func only")
+	case o.asText && !o.CallsFunction():
+		return errors.New("-text goes with -py, -node, -js and -func only")
 	}
 	return nil
 }
@@ -346,7 +346,7 @@ func (o *mapOptions) openSources(stdin io.Reader, note func(string)) (err error)
 	}
 	o.warnOfInputAsCode(note)
 
-	if err := o.readRaw(); err != nil || o.JS+o.Function == "" {
+	if err := o.readRaw(); err != nil || !o.CallsFunction() {
 		return err
 	}
 	return o.checkArgs()

@@ -427,7 +427,7 @@ func (l *inputList) clean(content string) (string, error) {
 		l.noteOnce("spaces", fmt.Sprintf("line %d ends with a space, which is part of the input", l.line))
 	}
 
-	takesJSON := l.o.JS+l.o.Function != "" && !l.o.asText
+	takesJSON := l.o.CallsFunction() && !l.o.asText
 	keepsQuotes := takesJSON || l.o.noQuotes || l.o.colsep != nil
 	if field, ok := quoted(line); ok && !keepsQuotes {
 		if l.crlf || l.mark != text.None {

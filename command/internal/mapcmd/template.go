@@ -40,6 +40,8 @@ func newTemplate(o *mapOptions, common *tasks.Task) *taskTemplate {
 		operands = []string{t.Shell}
 	case t.Source != "":
 		p.name = "-js"
+	case t.Callee != nil:
+		p.name = o.CalleeFlag() + " " + tasks.QuoteWord(t.Line())
 	case t.Name != "":
 		p.name = "-func " + t.Name
 	}
@@ -118,6 +120,7 @@ func shellParts(line replacement.Word, in *replacement.Input) []tasks.ShellPart 
 
 // args returns the arguments of a function.
 func (p *taskTemplate) args(in *replacement.Input) []json.RawMessage {
+	isJavaScript := p.common.Kind == tasks.JS || p.common.Kind == tasks.Node
 	args := make([]json.RawMessage, 0, len(p.words))
 	for _, w := range p.words {
 		if !w.IsReplacement() {
@@ -127,7 +130,7 @@ func (p *taskTemplate) args(in *replacement.Input) []json.RawMessage {
 
 		for _, v := range w.Arguments(in) {
 			isValue := !p.asText && json.Valid([]byte(v))
-			if !isValue || p.common.Source != "" && !fitsJS(v) {
+			if !isValue || isJavaScript && !fitsJS(v) {
 				args = append(args, tasks.JSONWord(v))
 			} else {
 				args = append(args, json.RawMessage(v))

@@ -30,7 +30,7 @@ type CommandWords struct {
 // GetsEarlyHint reports whether the job is a command or a file that starts at a later time.
 func (o *Options) GetsEarlyHint() bool {
 	timed := o.at != "" || o.every != ""
-	return timed && o.JS == "" && o.Function == "" && o.git == ""
+	return timed && !o.CallsFunction() && o.git == ""
 }
 
 // sayEarlyHint prints the hint for a job of submit, if there is one.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -30,6 +31,7 @@ type Options struct {
 
 	// What to run: one of these, or a command, which is operands alone.
 	Shell, file, git, JS, Function, task string
+	python, node                         string
 	Operands                             []string
 
 	ref         string // git
@@ -102,7 +104,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.StartGroup("What to run, instead of a command")
 	f.Text(&o.Shell, "shell", "run `LINE` with the worker's shell")
 	f.Text(&o.file, "file", "send the file `PATH` and run it, by its #! line or its extension")
-	f.Text(&o.interpreter, "interpreter", "run the -file with `PROGRAM`")
+	o.CalleeFlags(f)
 	o.GitFlags(f)
 	f.Text(&o.JS, "js", "run a JavaScript function, `SOURCE|@FILE`; arguments are JSON")
 	f.Text(&o.Function, "func", "call the Go function `NAME`; arguments are JSON")
@@ -221,6 +223,10 @@ func (o *Options) HowFlags(f *cmdflag.Set) {
 // flags in an error.
 func (o *Options) KindOf(want string, flags ...string) (string, error) {
 	given := o.Flags.Given(flags...)
+	if o.HasCallee() && o.git != "" { // the repository only says where the function runs
+		given = slices.DeleteFunc(given, func(flag string) bool { return flag == "-git" })
+	}
+
 	switch {
 	case len(given) > 1:
 		return "", fmt.Errorf("%s exclude each other", strings.Join(given, " and "))
@@ -243,7 +249,7 @@ func (o *Options) valueOf(flag string) string {
 
 // checkKind checks that there is exactly one thing to run.
 func (o *Options) checkKind() error {
-	kind, err := o.KindOf("-shell, -file, -git, -js, -func or -task", "shell", "file", "git", "js", "func", "task")
+	kind, err := o.KindOf("-shell, -file, -git, -py, -node, -js, -func or -task", "shell", "file", "git", "py", "node", "js", "func", "task")
 	switch {
 	case err != nil:
 		return err
@@ -254,11 +260,11 @@ func (o *Options) checkKind() error {
 	if err := o.CheckGit(); err != nil {
 		return err
 	}
-	if o.interpreter != "" && o.file == "" {
-		return errors.New("-interpreter goes with -file only")
+	if err := o.CheckCallee(); err != nil {
+		return err
 	}
 
-	if o.JS != "" || o.Function != "" {
+	if o.CallsFunction() {
 		for i, a := range o.Operands {
 			if !json.Valid([]byte(a)) {
 				return fmt.Errorf("argument %d, %q, is not JSON; a string is written '\"…\"'", i+1, tasks.Shorten(a, 80))
@@ -318,12 +324,12 @@ func JoinLists(parts []string) (names []string) {
 // checkText rejects values that are not UTF-8 where text is required. Arguments, variables and
 // file names may have any bytes.
 func (o *Options) checkText() error {
-	for _, flag := range o.Flags.Given("js", "func", "git", "interpreter", "where", "prefer", "on", "except") {
+	for _, flag := range o.Flags.Given("js", "func", "py", "node", "git", "interpreter", "where", "prefer", "on", "except") {
 		if v := o.valueOf(flag); !utf8.ValidString(v) {
 			return fmt.Errorf("%s is %q; want UTF-8", flag, tasks.Shorten(v, 80))
 		}
 	}
-	if o.JS != "" || o.Function != "" {
+	if o.CallsFunction() {
 		for i, a := range o.Operands {
 			if !utf8.ValidString(a) {
 				return fmt.Errorf("argument %d, %q, is not UTF-8, as JSON is", i+1, tasks.Shorten(a, 80))

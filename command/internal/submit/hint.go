@@ -161,7 +161,7 @@ func (f *follower) sayHint(e *api.StreamEvent) {
 		typed = nil
 	}
 
-	namesLocalFiles := f.o.JS == "" && f.o.Function == "" && f.o.git == ""
+	namesLocalFiles := !f.o.CallsFunction() && f.o.git == ""
 	if !namesLocalFiles || ShellHint(f.o, e.Result) != "" { // run prints that one
 		return
 	}

@@ -131,7 +131,8 @@ func SplitPattern(pattern string) (dir, rest string) {
 // the shell has probably replaced a pattern by the names of several files, of which -in takes the first.
 // sure reports that the file is no program.
 func (o *Options) unquoted() (advice string, sure bool) {
-	if len(o.Inputs) == 0 || len(o.Operands) == 0 || o.file+o.git+o.JS+o.Function != "" {
+	isCommand := o.file == "" && o.git == "" && !o.CallsFunction()
+	if len(o.Inputs) == 0 || len(o.Operands) == 0 || !isCommand {
 		return "", false
 	}
 

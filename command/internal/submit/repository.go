@@ -32,7 +32,7 @@ func (o *Options) GitFlags(f *cmdflag.Set) {
 
 // CheckGit checks the combination of the flags of GitFlags.
 func (o *Options) CheckGit() error {
-	if o.git != "" && len(o.Operands) == 0 {
+	if o.git != "" && len(o.Operands) == 0 && !o.HasCallee() {
 		return errors.New("-git needs a command to run in the repository; write it after --")
 	}
 	if extra := o.Flags.Given("ref", "no-submodules", "pre", "post"); len(extra) > 0 && o.git == "" {
@@ -48,10 +48,8 @@ func (o *Options) setRepository(t *tasks.Task, note func(string)) error {
 		return fmt.Errorf("-git: %w", err)
 	}
 
-	t.Kind = tasks.Git
 	t.URL = repository
 	t.Ref = o.ref
-	t.Argv = o.Operands
 	t.NoSubmodules = o.noSubs
 	t.Pre = shellLines(o.pre)
 	t.Post = shellLines(o.post)
@@ -109,7 +107,7 @@ func warnOfChanges(dir string, note func(string)) {
 // that commit. If this host cannot read the repository, the ref stays, and note says so. A schedule keeps its ref too, because
 // its runs follow the branch. It is an error if the repository has no such ref.
 func (o *Options) PinCommit(t *tasks.Task, note func(string)) error {
-	if t.Kind != tasks.Git {
+	if t.URL == "" {
 		return nil
 	}
 

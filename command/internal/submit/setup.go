@@ -81,24 +81,37 @@ func (o *Options) packFiles(t *tasks.Task, p *transfer.Packer) (err error) {
 	if o.Setup.Inputs, err = o.Expand(o.Setup.Inputs, p.Note); err != nil {
 		return fmt.Errorf("-setup-in: %w", err)
 	}
+
+	code, err := o.placeCallee(t)
+	if err != nil {
+		return fmt.Errorf("%s: %w", o.CalleeFlag(), err)
+	}
+	if len(code) > 0 && o.Setup.Line != "" { // an edit of the function must not need a new setup
+		o.Setup.OwnInputs = true
+	}
 	if err := o.setSetup(t); err != nil {
 		return err
 	}
 
-	inputsGoTo := transfer.FilesOfTask(t)
+	shared := o.Inputs
+	o.Inputs = slices.Concat(shared, code)
+	ofTask := o.Inputs
 	switch {
 	case o.Flags.IsSet("setup-in") || len(o.Setup.Inputs) > 0:
 		if err := o.packInto(transfer.FilesOfSetup(t.Setup), o.Setup.Inputs, p); err != nil {
 			return fmt.Errorf("-setup-in: %w", err)
 		}
 	case o.Setup.OwnInputs: // the shared files move to the setup, through which the tasks get them
-		inputsGoTo = transfer.FilesOfSetup(t.Setup)
+		if err := o.packInto(transfer.FilesOfSetup(t.Setup), shared, p); err != nil {
+			return fmt.Errorf("-in: %w", err)
+		}
+		ofTask = code
 		for i, j := range o.JobInputs {
 			o.JobInputs[i].ForSetup = !j.Pattern.HasReplacement()
 		}
 	}
 
-	if err := o.packInto(inputsGoTo, o.Inputs, p); err != nil {
+	if err := o.Pack(t, ofTask, p); err != nil {
 		return fmt.Errorf("-in: %w", err)
 	}
 	return nil
@@ -121,7 +134,7 @@ func (o *Options) setSetup(t *tasks.Task) error {
 		return errSetupInAlone
 	}
 
-	if hasFiles && t.Kind == tasks.Git {
+	if hasFiles && t.URL != "" {
 		t.Setup.WithoutCommit = true
 	}
 	return nil

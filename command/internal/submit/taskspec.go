@@ -57,7 +57,11 @@ func (o *Options) SetProgram(t *tasks.Task, p *transfer.Packer) error {
 		if err := p.PackScript(o.file, t.Content); err != nil {
 			return fmt.Errorf("-file: %w", err)
 		}
+	case o.HasCallee():
+		return o.setCallee(t, p.Note)
 	case o.git != "":
+		t.Kind = tasks.Git
+		t.Argv = o.Operands
 		return o.setRepository(t, p.Note)
 	case o.JS != "":
 		source, err := readSource(o.JS)

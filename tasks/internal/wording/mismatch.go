@@ -52,6 +52,8 @@ func possession(m tasks.Mismatch) string {
 		return "fewer than " + m.Needs + " slots"
 	case tasks.MismatchPolicy:
 		return "a policy that forbids " + m.Needs
+	case tasks.MismatchUntrusted:
+		return "only a worker token"
 	case tasks.MismatchAmount:
 		return "less than " + m.Needs
 	}
@@ -81,6 +83,9 @@ func condition(m tasks.Mismatch) string {
 	case tasks.MismatchFunction:
 		return "without function " + strconv.Quote(m.Needs)
 	case tasks.MismatchInterpreter:
+		if m.Has != "" {
+			return "without interpreter " + m.Needs + inParentheses("only "+m.Has)
+		}
 		return "without interpreter " + m.Needs
 	case tasks.MismatchNoResource:
 		return "without " + m.Needs

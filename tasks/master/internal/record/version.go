@@ -33,6 +33,14 @@ func OptionsNeed(o *tasks.Options) release.Need {
 	return release.Need{}
 }
 
+// TargetNeed returns the oldest release that obeys the target.
+func TargetNeed(t *tasks.Target) release.Need {
+	if t.Trusted {
+		return release.Need{Release: release.Five, For: "trusted workers"}
+	}
+	return release.Need{}
+}
+
 // Need returns the oldest release that can run the tasks of the block.
 func (b *Block) Need() (need release.Need) {
 	for _, spec := range b.Specs {
@@ -43,7 +51,7 @@ func (b *Block) Need() (need release.Need) {
 
 // Need returns the oldest release that can run the run, apart from its blocks.
 func (rec *Run) Need() release.Need {
-	need := OptionsNeed(&rec.Options)
+	need := OptionsNeed(&rec.Options).Max(TargetNeed(&rec.Target))
 	if rec.Stored {
 		return need
 	}

@@ -1,0 +1,174 @@
+package submit
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/agent/files/omit"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/tasks"
+)
+
+// CalleeFlags defines -py, -node and -interpreter.
+func (o *Options) CalleeFlags(f *cmdflag.Set) {
+	f.Text(&o.python, "py", "call the Python function `FILE:FUNCTION` in a process that stays warm. FILE is sent; arguments and results are JSON, as for -js")
+	f.Text(&o.node, "node", "like -py, for the function `FILE[:EXPORT]` of a module for Node.js; without EXPORT, its default export")
+	f.Text(&o.interpreter, "interpreter", "run the file with `PROGRAM`")
+}
+
+// HasCallee reports whether -py or -node was given.
+func (o *Options) HasCallee() bool { return o.python != "" || o.node != "" }
+
+// CallsFunction reports whether the operands are the arguments of a function.
+func (o *Options) CallsFunction() bool { return o.JS != "" || o.Function != "" || o.HasCallee() }
+
+// CalleeFlag returns the one of -py and -node that was given.
+func (o *Options) CalleeFlag() string {
+	if o.python != "" {
+		return "-py"
+	}
+	return "-node"
+}
+
+// splitCallee returns the two parts of FILE[:FUNCTION]. A colon before a path, as that of a drive, belongs to FILE.
+func (o *Options) splitCallee() (file, function string) {
+	value := cmp.Or(o.python, o.node)
+	i := strings.LastIndexByte(value, ':')
+	if i < 0 || strings.ContainsAny(value[i:], `/\`) {
+		return value, ""
+	}
+	return value[:i], value[i+1:]
+}
+
+// notWithCallee are the flags that cannot work in a warm process, with the reasons.
+var notWithCallee = []struct{ flag, why string }{
+	{"dir", "the process has a work directory of its own; send files with -in"},
+	{"stdin", "the process serves many calls; pass an argument, or a file with -in"},
+	{"checkpoint", "the process serves many calls; run a command"},
+	{"pre", "the process serves many calls; use -setup"},
+	{"post", "the process serves many calls; run a command"},
+}
+
+// CheckCallee checks the flags of CalleeFlags, and rejects those that contradict them.
+func (o *Options) CheckCallee() error {
+	if !o.HasCallee() {
+		if o.interpreter != "" && o.file == "" {
+			return errors.New("-interpreter goes with -file, -py and -node only")
+		}
+		return nil
+	}
+
+	switch file, function := o.splitCallee(); {
+	case o.python != "" && (file == "" || function == ""):
+		return fmt.Errorf("-py is %q; want FILE:FUNCTION, such as fit.py:score", tasks.Shorten(o.python, 80))
+	case file == "":
+		return fmt.Errorf("-node is %q; want FILE or FILE:EXPORT, such as render.js:page", tasks.Shorten(o.node, 80))
+	}
+
+	for _, other := range notWithCallee {
+		if o.Flags.IsSet(other.flag) {
+			return fmt.Errorf("-%s and %s exclude each other: %s", other.flag, o.CalleeFlag(), other.why)
+		}
+	}
+	return nil
+}
+
+// setCallee makes t a call of the function of -py or -node. placeCallee decides later where its file is.
+func (o *Options) setCallee(t *tasks.Task, note func(string)) error {
+	if o.git != "" {
+		if err := o.setRepository(t, note); err != nil {
+			return err
+		}
+	}
+
+	t.Kind = tasks.Node
+	if o.python != "" {
+		t.Kind = tasks.Python
+	}
+
+	file, function := o.splitCallee()
+	t.Name = function
+	t.Args = rawArgs(o.Operands)
+	t.Interpreter = o.interpreter
+	t.Callee = &tasks.Callee{File: filepath.Base(file)}
+	if o.git != "" && filepath.IsLocal(file) { // its neighbours are in the repository
+		t.Callee.File = filepath.ToSlash(filepath.Clean(file))
+	}
+	return nil
+}
+
+// placeCallee finds the file of -py or -node among the files that the task gets anyway. If it is not there, placeCallee
+// returns it as a further input.
+func (o *Options) placeCallee(t *tasks.Task) ([]transfer.InputFile, error) {
+	if !o.HasCallee() {
+		return nil, nil
+	}
+
+	file, _ := o.splitCallee()
+	mayBeInRepository := o.git != "" && filepath.IsLocal(file)
+	switch st, err := os.Stat(file); {
+	case errors.Is(err, fs.ErrNotExist) && mayBeInRepository:
+		return nil, nil
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, fmt.Errorf("there is no file %q here; want the path of the file that defines the function", tasks.Shorten(file, 200))
+	case err != nil:
+		return nil, err
+	case !st.Mode().IsRegular():
+		return nil, fmt.Errorf("%s is not a regular file; want the file that defines the function", file)
+	}
+
+	for _, in := range o.SentFiles() {
+		below, isInside := pathBelow(in.Path, file)
+		if !isInside {
+			continue
+		}
+
+		t.Callee.File = path.Join(in.Name, below)
+		if !o.omits(in, below) {
+			return nil, nil
+		}
+	}
+
+	for _, in := range o.SentFiles() {
+		if in.Name == t.Callee.File {
+			return nil, fmt.Errorf("%s and %s both get the name %s; give one another with -in FILE:NAME", file, in.Path, in.Name)
+		}
+	}
+	return []transfer.InputFile{{Path: file, Name: t.Callee.File}}, nil
+}
+
+// pathBelow returns the slash-separated path from top to file, which is "." if both are the same.
+func pathBelow(top, file string) (below string, isInside bool) {
+	top, topErr := filepath.Abs(top)
+	file, fileErr := filepath.Abs(file)
+	if topErr != nil || fileErr != nil {
+		return "", false
+	}
+
+	below, err := filepath.Rel(top, file)
+	return filepath.ToSlash(below), err == nil && filepath.IsLocal(below)
+}
+
+// omits reports whether -exclude or -gitignore leaves out a file below a value of -in.
+func (o *Options) omits(in transfer.InputFile, below string) bool {
+	if below == "." {
+		return false
+	}
+
+	walk := o.filter().Open(omit.Dir{Path: in.Path, Name: in.Name})
+	name := ""
+	for part := range strings.SplitSeq(below, "/") {
+		name = path.Join(name, part)
+		if walk.Omits(name) {
+			return true
+		}
+	}
+	return false
+}
