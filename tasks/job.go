@@ -115,9 +115,10 @@ func (t Target) OneWorker() (Target, error) {
 		t.Where = "name in " + string(names)
 	}
 	return Target{
-		Where:  t.Where,
-		N:      1,
-		Prefer: t.Prefer,
-		Except: t.Except,
+		Where:   t.Where,
+		N:       1,
+		Prefer:  t.Prefer,
+		Except:  t.Except,
+		Trusted: t.Trusted,
 	}, nil
 }
