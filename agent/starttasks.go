@@ -129,6 +129,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.Logger = a.cfg.Logger
 	cfg.Slog = a.cfg.Slog
 	cfg.Runners = a.runners.ByKind
+	cfg.Idle = a.runners.Interpreters
 	cfg.User = nameOf(a.runAs)
 
 	// The policy of this host.

@@ -228,5 +228,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 			o = tasks.Outcome{Code: tasks.Panic, Text: fmt.Sprintf("panic: %v", r)}
 		}
 	}()
+
+	w.makeRoom(ctx, a, at)
 	return w.cfg.Runners[a.task.Kind].Run(ctx, at)
 }

@@ -16,6 +16,7 @@ func (w *Worker) SetAvailable(available bool) {
 	defer w.mu.Unlock()
 
 	w.unavailable = !available
+	w.limitIdleLocked()
 	w.rejectExcludedLocked()
 }
 
@@ -25,6 +26,7 @@ func (w *Worker) SetPaused(paused bool) {
 	defer w.mu.Unlock()
 
 	w.paused = paused
+	w.limitIdleLocked()
 	w.rejectExcludedLocked()
 }
 

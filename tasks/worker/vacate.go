@@ -23,6 +23,7 @@ func (w *Worker) Vacate(spare tasks.ID) (v Vacated) {
 	defer w.mu.Unlock()
 
 	w.vacated = true
+	w.limitIdleLocked()
 	w.forgetAnnouncedLocked("")
 	for _, a := range slices.Collect(w.queue.each) {
 		w.rejectQueuedLocked(a, tasks.Draining, wire.VacatedText)
@@ -50,6 +51,7 @@ func (w *Worker) Reopen() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.vacated = false
+	w.limitIdleLocked()
 }
 
 // rejectsAllLocked reports whether the worker accepts no attempts.

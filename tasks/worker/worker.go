@@ -27,12 +27,22 @@ type Runner interface {
 	Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome
 }
 
+// IdleProcesses are processes that runners keep for later attempts. They hold resources that the worker counts as free.
+type IdleProcesses interface {
+	// MakeRoom ends the processes that hold resources of an attempt, and waits for their exit. The others may keep
+	// freeMemoryBytes in all.
+	MakeRoom(ctx context.Context, a *tasks.Attempt, freeMemoryBytes int64)
+	// AllowIdle(false) ends them all, and no process is kept until AllowIdle(true). It must not block.
+	AllowIdle(allowed bool)
+}
+
 // Config configures a Worker. Start from DefaultConfig; New copies it.
 type Config struct {
 	Name    string // name of this node, for SCAGENT_NODE
 	User    string // the user that tasks run as, for the log
 	Slots   int    // attempts that run at once. Default: 1
 	Runners map[tasks.Kind]Runner
+	Idle    IdleProcesses // Default: none
 
 	// Check returns why this worker refuses a task, or nil. The text begins with a stable
 	// code, see package policy. Check must not block. CheckDir checks the task's directory when

@@ -18,6 +18,7 @@ import (
 	"github.com/scagent/scagent/tasks/runner/file"
 	"github.com/scagent/scagent/tasks/runner/function"
 	"github.com/scagent/scagent/tasks/runner/git"
+	"github.com/scagent/scagent/tasks/runner/interpreter"
 	"github.com/scagent/scagent/tasks/runner/shipped"
 	"github.com/scagent/scagent/tasks/worker"
 )
@@ -27,11 +28,12 @@ type Runners struct {
 	ByKind map[tasks.Kind]worker.Runner // the runners that the policy allows
 	Work   workdir.Config               // of the work directories
 
+	Interpreters *interpreter.Runner
 	Environments *environment.Cache
 	Images       *rootfs.Cache
 
 	supervisor *supervisor.Supervisor
-	processes  *children.Pool // of scripts and shipped programs
+	processes  *children.Pool // of scripts, interpreters and shipped programs
 	functions  *shipped.Runner
 	git        *git.Runner
 }
@@ -54,6 +56,7 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 	r.openCaches(cfg)
 	r.git = git.New(gitConfig(cfg, r.Work, r.Environments, secured))
 	r.functions = shipped.New(r.Work, r.processes, functions, cfg.Logger)
+	r.Interpreters = interpreter.New(r.Work, r.processes, r.git)
 
 	r.ByKind = map[tasks.Kind]worker.Runner{
 		tasks.Command:  command.New(r.Work),
@@ -61,6 +64,8 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 		tasks.Git:      r.git,
 		tasks.Function: r.functions,
 		tasks.JS:       r.scripts(),
+		tasks.Python:   r.Interpreters,
+		tasks.Node:     r.Interpreters,
 	}
 	if host, ok := cfg.Network.(programHost); ok {
 		r.ByKind[tasks.Command] = &hostRunner{host, r.Work}

@@ -2,6 +2,7 @@ package children
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -52,7 +53,7 @@ func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
 	case p.ctx.Err() != nil:
 		return closing
 	case errors.As(err, new(violation)):
-		return tasks.Outcome{Code: tasks.Panic, Text: tasks.OneLine("panic: "+g.Name+" answered with "+err.Error(), MaxTextBytes)}
+		return g.violated(err)
 	case process.Exhausted(c.err):
 		return process.Failure(ctx, c.err) // Busy
 	case c.err != nil:
@@ -66,6 +67,11 @@ func (p *Pool) Call(ctx context.Context, g *Program, call *Call) tasks.Outcome {
 		write(call.Attempt.Stderr, output)
 	}
 	return out
+}
+
+// violated returns the outcome of a call whose process has sent an invalid frame.
+func (g *Program) violated(err error) tasks.Outcome {
+	return tasks.Outcome{Code: tasks.Panic, Text: tasks.OneLine("panic: "+g.Name+" answered with "+err.Error(), MaxTextBytes)}
 }
 
 func (r *Result) outcome() tasks.Outcome {
@@ -121,7 +127,12 @@ func (c *proc) call(ctx context.Context, call *Call) (r *Result, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.await(call)
+
+	r, err = c.await(call)
+	if err == io.EOF && c.warm != nil {
+		<-c.exited // a named pipe ends before the exit, and a kill would hide the status
+	}
+	return r, err
 }
 
 // reusableAfter reports whether the process may be called again after a result, which is nil if the call had none.
@@ -143,6 +154,10 @@ func (c *proc) await(call *Call) (*Result, error) {
 			write(call.Stdout, body)
 		case kind == stderrFrame:
 			write(call.Attempt.Stderr, body)
+		case kind == usageFrame && c.warm != nil:
+			if _, err := binary.Decode(body, binary.BigEndian, c.warm.usage[:]); err != nil {
+				return nil, violation("an invalid frame: the usage is incomplete")
+			}
 		case kind == resultFrame:
 			return c.program.result(body)
 		default:
@@ -161,6 +176,11 @@ func (c *proc) watch(ctx context.Context, call *Call, sent, done <-chan struct{}
 		c.kill()
 		return
 	case <-ctx.Done():
+	}
+
+	if c.warm != nil {
+		c.stopBySignal(ctx, call)
+		return
 	}
 
 	reason := process.Reason(ctx)

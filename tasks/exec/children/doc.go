@@ -25,6 +25,12 @@
 // The agent does not trust the process. It checks the length of a frame before it allocates memory, accepts only the
 // results that a call can have, and kills a process that sends anything else.
 //
+// # Interpreters
+//
+// Python and Node.js run code that prints and reads as a command does, so their frames have pipes of their own, see Warm.
+// A stopped call ends such a process with the signals of a command. Idle ones may hold much memory or a GPU, so
+// their number is bounded, and Evict ends them on demand.
+//
 // # Speed
 //
 // A small call spends most of its time on waking threads. So one goroutine on each side sends, receives and runs it, and

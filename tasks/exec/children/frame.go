@@ -21,6 +21,7 @@ const (
 	stdoutFrame = 3 // of the process: output
 	stderrFrame = 4 // of the process: output
 	resultFrame = 5 // of the process: a Result, see Result.encode
+	usageFrame  = 6 // of an interpreter, before a result: a usage
 )
 
 const headBytes = 5

@@ -49,7 +49,8 @@ type Pool struct {
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup // one for each process
 
-	mu sync.Mutex // Close ends ctx under it, so that nothing starts afterwards
+	mu   sync.Mutex // Close ends ctx under it, so that nothing starts afterwards
+	warm warmSet
 }
 
 var errKill = &tasks.StopError{Reason: tasks.StopKill}
@@ -108,6 +109,11 @@ func (p *Pool) put(c *proc) {
 func (p *Pool) retire(c *proc) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
+	if c.warm != nil {
+		p.evictLocked(func(w *Warm) bool { return w == c.warm })
+		return
+	}
 
 	g := c.program
 	spare := g.Spare && len(g.idle) == 1 && c.ctx.Err() == nil

@@ -20,9 +20,11 @@ const maxOutputBytes = 32 << 10
 type proc struct {
 	// These fields are constant.
 	program *Program
-	ctx     context.Context // ends when the process is killed, or has exited
+	warm    *Warm              // nil: a Go program
+	killed  context.CancelFunc // closes Spec.Kill
+	ctx     context.Context    // ends when the process is killed, or has exited
 	cancel  context.CancelCauseFunc
-	in, out *os.File      // the agent's ends of its standard input and output
+	in, out *os.File      // the agent's ends of the pipes for frames
 	printed io.Writer     // see Program.Output
 	expiry  *time.Timer   // ends the process if it is idle then
 	exited  chan struct{} // closed when exit and err are set
@@ -48,16 +50,7 @@ func (p *Pool) startLocked(g *Program, a *tasks.Attempt) (*proc, error) {
 		return nil, err
 	}
 
-	c := &proc{
-		program: g,
-		in:      in,
-		out:     out,
-		answers: bufio.NewReader(out),
-		printed: io.Discard,
-		exited:  make(chan struct{}),
-	}
-	c.ctx, c.cancel = context.WithCancelCause(p.ctx)
-	c.expiry = time.AfterFunc(MaxIdle, func() { p.retire(c) })
+	c := newProc(g, in, out)
 	if g.Output != nil {
 		c.printed = g.Output(a)
 	}
@@ -65,23 +58,46 @@ func (p *Pool) startLocked(g *Program, a *tasks.Attempt) (*proc, error) {
 	spec := g.Spec
 	spec.Env = append([]string{}, spec.Env...) // windows takes nil for the agent's environment
 	spec.Dir = "/"
-	spec.Resident = true
 	spec.Stdin = theirIn
 	spec.Stdout = theirOut
 	spec.Stderr = c
 
+	p.runLocked(c, &spec, theirIn, theirOut)
+	return c, nil
+}
+
+func newProc(g *Program, in, out *os.File) *proc {
+	return &proc{
+		program: g,
+		in:      in,
+		out:     out,
+		answers: bufio.NewReader(out),
+		printed: io.Discard,
+		exited:  make(chan struct{}),
+	}
+}
+
+// runLocked runs the process in a goroutine. It closes the process's ends of the pipes after the exit.
+func (p *Pool) runLocked(c *proc, spec *process.Spec, theirs ...*os.File) {
+	killing, killed := context.WithCancel(p.ctx)
+	c.killed = killed
+	c.ctx, c.cancel = context.WithCancelCause(p.ctx)
+	c.expiry = time.AfterFunc(MaxIdle, func() { p.retire(c) })
+
+	spec.Resident = true
+	spec.Kill = killing.Done()
+
 	p.wg.Go(func() {
-		c.exit, c.err = process.Run(c.ctx, &spec)
+		c.exit, c.err = process.Run(c.ctx, spec)
 		c.kill()
 		p.retire(c)
-		closeAll(theirIn, theirOut)
+		closeAll(theirs...)
 
 		deadline := time.Now().Add(time.Second) // a descendant that was not found may still have the pipes
-		in.SetDeadline(deadline)
-		out.SetDeadline(deadline)
+		c.in.SetDeadline(deadline)
+		c.out.SetDeadline(deadline)
 		close(c.exited)
 	})
-	return c, nil
 }
 
 // closeAll closes files, which may be nil.
@@ -91,7 +107,10 @@ func closeAll(files ...*os.File) {
 	}
 }
 
-func (c *proc) kill() { c.cancel(errKill) }
+func (c *proc) kill() {
+	c.cancel(errKill)
+	c.killed()
+}
 
 // close ends a process that is no longer used.
 func (c *proc) close() {
@@ -106,6 +125,7 @@ func (c *proc) awaitReady() error {
 		defer time.AfterFunc(d, c.kill).Stop()
 	}
 
+	awaitOpened(c.ctx, c.out)
 	for {
 		line, err := c.answers.ReadSlice('\n')
 		if string(line) == readyLine {

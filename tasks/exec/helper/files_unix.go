@@ -4,6 +4,7 @@ package helper
 
 import (
 	"os"
+	"slices"
 	"strconv"
 
 	"golang.org/x/sys/unix"
@@ -19,6 +20,18 @@ func CloseInherited() {
 		unix.Close(fd)
 	}
 	inherited = nil
+}
+
+// WithFile returns a copy of syscall.ProcAttr.Files in which the new process has fd under the given number.
+func WithFile(files []uintptr, number int, fd uintptr) []uintptr {
+	const closed = ^uintptr(0)
+
+	files = slices.Clone(files)
+	for len(files) <= number {
+		files = append(files, closed)
+	}
+	files[number] = fd
+	return files
 }
 
 // withholdFiles prevents child processes from inheriting the files that this process was started

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/helper"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
@@ -23,6 +24,8 @@ type boxedProgram struct {
 	Path, Dir  string
 	Limits     Limits
 	BrandLimit uint64
+
+	ExtraFiles int // their number
 }
 
 // boxedError is an Error on its way from the helper process.
@@ -93,6 +96,7 @@ func (p *proc) launchBoxed(attr *syscall.ProcAttr) (pid int, err error) {
 	r.Program = encode(&boxedProgram{
 		Argv:       s.Argv,
 		Env:        s.Env,
+		ExtraFiles: len(s.ExtraFiles),
 		Path:       s.Path,
 		Dir:        cmp.Or(s.Dir, s.Box.Inside()),
 		Limits:     p.limits(),
@@ -216,12 +220,18 @@ func (b *boxedProgram) execute(path string) (int, error) {
 	if err := b.Limits.apply(0, brand{}); err != nil {
 		return 0, err
 	}
+
+	inheritExtraFiles(b.ExtraFiles)
 	return 0, syscall.Exec(path, b.Argv, b.Env)
 }
 
 // startChild starts the program as a child of process 1, which has no limits itself.
 func (b *boxedProgram) startChild(path string) (int, error) {
 	attr := &syscall.ProcAttr{Dir: b.Dir, Env: b.Env, Files: []uintptr{0, 1, 2}, Sys: &syscall.SysProcAttr{Setpgid: true}}
+	for _, fd := range inheritExtraFiles(b.ExtraFiles) {
+		attr.Files = helper.WithFile(attr.Files, int(fd), fd)
+	}
+
 	pid, err := startLimited(path, b.Argv, attr, &b.Limits, brand{})
 	if err != nil {
 		return 0, err

@@ -21,9 +21,10 @@ const orderFile = 3
 
 // limitedOrder is the program that the helper process executes, and its limits.
 type limitedOrder struct {
-	Path      string
-	Argv, Env []string
-	Limits    Limits
+	Path       string
+	Argv, Env  []string
+	Limits     Limits
+	ExtraFiles int // their number
 }
 
 // startByHelper starts a helper process that sets its own limits and then executes the program.
@@ -34,7 +35,9 @@ func startByHelper(path string, argv []string, attr *syscall.ProcAttr, l *Limits
 	if err != nil {
 		return 0, err
 	}
-	order, err := json.Marshal(limitedOrder{Path: path, Argv: argv, Env: attr.Env, Limits: *l})
+
+	extra := max(0, len(attr.Files)-FirstExtraFile)
+	order, err := json.Marshal(limitedOrder{Path: path, Argv: argv, Env: attr.Env, Limits: *l, ExtraFiles: extra})
 	if err != nil {
 		return 0, err
 	}
@@ -49,7 +52,7 @@ func startByHelper(path string, argv []string, attr *syscall.ProcAttr, l *Limits
 
 	own := *attr
 	own.Env = cmd.Env
-	own.Files = append(attr.Files[:orderFile:orderFile], theirs.Fd())
+	own.Files = helper.WithFile(attr.Files, orderFile, theirs.Fd())
 	pid, err = startPlain(cmd.Path, cmd.Args, &own)
 	theirs.Close()
 	if err != nil {
@@ -90,10 +93,22 @@ func executeOrder(socket io.Reader) error {
 	if err := json.NewDecoder(socket).Decode(&order); err != nil {
 		return err
 	}
+
+	inheritExtraFiles(order.ExtraFiles)
 	if err := order.Limits.apply(0, brand{}); err != nil {
 		return err
 	}
 	return syscall.Exec(order.Path, order.Argv, order.Env)
+}
+
+// inheritExtraFiles lets the program of a helper process inherit n extra files, and returns their descriptors.
+func inheritExtraFiles(n int) (extra []uintptr) {
+	for i := range n {
+		fd := uintptr(FirstExtraFile + i)
+		unix.FcntlInt(fd, unix.F_SETFD, 0) // after an error, the program reports the missing file
+		extra = append(extra, fd)
+	}
+	return extra
 }
 
 // notAllowed reports whether the agent may not set the limits of the program.

@@ -50,14 +50,19 @@ func (ex *Exit) Outcome(ctx context.Context) tasks.Outcome {
 
 	out.Fault = tasks.Blame(out.Code, true)
 	if ex.OutputCut {
-		if out.Code == tasks.OK {
-			// A reader of the output must not believe that it is complete.
-			out.Code = tasks.Failed
-			out.Fault = tasks.FaultTask
-		}
-		out.Text = strings.TrimPrefix(out.Text+"; it wrote more than this worker's limit, and the rest was dropped", "; ")
+		NoteCutOutput(&out)
 	}
 	return out
+}
+
+// NoteCutOutput changes the outcome of an attempt that has written more than Limits.Output.
+func NoteCutOutput(out *tasks.Outcome) {
+	if out.Code == tasks.OK {
+		// A reader of the output must not believe that it is complete.
+		out.Code = tasks.Failed
+		out.Fault = tasks.FaultTask
+	}
+	out.Text = strings.TrimPrefix(out.Text+"; it wrote more than this worker's limit, and the rest was dropped", "; ")
 }
 
 // Outcome returns the outcome of an attempt whose program could not be started.

@@ -21,6 +21,9 @@ const (
 // LimitedName is the name of the helper process that runs LimitedMain.
 const LimitedName = "limited"
 
+// FirstExtraFile is the descriptor of the first of Spec.ExtraFiles. Helper processes use the two before it.
+const FirstExtraFile = 5
+
 // Spec says what to run. Run does not change or keep it.
 type Spec struct {
 	// Argv is the program and its arguments. A program without a slash is looked
@@ -49,8 +52,12 @@ type Spec struct {
 	Stdout, Stderr io.Writer
 
 	// Resident marks a program that serves many calls. Its Stdout is an *os.File, which is treated like
-	// such a Stdin. Its memory is not sampled, so MaxRSS may be that of the agent.
+	// such a Stdin, and its Stderr may be one. Its memory is not sampled, so MaxRSS may be that of the agent.
 	Resident bool
+	// ExtraFiles are further open files of the program, from the descriptor FirstExtraFile on. Windows ignores them.
+	ExtraFiles []*os.File
+	// MeasuredAs returns the marks of the task that a resident program works for now, see Measure. nil: Marks.
+	MeasuredAs func() []string
 
 	// Marks are entries of Env that, taken together, only the processes of this task
 	// have. Without marks, processes that left the process group are found only if they

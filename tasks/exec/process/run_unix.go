@@ -183,7 +183,7 @@ func (p *proc) start(launch func(*syscall.ProcAttr) (pid int, err error)) error 
 	}
 	p.streams = streams
 
-	attr := &syscall.ProcAttr{Dir: p.s.Dir, Env: p.s.Env, Files: files[:]}
+	attr := &syscall.ProcAttr{Dir: p.s.Dir, Env: p.s.Env, Files: withExtraFiles(files[:], p.s.ExtraFiles)}
 	p.tracking = p.s.Nets.acquire()
 	ownSession := hasTerminal() || p.tracking.nets.guest.needsSession()
 	p.ex.Started = time.Now()

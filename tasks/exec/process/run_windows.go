@@ -33,6 +33,7 @@ func run(ctx context.Context, s *Spec) (Exit, error) {
 	cmd.Stderr = stderr
 	if s.Resident {
 		cmd.Stdout = s.Stdout
+		cmd.Stderr = s.Stderr
 	}
 
 	cmd.SysProcAttr.CreationFlags = windows.CREATE_NEW_PROCESS_GROUP | windows.CREATE_SUSPENDED

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/exec/helper"
 )
 
 const (
@@ -69,6 +71,14 @@ func openStreams(s *Spec) (_ *streams, files [3]uintptr, err error) {
 	return st, files, nil
 }
 
+// withExtraFiles returns the descriptors of a program, given its standard three.
+func withExtraFiles(files []uintptr, extra []*os.File) []uintptr {
+	for i, f := range extra {
+		files = helper.WithFile(files, FirstExtraFile+i, f.Fd())
+	}
+	return files
+}
+
 // giveToUser makes the program's user the owner of the pipes. On Linux only the owner can open a pipe again, as
 // /dev/stdout does.
 func (st *streams) giveToUser() {
@@ -103,7 +113,10 @@ func (st *streams) connect(files *[3]uintptr) (err error) {
 		}
 	}
 
-	if st.s.Stderr != nil {
+	switch f, isFile := st.s.Stderr.(*os.File); {
+	case isFile && st.s.Resident:
+		files[unix.Stderr] = f.Fd()
+	case st.s.Stderr != nil:
 		files[unix.Stderr], err = st.pipeOutput(&st.out[stderrStream], st.s.Stderr)
 	}
 	return err

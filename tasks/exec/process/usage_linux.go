@@ -29,6 +29,7 @@ var measured = struct {
 // measuredProgram has the means to find the processes of a program.
 type measuredProgram struct {
 	marks  []string
+	as     func() []string // Spec.MeasuredAs
 	pid    int
 	cgroup string // its path; empty: none
 	brand  brand
@@ -40,7 +41,7 @@ func (p *proc) beginMeasuring() {
 		return
 	}
 
-	m := measuredProgram{marks: p.s.Marks, pid: p.pid, brand: p.tracking.brand}
+	m := measuredProgram{marks: p.s.Marks, as: p.s.MeasuredAs, pid: p.pid, brand: p.tracking.brand}
 	if g := p.tracking.cgroup; g != nil {
 		m.cgroup = g.path
 	}
@@ -71,6 +72,10 @@ func readUsages() Usages {
 	for i, known := range findKnown(programs, table.pids) {
 		m := &programs[i]
 		key := keyOfMarks(m.marks)
+		if m.as != nil {
+			key = keyOfMarks(m.as())
+		}
+
 		sum := usages[key]
 		for pid := range table.withDescendants(slices.Concat(known, table.groups[m.pid])) {
 			sum.CPUTime += table.usage[pid].CPUTime

@@ -51,6 +51,9 @@ type Image struct {
 	Scratch string
 }
 
+// Tmp returns the directory of the host that programs see at /tmp.
+func (i *Image) Tmp() string { return i.Scratch + "/tmp" }
+
 // User is the user of a program, if the agent runs as root. For other agents only the name counts.
 type User struct {
 	Name     string

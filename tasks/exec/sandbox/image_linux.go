@@ -95,7 +95,7 @@ func (o *order) giveToUser(path string) error {
 
 // mountSystem mounts /tmp, /proc, /sys and /dev.
 func (o *order) mountSystem(root string) error {
-	tmp := o.Box.Image.Scratch + "/tmp"
+	tmp := o.Box.Image.Tmp()
 	if err := os.MkdirAll(tmp, fs.ModeSticky|0o777); err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ type Request struct {
 	User    *User  // nil: the agent's own
 	Home    string // the user's directory in /etc/passwd of an image
 
-	// Files are the standard three. Sys has the process group and the cgroup, and no Credential.
+	// Files are the standard three, and any from the number 5 on. Sys has the process group and the cgroup, and no Credential.
 	Files []uintptr
 	Sys   syscall.SysProcAttr
 
@@ -108,12 +108,12 @@ func startHelper(o *order, r *Request) (*helperProcess, error) {
 	isolate(&sys, o.Box.Image != nil)
 	attr := &syscall.ProcAttr{
 		Env:   []string{"GOMAXPROCS=1", "GOGC=off"}, // fewer threads, and none that start under the task's limits
-		Files: append(r.Files[:socketFile:socketFile], uintptr(pair[1])),
+		Files: helper.WithFile(r.Files, socketFile, uintptr(pair[1])),
 		Sys:   &sys,
 	}
 
 	if binary != nil {
-		attr.Files = append(attr.Files, binary.Fd())
+		attr.Files = helper.WithFile(attr.Files, binaryFile, binary.Fd())
 		cmd.Path = descriptorPath(binaryFile)
 	}
 

@@ -215,6 +215,10 @@ func shellParts(t *tasks.Task) ([]tasks.ShellPart, error) {
 // itself or was stopped, but not killed. If the program succeeded but outputs are missing or incomplete, the attempt
 // has failed. A program that failed keeps its own failure.
 func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
+	collectInto(ctx, a, out, d.Collect)
+}
+
+func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func(context.Context, *tasks.Attempt) (Collected, error)) {
 	if len(a.Task.AllOutputs()) == 0 {
 		return
 	}
@@ -232,7 +236,7 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 		return
 	}
 
-	got, err := d.Collect(ctx, a)
+	got, err := collect(ctx, a)
 	out.Outputs = got.Files
 	if out.Code != tasks.OK {
 		return

@@ -22,6 +22,9 @@
 // work directory shows the files of the setup below its own inputs, see View. TMPDIR is
 // then outside of the work directory.
 //
+// A process that serves many calls keeps one directory, see Resident. Each call adds its own inputs, and its files
+// are removed afterwards (baseline.go).
+//
 // RunAndCollect restores the checkpoint of a task (restore.go), and copies it while the program runs. A copy
 // counts only if no file has changed while it was read (snapshot.go), and if no writer was killed (checkpointend.go).
 //

@@ -90,30 +90,54 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	set("PYTHONUNBUFFERED", "1") // otherwise a python program that is stopped loses its last output
 
 	env = append(env, Marks(a)...)
-	set("SCAGENT_RUN_ID", a.Run.String())
+	setAttemptVariables(a, set)
 	set("SCAGENT_NODE", a.Node)
-	set("SCAGENT_INDEX", strconv.Itoa(a.Index))
-	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
-	set("SCAGENT_SLOT", strconv.Itoa(a.Slot))
 	set(workdirName, d.Shown())
 	if d.view != nil {
 		set(markName, d.Scratch())
 	}
+
+	for name, value := range a.Env {
+		set(name, value)
+	}
+
+	return appendTaskVariables(env, a.Task, slices.Sorted(maps.Keys(a.Task.Env)))
+}
+
+// CallEnv returns the entries of Env that differ between the calls of a resident process.
+func CallEnv(a *tasks.Attempt) ([]string, error) {
+	env := Marks(a)
+	setAttemptVariables(a, func(name, value string) {
+		if _, own := a.Task.Env[name]; !own {
+			env = append(env, name+"="+value)
+		}
+	})
+	return appendTaskVariables(env, a.Task, a.Task.Callee.OwnEnv)
+}
+
+// setAttemptVariables sets the variables that describe an attempt, except for its marks.
+func setAttemptVariables(a *tasks.Attempt, set func(name, value string)) {
+	set("SCAGENT_RUN_ID", a.Run.String())
+	set("SCAGENT_INDEX", strconv.Itoa(a.Index))
+	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
+	set("SCAGENT_SLOT", strconv.Itoa(a.Slot))
 
 	for _, key := range []string{tasks.TraceParent, tasks.TraceState} {
 		if value := a.Task.Metadata[key]; value != "" && !strings.ContainsRune(value, 0) {
 			set(strings.ToUpper(key), value)
 		}
 	}
-	for name, value := range a.Env {
-		set(name, value)
-	}
+}
 
-	for _, name := range slices.Sorted(maps.Keys(a.Task.Env)) {
+// appendTaskVariables appends the named variables of a task to env.
+func appendTaskVariables(env []string, t *tasks.Task, names []string) ([]string, error) {
+	for _, name := range names {
 		if strings.HasPrefix(name, ownPrefix) {
 			return nil, process.BadInput("env %s: names that begin with %s are set by scagent; choose another", name, ownPrefix)
 		}
-		env = append(env, name+"="+a.Task.Env[name])
+		if value, ok := t.Env[name]; ok {
+			env = append(env, name+"="+value)
+		}
 	}
 	return env, nil
 }

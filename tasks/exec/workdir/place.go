@@ -42,6 +42,10 @@ func (d *Dir) Place(ctx context.Context, a *tasks.Attempt) error {
 
 	u := tree.NewUnpacker(root)
 	u.Outside = true // a task can make such links too
+	if c := a.Task.Callee; c != nil {
+		u.Only = func(e *tree.Entry) bool { return IsOwnInput(c, e.Name) == d.ofCall }
+	}
+
 	var returning []string
 	u.Each = func(e *tree.Entry) {
 		if e.Mode.IsDir() {
@@ -278,7 +282,7 @@ func (d *Dir) write(root *os.Root, name string, mode fs.FileMode, from io.Reader
 	// MoveTo uses a path. In a directory of another user, that user may have replaced a
 	// part of the path, so that it leads to where the user must not write.
 	m, ok := from.(mover)
-	if !ok || d.user != nil {
+	if !ok || d.user != nil || d.ofCall {
 		return copyInput(root, name, mode, from)
 	}
 

@@ -31,10 +31,13 @@ type fingerprint struct {
 type placedInputs map[string]fingerprint
 
 // remembers reports whether the input called name may be in the tree of the task's outputs. Each input
-// of a setup may be an output of a later task.
+// of a setup or of a resident process may be an output of a later task.
 func (d *Dir) remembers(t *tasks.Task, name string) bool {
 	if d.view != nil && d.view.Keep {
 		return true
+	}
+	if t.Callee != nil && !d.ofCall {
+		return t.PackOutputs
 	}
 	return t.PackOutputs && slices.ContainsFunc(t.AllOutputs(), func(pattern string) bool { return tree.Matches(pattern, name) })
 }

@@ -38,6 +38,10 @@ func (c *underlay) copyFrom(dir string) error {
 		return err
 	}
 	defer from.Close()
+	return c.copyRoot(from)
+}
+
+func (c *underlay) copyRoot(from *os.Root) error {
 	defer awaitForks()
 
 	c.links = tree.Links{}

@@ -29,6 +29,7 @@ type Dir struct {
 
 	placed placedInputs // by Place
 	view   *view        // of RunIn, or nil
+	ofCall bool         // it receives the own inputs of a call, while a process runs in it; see Resident
 
 	spare        *spare // nil: the directory was made for this attempt
 	hasElsewhere bool   // Elsewhere was called

@@ -14,7 +14,7 @@ import (
 
 // runInEnvironment runs an attempt in its copy of an environment that begins with the clone. started reports
 // whether the environment was ready, so that a command of the task may have run.
-func (r *Runner) runInEnvironment(ctx context.Context, a *tasks.Attempt, url string) (out tasks.Outcome, started bool) {
+func (r *Runner) runInEnvironment(ctx context.Context, a *tasks.Attempt, url string, do inClone) (out tasks.Outcome, started bool) {
 	if r.cfg.Cache == nil {
 		return tasks.Outcome{Code: tasks.Refused, Fault: tasks.FaultStart, Text: "this worker runs no task with a setup or an image"}, false
 	}
@@ -26,7 +26,7 @@ func (r *Runner) runInEnvironment(ctx context.Context, a *tasks.Attempt, url str
 
 	out = r.cfg.Cache.RunFrom(ctx, a, r.source(a.Task, url, commit), func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		started = true
-		return r.newJob(ctx, a, d).commands(s)
+		return do(d, s)
 	})
 	return out, started
 }

@@ -58,6 +58,17 @@ func New(cfg Config) *Runner {
 
 // Run runs the attempt and returns when none of its processes runs any more.
 func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	return r.Enter(ctx, a, func(d *workdir.Dir, s *process.Spec) tasks.Outcome { return r.newJob(ctx, a, d).commands(s) })
+}
+
+// inClone is called in the work tree of an attempt.
+type inClone = func(*workdir.Dir, *process.Spec) tasks.Outcome
+
+// IsCommit reports whether a ref always names the same commit.
+func IsCommit(ref string) bool { return fullID(ref) }
+
+// Enter is workdir.Run in a clone of the task's repository.
+func (r *Runner) Enter(ctx context.Context, a *tasks.Attempt, do inClone) tasks.Outcome {
 	url, err := r.check(a.Task)
 	if err != nil {
 		return process.Failure(ctx, err)
@@ -65,7 +76,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 
 	needsEnvironment := a.Task.Setup != nil || a.Task.Image != nil
 	if needsEnvironment || r.sharesClone(a) {
-		out, started := r.runInEnvironment(ctx, a, url)
+		out, started := r.runInEnvironment(ctx, a, url, do)
 		if started || needsEnvironment || ctx.Err() != nil {
 			return out
 		}
@@ -75,11 +86,11 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 			a.Preparing("")
 		}
 	}
-	return r.runInOwnClone(ctx, a, url)
+	return r.runInOwnClone(ctx, a, url, do)
 }
 
 // runInOwnClone runs an attempt in a clone that is made for it.
-func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string) tasks.Outcome {
+func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string, do inClone) tasks.Outcome {
 	t := a.Task
 	at := *a
 	if t.Dir == "" { // the inputs go into the work tree, and the outputs come from there
@@ -93,7 +104,7 @@ func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string
 	}
 
 	return workdir.Run(ctx, &r.cfg.Config, &at, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
-		out, err := r.newJob(ctx, a, d).run(url, s)
+		out, err := r.newJob(ctx, a, d).run(url, s, do)
 		if err != nil {
 			return process.Failure(ctx, err)
 		}
@@ -162,8 +173,8 @@ func isHost(allowed, host string) bool {
 	return strings.EqualFold(allowed, host)
 }
 
-// run checks the task's repository out and runs the commands in it.
-func (j *job) run(url string, s *process.Spec) (out tasks.Outcome, err error) {
+// run checks the task's repository out and calls do in it.
+func (j *job) run(url string, s *process.Spec, do inClone) (out tasks.Outcome, err error) {
 	t := j.a.Task
 	name := repoName(url)
 	s.Dir = filepath.Join(j.dir.Path(), name)
@@ -178,7 +189,7 @@ func (j *job) run(url string, s *process.Spec) (out tasks.Outcome, err error) {
 		return out, err
 	}
 	if t.Dir != "" {
-		return j.commands(s), nil
+		return do(j.dir, s), nil
 	}
 
 	if !j.hasLargeFiles { // they may have remained pointers, which each task must be told
@@ -197,7 +208,7 @@ func (j *job) run(url string, s *process.Spec) (out tasks.Outcome, err error) {
 		return out, err
 	}
 
-	return tree.RunAndCollect(j.ctx, j.a, s, func() tasks.Outcome { return j.commands(s) }), nil
+	return tree.RunAndCollect(j.ctx, j.a, s, func() tasks.Outcome { return do(tree, s) }), nil
 }
 
 // place puts the inputs into the work tree. They must not replace files of the repository.

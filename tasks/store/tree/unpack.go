@@ -30,6 +30,8 @@ type Unpacker struct {
 	// Outside allows symbolic links that lead out of the directory. Without it, such a link
 	// is an error.
 	Outside bool
+	// Only, if not nil, selects the entries to unpack.
+	Only func(*Entry) bool
 	// Each, if not nil, is called with each entry before it is unpacked, and may change its name.
 	Each func(*Entry)
 	// Skip, if not nil, is called with the error when a file cannot be written. If it returns true, the file
@@ -88,6 +90,8 @@ func (u *Unpacker) Unpack(ctx context.Context, r io.Reader, sub string) error {
 			return err
 		case note != "":
 			u.notes = append(u.notes, note)
+			continue
+		case u.Only != nil && !u.Only(&e):
 			continue
 		}
 

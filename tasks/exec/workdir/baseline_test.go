@@ -1,0 +1,34 @@
+package workdir
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestBaselineIsRestoredWithoutNotifications(t *testing.T) {
+	dir := t.TempDir()
+	deep := filepath.Join(dir, "a", "b")
+	os.MkdirAll(deep, 0o755)
+	os.WriteFile(filepath.Join(deep, "shared"), nil, 0o644)
+
+	b, err := newBaseline([]*area{{stored: dir, seen: dir}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.close()
+	b.notifier.close()
+
+	for range 3 {
+		os.WriteFile(filepath.Join(deep, "new"), nil, 0o644)
+		err := b.restore()
+		if left, _ := os.ReadDir(deep); err != nil || len(left) != 1 {
+			t.Fatalf("restore = %v and leaves %v, want only the shared file", err, left)
+		}
+	}
+
+	os.WriteFile(filepath.Join(deep, "shared"), []byte("changed"), 0o644)
+	if err := b.restore(); err == nil {
+		t.Error("restore accepts a changed file")
+	}
+}

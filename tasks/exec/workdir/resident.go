@@ -1,0 +1,197 @@
+package workdir
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+// IsOwnInput reports whether the input called name belongs to one call alone.
+func IsOwnInput(c *tasks.Callee, name string) bool {
+	return slices.ContainsFunc(c.OwnInputs, func(own string) bool {
+		rest, found := strings.CutPrefix(path.Clean(name), path.Clean(own))
+		return found && (rest == "" || rest[0] == '/')
+	})
+}
+
+// Has reports whether a program with the spec s will find a file or link of this name in the directory.
+func (d *Dir) Has(s *process.Spec, name string) bool {
+	layers := append([]string{d.base}, lowerLayers(s)...)
+	return statInLayers(layers, filepath.Join(d.sub(), name)) != nil
+}
+
+// sub returns the path of the work directory in d.base.
+func (d *Dir) sub() string { return filepath.Join(".", strings.TrimPrefix(d.path, d.base)) }
+
+// lowerLayers returns the directories below the overlay of a spec, or nil.
+func lowerLayers(s *process.Spec) []string {
+	if s.Box == nil || s.Box.Overlay == nil {
+		return nil
+	}
+	return s.Box.Overlay.Lower
+}
+
+// Resident is the directory of a process that serves many calls, one at a time. Each call is Place, CollectInto and Reset.
+//
+// The process runs meanwhile, so files are written and read with the rights of its user.
+type Resident struct {
+	dir  *Dir
+	spec *process.Spec
+	work *os.Root // the work directory, as the process sees it
+
+	baseline *baseline
+	placed   placedInputs // of the current call
+}
+
+// Settle records the files that all calls share. A process with the spec s runs in d. The caller closes the result.
+func (d *Dir) Settle(s *process.Spec) (*Resident, error) {
+	home := &area{stored: d.base, seen: d.base, lower: lowerLayers(s)}
+	if home.lower != nil {
+		home.seen = s.Box.Merged()
+	}
+
+	areas := []*area{home}
+	if d.view != nil { // otherwise TMPDIR is inside
+		tmp := d.Tmp()
+		if s.Box != nil && s.Box.Image != nil {
+			tmp = s.Box.Image.Tmp()
+		}
+		areas = append(areas, &area{stored: tmp, seen: tmp})
+	}
+
+	b, err := newBaseline(areas)
+	if err != nil {
+		return nil, internal("work directory", err)
+	}
+
+	work, err := home.seenRoot.OpenRoot(d.sub() + "/.") // with the dot, opening a pipe fails and does not block
+	if err != nil {
+		b.close()
+		return nil, internal("work directory", err)
+	}
+	return &Resident{dir: d, spec: s, work: work, baseline: b}, nil
+}
+
+// Close closes the files that r has open. It removes nothing.
+func (r *Resident) Close() {
+	r.work.Close()
+	r.baseline.close()
+}
+
+// Place adds the own inputs of a call, see Dir.Place. They replace files of the same names. inTree says that the task's tree
+// has some of them.
+func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) error {
+	r.placed = nil
+	callee := a.Task.Callee
+	if len(callee.OwnInputs) == 0 {
+		return nil
+	}
+
+	t := *a.Task
+	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return !IsOwnInput(callee, in.Name) })
+	if !inTree {
+		t.Tree = nil
+	}
+
+	own := *a
+	own.Task = &t
+	if r.spec.User != nil {
+		own.Open = openAsAgent(a.Open)
+	}
+
+	d := &Dir{root: r.work, cfg: &Config{}, ofCall: true}
+	err := asUser(r.spec.User, func() error {
+		for _, name := range callee.OwnInputs {
+			r.work.Remove(filepath.FromSlash(name)) // mostly there is none
+		}
+		return d.Place(ctx, &own)
+	})
+	r.placed = d.placed
+	return err
+}
+
+// opener is the type of tasks.Attempt.Open.
+type opener = func(context.Context, *tasks.Content) (io.ReadCloser, error)
+
+// openAsAgent returns an opener for use inside of asUser. Another goroutine reads the content, with the agent's rights.
+func openAsAgent(open opener) opener {
+	return func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) {
+		r, w := io.Pipe()
+		opened := make(chan error)
+		go func() {
+			from, err := open(ctx, c)
+			opened <- err
+			if err != nil {
+				return
+			}
+
+			_, err = io.Copy(w, from)
+			from.Close()
+			w.CloseWithError(err)
+		}()
+		return r, <-opened
+	}
+}
+
+// CollectInto is Dir.CollectInto for a call. It collects copies, because the process may still have the files open, and
+// later calls need those that are shared.
+func (r *Resident) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome) {
+	collectInto(ctx, a, out, r.collect)
+}
+
+func (r *Resident) collect(ctx context.Context, a *tasks.Attempt) (Collected, error) {
+	copies, err := Create(r.dir.cfg.Root, a)
+	if err != nil {
+		return Collected{}, err
+	}
+	defer RemoveAll(copies.path) // after an error it is removed with the root
+	defer copies.Close()
+
+	if err := r.copyOutputs(ctx, a.Task, copies); err != nil {
+		return Collected{}, cmp.Or(context.Cause(ctx), internal("collect outputs", err))
+	}
+
+	// The collector needs to know where the files were, and which of them were inputs.
+	copies.view = &view{View: View{Shown: r.dir.Shown()}}
+	if v := r.dir.view; v != nil {
+		copies.view.InputList = v.InputList
+	}
+
+	copies.placed = placedInputs{}
+	maps.Copy(copies.placed, r.dir.placed)
+	maps.Copy(copies.placed, r.placed)
+	return copies.Collect(ctx, a)
+}
+
+// copyOutputs copies the files that match the outputs of a task to an empty directory.
+func (r *Resident) copyOutputs(ctx context.Context, t *tasks.Task, to *Dir) error {
+	root, err := to.open()
+	if err != nil {
+		return err
+	}
+
+	user := r.spec.User
+	if user != nil {
+		if err := to.Give(int(user.UID), int(user.GID)); err != nil {
+			return err
+		}
+	}
+
+	never := func(string) error { return errors.ErrUnsupported }
+	c := &underlay{ctx: ctx, to: root, user: user, patterns: t.AllOutputs(), move: never}
+	return asUser(user, func() error { return c.copyRoot(r.work) })
+}
+
+// Reset removes the files of a call. It returns an error if the call has changed a shared file, or left one that cannot be
+// removed. The directory must not serve another call then.
+func (r *Resident) Reset() error { return r.baseline.restore() }

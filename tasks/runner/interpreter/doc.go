@@ -1,0 +1,22 @@
+// Package interpreter runs the tasks of the kinds python and node in processes that stay warm. It is not part of the stable API.
+//
+// # Processes
+//
+// A process starts as a command would: in a work directory with the shared inputs, in its setup, clone or image, and with
+// the same user and limits. It loads the file once, and then serves all calls with the same key (key.go). Package children
+// keeps it between calls. The time and the output of the load belong to the first call.
+//
+// A process ends after a call that was stopped, that crashed, or that changed a shared file. Other files of a call are
+// removed after it, see workdir.Resident. In an image that covers /task and /tmp. Variables of the module, threads and child
+// processes last as long as the process.
+//
+// # Loops
+//
+// The interpreter reads loop.py or loop.cjs from its standard input, which is empty afterwards. The loop speaks the frames
+// of package children. The input of a call has fields with a NUL between them:
+//
+//	the first call  the path of the file, its name for messages, the version that the interpreter must have
+//	later calls     the name of the function, its arguments as a JSON array, NAME=value for each variable of the call
+//
+// The code of a result is OK, Failed, or SetupFailed for a wrong version.
+package interpreter

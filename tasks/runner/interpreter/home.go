@@ -1,0 +1,121 @@
+package interpreter
+
+import (
+	"context"
+	"crypto/rand"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+)
+
+// home is the directory of a process. A goroutine waits inside of workdir.Run until Close, so the directory, its setup and
+// its image outlast the attempt that has asked for them.
+type home struct {
+	dir   *workdir.Dir
+	spec  *process.Spec     // of a command in dir
+	files *workdir.Resident // nil until the file is loaded
+	units []string          // see unitsOf
+
+	task atomic.Pointer[[]string] // the marks of the latest call
+
+	leave chan struct{}
+	left  chan tasks.Outcome
+}
+
+// enter prepares the directory of a process for a. If that fails, it returns nil and the outcome.
+func (r *Runner) enter(ctx context.Context, a *tasks.Attempt) (*home, tasks.Outcome) {
+	h := &home{units: unitsOf(a), leave: make(chan struct{}), left: make(chan tasks.Outcome, 1)}
+	h.workFor(a)
+
+	entered := make(chan struct{})
+	stay := func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		h.dir = d
+		h.spec = s
+		close(entered)
+
+		<-h.leave
+		return tasks.Outcome{}
+	}
+
+	shared := sharedPart(a)
+	go func() {
+		if shared.Task.URL != "" {
+			h.left <- r.git.Enter(ctx, shared, stay)
+		} else {
+			h.left <- workdir.Run(ctx, &r.cfg, shared, stay)
+		}
+	}()
+
+	select {
+	case out := <-h.left:
+		return nil, out
+	case <-entered:
+	}
+
+	// The marks of a task change with each call, so they cannot identify the child processes.
+	mark := "SCAGENT_PROCESS=" + rand.Text()
+	h.spec.Env = append(h.spec.Env, mark)
+	h.spec.Marks = []string{mark}
+	h.spec.MeasuredAs = func() []string { return *h.task.Load() }
+	return h, tasks.Outcome{}
+}
+
+// workFor shows the load of the process as that of a.
+func (h *home) workFor(a *tasks.Attempt) {
+	marks := workdir.Marks(a)
+	h.task.Store(&marks)
+}
+
+// Close removes the directory. Its process has ended.
+func (h *home) Close() {
+	if h.files != nil {
+		h.files.Close()
+	}
+
+	close(h.leave)
+	<-h.left
+}
+
+// sharedPart returns a copy of a without the parts that belong to its call alone.
+func sharedPart(a *tasks.Attempt) *tasks.Attempt {
+	t := *a.Task
+	t.PackOutputs = packsOutputs(&t)
+	t.Args = nil
+	t.Metadata = nil
+	t.Outputs = nil
+	t.OutputsAlways = nil
+	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return workdir.IsOwnInput(t.Callee, in.Name) })
+
+	t.Env = maps.Clone(t.Env)
+	maps.DeleteFunc(t.Env, func(name, _ string) bool { return isOwnVariable(&t, name) })
+
+	shared := *a
+	shared.Task = &t
+	return &shared
+}
+
+// packsOutputs reports whether a task returns a tree, which says for each input in it whether it has changed.
+func packsOutputs(t *tasks.Task) bool { return t.PackOutputs && len(t.AllOutputs()) > 0 }
+
+func isOwnVariable(t *tasks.Task, name string) bool { return slices.Contains(t.Callee.OwnEnv, name) }
+
+// withSeparableInputs returns a, unless its own inputs are needed before the call: by the setup, or as the file to load.
+// It then returns a copy in which all inputs are shared.
+func withSeparableInputs(a *tasks.Attempt) *tasks.Attempt {
+	callee := a.Task.Callee
+	setupSeesThem := a.Task.Setup != nil && !a.Task.Setup.Apart && len(callee.OwnInputs) > 0
+	if !setupSeesThem && !workdir.IsOwnInput(callee, callee.File) {
+		return a
+	}
+
+	t := *a.Task
+	t.Callee = &tasks.Callee{File: callee.File, Version: callee.Version, OwnEnv: callee.OwnEnv}
+
+	whole := *a
+	whole.Task = &t
+	return &whole
+}

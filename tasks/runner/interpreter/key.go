@@ -1,0 +1,130 @@
+package interpreter
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"hash/maphash"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/runner/git"
+)
+
+// seed is for the hashes of contents inside a task, which are computed for each call. SHA-256 would take longer than the call.
+// The seed never leaves this process, and a key has its owner in full.
+var seed = maphash.MakeSeed()
+
+// keyOf returns a key that is equal for attempts that one process can serve. It also reports whether the task's tree has
+// own inputs of the call.
+func (r *Runner) keyOf(ctx context.Context, a *tasks.Attempt) (_ string, ownInTree bool, err error) {
+	t := a.Task
+	k := make(key, 0, 512)
+
+	k.addTexts(cmp.Or(t.Owner, a.CallerID), string(t.Kind), t.Interpreter, t.Callee.Version, t.Callee.File)
+	k.addTexts(strconv.FormatBool(packsOutputs(t)))
+	k.addNumber(uint64(t.Grace))
+	k.addNumber(uint64(a.MemoryBytes))
+	k.addVariables(a.Env, nil) // they name its GPUs
+	k.addVariables(t.Env, t.Callee.OwnEnv)
+	k.addEnvironment(a)
+
+	for i := range t.Inputs {
+		if in := &t.Inputs[i]; !workdir.IsOwnInput(t.Callee, in.Name) {
+			k.addInput(in)
+		}
+	}
+
+	if t.Tree != nil {
+		index, err := r.trees.of(ctx, a)
+		if err != nil {
+			return "", false, err
+		}
+
+		var shared uint64
+		shared, ownInTree = index.sharedSum(t.Callee)
+		if shared != 0 {
+			k.addTexts("tree")
+			k.addNumber(shared)
+		}
+	}
+	return string(k), ownInTree, nil
+}
+
+// key is a sequence of fields with their lengths.
+type key []byte
+
+func (k *key) addNumber(n uint64) { *k = binary.AppendUvarint(*k, n) }
+
+func (k *key) addTexts(texts ...string) {
+	k.addNumber(uint64(len(texts)))
+	for _, text := range texts {
+		k.addNumber(uint64(len(text)))
+		*k = append(*k, text...)
+	}
+}
+
+func (k *key) addVariables(env map[string]string, except []string) {
+	k.addTexts("variables")
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		if !slices.Contains(except, name) {
+			k.addTexts(name, env[name])
+		}
+	}
+}
+
+func (k *key) addContent(c *tasks.Content) {
+	k.addTexts("content", c.Blob)
+	k.addNumber(maphash.Bytes(seed, c.Inline))
+}
+
+func (k *key) addInput(in *tasks.Input) {
+	k.addTexts("input", in.Name)
+	k.addNumber(uint64(in.Mode))
+	k.addContent(&in.Content)
+}
+
+// addEnvironment adds the repository, the image and the setup.
+func (k *key) addEnvironment(a *tasks.Attempt) {
+	t := a.Task
+	k.addTexts(t.URL, t.Ref, strconv.FormatBool(t.NoSubmodules))
+	if t.URL != "" && !git.IsCommit(t.Ref) {
+		k.addTexts(a.Run.String()) // the branch may have moved before the next run
+	}
+
+	if t.Image != nil {
+		k.addImage(t.Image)
+	}
+	if t.Setup != nil {
+		k.addSetup(t.Setup)
+	}
+	k.addTexts("end")
+}
+
+func (k *key) addImage(image *tasks.Image) {
+	k.addTexts("image")
+	variant := image.For(tasks.Platform)
+	if variant == nil {
+		return
+	}
+
+	k.addTexts(variant.Env...)
+	for i := range variant.Layers {
+		k.addContent(&variant.Layers[i])
+	}
+}
+
+func (k *key) addSetup(s *tasks.Setup) {
+	k.addTexts("setup", s.Line, strconv.FormatBool(s.Apart), strconv.FormatBool(s.WithoutCommit))
+	k.addTexts(s.TaskEnv...)
+
+	for i := range s.Inputs {
+		k.addInput(&s.Inputs[i])
+	}
+	if s.Tree != nil {
+		k.addContent(s.Tree)
+	}
+}

@@ -1,0 +1,91 @@
+package interpreter
+
+import (
+	_ "embed"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/process"
+)
+
+var (
+	//go:embed loop.py
+	pythonLoop string
+	//go:embed loop.cjs
+	nodeLoop string
+)
+
+// pythonStart runs the loop. It first takes the work directory out of the path, where a file such as token.py would replace
+// a module of the loop.
+const pythonStart = "import sys; sys.path[:] = filter(None, sys.path); exec(compile(sys.stdin.read(), '<scagent>', 'exec'))"
+
+// language says how the loop of a kind is started.
+type language struct {
+	name    string
+	loop    string
+	options []string // make an interpreter run its standard input
+
+	// programs returns the interpreters to try, the best first. It may add variables to the spec of the home.
+	programs func(*tasks.Task, *home) []string
+}
+
+var languages = map[tasks.Kind]*language{
+	tasks.Python: {name: "Python", loop: pythonLoop, options: []string{"-u", "-c", pythonStart}, programs: pythons},
+	tasks.Node:   {name: "Node.js", loop: nodeLoop, options: []string{"-"}, programs: nodes},
+}
+
+// program describes one process of an interpreter, given the spec of a command.
+func (l *language) program(interpreter string, command *process.Spec) *children.Program {
+	spec := *command
+	spec.Argv = append([]string{interpreter}, l.options...)
+	spec.Stdin = strings.NewReader(l.loop)
+
+	return &children.Program{
+		Name:          l.name,
+		Spec:          spec,
+		MaxFrameBytes: maxFrameBytes,
+		MaxCalls:      maxCalls,
+		Check:         checkResults(),
+		Crashed:       crashed,
+	}
+}
+
+func nodes(*tasks.Task, *home) []string { return []string{"node"} }
+
+// venv is the virtual environment that a setup may leave.
+const venv = ".venv"
+
+func pythons(t *tasks.Task, h *home) []string {
+	inVenv := filepath.Join(venv, "bin", "python")
+	installed := []string{"python3", "python"}
+	if runtime.GOOS == "windows" {
+		inVenv = filepath.Join(venv, "Scripts", "python.exe")
+		installed = []string{"python", "py"}
+	}
+
+	if t.Setup != nil && h.dir.Has(h.spec, inVenv) {
+		activate(h.spec, filepath.Join(h.dir.Shown(), filepath.Dir(inVenv)))
+		return []string{inVenv}
+	}
+
+	if version := t.Callee.Version; version != "" {
+		return slices.Insert(installed, 0, "python"+version)
+	}
+	return installed
+}
+
+// activate lets child processes find the programs of a virtual environment, which are in the directory bin.
+func activate(s *process.Spec, bin string) {
+	s.Env = slices.DeleteFunc(s.Env, func(entry string) bool { return strings.HasPrefix(entry, "VIRTUAL_ENV=") })
+	s.Env = append(s.Env, "VIRTUAL_ENV="+filepath.Dir(bin))
+
+	for i, entry := range s.Env {
+		if others, ok := strings.CutPrefix(entry, "PATH="); ok {
+			s.Env[i] = "PATH=" + bin + string(filepath.ListSeparator) + others
+		}
+	}
+}

@@ -1,0 +1,248 @@
+"""Serves the calls of a scagent worker. doc.go describes the protocol."""
+
+from __future__ import annotations
+
+import importlib
+import importlib.machinery
+import importlib.util
+import json
+import os
+import struct
+import sys
+from types import CoroutineType, ModuleType
+from typing import Any, BinaryIO, Callable
+
+if sys.platform != "win32":
+    import resource
+
+READY = b"scagent: this process serves calls\n"
+HEAD = struct.Struct(">BI")
+USAGE = struct.Struct(">qqq")
+RESULT_FRAME = 5
+USAGE_FRAME = 6
+
+# Values of tasks.Code and tasks.Encoding, and tasks.MaxCalleeValueBytes.
+OK = 0
+FAILED = 7
+SETUP_FAILED = 20
+JSON = 1
+MAX_VALUE_BYTES = 256 << 20
+MAX_TEXT_BYTES = 4096
+
+
+class Failure(Exception):
+    """A failure that needs no traceback."""
+
+    def __init__(self, text: str, code: int = FAILED) -> None:
+        super().__init__(text)
+        self.code = code
+
+
+def plain(value: Any) -> Any:
+    """Converts the arrays and numbers of libraries such as NumPy."""
+    if hasattr(value, "tolist"):
+        return value.tolist()
+    raise TypeError(f"it has a value of type {type(value).__name__}")
+
+
+ENCODER = json.JSONEncoder(
+    separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=plain
+)
+
+
+def encode(value: Any) -> bytes:
+    try:
+        data = ENCODER.encode(value).encode(errors="backslashreplace")
+    except (TypeError, ValueError, RecursionError) as error:
+        raise Failure(f"the result is not JSON: {error}") from None
+
+    if len(data) > MAX_VALUE_BYTES:
+        raise Failure("the result exceeds 256 MiB; return it as a file")
+    return data
+
+
+def import_file(path: str) -> ModuleType:
+    """Imports a file under its own name, so that pickle finds its classes."""
+    work = os.environ["SCAGENT_WORKDIR"]
+    top, file = os.path.split(path)
+    name = os.path.splitext(file)[0]
+
+    # A module of a package may use relative imports.
+    beside = top
+    packages: list[str] = []
+    while top != work and os.path.exists(os.path.join(top, "__init__.py")):
+        top, package = os.path.split(top)
+        packages.insert(0, package)
+
+    sys.path[:0] = dict.fromkeys([top, work])
+    if packages:
+        sys.path.append(beside)
+        parts = packages if name == "__init__" else [*packages, name]
+        return importlib.import_module(".".join(parts))
+
+    if name in sys.modules:
+        name += "_of_task"
+    loader = importlib.machinery.SourceFileLoader(name, path)
+    spec = importlib.util.spec_from_loader(name, loader)
+    assert spec is not None
+
+    module = importlib.util.module_from_spec(spec)
+    sys.modules[name] = module
+    loader.exec_module(module)
+    return module
+
+
+class Callee:
+    """The loaded file."""
+
+    def __init__(self) -> None:
+        self.file = ""
+        self.directory = ""
+        self.module: ModuleType | None = None
+        self.event_loop: Any = None
+        self.variables: dict[str, str] = {}  # of the last call
+
+    def load(self, fields: list[bytes]) -> None:
+        path, self.file, wanted = map(os.fsdecode, fields)
+        version = "%d.%d.%d" % sys.version_info[:3]
+        if wanted and not f"{version}.".startswith(f"{wanted}."):
+            raise Failure(f"is {version}", SETUP_FAILED)
+        if not os.path.isfile(path):
+            raise Failure(f"{self.file}: no such file in the work directory")
+
+        sys.argv = [self.file]
+        self.module = import_file(path)
+        self.directory = os.getcwd()
+
+    def call(self, fields: list[bytes]) -> Any:
+        name, arguments, *entries = fields
+        self.set_variables(entries)
+        os.chdir(self.directory)
+
+        result = self.find(name.decode())(*json.loads(arguments))
+        if isinstance(result, CoroutineType):
+            return self.wait_for(result)
+        return result
+
+    def set_variables(self, entries: list[bytes]) -> None:
+        variables = dict(os.fsdecode(entry).split("=", 1) for entry in entries)
+        for name in self.variables.keys() - variables.keys():
+            os.environ.pop(name, None)
+
+        for name, value in variables.items():
+            os.environ[name] = value
+        self.variables = variables
+
+    def find(self, name: str) -> Any:
+        found: Any = self.module
+        for part in name.split("."):
+            found = getattr(found, part, None)
+
+        if not callable(found):
+            raise Failure(f"{self.file} has no function {name}")
+        return found
+
+    def wait_for(self, coroutine: Any) -> Any:
+        """Runs all coroutines in one loop, as cached connections need."""
+        if self.event_loop is None:
+            import asyncio  # takes longer than the rest of the start
+
+            self.event_loop = asyncio.new_event_loop()
+            asyncio.set_event_loop(self.event_loop)
+        return self.event_loop.run_until_complete(coroutine)
+
+
+def report(error: BaseException) -> str:
+    """Prints the traceback of the task's own code, and returns one line."""
+    trace = error.__traceback__
+    while trace and is_machinery(trace.tb_frame.f_code.co_filename):
+        trace = trace.tb_next
+    sys.__excepthook__(type(error), error.with_traceback(trace), trace)
+
+    name = type(error).__name__
+    message = " ".join(str(error).split())
+    return f"{name}: {message}" if message else name
+
+
+def is_machinery(file: str) -> bool:
+    return file.startswith(("<scagent>", "<frozen importlib"))
+
+
+def failure(code: int, line: str) -> bytes:
+    text = line.encode(errors="replace")[:MAX_TEXT_BYTES]
+    length = [len(text) & 0x7F | 0x80, len(text) >> 7]  # a varint
+    return bytes([code, 0, 0, 0, *length]) + text
+
+
+def answer(step: Callable[[list[bytes]], Any], request: bytes) -> bytes:
+    """Returns the body of the result frame."""
+    try:
+        return bytes([OK, JSON, 0, 0, 0]) + encode(step(request.split(b"\0")))
+    except Failure as error:
+        return failure(error.code, str(error))
+    except (SystemExit, KeyboardInterrupt):
+        raise
+    except BaseException as error:
+        return failure(FAILED, report(error))
+
+
+def usage() -> bytes:
+    """Returns the body of the usage frame."""
+    if sys.platform == "win32":
+        user, system = os.times()[:2]
+        peak = 0
+    else:
+        own = resource.getrusage(resource.RUSAGE_SELF)
+        children = resource.getrusage(resource.RUSAGE_CHILDREN)
+        user = own.ru_utime + children.ru_utime
+        system = own.ru_stime + children.ru_stime
+        peak = own.ru_maxrss * (1 if sys.platform == "darwin" else 1024)
+    return USAGE.pack(int(user * 1e6), int(system * 1e6), peak)
+
+
+def flush_output() -> None:
+    """Flushes the streams, which the task may have replaced or closed."""
+    for stream in (sys.stdout, sys.stderr):
+        try:
+            stream.flush()
+        except (AttributeError, OSError, ValueError):
+            pass
+
+
+def open_pipe(name: str) -> int:
+    if sys.platform == "win32":
+        return os.open(name, os.O_RDWR | os.O_BINARY)
+
+    os.set_inheritable(int(name), False)
+    return int(name)
+
+
+def serve(calls: BinaryIO, answers: BinaryIO) -> None:
+    answers.write(READY)
+    answers.flush()
+
+    pid = os.getpid()
+    callee = Callee()
+    while head := calls.read(HEAD.size):
+        _, size = HEAD.unpack(head)
+        step = callee.call if callee.module else callee.load
+        result = answer(step, calls.read(size))
+
+        flush_output()
+        if os.getpid() != pid:  # a forked child has returned
+            break
+
+        answers.write(HEAD.pack(USAGE_FRAME, USAGE.size) + usage())
+        answers.write(HEAD.pack(RESULT_FRAME, len(result)))
+        answers.write(result)
+        answers.flush()
+        del result  # it may be large
+
+    os._exit(0)  # without waiting for threads
+
+
+if __name__ == "__main__":
+    serve(
+        open(open_pipe(sys.argv[-2]), "rb"),
+        open(open_pipe(sys.argv[-1]), "wb"),
+    )

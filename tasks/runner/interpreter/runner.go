@@ -1,0 +1,171 @@
+package interpreter
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/runner/git"
+)
+
+// Runner calls functions in Python and Node.js. It is safe for concurrent use.
+type Runner struct {
+	cfg       workdir.Config
+	processes *children.Pool
+	git       *git.Runner
+	trees     treeIndexes
+}
+
+// New returns a Runner. Its processes and their directories end with the pool.
+func New(cfg workdir.Config, processes *children.Pool, repositories *git.Runner) *Runner {
+	cfg.Spares = nil // they are for short programs
+	return &Runner{cfg: cfg, processes: processes, git: repositories}
+}
+
+// Run runs the attempt. It returns when the function has returned, or its process has ended.
+func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
+	a = withSeparableInputs(a)
+	input, err := encodeCall(a)
+	if err != nil {
+		return process.Failure(ctx, err)
+	}
+
+	key, ownInTree, err := r.keyOf(ctx, a)
+	if err != nil {
+		return process.Failure(ctx, err)
+	}
+
+	w, load := r.acquire(ctx, a, key)
+	if w == nil {
+		return load
+	}
+	defer release(w, a)
+
+	h := w.Home.(*home)
+	if err := h.files.Place(ctx, a, ownInTree); err != nil {
+		return process.Failure(ctx, err)
+	}
+	if ctx.Err() != nil {
+		return process.Failure(ctx, ctx.Err())
+	}
+
+	out := w.Call(ctx, a, input)
+	h.files.CollectInto(ctx, a, &out)
+	if out.Code != tasks.OK {
+		out.Value = nil
+		out.Encoding = tasks.NoValue
+	}
+
+	addUsage(&out, &load)
+	return out
+}
+
+// acquire returns an idle process, or else a new one with the outcome of its load. After a failure the process is nil.
+func (r *Runner) acquire(ctx context.Context, a *tasks.Attempt, key string) (*children.Warm, tasks.Outcome) {
+	w := r.processes.Take(key)
+	if w == nil {
+		return r.start(ctx, a, key)
+	}
+
+	w.Home.(*home).workFor(a)
+	if a.Preparing != nil {
+		a.Preparing("")
+	}
+	return w, tasks.Outcome{}
+}
+
+// release keeps a process for later calls if the call of a has left no trace in its directory.
+func release(w *children.Warm, a *tasks.Attempt) {
+	if !w.Alive() {
+		w.End()
+		return
+	}
+
+	if err := w.Home.(*home).files.Reset(); err != nil {
+		if a.Logger != nil {
+			a.Logger.Debug("worker: a process is not used again", "task", a.ID, "err", err)
+		}
+		w.End()
+		return
+	}
+	w.Keep()
+}
+
+func addUsage(to, from *tasks.Outcome) {
+	to.User += from.User
+	to.System += from.System
+	to.StdoutBytes += from.StdoutBytes
+	to.StderrBytes += from.StderrBytes
+}
+
+// separator stands between the fields of a call.
+const separator = "\x00"
+
+// encodeCall returns the input of a call for the loop.
+func encodeCall(a *tasks.Attempt) ([]byte, error) {
+	env, err := workdir.CallEnv(a)
+	if err != nil {
+		return nil, err
+	}
+
+	input := []byte(a.Task.Name + separator + "[")
+	for i, arg := range a.Task.Args {
+		if i > 0 {
+			input = append(input, ',')
+		}
+		input = append(input, arg...)
+	}
+
+	input = append(input, "]"+separator...)
+	return append(input, strings.Join(env, separator)...), nil
+}
+
+// AllowIdle decides whether processes are kept after their calls, see children.Pool.AllowIdle.
+func (r *Runner) AllowIdle(allowed bool) { r.processes.AllowIdle(allowed) }
+
+// MakeRoom ends the idle processes that hold a GPU or another unit of an attempt of any kind. If the attempt needs memory,
+// it also ends those that do not fit into freeMemoryBytes. Processes that can serve the attempt stay.
+func (r *Runner) MakeRoom(ctx context.Context, a *tasks.Attempt, freeMemoryBytes int64) {
+	var key string
+	if a.Task.Callee != nil {
+		key, _, _ = r.keyOf(ctx, withSeparableInputs(a)) // Run reports the error
+	}
+
+	units := unitsOf(a)
+	isNeeded := func(unit string) bool { return slices.Contains(units, unit) }
+
+	r.processes.Evict(func(w *children.Warm) bool {
+		if w.Key == key {
+			return false
+		}
+
+		h := w.Home.(*home)
+		held := max(h.spec.MemoryBytes, w.PeakMemoryBytes())
+		lacksMemory := a.MemoryBytes > 0 && held > freeMemoryBytes
+		if lacksMemory || slices.ContainsFunc(h.units, isNeeded) {
+			return true
+		}
+
+		freeMemoryBytes -= held
+		return false
+	})
+}
+
+// unitsOf returns the numbered resources of an attempt, such as "GPU 1".
+func unitsOf(a *tasks.Attempt) (units []string) {
+	for variable, numbers := range a.Env {
+		name, isResource := strings.CutPrefix(variable, "SCAGENT_RESOURCE_")
+		if !isResource || strings.EqualFold(name, tasks.Memory) {
+			continue
+		}
+
+		for number := range strings.SplitSeq(numbers, ",") {
+			units = append(units, name+" "+number)
+		}
+	}
+	return units
+}
