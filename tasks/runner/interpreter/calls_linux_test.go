@@ -36,7 +36,7 @@ func TestCallsShareAProcessAndKeepTheirOwnOutputAndVariables(t *testing.T) {
 }
 
 func TestOutputOfCArrivesWithItsCall(t *testing.T) {
-	if got := newRig(t, tasks.Python).want("2", "run", argument(`ctypes.CDLL(None).printf(b"hi")`)); got.stdout != "hi" {
+	if got := newRig(t, tasks.Python).want("2", "run", argument(`__import__("ctypes").CDLL(None).printf(b"hi")`)); got.stdout != "hi" {
 		t.Errorf("stdout = %q, want hi", got.stdout)
 	}
 }
@@ -126,6 +126,26 @@ func TestPythonFindsModulesBesideTheFile(t *testing.T) {
 	r.base = shared("lib/other.py", "def f(): return 7")
 	r.want("7", "f", module("lib/json.py", "from other import f"))
 	r.want("7", "f", module("lib/m.py", "from .other import f"), shared("lib/__init__.py", ""))
+}
+
+func TestEachCallCanUseMultiprocessing(t *testing.T) {
+	r := newRig(t, tasks.Python)
+	r.base = module("m.py", `
+import multiprocessing.connection
+def seven(): return 7
+def f():
+    with multiprocessing.connection.Listener(), multiprocessing.get_context("spawn").Pool(1) as pool:
+        return pool.apply(seven)`)
+	r.want("7", "f")
+	r.want("7", "f")
+}
+
+func TestNodeCanForkAndStartThreads(t *testing.T) {
+	r := newRig(t, tasks.Node)
+	r.base = shared("child.js", "process.exit(7)")
+	for _, child := range []string{"require('child_process').fork", "new (require('worker_threads').Worker)"} {
+		r.want("7", "run", argument("new Promise((done) => "+child+"('./child.js').on('exit', done))"))
+	}
 }
 
 func gpu(numbers string) edit {

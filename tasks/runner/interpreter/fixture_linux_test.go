@@ -57,6 +57,7 @@ func newRig(t testing.TB, kind tasks.Kind, options ...func(*environment.Config))
 		MaxBytes:  1 << 30,
 		Temporary: true,
 	}
+	cfg.Work.Shortcut = workdir.NewShortcut(cfg.Work.Root)
 	for _, option := range options {
 		option(&cfg)
 	}
@@ -75,6 +76,7 @@ func newRig(t testing.TB, kind tasks.Kind, options ...func(*environment.Config))
 		if left, _ := os.ReadDir(r.root); len(left) > 0 {
 			t.Errorf("Close has left %v", left)
 		}
+		workdir.RemoveRoot(context.Background(), r.root)
 	})
 	return r
 }

@@ -22,6 +22,9 @@
   const MAX_VALUE_BYTES = 256 << 20;
   const MAX_TEXT_BYTES = 4096;
 
+  // Linux begins with the peak of the agent, so only a higher one is known.
+  const INHERITED_PEAK = process.resourceUsage().maxRSS;
+
   /** A failure that needs no stack. */
   class Failure extends Error {
     /** @param {string} text */
@@ -149,7 +152,7 @@
     const body = Buffer.allocUnsafe(24);
     body.writeBigInt64BE(BigInt(userCPUTime), 0);
     body.writeBigInt64BE(BigInt(systemCPUTime), 8);
-    body.writeBigInt64BE(BigInt(maxRSS * 1024), 16);
+    body.writeBigInt64BE(BigInt(maxRSS > INHERITED_PEAK ? maxRSS * 1024 : 0), 16);
     return body;
   }
 

@@ -15,11 +15,15 @@ from typing import Any, BinaryIO, Callable
 if sys.platform != "win32":
     import resource
 
+    # Linux begins with the peak of the agent, so only a higher one is known.
+    INHERITED_PEAK = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+
 READY = b"scagent: this process serves calls\n"
 HEAD = struct.Struct(">BI")
 USAGE = struct.Struct(">qqq")
 RESULT_FRAME = 5
 USAGE_FRAME = 6
+SPENT_OFFSET = 3  # in a result
 
 # Values of tasks.Code and tasks.Encoding, and tasks.MaxCalleeValueBytes.
 OK = 0
@@ -115,22 +119,25 @@ class Callee:
         self.directory = os.getcwd()
 
     def call(self, fields: list[bytes]) -> Any:
-        name, arguments, *entries = fields
+        name, arguments, entries = fields
         self.set_variables(entries)
         os.chdir(self.directory)
 
-        result = self.find(name.decode())(*json.loads(arguments))
+        text = arguments.decode(errors="replace")
+        result = self.find(name.decode())(*json.loads(text))
         if isinstance(result, CoroutineType):
             return self.wait_for(result)
         return result
 
-    def set_variables(self, entries: list[bytes]) -> None:
-        variables = dict(os.fsdecode(entry).split("=", 1) for entry in entries)
+    def set_variables(self, text: bytes) -> None:
+        entries = os.fsdecode(text).split("\0")
+        variables = dict(entry.split("=", 1) for entry in entries)
         for name in self.variables.keys() - variables.keys():
             os.environ.pop(name, None)
 
         for name, value in variables.items():
-            os.environ[name] = value
+            if os.environ.get(name) != value:  # that is faster than a write
+                os.environ[name] = value
         self.variables = variables
 
     def find(self, name: str) -> Any:
@@ -168,16 +175,17 @@ def is_machinery(file: str) -> bool:
     return file.startswith(("<scagent>", "<frozen importlib"))
 
 
-def failure(code: int, line: str) -> bytes:
+def failure(code: int, line: str) -> bytearray:
     text = line.encode(errors="replace")[:MAX_TEXT_BYTES]
     length = [len(text) & 0x7F | 0x80, len(text) >> 7]  # a varint
-    return bytes([code, 0, 0, 0, *length]) + text
+    return bytearray([code, 0, 0, 0, *length]) + text
 
 
-def answer(step: Callable[[list[bytes]], Any], request: bytes) -> bytes:
+def answer(step: Callable[[list[bytes]], Any], request: bytes) -> bytearray:
     """Returns the body of the result frame."""
     try:
-        return bytes([OK, JSON, 0, 0, 0]) + encode(step(request.split(b"\0")))
+        value = encode(step(request.split(b"\0", 2)))
+        return bytearray([OK, JSON, 0, 0, 0]) + value
     except Failure as error:
         return failure(error.code, str(error))
     except (SystemExit, KeyboardInterrupt):
@@ -196,8 +204,16 @@ def usage() -> bytes:
         children = resource.getrusage(resource.RUSAGE_CHILDREN)
         user = own.ru_utime + children.ru_utime
         system = own.ru_stime + children.ru_stime
-        peak = own.ru_maxrss * (1 if sys.platform == "darwin" else 1024)
+        peak = own.ru_maxrss if own.ru_maxrss > INHERITED_PEAK else 0
+        peak *= 1 if sys.platform == "darwin" else 1024
     return USAGE.pack(int(user * 1e6), int(system * 1e6), peak)
+
+
+def multiprocessing_directory() -> object:
+    """Returns the directory that multiprocessing keeps for its sockets."""
+    module = sys.modules.get("multiprocessing.process")
+    process = module.current_process() if module else None
+    return getattr(process, "_config", {}).get("tempdir")
 
 
 def flush_output() -> None:
@@ -225,8 +241,14 @@ def serve(calls: BinaryIO, answers: BinaryIO) -> None:
     callee = Callee()
     while head := calls.read(HEAD.size):
         _, size = HEAD.unpack(head)
-        step = callee.call if callee.module else callee.load
+        loaded = callee.module is not None
+        before = multiprocessing_directory()
+        step = callee.call if loaded else callee.load
         result = answer(step, calls.read(size))
+
+        # A new directory is removed with the files of this call.
+        if loaded and multiprocessing_directory() != before:
+            result[SPENT_OFFSET] = 1
 
         flush_output()
         if os.getpid() != pid:  # a forked child has returned

@@ -17,7 +17,7 @@ const (
 	// maxCalls bounds the memory that a process loses: the C library never frees the value of a variable.
 	maxCalls = 200_000
 	// maxFrameBytes bounds a result with its head.
-	maxFrameBytes = tasks.MaxLargeValueBytes + children.MaxTextBytes
+	maxFrameBytes = tasks.MaxCalleeValueBytes + children.MaxTextBytes
 )
 
 // start returns a new process that has loaded the task's file, and the outcome of that. After a failure the process is nil.
@@ -73,7 +73,7 @@ func (r *Runner) loadInFirstFitting(ctx context.Context, a *tasks.Attempt, h *ho
 	wanted := strings.TrimSpace(lang.name + " " + a.Task.Callee.Version)
 	text := fmt.Sprintf("no %s: %s; install it, or use -interpreter or -image", wanted, strings.Join(reasons, ", "))
 	out := tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: text}
-	out.Cause = &tasks.Cause{Code: tasks.CauseNoProgram, Program: programs[0]}
+	out.Cause = &tasks.Cause{Code: tasks.CauseNoInterpreter, Program: programs[0]}
 	addUsage(&out, &failed)
 	return nil, out
 }

@@ -1,5 +1,3 @@
-import asyncio
-import ctypes
 import itertools
 import os
 import subprocess
@@ -14,7 +12,7 @@ def count():
 
 
 def run(code):
-    return eval(code, {"ctypes": ctypes, "os": os, "sys": sys})
+    return eval(code, {"os": os, "sys": sys})
 
 
 def shell(line):
@@ -22,6 +20,8 @@ def shell(line):
 
 
 async def later(a, b):
+    import asyncio
+
     await asyncio.sleep(0.001)
     return a + b
 
