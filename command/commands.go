@@ -5,6 +5,7 @@ import (
 
 	"github.com/scagent/scagent/command/internal/admin"
 	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/calls"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/demo"
 	"github.com/scagent/scagent/command/internal/install"
@@ -66,6 +67,13 @@ func commands() []subcommand {
 	}
 }
 
+// unlistedCommands returns the commands that only programs start. The overview, the manual and the completion omit them.
+func unlistedCommands() []subcommand {
+	return []subcommand{
+		{name: "calls", synopsis: "call a function for each line of JSON, for the Python and Node.js packages", action: calls.Command},
+	}
+}
+
 func commandNames() []string {
 	return lists.Map(commands(), func(c subcommand) string { return c.name })
 }
@@ -73,7 +81,7 @@ func commandNames() []string {
 // findCommand returns the command with the name or alias.
 func findCommand(name string) (subcommand, bool) {
 	name = cmp.Or(aliases[name], name)
-	for _, c := range commands() {
+	for _, c := range append(commands(), unlistedCommands()...) {
 		if c.name == name {
 			return c, true
 		}

@@ -27,6 +27,7 @@ const validatingLibrary = "github.com/getkin/kin-openapi/"
 var commandPackages = []string{
 	module + "command/internal/admin",
 	module + "command/internal/agentcmd",
+	module + "command/internal/calls",
 	module + "command/internal/demo",
 	module + "command/internal/install",
 	module + "command/internal/jobs",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"net"
 	"slices"
 	"strings"
@@ -65,12 +66,7 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 	cfg.Advertise = o.advertise
 	cfg.Iface = o.iface
 	cfg.Cluster = cmp.Or(o.Cluster, cfg.Cluster)
-
-	level := strings.ToUpper(e.Getenv("SCAGENT_LOG_LEVEL"))
-	if !slices.Contains(logLevels, logutils.LogLevel(level)) {
-		level = "ERR"
-	}
-	cfg.Logger, _ = NewLogger(e.Stderr, level)
+	cfg.Logger = localLogger(e)
 
 	a, err := agent.New(cfg)
 	if err != nil {
@@ -100,6 +96,17 @@ func StartLocal(ctx context.Context, e *cmdutil.Env, o *LocalStart) (c *client.C
 	return c, leave, nil
 }
 
+// localLogger returns the logger for the agent of a command. By default it prints only errors.
+func localLogger(e *cmdutil.Env) *log.Logger {
+	level := strings.ToUpper(e.Getenv("SCAGENT_LOG_LEVEL"))
+	if !slices.Contains(logLevels, logutils.LogLevel(level)) {
+		level = "ERR"
+	}
+
+	logger, _ := NewLogger(e.Stderr, level)
+	return logger
+}
+
 // anyPort returns bind with a free port if it names none. The usual port stays free for an agent
 // that may be started meanwhile.
 func anyPort(bind string) string {
@@ -112,6 +119,10 @@ func anyPort(bind string) string {
 // ConnectOrStart returns a client of this host's agent, or starts an agent if none runs. If an agent runs, a flag
 // of localFlags is an error. The caller must call leave.
 func ConnectOrStart(ctx context.Context, e *cmdutil.Env, o *cmdutil.Common, l *LocalStart) (c *client.Client, leave func(), err error) {
+	if l.Private {
+		return startPrivate(ctx, e, &l.LocalOptions)
+	}
+
 	c, err = e.Connect(o)
 	switch {
 	case err == nil:
@@ -180,6 +191,10 @@ type LocalOptions struct {
 	advertise   string
 	iface       string
 	NoMulticast bool
+
+	// Private starts an agent without a pool, even if another one runs here. Define has no flag for it.
+	Private      bool
+	PrivateSlots int // 0: the default of an agent
 }
 
 // localFlags are the flags that apply only where no agent runs.

@@ -1,0 +1,152 @@
+package calls
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"sync"
+	"syscall"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
+)
+
+// Command is "scagent calls".
+var Command = cmdutil.WithOwnParser(defineFlags, run)
+
+// Fatal errors without details.
+var (
+	errCallerLeft = newFailure(reasonCancelled, "cancelled")
+	errJobStopped = newFailure(reasonCancelled, "the job was cancelled, and accepts no more calls")
+)
+
+// run reports all errors on standard output, where the caller reads.
+func run(e *cmdutil.Env, args []string) (int, error) {
+	o := &options{}
+	_, err := cmdflag.New(defineFlags, o).Parse(args)
+	if errors.Is(err, cmdflag.ErrHelp) {
+		return 0, err
+	}
+	if err != nil {
+		return cmdutil.ExitOwn, e.WriteJSON(reply{Error: newFailure(reasonUsage, "%v", err)})
+	}
+
+	out := newOutput()
+	b := &bridge{options: o, out: out, ledger: newLedger(out), aborted: make(chan os.Signal, 1)}
+
+	var writing sync.WaitGroup
+	writing.Go(func() { out.run(e.Stdout, func() { b.abort(errCallerLeft) }) })
+	defer writing.Wait()
+	defer out.close()
+
+	stopListening := b.listenForSignals(e)
+	defer stopListening()
+
+	go b.readRequests(e.Stdin) // nothing waits for it, because the caller keeps standard input open
+	b.connectAndServe(*e)
+
+	switch fatal := b.ledger.close(); fatal {
+	case nil:
+		return cmdutil.ExitOK, nil
+	case errCallerLeft:
+		return cmdutil.ExitCancelled, nil
+	default:
+		out.put(&reply{Error: fatal})
+		return cmdutil.ExitOwn, nil
+	}
+}
+
+// bridge is the side of the command that faces the caller. Its fields are constant.
+type bridge struct {
+	options *options
+	out     *output
+	ledger  *ledger
+
+	aborted   chan os.Signal // the only signals that the cmdutil.Interrupter gets
+	abortOnce sync.Once
+}
+
+// abort cancels all calls and ends the command, as SIGTERM does for map.
+func (b *bridge) abort(f *failure) {
+	b.ledger.fail(f)
+	b.abortOnce.Do(func() { b.aborted <- syscall.SIGTERM })
+}
+
+// listenForSignals aborts on SIGTERM. It drops the signals of the terminal, which the caller gets too and may survive.
+func (b *bridge) listenForSignals(e *cmdutil.Env) (stop func()) {
+	signals, stopSignals := e.Signals(false)
+	stopCalls := cmdutil.OnEach(signals, func(s os.Signal) {
+		if s == syscall.SIGTERM {
+			b.abort(errCallerLeft)
+		}
+	})
+
+	return func() {
+		stopSignals()
+		stopCalls()
+	}
+}
+
+// readRequests passes the lines of the caller to the ledger.
+func (b *bridge) readRequests(stdin io.Reader) {
+	lines := bufio.NewReaderSize(stdin, 64<<10)
+	for number := 1; ; number++ {
+		line, err := lines.ReadBytes('\n')
+		if err != nil {
+			b.abort(errCallerLeft)
+			return
+		}
+
+		r, err := parseRequest(line)
+		if err == nil {
+			err = b.ledger.accept(r)
+		}
+		if err != nil {
+			b.abort(newFailure(reasonProtocol, "line %d for scagent calls: %v; use a package and a program of the same release", number, err))
+		}
+	}
+}
+
+// connectAndServe finds or starts an agent, and serves the calls. The ledger gets any error.
+func (b *bridge) connectAndServe(e cmdutil.Env) {
+	if e.Getenv("SCAGENT_LOG_LEVEL") == "" { // the messages of map are not meant for the user of a package
+		e.Stderr = io.Discard
+	}
+	e.Quiet = true
+	e.Signals = func(bool) (<-chan os.Signal, func()) { return b.aborted, func() {} }
+
+	packer := &transfer.Packer{Note: b.out.notice} // no content is inline, so each task has only hashes
+	common, err := b.options.commonTask(packer)
+	if err != nil {
+		b.ledger.fail(failureOf(err, reasonBadInput))
+		return
+	}
+
+	_, err = submit.WithSender(&e, &b.options.Options, packer, func(ctx context.Context, sender *submit.Sender) (int, error) {
+		s := &session{bridge: b, client: sender.Client, files: newFiles(sender, &b.options.Options, common)}
+		return 0, s.serve(ctx, sender.Stop)
+	})
+	if err != nil {
+		b.ledger.fail(failureOf(err, reasonNoAgent))
+	}
+}
+
+// failureOf describes an error for the caller. reason applies unless the error has one of its own.
+func failureOf(err error, reason string) *failure {
+	var rejected *api.Error
+	switch {
+	case cmdutil.UnknownField(err) != "" || errors.As(err, new(cmdutil.OldAgentError)):
+		return newFailure(reasonTooOld, "%v", cmdutil.OldAgentError{What: "a function in Python or Node.js"})
+	case errors.Is(err, tasks.ErrSealed):
+		return errJobStopped
+	case errors.As(err, &rejected):
+		reason = rejected.Code
+	}
+	return newFailure(reason, "%v", err)
+}

@@ -1,0 +1,153 @@
+package calls
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// maxArgsBytes limits the arguments of a call, and leaves room for the rest of its task.
+const maxArgsBytes = tasks.MaxValueBytes
+
+// renewEvery is well below the time for which the agent keeps an upload that no task names.
+const renewEvery = blob.Grace / 3
+
+// files uploads the files of calls, and keeps them on the agent. Only renew may run beside another method.
+type files struct {
+	client  *client.Client
+	options *submit.Options
+	note    func(string)
+
+	common *tasks.Task              // the part that all later calls share
+	own    map[string]tasks.Content // by local path
+
+	mu     sync.Mutex     // guards needed
+	needed map[string]int // the number of uploads that later calls may name, by hash
+	layers []string       // hashes of the image; constant
+}
+
+// newFiles takes over the uploads of a sender, which common names.
+func newFiles(s *submit.Sender, o *submit.Options, common *tasks.Task) *files {
+	f := &files{
+		client:  s.Client,
+		options: o,
+		note:    s.Packer.Note,
+		common:  common,
+		own:     map[string]tasks.Content{},
+		needed:  map[string]int{},
+	}
+
+	f.keep(s.Packer.Uploaded...)
+	s.Packer.Uploaded = nil
+
+	if common.Image != nil {
+		for _, variant := range common.Image.Variants {
+			for _, layer := range variant.Layers {
+				f.layers = append(f.layers, layer.Blob)
+			}
+		}
+	}
+	return f
+}
+
+// taskOf returns the task of a call. It checks the task, because the agent ends a batch at the first invalid one.
+func (f *files) taskOf(ctx context.Context, r *request) (*tasks.Task, error) {
+	size := 0
+	for _, arg := range r.Args {
+		size += len(arg)
+	}
+	if size > maxArgsBytes {
+		return nil, fmt.Errorf("the arguments have %d bytes, and the limit is %d; send large data as a file", size, maxArgsBytes)
+	}
+
+	callee := *f.common.Callee
+	callee.OwnInputs = slices.Sorted(maps.Keys(r.Files))
+
+	t := *f.common
+	t.Args = r.Args
+	t.Callee = &callee
+	t.Inputs = slices.Clip(t.Inputs)
+
+	for _, name := range callee.OwnInputs {
+		content, err := f.upload(ctx, r.Files[name])
+		if err != nil {
+			return nil, err
+		}
+		t.Inputs = append(t.Inputs, tasks.Input{Name: name, Content: content})
+	}
+	return &t, t.Validate()
+}
+
+// upload sends the file of a call to the agent, unless an earlier call has named its path.
+func (f *files) upload(ctx context.Context, path string) (tasks.Content, error) {
+	content, known := f.own[path]
+	if known {
+		return content, nil
+	}
+
+	packer := &transfer.Packer{Note: f.note}
+	if _, err := packer.PackFile(path, &content); err != nil {
+		return content, err
+	}
+	if err := packer.SendUploads(ctx, f.client); err != nil {
+		return content, err
+	}
+
+	f.keep(packer.Uploaded...)
+	f.own[path] = content
+	return content, nil
+}
+
+// forget lets the upload of a path expire.
+func (f *files) forget(path string) {
+	f.release(f.own[path].Blob)
+	delete(f.own, path)
+}
+
+func (f *files) keep(hashes ...string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	for _, hash := range hashes {
+		f.needed[hash]++
+	}
+}
+
+// release undoes one keep. It does not drop the upload, because a task that names it may still be on its way.
+func (f *files) release(hash string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	f.needed[hash]--
+	if f.needed[hash] <= 0 {
+		delete(f.needed, hash)
+	}
+}
+
+func (f *files) neededHashes() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Collect(maps.Keys(f.needed))
+}
+
+// renew makes the agent keep the uploads until ctx ends. The request for layers does that for any content.
+func (f *files) renew(ctx context.Context) {
+	for wake.Wait(ctx, time.After(renewEvery)) {
+		for _, hash := range append(f.neededHashes(), f.layers...) {
+			f.client.HasLayer(ctx, hash) // the next call that names a lost upload reports it
+		}
+	}
+}
+
+// dropAll lets the agent remove the uploads.
+func (f *files) dropAll() { transfer.DropBlobs(f.client, f.neededHashes()) }

@@ -1,0 +1,101 @@
+package calls
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
+)
+
+// options are the parsed arguments of calls.
+type options struct {
+	submit.Options
+	version string // of the interpreter
+}
+
+// borrowedFlags are the flags that calls shares with submit, apart from whole groups.
+var borrowedFlags = []string{"git", "ref", "in", "exclude", "gitignore", "links", "env", "image", "setup", "setup-in", "prefer", "except", "wait-workers"}
+
+func defineFlags(o *options, f *cmdflag.Set) {
+	o.Defaults()
+	f.Finish = o.check
+
+	o.CalleeFlags(f)
+	f.Text(&o.version, "interpreter-version", "use only interpreters of `VERSION`, such as 3.12")
+	o.borrowFlags(f)
+	f.Words(&o.Target.On, "on", "on the workers `NAME,…`, by name, id or pattern (repeatable)")
+	f.Text(&o.Target.Where, "where", "on the workers that match `EXPR`, see: scagent help query")
+	f.Bool(&o.Target.Trusted, "trusted", "not on hosts that have only a worker token")
+	f.Bool(&o.Local.Private, "local", "run on a private agent inside this command, which talks to no other host")
+
+	f.StartGroup("Limits and retries")
+	f.Int(&o.AtOnce, "j", "run at most `N` calls at once; with -local, the agent has N slots")
+	o.HowFlags(f)
+
+	o.DefineAddr(f)
+	o.Local.Define(f)
+}
+
+// borrowFlags defines borrowedFlags.
+func (o *options) borrowFlags(f *cmdflag.Set) {
+	all := cmdflag.New(func(o *options, all *cmdflag.Set) {
+		o.GitFlags(all)
+		o.WithFlags(all, "")
+		o.ChooseFlags(all)
+	}, o)
+
+	for _, name := range borrowedFlags {
+		flag := all.Std.Lookup(name)
+		f.Add(flag.Value, name, flag.Usage)
+	}
+}
+
+// check rejects contradictions, and sets the options that follow from the flags.
+func (o *options) check(operands []string) error {
+	if !o.HasCallee() || len(o.Flags.Given("py", "node")) > 1 {
+		return errors.New("want one of -py and -node")
+	}
+	if o.Flags.IsSet("j") && o.AtOnce < 1 {
+		return fmt.Errorf("-j is %d; want at least 1", o.AtOnce)
+	}
+
+	o.Local.PrivateSlots = o.AtOnce
+	o.Setup.OwnInputs = o.Setup.Line != "" // the setup must see neither the files of a call nor later inputs
+	return cmp.Or(cmdflag.NoOperands(operands), o.Local.CheckPrivate(o.Flags), o.CheckGit(), o.CheckCallee(), o.CheckRest())
+}
+
+// patience returns how long queued calls wait after the last matching worker has gone.
+func (o *options) patience() time.Duration {
+	if o.Flags.IsSet("give-up") {
+		return o.RunOptions.GiveUp
+	}
+	return max(time.Minute, o.RunOptions.WaitWorkers)
+}
+
+// commonTask returns the part of the tasks that the flags describe.
+func (o *options) commonTask(p *transfer.Packer) (*tasks.Task, error) {
+	t := &tasks.Task{}
+	if err := o.SetProgram(t, p); err != nil {
+		return nil, err
+	}
+	if err := o.SetExtras(t, nil, p); err != nil {
+		return nil, err
+	}
+
+	t.Callee.Version = o.version
+	return t, o.PinCommit(t, p.Note)
+}
+
+// batchRequest returns the request that opens the run. The agent applies -j, so a free place is taken without delay.
+func (o *options) batchRequest(common *tasks.Task) api.BatchRequest {
+	r := api.BatchRequest{Target: o.Target, Limit: master.MaxBatchLimit, Kept: true, Command: common.TypedLine()}
+	o.SetOptions(&r.Options)
+	return r
+}

@@ -1,0 +1,105 @@
+package calls
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// protocolVersion changes when a package of an earlier release could misread the lines.
+const protocolVersion = 1
+
+// request is a line of standard input. It is a call, or has exactly one of the later fields.
+type request struct {
+	ID    *uint64           `json:"id,omitzero"`
+	Args  []json.RawMessage `json:"args,omitzero"`
+	Files map[string]string `json:"files,omitzero"` // local paths, by their names in the work directory
+
+	Inputs []string `json:"inputs,omitzero"`
+	Forget string   `json:"forget,omitzero"`
+	Cancel *uint64  `json:"cancel,omitzero"`
+	End    bool     `json:"end,omitzero"`
+}
+
+// parseRequest parses a line. The text of an error is one short line.
+func parseRequest(line []byte) (*request, error) {
+	if !utf8.Valid(line) {
+		return nil, errors.New("it is not UTF-8")
+	}
+
+	r := &request{}
+	decoder := json.NewDecoder(bytes.NewReader(line))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(r); err != nil {
+		return nil, errors.New(printable.Text(tasks.Shorten(err.Error(), 200)))
+	}
+
+	switch {
+	case len(bytes.TrimSpace(line[decoder.InputOffset():])) > 0:
+		return nil, errors.New("text follows the object")
+	case r.purposes() != 1:
+		return nil, errors.New("want exactly one of id, inputs, forget, cancel and end")
+	case r.ID == nil && (r.Args != nil || r.Files != nil):
+		return nil, errors.New("args and files need an id")
+	}
+	return r, nil
+}
+
+// purposes counts the fields that exclude each other.
+func (r *request) purposes() (n int) {
+	for _, given := range []bool{r.ID != nil, r.Inputs != nil, r.Forget != "", r.Cancel != nil, r.End} {
+		if given {
+			n++
+		}
+	}
+	return n
+}
+
+// reply is a line of standard output. An error without an id is fatal.
+type reply struct {
+	Ready  *ready `json:"ready,omitempty"`
+	Slots  int    `json:"slots,omitempty"`
+	Notice string `json:"notice,omitempty"`
+
+	ID     *uint64         `json:"id,omitempty"`
+	Worker string          `json:"worker,omitempty"`
+	Result json.RawMessage `json:"result,omitempty"`
+	Error  *failure        `json:"error,omitempty"`
+	Stdout string          `json:"stdout,omitempty"`
+	Stderr string          `json:"stderr,omitempty"`
+}
+
+// ready describes the open batch.
+type ready struct {
+	Protocol int      `json:"protocol"`
+	Run      tasks.ID `json:"run"`
+	Slots    int      `json:"slots"`
+}
+
+// failure is the error of a call, or of the whole command.
+type failure struct {
+	Reason  string `json:"reason"` // one of the constants below, the word of a tasks.Code, or a code of the HTTP API
+	Message string `json:"message"`
+}
+
+// The reasons that this command gives itself.
+const (
+	reasonUsage     = "usage"
+	reasonProtocol  = "protocol"
+	reasonBadInput  = "bad_input"
+	reasonNoAgent   = "no_agent"
+	reasonTooOld    = "too_old"
+	reasonLost      = "lost"
+	reasonCancelled = "cancelled"
+)
+
+func newFailure(reason, format string, a ...any) *failure {
+	return &failure{Reason: reason, Message: printable.Text(fmt.Sprintf(format, a...))}
+}
+
+func (f *failure) Error() string { return f.Message }

@@ -1,0 +1,113 @@
+package calls
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+)
+
+// session is the side of the command that faces the agent.
+type session struct {
+	*bridge
+	client *client.Client
+	files  *files
+	batch  *client.Batch
+}
+
+// serve opens the batch, and returns after its last event.
+func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
+	defer s.files.dropAll()
+
+	probe := s.newProbe()
+	slots, err := s.matchingSlots(ctx, probe)
+	if err != nil && !errors.Is(err, errNamedAbsent) { // the first call waits for those
+		return err
+	}
+	s.ledger.setSlots(slots)
+
+	if !stop.Submitting(s.client) {
+		return cmdutil.ErrInterrupted
+	}
+	if s.batch, err = s.client.OpenBatch(ctx, s.options.batchRequest(s.files.common)); err != nil {
+		return err
+	}
+
+	run := s.batch.Submitted().Run
+	stop.Submitted(run)
+	s.out.put(&reply{Ready: &ready{Protocol: protocolVersion, Run: run, Slots: slots}})
+
+	ctx, cancel := context.WithCancel(ctx)
+	var background sync.WaitGroup
+	background.Go(func() { s.feed(ctx) })
+	background.Go(func() { s.stopCancelled(ctx) })
+	background.Go(func() { s.watchSlots(ctx, probe, slots) })
+	background.Go(func() { s.files.renew(ctx) })
+
+	s.receive(ctx)
+
+	s.ledger.close()
+	s.batch.Close()
+	cancel()
+	background.Wait()
+	return nil
+}
+
+// feed carries out the requests in their order. After a fatal error the batch stays open, so lists do not show it as done.
+func (s *session) feed(ctx context.Context) {
+	for r := s.ledger.next(); r != nil; r = s.ledger.next() {
+		switch {
+		case r.ID != nil:
+			s.send(ctx, r)
+		case r.Forget != "":
+			s.files.forget(r.Forget)
+		default:
+			if err := s.files.share(ctx, r.Inputs); err != nil { // later calls would run stale code
+				s.abort(failureOf(fmt.Errorf("inputs: %w", err), reasonBadInput))
+			}
+		}
+	}
+
+	if !s.ledger.hasFailed() {
+		s.batch.Seal()
+	}
+}
+
+// send adds the task of a call to the batch.
+func (s *session) send(ctx context.Context, r *request) {
+	t, err := s.files.taskOf(ctx, r)
+	if err != nil {
+		s.ledger.reject(r, failureOf(err, reasonBadInput))
+		return
+	}
+
+	if index, ok := s.ledger.markSent(r); ok {
+		s.batch.Add(&api.BatchTask{Index: &index, TaskSpec: api.TaskSpec{Task: *t}}) // the events explain an error
+	}
+}
+
+// receive handles the events of the batch until they end.
+func (s *session) receive(ctx context.Context) {
+	for {
+		s.out.awaitRoom()
+
+		switch e, err := s.batch.Next(); {
+		case e.Error != nil: // the results of the accepted tasks follow
+			s.ledger.fail(failureOf(e.Error, reasonLost))
+		case err == io.EOF:
+			return
+		case err != nil:
+			s.ledger.fail(failureOf(err, reasonLost))
+			return
+		case e.Type == api.StreamNotice && e.Progress == nil:
+			s.out.notice(e.Text)
+		case e.Type == api.StreamResult && e.Result != nil:
+			s.ledger.finish(e.Index, s.answerOf(ctx, e.Result))
+		}
+	}
+}

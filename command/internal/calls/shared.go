@@ -1,0 +1,119 @@
+package calls
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"path"
+	"slices"
+	"sync"
+
+	"github.com/scagent/scagent/agent/files/transfer"
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// share gives all later calls further inputs, each written as for -in. They replace earlier inputs of the same names.
+// They become part of the task's tree, so a task names any number of modules by one hash.
+func (f *files) share(ctx context.Context, values []string) error {
+	var parsed submit.Options
+	for _, value := range values {
+		if err := parsed.AddInput(value); err != nil {
+			return err
+		}
+	}
+
+	added, err := f.options.Expand(parsed.Inputs, f.note)
+	if err != nil || len(added) == 0 {
+		return err
+	}
+
+	merged, err := f.uploadTree(ctx, added)
+	if err != nil {
+		return err
+	}
+
+	f.keep(merged.Blob)
+	if old := f.common.Tree; old != nil {
+		f.release(old.Blob)
+	}
+
+	names := namesOf(added)
+	f.common.Tree = merged
+	f.common.Inputs = slices.DeleteFunc(f.common.Inputs, func(in tasks.Input) bool { return names.covers(in.Name) })
+	return nil
+}
+
+// uploadTree sends the tree of writeTree to the agent.
+func (f *files) uploadTree(ctx context.Context, added []transfer.InputFile) (*tasks.Content, error) {
+	r, w := io.Pipe()
+
+	var writing sync.WaitGroup
+	writing.Go(func() { w.CloseWithError(f.writeTree(ctx, w, added)) })
+	defer writing.Wait()
+	defer r.Close()
+
+	hash, size, err := f.client.PutBlob(ctx, r)
+	return &tasks.Content{Blob: hash, Size: size}, err
+}
+
+// writeTree writes the entries of the present tree that stay, and then the added files.
+func (f *files) writeTree(ctx context.Context, to io.Writer, added []transfer.InputFile) error {
+	buffered := bufio.NewWriterSize(to, 256<<10)
+	w := tree.NewWriter(buffered)
+
+	if err := f.copyTree(ctx, w, namesOf(added)); err != nil {
+		return err
+	}
+
+	packer := tree.NewPacker(w)
+	packer.Note = f.note
+	packer.Exclude = f.options.Exclude
+	for _, in := range added {
+		if err := packer.Add(in.Path, in.Name); err != nil {
+			return err
+		}
+	}
+
+	if err := w.Close(); err != nil {
+		return err
+	}
+	return buffered.Flush()
+}
+
+// copyTree copies the present tree from the agent, because its files may have changed on this host.
+func (f *files) copyTree(ctx context.Context, w *tree.Writer, replaced nameSet) error {
+	if f.common.Tree == nil {
+		return nil
+	}
+
+	old, err := f.client.GetBlob(ctx, f.common.Tree.Blob)
+	if err != nil {
+		return err
+	}
+	defer old.Close()
+
+	return tree.CopyEntries(w, tree.NewReader(old), func(name string) bool { return !replaced.covers(name) })
+}
+
+// nameSet has paths in the work directory.
+type nameSet map[string]bool
+
+func namesOf(files []transfer.InputFile) nameSet {
+	names := nameSet{}
+	for _, in := range files {
+		names[in.Name] = true
+	}
+	return names
+}
+
+// covers reports whether the set has a name, or a directory above it.
+func (s nameSet) covers(name string) bool {
+	for ; name != path.Dir(name); name = path.Dir(name) {
+		if s[name] {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,98 @@
+package calls
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks"
+)
+
+// countEvery is the time between two counts of the slots while calls are open.
+const countEvery = 2 * time.Second
+
+// errNamedAbsent says that workers match, but none of those of -on.
+var errNamedAbsent = fmt.Errorf("%w among the named ones", tasks.ErrNoMatch)
+
+// newProbe returns the request for a dry run that selects the workers of the calls.
+func (s *session) newProbe() api.SubmitRequest {
+	t := *s.files.common
+	t.Inputs = nil // later inputs may replace these two
+	t.Tree = nil
+
+	probe := api.SubmitRequest{Task: api.TaskSpec{Task: t}, Target: s.options.Target}
+	probe.Target.On = nil // a dry run would wait for each named worker, and a batch needs only one
+	s.options.SetOptions(&probe.Options)
+	return probe
+}
+
+// matchingSlots waits for the first worker that matches, and returns the slots of all that do.
+func (s *session) matchingSlots(ctx context.Context, probe api.SubmitRequest) (slots int, _ error) {
+	dry, err := s.client.DryRun(ctx, probe)
+	if err != nil {
+		return 0, err
+	}
+	if dry.Error != nil {
+		return 0, dry.Error
+	}
+
+	names := s.options.Target.On
+	matches := map[string]bool{}
+	for _, w := range dry.Workers {
+		isNamed := func(name string) bool { return name == w.ID || tasks.NameMatches(name, w.Name) }
+		if w.Takes && (len(names) == 0 || slices.ContainsFunc(names, isNamed)) {
+			matches[w.ID] = true
+		}
+	}
+	if len(matches) == 0 && len(names) > 0 {
+		return 0, fmt.Errorf("%w: %s; see: scagent members", errNamedAbsent, strings.Join(names, ", "))
+	}
+
+	members, err := s.client.Members(ctx)
+	for _, m := range members {
+		if matches[m.ID] {
+			slots += m.Slots
+		}
+	}
+	return slots, err
+}
+
+// watchSlots reports changes of the matching slots, until ctx ends. It aborts if no worker is left, because the agent
+// would keep the queued calls for ever.
+func (s *session) watchSlots(ctx context.Context, probe api.SubmitRequest, known int) {
+	probe.Wait = time.Nanosecond
+	lastHope := time.Now()
+
+	for wake.Wait(ctx, time.After(countEvery)) {
+		if !s.ledger.hasOpenCalls() {
+			lastHope = time.Now()
+			continue
+		}
+
+		slots, err := s.matchingSlots(ctx, probe)
+		if slots > 0 && slots != known {
+			known = slots
+			s.ledger.setSlots(slots)
+			s.out.put(&reply{Slots: slots})
+		}
+
+		if !errors.Is(err, tasks.ErrNoMatch) {
+			lastHope = time.Now()
+		} else if time.Since(lastHope) >= s.options.patience() {
+			s.abortUnlessRunning(ctx, err)
+		}
+	}
+}
+
+// abortUnlessRunning spares running calls. A worker that drains completes them, and the agent gives up on a silent one.
+func (s *session) abortUnlessRunning(ctx context.Context, cause error) {
+	run, err := s.client.Run(ctx, s.batch.Submitted().Run)
+	if err == nil && run.Running == 0 {
+		s.abort(failureOf(cause, api.CodeNoMatch))
+	}
+}
