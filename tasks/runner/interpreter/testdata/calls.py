@@ -7,24 +7,24 @@ calls = itertools.count(1)
 open("loaded", "w").close()
 
 
-def count():
+def count() -> int:
     return next(calls)
 
 
-def run(code):
+def run(code: str) -> object:
     return eval(code, {"os": os, "sys": sys})
 
 
-def shell(line):
+def shell(line: str) -> int:
     return subprocess.call(line, shell=True)
 
 
-async def later(a, b):
+async def later(a: str, b: str) -> str:
     import asyncio
 
     await asyncio.sleep(0.001)
     return a + b
 
 
-def fail():
+def fail() -> None:
     raise TypeError("no luck")
