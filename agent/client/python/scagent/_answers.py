@@ -1,0 +1,60 @@
+"""Turns the answer to a call into the outcome of its future."""
+
+from __future__ import annotations
+
+import contextlib
+import sys
+from concurrent.futures import Future
+from typing import Any
+
+from ._bridge import Message
+from ._errors import BrokenPool, RemoteTraceback, TaskError
+from ._pickling import Codec
+from ._worker import BROKEN, RETURNED
+
+
+def settle(future: Future[Any], answer: Message, codec: Codec) -> None:
+    """Completes the future, or raises BrokenPool if the initializer failed."""
+    for stream in ("stdout", "stderr"):
+        if stream in answer:
+            # A closed or missing stream must not cost the result.
+            with contextlib.suppress(OSError, ValueError, AttributeError):
+                getattr(sys, stream).write(answer[stream])
+
+    worker = answer.get("worker", "")
+    if "error" in answer:
+        failure = answer["error"]
+        future.set_exception(
+            TaskError(failure["message"], failure["reason"], worker)
+        )
+        return
+
+    outcome, pickled, *details = answer["result"]
+    if outcome == RETURNED:
+        _set_result(future, pickled, codec)
+        return
+
+    traceback, summary = details
+    cause = RemoteTraceback(f"on {worker}:\n{traceback.rstrip()}")
+    if outcome == BROKEN:
+        message = f"the initializer failed on {worker}: {summary}"
+        raise BrokenPool(message) from cause
+
+    try:
+        error = codec.decode(pickled)
+    except Exception:
+        message = f"{summary} (this exception cannot travel from {worker})"
+        error = TaskError(message, "exception", worker)
+
+    # An exception that is a frozen dataclass rejects a plain assignment.
+    BaseException.__setattr__(error, "__cause__", cause)
+    future.set_exception(error)
+
+
+def _set_result(future: Future[Any], pickled: str, codec: Codec) -> None:
+    try:
+        result = codec.decode(pickled)
+    except Exception as error:
+        future.set_exception(error)
+    else:
+        future.set_result(result)

@@ -1,0 +1,111 @@
+"""Runs `scagent calls`, which reads and writes one JSON object a line."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import logging
+import os
+import shutil
+import subprocess
+from typing import IO, Any, cast
+
+from ._errors import BrokenPool
+
+PROTOCOL = 1
+
+Message = dict[str, Any]
+
+_log = logging.getLogger("scagent")
+
+
+def find_program() -> str:
+    contained = os.path.join(os.path.dirname(__file__), "bin", "scagent")
+    if os.name == "nt":
+        contained += ".exe"
+
+    program = (
+        os.environ.get("SCAGENT_PROGRAM")
+        or shutil.which(contained)
+        or shutil.which("scagent")
+    )
+    if not program:
+        raise BrokenPool(
+            "the program scagent is not in PATH; "
+            "install it, or name it in SCAGENT_PROGRAM"
+        )
+    return program
+
+
+class Bridge:
+    """The child process. One thread may send while another receives."""
+
+    def __init__(self, flags: list[str], env: dict[str, str]) -> None:
+        self._program = find_program()
+        try:
+            self._process = subprocess.Popen(
+                [self._program, "calls", *flags],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                env=env,
+            )
+        except OSError as error:
+            raise BrokenPool(
+                f"cannot start {self._program}: {error.strerror}; "
+                "name the program scagent in SCAGENT_PROGRAM"
+            ) from None
+
+        self._stdin = cast(IO[bytes], self._process.stdin)
+        self._stdout = cast(IO[bytes], self._process.stdout)
+        try:
+            self.slots = self._await_ready()
+        except BaseException:
+            self.close()
+            raise
+
+    def _await_ready(self) -> int:
+        try:
+            ready = (self.receive() or {}).get("ready", {})
+        except ValueError:
+            ready = {}
+
+        if ready.get("protocol") != PROTOCOL:
+            raise BrokenPool(
+                f"{self._program} does not work with this package; "
+                "install both from the same release"
+            )
+        return int(ready.get("slots", 0))
+
+    def send(self, messages: list[Message]) -> None:
+        lines = "\n".join(map(json.dumps, messages)) + "\n"
+
+        # If the child has ended, receive reports the reason.
+        with contextlib.suppress(OSError):
+            self._stdin.write(lines.encode())
+            self._stdin.flush()
+
+    def receive(self) -> Message | None:
+        """Returns the next message, or None after the child has ended."""
+        while (line := self._stdout.readline()).endswith(b"\n"):
+            message: Message = json.loads(line.decode())
+            if "notice" in message:
+                _log.warning("scagent: %s", message["notice"])
+            elif "error" in message and "id" not in message:
+                raise BrokenPool(message["error"]["message"])
+            else:
+                return message
+        return None
+
+    def close(self) -> None:
+        """Stops the open calls, and waits for the end of the child."""
+        with contextlib.suppress(OSError):
+            self._stdin.close()
+        with self._stdout:
+            self._stdout.read()
+        self._process.wait()
+
+    def disown(self) -> None:
+        """Releases the pipe in a fork, where it hides the caller's death."""
+        if not self._stdin.closed:
+            with open(os.devnull, "wb") as null:
+                os.dup2(null.fileno(), self._stdin.fileno(), False)

@@ -1,0 +1,290 @@
+"""Queues calls for the bridge, and completes their futures.
+
+A future counts as running once its call is sent, and can no longer be
+cancelled. So only a window of calls is sent: one more than there are slots,
+as in ProcessPoolExecutor, and as many as ended in the last moment. The second
+part keeps the workers busy with calls that are shorter than a round trip.
+"""
+
+from __future__ import annotations
+
+import atexit
+import collections
+import itertools
+import os
+import sys
+import threading
+import time
+from collections.abc import Container
+from concurrent.futures import Future
+from typing import Any
+
+from ._answers import settle
+from ._bridge import Bridge, Message
+from ._errors import BrokenPool
+from ._pickling import Codec
+from ._spool import File, Spool
+from ._worker import MODULES
+
+RECENT_SECONDS = 0.05
+MAX_RECENT = 1024
+
+_live: set[Dispatcher] = set()
+
+
+class Call(Future[Any]):
+    """A future that stops the calls of its executor when ^C interrupts it."""
+
+    def __init__(self, dispatcher: Dispatcher) -> None:
+        super().__init__()
+        self._dispatcher = dispatcher
+
+    def result(self, timeout: float | None = None) -> Any:
+        try:
+            return super().result(timeout)
+        except KeyboardInterrupt as interrupt:
+            is_remote = interrupt.__cause__ is not None
+            if not is_remote:
+                self._dispatcher.stop()
+            raise
+
+
+class Dispatcher:
+    """Owns the bridge and the spool, and closes both when it ends.
+
+    One thread sends calls. Another receives answers and runs callbacks.
+    """
+
+    def __init__(
+        self, bridge: Bridge, spool: Spool, codec: Codec, limit: int | None
+    ) -> None:
+        self.slots = bridge.slots
+        self.broken: BrokenPool | None = None
+        self._bridge = bridge
+        self._spool = spool
+        self._codec = codec
+        self._limit = limit
+        self._ids = itertools.count()
+        self._ended = threading.Event()
+        self._disowned = False
+
+        # The lock guards the fields below. No callback runs under it.
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
+        self._closing = False
+        self._running: dict[int, tuple[Call, Message]] = {}
+        self._shared: list[File] = []
+        self._cancels: list[Message] = []
+        self._pending: collections.deque[tuple[Call | None, Message]]
+        self._pending = collections.deque()
+        self._recent: collections.deque[float]  # the times of answers
+        self._recent = collections.deque(maxlen=MAX_RECENT)
+
+        _live.add(self)
+        self._sender = threading.Thread(target=self._send, daemon=True)
+        self._receiver = threading.Thread(target=self._receive, daemon=True)
+        self._sender.start()
+        self._receiver.start()
+
+    def check_open(self) -> None:
+        if self._disowned:
+            raise RuntimeError("a forked process needs its own executor")
+        if self.broken:
+            raise _copy(self.broken)
+        if self._closing:
+            raise RuntimeError("cannot schedule new futures after shutdown")
+
+    def submit(self, segments: list[str], files: set[File]) -> Call:
+        call = Call(self)
+        message: Message = {"id": next(self._ids), "args": segments}
+        if files:
+            message["files"] = {file: file.path for file in files}
+
+        with self._lock:
+            self.check_open()
+            sources = self._codec.modules.take_update()
+            if sources:
+                self.share(self._spool.store([sources]), MODULES)
+
+            self._pending.append((call, message))
+            if len(self._running) < self._window():
+                self._changed.notify()
+        return call
+
+    def share(self, file: File, name: str) -> None:
+        """Gives all later calls a file of the spool, under a name."""
+        with self._lock:
+            self._shared.append(file)
+            self._pending.append((None, {"inputs": [f"{file.path}:{name}"]}))
+
+    def cancel_pending(self, only: Container[object] | None = None) -> None:
+        with self._lock:
+            calls = [call for call, _ in self._pending if call]
+
+        for call in calls:
+            if only is None or call in only:
+                call.cancel()
+
+    def stop(self, only: Container[object] | None = None) -> None:
+        """Cancels pending calls, and stops running ones."""
+        self.cancel_pending(only)
+        with self._lock:
+            for number, (call, _) in self._running.items():
+                if only is None or call in only:
+                    self._cancels.append({"cancel": number})
+            self._changed.notify()
+
+    def close(self) -> None:
+        """Accepts no more calls, and ends after the last answer."""
+        if self._disowned:
+            return
+
+        with self._lock:
+            self._closing = True
+            self._changed.notify()
+
+    def wait(self) -> None:
+        if self._disowned or threading.current_thread() is self._receiver:
+            return
+
+        try:
+            self._ended.wait()
+        except KeyboardInterrupt:
+            self.stop()
+            raise
+
+    def disown(self) -> None:
+        self._disowned = True
+        self._bridge.disown()
+
+    def _window(self) -> int:
+        return (self._limit or self.slots) + 1 + len(self._recent)
+
+    def _is_drained(self) -> bool:
+        return self._closing and not self._pending and not self._running
+
+    def _send(self) -> None:
+        while messages := self._await_messages():
+            for path in self._spool.remove_unused():
+                messages.append({"forget": path})
+            self._bridge.send(messages)
+        self._bridge.send([{"end": True}])
+
+    def _await_messages(self) -> list[Message]:
+        """Returns the next messages for the bridge, or none at the end."""
+        with self._lock:
+            while True:
+                messages = self._cancels + self._fill_window()
+                self._cancels.clear()
+                if messages or self._is_drained():
+                    return messages
+                self._changed.wait()
+
+    def _fill_window(self) -> list[Message]:
+        horizon = time.monotonic() - RECENT_SECONDS
+        while self._recent and self._recent[0] < horizon:
+            self._recent.popleft()
+
+        messages = []
+        window = self._window()
+        while self._pending and len(self._running) < window:
+            call, message = self._pending.popleft()
+            if not call:
+                messages.append(message)
+            elif call.set_running_or_notify_cancel():
+                self._running[message["id"]] = call, message
+                messages.append(message)
+        return messages
+
+    def _receive(self) -> None:
+        try:
+            while (message := self._bridge.receive()) is not None:
+                if "id" in message:
+                    self._finish(message)
+                elif "slots" in message:
+                    self._resize(message["slots"])
+
+            if not self._is_drained():
+                raise BrokenPool("the program scagent ended unexpectedly")
+        except BrokenPool as error:
+            self._fail_all(error)
+        except BaseException as error:
+            self._fail_all(BrokenPool(f"cannot handle an answer: {error!r}"))
+        finally:
+            self._sender.join()
+            self._bridge.close()
+            self._spool.close()
+            _live.discard(self)
+            self._ended.set()
+
+    def _resize(self, slots: int) -> None:
+        with self._lock:
+            self.slots = slots
+            self._changed.notify()
+
+    def _finish(self, answer: Message) -> None:
+        with self._lock:
+            call, message = self._running.pop(answer["id"])
+            if self._pending or self._running:
+                self._recent.append(time.monotonic())
+            else:
+                self._recent.clear()  # the next calls may be long ones
+
+            if self._pending or self._closing:
+                self._changed.notify()
+
+        try:
+            if "files" in message and "result" in answer:
+                for path in message["files"].values():
+                    self._spool.remove(path)
+            settle(call, answer, self._codec)
+        except BaseException:
+            # The call fails with all others, once the executor is broken.
+            with self._lock:
+                self._running[answer["id"]] = call, message
+            raise
+
+    def _fail_all(self, error: BrokenPool) -> None:
+        with self._lock:
+            self.broken = error
+            calls = [call for call, _ in self._running.values()]
+            for pending, _ in self._pending:
+                if pending and pending.set_running_or_notify_cancel():
+                    calls.append(pending)
+
+            self._running.clear()
+            self._pending.clear()
+            self.close()
+
+        for call in calls:
+            if not call.done():
+                call.set_exception(_copy(error))
+
+
+def _copy(error: BrokenPool) -> BrokenPool:
+    """Copies an error, whose traceback would grow with each raise."""
+    copy = BrokenPool(*error.args)
+    copy.__cause__ = error.__cause__
+    return copy
+
+
+@atexit.register
+def _finish_all() -> None:
+    """Waits for open calls at exit, or stops them if ^C ended the program."""
+    uncaught = getattr(sys, "last_value", None)
+    for dispatcher in list(_live):
+        dispatcher.close()
+        if isinstance(uncaught, KeyboardInterrupt):
+            dispatcher.stop()
+
+    for dispatcher in list(_live):
+        dispatcher.wait()
+
+
+def _disown_all() -> None:
+    while _live:
+        _live.pop().disown()
+
+
+if sys.platform != "win32":
+    os.register_at_fork(after_in_child=_disown_all)

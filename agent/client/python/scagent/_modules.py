@@ -1,0 +1,229 @@
+"""Collects the sources of the project's modules, for _scagent_entry."""
+
+from __future__ import annotations
+
+import contextlib
+import dis
+import functools
+import importlib.util
+import os
+import pickle
+import sys
+import threading
+import types
+import warnings
+from collections.abc import Iterator
+from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
+from pathlib import Path
+
+# These travel although they are installed, so that workers need only Python.
+RUNTIME = ("scagent", "cloudpickle")
+
+# A namespace package may have further parts among the worker's packages.
+NAMESPACE_SOURCE = (
+    b"__path__ = __import__('pkgutil').extend_path(__path__, __name__)\n"
+)
+
+
+class Modules:
+    """The sources that travel. Any thread may use it.
+
+    A source is read when it is first needed, and again when the caller
+    imports or reloads it.
+    """
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._sources: dict[str, bytes] = {}  # by slash-separated path
+        self._changed = False
+        self._visited: set[str] = set()
+
+        # The state of sys.modules at the last scan.
+        self._count = 0
+        self._foreign: set[str] = {"__main__", "__mp_main__"}
+        self._specs: dict[str, ModuleSpec] = {}
+
+        for name in RUNTIME:
+            directory = Path(importlib.import_module(name).__path__[0])
+            for file in directory.glob("*.py"):
+                self._put(f"{name}/{file.name}", file.read_bytes())
+
+    def take_update(self) -> bytes | None:
+        """Returns all sources, if any has changed since the last call."""
+        with self._lock:
+            if self._is_outdated():
+                self._scan()
+            if not self._changed:
+                return None
+
+            self._changed = False
+            return pickle.dumps(self._sources)
+
+    def add_imports(self, code: types.CodeType, package: str) -> None:
+        """Adds the modules that a function imports when it runs."""
+        with self._lock:
+            for name in _imports(code, package):
+                self._add_by_name(name)
+
+    def _is_outdated(self) -> bool:
+        # A reload gives a module a new spec.
+        for name, spec in self._specs.items():
+            if getattr(sys.modules.get(name), "__spec__", None) is not spec:
+                return True
+        return len(sys.modules) != self._count
+
+    def _scan(self) -> None:
+        modules = sys.modules.copy()
+        specs = {}
+        for name in modules.keys() - self._foreign:
+            spec = _spec_of(modules[name])
+            if not spec or not _is_project_source(name, spec.origin):
+                self._foreign.add(name)
+                continue
+
+            specs[name] = spec
+            if self._specs.get(name) is not spec:
+                self._add_file(name, Path(str(spec.origin)))
+
+        self._specs = specs
+        self._count = len(modules)
+
+    def _add_by_name(self, name: str) -> None:
+        if name in self._visited or name in sys.modules:
+            return
+
+        self._visited.add(name)
+        for file in _candidates(name):
+            if _is_project_source(name, str(file)) and file.is_file():
+                self._add_file(name, file)
+                return
+
+    def _add_file(self, name: str, file: Path) -> None:
+        self._visited.add(name)
+        try:
+            source = file.read_bytes()
+        except OSError:
+            return  # a call that needs the module fails with ImportError
+
+        is_package = file.name == "__init__.py"
+        suffix = "/__init__.py" if is_package else ".py"
+        self._put(name.replace(".", "/") + suffix, source)
+        self._add_parents(name)
+
+        if is_package:
+            for child in file.parent.glob("*.py"):
+                if child != file:
+                    self._add_by_name(f"{name}.{child.stem}")
+            for child in file.parent.glob("*/__init__.py"):
+                self._add_by_name(f"{name}.{child.parent.name}")
+
+        package = name if is_package else name.rpartition(".")[0]
+        for imported in _imports_of_source(source, package):
+            self._add_by_name(imported)
+
+    def _add_parents(self, name: str) -> None:
+        while name := name.rpartition(".")[0]:
+            self._add_by_name(name)
+            path = name.replace(".", "/") + "/__init__.py"
+            self._sources.setdefault(path, NAMESPACE_SOURCE)
+
+    def _put(self, path: str, source: bytes) -> None:
+        if self._sources.get(path) != source:
+            self._sources[path] = source
+            self._changed = True
+
+
+def _spec_of(module: object) -> ModuleSpec | None:
+    try:
+        # getattr would load a lazy module.
+        spec = object.__getattribute__(module, "__spec__")
+    except AttributeError:
+        return None
+    return spec if isinstance(spec, ModuleSpec) else None
+
+
+def _candidates(name: str) -> Iterator[Path]:
+    """Yields the files that may define a module, without importing it."""
+    top, *rest = name.split(".")
+    try:
+        spec = importlib.util.find_spec(top)
+    except (ImportError, ValueError):
+        return
+    if not spec:
+        return
+
+    if not rest:
+        yield Path(spec.origin or "")
+        return
+
+    for directory in spec.submodule_search_locations or ():
+        yield Path(directory, *rest, "__init__.py")
+        yield Path(directory, *rest[:-1], rest[-1] + ".py")
+
+
+def _is_project_source(name: str, file: str | None) -> bool:
+    top = name.partition(".")[0]
+    if not file or not file.endswith(".py") or top in RUNTIME:
+        return False
+    if "site-packages" in file or "dist-packages" in file:
+        return False
+    if file.startswith(os.path.dirname(os.__file__) + os.sep):
+        return False
+
+    root = os.path.dirname(file.removesuffix(os.sep + "__init__.py"))
+    for _ in range(name.count(".")):
+        root = os.path.dirname(root)
+    return not _needs_installation(root, top)
+
+
+@functools.cache
+def _needs_installation(root: str, top: str) -> bool:
+    """Recognizes `pip install --target`, and packages with compiled code."""
+    prefixes = top + "/", top + ".py,"
+    for record in Path(root).glob("*.dist-info/RECORD"):
+        lines = record.read_text(errors="replace").splitlines()
+        if any(line.startswith(prefixes) for line in lines):
+            return True
+
+    for _, directories, files in os.walk(os.path.join(root, top)):
+        if "__init__.py" not in files:
+            directories.clear()
+        if any(file.endswith(tuple(EXTENSION_SUFFIXES)) for file in files):
+            return True
+    return False
+
+
+def _imports_of_source(source: bytes, package: str) -> list[str]:
+    try:
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")
+            code = compile(source, "", "exec", dont_inherit=True)
+    except (SyntaxError, ValueError):
+        return []
+    return _imports(code, package)
+
+
+@functools.lru_cache(maxsize=4096)
+def _imports(code: types.CodeType, package: str) -> list[str]:
+    """Returns the names in import statements. Some are not modules."""
+    names = []
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType):
+            names += _imports(constant, package)
+
+    if dis.opmap["IMPORT_NAME"] not in code.co_code[::2]:
+        return names
+
+    # The two instructions before an import load its level and its members.
+    instructions = dis.get_instructions(code)
+    steps = [step for step in instructions if step.opname != "EXTENDED_ARG"]
+    for level, members, step in zip(steps, steps[1:], steps[2:]):
+        if step.opname != "IMPORT_NAME":
+            continue
+
+        with contextlib.suppress(ImportError):
+            relative = "." * level.argval + step.argval
+            name = importlib.util.resolve_name(relative, package)
+            names.append(name)
+            names += [f"{name}.{member}" for member in members.argval or ()]
+    return names

@@ -1,0 +1,199 @@
+"""Pickles calls and unpickles their results. _state is the other side."""
+
+from __future__ import annotations
+
+import binascii
+import dataclasses
+import functools
+import io
+import pickle
+import sys
+import types
+from collections.abc import Iterable
+from typing import Any
+
+from . import _state
+from ._modules import Modules
+from ._segments import LARGE_BYTES, Cutter, Sink
+from ._spool import File, Spool
+from ._versions import (
+    DEFINITION_TYPES,
+    BasePickler,
+    Versions,
+    is_by_value,
+    is_importable,
+    module_of,
+)
+
+# A smaller definition costs less within each call than as a file.
+INLINE_DEFINITION_BYTES = 4 << 10
+MAX_DEFINITIONS = 256
+
+
+@dataclasses.dataclass
+class Definition:
+    """A pickled function or class. A worker process unpickles it once."""
+
+    key: bytes
+    segments: list[str]
+
+
+class Codec:
+    """The pickles of one executor. Any thread may use it."""
+
+    def __init__(self, spool: Spool, modules: Modules) -> None:
+        self.modules = modules
+        # The classes and sentinels that results may refer to, by their token.
+        self.originals: dict[int, object] = {}
+
+        self._call_cutter = Cutter(spool, LARGE_BYTES)
+        self._definition_cutter = Cutter(spool, INLINE_DEFINITION_BYTES)
+        self._definitions: dict[bytes, Definition] = {}
+
+    def encode(
+        self, function: object, args: object, kwargs: object
+    ) -> tuple[list[str], set[File]]:
+        """Returns the segments of a call, and the files that it needs."""
+        files: set[File] = set()
+        new_pickler = functools.partial(_CallPickler, self, Versions(), files)
+        call = self.freeze(function), args, kwargs
+
+        segments = self._call_cutter.cut(call, new_pickler)
+        files.update(_files(segments))
+        return segments, files
+
+    def decode(self, text: str) -> Any:
+        unpickler = _ResultUnpickler(io.BytesIO(binascii.a2b_base64(text)))
+        unpickler.originals = self.originals
+        return unpickler.load()
+
+    def freeze(self, function: object) -> Any:
+        """Pickles a function now, for any number of calls.
+
+        Other callables stay as they are. They may have state, like the bound
+        method of a model, so each call needs its own copy.
+        """
+        if _is_definition(function):
+            return self.define(function, Versions())
+        return function
+
+    def define(self, value: object, versions: Versions) -> Definition:
+        key = versions.with_globals(value)
+        definition = self._definitions.get(key)
+        if definition:
+            return definition
+
+        new_pickler = functools.partial(_Pickler, self, versions)
+        segments = self._definition_cutter.cut(value, new_pickler)
+        definition = Definition(key, segments)
+
+        if len(self._definitions) >= MAX_DEFINITIONS:
+            self._definitions.clear()
+        self._definitions[key] = definition
+        return definition
+
+
+def _is_definition(value: object) -> bool:
+    if not issubclass(type(value), DEFINITION_TYPES):
+        return False
+    return not is_importable(value)
+
+
+def _files(segments: list[str]) -> Iterable[File]:
+    return [s for s in segments if isinstance(s, File)]
+
+
+@dataclasses.dataclass
+class _Namespace:
+    """Unpickles as the globals that the functions of a module share."""
+
+    module: str
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        variables = vars(sys.modules[self.module])
+        names = "__package__", "__file__"
+        attributes = {n: variables[n] for n in names if n in variables}
+        return _state.namespace, (self.module, attributes)
+
+
+class _Pickler(BasePickler):
+    """Adds versions to the globals and classes that cloudpickle sends."""
+
+    def __init__(self, codec: Codec, versions: Versions, sink: Sink) -> None:
+        super().__init__(sink)
+        self._codec = codec
+        self._versions = versions
+
+    def reducer_override(self, obj: Any) -> Any:
+        if type(obj) is object:
+            return _state.sentinel, (self._token(obj),)
+
+        reduced = super().reducer_override(obj)
+        if not is_by_value(reduced):
+            return reduced
+        if isinstance(obj, type):
+            return self._reduce_class(obj, reduced)
+        return self._reduce_function(obj, reduced)
+
+    def _token(self, obj: object) -> int:
+        self._codec.originals[id(obj)] = obj
+        return id(obj)
+
+    def _reduce_class(self, cls: type, reduced: Any) -> Any:
+        make, args, state, _, _, setter = reduced
+        state = setter, state, self._token(cls), self._versions.of(cls)
+        return make, args, state, None, None, _state.set_class
+
+    def _reduce_function(
+        self, function: types.FunctionType, reduced: Any
+    ) -> Any:
+        package = function.__globals__.get("__package__") or ""
+        self._codec.modules.add_imports(function.__code__, package)
+
+        module = module_of(function)
+        if not module:
+            return reduced
+
+        make, (code, _, *rest), (attributes, slots), _, _, setter = reduced
+        variables = [
+            (name, self._versions.of(value), value)
+            for name, value in slots["__globals__"].items()
+        ]
+        slots["__globals__"] = {}
+
+        args = code, _Namespace(module), *rest
+        state = setter, (attributes, slots), module, variables
+        return make, args, state, None, None, _state.set_function
+
+
+class _CallPickler(_Pickler):
+    """Replaces the functions and classes in a call with definitions."""
+
+    def __init__(
+        self, codec: Codec, versions: Versions, files: set[File], sink: Sink
+    ) -> None:
+        super().__init__(codec, versions, sink)
+        self._files = files
+
+    def reducer_override(self, obj: Any) -> Any:
+        if obj is _state.definition:
+            return NotImplemented
+
+        # A closure may share objects with the arguments around it.
+        if _is_definition(obj) and not getattr(obj, "__closure__", None):
+            obj = self._codec.define(obj, self._versions)
+
+        if type(obj) is Definition:
+            self._files.update(_files(obj.segments))
+            return _state.definition, (obj.key, obj.segments)
+        return super().reducer_override(obj)
+
+
+class _ResultUnpickler(pickle.Unpickler):
+    originals: dict[int, object]
+
+    def find_class(self, module: str, name: str) -> Any:
+        found = super().find_class(module, name)
+        if found is _state.original:
+            return self.originals.__getitem__
+        return found

@@ -1,0 +1,181 @@
+"""Hashes functions, classes and globals, to notice each change of them."""
+
+from __future__ import annotations
+
+import contextlib
+import dis
+import functools
+import hashlib
+import pickle
+import sys
+import types
+from typing import Any
+
+import cloudpickle
+
+from . import _state
+
+CachedFunction = type(functools.cache(len))
+DEFINITION_TYPES = (types.FunctionType, type, CachedFunction)
+
+Global = tuple[str, str]  # the names of a module and of a variable
+
+
+def is_importable(definition: Any) -> bool:
+    """Reports whether a worker can find a function or class by its name."""
+    module = definition.__module__
+    if module in ("__main__", "builtins"):
+        return bool(module == "builtins")
+
+    found = sys.modules.get(module)
+    for name in getattr(definition, "__qualname__", "").split("."):
+        found = getattr(found, name, None)
+    return found is definition
+
+
+def module_of(function: types.FunctionType) -> str | None:
+    """Returns the name of the module that has the function's globals."""
+    name: str = function.__globals__.get("__name__", "")
+    variables = getattr(sys.modules.get(name), "__dict__", None)
+    return name if variables is function.__globals__ else None
+
+
+def globals_of(function: types.FunctionType) -> dict[str, object]:
+    """Returns the globals that the code of a function uses."""
+    _, names = _inspect(function.__code__, function.__code__.co_filename)
+    variables = function.__globals__
+    return {name: variables[name] for name in names if name in variables}
+
+
+def closure_of(function: types.FunctionType) -> list[object]:
+    values = []
+    for cell in function.__closure__ or ():
+        with contextlib.suppress(ValueError):  # the cell is empty
+            values.append(cell.cell_contents)
+    return values
+
+
+class BasePickler(cloudpickle.CloudPickler):  # type: ignore[misc]
+    """Adds the caches of functools to cloudpickle. They arrive empty."""
+
+    def reducer_override(self, obj: Any) -> Any:
+        cls = type(obj)
+        if cls is CachedFunction and not is_importable(obj):
+            return _state.cached, (obj.__wrapped__, obj.cache_parameters())
+        if cls is functools.cached_property:
+            return cls, (obj.func,), {"attrname": obj.attrname}
+        return super().reducer_override(obj)
+
+
+class Versions:
+    """The versions of values at one moment. Each value is hashed once."""
+
+    def __init__(self) -> None:
+        self._known: dict[int, tuple[object, _Hash]] = {}
+
+    def of(self, value: object) -> bytes:
+        """Hashes a value without the globals that its functions use."""
+        return self._hash(value).digest()
+
+    def with_globals(self, value: object) -> bytes:
+        """Hashes a value and all globals that it can reach."""
+        digest = hashlib.sha256()
+        seen = set()
+        pending = [value]
+        while pending:
+            hashed = self._hash(pending.pop())
+            digest.update(hashed.digest())
+            for key, variable in hashed.globals.items():
+                if key not in seen:
+                    seen.add(key)
+                    digest.update(key[1].encode())
+                    pending.append(variable)
+        return digest.digest()
+
+    def _hash(self, value: object) -> _Hash:
+        if id(value) not in self._known:
+            hashed = _Hash()
+            _HashPickler(hashed).dump(value)
+            self._known[id(value)] = value, hashed
+        return self._known[id(value)][1]
+
+
+class _Hash:
+    """A file that hashes a pickle, and the globals that the pickle omits."""
+
+    def __init__(self) -> None:
+        self.globals: dict[Global, object] = {}
+        self._sha = hashlib.sha256()
+
+    def write(self, chunk: Any) -> None:
+        if isinstance(chunk, pickle.PickleBuffer):
+            chunk = chunk.raw()
+        self._sha.update(chunk)
+
+    def digest(self) -> bytes:
+        return self._sha.digest()[:16]
+
+
+class _HashPickler(BasePickler):
+    """Describes a value faster than cloudpickle. Nothing loads the output."""
+
+    def __init__(self, hashed: _Hash) -> None:
+        super().__init__(hashed)
+        self._globals = hashed.globals
+
+    def reducer_override(self, obj: Any) -> Any:
+        if obj is tuple:
+            return NotImplemented
+        if type(obj) is object:
+            return tuple, (id(obj),)
+        if isinstance(obj, types.FunctionType) and not is_importable(obj):
+            return tuple, (), self._describe(obj)
+
+        reduced = super().reducer_override(obj)
+        if isinstance(obj, type) and is_by_value(reduced):
+            # pickle adds this attribute when it first sees an instance.
+            reduced[2][0].pop("__slotnames__", None)
+        return reduced
+
+    def _describe(self, function: types.FunctionType) -> list[object]:
+        code = function.__code__
+        digest, _ = _inspect(code, code.co_filename)
+        module = module_of(function)
+        parts: list[object] = [
+            digest,
+            module,
+            function.__name__,
+            function.__defaults__,
+            function.__kwdefaults__,
+            function.__dict__,
+            closure_of(function),
+        ]
+
+        for name, value in globals_of(function).items():
+            if module:
+                self._globals[module, name] = value
+            else:
+                parts.append((name, value))
+        return parts
+
+
+def is_by_value(reduced: Any) -> bool:
+    """Reports whether cloudpickle sends a function or class with its state."""
+    return isinstance(reduced, tuple) and len(reduced) == 6
+
+
+@functools.lru_cache(maxsize=4096)
+def _inspect(code: types.CodeType, file: str) -> tuple[bytes, list[str]]:
+    """Returns the hash of code, and the names of the globals that it uses.
+
+    The file is part of the cache key, because equal code may be in two files.
+    """
+    names = {
+        instruction.argval
+        for instruction in dis.get_instructions(code)
+        if instruction.opname.endswith("_GLOBAL")
+    }
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType):
+            names.update(_inspect(constant, file)[1])
+    return hashlib.sha256(cloudpickle.dumps(code)).digest(), sorted(names)

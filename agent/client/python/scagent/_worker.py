@@ -1,0 +1,143 @@
+"""Makes calls in a worker process.
+
+An answer is [RETURNED, pickle] or [RAISED or BROKEN, pickle, traceback,
+summary]. The pickle is base64, and empty if the exception cannot be pickled.
+"""
+
+from __future__ import annotations
+
+import binascii
+import contextlib
+import io
+import os
+import pickle
+import sys
+import traceback
+from typing import Any, Callable
+
+import cloudpickle
+
+from . import _state
+
+# The names of the shared inputs in the work directory.
+MODULES = ".scagent-modules"
+SETTINGS = ".scagent-settings"
+
+RETURNED = "returned"
+RAISED = "raised"
+BROKEN = "broken"  # the initializer raised
+
+SCALARS = frozenset({int, float, bool, type(None)})
+
+Call = tuple[Callable[..., Any], tuple[Any, ...], dict[str, Any]]
+
+
+class Worker:
+    def __init__(self) -> None:
+        with open(SETTINGS, "rb") as file:
+            settings = pickle.load(file)
+        initializer = settings["initializer"]
+        self._retry = settings["retry"]
+        self._broken: list[str] = []
+
+        # Libraries look up the caller's classes in this module.
+        self._agent_main = sys.modules["__main__"]
+        sys.modules["__main__"] = _state.module("__main__")
+
+        try:
+            if initializer:
+                _initialize(*_state.load(initializer))
+        except BaseException as error:
+            self._broken = _describe(BROKEN, error)
+
+    def call(self, *segments: str) -> list[str]:
+        if self._broken:
+            return self._broken
+
+        try:
+            function, args, kwargs = _state.load(segments)
+            return [RETURNED, _encode(function(*args, **kwargs))]
+        except BaseException as error:
+            # The agent repeats only a failed task, which has no result.
+            if int(os.environ.get("SCAGENT_ATTEMPT", 1)) <= self._retry:
+                raise
+            return _describe(RAISED, error)
+
+
+def run_chunk(function: Callable[..., Any], rows: list[Any]) -> list[Any]:
+    return [function(*row) for row in rows]
+
+
+def run_batch(calls: list[Call]) -> list[Any]:
+    """Runs a batch of joblib. A nested loop stays within the task's slot."""
+    context = contextlib.nullcontext()
+    if "joblib" in sys.modules:
+        context = sys.modules["joblib"].parallel_backend("sequential", 1)
+
+    with context:
+        return [function(*args, **kwargs) for function, args, kwargs in calls]
+
+
+def _initialize(function: Any, args: Any, kwargs: Any) -> None:
+    """Calls the initializer, and pins the globals that it assigns."""
+    main = vars(_state.module("__main__"))
+    namespaces = [main, getattr(function, "__globals__", main)]
+    snapshots = [dict(namespace) for namespace in namespaces]
+
+    function(*args, **kwargs)
+
+    for namespace, before in zip(namespaces, snapshots):
+        for name, value in list(namespace.items()):
+            if name not in before or before[name] is not value:
+                _state.pin(namespace.get("__name__", ""), name, value)
+
+
+def _describe(outcome: str, error: BaseException) -> list[str]:
+    frames = error.__traceback__ and error.__traceback__.tb_next
+    lines = traceback.format_exception(type(error), error, frames)
+    summary = traceback.format_exception_only(type(error), error)
+
+    try:
+        pickled = _encode(error)
+    except Exception:
+        pickled = ""
+    return [outcome, pickled, "".join(lines), "".join(summary).strip()]
+
+
+def _encode(value: object) -> str:
+    if type(value) in SCALARS:
+        data = pickle.dumps(value)
+    else:
+        file = io.BytesIO()
+        _ResultPickler(file).dump(value)
+        data = file.getvalue()
+    return binascii.b2a_base64(data, newline=False).decode()
+
+
+class _ResultPickler(cloudpickle.CloudPickler):  # type: ignore[misc]
+    def reducer_override(self, obj: Any) -> Any:
+        # A class that returned by value would overwrite the caller's methods.
+        if id(obj) in _state.tokens:
+            return _state.original, (_state.tokens[id(obj)],)
+
+        if isinstance(obj, BaseException) and self._has_default_pickle(obj):
+            return make_exception, (type(obj), obj.args), vars(obj)
+        return super().reducer_override(obj)
+
+    def _has_default_pickle(self, error: BaseException) -> bool:
+        cls = type(error)
+        if cls in self.dispatch_table:
+            return False
+
+        return (
+            cls.__reduce__ is BaseException.__reduce__
+            and cls.__reduce_ex__ is BaseException.__reduce_ex__
+        )
+
+
+def make_exception(cls: Any, args: tuple[Any, ...]) -> Any:
+    """Rebuilds an exception, even if its __init__ does not accept its args."""
+    builtin = next(c for c in cls.__mro__ if c.__module__ == "builtins")
+    error = builtin.__new__(cls, *args)
+    builtin.__init__(error, *args)
+    return error
