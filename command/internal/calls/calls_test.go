@@ -79,11 +79,11 @@ func TestSlotsFollowMatchingWorkers(t *testing.T) {
 	})
 }
 
-func TestLargeValueArrivesInItsLine(t *testing.T) {
+func TestUnreadableValueIsError(t *testing.T) {
 	inBubble(t, func(c *caller) {
 		c.start()
-		c.write(`{"id":1,"args":["large"]}`)
-		c.wantResult(largeValue)
+		c.write(`{"id":1,"args":["damaged"]}`)
+		c.wantError(reasonLost, "the result")
 	})
 }
 

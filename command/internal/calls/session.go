@@ -49,7 +49,7 @@ func (s *session) serve(ctx context.Context, stop *cmdutil.Interrupter) error {
 	background.Go(func() { s.watchSlots(ctx, probe, slots) })
 	background.Go(func() { s.files.renew(ctx) })
 
-	s.receive(ctx)
+	s.receive()
 
 	s.ledger.close()
 	s.batch.Close()
@@ -92,7 +92,7 @@ func (s *session) send(ctx context.Context, r *request) {
 }
 
 // receive handles the events of the batch until they end.
-func (s *session) receive(ctx context.Context) {
+func (s *session) receive() {
 	for {
 		s.out.awaitRoom()
 
@@ -107,7 +107,7 @@ func (s *session) receive(ctx context.Context) {
 		case e.Type == api.StreamNotice && e.Progress == nil:
 			s.out.notice(e.Text)
 		case e.Type == api.StreamResult && e.Result != nil:
-			s.ledger.finish(e.Index, s.answerOf(ctx, e.Result))
+			s.ledger.finish(e.Index, answerOf(e.Result))
 		}
 	}
 }
