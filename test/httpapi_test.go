@@ -127,18 +127,18 @@ func TestNodeExampleDoesWhatSuperclusterShows(t *testing.T) {
 
 	u := newAPIUser(t)
 	master := u.agent("-name", "m", "-role", "master", "-http", "127.0.0.1:8080")
-	u.begin(`git init -q repo; cd repo; echo 'from git' > text; git add text
+	u.begin(`git init -q user/repo; cd user/repo; echo 'from git' > text; git add text
 git -c user.name=t -c user.email=t@localhost commit -q -m text`).await().ok(t)
 
-	want := sortedLinesOf(`greeting, on w1: Hello World
-1+1 anywhere, on w1: 2
-1+1 everywhere, on w1: 2
-1+1 by a query, on w1: 2
+	want := sortedLinesOf(`Hello from w1
+1+1 anywhere: 2
+1+1 everywhere: [ 2 ]
+1+1 by a query: [ 2 ]
 file, on w1: 25 primes below 100
 file, on w1: 1229 primes below 10000
 file, on w1: 78498 primes below 1000000
 repository, on w1: from git
-workers that have the event: 1
+workers that have the message: 1
 `)
 	check := func(how string, p *process) {
 		t.Helper()
@@ -147,7 +147,7 @@ workers that have the event: 1
 		}
 	}
 
-	const example = "node $EXAMPLES/node/master.mjs file://$PWD/repo cat text"
+	const example = "node $EXAMPLES/node/master.mjs file://$PWD user repo cat text"
 	waiting := u.begin(u.overTCP(master) + example)
 	u.agent("-name", "w1", "-role", "worker")
 	check("over TCP, started before the worker,", waiting)

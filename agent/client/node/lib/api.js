@@ -1,0 +1,120 @@
+// The HTTP API of an agent.
+'use strict';
+
+const fs = require('node:fs');
+const http = require('node:http');
+const { createInterface } = require('node:readline');
+const { json } = require('node:stream/consumers');
+
+const { ScagentError } = require('./errors');
+
+const ANSWER_TIMEOUT_MS = 60_000;
+
+class Api {
+  #connections = new http.Agent();
+  #url = 'http://agent';
+  /** @type {string | undefined} */
+  #socketPath;
+  /** @type {Record<string, string>} */
+  #headers = { 'Content-Type': 'application/json' };
+
+  /**
+   * @param {string} addr unix:///PATH or http://HOST:PORT
+   * @param {string} [tokenFile] for the second form
+   */
+  constructor(addr, tokenFile) {
+    this.addr = addr;
+    /** The variables that make a command use this agent. */
+    this.env = { SCAGENT_ADDR: addr, SCAGENT_TOKEN_FILE: tokenFile };
+
+    if (tokenFile) {
+      this.#url = addr;
+      this.#headers.Authorization = `Bearer ${fs.readFileSync(tokenFile, 'utf8').trim()}`;
+    } else {
+      this.#socketPath = addr.slice('unix://'.length);
+    }
+  }
+
+  /**
+   * @param {string} method
+   * @param {string} route
+   * @param {unknown} [body]
+   * @returns {Promise<any>}
+   */
+  async request(method, route, body) {
+    return json(await this.#open(method, route, body));
+  }
+
+  /**
+   * Sends an event, and returns the number of receivers. Only a named member must receive it.
+   * @param {import('./target').ApiTarget} target
+   * @param {string} event
+   * @param {unknown} data
+   */
+  async send(target, event, data) {
+    if (target.on?.length === 0) return 0;
+
+    /** @type {{sent: number, failed?: {name: string, error: string}[]}} */
+    const { sent, failed = [] } = await this.request('POST', '/v1/events', { target, event, data }).catch((error) => {
+      if (error.code === 'no_member' && target.where) return { sent: 0 };
+      throw error;
+    });
+    if (failed.length === 0 || target.where) return sent;
+
+    const reasons = failed.map(({ name, error }) => `${name}: ${error}`).join('; ');
+    throw new ScagentError('not_delivered', `the event ${event} did not reach ${reasons}`);
+  }
+
+  /** Subscribes to all events. They end when the agent stops. */
+  async events() {
+    const answer = await this.#open('GET', '/v1/events?event=**');
+    answer.setTimeout(0);
+    return this.#readEvents(createInterface({ input: answer }).on('error', () => {})[Symbol.asyncIterator]());
+  }
+
+  /** Returns the error for an agent that does not answer. */
+  lost() {
+    return new ScagentError('agent_lost', `the agent at ${this.addr} has stopped or does not answer`);
+  }
+
+  close() {
+    this.#connections.destroy();
+  }
+
+  /**
+   * @param {AsyncIterable<string>} lines
+   * @returns {AsyncGenerator<any>}
+   */
+  async *#readEvents(lines) {
+    try {
+      for await (const line of lines) {
+        if (line.startsWith('data: ')) yield JSON.parse(line.slice('data: '.length));
+      }
+    } catch {
+      // A stream that breaks off has ended too.
+    }
+  }
+
+  /**
+   * @param {string} method
+   * @param {string} route
+   * @param {unknown} [body]
+   */
+  async #open(method, route, body) {
+    const options = { method, agent: this.#connections, socketPath: this.#socketPath, headers: this.#headers };
+
+    /** @type {http.IncomingMessage} */
+    const answer = await new Promise((resolve, reject) => {
+      const request = http.request(new URL(route, this.#url), options, resolve);
+      request.setTimeout(ANSWER_TIMEOUT_MS, () => request.destroy());
+      request.on('error', () => reject(this.lost()));
+      request.end(JSON.stringify(body));
+    });
+    if (Number(answer.statusCode) < 400) return answer;
+
+    const { error } = /** @type {any} */ (await json(answer));
+    throw new ScagentError(error.code, error.message);
+  }
+}
+
+exports.Api = Api;

@@ -1,0 +1,82 @@
+// Speaks with `scagent calls`, which runs any number of calls as one job.
+'use strict';
+
+const { ScagentError } = require('./errors');
+
+/** @import { Answer } from './task' */
+
+/** An idle bridge ends its job. The processes on the workers stay warm for the next one. */
+const IDLE_MS = 5000;
+
+class Bridge {
+  acceptsCalls = true;
+
+  #child;
+  #nextId = 0;
+  /** @type {Map<number, {resolve: (answer: Answer) => void, reject: (error: unknown) => void}>} */
+  #open = new Map();
+  #idle = setTimeout(() => this.#open.size === 0 && this.end(), IDLE_MS).unref();
+
+  /**
+   * @param {import('./program').Child} child
+   * @param {(text: string) => void} onNotice
+   */
+  constructor(child, onNotice) {
+    this.#child = child;
+    this.#read(onNotice).catch((error) => this.#fail(error));
+  }
+
+  /**
+   * @param {{args: unknown[], files?: Record<string, string>}} call
+   * @returns {Promise<Answer>}
+   */
+  async call(call) {
+    const id = this.#nextId++;
+    this.#write({ id, ...call });
+    const answer = await new Promise((resolve, reject) => this.#open.set(id, { resolve, reject }));
+
+    if (this.acceptsCalls) {
+      for (const file of Object.values(call.files ?? {})) this.#write({ forget: file });
+    }
+    return answer;
+  }
+
+  /** Lets the open calls finish. */
+  end() {
+    if (this.acceptsCalls) this.#write({ end: true });
+    this.acceptsCalls = false;
+  }
+
+  /** @param {object} message */
+  #write(message) {
+    this.#child.process.stdin.write(`${JSON.stringify(message)}\n`);
+  }
+
+  /** @param {(text: string) => void} onNotice */
+  async #read(onNotice) {
+    for await (const message of this.#child.values()) {
+      if (message.id !== undefined) {
+        this.#open.get(message.id)?.resolve(message);
+        this.#open.delete(message.id);
+        this.#idle.refresh();
+      } else if (message.error) {
+        this.#fail(new ScagentError(message.error.reason, message.error.message));
+      } else if (message.notice) {
+        onNotice(message.notice);
+      }
+    }
+    this.#fail(await this.#child.failure('lost'));
+  }
+
+  /** @param {unknown} error */
+  #fail(error) {
+    this.acceptsCalls = false;
+    clearTimeout(this.#idle);
+    this.#child.stop();
+
+    for (const { reject } of this.#open.values()) reject(error);
+    this.#open.clear();
+  }
+}
+
+exports.Bridge = Bridge;

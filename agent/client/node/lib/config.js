@@ -1,0 +1,86 @@
+// Checks the options of a node. The program checks their values.
+'use strict';
+
+/** @typedef {import('..').MasterConfig & import('..').WorkerConfig} Config */
+/** @typedef {'master' | 'worker' | 'tracker'} Role */
+
+const AGENT_OPTIONS = {
+  tracker: 'object',
+  data: 'any',
+  port: 'number',
+  bindTo: 'string',
+  advertise: 'string',
+  name: 'string',
+  cluster: 'string',
+  secretFile: 'string',
+  insecure: 'boolean',
+  multicast: 'boolean',
+};
+
+const OPTIONS = {
+  tracker: AGENT_OPTIONS,
+  worker: { ...AGENT_OPTIONS, slots: 'number', stateDir: 'string' },
+  master: {
+    ...AGENT_OPTIONS,
+    addr: 'string',
+    local: 'boolean',
+    inputs: 'array',
+    setup: 'string or boolean',
+    setupInputs: 'array',
+    image: 'string',
+    env: 'object',
+    need: 'object',
+    retry: 'number',
+    timeout: 'number',
+    waitWorkers: 'number',
+  },
+};
+
+/** @param {unknown} value */
+function typeOf(value) {
+  if (value === null) return 'null';
+  return Array.isArray(value) ? 'array' : typeof value;
+}
+
+/**
+ * @param {object} config
+ * @param {Record<string, string>} types
+ */
+function checkTypes(config, types) {
+  if (typeOf(config) !== 'object') throw new TypeError(`the options have the type ${typeOf(config)}; want an object`);
+
+  for (const [name, value] of Object.entries(config)) {
+    const want = types[name];
+    if (!want) throw new TypeError(`unknown option ${name}; want one of ${Object.keys(types).join(', ')}`);
+    if (value === undefined || want === 'any') continue;
+    if (!want.includes(typeOf(value))) throw new TypeError(`the option ${name} has the type ${typeOf(value)}; want ${want}`);
+  }
+}
+
+/**
+ * Lists the given options that only a new agent can apply.
+ * @param {Config} config
+ */
+function agentOptions(config) {
+  const given = Object.entries(config).filter(([, value]) => value !== undefined);
+  return given.map(([name]) => name).filter((name) => name in AGENT_OPTIONS);
+}
+
+/**
+ * @param {Role} role
+ * @param {Config} config
+ */
+function checkConfig(role, config) {
+  checkTypes(config, OPTIONS[role]);
+
+  if (config.tracker) {
+    checkTypes(config.tracker, { addr: 'string', port: 'number', bindTo: 'string' });
+    if (!config.tracker.addr) throw new TypeError('the option tracker needs an addr');
+  }
+
+  const choices = [config.addr && 'addr', config.local && 'local', agentOptions(config)[0]].filter(Boolean);
+  if (choices.length > 1) throw new TypeError(`the options ${choices.join(' and ')} exclude each other; leave one out`);
+}
+
+exports.agentOptions = agentOptions;
+exports.checkConfig = checkConfig;

@@ -1,0 +1,276 @@
+// What masters, workers and trackers share: the life of their agent, events and messages.
+'use strict';
+
+const { EventEmitter } = require('node:events');
+
+const { openAgent } = require('./agent');
+const { toJSON } = require('./call.cjs');
+const { Cleanup } = require('./cleanup');
+const { checkConfig } = require('./config');
+const { ScagentError } = require('./errors');
+const { Members } = require('./members');
+const { WORKERS, apiTarget } = require('./target');
+
+/** @import { Agent } from './agent' */
+/** @import { Api } from './api' */
+/** @import { Config, Role } from './config' */
+
+const DISCOVERY_MS = 3000;
+
+/** No message has these names, so that another host cannot raise an error here. The agent reserves its own names. */
+const LOCAL_EVENTS = new Set(['error', 'notice', 'newListener', 'removeListener']);
+
+/**
+ * Returns the promise, or else passes its outcome to the callback. An exception of the callback is an uncaught one.
+ * @param {Promise<unknown>} promise
+ * @param {Function} [callback]
+ * @returns {any}
+ */
+function deliver(promise, callback) {
+  if (!callback) return promise;
+
+  promise.then(
+    (value) => process.nextTick(callback, null, value),
+    (error) => process.nextTick(callback, error),
+  );
+}
+
+/**
+ * Splits the arguments `[value], [callback]`.
+ * @param {any[]} rest
+ * @returns {[any, Function | undefined]}
+ */
+function optionalAndCallback([first, second]) {
+  return typeof first === 'function' && !second ? [undefined, first] : [first, second];
+}
+
+class PoolNode extends EventEmitter {
+  #role;
+  #started;
+  /** @type {Agent | undefined} */
+  #agent;
+  /** @type {Promise<void> | undefined} */
+  #discovered;
+  /** @type {Promise<unknown>} */
+  #lastInOrder = Promise.resolve();
+  /** @type {Set<(error: unknown) => void>} rejects the pending calls */
+  #pending = new Set();
+  /** @type {{reason: unknown, done: Promise<void>} | undefined} */
+  #closing;
+
+  /**
+   * @param {Role} role
+   * @param {Config} config
+   */
+  constructor(role, config) {
+    super();
+    checkConfig(role, config);
+
+    this.#role = role;
+    this._cleanup = new Cleanup();
+    this._members = new Members((event, member) => this._memberChanged(event, member));
+    this.#started = this.#start(config);
+    this.#started.catch((error) => this.#fail(error));
+  }
+
+  /** @param {Function} [callback] */
+  ready(callback) {
+    return this._call(callback, async ({ id }) => this._members.find(id));
+  }
+
+  /** @param {Function} [callback] */
+  workers(callback) {
+    return this._call(callback, async () => {
+      await this.#discovered;
+      return this._members.workers();
+    });
+  }
+
+  /** @param {Function} [callback] */
+  close(callback) {
+    return deliver(this.#close(new ScagentError('closed', `the ${this.#role} is closed`)), callback);
+  }
+
+  /**
+   * Runs the work of a method when the agent is up. The end of the node rejects the call, whatever the work waits for.
+   * @param {Function | undefined} callback
+   * @param {(agent: Agent) => Promise<unknown>} work
+   */
+  _call(callback, work) {
+    const promise = new Promise((resolve, reject) => {
+      this._checkOpen();
+      this.#pending.add(reject);
+
+      const outcome = this.#started.then(work).finally(() => this.#pending.delete(reject));
+      outcome.then(resolve, reject);
+    });
+    return deliver(promise, callback);
+  }
+
+  /**
+   * Like _call, but the work starts after that of the earlier calls.
+   * @param {Function | undefined} callback
+   * @param {(agent: Agent) => Promise<unknown>} work
+   */
+  _callInOrder(callback, work) {
+    return this._call(callback, (agent) => {
+      const outcome = this.#lastInOrder.then(() => work(agent));
+      this.#lastInOrder = outcome.catch(() => {});
+      return outcome;
+    });
+  }
+
+  _checkOpen() {
+    if (this.#closing) throw this.#closing.reason;
+  }
+
+  /** @param {import('..').Target} target */
+  async _resolve(target) {
+    await this.#discovered;
+    return apiTarget(target, () => this._members.workers());
+  }
+
+  /**
+   * Sends a message.
+   * @param {import('..').Target} to
+   * @param {string} event
+   * @param {unknown[]} rest [data], [callback]
+   * @param {string} among the members to which a query applies
+   */
+  _send(to, event, rest, among = WORKERS) {
+    const [given, callback] = optionalAndCallback(rest);
+
+    let data;
+    try {
+      if (LOCAL_EVENTS.has(event)) throw new TypeError(`the event ${event} is reserved; choose another name`);
+      data = JSON.parse(toJSON(given ?? null, 'the data')); // a copy, because the caller may change it
+    } catch (error) {
+      return deliver(Promise.reject(error), callback);
+    }
+
+    return this._callInOrder(callback, async ({ api }) => {
+      const target = await this._resolve(to);
+      if (target.where) target.where = `(${target.where}) and ${among}`;
+
+      this._checkOpen();
+      return api.send(target, event, data);
+    });
+  }
+
+  /**
+   * Emits an event outside the current promise, so that an exception of a listener cannot disturb this node.
+   * @param {string} event
+   * @param {unknown[]} args
+   */
+  _emit(event, ...args) {
+    if (!this.#closing) process.nextTick(() => this.emit(event, ...args));
+  }
+
+  /** @param {string} text */
+  _notice(text) {
+    if (this.listenerCount('notice') > 0) this._emit('notice', text);
+    else if (!this.#closing) console.error(`scagent: ${text}`);
+  }
+
+  /**
+   * @param {string} event
+   * @param {import('..').Member} member
+   */
+  _memberChanged(event, member) {
+    const isThisNode = member.id === this.#agent?.id && event.startsWith(this.#role);
+    if (!isThisNode) this._emit(event, member.name, member);
+  }
+
+  /** Stops the tasks that this node has sent. Only a master has any. */
+  async _stopTasks() {}
+
+  /** @param {Config} config */
+  async #start(config) {
+    const agent = await openAgent(this.#role, config, this._cleanup);
+    this.#agent = agent;
+    agent.child?.onLog((line) => {
+      if (!line.startsWith('scagent: ')) this._notice(line);
+    });
+
+    const events = await this.#subscribe(agent.api);
+    this.#follow(agent.api, events).catch((error) => this.#fail(error));
+
+    if (agent.child && !config.local) this.#discovered = this._members.settle(DISCOVERY_MS);
+    return agent;
+  }
+
+  /**
+   * Subscribes before it reads the members, so that no change is lost.
+   * @param {Api} api
+   */
+  async #subscribe(api) {
+    const events = await api.events();
+    this._members.replace(await api.request('GET', '/v1/members'));
+    return events;
+  }
+
+  /**
+   * @param {Api} api
+   * @param {AsyncIterable<any>} events
+   */
+  async #follow(api, events) {
+    for (;;) {
+      for await (const event of events) {
+        if (event.event === 'missed') this._members.replace(await api.request('GET', '/v1/members'));
+        this.#dispatch(event);
+      }
+      if (this.#closing) return;
+
+      // The agent also disconnects a process that was too busy to read. If the agent has stopped, this fails.
+      events = await this.#subscribe(api);
+      this._emit('missed');
+    }
+  }
+
+  /** @param {any} event an Event of the HTTP API */
+  #dispatch({ event, member, task, data, from, from_id: id }) {
+    const sender = () => this._members.find(id) ?? { id, name: from };
+
+    if (member) {
+      this._members.update(member);
+    } else if (task) {
+      if (event === 'taskReceived' && this.#role === 'worker') this._emit(event, sender(), task);
+    } else if (event === 'missed') {
+      this._emit(event);
+    } else if (!LOCAL_EVENTS.has(event)) {
+      this._emit(event, data, sender());
+    }
+  }
+
+  /** @param {unknown} error */
+  #fail(error) {
+    if (this.#closing) return;
+
+    if (this.#pending.size === 0 || this.listenerCount('error') > 0) this._emit('error', error);
+    this.#close(error);
+  }
+
+  /** @param {unknown} reason */
+  #close(reason) {
+    this.#closing ??= { reason, done: this.#release() };
+    for (const reject of this.#pending) reject(reason);
+    return this.#closing.done;
+  }
+
+  async #release() {
+    await this.#started.catch(() => {}); // #fail has reported it
+    await this._stopTasks();
+
+    this.#agent?.api.close();
+    await this.#agent?.child?.stop();
+    this._cleanup.close();
+  }
+}
+
+/** @type {typeof import('..').createTracker} */
+const createTracker = (config = {}) => new PoolNode('tracker', config);
+
+exports.PoolNode = PoolNode;
+exports.createTracker = createTracker;
+exports.deliver = deliver;
+exports.optionalAndCallback = optionalAndCallback;

@@ -1,0 +1,120 @@
+// Finds and starts the program scagent.
+'use strict';
+
+const { spawn } = require('node:child_process');
+const { createInterface } = require('node:readline');
+
+const { ScagentError } = require('./errors');
+
+const KEPT_STDERR_CHARS = 8192;
+const KILL_AFTER_MS = 20_000; // longer than an agent drains
+
+function findProgram() {
+  if (process.env.SCAGENT_PROGRAM) return process.env.SCAGENT_PROGRAM;
+
+  const file = process.platform === 'win32' ? 'scagent.exe' : 'scagent';
+  try {
+    return require.resolve(`scagent-${process.platform}-${process.arch}/bin/${file}`);
+  } catch {
+    return file; // the package is optional
+  }
+}
+
+/**
+ * Returns a flag for each defined value, and for each element of an array.
+ * @param {Record<string, unknown>} values
+ */
+function flags(values) {
+  return Object.entries(values).flatMap(([name, value]) => [value ?? []].flat().map((each) => `-${name}=${each}`));
+}
+
+/** A running command of scagent that prints one JSON value a line. */
+class Child {
+  #stderr = '';
+  /** @type {Error | undefined} */
+  #spawnError;
+
+  /**
+   * @param {string[]} args
+   * @param {{env?: NodeJS.ProcessEnv}} [options]
+   */
+  constructor(args, options) {
+    this.command = args[0];
+
+    // In its own process group the child gets no ^C, which this program may want to handle.
+    this.process = spawn(findProgram(), args, { ...options, detached: process.platform !== 'win32', windowsHide: true });
+    this.process.on('error', (error) => (this.#spawnError = error));
+    this.process.stdin.on('error', () => {}); // the end of the child reports it
+    this.process.stderr.setEncoding('utf8').on('data', (text) => {
+      this.#stderr = (this.#stderr + text).slice(-KEPT_STDERR_CHARS);
+    });
+
+    /** @type {Promise<number | string | null>} the exit status or the signal */
+    this.ended = new Promise((resolve) => this.process.on('close', (status, signal) => resolve(signal ?? status)));
+  }
+
+  /** @returns {AsyncGenerator<any>} */
+  async *values() {
+    for await (const line of createInterface({ input: this.process.stdout })) {
+      if (line.startsWith('{')) yield JSON.parse(line);
+    }
+  }
+
+  /** @param {(line: string) => void} listener gets each line of standard error */
+  onLog(listener) {
+    createInterface({ input: this.process.stderr }).on('line', listener);
+  }
+
+  /** Returns the latest messages of scagent itself. */
+  messages() {
+    return this.#stderr.match(/(?<=^scagent( \w+)?: ).*/gm) ?? [];
+  }
+
+  /** Closes the input, which stops an agent or a bridge, and waits for the end. */
+  async stop() {
+    this.process.stdin.end();
+
+    const timer = setTimeout(() => this.process.kill('SIGKILL'), KILL_AFTER_MS);
+    await this.ended;
+    clearTimeout(timer);
+  }
+
+  /**
+   * Waits for the end, and explains it.
+   * @param {string} code
+   */
+  async failure(code) {
+    const status = await this.ended;
+    const program = this.process.spawnfile;
+
+    if (this.#spawnError) {
+      const remedy = 'install scagent in PATH, or set SCAGENT_PROGRAM';
+      return new ScagentError('no_program', `cannot start the program (${this.#spawnError.message}); ${remedy}`);
+    }
+    if (/^scagent( \w+)?: unknown (flag|command)/.test(this.#stderr)) {
+      return new ScagentError('too_old', `the program ${program} is too old for this package; upgrade it`);
+    }
+
+    const explanation = typeof status === 'number' ? this.messages().at(-1) : undefined;
+    return new ScagentError(code, explanation ?? `scagent ${this.command} ended with ${status}`);
+  }
+}
+
+/**
+ * Runs a short command, and returns its output.
+ * @param {string[]} args
+ * @param {string} code of the error if it fails
+ */
+async function run(args, code) {
+  const child = new Child(args);
+  let output = '';
+  child.process.stdout.setEncoding('utf8').on('data', (text) => (output += text));
+
+  await child.stop();
+  if ((await child.ended) !== 0) throw await child.failure(code);
+  return output;
+}
+
+exports.Child = Child;
+exports.flags = flags;
+exports.run = run;

@@ -1,0 +1,63 @@
+// The default setup, which installs the packages of the calling program on the workers.
+'use strict';
+
+const fs = require('node:fs');
+const path = require('node:path');
+
+const LOCK_FILES = ['npm-shrinkwrap.json', 'package-lock.json'];
+
+/** Returns the nearest directory with a package.json above the main script, or else above the current directory. */
+function findProject() {
+  const script = process.argv[1] ?? '';
+  const isOwnScript = path.isAbsolute(script) && !script.split(path.sep).includes('node_modules');
+
+  for (let dir = isOwnScript ? script : process.cwd(); ; dir = path.dirname(dir)) {
+    if (fs.existsSync(path.join(dir, 'package.json'))) return dir;
+    if (dir === path.dirname(dir)) return undefined;
+  }
+}
+
+/**
+ * Lists the dependencies that are files or directories of the project.
+ * @param {Record<string, string>} dependencies
+ */
+function localPackages(dependencies) {
+  const local = Object.entries(dependencies).filter(([, version]) => version.startsWith('file:'));
+
+  return local.map(([name, version]) => {
+    const file = path.posix.normalize(version.slice('file:'.length));
+    if (path.isAbsolute(file) || file.startsWith('..')) {
+      throw new TypeError(`the dependency ${name} is outside the project, at ${file}; move it inside, or give the option setup`);
+    }
+    return file;
+  });
+}
+
+/**
+ * Returns a shell line and its files. A project without dependencies needs no line.
+ * @param {import('./cleanup').Cleanup} cleanup
+ * @returns {{line?: string, inputs: string[]}}
+ */
+function projectSetup(cleanup) {
+  const dir = findProject();
+  if (!dir) return { inputs: [] };
+
+  // The project's scripts need files that do not travel, and workers have scagent already.
+  const manifest = JSON.parse(fs.readFileSync(path.join(dir, 'package.json'), 'utf8'));
+  delete manifest.scripts;
+  delete manifest.devDependencies;
+  delete manifest.dependencies?.scagent;
+  delete manifest.optionalDependencies?.scagent;
+  const inputs = [`${cleanup.write(JSON.stringify(manifest))}:package.json`];
+
+  const dependencies = { ...manifest.dependencies, ...manifest.optionalDependencies };
+  if (Object.keys(dependencies).length === 0) return { inputs };
+
+  const locks = LOCK_FILES.filter((name) => fs.existsSync(path.join(dir, name)));
+  for (const name of [...locks, ...localPackages(dependencies)]) {
+    inputs.push(`${path.join(dir, name)}:${name}`);
+  }
+  return { line: `npm ${locks.length > 0 ? 'ci' : 'install'} --no-audit --no-fund --no-update-notifier`, inputs };
+}
+
+exports.projectSetup = projectSetup;

@@ -1,0 +1,95 @@
+// Encodes tasks, and decodes their results.
+'use strict';
+
+const { EXCEPTION_MARK, compile, toJSON } = require('./call.cjs');
+const { ScagentError } = require('./errors');
+
+/** @import { Result, Task, TaskError } from '..' */
+/** @typedef {{type: 'function' | 'file' | 'github', json: string}} EncodedTask */
+/**
+ * @typedef {object} Answer The end of a task, in the form of `scagent calls`.
+ * @property {string} [worker]
+ * @property {string} [worker_id]
+ * @property {string} [stdout]
+ * @property {string} [stderr]
+ * @property {number} [code]
+ * @property {{value?: unknown}} [result]
+ * @property {{reason: string, message: string}} [error]
+ */
+
+const ERROR_TYPES = [EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
+
+/**
+ * @param {Task} task
+ * @param {unknown} [args] replace those of a task object
+ * @returns {EncodedTask}
+ */
+function encodeTask(task, args) {
+  if (typeof task === 'function') return encodeCall(task, args);
+
+  switch (task?.type) {
+    case 'function':
+      return encodeCall(task.func, args ?? task.args);
+    case 'file':
+    case 'github':
+      return { type: task.type, json: toJSON(args ? { ...task, args } : task, 'the task') };
+    default:
+      throw new TypeError('invalid task; want a function, or an object whose type is file, github or function');
+  }
+}
+
+/**
+ * @param {Function | string} f
+ * @param {unknown} args
+ * @returns {EncodedTask}
+ */
+function encodeCall(f, args = []) {
+  if (!f) throw new TypeError('a task of the type function needs func');
+  if (!Array.isArray(args)) throw new TypeError('the arguments of a function must be an array');
+
+  const source = String(f);
+  try {
+    compile(source);
+  } catch (cause) {
+    throw new TypeError('the function cannot travel: it is bound or built in, or its source is not valid in CommonJS', { cause });
+  }
+  return { type: 'function', json: toJSON({ source, args: Array.from(args, (value) => ({ value })) }, 'an argument') };
+}
+
+/**
+ * @param {string} line of JSON from call.cjs
+ * @param {string} worker
+ * @returns {TaskError | undefined}
+ */
+function decodeException(line, worker) {
+  try {
+    const { name = 'Error', message, stack, ...properties } = JSON.parse(line);
+    const error = new (ERROR_TYPES.find((type) => type.name === name) ?? Error)(message);
+    if (error.name !== name) error.name = name;
+    error.stack = `${stack ?? error}\n    on the worker ${worker}`;
+    return Object.assign(error, properties, { worker });
+  } catch {
+    return undefined; // the line was cut, so the message of the task must do
+  }
+}
+
+/**
+ * @param {EncodedTask} task
+ * @param {Answer} answer
+ * @returns {Result}
+ */
+function decodeResult(task, { worker = '', stdout = '', stderr = '', code, result, error }) {
+  const output = { worker, stdout, stderr };
+  if (task.type !== 'function' && (!error || error.reason === 'exit')) return { ...output, code };
+  if (!error) return { ...output, result: result?.value };
+
+  const mark = stderr.lastIndexOf(EXCEPTION_MARK);
+  const exception = mark >= 0 && decodeException(stderr.slice(mark + EXCEPTION_MARK.length).split('\n')[0], worker);
+  if (exception) return { ...output, stderr: stderr.slice(0, mark), error: exception };
+
+  const failure = new ScagentError(error.reason, worker ? `${worker}: ${error.message}` : error.message);
+  return { ...output, error: Object.assign(failure, { worker }) };
+}
+
+exports.decodeResult = decodeResult;
+exports.encodeTask = encodeTask;
