@@ -139,8 +139,17 @@ func (s *jobSender) taskOf(ctx context.Context, spec *JobSpec, item *BatchItem) 
 	maps.Copy(t.Env, s.task.Env)
 	maps.Copy(t.Env, item.Env)
 
-	// A task has only one tree, so an item with a directory packs the shared files again.
+	if t.Callee != nil {
+		own := *t.Callee
+		own.OwnEnv = append(slices.Sorted(maps.Keys(item.Env)), own.OwnEnv...)
+		t.Callee = &own
+	}
 	inputs := inputsOf(item.Files)
+	if err := transfer.MarkOwnInputs(&t, inputs); err != nil {
+		return t, err
+	}
+
+	// A task has only one tree, so an item with a directory packs the shared files again.
 	needsTree := len(inputs) > transfer.MaxSeparateFiles || slices.ContainsFunc(inputs, transfer.NeedsTree)
 	if needsTree && t.Tree != nil {
 		t.Inputs = spec.Task.Inputs

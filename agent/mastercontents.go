@@ -7,6 +7,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/store/blob"
 )
 
@@ -17,6 +18,9 @@ type masterContents struct {
 }
 
 func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content) error {
+	if master.NeedsTrustedSender(ctx) {
+		return m.ReceiveTrusted(ctx, node, c)
+	}
 	return m.Receive(ctx, node, c)
 }
 

@@ -136,6 +136,7 @@ func workerOf(m *membership.Member) tasks.Worker {
 		Known:        m.DocumentKnown,
 		Functions:    m.Document.Functions,
 		Interpreters: m.Document.Interpreters,
+		Pythons:      m.Document.Pythons,
 		Resources:    m.Document.Resources,
 		Ships:        m.Document.Ships,
 		Setups:       m.Document.Setups,

@@ -79,6 +79,9 @@ func (a *Agent) completeDocument() {
 		}
 	}
 	a.document.Interpreters = facts.Interpreters()
+	if a.cfg.Policy.Allows(tasks.Python) {
+		a.document.Pythons = facts.Pythons()
+	}
 }
 
 // membershipConfig returns the configuration of the pool. addrs are the endpoints of this node, the preferred one first.

@@ -33,6 +33,7 @@ func (a *Agent) openContents(context.Context) (err error) {
 		Node:    a.id.ID,
 		Client:  a.conns.Client,
 		Bulk:    a.conns.Bulk,
+		Trusted: a.conns.Keepers,
 		Request: a.conns.Request,
 		Sender:  a.conns.Sender,
 		Logger:  a.logger,

@@ -43,7 +43,8 @@ type Document struct {
 	NoImages   string `json:"no_images,omitempty"`
 	OnlyImages bool   `json:"only_images,omitempty"`
 
-	Checkpoints bool `json:"checkpoints,omitempty"`
+	Checkpoints bool     `json:"checkpoints,omitempty"`
+	Pythons     []string `json:"pythons,omitempty"`
 }
 
 // digest identifies an encoded document: the first half of its SHA-256.

@@ -59,7 +59,7 @@ func TestUserOfTasksDependsOnSecretAndRunAs(t *testing.T) {
 			h.scagent("submit", "-git", "file://"+l.dir+"/repository", "--", "sh", "whoami.sh").want(t, 0, want)
 
 			trust := "as user " + c.user
-			if line := a.err.await(t, " is up at "); !strings.Contains(line, " may run tasks here (command, file, function, git, js) "+trust+";") {
+			if line := a.err.await(t, " is up at "); !strings.Contains(line, " may run tasks here (command, file, function, git, js, node, python) "+trust+";") {
 				t.Errorf("at its start the agent says %q, want %q in it", line, trust)
 			}
 			if out := h.scagent("info").ok(t); !strings.Contains(out, trust) {

@@ -55,6 +55,8 @@ func Check(event string, to tasks.Target) error {
 		return fmt.Errorf("%w: %q is reserved for the events of agents; choose another name", ErrBadName, event)
 	case to.N != 0 || to.Prefer != "" || to.Force:
 		return fmt.Errorf("%w: n, prefer and force are for tasks; want on, all, where and except", tasks.ErrBadTarget)
+	case to.Trusted:
+		return fmt.Errorf("%w: trusted is for tasks; want on, all, where and except", tasks.ErrBadTarget)
 	case !to.All && len(to.On) == 0 && to.Where == "":
 		return fmt.Errorf("%w: it is empty; want tasks.All, On or Where", tasks.ErrBadTarget)
 	}

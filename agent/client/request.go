@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// maxAnswerBytes limits an answer that is decoded as a whole.
-	maxAnswerBytes = 256 << 20
+	// maxAnswerBytes limits an answer that is decoded as a whole. It has room for a result of tasks.MaxCalleeValueBytes.
+	maxAnswerBytes = 512 << 20
 	// maxErrorBytes limits how much of an error is read.
 	maxErrorBytes = 64 << 10
 )

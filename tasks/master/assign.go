@@ -87,6 +87,11 @@ func keysIn(seats []*schedule.Task) (keys []wire.Key) {
 // offer makes a new attempt of t on its worker. If t continues after a restart of this agent, the attempt goes into the
 // journal first, so that the restarted master knows which worker may run it.
 func (t *task) offer() {
+	if t.distrusts(ownerOf(t.Worker).link) {
+		t.leaveUntrusted()
+		return
+	}
+
 	t.attempt++
 	if t.open == nil {
 		t.showOutput(t.attempt, nil)
@@ -104,6 +109,10 @@ func (t *task) sendOffer() {
 	w, opt := ownerOf(t.Worker), t.run.Options
 	if w.link == nil { // it broke meanwhile, and the worker is dialled again
 		t.Step = schedule.Assigned
+		return
+	}
+	if t.distrusts(w.link) { // it was replaced meanwhile
+		t.leaveUntrusted()
 		return
 	}
 

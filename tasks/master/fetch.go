@@ -151,6 +151,9 @@ func (f *outputFetch) failureLocked(err error) tasks.Outcome {
 func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 	m, t := f.m, f.t
 	files := f.outcome.Outputs
+	if t.Class.Trusted() {
+		ctx = context.WithValue(ctx, trustedSenderKey{}, true)
+	}
 
 	waits := false
 	defer func() {
@@ -223,6 +226,6 @@ func (f *outputFetch) loadValue() (err error) {
 
 	o.Value, err = f.m.cfg.Contents.Load(c)
 	f.m.cfg.Contents.Release(c)
-	o.Outputs = nil
+	o.Outputs = o.Outputs[:len(o.Outputs)-1]
 	return err
 }

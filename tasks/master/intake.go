@@ -114,7 +114,7 @@ func (in *intake) prepare(ctx context.Context, n *submission) error {
 func (in *intake) admitLocked(ctx context.Context, n *submission) error {
 	m := in.m
 	if m.recorder.isDurable(&n.Options) {
-		need := record.OptionsNeed(&n.Options).Max(wire.SpecNeed(n.spec))
+		need := record.OptionsNeed(&n.Options).Max(record.TargetNeed(&n.Target)).Max(wire.SpecNeed(n.spec))
 		if err := m.admitNeedLocked(&n.Options, need); err != nil {
 			return err
 		}

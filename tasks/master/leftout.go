@@ -71,6 +71,21 @@ func (ro *roster) leftOutLocked(target *tasks.Target, c *schedule.Class) leftOut
 	return list
 }
 
+// noticeLeftOutLocked tells the followers which of some workers get no tasks of c.
+func (r *Run) noticeLeftOutLocked(c *schedule.Class, workers ...*schedule.Worker) {
+	var list leftOut
+	for _, w := range workers {
+		if why := c.LeftOut(w); why.Found() {
+			list = append(list, tasks.LeftOutWorker{ID: w.ID, Name: w.Info.Name, Reason: why})
+		}
+	}
+
+	if len(list) > 0 {
+		text := "left out: " + list.line()
+		r.noticeLocked(text, text)
+	}
+}
+
 // tooOld returns the workers of l that need an upgrade.
 func (l leftOut) tooOld() leftOut {
 	return slices.DeleteFunc(slices.Clone(l), func(w tasks.LeftOutWorker) bool { return w.Reason.Code != tasks.MismatchTooOld })

@@ -66,7 +66,7 @@ func (p *retryPlan) target(s *tasks.Submission, change *TargetChange) (tasks.Tar
 			return tasks.Target{}, err
 		}
 	}
-	return tasks.Target{On: on, Force: s.Target.Force}, nil
+	return tasks.Target{On: on, Force: s.Target.Force, Trusted: s.Target.Trusted}, nil
 }
 
 // taskWorker is the worker of the newest task at a position of a job.

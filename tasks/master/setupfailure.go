@@ -60,7 +60,7 @@ func (b *Batch) noteRepositoryLocked(t *tasks.Task) {
 func (a *attempt) lacksRepository(o *tasks.Outcome) bool {
 	t := a.t
 	b := t.run.batch
-	if b == nil || b.repository.differs || t.Class.Kind() != tasks.Git {
+	if b == nil || b.repository.differs || b.repository.url == "" {
 		return false
 	}
 

@@ -61,7 +61,7 @@ func (s *store) attempt(l *wire.Link, k wire.Key) *attempt {
 	}
 
 	a := t.attemptNumbered(k.N)
-	if a == nil || a.seat.Worker.ID != l.Peer().Node {
+	if a == nil || a.seat.Worker.ID != l.Peer().Node || t.distrusts(l) {
 		return nil
 	}
 	return a

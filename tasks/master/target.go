@@ -280,7 +280,7 @@ func (ro *roster) selectLocked(s *tasks.Submission) ([]*schedule.Worker, error) 
 // allowed returns the ids of the workers that a changed target allows. If the change only excludes workers,
 // these are the present workers of the job without the excluded ones.
 func (ro *roster) allowed(s tasks.Submission, change *TargetChange, present []taskWorker) (ids []string, err error) {
-	s.Target = change.Apply(tasks.Target{Except: s.Target.Except, Force: s.Target.Force})
+	s.Target = change.Apply(tasks.Target{Except: s.Target.Except, Force: s.Target.Force, Trusted: s.Target.Trusted})
 	s.Options.Detached = true
 	s.Options.Expect = 0
 	s.Options.ExpectAll = false

@@ -374,7 +374,7 @@ const maxCompared = 16
 func (s *Scheduler) pick(t *Task) (best *Worker) {
 	c := t.Class
 	left := len(c.ready)
-	if left > maxCompared && c.prefer == nil && c.environment == 0 {
+	if left > maxCompared && c.prefer == nil && !c.prefersWarm() {
 		left = 2
 	}
 
@@ -403,8 +403,8 @@ func (c *Class) prefers(w, o *Worker) bool {
 	if a, b := c.fits[w.index].score, c.fits[o.index].score; a != b {
 		return a > b
 	}
-	if c.environment != 0 && c.startsAtOnce(w) != c.startsAtOnce(o) {
-		return c.startsAtOnce(w)
+	if c.prefersWarm() && c.warmthOf(w) != c.warmthOf(o) {
+		return c.warmthOf(w) > c.warmthOf(o)
 	}
 	return w.load() < o.load()
 }

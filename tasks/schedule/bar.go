@@ -45,7 +45,8 @@ func (bs *bars) on(w *Worker) (bar, bool) {
 
 // Bar keeps the tasks of t's run from the worker of t, and recalls those that wait there.
 func (s *Scheduler) Bar(t *Task) {
-	t.Worker.forgetEnvironment(t.Class.environment)
+	t.Worker.environments.remove(t.Class.environment)
+	t.Worker.processes.remove(t.Class.process)
 	s.addBar(t, true)
 }
 
@@ -83,6 +84,10 @@ func (s *Scheduler) addBar(t *Task, strict bool) {
 // Succeeded notes that t has succeeded on its worker.
 func (s *Scheduler) Succeeded(t *Task) {
 	c := t.Class
+	if c.process != 0 {
+		t.Worker.processes.add(c.process)
+	}
+
 	if c.key.group.IsZero() || !c.runsPrograms() || s.HasSucceeded(t) {
 		return
 	}

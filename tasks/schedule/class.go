@@ -25,6 +25,7 @@ type Class struct {
 	except      []string
 	resources   tasks.Resources // that a task takes beside slots; nil: none
 	environment environmentID   // of the tasks; in the class of a run, that of the first
+	process     environmentID   // likewise, see processOf
 	usesFree    bool            // a query uses the number of free slots, which changes from task to task
 	usesFigures bool            // see QueriesFigures
 
@@ -58,6 +59,7 @@ type key struct {
 	only, except                          string
 	owner                                 string
 	force                                 bool // also accepts unavailable workers
+	trusted                               bool // see tasks.Target.Trusted
 	once                                  bool // at-most-once tasks
 	usesSlot                              bool
 	returnsFiles                          bool // a backlog of files must not delay tasks without any
@@ -68,6 +70,8 @@ type key struct {
 	checkpoint  bool          // they have a checkpoint
 	platforms   string        // of their image; empty: they have none
 	environment environmentID // 0 in the class of a run, which would otherwise hash it for each task
+	process     environmentID // likewise
+	callee      calleeKey
 }
 
 // maxIdleClasses is how many classes without tasks are kept for similar tasks to come.
@@ -83,6 +87,8 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 		where:    t.Where,
 		prefer:   t.Prefer,
 		force:    t.Force,
+		trusted:  t.Trusted,
+		callee:   calleeKeyOf(&sub.Task),
 		once:     sub.Options.AtMostOnce(),
 		slots:    sub.Options.Slots,
 		need:     sub.Options.Need,
@@ -94,6 +100,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	k.platforms = platformsOf(sub.Task.Image)
 	if group.IsZero() {
 		k.environment = environmentOf(&sub.Task)
+		k.process = processOf(sub)
 	}
 
 	k.interpreters = strings.Join(sub.Needs, "\x00")
@@ -155,6 +162,7 @@ func newClass(k key, sub *tasks.Submission) (c *Class, err error) {
 	}
 	c.usesFigures = NeedOf(t) == QueriesFigures
 	c.environment = environmentOf(&sub.Task)
+	c.process = processOf(sub)
 	if c.HasEnvironment() { // it may bring the interpreter
 		c.needs = nil
 	}
@@ -306,6 +314,9 @@ func (c *Class) Observe(o *tasks.Outcome) {
 
 // Kind returns the kind of the tasks.
 func (c *Class) Kind() tasks.Kind { return c.key.kind }
+
+// Trusted reports whether the tasks exclude workers that have only a worker token.
+func (c *Class) Trusted() bool { return c.key.trusted }
 
 // Matches reports whether w matches c now, or would if it was a member of the pool.
 func (c *Class) Matches(w *Worker) bool {

@@ -108,25 +108,48 @@ func (c *Class) environmentMismatch(w *Worker) tasks.Mismatch {
 }
 
 // Prepared notes that the worker of t has the environment of t.
-func (s *Scheduler) Prepared(t *Task) {
-	w, id := t.Worker, t.Class.environment
+func (s *Scheduler) Prepared(t *Task) { t.Worker.environments.add(t.Class.environment) }
+
+// recentIDs has the environments or the processes of a worker, the latest last.
+type recentIDs []environmentID
+
+// add makes id the latest, unless it is 0.
+func (r *recentIDs) add(id environmentID) {
 	if id == 0 {
 		return
 	}
 
-	w.forgetEnvironment(id)
-	if len(w.environments) == maxEnvironments {
-		w.environments = slices.Delete(w.environments, 0, 1)
+	r.remove(id)
+	if len(*r) == maxEnvironments {
+		*r = slices.Delete(*r, 0, 1)
 	}
-	w.environments = append(w.environments, id)
+	*r = append(*r, id)
 }
 
-func (w *Worker) forgetEnvironment(id environmentID) {
-	w.environments = slices.DeleteFunc(w.environments, func(o environmentID) bool { return o == id })
+func (r *recentIDs) remove(id environmentID) {
+	*r = slices.DeleteFunc(*r, func(o environmentID) bool { return o == id })
 }
 
-// startsAtOnce reports whether w has the environment of c, and free slots for a task.
-func (c *Class) startsAtOnce(w *Worker) bool {
+// warmth says how much of the start of a task a worker can skip.
+type warmth uint8
+
+const (
+	cold warmth = iota
+	hasEnvironment
+	hasProcess
+)
+
+// prefersWarm reports whether the warmth of workers can differ for c.
+func (c *Class) prefersWarm() bool { return c.environment != 0 || c.process != 0 }
+
+// warmthOf returns the warmth of w for a task of c. A worker without free slots counts as cold.
+func (c *Class) warmthOf(w *Worker) warmth {
 	isIdle := w.usedSlots()+w.others+c.slotsOn(w) <= w.Info.Slots
-	return isIdle && slices.Contains(w.environments, c.environment)
+	switch {
+	case isIdle && slices.Contains(w.processes, c.process):
+		return hasProcess
+	case isIdle && slices.Contains(w.environments, c.environment):
+		return hasEnvironment
+	}
+	return cold
 }

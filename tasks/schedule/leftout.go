@@ -15,8 +15,9 @@ func tooOldFor(feature string) tasks.Mismatch {
 	return tasks.Mismatch{Code: tasks.MismatchTooOld, Needs: feature}
 }
 
-// LeftOut returns why w gets no task of c although the target may mean it: w is too old, or lacks the environment. It
-// returns the zero value for a worker that matches, and for one that the target excludes in any case.
+// LeftOut returns why w gets no task of c although the target may mean it: w is too old or untrusted, or lacks the
+// environment or the interpreter of a function. It returns the zero value for a worker that matches,
+// and for one that the target excludes in any case.
 func (c *Class) LeftOut(w *Worker) tasks.Mismatch {
 	if c.fits[w.index].now {
 		return tasks.Mismatch{}
@@ -24,7 +25,8 @@ func (c *Class) LeftOut(w *Worker) tasks.Mismatch {
 
 	lacking := c.abilityMismatch(w)
 	why := cmp.Or(lacking, c.sizeMismatch(w))
-	isWorthNaming := why.Code == tasks.MismatchTooOld || lacking.Found() && lacking == c.environmentMismatch(w)
+	lacksMeans := lacking.Found() && (lacking == c.environmentMismatch(w) || lacking == c.calleeMismatch(w))
+	isWorthNaming := why.Code == tasks.MismatchTooOld || why.Code == tasks.MismatchUntrusted || lacksMeans
 	if why.Found() && !isWorthNaming {
 		return tasks.Mismatch{}
 	}

@@ -27,6 +27,8 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 		return tasks.Mismatch{Code: tasks.MismatchUnavailable}
 	case w.Draining:
 		return tasks.Mismatch{Code: tasks.MismatchDraining}
+	case k.trusted && w.isUntrusted():
+		return tasks.Mismatch{Code: tasks.MismatchUntrusted}
 	case !w.Info.Known:
 		isPlainCommand := k.kind == tasks.Command && !c.HasEnvironment() && !k.checkpoint
 		if isPlainCommand && c.where == nil && !c.special() {
@@ -34,7 +36,7 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 		}
 		return tasks.Mismatch{Code: tasks.MismatchUndescribed}
 	case !slices.Contains(w.Info.Kinds, k.kind):
-		return tasks.Mismatch{Code: tasks.MismatchKind, Needs: string(k.kind)}
+		return c.kindMismatch(w)
 	case k.ship != "" && k.ship != w.Info.Ships:
 		return tasks.Mismatch{Code: tasks.MismatchPlatform, Needs: k.ship}
 	case k.ship == "" && k.function != "" && !slices.Contains(w.Info.Functions, k.function):
@@ -50,7 +52,7 @@ func (c *Class) abilityMismatch(w *Worker) tasks.Mismatch {
 			return tasks.Mismatch{Code: tasks.MismatchInterpreter, Needs: i}
 		}
 	}
-	return tasks.Mismatch{}
+	return c.calleeMismatch(w)
 }
 
 // Mismatch returns the reason why w does not match c now, or the zero value.

@@ -26,6 +26,10 @@ type Worker struct {
 
 	Unavailable bool // it has reported on its link that it accepts only forced tasks
 
+	// TokenOnly says that its last link has proved only a worker token. LinkBoot is the start of its agent that the link led to.
+	TokenOnly bool
+	LinkBoot  string
+
 	Holders []Holder // the owners of the tasks of all masters, as it last reported them; nil: it has not
 
 	PausedUntil time.Time // it gets no new tasks before; the caller calls Wake then
@@ -51,7 +55,8 @@ type Worker struct {
 	lastWithInputs *Task // the last task with inputs that was announced or assigned to it, until it leaves
 	overtaken      bool  // an announced task has waited too long for it; it gets no announcements until its next task
 
-	environments []environmentID // that it has prepared, the latest last
+	environments recentIDs // that it has prepared
+	processes    recentIDs // in which its calls have succeeded
 
 	waits      *Task // the first task that waited there at its last report
 	waitsSince time.Time
@@ -89,6 +94,7 @@ func (s *Scheduler) Update(w *Worker, info tasks.Worker) (changed bool) {
 	old := w.Info
 	if w.Listed && old.Boot != info.Boot {
 		w.Draining = false
+		w.processes = nil
 		s.forgetFailures(w)
 	}
 
@@ -148,6 +154,10 @@ func (w *Worker) Named(list []string) bool {
 		return name == w.Info.ID || tasks.NameMatches(name, w.Info.Name)
 	})
 }
+
+// isUntrusted reports whether w is known to have only a worker token. After a restart it may have the whole secret, which
+// the next link shows.
+func (w *Worker) isUntrusted() bool { return w.TokenOnly && (w.Linked || w.LinkBoot == w.Info.Boot) }
 
 // SortWorkers sorts workers by name.
 func SortWorkers(ws []*Worker) {

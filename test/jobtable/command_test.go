@@ -39,6 +39,9 @@ func flagsOf(r request) []string {
 	if r.dir != "" {
 		flags = append(flags, "-in", r.dir+":.")
 	}
+	if r.python != "" {
+		flags = append(flags, "-interpreter", "fake", "-py", r.dir+"/f.py:"+r.python)
+	}
 	for flag, text := range map[string]string{"-setup": r.setup, "-out": r.out, "-image": r.image} {
 		if text != "" {
 			flags = append(flags, flag, text)

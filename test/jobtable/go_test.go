@@ -28,6 +28,12 @@ func specOf(r request) spec {
 	if r.image != "" {
 		s.Image = images.Named(r.image)
 	}
+	if r.python != "" {
+		s.Task.Kind = tasks.Python
+		s.Task.Name = r.python
+		s.Task.Interpreter = "fake"
+		s.Task.Callee = &tasks.Callee{File: "f.py"}
+	}
 	if r.option.set != nil {
 		r.option.set(&s)
 	}

@@ -53,6 +53,9 @@ func (u httpUser) taskOf(r request) object {
 	if r.setup != "" {
 		task["setup"] = r.setup
 	}
+	if r.python != "" {
+		maps.Copy(task, object{"kind": "python", "name": r.python, "interpreter": "fake", "callee": object{"file": "f.py"}})
+	}
 	if r.out != "" {
 		task["outputs"] = []string{r.out}
 	}

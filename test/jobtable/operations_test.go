@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -116,6 +117,22 @@ var operations = []struct {
 			c.fetch(id, to)
 			files{"made/a": "A", "made/deep/large": large}.wantIn(to)
 		}
+	}},
+	{"Python function with edited code", func(c *column) {
+		id := c.start(request{python: "g", dir: codeDir(c.t, "broken")})
+		c.repeat(id, request{dir: codeDir(c.t, "7")})
+		c.wantEnd(id, "done")
+	}},
+	{"large result beside files", func(c *column) {
+		id := c.start(request{python: "g", dir: codeDir(c.t, largeValue), out: "f.py"})
+		c.wantEnd(id, "done")
+
+		to := c.t.TempDir()
+		c.fetch(id, to)
+		files{"f.py": largeValue}.wantIn(to)
+
+		text := value(httpUser{c.pool.Agent(1).APIHandler()}.send("GET /v1/tasks/ID", c.get(id)[0].ID, ""))
+		want("the result after the fetch", string(decode[api.TaskStatus](text).Result), largeValue)
 	}},
 	{"image by name in submit", func(c *column) {
 		c.wantImage(c.start(request{command: "echo", image: imageName}))

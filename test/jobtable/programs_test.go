@@ -3,6 +3,7 @@ package jobtable
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -72,6 +73,10 @@ func (h host) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Sp
 		return (&process.Exit{Stopped: process.Reason(ctx)}).Outcome(ctx)
 	}
 
+	if c := a.Task.Callee; c != nil {
+		return call(filepath.Join(spec.Dir, c.File))
+	}
+
 	argv := spec.Argv
 	if line := argv[len(argv)-1]; strings.Contains(line, " ") { // a setup has a shell
 		argv = strings.Fields(line)
@@ -84,6 +89,25 @@ func (h host) RunProgram(ctx context.Context, a *tasks.Attempt, spec *process.Sp
 		exit.Status = 1
 	}
 	return exit.Outcome(ctx)
+}
+
+// call stands for a Python function. It returns the content of its file if that is JSON.
+func call(file string) tasks.Outcome {
+	code, err := os.ReadFile(file)
+	if err != nil || !json.Valid(code) {
+		return tasks.Outcome{Code: tasks.Failed, Text: "SyntaxError"}
+	}
+	return tasks.Outcome{Value: code, Encoding: tasks.JSON}
+}
+
+// largeValue is too large for a message.
+var largeValue = `"` + strings.Repeat("x", tasks.MaxValueBytes) + `"`
+
+// codeDir returns a new directory with the file f.py.
+func codeDir(t *testing.T, code string) string {
+	dir := t.TempDir()
+	must(os.WriteFile(filepath.Join(dir, "f.py"), []byte(code), 0o644))
+	return dir
 }
 
 func interpret(argv []string, dir string, isFirst bool) (output string, _ error) {

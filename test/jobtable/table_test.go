@@ -35,6 +35,7 @@ type user interface {
 // request is a job in terms that each user can translate.
 type request struct {
 	command string
+	python  string   // in place of command: a function in the file f.py of dir
 	inputs  []string // make it a batch
 	dir     string   // becomes the work directory
 	setup   string

@@ -29,7 +29,7 @@ func StatusOf(r *tasks.Result) TaskStatus {
 	}
 
 	for i := range r.Outputs {
-		if r.Load != nil { // the output is the large result of a function, see JSONValue
+		if r.Load != nil && i == len(r.Outputs)-1 { // this output is the large result of a function, see JSONValue
 			break
 		}
 		o := &r.Outputs[i]

@@ -39,10 +39,11 @@ const Path = blob.Path
 // Store has the contents of this node, and fetches those of other nodes. Its exported fields are constant.
 type Store struct {
 	Blobs   *blob.Store
-	Streams *stream.Store // live standard input of tasks
-	Node    string        // the id of this node
-	Client  *http.Client  // to nodes, by id
-	Bulk    *http.Client  // the same, for large contents
+	Streams *stream.Store     // live standard input of tasks
+	Node    string            // the id of this node
+	Client  *http.Client      // to nodes, by id
+	Bulk    *http.Client      // the same, for large contents
+	Trusted http.RoundTripper // to nodes that prove more than a worker token
 	Logger  *slog.Logger
 	// Request and Sender are the methods of reach.Connector.
 	Request func(ctx context.Context, client *http.Client, method, node, path string) (*http.Response, error)
@@ -165,6 +166,22 @@ func (s *Store) Receive(ctx context.Context, node string, c *tasks.Content) erro
 
 	c.Blob = hash
 	c.Size = size
+	return nil
+}
+
+// ReceiveTrusted is Receive from a worker that must prove more than a worker token.
+func (s *Store) ReceiveTrusted(ctx context.Context, node string, c *tasks.Content) error {
+	if node == s.Node {
+		return s.Receive(ctx, node, c)
+	}
+
+	_, url := s.at(node, c)
+	hash, err := s.Blobs.Receive(ctx, &http.Client{Transport: s.Trusted}, url, c.Size)
+	if err != nil {
+		return err
+	}
+
+	c.Blob = hash
 	return nil
 }
 

@@ -69,6 +69,7 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 	}
 	if host, ok := cfg.Network.(programHost); ok {
 		r.ByKind[tasks.Command] = &hostRunner{host, r.Work}
+		r.ByKind[tasks.Python] = r.ByKind[tasks.Command]
 	}
 
 	maps.DeleteFunc(r.ByKind, func(k tasks.Kind, run worker.Runner) bool { return run == nil || !cfg.Policy.Allows(k) })

@@ -129,9 +129,12 @@ func replaceCommand(t *tasks.Task, index uint32, argv []string) {
 	}
 
 	in, names := inputOf(t, index)
-	if t.Kind != tasks.Git { // its command has a repository
-		t.Kind = tasks.Command
+	t.Kind = tasks.Command
+	if t.URL != "" {
+		t.Kind = tasks.Git
 	}
+	t.Callee = nil
+	t.Interpreter = ""
 	t.Shell = ""
 	t.Name = ""
 	t.Source = ""

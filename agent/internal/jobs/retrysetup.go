@@ -41,7 +41,7 @@ func (r *replacedInputs) applyToSetup(t *tasks.Task) error {
 	}
 
 	t.Setup.Apart = true
-	t.Setup.WithoutCommit = t.Kind == tasks.Git
+	t.Setup.WithoutCommit = t.URL != ""
 	if r.removal == nil {
 		r.removal = r.with(tasks.Task{})
 	}
@@ -55,16 +55,28 @@ func (r *replacedInputs) applyWithSetup(t *tasks.Task) error {
 		return r.apply(t)
 	}
 
-	key := t.Name + "\x00" + filesKey(t.Setup)
+	script := scriptOf(t)
+	key := script + "\x00" + filesKey(t.Setup)
 	parts, known := r.divided[key]
 	if !known {
 		var err error
-		if parts, err = r.divide(t.Setup, t.Name); err != nil {
+		if parts, err = r.divide(t.Setup, script); err != nil {
 			return err
 		}
 		r.divided[key] = parts
 	}
 	return parts.apply(t)
+}
+
+// scriptOf returns the name of the file that a task runs, if the task has it apart from its setup. Otherwise it returns "".
+func scriptOf(t *tasks.Task) string {
+	if t.Callee == nil {
+		return t.Name
+	}
+	if slices.ContainsFunc(t.Inputs, func(in tasks.Input) bool { return in.Name == t.Callee.File }) {
+		return t.Callee.File
+	}
+	return ""
 }
 
 // dividedInputs are new inputs in two parts. Both parts remove the old files of all new names, so that no old file of

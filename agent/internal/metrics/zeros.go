@@ -13,7 +13,7 @@ import (
 // Prometheus computes an increase from two samples, so it misses the first event of a series that begins at 1.
 // The functions of this file add the series that are still at 0.
 
-var kinds = []tasks.Kind{tasks.Command, tasks.File, tasks.Function, tasks.Git, tasks.JS}
+var kinds = []tasks.Kind{tasks.Command, tasks.File, tasks.Function, tasks.Git, tasks.JS, tasks.Node, tasks.Python}
 
 // codesByState has the codes with which a task ends in each state.
 var codesByState = map[tasks.State][]tasks.Code{
@@ -52,7 +52,7 @@ func withUsualOutcomes(ran map[worker.Ending]histogram.Times) map[worker.Ending]
 	all := map[worker.Ending]histogram.Times{}
 	for _, kind := range kinds {
 		failure := tasks.Exit
-		if kind == tasks.Function || kind == tasks.JS {
+		if kind.ReturnsValue() {
 			failure = tasks.Failed
 		}
 		all[worker.Ending{Kind: kind, Code: tasks.OK}] = histogram.Times{}

@@ -69,6 +69,7 @@ var laterParts = map[string]OldAgentError{
 
 	// Keepers may be too old for these.
 	"attempt":        {What: "-attempt", Forwarded: true},
+	"callee":         {What: "a function in Python or Node.js", Forwarded: true},
 	"checkpoint":     {What: "-checkpoint", Forwarded: true},
 	"except":         {What: "-except of retry", Forwarded: true},
 	"files":          {What: "-in of retry", Forwarded: true},
@@ -79,6 +80,7 @@ var laterParts = map[string]OldAgentError{
 	"setup":          {What: "-setup", Forwarded: true},
 	"setup_files":    {What: "-setup-in", Forwarded: true},
 	"task_files":     {What: "-in of retry", Forwarded: true},
+	"trusted":        {What: "a job for trusted workers", Forwarded: true},
 	"where":          {What: "-where of retry", Forwarded: true},
 }
 

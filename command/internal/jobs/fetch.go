@@ -79,8 +79,10 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 
 	status := cmdutil.ExitOK
 	gone := 0
+	hasLargeValue := false
 	next := func() (api.StreamEvent, error) { return results.Next(ctx) }
 	err = follow.EachResult(next, func(event *api.StreamEvent) {
+		hasLargeValue = hasLargeValue || len(event.Result.Result) > tasks.MaxValueBytes
 		if err := f.Fetch(ctx, e, event); cmdutil.HasCode(err, api.CodeUnknownBlob) {
 			gone++
 		} else if err != nil {
@@ -105,6 +107,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		status = e.Fail(fmt.Errorf("the agent no longer has the files of %d %s; it removes them when they were fetched", gone, tasks.Plural(gone, "task", "tasks")))
 	case f.To.Moved+f.To.Kept == 0 && status == cmdutil.ExitOK:
 		return 0, transfer.NothingFetched(id, &before.RunSummary, f.To.Only, f.made)
+	case hasLargeValue: // the agent would remove it with the files
 	case status == cmdutil.ExitOK && isWholeRun && before.FinishedAt != nil:
 		cl.DropOutputs(ctx, s.Run) // after an error, the files stay
 	}

@@ -126,6 +126,7 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 	job.outputs = t.Outputs
 	job.always = t.OutputsAlways
 	t.JobInputs = m.o.taskJobInputs(in)
+	m.o.markOwnJobInputs(t)
 	m.describeInput(t, job)
 	m.FitToAgent(t) // this command has the places in memory, or the agent rejects -detach
 	return t, nil

@@ -186,6 +186,22 @@ func (o *mapOptions) taskJobInputs(in *replacement.Input) []tasks.JobInput {
 	return list
 }
 
+// markOwnJobInputs notes the files of earlier jobs that only this call of a function gets.
+func (o *mapOptions) markOwnJobInputs(t *tasks.Task) {
+	if t.Callee == nil || len(t.JobInputs) == 0 {
+		return
+	}
+
+	own := *t.Callee
+	shared := o.JobInputsOf(sampleInput(o.width(), 1, 1))
+	for _, in := range t.JobInputs {
+		if !slices.Contains(shared, in) {
+			own.OwnInputs = append(slices.Clip(own.OwnInputs), path.Clean(in.Pattern))
+		}
+	}
+	t.Callee = &own
+}
+
 // inputs returns an input for each file that the path names for a task.
 func (f inputPath) inputs(in *replacement.Input) []*replacement.Input {
 	switch {
@@ -382,7 +398,7 @@ func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions
 		return fmt.Errorf("-in: %w", err)
 	}
 
-	if err := markOwnInputs(t, files); err != nil {
+	if err := transfer.MarkOwnInputs(t, files); err != nil {
 		return fmt.Errorf("-in: %w", err)
 	}
 
@@ -397,33 +413,6 @@ func (p *perInput) packFiles(t *tasks.Task, in *replacement.Input, o *mapOptions
 		return fmt.Errorf("-in: %w", err)
 	}
 	return t.Validate()
-}
-
-// markOwnInputs notes the files that only this call of a function gets, so that they need no new process.
-func markOwnInputs(t *tasks.Task, files []transfer.InputFile) error {
-	if t.Callee == nil {
-		return nil
-	}
-
-	own := *t.Callee
-	for _, file := range files {
-		if file.Name != "." {
-			own.OwnInputs = append(own.OwnInputs, file.Name)
-			continue
-		}
-
-		// The entries of this directory lie between the shared files.
-		entries, err := os.ReadDir(file.Path)
-		if err != nil {
-			return err
-		}
-		for _, entry := range entries {
-			own.OwnInputs = append(own.OwnInputs, entry.Name())
-		}
-	}
-
-	t.Callee = &own
-	return nil
 }
 
 // resultPlaces returns the places of an input's results, except for results of patterns.

@@ -129,7 +129,9 @@ func (n *namedInputs) restoreAttributes(inputs []tasks.Input) {
 // overrideTarget returns the target of a task file with the flags applied. -on, -all and -where replace all of it.
 func (o *Options) overrideTarget(target tasks.Target, note func(string)) tasks.Target {
 	if len(o.Flags.Given("on", "all", "where")) > 0 {
-		return o.Target
+		replaced := o.Target
+		replaced.Trusted = target.Trusted // no flag stands for it
+		return replaced
 	}
 
 	if len(target.On) > 0 {

@@ -28,10 +28,13 @@ func Predicate(m tasks.Mismatch, workers int) string {
 // maxNamedWorkers bounds the names in the text of Counted.
 const maxNamedWorkers = 5
 
-// Counted says how many workers have a mismatch. It names those that need an upgrade.
+// namedMismatches are those that need a change on the host.
+var namedMismatches = []tasks.MismatchCode{tasks.MismatchTooOld, tasks.MismatchInterpreter, tasks.MismatchUntrusted}
+
+// Counted says how many workers have a mismatch. It names those with one of namedMismatches.
 func Counted(m tasks.Mismatch, workers []string) string {
 	text := fmt.Sprintf("%d %s", len(workers), Predicate(m, len(workers)))
-	if m.Code != tasks.MismatchTooOld {
+	if !slices.Contains(namedMismatches, m.Code) {
 		return text
 	}
 
@@ -52,8 +55,6 @@ func possession(m tasks.Mismatch) string {
 		return "fewer than " + m.Needs + " slots"
 	case tasks.MismatchPolicy:
 		return "a policy that forbids " + m.Needs
-	case tasks.MismatchUntrusted:
-		return "only a worker token"
 	case tasks.MismatchAmount:
 		return "less than " + m.Needs
 	}
@@ -73,6 +74,8 @@ func condition(m tasks.Mismatch) string {
 		return "draining"
 	case tasks.MismatchUndescribed:
 		return "not described yet (its details have not arrived)"
+	case tasks.MismatchUntrusted:
+		return "untrusted, with only a worker token"
 	case tasks.MismatchTooOld:
 		return "too old for " + m.Needs
 
@@ -84,7 +87,7 @@ func condition(m tasks.Mismatch) string {
 		return "without function " + strconv.Quote(m.Needs)
 	case tasks.MismatchInterpreter:
 		if m.Has != "" {
-			return "without interpreter " + m.Needs + inParentheses("only "+m.Has)
+			return "without interpreter " + m.Needs + ", with only " + m.Has
 		}
 		return "without interpreter " + m.Needs
 	case tasks.MismatchNoResource:

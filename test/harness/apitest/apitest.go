@@ -173,14 +173,14 @@ func (c *cluster) worker(name string, m *master.Master, run Run) (stop func()) {
 	c.t.Helper()
 	cfg := worker.DefaultConfig()
 	cfg.Name, cfg.Slots = name, 2
-	cfg.Runners = map[tasks.Kind]worker.Runner{tasks.Command: runner{run}, tasks.Function: runner{run}, tasks.Git: runner{run}, tasks.Python: runner{run}}
+	cfg.Runners = map[tasks.Kind]worker.Runner{tasks.Command: runner{run}, tasks.Function: runner{run}, tasks.Git: runner{run}, tasks.Python: runner{run}, tasks.Node: runner{run}}
 	w, err := worker.New(cfg)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	hub := c.newHub(name, wire.Config{Worker: w, Load: w.Load})
 	m.Update(tasks.Worker{ID: nodeID(name), Boot: "1", Name: name, Slots: 2, Available: true, Known: true, Setups: true, Checkpoints: true,
-		Kinds: []tasks.Kind{tasks.Command, tasks.Function, tasks.Git, tasks.Python}, Functions: []string{"f"}, Interpreters: []string{"python3"}})
+		Kinds: []tasks.Kind{tasks.Command, tasks.Function, tasks.Git, tasks.Python, tasks.Node}, Interpreters: []string{"node", "python3"}, Functions: []string{"f"}})
 	return func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()

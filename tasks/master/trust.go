@@ -1,0 +1,62 @@
+package master
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// This file carries out tasks.Target.Trusted. Only a link proves the rights of a worker. So the scheduler may choose a
+// worker that was never dialled, and the master checks the link before it sends a task or accepts a frame about one.
+
+var errTokenOnly = errors.New("it has only a worker token, and the task is for trusted workers")
+
+// hasOnlyToken reports whether the node at the other end of l has only the rights of a worker token.
+func hasOnlyToken(l *wire.Link) bool { return l.PeerRights()&wire.Submit == 0 }
+
+// distrusts reports whether t must not use l, which may be nil.
+func (t *task) distrusts(l *wire.Link) bool { return t.Class.Trusted() && l != nil && hasOnlyToken(l) }
+
+// leaveUntrusted takes t, which was not sent, from a worker whose link it distrusts.
+func (t *task) leaveUntrusted() {
+	if t.Bound != nil {
+		t.failUnscheduled(tasks.Refused, fmt.Sprintf("worker %q: %v", t.Worker.Info.Name, errTokenOnly))
+		return
+	}
+
+	t.run.noticeLeftOutLocked(t.Class, t.Worker)
+	t.requeue()
+}
+
+// loseDistrusting gives up the attempts that must not continue on the new link of w.
+func (w *worker) loseDistrusting() {
+	for a := range w.attempts() {
+		if a.t.distrusts(w.link) && !a.hasRun() {
+			a.lose(errTokenOnly)
+		}
+	}
+}
+
+// findsNoTrustedWorker reports whether t was accepted for workers that have all proved untrusted, and has waited long enough
+// for another one.
+func (t *task) findsNoTrustedWorker() bool {
+	r := t.run
+	awaitsFirstWorker := t.Queued() && t.Bound == nil && !r.begun
+	if !awaitsFirstWorker || !t.Class.Trusted() || r.Options.Unmatched {
+		return false
+	}
+
+	overdue := time.Since(t.waitingSince()) > r.Options.WaitWorkers && time.Since(r.m.resumedAt) > r.m.cfg.Grace
+	return overdue && !r.m.sched.HasWorker(&t.Task, schedule.Refused, nil)
+}
+
+type trustedSenderKey struct{}
+
+// NeedsTrustedSender reports whether a call of Contents.Fetch is for a task with a trusted target. The sender must then prove
+// its rights again: files travel on a connection of their own, and a worker token can make a certificate for any id.
+func NeedsTrustedSender(ctx context.Context) bool { return ctx.Value(trustedSenderKey{}) != nil }
