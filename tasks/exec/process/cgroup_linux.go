@@ -137,7 +137,7 @@ func makeLocked(base string) (dir string, lock *os.File, err error) {
 			return dir, lock, nil
 		case err == nil:
 			lock.Close()
-		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, unix.EWOULDBLOCK):
+		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, filelock.ErrLocked):
 			os.Remove(dir)
 			return "", nil, err
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scagent/scagent/tasks/store/filelock"
 )
 
 const (
@@ -47,7 +49,7 @@ func awaitLock(dir string) *os.File {
 		if err == nil {
 			return lock
 		}
-		if !errors.Is(err, unix.EWOULDBLOCK) || time.Now().After(end) {
+		if !errors.Is(err, filelock.ErrLocked) || time.Now().After(end) {
 			return nil
 		}
 	}
