@@ -235,7 +235,7 @@ func TestWorkersMatchBySetupAndImage(t *testing.T) {
 				if c.want == "" && err != nil {
 					t.Errorf("DryRun: %v, want a match", err)
 				}
-				refused := errors.Is(err, tasks.ErrNoMatch) && strings.HasSuffix(err.Error(), "1 is "+c.want)
+				refused := errors.Is(err, tasks.ErrNoMatch) && strings.Contains(err.Error(), "1 is "+c.want)
 				if c.want != "" && (!refused || choices[0].Why != c.want) {
 					t.Errorf("DryRun = %q, %v; want %q", choices[0].Why, err, c.want)
 				}

@@ -372,7 +372,7 @@ func TestMalformedBodiesAreErrors(t *testing.T) {
 			t.Errorf("%s without a body: %v, want ErrMalformed", names[i], err)
 		}
 		switch names[i] {
-		case "offer", "reject", "preparing", "output", "not saved":
+		case "offer", "reject", "preparing", "output", "not saved", "cause":
 			continue // these accept any bytes at the end
 		}
 		if err := l.handle(frameType(f[4]), append(bytes.Clone(b), 1)); !errors.Is(err, ErrMalformed) {

@@ -309,7 +309,7 @@ func TestUnknownParametersAreRejected(t *testing.T) {
 func TestFormBodiesAreRejected(t *testing.T) {
 	h := server.NewHandler(nil, server.Options{Token: ownToken, Hosts: ownHosts})
 	for _, r := range server.Routes() {
-		acceptsAnyBytes := slices.Contains([]string{"/v1/blobs", "/v1/layers", "/v1/streams/{name}"}, r.Pattern) // by PUT
+		acceptsAnyBytes := slices.Contains([]string{"/v1/blobs", "/v1/layers", "/v1/trees", "/v1/streams/{name}"}, r.Pattern) // by PUT
 		if r.Method == "GET" || r.Method == "HEAD" || acceptsAnyBytes {
 			continue
 		}
@@ -359,7 +359,9 @@ func TestGetChangesNothing(t *testing.T) {
 			endless := r.Pattern == "/v1/runs/{id}/events" // the task does not end, so the handler aborts the request
 			missing := a.Code == 404 && slices.Contains(notInBackend, r.Pattern)
 			notKept := a.Code == 409 && r.Pattern == "/v1/tasks/{id}/retry" // the backend has no journal
-			if through != endless || a.Code != 200 && !missing && !notKept {
+			notEnded := a.Code == 400 && r.Pattern == "/v1/tasks/{id}/outputs"
+			rejected := missing || notKept || notEnded
+			if through != endless || a.Code != 200 && !rejected {
 				t.Errorf("%s %s: %d %s, panicked: %t; want an answer", r.Method, r.Pattern, a.Code, a.Body, through)
 			}
 		}

@@ -69,7 +69,8 @@ func large(beginning string) string { return beginning + strings.Repeat(" ", 1<<
 func TestCopyThatChangesWhileItIsReadIsDropped(t *testing.T) {
 	for name, c := range map[string]struct{ path, changed, advice string }{
 		"file":                    {"state/a", "state/a", "write a new file"},
-		"new file in a directory": {"state", "state/0", "save less often"},
+		"new file in a directory": {"state", "state/0", "write a new file"},
+		"further whole files":     {"state", "state/N", "save less often"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runSaving(t, &checkpointtest.Saver{}, tasks.Task{}, c.path, func(p *savingProgram) {
@@ -79,7 +80,7 @@ func TestCopyThatChangesWhileItIsReadIsDropped(t *testing.T) {
 				writes := ""
 				p.saver.OnRead = func() {
 					writes += "x"
-					p.write(c.changed, large("torn"+writes))
+					p.write(strings.ReplaceAll(c.changed, "N", writes), large("torn"+writes))
 				}
 				p.write("state/a", large("torn"))
 				p.wantSaved("state/a=good")
