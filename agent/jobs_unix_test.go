@@ -89,7 +89,7 @@ func TestGraceIsTimeBetweenSignals(t *testing.T) {
 			cl := local(t, agenttest.Loopback(t, 1, func(_ int, cfg *agent.Config) {
 				cfg.Grace, cfg.Policy.Limits.GraceSeconds = c.agent, c.limit.Seconds()
 			}), 1)
-			req := api.SubmitRequest{Task: api.TaskSpec{Kind: tasks.Command, Shell: c.trap + "; echo up; sleep 7200 & wait"}}
+			req := api.SubmitRequest{Task: api.TaskSpec{Kind: tasks.Command, Shell: c.trap + "; (echo up; exec sleep 7200) & wait"}}
 			if seconds := c.task.Seconds(); seconds > 0 {
 				req.Options.GraceSeconds = &seconds
 			}

@@ -162,6 +162,7 @@ func (c comparison) object(place string, s *openapi3.Schema, typ reflect.Type) {
 	fields := fieldsOf(typ)
 	if place == "Task" { // it is also the line of a batch
 		fields["index"] = fieldsOf(reflect.TypeFor[schema.BatchTask]())["index"]
+		fields["unsent"] = fieldsOf(reflect.TypeFor[schema.BatchTask]())["unsent"]
 	}
 	if place == "BatchRequest" { // the handler passes its tasks on as lines
 		task := fieldsOf(reflect.TypeOf(bodies["SubmitRequest"]))["task"]
