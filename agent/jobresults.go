@@ -109,8 +109,19 @@ func (j Jobs) writeFiles(ctx context.Context, results *transfer.ResumedResults, 
 		for _, note := range notes {
 			j.warn("task " + e.Result.ID.Short() + ": " + note)
 		}
-		first = cmp.Or(first, err)
+		first = cmp.Or(first, explainDropped(e.Result.ID, err))
 	}
+}
+
+// explainDropped replaces the error for a content of a task that the pool no longer has.
+func explainDropped(task tasks.ID, err error) error {
+	if err == nil || api.ErrorOf(err).Code != api.CodeUnknownBlob {
+		return err
+	}
+
+	gone := *api.ErrorOf(err)
+	gone.Message = "the files of task " + task.Short() + " are gone; they may have been dropped or fetched before, so submit the job again"
+	return &gone
 }
 
 // DropFiles frees the space that the output files of an ended job take in the pool.

@@ -118,8 +118,10 @@ func (s *jobSender) writeItems(ctx context.Context, w io.Writer, spec *JobSpec, 
 			return fmt.Errorf("item %d: %w", i, err)
 		}
 
+		// A retry with a new command takes the arguments of the item from the origin.
+		t.Origin = &tasks.Origin{Values: items[i].Argv, Separate: len(items[i].Argv) == 0}
 		if t.PackOutputs {
-			t.Origin = &tasks.Origin{Places: map[string]string{"": strconv.Itoa(i + 1)}}
+			t.Origin.Places = map[string]string{"": strconv.Itoa(i + 1)}
 		}
 		if err := lines.Encode(api.TaskSpec{Task: t}); err != nil {
 			return err
@@ -162,8 +164,14 @@ func (s *jobSender) resend(ctx context.Context, id tasks.ID, spec *RetrySpec, re
 	if err != nil {
 		return err
 	}
-	s.filter = omit.New(nil, omit.ParseRecord(preview.Packing))
-	req.Sources = transfer.NamedSources(s.shared).String()
+	if s.filter, err = spec.filter(omit.ParseRecord(preview.Packing), transfer.DirsOf(s.shared)); err != nil {
+		return err
+	}
+
+	req.Provenance = s.provenance()
+	if len(spec.Exclude) == 0 { // the job keeps its record
+		req.Packing = ""
+	}
 
 	if req.Files, err = s.replacement(ctx, spec.Files, preview.Files); err != nil {
 		return err

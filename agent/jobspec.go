@@ -66,7 +66,7 @@ type BatchItem struct {
 
 // RetrySpec has the changes for Jobs.Retry. Zero fields change nothing.
 type RetrySpec struct {
-	Argv    []string // a new command
+	Argv    []string // a new command; in a batch, the Argv of each item follows
 	Setup   string   // a new line for the setup
 	Image   ImageSource
 	Options tasks.Options // without Start, Pace and Key
@@ -76,6 +76,22 @@ type RetrySpec struct {
 
 	// Files and SetupFiles replace those of the job with the same names. The job's Exclude, Gitignore and CopyLinks apply.
 	Files, SetupFiles []File
+	// Exclude adds patterns to those of the job. A job may have no record of what it left out, as with keepers of release 4.
+	// Directories are then rejected if Exclude is nil; an empty list sends all their files.
+	Exclude []string
+}
+
+// filter returns the filter for the directories of a retry. job says how those of the job were packed.
+func (s *RetrySpec) filter(job omit.Record, dirs []omit.Dir) (*omit.Filter, error) {
+	if err := omit.CheckPatterns(s.Exclude); err != nil {
+		return nil, fmt.Errorf("%w: %w", tasks.ErrBadOptions, err)
+	}
+
+	hasPatterns := job.Complete || s.Exclude != nil
+	if len(dirs) > 0 && !hasPatterns {
+		return nil, fmt.Errorf("%w: the job has no record of the files that it left out; set RetrySpec.Exclude, to an empty list for none", tasks.ErrBadOptions)
+	}
+	return omit.New(s.Exclude, job), nil
 }
 
 // sparseOptions returns the options of a request in which the zero fields of o are absent.

@@ -54,6 +54,32 @@ var details = []struct {
 		to := c.t.TempDir()
 		want("the files", strings.Join(value(u.jobs.Fetch(u.ctx, id, to)), " "), filepath.Join(to, "d/new"))
 	}},
+	{"a retry needs patterns if the job has no record of them", func(c *column, u goUser) {
+		id := httpUser{c.receiver.APIHandler()}.submit(request{command: "flaky", dir: c.directory(files{"d/a": ""}), out: "d"})
+		c.wantEnd(id, "failed")
+
+		dir := c.directory(files{"d/a": "", "d/a.key": ""})
+		retry := agent.RetrySpec{Files: []agent.File{{Path: dir, Name: "."}}}
+		wantError(u.jobs.Retry(u.ctx, id, retry), tasks.ErrBadOptions)
+
+		retry.Exclude = []string{"*.key"}
+		must(u.jobs.Retry(u.ctx, id, retry))
+		c.wantEnd(id, "done")
+
+		to := c.t.TempDir()
+		want("the files", strings.Join(value(u.jobs.Fetch(u.ctx, id, to)), " "), filepath.Join(to, "d/a"))
+	}},
+	{"a new command gets the arguments of each item", func(c *column, u goUser) {
+		for _, argv := range [][]string{nil, {"a b", "c"}, {"two\nlines"}, {strings.Repeat("x", 5000)}} {
+			id := value(u.jobs.SubmitBatch(u.ctx, specOf(request{command: "flaky"}), []agent.BatchItem{{Argv: argv}})).Run
+			c.wantEnd(id, "failed")
+			c.programs.take()
+
+			must(u.jobs.Retry(u.ctx, id, agent.RetrySpec{Argv: []string{"echo"}}))
+			c.wantEnd(id, "done")
+			want("the arguments", fmt.Sprintf("%q", c.programs.take()[0].task.Argv[1:]), fmt.Sprintf("%q", argv))
+		}
+	}},
 	{"files of several workers stay until they are dropped", func(c *column, u goUser) {
 		large := strings.Repeat("y", 100<<10)
 		s := specOf(request{command: "copy src made", dir: c.directory(files{"src/a": large}), out: "made"})
@@ -70,6 +96,8 @@ var details = []struct {
 		must(u.jobs.DropFiles(u.ctx, job.Run))
 		time.Sleep(5 * time.Second)
 		_, err := httpUser{c.receiver.APIHandler()}.send("GET /v1/tasks/ID/outputs", job.Tasks[0].ID, "")
+		wantText(err, "fetched before")
+		_, err = u.jobs.Fetch(u.ctx, job.Run, c.t.TempDir())
 		wantText(err, "fetched before")
 	}},
 	{"an invalid job is not submitted", func(c *column, u goUser) {

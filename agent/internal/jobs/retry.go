@@ -185,7 +185,7 @@ func (svc *Service) repeat(id tasks.ID, change *master.TargetChange) (s tasks.Su
 
 	switch {
 	case errors.Is(err, master.ErrNoSubmission):
-		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "this agent does not keep the submission of these tasks; for tasks of map, run: scagent map -resume-failed", Status: http.StatusConflict}
+		return s, &schema.Error{Code: schema.CodeNotRepeatable, Message: "this agent does not keep the submission of these tasks; submit them again, or for tasks of map, run: scagent map -resume-failed", Status: http.StatusConflict}
 	case errors.Is(err, tasks.ErrUnknown) && !strings.HasPrefix(svc.backend.Info().ID, id.Owner()):
 		return s, &schema.Error{Code: schema.CodeUnknownTask, Message: id.String() + " was submitted to node " + ownerName(svc.backend.APIMembers(), id) + "; repeat it there", Status: http.StatusNotFound}
 	}
