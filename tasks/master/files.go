@@ -15,13 +15,17 @@ func (m *Master) DropFiles(id tasks.ID) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
+	if r := m.store.run(id); r != nil && r.kind == memoryRun {
+		return r.dropFilesOfTasksLocked()
+	}
+
 	switch e := m.retention.byID[id]; {
 	case e == nil:
 	case !e.durable: // a task outside the journal, which may have left memory
 		m.retention.removeFiles(id, id)
 		return nil
 	case e.endedAt == 0:
-		return fmt.Errorf("%w: run %s has not ended; its files can be removed when it has", tasks.ErrBadOptions, id)
+		return filesInUse("run", id)
 	default:
 		m.retention.fetched(e)
 		return nil
@@ -46,7 +50,7 @@ func (m *Master) DropFiles(id tasks.ID) error {
 
 	switch {
 	case !t.state().Final():
-		return fmt.Errorf("%w: task %s has not ended; its files can be removed when it has", tasks.ErrBadOptions, id)
+		return filesInUse("task", id)
 	case !t.durable():
 		m.retention.removeFiles(id, id)
 	case t.run.kind.isBatch(), t.run.ended == t.run.count:
@@ -57,6 +61,23 @@ func (m *Master) DropFiles(id tasks.ID) error {
 		m.retention.recordFetched(id, 0)
 	}
 	return nil
+}
+
+// dropFilesOfTasksLocked is DropFiles for a run outside the journal. The retention has an item for each of its tasks.
+func (r *Run) dropFilesOfTasksLocked() error {
+	if r.ended < r.count {
+		return filesInUse("run", r.id)
+	}
+
+	for _, t := range r.tasks {
+		r.m.retention.removeFiles(t.ID, t.ID)
+	}
+	return nil
+}
+
+// filesInUse returns the error of DropFiles for a run or task that has not ended.
+func filesInUse(noun string, id tasks.ID) error {
+	return fmt.Errorf("%w: %s %s has not ended; its files can be removed when it has", tasks.ErrBadOptions, noun, id)
 }
 
 // filesGone reports whether the files that t made were fetched and removed.

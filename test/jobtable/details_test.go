@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent"
+	"github.com/scagent/scagent/agent/agenttest"
+	"github.com/scagent/scagent/agent/port/memnet"
 	"github.com/scagent/scagent/tasks"
 )
 
@@ -182,6 +184,31 @@ func TestDetailsOfOneInterface(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTemporaryAgentDropsTheFilesOfAJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &column{t: t}
+		c.pool = agenttest.New(t, 1, func(_ int, cfg *agent.Config) {
+			cfg.Network = host{cfg.Network.(*memnet.Host), &c.programs}
+			cfg.Temporary = true
+			cfg.StateDir = ""
+		})
+		u := goUser{t.Context(), c.pool.Agent(1).Jobs()}
+
+		c.runCell("drop", func(c *column) {
+			dir := c.directory(files{"src/a": strings.Repeat("y", 100<<10)})
+			id := u.submit(request{command: "copy src made", dir: dir, out: "made"})
+			wantText(u.jobs.DropFiles(u.ctx, id), "has not ended")
+
+			value(u.jobs.Wait(u.ctx, id))
+			must(u.jobs.DropFiles(u.ctx, id))
+			time.Sleep(5 * time.Second)
+
+			_, err := u.jobs.Fetch(u.ctx, id, t.TempDir())
+			wantText(err, "are gone")
+		})
+	})
 }
 
 func wantError(err, wanted error) {
