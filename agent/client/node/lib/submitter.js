@@ -8,11 +8,15 @@ const { CALL_FILE } = require('./call.cjs');
 const { ScagentError } = require('./errors');
 const { Child, flags } = require('./program');
 const { projectSetup } = require('./project');
+const { commandForSentScript } = require('./task');
 
 /** @import { ApiTarget } from './target' */
 /** @import { Answer, EncodedTask } from './task' */
 
 const CALL_MODULE = require.resolve('./call.cjs');
+// Functions require from the top of the work directory, even if another input contains this package.
+const CALL_INPUT = `${CALL_MODULE}:call.cjs`;
+
 const MAX_INLINE_BYTES = 32 << 10;
 
 // Each is a process. Calls for further workers use submit, and further submissions wait.
@@ -74,7 +78,8 @@ class Submitter {
    */
   async *run(target, task) {
     if (task.type !== 'function') {
-      yield* this.#submit([...flags(target), ...this.#flags(task.type)], task.json);
+      const json = commandForSentScript(task, this.#config.inputs) ?? task.json;
+      yield* this.#submit([...flags(target), ...this.#flags(task.type)], json);
       return;
     }
 
@@ -148,7 +153,7 @@ class Submitter {
     const [worker] = on;
     const mayStart = !worker || this.#bridges.size < MAX_BRIDGES;
     if (!this.#bridges.has(worker) && mayStart) {
-      const child = this.#start(['calls', ...flags({ node: `${CALL_MODULE}:call`, on }), ...this.#flags('function')]);
+      const child = this.#start(['calls', ...flags({ node: `${CALL_MODULE}:call`, in: CALL_INPUT, on }), ...this.#flags('function')]);
       this.#bridges.set(worker, new Bridge(child, this.#onNotice));
     }
     return this.#bridges.get(worker);
@@ -161,7 +166,7 @@ class Submitter {
    */
   #submitCall(target, args, file) {
     const callee = { file: 'call.cjs', own_inputs: file && [CALL_FILE] };
-    const inputs = [`${CALL_MODULE}:${callee.file}`];
+    const inputs = [CALL_INPUT];
     if (file) inputs.push(`${file}:${CALL_FILE}`);
 
     const task = { kind: 'node', name: 'call', callee, args };

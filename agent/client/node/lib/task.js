@@ -1,6 +1,8 @@
 // Encodes tasks, and decodes their results.
 'use strict';
 
+const path = require('node:path');
+
 const { EXCEPTION_MARK, compile, toJSON } = require('./call.cjs');
 const { ScagentError } = require('./errors');
 
@@ -57,6 +59,23 @@ function encodeCall(f, args = []) {
 }
 
 /**
+ * Returns a command in place of a task whose script is among the inputs. A second copy would collide with the first,
+ * or would not find the modules beside it.
+ * @param {EncodedTask} task
+ * @param {string[]} inputs
+ */
+function commandForSentScript(task, inputs = []) {
+  const { fileName, args = [] } = JSON.parse(task.json);
+  if (!/\.[cm]?js$/.test(fileName)) return undefined;
+
+  const parts = path.relative('.', fileName).split(path.sep);
+  const isSent = inputs.some((input) => ['.', parts[0]].includes(path.join(input, '.')));
+  if (!isSent || parts[0] === '..') return undefined;
+
+  return JSON.stringify({ task: { kind: 'command', argv: ['node', `./${parts.join('/')}`, ...args.map(String)] } });
+}
+
+/**
  * @param {string} line of JSON from call.cjs
  * @param {string} worker
  * @returns {TaskError | undefined}
@@ -91,5 +110,6 @@ function decodeResult(task, { worker = '', stdout = '', stderr = '', code, resul
   return { ...output, error: Object.assign(failure, { worker }) };
 }
 
+exports.commandForSentScript = commandForSentScript;
 exports.decodeResult = decodeResult;
 exports.encodeTask = encodeTask;

@@ -51,17 +51,20 @@ test('functions and files of an ES module have the packages of its project', asy
     'seven/index.js': 'module.exports = 7',
     'six.cjs': 'module.exports = 6',
     'file.js': 'import seven from "seven"; console.log(seven)',
+    'lib/sent.cjs': 'console.log(require("../six.cjs"))',
     'main.js': `
       import { createMaster } from 'scagent';
-      const master = createMaster({ local: true, inputs: ['six.cjs'], env: { WORD: 'printed' } });
+      const master = createMaster({ local: true, inputs: ['six.cjs', 'lib'], env: { WORD: 'printed' } });
       await master.sendTaskTo(undefined, () => console.log(process.env.WORD));
       console.log(await master.sendTaskToAll(() => require('./six.cjs') * require('seven')));
-      console.log((await master.sendTaskTo(undefined, { type: 'file', fileName: 'file.js' })).stdout.trim());
+      for (const fileName of ['file.js', 'lib/sent.cjs']) {
+        console.log((await master.sendTaskTo(undefined, { type: 'file', fileName })).stdout.trim());
+      }
       await master.close();`,
   });
   execSync('npm install --package-lock-only --ignore-scripts --offline --no-audit --no-update-notifier', { cwd: dir });
 
-  assert.equal(await startScript(dir, 'main.js').output, 'printed\n[ 42 ]\n7\n');
+  assert.equal(await startScript(dir, 'main.js').output, 'printed\n[ 42 ]\n7\n6\n');
 });
 
 test('a killed program leaves the pool, and leaves no files', async (t) => {
