@@ -5,6 +5,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 
 const LOCK_FILES = ['npm-shrinkwrap.json', 'package-lock.json'];
+const OWN_PACKAGES = /^scagent(-(linux|darwin|freebsd|win32)-\w+)?$/;
 
 /** Returns the nearest directory with a package.json above the main script, or else above the current directory. */
 function findProject() {
@@ -15,6 +16,11 @@ function findProject() {
     if (fs.existsSync(path.join(dir, 'package.json'))) return dir;
     if (dir === path.dirname(dir)) return undefined;
   }
+}
+
+/** @param {Record<string, string>} dependencies */
+function withoutScagent(dependencies = {}) {
+  return Object.fromEntries(Object.entries(dependencies).filter(([name]) => !OWN_PACKAGES.test(name)));
 }
 
 /**
@@ -46,8 +52,8 @@ function projectSetup(cleanup) {
   const manifest = JSON.parse(fs.readFileSync(path.join(dir, 'package.json'), 'utf8'));
   delete manifest.scripts;
   delete manifest.devDependencies;
-  delete manifest.dependencies?.scagent;
-  delete manifest.optionalDependencies?.scagent;
+  manifest.dependencies = withoutScagent(manifest.dependencies);
+  manifest.optionalDependencies = withoutScagent(manifest.optionalDependencies);
   const inputs = [`${cleanup.write(JSON.stringify(manifest))}:package.json`];
 
   const dependencies = { ...manifest.dependencies, ...manifest.optionalDependencies };

@@ -43,7 +43,8 @@ const TWO_ENDLESS_CALLS = `
   master.sendTaskToAll(endless, (error) => console.log(error.name));`;
 
 test('functions and files of an ES module have the packages of its project', async (t) => {
-  const manifest = { type: 'module', scripts: { prepare: 'exit 1' }, dependencies: { seven: 'file:seven', scagent: 'file:../stub' } };
+  const dependencies = { seven: 'file:seven', scagent: 'file:../stub', 'scagent-linux-x64': 'file:../stub' };
+  const manifest = { type: 'module', scripts: { prepare: 'exit 1' }, dependencies };
   const dir = project(t, {
     'package.json': JSON.stringify(manifest),
     '../stub/package.json': '{"name": "scagent", "version": "1.0.0"}',
