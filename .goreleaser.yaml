@@ -15,6 +15,8 @@ builds:
     ldflags: ["-s -w -X github.com/scagent/scagent/agent.unstampedVersion=v{{ .Version }}"]
     # docs/deploy/package.sh replaces the next line.
     targets: [linux_amd64_v1, linux_arm64, linux_arm_7, linux_arm_6, darwin_amd64_v1, darwin_arm64, windows_amd64_v1]
+    # Wheels and npm packages. docs/deploy/package.sh removes this line, and those with extra_files.
+    hooks: {post: 'docs/deploy/libraries.py "{{ .Path }}" {{ .Os }}_{{ .Arch }}{{ if eq .Arch "arm" }}{{ .Arm }}{{ end }} {{ .Version }} dist'}
 
 snapshot:
   # Snapshots sort by the time of their build, and before the next release. apk allows no hash in a version.
@@ -94,9 +96,11 @@ nfpms:
 
 checksum:
   name_template: checksums.txt
+  extra_files: &libraries [{glob: dist/*.whl}, {glob: dist/*.tgz}]
 
 changelog:
   disable: true
 
 release:
   prerelease: auto
+  extra_files: *libraries

@@ -4,7 +4,8 @@
 #
 #   test/release.sh [DIR]     DIR has the files; default: a snapshot is built from a clone of HEAD
 #
-# It needs Linux, dpkg and unzip, and no root. test/service.sh installs the deb on a system with systemd.
+# It needs Linux, dpkg, unzip and the tools of test/libraries.sh, and no root.
+# test/service.sh installs the deb on a system with systemd.
 set -euo pipefail
 dist=${1:+$(realpath "$1")}
 cd "$(dirname "$0")/.."
@@ -89,6 +90,14 @@ for name in {amd64,arm64,armv7,armv6}.deb {x86_64,aarch64,armv7hl,armv6hl}.rpm {
   package=$(one "scagent*[._]$name")
   basename "$package"
 done
+
+step 'wheels and npm packages'
+for name in {linux*_{x86_64,aarch64,armv7l,armv6l},macosx_*_{x86_64,arm64},win_amd64}.whl \
+  {linux-{x64,arm64,arm},darwin-{x64,arm64},win32-x64}-*.tgz; do
+  package=$(one "scagent-*$name")
+  basename "$package"
+done
+test/libraries.sh "$dist"
 
 step 'the deb for armv7 rejects armv6'
 dpkg-deb --control "$(one 'scagent_*_armv7.deb')" "$work/control"

@@ -26,6 +26,7 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
+      - run: sudo apt-get update && sudo apt-get install -y python3-venv python3-cloudpickle
       - run: test/release.sh
       - run: docs/deploy/goreleaser.sh release --clean
         env:

@@ -26,7 +26,7 @@ linux_amd64) target=${target}_$(go env GOAMD64) ;;
 esac
 
 # GoReleaser has no option for a release of one target.
-sed "s/^\( *targets:\).*/\1 [$target]/" .goreleaser.yaml >"$work/config.yaml"
+sed -e '/libraries.py/d' -e '/extra_files:/d' -e "s/^\( *targets:\).*/\1 [$target]/" .goreleaser.yaml >"$work/config.yaml"
 echo "dist: $work/dist" >>"$work/config.yaml"
 docs/deploy/goreleaser.sh release --snapshot --skip archive --config "$work/config.yaml"
 
