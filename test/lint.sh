@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints the examples in Python and for Node.js and the scripts of the gate, and checks their types.
+# Lints the code in Python and for Node.js and the scripts of the gate, and checks their types.
 # It needs flake8, mypy, npm and shellcheck.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -15,12 +15,21 @@ fi
 
 work=$(mktemp -d -p "$packages")
 trap 'rm -rf "$work"' EXIT
-cp -r test/lint/{eslint.config.mjs,tsconfig.json} docs/examples/node "$work"
+cp test/lint/{eslint.config.mjs,tsconfig.json} "$work"
+cp -r --parents agent/client/node docs/examples/node tasks/runner/interpreter/*.cjs "$work"
+
+python=(docs/deploy docs/examples/{python,training} tasks/runner/interpreter test/*/*.py)
 
 status=0
-shellcheck --external-sources --source-path SCRIPTDIR --severity warning .ci/* test/compat/*.sh || status=1
-flake8 docs/examples/{python,training} test/compat || status=1
-mypy --strict --cache-dir /dev/null docs/examples/{python,training} test/compat || status=1
-(cd "$work" && ../node_modules/.bin/eslint --max-warnings 0 node) || status=1
-(cd "$work" && ../node_modules/.bin/tsc) || status=1
+shellcheck --external-sources --source-path SCRIPTDIR --severity warning \
+  .ci/* test/compat/*.sh test/{clients,libraries,lint}.sh || status=1
+
+flake8 agent/client/python "${python[@]}" || status=1
+mypy --strict --config-file agent/client/python/pyproject.toml --cache-dir /dev/null \
+  agent/client/python/{scagent,tests} "${python[@]}" || status=1
+
+cd "$work"
+../node_modules/.bin/eslint --max-warnings 0 agent docs tasks || status=1
+../node_modules/.bin/tsc || status=1
+../node_modules/.bin/tsc --project agent/client/node || status=1
 exit $status

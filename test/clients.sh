@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Runs the tests of the packages for Python and Node.js, and then installs both as a release has them.
+# It builds the program unless SCAGENT_PROGRAM names one. install_client_tools in .ci/tools.sh lists what it needs.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+chmod 755 "$work" # tasks may run as another user
+
+if [ -z "${SCAGENT_PROGRAM-}" ]; then
+  export SCAGENT_PROGRAM=$work/scagent
+  go build -o "$SCAGENT_PROGRAM" .
+fi
+
+# The limits end a test that hangs.
+status=0
+(cd agent/client/python && timeout 20m /usr/bin/python3 -B -m unittest) || status=1
+(cd agent/client/node && timeout 20m node --test) || status=1
+
+docs/deploy/libraries.py "$SCAGENT_PROGRAM" "linux_$(go env GOHOSTARCH)" 0.0.0 "$work/dist"
+timeout 20m test/libraries.sh "$work/dist" || status=1
+exit $status
