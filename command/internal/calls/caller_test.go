@@ -79,7 +79,9 @@ func (c *caller) launch(args ...string) {
 	fromStdout, stdout := io.Pipe()
 	c.stdin = toStdin
 	c.stdout = json.NewDecoder(fromStdout)
-	c.client = client.ForHandler(c.handler)
+	if c.client == nil {
+		c.client = client.ForHandler(c.handler)
+	}
 
 	e := &c.console.Env
 	e.Stdin = stdin

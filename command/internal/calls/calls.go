@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdflag"
 	"github.com/scagent/scagent/command/internal/cmdutil"
@@ -140,7 +141,10 @@ func (b *bridge) connectAndServe(e cmdutil.Env) {
 // failureOf describes an error for the caller. reason applies unless the error has one of its own.
 func failureOf(err error, reason string) *failure {
 	var rejected *api.Error
+	var absent *client.NoAnswerError
 	switch {
+	case errors.As(err, &absent): // without the name of an upload, which the user may not know
+		return newFailure(reasonNoAgent, "%v", absent)
 	case cmdutil.UnknownField(err) != "" || errors.As(err, new(cmdutil.OldAgentError)):
 		return newFailure(reasonTooOld, "%v", cmdutil.OldAgentError{What: "a function in Python or Node.js"})
 	case errors.Is(err, tasks.ErrSealed):

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
 	"github.com/scagent/scagent/command/internal/cmdtest"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
@@ -213,6 +214,18 @@ func TestQueuedCallFailsAfterLastWorkerStopsMatching(t *testing.T) {
 		c.wantErrors(1, api.CodeNoMatch)
 		c.wantError(api.CodeNoMatch, "w1")
 		c.wantExit(cmdutil.ExitOwn)
+	})
+}
+
+func TestAbsentAgentIsNotBlamedOnFile(t *testing.T) {
+	inBubble(t, func(c *caller) {
+		c.client = client.ForHandler(c.handler)
+		c.client.Close()
+
+		c.launch()
+		if r := c.wantError(reasonNoAgent, ""); strings.Contains(r.Error.Message, "f.py") {
+			c.Errorf("the message %q names the file", r.Error.Message)
+		}
 	})
 }
 
