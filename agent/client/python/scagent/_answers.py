@@ -29,7 +29,7 @@ def settle(future: Future[Any], answer: Message, codec: Codec) -> None:
         )
         return
 
-    outcome, pickled, *details = answer["result"]
+    _, outcome, pickled, *details = answer["result"]
     if outcome == RETURNED:
         _set_result(future, pickled, codec)
         return

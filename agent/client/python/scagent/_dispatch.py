@@ -1,10 +1,4 @@
-"""Queues calls for the bridge, and completes their futures.
-
-A future counts as running once its call is sent, and can no longer be
-cancelled. So only a window of calls is sent: one more than there are slots,
-as in ProcessPoolExecutor, and as many as ended in the last moment. The second
-part keeps the workers busy with calls that are shorter than a round trip.
-"""
+"""Queues calls for the bridge, and completes their futures."""
 
 from __future__ import annotations
 
@@ -14,7 +8,6 @@ import itertools
 import os
 import sys
 import threading
-import time
 from collections.abc import Container
 from concurrent.futures import Future
 from typing import Any
@@ -24,10 +17,8 @@ from ._bridge import Bridge, Message
 from ._errors import BrokenPool
 from ._pickling import Codec
 from ._spool import File, Spool
+from ._window import Window
 from ._worker import MODULES
-
-RECENT_SECONDS = 0.05
-MAX_RECENT = 1024
 
 _live: set[Dispatcher] = set()
 
@@ -58,12 +49,10 @@ class Dispatcher:
     def __init__(
         self, bridge: Bridge, spool: Spool, codec: Codec, limit: int | None
     ) -> None:
-        self.slots = bridge.slots
         self.broken: BrokenPool | None = None
         self._bridge = bridge
         self._spool = spool
         self._codec = codec
-        self._limit = limit
         self._ids = itertools.count()
         self._ended = threading.Event()
         self._disowned = False
@@ -77,8 +66,7 @@ class Dispatcher:
         self._cancels: list[Message] = []
         self._pending: collections.deque[tuple[Call | None, Message]]
         self._pending = collections.deque()
-        self._recent: collections.deque[float]  # the times of answers
-        self._recent = collections.deque(maxlen=MAX_RECENT)
+        self.window = Window(bridge.slots, limit)
 
         _live.add(self)
         self._sender = threading.Thread(target=self._send, daemon=True)
@@ -107,7 +95,7 @@ class Dispatcher:
                 self.share(self._spool.store([sources]), MODULES)
 
             self._pending.append((call, message))
-            if len(self._running) < self._window():
+            if len(self._running) < self.window.size():
                 self._changed.notify()
         return call
 
@@ -157,9 +145,6 @@ class Dispatcher:
         self._disowned = True
         self._bridge.disown()
 
-    def _window(self) -> int:
-        return (self._limit or self.slots) + 1 + len(self._recent)
-
     def _is_drained(self) -> bool:
         return self._closing and not self._pending and not self._running
 
@@ -181,12 +166,8 @@ class Dispatcher:
                 self._changed.wait()
 
     def _fill_window(self) -> list[Message]:
-        horizon = time.monotonic() - RECENT_SECONDS
-        while self._recent and self._recent[0] < horizon:
-            self._recent.popleft()
-
         messages = []
-        window = self._window()
+        window = self.window.size()
         while self._pending and len(self._running) < window:
             call, message = self._pending.popleft()
             if not call:
@@ -219,16 +200,16 @@ class Dispatcher:
 
     def _resize(self, slots: int) -> None:
         with self._lock:
-            self.slots = slots
+            self.window.slots = slots
             self._changed.notify()
 
     def _finish(self, answer: Message) -> None:
         with self._lock:
             call, message = self._running.pop(answer["id"])
-            if self._pending or self._running:
-                self._recent.append(time.monotonic())
-            else:
-                self._recent.clear()  # the next calls may be long ones
+            if not self._pending and not self._running:
+                self.window.reset()  # the next calls may be long ones
+            elif "result" in answer:
+                self.window.record(answer["result"][0] / 1e6)
 
             if self._pending or self._closing:
                 self._changed.notify()

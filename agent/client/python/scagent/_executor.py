@@ -117,7 +117,6 @@ class Executor(concurrent.futures.Executor):
             spool.close()
             raise
 
-        self._limit = max_workers
         self._dispatcher = Dispatcher(bridge, spool, self._codec, max_workers)
         weakref.finalize(self, self._dispatcher.close)
 
@@ -136,7 +135,7 @@ class Executor(concurrent.futures.Executor):
     @property
     def _max_workers(self) -> int:
         """How many calls can run at once. Dask reads this name."""
-        return self._limit or max(self._dispatcher.slots, 1)
+        return self._dispatcher.window.workers()
 
     def submit(
         self, fn: Callable[..., T], /, *args: Any, **kwargs: Any

@@ -51,7 +51,7 @@ class Finder:
         return None
 
 
-def start() -> Callable[..., list[str]]:
+def start() -> Callable[..., list[object]]:
     with open(MODULES, "rb") as file:
         sys.meta_path.insert(0, Finder(pickle.load(file)))
 

@@ -1,7 +1,8 @@
 """Makes calls in a worker process.
 
-An answer is [RETURNED, pickle] or [RAISED or BROKEN, pickle, traceback,
-summary]. The pickle is base64, and empty if the exception cannot be pickled.
+An answer is [microseconds, RETURNED, pickle] or [microseconds, RAISED or
+BROKEN, pickle, traceback, summary]. The pickle is base64, and empty if the
+exception cannot be pickled.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import io
 import os
 import pickle
 import sys
+import time
 import traceback
 from typing import Any, Callable
 
@@ -50,7 +52,12 @@ class Worker:
         except BaseException as error:
             self._broken = _describe(BROKEN, error)
 
-    def call(self, *segments: str) -> list[str]:
+    def call(self, *segments: str) -> list[object]:
+        start = time.perf_counter_ns()
+        outcome = self._run(segments)
+        return [(time.perf_counter_ns() - start) // 1000, *outcome]
+
+    def _run(self, segments: tuple[str, ...]) -> list[str]:
         if self._broken:
             return self._broken
 
@@ -137,6 +144,11 @@ class _ResultPickler(cloudpickle.CloudPickler):  # type: ignore[misc]
 
 def make_exception(cls: Any, args: tuple[Any, ...]) -> Any:
     """Rebuilds an exception, even if its __init__ does not accept its args."""
+    with contextlib.suppress(Exception):
+        error = cls(*args)
+        error.args = args  # __init__ may have formatted them again
+        return error
+
     builtin = next(c for c in cls.__mro__ if c.__module__ == "builtins")
     error = builtin.__new__(cls, *args)
     builtin.__init__(error, *args)

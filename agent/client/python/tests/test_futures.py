@@ -21,6 +21,13 @@ class Refused(Exception):
         self.port = port
 
 
+class Slotted(Exception):
+    __slots__ = ("axis",)
+
+    def __init__(self, axis: int) -> None:
+        self.axis = axis
+
+
 def refuse() -> None:
     raise Refused("db", 5432)
 
@@ -73,6 +80,9 @@ class FuturesTest(Case):
         assert isinstance(error, Refused), error
         self.assertEqual((str(error), error.port), ("db:5432", 5432))
         self.assertIn('raise Refused("db", 5432)', str(error.__cause__))
+
+    def test_exception_keeps_its_slots(self) -> None:
+        self.assertEqual(self.pool.submit(Slotted, 5).result().axis, 5)
 
     def test_exit_arrives_as_an_exception(self) -> None:
         with self.assertRaises(SystemExit) as caught:
