@@ -35,7 +35,7 @@ func checkFilesOfCalls(t *testing.T, r *rig) {
 		}
 	}
 
-	r.shell("test -e loaded && ! test -e in")
+	r.shell("test -e loaded && ! test -e in && ! test -e __pycache__")
 	r.wantFailure(tasks.Failed, `"out" was not made`, "shell", argument("true"), outputs("out"))
 	r.want("2", "count")
 

@@ -92,7 +92,9 @@ def import_file(path: str) -> ModuleType:
 
     module = importlib.util.module_from_spec(spec)
     sys.modules[name] = module
-    loader.exec_module(module)
+
+    # Like a script, the file leaves no __pycache__ among the outputs.
+    exec(loader.source_to_code(loader.get_data(path), path), vars(module))
     return module
 
 
