@@ -91,7 +91,6 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 
 	env = append(env, Marks(a)...)
 	setAttemptVariables(a, set)
-	set("SCAGENT_NODE", a.Node)
 	set(workdirName, d.Shown())
 	if d.view != nil {
 		set(markName, d.Scratch())
@@ -104,7 +103,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 	return appendTaskVariables(env, a.Task, slices.Sorted(maps.Keys(a.Task.Env)))
 }
 
-// CallEnv returns the entries of Env that differ between the calls of a resident process.
+// CallEnv returns the entries of Env that a resident process sets for each call.
 func CallEnv(a *tasks.Attempt) ([]string, error) {
 	env := Marks(a)
 	setAttemptVariables(a, func(name, value string) {
@@ -118,6 +117,7 @@ func CallEnv(a *tasks.Attempt) ([]string, error) {
 // setAttemptVariables sets the variables that describe an attempt, except for its marks.
 func setAttemptVariables(a *tasks.Attempt, set func(name, value string)) {
 	set("SCAGENT_RUN_ID", a.Run.String())
+	set("SCAGENT_NODE", a.Node)
 	set("SCAGENT_INDEX", strconv.Itoa(a.Index))
 	set("SCAGENT_SLOTS", strconv.Itoa(a.Slots))
 	set("SCAGENT_SLOT", strconv.Itoa(a.Slot))
