@@ -59,6 +59,7 @@ install_tools() {
   command -v curl >/dev/null || missing+=(curl)
   command -v jq >/dev/null || missing+=(jq)
   command -v python3 >/dev/null || missing+=(python3)
+  /usr/bin/python3 -c 'import cloudpickle' 2>/dev/null || missing+=(python3-cloudpickle)
   command -v setpriv >/dev/null || missing+=(util-linux)
   command -v sshd >/dev/null || missing+=(openssh-server)
   command -v sudo >/dev/null || missing+=(sudo)
@@ -95,6 +96,19 @@ install_scikit_learn() {
 
   export SCAGENT_TEST_PYTHON=$dir/bin/python
   [ -x "$SCAGENT_TEST_PYTHON" ] || micromamba create -q -y -p "$dir" -c conda-forge scikit-learn
+}
+
+# install_python_libraries does the same for a Python that also has Dask and cloudpickle.
+install_python_libraries() {
+  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/scagent-ci/python-libraries
+  if ! command -v micromamba >/dev/null; then
+    export SCAGENT_TEST_PYTHON=/usr/bin/python3
+    install_tools python3-sklearn python3-dask python3-cloudpickle
+    return
+  fi
+
+  export SCAGENT_TEST_PYTHON=$dir/bin/python
+  [ -x "$SCAGENT_TEST_PYTHON" ] || micromamba create -q -y -p "$dir" -c conda-forge scikit-learn dask-core cloudpickle
 }
 
 check_format() {

@@ -77,50 +77,6 @@ func TestExamplesOfHTTPAPIPrintWhatThePageSays(t *testing.T) {
 	script.await().want(t, 0, blocks["text"])
 }
 
-func TestPythonExampleCompressesFiles(t *testing.T) {
-	need(t, "python3", "gzip")
-	t.Parallel()
-
-	const compress = "python3 $EXAMPLES/python/compress.py "
-	u := newAPIUser(t)
-	a := u.agent("-name", "n1", "-http", "127.0.0.1:8080")
-
-	// The result of the large file is a download, and that of the small one is not.
-	out := u.begin("seq 100000 > large; seq 10 > 'sm all'\n" + compress + "large 'sm all'").await().ok(t)
-	want := regexp.MustCompile(`^large\.gz: \d+ bytes from n1\nsm all\.gz: \d+ bytes from n1\n$`)
-	if !want.MatchString(strings.Join(sortedLinesOf(out), "")) {
-		t.Errorf("compress.py prints %q; want %s", out, want)
-	}
-	u.begin("gzip -dc large.gz | cmp - large; gzip -dc 'sm all.gz' | cmp - 'sm all'").await().ok(t)
-
-	tcp := u.overTCP(a)
-	u.begin(tcp + "rm large.gz\n" + compress + "large; gzip -dc large.gz | cmp - large").await().ok(t)
-
-	r := u.begin(tcp + "SCAGENT_TOKEN_FILE= " + compress + "large").await()
-	if r.status != 1 || !strings.HasPrefix(r.stderr, "compress: the token is missing") {
-		t.Errorf("compress.py without a token: %s; want status 1 and the message of the agent", r)
-	}
-}
-
-func TestPythonExampleReportsKilledAgent(t *testing.T) {
-	need(t, "python3")
-	t.Parallel()
-
-	// The task runs until the agent is killed.
-	u := newAPIUser(t)
-	u.begin(`mkdir bin; printf '#!/bin/sh\ntouch %s/started; sleep 600\n' "$PWD" > bin/gzip; chmod +x bin/gzip`).await().ok(t)
-	a := &agent{process: u.begin("PATH=$PWD/bin:$PATH exec scagent agent"), host: u.host}
-	a.up()
-
-	p := u.begin("python3 $EXAMPLES/python/compress.py bin/gzip")
-	u.begin("until [ -e started ]; do sleep 0.05; done").await().ok(t)
-	a.kill()
-
-	if r := p.await(); r.status != 1 || !strings.HasPrefix(r.stderr, "compress: ") {
-		t.Errorf("compress.py after the end of its agent: %s; want status 1 and a message", r)
-	}
-}
-
 func TestNodeExampleDoesWhatSuperclusterShows(t *testing.T) {
 	need(t, "node", "git")
 	t.Parallel()
