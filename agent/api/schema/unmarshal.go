@@ -35,6 +35,9 @@ func Unmarshal(body []byte, v any, free ...string) error {
 		return BadRequest("the body goes on after its JSON value; want one value")
 	}
 
+	if hasPlainNames(body) {
+		return nil
+	}
 	return walker{free: free}.walk(body)
 }
 
@@ -95,8 +98,6 @@ func (p *place) String() string {
 	return p.in.String() + "." + p.key
 }
 
-var fieldName = text.MustCompile(`^[a-z0-9_]+$`)
-
 func (w walker) walk(body []byte) error {
 	w.d = json.NewDecoder(bytes.NewReader(body))
 	w.d.UseNumber()
@@ -148,7 +149,7 @@ func (w walker) object(in *place) error {
 		seen[key] = true
 
 		// encoding/json ignores the case of field names.
-		if !w.base64 && !at.free && !fieldName.MatchString(key) {
+		if !w.base64 && !at.free && !isFieldName([]byte(key)) {
 			return BadRequest("unknown field %.200q; fields are in lower case", at)
 		}
 

@@ -150,7 +150,7 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 	lines := bufio.NewScanner(from)
 	lines.Buffer(nil, MaxTaskBytes)
 
-	first := true
+	var held map[string]int64 // nil before the first task
 	for lines.Scan() {
 		parsed, err := schema.ParseBatchTask(lines.Bytes())
 		if parsed.Index != nil {
@@ -169,14 +169,14 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 		}
 
 		t := parsed.Task
-		if err := (&converter{ctx: ctx, b: b.svc.backend}).settle(&t); err != nil {
+		if err := (&converter{ctx: ctx, b: b.svc.backend, held: held}).settle(&t); err != nil {
 			return err
 		}
 		t.By = schema.UserOf(ctx)
 
-		if first {
+		if held == nil {
 			b.run.Hold(&t) // the other tasks mostly use the same contents
-			first = false
+			held = inputSizes(&t)
 		}
 		if _, err := b.run.AddAt(ctx, b.index, &t); err != nil {
 			return err
@@ -186,6 +186,20 @@ func (b *Batch) add(ctx context.Context, from io.Reader) error {
 		b.events.open.Add(1)
 	}
 	return LineError(lines.Err())
+}
+
+// inputSizes returns the sizes of the blobs among the inputs of a task, by hash.
+func inputSizes(t *tasks.Task) map[string]int64 {
+	sizes := map[string]int64{}
+	for _, in := range t.Inputs {
+		sizes[in.Blob] = in.Size
+	}
+	if t.Tree != nil {
+		sizes[t.Tree.Blob] = t.Tree.Size
+	}
+
+	delete(sizes, "") // of inline contents
+	return sizes
 }
 
 // countUnsent handles a line with schema.BatchTask.Unsent.

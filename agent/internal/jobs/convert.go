@@ -21,6 +21,8 @@ type converter struct {
 	ctx    context.Context
 	b      Backend
 	inline int // total size of the contents that stay inside the task
+
+	held map[string]int64 // the sizes of blobs that cannot expire, by hash
 }
 
 // settle moves contents that are too large to blobs, and checks the blobs that the task refers to.
@@ -83,6 +85,10 @@ func (c *converter) content(to *tasks.Content, field, blobField string) error {
 
 // blob checks a blob that the client has stored before, and sets its size.
 func (c *converter) blob(to *tasks.Content, field string) error {
+	if size, isHeld := c.held[to.Blob]; isHeld {
+		to.Size = size
+		return nil
+	}
 	if !tasks.IsHash(to.Blob) {
 		return schema.BadTask("%s is %.80q; want the 64 hexadecimal digits that PUT /v1/blobs answered", field, to.Blob)
 	}
