@@ -69,7 +69,7 @@ func NewPrinter(f Format, s *Streams) Printer {
 }
 
 // NewRawPrinter returns a printer that passes the output of tasks on unchanged.
-func NewRawPrinter(s *Streams) Printer { return &rawPrinter{s} }
+func NewRawPrinter(s *Streams) Printer { return &rawPrinter{s: s} }
 
 // NewJSONPrinter returns a printer of results as JSON. With allEvents it prints the other events too.
 func NewJSONPrinter(s *Streams, allEvents bool) Printer {
@@ -92,16 +92,41 @@ func returnedValue(t *api.TaskStatus) []byte {
 	return append(slices.Clip(t.Result), '\n')
 }
 
+// valueLine keeps the result of a Python or Node task apart from a last line of output that has no end.
+type valueLine struct{ unfinished bool }
+
+// see notes an event with output.
+func (l *valueLine) see(e *api.StreamEvent) {
+	if n := len(e.DataBase64); n > 0 && e.Stream == Stdout {
+		l.unfinished = e.DataBase64[n-1] != '\n'
+	}
+}
+
+// end is returnedValue for the task whose output l has seen.
+func (l *valueLine) end(t *api.TaskStatus) []byte {
+	needsBreak := l.unfinished && t.Kind.HasCallee()
+	l.unfinished = false
+
+	if needsBreak {
+		return append([]byte{'\n'}, returnedValue(t)...)
+	}
+	return returnedValue(t)
+}
+
 // rawPrinter prints the output of one task unchanged.
-type rawPrinter struct{ s *Streams }
+type rawPrinter struct {
+	s     *Streams
+	value valueLine
+}
 
 func (p *rawPrinter) Event(label string, e *api.StreamEvent) {
 	switch e.Type {
 	case api.StreamOutput:
+		p.value.see(e)
 		p.s.WriterOf(e.Stream).Write(e.DataBase64)
 		p.s.noteCut(label, e)
 	case api.StreamResult:
-		p.s.WriterOf(Stdout).Write(returnedValue(e.Result))
+		p.s.WriterOf(Stdout).Write(p.value.end(e.Result))
 	}
 }
 
@@ -268,6 +293,7 @@ func prefixLine(name, line string) string {
 // events of a task must come before those of the next one, so it is the inner printer of a
 // WholePrinter.
 type foldPrinter struct {
+	value  valueLine
 	lines  *LinePrinter
 	names  bool
 	task   map[string]*foldedOutput // output of the current task, by stream
@@ -294,10 +320,11 @@ func newFoldPrinter(s *Streams, names bool) *foldPrinter {
 func (p *foldPrinter) Event(label string, e *api.StreamEvent) {
 	switch e.Type {
 	case api.StreamOutput:
+		p.value.see(e)
 		p.add(e.Stream, e.DataBase64)
 		p.lines.s.noteCut(label, e)
 	case api.StreamResult:
-		if v := returnedValue(e.Result); v != nil {
+		if v := p.value.end(e.Result); v != nil {
 			p.add(Stdout, v)
 		}
 

@@ -25,7 +25,7 @@ func TestWholePrinterKeepsOrder(t *testing.T) {
 	for keep, want := range map[bool]string{false: "c2a3b2", true: "a3b2c2"} {
 		con := cmdtest.NewConsole("")
 		s := NewStreams(&con.Env)
-		p := NewWholePrinter(&rawPrinter{s}, keep)
+		p := NewWholePrinter(NewRawPrinter(s), keep)
 		out := func(index int, text string) {
 			p.Event("w", &api.StreamEvent{Type: api.StreamOutput, Index: index, Stream: Stdout, DataBase64: []byte(text)})
 		}
