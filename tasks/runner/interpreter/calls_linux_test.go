@@ -41,6 +41,14 @@ func TestOutputOfCArrivesWithItsCall(t *testing.T) {
 	}
 }
 
+func TestCallThatClosesItsOutputDoesNotHarmTheNext(t *testing.T) {
+	r := newRig(t, tasks.Python)
+	r.want("null", "run", argument("sys.stdout.close()"))
+	if got := r.want("null", "run", argument("print(1)")); got.stdout != "1\n" {
+		t.Errorf("stdout = %q, want 1", got.stdout)
+	}
+}
+
 func TestOutputLimitAppliesToEachCall(t *testing.T) {
 	r := newRig(t, tasks.Python, func(c *environment.Config) { c.Work.Limits.Output = 4 })
 	r.shell("echo abc")
@@ -59,6 +67,8 @@ func TestFailuresHaveOneLineAndKeepTheProcess(t *testing.T) {
 
 		r.wantFailure(tasks.Failed, "no function absent", "absent")
 		r.wantFailure(tasks.Failed, "the result is not JSON", "run", r.code("{1}", "1n"))
+		r.wantFailure(tasks.Failed, "the result is not JSON", "run", r.code("[{1}]", "[new Set([1])]"))
+		r.wantFailure(tasks.Failed, "send it with -in", "run", r.code(`__import__("absent")`, `require("absent")`))
 		r.wantFailure(tasks.Failed, "absent: no such file", "f", func(a *tasks.Attempt) { a.Task.Callee.File = "absent" })
 		r.wantFailure(tasks.Failed, "SyntaxError", "f", module("bad"+files[r.kind], "("))
 		r.want("2", "count")

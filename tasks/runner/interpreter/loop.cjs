@@ -104,13 +104,25 @@
   }
 
   /**
+   * Rejects the collections that JSON.stringify would turn into empty objects.
+   * @param {string} _name
+   * @param {unknown} value
+   */
+  function rejectCollection(_name, value) {
+    if (value instanceof Map || value instanceof Set) {
+      throw new TypeError(`it has a ${value.constructor.name}; return an object or an array`);
+    }
+    return value;
+  }
+
+  /**
    * Returns the parts of a result.
    * @param {unknown} value
    */
   function success(value) {
     let text;
     try {
-      text = JSON.stringify(value ?? null);
+      text = JSON.stringify(value ?? null, rejectCollection);
     } catch (error) {
       throw new Failure(`the result is not JSON: ${firstLine(error)}`);
     }
@@ -129,16 +141,27 @@
    * Prints the stack of the task's own code, and returns the parts of a result.
    * @param {unknown} error
    */
-  function failure(error, spent = false) {
+  function failure(error, uncaught = false) {
     const known = error instanceof Failure;
     if (!known) {
       const stack = inspect(error).replace(/\n +at .*(\[stdin\]|node:[\w/]+):\d+:\d+\)?/g, '');
       process.stderr.write(`${stack}\n`);
     }
 
-    const text = Buffer.from(known ? error.message : firstLine(error)).subarray(0, MAX_TEXT_BYTES);
+    const text = Buffer.from(known ? error.message : firstLine(error) + hint(error, uncaught)).subarray(0, MAX_TEXT_BYTES);
     const length = [(text.length & 0x7f) | 0x80, text.length >> 7]; // a varint
-    return [Buffer.from([known ? error.code : FAILED, 0, 0, Number(spent), ...length]), text];
+    return [Buffer.from([known ? error.code : FAILED, 0, 0, Number(uncaught), ...length]), text];
+  }
+
+  /**
+   * @param {unknown} error
+   * @param {boolean} uncaught
+   */
+  function hint(error, uncaught) {
+    if (uncaught) {
+      return ' (uncaught; a timer or promise of an earlier call may have thrown it)';
+    }
+    return /MODULE_NOT_FOUND$/.test(Object(error).code) ? '; send it with -in, or install it with -setup' : '';
   }
 
   /** @param {unknown} error */

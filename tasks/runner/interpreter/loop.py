@@ -170,6 +170,8 @@ def report(error: BaseException) -> str:
 
     name = type(error).__name__
     message = " ".join(str(error).split())
+    if isinstance(error, ModuleNotFoundError):
+        message += "; send it with -in, or install it with -setup"
     return f"{name}: {message}" if message else name
 
 
@@ -218,13 +220,17 @@ def multiprocessing_directory() -> object:
     return getattr(process, "_config", {}).get("tempdir")
 
 
-def flush_output() -> None:
-    """Flushes the streams, which the task may have replaced or closed."""
+def flush_output() -> bool:
+    """Flushes the streams, and reports whether the task has left them open."""
+    usable = True
     for stream in (sys.stdout, sys.stderr):
         try:
             stream.flush()
-        except (AttributeError, OSError, ValueError):
+        except AttributeError:  # the task has replaced it
             pass
+        except (OSError, ValueError):
+            usable = False
+    return usable
 
 
 def open_pipe(name: str) -> int:
@@ -248,11 +254,13 @@ def serve(calls: BinaryIO, answers: BinaryIO) -> None:
         step = callee.call if loaded else callee.load
         result = answer(step, calls.read(size))
 
+        can_print = flush_output()
+
         # A new directory is removed with the files of this call.
-        if loaded and multiprocessing_directory() != before:
+        loses_directory = multiprocessing_directory() != before
+        if loaded and (loses_directory or not can_print):
             result[SPENT_OFFSET] = 1
 
-        flush_output()
         if os.getpid() != pid:  # a forked child has returned
             break
 
