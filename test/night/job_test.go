@@ -2,8 +2,11 @@ package night
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/scagent/scagent/tasks"
 )
 
 const (
@@ -67,7 +70,7 @@ func (j *job) commandLine() []string {
 func (j *job) run() {
 	time.Sleep(j.at)
 	if !j.detached {
-		j.last = j.world.scagent(j.commandLine()...)
+		j.last = j.follow()
 		return
 	}
 
@@ -81,6 +84,19 @@ func (j *job) run() {
 	j.last = j.await(id)
 	if j.last.status == 0 && j.cancelAt == 0 {
 		j.last = j.insist("fetch", "-out-dir", j.outDir(), id)
+	}
+}
+
+// follow runs the command of a job that is not detached. It repeats one that was rejected because no worker was in reach.
+func (j *job) follow() answer {
+	for {
+		a := j.world.scagent(j.commandLine()...)
+		hasRun := slices.ContainsFunc(j.world.programs(), func(p program) bool { return p.task.job == j })
+		wasRejected := !hasRun && strings.Contains(a.stderr, tasks.ErrNoMatch.Error())
+		if !wasRejected || j.world.now() >= morning {
+			return a
+		}
+		time.Sleep(tryPause)
 	}
 }
 
