@@ -27,8 +27,8 @@ function lossyPart(value) {
  */
 function toJSON(value, subject) {
   try {
-    return JSON.stringify(value, (_key, part) => {
-      const lossy = lossyPart(part);
+    return JSON.stringify(value, function (key, part) {
+      const lossy = Buffer.isBuffer(this[key]) ? 'a Buffer' : lossyPart(part); // toJSON has already converted part
       if (lossy) throw new TypeError(`found ${lossy}`);
       return part;
     });
