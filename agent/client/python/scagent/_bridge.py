@@ -14,6 +14,16 @@ from ._errors import BrokenPool
 
 PROTOCOL = 1
 
+# The program also answers each open call with these errors, before it ends.
+FATAL_REASONS = frozenset({"no_agent", "too_old", "no_match"})
+
+# The program's messages name flags, and the caller knows only options.
+TERMS = {
+    "too old for -py": "too old for Python functions",
+    "use -interpreter or -image": "use setup= or image=",
+    "only a worker token": "only a worker token (see allow_token_workers=)",
+}
+
 Message = dict[str, Any]
 
 _log = logging.getLogger("scagent")
@@ -35,6 +45,12 @@ def find_program() -> str:
             "install it, or name it in SCAGENT_PROGRAM"
         )
     return program
+
+
+def _reword(text: str) -> str:
+    for term, replacement in TERMS.items():
+        text = text.replace(term, replacement)
+    return text
 
 
 class Bridge:
@@ -89,11 +105,14 @@ class Bridge:
         while (line := self._stdout.readline()).endswith(b"\n"):
             message: Message = json.loads(line.decode())
             if "notice" in message:
-                _log.warning("scagent: %s", message["notice"])
-            elif "error" in message and "id" not in message:
-                raise BrokenPool(message["error"]["message"])
-            else:
-                return message
+                _log.warning("scagent: %s", _reword(message["notice"]))
+                continue
+
+            if error := message.get("error"):
+                error["message"] = _reword(error["message"])
+                if "id" not in message or error["reason"] in FATAL_REASONS:
+                    raise BrokenPool(error["message"])
+            return message
         return None
 
     def close(self) -> None:

@@ -6,12 +6,13 @@ import contextlib
 import dis
 import functools
 import importlib.util
+import io
 import os
-import pickle
 import sys
 import threading
 import types
 import warnings
+import zipfile
 from collections.abc import Iterator
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
 from pathlib import Path
@@ -49,7 +50,7 @@ class Modules:
                 self._put(f"{name}/{file.name}", file.read_bytes())
 
     def take_update(self) -> bytes | None:
-        """Returns all sources, if any has changed since the last call."""
+        """Returns a zip of all sources, if any changed since the last call."""
         with self._lock:
             if self._is_outdated():
                 self._scan()
@@ -57,7 +58,7 @@ class Modules:
                 return None
 
             self._changed = False
-            return pickle.dumps(self._sources)
+            return _zip(self._sources)
 
     def add_imports(self, code: types.CodeType, package: str) -> None:
         """Adds the modules that a function imports when it runs."""
@@ -131,6 +132,15 @@ class Modules:
         if self._sources.get(path) != source:
             self._sources[path] = source
             self._changed = True
+
+
+def _zip(sources: dict[str, bytes]) -> bytes:
+    file = io.BytesIO()
+    with zipfile.ZipFile(file, "w") as archive:
+        for path in sorted(sources):
+            # ZipInfo has a fixed date, so equal sources give equal bytes.
+            archive.writestr(zipfile.ZipInfo(path), sources[path])
+    return file.getvalue()
 
 
 def _spec_of(module: object) -> ModuleSpec | None:

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import importlib.util
 import os
-import pickle
 import sys
+import zipfile
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from typing import Any, Callable
 
@@ -52,8 +52,12 @@ class Finder:
 
 
 def start() -> Callable[..., list[object]]:
-    with open(MODULES, "rb") as file:
-        sys.meta_path.insert(0, Finder(pickle.load(file)))
+    with zipfile.ZipFile(MODULES) as archive:
+        sources = {path: archive.read(path) for path in archive.namelist()}
+    sys.meta_path.insert(0, Finder(sources))
+
+    # A child that multiprocessing spawns inherits only the path.
+    sys.path.insert(0, os.path.abspath(MODULES))
 
     from scagent._worker import Worker
 

@@ -15,6 +15,7 @@ import pickle
 import sys
 import time
 import traceback
+from importlib.machinery import ModuleSpec
 from typing import Any, Callable
 
 import cloudpickle
@@ -28,6 +29,9 @@ SETTINGS = ".scagent-settings"
 RETURNED = "returned"
 RAISED = "raised"
 BROKEN = "broken"  # the initializer raised
+
+# In base64 and with the rest of the answer, this fits a task's 256 MiB.
+MAX_RESULT_BYTES = 190 << 20
 
 SCALARS = frozenset({int, float, bool, type(None)})
 
@@ -45,6 +49,9 @@ class Worker:
         # Libraries look up the caller's classes in this module.
         self._agent_main = sys.modules["__main__"]
         sys.modules["__main__"] = _state.module("__main__")
+
+        # Without a spec, a spawned child would run the caller's script.
+        sys.modules["__main__"].__spec__ = ModuleSpec("__main__", None)
 
         try:
             if initializer:
@@ -104,11 +111,30 @@ def _describe(outcome: str, error: BaseException) -> list[str]:
     lines = traceback.format_exception(type(error), error, frames)
     summary = traceback.format_exception_only(type(error), error)
 
-    try:
-        pickled = _encode(error)
-    except Exception:
-        pickled = ""
+    pickled = _try_encode(error) or _try_encode(_Simplified(error))
     return [outcome, pickled, "".join(lines), "".join(summary).strip()]
+
+
+class _Simplified:
+    """Unpickles as the exception, with a repr for each unpicklable part."""
+
+    def __init__(self, error: BaseException) -> None:
+        self._error = error
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        def simplify(part: object) -> object:
+            return part if _try_encode(part) else repr(part)
+
+        args = tuple(map(simplify, self._error.args))
+        state = {name: simplify(v) for name, v in vars(self._error).items()}
+        return make_exception, (type(self._error), args), state
+
+
+def _try_encode(value: object) -> str:
+    try:
+        return _encode(value)
+    except Exception:
+        return ""
 
 
 def _encode(value: object) -> str:
@@ -118,6 +144,12 @@ def _encode(value: object) -> str:
         file = io.BytesIO()
         _ResultPickler(file).dump(value)
         data = file.getvalue()
+
+    if len(data) > MAX_RESULT_BYTES:
+        raise ValueError(
+            f"the result exceeds {MAX_RESULT_BYTES >> 20} MiB; "
+            "split the work into more calls"
+        )
     return binascii.b2a_base64(data, newline=False).decode()
 
 

@@ -104,6 +104,19 @@ class CodeTest(Case):
             assert pool.submit(late).result() == 3
         """)
 
+    def test_spawned_child_of_a_call_imports_project_modules(self) -> None:
+        self.write("space/deep.py", "def f(): return 7")
+        self.check("""
+            import concurrent.futures as futures, multiprocessing
+            from space.deep import f
+
+            def nested():
+                spawn = multiprocessing.get_context("spawn")
+                with futures.ProcessPoolExecutor(1, spawn) as children:
+                    return children.submit(f).result()
+            assert scagent.Executor(local=True).submit(nested).result() == 7
+        """)
+
     def test_installed_packages_do_not_travel(self) -> None:
         self.write("site-packages/one.py", "def f(): pass")
         self.write("target/two.py", "def f(): pass")

@@ -95,8 +95,13 @@ class FuturesTest(Case):
         self.assertRaisesRegex(TypeError, "pickle", argument.result)
         self.assertRaisesRegex(TypeError, "pickle", result.result)
 
-        with self.assertRaisesRegex(scagent.TaskError, "ValueError.*busy"):
+    def test_exception_with_an_unpicklable_part_keeps_its_type(self) -> None:
+        with self.assertRaisesRegex(ValueError, "busy.*lock"):
             self.pool.submit(raise_with_lock).result()
+
+    def test_oversized_result_names_the_limit(self) -> None:
+        with self.assertRaisesRegex(ValueError, "exceeds 190 MiB"):
+            self.pool.submit(bytes, 190 << 20).result()
 
     def test_crash_costs_one_call(self) -> None:
         self.assertRaises(

@@ -106,6 +106,21 @@ class EndTest(Case):
             assert errors == {scagent.BrokenPool}, errors
         """)
 
+    def test_fatal_answer_breaks_the_executor_and_names_options(self) -> None:
+        program = self.write("program", """\
+            #!/bin/sh
+            echo '{"ready": {"protocol": 1}}'
+            read modules
+            printf '{"id": 1, "error": {"reason": "no_match", '
+            echo '"message": "n4 has only a worker token"}}'
+            cat >/dev/null
+        """)
+        program.chmod(0o755)
+
+        with mock.patch.dict(os.environ, SCAGENT_PROGRAM=str(program)):
+            with self.assertRaisesRegex(scagent.BrokenPool, "allow_token"):
+                scagent.Executor().submit(int).result()
+
     def test_exit_waits_for_open_calls(self) -> None:
         script = """
             scagent.Executor(local=True).map(print, "x" * 20)
