@@ -145,6 +145,7 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 		Image:      &tasks.Image{Name: "debian"},
 		Checkpoint: &tasks.Checkpoint{},
 		Origin:     &tasks.Origin{},
+		Callee:     &tasks.Callee{},
 	}
 
 	onlyInGo := []string{"Packed"}
@@ -152,6 +153,7 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 	setByAgents := []string{"Awaited", "Bound", "By", "FileValue"}
 	fill(t, &want, slices.Concat(onlyInGo, fromOptions, setByAgents)...)
 	fill(t, want.Setup)
+	fill(t, want.Callee)
 	fill(t, want.Checkpoint, "From")
 
 	got := sent(t, schema.SubmitRequest{Task: schema.TaskSpec{Task: want}})
