@@ -169,7 +169,7 @@ func TestFatalErrorAnswersEachCall(t *testing.T) {
 		name, reason string
 		cause        func(*caller)
 	}{
-		{"agent dies", reasonLost, func(c *caller) { c.client.Close() }},
+		{"agent dies", reasonNoAgent, func(c *caller) { c.client.Close() }},
 		{"job is cancelled", reasonCancelled, func(c *caller) { c.backend.Cancel(c.ready.Run, tasks.StopCancel) }},
 		{"bad line", reasonProtocol, func(c *caller) { c.write("hello") }},
 		{"id in use", reasonProtocol, func(c *caller) { c.write(`{"id":0}`) }},

@@ -102,7 +102,7 @@ func (s *session) receive() {
 		case err == io.EOF:
 			return
 		case err != nil:
-			s.ledger.fail(failureOf(err, reasonLost))
+			s.ledger.fail(failureOf(err, reasonNoAgent))
 			return
 		case e.Type == api.StreamNotice && e.Progress == nil:
 			s.out.notice(e.Text)
