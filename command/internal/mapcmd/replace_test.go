@@ -20,7 +20,7 @@ func TestLargeWholeNumbersAreText(t *testing.T) {
 		for _, k := range []struct {
 			task tasks.Task
 			want string
-		}{{tasks.Task{Source: "x=>x"}, c.js}, {tasks.Task{Name: "f"}, c.function}} {
+		}{{tasks.Task{Kind: tasks.JS, Source: "x=>x"}, c.js}, {tasks.Task{Name: "f"}, c.function}} {
 			args := newTemplate(new(mapOptions), &k.task).args(&replacement.Input{Text: c.input})
 			if len(args) != 1 || string(args[0]) != k.want {
 				t.Errorf("%+v gets %s for %s, want %s", k.task, args, c.input, k.want)
