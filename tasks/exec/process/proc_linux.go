@@ -101,7 +101,7 @@ func groupsOf(pid int) (groups []uint32) {
 // marks, and would not be killed.
 func environOf(pid int) []byte {
 	place := "" // the addresses of the environment in the memory of the process, at the last look
-	for end := time.Now().Add(execPatience); ; time.Sleep(execPoll) {
+	for end := kernelClock() + execPatience; ; sleepInKernel(execPoll) {
 		env, err := readProc(pid, "environ")
 		if err == nil && len(env) > 0 {
 			return append([]byte{0}, env...)
@@ -114,8 +114,22 @@ func environOf(pid int) []byte {
 		executing := f[statEnvEnd] == "0" || place != before    // or did so between the two looks
 
 		mayAppear := err == nil && !noMemory && executing
-		if !mayAppear || time.Now().After(end) {
+		if !mayAppear || kernelClock() > end {
 			return nil
 		}
 	}
+}
+
+// kernelClock returns the monotonic time of the kernel. A search holds a mutex, and the simulated clock of a synctest bubble
+// stands still while another goroutine waits for that. So a search must not wait by package time.
+func kernelClock() time.Duration {
+	var now unix.Timespec
+	unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // cannot fail for this clock
+	return time.Duration(now.Nano())
+}
+
+// sleepInKernel is time.Sleep by kernelClock. A signal may shorten it.
+func sleepInKernel(d time.Duration) {
+	pause := unix.NsecToTimespec(int64(d))
+	unix.Nanosleep(&pause, nil)
 }
