@@ -83,7 +83,7 @@ func (c *retryChanges) changeBatchOptions(ctx context.Context, o *tasks.Options)
 	return err
 }
 
-// retryOwner returns the owner of a retry. A job keeps its owner, also if another user retries it.
+// retryOwner returns the owner of a retry. A job keeps its owner, even if another user retries it.
 func retryOwner(ctx context.Context, job *tasks.Options) string {
 	return cmp.Or(job.Owner, CallerOf(ctx))
 }

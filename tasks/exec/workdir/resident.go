@@ -112,7 +112,7 @@ func (r *Resident) Place(ctx context.Context, a *tasks.Attempt, inTree bool) err
 	d := &Dir{root: r.work, cfg: &Config{}, ofCall: true}
 	err := asUser(r.spec.User, func() error {
 		for _, name := range callee.OwnInputs {
-			r.work.Remove(filepath.FromSlash(name)) // mostly there is none
+			r.work.Remove(filepath.FromSlash(name)) // the file is usually absent
 		}
 		return d.Place(ctx, &own)
 	})
