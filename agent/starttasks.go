@@ -20,6 +20,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/syntax/calendar"
@@ -47,6 +48,9 @@ func (a *Agent) openContents(context.Context) (err error) {
 		}
 	}
 
+	if a.term == nil {
+		a.budget = budget.New(budget.Config{Dir: a.home.StateDir, Bytes: a.cfg.CacheBytes})
+	}
 	return a.contents.Open(a.home.StateDir, a.cfg.CacheBytes)
 }
 
@@ -110,6 +114,7 @@ func (a *Agent) hostConfig() *host.Config {
 		Logger:    a.logger,
 
 		CacheBytes: a.cfg.CacheBytes,
+		Budget:     a.budget,
 	}
 }
 

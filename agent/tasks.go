@@ -24,6 +24,7 @@ import (
 	"github.com/scagent/scagent/tasks/master"
 	"github.com/scagent/scagent/tasks/runner/file"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // ErrNotMaster is returned by submissions to an agent without the role master.
@@ -46,6 +47,7 @@ type queue struct {
 	service  *jobs.Service  // for jobs wherever they are kept, see withJobs
 	owners   *server.Owners // of tasks of other nodes
 	contents *content.Store
+	budget   *budget.Budget // of all caches; nil for the member pool
 	program  ownProgram
 	owner    string           // of the jobs that this process submits
 	idle     state.IdleQueues // queues in the state directory that this agent does not run

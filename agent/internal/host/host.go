@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/policy"
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // Config has the part of an agent's configuration that concerns its machine.
@@ -25,7 +26,8 @@ type Config struct {
 	Grace     time.Duration   // the default time for a stopped task to end
 	Resources tasks.Resources // set by the user; they replace the amounts that are found
 
-	CacheBytes int64 // the size of the cache of environments; negative: the default
+	CacheBytes int64          // the size of the cache of environments; negative: the default
+	Budget     *budget.Budget // of all caches
 
 	Logger *slog.Logger
 }

@@ -1,0 +1,95 @@
+package budget
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// Config configures a Budget.
+type Config struct {
+	// Dir is a directory on the disk of the caches.
+	Dir string
+	// Bytes limits the size of the unused entries. Negative: a quarter of the disk, and at most half of the space that
+	// is free without them.
+	Bytes int64
+	// Measure describes the disk of a directory. Default: the system's answer.
+	Measure func(dir string) Disk
+}
+
+// Budget removes the unused entries of caches. It is safe for concurrent use. A nil *Budget removes nothing.
+// A cache must not hold its own lock while it calls a method.
+type Budget struct {
+	cfg Config // constant
+
+	evicting sync.Mutex   // held while entries are chosen and removed
+	trimDue  atomic.Bool  // Trim was called while evicting was held
+	freed    atomic.Int64 // bytes since New
+
+	// mu guards the fields below. It is not held over a call of a cache.
+	mu     sync.Mutex
+	caches []Cache
+}
+
+// New returns a Budget without caches.
+func New(cfg Config) *Budget {
+	if cfg.Measure == nil {
+		cfg.Measure = measure
+	}
+	return &Budget{cfg: cfg}
+}
+
+// Add puts a cache under the budget.
+func (b *Budget) Add(c Cache) {
+	if b == nil {
+		return
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.caches = append(b.caches, c)
+}
+
+func (b *Budget) allCaches() []Cache {
+	if b == nil {
+		return nil
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.caches
+}
+
+// UnusedBytes returns the size of the entries that MakeRoom can remove.
+func (b *Budget) UnusedBytes() (bytes int64) {
+	for _, c := range b.allCaches() {
+		bytes += c.UnusedBytes()
+	}
+	return bytes
+}
+
+// Entries returns the entries of all caches, the least recently used one first.
+func (b *Budget) Entries() (entries []Entry) {
+	for _, it := range b.items() {
+		entries = append(entries, it.Entry)
+	}
+	return entries
+}
+
+// item is an entry with its cache.
+type item struct {
+	Entry
+	cache Cache
+}
+
+// items returns all entries, the least recently used one first.
+func (b *Budget) items() (items []item) {
+	for _, c := range b.allCaches() {
+		for _, e := range c.Entries() {
+			items = append(items, item{Entry: e, cache: c})
+		}
+	}
+
+	slices.SortStableFunc(items, func(x, y item) int { return x.LastUse.Compare(y.LastUse) })
+	return items
+}

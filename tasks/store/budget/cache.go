@@ -1,0 +1,37 @@
+package budget
+
+import "time"
+
+// Kind says what an entry holds.
+type Kind string
+
+// The kinds of entries.
+const (
+	Input  Kind = "input"  // a file that a task has received
+	Result Kind = "result" // a file that a task has returned
+	Temp   Kind = "temp"   // a file that a task has left for later jobs
+	Setup  Kind = "setup"  // the directory of a setup
+	Image  Kind = "image"  // an unpacked image, or a layer of one
+	Mirror Kind = "mirror" // a copy of a git repository
+)
+
+// Entry is a file or a directory of a cache.
+type Entry struct {
+	Kind    Kind
+	Key     string // for Cache.Remove; never shown
+	Label   string // for people; it has no hash and no credential, and may be empty
+	Bytes   int64
+	LastUse time.Time
+	InUse   bool
+}
+
+// Cache is a set of entries on the disk. It must be comparable, and safe for concurrent use.
+type Cache interface {
+	// Entries returns all entries, in any order.
+	Entries() []Entry
+	// Remove removes an entry unless it is in use, and returns its size once the space is free. It may call
+	// Budget.Trim, but no other method that removes entries.
+	Remove(key string) (freed int64)
+	// UnusedBytes returns the size of the entries that are not in use. It does no I/O.
+	UnusedBytes() int64
+}

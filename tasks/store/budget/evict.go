@@ -1,0 +1,129 @@
+package budget
+
+import (
+	"math"
+	"slices"
+)
+
+// With more than manyEntries, Trim removes a further fraction of the limit. Otherwise a full cache would list and
+// sort all its entries for each new one.
+const (
+	manyEntries  = 256
+	slackDivisor = 64
+)
+
+// Trim removes unused entries until they are within the limit. A cache calls it when an entry has arrived or has become
+// unused. It is cheap while there is room. If another call is removing entries, that call does the work.
+func (b *Budget) Trim() {
+	if b.Exceeded() {
+		b.trimDue.Store(true)
+		b.trimIfDue()
+	}
+}
+
+func (b *Budget) trimIfDue() {
+	for b.trimDue.Load() && b.evicting.TryLock() {
+		b.trimDue.Store(false)
+		if removed := b.trimOnce(); removed && b.Exceeded() { // an entry may have held others
+			b.trimDue.Store(true)
+		}
+		b.evicting.Unlock()
+	}
+}
+
+// trimOnce reports whether it has removed an entry.
+func (b *Budget) trimOnce() (removed bool) {
+	limit := b.Limit()
+
+	// An entry above the limit cannot stay, so it must not displace the others first.
+	var fitting []item
+	var total int64
+	for _, it := range b.unused() {
+		if it.Bytes > limit {
+			removed = b.remove(it) > 0 || removed
+			continue
+		}
+		fitting = append(fitting, it)
+		total += it.Bytes
+	}
+
+	if total > limit && len(fitting) > manyEntries {
+		limit -= limit / slackDivisor
+	}
+	for _, it := range fitting {
+		if total <= limit {
+			break
+		}
+		removed = b.remove(it) > 0 || removed
+		total -= it.Bytes
+	}
+	return removed
+}
+
+// MakeRoom removes unused entries until it has freed the given bytes, or none is left. It returns the bytes that were
+// freed during the call, by other calls too.
+func (b *Budget) MakeRoom(bytes int64) (freed int64) {
+	if b == nil {
+		return 0
+	}
+
+	before := b.freed.Load()
+	b.evict(bytes)
+	return b.freed.Load() - before
+}
+
+// Clear removes all entries that are not in use, and returns them.
+func (b *Budget) Clear() (removed []Entry) {
+	if b == nil {
+		return nil
+	}
+	return b.evict(math.MaxInt64)
+}
+
+func (b *Budget) evict(bytes int64) (removed []Entry) {
+	defer b.trimIfDue()
+	b.evicting.Lock()
+	defer b.evicting.Unlock()
+
+	// An entry may hold others, as an image holds its layers. So each removal can add candidates.
+	tried := map[ref]bool{}
+	for bytes > 0 {
+		candidates := slices.DeleteFunc(b.unused(), func(it item) bool { return tried[it.ref()] })
+		if len(candidates) == 0 {
+			break
+		}
+
+		for _, it := range candidates {
+			tried[it.ref()] = true
+			freed := b.remove(it)
+			if freed > 0 || it.Bytes == 0 {
+				removed = append(removed, it.Entry)
+			}
+
+			bytes -= freed
+			if bytes <= 0 {
+				break
+			}
+		}
+	}
+	return removed
+}
+
+// ref identifies an entry.
+type ref struct {
+	cache Cache
+	key   string
+}
+
+func (it item) ref() ref { return ref{it.cache, it.Key} }
+
+// unused returns the entries that are not in use, the least recently used one first.
+func (b *Budget) unused() []item {
+	return slices.DeleteFunc(b.items(), func(it item) bool { return it.InUse })
+}
+
+func (b *Budget) remove(it item) (freed int64) {
+	freed = it.cache.Remove(it.Key)
+	b.freed.Add(freed)
+	return freed
+}
