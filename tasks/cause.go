@@ -13,6 +13,8 @@ const (
 	CauseHalted        CauseCode = "halted"         // the Halt of its run has cancelled it
 	CauseNotStarted    CauseCode = "not_started"    // it was cancelled, because the Start of its run cannot come
 	CauseLeftProcesses CauseCode = "left_processes" // the program has succeeded, and processes that it left were killed
+	CauseDiskFull      CauseCode = "disk_full"      // the disk of its worker was full
+	CauseRoomMade      CauseCode = "room_made"      // the same, and the worker has emptied its caches since
 )
 
 // Cause has the facts behind the Text of an outcome. Several outcomes may share one, so callers must not change it.
