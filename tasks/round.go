@@ -12,6 +12,8 @@ type Round struct {
 
 	// Failed, Cancelled and Lost count the results that the round replaces.
 	Failed, Cancelled, Lost int
+	// Done counts the successful results that it replaces, because their temporary files were lost.
+	Done int `codec:",omitempty"`
 
 	// Schedule is the schedule that has started the first run, if any.
 	Schedule ID

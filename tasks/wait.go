@@ -25,6 +25,10 @@ const (
 	WaitAgent      WaitCode = "agent"       // the agent assigns no tasks, because of Detail
 	WaitSetAside   WaitCode = "set_aside"   // this version cannot read the job
 
+	// A temporary file that the task takes from a Job is missing.
+	WaitHolder WaitCode = "holder" // the Worker that has it does not answer
+	WaitRemake WaitCode = "remake" // it is lost, and the Job makes it again; asking for that may have failed with Detail
+
 	// No worker has room for the task.
 	WaitNoMatch  WaitCode = "no_match" // no worker matches, because of Detail
 	WaitSpread   WaitCode = "spread"   // each worker that matches has another task of the run

@@ -57,6 +57,14 @@ func reason(w *tasks.Wait) string {
 		return "it is set aside, because this scagent cannot read it; " +
 			"start the agent with the newer scagent that stored it, or submit the job again"
 
+	case tasks.WaitHolder:
+		return fmt.Sprintf("worker %q has temporary files of %s, and does not answer", w.Worker, w.Job.Short())
+	case tasks.WaitRemake:
+		if w.Detail != "" {
+			return fmt.Sprintf("temporary files of %s are missing: %s", w.Job.Short(), w.Detail)
+		}
+		return fmt.Sprintf("temporary files of %s were lost, and are being made again", w.Job.Short())
+
 	case tasks.WaitSpread:
 		return "each worker that matches has another task of the run"
 	case tasks.WaitAvoided:
