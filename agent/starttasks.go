@@ -49,9 +49,9 @@ func (a *Agent) openContents(context.Context) (err error) {
 	}
 
 	if a.term == nil {
-		a.budget = budget.New(budget.Config{Dir: a.home.StateDir, Bytes: a.cfg.CacheBytes})
+		a.budget = budget.New(budget.Config{Dir: a.home.StateDir, Bytes: a.cfg.CacheBytes, Watch: a.cfg.onRealNetwork()})
 	}
-	return a.contents.Open(a.home.StateDir, a.cfg.CacheBytes)
+	return a.contents.Open(a.home.StateDir, a.budget)
 }
 
 // openJournal opens the journal of tasks, and its clock.

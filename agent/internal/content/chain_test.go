@@ -11,6 +11,7 @@ import (
 
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // master is a store with one blob. Members name themselves in a header; "hidden" is behind a firewall.
@@ -25,7 +26,7 @@ func newMaster(t *testing.T) *master {
 		m.Closed = m.ID == "hidden"
 		return m, m.ID != "stranger"
 	}}
-	if err := s.Open(t.TempDir(), 0); err != nil {
+	if err := s.Open(t.TempDir(), budget.New(budget.Config{Bytes: 0})); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })

@@ -27,6 +27,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/stream"
 )
 
@@ -54,7 +55,7 @@ type Store struct {
 }
 
 // Open opens the stores of a state directory, except Blobs if that is set.
-func (s *Store) Open(stateDir string, cacheBytes int64) (err error) {
+func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
 	s.borrowed = s.Blobs != nil
 	s.chains.byHash = map[string][]*receiver{}
 
@@ -63,7 +64,7 @@ func (s *Store) Open(stateDir string, cacheBytes int64) (err error) {
 		return err
 	}
 
-	s.Blobs, err = blob.Open(filepath.Join(stateDir, "blobs"), cacheBytes)
+	s.Blobs, err = blob.OpenWithBudget(filepath.Join(stateDir, "blobs"), b)
 	if err != nil {
 		return err
 	}
@@ -96,6 +97,8 @@ func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content) (io.Re
 	if err != nil {
 		return nil, err
 	}
+
+	f.KeepForRun(ctx)
 	return f, nil
 }
 

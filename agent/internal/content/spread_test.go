@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/test/memnet"
 )
 
@@ -42,7 +43,7 @@ func newNode(t *testing.T, network *memnet.Network, number, rate int) *Store {
 		req, _ := http.NewRequestWithContext(ctx, method, "http://"+node+path, nil)
 		return named{client.Transport, ip}.RoundTrip(req)
 	}
-	if err := s.Open(t.TempDir(), 1<<30); err != nil {
+	if err := s.Open(t.TempDir(), budget.New(budget.Config{Bytes: 1 << 30})); err != nil {
 		t.Fatal(err)
 	}
 

@@ -3,7 +3,7 @@ package blob
 import "os"
 
 // CacheBytes returns the size of the cache.
-func (s *Store) CacheBytes() int64 { return s.cache }
+func (s *Store) CacheBytes() int64 { return s.budget.Limit() }
 
 // Arrived returns how many bytes of a blob its running Fetch has stored.
 func (s *Store) Arrived(hash string) int64 {

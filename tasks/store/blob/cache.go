@@ -1,12 +1,15 @@
 package blob
 
 import (
+	"context"
 	"os"
 
 	"github.com/shirou/gopsutil/v4/disk"
+
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// DefaultCacheBytes returns the default size of the cache in a directory: 10 GiB, or a tenth of the
+// DefaultCacheBytes returns the default size of the results that a master retains in a directory: 10 GiB, or a tenth of the
 // free disk space if that is less. On a full disk it is up to 16 MiB, for the time when there is room.
 func DefaultCacheBytes(dir string) int64 {
 	const most = 10 << 30
@@ -23,45 +26,58 @@ func (s *Store) uncacheLocked(e *entry) {
 	}
 
 	e.cached = false
-	s.cached -= e.size
-	if e.unused != nil {
-		s.unused.Remove(e.unused)
-		e.unused = nil
-	}
+	s.unlistLocked(e)
 }
 
-// trimLocked drops fetched blobs that nobody holds, the least recently used first, until the
-// fetched blobs have at most limit bytes in total. The caller removes the files.
-func (s *Store) trimLocked(limit int64) (paths []string) {
-	for s.cached > limit && s.unused.Len() > 0 {
-		hash := s.unused.Front().Value.(string)
-		e := s.blobs[hash]
-		s.dropLocked(hash, e)
-		paths = append(paths, e.path)
+// unlistLocked removes a blob from the list of the unused ones, if it is there.
+func (s *Store) unlistLocked(e *entry) {
+	if e.unused != nil {
+		s.unused.Remove(e.unused)
+		s.unusedBytes -= e.size
+		e.unused = nil
 	}
-	return paths
 }
 
 // Held is an open blob that was fetched. It is held until Close.
 type Held struct {
 	*os.File
-	s    *Store
-	hash string
-	e    *entry // nil once it is released
+	s       *Store
+	hash    string
+	e       *entry          // nil once it is released
+	attempt context.Context // see KeepForRun
 }
+
+// KeepForRun keeps the blob after Close, for the next tasks of a run. ctx is that of the attempt that has opened it.
+func (h *Held) KeepForRun(ctx context.Context) { h.attempt = ctx }
 
 // Close closes the file and releases the blob.
 func (h *Held) Close() error {
-	if h.e != nil && h.isHeld() {
-		h.s.Release(h.hash)
+	err := h.File.Close()
+	if h.e != nil {
+		h.releaseAfterRun(h.e)
+		h.e = nil
 	}
-	h.e = nil
-	return h.File.Close()
+	return err
 }
 
-// isHeld reports whether the hold still exists. The holds of a new download of a damaged blob belong to others.
-func (h *Held) isHeld() bool {
-	h.s.mu.Lock()
-	defer h.s.mu.Unlock()
-	return !h.e.holdsLost
+// releaseAfterRun gives up one hold of e, which is the blob or its copy.
+func (h *Held) releaseAfterRun(e *entry) {
+	s := h.s
+	release := func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if !e.holdsLost { // the holds of a new download belong to others
+			s.releaseLocked(h.hash)
+		}
+	}
+
+	s.mu.Lock()
+	isCached := e.cached
+	s.mu.Unlock()
+
+	if isCached {
+		budget.ReleaseAfterRun(h.attempt, release)
+	} else {
+		release() // the master on this node holds it
+	}
 }

@@ -74,6 +74,7 @@ func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 		t.Helper()
 		before := gets.Load()
 		mustFetch(t, to, url, all[i]).Close()
+		to.Settle()
 		return gets.Load() > before
 	}
 	for i, c := range []struct {
@@ -105,6 +106,7 @@ func TestCacheRemovesTheLeastRecentlyUsedBlobs(t *testing.T) {
 	for _, h := range held {
 		h.Close()
 	}
+	to.Settle()
 	if st := to.Stats(); st.Bytes != 3000 || st.Held != 0 {
 		t.Errorf("%+v, want the three used last", st)
 	}

@@ -82,8 +82,10 @@
 //     removed with its last hold, without waiting for Grace.
 //   - The output file of a task is removed at once when its last holder discards it (Discard).
 //   - A staged blob is removed when it is released.
-//   - A fetched blob stays in a cache, for the next Fetch. When the cache is full, the least recently
-//     used blobs are removed, but never one that is held. PutCached adds a blob to this cache.
+//   - A fetched blob stays in a cache, for the next Fetch. Package budget removes the least recently
+//     used blobs, but never one that is held. PutCached adds a blob to this cache.
+//
+// A user may delete the directory at any time. The Store creates it again, and Fetch repeats its download.
 //
 // Holds are in memory. After a restart, callers must hold their blobs again within Grace.
 //

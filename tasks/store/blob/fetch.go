@@ -82,6 +82,9 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 		default:
 			e, err := s.fetch(ctx, client, from, hash, t, report)
 			s.endTransfer(hash)
+			if errors.Is(err, errDeleted) {
+				continue
+			}
 			if damage != nil && errors.Is(err, ErrNotFound) { // as when a master gives a task to its own worker
 				return nil, damage
 			}
@@ -89,7 +92,10 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 				return nil, err
 			}
 			s.senders.note(u.Host, hash, size)
-			return s.held(hash, e)
+
+			if h, err := s.held(hash, e); !errors.Is(err, ErrNotFound) {
+				return h, err
+			}
 		}
 	}
 }
@@ -113,7 +119,7 @@ func (s *Store) heldIntact(hash string, e *entry) (*Held, error) {
 func (s *Store) held(hash string, e *entry) (*Held, error) {
 	f, err := os.Open(e.path)
 	if err == nil {
-		return &Held{File: f, s: s, hash: hash, e: e}, nil
+		return &Held{File: f, s: s, hash: hash, e: e, attempt: context.Background()}, nil
 	}
 
 	gone := errors.Is(err, fs.ErrNotExist)

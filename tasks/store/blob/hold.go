@@ -15,12 +15,15 @@ const Grace = 10 * time.Minute
 // holdLocked adds n holds.
 func (s *Store) holdLocked(hash string, e *entry, n int) {
 	e.holds += n
+	e.lastUse = time.Now()
+
 	switch {
-	case e.unused != nil && e.holds > 0:
-		s.unused.Remove(e.unused)
-		e.unused = nil
+	case e.holds > 0:
+		s.unlistLocked(e)
 	case e.cached && e.unused == nil && e.holds == 0:
 		e.unused = s.unused.PushBack(hash)
+		s.unusedBytes += e.size
+		s.trimLaterLocked()
 	}
 }
 
@@ -41,17 +44,17 @@ func (s *Store) Hold(hash string) error {
 func (s *Store) Release(hash string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.releaseLocked(hash)
+}
+
+func (s *Store) releaseLocked(hash string) {
 	e := s.blobs[hash]
 	if e == nil || e.holds == 0 {
 		return
 	}
 
 	s.holdLocked(hash, e, -1)
-	switch {
-	case e.holds > 0 || s.closed():
-	case e.cached:
-		s.removeLaterLocked(s.trimLocked(s.cache)...)
-	case time.Since(e.since) >= s.grace:
+	if e.holds == 0 && !e.cached && time.Since(e.since) >= s.grace {
 		s.expireLocked(hash, e)
 	}
 }
@@ -163,7 +166,7 @@ func (s *Store) removeQueued() {
 func (s *Store) Settle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.removing) > 0 {
+	for len(s.removing) > 0 || s.trimming {
 		s.removed.Wait()
 	}
 }

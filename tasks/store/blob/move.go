@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"github.com/shirou/gopsutil/v4/disk"
+
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // MoveTo moves the blob to the file path, which must not exist, if that is better than a copy. It
@@ -38,12 +40,15 @@ func (h *Held) move(path string, hasRoom bool) (bool, error) {
 	}
 
 	// Beside a slow download a copy is cheap, and the cache then keeps the blob even if the caller changes its file.
-	staysCached := hasRoom && e.size <= s.cache
+	staysCached := hasRoom && (budget.RunKeeps(h.attempt) || e.size <= s.budget.Limit())
 	if staysCached && s.senders.isSlow(e.source) {
 		return false, nil
 	}
 
 	from, err := os.Open(h.Name())
+	if os.IsNotExist(err) { // a user has deleted it, but the open file can be copied
+		return false, nil
+	}
 	if err != nil {
 		return false, err
 	}
@@ -59,12 +64,14 @@ func (h *Held) move(path string, hasRoom bool) (bool, error) {
 		h.e = nil
 	}
 	if copied {
-		t := s.addTransferLocked(h.hash, e.size, &entry{cached: true, verified: true}) // a Fetch of this blob waits for the copy
+		t := s.addTransferLocked(h.hash, e.size, &entry{holds: 1, cached: true, verified: true}) // a Fetch of this blob waits for the copy
 		t.isCopy = true
 		s.wg.Go(func() {
 			defer from.Close()
 			defer s.endTransfer(h.hash)
-			s.fill(h.hash, from, t)
+			if e := s.fill(h.hash, from, t); e != nil {
+				h.releaseAfterRun(e)
+			}
 		})
 	}
 	s.mu.Unlock()
@@ -83,21 +90,24 @@ func (h *Held) move(path string, hasRoom bool) (bool, error) {
 	return true, nil
 }
 
-// fill makes the cache copy of a blob whose file was moved to a task. If that fails, the next Fetch
-// downloads the blob again.
-func (s *Store) fill(hash string, from io.Reader, t *transfer) {
+// fill makes the cache copy of a blob whose file was moved to a task, and returns it. If that fails, it returns nil,
+// and the next Fetch downloads the blob again.
+func (s *Store) fill(hash string, from io.Reader, t *transfer) *entry {
 	s.filling.Lock()
 	defer s.filling.Unlock()
 
 	in, err := s.begin("")
 	if err != nil {
-		return
+		return nil
 	}
 	defer in.discard()
 
-	if err := in.copy(s.ctx, from, t.size); err == nil && in.sums.hash() == hash {
-		in.commit(hash, t.entry)
+	if err := in.copy(s.ctx, from, t.size); err != nil || in.sums.hash() != hash {
+		return nil
 	}
+
+	e, _ := in.commit(hash, t.entry) // nil after an error
+	return e
 }
 
 // freeBytes returns the free space on the disk of a directory, or the largest number if that is unknown.

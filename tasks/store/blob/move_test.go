@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/synctest"
+
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 func fillDisk(s *Store) { s.freeBytes = func(string) int64 { return markedBytes - 1 } }
@@ -15,8 +17,10 @@ func TestDownloadMovesIfNoCopyCanStay(t *testing.T) {
 	b := edited(old, "new")
 
 	for name, prepare := range map[string]func(*testing.T, *meteredLink, *Store){
-		"small disk":  func(_ *testing.T, _ *meteredLink, s *Store) { fillDisk(s) },
-		"small cache": func(_ *testing.T, _ *meteredLink, s *Store) { s.cache = markedBytes - 1 },
+		"small disk": func(_ *testing.T, _ *meteredLink, s *Store) { fillDisk(s) },
+		"small cache": func(_ *testing.T, _ *meteredLink, s *Store) {
+			s.budget = budget.New(budget.Config{Bytes: markedBytes - 1})
+		},
 		"small disk and chunks": func(t *testing.T, l *meteredLink, s *Store) {
 			l.fetch(t, s, "a", old)
 			fillDisk(s)

@@ -78,7 +78,11 @@ func (s *Store) begin(prefix string) (*inbound, error) {
 		return nil, ErrClosed
 	}
 
-	f, err := s.create(s.dir, incoming+prefix)
+	var f *os.File
+	err := s.makeFile(1, func() (err error) {
+		f, err = s.create(s.dir, incoming+prefix)
+		return err
+	})
 	if err != nil {
 		return nil, s.writeError(err)
 	}
@@ -183,7 +187,9 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 	}
 	s.mu.Unlock()
 
-	if err := os.Rename(in.path, e.path); err != nil {
+	if err := os.Rename(in.path, e.path); os.IsNotExist(err) {
+		return nil, errDeleted
+	} else if err != nil {
 		return nil, s.writeError(err)
 	}
 	in.path = ""
@@ -212,7 +218,6 @@ func (in *inbound) commit(hash string, e *entry) (*entry, error) {
 	}
 	s.startGraceLocked(hash, e)
 	s.addLocked(hash, e)
-	gone = append(gone, s.trimLocked(s.cache)...)
 	s.mu.Unlock()
 
 	s.remove(gone...)

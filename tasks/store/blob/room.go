@@ -1,6 +1,12 @@
 package blob
 
-import "github.com/scagent/scagent/tasks/errno"
+import (
+	"errors"
+	"io/fs"
+	"os"
+
+	"github.com/scagent/scagent/tasks/errno"
+)
 
 // SetRoom sets a function that frees disk space. The Store calls it when the disk is full, with the
 // bytes that the rest of the blob needs, and retries the write if it returns true. If the end of a
@@ -12,21 +18,39 @@ func (s *Store) roomFor(n int64) bool {
 	return s.makeRoom != nil && s.makeRoom(n)
 }
 
-// Shrink removes all bases of KeepBases. Then it removes fetched blobs that nobody holds, the least recently
+// errDeleted means that a user has deleted the file of an incomplete blob.
+var errDeleted = errors.New("blob store: the file was deleted while it arrived; try again")
+
+// makeFile calls create, which makes a file of the given size in the directory. It calls it again if a user has
+// deleted the directory, or if the disk was full and the caches have made room.
+func (s *Store) makeFile(size int64, create func() error) error {
+	err := create()
+	if errors.Is(err, fs.ErrNotExist) {
+		os.Mkdir(s.dir, 0o700) // if this fails, create fails too
+		err = create()
+	}
+
+	for errno.DiskFull(err) {
+		if freed := s.budget.MakeRoom(max(size, 1)); freed == 0 {
+			break
+		}
+		err = create()
+	}
+	return err
+}
+
+// Shrink removes all bases of KeepBases. Then it removes unused entries of all caches of the budget, the least recently
 // used first, and then what broken transfers have left, until it has freed n bytes. It returns how many it has freed.
 // Settle waits until their space is free.
 func (s *Store) Shrink(n int64) (freed int64) {
 	freed = s.TrimBases(0)
+	freed += s.budget.MakeRoom(n)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed() {
 		return freed
 	}
-
-	before := s.cached
-	s.removeLaterLocked(s.trimLocked(before - n)...)
-	freed += before - s.cached
 
 	for key, e := range s.blobs {
 		isLeftover := e.holds == 0 && (isPart(key) || e.staged)

@@ -56,8 +56,14 @@ func (s *Store) stage(size int64, create func(path string) error) (string, int64
 	name := hex.EncodeToString(b[:])
 	path := filepath.Join(s.dir, staged+name)
 
-	if err := create(path); err != nil {
-		os.Remove(path)
+	err := s.makeFile(size, func() error {
+		err := create(path)
+		if err != nil {
+			os.Remove(path)
+		}
+		return err
+	})
+	if err != nil {
 		return "", 0, s.writeError(err)
 	}
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/fsutil"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/squeeze"
@@ -49,9 +50,9 @@ var (
 // Store keeps blobs in a directory, which no other Store may use. It is safe for concurrent
 // use.
 type Store struct {
-	dir   string
-	grace time.Duration
-	cache int64 // if the fetched blobs have more bytes in total, those that nobody holds are removed
+	dir    string
+	grace  time.Duration
+	budget *budget.Budget // removes the fetched blobs that nobody holds
 	// create creates a temporary file, unlink removes a file; tests replace them.
 	create   func(dir, pattern string) (*os.File, error)
 	unlink   func(path string) error
@@ -74,12 +75,15 @@ type Store struct {
 	blobs    map[string]*entry    // by hash; the part of a broken download has incoming before its name
 	lastN    uint64               // the highest N in the name of a file, see the package comment
 	fetched  int                  // downloads
-	cached   int64                // total size of the fetched blobs
 	unused   list.List            // hashes of the fetched blobs that nobody holds, the most recently used one last
 	fetching map[string]*transfer // by hash
 	damaged  map[string]bool      // hashes of blobs that were found damaged, and have not arrived again
 	removing []string             // paths from removeLaterLocked that may still exist
-	removed  *sync.Cond           // on mu; signals that removing is empty
+	removed  *sync.Cond           // on mu; signals that removing is empty, or that trimming has ended
+
+	unusedBytes int64 // total size of the blobs in unused
+	trimDue     bool  // a blob has become unused since the last check of the budget
+	trimming    bool  // the goroutine of trim exists
 
 	ctx     context.Context // ends with Close, under mu
 	stop    context.CancelFunc
@@ -104,21 +108,28 @@ type entry struct {
 	passed   bool                   // a reader without a hold has opened the file, so no task may change it
 	damaged  bool                   // it waits for repair, see SetRepair
 
-	holdsLost bool // it was damaged, and was removed with its holds
+	kind    budget.Kind // of a cached blob; empty: an input
+	lastUse time.Time   // the last change of its holds
+
+	holdsLost bool // it was damaged or deleted, and was removed with its holds
 	sealed    bool // it is staged, and its marks are in a file, see seal
 
 	verifying sync.Mutex // held while the blob is hashed, so that concurrent callers share the work
 	compared  comparison // guarded by verifying
 }
 
-// Open returns the Store of a directory, which it creates if needed with mode 0700. While the fetched
-// blobs have more than cacheBytes in total, those that nobody holds are removed. A negative cacheBytes
-// stands for DefaultCacheBytes.
+// Open returns the Store of a directory, which it creates if needed with mode 0700. The fetched blobs that nobody holds
+// take at most cacheBytes. A negative cacheBytes stands for the default of package budget.
 func Open(dir string, cacheBytes int64) (*Store, error) {
+	return OpenWithBudget(dir, budget.New(budget.Config{Dir: dir, Bytes: cacheBytes}))
+}
+
+// OpenWithBudget is Open for a cache that shares a budget with others.
+func OpenWithBudget(dir string, b *budget.Budget) (*Store, error) {
 	s := &Store{
 		dir:      dir,
 		grace:    Grace,
-		cache:    cacheBytes,
+		budget:   b,
 		create:   os.CreateTemp,
 		unlink:   os.Remove,
 		blobs:    make(map[string]*entry),
@@ -131,16 +142,16 @@ func Open(dir string, cacheBytes int64) (*Store, error) {
 	s.ctx, s.stop = context.WithCancel(context.Background())
 
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := s.loadLocked(); err != nil {
+	err := s.loadLocked()
+	s.mu.Unlock()
+	s.Settle()
+	if err != nil {
 		s.stop()
 		return nil, fmt.Errorf("blob store: %w", err)
 	}
 
-	if s.cache < 0 {
-		s.cache = DefaultCacheBytes(dir)
-	}
-	s.remove(s.trimLocked(s.cache)...)
+	b.Add(evictable{s})
+	b.Trim()
 	return s, nil
 }
 
@@ -166,6 +177,7 @@ func (s *Store) loadLocked() error {
 	byAge := func(a, b string) int { return s.blobs[a].since.Compare(s.blobs[b].since) }
 	for _, hash := range slices.SortedFunc(maps.Keys(s.blobs), byAge) {
 		if e := s.blobs[hash]; e.unused != nil {
+			e.lastUse = e.since
 			s.unused.MoveToBack(e.unused)
 		}
 	}
@@ -302,13 +314,15 @@ func syncPath(path string) error {
 	return err
 }
 
-// drop removes e from the index, and reports whether it was there.
+// drop removes e from the index with its holds, and reports whether it was there.
 func (s *Store) drop(hash string, e *entry) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.blobs[hash] != e {
 		return false
 	}
+
+	e.holdsLost = true
 	s.dropLocked(hash, e)
 	return true
 }
@@ -316,9 +330,6 @@ func (s *Store) drop(hash string, e *entry) bool {
 func (s *Store) addLocked(hash string, e *entry) {
 	s.blobs[hash] = e
 	delete(s.damaged, hash)
-	if e.cached {
-		s.cached += e.size
-	}
 	s.holdLocked(hash, e, 0)
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Config configures a Budget.
@@ -13,6 +14,8 @@ type Config struct {
 	// Bytes limits the size of the unused entries. Negative: a quarter of the disk, and at most half of the space that
 	// is free without them.
 	Bytes int64
+	// Watch has the free space checked while attempts run.
+	Watch bool
 	// Measure describes the disk of a directory. Default: the system's answer.
 	Measure func(dir string) Disk
 }
@@ -20,15 +23,22 @@ type Config struct {
 // Budget removes the unused entries of caches. It is safe for concurrent use. A nil *Budget removes nothing.
 // A cache must not hold its own lock while it calls a method.
 type Budget struct {
-	cfg Config // constant
+	cfg  Config         // constant
+	quit chan struct{}  // closed by Close
+	wg   sync.WaitGroup // all goroutines
 
 	evicting sync.Mutex   // held while entries are chosen and removed
 	trimDue  atomic.Bool  // Trim was called while evicting was held
 	freed    atomic.Int64 // bytes since New
 
 	// mu guards the fields below. It is not held over a call of a cache.
-	mu     sync.Mutex
-	caches []Cache
+	mu       sync.Mutex
+	caches   []Cache
+	runs     map[RunID]*run
+	running  int       // attempts
+	watching bool      // the goroutine of watch exists
+	tightAt  time.Time // when watch last saw less than tightBytes
+	closed   bool
 }
 
 // New returns a Budget without caches.
@@ -36,7 +46,24 @@ func New(cfg Config) *Budget {
 	if cfg.Measure == nil {
 		cfg.Measure = measure
 	}
-	return &Budget{cfg: cfg}
+	return &Budget{cfg: cfg, quit: make(chan struct{}), runs: map[RunID]*run{}}
+}
+
+// Close stops the background work, and waits for it. The entries stay.
+func (b *Budget) Close() {
+	if b == nil {
+		return
+	}
+
+	b.mu.Lock()
+	if !b.closed {
+		b.closed = true
+		close(b.quit)
+	}
+	b.mu.Unlock()
+
+	b.endRuns(func(RunID) bool { return true })
+	b.wg.Wait()
 }
 
 // Add puts a cache under the budget.
@@ -60,7 +87,7 @@ func (b *Budget) allCaches() []Cache {
 	return b.caches
 }
 
-// UnusedBytes returns the size of the entries that MakeRoom can remove.
+// UnusedBytes returns the size of the entries that are not in use.
 func (b *Budget) UnusedBytes() (bytes int64) {
 	for _, c := range b.allCaches() {
 		bytes += c.UnusedBytes()

@@ -61,7 +61,7 @@ func (b *Budget) trimOnce() (removed bool) {
 }
 
 // MakeRoom removes unused entries until it has freed the given bytes, or none is left. It returns the bytes that were
-// freed during the call, by other calls too.
+// freed during the call, by other calls too. If there is no unused entry, those that only runs hold give way.
 func (b *Budget) MakeRoom(bytes int64) (freed int64) {
 	if b == nil {
 		return 0
@@ -69,6 +69,10 @@ func (b *Budget) MakeRoom(bytes int64) (freed int64) {
 
 	before := b.freed.Load()
 	b.evict(bytes)
+	if bytes > 0 && b.freed.Load() == before {
+		b.releaseRuns()
+		b.evict(bytes)
+	}
 	return b.freed.Load() - before
 }
 

@@ -40,7 +40,7 @@ func (b *Budget) Limit() int64 {
 		return b.cfg.Bytes
 	}
 
-	d := b.cfg.Measure(b.cfg.Dir)
+	d := b.disk()
 	if d.TotalBytes == 0 {
 		return fallbackBytes
 	}

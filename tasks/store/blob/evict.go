@@ -1,0 +1,118 @@
+package blob
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+
+	"github.com/scagent/scagent/tasks/store/budget"
+)
+
+// evictable is the cache of a Store, as its budget sees it.
+type evictable struct{ s *Store }
+
+func (c evictable) Entries() (entries []budget.Entry) {
+	s := c.s
+	s.forgetDeleted()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	// The list has the order of blobs whose times are equal.
+	for el := s.unused.Front(); el != nil; el = el.Next() {
+		hash := el.Value.(string)
+		entries = append(entries, s.blobs[hash].describeLocked(hash))
+	}
+	for hash, e := range s.blobs {
+		if e.cached && e.holds > 0 {
+			entries = append(entries, e.describeLocked(hash))
+		}
+	}
+	return entries
+}
+
+func (e *entry) describeLocked(hash string) budget.Entry {
+	return budget.Entry{
+		Kind:    cmp.Or(e.kind, budget.Input),
+		Key:     hash,
+		Bytes:   e.size,
+		LastUse: e.lastUse,
+		InUse:   e.holds > 0,
+	}
+}
+
+func (c evictable) Remove(hash string) (freed int64) {
+	s := c.s
+
+	s.mu.Lock()
+	e := s.blobs[hash]
+	if e == nil || e.unused == nil || s.closed() {
+		s.mu.Unlock()
+		return 0
+	}
+	s.dropLocked(hash, e)
+	s.mu.Unlock()
+
+	s.remove(e.path)
+	return e.size
+}
+
+func (c evictable) UnusedBytes() int64 {
+	c.s.mu.Lock()
+	defer c.s.mu.Unlock()
+	return c.s.unusedBytes
+}
+
+// forgetDeleted drops the unused blobs whose files a user has deleted.
+func (s *Store) forgetDeleted() {
+	missing := map[string]string{} // hashes by the names of their files
+	s.mu.Lock()
+	for el := s.unused.Front(); el != nil; el = el.Next() {
+		hash := el.Value.(string)
+		missing[filepath.Base(s.blobs[hash].path)] = hash
+	}
+	s.mu.Unlock()
+
+	if len(missing) == 0 {
+		return
+	}
+	files, err := os.ReadDir(s.dir)
+	if err != nil && !os.IsNotExist(err) {
+		return
+	}
+	for _, f := range files {
+		delete(missing, f.Name())
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, hash := range missing {
+		if e := s.blobs[hash]; e != nil && e.unused != nil && filepath.Base(e.path) == name {
+			s.dropLocked(hash, e)
+		}
+	}
+}
+
+// trimLaterLocked has the budget checked in the background, because the caller may hold locks. Settle waits for that.
+func (s *Store) trimLaterLocked() {
+	s.trimDue = true
+	if !s.trimming && !s.closed() {
+		s.trimming = true
+		go s.trim()
+	}
+}
+
+func (s *Store) trim() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for s.trimDue {
+		s.trimDue = false
+		s.mu.Unlock()
+		s.budget.Trim()
+		s.mu.Lock()
+	}
+
+	s.trimming = false
+	s.removed.Broadcast()
+}

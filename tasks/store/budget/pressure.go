@@ -1,0 +1,123 @@
+package budget
+
+import (
+	"context"
+	"math"
+	"time"
+)
+
+const (
+	// While tasks run, unused entries leave this much free: a fraction of the disk, up to a size.
+	reserveDivisor  = 10
+	maxReserveBytes = 256 << 20
+
+	// A disk with less free space is full. File systems refuse writes before they report 0.
+	fullBytes = 1 << 20
+	// A task can fill a disk with less free space between two checks.
+	tightBytes = 1 << 30
+
+	// The next check comes before a task that writes at this rate can fill the disk.
+	bytesPerMillisecond = 4 << 20
+	minCheckInterval    = 50 * time.Millisecond
+	maxCheckInterval    = 5 * time.Second
+)
+
+// hasLess reports whether the disk is known to have fewer free bytes.
+func (d Disk) hasLess(bytes int64) bool { return d.TotalBytes > 0 && d.FreeBytes < bytes }
+
+func (b *Budget) disk() Disk { return b.cfg.Measure(b.cfg.Dir) }
+
+// EnsureFree removes entries until the disk has the given free bytes, or MakeRoom finds no more.
+func (b *Budget) EnsureFree(bytes int64) {
+	if b == nil {
+		return
+	}
+
+	for d := b.disk(); d.hasLess(bytes); d = b.disk() {
+		if freed := b.MakeRoom(bytes - d.FreeBytes); freed == 0 {
+			return
+		}
+	}
+}
+
+func (b *Budget) startWatchLocked() {
+	if b.cfg.Watch && !b.watching && !b.closed {
+		b.watching = true
+		b.wg.Go(b.watch)
+	}
+}
+
+// watch makes room for the writes of tasks, until no attempt runs.
+func (b *Budget) watch() {
+	for watching := true; watching; {
+		select {
+		case <-time.After(b.check()):
+		case <-b.quit:
+			return
+		}
+
+		b.mu.Lock()
+		watching = b.running > 0
+		b.watching = watching
+		b.mu.Unlock()
+	}
+}
+
+// check restores the reserve, and returns the time until the next check.
+func (b *Budget) check() time.Duration {
+	d := b.disk()
+	if d.TotalBytes == 0 {
+		return maxCheckInterval
+	}
+
+	if d.hasLess(tightBytes) {
+		b.mu.Lock()
+		b.tightAt = time.Now()
+		b.mu.Unlock()
+	}
+
+	reserve := min(d.TotalBytes/reserveDivisor, maxReserveBytes)
+	if d.hasLess(reserve) && b.UnusedBytes() > 0 {
+		b.evict(reserve - d.FreeBytes)
+	}
+	b.Trim() // the default limit falls with the free space
+
+	untilFull := time.Duration(d.FreeBytes/bytesPerMillisecond) * time.Millisecond
+	return min(max(untilFull, minCheckInterval), maxCheckInterval)
+}
+
+// NoteFailure measures the disk for the attempt of ctx, whose program has failed. The caller has not yet removed the
+// files of that program.
+func NoteFailure(ctx context.Context) {
+	a := attemptOf(ctx)
+	if a == nil {
+		return
+	}
+	d := a.b.disk()
+
+	a.b.mu.Lock()
+	defer a.b.mu.Unlock()
+	a.sawFull = d.hasLess(fullBytes)
+}
+
+// LackedSpace reports whether an attempt has probably failed because the disk of the caches was full. complained says
+// that its program has reported a full disk, which may be another one.
+func (a *Attempt) LackedSpace(complained bool) bool {
+	a.b.mu.Lock()
+	sawFull := a.sawFull
+	wasTight := !a.b.tightAt.Before(a.began)
+	a.b.mu.Unlock()
+
+	if sawFull || !complained {
+		return sawFull
+	}
+	return wasTight || a.b.disk().hasLess(tightBytes)
+}
+
+// MakeRoom removes all that it can for an attempt that lacked space, since its need is unknown. It reports whether
+// entries were removed since the attempt began, so that another one may succeed.
+func (a *Attempt) MakeRoom() bool {
+	a.b.releaseRuns()
+	a.b.evict(math.MaxInt64)
+	return a.b.freed.Load() > a.freedBefore
+}
