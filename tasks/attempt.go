@@ -41,6 +41,8 @@ type Attempt struct {
 	// Keep moves or copies the named file into the worker's store, and returns the content
 	// for the outcome.
 	Keep func(path string) (Content, error)
+	// KeepTemp is Keep for a file of Task.OutputsTemp. It is set only for such tasks.
+	KeepTemp func(path string) (Content, error)
 	// Checkpoints is set only for tasks with a Checkpoint.
 	Checkpoints CheckpointSaver
 

@@ -15,6 +15,9 @@ const (
 	CauseLeftProcesses CauseCode = "left_processes" // the program has succeeded, and processes that it left were killed
 	CauseDiskFull      CauseCode = "disk_full"      // the disk of its worker was full
 	CauseRoomMade      CauseCode = "room_made"      // the same, and the worker has emptied its caches since
+
+	CauseTempLost        CauseCode = "temp_lost"        // the holder of an input no longer has it, see Content.Holder
+	CauseTempUnreachable CauseCode = "temp_unreachable" // the holder of an input does not answer
 )
 
 // Cause has the facts behind the Text of an outcome. Several outcomes may share one, so callers must not change it.
@@ -27,6 +30,9 @@ type Cause struct {
 	FilesDroppedOn string `json:"files_dropped_on,omitempty"`
 	// ReplacedWarning is set if inputs have replaced files that the setup made. It is the last part of Text.
 	ReplacedWarning string `json:"replaced_warning,omitempty"`
+	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
+	// a hash gives access to its content.
+	Blob string `json:"-"`
 }
 
 // Is reports whether c has the code. c may be nil.

@@ -54,6 +54,10 @@ type Outcome struct {
 	Outputs []OutputFile // files to return
 	Steps   []Step       // the commands of a git task, in the order in which they ran
 
+	// Temp are the files and symbolic links that match Task.OutputsTemp. Their blobs stay on the worker. Only an attempt
+	// that has succeeded has any.
+	Temp []OutputFile `json:",omitempty"`
+
 	Started, Finished time.Time     // by the worker's clock
 	User, System      time.Duration // CPU time of its processes
 	MaxRSS            int64         // peak memory of its largest process, bytes

@@ -99,6 +99,9 @@ type Task struct {
 	// OutputsAlways are further patterns, as Outputs. Their files keep their names on the submitter's host
 	// also if the task fails, see tree.ArrivalName.
 	OutputsAlways []string `json:"outputs_always,omitempty"`
+	// OutputsTemp are patterns of files for later jobs. These files stay on the worker, see Outcome.Temp. The task runs
+	// again if they are lost, so it needs more than one attempt.
+	OutputsTemp []string `json:"outputs_temp,omitempty"`
 	// JobInputs are files of earlier jobs. The master adds them to Inputs when those jobs have ended.
 	JobInputs []JobInput `json:"job_inputs,omitempty"`
 	// Setup prepares the work directory, once on each worker. nil: the task starts with its inputs alone.
@@ -175,6 +178,9 @@ type Content struct {
 	// yet has a random name instead, under which the worker stores it.
 	Blob string
 	Size int64 // of the blob, in bytes
+	// Holder is the id of the worker that keeps the blob, if an input is one of the Outcome.Temp of an earlier job.
+	// It is empty if the master has the blob. Agents set it.
+	Holder string `json:",omitempty"`
 }
 
 // Input is a file that is put into the work directory before a task runs.

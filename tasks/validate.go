@@ -98,6 +98,7 @@ func (t *Task) checkFields() error {
 		{len(t.Post) > 0, "git", false, "post"},
 		{t.NoSubmodules, "git, python, node", false, "no_submodules"},
 		{len(t.JobInputs) > 0, "command, file, git, python, node", false, "job_inputs"},
+		{len(t.OutputsTemp) > 0, "command, file, git, python, node", false, "outputs_temp"},
 		{t.Source != "", "js", true, "source"},
 		{t.Callee != nil, "python, node", false, "callee"},
 	}
@@ -275,6 +276,9 @@ func checkInputs(field string, inputs []Input) error {
 
 func (t *Task) checkOutputs() error {
 	if err := checkPatterns("outputs", t.Outputs); err != nil {
+		return err
+	}
+	if err := checkPatterns("outputs_temp", t.OutputsTemp); err != nil {
 		return err
 	}
 	return checkPatterns("outputs_always", t.OutputsAlways)

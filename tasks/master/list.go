@@ -216,6 +216,7 @@ func trimForList(r *tasks.Result) *tasks.Result {
 	r.Value = nil
 	r.Load = nil
 	r.Outputs = nil
+	r.Temp = nil
 	r.Steps = nil
 	r.Past = nil
 	r.Origin = nil

@@ -91,6 +91,8 @@ func (c *Class) environmentMismatch(w *Worker) tasks.Mismatch {
 		return tasks.Mismatch{}
 	case k.checkpoint && !info.Checkpoints:
 		return tooOldFor("-checkpoint")
+	case k.keepsTemp && !info.Checkpoints: // both came with one release
+		return tooOldFor("-out-temp")
 	case hasImage && isOlder:
 		return tooOldFor("-image")
 	case k.setup && isOlder:

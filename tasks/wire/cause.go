@@ -15,6 +15,9 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 	for _, field := range []string{string(c.Code), c.Program, c.Image, c.ReplacedWarning} {
 		b = appendBytes(b, tasks.Cut(field, MaxTextBytes))
 	}
+	if c.Blob != "" {
+		b = appendBytes(b, c.Blob)
+	}
 	return end(b, at)
 }
 
@@ -29,6 +32,9 @@ func (l *Link) handleCause(b []byte) bool {
 		Program:         field(),
 		Image:           field(),
 		ReplacedWarning: field(),
+	}
+	if l.cause.facts.Is(tasks.CauseTempLost) || l.cause.facts.Is(tasks.CauseTempUnreachable) {
+		l.cause.facts.Blob = field()
 	}
 	return !d.bad
 }

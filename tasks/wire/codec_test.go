@@ -134,9 +134,14 @@ func everyFieldSet(t *testing.T, v any) {
 }
 
 func TestTaskSurvivesEncoding(t *testing.T) {
-	everyFieldSet(t, testTask)
+	withTemp := testTask
+	withTemp.OutputsTemp = []string{"*.o"}
+	everyFieldSet(t, withTemp)
+
+	held := []tasks.Input{{Name: "a"}, {Name: "b", Content: tasks.Content{Blob: "h", Holder: "w1"}}}
 	for name, task := range map[string]tasks.Task{
-		"every field": testTask,
+		"every field": withTemp,
+		"holders":     {Inputs: held, Setup: &tasks.Setup{Line: "make", Apart: true, Inputs: held[1:]}},
 		"empty":       {},
 		"function":    {Kind: tasks.Function, Name: "f", Packed: []byte{1, 2, 3}},
 		"arguments":   {Kind: tasks.Function, Name: "f", Content: &tasks.Content{Blob: "b", Size: 3}},
@@ -213,6 +218,7 @@ func TestDamagedSpecsAreErrors(t *testing.T) {
 func TestOutcomeSurvivesEncoding(t *testing.T) {
 	withCause := testOutcome
 	withCause.Cause = &tasks.Cause{Code: tasks.CauseVacated} // it has a frame of its own, see TestCauseComesWithItsResult
+	withCause.Temp = testOutcome.Outputs                     // see TestTempFilesSurviveEncoding
 	everyFieldSet(t, withCause)
 
 	for name, o := range map[string]tasks.Outcome{"every field": testOutcome, "empty": {}, "value": {Value: []byte("v"), Encoding: tasks.Msgpack}} {
@@ -228,6 +234,15 @@ func TestOutcomeSurvivesEncoding(t *testing.T) {
 				t.Errorf("%s: %d of %d bytes are accepted", name, n, len(b)-headerBytes)
 			}
 		}
+	}
+}
+
+func TestTempFilesSurviveEncoding(t *testing.T) {
+	want := tasks.Outcome{Temp: testOutcome.Outputs}
+
+	var got tasks.Outcome
+	if ok := DecodeOutcome(AppendOutcome(nil, &want), &got); !ok || !reflect.DeepEqual(got, want) {
+		t.Errorf("DecodeOutcome = %v, %+v, want %+v", ok, got, want)
 	}
 }
 

@@ -39,12 +39,13 @@ func AppendOutcome(b []byte, o *tasks.Outcome) []byte {
 	b = appendCounted(b, o.Outputs, func(b []byte, f tasks.OutputFile) []byte {
 		return appendFile(b, f.Name, f.Mode, &f.Content)
 	})
-	return appendCounted(b, o.Steps, func(b []byte, s tasks.Step) []byte {
+	b = appendCounted(b, o.Steps, func(b []byte, s tasks.Step) []byte {
 		b = appendBytes(b, s.Stage)
 		b = appendBytes(b, s.Command)
 		b = binary.AppendVarint(b, int64(s.Exit))
 		return appendBytes(b, s.Signal)
 	})
+	return appendTemp(b, o.Temp)
 }
 
 // decodeResult sets k and o, and reports whether b is valid. The byte slices of o then alias b.
@@ -80,6 +81,7 @@ func DecodeOutcome(b []byte, o *tasks.Outcome) bool {
 	o.Steps = list(d, minStepBytes, func() tasks.Step {
 		return tasks.Step{Stage: d.text(), Command: d.text(), Exit: int(d.signed()), Signal: d.text()}
 	})
+	o.Temp = d.temp()
 	return d.done()
 }
 

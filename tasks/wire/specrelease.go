@@ -11,8 +11,9 @@ var fieldNeeds = [256]release.Need{
 	fieldSetup:     {Release: release.Four, For: "a setup"},
 	fieldImage:     {Release: release.Four, For: "an image"},
 
-	fieldCheckpoint: {Release: release.Five, For: "a checkpoint"},
-	fieldCallee:     {Release: release.Five, For: "a function in Python or Node.js"},
+	fieldCheckpoint:  {Release: release.Five, For: "a checkpoint"},
+	fieldCallee:      {Release: release.Five, For: "a function in Python or Node.js"},
+	fieldOutputsTemp: {Release: release.Five, For: "files that stay on their worker"},
 }
 
 // SpecNeed returns the oldest release whose master can run a spec. It reads only the numbers of the fields. A spec that

@@ -50,6 +50,7 @@ const (
 	fieldImage       = 26
 	fieldCheckpoint  = 27
 	fieldCallee      = 28
+	fieldOutputsTemp = 29
 
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
@@ -72,6 +73,9 @@ const (
 	fieldJobInputsForSetup = 77
 	fieldOwner             = 78
 	fieldRunName           = 79
+	// fieldHolders has the Content.Holder of each input. Workers that do not know it ask the master, which passes the
+	// blobs on.
+	fieldHolders = 80
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -125,6 +129,7 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = imageField(b, t.Image)
 	b = checkpointField(b, t.Checkpoint)
 	b = calleeField(b, t.Callee)
+	b = listField(b, fieldOutputsTemp, t.OutputsTemp, appendBytes[string])
 
 	return appendOptionalFields(b, t)
 }
@@ -164,7 +169,8 @@ func appendOptionalFields(b []byte, t *tasks.Task) []byte {
 		b = appendBytes(append(b, fieldAlways), binary.AppendUvarint(nil, uint64(n)))
 	}
 	b = textField(b, fieldOwner, t.Owner)
-	return textField(b, fieldRunName, t.RunName)
+	b = textField(b, fieldRunName, t.RunName)
+	return holdersField(b, t)
 }
 
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
@@ -292,6 +298,10 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Checkpoint = d.checkpoint()
 	case fieldCallee:
 		t.Callee = d.callee()
+	case fieldOutputsTemp:
+		t.OutputsTemp = d.texts()
+	case fieldHolders:
+		d.inputHolders(t)
 	case fieldMetadata:
 		t.Metadata = d.env()
 	case fieldAlways:

@@ -25,6 +25,7 @@ type taskBytes struct {
 	DirBase64     []byte            `json:"dir_base64,omitempty"`
 	OutputsBase64 [][]byte          `json:"outputs_base64,omitempty"`
 	AlwaysBase64  [][]byte          `json:"outputs_always_base64,omitempty"`
+	TempBase64    [][]byte          `json:"outputs_temp_base64,omitempty"`
 }
 
 // splitBytes moves fields that are not UTF-8 from t to their base64 versions.
@@ -36,6 +37,7 @@ func splitBytes(t *tasks.Task) (b taskBytes) {
 	t.Ref, b.RefBase64 = splitText(t.Ref)
 	t.Outputs, b.OutputsBase64 = splitList(t.Outputs)
 	t.OutputsAlways, b.AlwaysBase64 = splitList(t.OutputsAlways)
+	t.OutputsTemp, b.TempBase64 = splitList(t.OutputsTemp)
 	t.Pre, b.PreBase64 = splitLists(t.Pre)
 	t.Post, b.PostBase64 = splitLists(t.Post)
 
@@ -71,6 +73,7 @@ func (b *taskBytes) join(t *tasks.Task) error {
 		joinField("dir", &t.Dir, b.DirBase64, textOf),
 		joinField("outputs", &t.Outputs, b.OutputsBase64, textsOf),
 		joinField("outputs_always", &t.OutputsAlways, b.AlwaysBase64, textsOf),
+		joinField("outputs_temp", &t.OutputsTemp, b.TempBase64, textsOf),
 	)
 }
 

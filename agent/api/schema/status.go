@@ -32,16 +32,10 @@ func StatusOf(r *tasks.Result) TaskStatus {
 		if r.Load != nil && i == len(r.Outputs)-1 { // this output is the large result of a function, see JSONValue
 			break
 		}
-		o := &r.Outputs[i]
-		out := OutputStatus{
-			Mode:          o.Mode & uint32(fs.ModePerm),
-			Type:          FileType(fs.FileMode(o.Mode)),
-			Size:          o.Len(),
-			ContentBase64: o.Inline,
-			Blob:          o.Blob,
-		}
-		out.SetName(o.Name)
-		s.Outputs = append(s.Outputs, out)
+		s.Outputs = append(s.Outputs, outputStatusOf(&r.Outputs[i]))
+	}
+	for i := range r.Temp {
+		s.Temp = append(s.Temp, outputStatusOf(&r.Temp[i]))
 	}
 
 	s.Origin = r.Origin
@@ -50,6 +44,18 @@ func StatusOf(r *tasks.Result) TaskStatus {
 		s.Steps = append(s.Steps, StepStatus{Stage: st.Stage, Command: st.Command, ExitCode: st.Exit, Signal: st.Signal})
 	}
 	return s
+}
+
+func outputStatusOf(o *tasks.OutputFile) OutputStatus {
+	out := OutputStatus{
+		Mode:          o.Mode & uint32(fs.ModePerm),
+		Type:          FileType(fs.FileMode(o.Mode)),
+		Size:          o.Len(),
+		ContentBase64: o.Inline,
+		Blob:          o.Blob,
+	}
+	out.SetName(o.Name)
+	return out
 }
 
 // SetName sets the name, which need not be UTF-8.

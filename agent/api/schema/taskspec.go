@@ -218,6 +218,7 @@ type TaskSpec struct {
 	Inputs        []InputSpec       `json:"inputs,omitempty"`
 	Outputs       []string          `json:"outputs,omitempty"`
 	OutputsAlways []string          `json:"outputs_always,omitempty"`
+	OutputsTemp   []string          `json:"outputs_temp,omitempty"`
 	Image         *ImageSpec        `json:"image,omitempty"`
 
 	// Setup is the line of a tasks.Setup. It sees Inputs if SetupInputs is nil, and else only SetupInputs.

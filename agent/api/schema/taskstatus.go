@@ -41,6 +41,7 @@ type TaskStatus struct {
 	SystemSeconds  float64         `json:"system_seconds"`
 	MaxRSSBytes    int64           `json:"max_rss_bytes"`
 	Outputs        []OutputStatus  `json:"outputs,omitempty"`
+	Temp           []OutputStatus  `json:"temp,omitempty"` // the files that stay on the worker
 	// Origin says where the files belong on the host of the submitter.
 	Origin *tasks.Origin `json:"origin,omitempty"`
 	Steps  []StepStatus  `json:"steps,omitempty"` // of a git task

@@ -34,6 +34,7 @@ type endRecord struct {
 
 	Environment *tasks.Environment `codec:",omitempty"`
 	Cause       *tasks.Cause       `codec:",omitempty"`
+	Temp        []tasks.OutputFile `codec:",omitempty"`
 
 	Owner, CancelledBy string `codec:",omitempty"`
 }
@@ -54,8 +55,9 @@ type storedEnd struct {
 	StdoutCut, StderrCut int64
 	Order                []byte
 	Past                 []Past
-	CancelledBy          string       // earlier versions do not write it, and skip it
-	Cause                *tasks.Cause // as CancelledBy
+	CancelledBy          string             // earlier versions do not write it, and skip it
+	Cause                *tasks.Cause       // as CancelledBy
+	Temp                 []tasks.OutputFile // as CancelledBy
 }
 
 // FinalStates has the states in which a task ends. New ones are appended.
@@ -84,6 +86,12 @@ func unpackNode(b []byte) string {
 	return string(b)
 }
 
+// encodeOutcome encodes o in the form that all releases read. Its Temp has a field of its own.
+func encodeOutcome(o tasks.Outcome) []byte {
+	o.Temp = nil
+	return wire.AppendOutcome(nil, &o)
+}
+
 // EncodeEnd returns the endRecord of a task that ended at a time of master.Config.Clock.
 func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 	return Encode(&endRecord{
@@ -96,7 +104,8 @@ func EncodeEnd(r *tasks.Result, clock time.Duration) []byte {
 		Attempt:    r.Attempt,
 		QueuedAt:   schedule.StampOf(r.QueuedAt),
 		FinishedAt: schedule.StampOf(r.FinishedAt),
-		Outcome:    wire.AppendOutcome(nil, &r.Outcome),
+		Outcome:    encodeOutcome(r.Outcome),
+		Temp:       r.Temp,
 		Fault:      r.Fault,
 		Cause:      r.Cause,
 		Stdout:     r.Stdout,
@@ -126,7 +135,8 @@ func EncodeStoredEnd(r *tasks.Result, number uint32) []byte {
 		WorkerID:   packNode(r.WorkerID),
 		Attempt:    r.Attempt,
 		FinishedAt: schedule.StampOf(r.FinishedAt),
-		Outcome:    wire.AppendOutcome(nil, &r.Outcome),
+		Outcome:    encodeOutcome(r.Outcome),
+		Temp:       r.Temp,
 		Fault:      r.Fault,
 		Cause:      r.Cause,
 		Stdout:     r.Stdout,
@@ -166,6 +176,7 @@ func DecodeStoredEnd(id tasks.ID, b []byte) (r *tasks.Result, number uint32, err
 	r.Order = e.Order
 	r.CancelledBy = e.CancelledBy
 	r.Past = PastAttempts(e.Past)
+	r.Temp = e.Temp
 	return r, e.Number, nil
 }
 
@@ -207,5 +218,6 @@ func DecodeEnd(id tasks.ID, b []byte) (*tasks.Result, time.Duration, error) {
 		return nil, 0, fmt.Errorf("result of task %s: %w", id, ErrFormat)
 	}
 	r.Cause = cmp.Or(e.Cause, oldtext.ResultCause(r.State, r.Code, r.Text))
+	r.Temp = e.Temp
 	return r, e.Clock, nil
 }

@@ -1,0 +1,43 @@
+package tasks
+
+import "fmt"
+
+// CollectedOutputs returns the patterns of all files that outlast the work directory: AllOutputs, and then OutputsTemp.
+func (t *Task) CollectedOutputs() []string {
+	return append(t.AllOutputs(), t.OutputsTemp...)
+}
+
+// CheckTemp returns an error if the task has OutputsTemp, and the options forbid making them again.
+func (t *Task) CheckTemp(o *Options) error {
+	if len(t.OutputsTemp) == 0 || !o.AtMostOnce() {
+		return nil
+	}
+	return fmt.Errorf("%w: -out-temp runs a task again if its files are lost, which -attempts 1 forbids; use -out, or allow more attempts", ErrBadOptions)
+}
+
+// TempError says that the holder of a file of Task.OutputsTemp has not supplied it.
+type TempError struct {
+	Blob   string
+	Holder string // its id
+	Lost   bool   // it has answered, and has no intact copy
+	Err    error  // of the transfer
+}
+
+// Error says what has happened to the file.
+func (e *TempError) Error() string {
+	if e.Lost {
+		return "the worker that made it with -out-temp no longer has it"
+	}
+	return "the worker that made it with -out-temp does not answer"
+}
+
+// Unwrap returns the error of the transfer.
+func (e *TempError) Unwrap() error { return e.Err }
+
+// Cause returns the cause for an attempt that has failed with e.
+func (e *TempError) Cause() *Cause {
+	if e.Lost {
+		return &Cause{Code: CauseTempLost, Blob: e.Blob}
+	}
+	return &Cause{Code: CauseTempUnreachable, Blob: e.Blob}
+}
