@@ -323,6 +323,7 @@ func (a *Agent) Close() error {
 
 	// Files close when no goroutine uses them any more.
 	a.wg.Wait()
+	a.budget.Close()
 	errs = append(errs, a.runners.Close())
 	defer func() { a.history.Close() }() // errors are logged
 	if a.clock != nil {

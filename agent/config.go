@@ -91,10 +91,10 @@ type Config struct {
 	// Resources are what tasks can reserve with tasks.Options.Need, by name. Default: the host's memory in bytes, and the
 	// GPUs that are found, which gpu: 0 hides.
 	Resources tasks.Resources
-	// CacheBytes limits the cache that keeps inputs for later tasks. It drops the least
-	// recently used inputs first. 0: no cache. Default: -1, which is 10 GiB or a tenth of
-	// the free space on the disk of StateDir, whichever is less. The directories of
-	// setups have the same limit again; each stays for at least a minute after its last use.
+	// CacheBytes limits the caches that keep inputs, results, setups, images and repositories for
+	// later tasks. They drop the least recently used entries first. Entries in use do not count.
+	// 0: no cache. Default: -1, which is a quarter of the disk of StateDir, and at most half
+	// of the space that is free without the unused entries.
 	CacheBytes int64
 	// Unavailable starts the agent with a worker that gets no tasks, see SetAvailable.
 	Unavailable bool

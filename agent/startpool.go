@@ -177,7 +177,7 @@ func (a *Agent) watchWorker(resources *host.Resources, hostFacts facts.Facts) {
 	}
 
 	if a.cfg.onRealNetwork() { // a test network has no machine
-		a.wg.Go(func() { a.health.WatchFitness(a.ctx, a.conns.Beat, a.shrinkCaches) })
+		a.wg.Go(func() { a.health.WatchFitness(a.ctx, a.conns.Beat, a.contents.Blobs.Shrink) })
 		a.wg.Go(func() { a.health.WatchLoad(a.ctx, a.conns.Beat, hostFacts) })
 		a.wg.Go(a.watchImages)
 	}

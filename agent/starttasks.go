@@ -118,15 +118,6 @@ func (a *Agent) hostConfig() *host.Config {
 	}
 }
 
-// shrinkCaches removes unused environments and images, and then cached inputs, from a full disk. It returns the bytes that it has freed.
-func (a *Agent) shrinkCaches(bytes int64) int64 {
-	freed := a.runners.ShrinkCaches(bytes)
-	if freed >= bytes {
-		return freed
-	}
-	return freed + a.contents.Blobs.Shrink(bytes-freed)
-}
-
 func (a *Agent) workerConfig() worker.Config {
 	cfg := worker.DefaultConfig()
 	cfg.Name = a.name
@@ -159,6 +150,7 @@ func (a *Agent) workerConfig() worker.Config {
 	// The inputs and outputs of tasks.
 	cfg.Open = a.contents.Fetch
 	cfg.Cache = content.Cache{Store: a.contents.Blobs, Dir: a.home.Path("blobs")}
+	cfg.Budget = a.budget
 	cfg.Keep = a.contents.Keep
 	cfg.Store = a.contents.KeepValue
 	cfg.Release = a.contents.Release

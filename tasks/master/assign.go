@@ -143,6 +143,7 @@ func (t *task) sendOffer() {
 	}
 
 	a.addOffered(spec)
+	t.run.noteOfferLocked(w)
 	w.link.SendOffer(&wire.Offer{
 		Key:        a.key(),
 		Run:        t.run.id,

@@ -29,6 +29,10 @@ func (a *attempt) handleOutcome(o *tasks.Outcome) {
 		return
 	}
 
+	if repeated := a.repeatWithRoom(o); repeated {
+		return
+	}
+
 	switch {
 	case o.Code == tasks.OK:
 		m.sched.Succeeded(a.seat)

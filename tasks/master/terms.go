@@ -12,6 +12,7 @@ func (t *task) terms() wire.Terms {
 		Stated:   true,
 		Forced:   t.Class.Forced(),
 		Detached: t.run.Options.Detached && t.resumes(),
+		Batch:    t.run.kind.isBatch(),
 		GiveUp:   t.run.Options.GiveUp,
 	}
 }

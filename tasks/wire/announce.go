@@ -5,7 +5,7 @@ import "github.com/scagent/scagent/tasks"
 // AnnouncementHandler is implemented by a FromMaster that fetches inputs ahead. For others, the link skips these frames.
 type AnnouncementHandler interface {
 	// Announce names a task that the master will probably offer soon. An empty spec withdraws the announcement.
-	// Announcements end with their link.
+	// Announcements end with their link. The id of a run withdraws what Terms.Batch has announced.
 	Announce(l *Link, id tasks.ID, spec []byte)
 }
 

@@ -11,6 +11,7 @@ type Terms struct {
 	Stated   bool          // false: the master is older, and sends no terms
 	Forced   bool          // the attempt may start on a worker that was set unavailable
 	Detached bool          // the attempt runs to its end without the master
+	Batch    bool          // further tasks of the run may follow, until the master withdraws the id of the run
 	GiveUp   time.Duration // how long the master waits for a silent worker; 0: the default
 }
 
@@ -18,6 +19,7 @@ type Terms struct {
 const (
 	flagForced   = 1 << 0
 	flagDetached = 1 << 1
+	flagBatch    = 1 << 2
 )
 
 // appendChangedTermsLocked appends a terms frame if the other node has other terms. The caller holds mu.
@@ -32,7 +34,7 @@ func (l *Link) appendChangedTermsLocked(b []byte, t Terms) []byte {
 
 func appendTerms(b []byte, t Terms) []byte {
 	b, at := begin(b, typeTerms)
-	b = append(b, flagIf(t.Forced, flagForced)|flagIf(t.Detached, flagDetached))
+	b = append(b, flagIf(t.Forced, flagForced)|flagIf(t.Detached, flagDetached)|flagIf(t.Batch, flagBatch))
 	b = binary.BigEndian.AppendUint64(b, uint64(max(t.GiveUp, 0)))
 	return end(b, at)
 }
@@ -45,6 +47,7 @@ func decodeTerms(b []byte, t *Terms) bool {
 	t.Stated = true
 	t.Forced = flags&flagForced != 0
 	t.Detached = flags&flagDetached != 0
+	t.Batch = flags&flagBatch != 0
 	t.GiveUp = time.Duration(d.u64())
 	return !d.bad && t.GiveUp >= 0
 }

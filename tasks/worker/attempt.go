@@ -40,6 +40,7 @@ type attempt struct {
 	discards    bool                   // its output is discarded
 	stopped     atomic.Bool            // it was stopped for the sake of the worker, see Worker.Stop and Vacate
 	inputCutOff atomic.Bool            // the download of an input failed while the link was broken
+	sawFullDisk atomic.Bool            // its standard error has reported a full disk
 	link        *wire.Link             // nil while the master is not connected
 	sentOn      *wire.Link             // the last link on which the outcome was sent
 	out         atomic.Pointer[output] // nil until it writes; most functions never do
@@ -173,7 +174,13 @@ type (
 )
 
 func (w *stdout) Write(p []byte) (int, error) { return (*attempt)(w).output().write(wire.Stdout, p) }
-func (w *stderr) Write(p []byte) (int, error) { return (*attempt)(w).output().write(wire.Stderr, p) }
+
+func (w *stderr) Write(p []byte) (int, error) {
+	if reportsFullDisk(p) {
+		w.sawFullDisk.Store(true)
+	}
+	return (*attempt)(w).output().write(wire.Stderr, p)
+}
 
 // output returns the output of a, and makes it at the first call.
 func (a *attempt) output() *output {

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
 )
@@ -9,6 +10,9 @@ import (
 // Announce fetches the inputs of a task that a master will probably offer, if the worker would accept it. An empty spec
 // withdraws the announcement.
 func (w *Worker) Announce(l *wire.Link, id tasks.ID, spec []byte) {
+	if len(spec) == 0 { // the id may be that of a run
+		w.cfg.Budget.EndRun(budget.RunID{Master: l.Peer().Node, Run: id})
+	}
 	if w.inputs == nil {
 		return
 	}

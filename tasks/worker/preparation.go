@@ -33,7 +33,7 @@ func (w *Worker) runPrepared(a *attempt, forRunner *tasks.Attempt, timeout time.
 		defer w.mu.Unlock()
 		p.haltClockLocked()
 	}()
-	return w.callRunner(&a.ctx, a, forRunner, timeout)
+	return w.callWithBudget(&a.ctx, a, forRunner, timeout)
 }
 
 // report is tasks.Attempt.Preparing.

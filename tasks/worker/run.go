@@ -149,7 +149,7 @@ func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 		defer timer.Stop()
 	}
 
-	o := w.callRunner(&a.ctx, a, forRunner, timeout)
+	o := w.callWithBudget(&a.ctx, a, forRunner, timeout)
 	o.Started = cmp.Or(o.Started, started)
 	return w.finish(a, &o)
 }
@@ -195,7 +195,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 	}
 
 	// Small functions have no files, and end before this is allocated.
-	if a.task.Kind != tasks.Function || a.task.Content != nil || a.task.Ship != "" {
+	if usesDisk(&a.task) {
 		at.Open = func(ctx context.Context, c *tasks.Content) (io.ReadCloser, error) { return w.open(ctx, a, c) }
 	}
 

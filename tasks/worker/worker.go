@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/observe/histogram"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/wire"
 	"github.com/scagent/scagent/tasks/worker/internal/prefetch"
@@ -92,6 +93,8 @@ type Config struct {
 	Open func(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error)
 	// Cache has the contents that Open has fetched. With it, inputs are fetched before their attempts run. Default: none.
 	Cache prefetch.Cache
+	// Budget keeps what the tasks of a run share, and makes room for attempts. Default: none.
+	Budget *budget.Budget
 	// Keep takes over a file that a task made. The file travels inside the result if it has at
 	// most inline bytes. Release gives it up again.
 	Keep    func(path string, inline int64) (tasks.Content, error)

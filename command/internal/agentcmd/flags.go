@@ -92,6 +92,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Duration(&o.Retain, "retain", "keep records of ended tasks on disk for `DURATION`")
 	f.Int(&o.RetainTasks, "retain-tasks", "keep records of at most `N` ended tasks")
 	f.Add((*cmdflag.SizeValue)(&o.RetainBytes), "retain-bytes", "keep at most `SIZE` of these records, with the files that the tasks made, such as 500MiB (default: a tenth of the free disk space, at most 10GiB)")
+	f.Add((*cmdflag.SizeLimitValue)(&o.CacheBytes), "cache-size", "keep at most `SIZE` of unused inputs, results, setups, images and repositories (default: a quarter of the disk, at most half of its free space)")
 	f.Text(&o.History, "history", "append the events of tasks to `FILE`, for checking; it grows without bound")
 }
 

@@ -128,6 +128,8 @@ func FailureText(t *api.TaskStatus) string {
 		return render.JoinNonEmpty(": ", "cancelled", WhyCancelled(t))
 	case t.Cause.Is(tasks.CauseOutOfMemory):
 		return printable.Text(t.Error)
+	case t.Reason == tasks.Internal && lackedSpace(t):
+		return "no space on the worker: " + printable.Text(t.Error)
 	case t.Reason == tasks.Exit:
 		return "exit " + strconv.Itoa(t.ExitCode)
 	case t.Reason == tasks.Signalled:
@@ -136,6 +138,10 @@ func FailureText(t *api.TaskStatus) string {
 		return printable.Text(t.Error)
 	}
 	return render.JoinNonEmpty(": ", words, printable.Text(t.Error))
+}
+
+func lackedSpace(t *api.TaskStatus) bool {
+	return t.Cause.Is(tasks.CauseDiskFull) || t.Cause.Is(tasks.CauseRoomMade)
 }
 
 // signalNames are sorted by their numbers on Linux, from 1.

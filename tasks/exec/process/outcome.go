@@ -8,6 +8,8 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/errno"
+	"github.com/scagent/scagent/tasks/taskerr"
 )
 
 // Outcome returns the outcome of an attempt that ran this one program. ctx is the
@@ -80,6 +82,11 @@ func Failure(ctx context.Context, err error) tasks.Outcome {
 		out = own.Outcome()
 	} else if ctx.Err() != nil {
 		out.Code, out.Text = stopped(ctx, Reason(ctx))
+	}
+
+	isFull := errno.DiskFull(err) || errors.Is(err, taskerr.ErrStoreFull)
+	if isFull && out.Cause == nil {
+		out.Cause = &tasks.Cause{Code: tasks.CauseDiskFull}
 	}
 	return blamed(out)
 }

@@ -27,6 +27,8 @@ const maxQuietWait = 5 * time.Second
 //
 // In an overlay, d is the upper layer. So the copies lack the files that only the setup has written.
 func (d *Dir) RunAndCollect(ctx context.Context, a *tasks.Attempt, s *process.Spec, do func() tasks.Outcome) tasks.Outcome {
+	do = notingFailure(ctx, do)
+
 	spec := a.Task.Checkpoint
 	if spec == nil {
 		out := do()

@@ -1,11 +1,13 @@
 package workdir
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // internal returns an error whose cause is this machine, not the task. what names the failed step.
@@ -15,4 +17,15 @@ func internal(what string, err error) error {
 		text = what + ": the disk of the work directories is full"
 	}
 	return &process.Error{Code: tasks.Internal, Text: text, Err: err}
+}
+
+// notingFailure wraps do, so that the disk is measured while the files of a failed program still exist.
+func notingFailure(ctx context.Context, do func() tasks.Outcome) func() tasks.Outcome {
+	return func() tasks.Outcome {
+		out := do()
+		if out.Code != tasks.OK {
+			budget.NoteFailure(ctx)
+		}
+		return out
+	}
 }

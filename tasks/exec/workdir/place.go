@@ -17,6 +17,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/errno"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/tree"
 	"github.com/scagent/scagent/tasks/syntax/filename"
 )
@@ -134,6 +135,7 @@ func unpack(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker) error {
 	}
 	defer r.Close()
 
+	budget.EnsureFree(ctx, a.Task.Tree.Len())
 	err = u.Unpack(ctx, r, ".")
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -239,6 +241,10 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 
 	if err := tree.MkdirAll(root, path.Dir(name)); err != nil {
 		return placeError(name, err)
+	}
+
+	if in.Blob != "" {
+		budget.EnsureFree(ctx, in.Size) // for the copy
 	}
 
 	mode := cmp.Or(fs.FileMode(in.Mode), defaultMode).Perm()

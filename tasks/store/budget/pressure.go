@@ -27,12 +27,14 @@ func (d Disk) hasLess(bytes int64) bool { return d.TotalBytes > 0 && d.FreeBytes
 
 func (b *Budget) disk() Disk { return b.cfg.Measure(b.cfg.Dir) }
 
-// EnsureFree removes entries until the disk has the given free bytes, or MakeRoom finds no more.
-func (b *Budget) EnsureFree(bytes int64) {
-	if b == nil {
+// EnsureFree removes entries until the attempt of ctx can write the given bytes, or MakeRoom finds no more.
+func EnsureFree(ctx context.Context, bytes int64) {
+	a := attemptOf(ctx)
+	if a == nil {
 		return
 	}
 
+	b := a.b
 	for d := b.disk(); d.hasLess(bytes); d = b.disk() {
 		if freed := b.MakeRoom(bytes - d.FreeBytes); freed == 0 {
 			return
