@@ -51,7 +51,11 @@ type Attempt struct {
 	// Preparing reports what the attempt waits for before its program starts, such as "sets up". The first
 	// call halts the clock of the task's timeout. A call with "" ends the preparation, and starts that
 	// clock again from zero. Preparing is set only for tasks with a Setup or an Image.
+	//
+	// The task may move to another worker during a step or a call of Open, so its program must not run then.
 	Preparing func(step string)
+	// Entering names the phase of the steps that follow; the first is PhaseInputs. It is set with Preparing.
+	Entering func(Phase)
 	// Timeout is the time limit of the task on this worker. Its setup has the same time for itself. 0: none.
 	Timeout time.Duration
 }

@@ -10,6 +10,7 @@ const (
 	CauseNoInterpreter CauseCode = "no_interpreter" // the worker lacks the Program that runs the task's file
 	CauseNoWorkerLeft  CauseCode = "no_worker_left" // all workers that match have failed to prepare the task
 	CauseVacated       CauseCode = "vacated"        // its worker was taken out of use
+	CauseMoved         CauseCode = "moved"          // its program has not started, and another worker could start it sooner
 	CauseHalted        CauseCode = "halted"         // the Halt of its run has cancelled it
 	CauseNotStarted    CauseCode = "not_started"    // it was cancelled, because the Start of its run cannot come
 	CauseLeftProcesses CauseCode = "left_processes" // the program has succeeded, and processes that it left were killed

@@ -6,7 +6,7 @@ type ProgressCode string
 // The subjects of progress.
 const (
 	ProgressInput       ProgressCode = "input"       // the transfer of an input
-	ProgressPreparation ProgressCode = "preparation" // the setups and images on workers
+	ProgressPreparation ProgressCode = "preparation" // the inputs, setups and images on workers
 )
 
 // Progress is a notice that replaces the last one with the same code.

@@ -119,6 +119,8 @@ type Result struct {
 	Waits string
 	// Wait is the same reason as a code with fields. It is nil if Waits is empty.
 	Wait *Wait `json:",omitempty"`
+	// Phase is empty unless the task has its worker, and waits for the start of its program. Events lack it.
+	Phase Phase `json:",omitempty"`
 	// Timeout is the time limit of each attempt, until the task ends. 0: it has none.
 	Timeout time.Duration
 

@@ -45,7 +45,7 @@ const (
 	WaitWorkerUnavailable WaitCode = "worker_unavailable"
 
 	// The task has started.
-	WaitPreparation WaitCode = "preparation" // workers prepare its setup or image; Detail has the steps
+	WaitPreparation WaitCode = "preparation" // workers prepare its inputs, setup or image; Detail has the steps
 	WaitAttempts    WaitCode = "attempts"    // a worker is silent, or several attempts are open; Detail lists them
 	WaitFiles       WaitCode = "files"       // it has run, and its files do not fit on the disk of Host
 
