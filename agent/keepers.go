@@ -39,6 +39,7 @@ func (a *Agent) newKeeper() *keeper.Keeper {
 		Sender:       a.conns.Proven,
 		WhilePresent: a.conns.WhilePresent,
 		FreeBytes:    journal.FreeBytes,
+		Caches:       a.budget,
 		TravelTime:   a.conns.TravelTime,
 		Alive:        a.isAlive,
 		Announce:     func(keeps bool) { a.pool.SetTrait(membership.Keeper, keeps) },

@@ -23,6 +23,7 @@ import (
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/membership/wake"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/test/memnet"
@@ -184,6 +185,7 @@ func (h *host) newProcess() *process {
 		},
 		Lead:      func(ctx context.Context, t *Term) error { return h.c.lead(ctx, h, t) },
 		FreeBytes: func(string) int64 { return h.free.Load() },
+		Caches:    budget.New(budget.Config{}),
 
 		HasReleaseThree: func(node string) bool { return h.c.hosts[node[1]-'1'].releaseThree.Load() },
 	})

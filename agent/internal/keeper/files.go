@@ -21,6 +21,7 @@ import (
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -57,7 +58,7 @@ func fileID(hash string) (id tasks.ID) {
 }
 
 // openFiles opens the files of a replica. It calls full when n more bytes of a file do not fit on the disk.
-func openFiles(dir string, j journal.Reader, full func(n int64)) (f *files, err error) {
+func openFiles(dir string, j journal.Reader, caches *budget.Budget, full func(n int64)) (f *files, err error) {
 	f = &files{
 		listed:  map[tasks.ID]string{},
 		missing: map[string]bool{},
@@ -72,6 +73,9 @@ func openFiles(dir string, j journal.Reader, full func(n int64)) (f *files, err 
 	f.store.KeepBases()
 	f.store.SetRoom(func(n int64) bool {
 		if freed := f.store.TrimBases(0); freed > 0 {
+			return true
+		}
+		if freed := caches.MakeRoom(n); freed > 0 {
 			return true
 		}
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/scagent/scagent/membership/wake"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // Name is the name of the member that the keepers run.
@@ -58,6 +59,8 @@ type Config struct {
 
 	// FreeBytes returns the free space on the disk of a directory.
 	FreeBytes func(dir string) int64
+	// Caches are those of the agent on the same disk. Their unused entries count as free space. It may be nil.
+	Caches *budget.Budget
 
 	Logger *log.Logger
 }

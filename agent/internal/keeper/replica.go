@@ -147,7 +147,7 @@ func (r *replica) open(j *journal.Journal, prepare func(*storage) error) (err er
 		r.node.Campaign() // the only voter need not wait
 	}
 
-	r.files, err = openFiles(r.cfg.Dir, j, r.noteFailedWrite)
+	r.files, err = openFiles(r.cfg.Dir, j, r.cfg.Caches, r.noteFailedWrite)
 	if err != nil {
 		return err
 	}

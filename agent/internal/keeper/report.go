@@ -63,8 +63,10 @@ type status struct {
 }
 
 func (k *Keeper) status() status {
+	k.keepRoomForLog()
+
 	dir := filepath.Dir(k.cfg.Dir)
-	s := status{Format: format, Release: release.This, FreeBytes: k.cfg.FreeBytes(dir), RetainBytes: blob.DefaultCacheBytes(dir)}
+	s := status{Format: format, Release: release.This, FreeBytes: k.freeBytes(), RetainBytes: blob.DefaultCacheBytes(dir)}
 	k.describeCopy(&s)
 	s.Ended = k.endedSets()
 

@@ -24,8 +24,21 @@ type termSpace struct {
 	overQuota   atomic.Bool          // that write has failed although the disk reports enough space
 }
 
-// freeBytes returns the free space on the disk of this host.
-func (k *Keeper) freeBytes() int64 { return k.cfg.FreeBytes(filepath.Dir(k.cfg.Dir)) }
+// freeBytes returns the space that is free on the disk of this host, or that its caches can free.
+func (k *Keeper) freeBytes() int64 {
+	free := k.cfg.FreeBytes(filepath.Dir(k.cfg.Dir))
+	return free + min(k.cfg.Caches.UnusedBytes(), math.MaxInt64-free)
+}
+
+// keepRoomForLog removes unused entries of the caches in advance, because a write to the log does not ask for room.
+func (k *Keeper) keepRoomForLog() {
+	if k.cfg.Caches.UnusedBytes() == 0 {
+		return
+	}
+	if missing := minFreeBytes - k.cfg.FreeBytes(filepath.Dir(k.cfg.Dir)); missing > 0 {
+		k.cfg.Caches.MakeRoom(missing)
+	}
+}
 
 // noteSpace records the space that the keepers have reported.
 func (t *Term) noteSpace(v *view) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/journal"
 )
 
@@ -33,6 +34,35 @@ func TestLeaderWithFullDiskHandsOverToRoomiestKeeper(t *testing.T) {
 			t.Errorf("%s leads; want %s", next.Name, others[1].Name)
 		}
 		c.write(record(1, "goes on"))
+	})
+}
+
+// hostCache is a cache with one unused entry on the disk of a host.
+type hostCache struct {
+	h     *host
+	bytes atomic.Int64
+}
+
+func (c *hostCache) Entries() []budget.Entry { return []budget.Entry{{Bytes: c.bytes.Load()}} }
+func (c *hostCache) UnusedBytes() int64      { return c.bytes.Load() }
+
+func (c *hostCache) Remove(string) int64 {
+	c.h.free.Add(c.bytes.Load())
+	return c.bytes.Swap(0)
+}
+
+func TestCachesGiveWayToTheLeader(t *testing.T) {
+	withKeepers(t, func(t *testing.T, c *cluster) {
+		full, _ := c.leader()
+		cache := &hostCache{h: full}
+		cache.bytes.Store(1 << 30)
+		full.process.Load().cfg.Caches.Add(cache)
+
+		full.free.Store(1000)
+		time.Sleep(3 * time.Second)
+		if next, _ := c.leader(); next != full || cache.UnusedBytes() > 0 {
+			t.Errorf("%s leads, and the cache has %d bytes; want %s and none", next.Name, cache.UnusedBytes(), full.Name)
+		}
 	})
 }
 
