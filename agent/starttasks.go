@@ -86,7 +86,6 @@ func (a *Agent) openWorker(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	a.wg.Go(a.runners.ClearMirrors)
 	a.wg.Go(a.runners.ClearCaches)
 	a.document.Setups = true
 	a.document.Checkpoints = true
@@ -112,9 +111,7 @@ func (a *Agent) hostConfig() *host.Config {
 		Grace:     a.cfg.Grace,
 		Resources: a.cfg.Resources,
 		Logger:    a.logger,
-
-		CacheBytes: a.cfg.CacheBytes,
-		Budget:     a.budget,
+		Budget:    a.budget,
 	}
 }
 

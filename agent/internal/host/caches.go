@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"math"
 	"sync"
 
 	"github.com/scagent/scagent/agent/port"
@@ -16,19 +15,19 @@ import (
 // openCaches creates the caches of images and environments, and adds them to r.Work.
 func (r *Runners) openCaches(cfg *Config) {
 	r.Images = rootfs.New(rootfs.Config{
-		Dir:      cfg.Home.Path("images"),
-		User:     r.Work.User,
-		MakeRoom: func() bool { return r.Environments.Shrink(math.MaxInt64) > 0 },
-		Logger:   cfg.Logger,
+		Dir:       cfg.Home.Path("images"),
+		User:      r.Work.User,
+		Budget:    cfg.Budget,
+		Temporary: cfg.Temporary,
+		Logger:    cfg.Logger,
 	})
 
 	ec := environment.Config{
 		Root:      cfg.Home.Path("env"),
 		Work:      r.Work,
-		MaxBytes:  cfg.CacheBytes,
+		Budget:    cfg.Budget,
 		System:    sync.OnceValue(systemName),
 		Temporary: cfg.Temporary || cfg.Network != port.Machine,
-		MakeRoom:  r.Images.Evict,
 		Logger:    cfg.Logger,
 	}
 
@@ -60,21 +59,9 @@ func systemName() string {
 	return f.Distribution + " " + f.Release
 }
 
-// ClearCaches removes the environments and images that are half made, too old or too many.
+// ClearCaches removes the environments, images and mirrors that are half made or exceed the budget.
 func (r *Runners) ClearCaches() {
 	r.Environments.Clear()
 	r.Images.Trim()
-}
-
-// ShrinkCaches removes unused environments from a full disk, and unused images if that frees too little. It
-// returns the bytes that it has freed.
-func (r *Runners) ShrinkCaches(bytes int64) int64 {
-	freed := r.Environments.Shrink(bytes)
-	if freed >= bytes {
-		return freed
-	}
-
-	before := r.Images.Stats().Bytes
-	r.Images.Evict()
-	return freed + max(0, before-r.Images.Stats().Bytes)
+	r.git.Clear()
 }

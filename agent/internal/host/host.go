@@ -26,8 +26,7 @@ type Config struct {
 	Grace     time.Duration   // the default time for a stopped task to end
 	Resources tasks.Resources // set by the user; they replace the amounts that are found
 
-	CacheBytes int64          // the size of the cache of environments; negative: the default
-	Budget     *budget.Budget // of all caches
+	Budget *budget.Budget // of all caches
 
 	Logger *slog.Logger
 }

@@ -118,6 +118,7 @@ func gitConfig(cfg *Config, work workdir.Config, cache *environment.Cache, secur
 	gc := git.Config{
 		Config:       work,
 		MirrorRoot:   cfg.Home.Path("git"),
+		Budget:       cfg.Budget,
 		AllowFile:    cfg.Policy.Allows(tasks.Command), // tasks that run commands can read the files anyway
 		Schemes:      cfg.Policy.GitSchemes(),
 		Hosts:        cfg.Policy.Git.Hosts,
@@ -136,9 +137,6 @@ func gitConfig(cfg *Config, work workdir.Config, cache *environment.Cache, secur
 // Kinds returns the kinds of tasks that the worker runs, sorted.
 func (r *Runners) Kinds() []tasks.Kind { return slices.Sorted(maps.Keys(r.ByKind)) }
 
-// ClearMirrors removes old mirrors of git repositories.
-func (r *Runners) ClearMirrors() { r.git.Clear() }
-
 // Close ends the processes of the runners. It does nothing if r is nil.
 func (r *Runners) Close() error {
 	if r == nil {
@@ -149,5 +147,6 @@ func (r *Runners) Close() error {
 	r.functions.Close()
 	r.Environments.Close()
 	r.Images.Close()
+	r.git.Close()
 	return r.supervisor.Close()
 }

@@ -5,181 +5,90 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"os"
-	"path/filepath"
-	"sync"
-	"time"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/fitness"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/sandbox"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/store/fsutil"
+	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 const stepSetup = "sets up"
 
-// build is the making of one entry.
+// build is one try at making an entry.
 type build struct {
-	// These fields are constant.
-	entry   *entry
+	entry   layout
 	recipe  *recipe
-	timeout time.Duration // 0: none
-	stop    context.CancelCauseFunc
-	kill    func()
-	done    chan struct{} // closed when the entry is ready, or removed
-
-	// These fields belong to the goroutine of the build until done is closed.
 	attempt tasks.Attempt // of the recipe, with the streams of the build
 	output  tail
-	err     error
-
-	// Cache.mu guards these fields.
-	step        string
-	changed     chan struct{} // closed and replaced when step changes
-	taken       bool          // an attempt has the result
-	starterLeft bool          // the attempt that brought the recipe waits no more
 }
 
-// startLocked starts the build of a new entry.
-func (c *Cache) startLocked(e *entry, r *recipe) {
-	ctx, stop := context.WithCancelCause(context.Background())
-	killed := make(chan struct{})
-	b := &build{
-		entry:   e,
-		recipe:  r,
-		timeout: r.attempt.Timeout,
-		stop:    stop,
-		kill:    sync.OnceFunc(func() { close(killed) }),
-		done:    make(chan struct{}),
-		attempt: r.attempt,
-		step:    cmp.Or(r.source.Step, stepSetup),
-		changed: make(chan struct{}),
-	}
-
+// build makes the files of an entry.
+func (c *Cache) build(ctx context.Context, shared *dircache.Build, r *recipe) error {
+	b := &build{entry: layout(shared.Dir()), recipe: r, attempt: r.attempt}
 	b.attempt.Stdout = &b.output
 	b.attempt.Stderr = &b.output
-	b.attempt.Kill = killed
-	b.attempt.Preparing = func(step string) { c.setStep(b, step) }
+	b.attempt.Kill = shared.Killed()
+	b.attempt.Preparing = shared.SetStep
 
-	e.build = b
-	c.wg.Go(func() { c.runBuild(ctx, b) })
-}
-
-func (c *Cache) setStep(b *build, step string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	if step != b.step && step != "" {
-		b.step = step
-		close(b.changed)
-		b.changed = make(chan struct{})
-	}
-}
-
-func (c *Cache) stepOf(b *build) (step string, changed <-chan struct{}) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return b.step, b.changed
-}
-
-// runBuild makes the entry of b ready, or removes it.
-func (c *Cache) runBuild(ctx context.Context, b *build) {
-	defer b.stop(nil)
-	e := b.entry
-	began := time.Now()
-
-	bytes, err := c.try(ctx, b)
-	if errors.Is(err, errDiskFull) {
-		freed := c.Shrink(math.MaxInt64)
-		if othersFreed := c.cfg.MakeRoom(); freed > 0 || othersFreed {
-			bytes, err = c.try(ctx, b)
-		}
-	}
-
-	c.mu.Lock()
-	b.err = err
-	e.build = nil
+	shared.SetStep(cmp.Or(r.source.Step, stepSetup))
+	err := c.prepare(ctx, b)
 	if err == nil {
-		e.state = ready
-		e.bytes = bytes
-		e.used = time.Now()
-		c.stats.Builds++
-	} else {
-		c.forgetLocked(e)
-		c.stats.Failures++
+		err = b.entry.keepFiles()
 	}
-	close(b.done)
-	c.mu.Unlock()
 
-	if err == nil {
-		c.cfg.Logger.Info("environment: set up", "entry", filepath.Base(e.dir), "bytes", bytes, "took", time.Since(began))
-		c.trim()
+	if c.metFullDisk(ctx, err) {
+		err = errDiskFull
 	}
+	if err != nil {
+		return &buildError{error: err, output: b.output.bytes()}
+	}
+	return nil
 }
 
-// try builds an entry once, and returns its size. After an error, nothing of it is left.
-func (c *Cache) try(ctx context.Context, b *build) (bytes int64, err error) {
-	b.output.reset()
-	err = c.prepare(ctx, b)
+// metFullDisk reports whether a build that has ended with err has lacked space.
+func (c *Cache) metFullDisk(ctx context.Context, err error) bool {
+	if err != nil && process.Failure(ctx, err).Cause.Is(tasks.CauseDiskFull) {
+		return true
+	}
 
 	// A script that ignores errors succeeds on a full disk too.
-	isFull := fsutil.NoSpace(err) || fitness.Room(&workdir.Config{Root: c.cfg.Root}, fitness.Fit) != fitness.Fit
-	if err == nil && !isFull {
-		bytes, err = c.seal(b.entry)
-		isFull = fsutil.NoSpace(err)
-	}
-	if err == nil && !isFull {
-		return bytes, nil
-	}
-
-	c.removeDir(c.moveToTrash(b.entry.dir))
-	if isFull && ctx.Err() == nil {
-		return 0, errDiskFull
-	}
-	return 0, err
+	return fitness.Room(&workdir.Config{Root: c.cfg.Root}, fitness.Fit) != fitness.Fit
 }
 
-// prepare makes the directory of an entry, and runs the source and the setup in it.
+// keepFiles puts the files of a setup that has succeeded aside.
+func (l layout) keepFiles() error {
+	if st, err := os.Lstat(l.task()); err != nil || !st.IsDir() {
+		return &failure{text: "setup failed: it has removed its own directory"}
+	}
+
+	os.Chmod(l.task(), 0o700) // a read-only directory cannot move; an error: the next step fails
+	if err := os.Rename(l.task(), l.files()); err != nil {
+		return fmt.Errorf("keep the files of the setup: %w", err)
+	}
+	return nil
+}
+
+// prepare runs the source and the setup.
 func (c *Cache) prepare(ctx context.Context, b *build) error {
-	if b.timeout > 0 {
+	timeout := b.attempt.Timeout
+	if timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, b.timeout, &tasks.StopError{Reason: tasks.StopTimeout, After: b.timeout})
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout, &tasks.StopError{Reason: tasks.StopTimeout, After: timeout})
 		defer cancel()
 	}
 
-	err := c.makeEntry(b.entry)
-	if err == nil {
-		err = c.fill(ctx, b)
-	}
+	err := c.fill(ctx, b)
 	if err == nil {
 		err = c.setUp(ctx, b)
 	}
 
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return timedOut(b.timeout, b.output.lastLine())
+		return timedOut(timeout, b.output.lastLine())
 	}
 	return err
-}
-
-func (c *Cache) makeEntry(e *entry) error {
-	err := workdir.MakeRoot(c.cfg.Root)
-	if err == nil {
-		err = workdir.RemoveAll(e.dir)
-	}
-	if err == nil {
-		err = workdir.MakeRoot(e.dir)
-	}
-	if err == nil {
-		err = os.Mkdir(e.kept(), 0o700)
-	}
-
-	if err != nil {
-		return fmt.Errorf("directory of the setup: %w", err)
-	}
-	return nil
 }
 
 // fill lets the source make its files, if the recipe has one.
@@ -211,7 +120,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 	if t.Shell == "" {
 		return nil
 	}
-	c.setStep(b, stepSetup)
+	b.attempt.Preparing(stepSetup)
 
 	view := workdir.View{Path: e.task(), Sub: b.recipe.source.Sub, Keep: true, InputList: e.inputList()}
 	if b.recipe.source.Fill != nil {
@@ -219,7 +128,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 		if err := os.Rename(e.task(), e.files()); err != nil {
 			return fmt.Errorf("directory of the setup: %w", err)
 		}
-		defer c.removeDir(e.files())
+		defer workdir.RemoveAll(e.files()) // an error: keepFiles fails
 	}
 
 	img := b.recipe.image

@@ -16,6 +16,7 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 func TestKeyCoversWhatTheSetupSees(t *testing.T) {
@@ -171,11 +172,14 @@ func TestBuildStopsWithItsLastAttempt(t *testing.T) {
 	})
 }
 
-func TestUnusedEntriesGoAboveTheSize(t *testing.T) {
+func withBudget(b *budget.Budget) func(*environment.Config) {
+	return func(cfg *environment.Config) { cfg.Budget = b }
+}
+
+func TestUnusedEntriesGoAboveTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, func(cfg *environment.Config) { cfg.MaxBytes = 0 })
+		r := newRig(t, withBudget(budget.New(budget.Config{Bytes: 0})))
 		r.mustRun(r.attempt("short"), 1)
-		r.mustRun(r.attempt("short"), 1) // the next task of a run still finds it
 
 		long := r.start(t.Context(), r.attempt("long"), time.Hour)
 		time.Sleep(10 * time.Minute)
@@ -184,22 +188,42 @@ func TestUnusedEntriesGoAboveTheSize(t *testing.T) {
 		}
 
 		<-long
-		time.Sleep(10 * time.Minute)
+		synctest.Wait()
 		r.wantDirs(0)
 	})
 }
 
-func TestShrinkRemovesTheLeastRecentlyUsed(t *testing.T) {
+func TestSetupThatComplainsOfSpaceRunsAgainWithRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		b := budget.New(budget.Config{Bytes: 1 << 30})
+		r := newRig(t, withBudget(b), func(cfg *environment.Config) {
+			setUp := cfg.RunProgram
+			cfg.RunProgram = func(ctx context.Context, a *tasks.Attempt, s *process.Spec) tasks.Outcome {
+				if b.UnusedBytes() == 0 {
+					return setUp(ctx, a, s)
+				}
+				fmt.Fprintln(s.Stderr, "OSError: [Errno 28] No space left on device")
+				return tasks.Outcome{Code: tasks.Exit, Exit: 1}
+			}
+		})
+
 		r.mustRun(r.attempt("a"), 1)
 		r.mustRun(r.attempt("b"), 2)
-		time.Sleep(time.Second)
-		r.mustRun(r.attempt("a"), 2)
+		r.wantDirs(1)
+	})
+}
 
-		r.Shrink(1)
-		r.mustRun(r.attempt("a"), 2)
-		r.mustRun(r.attempt("b"), 3)
+func TestLabelOmitsArgumentsAndVariables(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for line, want := range map[string]string{"make": "make", "login -p secret": "login …", "TOKEN=secret make": "TOKEN …"} {
+			b := budget.New(budget.Config{Bytes: 1 << 30})
+			r := newRig(t, withBudget(b))
+			r.mustRun(r.attempt(line), 1)
+
+			if got := b.Entries()[0]; got.Label != want || got.Kind != budget.Setup {
+				t.Errorf("the entry of %q is %+v, want a setup with the label %q", line, got, want)
+			}
+		}
 	})
 }
 

@@ -4,28 +4,34 @@ import (
 	"bytes"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 // failure is the error of a setup that has failed.
 type failure struct {
-	text     string // one line
-	timedOut bool
+	text    string        // one line
+	timeout time.Duration // that the setup has exceeded, or 0
+	full    bool          // the setup has lacked space
 }
 
 func (f *failure) Error() string { return f.text }
+
+// Is lets the cache make room for a setup that has lacked space.
+func (f *failure) Is(target error) bool { return f.full && target == dircache.ErrFull }
 
 // Outcome returns the outcome of the attempts that waited for the setup.
 func (f *failure) Outcome() tasks.Outcome {
 	return tasks.Outcome{Code: tasks.SetupFailed, Fault: tasks.FaultStart, Text: f.text}
 }
 
-var errDiskFull = &failure{text: "setup failed: the disk of the state directory is full; free some space on this worker"}
+var errDiskFull = &failure{text: "setup failed: the disk of the state directory is full; free some space on this worker", full: true}
 
 func timedOut(after time.Duration, lastLine string) error {
-	return &failure{text: withLine("setup failed: timed out after "+after.String(), lastLine), timedOut: true}
+	return &failure{text: withLine("setup failed: timed out after "+after.String(), lastLine), timeout: after}
 }
 
 // resultOf returns the error of a setup whose program had this outcome, or nil. img is nil on the host.
@@ -37,7 +43,7 @@ func resultOf(out tasks.Outcome, output *tail, img *image) error {
 		return outcomeError{out}
 	case out.Code == tasks.Exit && !out.Cause.Is(tasks.CauseOutOfMemory):
 		text := withLine(fmt.Sprintf("setup failed with exit %d", out.Exit), output.lastLine())
-		return &failure{text: withAdvice(text, img.adviceFor(out.Exit, output.bytes()))}
+		return &failure{text: withAdvice(text, img.adviceFor(out.Exit, output.bytes())), full: output.namesFullDisk()}
 	}
 	return &failure{text: "setup failed: " + out.Text}
 }
@@ -56,6 +62,22 @@ func (e outcomeError) Error() string { return e.out.Text }
 
 // Outcome returns the outcome of the attempts that waited for the step.
 func (e outcomeError) Outcome() tasks.Outcome { return e.out }
+
+// buildError is the error of a build, with the end of its output.
+type buildError struct {
+	error
+	output []byte
+	shown  atomic.Bool
+}
+
+func (e *buildError) Unwrap() error { return e.error }
+
+// showOutput writes the output to the first attempt for which it is called.
+func (e *buildError) showOutput(a *tasks.Attempt) {
+	if wasShown := e.shown.Swap(true); !wasShown && a.Stderr != nil {
+		a.Stderr.Write(e.output) // an error: nobody reads the output
+	}
+}
 
 // tailBytes is how much of the output of a setup is kept.
 const tailBytes = 64 << 10
@@ -77,12 +99,6 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (t *tail) reset() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.data = nil
-}
-
 func (t *tail) bytes() []byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -93,4 +109,11 @@ func (t *tail) bytes() []byte {
 func (t *tail) lastLine() string {
 	text := bytes.TrimSpace(t.bytes())
 	return tasks.Line(string(text[bytes.LastIndexAny(text, "\r\n")+1:]))
+}
+
+// namesFullDisk reports whether a program has complained of a full disk. Installers remove their temporary files when
+// they fail, so the disk does not show it afterwards.
+func (t *tail) namesFullDisk() bool {
+	text := bytes.ToLower(t.bytes())
+	return bytes.Contains(text, []byte("no space left on device")) || bytes.Contains(text, []byte("disk quota exceeded"))
 }

@@ -34,7 +34,6 @@ func newRig(t *testing.T, edit ...func(*environment.Config)) *rig {
 	r.cfg = environment.Config{
 		Root:       filepath.Join(t.TempDir(), "env"),
 		Work:       workdir.Config{Root: t.TempDir()},
-		MaxBytes:   1 << 30,
 		Temporary:  true,
 		RunProgram: r.setUp,
 	}

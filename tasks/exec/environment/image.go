@@ -16,11 +16,18 @@ import (
 
 // image is the unpacked image of an attempt.
 type image struct {
-	name    string
-	key     string
-	root    string
-	env     []string
-	release func()
+	*rootfs.Image
+	name string
+	key  string
+	env  []string
+}
+
+// release is as for an entry.
+func (img *image) release(out tasks.Outcome) {
+	if out.Code != tasks.OK {
+		img.Suspect()
+	}
+	img.Release()
 }
 
 // openImage returns the image of an attempt for this platform. The caller releases it.
@@ -34,11 +41,11 @@ func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error)
 		return nil, &process.Error{Code: tasks.Refused, Text: fmt.Sprintf("image %s is not for %s", a.Task.Image.Name, tasks.Platform)}
 	}
 
-	root, release, err := c.cfg.Images.Acquire(ctx, a, variant)
+	unpacked, err := c.cfg.Images.Acquire(ctx, a, variant)
 	if err != nil {
 		return nil, err
 	}
-	return &image{name: a.Task.Image.Name, key: c.cfg.Images.Key(variant), root: root, env: variant.Env, release: release}, nil
+	return &image{Image: unpacked, name: a.Task.Image.Name, key: c.cfg.Images.Key(variant), env: variant.Env}, nil
 }
 
 func workInImage(host *workdir.Config) *workdir.Config {
@@ -53,7 +60,7 @@ var imageDefaults = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr
 
 // enter adds the image to s.Box, and its variables to s.Env. Those of the attempt stay.
 func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
-	s.Box.Image = &sandbox.Image{Name: img.name, Layers: []string{img.root}, Scratch: filepath.Join(d.Scratch(), "image")}
+	s.Box.Image = &sandbox.Image{Name: img.name, Layers: img.Layers(), Scratch: filepath.Join(d.Scratch(), "image")}
 
 	if !isOwnVariable(a, "LANG") { // the image may lack the host's locale
 		s.Env = withoutVariable(s.Env, "LANG")

@@ -62,7 +62,7 @@ func walkStamps(root *os.Root, visit func(name string, s stamp) (enter bool)) {
 }
 
 // recordProducts calls setUp, which runs the setup in d, and writes the list of its products.
-func (e *entry) recordProducts(d *workdir.Dir, setUp func() error) error {
+func (l layout) recordProducts(d *workdir.Dir, setUp func() error) error {
 	root, err := os.OpenRoot(d.Path())
 	if err != nil {
 		return err
@@ -101,22 +101,23 @@ func (e *entry) recordProducts(d *workdir.Dir, setUp func() error) error {
 		}
 		return false
 	})
-	return os.WriteFile(e.productList(), []byte(strings.Join(records, "")), 0o600)
+	return os.WriteFile(l.productList(), []byte(strings.Join(records, "")), 0o600)
 }
 
 // readProducts returns the products of a ready entry, by name.
 func (e *entry) readProducts() map[string]productKind {
-	e.productsRead.Do(func() {
+	products := e.hold.Memo(func() any {
 		list, _ := os.ReadFile(e.productList()) // an error: the entry had no setup
 
-		e.products = map[string]productKind{}
+		products := map[string]productKind{}
 		for record := range strings.SplitSeq(string(list), "\x00") {
 			if record != "" {
-				e.products[record[1:]] = productKind(record[0])
+				products[record[1:]] = productKind(record[0])
 			}
 		}
+		return products
 	})
-	return e.products
+	return products.(map[string]productKind)
 }
 
 // productAt returns the product that is the file called name, or a directory above it.
@@ -172,7 +173,7 @@ func (e *entry) warnOfReplaced(sub string, d *workdir.Dir, out tasks.Outcome) ta
 		return out
 	}
 
-	made := slices.DeleteFunc(slices.Clone(replaced), func(name string) bool { return e.products[name] == changedFile })
+	made := slices.DeleteFunc(slices.Clone(replaced), func(name string) bool { return e.readProducts()[name] == changedFile })
 	warning := describeReplaced(made, "made", "with -exclude")
 	if len(made) == 0 { // -exclude would take these files from the setup too
 		warning = describeReplaced(replaced, "changed", "of -in")

@@ -17,6 +17,8 @@ import (
 type Source struct {
 	// Key identifies the files that Fill makes. It is a part of the environment's key.
 	Key string
+	// Label describes these files to people. It has no hash and no credential.
+	Label string
 	// Sub is the name of the directory that Fill makes. The setup and the tasks run in it, and have their inputs
 	// and outputs there. HOME is the directory above it.
 	Sub string
@@ -50,7 +52,7 @@ func (c *Cache) Run(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir,
 
 // RunFrom is Run in an environment that begins with the files of a source. The task needs no Setup.
 // With Setup.WithoutCommit, the files of the source are laid on top of those of the setup.
-func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do func(*workdir.Dir, *process.Spec) tasks.Outcome) tasks.Outcome {
+func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do func(*workdir.Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
 	own, r := split(a, source)
 	r.work = &c.cfg.Work
 
@@ -59,7 +61,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		if err != nil {
 			return process.Failure(ctx, err)
 		}
-		defer img.release()
+		defer func() { img.release(out) }()
 
 		r.image = img
 		r.work = workInImage(r.work)
@@ -69,7 +71,6 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		return runInImage(ctx, own, r, do)
 	}
 
-	c.loaded.Do(c.load)
 	r.shared = r.image != nil || c.cfg.Overlays()
 
 	var above []string
@@ -78,7 +79,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		if err != nil {
 			return process.Failure(ctx, err)
 		}
-		defer c.release(top)
+		defer func() { top.release(out) }()
 
 		above = []string{top.files()}
 	}
@@ -87,7 +88,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 	if err != nil {
 		return process.Failure(ctx, err)
 	}
-	defer c.release(e)
+	defer func() { e.release(out) }()
 
 	layers := append([]string{e.files()}, above...)
 	if r.shared {

@@ -11,6 +11,8 @@ import (
 	"io/fs"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 const (
@@ -44,7 +46,7 @@ func extract(o *order, layer io.Reader) report {
 	case errors.As(err, &ofLayer):
 		r.Problem = ofLayer.problem
 		r.Detail = ofLayer.detail
-	case isFull(err):
+	case dircache.IsFull(err):
 		r.Problem = diskFull
 	case errors.As(err, &ofFile):
 		r.Problem = failed

@@ -11,11 +11,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
-// fakeCache returns a cache in which each layer takes a second and 100 bytes. It has room for two layers.
+// fakeCache returns a cache in which each layer takes a second.
 func fakeCache(t *testing.T, dir string) (c *Cache, applied *int) {
-	c = New(Config{Dir: dir, MaxBytes: 200})
+	c = New(Config{Dir: dir, Budget: budget.New(budget.Config{Bytes: 1 << 30}), Temporary: true})
 	t.Cleanup(c.Close)
 
 	applied = new(int)
@@ -27,21 +30,19 @@ func fakeCache(t *testing.T, dir string) (c *Cache, applied *int) {
 		case <-ctx.Done():
 		case <-time.After(time.Second):
 		}
-		return report{Used: usage{Disk: o.Used.Disk + 100}}, ctx.Err()
+		return report{}, ctx.Err()
 	}
 	return c, applied
 }
 
-func use(t *testing.T, c *Cache, layer string) (root string) {
+func use(t *testing.T, c *Cache, names ...string) {
 	t.Helper()
-	root, release := acquire(t, c, []byte(layer))
-	release()
-	return root
-}
 
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
+	var layers [][]byte
+	for _, name := range names {
+		layers = append(layers, []byte(name))
+	}
+	acquire(t, c, layers...).Release()
 }
 
 func TestUnpackingIsSharedAndOutlastsTheFirstAttempt(t *testing.T) {
@@ -57,7 +58,7 @@ func TestUnpackingIsSharedAndOutlastsTheFirstAttempt(t *testing.T) {
 		go c.Acquire(ctx, first, v)
 		synctest.Wait()
 
-		_, _, err := c.Acquire(t.Context(), &second, v)
+		_, err := c.Acquire(t.Context(), &second, v)
 		if err != nil || *applied != 2 || !slices.Contains(steps, "unpacks layer 2 of 2") {
 			t.Errorf("Acquire = %v after %d layers, with the steps %q; want 2 layers with their steps", err, *applied, steps)
 		}
@@ -71,46 +72,72 @@ func TestUnpackingStopsWithItsLastAttempt(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
 		defer cancel()
 
-		if _, _, err := c.Acquire(ctx, a, v); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := c.Acquire(ctx, a, v); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("Acquire = %v, want the error of the context", err)
 		}
 		synctest.Wait()
-		wantEmpty(t, c)
+		wantLayers(t, c, 0)
 	})
 }
 
-func TestNextAgentKeepsOnlyCompleteImages(t *testing.T) {
+func TestImagesShareTheirLowerLayers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, applied := fakeCache(t, t.TempDir())
+		use(t, c, "base", "1")
+		use(t, c, "base", "2")
+		if s := c.Stats(); *applied != 3 || s.Images != 2 {
+			t.Errorf("%d layers applied, %+v; want 3 layers of 2 images", *applied, s)
+		}
+
+		use(t, c, "another base", "2")
+		wantLayers(t, c, 5)
+	})
+}
+
+func TestNextAgentKeepsLayersAndRemovesImagesOfRelease4(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		earlier, _ := fakeCache(t, dir)
 		use(t, earlier, "1")
-		half := filepath.Join(dir, tmpPrefix+"killed")
-		os.MkdirAll(filepath.Join(half, rootName), 0o700)
+
+		for _, name := range []string{"tmp-killed", strings.Repeat("a", 64)} {
+			os.MkdirAll(filepath.Join(dir, name, "root"), 0o700)
+			os.WriteFile(filepath.Join(dir, name, "size"), []byte("100"), 0o600)
+		}
 
 		c, applied := fakeCache(t, dir)
 		c.Trim()
+		wantLayers(t, c, 1)
+
 		use(t, c, "1")
-		if want := (Stats{Images: 1, Bytes: 100, MaxBytes: 200}); *applied != 0 || exists(half) || c.Stats() != want {
-			t.Errorf("%d layers applied, half made: %v, %+v; want none, and %+v", *applied, exists(half), c.Stats(), want)
+		if *applied != 0 {
+			t.Errorf("%d layers applied, want none", *applied)
 		}
 	})
 }
 
-func TestUnusedImagesGoBySizeAndAge(t *testing.T) {
+func TestWaitingAttemptFetchesALayerThatAnotherCannot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := fakeCache(t, t.TempDir())
-		held, _ := acquire(t, c, []byte("held"))
-		older := use(t, c, "older")
-		newer := use(t, c, "newer")
-		if !exists(held) || exists(older) || !exists(newer) {
-			t.Errorf("held %v, older %v, newer %v; want only the older one evicted", exists(held), exists(older), exists(newer))
+		first, v := attemptWith([]byte("1"))
+		first.Open = func(context.Context, *tasks.Content) (io.ReadCloser, error) {
+			time.Sleep(time.Second)
+			return nil, errors.New("the master is gone")
 		}
 
-		time.Sleep(DefaultMaxAge + time.Second)
-		c.Trim()
-		if !exists(held) || exists(newer) {
-			t.Errorf("held %v, newer %v; want only the image in use", exists(held), exists(newer))
-		}
+		go c.Acquire(t.Context(), first, v)
+		synctest.Wait()
+		use(t, c, "1")
+	})
+}
+
+func TestCacheDeletedDuringUnpackingIsFilledAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := fakeCache(t, t.TempDir())
+		time.AfterFunc(1500*time.Millisecond, func() { os.RemoveAll(c.cfg.Dir) })
+
+		use(t, c, "1", "2")
+		wantLayers(t, c, 2)
 	})
 }
 
@@ -126,10 +153,10 @@ func TestFullDiskEvictsAndThenFailsWithOneLine(t *testing.T) {
 		}
 
 		a, v := attemptWith([]byte("1"))
-		_, _, err := c.Acquire(t.Context(), a, v)
+		_, err := c.Acquire(t.Context(), a, v)
 		if tries != 2 || err == nil || !strings.Contains(err.Error(), "state directory is full") {
 			t.Errorf("Acquire = %v after %d tries, want a full disk after 2", err, tries)
 		}
-		wantEmpty(t, c)
+		wantLayers(t, c, 0)
 	})
 }

@@ -3,22 +3,19 @@
 //
 // # The cache
 //
-// An image is named by a hash of its layers and of the user who owns its files. Attempts that ask for the same
-// image share one unpacking, which stops when none of them waits for it. It writes into a directory whose name
-// begins with "tmp-", syncs the file system, and then renames the directory:
+// Each layer is an entry of a dircache.Cache. Its key covers the layer, those below it, and the user who owns the
+// files. So images with the same lower layers share them, and any layer can be removed and unpacked again alone.
 //
-//	KEY/root/   the files of the image
-//	KEY/size    the bytes that they take, in decimal; the time of this file is that of the last use
-//
-// An image is removed in the opposite order. So a directory KEY is always complete, and a directory "tmp-…"
-// that an earlier agent has left is garbage. Failures are not cached.
+//	KEY-N/kept/root/  the changes of the layer, as the upper directory of an overlay records them
+//	KEY-N/kept/usage  the bytes and files of the layers up to this one, as JSON
+//	KEY-N/top         exists if the layer is the last one of an image
 //
 // # Layers
 //
 // A layer is a tar archive, plain or compressed with gzip or zstd, with whiteouts as in the OCI image
-// specification. A helper process applies it after chroot(2), as the task's user and without capabilities.
-// The kernel therefore resolves all names and symbolic links inside the image. An agent that is not root gets
-// the right to call chroot from a user namespace.
+// specification. A helper process mounts an overlay on the layers below, and applies the layer after chroot(2), as the
+// task's user and without capabilities. The kernel therefore resolves all names and links inside the image, and records
+// the removals. An agent that is not root gets the rights to mount and to call chroot from a user namespace.
 //
 // All files get one owner, who can read them and write to the directories. Devices, named pipes, set-id bits
 // and extended attributes are left out. The last could direct the overlay that is mounted on the image.

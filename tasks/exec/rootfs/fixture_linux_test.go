@@ -6,6 +6,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -15,11 +17,13 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/helper"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/test/harness/suite"
 )
 
 func TestMain(m *testing.M) {
-	helpers := map[string]func() int{Name: Main}
+	helpers := map[string]func() int{Name: Main, listName: listMain}
 	helper.Serve(helpers)
 	helper.Offer(helpers)
 	os.Exit(m.Run())
@@ -80,20 +84,19 @@ func realCache(t *testing.T, cfg Config) *Cache {
 	suite.Processes(t)
 
 	cfg.Dir = filepath.Join(t.TempDir(), "images")
+	cfg.Temporary = true
 	c := New(cfg)
 	t.Cleanup(c.Close)
 
-	r, err := applyInHelper(t.Context(), &order{Root: t.TempDir(), UID: c.uid, GID: c.gid}, strings.NewReader(""))
-	if os.Geteuid() != 0 && (err != nil || r.Problem != "") {
-		t.Skipf("this user cannot call chroot in a user namespace: %v %s", err, r.Detail)
+	probe := &order{Root: t.TempDir(), Lower: []string{t.TempDir()}, Work: overlayWork(t), UID: c.uid, GID: c.gid}
+	if r, err := applyInHelper(t.Context(), probe, strings.NewReader("")); err != nil || r.Problem != "" {
+		t.Skipf("this user cannot mount an overlay here: %v %s", err, r.Detail)
 	}
 	return c
 }
 
 // listing describes the files below root as "dir/", "file=text" and "link>target".
-func listing(t *testing.T, root string) string {
-	t.Helper()
-
+func listing(root string) string {
 	var words []string
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || path == root {
@@ -114,26 +117,67 @@ func listing(t *testing.T, root string) string {
 		return nil
 	})
 	if err != nil {
-		t.Fatal(err)
+		return err.Error()
 	}
 	return strings.Join(words, " ")
 }
 
-func acquire(t *testing.T, c *Cache, layers ...[]byte) (root string, release func()) {
+func acquire(t *testing.T, c *Cache, layers ...[]byte) *Image {
 	t.Helper()
 
 	a, v := attemptWith(layers...)
-	root, release, err := c.Acquire(t.Context(), a, v)
+	img, err := c.Acquire(t.Context(), a, v)
 	if err != nil {
 		t.Fatalf("Acquire: %v", err)
 	}
-	return root, release
+	return img
 }
 
-func wantEmpty(t *testing.T, c *Cache) {
+func wantLayers(t *testing.T, c *Cache, want int) {
 	t.Helper()
 
-	if left, _ := os.ReadDir(c.cfg.Dir); len(left) > 0 {
-		t.Errorf("the directory of the cache has %v, want nothing", left)
+	if left, _ := os.ReadDir(c.cfg.Dir); len(left) != want {
+		t.Errorf("the directory of the cache has %v, want %d layers", left, want)
 	}
+}
+
+// overlayWork returns a work directory for an overlay, which leaves a directory of mode 000 there.
+func overlayWork(t *testing.T) string {
+	dir := t.TempDir()
+	t.Cleanup(func() { workdir.RemoveAll(dir) })
+	return dir
+}
+
+const listName = "list"
+
+// listMain prints the listing of the overlay that its standard input describes.
+func listMain() int {
+	var o sandbox.Overlay
+	json.NewDecoder(os.Stdin).Decode(&o)
+	if err := sandbox.MountLayers(&o, o.Upper); err != nil {
+		fmt.Print(err)
+		return 1
+	}
+
+	fmt.Print(listing(o.Upper))
+	return 0
+}
+
+// merged returns the listing of an image as a task sees it.
+func merged(t *testing.T, img *Image) string {
+	t.Helper()
+
+	cmd, err := helper.Command(listName)
+	if err != nil {
+		t.Fatal(err)
+	}
+	overlay, _ := json.Marshal(sandbox.Overlay{Lower: img.Layers(), Upper: t.TempDir(), Work: overlayWork(t)})
+	cmd.Stdin = bytes.NewReader(overlay)
+	cmd.SysProcAttr = chrootRights()
+
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("list the image: %v: %s", err, out)
+	}
+	return string(out)
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/scagent/scagent/tasks/exec/helper"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
 )
 
 // orderVariable is the environment variable that has the order, as JSON.
@@ -50,17 +51,14 @@ func applyInHelper(ctx context.Context, o *order, layer io.Reader) (report, erro
 	return r, err
 }
 
-// chrootRights returns the attributes of a process that may call chroot. It has a process group of its own, so
+// chrootRights returns the attributes of a process that may mount and call chroot. It has a process group of its own, so
 // that ^C in the agent's terminal does not look like a failure of the image.
 func chrootRights() *syscall.SysProcAttr {
 	attr := &syscall.SysProcAttr{Setpgid: true}
+	sandbox.AllowMounts(attr)
 
-	uid, gid := os.Geteuid(), os.Getegid()
-	if uid != 0 {
-		attr.Cloneflags = unix.CLONE_NEWUSER
-		attr.UidMappings = []syscall.SysProcIDMap{{ContainerID: uid, HostID: uid, Size: 1}}
-		attr.GidMappings = []syscall.SysProcIDMap{{ContainerID: gid, HostID: gid, Size: 1}}
-		attr.AmbientCaps = []uintptr{unix.CAP_SYS_CHROOT}
+	if os.Geteuid() != 0 {
+		attr.AmbientCaps = append(attr.AmbientCaps, unix.CAP_SYS_CHROOT)
 	}
 	return attr
 }
@@ -92,6 +90,13 @@ func confine(o *order) error {
 	helper.CloseInherited()
 	unix.Umask(0)
 
+	if len(o.Lower) > 0 {
+		overlay := &sandbox.Overlay{Lower: o.Lower, Upper: o.Root, Work: o.Work}
+		if err := sandbox.MountLayers(overlay, o.Root); err != nil {
+			return err
+		}
+	}
+
 	if err := unix.Chroot(o.Root); err != nil {
 		return fmt.Errorf("chroot: %w", err)
 	}
@@ -122,13 +127,4 @@ func becomeUser(uid, gid int) error {
 	return syscall.Setuid(uid)
 }
 
-// syncAll makes all files on the file system of dir durable. One call is much faster than one for each file.
-func syncAll(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-
-	return os.NewSyscallError("syncfs", unix.Syncfs(int(f.Fd())))
-}
+func layerFormat() string { return sandbox.LayerFormat() }

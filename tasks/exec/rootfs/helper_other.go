@@ -17,4 +17,4 @@ func applyInHelper(context.Context, *order, io.Reader) (report, error) {
 	return report{}, errNeedsLinux
 }
 
-func syncAll(string) error { return errNeedsLinux }
+func layerFormat() string { return "" }

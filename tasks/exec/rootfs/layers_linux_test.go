@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -60,17 +61,52 @@ func TestUpperLayersChangeLowerOnes(t *testing.T) {
 			[]entry{special(tar.TypeLink, "h", "b"), special(tar.TypeLink, "h", "h"), file("b", "4"), file(".wh.a", "")},
 			"b=4 h=3 l>/a",
 		},
+		"a new directory hides the one that was removed": {
+			[]entry{file(".wh.a", ""), file("a/new", "4")},
+			"a/ a/new=4 b=3 l>/a",
+		},
+		"the root is opaque": {
+			[]entry{file("new", "4"), file(".wh..wh..opq", "")},
+			"new=4",
+		},
 		"devices and pipes are left out": {
 			[]entry{special(tar.TypeChar, "b", ""), special(tar.TypeLink, "h", "b"), special(tar.TypeFifo, "a", "")},
 			"l>/a",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			root, _ := acquire(t, c, lower, zstded(layerOf(t, tc.upper...)))
-			if got := listing(t, root); got != tc.want {
+			img := acquire(t, c, lower, zstded(layerOf(t, tc.upper...)))
+			if got := merged(t, img); got != tc.want {
 				t.Errorf("the image has %q, want %q", got, tc.want)
 			}
 		})
+	}
+}
+
+func TestImageWithTheMostLayers(t *testing.T) {
+	c := realCache(t, Config{})
+
+	var layers [][]byte
+	for n := range tasks.MaxLayers {
+		layers = append(layers, layerOf(t, file(fmt.Sprint("d/.wh.", n-1), ""), file(fmt.Sprint("d/", n), "x")))
+	}
+
+	if got, want := merged(t, acquire(t, c, layers...)), fmt.Sprintf("d/ d/%d=x", tasks.MaxLayers-1); got != want {
+		t.Errorf("the image has %q, want %q", got, want)
+	}
+}
+
+func TestUpperLayerFitsALowerOneThatWasUnpackedAgain(t *testing.T) {
+	c := realCache(t, Config{})
+	lower := layerOf(t, file("a/x", "1"), file("a/y", "2"), file("b", "3"))
+	upper := layerOf(t, file("a/.wh.x", ""), special(tar.TypeLink, "h", "b"))
+
+	img := acquire(t, c, lower, upper)
+	img.Release()
+	os.Remove(filepath.Join(img.Layers()[0], "a", "y"))
+
+	if got, want := merged(t, acquire(t, c, lower, upper)), "a/ a/y=2 b=3 h=3"; got != want {
+		t.Errorf("the image has %q, want %q", got, want)
 	}
 }
 
@@ -85,7 +121,7 @@ func TestFilesHaveOneOwnerAndNoSetIDBits(t *testing.T) {
 	closed.Mode = 0o555
 	closed.ModTime = program.ModTime
 
-	root, _ := acquire(t, c, layerOf(t, closed, program))
+	root := acquire(t, c, layerOf(t, closed, program)).Layers()[0]
 	for name, mode := range map[string]os.FileMode{"dir": os.ModeDir | 0o755, "dir/su": 0o511} {
 		st, err := os.Stat(filepath.Join(root, name))
 		if err != nil {
@@ -113,12 +149,12 @@ func TestSymbolicLinksDoNotLeadOutOfTheImage(t *testing.T) {
 		file("abs/new", "2"),
 		file("rel/kept", "3"),
 	))
-	if got := listing(t, host); got != "kept=1" {
+	if got := listing(host); got != "kept=1" {
 		t.Errorf("the directory of the host has %q, want it unchanged", got)
 	}
 }
 
-func TestBadLayerFailsWithOneLineAndLeavesNothing(t *testing.T) {
+func TestBadLayerFailsWithOneLineAndIsNotKept(t *testing.T) {
 	c := realCache(t, Config{ImageBytes: 1 << 20, ImageFiles: 5})
 	good := layerOf(t, file("a", strings.Repeat("a", 600<<10)))
 	small := layerOf(t, file("b", strings.Repeat("b", 2000)))
@@ -143,7 +179,7 @@ func TestBadLayerFailsWithOneLineAndLeavesNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, v := attemptWith(good, tc.layer)
-			_, _, err := c.Acquire(t.Context(), a, v)
+			_, err := c.Acquire(t.Context(), a, v)
 			if err == nil {
 				t.Fatal("Acquire succeeded")
 			}
@@ -153,7 +189,7 @@ func TestBadLayerFailsWithOneLineAndLeavesNothing(t *testing.T) {
 			if out.Code != tasks.SetupFailed || out.Fault != tasks.FaultStart || !strings.HasPrefix(out.Text, want) {
 				t.Errorf("outcome = %v, %v, %q; want a failed setup with %q", out.Code, out.Fault, out.Text, want)
 			}
-			wantEmpty(t, c)
+			wantLayers(t, c, 1)
 		})
 	}
 }
@@ -165,8 +201,8 @@ func TestLayerWithAnotherHashIsRejected(t *testing.T) {
 		return io.NopCloser(bytes.NewReader(layerOf(t, file("a", "2")))), nil
 	}
 
-	if _, _, err := c.Acquire(t.Context(), a, v); err == nil || !strings.Contains(err.Error(), "do not match its hash") {
+	if _, err := c.Acquire(t.Context(), a, v); err == nil || !strings.Contains(err.Error(), "do not match its hash") {
 		t.Errorf("Acquire = %v, want an error about the hash", err)
 	}
-	wantEmpty(t, c)
+	wantLayers(t, c, 0)
 }

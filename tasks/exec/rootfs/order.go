@@ -13,7 +13,9 @@ type applyLayer func(ctx context.Context, o *order, layer io.Reader) (report, er
 
 // order tells the helper what to do with the layer on its standard input.
 type order struct {
-	Root     string
+	Root     string   // receives the changes of the layer
+	Lower    []string // the layers below, the lowest first
+	Work     string   // for the overlay on them
 	UID, GID int
 
 	Used               usage // by the layers below
@@ -24,7 +26,6 @@ type order struct {
 type usage struct {
 	Bytes int64 // of the archives after decompression, and of the holes in their sparse files
 	Files int64
-	Disk  int64 // bytes in whole blocks
 }
 
 // report is the answer of the helper.

@@ -22,8 +22,6 @@ const (
 	opaqueWhiteout = ".wh..wh..opq"
 )
 
-const blockBytes = 4096
-
 // tree applies the entries of one layer to the root directory of this process.
 type tree struct {
 	used               usage
@@ -171,7 +169,6 @@ func (t *tree) createDir(name string, mode fs.FileMode) error {
 	if err := os.RemoveAll(name); err != nil {
 		return err
 	}
-	t.used.Disk += blockBytes
 	return os.Mkdir(name, mode)
 }
 
@@ -181,8 +178,7 @@ func (t *tree) createFile(name string, mode fs.FileMode, content io.Reader) erro
 		return err
 	}
 
-	n, err := io.CopyBuffer(struct{ io.Writer }{f}, content, t.buffer) // File.ReadFrom would allocate a buffer
-	t.used.Disk += (n + blockBytes - 1) / blockBytes * blockBytes
+	_, err = io.CopyBuffer(struct{ io.Writer }{f}, content, t.buffer) // File.ReadFrom would allocate a buffer
 	return errors.Join(err, f.Close())
 }
 

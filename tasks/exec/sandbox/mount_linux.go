@@ -91,6 +91,9 @@ func (o *Overlay) mount(at string) error {
 	return mount("overlay", at, "overlay", noRights, options)
 }
 
+// userAttributes is the option of an overlay in a user namespace.
+const userAttributes = "userxattr"
+
 // attributeOption returns the option that says how an overlay records changes of directories. Only the
 // host's root can have redirects. Without them, the rename of a lower directory fails with EXDEV.
 func attributeOption() string {
@@ -98,5 +101,5 @@ func attributeOption() string {
 	if slices.Equal(strings.Fields(string(ids)), []string{"0", "0", "4294967295"}) {
 		return "redirect_dir=on"
 	}
-	return "userxattr"
+	return userAttributes
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
-	"github.com/scagent/scagent/tasks/store/filelock"
+	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 // commit returns the id of the commit that ref names in the repository. It updates the mirror,
@@ -23,12 +23,18 @@ func (j *job) commit(m *mirror, ref string) (string, error) {
 	}
 
 	asked := time.Now()
-	lock, err := j.lock(m)
-	if err != nil {
-		return "", err
+	var id string
+	fetch := func() (err error) {
+		id, err = j.fetchCommit(m, ref, asked)
+		return err
 	}
-	defer filelock.Release(lock)
 
+	err := j.r.mirrors.WithRoom(j.ctx, func() error { return m.hold.Change(j.ctx, fetch) })
+	return id, err
+}
+
+// fetchCommit is the part of commit that may change the mirror. An update that has begun after asked is recent enough.
+func (j *job) fetchCommit(m *mirror, ref string, asked time.Time) (string, error) {
 	if id, err := j.withoutFetch(m, ref); id != "" || err != nil { // another attempt has fetched it
 		return id, err
 	}
@@ -66,13 +72,15 @@ func (j *job) withoutFetch(m *mirror, ref string) (id string, err error) {
 }
 
 // fetchID fetches a commit that is on no branch or tag. It returns "" if the server does not have
-// it, or does not serve commits by id. The lock is held.
+// it, or does not serve commits by id.
 func (j *job) fetchID(m *mirror, id string) (string, error) {
 	err := j.fetch(m, m.dir, id)
 	var failed *gitError
 	switch {
 	case err == nil:
 		return j.resolve(m, id)
+	case dircache.IsFull(err):
+		return "", err
 	case errors.As(err, &failed) && failed.unreachable():
 		return "", failed.explain(m.url)
 	case failed != nil:
@@ -86,7 +94,7 @@ func (j *job) fetchID(m *mirror, id string) (string, error) {
 // move. Otherwise it returns an explanation of err.
 func (j *job) afterFailure(m *mirror, ref string, err error) (string, error) {
 	var failed *gitError
-	if !errors.As(err, &failed) {
+	if !errors.As(err, &failed) || failed.isFull() {
 		return "", err
 	}
 

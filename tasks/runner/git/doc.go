@@ -5,20 +5,18 @@
 //
 // A worker keeps a bare mirror of each repository that a task has named:
 //
-//	MIRRORROOT/home/.gitconfig    the only configuration that the runner's git reads
-//	MIRRORROOT/HASH.lock          locked while the mirror is made or updated
-//	MIRRORROOT/own/HASH.git/      the mirror; HASH is the hash of the URL
-//	MIRRORROOT/uid-N/HASH.git/    the mirror with Config.User, who owns the directory
+//	MIRRORROOT/home/.gitconfig                 the only configuration that the runner's git reads
+//	MIRRORROOT/mirrors/KEY-N/kept/mirror.git/  the mirror, which Config.User owns; see package dircache
 //
 // The first attempt clones the repository, and later ones fetch what is new.
-// An attempt that waits for the lock uses the fetch of another attempt if that
+// An attempt that waits for its turn uses the fetch of another attempt if that
 // fetch began during the wait. An attempt needs no fetch if its ref is a full
 // commit id that the mirror has. If the repository cannot be reached, but the ref
 // is a tag that the mirror has, the attempt uses that tag, and standard error says so.
 //
 // A mirror has all branches and tags, and other commits only if a task or a
-// submodule named their full id. It only grows. To free its space, remove its
-// directory while no task uses it.
+// submodule named their full id. It only grows, until the budget removes it. An attempt
+// holds its mirrors as long as its clone uses their objects.
 //
 // # The work tree
 //

@@ -40,12 +40,11 @@ func (r *Runner) findCommit(ctx context.Context, a *tasks.Attempt, url string) (
 	bare := *a
 	bare.Task = &tasks.Task{Kind: tasks.Git}
 	out = workdir.Run(ctx, &r.cfg.Config, &bare, func(d *workdir.Dir, _ *process.Spec) tasks.Outcome {
-		m, err := r.mirror(url)
-		if err == nil {
-			commit, err = r.newJob(ctx, a, d).commit(m, a.Task.Ref)
-		}
+		j := r.newJob(ctx, a, d)
+		defer j.releaseMirrors()
 
-		if err != nil {
+		var err error
+		if _, commit, err = j.locate(url, a.Task.Ref); err != nil {
 			return failure(ctx, a.Task, err)
 		}
 		return tasks.Outcome{}
@@ -68,6 +67,8 @@ func (r *Runner) source(t *tasks.Task, url, commit string) environment.Source {
 
 		j := r.newJob(ctx, &cloning, d)
 		j.lasting = true
+		defer j.releaseMirrors()
+
 		if err := j.checkout(url, commit, filepath.Join(d.Path(), sub), 1); err != nil {
 			failed := outcomeError(failure(ctx, kept, err))
 			return &failed
@@ -77,7 +78,7 @@ func (r *Runner) source(t *tasks.Task, url, commit string) environment.Source {
 
 	// The policy decides which submodules and large files a clone may have.
 	key := fmt.Sprintf("git %q %s %t %t %q %q", url, commit, t.NoSubmodules, r.cfg.AllowFile, r.cfg.Schemes, r.cfg.Hosts)
-	return environment.Source{Key: key, Sub: sub, Step: "clones the repository", Fill: fill}
+	return environment.Source{Key: key, Label: labelOf(url), Sub: sub, Step: "clones the repository", Fill: fill}
 }
 
 // dissociate gives a work tree its own copy of the objects that it shares with the mirror. An image does not show

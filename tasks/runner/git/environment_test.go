@@ -24,7 +24,6 @@ func newCachingWorker(t *testing.T, overlays bool) (*worker, *environment.Cache)
 		cache = environment.New(environment.Config{
 			Root:      filepath.Join(t.TempDir(), "env"),
 			Work:      cfg.Config,
-			MaxBytes:  1 << 30,
 			System:    func() string { return "test" },
 			Temporary: true,
 		})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 // outcomeError is an error with the whole outcome of the attempt that it ends.
@@ -35,11 +36,18 @@ func (e *gitError) Error() string { return e.Outcome().Text }
 
 // Outcome returns the outcome of the attempt, for an error that explain does not know.
 func (e *gitError) Outcome() tasks.Outcome {
-	text := fmt.Sprintf("git %s: %s%s", e.verb, e.line(), e.hint)
-	if e.says("no space left on device", "disk quota exceeded") {
-		text = fmt.Sprintf("git %s: the disk of the mirrors or of the work directories is full", e.verb)
+	if e.isFull() {
+		text := fmt.Sprintf("git %s: the disk of the mirrors or of the work directories is full", e.verb)
+		return tasks.Outcome{Code: tasks.Internal, Text: text, Cause: &tasks.Cause{Code: tasks.CauseDiskFull}}
 	}
-	return tasks.Outcome{Code: tasks.Internal, Text: text}
+	return tasks.Outcome{Code: tasks.Internal, Text: fmt.Sprintf("git %s: %s%s", e.verb, e.line(), e.hint)}
+}
+
+// Is lets the cache make room for a git that has lacked space.
+func (e *gitError) Is(target error) bool { return target == dircache.ErrFull && e.isFull() }
+
+func (e *gitError) isFull() bool {
+	return e.says("no space left on device", "disk quota exceeded", "out of diskspace")
 }
 
 // says reports whether standard error contains one of the texts, given in lower case.

@@ -42,7 +42,7 @@ const configuration = `[safe]
 `
 
 // writeConfiguration writes the configuration to the HOME of git. It replaces the file in one step, because
-// the git of another agent may read it.
+// the git of another attempt may read it.
 func writeConfiguration(home string) error {
 	const name = ".gitconfig"
 	if b, err := os.ReadFile(filepath.Join(home, name)); err == nil && string(b) == configuration {
@@ -75,6 +75,8 @@ type job struct {
 	ctx context.Context
 	a   *tasks.Attempt
 	dir *workdir.Dir // the attempt's directory, in which the runner's git runs
+
+	mirrors []*mirror // that the job holds
 
 	lasting       bool // the clone is for an environment
 	subs          int  // submodules that were checked out

@@ -330,7 +330,7 @@ func TestStopEndsGit(t *testing.T) {
 	if got := <-outcomes; got.Code != tasks.Cancelled || got.Text != "stopped: cancel" || got.Signal != "SIGTERM" {
 		t.Errorf("the one that fetches: %+v", got)
 	}
-	if left, _ := filepath.Glob(w.cache + "/own/*"); len(left) > 0 {
+	if left, _ := filepath.Glob(w.cache + "/mirrors/*"); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
 }
@@ -342,7 +342,7 @@ func TestUpdateCleansUpAfterKilledFetch(t *testing.T) {
 	if got := w.shell(r.url(), "", "cat f"); got.stdout != "two" {
 		t.Fatalf("%+v", got)
 	}
-	mirrors, _ := filepath.Glob(w.cache + "/own/*.git")
+	mirrors, _ := filepath.Glob(w.cache + mirrorPattern)
 	if len(mirrors) != 1 {
 		t.Fatalf("mirrors %v", mirrors)
 	}
@@ -375,7 +375,7 @@ func TestPipeInMirrorDoesNotBlock(t *testing.T) {
 	if got := w.shell(r.url(), "", "cat f"); got.stdout != "two" {
 		t.Fatalf("%+v", got)
 	}
-	mirrors, _ := filepath.Glob(w.cache + "/own/*.git")
+	mirrors, _ := filepath.Glob(w.cache + mirrorPattern)
 	if len(mirrors) != 1 {
 		t.Fatalf("mirrors %v", mirrors)
 	}
@@ -450,69 +450,4 @@ func ExampleURL() {
 	// https://github.com/strongloop/slc <nil>
 	// git@example.com:a/b <nil>
 	//  repository "--upload-pack=x": begins with -, as options do
-}
-
-func TestClearRemovesFilesOfKilledFetches(t *testing.T) {
-	suite.Processes(t)
-	t.Parallel()
-	r := newRepo(t)
-	r.git("tag", "tmp_1") // not a temporary file of git
-	w := newWorker(t, nil)
-	w.Clear() // there are no mirrors yet
-	if got := w.shell(r.url(), "", "cat f"); got.stdout != "two" {
-		t.Fatalf("%+v", got)
-	}
-	mirrors, _ := filepath.Glob(w.cache + "/own/*.git")
-	if len(mirrors) != 1 {
-		t.Fatalf("mirrors %v", mirrors)
-	}
-	leave := func() {
-		t.Helper()
-		for _, dir := range []string{mirrors[0] + ".new/x", w.cache + "/own/abandoned.git.new/objects"} {
-			if err := os.MkdirAll(dir, 0o700); err != nil {
-				t.Fatal(err)
-			}
-		}
-		for _, f := range []string{"scagent-fetching", "packed-refs.lock", "objects/pack/tmp_pack_x"} {
-			if err := os.WriteFile(filepath.Join(mirrors[0], f), nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	files := func() string {
-		out, err := exec.Command("find", w.cache+"/own", "!", "-name", "*.sample").CombinedOutput()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(out)
-	}
-	before := files()
-	leave()
-	if files() == before {
-		t.Fatal("the test shows nothing")
-	}
-	// Clear skips a mirror that is being updated.
-	lock, err := os.OpenFile(w.cache+"/"+strings.TrimSuffix(filepath.Base(mirrors[0]), ".git")+".lock", os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer lock.Close()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		t.Fatal(err)
-	}
-	w.Clear()
-	if got := files(); !strings.Contains(got, "scagent-fetching") || !strings.Contains(got, ".new/x") || strings.Contains(got, "abandoned") {
-		t.Errorf("while one mirror is updated, there are\n%s", got)
-	}
-	// Closing the file is not enough: a process that another test starts has it open until its exec.
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_UN); err != nil {
-		t.Fatal(err)
-	}
-	w.Clear()
-	if got := files(); got != before {
-		t.Errorf("there are\n%swant\n%s", got, before)
-	}
-	if got := w.shell(r.url(), "", "cat f"); got.stdout != "two" {
-		t.Errorf("%+v", got)
-	}
 }

@@ -14,15 +14,19 @@ import (
 	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 // Config configures a Runner.
 type Config struct {
 	workdir.Config // of the work directories
 
-	// MirrorRoot is the directory of the mirrors. The rules for Root hold for it too. Several
-	// agents of one user may share it.
+	// MirrorRoot is the directory of the mirrors. The rules for Root hold for it too. It belongs
+	// to this Runner alone.
 	MirrorRoot string
+	// Budget removes unused mirrors. nil: they stay.
+	Budget *budget.Budget
 	// Git is the git program. Default: git, from the agent's PATH.
 	Git string
 	// AllowFile allows repositories on this machine, by file:// or an absolute path.
@@ -45,15 +49,16 @@ type Config struct {
 
 // Runner runs commands in repositories. It may be used by any number of goroutines.
 type Runner struct {
-	cfg    Config // constant
-	clones clones
+	cfg     Config // constant
+	clones  clones
+	mirrors *dircache.Cache
 }
 
 // New returns a Runner. It makes nothing on disk.
 func New(cfg Config) *Runner {
 	cfg.Git = cmp.Or(cfg.Git, "git")
 	cfg.Spares = nil // each attempt changes its directory
-	return &Runner{cfg: cfg}
+	return &Runner{cfg: cfg, mirrors: newMirrors(&cfg)}
 }
 
 // Run runs the attempt and returns when none of its processes runs any more.
@@ -175,6 +180,8 @@ func isHost(allowed, host string) bool {
 
 // run checks the task's repository out and calls do in it.
 func (j *job) run(url string, s *process.Spec, do inClone) (out tasks.Outcome, err error) {
+	defer j.releaseMirrors() // the clone uses their objects
+
 	t := j.a.Task
 	name := repoName(url)
 	s.Dir = filepath.Join(j.dir.Path(), name)

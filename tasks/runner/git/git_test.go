@@ -124,6 +124,7 @@ func newWorker(t *testing.T, change func(*git.Config)) *worker {
 		change(&cfg)
 	}
 	w.Runner = git.New(cfg)
+	t.Cleanup(w.Close)
 	t.Cleanup(func() {
 		if left, err := os.ReadDir(w.root); err == nil && len(left) > 0 {
 			t.Errorf("work directories are left: %v", left)
@@ -257,31 +258,10 @@ func TestConcurrentAttemptsCloneOnce(t *testing.T) {
 	}
 }
 
-func TestTwoAgentsShareMirrors(t *testing.T) {
-	t.Parallel()
-	r := newRepo(t)
-	program, calls := loggingGit(t)
-	one := newWorker(t, func(c *git.Config) { c.Git = program })
-	two := newWorker(t, func(c *git.Config) { c.Git = program; c.MirrorRoot = one.cache })
-	var wg sync.WaitGroup
-	for i := range 6 {
-		w := []*worker{one, two}[i%2]
-		wg.Go(func() {
-			if got := w.shell(r.url(), "", "cat f"); got.Code != tasks.OK || got.stdout != "two" {
-				t.Errorf("%+v", got)
-			}
-		})
-	}
-	wg.Wait()
-	if n := calls("init"); n != 1 {
-		t.Errorf("%d clones, want 1", n)
-	}
-}
-
 // objects counts the objects of all mirrors.
 func (w *worker) objects() (n int) {
 	w.t.Helper()
-	mirrors, _ := filepath.Glob(w.cache + "/*/*.git")
+	mirrors, _ := filepath.Glob(w.cache + mirrorPattern)
 	for _, dir := range mirrors {
 		cmd := exec.Command("git", "-C", dir, "cat-file", "--batch-all-objects", "--batch-check")
 		out, err := cmd.Output()

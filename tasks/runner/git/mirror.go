@@ -1,20 +1,15 @@
 package git
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
-	"github.com/scagent/scagent/tasks"
-	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
-	"github.com/scagent/scagent/tasks/store/filelock"
+	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
 // headRef is the ref in a mirror for the HEAD of its repository.
@@ -31,7 +26,10 @@ const fetched = "scagent-fetched"
 const freshSuffix = ".new"
 
 // mirror is the local copy of a repository.
-type mirror struct{ url, scheme, dir string }
+type mirror struct {
+	url, scheme, dir string
+	hold             *dircache.Hold
+}
 
 // exists reports whether the mirror is on disk. It is there only after the first fetch has
 // succeeded.
@@ -49,40 +47,10 @@ func (m *mirror) updatedSince(t time.Time) bool {
 // gitHome returns the HOME of the runner's git, which has only the configuration.
 func (r *Runner) gitHome() string { return filepath.Join(r.cfg.MirrorRoot, "home") }
 
-// repositories returns the directory of the mirrors. Each user has one.
-func (r *Runner) repositories() string {
-	if u := r.cfg.User; u != nil {
-		return filepath.Join(r.cfg.MirrorRoot, fmt.Sprintf("uid-%d", u.UID))
-	}
-	return filepath.Join(r.cfg.MirrorRoot, "own")
-}
-
-// mirror returns the mirror of a URL, which need not be on disk yet.
-func (r *Runner) mirror(url string) (*mirror, error) {
-	if err := r.makeDirs(); err != nil {
-		return nil, &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("mirrors: %v", err)}
-	}
-
-	sum := sha256.Sum256([]byte(url))
-	dir := filepath.Join(r.repositories(), hex.EncodeToString(sum[:16])+".git")
-	scheme, _, err := parse(url)
-	return &mirror{url: url, scheme: scheme, dir: dir}, err
-}
-
 // makeDirs makes the directories above the mirrors, and the configuration of git.
 func (r *Runner) makeDirs() error {
 	if err := workdir.MakeRoot(r.cfg.MirrorRoot); err != nil {
 		return err
-	}
-
-	repos := r.repositories()
-	if err := os.MkdirAll(repos, 0o700); err != nil {
-		return err
-	}
-	if u := r.cfg.User; u != nil {
-		if err := os.Lchown(repos, int(u.UID), int(u.GID)); err != nil {
-			return err
-		}
 	}
 
 	home := r.gitHome()
@@ -95,7 +63,7 @@ func (r *Runner) makeDirs() error {
 	return writeConfiguration(home)
 }
 
-// update makes the mirror, or fetches what is new. The lock is held.
+// update makes the mirror, or fetches what is new. It runs within Hold.Change.
 func (j *job) update(m *mirror) error {
 	// The mirrors may belong to the user of the tasks, who can put links there. An os.Root does
 	// not follow them outside.
@@ -146,37 +114,13 @@ func (j *job) refresh(m *mirror, root *os.Root, name string) error {
 	}
 
 	var failed *gitError
-	if errors.As(err, &failed) && failed.signal == "" {
+	switch {
+	case dircache.IsFull(err):
+		clean(root, name) // git leaves the part of the pack that it has received
+	case errors.As(err, &failed) && failed.signal == "":
 		root.Remove(mark) // an error: the next update calls clean without need
 	}
 	return err
-}
-
-// Clear removes the files that a killed git of a dead agent has left in mirrors. It skips
-// mirrors that are being updated.
-func (r *Runner) Clear() {
-	root, err := os.OpenRoot(r.repositories())
-	if err != nil {
-		return // there are no mirrors yet
-	}
-	defer root.Close()
-
-	entries, _ := fs.ReadDir(root.FS(), ".")
-	for _, e := range entries {
-		name, fresh := strings.CutSuffix(e.Name(), freshSuffix)
-		if _, err := root.Lstat(filepath.Join(name, fetching)); !fresh && err != nil {
-			continue
-		}
-
-		if lock, err := r.tryLock(name); err == nil {
-			if fresh {
-				root.RemoveAll(e.Name())
-			} else {
-				clean(root, name)
-			}
-			filelock.Release(lock)
-		}
-	}
 }
 
 // clean removes the locks and temporary files that a killed git has left in a mirror. Then it

@@ -14,17 +14,18 @@ import (
 // tree is the repository, not the mirror. depth is 1 for the task's repository, 2 for its
 // submodules, and so on.
 func (j *job) checkout(url, ref, tree string, depth int) error {
-	m, err := j.r.mirror(url)
-	if err != nil {
-		return err
-	}
-	commit, err := j.commit(m, ref)
+	m, commit, err := j.locate(url, ref)
 	if err != nil {
 		return err
 	}
 
-	if err := j.workTree(m, commit, tree); err != nil || j.a.Task.NoSubmodules {
+	if err := j.workTree(m, commit, tree); err != nil {
+		m.hold.Suspect()
 		return err
+	}
+
+	if j.a.Task.NoSubmodules {
+		return nil
 	}
 	return j.submodules(url, tree, depth)
 }
@@ -33,7 +34,7 @@ func (j *job) checkout(url, ref, tree string, depth int) error {
 func (j *job) workTree(m *mirror, commit, tree string) error {
 	_, err := j.git(schemeFile, "", "clone", "--quiet", "--shared", "--no-checkout", "--no-recurse-submodules", noTemplate(), "--", m.dir, tree)
 	var failed *gitError
-	if errors.As(err, &failed) && failed.says("could not create") {
+	if errors.As(err, &failed) && failed.says("could not create") && !failed.isFull() {
 		return process.BadInput("dir %s: no directory for the repository can be made there: %s", filepath.Dir(tree), failed.line())
 	}
 	if err != nil {
@@ -78,7 +79,7 @@ func (j *job) largeFiles(m *mirror, tree string) error {
 
 		var failed *gitError
 		switch {
-		case !errors.As(err, &failed):
+		case !errors.As(err, &failed) || failed.isFull():
 			return err
 		case failed.says("'lfs' is not a git command"):
 			reason = "git-lfs is not on this worker"

@@ -54,7 +54,6 @@ func newRig(t testing.TB, kind tasks.Kind, options ...func(*environment.Config))
 		Root:      filepath.Join(dir, "env"),
 		Work:      workdir.Config{Root: filepath.Join(dir, "work")},
 		Images:    rootfs.New(rootfs.Config{Dir: filepath.Join(dir, "images")}),
-		MaxBytes:  1 << 30,
 		Temporary: true,
 	}
 	cfg.Work.Shortcut = workdir.NewShortcut(cfg.Work.Root)

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package environment
+package dircache
 
 import (
 	"io/fs"

@@ -1,4 +1,4 @@
-package environment
+package dircache
 
 import (
 	"io/fs"

@@ -1,0 +1,190 @@
+package dircache
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+var (
+	// ErrTimeout says that the build of another request has outlasted Request.Timeout.
+	ErrTimeout = errors.New("timed out")
+	// ErrDamaged says that a held entry has lost files. The next Acquire replaces it.
+	ErrDamaged = errors.New("files of the cache were deleted")
+
+	// errAgain says that the caller must look for an entry again.
+	errAgain = errors.New("look again")
+)
+
+// Request asks for an entry. Only Key and Build are required.
+type Request struct {
+	// Key identifies the files. It consists of letters and digits.
+	Key string
+	// Label describes a new entry to people. See budget.Entry.
+	Label string
+	// Exclusive asks for an entry that no other caller holds. It is the same in all requests for a key.
+	Exclusive bool
+
+	// Build fills a new entry. It may outlive the call of Acquire, and may run again in an empty directory.
+	// Its context has the values of the caller's.
+	Build func(context.Context, *Build) error
+	// Timeout is the limit that Build applies to itself. It also ends the wait for a build with a longer one. 0: none.
+	Timeout time.Duration
+	// Retries reports whether this request may succeed although the build of another has failed. starterLeft says
+	// that the other caller had stopped waiting. nil: both get the error.
+	Retries func(err error, starterLeft bool) bool
+
+	// Report receives the steps of the build that the caller waits for.
+	Report func(step string)
+	// Kill is passed on to Build.Killed while the caller waits for a build that it has stopped.
+	Kill <-chan struct{}
+}
+
+// Acquire returns a hold on a ready entry, and builds the entry if necessary.
+func (c *Cache) Acquire(ctx context.Context, r *Request) (*Hold, error) {
+	c.loaded.Do(c.load)
+
+	for ctx.Err() == nil {
+		var err error
+		e, b := c.join(ctx, r)
+		if b == nil {
+			err = c.check(e)
+		} else {
+			err = c.await(ctx, r, b)
+		}
+
+		if err == nil {
+			return &Hold{ctx: ctx, cache: c, entry: e}, nil
+		}
+		if err != errAgain {
+			return nil, err
+		}
+	}
+	return nil, context.Cause(ctx)
+}
+
+// join counts the caller as a user of an entry. If the entry is not ready, join returns its build too.
+func (c *Cache) join(ctx context.Context, r *Request) (*entry, *Build) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	e := c.chooseLocked(r)
+	if e == nil {
+		e = c.addLocked(r.Key, r.Label)
+		c.startLocked(ctx, e, r)
+	}
+
+	e.users++
+	e.used = time.Now()
+	if e.state == ready {
+		e.occupied = r.Exclusive
+		c.stats.Hits++
+	}
+	return e, e.build
+}
+
+// chooseLocked returns an entry to use or to wait for, or nil if a new one must be built.
+func (c *Cache) chooseLocked(r *Request) *entry {
+	entries := c.entries[r.Key]
+	isFree := func(e *entry) bool { return e.state == ready && !e.occupied }
+	if i := slices.IndexFunc(entries, isFree); i >= 0 {
+		return entries[i]
+	}
+
+	hasSucceeded := slices.ContainsFunc(entries, func(e *entry) bool { return e.state == ready })
+	isWanted := func(e *entry) bool { return e.state == building && !e.build.abandoned }
+	if i := slices.IndexFunc(entries, isWanted); i >= 0 && !hasSucceeded {
+		return entries[i]
+	}
+	return nil
+}
+
+// check returns errAgain, and drops the entry, if it has lost files.
+func (c *Cache) check(e *entry) error {
+	if c.isIntact(e) {
+		return nil
+	}
+
+	c.drop(e)
+	c.release(e)
+	return errAgain
+}
+
+// await waits for a build that the caller has joined. After an error, the caller is not a user of the entry any more.
+func (c *Cache) await(ctx context.Context, r *Request, b *Build) error {
+	var timeUp <-chan time.Time
+	if Outlasts(b.request.Timeout, r.Timeout) {
+		timeUp = time.After(r.Timeout)
+	}
+
+	for {
+		step, changed := b.currentStep()
+		if step != "" && r.Report != nil {
+			r.Report(step)
+		}
+
+		select {
+		case <-changed:
+		case <-b.done:
+			return c.takeResult(r, b)
+		case <-timeUp:
+			c.leave(r, b)
+			return ErrTimeout
+		case <-ctx.Done():
+			c.leave(r, b)
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// Outlasts reports whether the time limit a is longer than b. 0 is no limit.
+func Outlasts(a, b time.Duration) bool { return b > 0 && (a == 0 || a > b) }
+
+// takeResult returns the result of a build that has ended, as await does.
+func (c *Cache) takeResult(r *Request, b *Build) error {
+	c.mu.Lock()
+	wasOccupied := b.entry.occupied
+	b.entry.occupied = r.Exclusive
+	starterLeft := b.starterLeft
+	c.mu.Unlock()
+
+	if b.err == nil && wasOccupied {
+		c.release(b.entry)
+		return errAgain
+	}
+
+	failedForAnother := b.err != nil && b.request != r
+	if failedForAnother && r.Retries != nil && r.Retries(b.err, starterLeft) {
+		return errAgain
+	}
+	return b.err
+}
+
+// leave ends the wait of a caller. The last one stops the build and waits for its end, so that no build
+// runs without a slot.
+func (c *Cache) leave(r *Request, b *Build) {
+	c.mu.Lock()
+	b.starterLeft = b.starterLeft || b.request == r
+	if b.entry.users > 1 {
+		b.entry.users--
+		c.mu.Unlock()
+		return
+	}
+	b.abandoned = true
+	c.mu.Unlock()
+
+	b.stop(&tasks.StopError{Reason: tasks.StopCancel})
+	select {
+	case <-b.done:
+	case <-r.Kill:
+		close(b.killed)
+		<-b.done
+	}
+
+	if b.err == nil {
+		c.release(b.entry)
+	}
+}

@@ -1,0 +1,94 @@
+package dircache
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+const (
+	// fewFiles is the number of files up to which an entry is counted without a suspicion.
+	fewFiles = 1000
+	// countPause is the pause after a count, as a multiple of its duration. It bounds the cost for a stream of short tasks.
+	countPause = 100
+)
+
+func isMissing(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+func (e *entry) isDeleted() bool { return isMissing(e.marker()) || isMissing(Kept(e.dir)) }
+
+// isIntact reports whether a held entry still has its files, as far as that is cheap to learn.
+func (c *Cache) isIntact(e *entry) bool {
+	if e.isDeleted() {
+		return false
+	}
+
+	select {
+	case e.turn <- struct{}{}:
+		defer func() { <-e.turn }()
+	default:
+		return true // another caller counts or changes the files
+	}
+
+	began := time.Now()
+	c.mu.Lock()
+	want := e.size.files
+	isDue := (e.suspect || want <= fewFiles) && !began.Before(e.nextCount)
+	c.mu.Unlock()
+
+	if !isDue {
+		return true
+	}
+	if hasFewerFiles(Kept(e.dir), want) {
+		return false
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	e.suspect = false
+	e.nextCount = began.Add(countPause * time.Since(began))
+	return true
+}
+
+// hasFewerFiles reports whether a directory certainly has fewer than want names below it.
+func hasFewerFiles(dir string, want int64) bool {
+	found := int64(-1) // dir does not count
+	err := filepath.WalkDir(dir, func(_ string, _ fs.DirEntry, err error) error {
+		found++
+		if err == nil && found >= want {
+			return fs.SkipAll
+		}
+		return err
+	})
+
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	return found < want
+}
+
+// refresh loads the cache, and removes the rest of each unused entry that a user has deleted.
+func (c *Cache) refresh() {
+	c.loaded.Do(c.load)
+
+	var unused []*entry
+	c.mu.Lock()
+	for e := range c.allLocked {
+		if e.isUnusedLocked() {
+			unused = append(unused, e)
+		}
+	}
+	c.mu.Unlock()
+
+	for _, e := range unused {
+		if e.isDeleted() {
+			c.removeIfUnused(e)
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package dircache
+
+import (
+	"io/fs"
+	"os"
+
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// size describes the contents of a directory.
+type size struct {
+	bytes int64 // on the disk
+	files int64 // names of any type
+}
+
+// measure returns the size of a directory. It lets the owner read all files, since they may be copied later.
+func measure(dir string) (s size, err error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return s, err
+	}
+	defer root.Close()
+
+	err = s.addDir(root, tree.Links{})
+	return s, err
+}
+
+func (s *size) addDir(dir *os.Root, links tree.Links) error {
+	list, err := dir.Open(".")
+	if err != nil {
+		return err
+	}
+	names, err := list.Readdirnames(-1)
+	list.Close()
+	if err != nil {
+		return err
+	}
+
+	for _, name := range names {
+		if err := s.addFile(dir, name, links); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *size) addFile(dir *os.Root, name string, links tree.Links) error {
+	st, err := dir.Lstat(name)
+	if err != nil {
+		return err
+	}
+
+	s.files++
+	if first := links.First(st, name); first != "" {
+		return nil
+	}
+	s.bytes += diskBytes(st)
+
+	if needed := readRights(st.Mode()); st.Mode()&needed != needed && os.Getuid() != 0 {
+		dir.Chmod(name, st.Mode().Perm()|needed) // an error: reading it fails with the reason
+	}
+	if !st.IsDir() {
+		return nil
+	}
+
+	sub, err := dir.OpenRoot(name)
+	if err != nil {
+		return err
+	}
+	defer sub.Close()
+	return s.addDir(sub, links)
+}
+
+// readRights returns the permissions that the owner needs to read a file of this mode.
+func readRights(mode fs.FileMode) fs.FileMode {
+	switch mode.Type() {
+	case 0:
+		return 0o400
+	case fs.ModeDir:
+		return 0o500
+	}
+	return 0
+}
