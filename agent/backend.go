@@ -45,6 +45,7 @@ func (a *Agent) apiOptions() server.Options {
 		Keeping:   a,
 		Owners:    a.runningOwners,
 		Remove:    a.remove,
+		Caches:    a.cachesOfHosts,
 		OwnerName: a.ownerName,
 		Refused:   func() { a.parts.APIRefused.Add(1) },
 

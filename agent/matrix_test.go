@@ -22,6 +22,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
+	"github.com/scagent/scagent/agent/internal/caches"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
@@ -130,6 +131,12 @@ var doors = append([]door{
 		body := []byte(`{"task":{"kind":"function","name":"scagent.noop"}}`)
 		return byHTTP(t, h.pool, c, "POST", "/scagent/v1/tasks", true, body) != ""
 	}},
+	{"listing the cache", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h, c, "GET", caches.Path, true, nil) != ""
+	}},
+	{"clearing the cache", func(t *testing.T, h *host, c *caller) bool {
+		return byHTTP(t, h, c, "DELETE", caches.Path, true, nil) != ""
+	}},
 }, localAPI...)
 
 // matrix lists for each caller which doors are open: y or n, in their order.
@@ -138,12 +145,12 @@ var matrix = []struct {
 	gets string
 	make func(now, old *secret.Secret) *secret.Secret
 }{
-	{"no secret", "nnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return nil }},
-	{"right", "yyyyyyyynynyynyyynyynnyyynyn", func(now, _ *secret.Secret) *secret.Secret { return now }},
-	{"wrong", "nnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return secret.New() }},
-	{"worker-only", "yyynyyyynynnnnnnynynnnnnynyn", func(now, _ *secret.Secret) *secret.Secret { return now.Token() }},
-	{"rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old }},
-	{"worker-only, rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old.Token() }},
+	{"no secret", "nnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return nil }},
+	{"right", "yyyyyyyynynyynyyynyynnyyyyynyn", func(now, _ *secret.Secret) *secret.Secret { return now }},
+	{"wrong", "nnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, _ *secret.Secret) *secret.Secret { return secret.New() }},
+	{"worker-only", "yyynyyyynynnnnnnynynnnnnnnynyn", func(now, _ *secret.Secret) *secret.Secret { return now.Token() }},
+	{"rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old }},
+	{"worker-only, rotated-out", "nnnnnnnnnnnnnnnnnnnnnnnnnnynyn", func(_, old *secret.Secret) *secret.Secret { return old.Token() }},
 }
 
 // TestAccessMatrix tries every door of an agent in a secured pool with every kind of credentials.

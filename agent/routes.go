@@ -6,6 +6,7 @@ import (
 	"github.com/scagent/scagent/agent/api/server"
 	"github.com/scagent/scagent/agent/bus"
 	"github.com/scagent/scagent/agent/doctor"
+	"github.com/scagent/scagent/agent/internal/caches"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/reach"
@@ -39,6 +40,10 @@ func (a *Agent) publicServer() *http.Server {
 	if a.keeper != nil {
 		s.Handle(keeper.Path, reach.Submitters, a.keeper.Handler().ServeHTTP)
 	}
+
+	// The cache.
+	s.Handle("GET "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)
+	s.Handle("DELETE "+caches.Path, reach.Submitters, a.cacheService().ServeHTTP)
 
 	// The secret.
 	if a.invitations.Keys() != nil {

@@ -46,6 +46,7 @@ func commands() []subcommand {
 		{name: "ui", synopsis: "print and open the address of the web page", action: admin.UICommand},
 		{name: "available", synopsis: "take this node's worker out of use, or put it back", action: admin.AvailableCommand},
 		{name: "drain", synopsis: "take no new tasks, wait for running ones", action: admin.DrainCommand},
+		{name: "cache", synopsis: "list or clear what hosts keep on disk", action: admin.CacheCommand},
 		{name: "data", synopsis: "print, set or replace this node's data", action: admin.DataCommand},
 		{name: "invite", synopsis: "print the line that adds another host to the pool", action: admin.InviteCommand},
 		{name: "join", synopsis: "join a pool by an invitation, or at an address", action: admin.JoinCommand},

@@ -68,3 +68,15 @@ func isListed(digits, list string) bool {
 	}
 	return false
 }
+
+// SplitNames splits a list of names and patterns at its commas. A comma inside brackets belongs to its pattern.
+func SplitNames(list string) (names []string) {
+	for word := range strings.SplitSeq(list, ",") {
+		if last := len(names) - 1; last >= 0 && strings.Count(names[last], "[") > strings.Count(names[last], "]") {
+			names[last] += "," + word
+		} else {
+			names = append(names, word)
+		}
+	}
+	return names
+}

@@ -36,6 +36,10 @@ type (
 	Feed              = schema.Feed
 	Figure            = schema.Figure
 	Finding           = schema.Finding
+	CacheEntry        = schema.CacheEntry
+	CacheRequest      = schema.CacheRequest
+	CacheSum          = schema.CacheSum
+	HostCache         = schema.HostCache
 	ForceLeaveRequest = schema.ForceLeaveRequest
 	FoundID           = schema.FoundID
 	HostTask          = schema.HostTask

@@ -279,6 +279,9 @@ func (r *tour) members() {
 	r.ok("GET /v1/invitations", "")
 	r.ok("DELETE /v1/invitations/"+invitation.ID, "")
 
+	r.ok("GET /v1/cache?all=1", "")
+	r.ok("DELETE /v1/cache?on=n2,n3", "")
+
 	r.ok("POST /v1/remove", `{"hosts":["n3"],"dry_run":true}`)
 	r.pool.Kill(3)
 	r.await("GET /v1/members", `"status":"failed"`)

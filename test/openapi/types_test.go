@@ -35,6 +35,7 @@ var bodies = map[string]any{
 	"Event":             schema.Event{},
 	"ForceLeaveRequest": schema.ForceLeaveRequest{},
 	"FoundID":           schema.FoundID{},
+	"HostCache":         schema.HostCache{},
 	"HostTask":          schema.HostTask{},
 	"Info":              schema.Info{},
 	"Invitation":        schema.Invitation{},

@@ -42,6 +42,8 @@ type Options struct {
 	Keeping Keeping
 	// Remove serves /v1/remove. Default: the route is not found.
 	Remove func(context.Context, schema.RemoveRequest) (schema.Removal, error)
+	// Caches serves /v1/cache. Default: the route is not found.
+	Caches func(context.Context, schema.CacheRequest) ([]schema.HostCache, error)
 	// Owners returns what forwards detached jobs to the keepers, or nil. Default: all jobs stay with this agent.
 	Owners func() *Owners
 	// Layers returns the store in whose cache the layers of images stay, or nil. Default: they are ordinary blobs.
@@ -124,6 +126,8 @@ func (h *handler) routes() []route {
 		{"DELETE", "/v1/blobs/{hash}", h.dropBlob, nil},
 		{"POST", "/v1/force-leave", withBody(h, h.forceLeave), nil},
 		{"POST", "/v1/remove", withBody(h, h.remove), nil},
+		{"GET", "/v1/cache", h.cache, []string{"on", "all"}},
+		{"DELETE", "/v1/cache", h.cache, []string{"on", "all"}},
 		{"GET", "/v1/doctor", h.doctor, nil},
 		{"GET", "/v1/openapi.json", h.openAPI, nil},
 		{"GET", "/metrics", h.metrics, nil},
@@ -321,7 +325,7 @@ func checkQuery(r *http.Request, names []string) error {
 }
 
 // switches are the parameters that are 1 or 0. checkQuery rejects other values.
-var switches = []string{"follow", "output", "dry_run", "newest", "inputs", schema.JobParameter}
+var switches = []string{"follow", "output", "dry_run", "newest", "inputs", "all", schema.JobParameter}
 
 // isOn returns the value of a switch, or def if it is missing.
 func isOn(q url.Values, name string, def bool) bool {

@@ -310,15 +310,11 @@ func (o *Options) CheckRest() error {
 }
 
 // JoinLists joins the names that were split at a comma inside of brackets, as in web[1-3,7].
-func JoinLists(parts []string) (names []string) {
-	for _, part := range parts {
-		if last := len(names) - 1; last >= 0 && strings.Count(names[last], "[") > strings.Count(names[last], "]") {
-			names[last] += "," + part
-		} else {
-			names = append(names, part)
-		}
+func JoinLists(parts []string) []string {
+	if len(parts) == 0 {
+		return nil
 	}
-	return names
+	return tasks.SplitNames(strings.Join(parts, ","))
 }
 
 // checkText rejects values that are not UTF-8 where text is required. Arguments, variables and

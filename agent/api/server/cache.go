@@ -1,0 +1,27 @@
+package server
+
+import (
+	"net/http"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks"
+)
+
+// cache lists the caches of hosts. With the method DELETE, it clears them first.
+func (h *handler) cache(w http.ResponseWriter, r *http.Request) error {
+	if h.o.Caches == nil {
+		return notFound(r)
+	}
+
+	query := r.URL.Query()
+	req := schema.CacheRequest{All: isOn(query, "all", false), Clear: r.Method == http.MethodDelete}
+	if query.Has("on") {
+		req.On = tasks.SplitNames(query.Get("on"))
+	}
+	if req.All && req.On != nil {
+		return schema.BadRequest("both on and all are given; want one of them")
+	}
+
+	hosts, err := h.o.Caches(r.Context(), req)
+	return answer(w, hosts, err)
+}

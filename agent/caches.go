@@ -1,0 +1,20 @@
+package agent
+
+import (
+	"context"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/caches"
+)
+
+func (a *Agent) cacheService() *caches.Service {
+	return &caches.Service{Budget: a.budget, Conns: a.conns, Members: a.directory.Members, Submits: a.access.Submits(), Log: a.cfg.Slog}
+}
+
+// cachesOfHosts serves /v1/cache.
+func (a *Agent) cachesOfHosts(ctx context.Context, r api.CacheRequest) ([]api.HostCache, error) {
+	if err := a.running(); err != nil {
+		return nil, err
+	}
+	return a.cacheService().OfHosts(ctx, r)
+}

@@ -1,0 +1,27 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+// Caches lists or clears what hosts keep on disk for later tasks. A host that does not answer has an Error.
+func (c *Client) Caches(ctx context.Context, r schema.CacheRequest) ([]schema.HostCache, error) {
+	query := url.Values{}
+	if r.All {
+		query.Set("all", "1")
+	}
+	if len(r.On) > 0 {
+		query.Set("on", strings.Join(r.On, ","))
+	}
+
+	method := http.MethodGet
+	if r.Clear {
+		method = http.MethodDelete
+	}
+	return ask[[]schema.HostCache](ctx, c, method, "/v1/cache", query, nil)
+}

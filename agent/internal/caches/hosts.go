@@ -1,0 +1,144 @@
+package caches
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/api/server"
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks"
+)
+
+const (
+	hostsAtOnce    = 32
+	answerTimeout  = 5 * time.Minute // the removal of large images takes long
+	maxAnswerBytes = 2 << 20
+
+	// maxEntriesOfAllHosts bounds the answer for a large pool. The hosts get equal shares.
+	maxEntriesOfAllHosts = 20 * schema.MaxCacheEntries
+)
+
+var (
+	errAbsent = errors.New("its agent does not answer; repeat the command when it is back")
+	errOld    = errors.New("its scagent is too old for this command; upgrade and restart its agent")
+)
+
+// OfHosts returns the caches of the selected hosts, ordered by name.
+func (s *Service) OfHosts(ctx context.Context, r schema.CacheRequest) ([]schema.HostCache, error) {
+	hosts, err := s.selectHosts(r)
+	if err != nil {
+		return nil, err
+	}
+
+	hasOthers := slices.ContainsFunc(hosts, func(m schema.Member) bool { return !m.Self })
+	if hasOthers && !s.Submits {
+		return nil, schema.ErrWorkerToken
+	}
+
+	caches := make([]schema.HostCache, len(hosts))
+	var requests errgroup.Group
+	requests.SetLimit(hostsAtOnce)
+	for i, host := range hosts {
+		requests.Go(func() error {
+			caches[i] = s.ofHost(ctx, host, r.Clear, maxEntriesOfAllHosts/len(hosts))
+			return ctx.Err()
+		})
+	}
+	return caches, requests.Wait()
+}
+
+// selectHosts returns the members that r selects. Failed ones count, so that the user learns which caches were not cleared.
+func (s *Service) selectHosts(r schema.CacheRequest) ([]schema.Member, error) {
+	hosts := slices.DeleteFunc(s.Members(), func(m schema.Member) bool { return !s.isHost(m) })
+	slices.SortFunc(hosts, func(a, b schema.Member) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+
+	for _, name := range r.On {
+		if !slices.ContainsFunc(hosts, func(m schema.Member) bool { return isNamed(m, name) }) {
+			return nil, &schema.Error{
+				Code:    schema.CodeNoMember,
+				Status:  http.StatusNotFound,
+				Message: fmt.Sprintf("no host of the pool has the name or id %.80q; see: scagent members", name),
+			}
+		}
+	}
+
+	return slices.DeleteFunc(hosts, func(m schema.Member) bool { return !selects(r, m) }), nil
+}
+
+// isHost reports whether m is an agent of the pool with a cache of its own.
+func (s *Service) isHost(m schema.Member) bool {
+	node, isNode := s.Conns.Pool.Member(m.ID)
+	return isNode && node.Status != membership.Left && !node.Traits.Has(membership.Replicated)
+}
+
+func selects(r schema.CacheRequest, m schema.Member) bool {
+	if len(r.On) == 0 {
+		return r.All || m.Self
+	}
+	return slices.ContainsFunc(r.On, func(name string) bool { return isNamed(m, name) })
+}
+
+func isNamed(m schema.Member, name string) bool {
+	return m.ID == name || tasks.NameMatches(name, m.Name)
+}
+
+// ofHost returns the cache of one host, or why it is not known.
+func (s *Service) ofHost(ctx context.Context, host schema.Member, clears bool, maxEntries int) schema.HostCache {
+	cache, err := s.request(ctx, host, clears)
+	if err != nil {
+		cache = schema.HostCache{Error: err.Error()}
+	}
+
+	cache.ID = host.ID
+	cache.Name = host.Name
+	cache.Entries = append([]schema.CacheEntry{}, cache.Entries[:min(len(cache.Entries), maxEntries)]...)
+	return cache
+}
+
+func (s *Service) request(ctx context.Context, host schema.Member, clears bool) (cache schema.HostCache, err error) {
+	if host.Self {
+		return s.local(clears), nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	ctx, stop := s.Conns.WhilePresent(ctx, host.ID)
+	defer stop()
+
+	method := http.MethodGet
+	if clears {
+		method = http.MethodDelete
+	}
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+host.ID+Path, nil)
+	if err != nil {
+		return cache, err
+	}
+	req.Header.Set(server.AskerHeader, s.Conns.ID)
+	req.Close = true
+
+	res, err := s.Conns.Client.Do(req)
+	if err != nil {
+		s.Log.Debug("agent: request for a cache failed", "id", host.ID, "err", err)
+		return cache, errAbsent
+	}
+	defer res.Body.Close()
+
+	switch res.StatusCode {
+	case http.StatusOK:
+		err = json.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&cache)
+		return cache, err
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
+		return cache, errOld
+	}
+	return cache, fmt.Errorf("its agent answers %s; see: scagent doctor", res.Status)
+}

@@ -1,0 +1,80 @@
+// Package caches lists and clears the caches of this host and of other members, for scagent cache.
+package caches
+
+import (
+	"cmp"
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"slices"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/agent/internal/reach"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/store/budget"
+)
+
+// Path is the route on a node's port. GET lists the node's cache, and DELETE clears it.
+const Path = "/scagent/v1/cache"
+
+const maxLabelLength = 200
+
+// Service answers requests about caches. Its fields are constant.
+type Service struct {
+	Budget  *budget.Budget
+	Conns   *reach.Connector
+	Members func() []schema.Member
+	Submits bool // this node has the right to submit
+	Log     *slog.Logger
+}
+
+// ServeHTTP answers another member. The route has checked its right to submit.
+func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
+		http.Error(w, "this route does not serve browsers", http.StatusForbidden)
+		return
+	}
+
+	clears := r.Method == http.MethodDelete
+	cache := s.local(clears)
+	if clears {
+		sender, _ := s.Conns.Sender(r) // a node that has just joined may be unknown
+		s.Log.Info("agent: cache cleared", logs.Quoted("by", cmp.Or(sender.Name, r.RemoteAddr)), "bytes", cache.Removed.Bytes)
+	}
+
+	w.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(w).Encode(cache) // an error means that the client is gone
+}
+
+// local describes the cache of this host, without the host's id and name.
+func (s *Service) local(clears bool) schema.HostCache {
+	var cache schema.HostCache
+	if clears {
+		cache.Removed = sumOf(s.Budget.Clear())
+	}
+
+	kept := s.Budget.Entries()
+	cache.Kept = sumOf(kept)
+	cache.BudgetBytes = s.Budget.Limit()
+
+	slices.SortFunc(kept, func(a, b budget.Entry) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), b.LastUse.Compare(a.LastUse)) })
+	for _, e := range kept[:min(len(kept), schema.MaxCacheEntries)] {
+		cache.Entries = append(cache.Entries, schema.CacheEntry{
+			Kind:    string(e.Kind),
+			Label:   tasks.Shorten(e.Label, maxLabelLength),
+			Bytes:   e.Bytes,
+			LastUse: schema.TimeOf(e.LastUse),
+			InUse:   e.InUse,
+		})
+	}
+	return cache
+}
+
+func sumOf(entries []budget.Entry) schema.CacheSum {
+	sum := schema.CacheSum{Count: len(entries)}
+	for _, e := range entries {
+		sum.Bytes += e.Bytes
+	}
+	return sum
+}

@@ -1,0 +1,142 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/client"
+	"github.com/scagent/scagent/command/internal/agentcmd"
+	"github.com/scagent/scagent/command/internal/cmdflag"
+	"github.com/scagent/scagent/command/internal/cmdutil"
+	"github.com/scagent/scagent/command/internal/render"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/printable"
+)
+
+// CacheCommand is "scagent cache".
+var CacheCommand = cmdutil.WithOptions(cacheFlags, runCache)
+
+type cacheOptions struct {
+	cmdutil.Common
+	request api.CacheRequest
+	local   agentcmd.LocalOptions
+	wait    time.Duration
+}
+
+func cacheFlags(o *cacheOptions, f *cmdflag.Set) {
+	o.wait = 3 * time.Second
+	f.Bool(&o.request.Clear, "clear", "remove the entries that are not in use")
+	f.Words(&o.request.On, "on", "on the hosts `NAME,…`, by name, id or pattern (repeatable)")
+	f.Bool(&o.request.All, "all", "on all hosts")
+	o.Common.Define(f)
+	o.local.Define(f)
+	f.Duration(&o.wait, "wait", "look for other members for up to `DURATION`")
+
+	f.Finish = func(operands []string) error {
+		if o.request.All && len(o.request.On) > 0 {
+			return errors.New("-on and -all exclude each other; give one of them")
+		}
+		return cmdflag.NoOperands(operands)
+	}
+}
+
+// runCache lists or clears the caches of hosts.
+func runCache(e *cmdutil.Env, o *cacheOptions, _ []string) (int, error) {
+	ctx, stop := e.Interruptible(context.Background())
+	defer stop()
+
+	hosts, err := o.requestCaches(ctx, e)
+	if err != nil {
+		return 0, err
+	}
+	if err := e.Print(o.JSON, hosts, formatCaches(hosts, e.Columns())); err != nil {
+		return 0, err
+	}
+
+	status := cmdutil.ExitOK
+	for _, host := range hosts {
+		if host.Error != "" {
+			status = e.Fail(errors.New(printable.Text(host.Name + ": " + host.Error)))
+		} else if !o.JSON {
+			e.InformOf(summarizeCache(host, o.request.Clear))
+		}
+	}
+	return status, nil
+}
+
+// requestCaches asks this host's agent. Without one, a temporary agent asks the other hosts.
+func (o *cacheOptions) requestCaches(ctx context.Context, e *cmdutil.Env) ([]api.HostCache, error) {
+	start := &agentcmd.LocalStart{LocalOptions: o.local, Wait: o.wait, Settle: 2 * agentcmd.SettleTime, AwaitOthers: true}
+	if !o.request.All && len(o.request.On) == 0 {
+		start.Refuse = errors.New("no agent runs on this host; start one, or select other hosts with -on or -all")
+	}
+
+	cl, leave, err := agentcmd.ConnectOrStart(ctx, e, &o.Common, start)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+
+	hosts, err := cl.Caches(ctx, o.request)
+	if err != nil || cl.Addr() != client.ThisProcess {
+		return hosts, err
+	}
+	return withoutTemporaryAgent(ctx, cl, hosts)
+}
+
+func withoutTemporaryAgent(ctx context.Context, cl *client.Client, hosts []api.HostCache) ([]api.HostCache, error) {
+	self, err := cl.Info(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	hosts = slices.DeleteFunc(hosts, func(host api.HostCache) bool { return host.ID == self.ID })
+	if len(hosts) == 0 {
+		return nil, errors.New("no other host was found; give -join, or see: scagent doctor")
+	}
+	return hosts, nil
+}
+
+// formatCaches returns a table of the entries, or "" if there are none.
+func formatCaches(hosts []api.HostCache, columns int) string {
+	table := render.Table{{"HOST", "KIND", "SIZE", "LAST USE", "DETAILS"}}
+	for _, host := range hosts {
+		for _, entry := range host.Entries {
+			lastUse := render.Time(entry.LastUse)
+			if entry.InUse {
+				lastUse = "in use"
+			}
+			table = append(table, []string{host.Name, entry.Kind, formatBytes(entry.Bytes), lastUse, entry.Label})
+		}
+	}
+
+	if len(table) == 1 {
+		return ""
+	}
+	return table.Within(columns)
+}
+
+func summarizeCache(host api.HostCache, cleared bool) string {
+	if cleared {
+		kept := render.If(host.Kept.Count > 0, "; still in use: "+formatCacheSum(host.Kept))
+		return fmt.Sprintf("%s has removed %s%s", host.Name, formatCacheSum(host.Removed), kept)
+	}
+
+	cut := render.If(host.Kept.Count > len(host.Entries), fmt.Sprintf("; the largest %d are listed", len(host.Entries)))
+	return fmt.Sprintf("%s keeps %s, with a budget of %s%s", host.Name, formatCacheSum(host.Kept), formatBytes(host.BudgetBytes), cut)
+}
+
+func formatCacheSum(sum api.CacheSum) string {
+	if sum.Count == 0 {
+		return "nothing"
+	}
+	return fmt.Sprintf("%s in %d %s", formatBytes(sum.Bytes), sum.Count, tasks.Plural(sum.Count, "entry", "entries"))
+}
+
+func formatBytes(n int64) string { return humanize.IBytes(uint64(n)) }
