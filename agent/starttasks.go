@@ -37,6 +37,7 @@ func (a *Agent) openContents(context.Context) (err error) {
 		Trusted: a.conns.Keepers,
 		Request: a.conns.Request,
 		Sender:  a.conns.Sender,
+		Member:  func(node string) (membership.Member, bool) { return a.pool.Member(node) },
 		Logger:  a.logger,
 	}
 
@@ -149,6 +150,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.Cache = content.Cache{Store: a.contents.Blobs, Dir: a.home.Path("blobs")}
 	cfg.Budget = a.budget
 	cfg.Keep = a.contents.Keep
+	cfg.Holdings = a.contents.Blobs
 	cfg.Store = a.contents.KeepValue
 	cfg.Release = a.contents.Release
 	cfg.Sync = a.contents.Sync
@@ -207,6 +209,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc.HoldNew = true
 	mc.Jobs = otherJobs{a}
 	mc.Contents = masterContents{Store: a.contents, term: a.term}
+	mc.Hints = &a.contents.Hints
 	mc.FetchVersion = a.contents.FetchVersion
 	mc.Changed = a.publishTask
 

@@ -142,6 +142,10 @@ func (t *task) sendOffer() {
 		t.run.startHedgingLocked()
 	}
 
+	if filesOf(&t.Task) != nil {
+		w.askInventory()
+	}
+
 	a.addOffered(spec)
 	t.run.noteOfferLocked(w)
 	w.link.SendOffer(&wire.Offer{

@@ -10,6 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/history"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/store/hints"
 	"github.com/scagent/scagent/tasks/store/release"
 	"github.com/scagent/scagent/tasks/store/uptime"
 	"github.com/scagent/scagent/tasks/wire"
@@ -36,6 +37,8 @@ type Config struct {
 
 	// Contents stores the inputs and outputs that tasks name by hash. Default: NoContents.
 	Contents Contents
+	// Hints has the workers that hold these contents. Default: a table of its own.
+	Hints *hints.Table
 
 	// Failed reports whether the pool still lists a worker as failed. Submissions that would have reached it
 	// name it as long as it does. It must not block. Default: it returns true.

@@ -70,9 +70,12 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 // fetchFile fetches and holds one file. It also syncs that of a durable task to the disk.
 func (f *outputFetch) fetchFile(ctx context.Context, c *tasks.Content) error {
 	store := f.m.cfg.Contents
+	name := c.Blob
 	if err := store.Fetch(ctx, f.w.ID, c); err != nil {
 		return err
 	}
+
+	f.noteResultHeld(name, c)
 	if !f.t.run.kind.isDurable() {
 		return nil
 	}

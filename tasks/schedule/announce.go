@@ -27,7 +27,8 @@ const (
 // announcement is the promise of a task to a worker. It lasts until the task leaves that worker, or goes to another.
 type announcement struct {
 	to      *Worker
-	skipped int // how often other workers have skipped the task
+	skipped int  // how often other workers have skipped the task
+	held    bool // the worker held the inputs before, so the task waits longer for it: see wasPassedEnough
 }
 
 // announcer has the announcements of a Scheduler.
@@ -76,7 +77,7 @@ func (s *Scheduler) wantsAnnouncement(w *Worker) bool {
 }
 
 func (s *Scheduler) announceTo(w *Worker, t *Task) {
-	s.announced.of[t] = &announcement{to: w}
+	s.announced.of[t] = &announcement{to: w, held: s.affinityOf(t, w) == heldHere}
 	s.announced.queued++
 	s.announced.open--
 	w.announced++
@@ -99,6 +100,9 @@ func (s *Scheduler) nextToAnnounce(w *Worker) *Task {
 		}
 	}
 
+	if next != nil && next.Inputs != 0 && s.filesOf(next) != nil {
+		next = s.announceInPlaceOf(next, w)
+	}
 	if next == nil || next.Inputs == 0 || w.getsInputsOf(next) {
 		return nil
 	}
@@ -138,32 +142,6 @@ func (s *Scheduler) firstUnannounced(q *queue, w *Worker) *Task {
 // suits reports whether w may run t, given that it matches the class of t.
 func (s *Scheduler) suits(t *Task, w *Worker) bool { return !s.holds(t) && !s.Avoids(t, w) }
 
-// inPlaceOf returns the task that w gets when t is next for it. That is t, unless t was announced to another worker.
-// If all tasks were, w gets the last one, whose inputs are the least likely to have arrived.
-func (s *Scheduler) inPlaceOf(t *Task, w *Worker) *Task {
-	if !s.isPromisedElsewhere(t, w) {
-		return t
-	}
-
-	var skipped []*Task
-	chosen := t
-	for o := range s.peersOf(t, w) {
-		if o != t {
-			skipped = append(skipped, chosen)
-		}
-
-		chosen = o
-		if !s.isPromisedElsewhere(o, w) {
-			break
-		}
-	}
-
-	for _, o := range skipped {
-		s.announced.of[o].skipped++
-	}
-	return chosen
-}
-
 // peersOf ranges over t and the tasks of equal priority behind it in its queue, as far as w may run them.
 func (s *Scheduler) peersOf(t *Task, w *Worker) iter.Seq[*Task] {
 	return func(yield func(*Task) bool) {
@@ -191,7 +169,9 @@ func (s *Scheduler) isPromisedElsewhere(t *Task, w *Worker) bool {
 }
 
 // isOverdue reports whether an announced task was skipped as often as there are announced tasks.
-func (s *Scheduler) isOverdue(a *announcement) bool { return a.skipped >= s.announced.queued }
+func (s *Scheduler) isOverdue(a *announcement) bool {
+	return !a.held && a.skipped >= s.announced.queued
+}
 
 // countQueued is called when t enters a queue, with n = 1, and when it leaves one, with n = -1.
 func (s *Scheduler) countQueued(t *Task, n int) {

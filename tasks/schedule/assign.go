@@ -179,7 +179,7 @@ func (s *Scheduler) fill(w *Worker) {
 	for t := s.next(w, saving); t != nil; t = s.next(w, saving) {
 		if w.hasRoom(t.Class) {
 			s.recallOlder(w, t)
-			s.assign(s.inPlaceOf(t, w), w)
+			s.assign(s.choose(t, w), w)
 			continue
 		}
 
@@ -356,7 +356,8 @@ func (s *Scheduler) place(c *Class) {
 		}
 
 		if w := s.pick(t); w != nil {
-			s.assign(s.inPlaceOf(t, w), w)
+			w = s.preferHolder(t, w)
+			s.assign(s.choose(t, w), w)
 			if c.queue.n > 0 {
 				s.wakeClass(c) // for the next task
 			}

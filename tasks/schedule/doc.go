@@ -17,10 +17,12 @@
 //
 // A worker may run a task if it matches the target and has not refused the task. It gets no task that failed there
 // as long as other workers match. If several workers have room for a task, it goes to the one that the target
-// prefers. Among these it goes to one that has its environment and a free slot, and then to the least loaded.
+// prefers. Among these it goes to one that has its environment and a free slot, then to one that has its inputs and a
+// free slot, and then to the least loaded.
 //
 // Tasks with input files deviate a little from the order of age: a worker skips those that were announced to another
-// worker, for a bounded time, and only if it gets another task of the same class and priority instead.
+// worker, and prefers those whose inputs it holds. A task is skipped a bounded number of times, and only for another task
+// of the same class and priority.
 //
 // # Files
 //
@@ -33,6 +35,7 @@
 //   - assign.go: the choice of a task and a worker, and the room that is reserved for a task with several slots.
 //   - recall.go: tasks that wait at one worker while another has room.
 //   - announce.go: queued tasks whose inputs a busy worker fetches ahead.
+//   - locality.go: workers that hold the inputs of a task.
 //   - backlog.go: workers whose results leave more slowly than their tasks end.
 //   - avoid.go, breaker.go: workers on which a task, or its program, fails.
 //   - bar.go: workers that lack something which all tasks of a run need.

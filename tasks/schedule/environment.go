@@ -146,7 +146,7 @@ func (c *Class) prefersWarm() bool { return c.environment != 0 || c.process != 0
 
 // warmthOf returns the warmth of w for a task of c. A worker without free slots counts as cold.
 func (c *Class) warmthOf(w *Worker) warmth {
-	isIdle := w.usedSlots()+w.others+c.slotsOn(w) <= w.Info.Slots
+	isIdle := w.hasFreeSlots(c)
 	switch {
 	case isIdle && slices.Contains(w.processes, c.process):
 		return hasProcess

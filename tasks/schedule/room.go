@@ -34,6 +34,11 @@ func (w *Worker) hasRoom(c *Class) bool {
 	return w.whole == 0 && w.slotsBefore(c)+slots <= w.Info.Slots+slots*max(w.ahead(c), w.standby(c))
 }
 
+// hasFreeSlots reports whether the tasks of all masters leave enough slots of w for a task of c.
+func (w *Worker) hasFreeSlots(c *Class) bool {
+	return w.usedSlots()+w.others+c.slotsOn(w) <= w.Info.Slots
+}
+
 // ahead returns how many tasks of c may wait at w, beyond its room: as many as end during a round trip, so that w
 // never waits for the next. It is 0 for long tasks, which other workers may be able to start earlier, and for
 // at-most-once tasks, since each of them waits for a grant.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/hints"
 )
 
 // Scheduler has the workers and the queued tasks of one master.
@@ -14,12 +15,17 @@ type Scheduler struct {
 	Random *rand.Rand // chooses among workers with equal load
 	Held   bool       // no worker gets tasks; the caller calls Wake for all workers after a change
 
+	// FilesOf returns the files of a task, the same value each time, or nil. Hints has their holders. Both may be nil together.
+	FilesOf func(*Task) *Files
+	Hints   *hints.Table
+
 	now        time.Time // of the last call of Actions
 	actions    []Action  // that Actions has not returned yet
 	dueClasses []*Class  // with tasks that may get a worker
 	dueWorkers []*Worker // that may get tasks
 
 	workers  []*Worker // by Worker.index; nil: free
+	byID     map[string]*Worker
 	classes  []*Class
 	byKey    map[key]*Class
 	latest   *Class              // that Class returned last; the next submission is often like it
@@ -48,6 +54,7 @@ type Scheduler struct {
 func New() *Scheduler {
 	return &Scheduler{
 		Random:    rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		byID:      map[string]*Worker{},
 		byKey:     map[key]*Class{},
 		shares:    map[string]*share{},
 		breakers:  map[string]*breaker{},

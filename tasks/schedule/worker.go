@@ -74,6 +74,7 @@ func (s *Scheduler) Add(w *Worker) {
 	}
 
 	s.workers[w.index] = w
+	s.byID[w.ID] = w
 	w.resources = tasks.Resources{}
 	w.backlogs = map[*Class]backlog{}
 	s.Changed(w)
@@ -86,6 +87,7 @@ func (s *Scheduler) Remove(w *Worker) {
 	s.forgetFailures(w)
 	s.clearSeats(w)
 	s.workers[w.index] = nil
+	delete(s.byID, w.ID)
 	w.index = -1
 }
 

@@ -104,6 +104,9 @@
 //	48    holders     worker  count (at most 32), then for each an owner text and its slots uvarint
 //	42    announce    master  task id, spec (the rest): the task will probably be offered, and the
 //	                          worker may fetch its inputs; an empty spec withdraws that
+//	51    ask cache   master  most u32: asks for an inventory
+//	52    inventory   worker  the first 16 bytes of the hash of each cached content, at most 4096
+//	58    hashed      master  name text, hash text: the worker may cache this output file
 //	47    checkpoint  worker  key, hash text, size, running time (ns) uvarint: the worker has this
 //	                          copy of the attempt's checkpoint
 //	27    saved       master  key, answer u8 (1 kept, 2 unwanted, 3 failed), hash (the rest)

@@ -85,6 +85,11 @@ const (
 	typeHolders   frameType = 48
 	typeCause     frameType = 50
 
+	// About the cache of a worker: the inventory from a worker, the others from a master.
+	typeAskInventory frameType = 51
+	typeInventory    frameType = 52
+	typeHashed       frameType = 58
+
 	// About checkpoints: the answer from a master, the others from a worker.
 	typeCheckpointAnswer  frameType = 27
 	typeCheckpoint        frameType = 47

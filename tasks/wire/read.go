@@ -156,6 +156,10 @@ func (l *Link) handleFromMaster(t frameType, b []byte, to FromMaster) bool {
 		return receiveList(l, t, b, keyBytes, &l.keys, keyOf, to.Recall)
 	case typeReattach:
 		return receiveList(l, t, b, heldBytes, &l.held, heldOf, to.Reattach)
+	case typeAskInventory:
+		l.handleAskInventory(d.u32(), to)
+	case typeHashed:
+		return l.handleHashed(b, to)
 	case typeAnnounce:
 		return l.handleAnnounce(b, to)
 	case typeCheckpointAnswer:
@@ -200,6 +204,8 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		return l.handlePreparing(b, to)
 	case typeDropped:
 		return l.handleDropped(b, to)
+	case typeInventory:
+		return l.handleInventory(b, to)
 	case typeHolders:
 		return l.handleHolders(b, to)
 	case typeCheckpoint:

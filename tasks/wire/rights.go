@@ -59,6 +59,10 @@ var frameTypes = [256]struct {
 	typeHolders:   {right: Work},
 	typeCause:     {right: Work},
 
+	typeAskInventory: {Submit, 4},
+	typeInventory:    {right: Work},
+	typeHashed:       {right: Submit},
+
 	typeCheckpointAnswer:  {right: Submit},
 	typeCheckpoint:        {right: Work},
 	typeCheckpointProblem: {right: Work},

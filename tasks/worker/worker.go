@@ -95,6 +95,8 @@ type Config struct {
 	Cache prefetch.Cache
 	// Budget keeps what the tasks of a run share, and makes room for attempts. Default: none.
 	Budget *budget.Budget
+	// Holdings lets masters find and reuse the cached contents. Default: none.
+	Holdings Holdings
 	// Keep takes over a file that a task made. The file travels inside the result if it has at
 	// most inline bytes. Release gives it up again.
 	Keep    func(path string, inline int64) (tasks.Content, error)

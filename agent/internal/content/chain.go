@@ -173,6 +173,9 @@ func (s *Store) serveReport(w http.ResponseWriter, r *http.Request, hash string)
 	default:
 		most, _ := strconv.Atoi(r.URL.Query().Get("peers")) // older workers name no number
 		peers := s.chains.note(hash, &m, sourceAddr(r), int64(left), min(max(most, olderPeers), blob.MaxPeers))
+		s.noteHolder(hash, m.ID, int64(left))
+
+		w.Header()[holdersHeader] = s.holdersFor(hash, &m)
 		io.WriteString(w, strings.Join(peers, "\n"))
 	}
 }
@@ -186,6 +189,9 @@ func (s *Store) refersToPeers(r *http.Request, hash string) bool {
 	m, known := s.Sender(r)
 	if !known || !tasks.IsHash(hash) || !s.Blobs.Has(hash) {
 		return false
+	}
+	if len(s.holdersFor(hash, &m)) > 0 {
+		return true
 	}
 	return s.chains.refer(hash, &m, sourceAddr(r))
 }
@@ -209,7 +215,7 @@ func (n named) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 // reporter returns the Report for a blob of a node. After an error there are no peers.
-func (s *Store) reporter(node, hash string) blob.Report {
+func (s *Store) reporter(node, hash string, transport *holderTransport) blob.Report {
 	return func(ctx context.Context, left int64) (peers []string) {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 		defer cancel()
@@ -222,7 +228,7 @@ func (s *Store) reporter(node, hash string) blob.Report {
 		defer res.Body.Close()
 
 		ids, _ := io.ReadAll(io.LimitReader(res.Body, 128*blob.MaxPeers))
-		for id := range strings.FieldsSeq(string(ids)) {
+		for _, id := range transport.withHolders(strings.Fields(string(ids)), res.Header[holdersHeader]) {
 			peers = append(peers, "http://"+url.PathEscape(id)+Path+hash)
 		}
 		return peers

@@ -26,6 +26,7 @@ func newMaster(t *testing.T) *master {
 		m.Closed = m.ID == "hidden"
 		return m, m.ID != "stranger"
 	}}
+	s.Member = func(string) (m membership.Member, listed bool) { return m, false }
 	if err := s.Open(t.TempDir(), budget.New(budget.Config{Bytes: 0})); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,9 @@
 // A worker reports once a second, and the first answer names its sources. It passes the data on as it
 // arrives, and bypasses a slow source. The first worker that needs an input of up to 4 MiB sends no
 // reports: its request for the data makes it a source, and the master's node refers the next workers to it.
+//
+// Workers that have the input from an earlier task are sources too (holders.go). They follow the chain, and precede
+// the master's node.
 package content
 
 import (
@@ -28,6 +31,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/hints"
 	"github.com/scagent/scagent/tasks/store/stream"
 )
 
@@ -49,7 +53,12 @@ type Store struct {
 	// Request and Sender are the methods of reach.Connector.
 	Request func(ctx context.Context, client *http.Client, method, node, path string) (*http.Response, error)
 	Sender  func(*http.Request) (membership.Member, bool)
+	// Member is the method of membership.Pool.
+	Member func(node string) (membership.Member, bool)
 
+	Hints hints.Table // shared with the master of this node
+
+	silent   silentHolders
 	chains   chains
 	borrowed bool // Blobs was set before Open, and stays open
 }
@@ -58,6 +67,7 @@ type Store struct {
 func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
 	s.borrowed = s.Blobs != nil
 	s.chains.byHash = map[string][]*receiver{}
+	s.silent.until = map[string]time.Time{}
 
 	s.Streams, err = stream.Open(filepath.Join(stateDir, "streams"))
 	if err != nil || s.borrowed {
@@ -92,8 +102,9 @@ func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content) (io.Re
 	}
 
 	client, url := s.at(node, c)
-	client = &http.Client{Transport: named{client.Transport, s.Node}}
-	f, err := s.Blobs.Fetch(ctx, client, url, c.Blob, c.Size, s.reporter(node, c.Blob))
+	transport := &holderTransport{RoundTripper: named{client.Transport, s.Node}, silent: &s.silent}
+	client = &http.Client{Transport: transport}
+	f, err := s.Blobs.Fetch(ctx, client, url, c.Blob, c.Size, s.reporter(node, c.Blob, transport))
 	if err != nil {
 		return nil, err
 	}
@@ -237,6 +248,11 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, Path)
 	if hash, ok := strings.CutSuffix(name, receiversPath); ok && r.Method == http.MethodPost {
 		s.serveReport(w, r, hash)
+		return
+	}
+
+	if hash, _, _ := strings.Cut(name, "/"); r.Header.Get(wholeHeader) != "" && !s.Blobs.Has(hash) {
+		http.Error(w, "no such blob", http.StatusNotFound)
 		return
 	}
 

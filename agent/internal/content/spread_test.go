@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"sync"
 	"testing"
@@ -35,10 +36,11 @@ func newNode(t *testing.T, network *memnet.Network, number, rate int) *Store {
 	dial := func(ctx context.Context, node string) (net.Conn, error) { return host.Dial(ctx, node+":80") }
 	client := &http.Client{Transport: &blob.Bulk{Dial: dial}}
 	s := &Store{Node: ip, Client: client, Bulk: client}
-	s.Sender = func(r *http.Request) (m membership.Member, ok bool) {
-		m.ID = r.Header.Get(nodeHeader)
-		return m, m.ID != ""
+	s.Member = func(node string) (membership.Member, bool) {
+		addr, err := netip.ParseAddrPort(node + ":80")
+		return membership.Member{ID: node, AddrPort: addr, Status: membership.Alive}, err == nil
 	}
+	s.Sender = func(r *http.Request) (membership.Member, bool) { return s.Member(r.Header.Get(nodeHeader)) }
 	s.Request = func(ctx context.Context, client *http.Client, method, node, path string) (*http.Response, error) {
 		req, _ := http.NewRequestWithContext(ctx, method, "http://"+node+path, nil)
 		return named{client.Transport, ip}.RoundTrip(req)

@@ -37,7 +37,7 @@
 //
 // # Peers
 //
-// A Report names peers: other nodes that download the same blob. Fetch takes the marks from the sender,
+// A Report names peers: other nodes that have or download the same blob. Fetch takes the marks from the sender,
 // and the data from the first peer. It compares each chunk with the hash in its mark, so it need not
 // trust a peer. When a peer fails or is silent for 30 s, Fetch continues with the next peer, and then
 // with the sender. After a wrong chunk, it does so at the last good one. Meanwhile the Store passes the data
@@ -81,7 +81,7 @@
 //     no task ever names does not stay. Withdraw cancels a Put: without other Puts, the blob is
 //     removed with its last hold, without waiting for Grace.
 //   - The output file of a task is removed at once when its last holder discards it (Discard).
-//   - A staged blob is removed when it is released.
+//   - A staged blob is removed when it is released. CacheResult keeps its contents in the cache.
 //   - A fetched blob stays in a cache, for the next Fetch. Package budget removes the least recently
 //     used blobs, but never one that is held. PutCached adds a blob to this cache.
 //

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -52,6 +53,8 @@ type download struct {
 	senderSum string // the checksum that the sender reported, if any
 	piece     int64  // the size of the next piece
 	pace      pace
+
+	fromHolder bool // the last answer came from a peer that had the whole blob
 
 	passed     *transfer       // nil unless other nodes may read the file; constant during run
 	nearSender bool            // the peers are all nodes between this one and the sender; constant while they are in use
@@ -289,6 +292,7 @@ func (d *download) request(ctx context.Context, method, url string, at int64, re
 	}
 
 	d.senderSum = resp.Header.Get(sumHeader)
+	d.fromHolder = resp.Header.Get(hasHeader) == strconv.FormatInt(d.total, 10)
 	if err := read(ctx, resp, idle); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}

@@ -201,7 +201,9 @@ func (d *download) complete(ctx context.Context, a *assembly, host string, peers
 		return err
 	}
 
-	d.s.senders.measure(host, missing, time.Since(began))
+	if !d.fromHolder || !d.s.senders.isSlow(host) { // a fast holder must not hide the slow link to the sender
+		d.s.senders.measure(host, missing, time.Since(began))
+	}
 	return nil
 }
 

@@ -25,7 +25,7 @@ const (
 )
 
 // A Report tells the sender of a blob how many bytes this node still lacks. It returns the
-// URLs of the blob on other nodes that began to download it earlier, the best first. Fetch calls it
+// URLs of the blob on other nodes that have it or began to download it earlier, the best first. Fetch calls it
 // before the download, each ReportInterval during it, and at its end. For a blob of up to a chunk, it does so
 // only if the sender asks for that; see PeersHeader.
 type Report func(ctx context.Context, left int64) (peers []string)

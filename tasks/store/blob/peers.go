@@ -92,7 +92,7 @@ func (d *download) receiveFromAny(ctx context.Context, peers []string, receive r
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if faster == 0 {
+		if faster == 0 && !errors.Is(err, ErrNotFound) { // that answer costs only a round trip
 			failed++
 		}
 		peers = peers[max(faster, 1):]

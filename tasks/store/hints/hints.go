@@ -15,6 +15,8 @@ import (
 )
 
 const (
+	// MinBytes is the size of the smallest content whose holders matter.
+	MinBytes = 128 << 10
 	// MaxHolders bounds the holders of one content. The latest stay.
 	MaxHolders = 8
 	// MinContents is how many of the latest contents a Table remembers at least. It has at most twice as many.

@@ -1,0 +1,121 @@
+package content
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/membership"
+	"github.com/scagent/scagent/tasks/store/hints"
+)
+
+const (
+	// holdersHeader has the ids of holders in the answer to a report. Older workers ignore it.
+	holdersHeader = "Scagent-Holders"
+	// wholeHeader asks a holder for a blob only if that is complete. Otherwise two workers that have lost the blob could
+	// wait for each other.
+	wholeHeader = "Scagent-Whole"
+
+	// maxHolders bounds the holders among the sources of a download.
+	maxHolders = 3
+	// holderTimeout limits the wait for the head of a holder's answer.
+	holderTimeout = 1500 * time.Millisecond
+	// silentTime is how long a holder that has not answered is no source.
+	silentTime = time.Minute
+)
+
+// noteHolder updates the hints with a report.
+func (s *Store) noteHolder(hash, node string, left int64) {
+	if left == 0 {
+		s.Hints.Note(hints.KeyOf(hash), node)
+	} else {
+		s.Hints.Forget(hints.KeyOf(hash), node)
+	}
+}
+
+// holdersFor returns the holders that can supply a blob to a member: those in its subnet, then those at its site.
+func (s *Store) holdersFor(hash string, to *membership.Member) (nodes []string) {
+	var holders []membership.Member
+	for _, id := range s.Hints.Holders(hints.KeyOf(hash)) {
+		if m, listed := s.Member(id); listed && id != to.ID && canSupply(&m) {
+			holders = append(holders, m)
+		}
+	}
+
+	for _, network := range networksOf(to.AddrPort.Addr()) {
+		for _, m := range holders {
+			if network.Contains(m.AddrPort.Addr()) && !slices.Contains(nodes, m.ID) {
+				nodes = append(nodes, m.ID)
+			}
+		}
+	}
+	return nodes[:min(len(nodes), maxHolders)]
+}
+
+// canSupply reports whether m is another node to which workers can connect.
+func canSupply(m *membership.Member) bool {
+	isDirect := !m.Closed && !m.Relayed
+	return isDirect && !m.Self && m.Status == membership.Alive
+}
+
+// silentHolders has the holders that have not answered this node. So such a holder delays one download, not each.
+type silentHolders struct {
+	mu    sync.Mutex
+	until map[string]time.Time
+}
+
+func (s *silentHolders) add(node string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	maps.DeleteFunc(s.until, func(_ string, until time.Time) bool { return time.Now().After(until) })
+	s.until[node] = time.Now().Add(silentTime)
+}
+
+func (s *silentHolders) has(node string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Now().Before(s.until[node])
+}
+
+// holderTransport is the transport of one download. It ends the requests to a holder early if the hint is wrong.
+type holderTransport struct {
+	http.RoundTripper
+	silent  *silentHolders
+	holders sync.Map // ids of the holders among the sources
+}
+
+// withHolders appends holders to the sources from a chain, up to maxHolders sources in all.
+func (t *holderTransport) withHolders(sources, holders []string) []string {
+	for _, id := range holders {
+		if len(sources) < maxHolders && !slices.Contains(sources, id) && !t.silent.has(id) {
+			t.holders.Store(id, true)
+			sources = append(sources, id)
+		}
+	}
+	return sources
+}
+
+func (t *holderTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	node := req.URL.Host
+	if _, isHolder := t.holders.Load(node); !isHolder {
+		return t.RoundTripper.RoundTrip(req)
+	}
+
+	// The body needs the context, which ends with that of the request.
+	ctx, cancel := context.WithCancel(req.Context())
+	limit := time.AfterFunc(holderTimeout, cancel)
+	defer limit.Stop()
+
+	whole := req.Clone(ctx)
+	whole.Header.Set(wholeHeader, "1")
+
+	res, err := t.RoundTripper.RoundTrip(whole)
+	if err != nil && req.Context().Err() == nil {
+		t.silent.add(node)
+	}
+	return res, err
+}

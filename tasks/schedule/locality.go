@@ -1,0 +1,244 @@
+package schedule
+
+import (
+	"slices"
+
+	"github.com/scagent/scagent/tasks/store/hints"
+)
+
+// This file brings tasks to the workers that hold their inputs. It only chooses among the tasks of one class and
+// priority, and among the workers that have room. So no worker idles for it, and no other owner waits longer.
+
+const (
+	// A worker chooses among windowPerWorker tasks for each worker that matches, within these bounds.
+	windowPerWorker = 8
+	minWindow       = 64
+	maxWindow       = 256
+
+	// minSavedBytes is the smallest transfer that is worth a worker with more load.
+	minSavedBytes = 1 << 20
+)
+
+// File is an input of a task.
+type File struct {
+	Key   hints.Key
+	Bytes int64
+}
+
+// Files has the inputs that decide where a task should run.
+type Files struct {
+	List   []File
+	passed int // how many later tasks have overtaken the task
+}
+
+// affinity says how well a queued task suits a worker. More is better.
+type affinity int
+
+const (
+	promisedElsewhere affinity = iota // it was announced to another worker
+	heldElsewhere                     // another worker holds more of its inputs
+	neutral                           // no worker is better
+	heldHere                          // the worker holds all of its inputs
+)
+
+// window returns among how many unannounced tasks of c a worker chooses.
+func (c *Class) window() int { return min(max(windowPerWorker*c.matching, minWindow), maxWindow) }
+
+// filesOf returns the files of t, or nil if they have no say in its place.
+func (s *Scheduler) filesOf(t *Task) *Files {
+	if s.FilesOf == nil || t.Bound != nil {
+		return nil
+	}
+	return s.FilesOf(t)
+}
+
+// choose returns the task that w gets when t is next for it.
+func (s *Scheduler) choose(t *Task, w *Worker) *Task {
+	if t.Bound != nil || s.endsSearch(t, w) {
+		return t
+	}
+
+	chosen := s.bestFrom(t, w)
+	for o := range s.peersOf(t, w) {
+		if o == chosen {
+			break
+		}
+
+		if files := s.filesOf(o); files != nil {
+			files.passed++
+		}
+		if a := s.announced.of[o]; a != nil {
+			a.skipped++
+		}
+	}
+	return chosen
+}
+
+// bestFrom returns the first task with the best affinity to w, from t on. If all were announced to other workers, it
+// returns the last, whose inputs are the least likely to have arrived.
+func (s *Scheduler) bestFrom(t *Task, w *Worker) (best *Task) {
+	most := promisedElsewhere
+	left := t.Class.window()
+
+	for o := range s.peersOf(t, w) {
+		if s.endsSearch(o, w) {
+			if most == neutral && !s.wasPassedEnough(o) {
+				return best
+			}
+			return o
+		}
+
+		affinity := promisedElsewhere
+		if !s.isPromisedElsewhere(o, w) {
+			affinity = s.affinityOf(o, w)
+			left--
+		}
+
+		if affinity > most || most == promisedElsewhere {
+			best = o
+			most = affinity
+		}
+		if most == heldHere || left == 0 {
+			break
+		}
+	}
+	return best
+}
+
+// endsSearch reports whether w may take no task behind t.
+func (s *Scheduler) endsSearch(t *Task, w *Worker) bool {
+	if s.filesOf(t) == nil {
+		return !s.isPromisedElsewhere(t, w)
+	}
+	if s.wasPassedEnough(t) {
+		return true
+	}
+
+	a := s.announced.of[t]
+	return a != nil && !a.held && (a.to == w || s.isOverdue(a))
+}
+
+// wasPassedEnough reports whether t has to go to the next worker, wherever its inputs are.
+func (s *Scheduler) wasPassedEnough(t *Task) bool {
+	files := s.filesOf(t)
+	return files != nil && files.passed >= t.Class.window()+s.announced.queued
+}
+
+// announceInPlaceOf returns the task that is announced to w when t is the first unannounced one. It returns nil if
+// the queue is short, and other workers hold the inputs of all its tasks: these will probably run them.
+func (s *Scheduler) announceInPlaceOf(t *Task, w *Worker) *Task {
+	best := t
+	most := heldElsewhere
+	left := t.Class.window()
+
+	for o := range s.peersOf(t, w) {
+		if s.announced.of[o] != nil {
+			continue
+		}
+
+		if affinity := s.affinityOf(o, w); affinity > most {
+			best = o
+			most = affinity
+		}
+
+		left--
+		if most == heldHere || left == 0 || s.filesOf(o) == nil {
+			return best
+		}
+	}
+
+	if most == heldElsewhere {
+		return nil
+	}
+	return best
+}
+
+// affinityOf compares the inputs of t that w holds with those of the other workers that may run t.
+func (s *Scheduler) affinityOf(t *Task, w *Worker) affinity {
+	files := s.filesOf(t)
+	if files == nil {
+		return neutral
+	}
+
+	lacking := s.lackingBytes(files, w)
+	if lacking == 0 {
+		return heldHere
+	}
+
+	for _, other := range s.holdersOf(t) {
+		isRival := other != w && s.isOpen(other) && s.suits(t, other)
+		if isRival && s.lackingBytes(files, other) < lacking {
+			return heldElsewhere
+		}
+	}
+	return neutral
+}
+
+// lackingBytes returns the size of the files that w probably has to fetch. A file with a full list of holders may have
+// many more, so it does not count.
+func (s *Scheduler) lackingBytes(files *Files, w *Worker) (n int64) {
+	for _, f := range files.List {
+		holders := s.Hints.Holders(f.Key)
+		if len(holders) < hints.MaxHolders && !slices.Contains(holders, w.ID) {
+			n += f.Bytes
+		}
+	}
+	return n
+}
+
+// holdersOf returns the workers that match t and hold one of its files.
+func (s *Scheduler) holdersOf(t *Task) (holders []*Worker) {
+	for _, f := range s.filesOf(t).List {
+		for _, id := range s.Hints.Holders(f.Key) {
+			w := s.byID[id]
+			if w != nil && t.Class.fits[w.index].now && !slices.Contains(holders, w) {
+				holders = append(holders, w)
+			}
+		}
+	}
+	return holders
+}
+
+// heldBytes returns the size of the files that w is known to hold.
+func (s *Scheduler) heldBytes(files *Files, w *Worker) (n int64) {
+	for _, f := range files.List {
+		if slices.Contains(s.Hints.Holders(f.Key), w.ID) {
+			n += f.Bytes
+		}
+	}
+	return n
+}
+
+// preferHolder returns the worker that holds the most of the inputs of t, among those that can replace picked.
+func (s *Scheduler) preferHolder(t *Task, picked *Worker) *Worker {
+	files := s.filesOf(t)
+	if files == nil {
+		return picked
+	}
+
+	best := picked
+	most := s.heldBytes(files, picked)
+	worthMoreLoad := most + minSavedBytes
+
+	for _, w := range s.holdersOf(t) {
+		held := s.heldBytes(files, w)
+		isWorthIt := held >= worthMoreLoad || w.load() <= picked.load()
+		isBetter := held > most || held == most && w.load() < best.load()
+		if isWorthIt && isBetter && s.canReplace(w, picked, t) {
+			best = w
+			most = held
+		}
+	}
+	return best
+}
+
+// canReplace reports whether w can start t at once, and suits it as well as picked, apart from the load.
+func (s *Scheduler) canReplace(w, picked *Worker, t *Task) bool {
+	c := t.Class
+	if !w.hasFreeSlots(c) || !w.hasRoom(c) || !s.mayRun(t, w) {
+		return false
+	}
+
+	isColder := c.prefersWarm() && c.warmthOf(w) < c.warmthOf(picked)
+	return !isColder && c.Score(w) >= c.Score(picked)
+}

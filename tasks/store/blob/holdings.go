@@ -1,0 +1,68 @@
+package blob
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/hints"
+)
+
+// Inventory returns the keys of up to most cached blobs: those in use, and then the most recently used.
+func (s *Store) Inventory(most int) (keys []hints.Key) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	add := func(hash string) {
+		if len(keys) < most && s.blobs[hash].size >= hints.MinBytes {
+			keys = append(keys, hints.KeyOf(hash))
+		}
+	}
+
+	for hash, e := range s.blobs {
+		if e.cached && e.unused == nil {
+			add(hash)
+		}
+	}
+	for unused := s.unused.Back(); unused != nil && len(keys) < most; unused = unused.Prev() {
+		add(unused.Value.(string))
+	}
+	return keys
+}
+
+// CacheResult adds a staged blob to the cache, under the hash that its receiver has computed. The blob is compared with
+// that hash before its first use. So the receiver need not be trusted, and a result that nobody uses is never read.
+// A file system without hard links caches nothing.
+func (s *Store) CacheResult(name, hash string) {
+	s.mu.Lock()
+	result := s.blobs[name]
+	isWanted := result != nil && result.staged && s.lacksLocked(hash)
+	s.lastN++
+	path := filepath.Join(s.dir, fmt.Sprintf("%s-%d%s", hash, s.lastN, cached))
+	s.mu.Unlock()
+
+	if !isWanted || !tasks.IsHash(hash) {
+		return
+	}
+	if err := os.Link(result.path, path); err != nil {
+		return
+	}
+
+	s.mu.Lock()
+	isWanted = s.lacksLocked(hash)
+	if isWanted {
+		s.addLocked(hash, &entry{path: path, size: result.size, cached: true, kind: budget.Result})
+	}
+	s.mu.Unlock()
+
+	if !isWanted {
+		s.remove(path)
+	}
+}
+
+// lacksLocked reports whether the store is open, and neither has nor fetches a blob.
+func (s *Store) lacksLocked(hash string) bool {
+	return !s.closed() && s.blobs[hash] == nil && s.fetching[hash] == nil
+}
