@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
@@ -20,7 +21,7 @@ import (
 )
 
 func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, error) {
-	f := &jobFiles{blobs: j.a.contents.Blobs, service: j.a.service}
+	f := &jobFiles{contents: j.a.contents, service: j.a.service}
 	err := f.addAllOfEnded(ctx, id)
 	if errors.Is(err, blob.ErrDamaged) {
 		err = fmt.Errorf("%w: %v", tasks.ErrBadTask, err)
@@ -32,10 +33,10 @@ func (j otherJobs) Files(ctx context.Context, id tasks.ID) ([]master.JobFile, er
 
 // jobFiles copies the files of a job to this node, and holds them.
 type jobFiles struct {
-	blobs   *blob.Store
-	service *jobs.Service
-	ofMap   bool
-	tasks   []*taskFiles // only tasks with outputs
+	contents *content.Store
+	service  *jobs.Service
+	ofMap    bool
+	tasks    []*taskFiles // only tasks with outputs
 }
 
 // taskFiles has the files of one task.
@@ -135,7 +136,7 @@ func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
 			return err
 		}
 
-		if e.Result == nil || len(e.Result.Outputs) == 0 {
+		if e.Result == nil || len(e.Result.Outputs)+len(e.Result.Temp) == 0 {
 			continue
 		}
 		if err := f.addTask(ctx, e.Index, e.Result); err != nil {
@@ -147,7 +148,7 @@ func (f *jobFiles) addAll(ctx context.Context, id tasks.ID) error {
 func (f *jobFiles) addTask(ctx context.Context, index int, t *api.TaskStatus) error {
 	made := &taskFiles{index: index, worker: strings.ReplaceAll(t.Worker, "/", "_"), byPath: map[string]tasks.Input{}}
 	f.tasks = append(f.tasks, made)
-	c := taskCopier{blobs: f.blobs, service: f.service, task: t, byPath: made.byPath}
+	c := taskCopier{blobs: f.contents.Blobs, service: f.service, task: t, byPath: made.byPath}
 
 	// A tree comes last, because it may have hard links to large files, which are outputs of their own.
 	slices.SortFunc(t.Outputs, func(a, b api.OutputStatus) int { return strings.Compare(a.Type, b.Type) })
@@ -156,6 +157,8 @@ func (f *jobFiles) addTask(ctx context.Context, index int, t *api.TaskStatus) er
 			return fmt.Errorf("output %q: %w", out.Name, err)
 		}
 	}
+
+	f.addTemp(made, t)
 	return nil
 }
 

@@ -8,10 +8,12 @@ import (
 	"iter"
 	"maps"
 	"math"
+	"path"
 	"path/filepath"
 	"slices"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
@@ -77,9 +79,22 @@ func (j Jobs) Output(ctx context.Context, id tasks.ID, stdout, stderr io.Writer)
 //
 // The pool keeps the files as long as the job, or until DropFiles.
 func (j Jobs) Fetch(ctx context.Context, id tasks.ID, dir string) (paths []string, err error) {
+	return j.FetchMatching(ctx, id, dir)
+}
+
+// FetchMatching is Fetch for the files whose name or path matches one of the patterns, as in path.Match. Only a pattern
+// brings the files of tasks.Task.OutputsTemp.
+func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patterns ...string) (paths []string, err error) {
+	for _, pattern := range patterns {
+		if _, err := path.Match(pattern, ""); err != nil {
+			return nil, schema.BadRequest("the pattern %.80q is wrong; want one such as *.gz", pattern)
+		}
+	}
+
 	results := j.resumedResults(id, jobs.FollowOptions{Past: true, Muted: true})
 	w := &transfer.ResultWriter{
 		FileWriter: transfer.FileWriter{Client: jobContents(j), Dir: filepath.Clean(dir), Resumer: results.Resumer},
+		Only:       patterns,
 		Written:    map[string]bool{},
 		Swept:      map[string]bool{},
 	}

@@ -26,6 +26,9 @@ func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content
 
 // Sync has the keepers store a content of the member pool, and the local disk any other.
 func (m masterContents) Sync(c *tasks.Content) error {
+	if c.Holder != "" {
+		return nil // its task can make it again
+	}
 	if m.term != nil {
 		return m.term.Sync(c.Blob)
 	}

@@ -24,6 +24,7 @@ func (a *Agent) publicServer() *http.Server {
 
 	// Files, documents and events.
 	s.Handle(content.Path, reach.Members, a.contents.ServeHTTP)
+	s.Handle("POST "+content.PinsPath, reach.Submitters, a.contents.ServePins)
 	s.Handle("GET "+doctor.NodePath, reach.Members, a.copies.serveProcess)
 	s.Handle("POST "+reach.ProbePath, reach.Members, a.conns.ServeProbe)
 	s.Handle("/scagent/v1/document/", reach.Members, a.pool.DocumentHandler().ServeHTTP)

@@ -39,6 +39,8 @@ func (a *Agent) openContents(context.Context) (err error) {
 		Sender:  a.conns.Sender,
 		Member:  func(node string) (membership.Member, bool) { return a.pool.Member(node) },
 		Logger:  a.logger,
+
+		WhilePresent: a.conns.WhilePresent,
 	}
 
 	// The member pool has its files and its clock with the keepers.
@@ -150,6 +152,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.Cache = content.Cache{Store: a.contents.Blobs, Dir: a.home.Path("blobs")}
 	cfg.Budget = a.budget
 	cfg.Keep = a.contents.Keep
+	cfg.KeepTemp = a.contents.KeepTemp
 	cfg.Holdings = a.contents.Blobs
 	cfg.Store = a.contents.KeepValue
 	cfg.Release = a.contents.Release

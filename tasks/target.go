@@ -262,6 +262,9 @@ func (s *Submission) Validate() error {
 	if err := s.Task.CheckNeed(s.Options.Need); err != nil {
 		return err
 	}
+	if err := s.Task.CheckTemp(&s.Options); err != nil {
+		return err
+	}
 	if err := s.Target.Validate(); err != nil {
 		return err
 	}

@@ -91,7 +91,8 @@ func TestDocsSayWhoMaySendEachMessage(t *testing.T) {
 	// HTTP: a route for each call of Handle.
 	routes := 0
 	paths := map[string]string{
-		"content.Path": blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
+		"content.PinsPath": "/scagent/v1/pins",
+		"content.Path":     blob.Path, "doctor.NodePath": doctor.NodePath, "reach.ProbePath": "/scagent/v1/reach", "bus.Path": bus.Path,
 		"server.OwnedTasks": server.OwnedTasks, "server.OwnedRuns": server.OwnedRuns, "invite.Path": invite.Path, "reach.RelayPath": "/scagent/v1/relay",
 		"reach.MeetPath": "/scagent/v1/meet/", "rotation.Path": "/scagent/v1/secret", "server.PoolPrefix": server.PoolPrefix, "keeper.Path": "/scagent/v1/keep/",
 		"removal.Path": "/scagent/v1/removal", "caches.Path": "/scagent/v1/cache",

@@ -64,6 +64,10 @@ func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	needsHold := all.givesFiles[id]
+
 	for {
 		watched, s, changed, err := m.conditions.watchConditionLocked(ctx, id)
 		name = cmp.Or(name, s.label())
@@ -86,6 +90,11 @@ func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **
 			*why = nil
 			all.meetLocked(id)
 			return nil
+		}
+
+		if needsHold && err == nil {
+			needsHold = false
+			m.holdTempLocked(ctx, watched)
 		}
 
 		// A job without a bell belongs to another node, and is polled.

@@ -44,15 +44,18 @@ type attempt struct {
 	link        *wire.Link             // nil while the master is not connected
 	sentOn      *wire.Link             // the last link on which the outcome was sent
 	out         atomic.Pointer[output] // nil until it writes; most functions never do
-	began       time.Time              // when it started; for registered functions, sendStarted sets it
-	kill        chan struct{}          // closed once; see tasks.Attempt; nil for registered functions
-	stall       *time.Timer            // calls checkStall after a stop
-	result      wire.Result            // when finished: the outcome
-	files       []tasks.Content        // when finished: the files of the outcome, which the worker keeps
-	stored      *stored                // when finished: the place in the outbox; nil: it is not there
-	expire      *time.Timer            // runs while link is nil
-	preparation *preparation           // nil unless it runs a task with a setup or an image
-	checkpoints *checkpoints           // nil unless its task has a checkpoint; constant
+
+	missingTemp atomic.Pointer[tasks.TempError] // for an input that its holder has not supplied
+
+	began       time.Time       // when it started; for registered functions, sendStarted sets it
+	kill        chan struct{}   // closed once; see tasks.Attempt; nil for registered functions
+	stall       *time.Timer     // calls checkStall after a stop
+	result      wire.Result     // when finished: the outcome
+	files       []tasks.Content // when finished: the files of the outcome, which the worker keeps
+	stored      *stored         // when finished: the place in the outbox; nil: it is not there
+	expire      *time.Timer     // runs while link is nil
+	preparation *preparation    // nil unless it runs a task with a setup or an image
+	checkpoints *checkpoints    // nil unless its task has a checkpoint; constant
 	ctx         runContext
 
 	task tasks.Task // constant from the start on

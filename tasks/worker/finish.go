@@ -116,6 +116,10 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	switch {
 	case a.lostInputWithLink(o):
 		o.Code = tasks.Busy // the master offers the task again, and does not count this attempt
+	case a.lacksTemp(o):
+		o.Code = tasks.Internal
+		o.Fault = tasks.FaultStart
+		o.Cause = a.missingTemp.Load().Cause()
 	case o.Fault == tasks.FaultStart && (o.Code == tasks.Internal || o.Code == tasks.Busy):
 		w.cfg.Unable()
 	}

@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 
 	"github.com/scagent/scagent/tasks"
@@ -21,6 +22,11 @@ func (w *Worker) open(ctx context.Context, a *attempt, c *tasks.Content) (io.Rea
 		return r, err
 	}
 
+	var missing *tasks.TempError
+	if errors.As(err, &missing) {
+		a.missingTemp.Store(missing)
+	}
+
 	if after := w.linkOf(a); after == nil || after != before {
 		a.inputCutOff.Store(true)
 	}
@@ -37,4 +43,10 @@ func (w *Worker) linkOf(a *attempt) *wire.Link {
 // Neither the task nor this worker is at fault then.
 func (a *attempt) lostInputWithLink(o *tasks.Outcome) bool {
 	return o.Code == tasks.Internal && o.Fault == tasks.FaultStart && a.inputCutOff.Load()
+}
+
+// lacksTemp reports whether an attempt could not start because the holder of an input has not supplied it.
+func (a *attempt) lacksTemp(o *tasks.Outcome) bool {
+	isUnprepared := o.Code == tasks.Internal || o.Code == tasks.SetupFailed
+	return isUnprepared && a.missingTemp.Load() != nil
 }

@@ -208,6 +208,10 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 		}
 	}
 
+	if len(a.task.OutputsTemp) > 0 {
+		at.KeepTemp = func(path string) (tasks.Content, error) { return w.cfg.KeepTemp(ctx, path) }
+	}
+
 	if a.task.Stdin != nil {
 		in, err := w.open(ctx, a, a.task.Stdin)
 		if err != nil {

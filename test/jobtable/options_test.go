@@ -59,6 +59,7 @@ var options = []option{
 
 	{"-env A=1", `"task":{"env":{"A":"1"}}`, func(s *spec) { s.Task.Env = map[string]string{"A": "1"} }, func(e *effect) bool { return e.task.Env["A"] == "1" }},
 	{"-out-always log", `"task":{"outputs_always":["log"]}`, func(s *spec) { s.Task.OutputsAlways = []string{"log"} }, func(e *effect) bool { return slices.Contains(e.task.AllOutputs(), "log") }},
+	{"-out-temp part", `"task":{"outputs_temp":["part"]}`, func(s *spec) { s.Task.OutputsTemp = []string{"part"} }, func(e *effect) bool { return slices.Contains(e.task.OutputsTemp, "part") }},
 	{"-checkpoint state", `"task":{"checkpoint":["state"]}`, func(s *spec) { s.Task.Checkpoint = &tasks.Checkpoint{Paths: []string{"state"}} }, func(e *effect) bool { return e.task.Checkpoint != nil }},
 }
 

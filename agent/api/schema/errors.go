@@ -76,6 +76,12 @@ const (
 	CodeInternal     = "internal"
 )
 
+// The codes for a file of -out-temp that its worker does not supply.
+const (
+	CodeTempLost        = "temp_lost"
+	CodeTempUnreachable = "temp_unreachable"
+)
+
 // CodeWorkerToken is the code of ErrWorkerToken, and of other errors that a worker token causes.
 const CodeWorkerToken = "worker_token"
 

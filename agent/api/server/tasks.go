@@ -90,7 +90,7 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 
 func (h *handler) file(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	hash := r.PathValue("hash")
-	f, err := h.jobs.OpenOwnFile(id, hash)
+	f, err := h.jobs.OpenOwnFile(r.Context(), id, hash)
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.Stream
 	var places []Place
 	sub := "" // for files without a place
 	for name, at := range origin.Places {
-		if name == tasks.CheckpointPlace {
+		if name == tasks.CheckpointPlace || name == TempPlace {
 			continue
 		}
 
@@ -65,5 +65,7 @@ func (w *ResultWriter) WriteResult(ctx context.Context, l *Layout, e *api.Stream
 		}
 	}
 
-	return w.WritePlaces(ctx, t, places, filepath.Join(sub, l.Directory(e)), origin.Outputs)
+	notes, err = w.WritePlaces(ctx, t, places, filepath.Join(sub, l.Directory(e)), origin.Outputs)
+	tempNotes, tempErr := w.writeTemp(ctx, l, e)
+	return append(notes, tempNotes...), cmp.Or(err, tempErr)
 }

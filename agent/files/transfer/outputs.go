@@ -46,7 +46,8 @@ type FileWriter struct {
 	// Resumer continues a file whose transfer breaks. nil: the break is an error.
 	Resumer *Resumer
 
-	names localNames // of the results so far, relative to Dir
+	names    localNames // of the results so far, relative to Dir
+	verifies bool       // see verifiedFile
 }
 
 // patternsOf returns the patterns that decide the names of a task's files. outputs are those of -out.
@@ -260,6 +261,10 @@ func (w *FileWriter) writeFile(ctx context.Context, root *os.Root, u *tree.Unpac
 		return err
 	}
 	defer r.Close()
+
+	if w.verifies {
+		r = newVerifiedFile(r, f)
+	}
 
 	var at *tree.PathError
 	err = u.File(name, os.FileMode(f.Mode&0o777), r, f.Size)

@@ -58,7 +58,7 @@ func (w *ResultWriter) WritePlaces(ctx context.Context, t *api.TaskStatus, place
 	}
 	defer os.RemoveAll(stage)
 
-	to := FileWriter{Client: w.Client, Dir: stage, Elsewhere: w.Elsewhere, Resumer: w.Resumer}
+	to := FileWriter{Client: w.Client, Dir: stage, Elsewhere: w.Elsewhere, Resumer: w.Resumer, verifies: w.verifies}
 	guard := newEditGuard(t, w.Sent)
 	notes, err = to.writeGuarded(ctx, "", t, guard)
 

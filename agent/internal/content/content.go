@@ -13,6 +13,9 @@
 //
 // Workers that have the input from an earlier task are sources too (holders.go). They follow the chain, and precede
 // the master's node.
+//
+// A content with a Holder stays on the worker that made it. Other workers fetch it there (temp.go), and a master that
+// holds it pins it there (pins.go).
 package content
 
 import (
@@ -50,9 +53,10 @@ type Store struct {
 	Bulk    *http.Client      // the same, for large contents
 	Trusted http.RoundTripper // to nodes that prove more than a worker token
 	Logger  *slog.Logger
-	// Request and Sender are the methods of reach.Connector.
-	Request func(ctx context.Context, client *http.Client, method, node, path string) (*http.Response, error)
-	Sender  func(*http.Request) (membership.Member, bool)
+	// Request, Sender and WhilePresent are the methods of reach.Connector.
+	Request      func(ctx context.Context, client *http.Client, method, node, path string) (*http.Response, error)
+	Sender       func(*http.Request) (membership.Member, bool)
+	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
 	// Member is the method of membership.Pool.
 	Member func(node string) (membership.Member, bool)
 
@@ -60,6 +64,8 @@ type Store struct {
 
 	silent   silentHolders
 	chains   chains
+	wanted   wanted
+	pins     pins
 	borrowed bool // Blobs was set before Open, and stays open
 }
 
@@ -68,6 +74,8 @@ func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
 	s.borrowed = s.Blobs != nil
 	s.chains.byHash = map[string][]*receiver{}
 	s.silent.until = map[string]time.Time{}
+	s.pins.byMaster = map[string]*pinSet{}
+	s.wanted.open()
 
 	s.Streams, err = stream.Open(filepath.Join(stateDir, "streams"))
 	if err != nil || s.borrowed {
@@ -85,6 +93,8 @@ func (s *Store) Open(stateDir string, b *budget.Budget) (err error) {
 
 // Close closes what Open has opened.
 func (s *Store) Close() error {
+	s.wanted.close()
+
 	var errs []error
 	if s.Streams != nil {
 		errs = append(errs, s.Streams.Close())
@@ -100,7 +110,18 @@ func (s *Store) Fetch(ctx context.Context, node string, c *tasks.Content) (io.Re
 	if c.Size == tasks.StreamSize {
 		return s.openStream(ctx, node, c.Blob)
 	}
+	if c.Holder != "" {
+		return s.fetchTemp(ctx, node, c)
+	}
 
+	f, err := s.fetchBlob(ctx, node, c)
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+func (s *Store) fetchBlob(ctx context.Context, node string, c *tasks.Content) (*blob.Held, error) {
 	client, url := s.at(node, c)
 	transport := &holderTransport{RoundTripper: named{client.Transport, s.Node}, silent: &s.silent}
 	client = &http.Client{Transport: transport}
@@ -216,6 +237,10 @@ func (s *Store) receive(ctx context.Context, node string, c *tasks.Content) (has
 
 // Hold keeps content until Release.
 func (s *Store) Hold(c *tasks.Content) {
+	if c.Holder != "" {
+		s.want(c, 1)
+		return
+	}
 	if c.Size == tasks.StreamSize {
 		s.Streams.Hold(c.Blob)
 		return
@@ -236,6 +261,8 @@ func (s *Store) Sync(c *tasks.Content) error {
 // Release undoes one Hold.
 func (s *Store) Release(c *tasks.Content) {
 	switch {
+	case c.Holder != "":
+		s.want(c, -1)
 	case c.Size == tasks.StreamSize:
 		s.Streams.Release(c.Blob)
 	case c.Blob != "":
@@ -253,6 +280,10 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	if hash, _, _ := strings.Cut(name, "/"); r.Header.Get(wholeHeader) != "" && !s.Blobs.Has(hash) {
 		http.Error(w, "no such blob", http.StatusNotFound)
+		return
+	}
+
+	if answered := s.serveTemp(w, r, name); answered {
 		return
 	}
 

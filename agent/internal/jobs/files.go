@@ -18,7 +18,7 @@ func (svc *Service) OpenFile(ctx context.Context, task tasks.ID, hash string) (i
 		return nil, err
 	}
 	if owner == nil {
-		return svc.OpenOwnFile(task, hash)
+		return svc.OpenOwnFile(ctx, task, hash)
 	}
 
 	res, err := owner.do(ctx, call{route: "GET /v1/tasks/{id}/files/" + url.PathEscape(hash), ref: Ref{ID: task}})
@@ -29,43 +29,57 @@ func (svc *Service) OpenFile(ctx context.Context, task tasks.ID, hash string) (i
 }
 
 // OpenOwnFile is OpenFile for a task of this agent, whose files can be read from any offset.
-func (svc *Service) OpenOwnFile(task tasks.ID, hash string) (io.ReadSeekCloser, error) {
-	made, err := svc.hasFile(task, hash)
+func (svc *Service) OpenOwnFile(ctx context.Context, task tasks.ID, hash string) (io.ReadSeekCloser, error) {
+	maker, err := svc.makerOf(task, hash)
 	switch {
 	case err != nil:
 		return nil, svc.unknown(task, err)
 	case !tasks.IsHash(hash):
 		return nil, BadHash(hash)
-	case !made:
+	case maker == nil:
 		return nil, &schema.Error{Code: schema.CodeUnknownBlob, Message: "task " + task.String() + " has made no file with this hash", Status: http.StatusNotFound}
+	case !hasReturned(maker, hash):
+		return svc.openTemp(ctx, maker, hash)
 	}
 
 	f, _, err := svc.backend.OpenBlob(hash)
 	return f, err
 }
 
-// hasFile reports whether a task, or a task that has repeated it, has made a file with a hash.
-func (svc *Service) hasFile(task tasks.ID, hash string) (bool, error) {
+// hasReturned reports whether a task has sent a file with a hash to its master.
+func hasReturned(t *tasks.Result, hash string) bool {
 	isFile := func(f tasks.OutputFile) bool { return f.Blob == hash }
-	has := func(t *tasks.Result) bool {
-		return slices.ContainsFunc(t.Outputs, isFile) || t.Checkpoint != nil && t.Checkpoint.Blob == hash
-	}
+	return slices.ContainsFunc(t.Outputs, isFile) || t.Checkpoint != nil && t.Checkpoint.Blob == hash
+}
 
-	t, err := svc.backend.Task(task)
-	if err != nil || has(&t) {
-		return err == nil, err
+// makerOf returns the result of a task, or of a task that has repeated it, with a file of a hash. It returns nil if there is
+// none. Of several results that have left the file on their workers, the newest counts.
+func (svc *Service) makerOf(task tasks.ID, hash string) (*tasks.Result, error) {
+	first, err := svc.backend.Task(task)
+	if err != nil {
+		return nil, err
+	}
+	if hasReturned(&first, hash) {
+		return &first, nil
 	}
 
 	job, err := svc.jobOf(task)
-	if job == nil {
-		return false, err
+	if err != nil {
+		return nil, err
 	}
-	for _, id := range job.Parts()[1:] {
-		if t, err := svc.backend.Task(id); err == nil && has(&t) {
-			return true, nil
+	if job != nil {
+		for _, id := range slices.Backward(job.Parts()[1:]) {
+			t, err := svc.backend.Task(id)
+			if err == nil && (hasReturned(&t, hash) || tempOf(&t, hash) != nil) {
+				return &t, nil
+			}
 		}
 	}
-	return false, nil
+
+	if tempOf(&first, hash) != nil {
+		return &first, nil
+	}
+	return nil, nil
 }
 
 // DropFiles removes the output files of a task, a job or a run, for all clients. A client calls it when it has fetched them.

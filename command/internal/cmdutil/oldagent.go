@@ -77,6 +77,7 @@ var laterParts = map[string]OldAgentError{
 	"image":          {What: "-image", Forwarded: true},
 	"on":             {What: "-on of retry", Forwarded: true},
 	"outputs_always": {What: "-out-always", Forwarded: true},
+	"outputs_temp":   {What: "-out-temp", Forwarded: true},
 	"setup":          {What: "-setup", Forwarded: true},
 	"setup_files":    {What: "-setup-in", Forwarded: true},
 	"task_files":     {What: "-in of retry", Forwarded: true},

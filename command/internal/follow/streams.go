@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
@@ -34,6 +35,8 @@ type Streams struct {
 	Quiet bool
 	// killed reports whether a remark about killed processes was written.
 	killed bool
+	// leftTemp reports whether the note about files that stay on workers was written.
+	leftTemp bool
 	// replaced reports whether the warning about replaced files of a setup was written.
 	replaced bool
 	// preparingSince is when the present preparation was first reported; zero: there is no preparation.
@@ -100,6 +103,10 @@ func (s *Streams) Note(format string, a ...any) {
 // processes is written: all tasks of a run usually have the same.
 func (s *Streams) Remark(label string, t *api.TaskStatus) {
 	s.warnOfReplaced(t)
+	if len(t.Temp) > 0 && !s.leftTemp {
+		s.leftTemp = true
+		s.Note("%s", transfer.TempNote(t.Run))
+	}
 
 	text := noticeWithoutWarning(t)
 	killed := t.Cause.Is(tasks.CauseLeftProcesses)

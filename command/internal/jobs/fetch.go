@@ -2,9 +2,11 @@ package jobs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/scagent/scagent/agent/api"
@@ -106,6 +108,9 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	case gone > 0:
 		status = e.Fail(fmt.Errorf("the agent no longer has the files of %d %s; it removes them when they were fetched", gone, tasks.Plural(gone, "task", "tasks")))
 	case f.To.Moved+f.To.Kept == 0 && status == cmdutil.ExitOK:
+		if f.leftTemp {
+			return 0, errors.New(transfer.TempNote(id))
+		}
 		return 0, transfer.NothingFetched(id, &before.RunSummary, f.To.Only, f.made)
 	case hasLargeValue: // the agent would remove it with the files
 	case status == cmdutil.ExitOK && isWholeRun && before.FinishedAt != nil:
@@ -114,6 +119,9 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 
 	if f.To.Moved > 0 {
 		e.Inform("fetched %d %s of %d %s", f.To.Moved, tasks.Plural(f.To.Moved, "file", "files"), len(f.tasks), tasks.Plural(len(f.tasks), "task", "tasks"))
+	}
+	if f.leftTemp {
+		e.Inform("%s", transfer.TempNote(id))
 	}
 	if before.FinishedAt == nil {
 		e.Note("%d of its tasks had not ended; fetch their files later", before.Queued+before.Running)
@@ -131,6 +139,8 @@ type Fetcher struct {
 
 	tasks map[tasks.ID]bool // with files
 	made  tree.NameList     // all files of the tasks, also those that no pattern selects
+
+	leftTemp bool // files of -out-temp have stayed on their workers, for lack of a pattern
 }
 
 // NewFetcher returns the fetcher for a task or run. only has patterns of the wanted files; none: all.
@@ -156,8 +166,12 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 	if dropped := outcome.DroppedFiles(t); dropped != "" {
 		return fmt.Errorf("task %s was cancelled, and %s", t.ID.Short(), dropped)
 	}
-	if len(t.Outputs) == 0 {
+	if len(t.Outputs)+len(t.Temp) == 0 {
 		return nil
+	}
+
+	if len(t.Temp) > 0 && len(f.To.Only) == 0 {
+		f.leftTemp = true
 	}
 
 	before := f.To.Moved
@@ -166,7 +180,7 @@ func (f *Fetcher) Fetch(ctx context.Context, e *cmdutil.Env, event *api.StreamEv
 		e.Note("task %s: %s", t.ID.Short(), n)
 	}
 
-	for _, out := range t.Outputs { // the files of a tree have replaced it by now
+	for _, out := range slices.Concat(t.Outputs, t.Temp) { // the files of a tree have replaced it by now
 		if out.Type != api.TypeDir {
 			f.made.Add(out.FullName())
 		}

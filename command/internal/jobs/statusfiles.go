@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// addFiles adds the files that a task has returned.
+// addFiles adds the files that a task has returned, or left on its worker.
 func addFiles(b *render.Fields, t *api.TaskStatus) {
 	for _, out := range t.Outputs {
 		if out.Type != api.TypeTree {
@@ -31,6 +31,13 @@ func addFiles(b *render.Fields, t *api.TaskStatus) {
 		if len(files) > maxShown {
 			b.Add("Files", fmt.Sprintf("%d more", len(files)-maxShown))
 		}
+	}
+
+	for _, f := range t.Temp[:min(len(t.Temp), maxShown)] {
+		b.Add("File", fileText(f.Name, f.Size)+", left on "+t.Worker)
+	}
+	if len(t.Temp) > maxShown {
+		b.Add("Files", fmt.Sprintf("%d more, left on %s", len(t.Temp)-maxShown, t.Worker))
 	}
 }
 

@@ -125,6 +125,7 @@ func (m *mapper) inputTask(ctx context.Context, job *openJob) (*tasks.Task, erro
 
 	job.outputs = t.Outputs
 	job.always = t.OutputsAlways
+	job.temp = t.OutputsTemp
 	t.JobInputs = m.o.taskJobInputs(in)
 	m.o.markOwnJobInputs(t)
 	m.describeInput(t, job)
@@ -154,6 +155,9 @@ func (m *mapper) describeInput(t *tasks.Task, job *openJob) {
 	othersMove := len(m.o.Outputs) > 0
 	if othersMove {
 		origin.Places[""] = ownDir
+	}
+	if len(m.o.Temp) > 0 {
+		origin.Places[transfer.TempPlace] = ownDir
 	}
 	if t.Checkpoint != nil {
 		origin.Places[tasks.CheckpointPlace] = ownDir

@@ -25,6 +25,7 @@ import (
 type perInput struct {
 	files   []inputPath // of -in FILE[:NAME]
 	results []inputPath // of -out FILE[:PATH]
+	temp    []inputPath // of -out-temp
 	env     map[string]replacement.Word
 	dir     replacement.Word // empty: as in all tasks
 	stdin   replacement.Word // empty: none
@@ -109,6 +110,8 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 			return errors.New("a pattern can match several files, which cannot all have the same path here; leave out the part after the colon")
 		}
 		o.each.results = append(o.each.results, result)
+	case "out-temp":
+		return o.each.addTemp(o.newInputPath(r.value, w))
 	case "checkpoint":
 		o.each.checkpoints = append(o.each.checkpoints, w)
 	case "setup-in":
@@ -123,7 +126,7 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 
 // isUsed reports whether tasks differ in more than the command line.
 func (p *perInput) isUsed() bool {
-	return len(p.files)+len(p.results)+len(p.env)+len(p.dir)+len(p.stdin)+len(p.on) > 0
+	return len(p.files)+len(p.results)+len(p.temp)+len(p.env)+len(p.dir)+len(p.stdin)+len(p.on) > 0
 }
 
 // isOnlyInEnvOrDir reports whether -env or -dir has a replacement string, and neither -in nor -on has one.
@@ -336,6 +339,10 @@ func (p *perInput) fillTask(t *tasks.Task, in *replacement.Input, o *mapOptions,
 		} else {
 			t.Outputs = append(t.Outputs, pattern)
 		}
+	}
+
+	if err := p.fillTemp(t, in); err != nil {
+		return err
 	}
 	return p.packFiles(t, in, o, to)
 }

@@ -2,6 +2,7 @@ package mapcmd
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/command/internal/shellwords"
@@ -15,7 +16,7 @@ func (m *mapper) sayEarlyHint(first *openJob) {
 		return
 	}
 
-	c := &submit.CommandWords{Outputs: first.outputs}
+	c := &submit.CommandWords{Outputs: slices.Concat(first.outputs, first.temp)}
 	hasOwnFiles := len(m.o.each.files) > 0 || len(m.o.each.dir) > 0 || len(m.o.each.stdin) > 0
 	if !hasOwnFiles {
 		words, typed, how := m.hintWords(first)

@@ -78,6 +78,7 @@ type openJob struct {
 	blobs    []string         // uploaded for it
 	outputs  []string         // patterns of its results
 	always   []string         // those of -out-always
+	temp     []string         // those of -out-temp
 	sent     *tasks.Sent      // of its inputs
 	places   []transfer.Place // of its results
 }

@@ -39,7 +39,7 @@ func (s *Sender) sayEarlyHint(o *Options) {
 		return
 	}
 
-	c := &CommandWords{Words: o.Operands, Typed: o.Operands, Outputs: o.Outputs}
+	c := &CommandWords{Words: o.Operands, Typed: o.Operands, Outputs: slices.Concat(o.Outputs, o.Temp)}
 	if o.Shell != "" {
 		c.Words = shellwords.Split(o.Shell)
 	}

@@ -47,6 +47,7 @@ type Options struct {
 	Sent    *tasks.Sent // of the inputs that all tasks share; SetExtras sets it
 	Outputs []string    // of -out and -out-always
 	always  []string    // those of -out-always
+	Temp    []string    // of -out-temp
 	OutDir  string
 	env     map[string]string
 	stdin   bool
@@ -197,6 +198,7 @@ func (o *Options) WithFlags(f *cmdflag.Set, each string) {
 	f.Choice(&o.links, "links", "`keep|copy` symbolic links that point out of a directory of -in; copy sends the files that they point to")
 	f.Add(cmdflag.FuncValue(o.addOutput), "out", "bring back the files that match `GLOB`, from the work directory or else from that of -dir (repeatable). Those of a failed task get the ending .failed")
 	f.Add(cmdflag.FuncValue(o.addOutputAlways), "out-always", "like -out, but the files that match `GLOB` keep their names even if the task fails; for test reports and logs (repeatable)")
+	f.Add(cmdflag.FuncValue(o.addOutputTemp), "out-temp", "leave the files that match `GLOB` on the worker, for later jobs with -in ID:GLOB. If they are lost, the task runs again (repeatable)")
 	f.Text(&o.OutDir, "out-dir", "write the files of -out into `DIR`; "+each)
 	f.Add(cmdflag.FuncValue(o.addEnv), "env", "set an environment variable, `K=V|K`; K alone gets its value from the environment of this command, so that lists of processes do not show it (repeatable)")
 	f.Add(cmdflag.FuncValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
@@ -297,6 +299,8 @@ func (o *Options) CheckRest() error {
 	switch {
 	case o.Flags.IsSet("out-dir") && len(o.Flags.Given("out", "out-always", "task")) == 0:
 		return errOutDirAlone
+	case o.Flags.IsSet("out-temp") && o.RunOptions.AtMostOnce():
+		return errors.New("-out-temp and -attempts 1 exclude each other, because a task runs again if its files are lost; use -out")
 	case o.Detach && o.DryRun:
 		return errors.New("-detach and -dry-run exclude each other")
 	case o.fold && (o.JSON || o.JSONStream):
@@ -423,6 +427,11 @@ func (o *Options) addOutput(pattern string) error {
 func (o *Options) addOutputAlways(pattern string) error {
 	o.always = append(o.always, pattern)
 	return o.addOutput(pattern)
+}
+
+func (o *Options) addOutputTemp(pattern string) error {
+	o.Temp = append(o.Temp, pattern)
+	return tasks.CheckRemotePath(pattern)
 }
 
 func (o *Options) setDir(dir string) error {

@@ -101,6 +101,7 @@ func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) 
 	}
 	t.OutputsAlways = append(t.OutputsAlways, o.always...)
 	o.always = t.OutputsAlways // with those of a task file
+	t.OutputsTemp = append(t.OutputsTemp, o.Temp...)
 	t.PackOutputs = t.PackOutputs || len(o.Outputs) > 0
 
 	begun := time.Now()

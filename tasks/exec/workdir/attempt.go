@@ -219,7 +219,7 @@ func (d *Dir) CollectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outc
 }
 
 func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, collect func(context.Context, *tasks.Attempt) (Collected, error)) {
-	if len(a.Task.AllOutputs()) == 0 {
+	if len(a.Task.CollectedOutputs()) == 0 {
 		return
 	}
 	switch out.Code {
@@ -234,6 +234,10 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 		defer cancel()
 	default:
 		return
+	}
+
+	if out.Code != tasks.OK {
+		a = withoutTemp(a)
 	}
 
 	got, err := collect(ctx, a)
@@ -257,6 +261,10 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 	case got.Text() != "":
 		out.Text = strings.TrimSuffix(got.Text()+"; "+out.Text, "; ")
 		out.Cause = onlyWarning(out.Cause) // commands print a remark with a code once, but these notes for each task
+	}
+
+	if out.Code == tasks.OK {
+		out.Temp = got.Temp
 	}
 }
 

@@ -31,6 +31,8 @@ const (
 // Collected is the result of Collect.
 type Collected struct {
 	Files []tasks.OutputFile
+	// Temp are the files that stay on the worker.
+	Temp []tasks.OutputFile
 	// Missing are the patterns that match no file.
 	Missing []string
 	// Notes has a line for each file that was left out, up to a limit.
@@ -111,17 +113,25 @@ func (d *Dir) Collect(ctx context.Context, a *tasks.Attempt) (Collected, error) 
 		c.maxFiles = math.MaxInt
 	}
 
-	for _, pattern := range a.Task.AllOutputs() {
-		if err := c.find(pattern); err != nil {
-			return c.out, err
-		}
-	}
-
-	if err := c.copyFromTaskDir(); err != nil {
+	if err := c.findAll(a.Task.AllOutputs()); err != nil {
 		return c.out, err
 	}
+	if err := c.findTemp(); err != nil {
+		return c.out, err
+	}
+
 	err = c.keepAll()
 	return c.out, err
+}
+
+// findAll adds the files that match the patterns, from the work directory or else from Task.Dir.
+func (c *collector) findAll(patterns []string) error {
+	for _, pattern := range patterns {
+		if err := c.find(pattern); err != nil {
+			return err
+		}
+	}
+	return c.copyFromTaskDir()
 }
 
 // collector finds files and then hands them to the attempt.
@@ -139,6 +149,7 @@ type collector struct {
 	found   map[string]bool        // by name
 	opened  map[string]fs.FileMode // directories that were made readable, with their own mode
 	items   []item                 // in the order found: directories before their contents
+	temp    []item                 // those that stay on the worker; they are not in items
 	files   int                    // items that are not directories
 	taken   int                    // matches that are items, including repeated ones
 	matches int                    // matches so far, including repeated files and those that were left out
@@ -174,9 +185,9 @@ func (c *collector) lose(format string, a ...any) {
 	c.out.Notes = slices.Insert(others, 0, fmt.Sprintf(format, a...))
 }
 
-// keepAll hands the files found to a.Keep.
+// keepAll hands the files found to the attempt.
 func (c *collector) keepAll() (err error) {
-	if len(c.items) == 0 && !c.a.Task.PackOutputs {
+	if len(c.items)+len(c.temp) == 0 && !c.a.Task.PackOutputs {
 		return nil
 	}
 
@@ -191,6 +202,14 @@ func (c *collector) keepAll() (err error) {
 	}
 	defer c.parent.RemoveAll(c.stage)
 
+	if err := c.keepReturned(); err != nil {
+		return err
+	}
+	return c.keepTemp()
+}
+
+// keepReturned hands the files that return to the submitter to a.Keep.
+func (c *collector) keepReturned() error {
 	if c.a.Task.PackOutputs {
 		return c.pack()
 	}
@@ -214,7 +233,7 @@ func (c *collector) keepAll() (err error) {
 		case fs.ModeSymlink:
 			out.Inline = []byte(it.target)
 		default:
-			err := c.keepFile(&out, i)
+			err := c.keepFile(&out, i, c.a.Keep)
 			if err == errOtherUser {
 				c.lose("output %q belongs to another user: left out", tasks.Shorten(it.name, 80))
 				continue
@@ -230,9 +249,9 @@ func (c *collector) keepAll() (err error) {
 
 var errOtherUser = errors.New("belongs to another user")
 
-// keepFile moves item i, a file, to the staging directory and hands it to a.Keep. It checks
+// keepFile moves item i, a file, to the staging directory and hands it to keep. It checks
 // the file there, where the task's user cannot replace it.
-func (c *collector) keepFile(out *tasks.OutputFile, i int) error {
+func (c *collector) keepFile(out *tasks.OutputFile, i int, keep func(path string) (tasks.Content, error)) error {
 	from := filepath.Join(c.work, filepath.FromSlash(out.Name))
 	staged := filepath.Join(c.stage, strconv.Itoa(i))
 	err := c.parent.Rename(from, staged)
@@ -263,15 +282,15 @@ func (c *collector) keepFile(out *tasks.OutputFile, i int) error {
 	}
 
 	out.Mode = uint32(tree.ModeToSend(st.Mode()).Perm())
-	out.Content, err = c.keep(staged)
+	out.Content, err = keep(c.pathOf(staged))
 	return err
 }
 
 var errChanged = errors.New("changed while it was collected")
 
-// keep hands a file of the staging directory to a.Keep.
-func (c *collector) keep(staged string) (tasks.Content, error) {
-	return c.a.Keep(filepath.Join(filepath.Dir(c.dir.base), staged))
+// pathOf returns the absolute path of a file of the staging directory.
+func (c *collector) pathOf(staged string) string {
+	return filepath.Join(filepath.Dir(c.dir.base), staged)
 }
 
 // readDir returns the entries of a directory, sorted by name. Names may have any bytes,

@@ -49,7 +49,7 @@ func (c *collector) pack() error {
 
 	out := tasks.OutputFile{Name: ".", Mode: tasks.TreeMode}
 	if err = errors.Join(p.w.Close(), b.Flush(), f.Close()); err == nil {
-		out.Content, err = c.keep(name)
+		out.Content, err = c.a.Keep(c.pathOf(name))
 	}
 	if err != nil {
 		return internal("collect outputs", err)
@@ -127,7 +127,7 @@ func (p *treePacker) addFile(e *tree.Entry, i int) error {
 
 	if staysApart(e.Name, st) {
 		out := tasks.OutputFile{Name: e.Name}
-		if err := p.keepFile(&out, i); err != nil {
+		if err := p.keepFile(&out, i, p.a.Keep); err != nil {
 			return err
 		}
 		out.Mode = uint32(tree.ModeToSend(e.Mode))

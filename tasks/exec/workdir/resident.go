@@ -188,7 +188,7 @@ func (r *Resident) copyOutputs(ctx context.Context, t *tasks.Task, to *Dir) erro
 	}
 
 	never := func(string) error { return errors.ErrUnsupported }
-	c := &underlay{ctx: ctx, to: root, user: user, patterns: t.AllOutputs(), move: never}
+	c := &underlay{ctx: ctx, to: root, user: user, patterns: t.CollectedOutputs(), move: never}
 	return asUser(user, func() error { return c.copyRoot(r.work) })
 }
 

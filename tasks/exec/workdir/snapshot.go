@@ -113,7 +113,7 @@ func (s snapshot) missingPath() error {
 
 // hasOutputs reports whether one of the files is also an output of t.
 func (s snapshot) hasOutputs(t *tasks.Task) bool {
-	return slices.ContainsFunc(t.AllOutputs(), func(pattern string) bool {
+	return slices.ContainsFunc(t.CollectedOutputs(), func(pattern string) bool {
 		return slices.ContainsFunc(s.files, func(f fileState) bool { return tree.Matches(pattern, f.name) })
 	})
 }

@@ -229,7 +229,7 @@ func (d *Dir) leaveOverlay(ctx context.Context, t *tasks.Task) error {
 	move := func(name string) error {
 		return scratch.Rename(filepath.Join(upperName, v.Sub, name), filepath.Join(outputsName, name))
 	}
-	c := &underlay{ctx: ctx, to: root, user: d.cfg.User, patterns: t.AllOutputs(), move: move}
+	c := &underlay{ctx: ctx, to: root, user: d.cfg.User, patterns: t.CollectedOutputs(), move: move}
 	if err := c.copyFrom(merged + "/" + cmp.Or(v.Sub, ".")); err != nil {
 		return cmp.Or(context.Cause(ctx), internal("collect outputs", err))
 	}

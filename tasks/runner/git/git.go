@@ -104,6 +104,7 @@ func (r *Runner) runInOwnClone(ctx context.Context, a *tasks.Attempt, url string
 		bare.Tree = nil
 		bare.Outputs = nil
 		bare.OutputsAlways = nil
+		bare.OutputsTemp = nil
 		bare.Checkpoint = nil
 		at.Task = &bare
 	}

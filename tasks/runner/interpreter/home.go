@@ -88,6 +88,7 @@ func sharedPart(a *tasks.Attempt) *tasks.Attempt {
 	t.Metadata = nil
 	t.Outputs = nil
 	t.OutputsAlways = nil
+	t.OutputsTemp = nil
 	t.Inputs = slices.DeleteFunc(slices.Clone(t.Inputs), func(in tasks.Input) bool { return workdir.IsOwnInput(t.Callee, in.Name) })
 
 	t.Env = maps.Clone(t.Env)

@@ -82,6 +82,7 @@
 //     removed with its last hold, without waiting for Grace.
 //   - The output file of a task is removed at once when its last holder discards it (Discard).
 //   - A staged blob is removed when it is released. CacheResult keeps its contents in the cache.
+//   - A blob of KeepTemp is held for FreshTime, and is then a part of the cache.
 //   - A fetched blob stays in a cache, for the next Fetch. Package budget removes the least recently
 //     used blobs, but never one that is held. PutCached adds a blob to this cache.
 //
@@ -106,6 +107,7 @@
 //	DIR/HASH-N           a blob; N distinguishes it from an old file that is still being removed
 //	DIR/HASH-N-cached    a fetched blob
 //	DIR/staged-NAME      a staged blob
+//	DIR/temp-HASH        an empty file; the blob came from KeepTemp
 //	DIR/marks-NAME       its marks, after Sync
 //	DIR/incoming-NAME-N  an incomplete download of the blob with this hash or name
 //	DIR/incoming-N       another incomplete blob; Open removes it

@@ -54,6 +54,9 @@ func (c evictable) Remove(hash string) (freed int64) {
 	s.mu.Unlock()
 
 	s.remove(e.path)
+	if e.kind == budget.Temp {
+		s.remove(s.tempMarkerOf(hash))
+	}
 	return e.size
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/scagent/scagent/tasks/store/budget"
 )
 
 // Grace is how long a blob that nobody holds stays after its arrival.
@@ -99,6 +101,12 @@ func (s *Store) Expire(hash string) {
 // expireLocked is Expire; e may be nil.
 func (s *Store) expireLocked(hash string, e *entry) {
 	if e == nil || s.closed() {
+		return
+	}
+
+	if e.kind == budget.Temp { // the same bytes were also put; the blob returns to the cache
+		e.cached = true
+		s.holdLocked(hash, e, 0)
 		return
 	}
 

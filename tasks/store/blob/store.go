@@ -174,6 +174,8 @@ func (s *Store) loadLocked() error {
 		}
 	}
 
+	s.loadTempMarkersLocked(files)
+
 	byAge := func(a, b string) int { return s.blobs[a].since.Compare(s.blobs[b].since) }
 	for _, hash := range slices.SortedFunc(maps.Keys(s.blobs), byAge) {
 		if e := s.blobs[hash]; e.unused != nil {

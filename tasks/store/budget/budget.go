@@ -23,6 +23,8 @@ type Config struct {
 // Budget removes the unused entries of caches. It is safe for concurrent use. A nil *Budget removes nothing.
 // A cache must not hold its own lock while it calls a method.
 type Budget struct {
+	brief briefHolds
+
 	cfg  Config         // constant
 	quit chan struct{}  // closed by Close
 	wg   sync.WaitGroup // all goroutines

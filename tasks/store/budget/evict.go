@@ -81,6 +81,8 @@ func (b *Budget) Clear() (removed []Entry) {
 	if b == nil {
 		return nil
 	}
+
+	b.brief.releaseAll()
 	return b.evict(math.MaxInt64)
 }
 

@@ -1,0 +1,104 @@
+package content
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// A master pins the contents that its jobs wait for at their holders, whose budgets then count them as in use. This file
+// is the side of the holder, and wanted.go that of the master.
+
+// PinsPath is the route of ServePins.
+const PinsPath = "/scagent/v1/pins"
+
+const (
+	// pinTime is how long the pins of a silent master last.
+	pinTime = time.Hour
+	// maxPinsBytes limits a request. It is enough for a million hashes.
+	maxPinsBytes = 64 << 20
+)
+
+// pinChange changes and renews the pins of a master.
+type pinChange struct {
+	Master string   `json:"master"`
+	Reset  bool     `json:"reset,omitempty"` // Add replaces the earlier pins
+	Add    []string `json:"add,omitempty"`   // hashes
+	Remove []string `json:"remove,omitempty"`
+}
+
+// errNoPins rejects a change without Reset, after a restart of the holder or after pinTime.
+var errNoPins = errors.New("this node has no pins of that master; send all of them")
+
+// pins has the pins on the contents of this node.
+type pins struct {
+	mu       sync.Mutex
+	byMaster map[string]*pinSet
+}
+
+type pinSet struct {
+	hashes  map[string]bool
+	release func()
+	expiry  *time.Timer
+}
+
+// ServePins applies the pinChange of another node.
+func (s *Store) ServePins(w http.ResponseWriter, r *http.Request) {
+	var c pinChange
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxPinsBytes)).Decode(&c); err != nil {
+		http.Error(w, "want a change of pins in JSON", http.StatusBadRequest)
+		return
+	}
+
+	if err := s.changePins(&c); err != nil {
+		http.Error(w, err.Error(), http.StatusConflict)
+	}
+}
+
+// changePins holds all pinned blobs anew, because a lost one may have been made again.
+func (s *Store) changePins(c *pinChange) error {
+	p := &s.pins
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	old := p.byMaster[c.Master]
+	hashes := map[string]bool{}
+	if !c.Reset {
+		if old == nil {
+			return errNoPins
+		}
+		hashes = old.hashes
+	}
+
+	for _, hash := range c.Add {
+		hashes[hash] = true
+	}
+	for _, hash := range c.Remove {
+		delete(hashes, hash)
+	}
+
+	delete(p.byMaster, c.Master)
+	if len(hashes) > 0 {
+		set := &pinSet{hashes: hashes, release: s.Blobs.HoldTemp(hashes)}
+		set.expiry = time.AfterFunc(pinTime, func() { p.expire(c.Master, set) })
+		p.byMaster[c.Master] = set
+	}
+
+	if old != nil {
+		old.expiry.Stop()
+		old.release()
+	}
+	return nil
+}
+
+func (p *pins) expire(master string, set *pinSet) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.byMaster[master] == set {
+		delete(p.byMaster, master)
+		set.release()
+	}
+}

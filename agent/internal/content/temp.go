@@ -1,0 +1,227 @@
+package content
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// This file transfers the files of tasks.Task.OutputsTemp. They stay on the worker that made them, their holder.
+
+const (
+	// intactParameter makes the holder compare a blob with its hash before it answers.
+	intactParameter = "intact"
+	// holderIdle is how long a holder may send no data.
+	holderIdle = 30 * time.Second
+	// slowHashRate is the bytes that even a slow holder hashes in a second.
+	slowHashRate = 20 << 20
+)
+
+// KeepTemp takes ownership of a file that stays on this node.
+func (s *Store) KeepTemp(ctx context.Context, path string) (tasks.Content, error) {
+	hash, size, err := s.Blobs.KeepTemp(ctx, path)
+	return tasks.Content{Blob: hash, Size: size}, err
+}
+
+// fetchTemp is Fetch for a content with a holder. The error is a *tasks.TempError unless this node has caused it.
+func (s *Store) fetchTemp(ctx context.Context, master string, c *tasks.Content) (io.ReadCloser, error) {
+	f, err := s.fetchVerified(ctx, c.Holder, c)
+	if err == nil || isOwnFailure(ctx, err) {
+		return f, err
+	}
+
+	failure := tempError(c, err)
+	mayBeCloser := master != s.Node && master != c.Holder
+	if failure.Lost || !mayBeCloser {
+		return nil, failure
+	}
+
+	// The master may reach a holder to which this node has no way, not even by a relay.
+	f, err = s.fetchVerified(ctx, master, c)
+	if err == nil || isOwnFailure(ctx, err) {
+		return f, err
+	}
+	return nil, failure
+}
+
+// fetchVerified fetches a content from a node while that is in the pool, and compares it with its hash.
+func (s *Store) fetchVerified(ctx context.Context, node string, c *tasks.Content) (io.ReadCloser, error) {
+	ctx, cancel := s.WhilePresent(ctx, node)
+	defer cancel()
+
+	f, err := s.fetchBlob(ctx, node, c)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.Verify(); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+// isOwnFailure reports whether a download has failed because of this node.
+func isOwnFailure(ctx context.Context, err error) bool {
+	return ctx.Err() != nil || errors.Is(err, blob.ErrFull) || errors.Is(err, blob.ErrClosed)
+}
+
+func tempError(c *tasks.Content, err error) *tasks.TempError {
+	lost := errors.Is(err, blob.ErrNotFound) || errors.Is(err, blob.ErrCorrupt)
+	return &tasks.TempError{Blob: c.Blob, Holder: c.Holder, Lost: lost, Err: err}
+}
+
+// OpenTemp opens a content at its holder, and stores nothing here. The error is a *tasks.TempError. The file is
+// readable until ctx ends.
+func (s *Store) OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error) {
+	if c.Holder == s.Node {
+		f, _, err := s.Blobs.Get(c.Blob)
+		if err != nil {
+			return nil, tempError(c, err)
+		}
+		return f, nil
+	}
+
+	f := &remoteFile{s: s, content: *c}
+	f.ctx, f.cancel = s.WhilePresent(ctx, c.Holder)
+
+	head, err := f.request(http.MethodHead)
+	if err != nil {
+		f.Close()
+		return nil, tempError(c, err)
+	}
+	head.Close()
+	return f, nil
+}
+
+// passTemp answers the request of a worker that does not know holders, or cannot reach this one. This node serves no
+// marks for the content, so the worker compares it with its hash.
+func (s *Store) passTemp(w http.ResponseWriter, r *http.Request, c *tasks.Content) {
+	f, err := s.OpenTemp(r.Context(), c)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusNotFound)
+		return
+	}
+	defer f.Close()
+
+	w.Header().Set("Content-Type", "application/octet-stream")
+	http.ServeContent(w, r, "", time.Time{}, f)
+}
+
+// serveTemp handles the requests that concern holders, and reports whether it has answered.
+func (s *Store) serveTemp(w http.ResponseWriter, r *http.Request, hash string) (answered bool) {
+	if r.URL.RawQuery == intactParameter {
+		if f, _, err := s.Blobs.Get(hash); err == nil { // it removes a damaged blob
+			f.Close()
+		}
+		return false
+	}
+
+	c, isWanted := s.wanted.find(hash)
+	if !isWanted || r.Method != http.MethodGet || s.Blobs.Has(hash) {
+		return false
+	}
+	s.passTemp(w, r, &c)
+	return true
+}
+
+// remoteFile reads a content from its holder.
+type remoteFile struct {
+	s       *Store
+	content tasks.Content
+	ctx     context.Context
+	cancel  context.CancelFunc
+
+	offset int64
+	body   io.ReadCloser // from offset on; nil until the next Read
+}
+
+// request asks for the content from the offset on.
+func (f *remoteFile) request(method string) (io.ReadCloser, error) {
+	hashing := time.Duration(f.content.Size/slowHashRate) * time.Second
+	idle := time.AfterFunc(holderIdle+hashing, f.cancel)
+	defer idle.Stop()
+
+	_, url := f.s.at(f.content.Holder, &f.content)
+	req, err := http.NewRequestWithContext(f.ctx, method, url+"?"+intactParameter, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	want := http.StatusOK
+	if f.offset > 0 {
+		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", f.offset))
+		want = http.StatusPartialContent
+	}
+
+	res, err := f.s.Client.Transport.RoundTrip(req) // it follows no redirect
+	if err != nil {
+		return nil, err
+	}
+	if res.StatusCode == want {
+		return res.Body, nil
+	}
+
+	res.Body.Close()
+	if res.StatusCode == http.StatusNotFound {
+		return nil, blob.ErrNotFound
+	}
+	return nil, fmt.Errorf("the answer was %s", res.Status)
+}
+
+func (f *remoteFile) Read(p []byte) (n int, err error) {
+	left := f.content.Size - f.offset
+	if left <= 0 {
+		return 0, io.EOF
+	}
+
+	if f.body == nil {
+		if f.body, err = f.request(http.MethodGet); err != nil {
+			return 0, err
+		}
+	}
+
+	idle := time.AfterFunc(holderIdle, f.cancel)
+	defer idle.Stop()
+
+	n, err = io.LimitReader(f.body, left).Read(p)
+	f.offset += int64(n)
+	if err == io.EOF && int64(n) < left {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
+}
+
+func (f *remoteFile) Seek(offset int64, whence int) (int64, error) {
+	switch whence {
+	case io.SeekCurrent:
+		offset += f.offset
+	case io.SeekEnd:
+		offset += f.content.Size
+	}
+	if offset < 0 {
+		return 0, errors.New("seek before the start of the file")
+	}
+
+	f.closeBody()
+	f.offset = offset
+	return offset, nil
+}
+
+func (f *remoteFile) closeBody() {
+	if f.body != nil {
+		f.body.Close()
+		f.body = nil
+	}
+}
+
+func (f *remoteFile) Close() error {
+	f.cancel()
+	f.closeBody()
+	return nil
+}

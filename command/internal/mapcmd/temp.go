@@ -1,0 +1,35 @@
+package mapcmd
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/scagent/scagent/command/internal/submit"
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/syntax/replacement"
+)
+
+// addTemp adds a value of -out-temp that has replacement strings.
+func (p *perInput) addTemp(f inputPath) error {
+	if len(f.To) > 0 {
+		return errors.New("these files stay on the worker, and have no path here; leave out the part after the colon")
+	}
+
+	p.temp = append(p.temp, f)
+	return nil
+}
+
+// fillTemp adds the patterns of -out-temp that differ between inputs to a task.
+func (p *perInput) fillTemp(t *tasks.Task, in *replacement.Input) error {
+	t.OutputsTemp = slices.Clip(t.OutputsTemp)
+	for f, in := range eachFile(p.temp, in) {
+		pattern := filepath.ToSlash(f.From.Fill(in, submit.PatternQuoter.Replace))
+		if err := tasks.CheckRemotePath(pattern); err != nil {
+			return fmt.Errorf("-out-temp: %w", err)
+		}
+		t.OutputsTemp = append(t.OutputsTemp, pattern)
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package workdir
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io/fs"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/tree"
+)
+
+// withoutTemp returns the attempt without its OutputsTemp. A program that has failed is no recipe for its files.
+func withoutTemp(a *tasks.Attempt) *tasks.Attempt {
+	task := *a.Task
+	task.OutputsTemp = nil
+
+	bare := *a
+	bare.Task = &task
+	return &bare
+}
+
+// isComplete reports whether the files so far let the attempt succeed.
+func (c *Collected) isComplete() bool { return len(c.Missing) == 0 && !c.Incomplete }
+
+// findTemp finds the files of Task.OutputsTemp, except those that return to the submitter. They become inputs of other
+// tasks, so they have the limits of files outside a tree.
+func (c *collector) findTemp() error {
+	if len(c.a.Task.OutputsTemp) == 0 || !c.out.isComplete() {
+		return nil
+	}
+
+	finder := *c // it shares the names that were found
+	finder.items = nil
+	finder.files = 0
+	finder.check = tasks.CheckName
+	finder.inside = leadsInside
+	finder.maxFiles = MaxOutputs
+
+	err := finder.findAll(c.a.Task.OutputsTemp)
+	c.out = finder.out
+	c.temp = finder.items
+	return err
+}
+
+// keepTemp hands the files of findTemp to a.KeepTemp.
+func (c *collector) keepTemp() error {
+	if !c.out.isComplete() {
+		return nil
+	}
+
+	for i, it := range c.temp {
+		out := tasks.OutputFile{Name: it.name, Mode: uint32(tree.ModeToSend(it.mode))}
+		switch it.mode.Type() {
+		case fs.ModeDir:
+			continue
+		case fs.ModeSymlink:
+			out.Inline = []byte(it.target)
+		default:
+			if err := c.keepFile(&out, len(c.items)+i, c.a.KeepTemp); err != nil {
+				return cmp.Or(context.Cause(c.ctx), internal(fmt.Sprintf("output %q", tasks.Shorten(it.name, 80)), err))
+			}
+		}
+		c.out.Temp = append(c.out.Temp, out)
+	}
+	return nil
+}

@@ -1,0 +1,52 @@
+package budget
+
+import (
+	"sync"
+	"time"
+)
+
+// briefHolds has the holds of ReleaseAfter.
+type briefHolds struct {
+	mu       sync.Mutex
+	releases map[*time.Timer]func()
+}
+
+// ReleaseAfter takes over the hold of an entry that may be needed soon. It calls release after d, or earlier for a full
+// disk and for Clear. So the entry outlasts Trim, whatever its size. The caller may hold the lock of its cache.
+func (b *Budget) ReleaseAfter(d time.Duration, release func()) {
+	if b == nil {
+		time.AfterFunc(d, release)
+		return
+	}
+
+	h := &b.brief
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	var timer *time.Timer
+	timer = time.AfterFunc(d, func() {
+		h.mu.Lock()
+		delete(h.releases, timer)
+		h.mu.Unlock()
+
+		release()
+	})
+
+	if h.releases == nil {
+		h.releases = map[*time.Timer]func(){}
+	}
+	h.releases[timer] = release
+}
+
+func (h *briefHolds) releaseAll() {
+	h.mu.Lock()
+	releases := h.releases
+	h.releases = nil
+	h.mu.Unlock()
+
+	for timer, release := range releases {
+		if stopped := timer.Stop(); stopped {
+			release()
+		}
+	}
+}
