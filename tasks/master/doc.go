@@ -14,7 +14,8 @@
 //
 // Package schedule decides which worker runs which task, and when. The master tells it about workers
 // and tasks, and carries out its actions (assign.go). retry.go decides when a task is tried again.
-// preparation.go follows the setups and images of attempts, and setupfailure.go keeps a run from workers on which they fail.
+// preparation.go follows the inputs, setups and images of attempts, and setupfailure.go keeps a run from workers on which they fail.
+// move.go takes a task from a worker whose preparation is slow.
 //
 // # Delivery
 //

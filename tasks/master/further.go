@@ -72,7 +72,9 @@ func (a *attempt) ageAt(at time.Time) time.Duration {
 	switch {
 	case a.hasRun() && a.extra != nil:
 		return a.extra.ran
-	case a.restored && a.sentAt != 0:
+	case a.preparation() != nil:
+		return 0
+	case a.restored && a.sentAt != 0 && !a.prepared:
 		return at.Sub(a.sentAt.Time())
 	case a.started:
 		return at.Sub(a.seat.StartedAt.Time())

@@ -158,5 +158,5 @@ func (t *task) isStraggler(median time.Duration) bool {
 	if open > 1 || wasHedged || a.hasRun() || median == 0 {
 		return false
 	}
-	return a.preparation() == nil && a.ageAt(time.Now()) >= stragglerFactor*median
+	return a.ageAt(time.Now()) >= stragglerFactor*median
 }

@@ -243,6 +243,7 @@ func (m *Master) snapshots(ts []*task, waits map[*schedule.Class]*tasks.Wait) []
 			all[i].Past = t.past()
 			specs[i] = t.Spec
 			setWait(&r, t.waitReason(waits))
+			r.Phase = t.phase()
 			all[i].Timeout = t.run.Options.Timeout
 			all[i].Stopping = t.stopping()
 			if t.stopping() {

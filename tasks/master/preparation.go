@@ -13,8 +13,8 @@ import (
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// A worker prepares an attempt with a setup or an image before its program starts. The task counts as running
-// meanwhile, and the step of the preparation is its reason for waiting.
+// A worker prepares the inputs, the setup and the image of an attempt before its program starts. The task has the state
+// running and a phase meanwhile, and the step of the preparation is its reason for waiting.
 
 const (
 	// maxPreparingShown is how many workers the reason for waiting of a run names.
@@ -23,13 +23,14 @@ const (
 	maxHeldOutput = wire.Window / 2
 )
 
-// runEnvironment is the state of a run whose tasks have a setup or an image. Master.mu guards it.
+// runEnvironment is the state of a run whose tasks need a preparation. Master.mu guards it.
 type runEnvironment struct {
 	preparing map[*attempt]struct{}
-	ticks     bool // a timer calls noticePreparationsLocked
+	ticks     bool // a timer calls watchPreparationsLocked
 	shown     bool // the last notice had a step
 
-	failures map[string]*setupFailure // by id of a worker
+	failures   map[string]*setupFailure // by id of a worker
+	setupTimes map[string]time.Duration // likewise: its longest preparation of the setup and the image
 
 	// These have the last lines of outputs of failures.
 	shownOutputs  map[string]bool // followers have got it
@@ -38,6 +39,8 @@ type runEnvironment struct {
 
 // preparation is that of one attempt.
 type preparation struct {
+	wire.Prospect
+	taker  *worker    // to which it was asked to move, or nil
 	link   *wire.Link // on which it was reported last
 	step   string
 	since  time.Time
@@ -51,6 +54,7 @@ func (r *Run) allocEnvironmentLocked() *runEnvironment {
 		extra.environment = &runEnvironment{
 			preparing:     map[*attempt]struct{}{},
 			failures:      map[string]*setupFailure{},
+			setupTimes:    map[string]time.Duration{},
 			shownOutputs:  map[string]bool{},
 			storedOutputs: map[string]bool{},
 		}
@@ -86,6 +90,7 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	since := time.Now().Add(-report.Age)
 	a.t.StartedAt = min(a.t.StartedAt, schedule.StampOf(since))
 	if report.Step == "" {
+		a.noteSetupTime(since)
 		a.endPreparation()
 		a.seat.StartedAt = schedule.StampOf(since) // the timeout counts from here
 		a.prepared = true
@@ -98,6 +103,24 @@ func (m *Master) Preparing(l *wire.Link, k wire.Key, report wire.Preparation) {
 	}
 	p.step = tasks.Line(report.Step)
 	p.since = since
+	p.Prospect = report.Prospect
+}
+
+// noteSetupTime notes how long the worker has needed for the setup and the image of a, which were ready at a time.
+func (a *attempt) noteSetupTime(ready time.Time) {
+	if p := a.preparation(); p != nil && p.Phase != tasks.PhaseInputs {
+		times, id := a.t.run.extra.environment.setupTimes, a.worker().ID
+		times[id] = max(times[id], ready.Sub(p.since))
+	}
+}
+
+// phase returns the phase of the attempt that clients see. Older workers name none, and report only setups and images.
+func (t *task) phase() tasks.Phase {
+	a := t.shownAttempt()
+	if a == nil || a.preparation() == nil {
+		return ""
+	}
+	return cmp.Or(a.preparation().Phase, tasks.PhaseSetup)
 }
 
 // beginPreparation notes that the worker prepares a.
@@ -110,7 +133,7 @@ func (a *attempt) beginPreparation(l *wire.Link) *preparation {
 
 	if !env.ticks {
 		env.ticks = true
-		r.m.after(progressInterval, r.noticePreparationsLocked)
+		r.m.after(progressInterval, r.watchPreparationsLocked)
 	}
 
 	// The worker knows the deadline only as a timeout, which the preparation postpones.
@@ -135,6 +158,7 @@ func (a *attempt) dropPreparation() []byte {
 		return nil
 	}
 
+	p.setTaker(nil)
 	a.extra.preparation = nil
 	delete(a.t.run.extra.environment.preparing, a)
 	return p.output
@@ -172,7 +196,7 @@ func (a *attempt) holdOutput(s wire.Stream, b []byte) (held bool) {
 
 // timeoutRuns reports whether the clock of a's timeout is known to run, since its start.
 func (a *attempt) timeoutRuns() bool {
-	return !a.t.Class.HasEnvironment() || a.prepared && a.preparation() == nil
+	return a.preparation() == nil && (a.prepared || !a.t.Class.HasEnvironment())
 }
 
 // preparationText describes the preparation of a, which has one, as in "n2 sets up, 40 s".
@@ -217,7 +241,19 @@ func comparePreparations(a, b *attempt) int {
 	return cmp.Or(a.preparation().since.Compare(b.preparation().since), a.t.ID.Compare(b.t.ID))
 }
 
-// noticePreparationsLocked sends followers a notice about the preparations of r, and repeats that while there are any.
+// watchPreparationsLocked shows the preparations of r and moves slow ones. It repeats that while there are any.
+func (r *Run) watchPreparationsLocked() {
+	r.noticePreparationsLocked()
+	r.requestMovesLocked()
+
+	env := r.extra.environment
+	env.ticks = len(env.preparing) > 0
+	if env.ticks {
+		r.m.after(progressInterval, r.watchPreparationsLocked)
+	}
+}
+
+// noticePreparationsLocked sends followers a notice about the preparations of r.
 // It leaves out short ones, which each task has whose environment is in the cache.
 func (r *Run) noticePreparationsLocked() {
 	env := r.extra.environment
@@ -229,11 +265,6 @@ func (r *Run) noticePreparationsLocked() {
 		}
 	}
 	env.shown = text != ""
-
-	env.ticks = len(env.preparing) > 0
-	if env.ticks {
-		r.m.after(progressInterval, r.noticePreparationsLocked)
-	}
 }
 
 // noticePreparationLocked sends a notice about preparations, if f wants notices. It replaces one that f has not read.

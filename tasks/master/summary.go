@@ -78,7 +78,7 @@ type Summary struct {
 	Waits string
 	// Wait is the same reason as a code with fields. It is nil if Waits is empty.
 	Wait *tasks.Wait
-	// Preparing is how many of the running tasks wait for their setup or their image.
+	// Preparing is how many of the running tasks wait for their inputs, their setup or their image.
 	Preparing int
 	// Only is the result of the single task, in the form that lists have; nil if there are several.
 	Only *tasks.Result

@@ -34,6 +34,7 @@
 //   - environment.go: setups and images.
 //   - assign.go: the choice of a task and a worker, and the room that is reserved for a task with several slots.
 //   - recall.go: tasks that wait at one worker while another has room.
+//   - move.go: tasks that one worker prepares while another could start them sooner.
 //   - announce.go: queued tasks whose inputs a busy worker fetches ahead.
 //   - locality.go: workers that hold the inputs of a task.
 //   - backlog.go: workers whose results leave more slowly than their tasks end.

@@ -297,6 +297,8 @@ func goldenFrames() (names []string, frames [][]byte) {
 		{"fault", appendKeyed(nil, typeFault, k, byte(tasks.FaultStart))},
 		{"cause", appendCause(nil, k, &tasks.Cause{Code: tasks.CauseNoProgram, Program: "x", Image: "a:1", ReplacedWarning: "w"})},
 		{"preparing", appendPreparing(nil, k, Preparation{Step: "sets up", Age: 40 * time.Second})},
+		{"phase", appendPhase(nil, k, testProspect)},
+		{"move", appendMove(nil, k)},
 		{"checkpoint", appendKeyed(nil, typeCheckpoint, k, appendCheckpointCopy(nil, testCopy)...)},
 		{"saved", appendKeyed(nil, typeCheckpointAnswer, k, append([]byte{byte(CheckpointKept)}, testCopy.Blob...)...)},
 		{"not saved", appendKeyed(nil, typeCheckpointProblem, k, []byte("no room")...)},
@@ -378,7 +380,7 @@ func TestMalformedBodiesAreErrors(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", names[i], err)
 		}
-		if rec.take() == nil && !slices.Contains([]string{"ping", "call", "fault", "cause"}, names[i]) {
+		if rec.take() == nil && !slices.Contains([]string{"ping", "call", "phase", "fault", "cause"}, names[i]) {
 			t.Errorf("%s reached no handler", names[i])
 		}
 		// Cut in the middle of a key, where every type must notice.
@@ -389,7 +391,7 @@ func TestMalformedBodiesAreErrors(t *testing.T) {
 			t.Errorf("%s without a body: %v, want ErrMalformed", names[i], err)
 		}
 		switch names[i] {
-		case "offer", "reject", "preparing", "output", "not saved", "cause":
+		case "offer", "reject", "phase", "preparing", "output", "not saved", "cause":
 			continue // these accept any bytes at the end
 		}
 		if err := l.handle(frameType(f[4]), append(bytes.Clone(b), 1)); !errors.Is(err, ErrMalformed) {

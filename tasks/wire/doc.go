@@ -99,6 +99,10 @@
 //	                          the facts behind the text of the next result
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended
+//	56    phase       worker  key, movable u8, arrived and total bytes u64, time left u64 (ns), phase
+//	                          text; what follows is ignored: the facts behind the next step
+//	57    move        master  key: give the attempt up, unless its program has started
+//	59    speed       worker  bytes per second u64 of its downloads for this master
 //	46    dropped     worker  key, stream u8, total u64: a gap in the output, and the bytes of all
 //	                          gaps in this stream so far; they count in no offset
 //	48    holders     worker  count (at most 32), then for each an owner text and its slots uvarint

@@ -94,6 +94,11 @@ const (
 	typeCheckpointAnswer  frameType = 27
 	typeCheckpoint        frameType = 47
 	typeCheckpointProblem frameType = 49
+
+	// About moves: the request from a master, the others from a worker.
+	typePhase frameType = 56
+	typeMove  frameType = 57
+	typeSpeed frameType = 59
 )
 
 // Key names an attempt: the task, and the number of the attempt from 1.

@@ -52,6 +52,7 @@ type Link struct {
 	outcome  tasks.Outcome
 	fault    fault          // for the next result
 	cause    keyedCause     // for the next result
+	prospect keyedProspect  // for the next step of a preparation
 	listType frameType      // type of a list of which frames are missing; 0: there is none
 	keys     []Key          // the elements of this list so far, if they are keys
 	states   []AttemptState // likewise

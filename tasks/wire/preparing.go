@@ -7,10 +7,11 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
-// Preparation is the progress of an attempt whose task has a setup or an image, before its program starts.
+// Preparation is the progress of an attempt before its program starts.
 type Preparation struct {
 	Step string        // such as "sets up"; empty: the preparation has ended
 	Age  time.Duration // since the preparation began or, without a step, since it ended
+	Prospect
 }
 
 // PreparationHandler is implemented by a FromWorker that handles preparations. For others, the link skips these frames.
@@ -25,6 +26,10 @@ func (l *Link) SendPreparing(k Key, p Preparation) error {
 }
 
 func appendPreparing(b []byte, k Key, p Preparation) []byte {
+	if p.Phase != "" {
+		b = appendPhase(b, k, p.Prospect)
+	}
+
 	b, at := begin(b, typePreparing)
 	b = appendKey(b, k)
 	b = binary.BigEndian.AppendUint64(b, uint64(max(p.Age, 0)))
@@ -42,7 +47,7 @@ func (l *Link) handlePreparing(b []byte, to FromWorker) bool {
 	}
 
 	if h, ok := to.(PreparationHandler); ok {
-		h.Preparing(l, k, Preparation{Step: d.rest(), Age: age})
+		h.Preparing(l, k, Preparation{Step: d.rest(), Age: age, Prospect: l.takeProspect(k)})
 	}
 	return true
 }

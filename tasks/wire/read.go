@@ -154,6 +154,10 @@ func (l *Link) handleFromMaster(t frameType, b []byte, to FromMaster) bool {
 		return receiveList(l, t, b, keyBytes, &l.keys, keyOf, to.Ack)
 	case typeRecall:
 		return receiveList(l, t, b, keyBytes, &l.keys, keyOf, to.Recall)
+	case typeMove:
+		if h, ok := to.(MoveHandler); ok {
+			h.Move(l, d.key())
+		}
 	case typeReattach:
 		return receiveList(l, t, b, heldBytes, &l.held, heldOf, to.Reattach)
 	case typeAskInventory:
@@ -200,6 +204,12 @@ func (l *Link) handleFromWorker(t frameType, b []byte, to FromWorker) bool {
 		l.fault = fault{key: d.key(), cause: tasks.Fault(d.u8())}
 	case typeCause:
 		return l.handleCause(b)
+	case typePhase:
+		return l.handlePhase(b)
+	case typeSpeed:
+		if h, ok := to.(SpeedHandler); ok {
+			h.Speed(l, int64(d.u64()))
+		}
 	case typePreparing:
 		return l.handlePreparing(b, to)
 	case typeDropped:

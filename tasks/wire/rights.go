@@ -66,6 +66,10 @@ var frameTypes = [256]struct {
 	typeCheckpointAnswer:  {right: Submit},
 	typeCheckpoint:        {right: Work},
 	typeCheckpointProblem: {right: Work},
+
+	typePhase: {right: Work},
+	typeMove:  {Submit, keyBytes},
+	typeSpeed: {Work, 8},
 }
 
 // check sets the rights of peer to those that Config.Check grants. It returns an error if

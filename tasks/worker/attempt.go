@@ -35,6 +35,7 @@ type attempt struct {
 	killed      bool
 	onlyCopies  bool                   // it delivers its checkpoint and no outcome: it was given up, or has died with its agent
 	evicted     bool                   // Vacate has stopped it
+	moved       bool                   // Move has stopped it
 	abandoned   bool                   // the master does not want the outcome
 	wantsInputs bool                   // Worker.inputs knows it
 	discards    bool                   // its output is discarded
@@ -54,7 +55,7 @@ type attempt struct {
 	files       []tasks.Content // when finished: the files of the outcome, which the worker keeps
 	stored      *stored         // when finished: the place in the outbox; nil: it is not there
 	expire      *time.Timer     // runs while link is nil
-	preparation *preparation    // nil unless it runs a task with a setup or an image
+	preparation *preparation    // nil unless it runs, and may need one
 	checkpoints *checkpoints    // nil unless its task has a checkpoint; constant
 	ctx         runContext
 

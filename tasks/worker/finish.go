@@ -114,6 +114,7 @@ func (w *Worker) complete(a *attempt, o *tasks.Outcome) {
 	}
 
 	switch {
+	case o.Cause.Is(tasks.CauseMoved): // this worker is not at fault
 	case a.lostInputWithLink(o):
 		o.Code = tasks.Busy // the master offers the task again, and does not count this attempt
 	case a.lacksTemp(o):

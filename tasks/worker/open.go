@@ -17,7 +17,7 @@ func (w *Worker) open(ctx context.Context, a *attempt, c *tasks.Content) (io.Rea
 	}
 
 	before := w.linkOf(a)
-	r, err := w.cfg.Open(ctx, a.master, c)
+	r, err := w.fetch(ctx, a, c)
 	if err == nil || c.Size == tasks.StreamSize { // a stream ends with its master
 		return r, err
 	}

@@ -1,39 +1,111 @@
 package worker
 
 import (
+	"context"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
-// preparation is the part of an attempt with a setup or an image that comes before its program. It does not count
-// against the timeout. Worker.mu guards it, except for constant fields.
+// preparation is the part of an attempt that comes before its program: the steps of its runner, and the waits for its
+// inputs (receipt.go). It does not count against the timeout. Worker.mu guards it, except for constant fields.
 type preparation struct {
 	a       *attempt      // constant
 	timeout time.Duration // constant; 0: none
 
-	step  string      // empty: the preparation has ended, or not begun
-	since time.Time   // when it began or, without a step, when it ended; zero: the runner has reported nothing
-	timer *time.Timer // stops the attempt after the timeout; nil while the clock is halted
+	phase   tasks.Phase // of the steps
+	step    string      // of the runner; empty: it has none at the moment
+	receipt *receipt    // nil unless inputs arrive; the master sees it in place of the step
+	since   time.Time   // when the steps began or, without a step, when the preparation ended; zero: it has not begun
+	timer   *time.Timer // stops the attempt after the timeout; nil while the clock is halted
+
+	hasReported bool            // the runner has called report
+	finished    bool            // the runner has returned
+	received    map[string]bool // by hash: the downloads, which the runner may have moved out of the cache
 }
 
-// runPrepared calls the runner of a task with a setup or an image. Its context has no deadline, because the end of
-// the timeout is not known before the program starts.
+func (a *attempt) hasEnvironment() bool { return a.task.Setup != nil || a.task.Image != nil }
+
+// mayNeedPreparation reports whether the program of a may have to wait for something. The deadline of a function's
+// caller includes the time for the arguments.
+func (a *attempt) mayNeedPreparation() bool {
+	t := &a.task
+	if t.Kind == tasks.Function {
+		return t.Content != nil && !t.Awaited
+	}
+	return a.hasEnvironment() || t.Checkpoint != nil || len(inputsOf(t)) > 0
+}
+
+// runPrepared calls the runner of an attempt that may need a preparation. The context of a program has no deadline,
+// because the end of the timeout is not known before the program starts.
 func (w *Worker) runPrepared(a *attempt, forRunner *tasks.Attempt, timeout time.Duration) tasks.Outcome {
-	p := &preparation{a: a, timeout: timeout}
+	p := &preparation{a: a, timeout: timeout, phase: tasks.PhaseInputs}
 
 	w.mu.Lock()
 	a.preparation = p
 	p.startClockLocked()
 	w.mu.Unlock()
 
-	defer func() {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		p.haltClockLocked()
-	}()
-	return w.callWithBudget(&a.ctx, a, forRunner, timeout)
+	var o tasks.Outcome
+	if a.task.Kind == tasks.Function && timeout > 0 {
+		o = w.callAfterArguments(a, forRunner, timeout)
+	} else {
+		o = w.callWithBudget(&a.ctx, a, forRunner, timeout)
+	}
+
+	p.finish(&o)
+	return o
+}
+
+// callAfterArguments fetches the arguments of a function first, because its context must have the deadline.
+func (w *Worker) callAfterArguments(a *attempt, forRunner *tasks.Attempt, timeout time.Duration) tasks.Outcome {
+	if c := a.task.Content; c.Size <= tasks.MaxLargeValueBytes { // the runner rejects larger ones
+		arguments, err := w.open(&a.ctx, a, c)
+		if err != nil {
+			return process.Failure(&a.ctx, err)
+		}
+		defer arguments.Close()
+	}
+
+	ctx, cancel := context.WithTimeoutCause(&a.ctx, timeout, &tasks.StopError{Reason: tasks.StopTimeout, After: timeout})
+	defer cancel()
+
+	// The clock would end ctx a moment earlier, and with context.Canceled.
+	w.mu.Lock()
+	a.preparation.haltClockLocked()
+	w.mu.Unlock()
+
+	stop := context.AfterFunc(ctx, func() { a.timeUp(timeout) })
+	defer stop()
+	return w.callWithBudget(ctx, a, forRunner, timeout)
+}
+
+// finish stops the timers when the runner has returned, and completes its outcome.
+func (p *preparation) finish(o *tasks.Outcome) {
+	a := p.a
+	a.w.mu.Lock()
+	defer a.w.mu.Unlock()
+
+	p.finished = true
+	p.dropReceiptLocked()
+	p.haltClockLocked()
+	a.w.speed.send(a.link)
+
+	if p.step == "" && o.Started.Before(p.since) {
+		o.Started = p.since
+	}
+	if a.moved && o.Code != tasks.OK {
+		a.w.markMoved(o)
+	}
+}
+
+// enter is tasks.Attempt.Entering.
+func (p *preparation) enter(phase tasks.Phase) {
+	p.a.w.mu.Lock()
+	defer p.a.w.mu.Unlock()
+	p.phase = phase
 }
 
 // report is tasks.Attempt.Preparing.
@@ -42,8 +114,8 @@ func (p *preparation) report(step string) {
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
 
-	isRepeated := step == p.step && !p.since.IsZero()
-	if a.phase != wire.Running || isRepeated {
+	isRepeated := step == p.step && p.hasReported
+	if a.phase != wire.Running || a.moved || isRepeated {
 		return
 	}
 
@@ -51,32 +123,44 @@ func (p *preparation) report(step string) {
 		p.since = time.Now()
 	}
 	p.step = step
+	p.hasReported = true
+	p.dropReceiptLocked()
 
 	p.haltClockLocked()
 	if step == "" {
 		p.startClockLocked()
 	}
 
-	if a.link != nil {
-		p.sendLocked(a.link)
-	}
+	p.sendLocked(a.link)
 }
 
 // sendAgeLocked tells a master, which may have restarted, since when a prepares or runs.
 func (a *attempt) sendAgeLocked(l *wire.Link) {
-	switch {
-	case a.preparation != nil:
-		a.preparation.sendLocked(l)
-	case a.phase == wire.Running && !a.began.IsZero():
+	switch p := a.preparation; {
+	case p != nil && (p.receipt != nil || !p.since.IsZero()):
+		p.sendLocked(l)
+	case a.phase == wire.Running && !a.began.IsZero() && !a.hasEnvironment():
 		l.SendPreparing(a.key, wire.Preparation{Age: time.Since(a.began)})
 	}
 }
 
-// sendLocked sends the current step to the master, if the runner has reported any.
+// sendLocked sends the state of a preparation that has begun. l may be nil.
 func (p *preparation) sendLocked(l *wire.Link) {
-	if !p.since.IsZero() {
-		l.SendPreparing(p.a.key, wire.Preparation{Step: p.step, Age: time.Since(p.since)})
+	if l == nil {
+		return
 	}
+
+	report := wire.Preparation{Step: p.step, Age: time.Since(p.since)}
+	switch {
+	case p.receipt != nil:
+		report = p.receipt.describeLocked()
+		p.receipt.shown = true
+	case p.step != "":
+		report.Phase = p.phase
+	}
+
+	report.Movable = !p.a.hasLiveInput()
+	l.SendPreparing(p.a.key, report)
 }
 
 func (p *preparation) startClockLocked() {

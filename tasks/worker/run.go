@@ -136,7 +136,7 @@ func (w *Worker) run(a *attempt, forRunner *tasks.Attempt) *attempt {
 	}
 
 	started := time.Now()
-	if a.task.Setup != nil || a.task.Image != nil {
+	if a.mayNeedPreparation() {
 		o := w.runPrepared(a, forRunner, timeout)
 		o.Started = cmp.Or(o.Started, started)
 		return w.finish(a, &o)
@@ -180,8 +180,9 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 		Timeout:  timeout,
 	}
 
-	if p := a.preparation; p != nil {
+	if p := a.preparation; p != nil && a.hasEnvironment() {
 		at.Preparing = p.report
+		at.Entering = p.enter
 	}
 
 	if a.checkpoints != nil {

@@ -165,6 +165,7 @@ type Worker struct {
 	wg  sync.WaitGroup // the goroutines of runAll, and those that report on a new link
 
 	inputs *prefetch.Fetcher // nil without Config.Cache
+	speed  speedMeter
 
 	handover chan *attempt // to the idle goroutine of runAll
 	hasIdle  atomic.Bool
@@ -218,7 +219,7 @@ func New(cfg Config) (*Worker, error) {
 	w.started.Stop()
 
 	if cfg.Cache != nil {
-		w.inputs = prefetch.New(cfg.Cache, cfg.Open)
+		w.inputs = prefetch.New(cfg.Cache, w.metered(cfg.Open))
 		w.cfg.Open = w.inputs.Open
 	}
 

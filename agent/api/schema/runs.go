@@ -52,7 +52,7 @@ type RunSummary struct {
 
 	Waits      string      `json:"waits,omitempty"`     // why a task of the run waits, as in TaskStatus
 	Wait       *tasks.Wait `json:"wait,omitempty"`      // Waits as a code with fields
-	Preparing  int         `json:"preparing,omitempty"` // how many running tasks wait for their setup or image; Waits has the steps
+	Preparing  int         `json:"preparing,omitempty"` // how many running tasks wait for their inputs, setup or image; Waits has the steps
 	QueuedAt   *Time       `json:"queued_at"`
 	StartedAt  *Time       `json:"started_at"`
 	FinishedAt *Time       `json:"finished_at"` // nil: the run has not ended

@@ -123,6 +123,7 @@ func BriefOf(r *tasks.Result) TaskStatus {
 		Attempt:        r.Attempt,
 		Waits:          r.Waits,
 		Wait:           r.Wait,
+		Phase:          r.Phase,
 		Stopping:       r.Stopping,
 		TimeoutSeconds: r.Timeout.Seconds(),
 		QueuedAt:       TimeOf(r.QueuedAt),

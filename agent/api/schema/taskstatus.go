@@ -63,6 +63,9 @@ type TaskStatus struct {
 
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of each attempt, until the task ends; not in events
 	Stopping       bool    `json:"stopping,omitempty"`        // it was cancelled, and has not ended yet; not in events
+
+	// Phase says what a running task waits for before its program starts. Events lack it.
+	Phase tasks.Phase `json:"phase,omitempty"`
 }
 
 // AttemptStatus is an attempt at a task.

@@ -6,7 +6,7 @@ import { runAddress } from './route.js';
 import { failures, isOpen, label, retries, runLevel, runState, secondsLeft, totals } from './rules.js';
 import { stopping } from './store.js';
 
-export const taskWord = (t) => (isOpen(t) && (t.stopping || stopping.has(t.id) || stopping.has(t.run)) ? 'stopping' : t.state);
+export const taskWord = (t) => (isOpen(t) && (t.stopping || stopping.has(t.id) || stopping.has(t.run)) ? 'stopping' : t.phase ?? t.state);
 const runWord = (r) => (!r.finished_at && (r.stopping || stopping.has(r.run) || stopping.has(r.task?.id)) ? 'stopping' : runState(r));
 
 export const runLink = (r) => el('a.line', { href: runAddress(r.run), title: r.command }, label(r));
@@ -26,9 +26,9 @@ export function timeLeft(r) {
 }
 
 // timeLimit returns the time limit of a task that has not ended.
-export function timeLimit({ timeout_seconds: limit, state, started_at: started }) {
+export function timeLimit({ timeout_seconds: limit, state, phase, started_at: started }) {
 	if (!limit) return 'no time limit';
-	return `time limit ${took(limit)}${state === 'running' && started ? `, until ${clock(Date.parse(started) + limit * 1000)} at the latest` : ''}`;
+	return `time limit ${took(limit)}${state === 'running' && !phase && started ? `, until ${clock(Date.parse(started) + limit * 1000)} at the latest` : ''}`;
 }
 
 // progress is a bar with a part for each state.

@@ -65,7 +65,8 @@ export function runLevel(r) {
 
 // totals returns how many tasks of a run are in which state.
 export function totals(r) {
-	const others = ['failed', 'lost', 'cancelled', 'running'].filter((s) => r[s]).map((s) => `, ${count(r[s])} ${s}`);
+	const n = { ...r, running: r.running - (r.preparing ?? 0) };
+	const others = ['failed', 'lost', 'cancelled', 'running', 'preparing'].filter((s) => n[s]).map((s) => `, ${count(n[s])} ${s}`);
 	return `${count(r.done)}/${count(r.count)}${r.growing ? '+' : ''} done${others.join('')}${r.interrupted ? ', interrupted' : ''}`;
 }
 
@@ -88,7 +89,7 @@ function failureText(t) {
 	const { code, program } = causeOf(t);
 	const words = reasons[reason] ?? reason;
 	if (code === 'no_program') return `"${program}" not found`;
-	if (code === 'out_of_memory') return error;
+	if (code === 'out_of_memory' || code === 'moved') return error;
 	if (reason === 'exit') return `exit ${status}`;
 	if (reason === 'signal') return `signal ${signal}`;
 	return (error.startsWith(words) ? error : [words, error].filter(Boolean).join(': ')).replace(/^(timeout: )?(failed: )?/, '');

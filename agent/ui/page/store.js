@@ -166,7 +166,7 @@ async function readTasks(signal) {
 	readRuns();
 	const tasks = await get('v1/tasks?state=running&limit=5000', signal);
 	running.clear();
-	for (const t of tasks) running.set(t.id, t);
+	for (const t of tasks) running.set(t.id, { ...t, phase: undefined }); // no event would end the phase
 	changed('tasks');
 }
 

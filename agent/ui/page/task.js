@@ -122,7 +122,7 @@ export class TaskView {
 
 function about(t, job) {
 	const open = isOpen(t);
-	const ran = t.started_at && t.state !== 'queued' && took(seconds(t.started_at, open ? null : t.finished_at));
+	const ran = t.started_at && t.state !== 'queued' && !t.phase && took(seconds(t.started_at, open ? null : t.finished_at));
 	return [
 		fields([
 			['State', el(hasFailed(t) ? 'span.bad' : 'span', el(`i.dot.${t.state}`), taskWord(t), !open && details(t) && `: ${details(t)}`)],

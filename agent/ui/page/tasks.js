@@ -150,7 +150,7 @@ function render(t, run) {
 	return [
 		el('span.state', el(`i.dot.${t.state}`), taskWord(t)),
 		el('span.what.mono', { title: t.command }, run && t.input || taskLabel(t)),
-		el('span.worker', { title: t.worker }, t.worker), el('span.time', t.started_at && t.state !== 'queued' && took(seconds(t.started_at, t.finished_at))),
+		el('span.worker', { title: t.worker }, t.worker), el('span.time', t.started_at && t.state !== 'queued' && !t.phase && took(seconds(t.started_at, t.finished_at))),
 		el(hasFailed(t) ? 'span.why.bad' : 'span.why.note', { title: why }, why),
 	];
 }

@@ -39,7 +39,7 @@ export class Timeline {
 			if (t.attempt > 1) {
 				for (const a of this.attempts(t)) bars.push({ task: t, worker: a.worker, from: Date.parse(a.started_at), to: Date.parse(a.finished_at), kind: 'again' });
 			}
-			if (!t.started_at || t.state === 'queued') continue;
+			if (!t.started_at || t.state === 'queued' || t.phase) continue;
 			const [from, to = t1] = t.times ??= [Date.parse(t.started_at), Date.parse(t.finished_at) || undefined];
 			if (t.state === 'done') {
 				put(times, t.run, to - from);

@@ -126,7 +126,7 @@ func taskTotals(r *api.RunSummary, now time.Time) string {
 	for _, p := range []struct {
 		n    int
 		word string
-	}{{r.Failed, "failed"}, {r.Lost, "lost"}, {r.Cancelled, "cancelled"}, {r.Running, "running"}} {
+	}{{r.Failed, "failed"}, {r.Lost, "lost"}, {r.Cancelled, "cancelled"}, {r.Running - r.Preparing, "running"}, {r.Preparing, "preparing"}} {
 		if p.n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", p.n, p.word))
 		}
@@ -166,7 +166,7 @@ func ageText(d time.Duration) string {
 
 // runTime returns how long a task ran, or has run so far.
 func runTime(k *api.TaskStatus, now time.Time) string {
-	if k.FinishedAt == nil && k.State != tasks.StateRunning {
+	if k.FinishedAt == nil && (k.State != tasks.StateRunning || k.Phase != "") {
 		return "-"
 	}
 	return lasted(k.StartedAt, k.FinishedAt, now)

@@ -82,6 +82,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, now time.Time, width in
 	b.Add("Input", t.Input)
 	addEnvironment(b, t)
 	b.Add("State", string(t.State)+render.If(t.Stopping, ", stopping"))
+	b.Add("Phase", string(t.Phase))
 
 	if t.State.Final() && outcome.ExitStatus(t) != cmdutil.ExitOK {
 		b.Add("Ended with", strings.TrimPrefix(outcome.FailureText(t), "timeout: "))
@@ -97,7 +98,7 @@ func formatTask(t *api.TaskStatus, run *api.RunOverview, now time.Time, width in
 		b.Add("Attempt", attemptText(t))
 	}
 	b.Add("Queued", render.Time(t.QueuedAt))
-	b.Add("Started", render.Time(t.StartedAt))
+	b.Add("Started", render.If(t.Phase == "", render.Time(t.StartedAt)))
 	b.Add("Time limit", timeLimit(t))
 	addCheckpoint(b, t)
 	b.Add("Finished", render.Time(t.FinishedAt))
@@ -144,12 +145,14 @@ func formatAttempts(t *api.TaskStatus, now time.Time) render.Table {
 			ExitCode:   a.ExitCode,
 			Signal:     a.Signal,
 			Error:      a.Error,
+			Cause:      a.Cause,
 			StartedAt:  a.StartedAt,
 			FinishedAt: a.FinishedAt,
 		}
 		ended := outcome.CauseOf(&k)
 		if a.Attempt == t.Attempt && a.FinishedAt == nil {
 			k.State = tasks.StateRunning
+			k.Phase = t.Phase
 			ended = "-"
 		} else if a.Reason == tasks.OK {
 			ended = "exit 0"

@@ -126,7 +126,7 @@ func FailureText(t *api.TaskStatus) string {
 	switch {
 	case Cancelled(t):
 		return render.JoinNonEmpty(": ", "cancelled", WhyCancelled(t))
-	case t.Cause.Is(tasks.CauseOutOfMemory):
+	case t.Cause.Is(tasks.CauseOutOfMemory), t.Cause.Is(tasks.CauseMoved):
 		return printable.Text(t.Error)
 	case t.Reason == tasks.Internal && lackedSpace(t):
 		return "no space on the worker: " + printable.Text(t.Error)

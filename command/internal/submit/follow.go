@@ -35,6 +35,8 @@ type follower struct {
 	ended   int // tasks whose results have arrived
 	endings outcome.Endings
 	failed  error // why files could not be written
+
+	inputProgress string // of the input that is being sent; empty: none is
 }
 
 // run returns the exit status, or an error of scagent's own.
@@ -101,7 +103,7 @@ func (f *follower) notice(e *api.StreamEvent) {
 		if !f.canErase() {
 			f.Out.NotePreparation(progress)
 		}
-		f.showProgress(progress)
+		f.showProgress(cmp.Or(f.inputProgress, progress)) // the two would alternate in one line
 		return
 	}
 
@@ -109,7 +111,10 @@ func (f *follower) notice(e *api.StreamEvent) {
 	case e.Progress == nil:
 		f.Out.Note("%s", text)
 	case e.Progress.Detail != "":
+		f.inputProgress = text
 		f.showProgress(text)
+	default:
+		f.inputProgress = ""
 	}
 }
 

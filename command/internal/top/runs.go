@@ -168,7 +168,7 @@ func (r *run) counts() string {
 	for _, c := range []struct {
 		n    int
 		word string
-	}{{r.Running, "running"}, {r.Failed, "failed"}, {r.Lost, "lost"}, {r.Queued, "queued"}, {r.Done, "done"}, {r.Cancelled, "cancelled"}} {
+	}{{r.Running - r.Preparing, "running"}, {r.Preparing, "preparing"}, {r.Failed, "failed"}, {r.Lost, "lost"}, {r.Queued, "queued"}, {r.Done, "done"}, {r.Cancelled, "cancelled"}} {
 		if c.n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", c.n, c.word))
 		}

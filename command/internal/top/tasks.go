@@ -121,7 +121,15 @@ func (t *task) rank() int {
 }
 
 // ran is how long a task ran, or has run by now.
-func (t *task) ran(now time.Time) time.Duration { return elapsed(t.StartedAt, t.FinishedAt, now) }
+func (t *task) ran(now time.Time) time.Duration {
+	if t.Phase != "" {
+		return 0
+	}
+	return elapsed(t.StartedAt, t.FinishedAt, now)
+}
+
+// stateText returns the phase of a task that has one, and otherwise its state.
+func (t *task) stateText() string { return cmp.Or(string(t.Phase), string(t.State)) }
 
 // elapsed returns the time between two others; 0 without from. Without to, it lasts until now.
 func elapsed(from, to *api.Time, now time.Time) time.Duration {
@@ -158,6 +166,7 @@ func (t *task) style() tcell.Style {
 func (t *task) cells(now time.Time) []string {
 	lasted := "-"
 	switch {
+	case t.Phase != "":
 	case t.StartedAt != nil && t.State != tasks.StateQueued:
 		lasted = durationText(t.ran(now))
 	case t.QueuedAt != nil && !t.State.Final():
@@ -168,7 +177,7 @@ func (t *task) cells(now time.Time) []string {
 	if t.slow {
 		why = "slow: much longer than others"
 	}
-	return []string{string(t.State), cmp.Or(t.Worker, "-"), lasted, t.Input, why}
+	return []string{t.stateText(), cmp.Or(t.Worker, "-"), lasted, t.Input, why}
 }
 
 func (t *task) detail(now time.Time) string {

@@ -57,6 +57,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 	r.work = &c.cfg.Work
 
 	if a.Task.Image != nil {
+		own.Entering(tasks.PhaseImage)
 		img, err := c.openImage(ctx, own)
 		if err != nil {
 			return process.Failure(ctx, err)
@@ -73,6 +74,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 
 	r.shared = r.image != nil || c.cfg.Overlays()
 
+	own.Entering(tasks.PhaseSetup)
 	var above []string
 	if s := a.Task.Setup; s != nil && s.WithoutCommit && source.Fill != nil {
 		top, err := c.acquire(ctx, own, r.takeSource())
@@ -165,6 +167,9 @@ func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, la
 // split returns the attempt with only the inputs that are laid on top, and the recipe of its environment.
 func split(a *tasks.Attempt, source Source) (*tasks.Attempt, *recipe) {
 	own := *a
+	if own.Entering == nil {
+		own.Entering = func(tasks.Phase) {}
+	}
 	if own.Preparing == nil {
 		own.Preparing = func(string) {}
 	}

@@ -1,0 +1,98 @@
+package wire
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxPhaseBytes bounds the word of a phase.
+const maxPhaseBytes = 32
+
+// Prospect has the facts behind the step of a Preparation, from which a master decides whether the task moves.
+type Prospect struct {
+	Phase   tasks.Phase // empty: the worker is older
+	Movable bool        // the worker would give the attempt up, see MoveHandler
+
+	// These describe the inputs that the worker lacked. They are 0 in other steps.
+	ArrivedBytes, TotalBytes int64
+	Left                     time.Duration // the estimated time for the rest
+}
+
+// keyedProspect arrives in a frame before the step.
+type keyedProspect struct {
+	key Key
+	Prospect
+}
+
+// MoveHandler is implemented by a FromMaster that reports movable preparations.
+type MoveHandler interface {
+	// Move ends an attempt with tasks.CauseMoved if its program has not started. Otherwise it does nothing.
+	Move(l *Link, k Key)
+}
+
+// SpeedHandler is implemented by a FromWorker that moves tasks. For others, the link skips these frames.
+type SpeedHandler interface {
+	// Speed reports how fast the worker has received its recent inputs.
+	Speed(l *Link, bytesPerSecond int64)
+}
+
+// SendMove asks the worker to give up an attempt that it prepares.
+func (l *Link) SendMove(k Key) error {
+	return l.send(func(b []byte) []byte { return appendMove(b, k) })
+}
+
+// SendSpeed reports the speed of downloads. Older nodes ignore it.
+func (l *Link) SendSpeed(bytesPerSecond int64) error {
+	return l.send(func(b []byte) []byte { return appendSpeed(b, bytesPerSecond) })
+}
+
+func appendMove(b []byte, k Key) []byte {
+	b, at := begin(b, typeMove)
+	return end(appendKey(b, k), at)
+}
+
+func appendSpeed(b []byte, bytesPerSecond int64) []byte {
+	b, at := begin(b, typeSpeed)
+	return end(binary.BigEndian.AppendUint64(b, uint64(bytesPerSecond)), at)
+}
+
+func appendPhase(b []byte, k Key, p Prospect) []byte {
+	var movable byte
+	if p.Movable {
+		movable = 1
+	}
+
+	b, at := begin(b, typePhase)
+	b = appendKey(b, k)
+	b = append(b, movable)
+	for _, n := range []int64{p.ArrivedBytes, p.TotalBytes, int64(p.Left)} {
+		b = binary.BigEndian.AppendUint64(b, uint64(max(n, 0)))
+	}
+	b = appendBytes(b, string(p.Phase))
+	return end(b, at)
+}
+
+// handlePhase keeps a prospect for the next step, and reports whether b is valid. Later versions may append fields.
+func (l *Link) handlePhase(b []byte) bool {
+	d := decoder{b: b}
+	p := &l.prospect
+	p.key = d.key()
+	p.Movable = d.flag()
+	p.ArrivedBytes = int64(d.u64())
+	p.TotalBytes = int64(d.u64())
+	p.Left = time.Duration(d.u64())
+	p.Phase = tasks.Phase(tasks.Line(tasks.Cut(d.text(), maxPhaseBytes)))
+	return !d.bad && min(p.ArrivedBytes, p.TotalBytes, int64(p.Left)) >= 0
+}
+
+// takeProspect returns the prospect that has arrived for the step of k, or the zero value.
+func (l *Link) takeProspect(k Key) Prospect {
+	p := l.prospect
+	l.prospect = keyedProspect{}
+	if p.key != k {
+		return Prospect{}
+	}
+	return p.Prospect
+}

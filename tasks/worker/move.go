@@ -1,0 +1,50 @@
+package worker
+
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// Move gives up an attempt whose runner waits for a step or an input. Its context ends before that wait does, so its
+// program never starts. Other attempts continue.
+func (w *Worker) Move(l *wire.Link, k wire.Key) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	a := w.attemptOfLocked(l, k)
+	if a == nil || a.stopReason != 0 || !a.awaitsPreparationLocked() {
+		return
+	}
+
+	a.moved = true
+	a.endLocked(&tasks.StopError{Reason: tasks.StopSuperfluous})
+}
+
+func (a *attempt) awaitsPreparationLocked() bool {
+	p := a.preparation
+	if p == nil || a.phase != wire.Running {
+		return false
+	}
+	return p.step != "" || p.receipt != nil && p.receipt.waits > 0
+}
+
+// hasLiveInput reports whether a reads a stream, a part of which would be lost in a move.
+func (a *attempt) hasLiveInput() bool {
+	t := &a.task
+	return t.StdinStream != "" || t.Stdin != nil && t.Stdin.Size == tasks.StreamSize
+}
+
+// markMoved makes o the outcome of an attempt that Move has given up. Masters of all versions read from it that the
+// program has not started.
+func (w *Worker) markMoved(o *tasks.Outcome) {
+	for i := range o.Outputs {
+		w.cfg.Release(&o.Outputs[i].Content)
+	}
+
+	*o = tasks.Outcome{
+		Code:  tasks.Busy,
+		Fault: tasks.FaultStart,
+		Text:  "moved before its start, because another worker could start it sooner",
+		Cause: &tasks.Cause{Code: tasks.CauseMoved},
+	}
+}

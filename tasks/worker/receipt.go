@@ -1,0 +1,245 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+const (
+	// firstReportDelay is how long a receipt lasts before the master learns of it. Shorter ones cost no frames.
+	firstReportDelay = 250 * time.Millisecond
+	// reportInterval is the time between further reports.
+	reportInterval = time.Second
+	// maxInputGap is the longest time between two waits of one receipt.
+	maxInputGap = 200 * time.Millisecond
+	// maxEstimate bounds the estimated time for the rest of the inputs.
+	maxEstimate = 1000 * time.Hour
+)
+
+// receipt is a series of waits of a runner for inputs that the cache lacks. The master sees it as one step. The worker
+// cannot know which wait is the last, so the clock of the timeout starts anew after each. Worker.mu guards it.
+type receipt struct {
+	began time.Time
+	waits int         // calls of Open that have not returned
+	shown bool        // the master has got a report
+	tick  *time.Timer // calls reportProgress
+	gap   *time.Timer // calls endAfterGap; nil during the first wait
+
+	missing    map[string]int64 // the sizes of the inputs that the runner has not got, by hash
+	totalBytes int64
+
+	first  sample // an earlier download may have brought these bytes, so they say nothing about the speed
+	latest sample // with progress
+}
+
+// sample says how many bytes had arrived at a time.
+type sample struct {
+	at    time.Time
+	bytes int64
+}
+
+// fetch opens a content of a by its hash. The wait for a missing one is a part of the preparation.
+func (w *Worker) fetch(ctx context.Context, a *attempt, c *tasks.Content) (io.ReadCloser, error) {
+	p := a.preparation // constant while the runner runs
+	if p == nil || !w.lacks(c) {
+		return w.cfg.Open(ctx, a.master, c)
+	}
+
+	r := p.beginWait(c)
+	content, err := w.cfg.Open(ctx, a.master, c)
+	p.endWait(r, c)
+
+	if err == nil && ctx.Err() != nil { // the task may have moved at the last moment
+		content.Close()
+		return nil, context.Cause(ctx)
+	}
+	return content, err
+}
+
+// lacks reports whether c is a file that has to be downloaded.
+func (w *Worker) lacks(c *tasks.Content) bool {
+	return w.cfg.Cache != nil && c.Size != tasks.StreamSize && !w.cfg.Cache.Has(c.Blob)
+}
+
+// beginWait halts the clock for the download of c. It returns nil if the download is a part of a runner's step.
+func (p *preparation) beginWait(c *tasks.Content) *receipt {
+	w := p.a.w
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if p.finished || p.belongsToStepLocked(c) { // a shared setup may outlast the attempt that began it
+		return nil
+	}
+
+	if p.receipt == nil {
+		p.receipt = p.newReceiptLocked()
+	}
+	p.receipt.expect(c)
+	p.receipt.waits++
+	p.haltClockLocked()
+	return p.receipt
+}
+
+// belongsToStepLocked reports whether the runner needs c for its step, as with the layer of an image, and not as an input.
+func (p *preparation) belongsToStepLocked(c *tasks.Content) bool {
+	if p.step == "" || p.receipt != nil {
+		return false
+	}
+	return !slices.ContainsFunc(inputsOf(&p.a.task), func(input tasks.Content) bool { return input.Blob == c.Blob })
+}
+
+func (p *preparation) newReceiptLocked() *receipt {
+	r := &receipt{began: time.Now(), missing: map[string]int64{}}
+	r.tick = time.AfterFunc(firstReportDelay, func() { p.reportProgress(r) })
+
+	for _, c := range inputsOf(&p.a.task) {
+		if !p.received[c.Blob] && p.a.w.lacks(&c) {
+			r.expect(&c)
+		}
+	}
+	return r
+}
+
+func (r *receipt) expect(c *tasks.Content) {
+	if _, known := r.missing[c.Blob]; !known {
+		r.missing[c.Blob] = c.Size
+		r.totalBytes += c.Size
+	}
+}
+
+// endWait ends a wait for which beginWait has returned r.
+func (p *preparation) endWait(r *receipt, c *tasks.Content) {
+	p.a.w.mu.Lock()
+	defer p.a.w.mu.Unlock()
+
+	if p.received == nil {
+		p.received = map[string]bool{}
+	}
+	p.received[c.Blob] = true
+	if r == nil || r != p.receipt {
+		return
+	}
+
+	delete(r.missing, c.Blob)
+	r.waits--
+	if r.waits > 0 {
+		return
+	}
+
+	if p.step == "" {
+		p.since = time.Now()
+		p.startClockLocked()
+	}
+
+	switch {
+	case len(r.missing) == 0:
+		p.endReceiptLocked()
+	case r.gap == nil:
+		r.gap = time.AfterFunc(maxInputGap, func() { p.endAfterGap(r) })
+	default:
+		r.gap.Reset(maxInputGap)
+	}
+}
+
+// endAfterGap ends r if the runner has not asked for another missing input. The others may have arrived meanwhile.
+func (p *preparation) endAfterGap(r *receipt) {
+	p.a.w.mu.Lock()
+	defer p.a.w.mu.Unlock()
+
+	if r == p.receipt && r.waits == 0 {
+		p.endReceiptLocked()
+	}
+}
+
+func (p *preparation) endReceiptLocked() {
+	shown := p.receipt.shown
+	p.dropReceiptLocked()
+	if shown && !p.a.moved { // the master needs the step for the move
+		p.sendLocked(p.a.link)
+	}
+}
+
+// dropReceiptLocked ends the receipt, if there is one, without a report.
+func (p *preparation) dropReceiptLocked() {
+	r := p.receipt
+	if r == nil {
+		return
+	}
+
+	p.receipt = nil
+	r.tick.Stop()
+	if r.gap != nil {
+		r.gap.Stop()
+	}
+}
+
+// reportProgress sends the progress of r to the master, and repeats that until r has ended.
+func (p *preparation) reportProgress(r *receipt) {
+	w := p.a.w
+	w.mu.Lock()
+	missing := maps.Clone(r.missing)
+	arrived := r.totalBytes
+	w.mu.Unlock()
+
+	for hash, size := range missing { // Arrived asks the disk
+		if !w.cfg.Cache.Has(hash) {
+			arrived -= max(0, size-w.cfg.Cache.Arrived(hash))
+		}
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if r != p.receipt {
+		return
+	}
+
+	r.note(sample{time.Now(), arrived})
+	p.sendLocked(p.a.link)
+	r.tick.Reset(reportInterval)
+}
+
+func (r *receipt) note(s sample) {
+	if r.first.bytes == 0 {
+		r.first = s
+	}
+	if s.bytes > r.latest.bytes {
+		r.latest = s
+	}
+}
+
+// timeLeft estimates the time for the rest of the inputs. A transfer that stands still is expected to do so for as long again.
+func (r *receipt) timeLeft() time.Duration {
+	if r.latest.bytes == 0 {
+		return time.Since(r.began)
+	}
+
+	standstill := time.Since(r.latest.at)
+	gained := r.latest.bytes - r.first.bytes
+	if gained == 0 {
+		return standstill
+	}
+
+	perByte := float64(r.latest.at.Sub(r.first.at)) / float64(gained)
+	rest := perByte * float64(r.totalBytes-r.latest.bytes)
+	return standstill + time.Duration(min(rest, float64(maxEstimate)))
+}
+
+func (r *receipt) describeLocked() wire.Preparation {
+	return wire.Preparation{
+		Step: fmt.Sprintf("receives inputs, %.1f of %.1f MB", float64(r.latest.bytes)/1e6, float64(r.totalBytes)/1e6),
+		Age:  time.Since(r.began),
+		Prospect: wire.Prospect{
+			Phase:        tasks.PhaseInputs,
+			ArrivedBytes: r.latest.bytes,
+			TotalBytes:   r.totalBytes,
+			Left:         r.timeLeft(),
+		},
+	}
+}
