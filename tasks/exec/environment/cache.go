@@ -56,6 +56,7 @@ func New(cfg Config) *Cache {
 	dirs := dircache.New(dircache.Config{
 		Dir:       cfg.Root,
 		Kind:      budget.Setup,
+		Main:      filesName,
 		Budget:    cfg.Budget,
 		NoSync:    cfg.Temporary,
 		RemoveAll: workdir.RemoveAll,

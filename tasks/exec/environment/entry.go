@@ -9,12 +9,14 @@ import (
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
+const filesName = "files"
+
 // layout is the directory of an entry.
 type layout string
 
 func (l layout) task() string        { return filepath.Join(string(l), "task") }
 func (l layout) kept() string        { return dircache.Kept(string(l)) }
-func (l layout) files() string       { return filepath.Join(l.kept(), "files") }
+func (l layout) files() string       { return filepath.Join(l.kept(), filesName) }
 func (l layout) rootLayer() string   { return filepath.Join(l.kept(), "root") }
 func (l layout) inputList() string   { return filepath.Join(l.kept(), "inputs") }
 func (l layout) productList() string { return filepath.Join(l.kept(), "made") }

@@ -70,6 +70,7 @@ func New(cfg Config) *Cache {
 	c.dirs = dircache.New(dircache.Config{
 		Dir:       cfg.Dir,
 		Kind:      budget.Image,
+		Main:      rootName,
 		Budget:    cfg.Budget,
 		NoSync:    cfg.Temporary,
 		RemoveAll: workdir.RemoveAll,

@@ -17,8 +17,10 @@ import (
 	"github.com/scagent/scagent/tasks/store/dircache"
 )
 
+const rootName = "root"
+
 // The paths in the directory of a layer.
-func rootDir(dir string) string   { return filepath.Join(dircache.Kept(dir), "root") }
+func rootDir(dir string) string   { return filepath.Join(dircache.Kept(dir), rootName) }
 func usageFile(dir string) string { return filepath.Join(dircache.Kept(dir), "usage") }
 func topMark(dir string) string   { return filepath.Join(dir, "top") }
 

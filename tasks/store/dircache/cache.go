@@ -14,6 +14,8 @@ type Config struct {
 	// Dir belongs to this Cache alone. It is made with the first entry.
 	Dir  string
 	Kind budget.Kind
+	// Main names a file or directory that each entry has in Kept. An entry without it counts as deleted. It may be "".
+	Main string
 	// Budget removes unused entries. nil: they stay.
 	Budget *budget.Budget
 	// NoSync lets an entry count before its files are on the disk.

@@ -144,6 +144,17 @@ func TestLargeEntryIsCountedAfterAFailure(t *testing.T) {
 	})
 }
 
+func TestLargeEntryWithoutItsMainPartIsReplacedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, t.TempDir(), plenty)
+		r.cfg.Main = "0"
+		r.files = fewFiles + 1
+
+		os.Remove(filepath.Join(Kept(r.hold("a", 1).Dir()), r.cfg.Main))
+		r.hold("a", 2)
+	})
+}
+
 func TestBuildRunsAgainIfTheCacheIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, t.TempDir(), plenty)

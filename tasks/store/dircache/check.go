@@ -20,11 +20,13 @@ func isMissing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-func (e *entry) isDeleted() bool { return isMissing(e.marker()) || isMissing(Kept(e.dir)) }
+func (c *Cache) isDeleted(e *entry) bool {
+	return isMissing(e.marker()) || isMissing(filepath.Join(Kept(e.dir), c.cfg.Main))
+}
 
 // isIntact reports whether a held entry still has its files, as far as that is cheap to learn.
 func (c *Cache) isIntact(e *entry) bool {
-	if e.isDeleted() {
+	if c.isDeleted(e) {
 		return false
 	}
 
@@ -87,7 +89,7 @@ func (c *Cache) refresh() {
 	c.mu.Unlock()
 
 	for _, e := range unused {
-		if e.isDeleted() {
+		if c.isDeleted(e) {
 			c.removeIfUnused(e)
 		}
 	}

@@ -21,7 +21,7 @@ type Hold struct {
 func (h *Hold) Dir() string { return h.entry.dir }
 
 // IsDeleted reports whether a user has deleted the entry.
-func (h *Hold) IsDeleted() bool { return h.entry.isDeleted() }
+func (h *Hold) IsDeleted() bool { return h.cache.isDeleted(h.entry) }
 
 // Memo returns a value that all holds of the entry share. Only the first call for an entry runs compute.
 func (h *Hold) Memo(compute func() any) any {
