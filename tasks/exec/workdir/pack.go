@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/store/budget"
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
@@ -28,7 +29,7 @@ func (c *collector) pack() error {
 	}
 	defer f.Close()
 
-	b := bufio.NewWriterSize(f, 256<<10)
+	b := bufio.NewWriterSize(budget.Writer(c.ctx, f), 256<<10)
 	p := &treePacker{collector: c, w: tree.NewWriter(b), linked: tree.Links{}}
 	for i := range c.items {
 		if c.ctx.Err() != nil {

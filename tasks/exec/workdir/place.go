@@ -134,6 +134,7 @@ func unpack(ctx context.Context, a *tasks.Attempt, u *tree.Unpacker) error {
 		return err
 	}
 	defer r.Close()
+	label(r, "a directory")
 
 	budget.EnsureFree(ctx, a.Task.Tree.Len())
 	err = u.Unpack(ctx, r, ".")
@@ -238,6 +239,7 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 		return err
 	}
 	defer from.Close()
+	label(from, name)
 
 	if err := tree.MkdirAll(root, path.Dir(name)); err != nil {
 		return placeError(name, err)
@@ -260,6 +262,13 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 		awaitForks()
 	}
 	return nil
+}
+
+// label names an opened content in the list of the worker's caches, if it is there.
+func label(content io.Reader, name string) {
+	if cached, ok := content.(interface{ SetLabel(string) }); ok {
+		cached.SetLabel(tasks.Shorten(name, 80))
+	}
 }
 
 // awaitForks waits until new files can be executed. The kernel executes no file that is open

@@ -50,6 +50,15 @@ type Held struct {
 // KeepForRun keeps the blob after Close, for the next tasks of a run. ctx is that of the attempt that has opened it.
 func (h *Held) KeepForRun(ctx context.Context) { h.attempt = ctx }
 
+// SetLabel names the blob in the list of the caches, until the store closes.
+func (h *Held) SetLabel(label string) {
+	h.s.mu.Lock()
+	defer h.s.mu.Unlock()
+	if h.e != nil {
+		h.e.label = label
+	}
+}
+
 // Close closes the file and releases the blob.
 func (h *Held) Close() error {
 	err := h.File.Close()

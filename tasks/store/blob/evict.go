@@ -35,6 +35,7 @@ func (e *entry) describeLocked(hash string) budget.Entry {
 	return budget.Entry{
 		Kind:    cmp.Or(e.kind, budget.Input),
 		Key:     hash,
+		Label:   e.label,
 		Bytes:   e.size,
 		LastUse: e.lastUse,
 		InUse:   e.holds > 0,

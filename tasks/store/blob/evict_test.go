@@ -59,6 +59,7 @@ func TestRunKeepsAMovedInputAboveTheBudget(t *testing.T) {
 		ctx, attempt := s.budget.Begin(t.Context(), run)
 		h := newMeteredLink(t).hold(t, s, "a", b)
 		h.KeepForRun(ctx)
+		h.SetLabel("model")
 		if moved, err := h.MoveTo(filepath.Join(t.TempDir(), "input")); !moved {
 			t.Fatalf("MoveTo = false, %v", err)
 		}
@@ -67,6 +68,9 @@ func TestRunKeepsAMovedInputAboveTheBudget(t *testing.T) {
 
 		synctest.Wait()
 		mustHave(t, s, b)
+		if e := s.budget.Entries()[0]; !e.InUse || e.Label != "model" {
+			t.Errorf("the entry is %+v, want the model, in use", e)
+		}
 
 		s.budget.EndRun(run)
 		synctest.Wait()

@@ -64,7 +64,7 @@ func (h *Held) move(path string, hasRoom bool) (bool, error) {
 		h.e = nil
 	}
 	if copied {
-		t := s.addTransferLocked(h.hash, e.size, &entry{holds: 1, cached: true, verified: true}) // a Fetch of this blob waits for the copy
+		t := s.addTransferLocked(h.hash, e.size, &entry{holds: 1, cached: true, verified: true, label: e.label}) // a Fetch of this blob waits for the copy
 		t.isCopy = true
 		s.wg.Go(func() {
 			defer from.Close()

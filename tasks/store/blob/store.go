@@ -109,6 +109,7 @@ type entry struct {
 	damaged  bool                   // it waits for repair, see SetRepair
 
 	kind    budget.Kind // of a cached blob; empty: an input
+	label   string      // see Held.SetLabel
 	lastUse time.Time   // the last change of its holds
 
 	holdsLost bool // it was damaged or deleted, and was removed with its holds

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -236,6 +237,34 @@ func TestSilentFailureLackedSpaceOnlyOnAFullDisk(t *testing.T) {
 				r.t.Errorf("LackedSpace with %d %% in use = %v, want %v", other, got, want)
 			}
 			a.End()
+		}
+	})
+}
+
+// Write takes space on the disk.
+func (r *rig) Write(p []byte) (int, error) {
+	n := min(len(p), int(r.disk().FreeBytes))
+	r.otherBytes.Add(int64(n))
+	if n < len(p) {
+		return n, syscall.ENOSPC
+	}
+	return n, nil
+}
+
+func TestWriteContinuesWhileEntriesGiveWay(t *testing.T) {
+	inRig(t, 100, func(r *rig) {
+		r.dirs.use("a", 2)
+		ctx, a := r.Begin(context.Background(), RunID{})
+		defer a.End()
+		r.want("a")
+
+		r.otherBytes.Store(97 * mib)
+		w := Writer(ctx, r)
+		if n, err := w.Write(make([]byte, 2*mib)); n != 2*mib || err != nil {
+			r.t.Errorf("Write = %d, %v, want 2 MiB", n, err)
+		}
+		if n, err := w.Write(make([]byte, 2*mib)); n != mib || err == nil {
+			r.t.Errorf("Write without entries = %d, %v, want 1 MiB and an error", n, err)
 		}
 	})
 }
