@@ -101,13 +101,15 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 
 	err = j.do(ctx, func(ctx context.Context) error {
 		defer results.Close()
-		return j.writeFiles(ctx, results, w)
+		return j.writeFiles(ctx, id, results, w)
 	})
 	return slices.Sorted(maps.Keys(w.Written)), err
 }
 
 // writeFiles writes the files of each result, and returns the first error.
-func (j Jobs) writeFiles(ctx context.Context, results *transfer.ResumedResults, w *transfer.ResultWriter) (first error) {
+func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *transfer.ResumedResults, w *transfer.ResultWriter) (first error) {
+	remaker := &transfer.Remaker{Job: id, Results: results, Writer: w, Ask: j.a.service.Remake, Waiting: j.warn}
+
 	var layout *transfer.Layout
 	for {
 		e, err := results.Next(ctx)
@@ -124,6 +126,7 @@ func (j Jobs) writeFiles(ctx context.Context, results *transfer.ResumedResults, 
 		for _, note := range notes {
 			j.warn("task " + e.Result.ID.Short() + ": " + note)
 		}
+		err = remaker.Recover(ctx, e.Result, err)
 		first = cmp.Or(first, explainDropped(e.Result.ID, err))
 	}
 }

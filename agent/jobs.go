@@ -16,11 +16,6 @@ type otherJobs struct{ a *Agent }
 
 func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, error) {
 	r, err := j.a.overviewOf(ctx, id)
-	var rejected *api.Error
-	if errors.As(err, &rejected) && rejected.Code == api.CodeOwnerAway {
-		err = errors.New(rejected.Message) // also if no member is known by that id: it may have been away for long
-	}
-
 	return master.Summary{
 		Name: r.Name,
 		Line: r.Command,
@@ -37,7 +32,17 @@ func (j otherJobs) State(ctx context.Context, id tasks.ID) (master.Summary, erro
 		Search:      r.Search,
 		Found:       r.Found,
 		RetryOf:     r.RetryOf,
-	}, err
+	}, keepAwaiting(err)
+}
+
+// keepAwaiting turns the error about an owner that is away into one after which the master asks again. That includes an
+// owner that is no longer a known member, because it may have been away for long.
+func keepAwaiting(err error) error {
+	var rejected *api.Error
+	if errors.As(err, &rejected) && rejected.Code == api.CodeOwnerAway {
+		return errors.New(rejected.Message)
+	}
+	return err
 }
 
 // travelTime returns what the distance of the owner of a job adds to time limits.

@@ -26,6 +26,8 @@ const simEnoughSeeds = 200
 // every result must arrive intact and once, the histories must keep the invariants of package verify, and no hold
 // or file may be left over.
 //
+// Each seed also has a world with a pipeline whose temporary files get lost, see pipeWorld.
+//
 // A seed does not decide the order of goroutines, so a failure may need several runs to appear again.
 func TestFileWorlds(t *testing.T) {
 	seeds := *simSeeds
@@ -36,7 +38,11 @@ func TestFileWorlds(t *testing.T) {
 
 	// The usual run continues until a kill has struck during each step.
 	strikes := simStrikes{}
+	onlyPipelines := true // -run has selected no other world
 	needsMore := func(done int) bool {
+		if onlyPipelines {
+			return false
+		}
 		return isUsual && done < simEnoughSeeds && len(strikes.stepsWithoutKill()) > 0 && !t.Failed()
 	}
 
@@ -44,13 +50,18 @@ func TestFileWorlds(t *testing.T) {
 	for ; done < seeds || needsMore(done); done++ {
 		seed := *simFrom + uint64(done)
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			onlyPipelines = false
 			cryptotest.SetGlobalRandom(t, seed) // ids
 			synctest.Test(t, func(t *testing.T) { newSimWorld(t, drawSimPlan(seed), strikes).live() })
+		})
+		t.Run(fmt.Sprint("pipeline=", seed), func(t *testing.T) {
+			cryptotest.SetGlobalRandom(t, seed)
+			synctest.Test(t, func(t *testing.T) { livePipeWorld(t, seed) })
 		})
 	}
 	t.Logf("faults in %d worlds:\n%s", done, strikes)
 
-	if done < simEnoughSeeds {
+	if done < simEnoughSeeds || onlyPipelines {
 		return
 	}
 	for _, step := range simSteps {

@@ -211,6 +211,7 @@ func (a *Agent) masterConfig() master.Config {
 	mc.History = a.history
 	mc.HoldNew = true
 	mc.Jobs = otherJobs{a}
+	mc.TempFiles = tempFiles{a}
 	mc.Contents = masterContents{Store: a.contents, term: a.term}
 	mc.Hints = &a.contents.Hints
 	mc.FetchVersion = a.contents.FetchVersion

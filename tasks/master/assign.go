@@ -92,6 +92,11 @@ func (t *task) offer() {
 		return
 	}
 
+	if rc := t.blockingRecovery(); rc != nil {
+		t.park(rc)
+		return
+	}
+
 	t.attempt++
 	if t.open == nil {
 		t.showOutput(t.attempt, nil)

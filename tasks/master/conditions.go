@@ -96,6 +96,9 @@ func (cn *conditions) prepare(ctx context.Context, o *tasks.Options, t *tasks.Ta
 	if err := checkJobInputs(&when, t); err != nil {
 		return err
 	}
+	if isRemake(o) { // it inherits the files of these jobs
+		return nil
+	}
 	if err := cn.checkJobs(ctx, jobs); err != nil {
 		return err
 	}

@@ -109,6 +109,8 @@ type Config struct {
 
 	// Jobs may be nil if no job waits for one of another node, or takes files of another.
 	Jobs Jobs
+	// TempFiles may be nil. A task then fails if it misses a temporary file.
+	TempFiles TempFiles
 	// TravelTime returns what the distance of the owner of a job adds to the time limit of Jobs.State. It may be nil.
 	TravelTime func(job tasks.ID) time.Duration
 	// Now returns the time of the wall clock, for jobs that start at a time. Default: time.Now.

@@ -357,7 +357,7 @@ func (s *Summary) addRound(next Summary, round *tasks.Round) {
 
 	s.Queued += next.Queued
 	s.Running += next.Running
-	s.Done += next.Done
+	s.Done += next.Done - round.Done
 	s.Failed += next.Failed - round.Failed
 	s.Cancelled += next.Cancelled - round.Cancelled
 	s.Lost += next.Lost - round.Lost

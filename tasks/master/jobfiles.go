@@ -37,13 +37,28 @@ func (st *start) takeFilesLocked(ctx context.Context, id, from tasks.ID) error {
 	if err == nil {
 		err = ctx.Err()
 	}
-	if err != nil {
+	if err != nil || st.run.hasEndedLocked() {
 		jobfiles.EachContent([]jobfiles.Set{taken}, m.cfg.Contents.Release)
 		return err
 	}
 
-	st.Files = append(st.Files, taken)
+	st.setFilesLocked(taken)
 	return nil
+}
+
+// setFilesLocked gives the run the held files of a job, in place of any that it took from that job before.
+func (st *start) setFilesLocked(taken jobfiles.Set) {
+	i := -1
+	if !st.Pending {
+		i = slices.IndexFunc(st.Files, func(s jobfiles.Set) bool { return s.Job == taken.Job })
+	}
+	if i < 0 {
+		st.Files = append(st.Files, taken)
+		return
+	}
+
+	jobfiles.EachContent(st.Files[i:i+1], st.m.cfg.Contents.Release)
+	st.Files[i] = taken
 }
 
 // offeredSpec returns the spec of t for its worker: with the files of earlier jobs as inputs.

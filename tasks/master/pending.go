@@ -40,6 +40,8 @@ type start struct {
 	why  []*tasks.Wait    // what it waits for; only nil: for workers
 	end  context.CancelFunc
 
+	recoveries *recoveries // nil: no task has missed a temporary file
+
 	// Only schedules have the fields below.
 	times     *calendar.Schedule // nil while it waits for other jobs
 	turnTaken bool               // see takeTurnLocked
@@ -90,8 +92,12 @@ func (r *Run) setStartLocked(rec *record.Start, s *tasks.Submission, spec []byte
 
 // endStartLocked ends the waiting of a run that has ended, and releases the files of other jobs.
 func (r *Run) endStartLocked() {
-	if r.startRecordLocked() != nil && r.hasEndedLocked() {
-		st := r.extra.start
+	if r.extra == nil || !r.hasEndedLocked() {
+		return
+	}
+
+	r.m.recipes.runEnded(r)
+	if st := r.extra.start; st != nil {
 		st.end()
 		jobfiles.EachContent(st.Files, r.m.cfg.Contents.Release)
 		st.Files = nil
@@ -112,6 +118,9 @@ func (st *start) saveLocked() {
 
 // beginLocked queues the tasks of a new or restored run that may start, or starts the goroutine of a pending one.
 func (r *Run) beginLocked() {
+	if !r.hasEndedLocked() {
+		r.m.recipes.protectGivers(r.id, r.Options.Start)
+	}
 	if r.Options.Pace != nil {
 		r.allocExtraLocked() // a restored run may have no held tasks, and must still halt
 	}
@@ -166,6 +175,9 @@ func (r *Run) stoppedLocked() bool {
 func (st *start) awaitLocked(ctx context.Context) ([]*schedule.Worker, error) {
 	r := st.run
 	if when := r.Options.Start; when != nil {
+		if isRemake(r.Options) && !r.hasEndedLocked() {
+			st.inheritFilesLocked()
+		}
 		if err := st.awaitJobsLocked(ctx, slices.Concat(when.After, when.AfterAny)); err != nil {
 			return nil, err
 		}

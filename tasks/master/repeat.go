@@ -30,7 +30,8 @@ type retryPlan struct {
 	job   *Job
 	tasks []plannedTask // in the order of their positions
 
-	// isRound says that the tasks have ended without success. Otherwise all selected tasks run again, as a new job.
+	// isRound says that the tasks have ended without success, or have lost their temporary files.
+	// Otherwise all selected tasks run again, as a new job.
 	isRound bool
 	open    int // selected tasks that have not ended
 }
@@ -150,6 +151,7 @@ func (p *retryPlan) options(before *record.Run) tasks.Options {
 		o.Round.Positions = append(o.Round.Positions, uint32(t.position))
 		*replaced.of(t.state)++
 	}
+	o.Round.Done = replaced.Done
 	o.Round.Failed = replaced.Failed
 	o.Round.Cancelled = replaced.Cancelled
 	o.Round.Lost = replaced.Lost
@@ -214,7 +216,12 @@ func (r *Run) Repeat(id tasks.ID, change *TargetChange) (s tasks.Submission, err
 	if !p.isRound && p.open > 0 && p.job.Retried() {
 		return s, errNothingFailed(id)
 	}
+	return p.submission(change)
+}
 
+// submission returns the tasks of a plan for a job that is not a batch. change may be nil.
+func (p *retryPlan) submission(change *TargetChange) (s tasks.Submission, err error) {
+	r := p.job.First()
 	before, err := r.m.archive.submission(p.newestRound().id)
 	if err != nil {
 		return s, err
@@ -259,11 +266,7 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 		return nil, ErrNoSubmission
 	}
 
-	m.mu.Lock()
-	r.batch.flushLocked()
-	m.mu.Unlock()
-	m.recorder.sync() // the journal has all its blocks then
-
+	m.syncBlocks(r)
 	p, err := r.planRetry(id)
 	if err != nil {
 		return nil, err
@@ -274,6 +277,14 @@ func (m *Master) Unfinished(id tasks.ID) (*Repetition, error) {
 		return nil, errNothingFailed(id)
 	}
 	return p.repetition()
+}
+
+// syncBlocks returns when the journal has all blocks of a durable batch.
+func (m *Master) syncBlocks(r *Run) {
+	m.mu.Lock()
+	r.batch.flushLocked()
+	m.mu.Unlock()
+	m.recorder.sync()
 }
 
 // repetition returns the tasks of a plan for a batch.

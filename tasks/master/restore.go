@@ -216,6 +216,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 	if rec.Pending {
 		rec.Start = &record.Start{Pending: true}
 	}
+	r.noteRecipeLocked(&s.Task)
 	r.setStartLocked(rec.Start, &s, rec.Spec)
 	rs.restoreChange(r)
 
@@ -249,8 +250,8 @@ func (rs *restore) restoreResult(t *task, what *tasks.Task) {
 		eachFile(t.result.Outputs, m.cfg.Contents.Hold)
 	}
 
-	// An unsuccessful task may be run again. All tasks of the run have the same inputs.
-	if t.result.State != tasks.StateDone && r.allocExtraLocked().inputs == nil {
+	// All tasks of the run have the same inputs.
+	if t.mayRunAgain(t.result.State) && r.allocExtraLocked().inputs == nil {
 		r.extra.inputs = contents(what)
 		for _, c := range r.extra.inputs {
 			m.cfg.Contents.Hold(c)
@@ -329,7 +330,7 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 			return err
 		}
 		hasFailed := slices.ContainsFunc(r.tasks, func(t *task) bool { return t.state() != tasks.StateDone })
-		if s, err := rec.Submission(); err == nil && hasFailed {
+		if s, err := rec.Submission(); err == nil && (hasFailed || rec.Recipe) {
 			r.allocExtraLocked().inputs = contents(&s.Task)
 		}
 
@@ -341,6 +342,7 @@ func (rs *restore) restoreEnded(id tasks.ID, rec *record.Run, size int) error {
 	}
 
 	e.eachFile(m.cfg.Contents.Hold)
+	m.recipes.restore(id, rec)
 	rs.retain(e)
 	return nil
 }

@@ -91,6 +91,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	b.sealed = true
 	b.firstStart = rec.QueuedAt
 	b.limit = max(1, rec.Limit)
+	b.allocExtraLocked().isRecipe = rec.Recipe
 
 	s := b.stored
 	s.item.bytes = int64(recordBlocks(size)) * blockBytes
@@ -109,6 +110,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 		s.item.keepInputs()
 		s.item.applyTotals(totals)
 		s.item.eachFile(func(c *tasks.Content) { s.item.bytes += c.Size })
+		m.recipes.restore(id, rec)
 		rs.retain(s.item)
 		return nil
 	}
@@ -119,6 +121,7 @@ func (rs *restore) restoreBatch(id tasks.ID, rec *record.Run, size int) error {
 	m.waiting += s.waiting
 	if b.kind == attendedBatch || s.waiting == 0 {
 		b.interrupted = b.kind == attendedBatch && !rec.Complete
+		m.recipes.restore(id, rec)
 		rs.over = append(rs.over, b)
 		return nil
 	}

@@ -203,7 +203,7 @@ func (r *Run) retainIfEndedLocked() {
 // keepFiles keeps the files that t, which has ended, has made, and those that it needs when it is run again.
 func (s *retention) keepFiles(t *task) {
 	var inputs []*tasks.Content
-	if t.extra != nil && t.result.State != tasks.StateDone {
+	if t.extra != nil && t.mayRunAgain(t.result.State) {
 		inputs = t.extra.contents
 		t.extra.contents = nil
 	}
@@ -363,6 +363,7 @@ func (s *retention) evict(n int64, minValueBytes int) (ids []tasks.ID, freed int
 // remove deletes an item from memory and disk. The caller takes it out of s.items.
 func (s *retention) remove(e *retainedItem) {
 	s.m.checkpoints.removeJob(e.id)
+	s.m.recipes.remove(e.id)
 	s.queueOf(e).add(e, -1)
 	s.retainedTotal.add(e, -1)
 	delete(s.byID, e.id)

@@ -97,15 +97,17 @@ func (m *Master) isOpenLocked(run tasks.ID) bool {
 	return r != nil && r.ended < r.count
 }
 
-// findEnded returns the item of the run that ended last, or of any ended run with failures. For other runs it returns
-// nil. Most retries are for recent runs, so it begins with the newest.
+// findEnded returns the item of an ended run, or nil.
+// Most retries are for recent runs, so it begins with the newest.
 func (s *retention) findEnded(run tasks.ID) *retainedItem {
 	if s.newest != nil && s.newest.id == run {
 		return s.newest
 	}
-	for _, e := range slices.Backward(s.failed.items) {
-		if e.id == run {
-			return e
+	for _, q := range []*retainedQueue{&s.failed, &s.good} {
+		for _, e := range slices.Backward(q.items) {
+			if e.id == run {
+				return e
+			}
 		}
 	}
 	return nil
@@ -116,7 +118,7 @@ func (s *retention) findEnded(run tasks.ID) *retainedItem {
 func (s *retention) mayRemove(e *retainedItem, now time.Duration) bool {
 	j := s.m.retried[e.id]
 	if j == nil {
-		return e.protectedUntil <= now
+		return e.protectedUntil <= now && !s.m.recipes.protects(e)
 	}
 	if len(j.ended) < len(j.runs) {
 		return false
@@ -124,7 +126,7 @@ func (s *retention) mayRemove(e *retainedItem, now time.Duration) bool {
 
 	for _, other := range j.ended {
 		endedLater := cmp.Or(cmp.Compare(other.endedAt, e.endedAt), other.id.Compare(e.id)) > 0
-		if endedLater || other.protectedUntil > now {
+		if endedLater || other.protectedUntil > now || s.m.recipes.protects(other) {
 			return false
 		}
 	}

@@ -73,6 +73,8 @@ func (s *storedTasks) full(spec []byte) bool {
 
 // storeLocked adds a task to the last block, and returns its id.
 func (b *Batch) storeLocked(index uint32, t *tasks.Task, spec []byte, needs []string) tasks.ID {
+	b.noteRecipeLocked(t)
+
 	s := b.stored
 	if s.full(spec) {
 		b.flushLocked()
@@ -144,7 +146,7 @@ func (b *Batch) flushLocked() {
 // result itself.
 func (b *Batch) recordLaterLocked(t *task, r *tasks.Result, rs []journal.Record) {
 	s := b.stored
-	if t.extra != nil && r.State == tasks.StateDone { // keepFiles keeps those of other tasks
+	if t.extra != nil && !t.mayRunAgain(r.State) { // keepFiles keeps those of other tasks
 		s.inputs = append(s.inputs, t.extra.contents...)
 		t.extra.contents = nil
 	}
@@ -179,7 +181,7 @@ func (b *Batch) endRecordsLocked(t *task, r *tasks.Result) []journal.Record {
 
 	var kept retainedItem
 	kept.addOutputs(t.ID, r.Outputs)
-	if t.extra != nil && r.State != tasks.StateDone {
+	if t.extra != nil && t.mayRunAgain(r.State) {
 		kept.addInputs(t.ID, t.extra.contents...)
 	}
 	if kept.hadFiles {
@@ -194,7 +196,8 @@ func (b *Batch) runRecordLocked() journal.Record {
 		Target:    b.common.Target,
 		Options:   b.common.Options,
 		QueuedAt:  schedule.StampOf(b.id.Time()),
-		Start:     b.startRecordLocked(),
+		Start:     b.storedStartLocked(),
+		Recipe:    b.isRecipeLocked(),
 		Stored:    true,
 		Limit:     b.limit,
 		Complete:  b.sealed && !b.interrupted,

@@ -62,6 +62,8 @@ func (t *task) waitReason(known map[*schedule.Class]*tasks.Wait) *tasks.Wait {
 		return nil
 	case w == nil && t.run.onHoldLocked() && !t.run.keepsTimesLocked():
 		return t.run.holdReason()
+	case t.parkedFor() != nil:
+		return t.parkedFor().why
 	case t.run.pendingLocked():
 		return t.pendingReason()
 	case w == nil && t.run.extra != nil && t.run.extra.noRoom > 0:

@@ -47,6 +47,8 @@ var bodies = map[string]any{
 	"OpenInvitation":    schema.OpenInvitation{},
 	"Platforms":         schema.Platforms{},
 	"PlatformsRequest":  schema.PlatformsRequest{},
+	"RemakeRequest":     schema.RemakeRequest{},
+	"Remaking":          schema.Remaking{},
 	"Removal":           schema.Removal{},
 	"RemoveRequest":     schema.RemoveRequest{},
 	"RetryPreview":      schema.RetryPreview{},

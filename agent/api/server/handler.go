@@ -169,6 +169,7 @@ func (h *handler) owned() []route {
 		{"GET", "/v1/tasks/{id}/output", owner(h.output), []string{"stream", "follow", schema.AttemptParameter, schema.JobParameter}},
 		{"POST", "/v1/tasks/{id}/cancel", owner(h.cancel), []string{schema.JobParameter}},
 		{"POST", "/v1/tasks/{id}/change", owner(h.change), nil},
+		{"POST", "/v1/tasks/{id}/remake", owner(h.remake), nil},
 		{"GET", "/v1/tasks/{id}/files/{hash}", owner(h.file), nil},
 		{"GET", "/v1/tasks/{id}/outputs", owner(h.archive), []string{schema.JobParameter}},
 		{"DELETE", "/v1/tasks/{id}/outputs", owner(h.dropFiles), []string{schema.JobParameter}},

@@ -125,6 +125,8 @@ func TestTaskHandlerRoutes(t *testing.T) {
 	}
 	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/change", `{"hold":true}`).refused(http.StatusConflict, "ended")
 	served["POST/v1/tasks/ID/change"] = true
+	ask(t, h, "POST", "/v1/tasks/"+s.Run.String()+"/remake", `{"blobs":["x"]}`).refused(http.StatusBadRequest, "bad_request")
+	served["POST/v1/tasks/ID/remake"] = true
 	for path, methods := range paths() {
 		for _, method := range methods {
 			if served[method+strings.Replace(path, tasks.ID{1}.String(), "ID", 1)] {

@@ -78,6 +78,8 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		return 0, err
 	}
 	f.To.Resumer = results.Resumer
+	remaker := &transfer.Remaker{Job: id, Results: results, Writer: &f.To, Ask: cl.Remake}
+	remaker.Waiting = func(why string) { e.Note("waiting: %s", why) }
 
 	status := cmdutil.ExitOK
 	gone := 0
@@ -85,7 +87,8 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	next := func() (api.StreamEvent, error) { return results.Next(ctx) }
 	err = follow.EachResult(next, func(event *api.StreamEvent) {
 		hasLargeValue = hasLargeValue || len(event.Result.Result) > tasks.MaxValueBytes
-		if err := f.Fetch(ctx, e, event); cmdutil.HasCode(err, api.CodeUnknownBlob) {
+		err := f.Fetch(ctx, e, event)
+		if err := remaker.Recover(ctx, event.Result, err); cmdutil.HasCode(err, api.CodeUnknownBlob) {
 			gone++
 		} else if err != nil {
 			status = e.Fail(err)

@@ -33,6 +33,7 @@ type Run struct {
 	// Stopped: those tasks of the run were cancelled that have no result.
 	Stopped   bool `codec:",omitempty"`
 	Unfetched bool `codec:",omitempty"` // its files were not fetched yet; the totals replace it
+	Recipe    bool `codec:",omitempty"` // its tasks make temporary files
 
 	CancelledBy string `codec:",omitempty"` // the user who has cancelled the tasks that have no result
 }
@@ -58,7 +59,7 @@ type Start struct {
 	Pending  bool
 	Released schedule.Stamp // when it ceased to be pending
 	Met      []tasks.ID     // the jobs for which it no longer waits
-	Files    []jobfiles.Set // held until the run has ended
+	Files    []jobfiles.Set // held until the run has ended, or until a Recipe is removed
 
 	// Only runs with a Start whose tasks are bound have these three fields.
 	Selected       schedule.Stamp        `codec:",omitempty"` // when its workers were selected

@@ -1,0 +1,18 @@
+package schema
+
+import "github.com/scagent/scagent/tasks"
+
+// RemakeRequest is the body of POST /v1/tasks/{id}/remake.
+type RemakeRequest struct {
+	Blobs []string `json:"blobs"` // the hashes of the needed files, from TaskStatus.Temp
+}
+
+// Remaking answers POST /v1/tasks/{id}/remake.
+type Remaking struct {
+	// Job is the job or task whose newest results name the files. Files that were made again may have other hashes.
+	Job tasks.ID `json:"job"`
+	// Wait says why the client must ask again later. It is nil if the files are available.
+	Wait *tasks.Wait `json:"wait,omitempty"`
+	// Waits is Wait as a sentence.
+	Waits string `json:"waits,omitempty"`
+}

@@ -1,0 +1,54 @@
+package content
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// maxTempChecks is how many files Missing checks at once.
+const maxTempChecks = 8
+
+// Missing returns the hashes of the temporary files of which their holder has no intact copy. An error means that a holder
+// did not answer.
+func (s *Store) Missing(ctx context.Context, files []tasks.Content) (missing []string, _ error) {
+	var mu sync.Mutex
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(maxTempChecks)
+
+	for _, c := range files {
+		g.Go(func() error {
+			lost, err := s.isLost(ctx, &c)
+			if lost {
+				mu.Lock()
+				defer mu.Unlock()
+				missing = append(missing, c.Blob)
+			}
+			return err
+		})
+	}
+
+	err := g.Wait()
+	return missing, err
+}
+
+func (s *Store) isLost(ctx context.Context, c *tasks.Content) (bool, error) {
+	if err := ctx.Err(); err != nil {
+		return false, err
+	}
+
+	f, err := s.OpenTemp(ctx, c)
+	if err == nil {
+		return false, f.Close()
+	}
+
+	var failure *tasks.TempError
+	if errors.As(err, &failure) && failure.Lost {
+		return true, nil
+	}
+	return false, err
+}

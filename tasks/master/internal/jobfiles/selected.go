@@ -1,0 +1,28 @@
+package jobfiles
+
+import (
+	"iter"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// Selected yields the files that inputs select, each with its job. Several inputs may select one file.
+func Selected(inputs []tasks.JobInput, jobs []Set) iter.Seq2[tasks.ID, *File] {
+	return func(yield func(tasks.ID, *File) bool) {
+		patterns := map[tasks.ID][]string{}
+		for _, in := range inputs {
+			patterns[in.Job] = append(patterns[in.Job], in.Pattern)
+		}
+
+		for i := range jobs {
+			job := &jobs[i]
+			for _, pattern := range patterns[job.Job] {
+				for _, f := range job.matching(pattern) {
+					if !yield(job.Job, f) {
+						return
+					}
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,386 @@
+package master
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/internal/wording"
+	"github.com/scagent/scagent/tasks/master/internal/jobfiles"
+	"github.com/scagent/scagent/tasks/schedule"
+	"github.com/scagent/scagent/tasks/wire"
+)
+
+// A task whose worker cannot get a temporary file of an earlier job is parked: it waits outside the queue. Its run asks
+// that job to make lost files again (remake.go), takes the job's files once more, and queues the task.
+//
+// The journal has none of this state. After a restart the task misses the file again, and finds the round that was begun.
+
+// maxMisses is how often in a row a task waits for one file. The holder then answers the master, but not the workers.
+const maxMisses = 10
+
+// recoveries has the state of a run that has missed temporary files. Master.mu guards it.
+type recoveries struct {
+	open   map[tasks.ID]*recovery // by the job that made the files
+	failed map[tasks.ID]error     // why the files of a job are lost for good
+	parked map[*task]*recovery
+	misses map[tasks.ID]miss // by task
+}
+
+// miss counts how often in a row a task has missed one file.
+type miss struct {
+	file  heldBlob
+	count int
+}
+
+// heldBlob is a temporary file on a worker.
+type heldBlob struct{ blob, holder string }
+
+// recovery replaces the files that a run has taken from one job.
+type recovery struct {
+	st     *start   // constant
+	job    tasks.ID // constant
+	holder string   // constant: the worker that has not supplied a file
+	blobs  []string // constant: the temporary files of the job that open tasks need
+
+	why *tasks.Wait // guarded by Master.mu
+}
+
+// recoveriesLocked returns nil unless r has missed a file.
+func (r *Run) recoveriesLocked() *recoveries {
+	if r.startRecordLocked() == nil {
+		return nil
+	}
+	return r.extra.start.recoveries
+}
+
+// missesTemp reports whether an attempt could not start for lack of a temporary file.
+func missesTemp(o *tasks.Outcome) bool {
+	isMissing := o.Cause.Is(tasks.CauseTempLost) || o.Cause.Is(tasks.CauseTempUnreachable)
+	return isMissing && o.Fault == tasks.FaultStart
+}
+
+// awaitTemp lets the task of a wait for the file that o names. That counts neither as an attempt nor as a retry. It
+// returns false if waiting cannot help.
+func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
+	t := a.t
+	m := t.run.m
+	if t.Stop != 0 || t.run.startRecordLocked() == nil || m.cfg.TempFiles == nil {
+		return false
+	}
+
+	st := t.run.extra.start
+	if st.recoveries == nil {
+		st.recoveries = &recoveries{
+			open:   map[tasks.ID]*recovery{},
+			failed: map[tasks.ID]error{},
+			parked: map[*task]*recovery{},
+			misses: map[tasks.ID]miss{},
+		}
+	}
+
+	job, file := t.findTempInput(o.Cause.Blob)
+	misses := st.recoveries.countMiss(t, file)
+	if misses > maxMisses {
+		return false
+	}
+	if misses > 1 {
+		a.preferOtherWorker()
+	}
+
+	a.dropPreparation()
+	a.addPast(o)
+	t.uncountStart()
+	a.close()
+	m.recorder.closedLocked(t, a.number)
+
+	switch {
+	case t.open != nil: // another attempt may have the file
+		t.requeue()
+	case job.IsZero(): // the file was replaced after the offer
+		t.requeue()
+	case st.recoveries.failed[job] != nil:
+		t.failForTemp(st.recoveries.failed[job])
+	default:
+		if st.recoveries.open[job] == nil {
+			st.beginRecoveriesLocked(file.holder)
+		}
+		t.park(st.recoveries.open[job])
+	}
+	return true
+}
+
+// countMiss returns how often in a row t has missed a file, with this time.
+func (rs *recoveries) countMiss(t *task, file heldBlob) int {
+	last := rs.misses[t.ID]
+	if last.file != file {
+		last = miss{file: file}
+	}
+
+	last.count++
+	rs.misses[t.ID] = last
+	return last.count
+}
+
+// preferOtherWorker keeps the task from the worker of a, unless no other is left.
+func (a *attempt) preferOtherWorker() {
+	t := a.t
+	sched := t.run.m.sched
+	if t.Bound != nil {
+		return
+	}
+
+	t.allocExtra().failedAt = time.Now()
+	t.Avoid(a.worker().ID, schedule.Failed)
+	if !sched.HasWorker(&t.Task, schedule.Failed, nil) {
+		sched.Forgive(&t.Task, schedule.Failed)
+	}
+}
+
+// tempInputs yields the temporary files that t takes, each with its job. The run of t must have a start.
+func (t *task) tempInputs(yield func(tasks.ID, heldBlob) bool) {
+	what, err := wire.DecodeTask(t.Spec)
+	if err != nil { // the task fails when it is offered
+		return
+	}
+
+	for job, f := range jobfiles.Selected(what.JobInputs, t.run.extra.start.Files) {
+		if f.Holder != "" && !yield(job, heldBlob{f.Blob, f.Holder}) {
+			return
+		}
+	}
+}
+
+// findTempInput returns the input of t with a hash, and its job. That is zero if t has no such input.
+func (t *task) findTempInput(hash string) (tasks.ID, heldBlob) {
+	for job, file := range t.tempInputs {
+		if file.blob == hash {
+			return job, file
+		}
+	}
+	return tasks.ID{}, heldBlob{}
+}
+
+// beginRecoveriesLocked starts a recovery for each job that has needed files on a worker. Files are mostly lost together,
+// and their tasks should not be repeated one after the other.
+func (st *start) beginRecoveriesLocked(holder string) {
+	needed := map[tasks.ID]map[string]bool{}
+	affected := idSet{}
+	for _, t := range st.run.tasksLocked() {
+		if t.hasEnded() {
+			continue
+		}
+
+		for job, file := range t.tempInputs {
+			if needed[job] == nil {
+				needed[job] = map[string]bool{}
+			}
+			needed[job][file.blob] = true
+			if file.holder == holder {
+				affected[job] = true
+			}
+		}
+	}
+
+	rs := st.recoveries
+	for job := range affected {
+		if rs.open[job] != nil || rs.failed[job] != nil {
+			continue
+		}
+
+		rc := &recovery{st: st, job: job, holder: holder, blobs: slices.Collect(maps.Keys(needed[job]))}
+		rc.why = checkingWait(job)
+		rs.open[job] = rc
+		if !st.m.closed {
+			st.m.wg.Go(rc.run)
+		}
+	}
+}
+
+// blockingRecovery returns a recovery for a worker from which t needs a file, or nil. An attempt would only take a slot
+// until it misses that file too.
+func (t *task) blockingRecovery() *recovery {
+	rs := t.run.recoveriesLocked()
+	if rs == nil || len(rs.open) == 0 || t.open != nil {
+		return nil
+	}
+
+	for job, file := range t.tempInputs {
+		if rc := rs.open[job]; rc != nil && rc.holder == file.holder {
+			return rc
+		}
+	}
+	return nil
+}
+
+// park takes t, which has no open attempt, from its worker until a recovery has ended.
+func (t *task) park(rc *recovery) {
+	t.run.m.sched.Release(&t.Task)
+	rc.st.recoveries.parked[t] = rc
+	t.setState(tasks.StateQueued)
+	if t.Bound != nil {
+		t.bound().refs++ // keeps the worker in memory
+	}
+}
+
+// unpark undoes park, but does not queue t. It does nothing if t is not parked.
+func (t *task) unpark() {
+	if t.parkedFor() == nil {
+		return
+	}
+
+	delete(t.run.recoveriesLocked().parked, t)
+	if t.Bound != nil {
+		t.bound().refs--
+		t.run.m.sched.Wake(t.Bound)
+	}
+}
+
+// parkedFor returns the recovery that t waits for, or nil.
+func (t *task) parkedFor() *recovery {
+	if rs := t.run.recoveriesLocked(); rs != nil {
+		return rs.parked[t]
+	}
+	return nil
+}
+
+// failForTemp ends t, because a file that it needs is lost for good.
+func (t *task) failForTemp(why error) {
+	t.end(tasks.StateFailed, &tasks.Outcome{
+		Code:  tasks.BadInput,
+		Fault: tasks.FaultStart,
+		Text:  why.Error(),
+		Cause: &tasks.Cause{Code: tasks.CauseTempLost},
+	})
+}
+
+// run is the goroutine of a recovery. At its end it queues the parked tasks. After an error, only those fail that miss a
+// file once more.
+func (rc *recovery) run() {
+	m, rs := rc.st.m, rc.st.recoveries
+	m.mu.Lock()
+	defer m.scheduleAndUnlock()
+
+	ctx, cancel := context.WithCancel(m.ctx)
+	defer cancel()
+	m.holdTempLocked(ctx, rc.job) // the first files of a long round must last until its end
+
+	err := rc.replaceFilesLocked(ctx)
+	if m.closed {
+		return
+	}
+
+	delete(rs.open, rc.job)
+	if err != nil {
+		rs.failed[rc.job] = err
+	}
+
+	for _, t := range slices.SortedFunc(maps.Keys(rs.parked), compareTasks) {
+		if rs.parked[t] == rc {
+			t.unpark()
+			t.requeueWithBackoff(max(rs.misses[t.ID].count-1, 0))
+		}
+	}
+}
+
+// replaceFilesLocked returns when the run has available files of the job, or has ended. It releases the lock while it waits.
+func (rc *recovery) replaceFilesLocked(ctx context.Context) error {
+	r := rc.st.run
+	for !r.hasEndedLocked() {
+		state, err := rc.askLocked(ctx)
+		if state.Wait != nil && state.Wait.Detail == "" { // a check that goes on says nothing new
+			rc.explainLocked(state.Wait)
+		}
+
+		switch {
+		case err != nil:
+		case state.Wait == nil:
+			err = rc.takeFilesLocked(ctx, state.Job)
+			if err == nil {
+				return nil
+			}
+		case state.Wait.Is(tasks.WaitRemake):
+			_, err = rc.awaitEndLocked(ctx, state.Job)
+			if err == nil {
+				continue
+			}
+		}
+
+		switch {
+		case errors.Is(err, tasks.ErrUnknown):
+			return fmt.Errorf("%w, and %s, which made them, was removed; submit it again", ErrCannotRemake, rc.job.Short())
+		case errors.Is(err, tasks.ErrBadOptions) || errors.Is(err, tasks.ErrBadTask):
+			return err
+		case err != nil:
+			rc.why = &tasks.Wait{Code: tasks.WaitRemake, Job: rc.job, Detail: err.Error()}
+		}
+
+		if err := r.m.waitLocked(ctx, &bell{}, askInterval); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// explainLocked sets the reason of the parked tasks, and shows it once to the followers of the run.
+func (rc *recovery) explainLocked(why *tasks.Wait) {
+	rc.why = why
+	rc.st.run.noticeLocked(string(why.Code), "waiting: "+wording.Wait(why))
+}
+
+// askLocked asks the owner of the job for the files. It releases the lock meanwhile.
+func (rc *recovery) askLocked(ctx context.Context) (Remaking, error) {
+	m := rc.st.m
+	m.mu.Unlock()
+	defer m.mu.Lock()
+	return m.cfg.TempFiles.Remake(ctx, rc.job, rc.blobs)
+}
+
+// awaitEndLocked returns the summary of a job when the job or the waiting run has ended. It releases the lock meanwhile.
+func (rc *recovery) awaitEndLocked(ctx context.Context, job tasks.ID) (Summary, error) {
+	m := rc.st.m
+	for {
+		s, changed, err := m.conditions.watchJobLocked(ctx, job)
+		if err != nil || !s.Open() || rc.st.run.hasEndedLocked() {
+			return s, err
+		}
+		if err := m.waitLocked(ctx, cmp.Or(changed, &bell{}), askInterval); err != nil {
+			return s, err
+		}
+	}
+}
+
+// takeFilesLocked gives the run the newest files of the job. It releases the lock meanwhile.
+func (rc *recovery) takeFilesLocked(ctx context.Context, from tasks.ID) error {
+	st := rc.st
+	s, err := rc.awaitEndLocked(ctx, from)
+	if err != nil {
+		return err
+	}
+
+	// Without the files of a failed round, a pattern would select too few.
+	if failure := s.checkSuccess(from); failure != nil && slices.Contains(st.run.Options.Start.After, rc.job) {
+		return fmt.Errorf("%w, and the task waited for %w; run: scagent retry %s", ErrCannotRemake, failure, from.Short())
+	}
+
+	if err := st.takeFilesLocked(ctx, rc.job, from); err != nil {
+		return err
+	}
+	if st.run.hasEndedLocked() {
+		return nil
+	}
+
+	// The tasks prefer the new holders.
+	for _, t := range st.run.tasksLocked() {
+		if t.extra != nil && t.extra.placing != nil {
+			t.extra.placing.lacksJobFiles = true
+		}
+	}
+	st.saveLocked()
+	return nil
+}
