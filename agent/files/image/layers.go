@@ -49,6 +49,9 @@ func (m *meter) add(layers int, bytes int64) {
 
 // copyLayers gives a store the layers of an image that it lacks.
 func copyLayers(ctx context.Context, image *tasks.Image, from origin, to schema.LayerStore, report func(Progress)) error {
+	to, release := holdLayers(ctx, to)
+	defer release()
+
 	missing, err := missingLayers(ctx, image, to)
 	if err != nil {
 		return err

@@ -1,0 +1,62 @@
+package image
+
+import (
+	"context"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/scagent/scagent/agent/api/schema"
+)
+
+// renewInterval is well below the 10 minutes for which an agent keeps a layer that no task names.
+const renewInterval = 2 * time.Minute
+
+// heldLayers is a store that keeps renewing each layer that it has found or stored.
+type heldLayers struct {
+	store  schema.LayerStore
+	hashes sync.Map // the keys are strings
+}
+
+// holdLayers returns a view of a store whose layers stay until release, and some minutes longer.
+func holdLayers(ctx context.Context, store schema.LayerStore) (_ schema.LayerStore, release func()) {
+	h := &heldLayers{store: store}
+	ctx, cancel := context.WithCancel(ctx)
+
+	var renewing sync.WaitGroup
+	renewing.Go(func() { h.renew(ctx) })
+	return h, func() {
+		cancel()
+		renewing.Wait()
+	}
+}
+
+func (h *heldLayers) renew(ctx context.Context) {
+	for {
+		select {
+		case <-time.After(renewInterval):
+		case <-ctx.Done():
+			return
+		}
+
+		for hash := range h.hashes.Range {
+			h.store.HasLayer(ctx, hash.(string)) // the submission reports a lost layer
+		}
+	}
+}
+
+func (h *heldLayers) HasLayer(ctx context.Context, hash string) (bool, error) {
+	has, err := h.store.HasLayer(ctx, hash)
+	if has {
+		h.hashes.Store(hash, true)
+	}
+	return has, err
+}
+
+func (h *heldLayers) PutLayer(ctx context.Context, r io.Reader, size int64) (string, error) {
+	hash, err := h.store.PutLayer(ctx, r, size)
+	if err == nil {
+		h.hashes.Store(hash, true)
+	}
+	return hash, err
+}
