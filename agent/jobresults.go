@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"maps"
@@ -18,6 +19,7 @@ import (
 	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/observe/logs"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // Results yields the result of each task once, as the tasks end. An error ends the sequence. It waits as Wait does.
@@ -75,7 +77,8 @@ func (j Jobs) Output(ctx context.Context, id tasks.ID, stdout, stderr io.Writer)
 
 // Fetch writes the output files of the tasks that have ended below dir, and returns their sorted paths. The files get the
 // same names as with scagent fetch: those of a job for several workers are in a directory for each worker, and those of
-// a failed task have the suffix .failed. An error for one task does not stop the others.
+// a failed task have the suffix .failed. A task that runs or has not succeeded also gives its last checkpoint. An error for
+// one task does not stop the others.
 //
 // The pool keeps the files as long as the job, or until DropFiles.
 func (j Jobs) Fetch(ctx context.Context, id tasks.ID, dir string) (paths []string, err error) {
@@ -106,28 +109,60 @@ func (j Jobs) FetchMatching(ctx context.Context, id tasks.ID, dir string, patter
 	return slices.Sorted(maps.Keys(w.Written)), err
 }
 
-// writeFiles writes the files of each result, and returns the first error.
+// writeFiles writes the files of each result and then the checkpoints, and returns the first error.
 func (j Jobs) writeFiles(ctx context.Context, id tasks.ID, results *transfer.ResumedResults, w *transfer.ResultWriter) (first error) {
 	remaker := &transfer.Remaker{Job: id, Results: results, Writer: w, Ask: j.a.service.Remake, Waiting: j.warn}
 
 	var layout *transfer.Layout
 	for {
 		e, err := results.Next(ctx)
-		if err != nil {
-			return cmp.Or(first, unlessEOF(err))
+		if unlessEOF(err) != nil {
+			return cmp.Or(first, err)
 		}
 
 		if layout == nil {
 			job := results.Stream.Submitted()
 			layout = transfer.NewLayout(&job, func(at string) (string, error) { return transfer.Confine(at), nil })
 		}
+		if err == io.EOF {
+			break
+		}
 
 		notes, err := w.WriteResult(ctx, layout, &e)
-		for _, note := range notes {
-			j.warn("task " + e.Result.ID.Short() + ": " + note)
-		}
+		j.warnAbout(e.Result.ID, notes)
 		err = remaker.Recover(ctx, e.Result, err)
 		first = cmp.Or(first, explainDropped(e.Result.ID, err))
+	}
+
+	err := j.writeCheckpoints(ctx, id, layout, w)
+	return cmp.Or(first, err)
+}
+
+// writeCheckpoints writes the checkpoints of a job or a task, and returns the first error.
+func (j Jobs) writeCheckpoints(ctx context.Context, id tasks.ID, layout *transfer.Layout, to *transfer.ResultWriter) (first error) {
+	w := transfer.CheckpointWriter{To: to, Layout: layout, Made: &tree.NameList{}, List: j.a.service.Checkpoints}
+	saved, err := w.List(ctx, id)
+	if err != nil && api.ErrorOf(err).Code != api.CodeNotFound { // an owner without this route has no checkpoints
+		return err
+	}
+
+	for _, t := range saved {
+		if !transfer.HasCheckpoint(t) {
+			continue
+		}
+
+		notes, err := w.WriteNewest(ctx, &t)
+		j.warnAbout(t.ID, notes)
+		if err != nil && first == nil {
+			first = fmt.Errorf("checkpoint of task %s: %w", t.ID.Short(), err)
+		}
+	}
+	return first
+}
+
+func (j Jobs) warnAbout(task tasks.ID, notes []string) {
+	for _, note := range notes {
+		j.warn("task " + task.Short() + ": " + note)
 	}
 }
 

@@ -85,3 +85,17 @@ func TestFetchOfCheckpointThroughOlderAgentSaysToUpgrade(t *testing.T) {
 		p.wantSaid(1, "fetch "+id, "fetching a checkpoint needs a newer scagent")
 	})
 }
+
+func TestFetchInGoWritesCheckpoint(t *testing.T) {
+	inSavingPool(t, nil, func(t *testing.T, p *savingPool) {
+		id := p.detach("")
+		p.next("").save("1")
+		awaitCopy()
+
+		paths, err := p.Agent(2).Jobs().Fetch(t.Context(), p.status(id).Run, ".")
+		if err != nil || strings.Join(paths, " ") != "state" {
+			t.Errorf("Fetch = %q, %v; want the path of the checkpoint", paths, err)
+		}
+		p.wantFiles(map[string]string{"state": "1"})
+	})
+}

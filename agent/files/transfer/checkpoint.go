@@ -39,7 +39,7 @@ func (w *ResultWriter) WriteCheckpoint(ctx context.Context, t *api.TaskStatus, d
 	defer root.Close()
 
 	c := &stagedCheckpoint{root: root, stage: filepath.Base(stage), made: made}
-	if notes, err = c.unpack(ctx, w, t); err != nil || c.files == 0 {
+	if notes, err = c.unpack(ctx, w, t); err != nil || len(c.files) == 0 {
 		return notes, err
 	}
 
@@ -48,6 +48,7 @@ func (w *ResultWriter) WriteCheckpoint(ctx context.Context, t *api.TaskStatus, d
 		aside := "checkpoint-" + t.ID.Short()
 		err = c.replace(c.arrived("."), aside)
 		notes = append(notes, "kept "+filepath.Join(dir, c.tops[taken])+"; the checkpoint is in "+filepath.Join(dir, aside))
+		dir = filepath.Join(dir, aside)
 	} else {
 		err = c.moveIn(earlier, len(w.Only) == 0)
 	}
@@ -55,7 +56,12 @@ func (w *ResultWriter) WriteCheckpoint(ctx context.Context, t *api.TaskStatus, d
 		return nil, err
 	}
 
-	w.Moved += c.files
+	w.Moved += len(c.files)
+	if w.Written != nil {
+		for _, name := range c.files {
+			w.Written[filepath.Join(dir, name)] = true
+		}
+	}
 	return notes, nil
 }
 
@@ -65,7 +71,7 @@ type stagedCheckpoint struct {
 	stage string   // in root
 
 	tops  []string // its outermost files and directories
-	files int
+	files []string // those that are wanted
 	made  *tree.NameList
 }
 
@@ -100,7 +106,7 @@ func (c *stagedCheckpoint) unpack(ctx context.Context, w *ResultWriter, t *api.T
 		case isDir[name]:
 			err = c.root.Chmod(c.arrived(local), fs.FileMode(f.Mode&0o777|0o700)) // so that it can be moved and removed
 		case w.wants(name):
-			c.files++
+			c.files = append(c.files, local)
 		default:
 			err = c.root.Remove(c.arrived(local))
 		}

@@ -3,19 +3,16 @@ package jobs
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/scagent/scagent/agent/api"
+	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdutil"
 	"github.com/scagent/scagent/command/internal/render"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/syntax/printable"
 )
-
-// maxCheckpointTries is how often fetch asks for a checkpoint that newer ones keep replacing.
-const maxCheckpointTries = 5
 
 // addCheckpoint adds the checkpoint of a task, if it has one.
 func addCheckpoint(b *render.Fields, t *api.TaskStatus) {
@@ -24,7 +21,7 @@ func addCheckpoint(b *render.Fields, t *api.TaskStatus) {
 		return
 	}
 
-	if hasCopy(*t) {
+	if transfer.HasCheckpoint(*t) {
 		b.Add("Checkpoint", fmt.Sprintf("saved %s ago by attempt %d on %s, after %s of running time (%d bytes)",
 			secondsText(c.AgeSeconds), c.Attempt, c.Worker, secondsText(c.RunningSeconds), c.Size))
 	}
@@ -35,11 +32,8 @@ func addCheckpoint(b *render.Fields, t *api.TaskStatus) {
 	}
 }
 
-// hasCopy reports whether a copy of the task's checkpoint is saved.
-func hasCopy(t api.TaskStatus) bool { return t.Checkpoint != nil && t.Checkpoint.Blob != "" }
-
 // canContinue reports whether t has ended, and a retry would start from its checkpoint.
-func canContinue(t api.TaskStatus) bool { return t.State.Final() && hasCopy(t) }
+func canContinue(t api.TaskStatus) bool { return t.State.Final() && transfer.HasCheckpoint(t) }
 
 // addCheckpoints adds lines about the checkpoints of the tasks of a run.
 func addCheckpoints(b *render.Fields, run tasks.ID, list []api.TaskStatus) {
@@ -47,7 +41,7 @@ func addCheckpoints(b *render.Fields, run tasks.ID, list []api.TaskStatus) {
 	oldest := 0.0
 	problem := ""
 	for _, t := range list {
-		if hasCopy(t) {
+		if transfer.HasCheckpoint(t) {
 			saved++
 			oldest = max(oldest, t.Checkpoint.AgeSeconds)
 		}
@@ -81,7 +75,7 @@ func (f *Fetcher) fetchCheckpoints(ctx context.Context, e *cmdutil.Env, id tasks
 		return e.Fail(err)
 	}
 
-	saved = slices.DeleteFunc(saved, func(t api.TaskStatus) bool { return !hasCopy(t) })
+	saved = slices.DeleteFunc(saved, func(t api.TaskStatus) bool { return !transfer.HasCheckpoint(t) })
 
 	status := cmdutil.ExitOK
 	for _, t := range saved {
@@ -98,7 +92,7 @@ func (f *Fetcher) checkOldAgent(ctx context.Context, listed []api.TaskStatus) er
 	unfinished := slices.DeleteFunc(slices.Clone(listed), func(t api.TaskStatus) bool { return t.State == tasks.StateDone })
 
 	for _, brief := range unfinished[:min(len(unfinished), maxShown)] {
-		if t, err := f.client.Task(ctx, brief.ID); err == nil && hasCopy(t) {
+		if t, err := f.client.Task(ctx, brief.ID); err == nil && transfer.HasCheckpoint(t) {
 			return cmdutil.OldAgentError{What: "fetching a checkpoint"}
 		}
 	}
@@ -107,45 +101,20 @@ func (f *Fetcher) checkOldAgent(ctx context.Context, listed []api.TaskStatus) er
 
 // fetchCheckpoint writes the checkpoint of a task, or the one that has replaced it meanwhile. With tell it names its age.
 func (f *Fetcher) fetchCheckpoint(ctx context.Context, e *cmdutil.Env, t api.TaskStatus, tell bool) error {
-	for tries := 1; ; tries++ {
-		before := f.To.Moved
-		err := f.writeCheckpoint(ctx, e, t)
-		if err == nil && tell && f.To.Moved > before {
-			e.Inform("the checkpoint of task %s was saved %s ago", t.ID.Short(), secondsText(t.Checkpoint.AgeSeconds))
-		}
-		if !cmdutil.HasCode(err, api.CodeUnknownBlob) || tries == maxCheckpointTries {
-			return err
-		}
-
-		now, err := f.client.Checkpoints(ctx, t.ID)
-		if err != nil || len(now) == 0 || !hasCopy(now[0]) { // without one, the task has succeeded
-			return err
-		}
-		t = now[0]
-	}
-}
-
-// writeCheckpoint writes the files of a checkpoint into the directory of their task.
-func (f *Fetcher) writeCheckpoint(ctx context.Context, e *cmdutil.Env, t api.TaskStatus) error {
-	dir, err := f.allowed(filepath.Clean(t.Checkpoint.Place))
-	if err != nil {
-		return err
-	}
-	if !filepath.IsAbs(dir) {
-		dir = filepath.Join(f.o.OutDir, dir)
-	}
-
-	t.Worker = t.Checkpoint.Worker // a task that waits has none
-	dir = filepath.Join(dir, f.layout.Directory(&api.StreamEvent{Index: t.Index, Result: &t}))
+	w := transfer.CheckpointWriter{To: &f.To, Layout: f.layout, Made: &f.made, List: f.client.Checkpoints}
 
 	before := f.To.Moved
-	notes, err := f.To.WriteCheckpoint(ctx, &t, dir, &f.made)
+	notes, err := w.WriteNewest(ctx, &t)
 	for _, n := range notes {
 		e.Note("task %s: %s", t.ID.Short(), printable.Text(n))
 	}
+	if f.To.Moved == before {
+		return err
+	}
 
-	if f.To.Moved > before {
-		f.tasks[t.ID] = true
+	f.tasks[t.ID] = true
+	if tell {
+		e.Inform("the checkpoint of task %s was saved %s ago", t.ID.Short(), secondsText(t.Checkpoint.AgeSeconds))
 	}
 	return err
 }
