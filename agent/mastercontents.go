@@ -24,6 +24,10 @@ func (m masterContents) Fetch(ctx context.Context, node string, c *tasks.Content
 	return m.Receive(ctx, node, c)
 }
 
+func (m masterContents) Promise(ctx context.Context, files []*tasks.Content, probe bool) (done func(), err error) {
+	return m.Blobs.Promise(ctx, files, probe)
+}
+
 // Sync has the keepers store a content of the member pool, and the local disk any other.
 func (m masterContents) Sync(c *tasks.Content) error {
 	if c.Holder != "" {

@@ -3,7 +3,6 @@ package master
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -24,6 +23,9 @@ type outputFetch struct {
 	boot    string     // the start of the agent that has made the files
 	outcome tasks.Outcome
 	arrived func() // ends the backlog that the files make at the worker
+
+	unsynced []tasks.OutputFile // the files while they are here and held, but not yet durable
+	wasFull  bool               // a transfer has met a full disk
 }
 
 // startFetch starts the goroutine that fetches the files in o, the outcome of a.
@@ -55,6 +57,7 @@ func (f *outputFetch) run(ctx context.Context) {
 	for err != nil && f.awaitWorker(ctx) {
 		err = f.fetchInTurn(ctx)
 	}
+	eachFile(f.unsynced, f.m.cfg.Contents.Release)
 
 	if err == nil && f.t.run.Options.Ephemeral {
 		err = f.loadValue()
@@ -165,10 +168,8 @@ func (f *outputFetch) fetchWhenRoom(ctx context.Context) error {
 	}()
 
 	for {
-		named := slices.Clone(files) // fetching replaces names by hashes
-		err := f.fetchFiles(ctx, named)
+		err := f.storeFiles(ctx)
 		if err == nil {
-			copy(files, named)
 			return nil
 		}
 		if !m.cfg.Contents.Full(err) {

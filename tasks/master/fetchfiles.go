@@ -3,6 +3,7 @@ package master
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -16,6 +17,57 @@ const (
 	maxSmallFetches = 8
 )
 
+// measuredContents is a Contents that knows its space.
+type measuredContents interface {
+	// Promise reserves room for files until done is called, or returns an error for which Full is true. With probe, it
+	// does not trust the free space that the disk reports.
+	Promise(ctx context.Context, files []*tasks.Content, probe bool) (done func(), err error)
+}
+
+// storeFiles fetches the files of the outcome, holds them, and replaces their names by hashes. It syncs those of a
+// durable task. After an error it may be called again; files that only lack the sync do not travel twice.
+func (f *outputFetch) storeFiles(ctx context.Context) error {
+	if f.unsynced == nil {
+		files := slices.Clone(f.outcome.Outputs)
+		if err := f.fetchIfRoom(ctx, files); err != nil {
+			return err
+		}
+		f.unsynced = files
+	}
+
+	if f.t.run.kind.isDurable() {
+		if err := f.m.syncAll(fileContents(f.unsynced)); err != nil {
+			return fmt.Errorf("store the output files: %w", err)
+		}
+	}
+
+	copy(f.outcome.Outputs, f.unsynced)
+	f.unsynced = nil
+	return nil
+}
+
+// fileContents returns the contents of the files that are not inside the result.
+func fileContents(files []tasks.OutputFile) (cs []*tasks.Content) {
+	eachFile(files, func(c *tasks.Content) { cs = append(cs, c) })
+	return cs
+}
+
+// fetchIfRoom is fetchFiles, but no byte travels unless all files fit on the disk.
+func (f *outputFetch) fetchIfRoom(ctx context.Context, files []tasks.OutputFile) error {
+	store := f.m.cfg.Contents
+	if measured, ok := store.(measuredContents); ok {
+		done, err := measured.Promise(ctx, fileContents(files), f.wasFull)
+		if err != nil {
+			return err
+		}
+		defer done()
+	}
+
+	err := f.fetchFiles(ctx, files)
+	f.wasFull = err != nil && store.Full(err)
+	return err
+}
+
 // fetchFiles fetches the files whose contents are named by hash, all or none.
 func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) error {
 	var (
@@ -28,11 +80,14 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 	fetch := func(i int) {
 		defer func() { <-places }()
 
-		if err := f.fetchFile(ctx, &files[i].Content); err != nil {
+		name := files[i].Blob
+		if err := f.m.cfg.Contents.Fetch(ctx, f.w.ID, &files[i].Content); err != nil {
 			err = fmt.Errorf("output %q: %w", files[i].Name, err)
 			firstErr.CompareAndSwap(nil, &err)
 			return
 		}
+
+		f.noteResultHeld(name, &files[i].Content)
 		fetched[i] = true
 	}
 
@@ -61,28 +116,8 @@ func (f *outputFetch) fetchFiles(ctx context.Context, files []tasks.OutputFile) 
 
 	for i := range files {
 		if fetched[i] {
-			f.m.cfg.Contents.Release(&files[i].Content)
+			f.m.cfg.Contents.Discard(&files[i].Content) // the next try needs the space
 		}
 	}
 	return *err
-}
-
-// fetchFile fetches and holds one file. It also syncs that of a durable task to the disk.
-func (f *outputFetch) fetchFile(ctx context.Context, c *tasks.Content) error {
-	store := f.m.cfg.Contents
-	name := c.Blob
-	if err := store.Fetch(ctx, f.w.ID, c); err != nil {
-		return err
-	}
-
-	f.noteResultHeld(name, c)
-	if !f.t.run.kind.isDurable() {
-		return nil
-	}
-
-	err := store.Sync(c)
-	if err != nil {
-		store.Release(c)
-	}
-	return err
 }

@@ -7,4 +7,6 @@ import (
 )
 
 // reserve allocates disk space for a range of a file, whose size stays. If that fails, the write allocates it.
-func reserve(f *os.File, at, n int64) { unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, at, n) }
+func reserve(f *os.File, at, n int64) error {
+	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, at, n)
+}

@@ -4,4 +4,4 @@ package blob
 
 import "os"
 
-func reserve(*os.File, int64, int64) {}
+func reserve(*os.File, int64, int64) error { return nil }

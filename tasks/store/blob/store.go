@@ -50,6 +50,8 @@ var (
 // Store keeps blobs in a directory, which no other Store may use. It is safe for concurrent
 // use.
 type Store struct {
+	promised promises // has its own lock
+
 	dir    string
 	grace  time.Duration
 	budget *budget.Budget // removes the fetched blobs that nobody holds
