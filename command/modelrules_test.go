@@ -205,7 +205,7 @@ func (m *model) cancel(j *job) {
 }
 
 // fetch returns the files that a fetch brings, by path. Without a pattern, it removes the large files of a job that
-// has ended.
+// no retry can need.
 func (m *model) fetch(j *job, withPattern bool) map[string]string {
 	files := map[string]string{}
 	for _, t := range j.withFiles() {
@@ -218,9 +218,16 @@ func (m *model) fetch(j *job, withPattern bool) map[string]string {
 			path = t.label + "/" + path
 		}
 		files[path] = t.content
-		t.removed = t.large && !j.open() && !withPattern
+		t.removed = t.large && !m.needsFiles(j) && !withPattern
 	}
 	return files
+}
+
+// needsFiles reports whether j, or a job that takes its files, has not succeeded.
+func (m *model) needsFiles(j *job) bool {
+	return slices.ContainsFunc(m.jobs, func(other *job) bool {
+		return !other.succeeded() && (other == j || slices.Contains(other.filesOf, j))
+	})
 }
 
 // tick passes the next time of the schedule. That time is left out while the last run goes on.

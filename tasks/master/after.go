@@ -53,6 +53,9 @@ func (st *start) awaitJobsLocked(ctx context.Context, jobs []tasks.ID) error {
 // awaitJob is awaitJobsLocked for one job. It gives the run the files of that job, and sets why while it waits.
 func (st *start) awaitJob(ctx context.Context, all *awaited, id tasks.ID, why **tasks.Wait) error {
 	m := st.m
+	if all.givesFiles[id] {
+		ctx = context.WithValue(ctx, consumerKey{}, jobID(st.run.id, st.run.Options))
+	}
 
 	// The summaries in the loop have only counts if the job is on this node.
 	name := ""

@@ -60,6 +60,9 @@ func (rm *room) free(d demand) bool {
 	if !made {
 		m.mu.Lock()
 		made = rm.removeForLocked(s, d.endBytes > 0)
+		if !made {
+			made = rm.dropSpareLocked(s)
+		}
 		m.mu.Unlock()
 	}
 

@@ -2,6 +2,7 @@ package master
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -12,11 +13,26 @@ import (
 // DropFiles removes the files that an ended task or all tasks of an ended run made, after a client has fetched them.
 // The rest of the results stays. It may be called again.
 func (m *Master) DropFiles(id tasks.ID) error {
+	err := m.dropFiles(id)
+	if errors.Is(err, tasks.ErrUnknown) { // the retention does not index a run without files
+		_, err = m.Run(id)
+	}
+	return err
+}
+
+func (m *Master) dropFiles(id tasks.ID) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if r := m.store.run(id); r != nil && r.kind == memoryRun {
-		return r.dropFilesOfTasksLocked()
+	switch r := m.store.run(id); {
+	case r == nil:
+	case !r.hasEndedLocked():
+		return filesInUse("run", id)
+	case r.kind == memoryRun: // the retention has an item for each task
+		for _, t := range r.tasks {
+			m.retention.removeFiles(t.ID, t.ID)
+		}
+		return nil
 	}
 
 	switch e := m.retention.byID[id]; {
@@ -59,18 +75,6 @@ func (m *Master) DropFiles(id tasks.ID) error {
 		eachFile(t.result.Outputs, m.cfg.Contents.Discard)
 		t.allocExtra().filesFetched = true
 		m.retention.recordFetched(id, 0)
-	}
-	return nil
-}
-
-// dropFilesOfTasksLocked is DropFiles for a run outside the journal. The retention has an item for each of its tasks.
-func (r *Run) dropFilesOfTasksLocked() error {
-	if r.ended < r.count {
-		return filesInUse("run", r.id)
-	}
-
-	for _, t := range r.tasks {
-		r.m.retention.removeFiles(t.ID, t.ID)
 	}
 	return nil
 }

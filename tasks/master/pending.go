@@ -99,6 +99,9 @@ func (r *Run) endStartLocked() {
 	r.m.recipes.runEnded(r)
 	if st := r.extra.start; st != nil {
 		st.end()
+		if !r.kind.isDurable() { // it cannot be retried
+			r.m.consumers.forgetLocked(r.id)
+		}
 		jobfiles.EachContent(st.Files, r.m.cfg.Contents.Release)
 		st.Files = nil
 	}
@@ -129,6 +132,8 @@ func (r *Run) beginLocked() {
 		r.advanceLocked()
 		return
 	}
+
+	r.m.consumers.addLocked(r.id, r.Options)
 
 	st := r.extra.start
 	ctx, cancel := context.WithCancel(r.m.ctx)

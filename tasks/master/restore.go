@@ -56,6 +56,7 @@ func (m *Master) restoreLocked() error {
 	rs.readEnds()
 	rs.readChanges()
 	rs.readCheckpoints()
+	rs.readConsumers()
 	for id := range rs.AllIDs(record.KindFetched, tasks.ID{}) {
 		rs.fetched[id] = true
 	}
@@ -178,6 +179,7 @@ func (rs *restore) restoreRun(id tasks.ID, rec *record.Run, size int) error {
 
 	m.ids.Past(id)
 	m.keys.setLocked(rec.Options.Key, id)
+	m.consumers.addLocked(id, &rec.Options)
 	m.noteCopyLocked(id, rec.Options.Start)
 
 	if rec.Stored {

@@ -73,6 +73,7 @@ type retainedItem struct {
 	hasFailed      bool          // a task has ended without success
 	hadFiles       bool          // its tasks made files, which may have been removed since
 	unfetched      bool          // the run is detached, its tasks made files, and no client has said that it has them all
+	spare          bool          // a client has its outputs, which stay for a retry; see Run.KeepFetched
 	endedAt        time.Duration // when the last task ended, by Config.Clock
 	protectedUntil time.Duration // the item is not removed before this time of Config.Clock
 	bytes          int64         // on disk, with the files
@@ -265,6 +266,9 @@ func (s *retention) restore(e *retainedItem) {
 	s.retainedTotal.add(e, 1)
 	s.newest = e
 	s.m.checkpoints.retain(e)
+	if !e.hasFailed {
+		delete(s.m.consumers.own, e.id)
+	}
 	if j := s.m.retried[e.id]; j != nil {
 		j.ended = append(j.ended, e)
 	}
@@ -373,6 +377,7 @@ func (s *retention) remove(e *retainedItem) {
 
 	s.m.store.forgetItem(e)
 	s.m.keys.forgetLocked(e.id)
+	s.m.consumers.forgetLocked(e.id)
 	e.eachFile(s.cfg.Contents.Discard)
 	if !e.durable {
 		return

@@ -112,8 +112,7 @@ func (rm *room) shortage(d demand) journal.Shortage {
 // removes them if they free less than is missing.
 func (rm *room) removeForLocked(s journal.Shortage, partial bool) bool {
 	m := rm.m
-	awaitsSpace := time.Since(rm.removedAt) < s.Delay
-	if s.Exempt || awaitsSpace {
+	if !rm.mayRemoveLocked(s) {
 		return false
 	}
 	removable := m.retention.removableBytes(s.MinValueBytes)
@@ -126,4 +125,9 @@ func (rm *room) removeForLocked(s journal.Shortage, partial bool) bool {
 	m.cfg.log().Warn("tasks: removed ended jobs, because the disk is full",
 		"jobs", len(ids), "bytes", freed, "missing_bytes", s.Bytes, "ids", firstIDs(ids))
 	return true
+}
+
+// mayRemoveLocked reports whether a removal can help now. The space of the last one may not be free yet.
+func (rm *room) mayRemoveLocked(s journal.Shortage) bool {
+	return !s.Exempt && time.Since(rm.removedAt) >= s.Delay
 }

@@ -36,6 +36,7 @@ var bodies = map[string]any{
 	"ForceLeaveRequest": schema.ForceLeaveRequest{},
 	"FoundID":           schema.FoundID{},
 	"HostCache":         schema.HostCache{},
+	"KeptFiles":         schema.KeptFiles{},
 	"HostTask":          schema.HostTask{},
 	"Info":              schema.Info{},
 	"Invitation":        schema.Invitation{},

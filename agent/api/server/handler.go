@@ -172,7 +172,7 @@ func (h *handler) owned() []route {
 		{"POST", "/v1/tasks/{id}/remake", owner(h.remake), nil},
 		{"GET", "/v1/tasks/{id}/files/{hash}", owner(h.file), nil},
 		{"GET", "/v1/tasks/{id}/outputs", owner(h.archive), []string{schema.JobParameter}},
-		{"DELETE", "/v1/tasks/{id}/outputs", owner(h.dropFiles), []string{schema.JobParameter}},
+		{"DELETE", "/v1/tasks/{id}/outputs", owner(h.dropFiles), []string{schema.JobParameter, schema.FetchedParameter}},
 		{"GET", "/v1/runs/{id}", owner(h.run), []string{schema.JobParameter}},
 		{"GET", "/v1/runs/{id}/checkpoints", owner(h.checkpoints), nil},
 		{"GET", "/v1/runs/{id}/events", owner(h.runEvents), []string{"follow", "output", schema.AttemptParameter, schema.JobParameter}},

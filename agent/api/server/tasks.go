@@ -13,6 +13,10 @@ import (
 )
 
 func (h *handler) run(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
+	if consumer, err := tasks.ParseID(r.Header.Get(jobs.ConsumerHeader)); err == nil {
+		h.jobs.AddConsumer(id, consumer)
+	}
+
 	overview, err := h.jobs.Get(r.Context(), refOf(r, id))
 	return answer(w, overview, err)
 }
@@ -101,6 +105,11 @@ func (h *handler) file(w http.ResponseWriter, r *http.Request, id tasks.ID) erro
 func (h *handler) dropFiles(w http.ResponseWriter, r *http.Request, id tasks.ID) error {
 	if err := noBody(r); err != nil {
 		return err
+	}
+
+	if isOn(r.URL.Query(), schema.FetchedParameter, false) {
+		kept, err := h.jobs.DropFetched(r.Context(), refOf(r, id))
+		return answer(w, kept, err)
 	}
 	return answer(w, struct{}{}, h.jobs.DropFiles(r.Context(), refOf(r, id)))
 }

@@ -73,7 +73,7 @@ func WriteResults(ctx context.Context, c *client.Client, t *api.TaskStatus, writ
 	if err == nil && stored {
 		ctx, cancel := context.WithTimeout(ctx, dropTimeout)
 		defer cancel()
-		c.DropOutputs(ctx, t.ID)
+		c.DropFetched(ctx, t.ID, true)
 	}
 
 	notes = slices.DeleteFunc(notes, func(note string) bool { return strings.Contains(t.Notice, note) })

@@ -104,6 +104,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		status = max(status, f.fetchCheckpoints(ctx, e, id, before.Tasks))
 	}
 
+	var keptFor tasks.ID
 	isWholeRun := len(f.To.Only) == 0 && (id == s.Run || !s.Several)
 	switch {
 	case err != nil:
@@ -117,7 +118,8 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		return 0, transfer.NothingFetched(id, &before.RunSummary, f.To.Only, f.made)
 	case hasLargeValue: // the agent would remove it with the files
 	case status == cmdutil.ExitOK && isWholeRun && before.FinishedAt != nil:
-		cl.DropOutputs(ctx, s.Run) // after an error, the files stay
+		succeeded := before.Found || before.Done == before.Count
+		keptFor, _ = cl.DropFetched(ctx, s.Run, succeeded) // after an error, the files stay
 	}
 
 	if f.To.Moved > 0 {
@@ -125,6 +127,11 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	}
 	if f.leftTemp {
 		e.Inform("%s", transfer.TempNote(id))
+	}
+	if keptFor == s.Run {
+		e.Inform("the agent keeps the files, because the job has not succeeded")
+	} else if !keptFor.IsZero() {
+		e.Inform("the agent keeps the files for job %s, which has not succeeded yet", keptFor.Short())
 	}
 	if before.FinishedAt == nil {
 		e.Note("%d of its tasks had not ended; fetch their files later", before.Queued+before.Running)

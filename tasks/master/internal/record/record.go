@@ -52,6 +52,8 @@ const (
 
 	KindCheckpoint  journal.Kind = 14 // by task: see Checkpoint
 	KindPastOutputs journal.Kind = 15 // by task: see PastOutput
+
+	KindConsumers journal.Kind = 20 // by first run of a job: the ids of the jobs of other nodes that take its files
 )
 
 // Version is the first byte of each record. The struct follows in msgpack; fields may be added.
