@@ -8,6 +8,7 @@ import (
 	"github.com/scagent/scagent/agent/doctor"
 	"github.com/scagent/scagent/agent/internal/caches"
 	"github.com/scagent/scagent/agent/internal/content"
+	"github.com/scagent/scagent/agent/internal/jobs"
 	"github.com/scagent/scagent/agent/internal/keeper"
 	"github.com/scagent/scagent/agent/internal/reach"
 	"github.com/scagent/scagent/agent/internal/removal"
@@ -40,6 +41,10 @@ func (a *Agent) publicServer() *http.Server {
 	}
 	if a.keeper != nil {
 		s.Handle(keeper.Path, reach.Submitters, a.keeper.Handler().ServeHTTP)
+
+		serveTicket := (*jobs.Owners)(a.owners).ServeTicket
+		s.Handle("PUT "+jobs.UploadPath+"{ticket}", reach.Submitters, serveTicket)
+		s.Handle("DELETE "+jobs.UploadPath+"{ticket}", reach.Submitters, serveTicket)
 	}
 
 	// The cache.

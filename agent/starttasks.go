@@ -281,6 +281,10 @@ func (a *Agent) openOwners(context.Context) error {
 		Pool:         server.Peers{Transport: a.conns.Keepers},
 		TravelTime:   a.conns.TravelTime,
 		Removed:      a.hostRemovals().RemovedOwner,
+		Blobs:        a.contents.Blobs,
+	}
+	if a.term != nil {
+		a.owners.Spread = a.term.Sync
 	}
 
 	hasWholeSecret := a.access.Secured() && a.access.Submits() && a.cfg.PKI == nil

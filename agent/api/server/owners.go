@@ -115,6 +115,7 @@ func (o *Owners) PoolHandler(b Backend, blobs *blob.Store, ready func() bool) ht
 		user, _ := url.QueryUnescape(r.Header.Get(jobs.UserHeader)) // an invalid one is unknown
 		ctx, done := o.locator().WithSender(r.Context(), m.ID, user, b, blobs)
 		defer done()
+		jobs.SetTicket(ctx, r.Header.Get(jobs.TicketHeader))
 
 		http.NewResponseController(w).SetReadDeadline(time.Time{}) // the inputs of a run come as they are read
 		served.ServeHTTP(w, r.WithContext(ctx))

@@ -69,7 +69,7 @@ func (svc *Service) SubmitBatch(ctx context.Context, req BatchRequest, lines io.
 	if err != nil {
 		return none, err
 	}
-	return ownAnswer(commit(b.run, b.Submitted, b.add(ctx, lines)))
+	return ownAnswer(commit(ctx, b.run, b.Submitted, b.add(ctx, lines)))
 }
 
 // OpenBatch begins a batch of this agent whose tasks start as the caller adds them.
@@ -110,7 +110,10 @@ func submittedBatch(b schema.Batch, o *tasks.Options) schema.Submitted {
 
 // commit starts a detached batch, and returns first or an earlier job with the same key. If err says why tasks are
 // missing, it cancels the batch.
-func commit(b schema.Batch, first schema.Submitted, err error) (schema.Submitted, error) {
+func commit(ctx context.Context, b schema.Batch, first schema.Submitted, err error) (schema.Submitted, error) {
+	if err == nil {
+		err = endUpload(ctx)
+	}
 	if err == nil {
 		err = b.(fullBatch).Commit()
 	}

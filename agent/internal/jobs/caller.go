@@ -39,6 +39,11 @@ type sender struct {
 	peers      Peers
 	blobs      *blob.Store
 	fetched    []string // hashes
+
+	ticket       string // see upload.go; empty: the request has none, or it is closed
+	ticketIsOpen bool
+	spread       func(hash string) error // Owners.Spread
+	large        []string                // the fetched blobs that endUpload spreads
 }
 
 // User implements schema.Caller.
@@ -49,9 +54,10 @@ type senderKey struct{}
 // WithSender returns the context of a request that a node has forwarded to the member pool for a user. Operations then copy
 // missing contents from that node to blobs, the store of b. The caller calls done after the operation.
 func (o *Owners) WithSender(ctx context.Context, node, user string, b Dropper, blobs *blob.Store) (_ context.Context, done func()) {
-	s := &sender{node: node, user: user, peers: o.Pool, blobs: blobs}
+	s := &sender{node: node, user: user, peers: o.Pool, blobs: blobs, spread: o.Spread}
 	done = func() {
 		for _, hash := range s.fetched { // accepted tasks hold them
+			blobs.Release(hash)
 			b.DropBlob(hash)
 		}
 	}
@@ -66,10 +72,14 @@ func senderOf(ctx context.Context) *sender {
 
 // copyBlob copies a content of the sender to the store of the member pool.
 func (s *sender) copyBlob(ctx context.Context, hash string) error {
+	if err := s.openTicket(ctx); err != nil {
+		return err
+	}
 	if err := s.blobs.Pull(ctx, s.peers.Origin(s.node, content.Path), hash, content.MaxBytes); err != nil {
 		return err
 	}
 
+	s.blobs.Hold(hash) // it has just arrived; the other files may take longer than blob.Grace
 	s.fetched = append(s.fetched, hash)
 	return nil
 }

@@ -97,6 +97,7 @@ func (c *converter) blob(to *tasks.Content, field string) error {
 	if s := senderOf(c.ctx); s != nil && errors.Is(err, blob.ErrNotFound) {
 		if err = s.copyBlob(c.ctx, to.Blob); err == nil {
 			f, size, err = c.b.OpenBlob(to.Blob)
+			s.noteCopied(to.Blob, size)
 		}
 	}
 

@@ -28,12 +28,21 @@ func (svc *Service) offerBatchToKeepers(ctx context.Context, req *BatchRequest, 
 	body := &batchBody{
 		converter: converter{ctx: svc.withImages(ctx, req.Target, false), b: svc.backend},
 		blocks:    bufio.NewScanner(lines),
+		held:      owners.newHeldBlobs(),
 	}
+	defer body.held.release()
 	body.blocks.Buffer(make([]byte, blockBytes), MaxTaskBytes)
 	body.blocks.Split(scanWholeLines)
 	body.unread.Write(encode(req.BatchRequest))
 
-	res, err := owners.submitToPool(ctx, pool, c, body)
+	replayed := &replay{source: body}
+	res, err := owners.upload(ctx, func(ctx context.Context) (*http.Response, error) {
+		whole, err := replayed.open()
+		if err != nil {
+			return nil, err
+		}
+		return owners.submitToPool(ctx, pool, c, whole)
+	})
 	if own := body.err.Load(); own != nil && err != nil {
 		return nil, *own
 	}
@@ -48,6 +57,7 @@ const blockBytes = 32 << 10
 type batchBody struct {
 	converter converter
 	blocks    *bufio.Scanner // of whole lines
+	held      *heldBlobs
 	unread    bytes.Buffer
 	err       atomic.Pointer[error] // package http reports it like a broken connection
 }
@@ -73,6 +83,7 @@ func (b *batchBody) fill() error {
 		if err != nil {
 			return err
 		}
+		b.held.holdNamed(line)
 		b.unread.Write(line)
 	}
 	return nil

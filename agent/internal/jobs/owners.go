@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/membership"
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/master"
+	"github.com/scagent/scagent/tasks/store/blob"
 	"github.com/scagent/scagent/tasks/store/squeeze"
 )
 
@@ -38,6 +39,10 @@ type Owners struct {
 	RemembersKeepers func() bool
 	// Pool is Transport for the member pool, which answers a submission only when it has the files.
 	Pool Peers
+	// Blobs has the contents of this node. It may be nil.
+	Blobs *blob.Store
+	// Spread returns when a majority of the keepers has a blob. It is nil unless this node is the member pool.
+	Spread func(hash string) error
 
 	// WhilePresent returns a context that also ends when a node leaves the pool.
 	WhilePresent func(ctx context.Context, node string) (context.Context, context.CancelFunc)
@@ -52,7 +57,8 @@ type Owners struct {
 	// Sender returns the member that sends a request.
 	Sender func(*http.Request) (m membership.Member, ok bool)
 
-	links squeeze.Links // to the owners
+	links   squeeze.Links // to the owners
+	tickets tickets       // of submissions to the keepers
 }
 
 // Keeping lists and changes the keepers.

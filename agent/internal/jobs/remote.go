@@ -12,6 +12,7 @@ import (
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/agent/internal/content"
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/master"
 )
 
 // maxErrorBytes limits an error of another node.
@@ -139,6 +140,12 @@ func (o *Owners) newRequest(ctx context.Context, node string, r Request, body io
 	if r.Method == http.MethodPost {
 		req.Header.Set(UserHeader, url.QueryEscape(schema.UserOf(ctx)))
 		req.Header.Set(CallerHeader, url.QueryEscape(CallerOf(ctx)))
+	}
+	if ticket, ok := ctx.Value(ticketKey{}).(string); ok {
+		req.Header.Set(TicketHeader, ticket)
+	}
+	if consumer, ok := master.ConsumerOf(ctx); ok {
+		req.Header.Set(ConsumerHeader, consumer.String())
 	}
 	if r.Method == http.MethodGet {
 		o.links.Accept(req)

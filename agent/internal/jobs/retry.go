@@ -79,7 +79,12 @@ func (svc *Service) retryAtKeepers(ctx context.Context, id tasks.ID, req Retry, 
 	if !reflect.DeepEqual(req.RetryRequest, schema.RetryRequest{RoundOnly: req.RoundOnly}) {
 		c.body = req.RetryRequest
 	}
-	return keepers.do(ctx, c)
+
+	held := keepers.owners.newHeldBlobs()
+	defer held.release()
+	held.holdNamed(encode(c.body))
+
+	return keepers.owners.upload(ctx, func(ctx context.Context) (*http.Response, error) { return keepers.do(ctx, c) })
 }
 
 func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none schema.Submitted, _ error) {
@@ -96,6 +101,9 @@ func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none sch
 	case err != nil:
 		return none, err
 	case batch == nil:
+		if err := endUpload(ctx); err != nil {
+			return none, err
+		}
 		return accepted(svc.backend.Submit(ctx, s))
 	}
 
@@ -105,7 +113,7 @@ func (svc *Service) retry(ctx context.Context, id tasks.ID, req Retry) (none sch
 	}
 
 	err = svc.addRepeated(ctx, b, batch, c)
-	return commit(b, submittedBatch(b, &s.Options), err)
+	return commit(ctx, b, submittedBatch(b, &s.Options), err)
 }
 
 func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none schema.DryRun, _ error) {

@@ -112,12 +112,17 @@ func (svc *Service) runSchedule(ctx context.Context, id tasks.ID, c *retryChange
 
 // scheduleChanges returns how the run that a user asks for differs from its schedule.
 func (svc *Service) scheduleChanges(ctx context.Context, schedule *master.Run, c *retryChanges) master.Changes {
-	changeRun := func(s *tasks.Submission) error {
+	changeRun := func(s *tasks.Submission) (err error) {
 		s.Target = c.target.Apply(s.Target)
 		if schedule.FromInputs() {
-			return c.changeBatchOptions(ctx, &s.Options)
+			err = c.changeBatchOptions(ctx, &s.Options)
+		} else {
+			err = svc.changeSubmission(ctx, s, c)
 		}
-		return svc.changeSubmission(ctx, s, c)
+		if err != nil {
+			return err
+		}
+		return endUpload(ctx)
 	}
 
 	changeInput := func(index uint32, t *tasks.Task) error {

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net/http"
@@ -91,7 +92,7 @@ func (svc *Service) prepare(ctx context.Context, req *Submission, dryRun bool) (
 	s.Options.Detached = true
 	s.Options.Unmatched = req.Unmatched
 	req.addTo(&s.Options)
-	return s, nil
+	return s, endUpload(ctx)
 }
 
 // offerToKeepers sends a prepared submission to the keepers, and returns their answer. It returns nil if the job stays here.
@@ -107,7 +108,15 @@ func (svc *Service) offerToKeepers(ctx context.Context, req *Submission, s *task
 	}
 
 	c := call{route: "POST /v1/tasks", query: query, header: req.header()}
-	return owners.submitToPool(ctx, pool, c, jsonBody(schema.SubmitBody(s, req.Options)))
+	body := encode(schema.SubmitBody(s, req.Options))
+
+	held := owners.newHeldBlobs()
+	defer held.release()
+	held.holdNamed(body)
+
+	return owners.upload(ctx, func(ctx context.Context) (*http.Response, error) {
+		return owners.submitToPool(ctx, pool, c, bytes.NewReader(body))
+	})
 }
 
 // accepted returns the answer to a submission. A job with the same key is no error.

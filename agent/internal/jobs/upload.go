@@ -1,0 +1,158 @@
+package jobs
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"net/http"
+	"sync"
+
+	"github.com/scagent/scagent/agent/api/schema"
+	"github.com/scagent/scagent/tasks/store/blob"
+)
+
+// A submission may only go to the next leader of the keepers if the last one cannot have accepted it. So the request has a
+// ticket. Before a leader copies the first file, it opens the ticket at the sender. It then accepts the job only after the
+// sender has let it close the ticket. The sender repeats a request whose ticket is open, and revokes the ticket first.
+// Older leaders open no ticket.
+
+const (
+	// UploadPath is the prefix of the URLs of tickets. PUT opens one, and DELETE closes it.
+	UploadPath = "/scagent/v1/upload/"
+	// TicketHeader has the ticket of a submission or a retry.
+	TicketHeader = "Scagent-Ticket"
+
+	// maxUploadTries is how many leaders get one submission.
+	maxUploadTries = 5
+)
+
+// tickets has the tickets of the requests in progress.
+type tickets struct {
+	mu     sync.Mutex
+	isOpen map[string]bool
+}
+
+type ticketKey struct{}
+
+func (ts *tickets) issue() string {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+
+	if ts.isOpen == nil {
+		ts.isOpen = map[string]bool{}
+	}
+	ticket := rand.Text()
+	ts.isOpen[ticket] = false
+	return ticket
+}
+
+// set opens or closes a ticket, unless it was revoked.
+func (ts *tickets) set(ticket string, open bool) (valid bool) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+
+	if _, valid = ts.isOpen[ticket]; valid {
+		ts.isOpen[ticket] = open
+	}
+	return valid
+}
+
+func (ts *tickets) revoke(ticket string) (wasOpen bool) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+
+	wasOpen = ts.isOpen[ticket]
+	delete(ts.isOpen, ticket)
+	return wasOpen
+}
+
+// ServeTicket answers the leader of the keepers, below UploadPath. The route has the wildcard ticket.
+func (o *Owners) ServeTicket(w http.ResponseWriter, r *http.Request) {
+	if valid := o.tickets.set(r.PathValue("ticket"), r.Method == http.MethodPut); !valid {
+		http.Error(w, "the sender has given up this submission", http.StatusNotFound)
+	}
+}
+
+// upload calls send, which submits a job to the keepers. It calls it again if their leader is lost while the files travel.
+func (o *Owners) upload(ctx context.Context, send func(context.Context) (*http.Response, error)) (*http.Response, error) {
+	if o.Keeping == nil { // this node does not serve UploadPath
+		return send(ctx)
+	}
+
+	for range maxUploadTries {
+		ticket := o.tickets.issue()
+		res, err := send(context.WithValue(ctx, ticketKey{}, ticket))
+
+		wasOpen := o.tickets.revoke(ticket)
+		if !wasOpen || !isLeaderLost(err) || ctx.Err() != nil {
+			return res, err
+		}
+
+		if _, err := o.awaitPool(ctx); err != nil {
+			return nil, notAccepted(err.Error())
+		}
+	}
+	return nil, errUploadBroken
+}
+
+var errUploadBroken = notAccepted("the keepers lost their leader while its files travelled; submit it again")
+
+func notAccepted(why string) error {
+	return &schema.Error{Code: schema.CodeNoMajority, Message: "the job was not accepted: " + why, Status: http.StatusServiceUnavailable}
+}
+
+// isLeaderLost reports whether a request has failed because the leader is gone or has resigned.
+func isLeaderLost(err error) bool {
+	var e *schema.Error
+	return errors.As(err, &e) && e.Status == http.StatusServiceUnavailable
+}
+
+// heldBlobs keeps the contents of a submission on this node, however long the keepers take to copy them.
+type heldBlobs struct {
+	store *blob.Store // nil: nothing is held
+
+	mu     sync.Mutex
+	hashes map[string]bool // nil after release
+}
+
+func (o *Owners) newHeldBlobs() *heldBlobs {
+	return &heldBlobs{store: o.Blobs, hashes: map[string]bool{}}
+}
+
+// holdNamed holds the blobs that a text in JSON names. It does not parse the text, because a batch may have millions of tasks.
+func (h *heldBlobs) holdNamed(text []byte) {
+	const hashLength = 2 * sha256.Size
+
+	for {
+		_, text, _ = bytes.Cut(text, []byte(`blob":`)) // the names of all such fields end so
+		text = bytes.TrimLeft(text, ` "`)
+		if len(text) < hashLength {
+			return
+		}
+		h.hold(string(text[:hashLength]))
+	}
+}
+
+func (h *heldBlobs) hold(hash string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	if h.store == nil || h.hashes == nil || h.hashes[hash] {
+		return
+	}
+	if err := h.store.Hold(hash); err == nil { // the keepers report a missing blob
+		h.hashes[hash] = true
+	}
+}
+
+func (h *heldBlobs) release() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	for hash := range h.hashes {
+		h.store.Release(hash)
+	}
+	h.hashes = nil
+}
