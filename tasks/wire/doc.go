@@ -87,7 +87,8 @@
 //	36    result      worker  key, code, encoding u8, started, finished i64 (Unix ns, 0: never),
 //	                          exit varint, user, system (ns), max RSS, stdout, stderr (bytes)
 //	                          uvarint, signal, text, value, count uvarint, files,
-//	                          count uvarint, steps
+//	                          count uvarint, steps; only if files stay on the worker:
+//	                          count uvarint, these files
 //	37    given back  worker  more u8, keys
 //	38    state       worker  more u8, for each attempt: key, phase u8, offset of output u64
 //	40    fault       worker  key, fault u8: what caused the failure in the next result: 1 the
@@ -95,7 +96,8 @@
 //	                          worker was stopped, 5 the task, which is not to be retried,
 //	                          6 no failure: the task stopped its worker's agent, and is
 //	                          done when that agent is back
-//	50    cause       worker  key, code, program, image, warning text; what follows is ignored:
+//	50    cause       worker  key, code, program, image, warning text; for temp_lost and
+//	                          temp_unreachable a hash text; what follows is ignored:
 //	                          the facts behind the text of the next result
 //	41    preparing   worker  key, age u64 (ns), step text (the rest): what the attempt waits for
 //	                          before its program starts; empty: the preparation has ended

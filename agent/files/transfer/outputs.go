@@ -70,7 +70,7 @@ func failedNote(file string) string {
 func WriteResults(ctx context.Context, c *client.Client, t *api.TaskStatus, write func() ([]string, error)) ([]string, error) {
 	stored := slices.ContainsFunc(t.Outputs, func(f api.OutputStatus) bool { return f.Blob != "" })
 	notes, err := write()
-	if err == nil && stored {
+	if err == nil && stored && len(t.Temp) == 0 { // a later job that takes files of -out-temp needs the others too
 		ctx, cancel := context.WithTimeout(ctx, dropTimeout)
 		defer cancel()
 		c.DropFetched(ctx, t.ID, true)

@@ -117,6 +117,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 		}
 		return 0, transfer.NothingFetched(id, &before.RunSummary, f.To.Only, f.made)
 	case hasLargeValue: // the agent would remove it with the files
+	case f.leftTemp: // a later job that takes these files needs the others too
 	case status == cmdutil.ExitOK && isWholeRun && before.FinishedAt != nil:
 		succeeded := before.Found || before.Done == before.Count
 		keptFor, _ = cl.DropFetched(ctx, s.Run, succeeded) // after an error, the files stay

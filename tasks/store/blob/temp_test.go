@@ -1,0 +1,60 @@
+package blob
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// storeWithTemp returns a store that has taken a file with the text "part".
+func storeWithTemp(t *testing.T) (s *Store, hash string) {
+	t.Helper()
+	s, err := Open(t.TempDir(), 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+
+	path := filepath.Join(t.TempDir(), "part")
+	if err := os.WriteFile(path, []byte("part"), 0o400); err != nil {
+		t.Fatal(err)
+	}
+	if hash, _, err = s.KeepTemp(t.Context(), path); err != nil {
+		t.Fatal(err)
+	}
+	return s, hash
+}
+
+func TestTempBlobOutlastsAPutOfTheSameBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, hash := storeWithTemp(t)
+		if _, _, err := s.Put(t.Context(), strings.NewReader("part"), 4); err != nil {
+			t.Fatal(err)
+		}
+
+		time.Sleep(2 * Grace)
+		if !s.Has(hash) {
+			t.Error("the blob has expired")
+		}
+	})
+}
+
+func TestFreshTempBlobGivesWayToAFullDiskUnlessItIsHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, hash := storeWithTemp(t)
+		s.Shrink(1)
+		if left, _ := os.ReadDir(s.dir); s.Has(hash) || len(left) > 0 {
+			t.Errorf("Shrink has left the blob, or the files %v", left)
+		}
+
+		s, hash = storeWithTemp(t)
+		s.HoldTemp(map[string]bool{hash: true})
+		s.Shrink(1)
+		if !s.Has(hash) {
+			t.Error("Shrink has removed a held blob")
+		}
+	})
+}
