@@ -40,3 +40,20 @@ func TestFunctionsRunInWarmInterpreters(t *testing.T) {
 	master.call("map", "-py", python+":repeat", ":::", "600000").want(t, 0, large)
 	master.call("submit", "-py", python+":absent").complains(t, 1, "absent")
 }
+
+func TestClearedCacheRepeatsSetupOfWarmInterpreter(t *testing.T) {
+	suite.Needs(t, "python3")
+
+	t.Parallel()
+	master, _ := workers(t, 1)
+	python := master.host.lab.file("f.py", countingPython)
+	args := []string{"-q", "-setup", "cat /proc/sys/kernel/random/uuid >made", "-py", python + ":count", "made"}
+
+	before := master.call("submit", args...).stdout
+	master.call("cache", "-clear", "-all", "-q").want(t, 0, "")
+	after := master.call("submit", args...).stdout
+
+	if !strings.HasPrefix(after, "[1,") || after == before {
+		t.Errorf("the calls return %q and %q, want a new process in a new setup", before, after)
+	}
+}

@@ -9,12 +9,16 @@ import (
 
 // cache lists the caches of hosts. With the method DELETE, it clears them first.
 func (h *handler) cache(w http.ResponseWriter, r *http.Request) error {
+	clears := r.Method == http.MethodDelete
+	if err := noBody(r); err != nil && clears {
+		return err
+	}
 	if h.o.Caches == nil {
 		return notFound(r)
 	}
 
 	query := r.URL.Query()
-	req := schema.CacheRequest{All: isOn(query, "all", false), Clear: r.Method == http.MethodDelete}
+	req := schema.CacheRequest{All: isOn(query, "all", false), Clear: clears}
 	if query.Has("on") {
 		req.On = tasks.SplitNames(query.Get("on"))
 	}

@@ -57,6 +57,7 @@ func OpenRunners(cfg *Config, user *process.User, secured bool, functions *funct
 	r.git = git.New(gitConfig(cfg, r.Work, r.Environments, secured))
 	r.functions = shipped.New(r.Work, r.processes, functions, cfg.Logger)
 	r.Interpreters = interpreter.New(r.Work, r.processes, r.git)
+	cfg.Budget.SetIdleProcesses(r.Interpreters.EndIdle)
 
 	r.ByKind = map[tasks.Kind]worker.Runner{
 		tasks.Command:  command.New(r.Work),

@@ -73,15 +73,15 @@ func (p *Pool) AllowIdle(allowed bool) {
 	p.evictLocked(func(*Warm) bool { return !allowed })
 }
 
-// Evict ends the idle interpreters that selects returns true for, and waits for their exit. selects gets the one that was
-// used last first, and must not block.
+// Evict ends the idle interpreters that selects returns true for, and waits until their Homes are closed. selects gets the
+// one that was used last first, and must not block.
 func (p *Pool) Evict(selects func(*Warm) bool) {
 	p.mu.Lock()
 	evicted := p.evictLocked(selects)
 	p.mu.Unlock()
 
 	for _, w := range evicted {
-		<-w.proc.exited
+		w.ended.Wait()
 	}
 }
 
@@ -89,7 +89,8 @@ func (p *Pool) evictLocked(selects func(*Warm) bool) (evicted []*Warm) {
 	for i, w := range slices.Backward(p.warm.idle) {
 		if selects(w) {
 			p.warm.idle = slices.Delete(p.warm.idle, i, i+1)
-			p.wg.Go(w.end)
+			w.ended.Go(w.end)
+			p.wg.Go(w.ended.Wait)
 			evicted = append(evicted, w)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -26,6 +27,7 @@ type Warm struct {
 	proc           *proc
 	stdout, stderr *relay
 	usage          usage
+	ended          sync.WaitGroup // counts the end after an eviction
 }
 
 // usage is the body of a usageFrame: numbers of 64 bits, counted from the start of the process.

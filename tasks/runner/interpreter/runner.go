@@ -127,6 +127,9 @@ func encodeCall(a *tasks.Attempt) ([]byte, error) {
 // AllowIdle decides whether processes are kept after their calls, see children.Pool.AllowIdle.
 func (r *Runner) AllowIdle(allowed bool) { r.processes.AllowIdle(allowed) }
 
+// EndIdle ends all idle processes, and waits until they have released their files.
+func (r *Runner) EndIdle() { r.processes.Evict(func(*children.Warm) bool { return true }) }
+
 // MakeRoom ends the idle processes that hold a GPU or another unit of an attempt of any kind. If the attempt needs memory,
 // it also ends those that do not fit into freeMemoryBytes. Processes that can serve the attempt stay.
 func (r *Runner) MakeRoom(ctx context.Context, a *tasks.Attempt, freeMemoryBytes int64) {

@@ -36,6 +36,7 @@ type Budget struct {
 	// mu guards the fields below. It is not held over a call of a cache.
 	mu       sync.Mutex
 	caches   []Cache
+	endIdle  func() // see SetIdleProcesses
 	runs     map[RunID]*run
 	running  int       // attempts
 	watching bool      // the goroutine of watch exists

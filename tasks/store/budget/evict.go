@@ -82,6 +82,7 @@ func (b *Budget) Clear() (removed []Entry) {
 		return nil
 	}
 
+	b.endIdleProcesses()
 	b.brief.releaseAll()
 	return b.evict(math.MaxInt64)
 }

@@ -147,6 +147,7 @@ func (b *Budget) endRuns(matches func(RunID) bool) {
 // releaseRuns gives up what the runs hold, for a full disk. These runs hold nothing from now on, or their next tasks
 // would fill the disk again.
 func (b *Budget) releaseRuns() {
+	b.endIdleProcesses()
 	b.brief.releaseAll()
 
 	var releases []func()

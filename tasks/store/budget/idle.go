@@ -1,0 +1,23 @@
+package budget
+
+// SetIdleProcesses names the function that ends the idle processes which hold entries, such as warm interpreters.
+// Clear calls it, and so does MakeRoom if no entry is unused.
+func (b *Budget) SetIdleProcesses(end func()) {
+	if b == nil {
+		return
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.endIdle = end
+}
+
+func (b *Budget) endIdleProcesses() {
+	b.mu.Lock()
+	end := b.endIdle
+	b.mu.Unlock()
+
+	if end != nil {
+		end()
+	}
+}
