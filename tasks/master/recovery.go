@@ -102,7 +102,7 @@ func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
 	switch {
 	case t.open != nil: // another attempt may have the file
 		t.requeue()
-	case job.IsZero(): // the file was replaced after the offer
+	case job.IsZero(): // the file was replaced after the offer, or a restarted worker no longer knows which it was
 		t.requeue()
 	case st.recoveries.failed[job] != nil:
 		t.failForTemp(st.recoveries.failed[job])

@@ -8,6 +8,11 @@ type keyedCause struct {
 	facts *tasks.Cause
 }
 
+// namesBlob reports whether the frame of a cause has the field Blob. That is empty after a restart of the worker.
+func namesBlob(c *tasks.Cause) bool {
+	return c.Is(tasks.CauseTempLost) || c.Is(tasks.CauseTempUnreachable)
+}
+
 // appendCause appends the frame of a cause, with the fields that a worker sets.
 func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 	b, at := begin(b, typeCause)
@@ -15,7 +20,7 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 	for _, field := range []string{string(c.Code), c.Program, c.Image, c.ReplacedWarning} {
 		b = appendBytes(b, tasks.Cut(field, MaxTextBytes))
 	}
-	if c.Blob != "" {
+	if namesBlob(c) {
 		b = appendBytes(b, c.Blob)
 	}
 	return end(b, at)
@@ -33,7 +38,7 @@ func (l *Link) handleCause(b []byte) bool {
 		Image:           field(),
 		ReplacedWarning: field(),
 	}
-	if l.cause.facts.Is(tasks.CauseTempLost) || l.cause.facts.Is(tasks.CauseTempUnreachable) {
+	if namesBlob(l.cause.facts) {
 		l.cause.facts.Blob = field()
 	}
 	return !d.bad

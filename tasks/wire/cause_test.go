@@ -32,3 +32,10 @@ func TestCauseComesWithItsResult(t *testing.T) {
 		t.Errorf("a result has got the cause of another one: %+v", got)
 	}
 }
+
+func TestCauseOfMissingFileMayLackItsHash(t *testing.T) {
+	l := unconnectedLink(t, &recorder{})
+	if _, err := l.handleAll(appendCause(nil, testKey(1), &tasks.Cause{Code: tasks.CauseTempLost})); err != nil {
+		t.Error(err)
+	}
+}
