@@ -42,6 +42,7 @@ type attempt struct {
 	stopped     atomic.Bool            // it was stopped for the sake of the worker, see Worker.Stop and Vacate
 	inputCutOff atomic.Bool            // the download of an input failed while the link was broken
 	sawFullDisk atomic.Bool            // its standard error has reported a full disk
+	wasOrphaned atomic.Bool            // the link of its offer has ended
 	link        *wire.Link             // nil while the master is not connected
 	sentOn      *wire.Link             // the last link on which the outcome was sent
 	out         atomic.Pointer[output] // nil until it writes; most functions never do

@@ -32,8 +32,9 @@ func (w *Worker) callWithBudget(ctx context.Context, a *attempt, at *tasks.Attem
 		return w.callRunner(ctx, a, at, timeout)
 	}
 
+	// A master that has restarted reports the end of a run only to the workers that got a new offer.
 	var run budget.RunID
-	if a.terms.Batch {
+	if a.terms.Batch && !a.wasOrphaned.Load() {
 		run = budget.RunID{Master: a.master, Run: a.run}
 	}
 	ctx, use := w.cfg.Budget.Begin(ctx, run)

@@ -326,6 +326,7 @@ func (w *Worker) LinkDown(l *wire.Link) (orphans int) {
 			continue
 		}
 		orphans++
+		a.wasOrphaned.Store(true)
 		a.link = nil
 		a.out.Load().detach(l)
 		w.expireLocked(a)

@@ -58,7 +58,9 @@ func (s *Service) local(clears bool) schema.HostCache {
 	cache.Kept = sumOf(kept)
 	cache.BudgetBytes = s.Budget.Limit()
 
-	slices.SortFunc(kept, func(a, b budget.Entry) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), b.LastUse.Compare(a.LastUse)) })
+	slices.SortFunc(kept, func(a, b budget.Entry) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), b.LastUse.Compare(a.LastUse))
+	})
 	for _, e := range kept[:min(len(kept), schema.MaxCacheEntries)] {
 		cache.Entries = append(cache.Entries, schema.CacheEntry{
 			Kind:    string(e.Kind),
