@@ -64,6 +64,7 @@ type pipeStep struct {
 	from    *pipeStep // the step whose files it takes; nil: it gets a file from the submitter
 	only    string    // the one file that it takes; empty: all
 	returns bool      // its files are ordinary outputs
+	reports bool      // each task also returns the file "report"
 	options tasks.Options
 	target  tasks.Target
 
@@ -184,6 +185,11 @@ func (h *pipeHost) RunProgram(ctx context.Context, _ *tasks.Attempt, spec *proce
 	if err := os.WriteFile(filepath.Join(spec.Dir, file), run.data, 0o644); err != nil {
 		p.t.Error(err)
 	}
+	if step.reports {
+		if err := os.WriteFile(filepath.Join(spec.Dir, "report"), pipeBytes("report of "+file), 0o644); err != nil {
+			p.t.Error(err)
+		}
+	}
 	return tasks.Outcome{}
 }
 
@@ -224,6 +230,10 @@ func (p *pipePool) submit(s *pipeStep) *pipeStep {
 		spec.Task.Outputs = []string{s.name + "?"}
 	} else {
 		spec.Task.OutputsTemp = []string{s.name + "?"}
+	}
+
+	if s.reports {
+		spec.Task.Outputs = append(spec.Task.Outputs, "report")
 	}
 
 	if s.from == nil {

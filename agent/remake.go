@@ -15,9 +15,9 @@ func (f tempFiles) Missing(ctx context.Context, files []tasks.Content) ([]string
 	return f.a.contents.Missing(ctx, files)
 }
 
-func (f tempFiles) Remake(ctx context.Context, id tasks.ID, blobs []string) (master.Remaking, error) {
+func (f tempFiles) Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (master.Remaking, error) {
 	state, err := withJobs(ctx, &f.a.queue, func(ctx context.Context) (schema.Remaking, error) {
-		return f.a.service.Remake(ctx, id, blobs)
+		return f.a.service.Remake(ctx, id, blobs, awaited)
 	})
 	return master.Remaking(state), keepAwaiting(err)
 }

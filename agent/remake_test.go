@@ -186,24 +186,65 @@ func TestRemakeIsBounded(t *testing.T) {
 	})
 }
 
-func TestRemakeThatFailsEndsConsumer(t *testing.T) {
-	inPipePool(t, smallPipePool, func(t *testing.T, p *pipePool) {
-		setFailing := func(step string) {
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			p.failing = step
+func (p *pipePool) setFailing(step string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.failing = step
+}
+
+func TestRemakeThatFailsEndsConsumerAtOnce(t *testing.T) {
+	inPipePool(t, pipeShape{masters: 2, workers: 2}, func(t *testing.T, p *pipePool) {
+		a := p.run(&pipeStep{name: "a"})
+		b := p.run(&pipeStep{name: "b", from: a})
+		p.deleteAllBlobs()
+		p.setFailing("a")
+		c := p.submit(&pipeStep{name: "c", from: b, master: 2})
+		p.wantFailure(c, "did not succeed in making them again")
+
+		job, _ := p.wait(c)
+		if task, err := p.Agent(2).Task(job.Tasks[0].ID); err != nil || len(task.Past) != 1 {
+			t.Errorf("c has the attempts %v, want one; error: %v", task.Past, err)
 		}
 
-		a := p.run(&pipeStep{name: "a"})
-		p.deleteAllBlobs()
-		setFailing("a")
-		b := p.submit(&pipeStep{name: "b", from: a})
-		p.wantFailure(b, "scagent retry "+a.id.Short())
+		p.setFailing("")
+		p.must(p.jobsOf(c).Retry(t.Context(), c.id, agent.RetrySpec{}))
+		p.finish(c)
+	})
+}
 
-		setFailing("")
-		p.must(p.jobsOf(a).Retry(t.Context(), a.id, agent.RetrySpec{}))
-		p.must(p.jobsOf(b).Retry(t.Context(), b.id, agent.RetrySpec{}))
-		p.finish(b)
+func TestRemakeThatFailsKeepsEarlierResult(t *testing.T) {
+	forRunAndBatch(t, func(t *testing.T, p *pipePool, width int) {
+		a := p.run(&pipeStep{name: "a", width: width, reports: true, lasts: 10 * time.Second})
+		wantResult := func(when string) {
+			paths, err := p.jobsOf(a).FetchMatching(t.Context(), a.id, t.TempDir(), "report")
+			if err != nil || len(paths) != width {
+				t.Fatalf("FetchMatching %s = %v, %v; want %d files", when, paths, err, width)
+			}
+			p.finish(a)
+		}
+
+		p.deleteAllBlobs()
+		p.setFailing("a")
+		b := p.submit(&pipeStep{name: "b", from: a})
+		p.awaitReason(b, tasks.WaitRemake)
+
+		var states []tasks.State
+		for r, err := range p.jobsOf(a).Results(t.Context(), a.id) {
+			p.must(err)
+			states = append(states, r.State)
+		}
+		if len(states) != width || states[0] != tasks.StateDone {
+			t.Errorf("a follower of the round gets %v, want %d successes", states, width)
+		}
+		wantResult("after the round")
+		p.wantFailure(b, "did not succeed")
+
+		if _, err := p.jobsOf(a).FetchMatching(t.Context(), a.id, t.TempDir(), "a0"); err == nil {
+			t.Error("FetchMatching of the lost file has succeeded")
+		}
+		p.Kill(1)
+		p.Restart(t, 1)
+		wantResult("after a restart")
 	})
 }
 

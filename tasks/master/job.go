@@ -181,9 +181,12 @@ func (j *Job) tasksAt(position int) (ids []tasks.ID) {
 	return ids
 }
 
-// newestAt returns the id of the newest task at a position.
+// newestAt returns the id of the newest task at a position. A failed remake does not count.
 func (j *Job) newestAt(position int) tasks.ID {
 	ids := j.tasksAt(position)
+	for j.isFailedRemake(ids[len(ids)-1]) {
+		ids = ids[:len(ids)-1]
+	}
 	return ids[len(ids)-1]
 }
 
@@ -264,7 +267,7 @@ func (j *Job) Newest(task tasks.ID) (newest tasks.ID, isFirst bool) {
 }
 
 // Present gives a result the ids and the index that its task has in the job. It reports false, and changes nothing,
-// if a later round has repeated the task.
+// if a later round has repeated the task, or if it is a failed remake.
 func (j *Job) Present(r *tasks.Result) (newest bool) {
 	in, n, found := j.find(r.ID)
 	if !found { // the task was added after the Job was made
@@ -272,8 +275,7 @@ func (j *Job) Present(r *tasks.Result) (newest bool) {
 	}
 
 	position := in.position(n)
-	ids := j.tasksAt(position)
-	if ids[len(ids)-1] != r.ID {
+	if j.newestAt(position) != r.ID {
 		return false
 	}
 	if in == j.rounds[0] {
@@ -281,7 +283,7 @@ func (j *Job) Present(r *tasks.Result) (newest bool) {
 	}
 
 	r.Retry = r.ID
-	r.ID = ids[0]
+	r.ID = j.tasksAt(position)[0]
 	r.Run = j.rounds[0].id
 	if !in.kind.isBatch() { // the tasks of a batch keep their indexes in all rounds
 		r.Index = position
@@ -293,14 +295,26 @@ func (j *Job) Present(r *tasks.Result) (newest bool) {
 func (j *Job) Each() iter.Seq[tasks.Result] {
 	return func(yield func(tasks.Result) bool) {
 		for p := range j.positions() {
-			r, err := j.m.Task(j.newestAt(p))
+			r, err := j.newestResultAt(p)
 			if err != nil { // as in Run.Each
 				continue
 			}
-			j.Present(&r)
 			if !yield(r) {
 				return
 			}
+		}
+	}
+}
+
+// newestResultAt returns the presented result at a position.
+func (j *Job) newestResultAt(position int) (tasks.Result, error) {
+	for {
+		r, err := j.m.Task(j.newestAt(position))
+		if err != nil {
+			return r, err
+		}
+		if isNewest := j.Present(&r); isNewest { // otherwise a remake has just failed
+			return r, nil
 		}
 	}
 }
@@ -340,7 +354,9 @@ func (j *Job) summaryOfTask() (Summary, error) {
 		return Summary{}, err
 	}
 
-	j.Present(s.Only)
+	if isNewest := j.Present(s.Only); !isNewest { // a remake has just failed
+		return j.summaryOfTask()
+	}
 	s.Run = s.Only.Run
 	s.RetryOf = tasks.ID{}
 	return s, nil
@@ -353,6 +369,10 @@ func (s *Summary) addRound(next Summary, round *tasks.Round) {
 		s.Settings = next.Settings
 		s.Settings.Held = held
 		s.Stopping = next.Stopping && (s.Stopping || !s.Open())
+	}
+
+	if round.Done > 0 { // a remake takes no success back
+		next.Counts = Counts{Queued: next.Queued, Running: next.Running, Done: round.Done - next.Queued - next.Running}
 	}
 
 	s.Queued += next.Queued
@@ -411,7 +431,7 @@ func (j *Job) Overview() (Summary, []tasks.Result, error) {
 // BlockedBy returns the jobs that the newest round waited for, if it was cancelled because one of them did not succeed.
 func (j *Job) BlockedBy() []tasks.ID {
 	last := j.rounds[len(j.rounds)-1]
-	if last.Options.Start == nil || last.count == 0 {
+	if last.Options.Start == nil || last.count == 0 || isRemake(last.Options) {
 		return nil
 	}
 

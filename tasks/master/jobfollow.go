@@ -16,6 +16,7 @@ type JobFollower struct {
 	options  FollowOptions
 	attached int        // the number of Job.Parts that it has begun to follow
 	current  *partGroup // a pointer, because programs may compare JobFollowers
+	skipped  *skippedResults
 }
 
 // partGroup has the parts that a JobFollower follows together. It has several only if none of them can make Next wait.
@@ -39,7 +40,7 @@ type FollowOptions struct {
 
 // Follow attaches a follower to the job.
 func (j *Job) Follow(o FollowOptions) (*JobFollower, error) {
-	f := &JobFollower{job: j, options: o}
+	f := &JobFollower{job: j, options: o, skipped: &skippedResults{ids: idSet{}}}
 	if err := f.attach(j.partsToMerge(o.Past)); err != nil {
 		f.Close()
 		return nil, err
@@ -183,8 +184,10 @@ func (f *JobFollower) present(e *Event) (newest bool) {
 		r = *e.Result
 		e.Result = &r
 	}
-	if !f.job.Present(&r) {
-		return false
+	if isNewest := f.job.Present(&r); !isNewest {
+		if replaced := f.skipped.replace(f.job, &r); !replaced {
+			return false
+		}
 	}
 
 	e.Task = r.ID

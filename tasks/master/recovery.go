@@ -34,6 +34,7 @@ type recoveries struct {
 
 // miss counts how often in a row a task has missed one file.
 type miss struct {
+	job   tasks.ID // that made the file
 	file  heldBlob
 	count int
 }
@@ -48,7 +49,8 @@ type recovery struct {
 	holder string   // constant: the worker that has not supplied a file
 	blobs  []string // constant: the temporary files of the job that open tasks need
 
-	why *tasks.Wait // guarded by Master.mu
+	why   *tasks.Wait // guarded by Master.mu
+	round int         // see Remaking.Round; only the goroutine of the recovery uses it
 }
 
 // recoveriesLocked returns nil unless r has missed a file.
@@ -85,7 +87,7 @@ func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
 	}
 
 	job, file := t.findTempInput(o.Cause.Blob)
-	misses := st.recoveries.countMiss(t, file)
+	misses := st.recoveries.countMiss(t, job, file)
 	if misses > maxMisses {
 		return false
 	}
@@ -116,10 +118,10 @@ func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
 }
 
 // countMiss returns how often in a row t has missed a file, with this time.
-func (rs *recoveries) countMiss(t *task, file heldBlob) int {
+func (rs *recoveries) countMiss(t *task, job tasks.ID, file heldBlob) int {
 	last := rs.misses[t.ID]
 	if last.file != file {
-		last = miss{file: file}
+		last = miss{job: job, file: file}
 	}
 
 	last.count++
@@ -259,8 +261,8 @@ func (t *task) failForTemp(why error) {
 	})
 }
 
-// run is the goroutine of a recovery. At its end it queues the parked tasks. After an error, only those fail that miss a
-// file once more.
+// run is the goroutine of a recovery. At its end it queues the parked tasks. After an error, those that have missed a
+// file of the job fail at once. The others may not need a lost one.
 func (rc *recovery) run() {
 	m, rs := rc.st.m, rc.st.recoveries
 	m.mu.Lock()
@@ -281,9 +283,15 @@ func (rc *recovery) run() {
 	}
 
 	for _, t := range slices.SortedFunc(maps.Keys(rs.parked), compareTasks) {
-		if rs.parked[t] == rc {
-			t.unpark()
-			t.requeueWithBackoff(max(rs.misses[t.ID].count-1, 0))
+		if rs.parked[t] != rc {
+			continue
+		}
+
+		t.unpark()
+		if last := rs.misses[t.ID]; err != nil && last.job == rc.job {
+			t.failForTemp(err)
+		} else {
+			t.requeueWithBackoff(max(last.count-1, 0))
 		}
 	}
 }
@@ -293,6 +301,7 @@ func (rc *recovery) replaceFilesLocked(ctx context.Context) error {
 	r := rc.st.run
 	for !r.hasEndedLocked() {
 		state, err := rc.askLocked(ctx)
+		rc.round = cmp.Or(rc.round, state.Round)
 		if state.Wait != nil && state.Wait.Detail == "" { // a check that goes on says nothing new
 			rc.explainLocked(state.Wait)
 		}
@@ -305,7 +314,7 @@ func (rc *recovery) replaceFilesLocked(ctx context.Context) error {
 				return nil
 			}
 		case state.Wait.Is(tasks.WaitRemake):
-			_, err = rc.awaitEndLocked(ctx, state.Job)
+			err = rc.awaitEndLocked(ctx, state.Job)
 			if err == nil {
 				continue
 			}
@@ -338,19 +347,19 @@ func (rc *recovery) askLocked(ctx context.Context) (Remaking, error) {
 	m := rc.st.m
 	m.mu.Unlock()
 	defer m.mu.Lock()
-	return m.cfg.TempFiles.Remake(ctx, rc.job, rc.blobs)
+	return m.cfg.TempFiles.Remake(ctx, rc.job, rc.blobs, rc.round)
 }
 
-// awaitEndLocked returns the summary of a job when the job or the waiting run has ended. It releases the lock meanwhile.
-func (rc *recovery) awaitEndLocked(ctx context.Context, job tasks.ID) (Summary, error) {
+// awaitEndLocked returns when a job or the waiting run has ended. It releases the lock meanwhile.
+func (rc *recovery) awaitEndLocked(ctx context.Context, job tasks.ID) error {
 	m := rc.st.m
 	for {
 		s, changed, err := m.conditions.watchJobLocked(ctx, job)
 		if err != nil || !s.Open() || rc.st.run.hasEndedLocked() {
-			return s, err
+			return err
 		}
 		if err := m.waitLocked(ctx, cmp.Or(changed, &bell{}), askInterval); err != nil {
-			return s, err
+			return err
 		}
 	}
 }
@@ -358,14 +367,8 @@ func (rc *recovery) awaitEndLocked(ctx context.Context, job tasks.ID) (Summary, 
 // takeFilesLocked gives the run the newest files of the job. It releases the lock meanwhile.
 func (rc *recovery) takeFilesLocked(ctx context.Context, from tasks.ID) error {
 	st := rc.st
-	s, err := rc.awaitEndLocked(ctx, from)
-	if err != nil {
+	if err := rc.awaitEndLocked(ctx, from); err != nil {
 		return err
-	}
-
-	// Without the files of a failed round, a pattern would select too few.
-	if failure := s.checkSuccess(from); failure != nil && slices.Contains(st.run.Options.Start.After, rc.job) {
-		return fmt.Errorf("%w, and the task waited for %w; run: scagent retry %s", ErrCannotRemake, failure, from.Short())
 	}
 
 	if err := st.takeFilesLocked(ctx, rc.job, from); err != nil {

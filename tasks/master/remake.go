@@ -30,7 +30,7 @@ type TempFiles interface {
 	// Missing returns the hashes of the files that their holder does not have. An error means that it did not answer.
 	Missing(ctx context.Context, files []tasks.Content) ([]string, error)
 	// Remake is Run.Remake for a job of any node.
-	Remake(ctx context.Context, id tasks.ID, blobs []string) (Remaking, error)
+	Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (Remaking, error)
 }
 
 // Remaking is the state of some temporary files.
@@ -41,11 +41,14 @@ type Remaking struct {
 	Wait *tasks.Wait
 	// Waits is Wait as a sentence.
 	Waits string
+	// Round is the number of the first round that the caller has waited for, or 0.
+	Round int
 }
 
 // Remake checks temporary files that a job has made, and starts a round for the tasks whose files are lost. id is that of
-// r, or of one of its tasks. Remake does not wait for the round, and any number of callers share it.
-func (r *Run) Remake(ctx context.Context, id tasks.ID, blobs []string) (Remaking, error) {
+// r, or of one of its tasks. Remake does not wait for the round, and any number of callers share it. awaited is
+// the Round of the previous answer to this caller, or 0.
+func (r *Run) Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (Remaking, error) {
 	j, err := r.wholeJob()
 	if err != nil {
 		return Remaking{}, err
@@ -55,38 +58,44 @@ func (r *Run) Remake(ctx context.Context, id tasks.ID, blobs []string) (Remaking
 		j.id = j.tasksAt(j.only)[0]
 	}
 
-	wait, err := j.remakeInTime(ctx, blobs)
-	return Remaking{Job: j.id, Wait: wait, Waits: wording.Wait(wait)}, err
+	state, err := j.remakeInTime(ctx, blobs, awaited)
+	state.Job = j.id
+	state.Waits = wording.Wait(state.Wait)
+	state.Round = cmp.Or(awaited, state.Round)
+	return state, err
 }
 
-// remake asks the holders of some files, and starts a round for those that are lost. It returns Remaking.Wait.
-func (j *Job) remake(ctx context.Context, blobs []string) (*tasks.Wait, error) {
+// remake asks the holders of some files, and starts a round for those that are lost. It sets only Wait and Round.
+func (j *Job) remake(ctx context.Context, blobs []string, awaited int) (Remaking, error) {
 	makers, err := j.makersOf(blobs)
 	if err != nil {
-		return nil, err
+		return Remaking{}, err
 	}
 
 	remaking := &tasks.Wait{Code: tasks.WaitRemake, Job: j.id}
-	if slices.ContainsFunc(makers, func(t maker) bool { return !t.state.Final() }) {
-		return remaking, nil
+	if i := slices.IndexFunc(makers, func(t maker) bool { return t.state != tasks.StateDone }); i >= 0 {
+		return Remaking{Wait: remaking, Round: j.roundOf(makers[i].id)}, nil
+	}
+	if err := j.checkRemade(makers, awaited); err != nil {
+		return Remaking{}, err
 	}
 
 	lost, silent := j.m.silentHolders.findLost(ctx, makers)
 	switch {
 	case ctx.Err() != nil:
-		return nil, context.Cause(ctx)
+		return Remaking{}, context.Cause(ctx)
 	case len(lost) == 0 && silent != "":
-		return &tasks.Wait{Code: tasks.WaitHolder, Job: j.id, Worker: silent}, nil
+		return Remaking{Wait: &tasks.Wait{Code: tasks.WaitHolder, Job: j.id, Worker: silent}}, nil
 	case len(lost) == 0:
-		return nil, nil
+		return Remaking{}, nil
 	}
 
 	plan := &retryPlan{job: j, tasks: lost, isRound: true}
 	err = plan.submitRemake(ctx)
 	if err != nil && !errors.Is(err, ErrNothingToRepeat) { // otherwise another caller was faster
-		return nil, err
+		return Remaking{}, err
 	}
-	return remaking, nil
+	return Remaking{Wait: remaking, Round: len(j.rounds)}, nil
 }
 
 // maker is the newest task at a position of a job whose temporary files a caller needs.
@@ -112,10 +121,6 @@ func (j *Job) makersOf(blobs []string) (makers []maker, _ error) {
 		if len(names) == 0 {
 			continue
 		}
-		if newest.State.Final() && newest.State != tasks.StateDone {
-			return nil, fmt.Errorf("%w, and %s did not succeed in making them again; see its logs, and run: scagent retry %[2]s",
-				ErrCannotRemake, j.id.Short())
-		}
 
 		t := maker{plannedTask: plannedTask{newest.ID, position, newest.State}, holder: newest.WorkerID, holderName: newest.Worker}
 		for _, f := range newest.Temp {
@@ -128,14 +133,20 @@ func (j *Job) makersOf(blobs []string) (makers []maker, _ error) {
 	return makers, nil
 }
 
-// tempNamesAt returns the names under which the tasks at a position have made wanted blobs, and the newest of these tasks.
+// tempNamesAt returns the names under which the tasks at a position have made wanted blobs, and the newest task there
+// that is open or has succeeded.
 func (j *Job) tempNamesAt(position int, wanted map[string]bool) (names map[string]bool, newest tasks.Result, err error) {
 	names = map[string]bool{}
 	for _, id := range j.tasksAt(position) {
-		if newest, err = j.m.Task(id); err != nil {
+		t, err := j.m.Task(id)
+		if err != nil {
 			return nil, newest, err
 		}
+		if t.State.Final() && t.State != tasks.StateDone {
+			continue
+		}
 
+		newest = t
 		for _, f := range newest.Temp {
 			if wanted[f.Blob] {
 				names[f.Name] = true
@@ -148,10 +159,10 @@ func (j *Job) tempNamesAt(position int, wanted map[string]bool) (names map[strin
 // isRemake reports whether options are those of a round that makes lost files again.
 func isRemake(o *tasks.Options) bool { return o.Round != nil && o.Round.Done > 0 }
 
-// remakesAt returns how often the task at a position was repeated for its files.
+// remakesAt returns how often the task at a position has made its files again.
 func (j *Job) remakesAt(position int) (n int) {
 	for _, r := range j.rounds {
-		if _, found := r.numberAt(position); found && isRemake(r.Options) {
+		if i, found := r.numberAt(position); found && isRemake(r.Options) && !j.isFailedRemake(r.taskID(i)) {
 			n++
 		}
 	}

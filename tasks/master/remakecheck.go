@@ -22,15 +22,16 @@ type remakeChecks map[remakeQuestion]*remakeCheck
 
 // remakeQuestion identifies the arguments of Remake.
 type remakeQuestion struct {
-	job   tasks.ID
-	blobs [sha256.Size]byte
+	job     tasks.ID
+	blobs   [sha256.Size]byte
+	awaited int
 }
 
 // remakeCheck is one call of Job.remake.
 type remakeCheck struct {
 	done  bool
 	ended bell
-	wait  *tasks.Wait
+	state Remaking
 	err   error
 }
 
@@ -40,14 +41,14 @@ func checkingWait(job tasks.ID) *tasks.Wait {
 }
 
 // remakeInTime is remake within remakeAnswerTime. If that is too short, a later call with the same blobs gets the result.
-func (j *Job) remakeInTime(ctx context.Context, blobs []string) (*tasks.Wait, error) {
+func (j *Job) remakeInTime(ctx context.Context, blobs []string, awaited int) (Remaking, error) {
 	m := j.m
-	question := remakeQuestion{j.id, sha256.Sum256([]byte(strings.Join(blobs, "")))}
+	question := remakeQuestion{j.id, sha256.Sum256([]byte(strings.Join(blobs, ""))), awaited}
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
-		return nil, ErrClosed
+		return Remaking{}, ErrClosed
 	}
 
 	c := m.remakeChecks[question]
@@ -56,18 +57,18 @@ func (j *Job) remakeInTime(ctx context.Context, blobs []string) (*tasks.Wait, er
 	}
 	if !c.done {
 		if err := m.waitLocked(ctx, &c.ended, remakeAnswerTime); err != nil {
-			return nil, err
+			return Remaking{}, err
 		}
 	}
 
 	switch {
 	case m.closed:
-		return nil, ErrClosed
+		return Remaking{}, ErrClosed
 	case !c.done:
-		return checkingWait(j.id), nil
+		return Remaking{Wait: checkingWait(j.id)}, nil
 	}
 	m.remakeChecks.forget(question, c)
-	return c.wait, c.err
+	return c.state, c.err
 }
 
 func (j *Job) beginCheckLocked(question remakeQuestion, blobs []string) *remakeCheck {
@@ -76,11 +77,11 @@ func (j *Job) beginCheckLocked(question remakeQuestion, blobs []string) *remakeC
 	m.remakeChecks[question] = c
 
 	m.wg.Go(func() {
-		wait, err := j.remake(m.ctx, blobs)
+		state, err := j.remake(m.ctx, blobs, question.awaited)
 
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		c.wait = wait
+		c.state = state
 		c.err = err
 		c.done = true
 		c.ended.ring()

@@ -4,7 +4,8 @@ import "github.com/scagent/scagent/tasks"
 
 // RemakeRequest is the body of POST /v1/tasks/{id}/remake.
 type RemakeRequest struct {
-	Blobs []string `json:"blobs"` // the hashes of the needed files, from TaskStatus.Temp
+	Blobs []string `json:"blobs"`           // the hashes of the needed files, from TaskStatus.Temp
+	Round int      `json:"round,omitempty"` // from the previous answer
 }
 
 // Remaking answers POST /v1/tasks/{id}/remake.
@@ -15,4 +16,6 @@ type Remaking struct {
 	Wait *tasks.Wait `json:"wait,omitempty"`
 	// Waits is Wait as a sentence.
 	Waits string `json:"waits,omitempty"`
+	// Round is the number of the awaited round. A request with it gets an error if that round has failed.
+	Round int `json:"round,omitempty"`
 }

@@ -14,6 +14,6 @@ func (h *handler) remake(w http.ResponseWriter, r *http.Request, id tasks.ID) er
 		return err
 	}
 
-	state, err := h.jobs.Remake(r.Context(), id, req.Blobs)
+	state, err := h.jobs.Remake(r.Context(), id, req.Blobs, req.Round)
 	return answer(w, state, err)
 }

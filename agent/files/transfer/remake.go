@@ -29,8 +29,8 @@ type Remaker struct {
 	Job     tasks.ID
 	Results *ResumedResults // of Job
 	Writer  *ResultWriter
-	Ask     func(ctx context.Context, id tasks.ID, blobs []string) (schema.Remaking, error) // see client.Client.Remake
-	Waiting func(why string)                                                                // is called for each new reason
+	Ask     func(ctx context.Context, id tasks.ID, blobs []string, awaited int) (schema.Remaking, error) // see client.Client.Remake
+	Waiting func(why string)                                                                             // is called for each new reason
 
 	recoveries int
 }
@@ -94,8 +94,9 @@ func (r *Remaker) neededBlobs(ctx context.Context, t *schema.TaskStatus) (blobs 
 // await returns when the newest results of the job name available versions of some files.
 func (r *Remaker) await(ctx context.Context, blobs []string) error {
 	said := map[string]bool{}
+	awaited := 0
 	for n := 1; ; n++ {
-		state, err := r.Ask(ctx, r.Job, blobs)
+		state, err := r.Ask(ctx, r.Job, blobs, awaited)
 		if err != nil {
 			if err := r.Results.backOff(ctx, err); err != nil {
 				return err
@@ -103,6 +104,7 @@ func (r *Remaker) await(ctx context.Context, blobs []string) error {
 			continue
 		}
 		r.Results.progress()
+		awaited = state.Round
 
 		switch {
 		case state.Job != r.Job:

@@ -8,23 +8,23 @@ import (
 )
 
 // Remake checks temporary files of a job or a task, and has the lost ones made again. It does not wait for that.
-func (svc *Service) Remake(ctx context.Context, id tasks.ID, blobs []string) (schema.Remaking, error) {
+func (svc *Service) Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (schema.Remaking, error) {
 	for _, hash := range blobs {
 		if !tasks.IsHash(hash) {
 			return schema.Remaking{}, BadHash(hash)
 		}
 	}
 
-	c := call{route: "POST /v1/tasks/{id}/remake", ref: Ref{ID: id}, body: schema.RemakeRequest{Blobs: blobs}}
-	return atOwner(ctx, svc, c, func() (schema.Remaking, error) { return svc.remake(ctx, id, blobs) })
+	c := call{route: "POST /v1/tasks/{id}/remake", ref: Ref{ID: id}, body: schema.RemakeRequest{Blobs: blobs, Round: awaited}}
+	return atOwner(ctx, svc, c, func() (schema.Remaking, error) { return svc.remake(ctx, id, blobs, awaited) })
 }
 
-func (svc *Service) remake(ctx context.Context, id tasks.ID, blobs []string) (schema.Remaking, error) {
+func (svc *Service) remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (schema.Remaking, error) {
 	run, err := svc.runOf(id)
 	if err != nil {
 		return schema.Remaking{}, svc.unknown(id, err)
 	}
 
-	state, err := run.Remake(ctx, id, blobs)
+	state, err := run.Remake(ctx, id, blobs, awaited)
 	return schema.Remaking(state), svc.unknown(id, err)
 }

@@ -1,0 +1,72 @@
+package master
+
+import (
+	"fmt"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// A task that was repeated only for its temporary files had succeeded. If the repetition fails, the job keeps the earlier
+// result. Only the callers that have waited for that round get an error, and a later caller starts another round.
+
+// isFailedRemake reports whether a task of the job was to make lost files again, and has ended without success.
+func (j *Job) isFailedRemake(id tasks.ID) bool {
+	in, _, found := j.find(id)
+	if !found || in == j.rounds[0] || !isRemake(in.Options) {
+		return false
+	}
+
+	t, err := j.m.Task(id)
+	return err == nil && t.State.Final() && t.State != tasks.StateDone
+}
+
+// roundOf returns the number of the round that has a task. That of the first run is 0.
+func (j *Job) roundOf(id tasks.ID) int {
+	in, _, found := j.find(id)
+	if !found || in == j.rounds[0] {
+		return 0
+	}
+	return in.Options.Round.Number
+}
+
+// checkRemade returns an error if the awaited round, or a later one, has failed to repeat one of the makers.
+func (j *Job) checkRemade(makers []maker, awaited int) error {
+	if awaited <= 0 {
+		return nil
+	}
+
+	for _, t := range makers {
+		ids := j.tasksAt(t.position)
+		last := ids[len(ids)-1]
+		if last != t.id && j.roundOf(last) >= awaited {
+			return fmt.Errorf("%w, and %s did not succeed in making them again; try again after a look at: scagent status %s",
+				ErrCannotRemake, j.id.Short(), last)
+		}
+	}
+	return nil
+}
+
+// skippedResults has the successful tasks that a JobFollower has left out, because a round was repeating them.
+type skippedResults struct{ ids idSet }
+
+// replace is called for a result that the job does not show. If a skipped result counts again, replace changes r to that
+// one, as the job presents it.
+func (s *skippedResults) replace(j *Job, r *tasks.Result) (replaced bool) {
+	if r.State == tasks.StateDone {
+		s.ids[r.ID] = true
+		return false
+	}
+
+	id, _ := j.Newest(r.ID)
+	if !r.State.Final() || !s.ids[id] {
+		return false
+	}
+	earlier, err := j.m.Task(id)
+	if err != nil { // the job was removed
+		return false
+	}
+
+	delete(s.ids, id)
+	*r = earlier
+	return j.Present(r)
+}
