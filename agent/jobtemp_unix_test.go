@@ -67,10 +67,12 @@ type tempPool struct {
 func withTempPool(t *testing.T, test func(*testing.T, tempPool), opts ...any) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		configure := func(_ int, cfg *agent.Config) {
+		configure := func(i int, cfg *agent.Config) {
 			cfg.Network = tempHost{cfg.Network}
 			cfg.StateDir = filepath.Join(dir, cfg.Name)
-			cfg.CacheBytes = 0
+			if i <= 3 { // an added agent has room
+				cfg.CacheBytes = 0
+			}
 			if os.Getuid() == 0 {
 				cfg.Policy.RunAs = "root" // others cannot reach the directory of the test
 			}
@@ -252,4 +254,36 @@ func TestTempFilesNeedMoreThanOneAttempt(t *testing.T) {
 			t.Errorf("SubmitBatch = %v, want ErrBadOptions", err)
 		}
 	})
+}
+
+func TestCopyOfTempFileReplacesItsHolder(t *testing.T) {
+	losses := map[string]func(tempPool){
+		"killed":  func(p tempPool) { p.Kill(2) },
+		"evicted": func(p tempPool) { p.wantKept(0, "without a waiting job") },
+	}
+	for name, lose := range losses {
+		t.Run(name, func(t *testing.T) {
+			withTempPool(t, func(t *testing.T, p tempPool) {
+				p.Add(t)
+				p.WaitMembers(t)
+
+				made := p.make(makeTempPart)
+				readOn := func(worker string) {
+					reader := tempReader(made.Run)
+					reader.Target = tasks.On(worker)
+					p.wantSameSum(made, p.submit(1, reader))
+				}
+				readOn("n4")
+				lose(p)
+
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				if paths, err := p.Agent(1).Jobs().FetchMatching(ctx, made.Run, t.TempDir(), "part"); err != nil || len(paths) != 1 {
+					t.Fatalf("FetchMatching = %v, %v; want the file", paths, err)
+				}
+				readOn("n3")
+				readOn("n1")
+			})
+		})
+	}
 }

@@ -29,6 +29,8 @@ var ErrCannotRemake error = refusal("temporary files are lost")
 type TempFiles interface {
 	// Missing returns the hashes of the files that their holder does not have. An error means that it did not answer.
 	Missing(ctx context.Context, files []tasks.Content) ([]string, error)
+	// Unsupplied returns why this node has just failed to pass a file on to a worker, or nil. It does not block.
+	Unsupplied(c *tasks.Content) *tasks.Cause
 	// Remake is Run.Remake for a job of any node.
 	Remake(ctx context.Context, id tasks.ID, blobs []string, awaited int) (Remaking, error)
 }

@@ -14,7 +14,7 @@ import (
 const maxTempChecks = 8
 
 // Missing returns the hashes of the temporary files of which their holder has no intact copy. An error means that a holder
-// did not answer.
+// did not answer. Copies on other workers do not count, because the caller has not found them.
 func (s *Store) Missing(ctx context.Context, files []tasks.Content) (missing []string, _ error) {
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
@@ -41,7 +41,7 @@ func (s *Store) isLost(ctx context.Context, c *tasks.Content) (bool, error) {
 		return false, err
 	}
 
-	f, err := s.OpenTemp(ctx, c)
+	f, err := s.openAtHolder(ctx, c)
 	if err == nil {
 		return false, f.Close()
 	}

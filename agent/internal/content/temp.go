@@ -37,15 +37,22 @@ func (s *Store) fetchTemp(ctx context.Context, master string, c *tasks.Content) 
 	}
 
 	failure := tempError(c, err)
-	mayBeCloser := master != s.Node && master != c.Holder
-	if failure.Lost || !mayBeCloser {
-		return nil, failure
+
+	// The master knows the workers with copies. It may also reach a holder to which this node has no way.
+	others := []string{master}
+	if master == s.Node {
+		others = s.tempSources(c)
 	}
 
-	// The master may reach a holder to which this node has no way, not even by a relay.
-	f, err = s.fetchVerified(ctx, master, c)
-	if err == nil || isOwnFailure(ctx, err) {
-		return f, err
+	for _, node := range others {
+		if node == c.Holder || node == s.Node {
+			continue
+		}
+
+		f, err = s.fetchVerified(ctx, node, c)
+		if err == nil || isOwnFailure(ctx, err) {
+			return f, err
+		}
 	}
 	return nil, failure
 }
@@ -76,9 +83,9 @@ func tempError(c *tasks.Content, err error) *tasks.TempError {
 	return &tasks.TempError{Blob: c.Blob, Holder: c.Holder, Lost: lost, Err: err}
 }
 
-// OpenTemp opens a content at its holder, and stores nothing here. The error is a *tasks.TempError. The file is
+// openAtHolder opens a content at its holder, and stores nothing here. The error is a *tasks.TempError. The file is
 // readable until ctx ends.
-func (s *Store) OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error) {
+func (s *Store) openAtHolder(ctx context.Context, c *tasks.Content) (io.ReadSeekCloser, error) {
 	if c.Holder == s.Node {
 		f, _, err := s.Blobs.Get(c.Blob)
 		if err != nil {
@@ -103,6 +110,7 @@ func (s *Store) OpenTemp(ctx context.Context, c *tasks.Content) (io.ReadSeekClos
 // marks for the content, so the worker compares it with its hash.
 func (s *Store) passTemp(w http.ResponseWriter, r *http.Request, c *tasks.Content) {
 	f, err := s.OpenTemp(r.Context(), c)
+	s.wanted.noteSupply(c, err)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusNotFound)
 		return

@@ -45,8 +45,9 @@ type wantedSet struct {
 }
 
 type wantedContent struct {
-	size  int64
-	holds int
+	size   int64
+	holds  int
+	supply supply
 }
 
 func (w *wanted) open() {
@@ -97,7 +98,7 @@ func (s *Store) want(c *tasks.Content, n int) {
 	}
 
 	if holds := set.byHash[c.Blob].holds + n; holds > 0 {
-		set.byHash[c.Blob] = wantedContent{size: c.Size, holds: holds}
+		set.byHash[c.Blob] = wantedContent{size: c.Size, holds: holds, supply: set.byHash[c.Blob].supply}
 	} else {
 		delete(set.byHash, c.Blob)
 	}
