@@ -138,8 +138,18 @@ func (w *ResultWriter) wants(name string) bool {
 	return len(w.Only) == 0 || slices.ContainsFunc(w.Only, func(pattern string) bool {
 		whole, _ := path.Match(pattern, name) // fetchFlags has checked the pattern
 		last, _ := path.Match(pattern, path.Base(name))
-		return whole || last
+		return whole || last || matchesParent(pattern, name)
 	})
+}
+
+// matchesParent reports whether a pattern matches a directory above a file.
+func matchesParent(pattern, name string) bool {
+	for dir := path.Dir(name); dir != path.Dir(dir); dir = path.Dir(dir) {
+		if matches, _ := path.Match(path.Clean(pattern), dir); matches {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *mover) move(at string, e fs.DirEntry) error {

@@ -28,3 +28,12 @@ func TestTempFileWithAnotherHashIsNotWritten(t *testing.T) {
 		t.Errorf("WriteResult = %v, and writes %v; want an error and no file", err, written)
 	}
 }
+
+func TestPatternSelectsTheFilesBelowADirectory(t *testing.T) {
+	for pattern, want := range map[string]bool{"d": true, "d/": true, "d/e*": true, "e": false, ".*": false} {
+		w := &ResultWriter{Only: []string{pattern}}
+		if got := w.wants("d/e/f"); got != want {
+			t.Errorf("%q selects d/e/f: %v, want %v", pattern, got, want)
+		}
+	}
+}

@@ -79,7 +79,7 @@ func runFetch(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *FetchOp
 	}
 	f.To.Resumer = results.Resumer
 	remaker := &transfer.Remaker{Job: id, Results: results, Writer: &f.To, Ask: cl.Remake}
-	remaker.Waiting = func(why string) { e.Note("waiting: %s", why) }
+	remaker.Waiting = func(why string) { e.Inform("waiting: %s", why) }
 
 	status := cmdutil.ExitOK
 	gone := 0

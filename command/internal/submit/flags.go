@@ -297,7 +297,7 @@ func (o *Options) CheckRest() error {
 	}
 
 	switch {
-	case o.Flags.IsSet("out-dir") && len(o.Flags.Given("out", "out-always", "task")) == 0:
+	case o.Flags.IsSet("out-dir") && len(o.Flags.Given("out", "out-always", "out-temp", "task")) == 0:
 		return errOutDirAlone
 	case o.Flags.IsSet("out-temp") && o.RunOptions.AtMostOnce():
 		return errors.New("-out-temp and -attempts 1 exclude each other, because a task runs again if its files are lost; use -out")

@@ -53,6 +53,9 @@ func runSubmit(e *cmdutil.Env, o *Options, _ []string) (int, error) {
 		t.JobInputs = append(t.JobInputs, o.JobInputsOf(nil)...)
 		if o.Detach && o.OutDir != "." {
 			t.Origin = &tasks.Origin{Places: map[string]string{"": o.OutDir}} // for a later "scagent fetch"
+			if len(t.OutputsTemp) > 0 {
+				t.Origin.Places[transfer.TempPlace] = o.OutDir
+			}
 		}
 
 		placesLost := s.FitToAgent(t)
