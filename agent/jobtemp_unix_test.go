@@ -25,6 +25,7 @@ import (
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/store/blob"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 const (
@@ -33,7 +34,7 @@ const (
 )
 
 // tempHost simulates programs. The word sum of a shell line prints the checksum of the file part, fail ends the program,
-// and any other word makes a random file.
+// hollow makes a sparse part, holes checks that it is sparse, and any other word makes a random file.
 type tempHost struct{ port.Network }
 
 func (tempHost) RunProgram(_ context.Context, a *tasks.Attempt, spec *process.Spec) tasks.Outcome {
@@ -43,6 +44,13 @@ func (tempHost) RunProgram(_ context.Context, a *tasks.Attempt, spec *process.Sp
 		switch word {
 		case "fail":
 			err = errors.New(word)
+		case "hollow":
+			part := filepath.Join(spec.Dir, "part")
+			err = errors.Join(os.WriteFile(part, []byte(word), 0o644), os.Truncate(part, 8*tempPartBytes))
+		case "holes":
+			if st, _ := os.Stat(filepath.Join(spec.Dir, "part")); st == nil || !tree.HasHoles(st) {
+				err = errors.New("no holes")
+			}
 		case "sum":
 			data, err = os.ReadFile(filepath.Join(spec.Dir, "part"))
 			fmt.Fprint(spec.Stdout, crc32.ChecksumIEEE(data))

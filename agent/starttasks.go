@@ -153,6 +153,7 @@ func (a *Agent) workerConfig() worker.Config {
 	cfg.Budget = a.budget
 	cfg.Keep = a.contents.Keep
 	cfg.KeepTemp = a.contents.KeepTemp
+	cfg.Label = a.contents.Blobs.SetLabel
 	cfg.Holdings = a.contents.Blobs
 	cfg.Store = a.contents.KeepValue
 	cfg.Release = a.contents.Release

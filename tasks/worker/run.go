@@ -235,5 +235,17 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 	}()
 
 	w.makeRoom(ctx, a, at)
-	return w.cfg.Runners[a.task.Kind].Run(ctx, at)
+	o = w.cfg.Runners[a.task.Kind].Run(ctx, at)
+	w.label(o.Outputs)
+	w.label(o.Temp)
+	return o
+}
+
+// label names the files of an outcome in the list of the caches.
+func (w *Worker) label(files []tasks.OutputFile) {
+	for _, f := range files {
+		if f.Blob != "" && w.cfg.Label != nil {
+			w.cfg.Label(f.Blob, tasks.Shorten(f.Name, 80))
+		}
+	}
 }

@@ -101,6 +101,8 @@ type Config struct {
 	// most inline bytes. Release gives it up again.
 	Keep    func(path string, inline int64) (tasks.Content, error)
 	Release func(c *tasks.Content)
+	// Label names a blob of Keep or KeepTemp in the list of the caches. It may be nil.
+	Label func(blob, name string)
 	// KeepTemp takes over a file that stays on this worker, see tasks.Task.OutputsTemp.
 	KeepTemp func(ctx context.Context, path string) (tasks.Content, error)
 	// Sync writes such a file to the disk, and Hold keeps it again after a restart. Without Sync, outcomes

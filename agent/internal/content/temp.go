@@ -31,6 +31,7 @@ func (s *Store) KeepTemp(ctx context.Context, path string) (tasks.Content, error
 
 // fetchTemp is Fetch for a content with a holder. The error is a *tasks.TempError unless this node has caused it.
 func (s *Store) fetchTemp(ctx context.Context, master string, c *tasks.Content) (io.ReadCloser, error) {
+	ctx = blob.WithHoles(ctx)
 	f, err := s.fetchVerified(ctx, c.Holder, c)
 	if err == nil || isOwnFailure(ctx, err) {
 		return f, err
@@ -62,7 +63,7 @@ func (s *Store) fetchVerified(ctx context.Context, node string, c *tasks.Content
 	ctx, cancel := s.WhilePresent(ctx, node)
 	defer cancel()
 
-	f, err := s.fetchBlob(ctx, node, c)
+	f, err := s.openOrFetch(ctx, node, c)
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +72,14 @@ func (s *Store) fetchVerified(ctx context.Context, node string, c *tasks.Content
 		return nil, err
 	}
 	return f, nil
+}
+
+// openOrFetch is fetchBlob, but sends no request to this node.
+func (s *Store) openOrFetch(ctx context.Context, node string, c *tasks.Content) (*blob.Held, error) {
+	if node == s.Node {
+		return s.Blobs.UseTemp(ctx, c.Blob)
+	}
+	return s.fetchBlob(ctx, node, c)
 }
 
 // isOwnFailure reports whether a download has failed because of this node.

@@ -246,7 +246,7 @@ func (d *Dir) putFile(ctx context.Context, a *tasks.Attempt, root *os.Root, name
 	}
 
 	if in.Blob != "" {
-		budget.EnsureFree(ctx, in.Size) // for the copy
+		budget.EnsureFree(ctx, tree.CopyBytes(from, in.Size))
 	}
 
 	mode := cmp.Or(fs.FileMode(in.Mode), defaultMode).Perm()
@@ -329,7 +329,7 @@ func copyInput(root *os.Root, name string, mode fs.FileMode, from io.Reader) (in
 		return 0, err
 	}
 
-	n, err := io.Copy(f, from)
+	n, err := tree.CopySparse(f, from)
 	if err == nil {
 		err = f.Chmod(mode) // exactly, whatever the umask
 	}

@@ -38,6 +38,21 @@ func (s *Store) unlistLocked(e *entry) {
 	}
 }
 
+// SetLabel names a staged blob, or one of KeepTemp, in the list of the caches.
+func (s *Store) SetLabel(hash, label string) {
+	s.mu.Lock()
+	e := s.blobs[hash]
+	isTemp := e != nil && e.kind == budget.Temp
+	if e != nil {
+		e.label = label
+	}
+	s.mu.Unlock()
+
+	if isTemp {
+		os.WriteFile(s.tempMarkerOf(hash), []byte(label), 0o600) // if this fails, the next Open loads no label
+	}
+}
+
 // Held is an open blob that was fetched. It is held until Close.
 type Held struct {
 	*os.File

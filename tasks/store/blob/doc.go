@@ -107,7 +107,7 @@
 //	DIR/HASH-N           a blob; N distinguishes it from an old file that is still being removed
 //	DIR/HASH-N-cached    a fetched blob
 //	DIR/staged-NAME      a staged blob
-//	DIR/temp-HASH        an empty file; the blob came from KeepTemp
+//	DIR/temp-HASH        the label of a blob that came from KeepTemp
 //	DIR/marks-NAME       its marks, after Sync
 //	DIR/incoming-NAME-N  an incomplete download of the blob with this hash or name
 //	DIR/incoming-N       another incomplete blob; Open removes it

@@ -39,6 +39,7 @@ func (e *entry) describeLocked(hash string) budget.Entry {
 		Bytes:   e.size,
 		LastUse: e.lastUse,
 		InUse:   e.holds > 0,
+		Brief:   e.holds > 0 && e.holds == e.freshHolds,
 	}
 }
 

@@ -102,6 +102,11 @@ func (s *Store) Fetch(ctx context.Context, client *http.Client, from, hash strin
 
 // heldIntact is held for a blob that was stored before, and so may be damaged. It then returns the error of noteDamage.
 func (s *Store) heldIntact(hash string, e *entry) (*Held, error) {
+	if err := s.reclaim(e); err != nil {
+		s.Release(hash)
+		return nil, err
+	}
+
 	h, err := s.held(hash, e)
 	if err != nil {
 		return nil, err

@@ -53,7 +53,7 @@ func (s *Store) CacheResult(name, hash string) {
 	s.mu.Lock()
 	isWanted = s.lacksLocked(hash)
 	if isWanted {
-		s.addLocked(hash, &entry{path: path, size: result.size, cached: true, kind: budget.Result})
+		s.addLocked(hash, &entry{path: path, size: result.size, cached: true, kind: budget.Result, label: result.label})
 	}
 	s.mu.Unlock()
 

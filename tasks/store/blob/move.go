@@ -10,6 +10,7 @@ import (
 	"github.com/shirou/gopsutil/v4/disk"
 
 	"github.com/scagent/scagent/tasks/store/budget"
+	"github.com/scagent/scagent/tasks/store/tree"
 )
 
 // MoveTo moves the blob to the file path, which must not exist, if that is better than a copy. It
@@ -18,15 +19,20 @@ import (
 // does not match the hash is dropped. If the disk has no room for a copy, MoveTo is Surrender.
 func (h *Held) MoveTo(path string) (bool, error) {
 	s, e := h.s, h.e
-	if e != nil && s.freeBytes(filepath.Dir(path)) < e.size {
+	if e != nil && s.freeBytes(filepath.Dir(path)) < tree.CopyBytes(h, e.size) {
 		return h.Surrender(path)
 	}
 	return h.move(path, true)
 }
 
 // Surrender moves a downloaded blob that has no other user to the file path, which must not exist. It reports whether
-// it did. The cache keeps no copy.
-func (h *Held) Surrender(path string) (bool, error) { return h.move(path, false) }
+// it did. The cache keeps no copy. A blob of KeepTemp is only lent.
+func (h *Held) Surrender(path string) (bool, error) {
+	if lent := h.lend(path); lent {
+		return true, nil
+	}
+	return h.move(path, false)
+}
 
 // move is MoveTo if the disk has room for a copy, and else Surrender.
 func (h *Held) move(path string, hasRoom bool) (bool, error) {

@@ -127,6 +127,7 @@ func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func(
 
 	disk := in.newWriteback()
 	defer disk.stop()
+	punchHoles := in.holePuncher(ctx)
 
 	for ctx.Err() == nil && !in.sums.bad.Load() {
 		disk.grow(in.size)
@@ -135,6 +136,7 @@ func (in *inbound) pump(ctx context.Context, limit int64, queued int, next func(
 		}
 
 		add, err := next()
+		punchHoles()
 		if in.sums.sha == nil {
 			add() // the checksum alone takes less time than waking another thread for it
 		} else {

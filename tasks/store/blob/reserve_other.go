@@ -5,3 +5,5 @@ package blob
 import "os"
 
 func reserve(*os.File, int64, int64) error { return nil }
+
+func punch(*os.File, int64, int64) {}

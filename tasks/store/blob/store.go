@@ -114,6 +114,10 @@ type entry struct {
 	label   string      // see Held.SetLabel
 	lastUse time.Time   // the last change of its holds
 
+	pins       int  // the holds of HoldTemp
+	freshHolds int  // the holds for FreshTime
+	lent       bool // a task got a hard link to the file, see lend
+
 	holdsLost bool // it was damaged or deleted, and was removed with its holds
 	sealed    bool // it is staged, and its marks are in a file, see seal
 

@@ -18,14 +18,14 @@ import (
 // have that time for HoldTemp.
 const FreshTime = 2 * time.Minute
 
-// tempMarker begins the name of an empty file that marks a blob of KeepTemp. The hash follows. The blob has the usual
+// tempMarker begins the name of a file with the label of a blob of KeepTemp. The hash follows. The blob has the usual
 // name, so that earlier versions manage it as a part of their cache.
 const tempMarker = "temp-"
 
 // KeepTemp adds a regular file to the cache as the only copy of a blob, which only the budget removes. It moves the file
 // if it can.
 func (s *Store) KeepTemp(ctx context.Context, path string) (hash string, size int64, err error) {
-	hash, size, err = s.adopt(ctx, path, &entry{verified: true, cached: true, holds: 1})
+	hash, size, err = s.adopt(WithHoles(ctx), path, &entry{verified: true, cached: true, holds: 1})
 	if err != nil {
 		return "", 0, err
 	}
@@ -91,7 +91,17 @@ func (s *Store) tempMarkerOf(hash string) string { return filepath.Join(s.dir, t
 func (s *Store) markTempLocked(hash string, e *entry) {
 	e.kind = budget.Temp
 	s.holdLocked(hash, e, 1)
-	s.budget.ReleaseAfter(FreshTime, func() { s.releaseEntries(map[string]*entry{hash: e}) })
+	e.freshHolds++
+
+	s.budget.ReleaseAfter(FreshTime, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+
+		e.freshHolds--
+		if !e.holdsLost {
+			s.releaseLocked(hash)
+		}
+	})
 }
 
 // loadTempMarkersLocked marks the blobs that a previous Store has marked.
@@ -103,6 +113,8 @@ func (s *Store) loadTempMarkersLocked(files []fs.DirEntry) {
 		}
 
 		if e := s.blobs[hash]; e != nil {
+			label, _ := os.ReadFile(s.tempMarkerOf(hash)) // a blob needs none
+			e.label = string(label)
 			s.markTempLocked(hash, e)
 		} else {
 			os.Remove(s.tempMarkerOf(hash)) // if this fails, the next Open tries again
@@ -119,18 +131,20 @@ func (s *Store) HoldTemp(hashes map[string]bool) (release func()) {
 	for hash := range hashes {
 		if e := s.blobs[hash]; e != nil && e.kind == budget.Temp {
 			s.holdLocked(hash, e, 1)
+			e.pins++
 			held[hash] = e
 		}
 	}
-	return func() { s.releaseEntries(held) }
+	return func() { s.unpin(held) }
 }
 
-// releaseEntries undoes one hold of each entry, unless that was removed with its holds.
-func (s *Store) releaseEntries(held map[string]*entry) {
+// unpin undoes one HoldTemp of each entry, unless that was removed with its holds.
+func (s *Store) unpin(held map[string]*entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	for hash, e := range held {
+		e.pins--
 		if !e.holdsLost {
 			s.releaseLocked(hash)
 		}

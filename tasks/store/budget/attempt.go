@@ -15,7 +15,9 @@ type Attempt struct {
 
 	// guarded by Budget.mu
 	releases []func() // see ReleaseAfterRun
-	sawFull  bool     // see NoteFailure
+	atEnd    []func() // see ReleaseAtEnd
+	ended    bool
+	sawFull  bool // see NoteFailure
 }
 
 type attemptKey struct{}
@@ -41,11 +43,33 @@ func attemptOf(ctx context.Context) *Attempt {
 	return a
 }
 
+// ReleaseAtEnd calls release when the attempt of ctx has ended, and not earlier for a full disk. Without an attempt,
+// it calls release at once.
+func ReleaseAtEnd(ctx context.Context, release func()) {
+	a := attemptOf(ctx)
+	if a == nil {
+		release()
+		return
+	}
+
+	a.b.mu.Lock()
+	ended := a.ended
+	if !ended {
+		a.atEnd = append(a.atEnd, release)
+	}
+	a.b.mu.Unlock()
+
+	if ended {
+		release()
+	}
+}
+
 // End notes that the runner has returned.
 func (a *Attempt) End() {
 	a.b.mu.Lock()
 	a.b.running--
-	releases := a.leaveRunLocked()
+	a.ended = true
+	releases := append(a.leaveRunLocked(), a.atEnd...)
 	a.b.mu.Unlock()
 
 	callAll(releases)

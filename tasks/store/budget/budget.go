@@ -101,6 +101,7 @@ func (b *Budget) UnusedBytes() (bytes int64) {
 // Entries returns the entries of all caches, the least recently used one first.
 func (b *Budget) Entries() (entries []Entry) {
 	for _, it := range b.items() {
+		it.InUse = it.InUse && !it.Brief // Clear removes it
 		entries = append(entries, it.Entry)
 	}
 	return entries

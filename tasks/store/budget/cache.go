@@ -23,6 +23,7 @@ type Entry struct {
 	Bytes   int64
 	LastUse time.Time
 	InUse   bool
+	Brief   bool // only holds of ReleaseAfter keep it in use
 }
 
 // Cache is a set of entries on the disk. It must be comparable, and safe for concurrent use.

@@ -16,7 +16,7 @@ func HasHoles(st os.FileInfo) bool {
 
 // dataSpans returns the parts of a file that have data, up to size. It returns nil if the file has
 // no holes.
-func dataSpans(f *os.File, size int64) []span {
+func dataSpans(f openFile, size int64) []span {
 	st, err := f.Stat()
 	if err != nil || !HasHoles(st) {
 		return nil

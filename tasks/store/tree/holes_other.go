@@ -7,4 +7,4 @@ import "os"
 // HasHoles reports false: holes are only detected on linux.
 func HasHoles(os.FileInfo) bool { return false }
 
-func dataSpans(*os.File, int64) []span { return nil }
+func dataSpans(openFile, int64) []span { return nil }

@@ -1,0 +1,40 @@
+package blob
+
+import (
+	"bytes"
+	"context"
+)
+
+// Zeros become holes in aligned blocks of holeBytes. The first probeBytes rule out most other blocks.
+const (
+	holeBytes  = 64 << 10
+	probeBytes = 64
+)
+
+type holesKey struct{}
+
+// WithHoles returns a context with which Fetch stores long runs of zeros as holes.
+func WithHoles(ctx context.Context) context.Context { return context.WithValue(ctx, holesKey{}, true) }
+
+// holePuncher returns a function that frees the blocks of zeros that have arrived since its last call. The function
+// does nothing unless ctx comes from WithHoles.
+func (in *inbound) holePuncher(ctx context.Context) func() {
+	if ctx.Value(holesKey{}) == nil {
+		return func() {}
+	}
+
+	at := in.size - in.size%holeBytes
+	block := make([]byte, holeBytes)
+	readsZeros := func(b []byte) bool {
+		_, err := in.f.ReadAt(b, at)
+		return err == nil && bytes.Count(b, []byte{0}) == len(b)
+	}
+
+	return func() {
+		for ; at+holeBytes <= in.size; at += holeBytes {
+			if readsZeros(block[:probeBytes]) && readsZeros(block) {
+				punch(in.f, at, holeBytes)
+			}
+		}
+	}
+}
