@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scagent/scagent/agent"
 	"github.com/scagent/scagent/agent/api/schema"
 	"github.com/scagent/scagent/tasks"
 )
@@ -50,4 +51,19 @@ func TestTempFileIsListedByNameAndUnused(t *testing.T) {
 			t.Errorf("the entries are %+v, want the unused file part", got)
 		}
 	})
+}
+
+func TestCachedResultIsListedByName(t *testing.T) {
+	withTempPool(t, func(t *testing.T, p tempPool) {
+		p.result(p.submit(1, agent.JobSpec{Task: tasks.Task{Shell: "log", Outputs: []string{"log"}}, Target: tasks.On("n2")}))
+		time.Sleep(time.Second)
+
+		hosts, err := local(t, p.Cluster, 2).Caches(t.Context(), schema.CacheRequest{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := hosts[0].Entries; len(got) != 1 || got[0].Label != "log" {
+			t.Errorf("the entries are %+v, want the file log", got)
+		}
+	}, func(_ int, cfg *agent.Config) { cfg.CacheBytes = 2 * tempPartBytes })
 }

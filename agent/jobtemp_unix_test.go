@@ -86,7 +86,7 @@ func withTempPool(t *testing.T, test func(*testing.T, tempPool), opts ...any) {
 			}
 		}
 
-		c := agenttest.New(t, 3, append(opts, configure)...)
+		c := agenttest.New(t, 3, append([]any{configure}, opts...)...)
 		c.WaitMembers(t)
 		test(t, tempPool{c, t})
 	})

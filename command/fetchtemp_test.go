@@ -48,7 +48,10 @@ func TestQuietFetchBringsRemadeTempFileToOutDirOfJob(t *testing.T) {
 	})
 	l.addr = cmdtest.Serve(t, mux)
 
-	l.call(0, "", "fetch", "-q", id, "f")
+	c := cmdtest.NewConsole("")
+	if status := Run(&c.Env, []string{"fetch", "-addr", l.addr, "-q", id, "f"}); status != 0 || c.Err.String() != "" {
+		t.Errorf("fetch -q = %d, %q; want success without a message", status, &c.Err)
+	}
 	if _, err := os.Stat("d/f"); err != nil {
 		t.Error(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
@@ -236,14 +237,17 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 
 	w.makeRoom(ctx, a, at)
 	o = w.cfg.Runners[a.task.Kind].Run(ctx, at)
-	w.label(o.Outputs)
-	w.label(o.Temp)
+	w.label(a, o.Outputs)
+	w.label(a, o.Temp)
 	return o
 }
 
 // label names the files of an outcome in the list of the caches.
-func (w *Worker) label(files []tasks.OutputFile) {
+func (w *Worker) label(a *attempt, files []tasks.OutputFile) {
 	for _, f := range files {
+		if isTree := f.Name == "."; isTree {
+			f.Name = strings.Join(a.task.AllOutputs(), ", ")
+		}
 		if f.Blob != "" && w.cfg.Label != nil {
 			w.cfg.Label(f.Blob, tasks.Shorten(f.Name, 80))
 		}
