@@ -17,9 +17,14 @@ var errLent = fmt.Errorf("%w: another task uses the file, and no copy fits", Err
 // UseTemp is Fetch without a download, for the attempt of ctx. A blob of KeepTemp outlasts that attempt, even if the
 // disk is full.
 func (s *Store) UseTemp(ctx context.Context, hash string) (*Held, error) {
+	f, e, err := s.get(hash, trustOfSender) // hashes a blob of a previous agent
+	if err != nil {
+		return nil, err
+	}
+	f.Close()
+
 	s.mu.Lock()
-	e := s.blobs[hash]
-	if e == nil {
+	if s.blobs[hash] != e {
 		s.mu.Unlock()
 		return nil, notFound(hash)
 	}
