@@ -317,3 +317,42 @@ func TestRemakeServesFetch(t *testing.T) {
 		p.wantRuns(1, "a3")
 	})
 }
+
+func TestRestartedHolderUsesItsOwnTempFile(t *testing.T) {
+	inPipePool(t, pipeShape{masters: 1, workers: 1}, func(t *testing.T, p *pipePool) {
+		a := p.run(&pipeStep{name: "a"})
+		p.Kill(2)
+		p.Restart(t, 2)
+
+		p.run(&pipeStep{name: "b", from: a})
+		p.wantRuns(1, "a0")
+	})
+}
+
+func TestRemakeServesFurtherAttemptBesideSilentOne(t *testing.T) {
+	inPipePool(t, smallPipePool, func(t *testing.T, p *pipePool) {
+		a := p.run(&pipeStep{name: "a"})
+		holder := p.lastRun("a0").worker
+		atHolder := tasks.Target{Prefer: fmt.Sprintf("name == 'n%d'", holder)}
+		b := p.submit(&pipeStep{name: "b", from: a, lasts: 10 * time.Second, target: atHolder})
+		time.Sleep(5 * time.Second)
+		p.silence(holder)
+
+		p.finish(b)
+		p.wantRuns(2, "a0")
+	})
+}
+
+func TestTaskRunsAgainIfItsResultIsDeletedOnWorker(t *testing.T) {
+	inPipePool(t, pipeShape{masters: 1, workers: 1}, func(t *testing.T, p *pipePool) {
+		a := p.submit(&pipeStep{name: "a", returns: true, lasts: 2 * time.Second})
+		time.Sleep(time.Second)
+		p.Kill(1)
+		time.Sleep(2 * time.Second)
+		p.deleteBlobs(2)
+		p.Restart(t, 1)
+
+		p.finish(a)
+		p.wantRuns(2, "a0")
+	})
+}

@@ -3,9 +3,11 @@ package master
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/taskerr"
 	"github.com/scagent/scagent/tasks/wire"
 )
 
@@ -118,6 +120,11 @@ func (f *outputFetch) finishLocked(err error) {
 			a.lose(cmp.Or(w.dialErr, err))
 			return
 		}
+		if errors.Is(err, taskerr.ErrBlobNotFound) && f.t.survivesLoss() { // as after the deletion of the worker's cache
+			w.link.SendAck(a.key(), wire.MaxFrameBytes)
+			a.lose(err)
+			return
+		}
 		f.outcome = f.failureLocked(err)
 	}
 
@@ -125,6 +132,11 @@ func (f *outputFetch) finishLocked(err error) {
 	if w.link != nil && !a.hasFailed() {
 		f.m.recorder.ackLocked(f.t, w.link, a.key(), wire.MaxFrameBytes)
 	}
+}
+
+// survivesLoss reports whether t gets another attempt if one is lost.
+func (t *task) survivesLoss() bool {
+	return t.Stop == 0 && !t.run.Options.AtMostOnce() && t.hasAttemptsLeft()
 }
 
 // isWantedLocked reports whether the task still waits for these files.

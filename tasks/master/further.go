@@ -125,6 +125,9 @@ func (t *task) mayGetFurther() bool {
 	if t.Bound != nil || t.Stop != 0 || isPoison || t.run.onHoldLocked() {
 		return false
 	}
+	if t.awaitsRecovery() {
+		return false
+	}
 
 	if failed := t.failedAttempt(); failed != nil {
 		return t.mayRetry(failed.extra.failure)

@@ -102,7 +102,10 @@ func (a *attempt) awaitTemp(o *tasks.Outcome) bool {
 	m.recorder.closedLocked(t, a.number)
 
 	switch {
-	case t.open != nil: // another attempt may have the file
+	case t.open != nil: // another attempt may have the file, but its worker may be silent for good
+		if _, needsFurther := t.furtherIn(); needsFurther && !job.IsZero() {
+			st.beginRecoveriesLocked(file.holder)
+		}
 		t.requeue()
 	case job.IsZero(): // the file was replaced after the offer, or a restarted worker no longer knows which it was
 		t.requeue()
@@ -220,6 +223,12 @@ func (t *task) blockingRecovery() *recovery {
 	return nil
 }
 
+// awaitsRecovery reports whether the file that t has missed last is being replaced.
+func (t *task) awaitsRecovery() bool {
+	rs := t.run.recoveriesLocked()
+	return rs != nil && rs.open[rs.misses[t.ID].job] != nil
+}
+
 // park takes t, which has no open attempt, from its worker until a recovery has ended.
 func (t *task) park(rc *recovery) {
 	t.run.m.sched.Release(&t.Task)
@@ -292,6 +301,13 @@ func (rc *recovery) run() {
 			t.failForTemp(err)
 		} else {
 			t.requeueWithBackoff(max(last.count-1, 0))
+		}
+	}
+
+	// Tasks with a silent attempt were not parked. They may get a further one now.
+	for _, t := range rc.st.run.tasksLocked() {
+		if t.open != nil && rs.misses[t.ID].job == rc.job {
+			t.review()
 		}
 	}
 }
