@@ -8,7 +8,7 @@ import (
 )
 
 func (a *Agent) cacheService() *caches.Service {
-	return &caches.Service{Budget: a.budget, Conns: a.conns, Members: a.directory.Members, Submits: a.access.Submits(), Log: a.cfg.Slog}
+	return &caches.Service{Budget: a.budget, Conns: a.conns, Members: a.directory.Members, Submits: a.access.Submits(), Log: a.logger}
 }
 
 // cachesOfHosts serves /v1/cache.

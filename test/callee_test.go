@@ -47,7 +47,7 @@ func TestClearedCacheRepeatsSetupOfWarmInterpreter(t *testing.T) {
 	t.Parallel()
 	master, _ := workers(t, 1)
 	python := master.host.lab.file("f.py", countingPython)
-	args := []string{"-q", "-setup", "cat /proc/sys/kernel/random/uuid >made", "-py", python + ":count", "made"}
+	args := []string{"-q", "-setup", "cat /proc/sys/kernel/random/uuid >made", "-py", python + ":count", `"made"`}
 
 	before := master.call("submit", args...).stdout
 	master.call("cache", "-clear", "-all", "-q").want(t, 0, "")
