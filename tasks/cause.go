@@ -16,6 +16,7 @@ const (
 	CauseLeftProcesses CauseCode = "left_processes" // the program has succeeded, and processes that it left were killed
 	CauseDiskFull      CauseCode = "disk_full"      // the disk of its worker was full
 	CauseRoomMade      CauseCode = "room_made"      // the same, and the worker has emptied its caches since
+	CauseOverlay       CauseCode = "overlay"        // the failure looks like an effect of its overlay, see Setup.Copy
 
 	CauseTempLost        CauseCode = "temp_lost"        // the holder of an input no longer has it, see Content.Holder
 	CauseTempUnreachable CauseCode = "temp_unreachable" // the holder of an input does not answer
