@@ -56,8 +56,13 @@ type Attempt struct {
 	Preparing func(step string)
 	// Entering names the phase of the steps that follow; the first is PhaseInputs. It is set with Preparing.
 	Entering func(Phase)
-	// Timeout is the time limit of the task on this worker. Its setup has the same time for itself. 0: none.
+	// WatchSetup shows the output of a setup to the master, until stop is called. read returns the output so far,
+	// which must not change afterwards. WatchSetup is set with Preparing.
+	WatchSetup func(read func() SetupLog) (stop func())
+	// Timeout is the time limit of the task on this worker. 0: none.
 	Timeout time.Duration
+	// SetupTimeout is the time limit of its setup on this worker. 0: the setup has Timeout for itself.
+	SetupTimeout time.Duration
 }
 
 // StopReason says why an attempt is stopped, which decides how.
