@@ -30,8 +30,8 @@ type Cause struct {
 
 	// FilesDroppedOn names the agent that had no room for the files of a cancelled task.
 	FilesDroppedOn string `json:"files_dropped_on,omitempty"`
-	// ReplacedWarning is set if inputs have replaced files that the setup made. It is the last part of Text.
-	ReplacedWarning string `json:"replaced_warning,omitempty"`
+	// SetupWarning says that the setup may not give the task the intended files. It is the last part of Text.
+	SetupWarning string `json:"setup_warning,omitempty"`
 	// Blob is the hash of the input of CauseTempLost and CauseTempUnreachable. It is only for the master, because
 	// a hash gives access to its content.
 	Blob string `json:"-"`

@@ -17,7 +17,7 @@ func namesBlob(c *tasks.Cause) bool {
 func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 	b, at := begin(b, typeCause)
 	b = appendKey(b, k)
-	for _, field := range []string{string(c.Code), c.Program, c.Image, c.ReplacedWarning} {
+	for _, field := range []string{string(c.Code), c.Program, c.Image, c.SetupWarning} {
 		b = appendBytes(b, tasks.Cut(field, MaxTextBytes))
 	}
 	if namesBlob(c) {
@@ -33,10 +33,10 @@ func (l *Link) handleCause(b []byte) bool {
 
 	l.cause.key = d.key()
 	l.cause.facts = &tasks.Cause{
-		Code:            tasks.CauseCode(field()),
-		Program:         field(),
-		Image:           field(),
-		ReplacedWarning: field(),
+		Code:         tasks.CauseCode(field()),
+		Program:      field(),
+		Image:        field(),
+		SetupWarning: field(),
 	}
 	if namesBlob(l.cause.facts) {
 		l.cause.facts.Blob = field()

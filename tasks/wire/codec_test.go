@@ -295,7 +295,7 @@ func goldenFrames() (names []string, frames [][]byte) {
 		{"given back", appendList(nil, typeGivenBack, ks, appendKey)},
 		{"state", appendList(nil, typeState, []AttemptState{{ks[0], Running, 1 << 40}, {ks[1], Finished, 0}}, appendState)},
 		{"fault", appendKeyed(nil, typeFault, k, byte(tasks.FaultStart))},
-		{"cause", appendCause(nil, k, &tasks.Cause{Code: tasks.CauseNoProgram, Program: "x", Image: "a:1", ReplacedWarning: "w"})},
+		{"cause", appendCause(nil, k, &tasks.Cause{Code: tasks.CauseNoProgram, Program: "x", Image: "a:1", SetupWarning: "w"})},
 		{"preparing", appendPreparing(nil, k, Preparation{Step: "sets up", Age: 40 * time.Second})},
 		{"phase", appendPhase(nil, k, testProspect)},
 		{"move", appendMove(nil, k)},

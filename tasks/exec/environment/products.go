@@ -180,7 +180,7 @@ func (e *entry) warnOfReplaced(sub string, d *workdir.Dir, out tasks.Outcome) ta
 	}
 
 	cause := out.Cause.OrZero()
-	cause.ReplacedWarning = warning
+	cause.SetupWarning = warning
 	out.Cause = &cause
 	out.Text = strings.TrimPrefix(out.Text+"; "+warning, "; ")
 	return out

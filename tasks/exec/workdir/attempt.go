@@ -270,8 +270,8 @@ func collectInto(ctx context.Context, a *tasks.Attempt, out *tasks.Outcome, coll
 
 // onlyWarning returns a cause with nothing but the warning of c, or nil.
 func onlyWarning(c *tasks.Cause) *tasks.Cause {
-	if warning := c.OrZero().ReplacedWarning; warning != "" {
-		return &tasks.Cause{ReplacedWarning: warning}
+	if warning := c.OrZero().SetupWarning; warning != "" {
+		return &tasks.Cause{SetupWarning: warning}
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func Cause(code tasks.Code, text string) *tasks.Cause {
 	case tasks.Cancelled:
 		_, cause.FilesDroppedOn, _ = strings.Cut(text, "its files were dropped for lack of room on the disk of ")
 	case tasks.OK, tasks.Exit, tasks.Signalled:
-		cause.ReplacedWarning = replacedWarning(text)
+		cause.SetupWarning = replacedWarning(text)
 	}
 
 	if cause == (tasks.Cause{}) {

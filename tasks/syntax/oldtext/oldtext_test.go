@@ -44,7 +44,7 @@ func TestCauseOfOlderAgent(t *testing.T) {
 		{tasks.Cancelled, "halted after 1 task ended; its files were dropped for lack of room on the disk of n1",
 			&tasks.Cause{Code: tasks.CauseHalted, FilesDroppedOn: "n1"}},
 		{tasks.OK, "processes that it left running were killed: sleep; -in replaces a",
-			&tasks.Cause{Code: tasks.CauseLeftProcesses, ReplacedWarning: "-in replaces a"}},
+			&tasks.Cause{Code: tasks.CauseLeftProcesses, SetupWarning: "-in replaces a"}},
 	} {
 		if got := Cause(c.code, c.text); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("Cause(%v, %q) = %+v, want %+v", c.code, c.text, got, c.want)
