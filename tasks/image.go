@@ -3,6 +3,7 @@ package tasks
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // MaxLayers is the highest number of layers of an image for one platform.
@@ -24,6 +25,13 @@ type ImageVariant struct {
 	Platform string    // as the constant Platform, such as "linux/arm64"
 	Env      []string  // NAME=value; the task's own variables replace them
 	Layers   []Content // blobs, the lowest first: tar archives, plain or compressed with gzip or zstd
+
+	// These fields are from the configuration of the image. They count only for a task with Entrypoint or OwnHome, and
+	// other tasks may arrive without them.
+	Entrypoint []string
+	Cmd        []string
+	WorkDir    string
+	User       string // a name or number, optionally with a colon and a group
 }
 
 // For returns the variant for a platform, or nil.
@@ -77,6 +85,12 @@ func (v *ImageVariant) validate() error {
 	for _, entry := range v.Env {
 		if err := checkText(entry); err != nil {
 			return fmt.Errorf("a variable %v", err)
+		}
+	}
+
+	for _, word := range slices.Concat(v.Entrypoint, v.Cmd, []string{v.WorkDir, v.User}) {
+		if err := checkText(word); err != nil {
+			return fmt.Errorf("its ENTRYPOINT, CMD, WORKDIR or USER %v", err)
 		}
 	}
 

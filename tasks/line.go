@@ -68,6 +68,9 @@ func (t *Task) commandLine(quote func(string) string) string {
 	if t.Shell != "" {
 		return Line(t.Shell)
 	}
+	if len(t.Argv) == 0 && t.Image != nil {
+		return Line(t.Image.Name)
+	}
 	return joinWords(t.Argv, quote)
 }
 

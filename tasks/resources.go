@@ -165,7 +165,9 @@ func (t Task) WithSlot(slot int) (_ Task, changed bool) {
 	}
 
 	for name, s := range t.Env {
-		t.Env[name] = fill(s)
+		if _, isSecret := t.SecretEnv[name]; !isSecret { // a worker has added these to Env
+			t.Env[name] = fill(s)
+		}
 	}
 
 	return t, changed

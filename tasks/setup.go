@@ -3,6 +3,7 @@ package tasks
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // NoWorkerLeftText ends the text of a task that all workers which match have failed to prepare. Their names precede it.
@@ -26,6 +27,11 @@ type Setup struct {
 
 	// TaskEnv names the variables of Task.Env that differ between the tasks of a run. The setup does not get them.
 	TaskEnv []string
+
+	// Timeout limits the setup. Default: the Timeout of the Options.
+	Timeout time.Duration
+	// Copy gives each task a plain copy of the files, even if the worker could mount an overlay. Not with an Image.
+	Copy bool
 }
 
 // validate returns an error for the first invalid field of s, which may be nil.
@@ -39,6 +45,9 @@ func (s *Setup) validate() error {
 	}
 	if err := checkText(s.Line); err != nil {
 		return bad("setup %v", err)
+	}
+	if s.Timeout < 0 {
+		return bad("the timeout of the setup is %v; want 0 or more", s.Timeout)
 	}
 
 	hasFiles := len(s.Inputs) > 0 || s.Tree != nil
@@ -56,6 +65,12 @@ func (s *Setup) validate() error {
 
 // checkEnvironment checks Setup and Image, and the fields that they exclude.
 func (t *Task) checkEnvironment() error {
+	if t.Entrypoint && t.Image == nil {
+		return bad("entrypoint needs an image; add one, or leave it out")
+	}
+	if err := t.checkMounts(); err != nil {
+		return err
+	}
 	if t.Setup == nil && t.Image == nil {
 		return nil
 	}
@@ -68,6 +83,9 @@ func (t *Task) checkEnvironment() error {
 	}
 	if t.Setup != nil && t.Setup.WithoutCommit && t.URL == "" {
 		return bad("setup_without_commit means nothing for a %s, only for git; leave it out", t.Kind)
+	}
+	if t.Setup != nil && t.Setup.Copy && t.Image != nil {
+		return bad("a task in an image always runs in an overlay; leave out the image or setup_copy")
 	}
 
 	if err := t.Setup.validate(); err != nil {

@@ -108,11 +108,22 @@ type Task struct {
 	Setup *Setup `json:"-"`
 	// Image is the root file system of the task and of its setup. nil: that of the worker.
 	Image *Image `json:"-"`
+	// Mounts are directories of the worker that the task sees in its Image.
+	Mounts []Mount `json:"mounts,omitempty"`
+	// SecretEnv has further variables, such as tokens, for the task and its setup. Other values need no new setup. Workers
+	// mask the values in errors, in standard error and in the output of the setup. Journals store them unencrypted.
+	SecretEnv map[string]string `json:"secret_env,omitempty"`
 	// Checkpoint names files that outlast an attempt. nil: each attempt starts from the beginning.
 	Checkpoint *Checkpoint `json:"-"`
 	// Grace and Need are those of the Options. Agents set them.
 	Grace time.Duration `json:"-"`
 	Need  string        `json:"-"`
+	// OwnHome gives the task and its setup a HOME apart from the work directory. In an Image, that is the home of
+	// the image's user.
+	OwnHome bool `json:"own_home,omitempty"`
+	// Entrypoint runs the task by the ENTRYPOINT of its Image, in its WORKDIR. A Command may then have neither Argv nor
+	// Shell, and runs the CMD. Entrypoint implies OwnHome.
+	Entrypoint bool `json:"entrypoint,omitempty"`
 	// UsesSlot has the worker replace SlotMark, see WithSlot.
 	UsesSlot bool `json:"uses_slot,omitempty"`
 	// PackOutputs returns the files as a tree: one output whose mode is TreeMode, and large
@@ -147,6 +158,9 @@ type Task struct {
 func (t *Task) AllOutputs() []string {
 	return append(slices.Clip(t.Outputs), t.OutputsAlways...)
 }
+
+// HasOwnHome reports whether t has OwnHome, or an option that implies it.
+func (t *Task) HasOwnHome() bool { return t.OwnHome || t.Entrypoint }
 
 // Origin is what the submitter knows of a task of scagent map, or of scagent submit -detach.
 type Origin struct {

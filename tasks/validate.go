@@ -99,6 +99,9 @@ func (t *Task) checkFields() error {
 		{t.NoSubmodules, "git, python, node", false, "no_submodules"},
 		{len(t.JobInputs) > 0, "command, file, git, python, node", false, "job_inputs"},
 		{len(t.OutputsTemp) > 0, "command, file, git, python, node", false, "outputs_temp"},
+		{len(t.SecretEnv) > 0, "command, file, git, python, node", false, "secret_env"},
+		{t.OwnHome, "command, file, git, python, node", false, "own_home"},
+		{t.Entrypoint, "command, file", false, "entrypoint"},
 		{t.Source != "", "js", true, "source"},
 		{t.Callee != nil, "python, node", false, "callee"},
 	}
@@ -136,7 +139,7 @@ func (t *Task) checkArgs() error {
 func (t *Task) checkValues() error {
 	switch t.Kind {
 	case Command, Git:
-		if (len(t.Argv) == 0) == (t.Shell == "") {
+		if (len(t.Argv) == 0) == (t.Shell == "") && !t.runsImageCommand() {
 			return bad("a %s needs argv or shell, one of the two", t.Kind)
 		}
 	case Function:
@@ -170,6 +173,12 @@ func (t *Task) checkValues() error {
 	return t.checkOutputs()
 }
 
+// runsImageCommand reports whether t leaves its command to its image.
+func (t *Task) runsImageCommand() bool {
+	hasCommand := len(t.Argv) > 0 || t.Shell != ""
+	return t.Kind == Command && t.Entrypoint && !hasCommand
+}
+
 func (t *Task) checkCommand() error {
 	if len(t.Argv) > 0 && t.Argv[0] == "" {
 		return bad("argv[0] is empty; want the program to run")
@@ -192,9 +201,28 @@ func (t *Task) checkCommand() error {
 			return bad("env %s %v", k, err)
 		}
 	}
+	if err := t.checkSecretEnv(); err != nil {
+		return err
+	}
 
 	if t.Dir != "" && (!filename.IsAbsSomewhere(t.Dir) || strings.ContainsRune(t.Dir, 0)) {
 		return bad("dir is %q; want an absolute path on the worker", t.Dir)
+	}
+	return nil
+}
+
+// checkSecretEnv checks SecretEnv. Its errors quote no invalid name, which may be a misplaced value.
+func (t *Task) checkSecretEnv() error {
+	for name, value := range t.SecretEnv {
+		if !envName.MatchString(name) {
+			return bad("secret_env has an invalid name; want letters, digits and _")
+		}
+		if err := checkText(value); err != nil {
+			return bad("secret_env %s %v", name, err)
+		}
+		if _, isPlain := t.Env[name]; isPlain {
+			return bad("%s is in both env and secret_env; want one of the two", name)
+		}
 	}
 	return nil
 }

@@ -25,6 +25,7 @@ func (t *task) announce(w *worker) {
 	}
 
 	dropInlineContents(&what)
+	what.SecretEnv = nil // w may never get the task
 	w.link.SendAnnounce(t.ID, wire.AppendTask(nil, &what))
 }
 

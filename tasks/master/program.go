@@ -16,6 +16,9 @@ func programOf(t *tasks.Task) string {
 		if t.Shell != "" {
 			return programIn(strings.Fields(t.Shell[:min(len(t.Shell), 256)]))
 		}
+		if t.Entrypoint && t.Image != nil { // Argv may have only arguments
+			return t.Image.Name
+		}
 		return programIn(t.Argv)
 	case tasks.Git:
 		return t.URL

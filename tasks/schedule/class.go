@@ -67,8 +67,7 @@ type key struct {
 	need, ship                            string
 
 	setup       bool          // the tasks have a setup
-	checkpoint  bool          // they have a checkpoint
-	keepsTemp   bool          // they have files that stay on the worker
+	newOption   string        // see newOptionOf
 	platforms   string        // of their image; empty: they have none
 	environment environmentID // 0 in the class of a run, which would otherwise hash it for each task
 	process     environmentID // likewise
@@ -97,8 +96,7 @@ func keyOf(sub *tasks.Submission, group tasks.ID) key {
 	}
 	k.returnsFiles = len(sub.Task.Outputs)+len(sub.Task.OutputsAlways) > 0
 	k.setup = sub.Task.Setup != nil
-	k.checkpoint = sub.Task.Checkpoint != nil
-	k.keepsTemp = len(sub.Task.OutputsTemp) > 0
+	k.newOption = newOptionOf(&sub.Task)
 	k.platforms = platformsOf(sub.Task.Image)
 	if group.IsZero() {
 		k.environment = environmentOf(&sub.Task)

@@ -70,6 +70,29 @@ func platformsOf(image *tasks.Image) string {
 	return strings.Join(platforms, platformSeparator)
 }
 
+// newOptionOf returns an option of t that workers before release 5 lack, or "".
+func newOptionOf(t *tasks.Task) string {
+	switch {
+	case t.Checkpoint != nil:
+		return "-checkpoint"
+	case len(t.OutputsTemp) > 0:
+		return "-out-temp"
+	case t.Entrypoint:
+		return "-entrypoint"
+	case t.OwnHome:
+		return "-own-home"
+	case len(t.Mounts) > 0:
+		return "-mount"
+	case len(t.SecretEnv) > 0:
+		return "-secret-env"
+	case t.Setup != nil && t.Setup.Timeout > 0:
+		return "-setup-timeout"
+	case t.Setup != nil && t.Setup.Copy:
+		return "-setup-copy"
+	}
+	return ""
+}
+
 // HasEnvironment reports whether the tasks of c have a setup or an image.
 func (c *Class) HasEnvironment() bool { return c.key.setup || c.key.platforms != "" }
 
@@ -89,10 +112,8 @@ func (c *Class) environmentMismatch(w *Worker) tasks.Mismatch {
 	switch {
 	case !info.Known:
 		return tasks.Mismatch{}
-	case k.checkpoint && !info.Checkpoints:
-		return tooOldFor("-checkpoint")
-	case k.keepsTemp && !info.Checkpoints: // both came with one release
-		return tooOldFor("-out-temp")
+	case k.newOption != "" && !info.Checkpoints: // they all came with one release
+		return tooOldFor(k.newOption)
 	case hasImage && isOlder:
 		return tooOldFor("-image")
 	case k.setup && isOlder:

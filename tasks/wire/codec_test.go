@@ -134,13 +134,20 @@ func everyFieldSet(t *testing.T, v any) {
 }
 
 func TestTaskSurvivesEncoding(t *testing.T) {
-	withTemp := testTask
-	withTemp.OutputsTemp = []string{"*.o"}
-	everyFieldSet(t, withTemp)
+	full := testTask
+	full.OutputsTemp = []string{"*.o"}
+	full.OwnHome = true
+	full.Entrypoint = true
+	full.Mounts = []tasks.Mount{{Dir: "/srv/data", Path: "/data"}}
+	full.SecretEnv = map[string]string{"TOKEN": "t"}
+	everyFieldSet(t, full)
 
+	configured := tasks.ImageVariant{Entrypoint: []string{"/entry"}, Cmd: []string{"a", ""}, WorkDir: "/app", User: "app"}
 	held := []tasks.Input{{Name: "a"}, {Name: "b", Content: tasks.Content{Blob: "h", Holder: "w1"}}}
 	for name, task := range map[string]tasks.Task{
-		"every field": withTemp,
+		"every field": full,
+		"setup":       {Setup: &tasks.Setup{Line: "make", Timeout: time.Hour, Copy: true}},
+		"image":       {Image: &tasks.Image{Variants: []tasks.ImageVariant{{}, configured}}},
 		"holders":     {Inputs: held, Setup: &tasks.Setup{Line: "make", Apart: true, Inputs: held[1:]}},
 		"empty":       {},
 		"function":    {Kind: tasks.Function, Name: "f", Packed: []byte{1, 2, 3}},
@@ -199,6 +206,8 @@ func TestDamagedSpecsAreErrors(t *testing.T) {
 		"field 0":             {1, 0, 0},
 		"unknown field":       {1, 63, 0},
 		"fields out of order": {1, 5, 1, 'x', 2, 1, 'x'},
+		"copy without setup":  {1, 31, 0},
+		"user without image":  {1, 81, 0},
 		"field twice":         {1, 2, 1, 'x', 2, 1, 'x'},
 		"length past the end": {1, 2, 9, 'x'},
 		"length of 2^64-1":    {1, 2, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1},

@@ -1,6 +1,11 @@
 package wire
 
-import "github.com/scagent/scagent/tasks"
+import (
+	"slices"
+	"time"
+
+	"github.com/scagent/scagent/tasks"
+)
 
 // The flags of a setup.
 const (
@@ -11,6 +16,9 @@ const (
 
 // minVariantBytes is the shortest encoding of an image for one platform.
 const minVariantBytes = 3
+
+// minMountBytes is the shortest encoding of a mount.
+const minMountBytes = 2
 
 // setupField appends the field of a setup, unless s is nil.
 func setupField(b []byte, s *tasks.Setup) []byte {
@@ -60,6 +68,30 @@ func (d *decoder) setup() *tasks.Setup {
 	return s
 }
 
+// setupOptionFields appends the fields of a setup that are newer than fieldSetup. s may be nil.
+func setupOptionFields(b []byte, s *tasks.Setup) []byte {
+	if s == nil {
+		return b
+	}
+
+	if s.Timeout > 0 {
+		b = appendBytes(append(b, fieldSetupTimeout), appendNonNegative(nil, int64(s.Timeout)))
+	}
+	return flagField(b, fieldSetupCopy, s.Copy)
+}
+
+// setupOption reads one of these fields into the setup of an earlier field.
+func (d *decoder) setupOption(s *tasks.Setup, field byte) {
+	switch {
+	case s == nil:
+		d.fail()
+	case field == fieldSetupCopy:
+		s.Copy = true
+	default:
+		s.Timeout = time.Duration(d.nonNegative())
+	}
+}
+
 // imageField appends the field of an image, unless image is nil.
 func imageField(b []byte, image *tasks.Image) []byte {
 	if image == nil {
@@ -90,4 +122,53 @@ func (d *decoder) imageVariant() (v tasks.ImageVariant) {
 	v.Env = d.texts()
 	v.Layers = list(d, minContentBytes, func() tasks.Content { return *d.ownContent() })
 	return v
+}
+
+// imageConfigField appends the configuration of each variant, if any of them has one. image may be nil.
+func imageConfigField(b []byte, image *tasks.Image) []byte {
+	if image == nil || !slices.ContainsFunc(image.Variants, hasConfig) {
+		return b
+	}
+
+	var value []byte
+	for _, v := range image.Variants {
+		value = appendTexts(value, v.Entrypoint)
+		value = appendTexts(value, v.Cmd)
+		value = appendBytes(value, v.WorkDir)
+		value = appendBytes(value, v.User)
+	}
+	return appendBytes(append(b, fieldImageConfig), value)
+}
+
+func hasConfig(v tasks.ImageVariant) bool {
+	hasCommand := len(v.Entrypoint) > 0 || len(v.Cmd) > 0
+	return hasCommand || v.WorkDir != "" || v.User != ""
+}
+
+// imageConfig reads the configurations into the image of an earlier field.
+func (d *decoder) imageConfig(image *tasks.Image) {
+	if image == nil {
+		d.fail()
+		return
+	}
+
+	for i := range image.Variants {
+		v := &image.Variants[i]
+		v.Entrypoint = d.texts()
+		v.Cmd = d.texts()
+		v.WorkDir = d.text()
+		v.User = d.text()
+	}
+}
+
+func appendMount(b []byte, m tasks.Mount) []byte {
+	b = appendBytes(b, m.Dir)
+	return appendBytes(b, m.Target())
+}
+
+// mount reads a mount, whose Path is always set.
+func (d *decoder) mount() tasks.Mount {
+	m := tasks.Mount{Dir: d.text(), Path: d.text()}
+	m.Path = m.Target()
+	return m
 }

@@ -14,6 +14,13 @@ var fieldNeeds = [256]release.Need{
 	fieldCheckpoint:  {Release: release.Five, For: "a checkpoint"},
 	fieldCallee:      {Release: release.Five, For: "a function in Python or Node.js"},
 	fieldOutputsTemp: {Release: release.Five, For: "files that stay on their worker"},
+
+	fieldSetupTimeout: {Release: release.Five, For: "a timeout of the setup"},
+	fieldSetupCopy:    {Release: release.Five, For: "a plain copy of the setup"},
+	fieldOwnHome:      {Release: release.Five, For: "a home of its own"},
+	fieldEntrypoint:   {Release: release.Five, For: "the entrypoint of an image"},
+	fieldMounts:       {Release: release.Five, For: "a mount"},
+	fieldSecretEnv:    {Release: release.Five, For: "a secret variable"},
 }
 
 // SpecNeed returns the oldest release whose master can run a spec. It reads only the numbers of the fields. A spec that

@@ -52,6 +52,13 @@ const (
 	fieldCallee      = 28
 	fieldOutputsTemp = 29
 
+	fieldSetupTimeout = 30 // nanoseconds
+	fieldSetupCopy    = 31
+	fieldOwnHome      = 32
+	fieldEntrypoint   = 33
+	fieldMounts       = 34
+	fieldSecretEnv    = 35
+
 	// Optional fields: a worker ignores those that it does not know.
 	fieldOptional     = 64
 	fieldInputTimes   = 64 // one for each input: Unix nanoseconds, 0 for none
@@ -76,6 +83,9 @@ const (
 	// fieldHolders has the Content.Holder of each input. Workers that do not know it ask the master, which passes the
 	// blobs on.
 	fieldHolders = 80
+	// fieldImageConfig has the ENTRYPOINT, CMD, WORKDIR and USER of each variant of fieldImage. Workers that do not know it
+	// reject the tasks that need it, for fieldOwnHome or fieldEntrypoint.
+	fieldImageConfig = 81
 )
 
 // The shortest encodings of a content, a file and a step: all texts are empty, all numbers zero.
@@ -131,6 +141,12 @@ func AppendTask(b []byte, t *tasks.Task) []byte {
 	b = calleeField(b, t.Callee)
 	b = listField(b, fieldOutputsTemp, t.OutputsTemp, appendBytes[string])
 
+	b = setupOptionFields(b, t.Setup)
+	b = flagField(b, fieldOwnHome, t.OwnHome)
+	b = flagField(b, fieldEntrypoint, t.Entrypoint)
+	b = listField(b, fieldMounts, t.Mounts, appendMount)
+	b = mapField(b, fieldSecretEnv, t.SecretEnv)
+
 	return appendOptionalFields(b, t)
 }
 
@@ -170,7 +186,8 @@ func appendOptionalFields(b []byte, t *tasks.Task) []byte {
 	}
 	b = textField(b, fieldOwner, t.Owner)
 	b = textField(b, fieldRunName, t.RunName)
-	return holdersField(b, t)
+	b = holdersField(b, t)
+	return imageConfigField(b, t.Image)
 }
 
 // DecodeTask decodes a spec. The task does not refer to b. Empty lists and byte slices become
@@ -300,6 +317,18 @@ func (d *decoder) taskField(t *tasks.Task, field byte) bool {
 		t.Callee = d.callee()
 	case fieldOutputsTemp:
 		t.OutputsTemp = d.texts()
+	case fieldSetupTimeout, fieldSetupCopy:
+		d.setupOption(t.Setup, field)
+	case fieldOwnHome:
+		t.OwnHome = true
+	case fieldEntrypoint:
+		t.Entrypoint = true
+	case fieldMounts:
+		t.Mounts = list(d, minMountBytes, d.mount)
+	case fieldSecretEnv:
+		t.SecretEnv = d.env()
+	case fieldImageConfig:
+		d.imageConfig(t.Image)
 	case fieldHolders:
 		d.inputHolders(t)
 	case fieldMetadata:

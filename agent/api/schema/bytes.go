@@ -22,6 +22,7 @@ type taskBytes struct {
 	PreBase64     [][][]byte        `json:"pre_base64,omitempty"`
 	PostBase64    [][][]byte        `json:"post_base64,omitempty"`
 	EnvBase64     map[string][]byte `json:"env_base64,omitempty"`
+	SecretBase64  map[string][]byte `json:"secret_env_base64,omitempty"`
 	DirBase64     []byte            `json:"dir_base64,omitempty"`
 	OutputsBase64 [][]byte          `json:"outputs_base64,omitempty"`
 	AlwaysBase64  [][]byte          `json:"outputs_always_base64,omitempty"`
@@ -40,14 +41,8 @@ func splitBytes(t *tasks.Task) (b taskBytes) {
 	t.OutputsTemp, b.TempBase64 = splitList(t.OutputsTemp)
 	t.Pre, b.PreBase64 = splitLists(t.Pre)
 	t.Post, b.PostBase64 = splitLists(t.Post)
-
-	if slices.ContainsFunc(slices.Collect(maps.Values(t.Env)), isOdd) {
-		b.EnvBase64 = map[string][]byte{}
-		for k, v := range t.Env {
-			b.EnvBase64[k] = []byte(v)
-		}
-		t.Env = nil
-	}
+	t.Env, b.EnvBase64 = splitEnv(t.Env)
+	t.SecretEnv, b.SecretBase64 = splitEnv(t.SecretEnv)
 
 	if t.Kind == tasks.File && slices.ContainsFunc(t.Args, func(a json.RawMessage) bool { return !utf8.Valid(a) }) {
 		b.ArgsBase64 = each(t.Args, func(a json.RawMessage) []byte {
@@ -70,6 +65,7 @@ func (b *taskBytes) join(t *tasks.Task) error {
 		joinField("pre", &t.Pre, b.PreBase64, listsOf),
 		joinField("post", &t.Post, b.PostBase64, listsOf),
 		joinField("env", &t.Env, b.EnvBase64, envOf),
+		joinField("secret_env", &t.SecretEnv, b.SecretBase64, envOf),
 		joinField("dir", &t.Dir, b.DirBase64, textOf),
 		joinField("outputs", &t.Outputs, b.OutputsBase64, textsOf),
 		joinField("outputs_always", &t.OutputsAlways, b.AlwaysBase64, textsOf),
@@ -124,6 +120,18 @@ func splitLists(l [][]string) ([][]string, [][][]byte) {
 		return nil, each(l, func(s []string) [][]byte { return each(s, bytesOf) })
 	}
 	return l, nil
+}
+
+func splitEnv(env map[string]string) (map[string]string, map[string][]byte) {
+	if len(env) == 0 || !slices.ContainsFunc(slices.Collect(maps.Values(env)), isOdd) {
+		return env, nil
+	}
+
+	encoded := map[string][]byte{}
+	for k, v := range env {
+		encoded[k] = []byte(v)
+	}
+	return nil, encoded
 }
 
 func textsOf(b [][]byte) []string { return each(b, textOf) }

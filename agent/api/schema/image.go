@@ -27,6 +27,12 @@ type ImageVariantSpec struct {
 	Platform string      `json:"platform"`      // such as linux/arm64
 	Env      []string    `json:"env,omitempty"` // NAME=value
 	Layers   []LayerSpec `json:"layers"`        // the lowest first
+
+	// The configuration of the image, as in tasks.ImageVariant.
+	Entrypoint []string `json:"entrypoint,omitempty"`
+	Cmd        []string `json:"cmd,omitempty"`
+	WorkDir    string   `json:"work_dir,omitempty"`
+	User       string   `json:"user,omitempty"`
 }
 
 // LayerSpec is a layer of an image: a tar archive, plain or compressed with gzip or zstd.
@@ -72,13 +78,27 @@ func ImageSpecOf(image *tasks.Image) *ImageSpec {
 
 	s := &ImageSpec{Name: image.Name, Digest: image.Digest}
 	for _, v := range image.Variants {
-		variant := ImageVariantSpec{Platform: v.Platform, Env: v.Env}
+		variant := ImageVariantSpec{Platform: v.Platform, Env: v.Env, Entrypoint: v.Entrypoint, Cmd: v.Cmd, WorkDir: v.WorkDir, User: v.User}
 		for _, layer := range v.Layers {
 			variant.Layers = append(variant.Layers, LayerSpec{Blob: layer.Blob})
 		}
 		s.Variants = append(s.Variants, variant)
 	}
 	return s
+}
+
+// WithoutConfig returns the spec for tasks that do not use the configuration of the image, or nil for nil. Agents of
+// release 4 accept only such a spec.
+func (s *ImageSpec) WithoutConfig() *ImageSpec {
+	if s == nil {
+		return nil
+	}
+
+	plain := &ImageSpec{Name: s.Name, Digest: s.Digest}
+	for _, v := range s.Variants {
+		plain.Variants = append(plain.Variants, ImageVariantSpec{Platform: v.Platform, Env: v.Env, Layers: v.Layers})
+	}
+	return plain
 }
 
 // Image returns the image without the sizes of its layers, or nil for nil. That of a reference has no variants.
@@ -89,7 +109,7 @@ func (s *ImageSpec) Image() *tasks.Image {
 
 	image := &tasks.Image{Name: s.Name, Digest: s.Digest}
 	for _, v := range s.Variants {
-		variant := tasks.ImageVariant{Platform: v.Platform, Env: v.Env}
+		variant := tasks.ImageVariant{Platform: v.Platform, Env: v.Env, Entrypoint: v.Entrypoint, Cmd: v.Cmd, WorkDir: v.WorkDir, User: v.User}
 		for _, layer := range v.Layers {
 			variant.Layers = append(variant.Layers, tasks.Content{Blob: layer.Blob})
 		}

@@ -6,11 +6,14 @@ import (
 	"github.com/scagent/scagent/tasks"
 )
 
+// freeFields are the objects of a submission in which the user chooses the names.
+var freeFields = []string{"args", "env", "env_base64", "secret_env", "secret_env_base64", "places", "need", "metadata"}
+
 // ParseRequest parses the body of POST /v1/tasks strictly: unknown and duplicate fields are
 // errors. Task.Task has the task with all contents of the body. Only its form is checked.
 func ParseRequest(body []byte) (r SubmitRequest, err error) {
 	var b submitBody
-	if err := Unmarshal(body, &b, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
+	if err := Unmarshal(body, &b, freeFields...); err != nil {
 		return r, err
 	}
 
@@ -24,7 +27,7 @@ func ParseRequest(body []byte) (r SubmitRequest, err error) {
 // index even if the task is invalid.
 func ParseBatchTask(line []byte) (t BatchTask, err error) {
 	var b batchBody
-	if err := Unmarshal(line, &b, "args", "env", "env_base64", "places", "need", "metadata"); err != nil {
+	if err := Unmarshal(line, &b, freeFields...); err != nil {
 		return t, err
 	}
 

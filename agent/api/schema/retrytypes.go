@@ -8,6 +8,10 @@ type RetryRequest struct {
 	Argv    []string    `json:"argv,omitempty"` // a new command; for a run of map, with replacement strings
 	Image   *ImageSpec  `json:"image,omitempty"`
 
+	// Env and SecretEnv replace the variables with the same names, or are added. A secret variable stays secret.
+	Env       map[string]string `json:"env,omitempty"`
+	SecretEnv map[string]string `json:"secret_env,omitempty"`
+
 	On     []string `json:"on,omitempty"` // this and the next fields are those of tasks.Target
 	Where  string   `json:"where,omitempty"`
 	Except []string `json:"except,omitempty"`
@@ -50,6 +54,8 @@ type RetryPreview struct {
 	Packing string `json:"packing,omitempty"`
 	// Checkpoint has the paths of the checkpoints of these tasks, up to about 10,000.
 	Checkpoint []string `json:"checkpoint,omitempty"`
+	// UsesImageConfig says that a new image needs its configuration, because a task may have entrypoint or own_home.
+	UsesImageConfig bool `json:"uses_image_config,omitempty"`
 }
 
 // SentFile is a file that was sent with a task.

@@ -143,6 +143,7 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 		JobInputs:  []tasks.JobInput{{Job: tasks.ID{0: 1}, Pattern: "*"}},
 		Setup:      &tasks.Setup{Inputs: inputs},
 		Image:      &tasks.Image{Name: "debian"},
+		Mounts:     []tasks.Mount{{Dir: "/srv/data", Path: "/data"}},
 		Checkpoint: &tasks.Checkpoint{},
 		Origin:     &tasks.Origin{},
 		Callee:     &tasks.Callee{},

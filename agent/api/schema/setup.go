@@ -4,12 +4,17 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"math"
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/tasks"
 )
+
+// maxSetupSeconds bounds the timeout of a setup, so that it fits into a time.Duration.
+const maxSetupSeconds = 1e9
 
 // setupBody is a tasks.Setup in JSON. A task without a setup has none of these fields, so older agents accept it.
 type setupBody struct {
@@ -20,7 +25,9 @@ type setupBody struct {
 	SetupTreeBlob   string       `json:"setup_tree_blob,omitempty"` // in place of setup_tree_base64
 	SetupTaskEnv    []string     `json:"setup_task_env,omitempty"`
 
-	SetupWithoutCommit bool `json:"setup_without_commit,omitempty"`
+	SetupWithoutCommit  bool    `json:"setup_without_commit,omitempty"`
+	SetupTimeoutSeconds float64 `json:"setup_timeout_seconds,omitempty"`
+	SetupCopy           bool    `json:"setup_copy,omitempty"`
 }
 
 // setupInput is an element of setup_inputs: a file, or the name of one of the task's inputs.
@@ -55,6 +62,8 @@ func setupBodyOf(s *tasks.Setup) (b setupBody) {
 	b.SetupTreeBase64, b.SetupTreeBlob = fieldsOf(s.Tree)
 	b.SetupTaskEnv = s.TaskEnv
 	b.SetupWithoutCommit = s.WithoutCommit
+	b.SetupTimeoutSeconds = s.Timeout.Seconds()
+	b.SetupCopy = s.Copy
 
 	if s.Apart || len(s.Inputs) > 0 {
 		b.SetupInputs = each(s.Inputs, func(in tasks.Input) setupInput { return setupInput{InputSpec: inputSpecOf(&in)} })
@@ -68,11 +77,17 @@ func (b *setupBody) setup(inputs []tasks.Input) (*tasks.Setup, error) {
 	if err != nil {
 		return nil, err
 	}
+	if b.SetupTimeoutSeconds < 0 || b.SetupTimeoutSeconds > maxSetupSeconds {
+		return nil, BadTask("task.setup_timeout_seconds is %v; want 0 to %.0f", b.SetupTimeoutSeconds, maxSetupSeconds)
+	}
+
 	s := &tasks.Setup{
 		Apart:         b.SetupInputs != nil || tree != nil || b.SetupWithoutCommit,
 		Tree:          tree,
 		WithoutCommit: b.SetupWithoutCommit,
 		TaskEnv:       b.SetupTaskEnv,
+		Timeout:       time.Duration(math.Round(b.SetupTimeoutSeconds * float64(time.Second))),
+		Copy:          b.SetupCopy,
 	}
 
 	switch {
@@ -82,7 +97,7 @@ func (b *setupBody) setup(inputs []tasks.Input) (*tasks.Setup, error) {
 		s.Line = *b.SetupLine
 	case b.SetupBase64 != nil:
 		s.Line = string(b.SetupBase64)
-	case s.Apart || len(s.TaskEnv) > 0:
+	case s.Apart, len(s.TaskEnv) > 0, s.Timeout > 0, s.Copy:
 		return nil, BadTask("task.setup is missing; setup_inputs and the other fields of a setup need its line")
 	default:
 		return nil, nil

@@ -69,9 +69,13 @@ func bodyOf(t *tasks.Task) taskBody {
 	b.ContentBase64, b.Blob = fieldsOf(t.Content)
 	b.StdinBase64, b.StdinBlob = fieldsOf(t.Stdin)
 	b.TreeBase64, b.TreeBlob = fieldsOf(t.Tree)
-	b.ImageSpec = ImageSpecOf(t.Image)
 	b.setupBody = setupBodyOf(t.Setup)
 	b.checkpointBody = checkpointBodyOf(t.Checkpoint)
+
+	b.ImageSpec = ImageSpecOf(t.Image)
+	if !t.HasOwnHome() {
+		b.ImageSpec = b.ImageSpec.WithoutConfig()
+	}
 
 	for i := range t.Inputs {
 		b.Inputs = append(b.Inputs, inputSpecOf(&t.Inputs[i]))
@@ -220,11 +224,17 @@ type TaskSpec struct {
 	OutputsAlways []string          `json:"outputs_always,omitempty"`
 	OutputsTemp   []string          `json:"outputs_temp,omitempty"`
 	Image         *ImageSpec        `json:"image,omitempty"`
+	Entrypoint    bool              `json:"entrypoint,omitempty"`
+	Mounts        []tasks.Mount     `json:"mounts,omitempty"`
+	OwnHome       bool              `json:"own_home,omitempty"`
+	SecretEnv     map[string]string `json:"secret_env,omitempty"`
 
 	// Setup is the line of a tasks.Setup. It sees Inputs if SetupInputs is nil, and else only SetupInputs.
-	Setup              string      `json:"setup,omitempty"`
-	SetupInputs        []InputSpec `json:"setup_inputs,omitzero"`
-	SetupWithoutCommit bool        `json:"setup_without_commit,omitempty"` // as in tasks.Setup
+	Setup               string      `json:"setup,omitempty"`
+	SetupInputs         []InputSpec `json:"setup_inputs,omitzero"`
+	SetupWithoutCommit  bool        `json:"setup_without_commit,omitempty"` // as in tasks.Setup
+	SetupTimeoutSeconds float64     `json:"setup_timeout_seconds,omitempty"`
+	SetupCopy           bool        `json:"setup_copy,omitempty"`
 
 	// These are the Paths of a tasks.Checkpoint, and its Every.
 	Checkpoint             []string `json:"checkpoint,omitempty"`

@@ -55,7 +55,9 @@ type Options struct {
 	image   imageOption
 	Setup   SetupOptions
 
-	checkpoint checkpointOptions
+	checkpoint  checkpointOptions
+	secretNames []string // of -secret-env
+	ownHome     bool
 
 	// How directories are packed.
 	links       string
@@ -200,9 +202,11 @@ func (o *Options) WithFlags(f *cmdflag.Set, each string) {
 	f.Add(cmdflag.FuncValue(o.addOutputAlways), "out-always", "like -out, but the files that match `GLOB` keep their names even if the task fails; for test reports and logs (repeatable)")
 	f.Add(cmdflag.FuncValue(o.addOutputTemp), "out-temp", "leave the files that match `GLOB` on the worker, for later jobs with -in ID:GLOB. If they are lost, the task runs again (repeatable)")
 	f.Text(&o.OutDir, "out-dir", "write the files of -out into `DIR`; "+each)
-	f.Add(cmdflag.FuncValue(o.addEnv), "env", "set an environment variable, `K=V|K`; K alone gets its value from the environment of this command, so that lists of processes do not show it (repeatable)")
+	o.EnvFlags(f)
 	f.Add(cmdflag.FuncValue(o.setDir), "dir", "run in the directory `DIR` of the worker, an absolute path")
+	f.Bool(&o.ownHome, "own-home", "give the task and its setup a HOME apart from the work directory; in an image, the home of the image's user")
 	o.ImageFlag(f)
+	o.inImageFlags(f)
 	o.setupFlags(f)
 	o.checkpointFlags(f)
 }
@@ -236,6 +240,8 @@ func (o *Options) KindOf(want string, flags ...string) (string, error) {
 		return "", fmt.Errorf("%s is empty", given[0])
 	case len(given) == 1:
 		return given[0], nil
+	case len(o.Operands) == 0 && o.Flags.IsSet("image"): // the image has a command
+		return "", nil
 	case len(o.Operands) == 0:
 		return "", fmt.Errorf("there is nothing to run; want a command, %s", want)
 	case o.Operands[0] == "":
@@ -280,6 +286,13 @@ func (o *Options) CheckRest() error {
 	o.Target.On = JoinLists(o.Target.On)
 	o.Target.Except = JoinLists(o.Target.Except)
 	if err := cmp.Or(o.checkText(), o.CheckImage(), o.checkSetup(), o.checkCheckpoint(), o.Target.Validate(), o.RunOptions.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where)); err != nil {
+		return err
+	}
+
+	if err := o.CheckSecretEnv(); err != nil {
+		return err
+	}
+	if err := o.checkEnvironmentFlags(); err != nil {
 		return err
 	}
 
@@ -439,21 +452,6 @@ func (o *Options) setDir(dir string) error {
 	if dir != "" && !filename.IsAbsSomewhere(dir) {
 		return errors.New("want an absolute path on the worker")
 	}
-	return nil
-}
-
-func (o *Options) addEnv(s string) error {
-	k, v, ok := strings.Cut(s, "=")
-	if k == "" {
-		return errors.New("want NAME=VALUE, or the NAME of a variable that is set here")
-	}
-
-	if !ok {
-		if v, ok = os.LookupEnv(k); !ok {
-			return errors.New("there is no such variable here; want NAME=VALUE, or the NAME of one that is set")
-		}
-	}
-	o.env[k] = v
 	return nil
 }
 

@@ -22,6 +22,9 @@ type imageOption struct {
 	name    string
 	source  *image.Source // OpenImage sets it
 	fetched *tasks.Image  // empty from OpenImage until FetchImage; the tasks share it
+
+	entrypoint bool
+	mounts     []tasks.Mount
 }
 
 // ImageFlag defines -image.

@@ -1,10 +1,12 @@
 package submit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scagent/scagent/agent/files/transfer"
 	"github.com/scagent/scagent/command/internal/cmdflag"
@@ -12,10 +14,12 @@ import (
 	"github.com/scagent/scagent/tasks/syntax/replacement"
 )
 
-// SetupOptions are the values of -setup and -setup-in, and what map knows about its tasks.
+// SetupOptions are the values of the flags of a setup, and what map knows about its tasks.
 type SetupOptions struct {
-	Line   string
-	Inputs []transfer.InputFile // of -setup-in
+	Line    string
+	Inputs  []transfer.InputFile // of -setup-in
+	timeout time.Duration
+	copy    bool
 
 	// OwnInputs says that each task gets further files, which the setup must not see.
 	OwnInputs bool
@@ -28,10 +32,12 @@ var (
 	errSetupInAlone   = errors.New("-setup-in needs -setup, the line that reads these files; to send a file to the task, use -in")
 )
 
-// setupFlags defines -setup and -setup-in.
+// setupFlags defines the flags of a setup.
 func (o *Options) setupFlags(f *cmdflag.Set) {
 	f.Text(&o.Setup.Line, "setup", "run the shell `LINE` once on each worker, such as 'npm ci'; each task starts in its own copy of the directory in which LINE has run. Workers on which it fails get no tasks")
 	f.Add(cmdflag.FuncValue(o.AddSetupInput), "setup-in", "give the setup only `FILE|GLOB[:NAME]`, which may be a directory, so that it runs again only when these change; tasks get them too (repeatable; default: all -in that the tasks share, and the commit of -git)")
+	f.Duration(&o.Setup.timeout, "setup-timeout", "stop the setup after `DURATION` (default: that of -timeout)")
+	f.Bool(&o.Setup.copy, "setup-copy", "give each task a plain copy of the setup in place of an overlay; slower, but ssh, set-id programs and docker run -v work in it")
 }
 
 // AddSetupInput reads a value of -setup-in, as AddInput and AddJobInput do. It needs the jobs of -after.
@@ -130,8 +136,12 @@ func (o *Options) setSetup(t *tasks.Task) error {
 	switch {
 	case t.Setup != nil:
 		t.Setup.Apart = t.Setup.Apart || hasFiles || o.Setup.OwnInputs
+		t.Setup.Timeout = cmp.Or(o.Setup.timeout, t.Setup.Timeout)
+		t.Setup.Copy = t.Setup.Copy || o.Setup.copy
 	case hasFiles:
 		return errSetupInAlone
+	default:
+		return o.checkWithoutSetup()
 	}
 
 	if hasFiles && t.URL != "" {

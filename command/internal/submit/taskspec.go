@@ -78,15 +78,14 @@ func (o *Options) SetProgram(t *tasks.Task, p *transfer.Packer) error {
 	default:
 		t.Kind = tasks.Command
 		t.Argv = o.Operands
+		t.Entrypoint = len(o.Operands) == 0 && o.image.name != ""
 	}
 	return nil
 }
 
 // SetExtras sets the files, variables and standard input of the task.
 func (o *Options) SetExtras(t *tasks.Task, stdin io.Reader, p *transfer.Packer) error {
-	if len(o.env) > 0 {
-		t.Env = WithEnv(t.Env, o.env)
-	}
+	o.setEnvironment(t)
 	t.Dir = cmp.Or(o.dir, t.Dir)
 	o.setCheckpoint(t)
 	if err := o.setImage(t); err != nil {

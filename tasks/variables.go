@@ -1,0 +1,30 @@
+package tasks
+
+import "maps"
+
+// SetVariables adds variables to Env and SecretEnv, in place of those with the same names. A variable that was secret
+// stays secret. Other copies of the task keep their values.
+func (t *Task) SetVariables(plain, secret map[string]string) {
+	if len(plain) == 0 && len(secret) == 0 {
+		return
+	}
+
+	env := map[string]string{}
+	maps.Copy(env, t.Env)
+	maps.Copy(env, t.SecretEnv)
+	maps.Copy(env, plain)
+	maps.Copy(env, secret)
+
+	secretEnv := map[string]string{}
+	maps.Copy(secretEnv, t.SecretEnv)
+	maps.Copy(secretEnv, secret)
+	for name := range secretEnv {
+		secretEnv[name] = env[name]
+		delete(env, name)
+	}
+
+	t.Env = env
+	if len(secretEnv) > 0 {
+		t.SecretEnv = secretEnv
+	}
+}
