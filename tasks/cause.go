@@ -28,6 +28,9 @@ type Cause struct {
 	Program string    `json:"program,omitempty"`
 	Image   string    `json:"image,omitempty"` // as the submitter named it
 
+	// WithoutEntrypoint says that a program was not found in an image, and that Task.Entrypoint may help.
+	WithoutEntrypoint bool `json:"without_entrypoint,omitempty"`
+
 	// FilesDroppedOn names the agent that had no room for the files of a cancelled task.
 	FilesDroppedOn string `json:"files_dropped_on,omitempty"`
 	// SetupWarning says that the setup may not give the task the intended files. It is the last part of Text.

@@ -12,6 +12,9 @@ const MaxLayers = 128
 // NotInImageText stands between a program and the name of the image in the text of an outcome with the code NotFound.
 const NotInImageText = ": no such program in the image "
 
+// EntrypointAdvice is the text for Cause.WithoutEntrypoint.
+const EntrypointAdvice = "if it needs the image's ENTRYPOINT or WORKDIR, add -entrypoint"
+
 // Image is the container image in which a task runs. The submitter has fetched it, and its layers
 // travel as blobs, so workers need no registry.
 type Image struct {

@@ -23,6 +23,9 @@ func appendCause(b []byte, k Key, c *tasks.Cause) []byte {
 	if namesBlob(c) {
 		b = appendBytes(b, c.Blob)
 	}
+	if c.WithoutEntrypoint {
+		b = append(b, 1)
+	}
 	return end(b, at)
 }
 
@@ -40,6 +43,9 @@ func (l *Link) handleCause(b []byte) bool {
 	}
 	if namesBlob(l.cause.facts) {
 		l.cause.facts.Blob = field()
+	}
+	if len(d.b) > 0 {
+		l.cause.facts.WithoutEntrypoint = d.u8() == 1
 	}
 	return !d.bad
 }

@@ -27,6 +27,11 @@ func TestCauseComesWithItsResult(t *testing.T) {
 		t.Errorf("the cause from an older worker is %+v, want %+v", got, want)
 	}
 
+	want.WithoutEntrypoint = true
+	if got := send(5, "any words", &want); got.OrZero() != want {
+		t.Errorf("the cause is %+v, want %+v", got, want)
+	}
+
 	l.handleAll(appendCause(nil, testKey(3), &want))
 	if got := send(4, "any words", nil); got != nil {
 		t.Errorf("a result has got the cause of another one: %+v", got)
