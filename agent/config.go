@@ -19,6 +19,7 @@ import (
 	"github.com/scagent/scagent/agent/api"
 	"github.com/scagent/scagent/agent/home"
 	"github.com/scagent/scagent/agent/hook"
+	"github.com/scagent/scagent/agent/internal/host"
 	"github.com/scagent/scagent/agent/invite"
 	"github.com/scagent/scagent/agent/port"
 	"github.com/scagent/scagent/agent/secret"
@@ -88,6 +89,10 @@ type Config struct {
 	// new tasks while the host is on battery or busy with other programs; see docs/guide/sharing.md. Registered
 	// functions run inside the agent, and keep its priority. Default: false.
 	Guest bool
+	// TaskEnv has variables for all setups and tasks that run as programs on this host. An entry is NAME=VALUE, or NAME for
+	// the agent's own value. Every submitter can read them. Variables of a task or its image replace them, and
+	// a path that the task may not read is left out. Default: none.
+	TaskEnv []string
 	// Resources are what tasks can reserve with tasks.Options.Need, by name. Default: the host's memory in bytes, and the
 	// GPUs that are found, which gpu: 0 hides.
 	Resources tasks.Resources
@@ -240,6 +245,9 @@ func (c *Config) check() error {
 		}
 	}
 
+	if err := host.CheckTaskEnv(c.TaskEnv); err != nil {
+		return err
+	}
 	if _, _, err := port.ParseBind(c.Bind); err != nil {
 		return err
 	}

@@ -111,6 +111,7 @@ func (a *Agent) hostConfig() *host.Config {
 		Network:   a.cfg.Network,
 		Policy:    &a.cfg.Policy,
 		Guest:     a.cfg.Guest,
+		TaskEnv:   a.cfg.TaskEnv,
 		Grace:     a.cfg.Grace,
 		Resources: a.cfg.Resources,
 		Logger:    a.logger,

@@ -25,6 +25,7 @@ type Config struct {
 	Guest     bool            // tasks get the lowest priority
 	Grace     time.Duration   // the default time for a stopped task to end
 	Resources tasks.Resources // set by the user; they replace the amounts that are found
+	TaskEnv   []string        // NAME=VALUE or NAME, for all tasks
 
 	Budget *budget.Budget // of all caches
 

@@ -102,6 +102,7 @@ func workConfig(cfg *Config, s *supervisor.Supervisor, user *process.User) workd
 		Root:  root,
 		Grace: min(cfg.Grace, longestGrace),
 		Nets:  s.Nets(),
+		Env:   taskEnv(cfg),
 		User:  user,
 		Limits: process.Limits{
 			Memory:    limits.MemoryBytes,

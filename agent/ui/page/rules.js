@@ -89,7 +89,7 @@ function failureText(t) {
 	const { code, program } = causeOf(t);
 	const words = reasons[reason] ?? reason;
 	if (code === 'no_program') return `"${program}" not found`;
-	if (code === 'out_of_memory' || code === 'moved') return error;
+	if (['out_of_memory', 'moved', 'overlay'].includes(code)) return error;
 	if (reason === 'exit') return `exit ${status}`;
 	if (reason === 'signal') return `signal ${signal}`;
 	return (error.startsWith(words) ? error : [words, error].filter(Boolean).join(': ')).replace(/^(timeout: )?(failed: )?/, '');

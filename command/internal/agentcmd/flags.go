@@ -83,6 +83,7 @@ func Flags(o *Options, f *cmdflag.Set) {
 	f.Text(&o.HTTP, "http", "also serve the API and the web page at `127.0.0.1:PORT`, for clients with its token, see: scagent help trust")
 
 	f.StartGroup("Running")
+	f.List(&o.TaskEnv, "task-env", "give all tasks and setups on this host the variable `NAME[=VALUE]`; without a value, that of the agent (repeatable)")
 	f.List(&o.onEvent, "on-event", "run a shell command on this host for each event with a certain name, `NAME=COMMAND`, see: scagent help hooks (repeatable)")
 	f.Duration(&o.HookTimeout, "hook-timeout", "stop the command of -on-event after `DURATION`")
 	f.Choice(&o.logLevel, "log-level", "log `TRACE|DEBUG|INFO|WARN|ERR` and above to standard error")

@@ -61,7 +61,8 @@ func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 func needsMessage(t *api.TaskStatus, quiet bool) bool {
 	status := ExitStatus(t)
 	fitsStatus := 0 <= t.ExitCode && t.ExitCode <= 255
-	isPlainExit := t.Reason == tasks.Exit && fitsStatus && !t.Cause.Is(tasks.CauseOutOfMemory)
+	hasHiddenCause := t.Cause.Is(tasks.CauseOutOfMemory) || t.Cause.Is(tasks.CauseOverlay)
+	isPlainExit := t.Reason == tasks.Exit && fitsStatus && !hasHiddenCause
 	if isPlainExit || status == cmdutil.ExitOK {
 		return false
 	}

@@ -136,7 +136,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 		view.Shown = sandbox.TaskDir
 	}
 
-	return runStep(ctx, b.recipe.work, &b.attempt, view, func(d *workdir.Dir, s *process.Spec) error {
+	return runStep(ctx, b.recipe.setupWork(), &b.attempt, view, func(d *workdir.Dir, s *process.Spec) error {
 		if img != nil {
 			s.Box = &sandbox.Box{Dir: e.task()}
 			defer s.Box.Close()
@@ -145,7 +145,7 @@ func (c *Cache) setUp(ctx context.Context, b *build) error {
 		}
 
 		s.Limits.Output = 0 // the build keeps only the end
-		return e.recordProducts(d, func() error { return resultOf(c.runProgram(ctx, &b.attempt, s), &b.output, img) })
+		return e.recordProducts(d, func() error { return resultOf(c.runProgram(ctx, &b.attempt, s), &b.output, img, s.Env) })
 	})
 }
 

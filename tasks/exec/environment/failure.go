@@ -2,6 +2,7 @@ package environment
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -34,8 +35,8 @@ func timedOut(after time.Duration, lastLine string) error {
 	return &failure{text: withLine("setup failed: timed out after "+after.String(), lastLine), timeout: after}
 }
 
-// resultOf returns the error of a setup whose program had this outcome, or nil. img is nil on the host.
-func resultOf(out tasks.Outcome, output *tail, img *image) error {
+// resultOf returns the error of a setup whose program had this outcome and the variables env, or nil. img is nil on the host.
+func resultOf(out tasks.Outcome, output *tail, img *image, env []string) error {
 	switch {
 	case out.Code == tasks.OK:
 		return nil
@@ -43,7 +44,8 @@ func resultOf(out tasks.Outcome, output *tail, img *image) error {
 		return outcomeError{out}
 	case out.Code == tasks.Exit && !out.Cause.Is(tasks.CauseOutOfMemory):
 		text := withLine(fmt.Sprintf("setup failed with exit %d", out.Exit), output.lastLine())
-		return &failure{text: withAdvice(text, img.adviceFor(out.Exit, output.bytes())), full: output.namesFullDisk()}
+		advice := cmp.Or(img.adviceFor(out.Exit, output.bytes()), proxyAdvice(env, output.bytes()))
+		return &failure{text: withAdvice(text, advice), full: output.namesFullDisk()}
 	}
 	return &failure{text: "setup failed: " + out.Text}
 }

@@ -36,6 +36,15 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 	fmt.Fprintf(h, "format %d\nroot %q\nline %q\n", keyFormat, c.cfg.Root, t.Shell)
 	fmt.Fprintf(h, "source %q %q\n", r.source.Key, r.source.Sub)
 
+	// A copy takes the place of the mount point, so one entry cannot serve copies and overlays.
+	if !r.shared && c.cfg.Overlays() {
+		fmt.Fprintln(h, "copy")
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(r.work.Env)) {
+		fmt.Fprintf(h, "host env %q %q\n", name, r.work.Env[name])
+	}
+
 	if u := r.work.User; u != nil {
 		fmt.Fprintf(h, "user %d %d %d\n", u.UID, u.GID, slices.Sorted(slices.Values(u.Groups)))
 	} else {

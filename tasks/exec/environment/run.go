@@ -53,6 +53,10 @@ func (c *Cache) Run(ctx context.Context, a *tasks.Attempt, do func(*workdir.Dir,
 // RunFrom is Run in an environment that begins with the files of a source. The task needs no Setup.
 // With Setup.WithoutCommit, the files of the source are laid on top of those of the setup.
 func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do func(*workdir.Dir, *process.Spec) tasks.Outcome) (out tasks.Outcome) {
+	if workdir.RunsInProject(a.Task) {
+		source.Sub = workdir.ProjectName
+	}
+
 	own, r := split(a, source)
 	r.work = &c.cfg.Work
 
@@ -66,13 +70,14 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 
 		r.image = img
 		r.work = workInImage(r.work)
+		r.work.Env = img.usableVariables(r.work.Env, a.Task.Mounts)
 	}
 
 	if r.image != nil && a.Task.Setup == nil && source.Fill == nil {
 		return runInImage(ctx, own, r, do)
 	}
 
-	r.shared = r.image != nil || c.cfg.Overlays()
+	r.shared = r.image != nil || c.cfg.Overlays() && !wantsCopy(a.Task)
 
 	own.Entering(tasks.PhaseSetup)
 	var above []string
@@ -160,7 +165,13 @@ func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, la
 		if r.image != nil && a.Task.Setup != nil {
 			box.Image.Layers = append(box.Image.Layers, e.rootLayer())
 		}
-		return e.warnOfReplaced(r.source.Sub, d, do(d, s))
+
+		watch := WatchOverlay(s)
+		s.Stdout = watch.Tee(s.Stdout)
+		s.Stderr = watch.Tee(s.Stderr)
+
+		out := watch.Explain(a.Task, do(d, s))
+		return e.warnOfReplaced(r.source.Sub, d, out)
 	})
 }
 

@@ -32,6 +32,8 @@ type Config struct {
 	Nets     *process.Nets  // nil: none
 	User     *process.User  // nil: the agent's own
 	Limits   process.Limits // of each process
+	// Env has the variables that this host gives to all tasks, see HostEnv.
+	Env map[string]string
 	// Environments runs the attempts that have a Setup or an Image. nil: they are refused.
 	Environments Environments
 }
@@ -50,6 +52,10 @@ func Run(ctx context.Context, cfg *Config, a *tasks.Attempt, do func(*Dir, *proc
 			out.Fault = tasks.FaultStart // other workers may have the directory
 			return out
 		}
+	}
+
+	if RunsInProject(a.Task) {
+		return RunIn(ctx, cfg, a, View{Sub: ProjectName}, do)
 	}
 
 	var d *Dir

@@ -16,7 +16,7 @@
 // for the inputs, Give for a task that runs as another user, Collect for the
 // outputs once no process of the task runs any more, and Remove. With Sub, a
 // directory inside, such as a clone, becomes the work directory. HOME and TMPDIR are
-// then outside of the work directory.
+// then outside of the work directory. The same applies to Task.OwnHome, see RunsInProject.
 //
 // An attempt with a setup or an image goes to Config.Environments, which calls RunIn. Its
 // work directory shows the files of the setup below its own inputs, see View. TMPDIR is

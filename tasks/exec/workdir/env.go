@@ -59,6 +59,7 @@ func (d *Dir) account() string {
 //   - PATH, LANG and TZ of the agent,
 //   - USER and LOGNAME, the user that runs the task,
 //   - HOME and TMPDIR in the work directory, and PYTHONUNBUFFERED=1,
+//   - those of Config.HostEnv, which replace the ones above,
 //   - SCAGENT_TASK_ID, SCAGENT_RUN_ID, SCAGENT_ATTEMPT, SCAGENT_NODE, SCAGENT_INDEX,
 //     SCAGENT_SLOTS, SCAGENT_SLOT and SCAGENT_WORKDIR,
 //   - SCAGENT_MARK in a View, see ViewMark,
@@ -88,6 +89,7 @@ func (d *Dir) Env(a *tasks.Attempt) ([]string, error) {
 		d.setWindowsVariables(set)
 	}
 	set("PYTHONUNBUFFERED", "1") // otherwise a python program that is stopped loses its last output
+	env = d.cfg.withHostEnv(env, a)
 
 	env = append(env, Marks(a)...)
 	setAttemptVariables(a, set)

@@ -114,6 +114,8 @@ func (j *job) git(scheme, stdin string, args ...string) (string, error) {
 	for _, name := range fromAgent {
 		if v, ok := os.LookupEnv(name); ok {
 			env = append(env, name+"="+v)
+		} else if v, ok := cfg.Env[name]; ok {
+			env = append(env, name+"="+v)
 		}
 	}
 

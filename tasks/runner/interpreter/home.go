@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/children"
+	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 )
@@ -62,6 +64,19 @@ func (r *Runner) enter(ctx context.Context, a *tasks.Attempt) (*home, tasks.Outc
 	h.spec.Marks = []string{mark}
 	h.spec.MeasuredAs = func() []string { return *h.task.Load() }
 	return h, tasks.Outcome{}
+}
+
+// call makes a call in w, the process of h.
+func (h *home) call(ctx context.Context, w *children.Warm, a *tasks.Attempt, input []byte) tasks.Outcome {
+	watch := environment.WatchOverlay(h.spec)
+	if watch == nil {
+		return w.Call(ctx, a, input)
+	}
+
+	watched := *a
+	watched.Stdout = watch.Tee(a.Stdout)
+	watched.Stderr = watch.Tee(a.Stderr)
+	return watch.Explain(a.Task, w.Call(ctx, &watched, input))
 }
 
 // workFor shows the load of the process as that of a.

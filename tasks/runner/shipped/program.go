@@ -45,7 +45,7 @@ func newProgram(hash string, cfg *workdir.Config, logger *slog.Logger) *program 
 		installing: make(chan struct{}, 1),
 		Program: children.Program{
 			Name:          "the program",
-			Spec:          process.Spec{Argv: []string{path, argument}, Nets: cfg.Nets, User: cfg.User, Limits: cfg.Limits},
+			Spec:          process.Spec{Argv: []string{path, argument}, Env: cfg.HostEnv(), Nets: cfg.Nets, User: cfg.User, Limits: cfg.Limits},
 			MaxFrameBytes: maxFrameBytes,
 			OwnTimeout:    true,
 			Check:         check,

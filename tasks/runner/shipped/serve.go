@@ -87,8 +87,12 @@ func (h handler) call(ctx context.Context, input []byte, stdout, stderr io.Write
 		defer cancel()
 	}
 	for name, value := range r.Env {
+		if ofHost, isSet := os.LookupEnv(name); isSet {
+			defer os.Setenv(name, ofHost)
+		} else {
+			defer os.Unsetenv(name)
+		}
 		os.Setenv(name, value)
-		defer os.Unsetenv(name)
 	}
 
 	logger := slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: slog.LevelDebug}))

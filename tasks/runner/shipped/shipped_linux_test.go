@@ -527,3 +527,17 @@ func TestKilledAgentLeavesNoProcess(t *testing.T) {
 	agent.Wait()
 	await(func() bool { return pid == "" || !runs(pid) })
 }
+
+func TestResourceReplacesVariableOfHostForOneCall(t *testing.T) {
+	f := newFixture(t)
+	f.cfg.Env = map[string]string{"A": "host"}
+
+	a := attempt("v1", "env")
+	a.Env = map[string]string{"A": "call"}
+	if got, want := f.value(a), `["A=call"] ""`; got != want {
+		t.Errorf("environment and standard input = %s, want %s", got, want)
+	}
+	if got, want := f.call("env"), `["A=host"] ""`; got != want {
+		t.Errorf("in the next call = %s, want %s", got, want)
+	}
+}

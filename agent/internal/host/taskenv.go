@@ -1,0 +1,45 @@
+package host
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+var variableName = text.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+
+// CheckTaskEnv checks the entries of Config.TaskEnv. Its errors omit the values, which may be credentials.
+func CheckTaskEnv(entries []string) error {
+	for _, entry := range entries {
+		name, value, _ := strings.Cut(entry, "=")
+		switch {
+		case !variableName.MatchString(name):
+			return fmt.Errorf("-task-env has the name %.40q; want NAME or NAME=VALUE, with letters, digits and _ in NAME", name)
+		case name == "HOME" || strings.HasPrefix(name, "SCAGENT_"):
+			return fmt.Errorf("-task-env %s: scagent sets HOME and the names that begin with SCAGENT_; choose another", name)
+		case strings.ContainsRune(value, 0):
+			return fmt.Errorf("-task-env %s has a NUL byte, which no variable can have; remove it", name)
+		}
+	}
+	return nil
+}
+
+// taskEnv returns the variables of cfg.TaskEnv by name. A later entry replaces an earlier one.
+func taskEnv(cfg *Config) map[string]string {
+	env := map[string]string{}
+	for _, entry := range cfg.TaskEnv {
+		name, value, isSet := strings.Cut(entry, "=")
+		if !isSet {
+			value, isSet = os.LookupEnv(name)
+		}
+
+		if !isSet {
+			cfg.Logger.Warn("agent: -task-env names a variable that the agent does not have; set it, or write NAME=VALUE", "name", name)
+			continue
+		}
+		env[name] = value
+	}
+	return env
+}

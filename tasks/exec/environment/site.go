@@ -1,0 +1,129 @@
+package environment
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// A setup downloads packages, so it gets the variables by which its worker reaches the network. They change
+// only the route of a download, and so they are not part of the key.
+var (
+	proxyVariables = []string{
+		"https_proxy", "http_proxy", "ftp_proxy", "all_proxy", "no_proxy",
+		"HTTPS_PROXY", "HTTP_PROXY", "FTP_PROXY", "ALL_PROXY", "NO_PROXY",
+	}
+	certificateVariables = []string{
+		"SSL_CERT_FILE", "SSL_CERT_DIR", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "PIP_CERT", "CONDA_SSL_VERIFY",
+		"NODE_EXTRA_CA_CERTS", "NPM_CONFIG_CAFILE", "npm_config_cafile", "GIT_SSL_CAINFO", "GIT_SSL_CAPATH", "CARGO_HTTP_CAINFO",
+	}
+)
+
+// networkVariables returns the agent's variables for proxies and certificates that any submitter may see.
+func networkVariables() map[string]string {
+	env := map[string]string{}
+	for _, name := range proxyVariables {
+		if value := os.Getenv(name); value != "" && !hasLogin(value) {
+			env[name] = value
+		}
+	}
+
+	for _, name := range certificateVariables {
+		if value := os.Getenv(name); filepath.IsAbs(value) {
+			env[name] = value
+		}
+	}
+	return env
+}
+
+// hasLogin reports whether the address of a proxy has credentials. A user without a password may be a token.
+// Programs accept addresses that url.Parse rejects or misreads, such as user:password@host.
+func hasLogin(proxy string) bool { return strings.Contains(proxy, "@") }
+
+// setupWork returns r.work with the variables for the network.
+func (r *recipe) setupWork() *workdir.Config {
+	env := networkVariables()
+	if r.image != nil {
+		env = r.image.usableVariables(env, r.attempt.Task.Mounts)
+	}
+
+	maps.DeleteFunc(env, func(name, _ string) bool { return workdir.HasVariable(r.work.Env, name) })
+	maps.Copy(env, r.work.Env)
+
+	work := *r.work
+	work.Env = env
+	return &work
+}
+
+// usableVariables returns the variables of the worker without those that the image sets, and without paths that it lacks.
+func (img *image) usableVariables(ofWorker map[string]string, mounts []tasks.Mount) map[string]string {
+	if len(ofWorker) == 0 {
+		return ofWorker
+	}
+
+	ofImage := variablesByName(img.env)
+	isVisible := func(path string) bool { return isMounted(mounts, path) || img.hasPath(path) }
+
+	env := maps.Clone(ofWorker)
+	maps.DeleteFunc(env, func(name, value string) bool {
+		return workdir.HasVariable(ofImage, name) || !workdir.IsUsableValue(value, isVisible)
+	})
+	return env
+}
+
+func variablesByName(entries []string) map[string]string {
+	env := map[string]string{}
+	for _, entry := range entries {
+		name, value, _ := strings.Cut(entry, "=")
+		env[name] = value
+	}
+	return env
+}
+
+// isMounted reports whether a path in an image is inside one of the mounts.
+func isMounted(mounts []tasks.Mount, path string) bool {
+	return slices.ContainsFunc(mounts, func(m tasks.Mount) bool {
+		below, err := filepath.Rel(m.Path, path)
+		return err == nil && filepath.IsLocal(below)
+	})
+}
+
+// hasPath reports whether the image has a file, a directory or a link at an absolute path.
+func (img *image) hasPath(path string) bool {
+	for _, layer := range slices.Backward(img.Layers()) {
+		root, err := os.OpenRoot(layer)
+		if err != nil {
+			return false
+		}
+
+		st, err := root.Lstat("." + path)
+		root.Close()
+		if err == nil {
+			isWhiteout := st.Mode()&os.ModeCharDevice != 0
+			return !isWhiteout
+		}
+	}
+	return false
+}
+
+// lacksNetwork matches the messages of installers that cannot reach their index.
+var lacksNetwork = text.MustCompile(`(?i)could(n't| not) (resolve|connect)|failed to (connect|establish)|name resolution|no such host|dns error|` +
+	`network is unreachable|connection (refused|reset|failed)|timed out|i/o timeout|ENOTFOUND|EAI_AGAIN|ETIMEDOUT|ECONNREFUSED|ENETUNREACH`)
+
+// proxyAdvice returns advice for a setup that has failed with the variables env, if it may have missed a proxy. Otherwise it returns "".
+func proxyAdvice(env []string, output []byte) string {
+	given := variablesByName(env)
+	for _, name := range proxyVariables {
+		isWithheld := hasLogin(os.Getenv(name)) && !workdir.HasVariable(given, name)
+		if isWithheld && lacksNetwork.Match(output) {
+			return "the worker's proxy has a login, so a setup gets it only with: scagent agent -task-env " + name
+		}
+	}
+	return ""
+}

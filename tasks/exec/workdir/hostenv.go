@@ -1,0 +1,88 @@
+package workdir
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// HostEnv returns the entries of c.Env, except those with a path that the user of the tasks may not read. A program that
+// cannot read its file of certificates trusts no server at all, so it is better off without the variable.
+func (c *Config) HostEnv() (env []string) {
+	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
+		if value := c.Env[name]; IsUsableValue(value, c.permitsReading) {
+			env = append(env, name+"="+value)
+		}
+	}
+	return env
+}
+
+// withHostEnv lays HostEnv over the defaults in env. It omits the variables that the task or its resources set.
+func (c *Config) withHostEnv(env []string, a *tasks.Attempt) []string {
+	if len(c.Env) == 0 {
+		return env
+	}
+
+	for _, entry := range c.HostEnv() {
+		name, _, _ := strings.Cut(entry, "=")
+		if HasVariable(a.Task.Env, name) || HasVariable(a.Env, name) {
+			continue
+		}
+
+		env = slices.DeleteFunc(env, func(old string) bool { return strings.HasPrefix(old, name+"=") })
+		env = append(env, entry)
+	}
+	return env
+}
+
+// HasVariable reports whether env sets a variable. Programs read the names of proxies in either case, so
+// HTTPS_PROXY counts for https_proxy.
+func HasVariable(env map[string]string, name string) bool {
+	ignoresCase := runtime.GOOS == "windows" || strings.HasSuffix(strings.ToLower(name), "_proxy")
+	for other := range env {
+		if other == name || ignoresCase && strings.EqualFold(other, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// IsUsableValue reports whether the value of a variable is not an absolute path, or a readable one. In a list of
+// paths, one readable path is enough.
+func IsUsableValue(value string, isReadable func(path string) bool) bool {
+	return !filepath.IsAbs(value) || slices.ContainsFunc(filepath.SplitList(value), isReadable)
+}
+
+// permitsReading reports whether no permission keeps the user of the tasks from a path. The path may be missing: programs
+// make the directories of their caches themselves.
+func (c *Config) permitsReading(path string) bool {
+	err := asUser(c.User, func() error { return tryReading(path) })
+	return !errors.Is(err, fs.ErrPermission)
+}
+
+// tryReading enters a directory or opens a regular file. Opening a device or a pipe would have side effects.
+func tryReading(path string) error {
+	st, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return err
+	case st.IsDir():
+		_, err := os.Stat(path + "/.")
+		return err
+	case !st.Mode().IsRegular():
+		return nil
+	}
+
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
