@@ -57,7 +57,11 @@ type configuration struct {
 	OS           string `json:"os"`
 	Architecture string `json:"architecture"`
 	Config       struct {
-		Env []string `json:"Env"`
+		Env        []string `json:"Env"`
+		Entrypoint []string `json:"Entrypoint"`
+		Cmd        []string `json:"Cmd"`
+		WorkingDir string   `json:"WorkingDir"`
+		User       string   `json:"User"`
 	} `json:"config"`
 	RootFS struct {
 		DiffIDs []v1.Hash `json:"diff_ids"`
@@ -92,7 +96,15 @@ func (s *selection) add(config *configuration, layers []tasks.Content) error {
 		return fmt.Errorf("it has %d layers; want 1 to %d", len(layers), tasks.MaxLayers)
 	}
 
-	s.variants = append(s.variants, tasks.ImageVariant{Platform: config.platform(), Env: config.Config.Env, Layers: layers})
+	s.variants = append(s.variants, tasks.ImageVariant{
+		Platform:   config.platform(),
+		Env:        config.Config.Env,
+		Layers:     layers,
+		Entrypoint: config.Config.Entrypoint,
+		Cmd:        config.Config.Cmd,
+		WorkDir:    config.Config.WorkingDir,
+		User:       config.Config.User,
+	})
 	return nil
 }
 

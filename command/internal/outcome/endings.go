@@ -29,7 +29,7 @@ func (n *Endings) Add(index int, label string, t *api.TaskStatus, err error) {
 	case ExitStatus(t) != cmdutil.ExitOK && n.Causes != nil:
 		n.Causes.AddTask(FailedTask(t), t.Worker, CauseAndLine(t), t)
 	case ExitStatus(t) != cmdutil.ExitOK:
-		n.lines = append(n.lines, failure{index, label + ": " + FailureText(t)})
+		n.lines = append(n.lines, failure{index, label + ": " + failureWithAdvice(t)})
 	case err != nil:
 		n.Tally.Bad++
 		n.lines = append(n.lines, failure{index, label + ": " + printable.Text(err.Error())})
@@ -42,7 +42,7 @@ func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 	switch {
 	case !n.Several:
 		if n.Last != nil && needsMessage(n.Last, quiet) {
-			say("%s: %s", n.label, FailureText(n.Last))
+			say("%s: %s", n.label, failureWithAdvice(n.Last))
 		}
 	case !quiet:
 		slices.SortStableFunc(n.lines, func(a, b failure) int { return a.seq - b.seq })
@@ -57,8 +57,20 @@ func (n *Endings) Report(quiet bool, say func(format string, a ...any)) {
 	}
 }
 
+// failureWithAdvice is FailureText, which has only the status of a program that has exited.
+func failureWithAdvice(t *api.TaskStatus) string {
+	if t.Reason == tasks.Exit && t.Cause.OrZero().WithoutEntrypoint {
+		return FailureText(t) + ": " + entrypointLine
+	}
+	return FailureText(t)
+}
+
 // needsMessage reports whether the exit status needs an explanation.
 func needsMessage(t *api.TaskStatus, quiet bool) bool {
+	if t.Cause.OrZero().WithoutEntrypoint {
+		return !quiet
+	}
+
 	status := ExitStatus(t)
 	fitsStatus := 0 <= t.ExitCode && t.ExitCode <= 255
 	hasHiddenCause := t.Cause.Is(tasks.CauseOutOfMemory) || t.Cause.Is(tasks.CauseOverlay)

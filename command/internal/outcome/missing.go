@@ -21,6 +21,8 @@ type missingProgram struct {
 	hosts []string // sorted
 	name  string   // of the first program that a task has named
 	image string   // in which the tasks ran; empty: on the hosts
+
+	withoutEntrypoint bool // see tasks.Cause
 }
 
 // shellComplaint matches the messages of shells and env about a program, and captures its name.
@@ -32,6 +34,10 @@ func (m *missingProgram) add(host string, t *api.TaskStatus) {
 	isMissing := status == cmdutil.ExitNotFound || status == cmdutil.ExitNotExecutable
 	if !isMissing || host == "" {
 		return
+	}
+
+	if t.Cause.OrZero().WithoutEntrypoint {
+		m.withoutEntrypoint = true
 	}
 
 	name := programOf(t)
@@ -59,6 +65,9 @@ func programOf(t *api.TaskStatus) string {
 	}
 	return match[1]
 }
+
+// entrypointLine is the line for tasks.Cause.WithoutEntrypoint.
+const entrypointLine = "a program was not found; " + tasks.EntrypointAdvice
 
 // line returns the hosts and the remedy, or "" if no program was missing.
 func (m *missingProgram) line() string {

@@ -1,6 +1,7 @@
 package outcome
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -46,5 +47,19 @@ func TestSummaryNamesImageWithoutProgram(t *testing.T) {
 	const want = `"tool" not found in the image app:1` + "\nthe image app:1 lacks tool; use an image that has it"
 	if got := strings.Join(s.Lines(), "\n"); !strings.HasSuffix(got, want) {
 		t.Errorf("the summary is %q, want the ending %q", got, want)
+	}
+}
+
+func TestShellThatMissesAProgramInAnImageNamesEntrypoint(t *testing.T) {
+	cause := &tasks.Cause{WithoutEntrypoint: true}
+	task := api.TaskStatus{Worker: "n1", Reason: tasks.Exit, ExitCode: 127, LastLine: "sh: 1: ./tool: not found", Cause: cause}
+
+	for name, endings := range map[string]*Endings{"one": {}, "all": {Several: true}, "map": {Several: true, Causes: &Summary{}}} {
+		var said string
+		endings.Add(0, "n1", &task, nil)
+		endings.Report(false, func(format string, a ...any) { said += fmt.Sprintf(format, a...) })
+		if strings.Count(said, "-entrypoint") != 1 {
+			t.Errorf("%s: the report is %q, want -entrypoint once", name, said)
+		}
 	}
 }

@@ -147,5 +147,8 @@ func (s *Summary) Lines() []string {
 	if line := s.missing.line(); line != "" {
 		lines = append(lines, line)
 	}
+	if s.missing.withoutEntrypoint {
+		lines = append(lines, entrypointLine)
+	}
 	return lines
 }

@@ -46,8 +46,8 @@ func TestFailuresInAnImagePointToTheImage(t *testing.T) {
 		{withShell, "echo no such package; exit 1", "", "exit 1: no such package"},
 		{withShell, "npm ci", "", "not found; the image app has no such program"},
 		{withShell, "./unsent", "", "not found"},
-		{withShell, "true", "tool", `tool: no such program in the image app; the PATH is "/bin"`},
-		{withShell, "true", "./unsent", "./unsent: no such program"},
+		{withShell, "true", "tool", `tool: no such program in the image app; the PATH is "/bin"; ` + tasks.EntrypointAdvice},
+		{withShell, "true", "./unsent", "./unsent: no such program; " + tasks.EntrypointAdvice},
 		{empty, "true", "", "/bin/sh: no such program in the image app; -shell and -setup need an image with this shell"},
 	} {
 		layers := []tasks.Content{{Blob: fmt.Sprintf("%x", sha256.Sum256(c.layer)), Size: int64(len(c.layer))}}

@@ -19,7 +19,9 @@ type image struct {
 	*rootfs.Image
 	name string
 	key  string
-	env  []string
+
+	variant *tasks.ImageVariant
+	login   string // see loginOf
 }
 
 // release is as for an entry.
@@ -40,12 +42,15 @@ func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error)
 	if variant == nil {
 		return nil, &process.Error{Code: tasks.Refused, Text: fmt.Sprintf("image %s is not for %s", a.Task.Image.Name, tasks.Platform)}
 	}
+	if err := checkCommand(a.Task, variant); err != nil {
+		return nil, err
+	}
 
 	unpacked, err := c.cfg.Images.Acquire(ctx, a, variant)
 	if err != nil {
 		return nil, err
 	}
-	return &image{Image: unpacked, name: a.Task.Image.Name, key: c.cfg.Images.Key(variant), env: variant.Env}, nil
+	return &image{Image: unpacked, name: a.Task.Image.Name, key: c.cfg.Images.Key(variant), variant: variant, login: loginOf(a.Task, variant)}, nil
 }
 
 func workInImage(host *workdir.Config) *workdir.Config {
@@ -62,10 +67,22 @@ var imageDefaults = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr
 func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
 	s.Box.Image = &sandbox.Image{Name: img.name, Layers: img.Layers(), Scratch: filepath.Join(d.Scratch(), "image")}
 
-	if !isOwnVariable(a, "LANG") { // the image may lack the host's locale
-		s.Env = withoutVariable(s.Env, "LANG")
+	if a.Task.Entrypoint {
+		img.startAsBuilt(a.Task, s)
 	}
-	for _, entry := range slices.Concat(imageDefaults, img.env) {
+
+	ofHost := []string{"LANG"} // the image may lack the host's locale
+	if img.login != "" {
+		s.Box.Image.Login = img.login
+		ofHost = append(ofHost, sandbox.LoginVariables...)
+	}
+	for _, name := range ofHost {
+		if !isOwnVariable(a, name) {
+			s.Env = withoutVariable(s.Env, name)
+		}
+	}
+
+	for _, entry := range slices.Concat(imageDefaults, img.variant.Env) {
 		if name, _, ok := strings.Cut(entry, "="); ok && !isOwnVariable(a, name) {
 			s.Env = append(withoutVariable(s.Env, name), entry)
 		}

@@ -52,7 +52,10 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 	}
 
 	if img := r.image; img != nil {
-		fmt.Fprintf(h, "image %s %q\n", img.key, img.env)
+		fmt.Fprintf(h, "image %s %q\n", img.key, img.variant.Env)
+		if img.login != "" {
+			fmt.Fprintf(h, "login %q\n", img.login)
+		}
 	} else {
 		fmt.Fprintf(h, "host %s %s %q %q\n", runtime.GOOS, runtime.GOARCH, c.cfg.System(), os.Getenv("PATH"))
 	}

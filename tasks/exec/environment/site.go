@@ -67,7 +67,7 @@ func (img *image) usableVariables(ofWorker map[string]string, mounts []tasks.Mou
 		return ofWorker
 	}
 
-	ofImage := variablesByName(img.env)
+	ofImage := variablesByName(img.variant.Env)
 	isVisible := func(path string) bool { return isMounted(mounts, path) || img.hasPath(path) }
 
 	env := maps.Clone(ofWorker)

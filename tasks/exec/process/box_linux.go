@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -188,6 +189,8 @@ func launchInBox(program []byte, asChild bool) (pid int, refusal []byte) {
 
 // launch finds the program and starts it, with the same errors as outside of a Box.
 func (b *boxedProgram) launch(asChild bool) (pid int, err error) {
+	b.addLoginVariables()
+
 	s := &Spec{Argv: b.Argv, Path: b.Path, Env: b.Env, Dir: b.Dir}
 	if err := syscall.Chdir(b.Dir); err != nil {
 		return 0, startError(s, cmp.Or(b.Path, b.Argv[0]), err)
@@ -213,6 +216,16 @@ func (b *boxedProgram) launch(asChild bool) (pid int, err error) {
 		return nil
 	})
 	return pid, err
+}
+
+// addLoginVariables adds the variables of an image's user, unless the program has its own.
+func (b *boxedProgram) addLoginVariables() {
+	for _, name := range sandbox.LoginVariables {
+		hasOwn := slices.ContainsFunc(b.Env, func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
+		if value := os.Getenv(name); value != "" && !hasOwn {
+			b.Env = append(b.Env, name+"="+value)
+		}
+	}
 }
 
 // execute replaces this process with the program. It returns only with an error.

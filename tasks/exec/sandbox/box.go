@@ -11,6 +11,9 @@ const Name = "sandbox"
 // TaskDir is the path of the work directory in an image.
 const TaskDir = "/task"
 
+// LoginVariables describe Image.Login. The Launcher finds them in the environment of the helper process.
+var LoginVariables = []string{"HOME", "USER", "LOGNAME"}
+
 // Box says what a program sees in place of the host's files. It needs an Overlay, an Image or both.
 // All its paths are absolute paths of the host. Several programs may run in a Box, one after the other,
 // and each sees the changes of the earlier ones. The caller must call Close after the last one.
@@ -41,6 +44,11 @@ type Overlay struct {
 type Image struct {
 	// Name stands for the image in messages. It may be empty.
 	Name string
+	// Login names a user of the image as USER in a Dockerfile does. The program gets the home and the name of that
+	// user, and keeps its ids. Empty: its home is Request.Home.
+	Login string
+	// WorkDir is a directory in the image that is made if it is missing. It may be empty.
+	WorkDir string
 	// Layers has at least one directory. A later one covers the earlier ones. Their files belong to the task's user.
 	Layers []string
 	// Upper receives the changes to the root, and can be a layer of later boxes. It is made if it is missing.

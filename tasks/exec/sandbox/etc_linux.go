@@ -27,24 +27,14 @@ func (o *order) writeEtc(root string) error {
 	}
 	defer etc.Close()
 
-	name := "task"
-	if o.User != nil && isPlainField(o.User.Name) {
-		name = o.User.Name
-	}
-
-	home := TaskDir
-	if isPlainField(o.Home) {
-		home = o.Home
-	}
-
-	uid, gid := o.ids()
+	passwd, groups := o.accounts(root)
 	resolver, _ := os.ReadFile("/etc/resolv.conf") // an error: the defaults hold, as on the host
 	hosts, _ := os.ReadFile("/etc/hosts")
 	files := map[string]string{
 		"resolv.conf": string(resolver),
 		"hosts":       cmp.Or(string(hosts), "127.0.0.1 localhost\n::1 localhost\n"),
-		"passwd":      withEntry(readInRoot(root, "/etc/passwd"), name, uid, fmt.Sprintf("%d::%s:/bin/sh", gid, home)),
-		"group":       withEntry(readInRoot(root, "/etc/group"), name, gid, ""),
+		"passwd":      passwd,
+		"group":       groups,
 	}
 
 	for file, text := range files {
@@ -53,6 +43,29 @@ func (o *order) writeEtc(root string) error {
 		}
 	}
 	return nil
+}
+
+// accounts returns the passwd and group files of the image, with entries for the task's user.
+func (o *order) accounts(root string) (passwd, groups string) {
+	passwd = readInRoot(root, "/etc/passwd")
+	groups = readInRoot(root, "/etc/group")
+
+	name := "task"
+	if o.User != nil && isPlainField(o.User.Name) {
+		name = o.User.Name
+	}
+
+	if o.Box.Image.Login != "" {
+		return o.logIn(passwd, groups, name)
+	}
+
+	home := TaskDir
+	if isPlainField(o.Home) {
+		home = o.Home
+	}
+
+	uid, gid := o.ids()
+	return withEntry(passwd, name, uid, fmt.Sprintf("%d::%s:/bin/sh", gid, home)), withEntry(groups, name, gid, "")
 }
 
 // isPlainField reports whether text can be a field of /etc/passwd.

@@ -46,6 +46,7 @@ func Main(launch Launcher) int {
 
 	file.Close() // an error: it is nil
 	if o.Box.Image != nil {
+		o.Box.Image.makeOwnDirs()
 		return serveAsInit(socket, o.Program, launch)
 	}
 

@@ -67,12 +67,20 @@ func run(ctx context.Context, a *tasks.Attempt, name string, args []string, d *w
 	if t.Dir != "" {
 		at = filepath.Join(d.Path(), name)
 	}
+
+	var entrypoint []string
+	if t.Entrypoint { // the program starts in the image's WORKDIR
+		entrypoint = s.Argv
+		at = path.Join(d.Shown(), name)
+	}
+
 	argv = onSystem(runtime.GOOS, name, argv, isInstalled)
-	s.Argv = slices.Concat(argv, []string{at}, args)
+	s.Argv = slices.Concat(entrypoint, argv, []string{at}, args)
 
 	ex, err := process.Run(ctx, s)
 	var start *process.Error
-	if len(argv) > 0 && errors.As(err, &start) && start.Code == tasks.NotFound {
+	startsInterpreter := len(argv) > 0 && len(entrypoint) == 0
+	if startsInterpreter && errors.As(err, &start) && start.Code == tasks.NotFound {
 		text := explainMissingInterpreter(name, s.Argv[0], t.Image)
 		cause := missingInterpreter(s.Argv[0], t.Image)
 		return tasks.Outcome{Code: tasks.NotFound, Exit: start.Status(), Fault: tasks.FaultStart, Text: text, Cause: cause}

@@ -1,0 +1,88 @@
+package environment
+
+import (
+	"cmp"
+	"path"
+	"slices"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+)
+
+// loginOf returns the user of an image whose home a task and its setup get, or "". See sandbox.Image.Login.
+func loginOf(t *tasks.Task, v *tasks.ImageVariant) string {
+	if !t.HasOwnHome() {
+		return ""
+	}
+	return cmp.Or(v.User, "0")
+}
+
+// entrypointOf returns the ENTRYPOINT of an image. A Dockerfile removes that of its base with [""].
+func entrypointOf(v *tasks.ImageVariant) []string {
+	if slices.Equal(v.Entrypoint, []string{""}) {
+		return nil
+	}
+	return v.Entrypoint
+}
+
+func workDirOf(v *tasks.ImageVariant) string { return path.Join("/", v.WorkDir) }
+
+// usesCmd reports whether a task leaves its command to the image.
+func usesCmd(t *tasks.Task) bool {
+	hasCommand := len(t.Argv) > 0 || t.Shell != ""
+	return t.Entrypoint && t.Kind == tasks.Command && !hasCommand
+}
+
+// checkCommand returns an error if neither a task nor its image has a command.
+func checkCommand(t *tasks.Task, v *tasks.ImageVariant) error {
+	if usesCmd(t) && len(entrypointOf(v)) == 0 && len(v.Cmd) == 0 {
+		return process.BadInput("the image %s has no ENTRYPOINT and no CMD; give a command", tasks.Shorten(t.Image.Name, 100))
+	}
+	return nil
+}
+
+// startAsBuilt gives s the ENTRYPOINT, CMD and WORKDIR of the image. The runner of a file appends its command.
+func (img *image) startAsBuilt(t *tasks.Task, s *process.Spec) {
+	if usesCmd(t) {
+		s.Argv = img.variant.Cmd
+	}
+	s.Argv = slices.Concat(entrypointOf(img.variant), s.Argv)
+
+	s.Dir = workDirOf(img.variant)
+	s.Box.Image.WorkDir = s.Dir
+}
+
+// advisingEntrypoint wraps the function that runs a task in an image. It names -entrypoint if a program is not found.
+// Only tasks with their own home bring the image's configuration, so the advice cannot depend on that.
+func advisingEntrypoint(t *tasks.Task, do func(*workdir.Dir, *process.Spec) tasks.Outcome) func(*workdir.Dir, *process.Spec) tasks.Outcome {
+	takesOption := t.Kind == tasks.Command || t.Kind == tasks.File
+	if t.Entrypoint || !takesOption {
+		return do
+	}
+
+	return func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
+		out := do(d, s)
+		cause := out.Cause.OrZero()
+		lacksShell := cause.Program == process.Shell("")[0]
+		if out.Exit != exitNotFound || lacksShell {
+			return out
+		}
+
+		cause.WithoutEntrypoint = true
+		out.Cause = &cause
+		out.Text = withAdvice(out.Text, tasks.EntrypointAdvice)
+		return out
+	}
+}
+
+// explainMissingOutputs says where outputs belong, if a program has succeeded in the image's WORKDIR and has left none.
+func (img *image) explainMissingOutputs(t *tasks.Task, out *tasks.Outcome) {
+	dir := workDirOf(img.variant)
+	ranElsewhere := t.Entrypoint && dir != sandbox.TaskDir
+	hasLeftNone := len(t.CollectedOutputs()) > 0 && len(out.Outputs) == 0
+	if ranElsewhere && hasLeftNone && out.Code == tasks.Failed {
+		out.Text = withAdvice(out.Text, "the program ran in "+tasks.Shorten(dir, 60)+", and outputs belong in "+sandbox.TaskDir)
+	}
+}
