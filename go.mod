@@ -18,6 +18,7 @@ require (
 	github.com/hbollon/go-edlib v1.8.0
 	github.com/klauspost/compress v1.19.2
 	github.com/mitchellh/cli v1.1.5
+	github.com/moby/sys/mountinfo v0.7.2
 	github.com/netresearch/go-cron v0.15.1
 	github.com/prometheus/client_golang v1.24.1
 	github.com/restic/chunker v0.5.0

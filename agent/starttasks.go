@@ -109,6 +109,7 @@ func (a *Agent) hostConfig() *host.Config {
 		Home:      a.home,
 		Temporary: a.cfg.Temporary,
 		Network:   a.cfg.Network,
+		Private:   a.privatePaths(),
 		Policy:    &a.cfg.Policy,
 		Guest:     a.cfg.Guest,
 		TaskEnv:   a.cfg.TaskEnv,

@@ -69,6 +69,16 @@ func (h *Home) Where() string {
 	return h.socket()
 }
 
+// Dirs returns the state directory, and the usual directories for the state and the sockets of this user's agents.
+// Some may not exist.
+func (h *Home) Dirs() []string {
+	dirs := append([]string{h.StateDir, h.env.systemDir()}, h.env.searchedDirs(h.env.UID)...)
+	if base := h.env.stateBase(); base != "" {
+		dirs = append(dirs, base)
+	}
+	return dirs
+}
+
 // Listen creates the socket. From the start, only its owner, root and members of Options.Group can
 // open it. Release removes it.
 func (h *Home) Listen() (*Listener, error) {

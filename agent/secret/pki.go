@@ -27,6 +27,9 @@ type PKI struct {
 // Node returns the id of the node that has the certificate.
 func (p *PKI) Node() string { return p.own.Load().node }
 
+// KeyFile returns the path of the certificate's key.
+func (p *PKI) KeyFile() string { return p.files[2] }
+
 // certificates are the contents of the files of a PKI.
 type certificates struct {
 	read  string // changes with the files

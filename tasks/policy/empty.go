@@ -18,6 +18,11 @@ func Warnings(p *Policy) (lines []string) {
 		lines = append(lines, `"dirs" is an empty list, which allows every directory for -dir; to allow none, write "dirs": ["`+noDirectory()+`"]`)
 	}
 
+	imagesAreOptional := p.Images != RequireImages && p.Images != RefuseImages
+	if isEmpty(p.Mounts) && imagesAreOptional {
+		lines = append(lines, `"mounts" is an empty list, which restricts no directory for -mount; to allow none, write "mounts": ["`+noDirectory()+`"]`)
+	}
+
 	if isEmpty(p.Env.Allow) && !slices.Contains(p.Env.Refuse, "*") {
 		lines = append(lines, `"allow" of "env" is an empty list, which allows all variables; to allow none, write "refuse": ["*"]`)
 	}

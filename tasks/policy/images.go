@@ -46,7 +46,7 @@ func (p *Policy) validateImages() error {
 		return errors.New(`git: credentials let tasks use logins of this host, which "images": "require" forbids; remove one of the two`)
 	}
 	if len(p.Dirs) > 0 {
-		return errors.New(`dirs lets tasks run in directories of this host, which "images": "require" forbids; remove one of the two`)
+		return errors.New(`dirs lets tasks run in directories of this host, which "images": "require" forbids; remove one of the two, and list the directories for -mount in "mounts"`)
 	}
 	return nil
 }

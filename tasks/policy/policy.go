@@ -33,7 +33,9 @@
 //	    "allow": ["CI", "APP_*"],        variables that a task may set; default: all
 //	    "refuse": ["LD_*"]               variables that it may not set
 //	  },
-//	  "dirs": ["/srv/work"]              directories that -dir may name, with those below; default: all
+//	  "dirs": ["/srv/work"],             directories that -dir and -mount may name, with those below;
+//	                                     default: all
+//	  "mounts": ["/srv/work/data"]       the same for -mount alone; default: all, but none with require
 //	}
 //
 // Limits of memory, processes, files and file size need linux. The commands of a task, also those of
@@ -71,6 +73,9 @@ type Policy struct {
 	// Images is "allow", "refuse" or "require"; empty: allow. With require, no program of a task runs outside
 	// an image.
 	Images string `json:"images,omitempty"`
+	// Mounts has the directories that tasks may see in their images, with those below. Dirs applies too.
+	// Empty: all, but none if images are required.
+	Mounts []string `json:"mounts,omitempty"`
 }
 
 // Limits bound an attempt; 0 is no bound.
@@ -116,6 +121,7 @@ const (
 
 	ImageNotAllowed = "image_not_allowed"
 	ImageRequired   = "image_required"
+	MountNotAllowed = "mount_not_allowed"
 )
 
 // Error returns "code: text".
@@ -213,6 +219,10 @@ func (p *Policy) Validate() error {
 			return fmt.Errorf("env: %.40q is not a name; want the name of a variable, or the beginning of names followed by *", n)
 		}
 	}
+
+	if err := p.validateMounts(); err != nil {
+		return err
+	}
 	return p.validateImages()
 }
 
@@ -240,6 +250,9 @@ func (p *Policy) Check(t *tasks.Task) error {
 	if err := p.checkImage(t); err != nil {
 		return err
 	}
+	if err := p.checkMounts(t); err != nil {
+		return err
+	}
 
 	for name := range t.Env {
 		allowed := len(p.Env.Allow) == 0 || matches(p.Env.Allow, name)
@@ -254,12 +267,21 @@ func (p *Policy) Check(t *tasks.Task) error {
 // CheckDir repeats the check of the directory with symbolic links resolved, since they must not lead
 // out of the allowed directories. It may block as long as the file system does. It only prevents
 // mistakes: a task that may run commands can create a link later.
-func (p *Policy) CheckDir(t *tasks.Task) error {
-	return p.checkDir(t.Dir, func(path string) string {
-		if real, err := filepath.EvalSymlinks(path); err == nil {
-			return real
-		}
-		return filepath.Clean(path)
+func (p *Policy) CheckDir(t *tasks.Task) error { return p.checkDir(t.Dir, resolveLinks) }
+
+// resolveLinks returns a path without links, or the path itself if it leads nowhere.
+func resolveLinks(path string) string {
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		return real
+	}
+	return filepath.Clean(path)
+}
+
+// allowsDir reports whether a list is empty, or has dir or a directory above it. resolve applies to the list alone.
+func allowsDir(list []string, dir string, resolve func(string) string) bool {
+	return len(list) == 0 || slices.ContainsFunc(list, func(allowed string) bool {
+		rel, err := filepath.Rel(resolve(allowed), dir)
+		return err == nil && (rel == "." || filepath.IsLocal(rel))
 	})
 }
 
@@ -268,11 +290,8 @@ func (p *Policy) checkDir(dir string, resolve func(string) string) error {
 		return nil
 	}
 
-	for _, d := range p.Dirs {
-		rel, err := filepath.Rel(resolve(d), resolve(dir))
-		if err == nil && (rel == "." || filepath.IsLocal(rel)) {
-			return nil
-		}
+	if allowsDir(p.Dirs, resolve(dir), resolve) {
+		return nil
 	}
 	return &Refusal{DirNotAllowed, fmt.Sprintf("this worker runs nothing in %.200q, only in %s and below", dir, strings.Join(p.Dirs, ", "))}
 }

@@ -16,7 +16,8 @@ import (
 // Config has the part of an agent's configuration that concerns its machine.
 type Config struct {
 	Home      *home.Home
-	Temporary bool // the state directory is removed when the agent ends
+	Temporary bool     // the state directory is removed when the agent ends
+	Private   []string // the files and directories that no mount in an image may show
 
 	// Network is port.Machine, or the network of a test. The latter has no machine to measure.
 	Network port.Network

@@ -30,6 +30,8 @@ type Config struct {
 	Overlays func() bool
 	// Images unpacks the images of tasks. nil: such tasks are refused.
 	Images *rootfs.Cache
+	// Mounts limits the directories of the host in images.
+	Mounts MountRules
 	// RunProgram replaces process.Run for setups on a test network. nil: they are real processes.
 	RunProgram func(context.Context, *tasks.Attempt, *process.Spec) tasks.Outcome
 

@@ -22,6 +22,9 @@ type image struct {
 
 	variant *tasks.ImageVariant
 	login   string // see loginOf
+
+	hostDirs []sandbox.HostDir
+	private  []string // see MountRules
 }
 
 // release is as for an entry.
@@ -46,11 +49,21 @@ func (c *Cache) openImage(ctx context.Context, a *tasks.Attempt) (*image, error)
 		return nil, err
 	}
 
+	hostDirs, err := c.cfg.Mounts.hostDirs(a.Task)
+	if err != nil {
+		return nil, err
+	}
+
 	unpacked, err := c.cfg.Images.Acquire(ctx, a, variant)
 	if err != nil {
 		return nil, err
 	}
-	return &image{Image: unpacked, name: a.Task.Image.Name, key: c.cfg.Images.Key(variant), variant: variant, login: loginOf(a.Task, variant)}, nil
+
+	img := &image{Image: unpacked, name: a.Task.Image.Name, key: c.cfg.Images.Key(variant), variant: variant}
+	img.login = loginOf(a.Task, variant)
+	img.hostDirs = hostDirs
+	img.private = c.cfg.Mounts.Private
+	return img, nil
 }
 
 func workInImage(host *workdir.Config) *workdir.Config {
@@ -66,6 +79,8 @@ var imageDefaults = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr
 // enter adds the image to s.Box, and its variables to s.Env. Those of the attempt stay.
 func (img *image) enter(a *tasks.Attempt, d *workdir.Dir, s *process.Spec) {
 	s.Box.Image = &sandbox.Image{Name: img.name, Layers: img.Layers(), Scratch: filepath.Join(d.Scratch(), "image")}
+	s.Box.Image.HostDirs = img.hostDirs
+	s.Box.Image.Private = img.private
 
 	if a.Task.Entrypoint {
 		img.startAsBuilt(a.Task, s)

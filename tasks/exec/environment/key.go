@@ -56,6 +56,9 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 		if img.login != "" {
 			fmt.Fprintf(h, "login %q\n", img.login)
 		}
+		for _, d := range img.hostDirs {
+			fmt.Fprintf(h, "mount %q %q\n", d.Source, d.Target)
+		}
 	} else {
 		fmt.Fprintf(h, "host %s %s %q %q\n", runtime.GOOS, runtime.GOARCH, c.cfg.System(), os.Getenv("PATH"))
 	}

@@ -196,6 +196,7 @@ func split(a *tasks.Attempt, source Source) (*tasks.Attempt, *recipe) {
 		setup.Shell = apart.Setup.Line
 		setup.Inputs = apart.Setup.Inputs
 		setup.Tree = apart.Setup.Tree
+		setup.Mounts = apart.Mounts
 		setup.Env = maps.Clone(apart.Env)
 		for _, name := range apart.Setup.TaskEnv {
 			delete(setup.Env, name)

@@ -59,6 +59,11 @@ func (p *proc) startBoxed() error {
 		return &Error{Code: e.Code, Text: text, Fault: e.Fault, Err: e.Errno, Cause: cause}
 	}
 
+	var notMounted *sandbox.HostDirError
+	if errors.As(err, &notMounted) {
+		return MountFailure(notMounted)
+	}
+
 	if Exhausted(err) {
 		return startError(&Spec{}, p.s.Argv[0], errnoOf(err))
 	}

@@ -57,6 +57,11 @@ type Image struct {
 	// Scratch is a directory of this Box alone, on the file system of Upper and outside of it. It holds /tmp.
 	// It is made if it is missing. The caller removes it like Overlay.Work.
 	Scratch string
+
+	// HostDirs appear in the image. If one cannot, the program does not start, and the error is a *HostDirError.
+	HostDirs []HostDir
+	// Private has the files and directories of the host that HostDirs must not show, see CheckExposure.
+	Private []string
 }
 
 // Tmp returns the directory of the host that programs see at /tmp.

@@ -23,7 +23,9 @@
 //	/sys     read-only
 //	/dev     null, zero, full, random, urandom and tty; shm and pts are the image's own
 //
-// A link or file at one of these paths, or at /proc, is replaced. /etc gets copies of the host's resolv.conf and hosts,
+// Image.HostDirs adds read-only directories of the host.
+//
+// A link or file at a path of the table, or at /proc, is replaced. /etc gets copies of the host's resolv.conf and hosts,
 // and entries for the task's user in passwd and group. The program has no capabilities, cannot gain any, and never
 // runs as root.
 //

@@ -20,6 +20,12 @@ func (o *order) enterImage() (merged *os.File, err error) {
 
 	defer unix.Umask(unix.Umask(0))
 
+	hostDirs, err := o.detachHostDirs()
+	if err != nil {
+		return nil, err
+	}
+	defer closeAll(hostDirs)
+
 	root := o.Box.Image.Scratch + "/root"
 	if err := o.mountRoot(root); err != nil {
 		return nil, err
@@ -41,7 +47,11 @@ func (o *order) enterImage() (merged *os.File, err error) {
 	if merged, err = o.mountTaskDir(root + TaskDir); err != nil {
 		return nil, err
 	}
-	return merged, pivot(root)
+
+	if err := pivot(root); err != nil {
+		return nil, err
+	}
+	return merged, o.attachHostDirs(hostDirs)
 }
 
 // mountRoot mounts the layers of the image at root.

@@ -135,15 +135,19 @@ func forbidNewRights() error {
 	return os.NewSyscallError("prctl", unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
 }
 
-// become changes the user of all threads.
-func (u *User) become() error {
+// joinGroups gives all threads the further groups of the user, and no others.
+func (u *User) joinGroups() error {
 	var groups []int
 	for _, g := range u.Groups {
 		groups = append(groups, int(g))
 	}
+	return os.NewSyscallError("setgroups", syscall.Setgroups(groups))
+}
 
-	if err := syscall.Setgroups(groups); err != nil {
-		return os.NewSyscallError("setgroups", err)
+// become changes the user of all threads.
+func (u *User) become() error {
+	if err := u.joinGroups(); err != nil {
+		return err
 	}
 	if err := syscall.Setgid(int(u.GID)); err != nil {
 		return os.NewSyscallError("setgid", err)

@@ -34,6 +34,7 @@ type order struct {
 type answer struct {
 	Failure string // of the helper's own steps
 	Errno   syscall.Errno
+	HostDir *HostDirError // the Failure, if it is one of these
 
 	Refusal []byte // from the Launcher
 
@@ -45,6 +46,7 @@ type answer struct {
 func failed(err error) *answer {
 	a := &answer{Failure: err.Error()}
 	errors.As(err, &a.Errno)
+	errors.As(err, &a.HostDir)
 	return a
 }
 

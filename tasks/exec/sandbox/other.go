@@ -9,3 +9,6 @@ func ProbeOverlay(string, *User) *Unavailable { return &Unavailable{Reason: "ove
 func ProbeImage(string, *User) *Unavailable {
 	return &Unavailable{Reason: "images need Linux", Remedy: "run an agent in a virtual machine with Linux"}
 }
+
+// CheckExposure reports that only Linux runs images.
+func CheckExposure(string, []string) error { return ProbeImage("", nil) }

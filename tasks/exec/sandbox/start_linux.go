@@ -137,6 +137,8 @@ func (h *helperProcess) await() (*os.File, error) {
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("the helper process has not answered: %w", err)
+	case a.HostDir != nil:
+		return nil, a.HostDir
 	case a.Failure != "":
 		return nil, &helperError{text: a.Failure, errno: a.Errno}
 	case a.Refusal != nil:

@@ -1,0 +1,54 @@
+package environment
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+)
+
+// MountRules limit the directories of the host that tasks can see in their images.
+type MountRules struct {
+	// Check returns an error if a directory, given without links, is not allowed. nil: all are.
+	Check func(resolved string) error
+	// Private has the absolute paths of the files and directories that no mount may show.
+	Private []string
+}
+
+// hostDirs checks the mounts of a task. Its error keeps the other tasks of the run from this worker.
+func (r *MountRules) hostDirs(t *tasks.Task) ([]sandbox.HostDir, error) {
+	var dirs []sandbox.HostDir
+	for _, m := range t.Mounts {
+		d := sandbox.HostDir{Name: m.Dir, Target: path.Clean(m.Target())}
+
+		var err error
+		if d.Source, err = r.resolve(m.Dir); err != nil {
+			return nil, process.MountFailure(d.Failure(err))
+		}
+		dirs = append(dirs, d)
+	}
+	return dirs, nil
+}
+
+// resolve returns the path of a directory without links, if the rules allow it.
+func (r *MountRules) resolve(dir string) (string, error) {
+	resolved, err := filepath.EvalSymlinks(filepath.Clean(dir))
+	if err != nil {
+		return "", sandbox.ExplainSource(err)
+	}
+
+	if r.Check != nil {
+		if err := r.Check(resolved); err != nil {
+			return "", err
+		}
+	}
+
+	// The sandbox repeats these checks. Here they spare the worker the unpacking of the image.
+	if _, err := os.Stat(resolved + "/."); err != nil {
+		return "", sandbox.ExplainSource(err)
+	}
+	return resolved, sandbox.CheckExposure(resolved, r.Private)
+}

@@ -1,0 +1,16 @@
+package process
+
+import (
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/sandbox"
+)
+
+// MountFailure returns the error of an attempt whose directory this worker cannot mount. As after a failed
+// setup, the worker gets no more tasks of the run, unless it is only short of files or memory.
+func MountFailure(err *sandbox.HostDirError) *Error {
+	code := tasks.SetupFailed
+	if Exhausted(err) {
+		code = tasks.Busy
+	}
+	return &Error{Code: code, Fault: tasks.FaultStart, Err: err, Text: err.Error()}
+}

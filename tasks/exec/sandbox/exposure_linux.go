@@ -1,0 +1,88 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/moby/sys/mountinfo"
+)
+
+// CheckExposure returns an error if a mount of source, a path without links, would show a part of the private files
+// and directories, or the processes of the host. It also recognizes them behind bind mounts.
+func CheckExposure(source string, private []string) error {
+	table, err := readMountTable()
+	if err != nil {
+		return err
+	}
+	shown := table.subtrees(source)
+
+	for _, path := range private {
+		resolved, err := filepath.EvalSymlinks(path)
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+			continue // not a file that this agent uses
+		}
+		if err != nil {
+			return err
+		}
+
+		for _, hidden := range table.subtrees(resolved) {
+			if slices.ContainsFunc(shown, hidden.overlaps) {
+				return fmt.Errorf("that would show files of the agent (%s); mount a directory that has only the data", path)
+			}
+		}
+	}
+
+	// The links in /proc lead to the files of other processes, and not through the read-only mount.
+	if slices.ContainsFunc(shown, func(s subtree) bool { return s.fileSystem == "proc" }) {
+		return errors.New("that would show the processes of the host; mount a directory that has only the data")
+	}
+	return nil
+}
+
+// subtree names a file or directory, wherever it is mounted.
+type subtree struct {
+	fileSystem string // its type
+	device     [2]int
+	path       string // from the top of the file system
+}
+
+func (s subtree) overlaps(other subtree) bool {
+	return s.device == other.device && (isWithin(s.path, other.path) || isWithin(other.path, s.path))
+}
+
+// mountTable has the mounts of this process.
+type mountTable []*mountinfo.Info
+
+func readMountTable() (mountTable, error) {
+	table, err := mountinfo.GetMounts(nil)
+	if err != nil {
+		return nil, fmt.Errorf("list the mounts of the host: %w", err)
+	}
+	return table, nil
+}
+
+// subtrees returns what appears at path and below it. Mounts that others cover count too, which errs on the safe side.
+func (t mountTable) subtrees(path string) []subtree {
+	found := []subtree{{path: path}} // after a chroot, the table lacks the root
+
+	for _, m := range t {
+		s := subtree{fileSystem: m.FSType, device: [2]int{m.Major, m.Minor}, path: m.Root}
+		switch {
+		case isWithin(m.Mountpoint, path):
+			found = append(found, s)
+		case isWithin(path, m.Mountpoint):
+			s.path = filepath.Join(m.Root, strings.TrimPrefix(path, m.Mountpoint))
+			found = append(found, s)
+		}
+	}
+	return found
+}
+
+// isWithin reports whether path is dir or below it. Both are clean.
+func isWithin(path, dir string) bool {
+	return dir == "/" || strings.HasPrefix(path+"/", dir+"/")
+}

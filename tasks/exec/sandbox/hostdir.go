@@ -1,0 +1,55 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"syscall"
+)
+
+// HostDir is a directory of the host that appears in an image. It is read-only, as are the mounts below it.
+type HostDir struct {
+	// Name stands for the directory in messages.
+	Name string
+	// Source is its path on the host. A link anywhere in it is an error, so a path that the caller has
+	// checked cannot lead elsewhere later. The task's user must be able to reach it.
+	Source string
+	// Target is its path in the image. Links to directories of the image are followed. Other links and files
+	// on the way are replaced by directories.
+	Target string
+}
+
+// HostDirError says why a HostDir cannot be mounted.
+type HostDirError struct {
+	Name   string
+	Reason string
+	Errno  syscall.Errno // may be 0
+}
+
+// Error returns the name and the reason.
+func (e *HostDirError) Error() string {
+	return fmt.Sprintf("cannot mount %.200s: %s", e.Name, e.Reason)
+}
+
+// Unwrap returns the error of the system.
+func (e *HostDirError) Unwrap() error { return e.Errno }
+
+// Failure returns the error for a step of the mount that has failed with err.
+func (d *HostDir) Failure(err error) *HostDirError {
+	e := &HostDirError{Name: d.Name, Reason: err.Error()}
+	errors.As(err, &e.Errno)
+	return e
+}
+
+// ExplainSource returns the error of a lookup of a HostDir's source in words for the submitter.
+func ExplainSource(err error) error {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return errors.New("there is no such directory on this worker")
+	case errors.Is(err, syscall.ENOTDIR):
+		return errors.New("it is not a directory; mount the directory that contains the file")
+	case errors.Is(err, fs.ErrPermission):
+		return errors.New("the user of tasks in images may not enter it; allow that, also for the directories above it")
+	}
+	return err
+}

@@ -1,0 +1,147 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// detachedDir is a mount of a HostDir that is attached nowhere yet.
+type detachedDir struct {
+	HostDir
+	tree *os.File
+}
+
+// detachHostDirs returns a mount of each HostDir of the image. The caller closes them.
+func (o *order) detachHostDirs() ([]detachedDir, error) {
+	var dirs []detachedDir
+	for _, d := range o.Box.Image.HostDirs {
+		tree, err := o.detach(d.Source)
+		if err != nil {
+			closeAll(dirs)
+			return nil, d.Failure(err)
+		}
+		dirs = append(dirs, detachedDir{d, tree})
+	}
+	return dirs, nil
+}
+
+func closeAll(dirs []detachedDir) {
+	for _, d := range dirs {
+		d.tree.Close()
+	}
+}
+
+// attachHostDirs runs after the pivot, so that no link in the image can lead to the host.
+func (o *order) attachHostDirs(dirs []detachedDir) error {
+	// An outer directory would cover an inner one that was attached before it.
+	slices.SortFunc(dirs, func(a, b detachedDir) int { return strings.Compare(a.Target, b.Target) })
+	for _, d := range dirs {
+		if err := o.attach(d); err != nil {
+			return d.Failure(err)
+		}
+	}
+	return nil
+}
+
+// detach returns a read-only mount of a directory of the host.
+func (o *order) detach(source string) (*os.File, error) {
+	fd, err := o.openAsUser(source)
+	if errors.Is(err, unix.ELOOP) {
+		return nil, errors.New("a link has replaced a part of its path; run the task again")
+	}
+	if err != nil {
+		return nil, ExplainSource(err)
+	}
+	defer unix.Close(fd)
+
+	if err := CheckExposure(source, o.Box.Image.Private); err != nil {
+		return nil, err
+	}
+	return cloneMount(descriptorPath(fd), noRightsAttr|unix.MOUNT_ATTR_RDONLY)
+}
+
+// openAsUser opens a directory with the rights of the task's user, and follows no link. With the rights of root,
+// a mount would take the task past closed directories.
+func (o *order) openAsUser(dir string) (fd int, err error) {
+	if isRoot() {
+		if err := o.User.joinGroups(); err != nil {
+			return 0, err
+		}
+
+		// These calls report no errors. Without the right to make them, dropRights fails too.
+		uid, gid := o.ids()
+		unix.Setfsgid(gid)
+		unix.Setfsuid(uid)
+		defer unix.Setfsgid(os.Getegid())
+		defer unix.Setfsuid(0)
+	}
+
+	// The dot checks the right to enter the directory itself, and wakes an automounter.
+	how := &unix.OpenHow{Flags: unix.O_PATH | unix.O_DIRECTORY | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS}
+	for {
+		if fd, err = unix.Openat2(unix.AT_FDCWD, dir+"/.", how); err != unix.EINTR {
+			return fd, err
+		}
+	}
+}
+
+// attach shows a directory at its target, after the pivot.
+func (o *order) attach(d detachedDir) error {
+	at, err := o.makeMountPoint(d.Target)
+	if errors.Is(err, unix.EROFS) {
+		return fmt.Errorf("%.200s is inside another mount, which has no such directory; choose another path with -mount DIR:PATH", d.Target)
+	}
+	if err != nil {
+		return err
+	}
+
+	err = unix.MoveMount(int(d.tree.Fd()), "", unix.AT_FDCWD, at, unix.MOVE_MOUNT_F_EMPTY_PATH)
+	return os.NewSyscallError("move_mount", err)
+}
+
+var (
+	// ownTrees take no HostDir at any depth. The agent reads TaskDir with its own rights.
+	ownTrees = []string{"/proc", "/sys", TaskDir}
+	// ownDirs must not be covered, but may contain a HostDir.
+	ownDirs = []string{"/", "/dev", "/tmp"}
+)
+
+// makeMountPoint makes a directory in the image, and returns its path without links.
+func (o *order) makeMountPoint(target string) (string, error) {
+	at := "/"
+	reserved := func() error {
+		return fmt.Errorf("%.200s leads to %.200s, which the task needs; choose another path with -mount DIR:PATH", target, at)
+	}
+
+	for name := range strings.SplitSeq(target, "/") {
+		at = followToDir(filepath.Join(at, name))
+		if slices.ContainsFunc(ownTrees, func(tree string) bool { return isWithin(at, tree) }) {
+			return "", reserved()
+		}
+
+		if err := o.makeDir(at); err != nil {
+			return "", err
+		}
+	}
+
+	if slices.Contains(ownDirs, at) {
+		return "", reserved()
+	}
+	return at, nil
+}
+
+// followToDir returns the directory to which a link leads, and any other path unchanged. It reads links as text,
+// so those in /proc do not lead to open files.
+func followToDir(path string) string {
+	resolved, err := filepath.EvalSymlinks(path + "/.")
+	if err != nil {
+		return path
+	}
+	return resolved
+}
