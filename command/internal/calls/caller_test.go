@@ -64,6 +64,8 @@ func (c *caller) function(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 	case `"fail"`:
 		io.WriteString(a.Stderr, "traceback\n")
 		return tasks.Outcome{Code: tasks.Failed, Text: "ValueError"}
+	case `"warn"`:
+		return tasks.Outcome{Value: task.Args[0], Encoding: tasks.JSON, Text: "stale", Cause: &tasks.Cause{SetupWarning: "stale"}}
 	case `"damaged"`:
 		hash, size, _ := c.backend.PutBlob(ctx, strings.NewReader(largeValue[1:]))
 		return tasks.Outcome{Encoding: tasks.JSON, Outputs: []tasks.OutputFile{{Name: task.Kind.ValueName(), Content: tasks.Content{Blob: hash, Size: size}}}}

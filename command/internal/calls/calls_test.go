@@ -44,6 +44,23 @@ func TestEndAnswersAllCallsAndLeavesOneDoneJob(t *testing.T) {
 	})
 }
 
+func TestWarningOfSetupIsOneNotice(t *testing.T) {
+	inBubble(t, func(c *caller) {
+		c.start()
+		c.write(`{"id":1,"args":["warn"]}`)
+		c.write(`{"id":2,"args":["warn"]}`)
+		c.write(`{"end":true}`)
+
+		notices := 0
+		for r := (reply{}); c.stdout.Decode(&r) == nil; r = (reply{}) {
+			notices += strings.Count(r.Notice, "stale")
+		}
+		if notices != 1 {
+			c.Errorf("%d notices have the warning, want 1", notices)
+		}
+	})
+}
+
 func TestSingleCallWaitsForNoTimer(t *testing.T) {
 	inBubble(t, func(c *caller) {
 		c.start("-on", "w1")

@@ -93,6 +93,7 @@ func (s *session) send(ctx context.Context, r *request) {
 
 // receive handles the events of the batch until they end.
 func (s *session) receive() {
+	var warned sync.Once // all calls have the same setup
 	for {
 		s.out.awaitRoom()
 
@@ -107,6 +108,9 @@ func (s *session) receive() {
 		case e.Type == api.StreamNotice && e.Progress == nil:
 			s.out.notice(e.Text)
 		case e.Type == api.StreamResult && e.Result != nil:
+			if warning := e.Result.Cause.OrZero().SetupWarning; warning != "" {
+				warned.Do(func() { s.out.notice(warning) })
+			}
 			s.ledger.finish(e.Index, answerOf(e.Result))
 		}
 	}

@@ -37,8 +37,8 @@ type Streams struct {
 	killed bool
 	// leftTemp reports whether the note about files that stay on workers was written.
 	leftTemp bool
-	// replaced reports whether the warning about replaced files of a setup was written.
-	replaced bool
+	// warned reports whether the warning about the setup was written.
+	warned bool
 	// preparingSince is when the present preparation was first reported; zero: there is no preparation.
 	preparingSince time.Time
 	// preparationNoted reports whether the message about a long preparation was written.
@@ -102,7 +102,7 @@ func (s *Streams) Note(format string, a ...any) {
 // Remark writes the remark about a task that is done, if there is one. Only the first about killed
 // processes is written: all tasks of a run usually have the same.
 func (s *Streams) Remark(label string, t *api.TaskStatus) {
-	s.warnOfReplaced(t)
+	s.warnOfSetup(t)
 	if len(t.Temp) > 0 && !s.leftTemp {
 		s.leftTemp = true
 		s.Note("%s", transfer.TempNote(t.Run))

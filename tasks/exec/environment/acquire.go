@@ -19,6 +19,7 @@ func (c *Cache) acquire(ctx context.Context, a *tasks.Attempt, r *recipe) (*entr
 		Key:       key,
 		Label:     r.label(),
 		Exclusive: !r.shared,
+		IsStale:   r.hasLostInterpreter,
 		Build:     func(ctx context.Context, shared *dircache.Build) error { return c.build(ctx, shared, r) },
 		Timeout:   a.Timeout,
 		Retries:   r.maySucceedAfter,

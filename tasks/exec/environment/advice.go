@@ -9,12 +9,17 @@ import (
 var needsRoot = text.MustCompile(`(?i)superuser privilege|are you root\?|need to be root|root privileges are required|unless you are root|` +
 	`(lock|open apk) database: permission denied|errors updating directory permissions|failed to set ownership on`)
 
+// managedPython matches the refusal of pip to install into the Python of a distribution (PEP 668).
+var managedPython = text.MustCompile(`error: externally-managed-environment`)
+
 // exitNotFound is the status of a shell that has not found a program.
 const exitNotFound = 127
 
 // adviceFor returns advice for a setup that has failed in img, or "". img may be nil.
 func (img *image) adviceFor(exit int, output []byte) string {
 	switch {
+	case managedPython.Match(output):
+		return venvRecipe
 	case img == nil:
 		return ""
 	case needsRoot.Match(output):

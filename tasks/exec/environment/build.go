@@ -38,6 +38,12 @@ func (c *Cache) build(ctx context.Context, shared *dircache.Build, r *recipe) er
 	if err == nil {
 		err = b.entry.keepFiles()
 	}
+	if err == nil && r.belowCommit {
+		err = b.entry.removeOwnRepository(r.source.Sub)
+	}
+	if err == nil && r.usesHost() {
+		err = b.entry.recordInterpreters()
+	}
 
 	if c.metFullDisk(ctx, err) {
 		err = errDiskFull
@@ -102,7 +108,11 @@ func (c *Cache) fill(ctx context.Context, b *build) error {
 	bare.Task = &tasks.Task{Kind: tasks.Command}
 	view := workdir.View{Path: b.entry.task(), Keep: true}
 	return runStep(ctx, &c.cfg.Work, &bare, view, func(d *workdir.Dir, _ *process.Spec) error {
-		if err := source.Fill(ctx, &b.attempt, d); err != nil {
+		clones, err := source.Fill(ctx, &b.attempt, d)
+		if err != nil {
+			return err
+		}
+		if err := b.entry.writeClones(clones); err != nil {
 			return err
 		}
 

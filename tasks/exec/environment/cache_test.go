@@ -231,10 +231,10 @@ func TestSourceFillsTheDirectoryOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		fills := 0
-		source := environment.Source{Key: "commit", Sub: "repo", Fill: func(_ context.Context, _ *tasks.Attempt, d *workdir.Dir) error {
+		source := environment.Source{Key: "commit", Sub: "repo", Fill: func(_ context.Context, _ *tasks.Attempt, d *workdir.Dir) ([]environment.Clone, error) {
 			fills++
 			os.Mkdir(filepath.Join(d.Path(), "repo"), 0o755)
-			return os.WriteFile(filepath.Join(d.Path(), "repo", "cloned"), []byte("1"), 0o644)
+			return nil, os.WriteFile(filepath.Join(d.Path(), "repo", "cloned"), []byte("1"), 0o644)
 		}}
 
 		for range 2 {

@@ -10,6 +10,9 @@
 //	ROOT/KEY-N/kept/made    the names of the files that the setup made or changed
 //	ROOT/KEY-N/kept/root/   the changes of the setup to its image
 //
+// Two JSON files in kept record what can change while the key stays: "clones" has the refs of the source, and
+// "interpreters" the programs of the host that the files name.
+//
 // Programs record the path at which they were installed, so the files must always appear at that path. With
 // overlays, one entry serves all attempts at the same time. Without them, or with Setup.Copy, an entry serves one attempt at a time,
 // which gets a new copy. An environment then has as many entries as attempts have used it at the same time.

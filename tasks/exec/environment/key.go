@@ -35,6 +35,9 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 	t := r.attempt.Task
 	fmt.Fprintf(h, "format %d\nroot %q\nline %q\n", keyFormat, c.cfg.Root, t.Shell)
 	fmt.Fprintf(h, "source %q %q\n", r.source.Key, r.source.Sub)
+	if r.belowCommit {
+		fmt.Fprintln(h, "below a commit")
+	}
 
 	// A copy takes the place of the mount point, so one entry cannot serve copies and overlays.
 	if !r.shared && c.cfg.Overlays() {
@@ -73,11 +76,11 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 	}
 
 	if t.Tree != nil {
-		digest, err := c.digests.of(ctx, &r.attempt)
+		summary, err := c.digests.of(ctx, &r.attempt)
 		if err != nil {
 			return "", err
 		}
-		fmt.Fprintf(h, "tree %x\n", digest)
+		fmt.Fprintf(h, "tree %x\n", summary.digest)
 	}
 	return hex.EncodeToString(h.Sum(nil))[:keyChars], nil
 }
@@ -99,13 +102,19 @@ type treeDigests struct {
 	byHash map[string]*treeDigest
 }
 
+// treeSummary is the result of reading a tree.
+type treeSummary struct {
+	digest []byte
+	dirs   []string // that have an entry of their own
+}
+
 type treeDigest struct {
 	turn chan struct{} // has a token while an attempt computes or reads sum
-	sum  []byte        // nil: it is not known yet
+	sum  *treeSummary  // nil: it is not known yet
 }
 
 // of returns the digest of the tree of an attempt. One attempt reads the tree, and the others wait for it.
-func (t *treeDigests) of(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
+func (t *treeDigests) of(ctx context.Context, a *tasks.Attempt) (*treeSummary, error) {
 	d := t.lookUp(hashOf(a.Task.Tree))
 	select {
 	case d.turn <- struct{}{}:
@@ -146,7 +155,7 @@ func (t *treeDigests) lookUp(hash string) *treeDigest {
 	return d
 }
 
-func readDigest(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
+func readDigest(ctx context.Context, a *tasks.Attempt) (*treeSummary, error) {
 	if a.Task.Tree.Blob == "" {
 		return digestOf(ctx, bytes.NewReader(a.Task.Tree.Inline))
 	}
@@ -161,19 +170,22 @@ func readDigest(ctx context.Context, a *tasks.Attempt) ([]byte, error) {
 }
 
 // digestOf hashes the names, modes, link targets and contents in a tree.
-func digestOf(ctx context.Context, from io.Reader) ([]byte, error) {
+func digestOf(ctx context.Context, from io.Reader) (*treeSummary, error) {
 	h := sha256.New()
 	buf := make([]byte, 64<<10)
+	var dirs []string
 
 	for r := tree.NewReader(from); ctx.Err() == nil; {
 		e, note, err := r.Next()
 		switch {
 		case err == io.EOF:
-			return h.Sum(nil), nil
+			return &treeSummary{digest: h.Sum(nil), dirs: dirs}, nil
 		case err != nil:
 			return nil, err
 		case note != "":
 			continue
+		case e.Mode.IsDir():
+			dirs = append(dirs, e.Name)
 		}
 
 		fmt.Fprintf(h, "%q %o %q %q %t\n", e.Name, uint32(e.Mode), e.Target, e.Same, e.Apart)

@@ -15,14 +15,8 @@ import (
 // is then usually the product of an old local build. So a build lists its products, and each attempt compares the
 // names of its inputs with the list.
 
-const (
-	// maxProducts bounds the list of an entry, which stays in memory. Further products cause no warning.
-	maxProducts = 10_000
-	// maxNamedProducts is how many products a warning names.
-	maxNamedProducts = 3
-	// maxProductChars bounds each of these names, so that the warning fits into tasks.MaxLineBytes.
-	maxProductChars = 30
-)
+// maxProducts bounds the list of an entry, which stays in memory. Further products cause no warning.
+const maxProducts = 10_000
 
 // productKind is the first byte of a record in the list. The name and a NUL follow.
 type productKind byte
@@ -105,19 +99,16 @@ func (l layout) recordProducts(d *workdir.Dir, setUp func() error) error {
 }
 
 // readProducts returns the products of a ready entry, by name.
-func (e *entry) readProducts() map[string]productKind {
-	products := e.hold.Memo(func() any {
-		list, _ := os.ReadFile(e.productList()) // an error: the entry had no setup
+func (l layout) readProducts() map[string]productKind {
+	list, _ := os.ReadFile(l.productList()) // an error: the entry had no setup
 
-		products := map[string]productKind{}
-		for record := range strings.SplitSeq(string(list), "\x00") {
-			if record != "" {
-				products[record[1:]] = productKind(record[0])
-			}
+	products := map[string]productKind{}
+	for record := range strings.SplitSeq(string(list), "\x00") {
+		if record != "" {
+			products[record[1:]] = productKind(record[0])
 		}
-		return products
-	})
-	return products.(map[string]productKind)
+	}
+	return products
 }
 
 // productAt returns the product that is the file called name, or a directory above it.
@@ -138,7 +129,7 @@ func (e *entry) replacedProducts(sub string, inputs []string) (replaced []string
 		return nil
 	}
 
-	products := e.readProducts()
+	products := e.facts().products()
 	seen := map[string]bool{}
 	for _, name := range inputs {
 		product, found := productAt(products, name)
@@ -161,40 +152,20 @@ func (e *entry) replacedProducts(sub string, inputs []string) (replaced []string
 	return replaced
 }
 
-// warnOfReplaced adds a warning to the outcome of a program that has run in d, if its inputs have replaced products.
-func (e *entry) warnOfReplaced(sub string, d *workdir.Dir, out tasks.Outcome) tasks.Outcome {
-	hasEndedItself := out.Code == tasks.OK || out.Code == tasks.Exit || out.Code == tasks.Signalled
-	if !hasEndedItself || out.Cause.Is(tasks.CauseOutOfMemory) {
-		return out
-	}
-
-	replaced := e.replacedProducts(sub, d.InputNames())
+// replacedWarning returns a warning if inputs replace products, or else "".
+func (e *entry) replacedWarning(sub string, inputs []string) string {
+	replaced := e.replacedProducts(sub, inputs)
 	if len(replaced) == 0 {
-		return out
+		return ""
 	}
 
-	made := slices.DeleteFunc(slices.Clone(replaced), func(name string) bool { return e.readProducts()[name] == changedFile })
-	warning := describeReplaced(made, "made", "with -exclude")
+	made := slices.DeleteFunc(slices.Clone(replaced), func(name string) bool { return e.facts().products()[name] == changedFile })
 	if len(made) == 0 { // -exclude would take these files from the setup too
-		warning = describeReplaced(replaced, "changed", "of -in")
+		return describeReplaced(replaced, "changed", "of -in")
 	}
-
-	cause := out.Cause.OrZero()
-	cause.SetupWarning = warning
-	out.Cause = &cause
-	out.Text = strings.TrimPrefix(out.Text+"; "+warning, "; ")
-	return out
+	return describeReplaced(made, "made", "with -exclude")
 }
 
 func describeReplaced(names []string, verb, remedy string) string {
-	var shown []string
-	for _, name := range names[:min(len(names), maxNamedProducts)] {
-		shown = append(shown, tasks.Shorten(tasks.Line(name), maxProductChars))
-	}
-
-	list := strings.Join(shown, ", ")
-	if len(shown) < len(names) {
-		list += " and others"
-	}
-	return tasks.ReplacedText + list + ", which the setup " + verb + "; leave " + tasks.Plural(len(names), "it", "them") + " out " + remedy
+	return tasks.ReplacedText + listFiles(names) + ", which the setup " + verb + "; leave " + tasks.Plural(len(names), "it", "them") + " out " + remedy
 }

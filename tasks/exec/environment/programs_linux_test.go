@@ -76,18 +76,18 @@ func TestOverlayAndCopyGiveTheSameOutputs(t *testing.T) {
 
 // commitSource returns a source whose files all have the name of the commit as their content.
 func commitSource(commit, sub string) environment.Source {
-	fill := func(_ context.Context, _ *tasks.Attempt, d *workdir.Dir) error {
+	fill := func(_ context.Context, _ *tasks.Attempt, d *workdir.Dir) ([]environment.Clone, error) {
 		top := filepath.Join(d.Path(), sub)
 		if err := os.MkdirAll(filepath.Join(top, "d"), 0o755); err != nil {
-			return err
+			return nil, err
 		}
 
 		for _, name := range []string{"d/cloned", "both", "input"} {
 			if err := os.WriteFile(filepath.Join(top, name), []byte(commit), 0o644); err != nil {
-				return err
+				return nil, err
 			}
 		}
-		return nil
+		return nil, nil
 	}
 	return environment.Source{Key: commit, Sub: sub, Fill: fill}
 }

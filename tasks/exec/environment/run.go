@@ -1,6 +1,7 @@
 package environment
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -30,12 +31,18 @@ type Source struct {
 	//
 	// Fill may outlive the attempt that brought it, so it must use only the ctx and the attempt that it is given.
 	// All attempts that wait get process.Failure of its error.
-	Fill func(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) error
+	Fill func(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) ([]Clone, error)
+
+	// Update is called for each attempt, unless it is nil. It returns the source of a layer that brings the kept files
+	// up to date, or the zero Source if they are current.
+	Update func(ctx context.Context, a *tasks.Attempt, kept Kept) Source
 }
 
 // recipe says how an environment is built.
 type recipe struct {
 	source Source
+	// belowCommit says that takeSource has removed the files of the source.
+	belowCommit bool
 	// attempt runs the setup. Its task has the line, the variables and the inputs of the setup.
 	attempt tasks.Attempt
 
@@ -84,6 +91,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 
 	own.Entering(tasks.PhaseSetup)
 	var above []string
+	var cloned *entry // has the files of the source
 	if s := a.Task.Setup; s != nil && s.WithoutCommit && source.Fill != nil {
 		top, err := c.acquire(ctx, own, r.takeSource())
 		if err != nil {
@@ -92,6 +100,7 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		defer func() { top.release(out) }()
 
 		above = []string{top.files()}
+		cloned = top
 	}
 
 	e, err := c.acquire(ctx, own, r)
@@ -99,6 +108,22 @@ func (c *Cache) RunFrom(ctx context.Context, a *tasks.Attempt, source Source, do
 		return process.Failure(ctx, err)
 	}
 	defer func() { e.release(out) }()
+
+	cloned = cmp.Or(cloned, e)
+	update, err := c.acquireUpdate(ctx, own, *r, source, cloned)
+	if err != nil {
+		return process.Failure(ctx, err)
+	}
+	if update != nil {
+		defer func() { update.release(out) }()
+		above = append(above, update.files())
+	}
+
+	differing, err := c.differingInputs(ctx, r, e, cloned)
+	if err != nil {
+		return process.Failure(ctx, err)
+	}
+	do = e.warnBefore(r, differing, do)
 
 	layers := append([]string{e.files()}, above...)
 	if r.shared {
@@ -114,8 +139,10 @@ func (r *recipe) takeSource() *recipe {
 	alone := *r
 	alone.attempt.Task = &tasks.Task{Kind: tasks.Command, Grace: r.attempt.Task.Grace}
 	alone.shared = true
+	alone.belowCommit = false
 
 	r.source = Source{Sub: r.source.Sub}
+	r.belowCommit = true
 	return &alone
 }
 
@@ -142,7 +169,7 @@ func runInCopy(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, layer
 	view := workdir.View{Path: e.task(), Sub: r.source.Sub, Below: layers, InputList: e.inputList()}
 	return workdir.RunIn(ctx, r.work, a, view, func(d *workdir.Dir, s *process.Spec) tasks.Outcome {
 		a.Preparing("")
-		return e.warnOfReplaced(r.source.Sub, d, do(d, s))
+		return d.WithWarnings(do(d, s))
 	})
 }
 
@@ -174,7 +201,7 @@ func runInOverlay(ctx context.Context, a *tasks.Attempt, r *recipe, e *entry, la
 		s.Stderr = watch.Tee(s.Stderr)
 
 		out := watch.Explain(a.Task, do(d, s))
-		return e.warnOfReplaced(r.source.Sub, d, out)
+		return d.WithWarnings(out)
 	})
 }
 

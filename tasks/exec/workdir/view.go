@@ -82,6 +82,7 @@ type view struct {
 
 	setupInputs placedInputs // of InputList; nil: it is not read yet
 	inputNames  []string     // see Dir.InputNames
+	warnings    []string     // see Dir.Warn
 }
 
 // RunIn is Run in a View. It ignores the task's Setup and Image.

@@ -42,6 +42,7 @@ func (j *job) fetchCommit(m *mirror, ref string, asked time.Time) (string, error
 		if err := j.update(m); err != nil {
 			return j.afterFailure(m, ref, err)
 		}
+		j.r.refs.forget(m.url)
 	}
 
 	id, err := j.resolve(m, ref)

@@ -33,8 +33,9 @@
 // # Environments
 //
 // For a task with a setup or an image, the clone is the beginning of an environment (package environment), whose key
-// has the commit. This clone has its own copy of the objects. An attempt whose ref is a full commit id starts no git if
-// the environment exists. Other refs need a fetch. In an image, the clone is /task. Inputs replace files of the commit.
+// has the commit. This clone has its own copy of the objects. If the refs of the mirror have changed since, a layer
+// on top has the new ones. An attempt whose ref is a full commit id starts no git if the environment exists and these refs
+// are known. Other refs need a fetch. In an image, the clone is /task. Inputs replace files of the commit.
 // With Setup.WithoutCommit, the setup has a key without the commit, and the clone is laid on top of its files.
 //
 // On a worker with overlays, the tasks of a run without a setup share such a clone too, after the first has made its

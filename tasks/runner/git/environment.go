@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/exec/environment"
@@ -37,17 +39,9 @@ func (r *Runner) findCommit(ctx context.Context, a *tasks.Attempt, url string) (
 		return a.Task.Ref, out
 	}
 
-	bare := *a
-	bare.Task = &tasks.Task{Kind: tasks.Git}
-	out = workdir.Run(ctx, &r.cfg.Config, &bare, func(d *workdir.Dir, _ *process.Spec) tasks.Outcome {
-		j := r.newJob(ctx, a, d)
-		defer j.releaseMirrors()
-
-		var err error
-		if _, commit, err = j.locate(url, a.Task.Ref); err != nil {
-			return failure(ctx, a.Task, err)
-		}
-		return tasks.Outcome{}
+	out = r.withMirrors(ctx, a, func(j *job) (err error) {
+		_, commit, err = j.locate(url, a.Task.Ref)
+		return err
 	})
 	return commit, out
 }
@@ -59,26 +53,81 @@ func (r *Runner) source(t *tasks.Task, url, commit string) environment.Source {
 		sub = "" // the clone is /task itself
 	}
 
+	fill := r.filler(t, func(j *job) error {
+		j.keptTree = filepath.Join(j.dir.Path(), sub)
+		return j.checkout(url, commit, j.keptTree, 1)
+	})
+
+	update := func(ctx context.Context, a *tasks.Attempt, kept environment.Kept) environment.Source {
+		for _, c := range kept.Clones {
+			writeNote(a, c.Note)
+		}
+		return r.refsLayer(ctx, a, kept, sub)
+	}
+
+	// The policy decides which submodules and large files a clone may have.
+	_, err := exec.LookPath("git-lfs")
+	hasLFS := err == nil && !r.cfg.NoLargeFiles
+	key := fmt.Sprintf("git %q %s %t %t %q %q %t", url, commit, t.NoSubmodules, r.cfg.AllowFile, r.cfg.Schemes, r.cfg.Hosts, hasLFS)
+	return environment.Source{Key: key, Label: labelOf(url), Sub: sub, Step: "clones the repository", Fill: fill, Update: update}
+}
+
+// filler returns an environment.Source.Fill that runs a job.
+func (r *Runner) filler(t *tasks.Task, do func(*job) error) func(context.Context, *tasks.Attempt, *workdir.Dir) ([]environment.Clone, error) {
 	// The build may outlive the attempt, so it gets a task of its own.
 	kept := &tasks.Task{Kind: tasks.Git, NoSubmodules: t.NoSubmodules, Setup: t.Setup}
-	fill := func(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) error {
+
+	return func(ctx context.Context, a *tasks.Attempt, d *workdir.Dir) ([]environment.Clone, error) {
 		cloning := *a
 		cloning.Task = kept
 
 		j := r.newJob(ctx, &cloning, d)
-		j.lasting = true
 		defer j.releaseMirrors()
 
-		if err := j.checkout(url, commit, filepath.Join(d.Path(), sub), 1); err != nil {
+		if err := do(j); err != nil {
 			failed := outcomeError(failure(ctx, kept, err))
-			return &failed
+			return nil, &failed
 		}
-		return nil
+		return j.kept, nil
+	}
+}
+
+// keepCommands prepare a clone for an environment. All refs go into one file, which a layer can replace. A copy has other
+// inodes and change times than the index records, so "git diff-index" would report each file.
+var keepCommands = [][]string{
+	{"pack-refs", "--all"},
+	{"config", "core.checkStat", "minimal"},
+	{"config", "core.trustctime", "false"},
+}
+
+// keep prepares a work tree for an environment, and adds the completed c to j.kept.
+func (j *job) keep(tree string, c environment.Clone) error {
+	if err := j.dissociate(tree); err != nil {
+		return err
+	}
+	for _, args := range keepCommands {
+		if _, err := j.gitIn(tree, args...); err != nil {
+			return err
+		}
 	}
 
-	// The policy decides which submodules and large files a clone may have.
-	key := fmt.Sprintf("git %q %s %t %t %q %q", url, commit, t.NoSubmodules, r.cfg.AllowFile, r.cfg.Schemes, r.cfg.Hosts)
-	return environment.Source{Key: key, Label: labelOf(url), Sub: sub, Step: "clones the repository", Fill: fill}
+	name, err := filepath.Rel(j.keptTree, tree)
+	if err != nil {
+		return err
+	}
+	c.Path = filepath.ToSlash(name)
+
+	branch, err := j.gitIn(tree, "for-each-ref", "--format=%(refname:strip=2)", localBranches)
+	if err != nil {
+		return err
+	}
+	c.Branch = strings.TrimSpace(branch)
+
+	if c.Refs, err = j.listRefs(tree, remoteBranches); err != nil {
+		return err
+	}
+	j.kept = append(j.kept, c)
+	return nil
 }
 
 // dissociate gives a work tree its own copy of the objects that it shares with the mirror. An image does not show

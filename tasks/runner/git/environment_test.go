@@ -28,6 +28,7 @@ func newCachingWorker(t *testing.T, overlays bool) (*worker, *environment.Cache)
 			Temporary: true,
 		})
 		cfg.Cache = cache
+		cfg.NoLargeFiles = true
 		cfg.Overlays = func() bool { return overlays }
 	})
 	t.Cleanup(cache.Close)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 	"github.com/scagent/scagent/tasks/exec/workdir"
 	"github.com/scagent/scagent/tasks/store/tree"
@@ -37,6 +38,8 @@ const configuration = `[safe]
 	auto = 0
 [maintenance]
 	auto = false
+[init]
+	defaultRefFormat = files
 [advice]
 	detachedHead = false
 `
@@ -78,7 +81,9 @@ type job struct {
 
 	mirrors []*mirror // that the job holds
 
-	lasting       bool // the clone is for an environment
+	keptTree string              // the top work tree, if it is for an environment
+	kept     []environment.Clone // that tree and its submodules
+
 	subs          int  // submodules that were checked out
 	hasLargeFiles bool // one of the work trees uses LFS
 }

@@ -51,6 +51,7 @@ type Config struct {
 type Runner struct {
 	cfg     Config // constant
 	clones  clones
+	refs    mirrorRefs
 	mirrors *dircache.Cache
 }
 

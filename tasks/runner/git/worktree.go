@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/environment"
 	"github.com/scagent/scagent/tasks/exec/process"
 )
 
@@ -30,14 +31,19 @@ func (j *job) checkout(url, ref, tree string, depth int) error {
 	return j.submodules(url, tree, depth)
 }
 
-// workTree makes a work tree of a commit of the mirror, without submodules.
-func (j *job) workTree(m *mirror, commit, tree string) error {
+// cloneMirror makes a clone without files, which shares the objects of the mirror.
+func (j *job) cloneMirror(m *mirror, tree string) error {
 	_, err := j.git(schemeFile, "", "clone", "--quiet", "--shared", "--no-checkout", "--no-recurse-submodules", noTemplate(), "--", m.dir, tree)
 	var failed *gitError
 	if errors.As(err, &failed) && failed.says("could not create") && !failed.isFull() {
 		return process.BadInput("dir %s: no directory for the repository can be made there: %s", filepath.Dir(tree), failed.line())
 	}
-	if err != nil {
+	return err
+}
+
+// workTree makes a work tree of a commit of the mirror, without submodules.
+func (j *job) workTree(m *mirror, commit, tree string) error {
+	if err := j.cloneMirror(m, tree); err != nil {
 		return err
 	}
 
@@ -48,21 +54,32 @@ func (j *job) workTree(m *mirror, commit, tree string) error {
 		return err
 	}
 
-	if j.lasting {
-		if err := j.dissociate(tree); err != nil {
-			return err
-		}
+	note, err := j.largeFiles(m, tree)
+	if err != nil {
+		return err
 	}
-	return j.largeFiles(m, tree)
+	writeNote(j.a, note)
+
+	if j.keptTree == "" {
+		return nil
+	}
+	return j.keep(tree, environment.Clone{URL: m.url, Commit: commit, Note: note})
+}
+
+// writeNote writes a line to the standard error of an attempt, unless note is empty.
+func writeNote(a *tasks.Attempt, note string) {
+	if note != "" {
+		fmt.Fprintf(a.Stderr, "scagent: %s\n", note)
+	}
 }
 
 // largeFiles replaces the pointers of Git LFS with the contents of the files. It leaves the
 // pointers if the policy bounds the hosts, because the repository names the host that has the
-// contents. It also leaves them on a worker without git-lfs. Standard error then says so.
-func (j *job) largeFiles(m *mirror, tree string) error {
+// contents. It also leaves them on a worker without git-lfs. The note then says so.
+func (j *job) largeFiles(m *mirror, tree string) (note string, err error) {
 	pointers, err := j.gitIn(tree, "ls-files", "-z", "--", ":(attr:filter=lfs)")
 	if err != nil || pointers == "" {
-		return err
+		return "", err
 	}
 	j.hasLargeFiles = true
 
@@ -80,16 +97,15 @@ func (j *job) largeFiles(m *mirror, tree string) error {
 		var failed *gitError
 		switch {
 		case !errors.As(err, &failed) || failed.isFull():
-			return err
+			return "", err
 		case failed.says("'lfs' is not a git command"):
 			reason = "git-lfs is not on this worker"
-		case j.lasting: // an environment would keep the pointers after the fault has passed
-			return &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("repository %.200s: fetch its large files (LFS): %s", m.url, failed.line())}
+		case j.keptTree != "": // an environment would keep the pointers after the fault has passed
+			return "", &process.Error{Code: tasks.Internal, Text: fmt.Sprintf("repository %.200s: fetch its large files (LFS): %s", m.url, failed.line())}
 		default:
 			reason = failed.line()
 		}
 	}
 
-	fmt.Fprintf(j.a.Stderr, "scagent: %d large files (LFS) remain pointers: %s\n", strings.Count(pointers, "\x00"), reason)
-	return nil
+	return fmt.Sprintf("%d large files (LFS) remain pointers: %s", strings.Count(pointers, "\x00"), reason), nil
 }

@@ -152,6 +152,17 @@ func TestVirtualEnvironmentOfTheSetupIsUsed(t *testing.T) {
 	r.shell(`test "$(command -v python)" = "$VIRTUAL_ENV/bin/python"`)
 }
 
+func TestEachCallHasTheWarningOfItsSetup(t *testing.T) {
+	r := newRig(t, tasks.Python)
+	r.base = setup("true || pip install x")
+
+	for _, count := range []string{"1", "2"} {
+		if got := r.want(count, "count"); got.Cause.OrZero().SetupWarning == "" {
+			t.Errorf("call %s has no warning", count)
+		}
+	}
+}
+
 func TestOwnPartOfATreeNeedsNoNewProcess(t *testing.T) {
 	directories := func(shared, own string) edit {
 		var b bytes.Buffer

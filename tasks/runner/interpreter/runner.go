@@ -53,7 +53,7 @@ func (r *Runner) Run(ctx context.Context, a *tasks.Attempt) tasks.Outcome {
 		return process.Failure(ctx, ctx.Err())
 	}
 
-	out := h.call(ctx, w, a, input)
+	out := h.dir.WithWarnings(h.call(ctx, w, a, input))
 	h.files.CollectInto(ctx, a, &out)
 	if out.Code != tasks.OK {
 		out.Value = nil

@@ -28,6 +28,10 @@ type Request struct {
 	// Exclusive asks for an entry that no other caller holds. It is the same in all requests for a key.
 	Exclusive bool
 
+	// IsStale reports whether a ready entry must be replaced. It is not called for an entry whose build the caller
+	// has waited for, and it must not release the hold. nil: no entry is stale.
+	IsStale func(*Hold) bool
+
 	// Build fills a new entry. It may outlive the call of Acquire, and may run again in an empty directory.
 	// Its context has the values of the caller's.
 	Build func(context.Context, *Build) error
@@ -50,14 +54,15 @@ func (c *Cache) Acquire(ctx context.Context, r *Request) (*Hold, error) {
 	for ctx.Err() == nil {
 		var err error
 		e, b := c.join(ctx, r)
+		hold := &Hold{ctx: ctx, cache: c, entry: e}
 		if b == nil {
-			err = c.check(e)
+			err = c.check(r, hold)
 		} else {
 			err = c.await(ctx, r, b)
 		}
 
 		if err == nil {
-			return &Hold{ctx: ctx, cache: c, entry: e}, nil
+			return hold, nil
 		}
 		if err != errAgain {
 			return nil, err
@@ -102,9 +107,14 @@ func (c *Cache) chooseLocked(r *Request) *entry {
 	return nil
 }
 
-// check returns errAgain, and drops the entry, if it has lost files.
-func (c *Cache) check(e *entry) error {
-	if c.isIntact(e) {
+// check returns errAgain, and drops the entry, if it has lost files or is stale.
+func (c *Cache) check(r *Request, hold *Hold) error {
+	e := hold.entry
+	usable := c.isIntact(e)
+	if usable && r.IsStale != nil {
+		usable = !r.IsStale(hold)
+	}
+	if usable {
 		return nil
 	}
 

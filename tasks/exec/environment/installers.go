@@ -1,0 +1,130 @@
+package environment
+
+import (
+	"strings"
+
+	"github.com/scagent/scagent/tasks/syntax/text"
+)
+
+// A worker keeps only the directory of a setup. A later setup can replace files that lie elsewhere, and the first one
+// does not run again. This file recognizes the usual commands that install there. It reads only the line, not scripts.
+
+const (
+	venvRecipe = "use 'python3 -m venv .venv && .venv/bin/pip install …', and run .venv/bin/python"
+	pathRecipe = "name a path below the setup's directory, such as $PWD/deps"
+)
+
+// installer describes a command that installs on the host.
+type installer struct {
+	name    string
+	command text.Regexp // matches a result of simpleCommands
+	// local matches an option, a variable or an earlier command that chooses another place. nil: none does.
+	local  text.Regexp
+	recipe string
+}
+
+// hostProgram begins the pattern of a program that is in the PATH, or has an absolute path.
+const hostProgram = `^(\w+=\S* |sudo |env |exec |time |if |then |else |do |\{ |-\S+ )*(/\S*/)?`
+
+func hostCommand(pattern string) text.Regexp {
+	return text.MustCompile(hostProgram + "(" + pattern + ")")
+}
+
+var installers = []installer{
+	{
+		name:    "an installation at an absolute path",
+		command: hostCommand(`\S+ (.* )?(install|create|i) (.* )?(--(prefix|target|root|install-dir)|-t)[= ]/|(conda|\w*mamba) (env )?(create|install) (.* )?-p /`),
+		recipe:  pathRecipe,
+	},
+	{
+		name:    "a virtual environment at an absolute path",
+		command: hostCommand(`(python[\d.]* -m |uv )?(venv|virtualenv) (--(clear|copies|seed|without-pip|system-site-packages) )*/`),
+		recipe:  venvRecipe,
+	},
+	{
+		name:    "pip install",
+		command: hostCommand(`(pip[\d.]*|py(thon)?[\d.]* (-\S+ )*-m ?pip) (-\S+ )*install `),
+		local: text.MustCompile(`(?m) (--(user|target|prefix|root|python|dry-run)|-t)[= ]|\b(PIP_(USER|TARGET|PREFIX)=|PATH=[^/])|` +
+			`(^| )[^/\s]\S*[/\\]activate\b|\bactivate [.$~]`),
+		recipe: venvRecipe,
+	},
+	{
+		name:    "uv pip --system",
+		command: hostCommand(`uv pip (install|sync) (.* )?--system `),
+		recipe:  "use 'uv venv && uv pip install …', and run .venv/bin/python",
+	},
+	{
+		name:    "npm install -g",
+		command: hostCommand(`npm ((install|i|add) (.* )?(-g|--global)|(-g|--global) (install|i|add)) `),
+		local:   text.MustCompile(`(?i)prefix[= ][^/]`),
+		recipe:  "leave out -g, and run the program in node_modules/.bin",
+	},
+	{
+		name:    "conda without -p",
+		command: hostCommand(`(conda|mamba) (env )?(install|create|update) `),
+		local:   text.MustCompile(`(conda|mamba) .* (-p|--prefix)[= ]|\bCONDA_ENVS_(PATH|DIRS)=`),
+		recipe:  "use 'conda create -p ./env …', and run 'conda run -p ./env …'",
+	},
+	{
+		name:    "gem install",
+		command: hostCommand(`gem install `),
+		local:   text.MustCompile(` (--user-install|--install-dir|-i)[= ]|\bGEM_HOME=`),
+		recipe:  "add --user-install",
+	},
+	{
+		name:    "the system's package manager",
+		command: hostCommand(`(apt|apt-get|dnf|yum|zypper|brew|apk) (-\S+ )*(install|add) `),
+		recipe:  "put system packages into an image, and use -image",
+	},
+	{
+		name:    "a copy to an absolute path",
+		command: hostCommand(`(cp|mv|install|rsync) .* /\S* $`),
+		local:   text.MustCompile(`(?m) /dev/(null|stdout|stderr) $| -t `),
+		recipe:  pathRecipe,
+	},
+}
+
+// installerWarning returns a warning if a line with these variables installs outside its directory, or else "".
+// The warning quotes nothing of the line, which may contain credentials.
+func installerWarning(line string, env map[string]string) string {
+	var seen strings.Builder // a line for each variable, and for each command so far
+	for name, value := range env {
+		seen.WriteString(name + "=" + value + "\n")
+	}
+
+	for _, command := range simpleCommands(line) {
+		seen.WriteString(command + "\n")
+		for _, in := range installers {
+			if in.installsOutside(command, seen.String()) {
+				return in.name + " can write outside the setup's directory, where other jobs may replace the files; " + in.recipe
+			}
+		}
+	}
+	return ""
+}
+
+func (in *installer) installsOutside(command, seen string) bool {
+	return in.command.MatchString(command) && (in.local == nil || !in.local.MatchString(seen))
+}
+
+// shellToken matches a comment, a redirection, a separator of commands (group 1) or a word (group 2).
+var shellToken = text.MustCompile(`#.*|\d?[<>]+&? *[^\s;&|()]+|([;&|()\n])|((?:'[^']*'|"[^"]*"|\$\([^)]*\)|[^\s;&|()<>])+)`)
+
+// simpleCommands splits a shell line. A space follows each word, and no word contains quotes or spaces.
+func simpleCommands(line string) (commands []string) {
+	unquote := strings.NewReplacer(`'`, "", `"`, "", " ", "_", "\n", "_")
+	line = strings.ReplaceAll(line, "\\\n", "") + "\n"
+
+	var command strings.Builder
+	for _, token := range shellToken.FindAllStringSubmatch(line, -1) {
+		separator, word := token[1], token[2]
+		switch {
+		case word != "":
+			command.WriteString(unquote.Replace(word) + " ")
+		case separator != "" && command.Len() > 0:
+			commands = append(commands, command.String())
+			command.Reset()
+		}
+	}
+	return commands
+}

@@ -1,0 +1,73 @@
+package workdir
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// CompareInputs returns the sorted names at which the inputs in a View.InputList differ from a work tree of git.
+// Modes do not count. A file that only one side has counts if it is in a directory that both have, and that
+// was sent as a whole. treeDirs are these directories of the inputs' tree, which the list lacks.
+func CompareInputs(inputList string, treeDirs []string, workTree string) (differing []string, err error) {
+	root, err := os.OpenRoot(workTree)
+	if err != nil {
+		return nil, internal("compare the files of the setup with the commit", err)
+	}
+	defer root.Close()
+
+	inputs := readInputList(inputList)
+	for _, dir := range treeDirs {
+		inputs[dir] = fingerprint{mode: fs.ModeDir}
+	}
+
+	for name, input := range inputs {
+		switch {
+		case !exists(root, name):
+			if dir := path.Dir(name); inputs[dir].mode.IsDir() && exists(root, dir) {
+				differing = append(differing, name)
+			}
+		case input.mode.IsDir():
+			differing = append(differing, inputs.missingIn(root, name)...)
+		case !input.hasContentOf(root, name):
+			differing = append(differing, name)
+		}
+	}
+
+	differing = slices.DeleteFunc(differing, func(name string) bool { return strings.Contains("/"+name+"/", "/.git/") })
+	slices.Sort(differing)
+	return differing, nil
+}
+
+func exists(root *os.Root, name string) bool {
+	_, err := root.Lstat(filepath.FromSlash(name))
+	return err == nil
+}
+
+// missingIn returns the entries of a directory that are not inputs.
+func (p placedInputs) missingIn(root *os.Root, dir string) (names []string) {
+	entries, err := readDir(root, dir)
+	if err != nil {
+		return []string{dir}
+	}
+
+	for _, e := range entries {
+		name := path.Join(dir, e.Name())
+		if _, isInput := p[name]; !isInput {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// hasContentOf compares an input with a file. It follows a link if the submitter has done so.
+func (f fingerprint) hasContentOf(root *os.Root, name string) bool {
+	other := fingerprintOf(root, name)
+	if f.mode.IsRegular() && other.mode.Type() == fs.ModeSymlink {
+		return f.hash == hashOf(root, filepath.FromSlash(name))
+	}
+	return f.size == other.size && f.hash == other.hash
+}

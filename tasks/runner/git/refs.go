@@ -1,0 +1,115 @@
+package git
+
+import (
+	"context"
+	"strings"
+	"sync"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/environment"
+	"github.com/scagent/scagent/tasks/exec/process"
+	"github.com/scagent/scagent/tasks/exec/workdir"
+)
+
+const (
+	localBranches  = "refs/heads/"
+	remoteBranches = "refs/remotes/origin/"
+)
+
+// listRefs returns the tags of a repository, and its branches below a prefix, as environment.Clone.Refs.
+func (j *job) listRefs(dir, branches string) (string, error) {
+	out, err := j.gitIn(dir, "for-each-ref", "--format=%(objectname) %(refname)", branches, "refs/tags/")
+	if err != nil {
+		return "", err
+	}
+
+	var refs strings.Builder
+	for line := range strings.Lines(out) {
+		if !strings.HasSuffix(line, " "+branches+"HEAD\n") {
+			refs.WriteString(strings.Replace(line, " "+branches, " "+remoteBranches, 1))
+		}
+	}
+	return refs.String(), nil
+}
+
+// mirrorRefs remembers the refs of each mirror until its next update, so that most attempts start no git for them.
+type mirrorRefs struct {
+	mu    sync.Mutex // guards byURL
+	byURL map[string]*refList
+}
+
+type refList struct {
+	turn chan struct{} // has a token while an attempt uses the fields below
+
+	known   bool
+	refs    string
+	failure tasks.Outcome // counts only for run
+	run     tasks.ID
+}
+
+func (m *mirrorRefs) lookUp(url string) *refList {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if list := m.byURL[url]; list != nil {
+		return list
+	}
+	if m.byURL == nil || len(m.byURL) > maxSubmodules {
+		m.byURL = map[string]*refList{}
+	}
+
+	list := &refList{turn: make(chan struct{}, 1)}
+	m.byURL[url] = list
+	return list
+}
+
+func (m *mirrorRefs) forget(url string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.byURL, url)
+}
+
+// currentRefs returns the refs that a new clone would have, or the outcome of a failure.
+func (r *Runner) currentRefs(ctx context.Context, a *tasks.Attempt, c *environment.Clone) (string, tasks.Outcome) {
+	list := r.refs.lookUp(c.URL)
+	select {
+	case list.turn <- struct{}{}:
+		defer func() { <-list.turn }()
+	case <-ctx.Done():
+		return "", process.Failure(ctx, ctx.Err())
+	}
+
+	if list.known && (list.failure.Code == tasks.OK || list.run == a.Run) {
+		return list.refs, list.failure
+	}
+
+	list.failure = r.withMirrors(ctx, a, func(j *job) error {
+		m, _, err := j.locate(c.URL, c.Commit)
+		if err != nil {
+			return err
+		}
+
+		list.refs, err = j.listRefs(m.dir, localBranches)
+		return err
+	})
+	list.known = ctx.Err() == nil
+	list.run = a.Run
+	return list.refs, list.failure
+}
+
+// withMirrors runs a job that needs no work tree.
+func (r *Runner) withMirrors(ctx context.Context, a *tasks.Attempt, do func(*job) error) tasks.Outcome {
+	bare := *a
+	bare.Task = &tasks.Task{Kind: tasks.Git}
+	bare.Stdin = nil
+
+	return workdir.Run(ctx, &r.cfg.Config, &bare, func(d *workdir.Dir, _ *process.Spec) tasks.Outcome {
+		j := r.newJob(ctx, a, d)
+		defer j.releaseMirrors()
+
+		if err := do(j); err != nil {
+			return failure(ctx, a.Task, err)
+		}
+		return tasks.Outcome{}
+	})
+}

@@ -1,0 +1,187 @@
+package git
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/scagent/scagent/tasks"
+	"github.com/scagent/scagent/tasks/exec/environment"
+)
+
+// Branches and tags change while an environment keeps its clone. The task then gets a further layer, with the file of
+// the refs and a pack of the new objects. It is made from the mirror alone: a git of the runner must never
+// read a configuration that a setup may have written.
+
+const packedRefs = "packed-refs"
+
+// outdatedClone is a kept clone, with the content that its packedRefs should have.
+type outdatedClone struct {
+	environment.Clone
+	wanted string
+}
+
+// refsLayer is environment.Source.Update for clones in the directory sub.
+func (r *Runner) refsLayer(ctx context.Context, a *tasks.Attempt, kept environment.Kept, sub string) environment.Source {
+	outdated := r.findOutdated(ctx, a, kept)
+	if len(outdated) == 0 {
+		return environment.Source{}
+	}
+
+	key := sha256.New()
+	for _, c := range outdated {
+		fmt.Fprintf(key, "%q %q %s\n%s\n%s\n", c.Path, c.URL, c.Commit, c.Refs, c.wanted)
+	}
+
+	fill := r.filler(a.Task, func(j *job) error {
+		for _, c := range outdated {
+			if err := j.makeRefsLayer(&c, filepath.Join(sub, filepath.FromSlash(c.Path))); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return environment.Source{
+		Key:   fmt.Sprintf("refs %x", key.Sum(nil)),
+		Label: "refs of " + labelOf(a.Task.URL),
+		Step:  "updates branches and tags",
+		Fill:  fill,
+	}
+}
+
+// findOutdated returns the clones whose refs differ from those of a new clone, unless the setup has rewritten them.
+func (r *Runner) findOutdated(ctx context.Context, a *tasks.Attempt, kept environment.Kept) (outdated []outdatedClone) {
+	for _, c := range kept.Clones {
+		refs, out := r.currentRefs(ctx, a, &c)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if out.Code != tasks.OK {
+			fmt.Fprintf(a.Stderr, "scagent: %s; branches and tags are used as they were fetched before\n", out.Text)
+			continue
+		}
+		if refs == c.Refs || !kept.IsUntouched(path.Join(c.Path, ".git", packedRefs)) {
+			continue
+		}
+
+		// A branch that the setup may have checked out must stay with the files.
+		local := localBranch(c.Branch, c.Refs)
+		if kept.IsUntouched(path.Join(c.Path, ".git", "HEAD")) {
+			local = localBranch(c.Branch, refs)
+		}
+		outdated = append(outdated, outdatedClone{Clone: c, wanted: local + refs})
+	}
+	return outdated
+}
+
+// localBranch returns the line of a local branch that is at its remote branch in refs, or "".
+func localBranch(name, refs string) string {
+	suffix := " " + remoteBranches + name + "\n"
+	for line := range strings.Lines(refs) {
+		if id, found := strings.CutSuffix(line, suffix); found {
+			return id + " " + localBranches + name + "\n"
+		}
+	}
+	return ""
+}
+
+// makeRefsLayer makes the files for one clone. name is the path of its work tree in the job's directory.
+func (j *job) makeRefsLayer(c *outdatedClone, name string) error {
+	m, _, err := j.locate(c.URL, c.Commit)
+	if err != nil {
+		return err
+	}
+
+	tree := filepath.Join(j.dir.Path(), name)
+	if err := j.cloneMirror(m, tree); err != nil {
+		return err
+	}
+	if err := j.packNewObjects(c, tree); err != nil {
+		return err
+	}
+
+	// The directory may belong to the user of the tasks. An os.Root follows no link out of it.
+	root, err := os.OpenRoot(j.dir.Path())
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+
+	gitDir, err := root.OpenRoot(filepath.Join(name, ".git"))
+	if err != nil {
+		return err
+	}
+	defer gitDir.Close()
+
+	if err := keepOnlyPacks(gitDir); err != nil {
+		return err
+	}
+	return j.writeRefs(gitDir, c.wanted)
+}
+
+// packNewObjects gives tree a pack with the objects that the kept clone lacks.
+func (j *job) packNewObjects(c *outdatedClone, tree string) error {
+	// A mirror that was made again may lack old objects. The answer for these is "ID missing".
+	old, err := j.git(schemeFile, idsOf(c.Refs), "-C", tree, "cat-file", "--batch-check=^%(objectname)")
+	if err != nil {
+		return err
+	}
+
+	revisions := []string{idsOf(c.wanted)}
+	for line := range strings.Lines(old) {
+		if strings.HasPrefix(line, "^") {
+			revisions = append(revisions, line)
+		}
+	}
+
+	_, err = j.git(schemeFile, strings.Join(revisions, ""), "-C", tree, "pack-objects", "--quiet", "--revs", "--non-empty", ".git/objects/pack/pack")
+	return err
+}
+
+// idsOf returns a line with the id of each ref.
+func idsOf(refs string) string {
+	var ids strings.Builder
+	for line := range strings.Lines(refs) {
+		id, _, _ := strings.Cut(line, " ")
+		ids.WriteString(id + "\n")
+	}
+	return ids.String()
+}
+
+// keepOnlyPacks removes the files of a new clone that would cover those of the kept one.
+func keepOnlyPacks(gitDir *os.Root) error {
+	entries, err := fs.ReadDir(gitDir.FS(), ".")
+	if err != nil {
+		return err
+	}
+
+	for _, e := range entries {
+		name := e.Name()
+		if name == "objects" {
+			name = filepath.Join(name, "info")
+		}
+		if err := gitDir.RemoveAll(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *job) writeRefs(gitDir *os.Root, refs string) error {
+	f, err := gitDir.OpenFile(packedRefs, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return err
+	}
+
+	_, err = f.WriteString(refs)
+	if u := j.r.cfg.User; u != nil && err == nil {
+		err = f.Chown(int(u.UID), int(u.GID))
+	}
+	return errors.Join(err, f.Close())
+}
