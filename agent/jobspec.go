@@ -71,6 +71,9 @@ type RetrySpec struct {
 	Image   ImageSource
 	Options tasks.Options // without Start, Pace and Key
 
+	// Env and SecretEnv replace the variables with the same names, or are added. A secret variable stays secret.
+	Env, SecretEnv map[string]string
+
 	On, Except []string // as in tasks.Target
 	Where      string
 

@@ -116,6 +116,8 @@ func (j Jobs) Retry(ctx context.Context, id tasks.ID, spec RetrySpec) error {
 		Options:   options,
 		Argv:      slices.Clone(spec.Argv),
 		Setup:     spec.Setup,
+		Env:       maps.Clone(spec.Env),
+		SecretEnv: maps.Clone(spec.SecretEnv),
 		On:        slices.Clone(spec.On),
 		Where:     spec.Where,
 		Except:    slices.Clone(spec.Except),

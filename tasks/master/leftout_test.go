@@ -105,3 +105,27 @@ func TestBatchWithCheckpointNamesOlderWorker(t *testing.T) {
 		}
 	})
 }
+
+func TestBatchesAvoidWorkersThatLackAnOption(t *testing.T) {
+	image := &tasks.Image{Name: "app", Variants: []tasks.ImageVariant{{Platform: "linux/amd64", Layers: []tasks.Content{{Blob: strings.Repeat("0", 64)}}}}}
+
+	inBubble(t, 1, new(starts).run, func(t *testing.T, b *cluster) {
+		for option, task := range map[string]tasks.Task{
+			"-out-temp":      {OutputsTemp: []string{"part"}},
+			"-own-home":      {OwnHome: true},
+			"-secret-env":    {SecretEnv: map[string]string{"TOKEN": "t"}},
+			"-setup-timeout": {Setup: &tasks.Setup{Line: "make", Timeout: time.Hour}},
+			"-setup-copy":    {Setup: &tasks.Setup{Line: "make", Copy: true}},
+			"-entrypoint":    {Image: image, Entrypoint: true},
+			"-mount":         {Image: image, Mounts: []tasks.Mount{{Dir: "/data"}}},
+		} {
+			task.Kind = tasks.Command
+			batch := &Batch{common: cmd("x", tasks.Any())}
+
+			_, err := b.m.Submit(t.Context(), batch.submissionOf(&task, nil))
+			if err == nil || !strings.Contains(err.Error(), "too old for "+option) {
+				t.Errorf("Submit with %s = %v, want a worker that is too old", option, err)
+			}
+		}
+	})
+}

@@ -46,6 +46,7 @@ func (w *Worker) Offer(l *wire.Link, o *wire.Offer) {
 	if a.task, err = wire.DecodeTask(o.Spec); err == nil {
 		err = a.task.Runnable()
 	}
+	mergeSecrets(&a.task)
 
 	a.needs = tasks.NeedsOf(a.task.Need, a.slots)
 	a.checkpoints = newCheckpoints(a)

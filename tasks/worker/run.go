@@ -236,7 +236,7 @@ func (w *Worker) callRunner(ctx context.Context, a *attempt, at *tasks.Attempt, 
 	}()
 
 	w.makeRoom(ctx, a, at)
-	o = w.cfg.Runners[a.task.Kind].Run(ctx, at)
+	o = runMasked(ctx, w.cfg.Runners[a.task.Kind], at)
 	w.label(a, o.Outputs)
 	w.label(a, o.Temp)
 	return o

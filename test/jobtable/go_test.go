@@ -74,7 +74,7 @@ func (u goUser) cancel(id tasks.ID) { value(u.jobs.Cancel(u.ctx, id)) }
 
 func (u goUser) retry(id tasks.ID, r request) error {
 	s := specOf(r)
-	return u.jobs.Retry(u.ctx, id, agent.RetrySpec{Image: s.Image, Files: s.Files})
+	return u.jobs.Retry(u.ctx, id, agent.RetrySpec{Image: s.Image, Files: s.Files, Env: s.Task.Env, SecretEnv: s.Task.SecretEnv})
 }
 
 func (u goUser) hold(id tasks.ID, held bool) {

@@ -114,6 +114,7 @@ func (u httpUser) cancel(id tasks.ID) { value(u.send("POST /v1/tasks/ID/cancel?j
 
 func (u httpUser) retry(id tasks.ID, r request) error {
 	body := object{}
+	maps.Copy(body, decode[map[string]object]("{" + r.option.json + "}")["task"])
 	if r.image != "" {
 		body["image"] = r.image
 	}

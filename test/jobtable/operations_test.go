@@ -2,6 +2,7 @@ package jobtable
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -133,6 +134,18 @@ var operations = []struct {
 
 		text := value(httpUser{c.pool.Agent(1).APIHandler()}.send("GET /v1/tasks/ID", c.get(id)[0].ID, ""))
 		want("the result after the fetch", string(decode[api.TaskStatus](text).Result), largeValue)
+	}},
+	{"retry with a variable", func(c *column) {
+		id := c.start(request{command: "flaky", option: secretEnv})
+		c.repeat(id, request{option: plainEnv})
+		c.wantEnd(id, "done")
+		want("the variables", fmt.Sprint(c.programs.take()[1].task.Env), "map[A:1 TOKEN:s3cret]")
+	}},
+	{"retry a batch with a secret", func(c *column) {
+		id := c.start(request{command: "flaky", inputs: twoInputs})
+		c.repeat(id, request{option: secretEnv})
+		c.wantEnd(id, "done done")
+		want("the secret", c.programs.take()[2].task.SecretEnv["TOKEN"], token)
 	}},
 	{"image by name in submit", func(c *column) {
 		c.wantImage(c.start(request{command: "echo", image: imageName}))

@@ -29,6 +29,13 @@ const second = time.Second
 
 var delayed = option{"-at +2s", `"options":{"at":"+2s"}`, func(s *spec) { s.Options.Start = &tasks.Start{At: time.Now().Add(2 * second)} }, func(e *effect) bool { return e.began(0) >= 2*second }}
 
+// token is the value of the variable TOKEN in the environment of commands.
+const token = "s3cret"
+
+var secretEnv = option{"-secret-env TOKEN", `"task":{"secret_env":{"TOKEN":"s3cret"}}`, func(s *spec) { s.Task.SecretEnv = map[string]string{"TOKEN": token} }, func(e *effect) bool { return e.task.Env["TOKEN"] == token }}
+
+var plainEnv = option{"-env A=1", `"task":{"env":{"A":"1"}}`, func(s *spec) { s.Task.Env = map[string]string{"A": "1"} }, func(e *effect) bool { return e.task.Env["A"] == "1" }}
+
 var options = []option{
 	{"-name x", `"options":{"name":"x"}`, func(s *spec) { s.Options.Name = "x" }, func(e *effect) bool { return e.job.Name == "x" }},
 	{"-priority 7", `"options":{"priority":7}`, func(s *spec) { s.Options.Priority = 7 }, func(e *effect) bool { return e.early.Priority == 7 }},
@@ -57,7 +64,11 @@ var options = []option{
 	{"-all -pause 1s", `"target":{"all":true},"options":{"pause_seconds":1}`, onAll(tasks.Pace{Pause: second}), func(e *effect) bool { return e.began(1) >= runTime+second }},
 	{"-all -j 1 -halt soon,fail=1", `"target":{"all":true},"options":{"at_once":1,"halt":"soon,fail=1"}`, onAll(tasks.Pace{Limit: 1, Halt: tasks.Halt{What: "fail", Count: 1}}), func(e *effect) bool { return e.job.Cancelled == 1 }},
 
-	{"-env A=1", `"task":{"env":{"A":"1"}}`, func(s *spec) { s.Task.Env = map[string]string{"A": "1"} }, func(e *effect) bool { return e.task.Env["A"] == "1" }},
+	plainEnv,
+	secretEnv,
+	{"-own-home", `"task":{"own_home":true}`, func(s *spec) { s.Task.OwnHome = true }, func(e *effect) bool { return e.task.OwnHome }},
+	{"-setup a -setup-timeout 500ms", `"task":{"setup":"a","setup_timeout_seconds":0.5}`, func(s *spec) { s.Task.Setup = &tasks.Setup{Line: "a", Timeout: second / 2} }, func(e *effect) bool { return e.job.Tasks[0].Reason == tasks.SetupFailed }},
+	{"-setup b -setup-copy", `"task":{"setup":"b","setup_copy":true}`, func(s *spec) { s.Task.Setup = &tasks.Setup{Line: "b", Copy: true} }, func(e *effect) bool { return e.starts[len(e.starts)-1].task.Setup.Copy }},
 	{"-out-always log", `"task":{"outputs_always":["log"]}`, func(s *spec) { s.Task.OutputsAlways = []string{"log"} }, func(e *effect) bool { return slices.Contains(e.task.AllOutputs(), "log") }},
 	{"-out-temp part", `"task":{"outputs_temp":["part"]}`, func(s *spec) { s.Task.OutputsTemp = []string{"part"} }, func(e *effect) bool { return slices.Contains(e.task.OutputsTemp, "part") }},
 	{"-checkpoint state", `"task":{"checkpoint":["state"]}`, func(s *spec) { s.Task.Checkpoint = &tasks.Checkpoint{Paths: []string{"state"}} }, func(e *effect) bool { return e.task.Checkpoint != nil }},

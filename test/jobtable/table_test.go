@@ -27,7 +27,7 @@ type user interface {
 	wait(id tasks.ID) (succeeded bool)
 	output(id tasks.ID) string
 	cancel(id tasks.ID)
-	retry(id tasks.ID, r request) error // with the image and the directory of r
+	retry(id tasks.ID, r request) error // with the image, the directory and the variables of r
 	hold(id tasks.ID, held bool)
 	fetch(id tasks.ID, dir string)
 }
@@ -73,6 +73,7 @@ type column struct {
 
 func TestJobsBehaveAlike(t *testing.T) {
 	useRegistry(t)
+	t.Setenv("TOKEN", token)
 
 	for _, where := range []place{thisAgent, anotherAgent, keepers} {
 		for name, newUser := range interfaces {

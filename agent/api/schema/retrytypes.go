@@ -58,6 +58,14 @@ type RetryPreview struct {
 	UsesImageConfig bool `json:"uses_image_config,omitempty"`
 }
 
+// Fit returns a new image, which may be nil, without the parts that the tasks do not use and older agents reject.
+func (p *RetryPreview) Fit(image *ImageSpec) *ImageSpec {
+	if p.UsesImageConfig {
+		return image
+	}
+	return image.WithoutConfig()
+}
+
 // SentFile is a file that was sent with a task.
 type SentFile struct {
 	Name   string `json:"name"`              // in the work directory

@@ -160,3 +160,18 @@ func TestEachFieldOfTaskSurvivesRoundTrip(t *testing.T) {
 	got := sent(t, schema.SubmitRequest{Task: schema.TaskSpec{Task: want}})
 	wantSameFields(t, got.Task.Task, want)
 }
+
+// Agents of release 4 reject the fields of the configuration.
+func TestImageConfigTravelsOnlyWhereItCounts(t *testing.T) {
+	var configured tasks.ImageVariant
+	fill(t, &configured, "Layers")
+	plain := tasks.ImageVariant{Platform: configured.Platform, Env: configured.Env}
+
+	for task, want := range map[*tasks.Task]tasks.ImageVariant{{}: plain, {OwnHome: true}: configured, {Entrypoint: true}: configured} {
+		task.Kind = tasks.Command
+		task.Image = &tasks.Image{Variants: []tasks.ImageVariant{configured}}
+
+		got := sent(t, schema.SubmitRequest{Task: schema.TaskSpec{Task: *task}})
+		wantSameFields(t, got.Task.Task.Image.Variants[0], want)
+	}
+}

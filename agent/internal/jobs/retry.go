@@ -74,6 +74,12 @@ func (svc *Service) retryAtKeepers(ctx context.Context, id tasks.ID, req Retry, 
 		}
 		req.Image = schema.ImageSpecOf(image)
 	}
+	if req.Image != nil {
+		// After an error, the retry itself reports the cause.
+		if preview, err := svc.PreviewRetry(ctx, id, false); err == nil {
+			req.Image = preview.Fit(req.Image)
+		}
+	}
 
 	c := call{route: "POST /v1/tasks/{id}/retry", ref: Ref{ID: id, Rounds: req.RoundOnly}, query: query, header: req.header()}
 	if !reflect.DeepEqual(req.RetryRequest, schema.RetryRequest{RoundOnly: req.RoundOnly}) {
@@ -134,6 +140,7 @@ func (svc *Service) dryRetry(ctx context.Context, id tasks.ID, req Retry) (none 
 			break
 		}
 
+		s.Task.SetVariables(c.Env, c.SecretEnv)
 		c.changeImage(&s.Task)
 		if err := (&converter{ctx: ctx, b: svc.backend}).image(&s.Task); err != nil {
 			return none, err

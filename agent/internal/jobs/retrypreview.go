@@ -43,7 +43,7 @@ func (svc *Service) previewRetry(id tasks.ID, withInputs bool) (none schema.Retr
 	}
 	if errors.Is(err, master.ErrNothingToRepeat) && !withInputs {
 		if run, _ := svc.runOf(id); run != nil && run.Every() != "" { // no task of a schedule fails, but a retry runs it
-			return schema.RetryPreview{Files: []schema.SentFile{}, Packing: run.Options.Packing}, nil
+			return schema.RetryPreview{Files: []schema.SentFile{}, Packing: run.Options.Packing, UsesImageConfig: true}, nil
 		}
 	}
 	if err != nil {
@@ -57,6 +57,7 @@ func (svc *Service) previewRetry(id tasks.ID, withInputs bool) (none schema.Retr
 			return none, filesGone(err)
 		}
 		preview.Checkpoint = appendCheckpointPaths(preview.Checkpoint, &t)
+		preview.UsesImageConfig = preview.UsesImageConfig || t.HasOwnHome()
 		if withInputs {
 			preview.Inputs = append(preview.Inputs, retryInputOf(&t, index))
 		}
@@ -75,6 +76,7 @@ func (svc *Service) previewRun(id tasks.ID) (none schema.RetryPreview, _ error) 
 	sent := newSentFiles(svc.backend, s.Options.Sources)
 	err = sent.addTask(&s.Task)
 	preview := schema.RetryPreview{Files: sent.list, Packing: s.Options.Packing, Checkpoint: appendCheckpointPaths(nil, &s.Task)}
+	preview.UsesImageConfig = s.Task.HasOwnHome()
 	return preview, filesGone(err)
 }
 

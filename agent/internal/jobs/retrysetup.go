@@ -10,7 +10,7 @@ import (
 	"github.com/scagent/scagent/tasks/store/tree"
 )
 
-// applyShared gives a task the setup and the files that a retry has for all tasks.
+// applyShared gives a task the setup, the variables and the files that a retry has for all tasks.
 func (c *retryChanges) applyShared(t *tasks.Task) error {
 	if t.Setup != nil {
 		own := *t.Setup // a schedule keeps its own
@@ -24,11 +24,26 @@ func (c *retryChanges) applyShared(t *tasks.Task) error {
 		}
 		t.Setup.Line = c.Setup
 	}
+	c.changeVariables(t)
 
 	if err := c.files.applyWithSetup(t); err != nil {
 		return err
 	}
 	return c.setupFiles.applyToSetup(t)
+}
+
+// changeVariables gives a task the new variables. They are equal for all tasks, so the setup gets them too.
+func (c *retryChanges) changeVariables(t *tasks.Task) {
+	t.SetVariables(c.Env, c.SecretEnv)
+	if t.Setup == nil {
+		return
+	}
+
+	t.Setup.TaskEnv = slices.DeleteFunc(slices.Clone(t.Setup.TaskEnv), func(name string) bool {
+		_, isPlain := c.Env[name]
+		_, isSecret := c.SecretEnv[name]
+		return isPlain || isSecret
+	})
 }
 
 // applyToSetup gives the setup of a task the new inputs. r may be nil.

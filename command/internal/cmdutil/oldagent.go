@@ -40,6 +40,8 @@ func (e OldAgentError) Error() string {
 	return needs + "the agent of this host; upgrade and restart the agent"
 }
 
+var imageConfig = OldAgentError{What: "-image with -entrypoint, with -own-home or without a command", Forwarded: true}
+
 // laterParts has the options that set the fields and parameters of requests which some release does not know.
 var laterParts = map[string]OldAgentError{
 	"after":         {What: "-after"},
@@ -71,7 +73,6 @@ var laterParts = map[string]OldAgentError{
 	"attempt":        {What: "-attempt", Forwarded: true},
 	"callee":         {What: "a function in Python or Node.js", Forwarded: true},
 	"checkpoint":     {What: "-checkpoint", Forwarded: true},
-	"entrypoint":     {What: "-entrypoint", Forwarded: true},
 	"env":            {What: "-env of retry", Forwarded: true},
 	"except":         {What: "-except of retry", Forwarded: true},
 	"files":          {What: "-in of retry", Forwarded: true},
@@ -90,6 +91,12 @@ var laterParts = map[string]OldAgentError{
 	"task_files":     {What: "-in of retry", Forwarded: true},
 	"trusted":        {What: "a job for trusted workers", Forwarded: true},
 	"where":          {What: "-where of retry", Forwarded: true},
+
+	// The configuration of an image travels only with these options.
+	"cmd":        imageConfig,
+	"entrypoint": imageConfig,
+	"user":       imageConfig,
+	"work_dir":   imageConfig,
 }
 
 // explainOldAgent returns an OldAgentError if err says that an agent does not know a part of a request. Otherwise it

@@ -101,6 +101,8 @@ func (o *mapOptions) readFlag(r *rawFlag) error {
 			return r.set(r.value) // an error
 		}
 		o.each.env[key] = w
+	case "mount":
+		return errors.New("all tasks have the same mounts, without replacement strings; mount the directory above")
 	case "in":
 		o.each.files = append(o.each.files, o.newInputPath(r.value, w))
 	case "out", "out-always":

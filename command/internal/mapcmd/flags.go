@@ -100,7 +100,7 @@ func mapFlags(o *mapOptions, f *cmdflag.Set) {
 	f.StartGroup("Files and environment")
 	o.WithFlags(f, "results without a replacement string go to a subdirectory with the number of the input")
 	f.Text(&o.stdinFile, "stdin", "send `FILE` as the task's standard input")
-	for _, name := range []string{"in", "out", "out-always", "out-temp", "env", "dir", "stdin", "setup-in", "checkpoint"} {
+	for _, name := range []string{"in", "out", "out-always", "out-temp", "env", "dir", "stdin", "setup-in", "checkpoint", "mount"} {
 		fl := f.Std.Lookup(name)
 		set := fl.Value.Set
 		fl.Value = cmdflag.FuncValue(func(s string) error {

@@ -24,6 +24,7 @@ func (r *retrier) preview(ctx context.Context, j *retried) (api.RetryPreview, er
 	preview, err := r.client.PreviewRetry(ctx, j.id, len(r.o.perInputs) > 0)
 	switch {
 	case !r.o.sendsDirs():
+		preview.UsesImageConfig = preview.UsesImageConfig || err != nil // unknown tasks may use it
 		return preview, nil
 	case cmdutil.LacksRoute(err):
 		return preview, cmdutil.OldAgentError{What: "-in of retry", Forwarded: true}

@@ -49,6 +49,7 @@ func retryFlags(o *retryOptions, f *cmdflag.Set) {
 	f.Words(&o.Target.On, "on", "on the workers `NAME,…` (repeatable)")
 	f.Text(&o.Target.Where, "where", "on workers that match `EXPR`, see: scagent help query")
 	f.Words(&o.Target.Except, "except", "not on the workers `NAME,…` (repeatable)")
+	o.envFlags(f)
 	o.ImageFlag(f)
 	o.HowFlags(f)
 	replacingFlags := slices.DeleteFunc(f.Names(), func(name string) bool { return slices.Contains(ownFlags, name) })
@@ -87,6 +88,9 @@ func (o *retryOptions) checkZeros() error {
 func (o *retryOptions) checkRetry(ids []string) error {
 	if o.Flags.IsSet("out-dir") && !o.wait {
 		return errors.New("-out-dir needs -wait; without it, get the files by: scagent fetch -out-dir DIR " + tasks.QuoteWord(ids[0]))
+	}
+	if err := o.checkVariables(); err != nil {
+		return err
 	}
 	return cmp.Or(omit.CheckPatterns(o.Exclude), o.CheckImage(), o.CheckSetupLine(), o.RunOptions.Validate(), o.Target.Validate(), cmdflag.CheckWhere(o.Flags, o.Target.Where))
 }
@@ -207,6 +211,7 @@ func newRetrier(ctx context.Context, e *cmdutil.Env, cl *client.Client, o *retry
 		Setup:     o.Setup.Line,
 		RoundOnly: true,
 	}
+	r.request.Env, r.request.SecretEnv = o.Variables()
 	o.SetOptions(&r.request.Options)
 	if err := r.fetchImage(ctx); err != nil {
 		return nil, err
@@ -260,6 +265,7 @@ func (r *retrier) retry(ctx context.Context, j *retried) (started bool, err erro
 	}
 
 	request := r.request
+	request.Image = preview.Fit(request.Image)
 	sender, err := r.addFiles(ctx, j, &preview, &request)
 	if err != nil {
 		return false, err

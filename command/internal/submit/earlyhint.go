@@ -55,7 +55,8 @@ func (s *Sender) sayEarlyHint(o *Options) {
 
 // EarlyHint returns advice about the first likely mistake in a command, or "".
 func (o *Options) EarlyHint(c *CommandWords) string {
-	if o.file == "" && len(o.Operands) > 0 && !o.hasProgram() {
+	namesProgram := o.file == "" && !o.image.entrypoint
+	if namesProgram && len(o.Operands) > 0 && !o.hasProgram() {
 		notFound := &api.TaskStatus{Kind: tasks.Command, Reason: tasks.NotFound}
 		if hint := ShellHint(o, notFound); hint != "" {
 			return hint
@@ -64,7 +65,7 @@ func (o *Options) EarlyHint(c *CommandWords) string {
 
 	for i, w := range c.Words {
 		name := printable.Text(tasks.Shorten(w, 200))
-		isProgram := i == 0 && o.file == ""
+		isProgram := i == 0 && namesProgram
 		switch {
 		case isProgram && strings.Contains(w, "/") && o.staysHere(w):
 			return fmt.Sprintf("%s is a file here, and is not sent to the worker; %s", name, c.How(i))

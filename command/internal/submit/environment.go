@@ -33,6 +33,7 @@ func (o *Options) checkEnvironmentFlags() error {
 	}
 
 	functions := o.Flags.Given("js", "func")
+	inProject := o.Flags.Given("git", "py", "node")
 	ofProgram := o.Flags.Given("own-home", "secret-env")
 	ofImage := o.Flags.Given("entrypoint", "mount")
 	switch {
@@ -40,6 +41,8 @@ func (o *Options) checkEnvironmentFlags() error {
 		return fmt.Errorf("%s and %s exclude each other: such a function has no home and no variables; run a command", ofProgram[0], functions[0])
 	case len(ofImage) > 0 && o.image.name == "":
 		return fmt.Errorf("%s needs -image; without an image, leave it out", ofImage[0])
+	case o.image.entrypoint && len(inProject) > 0:
+		return fmt.Errorf("-entrypoint and %s exclude each other: an ENTRYPOINT runs only a command or a -file; for the image's HOME, use -own-home", inProject[0])
 	case o.Setup.copy && o.image.name != "":
 		return errors.New("-setup-copy and -image exclude each other: a task in an image always runs in an overlay")
 	case o.Setup.Line == "":

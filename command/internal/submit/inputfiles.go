@@ -135,6 +135,9 @@ func (o *Options) unquoted() (advice string, sure bool) {
 	if len(o.Inputs) == 0 || len(o.Operands) == 0 || !isCommand {
 		return "", false
 	}
+	if o.image.entrypoint { // the operands may be only arguments
+		return "", false
+	}
 
 	file := o.Operands[0]
 	in := o.Inputs[len(o.Inputs)-1].Path

@@ -3,6 +3,7 @@ package environment
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/scagent/scagent/tasks"
 	"github.com/scagent/scagent/tasks/store/dircache"
@@ -34,6 +35,11 @@ func (c *Cache) acquire(ctx context.Context, a *tasks.Attempt, r *recipe) (*entr
 
 // maySucceedAfter reports whether r deserves a build of its own after that of another attempt has failed.
 func (r *recipe) maySucceedAfter(err error, starterLeft bool) bool {
+	var built *buildError
+	if errors.As(err, &built) && !maps.Equal(built.secrets, r.attempt.Task.SecretEnv) {
+		return true // the token of the other attempt may have expired
+	}
+
 	var failed *failure
 	if errors.As(err, &failed) {
 		return dircache.Outlasts(r.attempt.Timeout, failed.timeout)

@@ -49,7 +49,7 @@ func (c *Cache) build(ctx context.Context, shared *dircache.Build, r *recipe) er
 		err = errDiskFull
 	}
 	if err != nil {
-		return &buildError{error: err, output: b.output.bytes()}
+		return &buildError{error: err, secrets: r.attempt.Task.SecretEnv, output: b.output.bytes()}
 	}
 	return nil
 }

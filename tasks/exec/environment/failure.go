@@ -68,6 +68,8 @@ func (e outcomeError) Outcome() tasks.Outcome { return e.out }
 // buildError is the error of a build, with the end of its output.
 type buildError struct {
 	error
+	secrets map[string]string // with which it has run
+
 	output []byte
 	shown  atomic.Bool
 }

@@ -67,7 +67,9 @@ func (c *Cache) key(ctx context.Context, r *recipe) (string, error) {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(t.Env)) {
-		fmt.Fprintf(h, "env %q %q\n", name, t.Env[name])
+		if _, isSecret := t.SecretEnv[name]; !isSecret {
+			fmt.Fprintf(h, "env %q %q\n", name, t.Env[name])
+		}
 	}
 
 	byName := func(a, b tasks.Input) int { return strings.Compare(a.Name, b.Name) }

@@ -224,6 +224,7 @@ func split(a *tasks.Attempt, source Source) (*tasks.Attempt, *recipe) {
 		setup.Inputs = apart.Setup.Inputs
 		setup.Tree = apart.Setup.Tree
 		setup.Mounts = apart.Mounts
+		setup.SecretEnv = apart.SecretEnv
 		setup.Env = maps.Clone(apart.Env)
 		for _, name := range apart.Setup.TaskEnv {
 			delete(setup.Env, name)

@@ -87,12 +87,17 @@ func (k *key) addInput(in *tasks.Input) {
 	k.addContent(&in.Content)
 }
 
-// addEnvironment adds the repository, the image and the setup.
+// addEnvironment adds the repository, the home, the mounts, the image and the setup.
 func (k *key) addEnvironment(a *tasks.Attempt) {
 	t := a.Task
 	k.addTexts(t.URL, t.Ref, strconv.FormatBool(t.NoSubmodules))
 	if t.URL != "" && !git.IsCommit(t.Ref) {
 		k.addTexts(a.Run.String()) // the branch may have moved before the next run
+	}
+
+	k.addTexts(strconv.FormatBool(t.OwnHome))
+	for _, m := range t.Mounts {
+		k.addTexts("mount", m.Dir, m.Target(), a.Run.String()) // Dir may be another directory in the next run
 	}
 
 	if t.Image != nil {
@@ -112,13 +117,14 @@ func (k *key) addImage(image *tasks.Image) {
 	}
 
 	k.addTexts(variant.Env...)
+	k.addTexts(variant.User)
 	for i := range variant.Layers {
 		k.addContent(&variant.Layers[i])
 	}
 }
 
 func (k *key) addSetup(s *tasks.Setup) {
-	k.addTexts("setup", s.Line, strconv.FormatBool(s.Apart), strconv.FormatBool(s.WithoutCommit))
+	k.addTexts("setup", s.Line, strconv.FormatBool(s.Apart), strconv.FormatBool(s.WithoutCommit), strconv.FormatBool(s.Copy))
 	k.addTexts(s.TaskEnv...)
 
 	for i := range s.Inputs {

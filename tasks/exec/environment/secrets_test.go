@@ -1,0 +1,35 @@
+package environment_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/scagent/scagent/tasks"
+)
+
+// withToken gives an attempt a secret variable, as a worker does.
+func withToken(a *tasks.Attempt, token string) *tasks.Attempt {
+	a.Task.SecretEnv = map[string]string{"TOKEN": token}
+	a.Task.Env = a.Task.SecretEnv
+	return a
+}
+
+func TestNewSecretNeedsNoNewSetup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.mustRun(withToken(r.attempt("make"), "old"), 1)
+		r.mustRun(withToken(r.attempt("make"), "new"), 1)
+	})
+}
+
+func TestFailedSetupRunsAgainForAnotherSecret(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		first := r.start(t.Context(), withToken(r.attempt("fail"), "old"), 0)
+		second := r.start(t.Context(), withToken(r.attempt("fail"), "new"), 0)
+
+		<-first
+		<-second
+		r.wantSetups(2)
+	})
+}
